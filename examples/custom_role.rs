@@ -29,11 +29,15 @@ impl Role for CollectMessages {
     type Desired = Messages;
 
     fn spec(&self) -> RoleSpec {
-        RoleSpec::new("messages").publishing([Motd::kind()]).subscribing([Motd::kind()])
+        RoleSpec::new("messages")
+            .publishing([Motd::kind()])
+            .subscribing([Motd::kind()])
     }
 
     fn desired(&self, view: &View) -> Messages {
-        Motd::published(view).map(|(host, motd)| (host.name.to_string(), motd.text)).collect()
+        Motd::published(view)
+            .map(|(host, motd)| (host.name.to_string(), motd.text))
+            .collect()
     }
 }
 
@@ -52,11 +56,25 @@ impl Apply<Messages> for SendMessages {
 #[tokio::main]
 async fn main() -> Result<(), hivemind_node::Error> {
     let (sender, mut received) = watch::channel(Messages::new());
-    let cluster = TestClusterOptions::new(2).configure(move |_name, node| node.role((CollectMessages, SendMessages(sender.clone()))));
+    let cluster = TestClusterOptions::new(2)
+        .configure(move |_name, node| node.role((CollectMessages, SendMessages(sender.clone()))));
     let cluster = cluster.start().await?;
-    cluster.node("node1")?.publish(&Motd { text: "hello".into() }).await?;
-    cluster.node("node2")?.publish(&Motd { text: "good morning".into() }).await?;
-    println!("{:?}", *received.wait_for(|messages| messages.len() == 2).await?);
+    cluster
+        .node("node1")?
+        .publish(&Motd {
+            text: "hello".into(),
+        })
+        .await?;
+    cluster
+        .node("node2")?
+        .publish(&Motd {
+            text: "good morning".into(),
+        })
+        .await?;
+    println!(
+        "{:?}",
+        *received.wait_for(|messages| messages.len() == 2).await?
+    );
     cluster.stop().await;
     Ok(())
 }

@@ -36,17 +36,35 @@ async fn main() -> Result<(), Error> {
     let builder = match &arguments[..] {
         [name, _] => Node::create(name, name),
         [name, _, token] => Node::join(name, name).token_file(token).voter(true),
-        _ => return Err(std::io::Error::other("usage: replicated_counter NAME ADDRESS [TOKEN_FILE]").into()),
+        _ => {
+            return Err(std::io::Error::other(
+                "usage: replicated_counter NAME ADDRESS [TOKEN_FILE]",
+            )
+            .into());
+        }
     };
-    let node = builder.listen(arguments[1].parse()?).state_machine(Counter(0)).start().await?;
+    let node = builder
+        .listen(arguments[1].parse()?)
+        .state_machine(Counter(0))
+        .start()
+        .await?;
     node.joined().await?;
     let counter = node.replicated::<Counter>();
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
         match (line.trim(), line.trim().parse()) {
             (_, Ok(amount)) => println!("{:?}", counter.propose(&amount).await),
-            ("token", _) => println!("{}", node.create_token(JoinTokenRequest::for_voters(2)).await?.line()),
-            ("voters", _) => println!("{:?} leads {:?}", counter.leader().await, counter.voters().await),
+            ("token", _) => println!(
+                "{}",
+                node.create_token(JoinTokenRequest::for_voters(2))
+                    .await?
+                    .line()
+            ),
+            ("voters", _) => println!(
+                "{:?} leads {:?}",
+                counter.leader().await,
+                counter.voters().await
+            ),
             _ => println!("{:?}", counter.query(&()).await),
         }
     }

@@ -41,7 +41,11 @@ impl Programs {
     /// One of them is missing.
     pub fn in_folder(folder: &Path) -> Result<Self> {
         let (daemon, cli) = (folder.join("hivemind-node"), folder.join("hivemind"));
-        ensure!(daemon.is_file() && cli.is_file(), "{} does not have the programs hivemind and hivemind-node", folder.display());
+        ensure!(
+            daemon.is_file() && cli.is_file(),
+            "{} does not have the programs hivemind and hivemind-node",
+            folder.display()
+        );
         Ok(Programs(folder.to_owned()))
     }
 }
@@ -88,16 +92,44 @@ impl Host {
     ///
     /// # Errors
     /// `hivemind restore` failed.
-    pub fn restore(programs: &Programs, name: &str, backup: &str, arguments: &[&str]) -> Result<Self> {
-        Host::set_up(programs, name, &[&["restore", backup, "--without-key", "--yes"], arguments].concat())
+    pub fn restore(
+        programs: &Programs,
+        name: &str,
+        backup: &str,
+        arguments: &[&str],
+    ) -> Result<Self> {
+        Host::set_up(
+            programs,
+            name,
+            &[&["restore", backup, "--without-key", "--yes"], arguments].concat(),
+        )
     }
 
     /// Runs a command that creates the settings and the data of a new host.
     fn set_up(programs: &Programs, name: &str, command: &[&str]) -> Result<Self> {
-        let mut host = Host { daemon: None, host: host::Host::new(), listen: free_address() };
+        let mut host = Host {
+            daemon: None,
+            host: host::Host::new(),
+            listen: free_address(),
+        };
         host.install(programs);
         let (listen, data) = (host.listen.to_string(), host.data_dir());
-        host.run_cli(&[command, &["--name", name, "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data]].concat())?;
+        host.run_cli(
+            &[
+                command,
+                &[
+                    "--name",
+                    name,
+                    "--listen",
+                    &listen,
+                    "--http-listen",
+                    "127.0.0.1:0",
+                    "--data-dir",
+                    &data,
+                ],
+            ]
+            .concat(),
+        )?;
         Ok(host)
     }
 
@@ -114,14 +146,24 @@ impl Host {
     /// # Errors
     /// `hivemind join` failed.
     pub fn join(programs: &Programs, name: &str, token: &str, is_voter: bool) -> Result<Self> {
-        Host::join_with(programs, name, token, if is_voter { &["--voter"] } else { &[] })
+        Host::join_with(
+            programs,
+            name,
+            token,
+            if is_voter { &["--voter"] } else { &[] },
+        )
     }
 
     /// Like [`join`](Self::join), with additional arguments of `hivemind join`.
     ///
     /// # Errors
     /// `hivemind join` failed.
-    pub fn join_with(programs: &Programs, name: &str, token: &str, arguments: &[&str]) -> Result<Self> {
+    pub fn join_with(
+        programs: &Programs,
+        name: &str,
+        token: &str,
+        arguments: &[&str],
+    ) -> Result<Self> {
         Host::set_up(programs, name, &[&["join", token], arguments].concat())
     }
 
@@ -136,7 +178,12 @@ impl Host {
     /// The exit status is not 0.
     pub fn run_cli(&self, arguments: &[&str]) -> Result<String> {
         let output = self.hivemind_command().args(arguments).output()?;
-        ensure!(output.status.success(), "hivemind {}: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr));
+        ensure!(
+            output.status.success(),
+            "hivemind {}: {}",
+            arguments.join(" "),
+            String::from_utf8_lossy(&output.stderr)
+        );
         Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }
 
@@ -156,7 +203,10 @@ impl Host {
     /// # Errors
     /// The daemon does not run.
     pub fn stop(&mut self) -> Result<()> {
-        self.daemon.take().context("the daemon does not run")?.stop();
+        self.daemon
+            .take()
+            .context("the daemon does not run")?
+            .stop();
         self.kill()
     }
 
@@ -165,7 +215,12 @@ impl Host {
     /// # Errors
     /// The daemon was not started.
     pub fn has_ended(&mut self) -> Result<bool> {
-        Ok(self.daemon.as_mut().context("the daemon does not run")?.try_wait()?.is_some())
+        Ok(self
+            .daemon
+            .as_mut()
+            .context("the daemon does not run")?
+            .try_wait()?
+            .is_some())
     }
 
     /// Kills the daemon, and waits until the process has ended.
@@ -194,8 +249,13 @@ impl Host {
     /// # Errors
     /// The daemon does not answer, or has no copy of the region.
     pub fn region_term(&self) -> Result<u64> {
-        let metrics = exchange(&self.socket(), "GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
-        let term = metrics.lines().find_map(|line| line.strip_prefix("hivemind_region_term{region=\"global\"} "));
+        let metrics = exchange(
+            &self.socket(),
+            "GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n",
+        )?;
+        let term = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix("hivemind_region_term{region=\"global\"} "));
         Ok(term.context("no term in the metrics")?.parse()?)
     }
 
@@ -229,7 +289,10 @@ impl Host {
     }
 
     fn pid(&self) -> Result<u32> {
-        self.daemon.as_ref().map(|daemon| daemon.id()).context("the daemon does not run")
+        self.daemon
+            .as_ref()
+            .map(|daemon| daemon.id())
+            .context("the daemon does not run")
     }
 }
 
@@ -247,7 +310,10 @@ pub fn free_address() -> SocketAddr {
 pub fn can_commit(socket: &Path) -> Result<bool> {
     let body = r#"{"label":"bench","roles":["host"],"ttl_s":1,"uses":1}"#;
     let head = "POST /api/v1/tokens HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-type: application/json";
-    succeeds(socket, &format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()))
+    succeeds(
+        socket,
+        &format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()),
+    )
 }
 
 /// Sends an HTTP request, and returns the whole response.
@@ -263,7 +329,10 @@ fn exchange(socket: &Path, request: &str) -> Result<String> {
 /// Sends an HTTP request. Returns false if the control plane could not answer it.
 fn succeeds(socket: &Path, request: &str) -> Result<bool> {
     let answer = exchange(socket, request)?;
-    let status = answer.split(' ').nth(1).context("no status in the answer")?;
+    let status = answer
+        .split(' ')
+        .nth(1)
+        .context("no status in the answer")?;
     match status {
         "200" | "201" => Ok(true),
         "503" | "504" => Ok(false),
@@ -288,9 +357,17 @@ pub fn start_voters(programs: &Programs) -> Result<Vec<Host>> {
     }
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(60) {
-        let answer: serde_json::Value = serde_json::from_str(&hosts[0].run_cli(&["voters", "--json"])?)?;
-        let voters = answer["voters"].as_array().context("no voters in the answer")?;
-        if voters.iter().filter(|voter| voter["voting_status"] == "voter").count() == 3 {
+        let answer: serde_json::Value =
+            serde_json::from_str(&hosts[0].run_cli(&["voters", "--json"])?)?;
+        let voters = answer["voters"]
+            .as_array()
+            .context("no voters in the answer")?;
+        if voters
+            .iter()
+            .filter(|voter| voter["voting_status"] == "voter")
+            .count()
+            == 3
+        {
             // The voters of the region follow within a second.
             std::thread::sleep(Duration::from_secs(2));
             return Ok(hosts);

@@ -25,7 +25,10 @@ pub fn peak_mb(pid: u32) -> Result<f64> {
 
 fn megabytes(pid: u32, field: &str) -> Result<f64> {
     let text = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = text.lines().find_map(|line| line.strip_prefix(field)).context("no memory in its status")?;
+    let line = text
+        .lines()
+        .find_map(|line| line.strip_prefix(field))
+        .context("no memory in its status")?;
     Ok(line.trim().trim_end_matches(" kB").parse::<f64>()? * 1024.0 / 1e6)
 }
 
@@ -38,6 +41,9 @@ pub fn processor_seconds(pid: u32) -> Result<f64> {
     // The second field is the process name in parentheses. It may contain any character.
     let (_, rest) = text.rsplit_once(')').context("no name in its stat")?;
     let fields: Vec<&str> = rest.split_whitespace().collect();
-    let ticks = [11, 12].iter().map(|at| fields[*at].parse::<f64>()).sum::<Result<f64, _>>()?;
+    let ticks = [11, 12]
+        .iter()
+        .map(|at| fields[*at].parse::<f64>())
+        .sum::<Result<f64, _>>()?;
     Ok(ticks / TICKS_PER_SECOND)
 }

@@ -55,7 +55,9 @@ pub fn check(expected: &[u64], received: &[u64]) -> Result<(), String> {
             Some(next) => return Err(format!("revision {revision} was delivered before {next}")),
         }
     }
-    missing.next().map_or(Ok(()), |lost| Err(format!("revision {lost} was never delivered")))
+    missing.next().map_or(Ok(()), |lost| {
+        Err(format!("revision {lost} was never delivered"))
+    })
 }
 
 /// The revisions that the receivers accepted, by the name of the hook.
@@ -73,28 +75,49 @@ fn lock(accepted: &Accepted) -> MutexGuard<'_, BTreeMap<String, Vec<u64>>> {
 
 /// The Python with the reference library, which `./test full` installs.
 fn python() -> Result<PathBuf> {
-    let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
-    ensure!(python.exists(), "{} is missing; ./test full installs it", python.display());
+    let python =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
+    ensure!(
+        python.exists(),
+        "{} is missing; ./test full installs it",
+        python.display()
+    );
     Ok(python)
 }
 
 impl Receiver {
     async fn start(address: IpAddr, accepted: Accepted) -> Result<Self> {
         let mut command = Command::new(python()?);
-        command.args([RECEIVER, SECRET, &address.to_string()]).stdout(Stdio::piped()).kill_on_drop(true);
+        command
+            .args([RECEIVER, SECRET, &address.to_string()])
+            .stdout(Stdio::piped())
+            .kill_on_drop(true);
         let mut process = command.spawn()?;
         let mut lines = BufReader::new(process.stdout.take().context("no output")?).lines();
-        let port = lines.next_line().await?.context("the receiver does not start")?.parse()?;
+        let port = lines
+            .next_line()
+            .await?
+            .context("the receiver does not start")?
+            .parse()?;
         tokio::spawn(async move {
             while let Ok(Some(line)) = lines.next_line().await {
                 let mut words = line.split(' ');
-                match (words.next(), words.next().and_then(|revision| revision.parse().ok())) {
-                    (Some(name), Some(revision)) => lock(&accepted).entry(name.to_owned()).or_default().push(revision),
+                match (
+                    words.next(),
+                    words.next().and_then(|revision| revision.parse().ok()),
+                ) {
+                    (Some(name), Some(revision)) => lock(&accepted)
+                        .entry(name.to_owned())
+                        .or_default()
+                        .push(revision),
                     _ => panic!("the receiver reports: {line}"),
                 }
             }
         });
-        Ok(Receiver { at: SocketAddr::new(address, port), _process: process })
+        Ok(Receiver {
+            at: SocketAddr::new(address, port),
+            _process: process,
+        })
     }
 }
 
@@ -108,23 +131,46 @@ fn own_address() -> IpAddr {
 }
 
 fn serve(node: &NodeHandle) -> Result<HttpServer> {
-    let limits = HttpLimits { requests_per_second: u32::MAX, request_burst: u32::MAX, ..HttpLimits::default() };
+    let limits = HttpLimits {
+        requests_per_second: u32::MAX,
+        request_burst: u32::MAX,
+        ..HttpLimits::default()
+    };
     let listen = (Ipv4Addr::LOCALHOST, 0).into();
-    Ok(HttpListener::bind(HttpSettings { listen, anonymous: Anonymous::Write, limits, ..HttpSettings::default() })?.serve(node.clone()))
+    Ok(HttpListener::bind(HttpSettings {
+        listen,
+        anonymous: Anonymous::Write,
+        limits,
+        ..HttpSettings::default()
+    })?
+    .serve(node.clone()))
 }
 
-async fn register(node: SocketAddr, application: &str, name: &str, receiver: SocketAddr) -> Result<()> {
-    let body = format!(r#"{{"name":"{name}","endpoint":"http://{receiver}/","secret":"{SECRET}"}}"#);
-    let head =
-        format!("POST /app/{application}/web-hooks HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: {}", body.len());
+async fn register(
+    node: SocketAddr,
+    application: &str,
+    name: &str,
+    receiver: SocketAddr,
+) -> Result<()> {
+    let body =
+        format!(r#"{{"name":"{name}","endpoint":"http://{receiver}/","secret":"{SECRET}"}}"#);
+    let head = format!(
+        "POST /app/{application}/web-hooks HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: {}",
+        body.len()
+    );
     loop {
         let mut stream = TcpStream::connect(node).await?;
-        stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).await?;
+        stream
+            .write_all(format!("{head}\r\n\r\n{body}").as_bytes())
+            .await?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await?;
         // Without a leader, the result can be unknown. The same hook can be registered again.
         if !answer.starts_with("HTTP/1.1 50") {
-            ensure!(answer.starts_with("HTTP/1.1 20"), "unexpected answer: {answer}");
+            ensure!(
+                answer.starts_with("HTTP/1.1 20"),
+                "unexpected answer: {answer}"
+            );
             return Ok(());
         }
         sleep(Duration::from_millis(100)).await;
@@ -133,12 +179,21 @@ async fn register(node: SocketAddr, application: &str, name: &str, receiver: Soc
 
 /// Changes an application several times. Returns the revisions.
 async fn change(client: RegionClient, application: String, changes: usize) -> Result<Vec<u64>> {
-    let (table, key) = (StreamName::new("registry")?, Subject::new(&format!("app/{application}"))?);
+    let (table, key) = (
+        StreamName::new("registry")?,
+        Subject::new(&format!("app/{application}"))?,
+    );
     let mut revisions = Vec::with_capacity(changes);
     while revisions.len() < changes {
         let body = format!(r#"{{"name":"{application}","config":{}}}"#, revisions.len());
         // Without a leader, nothing is written. If the result is unknown, the hooks may get one change more.
-        match client.write(&table, vec![NewRecord::new(key.clone(), body.into_bytes().into())]).await {
+        match client
+            .write(
+                &table,
+                vec![NewRecord::new(key.clone(), body.into_bytes().into())],
+            )
+            .await
+        {
             Ok(written) => revisions.push(written.first.0),
             Err(_) => sleep(Duration::from_millis(100)).await,
         }
@@ -147,7 +202,11 @@ async fn change(client: RegionClient, application: String, changes: usize) -> Re
 }
 
 /// Lets the leader of the region fail, again and again.
-async fn fail_leaders(cluster: &mut TestCluster, servers: &mut BTreeMap<String, HttpServer>, failures: usize) -> Result<()> {
+async fn fail_leaders(
+    cluster: &mut TestCluster,
+    servers: &mut BTreeMap<String, HttpServer>,
+    failures: usize,
+) -> Result<()> {
     for _ in 0..failures {
         let leader = loop {
             match cluster.region_leader("global").await {
@@ -190,12 +249,19 @@ pub async fn run(load: Load, limit: Duration) -> Result<usize> {
         receivers.push(Receiver::start(own_address(), Arc::clone(&accepted)).await?);
     }
     let nodes: Vec<SocketAddr> = servers.values().map(HttpServer::local_addr).collect();
-    let applications: Vec<String> = (0..load.applications).map(|number| format!("app{number}")).collect();
+    let applications: Vec<String> = (0..load.applications)
+        .map(|number| format!("app{number}"))
+        .collect();
     for (number, application) in applications.iter().enumerate() {
         for hook in 0..load.hooks {
             let number = number * load.hooks + hook;
-            register(nodes[number % nodes.len()], application, &format!("{application}-{hook}"), receivers[number % receivers.len()].at)
-                .await?;
+            register(
+                nodes[number % nodes.len()],
+                application,
+                &format!("{application}-{hook}"),
+                receivers[number % receivers.len()].at,
+            )
+            .await?;
         }
     }
 
@@ -204,20 +270,31 @@ pub async fn run(load: Load, limit: Duration) -> Result<usize> {
     let mut changes = JoinSet::new();
     for application in applications {
         let client = client.clone();
-        changes.spawn(async move { Ok::<_, anyhow::Error>((application.clone(), change(client, application, load.changes).await?)) });
+        changes.spawn(async move {
+            Ok::<_, anyhow::Error>((
+                application.clone(),
+                change(client, application, load.changes).await?,
+            ))
+        });
     }
     fail_leaders(&mut cluster, &mut servers, load.failures).await?;
     let mut expected = BTreeMap::new();
     while let Some(changed) = changes.join_next().await {
         let (application, revisions) = changed??;
         let revisions: Arc<[u64]> = revisions.into();
-        expected.extend((0..load.hooks).map(|hook| (format!("{application}-{hook}"), Arc::clone(&revisions))));
+        expected.extend(
+            (0..load.hooks).map(|hook| (format!("{application}-{hook}"), Arc::clone(&revisions))),
+        );
     }
 
     let is_complete = || {
         let found = lock(&accepted);
         let has_last = |(hook, revisions): (&String, &Arc<[u64]>)| {
-            revisions.last().is_none_or(|last| found.get(hook).is_some_and(|found| found.iter().rev().any(|revision| revision == last)))
+            revisions.last().is_none_or(|last| {
+                found
+                    .get(hook)
+                    .is_some_and(|found| found.iter().rev().any(|revision| revision == last))
+            })
         };
         expected.iter().all(has_last)
     };
@@ -226,7 +303,11 @@ pub async fn run(load: Load, limit: Duration) -> Result<usize> {
     }
     let found = std::mem::take(&mut *lock(&accepted));
     for (hook, revisions) in &expected {
-        check(revisions, found.get(hook).map(Vec::as_slice).unwrap_or_default()).map_err(|error| anyhow::anyhow!("{hook}: {error}"))?;
+        check(
+            revisions,
+            found.get(hook).map(Vec::as_slice).unwrap_or_default(),
+        )
+        .map_err(|error| anyhow::anyhow!("{hook}: {error}"))?;
     }
     drop(servers);
     cluster.stop().await;
@@ -244,14 +325,26 @@ mod tests {
         for valid in [&[3, 5, 8][..], &[3, 3, 5, 3, 5, 8, 3], &[3, 4, 5, 8]] {
             assert_eq!(check(&expected, valid), Ok(()), "{valid:?}");
         }
-        for invalid in [&[][..], &[3, 5], &[3, 8], &[5, 3, 8], &[3, 8, 5], &[3, 8, 5, 8]] {
+        for invalid in [
+            &[][..],
+            &[3, 5],
+            &[3, 8],
+            &[5, 3, 8],
+            &[3, 8, 5],
+            &[3, 8, 5, 8],
+        ] {
             assert!(check(&expected, invalid).is_err(), "{invalid:?}");
         }
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn no_web_hook_is_lost_when_leaders_fail() -> Result<()> {
-        let load = Load { applications: 3, hooks: 5, changes: 40, failures: 2 };
+        let load = Load {
+            applications: 3,
+            hooks: 5,
+            changes: 40,
+            failures: 2,
+        };
         let deliveries = run(load, Duration::from_mins(3)).await?;
         assert_eq!(deliveries, 600);
         Ok(())

@@ -27,9 +27,20 @@ pub(crate) struct Item {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Command {
-    Add { item: String, count: u32, note: Option<String> },
-    Take { item: String, count: u32 },
-    Deliver { item: String, count: u32, revision: u64 },
+    Add {
+        item: String,
+        count: u32,
+        note: Option<String>,
+    },
+    Take {
+        item: String,
+        count: u32,
+    },
+    Deliver {
+        item: String,
+        count: u32,
+        revision: u64,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -54,7 +65,9 @@ impl<const V: u32> StateMachine for Ledger<V> {
 
     /// The rules of version 1. They stay, because a log or a backup can have commands of that time.
     fn apply(&mut self, command: Command) -> Output {
-        let (Command::Add { item, .. } | Command::Take { item, .. } | Command::Deliver { item, .. }) = &command;
+        let (Command::Add { item, .. }
+        | Command::Take { item, .. }
+        | Command::Deliver { item, .. }) = &command;
         let stock = self.items.entry(item.clone()).or_default();
         let mut change = 0;
         match command {
@@ -67,7 +80,9 @@ impl<const V: u32> StateMachine for Ledger<V> {
             Command::Take { count, .. } => change = -i64::from(count),
             // After the crash of a worker, a record can come twice.
             Command::Deliver { revision, .. } if revision <= stock.last_delivery => {}
-            Command::Deliver { count, revision, .. } => {
+            Command::Deliver {
+                count, revision, ..
+            } => {
                 change = i64::from(count);
                 stock.last_delivery = revision;
             }
@@ -89,15 +104,30 @@ impl<const V: u32> StateMachine for Ledger<V> {
 
     /// A voter of version 1 would drop the note.
     fn required_version(command: &Command) -> u32 {
-        if matches!(command, Command::Add { note: Some(_), .. }) { 2 } else { 1 }
+        if matches!(command, Command::Add { note: Some(_), .. }) {
+            2
+        } else {
+            1
+        }
     }
 
     fn query(&self, query: Query) -> Output {
         match query {
-            Query::Total => Output::Count(self.items.values().map(|item| item.count).fold(0, i64::saturating_add)),
+            Query::Total => Output::Count(
+                self.items
+                    .values()
+                    .map(|item| item.count)
+                    .fold(0, i64::saturating_add),
+            ),
             Query::List { after } => {
-                let page = self.items.range::<String, _>((Excluded(after), Unbounded)).take(PAGE);
-                Output::Items(page.map(|(name, item)| (name.clone(), item.clone())).collect())
+                let page = self
+                    .items
+                    .range::<String, _>((Excluded(after), Unbounded))
+                    .take(PAGE);
+                Output::Items(
+                    page.map(|(name, item)| (name.clone(), item.clone()))
+                        .collect(),
+                )
             }
         }
     }
@@ -107,6 +137,8 @@ impl<const V: u32> StateMachine for Ledger<V> {
     }
 
     fn restore(snapshot: &[u8]) -> Option<Self> {
-        Some(Ledger { items: serde_json::from_slice(snapshot).ok()? })
+        Some(Ledger {
+            items: serde_json::from_slice(snapshot).ok()?,
+        })
     }
 }

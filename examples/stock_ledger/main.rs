@@ -23,7 +23,10 @@ async fn main() -> ExitCode {
         ["run", name, "1"] | ["run", name, "1", _] => Box::pin(run::<1>(name, address)).await,
         ["run", name, "2"] | ["run", name, "2", _] => Box::pin(run::<2>(name, address)).await,
         [] | ["run" | "--help", ..] => Err(io::Error::other(requests::USAGE).into()),
-        _ => requests::send(&words.join(" ")).await.map(|answer| print!("{answer}")).map_err(Error::from),
+        _ => requests::send(&words.join(" "))
+            .await
+            .map(|answer| print!("{answer}"))
+            .map_err(Error::from),
     };
     if let Err(error) = result {
         eprintln!("error: {error}");
@@ -35,7 +38,10 @@ async fn main() -> ExitCode {
 /// Runs a node in the current folder, until SIGTERM or SIGINT.
 async fn run<const V: u32>(name: &str, address: Option<&str>) -> Result<(), Error> {
     tracing_subscriber::fmt().with_ansi(false).init();
-    let mut builder = Node::join(name, "data").token_file("token").state_machine(Ledger::<V>::default()).region(RegionName::new("ledger")?);
+    let mut builder = Node::join(name, "data")
+        .token_file("token")
+        .state_machine(Ledger::<V>::default())
+        .region(RegionName::new("ledger")?);
     if let Some(address) = address {
         builder = builder.listen(address.parse()?);
     }
@@ -44,8 +50,13 @@ async fn run<const V: u32>(name: &str, address: Option<&str>) -> Result<(), Erro
     let mut interrupt = signal(SignalKind::interrupt())?;
 
     // With this socket, the tool `hivemind` works on this host. A recovery needs that.
-    let settings = HttpSettings { listen: "127.0.0.1:0".parse()?, ..HttpSettings::default() };
-    let server = HttpListener::bind(settings)?.with_socket("data/hivemind.sock".as_ref())?.serve(node.handle().clone());
+    let settings = HttpSettings {
+        listen: "127.0.0.1:0".parse()?,
+        ..HttpSettings::default()
+    };
+    let server = HttpListener::bind(settings)?
+        .with_socket("data/hivemind.sock".as_ref())?
+        .serve(node.handle().clone());
 
     let ledger = node.replicated::<Ledger<V>>();
     let region = node.region("global");

@@ -11,8 +11,7 @@ use tokio::time::timeout;
 
 use crate::ledger::{Command, Ledger, Output, Query};
 
-pub(crate) const USAGE: &str =
-    "usage: stock_ledger run NAME 1|2 [ADDRESS] | add ITEM COUNT [NOTE] | take ITEM COUNT | list [AFTER] | version";
+pub(crate) const USAGE: &str = "usage: stock_ledger run NAME 1|2 [ADDRESS] | add ITEM COUNT [NOTE] | take ITEM COUNT | list [AFTER] | version";
 const SOCKET: &str = "data/ledger.sock";
 const MAX_LINE: u64 = 256;
 /// A slow client must not delay the stop for longer.
@@ -20,8 +19,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Sends a request to the ledger that runs in this folder.
 pub(crate) async fn send(line: &str) -> io::Result<String> {
-    let not_running =
-        |error| io::Error::other(format!("cannot connect to {SOCKET}: {error}; is `stock_ledger run` started in this folder?"));
+    let not_running = |error| {
+        io::Error::other(format!(
+            "cannot connect to {SOCKET}: {error}; is `stock_ledger run` started in this folder?"
+        ))
+    };
     let mut stream = UnixStream::connect(SOCKET).await.map_err(not_running)?;
     stream.write_all(format!("{line}\n").as_bytes()).await?;
     let mut answer = String::new();
@@ -29,7 +31,9 @@ pub(crate) async fn send(line: &str) -> io::Result<String> {
     match answer.split_once('\n') {
         Some(("ok", text)) => Ok(text.to_owned()),
         Some((_, error)) => Err(io::Error::other(error.to_owned())),
-        None => Err(io::Error::other("the ledger did not answer, so a command may have been applied or not")),
+        None => Err(io::Error::other(
+            "the ledger did not answer, so a command may have been applied or not",
+        )),
     }
 }
 
@@ -41,7 +45,11 @@ pub(crate) fn listen() -> io::Result<UnixListener> {
 }
 
 /// After the stop, it answers the requests that have begun.
-pub(crate) async fn serve<const V: u32>(listener: UnixListener, ledger: &Replicated<Ledger<V>>, stop: impl Future) {
+pub(crate) async fn serve<const V: u32>(
+    listener: UnixListener,
+    ledger: &Replicated<Ledger<V>>,
+    stop: impl Future,
+) {
     let mut stop = std::pin::pin!(stop);
     let mut open = JoinSet::new();
     loop {
@@ -56,9 +64,14 @@ pub(crate) async fn serve<const V: u32>(listener: UnixListener, ledger: &Replica
     open.join_all().await;
 }
 
-async fn respond<const V: u32>(mut stream: UnixStream, ledger: Replicated<Ledger<V>>) -> io::Result<()> {
+async fn respond<const V: u32>(
+    mut stream: UnixStream,
+    ledger: Replicated<Ledger<V>>,
+) -> io::Result<()> {
     let mut line = String::new();
-    BufReader::new((&mut stream).take(MAX_LINE)).read_line(&mut line).await?;
+    BufReader::new((&mut stream).take(MAX_LINE))
+        .read_line(&mut line)
+        .await?;
     let response = match answer(&line, &ledger).await {
         Ok(text) => format!("ok\n{text}"),
         Err(error) => format!("error\n{error}"),
@@ -68,16 +81,45 @@ async fn respond<const V: u32>(mut stream: UnixStream, ledger: Replicated<Ledger
 
 async fn answer<const V: u32>(line: &str, ledger: &Replicated<Ledger<V>>) -> Result<String, Error> {
     if !line.ends_with('\n') {
-        return Err(io::Error::other(format!("a request is one line of at most {MAX_LINE} bytes")).into());
+        return Err(
+            io::Error::other(format!("a request is one line of at most {MAX_LINE} bytes")).into(),
+        );
     }
     let words: Vec<&str> = line.split_whitespace().collect();
     let output = match words[..] {
-        ["add", item, count] => ledger.propose(&Command::Add { item: item.into(), count: count.parse()?, note: None }).await?,
-        ["add", item, count, ..] if V >= 2 => {
-            ledger.propose(&Command::Add { item: item.into(), count: count.parse()?, note: Some(words[3..].join(" ")) }).await?
+        ["add", item, count] => {
+            ledger
+                .propose(&Command::Add {
+                    item: item.into(),
+                    count: count.parse()?,
+                    note: None,
+                })
+                .await?
         }
-        ["take", item, count] => ledger.propose(&Command::Take { item: item.into(), count: count.parse()? }).await?,
-        ["list"] | ["list", _] => ledger.query(&Query::List { after: words[1..].concat() }).await?,
+        ["add", item, count, ..] if V >= 2 => {
+            ledger
+                .propose(&Command::Add {
+                    item: item.into(),
+                    count: count.parse()?,
+                    note: Some(words[3..].join(" ")),
+                })
+                .await?
+        }
+        ["take", item, count] => {
+            ledger
+                .propose(&Command::Take {
+                    item: item.into(),
+                    count: count.parse()?,
+                })
+                .await?
+        }
+        ["list"] | ["list", _] => {
+            ledger
+                .query(&Query::List {
+                    after: words[1..].concat(),
+                })
+                .await?
+        }
         ["version"] => return Ok(format!("{}\n", ledger.version().await?.current)),
         _ => return Err(io::Error::other(USAGE).into()),
     };

@@ -34,7 +34,9 @@ pub(crate) fn verify_checkpoint(
     cluster_state: &ClusterState,
     keys: &dyn Keys,
 ) -> Result<(), BatchError> {
-    let has_position = checkpoint.epoch == position.epoch && checkpoint.index == position.index && checkpoint.chain == position.chain;
+    let has_position = checkpoint.epoch == position.epoch
+        && checkpoint.index == position.index
+        && checkpoint.chain == position.chain;
     if !has_position || checkpoint.cluster != cluster_state.cluster() {
         return Err(BatchError::ChainMismatch);
     }
@@ -47,8 +49,14 @@ pub(crate) fn is_signed(snapshot: &ClusterSnapshot, keys: &dyn Keys) -> bool {
     verify_checkpoint(&snapshot.checkpoint, &state.position(), state, keys).is_ok()
 }
 
-fn verify_signature(checkpoint: &Checkpoint, cluster_state: &ClusterState, keys: &dyn Keys) -> Result<(), BatchError> {
-    let voter = cluster_state.member(checkpoint.voter).filter(|_| cluster_state.is_voter(checkpoint.voter));
+fn verify_signature(
+    checkpoint: &Checkpoint,
+    cluster_state: &ClusterState,
+    keys: &dyn Keys,
+) -> Result<(), BatchError> {
+    let voter = cluster_state
+        .member(checkpoint.voter)
+        .filter(|_| cluster_state.is_voter(checkpoint.voter));
     let key = voter.ok_or(BatchError::UnknownSigner)?.key;
     match keys.verify(&key, &checkpoint.signed_digest(), &checkpoint.signature) {
         true => Ok(()),
@@ -57,11 +65,17 @@ fn verify_signature(checkpoint: &Checkpoint, cluster_state: &ClusterState, keys:
 }
 
 /// The chain hash after each of `events`, which follow `known`.
-pub(crate) fn chain_hashes(known: &Position, events: &[LogEvent]) -> Result<Vec<Digest256>, BatchError> {
+pub(crate) fn chain_hashes(
+    known: &Position,
+    events: &[LogEvent],
+) -> Result<Vec<Digest256>, BatchError> {
     let (mut index, mut chain) = (known.index, known.chain);
     let next = |logged: &LogEvent| {
         if logged.index != index.next() {
-            return Err(BatchError::Gap { known: index, found: logged.index });
+            return Err(BatchError::Gap {
+                known: index,
+                found: logged.index,
+            });
         }
         (index, chain) = (logged.index, logged.chain_after(&chain));
         Ok(chain)
@@ -82,15 +96,28 @@ pub(crate) fn latest_valid_checkpoint<'a>(
     keys: &dyn Keys,
 ) -> Result<&'a Checkpoint, BatchError> {
     let (epoch, known) = (cluster_state.epoch(), cluster_state.position().index);
-    if checkpoints.last().is_none_or(|checkpoint| checkpoint.index != last) {
+    if checkpoints
+        .last()
+        .is_none_or(|checkpoint| checkpoint.index != last)
+    {
         return Err(BatchError::MissingCheckpoint);
     }
-    let is_by_voter = |one: &&Checkpoint| one.index > known && one.index <= last && cluster_state.is_voter(one.voter);
-    let latest = checkpoints.iter().rev().find(is_by_voter).ok_or(BatchError::UnknownSigner)?;
+    let is_by_voter = |one: &&Checkpoint| {
+        one.index > known && one.index <= last && cluster_state.is_voter(one.voter)
+    };
+    let latest = checkpoints
+        .iter()
+        .rev()
+        .find(is_by_voter)
+        .ok_or(BatchError::UnknownSigner)?;
     let events_after = (last.0 - latest.index.0) as usize;
-    let has_chain = chain_hashes.len().checked_sub(events_after + 1).map(|at| chain_hashes[at]) == Some(latest.chain);
-    let is_of_cluster =
-        (latest.cluster, latest.epoch.generation, latest.epoch.tag) == (cluster_state.cluster(), epoch.generation, epoch.tag);
+    let has_chain = chain_hashes
+        .len()
+        .checked_sub(events_after + 1)
+        .map(|at| chain_hashes[at])
+        == Some(latest.chain);
+    let is_of_cluster = (latest.cluster, latest.epoch.generation, latest.epoch.tag)
+        == (cluster_state.cluster(), epoch.generation, epoch.tag);
     if !has_chain || !is_of_cluster {
         return Err(BatchError::ChainMismatch);
     }

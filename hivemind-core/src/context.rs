@@ -145,7 +145,11 @@ impl Context<'_> {
 
     /// Sends a message to any recipient.
     pub(crate) fn transmit_to(&mut self, to: Recipient, channel: Channel, message: NodeMessage) {
-        let transmit = Transmit { to, channel, message };
+        let transmit = Transmit {
+            to,
+            channel,
+            message,
+        };
         match &mut self.timers.transmits {
             Transmits::Queued(queue) => queue.push_back(transmit),
             Transmits::InOutbox => self.out.push(transmit),

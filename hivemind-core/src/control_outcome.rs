@@ -130,6 +130,13 @@ impl ControlRefusal {
     /// Whether the refusal describes a temporary condition of the leader. The leader then did not look into the log,
     /// which may contain an earlier copy of the proposal.
     pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Degraded | Self::Busy | Self::StillVoter { .. } | Self::NotAVoter | Self::Full { .. })
+        matches!(
+            self,
+            Self::Degraded
+                | Self::Busy
+                | Self::StillVoter { .. }
+                | Self::NotAVoter
+                | Self::Full { .. }
+        )
     }
 }

@@ -1,6 +1,8 @@
 //! Fixtures for unit tests: a context with fake keys, and the `ClusterState` of small clusters.
 
-pub(crate) use hivemind_types::testing::fixture::{FakeKeys, apply, bootstrap, cluster, id, join, joined, kind, member, voter};
+pub(crate) use hivemind_types::testing::fixture::{
+    FakeKeys, apply, bootstrap, cluster, id, join, joined, kind, member, voter,
+};
 
 use crate::context::{Context, Outbox, OutgoingMessage};
 use crate::ids::{BootNonce, NodeId};
@@ -24,7 +26,10 @@ pub(crate) struct TestContext {
 impl TestContext {
     pub(crate) fn new(counter: u64) -> Self {
         TestContext {
-            now: Now { time: Time::from_origin(std::time::Duration::from_secs(1)), ..Now::default() },
+            now: Now {
+                time: Time::from_origin(std::time::Duration::from_secs(1)),
+                ..Now::default()
+            },
             node: id(counter),
             boot: BootNonce::new(1, 0),
             keys: FakeKeys::of(counter),

@@ -36,7 +36,11 @@ pub(crate) const BULK_BYTES: usize = 32 << 10;
 impl Channel {
     /// The stream for content of this size.
     pub(crate) fn for_size(bytes: usize) -> Channel {
-        if bytes > BULK_BYTES { Channel::Bulk } else { Channel::Ordered }
+        if bytes > BULK_BYTES {
+            Channel::Bulk
+        } else {
+            Channel::Ordered
+        }
     }
 }
 
@@ -96,17 +100,26 @@ pub(crate) fn encode(header: &Header, message: &impl Serialize) -> Bytes {
 ///
 /// # Errors
 /// [`WireError`] if the frame is invalid. The sender is at fault.
-pub(crate) fn decode<M: DeserializeOwned>(bytes: &[u8], channel: Channel) -> Result<(Header, M), WireError> {
+pub(crate) fn decode<M: DeserializeOwned>(
+    bytes: &[u8],
+    channel: Channel,
+) -> Result<(Header, M), WireError> {
     let limit = match channel {
         Channel::Datagram => DATAGRAM_LIMIT,
         Channel::Ordered | Channel::Bulk => STREAM_LIMIT,
     };
     if bytes.len() > limit {
-        return Err(WireError::TooLarge { length: bytes.len(), limit });
+        return Err(WireError::TooLarge {
+            length: bytes.len(),
+            limit,
+        });
     }
     let (&version, body) = bytes.split_first().ok_or(WireError::Empty)?;
     if version != VERSION {
-        return Err(WireError::Version { found: version, supported: VERSION });
+        return Err(WireError::Version {
+            found: version,
+            supported: VERSION,
+        });
     }
     let (header, read) = codec::decode_prefix::<Header, STREAM_LIMIT>(body)?;
     let message = codec::decode::<M, STREAM_LIMIT>(&body[read..])?;

@@ -48,7 +48,10 @@ pub mod timers;
 
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
-pub use hivemind_types::{cluster_state, duration_text, error, injected_bug, keys, printable, rng, size_text, text_file, time};
+pub use hivemind_types::{
+    cluster_state, duration_text, error, injected_bug, keys, printable, rng, size_text, text_file,
+    time,
+};
 #[doc(inline)]
 pub use hivemind_types::{ids, problem, role, settings, view, wire};
 
@@ -56,7 +59,8 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 #[doc(hidden)]
 pub mod internal {
     pub use hivemind_types::internal::{
-        Diagnosis, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport, problem_tolerance,
+        Diagnosis, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM,
+        Symptom, SymptomReport, problem_tolerance,
     };
 
     pub use crate::copies::fixed_copies::region_of_fixed_group;
@@ -70,19 +74,31 @@ pub mod internal {
     pub use crate::links::may_overtake;
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::problem_exchange::last_problem_list;
-    pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic, stopped_state_machine};
+    pub use crate::machine::health::replica_panics::{
+        assert_no_replica_panicked, entry_panic, stopped_state_machine,
+    };
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::overdue_leaders::overdue_leaders;
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
-    pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup, unconfirmed_backup};
+    pub use crate::machine::recovery::backup::{
+        SavedStateMachine, held_backup, unconfirmed_backup,
+    };
     pub use crate::machine::recovery::backup_outline::backup_outline;
-    pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
-    pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
+    pub use crate::machine::recovery::offline_backup::{
+        OfflineBackup, OfflineChoice, OfflineError, SavedGroup,
+    };
+    pub use crate::machine::routing::comparisons::{
+        comparison, continues_outvoted_copy, requested_verifications,
+    };
     pub use crate::machine::routing::ships::set_used_parts;
     pub use crate::node_message::backup::{BackupMessage, BackupStep, BackupTransfer};
-    pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};
+    pub use crate::node_message::comparison::{
+        ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus,
+    };
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
-    pub use crate::raft::log_loss::{EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above};
+    pub use crate::raft::log_loss::{
+        EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above,
+    };
     pub use crate::raft::replay::EntryFault;
 }

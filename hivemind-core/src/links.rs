@@ -26,8 +26,17 @@ pub(crate) const LARGE_BODY: usize = 8 << 10;
 pub(crate) const SHIP_RESPONSE: usize = Piece::DEFAULT_BYTES as usize;
 
 /// The maximum size of a response of `own` to `peer`, which asks again for the rest.
-pub(crate) fn response_limit(usual: usize, own: NodeId, peer: NodeId, state: &ClusterState) -> usize {
-    if state.is_aboard(own) == state.is_aboard(peer) { usual } else { usual.min(SHIP_RESPONSE) }
+pub(crate) fn response_limit(
+    usual: usize,
+    own: NodeId,
+    peer: NodeId,
+    state: &ClusterState,
+) -> usize {
+    if state.is_aboard(own) == state.is_aboard(peer) {
+        usual
+    } else {
+        usual.min(SHIP_RESPONSE)
+    }
 }
 
 /// Whether a piece of `later` bytes can arrive before an earlier one, because only that takes the channel for large frames.
@@ -44,15 +53,26 @@ pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
 /// The voters in the order in which a host of a ship tries them. Each ship has its own, which spreads the ships. Subscribers come first,
 /// because the same connection then carries configs.
 pub(crate) fn voters_for_ship(state: &ClusterState, own: NodeId) -> Vec<NodeId> {
-    let ship = state.neighborhood_of(own).map_or(0, |(id, _)| u64::from(id.0));
+    let ship = state
+        .neighborhood_of(own)
+        .map_or(0, |(id, _)| u64::from(id.0));
     let mut voters = rank(ship, state.voters());
-    voters.sort_by_key(|voter| (state.has_failed(*voter), !state.member(*voter).is_some_and(|member| member.is_subscriber())));
+    voters.sort_by_key(|voter| {
+        (
+            state.has_failed(*voter),
+            !state
+                .member(*voter)
+                .is_some_and(|member| member.is_subscriber()),
+        )
+    });
     voters
 }
 
 /// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the time for which each host may pause.
 pub(crate) fn neighborhood_patience(settings: &Settings) -> Duration {
-    settings.membership.keepalive_interval * 3 + review_interval(settings) + Timing::of(settings).down_after
+    settings.membership.keepalive_interval * 3
+        + review_interval(settings)
+        + Timing::of(settings).down_after
 }
 
 /// The time between two searches of the leader for sites that are cut off.
@@ -83,7 +103,8 @@ impl Link {
 
     /// Whether a transfer is running. That needs acknowledgements, so packets pass in both directions.
     pub(crate) fn is_busy(self, now: Time) -> bool {
-        self.progress_at.is_some_and(|at| now.since(at) < PROGRESS_LIFETIME + self.round_trip * 2)
+        self.progress_at
+            .is_some_and(|at| now.since(at) < PROGRESS_LIFETIME + self.round_trip * 2)
     }
 }
 
@@ -109,7 +130,10 @@ impl Links {
     }
 
     pub(crate) fn get(&self, node: NodeId) -> Link {
-        self.keys.get(&node).map(|key| self.of_key(key)).unwrap_or_default()
+        self.keys
+            .get(&node)
+            .map(|key| self.of_key(key))
+            .unwrap_or_default()
     }
 
     /// Whether the links to all members have always been fast and idle.
@@ -123,20 +147,52 @@ impl Links {
 
     /// The link for a request that any peer may answer: the shortest round trip, and the latest progress.
     pub(crate) fn to_any(&self) -> Link {
-        let round_trip = self.links.values().map(|link| link.round_trip).min().unwrap_or_default();
-        let progress_at = self.links.values().filter_map(|link| link.progress_at).max();
-        Link { round_trip, progress_at }
+        let round_trip = self
+            .links
+            .values()
+            .map(|link| link.round_trip)
+            .min()
+            .unwrap_or_default();
+        let progress_at = self
+            .links
+            .values()
+            .filter_map(|link| link.progress_at)
+            .max();
+        Link {
+            round_trip,
+            progress_at,
+        }
     }
 
     /// See [`MachineInput::Link`](crate::machine::MachineInput::Link).
-    pub(crate) fn report(&mut self, key: PublicKey, round_trip: Duration, has_progress: bool, now: Time) {
-        let progress_at = if has_progress { Some(now) } else { self.of_key(&key).progress_at };
+    pub(crate) fn report(
+        &mut self,
+        key: PublicKey,
+        round_trip: Duration,
+        has_progress: bool,
+        now: Time,
+    ) {
+        let progress_at = if has_progress {
+            Some(now)
+        } else {
+            self.of_key(&key).progress_at
+        };
         if self.links.len() >= MAX_LINKS && !self.links.contains_key(&key) {
             // The fastest link loses least by the default.
-            let fastest = self.links.iter().min_by_key(|(_, link)| link.round_trip).map(|(key, _)| *key);
+            let fastest = self
+                .links
+                .iter()
+                .min_by_key(|(_, link)| link.round_trip)
+                .map(|(key, _)| *key);
             self.links.remove(&fastest.expect("the map is full"));
         }
-        self.links.insert(key, Link { round_trip, progress_at });
+        self.links.insert(
+            key,
+            Link {
+                round_trip,
+                progress_at,
+            },
+        );
     }
 
     /// The member `node` has this key.

@@ -13,7 +13,9 @@ pub use crate::released::message::{ControlMessage, Message};
 use crate::wire::access::PresentedSecret;
 use crate::wire::command::{Proposal, Refusal};
 use crate::wire::event::{Checkpoint, LogEvent};
-use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection};
+use crate::wire::host_config::{
+    CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection,
+};
 use crate::wire::member_info::{MemberInfo, PeerHint, SignedJoin};
 use crate::wire::recovery::SignedRecovery;
 use crate::wire::run::{RunId, SignedRun};
@@ -304,17 +306,44 @@ pub enum GroupMessage<C, O> {
 
 impl<C, O> GroupMessage<C, O> {
     /// Converts the command or the outcome.
-    pub(crate) fn map<D, P>(self, convert: impl FnOnce(C) -> D, convert_outcome: impl FnOnce(O) -> P) -> GroupMessage<D, P> {
+    pub(crate) fn map<D, P>(
+        self,
+        convert: impl FnOnce(C) -> D,
+        convert_outcome: impl FnOnce(O) -> P,
+    ) -> GroupMessage<D, P> {
         match self {
-            Self::Forward(Proposal { id, time, command }) => GroupMessage::Forward(Proposal { id, time, command: convert(command) }),
+            Self::Forward(Proposal { id, time, command }) => GroupMessage::Forward(Proposal {
+                id,
+                time,
+                command: convert(command),
+            }),
             Self::Raft(content) => GroupMessage::Raft(content),
-            Self::Outcome { id, outcome } => GroupMessage::Outcome { id, outcome: convert_outcome(outcome) },
+            Self::Outcome { id, outcome } => GroupMessage::Outcome {
+                id,
+                outcome: convert_outcome(outcome),
+            },
             Self::ReadIndex { id } => GroupMessage::ReadIndex { id },
-            Self::ReadIndexResponse { id, index, raft_index } => GroupMessage::ReadIndexResponse { id, index, raft_index },
+            Self::ReadIndexResponse {
+                id,
+                index,
+                raft_index,
+            } => GroupMessage::ReadIndexResponse {
+                id,
+                index,
+                raft_index,
+            },
             Self::SnapshotChunk(content) => GroupMessage::SnapshotChunk(content),
             Self::SnapshotChunkRequest(content) => GroupMessage::SnapshotChunkRequest(content),
             Self::NotInGroup { raft_index } => GroupMessage::NotInGroup { raft_index },
-            Self::Query { id, query, is_linearizable } => GroupMessage::Query { id, query, is_linearizable },
+            Self::Query {
+                id,
+                query,
+                is_linearizable,
+            } => GroupMessage::Query {
+                id,
+                query,
+                is_linearizable,
+            },
             Self::Answer { id, answer } => GroupMessage::Answer { id, answer },
         }
     }
@@ -333,7 +362,10 @@ pub struct GroupRequest {
 impl<T: Into<Bytes>> From<T> for GroupRequest {
     /// A request with the rights of the node.
     fn from(body: T) -> Self {
-        GroupRequest { body: body.into(), credential: None }
+        GroupRequest {
+            body: body.into(),
+            credential: None,
+        }
     }
 }
 

@@ -64,28 +64,47 @@ impl OwnMembership<'_> {
     /// The addresses that the cluster may know. A host of a ship tells them only once it is a member on a ship. Until then, other nodes,
     /// and all of an older version, would take them for addresses that they can reach.
     pub(crate) fn declared_addresses(&self, ctx: &Context<'_>) -> &[SocketAddr] {
-        let is_aboard = ctx.settings.location().is_some_and(|location| location.is_behind_nat);
-        let is_known = self.cluster_state.is_some_and(|state| state.has_feature(SITES) && state.is_aboard(ctx.node));
-        if is_aboard && !is_known { &[] } else { &self.profile.addresses }
+        let is_aboard = ctx
+            .settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat);
+        let is_known = self
+            .cluster_state
+            .is_some_and(|state| state.has_feature(SITES) && state.is_aboard(ctx.node));
+        if is_aboard && !is_known {
+            &[]
+        } else {
+            &self.profile.addresses
+        }
     }
 
     /// Whether a cluster state belongs to the generation that this node follows.
     pub(crate) fn follows(&self, state: &ClusterState) -> bool {
-        self.epoch.is_none_or(|epoch| epoch.history() == state.epoch().history())
+        self.epoch
+            .is_none_or(|epoch| epoch.history() == state.epoch().history())
     }
 
     /// Whether another node with this key is a voter, as far as this node knows. Its id may have changed since. The voters of a former
     /// generation do not count.
     pub(crate) fn is_known_voter(&self, key: &PublicKey, ctx: &Context<'_>) -> bool {
         let state = self.cluster_state.filter(|state| self.follows(state));
-        let is_voter = state.is_some_and(|state| state.member_by_key(key).is_some_and(|member| state.is_voter(member.node)));
+        let is_voter = state.is_some_and(|state| {
+            state
+                .member_by_key(key)
+                .is_some_and(|member| state.is_voter(member.node))
+        });
         is_voter && *key != ctx.keys.public()
     }
 }
 
 /// The features of a node, and its location if the cluster knows sites.
 pub(crate) fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSet<FeatureName> {
-    settings.features.iter().filter(|feature| has_sites || !feature.declares_location()).cloned().collect()
+    settings
+        .features
+        .iter()
+        .filter(|feature| has_sites || !feature.declares_location())
+        .cloned()
+        .collect()
 }
 
 /// Whether another node has left or failed, restarts, or does not answer this node.
@@ -95,5 +114,7 @@ pub(crate) fn is_down(node: NodeId, state: &ClusterState, unreachable: &OrdSet<N
 
 /// Whether a host of a ship has followed a recovery, but still has only the state from before. It never voted, so it can go back to that.
 pub(crate) fn can_postpone_recovery(identity: &Identity, state: &ClusterState) -> bool {
-    identity.recovered_by.is_some() && state.epoch().generation < identity.epoch.generation && state.is_aboard(identity.node)
+    identity.recovered_by.is_some()
+        && state.epoch().generation < identity.epoch.generation
+        && state.is_aboard(identity.node)
 }

@@ -7,10 +7,12 @@ use hivemind_records::RegionState;
 pub(crate) use hivemind_records::SNAPSHOT_VERSION;
 use hivemind_records::store::{FileBacked, ReadError};
 pub use hivemind_records::{
-    Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS, FailedRecord, GLOBAL, HeldLease,
-    MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError,
-    RegionQuery, RegionResult, RegionTopic, Revision, Run, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunSummary, RunTable,
-    Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject, SubjectError, SubjectFilter, TableCopy, Target,
+    Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS,
+    FailedRecord, GLOBAL, HeldLease, MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM,
+    ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery,
+    RegionResult, RegionTopic, Revision, Run, RunAnswer, RunChanges, RunCommand, RunError,
+    RunQuery, RunSummary, RunTable, Settlement, StreamConfig, StreamName, StreamNameError,
+    StreamStatus, Subject, SubjectError, SubjectFilter, TableCopy, Target,
 };
 use hivemind_types::internal::Symptom;
 
@@ -43,7 +45,11 @@ impl Region {
 
     /// The group of a region that an operator created.
     pub(crate) fn created(group: GroupId, region: &RegionInfo) -> InstalledGroup {
-        let skipped = if region.follows_deletion { RegionState::first_revision(group) } else { Revision(0) };
+        let skipped = if region.follows_deletion {
+            RegionState::first_revision(group)
+        } else {
+            Revision(0)
+        };
         InstalledGroup::new(group, Region(RegionState::after(skipped))).named(region.name.as_str())
     }
 
@@ -109,11 +115,21 @@ impl ReplicatedData for Region {
         self.0.complete_result(result)
     }
 
-    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check(
+        &self,
+        command: &[u8],
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         self.0.check(command, max_bytes, access)
     }
 
-    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check_shared(
+        &self,
+        command: &Bytes,
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         self.0.check_shared(command, max_bytes, access)
     }
 
@@ -121,7 +137,11 @@ impl ReplicatedData for Region {
         self.0.due_command(time)
     }
 
-    fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+    fn upkeep_command(
+        &self,
+        max_bytes: u64,
+        has_feature: &dyn Fn(&str) -> bool,
+    ) -> Option<Vec<u8>> {
         self.0.upkeep_command(max_bytes, has_feature)
     }
 
@@ -133,7 +153,12 @@ impl ReplicatedData for Region {
         RegionState::begin_term_command()
     }
 
-    fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
+    fn answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Option<Vec<u8>> {
         self.0.answer(query, may_wait, access)
     }
 
@@ -145,7 +170,12 @@ impl ReplicatedData for Region {
         self.0.try_apply(command, time)
     }
 
-    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+    fn try_apply_all(
+        &mut self,
+        commands: &[Bytes],
+        time: Timestamp,
+        on_result: &mut dyn FnMut(&[u8]),
+    ) -> Result<(), ReadError> {
         self.0.try_apply_all(commands, time, on_result)
     }
 
@@ -153,11 +183,20 @@ impl ReplicatedData for Region {
         self.0.try_complete_result(result)
     }
 
-    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         self.0.try_answer(query, may_wait, access)
     }
 
-    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer_later(
+        &self,
+        query: &[u8],
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         self.0.try_answer_later(query, access)
     }
 
@@ -213,7 +252,12 @@ impl ReplicatedData for Region {
         self.0.continue_above(revision);
     }
 
-    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+    fn encode_part(
+        &self,
+        progress: &mut Self::EncodeProgress,
+        budget: usize,
+        bytes: &mut Vec<u8>,
+    ) -> bool {
         self.0.encode_part(progress, budget, bytes)
     }
 

@@ -8,7 +8,10 @@ use crate::rng::split_mix;
 
 /// Sorts `nodes` by their responsibility for `subject`, the most responsible first.
 pub(crate) fn rank(subject: u64, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
-    let mut ranked: Vec<(u64, NodeId)> = nodes.into_iter().map(|node| (weight(subject, node), node)).collect();
+    let mut ranked: Vec<(u64, NodeId)> = nodes
+        .into_iter()
+        .map(|node| (weight(subject, node), node))
+        .collect();
     ranked.sort_unstable_by(|a, b| b.cmp(a));
     ranked.into_iter().map(|(_, node)| node).collect()
 }

@@ -5,7 +5,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use hivemind_records::store::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError, Sizes};
+pub use hivemind_records::store::{
+    DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError,
+    Sizes,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::ClusterState;
@@ -131,11 +134,21 @@ impl Lane {
     /// The lane of a batch.
     pub fn of(writes: &[Write]) -> Lane {
         let lane = |write: &Write| match write {
-            Write::Raft { group: GroupId::CONTROL, .. } | Write::OwnConfig(_) | Write::Cache(_) | Write::ClearCache => Lane::Control,
+            Write::Raft {
+                group: GroupId::CONTROL,
+                ..
+            }
+            | Write::OwnConfig(_)
+            | Write::Cache(_)
+            | Write::ClearCache => Lane::Control,
             _ if write.is_of_group() => Lane::Groups,
             _ => Lane::Both,
         };
-        writes.iter().map(lane).reduce(|one, other| if one == other { one } else { Lane::Both }).unwrap_or(Lane::Both)
+        writes
+            .iter()
+            .map(lane)
+            .reduce(|one, other| if one == other { one } else { Lane::Both })
+            .unwrap_or(Lane::Both)
     }
 }
 
@@ -179,8 +192,13 @@ impl RecoveredRaftLog {
     /// between two of them, the log is valid.
     pub(crate) fn writes(&self, group: GroupId) -> Vec<Write> {
         let snapshot = self.snapshot.clone().map(RaftWrite::Snapshot);
-        let hard_state = RaftWrite::Append { hard_state: self.hard_state.clone(), entries: self.entries.clone() };
-        let compaction = self.snapshot.as_ref().map(|snapshot| RaftWrite::Compact { below: snapshot.index + 1 });
+        let hard_state = RaftWrite::Append {
+            hard_state: self.hard_state.clone(),
+            entries: self.entries.clone(),
+        };
+        let compaction = self.snapshot.as_ref().map(|snapshot| RaftWrite::Compact {
+            below: snapshot.index + 1,
+        });
         let writes = snapshot.into_iter().chain([hard_state]).chain(compaction);
         writes.map(|write| Write::Raft { group, write }).collect()
     }
@@ -188,21 +206,36 @@ impl RecoveredRaftLog {
     /// Applies a write, as a disk in memory does.
     pub fn apply(&mut self, write: RaftWrite) {
         match write {
-            RaftWrite::Append { hard_state, entries } => {
+            RaftWrite::Append {
+                hard_state,
+                entries,
+            } => {
                 if hard_state.is_some() {
                     self.hard_state = hard_state;
                 }
-                let Some(first) = entries.first().map(|entry| entry.index) else { return };
-                self.entries.truncate(self.entries.partition_point(|entry| entry.index < first));
+                let Some(first) = entries.first().map(|entry| entry.index) else {
+                    return;
+                };
+                self.entries
+                    .truncate(self.entries.partition_point(|entry| entry.index < first));
                 // A snapshot from the leader may be ahead of the whole log. The remaining entries must be consecutive.
-                if self.entries.last().is_some_and(|last| last.index + 1 != first) {
+                if self
+                    .entries
+                    .last()
+                    .is_some_and(|last| last.index + 1 != first)
+                {
                     self.entries.clear();
                 }
                 self.entries.extend(entries);
             }
             RaftWrite::Snapshot(snapshot) => self.snapshot = Some(snapshot),
             RaftWrite::Compact { below } => self.entries.retain(|entry| entry.index >= below),
-            RaftWrite::Clear { hard_state } => *self = RecoveredRaftLog { hard_state, ..RecoveredRaftLog::default() },
+            RaftWrite::Clear { hard_state } => {
+                *self = RecoveredRaftLog {
+                    hard_state,
+                    ..RecoveredRaftLog::default()
+                }
+            }
         }
     }
 }
@@ -236,7 +269,12 @@ pub(crate) fn operator_change_key(index: u64) -> Bytes {
 pub fn stored_format(state: &ClusterState) -> u32 {
     let format_of = |name: &FeatureName| match name.as_str() {
         feature::V0_1_3 => 4,
-        feature::RECORDS_3 | feature::CREDENTIALS_2 | feature::SERVICES_2 | feature::HOSTS_2 | feature::SITES | feature::TIMING => 3,
+        feature::RECORDS_3
+        | feature::CREDENTIALS_2
+        | feature::SERVICES_2
+        | feature::HOSTS_2
+        | feature::SITES
+        | feature::TIMING => 3,
         _ => 2,
     };
     state.features().iter().map(format_of).max().unwrap_or(1)

@@ -125,31 +125,50 @@ impl<S: Subsystem> TestNetwork<S> {
 
     /// Starts or restarts a node.
     pub(crate) fn start_node(&mut self, id: NodeId, subsystem: S) {
-        let former = self.nodes.get(&id).map(|former| (former.context.boot.count(), former.next_timer));
+        let former = self
+            .nodes
+            .get(&id)
+            .map(|former| (former.context.boot.count(), former.next_timer));
         let (starts, next_timer) = former.unwrap_or_default();
         let mut context = TestContext::new(id.counter());
         context.rng = self.rng.fork();
         context.boot = BootNonce::new(starts + 1, self.rng.next() as u32);
-        let node = Node { subsystem, context, is_running: true, paused_until: Time::ZERO, next_timer, last_write: Time::ZERO };
+        let node = Node {
+            subsystem,
+            context,
+            is_running: true,
+            paused_until: Time::ZERO,
+            next_timer,
+            last_write: Time::ZERO,
+        };
         self.nodes.insert(id, node);
         self.update_next_timer(id);
     }
 
     /// Stops a node. The test can still read its state.
     pub(crate) fn stop_node(&mut self, id: NodeId) {
-        self.nodes.get_mut(&id).expect("the node has started").is_running = false;
+        self.nodes
+            .get_mut(&id)
+            .expect("the node has started")
+            .is_running = false;
         self.update_next_timer(id);
     }
 
     /// For `time`, the node reads nothing and handles no timers.
     pub(crate) fn pause(&mut self, id: NodeId, time: Duration) {
-        self.nodes.get_mut(&id).expect("the node has started").paused_until = self.now + time;
+        self.nodes
+            .get_mut(&id)
+            .expect("the node has started")
+            .paused_until = self.now + time;
         self.update_next_timer(id);
     }
 
     /// Cuts all links between two groups of nodes.
     pub(crate) fn partition(&mut self, one: &[NodeId], other: &[NodeId]) {
-        self.cut.extend(one.iter().flat_map(|&a| other.iter().flat_map(move |&b| [(a, b), (b, a)])));
+        self.cut.extend(
+            one.iter()
+                .flat_map(|&a| other.iter().flat_map(move |&b| [(a, b), (b, a)])),
+        );
     }
 
     pub(crate) fn node(&self, id: NodeId) -> &S {
@@ -157,7 +176,11 @@ impl<S: Subsystem> TestNetwork<S> {
     }
 
     pub(crate) fn node_mut(&mut self, id: NodeId) -> &mut S {
-        &mut self.nodes.get_mut(&id).expect("the node has started").subsystem
+        &mut self
+            .nodes
+            .get_mut(&id)
+            .expect("the node has started")
+            .subsystem
     }
 
     /// All nodes, including those that do not run.
@@ -167,7 +190,11 @@ impl<S: Subsystem> TestNetwork<S> {
 
     /// The ids of the running nodes.
     pub(crate) fn ids(&self) -> Vec<NodeId> {
-        self.nodes.iter().filter(|(_, node)| node.is_running).map(|(id, _)| *id).collect()
+        self.nodes
+            .iter()
+            .filter(|(_, node)| node.is_running)
+            .map(|(id, _)| *id)
+            .collect()
     }
 
     /// All reports of a node since its start.
@@ -182,15 +209,31 @@ impl<S: Subsystem> TestNetwork<S> {
     /// The messages in the log, with sender and recipient.
     pub(crate) fn sent(&self) -> impl Iterator<Item = (NodeId, NodeId, &Message)> {
         let log = self.log.as_ref().expect("the test started a log").iter();
-        log.filter_map(|(_, from, action)| if let Action::Send(to, message) = action { Some((*from, *to, message)) } else { None })
+        log.filter_map(|(_, from, action)| {
+            if let Action::Send(to, message) = action {
+                Some((*from, *to, message))
+            } else {
+                None
+            }
+        })
     }
 
     /// Calls a node, and handles the outputs and messages that follow.
-    pub(crate) fn with<T>(&mut self, id: NodeId, call: impl FnOnce(&mut S, &mut Context<'_>) -> T) -> T {
+    pub(crate) fn with<T>(
+        &mut self,
+        id: NodeId,
+        call: impl FnOnce(&mut S, &mut Context<'_>) -> T,
+    ) -> T {
         let node = self.nodes.get_mut(&id).expect("the node has started");
         let wall = Timestamp(self.wall_clock.0 + self.now.since_origin().as_millis() as u64);
-        node.context.now = Now { time: self.now, wall };
-        let mut ctx = Context { settings: &self.settings, ..node.context.ctx() };
+        node.context.now = Now {
+            time: self.now,
+            wall,
+        };
+        let mut ctx = Context {
+            settings: &self.settings,
+            ..node.context.ctx()
+        };
         let result = call(&mut node.subsystem, &mut ctx);
         let mut writes = Vec::new();
         while let Some(output) = node.subsystem.poll_output() {
@@ -202,7 +245,11 @@ impl<S: Subsystem> TestNetwork<S> {
         let (boot, sent) = (node.context.boot, node.context.sent());
         for number in writes {
             let time = self.now + self.random_duration(self.disk_latency);
-            let last = &mut self.nodes.get_mut(&id).expect("the node has started").last_write;
+            let last = &mut self
+                .nodes
+                .get_mut(&id)
+                .expect("the node has started")
+                .last_write;
             *last = time.max(*last);
             let time = *last;
             self.schedule(time, id, Arrival::Persisted { boot, number });
@@ -212,8 +259,18 @@ impl<S: Subsystem> TestNetwork<S> {
         result
     }
 
-    fn send(&mut self, from: NodeId, OutgoingMessage { to, channel, message }: OutgoingMessage) {
-        let Recipient::Node(to) = to else { panic!("subsystems only send to members") };
+    fn send(
+        &mut self,
+        from: NodeId,
+        OutgoingMessage {
+            to,
+            channel,
+            message,
+        }: OutgoingMessage,
+    ) {
+        let Recipient::Node(to) = to else {
+            panic!("subsystems only send to members")
+        };
         assert_ne!(from, to, "a node does not send to itself");
         let node = self.nodes.get_mut(&from).expect("the node has started");
         let position = self.cluster_state.position();
@@ -224,15 +281,24 @@ impl<S: Subsystem> TestNetwork<S> {
             boot: node.context.boot,
             index: position.index,
             chain: Header::chain_prefix(&position),
-            leader_heartbeat: LeaderHeartbeat { term: 7, count: 100_000 },
+            leader_heartbeat: LeaderHeartbeat {
+                term: 7,
+                count: 100_000,
+            },
             clock: 1_800_000_000,
         };
         let mut frame = Frame { header, message };
-        if !node.subsystem.filter_outgoing(to, &mut frame, &mut self.rng) {
+        if !node
+            .subsystem
+            .filter_outgoing(to, &mut frame, &mut self.rng)
+        {
             return;
         }
         let bytes = frame.encode().len();
-        assert!(channel != Channel::Datagram || bytes <= DATAGRAM_LIMIT, "a datagram of {bytes} bytes");
+        assert!(
+            channel != Channel::Datagram || bytes <= DATAGRAM_LIMIT,
+            "a datagram of {bytes} bytes"
+        );
         self.frames += 1;
         *self.sent_bytes.entry(from).or_default() += bytes + PACKET_HEADER_BYTES;
         if let Some(log) = &mut self.log {
@@ -254,13 +320,19 @@ impl<S: Subsystem> TestNetwork<S> {
     }
 
     fn schedule(&mut self, time: Time, id: NodeId, arrival: Arrival) {
-        self.arrivals.insert((time, self.arrival_count), (id, arrival));
+        self.arrivals
+            .insert((time, self.arrival_count), (id, arrival));
         self.arrival_count += 1;
     }
 
     fn update_next_timer(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).expect("the node has started");
-        let next = node.context.timers.next_due().filter(|_| node.is_running).map(|due| due.max(node.paused_until));
+        let next = node
+            .context
+            .timers
+            .next_due()
+            .filter(|_| node.is_running)
+            .map(|due| due.max(node.paused_until));
         if let Some(former) = std::mem::replace(&mut node.next_timer, next) {
             self.timers.remove(&(former, id));
         }
@@ -296,7 +368,11 @@ impl<S: Subsystem> TestNetwork<S> {
             (_, Some((due, id))) if due <= end => {
                 self.now = self.now.max(due);
                 let node = self.nodes.get_mut(&id).expect("the node has started");
-                let timer = node.context.timers.take_due(self.now).expect("a timer is due");
+                let timer = node
+                    .context
+                    .timers
+                    .take_due(self.now)
+                    .expect("a timer is due");
                 self.with(id, |subsystem, ctx| subsystem.handle_timer(timer, ctx));
             }
             _ => return false,
@@ -306,7 +382,9 @@ impl<S: Subsystem> TestNetwork<S> {
     }
 
     fn handle_arrival(&mut self, id: NodeId, arrival: Arrival) {
-        let Some(node) = self.nodes.get(&id).filter(|node| node.is_running) else { return };
+        let Some(node) = self.nodes.get(&id).filter(|node| node.is_running) else {
+            return;
+        };
         if node.paused_until > self.now {
             // After a pause, the late timers come first. This is the worst order.
             return self.schedule(node.paused_until + Duration::from_nanos(1), id, arrival);
@@ -314,7 +392,10 @@ impl<S: Subsystem> TestNetwork<S> {
         let boot = node.context.boot;
         self.with(id, |subsystem, ctx| match arrival {
             Arrival::Frame(frame) => subsystem.handle_message(&frame.header, frame.message, ctx),
-            Arrival::Persisted { boot: started, number } if started == boot => subsystem.handle_persisted(number, ctx),
+            Arrival::Persisted {
+                boot: started,
+                number,
+            } if started == boot => subsystem.handle_persisted(number, ctx),
             Arrival::Persisted { .. } => {}
         });
     }

@@ -23,8 +23,17 @@ use crate::wire::host_config::{HeldConfig, HostConfig};
 use crate::wire::run::RunRequest;
 
 pub(crate) fn cluster_state() -> Vec<u8> {
-    let epoch = Epoch { generation: 1, number: 1, tag: 9 };
-    codec::encode(&ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, true, 0)))
+    let epoch = Epoch {
+        generation: 1,
+        number: 1,
+        tag: 9,
+    };
+    codec::encode(&ClusterState::bootstrap(
+        ClusterId(7),
+        epoch,
+        NeighborhoodLimits::default(),
+        member(1, true, 0),
+    ))
 }
 
 fn first_sample<T: serde::de::DeserializeOwned>() -> T {
@@ -37,11 +46,17 @@ fn the_encoding_of_frames_is_as_released() {
         .with::<Header>("Header")
         .with::<NodeMessage>("Message")
         .with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3)
-        .with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3)
+        .with_added_variant(
+            "Command::DeclareStateMachines",
+            crate::wire::feature::V0_1_3,
+        )
         .with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
         .with_added_variant("Command::SetTimeAway", crate::wire::feature::V0_1_3)
         .with_added_variant("Command::DeclareDatacenter", crate::wire::feature::V0_1_3)
-        .with_added_variant("Command::IssueUniqueCredential", crate::wire::feature::V0_1_3)
+        .with_added_variant(
+            "Command::IssueUniqueCredential",
+            crate::wire::feature::V0_1_3,
+        )
         .with_added_variant("Command::ResizeRegion", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Comparison", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Clock", "it needs the feature v0-1-3")
@@ -54,7 +69,14 @@ fn the_encoding_of_frames_is_as_released() {
         .with::<ClusterSnapshot>("ClusterSnapshot")
         .with::<RegionQuery>("RegionQuery")
         .with::<RegionAnswer>("RegionAnswer")
-        .with_bytes("frame", NodeFrame { header: first_sample(), message: first_sample() }.encode())
+        .with_bytes(
+            "frame",
+            NodeFrame {
+                header: first_sample(),
+                message: first_sample(),
+            }
+            .encode(),
+        )
         .assert_unchanged();
 }
 
@@ -64,11 +86,17 @@ fn the_encoding_of_log_entries_is_as_released() {
     Format::with_cluster_state("log-entries", frame::VERSION, &cluster_state())
         .with::<Proposal<ControlOperation>>("Proposal")
         .with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3)
-        .with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3)
+        .with_added_variant(
+            "Command::DeclareStateMachines",
+            crate::wire::feature::V0_1_3,
+        )
         .with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
         .with_added_variant("Command::SetTimeAway", crate::wire::feature::V0_1_3)
         .with_added_variant("Command::DeclareDatacenter", crate::wire::feature::V0_1_3)
-        .with_added_variant("Command::IssueUniqueCredential", crate::wire::feature::V0_1_3)
+        .with_added_variant(
+            "Command::IssueUniqueCredential",
+            crate::wire::feature::V0_1_3,
+        )
         .with_added_variant("Command::ResizeRegion", crate::wire::feature::V0_1_3)
         .with::<ControlOutcome>("Outcome")
         .with::<Event>("Event")
@@ -80,32 +108,57 @@ fn the_encoding_of_log_entries_is_as_released() {
 
 #[test]
 fn the_encoding_of_signed_content_is_as_released() {
-    use Purpose::{Addresses, Checkpoint, Config, Enrollment, Join, Recovery, Run, RunReport, RunStep};
-    let purposes = [Checkpoint, Config, Join, Addresses, Enrollment, Recovery, Run, RunStep, RunReport];
+    use Purpose::{
+        Addresses, Checkpoint, Config, Enrollment, Join, Recovery, Run, RunReport, RunStep,
+    };
+    let purposes = [
+        Checkpoint, Config, Join, Addresses, Enrollment, Recovery, Run, RunStep, RunReport,
+    ];
     let format = Format::new("signatures", frame::VERSION)
         .with_bytes("config", first_sample::<HostConfig>().content_hash().0)
         .with_bytes("run", first_sample::<RunRequest>().digest().0);
-    purposes.iter().fold(format, |format, purpose| format.with_bytes(&format!("{purpose:?}"), purpose.digest(b"a").0)).assert_unchanged();
+    purposes
+        .iter()
+        .fold(format, |format, purpose| {
+            format.with_bytes(&format!("{purpose:?}"), purpose.digest(b"a").0)
+        })
+        .assert_unchanged();
 }
 
 #[test]
 fn the_encoding_of_control_plane_snapshots_is_as_released() {
     // Version 6 is written until the feature credentials-2 is enabled.
-    Format::with_cluster_state("control-snapshot", 6_u8, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+    Format::with_cluster_state("control-snapshot", 6_u8, &cluster_state())
+        .with::<ReplicatedState>("State")
+        .assert_unchanged();
     // Version 8 only adds a part to the cluster state, which has a test of its own.
-    Format::with_cluster_state("control-snapshot-with-terms", 7_u8, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+    Format::with_cluster_state("control-snapshot-with-terms", 7_u8, &cluster_state())
+        .with::<ReplicatedState>("State")
+        .assert_unchanged();
 }
 
 /// An entry that does not decode is ignored, so a new format needs a new key.
 #[test]
 fn the_encoding_of_cache_entries_is_as_released() {
-    let keys = [storage::config_key(NodeId::from_u64(7)), storage::event_key(7), storage::operator_change_key(7)];
+    let keys = [
+        storage::config_key(NodeId::from_u64(7)),
+        storage::event_key(7),
+        storage::operator_change_key(7),
+    ];
     Format::with_cluster_state("cache-entries", 1_u8, &cluster_state())
         .with::<HeldConfig>("HeldConfig")
         .with::<LogEvent>("LogEvent")
         .with::<Checkpoint>("Checkpoint")
         .with::<ClusterState>("ClusterState")
-        .with_bytes("keys", [keys.concat(), storage::CLUSTER_STATE_KEY.into(), storage::CHECKPOINT_KEY.into()].concat())
+        .with_bytes(
+            "keys",
+            [
+                keys.concat(),
+                storage::CLUSTER_STATE_KEY.into(),
+                storage::CHECKPOINT_KEY.into(),
+            ]
+            .concat(),
+        )
         .assert_unchanged();
 }
 
@@ -119,24 +172,123 @@ fn the_comparison_of_encodings_finds_each_kind_of_change() {
             Format::new("orders", 1_u8).with::<Order>("Order")
         }};
     }
-    let released = format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "a").text();
-    let differences = |format: Format<'_>| format.with_bytes("magic", "a").differences(&released).len();
-    assert_eq!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 })), 0);
-    assert_ne!(differences(format_of!(Open, Paid { late: bool, cash: bool, sum: u32 })), 0, "two fields changed places");
-    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u16 })), 0, "another type");
-    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32, tip: u8 })), 0, "a new field");
-    assert_ne!(differences(format_of!(Paid { cash: bool, late: bool, sum: u32 }, Open)), 0, "two variants changed places");
+    let released = format_of!(
+        Open,
+        Paid {
+            cash: bool,
+            late: bool,
+            sum: u32
+        }
+    )
+    .with_bytes("magic", "a")
+    .text();
+    let differences =
+        |format: Format<'_>| format.with_bytes("magic", "a").differences(&released).len();
+    assert_eq!(
+        differences(format_of!(
+            Open,
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u32
+            }
+        )),
+        0
+    );
+    assert_ne!(
+        differences(format_of!(
+            Open,
+            Paid {
+                late: bool,
+                cash: bool,
+                sum: u32
+            }
+        )),
+        0,
+        "two fields changed places"
+    );
+    assert_ne!(
+        differences(format_of!(
+            Open,
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u16
+            }
+        )),
+        0,
+        "another type"
+    );
+    assert_ne!(
+        differences(format_of!(
+            Open,
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u32,
+                tip: u8
+            }
+        )),
+        0,
+        "a new field"
+    );
+    assert_ne!(
+        differences(format_of!(
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u32
+            },
+            Open
+        )),
+        0,
+        "two variants changed places"
+    );
     assert_ne!(differences(format_of!(Open)), 0, "a variant is missing");
-    let longer = || format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }, Lost);
+    let longer = || {
+        format_of!(
+            Open,
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u32
+            },
+            Lost
+        )
+    };
     assert_ne!(differences(longer()), 0, "a new variant");
-    assert_eq!(differences(longer().with_added_variant("Order::Lost", "a feature")), 0);
-    assert_eq!(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "b").differences(&released).len(), 1);
+    assert_eq!(
+        differences(longer().with_added_variant("Order::Lost", "a feature")),
+        0
+    );
+    assert_eq!(
+        format_of!(
+            Open,
+            Paid {
+                cash: bool,
+                late: bool,
+                sum: u32
+            }
+        )
+        .with_bytes("magic", "b")
+        .differences(&released)
+        .len(),
+        1
+    );
 }
 
 #[test]
 fn every_required_feature_is_known() {
-    let known: Vec<&str> = crate::wire::feature::ALL.iter().map(|(name, _)| *name).collect();
+    let known: Vec<&str> = crate::wire::feature::ALL
+        .iter()
+        .map(|(name, _)| *name)
+        .collect();
     for (name, command) in Sampler::new(&[]).samples::<ControlOperation>() {
-        assert!(command.required_feature().is_none_or(|feature| known.contains(&feature)), "{name} needs an unknown feature");
+        assert!(
+            command
+                .required_feature()
+                .is_none_or(|feature| known.contains(&feature)),
+            "{name} needs an unknown feature"
+        );
     }
 }

@@ -131,7 +131,10 @@ pub struct Timers {
 impl Timers {
     /// For a machine, or for one of its tasks.
     pub(crate) fn with_transmit_queue() -> Self {
-        Timers { transmits: Transmits::Queued(VecDeque::new()), ..Timers::default() }
+        Timers {
+            transmits: Transmits::Queued(VecDeque::new()),
+            ..Timers::default()
+        }
     }
 
     /// Sets a timer. If the same timer is set twice, it fires twice.
@@ -142,7 +145,10 @@ impl Timers {
 
     /// Removes one timer that was set for this time. A worker cannot reach the timers of the machine, so the timer may still fire.
     pub(crate) fn cancel(&mut self, at: Time, timer: Timer) {
-        let found = self.entries.range((at, 0)..=(at, u64::MAX)).find(|(_, set)| **set == timer);
+        let found = self
+            .entries
+            .range((at, 0)..=(at, u64::MAX))
+            .find(|(_, set)| **set == timer);
         if let Some((&key, _)) = found {
             self.entries.remove(&key);
         }
@@ -160,7 +166,9 @@ impl Timers {
 
     /// Takes over the timers of `other`.
     pub(crate) fn append(&mut self, other: &mut Timers) {
-        std::mem::take(&mut other.entries).into_iter().for_each(|((at, _), timer)| self.set(at, timer));
+        std::mem::take(&mut other.entries)
+            .into_iter()
+            .for_each(|((at, _), timer)| self.set(at, timer));
     }
 
     /// When the next timer is due.
@@ -206,8 +214,18 @@ mod tests {
     fn periodic_timers_share_the_ticks_whenever_they_start_and_however_late_they_fire() {
         let ms = Duration::from_millis;
         let mut timers = Timers::default();
-        for (now, period, due) in [(7, 50, 57), (31, 50, 57), (58, 50, 107), (60, 200, 257), (420, 50, 457), (420, 70, 490)] {
-            assert_eq!(ms(now) + timers.align(ms(period), ms(50), Time::from_origin(ms(now))), ms(due));
+        for (now, period, due) in [
+            (7, 50, 57),
+            (31, 50, 57),
+            (58, 50, 107),
+            (60, 200, 257),
+            (420, 50, 457),
+            (420, 70, 490),
+        ] {
+            assert_eq!(
+                ms(now) + timers.align(ms(period), ms(50), Time::from_origin(ms(now))),
+                ms(due)
+            );
         }
     }
 }

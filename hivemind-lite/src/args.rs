@@ -9,7 +9,9 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
 use thiserror::Error;
 
-use crate::roles::{AddedRoles, DEFAULT_ZONE, HostFileRules, ZoneError, ZoneSettings, ZoneSettingsError};
+use crate::roles::{
+    AddedRoles, DEFAULT_ZONE, HostFileRules, ZoneError, ZoneSettings, ZoneSettingsError,
+};
 
 /// The default port of the first DNS server.
 const DNS_PORT: u16 = 5300;
@@ -24,7 +26,9 @@ pub const DNS_PREFIX: &str = "dns";
 /// Then it reads commands from standard input, also those of the tool `hivemind`; type `help` for a list.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "hivemind-lite", version = hivemind_daemon::VERSION, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-#[command(after_help = "Examples:\n  hivemind-lite --demo\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org.")]
+#[command(
+    after_help = "Examples:\n  hivemind-lite --demo\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org."
+)]
 pub struct Cli {
     /// A hidden subcommand that starts another program.
     #[command(subcommand)]
@@ -106,8 +110,12 @@ pub struct ExtraArgs {
 /// Parses the command line of the program. Ends the process if it is invalid, or asks for help.
 pub fn parse_command_line() -> (Cli, ExtraArgs) {
     let command = Cli::augment_args(ExtraArgs::augment_args(clap::Command::new("hivemind-lite")));
-    let matches = command.mut_arg("hosts", |hosts| hosts.required_unless_present("demo")).get_matches();
-    Cli::from_arg_matches(&matches).and_then(|cli| Ok((cli, ExtraArgs::from_arg_matches(&matches)?))).unwrap_or_else(|error| error.exit())
+    let matches = command
+        .mut_arg("hosts", |hosts| hosts.required_unless_present("demo"))
+        .get_matches();
+    Cli::from_arg_matches(&matches)
+        .and_then(|cli| Ok((cli, ExtraArgs::from_arg_matches(&matches)?)))
+        .unwrap_or_else(|error| error.exit())
 }
 
 /// The checked arguments for running a cluster.
@@ -165,8 +173,12 @@ impl RunArgs {
     /// A zone is not a valid DNS name.
     pub fn rules(&self) -> Result<HostFileRules, ArgsError> {
         let (first, others) = self.zones.split_first().expect("there is a default zone");
-        let rules = HostFileRules::new(first)?.reserving(VOTER_PREFIX).reserving(DNS_PREFIX);
-        others.iter().try_fold(rules, |rules, zone| Ok(rules.with_zone(zone)?))
+        let rules = HostFileRules::new(first)?
+            .reserving(VOTER_PREFIX)
+            .reserving(DNS_PREFIX);
+        others
+            .iter()
+            .try_fold(rules, |rules, zone| Ok(rules.with_zone(zone)?))
     }
 
     /// Checks the arguments.
@@ -191,9 +203,17 @@ impl RunArgs {
         let first = self.dns_listen;
         let address = |number| match first.port() {
             0 => Some(first),
-            port => port.checked_add(number).map(|port| SocketAddr::new(first.ip(), port)),
+            port => port
+                .checked_add(number)
+                .map(|port| SocketAddr::new(first.ip(), port)),
         };
-        (0..self.dns).map(address).collect::<Option<_>>().ok_or(ArgsError::Ports { first, servers: self.dns })
+        (0..self.dns)
+            .map(address)
+            .collect::<Option<_>>()
+            .ok_or(ArgsError::Ports {
+                first,
+                servers: self.dns,
+            })
     }
 }
 
@@ -225,8 +245,15 @@ fn parse_nginx_address(text: &str) -> Result<SocketAddr, String> {
 
 fn parse_address(text: &str, default_port: u16) -> Result<SocketAddr, String> {
     let with_port = text.parse::<SocketAddr>();
-    let without_port = || text.parse::<IpAddr>().map(|ip| SocketAddr::new(ip, default_port));
-    let error = |_| format!("give an IP address, with or without port: 127.0.0.1:{default_port}, [::1]:{default_port} or ::1");
+    let without_port = || {
+        text.parse::<IpAddr>()
+            .map(|ip| SocketAddr::new(ip, default_port))
+    };
+    let error = |_| {
+        format!(
+            "give an IP address, with or without port: 127.0.0.1:{default_port}, [::1]:{default_port} or ::1"
+        )
+    };
     with_port.or_else(|_| without_port()).map_err(error)
 }
 
@@ -235,7 +262,10 @@ mod tests {
     use super::*;
 
     fn parse(arguments: &[&str]) -> Result<RunOptions, ArgsError> {
-        Cli::try_parse_from([&["hivemind-lite"], arguments].concat()).unwrap().run.resolve()
+        Cli::try_parse_from([&["hivemind-lite"], arguments].concat())
+            .unwrap()
+            .run
+            .resolve()
     }
 
     #[test]
@@ -245,27 +275,53 @@ mod tests {
         assert_eq!(addresses, ["[::1]:600", "[::1]:601", "[::1]:602"]);
         let free = parse(&["--hosts", "d", "--dns-listen", "127.0.0.1:0"]).unwrap();
         assert!(free.dns.iter().all(|address| address.port() == 0));
-        assert_eq!(parse(&["--hosts", "d", "--dns-listen", "::1"]).unwrap().dns[0].to_string(), "[::1]:5300");
+        assert_eq!(
+            parse(&["--hosts", "d", "--dns-listen", "::1"]).unwrap().dns[0].to_string(),
+            "[::1]:5300"
+        );
     }
 
     #[test]
     fn ports_above_65535_are_rejected() {
         let error = parse(&["--hosts", "d", "--dns-listen", "127.0.0.1:65535"]).unwrap_err();
-        assert!(matches!(error, ArgsError::Ports { servers: 2, .. }), "{error}");
+        assert!(
+            matches!(error, ArgsError::Ports { servers: 2, .. }),
+            "{error}"
+        );
     }
 
     #[test]
     fn the_first_zone_is_the_clusters_own() {
-        assert_eq!(parse(&["--hosts", "d"]).unwrap().rules.cluster_zone(), "hive.");
-        let options = parse(&["--hosts", "d", "--zone", "Home.Arpa", "--zone", "example.org."]).unwrap();
-        assert_eq!(options.rules.zones().collect::<Vec<_>>(), ["home.arpa.", "example.org."]);
-        assert!(matches!(parse(&["--hosts", "d", "--zone", "a..b"]), Err(ArgsError::Rules(_))));
+        assert_eq!(
+            parse(&["--hosts", "d"]).unwrap().rules.cluster_zone(),
+            "hive."
+        );
+        let options = parse(&[
+            "--hosts",
+            "d",
+            "--zone",
+            "Home.Arpa",
+            "--zone",
+            "example.org.",
+        ])
+        .unwrap();
+        assert_eq!(
+            options.rules.zones().collect::<Vec<_>>(),
+            ["home.arpa.", "example.org."]
+        );
+        assert!(matches!(
+            parse(&["--hosts", "d", "--zone", "a..b"]),
+            Err(ArgsError::Rules(_))
+        ));
     }
 
     #[test]
     fn the_folder_of_host_files_is_required_except_for_a_check() {
         let error = Cli::try_parse_from(["hivemind-lite"]).unwrap_err();
-        assert_eq!(error.kind(), clap::error::ErrorKind::MissingRequiredArgument);
+        assert_eq!(
+            error.kind(),
+            clap::error::ErrorKind::MissingRequiredArgument
+        );
         assert!(Cli::try_parse_from(["hivemind-lite", "--check", "a.toml", "b.toml"]).is_ok());
     }
 }

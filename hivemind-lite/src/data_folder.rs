@@ -138,7 +138,10 @@ fn by_process(process: Option<u32>) -> String {
 }
 
 fn node_folders(path: &Path, names: &[String]) -> String {
-    let folders: Vec<String> = names.iter().map(|name| path.join(NODES_FOLDER).join(name).display().to_string()).collect();
+    let folders: Vec<String> = names
+        .iter()
+        .map(|name| path.join(NODES_FOLDER).join(name).display().to_string())
+        .collect();
     folders.join(" and ")
 }
 
@@ -146,8 +149,12 @@ impl DataFolderError {
     fn new(path: &Path, source: io::Error) -> Self {
         let path = path.to_owned();
         match source.kind() {
-            io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => DataFolderError::NotWritable { path, source },
-            io::ErrorKind::NotADirectory | io::ErrorKind::AlreadyExists => DataFolderError::NotADirectory { path },
+            io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
+                DataFolderError::NotWritable { path, source }
+            }
+            io::ErrorKind::NotADirectory | io::ErrorKind::AlreadyExists => {
+                DataFolderError::NotADirectory { path }
+            }
             _ => DataFolderError::Io { path, source },
         }
     }
@@ -175,9 +182,13 @@ impl DataFolder {
         let names = hivemind_storage::content_names(path).map_err(io_error)?;
         let has_format = names.iter().any(|name| name == FORMAT_FILE);
         // A crash may have left an unfinished format file.
-        let may_exist = |name: &str| has_format || name == LOCK_FILE || UNFINISHED_FORMAT_FILES.contains(&name);
+        let may_exist =
+            |name: &str| has_format || name == LOCK_FILE || UNFINISHED_FORMAT_FILES.contains(&name);
         if let Some(found) = names.into_iter().find(|name| !may_exist(name)) {
-            return Err(DataFolderError::ForeignFolder { path: path.clone(), found });
+            return Err(DataFolderError::ForeignFolder {
+                path: path.clone(),
+                found,
+            });
         }
         refuse_newer_data(path)?;
         let lock = lock(path)?;
@@ -186,11 +197,18 @@ impl DataFolder {
             hivemind_storage::legacy::convert_lite_folder(path).map_err(io_error)?;
         }
         if !has_format {
-            atomic_file::replace(&format, FORMAT.as_bytes()).map_err(|error| DataFolderError::new(&format, error))?;
-        } else if fs::read(&format).map_err(|error| DataFolderError::new(&format, error))? != FORMAT.as_bytes() {
+            atomic_file::replace(&format, FORMAT.as_bytes())
+                .map_err(|error| DataFolderError::new(&format, error))?;
+        } else if fs::read(&format).map_err(|error| DataFolderError::new(&format, error))?
+            != FORMAT.as_bytes()
+        {
             return Err(DataFolderError::Format { path: format });
         }
-        Ok(DataFolder { path: path.clone(), _lock: lock, temporary: None })
+        Ok(DataFolder {
+            path: path.clone(),
+            _lock: lock,
+            temporary: None,
+        })
     }
 
     /// Creates a temporary folder, which is removed when this is dropped. Also removes the folders of killed processes.
@@ -210,10 +228,17 @@ impl DataFolder {
     /// Like [`temporary`](Self::temporary), in another parent. Only this user can open the folder.
     pub(crate) fn temporary_in(parent: &Path) -> Result<Self, DataFolderError> {
         remove_abandoned_folders(parent);
-        let folder = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).permissions(Permissions::from_mode(0o700)).tempdir_in(parent);
+        let folder = tempfile::Builder::new()
+            .prefix(TEMPORARY_PREFIX)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(parent);
         let folder = folder.map_err(|error| DataFolderError::new(parent, error))?;
         let lock = lock(folder.path())?;
-        Ok(DataFolder { path: folder.path().to_owned(), _lock: lock, temporary: Some(folder) })
+        Ok(DataFolder {
+            path: folder.path().to_owned(),
+            _lock: lock,
+            temporary: Some(folder),
+        })
     }
 
     /// The path of the folder.
@@ -245,7 +270,9 @@ impl DataFolder {
         atomic_file::replace(&path, b"").map_err(|error| DataFolderError::new(&path, error))?;
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
         match fs::remove_file(&bootstrapping) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(DataFolderError::new(&bootstrapping, error)),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(DataFolderError::new(&bootstrapping, error))
+            }
             Ok(()) | Err(_) => Ok(()),
         }
     }
@@ -259,12 +286,18 @@ impl DataFolder {
         if !bootstrapping.exists()
             && let Some(node) = self.node_names()?.into_iter().next()
         {
-            return Err(DataFolderError::NotBootstrapped { path: self.path.clone(), node });
+            return Err(DataFolderError::NotBootstrapped {
+                path: self.path.clone(),
+                node,
+            });
         }
-        atomic_file::replace(&bootstrapping, b"").map_err(|error| DataFolderError::new(&bootstrapping, error))?;
+        atomic_file::replace(&bootstrapping, b"")
+            .map_err(|error| DataFolderError::new(&bootstrapping, error))?;
         let nodes = self.path.join(NODES_FOLDER);
         match fs::remove_dir_all(&nodes) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(DataFolderError::new(&nodes, error)),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                return Err(DataFolderError::new(&nodes, error));
+            }
             Ok(()) | Err(_) => {}
         }
         create_private_folder(&nodes).map_err(|error| DataFolderError::new(&nodes, error))
@@ -276,12 +309,26 @@ impl DataFolder {
     /// The running voters would not be a majority, or the folder cannot be read.
     pub fn unused_voters(&self, run: u16) -> Result<Vec<String>, DataFolderError> {
         let number = |name: &String| name.strip_prefix(VOTER_PREFIX)?.parse::<u16>().ok();
-        let stored: Vec<(u16, String)> = self.node_names()?.into_iter().filter_map(|name| Some((number(&name)?, name))).collect();
-        let unused: Vec<String> = stored.iter().filter(|(number, _)| *number > run).map(|(_, name)| name.clone()).collect();
+        let stored: Vec<(u16, String)> = self
+            .node_names()?
+            .into_iter()
+            .filter_map(|name| Some((number(&name)?, name)))
+            .collect();
+        let unused: Vec<String> = stored
+            .iter()
+            .filter(|(number, _)| *number > run)
+            .map(|(_, name)| name.clone())
+            .collect();
         let used = stored.len() - unused.len();
         match stored.iter().map(|(number, _)| *number).max() {
             Some(last) if !unused.is_empty() && used < stored.len() / 2 + 1 => {
-                Err(DataFolderError::TooFewVoters { path: self.path.clone(), run, stored: stored.len(), last, unused })
+                Err(DataFolderError::TooFewVoters {
+                    path: self.path.clone(),
+                    run,
+                    stored: stored.len(),
+                    last,
+                    unused,
+                })
             }
             Some(_) | None => Ok(unused),
         }
@@ -326,23 +373,52 @@ impl DataFolder {
     ///
     /// # Errors
     /// The folder cannot be written.
-    pub fn save_addresses(&self, addresses: &BTreeMap<NodeName, SocketAddr>) -> Result<(), DataFolderError> {
+    pub fn save_addresses(
+        &self,
+        addresses: &BTreeMap<NodeName, SocketAddr>,
+    ) -> Result<(), DataFolderError> {
         let path = self.path.join(ADDRESSES_FILE);
-        let text: String = addresses.iter().map(|(name, address)| format!("{name} {address}\n")).collect();
-        atomic_file::replace(&path, text.as_bytes()).map_err(|error| DataFolderError::new(&path, error))
+        let text: String = addresses
+            .iter()
+            .map(|(name, address)| format!("{name} {address}\n"))
+            .collect();
+        atomic_file::replace(&path, text.as_bytes())
+            .map_err(|error| DataFolderError::new(&path, error))
     }
 }
 
 /// Refuses a folder that a newer version has written to. Changes nothing.
 fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
-    let refused = |path: PathBuf, why: String| DataFolderError::Io { path, source: io::Error::other(why) };
-    let number = |text: &str| text.strip_prefix(FORMAT_PREFIX)?.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u32>().ok();
+    let refused = |path: PathBuf, why: String| DataFolderError::Io {
+        path,
+        source: io::Error::other(why),
+    };
+    let number = |text: &str| {
+        text.strip_prefix(FORMAT_PREFIX)?
+            .split(|c: char| !c.is_ascii_digit())
+            .next()?
+            .parse::<u32>()
+            .ok()
+    };
     let format = folder.join(FORMAT_FILE);
-    if let Some(found) = number(&fs::read_to_string(&format).unwrap_or_default()).filter(|found| Some(*found) > number(FORMAT)) {
-        return Err(refused(format, format!("the folder has format {found}; start the newer version of hivemind-lite that created it")));
+    if let Some(found) = number(&fs::read_to_string(&format).unwrap_or_default())
+        .filter(|found| Some(*found) > number(FORMAT))
+    {
+        return Err(refused(
+            format,
+            format!(
+                "the folder has format {found}; start the newer version of hivemind-lite that created it"
+            ),
+        ));
     }
-    let mut nodes = fs::read_dir(folder.join(NODES_FOLDER)).into_iter().flatten().flatten().map(|entry| entry.path());
-    nodes.try_for_each(|node| hivemind_storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string())))
+    let mut nodes = fs::read_dir(folder.join(NODES_FOLDER))
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    nodes.try_for_each(|node| {
+        hivemind_storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string()))
+    })
 }
 
 pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
@@ -361,13 +437,25 @@ fn lock(folder: &Path) -> Result<File, DataFolderError> {
 /// folder may belong to another user.
 fn remove_abandoned_folders(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
-        if !entry.file_name().to_string_lossy().starts_with(TEMPORARY_PREFIX) {
+        if !entry
+            .file_name()
+            .to_string_lossy()
+            .starts_with(TEMPORARY_PREFIX)
+        {
             continue;
         }
-        let Ok(mut lock) = OpenOptions::new().read(true).open(entry.path().join(LOCK_FILE)) else { continue };
+        let Ok(mut lock) = OpenOptions::new()
+            .read(true)
+            .open(entry.path().join(LOCK_FILE))
+        else {
+            continue;
+        };
         let mut process = String::new();
         // If the lock file is empty, a new process is about to lock it.
-        let is_abandoned = lock.read_to_string(&mut process).is_ok_and(|_| !process.is_empty()) && lock.try_lock().is_ok();
+        let is_abandoned = lock
+            .read_to_string(&mut process)
+            .is_ok_and(|_| !process.is_empty())
+            && lock.try_lock().is_ok();
         if is_abandoned && let Err(error) = fs::remove_dir_all(entry.path()) {
             tracing::debug!(%error, folder = %entry.path().display(), "cannot remove the temporary folder of a killed process");
         }
@@ -402,7 +490,10 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let folder = new_folder(&parent);
         let error = DataFolder::open(folder.path()).unwrap_err();
-        assert!(matches!(error, DataFolderError::InUse { process: Some(id), .. } if id == std::process::id()), "{error}");
+        assert!(
+            matches!(error, DataFolderError::InUse { process: Some(id), .. } if id == std::process::id()),
+            "{error}"
+        );
         drop(folder);
         new_folder(&parent);
     }
@@ -412,7 +503,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("thesis.txt"), "").unwrap();
         let error = DataFolder::open(folder.path()).unwrap_err();
-        assert!(matches!(&error, DataFolderError::ForeignFolder { found, .. } if found == "thesis.txt"), "{error}");
+        assert!(
+            matches!(&error, DataFolderError::ForeignFolder { found, .. } if found == "thesis.txt"),
+            "{error}"
+        );
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
 
@@ -430,12 +524,24 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let file = parent.path().join("file");
         fs::write(&file, "").unwrap();
-        assert!(matches!(DataFolder::open(&file), Err(DataFolderError::NotADirectory { .. })));
+        assert!(matches!(
+            DataFolder::open(&file),
+            Err(DataFolderError::NotADirectory { .. })
+        ));
         let path = new_folder(&parent).path().to_owned();
-        fs::write(path.join(FORMAT_FILE), "hivemind-lite data folder, format 999\n").unwrap();
-        assert!(DataFolder::open(&path).is_err_and(|error| error.to_string().contains("format 999")));
+        fs::write(
+            path.join(FORMAT_FILE),
+            "hivemind-lite data folder, format 999\n",
+        )
+        .unwrap();
+        assert!(
+            DataFolder::open(&path).is_err_and(|error| error.to_string().contains("format 999"))
+        );
         fs::write(path.join(FORMAT_FILE), "something else\n").unwrap();
-        assert!(matches!(DataFolder::open(&path), Err(DataFolderError::Format { .. })));
+        assert!(matches!(
+            DataFolder::open(&path),
+            Err(DataFolderError::Format { .. })
+        ));
     }
 
     #[test]
@@ -450,7 +556,10 @@ mod tests {
         folder.mark_bootstrapped().unwrap();
         fs::remove_file(folder.path().join(BOOTSTRAPPED_FILE)).unwrap();
         let error = folder.begin_bootstrap().unwrap_err();
-        assert!(matches!(&error, DataFolderError::NotBootstrapped { node, .. } if node == "voter1"), "{error}");
+        assert!(
+            matches!(&error, DataFolderError::NotBootstrapped { node, .. } if node == "voter1"),
+            "{error}"
+        );
         assert!(node.exists());
     }
 
@@ -462,19 +571,40 @@ mod tests {
             create_node(&folder, name);
         }
         let error = folder.unused_voters(1).unwrap_err();
-        assert!(matches!(error, DataFolderError::TooFewVoters { run: 1, stored: 3, last: 3, .. }), "{error}");
+        assert!(
+            matches!(
+                error,
+                DataFolderError::TooFewVoters {
+                    run: 1,
+                    stored: 3,
+                    last: 3,
+                    ..
+                }
+            ),
+            "{error}"
+        );
         assert_eq!(folder.unused_voters(2).unwrap(), ["voter3"]);
-        assert!(folder.unused_voters(3).unwrap().is_empty() && folder.unused_voters(5).unwrap().is_empty());
+        assert!(
+            folder.unused_voters(3).unwrap().is_empty()
+                && folder.unused_voters(5).unwrap().is_empty()
+        );
     }
 
     #[test]
     fn addresses_are_restored_and_invalid_lines_ignored() {
         let parent = tempfile::tempdir().unwrap();
         let folder = new_folder(&parent);
-        let addresses = BTreeMap::from([(NodeName::new("web1").unwrap(), "127.0.0.1:4000".parse().unwrap())]);
+        let addresses = BTreeMap::from([(
+            NodeName::new("web1").unwrap(),
+            "127.0.0.1:4000".parse().unwrap(),
+        )]);
         folder.save_addresses(&addresses).unwrap();
         assert_eq!(folder.addresses(), addresses);
-        fs::write(folder.path().join(ADDRESSES_FILE), b"web1 127.0.0.1:4000\nweb2\n\xff\xff x\n").unwrap();
+        fs::write(
+            folder.path().join(ADDRESSES_FILE),
+            b"web1 127.0.0.1:4000\nweb2\n\xff\xff x\n",
+        )
+        .unwrap();
         assert_eq!(folder.addresses(), addresses);
     }
 
@@ -490,14 +620,25 @@ mod tests {
     #[test]
     fn only_the_temporary_folders_of_killed_processes_are_removed() {
         let parent = tempfile::tempdir().unwrap();
-        for name in ["hivemind-lite-killed", "hivemind-lite-running", "hivemind-lite-new", "other"] {
+        for name in [
+            "hivemind-lite-killed",
+            "hivemind-lite-running",
+            "hivemind-lite-new",
+            "other",
+        ] {
             fs::create_dir(parent.path().join(name)).unwrap();
         }
         fs::write(parent.path().join("hivemind-lite-killed/lock"), "1\n").unwrap();
         let _lock = lock(&parent.path().join("hivemind-lite-running")).unwrap();
         remove_abandoned_folders(parent.path());
-        let mut names: Vec<_> = fs::read_dir(parent.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        let mut names: Vec<_> = fs::read_dir(parent.path())
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name())
+            .collect();
         names.sort();
-        assert_eq!(names, ["hivemind-lite-new", "hivemind-lite-running", "other"]);
+        assert_eq!(
+            names,
+            ["hivemind-lite-new", "hivemind-lite-running", "other"]
+        );
     }
 }

@@ -20,7 +20,12 @@ use crate::output::TerminalOutput;
 use crate::tool_folder::ToolFolder;
 
 /// Each host with its service, and the last byte of its address.
-const HOSTS: [(&str, &str, u8); 4] = [("web1", "web", 1), ("web2", "web", 2), ("web3", "web", 3), ("db1", "db", 11)];
+const HOSTS: [(&str, &str, u8); 4] = [
+    ("web1", "web", 1),
+    ("web2", "web", 2),
+    ("web3", "web", 3),
+    ("db1", "db", 11),
+];
 const ORDER_INTERVAL: Duration = Duration::from_secs(2);
 const FILL_ATTEMPTS: usize = 5;
 /// It can be repeated. If it has reached its end before, it changes nothing, so a data folder keeps the changes of the user.
@@ -47,15 +52,26 @@ impl Demo {
     }
 
     /// Starts the web servers, and writes their host files.
-    pub(crate) fn start(tool: Arc<ToolFolder>, output: &'static TerminalOutput) -> std::io::Result<Self> {
+    pub(crate) fn start(
+        tool: Arc<ToolFolder>,
+        output: &'static TerminalOutput,
+    ) -> std::io::Result<Self> {
         let start = |&(host, service, number): &(&str, &str, u8)| {
-            let server = ExampleServer::start(host, SocketAddr::from(([127, 0, 1, number], 0)), output)?;
+            let server =
+                ExampleServer::start(host, SocketAddr::from(([127, 0, 1, number], 0)), output)?;
             let (address, ip, port) = (server.address, server.address.ip(), server.address.port());
-            let mut file = format!("addresses = [\"{ip}\"]\n\n[[service]]\nname = \"{service}\"\nport = {port}\n");
+            let mut file = format!(
+                "addresses = [\"{ip}\"]\n\n[[service]]\nname = \"{service}\"\nport = {port}\n"
+            );
             // Writing to a String does not fail.
-            let _ = writeln!(file, "check = \"http://{address}/health\"\ncheck_interval = \"1 s\"");
+            let _ = writeln!(
+                file,
+                "check = \"http://{address}/health\"\ncheck_interval = \"1 s\""
+            );
             if service == "web" {
-                file.push_str("\n[[http]]\nnames = [\"localhost\", \"127.0.0.1\"]\nservice = \"web\"\n");
+                file.push_str(
+                    "\n[[http]]\nnames = [\"localhost\", \"127.0.0.1\"]\nservice = \"web\"\n",
+                );
             }
             std::fs::write(tool.demo_files().join(format!("{host}.toml")), file).map(|()| server)
         };
@@ -72,11 +88,21 @@ impl Demo {
         let mut message = String::new();
         // A cluster on a busy machine may have no leader yet.
         for _ in 0..FILL_ATTEMPTS {
-            let result = self.tool.shell(SHOP).stdin(Stdio::null()).output().await.map_err(|error| error.to_string())?;
+            let result = self
+                .tool
+                .shell(SHOP)
+                .stdin(Stdio::null())
+                .output()
+                .await
+                .map_err(|error| error.to_string())?;
             if result.status.success() {
                 return Ok(());
             }
-            String::from_utf8_lossy(&result.stderr).lines().last().unwrap_or_default().clone_into(&mut message);
+            String::from_utf8_lossy(&result.stderr)
+                .lines()
+                .last()
+                .unwrap_or_default()
+                .clone_into(&mut message);
             sleep(ORDER_INTERVAL).await;
         }
         Err(message)
@@ -85,7 +111,11 @@ impl Demo {
     pub(crate) fn things_to_try(&self, cluster: &Cluster, options: &RunOptions) -> String {
         let zone = options.rules.cluster_zone().trim_end_matches('.');
         let lookup = match cluster.dns_addresses().first() {
-            Some(dns) => format!("dig @{} -p {} +short web.service.{zone}", dns.ip(), dns.port()),
+            Some(dns) => format!(
+                "dig @{} -p {} +short web.service.{zone}",
+                dns.ip(),
+                dns.port()
+            ),
             None => "hivemind services web".to_owned(),
         };
         format!(
@@ -104,7 +134,11 @@ impl Demo {
         for number in 1_u64.. {
             // The user may have stopped the quorum, or deleted the stream.
             if let Some(node) = cluster.running_voter()
-                && let Ok(Ok(())) = timeout(10 * ORDER_INTERVAL, order_and_bill(&node.region("global"), number)).await
+                && let Ok(Ok(())) = timeout(
+                    10 * ORDER_INTERVAL,
+                    order_and_bill(&node.region("global"), number),
+                )
+                .await
                 && let Ok(socket) = UnixDatagram::unbound()
             {
                 let message = if number.is_multiple_of(10) {
@@ -113,7 +147,9 @@ impl Demo {
                     format!("<14>shop: billed order {number}")
                 };
                 // The first voter may be stopped.
-                let _ = socket.send_to(message.as_bytes(), self.tool.syslog_socket()).await;
+                let _ = socket
+                    .send_to(message.as_bytes(), self.tool.syslog_socket())
+                    .await;
             }
             sleep(ORDER_INTERVAL).await;
         }
@@ -121,8 +157,23 @@ impl Demo {
 }
 
 async fn order_and_bill(region: &RegionClient, number: u64) -> Result<(), ClientError> {
-    let (orders, subject) = (StreamName::new("orders")?, Subject::new(if number.is_multiple_of(2) { "us.created" } else { "eu.created" })?);
-    region.write(&orders, vec![NewRecord::new(subject, format!("{{\"id\":{number}}}").into())]).await?;
+    let (orders, subject) = (
+        StreamName::new("orders")?,
+        Subject::new(if number.is_multiple_of(2) {
+            "us.created"
+        } else {
+            "eu.created"
+        })?,
+    );
+    region
+        .write(
+            &orders,
+            vec![NewRecord::new(
+                subject,
+                format!("{{\"id\":{number}}}").into(),
+            )],
+        )
+        .await?;
     let mut billing = region.consumer(orders, StreamName::new("billing")?);
     for (delivery, _) in billing.fetch(10).await? {
         billing.settle(delivery.revision, Settlement::Done);

@@ -38,19 +38,49 @@ impl ExampleProxy {
     ///
     /// # Errors
     /// nginx is not installed, or the address is not free.
-    pub async fn start(address: SocketAddr, roles: &mut AddedRoles, output: &'static TerminalOutput) -> Result<Self, ExampleProxyError> {
-        let not_free = |error| ExampleProxyError(format!("cannot listen on {address}: {error}; choose any free port: --nginx 127.0.0.1:0"));
+    pub async fn start(
+        address: SocketAddr,
+        roles: &mut AddedRoles,
+        output: &'static TerminalOutput,
+    ) -> Result<Self, ExampleProxyError> {
+        let not_free = |error| {
+            ExampleProxyError(format!(
+                "cannot listen on {address}: {error}; choose any free port: --nginx 127.0.0.1:0"
+            ))
+        };
         // nginx binds the address when it gets its first configuration.
-        let address = std::net::TcpListener::bind(address).and_then(|listener| listener.local_addr()).map_err(not_free)?;
-        let folder = tempfile::tempdir().map_err(|error| ExampleProxyError(format!("cannot create a temporary folder: {error}")))?;
-        let debian = Path::new("/usr/sbin/nginx");
-        let program = if debian.exists() { debian } else { Path::new("nginx") };
-        let nginx = PrivateNginx::start(program, folder.path(), address).await.map_err(|error| {
-            let advice = if error.kind() == io::ErrorKind::NotFound { "; install it: apt install nginx" } else { "" };
-            ExampleProxyError(format!("cannot start nginx: {error}{advice}"))
+        let address = std::net::TcpListener::bind(address)
+            .and_then(|listener| listener.local_addr())
+            .map_err(not_free)?;
+        let folder = tempfile::tempdir().map_err(|error| {
+            ExampleProxyError(format!("cannot create a temporary folder: {error}"))
         })?;
-        roles.add(&nginx.role_settings()).map_err(ExampleProxyError)?;
-        Ok(ExampleProxy { address, output, servers: Mutex::default(), _nginx: nginx, _folder: folder })
+        let debian = Path::new("/usr/sbin/nginx");
+        let program = if debian.exists() {
+            debian
+        } else {
+            Path::new("nginx")
+        };
+        let nginx = PrivateNginx::start(program, folder.path(), address)
+            .await
+            .map_err(|error| {
+                let advice = if error.kind() == io::ErrorKind::NotFound {
+                    "; install it: apt install nginx"
+                } else {
+                    ""
+                };
+                ExampleProxyError(format!("cannot start nginx: {error}{advice}"))
+            })?;
+        roles
+            .add(&nginx.role_settings())
+            .map_err(ExampleProxyError)?;
+        Ok(ExampleProxy {
+            address,
+            output,
+            servers: Mutex::default(),
+            _nginx: nginx,
+            _folder: folder,
+        })
     }
 
     /// Starts and ends web servers after a change of the host files.
@@ -61,23 +91,38 @@ impl ExampleProxy {
             let addresses = service_addresses(host);
             servers.retain(|(name, address), _| *name != host.name || addresses.contains(address));
             for address in addresses {
-                servers.entry((host.name.clone(), address)).or_insert_with(|| self.start_server(&host.name, address));
+                servers
+                    .entry((host.name.clone(), address))
+                    .or_insert_with(|| self.start_server(&host.name, address));
             }
         }
     }
 
     fn start_server(&self, host: &NodeName, address: SocketAddr) -> Option<ExampleServer> {
         let started = ExampleServer::start(host.as_str(), address, self.output);
-        started.inspect_err(|error| self.output.notice(&format!("no example web server for {host} at {address}: {error}"))).ok()
+        started
+            .inspect_err(|error| {
+                self.output.notice(&format!(
+                    "no example web server for {host} at {address}: {error}"
+                ))
+            })
+            .ok()
     }
 
     /// The lines for the message after the start.
     pub fn ready_message(&self, hosts: &[HostFile]) -> String {
-        let names: Vec<&String> = hosts.iter().flat_map(|host| &host.http.routes).flat_map(|route| &route.names).collect();
+        let names: Vec<&String> = hosts
+            .iter()
+            .flat_map(|host| &host.http.routes)
+            .flat_map(|route| &route.names)
+            .collect();
         let port = self.address.port();
         let request = match names.first() {
-            None => "no host file has a route yet; see [[http]] in docs/reference/host-files.md".to_owned(),
-            Some(_) if names.iter().any(|name| *name == "localhost") => format!("curl http://localhost:{port}/"),
+            None => "no host file has a route yet; see [[http]] in docs/reference/host-files.md"
+                .to_owned(),
+            Some(_) if names.iter().any(|name| *name == "localhost") => {
+                format!("curl http://localhost:{port}/")
+            }
             Some(name) => format!("curl -H 'Host: {name}' http://{}/", self.address),
         };
         format!("nginx listens on {}\n  {request}\n", self.address)
@@ -86,6 +131,18 @@ impl ExampleProxy {
 
 /// The addresses of a host's services on this machine.
 fn service_addresses(host: &HostFile) -> BTreeSet<SocketAddr> {
-    let address = host.host.addresses.first().filter(|address| address.is_loopback());
-    address.into_iter().flat_map(|ip| host.service.services.iter().map(|service| SocketAddr::new(*ip, service.port))).collect()
+    let address = host
+        .host
+        .addresses
+        .first()
+        .filter(|address| address.is_loopback());
+    address
+        .into_iter()
+        .flat_map(|ip| {
+            host.service
+                .services
+                .iter()
+                .map(|service| SocketAddr::new(*ip, service.port))
+        })
+        .collect()
 }

@@ -26,20 +26,38 @@ pub(crate) struct ExampleServer {
 
 impl ExampleServer {
     /// Port 0 means any free one.
-    pub(crate) fn start(host: &str, address: SocketAddr, output: &'static TerminalOutput) -> io::Result<Self> {
+    pub(crate) fn start(
+        host: &str,
+        address: SocketAddr,
+        output: &'static TerminalOutput,
+    ) -> io::Result<Self> {
         let listener = std::net::TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
         let (address, listener) = (listener.local_addr()?, TcpListener::from_std(listener)?);
         let body = format!("Hello from {host} at {address}\n");
-        let (mut supervisor, mut task) = (output.supervisor(format!("serves the example page of {host}")), JoinSet::new());
-        task.spawn(async move { while supervisor.must_restart(serve(&listener, body.clone()), pending::<()>()).await {} });
-        Ok(ExampleServer { address, _task: task })
+        let (mut supervisor, mut task) = (
+            output.supervisor(format!("serves the example page of {host}")),
+            JoinSet::new(),
+        );
+        task.spawn(async move {
+            while supervisor
+                .must_restart(serve(&listener, body.clone()), pending::<()>())
+                .await
+            {}
+        });
+        Ok(ExampleServer {
+            address,
+            _task: task,
+        })
     }
 }
 
 /// Answers all requests with `body`, until it cannot accept a connection.
 pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
-    let page = Arc::new(Page { body, is_failing: AtomicBool::new(false) });
+    let page = Arc::new(Page {
+        body,
+        is_failing: AtomicBool::new(false),
+    });
     let mut connections = JoinSet::new();
     while let Ok((stream, _)) = listener.borrow().accept().await {
         while connections.try_join_next().is_some() {}
@@ -61,21 +79,38 @@ impl Page {
     /// `head` is the request line with the headers.
     fn response(&self, head: &str) -> String {
         let response = |status: &str, kind: &str, body: &str| {
-            format!("HTTP/1.1 {status}\r\nContent-Type: text/{kind}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+            format!(
+                "HTTP/1.1 {status}\r\nContent-Type: text/{kind}\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            )
         };
         if head.starts_with("POST /fail ") {
             self.is_failing.store(true, Ordering::Relaxed);
-            return response("200 OK", "plain", "this server fails now, until POST /recover\n");
+            return response(
+                "200 OK",
+                "plain",
+                "this server fails now, until POST /recover\n",
+            );
         }
         if head.starts_with("POST /recover ") {
             self.is_failing.store(false, Ordering::Relaxed);
         }
         if self.is_failing.load(Ordering::Relaxed) {
-            response("503 Service Unavailable", "plain", "this server fails, until POST /recover\n")
+            response(
+                "503 Service Unavailable",
+                "plain",
+                "this server fails, until POST /recover\n",
+            )
         } else if head.contains("text/html") {
             // A request for an icon would use up the turn of every second server behind a proxy.
             let text = self.body.replace('&', "&amp;").replace('<', "&lt;");
-            response("200 OK", "html", &format!("<!doctype html><title>hivemind</title><link rel=\"icon\" href=\"data:,\"><p>{text}"))
+            response(
+                "200 OK",
+                "html",
+                &format!(
+                    "<!doctype html><title>hivemind</title><link rel=\"icon\" href=\"data:,\"><p>{text}"
+                ),
+            )
         } else {
             response("200 OK", "plain", &self.body)
         }

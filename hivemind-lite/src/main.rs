@@ -36,7 +36,9 @@ fn lite() -> ExitCode {
     match cli.moved {
         Some(MovedCommand::Sim { arguments }) => {
             let error = hivemind_storage::legacy::simulator_command(&arguments).exec();
-            eprintln!("cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`");
+            eprintln!(
+                "cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`"
+            );
             ExitCode::from(run::USAGE_ERROR)
         }
         None => run_cluster(&cli.run, &extra),
@@ -62,7 +64,10 @@ fn run_cluster(args: &RunArgs, extra: &ExtraArgs) -> ExitCode {
 
 fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOutput) -> ExitCode {
     start_log(args.verbose, output);
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let runtime = match tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+    {
         Ok(runtime) => runtime,
         Err(error) => {
             output.error(&format!("cannot start threads: {error}"));
@@ -83,10 +88,25 @@ fn start_log(verbose: u8, output: &'static TerminalOutput) {
         _ => (LevelFilter::DEBUG, LevelFilter::DEBUG, LevelFilter::DEBUG),
     };
     // The names of all other crates of hivemind begin with `hivemind` too: those of the roles.
-    let of_nodes = ["lite", "pki", "runtime", "server", "services", "storage", "transport"].map(|name| (format!("hivemind_{name}"), nodes));
+    let of_nodes = [
+        "lite",
+        "pki",
+        "runtime",
+        "server",
+        "services",
+        "storage",
+        "transport",
+    ]
+    .map(|name| (format!("hivemind_{name}"), nodes));
     let own = of_nodes.into_iter().chain([("hivemind".to_owned(), roles)]);
-    let lines = fmt::layer().with_ansi(output.has_colours()).with_writer(output).fmt_fields(debug_fn(write_field).delimited(" "));
-    registry().with(Targets::new().with_default(libraries).with_targets(own)).with(lines).init();
+    let lines = fmt::layer()
+        .with_ansi(output.has_colours())
+        .with_writer(output)
+        .fmt_fields(debug_fn(write_field).delimited(" "));
+    registry()
+        .with(Targets::new().with_default(libraries).with_targets(own))
+        .with(lines)
+        .init();
 }
 
 /// Writes a field of a log line. Escapes control characters, so that a value cannot fake other lines.

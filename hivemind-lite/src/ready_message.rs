@@ -21,7 +21,13 @@ pub fn ready_message(
     zone: &str,
     duration: Duration,
 ) -> String {
-    let summary = Summary { voters, dns_servers, http, hosts, duration };
+    let summary = Summary {
+        voters,
+        dns_servers,
+        http,
+        hosts,
+        duration,
+    };
     summary.to_text(progress) + &summary.queries(zone)
 }
 
@@ -40,9 +46,16 @@ impl Summary<'_> {
         let seconds = self.duration.as_secs_f64();
         if progress.is_done() {
             let servers = count(self.dns_servers.len(), "DNS server");
-            format!("ready in {seconds:.1} s: {}, {servers}, {}\n", count(self.voters, "voter"), count(self.hosts.len(), "host"))
+            format!(
+                "ready in {seconds:.1} s: {}, {servers}, {}\n",
+                count(self.voters, "voter"),
+                count(self.hosts.len(), "host")
+            )
         } else {
-            format!("not ready after {seconds:.1} s: {}; the cluster runs, and `status` shows what is missing\n", progress.missing())
+            format!(
+                "not ready after {seconds:.1} s: {}; the cluster runs, and `status` shows what is missing\n",
+                progress.missing()
+            )
         }
     }
 
@@ -58,8 +71,12 @@ impl Summary<'_> {
     /// The `dig` commands to try. `zone` is the cluster's own zone.
     pub(crate) fn queries(&self, zone: &str) -> String {
         let queries = example_queries(self.hosts, zone.trim_end_matches('.'));
-        let Some(server) = self.dns_servers.first().filter(|_| !queries.is_empty()) else { return String::new() };
-        queries.iter().fold("\ntry:\n".to_owned(), |text, query| text + &format!("  dig @{} -p {} {query}\n", server.ip(), server.port()))
+        let Some(server) = self.dns_servers.first().filter(|_| !queries.is_empty()) else {
+            return String::new();
+        };
+        queries.iter().fold("\ntry:\n".to_owned(), |text, query| {
+            text + &format!("  dig @{} -p {} {query}\n", server.ip(), server.port())
+        })
     }
 }
 
@@ -67,7 +84,11 @@ impl Summary<'_> {
 fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
     let record_kinds = |host: &HostFile| {
         let has_family = |family: fn(&IpAddr) -> bool| host.host.addresses.iter().any(family);
-        let has_tags = host.service.services.iter().any(|service| !service.tags.is_empty());
+        let has_tags = host
+            .service
+            .services
+            .iter()
+            .any(|service| !service.tags.is_empty());
         let kinds = [
             has_family(IpAddr::is_ipv4),
             has_family(IpAddr::is_ipv6),
@@ -79,7 +100,9 @@ fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
         kinds.into_iter().filter(|has_kind| *has_kind).count()
     };
     // `max_by_key` returns the last maximum, so the order is reversed to get the first one.
-    let Some(host) = hosts.iter().rev().max_by_key(|host| record_kinds(host)) else { return Vec::new() };
+    let Some(host) = hosts.iter().rev().max_by_key(|host| record_kinds(host)) else {
+        return Vec::new();
+    };
     let mut queries = Vec::new();
     if let Some(record_type) = host.host.addresses.first().map(address_type) {
         queries.push(format!("{}.node.{zone} {record_type}", host.name));
@@ -91,14 +114,22 @@ fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
     if let Some(name) = first_cname(host) {
         queries.push(format!("+tcp {} CNAME", name.trim_end_matches('.')));
     } else if let Some(record) = host.dns.records.first() {
-        queries.push(format!("+tcp {} {}", record.name.trim_end_matches('.'), record.data.type_name()));
+        queries.push(format!(
+            "+tcp {} {}",
+            record.name.trim_end_matches('.'),
+            record.data.type_name()
+        ));
     }
     queries
 }
 
 /// The name of the first CNAME record of a host.
 fn first_cname(host: &HostFile) -> Option<&str> {
-    host.dns.records.iter().find(|record| matches!(record.data, RecordData::Cname(_))).map(|record| record.name.as_str())
+    host.dns
+        .records
+        .iter()
+        .find(|record| matches!(record.data, RecordData::Cname(_)))
+        .map(|record| record.name.as_str())
 }
 
 fn address_type(address: &IpAddr) -> &'static str {
@@ -114,30 +145,57 @@ mod tests {
     use super::*;
 
     fn host(file: &str, text: &str) -> HostFile {
-        let rules = HostFileRules::new("hive.").unwrap().with_zone("example.org.").unwrap();
+        let rules = HostFileRules::new("hive.")
+            .unwrap()
+            .with_zone("example.org.")
+            .unwrap();
         parse(Path::new(file), text.as_bytes(), &rules).unwrap()
     }
 
     fn message(progress: &StartupProgress, server: &str, hosts: &[HostFile]) -> String {
-        ready_message(progress, 1, &[server.parse().unwrap()], "127.0.0.1:6553".parse().unwrap(), hosts, "hive.", Duration::ZERO)
+        ready_message(
+            progress,
+            1,
+            &[server.parse().unwrap()],
+            "127.0.0.1:6553".parse().unwrap(),
+            hosts,
+            "hive.",
+            Duration::ZERO,
+        )
     }
 
     fn complete() -> StartupProgress {
-        StartupProgress { has_leader: true, ..StartupProgress::default() }
+        StartupProgress {
+            has_leader: true,
+            ..StartupProgress::default()
+        }
     }
 
     #[test]
     fn a_cluster_with_missing_nodes_is_not_called_ready() {
         assert!(message(&complete(), "127.0.0.1:5300", &[]).starts_with("ready in "));
-        let progress = StartupProgress { joining: vec!["web1".to_owned()], members: 4, ..complete() };
+        let progress = StartupProgress {
+            joining: vec!["web1".to_owned()],
+            members: 4,
+            ..complete()
+        };
         let text = message(&progress, "127.0.0.1:5300", &[]);
-        assert!(text.starts_with("not ready ") && text.contains("1 of 5 nodes") && text.contains("dns1 listens on "), "{text}");
+        assert!(
+            text.starts_with("not ready ")
+                && text.contains("1 of 5 nodes")
+                && text.contains("dns1 listens on "),
+            "{text}"
+        );
     }
 
     /// The `dig` commands in the message for one DNS server and these hosts.
     fn dig_commands(server: &str, hosts: &[HostFile]) -> Vec<String> {
         let message = message(&complete(), server, hosts);
-        message.lines().filter(|line| line.starts_with("  dig")).map(|line| line.trim_start().to_owned()).collect()
+        message
+            .lines()
+            .filter(|line| line.starts_with("  dig"))
+            .map(|line| line.trim_start().to_owned())
+            .collect()
     }
 
     #[test]
@@ -162,6 +220,9 @@ mod tests {
     fn the_message_works_without_hosts_and_with_ipv6() {
         assert!(dig_commands("127.0.0.1:5300", &[]).is_empty());
         let hosts = [host("a.toml", "addresses = ['fd00::1']")];
-        assert_eq!(dig_commands("[::1]:53", &hosts), ["dig @::1 -p 53 a.node.hive AAAA"]);
+        assert_eq!(
+            dig_commands("[::1]:53", &hosts),
+            ["dig @::1 -p 53 a.node.hive AAAA"]
+        );
     }
 }

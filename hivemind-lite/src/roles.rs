@@ -8,17 +8,26 @@ pub(crate) use hivemind_consul_api::{DEFAULT_PORT as CONSUL_PORT, role_at as con
 use hivemind_core::role::{GivenSetting, InstalledRole, RoleDescriptor, RoleSettings};
 pub use hivemind_dns_processor::role::DnsProcessor;
 pub use hivemind_dns_processor::server::{DnsBindError, Server as DnsServer, ZoneApplier};
-pub use hivemind_dns_processor::zone::{DEFAULT_ZONE, SettingsError as ZoneSettingsError, Zone, ZoneSettings};
-pub use hivemind_host::file::{HostDefinition, HostFile, HostFileRules, ZoneError, parse as parse_host_file};
+pub use hivemind_dns_processor::zone::{
+    DEFAULT_ZONE, SettingsError as ZoneSettingsError, Zone, ZoneSettings,
+};
+pub use hivemind_host::file::{
+    HostDefinition, HostFile, HostFileRules, ZoneError, parse as parse_host_file,
+};
 pub use hivemind_host::watch::WatchError;
 pub use hivemind_host::{
-    FolderChange, FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file, role_for_one_machine,
+    FolderChange, FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files,
+    host_of_file, role_for_one_machine,
 };
 pub use hivemind_nginx::PrivateNginx;
 pub use hivemind_observer::Observer;
 
 /// The roles that the user can add to the first voter. To add one, add its crate to `Cargo.toml`, and its descriptor here.
-pub const ROLES: &[RoleDescriptor] = &[hivemind_hosts_file::ROLE, hivemind_nginx::ROLE, hivemind_haproxy_role::ROLE];
+pub const ROLES: &[RoleDescriptor] = &[
+    hivemind_hosts_file::ROLE,
+    hivemind_nginx::ROLE,
+    hivemind_haproxy_role::ROLE,
+];
 
 /// The settings of the roles that the user added, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,11 +53,21 @@ impl AddedRoles {
             let name = argument.split(['.', '=']).next().unwrap_or_default();
             let role = RoleDescriptor::find(ROLES, name).ok_or_else(|| {
                 let names: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
-                format!("there is no role `{name}`; the roles are {}", names.join(", "))
+                format!(
+                    "there is no role `{name}`; the roles are {}",
+                    names.join(", ")
+                )
             })?;
-            let settings = self.0.entry(name.to_owned()).or_insert_with(|| RoleSettings::defaults(&(role.settings)()));
+            let settings = self
+                .0
+                .entry(name.to_owned())
+                .or_insert_with(|| RoleSettings::defaults(&(role.settings)()));
             if argument != name {
-                let GivenSetting { role: _, name, value } = GivenSetting::parse(ROLES, argument)?;
+                let GivenSetting {
+                    role: _,
+                    name,
+                    value,
+                } = GivenSetting::parse(ROLES, argument)?;
                 settings.set(name, value);
             }
         }
@@ -57,7 +76,8 @@ impl AddedRoles {
 
     fn try_create(&self) -> Result<Vec<InstalledRole>, String> {
         let create = |(name, settings): (&String, &RoleSettings)| {
-            let role = RoleDescriptor::find(ROLES, name).ok_or_else(|| format!("there is no role `{name}`"))?;
+            let role = RoleDescriptor::find(ROLES, name)
+                .ok_or_else(|| format!("there is no role `{name}`"))?;
             (role.create)(settings).map_err(|error| format!("{name}.{error}"))
         };
         self.0.iter().map(create).collect()
@@ -65,7 +85,8 @@ impl AddedRoles {
 
     /// Creates the roles for a node.
     pub fn create(&self) -> Vec<InstalledRole> {
-        self.try_create().expect("the settings were checked when they were parsed")
+        self.try_create()
+            .expect("the settings were checked when they were parsed")
     }
 }
 
@@ -74,19 +95,38 @@ mod tests {
     use super::*;
 
     fn parse(arguments: &[&str]) -> Result<AddedRoles, String> {
-        AddedRoles::parse(&arguments.iter().map(|argument| (*argument).to_owned()).collect::<Vec<_>>())
+        AddedRoles::parse(
+            &arguments
+                .iter()
+                .map(|argument| (*argument).to_owned())
+                .collect::<Vec<_>>(),
+        )
     }
 
     #[test]
     fn a_role_is_added_once_with_all_its_settings() {
-        let added = parse(&["hosts_file", "hosts_file.path=/tmp/hosts", "hosts_file.zone=node.test"]).unwrap();
+        let added = parse(&[
+            "hosts_file",
+            "hosts_file.path=/tmp/hosts",
+            "hosts_file.zone=node.test",
+        ])
+        .unwrap();
         assert_eq!(added.create().len(), 1);
-        assert_eq!(added, parse(&["hosts_file.zone=node.test", "hosts_file.path=/tmp/hosts"]).unwrap());
+        assert_eq!(
+            added,
+            parse(&["hosts_file.zone=node.test", "hosts_file.path=/tmp/hosts"]).unwrap()
+        );
     }
 
     #[test]
     fn an_unknown_role_or_setting_is_rejected() {
-        for invalid in ["nonsense", "hosts_file.nonsense=1", "hosts_file.path", "hosts_file=1", "hosts_file.path="] {
+        for invalid in [
+            "nonsense",
+            "hosts_file.nonsense=1",
+            "hosts_file.path",
+            "hosts_file=1",
+            "hosts_file.path=",
+        ] {
             assert!(parse(&[invalid]).is_err(), "{invalid}");
         }
     }

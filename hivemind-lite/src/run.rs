@@ -19,7 +19,9 @@ use crate::display;
 use crate::example_proxy::{ExampleProxy, ExampleProxyError};
 use crate::output::TerminalOutput;
 use crate::ready_message::Summary;
-use crate::roles::{CONSUL_PORT, FolderChange, FolderUpdate, FolderWatch, HostFile, WatchError, check_host_files};
+use crate::roles::{
+    CONSUL_PORT, FolderChange, FolderUpdate, FolderWatch, HostFile, WatchError, check_host_files,
+};
 use crate::stop_signals::StopSignals;
 use crate::tool_folder::ToolFolder;
 
@@ -49,7 +51,10 @@ enum RunError {
     #[error("--demo: {0}")]
     Demo(String),
     #[error("cannot {action}: {source}")]
-    System { action: &'static str, source: std::io::Error },
+    System {
+        action: &'static str,
+        source: std::io::Error,
+    },
 }
 
 /// Checks host files and prints their errors to standard output. The exit status is 0 if all files are valid, 1 if there are
@@ -69,44 +74,112 @@ pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
         output.notice(&format!("checked {files}: no errors"));
         return ExitCode::SUCCESS;
     }
-    output.notice(&format!("checked {files}: {}", display::count(result.errors.len(), "error")));
+    output.notice(&format!(
+        "checked {files}: {}",
+        display::count(result.errors.len(), "error")
+    ));
     ExitCode::from(FAILURE)
 }
 
 /// Runs a cluster until the user or a signal stops it. The tool `hivemind` reaches it only over HTTP.
 pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCode {
-    exit_code(try_run(options, Extras::default(), None, output).await, output)
+    exit_code(
+        try_run(options, Extras::default(), None, output).await,
+        output,
+    )
 }
 
 /// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because it starts itself as the tool.
-pub async fn run_program(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOutput) -> ExitCode {
+pub async fn run_program(
+    args: &RunArgs,
+    extra: &ExtraArgs,
+    output: &'static TerminalOutput,
+) -> ExitCode {
     let tool = ToolFolder::create().map(Arc::new);
     let start_demo = || Demo::start(tool.clone()?, output).map_err(|error| error.to_string());
     let demo = match extra.demo.then(start_demo).transpose() {
         Ok(demo) => demo,
         Err(error) => return exit_code(Err(RunError::Demo(error)), output),
     };
-    let hosts = demo.as_ref().map(Demo::host_files).or_else(|| args.hosts.clone());
-    let dns = if extra.sites { args.dns.max(SITES.len() as u16) } else { args.dns };
-    let options = match (RunArgs { hosts, dns, ..args.clone() }).resolve() {
+    let hosts = demo
+        .as_ref()
+        .map(Demo::host_files)
+        .or_else(|| args.hosts.clone());
+    let dns = if extra.sites {
+        args.dns.max(SITES.len() as u16)
+    } else {
+        args.dns
+    };
+    let options = match (RunArgs {
+        hosts,
+        dns,
+        ..args.clone()
+    })
+    .resolve()
+    {
         Ok(options) => options,
         Err(error) => {
             output.error(&error.to_string());
             return ExitCode::from(USAGE_ERROR);
         }
     };
-    let tool = tool.inspect_err(|error| output.notice(&format!("the commands of the tool do not work here: {error}"))).ok();
-    let regions = extra.regions.iter().cloned().chain(extra.demo.then(Demo::region)).collect();
-    let wanted = extra.consul_listen.unwrap_or((Ipv4Addr::LOCALHOST, if options.http.port() == 0 { 0 } else { CONSUL_PORT }).into());
-    let reserved =
-        reserve(wanted).inspect_err(|error| output.notice(&format!("no API for Consul's tools at {wanted}: {error}; see --consul-listen")));
-    let consul = reserved.as_ref().ok().and_then(|socket| socket.local_addr().ok());
-    exit_code(try_run(options, Extras { tool, regions, consul, has_sites: extra.sites }, demo.as_ref(), output).await, output)
+    let tool = tool
+        .inspect_err(|error| {
+            output.notice(&format!(
+                "the commands of the tool do not work here: {error}"
+            ))
+        })
+        .ok();
+    let regions = extra
+        .regions
+        .iter()
+        .cloned()
+        .chain(extra.demo.then(Demo::region))
+        .collect();
+    let wanted = extra.consul_listen.unwrap_or(
+        (
+            Ipv4Addr::LOCALHOST,
+            if options.http.port() == 0 {
+                0
+            } else {
+                CONSUL_PORT
+            },
+        )
+            .into(),
+    );
+    let reserved = reserve(wanted).inspect_err(|error| {
+        output.notice(&format!(
+            "no API for Consul's tools at {wanted}: {error}; see --consul-listen"
+        ))
+    });
+    let consul = reserved
+        .as_ref()
+        .ok()
+        .and_then(|socket| socket.local_addr().ok());
+    exit_code(
+        try_run(
+            options,
+            Extras {
+                tool,
+                regions,
+                consul,
+                has_sites: extra.sites,
+            },
+            demo.as_ref(),
+            output,
+        )
+        .await,
+        output,
+    )
 }
 
 /// Binds an address without listening. So a server can still take it, but the system gives its port to no other socket.
 fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    let socket = if address.is_ipv4() {
+        TcpSocket::new_v4()
+    } else {
+        TcpSocket::new_v6()
+    }?;
     socket.set_reuseaddr(true)?;
     socket.bind(address).map(|()| socket)
 }
@@ -122,18 +195,38 @@ fn exit_code(result: Result<(), RunError>, output: &TerminalOutput) -> ExitCode 
     }
 }
 
-async fn try_run(mut options: RunOptions, extras: Extras, demo: Option<&Demo>, output: &'static TerminalOutput) -> Result<(), RunError> {
+async fn try_run(
+    mut options: RunOptions,
+    extras: Extras,
+    demo: Option<&Demo>,
+    output: &'static TerminalOutput,
+) -> Result<(), RunError> {
     let start_time = Instant::now();
-    let mut stop = StopSignals::new().map_err(|source| RunError::System { action: "handle signals", source })?;
-    let (mut watch, hosts) = FolderWatch::start_updates(&options.hosts, options.rules.clone()).await?;
+    let mut stop = StopSignals::new().map_err(|source| RunError::System {
+        action: "handle signals",
+        source,
+    })?;
+    let (mut watch, hosts) =
+        FolderWatch::start_updates(&options.hosts, options.rules.clone()).await?;
     let proxy = match options.nginx {
         Some(address) => Some(ExampleProxy::start(address, &mut options.roles, output).await?),
         None => None,
     };
     let cluster = Cluster::prepare_with(&options, extras, output)?;
     let (ready, is_ready) = watch::channel(false);
-    let session = Session { cluster: &cluster, is_ready, interrupts: stop.interrupts() };
-    let start = Start { cluster: &cluster, options: &options, proxy: proxy.as_ref(), demo, start_time, ready };
+    let session = Session {
+        cluster: &cluster,
+        is_ready,
+        interrupts: stop.interrupts(),
+    };
+    let start = Start {
+        cluster: &cluster,
+        options: &options,
+        proxy: proxy.as_ref(),
+        demo,
+        start_time,
+        ready,
+    };
     // Commands are available from the beginning, since they help if a start does not complete.
     let result = tokio::select! {
         result = start.serve(&mut watch, hosts) => result,
@@ -166,7 +259,9 @@ struct Start<'a> {
 impl Start<'_> {
     /// Starts all nodes, and then follows the host files. Returns only after an error.
     async fn serve(&self, watch: &mut FolderWatch, hosts: FolderUpdate) -> Result<(), RunError> {
-        let Start { cluster, options, .. } = *self;
+        let Start {
+            cluster, options, ..
+        } = *self;
         let files: FolderChange = hosts.clone().convert();
         let mut initial_hosts = files.changed.clone();
         initial_hosts.sort_by(|a, b| a.name.cmp(&b.name));
@@ -204,7 +299,12 @@ impl Start<'_> {
     /// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a summary. If the cluster is not
     /// ready then, also waits for that, and says so.
     async fn print_ready_message(&self, hosts: &[HostFile]) -> Result<(), RunError> {
-        let Start { cluster, options, demo, .. } = *self;
+        let Start {
+            cluster,
+            options,
+            demo,
+            ..
+        } = *self;
         let output = cluster.output();
         let progress = wait_until_ready(cluster).await?;
         cluster.mark_bootstrapped()?;
@@ -223,15 +323,24 @@ impl Start<'_> {
         };
         let mut text = summary.to_text(&progress);
         if let Some(tool) = cluster.tool() {
-            text += &format!("voter1 takes syslog messages at {}\n", tool.syslog_socket().display());
+            text += &format!(
+                "voter1 takes syslog messages at {}\n",
+                tool.syslog_socket().display()
+            );
         }
         if let Some(address) = cluster.consul_address() {
             text += &format!("voter1 serves tools for Consul at {address}\n");
         }
         for (site, nodes) in cluster.sites() {
-            text += &format!("the site {site} has {}; `isolate {site}` cuts its link\n", display::short_list(&nodes));
+            text += &format!(
+                "the site {site} has {}; `isolate {site}` cuts its link\n",
+                display::short_list(&nodes)
+            );
         }
-        let proxy = self.proxy.map(|proxy| proxy.ready_message(hosts)).unwrap_or_default();
+        let proxy = self
+            .proxy
+            .map(|proxy| proxy.ready_message(hosts))
+            .unwrap_or_default();
         text += &match demo {
             Some(demo) => proxy + &demo.things_to_try(cluster, options),
             None => summary.queries(options.rules.cluster_zone()) + &proxy,
@@ -241,7 +350,13 @@ impl Start<'_> {
         if !progress.is_done()
             && let Ok(progress) = cluster.wait_until_ready(|_| {}).await
         {
-            output.data(&Summary { duration: self.start_time.elapsed(), ..summary }.first_line(&progress));
+            output.data(
+                &Summary {
+                    duration: self.start_time.elapsed(),
+                    ..summary
+                }
+                .first_line(&progress),
+            );
         }
         Ok(())
     }
@@ -280,7 +395,11 @@ async fn wait_until_ready(cluster: &Cluster) -> Result<StartupProgress, RunError
 }
 
 /// Publishes all changes of the host files.
-async fn publish_changes(cluster: &Arc<Cluster>, watch: &mut FolderWatch, proxy: Option<&ExampleProxy>) {
+async fn publish_changes(
+    cluster: &Arc<Cluster>,
+    watch: &mut FolderWatch,
+    proxy: Option<&ExampleProxy>,
+) {
     while let Some(change) = watch.next_update().await {
         if let Some(proxy) = proxy {
             proxy.update(&change.clone().convert());

@@ -31,15 +31,16 @@ pub(crate) struct ToolFolder {
 impl ToolFolder {
     /// The error says what is wrong, and what to do.
     pub(crate) fn create() -> Result<Self, String> {
-        let create = |parent: PathBuf| {
-            create_private_folder(&parent)?;
-            if !is_private(&parent) {
-                return Err(io::Error::other("other users can open it"));
-            }
-            ToolFolder::fill(
-                DataFolder::temporary_in(&parent).map_err(|error| io::Error::other(error.to_string().replace("--data-dir: ", "")))?,
-            )
-        };
+        let create =
+            |parent: PathBuf| {
+                create_private_folder(&parent)?;
+                if !is_private(&parent) {
+                    return Err(io::Error::other("other users can open it"));
+                }
+                ToolFolder::fill(DataFolder::temporary_in(&parent).map_err(|error| {
+                    io::Error::other(error.to_string().replace("--data-dir: ", ""))
+                })?)
+            };
         create(user_folder()).map_err(|error| {
             format!("cannot use {}: {error}; set XDG_RUNTIME_DIR to a short path that only you can open", user_folder().display())
         })
@@ -47,14 +48,27 @@ impl ToolFolder {
 
     fn fill(folder: DataFolder) -> io::Result<Self> {
         let (key, mut commands) = (SigningKey::generate(), Commands::default());
-        commands.allow.push(format!("*={}", key.public()).parse().map_err(io::Error::other)?);
+        commands.allow.push(
+            format!("*={}", key.public())
+                .parse()
+                .map_err(io::Error::other)?,
+        );
         let tool = ToolFolder { folder, commands };
         SocketAddr::from_pathname(tool.socket())?;
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(tool.path(SIGNING_KEY_FILE))?;
+        let mut file = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(tool.path(SIGNING_KEY_FILE))?;
         writeln!(file, "{}", key.to_secret_text())?;
-        [tool.path("bin"), tool.voter_files(), tool.demo_files()].iter().try_for_each(fs::create_dir)?;
+        [tool.path("bin"), tool.voter_files(), tool.demo_files()]
+            .iter()
+            .try_for_each(fs::create_dir)?;
         // This link also works after the program was replaced on disk.
-        symlink(format!("/proc/{}/exe", fs::read_link("/proc/self")?.display()), tool.path("bin/hivemind"))?;
+        symlink(
+            format!("/proc/{}/exe", fs::read_link("/proc/self")?.display()),
+            tool.path("bin/hivemind"),
+        )?;
         Ok(tool)
     }
 
@@ -88,7 +102,11 @@ impl ToolFolder {
         search_path.push(":");
         search_path.push(std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into()));
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", script]).env("PATH", search_path).env(VARIABLE, self.folder.path()).kill_on_drop(true);
+        shell
+            .args(["-c", script])
+            .env("PATH", search_path)
+            .env(VARIABLE, self.folder.path())
+            .kill_on_drop(true);
         shell
     }
 }

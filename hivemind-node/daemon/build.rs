@@ -4,7 +4,11 @@ use std::path::Path;
 use std::process::Command;
 
 fn git(arguments: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(arguments).output().ok().filter(|output| output.status.success())?;
+    let output = Command::new("git")
+        .args(arguments)
+        .output()
+        .ok()
+        .filter(|output| output.status.success())?;
     Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
 }
 
@@ -13,8 +17,12 @@ fn commit_of_checkout() -> Option<String> {
     git(&["ls-files", "--error-unmatch", "build.rs"])?;
     // Each commit changes one of them. Cargo would run this script for every build if it watched a missing file.
     let branch = git(&["symbolic-ref", "HEAD"]).unwrap_or_else(|| "HEAD".to_owned());
-    let files = ["HEAD", "logs/HEAD", &branch].into_iter().filter_map(|name| git(&["rev-parse", "--git-path", name]));
-    files.filter(|path| Path::new(path).exists()).for_each(|path| println!("cargo::rerun-if-changed={path}"));
+    let files = ["HEAD", "logs/HEAD", &branch]
+        .into_iter()
+        .filter_map(|name| git(&["rev-parse", "--git-path", name]));
+    files
+        .filter(|path| Path::new(path).exists())
+        .for_each(|path| println!("cargo::rerun-if-changed={path}"));
     git(&["rev-parse", "HEAD"])
 }
 
@@ -32,5 +40,11 @@ fn main() {
         return;
     }
     let commit = commit_of_package().or_else(commit_of_checkout);
-    println!("cargo::rustc-env=HIVEMIND_COMMIT={}", commit.as_deref().and_then(|commit| commit.get(..8)).unwrap_or("unknown commit"));
+    println!(
+        "cargo::rustc-env=HIVEMIND_COMMIT={}",
+        commit
+            .as_deref()
+            .and_then(|commit| commit.get(..8))
+            .unwrap_or("unknown commit")
+    );
 }

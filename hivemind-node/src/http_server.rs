@@ -47,8 +47,12 @@ impl HttpListener {
 
     /// Serves a node and delivers its web-hooks, until the server is stopped or dropped. If the node stops first, the server reports that.
     pub fn serve(self, handle: NodeHandle) -> HttpServer {
-        let WebHookDeliverer(web_hooks) = WebHookDeliverer::start(handle.clone(), self.0.settings());
-        HttpServer { server: self.0.serve(handle, web_hooks.deliveries()), web_hooks }
+        let WebHookDeliverer(web_hooks) =
+            WebHookDeliverer::start(handle.clone(), self.0.settings());
+        HttpServer {
+            server: self.0.serve(handle, web_hooks.deliveries()),
+            web_hooks,
+        }
     }
 }
 

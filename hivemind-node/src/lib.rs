@@ -35,15 +35,20 @@ pub use hivemind_runtime::enroll::{JoinToken, OtherSiteError, TokenError, TokenF
 pub use hivemind_runtime::testing;
 #[doc(inline)]
 pub use hivemind_runtime::{
-    AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest,
-    MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated,
-    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
-    StopReason,
+    AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed,
+    FeedItem, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node, NodeBuilder,
+    NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated, RoleReport,
+    SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError,
+    StateMachineVersion, StateWatch, StopReason,
 };
 #[doc(hidden)]
-pub use hivemind_runtime::{CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError};
+pub use hivemind_runtime::{
+    CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError,
+};
 #[doc(inline)]
-pub use hivemind_sections::{HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection};
+pub use hivemind_sections::{
+    HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection,
+};
 #[doc(inline)]
 pub use hivemind_transport::TransportStats;
 
@@ -63,8 +68,9 @@ pub mod daemon {
 #[cfg(feature = "cli")]
 pub mod settings_file {
     pub use hivemind_daemon::settings_file::{
-        CommandsTable, DEFAULT_CONFIG, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, DurationError, HttpTable, InvalidSetting, LogFormat, LogLevel,
-        LogTable, NodeSettings, SOCKET_FILE, SettingsFileError, SourceAddress, SyslogServer, SyslogSource, SyslogTable, format_duration,
+        CommandsTable, DEFAULT_CONFIG, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, DurationError,
+        HttpTable, InvalidSetting, LogFormat, LogLevel, LogTable, NodeSettings, SOCKET_FILE,
+        SettingsFileError, SourceAddress, SyslogServer, SyslogSource, SyslogTable, format_duration,
         parse_duration, settings_reference, settings_template,
     };
 }
@@ -72,14 +78,17 @@ pub mod settings_file {
 #[doc(hidden)]
 pub mod certificates {
     pub use hivemind_pki::{
-        CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, CaError, CertificateAuthority, CertificateFileError, Fingerprint, NodeIdentity,
-        RequestError, Validity, certificate_request, parse_spiffe_cluster,
+        CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, CaError, CertificateAuthority,
+        CertificateFileError, Fingerprint, NodeIdentity, RequestError, Validity,
+        certificate_request, parse_spiffe_cluster,
     };
 }
 
 #[doc(hidden)]
 pub mod enroll {
-    pub use hivemind_runtime::enroll::{EnrollError, JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError, enroll};
+    pub use hivemind_runtime::enroll::{
+        EnrollError, JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError, enroll,
+    };
 }
 
 #[doc(hidden)]
@@ -89,7 +98,9 @@ pub mod node_keys {
 
 #[doc(hidden)]
 pub mod registry {
-    pub use hivemind_api::registry::{Endpoint, Entry, EntryError, EntryName, EntryNameError, EntryPath, TABLE, hide_password};
+    pub use hivemind_api::registry::{
+        Endpoint, Entry, EntryError, EntryName, EntryNameError, EntryPath, TABLE, hide_password,
+    };
 }
 
 #[doc(hidden)]
@@ -100,8 +111,9 @@ pub mod storage {
 #[doc(hidden)]
 pub mod transport {
     pub use hivemind_transport::{
-        BindError, ConnectionRefusal, DiscardReason, FrameTraffic, HandshakeLimit, IdentityError, Inbox, PartitionFilter, PeerPriority,
-        SendOutcome, TrafficByChannel, Transport, TransportEvent, TransportSettings, TransportStats, WireVersions,
+        BindError, ConnectionRefusal, DiscardReason, FrameTraffic, HandshakeLimit, IdentityError,
+        Inbox, PartitionFilter, PeerPriority, SendOutcome, TrafficByChannel, Transport,
+        TransportEvent, TransportSettings, TransportStats, WireVersions,
     };
 }
 

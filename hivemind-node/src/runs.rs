@@ -29,9 +29,14 @@ pub use hivemind_core::{
     runs::{AllowRule, AllowRuleError},
     wire::{
         host_selector::{HostDescription, HostSelector, MethodDescription, SelectorError},
-        run::{End, MethodName, OutputSummary, Rollout, RunFile, RunId, RunIdError, RunSpec, RunSpecError, TargetResult, TargetState},
+        run::{
+            End, MethodName, OutputSummary, Rollout, RunFile, RunId, RunIdError, RunSpec,
+            RunSpecError, TargetResult, TargetState,
+        },
         run_order::{KnownHost, OutputChunk, QuestionError},
     },
 };
 #[doc(inline)]
-pub use hivemind_runtime::runs::{Call, Commands, RunClient, RunClientError, Selection, SigningKey, SigningKeyError};
+pub use hivemind_runtime::runs::{
+    Call, Commands, RunClient, RunClientError, Selection, SigningKey, SigningKeyError,
+};

@@ -23,7 +23,9 @@ struct Haproxy(PathBuf);
 
 impl Drop for Haproxy {
     fn drop(&mut self) {
-        let pid = fs::read_to_string(&self.0).ok().and_then(|text| Pid::from_raw(text.trim().parse().ok()?));
+        let pid = fs::read_to_string(&self.0)
+            .ok()
+            .and_then(|text| Pid::from_raw(text.trim().parse().ok()?));
         if let Some(pid) = pid {
             let _ = kill_process(pid, Signal::TERM);
         }
@@ -78,26 +80,44 @@ async fn haproxy_sends_requests_to_the_hosts_that_are_up() {
         ("path", backends.clone()),
         ("check", format!("haproxy -c -f {main} -f $HIVEMIND_FILE")),
         // This ends when a new process has loaded the file. A signal would be lost while HAProxy starts or reloads.
-        ("reload", format!("haproxy -D -f {main} -f {backends} -p {pid} -sf $(cat {pid})")),
+        (
+            "reload",
+            format!("haproxy -D -f {main} -f {backends} -p {pid} -sf $(cat {pid})"),
+        ),
     ];
     fs::write(&pid, "").unwrap();
     let _haproxy = Haproxy(path("pid"));
     // The service `db` has no instance.
     settings.set("services", ["web", "db"].into());
-    commands.into_iter().for_each(|(name, value)| settings.set(name, SettingValue::Text(value)));
+    commands
+        .into_iter()
+        .for_each(|(name, value)| settings.set(name, SettingValue::Text(value)));
 
     let ports = [start_server(), start_server()];
-    let options = TestClusterOptions::new(3).voters(1).configure(move |name, node| match name.as_str() {
-        "node1" => node.role((ROLE.create)(&settings).unwrap()),
-        "node2" => node.offers(Service::new("web", ports[0])),
-        _ => node.offers(Service::new("web", ports[1])),
-    });
+    let options = TestClusterOptions::new(3)
+        .voters(1)
+        .configure(move |name, node| match name.as_str() {
+            "node1" => node.role((ROLE.create)(&settings).unwrap()),
+            "node2" => node.offers(Service::new("web", ports[0])),
+            _ => node.offers(Service::new("web", ports[1])),
+        });
     let mut cluster = options.start().await.unwrap();
     for port in ports {
-        until("each server gets requests", || request(&path("socket")) == Some(port)).await;
+        until("each server gets requests", || {
+            request(&path("socket")) == Some(port)
+        })
+        .await;
     }
     cluster.kill("node3").await.unwrap();
-    until("the failed host is gone", || !fs::read_to_string(path("backends.cfg")).unwrap().contains("node3")).await;
-    until("HAProxy has loaded the file", || (0..10).all(|_| request(&path("socket")) == Some(ports[0]))).await;
+    until("the failed host is gone", || {
+        !fs::read_to_string(path("backends.cfg"))
+            .unwrap()
+            .contains("node3")
+    })
+    .await;
+    until("HAProxy has loaded the file", || {
+        (0..10).all(|_| request(&path("socket")) == Some(ports[0]))
+    })
+    .await;
     cluster.stop().await;
 }

@@ -6,32 +6,76 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 /// Identifiers that the core must not use.
-const BANNED: [&str; 8] = ["f32", "f64", "tokio", "quinn", "thread_local", "mpsc", "println", "eprintln"];
+const BANNED: [&str; 8] = [
+    "f32",
+    "f64",
+    "tokio",
+    "quinn",
+    "thread_local",
+    "mpsc",
+    "println",
+    "eprintln",
+];
 /// Modules of the standard library that the core must not use.
-const BANNED_PATHS: [&str; 5] = ["std::fs", "std::thread", "std::env", "std::process", "std::io"];
+const BANNED_PATHS: [&str; 5] = [
+    "std::fs",
+    "std::thread",
+    "std::env",
+    "std::process",
+    "std::io",
+];
 
 fn find_nondeterminism(files: &[File]) -> Vec<Finding> {
-    let is_bad =
-        |line: &str| rust_source::words(line).any(|word| BANNED.contains(&word)) || BANNED_PATHS.iter().any(|path| line.contains(path));
-    let core = files.iter().filter(|file| file.is_rust() && file.path.starts_with("hivemind-core/") && !file.is_test());
-    core.flat_map(|file| file.lines(&rust_source::production_code(file), "not deterministic", is_bad)).collect()
+    let is_bad = |line: &str| {
+        rust_source::words(line).any(|word| BANNED.contains(&word))
+            || BANNED_PATHS.iter().any(|path| line.contains(path))
+    };
+    let core = files.iter().filter(|file| {
+        file.is_rust() && file.path.starts_with("hivemind-core/") && !file.is_test()
+    });
+    core.flat_map(|file| {
+        file.lines(
+            &rust_source::production_code(file),
+            "not deterministic",
+            is_bad,
+        )
+    })
+    .collect()
 }
 
 /// A role computes its desired state without I/O. The code that applies it is behind the feature `io` of the role's crate, or at the end
 /// of the file, from `impl Apply` on.
 fn find_io_in_roles(files: &[File]) -> Vec<Finding> {
-    const BANNED: [&str; 7] = ["tokio", "notify", "quinn_udp", "UdpSocket", "TcpListener", "hivemind_node", "rustix"];
+    const BANNED: [&str; 7] = [
+        "tokio",
+        "notify",
+        "quinn_udp",
+        "UdpSocket",
+        "TcpListener",
+        "hivemind_node",
+        "rustix",
+    ];
     let is_bad = |line: &str| rust_source::words(line).any(|word| BANNED.contains(&word));
-    let roles = files.iter().filter(|file| file.is_rust() && is_role(file) && !is_behind_io(file, files));
+    let roles = files
+        .iter()
+        .filter(|file| file.is_rust() && is_role(file) && !is_behind_io(file, files));
     roles
-        .flat_map(|file| file.lines(&without_io(pure_part(&rust_source::production_code(file))), "I/O in the pure part of a role", is_bad))
+        .flat_map(|file| {
+            file.lines(
+                &without_io(pure_part(&rust_source::production_code(file))),
+                "I/O in the pure part of a role",
+                is_bad,
+            )
+        })
         .collect()
 }
 
 /// What roles share does I/O for their outer halves. Only the formats and the templates are pure.
 fn is_role(file: &File) -> bool {
     let is_in = |folder: &str| file.path.starts_with(folder);
-    is_in("roles/support/sections/") || is_in("roles/support/template/") || (is_in("roles/") && !is_in("roles/support/"))
+    is_in("roles/support/sections/")
+        || is_in("roles/support/template/")
+        || (is_in("roles/") && !is_in("roles/support/"))
 }
 
 /// The code before the outer half of a role.
@@ -43,10 +87,16 @@ const IO: &str = "#[cfg(feature = \"io\")]";
 
 /// Whether the crate root declares this file's module behind the feature `io`.
 fn is_behind_io(file: &File, files: &[File]) -> bool {
-    let Some((krate, inside)) = file.path.split_once("/src/") else { return false };
+    let Some((krate, inside)) = file.path.split_once("/src/") else {
+        return false;
+    };
     let module = inside.split(['/', '.']).next().unwrap_or(inside);
-    let root = files.iter().find(|root| root.path == format!("{krate}/src/lib.rs"));
-    let declared = root.map(|root| root.text.replace("pub mod", "mod")).unwrap_or_default();
+    let root = files
+        .iter()
+        .find(|root| root.path == format!("{krate}/src/lib.rs"));
+    let declared = root
+        .map(|root| root.text.replace("pub mod", "mod"))
+        .unwrap_or_default();
     declared.contains(&format!("{IO}\nmod {module};"))
 }
 
@@ -54,8 +104,23 @@ fn is_behind_io(file: &File, files: &[File]) -> bool {
 /// feature is missing.
 fn without_io(code: &str) -> String {
     let lines: Vec<&str> = code.lines().collect();
-    let is_marked = |at: usize| at > 0 && lines[at - 1].replace(' ', "").starts_with("#[cfg(feature=)]");
-    lines.iter().enumerate().map(|(at, line)| if is_marked(at) { "\n".into() } else { format!("{line}\n") }).collect()
+    let is_marked = |at: usize| {
+        at > 0
+            && lines[at - 1]
+                .replace(' ', "")
+                .starts_with("#[cfg(feature=)]")
+    };
+    lines
+        .iter()
+        .enumerate()
+        .map(|(at, line)| {
+            if is_marked(at) {
+                "\n".into()
+            } else {
+                format!("{line}\n")
+            }
+        })
+        .collect()
 }
 
 #[test]
@@ -66,7 +131,10 @@ fn the_core_is_deterministic() {
         find_nondeterminism,
         &bad.map(|line| (path, line)),
         &[
-            (path, "use std::net::SocketAddr; // not tokio\nlet buf64 = 1;\n"),
+            (
+                path,
+                "use std::net::SocketAddr; // not tokio\nlet buf64 = 1;\n",
+            ),
             ("hivemind-core/src/a/tests.rs", "let x: f64 = y;\n"),
             ("hivemind-node/src/a.rs", "use std::fs::read;\n"),
         ],
@@ -80,10 +148,19 @@ fn a_role_computes_its_desired_state_without_io() {
         find_io_in_roles,
         &[("roles/a/src/zone.rs", "use tokio::net;\n")],
         &[
-            ("roles/a/src/lib.rs", "#[cfg(feature = \"io\")]\npub mod server;\npub mod zone;\n"),
+            (
+                "roles/a/src/lib.rs",
+                "#[cfg(feature = \"io\")]\npub mod server;\npub mod zone;\n",
+            ),
             ("roles/a/src/server/udp.rs", "use tokio::net;\n"),
-            ("roles/a/src/zone.rs", "#[cfg(feature = \"io\")]\nuse tokio::net;\n"),
-            ("roles/a/src/lib.rs", "struct File;\nimpl Apply<u32> for File {\n    fn apply() { tokio::fs::write() }\n}\n"),
+            (
+                "roles/a/src/zone.rs",
+                "#[cfg(feature = \"io\")]\nuse tokio::net;\n",
+            ),
+            (
+                "roles/a/src/lib.rs",
+                "struct File;\nimpl Apply<u32> for File {\n    fn apply() { tokio::fs::write() }\n}\n",
+            ),
         ],
     );
     assert_no_findings(find_io_in_roles);

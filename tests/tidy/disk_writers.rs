@@ -5,7 +5,11 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CHECKED_FOLDERS: [&str; 2] = ["hivemind-node/", "roles/"];
 /// The tool writes where its user says. The callers of `atomic_file` are checked instead of it.
-const UNCHECKED_FOLDERS: [&str; 3] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/", "roles/support/atomic_file/"];
+const UNCHECKED_FOLDERS: [&str; 3] = [
+    "hivemind-node/cli/",
+    "hivemind-node/runtime/src/testing/",
+    "roles/support/atomic_file/",
+];
 
 /// Code that can create a file, or make one larger.
 const WRITES: [&str; 15] = [
@@ -50,11 +54,17 @@ const WRITERS: &[(&str, Decision)] = &[
     ("runtime/src/handle/announcements/keeper.rs", Small),
     ("runtime/src/handle/event_queue/store.rs", Asks),
     ("runtime/src/handle/run_files.rs", Asks),
-    ("runtime/src/handle/table_copies/database.rs", AskedBy("stored_copies/mod.rs")),
+    (
+        "runtime/src/handle/table_copies/database.rs",
+        AskedBy("stored_copies/mod.rs"),
+    ),
     ("runtime/src/node/advertised_address.rs", Small),
     ("runtime/src/node/local_sessions.rs", Small),
     ("runtime/src/node/reboot.rs", Small),
-    ("runtime/src/outbox/checked.rs", AskedBy("event_queue/store.rs")),
+    (
+        "runtime/src/outbox/checked.rs",
+        AskedBy("event_queue/store.rs"),
+    ),
     ("runtime/src/outbox/files.rs", Asks),
     ("runtime/src/outbox/repair.rs", Moves),
     ("runtime/src/runs/checked_copy.rs", Asks),
@@ -106,32 +116,62 @@ fn writes_files(file: &File) -> bool {
 
 fn undecided_writers(files: &[File]) -> Vec<Finding> {
     const WHY: &str = "it writes files: ask the `DiskBudget` if they can grow, and add the decision to tests/tidy/disk_writers.rs";
-    let is_in = |file: &File, folders: &[&str]| folders.iter().any(|folder| file.path.starts_with(folder));
-    let checked = files.iter().filter(|file| file.is_rust() && is_in(file, &CHECKED_FOLDERS) && !is_in(file, &UNCHECKED_FOLDERS));
-    let unlisted = checked.filter(|file| !WRITERS.iter().any(|(path, _)| file.path.ends_with(path)));
-    unlisted.filter(|file| writes_files(file)).map(|file| file.finding(None, WHY)).collect()
+    let is_in =
+        |file: &File, folders: &[&str]| folders.iter().any(|folder| file.path.starts_with(folder));
+    let checked = files.iter().filter(|file| {
+        file.is_rust() && is_in(file, &CHECKED_FOLDERS) && !is_in(file, &UNCHECKED_FOLDERS)
+    });
+    let unlisted =
+        checked.filter(|file| !WRITERS.iter().any(|(path, _)| file.path.ends_with(path)));
+    unlisted
+        .filter(|file| writes_files(file))
+        .map(|file| file.finding(None, WHY))
+        .collect()
 }
 
 #[test]
 fn each_writer_of_files_has_a_decision_about_the_budget() {
     assert_rule_detects(
         undecided_writers,
-        &[("roles/a/src/b.rs", "fs::write(path, text)?;\n"), ("hivemind-node/a/src/b.rs", "File::options().append(true).open(path)?;\n")],
-        &[("roles/a/src/b.rs", "fs::read(path)?;\n"), ("hivemind-node/storage/src/cache.rs", "fs::write(path, text)?;\n")],
+        &[
+            ("roles/a/src/b.rs", "fs::write(path, text)?;\n"),
+            (
+                "hivemind-node/a/src/b.rs",
+                "File::options().append(true).open(path)?;\n",
+            ),
+        ],
+        &[
+            ("roles/a/src/b.rs", "fs::read(path)?;\n"),
+            (
+                "hivemind-node/storage/src/cache.rs",
+                "fs::write(path, text)?;\n",
+            ),
+        ],
     );
     assert_no_findings(undecided_writers);
 }
 
 #[test]
 fn each_listed_writer_still_writes_and_each_that_can_grow_asks_the_budget() {
-    let file = |path: &str| tracked_files().iter().find(|file| file.path.ends_with(path)).unwrap_or_else(|| panic!("{path} is gone"));
+    let file = |path: &str| {
+        tracked_files()
+            .iter()
+            .find(|file| file.path.ends_with(path))
+            .unwrap_or_else(|| panic!("{path} is gone"))
+    };
     for (path, decision) in WRITERS {
-        assert!(writes_files(file(path)), "{path} writes no files; remove it from the list");
+        assert!(
+            writes_files(file(path)),
+            "{path} writes no files; remove it from the list"
+        );
         let asker = match decision {
             Asks => path,
             AskedBy(other) => other,
             Small | Moves | Outside => continue,
         };
-        assert!(rust_source::production_code(file(asker)).contains("(DiskUse::"), "{asker} does not ask the budget for {path}");
+        assert!(
+            rust_source::production_code(file(asker)).contains("(DiskUse::"),
+            "{asker} does not ask the budget for {path}"
+        );
     }
 }

@@ -8,34 +8,64 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 8] = ["admission", "membership", "sites", "control", "copies", "events", "configs", "role"];
+const SUBSYSTEMS: [&str; 8] = [
+    "admission",
+    "membership",
+    "sites",
+    "control",
+    "copies",
+    "events",
+    "configs",
+    "role",
+];
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
-const ROLE_LISTS: [&str; 3] = ["hivemind-node/daemon/src/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
+const ROLE_LISTS: [&str; 3] = [
+    "hivemind-node/daemon/src/roles.rs",
+    "hivemind-lite/src/roles.rs",
+    "tests/sim/src/roles.rs",
+];
 
 fn rust_files_in<'a>(files: &'a [File], folder: &'a str) -> impl Iterator<Item = &'a File> {
-    files.iter().filter(move |file| file.is_rust() && file.path.starts_with(folder))
+    files
+        .iter()
+        .filter(move |file| file.is_rust() && file.path.starts_with(folder))
 }
 
 /// Returns the top-level modules that code imports from its own crate: `x` in `crate::x`, and `x` and `y` in `crate::{x, y::z}`.
 fn imported_modules(code: &str) -> Vec<String> {
-    code.split("crate::").skip(1).flat_map(paths_in_tree).filter_map(|path| path.into_iter().next()).collect()
+    code.split("crate::")
+        .skip(1)
+        .flat_map(paths_in_tree)
+        .filter_map(|path| path.into_iter().next())
+        .collect()
 }
 
 /// Returns the paths in a use tree at the beginning of `code`: `a::b` and `a::c` in `a::{b, c}`.
 pub(crate) fn paths_in_tree(code: &str) -> Vec<Vec<String>> {
     if let Some(list) = code.strip_prefix('{') {
-        return elements(list).into_iter().flat_map(|element| paths_in_tree(element.trim_start())).collect();
+        return elements(list)
+            .into_iter()
+            .flat_map(|element| paths_in_tree(element.trim_start()))
+            .collect();
     }
-    let end = code.find(|c: char| !(c.is_alphanumeric() || c == '_')).unwrap_or(code.len());
+    let end = code
+        .find(|c: char| !(c.is_alphanumeric() || c == '_'))
+        .unwrap_or(code.len());
     let (name, rest) = code.split_at(end);
     if name.is_empty() {
         return Vec::new();
     }
-    let mut below = rest.strip_prefix("::").map(paths_in_tree).unwrap_or_default();
+    let mut below = rest
+        .strip_prefix("::")
+        .map(paths_in_tree)
+        .unwrap_or_default();
     if below.is_empty() {
         below.push(Vec::new());
     }
-    below.into_iter().map(|path| std::iter::once(name.to_owned()).chain(path).collect()).collect()
+    below
+        .into_iter()
+        .map(|path| std::iter::once(name.to_owned()).chain(path).collect())
+        .collect()
 }
 
 /// Splits a list at its commas, up to its closing brace. Does not split nested lists.
@@ -69,22 +99,36 @@ pub(crate) fn module_path(inside: &str) -> Vec<String> {
 pub(crate) fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
     let from_root = code.split("crate::").skip(1).flat_map(paths_in_tree);
     let mut paths: Vec<Vec<String>> = from_root.collect();
-    let is_start = |at: usize| !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == ':');
-    for (at, _) in code.match_indices("super::").filter(|(at, _)| is_start(*at)) {
+    let is_start =
+        |at: usize| !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == ':');
+    for (at, _) in code
+        .match_indices("super::")
+        .filter(|(at, _)| is_start(*at))
+    {
         let (mut rest, mut levels) = (&code[at..], 0);
         while let Some(after) = rest.strip_prefix("super::") {
             (rest, levels) = (after, levels + 1);
         }
         let parent = &own[..own.len().saturating_sub(levels)];
-        paths.extend(paths_in_tree(rest).into_iter().map(|path| parent.iter().cloned().chain(path).collect()));
+        paths.extend(
+            paths_in_tree(rest)
+                .into_iter()
+                .map(|path| parent.iter().cloned().chain(path).collect()),
+        );
     }
     paths
 }
 
 /// Finds modules that import each other in a circle, directly or through others in the same folder.
 fn find_circular_imports(files: &[File]) -> Vec<Finding> {
-    let sources: BTreeSet<String> = files.iter().filter_map(|file| Some(format!("{}/src/", file.path.split_once("/src/")?.0))).collect();
-    sources.iter().flat_map(|source| circular_imports_in(files, source)).collect()
+    let sources: BTreeSet<String> = files
+        .iter()
+        .filter_map(|file| Some(format!("{}/src/", file.path.split_once("/src/")?.0)))
+        .collect();
+    sources
+        .iter()
+        .flat_map(|source| circular_imports_in(files, source))
+        .collect()
 }
 
 fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
@@ -95,10 +139,20 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
     let mut imports: BTreeMap<Vec<String>, BTreeMap<Vec<String>, &File>> = BTreeMap::new();
     for (file, own) in &modules {
         for path in imported_paths(&without_released_exports(file), own) {
-            let common = own.iter().zip(&path).take_while(|(own, other)| own == other).count();
-            let (Some(from), Some(to)) = (own.get(..=common), path.get(..=common)) else { continue };
+            let common = own
+                .iter()
+                .zip(&path)
+                .take_while(|(own, other)| own == other)
+                .count();
+            let (Some(from), Some(to)) = (own.get(..=common), path.get(..=common)) else {
+                continue;
+            };
             if modules.iter().any(|(_, module)| module.starts_with(to)) {
-                imports.entry(from.to_vec()).or_default().entry(to.to_vec()).or_insert(file);
+                imports
+                    .entry(from.to_vec())
+                    .or_default()
+                    .entry(to.to_vec())
+                    .or_insert(file);
             }
         }
     }
@@ -111,9 +165,20 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         }
         seen.contains(to)
     };
-    let all = imports.iter().flat_map(|(from, targets)| targets.iter().map(move |(to, file)| (from, to, file)));
+    let all = imports
+        .iter()
+        .flat_map(|(from, targets)| targets.iter().map(move |(to, file)| (from, to, file)));
     all.filter(|(from, to, _)| reaches(to, from))
-        .map(|(from, to, file)| file.finding(None, format!("{} imports {}, which imports it too", from.join("::"), to.join("::"))))
+        .map(|(from, to, file)| {
+            file.finding(
+                None,
+                format!(
+                    "{} imports {}, which imports it too",
+                    from.join("::"),
+                    to.join("::")
+                ),
+            )
+        })
         .collect()
 }
 
@@ -124,21 +189,46 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
         let own = inside.split(['/', '.']).next().unwrap_or(inside).to_owned();
         let is_foreign = move |name: &String| {
             // A Raft group replicates any state, and knows nothing about members.
-            name == "machine" || (SUBSYSTEMS.contains(&name.as_str()) && *name != own) || (own == "raft" && name == "cluster_state")
+            name == "machine"
+                || (SUBSYSTEMS.contains(&name.as_str()) && *name != own)
+                || (own == "raft" && name == "cluster_state")
         };
-        let foreign = imported_modules(&rust_source::production_code(file)).into_iter().filter(is_foreign);
-        foreign.map(|name| file.finding(None, format!("imports {name}; only `machine` may import it"))).collect::<Vec<_>>()
+        let foreign = imported_modules(&rust_source::production_code(file))
+            .into_iter()
+            .filter(is_foreign);
+        foreign
+            .map(|name| {
+                file.finding(
+                    None,
+                    format!("imports {name}; only `machine` may import it"),
+                )
+            })
+            .collect::<Vec<_>>()
     };
     // `released` is above the machine: it converts for all modules, and none imports it.
-    let may_import_all = |file: &&File| ["machine/", "released/", "lib.rs"].iter().any(|top| file.path[CORE.len()..].starts_with(top));
-    rust_files_in(files, CORE).filter(|file| !may_import_all(file)).flat_map(check).collect()
+    let may_import_all = |file: &&File| {
+        ["machine/", "released/", "lib.rs"]
+            .iter()
+            .any(|top| file.path[CORE.len()..].starts_with(top))
+    };
+    rust_files_in(files, CORE)
+        .filter(|file| !may_import_all(file))
+        .flat_map(check)
+        .collect()
 }
 
 /// The crates in the folder of the node, except the two that roles may use.
 fn inner_crates_of_node() -> Vec<String> {
     let files = super::tracked_files::tracked_files().iter();
-    let folders = files.filter_map(|file| file.path.strip_prefix("hivemind-node/")?.strip_suffix("/Cargo.toml"));
-    folders.filter(|folder| !["api", "client"].contains(folder)).map(|folder| format!("hivemind-{folder}")).collect()
+    let folders = files.filter_map(|file| {
+        file.path
+            .strip_prefix("hivemind-node/")?
+            .strip_suffix("/Cargo.toml")
+    });
+    folders
+        .filter(|folder| !["api", "client"].contains(folder))
+        .map(|folder| format!("hivemind-{folder}"))
+        .collect()
 }
 
 /// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api` and `client`. Only the programs need the
@@ -156,26 +246,52 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
             path if path.starts_with("hivemind-") => &["hivemind-node", "hivemind-cli"],
             _ => &[],
         };
-        let for_programs = file.text.split("[dev-dependencies]").next().unwrap_or_default();
+        let for_programs = file
+            .text
+            .split("[dev-dependencies]")
+            .next()
+            .unwrap_or_default();
         file.lines(for_programs, "this crate may not use", |line| {
-            line.split([' ', '.']).next().is_some_and(|name| forbidden.contains(&name))
+            line.split([' ', '.'])
+                .next()
+                .is_some_and(|name| forbidden.contains(&name))
         })
     };
-    files.iter().filter(|file| file.path.ends_with("Cargo.toml")).flat_map(check).collect()
+    files
+        .iter()
+        .filter(|file| file.path.ends_with("Cargo.toml"))
+        .flat_map(check)
+        .collect()
 }
 
 /// Finds items of the server that the tool could reach through the daemon.
 fn find_exports_of_server(files: &[File]) -> Vec<Finding> {
     let is_export = |line: &str| line.contains("pub use hivemind_server");
-    let check = |file: &File| file.lines(rust_source::without_comments(file), "move what the tool needs out of the server", is_export);
-    rust_files_in(files, "hivemind-node/daemon/").flat_map(check).collect()
+    let check = |file: &File| {
+        file.lines(
+            rust_source::without_comments(file),
+            "move what the tool needs out of the server",
+            is_export,
+        )
+    };
+    rust_files_in(files, "hivemind-node/daemon/")
+        .flat_map(check)
+        .collect()
 }
 
 /// Finds uses of a word in the code of all files except `allowed_path`.
 fn find_outside(files: &[File], word: &str, allowed_path: &str) -> Vec<Finding> {
     let why = format!("only {allowed_path} may use `{word}`");
-    let others = files.iter().filter(|file| file.is_rust() && file.path != allowed_path);
-    others.flat_map(|file| file.lines(rust_source::without_comments(file), &why, |line| rust_source::has_word(line, word))).collect()
+    let others = files
+        .iter()
+        .filter(|file| file.is_rust() && file.path != allowed_path);
+    others
+        .flat_map(|file| {
+            file.lines(rust_source::without_comments(file), &why, |line| {
+                rust_source::has_word(line, word)
+            })
+        })
+        .collect()
 }
 
 fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
@@ -191,24 +307,52 @@ const SHARED_BY_ROLES: &str = "support/";
 
 /// The crates of roles, as code names them.
 fn role_crates() -> Vec<String> {
-    let manifest = |file: &File| Some(file.path.strip_prefix("roles/")?.strip_suffix("/Cargo.toml")?.to_owned());
+    let manifest = |file: &File| {
+        Some(
+            file.path
+                .strip_prefix("roles/")?
+                .strip_suffix("/Cargo.toml")?
+                .to_owned(),
+        )
+    };
     let folders = super::tracked_files::tracked_files()
         .iter()
         .filter_map(manifest)
         .filter(|folder| !folder.starts_with(SHARED_BY_ROLES))
         .collect::<Vec<_>>();
-    folders.into_iter().map(|folder| format!("hivemind_{folder}")).collect()
+    folders
+        .into_iter()
+        .map(|folder| format!("hivemind_{folder}"))
+        .collect()
 }
 
 /// Finds crates of roles in programs and libraries, outside `ROLE_LISTS`.
 fn find_role_crates(files: &[File]) -> Vec<Finding> {
     let role_crates = role_crates();
-    let names_role = |line: &str| line.contains("hivemind_") && role_crates.iter().any(|name| rust_source::has_word(line, name));
-    let programs = ["hivemind-core/", "hivemind-node/", "hivemind-lite/src/", "tests/sim/src/"];
-    let others =
-        programs.into_iter().flat_map(|folder| rust_files_in(files, folder)).filter(|file| !ROLE_LISTS.contains(&file.path.as_str()));
+    let names_role = |line: &str| {
+        line.contains("hivemind_")
+            && role_crates
+                .iter()
+                .any(|name| rust_source::has_word(line, name))
+    };
+    let programs = [
+        "hivemind-core/",
+        "hivemind-node/",
+        "hivemind-lite/src/",
+        "tests/sim/src/",
+    ];
+    let others = programs
+        .into_iter()
+        .flat_map(|folder| rust_files_in(files, folder))
+        .filter(|file| !ROLE_LISTS.contains(&file.path.as_str()));
     others
-        .flat_map(|file| file.lines(rust_source::without_comments(file), "names a role; only the lists of roles may", names_role))
+        .flat_map(|file| {
+            file.lines(
+                rust_source::without_comments(file),
+                "names a role; only the lists of roles may",
+                names_role,
+            )
+        })
         .collect()
 }
 
@@ -217,18 +361,48 @@ fn subsystems_do_not_import_each_other() {
     assert_rule_detects(
         find_subsystem_imports,
         &[
-            ("hivemind-core/src/events/pull.rs", "use crate::control::Control;\n"),
-            ("hivemind-core/src/events/pull.rs", "use crate::{ids::{NodeId, control}, membership::X};\n"),
-            ("hivemind-core/src/configs/mod.rs", "fn f(x: &crate::machine::Machine) {}\n"),
-            ("hivemind-core/src/copies/repair.rs", "use crate::admission::Admission;\n"),
-            ("hivemind-core/src/groups/mod.rs", "use crate::copies::RegionCopies;\n"),
-            ("hivemind-core/src/context.rs", "use crate::events::EventLog;\n"),
-            ("hivemind-core/src/raft/mod.rs", "use crate::cluster_state::ClusterState;\n"),
+            (
+                "hivemind-core/src/events/pull.rs",
+                "use crate::control::Control;\n",
+            ),
+            (
+                "hivemind-core/src/events/pull.rs",
+                "use crate::{ids::{NodeId, control}, membership::X};\n",
+            ),
+            (
+                "hivemind-core/src/configs/mod.rs",
+                "fn f(x: &crate::machine::Machine) {}\n",
+            ),
+            (
+                "hivemind-core/src/copies/repair.rs",
+                "use crate::admission::Admission;\n",
+            ),
+            (
+                "hivemind-core/src/groups/mod.rs",
+                "use crate::copies::RegionCopies;\n",
+            ),
+            (
+                "hivemind-core/src/context.rs",
+                "use crate::events::EventLog;\n",
+            ),
+            (
+                "hivemind-core/src/raft/mod.rs",
+                "use crate::cluster_state::ClusterState;\n",
+            ),
         ],
         &[
-            ("hivemind-core/src/events/pull.rs", "use crate::{events::tail, wire::{events, control}}; // crate::control\n"),
-            ("hivemind-core/src/machine/mod.rs", "use crate::control::Control;\n"),
-            ("hivemind-core/src/events/tests.rs", "use crate::control::Control;\n"),
+            (
+                "hivemind-core/src/events/pull.rs",
+                "use crate::{events::tail, wire::{events, control}}; // crate::control\n",
+            ),
+            (
+                "hivemind-core/src/machine/mod.rs",
+                "use crate::control::Control;\n",
+            ),
+            (
+                "hivemind-core/src/events/tests.rs",
+                "use crate::control::Control;\n",
+            ),
         ],
     );
     assert_no_findings(find_subsystem_imports);
@@ -237,14 +411,50 @@ fn subsystems_do_not_import_each_other() {
 #[test]
 fn modules_do_not_import_each_other_in_a_circle() {
     let circle = |files: &[(&str, &str)]| {
-        let files: Vec<File> = files.iter().map(|(path, text)| File::new(&format!("{CORE}{path}"), text)).collect();
+        let files: Vec<File> = files
+            .iter()
+            .map(|(path, text)| File::new(&format!("{CORE}{path}"), text))
+            .collect();
         find_circular_imports(&files).len()
     };
-    assert_eq!(circle(&[("a.rs", "use crate::b::B;\n"), ("b.rs", "use crate::{ids, a::A};\n")]), 2);
-    assert_eq!(circle(&[("a/mod.rs", "use crate::b::B;\n"), ("b.rs", "use crate::c;\n"), ("c/x.rs", "crate::a::f();\n")]), 3);
-    assert_eq!(circle(&[("m/a.rs", "use super::b::B;\n"), ("m/b.rs", "use super::{Machine, a::A};\n")]), 2);
-    assert_eq!(circle(&[("m/a.rs", "use super::b::B;\n"), ("m/b.rs", "use super::Machine;\n"), ("m/mod.rs", "use self::a::A;\n")]), 0);
-    assert_eq!(circle(&[("m/a.rs", "use super::super::b::B;\n"), ("b.rs", "use crate::ids::a;\n"), ("ids.rs", "")]), 0);
+    assert_eq!(
+        circle(&[
+            ("a.rs", "use crate::b::B;\n"),
+            ("b.rs", "use crate::{ids, a::A};\n")
+        ]),
+        2
+    );
+    assert_eq!(
+        circle(&[
+            ("a/mod.rs", "use crate::b::B;\n"),
+            ("b.rs", "use crate::c;\n"),
+            ("c/x.rs", "crate::a::f();\n")
+        ]),
+        3
+    );
+    assert_eq!(
+        circle(&[
+            ("m/a.rs", "use super::b::B;\n"),
+            ("m/b.rs", "use super::{Machine, a::A};\n")
+        ]),
+        2
+    );
+    assert_eq!(
+        circle(&[
+            ("m/a.rs", "use super::b::B;\n"),
+            ("m/b.rs", "use super::Machine;\n"),
+            ("m/mod.rs", "use self::a::A;\n")
+        ]),
+        0
+    );
+    assert_eq!(
+        circle(&[
+            ("m/a.rs", "use super::super::b::B;\n"),
+            ("b.rs", "use crate::ids::a;\n"),
+            ("ids.rs", "")
+        ]),
+        0
+    );
     assert_no_findings(find_circular_imports);
 }
 
@@ -255,11 +465,23 @@ fn roles_the_tool_and_the_libraries_use_only_the_crates_that_they_may() {
         &[
             ("roles/a/Cargo.toml", "hivemind-core.workspace = true\n"),
             ("roles/a/Cargo.toml", "hivemind-pki.workspace = true\n"),
-            ("roles/support/a/Cargo.toml", "hivemind-services.workspace = true\n"),
-            ("hivemind-node/cli/Cargo.toml", "hivemind-server.workspace = true\n"),
-            ("hivemind-lite/Cargo.toml", "hivemind-node = { workspace = true }\n"),
+            (
+                "roles/support/a/Cargo.toml",
+                "hivemind-services.workspace = true\n",
+            ),
+            (
+                "hivemind-node/cli/Cargo.toml",
+                "hivemind-server.workspace = true\n",
+            ),
+            (
+                "hivemind-lite/Cargo.toml",
+                "hivemind-node = { workspace = true }\n",
+            ),
         ],
-        &[("roles/a/Cargo.toml", "hivemind-client.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n")],
+        &[(
+            "roles/a/Cargo.toml",
+            "hivemind-client.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n",
+        )],
     );
     assert_no_findings(find_forbidden_dependencies);
 }
@@ -268,8 +490,14 @@ fn roles_the_tool_and_the_libraries_use_only_the_crates_that_they_may() {
 fn the_daemon_passes_nothing_of_the_server_on() {
     assert_rule_detects(
         find_exports_of_server,
-        &[("hivemind-node/daemon/src/lib.rs", "pub use hivemind_server::listen;\n")],
-        &[("hivemind-node/daemon/src/lib.rs", "use hivemind_server::HttpSettings;\n")],
+        &[(
+            "hivemind-node/daemon/src/lib.rs",
+            "pub use hivemind_server::listen;\n",
+        )],
+        &[(
+            "hivemind-node/daemon/src/lib.rs",
+            "use hivemind_server::HttpSettings;\n",
+        )],
     );
     assert_no_findings(find_exports_of_server);
 }
@@ -280,8 +508,14 @@ fn only_one_file_uses_the_raft_node() {
         find_raw_nodes,
         &[("hivemind-core/src/control/mod.rs", "use raft::RawNode;\n")],
         &[
-            ("hivemind-core/src/raft/raft_node/mod.rs", "use raft::RawNode;\n"),
-            ("hivemind-core/src/control/mod.rs", "//! `RawNode` is in `raft_node.rs`\n"),
+            (
+                "hivemind-core/src/raft/raft_node/mod.rs",
+                "use raft::RawNode;\n",
+            ),
+            (
+                "hivemind-core/src/control/mod.rs",
+                "//! `RawNode` is in `raft_node.rs`\n",
+            ),
         ],
     );
     assert_no_findings(find_raw_nodes);
@@ -302,13 +536,33 @@ fn only_the_lists_of_roles_name_the_crates_of_roles() {
     assert_rule_detects(
         find_role_crates,
         &[
-            ("hivemind-lite/src/run.rs", "let role = hivemind_dns_processor::role::DnsProcessor::new();\n"),
-            ("hivemind-core/src/role/mod.rs", "use hivemind_host::HostRole;\n"),
-            ("hivemind-node/src/node/mod.rs", "use hivemind_observer::Observer;\n"),
+            (
+                "hivemind-lite/src/run.rs",
+                "let role = hivemind_dns_processor::role::DnsProcessor::new();\n",
+            ),
+            (
+                "hivemind-core/src/role/mod.rs",
+                "use hivemind_host::HostRole;\n",
+            ),
+            (
+                "hivemind-node/src/node/mod.rs",
+                "use hivemind_observer::Observer;\n",
+            ),
         ],
-        &[(ROLE_LISTS[0], "use hivemind_host::ROLE;\n"), ("roles/host/tests/files.rs", "use hivemind_host::HostRole;\n")],
+        &[
+            (ROLE_LISTS[0], "use hivemind_host::ROLE;\n"),
+            (
+                "roles/host/tests/files.rs",
+                "use hivemind_host::HostRole;\n",
+            ),
+        ],
     );
     let files = super::tracked_files::tracked_files();
-    assert!(ROLE_LISTS.iter().all(|path| files.iter().any(|file| file.path == *path)), "a file of ROLE_LISTS is missing: {ROLE_LISTS:?}");
+    assert!(
+        ROLE_LISTS
+            .iter()
+            .all(|path| files.iter().any(|file| file.path == *path)),
+        "a file of ROLE_LISTS is missing: {ROLE_LISTS:?}"
+    );
     assert_no_findings(find_role_crates);
 }

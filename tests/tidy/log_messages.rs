@@ -13,14 +13,21 @@ const SECTIONS: [(&str, &[&str]); 5] = [
     ("Warnings", &["tracing::warn!("]),
     ("Limits that were reached", &["Report::Limit("]),
     ("Damaged entries of the cache", &["Report::CacheDamaged("]),
-    ("Information", &["tracing::info!(", "tracing::event!(", "Report::Phase("]),
+    (
+        "Information",
+        &["tracing::info!(", "tracing::event!(", "Report::Phase("],
+    ),
 ];
 /// The rest of the row of a new message.
 const UNEXPLAINED: &str = " UNEXPLAINED | |";
 const CHECKED_FOLDERS: [&str; 3] = ["hivemind-core/", "hivemind-node/", "roles/"];
 
 fn is_checked(file: &File) -> bool {
-    file.is_rust() && !file.is_test() && CHECKED_FOLDERS.iter().any(|folder| file.path.starts_with(folder))
+    file.is_rust()
+        && !file.is_test()
+        && CHECKED_FOLDERS
+            .iter()
+            .any(|folder| file.path.starts_with(folder))
 }
 
 /// Returns the last string literal among the direct arguments of a call. `call` begins after the opening parenthesis.
@@ -33,7 +40,11 @@ fn message_literal(call: &str) -> Option<String> {
             '"' => {
                 let mut text = String::new();
                 while let Some(c) = chars.next().filter(|c| *c != '"') {
-                    text.push(if c == '\\' { chars.next().unwrap_or(c) } else { c });
+                    text.push(if c == '\\' {
+                        chars.next().unwrap_or(c)
+                    } else {
+                        c
+                    });
                 }
                 // Deeper strings are arguments of other calls.
                 if depth == 1 || call.starts_with("format!(") {
@@ -64,20 +75,31 @@ fn with_ellipses(message: &str) -> Option<String> {
 
 fn messages(file: &File, log_calls: &[&str]) -> Vec<String> {
     let code = file.text.split("\nmod tests {").next().unwrap_or_default();
-    let calls = log_calls.iter().flat_map(|log_call| code.split(log_call).skip(1));
-    calls.filter_map(|call| with_ellipses(&message_literal(call)?)).collect()
+    let calls = log_calls
+        .iter()
+        .flat_map(|log_call| code.split(log_call).skip(1));
+    calls
+        .filter_map(|call| with_ellipses(&message_literal(call)?))
+        .collect()
 }
 
 fn generate(files: &[File]) -> String {
-    let manual = files.iter().find(|file| file.path == MANUAL).map_or("", |file| file.text.as_str());
+    let manual = files
+        .iter()
+        .find(|file| file.path == MANUAL)
+        .map_or("", |file| file.text.as_str());
     let mut page = String::new();
     for (title, log_calls) in SECTIONS {
-        page += &format!("\n## {title}\n\n| message | what it means | what to do |\n|---|---|---|\n");
+        page +=
+            &format!("\n## {title}\n\n| message | what it means | what to do |\n|---|---|---|\n");
         let sources = files.iter().filter(|file| is_checked(file));
         let found: BTreeSet<String> = sources.flat_map(|file| messages(file, log_calls)).collect();
         for message in found {
             let first_cell = format!("| `{message}` |");
-            let explanation = manual.lines().find_map(|row| row.strip_prefix(&first_cell)).unwrap_or(UNEXPLAINED);
+            let explanation = manual
+                .lines()
+                .find_map(|row| row.strip_prefix(&first_cell))
+                .unwrap_or(UNEXPLAINED);
             page += &format!("{first_cell}{explanation}\n");
         }
     }
@@ -87,18 +109,42 @@ fn generate(files: &[File]) -> String {
 #[test]
 fn a_new_message_gets_a_row_and_a_removed_one_loses_it() {
     let page = generate(&[
-        File::new("hivemind-node/src/a.rs", "tracing::warn!(%peer, why = f(\"x\"), \"no {what} (yet): {error}\");\n"),
-        File::new("hivemind-core/src/a.rs", "ctx.report(Report::Limit(\"too much\"));\n"),
-        File::new(MANUAL, "| `removed` | old | |\n| `too much` | busy | wait |\n"),
+        File::new(
+            "hivemind-node/src/a.rs",
+            "tracing::warn!(%peer, why = f(\"x\"), \"no {what} (yet): {error}\");\n",
+        ),
+        File::new(
+            "hivemind-core/src/a.rs",
+            "ctx.report(Report::Limit(\"too much\"));\n",
+        ),
+        File::new(
+            MANUAL,
+            "| `removed` | old | |\n| `too much` | busy | wait |\n",
+        ),
     ]);
-    let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
-    assert_eq!(rows, ["| `no … (yet): …` | UNEXPLAINED | |", "| `too much` | busy | wait |"]);
+    let rows: Vec<&str> = page
+        .lines()
+        .filter(|line| line.starts_with("| `"))
+        .collect();
+    assert_eq!(
+        rows,
+        [
+            "| `no … (yet): …` | UNEXPLAINED | |",
+            "| `too much` | busy | wait |"
+        ]
+    );
 }
 
 #[test]
 fn the_reference_of_messages_is_up_to_date() {
     let page = generate(tracked_files());
     assert_up_to_date(MANUAL, &page);
-    let unexplained: Vec<&str> = page.lines().filter(|row| row.ends_with(UNEXPLAINED)).collect();
-    assert!(unexplained.is_empty(), "explain these messages in {MANUAL}: {unexplained:#?}");
+    let unexplained: Vec<&str> = page
+        .lines()
+        .filter(|row| row.ends_with(UNEXPLAINED))
+        .collect();
+    assert!(
+        unexplained.is_empty(),
+        "explain these messages in {MANUAL}: {unexplained:#?}"
+    );
 }

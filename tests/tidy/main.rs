@@ -28,18 +28,36 @@ type Rule = fn(&[File]) -> Vec<Finding>;
 /// Applies a rule to all tracked files.
 fn assert_no_findings(rule: Rule) {
     let files = tracked_files::tracked_files();
-    assert!(files.len() > 100, "git lists only {} files of the workspace", files.len());
+    assert!(
+        files.len() > 100,
+        "git lists only {} files of the workspace",
+        files.len()
+    );
     let findings = rule(files);
     let lines: Vec<String> = findings.iter().map(ToString::to_string).collect();
-    assert!(findings.is_empty(), "{} findings:\n{}", findings.len(), lines.join("\n"));
+    assert!(
+        findings.is_empty(),
+        "{} findings:\n{}",
+        findings.len(),
+        lines.join("\n")
+    );
 }
 
 /// Checks that a rule finds something in each bad sample, and nothing in the good samples together.
 fn assert_rule_detects(rule: Rule, bad: &[(&str, &str)], good: &[(&str, &str)]) {
     for (path, text) in bad {
-        assert!(!rule(&[File::new(path, text)]).is_empty(), "the rule finds nothing in {path}: {text}");
+        assert!(
+            !rule(&[File::new(path, text)]).is_empty(),
+            "the rule finds nothing in {path}: {text}"
+        );
     }
-    let good: Vec<File> = good.iter().map(|(path, text)| File::new(path, text)).collect();
+    let good: Vec<File> = good
+        .iter()
+        .map(|(path, text)| File::new(path, text))
+        .collect();
     let findings: Vec<String> = rule(&good).iter().map(ToString::to_string).collect();
-    assert!(findings.is_empty(), "the rule reports good samples: {findings:?}");
+    assert!(
+        findings.is_empty(),
+        "the rule reports good samples: {findings:?}"
+    );
 }

@@ -31,13 +31,28 @@ fn public_names(file: &File) -> BTreeSet<String> {
         let line = before.lines().count();
         // Literals are blank in `code`, so the attributes are read from the file.
         let attributes: Vec<&str> = file.text.lines().take(line).collect();
-        let mut attributes = attributes.into_iter().rev().take_while(|line| line.starts_with("#[") || line.starts_with("///"));
+        let mut attributes = attributes
+            .into_iter()
+            .rev()
+            .take_while(|line| line.starts_with("#[") || line.starts_with("///"));
         if attributes.any(|line| matches!(line, "#[doc(hidden)]" | "#[cfg(feature = \"cli\")]")) {
             continue;
         }
         match item.strip_prefix("use ") {
-            Some(tree) => names.extend(paths_in_tree(tree).into_iter().filter_map(|path| path.last().cloned())),
-            None => names.extend(words(item.split(['(', '<', ';', '{', ':', '=']).next().unwrap_or(item)).last().map(ToOwned::to_owned)),
+            Some(tree) => names.extend(
+                paths_in_tree(tree)
+                    .into_iter()
+                    .filter_map(|path| path.last().cloned()),
+            ),
+            None => names.extend(
+                words(
+                    item.split(['(', '<', ';', '{', ':', '='])
+                        .next()
+                        .unwrap_or(item),
+                )
+                .last()
+                .map(ToOwned::to_owned),
+            ),
         }
     }
     names
@@ -46,15 +61,29 @@ fn public_names(file: &File) -> BTreeSet<String> {
 #[test]
 fn names_that_are_hidden_or_of_the_daemon_do_not_count() {
     let text = "//! x\n\n#[doc(hidden)]\npub mod a;\nmod b;\npub mod c;\n#[cfg(feature = \"cli\")]\npub use b::D;\n#[doc(inline)]\npub use e::{\n    f::{G, H},\n    I,\n};\n/// pub use J;\n#[derive(Debug)]\npub struct K<T>(T);\npub const L: u16 = 1;\npub type M = K<u8>;\n    pub fn n() {}\n";
-    assert_eq!(public_names(&File::new("x/src/lib.rs", text)).into_iter().collect::<Vec<_>>(), ["G", "H", "I", "K", "L", "M", "c"]);
+    assert_eq!(
+        public_names(&File::new("x/src/lib.rs", text))
+            .into_iter()
+            .collect::<Vec<_>>(),
+        ["G", "H", "I", "K", "L", "M", "c"]
+    );
 }
 
 #[test]
 fn the_library_exports_only_what_this_file_lists() {
     let files = tracked_files();
-    for (path, listed) in [("hivemind-node/src/lib.rs", ROOT), ("hivemind-node/runtime/src/testing/mod.rs", TESTING)] {
-        let file = files.iter().find(|file| file.path == path).expect("the crate has this module");
-        let (found, listed) = (public_names(file), listed.split_whitespace().map(ToOwned::to_owned).collect());
+    for (path, listed) in [
+        ("hivemind-node/src/lib.rs", ROOT),
+        ("hivemind-node/runtime/src/testing/mod.rs", TESTING),
+    ] {
+        let file = files
+            .iter()
+            .find(|file| file.path == path)
+            .expect("the crate has this module");
+        let (found, listed) = (
+            public_names(file),
+            listed.split_whitespace().map(ToOwned::to_owned).collect(),
+        );
         let added: Vec<_> = found.difference(&listed).collect();
         let missing: Vec<_> = listed.difference(&found).collect();
         assert!(

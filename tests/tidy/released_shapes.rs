@@ -14,7 +14,11 @@ const SHAPES: [&str; 9] = [
     "ServiceHost",
     "ServiceRequest",
 ];
-const PARTIAL_READS: [&str; 3] = ["ServiceSection::decode", "ServiceSection::of", "ServiceSection::published"];
+const PARTIAL_READS: [&str; 3] = [
+    "ServiceSection::decode",
+    "ServiceSection::of",
+    "ServiceSection::published",
+];
 
 /// The files that define, export or convert them.
 const EDGE: [&str; 7] = [
@@ -28,19 +32,39 @@ const EDGE: [&str; 7] = [
 ];
 
 fn released_shapes(files: &[File]) -> Vec<Finding> {
-    let uses_one =
-        |line: &str| SHAPES.iter().any(|shape| rust_source::has_word(line, shape)) || PARTIAL_READS.iter().any(|call| line.contains(call));
+    let uses_one = |line: &str| {
+        SHAPES
+            .iter()
+            .any(|shape| rust_source::has_word(line, shape))
+            || PARTIAL_READS.iter().any(|call| line.contains(call))
+    };
     let is_in = |file: &File, paths: &[&str]| paths.iter().any(|path| file.path.starts_with(path));
-    let checked = files.iter().filter(|file| file.is_rust() && is_in(file, &["hivemind-", "roles/"]) && !is_in(file, &EDGE));
-    checked.flat_map(|file| file.lines(&rust_source::production_code(file), "use `hivemind_sections::catalog`", uses_one)).collect()
+    let checked = files.iter().filter(|file| {
+        file.is_rust() && is_in(file, &["hivemind-", "roles/"]) && !is_in(file, &EDGE)
+    });
+    checked
+        .flat_map(|file| {
+            file.lines(
+                &rust_source::production_code(file),
+                "use `hivemind_sections::catalog`",
+                uses_one,
+            )
+        })
+        .collect()
 }
 
 #[test]
 fn only_the_edge_uses_the_released_shapes_of_services() {
     assert_rule_detects(
         released_shapes,
-        &[("roles/a/src/b.rs", "InstanceList::default();\n"), ("hivemind-node/src/b.rs", "ServiceSection::of(config);\n")],
-        &[("roles/host/src/file/released.rs", "struct HealthCheck;\n"), ("roles/a/src/b.rs", "HealthChecks::new();\n")],
+        &[
+            ("roles/a/src/b.rs", "InstanceList::default();\n"),
+            ("hivemind-node/src/b.rs", "ServiceSection::of(config);\n"),
+        ],
+        &[
+            ("roles/host/src/file/released.rs", "struct HealthCheck;\n"),
+            ("roles/a/src/b.rs", "HealthChecks::new();\n"),
+        ],
     );
     assert_no_findings(released_shapes);
 }

@@ -9,12 +9,17 @@ pub(crate) fn without_comments(file: &File) -> &str {
 
 /// Like `without_comments`, but without `#[cfg(test)]` items. Empty for a test file.
 pub(crate) fn production_code(file: &File) -> String {
-    if file.is_test() { String::new() } else { without_tests(without_comments(file)) }
+    if file.is_test() {
+        String::new()
+    } else {
+        without_tests(without_comments(file))
+    }
 }
 
 /// Returns the identifiers, keywords and numbers of a line.
 pub(crate) fn words(line: &str) -> impl Iterator<Item = &str> {
-    line.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty())
+    line.split(|c: char| !(c.is_alphanumeric() || c == '_'))
+        .filter(|word| !word.is_empty())
 }
 
 /// Returns whether a line has this identifier, keyword or number.
@@ -34,7 +39,11 @@ fn strip(text: &str) -> String {
             at += 1;
             continue;
         }
-        out.extend(chars[at..end].iter().map(|c| if *c == '\n' { '\n' } else { ' ' }));
+        out.extend(
+            chars[at..end]
+                .iter()
+                .map(|c| if *c == '\n' { '\n' } else { ' ' }),
+        );
         at = end;
     }
     out
@@ -53,7 +62,9 @@ fn end_of_comment_or_literal(chars: &[char], at: usize) -> usize {
             if chars.get(at + 1 + hashes) != Some(&'"') {
                 return at;
             }
-            let closing: Vec<char> = std::iter::once('"').chain(std::iter::repeat_n('#', hashes)).collect();
+            let closing: Vec<char> = std::iter::once('"')
+                .chain(std::iter::repeat_n('#', hashes))
+                .collect();
             find(chars, at + 2 + hashes, |rest| rest.starts_with(&closing)) + closing.len()
         }
         // A character literal, not a lifetime: it has an escape, or its closing quote is two characters later.
@@ -65,7 +76,9 @@ fn end_of_comment_or_literal(chars: &[char], at: usize) -> usize {
 }
 
 fn find(chars: &[char], from: usize, is_end: impl Fn(&[char]) -> bool) -> usize {
-    (from..chars.len()).find(|&at| is_end(&chars[at..])).unwrap_or(chars.len())
+    (from..chars.len())
+        .find(|&at| is_end(&chars[at..]))
+        .unwrap_or(chars.len())
 }
 
 fn end_of_string(chars: &[char], mut at: usize) -> usize {
@@ -114,8 +127,14 @@ fn comments_and_literals_become_spaces_on_the_same_lines() {
 
 #[test]
 fn production_code_has_no_test_items() {
-    let code = "one;\n#[cfg(test)]\nmod tests {\n  two { three }\n}\nfour;\n#[cfg(test)]\nmod five;\nsix";
+    let code =
+        "one;\n#[cfg(test)]\nmod tests {\n  two { three }\n}\nfour;\n#[cfg(test)]\nmod five;\nsix";
     let file = File::new("x/src/lib.rs", code);
-    assert_eq!(production_code(&file).split_whitespace().collect::<Vec<_>>(), ["one;", "four;", "six"]);
+    assert_eq!(
+        production_code(&file)
+            .split_whitespace()
+            .collect::<Vec<_>>(),
+        ["one;", "four;", "six"]
+    );
     assert_eq!(production_code(&File::new("x/tests/a.rs", code)), "");
 }

@@ -15,7 +15,14 @@ struct Restriction {
 const RESTRICTIONS: [Restriction; 4] = [
     Restriction {
         is_restricted: |line| {
-            ["Endpoint::new", "HttpClient", "hyper::client", "UnixStream::connect"].iter().any(|name| line.contains(name))
+            [
+                "Endpoint::new",
+                "HttpClient",
+                "hyper::client",
+                "UnixStream::connect",
+            ]
+            .iter()
+            .any(|name| line.contains(name))
         },
         // These connect to Consul, and to the socket of the root service.
         allowed_in: &["import/consul/connection.rs", "commands/serve_commands.rs"],
@@ -41,23 +48,40 @@ const RESTRICTIONS: [Restriction; 4] = [
 
 /// Whether a pattern matches an unknown result, other than to change its message.
 fn matches_unknown_result(line: &str) -> bool {
-    let Some((before, after)) = line.split_once("ResultUnknown(") else { return false };
+    let Some((before, after)) = line.split_once("ResultUnknown(") else {
+        return false;
+    };
     let is_pattern = before.contains("matches!") || after.contains(" =>") || after.contains(" = ");
     is_pattern && !after.contains("=> CliError::ResultUnknown(")
 }
 
 fn searches_message(line: &str) -> bool {
-    let texts = ["reason", "message", "detail", "error", "error.to_string()", "message().unwrap_or_default()"];
+    let texts = [
+        "reason",
+        "message",
+        "detail",
+        "error",
+        "error.to_string()",
+        "message().unwrap_or_default()",
+    ];
     let searches = [".contains(", ".starts_with(", ".ends_with("];
-    searches.iter().filter_map(|search| line.split_once(search)).any(|(receiver, _)| texts.iter().any(|text| receiver.ends_with(text)))
+    searches
+        .iter()
+        .filter_map(|search| line.split_once(search))
+        .any(|(receiver, _)| texts.iter().any(|text| receiver.ends_with(text)))
 }
 
 fn restricted_code(files: &[File]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in files.iter().filter(|file| file.is_rust()) {
-        let Some(path) = file.path.strip_prefix(TOOL) else { continue };
+        let Some(path) = file.path.strip_prefix(TOOL) else {
+            continue;
+        };
         let code = rust_source::production_code(file);
-        for restriction in RESTRICTIONS.iter().filter(|restriction| !restriction.allowed_in.contains(&path)) {
+        for restriction in RESTRICTIONS
+            .iter()
+            .filter(|restriction| !restriction.allowed_in.contains(&path))
+        {
             findings.extend(file.lines(&code, restriction.advice, restriction.is_restricted));
         }
     }
@@ -72,12 +96,27 @@ fn the_tool_has_no_sending_path_of_its_own_and_reads_no_error_text() {
         restricted_code,
         &[
             (client, "Endpoint::new(address)\n"),
-            (client, "Err(CliError::ResultUnknown(_)) if left > 1 => left -= 1,\n"),
+            (
+                client,
+                "Err(CliError::ResultUnknown(_)) if left > 1 => left -= 1,\n",
+            ),
             (command, "NodeClient::new(address)\n"),
-            (command, "if let Err(CliError::ResultUnknown(first)) = sent {\n"),
-            (command, "CliError::Refused(reason) if reason.contains(\"token\") => {}\n"),
+            (
+                command,
+                "if let Err(CliError::ResultUnknown(first)) = sent {\n",
+            ),
+            (
+                command,
+                "CliError::Refused(reason) if reason.contains(\"token\") => {}\n",
+            ),
         ],
-        &[(client, "NodeClient::new(address)\n"), (command, "CliError::ResultUnknown(text) => CliError::ResultUnknown(advise(text)),\n")],
+        &[
+            (client, "NodeClient::new(address)\n"),
+            (
+                command,
+                "CliError::ResultUnknown(text) => CliError::ResultUnknown(advise(text)),\n",
+            ),
+        ],
     );
     assert_no_findings(restricted_code);
 }

@@ -16,7 +16,11 @@ pub(crate) struct File {
 
 impl File {
     pub(crate) fn new(path: &str, text: &str) -> Self {
-        File { path: path.into(), text: text.into(), code: OnceLock::new() }
+        File {
+            path: path.into(),
+            text: text.into(),
+            code: OnceLock::new(),
+        }
     }
 
     pub(crate) fn is_rust(&self) -> bool {
@@ -26,17 +30,34 @@ impl File {
     /// Whether the file contains only test code: it is in a `tests` folder, or is named `tests.rs` or `fixture.rs`.
     pub(crate) fn is_test(&self) -> bool {
         self.path.starts_with("hivemind-core/types/src/testing/")
-            || self.path.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "fixture.rs"))
+            || self
+                .path
+                .split('/')
+                .any(|part| matches!(part, "tests" | "tests.rs" | "fixture.rs"))
     }
 
     /// Returns a finding for each line of `text` that `is_bad` selects.
-    pub(crate) fn lines(&self, text: &str, why: &str, is_bad: impl Fn(&str) -> bool) -> Vec<Finding> {
-        let numbered = text.split('\n').enumerate().filter(|(_, line)| is_bad(line));
-        numbered.map(|(at, line)| self.finding(Some(at + 1), format!("{why}: {}", line.trim()))).collect()
+    pub(crate) fn lines(
+        &self,
+        text: &str,
+        why: &str,
+        is_bad: impl Fn(&str) -> bool,
+    ) -> Vec<Finding> {
+        let numbered = text
+            .split('\n')
+            .enumerate()
+            .filter(|(_, line)| is_bad(line));
+        numbered
+            .map(|(at, line)| self.finding(Some(at + 1), format!("{why}: {}", line.trim())))
+            .collect()
     }
 
     pub(crate) fn finding(&self, line: Option<usize>, why: impl Into<String>) -> Finding {
-        Finding { path: self.path.clone(), line, why: why.into() }
+        Finding {
+            path: self.path.clone(),
+            line,
+            why: why.into(),
+        }
     }
 }
 
@@ -57,7 +78,10 @@ impl fmt::Display for Finding {
 }
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests crate is in a folder of the workspace").to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .parent()
+        .expect("the tests crate is in a folder of the workspace")
+        .to_owned()
 }
 
 /// Returns all text files that git tracks, with their content in the work tree. Omits those of releases, which no rule may change.
@@ -67,10 +91,26 @@ pub(crate) fn tracked_files() -> &'static [File] {
 }
 
 fn read_files() -> Vec<File> {
-    let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().expect("cannot run `git ls-files`");
-    assert!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr));
+    let listed = Command::new("git")
+        .args(["ls-files", "-z"])
+        .current_dir(root())
+        .output()
+        .expect("cannot run `git ls-files`");
+    assert!(
+        listed.status.success(),
+        "{}",
+        String::from_utf8_lossy(&listed.stderr)
+    );
     let listed = String::from_utf8(listed.stdout).expect("paths are UTF-8");
     // A link can name a picture, so other files are listed without a text.
-    let read = |path: &str| std::fs::read(root().join(path)).ok().map(|bytes| File::new(path, str::from_utf8(&bytes).unwrap_or_default()));
-    listed.split('\0').filter(|path| !path.is_empty() && !path.starts_with("tests/released/")).filter_map(read).collect()
+    let read = |path: &str| {
+        std::fs::read(root().join(path))
+            .ok()
+            .map(|bytes| File::new(path, str::from_utf8(&bytes).unwrap_or_default()))
+    };
+    listed
+        .split('\0')
+        .filter(|path| !path.is_empty() && !path.starts_with("tests/released/"))
+        .filter_map(read)
+        .collect()
 }

@@ -47,13 +47,22 @@ impl<'a> Counters<'a> {
                 }
             }
         }
-        Ok(Counters { servers, time: Instant::now(), packets: sent_packets()?, threads })
+        Ok(Counters {
+            servers,
+            time: Instant::now(),
+            packets: sent_packets()?,
+            threads,
+        })
     }
 
     pub(crate) fn until_now(self) -> Result<Activity> {
         let now = Counters::read(self.servers)?;
         let seconds = (now.time - self.time).as_secs_f64();
-        let mut activity = Activity { seconds, packets: now.packets - self.packets, ..Activity::default() };
+        let mut activity = Activity {
+            seconds,
+            packets: now.packets - self.packets,
+            ..Activity::default()
+        };
         for (folder, thread) in now.threads {
             let before = self.threads.get(&folder).copied().unwrap_or_default();
             activity.wake_ups += thread.wake_ups - before.wake_ups;
@@ -65,15 +74,31 @@ impl<'a> Counters<'a> {
 
 fn read_thread(folder: &Path) -> Result<Thread> {
     let status = fs::read_to_string(folder.join("status"))?;
-    let switches = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:")).context("no context switches")?;
+    let switches = status
+        .lines()
+        .find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"))
+        .context("no context switches")?;
     let times = fs::read_to_string(folder.join("schedstat"))?;
     let (running, _) = times.split_once(' ').context("no time in schedstat")?;
-    Ok(Thread { wake_ups: switches.trim().parse()?, cpu_ns: running.parse()? })
+    Ok(Thread {
+        wake_ups: switches.trim().parse()?,
+        cpu_ns: running.parse()?,
+    })
 }
 
 fn sent_packets() -> Result<f64> {
     let text = fs::read_to_string("/proc/net/snmp")?;
-    let mut lines = text.lines().filter(|line| line.starts_with("Udp:")).map(str::split_whitespace);
-    let column = lines.next().and_then(|mut names| names.position(|name| name == "OutDatagrams")).context("no counters of UDP")?;
-    Ok(lines.next().and_then(|mut values| values.nth(column)).context("no values of UDP")?.parse()?)
+    let mut lines = text
+        .lines()
+        .filter(|line| line.starts_with("Udp:"))
+        .map(str::split_whitespace);
+    let column = lines
+        .next()
+        .and_then(|mut names| names.position(|name| name == "OutDatagrams"))
+        .context("no counters of UDP")?;
+    Ok(lines
+        .next()
+        .and_then(|mut values| values.nth(column))
+        .context("no values of UDP")?
+        .parse()?)
 }

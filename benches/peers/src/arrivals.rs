@@ -15,12 +15,31 @@ struct System<'a> {
 
 /// Returns the number of failed requests.
 pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<usize> {
-    let mut clusters = vec![("hivemind", Voters::start(&options.programs, voters::PORT).await?)];
+    let mut clusters = vec![(
+        "hivemind",
+        Voters::start(&options.programs, voters::PORT).await?,
+    )];
     if let Some(folder) = &options.released {
-        clusters.push(("released", Voters::start(folder, voters::RELEASED_PORT).await?));
+        clusters.push((
+            "released",
+            Voters::start(folder, voters::RELEASED_PORT).await?,
+        ));
     }
-    let titles = ["failed", "p50, ms", "p99, ms", "p50 ratio", "p99 ratio", "server µs", "client µs"];
-    println!("{:<15} {:<18}{}", "row, per second", "system", titles.map(|title| format!("{title:>11}")).concat());
+    let titles = [
+        "failed",
+        "p50, ms",
+        "p99, ms",
+        "p50 ratio",
+        "p99 ratio",
+        "server µs",
+        "client µs",
+    ];
+    println!(
+        "{:<15} {:<18}{}",
+        "row, per second",
+        "system",
+        titles.map(|title| format!("{title:>11}")).concat()
+    );
     let mut filled = Vec::new();
     let mut failed = 0;
     for &operation in &options.operations {
@@ -33,7 +52,13 @@ pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<usiz
             tokio::time::sleep(PAUSE).await;
         }
         for &per_second in &options.per_second {
-            failed += take_turns(options, operation, per_second, &systems(operation, &clusters, peers)).await?;
+            failed += take_turns(
+                options,
+                operation,
+                per_second,
+                &systems(operation, &clusters, peers),
+            )
+            .await?;
         }
     }
     if let Some(etcd) = &mut peers.etcd
@@ -50,7 +75,11 @@ pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<usiz
 }
 
 /// The systems that have an operation. Today's hivemind is the first.
-fn systems<'a>(operation: &str, clusters: &'a [(&str, Voters)], peers: &'a Peers) -> Vec<System<'a>> {
+fn systems<'a>(
+    operation: &str,
+    clusters: &'a [(&str, Voters)],
+    peers: &'a Peers,
+) -> Vec<System<'a>> {
     let (own, request) = match operation {
         "put" => (Request::Put, Request::EtcdPut),
         "get" => (Request::Get, Request::EtcdGet),
@@ -58,20 +87,46 @@ fn systems<'a>(operation: &str, clusters: &'a [(&str, Voters)], peers: &'a Peers
     };
     let mut systems = Vec::new();
     for (name, voters) in clusters {
-        systems.push(System { name, servers: &voters.servers, load: Load { request: own, ports: &voters.ports } });
+        systems.push(System {
+            name,
+            servers: &voters.servers,
+            load: Load {
+                request: own,
+                ports: &voters.ports,
+            },
+        });
     }
     if request == Request::JetStreamAppend {
         for peer in &peers.jetstreams {
-            systems.push(System { name: peer.name(), servers: &peer.servers, load: Load { request, ports: &peer.ports } });
+            systems.push(System {
+                name: peer.name(),
+                servers: &peer.servers,
+                load: Load {
+                    request,
+                    ports: &peer.ports,
+                },
+            });
         }
     } else if let Some(peer) = &peers.etcd {
-        systems.push(System { name: "etcd", servers: &peer.servers, load: Load { request, ports: &etcd::PORTS } });
+        systems.push(System {
+            name: "etcd",
+            servers: &peer.servers,
+            load: Load {
+                request,
+                ports: &etcd::PORTS,
+            },
+        });
     }
     systems
 }
 
 /// Prints the medians of the rounds. A ratio divides hivemind's median by that of the system in its line.
-async fn take_turns(options: &Options, operation: &str, per_second: u64, systems: &[System<'_>]) -> Result<usize> {
+async fn take_turns(
+    options: &Options,
+    operation: &str,
+    per_second: u64,
+    systems: &[System<'_>],
+) -> Result<usize> {
     let mut readings = vec![Vec::new(); systems.len()];
     let mut failed = vec![0; systems.len()];
     for round in 0..options.rounds {
@@ -80,10 +135,18 @@ async fn take_turns(options: &Options, operation: &str, per_second: u64, systems
             let mut outcome = system.load.run(per_second, options.duration, round)?;
             let reading = meter.read(outcome.times.len() as f64)?;
             let [p50_ms, p99_ms] = percentiles(&mut outcome.times);
-            readings[position].push(Reading { p50_ms, p99_ms, ..reading });
+            readings[position].push(Reading {
+                p50_ms,
+                p99_ms,
+                ..reading
+            });
             failed[position] += outcome.failures.len();
             if let Some(error) = outcome.failures.last() {
-                eprintln!("{}: {} requests have failed, the first with: {error:#}", system.name, outcome.failures.len());
+                eprintln!(
+                    "{}: {} requests have failed, the first with: {error:#}",
+                    system.name,
+                    outcome.failures.len()
+                );
             }
             tokio::time::sleep(PAUSE).await;
         }

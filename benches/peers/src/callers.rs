@@ -39,10 +39,15 @@ enum Client {
 impl Client {
     async fn connect(request: Request, port: u16) -> Result<Self> {
         Ok(match request {
-            Request::Put | Request::Get | Request::Append => Client::Hivemind(HttpClient::new(port)),
-            Request::EtcdPut | Request::EtcdGet => {
-                Client::Etcd(etcd_client::Client::connect([format!("127.0.0.1:{port}")], None).await?.kv_client().into())
+            Request::Put | Request::Get | Request::Append => {
+                Client::Hivemind(HttpClient::new(port))
             }
+            Request::EtcdPut | Request::EtcdGet => Client::Etcd(
+                etcd_client::Client::connect([format!("127.0.0.1:{port}")], None)
+                    .await?
+                    .kv_client()
+                    .into(),
+            ),
             Request::JetStreamAppend => Client::JetStream(jetstream::connect(port).await?),
         })
     }
@@ -51,11 +56,27 @@ impl Client {
         let key = format!("k{}", number % KEYS);
         match (self, request) {
             (Client::Hivemind(client), Request::Put) => client.put(&key, &BODY).await?,
-            (Client::Hivemind(client), Request::Get) => drop(client.request(&format!("GET /api/v1/kv/{key}"), "", &[]).await?),
-            (Client::Hivemind(client), _) => drop(client.request(&format!("POST /api/v1/streams/bench/records/{key}"), "", &BODY).await?),
-            (Client::Etcd(client), Request::EtcdPut) => drop(client.clone().put(key, BODY, None).await?),
+            (Client::Hivemind(client), Request::Get) => drop(
+                client
+                    .request(&format!("GET /api/v1/kv/{key}"), "", &[])
+                    .await?,
+            ),
+            (Client::Hivemind(client), _) => drop(
+                client
+                    .request(
+                        &format!("POST /api/v1/streams/bench/records/{key}"),
+                        "",
+                        &BODY,
+                    )
+                    .await?,
+            ),
+            (Client::Etcd(client), Request::EtcdPut) => {
+                drop(client.clone().put(key, BODY, None).await?)
+            }
             (Client::Etcd(client), _) => drop(client.clone().get(key, None).await?),
-            (Client::JetStream(client), _) => jetstream::append(client.clone(), "bench", number, 1).await?,
+            (Client::JetStream(client), _) => {
+                jetstream::append(client.clone(), "bench", number, 1).await?
+            }
         }
         Ok(())
     }
@@ -77,26 +98,39 @@ pub(crate) struct Outcome {
 
 impl Load<'_> {
     async fn connect(self) -> Result<Vec<Client>> {
-        try_join_all(self.ports.iter().map(|port| Client::connect(self.request, *port))).await
+        try_join_all(
+            self.ports
+                .iter()
+                .map(|port| Client::connect(self.request, *port)),
+        )
+        .await
     }
 
     /// Sends writes as fast as possible, and at least one for each key.
     pub(crate) async fn fill(self, writes: u64) -> Result<()> {
         let clients = self.connect().await?;
-        warm_up(writes.max(KEYS), |number| clients[number as usize % clients.len()].send(self.request, number)).await
+        warm_up(writes.max(KEYS), |number| {
+            clients[number as usize % clients.len()].send(self.request, number)
+        })
+        .await
     }
 
     /// Runs one turn. The same `round` gives each system the same times and nodes.
     pub(crate) fn run(self, per_second: u64, duration: Duration, round: u64) -> Result<Outcome> {
         // The timers of tokio have steps of 1 ms. So this thread keeps the time, and one other sends the requests.
         tokio::task::block_in_place(|| {
-            let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+            let runtime = tokio::runtime::Builder::new_multi_thread()
+                .worker_threads(1)
+                .enable_all()
+                .build()?;
             let clients = Arc::new(runtime.block_on(self.connect())?);
             let slots = Arc::new(Semaphore::new(MAX_IN_FLIGHT));
             let mut calls = Vec::new();
             let mut planned = Instant::now();
             for number in 0..per_second * duration.as_secs() {
-                planned += Duration::from_secs_f64(-(1.0 - random(("gap", round, number))).ln() / per_second as f64);
+                planned += Duration::from_secs_f64(
+                    -(1.0 - random(("gap", round, number))).ln() / per_second as f64,
+                );
                 let node = (random(("node", round, number)) * clients.len() as f64) as usize;
                 let clients = Arc::clone(&clients);
                 let slots = Arc::clone(&slots);

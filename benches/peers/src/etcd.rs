@@ -30,7 +30,11 @@ impl Etcd {
         let folder = tempfile::tempdir()?;
         let servers = start_etcd(folder.path())?;
         find_etcd_leader().await?;
-        Ok(Etcd { servers, folder, cold_writes })
+        Ok(Etcd {
+            servers,
+            folder,
+            cold_writes,
+        })
     }
 
     /// Another row has made the history long, so only the keys of these rows are missing.
@@ -39,7 +43,12 @@ impl Etcd {
     }
 
     /// `None` if etcd has no such row.
-    pub(crate) async fn measure(&mut self, row: &str, in_flight: usize, duration: Duration) -> Result<Option<Reading>> {
+    pub(crate) async fn measure(
+        &mut self,
+        row: &str,
+        in_flight: usize,
+        duration: Duration,
+    ) -> Result<Option<Reading>> {
         let is_read = match row {
             "put" | "http-put" | "keyed-put" => false,
             "get" => true,
@@ -48,11 +57,22 @@ impl Etcd {
         let leader = find_etcd_leader().await?;
         let mut clients = Vec::new();
         for _ in 0..in_flight.min(CONNECTIONS) {
-            clients.push(etcd_client::Client::connect([&leader], None).await?.kv_client());
+            clients.push(
+                etcd_client::Client::connect([&leader], None)
+                    .await?
+                    .kv_client(),
+            );
         }
-        warm_up(std::mem::take(&mut self.cold_writes), |number| request(clients[0].clone(), false, number)).await?;
-        let operation = move |worker: usize, number| request(clients[worker % clients.len()].clone(), is_read, number);
-        measure(&self.servers, in_flight, duration, operation).await.map(Some)
+        warm_up(std::mem::take(&mut self.cold_writes), |number| {
+            request(clients[0].clone(), false, number)
+        })
+        .await?;
+        let operation = move |worker: usize, number| {
+            request(clients[worker % clients.len()].clone(), is_read, number)
+        };
+        measure(&self.servers, in_flight, duration, operation)
+            .await
+            .map(Some)
     }
 }
 
@@ -65,7 +85,9 @@ async fn request(mut client: etcd_client::KvClient, is_read: bool, number: u64) 
 }
 
 fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
-    let peers: Vec<String> = (0..3).map(|node| format!("e{node}=http://127.0.0.1:{}", 12_380 + node)).collect();
+    let peers: Vec<String> = (0..3)
+        .map(|node| format!("e{node}=http://127.0.0.1:{}", 12_380 + node))
+        .collect();
     let node = |node: usize| {
         let peer = format!("http://127.0.0.1:{}", 12_380 + node);
         let client = format!("http://127.0.0.1:{}", PORTS[node]);
@@ -82,7 +104,14 @@ fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
             ["--initial-cluster", &cluster],
             ["--quota-backend-bytes", "8000000000"],
         ];
-        start("etcd", &arguments.concat().into_iter().map(str::to_owned).collect::<Vec<_>>())
+        start(
+            "etcd",
+            &arguments
+                .concat()
+                .into_iter()
+                .map(str::to_owned)
+                .collect::<Vec<_>>(),
+        )
     };
     (0..3).map(node).collect()
 }
@@ -96,7 +125,9 @@ pub(crate) async fn find_etcd_leader() -> Result<String> {
             if let Ok(mut client) = etcd_client::Client::connect([&address], None).await
                 && let Ok(status) = client.status().await
                 && status.leader() != 0
-                && status.header().is_some_and(|header| header.member_id() == status.leader())
+                && status
+                    .header()
+                    .is_some_and(|header| header.member_id() == status.leader())
             {
                 leader = Some(address);
             }
@@ -119,7 +150,12 @@ pub(crate) async fn watch_etcd(leader: &str) -> Result<String> {
         let sender = sender.clone();
         watchers.spawn(async move {
             while let Ok(Some(answer)) = stream.message().await {
-                for revision in answer.events().iter().filter_map(|event| event.kv()).map(|record| record.mod_revision()) {
+                for revision in answer
+                    .events()
+                    .iter()
+                    .filter_map(|event| event.kv())
+                    .map(|record| record.mod_revision())
+                {
                     if sender.send((revision, Instant::now())).await.is_err() {
                         return;
                     }
@@ -147,11 +183,18 @@ pub(crate) async fn watch_etcd(leader: &str) -> Result<String> {
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    Ok(format!("put to the last of {WATCHERS} watchers: {}", describe(&mut times)))
+    Ok(format!(
+        "put to the last of {WATCHERS} watchers: {}",
+        describe(&mut times)
+    ))
 }
 
 /// Writes 100,000 keys, and restarts all servers.
-pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &Path) -> Result<String> {
+pub(crate) async fn fill_etcd(
+    mut servers: Vec<Server>,
+    leader: &str,
+    folder: &Path,
+) -> Result<String> {
     let next = Arc::new(AtomicU64::new(0));
     let client = etcd_client::Client::connect([leader], None).await?;
     let mut workers = JoinSet::new();
@@ -161,7 +204,11 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
         workers.spawn(async move {
             loop {
                 match next.fetch_add(1, Ordering::Relaxed) {
-                    key if key < FILLED_KEYS => drop(client.put(format!("fill/{key:08}"), BODY.to_vec(), None).await?),
+                    key if key < FILLED_KEYS => drop(
+                        client
+                            .put(format!("fill/{key:08}"), BODY.to_vec(), None)
+                            .await?,
+                    ),
                     _ => return anyhow::Ok(()),
                 }
             }
@@ -171,7 +218,10 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
         finished??;
     }
     tokio::time::sleep(Duration::from_secs(10)).await;
-    let memory = servers.iter().map(resident_mb).collect::<Result<Vec<f64>>>()?;
+    let memory = servers
+        .iter()
+        .map(resident_mb)
+        .collect::<Result<Vec<f64>>>()?;
     let mut times = Vec::new();
     for _ in 0..5 {
         drop(servers);
@@ -180,7 +230,8 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
         let addresses = PORTS.map(|port| format!("http://127.0.0.1:{port}"));
         let options = etcd_client::ConnectOptions::new().with_timeout(Duration::from_secs(1));
         loop {
-            if let Ok(mut client) = etcd_client::Client::connect(&addresses, Some(options.clone())).await
+            if let Ok(mut client) =
+                etcd_client::Client::connect(&addresses, Some(options.clone())).await
                 && client.put("first", "x", None).await.is_ok()
             {
                 break;
@@ -189,9 +240,15 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
         times.push(start.elapsed());
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
-    Ok(format!("{FILLED_KEYS} keys: memory of each server {memory:.0?} MB\nrestart to the first put: {}", describe(&mut times)))
+    Ok(format!(
+        "{FILLED_KEYS} keys: memory of each server {memory:.0?} MB\nrestart to the first put: {}",
+        describe(&mut times)
+    ))
 }
 
 fn key(number: u64) -> String {
-    format!("bench/{}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS)
+    format!(
+        "bench/{}",
+        number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS
+    )
 }

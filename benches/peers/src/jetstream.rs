@@ -24,7 +24,9 @@ fn first_port(syncs: bool) -> u16 {
 
 fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
     let port = first_port(syncs);
-    let routes: Vec<String> = (0..3).map(|node| format!("nats://127.0.0.1:{}", port + 30 + node)).collect();
+    let routes: Vec<String> = (0..3)
+        .map(|node| format!("nats://127.0.0.1:{}", port + 30 + node))
+        .collect();
     let node = |node: u16| {
         let config = folder.join(format!("nats{node}.conf"));
         let text = format!(
@@ -42,7 +44,9 @@ fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
 }
 
 pub(crate) async fn connect(port: u16) -> Result<Context> {
-    let options = async_nats::ConnectOptions::new().ignore_discovered_servers().retry_on_initial_connect();
+    let options = async_nats::ConnectOptions::new()
+        .ignore_discovered_servers()
+        .retry_on_initial_connect();
     let client = options.connect(format!("127.0.0.1:{port}")).await?;
     // Otherwise the first requests would wait for the connection.
     tokio::time::timeout(Duration::from_secs(20), client.flush()).await??;
@@ -51,11 +55,20 @@ pub(crate) async fn connect(port: u16) -> Result<Context> {
 
 /// Creates a stream, and connects to its leader, which is the fastest way.
 async fn create_stream(name: &str, port: u16) -> Result<(Context, Stream)> {
-    let config = Config { name: name.into(), subjects: vec![format!("{name}.>")], num_replicas: 3, ..Config::default() };
+    let config = Config {
+        name: name.into(),
+        subjects: vec![format!("{name}.>")],
+        num_replicas: 3,
+        ..Config::default()
+    };
     let client = connect(port).await?;
     for _ in 0..200 {
         if let Ok(stream) = client.get_or_create_stream(config.clone()).await
-            && let Some(leader) = stream.cached_info().cluster.as_ref().and_then(|cluster| cluster.leader.as_ref())
+            && let Some(leader) = stream
+                .cached_info()
+                .cluster
+                .as_ref()
+                .and_then(|cluster| cluster.leader.as_ref())
         {
             let client = connect(port + leader.trim_start_matches('n').parse::<u16>()?).await?;
             return Ok((client.clone(), client.get_stream(name).await?));
@@ -69,7 +82,14 @@ async fn create_stream(name: &str, port: u16) -> Result<(Context, Stream)> {
 pub(crate) async fn append(client: Context, stream: &str, number: u64, count: u64) -> Result<()> {
     let mut acknowledgements = Vec::new();
     for number in number * count..(number + 1) * count {
-        acknowledgements.push(client.publish(format!("{stream}.k{}", number % SUBJECTS), Bytes::from_static(&BODY)).await?);
+        acknowledgements.push(
+            client
+                .publish(
+                    format!("{stream}.k{}", number % SUBJECTS),
+                    Bytes::from_static(&BODY),
+                )
+                .await?,
+        );
     }
     for acknowledgement in acknowledgements {
         acknowledgement.await?;
@@ -83,13 +103,26 @@ async fn consume(servers: &[Server]) -> Result<Reading> {
     for number in 0..CONSUMED / 1_000 {
         append(client.clone(), "consumed", number, 1_000).await?;
     }
-    let consumer = stream.create_consumer(pull::Config { durable_name: Some("reader".into()), ..pull::Config::default() }).await?;
+    let consumer = stream
+        .create_consumer(pull::Config {
+            durable_name: Some("reader".into()),
+            ..pull::Config::default()
+        })
+        .await?;
     let meter = Meter::start(servers)?;
-    let mut messages = consumer.stream().max_messages_per_batch(FETCHED).messages().await?;
+    let mut messages = consumer
+        .stream()
+        .max_messages_per_batch(FETCHED)
+        .messages()
+        .await?;
     for number in 1..=CONSUMED {
         let message = messages.next().await.context("the consumer ended")??;
         ensure!(message.payload == BODY[..], "a wrong message");
-        let acknowledged = if number == CONSUMED { message.double_ack().await } else { message.ack().await };
+        let acknowledged = if number == CONSUMED {
+            message.double_ack().await
+        } else {
+            message.ack().await
+        };
         acknowledged.map_err(|error| anyhow!(error))?;
     }
     let reading = meter.read(CONSUMED as f64)?;
@@ -113,15 +146,31 @@ impl JetStream {
         let servers = start_servers(folder.path(), syncs)?;
         let (client, _) = create_stream("bench", first_port(syncs)).await?;
         let ports = [0, 1, 2].map(|node| first_port(syncs) + node);
-        Ok(JetStream { servers, ports, _folder: folder, client, syncs, cold_writes })
+        Ok(JetStream {
+            servers,
+            ports,
+            _folder: folder,
+            client,
+            syncs,
+            cold_writes,
+        })
     }
 
     pub(crate) fn name(&self) -> &'static str {
-        if self.syncs { "JetStream, synced" } else { "JetStream" }
+        if self.syncs {
+            "JetStream, synced"
+        } else {
+            "JetStream"
+        }
     }
 
     /// `None` if JetStream has no such row.
-    pub(crate) async fn measure(&mut self, row: &str, in_flight: usize, duration: Duration) -> Result<Option<Reading>> {
+    pub(crate) async fn measure(
+        &mut self,
+        row: &str,
+        in_flight: usize,
+        duration: Duration,
+    ) -> Result<Option<Reading>> {
         let count = match row {
             "append" => 1,
             "batch" => BATCH,
@@ -130,9 +179,14 @@ impl JetStream {
             _ => return Ok(None),
         };
         let client = self.client.clone();
-        warm_up(std::mem::take(&mut self.cold_writes), |number| append(client.clone(), "bench", number, 1)).await?;
-        let mut reading =
-            measure(&self.servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, count)).await?;
+        warm_up(std::mem::take(&mut self.cold_writes), |number| {
+            append(client.clone(), "bench", number, 1)
+        })
+        .await?;
+        let mut reading = measure(&self.servers, in_flight, duration, move |_, number| {
+            append(client.clone(), "bench", number, count)
+        })
+        .await?;
         reading.per_second *= count as f64;
         reading.server_us /= count as f64;
         reading.client_us /= count as f64;

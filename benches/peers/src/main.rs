@@ -89,8 +89,14 @@ impl Drop for Server {
 
 fn start(program: &str, arguments: &[String]) -> Result<Server> {
     let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    Ok(Server(command.spawn().with_context(|| format!("cannot start {program}; install it"))?))
+    command
+        .args(arguments)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+    Ok(Server(command.spawn().with_context(|| {
+        format!("cannot start {program}; install it")
+    })?))
 }
 
 /// The other systems. All rows share them, so that each is filled once.
@@ -104,13 +110,28 @@ impl Peers {
     /// Starts the systems that the selected rows need.
     async fn start(options: &Options) -> Result<Self> {
         let mut peers = Peers::default();
-        let is_needed = |peer, rows: &[&str]| options.peers.contains(&peer) && rows.iter().any(|row| options.has_row(row));
-        if is_needed("etcd", &["arrivals", "put", "http-put", "keyed-put", "get", "watch", "fill"]) {
+        let is_needed = |peer, rows: &[&str]| {
+            options.peers.contains(&peer) && rows.iter().any(|row| options.has_row(row))
+        };
+        if is_needed(
+            "etcd",
+            &[
+                "arrivals",
+                "put",
+                "http-put",
+                "keyed-put",
+                "get",
+                "watch",
+                "fill",
+            ],
+        ) {
             peers.etcd = Some(Etcd::start(options.warm_up).await?);
         }
         for (peer, syncs) in [("jetstream-synced", true), ("jetstream", false)] {
             if is_needed(peer, &["arrivals", "append", "batch", "consume"]) {
-                peers.jetstreams.push(JetStream::start(syncs, options.warm_up).await?);
+                peers
+                    .jetstreams
+                    .push(JetStream::start(syncs, options.warm_up).await?);
             }
         }
         Ok(peers)
@@ -129,7 +150,11 @@ async fn main() -> Result<()> {
         quiet::compare(&options).await?;
     }
     let mut peers = Peers::start(&options).await?;
-    let failed = if options.has_row("arrivals") { arrivals::compare(&options, &mut peers).await? } else { 0 };
+    let failed = if options.has_row("arrivals") {
+        arrivals::compare(&options, &mut peers).await?
+    } else {
+        0
+    };
     if has_rates {
         rates::compare(&options, &mut peers).await?;
     }
@@ -140,16 +165,28 @@ async fn main() -> Result<()> {
     if options.has_row("watch") {
         print_row_of_regions(&options, "watch")?;
         if peers.etcd.is_some() {
-            println!("etcd\n{}", etcd::watch_etcd(&etcd::find_etcd_leader().await?).await?);
+            println!(
+                "etcd\n{}",
+                etcd::watch_etcd(&etcd::find_etcd_leader().await?).await?
+            );
         }
     }
     if options.has_row("fill") {
         print_row_of_regions(&options, "fill")?;
-        if let Some(Etcd { servers, folder, .. }) = peers.etcd {
-            println!("etcd\n{}", etcd::fill_etcd(servers, &etcd::find_etcd_leader().await?, folder.path()).await?);
+        if let Some(Etcd {
+            servers, folder, ..
+        }) = peers.etcd
+        {
+            println!(
+                "etcd\n{}",
+                etcd::fill_etcd(servers, &etcd::find_etcd_leader().await?, folder.path()).await?
+            );
         }
     }
-    ensure!(failed == 0, "{failed} requests of the row `arrivals` have failed");
+    ensure!(
+        failed == 0,
+        "{failed} requests of the row `arrivals` have failed"
+    );
     Ok(())
 }
 
@@ -157,7 +194,10 @@ fn print_row_of_regions(options: &Options, row: &str) -> Result<()> {
     let mut command = Command::new(options.regions()?);
     println!("hivemind\n{}", run(command.arg(row))?);
     if let Some(folder) = &options.released {
-        println!("released\n{}", run(command.env("HIVEMIND_PROGRAMS", folder))?);
+        println!(
+            "released\n{}",
+            run(command.env("HIVEMIND_PROGRAMS", folder))?
+        );
     }
     Ok(())
 }
@@ -169,8 +209,14 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 fn run(command: &mut Command) -> Result<String> {
-    let output = command.output().with_context(|| format!("cannot start {command:?}"))?;
-    ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    let output = command
+        .output()
+        .with_context(|| format!("cannot start {command:?}"))?;
+    ensure!(
+        output.status.success(),
+        "{command:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     Ok(String::from_utf8(output.stdout)?)
 }
 
@@ -182,12 +228,18 @@ fn percentiles(times: &mut [Duration]) -> [f64; 2] {
 
 fn describe(times: &mut [Duration]) -> String {
     let [median, p99] = percentiles(times);
-    format!("{} samples: median {median:.1} ms, p99 {p99:.1} ms", times.len())
+    format!(
+        "{} samples: median {median:.1} ms, p99 {p99:.1} ms",
+        times.len()
+    )
 }
 
 fn resident_mb(Server(child): &Server) -> Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{}/status", child.id()))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no VmRSS")?;
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .context("no VmRSS")?;
     Ok(line.trim().trim_end_matches(" kB").parse::<f64>()? / 1024.0)
 }
 
@@ -212,8 +264,15 @@ struct Meter<'a> {
 
 impl<'a> Meter<'a> {
     fn start(servers: &'a [Server]) -> Result<Self> {
-        let before = (processor_seconds(servers.iter().map(|Server(child)| child.id()))?, processor_seconds([std::process::id()])?);
-        Ok(Meter { servers, start: Instant::now(), before })
+        let before = (
+            processor_seconds(servers.iter().map(|Server(child)| child.id()))?,
+            processor_seconds([std::process::id()])?,
+        );
+        Ok(Meter {
+            servers,
+            start: Instant::now(),
+            before,
+        })
     }
 
     fn read(self, count: f64) -> Result<Reading> {
@@ -222,7 +281,8 @@ impl<'a> Meter<'a> {
             per_second: count / self.start.elapsed().as_secs_f64(),
             server_us: (after.0 - before.0) / count * 1e6,
             client_us: (after.1 - before.1) / count * 1e6,
-            memory_mb: self.servers.iter().map(resident_mb).sum::<Result<f64>>()? / self.servers.len() as f64,
+            memory_mb: self.servers.iter().map(resident_mb).sum::<Result<f64>>()?
+                / self.servers.len() as f64,
             ..Reading::default()
         })
     }
@@ -235,7 +295,11 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     duration: Duration,
     operation: impl Fn(usize, u64) -> F + Send + Sync + 'static,
 ) -> Result<Reading> {
-    let (next, operation, meter) = (Arc::new(AtomicU64::new(0)), Arc::new(operation), Meter::start(servers)?);
+    let (next, operation, meter) = (
+        Arc::new(AtomicU64::new(0)),
+        Arc::new(operation),
+        Meter::start(servers)?,
+    );
     let start = meter.start;
     let mut workers = JoinSet::new();
     for worker in 0..in_flight {
@@ -256,9 +320,18 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     }
     let reading = meter.read(times.len() as f64)?;
     let [p50_ms, p99_ms] = percentiles(&mut times);
-    Ok(Reading { p50_ms, p99_ms, ..reading })
+    Ok(Reading {
+        p50_ms,
+        p99_ms,
+        ..reading
+    })
 }
 
-async fn warm_up<F: Future<Output = Result<()>>>(writes: u64, write: impl Fn(u64) -> F) -> Result<()> {
-    futures_util::stream::iter((0..writes).map(Ok)).try_for_each_concurrent(256, write).await
+async fn warm_up<F: Future<Output = Result<()>>>(
+    writes: u64,
+    write: impl Fn(u64) -> F,
+) -> Result<()> {
+    futures_util::stream::iter((0..writes).map(Ok))
+        .try_for_each_concurrent(256, write)
+        .await
 }

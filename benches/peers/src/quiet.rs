@@ -30,7 +30,12 @@ pub(crate) async fn compare(options: &Options) -> Result<()> {
     }
     println!();
     for voters in &clusters {
-        Load { request: Request::Put, ports: &voters.ports }.fill(0).await?;
+        Load {
+            request: Request::Put,
+            ports: &voters.ports,
+        }
+        .fill(0)
+        .await?;
     }
     for row in ROWS.into_iter().filter(|row| options.has_row(row)) {
         let mut turns = vec![Vec::new(); clusters.len()];
@@ -52,11 +57,21 @@ pub(crate) async fn compare(options: &Options) -> Result<()> {
 
 fn print_medians(turns_by_cluster: &[Vec<Figures>]) {
     for (position, (name, _)) in turns_by_cluster[0][0].iter().enumerate() {
-        let mut cells = Vec::from_iter(turns_by_cluster.iter().map(|turns| median(turns.iter().map(|figures| figures[position].1))));
+        let mut cells = Vec::from_iter(
+            turns_by_cluster
+                .iter()
+                .map(|turns| median(turns.iter().map(|figures| figures[position].1))),
+        );
         if let [own, released] = cells[..] {
             cells.push(own / released);
         }
-        println!("{name:<44}{}", cells.iter().map(|cell| format!("{cell:>11.2}")).collect::<String>());
+        println!(
+            "{name:<44}{}",
+            cells
+                .iter()
+                .map(|cell| format!("{cell:>11.2}"))
+                .collect::<String>()
+        );
     }
 }
 
@@ -70,8 +85,14 @@ async fn idle(voters: &Voters, duration: Duration) -> Result<Figures> {
     let idle = idle_activity(voters, duration).await?;
     let voter_seconds = idle.seconds * voters.servers.len() as f64;
     Ok(vec![
-        ("idle voter: CPU, ms per second".to_owned(), idle.cpu_us / 1e3 / voter_seconds),
-        ("idle voter: wake-ups per second".to_owned(), idle.wake_ups / voter_seconds),
+        (
+            "idle voter: CPU, ms per second".to_owned(),
+            idle.cpu_us / 1e3 / voter_seconds,
+        ),
+        (
+            "idle voter: wake-ups per second".to_owned(),
+            idle.wake_ups / voter_seconds,
+        ),
     ])
 }
 
@@ -83,14 +104,21 @@ async fn lone(voters: &Voters, duration: Duration, round: u64) -> Result<Figures
     for (operation, request) in [("put", Request::Put), ("get", Request::Get)] {
         for (place, node) in [("the leader", leader), ("a follower", follower)] {
             let counters = Counters::read(&voters.servers)?;
-            let mut outcome = Load { request, ports: &[voters.ports[node]] }.run(LONE_PER_SECOND, duration, round)?;
+            let mut outcome = Load {
+                request,
+                ports: &[voters.ports[node]],
+            }
+            .run(LONE_PER_SECOND, duration, round)?;
             let busy = counters.until_now()?;
             if let Some(error) = outcome.failures.pop() {
                 return Err(error);
             }
             let mut add = |what: &str, field: fn(&Activity) -> f64| {
                 let added = field(&busy) - field(&idle) / idle.seconds * busy.seconds;
-                figures.push((format!("lone {operation} at {place}: {what}"), added / outcome.times.len() as f64));
+                figures.push((
+                    format!("lone {operation} at {place}: {what}"),
+                    added / outcome.times.len() as f64,
+                ));
             };
             add("packets", |activity| activity.packets);
             add("wake-ups", |activity| activity.wake_ups);
@@ -108,7 +136,8 @@ async fn delay(voters: &Voters, duration: Duration) -> Result<Figures> {
     for (place, ports) in [("the leader", &ports[..1]), ("both followers", &ports[1..])] {
         // A stream begins with the present value, which must differ from all that follow.
         writer.put("watched", b"none").await?;
-        let mut watchers = try_join_all(ports.iter().map(|port| Connection::watch(*port, "watched"))).await?;
+        let mut watchers =
+            try_join_all(ports.iter().map(|port| Connection::watch(*port, "watched"))).await?;
         let mut times = Vec::new();
         let end = Instant::now() + duration;
         while Instant::now() < end {
@@ -147,8 +176,13 @@ async fn failover(voters: &mut Voters, round: u64) -> Result<Figures> {
             sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(TIMEOUT, retries).await.context("no put has succeeded after the kill of the leader")?;
+    timeout(TIMEOUT, retries)
+        .await
+        .context("no put has succeeded after the kill of the leader")?;
     let time = start.elapsed();
     voters.start_daemon(leader).await?;
-    Ok(vec![("kill of the leader to the next put, ms".to_owned(), time.as_secs_f64() * 1e3)])
+    Ok(vec![(
+        "kill of the leader to the next put, ms".to_owned(),
+        time.as_secs_f64() * 1e3,
+    )])
 }

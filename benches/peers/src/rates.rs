@@ -26,7 +26,12 @@ enum System<'a> {
 }
 
 impl System<'_> {
-    async fn measure(&mut self, row: &str, in_flight: usize, duration: Duration) -> Result<Option<Reading>> {
+    async fn measure(
+        &mut self,
+        row: &str,
+        in_flight: usize,
+        duration: Duration,
+    ) -> Result<Option<Reading>> {
         match self {
             System::Regions(regions) => regions.measure(row, in_flight).map(Some),
             System::Etcd(etcd) => etcd.measure(row, in_flight, duration).await,
@@ -36,14 +41,38 @@ impl System<'_> {
 }
 
 pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<()> {
-    let mut systems = vec![("hivemind", System::Regions(Regions::start(options, &options.programs)?))];
+    let mut systems = vec![(
+        "hivemind",
+        System::Regions(Regions::start(options, &options.programs)?),
+    )];
     systems.extend(peers.etcd.as_mut().map(|etcd| ("etcd", System::Etcd(etcd))));
-    systems.extend(peers.jetstreams.iter_mut().map(|jetstream| (jetstream.name(), System::JetStream(jetstream))));
+    systems.extend(
+        peers
+            .jetstreams
+            .iter_mut()
+            .map(|jetstream| (jetstream.name(), System::JetStream(jetstream))),
+    );
     if let Some(folder) = &options.released {
-        systems.push(("released", System::Regions(Regions::start(options, folder)?)));
+        systems.push((
+            "released",
+            System::Regions(Regions::start(options, folder)?),
+        ));
     }
-    let titles = ["per second", "ratio", "p50, ms", "p99, ms", "server µs", "client µs", "memory, MB"];
-    println!("{:<15} {:<18}{}", "row, in flight", "system", titles.map(|title| format!("{title:>11}")).concat());
+    let titles = [
+        "per second",
+        "ratio",
+        "p50, ms",
+        "p99, ms",
+        "server µs",
+        "client µs",
+        "memory, MB",
+    ];
+    println!(
+        "{:<15} {:<18}{}",
+        "row, in flight",
+        "system",
+        titles.map(|title| format!("{title:>11}")).concat()
+    );
     for row in RATE_ROWS.into_iter().filter(|row| options.has_row(row)) {
         for &in_flight in levels(options, row) {
             let mut readings = vec![Vec::new(); systems.len()];
@@ -55,8 +84,16 @@ pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<()> 
                     }
                 }
             }
-            for ((name, _), of_system) in systems.iter().zip(&readings).filter(|(_, readings)| !readings.is_empty()) {
-                println!("{:<15} {name:<18}{}", format!("{row}, {in_flight}"), columns(of_system, &readings[0]));
+            for ((name, _), of_system) in systems
+                .iter()
+                .zip(&readings)
+                .filter(|(_, readings)| !readings.is_empty())
+            {
+                println!(
+                    "{:<15} {name:<18}{}",
+                    format!("{row}, {in_flight}"),
+                    columns(of_system, &readings[0])
+                );
             }
         }
     }
@@ -69,7 +106,11 @@ fn columns(readings: &[Reading], own: &[Reading]) -> String {
     format!(
         "{:>11.0}{:>11.2}{:>11.2}{:>11.2}{:>11.1}{:>11.1}{:>11.0}",
         of(|reading| reading.per_second),
-        median(own.iter().zip(readings).map(|(own, other)| own.per_second / other.per_second)),
+        median(
+            own.iter()
+                .zip(readings)
+                .map(|(own, other)| own.per_second / other.per_second)
+        ),
         of(|reading| reading.p50_ms),
         of(|reading| reading.p99_ms),
         of(|reading| reading.server_us),

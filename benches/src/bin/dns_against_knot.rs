@@ -20,7 +20,9 @@ use hivemind_dns_processor::server::Server;
 use hivemind_dns_processor::zone::{PublishedHost, Zone, ZoneEdit, ZoneSettings};
 use hivemind_sections::{HostSection, Readiness, Section, Service, ServiceSection};
 use hivemind_test_support::process::Process;
-use rustix::net::{MMsgHdr, RecvFlags, SendAncillaryBuffer, SendFlags, recvfrom, sendmmsg, sockopt};
+use rustix::net::{
+    MMsgHdr, RecvFlags, SendAncillaryBuffer, SendFlags, recvfrom, sendmmsg, sockopt,
+};
 
 const SERVER_CPU: &str = "0";
 const LOAD_CPU: &str = "1";
@@ -54,31 +56,53 @@ fn main() -> Result<()> {
     let mut runs = [Vec::new(), Vec::new(), Vec::new()];
     for repeat in 0..options.repeats {
         for which in (0..3).map(|turn| (repeat + turn) % 3) {
-            let (mut server, address) =
-                if which == 0 { start_knot(folder.path())? } else { start_ours(if which == 1 { "serve" } else { "echo" }, &options)? };
+            let (mut server, address) = if which == 0 {
+                start_knot(folder.path())?
+            } else {
+                start_ours(if which == 1 { "serve" } else { "echo" }, &options)?
+            };
             wait_until_answering(&mut server, address)?;
             runs[which].push(load(folder.path(), server.id(), address, options.seconds)?);
         }
         let [knot, ours] = [&runs[0][repeat], &runs[1][repeat]];
-        eprintln!("repeat {} of {}: knot {:.0}/s, hivemind {:.0}/s", repeat + 1, options.repeats, knot.per_second, ours.per_second);
+        eprintln!(
+            "repeat {} of {}: knot {:.0}/s, hivemind {:.0}/s",
+            repeat + 1,
+            options.repeats,
+            knot.per_second,
+            ours.per_second
+        );
     }
     report(&options, &runs)
 }
 
 fn options(arguments: &[String]) -> Result<Options> {
-    let mut options = Options { names: 1000, record_type: "A".to_owned(), changes: 0, repeats: 5, seconds: 4 };
+    let mut options = Options {
+        names: 1000,
+        record_type: "A".to_owned(),
+        changes: 0,
+        repeats: 5,
+        seconds: 4,
+    };
     for pair in arguments.chunks(2) {
-        let [name, value] = pair else { bail!("{} needs a value", pair[0]) };
+        let [name, value] = pair else {
+            bail!("{} needs a value", pair[0])
+        };
         match name.as_str() {
             "--names" => options.names = value.parse()?,
             "--type" if ["A", "SRV"].contains(&&value[..]) => options.record_type.clone_from(value),
             "--changes" => options.changes = value.parse()?,
             "--repeats" => options.repeats = value.parse()?,
             "--seconds" => options.seconds = value.parse()?,
-            other => bail!("{other} {value} is not valid; the options are --names, --type A|SRV, --changes, --repeats and --seconds"),
+            other => bail!(
+                "{other} {value} is not valid; the options are --names, --type A|SRV, --changes, --repeats and --seconds"
+            ),
         }
     }
-    ensure!(options.names > 0 && options.repeats > 0 && options.seconds > 0, "all numbers must be above 0");
+    ensure!(
+        options.names > 0 && options.repeats > 0 && options.seconds > 0,
+        "all numbers must be above 0"
+    );
     Ok(options)
 }
 
@@ -99,13 +123,24 @@ fn write_zone(folder: &Path, options: &Options) -> Result<()> {
     let mut zone = "$ORIGIN hive.\n$TTL 5\n@ SOA dns1.ns hostmaster 1 3600 600 86400 5\n@ NS dns1.ns\ndns1.ns A 127.0.0.1\n".to_owned();
     let mut queries = String::new();
     for number in 0..names {
-        let (host, service, address) = (host_name(number), service_name(number), host_address(number));
-        writeln!(zone, "{host}.node A {address}\n{service}.service A {address}\n{service}.service SRV 1 1 80 {host}.node")?;
+        let (host, service, address) = (
+            host_name(number),
+            service_name(number),
+            host_address(number),
+        );
+        writeln!(
+            zone,
+            "{host}.node A {address}\n{service}.service A {address}\n{service}.service SRV 1 1 80 {host}.node"
+        )?;
         // A stride that is coprime to the number of names visits them all, in another order.
         let shuffled = (u64::from(number) * 7_919 % u64::from(names)) as u32;
         match &options.record_type[..] {
             "A" => writeln!(queries, "{}.node.hive A", host_name(shuffled))?,
-            record_type => writeln!(queries, "{}.service.hive {record_type}", service_name(shuffled))?,
+            record_type => writeln!(
+                queries,
+                "{}.service.hive {record_type}",
+                service_name(shuffled)
+            )?,
         }
     }
     std::fs::write(folder.join("zone"), zone)?;
@@ -141,7 +176,11 @@ fn start_ours(mode: &str, options: &Options) -> Result<(Process, SocketAddr)> {
     let mut child = Command::new("taskset")
         .args(["-c", SERVER_CPU])
         .arg(std::env::current_exe()?)
-        .args([mode, &options.names.to_string(), &options.changes.to_string()])
+        .args([
+            mode,
+            &options.names.to_string(),
+            &options.changes.to_string(),
+        ])
         .stdout(Stdio::piped())
         .spawn()
         .context("taskset does not start; install the Debian package util-linux")?;
@@ -149,7 +188,12 @@ fn start_ours(mode: &str, options: &Options) -> Result<(Process, SocketAddr)> {
     let running = Process::from(child);
     let mut line = String::new();
     BufReader::new(output).read_line(&mut line)?;
-    Ok((running, line.trim().parse().context("our server did not print its address")?))
+    Ok((
+        running,
+        line.trim()
+            .parse()
+            .context("our server did not print its address")?,
+    ))
 }
 
 /// Sets what a host publishes. The addresses depend on the version.
@@ -158,13 +202,21 @@ fn publish(edit: &mut ZoneEdit, number: u32, seq: u64) -> Result<()> {
     if seq.is_multiple_of(2) {
         addresses.push(IpAddr::V4(Ipv4Addr::from((11 << 24) + number)));
     }
-    let services = ServiceSection { services: vec![Service::new(&service_name(number), 80)] };
+    let services = ServiceSection {
+        services: vec![Service::new(&service_name(number), 80)],
+    };
     let host = PublishedHost {
         name: NodeName::new(&host_name(number))?,
         joined: number.into(),
         seq: Seq(seq),
-        sections: [(HostSection::kind(), HostSection { addresses }.encode().into()), (ServiceSection::kind(), services.encode().into())]
-            .into(),
+        sections: [
+            (
+                HostSection::kind(),
+                HostSection { addresses }.encode().into(),
+            ),
+            (ServiceSection::kind(), services.encode().into()),
+        ]
+        .into(),
         readiness: Readiness::Ready,
     };
     edit.set_host(NodeId::new(1, u64::from(number) + 1), Some(host));
@@ -176,7 +228,9 @@ fn serve(names: u32, changes: u32) -> Result<()> {
     let mut edit = Zone::new(ZoneSettings::new(&["hive."])?).edit();
     (0..names).try_for_each(|number| publish(&mut edit, number, 1))?;
     edit.set_complete(true);
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()?;
     runtime.block_on(async {
         let mut zone = edit.finish();
         let server = Server::bind(&[SocketAddr::from((Ipv4Addr::LOCALHOST, 0))], zone.clone())?;
@@ -206,13 +260,25 @@ fn echo() -> Result<()> {
     loop {
         let mut batch = Vec::with_capacity(buffers.len());
         for buffer in &mut buffers {
-            let flags = if batch.is_empty() { RecvFlags::empty() } else { RecvFlags::DONTWAIT };
-            let Ok((length, _, Some(client))) = recvfrom(&socket, &mut buffer[..], flags) else { break };
+            let flags = if batch.is_empty() {
+                RecvFlags::empty()
+            } else {
+                RecvFlags::DONTWAIT
+            };
+            let Ok((length, _, Some(client))) = recvfrom(&socket, &mut buffer[..], flags) else {
+                break;
+            };
             buffer[2] |= 0x80;
-            batch.push((client, [IoSlice::new(&buffer[..length])], SendAncillaryBuffer::default()));
+            batch.push((
+                client,
+                [IoSlice::new(&buffer[..length])],
+                SendAncillaryBuffer::default(),
+            ));
         }
-        let mut messages: Vec<_> =
-            batch.iter_mut().map(|(client, bytes, control)| MMsgHdr::new_with_addr(client, bytes, control)).collect();
+        let mut messages: Vec<_> = batch
+            .iter_mut()
+            .map(|(client, bytes, control)| MMsgHdr::new_with_addr(client, bytes, control))
+            .collect();
         sendmmsg(&socket, &mut messages, SendFlags::empty())?;
     }
 }
@@ -249,21 +315,52 @@ struct LoadResult {
 fn load(folder: &Path, pid: u32, address: SocketAddr, seconds: u32) -> Result<LoadResult> {
     let before = cpu_ns(pid)?;
     let output = Command::new("taskset")
-        .args(["-c", LOAD_CPU, "dnsperf", "-s", &address.ip().to_string(), "-p", &address.port().to_string(), "-d"])
+        .args([
+            "-c",
+            LOAD_CPU,
+            "dnsperf",
+            "-s",
+            &address.ip().to_string(),
+            "-p",
+            &address.port().to_string(),
+            "-d",
+        ])
         .arg(folder.join("queries"))
-        .args(["-c", "8", "-q", "200", "-T", "1", "-l", &seconds.to_string()])
+        .args([
+            "-c",
+            "8",
+            "-q",
+            "200",
+            "-T",
+            "1",
+            "-l",
+            &seconds.to_string(),
+        ])
         .output()
         .context("dnsperf does not start; install the Debian package dnsperf")?;
     let used = cpu_ns(pid)? - before;
     let text = String::from_utf8_lossy(&output.stdout);
     let value = |name: &str| {
-        let found = text.lines().find_map(|line| line.trim().strip_prefix(name)).map(str::trim);
+        let found = text
+            .lines()
+            .find_map(|line| line.trim().strip_prefix(name))
+            .map(str::trim);
         found.with_context(|| format!("{name:?} is missing in the output of dnsperf: {text}"))
     };
     let codes = value("Response codes:")?;
-    ensure!(codes.contains("(100.00%)") && codes.starts_with("NOERROR"), "some queries failed: {codes}");
-    let completed: f64 = value("Queries completed:")?.split_whitespace().next().context("a number")?.parse()?;
-    Ok(LoadResult { per_second: value("Queries per second:")?.parse()?, cpu_us: used as f64 / 1000.0 / completed })
+    ensure!(
+        codes.contains("(100.00%)") && codes.starts_with("NOERROR"),
+        "some queries failed: {codes}"
+    );
+    let completed: f64 = value("Queries completed:")?
+        .split_whitespace()
+        .next()
+        .context("a number")?
+        .parse()?;
+    Ok(LoadResult {
+        per_second: value("Queries per second:")?.parse()?,
+        cpu_us: used as f64 / 1000.0 / completed,
+    })
 }
 
 /// Returns the CPU time of all threads of a process, in nanoseconds.
@@ -271,7 +368,11 @@ fn cpu_ns(pid: u32) -> Result<u64> {
     let mut sum = 0;
     for task in std::fs::read_dir(format!("/proc/{pid}/task"))? {
         let text = std::fs::read_to_string(task?.path().join("schedstat"))?;
-        sum += text.split_whitespace().next().context("schedstat begins with nanoseconds")?.parse::<u64>()?;
+        sum += text
+            .split_whitespace()
+            .next()
+            .context("schedstat begins with nanoseconds")?
+            .parse::<u64>()?;
     }
     Ok(sum)
 }
@@ -283,9 +384,14 @@ fn median(runs: &[LoadResult], of: impl Fn(&LoadResult) -> f64) -> f64 {
 }
 
 fn report(options: &Options, runs: &[Vec<LoadResult>; 3]) -> Result<()> {
-    let rates = runs.each_ref().map(|runs| median(runs, |run| run.per_second));
+    let rates = runs
+        .each_ref()
+        .map(|runs| median(runs, |run| run.per_second));
     let costs = runs.each_ref().map(|runs| median(runs, |run| run.cpu_us));
-    println!("{:<10} {:>20} {:>24}", "server", "median queries/s", "median CPU us a query");
+    println!(
+        "{:<10} {:>20} {:>24}",
+        "server", "median queries/s", "median CPU us a query"
+    );
     for (at, name) in ["knot", "hivemind", "echo"].into_iter().enumerate() {
         println!("{name:<10} {:>20.0} {:>24.2}", rates[at], costs[at]);
     }

@@ -13,13 +13,18 @@ use hivemind_core::ids::{NodeName, Seq};
 use hivemind_core::keys::{Keys, Purpose};
 use hivemind_core::machine::cached_config;
 use hivemind_core::storage::Write;
-use hivemind_core::wire::access::{Enrollment, Label, NodePermissions, RolePermissions, SignedEnrollment};
+use hivemind_core::wire::access::{
+    Enrollment, Label, NodePermissions, RolePermissions, SignedEnrollment,
+};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::host_config::HeldConfig;
 use hivemind_core::wire::host_config::{HostConfig, SignedConfig};
 use hivemind_core::wire::member_info::{JoinRequest, SignedJoin};
 use hivemind_core::wire::{codec, feature};
-use hivemind_node::{HostSection, IntoSections, Node, NodeHandle, RoleSpec, Section, Service, ServiceSection, Settings};
+use hivemind_node::{
+    HostSection, IntoSections, Node, NodeHandle, RoleSpec, Section, Service, ServiceSection,
+    Settings,
+};
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_storage::Storage;
 use tokio::task::JoinSet;
@@ -27,39 +32,76 @@ use tokio::task::JoinSet;
 const IN_FLIGHT: u32 = 128;
 
 fn main() -> Result<()> {
-    let members: u32 = std::env::args().nth(1).map_or(Ok(100_000), |text| text.parse()).context("usage: large_cluster [MEMBERS]")?;
-    let (programs, silent, dns_address) = (Programs::find()?, UdpSocket::bind("127.0.0.1:0")?, free_address());
+    let members: u32 = std::env::args()
+        .nth(1)
+        .map_or(Ok(100_000), |text| text.parse())
+        .context("usage: large_cluster [MEMBERS]")?;
+    let (programs, silent, dns_address) = (
+        Programs::find()?,
+        UdpSocket::bind("127.0.0.1:0")?,
+        free_address(),
+    );
     let mut voter = Host::first_with(&programs, "v1", &["--roles", "host"])?;
     start(&mut voter);
     voter.stop()?;
-    let configs = tokio::runtime::Runtime::new()?.block_on(fill(&voter, members, silent.local_addr()?))?;
+    let configs =
+        tokio::runtime::Runtime::new()?.block_on(fill(&voter, members, silent.local_addr()?))?;
     timed("restart of the voter, to its first commit", || {
         voter.start();
         until(|| voter.can_commit())
     })?;
     println!("voter: {:.0} MB", voter.resident_mb()?);
 
-    let token = voter.run_cli(&["token", "create", "--roles", "host,dns_processor", "--uses", "2"])?;
-    let mut host = timed("enrollment of a host", || Host::join(&programs, "late", &token, false))?;
+    let token = voter.run_cli(&[
+        "token",
+        "create",
+        "--roles",
+        "host,dns_processor",
+        "--uses",
+        "2",
+    ])?;
+    let mut host = timed("enrollment of a host", || {
+        Host::join(&programs, "late", &token, false)
+    })?;
     timed("its join", || {
         start(&mut host);
         Ok(())
     })?;
-    let mut dns =
-        Host::join_with(&programs, "dns1", &token, &["--roles", "dns_processor", "--set", &format!("dns_processor.listen={dns_address}")])?;
-    timed("join of a DNS server, with a snapshot of all members", || {
-        start(&mut dns);
-        Ok(())
-    })?;
+    let mut dns = Host::join_with(
+        &programs,
+        "dns1",
+        &token,
+        &[
+            "--roles",
+            "dns_processor",
+            "--set",
+            &format!("dns_processor.listen={dns_address}"),
+        ],
+    )?;
+    timed(
+        "join of a DNS server, with a snapshot of all members",
+        || {
+            start(&mut dns);
+            Ok(())
+        },
+    )?;
     dns.stop()?;
-    Storage::open(&dns.path("data"), &Vec::new)?.0.write(&configs)?;
+    Storage::open(&dns.path("data"), &Vec::new)?
+        .0
+        .write(&configs)?;
     timed("restart of the DNS server, to its first answer", || {
         dns.start();
         until(|| resolves(dns_address, members / 2))
     })?;
-    timed("backup, with a snapshot of the voter", || voter.run_cli(&["backup", &voter.path("backup").display().to_string()]))?;
+    timed("backup, with a snapshot of the voter", || {
+        voter.run_cli(&["backup", &voter.path("backup").display().to_string()])
+    })?;
     for (title, node) in [("voter", &voter), ("DNS server", &dns), ("host", &host)] {
-        println!("{title} at the end: {:.0} MB, peak {:.0} MB", node.resident_mb()?, node.peak_mb()?);
+        println!(
+            "{title} at the end: {:.0} MB, peak {:.0} MB",
+            node.resident_mb()?,
+            node.peak_mb()?
+        );
     }
     Ok(())
 }
@@ -79,7 +121,10 @@ fn timed<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
 fn until(check: impl Fn() -> Result<bool>) -> Result<()> {
     let begin = Instant::now();
     while !check().unwrap_or(false) {
-        ensure!(begin.elapsed() < Duration::from_secs(120), "no success after two minutes");
+        ensure!(
+            begin.elapsed() < Duration::from_secs(120),
+            "no success after two minutes"
+        );
         std::thread::sleep(Duration::from_millis(10));
     }
     Ok(())
@@ -88,7 +133,11 @@ fn until(check: impl Fn() -> Result<bool>) -> Result<()> {
 fn resolves(server: SocketAddr, number: u32) -> Result<bool> {
     let (socket, mut response) = (UdpSocket::bind("127.0.0.1:0")?, [0; 512]);
     socket.set_read_timeout(Some(Duration::from_millis(50)))?;
-    socket.send_to(format!("\0\0\0\0\0\x01\0\0\0\0\0\0\x0ahost{number:06}\x04node\x04hive\0\0\x01\0\x01").as_bytes(), server)?;
+    socket.send_to(
+        format!("\0\0\0\0\0\x01\0\0\0\0\0\0\x0ahost{number:06}\x04node\x04hive\0\0\x01\0\x01")
+            .as_bytes(),
+        server,
+    )?;
     Ok(socket.recv(&mut response)? > 12 && response[7] > 0)
 }
 
@@ -113,31 +162,69 @@ async fn fill(voter: &Host, members: u32, address: SocketAddr) -> Result<Vec<Wri
         .voter(true)
         .start()
         .await?;
-    node.handle().wait_for_status(|status| status.machine.leader.is_some()).await;
-    let roles = vec![RolePermissions { name: role().name, publishes: None, subscribes: None }];
-    let (token, permissions) = (Arc::new(Ed25519Keys::generate()?), NodePermissions { roles, voter: false, grants: Default::default() });
+    node.handle()
+        .wait_for_status(|status| status.machine.leader.is_some())
+        .await;
+    let roles = vec![RolePermissions {
+        name: role().name,
+        publishes: None,
+        subscribes: None,
+    }];
+    let (token, permissions) = (
+        Arc::new(Ed25519Keys::generate()?),
+        NodePermissions {
+            roles,
+            voter: false,
+            grants: Default::default(),
+        },
+    );
     commit(
         node.handle(),
-        Command::CreateToken { id: token.public(), label: Label::new("bench")?, permissions, ttl: Duration::from_hours(1), uses: members },
+        Command::CreateToken {
+            id: token.public(),
+            label: Label::new("bench")?,
+            permissions,
+            ttl: Duration::from_hours(1),
+            uses: members,
+        },
     )
     .await?;
     let (mut joining, mut configs, begin) = (JoinSet::new(), Vec::new(), Instant::now());
     for number in 0..members + IN_FLIGHT {
         if number < members {
-            joining.spawn(join(node.handle().clone(), Arc::clone(&token), number, address));
+            joining.spawn(join(
+                node.handle().clone(),
+                Arc::clone(&token),
+                number,
+                address,
+            ));
         }
         if number >= IN_FLIGHT {
             configs.push(joining.join_next().await.context("a join is missing")???);
         }
     }
-    println!("{members} members: {:.0} enrollments and joins a second", f64::from(members) / begin.elapsed().as_secs_f64());
+    println!(
+        "{members} members: {:.0} enrollments and joins a second",
+        f64::from(members) / begin.elapsed().as_secs_f64()
+    );
     node.stop().await;
     Ok(configs)
 }
 
-async fn join(node: NodeHandle, token: Arc<Ed25519Keys>, number: u32, address: SocketAddr) -> Result<Write> {
-    let (keys, name) = (Ed25519Keys::generate()?, NodeName::new(&format!("host{number:06}"))?);
-    let (key, cluster) = (keys.public(), node.view().context("no view")?.cluster_state.cluster());
+async fn join(
+    node: NodeHandle,
+    token: Arc<Ed25519Keys>,
+    number: u32,
+    address: SocketAddr,
+) -> Result<Write> {
+    let (keys, name) = (
+        Ed25519Keys::generate()?,
+        NodeName::new(&format!("host{number:06}"))?,
+    );
+    let (key, cluster) = (
+        keys.public(),
+        node.view().context("no view")?.cluster_state.cluster(),
+    );
     let enrollment = Enrollment {
         cluster,
         token: token.public(),
@@ -147,7 +234,11 @@ async fn join(node: NodeHandle, token: Arc<Ed25519Keys>, number: u32, address: S
         voter: false,
         channel: Default::default(),
     };
-    commit(&node, Command::Enroll(SignedEnrollment::new(enrollment, &*token, &keys).into())).await?;
+    commit(
+        &node,
+        Command::Enroll(SignedEnrollment::new(enrollment, &*token, &keys).into()),
+    )
+    .await?;
     let request = JoinRequest {
         nonce: 1,
         name,
@@ -161,14 +252,28 @@ async fn join(node: NodeHandle, token: Arc<Ed25519Keys>, number: u32, address: S
     let signature = keys.sign(&Purpose::Join.digest(&codec::encode(&request)));
     commit(&node, Command::Join(SignedJoin { request, signature })).await?;
     let member = loop {
-        match node.view().and_then(|view| Some(view.cluster_state.member_by_key(&key)?.node)) {
+        match node
+            .view()
+            .and_then(|view| Some(view.cluster_state.member_by_key(&key)?.node))
+        {
             Some(member) => break member,
             None => tokio::time::sleep(Duration::from_millis(1)).await,
         }
     };
-    let host = HostSection { addresses: vec![Ipv4Addr::from((10 << 24) + number).into()] };
-    let services = ServiceSection { services: vec![Service::new(&format!("service{}", number / 100), 80)] };
-    let config = SignedConfig::new(HostConfig { node: member, seq: Seq(1), sections: (&host, &services).into_sections()? }, &keys);
+    let host = HostSection {
+        addresses: vec![Ipv4Addr::from((10 << 24) + number).into()],
+    };
+    let services = ServiceSection {
+        services: vec![Service::new(&format!("service{}", number / 100), 80)],
+    };
+    let config = SignedConfig::new(
+        HostConfig {
+            node: member,
+            seq: Seq(1),
+            sections: (&host, &services).into_sections()?,
+        },
+        &keys,
+    );
     let (entry, value) = cached_config(&HeldConfig { member, config });
     Ok(Write::Cache(vec![(entry, Some(value))]))
 }

@@ -12,7 +12,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
-use hivemind_node::client::{NewRecord, RegionClient, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_node::client::{
+    NewRecord, RegionClient, RegionCommand, StreamConfig, StreamName, Subject,
+};
 use hivemind_node::{JoinToken, Node, NodeName};
 use tokio::task::{JoinSet, block_in_place};
 
@@ -25,26 +27,57 @@ const PATIENCE: Duration = Duration::from_mins(20);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let argument = |place| std::env::args().nth(place).map_or(Ok(10.0), |text| text.parse::<f64>().context(USAGE));
-    let (records, keys) = ((argument(1)? * 1e9) as u64 / RECORD_BYTES as u64, (argument(2)? * 1e6) as u64);
-    let needed = 3 * (records * (RECORD_BYTES as u64 + 100) + keys * (VALUE_BYTES as u64 + 120)) + (3 << 30);
+    let argument = |place| {
+        std::env::args()
+            .nth(place)
+            .map_or(Ok(10.0), |text| text.parse::<f64>().context(USAGE))
+    };
+    let (records, keys) = (
+        (argument(1)? * 1e9) as u64 / RECORD_BYTES as u64,
+        (argument(2)? * 1e6) as u64,
+    );
+    let needed =
+        3 * (records * (RECORD_BYTES as u64 + 100) + keys * (VALUE_BYTES as u64 + 120)) + (3 << 30);
     let disk = rustix::fs::statvfs(std::env::temp_dir())?;
-    ensure!(disk.f_bavail * disk.f_frsize > needed, "this needs {} GB free in {}", needed / 1_000_000_000, std::env::temp_dir().display());
+    ensure!(
+        disk.f_bavail * disk.f_frsize > needed,
+        "this needs {} GB free in {}",
+        needed / 1_000_000_000,
+        std::env::temp_dir().display()
+    );
     let mut hosts = block_in_place(|| start_voters(&Programs::find()?))?;
     let token = hosts[0].run_cli(&["token", "create", "--uses", "1", "--grant", "write */*"])?;
-    let token = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
-    let node = Node::builder(NodeName::new("client")?).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
+    let token = token
+        .lines()
+        .find_map(|line| JoinToken::parse(line.trim()).ok())
+        .context("no token in the output")?;
+    let node = Node::builder(NodeName::new("client")?)
+        .token(token)
+        .listen("127.0.0.1:0".parse()?)
+        .in_memory()
+        .start()
+        .await?;
     node.handle().joined().await?;
     let client = node.handle().region("global");
     client
-        .change(&RegionCommand::ConfigureStream { stream: StreamName::new("log")?, config: StreamConfig::log(None), is_new: true })
+        .change(&RegionCommand::ConfigureStream {
+            stream: StreamName::new("log")?,
+            config: StreamConfig::log(None),
+            is_new: true,
+        })
         .await?;
 
     let empty_rate = put_rate(&client, u64::MAX / 2).await?;
     let (probe, term) = (Probe::start(&client), hosts[0].region_term()?);
-    tokio::try_join!(fill(&client, "kv", keys, VALUE_BYTES), fill(&client, "log", records, RECORD_BYTES))?;
+    tokio::try_join!(
+        fill(&client, "kv", keys, VALUE_BYTES),
+        fill(&client, "log", records, RECORD_BYTES)
+    )?;
     probe.finish("a write while it fills").await?;
-    println!("elections while it fills: {}", hosts[0].region_term()? - term);
+    println!(
+        "elections while it fills: {}",
+        hosts[0].region_term()? - term
+    );
     for (what, first) in [("new keys", keys), ("existing keys", 0)] {
         let rate = put_rate(&client, first).await?;
         println!(
@@ -56,7 +89,11 @@ async fn main() -> Result<()> {
     restart(&mut hosts, &client).await?;
     replace_copy(&mut hosts, &client).await?;
     for number in (0..keys).step_by(keys.div_ceil(1_000).max(1) as usize) {
-        ensure!(client.get(&key(number)).await?.is_some(), "{} is missing", key(number));
+        ensure!(
+            client.get(&key(number)).await?.is_some(),
+            "{} is missing",
+            key(number)
+        );
     }
     node.stop().await;
     Ok(())
@@ -69,32 +106,75 @@ fn key(number: u64) -> String {
 /// Bytes that the compression of the Raft log cannot shorten.
 fn noise(seed: u64, bytes: usize) -> Vec<u8> {
     let mut random = hivemind_core::rng::Rng::new(seed);
-    std::iter::repeat_with(|| random.next().to_le_bytes()).take(bytes / 8).flatten().collect()
+    std::iter::repeat_with(|| random.next().to_le_bytes())
+        .take(bytes / 8)
+        .flatten()
+        .collect()
 }
 
-async fn fill(client: &RegionClient, stream: &'static str, count: u64, body_bytes: usize) -> Result<()> {
-    let (next, start, batch, mut writers) =
-        (Arc::new(AtomicU64::new(0)), Instant::now(), (BATCH_BYTES / body_bytes) as u64, JoinSet::new());
+async fn fill(
+    client: &RegionClient,
+    stream: &'static str,
+    count: u64,
+    body_bytes: usize,
+) -> Result<()> {
+    let (next, start, batch, mut writers) = (
+        Arc::new(AtomicU64::new(0)),
+        Instant::now(),
+        (BATCH_BYTES / body_bytes) as u64,
+        JoinSet::new(),
+    );
     for _ in 0..4 {
         let (client, next) = (client.clone(), Arc::clone(&next));
         writers.spawn(async move {
-            while let Some(first) = Some(next.fetch_add(batch, Ordering::Relaxed)).filter(|first| *first < count) {
-                let subject = |number| if stream == "kv" { key(number) } else { format!("s.{}", number % 100) };
-                let record = |number| Ok(NewRecord::new(Subject::new(&subject(number))?, noise(number, body_bytes).into()));
-                client.write(&StreamName::new(stream)?, (first..count.min(first + batch)).map(record).collect::<Result<_>>()?).await?;
+            while let Some(first) =
+                Some(next.fetch_add(batch, Ordering::Relaxed)).filter(|first| *first < count)
+            {
+                let subject = |number| {
+                    if stream == "kv" {
+                        key(number)
+                    } else {
+                        format!("s.{}", number % 100)
+                    }
+                };
+                let record = |number| {
+                    Ok(NewRecord::new(
+                        Subject::new(&subject(number))?,
+                        noise(number, body_bytes).into(),
+                    ))
+                };
+                client
+                    .write(
+                        &StreamName::new(stream)?,
+                        (first..count.min(first + batch))
+                            .map(record)
+                            .collect::<Result<_>>()?,
+                    )
+                    .await?;
             }
             anyhow::Ok(())
         });
     }
-    writers.join_all().await.into_iter().collect::<Result<()>>()?;
+    writers
+        .join_all()
+        .await
+        .into_iter()
+        .collect::<Result<()>>()?;
     let rate = count as f64 / start.elapsed().as_secs_f64();
-    println!("{count} records to {stream}, in batches: {rate:.0} per second, {:.0} MB/s", rate * body_bytes as f64 / 1e6);
+    println!(
+        "{count} records to {stream}, in batches: {rate:.0} per second, {:.0} MB/s",
+        rate * body_bytes as f64 / 1e6
+    );
     Ok(())
 }
 
 /// Puts the keys from this number on for five seconds.
 async fn put_rate(client: &RegionClient, first: u64) -> Result<f64> {
-    let (next, start, mut writers) = (Arc::new(AtomicU64::new(first)), Instant::now(), JoinSet::new());
+    let (next, start, mut writers) = (
+        Arc::new(AtomicU64::new(first)),
+        Instant::now(),
+        JoinSet::new(),
+    );
     for _ in 0..64 {
         let (client, next) = (client.clone(), Arc::clone(&next));
         writers.spawn(async move {
@@ -105,12 +185,19 @@ async fn put_rate(client: &RegionClient, first: u64) -> Result<f64> {
             anyhow::Ok(())
         });
     }
-    writers.join_all().await.into_iter().collect::<Result<()>>()?;
+    writers
+        .join_all()
+        .await
+        .into_iter()
+        .collect::<Result<()>>()?;
     Ok((next.load(Ordering::Relaxed) - first) as f64 / start.elapsed().as_secs_f64())
 }
 
 /// Writes one key again and again, and measures each write.
-struct Probe(Arc<AtomicBool>, tokio::task::JoinHandle<Result<Vec<Duration>>>);
+struct Probe(
+    Arc<AtomicBool>,
+    tokio::task::JoinHandle<Result<Vec<Duration>>>,
+);
 
 impl Probe {
     fn start(client: &RegionClient) -> Self {
@@ -137,7 +224,14 @@ impl Probe {
 }
 
 fn print_peak_memory(what: &str, hosts: &[Host]) -> Result<()> {
-    print_readings(what, "MB", &mut hosts.iter().map(Host::peak_mb).collect::<Result<Vec<f64>>>()?);
+    print_readings(
+        what,
+        "MB",
+        &mut hosts
+            .iter()
+            .map(Host::peak_mb)
+            .collect::<Result<Vec<f64>>>()?,
+    );
     Ok(())
 }
 
@@ -148,7 +242,10 @@ async fn restart(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
         let start = Instant::now();
         hosts.iter_mut().for_each(Host::start);
         while client.put("first", "x").await.is_err() {
-            ensure!(start.elapsed() < PATIENCE, "no write succeeds after the restart");
+            ensure!(
+                start.elapsed() < PATIENCE,
+                "no write succeeds after the restart"
+            );
         }
         times.push(start.elapsed());
         tokio::time::sleep(Duration::from_secs(2)).await;
@@ -160,7 +257,13 @@ async fn restart(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
 /// Deletes the records and the log of a voter, which then gets a new copy.
 async fn replace_copy(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     let folder = hosts[2].socket().with_file_name("records");
-    let bytes = || std::fs::read_dir(&folder).into_iter().flatten().filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum::<u64>();
+    let bytes = || {
+        std::fs::read_dir(&folder)
+            .into_iter()
+            .flatten()
+            .filter_map(|file| Some(file.ok()?.metadata().ok()?.len()))
+            .sum::<u64>()
+    };
     hosts[2].kill()?;
     std::fs::remove_dir_all(&folder)?;
     std::fs::remove_dir_all(folder.with_file_name("groups"))?;
@@ -175,7 +278,11 @@ async fn replace_copy(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
         ensure!(start.elapsed() < PATIENCE, "the voter does not catch up");
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    println!("a new voter copies {} MB: {:.0} MB/s", bytes() / 1_000_000, bytes() as f64 / 1e6 / start.elapsed().as_secs_f64());
+    println!(
+        "a new voter copies {} MB: {:.0} MB/s",
+        bytes() / 1_000_000,
+        bytes() as f64 / 1e6 / start.elapsed().as_secs_f64()
+    );
     probe.finish("a write meanwhile").await?;
     print_peak_memory("peak memory of a voter since the restart", hosts)
 }

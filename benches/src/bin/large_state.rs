@@ -36,7 +36,8 @@ impl StateMachine for Table {
     type Output = usize;
 
     fn apply(&mut self, (first, count, value): Self::Command) -> usize {
-        self.0.extend((first..first + count).map(|key| (key, value.clone())));
+        self.0
+            .extend((first..first + count).map(|key| (key, value.clone())));
         self.0.len()
     }
 
@@ -72,11 +73,17 @@ impl Commands {
 }
 
 /// Sends ten commands a second until a condition holds.
-async fn at_low_rate(table: &Replicated<Table>, is_over: impl AsyncFn(&Commands) -> bool) -> Result<Commands> {
+async fn at_low_rate(
+    table: &Replicated<Table>,
+    is_over: impl AsyncFn(&Commands) -> bool,
+) -> Result<Commands> {
     let mut commands = Commands::default();
     let mut ticks = interval(Duration::from_millis(100));
     while !is_over(&commands).await {
-        ensure!(commands.count < 600, "the phase has not ended within a minute");
+        ensure!(
+            commands.count < 600,
+            "the phase has not ended within a minute"
+        );
         ticks.tick().await;
         commands.send(table, 0).await?;
     }
@@ -116,23 +123,34 @@ async fn measure(what: &str, phase: impl Future<Output = Result<Commands>>) -> R
     let seconds_before = processor_seconds(std::process::id())?;
     let snapshots_before = SNAPSHOTS.load(Relaxed);
     let Commands { count, longest } = phase.await?;
-    let microseconds_per_command = (processor_seconds(std::process::id())? - seconds_before) * 1e6 / count.max(1) as f64;
+    let microseconds_per_command =
+        (processor_seconds(std::process::id())? - seconds_before) * 1e6 / count.max(1) as f64;
     let snapshots = SNAPSHOTS.load(Relaxed) - snapshots_before;
     println!(
         "  {what:<16} {count} commands in {:.1?}, {microseconds_per_command:.1} µs of CPU each, longest {longest:.0?}, {snapshots} snapshots",
         start.elapsed()
     );
-    Ok(Cost { microseconds_per_command, longest, snapshots })
+    Ok(Cost {
+        microseconds_per_command,
+        longest,
+        snapshots,
+    })
 }
 
 async fn start(builder: NodeBuilder) -> Result<Node> {
-    let node = builder.listen(([127, 0, 0, 1], free_port()).into()).state_machine(Table::default()).start().await?;
+    let node = builder
+        .listen(([127, 0, 0, 1], free_port()).into())
+        .state_machine(Table::default())
+        .start()
+        .await?;
     node.joined().await?;
     Ok(node)
 }
 
 async fn term(node: &Node) -> Result<u64> {
-    node.query(|machine| machine.group_term(GroupId::of_state_machine(Table::NAME))).await?.context("the first node is not a voter")
+    node.query(|machine| machine.group_term(GroupId::of_state_machine(Table::NAME)))
+        .await?
+        .context("the first node is not a voter")
 }
 
 struct Run {
@@ -150,36 +168,81 @@ async fn run(mebibytes: u64, time_at_full_rate: Duration) -> Result<Run> {
     Commands::default().send(&table, 0).await?;
     let first_term = term(&nodes[0]).await?;
     for mebibyte in 0..mebibytes {
-        table.propose(&(mebibyte * ENTRIES_PER_MIB, ENTRIES_PER_MIB, "v".repeat(VALUE_BYTES))).await?;
+        table
+            .propose(&(
+                mebibyte * ENTRIES_PER_MIB,
+                ENTRIES_PER_MIB,
+                "v".repeat(VALUE_BYTES),
+            ))
+            .await?;
     }
     for name in ["n2", "n3"] {
-        let token = nodes[0].create_token(JoinTokenRequest::for_voters(1)).await?;
-        nodes.push(start(Node::join(name, folder.path().join(name)).voter(true).token(token)).await?);
+        let token = nodes[0]
+            .create_token(JoinTokenRequest::for_voters(1))
+            .await?;
+        nodes.push(
+            start(
+                Node::join(name, folder.path().join(name))
+                    .voter(true)
+                    .token(token),
+            )
+            .await?,
+        );
     }
-    let joining = measure("two voters join", at_low_rate(&table, async |_| table.voters().await.len() == 3)).await?;
-    let low_rate = measure("ten a second", at_low_rate(&table, async |commands| commands.count == 100)).await?;
+    let joining = measure(
+        "two voters join",
+        at_low_rate(&table, async |_| table.voters().await.len() == 3),
+    )
+    .await?;
+    let low_rate = measure(
+        "ten a second",
+        at_low_rate(&table, async |commands| commands.count == 100),
+    )
+    .await?;
     let full_rate = measure("full rate", at_full_rate(&table, time_at_full_rate)).await?;
     let elections = term(&nodes[0]).await? - first_term;
     println!("  {elections} elections");
     for node in nodes {
         node.kill().await;
     }
-    Ok(Run { joining, low_rate, full_rate, elections })
+    Ok(Run {
+        joining,
+        low_rate,
+        full_rate,
+        elections,
+    })
 }
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let mebibytes = std::env::args().nth(1).map_or(Ok(120), |text| text.parse::<u64>()).context("usage: large_state [MIB]")?;
+    let mebibytes = std::env::args()
+        .nth(1)
+        .map_or(Ok(120), |text| text.parse::<u64>())
+        .context("usage: large_state [MIB]")?;
     let empty = run(0, Duration::from_secs(15)).await?;
     let large = run(mebibytes, Duration::from_secs(100)).await?;
-    let low_rate = large.low_rate.microseconds_per_command / empty.low_rate.microseconds_per_command;
-    let full_rate = large.full_rate.microseconds_per_command / empty.full_rate.microseconds_per_command;
-    println!("CPU time, times that on the empty state: {low_rate:.2} at ten a second, {full_rate:.2} at the full rate");
+    let low_rate =
+        large.low_rate.microseconds_per_command / empty.low_rate.microseconds_per_command;
+    let full_rate =
+        large.full_rate.microseconds_per_command / empty.full_rate.microseconds_per_command;
+    println!(
+        "CPU time, times that on the empty state: {low_rate:.2} at ten a second, {full_rate:.2} at the full rate"
+    );
 
-    let longest = large.joining.longest.max(large.low_rate.longest).max(large.full_rate.longest);
-    ensure!(low_rate.max(full_rate) <= MAX_RATIO, "a command costs more than {MAX_RATIO} times as much");
+    let longest = large
+        .joining
+        .longest
+        .max(large.low_rate.longest)
+        .max(large.full_rate.longest);
+    ensure!(
+        low_rate.max(full_rate) <= MAX_RATIO,
+        "a command costs more than {MAX_RATIO} times as much"
+    );
     ensure!(large.elections == 0, "there was an election");
     ensure!(longest < MAX_WAIT, "a command has waited for {longest:.1?}");
-    ensure!(large.full_rate.snapshots >= 3, "the full rate has caused too few snapshots for a fair figure");
+    ensure!(
+        large.full_rate.snapshots >= 3,
+        "the full rate has caused too few snapshots for a fair figure"
+    );
     Ok(())
 }

@@ -43,7 +43,13 @@ const EXTRA_NODES: u64 = 5;
 const GROWTH_TIMEOUT: Duration = Duration::from_secs(180);
 
 fn main() -> Result<()> {
-    let Arguments { starts, edits, grow, runs, churn } = arguments()?;
+    let Arguments {
+        starts,
+        edits,
+        grow,
+        runs,
+        churn,
+    } = arguments()?;
     let program = program_path("hivemind-lite", "hivemind-lite")?;
     if let Some(hosts) = grow {
         return measure_growth(&program, hosts, runs);
@@ -65,7 +71,9 @@ fn main() -> Result<()> {
     let folder = tempfile::tempdir()?;
     write_hosts(folder.path(), 10)?;
     let lite = Lite::start(&program, folder.path())?;
-    let mut times = (1..=edits).map(|edit| lite.edit(folder.path(), edit)).collect::<Result<Vec<_>>>()?;
+    let mut times = (1..=edits)
+        .map(|edit| lite.edit(folder.path(), edit))
+        .collect::<Result<Vec<_>>>()?;
     print_times("edit to answer", &mut times);
     Ok(())
 }
@@ -80,8 +88,16 @@ fn measure_large_cluster(program: &Path) -> Result<()> {
     let before = processor_seconds(lite.process.id())?;
     std::thread::sleep(MEASURED_TIME);
     let used = (processor_seconds(lite.process.id())? - before) / MEASURED_TIME.as_secs_f64();
-    print_readings(&format!("resident, {LARGE_CLUSTER} hosts"), "MB", &mut [resident_mb(lite.process.id())?]);
-    print_readings(&format!("idle, {LARGE_CLUSTER} hosts"), "% of a core", &mut [used * 100.0]);
+    print_readings(
+        &format!("resident, {LARGE_CLUSTER} hosts"),
+        "MB",
+        &mut [resident_mb(lite.process.id())?],
+    );
+    print_readings(
+        &format!("idle, {LARGE_CLUSTER} hosts"),
+        "% of a core",
+        &mut [used * 100.0],
+    );
     Ok(())
 }
 
@@ -93,10 +109,16 @@ fn measure_churn(program: &Path, rounds: usize) -> Result<()> {
     for round in 0..=rounds {
         if round > 0 {
             for (command, answer) in [("kill", "killed"), ("start", "started")] {
-                (0..RESTARTED_HOSTS).try_for_each(|host| lite.execute(&format!("{command} h{host}"), &format!("{answer} h{host}")))?;
+                (0..RESTARTED_HOSTS).try_for_each(|host| {
+                    lite.execute(&format!("{command} h{host}"), &format!("{answer} h{host}"))
+                })?;
             }
         }
-        print_readings(&format!("resident, {round} restarts"), "MB", &mut [resident_mb(lite.process.id())?]);
+        print_readings(
+            &format!("resident, {round} restarts"),
+            "MB",
+            &mut [resident_mb(lite.process.id())?],
+        );
     }
     Ok(())
 }
@@ -110,7 +132,11 @@ fn measure_growth(program: &Path, hosts: usize, runs: usize) -> Result<()> {
             "run {run}: {} members after {:.1} s; evicted while running: {}; {:.0} s of CPU, {:.0} MB",
             growth.members,
             growth.took.as_secs_f64(),
-            if growth.evicted.is_empty() { "none".to_owned() } else { growth.evicted.join(", ") },
+            if growth.evicted.is_empty() {
+                "none".to_owned()
+            } else {
+                growth.evicted.join(", ")
+            },
             growth.processor,
             growth.resident,
         );
@@ -138,7 +164,12 @@ impl Growth {
         // The port is free again as soon as its number is known.
         let http = hivemind_benches::daemon_host::free_address();
         let start = Instant::now();
-        let mut process = Process::from(command(program, folder.path(), http).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?);
+        let mut process = Process::from(
+            command(program, folder.path(), http)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::null())
+                .spawn()?,
+        );
         let all = hosts as u64 + EXTRA_NODES;
         let members = || get::<Status>(http, "/api/v1/status").map_or(0, |status| status.members);
         while members() < all && start.elapsed() < GROWTH_TIMEOUT {
@@ -150,7 +181,13 @@ impl Growth {
         let (took, processor) = (start.elapsed(), processor_seconds(process.id())?);
         std::thread::sleep(SETTLE_TIME);
         let resident = resident_mb(process.id())?;
-        Ok(Growth { members: members(), took, evicted: evicted(http)?, processor, resident })
+        Ok(Growth {
+            members: members(),
+            took,
+            evicted: evicted(http)?,
+            processor,
+            resident,
+        })
     }
 }
 
@@ -160,11 +197,18 @@ fn evicted(http: SocketAddr) -> Result<Vec<String>> {
     loop {
         let page: EventPage = get(http, &format!("/api/v1/events{after}"))?;
         for logged in page.events {
-            if let Event::Left { member, reason: LeaveReason::Failed, .. } = logged.event {
+            if let Event::Left {
+                member,
+                reason: LeaveReason::Failed,
+                ..
+            } = logged.event
+            {
                 evicted.push(member.name.unwrap_or(member.id));
             }
         }
-        let Some(next) = page.next.filter(|_| page.more) else { return Ok(evicted) };
+        let Some(next) = page.next.filter(|_| page.more) else {
+            return Ok(evicted);
+        };
         after = format!("?after={next}");
     }
 }
@@ -175,8 +219,11 @@ fn get<T: DeserializeOwned>(http: SocketAddr, path: &str) -> Result<T> {
     write!(stream, "GET {path} HTTP/1.0\r\nHost: {http}\r\n\r\n")?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;
-    let (head, body) = answer.split_once("\r\n\r\n").context("the answer is not HTTP")?;
-    serde_json::from_str(body).with_context(|| format!("{path}: {}", head.lines().next().unwrap_or_default()))
+    let (head, body) = answer
+        .split_once("\r\n\r\n")
+        .context("the answer is not HTTP")?;
+    serde_json::from_str(body)
+        .with_context(|| format!("{path}: {}", head.lines().next().unwrap_or_default()))
 }
 
 struct Arguments {
@@ -188,17 +235,28 @@ struct Arguments {
 }
 
 fn arguments() -> Result<Arguments> {
-    let mut given = Arguments { starts: 10, edits: 200, grow: None, runs: 1, churn: None };
+    let mut given = Arguments {
+        starts: 10,
+        edits: 200,
+        grow: None,
+        runs: 1,
+        churn: None,
+    };
     let mut arguments = std::env::args().skip(1);
     while let Some(name) = arguments.next() {
-        let value = arguments.next().with_context(|| format!("{name} needs a number"))?.parse()?;
+        let value = arguments
+            .next()
+            .with_context(|| format!("{name} needs a number"))?
+            .parse()?;
         match name.as_str() {
             "--starts" => given.starts = value,
             "--edits" => given.edits = value,
             "--grow" => given.grow = Some(value),
             "--runs" => given.runs = value,
             "--churn" => given.churn = Some(value),
-            _ => bail!("unknown argument {name}; there are --starts N, --edits N, --grow HOSTS, --runs N and --churn ROUNDS"),
+            _ => bail!(
+                "unknown argument {name}; there are --starts N, --edits N, --grow HOSTS, --runs N and --churn ROUNDS"
+            ),
         }
     }
     Ok(given)
@@ -206,7 +264,16 @@ fn arguments() -> Result<Arguments> {
 
 fn command(program: &Path, hosts: &Path, http: SocketAddr) -> Command {
     let mut command = Command::new(program);
-    command.args(["--dns-listen", "127.0.0.1:0", "--http-listen", &http.to_string(), "--hosts"]).arg(hosts).stderr(Stdio::null());
+    command
+        .args([
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            &http.to_string(),
+            "--hosts",
+        ])
+        .arg(hosts)
+        .stderr(Stdio::null());
     command
 }
 
@@ -216,7 +283,12 @@ fn write_hosts(folder: &Path, hosts: usize) -> Result<()> {
 
 /// Writes a new file and renames it, like an editor.
 fn write_host(folder: &Path, host: usize, edit: usize) -> Result<()> {
-    let text = format!("addresses = [\"10.{}.{}.{}\"]\n[[service]]\nname = \"web\"\nport = 8080\n", edit % 256, host / 256, host % 256);
+    let text = format!(
+        "addresses = [\"10.{}.{}.{}\"]\n[[service]]\nname = \"web\"\nport = 8080\n",
+        edit % 256,
+        host / 256,
+        host % 256
+    );
     let beside = folder.join(format!(".h{host}.new"));
     fs::write(&beside, text)?;
     fs::rename(beside, folder.join(format!("h{host}.toml")))?;
@@ -235,7 +307,12 @@ impl Lite {
     fn start(program: &Path, hosts: &Path) -> Result<Lite> {
         let start = Instant::now();
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut process = Process::from(command(program, hosts, any).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+        let mut process = Process::from(
+            command(program, hosts, any)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .spawn()?,
+        );
         let output = process.stdout.take().context("its output is piped")?;
         let (mut ready, mut server) = (None, None);
         let mut output = BufReader::new(output).lines();
@@ -249,8 +326,15 @@ impl Lite {
                 break;
             }
         }
-        let (ready, server) = ready.zip(server).context("hivemind-lite did not say where it listens")?;
-        Ok(Lite { process, output, ready, server })
+        let (ready, server) = ready
+            .zip(server)
+            .context("hivemind-lite did not say where it listens")?;
+        Ok(Lite {
+            process,
+            output,
+            ready,
+            server,
+        })
     }
 
     /// Executes a command, and waits for a line that begins with `answer`.
@@ -276,7 +360,9 @@ impl Lite {
             socket.send(&query("h3"))?;
             let mut answer = [0; 512];
             let length = socket.recv(&mut answer)?;
-            if answer[..length].ends_with(&wanted) || answer[..length].windows(4).any(|four| four == wanted) {
+            if answer[..length].ends_with(&wanted)
+                || answer[..length].windows(4).any(|four| four == wanted)
+            {
                 return Ok(start.elapsed());
             }
             std::thread::sleep(Duration::from_millis(1));

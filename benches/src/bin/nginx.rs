@@ -42,10 +42,15 @@ impl Member {
     fn publish(&self, weight: usize, further: &str) -> Result<()> {
         let service = match weight {
             0 => String::new(),
-            weight => format!("[[service]]\nname = \"web\"\nport = {}\nweight = {weight}\n", self.port),
+            weight => format!(
+                "[[service]]\nname = \"web\"\nport = {}\nweight = {weight}\n",
+                self.port
+            ),
         };
         let route = "[[http]]\nnames = [\"a.org\"]\nservice = \"web\"\n";
-        self.host.write_host_file(&format!("addresses = [\"127.0.0.1\"]\n{service}{route}{further}"))
+        self.host.write_host_file(&format!(
+            "addresses = [\"127.0.0.1\"]\n{service}{route}{further}"
+        ))
     }
 }
 
@@ -95,7 +100,12 @@ async fn start_members(nginx: &PrivateNginx) -> Result<(Host, Vec<Member>)> {
     Ok((voter, members))
 }
 
-fn measure((voter, mut members): (Host, Vec<Member>), address: SocketAddr, changes: usize, kills: usize) -> Result<()> {
+fn measure(
+    (voter, mut members): (Host, Vec<Member>),
+    address: SocketAddr,
+    changes: usize,
+    kills: usize,
+) -> Result<()> {
     for member in &members {
         wait_for(address, &member.name)?;
     }
@@ -104,7 +114,10 @@ fn measure((voter, mut members): (Host, Vec<Member>), address: SocketAddr, chang
         let mut times = change_instances(&voter, &members, address, changes)?;
         let (requests, lost) = load.stop();
         println!("{changes} changes: {requests} requests, {lost} lost");
-        println!("{}", json!({ "what": "changes under load", "changes": changes, "requests": requests, "lost": lost }));
+        println!(
+            "{}",
+            json!({ "what": "changes under load", "changes": changes, "requests": requests, "lost": lost })
+        );
         print_times("publish to first response", &mut times);
     }
     let mut times = Vec::new();
@@ -124,14 +137,23 @@ fn measure((voter, mut members): (Host, Vec<Member>), address: SocketAddr, chang
 }
 
 /// Changes one host after the other. Returns the times until new instances responded.
-fn change_instances(voter: &Host, members: &[Member], address: SocketAddr, changes: usize) -> Result<Vec<Duration>> {
+fn change_instances(
+    voter: &Host,
+    members: &[Member],
+    address: SocketAddr,
+    changes: usize,
+) -> Result<Vec<Duration>> {
     let mut times = Vec::new();
     for number in 0..changes / 2 {
         let member = &members[number % HOSTS];
         match number % 5 {
             // A route that the proxy has to leave out: its certificate does not exist, or another host has the name.
             3 => {
-                let certificate = if number.is_multiple_of(2) { "certificate = \"missing\"\n" } else { "" };
+                let certificate = if number.is_multiple_of(2) {
+                    "certificate = \"missing\"\n"
+                } else {
+                    ""
+                };
                 member.publish(0, &format!("[[http]]\nnames = [\"a.org\"]\npath = \"/x\"\nservice = \"y\"\n{certificate}"))?;
             }
             4 => drop(voter.run_cli(&["drain", &member.name])?),
@@ -180,15 +202,27 @@ fn get(address: SocketAddr) -> Option<String> {
 
 /// Sends a GET, and returns the status and the body. `None` if the connection was closed.
 fn request(connection: &mut BufReader<TcpStream>) -> Option<(u16, String)> {
-    write!(connection.get_mut(), "GET / HTTP/1.1\r\nHost: a.org\r\n\r\n").ok()?;
+    write!(
+        connection.get_mut(),
+        "GET / HTTP/1.1\r\nHost: a.org\r\n\r\n"
+    )
+    .ok()?;
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
-        connection.read_line(&mut head).ok().filter(|length| *length > 0)?;
+        connection
+            .read_line(&mut head)
+            .ok()
+            .filter(|length| *length > 0)?;
     }
-    let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok())?;
+    let length = head
+        .lines()
+        .find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok())?;
     let mut body = vec![0; length];
     connection.read_exact(&mut body).ok()?;
-    Some((head.split(' ').nth(1)?.parse().ok()?, String::from_utf8(body).ok()?))
+    Some((
+        head.split(' ').nth(1)?.parse().ok()?,
+        String::from_utf8(body).ok()?,
+    ))
 }
 
 /// Clients that reuse their connections.
@@ -200,7 +234,10 @@ struct Load {
 
 impl Load {
     fn start(address: SocketAddr) -> Self {
-        let (has_ended, lost) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
+        let (has_ended, lost) = (
+            Arc::new(AtomicBool::new(false)),
+            Arc::new(AtomicU64::new(0)),
+        );
         let client = || {
             let (has_ended, lost) = (Arc::clone(&has_ended), Arc::clone(&lost));
             std::thread::spawn(move || {
@@ -217,13 +254,21 @@ impl Load {
             })
         };
         let clients = (0..4).map(|_| client()).collect();
-        Load { has_ended, clients, lost }
+        Load {
+            has_ended,
+            clients,
+            lost,
+        }
     }
 
     /// Returns the numbers of all requests, and of those without a successful response.
     fn stop(self) -> (u64, u64) {
         self.has_ended.store(true, Ordering::Relaxed);
-        let requests = self.clients.into_iter().filter_map(|client| client.join().ok()).sum();
+        let requests = self
+            .clients
+            .into_iter()
+            .filter_map(|client| client.join().ok())
+            .sum();
         (requests, self.lost.load(Ordering::Relaxed))
     }
 }
@@ -236,7 +281,11 @@ fn repeat_once(address: SocketAddr, connection: &mut Option<BufReader<TcpStream>
         *connection = Some(reused);
         return Some(status);
     }
-    let mut new = BufReader::new(TcpStream::connect(address).context("nginx does not accept connections").ok()?);
+    let mut new = BufReader::new(
+        TcpStream::connect(address)
+            .context("nginx does not accept connections")
+            .ok()?,
+    );
     let (status, _) = request(&mut new)?;
     *connection = Some(new);
     Some(status)

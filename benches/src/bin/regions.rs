@@ -33,8 +33,8 @@ use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
 use hivemind_node::client::{
-    ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart, RegionClient, RegionCommand, Settlement,
-    StreamConfig, StreamName, Subject,
+    ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
+    RegionClient, RegionCommand, Settlement, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;
@@ -42,7 +42,20 @@ use tokio::task::JoinSet;
 
 const USAGE: &str = "usage: regions [put|http-put|keyed-put|append|batch|hosts|mixed|consume|get|watch|join|fill]… [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http] [--turns]";
 /// After a read, the client has a copy of the table, which makes puts slower. So reads come late.
-const ROWS: [&str; 12] = ["put", "http-put", "keyed-put", "hosts", "append", "batch", "consume", "mixed", "get", "watch", "join", "fill"];
+const ROWS: [&str; 12] = [
+    "put",
+    "http-put",
+    "keyed-put",
+    "hosts",
+    "append",
+    "batch",
+    "consume",
+    "mixed",
+    "get",
+    "watch",
+    "join",
+    "fill",
+];
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 /// The number of keys in the rows `put` and `get`.
@@ -68,9 +81,17 @@ async fn main() -> Result<()> {
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--seconds" => seconds = arguments.next().context(USAGE)?.parse().context(USAGE)?,
-            "--warm-up" => warm_up_writes = arguments.next().context(USAGE)?.parse().context(USAGE)?,
+            "--warm-up" => {
+                warm_up_writes = arguments.next().context(USAGE)?.parse().context(USAGE)?
+            }
             "--in-flight" => {
-                levels = arguments.next().context(USAGE)?.split(',').map(str::parse).collect::<Result<_, _>>().context(USAGE)?
+                levels = arguments
+                    .next()
+                    .context(USAGE)?
+                    .split(',')
+                    .map(str::parse)
+                    .collect::<Result<_, _>>()
+                    .context(USAGE)?
             }
             "--http" => is_http = true,
             "--turns" => takes_turns = true,
@@ -84,15 +105,33 @@ async fn main() -> Result<()> {
     let programs = Programs::find()?;
     let hosts = tokio::task::block_in_place(|| start_voters(&programs))?;
     let node = start_client(&hosts[0], "client").await?;
-    let http = HttpSettings { endpoints: vec![hosts[0].socket().display().to_string()], ..HttpSettings::default() };
+    let http = HttpSettings {
+        endpoints: vec![hosts[0].socket().display().to_string()],
+        ..HttpSettings::default()
+    };
     let over_http = HttpClient::new(&http)?.region("global");
-    let client = if is_http { over_http.clone() } else { node.handle().region("global") };
+    let client = if is_http {
+        over_http.clone()
+    } else {
+        node.handle().region("global")
+    };
     let log = create_log(&client, "bench").await?;
-    let mut bench = Bench { hosts, node, client, over_http, log, duration, cold_puts: warm_up_writes, cold_appends: warm_up_writes };
+    let mut bench = Bench {
+        hosts,
+        node,
+        client,
+        over_http,
+        log,
+        duration,
+        cold_puts: warm_up_writes,
+        cold_appends: warm_up_writes,
+    };
     if takes_turns {
         for line in std::io::stdin().lines() {
             let line = line?;
-            let (row, in_flight) = line.split_once(' ').context("a line is a row and a number, such as `put 64`")?;
+            let (row, in_flight) = line
+                .split_once(' ')
+                .context("a line is a row and a number, such as `put 64`")?;
             bench.run(row, &[in_flight.parse()?]).await?;
             println!();
         }
@@ -120,10 +159,28 @@ struct Bench {
 impl Bench {
     /// `levels` are the numbers of requests in flight, unless the row has its own.
     async fn run(&mut self, row: &str, levels: &[usize]) -> Result<()> {
-        let Bench { hosts, node, client, over_http, log, duration, cold_puts, cold_appends } = self;
+        let Bench {
+            hosts,
+            node,
+            client,
+            over_http,
+            log,
+            duration,
+            cold_puts,
+            cold_appends,
+        } = self;
         match row {
-            "put" | "http-put" | "keyed-put" | "hosts" | "get" => warm_up(node, std::mem::take(cold_puts), Operation::Put).await?,
-            "append" | "batch" => warm_up(node, std::mem::take(cold_appends), Operation::Append(log.clone(), 1)).await?,
+            "put" | "http-put" | "keyed-put" | "hosts" | "get" => {
+                warm_up(node, std::mem::take(cold_puts), Operation::Put).await?
+            }
+            "append" | "batch" => {
+                warm_up(
+                    node,
+                    std::mem::take(cold_appends),
+                    Operation::Append(log.clone(), 1),
+                )
+                .await?
+            }
             _ => {}
         }
         let (client, operation, levels) = match row {
@@ -131,7 +188,11 @@ impl Bench {
             "http-put" => (over_http, Operation::PutOnce, levels),
             "keyed-put" => (over_http, Operation::Put, levels),
             "append" => (client, Operation::Append(log.clone(), 1), levels),
-            "batch" => (client, Operation::Append(log.clone(), BATCH), &[BATCHES_IN_FLIGHT][..]),
+            "batch" => (
+                client,
+                Operation::Append(log.clone(), BATCH),
+                &[BATCHES_IN_FLIGHT][..],
+            ),
             "get" => (client, Operation::Get, levels),
             "consume" => return consume(hosts, client).await,
             "hosts" => return many_hosts(hosts, *duration).await,
@@ -142,7 +203,14 @@ impl Bench {
             other => bail!("unknown row {other}\n{USAGE}"),
         };
         for &in_flight in levels {
-            measure(row, hosts, vec![client.clone(); in_flight], *duration, operation.clone()).await?;
+            measure(
+                row,
+                hosts,
+                vec![client.clone(); in_flight],
+                *duration,
+                operation.clone(),
+            )
+            .await?;
         }
         Ok(())
     }
@@ -155,9 +223,19 @@ fn new_name(kind: &str) -> String {
 }
 
 async fn start_client(voter: &Host, name: &str) -> Result<Node> {
-    let token = tokio::task::block_in_place(|| voter.run_cli(&["token", "create", "--uses", "1", "--grant", "write */*"]))?;
-    let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
-    let node = Node::builder(NodeName::new(name)?).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
+    let token = tokio::task::block_in_place(|| {
+        voter.run_cli(&["token", "create", "--uses", "1", "--grant", "write */*"])
+    })?;
+    let token: JoinToken = token
+        .lines()
+        .find_map(|line| JoinToken::parse(line.trim()).ok())
+        .context("no token in the output")?;
+    let node = Node::builder(NodeName::new(name)?)
+        .token(token)
+        .listen("127.0.0.1:0".parse()?)
+        .in_memory()
+        .start()
+        .await?;
     node.handle().joined().await?;
     Ok(node)
 }
@@ -183,7 +261,10 @@ async fn many_hosts(hosts: &[Host], duration: Duration) -> Result<()> {
     for _ in 0..16 {
         nodes.push(start_client(&hosts[0], &new_name("writer")).await?);
     }
-    let clients = nodes.iter().flat_map(|node| vec![node.handle().region("global"); 4]).collect();
+    let clients = nodes
+        .iter()
+        .flat_map(|node| vec![node.handle().region("global"); 4])
+        .collect();
     measure("hosts", hosts, clients, duration, Operation::Put).await?;
     for node in nodes {
         node.handle().leave().await?;
@@ -196,9 +277,22 @@ async fn mixed(hosts: &[Host], client: &RegionClient, duration: Duration) -> Res
     let mut load = JoinSet::new();
     for worker in 0..4 {
         let client = client.clone();
-        load.spawn(async move { while client.put(&format!("bulk/{worker}"), vec![b'x'; 100_000]).await.is_ok() {} });
+        load.spawn(async move {
+            while client
+                .put(&format!("bulk/{worker}"), vec![b'x'; 100_000])
+                .await
+                .is_ok()
+            {}
+        });
     }
-    measure("mixed", hosts, vec![client.clone()], duration, Operation::Put).await?;
+    measure(
+        "mixed",
+        hosts,
+        vec![client.clone()],
+        duration,
+        Operation::Put,
+    )
+    .await?;
     ensure!(load.try_join_next().is_none(), "a large put failed");
     Ok(())
 }
@@ -209,7 +303,11 @@ async fn join(hosts: &[Host], client: &RegionClient) -> Result<()> {
     let mut load = JoinSet::new();
     for worker in 0..64 {
         let client = client.clone();
-        load.spawn(async move { while let Ok(_) | Err(ClientError::Busy) = client.put(&format!("load/{worker}"), BODY.to_vec()).await {} });
+        load.spawn(async move {
+            while let Ok(_) | Err(ClientError::Busy) =
+                client.put(&format!("load/{worker}"), BODY.to_vec()).await
+            {}
+        });
     }
     join_hosts("join of a host, during 64 puts", hosts).await?;
     ensure!(load.try_join_next().is_none(), "a put failed");
@@ -219,11 +317,20 @@ async fn join(hosts: &[Host], client: &RegionClient) -> Result<()> {
 async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
     let mut times = Vec::new();
     for _ in 0..JOINS {
-        let token = tokio::task::block_in_place(|| hosts[0].run_cli(&["token", "create", "--uses", "1"]))?;
-        let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
+        let token =
+            tokio::task::block_in_place(|| hosts[0].run_cli(&["token", "create", "--uses", "1"]))?;
+        let token: JoinToken = token
+            .lines()
+            .find_map(|line| JoinToken::parse(line.trim()).ok())
+            .context("no token in the output")?;
         let name = NodeName::new(&new_name("joiner"))?;
         let start = Instant::now();
-        let node = Node::builder(name).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
+        let node = Node::builder(name)
+            .token(token)
+            .listen("127.0.0.1:0".parse()?)
+            .in_memory()
+            .start()
+            .await?;
         node.handle().joined().await?;
         times.push(start.elapsed());
         node.handle().leave().await?;
@@ -235,7 +342,13 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
 
 async fn create_log(client: &RegionClient, name: &str) -> Result<StreamName> {
     let stream = StreamName::new(name)?;
-    client.change(&RegionCommand::ConfigureStream { stream: stream.clone(), config: StreamConfig::log(None), is_new: true }).await?;
+    client
+        .change(&RegionCommand::ConfigureStream {
+            stream: stream.clone(),
+            config: StreamConfig::log(None),
+            is_new: true,
+        })
+        .await?;
     Ok(stream)
 }
 
@@ -252,16 +365,40 @@ enum Operation {
 impl Operation {
     /// Returns the number of records.
     async fn run(&self, client: &RegionClient, number: u64) -> Result<u64> {
-        let key = || format!("bench/{}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS);
+        let key = || {
+            format!(
+                "bench/{}",
+                number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS
+            )
+        };
         match self {
             Operation::Put => drop(client.put(&key(), BODY.to_vec()).await?),
             Operation::PutOnce => {
                 let records = vec![NewRecord::new(Subject::new(&key())?, BODY.to_vec().into())];
-                client.change(&RegionCommand::Write { stream: StreamName::new("kv")?, records, author: "".into(), batch: None }).await?;
+                client
+                    .change(&RegionCommand::Write {
+                        stream: StreamName::new("kv")?,
+                        records,
+                        author: "".into(),
+                        batch: None,
+                    })
+                    .await?;
             }
             Operation::Append(stream, count) => {
-                let record = |number| Ok(NewRecord::new(Subject::new(&format!("bench.k{}", number % SUBJECTS))?, BODY[..].into()));
-                client.write(stream, (number * count..(number + 1) * count).map(record).collect::<Result<_>>()?).await?;
+                let record = |number| {
+                    Ok(NewRecord::new(
+                        Subject::new(&format!("bench.k{}", number % SUBJECTS))?,
+                        BODY[..].into(),
+                    ))
+                };
+                client
+                    .write(
+                        stream,
+                        (number * count..(number + 1) * count)
+                            .map(record)
+                            .collect::<Result<_>>()?,
+                    )
+                    .await?;
                 return Ok(*count);
             }
             Operation::Get => drop(client.get(&key()).await?),
@@ -280,16 +417,34 @@ struct Meter<'a> {
 
 impl<'a> Meter<'a> {
     fn start(hosts: &'a [Host]) -> Result<Self> {
-        let servers = hosts.iter().map(Host::processor_seconds).sum::<Result<f64>>()?;
-        Ok(Meter { hosts, start: Instant::now(), servers, own: process_usage::processor_seconds(std::process::id())? })
+        let servers = hosts
+            .iter()
+            .map(Host::processor_seconds)
+            .sum::<Result<f64>>()?;
+        Ok(Meter {
+            hosts,
+            start: Instant::now(),
+            servers,
+            own: process_usage::processor_seconds(std::process::id())?,
+        })
     }
 
     fn print(self, what: &str, in_flight: usize, count: u64) -> Result<()> {
         let (end, count) = (Meter::start(self.hosts)?, count as f64);
         let rate = count / (end.start - self.start).as_secs_f64();
-        let (servers, own) = ((end.servers - self.servers) / count * 1e6, (end.own - self.own) / count * 1e6);
-        println!("{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs");
-        let memory = self.hosts.iter().map(Host::resident_mb).sum::<Result<f64>>()? / self.hosts.len() as f64;
+        let (servers, own) = (
+            (end.servers - self.servers) / count * 1e6,
+            (end.own - self.own) / count * 1e6,
+        );
+        println!(
+            "{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs"
+        );
+        let memory = self
+            .hosts
+            .iter()
+            .map(Host::resident_mb)
+            .sum::<Result<f64>>()?
+            / self.hosts.len() as f64;
         println!(
             "{}",
             json!({ "what": what, "in_flight": in_flight, "per_second": rate, "server_us": servers, "client_us": own, "memory_mb": memory })
@@ -303,14 +458,30 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
     let stream = create_log(client, &new_name("consumed")).await?;
     let consumer = StreamName::new("reader")?;
     for number in 0..CONSUMED / BATCH {
-        Operation::Append(stream.clone(), BATCH).run(client, number).await?;
+        Operation::Append(stream.clone(), BATCH)
+            .run(client, number)
+            .await?;
     }
     let (config, start) = (ConsumerConfig::default(), Some(ReadStart::Oldest));
-    client.change(&RegionCommand::ConfigureConsumer { stream: stream.clone(), consumer: consumer.clone(), config, start }).await?;
-    let (mut reader, meter, mut count) = (ConsumerReader::new(client.clone(), stream, consumer, "bench"), Meter::start(hosts)?, 0);
+    client
+        .change(&RegionCommand::ConfigureConsumer {
+            stream: stream.clone(),
+            consumer: consumer.clone(),
+            config,
+            start,
+        })
+        .await?;
+    let (mut reader, meter, mut count) = (
+        ConsumerReader::new(client.clone(), stream, consumer, "bench"),
+        Meter::start(hosts)?,
+        0,
+    );
     while count < CONSUMED {
         for (delivery, record) in reader.next(FETCHED).await? {
-            ensure!(record.body == BODY[..] && delivery.attempt == 1, "a wrong delivery: {delivery:?}");
+            ensure!(
+                record.body == BODY[..] && delivery.attempt == 1,
+                "a wrong delivery: {delivery:?}"
+            );
             reader.settle(delivery.revision, Settlement::Done);
             count += 1;
         }
@@ -320,7 +491,13 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
 }
 
 /// Runs an operation with one in flight for each client, and prints how many succeed in a second.
-async fn measure(what: &str, hosts: &[Host], clients: Vec<RegionClient>, duration: Duration, operation: Operation) -> Result<()> {
+async fn measure(
+    what: &str,
+    hosts: &[Host],
+    clients: Vec<RegionClient>,
+    duration: Duration,
+    operation: Operation,
+) -> Result<()> {
     let (next, meter) = (Arc::new(AtomicU64::new(0)), Meter::start(hosts)?);
     let mut workers = JoinSet::new();
     let in_flight = clients.len();
@@ -332,7 +509,9 @@ async fn measure(what: &str, hosts: &[Host], clients: Vec<RegionClient>, duratio
             let (mut times, mut count) = (Vec::new(), 0);
             while start.elapsed() < duration {
                 let begin = Instant::now();
-                count += operation.run(&client, next.fetch_add(1, Ordering::Relaxed)).await?;
+                count += operation
+                    .run(&client, next.fetch_add(1, Ordering::Relaxed))
+                    .await?;
                 times.push(begin.elapsed());
             }
             anyhow::Ok((times, count))
@@ -358,7 +537,11 @@ async fn watch(client: &RegionClient) -> Result<()> {
         watchers.spawn(async move {
             while let Ok(batch) = watcher.next().await {
                 for record in batch.records {
-                    if sender.send((record.revision, Instant::now())).await.is_err() {
+                    if sender
+                        .send((record.revision, Instant::now()))
+                        .await
+                        .is_err()
+                    {
                         return;
                     }
                 }
@@ -396,7 +579,9 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
         workers.spawn(async move {
             loop {
                 match next.fetch_add(1, Ordering::Relaxed) {
-                    key @ 0..100_000 => drop(client.put(&format!("fill/{key:08}"), BODY.to_vec()).await?),
+                    key @ 0..100_000 => {
+                        drop(client.put(&format!("fill/{key:08}"), BODY.to_vec()).await?)
+                    }
                     _ => return anyhow::Ok(()),
                 }
             }
@@ -406,7 +591,10 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
         finished??;
     }
     tokio::time::sleep(Duration::from_secs(10)).await;
-    let mut memory = hosts.iter().map(Host::resident_mb).collect::<Result<Vec<f64>>>()?;
+    let mut memory = hosts
+        .iter()
+        .map(Host::resident_mb)
+        .collect::<Result<Vec<f64>>>()?;
     print_readings("100,000 keys: memory", "MB", &mut memory);
     let mut times = Vec::new();
     for _ in 0..5 {

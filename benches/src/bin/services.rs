@@ -64,15 +64,25 @@ impl Cluster {
         let programs = Programs::find()?;
         let dns = hivemind_benches::daemon_host::free_address();
         let listen = format!("dns_processor.listen={dns}");
-        let mut first = Host::first_with(&programs, "h0", &["--roles", "host,dns_processor", "--set", &listen])?;
+        let mut first = Host::first_with(
+            &programs,
+            "h0",
+            &["--roles", "host,dns_processor", "--set", &listen],
+        )?;
         first.start();
         first.wait_until_ready();
         let token = first.run_cli(&["token", "create", "--uses", &HOSTS.to_string()])?;
         let mut hosts = vec![first];
         for number in 1..=HOSTS {
             let mut host = Host::join(&programs, &format!("h{number}"), &token, false)?;
-            let check = format!("check = \"http://{}/{number}\"\ncheck_interval = 1\ncheck_failures = 1\n", application.address);
-            host.write_host_file(&format!("addresses = [\"{}\"]\n\n[[service]]\nname = \"web\"\nport = 80\n{check}", address(number)))?;
+            let check = format!(
+                "check = \"http://{}/{number}\"\ncheck_interval = 1\ncheck_failures = 1\n",
+                application.address
+            );
+            host.write_host_file(&format!(
+                "addresses = [\"{}\"]\n\n[[service]]\nname = \"web\"\nport = 80\n{check}",
+                address(number)
+            ))?;
             host.start();
             host.wait_until_ready();
             hosts.push(host);
@@ -104,8 +114,14 @@ fn health(cluster: &Cluster, application: &Application, samples: usize) -> Resul
             }
             Ok(())
         };
-        let threads: Vec<_> = (1..HOSTS).map(|number| scope.spawn(move || changes(number))).collect();
-        threads.into_iter().try_for_each(|thread| thread.join().map_err(|_| anyhow::anyhow!("a thread panicked"))?)
+        let threads: Vec<_> = (1..HOSTS)
+            .map(|number| scope.spawn(move || changes(number)))
+            .collect();
+        threads.into_iter().try_for_each(|thread| {
+            thread
+                .join()
+                .map_err(|_| anyhow::anyhow!("a thread panicked"))?
+        })
     })?;
     print_times("failing check to DNS", &mut lock(&times));
     Ok(())
@@ -119,7 +135,12 @@ fn kill(cluster: &mut Cluster, samples: usize) -> Result<()> {
         host.kill()?;
         let killed_at = Instant::now();
         let number = u8::try_from(number)?;
-        times.push(cluster.answers.wait(number, false)?.saturating_duration_since(killed_at));
+        times.push(
+            cluster
+                .answers
+                .wait(number, false)?
+                .saturating_duration_since(killed_at),
+        );
         host.start();
         host.wait_until_ready();
         cluster.answers.wait(number, true)?;
@@ -144,7 +165,10 @@ struct ApplicationState {
 impl Application {
     fn start() -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
-        let application = Application { address: listener.local_addr()?, state: Arc::default() };
+        let application = Application {
+            address: listener.local_addr()?,
+            state: Arc::default(),
+        };
         let state = Arc::clone(&application.state);
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
@@ -159,9 +183,16 @@ impl Application {
     fn set(&self, number: u8, passes: bool) -> Result<Instant> {
         let mut hosts = lock(&self.state.hosts);
         hosts.insert(number, (passes, None));
-        let is_missing = |hosts: &mut BTreeMap<u8, (bool, Option<Instant>)>| hosts[&number].1.is_none();
-        let waited = self.state.answered.wait_timeout_while(hosts, TIMEOUT, is_missing).unwrap_or_else(PoisonError::into_inner);
-        waited.0[&number].1.with_context(|| format!("host {number} did not run its check"))
+        let is_missing =
+            |hosts: &mut BTreeMap<u8, (bool, Option<Instant>)>| hosts[&number].1.is_none();
+        let waited = self
+            .state
+            .answered
+            .wait_timeout_while(hosts, TIMEOUT, is_missing)
+            .unwrap_or_else(PoisonError::into_inner);
+        waited.0[&number]
+            .1
+            .with_context(|| format!("host {number} did not run its check"))
     }
 }
 
@@ -169,15 +200,24 @@ fn answer(state: &ApplicationState, mut stream: TcpStream) -> Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     let mut request = [0; 1024];
     let length = stream.read(&mut request)?;
-    let path = std::str::from_utf8(&request[..length])?.split(' ').nth(1).context("no path")?;
+    let path = std::str::from_utf8(&request[..length])?
+        .split(' ')
+        .nth(1)
+        .context("no path")?;
     let number: u8 = path.trim_start_matches('/').parse()?;
     let mut hosts = lock(&state.hosts);
     let (passes, first) = hosts.entry(number).or_insert((true, None));
-    let status = if *passes { "200 OK" } else { "503 Service Unavailable" };
+    let status = if *passes {
+        "200 OK"
+    } else {
+        "503 Service Unavailable"
+    };
     first.get_or_insert_with(Instant::now);
     drop(hosts);
     state.answered.notify_all();
-    Ok(stream.write_all(format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").as_bytes())?)
+    Ok(stream.write_all(
+        format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").as_bytes(),
+    )?)
 }
 
 /// The addresses in the DNS answers for the service, and since when each is present or missing.
@@ -222,9 +262,20 @@ impl Answers {
     /// Waits until the address of a host is present or missing. Returns since when.
     fn wait(&self, number: u8, is_present: bool) -> Result<Instant> {
         let address = address(number);
-        let is_other = |hosts: &mut BTreeMap<Ipv4Addr, (bool, Instant)>| hosts.get(&address).is_none_or(|(now, _)| *now != is_present);
-        let waited = self.changed.wait_timeout_while(lock(&self.hosts), TIMEOUT, is_other).unwrap_or_else(PoisonError::into_inner);
-        ensure!(!waited.1.timed_out(), "the DNS answers did not change for {}", IpAddr::V4(address));
+        let is_other = |hosts: &mut BTreeMap<Ipv4Addr, (bool, Instant)>| {
+            hosts
+                .get(&address)
+                .is_none_or(|(now, _)| *now != is_present)
+        };
+        let waited = self
+            .changed
+            .wait_timeout_while(lock(&self.hosts), TIMEOUT, is_other)
+            .unwrap_or_else(PoisonError::into_inner);
+        ensure!(
+            !waited.1.timed_out(),
+            "the DNS answers did not change for {}",
+            IpAddr::V4(address)
+        );
         Ok(waited.0[&address].1)
     }
 }
@@ -234,8 +285,13 @@ fn query(socket: &UdpSocket) -> Result<Vec<Ipv4Addr>> {
     socket.send(b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x03web\x07service\x04hive\0\0\x01\0\x01")?;
     let mut response = [0; 1232];
     let length = socket.recv(&mut response)?;
-    let message = Message::from_octets(&response[..length]).map_err(|_| anyhow::anyhow!("the answer is too short"))?;
-    message.answer()?.limit_to::<A>().map(|record| Ok(record?.data().addr())).collect()
+    let message = Message::from_octets(&response[..length])
+        .map_err(|_| anyhow::anyhow!("the answer is too short"))?;
+    message
+        .answer()?
+        .limit_to::<A>()
+        .map(|record| Ok(record?.data().addr()))
+        .collect()
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {

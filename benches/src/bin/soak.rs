@@ -35,10 +35,19 @@ impl Options {
     fn run_options(&self, seed: u64) -> SimRunOptions {
         let scenario = self.scenario;
         let (duration, faults) = match scenario {
-            Scenario::Chaos => (Some(self.duration.unwrap_or(DEFAULT_CHAOS_DURATION)), FaultLevel::Chaos),
+            Scenario::Chaos => (
+                Some(self.duration.unwrap_or(DEFAULT_CHAOS_DURATION)),
+                FaultLevel::Chaos,
+            ),
             _ => (self.duration, FaultLevel::None),
         };
-        SimRunOptions { nodes: scenario.nodes(seed), seed, duration, scenario, faults }
+        SimRunOptions {
+            nodes: scenario.nodes(seed),
+            seed,
+            duration,
+            scenario,
+            faults,
+        }
     }
 }
 
@@ -52,25 +61,46 @@ fn main() -> Result<()> {
         Some(path) => write(path, &text)?,
         None => println!("{text}"),
     }
-    ensure!(violations == 0, "{violations} of {} seeds had a violation; the result lists a replay command for each", results.len());
+    ensure!(
+        violations == 0,
+        "{violations} of {} seeds had a violation; the result lists a replay command for each",
+        results.len()
+    );
     Ok(())
 }
 
 fn arguments() -> Result<Options> {
-    let mut options = Options { scenario: Scenario::Chaos, seeds: 0..1_000, duration: None, out: None };
+    let mut options = Options {
+        scenario: Scenario::Chaos,
+        seeds: 0..1_000,
+        duration: None,
+        out: None,
+    };
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
-        let value = given.next().with_context(|| format!("{flag} needs a value\n{USAGE}"))?;
+        let value = given
+            .next()
+            .with_context(|| format!("{flag} needs a value\n{USAGE}"))?;
         match flag.as_str() {
             "--scenario" => {
-                let known = [Scenario::Chaos, Scenario::Overload, Scenario::GrayFailure, Scenario::Recovery, Scenario::OldDisk]
-                    .into_iter()
-                    .find(|scenario| scenario.name() == value);
-                options.scenario = known.with_context(|| format!("{value} is not a scenario of this program\n{USAGE}"))?;
+                let known = [
+                    Scenario::Chaos,
+                    Scenario::Overload,
+                    Scenario::GrayFailure,
+                    Scenario::Recovery,
+                    Scenario::OldDisk,
+                ]
+                .into_iter()
+                .find(|scenario| scenario.name() == value);
+                options.scenario = known.with_context(|| {
+                    format!("{value} is not a scenario of this program\n{USAGE}")
+                })?;
             }
             "--seeds" => options.seeds = range(&value)?,
             "--duration" => {
-                let seconds = value.parse().with_context(|| format!("{value} is not a number of seconds\n{USAGE}"))?;
+                let seconds = value
+                    .parse()
+                    .with_context(|| format!("{value} is not a number of seconds\n{USAGE}"))?;
                 options.duration = Some(Duration::from_secs(seconds));
             }
             "--out" => options.out = Some(value.into()),
@@ -81,15 +111,24 @@ fn arguments() -> Result<Options> {
 }
 
 fn range(text: &str) -> Result<Range<u64>> {
-    let parts = text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
-    parts.filter(|seeds: &Range<u64>| !seeds.is_empty()).with_context(|| format!("{text} is not a range of seeds such as 0..1000\n{USAGE}"))
+    let parts = text
+        .split_once("..")
+        .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
+    parts
+        .filter(|seeds: &Range<u64>| !seeds.is_empty())
+        .with_context(|| format!("{text} is not a range of seeds such as 0..1000\n{USAGE}"))
 }
 
 /// Returns the JSON result and the number of seeds with a violation.
 fn result(options: &Options, results: &[RunResult], took: Duration) -> (Value, usize) {
     let mut sum = IncidentCounts::default();
-    results.iter().for_each(|result| sum.merge(&result.incidents));
-    let incidents: Map<String, Value> = sum.nonzero().map(|(incident, count)| (incident.key(), count.into())).collect();
+    results
+        .iter()
+        .for_each(|result| sum.merge(&result.incidents));
+    let incidents: Map<String, Value> = sum
+        .nonzero()
+        .map(|(incident, count)| (incident.key(), count.into()))
+        .collect();
     let virtual_time: Duration = results.iter().map(|result| result.virtual_time).sum();
     let violations: Vec<Value> = results
         .iter()
@@ -112,8 +151,12 @@ fn result(options: &Options, results: &[RunResult], took: Duration) -> (Value, u
 }
 
 fn write(path: &Path, text: &str) -> Result<()> {
-    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
-        fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    if let Some(folder) = path
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+    {
+        fs::create_dir_all(folder)
+            .with_context(|| format!("cannot create {}", folder.display()))?;
     }
     fs::write(path, format!("{text}\n")).with_context(|| format!("cannot write {}", path.display()))
 }

@@ -24,7 +24,9 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const WARM_UP: usize = 5;
 
 fn main() -> Result<()> {
-    let samples: usize = std::env::args().nth(1).map_or(Ok(200), |text| text.parse().context(USAGE))?;
+    let samples: usize = std::env::args()
+        .nth(1)
+        .map_or(Ok(200), |text| text.parse().context(USAGE))?;
     ensure!(samples > 0, USAGE);
     let programs = Programs::find()?;
     let mut hosts = vec![Host::first(&programs, "v0")?];
@@ -39,8 +41,17 @@ fn main() -> Result<()> {
     }
     let voters = || hosts[0].run_cli(&["voters", "--json"]);
     let start = Instant::now();
-    while voters()?.replace([' ', '\n'], "").matches("\"voting_status\":\"voter\"").count() < hosts.len() {
-        ensure!(start.elapsed() < TIMEOUT, "the hosts do not become voters: {}", voters()?);
+    while voters()?
+        .replace([' ', '\n'], "")
+        .matches("\"voting_status\":\"voter\"")
+        .count()
+        < hosts.len()
+    {
+        ensure!(
+            start.elapsed() < TIMEOUT,
+            "the hosts do not become voters: {}",
+            voters()?
+        );
         std::thread::sleep(PAUSE);
     }
 
@@ -49,8 +60,13 @@ fn main() -> Result<()> {
     let (sender, received) = mpsc::sync_channel(1);
     std::thread::spawn(move || {
         for stream in receiver.incoming() {
-            let (Ok(mut stream), time) = (stream, Instant::now()) else { return };
-            let lines = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let (Ok(mut stream), time) = (stream, Instant::now()) else {
+                return;
+            };
+            let lines = BufReader::new(&stream)
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty());
             if lines.count() > 0 && sender.send(time).is_err() {
                 return;
             }
@@ -58,15 +74,32 @@ fn main() -> Result<()> {
             let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n");
         }
     });
-    request(&hosts[0].socket(), "PUT", "/app/dm", r#"{"name":"dm","config":{}}"#)?;
-    request(&hosts[1].socket(), "POST", "/app/dm/web-hooks", &format!(r#"{{"name":"bench","endpoint":"{endpoint}"}}"#))?;
+    request(
+        &hosts[0].socket(),
+        "PUT",
+        "/app/dm",
+        r#"{"name":"dm","config":{}}"#,
+    )?;
+    request(
+        &hosts[1].socket(),
+        "POST",
+        "/app/dm/web-hooks",
+        &format!(r#"{{"name":"bench","endpoint":"{endpoint}"}}"#),
+    )?;
     let (mut to_answer, mut to_hook) = (Vec::new(), Vec::new());
     for number in 0..samples + WARM_UP {
         std::thread::sleep(PAUSE);
         let start = Instant::now();
-        request(&hosts[2].socket(), "PUT", "/app/dm", &format!(r#"{{"name":"dm","config":{number}}}"#))?;
+        request(
+            &hosts[2].socket(),
+            "PUT",
+            "/app/dm",
+            &format!(r#"{{"name":"dm","config":{number}}}"#),
+        )?;
         let answered = start.elapsed();
-        let notified = received.recv_timeout(TIMEOUT).context("the web-hook got no request")?;
+        let notified = received
+            .recv_timeout(TIMEOUT)
+            .context("the web-hook got no request")?;
         if number >= WARM_UP {
             to_answer.push(answered);
             to_hook.push(notified.saturating_duration_since(start));
@@ -87,6 +120,9 @@ fn request(socket: &Path, method: &str, path: &str, body: &str) -> Result<()> {
     )?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;
-    ensure!(answer.starts_with("HTTP/1.1 20"), "{method} {path}: {answer}");
+    ensure!(
+        answer.starts_with("HTTP/1.1 20"),
+        "{method} {path}: {answer}"
+    );
     Ok(())
 }

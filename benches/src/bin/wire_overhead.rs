@@ -38,13 +38,32 @@ async fn main() -> Result<()> {
     let ca = CertificateAuthority::new(ClusterId(1))?;
     let (one, mut one_inbox) = endpoint(&ca, "one")?;
     let (other, mut other_inbox) = endpoint(&ca, "other")?;
-    for (name, channel) in [("datagram", Channel::Datagram), ("ordered", Channel::Ordered)] {
-        exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, vec![0; length]).await?;
+    for (name, channel) in [
+        ("datagram", Channel::Datagram),
+        ("ordered", Channel::Ordered),
+    ] {
+        exchange(
+            &one,
+            &mut one_inbox,
+            &other,
+            &mut other_inbox,
+            channel,
+            vec![0; length],
+        )
+        .await?;
         tokio::time::sleep(PAUSE).await;
         let before = loopback()?;
         for number in 1..=frames {
             // No byte repeats the last frame, so the transport can leave none out.
-            exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, vec![number as u8; length]).await?;
+            exchange(
+                &one,
+                &mut one_inbox,
+                &other,
+                &mut other_inbox,
+                channel,
+                vec![number as u8; length],
+            )
+            .await?;
             tokio::time::sleep(PAUSE).await;
         }
         let after = loopback()?;
@@ -66,7 +85,11 @@ async fn main() -> Result<()> {
 fn endpoint(ca: &CertificateAuthority, name: &str) -> Result<(Transport, Inbox)> {
     let identity = ca.issue(Arc::new(Ed25519Keys::generate()?), &NodeName::new(name)?)?;
     let listen: SocketAddr = "127.0.0.1:0".parse()?;
-    Ok(Transport::bind(listen, &identity, TransportSettings::default())?)
+    Ok(Transport::bind(
+        listen,
+        &identity,
+        TransportSettings::default(),
+    )?)
 }
 
 /// Sends a frame in each direction.
@@ -79,9 +102,15 @@ async fn exchange(
     frame: Vec<u8>,
 ) -> Result<()> {
     for (from, to, received) in [(one, other, other_inbox), (other, one, one_inbox)] {
-        let to = Destination { key: Some(to.public()), addresses: vec![to.local_addr()] };
+        let to = Destination {
+            key: Some(to.public()),
+            addresses: vec![to.local_addr()],
+        };
         from.send(&to, channel, frame.clone().into());
-        match tokio::time::timeout(Duration::from_secs(5), received.recv()).await.context("a frame was lost on loopback")? {
+        match tokio::time::timeout(Duration::from_secs(5), received.recv())
+            .await
+            .context("a frame was lost on loopback")?
+        {
             Some(TransportEvent::Frame { .. }) => {}
             received => bail!("received {received:?} instead of a frame"),
         }
@@ -96,9 +125,19 @@ struct Loopback {
 }
 
 fn loopback() -> Result<Loopback> {
-    let table = std::fs::read_to_string("/proc/net/dev").context("cannot read the interface counters")?;
-    let row = table.lines().find_map(|line| line.trim().strip_prefix("lo:")).context("there is no loopback interface")?;
-    let columns: Vec<u64> = row.split_whitespace().map(str::parse).collect::<Result<_, _>>()?;
+    let table =
+        std::fs::read_to_string("/proc/net/dev").context("cannot read the interface counters")?;
+    let row = table
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("lo:"))
+        .context("there is no loopback interface")?;
+    let columns: Vec<u64> = row
+        .split_whitespace()
+        .map(str::parse)
+        .collect::<Result<_, _>>()?;
     let (bytes, packets) = (columns.get(8), columns.get(9));
-    Ok(Loopback { bytes: *bytes.context("sent bytes")?, packets: *packets.context("sent packets")? })
+    Ok(Loopback {
+        bytes: *bytes.context("sent bytes")?,
+        packets: *packets.context("sent packets")?,
+    })
 }

@@ -20,8 +20,12 @@ use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::ZoneSettings;
-use hivemind_nginx::{ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, ProxyState};
-use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
+use hivemind_nginx::{
+    ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, ProxyState,
+};
+use hivemind_sections::{
+    HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection,
+};
 
 /// Number of services in the shape `spread`. In the shape `shared`, all hosts have the same one.
 const SERVICES: u64 = 500;
@@ -39,7 +43,10 @@ fn main() -> Result<()> {
         }
     }
     ensure!(hosts > 0 && changes > 0, "all numbers must be above 0");
-    println!("{:<14} {:<14} {:>11} {:>11} {:>11}", "shape", "change", "median ms", "p99 ms", "first ms");
+    println!(
+        "{:<14} {:<14} {:>11} {:>11} {:>11}",
+        "shape", "change", "median ms", "p99 ms", "first ms"
+    );
     for (shape, services) in [("spread", SERVICES), ("shared", 1)] {
         let mut benchmark = ZoneBenchmark::new(hosts, services)?;
         let first = benchmark.run_roles(ViewChanges::everything());
@@ -66,10 +73,23 @@ const CHANGES: [(&str, Change); 3] = [
     ("leave and join", ZoneBenchmark::leave_and_join),
 ];
 
-fn report(result: &str, shape: &str, change: &str, hosts: u64, first: Duration, times: &[Duration]) {
+fn report(
+    result: &str,
+    shape: &str,
+    change: &str,
+    hosts: u64,
+    first: Duration,
+    times: &[Duration],
+) {
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
     let (median, p99) = (times[times.len() / 2], times[times.len() * 99 / 100]);
-    println!("{:<14} {change:<14} {:>11.3} {:>11.3} {:>11.1}", format!("{result} {shape}"), ms(median), ms(p99), ms(first));
+    println!(
+        "{:<14} {change:<14} {:>11.3} {:>11.3} {:>11.1}",
+        format!("{result} {shape}"),
+        ms(median),
+        ms(p99),
+        ms(first)
+    );
     let line = serde_json::json!({
         "bench": "zone_change", "result": result, "shape": shape, "change": change, "hosts": hosts, "samples": times.len(),
         "median_ms": ms(median), "p99_ms": ms(p99), "from_nothing_ms": ms(first), "within_limit": p99 <= LIMIT,
@@ -110,7 +130,11 @@ impl ZoneBenchmark {
         };
         let cluster_state = ClusterState::bootstrap(
             ClusterId(1),
-            Epoch { generation: 1, number: 0, tag: 1 },
+            Epoch {
+                generation: 1,
+                number: 0,
+                tag: 1,
+            },
             NeighborhoodLimits::default(),
             template.clone(),
         );
@@ -124,9 +148,20 @@ impl ZoneBenchmark {
             condition: Condition::default(),
         };
         let roles = InstalledRoles::new(vec![InstalledRole::new(role)]);
-        let proxy_settings = ConfigSettings::new(vec!["0.0.0.0:80".parse()?], vec!["0.0.0.0:443".parse()?]);
+        let proxy_settings =
+            ConfigSettings::new(vec!["0.0.0.0:80".parse()?], vec!["0.0.0.0:443".parse()?]);
         let (proxy, renderer) = (ProxyState::default(), IncrementalRenderer::default());
-        let mut benchmark = ZoneBenchmark { view, roles, proxy, proxy_settings, renderer, template, services, ids: Vec::new(), seq: 0 };
+        let mut benchmark = ZoneBenchmark {
+            view,
+            roles,
+            proxy,
+            proxy_settings,
+            renderer,
+            template,
+            services,
+            ids: Vec::new(),
+            seq: 0,
+        };
         for number in 0..hosts {
             let id = benchmark.join(number);
             benchmark.ids.push(id);
@@ -138,9 +173,16 @@ impl ZoneBenchmark {
     fn run_roles(&mut self, changed: ViewChanges) -> (Duration, Duration) {
         let start = Instant::now();
         self.proxy = Nginx.update(&self.view, &changed, &self.proxy);
-        let (config, problems) =
-            ProxyConfig::new(&self.proxy.data(), &self.proxy_settings, &Exclusions::default(), Path::new("/var/www/html"));
-        let text = self.renderer.render(&config).expect("the built-in template fits the data");
+        let (config, problems) = ProxyConfig::new(
+            &self.proxy.data(),
+            &self.proxy_settings,
+            &Exclusions::default(),
+            Path::new("/var/www/html"),
+        );
+        let text = self
+            .renderer
+            .render(&config)
+            .expect("the built-in template fits the data");
         let nginx = start.elapsed();
         assert!(problems.is_empty() && text.text.contains("upstream"));
         self.roles.add_changes(changed);
@@ -153,7 +195,10 @@ impl ZoneBenchmark {
 
     fn apply_event(&mut self, event: &Event) {
         let index = self.view.cluster_state.position().index.next();
-        self.view.cluster_state.apply(&LogEvent::new(index, Default::default(), event)).expect("the events of this benchmark are valid");
+        self.view
+            .cluster_state
+            .apply(&LogEvent::new(index, Default::default(), event))
+            .expect("the events of this benchmark are valid");
     }
 
     fn join(&mut self, number: u64) -> NodeId {
@@ -162,17 +207,33 @@ impl ZoneBenchmark {
         let mut key = [1; 32];
         key[..8].copy_from_slice(&number.to_be_bytes());
         let name = NodeName::new(&format!("h{number:05}")).expect("a name of letters and digits");
-        let member = MemberInfo { node, name, key: PublicKey(key), roles: vec![], joined, ..self.template.clone() };
+        let member = MemberInfo {
+            node,
+            name,
+            key: PublicKey(key),
+            roles: vec![],
+            joined,
+            ..self.template.clone()
+        };
         let neighborhood = self.view.cluster_state.next_neighborhood();
-        self.apply_event(&Event::Joined { member, neighborhood, supersedes: None, listed: vec![] });
+        self.apply_event(&Event::Joined {
+            member,
+            neighborhood,
+            supersedes: None,
+            listed: vec![],
+        });
         self.publish(number, node);
         node
     }
 
     fn publish(&mut self, number: u64, node: NodeId) {
         self.seq += 1;
-        let addresses = vec![Ipv4Addr::from((10 << 24) + ((number as u32) << 8) + (self.seq as u32 & 0xff)).into()];
-        let service = Service::new(&format!("s{}", number % self.services), 8080).tag("v1").tag("v2");
+        let addresses = vec![
+            Ipv4Addr::from((10 << 24) + ((number as u32) << 8) + (self.seq as u32 & 0xff)).into(),
+        ];
+        let service = Service::new(&format!("s{}", number % self.services), 8080)
+            .tag("v1")
+            .tag("v2");
         let route = HttpRoute {
             names: vec![format!("{}.example.org", service.name)],
             path: "/".to_owned(),
@@ -181,18 +242,48 @@ impl ZoneBenchmark {
             headers: Default::default(),
         };
         let sections = vec![
-            Section { kind: HttpSection::kind(), body: HttpSection { routes: vec![route] }.encode().into() },
-            Section { kind: HostSection::kind(), body: HostSection { addresses }.encode().into() },
-            Section { kind: ServiceSection::kind(), body: ServiceSection { services: vec![service] }.encode().into() },
+            Section {
+                kind: HttpSection::kind(),
+                body: HttpSection {
+                    routes: vec![route],
+                }
+                .encode()
+                .into(),
+            },
+            Section {
+                kind: HostSection::kind(),
+                body: HostSection { addresses }.encode().into(),
+            },
+            Section {
+                kind: ServiceSection::kind(),
+                body: ServiceSection {
+                    services: vec![service],
+                }
+                .encode()
+                .into(),
+            },
         ];
-        let config = HostConfig { node, seq: Seq(self.seq), sections };
-        self.view.configs.insert(node, Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+        let config = HostConfig {
+            node,
+            seq: Seq(self.seq),
+            sections,
+        };
+        self.view.configs.insert(
+            node,
+            Arc::new(SignedConfig {
+                config,
+                signature: Signature([0; 64]),
+            }),
+        );
     }
 
     fn change_config(&mut self, number: u64) -> ViewChanges {
         let node = self.ids[number as usize];
         self.publish(number, node);
-        ViewChanges { configs: [node].into_iter().collect(), ..ViewChanges::default() }
+        ViewChanges {
+            configs: [node].into_iter().collect(),
+            ..ViewChanges::default()
+        }
     }
 
     fn change_reachability(&mut self, number: u64) -> ViewChanges {
@@ -200,15 +291,26 @@ impl ZoneBenchmark {
         if self.view.unreachable.remove(&node).is_none() {
             self.view.unreachable.insert(node);
         }
-        ViewChanges { reachability: [node].into_iter().collect(), ..ViewChanges::default() }
+        ViewChanges {
+            reachability: [node].into_iter().collect(),
+            ..ViewChanges::default()
+        }
     }
 
     fn leave_and_join(&mut self, number: u64) -> ViewChanges {
         let old = self.ids[number as usize];
-        self.apply_event(&Event::Left { node: old, reason: LeaveReason::Requested, listed: vec![] });
+        self.apply_event(&Event::Left {
+            node: old,
+            reason: LeaveReason::Requested,
+            listed: vec![],
+        });
         self.view.configs.remove(&old);
         let new = self.join(number);
         self.ids[number as usize] = new;
-        ViewChanges { members: [old, new].into_iter().collect(), configs: [old, new].into_iter().collect(), ..ViewChanges::default() }
+        ViewChanges {
+            members: [old, new].into_iter().collect(),
+            configs: [old, new].into_iter().collect(),
+            ..ViewChanges::default()
+        }
     }
 }

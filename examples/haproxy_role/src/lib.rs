@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use hivemind_config_file::{ConfigFile, InstallError};
 use hivemind_sections::{HostSection, Section as _, ServiceInstances, ServiceSection};
-use hivemind_types::role::{Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
+use hivemind_types::role::{
+    Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError,
+    SettingValue,
+};
 use hivemind_types::view::View;
 
 /// The pure half: it computes the desired state from what the node knows about the cluster.
@@ -32,9 +35,17 @@ struct HaproxyFile {
 impl Apply<Option<ServiceInstances>> for HaproxyFile {
     type Error = InstallError;
 
-    async fn apply(&mut self, instances: Arc<Option<ServiceInstances>>) -> Result<(), InstallError> {
-        let Some(instances) = &*instances else { return Ok(()) };
-        self.file.install(config(&self.services, instances)).await.map(drop)
+    async fn apply(
+        &mut self,
+        instances: Arc<Option<ServiceInstances>>,
+    ) -> Result<(), InstallError> {
+        let Some(instances) = &*instances else {
+            return Ok(());
+        };
+        self.file
+            .install(config(&self.services, instances))
+            .await
+            .map(drop)
     }
 }
 
@@ -52,21 +63,50 @@ fn config(services: &[String], instances: &ServiceInstances) -> String {
 }
 
 /// The role as a program offers it.
-pub const ROLE: RoleDescriptor =
-    RoleDescriptor { summary: "Write the services of the cluster to a file for HAProxy", spec: || Backends.spec(), settings, create };
+pub const ROLE: RoleDescriptor = RoleDescriptor {
+    summary: "Write the services of the cluster to a file for HAProxy",
+    spec: || Backends.spec(),
+    settings,
+    create,
+};
 
 fn settings() -> Vec<Setting> {
     let check = "haproxy -c -f /etc/haproxy/haproxy.cfg -f $HIVEMIND_FILE";
     vec![
-        Setting::new("services", ["web"], "Services that HAProxy uses. Each gets the backend hivemind_NAME."),
-        Setting::new("path", "/etc/haproxy/backends.cfg", "File to write. HAProxy must read it besides its main file."),
-        Setting::new("check", check, "Command that tests the new file, $HIVEMIND_FILE, before it is installed."),
-        Setting::new("reload", "systemctl reload haproxy", "Command that makes HAProxy load the file."),
+        Setting::new(
+            "services",
+            ["web"],
+            "Services that HAProxy uses. Each gets the backend hivemind_NAME.",
+        ),
+        Setting::new(
+            "path",
+            "/etc/haproxy/backends.cfg",
+            "File to write. HAProxy must read it besides its main file.",
+        ),
+        Setting::new(
+            "check",
+            check,
+            "Command that tests the new file, $HIVEMIND_FILE, before it is installed.",
+        ),
+        Setting::new(
+            "reload",
+            "systemctl reload haproxy",
+            "Command that makes HAProxy load the file.",
+        ),
     ]
 }
 
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let command = |name| settings.get(name, |value| value.text("\"true\"").map(str::to_owned));
-    let file = ConfigFile::new(settings.get("path", SettingValue::path)?).check(command("check")?).reload(command("reload")?);
-    Ok((Backends, HaproxyFile { file, services: settings.get("services", SettingValue::texts)? }).into())
+    let file = ConfigFile::new(settings.get("path", SettingValue::path)?)
+        .check(command("check")?)
+        .reload(command("reload")?);
+    Ok((
+        Backends,
+        HaproxyFile {
+            file,
+            services: settings.get("services", SettingValue::texts)?,
+        },
+    )
+        .into())
 }

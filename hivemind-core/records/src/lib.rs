@@ -28,10 +28,11 @@ use hivemind_types::ids::GroupId;
 
 pub use handlers::room::MEMORY_LIMIT;
 pub use model::{
-    Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, DEFAULT_VERSIONS, Delivery, EVENTS, FailedRecord, HeldLease,
-    MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS, NewRecord, REGISTRY, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionTopic, Revision,
-    RevisionSet, Run, RunSummary, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject, SubjectError,
-    SubjectFilter, Target,
+    Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, DEFAULT_VERSIONS,
+    Delivery, EVENTS, FailedRecord, HeldLease, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS,
+    NewRecord, REGISTRY, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionTopic, Revision,
+    RevisionSet, Run, RunSummary, Settlement, StreamConfig, StreamName, StreamNameError,
+    StreamStatus, Subject, SubjectError, SubjectFilter, Target,
 };
 #[cfg(any(test, feature = "testing"))]
 pub use region::fuzzing;
@@ -56,15 +57,20 @@ pub mod internal {
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::effect_hash::EffectHash;
     pub use crate::model::instance_filter::InstanceFilter;
-    pub use crate::model::{ALL_KEYS, EXCEPTION, Piece, PieceSize, mark_of, marked_path, reads_in_pieces};
+    pub use crate::model::{
+        ALL_KEYS, EXCEPTION, Piece, PieceSize, mark_of, marked_path, reads_in_pieces,
+    };
     pub use crate::region::ages::Ages;
     pub use crate::region::checksums::{
-        allow_bound_files, assume_intact_files, is_checking_files, keys_with_wrong_values, request_file_check,
+        allow_bound_files, assume_intact_files, is_checking_files, keys_with_wrong_values,
+        request_file_check,
     };
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::line::CALL_TIME;
     pub use crate::region::state::effects_of;
-    pub use crate::region::stopped_copy::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};
+    pub use crate::region::stopped_copy::{
+        leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend,
+    };
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;
@@ -76,8 +82,8 @@ pub mod internal {
     pub use crate::request::transaction::Fence;
     pub use crate::request::turns::{Ticket, Turn, Wanted};
     pub use crate::request::{
-        Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry, Readiness, Refusal, Reply, Request, Rules,
-        Written, wire,
+        Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry,
+        Readiness, Refusal, Reply, Request, Rules, Written, wire,
     };
     pub use crate::state::digest::{Agreement, ContentDigest, Difference};
 
@@ -91,8 +97,8 @@ pub mod internal {
     /// Conversions for the modules `released` of other crates.
     pub mod released {
         pub use crate::request::released::{
-            first_command, first_query, from_answer, from_later_answer, from_result, later_query, to_answer, to_error, to_later_answer,
-            to_result,
+            first_command, first_query, from_answer, from_later_answer, from_result, later_query,
+            to_answer, to_error, to_later_answer, to_result,
         };
     }
 }
@@ -113,7 +119,10 @@ pub mod store {
     pub use crate::region::file_backed::FileBacked;
     #[cfg(any(test, feature = "testing"))]
     pub use crate::storage::MemoryFiles;
-    pub use crate::storage::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass, ReadError, Sizes};
+    pub use crate::storage::{
+        DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
+        ReadError, Sizes,
+    };
 }
 
 /// The group of the region `global`, which every cluster has.

@@ -66,7 +66,10 @@ pub(super) struct ClaimVerifier {
 
 impl ClaimVerifier {
     pub(super) fn new(first_voters: Vec<PublicKey>) -> Self {
-        ClaimVerifier { first_voters, ..ClaimVerifier::default() }
+        ClaimVerifier {
+            first_voters,
+            ..ClaimVerifier::default()
+        }
     }
 
     /// Adds a claim of `peer`. Returns how many members have made it, and how long ago the first one did.
@@ -74,17 +77,27 @@ impl ClaimVerifier {
         if let Claim::VoterKeys(_) = claim {
             // Each peer can claim only one set of voters at a time. Otherwise it could displace the claims of others
             // with many invented sets.
-            let others = self.claims.iter_mut().filter(|(other, _)| matches!(other, Claim::VoterKeys(_)) && **other != claim);
+            let others = self
+                .claims
+                .iter_mut()
+                .filter(|(other, _)| matches!(other, Claim::VoterKeys(_)) && **other != claim);
             for (_, other) in others {
                 other.members.remove(&peer);
             }
             self.claims.retain(|_, pending| !pending.members.is_empty());
         }
         if self.claims.len() >= MAX_CLAIMS && !self.claims.contains_key(&claim) {
-            let oldest = self.claims.iter().min_by_key(|(_, pending)| pending.first_made_at).map(|(&claim, _)| claim);
+            let oldest = self
+                .claims
+                .iter()
+                .min_by_key(|(_, pending)| pending.first_made_at)
+                .map(|(&claim, _)| claim);
             oldest.and_then(|claim| self.claims.remove(&claim));
         }
-        let pending = self.claims.entry(claim).or_insert_with(|| PendingClaim { first_made_at: now, members: BTreeSet::new() });
+        let pending = self.claims.entry(claim).or_insert_with(|| PendingClaim {
+            first_made_at: now,
+            members: BTreeSet::new(),
+        });
         if pending.members.len() < REQUIRED_MEMBERS {
             pending.members.insert(peer);
         }
@@ -115,21 +128,32 @@ impl ClaimVerifier {
     }
 
     /// Whether to accept a claim of `peer`. If not, this node asks the voters.
-    pub(super) fn verify(&mut self, peer: PublicKey, claim: Claim, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> bool {
+    pub(super) fn verify(
+        &mut self,
+        peer: PublicKey,
+        claim: Claim,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) -> bool {
         if own.is_known_voter(&peer, ctx) || self.is_recovered_by(&peer) {
             return true;
         }
         if self.knows_nobody(own) {
-            return claim != Claim::DuplicateId || self.verify_duplicate_without_cluster_state(peer, ctx.now.time);
+            return claim != Claim::DuplicateId
+                || self.verify_duplicate_without_cluster_state(peer, ctx.now.time);
         }
-        let other_members = own.cluster_state.map_or(REQUIRED_MEMBERS, |state| state.member_ids().len().saturating_sub(1));
+        let other_members = own.cluster_state.map_or(REQUIRED_MEMBERS, |state| {
+            state.member_ids().len().saturating_sub(1)
+        });
         let (members, age) = self.add(peer, claim, ctx.now.time);
         let is_accepted = match claim {
             Claim::DuplicateId => members >= REQUIRED_MEMBERS.min(other_members).max(1),
             Claim::NotAMember | Claim::EventsCompacted | Claim::VoterKeys(_) => {
                 let has_no_leader = own.phase != Phase::Member || own.is_degraded;
-                let (enough_members, long_enough) = (members >= REQUIRED_MEMBERS, age >= CLAIM_TIMEOUT);
-                (enough_members && long_enough) || (has_no_leader && (enough_members || long_enough))
+                let (enough_members, long_enough) =
+                    (members >= REQUIRED_MEMBERS, age >= CLAIM_TIMEOUT);
+                (enough_members && long_enough)
+                    || (has_no_leader && (enough_members || long_enough))
             }
         };
         if !is_accepted {
@@ -160,15 +184,24 @@ impl ClaimVerifier {
         if !own.follows(state) {
             return false;
         }
-        let signer = state.member(snapshot.checkpoint.voter).map(|voter| voter.key);
+        let signer = state
+            .member(snapshot.checkpoint.voter)
+            .map(|voter| voter.key);
         let is_new = own.position.is_none() && !self.first_voters.is_empty();
         // Later, these voters may have been evicted, so only the current ones count.
-        let is_first_voter = |key: &PublicKey| (is_new && self.first_voters.contains(key)) || self.is_recovered_by(key);
-        let is_known = is_first_voter(&peer) || signer.is_some_and(|key| is_first_voter(&key) || own.is_known_voter(&key, ctx));
+        let is_first_voter = |key: &PublicKey| {
+            (is_new && self.first_voters.contains(key)) || self.is_recovered_by(key)
+        };
+        let is_known = is_first_voter(&peer)
+            || signer.is_some_and(|key| is_first_voter(&key) || own.is_known_voter(&key, ctx));
         if is_known || (self.knows_nobody(own) && !is_new) {
             return true;
         }
-        let keys: BTreeSet<PublicKey> = state.voters().filter_map(|node| state.member(node)).map(|voter| voter.key).collect();
+        let keys: BTreeSet<PublicKey> = state
+            .voters()
+            .filter_map(|node| state.member(node))
+            .map(|voter| voter.key)
+            .collect();
         let parts: Vec<&[u8]> = keys.iter().map(|key| key.0.as_slice()).collect();
         let claim = Claim::VoterKeys(keys::hash(&parts));
         if is_new {
@@ -185,17 +218,28 @@ impl ClaimVerifier {
     /// Asks all known voters and seeds whether this node is still a member. The known voters may all have new ids or be gone.
     /// Limited in rate, because any member can cause it.
     pub(super) fn ask_voters(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
-        if self.asked_at.is_some_and(|asked_at| ctx.now.time.since(asked_at) < ASK_INTERVAL) {
+        if self
+            .asked_at
+            .is_some_and(|asked_at| ctx.now.time.since(asked_at) < ASK_INTERVAL)
+        {
             return;
         }
         self.asked_at = Some(ctx.now.time);
-        let (Some(cluster_state), Some(position)) = (own.cluster_state, own.position) else { return };
+        let (Some(cluster_state), Some(position)) = (own.cluster_state, own.position) else {
+            return;
+        };
         let node = ctx.node;
         let message = NodeMessage::Admission(AdmissionMessage::Resume { position });
         for voter in cluster_state.voters().filter(|voter| *voter != node) {
             ctx.transmit(voter, Channel::Ordered, message.clone());
         }
-        let seeds: Vec<SocketAddr> = self.seeds.iter().flatten().copied().filter(|seed| !own.profile.addresses.contains(seed)).collect();
+        let seeds: Vec<SocketAddr> = self
+            .seeds
+            .iter()
+            .flatten()
+            .copied()
+            .filter(|seed| !own.profile.addresses.contains(seed))
+            .collect();
         for seed in ctx.rng.sample(&seeds, REQUIRED_MEMBERS) {
             ctx.transmit_to(Recipient::Address(seed), Channel::Ordered, message.clone());
         }
@@ -217,7 +261,13 @@ mod tests {
         for number in 1..100 {
             verifier.add(malicious, voter_keys(number), at(2));
         }
-        assert_eq!(verifier.add(honest, voter_keys(0), at(40)), (1, Duration::from_secs(39)));
-        assert_eq!(verifier.add(honest, Claim::NotAMember, at(40)), (1, Duration::from_secs(39)));
+        assert_eq!(
+            verifier.add(honest, voter_keys(0), at(40)),
+            (1, Duration::from_secs(39))
+        );
+        assert_eq!(
+            verifier.add(honest, Claim::NotAMember, at(40)),
+            (1, Duration::from_secs(39))
+        );
     }
 }

@@ -75,7 +75,11 @@ pub(super) struct Client {
 
 impl Client {
     /// `first_voters` are the keys of the voters that admitted this node.
-    pub(super) fn new(seeds: Vec<SocketAddr>, awaits_seeds: bool, first_voters: Vec<PublicKey>) -> Self {
+    pub(super) fn new(
+        seeds: Vec<SocketAddr>,
+        awaits_seeds: bool,
+        first_voters: Vec<PublicKey>,
+    ) -> Self {
         let mut client = Client {
             seeds: Vec::new(),
             awaits_seeds,
@@ -90,7 +94,8 @@ impl Client {
     }
 
     pub(super) fn set_seeds(&mut self, seeds: Vec<SocketAddr>) {
-        self.claims.seeds = Some(seeds.clone()).filter(|seeds| !seeds.is_empty() || !self.awaits_seeds);
+        self.claims.seeds =
+            Some(seeds.clone()).filter(|seeds| !seeds.is_empty() || !self.awaits_seeds);
         self.seeds = seeds;
     }
 }
@@ -103,7 +108,10 @@ impl Admission {
 
     /// The node is a member. Ends the current request.
     pub(crate) fn finish_request(&mut self) {
-        self.client.attempt = Attempt { number: self.client.attempt.number + 1, ..Attempt::default() };
+        self.client.attempt = Attempt {
+            number: self.client.attempt.number + 1,
+            ..Attempt::default()
+        };
         self.client.snapshots.end_request();
         self.client.claims.clear();
     }
@@ -125,8 +133,15 @@ impl Admission {
     }
 
     /// `peer` no longer has the events that this node lacks. Returns whether to believe that the voters lack them too.
-    pub(crate) fn on_events_compacted(&mut self, peer: PublicKey, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> bool {
-        self.client.claims.verify(peer, Claim::EventsCompacted, own, ctx)
+    pub(crate) fn on_events_compacted(
+        &mut self,
+        peer: PublicKey,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) -> bool {
+        self.client
+            .claims
+            .verify(peer, Claim::EventsCompacted, own, ctx)
     }
 
     /// Sends the request that fits the phase of this node, and repeats it until there is an answer.
@@ -140,8 +155,16 @@ impl Admission {
     /// Whether this node should act as a member with the state that it has, because no answer comes. Its site must work while it is cut off,
     /// even if all its hosts have restarted. If the membership has ended, the first member that knows will say so.
     pub(crate) fn may_continue_alone(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> bool {
-        let Some(state) = own.cluster_state.filter(|state| own.follows(state) && state.is_sufficient_for(ctx.node)) else { return false };
-        if state.member(ctx.node).is_none_or(|member| member.site().is_none()) {
+        let Some(state) = own
+            .cluster_state
+            .filter(|state| own.follows(state) && state.is_sufficient_for(ctx.node))
+        else {
+            return false;
+        };
+        if state
+            .member(ctx.node)
+            .is_none_or(|member| member.site().is_none())
+        {
             return false;
         }
         self.is_unanswered(own.phase, ctx)
@@ -151,23 +174,43 @@ impl Admission {
     pub(crate) fn is_unanswered(&self, phase: Phase, ctx: &Context<'_>) -> bool {
         let patience = match phase {
             // The node may need a certificate of a new CA first.
-            Phase::Resuming | Phase::Resyncing if self.client.claims.recovered_by.is_some() => RESYNC_PATIENCE * 2,
+            Phase::Resuming | Phase::Resyncing if self.client.claims.recovered_by.is_some() => {
+                RESYNC_PATIENCE * 2
+            }
             Phase::Resuming => RESUME_PATIENCE,
             Phase::Resyncing => RESYNC_PATIENCE,
             Phase::Starting | Phase::Joining | Phase::Member | Phase::Stopped => return false,
         };
-        ctx.now.time >= ctx.timers.links.to_any().overdue_at(self.client.attempt.progress_at, patience)
+        ctx.now.time
+            >= ctx
+                .timers
+                .links
+                .to_any()
+                .overdue_at(self.client.attempt.progress_at, patience)
     }
 
     /// Sends the request again, unless `attempt` is outdated.
-    pub(crate) fn send_request(&mut self, attempt: u64, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+    pub(crate) fn send_request(
+        &mut self,
+        attempt: u64,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if attempt != self.client.attempt.number || self.client.attempt.grant_accepted {
             return;
         }
         let interval = ctx.settings.admission_retry;
         // Each repetition would put further snapshots on a slow link.
-        let link = self.client.snapshots.sender().map_or_else(|| ctx.timers.links.to_any(), |sender| ctx.timers.links.of_key(&sender));
-        if self.client.attempt.sent_at.is_some_and(|sent_at| link.may_carry(sent_at, ctx.now.time)) {
+        let link = self.client.snapshots.sender().map_or_else(
+            || ctx.timers.links.to_any(),
+            |sender| ctx.timers.links.of_key(&sender),
+        );
+        if self
+            .client
+            .attempt
+            .sent_at
+            .is_some_and(|sent_at| link.may_carry(sent_at, ctx.now.time))
+        {
             return ctx.set_timer(interval, Timer::Admission { attempt });
         }
         self.client.attempt.sent_at = Some(ctx.now.time);
@@ -185,7 +228,11 @@ impl Admission {
                 self.send_to_seeds_and_members(&request, own, ctx);
             }
             Phase::Resuming => self.request_resume(own, ctx),
-            Phase::Resyncing => self.send_to_seeds_and_members(&NodeMessage::Events(EventsMessage::ResyncRequest), own, ctx),
+            Phase::Resyncing => self.send_to_seeds_and_members(
+                &NodeMessage::Events(EventsMessage::ResyncRequest),
+                own,
+                ctx,
+            ),
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
         let jitter = ctx.rng.duration_below(interval / 2);
@@ -195,7 +242,11 @@ impl Admission {
     /// Asks whether this node is still a member. The frame also shows its current address.
     pub(crate) fn request_resume(&self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         if let Some(position) = own.position {
-            self.send_to_seeds_and_members(&NodeMessage::Admission(AdmissionMessage::Resume { position }), own, ctx);
+            self.send_to_seeds_and_members(
+                &NodeMessage::Admission(AdmissionMessage::Resume { position }),
+                own,
+                ctx,
+            );
         }
     }
 
@@ -207,13 +258,21 @@ impl Admission {
             return;
         }
         let interval = ctx.settings.control.degraded_after;
-        if self.client.asked_at.is_none_or(|asked_at| ctx.now.time.since(asked_at) >= interval) {
+        if self
+            .client
+            .asked_at
+            .is_none_or(|asked_at| ctx.now.time.since(asked_at) >= interval)
+        {
             self.client.asked_at = Some(ctx.now.time);
             let has_searched = ctx.now.time.since(self.client.searched_at) < SEARCH_INTERVAL;
             match self.refused_by.take().zip(own.position) {
                 // That connection is open. After a restore, each attempt to reach a former voter costs a handshake.
                 Some((peer, position)) if has_searched => {
-                    ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Admission(AdmissionMessage::Resume { position }));
+                    ctx.transmit_to(
+                        Recipient::Key(peer),
+                        Channel::Ordered,
+                        NodeMessage::Admission(AdmissionMessage::Resume { position }),
+                    );
                 }
                 Some(_) | None => {
                     self.client.searched_at = ctx.now.time;
@@ -229,13 +288,25 @@ impl Admission {
     }
 
     /// Requests a snapshot for a node that continues to work meanwhile, such as a voter.
-    pub(crate) fn request_snapshot_as_member(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+    pub(crate) fn request_snapshot_as_member(
+        &mut self,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         self.client.attempt.member_needs_snapshot = true;
-        self.send_to_seeds_and_members(&NodeMessage::Events(EventsMessage::ResyncRequest), own, ctx);
+        self.send_to_seeds_and_members(
+            &NodeMessage::Events(EventsMessage::ResyncRequest),
+            own,
+            ctx,
+        );
     }
 
     fn join_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> NodeMessage {
-        let nonce = *self.client.attempt.nonce.get_or_insert_with(|| ctx.rng.next());
+        let nonce = *self
+            .client
+            .attempt
+            .nonce
+            .get_or_insert_with(|| ctx.rng.next());
         let request = JoinRequest {
             nonce,
             name: own.profile.name.clone(),
@@ -246,26 +317,56 @@ impl Admission {
             features: ctx.settings.features.clone(),
             previous: self.client.attempt.previous,
         };
-        let signature = ctx.keys.sign(&Purpose::Join.digest(&codec::encode(&request)));
-        NodeMessage::Admission(AdmissionMessage::Join(Box::new(SignedJoin { request, signature })))
+        let signature = ctx
+            .keys
+            .sign(&Purpose::Join.digest(&codec::encode(&request)));
+        NodeMessage::Admission(AdmissionMessage::Join(Box::new(SignedJoin {
+            request,
+            signature,
+        })))
     }
 
-    fn other_seeds<'a>(&'a self, own: &'a OwnMembership<'a>) -> impl Iterator<Item = SocketAddr> + 'a {
-        self.client.seeds.iter().copied().filter(|seed| !own.profile.addresses.contains(seed))
+    fn other_seeds<'a>(
+        &'a self,
+        own: &'a OwnMembership<'a>,
+    ) -> impl Iterator<Item = SocketAddr> + 'a {
+        self.client
+            .seeds
+            .iter()
+            .copied()
+            .filter(|seed| !own.profile.addresses.contains(seed))
     }
 
-    fn send_to_seeds_and_members(&self, message: &NodeMessage, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+    fn send_to_seeds_and_members(
+        &self,
+        message: &NodeMessage,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let seeds: Vec<SocketAddr> = self.other_seeds(own).collect();
         // The seeds of a large cluster could not accept a connection from each member that starts.
-        let is_large = own.cluster_state.is_some_and(|state| state.turns_at_voters() > 1);
+        let is_large = own
+            .cluster_state
+            .is_some_and(|state| state.turns_at_voters() > 1);
         let asks_seeds = !is_large || own.phase != Phase::Resuming || ctx.rng.below(8) == 0;
-        let mut seeds = ctx.rng.sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
+        let mut seeds = ctx
+            .rng
+            .sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
         let own_key = ctx.keys.public();
-        let members = own.cluster_state.into_iter().flat_map(|state| state.members().values());
+        let members = own
+            .cluster_state
+            .into_iter()
+            .flat_map(|state| state.members().values());
         let own_member = own.cluster_state.and_then(|state| state.member(ctx.node));
-        let can_connect = |member: &MemberInfo| own_member.map_or(!member.is_behind_nat(), |own| member.accepts_connections_from(own));
-        let members: Vec<NodeId> =
-            members.filter(|member| member.key != own_key && can_connect(member)).map(|member| member.node).collect();
+        let can_connect = |member: &MemberInfo| {
+            own_member.map_or(!member.is_behind_nat(), |own| {
+                member.accepts_connections_from(own)
+            })
+        };
+        let members: Vec<NodeId> = members
+            .filter(|member| member.key != own_key && can_connect(member))
+            .map(|member| member.node)
+            .collect();
         let members = match own.cluster_state {
             Some(state) if own.phase == Phase::Member && state.is_aboard(ctx.node) => {
                 if ctx.timers.links.home_voter.is_some() {
@@ -281,15 +382,26 @@ impl Admission {
                     && !self.is_unanswered(own.phase, ctx) =>
             {
                 seeds.clear();
-                let aboard: Vec<NodeId> = members.into_iter().filter(|node| state.is_aboard(*node)).collect();
+                let aboard: Vec<NodeId> = members
+                    .into_iter()
+                    .filter(|node| state.is_aboard(*node))
+                    .collect();
                 let mut recipients = ctx.rng.sample(&aboard, RECIPIENTS);
                 recipients.extend(voters_for_ship(state, ctx.node).first());
                 recipients
             }
             _ => ctx.rng.sample(&members, RECIPIENTS),
         };
-        if let Some(RecoveredVoter { key, address: Some(address) }) = self.client.claims.recovered_by {
-            ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());
+        if let Some(RecoveredVoter {
+            key,
+            address: Some(address),
+        }) = self.client.claims.recovered_by
+        {
+            ctx.transmit_to(
+                Recipient::Peer { key, address },
+                Channel::Ordered,
+                message.clone(),
+            );
         }
         for seed in seeds {
             ctx.transmit_to(Recipient::Address(seed), Channel::Ordered, message.clone());
@@ -310,21 +422,30 @@ impl Admission {
     ) -> Option<Output> {
         let response = match answer {
             NodeMessage::Admission(response) => response,
-            NodeMessage::Events(EventsMessage::Snapshot(snapshot)) => return self.on_snapshot(peer, snapshot, own, ctx),
+            NodeMessage::Events(EventsMessage::Snapshot(snapshot)) => {
+                return self.on_snapshot(peer, snapshot, own, ctx);
+            }
             _ => {
                 return None;
             }
         };
         match response {
-            AdmissionMessage::Granted { nonce, node, snapshot } if self.is_current_join(nonce, own) => {
+            AdmissionMessage::Granted {
+                nonce,
+                node,
+                snapshot,
+            } if self.is_current_join(nonce, own) => {
                 self.on_join_granted(peer, node, snapshot, own, ctx)
             }
             AdmissionMessage::Refused { nonce, refusal } if self.is_current_join(nonce, own) => {
                 self.on_join_refused(peer, refusal.into(), own, ctx)
             }
             AdmissionMessage::GrantExpired { nonce } if self.is_current_join(nonce, own) => {
-                self.client.attempt.grant_expired |=
-                    self.client.attempt.responses.on_grant_expired(peer, ctx.now.time, join_response_timeout(ctx));
+                self.client.attempt.grant_expired |= self
+                    .client
+                    .attempt
+                    .responses
+                    .on_grant_expired(peer, ctx.now.time, join_response_timeout(ctx));
                 None
             }
             AdmissionMessage::RetryLater { nonce } if self.is_current_join(nonce, own) => {
@@ -343,9 +464,18 @@ impl Admission {
             | AdmissionMessage::Refused { .. }
             | AdmissionMessage::RetryLater { .. }
             | AdmissionMessage::GrantExpired { .. } => None,
-            AdmissionMessage::SnapshotChunk { position, total, offset, bytes } if self.wants_snapshot(own) => {
+            AdmissionMessage::SnapshotChunk {
+                position,
+                total,
+                offset,
+                bytes,
+            } if self.wants_snapshot(own) => {
                 self.client.attempt.progress_at = ctx.now.time;
-                match self.client.snapshots.add_chunk(peer, position, total, offset, &bytes, ctx) {
+                match self
+                    .client
+                    .snapshots
+                    .add_chunk(peer, position, total, offset, &bytes, ctx)
+                {
                     Ok(snapshot) => self.on_complete_snapshot(peer, Box::new(snapshot?), own, ctx),
                     Err(reason) => {
                         ctx.report_dropped(peer, reason);
@@ -365,7 +495,9 @@ impl Admission {
     }
 
     fn is_current_join(&self, nonce: u64, own: &OwnMembership<'_>) -> bool {
-        own.phase == Phase::Joining && self.client.attempt.nonce == Some(nonce) && !self.client.attempt.grant_accepted
+        own.phase == Phase::Joining
+            && self.client.attempt.nonce == Some(nonce)
+            && !self.client.attempt.grant_accepted
     }
 
     fn on_join_granted(
@@ -378,15 +510,23 @@ impl Admission {
     ) -> Option<Output> {
         let own_key = ctx.keys.public();
         let state = &snapshot.cluster_state;
-        let names_this_node = state.member(node).is_some_and(|member| member.key == own_key && member.name == own.profile.name);
+        let names_this_node = state
+            .member(node)
+            .is_some_and(|member| member.key == own_key && member.name == own.profile.name);
         if !names_this_node || !state.is_sufficient_for(node) || !is_signed(&snapshot, ctx.keys) {
-            ctx.report_dropped(peer, DropReason::Invalid("a grant of a join that no voter signed"));
+            ctx.report_dropped(
+                peer,
+                DropReason::Invalid("a grant of a join that no voter signed"),
+            );
             return None;
         }
         if !self.client.claims.verify_cluster(peer, &snapshot, own, ctx) {
             // Other members must confirm which cluster this is.
-            let voters: Vec<MemberInfo> =
-                state.voters().filter_map(|voter| state.member(voter)).map(|voter| voter.as_ref().clone()).collect();
+            let voters: Vec<MemberInfo> = state
+                .voters()
+                .filter_map(|voter| state.member(voter))
+                .map(|voter| voter.as_ref().clone())
+                .collect();
             self.follow_redirect(peer, &voters, own, ctx);
             return None;
         }
@@ -412,16 +552,30 @@ impl Admission {
             return None;
         }
         let seeds = self.other_seeds(own).count();
-        let members = own.cluster_state.map_or(0, |state| state.members().len().saturating_sub(1));
+        let members = own
+            .cluster_state
+            .map_or(0, |state| state.members().len().saturating_sub(1));
         let timeout = join_response_timeout(ctx);
-        let is_accepted =
-            own.is_known_voter(&peer, ctx) || self.client.attempt.responses.on_refused(peer, seeds.max(members), ctx.now.time, timeout);
+        let is_accepted = own.is_known_voter(&peer, ctx)
+            || self.client.attempt.responses.on_refused(
+                peer,
+                seeds.max(members),
+                ctx.now.time,
+                timeout,
+            );
         is_accepted.then_some(Output::Refused(refusal))
     }
 
     /// `peer` cannot answer, and names voters that can. Sends the request to some of them.
-    fn follow_redirect(&mut self, peer: PublicKey, voters: &[MemberInfo], own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
-        let is_waiting = matches!(own.phase, Phase::Joining | Phase::Resyncing) && !self.client.attempt.grant_accepted;
+    fn follow_redirect(
+        &mut self,
+        peer: PublicKey,
+        voters: &[MemberInfo],
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let is_waiting = matches!(own.phase, Phase::Joining | Phase::Resyncing)
+            && !self.client.attempt.grant_accepted;
         if !is_waiting || !self.client.attempt.responses.on_redirect(peer) {
             return;
         }
@@ -430,8 +584,15 @@ impl Admission {
             _ => NodeMessage::Events(EventsMessage::ResyncRequest),
         };
         let chosen = ctx.rng.sample(voters, RECIPIENTS);
-        for (key, address) in chosen.iter().filter_map(|voter| Some((voter.key, *voter.addresses.first()?))) {
-            ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, request.clone());
+        for (key, address) in chosen
+            .iter()
+            .filter_map(|voter| Some((voter.key, *voter.addresses.first()?)))
+        {
+            ctx.transmit_to(
+                Recipient::Peer { key, address },
+                Channel::Ordered,
+                request.clone(),
+            );
         }
     }
 
@@ -443,30 +604,57 @@ impl Admission {
         own: &OwnMembership<'_>,
         ctx: &mut Context<'_>,
     ) -> Option<Output> {
-        let position = own.cluster_state.map(|state| state.position()).filter(|known| known.epoch.history() == header.epoch.history());
+        let position = own
+            .cluster_state
+            .map(|state| state.position())
+            .filter(|known| known.epoch.history() == header.epoch.history());
         // A peer that is behind this node cannot know whether its membership has ended.
         let is_up_to_date = position.is_none_or(|position| header.index >= position.index);
         // If the epochs are equal, this node has caught up since it asked.
-        let is_in_later_epoch = position.is_some_and(|position| position.epoch.number < header.epoch.number);
+        let is_in_later_epoch =
+            position.is_some_and(|position| position.epoch.number < header.epoch.number);
         self.membership_confirmed |= response == ResumeResponse::Accepted;
         match response {
             ResumeResponse::DuplicateId { boot } if boot != ctx.boot => None,
             ResumeResponse::DuplicateId { .. } => {
-                let is_accepted = self.client.claims.verify(peer, Claim::DuplicateId, own, ctx);
+                let is_accepted = self
+                    .client
+                    .claims
+                    .verify(peer, Claim::DuplicateId, own, ctx);
                 // A node has no id while it joins again.
-                let node = if ctx.node.is_none() { self.client.attempt.previous? } else { ctx.node };
+                let node = if ctx.node.is_none() {
+                    self.client.attempt.previous?
+                } else {
+                    ctx.node
+                };
                 is_accepted.then_some(Output::DuplicateId { node })
             }
-            ResumeResponse::NotAMember if is_up_to_date && matches!(own.phase, Phase::Resuming | Phase::Member | Phase::Resyncing) => {
-                self.client.claims.verify(peer, Claim::NotAMember, own, ctx).then_some(self.end_of_membership())
+            ResumeResponse::NotAMember
+                if is_up_to_date
+                    && matches!(
+                        own.phase,
+                        Phase::Resuming | Phase::Member | Phase::Resyncing
+                    ) =>
+            {
+                self.client
+                    .claims
+                    .verify(peer, Claim::NotAMember, own, ctx)
+                    .then_some(self.end_of_membership())
             }
             // After a crash, the cache may be older than this membership. It may know no member that could send the missing events.
             ResumeResponse::Accepted
-                if own.phase == Phase::Resuming && own.cluster_state.is_some_and(|state| state.is_member(ctx.node)) =>
+                if own.phase == Phase::Resuming
+                    && own
+                        .cluster_state
+                        .is_some_and(|state| state.is_member(ctx.node)) =>
             {
                 Some(Output::Resume)
             }
-            ResumeResponse::Accepted | ResumeResponse::MustResync if own.phase == Phase::Resuming => Some(Output::Resync),
+            ResumeResponse::Accepted | ResumeResponse::MustResync
+                if own.phase == Phase::Resuming =>
+            {
+                Some(Output::Resync)
+            }
             ResumeResponse::MustResync if own.phase == Phase::Member && is_in_later_epoch => {
                 if own.is_known_voter(&peer, ctx) {
                     return Some(Output::Resync);
@@ -474,7 +662,9 @@ impl Admission {
                 self.client.claims.ask_voters(own, ctx);
                 None
             }
-            ResumeResponse::NotAMember | ResumeResponse::Accepted | ResumeResponse::MustResync => None,
+            ResumeResponse::NotAMember | ResumeResponse::Accepted | ResumeResponse::MustResync => {
+                None
+            }
         }
     }
 
@@ -510,15 +700,23 @@ impl Admission {
         if !self.client.claims.verify_cluster(peer, &snapshot, own, ctx) {
             return None;
         }
-        let is_older =
-            |known: &ClusterState| known.epoch().history() == state.epoch().history() && state.position().index < known.position().index;
+        let is_older = |known: &ClusterState| {
+            known.epoch().history() == state.epoch().history()
+                && state.position().index < known.position().index
+        };
         if own.cluster_state.is_some_and(is_older) {
             return None;
         }
         // A neighbor aboard that lacks the same events may answer first. That must not end the request.
-        let has_no_news =
-            |known: &ClusterState| known.is_aboard(ctx.node) && known.is_sufficient_for(ctx.node) && known.position() == state.position();
-        if own.phase == Phase::Member && own.cluster_state.is_some_and(has_no_news) && !own.is_known_voter(&peer, ctx) {
+        let has_no_news = |known: &ClusterState| {
+            known.is_aboard(ctx.node)
+                && known.is_sufficient_for(ctx.node)
+                && known.position() == state.position()
+        };
+        if own.phase == Phase::Member
+            && own.cluster_state.is_some_and(has_no_news)
+            && !own.is_known_voter(&peer, ctx)
+        {
             return None;
         }
         let own_key = ctx.keys.public();
@@ -536,16 +734,27 @@ impl Admission {
         own: &OwnMembership<'_>,
         ctx: &mut Context<'_>,
     ) -> Option<Output> {
-        match snapshot.cluster_state.member_by_key(&ctx.keys.public()).map(|member| member.node) {
-            Some(node) if own.phase == Phase::Joining => self.on_join_granted(peer, node, snapshot, own, ctx),
+        match snapshot
+            .cluster_state
+            .member_by_key(&ctx.keys.public())
+            .map(|member| member.node)
+        {
+            Some(node) if own.phase == Phase::Joining => {
+                self.on_join_granted(peer, node, snapshot, own, ctx)
+            }
             Some(_) | None => self.on_snapshot(peer, snapshot, own, ctx),
         }
     }
 }
 
 /// Those of the reachable `members` that a host of a ship asks. Each new connection ashore costs kilobytes, so it asks the same few.
-fn recipients_of_ship(members: &[NodeId], state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
-    let (aboard, mut ashore): (Vec<NodeId>, Vec<NodeId>) = members.iter().partition(|node| state.is_aboard(**node));
+fn recipients_of_ship(
+    members: &[NodeId],
+    state: &ClusterState,
+    ctx: &mut Context<'_>,
+) -> Vec<NodeId> {
+    let (aboard, mut ashore): (Vec<NodeId>, Vec<NodeId>) =
+        members.iter().partition(|node| state.is_aboard(**node));
     let mut recipients = ctx.rng.sample(&aboard, RECIPIENTS);
     if let Some(voter) = ctx.timers.links.home_voter {
         recipients.push(voter);
@@ -554,7 +763,11 @@ fn recipients_of_ship(members: &[NodeId], state: &ClusterState, ctx: &mut Contex
     recipients.extend(ctx.rng.sample(&Vec::from_iter(state.voters()), 1));
     // If all voters are lost, another member knows the address of the restored one. Firewalls let a ship reach the subscribers.
     ashore.retain(|node| !state.is_voter(*node) && !state.has_failed(*node));
-    ashore.sort_by_key(|node| !state.member(*node).is_some_and(|member| member.is_subscriber()));
+    ashore.sort_by_key(|node| {
+        !state
+            .member(*node)
+            .is_some_and(|member| member.is_subscriber())
+    });
     recipients.extend(ashore.into_iter().take(WITNESSES));
     recipients
 }

@@ -27,7 +27,13 @@ pub(super) struct JoinResponses {
 impl JoinResponses {
     /// `peer` refuses the request. Returns whether to accept the refusal: if enough of the `reachable` members refuse,
     /// or if no other response arrives within `timeout`, in which a correct member responds.
-    pub(super) fn on_refused(&mut self, peer: PublicKey, reachable: usize, now: Time, timeout: Duration) -> bool {
+    pub(super) fn on_refused(
+        &mut self,
+        peer: PublicKey,
+        reachable: usize,
+        now: Time,
+        timeout: Duration,
+    ) -> bool {
         self.refused.retain(|_, last| now.since(*last) < timeout);
         self.refused.insert(peer, now);
         let since = *self.only_refused_since.get_or_insert(now);
@@ -44,8 +50,14 @@ impl JoinResponses {
 
     /// `peer` reports that the grant has expired. Returns whether to accept that: only once per `timeout`, because a
     /// new request invalidates the grant of the old one.
-    pub(super) fn on_grant_expired(&mut self, peer: PublicKey, now: Time, timeout: Duration) -> bool {
-        self.grant_expired.retain(|_, last| now.since(*last) < timeout);
+    pub(super) fn on_grant_expired(
+        &mut self,
+        peer: PublicKey,
+        now: Time,
+        timeout: Duration,
+    ) -> bool {
+        self.grant_expired
+            .retain(|_, last| now.since(*last) < timeout);
         let is_first = !self.grant_expired.contains_key(&peer);
         if is_first {
             self.grant_expired.insert(peer, now);
@@ -79,7 +91,10 @@ mod tests {
     fn repeated_refusals_of_one_member_count_once() {
         let mut responses = JoinResponses::default();
         assert!((0..100).all(|_| !responses.on_refused(FIRST, 3, at(1), TIMEOUT)));
-        assert!(responses.on_refused(SECOND, 3, at(1), TIMEOUT), "two refusals suffice");
+        assert!(
+            responses.on_refused(SECOND, 3, at(1), TIMEOUT),
+            "two refusals suffice"
+        );
     }
 
     #[test]
@@ -103,9 +118,16 @@ mod tests {
     fn expired_grants_and_redirects_of_one_member_are_accepted_only_once_in_a_while() {
         let mut responses = JoinResponses::default();
         assert!(responses.on_grant_expired(FIRST, at(1), TIMEOUT));
-        assert!(!responses.on_grant_expired(FIRST, at(2), TIMEOUT) && responses.on_grant_expired(SECOND, at(2), TIMEOUT));
+        assert!(
+            !responses.on_grant_expired(FIRST, at(2), TIMEOUT)
+                && responses.on_grant_expired(SECOND, at(2), TIMEOUT)
+        );
         assert!(responses.on_grant_expired(FIRST, at(11), TIMEOUT));
-        assert!(responses.on_redirect(FIRST) && !responses.on_redirect(FIRST) && responses.on_redirect(SECOND));
+        assert!(
+            responses.on_redirect(FIRST)
+                && !responses.on_redirect(FIRST)
+                && responses.on_redirect(SECOND)
+        );
         responses.on_retry();
         assert!(responses.on_redirect(FIRST));
     }

@@ -103,7 +103,11 @@ pub(crate) struct Admission {
 
 impl Admission {
     /// `first_voters` are the keys of the voters that admitted this node.
-    pub(crate) fn new(seeds: Vec<SocketAddr>, awaits_seeds: bool, first_voters: Vec<PublicKey>) -> Self {
+    pub(crate) fn new(
+        seeds: Vec<SocketAddr>,
+        awaits_seeds: bool,
+        first_voters: Vec<PublicKey>,
+    ) -> Self {
         Admission {
             client: Client::new(seeds, awaits_seeds, first_voters),
             server: Server::default(),
@@ -158,13 +162,19 @@ impl Admission {
     }
 
     fn end_of_membership(&self) -> Output {
-        if self.leave_requested { Output::Left } else { Output::Rejoin }
+        if self.leave_requested {
+            Output::Left
+        } else {
+            Output::Rejoin
+        }
     }
 
     /// Sends what is due: the question whether this node is still a member, and on a voter the notice of a new generation.
     pub(crate) fn handle_check_timer(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.ask_if_still_a_member(own, ctx);
-        let Some(state) = own.cluster_state else { return };
+        let Some(state) = own.cluster_state else {
+            return;
+        };
         if own.phase == Phase::Member && !own.is_degraded && state.is_voter(ctx.node) {
             self.announce_generation(state, ctx);
         }
@@ -176,17 +186,30 @@ impl Admission {
     }
 
     /// The operations that tell the cluster that this node is back, and at which addresses.
-    pub(crate) fn announce_return(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+    pub(crate) fn announce_return(
+        &mut self,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Vec<ControlOperation> {
         self.return_announcement.start(own, ctx)
     }
 
     /// Those of them that are due again. `is_pending`: the node still waits for the outcome of the last ones.
-    pub(crate) fn repeat_return(&mut self, is_pending: bool, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+    pub(crate) fn repeat_return(
+        &mut self,
+        is_pending: bool,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Vec<ControlOperation> {
         self.return_announcement.repeat(is_pending, own, ctx)
     }
 
     /// The operation that tells the cluster the roles, the vote and the features of this node, if one is due.
-    pub(crate) fn announce_settings(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Option<ControlOperation> {
+    pub(crate) fn announce_settings(
+        &mut self,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Option<ControlOperation> {
         self.settings_update.next_command(own, ctx)
     }
 

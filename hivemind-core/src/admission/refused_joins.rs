@@ -41,7 +41,11 @@ struct RefusedJoin {
 
 impl RefusedJoin {
     fn is_lasting(&self, now: Time) -> bool {
-        let patience = if matches!(self.refusal, ControlRefusal::NameInUse { .. }) { PATIENCE_FOR_NAME } else { PATIENCE };
+        let patience = if matches!(self.refusal, ControlRefusal::NameInUse { .. }) {
+            PATIENCE_FOR_NAME
+        } else {
+            PATIENCE
+        };
         now.since(self.first_at) >= patience
     }
 
@@ -73,20 +77,34 @@ impl RefusedJoins {
             ControlOperation::Enroll(signed) => {
                 let request = &signed.enrollment;
                 // Any client can sign with a token that it has made up.
-                let Some(label) = label_of(&request.token) else { return };
+                let Some(label) = label_of(&request.token) else {
+                    return;
+                };
                 (&request.name, request.key, Some((request.token, label)))
             }
             ControlOperation::Join(join) => (&join.request.name, join.request.key, None),
             _ => return,
         };
         match outcome {
-            ControlOutcome::Committed { .. } => self.0.retain(|other, host| other != name && host.key != key),
+            ControlOutcome::Committed { .. } => self
+                .0
+                .retain(|other, host| other != name && host.key != key),
             ControlOutcome::Refused(refusal) if needs_operator(refusal) => {
                 // A host that tries every few seconds must become a problem too.
                 let first_at = self.0.remove(name).map_or(now, |known| known.first_at);
                 self.make_room();
                 let index = state.position().index;
-                self.0.insert(name.clone(), RefusedJoin { key, token, refusal: refusal.clone(), index, first_at, last_at: now });
+                self.0.insert(
+                    name.clone(),
+                    RefusedJoin {
+                        key,
+                        token,
+                        refusal: refusal.clone(),
+                        index,
+                        first_at,
+                        last_at: now,
+                    },
+                );
             }
             ControlOutcome::Refused(_) | ControlOutcome::OutcomeUnknown => {}
         }
@@ -94,7 +112,11 @@ impl RefusedJoins {
 
     fn make_room(&mut self) {
         if self.0.len() >= MAX_HOSTS
-            && let Some(newest) = self.0.iter().max_by_key(|(_, host)| host.first_at).map(|(name, _)| name.clone())
+            && let Some(newest) = self
+                .0
+                .iter()
+                .max_by_key(|(_, host)| host.first_at)
+                .map(|(name, _)| name.clone())
         {
             self.0.remove(&newest);
         }
@@ -104,33 +126,47 @@ impl RefusedJoins {
     pub(crate) fn forget_old(&mut self, state: &ClusterState, now: Time) {
         self.0.retain(|name, host| {
             // An older member with this name is the cause of the refusal, and not its end.
-            let mut members = state.member_by_key(&host.key).into_iter().chain(state.member_by_name(name));
+            let mut members = state
+                .member_by_key(&host.key)
+                .into_iter()
+                .chain(state.member_by_name(name));
             now.since(host.last_at) < LIFETIME && members.all(|member| member.joined <= host.index)
         });
     }
 
     /// One for each token, and one for each host that has come with a certificate.
     pub(crate) fn symptoms(&self, now: Time) -> Vec<Symptom> {
-        let symptom = |subject, message: String| Symptom::new(ProblemKind::NotAdmitted, "turned-away", message).about(subject);
+        let symptom = |subject, message: String| {
+            Symptom::new(ProblemKind::NotAdmitted, "turned-away", message).about(subject)
+        };
         let mut symptoms = Vec::new();
         let mut reported_tokens = BTreeSet::new();
         let lasting = || self.0.iter().filter(|(_, host)| host.is_lasting(now));
         for (name, host) in lasting() {
             let Some((id, label)) = &host.token else {
-                let message = format!("the cluster turns away the host {name}, which gets the answer: {}", host.reason());
+                let message = format!(
+                    "the cluster turns away the host {name}, which gets the answer: {}",
+                    host.reason()
+                );
                 symptoms.push(symptom(ProblemSubject::Host(name.to_string()), message));
                 continue;
             };
             if !reported_tokens.insert(id) {
                 continue;
             }
-            let mut names: Vec<&str> = lasting().filter(|(_, other)| other.token == host.token).map(|(name, _)| name.as_str()).collect();
+            let mut names: Vec<&str> = lasting()
+                .filter(|(_, other)| other.token == host.token)
+                .map(|(name, _)| name.as_str())
+                .collect();
             if names.len() > MAX_NAMED {
                 names.truncate(MAX_NAMED);
                 names.push("and more");
             }
             let names = names.join(", ");
-            let message = format!("the cluster turns away hosts with the join token \"{label}\" ({names}). For {name}: {}", host.reason());
+            let message = format!(
+                "the cluster turns away hosts with the join token \"{label}\" ({names}). For {name}: {}",
+                host.reason()
+            );
             symptoms.push(symptom(ProblemSubject::Token(id.to_string()), message));
         }
         symptoms
@@ -172,30 +208,68 @@ mod tests {
             voter: false,
             channel: Digest256::default(),
         };
-        let operation = ControlOperation::Enroll(SignedEnrollment::new(enrollment, &keys, &keys).into());
-        joins.on_outcome(&operation, &outcome, |_| Label::new(label?).ok(), &state(), at(0));
+        let operation =
+            ControlOperation::Enroll(SignedEnrollment::new(enrollment, &keys, &keys).into());
+        joins.on_outcome(
+            &operation,
+            &outcome,
+            |_| Label::new(label?).ok(),
+            &state(),
+            at(0),
+        );
     }
 
     #[test]
     fn the_hosts_of_one_token_are_one_problem_until_they_give_up() {
         let mut joins = RefusedJoins::default();
         for number in 0..=MAX_HOSTS {
-            answer(&mut joins, &format!("web{number}"), Some("fleet"), ControlOutcome::Refused(ControlRefusal::TokenUsedUp));
+            answer(
+                &mut joins,
+                &format!("web{number}"),
+                Some("fleet"),
+                ControlOutcome::Refused(ControlRefusal::TokenUsedUp),
+            );
         }
         assert_eq!(joins.0.len(), MAX_HOSTS);
         for (seconds, count) in [(1, 0), (5, 1), (599, 1), (600, 0)] {
             joins.forget_old(&state(), at(seconds));
-            assert_eq!(joins.symptoms(at(seconds)).len(), count, "after {seconds} s");
+            assert_eq!(
+                joins.symptoms(at(seconds)).len(),
+                count,
+                "after {seconds} s"
+            );
         }
     }
 
     #[test]
     fn a_stranger_a_busy_cluster_and_a_corrected_request_are_no_problem() {
         let mut joins = RefusedJoins::default();
-        answer(&mut joins, "web1", Some("fleet"), ControlOutcome::Refused(ControlRefusal::VoterNotAdmitted));
-        answer(&mut joins, "web1", Some("fleet"), ControlOutcome::Committed { position: state().position() });
-        answer(&mut joins, "web2", None, ControlOutcome::Refused(ControlRefusal::NoSuchToken));
-        answer(&mut joins, "web3", Some("fleet"), ControlOutcome::Refused(ControlRefusal::Busy));
+        answer(
+            &mut joins,
+            "web1",
+            Some("fleet"),
+            ControlOutcome::Refused(ControlRefusal::VoterNotAdmitted),
+        );
+        answer(
+            &mut joins,
+            "web1",
+            Some("fleet"),
+            ControlOutcome::Committed {
+                position: state().position(),
+            },
+        );
+        answer(
+            &mut joins,
+            "web2",
+            None,
+            ControlOutcome::Refused(ControlRefusal::NoSuchToken),
+        );
+        answer(
+            &mut joins,
+            "web3",
+            Some("fleet"),
+            ControlOutcome::Refused(ControlRefusal::Busy),
+        );
         assert!(joins.symptoms(at(60)).is_empty());
     }
 }

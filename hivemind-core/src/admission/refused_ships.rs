@@ -48,8 +48,16 @@ struct Hello {
 
 impl Hello {
     fn may_be_aboard(&self, state: &ClusterState) -> bool {
-        let omits_site = self.lacking.iter().any(|feature| feature.as_str() == V0_1_3);
-        self.ship.is_some() || (omits_site && state.members().values().any(|member| member.site().is_some()))
+        let omits_site = self
+            .lacking
+            .iter()
+            .any(|feature| feature.as_str() == V0_1_3);
+        self.ship.is_some()
+            || (omits_site
+                && state
+                    .members()
+                    .values()
+                    .any(|member| member.site().is_some()))
     }
 }
 
@@ -83,10 +91,23 @@ pub(crate) struct RefusedShips {
 
 impl RefusedShips {
     /// See [`MachineInput::Connected`](crate::machine::MachineInput::Connected).
-    pub(crate) fn on_connected(&mut self, peer: PublicKey, features: &BTreeSet<FeatureName>, settings: &Settings) {
-        let lacking = settings.features.difference(features).filter(|feature| !feature.declares_location());
-        let ship = Location::declared_in(features).filter(|location| location.is_behind_nat).map(|location| location.site.to_string());
-        let hello = Hello { ship, lacking: lacking.cloned().collect() };
+    pub(crate) fn on_connected(
+        &mut self,
+        peer: PublicKey,
+        features: &BTreeSet<FeatureName>,
+        settings: &Settings,
+    ) {
+        let lacking = settings
+            .features
+            .difference(features)
+            .filter(|feature| !feature.declares_location());
+        let ship = Location::declared_in(features)
+            .filter(|location| location.is_behind_nat)
+            .map(|location| location.site.to_string());
+        let hello = Hello {
+            ship,
+            lacking: lacking.cloned().collect(),
+        };
         if hello.ship.is_some() || !hello.lacking.is_empty() || self.hellos.get(&peer).is_some() {
             self.hellos.insert(peer, hello);
         }
@@ -109,13 +130,30 @@ impl RefusedShips {
     }
 
     /// The enabled features that the process of a member aboard lacks. A member that is out of scope may be aboard too.
-    pub(crate) fn missing_features(&self, peer: &PublicKey, node: NodeId, state: &ClusterState, settings: &Settings) -> Vec<FeatureName> {
-        let Some(hello) = self.hellos.get(peer) else { return Vec::new() };
-        let may_be_aboard = state.is_member(node) && state.member(node).is_none_or(|member| member.is_aboard() && member.key == *peer);
+    pub(crate) fn missing_features(
+        &self,
+        peer: &PublicKey,
+        node: NodeId,
+        state: &ClusterState,
+        settings: &Settings,
+    ) -> Vec<FeatureName> {
+        let Some(hello) = self.hellos.get(peer) else {
+            return Vec::new();
+        };
+        let may_be_aboard = state.is_member(node)
+            && state
+                .member(node)
+                .is_none_or(|member| member.is_aboard() && member.key == *peer);
         if !may_be_aboard || settings.has_bug(InjectedBug::RefusedShipInformed) {
             return Vec::new();
         }
-        hello.lacking.iter().filter(|feature| state.features().contains(*feature)).take(MAX_LACKING).cloned().collect()
+        hello
+            .lacking
+            .iter()
+            .filter(|feature| state.features().contains(*feature))
+            .take(MAX_LACKING)
+            .cloned()
+            .collect()
     }
 
     /// Whether a frame must be dropped. `is_decided` says whether this node knows that the key of the peer may join, or is revoked.
@@ -128,8 +166,12 @@ impl RefusedShips {
         ctx: &mut Context<'_>,
     ) -> bool {
         let header = &frame.header;
-        let Some(hello) = self.hellos.get(&peer) else { return false };
-        if header.cluster != Some(state.cluster()) || header.epoch.history() > state.epoch().history() {
+        let Some(hello) = self.hellos.get(&peer) else {
+            return false;
+        };
+        if header.cluster != Some(state.cluster())
+            || header.epoch.history() > state.epoch().history()
+        {
             return false;
         }
         let features = self.missing_features(&peer, header.from, state, ctx.settings);
@@ -150,7 +192,8 @@ impl RefusedShips {
             }
             return false;
         }
-        let is_known = state.absent_by_key(&peer).is_some() || (!state.is_full() && state.is_member(header.from));
+        let is_known = state.absent_by_key(&peer).is_some()
+            || (!state.is_full() && state.is_member(header.from));
         if is_known || !hello.may_be_aboard(state) || is_decided() {
             self.hosts.remove(&peer);
             return false;
@@ -165,16 +208,38 @@ impl RefusedShips {
         if let Some(host) = self.hosts.get_mut(&peer).filter(|host| host.cause == cause) {
             host.last_at = now;
         } else if self.hosts.len() < MAX_PEERS {
-            self.hosts.insert(peer, RefusedHost { ship: ship.map(str::to_owned), cause, first_at: now, last_at: now, next_notice: now });
+            self.hosts.insert(
+                peer,
+                RefusedHost {
+                    ship: ship.map(str::to_owned),
+                    cause,
+                    first_at: now,
+                    last_at: now,
+                    next_notice: now,
+                },
+            );
         }
     }
 
     /// Tells a host to retry slowly. The notice answers no request to join, so version 0.1.2 ignores it.
     fn notify(&mut self, peer: PublicKey, refusal: ControlRefusal, ctx: &mut Context<'_>) {
-        let Some(host) = self.hosts.get_mut(&peer).filter(|host| host.next_notice <= ctx.now.time) else { return };
+        let Some(host) = self
+            .hosts
+            .get_mut(&peer)
+            .filter(|host| host.next_notice <= ctx.now.time)
+        else {
+            return;
+        };
         host.next_notice = ctx.now.time + NOTICE_INTERVAL;
-        let notice = AdmissionMessage::Refused { nonce: 0, refusal: refusal.into() };
-        ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Admission(notice));
+        let notice = AdmissionMessage::Refused {
+            nonce: 0,
+            refusal: refusal.into(),
+        };
+        ctx.transmit_to(
+            Recipient::Key(peer),
+            Channel::Ordered,
+            NodeMessage::Admission(notice),
+        );
     }
 
     /// Forgets the hosts that are gone, or may have returned through another member.
@@ -182,7 +247,13 @@ impl RefusedShips {
         self.hosts.retain(|key, host| {
             let age = now.since(host.last_at);
             match (state.member_by_key(key), host.cause) {
-                (None, Cause::Forgotten) => age < if state.is_voter(own) { FORGOTTEN_LIFETIME } else { MIN_LIFETIME },
+                (None, Cause::Forgotten) => {
+                    age < if state.is_voter(own) {
+                        FORGOTTEN_LIFETIME
+                    } else {
+                        MIN_LIFETIME
+                    }
+                }
                 (None, _) | (Some(_), Cause::Forgotten) => false,
                 (Some(member), _) => age < MIN_LIFETIME || state.has_failed(member.node),
             }
@@ -197,12 +268,17 @@ impl RefusedShips {
         }
         let mut ships: BTreeMap<(Option<&str>, Cause), Vec<&str>> = BTreeMap::new();
         for (key, host) in &self.hosts {
-            if host.cause != Cause::FormerGeneration || host.last_at.since(host.first_at) >= FOLLOW_TIME {
+            if host.cause != Cause::FormerGeneration
+                || host.last_at.since(host.first_at) >= FOLLOW_TIME
+            {
                 let names = ships.entry((host.ship.as_deref(), host.cause)).or_default();
                 names.extend(state.member_by_key(key).map(|member| member.name.as_str()));
             }
         }
-        ships.into_iter().map(|((ship, cause), names)| describe(ship, cause, names)).collect()
+        ships
+            .into_iter()
+            .map(|((ship, cause), names)| describe(ship, cause, names))
+            .collect()
     }
 }
 
@@ -219,15 +295,33 @@ fn describe(ship: Option<&str>, cause: Cause, mut names: Vec<&str>) -> Symptom {
         names.truncate(MAX_NAMED);
         names.push("and more");
     }
-    let hosts = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
-    let message = format!("hosts of the ship {ship}{hosts} cannot return, and work by themselves: {}", cause.advice());
+    let hosts = if names.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", names.join(", "))
+    };
+    let message = format!(
+        "hosts of the ship {ship}{hosts} cannot return, and work by themselves: {}",
+        cause.advice()
+    );
     Symptom::new(cause.kind(), "refused", message).about(ProblemSubject::Site(ship.to_owned()))
 }
 
 /// What a refused host says about itself.
 pub(super) fn own_finding(refusal: &ControlRefusal) -> Symptom {
-    let cause = if matches!(refusal, ControlRefusal::MissingFeatures { .. }) { Cause::Version } else { Cause::Forgotten };
-    Symptom::new(cause.kind(), "refused", format!("the cluster refuses hosts of this ship, which work by themselves: {}", cause.advice()))
+    let cause = if matches!(refusal, ControlRefusal::MissingFeatures { .. }) {
+        Cause::Version
+    } else {
+        Cause::Forgotten
+    };
+    Symptom::new(
+        cause.kind(),
+        "refused",
+        format!(
+            "the cluster refuses hosts of this ship, which work by themselves: {}",
+            cause.advice()
+        ),
+    )
 }
 
 impl Cause {

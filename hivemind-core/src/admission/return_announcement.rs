@@ -15,7 +15,11 @@ pub(super) struct ReturnAnnouncement {
 
 impl ReturnAnnouncement {
     /// Returns the commands that announce everything that the cluster state does not yet say about this node.
-    pub(super) fn start(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+    pub(super) fn start(
+        &mut self,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Vec<ControlOperation> {
         self.proposed_at = Some(ctx.now.time);
         self.missing_commands(own, ctx)
     }
@@ -26,7 +30,12 @@ impl ReturnAnnouncement {
     /// Also starts a new announcement if something is missing although nothing was pending. This happens if a restart that was
     /// announced before this start is committed only now, for example after the whole cluster was stopped, or if a process on a copy of
     /// the data folder announced its own addresses.
-    pub(super) fn repeat(&mut self, is_pending: bool, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+    pub(super) fn repeat(
+        &mut self,
+        is_pending: bool,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Vec<ControlOperation> {
         let missing = self.missing_commands(own, ctx);
         let timeout = ctx.settings.raft.proposal_timeout;
         match self.proposed_at {
@@ -41,21 +50,33 @@ impl ReturnAnnouncement {
         Vec::new()
     }
 
-    fn missing_commands(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
-        let Some(cluster_state) = own.cluster_state else { return Vec::new() };
+    fn missing_commands(
+        &self,
+        own: &OwnMembership<'_>,
+        ctx: &Context<'_>,
+    ) -> Vec<ControlOperation> {
+        let Some(cluster_state) = own.cluster_state else {
+            return Vec::new();
+        };
         let node = ctx.node;
         let mut commands = Vec::new();
         if cluster_state.restarting().contains_key(&node) && !self.next_restart_announced {
             commands.push(ControlOperation::FinishRestart { node });
         }
-        let Some(member) = cluster_state.member(node) else { return commands };
+        let Some(member) = cluster_state.member(node) else {
+            return commands;
+        };
         // A node that has moved behind NAT gives up its vote first.
         let may_vote = member.voter_eligible || cluster_state.raft_members().contains_key(&node);
         let addresses = own.declared_addresses(ctx);
         let must_keep_addresses = may_vote && addresses.is_empty();
         if member.addresses != addresses && !must_keep_addresses {
             let seq = u64::from(ctx.boot.count()).max(member.address_seq + 1);
-            commands.push(ControlOperation::UpdateAddresses { node, seq, addresses: addresses.to_vec() });
+            commands.push(ControlOperation::UpdateAddresses {
+                node,
+                seq,
+                addresses: addresses.to_vec(),
+            });
         }
         commands
     }

@@ -41,8 +41,14 @@ const MAX_RECEIVERS: usize = 256;
 
 /// The size of the chunks for a member.
 pub(super) fn chunk_size(peer: &PublicKey, state: &ClusterState) -> usize {
-    let is_aboard = state.member_by_key(peer).is_some_and(|member| member.is_aboard());
-    if is_aboard && state.has_feature(V0_1_3) { SHIP_RESPONSE } else { CHUNK }
+    let is_aboard = state
+        .member_by_key(peer)
+        .is_some_and(|member| member.is_aboard());
+    if is_aboard && state.has_feature(V0_1_3) {
+        SHIP_RESPONSE
+    } else {
+        CHUNK
+    }
 }
 
 /// Sends snapshots to other nodes.
@@ -65,16 +71,29 @@ impl SnapshotSender {
         ctx: &mut Context<'_>,
     ) {
         // The requests that a peer has repeated during a slow handshake arrive together.
-        if self.sent_at.get(&peer).is_some_and(|sent_at| ctx.timers.links.of_key(&peer).may_carry(*sent_at, ctx.now.time)) {
+        if self.sent_at.get(&peer).is_some_and(|sent_at| {
+            ctx.timers
+                .links
+                .of_key(&peer)
+                .may_carry(*sent_at, ctx.now.time)
+        }) {
             return;
         }
         self.sent_at.insert(peer, ctx.now.time);
         let state = &snapshot.cluster_state;
         let size = chunk_size(&peer, state);
         // The position does not identify a slice, because each neighborhood has its own.
-        let max_members = if size < CHUNK && state.is_full() { MAX_MEMBERS_PER_SHIP_FRAME } else { MAX_MEMBERS_PER_FRAME };
+        let max_members = if size < CHUNK && state.is_full() {
+            MAX_MEMBERS_PER_SHIP_FRAME
+        } else {
+            MAX_MEMBERS_PER_FRAME
+        };
         let is_small = state.members().len() <= max_members;
-        let message = if is_small { message(Box::new(snapshot)) } else { self.first_chunk(&snapshot, size) };
+        let message = if is_small {
+            message(Box::new(snapshot))
+        } else {
+            self.first_chunk(&snapshot, size)
+        };
         ctx.transmit_to(Recipient::Key(peer), channel, message);
     }
 
@@ -83,7 +102,8 @@ impl SnapshotSender {
         let position = snapshot.cluster_state.position();
         self.chunk(position, 0, size).unwrap_or_else(|| {
             self.add(position, codec::encode(snapshot).into());
-            self.chunk(position, 0, size).expect("a snapshot is not empty")
+            self.chunk(position, 0, size)
+                .expect("a snapshot is not empty")
         })
     }
 
@@ -95,14 +115,27 @@ impl SnapshotSender {
     }
 
     /// The chunk of a snapshot at `offset`. `None` if this node does not have it.
-    pub(super) fn chunk(&mut self, position: Position, offset: usize, size: usize) -> Option<NodeMessage> {
-        let place = self.encoded.iter().position(|(known, _)| *known == position)?;
+    pub(super) fn chunk(
+        &mut self,
+        position: Position,
+        offset: usize,
+        size: usize,
+    ) -> Option<NodeMessage> {
+        let place = self
+            .encoded
+            .iter()
+            .position(|(known, _)| *known == position)?;
         // A snapshot that is still in use is dropped last.
         let (_, bytes) = self.encoded.remove(place)?;
         self.add(position, bytes.clone());
         let end = offset.saturating_add(size).min(bytes.len());
         let chunk = (offset < end).then(|| bytes.slice(offset..end))?;
-        let chunk = AdmissionMessage::SnapshotChunk { position, total: bytes.len() as u32, offset: offset as u32, bytes: chunk };
+        let chunk = AdmissionMessage::SnapshotChunk {
+            position,
+            total: bytes.len() as u32,
+            offset: offset as u32,
+            bytes: chunk,
+        };
         Some(NodeMessage::Admission(chunk))
     }
 }
@@ -157,14 +190,25 @@ impl SnapshotReceiver {
     /// The node does not wait for a snapshot any more. A ship may only have lost its link.
     pub(super) fn end_request(&mut self) {
         self.interrupt();
-        *self = SnapshotReceiver { interrupted: self.interrupted.take(), ..SnapshotReceiver::default() };
+        *self = SnapshotReceiver {
+            interrupted: self.interrupted.take(),
+            ..SnapshotReceiver::default()
+        };
     }
 
     fn interrupt(&mut self) {
-        let Some(incoming) = self.incoming.take() else { return };
+        let Some(incoming) = self.incoming.take() else {
+            return;
+        };
         // Each further chance costs the sender a chunk, so it cannot keep other senders out for ever.
-        let deserves_chance = incoming.chunk < CHUNK && incoming.bytes.len() > incoming.starts as usize * incoming.chunk;
-        if deserves_chance && self.interrupted.as_ref().is_none_or(|former| former.bytes.len() < incoming.bytes.len()) {
+        let deserves_chance = incoming.chunk < CHUNK
+            && incoming.bytes.len() > incoming.starts as usize * incoming.chunk;
+        if deserves_chance
+            && self
+                .interrupted
+                .as_ref()
+                .is_none_or(|former| former.bytes.len() < incoming.bytes.len())
+        {
             self.interrupted = Some(incoming);
         }
     }
@@ -174,8 +218,16 @@ impl SnapshotReceiver {
         if ctx.now.time.since(self.requested_at) >= PATIENCE {
             self.interrupt();
         }
-        let arrived = self.incoming.as_ref().map_or(0, |incoming| incoming.bytes.len());
-        let Some(mut former) = self.interrupted.take_if(|former| former.from == peer && former.bytes.len() > arrived) else { return false };
+        let arrived = self
+            .incoming
+            .as_ref()
+            .map_or(0, |incoming| incoming.bytes.len());
+        let Some(mut former) = self
+            .interrupted
+            .take_if(|former| former.from == peer && former.bytes.len() > arrived)
+        else {
+            return false;
+        };
         former.starts += 1;
         self.incoming = Some(former);
         self.chunk_received = true;
@@ -199,12 +251,17 @@ impl SnapshotReceiver {
         if total > MAX_SNAPSHOT {
             return Err(DropReason::Invalid("a snapshot above the size limit"));
         }
-        let is_aboard = ctx.settings.location().is_some_and(|location| location.is_behind_nat);
+        let is_aboard = ctx
+            .settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat);
         let begins_small = is_aboard && offset == 0 && bytes.len() == SHIP_RESPONSE;
         if begins_small && self.continue_with(peer, ctx) {
             return Ok(None);
         }
-        let Some(incoming) = self.incoming_from(peer, position, total, offset == 0) else { return Ok(None) };
+        let Some(incoming) = self.incoming_from(peer, position, total, offset == 0) else {
+            return Ok(None);
+        };
         if begins_small {
             incoming.chunk = SHIP_RESPONSE;
         }
@@ -217,30 +274,56 @@ impl SnapshotReceiver {
             return Ok(None);
         }
         self.interrupted = None;
-        codec::decode::<ClusterSnapshot, MAX_SNAPSHOT>(&self.take_incoming()).map(Some).map_err(DropReason::Wire)
+        codec::decode::<ClusterSnapshot, MAX_SNAPSHOT>(&self.take_incoming())
+            .map(Some)
+            .map_err(DropReason::Wire)
     }
 
     /// Requests the next chunk of the incoming snapshot. Returns false if no transfer is in progress.
     fn request_next_chunk(&mut self, ctx: &mut Context<'_>) -> bool {
-        let Some(incoming) = &self.incoming else { return false };
+        let Some(incoming) = &self.incoming else {
+            return false;
+        };
         let (position, offset) = (incoming.position, incoming.bytes.len() as u32);
-        let request = NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
+        let request =
+            NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
         ctx.transmit_to(Recipient::Key(incoming.from), Channel::Ordered, request);
         self.requested_at = ctx.now.time;
         true
     }
 
     /// The incoming snapshot to which a chunk of `from` belongs. `None` if the chunk must be ignored.
-    fn incoming_from(&mut self, from: PublicKey, position: Position, total: usize, is_first: bool) -> Option<&mut IncomingSnapshot> {
+    fn incoming_from(
+        &mut self,
+        from: PublicKey,
+        position: Position,
+        total: usize,
+        is_first: bool,
+    ) -> Option<&mut IncomingSnapshot> {
         let is_skipped = [self.rejected_sender, self.skipped_sender].contains(&Some(from));
-        if is_first && !is_skipped && self.incoming.as_ref().is_none_or(|incoming| incoming.from == from) {
+        if is_first
+            && !is_skipped
+            && self
+                .incoming
+                .as_ref()
+                .is_none_or(|incoming| incoming.from == from)
+        {
             let starts = self.incoming.as_ref().map_or(0, |incoming| incoming.starts) + 1;
-            self.incoming = Some(IncomingSnapshot { from, position, total, chunk: CHUNK, bytes: Vec::new(), starts });
+            self.incoming = Some(IncomingSnapshot {
+                from,
+                position,
+                total,
+                chunk: CHUNK,
+                bytes: Vec::new(),
+                starts,
+            });
             if starts > MAX_RESTARTS {
                 self.take_incoming();
             }
         }
-        self.incoming.as_mut().filter(|incoming| incoming.from == from)
+        self.incoming
+            .as_mut()
+            .filter(|incoming| incoming.from == from)
     }
 
     /// Ends the incoming transfer and returns its bytes. Nothing more is accepted from its sender in this attempt.
@@ -255,8 +338,11 @@ impl IncomingSnapshot {
     /// Appends a chunk if it is the next one. Requires chunks of full size, so that a malicious sender cannot
     /// prolong the transfer.
     fn append(&mut self, position: Position, total: usize, offset: usize, bytes: &[u8]) -> bool {
-        let is_next = self.position == position && self.total == total && self.bytes.len() == offset;
-        let is_valid = is_next && !bytes.is_empty() && bytes.len() == self.chunk.min(total.saturating_sub(offset));
+        let is_next =
+            self.position == position && self.total == total && self.bytes.len() == offset;
+        let is_valid = is_next
+            && !bytes.is_empty()
+            && bytes.len() == self.chunk.min(total.saturating_sub(offset));
         if is_valid {
             self.bytes.extend_from_slice(bytes);
         }
@@ -279,15 +365,38 @@ mod tests {
         let snapshot: Vec<u8> = (0..3 * CHUNK + 5).map(|at| at as u8).collect();
         let mut sender = SnapshotSender::default();
         sender.add(position, snapshot.clone().into());
-        let mut incoming = IncomingSnapshot { from: FIRST, position, total: snapshot.len(), chunk: CHUNK, bytes: Vec::new(), starts: 1 };
-        assert!(!incoming.append(position, snapshot.len(), 7, &[1]), "not the first chunk");
-        while let Some(NodeMessage::Admission(AdmissionMessage::SnapshotChunk { position, total, offset, bytes })) =
-            sender.chunk(position, incoming.bytes.len(), CHUNK)
+        let mut incoming = IncomingSnapshot {
+            from: FIRST,
+            position,
+            total: snapshot.len(),
+            chunk: CHUNK,
+            bytes: Vec::new(),
+            starts: 1,
+        };
+        assert!(
+            !incoming.append(position, snapshot.len(), 7, &[1]),
+            "not the first chunk"
+        );
+        while let Some(NodeMessage::Admission(AdmissionMessage::SnapshotChunk {
+            position,
+            total,
+            offset,
+            bytes,
+        })) = sender.chunk(position, incoming.bytes.len(), CHUNK)
         {
-            assert!(!incoming.append(position, total as usize + 1, offset as usize, &bytes), "another snapshot");
-            assert!(!incoming.append(position, total as usize, offset as usize, &bytes[..1]), "a chunk that is too small");
+            assert!(
+                !incoming.append(position, total as usize + 1, offset as usize, &bytes),
+                "another snapshot"
+            );
+            assert!(
+                !incoming.append(position, total as usize, offset as usize, &bytes[..1]),
+                "a chunk that is too small"
+            );
             assert!(incoming.append(position, total as usize, offset as usize, &bytes));
-            assert!(!incoming.append(position, total as usize, offset as usize, &bytes), "a repeated chunk");
+            assert!(
+                !incoming.append(position, total as usize, offset as usize, &bytes),
+                "a repeated chunk"
+            );
         }
         assert_eq!(incoming.bytes, snapshot);
     }
@@ -297,22 +406,37 @@ mod tests {
         let mut context = TestContext::new(3);
         let position = bootstrap().position();
         let mut receiver = SnapshotReceiver::default();
-        assert!(receiver.incoming_from(FIRST, position, 1, true).expect("it is the first sender").append(position, 1, 0, &[7]));
-        assert!(receiver.incoming_from(SECOND, position, 1, true).is_none(), "only one transfer at a time");
+        assert!(
+            receiver
+                .incoming_from(FIRST, position, 1, true)
+                .expect("it is the first sender")
+                .append(position, 1, 0, &[7])
+        );
+        assert!(
+            receiver.incoming_from(SECOND, position, 1, true).is_none(),
+            "only one transfer at a time"
+        );
         assert_eq!(receiver.take_incoming(), [7]);
         assert!(receiver.incoming_from(FIRST, position, 1, true).is_none());
         assert!(!receiver.resume(&mut context.ctx()), "no chunk has arrived");
-        assert!(receiver.incoming_from(FIRST, position, 1, true).is_none(), "it is skipped in the next attempt");
+        assert!(
+            receiver.incoming_from(FIRST, position, 1, true).is_none(),
+            "it is skipped in the next attempt"
+        );
         assert!(receiver.incoming_from(SECOND, position, 1, true).is_some());
         assert!(!receiver.resume(&mut context.ctx()), "no chunk has arrived");
-        assert!(receiver.incoming_from(FIRST, position, 1, true).is_some(), "it may be the only sender");
+        assert!(
+            receiver.incoming_from(FIRST, position, 1, true).is_some(),
+            "it may be the only sender"
+        );
     }
 
     #[test]
     fn a_sender_that_restarts_the_transfer_too_often_is_given_up() {
         let position = bootstrap().position();
         let mut receiver = SnapshotReceiver::default();
-        let starts = (0..100).take_while(|_| receiver.incoming_from(FIRST, position, 1, true).is_some());
+        let starts =
+            (0..100).take_while(|_| receiver.incoming_from(FIRST, position, 1, true).is_some());
         assert_eq!(starts.count() as u32, MAX_RESTARTS);
         assert!(receiver.incoming_from(SECOND, position, 1, true).is_some());
     }
@@ -322,23 +446,47 @@ mod tests {
         let mut context = TestContext::new(3);
         let position = bootstrap().position();
         let bytes = vec![7; 2 * SHIP_RESPONSE];
-        let incoming = IncomingSnapshot { from: FIRST, position, total: CHUNK, chunk: SHIP_RESPONSE, bytes, starts: 1 };
-        let mut receiver = SnapshotReceiver { incoming: Some(incoming), ..SnapshotReceiver::default() };
+        let incoming = IncomingSnapshot {
+            from: FIRST,
+            position,
+            total: CHUNK,
+            chunk: SHIP_RESPONSE,
+            bytes,
+            starts: 1,
+        };
+        let mut receiver = SnapshotReceiver {
+            incoming: Some(incoming),
+            ..SnapshotReceiver::default()
+        };
         receiver.end_request();
         assert!(!receiver.continue_with(SECOND, &mut context.ctx()));
         assert!(receiver.continue_with(FIRST, &mut context.ctx()));
-        assert!(receiver.incoming.as_mut().unwrap().append(position, CHUNK, 2 * SHIP_RESPONSE, &[7; SHIP_RESPONSE]));
+        assert!(receiver.incoming.as_mut().unwrap().append(
+            position,
+            CHUNK,
+            2 * SHIP_RESPONSE,
+            &[7; SHIP_RESPONSE]
+        ));
         receiver.end_request();
         assert!(receiver.continue_with(FIRST, &mut context.ctx()));
         receiver.end_request();
-        assert!(!receiver.continue_with(FIRST, &mut context.ctx()), "its last chance has brought nothing");
+        assert!(
+            !receiver.continue_with(FIRST, &mut context.ctx()),
+            "its last chance has brought nothing"
+        );
     }
 
     #[test]
     fn only_the_latest_outgoing_snapshots_are_kept() {
         let mut sender = SnapshotSender::default();
         for index in 0..6 {
-            sender.add(Position { index: Index(index), ..bootstrap().position() }, vec![1].into());
+            sender.add(
+                Position {
+                    index: Index(index),
+                    ..bootstrap().position()
+                },
+                vec![1].into(),
+            );
         }
         assert_eq!(sender.encoded.len(), MAX_OUTGOING);
     }

@@ -35,7 +35,10 @@ pub(super) struct BroadcastTrees {
 impl BroadcastTrees {
     /// Marks `version` as forwarded in the tree of `root`. Returns false if it was already, or in too many trees.
     fn mark_forwarded(&mut self, member: NodeId, version: ConfigVersion, root: NodeId) -> bool {
-        let forwarded = self.forwarded.entry(member).or_insert((version, Vec::new()));
+        let forwarded = self
+            .forwarded
+            .entry(member)
+            .or_insert((version, Vec::new()));
         if forwarded.0 != version {
             *forwarded = (version, Vec::new());
         }
@@ -49,7 +52,8 @@ impl BroadcastTrees {
     pub(super) fn forget(&mut self, node: NodeId) {
         self.forwarded.remove(&node);
         self.announced.remove(&node);
-        self.unacknowledged.retain(|(child, member), _| *child != node && *member != node);
+        self.unacknowledged
+            .retain(|(child, member), _| *child != node && *member != node);
     }
 
     /// `child` reported its version of the config of `member`.
@@ -60,8 +64,13 @@ impl BroadcastTrees {
     /// Removes and returns the offers that `child` has not acknowledged, as pairs of host and root.
     fn take_unacknowledged(&mut self, child: NodeId) -> Vec<(NodeId, NodeId)> {
         let first = NodeId::NONE;
-        let of_child = self.unacknowledged.range((child, first)..).take_while(|((recipient, _), _)| *recipient == child);
-        let offers: Vec<(NodeId, NodeId)> = of_child.map(|((_, member), root)| (*member, *root)).collect();
+        let of_child = self
+            .unacknowledged
+            .range((child, first)..)
+            .take_while(|((recipient, _), _)| *recipient == child);
+        let offers: Vec<(NodeId, NodeId)> = of_child
+            .map(|((_, member), root)| (*member, *root))
+            .collect();
         for (member, _) in &offers {
             self.unacknowledged.remove(&(child, *member));
         }
@@ -72,11 +81,19 @@ impl BroadcastTrees {
 /// The children of `parent` in the tree of `root`. The tree numbers the ring breadth first, starting at the root.
 fn children(ring: &[NodeId], root: NodeId, parent: NodeId, fanout: usize) -> Vec<NodeId> {
     // A node that is not in the ring, because it joined or left just now, counts as the next one.
-    let position = |node: NodeId| ring.binary_search(&node).unwrap_or_else(|position| position);
+    let position = |node: NodeId| {
+        ring.binary_search(&node)
+            .unwrap_or_else(|position| position)
+    };
     let length = ring.len();
-    let (start, own) = (position(root), (position(parent) + length - position(root)) % length.max(1));
+    let (start, own) = (
+        position(root),
+        (position(parent) + length - position(root)) % length.max(1),
+    );
     let first = own.saturating_mul(fanout).saturating_add(1);
-    (first..first.saturating_add(fanout).min(length)).map(|step| ring[(start + step) % length]).collect()
+    (first..first.saturating_add(fanout).min(length))
+        .map(|step| ring[(start + step) % length])
+        .collect()
 }
 
 impl Configs {
@@ -92,7 +109,11 @@ impl Configs {
         let (member, offered) = (entry.member, entry.config.config.version());
         let is_news = self.insert(entry, Some(sender), cluster, ctx) == Ok(true);
         let version = self.store.version(member).copied();
-        ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Stored { member, version }));
+        ctx.transmit(
+            sender,
+            Channel::Ordered,
+            NodeMessage::Configs(ConfigsMessage::Stored { member, version }),
+        );
         if version == Some(offered) {
             let root = if root.is_none() { ctx.node } else { root };
             self.forward(member, root, is_news, cluster, ctx);
@@ -109,8 +130,14 @@ impl Configs {
         ctx: &mut Context<'_>,
     ) {
         let version = self.store.version(member).copied();
-        if version.is_some_and(|version| version >= advertised) || !self.store.hash_tree().includes(member) {
-            ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Stored { member, version }));
+        if version.is_some_and(|version| version >= advertised)
+            || !self.store.hash_tree().includes(member)
+        {
+            ctx.transmit(
+                sender,
+                Channel::Ordered,
+                NodeMessage::Configs(ConfigsMessage::Stored { member, version }),
+            );
             if version == Some(advertised) {
                 self.forward(member, root, false, cluster, ctx);
             }
@@ -125,18 +152,45 @@ impl Configs {
 
     /// A config arrived. Forwards it in the trees whose adverts came before it: the config in the first one if it
     /// `is_news`, and an advert in the others.
-    pub(super) fn forward_announced(&mut self, member: NodeId, is_news: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn forward_announced(
+        &mut self,
+        member: NodeId,
+        is_news: bool,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let mut is_full = is_news;
-        for root in self.broadcasts.announced.remove(&member).unwrap_or_default() {
+        for root in self
+            .broadcasts
+            .announced
+            .remove(&member)
+            .unwrap_or_default()
+        {
             self.forward(member, root, is_full, cluster, ctx);
             is_full = false;
         }
     }
 
     /// Forwards the config of `member` in the tree of `root`, once. If not `is_full`, it only sends an advert.
-    pub(super) fn forward(&mut self, member: NodeId, root: NodeId, is_full: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        let Some(version) = self.store.version(member).copied().filter(|_| self.store.hash_tree().includes(member)) else { return };
-        if self.subscribers.is_on_this_side(ctx.node) && self.broadcasts.mark_forwarded(member, version, root) {
+    pub(super) fn forward(
+        &mut self,
+        member: NodeId,
+        root: NodeId,
+        is_full: bool,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(version) = self
+            .store
+            .version(member)
+            .copied()
+            .filter(|_| self.store.hash_tree().includes(member))
+        else {
+            return;
+        };
+        if self.subscribers.is_on_this_side(ctx.node)
+            && self.broadcasts.mark_forwarded(member, version, root)
+        {
             self.forward_below(ctx.node, member, root, is_full, cluster, ctx);
         }
     }
@@ -151,10 +205,21 @@ impl Configs {
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
     ) {
-        let Some(publisher) = cluster.state.member(member) else { return };
-        let (Some(entry), Some(version)) = (self.store.entry(member), self.store.version(member).copied()) else { return };
+        let Some(publisher) = cluster.state.member(member) else {
+            return;
+        };
+        let (Some(entry), Some(version)) = (
+            self.store.entry(member),
+            self.store.version(member).copied(),
+        ) else {
+            return;
+        };
         let ring = self.subscribers.subscribers_of(publisher).into_owned();
-        let advert = NodeMessage::Configs(ConfigsMessage::Advertise { member, version, root });
+        let advert = NodeMessage::Configs(ConfigsMessage::Advertise {
+            member,
+            version,
+            root,
+        });
         let offer = NodeMessage::Configs(ConfigsMessage::Offer { entry, root });
         let mut parents = vec![top];
         while let Some(parent) = parents.pop() {
@@ -175,7 +240,13 @@ impl Configs {
         }
     }
 
-    fn expect_acknowledgement(&mut self, child: NodeId, member: NodeId, root: NodeId, ctx: &mut Context<'_>) {
+    fn expect_acknowledgement(
+        &mut self,
+        child: NodeId,
+        member: NodeId,
+        root: NodeId,
+        ctx: &mut Context<'_>,
+    ) {
         self.responses.expect_response(child, ctx.now.time);
         if self.broadcasts.unacknowledged.len() < MAX_UNACKNOWLEDGED {
             self.broadcasts.unacknowledged.insert((child, member), root);
@@ -185,7 +256,12 @@ impl Configs {
     }
 
     /// A child became unresponsive. Forwards what it did not acknowledge to the nodes below it.
-    pub(super) fn forward_in_place_of(&mut self, child: NodeId, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn forward_in_place_of(
+        &mut self,
+        child: NodeId,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         for (member, root) in self.broadcasts.take_unacknowledged(child) {
             self.forward_below(child, member, root, true, cluster, ctx);
         }
@@ -217,7 +293,10 @@ mod tests {
                     ends.extend(below);
                 }
                 assert_eq!(reached.len(), ring.len());
-                assert_eq!(reached.into_iter().collect::<BTreeSet<_>>().len(), ring.len());
+                assert_eq!(
+                    reached.into_iter().collect::<BTreeSet<_>>().len(),
+                    ring.len()
+                );
             }
         }
     }

@@ -30,10 +30,19 @@ pub(super) struct FetchQueue {
 
 impl FetchQueue {
     /// Queues configs to fetch from `source`, unless they are already queued for another reliable source.
-    pub(super) fn enqueue(&mut self, source: NodeId, members: impl IntoIterator<Item = NodeId>, now: Time) {
+    pub(super) fn enqueue(
+        &mut self,
+        source: NodeId,
+        members: impl IntoIterator<Item = NodeId>,
+        now: Time,
+    ) {
         let is_free = |member: &NodeId| {
             let other = self.source_of.get(member);
-            other.is_none_or(|other| *other != source && self.unreliable.contains(other) && !self.unreliable.contains(&source))
+            other.is_none_or(|other| {
+                *other != source
+                    && self.unreliable.contains(other)
+                    && !self.unreliable.contains(&source)
+            })
         };
         let free: Vec<NodeId> = members.into_iter().filter(is_free).collect();
         if free.is_empty() {
@@ -45,8 +54,16 @@ impl FetchQueue {
                 queue.waiting.remove(member);
             }
         }
-        let new = || SourceQueue { waiting: BTreeSet::new(), in_flight: BTreeSet::new(), sent_at: now };
-        self.by_source.entry(source).or_insert_with(new).waiting.extend(free);
+        let new = || SourceQueue {
+            waiting: BTreeSet::new(),
+            in_flight: BTreeSet::new(),
+            sent_at: now,
+        };
+        self.by_source
+            .entry(source)
+            .or_insert_with(new)
+            .waiting
+            .extend(free);
     }
 
     fn release(&mut self, source: NodeId, member: NodeId) {
@@ -57,12 +74,20 @@ impl FetchQueue {
 
     /// The next request for `source`. `None` if a request is in flight, or nothing is queued.
     pub(super) fn next_request(&mut self, source: NodeId, now: Time) -> Option<Vec<NodeId>> {
-        let queue = self.by_source.get_mut(&source).filter(|queue| queue.in_flight.is_empty())?;
+        let queue = self
+            .by_source
+            .get_mut(&source)
+            .filter(|queue| queue.in_flight.is_empty())?;
         if queue.waiting.is_empty() {
             self.by_source.remove(&source);
             return None;
         }
-        let requested: Vec<NodeId> = queue.waiting.iter().copied().take(MAX_PER_REQUEST).collect();
+        let requested: Vec<NodeId> = queue
+            .waiting
+            .iter()
+            .copied()
+            .take(MAX_PER_REQUEST)
+            .collect();
         for member in &requested {
             queue.waiting.remove(member);
             queue.in_flight.insert(*member);
@@ -73,18 +98,37 @@ impl FetchQueue {
 
     /// Handles a response: the configs of `received` came, and `source` does not have those of `missing`. Configs in
     /// neither list did not fit, and are requested again. `any_news`: whether any config was newer than the one here.
-    pub(super) fn handle_response(&mut self, source: NodeId, received: &BTreeSet<NodeId>, any_news: bool, missing: &[NodeId]) {
-        let Some(queue) = self.by_source.get_mut(&source) else { return };
+    pub(super) fn handle_response(
+        &mut self,
+        source: NodeId,
+        received: &BTreeSet<NodeId>,
+        any_news: bool,
+        missing: &[NodeId],
+    ) {
+        let Some(queue) = self.by_source.get_mut(&source) else {
+            return;
+        };
         let mut rest = std::mem::take(&mut queue.in_flight);
-        let answered: Vec<NodeId> = received.iter().chain(missing).copied().filter(|member| rest.remove(member)).collect();
+        let answered: Vec<NodeId> = received
+            .iter()
+            .chain(missing)
+            .copied()
+            .filter(|member| rest.remove(member))
+            .collect();
         // A source that sent none of the requested configs will not send the rest either.
         if answered.iter().any(|member| received.contains(member)) {
             // Some may be queued for another source by now.
-            queue.waiting.extend(rest.into_iter().filter(|member| self.source_of.get(member) == Some(&source)));
+            queue.waiting.extend(
+                rest.into_iter()
+                    .filter(|member| self.source_of.get(member) == Some(&source)),
+            );
         } else {
-            rest.into_iter().for_each(|member| self.release(source, member));
+            rest.into_iter()
+                .for_each(|member| self.release(source, member));
         }
-        answered.into_iter().for_each(|member| self.release(source, member));
+        answered
+            .into_iter()
+            .for_each(|member| self.release(source, member));
         if any_news {
             self.unreliable.remove(&source);
         } else {
@@ -99,7 +143,9 @@ impl FetchQueue {
 
     /// Whether configs are queued for a reliable source other than `source`.
     pub(super) fn is_fetching_elsewhere(&self, source: NodeId) -> bool {
-        self.by_source.keys().any(|other| *other != source && !self.unreliable.contains(other))
+        self.by_source
+            .keys()
+            .any(|other| *other != source && !self.unreliable.contains(other))
     }
 
     pub(super) fn forget(&mut self, source: NodeId) {
@@ -109,7 +155,11 @@ impl FetchQueue {
 
     fn cancel(&mut self, source: NodeId) {
         if let Some(queue) = self.by_source.remove(&source) {
-            queue.waiting.into_iter().chain(queue.in_flight).for_each(|member| self.release(source, member));
+            queue
+                .waiting
+                .into_iter()
+                .chain(queue.in_flight)
+                .for_each(|member| self.release(source, member));
         }
     }
 
@@ -148,7 +198,11 @@ mod tests {
         assert_eq!(queue.next_request(id(5), at(10)), Some(vec![id(1), id(2)]));
         queue.enqueue(id(9), [id(1), id(2)], at(10));
         queue.handle_response(id(9), &BTreeSet::new(), false, &[]);
-        assert_eq!(queue.next_request(id(9), at(10)), None, "node 5 is reliable");
+        assert_eq!(
+            queue.next_request(id(9), at(10)),
+            None,
+            "node 5 is reliable"
+        );
         queue.handle_response(id(5), &BTreeSet::from([id(1)]), true, &[]);
         assert_eq!(queue.next_request(id(5), at(10)), Some(vec![id(2)]));
     }

@@ -21,14 +21,19 @@ const VERSIONS_PER_LEAF: usize = 2;
 fn position_of(member: NodeId) -> (usize, u64) {
     let mut mixed = member.as_u64();
     let mixed = split_mix(&mut mixed);
-    ((mixed % HASH_TREE_BUCKETS as u64) as usize, mixed / HASH_TREE_BUCKETS as u64)
+    (
+        (mixed % HASH_TREE_BUCKETS as u64) as usize,
+        mixed / HASH_TREE_BUCKETS as u64,
+    )
 }
 
 /// The hash of a version. A bucket's hash is the sum of these, so their order does not matter.
 fn entry_hash(held: &CompactConfigVersion) -> u64 {
     let (node, seq, hash) = held.order();
     let parts = [held.member.as_u64(), node.as_u64(), seq.0, hash];
-    let mut mixed = parts.iter().fold(0, |mut mixed, part| split_mix(&mut mixed) ^ part);
+    let mut mixed = parts
+        .iter()
+        .fold(0, |mut mixed, part| split_mix(&mut mixed) ^ part);
     split_mix(&mut mixed)
 }
 
@@ -48,7 +53,11 @@ pub(super) struct HashTree {
 
 impl Default for HashTree {
     fn default() -> Self {
-        HashTree { buckets: vec![Bucket::default(); HASH_TREE_BUCKETS], missing_hosts: BTreeSet::new(), held: 0 }
+        HashTree {
+            buckets: vec![Bucket::default(); HASH_TREE_BUCKETS],
+            missing_hosts: BTreeSet::new(),
+            held: 0,
+        }
     }
 }
 
@@ -81,7 +90,9 @@ impl HashTree {
 
     fn remove_version(&mut self, member: NodeId) -> bool {
         let bucket = &mut self.buckets[position_of(member).0];
-        let Some(held) = bucket.held.remove(&member) else { return false };
+        let Some(held) = bucket.held.remove(&member) else {
+            return false;
+        };
         bucket.sum = bucket.sum.wrapping_sub(entry_hash(&held));
         self.held -= 1;
         true
@@ -89,7 +100,10 @@ impl HashTree {
 
     /// Whether this node subscribes to the host `member`.
     pub(super) fn includes(&self, member: NodeId) -> bool {
-        self.missing_hosts.contains(&member) || self.buckets[position_of(member).0].held.contains_key(&member)
+        self.missing_hosts.contains(&member)
+            || self.buckets[position_of(member).0]
+                .held
+                .contains_key(&member)
     }
 
     pub(super) fn missing_hosts(&self) -> &BTreeSet<NodeId> {
@@ -98,7 +112,11 @@ impl HashTree {
 
     /// All hosts that this node subscribes to, in no particular order.
     pub(super) fn hosts(&self) -> impl Iterator<Item = NodeId> {
-        self.missing_hosts.iter().copied().chain(self.buckets.iter().flat_map(|bucket| bucket.held.keys().copied()))
+        self.missing_hosts.iter().copied().chain(
+            self.buckets
+                .iter()
+                .flat_map(|bucket| bucket.held.keys().copied()),
+        )
     }
 
     /// The version that this node holds of the host `member`.
@@ -116,7 +134,8 @@ pub(super) struct HashTreeView<'a> {
 
 impl HashTreeView<'_> {
     fn versions_in(&self, bucket: usize) -> impl Iterator<Item = &CompactConfigVersion> {
-        let selected = |held: &&CompactConfigVersion| self.filter.is_none_or(|filter| filter(held.member));
+        let selected =
+            |held: &&CompactConfigVersion| self.filter.is_none_or(|filter| filter(held.member));
         self.tree.buckets[bucket].held.values().filter(selected)
     }
 
@@ -125,13 +144,17 @@ impl HashTreeView<'_> {
         if self.tree.held == 0 {
             return Vec::new();
         }
-        (0..HASH_TREE_BUCKETS).map(|bucket| self.bucket_hash(bucket)).collect()
+        (0..HASH_TREE_BUCKETS)
+            .map(|bucket| self.bucket_hash(bucket))
+            .collect()
     }
 
     fn bucket_hash(&self, bucket: usize) -> u64 {
         match self.filter {
             None => self.tree.buckets[bucket].sum,
-            Some(_) => self.versions_in(bucket).fold(0, |sum, held| sum.wrapping_add(entry_hash(held))),
+            Some(_) => self
+                .versions_in(bucket)
+                .fold(0, |sum, held| sum.wrapping_add(entry_hash(held))),
         }
     }
 
@@ -147,7 +170,11 @@ impl HashTreeView<'_> {
 
     /// The buckets whose hashes differ from `theirs`, each with the hashes of its leaves, up to about `limit` versions; and
     /// whether more buckets differ. A bucket with only one leaf hash must be listed as a whole.
-    pub(super) fn differing_buckets(&self, theirs: &[u64], limit: usize) -> (Vec<LeafHashes>, bool) {
+    pub(super) fn differing_buckets(
+        &self,
+        theirs: &[u64],
+        limit: usize,
+    ) -> (Vec<LeafHashes>, bool) {
         let (mut differing, mut cost) = (Vec::new(), 0);
         for bucket in 0..HASH_TREE_BUCKETS {
             let their = theirs.get(bucket).copied().unwrap_or(0);
@@ -180,14 +207,32 @@ impl HashTreeView<'_> {
     pub(super) fn differing_leaves(&self, theirs: &[LeafHashes]) -> Option<Vec<LeafSelection>> {
         let one = |theirs: &LeafHashes| {
             let width = theirs.hashes.len();
-            if usize::from(theirs.bucket) >= HASH_TREE_BUCKETS || !width.is_power_of_two() || width > 1 << MAX_LEAVES_LOG2 {
+            if usize::from(theirs.bucket) >= HASH_TREE_BUCKETS
+                || !width.is_power_of_two()
+                || width > 1 << MAX_LEAVES_LOG2
+            {
                 return None;
             }
             let width_log2 = width.ilog2() as u8;
             let mine = self.leaf_hashes(theirs.bucket, width_log2);
-            let at: Vec<u8> = (0..width).filter(|&leaf| mine[leaf] != theirs.hashes[leaf]).map(|leaf| leaf as u8).collect();
-            let whole = LeafSelection { bucket: theirs.bucket, width_log2: 0, at: vec![0] };
-            Some(if at.is_empty() { whole } else { LeafSelection { bucket: theirs.bucket, width_log2, at } })
+            let at: Vec<u8> = (0..width)
+                .filter(|&leaf| mine[leaf] != theirs.hashes[leaf])
+                .map(|leaf| leaf as u8)
+                .collect();
+            let whole = LeafSelection {
+                bucket: theirs.bucket,
+                width_log2: 0,
+                at: vec![0],
+            };
+            Some(if at.is_empty() {
+                whole
+            } else {
+                LeafSelection {
+                    bucket: theirs.bucket,
+                    width_log2,
+                    at,
+                }
+            })
         };
         theirs.iter().map(one).collect()
     }
@@ -197,7 +242,9 @@ impl HashTreeView<'_> {
         let of = |leaves: &LeafSelection| {
             let wanted: BTreeSet<u8> = leaves.at.iter().copied().collect();
             let width = leaves.width_log2;
-            self.versions_in(usize::from(leaves.bucket)).filter(move |held| wanted.contains(&leaf_index(held.member, width))).copied()
+            self.versions_in(usize::from(leaves.bucket))
+                .filter(move |held| wanted.contains(&leaf_index(held.member, width)))
+                .copied()
         };
         let mut versions: Vec<CompactConfigVersion> = leaves.iter().flat_map(of).collect();
         versions.sort_unstable_by_key(|held| held.member);
@@ -213,8 +260,12 @@ fn leaf_index(member: NodeId, width_log2: u8) -> u8 {
 /// Whether the buckets are ascending and valid, and none has too many leaves.
 pub(super) fn are_valid_leaves(leaves: &[LeafSelection]) -> bool {
     leaves.len() <= HASH_TREE_BUCKETS
-        && leaves.windows(2).all(|pair| pair[0].bucket < pair[1].bucket)
+        && leaves
+            .windows(2)
+            .all(|pair| pair[0].bucket < pair[1].bucket)
         && leaves.iter().all(|one| {
-            usize::from(one.bucket) < HASH_TREE_BUCKETS && one.width_log2 <= MAX_LEAVES_LOG2 && one.at.len() <= 1 << one.width_log2
+            usize::from(one.bucket) < HASH_TREE_BUCKETS
+                && one.width_log2 <= MAX_LEAVES_LOG2
+                && one.at.len() <= 1 << one.width_log2
         })
 }

@@ -189,7 +189,11 @@ impl Configs {
     }
 
     /// The part of a config from another site that this node keeps up to date.
-    pub(crate) fn used_part(&self, host: &MemberInfo, signed: &SignedConfig) -> Option<Arc<SignedConfig>> {
+    pub(crate) fn used_part(
+        &self,
+        host: &MemberInfo,
+        signed: &SignedConfig,
+    ) -> Option<Arc<SignedConfig>> {
         self.used_parts.reduce(&self.ship_interest, host, signed)
     }
 
@@ -205,7 +209,10 @@ impl Configs {
 
     /// The seq of the last version of the node's own config. 0 if there is none.
     pub fn own_seq(&self) -> Seq {
-        self.own_config.signed.as_ref().map_or(Seq(0), |signed| signed.config.seq)
+        self.own_config
+            .signed
+            .as_ref()
+            .map_or(Seq(0), |signed| signed.config.seq)
     }
 
     /// The node's own config.
@@ -242,7 +249,9 @@ impl Configs {
         self.ship_sync = ShipSync::default();
         self.start_initial_sync(cluster, ctx);
         match &self.own_config.signed {
-            Some(signed) if signed.config.node == ctx.node && self.own_config.is_durable => self.activate_own_config(cluster, ctx),
+            Some(signed) if signed.config.node == ctx.node && self.own_config.is_durable => {
+                self.activate_own_config(cluster, ctx)
+            }
             // The machine calls `activate_own_config` when it is on disk.
             Some(signed) if signed.config.node == ctx.node => {}
             Some(_) => self.create_version(ctx),
@@ -254,7 +263,12 @@ impl Configs {
         }
         if self.subscribers.is_subscriber() {
             self.compare_round += 1;
-            ctx.set_timer(ctx.settings.configs.offer_retry, Timer::Compare { round: self.compare_round });
+            ctx.set_timer(
+                ctx.settings.configs.offer_retry,
+                Timer::Compare {
+                    round: self.compare_round,
+                },
+            );
         } else {
             self.restore_replicas(cluster, ctx);
         }
@@ -262,12 +276,21 @@ impl Configs {
 
     /// Call this before the cluster state `old` is replaced by `new` without the events between them. A host that
     /// joined again in the meantime keeps its config under its new id. Then call [`Configs::handle_new_cluster_state`].
-    pub fn keep_configs_of_rejoined(&mut self, old: &ClusterState, new: &ClusterState, ctx: &mut Context<'_>) {
+    pub fn keep_configs_of_rejoined(
+        &mut self,
+        old: &ClusterState,
+        new: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         let rejoined = |&former: &NodeId| {
             let host = new.member_by_key(&old.member(former)?.key)?;
             (host.node > former).then_some((former, host.node))
         };
-        let ended = self.store.configs().keys().filter(|member| new.member(**member).is_none());
+        let ended = self
+            .store
+            .configs()
+            .keys()
+            .filter(|member| new.member(**member).is_none());
         let moved: Vec<(NodeId, NodeId)> = ended.filter_map(rejoined).collect();
         for (former, present) in moved {
             self.remove_from_cache(former, ctx);
@@ -280,20 +303,33 @@ impl Configs {
     }
 
     /// The cluster state was replaced as a whole. Drops the configs of the hosts that are gone.
-    pub fn handle_new_cluster_state(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub fn handle_new_cluster_state(
+        &mut self,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         self.retain_members(|member| cluster.state.host(*member).is_some(), ctx);
-        for host in self.absent_hosts.keys().chain(cluster.state.absent_by_id().keys()) {
+        for host in self
+            .absent_hosts
+            .keys()
+            .chain(cluster.state.absent_by_id().keys())
+        {
             self.store.classify(*host, cluster.state);
         }
         self.absent_hosts = cluster.state.absent_by_id().clone();
         self.subscribers = Subscribers::new(cluster.state, ctx.node);
-        self.store.rebuild_hash_tree(&self.subscribers, cluster.state);
+        self.store
+            .rebuild_hash_tree(&self.subscribers, cluster.state);
         self.hosts_without_config.clear();
         self.update_neighborhood(cluster, ctx);
     }
 
     /// Like [`handle_new_cluster_state`](Self::handle_new_cluster_state), while the membership of this node goes on.
-    pub(crate) fn handle_skipped_events(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_skipped_events(
+        &mut self,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         self.handle_new_cluster_state(cluster, ctx);
         self.ship_sync.compare_soon();
         self.check_holders(cluster, ctx);
@@ -311,9 +347,16 @@ impl Configs {
     fn follow_absent_hosts(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
         for change in before.diff(state.absent_by_id()) {
-            let (DiffItem::Add(&member, _) | DiffItem::Update { new: (&member, _), .. } | DiffItem::Remove(&member, _)) = change;
+            let (DiffItem::Add(&member, _)
+            | DiffItem::Update {
+                new: (&member, _), ..
+            }
+            | DiffItem::Remove(&member, _)) = change;
             // The state may be ahead of the events. If the host was a voter, the event that ends its membership decides about its config.
-            if state.host(member).is_none() && !self.store.configs().contains_key(&member) && self.store.remove(member) {
+            if state.host(member).is_none()
+                && !self.store.configs().contains_key(&member)
+                && self.store.remove(member)
+            {
                 self.remove_from_cache(member, ctx);
             }
             self.outputs.push_back(Output::ConfigChanged { member });
@@ -321,12 +364,21 @@ impl Configs {
     }
 
     fn update_neighborhood(&mut self, cluster: &ClusterContext<'_>, ctx: &Context<'_>) {
-        self.neighborhood =
-            cluster.state.neighborhood_of(ctx.node).map(|(_, neighborhood)| neighborhood.members.clone()).unwrap_or_default();
+        self.neighborhood = cluster
+            .state
+            .neighborhood_of(ctx.node)
+            .map(|(_, neighborhood)| neighborhood.members.clone())
+            .unwrap_or_default();
     }
 
     /// A member became reachable or unreachable.
-    pub fn handle_reachability(&mut self, node: NodeId, reachable: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub fn handle_reachability(
+        &mut self,
+        node: NodeId,
+        reachable: bool,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if self.subscribers.is_peer(node) && self.subscribers.is_on_this_side(node) {
             if reachable && self.responses.mark_responsive(node) {
                 self.peer_returned(node, cluster, ctx);
@@ -343,16 +395,27 @@ impl Configs {
     }
 
     /// Handles an event that was applied to the cluster state.
-    pub fn handle_event(&mut self, event: &Event, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    pub fn handle_event(
+        &mut self,
+        event: &Event,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         self.follow_absent_hosts(cluster.state, ctx);
         match event {
-            Event::Joined { member, supersedes, .. } => {
+            Event::Joined {
+                member, supersedes, ..
+            } => {
                 if let Some(old) = supersedes {
                     self.remove_from_cache(*old, ctx);
                     self.forget_member(*old);
                 }
                 self.subscribers.add(member);
-                let waited = self.store.member_joined(member.node, *supersedes, self.subscribers.subscribes_to(member));
+                let waited = self.store.member_joined(
+                    member.node,
+                    *supersedes,
+                    self.subscribers.subscribes_to(member),
+                );
                 if supersedes.is_some()
                     && let Some(inherited) = self.store.entry(member.node)
                 {
@@ -369,7 +432,8 @@ impl Configs {
             Event::Left { node, .. } => {
                 let held = self.own_config.holders.contains(node);
                 if self.store.version(*node).is_some() {
-                    self.outputs.push_back(Output::ConfigChanged { member: *node });
+                    self.outputs
+                        .push_back(Output::ConfigChanged { member: *node });
                 }
                 if self.absent_hosts.contains_key(node) {
                     self.store.classify(*node, cluster.state);
@@ -387,12 +451,17 @@ impl Configs {
                 }
             }
             Event::Split { from, into, .. } | Event::Merged { from, into, .. } => {
-                let own = cluster.state.neighborhood_of(ctx.node).map(|(number, _)| number);
+                let own = cluster
+                    .state
+                    .neighborhood_of(ctx.node)
+                    .map(|(number, _)| number);
                 if own == Some(*from) || own == Some(*into) {
                     self.update_neighborhood(cluster, ctx);
                     // The cluster state may be ahead of this event. If it ended a membership, the config stays until
                     // the event that ended it: that event may move the config to a new id.
-                    let stays = |member: &NodeId| cluster.state.member(*member).is_some() || !cluster.state.is_member(*member);
+                    let stays = |member: &NodeId| {
+                        cluster.state.member(*member).is_some() || !cluster.state.is_member(*member)
+                    };
                     self.retain_members(stays, ctx);
                     self.check_holders(cluster, ctx);
                     self.refresh_replicas(cluster, ctx);
@@ -400,9 +469,18 @@ impl Configs {
             }
             Event::MemberUpdated { member, .. } => self.handle_member_update(member, cluster, ctx),
             // A host of a ship tells its addresses after its join. A subscriber that is cut off does not count as a holder.
-            Event::AddressesChanged { node, .. } | Event::RestartOverdue { node } | Event::Restarted { node } => {
-                let may_hold = self.neighborhood.contains(node) || cluster.state.member(*node).is_some_and(|member| member.is_subscriber());
-                if may_hold && cluster.state.site_of(*node).is_some() && cluster.state.can_connect(ctx.node, *node) {
+            Event::AddressesChanged { node, .. }
+            | Event::RestartOverdue { node }
+            | Event::Restarted { node } => {
+                let may_hold = self.neighborhood.contains(node)
+                    || cluster
+                        .state
+                        .member(*node)
+                        .is_some_and(|member| member.is_subscriber());
+                if may_hold
+                    && cluster.state.site_of(*node).is_some()
+                    && cluster.state.can_connect(ctx.node, *node)
+                {
                     self.check_holders(cluster, ctx);
                 }
             }
@@ -411,7 +489,12 @@ impl Configs {
     }
 
     /// The roles of a member may have changed.
-    fn handle_member_update(&mut self, member: &MemberInfo, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    fn handle_member_update(
+        &mut self,
+        member: &MemberInfo,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let node = member.node;
         if node == ctx.node {
             // A new subscriber that does not know all members yet starts after its resync.
@@ -423,10 +506,16 @@ impl Configs {
         self.subscribers.remove(node);
         self.subscribers.add(member);
         if self.subscribers.subscribes_to(member) != self.store.hash_tree().includes(node) {
-            self.store.rebuild_hash_tree(&self.subscribers, cluster.state);
+            self.store
+                .rebuild_hash_tree(&self.subscribers, cluster.state);
         }
         // If it has moved behind NAT, another node must hold the config of this node instead.
-        if member.is_behind_nat() || cluster.state.member(ctx.node).is_some_and(|own| member.subscribes_to(own)) {
+        if member.is_behind_nat()
+            || cluster
+                .state
+                .member(ctx.node)
+                .is_some_and(|own| member.subscribes_to(own))
+        {
             self.handle_join(member, cluster, ctx);
         }
     }
@@ -445,15 +534,23 @@ impl Configs {
 
     /// Offers the node's own config to a new member, if that one must hold it. The offer is delayed, because the new
     /// member does not know yet that it joined.
-    fn handle_join(&mut self, member: &MemberInfo, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+    fn handle_join(
+        &mut self,
+        member: &MemberInfo,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let own = cluster.state.member(ctx.node);
-        let offered = own.is_some_and(|own| member.subscribes_to(own)) && cluster.state.member(member.node).is_some();
+        let offered = own.is_some_and(|own| member.subscribes_to(own))
+            && cluster.state.member(member.node).is_some();
         let neighborhood = cluster.state.neighborhood_of(ctx.node);
-        let is_near = neighborhood.is_some_and(|(_, neighborhood)| neighborhood.members.contains(&member.node));
+        let is_near = neighborhood
+            .is_some_and(|(_, neighborhood)| neighborhood.members.contains(&member.node));
         if is_near {
             self.update_neighborhood(cluster, ctx);
         }
-        if !self.own_config.is_durable || self.own_config.signed.is_none() || !(offered || is_near) {
+        if !self.own_config.is_durable || self.own_config.signed.is_none() || !(offered || is_near)
+        {
             return;
         }
         // All hosts of the cluster offer their configs to a first subscriber, so they spread their offers.
@@ -500,7 +597,8 @@ impl Configs {
                 Ok(false)
             }
             InsertOutcome::Invalid(why) => {
-                from.iter().for_each(|sender| self.report_invalid(*sender, why, cluster, ctx));
+                from.iter()
+                    .for_each(|sender| self.report_invalid(*sender, why, cluster, ctx));
                 Err(InvalidConfig)
             }
         }
@@ -509,11 +607,19 @@ impl Configs {
     /// Caches a config and reports the change.
     fn config_changed(&mut self, entry: &HeldConfig, ctx: &mut Context<'_>) {
         let value = crate::wire::codec::encode(entry);
-        ctx.write(Write::Cache(vec![(crate::storage::config_key(entry.member), Some(value.into()))]));
-        self.outputs.push_back(Output::ConfigChanged { member: entry.member });
+        ctx.write(Write::Cache(vec![(
+            crate::storage::config_key(entry.member),
+            Some(value.into()),
+        )]));
+        self.outputs.push_back(Output::ConfigChanged {
+            member: entry.member,
+        });
     }
 
     fn remove_from_cache(&mut self, member: NodeId, ctx: &mut Context<'_>) {
-        ctx.write(Write::Cache(vec![(crate::storage::config_key(member), None)]));
+        ctx.write(Write::Cache(vec![(
+            crate::storage::config_key(member),
+            None,
+        )]));
     }
 }

@@ -35,7 +35,10 @@ impl OwnConfig {
     /// Continues from the config and the reserved seqs on disk.
     pub(super) fn from_disk(config: Option<SignedConfig>, reserved: Seq) -> Self {
         let last = config.as_ref().map_or(Seq(0), |signed| signed.config.seq);
-        let sections = config.iter().flat_map(|signed| &signed.config.sections).map(|section| (section.kind.clone(), section.body.clone()));
+        let sections = config
+            .iter()
+            .flat_map(|signed| &signed.config.sections)
+            .map(|section| (section.kind.clone(), section.body.clone()));
         OwnConfig {
             sections: sections.collect(),
             // A later version may have left this node without being on disk, so continue above all reserved seqs.
@@ -54,12 +57,14 @@ impl OwnConfig {
     /// Clears the holders, because there is a new version.
     pub(super) fn forget_holders(&mut self) {
         self.pending_offers.clear();
-        self.former_holders.extend(std::mem::take(&mut self.holders));
+        self.former_holders
+            .extend(std::mem::take(&mut self.holders));
     }
 
     /// Gives up offers that got no answer for `patience`.
     pub(super) fn expire_offers(&mut self, now: Time, patience: Duration, links: &Links) {
-        let late = |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, patience);
+        let late =
+            |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, patience);
         for (node, _) in self.pending_offers.extract_if(.., late) {
             self.former_holders.remove(&node);
             self.failed_offers.insert(node);
@@ -100,11 +105,20 @@ impl OwnConfig {
     }
 
     pub(super) fn sections(&self) -> Vec<Section> {
-        self.sections.iter().map(|(kind, body)| Section { kind: kind.clone(), body: body.clone() }).collect()
+        self.sections
+            .iter()
+            .map(|(kind, body)| Section {
+                kind: kind.clone(),
+                body: body.clone(),
+            })
+            .collect()
     }
 
     /// Whether `node` has already published these sections.
     pub(super) fn is_current(&self, node: NodeId, sections: &BTreeMap<SectionKind, Bytes>) -> bool {
-        self.signed.as_ref().is_some_and(|signed| signed.config.node == node) && *sections == self.sections
+        self.signed
+            .as_ref()
+            .is_some_and(|signed| signed.config.node == node)
+            && *sections == self.sections
     }
 }

@@ -36,9 +36,20 @@ pub(super) struct Follower {
 
 impl Configs {
     /// `sender` has started a comparison of whole configs.
-    pub(super) fn record_comparison(&mut self, sender: NodeId, state: &ClusterState, ctx: &Context<'_>) {
+    pub(super) fn record_comparison(
+        &mut self,
+        sender: NodeId,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) {
         if state.is_aboard(sender) && !state.is_aboard(ctx.node) {
-            self.followers.insert(sender, Follower { compared_at: ctx.now.time, ..Follower::default() });
+            self.followers.insert(
+                sender,
+                Follower {
+                    compared_at: ctx.now.time,
+                    ..Follower::default()
+                },
+            );
         }
     }
 
@@ -51,48 +62,104 @@ impl Configs {
         state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        let Follow { interest, sums, sample } = follow;
+        let Follow {
+            interest,
+            sums,
+            sample,
+        } = follow;
         if !(1..=MAX_BUCKETS).contains(&sums.len()) {
-            return Err(DropReason::Invalid("a comparison with an invalid number of buckets"));
+            return Err(DropReason::Invalid(
+                "a comparison with an invalid number of buckets",
+            ));
         }
-        let Some((member, own)) = state.member(sender).zip(state.member(ctx.node)) else { return Ok(()) };
+        let Some((member, own)) = state.member(sender).zip(state.member(ctx.node)) else {
+            return Ok(());
+        };
         // The sender may lack an event. Without an answer, it fetches that event and chooses another peer.
         if !member.is_aboard() || !self.subscribers.is_peer(sender) {
             return Ok(());
         }
-        let digests = self.used_parts.digests(&interest, member, own, &self.store, state);
-        let buckets: Vec<bool> = bucket_sums(&digests, sums.len()).iter().zip(&sums).map(|(own, theirs)| own != theirs).collect();
-        let differing = digests.into_iter().filter(|(host, _)| buckets[bucket_of(*host, buckets.len())]);
-        let held =
-            differing.filter_map(|(host, digest)| Some((CompactConfigVersion::of(host, self.store.version(host)?), digest))).collect();
+        let digests = self
+            .used_parts
+            .digests(&interest, member, own, &self.store, state);
+        let buckets: Vec<bool> = bucket_sums(&digests, sums.len())
+            .iter()
+            .zip(&sums)
+            .map(|(own, theirs)| own != theirs)
+            .collect();
+        let differing = digests
+            .into_iter()
+            .filter(|(host, _)| buckets[bucket_of(*host, buckets.len())]);
+        let held = differing
+            .filter_map(|(host, digest)| {
+                Some((
+                    CompactConfigVersion::of(host, self.store.version(host)?),
+                    digest,
+                ))
+            })
+            .collect();
         let is_equal = !buckets.contains(&true);
-        let answer = ShipMessage::Differences(Differences { buckets, held, is_complete: self.initial_sync.is_complete() });
-        ctx.transmit(sender, if is_equal { Channel::Datagram } else { Channel::Bulk }, NodeMessage::Ship(answer));
+        let answer = ShipMessage::Differences(Differences {
+            buckets,
+            held,
+            is_complete: self.initial_sync.is_complete(),
+        });
+        ctx.transmit(
+            sender,
+            if is_equal {
+                Channel::Datagram
+            } else {
+                Channel::Bulk
+            },
+            NodeMessage::Ship(answer),
+        );
 
         let now = ctx.now.time;
         let follower = self.followers.entry(sender).or_default();
         follower.compared_at = now;
         follower.interest = Some(interest);
-        let outdated = sample.iter().find(|(host, seq)| self.store.version(*host).is_some_and(|version| version.seq > *seq));
+        let outdated = sample.iter().find(|(host, seq)| {
+            self.store
+                .version(*host)
+                .is_some_and(|version| version.seq > *seq)
+        });
         if now >= follower.allowance_at
             && let Some(entry) = outdated.and_then(|(host, _)| self.store.entry(*host))
         {
-            follower.allowance_at = now + Duration::from_secs(approximate_size(&entry) as u64 / UNUSED_BYTES_PER_SECOND);
+            follower.allowance_at = now
+                + Duration::from_secs(approximate_size(&entry) as u64 / UNUSED_BYTES_PER_SECOND);
             offer(sender, entry, ctx);
         }
-        self.followers.retain(|_, follower| now.since(follower.compared_at) < FOLLOW_TIME);
-        let interests: BTreeSet<&ShipInterest> = self.followers.values().filter_map(|follower| follower.interest.as_ref()).collect();
-        self.used_parts.retain(|interest| interests.contains(interest));
+        self.followers
+            .retain(|_, follower| now.since(follower.compared_at) < FOLLOW_TIME);
+        let interests: BTreeSet<&ShipInterest> = self
+            .followers
+            .values()
+            .filter_map(|follower| follower.interest.as_ref())
+            .collect();
+        self.used_parts
+            .retain(|interest| interests.contains(interest));
         Ok(())
     }
 
     /// Sends a config that was just stored to the followers that use its change. Those on the ship of its host have it already.
-    pub(super) fn pass_to_ships(&mut self, entry: &HeldConfig, state: &ClusterState, ctx: &mut Context<'_>) {
-        self.followers.retain(|_, follower| ctx.now.time.since(follower.compared_at) < FOLLOW_TIME);
-        let Some(host) = state.member(entry.member) else { return };
+    pub(super) fn pass_to_ships(
+        &mut self,
+        entry: &HeldConfig,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
+        self.followers
+            .retain(|_, follower| ctx.now.time.since(follower.compared_at) < FOLLOW_TIME);
+        let Some(host) = state.member(entry.member) else {
+            return;
+        };
         let mut is_used_by: BTreeMap<&ShipInterest, bool> = BTreeMap::new();
         for (&node, follower) in &self.followers {
-            if state.member(node).is_none_or(|member| !member.subscribes_to(host) || member.site() == host.site()) {
+            if state
+                .member(node)
+                .is_none_or(|member| !member.subscribes_to(host) || member.site() == host.site())
+            {
                 continue;
             }
             let is_used = follower.interest.as_ref().is_none_or(|interest| {
@@ -109,5 +176,12 @@ impl Configs {
 }
 
 fn offer(follower: NodeId, entry: HeldConfig, ctx: &mut Context<'_>) {
-    ctx.transmit(follower, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Offer { entry, root: NodeId::NONE }));
+    ctx.transmit(
+        follower,
+        Channel::Ordered,
+        NodeMessage::Configs(ConfigsMessage::Offer {
+            entry,
+            root: NodeId::NONE,
+        }),
+    );
 }

@@ -31,7 +31,8 @@ const INTERVAL: Duration = Duration::from_secs(120);
 /// The time after which a peer that does not answer is replaced.
 const PATIENCE: Duration = Duration::from_secs(8);
 /// A peer sends changes for this time after a comparison.
-pub(super) const FOLLOW_TIME: Duration = Duration::from_secs(INTERVAL.as_secs() + 2 * PATIENCE.as_secs());
+pub(super) const FOLLOW_TIME: Duration =
+    Duration::from_secs(INTERVAL.as_secs() + 2 * PATIENCE.as_secs());
 /// The number of rounds after which a silent follower is replaced.
 const FOLLOWER_ROUNDS: u32 = 4;
 /// Fewer unanswered comparisons may be due to lost packets.
@@ -70,19 +71,34 @@ impl ShipSync {
 
     /// Keeps the NAT open for a peer that is not the home voter, with a message that gets no answer.
     fn ping_peer(&mut self, ctx: &mut Context<'_>) {
-        let Some(peer) = self.peer.filter(|peer| ctx.timers.links.home_voter != Some(*peer)) else { return };
+        let Some(peer) = self
+            .peer
+            .filter(|peer| ctx.timers.links.home_voter != Some(*peer))
+        else {
+            return;
+        };
         if ctx.now.time.since(self.pinged_at) >= ship_keepalive_interval(ctx.settings) {
             self.pinged_at = ctx.now.time;
-            ctx.transmit(peer, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
+            ctx.transmit(
+                peer,
+                Channel::Datagram,
+                NodeMessage::Events(EventsMessage::Announce),
+            );
         }
     }
 }
 
 impl Configs {
     /// Call this in each round. Returns the peer ashore if a comparison is due.
-    pub(super) fn follow_shore(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) -> Option<NodeId> {
+    pub(super) fn follow_shore(
+        &mut self,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Option<NodeId> {
         let patience = ctx.settings.configs.offer_retry * FOLLOWER_ROUNDS;
-        self.ship_sync.follower.take_if(|(_, heard_at)| ctx.now.time.since(*heard_at) > patience);
+        self.ship_sync
+            .follower
+            .take_if(|(_, heard_at)| ctx.now.time.since(*heard_at) > patience);
         if !cluster.state.is_aboard(ctx.node) || self.ship_sync.follower.is_some() {
             return None;
         }
@@ -90,7 +106,11 @@ impl Configs {
         self.ship_sync.ping_peer(ctx);
         if self.is_following(cluster.state, ctx) && cluster.state.has_feature(V0_1_3) {
             for other in self.subscribers.peers(ctx.node) {
-                ctx.transmit(other, Channel::Datagram, NodeMessage::Ship(ShipMessage::Following(self.ship_interest.clone())));
+                ctx.transmit(
+                    other,
+                    Channel::Datagram,
+                    NodeMessage::Ship(ShipMessage::Following(self.ship_interest.clone())),
+                );
             }
         }
         due
@@ -104,7 +124,9 @@ impl Configs {
     }
 
     fn working_peer(&self, state: &ClusterState) -> Option<NodeId> {
-        self.ship_sync.peer.filter(|peer| state.is_member(*peer) && !self.responses.is_unresponsive(*peer))
+        self.ship_sync
+            .peer
+            .filter(|peer| state.is_member(*peer) && !self.responses.is_unresponsive(*peer))
     }
 
     fn is_following(&self, state: &ClusterState, ctx: &Context<'_>) -> bool {
@@ -115,9 +137,14 @@ impl Configs {
     fn due_peer(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) -> Option<NodeId> {
         let home = ctx.timers.links.home_voter;
         let working = self.working_peer(cluster.state);
-        let pause = if working.is_some() { INTERVAL } else { PATIENCE };
+        let pause = if working.is_some() {
+            INTERVAL
+        } else {
+            PATIENCE
+        };
         // The first attempt waits for the uplink, so that it needs no second connection.
-        let (compared_at, former_home) = self.ship_sync.compared.get_or_insert((ctx.now.time, None));
+        let (compared_at, former_home) =
+            self.ship_sync.compared.get_or_insert((ctx.now.time, None));
         let has_new_uplink = std::mem::replace(former_home, home) != home && home.is_some();
         if !has_new_uplink && ctx.now.time.since(*compared_at) < pause {
             return None;
@@ -139,24 +166,52 @@ impl Configs {
         }
         if home.is_some() || peers.is_empty() {
             self.ship_sync.voterless_since = None;
-        } else if ctx.now.time.since(*self.ship_sync.voterless_since.get_or_insert(ctx.now.time)) < PATIENCE * 2 {
+        } else if ctx
+            .now
+            .time
+            .since(*self.ship_sync.voterless_since.get_or_insert(ctx.now.time))
+            < PATIENCE * 2
+        {
             // The link has probably just failed or returned, and another peer would cost a connection.
             peers.retain(|peer| Some(*peer) == working);
         }
-        self.ship_sync.peer = home.into_iter().chain(working).find(|node| peers.contains(node)).or_else(|| ctx.rng.sample(&peers, 1).pop());
+        self.ship_sync.peer = home
+            .into_iter()
+            .chain(working)
+            .find(|node| peers.contains(node))
+            .or_else(|| ctx.rng.sample(&peers, 1).pop());
         self.ship_sync.peer
     }
 
     /// `sender` follows the shore. This node leaves that to it if it gets enough. Of two equal followers, the older member stays.
-    pub(crate) fn handle_following(&mut self, sender: NodeId, interest: &ShipInterest, state: &ClusterState, ctx: &Context<'_>) {
-        let Some((other, own)) = state.member(sender).zip(state.member(ctx.node)) else { return };
-        let has_hosts_of = |one: &MemberInfo, another: &MemberInfo| {
-            self.subscribers.has_same_kinds(sender) || state.hosts().all(|host| one.subscribes_to(host) || !another.subscribes_to(host))
+    pub(crate) fn handle_following(
+        &mut self,
+        sender: NodeId,
+        interest: &ShipInterest,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) {
+        let Some((other, own)) = state.member(sender).zip(state.member(ctx.node)) else {
+            return;
         };
-        if other.site() != own.site() || !own.is_aboard() || !interest.covers(&self.ship_interest) || !has_hosts_of(other, own) {
+        let has_hosts_of = |one: &MemberInfo, another: &MemberInfo| {
+            self.subscribers.has_same_kinds(sender)
+                || state
+                    .hosts()
+                    .all(|host| one.subscribes_to(host) || !another.subscribes_to(host))
+        };
+        if other.site() != own.site()
+            || !own.is_aboard()
+            || !interest.covers(&self.ship_interest)
+            || !has_hosts_of(other, own)
+        {
             return;
         }
-        if ctx.node < sender && self.is_following(state, ctx) && self.ship_interest.covers(interest) && has_hosts_of(own, other) {
+        if ctx.node < sender
+            && self.is_following(state, ctx)
+            && self.ship_interest.covers(interest)
+            && has_hosts_of(own, other)
+        {
             return;
         }
         if let Some(former) = self.ship_sync.peer.take() {
@@ -168,43 +223,86 @@ impl Configs {
     }
 
     /// `None` unless the link of this node's ship lies between it and `peer`, and both can compare used parts.
-    fn digests_for(&mut self, peer: NodeId, state: &ClusterState, ctx: &Context<'_>) -> Option<BTreeMap<NodeId, u64>> {
+    fn digests_for(
+        &mut self,
+        peer: NodeId,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) -> Option<BTreeMap<NodeId, u64>> {
         let own = state.member(ctx.node)?;
-        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) || !state.has_feature(V0_1_3) {
+        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) || !state.has_feature(V0_1_3)
+        {
             return None;
         }
-        self.used_parts.retain(|interest| *interest == self.ship_interest);
-        Some(self.used_parts.digests(&self.ship_interest, own, state.member(peer)?, &self.store, state))
+        self.used_parts
+            .retain(|interest| *interest == self.ship_interest);
+        Some(self.used_parts.digests(
+            &self.ship_interest,
+            own,
+            state.member(peer)?,
+            &self.store,
+            state,
+        ))
     }
 
     /// The message that starts an exchange with a peer ashore.
-    pub(super) fn follow_request(&mut self, peer: NodeId, state: &ClusterState, ctx: &mut Context<'_>) -> Option<NodeMessage> {
+    pub(super) fn follow_request(
+        &mut self,
+        peer: NodeId,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Option<NodeMessage> {
         let digests = self.digests_for(peer, state, ctx)?;
-        let sums = bucket_sums(&digests, (digests.len() / HOSTS_PER_BUCKET).clamp(1, MAX_BUCKETS));
+        let sums = bucket_sums(
+            &digests,
+            (digests.len() / HOSTS_PER_BUCKET).clamp(1, MAX_BUCKETS),
+        );
         let mut sample = Vec::new();
         // A limited ship does not even list what it does not use.
         if !self.ship_interest.is_limited() {
-            let on_other_ships =
-                digests.into_keys().filter(|host| state.is_aboard(*host) && state.site_of(*host) != state.site_of(ctx.node));
-            let seqs: Vec<(NodeId, Seq)> = on_other_ships.filter_map(|host| Some((host, self.store.version(host)?.seq))).collect();
+            let on_other_ships = digests.into_keys().filter(|host| {
+                state.is_aboard(*host) && state.site_of(*host) != state.site_of(ctx.node)
+            });
+            let seqs: Vec<(NodeId, Seq)> = on_other_ships
+                .filter_map(|host| Some((host, self.store.version(host)?.seq)))
+                .collect();
             sample = ctx.rng.sample(&seqs, SAMPLE_SIZE);
         }
-        Some(NodeMessage::Ship(ShipMessage::Follow(Follow { interest: self.ship_interest.clone(), sums, sample })))
+        Some(NodeMessage::Ship(ShipMessage::Follow(Follow {
+            interest: self.ship_interest.clone(),
+            sums,
+            sample,
+        })))
     }
 
     /// Fetches the configs whose used parts are outdated here, and advertises the configs that are outdated ashore.
-    pub(crate) fn handle_differences(&mut self, sender: NodeId, answer: Differences, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        let Differences { buckets, held, is_complete } = answer;
+    pub(crate) fn handle_differences(
+        &mut self,
+        sender: NodeId,
+        answer: Differences,
+        cluster: &ClusterContext<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let Differences {
+            buckets,
+            held,
+            is_complete,
+        } = answer;
         if self.ship_sync.peer != Some(sender) || buckets.is_empty() {
             return;
         }
         self.responses.mark_responsive(sender);
-        let Some(mut differing) = self.digests_for(sender, cluster.state, ctx) else { return };
+        let Some(mut differing) = self.digests_for(sender, cluster.state, ctx) else {
+            return;
+        };
         differing.retain(|host, _| buckets[bucket_of(*host, buckets.len())]);
         let mut outdated = Vec::new();
         for (theirs, digest) in held {
             let host = theirs.member;
-            let own = self.store.version(host).map(|version| CompactConfigVersion::of(host, version).order());
+            let own = self
+                .store
+                .version(host)
+                .map(|version| CompactConfigVersion::of(host, version).order());
             if own <= Some(theirs.order()) {
                 let has_same_part = differing.remove(&host) == Some(digest);
                 if !has_same_part && own != Some(theirs.order()) {
@@ -214,8 +312,19 @@ impl Configs {
         }
         // The peer lacks these versions, or has newer ones that this ship does not use. It fetches them, or answers with its own.
         for member in differing.into_keys() {
-            let version = *self.store.version(member).expect("only stored configs have a digest");
-            ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Advertise { member, version, root: sender }));
+            let version = *self
+                .store
+                .version(member)
+                .expect("only stored configs have a digest");
+            ctx.transmit(
+                sender,
+                Channel::Ordered,
+                NodeMessage::Configs(ConfigsMessage::Advertise {
+                    member,
+                    version,
+                    root: sender,
+                }),
+            );
         }
         self.fetch(sender, outdated, cluster, ctx);
         self.handle_in_sync(sender, is_complete, cluster, ctx);

@@ -43,7 +43,10 @@ pub(super) struct ConfigStore {
 
 impl ConfigStore {
     pub(super) fn new(max_waiting: usize) -> Self {
-        ConfigStore { max_waiting, ..ConfigStore::default() }
+        ConfigStore {
+            max_waiting,
+            ..ConfigStore::default()
+        }
     }
 
     pub(super) fn configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
@@ -60,11 +63,19 @@ impl ConfigStore {
     }
 
     /// Rebuilds the hash tree from the hosts that this node subscribes to.
-    pub(super) fn rebuild_hash_tree(&mut self, subscribers: &Subscribers, cluster_state: &ClusterState) {
+    pub(super) fn rebuild_hash_tree(
+        &mut self,
+        subscribers: &Subscribers,
+        cluster_state: &ClusterState,
+    ) {
         self.hash_tree = HashTree::default();
         if subscribers.is_subscriber() {
-            for host in cluster_state.hosts().filter(|member| subscribers.subscribes_to(member)) {
-                self.hash_tree.add_host(host.node, self.versions.get(&host.node));
+            for host in cluster_state
+                .hosts()
+                .filter(|member| subscribers.subscribes_to(member))
+            {
+                self.hash_tree
+                    .add_host(host.node, self.versions.get(&host.node));
             }
         }
     }
@@ -74,12 +85,23 @@ impl ConfigStore {
     }
 
     pub(super) fn entry(&self, member: NodeId) -> Option<HeldConfig> {
-        let config = self.configs.get(&member).or_else(|| self.of_absent_hosts.get(&member))?;
-        Some(HeldConfig { member, config: SignedConfig::clone(config) })
+        let config = self
+            .configs
+            .get(&member)
+            .or_else(|| self.of_absent_hosts.get(&member))?;
+        Some(HeldConfig {
+            member,
+            config: SignedConfig::clone(config),
+        })
     }
 
     /// Stores a config if it is newer than the current one and its signature is valid.
-    pub(super) fn insert(&mut self, incoming: HeldConfig, cluster_state: &ClusterState, keys: &dyn Keys) -> InsertOutcome {
+    pub(super) fn insert(
+        &mut self,
+        incoming: HeldConfig,
+        cluster_state: &ClusterState,
+        keys: &dyn Keys,
+    ) -> InsertOutcome {
         let HeldConfig { member, config } = &incoming;
         if !config.config.is_within_limits() || config.config.node > *member {
             return InsertOutcome::Invalid("a config that exceeds its limits");
@@ -92,7 +114,9 @@ impl ConfigStore {
         };
         let version = config.config.version();
         let known = self.versions.get(member);
-        let same_seq = known.is_some_and(|known| (known.node, known.seq) == (version.node, version.seq) && known.hash != version.hash);
+        let same_seq = known.is_some_and(|known| {
+            (known.node, known.seq) == (version.node, version.seq) && known.hash != version.hash
+        });
         if known.is_some_and(|known| *known >= version) && !same_seq {
             return InsertOutcome::Outdated { conflict: false };
         }
@@ -106,27 +130,37 @@ impl ConfigStore {
         self.hash_tree.set_version(*member, &version);
         self.configs.insert(*member, Arc::new(incoming.config));
         self.classify(incoming.member, cluster_state);
-        InsertOutcome::Stored { member: incoming.member, conflict: same_seq }
+        InsertOutcome::Stored {
+            member: incoming.member,
+            conflict: same_seq,
+        }
     }
 
     /// Moves a config between those of members and those of hosts that are down.
     pub(super) fn classify(&mut self, host: NodeId, cluster_state: &ClusterState) {
         if !cluster_state.is_member(host) {
-            self.of_absent_hosts.extend(self.configs.remove_with_key(&host));
+            self.of_absent_hosts
+                .extend(self.configs.remove_with_key(&host));
         } else if self.of_absent_hosts.contains_key(&host) {
             // A recovery of the cluster has discarded its failure.
-            self.configs.extend(self.of_absent_hosts.remove_with_key(&host));
+            self.configs
+                .extend(self.of_absent_hosts.remove_with_key(&host));
         }
     }
 
     /// Keeps a config whose signature cannot be checked yet. If there are too many, the members that will join last
     /// lose theirs.
     fn buffer_until_join(&mut self, incoming: HeldConfig) -> InsertOutcome {
-        let newer = self.waiting.get(&incoming.member).is_none_or(|known| known.config.config.version() < incoming.config.config.version());
+        let newer = self
+            .waiting
+            .get(&incoming.member)
+            .is_none_or(|known| known.config.config.version() < incoming.config.config.version());
         if newer {
             self.waiting.insert(incoming.member, incoming);
         }
-        while self.waiting.len() > self.max_waiting || self.waiting.values().map(approximate_size).sum::<usize>() > MAX_WAITING_BYTES {
+        while self.waiting.len() > self.max_waiting
+            || self.waiting.values().map(approximate_size).sum::<usize>() > MAX_WAITING_BYTES
+        {
             self.waiting.pop_last();
         }
         InsertOutcome::WaitingForJoin
@@ -134,7 +168,12 @@ impl ConfigStore {
 
     /// Adds a member, and returns the config that waited for it. If it replaces a former membership of the same host,
     /// that one's config stays until there is a newer one. `is_subscribed`: whether this node subscribes to its config.
-    pub(super) fn member_joined(&mut self, member: NodeId, supersedes: Option<NodeId>, is_subscribed: bool) -> Option<HeldConfig> {
+    pub(super) fn member_joined(
+        &mut self,
+        member: NodeId,
+        supersedes: Option<NodeId>,
+        is_subscribed: bool,
+    ) -> Option<HeldConfig> {
         if let Some(old) = supersedes {
             self.move_config(old, member);
         }
@@ -150,8 +189,13 @@ impl ConfigStore {
     /// Moves the config of a host to its new membership, unless a newer one is there. Returns whether it moved.
     pub(super) fn move_config(&mut self, old: NodeId, new: NodeId) -> bool {
         self.hash_tree.remove_host(old);
-        let Some(config) = self.configs.remove(&old) else { return false };
-        let version = self.versions.remove(&old).expect("each config has a version");
+        let Some(config) = self.configs.remove(&old) else {
+            return false;
+        };
+        let version = self
+            .versions
+            .remove(&old)
+            .expect("each config has a version");
         let moves = self.versions.get(&new).is_none_or(|known| *known < version);
         if moves {
             self.configs.insert(new, config);
@@ -171,7 +215,12 @@ impl ConfigStore {
 
     /// Drops the configs of all members for which `kept` is false, and returns these members.
     pub(super) fn retain(&mut self, kept: impl Fn(&NodeId) -> bool) -> Vec<NodeId> {
-        let gone: Vec<NodeId> = self.versions.keys().copied().filter(|member| !kept(member)).collect();
+        let gone: Vec<NodeId> = self
+            .versions
+            .keys()
+            .copied()
+            .filter(|member| !kept(member))
+            .collect();
         for member in &gone {
             self.remove(*member);
         }
@@ -182,10 +231,20 @@ impl ConfigStore {
 /// Whether a member that this node knows nothing of has left already, or is out of scope.
 fn is_past_or_out_of_scope(cluster_state: &ClusterState, member: NodeId) -> bool {
     // Ids are given in ascending order, so those below the last member's are in use or past.
-    cluster_state.is_member(member) || cluster_state.member_ids().last().is_some_and(|last| member < last)
+    cluster_state.is_member(member)
+        || cluster_state
+            .member_ids()
+            .last()
+            .is_some_and(|last| member < last)
 }
 
 /// The approximate size of a config in memory or in a message, in bytes.
 pub(super) fn approximate_size(held: &HeldConfig) -> usize {
-    held.config.config.sections.iter().map(|section| section.body.len() + 64).sum::<usize>() + 128
+    held.config
+        .config
+        .sections
+        .iter()
+        .map(|section| section.body.len() + 64)
+        .sum::<usize>()
+        + 128
 }

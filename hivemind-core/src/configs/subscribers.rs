@@ -25,9 +25,19 @@ pub(super) struct Subscribers {
 impl Subscribers {
     /// The subscribers in `cluster_state`, as `node` needs them.
     pub(super) fn new(cluster_state: &ClusterState, node: NodeId) -> Self {
-        let own = cluster_state.member(node).map(|member| subscribed_kinds(member)).unwrap_or_default();
-        let ship = cluster_state.member(node).and_then(|member| ship_of(member)).map(str::to_owned);
-        let mut subscribers = Subscribers { own, ship, ..Subscribers::default() };
+        let own = cluster_state
+            .member(node)
+            .map(|member| subscribed_kinds(member))
+            .unwrap_or_default();
+        let ship = cluster_state
+            .member(node)
+            .and_then(|member| ship_of(member))
+            .map(str::to_owned);
+        let mut subscribers = Subscribers {
+            own,
+            ship,
+            ..Subscribers::default()
+        };
         for member in cluster_state.members().values() {
             subscribers.add(member);
         }
@@ -59,7 +69,8 @@ impl Subscribers {
 
     /// Whether this node subscribes to other kinds than before, or is a subscriber that has moved behind NAT or back.
     pub(super) fn has_own_changed(&self, own: &MemberInfo) -> bool {
-        let has_moved = ship_of(own) != self.ship.as_deref() || self.is_beyond_nat(own) != self.beyond_nat.contains(&own.node);
+        let has_moved = ship_of(own) != self.ship.as_deref()
+            || self.is_beyond_nat(own) != self.beyond_nat.contains(&own.node);
         subscribed_kinds(own) != self.own || (self.is_subscriber() && has_moved)
     }
 
@@ -78,14 +89,29 @@ impl Subscribers {
     /// The peers of other sites that are not behind NAT, and share the most kinds with this node, which is `own`.
     pub(super) fn peers_ashore(&self, own: NodeId, cluster_state: &ClusterState) -> Vec<NodeId> {
         let site = cluster_state.site_of(own);
-        let is_ashore = |node: NodeId| !cluster_state.is_behind_nat(node) && cluster_state.site_of(node) != site;
+        let is_ashore = |node: NodeId| {
+            !cluster_state.is_behind_nat(node) && cluster_state.site_of(node) != site
+        };
         let mut by_shared_kinds: BTreeMap<usize, Vec<NodeId>> = BTreeMap::new();
-        for (kinds, nodes) in self.by_kinds.iter().filter(|(kinds, _)| !kinds.is_disjoint(&self.own)) {
-            for node in nodes.iter().filter(|node| is_ashore(**node) && !cluster_state.has_failed(**node)) {
-                by_shared_kinds.entry(kinds.intersection(&self.own).count()).or_default().push(*node);
+        for (kinds, nodes) in self
+            .by_kinds
+            .iter()
+            .filter(|(kinds, _)| !kinds.is_disjoint(&self.own))
+        {
+            for node in nodes
+                .iter()
+                .filter(|node| is_ashore(**node) && !cluster_state.has_failed(**node))
+            {
+                by_shared_kinds
+                    .entry(kinds.intersection(&self.own).count())
+                    .or_default()
+                    .push(*node);
             }
         }
-        by_shared_kinds.pop_last().map(|(_, nodes)| nodes).unwrap_or_default()
+        by_shared_kinds
+            .pop_last()
+            .map(|(_, nodes)| nodes)
+            .unwrap_or_default()
     }
 
     pub(super) fn remove(&mut self, node: NodeId) {
@@ -100,12 +126,16 @@ impl Subscribers {
 
     /// Whether `other` is a peer: it subscribes to a kind that this node also subscribes to.
     pub(super) fn is_peer(&self, other: NodeId) -> bool {
-        self.by_kinds.iter().any(|(kinds, nodes)| nodes.binary_search(&other).is_ok() && !kinds.is_disjoint(&self.own))
+        self.by_kinds.iter().any(|(kinds, nodes)| {
+            nodes.binary_search(&other).is_ok() && !kinds.is_disjoint(&self.own)
+        })
     }
 
     /// Whether `other` subscribes to exactly the same kinds as this node.
     pub(super) fn has_same_kinds(&self, other: NodeId) -> bool {
-        self.by_kinds.get(&self.own).is_some_and(|nodes| nodes.binary_search(&other).is_ok())
+        self.by_kinds
+            .get(&self.own)
+            .is_some_and(|nodes| nodes.binary_search(&other).is_ok())
     }
 
     /// All peers to which this node, which is `node`, can connect.
@@ -120,13 +150,21 @@ impl Subscribers {
 
     fn filter_peers(&self, node: NodeId, wanted: impl Fn(&SectionKinds) -> bool) -> Vec<NodeId> {
         let matching = self.by_kinds.iter().filter(|(kinds, _)| wanted(kinds));
-        matching.flat_map(|(_, nodes)| nodes.iter().copied()).filter(|other| *other != node && !self.beyond_nat.contains(other)).collect()
+        matching
+            .flat_map(|(_, nodes)| nodes.iter().copied())
+            .filter(|other| *other != node && !self.beyond_nat.contains(other))
+            .collect()
     }
 
     /// All subscribers of `publisher` on this side of a NAT, in ascending order.
     pub(super) fn subscribers_of(&self, publisher: &MemberInfo) -> Cow<'_, [NodeId]> {
-        let mut wanted = self.by_kinds.iter().filter(|(kinds, _)| kinds.iter().any(|kind| publisher.publishes(kind)));
-        let Some((_, first)) = wanted.next() else { return Cow::Borrowed(&[]) };
+        let mut wanted = self
+            .by_kinds
+            .iter()
+            .filter(|(kinds, _)| kinds.iter().any(|kind| publisher.publishes(kind)));
+        let Some((_, first)) = wanted.next() else {
+            return Cow::Borrowed(&[]);
+        };
         let mut all = Cow::Borrowed(first.as_slice());
         for (_, nodes) in wanted {
             all.to_mut().extend(nodes);
@@ -146,5 +184,10 @@ fn ship_of(member: &MemberInfo) -> Option<&str> {
 }
 
 fn subscribed_kinds(member: &MemberInfo) -> SectionKinds {
-    member.roles.iter().flat_map(|role| &role.subscribes).cloned().collect()
+    member
+        .roles
+        .iter()
+        .flat_map(|role| &role.subscribes)
+        .cloned()
+        .collect()
 }

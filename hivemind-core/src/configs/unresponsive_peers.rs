@@ -37,7 +37,9 @@ impl UnresponsivePeers {
         for node in &late {
             self.waiting_since.remove(node);
         }
-        late.into_iter().filter(|node| self.unresponsive.insert(*node)).collect()
+        late.into_iter()
+            .filter(|node| self.unresponsive.insert(*node))
+            .collect()
     }
 
     /// Marks a node as unresponsive. Returns whether it was not before.

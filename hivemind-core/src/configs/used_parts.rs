@@ -38,20 +38,42 @@ impl Default for UsedParts {
 
 impl UsedParts {
     pub(super) fn new(rule: UsedPart) -> Self {
-        UsedParts { rule, known: BTreeMap::new() }
+        UsedParts {
+            rule,
+            known: BTreeMap::new(),
+        }
     }
 
     /// A config without its unused parts. Its signature covers the whole config, so it must not leave this node.
-    pub(super) fn reduce(&self, interest: &ShipInterest, host: &MemberInfo, signed: &SignedConfig) -> Option<Arc<SignedConfig>> {
+    pub(super) fn reduce(
+        &self,
+        interest: &ShipInterest,
+        host: &MemberInfo,
+        signed: &SignedConfig,
+    ) -> Option<Arc<SignedConfig>> {
         let sections = (self.rule)(interest, host, &signed.config)?;
-        Some(Arc::new(SignedConfig { config: HostConfig { sections, ..signed.config }, signature: signed.signature }))
+        Some(Arc::new(SignedConfig {
+            config: HostConfig {
+                sections,
+                ..signed.config
+            },
+            signature: signed.signature,
+        }))
     }
 
     /// The digest of the stored config of `host`, for a ship in another site. `None` if that ship does not use it.
-    pub(super) fn digest(&mut self, interest: &ShipInterest, host: &MemberInfo, store: &ConfigStore) -> Option<u64> {
+    pub(super) fn digest(
+        &mut self,
+        interest: &ShipInterest,
+        host: &MemberInfo,
+        store: &ConfigStore,
+    ) -> Option<u64> {
         let version = *store.version(host.node)?;
         let is_aboard = host.is_aboard();
-        if let Some(known) = self.known.get(interest).and_then(|hosts| hosts.get(&host.node))
+        if let Some(known) = self
+            .known
+            .get(interest)
+            .and_then(|hosts| hosts.get(&host.node))
             && known.version == version
             && known.is_aboard == is_aboard
         {
@@ -59,8 +81,16 @@ impl UsedParts {
         }
         let sections = (self.rule)(interest, host, &store.entry(host.node)?.config.config);
         // Readers distrust the checks in a config of a former id, so the id counts too.
-        let digest = sections.map(|sections| keys::hash(&[&codec::encode(&(version.node, sections))]).prefix());
-        self.known.entry(interest.clone()).or_default().insert(host.node, KnownDigest { version, is_aboard, digest });
+        let digest = sections
+            .map(|sections| keys::hash(&[&codec::encode(&(version.node, sections))]).prefix());
+        self.known.entry(interest.clone()).or_default().insert(
+            host.node,
+            KnownDigest {
+                version,
+                is_aboard,
+                digest,
+            },
+        );
         digest
     }
 
@@ -79,9 +109,14 @@ impl UsedParts {
         state: &ClusterState,
     ) -> BTreeMap<NodeId, u64> {
         let mut digests = BTreeMap::new();
-        for host in state.hosts().filter(|host| follower.subscribes_to(host) && peer.subscribes_to(host)) {
+        for host in state
+            .hosts()
+            .filter(|host| follower.subscribes_to(host) && peer.subscribes_to(host))
+        {
             let digest = if host.site() == follower.site() {
-                store.version(host.node).map(|version| version.hash.prefix())
+                store
+                    .version(host.node)
+                    .map(|version| version.hash.prefix())
             } else {
                 self.digest(interest, host, store)
             };

@@ -22,8 +22,17 @@ pub(super) struct BlockedProposals {
 }
 
 impl BlockedProposals {
-    pub(super) fn push(&mut self, proposal: Proposal<ControlOperation>, blocker: NodeId, deadline: Time) {
-        self.blocked.push(BlockedProposal { proposal, blocker, deadline });
+    pub(super) fn push(
+        &mut self,
+        proposal: Proposal<ControlOperation>,
+        blocker: NodeId,
+        deadline: Time,
+    ) {
+        self.blocked.push(BlockedProposal {
+            proposal,
+            blocker,
+            deadline,
+        });
     }
 
     pub(super) fn len(&self) -> usize {
@@ -41,17 +50,28 @@ impl BlockedProposals {
 
     /// The voters to demote without a replacement, because half of the timeout of a waiting proposal is over.
     pub(super) fn urgent_blockers(&self, timeout: Duration, now: Time) -> BTreeSet<NodeId> {
-        self.blocked.iter().filter(|blocked| blocked.deadline.since(now) <= timeout / 2).map(|blocked| blocked.blocker).collect()
+        self.blocked
+            .iter()
+            .filter(|blocked| blocked.deadline.since(now) <= timeout / 2)
+            .map(|blocked| blocked.blocker)
+            .collect()
     }
 
     /// Whether a new membership of the same key replaces that of `node`.
     pub(super) fn supersede(&self, node: NodeId) -> bool {
-        self.blocked.iter().any(|blocked| blocked.blocker == node && matches!(blocked.proposal.command, ControlOperation::Join(_)))
+        self.blocked.iter().any(|blocked| {
+            blocked.blocker == node && matches!(blocked.proposal.command, ControlOperation::Join(_))
+        })
     }
 
     /// Removes and returns the proposals that match.
-    pub(super) fn take(&mut self, matches: impl Fn(&BlockedProposal) -> bool) -> Vec<BlockedProposal> {
-        let (taken, kept) = std::mem::take(&mut self.blocked).into_iter().partition(matches);
+    pub(super) fn take(
+        &mut self,
+        matches: impl Fn(&BlockedProposal) -> bool,
+    ) -> Vec<BlockedProposal> {
+        let (taken, kept) = std::mem::take(&mut self.blocked)
+            .into_iter()
+            .partition(matches);
         self.blocked = kept;
         taken
     }

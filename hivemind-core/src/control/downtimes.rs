@@ -31,20 +31,41 @@ pub(super) struct Downtimes {
 
 impl Downtimes {
     /// Adds the time since the last call. `suspects` are the members with credible failure reports.
-    pub(super) fn update(&mut self, replicated: &ReplicatedState, suspects: &BTreeSet<NodeId>, now: Time) {
+    pub(super) fn update(
+        &mut self,
+        replicated: &ReplicatedState,
+        suspects: &BTreeSet<NodeId>,
+        now: Time,
+    ) {
         let step = now.since(self.updated_at).min(MAX_STEP);
         self.updated_at = now;
-        let length = |absence: &u64| self.absences.get(absence).map_or(Duration::ZERO, |length| *length + step);
-        self.absences = replicated.admission.ephemeral.absences.values().map(|absence| (*absence, length(absence))).collect();
+        let length = |absence: &u64| {
+            self.absences
+                .get(absence)
+                .map_or(Duration::ZERO, |length| *length + step)
+        };
+        self.absences = replicated
+            .admission
+            .ephemeral
+            .absences
+            .values()
+            .map(|absence| (*absence, length(absence)))
+            .collect();
         let state = &replicated.cluster_state;
         // Such a host may have run until its removal, and its site still has its sessions.
         for node in self.cut_off.iter().filter(|node| !state.is_member(**node)) {
             self.hosts.remove(node);
         }
-        self.cut_off = state.failed().filter(|node| state.is_cut_off(*node)).collect();
+        self.cut_off = state
+            .failed()
+            .filter(|node| state.is_cut_off(*node))
+            .collect();
         // Between the end of an overdue restart and the removal, only the reports show that the host is still silent.
-        self.hosts
-            .retain(|node, _| state.restarting().contains_key(node) || state.down_hosts().contains_key(node) || suspects.contains(node));
+        self.hosts.retain(|node, _| {
+            state.restarting().contains_key(node)
+                || state.down_hosts().contains_key(node)
+                || suspects.contains(node)
+        });
         for downtime in self.hosts.values_mut() {
             *downtime += step;
         }
@@ -59,28 +80,61 @@ impl Downtimes {
     }
 
     /// Those of the `failed` members whose votes may move.
-    pub(super) fn to_replace(&self, failed: &BTreeSet<NodeId>, state: &ClusterState, settings: &Settings) -> BTreeSet<NodeId> {
+    pub(super) fn to_replace(
+        &self,
+        failed: &BTreeSet<NodeId>,
+        state: &ClusterState,
+        settings: &Settings,
+    ) -> BTreeSet<NodeId> {
         let timing = timing(state, settings);
         let limit = timing.time_down(timing.replace_after);
         // A member that cannot be marked as failed leaves the answers only with its membership, so it cannot wait.
-        let is_due = |node: &NodeId| !state.stays_when_down(*node) || (state.has_failed(*node) && self.has_reached(*node, limit));
-        failed.iter().copied().filter(|node| is_due(node) || settings.has_bug(InjectedBug::VotesMoveAtOnce)).collect()
+        let is_due = |node: &NodeId| {
+            !state.stays_when_down(*node)
+                || (state.has_failed(*node) && self.has_reached(*node, limit))
+        };
+        failed
+            .iter()
+            .copied()
+            .filter(|node| is_due(node) || settings.has_bug(InjectedBug::VotesMoveAtOnce))
+            .collect()
     }
 
     /// The operation that ends the sessions and bound entries of a host, if one has been down for long enough.
-    pub(super) fn due_release(&self, state: &ClusterState, settings: &Settings) -> Option<ControlOperation> {
+    pub(super) fn due_release(
+        &self,
+        state: &ClusterState,
+        settings: &Settings,
+    ) -> Option<ControlOperation> {
         let timing = timing(state, settings);
-        let limit = if settings.has_bug(InjectedBug::TiesEndAtOnce) { Duration::ZERO } else { timing.time_down(timing.release_after) };
-        let (&node, &down_since) = state.down_hosts().iter().find(|(node, _)| self.has_reached(**node, limit))?;
+        let limit = if settings.has_bug(InjectedBug::TiesEndAtOnce) {
+            Duration::ZERO
+        } else {
+            timing.time_down(timing.release_after)
+        };
+        let (&node, &down_since) = state
+            .down_hosts()
+            .iter()
+            .find(|(node, _)| self.has_reached(**node, limit))?;
         Some(ControlOperation::ReleaseTies { node, down_since })
     }
 
     /// The operation that forgets an ephemeral host, if one has been down for the time that its token names.
-    pub(super) fn due_forgetting(&self, state: &ReplicatedState, settings: &Settings, now: Timestamp) -> Option<ControlOperation> {
+    pub(super) fn due_forgetting(
+        &self,
+        state: &ReplicatedState,
+        settings: &Settings,
+        now: Timestamp,
+    ) -> Option<ControlOperation> {
         let ephemeral = &state.admission.ephemeral;
         ephemeral.absences.iter().find_map(|(&key, &absence)| {
-            let is_due = self.absences.get(&absence)? >= ephemeral.hosts.get(&key)? || settings.has_bug(InjectedBug::ForgottenTooEarly);
-            let may_forget = is_due && state.admission.released_host(&key, &state.cluster_state, now).is_some();
+            let is_due = self.absences.get(&absence)? >= ephemeral.hosts.get(&key)?
+                || settings.has_bug(InjectedBug::ForgottenTooEarly);
+            let may_forget = is_due
+                && state
+                    .admission
+                    .released_host(&key, &state.cluster_state, now)
+                    .is_some();
             may_forget.then_some(ControlOperation::ForgetHost { key, absence })
         })
     }
@@ -90,16 +144,33 @@ impl Downtimes {
     pub(super) fn due_removal(&self, replicated: &ReplicatedState) -> Option<ControlOperation> {
         let state = &replicated.cluster_state;
         let has_expired = |node: NodeId| {
-            let forget_after = state.member(node).and_then(|member| replicated.admission.ephemeral.hosts.get(&member.key));
+            let forget_after = state
+                .member(node)
+                .and_then(|member| replicated.admission.ephemeral.hosts.get(&member.key));
             forget_after.is_some_and(|limit| self.has_reached(node, *limit))
         };
-        let is_given_up = |node: NodeId| state.is_lost_voter(node) && state.regions().values().all(|region| !region.has_member(node));
-        let node = state.failed().find(|&node| state.is_cut_off(node) && (has_expired(node) || is_given_up(node)))?;
-        Some(ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters: Vec::new() } })
+        let is_given_up = |node: NodeId| {
+            state.is_lost_voter(node)
+                && state
+                    .regions()
+                    .values()
+                    .all(|region| !region.has_member(node))
+        };
+        let node = state
+            .failed()
+            .find(|&node| state.is_cut_off(node) && (has_expired(node) || is_given_up(node)))?;
+        Some(ControlOperation::Leave {
+            node,
+            reason: LeaveReason::Failed {
+                reporters: Vec::new(),
+            },
+        })
     }
 
     fn has_reached(&self, node: NodeId, limit: Duration) -> bool {
-        self.hosts.get(&node).is_some_and(|downtime| *downtime >= limit)
+        self.hosts
+            .get(&node)
+            .is_some_and(|downtime| *downtime >= limit)
     }
 }
 

@@ -39,7 +39,10 @@ mod tests {
         let (mut limit, node) = (EventLimit::default(), NodeId::new(1, 9));
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         assert_eq!((0..1000).filter(|_| limit.allow(node, at(1))).count(), 100);
-        assert!(limit.allow(NodeId::new(1, 8), at(1)), "others have their own allowance");
+        assert!(
+            limit.allow(NodeId::new(1, 8), at(1)),
+            "others have their own allowance"
+        );
         assert_eq!((0..1000).filter(|_| limit.allow(node, at(11))).count(), 10);
     }
 }

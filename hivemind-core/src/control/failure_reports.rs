@@ -131,21 +131,34 @@ struct Liveness<'a> {
 impl Liveness<'_> {
     /// Whether a node counts as alive: it is not reported as failed, or it sends messages itself.
     fn is_alive(&self, node: NodeId) -> bool {
-        let is_reported = self.failure_reports.reports.get(&node).is_some_and(|reports| reports.values().any(|report| report.failed));
+        let is_reported = self
+            .failure_reports
+            .reports
+            .get(&node)
+            .is_some_and(|reports| reports.values().any(|report| report.failed));
         let is_silent = is_reported && !self.sends_messages(node);
         let state = &self.view.state.cluster_state;
-        !is_silent && !state.is_restarting(node, self.view.time) && !state.is_cut_off(node) && !state.is_dormant(node)
+        !is_silent
+            && !state.is_restarting(node, self.view.time)
+            && !state.is_cut_off(node)
+            && !state.is_dormant(node)
     }
 
     /// Whether the leader recently received messages from a node.
     fn sends_messages(&self, node: NodeId) -> bool {
-        self.view.reachable.contains(&node) || self.recent_reporters.contains(&node) || self.failure_reports.last_frames.contains_key(&node)
+        self.view.reachable.contains(&node)
+            || self.recent_reporters.contains(&node)
+            || self.failure_reports.last_frames.contains_key(&node)
     }
 
     /// Whether more than half of these neighborhoods have a member that is alive. Voters do not count.
     fn are_most_alive(&self, neighborhoods: &[&Neighborhood]) -> bool {
         let state = &self.view.state.cluster_state;
-        let alive = neighborhoods.iter().filter(|one| one.members.iter().any(|node| !state.is_voter(*node) && self.is_alive(*node)));
+        let alive = neighborhoods.iter().filter(|one| {
+            one.members
+                .iter()
+                .any(|node| !state.is_voter(*node) && self.is_alive(*node))
+        });
         alive.count() * 2 > neighborhoods.len()
     }
 }
@@ -154,13 +167,28 @@ impl FailureReports {
     /// Determines the members that have failed, and those to probe because this is uncertain. A leader that is late with its
     /// own work considers no member failed.
     pub(super) fn review(&mut self, group: &ControlGroup, ctx: &Context<'_>) -> FailureReview {
-        let Some(state) = group.state() else { return FailureReview::default() };
+        let Some(state) = group.state() else {
+            return FailureReview::default();
+        };
         let is_one_enough = ctx.settings.has_bug(InjectedBug::SingleReporterSuffices);
-        let one_reporter = ControlSettings { failure_reporters: 1, ..ctx.settings.control.clone() };
-        let settings = if is_one_enough { &one_reporter } else { &ctx.settings.control };
+        let one_reporter = ControlSettings {
+            failure_reporters: 1,
+            ..ctx.settings.control.clone()
+        };
+        let settings = if is_one_enough {
+            &one_reporter
+        } else {
+            &ctx.settings.control
+        };
         self.forget_old(state, settings, ctx.now.time);
         let reachable = group.reachable_nodes(ctx);
-        let view = LeaderView { state, leader: group.node(), reachable: &reachable, time: group.log_time(ctx), now: ctx.now.time };
+        let view = LeaderView {
+            state,
+            leader: group.node(),
+            reachable: &reachable,
+            time: group.log_time(ctx),
+            now: ctx.now.time,
+        };
         let candidates = self.with_enough_reports(&view, settings);
         let probe_requests = self.probe_requests(&candidates, &view, settings);
         let failed = if is_one_enough {
@@ -172,12 +200,16 @@ impl FailureReports {
             self.late_since = None;
             self.failed_members(candidates, &view, settings)
         };
-        FailureReview { failed, probe_requests }
+        FailureReview {
+            failed,
+            probe_requests,
+        }
     }
 
     /// Whether the leader has been late for so long that another voter should lead.
     pub(super) fn is_leader_always_late(&self, now: Time) -> bool {
-        self.late_since.is_some_and(|since| now.since(since) >= MAX_LATENESS)
+        self.late_since
+            .is_some_and(|since| now.since(since) >= MAX_LATENESS)
     }
 
     /// Handles a leadership transfer that started because this leader was late.
@@ -202,18 +234,44 @@ impl FailureReports {
         }
         let suspected = report.suspected.iter().map(|suspect| (*suspect, false));
         let all = suspected.chain(report.failed.iter().map(|suspect| (*suspect, true)));
-        let is_back =
-            |suspect: &NodeId| self.restart_finished.get(suspect).is_some_and(|at| now.since(*at) <= settings.failure_report_window);
-        let latest: BTreeMap<NodeId, bool> =
-            all.filter(|(suspect, _)| *suspect != reporter && is_undecided(*suspect, state) && !is_back(suspect)).collect();
+        let is_back = |suspect: &NodeId| {
+            self.restart_finished
+                .get(suspect)
+                .is_some_and(|at| now.since(*at) <= settings.failure_report_window)
+        };
+        let latest: BTreeMap<NodeId, bool> = all
+            .filter(|(suspect, _)| {
+                *suspect != reporter && is_undecided(*suspect, state) && !is_back(suspect)
+            })
+            .collect();
         for (&suspect, &failed) in &latest {
             let reports = self.reports.entry(suspect).or_default();
-            let since = reports.get(&reporter).filter(|previous| previous.failed == failed).map_or(now, |previous| previous.since);
-            reports.insert(reporter, ReceivedReport { since, last: now, failed });
+            let since = reports
+                .get(&reporter)
+                .filter(|previous| previous.failed == failed)
+                .map_or(now, |previous| previous.since);
+            reports.insert(
+                reporter,
+                ReceivedReport {
+                    since,
+                    last: now,
+                    failed,
+                },
+            );
         }
-        let before = self.latest.insert(reporter, latest.clone()).unwrap_or_default();
-        before.keys().filter(|suspect| !latest.contains_key(suspect)).for_each(|suspect| self.remove_report(reporter, *suspect));
-        latest.into_iter().filter(|(suspect, failed)| *failed && before.get(suspect) != Some(&true)).map(|(suspect, _)| suspect).collect()
+        let before = self
+            .latest
+            .insert(reporter, latest.clone())
+            .unwrap_or_default();
+        before
+            .keys()
+            .filter(|suspect| !latest.contains_key(suspect))
+            .for_each(|suspect| self.remove_report(reporter, *suspect));
+        latest
+            .into_iter()
+            .filter(|(suspect, failed)| *failed && before.get(suspect) != Some(&true))
+            .map(|(suspect, _)| suspect)
+            .collect()
     }
 
     fn remove_report(&mut self, reporter: NodeId, suspect: NodeId) {
@@ -245,18 +303,36 @@ impl FailureReports {
     }
 
     /// Removes expired reports, and reports by or about former members.
-    pub(super) fn forget_old(&mut self, state: &ReplicatedState, settings: &ControlSettings, now: Time) {
+    pub(super) fn forget_old(
+        &mut self,
+        state: &ReplicatedState,
+        settings: &ControlSettings,
+        now: Time,
+    ) {
         let members = state.cluster_state.members();
         for reporters in self.reports.values_mut() {
-            reporters.retain(|reporter, report| members.contains_key(reporter) && now.since(report.last) <= settings.failure_report_window);
+            reporters.retain(|reporter, report| {
+                members.contains_key(reporter)
+                    && now.since(report.last) <= settings.failure_report_window
+            });
         }
-        self.reports.retain(|suspect, reporters| is_undecided(*suspect, state) && !reporters.is_empty());
-        self.latest.retain(|reporter, latest| members.contains_key(reporter) && !latest.is_empty());
-        self.last_frames.retain(|_, at| now.since(*at) <= settings.failure_report_window);
-        self.proposed.retain(|suspect, _| members.contains_key(suspect));
-        self.restart_finished.retain(|_, at| now.since(*at) <= settings.failure_report_window);
-        self.probed_at.retain(|suspect, _| self.reports.contains_key(suspect));
-        while self.leaves.front().is_some_and(|(_, at)| now.since(*at) > settings.leave_window) {
+        self.reports
+            .retain(|suspect, reporters| is_undecided(*suspect, state) && !reporters.is_empty());
+        self.latest
+            .retain(|reporter, latest| members.contains_key(reporter) && !latest.is_empty());
+        self.last_frames
+            .retain(|_, at| now.since(*at) <= settings.failure_report_window);
+        self.proposed
+            .retain(|suspect, _| members.contains_key(suspect));
+        self.restart_finished
+            .retain(|_, at| now.since(*at) <= settings.failure_report_window);
+        self.probed_at
+            .retain(|suspect, _| self.reports.contains_key(suspect));
+        while self
+            .leaves
+            .front()
+            .is_some_and(|(_, at)| now.since(*at) > settings.leave_window)
+        {
             self.leaves.pop_front();
         }
     }
@@ -264,38 +340,80 @@ impl FailureReports {
     /// The members that a voter reported as failed, or at least two neighbors. A single member may be malicious.
     pub(super) fn suspects(&self, state: &ReplicatedState) -> BTreeSet<NodeId> {
         let credible = |(&suspect, reports): (&NodeId, &Reports)| {
-            is_credible(suspect, reports.iter().filter(|(_, report)| report.failed).map(|(node, _)| *node), state).then_some(suspect)
+            is_credible(
+                suspect,
+                reports
+                    .iter()
+                    .filter(|(_, report)| report.failed)
+                    .map(|(node, _)| *node),
+                state,
+            )
+            .then_some(suspect)
         };
         self.reports.iter().filter_map(credible).collect()
     }
 
     /// The members with enough failure reports. Call [`FailureReports::forget_old`] first.
-    fn with_enough_reports(&self, view: &LeaderView<'_>, settings: &ControlSettings) -> Vec<FailedMember> {
+    fn with_enough_reports(
+        &self,
+        view: &LeaderView<'_>,
+        settings: &ControlSettings,
+    ) -> Vec<FailedMember> {
         let liveness = self.liveness(view);
-        self.reports.keys().filter_map(|suspect| self.check_reports(*suspect, &liveness, settings)).collect()
+        self.reports
+            .keys()
+            .filter_map(|suspect| self.check_reports(*suspect, &liveness, settings))
+            .collect()
     }
 
     /// The members to remove: those that do not answer the leader either, unless the reports look like a false alarm.
-    fn failed_members(&self, candidates: Vec<FailedMember>, view: &LeaderView<'_>, settings: &ControlSettings) -> Vec<FailedMember> {
+    fn failed_members(
+        &self,
+        candidates: Vec<FailedMember>,
+        view: &LeaderView<'_>,
+        settings: &ControlSettings,
+    ) -> Vec<FailedMember> {
         let liveness = self.liveness(view);
-        let speaking = candidates.iter().filter(|member| liveness.sends_messages(member.suspect)).count();
+        let speaking = candidates
+            .iter()
+            .filter(|member| liveness.sends_messages(member.suspect))
+            .count();
         if candidates.is_empty() || self.is_cut_off(view) {
             return Vec::new();
         }
-        let is_alarming = candidates.len() > FEW_FAILURES.max(view.state.cluster_state.members().len() / ALARM_FRACTION);
+        let is_alarming = candidates.len()
+            > FEW_FAILURES.max(view.state.cluster_state.members().len() / ALARM_FRACTION);
         let is_false_alarm = is_alarming && speaking * 2 > candidates.len();
         let are_few = candidates.len() <= FEW_FAILURES;
         let is_silent_to_leader = |suspect: &NodeId| {
-            let own = self.reports.get(suspect).and_then(|reports| reports.get(&view.leader));
+            let own = self
+                .reports
+                .get(suspect)
+                .and_then(|reports| reports.get(&view.leader));
             own.is_some_and(|own| match is_false_alarm {
                 // During a false alarm, only members that have been silent for long have really failed.
-                true => own.failed && !liveness.sends_messages(*suspect) && view.now.since(own.since) >= settings.failure_report_window * 3,
+                true => {
+                    own.failed
+                        && !liveness.sends_messages(*suspect)
+                        && view.now.since(own.since) >= settings.failure_report_window * 3
+                }
                 // A few lost pings say little about a member that the leader has heard since it was reported.
                 false => own.failed || (are_few && !self.last_frames.contains_key(suspect)),
             })
         };
-        let silent = candidates.into_iter().filter(|member| is_silent_to_leader(&member.suspect));
-        silent.filter(|member| !self.outages.may_explain(member.suspect, &member.reporters, &view.state.cluster_state, view.now)).collect()
+        let silent = candidates
+            .into_iter()
+            .filter(|member| is_silent_to_leader(&member.suspect));
+        silent
+            .filter(|member| {
+                !self.outages.may_explain(
+                    member.suspect,
+                    &member.reporters,
+                    &view.state.cluster_state,
+                    view.now,
+                )
+            })
+            .collect()
     }
 
     /// Whether the leader itself is probably disconnected: it hears no member outside the Raft group, although most are.
@@ -307,17 +425,38 @@ impl FailureReports {
         }
         // Hosts of other sites seldom send to the leader.
         let site = cluster_state.site_of(view.leader);
-        let local = || cluster_state.members().values().filter(|member| member.site() == site && !cluster_state.is_dormant(member.node));
-        let hosts = local().filter(|member| !cluster_state.raft_members().contains_key(&member.node)).count();
+        let local = || {
+            cluster_state
+                .members()
+                .values()
+                .filter(|member| member.site() == site && !cluster_state.is_dormant(member.node))
+        };
+        let hosts = local()
+            .filter(|member| !cluster_state.raft_members().contains_key(&member.node))
+            .count();
         hosts * 2 > local().count()
     }
 
     fn liveness<'a>(&'a self, view: &'a LeaderView<'a>) -> Liveness<'a> {
-        let recent_reporters = self.reports.values().flat_map(BTreeMap::keys).copied().collect();
-        Liveness { failure_reports: self, recent_reporters, view }
+        let recent_reporters = self
+            .reports
+            .values()
+            .flat_map(BTreeMap::keys)
+            .copied()
+            .collect();
+        Liveness {
+            failure_reports: self,
+            recent_reporters,
+            view,
+        }
     }
 
-    fn check_reports(&self, suspect: NodeId, liveness: &Liveness<'_>, settings: &ControlSettings) -> Option<FailedMember> {
+    fn check_reports(
+        &self,
+        suspect: NodeId,
+        liveness: &Liveness<'_>,
+        settings: &ControlSettings,
+    ) -> Option<FailedMember> {
         let view = liveness.view;
         let reports = self.reports.get(&suspect)?;
         if view.state.cluster_state.is_restarting(suspect, view.time) {
@@ -325,49 +464,97 @@ impl FailureReports {
         }
         let state = &view.state.cluster_state;
         let (neighborhood, home) = state.neighborhood_of(suspect)?;
-        let nearby = state.voters().chain(home.members.iter().copied().filter(|node| !state.is_voter(*node)));
-        let needed =
-            nearby.filter(|node| probes(*node, suspect, state) && liveness.is_alive(*node)).take(settings.failure_reporters).count().max(1);
+        let nearby = state.voters().chain(
+            home.members
+                .iter()
+                .copied()
+                .filter(|node| !state.is_voter(*node)),
+        );
+        let needed = nearby
+            .filter(|node| probes(*node, suspect, state) && liveness.is_alive(*node))
+            .take(settings.failure_reporters)
+            .count()
+            .max(1);
         let counted: Vec<(NodeId, ReceivedReport)> = reports
             .iter()
             .filter(|(node, report)| report.failed && probes(**node, suspect, state))
             .map(|(&node, &report)| (node, report))
             .collect();
-        let lasting = counted.iter().filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window).count();
+        let lasting = counted
+            .iter()
+            .filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window)
+            .count();
         let site = state.site_of(suspect).filter(|_| state.has_feature(SITES));
         if site.is_some() && counted.iter().all(|(node, _)| state.site_of(*node) != site) {
             return None;
         }
         let mut others: Vec<&Neighborhood> = Vec::new();
         if needed < settings.failure_reporters {
-            let all = state.neighborhoods().iter().filter(|(id, _)| **id != neighborhood).map(|(_, other)| other);
+            let all = state
+                .neighborhoods()
+                .iter()
+                .filter(|(id, _)| **id != neighborhood)
+                .map(|(_, other)| other);
             others.extend(all.filter(|other| state.site_of_neighborhood(other) == site));
         }
-        let is_enough = if others.is_empty() { counted.len() >= needed } else { lasting >= needed && liveness.are_most_alive(&others) };
-        is_enough.then(|| FailedMember { suspect, reporters: counted.iter().map(|(node, _)| *node).take(MAX_REPORTERS).collect() })
+        let is_enough = if others.is_empty() {
+            counted.len() >= needed
+        } else {
+            lasting >= needed && liveness.are_most_alive(&others)
+        };
+        is_enough.then(|| FailedMember {
+            suspect,
+            reporters: counted
+                .iter()
+                .map(|(node, _)| *node)
+                .take(MAX_REPORTERS)
+                .collect(),
+        })
     }
 
     /// The members to probe now. The leader probes a member as soon as a credible reporter suspects it. All voters
     /// probe it if the reports are still too few after half of the window. Each member is probed once in that time.
-    fn probe_requests(&mut self, candidates: &[FailedMember], view: &LeaderView<'_>, settings: &ControlSettings) -> Vec<ProbeRequest> {
+    fn probe_requests(
+        &mut self,
+        candidates: &[FailedMember],
+        view: &LeaderView<'_>,
+        settings: &ControlSettings,
+    ) -> Vec<ProbeRequest> {
         let delay = settings.failure_report_window / 2;
         let mut probe_requests = Vec::new();
         for (&suspect, reports) in &self.reports {
-            if self.probed_at.get(&suspect).is_some_and(|at| view.now.since(*at) < delay) {
+            if self
+                .probed_at
+                .get(&suspect)
+                .is_some_and(|at| view.now.since(*at) < delay)
+            {
                 continue;
             }
             if probe_requests.len() == MAX_PROBE_REQUESTS {
                 break;
             }
-            let lasts = reports.values().any(|report| report.failed && view.now.since(report.since) >= delay);
-            let by_all_voters = lasts && candidates.binary_search_by_key(&suspect, |member| member.suspect).is_err();
-            let is_suspected = !reports.contains_key(&view.leader) && is_credible(suspect, reports.keys().copied(), view.state);
+            let lasts = reports
+                .values()
+                .any(|report| report.failed && view.now.since(report.since) >= delay);
+            let by_all_voters = lasts
+                && candidates
+                    .binary_search_by_key(&suspect, |member| member.suspect)
+                    .is_err();
+            let is_suspected = !reports.contains_key(&view.leader)
+                && is_credible(suspect, reports.keys().copied(), view.state);
             if by_all_voters || is_suspected {
-                probe_requests.push(ProbeRequest { suspect, by_all_voters });
+                probe_requests.push(ProbeRequest {
+                    suspect,
+                    by_all_voters,
+                });
             }
         }
 
-        self.probed_at.extend(probe_requests.iter().map(|request| (request.suspect, view.now)));
+        self.probed_at.extend(
+            probe_requests
+                .iter()
+                .map(|request| (request.suspect, view.now)),
+        );
         probe_requests
     }
 
@@ -391,8 +578,16 @@ impl FailureReports {
 
     /// Removes all reports when this node is no longer the leader. The next leader collects its own.
     pub(super) fn clear(&mut self) {
-        let (leaves, restart_finished) = (std::mem::take(&mut self.leaves), std::mem::take(&mut self.restart_finished));
-        *self = FailureReports { leaves, restart_finished, outages: self.outages, ..FailureReports::default() };
+        let (leaves, restart_finished) = (
+            std::mem::take(&mut self.leaves),
+            std::mem::take(&mut self.restart_finished),
+        );
+        *self = FailureReports {
+            leaves,
+            restart_finished,
+            outages: self.outages,
+            ..FailureReports::default()
+        };
     }
 }
 
@@ -402,13 +597,25 @@ fn is_undecided(node: NodeId, state: &ReplicatedState) -> bool {
 }
 
 /// Whether a voter is among the reporters, or at least two neighbors. A single member may be malicious.
-fn is_credible(suspect: NodeId, reporters: impl Iterator<Item = NodeId>, state: &ReplicatedState) -> bool {
+fn is_credible(
+    suspect: NodeId,
+    reporters: impl Iterator<Item = NodeId>,
+    state: &ReplicatedState,
+) -> bool {
     let mut counted = reporters.filter(|node| probes(*node, suspect, &state.cluster_state));
-    counted.next().is_some_and(|first| state.cluster_state.is_voter(first) || counted.next().is_some())
+    counted
+        .next()
+        .is_some_and(|first| state.cluster_state.is_voter(first) || counted.next().is_some())
 }
 
 /// Voters probe all members. Neighbors probe each other, unless one is behind NAT.
 fn probes(node: NodeId, suspect: NodeId, state: &ClusterState) -> bool {
-    let is_neighbor = || state.neighborhood_of(suspect).is_some_and(|(_, home)| home.members.contains(&node));
-    node != suspect && (state.is_voter(node) || (is_neighbor() && !state.is_behind_nat(suspect) && !state.is_behind_nat(node)))
+    let is_neighbor = || {
+        state
+            .neighborhood_of(suspect)
+            .is_some_and(|(_, home)| home.members.contains(&node))
+    };
+    node != suspect
+        && (state.is_voter(node)
+            || (is_neighbor() && !state.is_behind_nat(suspect) && !state.is_behind_nat(node)))
 }

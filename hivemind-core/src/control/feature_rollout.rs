@@ -45,22 +45,37 @@ struct Support {
 impl Support {
     /// Starts with what the stored events and the members show.
     fn new(feature: &FeatureName, state: &ReplicatedState) -> Self {
-        let mut support = Support { position: state.cluster_state.position(), observed: Duration::ZERO, since: BTreeMap::new() };
+        let mut support = Support {
+            position: state.cluster_state.position(),
+            observed: Duration::ZERO,
+            since: BTreeMap::new(),
+        };
         support.read_events(feature, state, 0);
-        state.cluster_state.members().values().for_each(|member| support.on_announcement(feature, member));
+        state
+            .cluster_state
+            .members()
+            .values()
+            .for_each(|member| support.on_announcement(feature, member));
         support
     }
 
     /// Includes the new events. Starts again if some are not stored any more, or if the cluster was recovered.
     fn advance(&mut self, feature: &FeatureName, state: &ReplicatedState, elapsed: Duration) {
         let (seen, current) = (self.position, state.cluster_state.position());
-        let is_same_history = (seen.epoch.generation, seen.epoch.tag) == (current.epoch.generation, current.epoch.tag);
+        let is_same_history = (seen.epoch.generation, seen.epoch.tag)
+            == (current.epoch.generation, current.epoch.tag);
         if is_same_history && current.index < seen.index {
             // The voter has restarted, and applies its log again.
             return;
         }
-        let new_events = usize::try_from(current.index.0.saturating_sub(seen.index.0)).unwrap_or(usize::MAX);
-        match state.tail.len().checked_sub(new_events).filter(|_| is_same_history) {
+        let new_events =
+            usize::try_from(current.index.0.saturating_sub(seen.index.0)).unwrap_or(usize::MAX);
+        match state
+            .tail
+            .len()
+            .checked_sub(new_events)
+            .filter(|_| is_same_history)
+        {
             Some(first_new) => {
                 self.observed = self.observed.saturating_add(elapsed);
                 self.position = current;
@@ -73,7 +88,9 @@ impl Support {
     /// Reads the stored events, except the oldest `skipped` ones.
     fn read_events(&mut self, feature: &FeatureName, state: &ReplicatedState, skipped: usize) {
         for logged in (skipped..state.tail.len()).filter_map(|at| state.tail.at(at)) {
-            if let Ok(Event::Joined { member, .. } | Event::MemberUpdated { member, .. }) = logged.event() {
+            if let Ok(Event::Joined { member, .. } | Event::MemberUpdated { member, .. }) =
+                logged.event()
+            {
                 self.on_announcement(feature, &member);
             }
         }
@@ -96,16 +113,26 @@ impl Support {
             }
         }
         lacking.sort_unstable();
-        let remaining = lacking.is_empty().then(|| AUTO_ENABLE_AFTER.saturating_sub(self.observed.saturating_sub(latest)));
+        let remaining = lacking
+            .is_empty()
+            .then(|| AUTO_ENABLE_AFTER.saturating_sub(self.observed.saturating_sub(latest)));
         FeatureProgress::new(lacking, remaining)
     }
 }
 
 /// The members, and the enrolled hosts that are not members now. Without enrollment, the cluster knows only its members.
 fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, &NodeName)> {
-    let members = state.cluster_state.members().values().map(|member| (&member.key, &member.name));
-    let enrolled = (state.admission.policy() == AdmissionPolicy::Enrolled).then(|| state.admission.enrolled_keys.entries());
-    let absent = enrolled.into_iter().flatten().filter(|(key, _)| state.cluster_state.member_by_key(key).is_none());
+    let members = state
+        .cluster_state
+        .members()
+        .values()
+        .map(|member| (&member.key, &member.name));
+    let enrolled = (state.admission.policy() == AdmissionPolicy::Enrolled)
+        .then(|| state.admission.enrolled_keys.entries());
+    let absent = enrolled
+        .into_iter()
+        .flatten()
+        .filter(|(key, _)| state.cluster_state.member_by_key(key).is_none());
     members.chain(absent.map(|(key, enrolled)| (key, &enrolled.name)))
 }
 
@@ -117,7 +144,11 @@ pub(crate) fn needs_operator(feature: &FeatureName, state: &ClusterState) -> boo
     if feature.as_str() != V0_1_3 {
         return false;
     }
-    let sites: BTreeSet<Option<&str>> = state.hosts().filter(|host| host.performs("consul_api")).map(|host| host.site()).collect();
+    let sites: BTreeSet<Option<&str>> = state
+        .hosts()
+        .filter(|host| host.performs("consul_api"))
+        .map(|host| host.site())
+        .collect();
     sites.len() > 1
 }
 
@@ -135,42 +166,76 @@ impl FeatureRollout {
     /// Continues with what the cache has. A damaged entry is ignored.
     pub(crate) fn restore(cache: &[(Bytes, Bytes)]) -> Self {
         let saved = cache.iter().find(|(key, _)| *key == FEATURE_SUPPORT_KEY);
-        let pending = saved.and_then(|(_, value)| codec::decode::<BTreeMap<FeatureName, Support>, MAX_CACHE_ENTRY>(value).ok());
-        FeatureRollout { pending: pending.unwrap_or_default(), ..FeatureRollout::default() }
+        let pending = saved.and_then(|(_, value)| {
+            codec::decode::<BTreeMap<FeatureName, Support>, MAX_CACHE_ENTRY>(value).ok()
+        });
+        FeatureRollout {
+            pending: pending.unwrap_or_default(),
+            ..FeatureRollout::default()
+        }
     }
 
     /// Includes the time and the events since the last call.
     pub(crate) fn update(&mut self, state: &ReplicatedState, ctx: &mut Context<'_>) {
         let (now, supported) = (ctx.now.time, &ctx.settings.features);
-        let elapsed = self.updated_at.replace(now).map_or(Duration::ZERO, |before| now.since(before));
+        let elapsed = self
+            .updated_at
+            .replace(now)
+            .map_or(Duration::ZERO, |before| now.since(before));
         let is_pending = |feature: &FeatureName| {
-            supported.contains(feature) && !feature.declares_location() && !state.cluster_state.features().contains(feature)
+            supported.contains(feature)
+                && !feature.declares_location()
+                && !state.cluster_state.features().contains(feature)
         };
         let had_pending = !self.pending.is_empty();
         self.pending.retain(|feature, _| is_pending(feature));
         for feature in supported.iter().filter(|feature| is_pending(feature)) {
-            let support = self.pending.entry(feature.clone()).and_modify(|support| support.advance(feature, state, elapsed));
+            let support = self
+                .pending
+                .entry(feature.clone())
+                .and_modify(|support| support.advance(feature, state, elapsed));
             support.or_insert_with(|| Support::new(feature, state));
         }
         let index = state.cluster_state.position().index.0;
         if self.pending.is_empty() {
-            ctx.out.writes.extend(had_pending.then(|| Write::Cache(vec![(FEATURE_SUPPORT_KEY, None)])));
-        } else if self.saved_at.is_none_or(|(time, saved)| now.since(time) >= SAVE_INTERVAL || index.abs_diff(saved) >= SAVE_EVENTS) {
+            ctx.out
+                .writes
+                .extend(had_pending.then(|| Write::Cache(vec![(FEATURE_SUPPORT_KEY, None)])));
+        } else if self.saved_at.is_none_or(|(time, saved)| {
+            now.since(time) >= SAVE_INTERVAL || index.abs_diff(saved) >= SAVE_EVENTS
+        }) {
             self.saved_at = Some((now, index));
-            let admitted: BTreeSet<&PublicKey> = admitted_hosts(state).map(|(key, _)| key).collect();
-            let current = self.pending.values_mut().filter(|support| support.position == state.cluster_state.position());
+            let admitted: BTreeSet<&PublicKey> =
+                admitted_hosts(state).map(|(key, _)| key).collect();
+            let current = self
+                .pending
+                .values_mut()
+                .filter(|support| support.position == state.cluster_state.position());
             current.for_each(|support| support.since.retain(|key, _| admitted.contains(key)));
-            ctx.out.writes.push(Write::Cache(vec![(FEATURE_SUPPORT_KEY, Some(codec::encode(&self.pending).into()))]));
+            ctx.out.writes.push(Write::Cache(vec![(
+                FEATURE_SUPPORT_KEY,
+                Some(codec::encode(&self.pending).into()),
+            )]));
         }
     }
 
     /// How far a feature is. `None` if it is enabled, or if this node does not support it.
-    pub(crate) fn progress(&self, feature: &FeatureName, state: &ReplicatedState) -> Option<FeatureProgress> {
-        self.pending.get(feature).filter(|_| !state.cluster_state.features().contains(feature)).map(|support| support.progress(state))
+    pub(crate) fn progress(
+        &self,
+        feature: &FeatureName,
+        state: &ReplicatedState,
+    ) -> Option<FeatureProgress> {
+        self.pending
+            .get(feature)
+            .filter(|_| !state.cluster_state.features().contains(feature))
+            .map(|support| support.progress(state))
     }
 
     /// The features that are not held back, need no operator, and that every admitted host has supported for long enough.
-    pub(crate) fn due<'a>(&'a self, state: &'a ReplicatedState) -> impl Iterator<Item = &'a FeatureName> {
+    pub(crate) fn due<'a>(
+        &'a self,
+        state: &'a ReplicatedState,
+    ) -> impl Iterator<Item = &'a FeatureName> {
         let is_due = |feature: &FeatureName, support: &Support| {
             support.observed >= AUTO_ENABLE_AFTER
                 && support.position == state.cluster_state.position()
@@ -178,6 +243,9 @@ impl FeatureRollout {
                 && !needs_operator(feature, &state.cluster_state)
                 && support.progress(state).remaining == Some(Duration::ZERO)
         };
-        self.pending.iter().filter(move |(feature, support)| is_due(feature, support)).map(|(feature, _)| feature)
+        self.pending
+            .iter()
+            .filter(move |(feature, support)| is_due(feature, support))
+            .map(|(feature, _)| feature)
     }
 }

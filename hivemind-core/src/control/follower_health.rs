@@ -52,9 +52,18 @@ pub(super) struct FollowerHealth {
 impl FollowerHealth {
     /// Checks all voters and learners except the leader. Reports each that stops following.
     pub(super) fn check(&mut self, group: &ControlGroup, ctx: &mut Context<'_>) {
-        let Some(state) = group.state().filter(|_| !ctx.settings.has_bug(InjectedBug::SilentVoterStays)) else { return };
+        let Some(state) = group
+            .state()
+            .filter(|_| !ctx.settings.has_bug(InjectedBug::SilentVoterStays))
+        else {
+            return;
+        };
         let (cluster_state, time) = (&state.cluster_state, group.log_time(ctx));
-        let others = cluster_state.raft_members().keys().copied().filter(|node| *node != group.node());
+        let others = cluster_state
+            .raft_members()
+            .keys()
+            .copied()
+            .filter(|node| *node != group.node());
         let statuses: Vec<FollowerStatus> = others
             .map(|node| {
                 let is_restarting = cluster_state.is_restarting(node, time);
@@ -68,7 +77,8 @@ impl FollowerHealth {
             .collect();
         let limit = ctx.settings.control.voter_degraded_after;
         let before = self.lagging(limit, ctx.now.time);
-        self.demoted_at.retain(|node, _| cluster_state.is_member(*node));
+        self.demoted_at
+            .retain(|node, _| cluster_state.is_member(*node));
         self.update(statuses, ctx.now.time);
         self.last_index = group.last_index();
         for node in self.lagging(limit, ctx.now.time).difference(&before) {
@@ -78,8 +88,18 @@ impl FollowerHealth {
 
     fn update(&mut self, statuses: Vec<FollowerStatus>, now: Time) {
         let mut before = std::mem::take(&mut self.followers);
-        for FollowerStatus { node, has_answered, is_up_to_date, progress } in statuses {
-            let mut follower = before.remove(&node).unwrap_or(Follower { since: now, furthest: progress, last_following: now });
+        for FollowerStatus {
+            node,
+            has_answered,
+            is_up_to_date,
+            progress,
+        } in statuses
+        {
+            let mut follower = before.remove(&node).unwrap_or(Follower {
+                since: now,
+                furthest: progress,
+                last_following: now,
+            });
             let furthest = Progress {
                 matched: progress.matched.max(follower.furthest.matched),
                 received: progress.received.max(follower.furthest.received),
@@ -90,7 +110,12 @@ impl FollowerHealth {
             follower.furthest = furthest;
             self.followers.insert(node, follower);
         }
-        if !before.is_empty() || self.followers.values().any(|follower| follower.since == now) {
+        if !before.is_empty()
+            || self
+                .followers
+                .values()
+                .any(|follower| follower.since == now)
+        {
             self.changed = now;
         }
     }
@@ -102,23 +127,41 @@ impl FollowerHealth {
 
     /// The followers that have not followed the log for at least `limit`.
     fn lagging(&self, limit: Duration, now: Time) -> BTreeSet<NodeId> {
-        self.followers.iter().filter(|(_, follower)| now.since(follower.last_following) >= limit).map(|(&node, _)| node).collect()
+        self.followers
+            .iter()
+            .filter(|(_, follower)| now.since(follower.last_following) >= limit)
+            .map(|(&node, _)| node)
+            .collect()
     }
 
     /// The followers to replace because they do not follow. Never the only holder of the current CA key.
     pub(super) fn to_replace(&self, group: &ControlGroup, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let mut lagging = self.lagging(ctx.settings.control.replace_after, ctx.now.time);
-        lagging.retain(|node| group.state().is_some_and(|state| !state.cluster_state.is_last_ca_key_holder(*node)));
+        lagging.retain(|node| {
+            group
+                .state()
+                .is_some_and(|state| !state.cluster_state.is_last_ca_key_holder(*node))
+        });
         lagging
     }
 
     /// Informs the other voters about nodes that do not follow the log.
     pub(super) fn send_lagging(&self, group: &ControlGroup, ctx: &mut Context<'_>) {
         let lagging = self.lagging(ctx.settings.control.voter_degraded_after, ctx.now.time);
-        let Some(state) = group.state().filter(|_| !lagging.is_empty()) else { return };
-        for voter in state.cluster_state.voters().filter(|voter| *voter != group.node() && !lagging.contains(voter)) {
+        let Some(state) = group.state().filter(|_| !lagging.is_empty()) else {
+            return;
+        };
+        for voter in state
+            .cluster_state
+            .voters()
+            .filter(|voter| *voter != group.node() && !lagging.contains(voter))
+        {
             let nodes = lagging.iter().copied().collect();
-            ctx.transmit(voter, Channel::Ordered, NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }));
+            ctx.transmit(
+                voter,
+                Channel::Ordered,
+                NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }),
+            );
         }
     }
 
@@ -128,16 +171,31 @@ impl FollowerHealth {
     }
 
     /// The current problems of the voters, as far as this node knows.
-    pub(super) fn problems(&self, group: &ControlGroup, now: Time, settings: &ControlSettings) -> Vec<VoterProblem> {
+    pub(super) fn problems(
+        &self,
+        group: &ControlGroup,
+        now: Time,
+        settings: &ControlSettings,
+    ) -> Vec<VoterProblem> {
         let limit = settings.voter_degraded_after;
-        let is_stuck = group.oldest_log_write().is_some_and(|since| now.since(since) >= limit);
+        let is_stuck = group
+            .oldest_log_write()
+            .is_some_and(|since| now.since(since) >= limit);
         let lagging = match group.is_leader() {
             true => self.lagging(limit, now).into_iter().collect(),
-            false if now.since(self.reported.1) <= settings.leader_heartbeat_interval * 3 => self.reported.0.clone(),
+            false if now.since(self.reported.1) <= settings.leader_heartbeat_interval * 3 => {
+                self.reported.0.clone()
+            }
             false => Vec::new(),
         };
-        let lagging = lagging.into_iter().map(|node| VoterProblem::NotFollowing { node });
-        is_stuck.then_some(VoterProblem::DiskHangs).into_iter().chain(lagging).collect()
+        let lagging = lagging
+            .into_iter()
+            .map(|node| VoterProblem::NotFollowing { node });
+        is_stuck
+            .then_some(VoterProblem::DiskHangs)
+            .into_iter()
+            .chain(lagging)
+            .collect()
     }
 
     /// Records that a member is demoted because it does not follow.
@@ -151,7 +209,11 @@ impl FollowerHealth {
     }
 
     pub(super) fn reset(&mut self, now: Time) {
-        *self = FollowerHealth { changed: now, reported: std::mem::take(&mut self.reported), ..FollowerHealth::default() };
+        *self = FollowerHealth {
+            changed: now,
+            reported: std::mem::take(&mut self.reported),
+            ..FollowerHealth::default()
+        };
     }
 }
 
@@ -176,7 +238,10 @@ impl VoterProblem {
                 "the voter {voter} does not answer, or is too slow; start it, or check its disk and network. If it is gone for good, let another host vote: \
                  run `hivemind member set NAME --voter`, set `voter = true` in its settings, and restart it"
             ),
-            VoterProblem::DiskHangs => "the disk does not complete a write of the Raft log; the node stops after 30 s".to_owned(),
+            VoterProblem::DiskHangs => {
+                "the disk does not complete a write of the Raft log; the node stops after 30 s"
+                    .to_owned()
+            }
         }
     }
 }

@@ -75,7 +75,9 @@ use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::ControlGroupMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::raft::configuration::Configuration;
-use crate::raft::{GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
+use crate::raft::{
+    GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _,
+};
 use crate::settings::ControlSettings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time, Timestamp};
@@ -95,7 +97,17 @@ pub(crate) struct Committer(ReplicatedState);
 #[cfg(test)]
 impl Committer {
     pub(crate) fn new(limits: crate::cluster_state::NeighborhoodLimits, first: MemberInfo) -> Self {
-        Committer(ReplicatedState::bootstrap(ClusterId(7), Epoch { generation: 1, number: 1, tag: 9 }, limits, Default::default(), first))
+        Committer(ReplicatedState::bootstrap(
+            ClusterId(7),
+            Epoch {
+                generation: 1,
+                number: 1,
+                tag: 9,
+            },
+            limits,
+            Default::default(),
+            first,
+        ))
     }
 
     pub(crate) fn cluster_state(&self) -> &ClusterState {
@@ -123,7 +135,13 @@ pub struct ControlPlane {
 impl ControlPlane {
     /// Bootstraps a cluster. `first` becomes its only member, with the id 1.1, and its only voter. It becomes the
     /// leader as soon as this state is durable.
-    pub fn bootstrap(cluster: ClusterId, tag: u64, first: MemberInfo, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
+    pub fn bootstrap(
+        cluster: ClusterId,
+        tag: u64,
+        first: MemberInfo,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> ControlPlane {
         ControlPlane::bootstrap_with(cluster, tag, first, BTreeSet::new(), seed, ctx)
     }
 
@@ -139,13 +157,31 @@ impl ControlPlane {
         first.node = NodeId::new(1, 1);
         first.joined = Index(0);
         let node = first.node;
-        let (limits, policy) = (ctx.settings.control.neighborhoods, ctx.settings.control.admission);
-        let mut state = ReplicatedState::bootstrap(cluster, Epoch { generation: 1, number: 1, tag }, limits, policy, first);
-        state.cluster_state = state.cluster_state.with_recovery_key(ctx.settings.control.recovery_key);
+        let (limits, policy) = (
+            ctx.settings.control.neighborhoods,
+            ctx.settings.control.admission,
+        );
+        let mut state = ReplicatedState::bootstrap(
+            cluster,
+            Epoch {
+                generation: 1,
+                number: 1,
+                tag,
+            },
+            limits,
+            policy,
+            first,
+        );
+        state.cluster_state = state
+            .cluster_state
+            .with_recovery_key(ctx.settings.control.recovery_key);
         for name in state_machines {
             state.cluster_state.add_first_state_machine(name);
         }
-        ControlPlane::start(RaftGroup::bootstrap((GroupId::CONTROL, None), node, state, seed, ctx), ctx)
+        ControlPlane::start(
+            RaftGroup::bootstrap((GroupId::CONTROL, None), node, state, seed, ctx),
+            ctx,
+        )
     }
 
     /// Restores the control plane from the Raft log on disk. It applies the committed entries after the last snapshot
@@ -154,19 +190,30 @@ impl ControlPlane {
     ///
     /// # Errors
     /// [`RecoverError`] if the log is damaged or belongs to another node, or if a newer version wrote it.
-    pub fn recover(node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<ControlPlane, RecoverError> {
-        Ok(ControlPlane::start(RaftGroup::recover((GroupId::CONTROL, None), node, log, seed, ctx)?, ctx))
+    pub fn recover(
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Result<ControlPlane, RecoverError> {
+        Ok(ControlPlane::start(
+            RaftGroup::recover((GroupId::CONTROL, None), node, log, seed, ctx)?,
+            ctx,
+        ))
     }
 
     /// Encodes the replicated state for a backup. `None` for a learner that waits for its first snapshot.
     pub(crate) fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
-        self.group.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)
+        self.group
+            .state()
+            .map(|state| Box::new(state.clone().encoder()) as Box<_>)
     }
 
     /// The last event that this node keeps if it continues the cluster alone, and the time of the last command, by the log clock. `None` for a
     /// learner without the replicated state.
     pub(crate) fn last_recoverable_event(&self, ctx: &Context<'_>) -> Option<(Index, Timestamp)> {
-        self.recoverable_state(ctx).map(|state| (state.cluster_state.position().index, state.log_time))
+        self.recoverable_state(ctx)
+            .map(|state| (state.cluster_state.position().index, state.log_time))
     }
 
     /// The log with which this node continues the cluster alone. [`ControlPlane::recover`] starts from it. The members in `absent` were down
@@ -179,16 +226,27 @@ impl ControlPlane {
     ) -> Option<RecoveredRaftLog> {
         let now = self.group.log_time(ctx);
         // The survivor lost the leader together with the other voters.
-        let outage = u64::try_from(self.group.time_without_leader(ctx.now.time).as_millis()).unwrap_or(u64::MAX);
+        let outage = u64::try_from(self.group.time_without_leader(ctx.now.time).as_millis())
+            .unwrap_or(u64::MAX);
         let seen = (Timestamp(now.0.saturating_sub(outage)), now);
-        let state = self.recoverable_state(ctx)?.continue_alone(self.group.node(), absent, now, recovery, seen);
+        let state = self.recoverable_state(ctx)?.continue_alone(
+            self.group.node(),
+            absent,
+            now,
+            recovery,
+            seen,
+        );
         Some(self.group.log_from(state))
     }
 
     /// Entries that were not committed may end the membership of this node. Then it keeps only the committed ones.
     fn recoverable_state(&self, ctx: &Context<'_>) -> Option<ReplicatedState> {
         let is_member = |state: &ReplicatedState| state.cluster_state.is_member(self.group.node());
-        self.group.log_tail().final_state(ctx.keys).filter(is_member).or_else(|| self.group.state().cloned().filter(is_member))
+        self.group
+            .log_tail()
+            .final_state(ctx.keys)
+            .filter(is_member)
+            .or_else(|| self.group.state().cloned().filter(is_member))
     }
 
     /// See [`RaftGroup::loss`].
@@ -211,11 +269,18 @@ impl ControlPlane {
     /// learner under its current id. Any other node must recover its log, since it must not forget the entries and
     /// votes that it acknowledged.
     pub fn new_learner(node: NodeId, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
-        ControlPlane::start(RaftGroup::new_learner((GroupId::CONTROL, None), node, seed, ctx), ctx)
+        ControlPlane::start(
+            RaftGroup::new_learner((GroupId::CONTROL, None), node, seed, ctx),
+            ctx,
+        )
     }
 
     fn start(group: ControlGroup, ctx: &mut Context<'_>) -> ControlPlane {
-        let mut control = ControlPlane { group, outputs: VecDeque::new(), leader: Leader::default() };
+        let mut control = ControlPlane {
+            group,
+            outputs: VecDeque::new(),
+            leader: Leader::default(),
+        };
         control.process(ctx);
         control
     }
@@ -239,11 +304,21 @@ impl ControlPlane {
 
     fn handle_group_output(&mut self, output: GroupOutput<ReplicatedState>, ctx: &mut Context<'_>) {
         match output {
-            GroupOutput::Persist { number, writes } => self.outputs.push_back(Output::Persist { number, writes }),
-            GroupOutput::Proposed { proposal, deadline } => self.leader.handle_proposal(proposal, deadline, &mut self.group, ctx),
+            GroupOutput::Persist { number, writes } => {
+                self.outputs.push_back(Output::Persist { number, writes })
+            }
+            GroupOutput::Proposed { proposal, deadline } => {
+                self.leader
+                    .handle_proposal(proposal, deadline, &mut self.group, ctx)
+            }
             GroupOutput::Applied { commands, events } => {
-                self.leader.on_applied(&commands, !events.is_empty(), &self.group, ctx.now.time);
-                if self.group.state().is_some_and(|state| state.skips_events(&events)) {
+                self.leader
+                    .on_applied(&commands, !events.is_empty(), &self.group, ctx.now.time);
+                if self
+                    .group
+                    .state()
+                    .is_some_and(|state| state.skips_events(&events))
+                {
                     self.handle_group_output(GroupOutput::SnapshotInstalled, ctx);
                 }
                 if !events.is_empty() {
@@ -253,19 +328,29 @@ impl ControlPlane {
             GroupOutput::SnapshotInstalled => {
                 if let Some(state) = self.group.state() {
                     let cluster_state = Box::new(state.cluster_state.clone());
-                    self.outputs.push_back(Output::SnapshotInstalled { cluster_state, tail: state.tail.to_vec() });
+                    self.outputs.push_back(Output::SnapshotInstalled {
+                        cluster_state,
+                        tail: state.tail.to_vec(),
+                    });
                 }
             }
             GroupOutput::Outcome { id, outcome } if ControlGroup::is_internal(id) => {
                 self.leader.failure_reports.proposal_decided(id, &outcome);
             }
-            GroupOutput::Outcome { id, outcome } => self.outputs.push_back(Output::Outcome { id, outcome }),
-            GroupOutput::ReadIndex { id, index } => self.outputs.push_back(Output::ReadIndex { id, index }),
+            GroupOutput::Outcome { id, outcome } => {
+                self.outputs.push_back(Output::Outcome { id, outcome })
+            }
+            GroupOutput::ReadIndex { id, index } => {
+                self.outputs.push_back(Output::ReadIndex { id, index })
+            }
             GroupOutput::LeaderChanged { leader, term } => {
-                self.outputs.push_back(Output::LeaderChanged { leader, term });
+                self.outputs
+                    .push_back(Output::LeaderChanged { leader, term });
                 self.leader.forward_blocked(&mut self.group, ctx);
             }
-            GroupOutput::LeadershipChanged { is_leader: true } => self.leader.on_leadership_gained(ctx),
+            GroupOutput::LeadershipChanged { is_leader: true } => {
+                self.leader.on_leadership_gained(ctx)
+            }
             GroupOutput::LeadershipChanged { is_leader: false } => self.leader.on_leadership_lost(),
             GroupOutput::EntriesForgotten => self.outputs.push_back(Output::EntriesForgotten),
             GroupOutput::OtherHistory => self.outputs.push_back(Output::OtherHistory),
@@ -276,7 +361,11 @@ impl ControlPlane {
 
     /// Proposes a command of this node. The outcome follows once as [`ControlOutput::Outcome`]. To propose the same id
     /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
-    pub(crate) fn propose_operation(&mut self, proposal: Proposal<ControlOperation>, ctx: &mut Context<'_>) {
+    pub(crate) fn propose_operation(
+        &mut self,
+        proposal: Proposal<ControlOperation>,
+        ctx: &mut Context<'_>,
+    ) {
         self.group.propose(proposal, ctx);
         self.process(ctx);
     }
@@ -289,7 +378,12 @@ impl ControlPlane {
     }
 
     /// Handles a message of the group. The caller has verified the sender's identity.
-    pub(crate) fn handle_group_message(&mut self, from: NodeId, message: ControlGroupMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_group_message(
+        &mut self,
+        from: NodeId,
+        message: ControlGroupMessage,
+        ctx: &mut Context<'_>,
+    ) {
         if let Err(reason) = self.group.handle_message(from, message, ctx) {
             self.report_dropped(from, reason, ctx);
         }
@@ -302,7 +396,12 @@ impl ControlPlane {
     }
 
     /// See [`RaftGroup::handle_comparison`].
-    pub(crate) fn handle_comparison(&mut self, from: NodeId, message: ComparisonMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_comparison(
+        &mut self,
+        from: NodeId,
+        message: ComparisonMessage,
+        ctx: &mut Context<'_>,
+    ) {
         self.group.handle_comparison(from, message, ctx);
     }
 
@@ -312,7 +411,10 @@ impl ControlPlane {
 
     /// Reports an invalid message. If the sender's key is unknown, the report contains a zero key.
     fn report_dropped(&self, from: NodeId, reason: &'static str, ctx: &mut Context<'_>) {
-        let key = self.cluster_state().and_then(|cluster_state| cluster_state.member(from)).map_or(PublicKey([0; 32]), |member| member.key);
+        let key = self
+            .cluster_state()
+            .and_then(|cluster_state| cluster_state.member(from))
+            .map_or(PublicKey([0; 32]), |member| member.key);
         ctx.report_dropped(key, DropReason::Invalid(reason));
     }
 
@@ -333,16 +435,35 @@ impl ControlPlane {
     }
 
     /// Handles a failure report. Members send reports to all voters, but only the leader uses them.
-    pub fn handle_failure_report(&mut self, from: NodeId, report: &FailureReport, ctx: &mut Context<'_>) {
+    pub fn handle_failure_report(
+        &mut self,
+        from: NodeId,
+        report: &FailureReport,
+        ctx: &mut Context<'_>,
+    ) {
         if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS {
             return self.report_dropped(from, "a failure report with too many members", ctx);
         }
         if from == self.group.node() {
-            self.leader.failure_reports.outages.record_own_report(report, ctx.now.time);
+            self.leader
+                .failure_reports
+                .outages
+                .record_own_report(report, ctx.now.time);
         }
-        let Some(state) = self.group.state().filter(|_| self.group.is_leader()) else { return };
-        for suspect in self.leader.failure_reports.add(from, report, state, &ctx.settings.control, ctx.now.time) {
-            ctx.report(Report::FailureReported { suspect, reporter: from });
+        let Some(state) = self.group.state().filter(|_| self.group.is_leader()) else {
+            return;
+        };
+        for suspect in self.leader.failure_reports.add(
+            from,
+            report,
+            state,
+            &ctx.settings.control,
+            ctx.now.time,
+        ) {
+            ctx.report(Report::FailureReported {
+                suspect,
+                reporter: from,
+            });
         }
     }
 
@@ -350,7 +471,9 @@ impl ControlPlane {
     pub fn record_frame(&mut self, node: NodeId, is_ping_response: bool, ctx: &Context<'_>) {
         self.leader.failure_reports.record_frame(node, ctx.now.time);
         if is_ping_response {
-            self.leader.failure_reports.record_ping_response(node, self.group.node());
+            self.leader
+                .failure_reports
+                .record_ping_response(node, self.group.node());
         }
         let lacks_quorum = self.is_cut_off(ctx.now.time, &ctx.settings.control);
         let state = self.group.state().map(|state| &state.cluster_state);
@@ -364,29 +487,53 @@ impl ControlPlane {
     /// Handles the leader's request to probe a member.
     pub fn handle_probe_request(&mut self, from: NodeId, suspect: NodeId, ctx: &mut Context<'_>) {
         if !self.group.is_in_group(from) {
-            return self.report_dropped(from, "a probe request from a node that is not a voter", ctx);
+            return self.report_dropped(
+                from,
+                "a probe request from a node that is not a voter",
+                ctx,
+            );
         }
         self.outputs.push_back(Output::Probe { suspect });
     }
 
     /// Handles the leader's list of nodes that do not follow the log.
-    pub fn handle_not_following(&mut self, from: NodeId, nodes: Vec<NodeId>, ctx: &mut Context<'_>) {
+    pub fn handle_not_following(
+        &mut self,
+        from: NodeId,
+        nodes: Vec<NodeId>,
+        ctx: &mut Context<'_>,
+    ) {
         if !self.group.is_in_group(from) {
-            return self.report_dropped(from, "a list of lagging voters from a node that is not a voter", ctx);
+            return self.report_dropped(
+                from,
+                "a list of lagging voters from a node that is not a voter",
+                ctx,
+            );
         }
         // This also limits the length of the list.
-        let nodes: BTreeSet<NodeId> = nodes.into_iter().filter(|node| self.group.is_in_group(*node)).collect();
-        self.leader.follower_health.handle_report(nodes.into_iter().collect(), ctx.now.time);
+        let nodes: BTreeSet<NodeId> = nodes
+            .into_iter()
+            .filter(|node| self.group.is_in_group(*node))
+            .collect();
+        self.leader
+            .follower_health
+            .handle_report(nodes.into_iter().collect(), ctx.now.time);
     }
 
     /// The current problems of the voters, as far as this node knows.
     pub(crate) fn problems(&self, now: Time, settings: &ControlSettings) -> Vec<VoterProblem> {
-        self.leader.follower_health.problems(&self.group, now, settings)
+        self.leader
+            .follower_health
+            .problems(&self.group, now, settings)
     }
 
     /// On the leader, the regions that lost the majority of their voters, with the voters that failed.
     pub(crate) fn lost_regions(&self) -> &[(RegionName, Vec<NodeId>)] {
-        if self.is_leader() { &self.leader.lost_regions } else { &[] }
+        if self.is_leader() {
+            &self.leader.lost_regions
+        } else {
+            &[]
+        }
     }
 
     /// Handles a lost connection. Raft sends unacknowledged messages again.
@@ -406,7 +553,10 @@ impl ControlPlane {
     /// A node that was disconnected learns from its view that it is no longer a voter. A learner without a snapshot
     /// learns from it which nodes are voters.
     pub fn handle_view(&mut self, cluster_state: &ClusterState) {
-        if self.group.observe_members(cluster_state.position().index, cluster_state.raft_members()) {
+        if self
+            .group
+            .observe_members(cluster_state.position().index, cluster_state.raft_members())
+        {
             self.outputs.push_back(Output::RemovedFromGroup);
         }
     }
@@ -414,10 +564,19 @@ impl ControlPlane {
     /// Informs the control plane about the voters of the other Raft groups that have its voters. The memberships of these nodes do not end before their
     /// groups have replaced them, unless an operator evicts them. The same applies to the voters of regions.
     pub fn set_other_voters(&mut self, mut voters: BTreeSet<NodeId>, ctx: &Context<'_>) {
-        let regions = self.group.state().map(|state| state.cluster_state.regions().clone()).unwrap_or_default();
+        let regions = self
+            .group
+            .state()
+            .map(|state| state.cluster_state.regions().clone())
+            .unwrap_or_default();
         voters.extend(regions.values().flat_map(RegionInfo::members));
-        let is_wanted = |node| self.group.is_in_group(node) || regions.values().any(|region| region.voters.contains(&node));
-        self.leader.other_voters.update(&voters, is_wanted, ctx.now.time);
+        let is_wanted = |node| {
+            self.group.is_in_group(node)
+                || regions.values().any(|region| region.voters.contains(&node))
+        };
+        self.leader
+            .other_voters
+            .update(&voters, is_wanted, ctx.now.time);
     }
 
     /// Returns the next output. Call it repeatedly after each method that takes `&mut self`.
@@ -437,17 +596,26 @@ impl ControlPlane {
 
     /// The latest events, up to the position of [`ControlPlane::cluster_state`].
     pub fn tail(&self) -> Vec<LogEvent> {
-        self.group.state().map(|state| state.tail.to_vec()).unwrap_or_default()
+        self.group
+            .state()
+            .map(|state| state.tail.to_vec())
+            .unwrap_or_default()
     }
 
     /// The node id that a join request received. Old requests are forgotten. The membership may have ended since.
     pub fn granted_node(&self, key: PublicKey, nonce: u64) -> Option<NodeId> {
-        self.group.state().and_then(|state| state.join_grants.get(key, nonce))
+        self.group
+            .state()
+            .and_then(|state| state.join_grants.get(key, nonce))
     }
 
     /// The labels of the join tokens that were created after a time of the log clock.
     pub(crate) fn tokens_after(&self, time: Timestamp) -> impl Iterator<Item = &Label> {
-        self.tokens().into_iter().flat_map(OrdMap::values).filter(move |token| token.created > time).map(|token| &token.label)
+        self.tokens()
+            .into_iter()
+            .flat_map(OrdMap::values)
+            .filter(move |token| token.created > time)
+            .map(|token| &token.label)
     }
 
     /// The join tokens by their public key. `None` if this node has no state yet.
@@ -459,38 +627,72 @@ impl ControlPlane {
     pub fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
         let state = self.group.state()?;
         let nodes = state.cluster_state.members().keys();
-        Some(nodes.filter_map(|node| Some((*node, state.voters.override_of(*node, &state.cluster_state)?))).collect())
+        Some(
+            nodes
+                .filter_map(|node| {
+                    Some((
+                        *node,
+                        state.voters.override_of(*node, &state.cluster_state)?,
+                    ))
+                })
+                .collect(),
+        )
     }
 
     /// The enrolled keys. `None` if this node has no state yet.
     pub fn enrolled_keys(&self) -> Option<impl Iterator<Item = EnrolledKey>> {
         let entries = self.group.state()?.admission.enrolled_keys.entries().iter();
-        Some(entries.map(|(key, info)| EnrolledKey { key: *key, info: info.clone() }))
+        Some(entries.map(|(key, info)| EnrolledKey {
+            key: *key,
+            info: info.clone(),
+        }))
     }
 
     /// The names of the enrolled hosts that have not been members for some time. Without enrollment, the cluster does not know which hosts
     /// belong to it. Ephemeral hosts are left out, because they need no operator.
-    pub(crate) fn absent_hosts<'a>(&'a self, members: &'a ClusterState, now: Now) -> impl Iterator<Item = &'a EnrollmentInfo> {
+    pub(crate) fn absent_hosts<'a>(
+        &'a self,
+        members: &'a ClusterState,
+        now: Now,
+    ) -> impl Iterator<Item = &'a EnrollmentInfo> {
         let time = self.group.log_time_at(now).0;
-        let state = self.group.state().filter(|state| state.admission.policy() == AdmissionPolicy::Enrolled);
-        let entries = state.into_iter().flat_map(|state| state.admission.enrolled_keys.entries());
-        let dormant: BTreeSet<PublicKey> =
-            members.failed().filter(|node| members.is_dormant(*node)).filter_map(|node| Some(members.member(node)?.key)).collect();
-        let mut present = members.member_keys().filter(move |key| !dormant.contains(*key)).peekable();
+        let state = self
+            .group
+            .state()
+            .filter(|state| state.admission.policy() == AdmissionPolicy::Enrolled);
+        let entries = state
+            .into_iter()
+            .flat_map(|state| state.admission.enrolled_keys.entries());
+        let dormant: BTreeSet<PublicKey> = members
+            .failed()
+            .filter(|node| members.is_dormant(*node))
+            .filter_map(|node| Some(members.member(node)?.key))
+            .collect();
+        let mut present = members
+            .member_keys()
+            .filter(move |key| !dormant.contains(*key))
+            .peekable();
         let is_absent = move |(key, info): &(&PublicKey, &EnrollmentInfo)| {
             while present.next_if(|member| member < key).is_some() {}
             present.peek() != Some(key) && time.saturating_sub(info.last_seen.0) >= ABSENT_AFTER_MS
         };
-        entries.filter(is_absent).filter(move |(key, _)| !self.is_ephemeral_host(key)).map(|(_, info)| info)
+        entries
+            .filter(is_absent)
+            .filter(move |(key, _)| !self.is_ephemeral_host(key))
+            .map(|(_, info)| info)
     }
 
     pub(crate) fn is_ephemeral_host(&self, key: &PublicKey) -> bool {
-        self.group.state().is_some_and(|state| state.admission.ephemeral.has_host(key))
+        self.group
+            .state()
+            .is_some_and(|state| state.admission.ephemeral.has_host(key))
     }
 
     /// The name and permissions of an enrolled key.
     pub fn enrollment(&self, key: &PublicKey) -> Option<&EnrollmentInfo> {
-        self.group.state().and_then(|state| state.admission.enrolled_keys.get(key))
+        self.group
+            .state()
+            .and_then(|state| state.admission.enrolled_keys.get(key))
     }
 
     /// Whether this node is a voter or learner and has the replicated state. Any other node sends its proposals and

@@ -18,9 +18,15 @@ pub(super) struct OtherVoters {
 
 impl OtherVoters {
     /// Replaces the known voters. `is_wanted` says whether a node should stay one.
-    pub(super) fn update(&mut self, voters: &BTreeSet<NodeId>, is_wanted: impl Fn(NodeId) -> bool, now: Time) {
+    pub(super) fn update(
+        &mut self,
+        voters: &BTreeSet<NodeId>,
+        is_wanted: impl Fn(NodeId) -> bool,
+        now: Time,
+    ) {
         self.voters.clone_from(voters);
-        self.demoted_at.retain(|node, _| voters.contains(node) && !is_wanted(*node));
+        self.demoted_at
+            .retain(|node, _| voters.contains(node) && !is_wanted(*node));
         for &node in voters.iter().filter(|node| !is_wanted(**node)) {
             self.demoted_at.entry(node).or_insert(now);
         }
@@ -29,9 +35,26 @@ impl OtherVoters {
     /// Whether a group needs a node too much for this command, which ends its membership. A member that failed or wants to leave
     /// stays until all groups have replaced it. An eviction, or a new membership of a node that lost its data, waits only for
     /// `max_delay` after the demotion, because a group without a quorum can never replace it.
-    pub(super) fn must_stay(&self, node: NodeId, command: &ControlOperation, max_delay: Duration, now: Time) -> bool {
-        let can_wait = matches!(command, ControlOperation::Leave { reason: LeaveReason::Failed { .. } | LeaveReason::Requested, .. });
-        self.voters.contains(&node) && (can_wait || self.demoted_at.get(&node).is_none_or(|since| now.since(*since) < max_delay))
+    pub(super) fn must_stay(
+        &self,
+        node: NodeId,
+        command: &ControlOperation,
+        max_delay: Duration,
+        now: Time,
+    ) -> bool {
+        let can_wait = matches!(
+            command,
+            ControlOperation::Leave {
+                reason: LeaveReason::Failed { .. } | LeaveReason::Requested,
+                ..
+            }
+        );
+        self.voters.contains(&node)
+            && (can_wait
+                || self
+                    .demoted_at
+                    .get(&node)
+                    .is_none_or(|since| now.since(*since) < max_delay))
     }
 }
 
@@ -47,13 +70,26 @@ mod tests {
         let mut others = OtherVoters::default();
         assert!(!others.must_stay(node, &leave(LeaveReason::Requested), max_delay, at(1)));
         others.update(&BTreeSet::from([node]), |_| true, at(1));
-        assert!(others.must_stay(node, &leave(LeaveReason::Evicted), max_delay, at(100)), "it was demoted just now");
+        assert!(
+            others.must_stay(node, &leave(LeaveReason::Evicted), max_delay, at(100)),
+            "it was demoted just now"
+        );
         others.update(&BTreeSet::from([node]), |_| false, at(100));
         assert!(others.must_stay(node, &leave(LeaveReason::Evicted), max_delay, at(129)));
         assert!(!others.must_stay(node, &leave(LeaveReason::Evicted), max_delay, at(130)));
         assert!(others.must_stay(node, &leave(LeaveReason::Requested), max_delay, at(1_000)));
-        assert!(others.must_stay(node, &leave(LeaveReason::Failed { reporters: Vec::new() }), max_delay, at(1_000)));
+        assert!(others.must_stay(
+            node,
+            &leave(LeaveReason::Failed {
+                reporters: Vec::new()
+            }),
+            max_delay,
+            at(1_000)
+        ));
         others.update(&BTreeSet::new(), |_| false, at(1_000));
-        assert!(!others.must_stay(node, &leave(LeaveReason::Requested), max_delay, at(1_000)), "it was replaced");
+        assert!(
+            !others.must_stay(node, &leave(LeaveReason::Requested), max_delay, at(1_000)),
+            "it was replaced"
+        );
     }
 }

@@ -30,8 +30,16 @@ pub(super) struct Outages {
 
 impl Outages {
     /// Handles a frame from any member.
-    pub(super) fn record_frame(&mut self, lacks_quorum: bool, state: Option<&ClusterState>, now: Time) {
-        let ends_silence = self.last_frame.replace(now).is_none_or(|last| now.since(last) > SILENCE);
+    pub(super) fn record_frame(
+        &mut self,
+        lacks_quorum: bool,
+        state: Option<&ClusterState>,
+        now: Time,
+    ) {
+        let ends_silence = self
+            .last_frame
+            .replace(now)
+            .is_none_or(|last| now.since(last) > SILENCE);
         // A sole voter gets no heartbeats, so silence is normal there.
         if lacks_quorum || (ends_silence && state.is_some_and(|state| state.voters().count() > 1)) {
             self.voters_returned_at = Some(now);
@@ -39,10 +47,17 @@ impl Outages {
     }
 
     /// Handles a frame from a member outside the Raft group.
-    pub(super) fn record_host_frame(&mut self, host: NodeId, state: Option<&ClusterState>, ctx: &Context<'_>) {
+    pub(super) fn record_host_frame(
+        &mut self,
+        host: NodeId,
+        state: Option<&ClusterState>,
+        ctx: &Context<'_>,
+    ) {
         self.last_host_frame = ctx.now.time;
         // Other hosts seldom send. Each of their frames would look like the end of an outage.
-        let is_near = |state: &ClusterState| state.site_of(host) == state.site_of(ctx.node) && !state.is_behind_nat(host);
+        let is_near = |state: &ClusterState| {
+            state.site_of(host) == state.site_of(ctx.node) && !state.is_behind_nat(host)
+        };
         if self.has_lost_hosts && state.is_some_and(is_near) {
             self.has_lost_hosts = false;
             self.hosts_returned_at = Some(ctx.now.time);
@@ -60,10 +75,18 @@ impl Outages {
     }
 
     /// Whether a recent outage can be the only reason for the reports about a member.
-    pub(super) fn may_explain(&self, suspect: NodeId, reporters: &[NodeId], state: &ClusterState, now: Time) -> bool {
+    pub(super) fn may_explain(
+        &self,
+        suspect: NodeId,
+        reporters: &[NodeId],
+        state: &ClusterState,
+        now: Time,
+    ) -> bool {
         let is_recent = |end: Option<Time>| end.is_some_and(|end| now.since(end) < RECONNECT_TIME);
         // What hosts say about each other does not depend on the voters.
-        let depends_on_voters = state.is_voter(suspect) || reporters.iter().all(|node| state.is_voter(*node));
-        is_recent(self.hosts_returned_at) || (depends_on_voters && is_recent(self.voters_returned_at))
+        let depends_on_voters =
+            state.is_voter(suspect) || reporters.iter().all(|node| state.is_voter(*node));
+        is_recent(self.hosts_returned_at)
+            || (depends_on_voters && is_recent(self.voters_returned_at))
     }
 }

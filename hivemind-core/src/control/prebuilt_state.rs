@@ -31,16 +31,31 @@ impl PrebuiltState {
             epoch,
             limits,
             AdmissionPolicy::Open,
-            MemberInfo { node: id(1), joined: Index(0), ..first },
+            MemberInfo {
+                node: id(1),
+                joined: Index(0),
+                ..first
+            },
         );
         for member in others {
-            let member = MemberInfo { node: state.join_grants.next_id(epoch.generation), ..member };
-            state.commit(Event::Joined { member, neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() });
+            let member = MemberInfo {
+                node: state.join_grants.next_id(epoch.generation),
+                ..member
+            };
+            state.commit(Event::Joined {
+                member,
+                neighborhood: NeighborhoodId(0),
+                supersedes: None,
+                listed: Vec::new(),
+            });
         }
         for node in (2..=voters).map(id) {
             for status in [VotingStatus::Learner, VotingStatus::Voter] {
                 if let Some(member) = state.cluster_state.member(node).cloned() {
-                    state.append_event(&Event::VotingStatusChanged { member: MemberInfo::clone(&member), status });
+                    state.append_event(&Event::VotingStatusChanged {
+                        member: MemberInfo::clone(&member),
+                        status,
+                    });
                 }
             }
         }

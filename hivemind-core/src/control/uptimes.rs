@@ -29,16 +29,30 @@ pub(super) struct Uptimes {
 impl Uptimes {
     /// `suspects` are the members with credible failure reports.
     pub(super) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
-        let in_regions =
-            state.hosts_of_regions().into_values().flatten().chain(state.regions().values().flat_map(|region| region.members()));
+        let in_regions = state
+            .hosts_of_regions()
+            .into_values()
+            .flatten()
+            .chain(state.regions().values().flat_map(|region| region.members()));
         let possible_voters: Vec<NodeId> = state.eligible().chain(in_regions).collect();
         let before = std::mem::take(&mut self.members);
-        if possible_voters.iter().all(|node| state.site_of(*node).is_none()) {
+        if possible_voters
+            .iter()
+            .all(|node| state.site_of(*node).is_none())
+        {
             return;
         }
-        for node in possible_voters.into_iter().filter(|node| !state.has_failed(*node) && !suspects.contains(node)) {
-            let location = state.member(node).and_then(|member| Location::declared_in(&member.features));
-            let since = before.get(&node).filter(|known| known.location == location).map_or(now, |known| known.since);
+        for node in possible_voters
+            .into_iter()
+            .filter(|node| !state.has_failed(*node) && !suspects.contains(node))
+        {
+            let location = state
+                .member(node)
+                .and_then(|member| Location::declared_in(&member.features));
+            let since = before
+                .get(&node)
+                .filter(|known| known.location == location)
+                .map_or(now, |known| known.since);
             self.members.insert(node, Uptime { since, location });
         }
     }
@@ -49,11 +63,23 @@ impl Uptimes {
     }
 
     /// The members that have been up for `limit`. `demoted_at` says when members lost their votes because they did not follow the log.
-    pub(super) fn steady(&self, limit: Duration, demoted_at: &BTreeMap<NodeId, Time>, now: Time) -> BTreeSet<NodeId> {
-        let is_steady = |node: &NodeId, since: Time| match demoted_at.get(node).filter(|demoted| **demoted > since) {
+    pub(super) fn steady(
+        &self,
+        limit: Duration,
+        demoted_at: &BTreeMap<NodeId, Time>,
+        now: Time,
+    ) -> BTreeSet<NodeId> {
+        let is_steady = |node: &NodeId, since: Time| match demoted_at
+            .get(node)
+            .filter(|demoted| **demoted > since)
+        {
             Some(demoted) => now.since(*demoted) >= limit * LAGGING_FACTOR,
             None => now.since(since) >= limit,
         };
-        self.members.iter().filter(|(node, uptime)| is_steady(node, uptime.since)).map(|(node, _)| *node).collect()
+        self.members
+            .iter()
+            .filter(|(node, uptime)| is_steady(node, uptime.since))
+            .map(|(node, _)| *node)
+            .collect()
     }
 }

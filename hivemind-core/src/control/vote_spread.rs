@@ -24,12 +24,20 @@ pub(super) struct VoteMove {
 
 impl<'a> VoteSpread<'a> {
     /// The control plane counts as the region `global`, which has the same voters.
-    pub(super) fn new(state: &'a ClusterState, region: &str, voters: impl IntoIterator<Item = NodeId>) -> Self {
+    pub(super) fn new(
+        state: &'a ClusterState,
+        region: &str,
+        voters: impl IntoIterator<Item = NodeId>,
+    ) -> Self {
         let mut votes = BTreeMap::new();
         for voter in voters {
             *votes.entry(state.site_of(voter)).or_default() += 1;
         }
-        VoteSpread { state, votes, leader_site: state.leader_site(region) }
+        VoteSpread {
+            state,
+            votes,
+            leader_site: state.leader_site(region),
+        }
     }
 
     /// The cost of a further vote for `node`. The candidate with the lowest one is the best.
@@ -43,7 +51,11 @@ impl<'a> VoteSpread<'a> {
     }
 
     /// The move that improves the spread most. Among equal ones, the last voter goes, and the first candidate comes.
-    pub(super) fn best_move(&self, voters: impl Iterator<Item = NodeId>, candidates: impl Iterator<Item = NodeId>) -> Option<VoteMove> {
+    pub(super) fn best_move(
+        &self,
+        voters: impl Iterator<Item = NodeId>,
+        candidates: impl Iterator<Item = NodeId>,
+    ) -> Option<VoteMove> {
         let from = voters.max_by_key(|node| self.cost_of_voter(*node))?;
         let to = candidates.min_by_key(|node| self.cost_of_new(*node))?;
         (self.cost_of_new(to) < self.cost_of_voter(from)).then_some(VoteMove { from, to })
@@ -53,6 +65,10 @@ impl<'a> VoteSpread<'a> {
     fn cost(&self, node: NodeId, added: usize) -> usize {
         let site = self.state.site_of(node);
         let votes = self.votes.get(&site).copied().unwrap_or_default() + added;
-        if votes == 1 && site.is_some() && site == self.leader_site { 0 } else { votes }
+        if votes == 1 && site.is_some() && site == self.leader_site {
+            0
+        } else {
+            votes
+        }
     }
 }

@@ -84,25 +84,48 @@ pub struct HostCopies {
 
 impl HostCopies {
     /// The answer of a host of the first release, which tells only about the group that it was asked for.
-    pub fn of_one_group(host: NodeName, node: NodeId, (group, region): (GroupId, &RegionName), copy: Option<RegionCopy>) -> Self {
+    pub fn of_one_group(
+        host: NodeName,
+        node: NodeId,
+        (group, region): (GroupId, &RegionName),
+        copy: Option<RegionCopy>,
+    ) -> Self {
         let info = |RegionCopy { end, has_leader }| CopyInfo {
             is_in_use: true,
             is_replica: true,
             has_leader,
             ..CopyInfo::new(Some(region.clone()), group, end)
         };
-        HostCopies { host, node, copies: copy.map(info).into_iter().collect(), stopped: BTreeSet::new() }
+        HostCopies {
+            host,
+            node,
+            copies: copy.map(info).into_iter().collect(),
+            stopped: BTreeSet::new(),
+        }
     }
 
     /// The copies of a region.
-    pub fn of_region<'a>(&'a self, name: &'a RegionName) -> impl Iterator<Item = &'a CopyInfo> + Clone {
-        self.copies.iter().filter(move |copy| copy.region.as_ref() == Some(name))
+    pub fn of_region<'a>(
+        &'a self,
+        name: &'a RegionName,
+    ) -> impl Iterator<Item = &'a CopyInfo> + Clone {
+        self.copies
+            .iter()
+            .filter(move |copy| copy.region.as_ref() == Some(name))
     }
 }
 
 /// The newest of some copies. Of equal ones, the first.
-pub(super) fn newest<'a, T>(copies: impl Iterator<Item = (T, &'a CopyInfo)>) -> Option<(T, &'a CopyInfo)> {
-    copies.reduce(|best, next| if next.1.is_newer_than(best.1) { next } else { best })
+pub(super) fn newest<'a, T>(
+    copies: impl Iterator<Item = (T, &'a CopyInfo)>,
+) -> Option<(T, &'a CopyInfo)> {
+    copies.reduce(|best, next| {
+        if next.1.is_newer_than(best.1) {
+            next
+        } else {
+            best
+        }
+    })
 }
 
 /// What becomes of a region when the cluster is recovered or restored.
@@ -119,42 +142,101 @@ pub struct RegionOutlook {
 
 /// What becomes of the regions that operators created, if the cluster continues with this state. `hosts` are those that answer.
 pub fn region_outlooks(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionOutlook> {
-    let mut regions: BTreeMap<Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>> = BTreeMap::new();
-    regions.extend(state.regions().values().map(|region| (Ok(&region.name), Vec::new())));
-    for (host, copy) in hosts.iter().flat_map(|host| host.copies.iter().map(move |copy| (host, copy))) {
-        let is_deleted = copy.region.as_ref().is_some_and(|name| state.is_deleted_region(name, copy.group));
+    let mut regions: BTreeMap<Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>> =
+        BTreeMap::new();
+    regions.extend(
+        state
+            .regions()
+            .values()
+            .map(|region| (Ok(&region.name), Vec::new())),
+    );
+    for (host, copy) in hosts
+        .iter()
+        .flat_map(|host| host.copies.iter().map(move |copy| (host, copy)))
+    {
+        let is_deleted = copy
+            .region
+            .as_ref()
+            .is_some_and(|name| state.is_deleted_region(name, copy.group));
         if copy.group.is_created_region() && !is_deleted {
-            regions.entry(copy.region.as_ref().ok_or(copy.group)).or_default().push((host, copy));
+            regions
+                .entry(copy.region.as_ref().ok_or(copy.group))
+                .or_default()
+                .push((host, copy));
         }
     }
-    let outlook = |(name, copies): (Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>)| {
-        let best = newest(copies.iter().copied());
-        let continues_on = best.map(|(_, best)| continuing_hosts(state, best, &copies)).unwrap_or_default();
-        RegionOutlook { region: name.ok().cloned(), newest: best.map(|(host, copy)| (host.host.clone(), copy.clone())), continues_on }
-    };
+    let outlook =
+        |(name, copies): (Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>)| {
+            let best = newest(copies.iter().copied());
+            let continues_on = best
+                .map(|(_, best)| continuing_hosts(state, best, &copies))
+                .unwrap_or_default();
+            RegionOutlook {
+                region: name.ok().cloned(),
+                newest: best.map(|(host, copy)| (host.host.clone(), copy.clone())),
+                continues_on,
+            }
+        };
     regions.into_iter().map(outlook).collect()
 }
 
 /// Whether a region is a state machine that has no hosts besides the voters of the cluster. It is recovered with them, like `global`.
 pub fn is_recovered_with_cluster(state: &ClusterState, name: &RegionName) -> bool {
-    let Some((group, region)) = state.region(name) else { return false };
-    group.is_state_machine() && region.members().all(|member| state.raft_members().contains_key(&member))
+    let Some((group, region)) = state.region(name) else {
+        return false;
+    };
+    group.is_state_machine()
+        && region
+            .members()
+            .all(|member| state.raft_members().contains_key(&member))
 }
 
 /// The hosts that continue the Raft group of `best`, if they are a majority of its voters. A host whose id the state does not know joins
 /// again, and so loses its vote.
-fn continuing_hosts(state: &ClusterState, best: &CopyInfo, copies: &[(&HostCopies, &CopyInfo)]) -> Vec<NodeName> {
+fn continuing_hosts(
+    state: &ClusterState,
+    best: &CopyInfo,
+    copies: &[(&HostCopies, &CopyInfo)],
+) -> Vec<NodeName> {
     let known = state.regions().get(&best.group);
-    let voters = known.filter(|_| best.voters.is_empty()).map_or(&best.voters, |region| &region.reported);
-    let is_replaced = best.region.as_ref().and_then(|name| state.region(name)).is_some_and(|(group, _)| group > best.group);
-    let is_listed = known.is_some_and(|region| voters.iter().filter(|voter| region.has_member(**voter)).count() * 2 > voters.len());
-    let may_be_deleted = best.region.as_ref().is_some_and(|name| state.may_be_deleted_region(name, best.group));
-    let can_continue = !is_replaced && !may_be_deleted && (is_listed || state.has_feature(feature::REGION_COPIES));
+    let voters = known
+        .filter(|_| best.voters.is_empty())
+        .map_or(&best.voters, |region| &region.reported);
+    let is_replaced = best
+        .region
+        .as_ref()
+        .and_then(|name| state.region(name))
+        .is_some_and(|(group, _)| group > best.group);
+    let is_listed = known.is_some_and(|region| {
+        voters
+            .iter()
+            .filter(|voter| region.has_member(**voter))
+            .count()
+            * 2
+            > voters.len()
+    });
+    let may_be_deleted = best
+        .region
+        .as_ref()
+        .is_some_and(|name| state.may_be_deleted_region(name, best.group));
+    let can_continue =
+        !is_replaced && !may_be_deleted && (is_listed || state.has_feature(feature::REGION_COPIES));
     let votes = |(host, copy): &&(&HostCopies, &CopyInfo)| {
-        copy.group == best.group && copy.is_replica && voters.contains(&host.node) && state.is_member(host.node)
+        copy.group == best.group
+            && copy.is_replica
+            && voters.contains(&host.node)
+            && state.is_member(host.node)
     };
-    let hosts: Vec<NodeName> = copies.iter().filter(votes).map(|(host, _)| host.host.clone()).collect();
-    if can_continue && hosts.len() * 2 > voters.len() { hosts } else { Vec::new() }
+    let hosts: Vec<NodeName> = copies
+        .iter()
+        .filter(votes)
+        .map(|(host, _)| host.host.clone())
+        .collect();
+    if can_continue && hosts.len() * 2 > voters.len() {
+        hosts
+    } else {
+        Vec::new()
+    }
 }
 
 /// Why a region does not continue with a copy of this host. Nothing was changed.
@@ -175,7 +257,9 @@ pub enum RegionRecoveryError {
     )]
     Global,
     /// The region has a quorum.
-    #[error("the region {region} works: {host} hears its leader. If this host cannot use it, run `hivemind doctor`")]
+    #[error(
+        "the region {region} works: {host} hears its leader. If this host cannot use it, run `hivemind doctor`"
+    )]
     Works {
         /// The name of the region.
         region: RegionName,
@@ -183,7 +267,9 @@ pub enum RegionRecoveryError {
         host: NodeName,
     },
     /// No copy exists on this host, or on any host that answers.
-    #[error("no host that answers has a copy of the region {0}; start the others, and see `hivemind region copies`")]
+    #[error(
+        "no host that answers has a copy of the region {0}; start the others, and see `hivemind region copies`"
+    )]
     NoCopy(RegionName),
     /// The selected copy does not exist.
     #[error("this host has no copy {0}; `hivemind region copies` lists the copies and their hosts")]
@@ -225,7 +311,9 @@ pub enum RegionRecoveryError {
         regions: String,
     },
     /// The copy would be the only one in use.
-    #[error("the disk of this host is almost full, and it would have the only copy; free some space first")]
+    #[error(
+        "the disk of this host is almost full, and it would have the only copy; free some space first"
+    )]
     DiskFull,
     /// A newer version wrote the copy.
     #[error("this version cannot read the copy: {0}; upgrade this host")]
@@ -237,26 +325,40 @@ pub enum RegionRecoveryError {
     )]
     Outvoted(String),
     /// The copy with this id has records and the region has a state machine, or the reverse.
-    #[error("records and state machines cannot continue each other; use the copy {0} with the name of its own region, or with a new one")]
+    #[error(
+        "records and state machines cannot continue each other; use the copy {0} with the name of its own region, or with a new one"
+    )]
     OtherContent(String),
     /// The state machine still has the voters of the cluster.
-    #[error("only `hivemind recover` continues this state machine, until you run `hivemind features enable v0-1-3`")]
+    #[error(
+        "only `hivemind recover` continues this state machine, until you run `hivemind features enable v0-1-3`"
+    )]
     NotARegion,
     /// The backup is not of this cluster.
     #[error("this is a backup of another cluster")]
     OtherCluster,
     /// The region works on the ship with this name.
-    #[error("the region works on the ship {0}. If that was just lost, try again when `hivemind members` shows its hosts as cut off")]
+    #[error(
+        "the region works on the ship {0}. If that was just lost, try again when `hivemind members` shows its hosts as cut off"
+    )]
     WorksAboard(String),
 }
 
 fn anyway(own: Option<&String>) -> String {
-    own.map(|id| format!(". To use the copy of this host anyway, pass `--copy {id}`")).unwrap_or_default()
+    own.map(|id| format!(". To use the copy of this host anyway, pass `--copy {id}`"))
+        .unwrap_or_default()
 }
 
 /// Checks that a region can have the content of a copy.
-pub(super) fn check_content(state: &ClusterState, region: &RegionName, copy: &CopyInfo) -> Result<(), RegionRecoveryError> {
-    if state.region(region).is_some_and(|(group, _)| group.is_state_machine() != copy.group.is_state_machine()) {
+pub(super) fn check_content(
+    state: &ClusterState,
+    region: &RegionName,
+    copy: &CopyInfo,
+) -> Result<(), RegionRecoveryError> {
+    if state
+        .region(region)
+        .is_some_and(|(group, _)| group.is_state_machine() != copy.group.is_state_machine())
+    {
         return Err(RegionRecoveryError::OtherContent(copy.id()));
     }
     if copy.group.is_state_machine() && !state.has_feature(feature::V0_1_3) {
@@ -275,32 +377,80 @@ pub(super) fn choose<'a>(
 ) -> Result<&'a CopyInfo, RegionRecoveryError> {
     let current = state.region(region);
     let hears_leader = |host: &&HostCopies| match current {
-        Some((group, info)) => info.has_member(host.node) && host.copies.iter().any(|copy| copy.group == group && copy.has_leader),
-        None => host.of_region(region).any(|copy| copy.group.is_fixed_group() && copy.has_leader),
+        Some((group, info)) => {
+            info.has_member(host.node)
+                && host
+                    .copies
+                    .iter()
+                    .any(|copy| copy.group == group && copy.has_leader)
+        }
+        None => host
+            .of_region(region)
+            .any(|copy| copy.group.is_fixed_group() && copy.has_leader),
     };
     if let Some(host) = [own].into_iter().chain(others).find(hears_leader) {
-        return Err(RegionRecoveryError::Works { region: region.clone(), host: host.host.clone() });
+        return Err(RegionRecoveryError::Works {
+            region: region.clone(),
+            host: host.host.clone(),
+        });
     }
-    let voters = current.map(|(_, info)| info.reported.clone()).unwrap_or_default();
+    let voters = current
+        .map(|(_, info)| info.reported.clone())
+        .unwrap_or_default();
     let unknown_copy = |node: NodeId, own: Option<&CopyInfo>| {
         let host = state.member(node)?.name.clone();
-        Some(RegionRecoveryError::UnknownCopy { region: region.clone(), host, own: own.map(CopyInfo::id) })
+        Some(RegionRecoveryError::UnknownCopy {
+            region: region.clone(),
+            host,
+            own: own.map(CopyInfo::id),
+        })
     };
     let silent: Vec<NodeId> = voters.intersection(unanswered).copied().collect();
-    if let Some(error) = silent.first().filter(|_| silent.len() * 2 > voters.len()).and_then(|node| unknown_copy(*node, None)) {
+    if let Some(error) = silent
+        .first()
+        .filter(|_| silent.len() * 2 > voters.len())
+        .and_then(|node| unknown_copy(*node, None))
+    {
         return Err(error);
     }
     if let Some(id) = selected {
-        let copy = own.copies.iter().find(|copy| copy.id() == id).ok_or_else(|| RegionRecoveryError::NoSuchCopy(id.to_owned()))?;
-        return if copy.group == GLOBAL { Err(RegionRecoveryError::Global) } else { Ok(copy) };
+        let copy = own
+            .copies
+            .iter()
+            .find(|copy| copy.id() == id)
+            .ok_or_else(|| RegionRecoveryError::NoSuchCopy(id.to_owned()))?;
+        return if copy.group == GLOBAL {
+            Err(RegionRecoveryError::Global)
+        } else {
+            Ok(copy)
+        };
     }
     let best = newest(own.of_region(region).map(|copy| ((), copy))).map(|((), copy)| copy);
-    let elsewhere = newest(others.iter().flat_map(|host| host.of_region(region).map(move |copy| (host, copy))));
-    if let Some((host, _)) = elsewhere.filter(|(_, copy)| best.is_none_or(|best| copy.is_newer_than(best))) {
-        return Err(RegionRecoveryError::NewerCopy { region: region.clone(), host: host.host.clone(), own: best.map(CopyInfo::id) });
+    let elsewhere = newest(
+        others
+            .iter()
+            .flat_map(|host| host.of_region(region).map(move |copy| (host, copy))),
+    );
+    if let Some((host, _)) =
+        elsewhere.filter(|(_, copy)| best.is_none_or(|best| copy.is_newer_than(best)))
+    {
+        return Err(RegionRecoveryError::NewerCopy {
+            region: region.clone(),
+            host: host.host.clone(),
+            own: best.map(CopyInfo::id),
+        });
     }
-    let has_stopped = |host: &&HostCopies| voters.contains(&host.node) && current.is_some_and(|(group, _)| host.stopped.contains(&group));
-    let mut unknown = silent.into_iter().chain([own].into_iter().chain(others).filter(has_stopped).map(|host| host.node));
+    let has_stopped = |host: &&HostCopies| {
+        voters.contains(&host.node)
+            && current.is_some_and(|(group, _)| host.stopped.contains(&group))
+    };
+    let mut unknown = silent.into_iter().chain(
+        [own]
+            .into_iter()
+            .chain(others)
+            .filter(has_stopped)
+            .map(|host| host.node),
+    );
     match unknown.find_map(|node| unknown_copy(node, best)) {
         Some(error) if !best.is_some_and(|best| best.has_leader) => Err(error),
         Some(_) | None => best.ok_or_else(|| RegionRecoveryError::NoCopy(region.clone())),

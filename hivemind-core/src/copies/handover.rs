@@ -44,7 +44,10 @@ pub(super) fn awaits_copy(group: GroupId, region: &RegionInfo) -> bool {
 
 /// Whether a copy is the one from which its group will start.
 pub(super) fn is_awaited(label: &CopyLabel, host: &HostView<'_>) -> bool {
-    let region = host.own.cluster_state.and_then(|state| state.regions().get(&label.group));
+    let region = host
+        .own
+        .cluster_state
+        .and_then(|state| state.regions().get(&label.group));
     region.is_some_and(|region| awaits_copy(label.group, region) && region.has_member(host.node))
         && !host.groups.overview().has_data(label.group)
 }
@@ -64,13 +67,23 @@ pub(super) struct Fetch {
 impl Fetch {
     fn ask(&mut self, group: GroupId, ctx: &mut Context<'_>) {
         self.asked_at = ctx.now.time;
-        let message = HandoverMessage::PieceWanted { offset: self.bytes.len() as u64 };
-        ctx.transmit(self.holder, Channel::Ordered, NodeMessage::Handover { group, message });
+        let message = HandoverMessage::PieceWanted {
+            offset: self.bytes.len() as u64,
+        };
+        ctx.transmit(
+            self.holder,
+            Channel::Ordered,
+            NodeMessage::Handover { group, message },
+        );
     }
 
     /// After a second restore, one of two holders may be lost.
     fn ask_again(&mut self, group: GroupId, region: &RegionInfo, ctx: &mut Context<'_>) {
-        let next = region.leaving.iter().find(|holder| **holder > self.holder).or(region.leaving.first());
+        let next = region
+            .leaving
+            .iter()
+            .find(|holder| **holder > self.holder)
+            .or(region.leaving.first());
         if let Some(&next) = next.filter(|next| **next != self.holder) {
             self.holder = next;
             self.bytes.clear();
@@ -83,7 +96,11 @@ impl Fetch {
 impl RegionCopies {
     /// The encoded copy that this node holds for a group.
     pub(super) fn held_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<&Bytes> {
-        let copy = self.set_aside.copies.iter().rfind(|copy| copy.label.group == group && is_awaited(&copy.label, host))?;
+        let copy = self
+            .set_aside
+            .copies
+            .iter()
+            .rfind(|copy| copy.label.group == group && is_awaited(&copy.label, host))?;
         match &copy.place {
             Place::Slot { data, .. } => Some(data),
             Place::Log { .. } => None,
@@ -93,9 +110,14 @@ impl RegionCopies {
     /// The state machines that wait on this node for their programs, for a backup.
     pub(crate) fn held_copies(&self, host: &HostView<'_>) -> BTreeMap<GroupId, SavedCopy> {
         let mut held = BTreeMap::new();
-        let Some(state) = host.own.cluster_state else { return held };
+        let Some(state) = host.own.cluster_state else {
+            return held;
+        };
         for &group in state.regions().keys() {
-            held.extend(self.held_copy(group, host).map(|copy| (group, SavedCopy(copy.clone()))));
+            held.extend(
+                self.held_copy(group, host)
+                    .map(|copy| (group, SavedCopy(copy.clone()))),
+            );
         }
         for (fixed, log) in self.logs_without_program(host) {
             if region_of_fixed_group(state, fixed).is_none() {
@@ -106,20 +128,47 @@ impl RegionCopies {
     }
 
     /// As a holder, makes the choice of the copy durable: the label names the new group from now on.
-    pub(super) fn hold_copy(&mut self, group: GroupId, region: &RegionInfo, host: &mut HostAccess<'_>) {
+    pub(super) fn hold_copy(
+        &mut self,
+        group: GroupId,
+        region: &RegionInfo,
+        host: &mut HostAccess<'_>,
+    ) {
         if self.held_copy(group, &host.view()).is_some() {
             return;
         }
-        let Some(history) = host.identity.as_ref().map(|identity| identity.epoch.history()) else { return };
-        let Some(source) = self.take_source(group, &region.name, host) else { return };
+        let Some(history) = host
+            .identity
+            .as_ref()
+            .map(|identity| identity.epoch.history())
+        else {
+            return;
+        };
+        let Some(source) = self.take_source(group, &region.name, host) else {
+            return;
+        };
         self.store_copies(|copy| copy.label == source);
-        let region = Some(RegionLabel { name: region.name.clone(), size: region.size });
-        let label = CopyLabel { region, group, history, ..source.clone() };
-        self.outputs.extend(self.set_aside.relabel(&source, label).map(Output::Persist));
+        let region = Some(RegionLabel {
+            name: region.name.clone(),
+            size: region.size,
+        });
+        let label = CopyLabel {
+            region,
+            group,
+            history,
+            ..source.clone()
+        };
+        self.outputs
+            .extend(self.set_aside.relabel(&source, label).map(Output::Persist));
     }
 
     /// As the first voter, returns the copy of the holder when it has arrived.
-    pub(super) fn fetch_copy(&mut self, group: GroupId, holder: NodeId, ctx: &mut Context<'_>) -> Option<Bytes> {
+    pub(super) fn fetch_copy(
+        &mut self,
+        group: GroupId,
+        holder: NodeId,
+        ctx: &mut Context<'_>,
+    ) -> Option<Bytes> {
         let fetch = self.replicas.fetches.entry(group).or_insert_with(|| {
             let mut fetch = Fetch {
                 holder,
@@ -135,13 +184,22 @@ impl RegionCopies {
         if !fetch.is_complete {
             return None;
         }
-        self.replicas.fetches.remove(&group).map(|fetch| fetch.bytes.into())
+        self.replicas
+            .fetches
+            .remove(&group)
+            .map(|fetch| fetch.bytes.into())
     }
 
     /// Repeats the requests without an answer, and forgets the copies that no group awaits any more.
     pub(super) fn review_fetches(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         self.replicas.fetches.retain(|&group, fetch| {
-            let Some(region) = state.regions().get(&group).filter(|region| !region.leaving.is_empty()) else { return false };
+            let Some(region) = state
+                .regions()
+                .get(&group)
+                .filter(|region| !region.leaving.is_empty())
+            else {
+                return false;
+            };
             if !fetch.is_complete && ctx.now.time.since(fetch.asked_at) >= fetch.patience {
                 fetch.ask_again(group, region, ctx);
             }
@@ -150,16 +208,34 @@ impl RegionCopies {
     }
 
     /// Ignores a message that does not fit, because its sender may know an earlier or later cluster state.
-    pub(crate) fn handle_handover(&mut self, from: NodeId, group: GroupId, message: HandoverMessage, host: &mut HostAccess<'_>) {
+    pub(crate) fn handle_handover(
+        &mut self,
+        from: NodeId,
+        group: GroupId,
+        message: HandoverMessage,
+        host: &mut HostAccess<'_>,
+    ) {
         match message {
             HandoverMessage::PieceWanted { offset } => {
                 if let Some(message) = self.piece(from, group, offset, &host.view()) {
-                    host.ctx.transmit(from, Channel::Bulk, NodeMessage::Handover { group, message });
+                    host.ctx.transmit(
+                        from,
+                        Channel::Bulk,
+                        NodeMessage::Handover { group, message },
+                    );
                 }
             }
-            HandoverMessage::Piece { offset, bytes, is_last } => {
-                let Some(fetch) = self.replicas.fetches.get_mut(&group) else { return };
-                let is_next = from == fetch.holder && offset == fetch.bytes.len() as u64 && !fetch.is_complete;
+            HandoverMessage::Piece {
+                offset,
+                bytes,
+                is_last,
+            } => {
+                let Some(fetch) = self.replicas.fetches.get_mut(&group) else {
+                    return;
+                };
+                let is_next = from == fetch.holder
+                    && offset == fetch.bytes.len() as u64
+                    && !fetch.is_complete;
                 if !is_next || fetch.bytes.len() + bytes.len() > MAX_COPY_BYTES {
                     return;
                 }
@@ -175,21 +251,42 @@ impl RegionCopies {
         }
     }
 
-    fn piece(&self, asker: NodeId, group: GroupId, offset: u64, host: &HostView<'_>) -> Option<HandoverMessage> {
+    fn piece(
+        &self,
+        asker: NodeId,
+        group: GroupId,
+        offset: u64,
+        host: &HostView<'_>,
+    ) -> Option<HandoverMessage> {
         // No other member may read the whole state.
-        if !host.own.cluster_state?.regions().get(&group)?.voters.contains(&asker) {
+        if !host
+            .own
+            .cluster_state?
+            .regions()
+            .get(&group)?
+            .voters
+            .contains(&asker)
+        {
             return None;
         }
         let copy = self.held_copy(group, host)?;
-        let start = usize::try_from(offset).ok().filter(|start| *start < copy.len())?;
+        let start = usize::try_from(offset)
+            .ok()
+            .filter(|start| *start < copy.len())?;
         let end = copy.len().min(start + PIECE_BYTES);
-        Some(HandoverMessage::Piece { offset, bytes: copy.slice(start..end), is_last: end == copy.len() })
+        Some(HandoverMessage::Piece {
+            offset,
+            bytes: copy.slice(start..end),
+            is_last: end == copy.len(),
+        })
     }
 
     /// What a holder or a first voter waits for.
     pub(super) fn handover_problems(&self, host: &HostView<'_>) -> Vec<String> {
         let mut problems = Vec::new();
-        let Some(state) = host.own.cluster_state else { return problems };
+        let Some(state) = host.own.cluster_state else {
+            return problems;
+        };
         for (group, RegionInfo { name, voters, .. }) in state.regions() {
             if voters.is_empty() && self.held_copy(*group, host).is_some() {
                 problems.push(format!(
@@ -197,7 +294,11 @@ impl RegionCopies {
                      {name}. That host fetches the data by itself"
                 ));
             }
-            let stalled = self.replicas.fetches.get(group).filter(|fetch| host.now.since(fetch.progress_at) > MAX_PATIENCE);
+            let stalled = self
+                .replicas
+                .fetches
+                .get(group)
+                .filter(|fetch| host.now.since(fetch.progress_at) > MAX_PATIENCE);
             if let Some(holder) = stalled.and_then(|fetch| state.member(fetch.holder)) {
                 problems.push(format!(
                     "this host waits for the data of the state machine {name} from {}; start that host, or check the network. `hivemind region \

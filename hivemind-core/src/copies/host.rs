@@ -31,13 +31,19 @@ pub(crate) struct HostView<'a> {
 impl<'a> HostView<'a> {
     /// The groups of regions in which the node has taken part under its id.
     pub(super) fn own_groups(&self) -> impl Iterator<Item = GroupId> + use<'a> {
-        let all = self.identity.into_iter().flat_map(|identity| &identity.raft_groups);
+        let all = self
+            .identity
+            .into_iter()
+            .flat_map(|identity| &identity.raft_groups);
         all.copied().filter(|group| group.is_created_region())
     }
 
     /// The same for the state machines that are not regions yet.
     pub(super) fn fixed_groups(&self) -> impl Iterator<Item = GroupId> + use<'a> {
-        let all = self.identity.into_iter().flat_map(|identity| &identity.raft_groups);
+        let all = self
+            .identity
+            .into_iter()
+            .flat_map(|identity| &identity.raft_groups);
         all.copied().filter(|group| group.is_fixed_group())
     }
 

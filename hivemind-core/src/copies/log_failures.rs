@@ -46,7 +46,12 @@ impl RegionCopies {
     }
 
     /// A write of a group to its log has failed.
-    pub(crate) fn on_log_write_failed(&mut self, group: GroupId, error: String, host: &mut HostAccess<'_>) {
+    pub(crate) fn on_log_write_failed(
+        &mut self,
+        group: GroupId,
+        error: String,
+        host: &mut HostAccess<'_>,
+    ) {
         // The node has promised nothing in this group, so a missing log must not count as lost.
         if self.log_failures.unwritten.remove(&group) {
             self.remove_from_identity(group, host);
@@ -55,7 +60,12 @@ impl RegionCopies {
     }
 
     /// The writes of a replacement have failed. They are repeated when the logs work again.
-    pub(crate) fn on_replacement_failed(&mut self, replacement: LogReplacement, error: String, host: &mut HostAccess<'_>) {
+    pub(crate) fn on_replacement_failed(
+        &mut self,
+        replacement: LogReplacement,
+        error: String,
+        host: &mut HostAccess<'_>,
+    ) {
         host.groups.handle_log_failure(replacement.group, error);
         self.log_failures.replacements.push(replacement);
     }
@@ -72,13 +82,26 @@ impl RegionCopies {
         control: ControlPart,
         host: &mut HostAccess<'_>,
     ) {
-        logs.retain(|group, log| *group != GroupId::CONTROL && group.slot_number().is_none() && *log != RecoveredRaftLog::default());
+        logs.retain(|group, log| {
+            *group != GroupId::CONTROL
+                && group.slot_number().is_none()
+                && *log != RecoveredRaftLog::default()
+        });
         if let Some(files) = &mut self.record_files {
             files.on_logs_reopened(&logs);
         }
         // The driver may have found damage, also in the log of a group that still runs.
-        let listed = host.identity.iter().flat_map(|identity| &identity.raft_groups);
-        let missing = listed.copied().filter(|group| logs.get(group).is_none_or(|log| LogLoss::of_log(log).is_some())).collect();
+        let listed = host
+            .identity
+            .iter()
+            .flat_map(|identity| &identity.raft_groups);
+        let missing = listed
+            .copied()
+            .filter(|group| {
+                logs.get(group)
+                    .is_none_or(|log| LogLoss::of_log(log).is_some())
+            })
+            .collect();
         let stopped = host.groups.take_awaiting(&missing);
         self.repeat_replacements();
         for group in stopped {
@@ -88,9 +111,17 @@ impl RegionCopies {
                 self.restart_group(group, logs.remove(&group), control, host);
             }
         }
-        let may_wait = |group: GroupId| group.is_created_region() || (group.is_state_machine() && !host.groups.overview().contains(group));
-        logs.retain(|group, _| may_wait(*group) && !host.groups.overview().is_started(*group) && !self.is_log_given_up(*group));
-        self.recovered_logs.retain(|group, _| !group.is_created_region());
+        let may_wait = |group: GroupId| {
+            group.is_created_region()
+                || (group.is_state_machine() && !host.groups.overview().contains(group))
+        };
+        logs.retain(|group, _| {
+            may_wait(*group)
+                && !host.groups.overview().is_started(*group)
+                && !self.is_log_given_up(*group)
+        });
+        self.recovered_logs
+            .retain(|group, _| !group.is_created_region());
         self.recovered_logs.append(&mut logs);
         self.update_regions(host);
     }
@@ -102,18 +133,31 @@ impl RegionCopies {
     fn repeat_replacements(&mut self) {
         for replacement in std::mem::take(&mut self.log_failures.replacements) {
             match &replacement.new_log {
-                NewLog::Empty { ballot } => self.clear_region_log(replacement.group, ballot.clone(), Vec::new()),
+                NewLog::Empty { ballot } => {
+                    self.clear_region_log(replacement.group, ballot.clone(), Vec::new())
+                }
                 NewLog::Continued { log, .. } | NewLog::Moved { log, .. } => {
                     let writes = log.writes(replacement.group);
-                    self.outputs.push_back(Output::ReplaceLog { writes, replacement });
+                    self.outputs.push_back(Output::ReplaceLog {
+                        writes,
+                        replacement,
+                    });
                 }
             }
         }
     }
 
     /// Starts a group as after a restart of the node.
-    fn restart_group(&mut self, group: GroupId, log: Option<RecoveredRaftLog>, control: ControlPart, host: &mut HostAccess<'_>) {
-        let Some(identity) = &host.identity else { return };
+    fn restart_group(
+        &mut self,
+        group: GroupId,
+        log: Option<RecoveredRaftLog>,
+        control: ControlPart,
+        host: &mut HostAccess<'_>,
+    ) {
+        let Some(identity) = &host.identity else {
+            return;
+        };
         let node = identity.node;
         let has_taken_part = identity.raft_groups.contains(&group);
         // A group that had not begun starts by its usual rule, which may make this node a founder.
@@ -126,6 +170,15 @@ impl RegionCopies {
                 return;
             }
         }
-        host.groups.regions_mut().start(group, (node, has_taken_part), RegionPart { founders: None, log }, host.raft_seed, &mut host.ctx);
+        host.groups.regions_mut().start(
+            group,
+            (node, has_taken_part),
+            RegionPart {
+                founders: None,
+                log,
+            },
+            host.raft_seed,
+            &mut host.ctx,
+        );
     }
 }

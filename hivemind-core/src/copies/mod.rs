@@ -43,7 +43,10 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 
-pub use self::choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, is_recovered_with_cluster, region_outlooks};
+pub use self::choice::{
+    CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, is_recovered_with_cluster,
+    region_outlooks,
+};
 pub(crate) use self::host::{HostAccess, HostView};
 pub(crate) use self::log_failures::ControlPart;
 use self::log_failures::LogFailures;
@@ -66,7 +69,10 @@ pub(crate) enum Output {
     /// Add this to the outbox, after the earlier outputs.
     PersistLater(Write),
     /// Store a batch. Then pass `replacement` to [`RegionCopies::on_log_replaced`] or [`RegionCopies::on_replacement_failed`].
-    ReplaceLog { writes: Vec<Write>, replacement: LogReplacement },
+    ReplaceLog {
+        writes: Vec<Write>,
+        replacement: LogReplacement,
+    },
     /// Give up the id, and join again. The groups then send new copies.
     Rejoin,
     /// Start the installed groups when their founders are known.
@@ -85,9 +91,15 @@ enum NewLog {
     /// Only the term and the vote remain, or nothing.
     Empty { ballot: Option<Bytes> },
     /// The region continues on this node with a log that contains all of the copy `source`. `None`: no copy here is replaced.
-    Continued { log: RecoveredRaftLog, source: Option<Box<CopyLabel>> },
+    Continued {
+        log: RecoveredRaftLog,
+        source: Option<Box<CopyLabel>>,
+    },
     /// The region of a state machine takes over the log of its fixed group.
-    Moved { log: RecoveredRaftLog, fixed: GroupId },
+    Moved {
+        log: RecoveredRaftLog,
+        fixed: GroupId,
+    },
 }
 
 /// The copies of regions on one node.
@@ -138,9 +150,17 @@ impl RegionCopies {
     }
 
     /// Takes the logs of the groups that have the voters of the control plane. The log of a state machine stays if the node has no such group.
-    pub(crate) fn take_installed_logs(&mut self, groups: &Groups) -> BTreeMap<GroupId, RecoveredRaftLog> {
-        let stays = |group: GroupId| group.is_created_region() || (group.is_state_machine() && !groups.overview().contains(group));
-        self.recovered_logs.extract_if(.., |group, _| !stays(*group)).collect()
+    pub(crate) fn take_installed_logs(
+        &mut self,
+        groups: &Groups,
+    ) -> BTreeMap<GroupId, RecoveredRaftLog> {
+        let stays = |group: GroupId| {
+            group.is_created_region()
+                || (group.is_state_machine() && !groups.overview().contains(group))
+        };
+        self.recovered_logs
+            .extract_if(.., |group, _| !stays(*group))
+            .collect()
     }
 
     /// Returns the write that drops the Raft logs, and forgets those that wait in memory.
@@ -148,7 +168,8 @@ impl RegionCopies {
     /// A crash can leave a log on disk from which no group starts. If it stayed in memory, the node would take it for its copy of the
     /// group, and would not set the real one aside.
     pub(crate) fn drop_raft_logs(&mut self, keeps_regions: bool) -> Write {
-        self.recovered_logs.retain(|group, _| keeps_regions && group.is_created_region());
+        self.recovered_logs
+            .retain(|group, _| keeps_regions && group.is_created_region());
         Write::DropRaftLogs { keeps_regions }
     }
 }

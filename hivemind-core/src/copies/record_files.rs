@@ -13,7 +13,9 @@ use raft::eraftpb::Snapshot;
 
 use super::RegionCopies;
 use super::set_aside::{self, Place, SetAsideCopy};
-use crate::groups::{Groups, ReplicatedData as _, SnapshotError, files_of_copy, files_of_snapshot, snapshot_data};
+use crate::groups::{
+    Groups, ReplicatedData as _, SnapshotError, files_of_copy, files_of_snapshot, snapshot_data,
+};
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
 use crate::regions::Region;
@@ -42,9 +44,20 @@ pub(super) struct RecordFiles {
 }
 
 /// The files of a copy that is set aside.
-fn files_of<'a>(named: &'a Named, copy: &SetAsideCopy) -> impl Iterator<Item = &'a Arc<dyn File>> + use<'a> {
-    let place = if let Place::Slot { slot, .. } = copy.place { slot } else { copy.label.group };
-    named.get(&place).into_iter().flatten().flat_map(|(_, handles)| handles)
+fn files_of<'a>(
+    named: &'a Named,
+    copy: &SetAsideCopy,
+) -> impl Iterator<Item = &'a Arc<dyn File>> + use<'a> {
+    let place = if let Place::Slot { slot, .. } = copy.place {
+        slot
+    } else {
+        copy.label.group
+    };
+    named
+        .get(&place)
+        .into_iter()
+        .flatten()
+        .flat_map(|(_, handles)| handles)
 }
 
 impl RecordFiles {
@@ -54,17 +67,28 @@ impl RecordFiles {
 
     /// Frees the room of files, unless the snapshot of another group or a copy that is set aside needs them.
     fn discard(&self, group: GroupId, ids: &[FileId]) {
-        let of_others = self.named.iter().filter(|(other, _)| **other != group).flat_map(|(_, snapshots)| snapshots);
-        let shared: Vec<FileId> = of_others.flat_map(|(_, handles)| handles).map(|file| file.id()).collect();
+        let of_others = self
+            .named
+            .iter()
+            .filter(|(other, _)| **other != group)
+            .flat_map(|(_, snapshots)| snapshots);
+        let shared: Vec<FileId> = of_others
+            .flat_map(|(_, handles)| handles)
+            .map(|file| file.id())
+            .collect();
         let mut files = self.handles(ids);
         files.retain(|file| !shared.contains(&file.id()));
-        self.files.spawn(Box::new(move || files.iter().for_each(|file| file.discard())));
+        self.files.spawn(Box::new(move || {
+            files.iter().for_each(|file| file.discard())
+        }));
     }
 
     /// The problem of the first copy that has a damaged file.
     fn problem(&self, copies: &[SetAsideCopy]) -> Option<String> {
         let damaged = self.files.damaged();
-        let copy = copies.iter().find(|copy| files_of(&self.named, copy).any(|file| damaged.contains(&file.id())))?;
+        let copy = copies
+            .iter()
+            .find(|copy| files_of(&self.named, copy).any(|file| damaged.contains(&file.id())))?;
         Some(format!(
             "a file of the set-aside copy {} is damaged or unreadable, so a region that continues from it would lack records; check the disk. \
              `hivemind region copies` lists the other copies",
@@ -74,19 +98,38 @@ impl RecordFiles {
 
     fn on_write(&mut self, write_id: WriteId, write: &Write) {
         let (groups, ids): (Vec<GroupId>, _) = match write {
-            Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } => {
-                (vec![*group], files_named_by(*group, snapshot).unwrap_or_default())
-            }
-            Write::Raft { group, write: RaftWrite::Clear { .. } } => (vec![*group], Vec::new()),
+            Write::Raft {
+                group,
+                write: RaftWrite::Snapshot(snapshot),
+            } => (
+                vec![*group],
+                files_named_by(*group, snapshot).unwrap_or_default(),
+            ),
+            Write::Raft {
+                group,
+                write: RaftWrite::Clear { .. },
+            } => (vec![*group], Vec::new()),
             Write::DropRaftLogs { keeps_regions } => {
-                let stays = |group: &GroupId| group.slot_number().is_some() || (*keeps_regions && group.is_created_region());
-                (self.named.keys().copied().filter(|group| !stays(group)).collect(), Vec::new())
+                let stays = |group: &GroupId| {
+                    group.slot_number().is_some() || (*keeps_regions && group.is_created_region())
+                };
+                (
+                    self.named
+                        .keys()
+                        .copied()
+                        .filter(|group| !stays(group))
+                        .collect(),
+                    Vec::new(),
+                )
             }
             _ => return,
         };
         let handles = self.handles(&ids);
         for group in groups {
-            self.named.entry(group).or_default().push((Some(write_id), handles.clone()));
+            self.named
+                .entry(group)
+                .or_default()
+                .push((Some(write_id), handles.clone()));
         }
         self.next_removal = Time::default();
     }
@@ -94,7 +137,11 @@ impl RecordFiles {
     /// These logs are durable, and no write to them is pending. The snapshots of failed writes are either among them, or gone.
     pub(super) fn on_logs_reopened(&mut self, logs: &BTreeMap<GroupId, RecoveredRaftLog>) {
         for (&group, log) in logs {
-            match log.snapshot.as_ref().map(|snapshot| files_named_by(group, snapshot)) {
+            match log
+                .snapshot
+                .as_ref()
+                .map(|snapshot| files_named_by(group, snapshot))
+            {
                 Some(Ok(ids)) => _ = self.named.insert(group, vec![(None, self.handles(&ids))]),
                 Some(Err(_)) => self.unnamed_until = None,
                 None => {}
@@ -104,7 +151,12 @@ impl RecordFiles {
 
     fn on_stored(&mut self, write_id: WriteId) {
         self.named.retain(|_, snapshots| {
-            snapshots.drain(..snapshots.iter().rposition(|(id, _)| *id == Some(write_id)).unwrap_or(0));
+            snapshots.drain(
+                ..snapshots
+                    .iter()
+                    .rposition(|(id, _)| *id == Some(write_id))
+                    .unwrap_or(0),
+            );
             snapshots.iter().any(|(_, handles)| !handles.is_empty())
         });
     }
@@ -114,7 +166,10 @@ impl RecordFiles {
 ///
 /// # Errors
 /// [`SnapshotError`] if it is malformed, or of a newer version.
-pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<FileId>, SnapshotError> {
+pub fn files_named_by(
+    group: GroupId,
+    snapshot: &RaftSnapshot,
+) -> Result<Vec<FileId>, SnapshotError> {
     let malformed = SnapshotError::Inconsistent("a malformed snapshot");
     match group {
         GroupId::CONTROL | GroupId::REGION_LABELS => Ok(Vec::new()),
@@ -122,7 +177,12 @@ pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<Fil
             let (label, data) = set_aside::decode_slot(&snapshot.bytes).ok_or(malformed)?;
             files_of_copy(label.group, &data)
         }
-        _ => files_of_snapshot(group, &Snapshot::parse_from_carllerche_bytes(&snapshot.bytes).map_err(|_| malformed)?.data),
+        _ => files_of_snapshot(
+            group,
+            &Snapshot::parse_from_carllerche_bytes(&snapshot.bytes)
+                .map_err(|_| malformed)?
+                .data,
+        ),
     }
 }
 
@@ -131,8 +191,8 @@ pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<Fil
 /// # Errors
 /// See [`files_named_by`].
 pub fn region_in(snapshot: &RaftSnapshot) -> Result<Region, SnapshotError> {
-    let snapshot =
-        Snapshot::parse_from_carllerche_bytes(&snapshot.bytes).map_err(|_| SnapshotError::Inconsistent("a malformed snapshot"))?;
+    let snapshot = Snapshot::parse_from_carllerche_bytes(&snapshot.bytes)
+        .map_err(|_| SnapshotError::Inconsistent("a malformed snapshot"))?;
     Region::decode(snapshot_data(&snapshot.data)?)
 }
 
@@ -147,18 +207,26 @@ impl RegionCopies {
             next_removal: now,
             verifier: Verifier::default(),
         };
-        let logs = self.recovered_logs.iter().filter_map(|(&group, log)| Some((group, files_named_by(group, log.snapshot.as_ref()?))));
-        let slots = self.set_aside.copies.iter().filter_map(|copy| match &copy.place {
-            Place::Slot { slot, data } => Some((*slot, files_of_copy(copy.label.group, data))),
-            Place::Log { .. } => None,
+        let logs = self.recovered_logs.iter().filter_map(|(&group, log)| {
+            Some((group, files_named_by(group, log.snapshot.as_ref()?)))
         });
+        let slots = self
+            .set_aside
+            .copies
+            .iter()
+            .filter_map(|copy| match &copy.place {
+                Place::Slot { slot, data } => Some((*slot, files_of_copy(copy.label.group, data))),
+                Place::Log { .. } => None,
+            });
         for (group, ids) in logs.chain(slots) {
             // A snapshot that cannot be read may name any file.
             if ids.is_err() {
                 found.unnamed_until = None;
             }
             let ids = ids.unwrap_or_default();
-            found.unnamed.retain(|file| ids.binary_search(&file.id()).is_err());
+            found
+                .unnamed
+                .retain(|file| ids.binary_search(&file.id()).is_err());
             found.named.insert(group, vec![(None, found.handles(&ids))]);
         }
         self.record_files = Some(found);
@@ -170,8 +238,16 @@ impl RegionCopies {
     }
 
     /// The driver gets a batch of writes, from any part of the node.
-    pub(crate) fn on_store(&mut self, write_id: WriteId, writes: &[Write], settings: &Settings, now: Time) {
-        let Some(found) = &mut self.record_files else { return };
+    pub(crate) fn on_store(
+        &mut self,
+        write_id: WriteId,
+        writes: &[Write],
+        settings: &Settings,
+        now: Time,
+    ) {
+        let Some(found) = &mut self.record_files else {
+            return;
+        };
         if settings.has_bug(InjectedBug::FilesOfSnapshotRemoved) {
             found.next_removal = now;
             return;
@@ -197,7 +273,9 @@ impl RegionCopies {
 
     /// Removes unused files and verifies the set-aside copies, if that is due. [`Self::on_store`] must have seen all writes.
     pub(crate) fn maintain_files(&mut self, groups: &Groups, now: Time) {
-        let Some(found) = &mut self.record_files else { return };
+        let Some(found) = &mut self.record_files else {
+            return;
+        };
         if now < found.next_removal {
             return;
         }
@@ -208,7 +286,14 @@ impl RegionCopies {
         }
         found.next_removal = now + REMOVAL_INTERVAL;
         found.files.remove_unused();
-        let set_aside = || self.set_aside.copies.iter().flat_map(|copy| files_of(&found.named, copy)).cloned().collect();
+        let set_aside = || {
+            self.set_aside
+                .copies
+                .iter()
+                .flat_map(|copy| files_of(&found.named, copy))
+                .cloned()
+                .collect()
+        };
         found.verifier.tend(&found.files, set_aside, now);
     }
 

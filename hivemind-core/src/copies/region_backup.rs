@@ -36,7 +36,14 @@ impl SavedRegion {
     pub fn new(state: &ClusterState, group: GroupId, is_confirmed: bool) -> Option<Self> {
         let region = state.regions().get(&group)?;
         let generation = state.epoch().generation;
-        Some(SavedRegion { cluster: state.cluster(), generation, name: region.name.clone(), group, size: region.size, is_confirmed })
+        Some(SavedRegion {
+            cluster: state.cluster(),
+            generation,
+            name: region.name.clone(),
+            group,
+            size: region.size,
+            is_confirmed,
+        })
     }
 }
 
@@ -58,19 +65,36 @@ impl RegionCopies {
         is_disk_full: bool,
         host: &HostView<'_>,
     ) -> Result<ControlOperation, RegionRecoveryError> {
-        let SavedRegion { cluster, name, group, size, .. } = &backup.region;
-        let state = host.own.cluster_state.ok_or(RegionRecoveryError::NoQuorum)?;
+        let SavedRegion {
+            cluster,
+            name,
+            group,
+            size,
+            ..
+        } = &backup.region;
+        let state = host
+            .own
+            .cluster_state
+            .ok_or(RegionRecoveryError::NoQuorum)?;
         if *cluster != state.cluster() {
             return Err(RegionRecoveryError::OtherCluster);
         }
         if let Some(ship) = working_ship(state, name, host.node) {
             return Err(RegionRecoveryError::WorksAboard(ship.to_owned()));
         }
-        let (end, data) = copy_of_backup(*group, &backup.snapshot).map_err(|error| RegionRecoveryError::Unreadable(error.to_string()))?;
+        let (end, data) = copy_of_backup(*group, &backup.snapshot)
+            .map_err(|error| RegionRecoveryError::Unreadable(error.to_string()))?;
         // The copy names the group that it will start. With its former group, it could count as the remainder of a deleted region.
-        let next = if group.is_state_machine() { state.next_state_machine() } else { state.next_region() };
+        let next = if group.is_state_machine() {
+            state.next_state_machine()
+        } else {
+            state.next_region()
+        };
         let label = CopyLabel {
-            region: Some(RegionLabel { name: name.clone(), size: *size }),
+            region: Some(RegionLabel {
+                name: name.clone(),
+                size: *size,
+            }),
             group: next.unwrap_or(*group),
             history: state.epoch().history(),
             end,
@@ -87,7 +111,8 @@ impl RegionCopies {
         self.set_aside.copies.extend(earlier);
         if operation.is_ok() {
             self.delete_copies(has_id);
-            self.outputs.extend(self.set_aside.store(label, &*data).map(Output::Persist));
+            self.outputs
+                .extend(self.set_aside.store(label, &*data).map(Output::Persist));
         }
         operation
     }
@@ -96,8 +121,14 @@ impl RegionCopies {
 /// The other ship on which a majority of a region is in contact with the shore. This node cannot ask these hosts for their copies.
 fn working_ship<'a>(state: &'a ClusterState, name: &RegionName, own: NodeId) -> Option<&'a str> {
     let (_, region) = state.region(name)?;
-    let running = region.reported.iter().filter(|voter| state.is_member(**voter) && !state.has_failed(**voter));
-    if state.reaches_region(own, region) || !region.has_started || running.count() * 2 <= region.reported.len() {
+    let running = region
+        .reported
+        .iter()
+        .filter(|voter| state.is_member(**voter) && !state.has_failed(**voter));
+    if state.reaches_region(own, region)
+        || !region.has_started
+        || running.count() * 2 <= region.reported.len()
+    {
         return None;
     }
     state.ship_of_region(region)
@@ -107,6 +138,8 @@ fn working_ship<'a>(state: &'a ClusterState, name: &RegionName, own: NodeId) -> 
 mod tests {
     #[test]
     fn the_encoding_of_saved_regions_is_as_released() {
-        hivemind_types::testing::Format::new("saved-region", 1_u8).with::<super::SavedRegion>("SavedRegion").assert_unchanged();
+        hivemind_types::testing::Format::new("saved-region", 1_u8)
+            .with::<super::SavedRegion>("SavedRegion")
+            .assert_unchanged();
     }
 }

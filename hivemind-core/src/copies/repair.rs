@@ -42,19 +42,32 @@ struct Vote<'a> {
 impl RegionCopies {
     /// This voter starts without the log of the control plane. It continues as a plain member, with the logs of its other groups.
     pub(crate) fn on_control_log_lost(&mut self, host: &HostView<'_>) {
-        self.repair.lost_control = host.identity.map(|identity| (identity.node, identity.epoch));
+        self.repair.lost_control = host
+            .identity
+            .map(|identity| (identity.node, identity.epoch));
     }
 
     /// Whether this node has lost the log of the control plane. That ends with its id, or with the generation.
     pub(crate) fn has_lost_control_log(&self, host: &HostView<'_>) -> bool {
         let lost = self.repair.lost_control.zip(host.identity);
-        lost.is_some_and(|((node, epoch), identity)| node == identity.node && epoch.history() == identity.epoch.history())
+        lost.is_some_and(|((node, epoch), identity)| {
+            node == identity.node && epoch.history() == identity.epoch.history()
+        })
     }
 
     /// The groups whose log is lost, and whether each has a leader without this node.
     fn lost_groups(&self, host: &HostView<'_>) -> Vec<(GroupId, bool)> {
-        let control = self.has_lost_control_log(host).then_some((GroupId::CONTROL, host.hears_other_voter));
-        control.into_iter().chain(host.groups.failures().lost(host.settings.control.voter_degraded_after, host.now)).collect()
+        let control = self
+            .has_lost_control_log(host)
+            .then_some((GroupId::CONTROL, host.hears_other_voter));
+        control
+            .into_iter()
+            .chain(
+                host.groups
+                    .failures()
+                    .lost(host.settings.control.voter_degraded_after, host.now),
+            )
+            .collect()
     }
 
     /// All votes of this node. Empty if it has lost no log.
@@ -67,19 +80,40 @@ impl RegionCopies {
         // The hosts that remain must be a majority of the other voters.
         let has_successors = |voters: &BTreeSet<NodeId>, may_vote: &dyn Fn(&MemberInfo) -> bool| {
             let others = voters.iter().filter(|voter| **voter != own).count();
-            running_others(state, host, |member| voters.contains(&member.node) || may_vote(member)) > others / 2
+            running_others(state, host, |member| {
+                voters.contains(&member.node) || may_vote(member)
+            }) > others / 2
         };
-        let installed: Vec<bool> = lost.iter().filter(|(group, _)| !group.is_created_region()).map(|(_, has_leader)| *has_leader).collect();
+        let installed: Vec<bool> = lost
+            .iter()
+            .filter(|(group, _)| !group.is_created_region())
+            .map(|(_, has_leader)| *has_leader)
+            .collect();
         let is_dispensable = match installed.is_empty() {
             true => has_successors(&state.voters().collect(), &|member| member.voter_eligible),
             false => installed.iter().all(|has_leader| *has_leader),
         };
-        let mut votes = vec![Vote { region: None, is_lost: !installed.is_empty(), is_dispensable: is_dispensable || !state.is_voter(own) }];
+        let mut votes = vec![Vote {
+            region: None,
+            is_lost: !installed.is_empty(),
+            is_dispensable: is_dispensable || !state.is_voter(own),
+        }];
         for (group, region) in state.regions() {
-            let has_leader = lost.iter().find(|(lost, _)| lost == group).map(|(_, has_leader)| *has_leader);
+            let has_leader = lost
+                .iter()
+                .find(|(lost, _)| lost == group)
+                .map(|(_, has_leader)| *has_leader);
             let is_dispensable = !region.has_member(own)
-                || has_leader.unwrap_or_else(|| has_successors(&region.voters, &|member| state.takes_part(member.node, &region.name)));
-            votes.push(Vote { region: Some(&region.name), is_lost: has_leader.is_some(), is_dispensable });
+                || has_leader.unwrap_or_else(|| {
+                    has_successors(&region.voters, &|member| {
+                        state.takes_part(member.node, &region.name)
+                    })
+                });
+            votes.push(Vote {
+                region: Some(&region.name),
+                is_lost: has_leader.is_some(),
+                is_dispensable,
+            });
         }
         votes
     }
@@ -91,11 +125,19 @@ impl RegionCopies {
         let (cluster, regions) = votes.split_first()?;
         let gives_up_all = votes.iter().all(|vote| vote.is_dispensable);
         let is_useless = |vote: &Vote<'_>| vote.is_lost && vote.is_dispensable;
-        let gives_up = |name: RegionName| gives_up_all || regions.iter().any(|vote| vote.region == Some(&name) && is_useless(vote));
+        let gives_up = |name: RegionName| {
+            gives_up_all
+                || regions
+                    .iter()
+                    .any(|vote| vote.region == Some(&name) && is_useless(vote))
+        };
         // Without a spare host, the cluster would soon demote a second voter, to have an odd number.
-        let has_spare = running_others(state, host, |member| member.voter_eligible) >= host.settings.control.voters;
+        let has_spare = running_others(state, host, |member| member.voter_eligible)
+            >= host.settings.control.voters;
         let mut profile = host.own.profile.clone();
-        profile.roles.retain(|role| !RegionName::of_role(&role.name).is_some_and(gives_up));
+        profile
+            .roles
+            .retain(|role| !RegionName::of_role(&role.name).is_some_and(gives_up));
         profile.voter_eligible &= !(gives_up_all || (is_useless(cluster) && has_spare));
         Some(profile)
     }
@@ -103,44 +145,75 @@ impl RegionCopies {
     /// Asks to join again under a new id, if this node has lost a log, and no group needs its other logs any more.
     pub(crate) fn finish_copy_repair(&mut self, host: &mut HostAccess<'_>) {
         let now = host.ctx.now.time;
-        let Some(state) = host.own.cluster_state.filter(|state| self.is_released(state, &host.view())) else {
+        let Some(state) = host
+            .own
+            .cluster_state
+            .filter(|state| self.is_released(state, &host.view()))
+        else {
             self.repair.released_at = None;
             return;
         };
         // A sole successor needs the vote of this node until it knows that the change is committed. And a copy that does not run may belong
         // to a region whose events have not arrived yet.
-        let must_wait = state.voters().count() == 1 || self.recovered_logs.values().any(|log| log.snapshot.is_some());
+        let must_wait = state.voters().count() == 1
+            || self
+                .recovered_logs
+                .values()
+                .any(|log| log.snapshot.is_some());
         let released_at = *self.repair.released_at.get_or_insert(now);
         if !must_wait || now.since(released_at) >= host.ctx.settings.raft.proposal_timeout {
             self.repair.released_at = None;
-            host.ctx.report(Report::Phase("this voter has lost a copy of its Raft data; it joins again under a new id".into()));
+            host.ctx.report(Report::Phase(
+                "this voter has lost a copy of its Raft data; it joins again under a new id".into(),
+            ));
             self.outputs.push_back(Output::Rejoin);
         }
     }
 
     /// Whether this node has lost a log, and no group has it as a member any more.
     fn is_released(&self, state: &ClusterState, host: &HostView<'_>) -> bool {
-        if self.lost_groups(host).is_empty() || host.own.phase != Phase::Member || !host.hears_other_voter {
+        if self.lost_groups(host).is_empty()
+            || host.own.phase != Phase::Member
+            || !host.hears_other_voter
+        {
             return false;
         }
-        let is_in_region = state.regions().values().any(|region| region.has_member(host.node));
+        let is_in_region = state
+            .regions()
+            .values()
+            .any(|region| region.has_member(host.node));
         if is_in_region || state.raft_members().contains_key(&host.node) {
             return false;
         }
         // A removed voter may never hear of its removal. But if other voters are down, their failure may explain the silence.
-        let max_silence = match state.voters().any(|voter| is_down(voter, state, host.unreachable)) {
+        let max_silence = match state
+            .voters()
+            .any(|voter| is_down(voter, state, host.unreachable))
+        {
             true => Duration::MAX,
             false => host.settings.control.replace_after,
         };
-        !host.groups.overview().has_vote(host.node, max_silence, host.now)
+        !host
+            .groups
+            .overview()
+            .has_vote(host.node, max_silence, host.now)
     }
 
     /// Which copies are lost, and what the repair waits for.
     pub(crate) fn lost_copy_problem(&self, host: &HostView<'_>) -> Option<String> {
         let names: Vec<String> = host.groups.failures().lost_names().collect();
-        let control = self.has_lost_control_log(host).then(|| "the control plane".to_owned());
-        let lost = control.into_iter().chain(names).reduce(|all, next| format!("{all} and {next}"))?;
-        let votes = host.own.cluster_state.map(|state| self.votes(state, host)).unwrap_or_default();
+        let control = self
+            .has_lost_control_log(host)
+            .then(|| "the control plane".to_owned());
+        let lost = control
+            .into_iter()
+            .chain(names)
+            .reduce(|all, next| format!("{all} and {next}"))?;
+        let votes = host
+            .own
+            .cluster_state
+            .map(|state| self.votes(state, host))
+            .unwrap_or_default();
         let next = match votes.iter().filter(|vote| !vote.is_dispensable).min_by_key(|vote| !vote.is_lost) {
             None => "It gets new ones by itself, as soon as the other voters have taken over".to_owned(),
             Some(Vote { region: None, is_lost: true, .. }) => {
@@ -160,12 +233,23 @@ impl RegionCopies {
                  to `regions` in the settings of another host"
             ),
         };
-        Some(format!("this host has no copy of {lost}, because files are damaged or missing. {next}"))
+        Some(format!(
+            "this host has no copy of {lost}, because files are damaged or missing. {next}"
+        ))
     }
 }
 
 /// The number of other members that match, and are not known to be down.
-fn running_others(state: &ClusterState, host: &HostView<'_>, matches: impl Fn(&MemberInfo) -> bool) -> usize {
-    let others = state.members().values().filter(|member| member.node != host.node && matches(member));
-    others.filter(|member| !is_down(member.node, state, host.unreachable)).count()
+fn running_others(
+    state: &ClusterState,
+    host: &HostView<'_>,
+    matches: impl Fn(&MemberInfo) -> bool,
+) -> usize {
+    let others = state
+        .members()
+        .values()
+        .filter(|member| member.node != host.node && matches(member));
+    others
+        .filter(|member| !is_down(member.node, state, host.unreachable))
+        .count()
 }

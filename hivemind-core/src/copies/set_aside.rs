@@ -35,7 +35,8 @@ const MAX_LABEL_BYTES: usize = 1 << 30;
 pub(super) const DEFAULT_SIZE: u8 = 3;
 
 /// Why a state machine stops if its copy cannot be [stored](SetAsideCopies::store).
-pub(super) const SNAPSHOT_PANICS: &str = "its copy cannot be set aside, because its program panics in `snapshot`";
+pub(super) const SNAPSHOT_PANICS: &str =
+    "its copy cannot be set aside, because its program panics in `snapshot`";
 
 /// The tag in [`CopyLabel::history`] if no history is known to have all records of the copy.
 pub(super) const NO_HISTORY: u64 = u64::MAX;
@@ -73,7 +74,11 @@ impl CopyLabel {
     }
 
     pub(super) fn info(&self) -> CopyInfo {
-        CopyInfo { revision: Some(self.revision), differs: self.differs(), ..CopyInfo::new(self.name().cloned(), self.group, self.end) }
+        CopyInfo {
+            revision: Some(self.revision),
+            differs: self.differs(),
+            ..CopyInfo::new(self.name().cloned(), self.group, self.end)
+        }
     }
 }
 
@@ -114,20 +119,30 @@ impl SetAsideCopy {
         files: Option<&Arc<dyn Files>>,
         call: impl FnOnce(&dyn FrozenCopy) -> Result<T, ReadError>,
     ) -> Result<T, SnapshotError> {
-        debug_assert!(self.label.group.has_records(), "only its program reads a state machine");
+        debug_assert!(
+            self.label.group.has_records(),
+            "only its program reads a state machine"
+        );
         let data = match &self.place {
             Place::Log { data, .. } => data,
-            Place::Slot { data, .. } => &Region::group(self.label.group, "").with_files(files).decode_copy(data)?,
+            Place::Slot { data, .. } => &Region::group(self.label.group, "")
+                .with_files(files)
+                .decode_copy(data)?,
         };
-        let called = catch_panic(|| call(&**data))
-            .map_err(|_| SnapshotError::Inconsistent("one of its entries panics; docs/reference/recovery.md has the way out"))?;
-        called.map_err(|_| SnapshotError::Inconsistent("a file of its records is damaged or missing"))
+        let called = catch_panic(|| call(&**data)).map_err(|_| {
+            SnapshotError::Inconsistent(
+                "one of its entries panics; docs/reference/recovery.md has the way out",
+            )
+        })?;
+        called
+            .map_err(|_| SnapshotError::Inconsistent("a file of its records is damaged or missing"))
     }
 }
 
 /// The label and the data of the copy in a slot. `None` if it is damaged, or of a newer version.
 pub(super) fn decode_slot(bytes: &Bytes) -> Option<(CopyLabel, Bytes)> {
-    let (label, read) = codec::decode_prefix::<CopyLabel, MAX_LABEL_BYTES>(bytes.strip_prefix(&[VERSION])?).ok()?;
+    let (label, read) =
+        codec::decode_prefix::<CopyLabel, MAX_LABEL_BYTES>(bytes.strip_prefix(&[VERSION])?).ok()?;
     Some((label, bytes.slice(1 + read..)))
 }
 
@@ -147,12 +162,17 @@ impl SetAsideCopies {
     pub(super) fn extract(logs: &mut BTreeMap<GroupId, RecoveredRaftLog>) -> Self {
         let mut found = SetAsideCopies::default();
         for (slot, log) in logs.extract_if(.., |group, _| group.slot_number().is_some()) {
-            let Some(RaftSnapshot { bytes, .. }) = log.snapshot else { continue };
+            let Some(RaftSnapshot { bytes, .. }) = log.snapshot else {
+                continue;
+            };
             let body = bytes.strip_prefix(&[VERSION]).unwrap_or_default();
             if slot == GroupId::REGION_LABELS {
                 found.stored_labels = codec::decode::<_, { 1 << 20 }>(body).unwrap_or_default();
             } else if let Some((label, data)) = decode_slot(&bytes) {
-                found.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data } });
+                found.copies.push(SetAsideCopy {
+                    label,
+                    place: Place::Slot { slot, data },
+                });
             } else {
                 found.unreadable.insert(slot);
             }
@@ -174,28 +194,56 @@ impl SetAsideCopies {
     pub(super) fn store_labels(&mut self) -> Option<Write> {
         (self.labels != self.stored_labels).then(|| {
             self.stored_labels = self.labels.clone();
-            write_slot(GroupId::REGION_LABELS, [&[VERSION], &codec::encode(&self.labels)[..]].concat().into())
+            write_slot(
+                GroupId::REGION_LABELS,
+                [&[VERSION], &codec::encode(&self.labels)[..]]
+                    .concat()
+                    .into(),
+            )
         })
     }
 
     /// Puts a copy into a free slot, and returns the write. A copy that is there already is replaced: a crash may have come before its log
     /// was cleared. `None` if the program of a state machine panics; its log must stay then.
     pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Option<Write> {
-        let data = if label.group.is_state_machine() { catch_panic(|| data.to_bytes()).ok()? } else { data.to_bytes() };
-        let slot_of = |copy: &SetAsideCopy| if let Place::Slot { slot, .. } = copy.place { Some(slot) } else { None };
-        let is_same =
-            |copy: &SetAsideCopy| (copy.label.group, copy.label.end, copy.label.revision) == (label.group, label.end, label.revision);
-        let same =
-            self.take(|copy| is_same(copy) && copy.label.differs() == label.differs() && slot_of(copy).is_some()).first().and_then(slot_of);
-        let is_free = |slot: &GroupId| !self.unreadable.contains(slot) && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot));
-        let slot = same.or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free)).expect("the disk is full before all slots are");
+        let data = if label.group.is_state_machine() {
+            catch_panic(|| data.to_bytes()).ok()?
+        } else {
+            data.to_bytes()
+        };
+        let slot_of = |copy: &SetAsideCopy| {
+            if let Place::Slot { slot, .. } = copy.place {
+                Some(slot)
+            } else {
+                None
+            }
+        };
+        let is_same = |copy: &SetAsideCopy| {
+            (copy.label.group, copy.label.end, copy.label.revision)
+                == (label.group, label.end, label.revision)
+        };
+        let same = self
+            .take(|copy| {
+                is_same(copy) && copy.label.differs() == label.differs() && slot_of(copy).is_some()
+            })
+            .first()
+            .and_then(slot_of);
+        let is_free = |slot: &GroupId| {
+            !self.unreadable.contains(slot)
+                && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot))
+        };
+        let slot = same
+            .or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free))
+            .expect("the disk is full before all slots are");
         Some(self.fill(slot, label, &data))
     }
 
     /// Changes the label of a copy in a slot, with one write.
     pub(super) fn relabel(&mut self, former: &CopyLabel, label: CopyLabel) -> Option<Write> {
         let index = self.copies.iter().position(|copy| copy.label == *former)?;
-        let Place::Slot { slot, .. } = self.copies[index].place else { return None };
+        let Place::Slot { slot, .. } = self.copies[index].place else {
+            return None;
+        };
         let data = self.copies.remove(index).to_bytes();
         Some(self.fill(slot, label, &data))
     }
@@ -206,18 +254,31 @@ impl SetAsideCopies {
         let start = bytes.len();
         bytes.extend_from_slice(data);
         let bytes = Bytes::from(bytes);
-        self.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data: bytes.slice(start..) } });
+        self.copies.push(SetAsideCopy {
+            label,
+            place: Place::Slot {
+                slot,
+                data: bytes.slice(start..),
+            },
+        });
         write_slot(slot, bytes)
     }
 
     /// Removes the selected copies from the list.
-    pub(super) fn take(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) -> Vec<SetAsideCopy> {
-        self.copies.extract_if(.., |copy| is_selected(copy)).collect()
+    pub(super) fn take(
+        &mut self,
+        is_selected: impl Fn(&SetAsideCopy) -> bool,
+    ) -> Vec<SetAsideCopy> {
+        self.copies
+            .extract_if(.., |copy| is_selected(copy))
+            .collect()
     }
 
     /// Whether the log of a group contains a copy that is set aside.
     pub(super) fn is_in_log(&self, group: GroupId) -> bool {
-        self.copies.iter().any(|copy| copy.label.group == group && matches!(copy.place, Place::Log { .. }))
+        self.copies
+            .iter()
+            .any(|copy| copy.label.group == group && matches!(copy.place, Place::Log { .. }))
     }
 }
 
@@ -239,14 +300,30 @@ impl RestoredCopies {
         keys: &dyn Keys,
     ) -> Result<Write, SnapshotError> {
         let (end, data) = copy_of_backup(group, snapshot)?;
-        let region = Some(RegionLabel { name: region.name.clone(), size: region.size });
-        let label = CopyLabel { region, group, history: epoch.history(), end, revision: data.revision(keys), control: None };
-        Ok(self.0.store(label, &*data).expect("a restore runs no program"))
+        let region = Some(RegionLabel {
+            name: region.name.clone(),
+            size: region.size,
+        });
+        let label = CopyLabel {
+            region,
+            group,
+            history: epoch.history(),
+            end,
+            revision: data.revision(keys),
+            control: None,
+        };
+        Ok(self
+            .0
+            .store(label, &*data)
+            .expect("a restore runs no program"))
     }
 }
 
 /// The part of a backup that a region has, and the end of a log that begins with it.
-pub(crate) fn copy_of_backup(group: GroupId, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+pub(crate) fn copy_of_backup(
+    group: GroupId,
+    snapshot: &[u8],
+) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
     if !group.is_state_machine() {
         return Region::group(group, "").copy_of_snapshot(snapshot);
     }
@@ -255,5 +332,12 @@ pub(crate) fn copy_of_backup(group: GroupId, snapshot: &[u8]) -> Result<(LogEnd,
 }
 
 fn write_slot(slot: GroupId, bytes: Bytes) -> Write {
-    Write::Raft { group: slot, write: RaftWrite::Snapshot(RaftSnapshot { index: 0, term: 0, bytes }) }
+    Write::Raft {
+        group: slot,
+        write: RaftWrite::Snapshot(RaftSnapshot {
+            index: 0,
+            term: 0,
+            bytes,
+        }),
+    }
 }

@@ -44,28 +44,57 @@ impl FoundLog {
         let replay = match self.group {
             GroupId::REGION_LABELS => return Ok(Vec::new()),
             slot if slot.slot_number().is_some() => {
-                let copies = self.log.snapshot.as_ref().and_then(|content| self.copies_in_slot::<C>(&content.bytes));
+                let copies = self
+                    .log
+                    .snapshot
+                    .as_ref()
+                    .and_then(|content| self.copies_in_slot::<C>(&content.bytes));
                 return copies.ok_or_else(|| "it is damaged, or of a newer version".to_owned());
             }
-            GroupId::CONTROL => StoredLog::<C>::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>),
+            GroupId::CONTROL => {
+                StoredLog::<C>::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>)
+            }
             group if group.has_records() => replay_of_log(&self.log),
-            group if group.is_state_machine() => OpaqueLog::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>),
+            group if group.is_state_machine() => {
+                OpaqueLog::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>)
+            }
             _ => return Err("it has neither records nor a state machine".to_owned()),
         };
-        Ok(vec![self.copy(self.group, replay.map_err(|error| error.to_string())?)])
+        Ok(vec![self.copy(
+            self.group,
+            replay.map_err(|error| error.to_string())?,
+        )])
     }
 
     /// A copy of `global` can have the state of the control plane with it. Both have the same id.
-    fn copies_in_slot<C: StateMachine + 'static>(&self, content: &Bytes) -> Option<Vec<StoredCopy>> {
+    fn copies_in_slot<C: StateMachine + 'static>(
+        &self,
+        content: &Bytes,
+    ) -> Option<Vec<StoredCopy>> {
         let (label, data) = decode_slot(content)?;
         let replay = match label.group.is_state_machine() {
             true => OpaqueCopy::decode(&data).ok()?.into_replay(label.end),
             false => replay_of_copy(&data, label.end).ok()?,
         };
-        let mut copies = vec![StoredCopy { region: label.name().cloned(), differs: label.differs(), ..self.copy(label.group, replay) }];
-        if let Some(state) = label.control.as_ref().and_then(|control| C::decode(control).ok()) {
-            let replay = Box::new(StoredLog::of_commands(state, &[], LogEnd::of_backup(label.end.time)));
-            copies.push(StoredCopy { id: label.info().id(), ..self.copy(GroupId::CONTROL, replay) });
+        let mut copies = vec![StoredCopy {
+            region: label.name().cloned(),
+            differs: label.differs(),
+            ..self.copy(label.group, replay)
+        }];
+        if let Some(state) = label
+            .control
+            .as_ref()
+            .and_then(|control| C::decode(control).ok())
+        {
+            let replay = Box::new(StoredLog::of_commands(
+                state,
+                &[],
+                LogEnd::of_backup(label.end.time),
+            ));
+            copies.push(StoredCopy {
+                id: label.info().id(),
+                ..self.copy(GroupId::CONTROL, replay)
+            });
         }
         Some(copies)
     }

@@ -39,10 +39,21 @@ impl GossipPeers {
 
     /// The share of the neighbors behind NAT to which `own` announces events.
     fn share_behind_nat(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
-        let others = || self.neighbors.iter().filter(|node| self.is_reachable(**node));
-        let (place, count) = (others().filter(|node| **node < own).count(), others().count() + 1);
+        let others = || {
+            self.neighbors
+                .iter()
+                .filter(|node| self.is_reachable(**node))
+        };
+        let (place, count) = (
+            others().filter(|node| **node < own).count(),
+            others().count() + 1,
+        );
         let is_own = move |index: usize| index % count == place || (index + 1) % count == place;
-        self.behind_nat.iter().enumerate().filter(move |(index, _)| is_own(*index)).map(|(_, node)| *node)
+        self.behind_nat
+            .iter()
+            .enumerate()
+            .filter(move |(index, _)| is_own(*index))
+            .map(|(_, node)| *node)
     }
 }
 
@@ -64,7 +75,10 @@ pub(super) struct Dissemination {
 
 impl Dissemination {
     pub(super) fn on_new_events(&mut self, count: usize, is_leader: bool, ctx: &Context<'_>) {
-        (0..count).for_each(|_| self.rate.add_event(ctx.now.time, ctx.settings.events.push_rate));
+        (0..count).for_each(|_| {
+            self.rate
+                .add_event(ctx.now.time, ctx.settings.events.push_rate)
+        });
         self.is_leader = is_leader;
         self.announced_to_remote = false;
         self.up_to_date.clear();
@@ -72,7 +86,8 @@ impl Dissemination {
 
     /// Whether events arrive so fast that they are only announced, not pushed.
     pub(super) fn is_burst(&self, ctx: &Context<'_>) -> bool {
-        self.rate.exceeds(ctx.settings.events.push_rate, ctx.now.time)
+        self.rate
+            .exceeds(ctx.settings.events.push_rate, ctx.now.time)
     }
 
     /// `node` has this node's position or a later one.
@@ -91,8 +106,16 @@ impl Dissemination {
         }
         self.pending = true;
         self.round += 1;
-        let elapsed = if self.is_burst(ctx) { ctx.now.time.since(self.last_announcement) } else { Duration::ZERO };
-        let delay = ctx.settings.events.announce_interval.saturating_sub(elapsed);
+        let elapsed = if self.is_burst(ctx) {
+            ctx.now.time.since(self.last_announcement)
+        } else {
+            Duration::ZERO
+        };
+        let delay = ctx
+            .settings
+            .events
+            .announce_interval
+            .saturating_sub(elapsed);
         ctx.set_timer(delay, Timer::Announce { round: self.round });
     }
 
@@ -110,10 +133,19 @@ impl Dissemination {
         self.pending = false;
         self.last_announcement = ctx.now.time;
         let settings = &ctx.settings.events;
-        let remote_count = if self.announced_to_remote { 0 } else { settings.announce_remote_peers };
-        let mut targets = self.sample_outdated(&peers.neighbors, settings.announce_neighbors, peers, ctx);
+        let remote_count = if self.announced_to_remote {
+            0
+        } else {
+            settings.announce_remote_peers
+        };
+        let mut targets =
+            self.sample_outdated(&peers.neighbors, settings.announce_neighbors, peers, ctx);
         targets.extend(self.sample_outdated(&peers.remote, remote_count, peers, ctx));
-        targets.extend(peers.share_behind_nat(ctx.node).filter(|node| !self.up_to_date.contains(node)));
+        targets.extend(
+            peers
+                .share_behind_nat(ctx.node)
+                .filter(|node| !self.up_to_date.contains(node)),
+        );
         if self.is_leader {
             targets.extend(sample_neighborhoods(cluster_state, peers, ctx));
         }
@@ -122,9 +154,18 @@ impl Dissemination {
         targets
     }
 
-    fn sample_outdated(&self, nodes: &[NodeId], count: usize, peers: &GossipPeers, ctx: &mut Context<'_>) -> Vec<NodeId> {
-        let outdated: Vec<NodeId> =
-            nodes.iter().copied().filter(|node| !self.up_to_date.contains(node) && peers.is_reachable(*node)).collect();
+    fn sample_outdated(
+        &self,
+        nodes: &[NodeId],
+        count: usize,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) -> Vec<NodeId> {
+        let outdated: Vec<NodeId> = nodes
+            .iter()
+            .copied()
+            .filter(|node| !self.up_to_date.contains(node) && peers.is_reachable(*node))
+            .collect();
         ctx.rng.sample(&outdated, count)
     }
 
@@ -138,35 +179,65 @@ impl Dissemination {
     ) -> Vec<NodeId> {
         let mut targets = successors(ctx.node, peers, ctx.settings.events.push_neighbors);
         if self.is_leader {
-            targets.extend(sample_neighborhoods(cluster_state, peers, ctx).into_iter().filter(|node| !peers.neighbors.contains(node)));
+            targets.extend(
+                sample_neighborhoods(cluster_state, peers, ctx)
+                    .into_iter()
+                    .filter(|node| !peers.neighbors.contains(node)),
+            );
         }
         targets.retain(|&node| node != sender);
         targets
     }
 
     /// The remote peers to which a single event from `sender` is announced at once.
-    pub(super) fn remote_targets(&mut self, sender: NodeId, peers: &GossipPeers, ctx: &mut Context<'_>) -> Vec<NodeId> {
+    pub(super) fn remote_targets(
+        &mut self,
+        sender: NodeId,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) -> Vec<NodeId> {
         self.announced_to_remote = true;
-        let remote: Vec<NodeId> = peers.remote.iter().copied().filter(|&node| node != sender && peers.is_reachable(node)).collect();
-        ctx.rng.sample(&remote, ctx.settings.events.announce_remote_peers)
+        let remote: Vec<NodeId> = peers
+            .remote
+            .iter()
+            .copied()
+            .filter(|&node| node != sender && peers.is_reachable(node))
+            .collect();
+        ctx.rng
+            .sample(&remote, ctx.settings.events.announce_remote_peers)
     }
 
     /// Resets everything but the round, so that old timers do nothing.
     pub(super) fn reset(&mut self) {
-        *self = Dissemination { round: self.round, ..Dissemination::default() };
+        *self = Dissemination {
+            round: self.round,
+            ..Dissemination::default()
+        };
     }
 }
 
 /// One random member of each of a few other neighborhoods, or remote peers if the leader knows only
 /// its own neighborhood.
-fn sample_neighborhoods(cluster_state: &ClusterState, peers: &GossipPeers, ctx: &mut Context<'_>) -> Vec<NodeId> {
+fn sample_neighborhoods(
+    cluster_state: &ClusterState,
+    peers: &GossipPeers,
+    ctx: &mut Context<'_>,
+) -> Vec<NodeId> {
     let fanout = ctx.settings.events.push_fanout;
     let neighborhoods = cluster_state.neighborhoods();
     if neighborhoods.len() <= 1 {
-        let remote: Vec<NodeId> = peers.remote.iter().copied().filter(|&node| peers.is_reachable(node)).collect();
+        let remote: Vec<NodeId> = peers
+            .remote
+            .iter()
+            .copied()
+            .filter(|&node| peers.is_reachable(node))
+            .collect();
         return ctx.rng.sample(&remote, fanout);
     }
-    let others: Vec<_> = cluster_state.other_neighborhoods_ashore(ctx.node).map(|(_, other)| other).collect();
+    let others: Vec<_> = cluster_state
+        .other_neighborhoods_ashore(ctx.node)
+        .map(|(_, other)| other)
+        .collect();
     ctx.rng
         .sample(&others, fanout)
         .into_iter()
@@ -214,9 +285,22 @@ mod tests {
     use crate::fixture::id;
 
     /// The successors of a member in a neighborhood of `count` members.
-    fn successors_among(count: u64, own: NodeId, degree: usize, unreachable: &OrdSet<NodeId>) -> Vec<NodeId> {
+    fn successors_among(
+        count: u64,
+        own: NodeId,
+        degree: usize,
+        unreachable: &OrdSet<NodeId>,
+    ) -> Vec<NodeId> {
         let neighbors = (1..=count).map(id).filter(|&node| node != own).collect();
-        successors(own, &GossipPeers { neighbors, unreachable: unreachable.clone(), ..GossipPeers::default() }, degree)
+        successors(
+            own,
+            &GossipPeers {
+                neighbors,
+                unreachable: unreachable.clone(),
+                ..GossipPeers::default()
+            },
+            degree,
+        )
     }
 
     /// Pushes an event from the first member. Returns the number of steps, and the number of members that it reaches.
@@ -224,7 +308,9 @@ mod tests {
         let mut reached = BTreeSet::from([id(1)]);
         let (mut senders, mut steps) = (vec![id(1)], 0);
         while !senders.is_empty() {
-            let targets = senders.iter().flat_map(|&own| successors_among(count, own, degree, unreachable));
+            let targets = senders
+                .iter()
+                .flat_map(|&own| successors_among(count, own, degree, unreachable));
             let next: Vec<NodeId> = targets.filter(|&node| reached.insert(node)).collect();
             steps += usize::from(!next.is_empty());
             senders = next;
@@ -238,8 +324,13 @@ mod tests {
             for count in 1..=60 {
                 let (steps, reached) = push_to_all(count, degree, &OrdSet::new());
                 assert_eq!(reached as u64, count, "{count} members, degree {degree}");
-                let bound = (1..).find(|&steps| (degree as u64).pow(steps) >= count).expect("powers grow");
-                assert!(steps as u32 <= bound + 1, "{count} members in {steps} steps of degree {degree}");
+                let bound = (1..)
+                    .find(|&steps| (degree as u64).pow(steps) >= count)
+                    .expect("powers grow");
+                assert!(
+                    steps as u32 <= bound + 1,
+                    "{count} members in {steps} steps of degree {degree}"
+                );
             }
         }
     }
@@ -260,9 +351,15 @@ mod tests {
                 let chosen = successors_among(count, own, 3, &OrdSet::new());
                 assert_eq!(chosen.len(), 3);
                 assert!(!chosen.contains(&own));
-                chosen.into_iter().for_each(|node| *predecessors.entry(node).or_insert(0) += 1);
+                chosen
+                    .into_iter()
+                    .for_each(|node| *predecessors.entry(node).or_insert(0) += 1);
             }
-            assert!(predecessors.len() as u64 == count && predecessors.values().all(|number| (2..=4).contains(number)), "{predecessors:?}");
+            assert!(
+                predecessors.len() as u64 == count
+                    && predecessors.values().all(|number| (2..=4).contains(number)),
+                "{predecessors:?}"
+            );
         }
     }
 

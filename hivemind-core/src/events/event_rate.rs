@@ -25,7 +25,11 @@ impl EventRate {
 
     /// Whether more than `limit` events arrived within the last second.
     pub(super) fn exceeds(&self, limit: usize, now: Time) -> bool {
-        self.recent.len() > limit && self.recent.front().is_some_and(|&first| now.since(first) < WINDOW)
+        self.recent.len() > limit
+            && self
+                .recent
+                .front()
+                .is_some_and(|&first| now.since(first) < WINDOW)
     }
 }
 
@@ -43,10 +47,16 @@ mod tests {
         for event in 0..10 {
             rate.add_event(at(event * 100), 10);
         }
-        assert!(!rate.exceeds(10, at(950)), "ten events do not exceed a limit of ten");
+        assert!(
+            !rate.exceeds(10, at(950)),
+            "ten events do not exceed a limit of ten"
+        );
         rate.add_event(at(990), 10);
         assert!(rate.exceeds(10, at(999)));
-        assert!(!rate.exceeds(10, at(1_000)), "the first of them was one second ago");
+        assert!(
+            !rate.exceeds(10, at(1_000)),
+            "the first of them was one second ago"
+        );
     }
 
     #[test]

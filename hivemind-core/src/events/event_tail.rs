@@ -56,7 +56,13 @@ pub(super) enum TailRange {
 
 impl EventTail {
     pub(super) fn new(start: Position, limit: usize) -> Self {
-        EventTail { start, events: VecDeque::new(), checkpoints: BTreeMap::new(), bytes: 0, limit }
+        EventTail {
+            start,
+            events: VecDeque::new(),
+            checkpoints: BTreeMap::new(),
+            bytes: 0,
+            limit,
+        }
     }
 
     pub(super) fn limit(&self) -> usize {
@@ -72,7 +78,12 @@ impl EventTail {
     pub(super) fn push(&mut self, payload: Bytes, after: &Position, changes_signers: bool) {
         debug_assert_eq!(after.index, self.last().next(), "the tail has no gaps");
         self.bytes += payload.len() + OVERHEAD;
-        self.events.push_back(TailEvent { payload, chain: after.chain, epoch_number: after.epoch.number, changes_signers });
+        self.events.push_back(TailEvent {
+            payload,
+            chain: after.chain,
+            epoch_number: after.epoch.number,
+            changes_signers,
+        });
         self.shrink();
     }
 
@@ -80,7 +91,11 @@ impl EventTail {
     pub(super) fn add_checkpoint(&mut self, checkpoint: Checkpoint) {
         let last = checkpoint.index;
         self.checkpoints.insert(last, checkpoint);
-        let mut earlier = self.checkpoints.range(..last).rev().map(|(&index, _)| index);
+        let mut earlier = self
+            .checkpoints
+            .range(..last)
+            .rev()
+            .map(|(&index, _)| index);
         let (previous, one_before) = (earlier.next(), earlier.next());
         if let (Some(previous), Some(one_before)) = (previous, one_before)
             && last.0 - one_before.0 <= CHECKPOINT_SPACING
@@ -92,8 +107,12 @@ impl EventTail {
 
     /// Whether an event after `after`, up to `last`, changed which nodes may sign checkpoints.
     fn signers_change(&self, after: Index, last: Index) -> bool {
-        let position = |index: Index| (index.next().0.saturating_sub(self.floor().0) as usize).min(self.events.len());
-        self.events.range(position(after)..position(last)).any(|event| event.changes_signers)
+        let position = |index: Index| {
+            (index.next().0.saturating_sub(self.floor().0) as usize).min(self.events.len())
+        };
+        self.events
+            .range(position(after)..position(last))
+            .any(|event| event.changes_signers)
     }
 
     fn shrink(&mut self) {
@@ -107,20 +126,33 @@ impl EventTail {
     }
 
     fn remove_old_checkpoints(&mut self) {
-        while self.checkpoints.first_key_value().is_some_and(|(&index, _)| index < self.start.index) {
+        while self
+            .checkpoints
+            .first_key_value()
+            .is_some_and(|(&index, _)| index < self.start.index)
+        {
             self.checkpoints.pop_first();
         }
     }
 
     fn remove_first(&mut self) -> bool {
-        let Some(first) = self.events.pop_front() else { return false };
+        let Some(first) = self.events.pop_front() else {
+            return false;
+        };
         self.bytes -= first.payload.len() + OVERHEAD;
         self.start = self.position_after(self.floor(), &first);
         true
     }
 
     fn position_after(&self, index: Index, event: &TailEvent) -> Position {
-        Position { epoch: Epoch { number: event.epoch_number, ..self.start.epoch }, index, chain: event.chain }
+        Position {
+            epoch: Epoch {
+                number: event.epoch_number,
+                ..self.start.epoch
+            },
+            index,
+            chain: event.chain,
+        }
     }
 
     /// The index of the last event. If the tail is empty, the index before the next one.
@@ -152,7 +184,11 @@ impl EventTail {
             return TailRange::UpToDate;
         }
         match self.chain_at(after.index) {
-            None => return TailRange::Compacted { floor: self.floor() },
+            None => {
+                return TailRange::Compacted {
+                    floor: self.floor(),
+                };
+            }
             Some(chain) if chain != after.chain => return TailRange::ChainMismatch,
             Some(_) if after.index == self.last() => return TailRange::UpToDate,
             Some(_) => {}
@@ -167,12 +203,22 @@ impl EventTail {
         let first = after.index.next();
         let mut last = Index(after.index.0 + fitting.count() as u64);
         if !can_sign {
-            let Some((&signed, _)) = self.checkpoints.range(first..=last).next_back() else { return TailRange::Unsigned };
+            let Some((&signed, _)) = self.checkpoints.range(first..=last).next_back() else {
+                return TailRange::Unsigned;
+            };
             last = signed;
         }
-        let events: Vec<&TailEvent> = self.events.range(skipped..skipped + (last.0 - after.index.0) as usize).collect();
-        let Some(&end) = events.last() else { return TailRange::UpToDate };
-        TailRange::Events { end: self.position_after(last, end), batch: self.batch(first, &events) }
+        let events: Vec<&TailEvent> = self
+            .events
+            .range(skipped..skipped + (last.0 - after.index.0) as usize)
+            .collect();
+        let Some(&end) = events.last() else {
+            return TailRange::UpToDate;
+        };
+        TailRange::Events {
+            end: self.position_after(last, end),
+            batch: self.batch(first, &events),
+        }
     }
 
     /// All events after `after`, if the tail has them and a checkpoint for the last one.
@@ -189,12 +235,22 @@ impl EventTail {
 
     /// Whether the tail has a different event with the same index.
     pub(super) fn contradicts(&self, logged: &LogEvent) -> bool {
-        let at = logged.index.0.checked_sub(self.floor().0).and_then(|at| usize::try_from(at).ok());
-        at.and_then(|at| self.events.get(at)).is_some_and(|event| event.payload != logged.payload)
+        let at = logged
+            .index
+            .0
+            .checked_sub(self.floor().0)
+            .and_then(|at| usize::try_from(at).ok());
+        at.and_then(|at| self.events.get(at))
+            .is_some_and(|event| event.payload != logged.payload)
     }
 
     pub(super) fn events(&self) -> impl Iterator<Item = LogEvent> {
-        (self.floor().0..).zip(&self.events).map(|(index, event)| LogEvent { index: Index(index), payload: event.payload.clone() })
+        (self.floor().0..)
+            .zip(&self.events)
+            .map(|(index, event)| LogEvent {
+                index: Index(index),
+                payload: event.payload.clone(),
+            })
     }
 
     /// A batch of these events, the first of which has the index `first`. It includes the checkpoints that a reader
@@ -204,7 +260,10 @@ impl EventTail {
         let mut signers_changed = false;
         for (at, event) in events.iter().enumerate() {
             let index = Index(first.0 + at as u64);
-            batch.events.push(LogEvent { index, payload: event.payload.clone() });
+            batch.events.push(LogEvent {
+                index,
+                payload: event.payload.clone(),
+            });
             signers_changed |= event.changes_signers;
             let is_last = at + 1 == events.len();
             if let Some(checkpoint) = self.checkpoints.get(&index)

@@ -44,7 +44,10 @@ const PUSH_LIMIT: usize = 8 << 10;
 
 /// What the event log asks the machine to do.
 #[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly all outputs are of the large variant, and none is stored for long")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly all outputs are of the large variant, and none is stored for long"
+)]
 pub enum EventLogOutput {
     /// An event was applied.
     Applied {
@@ -100,11 +103,18 @@ impl EventLog {
         let (mut expected, mut bytes) = (last, 0);
         let fits = |logged: &LogEvent| {
             bytes += logged.payload.len();
-            let fits = logged.index == expected && expected >= self.cluster_state.floor() && bytes <= self.tail.limit();
+            let fits = logged.index == expected
+                && expected >= self.cluster_state.floor()
+                && bytes <= self.tail.limit();
             expected = Index(expected.0.saturating_sub(1));
             fits
         };
-        self.earlier = events.into_iter().rev().skip_while(|logged| logged.index > last).take_while(fits).collect();
+        self.earlier = events
+            .into_iter()
+            .rev()
+            .skip_while(|logged| logged.index > last)
+            .take_while(fits)
+            .collect();
         self.earlier.reverse();
     }
 
@@ -130,8 +140,15 @@ impl EventLog {
     /// The recent events, oldest first, including those from before this start.
     pub fn recent_events(&self) -> impl Iterator<Item = LogEvent> {
         let floor = self.floor();
-        let is_contiguous = self.earlier.last().is_some_and(|last| last.index.next() == floor);
-        self.earlier.iter().filter(move |_| is_contiguous).cloned().chain(self.tail.events())
+        let is_contiguous = self
+            .earlier
+            .last()
+            .is_some_and(|last| last.index.next() == floor);
+        self.earlier
+            .iter()
+            .filter(move |_| is_contiguous)
+            .cloned()
+            .chain(self.tail.events())
     }
 
     /// The index of the first event that this node can send to peers.
@@ -146,7 +163,13 @@ impl EventLog {
 
     /// Applies and forwards events from this node's own control plane. If it `is_leader`, it also sends them
     /// to other neighborhoods.
-    pub fn commit(&mut self, events: Vec<LogEvent>, is_leader: bool, peers: &GossipPeers, ctx: &mut Context<'_>) {
+    pub fn commit(
+        &mut self,
+        events: Vec<LogEvent>,
+        is_leader: bool,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) {
         let before = self.position();
         // Voters have signed another event with the same index before. One of them has lost data.
         if events.iter().any(|logged| self.tail.contradicts(logged)) {
@@ -156,10 +179,17 @@ impl EventLog {
         for logged in events.iter().filter(|logged| logged.index > before.index) {
             let state_before = is_leader.then(|| self.cluster_state.clone());
             match self.apply(logged) {
-                Ok(left) => former_members.extend(state_before.zip(left).and_then(|(state, node)| state.member(node).cloned())),
+                Ok(left) => former_members.extend(
+                    state_before
+                        .zip(left)
+                        .and_then(|(state, node)| state.member(node).cloned()),
+                ),
                 Err(error) => {
                     let is_unknown = matches!(error, ApplyEventError::Unknown { .. });
-                    debug_assert!(is_unknown, "an event of this node's control plane cannot be applied: {error}");
+                    debug_assert!(
+                        is_unknown,
+                        "an event of this node's control plane cannot be applied: {error}"
+                    );
                     return self.on_inapplicable_event(&error);
                 }
             }
@@ -171,7 +201,9 @@ impl EventLog {
         if !former_members.is_empty()
             && let Some(batch) = self.signed_events_after(&before, ctx)
         {
-            former_members.iter().for_each(|member| send_to_former_member(member, &batch, ctx));
+            former_members
+                .iter()
+                .for_each(|member| send_to_former_member(member, &batch, ctx));
         }
         self.forward(ctx.node, &before, is_leader, peers, ctx);
     }
@@ -187,7 +219,11 @@ impl EventLog {
 
     /// Replaces everything that this node knows, after a resync or a snapshot of the control plane.
     pub fn replace(&mut self, cluster_state: ClusterState, ctx: &Context<'_>) {
-        let limit = if cluster_state.is_voter(ctx.node) { ctx.settings.events.voter_tail_bytes } else { ctx.settings.events.tail_bytes };
+        let limit = if cluster_state.is_voter(ctx.node) {
+            ctx.settings.events.voter_tail_bytes
+        } else {
+            ctx.settings.events.tail_bytes
+        };
         self.tail = EventTail::new(cluster_state.position(), limit);
         self.earlier = Vec::new();
         self.cluster_state = cluster_state;
@@ -229,15 +265,26 @@ impl EventLog {
 
     /// Handles the position in the header of a frame. `chain` is the prefix of its chain hash. A position ahead of this
     /// node is only a hint.
-    pub fn on_peer_position(&mut self, peer: NodeId, index: Index, chain: u32, ctx: &mut Context<'_>) {
+    pub fn on_peer_position(
+        &mut self,
+        peer: NodeId,
+        index: Index,
+        chain: u32,
+        ctx: &mut Context<'_>,
+    ) {
         let own = self.position().index;
         // Almost every frame has this position, which needs no search in the tail.
         if index == own && chain == Header::chain_prefix(&self.position()) {
             return self.dissemination.mark_up_to_date(peer);
         }
         if index > own {
-            self.pull.on_peer_ahead(peer, index, &self.cluster_state, ctx);
-        } else if self.tail.chain_at(index).is_some_and(|known| Header::chain_hash_prefix(&known) != chain) {
+            self.pull
+                .on_peer_ahead(peer, index, &self.cluster_state, ctx);
+        } else if self
+            .tail
+            .chain_at(index)
+            .is_some_and(|known| Header::chain_hash_prefix(&known) != chain)
+        {
             return self.report_fork(peer, ctx);
         }
         if index >= own {
@@ -246,12 +293,27 @@ impl EventLog {
     }
 
     /// Like [`on_peer_position`](Self::on_peer_position), unless this node is on a ship that defers the events.
-    pub(crate) fn on_frame(&mut self, header: &Header, message: &NodeMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn on_frame(
+        &mut self,
+        header: &Header,
+        message: &NodeMessage,
+        ctx: &mut Context<'_>,
+    ) {
         let own = self.position().index;
-        let is_from_shore = self.pull.ship.is_beyond_link(header.from, &self.cluster_state, ctx);
+        let is_from_shore = self
+            .pull
+            .ship
+            .is_beyond_link(header.from, &self.cluster_state, ctx);
         // All voters that this node knows may have been replaced, and none of them could say so.
-        let may_know_other_voters = ctx.timers.links.home_voter.is_none() && !self.cluster_state.is_voter(header.from);
-        if !is_from_shore || may_know_other_voters || !self.pull.ship.defers(header.from, header.index, message, own, ctx.now.time) {
+        let may_know_other_voters =
+            ctx.timers.links.home_voter.is_none() && !self.cluster_state.is_voter(header.from);
+        if !is_from_shore
+            || may_know_other_voters
+            || !self
+                .pull
+                .ship
+                .defers(header.from, header.index, message, own, ctx.now.time)
+        {
             self.on_peer_position(header.from, header.index, header.chain, ctx);
         }
     }
@@ -266,7 +328,8 @@ impl EventLog {
             && index > self.position().index
         {
             self.pull.ship.await_events(index);
-            self.pull.on_peer_ahead(peer, index, &self.cluster_state, ctx);
+            self.pull
+                .on_peer_ahead(peer, index, &self.cluster_state, ctx);
         }
     }
 
@@ -276,7 +339,13 @@ impl EventLog {
     }
 
     /// Handles a message about events.
-    pub fn handle_message(&mut self, sender: NodeId, message: EventsMessage, peers: &GossipPeers, ctx: &mut Context<'_>) {
+    pub fn handle_message(
+        &mut self,
+        sender: NodeId,
+        message: EventsMessage,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) {
         match message {
             EventsMessage::Push(_) if self.pull.is_malicious(sender, ctx.now.time) => {}
             EventsMessage::Push(batch) => self.receive(sender, batch, peers, ctx),
@@ -285,7 +354,8 @@ impl EventLog {
             EventsMessage::PullResponse(batch) => {
                 let last = batch.events.last().map(|logged| logged.index);
                 self.receive(sender, batch, peers, ctx);
-                self.pull.on_response(sender, last, &self.cluster_state, ctx);
+                self.pull
+                    .on_response(sender, last, &self.cluster_state, ctx);
                 self.pull.continue_pull(self.position().index, ctx);
             }
             EventsMessage::Pull { after } => self.answer_pull(sender, &after, ctx),
@@ -294,7 +364,9 @@ impl EventLog {
                 self.pull.continue_pull(self.position().index, ctx);
             }
             EventsMessage::Compacted { floor } => self.on_compacted(sender, floor, ctx),
-            EventsMessage::ResyncRequest | EventsMessage::Snapshot(_) => debug_assert!(false, "the machine handles these messages"),
+            EventsMessage::ResyncRequest | EventsMessage::Snapshot(_) => {
+                debug_assert!(false, "the machine handles these messages")
+            }
         }
     }
 
@@ -317,13 +389,22 @@ impl EventLog {
     pub fn handle_timer(&mut self, timer: Timer, peers: &GossipPeers, ctx: &mut Context<'_>) {
         match timer {
             Timer::Pull { attempt } => {
-                if let Some((target, request)) = self.pull.on_timer(attempt, &self.cluster_state, peers, ctx) {
+                if let Some((target, request)) =
+                    self.pull.on_timer(attempt, &self.cluster_state, peers, ctx)
+                {
                     ctx.transmit(target, Channel::Ordered, NodeMessage::Events(request));
                 }
             }
             Timer::Announce { round } => {
-                for target in self.dissemination.announcement_targets(round, &self.cluster_state, peers, ctx) {
-                    ctx.transmit(target, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
+                for target in
+                    self.dissemination
+                        .announcement_targets(round, &self.cluster_state, peers, ctx)
+                {
+                    ctx.transmit(
+                        target,
+                        Channel::Datagram,
+                        NodeMessage::Events(EventsMessage::Announce),
+                    );
                 }
             }
             _ => {}
@@ -331,11 +412,21 @@ impl EventLog {
     }
 
     /// Applies and forwards the new events of a batch, as far as they are signed.
-    fn receive(&mut self, sender: NodeId, batch: EventBatch, peers: &GossipPeers, ctx: &mut Context<'_>) {
+    fn receive(
+        &mut self,
+        sender: NodeId,
+        batch: EventBatch,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) {
         let before = self.position();
-        let known = batch.events.partition_point(|logged| logged.index <= before.index);
+        let known = batch
+            .events
+            .partition_point(|logged| logged.index <= before.index);
         let new = &batch.events[known..];
-        let Some(last) = new.last().map(|logged| logged.index) else { return };
+        let Some(last) = new.last().map(|logged| logged.index) else {
+            return;
+        };
         let error = self.apply_signed(new, &batch.checkpoints, ctx).err();
         if self.position().index > before.index {
             self.pull.on_success(sender, &self.cluster_state, ctx);
@@ -343,10 +434,17 @@ impl EventLog {
         }
         match error {
             None => {}
-            Some(BatchError::Gap { .. }) => self.pull.on_peer_ahead(sender, last, &self.cluster_state, ctx),
+            Some(BatchError::Gap { .. }) => {
+                self.pull
+                    .on_peer_ahead(sender, last, &self.cluster_state, ctx)
+            }
             // The signer may be a voter that this node does not know yet.
-            Some(BatchError::UnknownSigner) => self.pull.on_failure(sender, PeerFault::Unhelpful, ctx),
-            Some(BatchError::InvalidSignature | BatchError::MissingCheckpoint) => self.pull.on_failure(sender, PeerFault::Malicious, ctx),
+            Some(BatchError::UnknownSigner) => {
+                self.pull.on_failure(sender, PeerFault::Unhelpful, ctx)
+            }
+            Some(BatchError::InvalidSignature | BatchError::MissingCheckpoint) => {
+                self.pull.on_failure(sender, PeerFault::Malicious, ctx)
+            }
             Some(BatchError::ChainMismatch) => {
                 self.report_fork(sender, ctx);
                 self.pull.on_failure(sender, PeerFault::Malicious, ctx);
@@ -356,12 +454,24 @@ impl EventLog {
 
     /// Applies new events, one signed part after the other, because the events of one part may change the voters that
     /// sign the next.
-    fn apply_signed(&mut self, events: &[LogEvent], checkpoints: &[Checkpoint], ctx: &Context<'_>) -> Result<(), BatchError> {
+    fn apply_signed(
+        &mut self,
+        events: &[LogEvent],
+        checkpoints: &[Checkpoint],
+        ctx: &Context<'_>,
+    ) -> Result<(), BatchError> {
         let chain_hashes = batch_verification::chain_hashes(&self.position(), events)?;
         let mut rest = events;
         while let Some(last) = rest.last().map(|logged| logged.index) {
-            let checkpoint = batch_verification::latest_valid_checkpoint(&self.cluster_state, last, &chain_hashes, checkpoints, ctx.keys)?;
-            let (signed, later) = rest.split_at((checkpoint.index.0 - self.position().index.0) as usize);
+            let checkpoint = batch_verification::latest_valid_checkpoint(
+                &self.cluster_state,
+                last,
+                &chain_hashes,
+                checkpoints,
+                ctx.keys,
+            )?;
+            let (signed, later) =
+                rest.split_at((checkpoint.index.0 - self.position().index.0) as usize);
             for logged in signed {
                 if let Err(error) = self.apply(logged) {
                     self.on_inapplicable_event(&error);
@@ -378,7 +488,9 @@ impl EventLog {
     fn on_inapplicable_event(&mut self, error: &ApplyEventError) {
         self.outputs.push_back(match *error {
             ApplyEventError::Unknown { index } => EventLogOutput::UnknownEvent { index },
-            ApplyEventError::Gap { .. } | ApplyEventError::Contradiction { .. } => EventLogOutput::DamagedState,
+            ApplyEventError::Gap { .. } | ApplyEventError::Contradiction { .. } => {
+                EventLogOutput::DamagedState
+            }
         });
     }
 
@@ -387,29 +499,57 @@ impl EventLog {
         let voters = self.cluster_state.raft_members().clone();
         let event = self.cluster_state.apply(logged)?;
         let position = self.position();
-        self.tail.push(logged.payload.clone(), &position, *self.cluster_state.raft_members() != voters);
+        self.tail.push(
+            logged.payload.clone(),
+            &position,
+            *self.cluster_state.raft_members() != voters,
+        );
         if let Event::EpochAdvanced { floor, .. } = event {
             self.tail.compact(floor);
             self.earlier.retain(|logged| logged.index >= floor);
         }
         let left = member_that_left(&event);
-        self.outputs.push_back(EventLogOutput::Applied { position, logged: logged.clone(), event });
+        self.outputs.push_back(EventLogOutput::Applied {
+            position,
+            logged: logged.clone(),
+            event,
+        });
         Ok(left)
     }
 
     /// Sends the events after `before` to peers. A single event is pushed, and announced to remote peers. A burst
     /// is only announced.
-    fn forward(&mut self, sender: NodeId, before: &Position, is_leader: bool, peers: &GossipPeers, ctx: &mut Context<'_>) {
+    fn forward(
+        &mut self,
+        sender: NodeId,
+        before: &Position,
+        is_leader: bool,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) {
         let count = (self.position().index.0 - before.index.0) as usize;
         self.dissemination.on_new_events(count, is_leader, ctx);
         if !self.dissemination.is_burst(ctx) {
-            let batch = self.signed_events_after(before, ctx).filter(|batch| size_of(batch) <= PUSH_LIMIT);
+            let batch = self
+                .signed_events_after(before, ctx)
+                .filter(|batch| size_of(batch) <= PUSH_LIMIT);
             let message = batch.map_or(EventsMessage::Announce, EventsMessage::Push);
-            for target in self.dissemination.push_targets(sender, &self.cluster_state, peers, ctx) {
-                ctx.transmit(target, Channel::Datagram, NodeMessage::Events(message.clone()));
+            for target in self
+                .dissemination
+                .push_targets(sender, &self.cluster_state, peers, ctx)
+            {
+                ctx.transmit(
+                    target,
+                    Channel::Datagram,
+                    NodeMessage::Events(message.clone()),
+                );
             }
             for target in self.dissemination.remote_targets(sender, peers, ctx) {
-                ctx.transmit(target, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
+                ctx.transmit(
+                    target,
+                    Channel::Datagram,
+                    NodeMessage::Events(EventsMessage::Announce),
+                );
             }
         }
         self.dissemination.schedule_announcement(ctx);
@@ -436,7 +576,11 @@ fn size_of(batch: &EventBatch) -> usize {
 /// The member whose membership an event ends on request, its own or an operator's.
 fn member_that_left(event: &Event) -> Option<NodeId> {
     match event {
-        Event::Left { node, reason: LeaveReason::Requested | LeaveReason::Evicted, .. } => Some(*node),
+        Event::Left {
+            node,
+            reason: LeaveReason::Requested | LeaveReason::Evicted,
+            ..
+        } => Some(*node),
         _ => None,
     }
 }
@@ -445,12 +589,34 @@ fn member_that_left(event: &Event) -> Option<NodeId> {
 fn send_to_former_member(member: &MemberInfo, batch: &EventBatch, ctx: &mut Context<'_>) {
     if let Some(&address) = member.addresses.first() {
         let message = NodeMessage::Events(EventsMessage::Push(batch.clone()));
-        ctx.transmit_to(Recipient::Peer { key: member.key, address }, Channel::Ordered, message);
+        ctx.transmit_to(
+            Recipient::Peer {
+                key: member.key,
+                address,
+            },
+            Channel::Ordered,
+            message,
+        );
     }
 }
 
-fn sign_checkpoint(cluster_state: &ClusterState, position: &Position, ctx: &Context<'_>) -> Checkpoint {
-    let Position { epoch, index, chain } = *position;
+fn sign_checkpoint(
+    cluster_state: &ClusterState,
+    position: &Position,
+    ctx: &Context<'_>,
+) -> Checkpoint {
+    let Position {
+        epoch,
+        index,
+        chain,
+    } = *position;
     let digest = Checkpoint::digest(cluster_state.cluster(), epoch, index, &chain, ctx.node);
-    Checkpoint { cluster: cluster_state.cluster(), epoch, index, chain, voter: ctx.node, signature: ctx.keys.sign(&digest) }
+    Checkpoint {
+        cluster: cluster_state.cluster(),
+        epoch,
+        index,
+        chain,
+        voter: ctx.node,
+        signature: ctx.keys.sign(&digest),
+    }
 }

@@ -41,13 +41,21 @@ impl PeerPenalties {
     /// Penalizes `node`. The penalty for malicious behavior gets longer with each repetition.
     pub(super) fn penalize(&mut self, node: NodeId, fault: PeerFault, ctx: &Context<'_>) {
         let now = ctx.now.time;
-        self.penalties.retain(|_, penalty| now.since(penalty.ends_at) < FORGET_AFTER);
+        self.penalties
+            .retain(|_, penalty| now.since(penalty.ends_at) < FORGET_AFTER);
         if self.penalties.len() >= MAX_PEERS && !self.penalties.contains_key(&node) {
-            let first_to_end = self.penalties.iter().min_by_key(|(_, penalty)| penalty.ends_at).map(|(&node, _)| node);
+            let first_to_end = self
+                .penalties
+                .iter()
+                .min_by_key(|(_, penalty)| penalty.ends_at)
+                .map(|(&node, _)| node);
             first_to_end.and_then(|node| self.penalties.remove(&node));
         }
         let base = ctx.settings.events.distrust_period;
-        let penalty = self.penalties.entry(node).or_insert(Penalty { malicious_count: 0, ends_at: now });
+        let penalty = self.penalties.entry(node).or_insert(Penalty {
+            malicious_count: 0,
+            ends_at: now,
+        });
         match fault {
             PeerFault::Unhelpful => penalty.ends_at = penalty.ends_at.max(now + base),
             PeerFault::Malicious => {
@@ -64,12 +72,16 @@ impl PeerPenalties {
 
     /// Whether claims of `node` are ignored now.
     pub(super) fn is_penalized(&self, node: NodeId, now: Time) -> bool {
-        self.penalties.get(&node).is_some_and(|penalty| now < penalty.ends_at)
+        self.penalties
+            .get(&node)
+            .is_some_and(|penalty| now < penalty.ends_at)
     }
 
     /// Whether `node` is penalized for malicious behavior. All events that it pushes are ignored then.
     pub(super) fn is_malicious(&self, node: NodeId, now: Time) -> bool {
-        self.penalties.get(&node).is_some_and(|penalty| penalty.malicious_count > 0 && now < penalty.ends_at)
+        self.penalties
+            .get(&node)
+            .is_some_and(|penalty| penalty.malicious_count > 0 && now < penalty.ends_at)
     }
 }
 
@@ -105,7 +117,10 @@ mod tests {
         let mut context = TestContext::new(1);
         let mut penalties = PeerPenalties::default();
         (0..8).for_each(|_| penalties.penalize(id(2), PeerFault::Unhelpful, &context.ctx()));
-        assert!(penalties.is_penalized(id(2), context.now.time) && !penalties.is_malicious(id(2), context.now.time));
+        assert!(
+            penalties.is_penalized(id(2), context.now.time)
+                && !penalties.is_malicious(id(2), context.now.time)
+        );
         context.now.time = context.now.time + context.settings.events.distrust_period;
         assert!(!penalties.is_penalized(id(2), context.now.time));
     }
@@ -114,7 +129,8 @@ mod tests {
     fn the_number_of_penalized_peers_is_limited() {
         let mut context = TestContext::new(1);
         let mut penalties = PeerPenalties::default();
-        (2..2_000).for_each(|peer| penalties.penalize(id(peer), PeerFault::Malicious, &context.ctx()));
+        (2..2_000)
+            .for_each(|peer| penalties.penalize(id(peer), PeerFault::Malicious, &context.ctx()));
         assert_eq!(penalties.penalties.len(), MAX_PEERS);
     }
 }

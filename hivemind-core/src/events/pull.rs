@@ -55,13 +55,26 @@ enum Waiting {
 
 impl PullState {
     /// `peer` claims to have the event `index`, which this node lacks. Schedules a pull, unless one is in progress.
-    pub(super) fn on_peer_ahead(&mut self, peer: NodeId, index: Index, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
-        if self.penalties.is_penalized(accountable_node(peer, cluster_state), ctx.now.time) {
+    pub(super) fn on_peer_ahead(
+        &mut self,
+        peer: NodeId,
+        index: Index,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
+        if self
+            .penalties
+            .is_penalized(accountable_node(peer, cluster_state), ctx.now.time)
+        {
             return;
         }
         let is_authenticated = cluster_state.member(peer).is_some();
-        let similar: Vec<NodeId> =
-            self.claims.iter().filter(|(_, claim)| claim.is_authenticated == is_authenticated).map(|(&node, _)| node).collect();
+        let similar: Vec<NodeId> = self
+            .claims
+            .iter()
+            .filter(|(_, claim)| claim.is_authenticated == is_authenticated)
+            .map(|(&node, _)| node)
+            .collect();
         if similar.len() >= MAX_CLAIMS && !similar.contains(&peer) {
             // Remove the claim of a peer that did not help, or else a random one, so that many invented ids cannot
             // permanently keep out the claims of others.
@@ -71,7 +84,13 @@ impl PullState {
                 .or_else(|| similar.get(ctx.rng.below(similar.len() as u64) as usize));
             removed.and_then(|node| self.claims.remove(node));
         }
-        self.claims.insert(peer, PositionClaim { index, is_authenticated });
+        self.claims.insert(
+            peer,
+            PositionClaim {
+                index,
+                is_authenticated,
+            },
+        );
         self.schedule(ctx);
     }
 
@@ -85,7 +104,12 @@ impl PullState {
     fn schedule_after(&mut self, delay: Duration, ctx: &mut Context<'_>) {
         self.attempt += 1;
         self.waiting = Some(Waiting::Jitter);
-        ctx.set_timer(delay, Timer::Pull { attempt: self.attempt });
+        ctx.set_timer(
+            delay,
+            Timer::Pull {
+                attempt: self.attempt,
+            },
+        );
     }
 
     /// The delay or the timeout of an attempt has passed. Returns the next request, and its recipient.
@@ -100,7 +124,9 @@ impl PullState {
             return None;
         }
         if let Some(Waiting::Response { from, sent_at, .. }) = self.waiting {
-            let overdue_at = ctx.link(from).overdue_at(sent_at, ctx.settings.events.pull_timeout);
+            let overdue_at = ctx
+                .link(from)
+                .overdue_at(sent_at, ctx.settings.events.pull_timeout);
             if ctx.link(from).may_carry(sent_at, ctx.now.time) {
                 ctx.timers.set(overdue_at, Timer::Pull { attempt });
                 return None;
@@ -114,11 +140,24 @@ impl PullState {
             self.give_up();
             return None;
         };
-        let mut request = EventsMessage::Pull { after: cluster_state.position() };
-        if let Some(home) = ctx.timers.links.home_voter.filter(|home| !self.failed.contains(home)) {
-            let last = self.claims.values().map(|claim| claim.index).max().unwrap_or(after);
+        let mut request = EventsMessage::Pull {
+            after: cluster_state.position(),
+        };
+        if let Some(home) = ctx
+            .timers
+            .links
+            .home_voter
+            .filter(|home| !self.failed.contains(home))
+        {
+            let last = self
+                .claims
+                .values()
+                .map(|claim| claim.index)
+                .max()
+                .unwrap_or(after);
             // Only voters keep deferred events long enough, and any other voter would cost a connection.
-            let needs_voter = self.ship.pace == EventPace::Deferred || !self.claims.contains_key(&target);
+            let needs_voter =
+                self.ship.pace == EventPace::Deferred || !self.claims.contains_key(&target);
             if self.ship.takes_snapshot(last, cluster_state, peers) {
                 request = EventsMessage::ResyncRequest;
                 target = home;
@@ -126,36 +165,75 @@ impl PullState {
                 target = home;
             }
         }
-        if request != EventsMessage::ResyncRequest && self.ship.waits_for_turn(target, cluster_state, peers, ctx) {
+        if request != EventsMessage::ResyncRequest
+            && self.ship.waits_for_turn(target, cluster_state, peers, ctx)
+        {
             self.schedule_after(TURN_CHECK_INTERVAL, ctx);
             return None;
         }
         self.attempt += 1;
-        self.waiting = Some(Waiting::Response { from: target, after, sent_at: ctx.now.time });
-        ctx.set_timer(ctx.settings.events.pull_timeout, Timer::Pull { attempt: self.attempt });
+        self.waiting = Some(Waiting::Response {
+            from: target,
+            after,
+            sent_at: ctx.now.time,
+        });
+        ctx.set_timer(
+            ctx.settings.events.pull_timeout,
+            Timer::Pull {
+                attempt: self.attempt,
+            },
+        );
         Some((target, request))
     }
 
     /// Chooses a peer that is ahead: preferably a neighbor, then a remote peer, and a voter last.
-    fn choose_peer(&self, cluster_state: &ClusterState, peers: &GossipPeers, ctx: &mut Context<'_>) -> Option<NodeId> {
+    fn choose_peer(
+        &self,
+        cluster_state: &ClusterState,
+        peers: &GossipPeers,
+        ctx: &mut Context<'_>,
+    ) -> Option<NodeId> {
         if self.claims.is_empty() {
             return None;
         }
         let now = ctx.now.time;
         // A peer that is not a member in this node's state cannot be asked, because its key is not known.
-        let is_usable =
-            |node: &NodeId| cluster_state.is_member(*node) && !self.failed.contains(node) && peers.is_reachable(*node) && *node != ctx.node;
-        let usable: Vec<NodeId> =
-            self.claims.keys().copied().filter(|node| is_usable(node) && !self.penalties.is_penalized(*node, now)).collect();
+        let is_usable = |node: &NodeId| {
+            cluster_state.is_member(*node)
+                && !self.failed.contains(node)
+                && peers.is_reachable(*node)
+                && *node != ctx.node
+        };
+        let usable: Vec<NodeId> = self
+            .claims
+            .keys()
+            .copied()
+            .filter(|node| is_usable(node) && !self.penalties.is_penalized(*node, now))
+            .collect();
         let rank = |node: &NodeId| {
             let is_neighbor = peers.neighbors.binary_search(node).is_ok();
-            [cluster_state.is_voter(*node), !is_neighbor && !peers.remote.contains(node), !is_neighbor]
+            [
+                cluster_state.is_voter(*node),
+                !is_neighbor && !peers.remote.contains(node),
+                !is_neighbor,
+            ]
         };
         let best = usable.iter().map(rank).min();
-        let mut candidates: Vec<NodeId> = usable.into_iter().filter(|node| Some(rank(node)) == best).collect();
-        let has_unknown_member = || self.claims.keys().any(|&node| !cluster_state.is_member(node));
+        let mut candidates: Vec<NodeId> = usable
+            .into_iter()
+            .filter(|node| Some(rank(node)) == best)
+            .collect();
+        let has_unknown_member = || {
+            self.claims
+                .keys()
+                .any(|&node| !cluster_state.is_member(node))
+        };
         if candidates.is_empty() && (self.may_ask_voters || has_unknown_member()) {
-            let voters = cluster_state.raft_members().keys().copied().filter(|node| cluster_state.is_voter(*node));
+            let voters = cluster_state
+                .raft_members()
+                .keys()
+                .copied()
+                .filter(|node| cluster_state.is_voter(*node));
             candidates = voters.filter(is_usable).collect();
         }
         ctx.rng.sample(&candidates, 1).pop()
@@ -169,8 +247,16 @@ impl PullState {
     }
 
     /// `peer` answered with events up to `last`.
-    pub(super) fn on_response(&mut self, peer: NodeId, last: Option<Index>, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
-        let Some(asked_after) = self.stop_waiting_for(peer) else { return };
+    pub(super) fn on_response(
+        &mut self,
+        peer: NodeId,
+        last: Option<Index>,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(asked_after) = self.stop_waiting_for(peer) else {
+            return;
+        };
         if last.is_some_and(|last| last > asked_after) {
             return;
         }
@@ -185,7 +271,9 @@ impl PullState {
                 .filter(|node| self.failed.contains(node) || !cluster_state.is_member(**node))
                 .map(|node| accountable_node(*node, cluster_state))
                 .collect();
-            malicious.into_iter().for_each(|node| self.penalties.penalize(node, PeerFault::Malicious, ctx));
+            malicious
+                .into_iter()
+                .for_each(|node| self.penalties.penalize(node, PeerFault::Malicious, ctx));
             self.give_up();
         }
     }
@@ -220,7 +308,10 @@ impl PullState {
 
     /// `peer` no longer has the events below `floor`, but this node got them from another peer meanwhile.
     pub(super) fn on_late_compacted(&mut self, peer: NodeId, floor: Index, ctx: &Context<'_>) {
-        if self.stop_waiting_for(peer).is_some_and(|asked_after| floor <= asked_after.next()) {
+        if self
+            .stop_waiting_for(peer)
+            .is_some_and(|asked_after| floor <= asked_after.next())
+        {
             self.mark_failed(peer, PeerFault::Unhelpful, ctx);
         }
     }
@@ -238,7 +329,12 @@ impl PullState {
     }
 
     /// `peer` sent valid new events.
-    pub(super) fn on_success(&mut self, peer: NodeId, cluster_state: &ClusterState, ctx: &Context<'_>) {
+    pub(super) fn on_success(
+        &mut self,
+        peer: NodeId,
+        cluster_state: &ClusterState,
+        ctx: &Context<'_>,
+    ) {
         self.penalties.forgive(peer);
         self.remove_caught_up(cluster_state.position().index);
         let is_from_shore = self.ship.is_beyond_link(peer, cluster_state, ctx);
@@ -261,12 +357,20 @@ impl PullState {
 
     /// Resets everything but the attempt number, so that old timers do nothing.
     pub(super) fn reset(&mut self) {
-        *self = PullState { attempt: self.attempt + 1, ship: self.ship.restarted(), ..PullState::default() };
+        *self = PullState {
+            attempt: self.attempt + 1,
+            ship: self.ship.restarted(),
+            ..PullState::default()
+        };
     }
 }
 
 /// The node that is penalized for a false claim of `node`. All nodes that are not members share one entry, because they
 /// can invent ids.
 fn accountable_node(node: NodeId, cluster_state: &ClusterState) -> NodeId {
-    if cluster_state.is_member(node) { node } else { NodeId::NONE }
+    if cluster_state.is_member(node) {
+        node
+    } else {
+        NodeId::NONE
+    }
 }

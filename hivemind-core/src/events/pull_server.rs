@@ -39,7 +39,9 @@ impl LeakyBucket {
     /// Drains the bucket at `rate` bytes per second, and returns its content.
     fn drain(&mut self, rate: usize, now: Time) -> u64 {
         let drained = now.since(self.drained_at).as_micros() * rate as u128 / 1_000_000;
-        self.bytes = self.bytes.saturating_sub(u64::try_from(drained).unwrap_or(u64::MAX));
+        self.bytes = self
+            .bytes
+            .saturating_sub(u64::try_from(drained).unwrap_or(u64::MAX));
         self.drained_at = now;
         self.bytes
     }
@@ -68,12 +70,18 @@ impl PullRateLimit {
         }
         let peer_rate = settings.pull_bytes_per_second_per_peer;
         if self.per_peer.len() >= TRACKED_PEERS && !self.per_peer.contains_key(&peer) {
-            self.per_peer.retain(|_, bucket| bucket.drain(peer_rate, now) > 0);
+            self.per_peer
+                .retain(|_, bucket| bucket.drain(peer_rate, now) > 0);
             if self.per_peer.len() >= TRACKED_PEERS {
                 return RateDecision::TotalLimitReached;
             }
         }
-        match self.per_peer.entry(peer).or_default().has_room(peer_rate, now) {
+        match self
+            .per_peer
+            .entry(peer)
+            .or_default()
+            .has_room(peer_rate, now)
+        {
             true => RateDecision::Allowed,
             false => RateDecision::PeerLimitReached,
         }
@@ -89,7 +97,9 @@ impl PullRateLimit {
 
     /// Whether this refusal should be reported: only the first one in a row.
     fn should_report(&mut self, peer: NodeId) -> bool {
-        self.per_peer.get_mut(&peer).is_some_and(|bucket| !std::mem::replace(&mut bucket.refusal_reported, true))
+        self.per_peer
+            .get_mut(&peer)
+            .is_some_and(|bucket| !std::mem::replace(&mut bucket.refusal_reported, true))
     }
 }
 
@@ -97,7 +107,10 @@ impl EventLog {
     /// Whether `peer` may get a response of this size now. If so, it counts as sent. Snapshots and pulls
     /// share the limit.
     pub fn use_rate_limit(&mut self, peer: NodeId, bytes: usize, ctx: &Context<'_>) -> bool {
-        let is_allowed = self.rate_limit.check(peer, &ctx.settings.events, ctx.now.time) == RateDecision::Allowed;
+        let is_allowed = self
+            .rate_limit
+            .check(peer, &ctx.settings.events, ctx.now.time)
+            == RateDecision::Allowed;
         if is_allowed {
             self.rate_limit.add(peer, bytes);
         }
@@ -105,7 +118,10 @@ impl EventLog {
     }
 
     pub(super) fn answer_pull(&mut self, peer: NodeId, after: &Position, ctx: &mut Context<'_>) {
-        match self.rate_limit.check(peer, &ctx.settings.events, ctx.now.time) {
+        match self
+            .rate_limit
+            .check(peer, &ctx.settings.events, ctx.now.time)
+        {
             RateDecision::Allowed => {}
             RateDecision::PeerLimitReached => {
                 // A peer that floods this node gets no response.
@@ -115,12 +131,21 @@ impl EventLog {
                 return;
             }
             RateDecision::TotalLimitReached => {
-                ctx.transmit(peer, Channel::Datagram, NodeMessage::Events(EventsMessage::TryAnotherPeer));
+                ctx.transmit(
+                    peer,
+                    Channel::Datagram,
+                    NodeMessage::Events(EventsMessage::TryAnotherPeer),
+                );
                 return;
             }
         }
         let mut size = 0;
-        let limit = response_limit(ctx.settings.events.range_bytes, ctx.node, peer, &self.cluster_state);
+        let limit = response_limit(
+            ctx.settings.events.range_bytes,
+            ctx.node,
+            peer,
+            &self.cluster_state,
+        );
         let response = match self.signed_range(after, limit, ctx) {
             TailRange::Events { batch, end: _ } => {
                 size = size_of(&batch);
@@ -144,7 +169,10 @@ impl EventLog {
         let mut range = self.tail.range_after(after, bytes, can_sign);
         if let TailRange::Events { batch, end } = &mut range
             && can_sign
-            && batch.checkpoints.last().is_none_or(|last| last.index != end.index)
+            && batch
+                .checkpoints
+                .last()
+                .is_none_or(|last| last.index != end.index)
         {
             let checkpoint = sign_checkpoint(&self.cluster_state, end, ctx);
             self.tail.add_checkpoint(checkpoint.clone());
@@ -155,12 +183,23 @@ impl EventLog {
 
     /// The events for a former member that knows the log up to `index`. They include the end of its membership. `None`
     /// if they are not available or not signed.
-    pub fn events_for_former_member(&mut self, index: Index, ctx: &Context<'_>) -> Option<EventBatch> {
+    pub fn events_for_former_member(
+        &mut self,
+        index: Index,
+        ctx: &Context<'_>,
+    ) -> Option<EventBatch> {
         let chain = self.tail.chain_at(index)?;
-        let after = Position { index, chain, ..self.position() };
+        let after = Position {
+            index,
+            chain,
+            ..self.position()
+        };
         match self.signed_range(&after, FORMER_MEMBER_LIMIT, ctx) {
             TailRange::Events { batch, end: _ } => Some(batch),
-            TailRange::Compacted { .. } | TailRange::ChainMismatch | TailRange::Unsigned | TailRange::UpToDate => None,
+            TailRange::Compacted { .. }
+            | TailRange::ChainMismatch
+            | TailRange::Unsigned
+            | TailRange::UpToDate => None,
         }
     }
 }

@@ -48,12 +48,24 @@ pub(super) struct ShipPace {
 }
 
 impl ShipPace {
-    pub(super) fn is_beyond_link(&self, peer: NodeId, state: &ClusterState, ctx: &Context<'_>) -> bool {
+    pub(super) fn is_beyond_link(
+        &self,
+        peer: NodeId,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) -> bool {
         self.pace != EventPace::AtOnce && state.site_of(peer) != state.site_of(ctx.node)
     }
 
     /// Notes a frame from the shore, whose sender has the event `index`. Returns whether to ignore that it is ahead of `own`.
-    pub(super) fn defers(&mut self, peer: NodeId, index: Index, message: &NodeMessage, own: Index, now: Time) -> bool {
+    pub(super) fn defers(
+        &mut self,
+        peer: NodeId,
+        index: Index,
+        message: &NodeMessage,
+        own: Index,
+        now: Time,
+    ) -> bool {
         self.shore = Some((peer, index));
         if index <= own {
             return false;
@@ -65,7 +77,10 @@ impl ShipPace {
         } else if is_overdue || matches!(message, NodeMessage::Events(EventsMessage::Announce)) {
             self.needed = self.needed.max(index);
         }
-        debug_assert!(self.awaited <= self.needed, "an awaited event is never deferred");
+        debug_assert!(
+            self.awaited <= self.needed,
+            "an awaited event is never deferred"
+        );
         self.pace == EventPace::Deferred && own >= self.needed
     }
 
@@ -75,20 +90,38 @@ impl ShipPace {
     }
 
     /// Whether another host may still bring the events that this one would pull from `peer`.
-    pub(super) fn waits_for_turn(&mut self, peer: NodeId, state: &ClusterState, peers: &GossipPeers, ctx: &Context<'_>) -> bool {
+    pub(super) fn waits_for_turn(
+        &mut self,
+        peer: NodeId,
+        state: &ClusterState,
+        peers: &GossipPeers,
+        ctx: &Context<'_>,
+    ) -> bool {
         if !self.is_beyond_link(peer, state, ctx) || state.position().index < self.awaited {
             return false;
         }
         // All hosts order the ids alike, so they agree on the turns without a message.
-        let earlier_hosts = peers.neighbors.iter().filter(|node| **node < ctx.node && peers.is_reachable(**node)).count();
+        let earlier_hosts = peers
+            .neighbors
+            .iter()
+            .filter(|node| **node < ctx.node && peers.is_reachable(**node))
+            .count();
         let wait = (TURN + ctx.link(peer).round_trip * 2) * earlier_hosts.min(LAST_TURN) as u32;
-        ctx.now.time.since(*self.turns_since.get_or_insert(ctx.now.time)) < wait
+        ctx.now
+            .time
+            .since(*self.turns_since.get_or_insert(ctx.now.time))
+            < wait
     }
 
     /// Whether to request a snapshot instead of the events up to `last`. Voters sign only its position, so each host needs its own.
     ///
     /// There is one attempt. Events cross in parts, so they also arrive over a link that is too poor for the snapshot.
-    pub(super) fn takes_snapshot(&mut self, last: Index, state: &ClusterState, peers: &GossipPeers) -> bool {
+    pub(super) fn takes_snapshot(
+        &mut self,
+        last: Index,
+        state: &ClusterState,
+        peers: &GossipPeers,
+    ) -> bool {
         let cost = (SNAPSHOT_EVENTS + 2 * state.member_ids().len()) * (peers.neighbors.len() + 1);
         let is_smaller = last.0.saturating_sub(state.position().index.0) > cost as u64;
         let takes = self.pace == EventPace::Deferred && is_smaller && !self.has_requested_snapshot;
@@ -109,6 +142,9 @@ impl ShipPace {
 
     /// Forgets all positions, because a snapshot may belong to another history.
     pub(super) fn restarted(&self) -> ShipPace {
-        ShipPace { pace: self.pace, ..ShipPace::default() }
+        ShipPace {
+            pace: self.pace,
+            ..ShipPace::default()
+        }
     }
 }

@@ -5,8 +5,8 @@ use std::cell::LazyCell;
 use bytes::Bytes;
 
 use super::channel::{
-    Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter, MAX_REQUEST_TIME, Outcomes, Request, Response, Seen,
-    Status,
+    Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter,
+    MAX_REQUEST_TIME, Outcomes, Request, Response, Seen, Status,
 };
 use super::history::split_required_version;
 use super::replicated_state::ReplicatedState;
@@ -53,9 +53,13 @@ impl Admission {
         };
         match admitted {
             // The sender decides how long it waits. Until then, the leader must recognize the batch.
-            Ok(batch) => {
-                group.append_with_next_write(Proposal { command: batch.without_credentials(), ..proposal }, ctx.now.time + MAX_REQUEST_TIME)
-            }
+            Ok(batch) => group.append_with_next_write(
+                Proposal {
+                    command: batch.without_credentials(),
+                    ..proposal
+                },
+                ctx.now.time + MAX_REQUEST_TIME,
+            ),
             Err(outcome) => group.send_outcome(proposal.id, outcome, ctx),
         }
         None
@@ -75,7 +79,12 @@ impl Admission {
         if self.awaits_version {
             return Err(LATER);
         }
-        if group.held().map(|batch| batch.commands.len()).sum::<usize>() > MAX_HELD_BYTES {
+        if group
+            .held()
+            .map(|batch| batch.commands.len())
+            .sum::<usize>()
+            > MAX_HELD_BYTES
+        {
             return Err(Unchecked::Refused(NotApplied::Busy));
         }
         // The check runs the program's parser.
@@ -87,31 +96,50 @@ impl Admission {
         let mut refusals = Vec::new();
         let mut known_access = None;
         for (place, item) in proposal.command.items().enumerate() {
-            let Item::Body(mut command) = item else { continue };
+            let Item::Body(mut command) = item else {
+                continue;
+            };
             let credential = proposal.command.credential(place);
             let access = match known_access {
                 Some((known, access)) if known == credential => access,
                 // A member that joined just now tries again.
-                _ => self.rules.access(proposal.id.node, credential).ok_or(LATER)?.with_keys(ctx.keys),
+                _ => self
+                    .rules
+                    .access(proposal.id.node, credential)
+                    .ok_or(LATER)?
+                    .with_keys(ctx.keys),
             };
             known_access = Some((credential, access));
             if D::RUNS_PROGRAM {
                 let (required, body) = split_required_version(&command);
                 if required > state.version() {
                     // The rise may be in the log already, and the sender may have seen it.
-                    if required <= D::VERSION && !(group.is_established() && group.has_applied_all()) {
+                    if required <= D::VERSION
+                        && !(group.is_established() && group.has_applied_all())
+                    {
                         return Err(LATER);
                     }
-                    refusals.push((place, version_refusal(required, state.version(), group.has_digests)));
+                    refusals.push((
+                        place,
+                        version_refusal(required, state.version(), group.has_digests),
+                    ));
                     continue;
                 }
                 command = body;
             }
             let checked = match self.check(&state.data, &command, &access, ctx) {
-                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if self.awaits_successor => return Err(LATER),
-                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
+                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace)
+                    if self.awaits_successor =>
+                {
+                    return Err(LATER);
+                }
+                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => {
+                    return Err(Unchecked::NeedsData);
+                }
                 // The coming state of a program would cost a clone, and its check does not depend on it.
-                Err(refusal @ (GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace)) if D::RUNS_PROGRAM => {
+                Err(refusal @ (GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace))
+                    if D::RUNS_PROGRAM =>
+                {
                     if *may_be_in_log {
                         return Err(Unchecked::Refused(NotApplied::Unknown));
                     }
@@ -120,7 +148,10 @@ impl Admission {
                 // The command, or the whole batch, may repeat an entry that is not applied yet.
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
                     let coming = coming_state.as_ref().ok_or(LATER)?;
-                    if coming.known_outcome(proposal.id, Some(&proposal.command)).is_some() {
+                    if coming
+                        .known_outcome(proposal.id, Some(&proposal.command))
+                        .is_some()
+                    {
                         return Err(Unchecked::Refused(NotApplied::Unknown));
                     }
                     self.check(&coming.data, &command, &access, ctx)
@@ -132,25 +163,53 @@ impl Admission {
         Ok(refusals)
     }
 
-    fn check<D: ReplicatedData>(&self, data: &D, command: &Bytes, access: &Access<'_>, ctx: &Context<'_>) -> Result<(), GroupOutcome> {
+    fn check<D: ReplicatedData>(
+        &self,
+        data: &D,
+        command: &Bytes,
+        access: &Access<'_>,
+        ctx: &Context<'_>,
+    ) -> Result<(), GroupOutcome> {
         data.check_shared(command, ctx.settings.regions.max_bytes, access)?;
-        if self.is_disk_full && data.check_shared(command, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
+        if self.is_disk_full && data.check_shared(command, 0, &Access::FULL).is_err() {
+            Err(GroupOutcome::NoDiskSpace)
+        } else {
+            Ok(())
+        }
     }
 }
 
 /// Whether an entry that is not applied has the number of this batch. Its sender may have had another id then.
-fn may_repeat_entry<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>, proposal: &Proposal<Batch>) -> bool {
-    group.log_tail().proposals().iter().any(|entry| entry.id.counter == proposal.id.counter)
+fn may_repeat_entry<D: ReplicatedData>(
+    group: &RaftGroup<ReplicatedState<D>>,
+    proposal: &Proposal<Batch>,
+) -> bool {
+    group
+        .log_tail()
+        .proposals()
+        .iter()
+        .any(|entry| entry.id.counter == proposal.id.counter)
 }
 
 fn version_refusal(required: u32, current: u32, can_rise: bool) -> GroupOutcome {
-    let advice = if can_rise { "run the new program on all its voters" } else { "finish the upgrade of the cluster to hivemind 0.1.3" };
-    let text = format!("the command needs version {required} of the state machine, which has version {current}; first {advice}");
-    GroupOutcome::Denied { result: text.into() }
+    let advice = if can_rise {
+        "run the new program on all its voters"
+    } else {
+        "finish the upgrade of the cluster to hivemind 0.1.3"
+    };
+    let text = format!(
+        "the command needs version {required} of the state machine, which has version {current}; first {advice}"
+    );
+    GroupOutcome::Denied {
+        result: text.into(),
+    }
 }
 
 /// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If no command remains, the log gets nothing.
-fn without_refused(batch: Batch, mut refusals: Vec<(usize, GroupOutcome)>) -> Result<Batch, BatchOutcome> {
+fn without_refused(
+    batch: Batch,
+    mut refusals: Vec<(usize, GroupOutcome)>,
+) -> Result<Batch, BatchOutcome> {
     if refusals.is_empty() {
         return Ok(batch);
     }
@@ -162,12 +221,18 @@ fn without_refused(batch: Batch, mut refusals: Vec<(usize, GroupOutcome)>) -> Re
         for (_, reason) in refusals {
             results.push(&Item::Refusal(reason));
         }
-        return Err(BatchOutcome::Each(Outcomes { first: 0, position: Index(0), results: results.finish() }));
+        return Err(BatchOutcome::Each(Outcomes {
+            first: 0,
+            position: Index(0),
+            results: results.finish(),
+        }));
     }
     let mut refusals = refusals.into_iter().peekable();
-    Ok(batch.map_commands(|place, command| match refusals.next_if(|(refused, _)| *refused == place) {
-        Some((_, reason)) => Item::Refusal(reason),
-        None => Item::Body(command),
+    Ok(batch.map_commands(|place, command| {
+        match refusals.next_if(|(refused, _)| *refused == place) {
+            Some((_, reason)) => Item::Refusal(reason),
+            None => Item::Body(command),
+        }
     }))
 }
 
@@ -186,9 +251,16 @@ impl Inquiry {
         group: &mut RaftGroup<ReplicatedState<D>>,
         ctx: &mut Context<'_>,
     ) -> Option<Status> {
-        let BatchInquiry { number, sender, lane, outcomes_from } = self.content;
+        let BatchInquiry {
+            number,
+            sender,
+            lane,
+            outcomes_from,
+        } = self.content;
         if !group.is_leader() {
-            let leader = group.leader().filter(|leader| self.from == self.id.node && self.from != *leader)?;
+            let leader = group
+                .leader()
+                .filter(|leader| self.from == self.id.node && self.from != *leader)?;
             // This node asks all other voters itself.
             if self.from != ctx.node {
                 Request::AboutBatch(self.content).send(id, self.id, leader, ctx);
@@ -205,13 +277,20 @@ impl Inquiry {
                 return None;
             }
             (Seen::Applied(_), None) => Status::Applied,
-            (Seen::Never, _) if group.is_pending(self.id) => Status::Working { idle: group.idle_time(ctx) },
+            (Seen::Never, _) if group.is_pending(self.id) => Status::Working {
+                idle: group.idle_time(ctx),
+            },
             (Seen::Never | Seen::Closed, _) => Status::Missing,
         };
         if self.from == ctx.node {
             return Some(status);
         }
-        Response::BatchStatus { number, status, lane }.send(id, self.id, self.from, ctx);
+        Response::BatchStatus {
+            number,
+            status,
+            lane,
+        }
+        .send(id, self.id, self.from, ctx);
         None
     }
 }

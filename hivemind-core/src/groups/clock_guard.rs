@@ -39,26 +39,49 @@ pub(super) struct ClockGuard {
 
 impl ClockGuard {
     /// As the leader, notes that the log clock is about to jump. Call this before any other command is appended.
-    pub(super) fn note_jump<D: ReplicatedData>(&mut self, group: &mut Group<D>, rules: &AccessRules, ctx: &mut Context<'_>) {
+    pub(super) fn note_jump<D: ReplicatedData>(
+        &mut self,
+        group: &mut Group<D>,
+        rules: &AccessRules,
+        ctx: &mut Context<'_>,
+    ) {
         if led_region(group).is_none() {
             return;
         }
-        let pending = self.note.filter(|(id, _)| group.is_pending(*id)).map(|(_, proposed)| proposed);
+        let pending = self
+            .note
+            .filter(|(id, _)| group.is_pending(*id))
+            .map(|(_, proposed)| proposed);
         let jump = group.log_clock_jump(pending, ctx);
         // The clock of a new region starts at 0.
-        let is_new = group.state().is_some_and(|state| state.log_time() == Timestamp(0));
+        let is_new = group
+            .state()
+            .is_some_and(|state| state.log_time() == Timestamp(0));
         if jump <= MAX_CLOCK_STEP_MS || is_new {
             return;
         }
-        let note = Operation::NoteClockJump { from: Timestamp(group.log_time(ctx).0.saturating_sub(jump)) };
-        if note.features().iter().all(|feature| rules.has_feature(feature)) {
+        let note = Operation::NoteClockJump {
+            from: Timestamp(group.log_time(ctx).0.saturating_sub(jump)),
+        };
+        if note
+            .features()
+            .iter()
+            .all(|feature| rules.has_feature(feature))
+        {
             self.note = Some((append(group, &note, ctx), ctx.now));
         }
     }
 
     /// As the leader, confirms the jumps for which a date is evidence, and checks whether the others keep records.
-    pub(super) fn handle_date<D: ReplicatedData>(&mut self, group: &mut Group<D>, known: KnownDate, ctx: &mut Context<'_>) {
-        let Some(ages) = led_region(group) else { return };
+    pub(super) fn handle_date<D: ReplicatedData>(
+        &mut self,
+        group: &mut Group<D>,
+        known: KnownDate,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(ages) = led_region(group) else {
+            return;
+        };
         let now = group.log_time(ctx);
         self.waiting_stream = ages.waiting_stream(known.date, now);
         let is_pending = self.confirmation.is_some_and(|id| group.is_pending(id));
@@ -71,18 +94,36 @@ impl ClockGuard {
         if !led_region(group).is_some_and(Ages::has_jumps) {
             return JumpStatus::None;
         }
-        self.waiting_stream.clone().map_or(JumpStatus::Harmless, JumpStatus::Keeps)
+        self.waiting_stream
+            .clone()
+            .map_or(JumpStatus::Harmless, JumpStatus::Keeps)
     }
 }
 
 /// `None` unless the group is a region, and this node is its leader.
 fn led_region<D: ReplicatedData>(group: &Group<D>) -> Option<Ages<'_>> {
-    if group.is_leader() { group.state()?.region().map(Ages) } else { None }
+    if group.is_leader() {
+        group.state()?.region().map(Ages)
+    } else {
+        None
+    }
 }
 
-fn append<D: ReplicatedData>(group: &mut Group<D>, operation: &Operation, ctx: &mut Context<'_>) -> ProposalId {
+fn append<D: ReplicatedData>(
+    group: &mut Group<D>,
+    operation: &Operation,
+    ctx: &mut Context<'_>,
+) -> ProposalId {
     let id = group.next_internal_id(ctx);
     let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-    group.append(Proposal { id, time: ctx.now.wall, command: wire::encode_operation(operation).into() }, deadline, ctx);
+    group.append(
+        Proposal {
+            id,
+            time: ctx.now.wall,
+            command: wire::encode_operation(operation).into(),
+        },
+        deadline,
+        ctx,
+    );
     id
 }

@@ -34,7 +34,10 @@ impl<'a> Contents<'a> {
     /// This node's copy of a group's data.
     pub(crate) fn data<D: ReplicatedData>(self, id: GroupId) -> Option<&'a D> {
         // A look at all regions must not wait for the commands of a program.
-        let group = self.groups.get(&id).filter(|group| group.replica.status.kind == D::KIND)?;
+        let group = self
+            .groups
+            .get(&id)
+            .filter(|group| group.replica.status.kind == D::KIND)?;
         let data: &dyn Any = group.replica.wait().data()?;
         data.downcast_ref()
     }
@@ -46,10 +49,20 @@ impl<'a> Contents<'a> {
     }
 
     /// The copy of a region whose replica runs.
-    pub(crate) fn region_copy(self, id: GroupId, keys: &dyn Keys, settings: &Settings, now: Time) -> Option<RegionCopy> {
+    pub(crate) fn region_copy(
+        self,
+        id: GroupId,
+        keys: &dyn Keys,
+        settings: &Settings,
+        now: Time,
+    ) -> Option<RegionCopy> {
         let replica = &self.groups.get(&id)?.replica;
-        let has_leader = replica.status.leader.is_some() && replica.status.time_without_leader(now) < settings.control.voter_degraded_after;
-        Some(RegionCopy { end: replica.wait().log_end(keys)?, has_leader })
+        let has_leader = replica.status.leader.is_some()
+            && replica.status.time_without_leader(now) < settings.control.voter_degraded_after;
+        Some(RegionCopy {
+            end: replica.wait().log_end(keys)?,
+            has_leader,
+        })
     }
 
     /// Describes the entry at which a region has stopped, or will stop when that is committed.
@@ -64,18 +77,34 @@ impl<'a> Contents<'a> {
 
     /// The name of a state machine whose fixed group has stopped, or will stop when its entries are committed.
     pub(crate) fn stopped_fixed_group(self, keys: &dyn Keys) -> Option<&'a str> {
-        let mut fixed = self.groups.iter().filter(|(id, _)| id.is_fixed_group()).map(|(_, group)| group);
-        let stopped = fixed.find(|group| group.has_stopped_with_log() || group.replica.wait().coming_panic(keys).is_some())?;
+        let mut fixed = self
+            .groups
+            .iter()
+            .filter(|(id, _)| id.is_fixed_group())
+            .map(|(_, group)| group);
+        let stopped = fixed.find(|group| {
+            group.has_stopped_with_log() || group.replica.wait().coming_panic(keys).is_some()
+        })?;
         Some(&stopped.name)
     }
 
     /// The time of the last command in each log, by the clock of the log.
-    pub(crate) fn recoverable_times(self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
-        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))
+    pub(crate) fn recoverable_times(
+        self,
+        ctx: &Context<'_>,
+    ) -> impl Iterator<Item = (GroupId, Timestamp)> {
+        self.groups
+            .iter()
+            .filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))
     }
 
     /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.
-    pub(crate) fn changes_after(self, times: &BTreeMap<GroupId, Timestamp>, max: usize, keys: &dyn Keys) -> Vec<String> {
+    pub(crate) fn changes_after(
+        self,
+        times: &BTreeMap<GroupId, Timestamp>,
+        max: usize,
+        keys: &dyn Keys,
+    ) -> Vec<String> {
         let mut changes = Vec::new();
         for (id, group) in self.groups.iter().filter(|(id, _)| !id.is_created_region()) {
             let time = times.get(id).copied().unwrap_or_default();
@@ -85,16 +114,26 @@ impl<'a> Contents<'a> {
     }
 
     /// All that the replica of a group has, and the end of its log.
-    pub(crate) fn freeze(self, id: GroupId, keys: &dyn Keys) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
+    pub(crate) fn freeze(
+        self,
+        id: GroupId,
+        keys: &dyn Keys,
+    ) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
         let replica = self.groups.get(&id)?.replica.wait();
         replica.log_end(keys).zip(replica.freeze())
     }
 
     /// Encodes the data of each group for a backup. `None` for an installed group without data on this node. Regions without data are left out.
-    pub(crate) fn encoders(self) -> impl Iterator<Item = (GroupId, Option<Box<dyn SnapshotEncoder + Send>>)> {
+    pub(crate) fn encoders(
+        self,
+    ) -> impl Iterator<Item = (GroupId, Option<Box<dyn SnapshotEncoder + Send>>)> {
         let encoders = self.groups.iter().map(|(&id, group)| {
             let replica = group.replica.wait();
-            let encoder = if group.failure.is_none() { replica.encoder() } else { None };
+            let encoder = if group.failure.is_none() {
+                replica.encoder()
+            } else {
+                None
+            };
             (id, encoder)
         });
         encoders.filter(|(id, encoder)| encoder.is_some() || !id.is_created_region())

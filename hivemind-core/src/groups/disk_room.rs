@@ -53,7 +53,11 @@ impl Room {
 
     /// The bytes that are left until the disk counts as full.
     fn left(self) -> u64 {
-        if self == Room::NO_DISK { DISK_RESERVE } else { DISK_RESERVE.saturating_add_signed(self.0) }
+        if self == Room::NO_DISK {
+            DISK_RESERVE
+        } else {
+            DISK_RESERVE.saturating_add_signed(self.0)
+        }
     }
 
     fn level(self) -> Level {
@@ -92,11 +96,16 @@ pub(super) struct DiskRoom {
 
 /// Whether all voters understand the reports of a shortage, and the request for leadership that follows.
 fn may_report_shortage(rules: &AccessRules, ctx: &Context<'_>) -> bool {
-    rules.has_feature(RECORDS_3) && rules.has_feature(SITES) && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites)
+    rules.has_feature(RECORDS_3)
+        && rules.has_feature(SITES)
+        && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites)
 }
 
 fn other_voters<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
-    let mut voters = group.state().map(|state| state.configuration().incoming).unwrap_or_default();
+    let mut voters = group
+        .state()
+        .map(|state| state.configuration().incoming)
+        .unwrap_or_default();
     voters.remove(&group.node());
     voters
 }
@@ -113,16 +122,42 @@ impl DiskRoom {
     }
 
     /// Notes the room of this node. A leader that cannot write its files has none, whatever the cause.
-    pub(super) fn measure<S: StateMachine>(&mut self, group: &RaftGroup<S>, files: Option<&dyn Files>, is_disk_full: bool) {
-        let has_failed = group.is_leader() && group.state().and_then(S::file_backed).is_some_and(|data| data.failure().is_some());
-        self.own = if is_disk_full || has_failed { Room::FULL } else { files.map_or(Room::UNLIMITED, |files| Room(files.room())) };
+    pub(super) fn measure<S: StateMachine>(
+        &mut self,
+        group: &RaftGroup<S>,
+        files: Option<&dyn Files>,
+        is_disk_full: bool,
+    ) {
+        let has_failed = group.is_leader()
+            && group
+                .state()
+                .and_then(S::file_backed)
+                .is_some_and(|data| data.failure().is_some());
+        self.own = if is_disk_full || has_failed {
+            Room::FULL
+        } else {
+            files.map_or(Room::UNLIMITED, |files| Room(files.room()))
+        };
     }
 
     /// Sends the reports that are due, and forgets old ones. Call this at each tick.
-    pub(super) fn report<S: StateMachine>(&mut self, id: GroupId, group: &RaftGroup<S>, rules: &AccessRules, ctx: &mut Context<'_>) {
+    pub(super) fn report<S: StateMachine>(
+        &mut self,
+        id: GroupId,
+        group: &RaftGroup<S>,
+        rules: &AccessRules,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
-        self.reports.retain(|_, (_, at)| now.since(*at) < REPORT_LIFETIME);
-        let before = std::mem::replace(&mut self.situation, Situation { leader: group.leader(), level: self.own.level() });
+        self.reports
+            .retain(|_, (_, at)| now.since(*at) < REPORT_LIFETIME);
+        let before = std::mem::replace(
+            &mut self.situation,
+            Situation {
+                leader: group.leader(),
+                level: self.own.level(),
+            },
+        );
         if before != self.situation {
             self.changed_at = now;
         }
@@ -131,7 +166,8 @@ impl DiskRoom {
         // The end of a shortage is reported too.
         let was_or_is_short = before.level != Level::Ample || self.situation.level != Level::Ample;
         let is_about_shortage = was_or_is_short && may_report_shortage(rules, ctx);
-        let is_due = now.since(self.reported_at) >= REPORT_INTERVAL || (is_about_shortage && before != self.situation);
+        let is_due = now.since(self.reported_at) >= REPORT_INTERVAL
+            || (is_about_shortage && before != self.situation);
         if !is_due || (group.is_leader() && !is_about_shortage) {
             return;
         }
@@ -141,7 +177,11 @@ impl DiskRoom {
             for voter in other_voters(group) {
                 report.send(id, voter, ctx);
             }
-        } else if is_about_shortage || group.state().is_some_and(|state| !state.file_ids().is_empty()) {
+        } else if is_about_shortage
+            || group
+                .state()
+                .is_some_and(|state| !state.file_ids().is_empty())
+        {
             report.send(id, leader, ctx);
         }
     }
@@ -151,7 +191,9 @@ impl DiskRoom {
     }
 
     fn room_of(&self, other: NodeId) -> Room {
-        self.reports.get(&other).map_or(Room::UNLIMITED, |(room, _)| *room)
+        self.reports
+            .get(&other)
+            .map_or(Room::UNLIMITED, |(room, _)| *room)
     }
 
     /// `Greater` if this node should replace the leader because of its room, and `Less` if it would be replaced again.
@@ -167,21 +209,43 @@ impl DiskRoom {
     }
 
     /// Whether this leader has just run short of room, and another voter may take over in a moment.
-    pub(super) fn awaits_successor<S: StateMachine>(&self, group: &RaftGroup<S>, rules: &AccessRules, ctx: &Context<'_>) -> bool {
-        if self.own.level() == Level::Ample || !self.has_just_changed(group, ctx) || !may_report_shortage(rules, ctx) {
+    pub(super) fn awaits_successor<S: StateMachine>(
+        &self,
+        group: &RaftGroup<S>,
+        rules: &AccessRules,
+        ctx: &Context<'_>,
+    ) -> bool {
+        if self.own.level() == Level::Ample
+            || !self.has_just_changed(group, ctx)
+            || !may_report_shortage(rules, ctx)
+        {
             return false;
         }
-        other_voters(group).intersection(&group.reachable_nodes(ctx)).any(|voter| self.room_of(*voter).should_replace(self.own))
+        other_voters(group)
+            .intersection(&group.reachable_nodes(ctx))
+            .any(|voter| self.room_of(*voter).should_replace(self.own))
     }
 
     fn has_just_changed<S: StateMachine>(&self, group: &RaftGroup<S>, ctx: &Context<'_>) -> bool {
-        let present = Situation { leader: group.leader(), level: self.own.level() };
+        let present = Situation {
+            leader: group.leader(),
+            level: self.own.level(),
+        };
         present != self.situation || ctx.now.time.since(self.changed_at) < HANDOVER_TIME
     }
 
     /// The room of the other voters that this leader needs for a majority, in bytes.
-    pub(super) fn room_of_others<S: StateMachine>(&self, group: &RaftGroup<S>, ctx: &Context<'_>) -> i64 {
-        let least = self.reports.values().map(|(room, _)| *room).min().unwrap_or(Room::UNLIMITED);
+    pub(super) fn room_of_others<S: StateMachine>(
+        &self,
+        group: &RaftGroup<S>,
+        ctx: &Context<'_>,
+    ) -> i64 {
+        let least = self
+            .reports
+            .values()
+            .map(|(room, _)| *room)
+            .min()
+            .unwrap_or(Room::UNLIMITED);
         if least == Room::UNLIMITED || !group.is_leader() {
             return Room::UNLIMITED.0;
         }
@@ -189,7 +253,9 @@ impl DiskRoom {
         if least == Room::NO_DISK || ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites) {
             return least.0;
         }
-        let Some(configuration) = group.state().map(S::configuration) else { return least.0 };
+        let Some(configuration) = group.state().map(S::configuration) else {
+            return least.0;
+        };
         let mut running = group.reachable_nodes(ctx);
         // A new leader has not heard all voters yet.
         if self.has_just_changed(group, ctx) {
@@ -200,9 +266,18 @@ impl DiskRoom {
 
     /// The most room that each voter of a running majority has. Without a majority, it is not the room that stops writes.
     fn room_of_majority(&self, configuration: &Configuration, running: &BTreeSet<NodeId>) -> Room {
-        let nodes_with = |room: Room| running.iter().copied().filter(|node| self.room_of(*node) >= room).collect();
+        let nodes_with = |room: Room| {
+            running
+                .iter()
+                .copied()
+                .filter(|node| self.room_of(*node) >= room)
+                .collect()
+        };
         let rooms = running.iter().map(|node| self.room_of(*node));
-        rooms.filter(|room| configuration.has_quorum(&nodes_with(*room))).max().unwrap_or(Room::UNLIMITED)
+        rooms
+            .filter(|room| configuration.has_quorum(&nodes_with(*room)))
+            .max()
+            .unwrap_or(Room::UNLIMITED)
     }
 
     /// The nodes whose disks limit the group. It lists all that are about as full, so that the list rarely changes.
@@ -211,8 +286,15 @@ impl DiskRoom {
         if limit == Room::UNLIMITED {
             return Vec::new();
         }
-        let rooms = self.reports.iter().map(|(node, (room, _))| (*node, *room)).chain([(own, self.own)]);
-        rooms.filter(|(_, room)| !room.is_clearly_above(limit)).map(|(node, _)| node).collect()
+        let rooms = self
+            .reports
+            .iter()
+            .map(|(node, (room, _))| (*node, *room))
+            .chain([(own, self.own)]);
+        rooms
+            .filter(|(_, room)| !room.is_clearly_above(limit))
+            .map(|(node, _)| node)
+            .collect()
     }
 }
 
@@ -229,10 +311,16 @@ mod tests {
         for (node, bytes) in [(2, 20), (3, 30), (4, 40), (6, 60)] {
             disks.on_report(id(node), bytes, Time::ZERO);
         }
-        assert_eq!(disks.room_of_majority(&configuration, &[1, 2, 3, 4, 6].map(id).into()), Room(30));
+        assert_eq!(
+            disks.room_of_majority(&configuration, &[1, 2, 3, 4, 6].map(id).into()),
+            Room(30)
+        );
         for (of_fifth, expected) in [(Room::FULL.0, 30), (35, 35), (50, 40)] {
             disks.on_report(id(5), of_fifth, Time::ZERO);
-            assert_eq!(disks.room_of_majority(&configuration, &(1..=6).map(id).collect()), Room(expected));
+            assert_eq!(
+                disks.room_of_majority(&configuration, &(1..=6).map(id).collect()),
+                Room(expected)
+            );
         }
     }
 

@@ -12,7 +12,9 @@ use crate::frame::STREAM_LIMIT;
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::raft::replay::{Replay, StoredLog};
-use crate::raft::{LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{
+    LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
+};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -29,7 +31,12 @@ pub(crate) trait FrozenCopy: Send {
     /// Encodes the data for a backup.
     fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError>;
     /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are above `revision`.
-    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> Result<RecoveredRaftLog, ReadError>;
+    fn continued_log(
+        &self,
+        voter: NodeId,
+        revision: u64,
+        keys: &dyn Keys,
+    ) -> Result<RecoveredRaftLog, ReadError>;
 
     fn to_bytes(&self) -> Bytes {
         let mut bytes = Vec::new();
@@ -56,7 +63,9 @@ pub(crate) fn files_of_copy(group: GroupId, bytes: &[u8]) -> Result<Vec<FileId>,
 
 /// Decodes the log of a region, for the backup of a stopped node.
 pub(crate) fn replay_of_log(log: &RecoveredRaftLog) -> Result<Box<dyn Replay>, RecoverError> {
-    Ok(Box::new(StoredLog::<ReplicatedState<RegionState>>::decode(log)?))
+    Ok(Box::new(StoredLog::<ReplicatedState<RegionState>>::decode(
+        log,
+    )?))
 }
 
 /// Like [`replay_of_log`], for an [encoded](FrozenCopy::encode) copy.
@@ -68,16 +77,29 @@ pub(crate) fn replay_of_copy(bytes: &[u8], end: LogEnd) -> Result<Box<dyn Replay
 impl<D: ReplicatedData> Frozen<D> {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let (tail, read) = decode_tail(bytes)?;
-        Ok(Frozen { state: StateMachine::decode(&bytes[read..])?, tail })
+        Ok(Frozen {
+            state: StateMachine::decode(&bytes[read..])?,
+            tail,
+        })
     }
 
     /// The position after the tail, without applying it. A command that the log has twice counts twice.
     pub(super) fn final_position(&self) -> u64 {
-        let commands = self.tail.iter().filter(|proposal| !RaftGroup::<ReplicatedState<D>>::is_internal(proposal.id));
-        self.state.position().0 + commands.map(|proposal| proposal.command.len() as u64).sum::<u64>()
+        let commands = self
+            .tail
+            .iter()
+            .filter(|proposal| !RaftGroup::<ReplicatedState<D>>::is_internal(proposal.id));
+        self.state.position().0
+            + commands
+                .map(|proposal| proposal.command.len() as u64)
+                .sum::<u64>()
     }
 
-    fn apply_tail(&self, mut state: ReplicatedState<D>, keys: &dyn Keys) -> Result<ReplicatedState<D>, ReadError> {
+    fn apply_tail(
+        &self,
+        mut state: ReplicatedState<D>,
+        keys: &dyn Keys,
+    ) -> Result<ReplicatedState<D>, ReadError> {
         for proposal in &self.tail {
             state.apply(proposal, keys)?;
         }
@@ -91,7 +113,9 @@ impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
             return self.final_position();
         }
         // The tail may need a damaged file, or have the entry that has stopped the other voters.
-        let applied = catch_panic(|| self.apply_tail(self.state.clone(), keys).ok()).ok().flatten();
+        let applied = catch_panic(|| self.apply_tail(self.state.clone(), keys).ok())
+            .ok()
+            .flatten();
         applied.as_ref().unwrap_or(&self.state).data.last_revision()
     }
 
@@ -101,7 +125,10 @@ impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
     }
 
     fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError> {
-        let mut state = self.state.clone().continue_alone(|state| self.apply_tail(state, keys))?;
+        let mut state = self
+            .state
+            .clone()
+            .continue_alone(|state| self.apply_tail(state, keys))?;
         // No voter will bring the records that the copy misses.
         if let Some(region) = state.region_mut() {
             region.mend_alone();
@@ -109,7 +136,12 @@ impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
         Ok(Box::new(state.encoder()))
     }
 
-    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> Result<RecoveredRaftLog, ReadError> {
+    fn continued_log(
+        &self,
+        voter: NodeId,
+        revision: u64,
+        keys: &dyn Keys,
+    ) -> Result<RecoveredRaftLog, ReadError> {
         let state = self.state.clone().continue_alone(|mut state| {
             state.data.continue_above(revision);
             for proposal in &self.tail {

@@ -87,7 +87,10 @@ impl Group {
 
     /// Numbers the requests of this node from `last_number` on.
     pub(super) fn with_requests_after(self, last_number: u64) -> Self {
-        Group { requests: Requests::after(last_number), ..self }
+        Group {
+            requests: Requests::after(last_number),
+            ..self
+        }
     }
 
     pub(super) fn set_members(&mut self, members: &OrdMap<NodeId, VotingStatus>) {
@@ -108,7 +111,9 @@ impl Group {
         if self.is_leader() {
             let silent_hosts = self.silent_hosts.get_or_insert_default();
             silent_hosts.update(view, settings, now);
-            self.replica.access_rules.set_silent_hosts(silent_hosts.overdue());
+            self.replica
+                .access_rules
+                .set_silent_hosts(silent_hosts.overdue());
         } else if self.silent_hosts.take().is_some() {
             self.replica.access_rules.set_silent_hosts(OrdSet::new());
         }
@@ -120,13 +125,18 @@ impl Group {
     }
 
     pub(super) fn is_leader(&self) -> bool {
-        self.replica.status.leader.is_some() && self.replica.status.leader == self.replica.status.node
+        self.replica.status.leader.is_some()
+            && self.replica.status.leader == self.replica.status.node
     }
 
     /// The voters, if they are the wanted ones, no change is going on, and the votes of former ones are not needed any more.
     pub(super) fn settled_voters(&self) -> Option<BTreeSet<NodeId>> {
         let configuration = self.replica.status.configuration.clone()?;
-        let wanted = self.members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(&node, _)| node);
+        let wanted = self
+            .members
+            .iter()
+            .filter(|(_, status)| **status == VotingStatus::Voter)
+            .map(|(&node, _)| node);
         let is_settled = configuration.outgoing.is_empty()
             && configuration.learners.is_empty()
             && configuration.incoming.iter().copied().eq(wanted)
@@ -136,15 +146,25 @@ impl Group {
 
     /// The nodes that can become voters at any moment: the learners, and the wanted voters. A promotion may be in the log already.
     pub(super) fn coming_voters(&self) -> impl Iterator<Item = NodeId> {
-        let learners = self.replica.status.configuration.iter().flat_map(|configuration| &configuration.learners);
-        let wanted = self.members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| node);
+        let learners = self
+            .replica
+            .status
+            .configuration
+            .iter()
+            .flat_map(|configuration| &configuration.learners);
+        let wanted = self
+            .members
+            .iter()
+            .filter(|(_, status)| **status == VotingStatus::Voter)
+            .map(|(node, _)| node);
         learners.chain(wanted).copied()
     }
 
     pub(super) fn stop(&mut self) {
         self.replica.stop();
         self.notice_panic();
-        self.outputs.retain(|output| !matches!(output, GroupsOutput::Persist { .. }));
+        self.outputs
+            .retain(|output| !matches!(output, GroupsOutput::Persist { .. }));
     }
 
     /// Stops the replica until the next start of the node. A group that has failed before keeps its way to continue.
@@ -154,7 +174,11 @@ impl Group {
 
     pub(super) fn fail_as(&mut self, kind: FailureKind, error: String) {
         self.stop();
-        self.failure = Some(Failure { kind, error, panic: None });
+        self.failure = Some(Failure {
+            kind,
+            error,
+            panic: None,
+        });
     }
 
     pub(super) fn failure_kind(&self) -> Option<FailureKind> {
@@ -186,7 +210,13 @@ impl Group {
 
     /// The node took part in the group under its id, but has no log. It must not act as if it had promised nothing. `unreadable`: why the log
     /// cannot be read now, although it may be intact.
-    pub(super) fn start_without_log(&mut self, node: NodeId, unreadable: Option<String>, seed: u64, ctx: &mut Context<'_>) {
+    pub(super) fn start_without_log(
+        &mut self,
+        node: NodeId,
+        unreadable: Option<String>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
         if ctx.settings.has_bug(InjectedBug::LostCopyStartsEmpty) {
             let founders = self.members.keys().copied().chain([node]).collect();
             return self.bootstrap(node, &founders, seed, ctx);
@@ -198,14 +228,23 @@ impl Group {
     }
 
     fn give_up_log(&mut self) {
-        self.fail_as(FailureKind::LogLost { leader_heard_at: None }, "its log on this node is damaged or missing".into());
+        self.fail_as(
+            FailureKind::LogLost {
+                leader_heard_at: None,
+            },
+            "its log on this node is damaged or missing".into(),
+        );
     }
 
     /// The problem of a voter that waits for the entries that its disk has lost.
     pub(super) fn loss_problem(&self) -> Option<String> {
         self.replica.status.loss?;
         let name = &self.name;
-        let command = if self.id.is_created_region() { format!("hivemind region recover {name}") } else { "hivemind recover".to_owned() };
+        let command = if self.id.is_created_region() {
+            format!("hivemind region recover {name}")
+        } else {
+            "hivemind recover".to_owned()
+        };
         Some(LogLoss::problem(&self.title(), &command))
     }
 
@@ -221,11 +260,21 @@ impl Group {
         if let Some(panic) = self.replica.take_panic() {
             let kind = self.failure_kind().unwrap_or(FailureKind::Stopped);
             self.stop();
-            self.failure = Some(Failure { kind, error: panic.cause(), panic: Some(panic) });
+            self.failure = Some(Failure {
+                kind,
+                error: panic.cause(),
+                panic: Some(panic),
+            });
         }
     }
 
-    pub(super) fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
+    pub(super) fn bootstrap(
+        &mut self,
+        node: NodeId,
+        voters: &BTreeSet<NodeId>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
         self.run(|replica| replica.bootstrap(node, voters, seed, ctx));
     }
 
@@ -233,7 +282,13 @@ impl Group {
         self.run(|replica| replica.start_learner(node, seed, ctx));
     }
 
-    pub(super) fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) {
+    pub(super) fn recover(
+        &mut self,
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
         match self.run(|replica| replica.recover(node, log, seed, ctx)) {
             Some(Err(RecoverError::Unknown(data))) => self.fail_at(data),
             Some(Err(error)) => self.fail(error.to_string()),
@@ -248,7 +303,12 @@ impl Group {
         }
     }
 
-    pub(super) fn log_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
+    pub(super) fn log_as_sole_voter(
+        &mut self,
+        generation: u16,
+        steps: u16,
+        ctx: &Context<'_>,
+    ) -> Option<RecoveredRaftLog> {
         // Its worker may have failed just now.
         self.run(|_| ());
         if self.is_lost() {
@@ -258,26 +318,40 @@ impl Group {
         if self.failure.is_some() {
             return None;
         }
-        self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))?.map_err(|error| self.fail(error.to_string())).ok()
+        self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))?
+            .map_err(|error| self.fail(error.to_string()))
+            .ok()
     }
 
     /// Handles a message of a node that may send it.
     ///
     /// # Errors
     /// The rule that the sender violated.
-    pub(super) fn handle_message(&mut self, from: NodeId, message: Incoming, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    pub(super) fn handle_message(
+        &mut self,
+        from: NodeId,
+        message: Incoming,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
         if self.requests.is_alone && self.members.contains_key(&from) {
             self.requests.is_alone = false;
         }
         let incoming = message.checked()?;
-        let Some(message) = self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))? else { return Ok(()) };
+        let Some(message) =
+            self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))?
+        else {
+            return Ok(());
+        };
         // Until the others have a leader, the rest of such a log may be the best copy for a recovery.
         if self.replica.status.loss.is_some_and(LogLoss::is_unbounded)
             && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
         {
             self.give_up_log();
         }
-        if let Some(Failure { kind: FailureKind::LogLost { leader_heard_at }, .. }) = &mut self.failure
+        if let Some(Failure {
+            kind: FailureKind::LogLost { leader_heard_at },
+            ..
+        }) = &mut self.failure
             && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
         {
             *leader_heard_at = Some(ctx.now.time);
@@ -289,7 +363,12 @@ impl Group {
 
     /// Calls the requests with the other parts of the group.
     pub(super) fn serve<T>(&mut self, call: impl FnOnce(&mut Requests, &mut Place<'_>) -> T) -> T {
-        let mut place = Place { group: self.id, members: &self.members, replica: &mut self.replica, outputs: &mut self.outputs };
+        let mut place = Place {
+            group: self.id,
+            members: &self.members,
+            replica: &mut self.replica,
+            outputs: &mut self.outputs,
+        };
         call(&mut self.requests, &mut place)
     }
 
@@ -323,23 +402,41 @@ impl Group {
     /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<Symptom> {
         let name = self.title();
-        let of_host = |what: &str, message: String| vec![Symptom::new(ProblemKind::Region, &format!("{what}/{}", self.name), message)];
+        let of_host = |what: &str, message: String| {
+            vec![Symptom::new(
+                ProblemKind::Region,
+                &format!("{what}/{}", self.name),
+                message,
+            )]
+        };
         let region = || ProblemSubject::Region(self.name.clone());
-        if let Some(Failure { kind: FailureKind::Stopped, error, panic }) = &self.failure {
-            if let Some(problem) = panic.as_ref().and_then(|panic| self.describe_entry_panic(panic)) {
+        if let Some(Failure {
+            kind: FailureKind::Stopped,
+            error,
+            panic,
+        }) = &self.failure
+        {
+            if let Some(problem) = panic
+                .as_ref()
+                .and_then(|panic| self.describe_entry_panic(panic))
+            {
                 return of_host("stopped", problem);
             }
-            let advice =
-                "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
-            return of_host("stopped", format!("{name} stopped on this host: {error}; {advice}"));
+            let advice = "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
+            return of_host(
+                "stopped",
+                format!("{name} stopped on this host: {error}; {advice}"),
+            );
         }
         if let Some(error) = self.replica.status.file_failure.as_ref() {
-            let message =
-                format!("{name} keeps its new records in memory on this host, because {error}; check the disk and its free space");
+            let message = format!(
+                "{name} keeps its new records in memory on this host, because {error}; check the disk and its free space"
+            );
             return of_host("unsaved-records", message);
         }
         if self.replica.status.is_voter_or_learner
-            && (self.replica.status.leader.is_none() || !self.replica.status.has_contact(settings, now))
+            && (self.replica.status.leader.is_none()
+                || !self.replica.status.has_contact(settings, now))
         {
             let message = format!(
                 "this host has no contact with a leader of {name}. If its other voters say the same, nothing can be written there: start the \
@@ -350,7 +447,12 @@ impl Group {
         if !self.is_leader() {
             return Vec::new();
         }
-        self.replica.status.problems.iter().map(|symptom| symptom.clone().about(region())).collect()
+        self.replica
+            .status
+            .problems
+            .iter()
+            .map(|symptom| symptom.clone().about(region()))
+            .collect()
     }
 
     pub(super) fn poll_output(&mut self) -> Option<GroupsOutput> {
@@ -363,9 +465,12 @@ impl Group {
         loop {
             let outputs = self.replica.process(ctx);
             let has_output = !outputs.is_empty();
-            outputs.into_iter().for_each(|output| self.route(output, ctx));
+            outputs
+                .into_iter()
+                .for_each(|output| self.route(output, ctx));
             self.notice_panic();
-            let has_confirmed = self.serve(|requests, place| requests.finish_confirmations(place, ctx));
+            let has_confirmed =
+                self.serve(|requests, place| requests.finish_confirmations(place, ctx));
             if !has_output && !has_confirmed {
                 return;
             }
@@ -379,29 +484,64 @@ impl Group {
     fn route(&mut self, output: ReplicaOutput, ctx: &mut Context<'_>) {
         match output {
             ReplicaOutput::Persist { .. } if self.failure.is_some() => {}
-            ReplicaOutput::Persist { number, writes } => self.outputs.push_back(GroupsOutput::Persist { group: self.id, number, writes }),
-            ReplicaOutput::Outcome { id, outcome } => self.serve(|requests, place| requests.on_outcome(ctx.node, id, outcome, place, ctx)),
-            ReplicaOutput::Status { number, status, lane } => {
-                self.serve(|requests, place| requests.on_own_status(number, status, lane, place, ctx))
+            ReplicaOutput::Persist { number, writes } => {
+                self.outputs.push_back(GroupsOutput::Persist {
+                    group: self.id,
+                    number,
+                    writes,
+                })
             }
-            ReplicaOutput::Invalid(from, rule) => self.outputs.push_back(GroupsOutput::Invalid { from, rule }),
-            ReplicaOutput::LeaderElected => self.serve(|requests, place| requests.on_leader_elected(place, ctx)),
-            ReplicaOutput::EntriesForgotten => self.outputs.push_back(GroupsOutput::EntriesForgotten),
+            ReplicaOutput::Outcome { id, outcome } => {
+                self.serve(|requests, place| requests.on_outcome(ctx.node, id, outcome, place, ctx))
+            }
+            ReplicaOutput::Status {
+                number,
+                status,
+                lane,
+            } => self
+                .serve(|requests, place| requests.on_own_status(number, status, lane, place, ctx)),
+            ReplicaOutput::Invalid(from, rule) => {
+                self.outputs.push_back(GroupsOutput::Invalid { from, rule })
+            }
+            ReplicaOutput::LeaderElected => {
+                self.serve(|requests, place| requests.on_leader_elected(place, ctx))
+            }
+            ReplicaOutput::EntriesForgotten => {
+                self.outputs.push_back(GroupsOutput::EntriesForgotten)
+            }
             ReplicaOutput::OtherHistory => self.outputs.push_back(GroupsOutput::OtherHistory),
             ReplicaOutput::Job(job) => self.replica.start_job(job),
             ReplicaOutput::Failed(error) => self.fail(error),
             ReplicaOutput::UnknownData(data) => self.fail_at(data),
-            ReplicaOutput::Answer { asker, answer } => self.serve(|requests, place| requests.answer(asker, answer, place, ctx)),
-            ReplicaOutput::Unanswered { request, query } => self.requests.ask_others(request, query, ctx),
-            ReplicaOutput::Differs(end, data) => self.outputs.push_back(GroupsOutput::Differs { group: self.id, end, data }),
-            ReplicaOutput::ObsoleteFiles(files) => self.outputs.push_back(GroupsOutput::ObsoleteFiles { group: self.id, files }),
-            ReplicaOutput::ReadIndex { id, index } => self.serve(|requests, place| requests.on_read_index(id, index, place, ctx)),
+            ReplicaOutput::Answer { asker, answer } => {
+                self.serve(|requests, place| requests.answer(asker, answer, place, ctx))
+            }
+            ReplicaOutput::Unanswered { request, query } => {
+                self.requests.ask_others(request, query, ctx)
+            }
+            ReplicaOutput::Differs(end, data) => self.outputs.push_back(GroupsOutput::Differs {
+                group: self.id,
+                end,
+                data,
+            }),
+            ReplicaOutput::ObsoleteFiles(files) => {
+                self.outputs.push_back(GroupsOutput::ObsoleteFiles {
+                    group: self.id,
+                    files,
+                })
+            }
+            ReplicaOutput::ReadIndex { id, index } => {
+                self.serve(|requests, place| requests.on_read_index(id, index, place, ctx))
+            }
         }
     }
 
     /// Gives up all requests.
     pub(super) fn give_up_requests(&mut self, ctx: &mut Context<'_>) {
-        for output in self.run(|replica| replica.take_outputs()).unwrap_or_default() {
+        for output in self
+            .run(|replica| replica.take_outputs())
+            .unwrap_or_default()
+        {
             self.route(output, ctx);
         }
         self.serve(|requests, place| requests.give_up(place, ctx));
@@ -420,15 +560,29 @@ mod tests {
 
     #[test]
     fn the_requests_to_a_region_that_returns_have_new_ids() {
-        let (mut groups, mut test, region) = (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
+        let (mut groups, mut test, region) =
+            (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
         let mut first_id = || {
             groups.regions_mut().install(Region::group(region, "eu"));
-            groups.regions_mut().set_voters(region, &BTreeSet::from([id(2)]), &BTreeSet::new());
-            groups.propose(Call { request: RequestId(1), is_patient: false }, region, Vec::new().into(), &test.ctx());
+            groups
+                .regions_mut()
+                .set_voters(region, &BTreeSet::from([id(2)]), &BTreeSet::new());
+            groups.propose(
+                Call {
+                    request: RequestId(1),
+                    is_patient: false,
+                },
+                region,
+                Vec::new().into(),
+                &test.ctx(),
+            );
             groups.process(&mut test.ctx());
             groups.regions_mut().remove(region, &mut test.ctx());
             match test.sent().remove(0).message {
-                Message::Group { message: GroupMessage::Forward(proposal), .. } => proposal.id,
+                Message::Group {
+                    message: GroupMessage::Forward(proposal),
+                    ..
+                } => proposal.id,
                 other => panic!("{other:?}"),
             }
         };
@@ -437,10 +591,17 @@ mod tests {
 
     #[test]
     fn a_panic_of_a_replica_can_be_told_from_another_failure() {
-        let mut groups = Groups::new(vec![Region::group(GroupId(1), "a"), Region::group(GroupId(2), "b")]);
+        let mut groups = Groups::new(vec![
+            Region::group(GroupId(1), "a"),
+            Region::group(GroupId(2), "b"),
+        ]);
         groups.handle_failure(GroupId(1), "another cause".into());
         assert_eq!(groups.failures().panic(), None);
-        groups.groups.get_mut(&GroupId(2)).unwrap().run::<()>(|_| panic!("a broken invariant"));
+        groups
+            .groups
+            .get_mut(&GroupId(2))
+            .unwrap()
+            .run::<()>(|_| panic!("a broken invariant"));
         assert!(groups.failures().panic().is_some());
     }
 
@@ -449,29 +610,53 @@ mod tests {
         let mut group = Group::new(Region::group(GroupId(1), "global"));
         let mut test = TestContext::new(1);
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
-        group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter).update(id(2), VotingStatus::Voter));
-        let query = Query { request: Vec::new().into(), is_linearizable: true };
+        group.set_members(
+            &OrdMap::unit(id(1), VotingStatus::Voter).update(id(2), VotingStatus::Voter),
+        );
+        let query = Query {
+            request: Vec::new().into(),
+            is_linearizable: true,
+        };
         group.serve(|requests, place| requests.query(RequestId(1), query, place, &mut test.ctx()));
         for is_stalled in [false, true] {
             group.replica.status.is_stalled = is_stalled;
             group.serve(|requests, place| requests.send_due(place, &mut test.ctx()));
-            let has_asked =
-                test.sent().iter().any(|sent| matches!(sent.message, Message::Group { message: GroupMessage::Query { .. }, .. }));
+            let has_asked = test.sent().iter().any(|sent| {
+                matches!(
+                    sent.message,
+                    Message::Group {
+                        message: GroupMessage::Query { .. },
+                        ..
+                    }
+                )
+            });
             assert_eq!(has_asked, is_stalled);
         }
     }
 
     #[test]
     fn a_voter_without_a_leader_and_without_others_to_ask_gives_a_query_up() {
-        let (mut group, mut test) = (Group::new(Region::group(GroupId(1), "global")), TestContext::new(1));
+        let (mut group, mut test) = (
+            Group::new(Region::group(GroupId(1), "global")),
+            TestContext::new(1),
+        );
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
         group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter));
         test.now.time = test.now.time + test.settings.control.voter_degraded_after;
-        let query = Query { request: Vec::new().into(), is_linearizable: true };
+        let query = Query {
+            request: Vec::new().into(),
+            is_linearizable: true,
+        };
         group.serve(|requests, place| requests.query(RequestId(1), query, place, &mut test.ctx()));
         group.process(&mut test.ctx());
         test.now.time = test.now.time + test.settings.raft.proposal_timeout;
         group.process(&mut test.ctx());
-        assert!(group.outputs.iter().any(|output| matches!(output, GroupsOutput::Answer { request: RequestId(1), answer: None })));
+        assert!(group.outputs.iter().any(|output| matches!(
+            output,
+            GroupsOutput::Answer {
+                request: RequestId(1),
+                answer: None
+            }
+        )));
     }
 }

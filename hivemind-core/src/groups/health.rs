@@ -19,7 +19,11 @@ pub(crate) fn probe(group: GroupId) -> Bytes {
         return Bytes::from_static(STATE_MACHINE_PROBE);
     }
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    wire::encode_query(&Query::Exact { stream, revisions: Vec::new() }).into()
+    wire::encode_query(&Query::Exact {
+        stream,
+        revisions: Vec::new(),
+    })
+    .into()
 }
 
 /// What a voter has answered about its copy.
@@ -68,8 +72,14 @@ pub struct GroupHealth {
 }
 
 impl GroupHealth {
-    pub(crate) fn new(voter_sets: impl IntoIterator<Item = BTreeSet<NodeId>>, is_exact: bool) -> Self {
-        let voter_sets = voter_sets.into_iter().filter(|voters| !voters.is_empty()).collect();
+    pub(crate) fn new(
+        voter_sets: impl IntoIterator<Item = BTreeSet<NodeId>>,
+        is_exact: bool,
+    ) -> Self {
+        let voter_sets = voter_sets
+            .into_iter()
+            .filter(|voters| !voters.is_empty())
+            .collect();
         GroupHealth {
             voter_sets,
             leaving: BTreeSet::new(),
@@ -85,7 +95,12 @@ impl GroupHealth {
 
     /// The members that vote, should vote, or did so until just now.
     pub fn hosts(&self) -> BTreeSet<NodeId> {
-        self.voter_sets.iter().flatten().chain(&self.leaving).copied().collect()
+        self.voter_sets
+            .iter()
+            .flatten()
+            .chain(&self.leaving)
+            .copied()
+            .collect()
     }
 
     /// What a member has answered. `None` if it is down, or has not answered.
@@ -95,12 +110,16 @@ impl GroupHealth {
 
     /// The voters and learners that are fetching or repairing their copies, or lack records. Empty without the feature `records-3`.
     pub fn progress(&self) -> impl Iterator<Item = (NodeId, CopyProgress)> {
-        self.reports.iter().filter_map(|(node, report)| Some((*node, report.progress?)))
+        self.reports
+            .iter()
+            .filter_map(|(node, report)| Some((*node, report.progress?)))
     }
 
     /// Whether the copy of a member has damage besides the records that no voter can read.
     pub fn is_in_repair(&self, node: NodeId) -> bool {
-        self.reports.get(&node).is_some_and(|report| report.is_in_repair)
+        self.reports
+            .get(&node)
+            .is_some_and(|report| report.is_in_repair)
     }
 
     /// Whether a majority has confirmed a leader.
@@ -115,7 +134,12 @@ impl GroupHealth {
 
     /// Whether the voters with a current copy are still a majority if all these members fail.
     pub fn survives_loss_of(&self, lost: &[NodeId]) -> bool {
-        self.voter_sets.iter().all(|voters| self.current(voters).filter(|voter| !lost.contains(voter)).count() >= majority(voters))
+        self.voter_sets.iter().all(|voters| {
+            self.current(voters)
+                .filter(|voter| !lost.contains(voter))
+                .count()
+                >= majority(voters)
+        })
     }
 
     /// Whether the group is replacing voters, or has not started.
@@ -128,15 +152,27 @@ impl GroupHealth {
     pub fn is_voter(&self, node: NodeId) -> bool {
         let has_copy = match self.copy(node) {
             None | Some(CopyState::Current) => true,
-            Some(CopyState::Behind) => !self.has_leader || self.reports.get(&node).is_some_and(CopyReport::is_impaired),
+            Some(CopyState::Behind) => {
+                !self.has_leader || self.reports.get(&node).is_some_and(CopyReport::is_impaired)
+            }
             Some(CopyState::Missing) => false,
         };
-        has_copy && !self.voter_sets.is_empty() && self.voter_sets.iter().all(|voters| voters.contains(&node))
+        has_copy
+            && !self.voter_sets.is_empty()
+            && self.voter_sets.iter().all(|voters| voters.contains(&node))
     }
 
     /// How many more voters may fail, whichever they are.
     pub fn tolerated_failures(&self) -> usize {
-        self.voter_sets.iter().map(|voters| self.current(voters).count().saturating_sub(majority(voters))).min().unwrap_or(0)
+        self.voter_sets
+            .iter()
+            .map(|voters| {
+                self.current(voters)
+                    .count()
+                    .saturating_sub(majority(voters))
+            })
+            .min()
+            .unwrap_or(0)
     }
 
     /// Why a member must not stop now. `None` if the group certainly continues without it, or does not have it.
@@ -154,7 +190,9 @@ impl GroupHealth {
     }
 
     fn current<'a>(&'a self, voters: &'a BTreeSet<NodeId>) -> impl Iterator<Item = &'a NodeId> {
-        voters.iter().filter(|voter| self.copy(**voter) == Some(CopyState::Current))
+        voters
+            .iter()
+            .filter(|voter| self.copy(**voter) == Some(CopyState::Current))
     }
 }
 

@@ -19,12 +19,19 @@ const REQUIREMENT: &[u8] = b"\xffversion";
 
 /// Marks a command, so that the leader refuses it until the state machine has this version. The leader need not know the command.
 pub fn with_required_version(version: u32, command: Vec<u8>) -> Vec<u8> {
-    if version <= FIRST_VERSION { command } else { [REQUIREMENT, &version.to_be_bytes(), &command].concat() }
+    if version <= FIRST_VERSION {
+        command
+    } else {
+        [REQUIREMENT, &version.to_be_bytes(), &command].concat()
+    }
 }
 
 /// The reverse of [`with_required_version`].
 pub(super) fn split_required_version(command: &Bytes) -> (u32, Bytes) {
-    match command.strip_prefix(REQUIREMENT).and_then(<[u8]>::split_first_chunk::<4>) {
+    match command
+        .strip_prefix(REQUIREMENT)
+        .and_then(<[u8]>::split_first_chunk::<4>)
+    {
         Some((version, rest)) => (u32::from_be_bytes(*version), command.slice_ref(rest)),
         None => (FIRST_VERSION, command.clone()),
     }
@@ -43,7 +50,10 @@ pub(super) enum HistoryEntry {
     /// The following commands have at least this version. The first such entry begins the history.
     Version(u32),
     /// The results of the leader. Commands may come between `latest` and this entry, but each copy remembers its own sum at the last one.
-    Results { latest: ResultSum, at_last_entry: ResultSum },
+    Results {
+        latest: ResultSum,
+        at_last_entry: ResultSum,
+    },
     /// An operator has chosen a copy, whatever results were given before.
     Accepted,
 }
@@ -63,13 +73,21 @@ pub(super) struct History {
 impl History {
     pub(super) fn starting_at(position: Index) -> Self {
         let results = ResultSum { position, sum: 0 };
-        History { version: FIRST_VERSION, results, at_last_entry: results, logged: position, contradicted: BTreeSet::new() }
+        History {
+            version: FIRST_VERSION,
+            results,
+            at_last_entry: results,
+            logged: position,
+            contradicted: BTreeSet::new(),
+        }
     }
 
     pub(super) fn add_result(&mut self, position: Index, hash: u64) {
         debug_assert!(position > self.results.position, "positions rise");
         self.results.position = position;
-        EffectHash::new(position.0).number(hash).add_to(&mut self.results.sum);
+        EffectHash::new(position.0)
+            .number(hash)
+            .add_to(&mut self.results.sum);
     }
 
     pub(super) fn sum(&self) -> u64 {
@@ -78,11 +96,19 @@ impl History {
 
     /// `None` if the log has the sum of all results.
     pub(super) fn unlogged_results(&self) -> Option<HistoryEntry> {
-        (self.results.position > self.logged).then_some(HistoryEntry::Results { latest: self.results, at_last_entry: self.at_last_entry })
+        (self.results.position > self.logged).then_some(HistoryEntry::Results {
+            latest: self.results,
+            at_last_entry: self.at_last_entry,
+        })
     }
 
     /// Applies a [`HistoryEntry::Results`].
-    pub(super) fn check_results(&mut self, leader: NodeId, latest: ResultSum, at_last_entry: ResultSum) {
+    pub(super) fn check_results(
+        &mut self,
+        leader: NodeId,
+        latest: ResultSum,
+        at_last_entry: ResultSum,
+    ) {
         for (own, logged) in [(self.results, latest), (self.at_last_entry, at_last_entry)] {
             if own.position == logged.position && own.sum != logged.sum {
                 self.contradicted.insert(leader);
@@ -128,7 +154,10 @@ mod tests {
     fn a_command_of_the_first_version_is_sent_as_it_is() {
         assert_eq!(with_required_version(1, b"7".to_vec()), b"7");
         for version in [1, 2, u32::MAX] {
-            assert_eq!(split_required_version(&with_required_version(version, b"7".to_vec()).into()), (version, Bytes::from("7")));
+            assert_eq!(
+                split_required_version(&with_required_version(version, b"7".to_vec()).into()),
+                (version, Bytes::from("7"))
+            );
         }
     }
 
@@ -140,13 +169,22 @@ mod tests {
             history
         });
         for position in [Index(2), Index(3)] {
-            let Some(HistoryEntry::Results { latest, at_last_entry }) = copies[0].unlogged_results() else { panic!("no entry is due") };
+            let Some(HistoryEntry::Results {
+                latest,
+                at_last_entry,
+            }) = copies[0].unlogged_results()
+            else {
+                panic!("no entry is due")
+            };
             for copy in &mut copies {
                 copy.add_result(position, 0);
                 copy.check_results(LEADER, latest, at_last_entry);
             }
         }
-        assert_eq!(copies.each_ref().map(|copy| copy.contradicts(LEADER)), [false, true]);
+        assert_eq!(
+            copies.each_ref().map(|copy| copy.contradicts(LEADER)),
+            [false, true]
+        );
 
         let survivor = NodeId::new(1, 2);
         for copy in &mut copies {

@@ -32,22 +32,40 @@ impl InstalledGroup {
     /// # Panics
     /// If `id` is [`GroupId::CONTROL`].
     pub fn new<D: ReplicatedData>(id: GroupId, data: D) -> Self {
-        assert_ne!(id, GroupId::CONTROL, "the control plane's group is always installed");
-        InstalledGroup { id, name: id.to_string(), replica: Box::new(ReplicaSlot::new(id, data)), program: None }
+        assert_ne!(
+            id,
+            GroupId::CONTROL,
+            "the control plane's group is always installed"
+        );
+        InstalledGroup {
+            id,
+            name: id.to_string(),
+            replica: Box::new(ReplicaSlot::new(id, data)),
+            program: None,
+        }
     }
 
     /// Installs the state machine of a program. It becomes a region, and requests reach it under [`GroupId::of_state_machine`].
     #[doc(hidden)]
     pub fn state_machine<D: ReplicatedData>(name: RegionName, data: D) -> Self {
         let id = GroupId::of_state_machine(name.as_str());
-        let factory: ReplicaFactory = Box::new(move |group| Box::new(ReplicaSlot::new(group, data.clone())));
-        InstalledGroup { id, name: name.to_string(), replica: factory(id), program: Some((name, factory)) }
+        let factory: ReplicaFactory =
+            Box::new(move |group| Box::new(ReplicaSlot::new(group, data.clone())));
+        InstalledGroup {
+            id,
+            name: name.to_string(),
+            replica: factory(id),
+            program: Some((name, factory)),
+        }
     }
 
     /// Sets the name of the data for messages. Default: the id of the group.
     #[must_use]
     pub fn named(self, name: &str) -> Self {
-        InstalledGroup { name: name.to_owned(), ..self }
+        InstalledGroup {
+            name: name.to_owned(),
+            ..self
+        }
     }
 
     pub(crate) fn with_files(mut self, files: Option<&Arc<dyn Files>>) -> Self {
@@ -67,12 +85,20 @@ impl InstalledGroup {
     ///
     /// # Errors
     /// [`SnapshotError`]: the snapshot is damaged, or of another version.
-    pub(crate) fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
+    pub(crate) fn restored_log(
+        &self,
+        voter: NodeId,
+        snapshot: Option<&[u8]>,
+        steps: u16,
+    ) -> Result<RecoveredRaftLog, SnapshotError> {
         self.replica.restored_log(voter, snapshot, steps)
     }
 
     /// The data of a backup as a copy, and the end of a log that begins with it.
-    pub(crate) fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+    pub(crate) fn copy_of_snapshot(
+        &self,
+        snapshot: &[u8],
+    ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
         self.replica.copy_of_snapshot(snapshot)
     }
 

@@ -16,11 +16,20 @@ pub(crate) struct InstalledLifecycle<'a> {
 
 impl InstalledLifecycle<'_> {
     fn iter_mut(&mut self) -> impl Iterator<Item = (GroupId, &mut Group)> {
-        self.groups.iter_mut().filter(|(id, _)| !id.is_created_region()).map(|(&id, group)| (id, group))
+        self.groups
+            .iter_mut()
+            .filter(|(id, _)| !id.is_created_region())
+            .map(|(&id, group)| (id, group))
     }
 
     /// Bootstraps the installed groups with this node as their only voter, except the `skipped` ones.
-    pub(crate) fn bootstrap(&mut self, node: NodeId, skipped: &BTreeSet<GroupId>, seed: u64, ctx: &mut Context<'_>) {
+    pub(crate) fn bootstrap(
+        &mut self,
+        node: NodeId,
+        skipped: &BTreeSet<GroupId>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
         for (_, group) in self.iter_mut().filter(|(id, _)| !skipped.contains(id)) {
             group.bootstrap(node, &BTreeSet::from([node]), seed, ctx);
             group.process(ctx);
@@ -42,7 +51,9 @@ impl InstalledLifecycle<'_> {
         for (id, group) in self.iter_mut() {
             match logs.get(&id) {
                 Some(log) => group.recover(node, log, seed, ctx),
-                None if former.contains(&id) => group.start_without_log(node, unreadable.clone(), seed, ctx),
+                None if former.contains(&id) => {
+                    group.start_without_log(node, unreadable.clone(), seed, ctx)
+                }
                 None => group.start_learner(node, seed, ctx),
             }
             group.process(ctx);
@@ -51,17 +62,29 @@ impl InstalledLifecycle<'_> {
 
     /// This node is a voter or learner of the control plane. Starts a learner of each installed group that does not run yet.
     pub(crate) fn start_learners(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
-        for (_, group) in self.iter_mut().filter(|(_, group)| group.replica.status.node.is_none() && group.failure.is_none()) {
+        for (_, group) in self
+            .iter_mut()
+            .filter(|(_, group)| group.replica.status.node.is_none() && group.failure.is_none())
+        {
             group.start_learner(node, seed, ctx);
         }
     }
 
     /// The logs with which the installed groups continue with this node as their only voter in `generation`, `steps` generations later.
     /// Groups that have stopped on this node are left out.
-    pub(crate) fn logs_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
+    pub(crate) fn logs_as_sole_voter(
+        &mut self,
+        generation: u16,
+        steps: u16,
+        ctx: &Context<'_>,
+    ) -> BTreeMap<GroupId, RecoveredRaftLog> {
         // An empty state machine would hide the copies of other hosts.
-        let continued = self.iter_mut().filter(|(id, group)| !(id.is_state_machine() && group.replica.status.position.is_none()));
-        continued.filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?))).collect()
+        let continued = self.iter_mut().filter(|(id, group)| {
+            !(id.is_state_machine() && group.replica.status.position.is_none())
+        });
+        continued
+            .filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?)))
+            .collect()
     }
 
     /// Stops the groups that have the voters of the control plane, because a new generation replaces their logs.

@@ -70,19 +70,48 @@ impl Interests {
     }
 
     /// Sends an announcement if one is due.
-    pub(super) fn announce<D: ReplicatedData>(&mut self, id: GroupId, group: &RaftGroup<ReplicatedState<D>>, ctx: &mut Context<'_>) {
-        let interval = if std::mem::take(&mut self.has_read) { READER_ENTRIES / 2 } else { REPEAT_ENTRIES };
+    pub(super) fn announce<D: ReplicatedData>(
+        &mut self,
+        id: GroupId,
+        group: &RaftGroup<ReplicatedState<D>>,
+        ctx: &mut Context<'_>,
+    ) {
+        let interval = if std::mem::take(&mut self.has_read) {
+            READER_ENTRIES / 2
+        } else {
+            REPEAT_ENTRIES
+        };
         let Some(leader) = group.leader() else { return };
         // A program sees its own state change without any query. So its followers stay silent, and get everything at once.
-        if !id.has_records() || !group.has_digests || group.is_leader() || !group.is_voter_or_learner() {
+        if !id.has_records()
+            || !group.has_digests
+            || group.is_leader()
+            || !group.is_voter_or_learner()
+        {
             return;
         }
-        if self.announced.is_some_and(|last| last.term == group.term() && group.last_index() < last.last_index + interval) {
+        if self.announced.is_some_and(|last| {
+            last.term == group.term() && group.last_index() < last.last_index + interval
+        }) {
             return;
         }
-        self.announced = Some(Announcement { term: group.term(), last_index: group.last_index() });
-        let interest = if self.own.len() > Interest::MAX_KEYS { Interest::All } else { Interest::Keys(self.own.keys().copied().collect()) };
-        ctx.transmit(leader, Channel::Ordered, NodeMessage::Interest { group: id, interest });
+        self.announced = Some(Announcement {
+            term: group.term(),
+            last_index: group.last_index(),
+        });
+        let interest = if self.own.len() > Interest::MAX_KEYS {
+            Interest::All
+        } else {
+            Interest::Keys(self.own.keys().copied().collect())
+        };
+        ctx.transmit(
+            leader,
+            Channel::Ordered,
+            NodeMessage::Interest {
+                group: id,
+                interest,
+            },
+        );
     }
 }
 
@@ -103,10 +132,16 @@ impl Interests {
     }
 
     /// Lets the followers that wait for a batch store it during its round. Afterwards, their watchers would wait for a second sync.
-    pub(super) fn on_proposed<D: ReplicatedData>(&self, batch: &Batch, group: &mut RaftGroup<ReplicatedState<D>>) {
+    pub(super) fn on_proposed<D: ReplicatedData>(
+        &self,
+        batch: &Batch,
+        group: &mut RaftGroup<ReplicatedState<D>>,
+    ) {
         for item in batch.items().take(FORESEEN_COMMANDS) {
             let Item::Body(command) = item else { continue };
-            let Some(key) = D::expected_topic_key(&command) else { continue };
+            let Some(key) = D::expected_topic_key(&command) else {
+                continue;
+            };
             for (follower, interest) in &self.of_followers {
                 if interest.contains(key) {
                     group.expect_reader(*follower);
@@ -126,7 +161,10 @@ impl Interests {
             return;
         }
         for (follower, interest) in &self.of_followers {
-            if topics.iter().any(|topic| D::topic_key(topic).is_none_or(|key| interest.contains(key))) {
+            if topics
+                .iter()
+                .any(|topic| D::topic_key(topic).is_none_or(|key| interest.contains(key)))
+            {
                 group.note_reader(*follower, ctx);
             }
         }

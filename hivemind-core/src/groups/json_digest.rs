@@ -15,7 +15,10 @@ fn tokens(mut rest: &[u8]) -> impl Iterator<Item = &[u8]> {
         let length = match rest[0] {
             b'[' | b']' | b'{' | b'}' | b':' => 1,
             b'"' => string_length(rest),
-            _ => rest.iter().position(|byte| is_gap(byte) || matches!(byte, b']' | b'}')).unwrap_or(rest.len()),
+            _ => rest
+                .iter()
+                .position(|byte| is_gap(byte) || matches!(byte, b']' | b'}'))
+                .unwrap_or(rest.len()),
         };
         rest.split_off(..length)
     })
@@ -45,7 +48,8 @@ struct Container<'a> {
 impl Container<'_> {
     /// Whether the next value is a field of a struct, and neither an item of an array nor the content of a variant, as in `{"Err":null}`.
     fn is_at_field(&self, is_last: bool) -> bool {
-        let is_variant = self.members == 1 && is_last && self.key.get(1).is_some_and(u8::is_ascii_uppercase);
+        let is_variant =
+            self.members == 1 && is_last && self.key.get(1).is_some_and(u8::is_ascii_uppercase);
         self.members > 0 && !is_variant
     }
 }
@@ -61,14 +65,20 @@ pub fn json_hash(json: &[u8]) -> u64 {
             b"[" | b"{" => outer.push(std::mem::take(&mut current)),
             b"]" | b"}" => {
                 let inner = std::mem::replace(&mut current, outer.pop().unwrap_or_default());
-                EffectHash::new(inner.sum).bytes(token).bytes(current.key).add_to(&mut current.sum);
+                EffectHash::new(inner.sum)
+                    .bytes(token)
+                    .bytes(current.key)
+                    .add_to(&mut current.sum);
             }
             _ if tokens.next_if(|next| *next == b":").is_some() => {
                 current.key = token;
                 current.members += 1;
             }
             b"null" if current.is_at_field(tokens.peek().is_some_and(|next| *next == b"}")) => {}
-            _ => EffectHash::new(0).bytes(token).bytes(current.key).add_to(&mut current.sum),
+            _ => EffectHash::new(0)
+                .bytes(token)
+                .bytes(current.key)
+                .add_to(&mut current.sum),
         }
     }
     current.sum
@@ -77,7 +87,11 @@ pub fn json_hash(json: &[u8]) -> u64 {
 /// How many values of a command a program has ignored. `parsed` is the command after the program has decoded and encoded it. Empty
 /// values do not count.
 pub fn dropped_values(sent: &[u8], parsed: &[u8]) -> u64 {
-    if sent == parsed { 0 } else { count_values(sent).saturating_sub(count_values(parsed)) }
+    if sent == parsed {
+        0
+    } else {
+        count_values(sent).saturating_sub(count_values(parsed))
+    }
 }
 
 fn count_values(json: &[u8]) -> u64 {
@@ -85,7 +99,8 @@ fn count_values(json: &[u8]) -> u64 {
     let mut count = 0;
     while let Some(token) = tokens.next() {
         let is_key = tokens.next_if(|next| *next == b":").is_some();
-        if !is_key && !matches!(token, b"[" | b"]" | b"{" | b"}") && !EMPTY_VALUES.contains(&token) {
+        if !is_key && !matches!(token, b"[" | b"]" | b"{" | b"}") && !EMPTY_VALUES.contains(&token)
+        {
             count += 1;
         }
     }
@@ -99,18 +114,27 @@ mod tests {
     #[test]
     fn the_encoding_of_the_hash_of_a_result_is_as_released() {
         let hash = json_hash(br#"{"a":[1,"b",null],"c":null}"#);
-        hivemind_types::testing::Format::new("result-hash", 1_u8).with_bytes("hash", hash.to_be_bytes()).assert_unchanged();
+        hivemind_types::testing::Format::new("result-hash", 1_u8)
+            .with_bytes("hash", hash.to_be_bytes())
+            .assert_unchanged();
     }
 
     #[test]
     fn the_order_of_maps_and_sets_and_an_unused_field_make_no_difference() {
         for (one, other) in [
-            (r#"{"a":1,"b":[1,2,{"c":3,"d":4}]}"#, r#"{ "b": [{"d":4,"c":3}, 2, 1], "a": 1 }"#),
+            (
+                r#"{"a":1,"b":[1,2,{"c":3,"d":4}]}"#,
+                r#"{ "b": [{"d":4,"c":3}, 2, 1], "a": 1 }"#,
+            ),
             (r#"["\\","\"],"]"#, r#"["\"],","\\"]"#),
             (r#"{"a":null}"#, r#"{"a":null,"Note":null}"#),
             (r#"{"a":1}"#, r#"{"note":null,"a":1}"#),
         ] {
-            assert_eq!(json_hash(one.as_bytes()), json_hash(other.as_bytes()), "{one}");
+            assert_eq!(
+                json_hash(one.as_bytes()),
+                json_hash(other.as_bytes()),
+                "{one}"
+            );
         }
     }
 
@@ -129,11 +153,18 @@ mod tests {
         for (sent, dropped) in [
             (r#"{"count":3,"note":"gift"}"#, 1),
             (r#"{"count":3,"tags":["a",{"b":true}]}"#, 2),
-            (r#"{"count":3,"note":null,"tags":[],"fee":0,"rush":false}"#, 0),
+            (
+                r#"{"count":3,"note":null,"tags":[],"fee":0,"rush":false}"#,
+                0,
+            ),
             (r#"{"former_name":3}"#, 0),
             ("{}", 0),
         ] {
-            assert_eq!(dropped_values(sent.as_bytes(), br#"{"count":3}"#), dropped, "{sent}");
+            assert_eq!(
+                dropped_values(sent.as_bytes(), br#"{"count":3}"#),
+                dropped,
+                "{sent}"
+            );
         }
     }
 }

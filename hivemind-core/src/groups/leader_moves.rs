@@ -70,29 +70,57 @@ impl LeaderPreferences {
         self.voters.clear();
         self.add(GLOBAL, RegionName::GLOBAL, state.voters(), state);
         for (&group, region) in state.regions() {
-            self.add(group, region.name.as_str(), region.voters.iter().copied(), state);
+            self.add(
+                group,
+                region.name.as_str(),
+                region.voters.iter().copied(),
+                state,
+            );
         }
-        self.claims.retain(|group, _| !group.is_created_region() || state.regions().contains_key(group));
+        self.claims
+            .retain(|group, _| !group.is_created_region() || state.regions().contains_key(group));
     }
 
-    fn add(&mut self, group: GroupId, name: &str, voters: impl Iterator<Item = NodeId>, state: &ClusterState) {
-        let Some(site) = state.leader_site(name) else { return };
-        let preferred = voters.filter(|voter| state.site_of(*voter) == Some(site) && state.restarting_until(*voter).is_none());
+    fn add(
+        &mut self,
+        group: GroupId,
+        name: &str,
+        voters: impl Iterator<Item = NodeId>,
+        state: &ClusterState,
+    ) {
+        let Some(site) = state.leader_site(name) else {
+            return;
+        };
+        let preferred = voters.filter(|voter| {
+            state.site_of(*voter) == Some(site) && state.restarting_until(*voter).is_none()
+        });
         self.voters.insert(group, preferred.collect());
     }
 
     /// Asks for the leadership of a group, if this node should have it and the time has come. `is_eligible`: this node is meant to stay
     /// a voter, and its disk is not full.
-    pub(super) fn claim(&mut self, group: GroupId, status: &ReplicaStatus, is_eligible: bool, ctx: &mut Context<'_>) {
+    pub(super) fn claim(
+        &mut self,
+        group: GroupId,
+        status: &ReplicaStatus,
+        is_eligible: bool,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
-        let (leader, reason) = match status.leader.zip(self.reason_to_lead(group, status, ctx.node)) {
+        let (leader, reason) = match status
+            .leader
+            .zip(self.reason_to_lead(group, status, ctx.node))
+        {
             Some(found) if is_eligible && is_fit_to_lead(status, ctx) => found,
             Some(_) | None => {
                 self.claims.remove(&group);
                 return;
             }
         };
-        let first = Claim { reason, due: now + reason.first_delay() };
+        let first = Claim {
+            reason,
+            due: now + reason.first_delay(),
+        };
         let claim = self.claims.entry(group).or_insert(first);
         if claim.reason != reason {
             *claim = first;
@@ -104,13 +132,19 @@ impl LeaderPreferences {
     }
 
     /// Room counts before the site.
-    fn reason_to_lead(&self, group: GroupId, status: &ReplicaStatus, own: NodeId) -> Option<Reason> {
+    fn reason_to_lead(
+        &self,
+        group: GroupId,
+        status: &ReplicaStatus,
+        own: NodeId,
+    ) -> Option<Reason> {
         match status.room_beside_leader? {
             Ordering::Greater => Some(Reason::Room),
             Ordering::Less => None,
             Ordering::Equal => {
                 let preferred = self.voters.get(&group)?;
-                (preferred.contains(&own) && !preferred.contains(&status.leader?)).then_some(Reason::Site)
+                (preferred.contains(&own) && !preferred.contains(&status.leader?))
+                    .then_some(Reason::Site)
             }
         }
     }
@@ -118,18 +152,32 @@ impl LeaderPreferences {
 
 fn is_fit_to_lead(status: &ReplicaStatus, ctx: &Context<'_>) -> bool {
     let now = ctx.now.time;
-    let is_impaired = status.is_stalled || status.is_in_repair || status.file_failure.is_some() || status.loss.is_some();
-    let disk_hangs = status.oldest_log_write.is_some_and(|since| now.since(since) >= MAX_WRITE_TIME);
-    let has_vote = status.configuration.as_ref().is_some_and(|configuration| configuration.incoming.contains(&ctx.node));
+    let is_impaired = status.is_stalled
+        || status.is_in_repair
+        || status.file_failure.is_some()
+        || status.loss.is_some();
+    let disk_hangs = status
+        .oldest_log_write
+        .is_some_and(|since| now.since(since) >= MAX_WRITE_TIME);
+    let has_vote = status
+        .configuration
+        .as_ref()
+        .is_some_and(|configuration| configuration.incoming.contains(&ctx.node));
     has_vote && !is_impaired && !disk_hangs && status.has_contact(ctx.settings, now)
 }
 
 /// Starts a transfer, if this node is the leader and `target` is a voter that can take over at once.
-pub(super) fn transfer<S: StateMachine>(group: &mut RaftGroup<S>, target: NodeId, ctx: &Context<'_>) {
+pub(super) fn transfer<S: StateMachine>(
+    group: &mut RaftGroup<S>,
+    target: NodeId,
+    ctx: &Context<'_>,
+) {
     if !group.is_established() || group.is_changing() || target == ctx.node {
         return;
     }
-    let is_voter = group.state().is_some_and(|state| state.configuration().incoming.contains(&target));
+    let is_voter = group
+        .state()
+        .is_some_and(|state| state.configuration().incoming.contains(&target));
     if is_voter && group.has_caught_up(target) && group.reachable_nodes(ctx).contains(&target) {
         group.transfer_leadership(target);
     }

@@ -85,7 +85,9 @@ use self::overview::Overview;
 use self::region_lifecycle::RegionLifecycle;
 pub(crate) use self::region_lifecycle::RegionPart;
 use self::replica::ReplicaInput;
-pub(crate) use self::replicated_state::{empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time};
+pub(crate) use self::replicated_state::{
+    empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time,
+};
 use self::state_machines::Program;
 pub(crate) use self::worker::Workplace;
 pub use self::worker::{Task, Workers};
@@ -106,21 +108,38 @@ pub(crate) enum GroupsOutput {
     /// A message of this member violates a rule.
     Invalid { from: NodeId, rule: &'static str },
     /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_log_failure`].
-    Persist { group: GroupId, number: u64, writes: Vec<Write> },
+    Persist {
+        group: GroupId,
+        number: u64,
+        writes: Vec<Write>,
+    },
     /// A group needs the room of these files, although its snapshot names them.
     ObsoleteFiles { group: GroupId, files: Vec<FileId> },
     /// Set this data aside before the next write of its group, because it differs from that of the other voters.
-    Differs { group: GroupId, end: LogEnd, data: Box<dyn FrozenCopy> },
+    Differs {
+        group: GroupId,
+        end: LogEnd,
+        data: Box<dyn FrozenCopy>,
+    },
     /// The outcome of a proposal of the driver.
-    Outcome { request: RequestId, outcome: GroupOutcome },
+    Outcome {
+        request: RequestId,
+        outcome: GroupOutcome,
+    },
     /// A group has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
     EntriesForgotten,
     /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
     OtherHistory,
     /// The answer to a read of the driver. If it is confirmed, the data on this node is up to date for the read.
-    Read { request: RequestId, is_confirmed: bool },
+    Read {
+        request: RequestId,
+        is_confirmed: bool,
+    },
     /// The answer to a query of the driver. `None`: no voter could answer.
-    Answer { request: RequestId, answer: Option<Bytes> },
+    Answer {
+        request: RequestId,
+        answer: Option<Bytes>,
+    },
 }
 
 /// All groups of a node except the control plane's. It passes inputs to them. Each other subject has a type that borrows the groups.
@@ -141,7 +160,10 @@ pub(crate) struct Groups {
 impl Groups {
     pub(crate) fn new(mut installed: Vec<InstalledGroup>) -> Groups {
         let programs = Program::take_from(&mut installed);
-        let groups = installed.into_iter().map(|group| (group.id, Group::new(group))).collect();
+        let groups = installed
+            .into_iter()
+            .map(|group| (group.id, Group::new(group)))
+            .collect();
         Groups {
             groups,
             programs,
@@ -154,19 +176,30 @@ impl Groups {
     }
 
     pub(crate) fn overview(&self) -> Overview<'_> {
-        Overview { groups: &self.groups }
+        Overview {
+            groups: &self.groups,
+        }
     }
 
     pub(crate) fn contents(&self) -> Contents<'_> {
-        Contents { groups: &self.groups }
+        Contents {
+            groups: &self.groups,
+        }
     }
 
     pub(crate) fn failures(&self) -> Failures<'_> {
-        Failures { groups: &self.groups, unreadable: self.environment.unreadable.as_deref() }
+        Failures {
+            groups: &self.groups,
+            unreadable: self.environment.unreadable.as_deref(),
+        }
     }
 
     pub(crate) fn installed_mut(&mut self) -> InstalledLifecycle<'_> {
-        InstalledLifecycle { groups: &mut self.groups, changed: &mut self.changed, environment: &self.environment }
+        InstalledLifecycle {
+            groups: &mut self.groups,
+            changed: &mut self.changed,
+            environment: &self.environment,
+        }
     }
 
     pub(crate) fn regions_mut(&mut self) -> RegionLifecycle<'_> {
@@ -207,12 +240,18 @@ impl Groups {
 
     /// Lets [`Groups::process`] take the results of workers.
     pub(crate) fn handle_workers(&mut self) {
-        self.changed.extend(self.groups.iter().filter(|(_, group)| group.replica.has_results()).map(|(&id, _)| id));
+        self.changed.extend(
+            self.groups
+                .iter()
+                .filter(|(_, group)| group.replica.has_results())
+                .map(|(&id, _)| id),
+        );
     }
 
     /// Whether this node leads a group, and all members understand if it says so in a survey.
     pub(crate) fn reports_leadership(&self, id: GroupId) -> bool {
-        self.environment.access_rules.has_feature(feature::SITES) && self.groups.get(&id).is_some_and(Group::is_leader)
+        self.environment.access_rules.has_feature(feature::SITES)
+            && self.groups.get(&id).is_some_and(Group::is_leader)
     }
 
     /// Asks the leader of a group to let `target` lead. There is no answer.
@@ -220,25 +259,46 @@ impl Groups {
         if !self.environment.access_rules.has_feature(feature::SITES) {
             return;
         }
-        let Some(group) = self.groups.get(&id) else { return };
+        let Some(group) = self.groups.get(&id) else {
+            return;
+        };
         for &member in group.members.keys() {
             PeerMessage::LeaderWanted { target }.send(id, member, ctx);
         }
     }
 
     /// Handles such a request, if `from` is a voter of the group or of the cluster.
-    pub(crate) fn handle_leader_request(&mut self, from: NodeId, id: GroupId, target: NodeId, cluster_state: &ClusterState) {
-        let Some(group) = self.groups.get(&id) else { return };
+    pub(crate) fn handle_leader_request(
+        &mut self,
+        from: NodeId,
+        id: GroupId,
+        target: NodeId,
+        cluster_state: &ClusterState,
+    ) {
+        let Some(group) = self.groups.get(&id) else {
+            return;
+        };
         let is_allowed = cluster_state.is_voter(from) || group.members.contains_key(&from);
-        if is_allowed && group.is_leader() && group.members.get(&target) == Some(&VotingStatus::Voter) {
+        if is_allowed
+            && group.is_leader()
+            && group.members.get(&target) == Some(&VotingStatus::Voter)
+        {
             self.handle(id, ReplicaInput::TransferLeadership { target });
         }
     }
 
     /// Passes a message about the comparison of copies to the replica.
-    pub(crate) fn handle_comparison(&mut self, from: NodeId, id: GroupId, message: ComparisonMessage) {
+    pub(crate) fn handle_comparison(
+        &mut self,
+        from: NodeId,
+        id: GroupId,
+        message: ComparisonMessage,
+    ) {
         // A digest can be large, so those of other members must not wait for the worker.
-        let is_in_group = self.overview().configuration(id).is_some_and(|configuration| configuration.contains(from));
+        let is_in_group = self
+            .overview()
+            .configuration(id)
+            .is_some_and(|configuration| configuration.contains(from));
         if is_in_group || matches!(message, ComparisonMessage::Request { .. }) {
             self.handle(id, ReplicaInput::Comparison { from, message });
         }
@@ -246,7 +306,11 @@ impl Groups {
 
     /// The logs could not be read, although they may be intact.
     pub(crate) fn set_unreadable(&mut self, error: String) {
-        for failure in self.groups.values_mut().filter_map(|group| group.failure.as_mut()) {
+        for failure in self
+            .groups
+            .values_mut()
+            .filter_map(|group| group.failure.as_mut())
+        {
             if failure.kind == FailureKind::AwaitsLog {
                 failure.error.clone_from(&error);
             }
@@ -257,7 +321,11 @@ impl Groups {
     /// A write to the log of a group has failed. The group stops on this node until the logs are open again.
     pub(crate) fn handle_log_failure(&mut self, id: GroupId, error: String) {
         // The log does not help a group that has stopped for another reason.
-        if let Some(group) = self.groups.get_mut(&id).filter(|group| group.failure.is_none()) {
+        if let Some(group) = self
+            .groups
+            .get_mut(&id)
+            .filter(|group| group.failure.is_none())
+        {
             group.fail_as(FailureKind::AwaitsLog, error.clone());
             self.changed.insert(id);
         }
@@ -269,7 +337,8 @@ impl Groups {
         self.environment.unreadable = None;
         let mut stopped = Vec::new();
         for (&id, group) in &mut self.groups {
-            if group.awaits_log() || (missing.contains(&id) && group.replica.status.node.is_some()) {
+            if group.awaits_log() || (missing.contains(&id) && group.replica.status.node.is_some())
+            {
                 group.reset();
                 stopped.push(id);
             }
@@ -323,8 +392,15 @@ impl Groups {
         };
         // A voter of the group may have left the control plane before. A new learner does not know the voters yet.
         let is_voter = group.is_known_voter(from)
-            || group.replica.status.configuration.as_ref().is_some_and(|configuration| configuration.contains(from))
-            || (is_eligible && group.replica.status.node.is_some() && group.replica.status.position.is_none());
+            || group
+                .replica
+                .status
+                .configuration
+                .as_ref()
+                .is_some_and(|configuration| configuration.contains(from))
+            || (is_eligible
+                && group.replica.status.node.is_some()
+                && group.replica.status.position.is_none());
         if !is_voter && !message.is_open_to_members() {
             return Err("a Raft message from a node that is not a voter or learner");
         }
@@ -348,10 +424,29 @@ impl Groups {
         if self.environment.is_stopping {
             self.prepare_stop();
         }
-        if let Some(Group { members, spare, name, replica, .. }) = self.groups.get(&id) {
+        if let Some(Group {
+            members,
+            spare,
+            name,
+            replica,
+            ..
+        }) = self.groups.get(&id)
+        {
             let stays_voter = members.get(&ctx.node) == Some(&VotingStatus::Voter);
-            self.leader_preferences.claim(id, &replica.status, stays_voter && !self.environment.is_disk_full, ctx);
-            self.handle(id, ReplicaInput::Tick { raft_members: members.clone(), spare: spare.clone(), name: name.clone() });
+            self.leader_preferences.claim(
+                id,
+                &replica.status,
+                stays_voter && !self.environment.is_disk_full,
+                ctx,
+            );
+            self.handle(
+                id,
+                ReplicaInput::Tick {
+                    raft_members: members.clone(),
+                    spare: spare.clone(),
+                    name: name.clone(),
+                },
+            );
         }
     }
 
@@ -404,23 +499,37 @@ impl Groups {
     }
 
     pub(crate) fn handle_closed_port(&mut self, node: NodeId) {
-        let led = self.groups.iter().filter(|(_, group)| group.replica.status.leader == Some(node));
+        let led = self
+            .groups
+            .iter()
+            .filter(|(_, group)| group.replica.status.leader == Some(node));
         for id in led.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.handle(id, ReplicaInput::PortClosed { node });
         }
     }
 
     fn handle(&mut self, id: GroupId, input: ReplicaInput) {
-        let Some(group) = self.groups.get_mut(&id) else { return };
+        let Some(group) = self.groups.get_mut(&id) else {
+            return;
+        };
         group.replica.push(input);
         self.changed.insert(id);
     }
 
     /// Proposes a command. The outcome follows once as [`GroupsOutput::Outcome`].
-    pub(crate) fn propose(&mut self, call: Call, id: GroupId, command: GroupRequest, ctx: &Context<'_>) {
+    pub(crate) fn propose(
+        &mut self,
+        call: Call,
+        id: GroupId,
+        command: GroupRequest,
+        ctx: &Context<'_>,
+    ) {
         let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
-            return self.refusals.push_back(GroupsOutput::Outcome { request: call.request, outcome: GroupOutcome::NoLeader });
+            return self.refusals.push_back(GroupsOutput::Outcome {
+                request: call.request,
+                outcome: GroupOutcome::NoLeader,
+            });
         };
         group.requests.writes.propose(call, command, ctx);
         self.changed.insert(id);
@@ -431,7 +540,10 @@ impl Groups {
     pub(crate) fn read(&mut self, request: RequestId, id: GroupId, ctx: &mut Context<'_>) {
         let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
-            return self.refusals.push_back(GroupsOutput::Read { request, is_confirmed: false });
+            return self.refusals.push_back(GroupsOutput::Read {
+                request,
+                is_confirmed: false,
+            });
         };
         group.serve(|requests, place| requests.read(request, place, ctx));
         self.changed.insert(id);
@@ -439,12 +551,32 @@ impl Groups {
 
     /// Asks about the data of a group: on this node if it has a copy, otherwise on a voter. The answer follows once as
     /// [`GroupsOutput::Answer`].
-    pub(crate) fn query(&mut self, request: RequestId, id: GroupId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
+    pub(crate) fn query(
+        &mut self,
+        request: RequestId,
+        id: GroupId,
+        query: GroupRequest,
+        is_linearizable: bool,
+        ctx: &mut Context<'_>,
+    ) {
         let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
-            return self.refusals.push_back(GroupsOutput::Answer { request, answer: None });
+            return self.refusals.push_back(GroupsOutput::Answer {
+                request,
+                answer: None,
+            });
         };
-        group.serve(|requests, place| requests.query(request, Query { request: query, is_linearizable }, place, ctx));
+        group.serve(|requests, place| {
+            requests.query(
+                request,
+                Query {
+                    request: query,
+                    is_linearizable,
+                },
+                place,
+                ctx,
+            )
+        });
         self.changed.insert(id);
     }
 
@@ -471,7 +603,9 @@ impl Groups {
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<GroupsOutput> {
-        self.refusals.pop_front().or_else(|| self.groups.values_mut().find_map(Group::poll_output))
+        self.refusals
+            .pop_front()
+            .or_else(|| self.groups.values_mut().find_map(Group::poll_output))
     }
 
     /// Whether the disk of this node is almost full. As the leader, the node then refuses proposals that add data. The control plane goes on.

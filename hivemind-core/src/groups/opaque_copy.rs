@@ -34,7 +34,10 @@ impl OpaqueCopy {
     pub(crate) fn of_backup(bytes: &[u8]) -> Result<Self, SnapshotError> {
         match bytes.strip_prefix(&[COPY_MARK]) {
             Some(copy) => OpaqueCopy::decode(copy),
-            None => Ok(OpaqueCopy(Frozen { state: StateMachine::decode(bytes)?, tail: Vec::new() })),
+            None => Ok(OpaqueCopy(Frozen {
+                state: StateMachine::decode(bytes)?,
+                tail: Vec::new(),
+            })),
         }
     }
 
@@ -45,7 +48,11 @@ impl OpaqueCopy {
 
     /// The time of the last command.
     pub(crate) fn time(&self) -> Timestamp {
-        self.0.tail.iter().map(|proposal| proposal.time).fold(self.0.state.log_time(), Ord::max)
+        self.0
+            .tail
+            .iter()
+            .map(|proposal| proposal.time)
+            .fold(self.0.state.log_time(), Ord::max)
     }
 
     /// The position after all commands.
@@ -68,7 +75,11 @@ impl OpaqueCopy {
 
     /// `end` is the end of the log from which the copy was taken.
     pub(crate) fn into_replay(self, end: LogEnd) -> Box<dyn Replay> {
-        Box::new(OpaqueLog(StoredLog::of_commands(self.0.state, &self.0.tail, end)))
+        Box::new(OpaqueLog(StoredLog::of_commands(
+            self.0.state,
+            &self.0.tail,
+            end,
+        )))
     }
 
     /// The log with which `voter` continues the same Raft group alone.
@@ -97,26 +108,43 @@ impl OpaqueLog {
     }
 
     fn up_to(&self, last: u64) -> Result<OpaqueCopy, ReplayError> {
-        Ok(OpaqueCopy(Frozen { state: self.0.first_state().clone(), tail: self.0.commands(last)? }))
+        Ok(OpaqueCopy(Frozen {
+            state: self.0.first_state().clone(),
+            tail: self.0.commands(last)?,
+        }))
     }
 }
 
 impl Replay for OpaqueLog {
     fn end(&self) -> CopyEnd {
         // A recovery does not raise the positions of a state machine.
-        CopyEnd { generation: 0, ..self.0.end() }
+        CopyEnd {
+            generation: 0,
+            ..self.0.end()
+        }
     }
 
     fn range(&self) -> RangeInclusive<u64> {
         self.0.range()
     }
 
-    fn run(&self, last: u64, _files: &Arc<dyn Files>, _keys: &dyn Keys) -> Result<Replayed, ReplayError> {
+    fn run(
+        &self,
+        last: u64,
+        _files: &Arc<dyn Files>,
+        _keys: &dyn Keys,
+    ) -> Result<Replayed, ReplayError> {
         let copy = self.up_to(last)?;
         let time = copy.time();
         let mut snapshot = Vec::new();
         let _complete = copy.into_saved().encode_next(usize::MAX, &mut snapshot);
-        Ok(Replayed { snapshot: snapshot.into(), files: Vec::new(), time, damaged_streams: Vec::new(), lost_records: 0 })
+        Ok(Replayed {
+            snapshot: snapshot.into(),
+            files: Vec::new(),
+            time,
+            damaged_streams: Vec::new(),
+            lost_records: 0,
+        })
     }
 }
 
@@ -128,6 +156,8 @@ mod tests {
     fn the_encoding_of_saved_copies_is_as_released() {
         let mut bytes = Vec::new();
         assert!(SavedCopy(Bytes::from_static(b"copy")).encode_next(0, &mut bytes));
-        hivemind_types::testing::Format::new("saved-copy", 1_u8).with_bytes("copy", bytes).assert_unchanged();
+        hivemind_types::testing::Format::new("saved-copy", 1_u8)
+            .with_bytes("copy", bytes)
+            .assert_unchanged();
     }
 }

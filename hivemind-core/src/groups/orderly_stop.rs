@@ -38,26 +38,45 @@ pub(super) enum OrderlyStop {
 
 impl OrderlyStop {
     /// A second call does nothing.
-    pub(super) fn begin<D: ReplicatedData>(&mut self, group: &mut RaftGroup<ReplicatedState<D>>, ctx: &mut Context<'_>) {
+    pub(super) fn begin<D: ReplicatedData>(
+        &mut self,
+        group: &mut RaftGroup<ReplicatedState<D>>,
+        ctx: &mut Context<'_>,
+    ) {
         if *self != OrderlyStop::Running {
             return;
         }
         let until = ctx.now.time + MAX_SETTLING_TIME;
         if !D::RUNS_PROGRAM {
-            *self = OrderlyStop::Flushing { flush: group.begin_flush(ctx), until };
+            *self = OrderlyStop::Flushing {
+                flush: group.begin_flush(ctx),
+                until,
+            };
             return;
         }
-        *self = OrderlyStop::Settling { through: group.last_index(), until };
+        *self = OrderlyStop::Settling {
+            through: group.last_index(),
+            until,
+        };
         // Only the first voter that can take over gets the leadership.
-        for voter in group.state().map(|state| state.configuration().incoming).unwrap_or_default() {
+        for voter in group
+            .state()
+            .map(|state| state.configuration().incoming)
+            .unwrap_or_default()
+        {
             leader_moves::transfer(group, voter, ctx);
         }
     }
 
     /// Call this after each input.
-    pub(super) fn advance<D: ReplicatedData>(&mut self, group: &mut RaftGroup<ReplicatedState<D>>, ctx: &Context<'_>) {
+    pub(super) fn advance<D: ReplicatedData>(
+        &mut self,
+        group: &mut RaftGroup<ReplicatedState<D>>,
+        ctx: &Context<'_>,
+    ) {
         if let OrderlyStop::Settling { through, until } = *self
-            && (ctx.now.time >= until || (group.applied_index() >= through && !group.is_transferring_leadership()))
+            && (ctx.now.time >= until
+                || (group.applied_index() >= through && !group.is_transferring_leadership()))
         {
             *self = OrderlyStop::Saving;
         }
@@ -65,8 +84,12 @@ impl OrderlyStop {
             return;
         }
         // If a replay has changed results, the former program can still get them back from the log.
-        let is_worth_saving = group.state().is_some_and(|state| !state.contradicts(group.node()));
-        let can_save = !group.is_stalled() && group.snapshot_failure().is_none() && !ctx.settings.has_bug(InjectedBug::StopLeavesLog);
+        let is_worth_saving = group
+            .state()
+            .is_some_and(|state| !state.contradicts(group.node()));
+        let can_save = !group.is_stalled()
+            && group.snapshot_failure().is_none()
+            && !ctx.settings.has_bug(InjectedBug::StopLeavesLog);
         if !is_worth_saving || !can_save || group.has_nothing_to_replay() {
             *self = OrderlyStop::Ready;
         } else if group.has_applied_all() {
@@ -75,7 +98,11 @@ impl OrderlyStop {
     }
 
     /// Call this when the group has processed an input.
-    pub(super) fn notice_flush<D: ReplicatedData>(&mut self, group: &RaftGroup<ReplicatedState<D>>, ctx: &Context<'_>) {
+    pub(super) fn notice_flush<D: ReplicatedData>(
+        &mut self,
+        group: &RaftGroup<ReplicatedState<D>>,
+        ctx: &Context<'_>,
+    ) {
         if let OrderlyStop::Flushing { flush, until } = *self
             && (ctx.now.time >= until || group.is_flushed(flush, ctx))
         {
@@ -95,7 +122,10 @@ impl OrderlyStop {
     /// Whether the replica must treat an input as if the node had stopped. Under load, the log would otherwise outrun each snapshot.
     pub(super) fn ignores(self, input: &ReplicaInput) -> bool {
         match self {
-            OrderlyStop::Running | OrderlyStop::Settling { .. } | OrderlyStop::Flushing { .. } | OrderlyStop::Flushed => false,
+            OrderlyStop::Running
+            | OrderlyStop::Settling { .. }
+            | OrderlyStop::Flushing { .. }
+            | OrderlyStop::Flushed => false,
             OrderlyStop::Saving => matches!(
                 input,
                 ReplicaInput::Message { .. }

@@ -60,7 +60,10 @@ impl<'a> Overview<'a> {
                 name: group.name.clone(),
                 leader: group.replica.status.leader,
                 applied: group.replica.status.position,
-                voters: configuration.into_iter().flat_map(|found| found.incoming.into_iter().chain(found.outgoing)).collect(),
+                voters: configuration
+                    .into_iter()
+                    .flat_map(|found| found.incoming.into_iter().chain(found.outgoing))
+                    .collect(),
                 error: group.failure.as_ref().map(|failure| failure.error.clone()),
             }
         })
@@ -68,7 +71,10 @@ impl<'a> Overview<'a> {
 
     /// The groups of regions that this node knows.
     pub(crate) fn regions(self) -> impl Iterator<Item = GroupId> {
-        self.groups.keys().copied().filter(|id| id.is_created_region())
+        self.groups
+            .keys()
+            .copied()
+            .filter(|id| id.is_created_region())
     }
 
     pub(crate) fn contains(self, id: GroupId) -> bool {
@@ -77,17 +83,21 @@ impl<'a> Overview<'a> {
 
     /// Whether this node runs a replica of a group, or cannot run one before its next start.
     pub(crate) fn is_started(self, id: GroupId) -> bool {
-        self.groups.get(&id).is_some_and(|group| group.replica.status.node.is_some() || group.failure.is_some())
+        self.groups
+            .get(&id)
+            .is_some_and(|group| group.replica.status.node.is_some() || group.failure.is_some())
     }
 
     /// Whether a running replica has a copy of the data.
     pub(crate) fn has_data(self, id: GroupId) -> bool {
-        self.replica(id).is_some_and(|status| status.position.is_some())
+        self.replica(id)
+            .is_some_and(|status| status.position.is_some())
     }
 
     /// Whether this node knows that its replica is not part of the group any more.
     pub(crate) fn is_removed(self, id: GroupId) -> bool {
-        self.replica(id).is_some_and(|status| status.position.is_some() && !status.is_voter_or_learner)
+        self.replica(id)
+            .is_some_and(|status| status.position.is_some() && !status.is_voter_or_learner)
     }
 
     /// The leader of a group, if this node has a copy of its data and knows one.
@@ -111,23 +121,41 @@ impl<'a> Overview<'a> {
 
     /// Whether `node`, this one, is a voter according to a copy that has heard a leader within `limit`.
     pub(crate) fn has_vote(self, node: NodeId, limit: Duration, now: Time) -> bool {
-        let active = self.groups.iter().filter(|(_, group)| group.replica.status.time_without_leader(now) < limit);
+        let active = self
+            .groups
+            .iter()
+            .filter(|(_, group)| group.replica.status.time_without_leader(now) < limit);
         let mut configurations = active.filter_map(|(id, _)| self.configuration(*id));
-        configurations.any(|configuration| configuration.incoming.contains(&node) || configuration.outgoing.contains(&node))
+        configurations.any(|configuration| {
+            configuration.incoming.contains(&node) || configuration.outgoing.contains(&node)
+        })
     }
 
     /// The nodes whose votes an installed group may need. If this node has no copy of a group's data, all members that are eligible as voters count.
     /// That includes a lost copy: the group then needs all its other voters, but cannot use the vote of this node (`own`).
-    pub(crate) fn needed_voters(self, cluster_state: &ClusterState, own: NodeId) -> BTreeSet<NodeId> {
+    pub(crate) fn needed_voters(
+        self,
+        cluster_state: &ClusterState,
+        own: NodeId,
+    ) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
         for (id, group) in self.groups {
-            let is_missing = id.is_state_machine() && group.is_unused() && cluster_state.has_feature(feature::V0_1_3);
-            if id.is_created_region() || is_missing || group.failure_kind() == Some(FailureKind::Stopped) {
+            let is_missing = id.is_state_machine()
+                && group.is_unused()
+                && cluster_state.has_feature(feature::V0_1_3);
+            if id.is_created_region()
+                || is_missing
+                || group.failure_kind() == Some(FailureKind::Stopped)
+            {
                 continue;
             }
             match group.replica.status.needed_voters.clone() {
                 Some(needed) => voters.extend(needed.into_iter().chain(group.coming_voters())),
-                None => voters.extend(cluster_state.eligible().filter(|node| !group.is_lost() || *node != own)),
+                None => voters.extend(
+                    cluster_state
+                        .eligible()
+                        .filter(|node| !group.is_lost() || *node != own),
+                ),
             }
         }
         voters
@@ -135,13 +163,21 @@ impl<'a> Overview<'a> {
 
     /// The regions whose leader is this node, with their voters.
     pub(crate) fn led_regions(self) -> impl Iterator<Item = (GroupId, BTreeSet<NodeId>)> {
-        let leading = self.groups.iter().filter(|(id, group)| id.is_created_region() && group.is_leader());
-        leading.filter_map(|(&id, group)| Some((id, group.replica.status.configuration.clone()?.incoming)))
+        let leading = self
+            .groups
+            .iter()
+            .filter(|(id, group)| id.is_created_region() && group.is_leader());
+        leading.filter_map(|(&id, group)| {
+            Some((id, group.replica.status.configuration.clone()?.incoming))
+        })
     }
 
     /// The regions whose leader is this node, and which have exactly the wanted voters and need no others.
     pub(crate) fn settled_regions(self) -> impl Iterator<Item = (GroupId, BTreeSet<NodeId>)> {
-        let leading = self.groups.iter().filter(|(id, group)| id.is_created_region() && group.is_leader());
+        let leading = self
+            .groups
+            .iter()
+            .filter(|(id, group)| id.is_created_region() && group.is_leader());
         leading.filter_map(|(&id, group)| Some((id, group.settled_voters()?)))
     }
 
@@ -153,23 +189,34 @@ impl<'a> Overview<'a> {
     /// The leaders that have sent nothing to a replica for `patience`.
     pub(crate) fn silent_leaders(self, patience: Duration, now: Time) -> BTreeSet<NodeId> {
         let replicas = self.groups.values().map(|group| &group.replica.status);
-        replicas.filter(|status| status.time_without_leader(now) > patience).filter_map(|status| status.leader).collect()
+        replicas
+            .filter(|status| status.time_without_leader(now) > patience)
+            .filter_map(|status| status.leader)
+            .collect()
     }
 
     pub(crate) fn is_ready_to_stop(self) -> bool {
-        self.groups.values().all(|group| !group.replica.status.delays_stop)
+        self.groups
+            .values()
+            .all(|group| !group.replica.status.delays_stop)
     }
 
     pub(crate) fn unsaved_state_machines(self) -> impl Iterator<Item = &'a str> {
-        self.groups.values().filter(|group| group.replica.status.would_replay).map(|group| group.name.as_str())
+        self.groups
+            .values()
+            .filter(|group| group.replica.status.would_replay)
+            .map(|group| group.name.as_str())
     }
 
     pub(crate) fn awaits_mend(self, id: GroupId) -> bool {
-        self.active_replica(id).is_some_and(|status| status.awaits_mend)
+        self.active_replica(id)
+            .is_some_and(|status| status.awaits_mend)
     }
 
     pub(crate) fn repair_counts(self, id: GroupId) -> RepairCounts {
-        self.replica(id).map(|status| status.repair_counts).unwrap_or_default()
+        self.replica(id)
+            .map(|status| status.repair_counts)
+            .unwrap_or_default()
     }
 
     pub(crate) fn comparison(self, id: GroupId) -> Option<&'a ComparisonStatus> {
@@ -177,13 +224,23 @@ impl<'a> Overview<'a> {
     }
 
     /// The groups that this node compares, with their names.
-    pub(crate) fn comparisons(self) -> impl Iterator<Item = (GroupId, &'a str, &'a ComparisonStatus)> {
-        self.groups.iter().filter_map(|(id, group)| Some((*id, group.name.as_str(), group.replica.status.comparison.as_ref()?)))
+    pub(crate) fn comparisons(
+        self,
+    ) -> impl Iterator<Item = (GroupId, &'a str, &'a ComparisonStatus)> {
+        self.groups.iter().filter_map(|(id, group)| {
+            Some((
+                *id,
+                group.name.as_str(),
+                group.replica.status.comparison.as_ref()?,
+            ))
+        })
     }
 
     /// What this node answers about its copy in a survey.
     pub(crate) fn copy_report(self, id: GroupId) -> CopyReport {
-        let Some(status) = self.replica(id) else { return CopyReport::default() };
+        let Some(status) = self.replica(id) else {
+            return CopyReport::default();
+        };
         CopyReport {
             progress: status.progress,
             is_in_repair: status.is_in_repair,
@@ -194,8 +251,17 @@ impl<'a> Overview<'a> {
     /// What the repairs and transfers of this node wait for.
     pub(crate) fn copy_problems(self) -> impl Iterator<Item = Symptom> {
         self.groups.values().filter_map(|group| {
-            let message = group.replica.status.copy_problem.clone().or_else(|| group.loss_problem())?;
-            Some(Symptom::new(ProblemKind::Storage, &format!("copy/{}", group.name), message))
+            let message = group
+                .replica
+                .status
+                .copy_problem
+                .clone()
+                .or_else(|| group.loss_problem())?;
+            Some(Symptom::new(
+                ProblemKind::Storage,
+                &format!("copy/{}", group.name),
+                message,
+            ))
         })
     }
 

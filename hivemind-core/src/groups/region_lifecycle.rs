@@ -41,16 +41,33 @@ pub(crate) struct RegionLifecycle<'a> {
 impl RegionLifecycle<'_> {
     /// Adds the group of a region that this node does not know yet.
     pub(crate) fn install(&mut self, installed: InstalledGroup) {
-        let former =
-            self.groups.insert(installed.id, self.environment.new_group(installed).with_requests_after(*self.last_removed_request));
+        let former = self.groups.insert(
+            installed.id,
+            self.environment
+                .new_group(installed)
+                .with_requests_after(*self.last_removed_request),
+        );
         debug_assert!(former.is_none(), "a group is installed once");
     }
 
     /// `voters` are the wanted voters of a region, and `leaving` former ones.
-    pub(crate) fn set_voters(&mut self, id: GroupId, voters: &BTreeSet<NodeId>, leaving: &BTreeSet<NodeId>) {
-        let Some(group) = self.groups.get_mut(&id) else { return };
+    pub(crate) fn set_voters(
+        &mut self,
+        id: GroupId,
+        voters: &BTreeSet<NodeId>,
+        leaving: &BTreeSet<NodeId>,
+    ) {
+        let Some(group) = self.groups.get_mut(&id) else {
+            return;
+        };
         let voters = voters.iter().map(|node| (*node, VotingStatus::Voter));
-        group.set_members(&leaving.iter().map(|node| (*node, VotingStatus::None)).chain(voters).collect());
+        group.set_members(
+            &leaving
+                .iter()
+                .map(|node| (*node, VotingStatus::None))
+                .chain(voters)
+                .collect(),
+        );
     }
 
     /// Keeps these former voters in a group while they answer.
@@ -62,7 +79,11 @@ impl RegionLifecycle<'_> {
 
     /// Lets the regions that this node leads notice the failed hosts of its site.
     pub(crate) fn watch_site(&mut self, view: &View, settings: &Settings, now: Now) {
-        for (_, group) in self.groups.iter_mut().filter(|(id, _)| id.is_created_region()) {
+        for (_, group) in self
+            .groups
+            .iter_mut()
+            .filter(|(id, _)| id.is_created_region())
+        {
             if view.site().is_none() {
                 return;
             }
@@ -71,11 +92,22 @@ impl RegionLifecycle<'_> {
     }
 
     /// Starts the replica of a region. `was_voter`: the node took part in the group under its id, so its log must exist.
-    pub(crate) fn start(&mut self, id: GroupId, (node, was_voter): (NodeId, bool), part: RegionPart, seed: u64, ctx: &mut Context<'_>) {
-        let Some(group) = self.groups.get_mut(&id) else { return };
+    pub(crate) fn start(
+        &mut self,
+        id: GroupId,
+        (node, was_voter): (NodeId, bool),
+        part: RegionPart,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(group) = self.groups.get_mut(&id) else {
+            return;
+        };
         match (part.log, part.founders) {
             (Some(log), _) => group.recover(node, &log, seed, ctx),
-            (None, _) if was_voter => group.start_without_log(node, self.environment.unreadable.clone(), seed, ctx),
+            (None, _) if was_voter => {
+                group.start_without_log(node, self.environment.unreadable.clone(), seed, ctx)
+            }
             (None, Some(founders)) => group.bootstrap(node, &founders, seed, ctx),
             (None, None) => group.start_learner(node, seed, ctx),
         }
@@ -97,8 +129,10 @@ impl RegionLifecycle<'_> {
         if let Some(mut group) = self.groups.remove(&id) {
             group.stop();
             group.give_up_requests(ctx);
-            *self.last_removed_request = group.requests.last_number().max(*self.last_removed_request);
-            self.refusals.extend(std::iter::from_fn(|| group.poll_output()));
+            *self.last_removed_request =
+                group.requests.last_number().max(*self.last_removed_request);
+            self.refusals
+                .extend(std::iter::from_fn(|| group.poll_output()));
         }
     }
 }

@@ -54,8 +54,14 @@ fn others<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
 }
 
 /// Call this before each tick, in which the region may begin a file.
-pub(super) fn choose_checksums<S: StateMachine>(group: &mut RaftGroup<S>, rules: &AccessRules, ctx: &Context<'_>) {
-    let Some(region) = group.region_mut() else { return };
+pub(super) fn choose_checksums<S: StateMachine>(
+    group: &mut RaftGroup<S>,
+    rules: &AccessRules,
+    ctx: &Context<'_>,
+) {
+    let Some(region) = group.region_mut() else {
+        return;
+    };
     if ctx.settings.has_bug(InjectedBug::UnboundChecksums) {
         assume_intact_files(region);
     } else if rules.has_feature(feature::V0_1_3) {
@@ -63,23 +69,41 @@ pub(super) fn choose_checksums<S: StateMachine>(group: &mut RaftGroup<S>, rules:
     }
 }
 
-pub(super) fn answer<S: StateMachine>(group: &mut RaftGroup<S>, number: u64, question: &Question) -> Option<PeerMessage> {
+pub(super) fn answer<S: StateMachine>(
+    group: &mut RaftGroup<S>,
+    number: u64,
+    question: &Question,
+) -> Option<PeerMessage> {
     if group.has_diverged() {
         return None;
     }
-    let answer = group.region_mut().map_or(Ok(Answer::NOTHING), |region| region.answer_voter(question)).ok()?;
-    Some(PeerMessage::Answer { number, position: group.applied_index(), answer })
+    let answer = group
+        .region_mut()
+        .map_or(Ok(Answer::NOTHING), |region| region.answer_voter(question))
+        .ok()?;
+    Some(PeerMessage::Answer {
+        number,
+        position: group.applied_index(),
+        answer,
+    })
 }
 
 impl Repairs {
     /// Call this at each tick, and after each answer.
-    pub(super) fn advance<S: StateMachine>(&mut self, id: GroupId, group: &mut RaftGroup<S>, ctx: &mut Context<'_>) {
+    pub(super) fn advance<S: StateMachine>(
+        &mut self,
+        id: GroupId,
+        group: &mut RaftGroup<S>,
+        ctx: &mut Context<'_>,
+    ) {
         let situation = situation(group, ctx.now.time);
         let mut others = others(group);
         // A stalled leader cannot apply the removal of a voter, and must not wait for its answer for ever.
         if group.is_stalled() && group.is_leader() && !self.chosen.is_empty() {
             let reachable = group.reachable_nodes(ctx);
-            others.retain(|node| reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter));
+            others.retain(|node| {
+                reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter)
+            });
         }
         let may_ask = group.has_peer_messages && group.is_voter_or_learner();
         if let Some(region) = group.region_mut().filter(|_| may_ask) {
@@ -97,32 +121,54 @@ impl Repairs {
             return group.await_state(false);
         }
         let other_leader = group.leader().filter(|_| may_ask && !group.is_leader());
-        let needs_state_of = |leader| region.is_some_and(|region| self.repair.needs_state_of(leader, region, situation));
+        let needs_state_of = |leader| {
+            region.is_some_and(|region| self.repair.needs_state_of(leader, region, situation))
+        };
         let source = other_leader.filter(|leader| group.has_diverged() || needs_state_of(*leader));
-        let ahead: BTreeSet<NodeId> = region.map(|region| self.repair.voters_ahead(region, situation).collect()).unwrap_or_default();
+        let ahead: BTreeSet<NodeId> = region
+            .map(|region| self.repair.voters_ahead(region, situation).collect())
+            .unwrap_or_default();
         // A replica that is stalled anyway goes on if its data returns.
         group.await_state(source.is_some() && group.stalled_since().is_none());
         if ctx.now.time < self.next_attempt {
             return;
         }
-        let majority = group.agreeing_voters().map(|voters| voters & &others).unwrap_or_default();
+        let majority = group
+            .agreeing_voters()
+            .map(|voters| voters & &others)
+            .unwrap_or_default();
         if majority.is_empty() {
             self.leader_requests = 0;
         }
         match source {
-            Some(leader) if !majority.is_empty() && !majority.contains(&leader) && self.leader_requests < MAX_LEADER_REQUESTS => {
+            Some(leader)
+                if !majority.is_empty()
+                    && !majority.contains(&leader)
+                    && self.leader_requests < MAX_LEADER_REQUESTS =>
+            {
                 self.next_attempt = ctx.now.time + RETRY_DELAY;
                 self.leader_requests += 1;
-                let target = *majority.iter().cycle().nth(self.leader_requests as usize).expect("the majority has a voter");
+                let target = *majority
+                    .iter()
+                    .cycle()
+                    .nth(self.leader_requests as usize)
+                    .expect("the majority has a voter");
                 PeerMessage::LeaderWanted { target }.send(id, leader, ctx);
             }
             Some(leader) => {
                 self.next_attempt = ctx.now.time + RETRY_DELAY;
-                PeerMessage::SnapshotWanted { after: group.applied_index() }.send(id, leader, ctx);
+                PeerMessage::SnapshotWanted {
+                    after: group.applied_index(),
+                }
+                .send(id, leader, ctx);
             }
             None if !group.is_leader() => {}
-            None if !majority.is_disjoint(&group.reachable_nodes(ctx)) => self.hand_over(group, &majority, RETRY_DELAY, ctx),
-            None if group.has_diverged() || (group.is_stalled() && !may_ask) => self.hand_over(group, &others, BLIND_RETRY_DELAY, ctx),
+            None if !majority.is_disjoint(&group.reachable_nodes(ctx)) => {
+                self.hand_over(group, &majority, RETRY_DELAY, ctx)
+            }
+            None if group.has_diverged() || (group.is_stalled() && !may_ask) => {
+                self.hand_over(group, &others, BLIND_RETRY_DELAY, ctx)
+            }
             None => self.hand_over(group, &ahead, RETRY_DELAY, ctx),
         }
     }
@@ -134,10 +180,19 @@ impl Repairs {
         pause: Duration,
         ctx: &mut Context<'_>,
     ) {
-        let Some(configuration) = group.state().filter(|_| !candidates.is_empty()).map(S::configuration) else { return };
+        let Some(configuration) = group
+            .state()
+            .filter(|_| !candidates.is_empty())
+            .map(S::configuration)
+        else {
+            return;
+        };
         let reachable = group.reachable_nodes(ctx);
-        let ready: Vec<NodeId> =
-            candidates.intersection(&configuration.incoming).copied().filter(|node| reachable.contains(node)).collect();
+        let ready: Vec<NodeId> = candidates
+            .intersection(&configuration.incoming)
+            .copied()
+            .filter(|node| reachable.contains(node))
+            .collect();
         if let Some(successor) = ctx.rng.sample(&ready, 1).pop() {
             self.next_attempt = ctx.now.time + pause;
             group.transfer_leadership(successor);
@@ -161,8 +216,18 @@ impl Repairs {
     }
 
     /// See [`Repair::loss_command`].
-    pub(super) fn loss_command<S: StateMachine>(&self, group: &RaftGroup<S>, now: Time) -> Option<Vec<u8>> {
-        self.repair.loss_command(group.state()?.region().filter(|_| group.has_peer_messages)?, situation(group, now))
+    pub(super) fn loss_command<S: StateMachine>(
+        &self,
+        group: &RaftGroup<S>,
+        now: Time,
+    ) -> Option<Vec<u8>> {
+        self.repair.loss_command(
+            group
+                .state()?
+                .region()
+                .filter(|_| group.has_peer_messages)?,
+            situation(group, now),
+        )
     }
 
     pub(super) fn fetched_bytes(&self) -> u64 {

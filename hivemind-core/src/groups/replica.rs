@@ -99,7 +99,10 @@ impl ReplicaInput {
     pub(super) fn uses_data(&self) -> bool {
         match self {
             ReplicaInput::Message { message, .. } => {
-                matches!(message, GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_))
+                matches!(
+                    message,
+                    GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_)
+                )
             }
             ReplicaInput::Date(_) | ReplicaInput::PrepareStop => true,
             input => matches!(
@@ -115,19 +118,31 @@ impl ReplicaInput {
 
     /// The origin of a query, which needs an answer in any case.
     pub(super) fn asker(&self) -> Option<Asker> {
-        if let ReplicaInput::Query { asker, .. } = self { Some(*asker) } else { None }
+        if let ReplicaInput::Query { asker, .. } = self {
+            Some(*asker)
+        } else {
+            None
+        }
     }
 
     /// About its memory, if its sender repeats it. Otherwise 0.
     pub(super) fn droppable_bytes(&self) -> usize {
         INPUT_BYTES
             + match self {
-                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } => bytes.len(),
+                ReplicaInput::Message {
+                    message: GroupMessage::Raft(bytes),
+                    ..
+                } => bytes.len(),
                 ReplicaInput::Peer { message, .. } => message.0.len(),
-                ReplicaInput::Message { message: GroupMessage::SnapshotChunk(chunk), .. } => chunk.bytes.len(),
-                ReplicaInput::Message { message: GroupMessage::Forward(proposal), .. } | ReplicaInput::Propose(proposal) => {
-                    proposal.command.commands.len()
+                ReplicaInput::Message {
+                    message: GroupMessage::SnapshotChunk(chunk),
+                    ..
+                } => chunk.bytes.len(),
+                ReplicaInput::Message {
+                    message: GroupMessage::Forward(proposal),
+                    ..
                 }
+                | ReplicaInput::Propose(proposal) => proposal.command.commands.len(),
                 ReplicaInput::Query { query, .. } => query.body.len(),
                 ReplicaInput::Message { .. }
                 | ReplicaInput::Comparison { .. }
@@ -196,12 +211,14 @@ pub(super) struct ReplicaStatus {
 impl ReplicaStatus {
     /// Whether this node is a voter or learner, and has heard a leader recently.
     pub(super) fn has_contact(&self, settings: &Settings, now: Time) -> bool {
-        self.is_voter_or_learner && self.time_without_leader(now) < settings.control.voter_degraded_after
+        self.is_voter_or_learner
+            && self.time_without_leader(now) < settings.control.voter_degraded_after
     }
 
     /// The time since this node last had contact with the leader. A learner does not notice its failure otherwise.
     pub(super) fn time_without_leader(&self, now: Time) -> Duration {
-        self.leader_heard_at.map_or(Duration::ZERO, |heard_at| now.since(heard_at))
+        self.leader_heard_at
+            .map_or(Duration::ZERO, |heard_at| now.since(heard_at))
     }
 }
 
@@ -255,14 +272,31 @@ pub(super) enum ReplicaOutput {
 
 pub(super) trait Replica: Send {
     /// Starts a new group, together with the other voters.
-    fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>);
-    fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError>;
+    fn bootstrap(
+        &mut self,
+        node: NodeId,
+        voters: &BTreeSet<NodeId>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    );
+    fn recover(
+        &mut self,
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), RecoverError>;
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
     /// A log from which the running replica can [recover](Replica::recover). `None` while it gets the data of the leader.
     fn export_log(&self) -> Option<RecoveredRaftLog>;
     /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
-    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError>;
+    fn log_as_sole_voter(
+        &self,
+        generation: u16,
+        steps: u16,
+        ctx: &Context<'_>,
+    ) -> Result<RecoveredRaftLog, ReadError>;
     /// The end of the log, with the entries that are not known to be committed.
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// The panic that an entry in the log will cause when it is committed.
@@ -272,13 +306,21 @@ pub(super) trait Replica: Send {
     /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from those of the other voters.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
     /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
-    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
+    fn restored_log(
+        &self,
+        voter: NodeId,
+        snapshot: Option<&[u8]>,
+        steps: u16,
+    ) -> Result<RecoveredRaftLog, SnapshotError>;
     /// All that the replica has. `None` without a copy of the data.
     fn freeze(&self) -> Option<Box<dyn FrozenCopy>>;
     /// Decodes what [`FrozenCopy::encode`] has written.
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError>;
     /// The data of a backup, and the end of a log that begins with it.
-    fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
+    fn copy_of_snapshot(
+        &self,
+        snapshot: &[u8],
+    ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
 
     /// The current term and vote, which the node must never forget under its id. `None` if the replica is not running.
     fn ballot(&self) -> Option<Bytes>;

@@ -33,7 +33,8 @@ use crate::node_message::PeerMessage;
 use crate::node_message::comparison::ComparisonMessage;
 use crate::raft::entry_panic::GroupPanic;
 use crate::raft::{
-    DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
+    DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError,
+    StateMachine, bootstrap_log,
 };
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Timestamp};
@@ -127,34 +128,56 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         if self.answer_bytes >= 2 * ANSWER_BUDGET {
             return self.unasked.push_back((asker, query));
         }
-        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+        let Some((group, state)) = self
+            .group
+            .as_ref()
+            .and_then(|group| Some((group, group.state()?)))
+        else {
             return self.give_up(Some(asker));
         };
         // A probe must not wait behind the slow queries of a program. But it waits for a restore, because that may fail.
-        if D::RUNS_PROGRAM && query.body == STATE_MACHINE_PROBE && state.data.preparation().is_none() {
+        if D::RUNS_PROGRAM
+            && query.body == STATE_MACHINE_PROBE
+            && state.data.preparation().is_none()
+        {
             return self.add_answers([(asker, Some(Bytes::new()))]);
         }
         if D::RUNS_PROGRAM {
-            return self.program.ask(asker, query, &mut self.outputs, ctx.now.time);
+            return self
+                .program
+                .ask(asker, query, &mut self.outputs, ctx.now.time);
         }
-        let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
+        let from = Answering {
+            data: &state.data,
+            rules: &self.admission.rules,
+            node: ctx.node,
+            now: ctx.now.time,
+        };
         // A stalled replica may have gone back behind the position that was confirmed for the query.
         let answer = match group.stays_behind() {
             true => Ok(Some((asker, None))),
-            false => self.queries.ask_encoded((asker, query.credential.clone()), &query.body, &from),
-        };
-        let is_damaged = || group.stays_behind() || group.has_diverged() || state.region().is_some_and(|region| region.is_damaged());
-        match (answer, asker) {
-            (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
-                self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
+            false => {
+                self.queries
+                    .ask_encoded((asker, query.credential.clone()), &query.body, &from)
             }
+        };
+        let is_damaged = || {
+            group.stays_behind()
+                || group.has_diverged()
+                || state.region().is_some_and(|region| region.is_damaged())
+        };
+        match (answer, asker) {
+            (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => self
+                .outputs
+                .push_back(ReplicaOutput::Unanswered { request, query }),
             (Ok(None), _) => {}
             (Ok(answer), _) => {
                 self.interests.on_read();
                 self.add_answers(answer);
             }
             (Err(rule), Asker::Node(id)) => {
-                self.outputs.push_back(ReplicaOutput::Invalid(id.node, rule));
+                self.outputs
+                    .push_back(ReplicaOutput::Invalid(id.node, rule));
                 self.give_up(Some(asker));
             }
             (Err(_), Asker::Driver(_)) => self.give_up(Some(asker)),
@@ -164,7 +187,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     fn handle_peer_message(&mut self, from: NodeId, message: PeerMessage, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         // Only a voter or learner may read all records. A replica that is behind may not have applied the admission of its leader.
-        if group.state().is_some() && !group.is_in_group(from) && group.leader() != Some(from) && !group.is_added_by_log(from) {
+        if group.state().is_some()
+            && !group.is_in_group(from)
+            && group.leader() != Some(from)
+            && !group.is_added_by_log(from)
+        {
             return;
         }
         match message {
@@ -174,14 +201,23 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                     answer.send(self.id, from, ctx);
                 }
             }
-            PeerMessage::Answer { number, position, answer } => {
-                self.repairs.take(group, (from, number), position, answer, ctx.now.time);
+            PeerMessage::Answer {
+                number,
+                position,
+                answer,
+            } => {
+                self.repairs
+                    .take(group, (from, number), position, answer, ctx.now.time);
                 self.repairs.advance(self.id, group, ctx);
             }
-            PeerMessage::SnapshotQuestion { snapshot, number, question } => {
-                group.handle_snapshot_question(from, snapshot, number, question, ctx)
+            PeerMessage::SnapshotQuestion {
+                snapshot,
+                number,
+                question,
+            } => group.handle_snapshot_question(from, snapshot, number, question, ctx),
+            PeerMessage::SnapshotAnswer { number, answer } => {
+                group.handle_snapshot_answer(number, answer, ctx)
             }
-            PeerMessage::SnapshotAnswer { number, answer } => group.handle_snapshot_answer(number, answer, ctx),
             PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
             PeerMessage::EntryWanted { after } => group.provide_entry(after),
             // The machine handles these, because the worker of a replica may be busy.
@@ -196,14 +232,19 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     fn tend_room(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         let rules = &self.admission.rules;
-        self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
+        self.disk_room
+            .measure(group, self.files.as_deref(), self.admission.is_disk_full);
         self.disk_room.report(self.id, group, rules, ctx);
         let room_of_others = self.disk_room.room_of_others(group, ctx);
         group.set_room_of_others(room_of_others);
         if group.is_leader()
             && let Some(region) = group.region_mut()
         {
-            name_limiting_voters(region, &self.disk_room.limiting_nodes(ctx.node, room_of_others), rules);
+            name_limiting_voters(
+                region,
+                &self.disk_room.limiting_nodes(ctx.node, room_of_others),
+                rules,
+            );
         }
     }
 
@@ -212,16 +253,24 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some(group) = &mut self.group else { return };
         self.repairs.advance(self.id, group, ctx);
         let obsolete = group.take_obsolete_files();
-        self.outputs.extend((!obsolete.is_empty()).then_some(ReplicaOutput::ObsoleteFiles(obsolete)));
+        self.outputs
+            .extend((!obsolete.is_empty()).then_some(ReplicaOutput::ObsoleteFiles(obsolete)));
         self.damage = group.state().and_then(|state| state.region()?.damage(name));
         let silence = if self.repairs.waits_for_voters() {
             ". Some voters do not answer: start them, or remove them with `hivemind member delete NAME`"
         } else {
             ""
         };
-        let of_repair = || Some(format!("{}{silence}", self.damage.as_ref()?.problem.as_ref()?));
+        let of_repair = || {
+            Some(format!(
+                "{}{silence}",
+                self.damage.as_ref()?.problem.as_ref()?
+            ))
+        };
         let of_transfer = |error| {
-            format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")
+            format!(
+                "this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room"
+            )
         };
         let of_difference = group.agreeing_voters().map(|_| {
             if D::RUNS_PROGRAM {
@@ -232,16 +281,27 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                  as soon as one of them leads. Check its disk and its memory"
             )
         });
-        self.copy_problem = group.transfer_failure().map(of_transfer).or(of_difference).or_else(of_repair);
+        self.copy_problem = group
+            .transfer_failure()
+            .map(of_transfer)
+            .or(of_difference)
+            .or_else(of_repair);
         if D::RUNS_PROGRAM {
             self.program.tick(group, &mut self.outputs, ctx);
-            self.copy_problem = self.copy_problem.take().or_else(|| self.program.problem(group, name, ctx.now.time));
+            self.copy_problem = self
+                .copy_problem
+                .take()
+                .or_else(|| self.program.problem(group, name, ctx.now.time));
         } else if self.copy_problem.is_none() {
             self.copy_problem = group.hanging_snapshot(name, ctx.now.time);
         }
         // Their senders ask another voter.
         if group.has_diverged() && group.is_stalled() {
-            self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
+            self.outputs.extend(
+                self.queries
+                    .stop()
+                    .map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }),
+            );
         }
     }
 
@@ -251,14 +311,24 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             fetched_bytes: fetched_bytes.unwrap_or(self.repairs.fetched_bytes()),
             expected_bytes,
             damaged_files: self.damage.as_ref().map_or(0, |damage| damage.files),
-            missing_records: self.damage.as_ref().map_or(0, |damage| damage.missing_records),
+            missing_records: self
+                .damage
+                .as_ref()
+                .map_or(0, |damage| damage.missing_records),
         })
     }
 
     /// Answers the queries for which the last changes are enough. Without changes, it answers those whose time is over.
     fn answer_queries(&mut self, ctx: &Context<'_>) {
-        let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else { return };
-        let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
+        let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else {
+            return;
+        };
+        let from = Answering {
+            data: &state.data,
+            rules: &self.admission.rules,
+            node: ctx.node,
+            now: ctx.now.time,
+        };
         let answers = match std::mem::replace(&mut self.changes, DataChanges::None) {
             DataChanges::None => self.queries.answer_expired(&from),
             DataChanges::Topics(topics) => self.queries.answer_changed(topics, &from),
@@ -270,7 +340,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     fn add_answers(&mut self, answers: impl IntoIterator<Item = AskerAnswer>) {
         for (asker, answer) in answers {
             self.answer_bytes += answer.as_ref().map_or(0, Bytes::len);
-            self.outputs.push_back(ReplicaOutput::Answer { asker, answer });
+            self.outputs
+                .push_back(ReplicaOutput::Answer { asker, answer });
         }
     }
 
@@ -279,7 +350,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some(group) = &mut self.group else { return };
         for inquiry in self.inquiries.drain(..) {
             if let Some(status) = inquiry.answer(self.id, group, ctx) {
-                self.outputs.push_back(ReplicaOutput::Status { number: inquiry.content.number, status, lane: inquiry.content.lane });
+                self.outputs.push_back(ReplicaOutput::Status {
+                    number: inquiry.content.number,
+                    status,
+                    lane: inquiry.content.lane,
+                });
             }
         }
         while self.answer_bytes < ANSWER_BUDGET
@@ -290,7 +365,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         if !matches!(self.changes, DataChanges::None) || self.queries.has_due() {
             self.answer_queries(ctx);
         }
-        self.interests.on_waiting(self.queries.take_awaited(), ctx.now.time);
+        self.interests
+            .on_waiting(self.queries.take_awaited(), ctx.now.time);
         if let Some(group) = &self.group {
             self.interests.announce(self.id, group, ctx);
         }
@@ -298,30 +374,49 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
 
     /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
     fn begin_term(&mut self, ctx: &mut Context<'_>) {
-        let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else { return };
-        self.clock_guard.note_jump(group, &self.admission.rules, ctx);
+        let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else {
+            return;
+        };
+        self.clock_guard
+            .note_jump(group, &self.admission.rules, ctx);
         // No lifetime can be renewed during a stall, so that time must not count either.
         if group.is_stalled() {
             self.begin_term = None;
             return;
         }
-        if let Some((id, _, proposed)) = self.begin_term.filter(|(_, term, _)| *term == group.term()) {
+        if let Some((id, _, proposed)) =
+            self.begin_term.filter(|(_, term, _)| *term == group.term())
+        {
             let jump = group.log_clock_jump(group.is_pending(id).then_some(proposed), ctx);
-            if jump <= MAX_CLOCK_JUMP_MS || ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes) {
+            if jump <= MAX_CLOCK_JUMP_MS
+                || ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes)
+            {
                 return;
             }
         }
-        let Some(command) = D::begin_term_command() else { return };
+        let Some(command) = D::begin_term_command() else {
+            return;
+        };
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(Proposal { id, time: ctx.now.wall, command: command.into() }, deadline, ctx);
+        group.append(
+            Proposal {
+                id,
+                time: ctx.now.wall,
+                command: command.into(),
+            },
+            deadline,
+            ctx,
+        );
         // Raft refuses all proposals during a transfer of leadership.
         self.begin_term = group.is_pending(id).then(|| (id, group.term(), ctx.now));
     }
 
     /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
     fn propose_due_command(&mut self, ctx: &mut Context<'_>) {
-        let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else { return };
+        let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else {
+            return;
+        };
         let loss = self.repairs.loss_command(group, ctx.now.time);
         if group.is_stalled() {
             if let Some(command) = loss.filter(|_| group.stalled_since().is_some()) {
@@ -330,23 +425,48 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             return;
         }
         // The upkeep would delete history for which the next leader has room.
-        if self.disk_room.awaits_successor(group, &self.admission.rules, ctx) {
+        if self
+            .disk_room
+            .awaits_successor(group, &self.admission.rules, ctx)
+        {
             return;
         }
         if self.due_command.is_some_and(|id| group.is_pending(id)) {
             return;
         }
         let time = group.log_time(ctx);
-        let upkeep = |data: &D| data.upkeep_command(ctx.settings.regions.max_bytes, &|name| self.admission.rules.has_feature(name));
-        let mut of_members = |data: &D| {
-            let is_due = std::mem::replace(&mut self.membership_round, time.0 / MEMBERSHIP_ROUND_MS) != self.membership_round;
-            is_due.then(|| data.membership_command(&self.admission.rules)).flatten()
+        let upkeep = |data: &D| {
+            data.upkeep_command(ctx.settings.regions.max_bytes, &|name| {
+                self.admission.rules.has_feature(name)
+            })
         };
-        let due = |data: &D| loss.or_else(|| upkeep(data)).or_else(|| of_members(data)).or_else(|| data.due_command(time));
-        let Some(command) = group.state().map(|state| &state.data).and_then(due) else { return };
+        let mut of_members = |data: &D| {
+            let is_due =
+                std::mem::replace(&mut self.membership_round, time.0 / MEMBERSHIP_ROUND_MS)
+                    != self.membership_round;
+            is_due
+                .then(|| data.membership_command(&self.admission.rules))
+                .flatten()
+        };
+        let due = |data: &D| {
+            loss.or_else(|| upkeep(data))
+                .or_else(|| of_members(data))
+                .or_else(|| data.due_command(time))
+        };
+        let Some(command) = group.state().map(|state| &state.data).and_then(due) else {
+            return;
+        };
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(Proposal { id, time, command: command.into() }, deadline, ctx);
+        group.append(
+            Proposal {
+                id,
+                time,
+                command: command.into(),
+            },
+            deadline,
+            ctx,
+        );
         self.due_command = Some(id);
     }
 }
@@ -371,14 +491,40 @@ impl<T> DataChanges<T> {
 }
 
 impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
-    fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
+    fn bootstrap(
+        &mut self,
+        node: NodeId,
+        voters: &BTreeSet<NodeId>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) {
         let state = ReplicatedState::bootstrap(self.initial.clone(), voters);
-        self.group = Some(RaftGroup::bootstrap((self.id, self.files.clone()), node, state, seed, ctx));
+        self.group = Some(RaftGroup::bootstrap(
+            (self.id, self.files.clone()),
+            node,
+            state,
+            seed,
+            ctx,
+        ));
     }
 
-    fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError> {
-        self.group = Some(RaftGroup::recover((self.id, self.files.clone()), node, log, seed, ctx)?);
-        if let (Some(group), Some(end), Some(snapshot)) = (&mut self.group, self.differing_end, &log.snapshot) {
+    fn recover(
+        &mut self,
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), RecoverError> {
+        self.group = Some(RaftGroup::recover(
+            (self.id, self.files.clone()),
+            node,
+            log,
+            seed,
+            ctx,
+        )?);
+        if let (Some(group), Some(end), Some(snapshot)) =
+            (&mut self.group, self.differing_end, &log.snapshot)
+        {
             group.resume_distrust(end, snapshot);
         }
         Ok(())
@@ -386,7 +532,12 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
         self.differing_end = None;
-        self.group = Some(RaftGroup::new_learner((self.id, self.files.clone()), node, seed, ctx));
+        self.group = Some(RaftGroup::new_learner(
+            (self.id, self.files.clone()),
+            node,
+            seed,
+            ctx,
+        ));
     }
 
     fn stop(&mut self) {
@@ -401,22 +552,52 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.damage = None;
         self.copy_problem = None;
         self.outputs.retain(|output| {
-            matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. } | ReplicaOutput::Differs(..))
+            matches!(
+                output,
+                ReplicaOutput::Answer { .. }
+                    | ReplicaOutput::Unanswered { .. }
+                    | ReplicaOutput::Differs(..)
+            )
         });
         self.inquiries.clear();
         std::mem::take(&mut self.program).stop(&mut self.outputs);
-        self.outputs.extend(self.unasked.drain(..).map(|(asker, _)| ReplicaOutput::Answer { asker, answer: None }));
-        self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
+        self.outputs.extend(
+            self.unasked
+                .drain(..)
+                .map(|(asker, _)| ReplicaOutput::Answer {
+                    asker,
+                    answer: None,
+                }),
+        );
+        self.outputs.extend(
+            self.queries
+                .stop()
+                .map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }),
+        );
     }
 
-    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError> {
-        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+    fn log_as_sole_voter(
+        &self,
+        generation: u16,
+        steps: u16,
+        ctx: &Context<'_>,
+    ) -> Result<RecoveredRaftLog, ReadError> {
+        let Some((group, state)) = self
+            .group
+            .as_ref()
+            .and_then(|group| Some((group, group.state()?)))
+        else {
             // Each earlier generation may have used its numbers.
-            let empty = ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
+            let empty =
+                ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
             return Ok(bootstrap_log(empty.begin_generation(generation)));
         };
         let state = state.clone().continue_alone(|state| {
-            group.log_tail().apply_to(state.begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys)
+            group.log_tail().apply_to(
+                state.begin_generation(steps),
+                ReplicatedState::in_new_generation,
+                ctx.keys,
+            )
         })?;
         Ok(group.log_from(state.with_sole_voter(group.node())))
     }
@@ -447,14 +628,21 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         if group.has_diverged() || (D::RUNS_PROGRAM && group.is_stalled()) {
             return None;
         }
-        self.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)
+        self.state()
+            .map(|state| Box::new(state.clone().encoder()) as Box<_>)
     }
 
-    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
+    fn restored_log(
+        &self,
+        voter: NodeId,
+        snapshot: Option<&[u8]>,
+        steps: u16,
+    ) -> Result<RecoveredRaftLog, SnapshotError> {
         let state = match snapshot {
-            Some(bytes) => {
-                <ReplicatedState<D> as StateMachine>::decode(bytes)?.continue_from_backup().begin_generation(steps).with_sole_voter(voter)
-            }
+            Some(bytes) => <ReplicatedState<D> as StateMachine>::decode(bytes)?
+                .continue_from_backup()
+                .begin_generation(steps)
+                .with_sole_voter(voter),
             None => ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([voter])),
         };
         Ok(bootstrap_log(state))
@@ -462,7 +650,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn freeze(&self) -> Option<Box<dyn FrozenCopy>> {
         let group = self.group.as_ref()?;
-        Some(Box::new(Frozen { state: group.state()?.clone(), tail: group.log_tail().proposals() }))
+        Some(Box::new(Frozen {
+            state: group.state()?.clone(),
+            tail: group.log_tail().proposals(),
+        }))
     }
 
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
@@ -473,9 +664,18 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Ok(Box::new(copy))
     }
 
-    fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+    fn copy_of_snapshot(
+        &self,
+        snapshot: &[u8],
+    ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
         let state = <ReplicatedState<D> as StateMachine>::decode(snapshot)?;
-        Ok((LogEnd::of_backup(state.log_time()), Box::new(Frozen { state, tail: Vec::new() })))
+        Ok((
+            LogEnd::of_backup(state.log_time()),
+            Box::new(Frozen {
+                state,
+                tail: Vec::new(),
+            }),
+        ))
     }
 
     fn export_log(&self) -> Option<RecoveredRaftLog> {
@@ -496,7 +696,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
         self.files = files.cloned();
         // The first voter of a cluster starts its groups at once.
-        self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
+        self.group
+            .iter_mut()
+            .for_each(|group| group.use_files(files.cloned()));
     }
 
     fn set_differing_end(&mut self, end: LogEnd) {
@@ -504,7 +706,12 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
-        self.admission = Admission { rules: rules.clone(), is_disk_full, awaits_successor: false, awaits_version: false };
+        self.admission = Admission {
+            rules: rules.clone(),
+            is_disk_full,
+            awaits_successor: false,
+            awaits_version: false,
+        };
         if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
             group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
         }
@@ -517,17 +724,32 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         if self.orderly_stop.ignores(&input) {
             return self.give_up(input.asker());
         }
-        let Some(group) = &mut self.group else { return self.give_up(input.asker()) };
-        self.clock_guard.note_jump(group, &self.admission.rules, ctx);
+        let Some(group) = &mut self.group else {
+            return self.give_up(input.asker());
+        };
+        self.clock_guard
+            .note_jump(group, &self.admission.rules, ctx);
         match input {
             ReplicaInput::Message { from, message } => {
-                self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
+                self.outputs.extend(
+                    group
+                        .handle_message(from, message, ctx)
+                        .err()
+                        .map(|rule| ReplicaOutput::Invalid(from, rule)),
+                );
             }
             ReplicaInput::Peer { from, message } => match message.decode() {
                 Some(message) => self.handle_peer_message(from, message, ctx),
-                None => self.outputs.push_back(ReplicaOutput::Invalid(from, "a message between voters that does not decode")),
+                None => self.outputs.push_back(ReplicaOutput::Invalid(
+                    from,
+                    "a message between voters that does not decode",
+                )),
             },
-            ReplicaInput::Tick { raft_members, spare, name } => {
+            ReplicaInput::Tick {
+                raft_members,
+                spare,
+                name,
+            } => {
                 repairs::choose_checksums(group, &self.admission.rules, ctx);
                 if group.loss().is_some() && raft_members.keys().eq([&group.node()]) {
                     group.continue_after_loss(|state| state.begin_generation(1), ctx);
@@ -538,8 +760,19 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 self.interests.expire(ctx.now.time);
                 self.tend_room(ctx);
-                let led = self.group.as_ref().filter(|group| group.is_leader()).and_then(RaftGroup::state);
-                self.problems = led.map(|state| state.data.symptoms(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
+                let led = self
+                    .group
+                    .as_ref()
+                    .filter(|group| group.is_leader())
+                    .and_then(RaftGroup::state);
+                self.problems = led
+                    .map(|state| {
+                        state
+                            .data
+                            .symptoms(&name, ctx.settings.regions.max_bytes)
+                            .into()
+                    })
+                    .unwrap_or_default();
                 self.repairs.chosen = raft_members;
                 self.tend_copy(&name, ctx);
                 self.begin_term(ctx);
@@ -547,15 +780,22 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 self.answer_queries(ctx);
             }
             ReplicaInput::PrepareStop => self.orderly_stop.begin(group, ctx),
-            ReplicaInput::Comparison { from, message: ComparisonMessage::Supports { version } } => {
-                self.versions.on_announcement(from, version, ctx.now.time)
+            ReplicaInput::Comparison {
+                from,
+                message: ComparisonMessage::Supports { version },
+            } => self.versions.on_announcement(from, version, ctx.now.time),
+            ReplicaInput::Comparison { from, message } => {
+                group.handle_comparison(from, message, ctx)
             }
-            ReplicaInput::Comparison { from, message } => group.handle_comparison(from, message, ctx),
-            ReplicaInput::Interest { from, interest } => self.interests.on_announcement(from, interest, group, ctx),
+            ReplicaInput::Interest { from, interest } => {
+                self.interests.on_announcement(from, interest, group, ctx)
+            }
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
             ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
-            ReplicaInput::TransferLeadership { target } => leader_moves::transfer(group, target, ctx),
+            ReplicaInput::TransferLeadership { target } => {
+                leader_moves::transfer(group, target, ctx)
+            }
             ReplicaInput::Date(known) => self.clock_guard.handle_date(group, known, ctx),
             ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
             ReplicaInput::RewriteLog => group.rewrite_log(ctx.now.time),
@@ -568,13 +808,21 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             }
             ReplicaInput::PortClosed { node } => group.handle_closed_port(node),
             // The caller may have got an outcome together with its commit, and must then find its write.
-            ReplicaInput::Query { asker, query } if !D::RUNS_PROGRAM && !group.has_applied_all() => self.unasked.push_back((asker, query)),
+            ReplicaInput::Query { asker, query }
+                if !D::RUNS_PROGRAM && !group.has_applied_all() =>
+            {
+                self.unasked.push_back((asker, query))
+            }
             ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
         }
     }
 
     fn give_up(&mut self, asker: Option<Asker>) {
-        self.outputs.extend(asker.map(|asker| ReplicaOutput::Answer { asker, answer: None }));
+        self.outputs
+            .extend(asker.map(|asker| ReplicaOutput::Answer {
+                asker,
+                answer: None,
+            }));
     }
 
     fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
@@ -582,36 +830,60 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         let mut is_applied = true;
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
-            let Some(group) = &mut self.group else { return true };
+            let Some(group) = &mut self.group else {
+                return true;
+            };
             match self.orderly_stop {
                 OrderlyStop::Running => self.versions.tend(self.id, group, ctx),
                 _ => self.orderly_stop.advance(group, ctx),
             }
             if D::RUNS_PROGRAM {
-                self.program.begin_turn(group, may_use_data, &mut self.outputs, ctx);
+                self.program
+                    .begin_turn(group, may_use_data, &mut self.outputs, ctx);
             }
             match may_use_data {
                 true => group.process(ctx),
                 false => is_applied = group.process_log(ctx),
             }
             self.orderly_stop.notice_flush(group, ctx);
-            self.outputs.extend(group.take_job().map(ReplicaOutput::Job));
+            self.outputs
+                .extend(group.take_job().map(ReplicaOutput::Job));
             if D::RUNS_PROGRAM {
-                is_applied &= self.program.end_turn(group, may_use_data, &self.admission.rules, &mut self.outputs, ctx);
+                is_applied &= self.program.end_turn(
+                    group,
+                    may_use_data,
+                    &self.admission.rules,
+                    &mut self.outputs,
+                    ctx,
+                );
             }
             if let Some(DifferingState { end, state, tail }) = group.take_differing_state() {
                 self.differing_end = Some(end);
-                self.outputs.push_back(ReplicaOutput::Differs(end, Box::new(Frozen { state, tail })));
+                self.outputs.push_back(ReplicaOutput::Differs(
+                    end,
+                    Box::new(Frozen { state, tail }),
+                ));
             }
             while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
-                    GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
+                    GroupOutput::Persist { number, writes } => self
+                        .outputs
+                        .push_back(ReplicaOutput::Persist { number, writes }),
                     GroupOutput::Proposed { proposal, deadline } => {
-                        self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
-                        self.admission.awaits_successor = self.disk_room.awaits_successor(group, &self.admission.rules, ctx);
-                        self.admission.awaits_version = self.versions.delays_commands(group, ctx.now.time);
+                        self.disk_room.measure(
+                            group,
+                            self.files.as_deref(),
+                            self.admission.is_disk_full,
+                        );
+                        self.admission.awaits_successor =
+                            self.disk_room
+                                .awaits_successor(group, &self.admission.rules, ctx);
+                        self.admission.awaits_version =
+                            self.versions.delays_commands(group, ctx.now.time);
                         self.interests.on_proposed(&proposal.command, group);
-                        if let Some(proposal) = self.admission.admit(group, proposal, may_use_data, ctx) {
+                        if let Some(proposal) =
+                            self.admission.admit(group, proposal, may_use_data, ctx)
+                        {
                             self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
                             return false;
                         }
@@ -620,26 +892,49 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     // The owner processes again after each output. That would repeat a refused command for ever.
                     GroupOutput::Outcome { id, .. } | GroupOutput::ReadIndex { id, .. }
                         if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
-                    GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ReplicaOutput::Outcome { id, outcome }),
-                    GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ReplicaOutput::ReadIndex { id, index }),
-                    GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
-                    GroupOutput::OtherHistory => self.outputs.push_back(ReplicaOutput::OtherHistory),
-                    GroupOutput::UnknownData(data) => self.outputs.push_back(ReplicaOutput::UnknownData(data)),
-                    GroupOutput::LeaderChanged { leader: Some(_), term: _ } => self.outputs.push_back(ReplicaOutput::LeaderElected),
-                    GroupOutput::Applied { commands: _, events } => {
+                    GroupOutput::Outcome { id, outcome } => self
+                        .outputs
+                        .push_back(ReplicaOutput::Outcome { id, outcome }),
+                    GroupOutput::ReadIndex { id, index } => self
+                        .outputs
+                        .push_back(ReplicaOutput::ReadIndex { id, index }),
+                    GroupOutput::EntriesForgotten => {
+                        self.outputs.push_back(ReplicaOutput::EntriesForgotten)
+                    }
+                    GroupOutput::OtherHistory => {
+                        self.outputs.push_back(ReplicaOutput::OtherHistory)
+                    }
+                    GroupOutput::UnknownData(data) => {
+                        self.outputs.push_back(ReplicaOutput::UnknownData(data))
+                    }
+                    GroupOutput::LeaderChanged {
+                        leader: Some(_),
+                        term: _,
+                    } => self.outputs.push_back(ReplicaOutput::LeaderElected),
+                    GroupOutput::Applied {
+                        commands: _,
+                        events,
+                    } => {
                         self.interests.on_applied(&events, group, ctx);
                         self.changes.extend(events);
                     }
                     GroupOutput::SnapshotInstalled => self.changes = DataChanges::All,
-                    GroupOutput::LeaderChanged { leader: None, term: _ } | GroupOutput::LeadershipChanged { .. } | GroupOutput::Removed => {
+                    GroupOutput::LeaderChanged {
+                        leader: None,
+                        term: _,
                     }
+                    | GroupOutput::LeadershipChanged { .. }
+                    | GroupOutput::Removed => {}
                 }
             }
         }
         if may_use_data {
             self.answer_waiting(ctx);
         }
-        is_applied && matches!(self.changes, DataChanges::None) && self.unasked.is_empty() && !self.queries.has_due()
+        is_applied
+            && matches!(self.changes, DataChanges::None)
+            && self.unasked.is_empty()
+            && !self.queries.has_due()
     }
 
     fn take_outputs(&mut self) -> VecDeque<ReplicaOutput> {
@@ -648,7 +943,12 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn status(&self) -> ReplicaStatus {
-        let Some(group) = &self.group else { return ReplicaStatus { kind: D::KIND, ..ReplicaStatus::default() } };
+        let Some(group) = &self.group else {
+            return ReplicaStatus {
+                kind: D::KIND,
+                ..ReplicaStatus::default()
+            };
+        };
         let state = group.state();
         ReplicaStatus {
             kind: D::KIND,
@@ -662,14 +962,24 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             position: state.map(StateMachine::position),
             configuration: state.map(StateMachine::configuration),
             needed_voters: state.map(|_| group.needed_voters()),
-            runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
+            runs: self
+                .data()
+                .and_then(<dyn Any>::downcast_ref::<D>)
+                .and_then(D::run_table)
+                .cloned(),
             awaits_mend: group.awaits_mend(),
             loss: group.loss(),
             is_stalled: group.stays_behind() || self.orderly_stop.is_closed(),
             oldest_log_write: group.oldest_log_write(),
-            room_beside_leader: group.leader().map(|leader| self.disk_room.compare_with(leader)),
+            room_beside_leader: group
+                .leader()
+                .map(|leader| self.disk_room.compare_with(leader)),
             repair_counts: group.repair_counts,
-            is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
+            is_in_repair: group.has_diverged()
+                || self
+                    .damage
+                    .as_ref()
+                    .is_some_and(|damage| damage.problem.is_some()),
             comparison: self.versions.status(group),
             would_replay: D::RUNS_PROGRAM && !group.has_nothing_to_replay(),
             delays_stop: (D::RUNS_PROGRAM || group.may_defer()) && !self.orderly_stop.is_complete(),

@@ -10,7 +10,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::channel::{
-    self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter, MAX_COMMAND_BYTES, Outcomes, Seen,
+    self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter,
+    MAX_COMMAND_BYTES, Outcomes, Seen,
 };
 use super::history::{self, History, HistoryEntry, split_required_version};
 use super::{CommandContext, ReplicatedData};
@@ -103,7 +104,9 @@ impl<'de> Deserialize<'de> for Skipped {
 
 /// The time of the last command in a snapshot, by the log clock. `None` if the snapshot is damaged.
 pub(crate) fn snapshot_time(snapshot: &[u8]) -> Option<Timestamp> {
-    decode_replication::<Vec<Skipped>>(snapshot).ok().map(|(replication, _)| replication.log_time)
+    decode_replication::<Vec<Skipped>>(snapshot)
+        .ok()
+        .map(|(replication, _)| replication.log_time)
 }
 
 /// Returns the encoded data in a snapshot, which follows the state of the replication.
@@ -112,37 +115,71 @@ pub(crate) fn snapshot_data(snapshot: &[u8]) -> Result<&[u8], SnapshotError> {
 }
 
 /// The files that the snapshot of a group names.
-pub(crate) fn files_of_snapshot(group: GroupId, snapshot: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
-    if group.has_records() { hivemind_records::files_of_snapshot(snapshot_data(snapshot)?) } else { Ok(Vec::new()) }
+pub(crate) fn files_of_snapshot(
+    group: GroupId,
+    snapshot: &[u8],
+) -> Result<Vec<FileId>, SnapshotError> {
+    if group.has_records() {
+        hivemind_records::files_of_snapshot(snapshot_data(snapshot)?)
+    } else {
+        Ok(Vec::new())
+    }
 }
 
-fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replication<O>, &[u8]), SnapshotError> {
+fn decode_replication<O: DeserializeOwned>(
+    snapshot: &[u8],
+) -> Result<(Replication<O>, &[u8]), SnapshotError> {
     match snapshot.split_first() {
         Some((version @ FIRST_VERSION..=VERSION, body)) => {
-            let (replication, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
+            let (replication, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(body)
+                .map_err(SnapshotError::Malformed)?;
             let rest = &body[read..];
             if *version == FIRST_VERSION {
                 return Ok((replication, rest));
             }
-            let (batches, read) = codec::decode_prefix::<DuplicateFilter, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+            let (batches, read) =
+                codec::decode_prefix::<DuplicateFilter, MAX_REPLICATION_BYTES>(rest)
+                    .map_err(SnapshotError::Malformed)?;
             if !batches.is_consistent() {
-                return Err(SnapshotError::Inconsistent("its counters differ from its recent batches"));
+                return Err(SnapshotError::Inconsistent(
+                    "its counters differ from its recent batches",
+                ));
             }
             let rest = &rest[read..];
             if *version == SECOND_VERSION {
-                return Ok((Replication { batches, ..replication }, rest));
+                return Ok((
+                    Replication {
+                        batches,
+                        ..replication
+                    },
+                    rest,
+                ));
             }
-            let (history, read) = codec::decode_prefix::<History, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
-            Ok((Replication { batches, history: Some(history), ..replication }, &rest[read..]))
+            let (history, read) = codec::decode_prefix::<History, MAX_REPLICATION_BYTES>(rest)
+                .map_err(SnapshotError::Malformed)?;
+            Ok((
+                Replication {
+                    batches,
+                    history: Some(history),
+                    ..replication
+                },
+                &rest[read..],
+            ))
         }
-        found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
+        found => Err(SnapshotError::Version {
+            found: found.map(|(&version, _)| version),
+            expected: VERSION,
+        }),
     }
 }
 
 impl<D: ReplicatedData> ReplicatedState<D> {
     /// The first state of a group.
     pub(super) fn bootstrap(data: D, voters: &BTreeSet<NodeId>) -> Self {
-        ReplicatedState { data, replication: Replication::new(voters.clone()) }
+        ReplicatedState {
+            data,
+            replication: Replication::new(voters.clone()),
+        }
     }
 
     /// See [`ReplicatedData::continue_from_backup`].
@@ -159,13 +196,19 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     /// See [`ReplicatedData::in_new_generation`].
     pub(super) fn in_new_generation(&self, proposal: Proposal<Batch>) -> Proposal<Batch> {
-        let command = proposal.command.map_commands(|_, command| Item::Body(self.data.in_new_generation(command)));
-        Proposal { command, ..proposal }
+        let command = proposal
+            .command
+            .map_commands(|_, command| Item::Body(self.data.in_new_generation(command)));
+        Proposal {
+            command,
+            ..proposal
+        }
     }
 
     /// The same state for a new Raft group. Nodes number their proposals anew for each group, so the former ones must be forgotten.
     pub(super) fn for_new_group(mut self) -> Self {
-        (self.replication.recent_outcomes, self.replication.forgotten) = (BoundedMap::default(), BoundedMap::default());
+        (self.replication.recent_outcomes, self.replication.forgotten) =
+            (BoundedMap::default(), BoundedMap::default());
         self.replication.batches = DuplicateFilter::default();
         self
     }
@@ -189,12 +232,14 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     /// The version that the log has fixed for the next command.
     pub(super) fn version(&self) -> u32 {
-        self.history().map_or(history::FIRST_VERSION, |history| history.version)
+        self.history()
+            .map_or(history::FIRST_VERSION, |history| history.version)
     }
 
     /// Whether a node has logged other results than this copy has.
     pub(super) fn contradicts(&self, node: NodeId) -> bool {
-        self.history().is_some_and(|history| history.contradicts(node))
+        self.history()
+            .is_some_and(|history| history.contradicts(node))
     }
 
     /// The leader of a program's state machine proposes nothing else itself.
@@ -212,8 +257,11 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     fn apply_history_entry(&mut self, proposal: &Proposal<Batch>) -> GroupOutcome {
         // A replica stops before such an entry. A recovery reports the panic, as it does for an unknown command.
-        let entry = Self::decode_history_entry(proposal).expect("this program must support the version of the state machine");
-        let Replication { position, history, .. } = &mut self.replication;
+        let entry = Self::decode_history_entry(proposal)
+            .expect("this program must support the version of the state machine");
+        let Replication {
+            position, history, ..
+        } = &mut self.replication;
         let history = history.get_or_insert_with(|| History::starting_at(*position));
         match entry {
             HistoryEntry::Version(version) => {
@@ -224,17 +272,26 @@ impl<D: ReplicatedData> ReplicatedState<D> {
                     self.data.begin_version(history.version);
                 }
             }
-            HistoryEntry::Results { latest, at_last_entry } => history.check_results(proposal.id.node, latest, at_last_entry),
+            HistoryEntry::Results {
+                latest,
+                at_last_entry,
+            } => history.check_results(proposal.id.node, latest, at_last_entry),
             HistoryEntry::Accepted => history.accept(),
         }
-        GroupOutcome::Applied { position: *position, result: Bytes::new() }
+        GroupOutcome::Applied {
+            position: *position,
+            result: Bytes::new(),
+        }
     }
 
     fn apply_to_program(&mut self, command: &Bytes) -> Vec<u8> {
         let position = self.replication.position.next();
         let context = CommandContext::new(position.0, self.replication.log_time, self.version());
         let (required, command) = split_required_version(command);
-        debug_assert!(required <= context.version(), "the leader refuses a command that is too new");
+        debug_assert!(
+            required <= context.version(),
+            "the leader refuses a command that is too new"
+        );
         let (result, hash) = self.data.apply_with(&command, context);
         self.replication.position = position;
         if let Some(history) = &mut self.replication.history {
@@ -243,7 +300,12 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         result
     }
 
-    fn apply_commands(&mut self, commands: &[Bytes], time: Timestamp, mut on_result: impl FnMut(&[u8])) -> Result<(), ReadError> {
+    fn apply_commands(
+        &mut self,
+        commands: &[Bytes],
+        time: Timestamp,
+        mut on_result: impl FnMut(&[u8]),
+    ) -> Result<(), ReadError> {
         self.replication.log_time = self.replication.log_time.max(time);
         if D::RUNS_PROGRAM {
             for command in commands {
@@ -254,16 +316,23 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         }
         let replication = &mut self.replication;
         let end = Index(replication.position.0 + commands.len() as u64);
-        self.data.try_apply_all(commands, replication.log_time, &mut |result| {
-            replication.position = replication.position.next();
-            EffectHash::new(replication.position.0).bytes(result).add_to(&mut replication.result_effects);
-            on_result(&result[..result.len().min(D::MAX_RESULT_BYTES)]);
-        })?;
+        self.data
+            .try_apply_all(commands, replication.log_time, &mut |result| {
+                replication.position = replication.position.next();
+                EffectHash::new(replication.position.0)
+                    .bytes(result)
+                    .add_to(&mut replication.result_effects);
+                on_result(&result[..result.len().min(D::MAX_RESULT_BYTES)]);
+            })?;
         assert_eq!(replication.position, end, "each command has one result");
         Ok(())
     }
 
-    fn apply_batch(&mut self, proposal: &Proposal<Batch>, head: &Head) -> Result<BatchOutcome, ReadError> {
+    fn apply_batch(
+        &mut self,
+        proposal: &Proposal<Batch>,
+        head: &Head,
+    ) -> Result<BatchOutcome, ReadError> {
         let position = self.replication.position;
         let mut commands = Vec::with_capacity(proposal.command.len());
         let mut refusals = VecDeque::new();
@@ -276,7 +345,9 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         let mut results = ItemWriter::with_capacity(commands.len() * USUAL_RESULT_BYTES);
         let mut applied = 0;
         self.apply_commands(&commands, proposal.time, |result| {
-            while let Some((_, refusal)) = refusals.pop_front_if(|(commands_before, _)| *commands_before == applied) {
+            while let Some((_, refusal)) =
+                refusals.pop_front_if(|(commands_before, _)| *commands_before == applied)
+            {
                 results.push(&refusal);
             }
             results.push_body(result);
@@ -285,27 +356,60 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         for (_, refusal) in refusals {
             results.push(&refusal);
         }
-        let outcomes = Outcomes { first: 0, position, results: results.finish() };
-        self.replication.batches.insert(head, proposal.id.counter, outcomes.clone());
+        let outcomes = Outcomes {
+            first: 0,
+            position,
+            results: results.finish(),
+        };
+        self.replication
+            .batches
+            .insert(head, proposal.id.counter, outcomes.clone());
         Ok(BatchOutcome::Each(outcomes))
     }
 
     /// Applies a command of the leader itself, or of a node without batches. Voters of released versions must get the same state.
     fn apply_single(&mut self, proposal: &Proposal<Batch>) -> Result<GroupOutcome, ReadError> {
-        let ProposalId { node, boot, counter } = proposal.id;
-        if self.replication.forgotten.get(&node).is_some_and(|last| (boot, counter) <= *last) {
+        let ProposalId {
+            node,
+            boot,
+            counter,
+        } = proposal.id;
+        if self
+            .replication
+            .forgotten
+            .get(&node)
+            .is_some_and(|last| (boot, counter) <= *last)
+        {
             return Ok(GroupOutcome::Unknown);
         }
         let mut result = Bytes::new();
-        self.apply_commands(std::slice::from_ref(&proposal.command.commands), proposal.time, |bytes| {
-            result = Bytes::copy_from_slice(bytes)
-        })?;
+        self.apply_commands(
+            std::slice::from_ref(&proposal.command.commands),
+            proposal.time,
+            |bytes| result = Bytes::copy_from_slice(bytes),
+        )?;
         let replication = &mut self.replication;
-        let outcome = GroupOutcome::Applied { position: replication.position, result };
-        let oldest = replication.recent_outcomes.insert(proposal.id, outcome.clone());
-        if let Some(ProposalId { node, boot, counter }) = oldest.filter(|id| !RaftGroup::<Self>::is_internal(*id)) {
-            let last = replication.forgotten.get(&node).copied().unwrap_or_default();
-            replication.forgotten.insert(node, last.max((boot, counter)));
+        let outcome = GroupOutcome::Applied {
+            position: replication.position,
+            result,
+        };
+        let oldest = replication
+            .recent_outcomes
+            .insert(proposal.id, outcome.clone());
+        if let Some(ProposalId {
+            node,
+            boot,
+            counter,
+        }) = oldest.filter(|id| !RaftGroup::<Self>::is_internal(*id))
+        {
+            let last = replication
+                .forgotten
+                .get(&node)
+                .copied()
+                .unwrap_or_default();
+            replication
+                .forgotten
+                .insert(node, last.max((boot, counter)));
         }
         Ok(outcome)
     }
@@ -353,14 +457,22 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     const HAS_LARGE_STATE: bool = true;
     const RUNS_PROGRAM: bool = D::RUNS_PROGRAM;
 
-    fn apply(&mut self, proposal: &Proposal<Batch>, _keys: &dyn Keys) -> Result<(Vec<D::Topic>, BatchOutcome), ReadError> {
+    fn apply(
+        &mut self,
+        proposal: &Proposal<Batch>,
+        _keys: &dyn Keys,
+    ) -> Result<(Vec<D::Topic>, BatchOutcome), ReadError> {
         if let Some(known) = self.known_outcome(proposal.id, Some(&proposal.command)) {
             return Ok((Vec::new(), known));
         }
         let outcome = match &proposal.command.form {
-            _ if Self::is_history_entry(proposal) => BatchOutcome::Whole(self.apply_history_entry(proposal)),
+            _ if Self::is_history_entry(proposal) => {
+                BatchOutcome::Whole(self.apply_history_entry(proposal))
+            }
             Form::Many(head) => self.apply_batch(proposal, head)?,
-            Form::Single | Form::SingleWithCredential(_) => BatchOutcome::Whole(self.apply_single(proposal)?),
+            Form::Single | Form::SingleWithCredential(_) => {
+                BatchOutcome::Whole(self.apply_single(proposal)?)
+            }
         };
         Ok((self.data.take_changes(), outcome))
     }
@@ -370,8 +482,17 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn known_outcome(&self, id: ProposalId, batch: Option<&Batch>) -> Option<BatchOutcome> {
-        let Some(Batch { form: Form::Many(head), .. }) = batch else {
-            return self.replication.recent_outcomes.get(&id).cloned().map(BatchOutcome::Whole);
+        let Some(Batch {
+            form: Form::Many(head),
+            ..
+        }) = batch
+        else {
+            return self
+                .replication
+                .recent_outcomes
+                .get(&id)
+                .cloned()
+                .map(BatchOutcome::Whole);
         };
         match self.replication.batches.find(head.sender, id.counter) {
             Seen::Never => None,
@@ -382,7 +503,9 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
 
     fn complete_outcome(&self, outcome: &mut BatchOutcome) {
         let completed = match outcome {
-            BatchOutcome::Whole(GroupOutcome::Applied { result, .. }) => self.complete_result(result),
+            BatchOutcome::Whole(GroupOutcome::Applied { result, .. }) => {
+                self.complete_result(result)
+            }
             BatchOutcome::Whole(_) => Ok(()),
             BatchOutcome::Each(outcomes) => self.complete_results(outcomes),
         };
@@ -420,7 +543,11 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         true
     }
 
-    fn change_configuration(&mut self, changes: &[VotingChange], _time: Timestamp) -> Option<Vec<D::Topic>> {
+    fn change_configuration(
+        &mut self,
+        changes: &[VotingChange],
+        _time: Timestamp,
+    ) -> Option<Vec<D::Topic>> {
         self.replication.configuration.apply(changes).then(Vec::new)
     }
 
@@ -429,16 +556,31 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn encoder(self) -> StateEncoder<D> {
-        StateEncoder { state: self, progress: None, includes_files: false }
+        StateEncoder {
+            state: self,
+            progress: None,
+            includes_files: false,
+        }
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let (replication, data): (Replication, _) = decode_replication(bytes)?;
-        if D::RUNS_PROGRAM && replication.history.as_ref().is_some_and(|history| history.version > D::VERSION) {
+        if D::RUNS_PROGRAM
+            && replication
+                .history
+                .as_ref()
+                .is_some_and(|history| history.version > D::VERSION)
+        {
             // It must count as newer, and not as damaged. The version of a program need not fit into this error.
-            return Err(SnapshotError::Version { found: Some(u8::MAX), expected: VERSION });
+            return Err(SnapshotError::Version {
+                found: Some(u8::MAX),
+                expected: VERSION,
+            });
         }
-        Ok(ReplicatedState { data: D::decode(data)?, replication })
+        Ok(ReplicatedState {
+            data: D::decode(data)?,
+            replication,
+        })
     }
 
     fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (Channel, NodeMessage) {
@@ -467,15 +609,29 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
         if self.progress.is_none() {
             let replication = &self.state.replication;
             match &replication.history {
-                None if replication.batches.is_empty() => codec::encode_into(&(FIRST_VERSION, replication), bytes),
-                None => codec::encode_into(&(SECOND_VERSION, replication, &replication.batches), bytes),
-                Some(history) => codec::encode_into(&(VERSION, replication, &replication.batches, history), bytes),
+                None if replication.batches.is_empty() => {
+                    codec::encode_into(&(FIRST_VERSION, replication), bytes)
+                }
+                None => {
+                    codec::encode_into(&(SECOND_VERSION, replication, &replication.batches), bytes)
+                }
+                Some(history) => codec::encode_into(
+                    &(VERSION, replication, &replication.batches, history),
+                    bytes,
+                ),
             }
-            if !self.includes_files && self.state.file_backed().is_some_and(|data| data.encode_manifest(bytes)) {
+            if !self.includes_files
+                && self
+                    .state
+                    .file_backed()
+                    .is_some_and(|data| data.encode_manifest(bytes))
+            {
                 return true;
             }
         }
-        self.state.data.encode_part(self.progress.get_or_insert_default(), budget, bytes)
+        self.state
+            .data
+            .encode_part(self.progress.get_or_insert_default(), budget, bytes)
     }
 
     fn include_files(&mut self) {
@@ -483,7 +639,9 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
     }
 
     fn prepare_backup(&mut self) -> Result<Vec<Arc<dyn File>>, ReadError> {
-        self.state.region_mut().map_or(Ok(Vec::new()), |region| region.prepare_backup())
+        self.state
+            .region_mut()
+            .map_or(Ok(Vec::new()), |region| region.prepare_backup())
     }
 }
 
@@ -497,7 +655,9 @@ mod tests {
 
     #[test]
     fn the_encoding_of_group_snapshots_is_as_released() {
-        hivemind_types::testing::Format::new("group-snapshot", FIRST_VERSION).with::<Replication>("Replication").assert_unchanged();
+        hivemind_types::testing::Format::new("group-snapshot", FIRST_VERSION)
+            .with::<Replication>("Replication")
+            .assert_unchanged();
     }
 
     /// Remembers the last command.
@@ -514,7 +674,12 @@ mod tests {
             Vec::new()
         }
 
-        fn answer(&self, _query: &mut (), _may_wait: bool, _access: &Access<'_>) -> Option<Vec<u8>> {
+        fn answer(
+            &self,
+            _query: &mut (),
+            _may_wait: bool,
+            _access: &Access<'_>,
+        ) -> Option<Vec<u8>> {
             Some(self.0.clone())
         }
 
@@ -531,17 +696,30 @@ mod tests {
     #[test]
     fn a_restarted_group_continues_with_the_time_of_its_log() {
         let mut test = TestContext::new(1);
-        let mut state = ReplicatedState::bootstrap(LastCommand::default(), &BTreeSet::from([test.node]));
+        let mut state =
+            ReplicatedState::bootstrap(LastCommand::default(), &BTreeSet::from([test.node]));
         // The clock of a former leader was ahead.
         let ahead = Timestamp(test.now.wall.0 + 86_400_000);
         state.replication.log_time = ahead;
         let log = bootstrap_log(state);
-        let group = RaftGroup::<ReplicatedState<LastCommand>>::recover((GroupId(1), None), test.node, &log, 1, &mut test.ctx());
-        assert!(group.expect("a valid log").log_time(&test.ctx()) >= ahead, "otherwise no time passes in the group for a day");
+        let group = RaftGroup::<ReplicatedState<LastCommand>>::recover(
+            (GroupId(1), None),
+            test.node,
+            &log,
+            1,
+            &mut test.ctx(),
+        );
+        assert!(
+            group.expect("a valid log").log_time(&test.ctx()) >= ahead,
+            "otherwise no time passes in the group for a day"
+        );
     }
 
     /// Handles the outputs of a group: returns the numbers of its writes, and appends what was proposed.
-    fn process(group: &mut RaftGroup<ReplicatedState<LastCommand>>, test: &mut TestContext) -> Vec<u64> {
+    fn process(
+        group: &mut RaftGroup<ReplicatedState<LastCommand>>,
+        test: &mut TestContext,
+    ) -> Vec<u64> {
         let mut writes = Vec::new();
         loop {
             group.process(&mut test.ctx());
@@ -573,11 +751,24 @@ mod tests {
             if writes.is_empty() {
                 break;
             }
-            writes.into_iter().for_each(|number| group.handle_persisted(number, &mut test.ctx()));
+            writes
+                .into_iter()
+                .for_each(|number| group.handle_persisted(number, &mut test.ctx()));
         }
         let mut propose = |group: &mut RaftGroup<_>, command: u8| {
-            let id = ProposalId { node, boot: BootNonce::new(1, 1), counter: u64::from(command) };
-            group.propose(Proposal { id, time: Timestamp(0), command: vec![command].into() }, &mut test.ctx());
+            let id = ProposalId {
+                node,
+                boot: BootNonce::new(1, 1),
+                counter: u64::from(command),
+            };
+            group.propose(
+                Proposal {
+                    id,
+                    time: Timestamp(0),
+                    command: vec![command].into(),
+                },
+                &mut test.ctx(),
+            );
             process(group, &mut test)
         };
         let first = propose(&mut group, 1);
@@ -597,17 +788,42 @@ mod tests {
         let node = NodeId::new(1, 1);
         let mut state = ReplicatedState::bootstrap(LastCommand::default(), &BTreeSet::from([node]));
         let mut apply = |counter: u64| {
-            let id = ProposalId { node, boot: BootNonce::new(1, 1), counter };
+            let id = ProposalId {
+                node,
+                boot: BootNonce::new(1, 1),
+                counter,
+            };
             let command = Batch::from(counter.to_be_bytes().to_vec());
-            match state.apply(&Proposal { id, time: Timestamp(0), command }, &FakeKeys(PublicKey([1; 32]))).unwrap().1 {
+            match state
+                .apply(
+                    &Proposal {
+                        id,
+                        time: Timestamp(0),
+                        command,
+                    },
+                    &FakeKeys(PublicKey([1; 32])),
+                )
+                .unwrap()
+                .1
+            {
                 BatchOutcome::Whole(outcome) => outcome,
                 other => panic!("{other:?}"),
             }
         };
         let last = MAX_OUTCOMES as u64 + 1;
-        (1..=last).for_each(|counter| assert!(matches!(apply(counter), GroupOutcome::Applied { .. })));
+        (1..=last)
+            .for_each(|counter| assert!(matches!(apply(counter), GroupOutcome::Applied { .. })));
         assert_eq!(apply(1), GroupOutcome::Unknown, "its outcome is forgotten");
-        assert!(matches!(apply(2), GroupOutcome::Applied { position: Index(2), .. }), "its outcome is known");
+        assert!(
+            matches!(
+                apply(2),
+                GroupOutcome::Applied {
+                    position: Index(2),
+                    ..
+                }
+            ),
+            "its outcome is known"
+        );
         assert_eq!(state.data.0, last.to_be_bytes());
     }
 }

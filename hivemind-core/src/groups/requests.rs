@@ -10,8 +10,9 @@ use imbl::OrdMap;
 use super::GroupsOutput;
 use super::admission::Inquiry;
 use super::channel::{
-    self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query, ReadOutput, Readers, Reads, Request,
-    Response, Status, VoterChoice, Voters, WriteOutput, Writes,
+    self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query,
+    ReadOutput, Readers, Reads, Request, Response, Status, VoterChoice, Voters, WriteOutput,
+    Writes,
 };
 use super::program::MAX_JOB_TIME;
 use super::replica::ReplicaInput;
@@ -49,18 +50,25 @@ pub(super) struct Place<'a> {
 impl Place<'_> {
     /// Whether this node can decide requests: it has a replica that hears the leader, and is not stalled. Otherwise, it asks another voter.
     fn can_decide(&self, ctx: &Context<'_>) -> bool {
-        self.replica.status.has_contact(ctx.settings, ctx.now.time) && !self.replica.status.is_stalled
+        self.replica.status.has_contact(ctx.settings, ctx.now.time)
+            && !self.replica.status.is_stalled
     }
 
     /// The leader, if the replica of this node follows it.
     fn leader(&self, ctx: &Context<'_>) -> Option<NodeId> {
-        if self.can_decide(ctx) { self.replica.status.leader } else { None }
+        if self.can_decide(ctx) {
+            self.replica.status.leader
+        } else {
+            None
+        }
     }
 
     /// Whether this node has a working replica of a program's state, and that has a leader.
     fn runs_program(&self, ctx: &Context<'_>) -> bool {
         let status = &self.replica.status;
-        let ticks = status.program_ticked_at.is_some_and(|at| ctx.now.time.since(at) < ctx.settings.raft.proposal_timeout);
+        let ticks = status
+            .program_ticked_at
+            .is_some_and(|at| ctx.now.time.since(at) < ctx.settings.raft.proposal_timeout);
         ticks && status.leader.is_some() && self.can_decide(ctx)
     }
 
@@ -82,7 +90,13 @@ impl Place<'_> {
     }
 
     fn is_in_group(&self, node: NodeId) -> bool {
-        self.members.contains_key(&node) || self.replica.status.configuration.as_ref().is_some_and(|known| known.contains(node))
+        self.members.contains_key(&node)
+            || self
+                .replica
+                .status
+                .configuration
+                .as_ref()
+                .is_some_and(|known| known.contains(node))
     }
 }
 
@@ -108,14 +122,20 @@ pub(super) struct Requests {
 impl Requests {
     /// Numbers the requests of this node from `last_number` on.
     pub(super) fn after(last_number: u64) -> Self {
-        let mut requests = Requests { confirmations: GroupClient::after(last_number), ..Requests::default() };
+        let mut requests = Requests {
+            confirmations: GroupClient::after(last_number),
+            ..Requests::default()
+        };
         requests.writes.last_number = last_number;
         requests.reads.last_number = last_number;
         requests
     }
 
     pub(super) fn last_number(&self) -> u64 {
-        self.confirmations.last_number().max(self.writes.last_number).max(self.reads.last_number)
+        self.confirmations
+            .last_number()
+            .max(self.writes.last_number)
+            .max(self.reads.last_number)
     }
 
     /// Handles a message. Returns it if it is for the replica.
@@ -130,26 +150,57 @@ impl Requests {
         ctx: &mut Context<'_>,
     ) -> Result<Option<BatchMessage>, &'static str> {
         match message {
-            Incoming::Request(id, Request::AboutBatch(content)) if id.node == from || place.is_in_group(from) => {
-                place.replica.push(ReplicaInput::Inquiry(Inquiry { from, id: ProposalId { counter: content.number, ..id }, content }));
+            Incoming::Request(id, Request::AboutBatch(content))
+                if id.node == from || place.is_in_group(from) =>
+            {
+                place.replica.push(ReplicaInput::Inquiry(Inquiry {
+                    from,
+                    id: ProposalId {
+                        counter: content.number,
+                        ..id
+                    },
+                    content,
+                }));
             }
-            Incoming::Request(id, _) | Incoming::Replica(GroupMessage::Query { id, .. }) if id.node != from => {
+            Incoming::Request(id, _) | Incoming::Replica(GroupMessage::Query { id, .. })
+                if id.node != from =>
+            {
                 return Err("a query in the name of another node");
             }
             Incoming::Request(id, request) => self.handle_request(id, request, place, ctx),
-            Incoming::Response(id, response) if is_own(id, ctx) => self.handle_response(from, id, response, place, ctx),
+            Incoming::Response(id, response) if is_own(id, ctx) => {
+                self.handle_response(from, id, response, place, ctx)
+            }
             Incoming::Response(id, response @ Response::BatchStatus { .. })
                 if id.node != ctx.node && place.replica.status.is_voter_or_learner =>
             {
                 response.send(place.group, id, id.node, ctx);
             }
             Incoming::Response(..) => {}
-            Incoming::Interest(interest) => _ = place.replica.push(ReplicaInput::Interest { from, interest }),
-            Incoming::Peer(message) => _ = place.replica.push(ReplicaInput::Peer { from, message }),
-            Incoming::Replica(GroupMessage::Query { id, query, is_linearizable }) => {
-                self.ask(Asker::Node(id), Query { request: query, is_linearizable }, place, ctx);
+            Incoming::Interest(interest) => {
+                _ = place
+                    .replica
+                    .push(ReplicaInput::Interest { from, interest })
             }
-            Incoming::Replica(GroupMessage::Answer { id, answer }) => self.on_answer(from, id, answer, place, ctx),
+            Incoming::Peer(message) => _ = place.replica.push(ReplicaInput::Peer { from, message }),
+            Incoming::Replica(GroupMessage::Query {
+                id,
+                query,
+                is_linearizable,
+            }) => {
+                self.ask(
+                    Asker::Node(id),
+                    Query {
+                        request: query,
+                        is_linearizable,
+                    },
+                    place,
+                    ctx,
+                );
+            }
+            Incoming::Replica(GroupMessage::Answer { id, answer }) => {
+                self.on_answer(from, id, answer, place, ctx)
+            }
             Incoming::Replica(GroupMessage::Outcome { id, outcome }) if id.node == ctx.node => {
                 self.on_outcome(from, id, outcome, place, ctx)
             }
@@ -158,19 +209,38 @@ impl Requests {
             {
                 self.on_read_index(id, index, place, ctx);
             }
-            Incoming::Replica(GroupMessage::Forward(proposal)) if place.replica.status.node.is_none() => {
-                place.send(proposal.id.node, GroupMessage::Outcome { id: proposal.id, outcome: NotApplied::NoLeader.into() }, ctx);
+            Incoming::Replica(GroupMessage::Forward(proposal))
+                if place.replica.status.node.is_none() =>
+            {
+                place.send(
+                    proposal.id.node,
+                    GroupMessage::Outcome {
+                        id: proposal.id,
+                        outcome: NotApplied::NoLeader.into(),
+                    },
+                    ctx,
+                );
             }
             Incoming::Replica(message) => return Ok(Some(message)),
         }
         Ok(None)
     }
 
-    fn handle_request(&mut self, id: ProposalId, request: Request, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn handle_request(
+        &mut self,
+        id: ProposalId,
+        request: Request,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
         match request {
             Request::Queries(mut queries) => {
-                if queries.iter().any(|(_, query)| channel::is_about_line(place.group, query)) && place.leader(ctx) != Some(ctx.node) {
+                if queries
+                    .iter()
+                    .any(|(_, query)| channel::is_about_line(place.group, query))
+                    && place.leader(ctx) != Some(ctx.node)
+                {
                     // This voter serves them all the same, because their node may not reach the leader.
                     Response::Leader(place.leader(ctx)).send(place.group, id, id.node, ctx);
                 }
@@ -186,7 +256,12 @@ impl Requests {
                 if let Some(ticked_at) = place.replica.status.program_ticked_at {
                     self.readers.on_progress(ticked_at);
                 }
-                let statuses = self.readers.statuses(id, numbers, place.replica.status.time_without_leader(now), now);
+                let statuses = self.readers.statuses(
+                    id,
+                    numbers,
+                    place.replica.status.time_without_leader(now),
+                    now,
+                );
                 Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
             }
             Request::Watch { number, query } => self.start_watch(id, number, query, place, ctx),
@@ -198,19 +273,51 @@ impl Requests {
         }
     }
 
-    fn start_watch(&mut self, reader: ProposalId, number: u64, query: GroupRequest, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        let id = ProposalId { counter: number, ..reader };
-        let mut opened = vec![(number, Query { request: query.clone(), is_linearizable: false })];
+    fn start_watch(
+        &mut self,
+        reader: ProposalId,
+        number: u64,
+        query: GroupRequest,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let id = ProposalId {
+            counter: number,
+            ..reader
+        };
+        let mut opened = vec![(
+            number,
+            Query {
+                request: query.clone(),
+                is_linearizable: false,
+            },
+        )];
         self.readers.open(place.group, reader, &mut opened, ctx);
         let is_held = !opened.is_empty() && self.watches.hold(id, query.clone(), ctx.now.time);
-        let status = if is_held { Status::Working { idle: Duration::ZERO } } else { Status::Missing };
-        Response::QueryStatuses { statuses: vec![(number, status)], lane: Lane::Fast }.send(place.group, id, id.node, ctx);
+        let status = if is_held {
+            Status::Working {
+                idle: Duration::ZERO,
+            }
+        } else {
+            Status::Missing
+        };
+        Response::QueryStatuses {
+            statuses: vec![(number, status)],
+            lane: Lane::Fast,
+        }
+        .send(place.group, id, id.node, ctx);
         if !opened.is_empty() {
             self.ask_replica(Asker::Node(id), query, place, ctx);
         }
     }
 
-    fn answer_watch(&mut self, id: ProposalId, answer: Option<Bytes>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn answer_watch(
+        &mut self,
+        id: ProposalId,
+        answer: Option<Bytes>,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         // A voter that is cut off would never have news.
         let answer = answer.filter(|_| place.can_decide(ctx));
         self.readers.keep(id, ctx.now.time);
@@ -220,7 +327,14 @@ impl Requests {
         }
     }
 
-    fn handle_response(&mut self, from: NodeId, id: ProposalId, response: Response, place: &Place<'_>, ctx: &mut Context<'_>) {
+    fn handle_response(
+        &mut self,
+        from: NodeId,
+        id: ProposalId,
+        response: Response,
+        place: &Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let mut voters = place.voters(&mut self.choice, ctx);
         match response {
             Response::Answers { answers, receipt } => {
@@ -232,49 +346,121 @@ impl Requests {
                 }
             }
             Response::Leader(leader) => voters.choice.on_other_leader(from, leader),
-            Response::QueryStatuses { statuses, lane } => self.reads.on_statuses(from, statuses, lane, &voters, ctx),
-            Response::BatchStatus { number, status, lane } => self.writes.on_status(from, number, status, lane, &voters, ctx),
-            Response::Outcomes { number, outcomes } => self.writes.on_outcome(from, number, BatchOutcome::Each(outcomes), &mut voters, ctx),
+            Response::QueryStatuses { statuses, lane } => {
+                self.reads.on_statuses(from, statuses, lane, &voters, ctx)
+            }
+            Response::BatchStatus {
+                number,
+                status,
+                lane,
+            } => self
+                .writes
+                .on_status(from, number, status, lane, &voters, ctx),
+            Response::Outcomes { number, outcomes } => {
+                self.writes
+                    .on_outcome(from, number, BatchOutcome::Each(outcomes), &mut voters, ctx)
+            }
         }
     }
 
-    pub(super) fn on_outcome(&mut self, from: NodeId, id: ProposalId, outcome: BatchOutcome, place: &Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn on_outcome(
+        &mut self,
+        from: NodeId,
+        id: ProposalId,
+        outcome: BatchOutcome,
+        place: &Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if is_own(id, ctx) {
-            self.writes.on_outcome(from, id.counter, outcome, &mut place.voters(&mut self.choice, ctx), ctx);
+            self.writes.on_outcome(
+                from,
+                id.counter,
+                outcome,
+                &mut place.voters(&mut self.choice, ctx),
+                ctx,
+            );
         }
     }
 
     /// Handles the response of the own replica to an inquiry.
-    pub(super) fn on_own_status(&mut self, number: u64, status: Status, lane: Lane, place: &Place<'_>, ctx: &mut Context<'_>) {
-        self.writes.on_status(ctx.node, number, status, lane, &place.voters(&mut self.choice, ctx), ctx);
+    pub(super) fn on_own_status(
+        &mut self,
+        number: u64,
+        status: Status,
+        lane: Lane,
+        place: &Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        self.writes.on_status(
+            ctx.node,
+            number,
+            status,
+            lane,
+            &place.voters(&mut self.choice, ctx),
+            ctx,
+        );
     }
 
-    fn on_answer(&mut self, from: NodeId, id: ProposalId, answer: Option<Bytes>, place: &Place<'_>, ctx: &mut Context<'_>) {
+    fn on_answer(
+        &mut self,
+        from: NodeId,
+        id: ProposalId,
+        answer: Option<Bytes>,
+        place: &Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if is_own(id, ctx) {
-            self.reads.on_answer(from, id.counter, answer, &mut place.voters(&mut self.choice, ctx), ctx);
+            self.reads.on_answer(
+                from,
+                id.counter,
+                answer,
+                &mut place.voters(&mut self.choice, ctx),
+                ctx,
+            );
         }
     }
 
     pub(super) fn on_leader_elected(&mut self, place: &Place<'_>, ctx: &mut Context<'_>) {
         self.confirmations.on_leader_elected(ctx.now.time);
-        self.writes.on_leader_elected(&place.voters(&mut self.choice, ctx), ctx);
+        self.writes
+            .on_leader_elected(&place.voters(&mut self.choice, ctx), ctx);
     }
 
     /// Starts a linearizable read, which needs a copy of the data on this node.
-    pub(super) fn read(&mut self, request: RequestId, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn read(
+        &mut self,
+        request: RequestId,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         match place.replica.status.position {
             Some(_) => self.confirmations.read(Confirmation::Driver(request), ctx),
-            None => place.outputs.push_back(GroupsOutput::Read { request, is_confirmed: false }),
+            None => place.outputs.push_back(GroupsOutput::Read {
+                request,
+                is_confirmed: false,
+            }),
         }
     }
 
     /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
-    pub(super) fn query(&mut self, request: RequestId, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if channel::is_about_line(place.group, &query) && place.can_decide(ctx) && place.leader(ctx) != Some(ctx.node) {
+    pub(super) fn query(
+        &mut self,
+        request: RequestId,
+        query: Query,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        if channel::is_about_line(place.group, &query)
+            && place.can_decide(ctx)
+            && place.leader(ctx) != Some(ctx.node)
+        {
             self.reads.ask(request, query, None, ctx.now.time);
         } else if place.can_decide(ctx) {
             self.ask(Asker::Driver(request), query, place, ctx);
-        } else if self.is_alone && !query.is_linearizable && place.replica.status.is_voter_or_learner {
+        } else if self.is_alone
+            && !query.is_linearizable
+            && place.replica.status.is_voter_or_learner
+        {
             self.ask(Asker::Driver(request), query, place, ctx);
             if !std::mem::replace(&mut self.is_probing, true) {
                 self.confirmations.read(Confirmation::Probe, ctx);
@@ -286,13 +472,27 @@ impl Requests {
     }
 
     /// The replica of this node could not answer a query of the driver. All voters are asked in turns.
-    pub(super) fn ask_others(&mut self, request: RequestId, query: GroupRequest, ctx: &Context<'_>) {
-        self.reads.ask(request, Query { request: query, is_linearizable: true }, Some(ctx.node), ctx.now.time);
+    pub(super) fn ask_others(
+        &mut self,
+        request: RequestId,
+        query: GroupRequest,
+        ctx: &Context<'_>,
+    ) {
+        self.reads.ask(
+            request,
+            Query {
+                request: query,
+                is_linearizable: true,
+            },
+            Some(ctx.node),
+            ctx.now.time,
+        );
     }
 
     /// Answers a query from the data of this node.
     fn ask(&mut self, asker: Asker, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if query.is_linearizable && !(place.can_decide(ctx) && self.unconfirmed.len() < MAX_WAITING) {
+        if query.is_linearizable && !(place.can_decide(ctx) && self.unconfirmed.len() < MAX_WAITING)
+        {
             self.answer(asker, None, place, ctx);
         } else if query.is_linearizable && !ctx.settings.has_bug(InjectedBug::UnconfirmedAnswer) {
             self.unconfirmed.push((asker, query.request));
@@ -301,17 +501,35 @@ impl Requests {
         }
     }
 
-    fn ask_replica(&mut self, asker: Asker, query: GroupRequest, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if !(place.replica.status.is_voter_or_learner && place.replica.push(ReplicaInput::Query { asker, query })) {
+    fn ask_replica(
+        &mut self,
+        asker: Asker,
+        query: GroupRequest,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        if !(place.replica.status.is_voter_or_learner
+            && place.replica.push(ReplicaInput::Query { asker, query }))
+        {
             self.answer(asker, None, place, ctx);
         }
     }
 
     /// Passes an answer of this node to the origin of the query.
-    pub(super) fn answer(&mut self, asker: Asker, answer: Option<Bytes>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn answer(
+        &mut self,
+        asker: Asker,
+        answer: Option<Bytes>,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         match asker {
-            Asker::Driver(request) => place.outputs.push_back(GroupsOutput::Answer { request, answer }),
-            Asker::Node(id) if self.watches.contains(id) => self.answer_watch(id, answer, place, ctx),
+            Asker::Driver(request) => place
+                .outputs
+                .push_back(GroupsOutput::Answer { request, answer }),
+            Asker::Node(id) if self.watches.contains(id) => {
+                self.answer_watch(id, answer, place, ctx)
+            }
             Asker::Node(id) => {
                 if let Err(answer) = self.readers.answer(id, answer, ctx.now.time) {
                     place.send(id.node, GroupMessage::Answer { id, answer }, ctx);
@@ -321,32 +539,56 @@ impl Requests {
     }
 
     /// Handles the position that the copy of this node must reach before a read is answered.
-    pub(super) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn on_read_index(
+        &mut self,
+        id: ProposalId,
+        index: Option<Index>,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if let Some(given_up) = self.confirmations.on_read_index(id, index, false, ctx) {
             self.on_confirmation(given_up, false, place, ctx);
         }
     }
 
-    fn on_confirmation(&mut self, purpose: Confirmation, is_confirmed: bool, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn on_confirmation(
+        &mut self,
+        purpose: Confirmation,
+        is_confirmed: bool,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         match purpose {
-            Confirmation::Driver(request) => place.outputs.push_back(GroupsOutput::Read { request, is_confirmed }),
+            Confirmation::Driver(request) => place.outputs.push_back(GroupsOutput::Read {
+                request,
+                is_confirmed,
+            }),
             Confirmation::Probe => self.is_probing = false,
             // A confirmation needs the commands before it, and these may wait for a slow query: here, or on the leader.
             Confirmation::Queries
                 if !is_confirmed
                     && place.runs_program(ctx)
-                    && self.confirming_since.is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
+                    && self
+                        .confirming_since
+                        .is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
             {
                 self.confirmations.read(Confirmation::Queries, ctx);
             }
             Confirmation::Queries => {
                 self.confirming_since = None;
-                let is_only_behind = place.can_decide(ctx) && place.replica.status.leader.is_some_and(|leader| leader != ctx.node);
+                let is_only_behind = place.can_decide(ctx)
+                    && place
+                        .replica
+                        .status
+                        .leader
+                        .is_some_and(|leader| leader != ctx.node);
                 for (asker, query) in std::mem::take(&mut self.confirming) {
                     match asker {
                         asker if is_confirmed => self.ask_replica(asker, query, place, ctx),
                         // The group has a quorum, but its entries reach this node slowly. Or this node was paused, and does not know.
-                        Asker::Driver(request) if is_only_behind || ctx.is_late() => self.ask_others(request, query, ctx),
+                        Asker::Driver(request) if is_only_behind || ctx.is_late() => {
+                            self.ask_others(request, query, ctx)
+                        }
                         asker => self.answer(asker, None, place, ctx),
                     }
                 }
@@ -355,8 +597,17 @@ impl Requests {
     }
 
     /// Ends the confirmations whose position the replica has reached. Returns whether there were any.
-    pub(super) fn finish_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) -> bool {
-        let finished = place.replica.status.position.map(|position| self.confirmations.take_readable(position)).unwrap_or_default();
+    pub(super) fn finish_confirmations(
+        &mut self,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) -> bool {
+        let finished = place
+            .replica
+            .status
+            .position
+            .map(|position| self.confirmations.take_readable(position))
+            .unwrap_or_default();
         let has_any = !finished.is_empty();
         for purpose in finished {
             self.on_confirmation(purpose, true, place, ctx);
@@ -397,20 +648,37 @@ impl Requests {
     fn route_outputs(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
         while let Some(output) = self.writes.poll_output() {
             match output {
-                WriteOutput::Outcome { request, outcome } => place.outputs.push_back(GroupsOutput::Outcome { request, outcome }),
-                WriteOutput::Propose(proposal) => _ = place.replica.push(ReplicaInput::Propose(proposal)),
-                WriteOutput::Inquire(id, content) => _ = place.replica.push(ReplicaInput::Inquiry(Inquiry { from: ctx.node, id, content })),
+                WriteOutput::Outcome { request, outcome } => place
+                    .outputs
+                    .push_back(GroupsOutput::Outcome { request, outcome }),
+                WriteOutput::Propose(proposal) => {
+                    _ = place.replica.push(ReplicaInput::Propose(proposal))
+                }
+                WriteOutput::Inquire(id, content) => {
+                    _ = place.replica.push(ReplicaInput::Inquiry(Inquiry {
+                        from: ctx.node,
+                        id,
+                        content,
+                    }))
+                }
             }
         }
         while let Some(output) = self.reads.poll_output() {
             match output {
-                ReadOutput::Answer { request, answer } => place.outputs.push_back(GroupsOutput::Answer { request, answer: Some(answer) }),
+                ReadOutput::Answer { request, answer } => {
+                    place.outputs.push_back(GroupsOutput::Answer {
+                        request,
+                        answer: Some(answer),
+                    })
+                }
                 ReadOutput::Ask(id, query) => self.ask(Asker::Node(id), query, place, ctx),
                 ReadOutput::Expired { request, query } => {
                     self.is_alone = true;
                     match query.is_linearizable {
                         true => self.answer(Asker::Driver(request), None, place, ctx),
-                        false => self.ask_replica(Asker::Driver(request), query.request, place, ctx),
+                        false => {
+                            self.ask_replica(Asker::Driver(request), query.request, place, ctx)
+                        }
                     }
                 }
             }
@@ -428,14 +696,22 @@ impl Requests {
         let can_decide = place.can_decide(ctx);
         let members = place.members;
         let voters = |is_unanswered: bool| {
-            let voters: Vec<NodeId> = members.keys().copied().filter(|node| *node != own).collect();
+            let voters: Vec<NodeId> = members
+                .keys()
+                .copied()
+                .filter(|node| *node != own)
+                .collect();
             let asks_itself = is_voter && (voters.is_empty() || (can_decide && !is_unanswered));
             (!asks_itself).then_some(voters)
         };
-        while let Some((target, DueRequest::Read(id))) = self.confirmations.next_request(voters, ctx) {
+        while let Some((target, DueRequest::Read(id))) =
+            self.confirmations.next_request(voters, ctx)
+        {
             match target {
                 RequestTarget::OwnVoter => _ = place.replica.push(ReplicaInput::ReadIndex(id)),
-                RequestTarget::Voter(voter) => place.send(voter, GroupMessage::ReadIndex { id }, ctx),
+                RequestTarget::Voter(voter) => {
+                    place.send(voter, GroupMessage::ReadIndex { id }, ctx)
+                }
             }
         }
     }

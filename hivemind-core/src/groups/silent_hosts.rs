@@ -36,15 +36,42 @@ impl SilentHosts {
         self.updated_at = now.time;
         let state = &view.cluster_state;
         // The link may have failed between the removal of a host and the end of its sessions.
-        let removed = state.down_hosts().keys().filter(|node| !state.is_member(**node));
+        let removed = state
+            .down_hosts()
+            .keys()
+            .filter(|node| !state.is_member(**node));
         let failed = state.failed().filter(|node| view.has_failed(*node));
-        let counts =
-            |node: &NodeId| state.site_of(*node) == view.site() && state.restarting_until(*node).is_none_or(|until| until < now.wall);
-        let down = view.unreachable.iter().chain(removed).copied().chain(failed).filter(counts);
-        self.downtimes = down.map(|node| (node, self.downtimes.get(&node).map_or(Duration::ZERO, |known| *known + step))).collect();
+        let counts = |node: &NodeId| {
+            state.site_of(*node) == view.site()
+                && state
+                    .restarting_until(*node)
+                    .is_none_or(|until| until < now.wall)
+        };
+        let down = view
+            .unreachable
+            .iter()
+            .chain(removed)
+            .copied()
+            .chain(failed)
+            .filter(counts);
+        self.downtimes = down
+            .map(|node| {
+                (
+                    node,
+                    self.downtimes
+                        .get(&node)
+                        .map_or(Duration::ZERO, |known| *known + step),
+                )
+            })
+            .collect();
         let timing = state.timing().unwrap_or_else(|| Timing::of(settings));
         let limit = timing.time_down(timing.release_after);
-        self.overdue = self.downtimes.iter().filter(|(_, downtime)| **downtime >= limit).map(|(node, _)| *node).collect();
+        self.overdue = self
+            .downtimes
+            .iter()
+            .filter(|(_, downtime)| **downtime >= limit)
+            .map(|(node, _)| *node)
+            .collect();
     }
 
     /// The hosts whose sessions must end.

@@ -29,25 +29,42 @@ impl Program {
         let mut programs = BTreeMap::new();
         for group in installed {
             if let Some((name, factory)) = group.program.take() {
-                programs.insert(group.id, Program { name, factory, current: group.id });
+                programs.insert(
+                    group.id,
+                    Program {
+                        name,
+                        factory,
+                        current: group.id,
+                    },
+                );
             }
         }
         programs.into_iter().take(MAX_STATE_MACHINES).collect()
     }
 
     fn install(&self, id: GroupId) -> InstalledGroup {
-        InstalledGroup { id, name: self.name.to_string(), replica: (self.factory)(id), program: None }
+        InstalledGroup {
+            id,
+            name: self.name.to_string(),
+            replica: (self.factory)(id),
+            program: None,
+        }
     }
 }
 
 impl Groups {
     /// The names of the state machines that this node has installed.
     pub(crate) fn programs(&self) -> BTreeSet<RegionName> {
-        self.programs.values().map(|program| program.name.clone()).collect()
+        self.programs
+            .values()
+            .map(|program| program.name.clone())
+            .collect()
     }
 
     fn program(&self, name: &str) -> Option<&Program> {
-        self.programs.values().find(|program| program.name.as_str() == name)
+        self.programs
+            .values()
+            .find(|program| program.name.as_str() == name)
     }
 
     /// The group that a fixed id stands for now. Any other id stands for itself.
@@ -82,7 +99,10 @@ impl Groups {
     /// Lets each fixed id stand for the region of its state machine. Call this after the groups of the regions are installed.
     pub(crate) fn locate_programs(&mut self, state: &ClusterState) {
         for (&fixed, program) in &mut self.programs {
-            let region = state.region(&program.name).map(|(group, _)| group).filter(|group| group.is_state_machine());
+            let region = state
+                .region(&program.name)
+                .map(|(group, _)| group)
+                .filter(|group| group.is_state_machine());
             let former = std::mem::replace(&mut program.current, region.unwrap_or(fixed));
             match region {
                 Some(group) if former == fixed => {
@@ -92,8 +112,15 @@ impl Groups {
                 Some(_) => {}
                 // A restore can go back to a time before the region.
                 None => {
-                    let install = || self.environment.new_group(program.install(fixed)).with_requests_after(self.last_removed_request);
-                    self.groups.entry(fixed).or_insert_with(install).set_members(state.raft_members());
+                    let install = || {
+                        self.environment
+                            .new_group(program.install(fixed))
+                            .with_requests_after(self.last_removed_request)
+                    };
+                    self.groups
+                        .entry(fixed)
+                        .or_insert_with(install)
+                        .set_members(state.raft_members());
                 }
             }
         }
@@ -101,18 +128,32 @@ impl Groups {
 
     /// Whether the disk has room for another log of this size. A write without room would stop all groups of this node.
     pub(crate) fn has_room_for_log(&self, bytes: usize) -> bool {
-        let disk = self.environment.files.as_ref().filter(|files| files.room() != i64::MIN);
-        !self.environment.is_disk_full && disk.is_none_or(|disk| disk.room_with_reserve() > bytes as u64)
+        let disk = self
+            .environment
+            .files
+            .as_ref()
+            .filter(|files| files.room() != i64::MIN);
+        !self.environment.is_disk_full
+            && disk.is_none_or(|disk| disk.room_with_reserve() > bytes as u64)
     }
 
     /// The same for the log of a running group.
     pub(crate) fn has_room_to_move(&self, id: GroupId) -> bool {
-        self.groups.get(&id).is_some_and(|group| self.has_room_for_log(group.replica.status.state_bytes))
+        self.groups
+            .get(&id)
+            .is_some_and(|group| self.has_room_for_log(group.replica.status.state_bytes))
     }
 
     /// Removes a fixed group, and returns its log if it was running. The group stays if its log cannot be had now.
-    pub(crate) fn close_fixed_group(&mut self, fixed: GroupId, ctx: &mut Context<'_>) -> Option<RecoveredRaftLog> {
-        let group = self.groups.get_mut(&fixed).filter(|group| !group.has_stopped_with_log())?;
+    pub(crate) fn close_fixed_group(
+        &mut self,
+        fixed: GroupId,
+        ctx: &mut Context<'_>,
+    ) -> Option<RecoveredRaftLog> {
+        let group = self
+            .groups
+            .get_mut(&fixed)
+            .filter(|group| !group.has_stopped_with_log())?;
         let log = match group.replica.status.node {
             Some(_) => Some(group.run(|replica| replica.export_log()).flatten()?),
             None => None,
@@ -124,7 +165,10 @@ impl Groups {
 
 /// Lets the open requests of this node continue at another group. They keep their numbers, so no command is applied twice.
 fn pass_requests_on(groups: &mut BTreeMap<GroupId, Group>, from: GroupId, to: GroupId) {
-    let mut both = groups.iter_mut().filter(|(id, _)| [from, to].contains(id)).map(|(_, group)| &mut group.requests);
+    let mut both = groups
+        .iter_mut()
+        .filter(|(id, _)| [from, to].contains(id))
+        .map(|(_, group)| &mut group.requests);
     if let (Some(open), Some(next)) = (both.next(), both.next())
         && next.last_number() <= open.last_number()
     {

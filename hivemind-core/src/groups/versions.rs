@@ -54,7 +54,15 @@ pub(super) struct Versions {
 /// The other voters and learners. A learner can get its vote at any moment.
 fn others<D: ReplicatedData>(state: &ReplicatedState<D>, own: NodeId) -> BTreeSet<NodeId> {
     let configuration = state.configuration();
-    [configuration.incoming, configuration.outgoing, configuration.learners].into_iter().flatten().filter(|node| *node != own).collect()
+    [
+        configuration.incoming,
+        configuration.outgoing,
+        configuration.learners,
+    ]
+    .into_iter()
+    .flatten()
+    .filter(|node| *node != own)
+    .collect()
 }
 
 /// Version 0.1.2 would take an entry of the history for a command.
@@ -64,15 +72,28 @@ fn is_enabled<D: ReplicatedData>(group: &Group<D>) -> bool {
 
 impl Versions {
     pub(super) fn on_announcement(&mut self, from: NodeId, version: u32, now: Time) {
-        self.announced.insert(from, Support { version, known_at: now });
+        self.announced.insert(
+            from,
+            Support {
+                version,
+                known_at: now,
+            },
+        );
     }
 
     fn supported_by(&self, node: NodeId) -> u32 {
-        self.announced.get(&node).map_or(FIRST_VERSION, |support| support.version)
+        self.announced
+            .get(&node)
+            .map_or(FIRST_VERSION, |support| support.version)
     }
 
     /// Call this after each input, before the leader admits commands.
-    pub(super) fn tend<D: ReplicatedData>(&mut self, id: GroupId, group: &mut Group<D>, ctx: &mut Context<'_>) {
+    pub(super) fn tend<D: ReplicatedData>(
+        &mut self,
+        id: GroupId,
+        group: &mut Group<D>,
+        ctx: &mut Context<'_>,
+    ) {
         if !is_enabled(group) {
             return;
         }
@@ -91,38 +112,73 @@ impl Versions {
     }
 
     /// Call this after each tick of the comparison.
-    pub(super) fn log_choice<D: ReplicatedData>(&mut self, group: &mut Group<D>, ctx: &mut Context<'_>) {
+    pub(super) fn log_choice<D: ReplicatedData>(
+        &mut self,
+        group: &mut Group<D>,
+        ctx: &mut Context<'_>,
+    ) {
         if group.take_accepted_choice() {
             self.append(HistoryEntry::Accepted, group, ctx);
         }
     }
 
-    fn append<D: ReplicatedData>(&mut self, entry: HistoryEntry, group: &mut Group<D>, ctx: &mut Context<'_>) {
+    fn append<D: ReplicatedData>(
+        &mut self,
+        entry: HistoryEntry,
+        group: &mut Group<D>,
+        ctx: &mut Context<'_>,
+    ) {
         debug_assert!(is_enabled(group), "all voters know such entries");
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(Proposal { id, time: ctx.now.wall, command: codec::encode(&entry).into() }, deadline, ctx);
+        group.append(
+            Proposal {
+                id,
+                time: ctx.now.wall,
+                command: codec::encode(&entry).into(),
+            },
+            deadline,
+            ctx,
+        );
         self.appended = Some(id);
     }
 
-    fn announce<D: ReplicatedData>(&mut self, id: GroupId, group: &Group<D>, ctx: &mut Context<'_>) {
+    fn announce<D: ReplicatedData>(
+        &mut self,
+        id: GroupId,
+        group: &Group<D>,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
-        self.announced.retain(|_, support| now.since(support.known_at) < ANNOUNCEMENT_LIFETIME);
+        self.announced
+            .retain(|_, support| now.since(support.known_at) < ANNOUNCEMENT_LIFETIME);
         let Some(state) = group.state() else { return };
-        if state.version() < D::VERSION && now >= self.next_announcement && group.is_voter_or_learner() {
+        if state.version() < D::VERSION
+            && now >= self.next_announcement
+            && group.is_voter_or_learner()
+        {
             self.next_announcement = now + INTERVAL;
             for node in others(state, group.node()) {
-                ComparisonMessage::Supports { version: D::VERSION }.send(id, node, ctx);
+                ComparisonMessage::Supports {
+                    version: D::VERSION,
+                }
+                .send(id, node, ctx);
             }
         }
     }
 
-    fn due_entry<D: ReplicatedData>(&mut self, group: &Group<D>, ctx: &Context<'_>) -> Option<HistoryEntry> {
+    fn due_entry<D: ReplicatedData>(
+        &mut self,
+        group: &Group<D>,
+        ctx: &Context<'_>,
+    ) -> Option<HistoryEntry> {
         if group.is_stalled() || self.appended.is_some_and(|id| group.is_pending(id)) {
             return None;
         }
         let state = group.state()?;
-        let Some(history) = state.history() else { return Some(HistoryEntry::Version(FIRST_VERSION)) };
+        let Some(history) = state.history() else {
+            return Some(HistoryEntry::Version(FIRST_VERSION));
+        };
         // The log may have other voters than the state.
         if !group.is_established() || group.is_changing() {
             return None;
@@ -136,18 +192,36 @@ impl Versions {
     }
 
     /// The later version that all voters and learners have supported at one moment.
-    fn confirmed_version<D: ReplicatedData>(&mut self, state: &ReplicatedState<D>, ctx: &Context<'_>) -> Option<u32> {
+    fn confirmed_version<D: ReplicatedData>(
+        &mut self,
+        state: &ReplicatedState<D>,
+        ctx: &Context<'_>,
+    ) -> Option<u32> {
         if ctx.settings.has_bug(InjectedBug::VersionRisesEarly) {
             return Some(D::VERSION);
         }
         let others = others(state, ctx.node);
-        let version = others.iter().map(|node| self.supported_by(*node)).fold(D::VERSION, u32::min);
-        self.candidate.take_if(|candidate| candidate.version != version);
+        let version = others
+            .iter()
+            .map(|node| self.supported_by(*node))
+            .fold(D::VERSION, u32::min);
+        self.candidate
+            .take_if(|candidate| candidate.version != version);
         if version <= state.version() {
             return None;
         }
-        let since = self.candidate.get_or_insert(Support { version, known_at: ctx.now.time }).known_at;
-        let is_confirmed = others.iter().all(|node| self.announced.get(node).is_some_and(|support| support.known_at > since));
+        let since = self
+            .candidate
+            .get_or_insert(Support {
+                version,
+                known_at: ctx.now.time,
+            })
+            .known_at;
+        let is_confirmed = others.iter().all(|node| {
+            self.announced
+                .get(node)
+                .is_some_and(|support| support.known_at > since)
+        });
         is_confirmed.then_some(version)
     }
 
@@ -163,23 +237,41 @@ impl Versions {
     /// Whether commands must wait for a rise. The first command of a new state machine must not meet old rules just because it is early.
     /// The same holds after the upgrade of an only voter.
     pub(super) fn delays_commands<D: ReplicatedData>(&self, group: &Group<D>, now: Time) -> bool {
-        let Some(state) = group.state() else { return false };
+        let Some(state) = group.state() else {
+            return false;
+        };
         is_enabled(group)
             && state.version() < D::VERSION
-            && self.first_led_at.is_none_or(|since| now.since(since) < MAX_FIRST_WAIT)
+            && self
+                .first_led_at
+                .is_none_or(|since| now.since(since) < MAX_FIRST_WAIT)
             && (state.position() == Index(0) || others(state, group.node()).is_empty())
     }
 
     /// The status of the comparison, with what only the state machine of a program has.
     pub(super) fn status<D: ReplicatedData>(&self, group: &Group<D>) -> Option<ComparisonStatus> {
         let status = group.comparison_status()?;
-        let Some(state) = group.state().filter(|state| state.history().is_some()) else { return Some(status) };
+        let Some(state) = group.state().filter(|state| state.history().is_some()) else {
+            return Some(status);
+        };
         let current = state.version();
         let mut supported = BTreeMap::from([(group.node(), D::VERSION)]);
-        supported.extend(others(state, group.node()).into_iter().map(|node| (node, self.supported_by(node))));
+        supported.extend(
+            others(state, group.node())
+                .into_iter()
+                .map(|node| (node, self.supported_by(node))),
+        );
         let newest = supported.values().copied().fold(current, u32::max);
         supported.retain(|_, version| current < newest && *version <= current);
-        let version = VersionStatus { current, newest, held_back_by: supported.into_keys().collect() };
-        Some(ComparisonStatus { version: Some(version), has_rewritten: state.contradicts(group.node()), ..status })
+        let version = VersionStatus {
+            current,
+            newest,
+            held_back_by: supported.into_keys().collect(),
+        };
+        Some(ComparisonStatus {
+            version: Some(version),
+            has_rewritten: state.contradicts(group.node()),
+            ..status
+        })
     }
 }

@@ -36,16 +36,28 @@ pub(super) fn follow<S: StateMachine>(
         return;
     }
     group.release_departed_voters();
-    let Some(configuration) = group.state().map(StateMachine::configuration).filter(|configuration| configuration.outgoing.is_empty())
+    let Some(configuration) = group
+        .state()
+        .map(StateMachine::configuration)
+        .filter(|configuration| configuration.outgoing.is_empty())
     else {
         return;
     };
     let reachable = group.dependable_nodes(ctx);
-    let staying = spare.intersection(&configuration.incoming).filter(|node| reachable.contains(node));
-    let chosen = raft_members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| node);
+    let staying = spare
+        .intersection(&configuration.incoming)
+        .filter(|node| reachable.contains(node));
+    let chosen = raft_members
+        .iter()
+        .filter(|(_, status)| **status == VotingStatus::Voter)
+        .map(|(node, _)| node);
     let wanted: BTreeSet<NodeId> = chosen.chain(staying).copied().collect();
-    let caught_up: BTreeSet<NodeId> =
-        configuration.learners.iter().copied().filter(|&node| group.has_caught_up(node) && reachable.contains(&node)).collect();
+    let caught_up: BTreeSet<NodeId> = configuration
+        .learners
+        .iter()
+        .copied()
+        .filter(|&node| group.has_caught_up(node) && reachable.contains(&node))
+        .collect();
     match next_step(&configuration, &wanted, &caught_up, &reachable, ctx.node) {
         Some(Step::Change(changes)) => {
             group.change_voters(&changes, ctx);
@@ -73,12 +85,20 @@ fn next_step(
     if let Some(&unwanted) = configuration.learners.difference(wanted).next() {
         return Some(Step::Change(vec![change(unwanted, VotingStatus::None)]));
     }
-    if let Some(&new) = wanted.iter().find(|node| !voters.contains(node) && !configuration.learners.contains(node)) {
+    if let Some(&new) = wanted
+        .iter()
+        .find(|node| !voters.contains(node) && !configuration.learners.contains(node))
+    {
         return Some(Step::Change(vec![change(new, VotingStatus::Learner)]));
     }
-    let successor = voters.iter().copied().find(|node| wanted.contains(node) && reachable.contains(node));
+    let successor = voters
+        .iter()
+        .copied()
+        .find(|node| wanted.contains(node) && reachable.contains(node));
     // A learner without a copy ignores a leader that is not eligible as a voter any more.
-    if let Some(to) = successor.filter(|_| !wanted.contains(&leader) && !configuration.learners.is_subset(reachable)) {
+    if let Some(to) = successor
+        .filter(|_| !wanted.contains(&leader) && !configuration.learners.is_subset(reachable))
+    {
         return Some(Step::TransferLeadership { to });
     }
     let entering: Vec<NodeId> = caught_up.intersection(wanted).copied().collect();
@@ -87,15 +107,30 @@ fn next_step(
     let mut leaving: Vec<NodeId> = voters.difference(wanted).copied().collect();
     leaving.sort_by_key(|node| (reachable.contains(node), *node == leader));
     leaving.truncate(surplus);
-    let next: BTreeSet<NodeId> = voters.iter().chain(&entering).copied().filter(|node| !leaving.contains(node)).collect();
+    let next: BTreeSet<NodeId> = voters
+        .iter()
+        .chain(&entering)
+        .copied()
+        .filter(|node| !leaving.contains(node))
+        .collect();
     if (entering.is_empty() && leaving.is_empty()) || !has_majority(&next, reachable) {
         return None;
     }
     if let Some(to) = successor.filter(|_| leaving.contains(&leader)) {
         return Some(Step::TransferLeadership { to });
     }
-    let entering = entering.into_iter().map(|node| change(node, VotingStatus::Voter));
-    Some(Step::Change(entering.chain(leaving.into_iter().map(|node| change(node, VotingStatus::None))).collect()))
+    let entering = entering
+        .into_iter()
+        .map(|node| change(node, VotingStatus::Voter));
+    Some(Step::Change(
+        entering
+            .chain(
+                leaving
+                    .into_iter()
+                    .map(|node| change(node, VotingStatus::None)),
+            )
+            .collect(),
+    ))
 }
 
 #[cfg(test)]
@@ -111,28 +146,59 @@ mod tests {
         nodes.iter().copied().collect()
     }
 
-    fn step(voters: &[NodeId], learners: &[NodeId], wanted: &[NodeId], reachable: &[NodeId]) -> Option<Step> {
-        let configuration = Configuration { incoming: set(voters), outgoing: BTreeSet::new(), learners: set(learners) };
-        let caught_up = set(learners).intersection(&set(reachable)).copied().collect();
+    fn step(
+        voters: &[NodeId],
+        learners: &[NodeId],
+        wanted: &[NodeId],
+        reachable: &[NodeId],
+    ) -> Option<Step> {
+        let configuration = Configuration {
+            incoming: set(voters),
+            outgoing: BTreeSet::new(),
+            learners: set(learners),
+        };
+        let caught_up = set(learners)
+            .intersection(&set(reachable))
+            .copied()
+            .collect();
         next_step(&configuration, &set(wanted), &caught_up, &set(reachable), A)
     }
 
     fn changes(changes: &[(NodeId, VotingStatus)]) -> Option<Step> {
-        Some(Step::Change(changes.iter().map(|&(node, status)| VotingChange { node, status }).collect()))
+        Some(Step::Change(
+            changes
+                .iter()
+                .map(|&(node, status)| VotingChange { node, status })
+                .collect(),
+        ))
     }
 
     #[test]
     fn a_failed_voter_is_replaced_in_one_change_after_its_successor_caught_up() {
-        assert_eq!(step(&[A, B, C], &[], &[A, B, D], &[A, B]), changes(&[(D, VotingStatus::Learner)]));
-        assert_eq!(step(&[A, B, C], &[D], &[A, B, D], &[A, B]), None, "the successor has not caught up");
+        assert_eq!(
+            step(&[A, B, C], &[], &[A, B, D], &[A, B]),
+            changes(&[(D, VotingStatus::Learner)])
+        );
+        assert_eq!(
+            step(&[A, B, C], &[D], &[A, B, D], &[A, B]),
+            None,
+            "the successor has not caught up"
+        );
         let replaced = changes(&[(D, VotingStatus::Voter), (C, VotingStatus::None)]);
         assert_eq!(step(&[A, B, C], &[D], &[A, B, D], &[A, B, D]), replaced);
     }
 
     #[test]
     fn a_leader_that_must_leave_transfers_leadership_first() {
-        assert_eq!(step(&[A, B, C], &[D], &[B, C, D], &[A, B, C, D]), Some(Step::TransferLeadership { to: B }));
-        assert_eq!(step(&[A, B, C], &[D], &[B, C, D], &[A, B, C]), Some(Step::TransferLeadership { to: B }), "the learner ignores it");
+        assert_eq!(
+            step(&[A, B, C], &[D], &[B, C, D], &[A, B, C, D]),
+            Some(Step::TransferLeadership { to: B })
+        );
+        assert_eq!(
+            step(&[A, B, C], &[D], &[B, C, D], &[A, B, C]),
+            Some(Step::TransferLeadership { to: B }),
+            "the learner ignores it"
+        );
         assert_eq!(
             step(&[A], &[B], &[B], &[A, B]),
             changes(&[(B, VotingStatus::Voter), (A, VotingStatus::None)]),
@@ -143,7 +209,14 @@ mod tests {
     #[test]
     fn no_change_leads_to_a_group_without_a_quorum() {
         assert_eq!(step(&[A, B, C], &[], &[A, B], &[A, C]), None);
-        assert_eq!(step(&[A, B, C], &[], &[A, B], &[A, B]), changes(&[(C, VotingStatus::None)]));
-        assert_eq!(step(&[A, B, C], &[], &[], &[A, B, C]), None, "the voters of the control plane are unknown");
+        assert_eq!(
+            step(&[A, B, C], &[], &[A, B], &[A, B]),
+            changes(&[(C, VotingStatus::None)])
+        );
+        assert_eq!(
+            step(&[A, B, C], &[], &[], &[A, B, C]),
+            None,
+            "the voters of the control plane are unknown"
+        );
     }
 }

@@ -75,11 +75,22 @@ impl Task {
 
     /// Does the work. It may wait for the disk. A second call does nothing.
     pub fn run(&mut self) {
-        let Some((workplace, now, node, boot, mut rng)) = self.start.take() else { return };
+        let Some((workplace, now, node, boot, mut rng)) = self.start.take() else {
+            return;
+        };
         let mut out = Outbox::default();
         let mut timers = std::mem::take(&mut self.timers);
         let (settings, keys) = (&workplace.settings, &*workplace.keys);
-        let mut ctx = Context { now, node, boot, settings, keys, rng: &mut rng, out: &mut out, timers: &mut timers };
+        let mut ctx = Context {
+            now,
+            node,
+            boot,
+            settings,
+            keys,
+            rng: &mut rng,
+            out: &mut out,
+            timers: &mut timers,
+        };
         // The machine has left committed entries, which come before the inputs.
         self.guard(|replica| replica.process(true, &mut ctx));
         if !self.inputs.is_empty() {
@@ -90,13 +101,18 @@ impl Task {
 
     /// Handles the inputs and their consequences. Unless `may_use_data` is set, it stops before the data. Returns whether all is done.
     fn work(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
-        while let Some(input) = self.inputs.pop_front_if(|input| may_use_data || !input.uses_data()) {
+        while let Some(input) = self
+            .inputs
+            .pop_front_if(|input| may_use_data || !input.uses_data())
+        {
             let asker = input.asker();
             if self.guard(|replica| replica.handle(input, ctx)).is_none() {
                 self.replica.give_up(asker);
             }
         }
-        self.guard(|replica| replica.process(may_use_data, ctx)).unwrap_or(true) && self.inputs.is_empty()
+        self.guard(|replica| replica.process(may_use_data, ctx))
+            .unwrap_or(true)
+            && self.inputs.is_empty()
     }
 
     fn guard<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
@@ -136,7 +152,16 @@ impl LentReplica {
         LentReplica {
             group,
             status: replica.status(),
-            task: Box::new(Task { group, replica, inputs: VecDeque::new(), start: None, out, timers, panic: None }).into(),
+            task: Box::new(Task {
+                group,
+                replica,
+                inputs: VecDeque::new(),
+                start: None,
+                out,
+                timers,
+                panic: None,
+            })
+            .into(),
             is_lent: false,
             is_done: false,
             has_job_ended: Arc::default(),
@@ -149,7 +174,13 @@ impl LentReplica {
     }
 
     fn task(&self) -> &Task {
-        self.task.get_or_init(|| self.workplace.as_ref().expect("only a worker takes the task").workers.take(self.group))
+        self.task.get_or_init(|| {
+            self.workplace
+                .as_ref()
+                .expect("only a worker takes the task")
+                .workers
+                .take(self.group)
+        })
     }
 
     fn task_mut(&mut self) -> &mut Task {
@@ -175,7 +206,9 @@ impl LentReplica {
     pub(super) fn stop(&mut self) {
         let (waiting, task) = (std::mem::take(&mut self.waiting), self.task_mut());
         task.replica.stop();
-        waiting.iter().for_each(|input| task.replica.give_up(input.asker()));
+        waiting
+            .iter()
+            .for_each(|input| task.replica.give_up(input.asker()));
         task.out = Outbox::default();
         task.timers = Timers::with_transmit_queue();
         (self.status, self.waiting_bytes) = (self.wait().status(), 0);
@@ -189,7 +222,8 @@ impl LentReplica {
     /// Keeps an input for [`LentReplica::process`]. Returns false if it is dropped.
     pub(super) fn push(&mut self, input: ReplicaInput) -> bool {
         let bytes = input.droppable_bytes();
-        let is_kept = self.status.node.is_some() && (bytes == 0 || self.waiting_bytes < MAX_WAITING_BYTES);
+        let is_kept =
+            self.status.node.is_some() && (bytes == 0 || self.waiting_bytes < MAX_WAITING_BYTES);
         if is_kept {
             self.waiting_bytes += bytes;
             self.waiting.push_back(input);
@@ -220,11 +254,19 @@ impl LentReplica {
 
     /// Whether a worker or a job has finished, and its results wait for [`LentReplica::process`].
     pub(super) fn has_results(&self) -> bool {
-        if self.is_lent { self.has_returned() } else { self.has_job_ended.load(Ordering::Acquire) }
+        if self.is_lent {
+            self.has_returned()
+        } else {
+            self.has_job_ended.load(Ordering::Acquire)
+        }
     }
 
     fn has_returned(&self) -> bool {
-        self.is_lent && self.workplace.as_ref().is_some_and(|workplace| workplace.workers.has_finished(self.group))
+        self.is_lent
+            && self
+                .workplace
+                .as_ref()
+                .is_some_and(|workplace| workplace.workers.has_finished(self.group))
     }
 
     /// Whether a further [`LentReplica::process`] at the same time could do anything.
@@ -247,18 +289,29 @@ impl LentReplica {
         ctx.out.reports.append(&mut task.out.reports);
         ctx.timers.append(&mut task.timers);
         self.access_rules.set_time(ctx.now.wall);
-        task.replica.set_conditions(&self.access_rules, self.is_disk_full);
+        task.replica
+            .set_conditions(&self.access_rules, self.is_disk_full);
         std::mem::swap(&mut task.inputs, &mut self.waiting);
         self.waiting_bytes = 0;
-        let workplace = self.workplace.as_ref().filter(|_| self.status.node.is_some());
+        let workplace = self
+            .workplace
+            .as_ref()
+            .filter(|_| self.status.node.is_some());
         // After a panic, only the queries that wait need an answer.
-        let is_done = task.work(workplace.is_none(), ctx) || (task.panic.is_some() && task.work(true, ctx));
+        let is_done =
+            task.work(workplace.is_none(), ctx) || (task.panic.is_some() && task.work(true, ctx));
         self.is_done = is_done;
         self.status = task.replica.status();
         let outputs = task.replica.take_outputs();
         match workplace.filter(|_| !is_done) {
             Some(workplace) => {
-                task.start = Some((Arc::clone(workplace), ctx.now, ctx.node, ctx.boot, ctx.rng.fork()));
+                task.start = Some((
+                    Arc::clone(workplace),
+                    ctx.now,
+                    ctx.node,
+                    ctx.boot,
+                    ctx.rng.fork(),
+                ));
                 task.timers.links = ctx.timers.links.clone();
                 task.timers.tick_origin = ctx.timers.tick_origin;
                 self.is_lent = true;

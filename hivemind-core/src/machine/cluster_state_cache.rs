@@ -8,7 +8,9 @@ use crate::context::{Context, Outbox, Report};
 use crate::events::EventLog;
 use crate::ids::{NodeId, Position};
 use crate::own_membership::can_postpone_recovery;
-use crate::storage::{CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key};
+use crate::storage::{
+    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key,
+};
 use crate::wire::codec;
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::HeldConfig;
@@ -17,11 +19,18 @@ use crate::wire::host_config::HeldConfig;
 const KEPT_EVENTS: u64 = 256;
 /// The cluster state is saved after this many events, so the cost per event does not grow. Later events are applied to it at the start.
 fn save_interval(cluster_state: &ClusterState) -> u64 {
-    (cluster_state.members().len() as u64 / 8).next_power_of_two().max(64)
+    (cluster_state.members().len() as u64 / 8)
+        .next_power_of_two()
+        .max(64)
 }
 
 /// Restores the event log and the configs. If the cache is damaged or outdated, the node starts without it and resyncs.
-pub(super) fn restore(cache: &[(Bytes, Bytes)], identity: &Identity, configs: &mut Configs, ctx: &mut Context<'_>) -> Option<EventLog> {
+pub(super) fn restore(
+    cache: &[(Bytes, Bytes)],
+    identity: &Identity,
+    configs: &mut Configs,
+    ctx: &mut Context<'_>,
+) -> Option<EventLog> {
     let log = match restore_event_log(cache, identity, ctx) {
         Ok(log) => log?,
         Err(report) => {
@@ -30,39 +39,64 @@ pub(super) fn restore(cache: &[(Bytes, Bytes)], identity: &Identity, configs: &m
         }
     };
     let held = cache.iter().filter(|(key, _)| key.first() == Some(&b'c'));
-    for held in held.filter_map(|(_, value)| codec::decode::<HeldConfig, MAX_CACHE_ENTRY>(value).ok()) {
+    for held in
+        held.filter_map(|(_, value)| codec::decode::<HeldConfig, MAX_CACHE_ENTRY>(value).ok())
+    {
         configs.restore(held, log.cluster_state(), ctx);
     }
     Some(log)
 }
 
-fn restore_event_log(cache: &[(Bytes, Bytes)], identity: &Identity, ctx: &Context<'_>) -> Result<Option<EventLog>, Report> {
-    let value = |key: &Bytes| cache.iter().find(|(found, _)| found == key).map(|(_, value)| value);
-    let Some(saved) = value(&CLUSTER_STATE_KEY) else { return Ok(None) };
-    let mut cluster_state =
-        codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved).map_err(|_| Report::CacheDamaged("the cluster state does not decode"))?;
-    let is_own_history = identity.epoch.tag == cluster_state.epoch().tag || can_postpone_recovery(identity, &cluster_state);
+fn restore_event_log(
+    cache: &[(Bytes, Bytes)],
+    identity: &Identity,
+    ctx: &Context<'_>,
+) -> Result<Option<EventLog>, Report> {
+    let value = |key: &Bytes| {
+        cache
+            .iter()
+            .find(|(found, _)| found == key)
+            .map(|(_, value)| value)
+    };
+    let Some(saved) = value(&CLUSTER_STATE_KEY) else {
+        return Ok(None);
+    };
+    let mut cluster_state = codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved)
+        .map_err(|_| Report::CacheDamaged("the cluster state does not decode"))?;
+    let is_own_history = identity.epoch.tag == cluster_state.epoch().tag
+        || can_postpone_recovery(identity, &cluster_state);
     if identity.cluster != cluster_state.cluster() || !is_own_history {
-        return Err(Report::CacheDamaged("the cluster state belongs to another cluster"));
+        return Err(Report::CacheDamaged(
+            "the cluster state belongs to another cluster",
+        ));
     }
     // After a crash, the cache may be older than the identity. A partial state of a former membership
     // cannot be updated.
     if identity.node != NodeId::NONE && !cluster_state.scope().is_valid_for(identity.node) {
-        return Err(Report::CacheDamaged("the cluster state belongs to a former membership"));
+        return Err(Report::CacheDamaged(
+            "the cluster state belongs to a former membership",
+        ));
     }
     let events = apply_events(cache, &mut cluster_state);
     let mut log = EventLog::new(cluster_state, ctx.settings.events.tail_bytes);
     log.restore_history(events);
-    if let Some(Ok(checkpoint)) = value(&CHECKPOINT_KEY).map(|value| codec::decode::<Checkpoint, MAX_CACHE_ENTRY>(value)) {
+    if let Some(Ok(checkpoint)) =
+        value(&CHECKPOINT_KEY).map(|value| codec::decode::<Checkpoint, MAX_CACHE_ENTRY>(value))
+    {
         log.add_checkpoint(checkpoint);
     }
     Ok(Some(log))
 }
 
 /// Applies the events that follow the saved cluster state. Returns all events in the cache.
-pub(super) fn apply_events(cache: &[(Bytes, Bytes)], cluster_state: &mut ClusterState) -> Vec<LogEvent> {
+pub(super) fn apply_events(
+    cache: &[(Bytes, Bytes)],
+    cluster_state: &mut ClusterState,
+) -> Vec<LogEvent> {
     let events = cache.iter().filter(|(key, _)| key.first() == Some(&b'e'));
-    let events: Vec<LogEvent> = events.filter_map(|(_, value)| codec::decode::<LogEvent, MAX_CACHE_ENTRY>(value).ok()).collect();
+    let events: Vec<LogEvent> = events
+        .filter_map(|(_, value)| codec::decode::<LogEvent, MAX_CACHE_ENTRY>(value).ok())
+        .collect();
     for logged in &events {
         if logged.index > cluster_state.position().index && cluster_state.apply(logged).is_err() {
             break;
@@ -72,19 +106,34 @@ pub(super) fn apply_events(cache: &[(Bytes, Bytes)], cluster_state: &mut Cluster
 }
 
 pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox) {
-    out.writes.push(Write::Cache(vec![(CLUSTER_STATE_KEY, Some(codec::encode(cluster_state).into()))]));
+    out.writes.push(Write::Cache(vec![(
+        CLUSTER_STATE_KEY,
+        Some(codec::encode(cluster_state).into()),
+    )]));
 }
 
 /// Removes all events up to a state, because the next ones do not follow them.
 pub(super) fn remove_events(cluster_state: &ClusterState, out: &mut Outbox) {
     let (last, interval) = (cluster_state.position().index, save_interval(cluster_state));
     let first = last.0.saturating_sub(KEPT_EVENTS + 2 * interval);
-    out.writes.push(Write::Cache((first..=last.0).map(|index| (event_key(index), None)).collect()));
+    out.writes.push(Write::Cache(
+        (first..=last.0)
+            .map(|index| (event_key(index), None))
+            .collect(),
+    ));
 }
 
 /// Saves an event, and the cluster state if it is due. `position` is that after the event.
-pub(super) fn save_event(position: Position, logged: &LogEvent, cluster_state: &ClusterState, out: &mut Outbox) {
-    out.writes.push(Write::Cache(vec![(event_key(logged.index.0), Some(codec::encode(logged).into()))]));
+pub(super) fn save_event(
+    position: Position,
+    logged: &LogEvent,
+    cluster_state: &ClusterState,
+    out: &mut Outbox,
+) {
+    out.writes.push(Write::Cache(vec![(
+        event_key(logged.index.0),
+        Some(codec::encode(logged).into()),
+    )]));
     let interval = save_interval(cluster_state);
     if position.index.0.is_multiple_of(interval) {
         // The state includes all events that arrived together, so it is saved only once for them.
@@ -92,7 +141,10 @@ pub(super) fn save_event(position: Position, logged: &LogEvent, cluster_state: &
             save_cluster_state(cluster_state, out);
         }
         let first_kept = position.index.0.saturating_sub(KEPT_EVENTS);
-        out.writes
-            .push(Write::Cache((first_kept.saturating_sub(2 * interval)..first_kept).map(|index| (event_key(index), None)).collect()));
+        out.writes.push(Write::Cache(
+            (first_kept.saturating_sub(2 * interval)..first_kept)
+                .map(|index| (event_key(index), None))
+                .collect(),
+        ));
     }
 }

@@ -100,7 +100,9 @@ impl EffectQueue {
         if Lane::of(&writes) != Lane::Control {
             self.last_of_groups = Some(write_id);
         }
-        if writes.contains(&Write::DropRaftLogs { keeps_regions: false }) {
+        if writes.contains(&Write::DropRaftLogs {
+            keeps_regions: false,
+        }) {
             self.last_drop_of_logs = Some(write_id);
         }
         self.push(Effect::Store { write_id, writes });
@@ -117,11 +119,23 @@ impl EffectQueue {
     /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.
     pub(crate) fn cancel_raft_starts(&mut self) {
         let starts_raft = |_: &WriteId, after: &mut AfterWrite| {
-            matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone)
+            matches!(
+                after,
+                AfterWrite::BecomeLearner { .. }
+                    | AfterWrite::GenerationBegun { .. }
+                    | AfterWrite::GroupsContinueAlone
+            )
         };
         for (_, after) in self.after.extract_if(.., starts_raft) {
-            if let AfterWrite::GenerationBegun { request: Some(request), .. } = after {
-                self.effects.push_back(Effect::Reply { request, reply: Reply::Recovered(Err(RecoveryError::Outdated)) });
+            if let AfterWrite::GenerationBegun {
+                request: Some(request),
+                ..
+            } = after
+            {
+                self.effects.push_back(Effect::Reply {
+                    request,
+                    reply: Reply::Recovered(Err(RecoveryError::Outdated)),
+                });
             }
         }
     }

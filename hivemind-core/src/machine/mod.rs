@@ -19,7 +19,10 @@
 macro_rules! context {
     ($machine:expr) => {
         $crate::context::Context {
-            now: match $machine.settings.has_bug($crate::injected_bug::InjectedBug::ClockJumpEndsLifetimes) {
+            now: match $machine
+                .settings
+                .has_bug($crate::injected_bug::InjectedBug::ClockJumpEndsLifetimes)
+            {
                 true => $machine.now,
                 false => $machine.clocks.limit($machine.now),
             },
@@ -43,7 +46,10 @@ macro_rules! own_membership {
             is_degraded: $machine.condition_monitor.condition().degraded,
             cluster_state: $machine.event_log.as_ref().map(|log| log.cluster_state()),
             epoch: $machine.identity.as_ref().map(|identity| identity.epoch),
-            position: $crate::machine::last_position($machine.event_log.as_ref(), $machine.identity.as_ref()),
+            position: $crate::machine::last_position(
+                $machine.event_log.as_ref(),
+                $machine.identity.as_ref(),
+            ),
         }
     };
 }
@@ -78,7 +84,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-pub use self::interface::effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
+pub use self::interface::effect::{
+    Destination, Effect, HaltReason, PublishError, RecoveryError, Reply,
+};
 pub use self::interface::input::{InputAnswer, MachineInput};
 pub use self::interface::queries::Queries;
 pub use self::interface::status::Status;
@@ -88,7 +96,10 @@ pub use self::recovery::backup::{Backup, BackupError, BackupSource, DecodedBacku
 #[doc(hidden)]
 pub use self::recovery::snapshot_version::newer_snapshot_format;
 pub use self::requests::voter_survey::{SurveyId, SurveyResult};
-pub use crate::copies::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, files_named_by, region_in, region_outlooks};
+pub use crate::copies::{
+    CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, files_named_by, region_in,
+    region_outlooks,
+};
 pub use crate::groups::{Task, Workers};
 pub use crate::own_membership::Phase;
 pub use crate::released::input::Input;
@@ -204,7 +215,10 @@ impl Machine {
     ///
     /// Returns the answer that the documentation of the input names. A machine that has stopped answers nothing.
     pub fn handle_input(&mut self, input: MachineInput, now: Now) -> Option<InputAnswer> {
-        self.now = Now { time: self.now.time.max(now.time), wall: now.wall };
+        self.now = Now {
+            time: self.now.time.max(now.time),
+            wall: now.wall,
+        };
         self.steady_clock.observe(self.now);
         if self.phase == Phase::Stopped {
             return None;
@@ -213,8 +227,12 @@ impl Machine {
             let state = self.event_log.as_ref().map(EventLog::cluster_state)?;
             state.member_by_key(key).map(|member| member.node)
         };
-        let is_for_group =
-            matches!(input, MachineInput::ProposeToGroup { .. } | MachineInput::ProposePatiently { .. } | MachineInput::QueryGroup { .. });
+        let is_for_group = matches!(
+            input,
+            MachineInput::ProposeToGroup { .. }
+                | MachineInput::ProposePatiently { .. }
+                | MachineInput::QueryGroup { .. }
+        );
         let mut answer = None;
         match input {
             MachineInput::Timeout => {
@@ -224,29 +242,40 @@ impl Machine {
                     self.handle_timer(timer);
                 }
             }
-            MachineInput::Received { peer, source, channel, bytes, queued_for } => {
+            MachineInput::Received {
+                peer,
+                source,
+                channel,
+                bytes,
+                queued_for,
+            } => {
                 self.timers.note_delay(queued_for, self.now.time);
                 if self.phase != Phase::Starting {
                     let frame = NodeFrame::decode(&bytes, channel).map_err(DropReason::Wire);
-                    if let Err(reason) = frame.and_then(|frame| self.handle_frame(peer, source, frame)) {
+                    if let Err(reason) =
+                        frame.and_then(|frame| self.handle_frame(peer, source, frame))
+                    {
                         context!(self).report_dropped(peer, reason);
                     }
                     answer = self.received_backup.take().map(InputAnswer::Backup);
                 }
             }
             MachineInput::Connected { peer, features } => {
-                self.refused_ships.on_connected(peer, &features, &self.settings);
+                self.refused_ships
+                    .on_connected(peer, &features, &self.settings);
                 return None;
             }
             MachineInput::Distrusted { peer } => {
                 if let Some(log) = &self.event_log {
-                    self.refused_ships.on_distrusted(peer, log.cluster_state(), self.now.time);
+                    self.refused_ships
+                        .on_distrusted(peer, log.cluster_state(), self.now.time);
                 }
             }
             MachineInput::Disconnected { peer } => {
                 let node = member_with_key(&peer);
                 if let Some(node) = node {
-                    self.membership.handle_disconnected(node, &mut context!(self));
+                    self.membership
+                        .handle_disconnected(node, &mut context!(self));
                     self.sites.handle_disconnected(node);
                     self.configs.handle_disconnected(node);
                     self.groups.abandon_watches(node);
@@ -261,8 +290,14 @@ impl Machine {
                     self.groups.handle_closed_port(node);
                 }
             }
-            MachineInput::Link { peer, round_trip, has_progress } => {
-                self.timers.links.report(peer, round_trip, has_progress, self.now.time);
+            MachineInput::Link {
+                peer,
+                round_trip,
+                has_progress,
+            } => {
+                self.timers
+                    .links
+                    .report(peer, round_trip, has_progress, self.now.time);
                 if let Some(node) = member_with_key(&peer) {
                     self.timers.links.identify(node, peer);
                 }
@@ -277,13 +312,20 @@ impl Machine {
                     if self.must_reach(node) {
                         self.problems.on_unanswered_ping(node, self.now.time);
                     }
-                    self.membership.handle_dial_timeout(node, &mut context!(self));
+                    self.membership
+                        .handle_dial_timeout(node, &mut context!(self));
                 }
             }
             MachineInput::Stored { write_id } => self.on_stored(write_id),
-            MachineInput::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
-            MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
-            MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
+            MachineInput::StoreFailed { write_id: _, error } => {
+                self.halt(HaltReason::Storage(error))
+            }
+            MachineInput::GroupStoreFailed { write_id, error } => {
+                self.on_group_store_failed(write_id, error)
+            }
+            MachineInput::GroupLogsReopened { after, logs } => {
+                self.on_group_logs_reopened(after, logs)
+            }
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
             MachineInput::LogsChecked { damaged, requests } => {
@@ -294,52 +336,118 @@ impl Machine {
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),
             MachineInput::Publish { request, sections } => {
-                let outcome = publish_requests::publish(&sections, &self.profile.roles, &mut self.configs, &mut context!(self));
+                let outcome = publish_requests::publish(
+                    &sections,
+                    &self.profile.roles,
+                    &mut self.configs,
+                    &mut context!(self),
+                );
                 if let Some(reply) = self.publish_requests.reply_to(request, outcome) {
                     self.effects.reply(request, reply);
                 }
             }
-            MachineInput::Propose { request, operation } => self.propose(operation, ProposalOrigin::Driver(request)),
+            MachineInput::Propose { request, operation } => {
+                self.propose(operation, ProposalOrigin::Driver(request))
+            }
             MachineInput::Read { request } if self.phase == Phase::Member => {
                 self.requests.read(request, &mut context!(self));
                 self.send_requests();
             }
             MachineInput::Read { request } => self.effects.reply(request, Reply::NotReadable),
             // Like a proposal to the control plane, which has the same voters. Later, nobody could tell whether one of them has it in its log.
-            MachineInput::ProposeToGroup { request, group, .. } | MachineInput::ProposePatiently { request, group, .. }
+            MachineInput::ProposeToGroup { request, group, .. }
+            | MachineInput::ProposePatiently { request, group, .. }
                 if self.is_degraded_for(group) =>
             {
-                self.effects.reply(request, Reply::GroupOutcome(GroupOutcome::NoLeader));
+                self.effects
+                    .reply(request, Reply::GroupOutcome(GroupOutcome::NoLeader));
             }
-            MachineInput::ProposeToGroup { request, group, command } => {
-                self.groups.propose(Call { request, is_patient: false }, group, command, &context!(self));
+            MachineInput::ProposeToGroup {
+                request,
+                group,
+                command,
+            } => {
+                self.groups.propose(
+                    Call {
+                        request,
+                        is_patient: false,
+                    },
+                    group,
+                    command,
+                    &context!(self),
+                );
             }
-            MachineInput::ProposePatiently { request, group, command } => {
-                self.groups.propose(Call { request, is_patient: true }, group, command, &context!(self));
+            MachineInput::ProposePatiently {
+                request,
+                group,
+                command,
+            } => {
+                self.groups.propose(
+                    Call {
+                        request,
+                        is_patient: true,
+                    },
+                    group,
+                    command,
+                    &context!(self),
+                );
             }
-            MachineInput::ReadGroup { request, group } => self.groups.read(request, group, &mut context!(self)),
-            MachineInput::QueryGroup { request, group, query, is_linearizable } => {
-                self.groups.query(request, group, query, is_linearizable, &mut context!(self));
+            MachineInput::ReadGroup { request, group } => {
+                self.groups.read(request, group, &mut context!(self))
             }
-            MachineInput::DriverFindings { findings } => self.set_driver_symptoms(findings.into_iter().map(Into::into).collect()),
+            MachineInput::QueryGroup {
+                request,
+                group,
+                query,
+                is_linearizable,
+            } => {
+                self.groups
+                    .query(request, group, query, is_linearizable, &mut context!(self));
+            }
+            MachineInput::DriverFindings { findings } => {
+                self.set_driver_symptoms(findings.into_iter().map(Into::into).collect())
+            }
             MachineInput::DriverSymptoms { symptoms } => self.set_driver_symptoms(symptoms),
             MachineInput::ListProblems { request } => self.list_problems(request),
             MachineInput::ConfirmAtVoters { request, index } => {
                 let state = self.event_log.as_ref().map(EventLog::cluster_state);
-                self.confirmations.start(request, index, &self.groups, state, &mut self.effects, &mut context!(self));
+                self.confirmations.start(
+                    request,
+                    index,
+                    &self.groups,
+                    state,
+                    &mut self.effects,
+                    &mut context!(self),
+                );
             }
             MachineInput::Recover { request, recovery } => self.recover(request, *recovery),
-            MachineInput::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
-            MachineInput::RunProgress { .. } | MachineInput::Output { .. } if self.phase != Phase::Member => {}
-            MachineInput::RunProgress { report } => self.runs.relay.report(report, &mut context!(self)),
-            MachineInput::Output { request, chunk } => self.runs.questions.respond(request, chunk, &mut context!(self)),
+            MachineInput::AskAboutRuns {
+                request,
+                question,
+                credential,
+            } => self.ask_about_runs(request, question, credential),
+            MachineInput::RunProgress { .. } | MachineInput::Output { .. }
+                if self.phase != Phase::Member => {}
+            MachineInput::RunProgress { report } => {
+                self.runs.relay.report(report, &mut context!(self))
+            }
+            MachineInput::Output { request, chunk } => {
+                self.runs
+                    .questions
+                    .respond(request, chunk, &mut context!(self))
+            }
             MachineInput::TasksFinished => {
                 // There are no outputs yet: `poll_effect` collects the results, once for a whole batch of inputs.
                 self.groups.handle_workers();
                 return None;
             }
-            MachineInput::RequestRegionLeader { group, target } => self.groups.request_leader(group, target, &mut context!(self)),
-            MachineInput::CompareCopies { group, trusted } => self.request_comparison(group, trusted),
+            MachineInput::RequestRegionLeader { group, target } => {
+                self.groups
+                    .request_leader(group, target, &mut context!(self))
+            }
+            MachineInput::CompareCopies { group, trusted } => {
+                self.request_comparison(group, trusted)
+            }
             MachineInput::PrepareStop => self.groups.prepare_stop(),
             MachineInput::StartSurvey => {
                 let id = self.begin_survey();
@@ -349,17 +457,34 @@ impl Machine {
                 let result = self.continue_survey(id);
                 answer = Some(InputAnswer::Survey(result));
             }
-            MachineInput::PlanRecovery { last_generation, number } => {
-                answer = Some(InputAnswer::RecoveryPlan(self.recovery_plan(last_generation, number)));
+            MachineInput::PlanRecovery {
+                last_generation,
+                number,
+            } => {
+                answer = Some(InputAnswer::RecoveryPlan(
+                    self.recovery_plan(last_generation, number),
+                ));
             }
-            MachineInput::PlanRegionRecovery { name, selected, others } => {
-                answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_region_copy(&name, selected.as_deref(), &others)));
+            MachineInput::PlanRegionRecovery {
+                name,
+                selected,
+                others,
+            } => {
+                answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_region_copy(
+                    &name,
+                    selected.as_deref(),
+                    &others,
+                )));
             }
             MachineInput::PlanRegionRestore { backup, others } => {
-                answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_backup(&backup, &others)));
+                answer = Some(InputAnswer::RegionRecoveryPlan(
+                    self.choose_backup(&backup, &others),
+                ));
             }
             MachineInput::SendBackup(message) => self.send_backup(message),
-            MachineInput::DeleteRegionCopy { id } => answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id))),
+            MachineInput::DeleteRegionCopy { id } => {
+                answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id)))
+            }
         }
         // `poll_effect` processes the groups and their outputs, once for a whole batch of requests.
         if !(is_for_group && self.groups.has_changed()) {
@@ -371,7 +496,11 @@ impl Machine {
     /// Lets workers apply the commands of regions and other Raft groups, answer their queries and encode their snapshots. Otherwise, the
     /// machine does that itself, and detects no failures meanwhile. Call this before the first input.
     pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
-        self.groups.set_workplace(Workplace { workers, settings: self.settings.clone(), keys: Arc::clone(&self.keys) });
+        self.groups.set_workplace(Workplace {
+            workers,
+            settings: self.settings.clone(),
+            keys: Arc::clone(&self.keys),
+        });
     }
 
     /// The next effect. [`Machine::new`] and [`Machine::handle_input`] may add effects.
@@ -389,7 +518,11 @@ impl Machine {
 
     /// The latest time for the next [`MachineInput::Timeout`]. [`Machine::handle_input`] may change it.
     pub fn poll_timeout(&self) -> Option<Time> {
-        if self.phase == Phase::Stopped { None } else { self.timers.next_due() }
+        if self.phase == Phase::Stopped {
+            None
+        } else {
+            self.timers.next_due()
+        }
     }
 
     /// The status of this node, as it sees itself.
@@ -400,8 +533,14 @@ impl Machine {
             node: self.node(),
             phase: self.phase,
             position: cluster_state.map(ClusterState::position),
-            voting_status: cluster_state.and_then(|state| state.raft_members().get(&self.node()).copied()).unwrap_or(VotingStatus::None),
-            leader: self.control.as_deref().filter(|control| !control.is_removed()).and_then(ControlPlane::leader),
+            voting_status: cluster_state
+                .and_then(|state| state.raft_members().get(&self.node()).copied())
+                .unwrap_or(VotingStatus::None),
+            leader: self
+                .control
+                .as_deref()
+                .filter(|control| !control.is_removed())
+                .and_then(ControlPlane::leader),
             term: self.condition_monitor.leader_heartbeat().term,
             condition: self.condition_monitor.condition(),
             own_seq: self.configs.own_seq(),
@@ -428,15 +567,32 @@ impl Machine {
 
     /// Answers questions of operators.
     pub fn queries(&self) -> Queries<'_> {
-        Queries { control: self.control.as_deref(), event_log: self.event_log.as_ref(), identity: self.identity.as_ref() }
+        Queries {
+            control: self.control.as_deref(),
+            event_log: self.event_log.as_ref(),
+            identity: self.identity.as_ref(),
+        }
     }
 
     /// The status of each Raft group other than the control plane's.
     pub fn groups(&self) -> impl Iterator<Item = GroupStatus> {
         // After a recovery, the node may still run a group that the cluster does not know.
-        let is_known = |group| self.event_log.as_ref().is_some_and(|log| log.cluster_state().regions().contains_key(&group));
-        let exists = move |group: GroupId| if group.is_created_region() { is_known(group) } else { !self.groups.is_missing(group) };
-        self.groups.overview().statuses().filter(move |status| exists(status.group))
+        let is_known = |group| {
+            self.event_log
+                .as_ref()
+                .is_some_and(|log| log.cluster_state().regions().contains_key(&group))
+        };
+        let exists = move |group: GroupId| {
+            if group.is_created_region() {
+                is_known(group)
+            } else {
+                !self.groups.is_missing(group)
+            }
+        };
+        self.groups
+            .overview()
+            .statuses()
+            .filter(move |status| exists(status.group))
     }
 
     /// The group that the [fixed id](GroupId::of_state_machine) of a state machine stands for now. Any other id stands for itself.
@@ -458,7 +614,14 @@ impl Machine {
 
     /// The body of a section that this node has published.
     pub fn own_section(&self, kind: &SectionKind) -> Option<Bytes> {
-        Some(self.configs.own_config()?.config.section(kind)?.body.clone())
+        Some(
+            self.configs
+                .own_config()?
+                .config
+                .section(kind)?
+                .body
+                .clone(),
+        )
     }
 
     /// The settings in effect. The [times of the cluster](ClusterState::timing) override some of those from the start.
@@ -472,14 +635,21 @@ impl Machine {
 
     fn handle_timer(&mut self, timer: Timer) {
         match timer {
-            Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group, &mut context!(self)),
-            Timer::RaftRequests { group } if group != GroupId::CONTROL => self.groups.handle_request_timer(group),
-            Timer::RaftTick { .. } | Timer::RaftRequests { .. } | Timer::LeaderHeartbeat | Timer::Housekeeping => {
+            Timer::RaftTick { group } if group != GroupId::CONTROL => {
+                self.groups.handle_tick_timer(group, &mut context!(self))
+            }
+            Timer::RaftRequests { group } if group != GroupId::CONTROL => {
+                self.groups.handle_request_timer(group)
+            }
+            Timer::RaftTick { .. }
+            | Timer::RaftRequests { .. }
+            | Timer::LeaderHeartbeat
+            | Timer::Housekeeping => {
                 let node = self.node();
                 if let Some(control) = &mut self.control {
-                    if let Some(other_voters) =
-                        control.cluster_state().map(|cluster_state| self.groups.overview().needed_voters(cluster_state, node))
-                    {
+                    if let Some(other_voters) = control.cluster_state().map(|cluster_state| {
+                        self.groups.overview().needed_voters(cluster_state, node)
+                    }) {
                         control.set_other_voters(other_voters, &context!(self));
                     }
                     control.handle_timer(timer, &mut context!(self));
@@ -492,7 +662,8 @@ impl Machine {
                 self.expire_requests();
                 self.groups.expire_requests(&mut context!(self));
                 let state = self.event_log.as_ref().map(EventLog::cluster_state);
-                self.confirmations.handle_timer(state, &mut self.effects, &mut context!(self));
+                self.confirmations
+                    .handle_timer(state, &mut self.effects, &mut context!(self));
             }
             Timer::CheckCondition { round } => {
                 self.update_condition();
@@ -506,33 +677,52 @@ impl Machine {
             | Timer::PeerSample { .. }
             | Timer::Keepalive { .. } => {
                 if let Some(log) = &self.event_log {
-                    self.membership.handle_timer(timer, log.cluster_state(), &mut context!(self));
+                    self.membership
+                        .handle_timer(timer, log.cluster_state(), &mut context!(self));
                 }
             }
             Timer::Pull { .. } | Timer::Announce { .. } => {
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
-                if let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Member) {
+                if let Some(log) = self
+                    .event_log
+                    .as_mut()
+                    .filter(|_| self.phase == Phase::Member)
+                {
                     log.handle_timer(timer, &peers, &mut context!(self));
                     if log.skips_events() {
                         self.admission.expect_snapshot();
                     }
                 }
             }
-            Timer::Admission { .. } if self.admission.may_continue_alone(&own_membership!(self), &context!(self)) => {
+            Timer::Admission { .. }
+                if self
+                    .admission
+                    .may_continue_alone(&own_membership!(self), &context!(self)) =>
+            {
                 self.condition_monitor.is_from_disk = true;
                 self.become_member();
             }
             Timer::Admission { attempt } => {
                 self.postpone_recovery_if_cut_off();
-                self.admission.send_request(attempt, &own_membership!(self), &mut context!(self));
+                self.admission
+                    .send_request(attempt, &own_membership!(self), &mut context!(self));
                 self.check_problems();
             }
-            Timer::Offer { .. } | Timer::Compare { .. } if self.settings.has_bug(InjectedBug::ConfigsNotRepaired) => {}
+            Timer::Offer { .. } | Timer::Compare { .. }
+                if self.settings.has_bug(InjectedBug::ConfigsNotRepaired) => {}
             Timer::Offer { round } | Timer::Compare { round } => {
-                let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
+                let Some(log) = self
+                    .event_log
+                    .as_ref()
+                    .filter(|_| self.phase == Phase::Member)
+                else {
+                    return;
+                };
                 let (cluster, mut ctx) = (cluster_context(log, &self.membership), context!(self));
                 match timer {
-                    Timer::Offer { .. } => self.configs.handle_offer_timer(round, &cluster, &mut ctx),
+                    Timer::Offer { .. } => {
+                        self.configs.handle_offer_timer(round, &cluster, &mut ctx)
+                    }
                     _ => self.configs.handle_compare_timer(round, &cluster, &mut ctx),
                 }
             }
@@ -564,11 +754,19 @@ fn node_id(phase: Phase, identity: Option<&Identity>) -> NodeId {
 
 /// The part of the machine that configs may read. Not a method, so that the caller can borrow other fields.
 fn cluster_context<'a>(log: &'a EventLog, membership: &'a Membership) -> ClusterContext<'a> {
-    ClusterContext { state: log.cluster_state(), unreachable: membership.out_of_reach() }
+    ClusterContext {
+        state: log.cluster_state(),
+        unreachable: membership.out_of_reach(),
+    }
 }
 
 /// The last known position. If the cache was lost, only its epoch is known.
 fn last_position(log: Option<&EventLog>, identity: Option<&Identity>) -> Option<Position> {
-    let from_identity = |identity: &Identity| Position { epoch: identity.epoch, index: Default::default(), chain: Default::default() };
-    log.map(EventLog::position).or_else(|| identity.map(from_identity))
+    let from_identity = |identity: &Identity| Position {
+        epoch: identity.epoch,
+        index: Default::default(),
+        chain: Default::default(),
+    };
+    log.map(EventLog::position)
+        .or_else(|| identity.map(from_identity))
 }

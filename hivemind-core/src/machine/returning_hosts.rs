@@ -30,13 +30,21 @@ impl ReturningHosts {
         }
         let known = &before.cluster_state;
         for change in known.members().diff(view.cluster_state.members()) {
-            let DiffItem::Add(&node, member) = change else { continue };
-            let Some(former) = known.host_by_name(&member.name).filter(|former| former.key == member.key && former.node != node) else {
+            let DiffItem::Add(&node, member) = change else {
+                continue;
+            };
+            let Some(former) = known
+                .host_by_name(&member.name)
+                .filter(|former| former.key == member.key && former.node != node)
+            else {
                 continue;
             };
             self.former_ids.insert(node, former.node);
             if own.is_none_or(|own| own.subscribes_to(member))
-                && let Some(config) = before.configs.get(&former.node).or_else(|| before.last_configs().get(&former.node))
+                && let Some(config) = before
+                    .configs
+                    .get(&former.node)
+                    .or_else(|| before.last_configs().get(&former.node))
             {
                 self.last_configs.insert(node, Arc::clone(config));
             }
@@ -47,14 +55,18 @@ impl ReturningHosts {
     pub(super) fn complete(&mut self, view: &mut View, changed: &mut ViewChanges) {
         let mut last_configs = view.last_configs().clone();
         self.last_configs.retain(|node, _| {
-            view.cluster_state.host(*node).is_some() && !view.configs.contains_key(node) && !last_configs.contains_key(node)
+            view.cluster_state.host(*node).is_some()
+                && !view.configs.contains_key(node)
+                && !last_configs.contains_key(node)
         });
         last_configs.extend(self.last_configs.clone());
         view.set_last_configs(last_configs);
 
         self.former_ids.retain(|&node, former| {
             changed.configs.insert(node);
-            let Some(registered) = view.registered.get(former).cloned() else { return false };
+            let Some(registered) = view.registered.get(former).cloned() else {
+                return false;
+            };
             view.registered.entry(node).or_insert(registered);
             view.cluster_state.is_member(node)
         });

@@ -63,7 +63,9 @@ impl ViewBuilder {
         if let Some(view) = &self.current
             && !settings.has_bug(InjectedBug::PortResultsIgnored)
         {
-            self.changed.reachability.extend(trials.changed_hosts(self.port_trials.as_deref(), view));
+            self.changed
+                .reachability
+                .extend(trials.changed_hosts(self.port_trials.as_deref(), view));
         }
         self.port_trials = Some(trials);
     }
@@ -75,7 +77,11 @@ impl ViewBuilder {
 
     pub(super) fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
         for change in self.home_voters.diff(&voters) {
-            let (DiffItem::Add(&host, _) | DiffItem::Update { new: (&host, _), .. } | DiffItem::Remove(&host, _)) = change;
+            let (DiffItem::Add(&host, _)
+            | DiffItem::Update {
+                new: (&host, _), ..
+            }
+            | DiffItem::Remove(&host, _)) = change;
             self.changed.reachability.insert(host);
         }
         self.home_voters = voters;
@@ -84,7 +90,9 @@ impl ViewBuilder {
     pub(super) fn set_overdue_restarts(&mut self, members: OrdSet<NodeId>) {
         if self.overdue_restarts != members {
             let former = std::mem::replace(&mut self.overdue_restarts, members.clone());
-            self.changed.reachability.extend(former.symmetric_difference(members));
+            self.changed
+                .reachability
+                .extend(former.symmetric_difference(members));
         }
     }
 
@@ -93,9 +101,11 @@ impl ViewBuilder {
         let mut used = ConfigMap::new();
         for (&node, signed) in held {
             let part = match view.cluster_state.host(node) {
-                Some(host) if host.site() != view.site() => {
-                    self.used_parts.entry(node).or_insert_with(|| configs.used_part(host, signed)).clone()
-                }
+                Some(host) if host.site() != view.site() => self
+                    .used_parts
+                    .entry(node)
+                    .or_insert_with(|| configs.used_part(host, signed))
+                    .clone(),
                 Some(_) | None => Some(Arc::clone(signed)),
             };
             if let Some(part) = part {
@@ -135,14 +145,22 @@ impl ViewBuilder {
         };
         set_revived(&mut view, self.revived.clone());
         let mut last_configs = configs.of_absent_hosts().clone();
-        self.used_parts.retain(|host, _| !changed.everything && !changed.configs.contains(host) && !changed.members.contains(host));
+        self.used_parts.retain(|host, _| {
+            !changed.everything
+                && !changed.configs.contains(host)
+                && !changed.members.contains(host)
+        });
         if configs.is_limited(node, cluster.state) {
             view.configs = self.without_unused(&view.configs, &view, configs);
             last_configs = self.without_unused(&last_configs, &view, configs);
         }
         // Clients must not get the addresses of a failed voter, although it stays a member.
         let hides_own_site = settings.has_bug(InjectedBug::CutOffSiteHidesItself);
-        for failed in cluster.state.failed().filter(|member| hides_own_site || view.cluster_state.has_failed_for(*member, node)) {
+        for failed in cluster
+            .state
+            .failed()
+            .filter(|member| hides_own_site || view.cluster_state.has_failed_for(*member, node))
+        {
             last_configs.extend(view.configs.remove_with_key(&failed));
         }
         view.set_last_configs(last_configs);
@@ -173,7 +191,12 @@ fn corrupt_view(settings: &Settings, view: &mut View, changed: &mut ViewChanges)
         view.set_last_configs(OrdMap::new());
     }
     if settings.has_bug(InjectedBug::UnreachableHostRemoved) {
-        let removed: Vec<_> = view.unreachable.iter().copied().filter(|node| view.configs.contains_key(node)).collect();
+        let removed: Vec<_> = view
+            .unreachable
+            .iter()
+            .copied()
+            .filter(|node| view.configs.contains_key(node))
+            .collect();
         for node in removed {
             view.configs.remove(&node);
             changed.configs.insert(node);

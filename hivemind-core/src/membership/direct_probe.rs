@@ -98,7 +98,9 @@ impl DirectProbe {
 
     /// An attempt to connect to the member got no answer.
     pub(super) fn dial_timed_out(&mut self, settings: &MembershipSettings) {
-        self.unanswered = self.unanswered.saturating_add(settings.confirm_pings.div_ceil(2));
+        self.unanswered = self
+            .unanswered
+            .saturating_add(settings.confirm_pings.div_ceil(2));
     }
 
     pub(super) fn set_timer_round(&mut self, timer_round: u64) {
@@ -106,23 +108,38 @@ impl DirectProbe {
     }
 
     /// Returns the next action, and the time until the one after it. With `is_excused`, a missing answer proves nothing.
-    pub(super) fn next_action(&mut self, is_excused: bool, settings: &MembershipSettings) -> (ProbeAction, Duration) {
+    pub(super) fn next_action(
+        &mut self,
+        is_excused: bool,
+        settings: &MembershipSettings,
+    ) -> (ProbeAction, Duration) {
         // Failed attempts to connect shorten a probe, but not by the additional time that an operator has granted.
-        let has_waited = self.silent_intervals >= settings.confirm_pings.saturating_sub(MembershipSettings::default().confirm_pings);
+        let has_waited = self.silent_intervals
+            >= settings
+                .confirm_pings
+                .saturating_sub(MembershipSettings::default().confirm_pings);
         self.silent_intervals = self.silent_intervals.saturating_add(1);
         let action = match self.state {
-            ProbeState::Pending | ProbeState::Answering if !is_excused && has_waited && self.unanswered >= settings.confirm_pings => {
+            ProbeState::Pending | ProbeState::Answering
+                if !is_excused && has_waited && self.unanswered >= settings.confirm_pings =>
+            {
                 self.state = ProbeState::Failed;
                 ProbeAction::Fail
             }
             ProbeState::Pending | ProbeState::Failed => ProbeAction::Ping,
             ProbeState::Answering => {
                 self.announcements += 1;
-                if self.announcements > MAX_ANNOUNCEMENTS { ProbeAction::Readmit } else { ProbeAction::Announce }
+                if self.announcements > MAX_ANNOUNCEMENTS {
+                    ProbeAction::Readmit
+                } else {
+                    ProbeAction::Announce
+                }
             }
         };
         self.last_ping_counts = !is_excused;
-        self.unanswered = self.unanswered.saturating_add(u32::from(self.last_ping_counts));
+        self.unanswered = self
+            .unanswered
+            .saturating_add(u32::from(self.last_ping_counts));
         let wait = match self.state {
             ProbeState::Pending | ProbeState::Answering => settings.confirm_interval,
             ProbeState::Failed => settings.failure_report_interval,

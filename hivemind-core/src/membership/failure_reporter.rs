@@ -37,7 +37,11 @@ pub(super) struct FailureReporter {
 impl FailureReporter {
     /// Schedules a report, because the list changed. No timer has used `round` yet.
     pub(super) fn schedule(&mut self, round: u64, ctx: &mut Context<'_>) {
-        self.set_timer(round, self.last_sent + ctx.settings.membership.failure_report_interval / 2, ctx);
+        self.set_timer(
+            round,
+            self.last_sent + ctx.settings.membership.failure_report_interval / 2,
+            ctx,
+        );
     }
 
     fn set_timer(&mut self, round: u64, at: Time, ctx: &mut Context<'_>) {
@@ -63,7 +67,10 @@ impl FailureReporter {
             return None;
         }
         let report = current_report(probes, ctx);
-        let former = std::mem::replace(&mut self.named, [&report.failed[..], &report.suspected].concat());
+        let former = std::mem::replace(
+            &mut self.named,
+            [&report.failed[..], &report.suspected].concat(),
+        );
         if self.named.iter().any(|node| !former.contains(node)) {
             self.news_at = ctx.now.time;
         }
@@ -71,17 +78,37 @@ impl FailureReporter {
             self.set_timer(round, again, ctx);
         }
         self.last_sent = ctx.now.time;
-        let turn = ctx.now.wall.0 / TURN.as_millis() as u64 + state.neighborhood_of(ctx.node).map_or(0, |(id, _)| u64::from(id.0));
-        let is_due = ctx.now.time.since(self.news_at) < TURN || turn.is_multiple_of(state.turns_at_voters()) || state.is_voter(ctx.node);
+        let turn = ctx.now.wall.0 / TURN.as_millis() as u64
+            + state
+                .neighborhood_of(ctx.node)
+                .map_or(0, |(id, _)| u64::from(id.0));
+        let is_due = ctx.now.time.since(self.news_at) < TURN
+            || turn.is_multiple_of(state.turns_at_voters())
+            || state.is_voter(ctx.node);
         (is_due && !(former.is_empty() && self.named.is_empty())).then_some(report)
     }
 }
 
 /// All members to report. If they do not fit in one frame, failed members come first.
-pub(super) fn current_report<'a>(probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>, ctx: &Context<'_>) -> FailureReport {
+pub(super) fn current_report<'a>(
+    probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>,
+    ctx: &Context<'_>,
+) -> FailureReport {
     let to_report = probes.filter(|(_, probe)| probe.should_report(&ctx.settings.membership));
-    let (failed, suspected): (Vec<_>, Vec<_>) = to_report.partition(|(_, probe)| probe.state() == ProbeState::Failed);
-    let failed: Vec<NodeId> = failed.into_iter().map(|(&node, _)| node).take(MAX_REPORTED_MEMBERS).collect();
+    let (failed, suspected): (Vec<_>, Vec<_>) =
+        to_report.partition(|(_, probe)| probe.state() == ProbeState::Failed);
+    let failed: Vec<NodeId> = failed
+        .into_iter()
+        .map(|(&node, _)| node)
+        .take(MAX_REPORTED_MEMBERS)
+        .collect();
     let room = MAX_REPORTED_MEMBERS - failed.len();
-    FailureReport { failed, suspected: suspected.into_iter().map(|(&node, _)| node).take(room).collect() }
+    FailureReport {
+        failed,
+        suspected: suspected
+            .into_iter()
+            .map(|(&node, _)| node)
+            .take(room)
+            .collect(),
+    }
 }

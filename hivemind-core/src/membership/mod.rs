@@ -114,23 +114,52 @@ impl Membership {
     /// Starts SWIM among `peers`, the other members of `neighborhood`. The event `created` created it. If this node is
     /// already in that neighborhood, only the list of peers changes. The node answers probes in the former neighborhood
     /// for a while, and continues its direct probes of members that stay neighbors.
-    pub fn enter_neighborhood(&mut self, neighborhood: NeighborhoodId, created: Index, peers: &[NodeId], ctx: &mut Context<'_>) {
-        if let Some(instance) = self.instance.as_ref().filter(|instance| instance.neighborhood() == (neighborhood, created)) {
-            let gone: Vec<NodeId> = instance.peers().iter().copied().filter(|node| !peers.contains(node)).collect();
-            gone.into_iter().for_each(|node| self.member_left(node, ctx));
-            peers.iter().for_each(|&node| self.neighbor_joined(node, ctx));
+    pub fn enter_neighborhood(
+        &mut self,
+        neighborhood: NeighborhoodId,
+        created: Index,
+        peers: &[NodeId],
+        ctx: &mut Context<'_>,
+    ) {
+        if let Some(instance) = self
+            .instance
+            .as_ref()
+            .filter(|instance| instance.neighborhood() == (neighborhood, created))
+        {
+            let gone: Vec<NodeId> = instance
+                .peers()
+                .iter()
+                .copied()
+                .filter(|node| !peers.contains(node))
+                .collect();
+            gone.into_iter()
+                .for_each(|node| self.member_left(node, ctx));
+            peers
+                .iter()
+                .for_each(|&node| self.neighbor_joined(node, ctx));
             return;
         }
-        let suspects = self.instance.as_ref().map(SwimInstance::suspects).unwrap_or_default();
+        let suspects = self
+            .instance
+            .as_ref()
+            .map(SwimInstance::suspects)
+            .unwrap_or_default();
         let former: Vec<NodeId> = self.neighbors().collect();
         match self.instance.take() {
             Some(instance) => self.retire(instance, ctx),
             None => self.start_periodic_timers(ctx),
         }
         // A voter may probe any member.
-        let dropped = former.into_iter().filter(|node| !peers.contains(node) && !self.voters.contains(&ctx.node));
-        dropped.collect::<Vec<_>>().into_iter().for_each(|node| self.end_probe(node, ctx));
-        peers.iter().for_each(|&node| self.peer_sampling.forget(node));
+        let dropped = former
+            .into_iter()
+            .filter(|node| !peers.contains(node) && !self.voters.contains(&ctx.node));
+        dropped
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|node| self.end_probe(node, ctx));
+        peers
+            .iter()
+            .for_each(|&node| self.peer_sampling.forget(node));
         let mut instance = SwimInstance::start(self.next_instance, neighborhood, created, ctx);
         instance.add_peers(peers, ctx);
         // A peer in the list may still be down, so these are not signs of life.
@@ -140,23 +169,33 @@ impl Membership {
         self.next_instance += 1;
         self.handle_swim_changes(ctx);
         // The new instance does not know of these suspicions.
-        suspects.into_iter().for_each(|node| self.probe_suspect(node, ctx));
+        suspects
+            .into_iter()
+            .for_each(|node| self.probe_suspect(node, ctx));
     }
 
     fn retire(&mut self, instance: SwimInstance, ctx: &mut Context<'_>) {
         let retired = instance.retire();
-        ctx.set_timer(ctx.settings.membership.overlap_period, Timer::Overlap { instance: retired.number() });
+        ctx.set_timer(
+            ctx.settings.membership.overlap_period,
+            Timer::Overlap {
+                instance: retired.number(),
+            },
+        );
         self.retired_instances.push_back(retired);
         if self.retired_instances.len() > MAX_RETIRED_INSTANCES {
             self.retired_instances.pop_front();
-            ctx.report(Report::Limit("former neighborhoods in which this node still answers"));
+            ctx.report(Report::Limit(
+                "former neighborhoods in which this node still answers",
+            ));
         }
     }
 
     fn start_periodic_timers(&mut self, ctx: &mut Context<'_>) {
         self.periodic_timer_round += 1;
         self.peer_sampling.start(self.periodic_timer_round, ctx);
-        self.neighborhood_monitor.start(self.periodic_timer_round, ctx);
+        self.neighborhood_monitor
+            .start(self.periodic_timer_round, ctx);
     }
 
     /// Stops failure detection and forgets all members, because this node is not a member any more.
@@ -188,7 +227,9 @@ impl Membership {
         self.out_of_reach.remove(&node);
         self.peer_sampling.forget(node);
         self.neighborhood_monitor.forget(node);
-        self.retired_instances.iter_mut().for_each(|retired| retired.remove_peer(node));
+        self.retired_instances
+            .iter_mut()
+            .for_each(|retired| retired.remove_peer(node));
         if let Some(instance) = &mut self.instance {
             instance.remove_peer(node, ctx);
         }
@@ -225,7 +266,10 @@ impl Membership {
     /// If this node is behind NAT, connects to new voters, neighbors and subscribers. Call this when the cluster state has changed.
     pub fn connect_from_behind_nat(&mut self, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         if self.instance.is_some() {
-            for node in self.nat_keepalives.update_recipients(ctx.node, cluster_state) {
+            for node in self
+                .nat_keepalives
+                .update_recipients(ctx.node, cluster_state)
+            {
                 self.send_nat_keepalive(node, ctx);
             }
         }
@@ -243,7 +287,11 @@ impl Membership {
         if self.voters.contains(&node) {
             self.start_probe(node, Duration::ZERO, ctx);
         } else {
-            ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(
+                node,
+                Channel::Datagram,
+                NodeMessage::Membership(message::MembershipMessage::Ping { token: 0 }),
+            );
         }
     }
 
@@ -260,26 +308,52 @@ impl Membership {
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
         match message {
-            message::MembershipMessage::Swim { neighborhood, created, packet } => {
+            message::MembershipMessage::Swim {
+                neighborhood,
+                created,
+                packet,
+            } => {
                 self.handle_packet(sender, (neighborhood, created), &packet, ctx)?;
             }
             // Answer even if foca considers the sender down, because that refutes a false alarm.
             message::MembershipMessage::Ping { token } => {
-                ctx.transmit(sender, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Pong { token }));
+                ctx.transmit(
+                    sender,
+                    Channel::Datagram,
+                    NodeMessage::Membership(message::MembershipMessage::Pong { token }),
+                );
             }
             // `record_frame` handles responses, and the control plane the others.
             message::MembershipMessage::Pong { .. }
             | message::MembershipMessage::FailureReport(_)
             | message::MembershipMessage::ProbeRequest { .. }
             | message::MembershipMessage::NotFollowing { .. } => {}
-            message::MembershipMessage::PeerSample { members, reply_wanted } => {
-                self.peer_sampling.handle_sample(sender, members, reply_wanted, cluster_state, ctx)?;
+            message::MembershipMessage::PeerSample {
+                members,
+                reply_wanted,
+            } => {
+                self.peer_sampling.handle_sample(
+                    sender,
+                    members,
+                    reply_wanted,
+                    cluster_state,
+                    ctx,
+                )?;
             }
             message::MembershipMessage::NeighborhoodKeepalive { neighborhood } => {
-                self.neighborhood_monitor.handle_keepalive(sender, neighborhood, cluster_state, ctx.now.time);
+                self.neighborhood_monitor.handle_keepalive(
+                    sender,
+                    neighborhood,
+                    cluster_state,
+                    ctx.now.time,
+                );
                 // A small site has too few remote peers to get the leader heartbeat from them in time.
                 if cluster_state.site_of(sender) != cluster_state.site_of(ctx.node) {
-                    ctx.transmit(sender, Channel::Datagram, NodeMessage::Events(message::EventsMessage::Announce));
+                    ctx.transmit(
+                        sender,
+                        Channel::Datagram,
+                        NodeMessage::Events(message::EventsMessage::Announce),
+                    );
                 }
             }
         }
@@ -295,9 +369,17 @@ impl Membership {
         packet: &Bytes,
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        if let Some(retired) = self.retired_instances.iter_mut().find(|retired| retired.neighborhood() == neighborhood) {
+        if let Some(retired) = self
+            .retired_instances
+            .iter_mut()
+            .find(|retired| retired.neighborhood() == neighborhood)
+        {
             if let Some(packet) = retired.answer(sender, packet)? {
-                let swim = message::MembershipMessage::Swim { neighborhood: neighborhood.0, created: neighborhood.1, packet };
+                let swim = message::MembershipMessage::Swim {
+                    neighborhood: neighborhood.0,
+                    created: neighborhood.1,
+                    packet,
+                };
                 ctx.transmit(sender, Channel::Datagram, NodeMessage::Membership(swim));
             }
             return Ok(());
@@ -314,46 +396,97 @@ impl Membership {
     }
 
     /// Handles a timer that is due. Timers of other subsystems do nothing.
-    pub fn handle_timer(&mut self, timer: Timer, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
+    pub fn handle_timer(
+        &mut self,
+        timer: Timer,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         match timer {
-            Timer::Swim { instance: number, slot } => {
-                if let Some(instance) = self.instance.as_mut().filter(|instance| instance.number() == number) {
+            Timer::Swim {
+                instance: number,
+                slot,
+            } => {
+                if let Some(instance) = self
+                    .instance
+                    .as_mut()
+                    .filter(|instance| instance.number() == number)
+                {
                     instance.handle_timer(slot, cluster_state.site_of(ctx.node).is_some(), ctx);
                 }
                 self.handle_swim_changes(ctx);
             }
             Timer::DirectProbe { suspect, round } => self.handle_probe_timer(suspect, round, ctx),
             Timer::FailureReport { round } => self.send_failure_report(round, cluster_state, ctx),
-            Timer::Overlap { instance } => self.retired_instances.retain(|retired| retired.number() != instance),
-            Timer::PeerSample { round } => self.peer_sampling.handle_timer(round, cluster_state, &self.voters, ctx),
+            Timer::Overlap { instance } => self
+                .retired_instances
+                .retain(|retired| retired.number() != instance),
+            Timer::PeerSample { round } => {
+                self.peer_sampling
+                    .handle_timer(round, cluster_state, &self.voters, ctx)
+            }
             Timer::Keepalive { round } => self.handle_keepalive_timer(round, cluster_state, ctx),
             _ => {}
         }
     }
 
-    fn handle_keepalive_timer(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
+    fn handle_keepalive_timer(
+        &mut self,
+        round: u64,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         if round == self.periodic_timer_round {
             for node in self.nat_keepalives.recipients().clone() {
                 self.send_nat_keepalive(node, ctx);
             }
-            for node in self.nat_keepalives.silent_members(cluster_state, ctx).into_iter().take(MAX_NAT_PROBES) {
+            for node in self
+                .nat_keepalives
+                .silent_members(cluster_state, ctx)
+                .into_iter()
+                .take(MAX_NAT_PROBES)
+            {
                 self.start_probe(node, Duration::ZERO, ctx);
             }
         }
-        let is_keepalive = |node: &NodeId| self.behind_nat.contains(&ctx.node) && self.voters.contains(node);
-        let remote: Vec<NodeId> = self.probes.keys().copied().filter(|node| !self.is_neighbor(*node) && !is_keepalive(node)).collect();
+        let is_keepalive =
+            |node: &NodeId| self.behind_nat.contains(&ctx.node) && self.voters.contains(node);
+        let remote: Vec<NodeId> = self
+            .probes
+            .keys()
+            .copied()
+            .filter(|node| !self.is_neighbor(*node) && !is_keepalive(node))
+            .collect();
         if !self.voters.contains(&ctx.node) {
             // Only voters probe members of other neighborhoods.
-            remote.into_iter().for_each(|node| self.end_probe(node, ctx));
-            self.neighborhood_monitor.handle_timer(round, |node| self.unreachable.contains(&node), &self.voters, 0, cluster_state, ctx);
+            remote
+                .into_iter()
+                .for_each(|node| self.end_probe(node, ctx));
+            self.neighborhood_monitor.handle_timer(
+                round,
+                |node| self.unreachable.contains(&node),
+                &self.voters,
+                0,
+                cluster_state,
+                ctx,
+            );
             return;
         }
-        for &node in remote.iter().filter(|node| cluster_state.is_dormant(**node)) {
+        for &node in remote
+            .iter()
+            .filter(|node| cluster_state.is_dormant(**node))
+        {
             self.end_probe(node, ctx);
         }
         let room = MAX_REMOTE_PROBES.saturating_sub(remote.len());
-        let probes =
-            self.neighborhood_monitor.handle_timer(round, |node| self.unreachable.contains(&node), &self.voters, room, cluster_state, ctx);
+        let probes = self.neighborhood_monitor.handle_timer(
+            round,
+            |node| self.unreachable.contains(&node),
+            &self.voters,
+            room,
+            cluster_state,
+            ctx,
+        );
         for (node, delay) in probes {
             self.start_probe(node, delay, ctx);
         }
@@ -365,11 +498,22 @@ impl Membership {
         if self.is_neighbor(node) {
             return self.start_probe(node, Duration::ZERO, ctx);
         }
-        if !self.voters.contains(&ctx.node) || !cluster_state.is_member(node) || self.probes.contains_key(&node) {
+        if !self.voters.contains(&ctx.node)
+            || !cluster_state.is_member(node)
+            || self.probes.contains_key(&node)
+        {
             return;
         }
-        if self.probes.keys().filter(|probed| !self.is_neighbor(**probed)).count() >= MAX_REMOTE_PROBES {
-            return ctx.report(Report::Limit("members of other neighborhoods that a voter probes"));
+        if self
+            .probes
+            .keys()
+            .filter(|probed| !self.is_neighbor(**probed))
+            .count()
+            >= MAX_REMOTE_PROBES
+        {
+            return ctx.report(Report::Limit(
+                "members of other neighborhoods that a voter probes",
+            ));
         }
         self.start_probe(node, Duration::ZERO, ctx);
     }
@@ -377,7 +521,9 @@ impl Membership {
     fn probe_suspect(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if self.is_neighbor(node) && !self.probes.contains_key(&node) {
             // The whole neighborhood learns of a suspect within moments. Jitter spreads the pings.
-            let jitter = ctx.rng.duration_below(ctx.settings.membership.confirm_interval);
+            let jitter = ctx
+                .rng
+                .duration_below(ctx.settings.membership.confirm_interval);
             self.start_probe(node, jitter, ctx);
         }
     }
@@ -389,7 +535,13 @@ impl Membership {
         self.probe_timer_round += 1;
         let round = self.probe_timer_round;
         self.probes.insert(node, DirectProbe::new(round));
-        ctx.set_timer(delay, Timer::DirectProbe { suspect: node, round });
+        ctx.set_timer(
+            delay,
+            Timer::DirectProbe {
+                suspect: node,
+                round,
+            },
+        );
     }
 
     /// Handles an authentic frame of any kind from a member. Only a response to a ping ends its direct probe: other frames do not show
@@ -400,18 +552,34 @@ impl Membership {
         if let Some(instance) = &mut self.instance {
             instance.record_frame(node, ctx.now.time);
         }
-        let Some(probe) = self.probes.get_mut(&node).filter(|_| is_ping_response) else { return };
-        self.neighborhood_monitor.member_responded(node, ctx.now.time);
-        if self.instance.as_ref().is_none_or(|instance| instance.status(node) != SwimStatus::Down) {
+        let Some(probe) = self.probes.get_mut(&node).filter(|_| is_ping_response) else {
+            return;
+        };
+        self.neighborhood_monitor
+            .member_responded(node, ctx.now.time);
+        if self
+            .instance
+            .as_ref()
+            .is_none_or(|instance| instance.status(node) != SwimStatus::Down)
+        {
             return self.end_probe(node, ctx);
         }
-        let (failed, was_reported) = (probe.state() == ProbeState::Failed, probe.should_report(&ctx.settings.membership));
+        let (failed, was_reported) = (
+            probe.state() == ProbeState::Failed,
+            probe.should_report(&ctx.settings.membership),
+        );
         probe.response_received();
         if failed {
             // The pending timer has the longer interval of a failed probe.
             self.probe_timer_round += 1;
             probe.set_timer_round(self.probe_timer_round);
-            ctx.set_timer(ctx.settings.membership.confirm_interval, Timer::DirectProbe { suspect: node, round: self.probe_timer_round });
+            ctx.set_timer(
+                ctx.settings.membership.confirm_interval,
+                Timer::DirectProbe {
+                    suspect: node,
+                    round: self.probe_timer_round,
+                },
+            );
             self.set_reachable(node, true);
         }
         if was_reported {
@@ -448,13 +616,21 @@ impl Membership {
     pub(crate) fn set_hidden(&mut self, hidden: &OrdSet<NodeId>) {
         if self.hidden != *hidden {
             let former = std::mem::replace(&mut self.hidden, hidden.clone());
-            former.symmetric_difference(hidden.clone()).into_iter().for_each(|node| self.update_reach(node));
+            former
+                .symmetric_difference(hidden.clone())
+                .into_iter()
+                .for_each(|node| self.update_reach(node));
         }
     }
 
     /// The members that do not answer the probes of this node.
     pub(crate) fn verdicts(&self, ctx: &Context<'_>) -> FailureReport {
-        failure_reporter::current_report(self.probes.iter().filter(|(node, _)| self.is_neighbor(**node)), ctx)
+        failure_reporter::current_report(
+            self.probes
+                .iter()
+                .filter(|(node, _)| self.is_neighbor(**node)),
+            ctx,
+        )
     }
 
     /// The next thing that the machine must do. Call this after every method that takes a context, until it returns `None`.
@@ -465,7 +641,10 @@ impl Membership {
     /// Whether SWIM considers `node` alive, and whether it knows `node` at all.
     #[cfg(test)]
     fn swim_status(&self, node: NodeId) -> (bool, bool) {
-        let status = self.instance.as_ref().map_or(SwimStatus::Unknown, |instance| instance.status(node));
+        let status = self
+            .instance
+            .as_ref()
+            .map_or(SwimStatus::Unknown, |instance| instance.status(node));
         (status == SwimStatus::Up, status != SwimStatus::Unknown)
     }
 
@@ -476,16 +655,24 @@ impl Membership {
     }
 
     fn neighbors(&self) -> impl Iterator<Item = NodeId> {
-        self.instance.iter().flat_map(|instance| instance.peers().iter().copied())
+        self.instance
+            .iter()
+            .flat_map(|instance| instance.peers().iter().copied())
     }
 
     fn is_neighbor(&self, node: NodeId) -> bool {
-        self.instance.as_ref().is_some_and(|instance| instance.peers().contains(&node))
+        self.instance
+            .as_ref()
+            .is_some_and(|instance| instance.peers().contains(&node))
     }
 
     /// Starts or ends direct probes according to what SWIM found.
     fn handle_swim_changes(&mut self, ctx: &mut Context<'_>) {
-        let changes: Vec<SwimChange> = self.instance.as_mut().map(SwimInstance::take_changes).unwrap_or_default();
+        let changes: Vec<SwimChange> = self
+            .instance
+            .as_mut()
+            .map(SwimInstance::take_changes)
+            .unwrap_or_default();
         for change in changes {
             match change {
                 SwimChange::Down(node) | SwimChange::TooSlow(node) => self.probe_suspect(node, ctx),
@@ -493,13 +680,17 @@ impl Membership {
                 SwimChange::Up(node) => self.end_probe(node, ctx),
                 // While this node is late, the answer may wait to be read.
                 SwimChange::PingUnanswered(_) if ctx.is_late() => {}
-                SwimChange::PingUnanswered(node) => self.outputs.push_back(Output::PingUnanswered(node)),
+                SwimChange::PingUnanswered(node) => {
+                    self.outputs.push_back(Output::PingUnanswered(node))
+                }
             }
         }
     }
 
     fn end_probe(&mut self, node: NodeId, ctx: &mut Context<'_>) {
-        let Some(probe) = self.probes.remove(&node) else { return };
+        let Some(probe) = self.probes.remove(&node) else {
+            return;
+        };
         if probe.state() == ProbeState::Failed {
             self.set_reachable(node, true);
         }
@@ -510,7 +701,13 @@ impl Membership {
 
     /// Sends the next ping, and acts on the answers so far.
     fn handle_probe_timer(&mut self, suspect: NodeId, round: u64, ctx: &mut Context<'_>) {
-        let Some(probe) = self.probes.get_mut(&suspect).filter(|probe| probe.timer_round() == round) else { return };
+        let Some(probe) = self
+            .probes
+            .get_mut(&suspect)
+            .filter(|probe| probe.timer_round() == round)
+        else {
+            return;
+        };
         let was_reported = probe.should_report(&ctx.settings.membership);
         let link = ctx.link(suspect);
         // A transfer can fill the queue of a link, which then drops pings.
@@ -518,12 +715,26 @@ impl Membership {
         let (action, wait) = probe.next_action(is_excused, &ctx.settings.membership);
         // The next ping counts this one as unanswered.
         let wait = wait.max(link.round_trip);
-        let is_news = action == ProbeAction::Fail || probe.should_report(&ctx.settings.membership) != was_reported;
+        let is_news = action == ProbeAction::Fail
+            || probe.should_report(&ctx.settings.membership) != was_reported;
         // After a partition or a mass failure, only voters keep the full rate: their pings decide.
-        let is_slow = probe.state() == ProbeState::Failed && !self.voters.contains(&ctx.node) && !self.voters.contains(&suspect);
-        let slowdown = if is_slow { (self.unreachable.len() / 2).clamp(1, MAX_SLOWDOWN) } else { 1 };
-        ctx.set_timer(wait * slowdown as u32, Timer::DirectProbe { suspect, round });
-        ctx.transmit(suspect, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Ping { token: round }));
+        let is_slow = probe.state() == ProbeState::Failed
+            && !self.voters.contains(&ctx.node)
+            && !self.voters.contains(&suspect);
+        let slowdown = if is_slow {
+            (self.unreachable.len() / 2).clamp(1, MAX_SLOWDOWN)
+        } else {
+            1
+        };
+        ctx.set_timer(
+            wait * slowdown as u32,
+            Timer::DirectProbe { suspect, round },
+        );
+        ctx.transmit(
+            suspect,
+            Channel::Datagram,
+            NodeMessage::Membership(message::MembershipMessage::Ping { token: round }),
+        );
         if is_news {
             self.update_failure_report(ctx);
         }
@@ -531,7 +742,11 @@ impl Membership {
             ProbeAction::Ping => {}
             ProbeAction::Fail => self.set_reachable(suspect, false),
             ProbeAction::Announce => {
-                if let Some(instance) = self.instance.as_mut().filter(|instance| instance.status(suspect) == SwimStatus::Down) {
+                if let Some(instance) = self
+                    .instance
+                    .as_mut()
+                    .filter(|instance| instance.status(suspect) == SwimStatus::Down)
+                {
                     instance.announce_to(suspect, ctx);
                 }
             }
@@ -549,18 +764,37 @@ impl Membership {
         self.failure_reporter.schedule(self.probe_timer_round, ctx);
     }
 
-    fn send_failure_report(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
+    fn send_failure_report(
+        &mut self,
+        round: u64,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         // If a member behind NAT gets no answer, its own connection is the most probable cause.
-        let is_reporter = !self.behind_nat.contains(&ctx.node) && !cluster_state.is_aboard(ctx.node);
-        let probes = self.probes.iter().filter(|(node, _)| is_reporter && !cluster_state.is_dormant(**node));
-        let Some(report) = self.failure_reporter.handle_timer(round, probes, cluster_state, ctx) else {
+        let is_reporter =
+            !self.behind_nat.contains(&ctx.node) && !cluster_state.is_aboard(ctx.node);
+        let probes = self
+            .probes
+            .iter()
+            .filter(|(node, _)| is_reporter && !cluster_state.is_dormant(**node));
+        let Some(report) = self
+            .failure_reporter
+            .handle_timer(round, probes, cluster_state, ctx)
+        else {
             return;
         };
         for &voter in &self.voters {
             if voter == ctx.node {
-                self.outputs.push_back(Output::FailureReport(report.clone()));
+                self.outputs
+                    .push_back(Output::FailureReport(report.clone()));
             } else {
-                ctx.transmit(voter, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::FailureReport(report.clone())));
+                ctx.transmit(
+                    voter,
+                    Channel::Datagram,
+                    NodeMessage::Membership(message::MembershipMessage::FailureReport(
+                        report.clone(),
+                    )),
+                );
             }
         }
     }
@@ -576,9 +810,14 @@ impl Membership {
 
     fn update_reach(&mut self, node: NodeId) {
         let reachable = !self.unreachable.contains(&node) && !self.hidden.contains(&node);
-        let has_changed = if reachable { self.out_of_reach.remove(&node).is_some() } else { self.out_of_reach.insert(node).is_none() };
+        let has_changed = if reachable {
+            self.out_of_reach.remove(&node).is_some()
+        } else {
+            self.out_of_reach.insert(node).is_none()
+        };
         if has_changed {
-            self.outputs.push_back(Output::Reachability { node, reachable });
+            self.outputs
+                .push_back(Output::Reachability { node, reachable });
         }
     }
 }

@@ -36,10 +36,25 @@ impl NatKeepalives {
     /// Determines the nodes to which the member `own` stays connected. Returns the new ones.
     pub(super) fn update_recipients(&mut self, own: NodeId, state: &ClusterState) -> Vec<NodeId> {
         let former = std::mem::take(&mut self.recipients);
-        if let Some(member) = state.member(own).filter(|member| has_keepalives(member, state)) {
-            let neighbors = state.neighborhood_of(own).into_iter().flat_map(|(_, neighborhood)| &neighborhood.members);
-            let subscribers = member.roles.iter().flat_map(|role| &role.publishes).flat_map(|kind| state.listed_subscribers(kind));
-            let all = state.raft_members().keys().chain(neighbors).copied().chain(subscribers);
+        if let Some(member) = state
+            .member(own)
+            .filter(|member| has_keepalives(member, state))
+        {
+            let neighbors = state
+                .neighborhood_of(own)
+                .into_iter()
+                .flat_map(|(_, neighborhood)| &neighborhood.members);
+            let subscribers = member
+                .roles
+                .iter()
+                .flat_map(|role| &role.publishes)
+                .flat_map(|kind| state.listed_subscribers(kind));
+            let all = state
+                .raft_members()
+                .keys()
+                .chain(neighbors)
+                .copied()
+                .chain(subscribers);
             self.recipients = all.filter(|node| !state.is_behind_nat(*node)).collect();
         }
         self.recipients.difference(&former).copied().collect()
@@ -52,11 +67,25 @@ impl NatKeepalives {
     }
 
     /// On a voter: the members behind NAT whose keepalives are missing, by id.
-    pub(super) fn silent_members(&mut self, state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
+    pub(super) fn silent_members(
+        &mut self,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) -> Vec<NodeId> {
         let (former, now) = (std::mem::take(&mut self.last_frames), ctx.now.time);
         if state.is_voter(ctx.node) {
-            let behind_nat = state.members().values().filter(|member| has_keepalives(member, state));
-            self.last_frames = behind_nat.map(|member| (member.node, former.get(&member.node).copied().unwrap_or(now))).collect();
+            let behind_nat = state
+                .members()
+                .values()
+                .filter(|member| has_keepalives(member, state));
+            self.last_frames = behind_nat
+                .map(|member| {
+                    (
+                        member.node,
+                        former.get(&member.node).copied().unwrap_or(now),
+                    )
+                })
+                .collect();
         }
         let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
         self.last_frames

@@ -94,14 +94,25 @@ impl NeighborhoodMonitor {
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Vec<ScheduledProbe> {
-        self.last_contact.retain(|id, _| cluster_state.neighborhoods().contains_key(id));
-        self.probed_members.retain(|node, _| cluster_state.is_member(*node));
+        self.last_contact
+            .retain(|id, _| cluster_state.neighborhoods().contains_key(id));
+        self.probed_members
+            .retain(|node, _| cluster_state.is_member(*node));
         let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
         let mut probes = Vec::new();
         for (&id, neighborhood) in cluster_state.neighborhoods() {
-            let is_watched_here = || rank(key(id), voters.iter().copied()).iter().take(DELEGATES).any(|&voter| voter == ctx.node);
+            let is_watched_here = || {
+                rank(key(id), voters.iter().copied())
+                    .iter()
+                    .take(DELEGATES)
+                    .any(|&voter| voter == ctx.node)
+            };
             let has_site = cluster_state.site_of_neighborhood(neighborhood).is_some();
-            if has_site || neighborhood.members.is_empty() || neighborhood.members.contains(&ctx.node) || !is_watched_here() {
+            if has_site
+                || neighborhood.members.is_empty()
+                || neighborhood.members.contains(&ctx.node)
+                || !is_watched_here()
+            {
                 self.last_contact.remove(&id);
                 continue;
             }
@@ -110,7 +121,10 @@ impl NeighborhoodMonitor {
                 continue;
             }
             for &node in &neighborhood.members {
-                if probes.len() < room && !self.probed_members.contains_key(&node) && !cluster_state.is_behind_nat(node) {
+                if probes.len() < room
+                    && !self.probed_members.contains_key(&node)
+                    && !cluster_state.is_behind_nat(node)
+                {
                     self.probed_members.insert(node, id);
                     probes.push((node, PROBE_SPACING * probes.len() as u32));
                 }
@@ -120,8 +134,17 @@ impl NeighborhoodMonitor {
     }
 
     /// Handles a keepalive. It counts only if the sender is a member of that neighborhood.
-    pub(super) fn handle_keepalive(&mut self, sender: NodeId, id: NeighborhoodId, cluster_state: &ClusterState, now: Time) {
-        let is_member = cluster_state.neighborhoods().get(&id).is_some_and(|neighborhood| neighborhood.members.contains(&sender));
+    pub(super) fn handle_keepalive(
+        &mut self,
+        sender: NodeId,
+        id: NeighborhoodId,
+        cluster_state: &ClusterState,
+        now: Time,
+    ) {
+        let is_member = cluster_state
+            .neighborhoods()
+            .get(&id)
+            .is_some_and(|neighborhood| neighborhood.members.contains(&sender));
         if let Some(last_contact) = self.last_contact.get_mut(&id).filter(|_| is_member) {
             *last_contact = now;
         }
@@ -141,17 +164,41 @@ impl NeighborhoodMonitor {
 }
 
 /// Sends a keepalive to the voters that watch this node's neighborhood, if this node is a delegate.
-fn send_keepalives(unreachable: impl Fn(NodeId) -> bool, voters: &[NodeId], cluster_state: &ClusterState, ctx: &mut Context<'_>) {
-    let Some((id, neighborhood)) = cluster_state.neighborhood_of(ctx.node) else { return };
-    let reachable = neighborhood.members.iter().copied().filter(|&node| node == ctx.node || !unreachable(node));
-    let delegates: Vec<NodeId> =
-        rank(key(id), reachable.filter(|&node| !cluster_state.is_behind_nat(node))).into_iter().take(DELEGATES).collect();
-    let count = if cluster_state.site_of(ctx.node).is_some() { voters.len() } else { DELEGATES };
-    let watching = rank(key(id), voters.iter().copied()).into_iter().take(count);
+fn send_keepalives(
+    unreachable: impl Fn(NodeId) -> bool,
+    voters: &[NodeId],
+    cluster_state: &ClusterState,
+    ctx: &mut Context<'_>,
+) {
+    let Some((id, neighborhood)) = cluster_state.neighborhood_of(ctx.node) else {
+        return;
+    };
+    let reachable = neighborhood
+        .members
+        .iter()
+        .copied()
+        .filter(|&node| node == ctx.node || !unreachable(node));
+    let delegates: Vec<NodeId> = rank(
+        key(id),
+        reachable.filter(|&node| !cluster_state.is_behind_nat(node)),
+    )
+    .into_iter()
+    .take(DELEGATES)
+    .collect();
+    let count = if cluster_state.site_of(ctx.node).is_some() {
+        voters.len()
+    } else {
+        DELEGATES
+    };
+    let watching = rank(key(id), voters.iter().copied())
+        .into_iter()
+        .take(count);
     let recipients: BTreeSet<NodeId> = watching
         .enumerate()
         // If there is only one delegate, it sends to all of them.
-        .filter(|(position, _)| delegates.get(*position % DELEGATES).or(delegates.first()) == Some(&ctx.node))
+        .filter(|(position, _)| {
+            delegates.get(*position % DELEGATES).or(delegates.first()) == Some(&ctx.node)
+        })
         .map(|(_, voter)| voter)
         .filter(|&voter| voter != ctx.node)
         .collect();
@@ -159,7 +206,9 @@ fn send_keepalives(unreachable: impl Fn(NodeId) -> bool, voters: &[NodeId], clus
         ctx.transmit(
             voter,
             Channel::Datagram,
-            NodeMessage::Membership(message::MembershipMessage::NeighborhoodKeepalive { neighborhood: id }),
+            NodeMessage::Membership(message::MembershipMessage::NeighborhoodKeepalive {
+                neighborhood: id,
+            }),
         );
     }
 }

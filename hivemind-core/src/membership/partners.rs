@@ -42,7 +42,11 @@ impl Partners {
     }
 
     /// Pings the partners that are silent. `peers` are the other members of the neighborhood.
-    pub(super) fn check(&mut self, peers: &BTreeSet<NodeId>, ctx: &mut Context<'_>) -> PartnerCheck {
+    pub(super) fn check(
+        &mut self,
+        peers: &BTreeSet<NodeId>,
+        ctx: &mut Context<'_>,
+    ) -> PartnerCheck {
         let now = ctx.now.time;
         let period = ctx.settings.membership.probe_period;
         let ping_interval = ctx.settings.membership.confirm_interval;
@@ -50,10 +54,16 @@ impl Partners {
 
         let former = std::mem::take(&mut self.0);
         for node in partners_of(ctx.node, peers) {
-            self.0.insert(node, former.get(&node).copied().unwrap_or(Contact::HeardAt(now)));
+            self.0.insert(
+                node,
+                former.get(&node).copied().unwrap_or(Contact::HeardAt(now)),
+            );
         }
 
-        let mut check = PartnerCheck { suspects: Vec::new(), wait: quiet_time };
+        let mut check = PartnerCheck {
+            suspects: Vec::new(),
+            wait: quiet_time,
+        };
         for (&node, contact) in &mut self.0 {
             let link = ctx.link(node);
             // A missing answer would prove nothing.
@@ -61,7 +71,11 @@ impl Partners {
                 *contact = Contact::HeardAt(now);
             }
             // One exchange serves both, so the partner with the higher id waits for the ping of the other one.
-            let patience = if ctx.node > node { quiet_time + ping_interval / 2 } else { quiet_time };
+            let patience = if ctx.node > node {
+                quiet_time + ping_interval / 2
+            } else {
+                quiet_time
+            };
             let first_ping = match *contact {
                 Contact::Suspected => continue,
                 Contact::HeardAt(time) if now.since(time) < patience => {
@@ -76,8 +90,15 @@ impl Partners {
                 check.suspects.push(node);
             } else {
                 *contact = Contact::PingedSince(first_ping);
-                ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
-                check.wait = check.wait.min(ping_interval).min(period - now.since(first_ping));
+                ctx.transmit(
+                    node,
+                    Channel::Datagram,
+                    NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
+                );
+                check.wait = check
+                    .wait
+                    .min(ping_interval)
+                    .min(period - now.since(first_ping));
             }
         }
         check
@@ -92,7 +113,8 @@ fn partners_of(own: NodeId, peers: &BTreeSet<NodeId>) -> impl Iterator<Item = No
     peers.iter().enumerate().filter_map(move |(index, &peer)| {
         let place = if peer < own { index } else { index + 1 };
         let are_opposite = own_place + place == count - 1;
-        let are_first_and_middle = count % 2 == 1 && own_place.min(place) == 0 && own_place.max(place) == count / 2;
+        let are_first_and_middle =
+            count % 2 == 1 && own_place.min(place) == 0 && own_place.max(place) == count / 2;
         (are_opposite || are_first_and_middle).then_some(peer)
     })
 }

@@ -66,7 +66,9 @@ impl PeerSampling {
     pub(super) fn start(&mut self, round: u64, ctx: &mut Context<'_>) {
         self.round = round;
         self.request = SampleRequest::Next;
-        let delay = ctx.rng.duration_below(ctx.settings.membership.sample_timeout);
+        let delay = ctx
+            .rng
+            .duration_below(ctx.settings.membership.sample_timeout);
         ctx.set_timer(delay, Timer::PeerSample { round });
     }
 
@@ -75,7 +77,10 @@ impl PeerSampling {
     }
 
     pub(super) fn find(&self, node: NodeId) -> Option<&PeerHint> {
-        self.active.iter().chain(&self.candidates).find(|known| known.node == node)
+        self.active
+            .iter()
+            .chain(&self.candidates)
+            .find(|known| known.node == node)
     }
 
     /// Removes a node that left, became a neighbor, or does not answer.
@@ -105,7 +110,11 @@ impl PeerSampling {
             if !is_remote(hint.node) {
                 continue;
             }
-            if let Some(known) = self.candidates.iter_mut().find(|known| known.node == hint.node) {
+            if let Some(known) = self
+                .candidates
+                .iter_mut()
+                .find(|known| known.node == hint.node)
+            {
                 *known = hint;
             } else if self.active.iter().any(|known| known.node == hint.node) {
                 // Hints do not change the address of a remote peer that works.
@@ -122,7 +131,9 @@ impl PeerSampling {
     /// Makes remote peers of candidates until there are `wanted`. Neighborhoods without a remote peer come first.
     fn promote_candidates(&mut self, wanted: usize, rng: &mut Rng) {
         while self.active.len() < wanted && !self.candidates.is_empty() {
-            let fresh: Vec<usize> = (0..self.candidates.len()).filter(|&at| !self.has_peer_in(self.candidates[at].neighborhood)).collect();
+            let fresh: Vec<usize> = (0..self.candidates.len())
+                .filter(|&at| !self.has_peer_in(self.candidates[at].neighborhood))
+                .collect();
             let choice = rng.sample(&fresh, 1).first().copied();
             let at = choice.unwrap_or_else(|| rng.below(self.candidates.len() as u64) as usize);
             self.active.push(self.candidates.remove(at));
@@ -130,22 +141,40 @@ impl PeerSampling {
     }
 
     fn has_peer_in(&self, neighborhood: NeighborhoodId) -> bool {
-        self.active.iter().any(|peer| peer.neighborhood == neighborhood)
+        self.active
+            .iter()
+            .any(|peer| peer.neighborhood == neighborhood)
     }
 
     /// Whether another remote peer is in the same neighborhood as `node`.
     fn shares_neighborhood(&self, node: NodeId) -> bool {
-        let neighborhood = self.active.iter().find(|peer| peer.node == node).map(|peer| peer.neighborhood);
-        neighborhood.is_some_and(|id| self.active.iter().filter(|peer| peer.neighborhood == id).count() > 1)
+        let neighborhood = self
+            .active
+            .iter()
+            .find(|peer| peer.node == node)
+            .map(|peer| peer.neighborhood);
+        neighborhood.is_some_and(|id| {
+            self.active
+                .iter()
+                .filter(|peer| peer.neighborhood == id)
+                .count()
+                > 1
+        })
     }
 
     /// Replaces the remote peer `node` with a candidate from a neighborhood without a remote peer, if there is one.
     fn replace_with_candidate(&mut self, node: NodeId, rng: &mut Rng) {
-        let Some(position) = self.active.iter().position(|peer| peer.node == node) else { return };
+        let Some(position) = self.active.iter().position(|peer| peer.node == node) else {
+            return;
+        };
         let old = self.active.remove(position);
-        let fresh: Vec<usize> = (0..self.candidates.len()).filter(|&at| !self.has_peer_in(self.candidates[at].neighborhood)).collect();
+        let fresh: Vec<usize> = (0..self.candidates.len())
+            .filter(|&at| !self.has_peer_in(self.candidates[at].neighborhood))
+            .collect();
         match rng.sample(&fresh, 1).first() {
-            Some(&at) => self.active.push(std::mem::replace(&mut self.candidates[at], old)),
+            Some(&at) => self
+                .active
+                .push(std::mem::replace(&mut self.candidates[at], old)),
             None => self.active.push(old),
         }
     }
@@ -157,14 +186,30 @@ impl PeerSampling {
     }
 
     /// Asks the next remote peer for a sample, or handles a missing answer.
-    pub(super) fn handle_timer(&mut self, round: u64, cluster_state: &ClusterState, voters: &[NodeId], ctx: &mut Context<'_>) {
+    pub(super) fn handle_timer(
+        &mut self,
+        round: u64,
+        cluster_state: &ClusterState,
+        voters: &[NodeId],
+        ctx: &mut Context<'_>,
+    ) {
         if round != self.round {
             return;
         }
         let settings = &ctx.settings.membership;
-        let (wanted, period, patience) = (settings.sampled_peers, settings.sample_period, settings.sample_timeout);
-        if cluster_state.neighborhood_count() < 2 || wanted == 0 || cluster_state.is_behind_nat(ctx.node) {
-            *self = PeerSampling { round, ..PeerSampling::default() };
+        let (wanted, period, patience) = (
+            settings.sampled_peers,
+            settings.sample_period,
+            settings.sample_timeout,
+        );
+        if cluster_state.neighborhood_count() < 2
+            || wanted == 0
+            || cluster_state.is_behind_nat(ctx.node)
+        {
+            *self = PeerSampling {
+                round,
+                ..PeerSampling::default()
+            };
             let pause = period / 2 + ctx.rng.duration_below(period);
             return ctx.set_timer(pause.max(patience), Timer::PeerSample { round });
         }
@@ -178,8 +223,14 @@ impl PeerSampling {
         self.promote_candidates(wanted, ctx.rng);
         let recipient = match std::mem::take(&mut self.request) {
             SampleRequest::Answered => None,
-            SampleRequest::Awaiting { node, is_retry: false } => Some((node, true)),
-            SampleRequest::Awaiting { node, is_retry: true } => {
+            SampleRequest::Awaiting {
+                node,
+                is_retry: false,
+            } => Some((node, true)),
+            SampleRequest::Awaiting {
+                node,
+                is_retry: true,
+            } => {
                 self.forget(node);
                 self.promote_candidates(wanted, ctx.rng);
                 self.next_recipient(voters, ctx).map(|node| (node, false))
@@ -191,7 +242,10 @@ impl PeerSampling {
                 self.request = SampleRequest::Awaiting { node, is_retry };
                 self.expected_reply = Some(node);
                 self.send_sample(node, true, cluster_state, ctx);
-                ctx.set_timer(patience + ctx.link(node).round_trip, Timer::PeerSample { round });
+                ctx.set_timer(
+                    patience + ctx.link(node).round_trip,
+                    Timer::PeerSample { round },
+                );
             }
             None => {
                 // The share of one remote peer in the period, plus or minus half of it.
@@ -205,7 +259,11 @@ impl PeerSampling {
     /// The remote peer that was asked the longest ago. If there is none, a random voter.
     fn next_recipient(&mut self, voters: &[NodeId], ctx: &mut Context<'_>) -> Option<NodeId> {
         if self.active.is_empty() {
-            let others: Vec<NodeId> = voters.iter().copied().filter(|&voter| voter != ctx.node).collect();
+            let others: Vec<NodeId> = voters
+                .iter()
+                .copied()
+                .filter(|&voter| voter != ctx.node)
+                .collect();
             return ctx.rng.sample(&others, 1).first().copied();
         }
         self.active.rotate_left(1);
@@ -224,11 +282,17 @@ impl PeerSampling {
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        if members.len() > MAX_SAMPLE_SIZE || members.iter().any(|member| member.addresses.len() > MAX_ADDRESSES) {
+        if members.len() > MAX_SAMPLE_SIZE
+            || members
+                .iter()
+                .any(|member| member.addresses.len() > MAX_ADDRESSES)
+        {
             return Err(DropReason::Invalid("a sample that is too large"));
         }
         if members.first().is_none_or(|first| first.node != sender) {
-            return Err(DropReason::Invalid("a sample that does not begin with its sender"));
+            return Err(DropReason::Invalid(
+                "a sample that does not begin with its sender",
+            ));
         }
         let is_reply = self.expected_reply == Some(sender) && !reply_wanted;
         if is_reply {
@@ -240,13 +304,24 @@ impl PeerSampling {
             peer.neighborhood = members[0].neighborhood;
             peer.addresses.clone_from(&members[0].addresses);
         }
-        let plausible = members.into_iter().filter_map(|member| match cluster_state.member(member.node) {
-            Some(info) if info.key != member.key => None,
-            Some(info) => Some(PeerHint { addresses: info.addresses.clone(), ..member }),
-            None => Some(member),
-        });
+        let plausible =
+            members
+                .into_iter()
+                .filter_map(|member| match cluster_state.member(member.node) {
+                    Some(info) if info.key != member.key => None,
+                    Some(info) => Some(PeerHint {
+                        addresses: info.addresses.clone(),
+                        ..member
+                    }),
+                    None => Some(member),
+                });
         let wanted = ctx.settings.membership.sampled_peers;
-        self.add_candidates(plausible, wanted, ctx.rng, is_remote_member(cluster_state, ctx.node));
+        self.add_candidates(
+            plausible,
+            wanted,
+            ctx.rng,
+            is_remote_member(cluster_state, ctx.node),
+        );
         if is_reply && (self.shares_neighborhood(sender) || ctx.rng.below(REPLACE_ONE_IN) == 0) {
             self.replace_with_candidate(sender, ctx.rng);
         }
@@ -257,21 +332,42 @@ impl PeerSampling {
     }
 
     /// Sends a sample: this node, a neighbor, and members of other neighborhoods.
-    fn send_sample(&self, recipient: NodeId, reply_wanted: bool, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
-        let Some((own, neighborhood)) = cluster_state.neighborhood_of(ctx.node) else { return };
-        let neighbors: Vec<NodeId> = neighborhood.members.iter().copied().filter(|&node| node != ctx.node && node != recipient).collect();
+    fn send_sample(
+        &self,
+        recipient: NodeId,
+        reply_wanted: bool,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some((own, neighborhood)) = cluster_state.neighborhood_of(ctx.node) else {
+            return;
+        };
+        let neighbors: Vec<NodeId> = neighborhood
+            .members
+            .iter()
+            .copied()
+            .filter(|&node| node != ctx.node && node != recipient)
+            .collect();
         let neighbor = ctx.rng.sample(&neighbors, 1);
-        let mut members: Vec<PeerHint> =
-            std::iter::once(ctx.node).chain(neighbor).filter_map(|node| hint_for(cluster_state, node, own)).collect();
+        let mut members: Vec<PeerHint> = std::iter::once(ctx.node)
+            .chain(neighbor)
+            .filter_map(|node| hint_for(cluster_state, node, own))
+            .collect();
         let room = SAMPLE_SIZE - members.len();
-        let remote =
-            if cluster_state.is_full() { random_remote_members(cluster_state, room, ctx) } else { self.sample_known(room, ctx.rng) };
+        let remote = if cluster_state.is_full() {
+            random_remote_members(cluster_state, room, ctx)
+        } else {
+            self.sample_known(room, ctx.rng)
+        };
         members.extend(remote.into_iter().filter(|member| member.node != recipient));
         if !members.is_empty() {
             ctx.transmit(
                 recipient,
                 Channel::Datagram,
-                NodeMessage::Membership(message::MembershipMessage::PeerSample { members, reply_wanted }),
+                NodeMessage::Membership(message::MembershipMessage::PeerSample {
+                    members,
+                    reply_wanted,
+                }),
             );
         }
     }
@@ -279,25 +375,59 @@ impl PeerSampling {
 
 /// Returns a check whether a node is a member of another neighborhood than `own`.
 fn is_remote_member(cluster_state: &ClusterState, own: NodeId) -> impl Fn(NodeId) -> bool {
-    let neighborhood = cluster_state.neighborhood_of(own).map(|(_, neighborhood)| neighborhood);
-    move |node| cluster_state.is_member(node) && neighborhood.is_none_or(|neighborhood| !neighborhood.members.contains(&node))
+    let neighborhood = cluster_state
+        .neighborhood_of(own)
+        .map(|(_, neighborhood)| neighborhood);
+    move |node| {
+        cluster_state.is_member(node)
+            && neighborhood.is_none_or(|neighborhood| !neighborhood.members.contains(&node))
+    }
 }
 
 /// The hint for a member that is in this node's scope, and not behind NAT.
-fn hint_for(cluster_state: &ClusterState, node: NodeId, neighborhood: NeighborhoodId) -> Option<PeerHint> {
-    let info = cluster_state.member(node).filter(|info| !info.is_behind_nat())?;
-    let addresses = info.addresses.iter().copied().take(ADDRESSES_PER_PEER).collect();
-    Some(PeerHint { node, key: info.key, addresses, neighborhood })
+fn hint_for(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    neighborhood: NeighborhoodId,
+) -> Option<PeerHint> {
+    let info = cluster_state
+        .member(node)
+        .filter(|info| !info.is_behind_nat())?;
+    let addresses = info
+        .addresses
+        .iter()
+        .copied()
+        .take(ADDRESSES_PER_PEER)
+        .collect();
+    Some(PeerHint {
+        node,
+        key: info.key,
+        addresses,
+        neighborhood,
+    })
 }
 
 /// One random member of each of `count` random neighborhoods other than this node's own. Needs the full cluster state.
-fn random_remote_members(cluster_state: &ClusterState, count: usize, ctx: &mut Context<'_>) -> Vec<PeerHint> {
-    let others: Vec<NeighborhoodId> = cluster_state.other_neighborhoods_ashore(ctx.node).map(|(id, _)| id).collect();
+fn random_remote_members(
+    cluster_state: &ClusterState,
+    count: usize,
+    ctx: &mut Context<'_>,
+) -> Vec<PeerHint> {
+    let others: Vec<NeighborhoodId> = cluster_state
+        .other_neighborhoods_ashore(ctx.node)
+        .map(|(id, _)| id)
+        .collect();
     let mut found = Vec::new();
     for id in ctx.rng.sample(&others, count) {
         let members = &cluster_state.neighborhoods()[&id].members;
         let at = ctx.rng.below(members.len().max(1) as u64) as usize;
-        found.extend(members.iter().skip(at).chain(members).find_map(|&node| hint_for(cluster_state, node, id)));
+        found.extend(
+            members
+                .iter()
+                .skip(at)
+                .chain(members)
+                .find_map(|&node| hint_for(cluster_state, node, id)),
+        );
     }
     found
 }

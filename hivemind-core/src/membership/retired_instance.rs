@@ -25,8 +25,19 @@ pub(super) struct RetiredInstance {
 
 impl RetiredInstance {
     /// Takes the place of the instance `number`.
-    pub(super) fn new(number: u64, codec: SwimCodec, own: SwimIdentity, peers: BTreeSet<NodeId>) -> Self {
-        RetiredInstance { number, codec, own, incarnation: 0, peers }
+    pub(super) fn new(
+        number: u64,
+        codec: SwimCodec,
+        own: SwimIdentity,
+        peers: BTreeSet<NodeId>,
+    ) -> Self {
+        RetiredInstance {
+            number,
+            codec,
+            own,
+            incarnation: 0,
+            peers,
+        }
     }
 
     pub(super) fn number(&self) -> u64 {
@@ -46,28 +57,54 @@ impl RetiredInstance {
     ///
     /// # Errors
     /// [`DropReason`] if the packet is invalid, or its sender was not a member of that neighborhood.
-    pub(super) fn answer(&mut self, sender: NodeId, bytes: &Bytes) -> Result<Option<Bytes>, DropReason> {
+    pub(super) fn answer(
+        &mut self,
+        sender: NodeId,
+        bytes: &Bytes,
+    ) -> Result<Option<Bytes>, DropReason> {
         if !self.peers.contains(&sender) {
             return Err(DropReason::NotAMember);
         }
-        let packet = SwimPacket::decode(bytes, self.codec).map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?;
+        let packet = SwimPacket::decode(bytes, self.codec)
+            .map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?;
         if packet.header.src.node != sender || packet.header.dst.node != self.own.node {
-            return Err(DropReason::Invalid("a SWIM packet with another sender or recipient"));
+            return Err(DropReason::Invalid(
+                "a SWIM packet with another sender or recipient",
+            ));
         }
         // SWIM refutes a suspicion by an answer with a higher incarnation.
-        for update in packet.updates.iter().filter(|update| *update.id() == self.own && update.state() == State::Suspect) {
+        for update in packet
+            .updates
+            .iter()
+            .filter(|update| *update.id() == self.own && update.state() == State::Suspect)
+        {
             self.incarnation = self.incarnation.max(update.incarnation().saturating_add(1));
         }
         let message = match packet.header.message {
             Message::Ping(number) => Some(Message::Ack(number)),
-            Message::IndirectPing { origin, probe_number } => Some(Message::IndirectAck { target: origin, probe_number }),
+            Message::IndirectPing {
+                origin,
+                probe_number,
+            } => Some(Message::IndirectAck {
+                target: origin,
+                probe_number,
+            }),
             _ => None,
         };
         let reply = message.map(|message| SwimPacket {
-            header: Header { src: self.own, src_incarnation: self.incarnation, dst: packet.header.src, message },
+            header: Header {
+                src: self.own,
+                src_incarnation: self.incarnation,
+                dst: packet.header.src,
+                message,
+            },
             updates: Vec::new(),
         });
-        let bytes = reply.map(|reply| reply.encode_for_foca(self.codec).expect("identities from a packet fit in a packet without updates"));
+        let bytes = reply.map(|reply| {
+            reply
+                .encode_for_foca(self.codec)
+                .expect("identities from a packet fit in a packet without updates")
+        });
         Ok(bytes.map(Bytes::from))
     }
 }

@@ -22,13 +22,30 @@ pub(super) struct SwimIdentity {
 
 impl SwimIdentity {
     /// The first identity after a start. It replaces [`SwimIdentity::unheard`].
-    pub(super) fn started(node: NodeId, neighborhood: NeighborhoodId, created: Index, boot: BootNonce) -> Self {
-        SwimIdentity { node, neighborhood, created, boot, renewal: 1 }
+    pub(super) fn started(
+        node: NodeId,
+        neighborhood: NeighborhoodId,
+        created: Index,
+        boot: BootNonce,
+    ) -> Self {
+        SwimIdentity {
+            node,
+            neighborhood,
+            created,
+            boot,
+            renewal: 1,
+        }
     }
 
     /// A placeholder until the member sends its identity, which replaces this one.
     pub(super) fn unheard(node: NodeId, neighborhood: NeighborhoodId, created: Index) -> Self {
-        SwimIdentity { node, neighborhood, created, boot: BootNonce(0), renewal: 0 }
+        SwimIdentity {
+            node,
+            neighborhood,
+            created,
+            boot: BootNonce(0),
+            renewal: 0,
+        }
     }
 }
 
@@ -36,7 +53,9 @@ impl Identity for SwimIdentity {
     type Addr = (NodeId, NeighborhoodId, Index);
 
     fn renew(&self) -> Option<Self> {
-        self.renewal.checked_add(1).map(|renewal| SwimIdentity { renewal, ..*self })
+        self.renewal
+            .checked_add(1)
+            .map(|renewal| SwimIdentity { renewal, ..*self })
     }
 
     fn addr(&self) -> Self::Addr {

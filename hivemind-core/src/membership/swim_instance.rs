@@ -5,7 +5,10 @@ use std::num::{NonZeroU8, NonZeroUsize};
 use std::time::Duration;
 
 use bytes::Bytes;
-use foca::{Config, Foca, Identity, Member, Message, NoCustomBroadcast, Notification, PeriodicParams, Runtime, State};
+use foca::{
+    Config, Foca, Identity, Member, Message, NoCustomBroadcast, Notification, PeriodicParams,
+    Runtime, State,
+};
 
 use super::partners::Partners;
 use super::retired_instance::RetiredInstance;
@@ -89,9 +92,17 @@ impl PendingTimers {
 
 impl SwimInstance {
     /// Starts SWIM for the member `ctx.node`. Each instance of a node has its own `number`.
-    pub(super) fn start(number: u64, neighborhood: NeighborhoodId, created: Index, ctx: &mut Context<'_>) -> Self {
+    pub(super) fn start(
+        number: u64,
+        neighborhood: NeighborhoodId,
+        created: Index,
+        ctx: &mut Context<'_>,
+    ) -> Self {
         let own = SwimIdentity::started(ctx.node, neighborhood, created, ctx.boot);
-        let codec = SwimCodec { neighborhood, created };
+        let codec = SwimCodec {
+            neighborhood,
+            created,
+        };
         let foca = Foca::new(own, config(&ctx.settings.membership), ctx.rng.fork(), codec);
         SwimInstance {
             number,
@@ -118,7 +129,10 @@ impl SwimInstance {
 
     /// The members that are suspected, but not declared down yet.
     pub(super) fn suspects(&self) -> Vec<NodeId> {
-        let suspects = self.foca.iter_membership_state().filter(|member| member.state() == State::Suspect);
+        let suspects = self
+            .foca
+            .iter_membership_state()
+            .filter(|member| member.state() == State::Suspect);
         suspects.map(|member| member.id().node).collect()
     }
 
@@ -136,9 +150,17 @@ impl SwimInstance {
         // foca has no notification for a suspicion, but it gossips about each.
         if self.foca.updates_backlog() > 0 {
             let suspects = self.suspects();
-            self.changes.extend(suspects.iter().filter(|node| !self.known_suspects.contains(node)).map(|node| SwimChange::Down(*node)));
+            self.changes.extend(
+                suspects
+                    .iter()
+                    .filter(|node| !self.known_suspects.contains(node))
+                    .map(|node| SwimChange::Down(*node)),
+            );
             for node in std::mem::replace(&mut self.known_suspects, suspects) {
-                if self.member(node).is_some_and(|member| member.state() == State::Alive) {
+                if self
+                    .member(node)
+                    .is_some_and(|member| member.state() == State::Alive)
+                {
                     self.changes.push(SwimChange::Up(node));
                 }
             }
@@ -152,15 +174,26 @@ impl SwimInstance {
         let mut new = Vec::new();
         for &node in nodes.iter().filter(|&&node| node != own) {
             if self.peers.len() >= MAX_PEERS && !self.peers.contains(&node) {
-                debug_assert!(false, "the event log gives {own:?} more than {MAX_PEERS} neighbors");
+                debug_assert!(
+                    false,
+                    "the event log gives {own:?} more than {MAX_PEERS} neighbors"
+                );
                 ctx.report(Report::Limit("members of a neighborhood"));
             } else if self.peers.insert(node) {
                 new.push(node);
             }
         }
         let codec = self.codec;
-        let members = new.into_iter().map(|node| Member::alive(SwimIdentity::unheard(node, codec.neighborhood, codec.created)));
-        self.call_foca(ctx, |foca, runtime| foca.apply_many(members, false, runtime));
+        let members = new.into_iter().map(|node| {
+            Member::alive(SwimIdentity::unheard(
+                node,
+                codec.neighborhood,
+                codec.created,
+            ))
+        });
+        self.call_foca(ctx, |foca, runtime| {
+            foca.apply_many(members, false, runtime)
+        });
     }
 
     /// Sends this node's identity to a few peers, and asks two of them for theirs.
@@ -195,23 +228,36 @@ impl SwimInstance {
         if self.identities.insert(src.node, src) == Some(src) {
             return;
         }
-        if self.member(src.node).is_some_and(|held| held.id().win_addr_conflict(&src)) {
+        if self
+            .member(src.node)
+            .is_some_and(|held| held.id().win_addr_conflict(&src))
+        {
             self.reset_peer(src.node, ctx);
         }
     }
 
     /// Whether a peer can have this identity. It must not be later than the last identity that the peer itself sent.
     fn is_plausible(&self, identity: &SwimIdentity) -> bool {
-        self.peers.contains(&identity.node) && self.identities.get(&identity.node).is_none_or(|sent| !identity.win_addr_conflict(sent))
+        self.peers.contains(&identity.node)
+            && self
+                .identities
+                .get(&identity.node)
+                .is_none_or(|sent| !identity.win_addr_conflict(sent))
     }
 
     fn remove_from_foca(&mut self, node: NodeId, ctx: &mut Context<'_>) {
-        let Some(known) = self.member(node).cloned() else { return };
+        let Some(known) = self.member(node).cloned() else {
+            return;
+        };
         let identity = *known.id();
         let down = Member::new(identity, known.incarnation(), State::Down);
-        self.call_foca(ctx, |foca, runtime| foca.apply_many(std::iter::once(down), false, runtime));
+        self.call_foca(ctx, |foca, runtime| {
+            foca.apply_many(std::iter::once(down), false, runtime)
+        });
         // foca removes a member only when this timer is due.
-        self.call_foca(ctx, |foca, runtime| foca.handle_timer(foca::Timer::RemoveDown(identity), runtime));
+        self.call_foca(ctx, |foca, runtime| {
+            foca.handle_timer(foca::Timer::RemoveDown(identity), runtime)
+        });
     }
 
     /// Sends an announcement to a member that foca considers down. When the member answers, foca tells it that it is
@@ -236,12 +282,16 @@ impl SwimInstance {
     }
 
     fn member(&self, node: NodeId) -> Option<&Member<SwimIdentity>> {
-        self.foca.iter_membership_state().find(|member| member.id().node == node)
+        self.foca
+            .iter_membership_state()
+            .find(|member| member.id().node == node)
     }
 
     fn identity_of(&self, node: NodeId) -> SwimIdentity {
         let known = self.member(node).map(|member| *member.id());
-        known.unwrap_or_else(|| SwimIdentity::unheard(node, self.codec.neighborhood, self.codec.created))
+        known.unwrap_or_else(|| {
+            SwimIdentity::unheard(node, self.codec.neighborhood, self.codec.created)
+        })
     }
 
     pub(super) fn record_frame(&mut self, node: NodeId, now: Time) {
@@ -253,9 +303,14 @@ impl SwimInstance {
         let check = self.partners.check(&self.peers, ctx);
         self.timers.partners = Some(self.timers.set(self.number, check.wait, ctx));
         for node in check.suspects {
-            if let Some(member) = self.member(node).filter(|member| member.state() == State::Alive) {
+            if let Some(member) = self
+                .member(node)
+                .filter(|member| member.state() == State::Alive)
+            {
                 let suspect = Member::new(*member.id(), member.incarnation(), State::Suspect);
-                self.call_foca(ctx, |foca, runtime| foca.apply_many(std::iter::once(suspect), true, runtime));
+                self.call_foca(ctx, |foca, runtime| {
+                    foca.apply_many(std::iter::once(suspect), true, runtime)
+                });
             }
         }
     }
@@ -270,11 +325,15 @@ impl SwimInstance {
         if let Some(timer) = self.timers.waiting.remove(&slot) {
             let pinged = match &timer {
                 foca::Timer::SendIndirectProbe { probed_id, .. } => Some(probed_id.node),
-                foca::Timer::PeriodicGossip(_) if self.foca.updates_backlog() == 0 => return self.timers.paused_gossip = Some(timer),
+                foca::Timer::PeriodicGossip(_) if self.foca.updates_backlog() == 0 => {
+                    return self.timers.paused_gossip = Some(timer);
+                }
                 _ => None,
             };
             // A longer period would delay the probes of all other members. Without this timer, foca ends the probe and suspects no member.
-            if let Some(node) = pinged.filter(|node| ctx.link(*node).round_trip * 2 > ctx.settings.membership.probe_period) {
+            if let Some(node) = pinged.filter(|node| {
+                ctx.link(*node).round_trip * 2 > ctx.settings.membership.probe_period
+            }) {
                 self.has_skipped_probe = true;
                 return self.changes.push(SwimChange::TooSlow(node));
             }
@@ -289,7 +348,11 @@ impl SwimInstance {
                 }
             });
             // foca asks other members to ping this one only if it has not answered.
-            self.changes.extend(pinged.filter(|_| asks_others).map(SwimChange::PingUnanswered));
+            self.changes.extend(
+                pinged
+                    .filter(|_| asks_others)
+                    .map(SwimChange::PingUnanswered),
+            );
         }
     }
 
@@ -297,14 +360,22 @@ impl SwimInstance {
     ///
     /// # Errors
     /// [`DropReason`] if the packet is invalid, which is the sender's fault.
-    pub(super) fn handle_packet(&mut self, sender: NodeId, bytes: &Bytes, ctx: &mut Context<'_>) -> Result<(), DropReason> {
+    pub(super) fn handle_packet(
+        &mut self,
+        sender: NodeId,
+        bytes: &Bytes,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), DropReason> {
         if !self.peers.contains(&sender) {
             return Err(DropReason::NotAMember);
         }
-        let mut packet = SwimPacket::decode(bytes, self.codec).map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?;
+        let mut packet = SwimPacket::decode(bytes, self.codec)
+            .map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?;
         let own = *self.foca.identity();
         if packet.header.src.node != sender || packet.header.dst.node != own.node {
-            return Err(DropReason::Invalid("a SWIM packet with another sender or recipient"));
+            return Err(DropReason::Invalid(
+                "a SWIM packet with another sender or recipient",
+            ));
         }
         self.update_identity(packet.header.src, ctx);
         // Sender and recipient may be at different events, so the sender may know a member that this node does not.
@@ -322,10 +393,16 @@ impl SwimInstance {
             packet.header.dst = own;
         }
         let received = packet.updates.len();
-        packet.updates.retain(|update| self.is_plausible(update.id()) || *update.id() == own);
+        packet
+            .updates
+            .retain(|update| self.is_plausible(update.id()) || *update.id() == own);
         // Most packets need no change. To encode them again would be a large part of their cost.
         let clean = if is_readdressed || packet.updates.len() < received {
-            Bytes::from(packet.encode_for_foca(self.codec).map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?)
+            Bytes::from(
+                packet
+                    .encode_for_foca(self.codec)
+                    .map_err(|_| DropReason::Invalid("a SWIM packet that cannot be decoded"))?,
+            )
         } else {
             bytes.clone()
         };
@@ -337,16 +414,25 @@ impl SwimInstance {
     fn call_foca(
         &mut self,
         ctx: &mut Context<'_>,
-        call: impl FnOnce(&mut Foca<SwimIdentity, SwimCodec, Rng, NoCustomBroadcast>, &mut FocaRuntime<'_, '_>) -> Result<(), foca::Error>,
+        call: impl FnOnce(
+            &mut Foca<SwimIdentity, SwimCodec, Rng, NoCustomBroadcast>,
+            &mut FocaRuntime<'_, '_>,
+        ) -> Result<(), foca::Error>,
     ) {
         let result = self.try_call_foca(ctx, call);
-        debug_assert!(result.is_ok(), "foca rejected a call of this module: {result:?}");
+        debug_assert!(
+            result.is_ok(),
+            "foca rejected a call of this module: {result:?}"
+        );
     }
 
     fn try_call_foca<T>(
         &mut self,
         ctx: &mut Context<'_>,
-        call: impl FnOnce(&mut Foca<SwimIdentity, SwimCodec, Rng, NoCustomBroadcast>, &mut FocaRuntime<'_, '_>) -> Result<T, foca::Error>,
+        call: impl FnOnce(
+            &mut Foca<SwimIdentity, SwimCodec, Rng, NoCustomBroadcast>,
+            &mut FocaRuntime<'_, '_>,
+        ) -> Result<T, foca::Error>,
     ) -> Result<T, foca::Error> {
         let mut runtime = FocaRuntime {
             instance: self.number,
@@ -357,7 +443,11 @@ impl SwimInstance {
             ctx,
         };
         let result = call(&mut self.foca, &mut runtime);
-        if let Some(timer) = runtime.timers.paused_gossip.take_if(|_| self.foca.updates_backlog() > 0) {
+        if let Some(timer) = runtime
+            .timers
+            .paused_gossip
+            .take_if(|_| self.foca.updates_backlog() > 0)
+        {
             runtime.submit_after(timer, Duration::ZERO);
         }
         result
@@ -381,7 +471,10 @@ fn config(settings: &MembershipSettings) -> Config {
         periodic_announce: None,
         // Direct probes send announcements to members that are down, even if no other member is left, where foca would stop.
         periodic_announce_to_down_members: None,
-        periodic_gossip: Some(PeriodicParams { frequency: settings.gossip_period, num_members: at_least_one(settings.gossip_fanout) }),
+        periodic_gossip: Some(PeriodicParams {
+            frequency: settings.gossip_period,
+            num_members: at_least_one(settings.gossip_fanout),
+        }),
     }
 }
 
@@ -401,7 +494,11 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
             Notification::MemberUp(peer) => self.changes.push(SwimChange::Up(peer.node)),
             Notification::MemberDown(peer) => self.changes.push(SwimChange::Down(peer.node)),
             // Other subsystems do not use SWIM identities. Direct probes find out whether this node is connected.
-            Notification::Rename(..) | Notification::Active | Notification::Idle | Notification::Defunct | Notification::Rejoin(_) => {}
+            Notification::Rename(..)
+            | Notification::Active
+            | Notification::Idle
+            | Notification::Defunct
+            | Notification::Rejoin(_) => {}
         }
     }
 
@@ -409,8 +506,13 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
         if self.peers.contains(&peer.node) {
             self.has_sent = true;
             let packet = Bytes::copy_from_slice(data);
-            let swim = message::MembershipMessage::Swim { neighborhood: peer.neighborhood, created: peer.created, packet };
-            self.ctx.transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
+            let swim = message::MembershipMessage::Swim {
+                neighborhood: peer.neighborhood,
+                created: peer.created,
+                packet,
+            };
+            self.ctx
+                .transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
         }
     }
 

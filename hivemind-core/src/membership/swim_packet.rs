@@ -57,7 +57,10 @@ pub(super) struct SwimPacket {
 impl SwimPacket {
     /// # Errors
     /// [`SwimPacketError`]. The sender is at fault.
-    pub(super) fn decode(bytes: &Bytes, mut codec: SwimCodec) -> Result<SwimPacket, SwimPacketError> {
+    pub(super) fn decode(
+        bytes: &Bytes,
+        mut codec: SwimCodec,
+    ) -> Result<SwimPacket, SwimPacketError> {
         if bytes.len() > MAX_PACKET_BYTES {
             return Err(SwimPacketError::Trailing);
         }
@@ -92,7 +95,9 @@ impl SwimPacket {
     pub(super) fn third_party(&self) -> Option<SwimIdentity> {
         match &self.header.message {
             Message::PingReq { target, .. } | Message::IndirectAck { target, .. } => Some(*target),
-            Message::IndirectPing { origin, .. } | Message::ForwardedAck { origin, .. } => Some(*origin),
+            Message::IndirectPing { origin, .. } | Message::ForwardedAck { origin, .. } => {
+                Some(*origin)
+            }
             _ => None,
         }
     }
@@ -121,7 +126,13 @@ impl SwimCodec {
         if node.counter() != counter {
             return Err(SwimPacketError::Range);
         }
-        Ok(SwimIdentity { node, neighborhood: self.neighborhood, created: self.created, boot: BootNonce::new(count, random), renewal })
+        Ok(SwimIdentity {
+            node,
+            neighborhood: self.neighborhood,
+            created: self.created,
+            boot: BootNonce::new(count, random),
+            renewal,
+        })
     }
 
     fn take_message(&self, buf: &mut impl Buf) -> Result<Message<SwimIdentity>, SwimPacketError> {
@@ -129,10 +140,22 @@ impl SwimCodec {
         Ok(match tag {
             0 => Message::Ping(take_byte(buf)?),
             1 => Message::Ack(take_byte(buf)?),
-            2 => Message::PingReq { probe_number: take_byte(buf)?, target: self.take_identity(buf)? },
-            3 => Message::IndirectPing { probe_number: take_byte(buf)?, origin: self.take_identity(buf)? },
-            4 => Message::IndirectAck { probe_number: take_byte(buf)?, target: self.take_identity(buf)? },
-            5 => Message::ForwardedAck { probe_number: take_byte(buf)?, origin: self.take_identity(buf)? },
+            2 => Message::PingReq {
+                probe_number: take_byte(buf)?,
+                target: self.take_identity(buf)?,
+            },
+            3 => Message::IndirectPing {
+                probe_number: take_byte(buf)?,
+                origin: self.take_identity(buf)?,
+            },
+            4 => Message::IndirectAck {
+                probe_number: take_byte(buf)?,
+                target: self.take_identity(buf)?,
+            },
+            5 => Message::ForwardedAck {
+                probe_number: take_byte(buf)?,
+                origin: self.take_identity(buf)?,
+            },
             6 => Message::Announce,
             7 => Message::Feed,
             8 => Message::Gossip,
@@ -145,10 +168,22 @@ impl SwimCodec {
         let (tag, number, identity) = match message {
             Message::Ping(number) => (0, Some(*number), None),
             Message::Ack(number) => (1, Some(*number), None),
-            Message::PingReq { target, probe_number } => (2, Some(*probe_number), Some(target)),
-            Message::IndirectPing { origin, probe_number } => (3, Some(*probe_number), Some(origin)),
-            Message::IndirectAck { target, probe_number } => (4, Some(*probe_number), Some(target)),
-            Message::ForwardedAck { origin, probe_number } => (5, Some(*probe_number), Some(origin)),
+            Message::PingReq {
+                target,
+                probe_number,
+            } => (2, Some(*probe_number), Some(target)),
+            Message::IndirectPing {
+                origin,
+                probe_number,
+            } => (3, Some(*probe_number), Some(origin)),
+            Message::IndirectAck {
+                target,
+                probe_number,
+            } => (4, Some(*probe_number), Some(target)),
+            Message::ForwardedAck {
+                origin,
+                probe_number,
+            } => (5, Some(*probe_number), Some(origin)),
             Message::Announce => (6, None, None),
             Message::Feed => (7, None, None),
             Message::Gossip => (8, None, None),
@@ -174,7 +209,11 @@ impl SwimCodec {
 impl Codec<SwimIdentity> for SwimCodec {
     type Error = SwimPacketError;
 
-    fn encode_header(&mut self, header: &Header<SwimIdentity>, buf: impl BufMut) -> Result<(), SwimPacketError> {
+    fn encode_header(
+        &mut self,
+        header: &Header<SwimIdentity>,
+        buf: impl BufMut,
+    ) -> Result<(), SwimPacketError> {
         let mut out = Vec::with_capacity(MAX_HEADER_BYTES);
         Self::put_identity(&header.src, &mut out);
         put_varint(u64::from(header.src_incarnation), &mut out);
@@ -183,15 +222,28 @@ impl Codec<SwimIdentity> for SwimCodec {
         Self::flush(&out, buf)
     }
 
-    fn decode_header(&mut self, mut buf: impl Buf) -> Result<Header<SwimIdentity>, SwimPacketError> {
+    fn decode_header(
+        &mut self,
+        mut buf: impl Buf,
+    ) -> Result<Header<SwimIdentity>, SwimPacketError> {
         let src = self.take_identity(&mut buf)?;
-        let src_incarnation = u16::try_from(take_varint(&mut buf)?).map_err(|_| SwimPacketError::Range)?;
+        let src_incarnation =
+            u16::try_from(take_varint(&mut buf)?).map_err(|_| SwimPacketError::Range)?;
         let dst = self.take_identity(&mut buf)?;
         let message = self.take_message(&mut buf)?;
-        Ok(Header { src, src_incarnation, dst, message })
+        Ok(Header {
+            src,
+            src_incarnation,
+            dst,
+            message,
+        })
     }
 
-    fn encode_member(&mut self, member: &Member<SwimIdentity>, buf: impl BufMut) -> Result<(), SwimPacketError> {
+    fn encode_member(
+        &mut self,
+        member: &Member<SwimIdentity>,
+        buf: impl BufMut,
+    ) -> Result<(), SwimPacketError> {
         let mut out = Vec::with_capacity(MAX_HEADER_BYTES);
         Self::put_identity(member.id(), &mut out);
         put_varint(u64::from(member.incarnation()), &mut out);
@@ -203,9 +255,13 @@ impl Codec<SwimIdentity> for SwimCodec {
         Self::flush(&out, buf)
     }
 
-    fn decode_member(&mut self, mut buf: impl Buf) -> Result<Member<SwimIdentity>, SwimPacketError> {
+    fn decode_member(
+        &mut self,
+        mut buf: impl Buf,
+    ) -> Result<Member<SwimIdentity>, SwimPacketError> {
         let identity = self.take_identity(&mut buf)?;
-        let incarnation = u16::try_from(take_varint(&mut buf)?).map_err(|_| SwimPacketError::Range)?;
+        let incarnation =
+            u16::try_from(take_varint(&mut buf)?).map_err(|_| SwimPacketError::Range)?;
         let state = match take_byte(&mut buf)? {
             0 => State::Alive,
             1 => State::Suspect,

@@ -53,10 +53,17 @@ pub struct BackupMessage {
 impl BackupMessage {
     /// Whether it goes from the voter to the host.
     pub fn is_request(&self) -> bool {
-        matches!(self.step, BackupStep::Open { .. } | BackupStep::Wanted { .. })
+        matches!(
+            self.step,
+            BackupStep::Open { .. } | BackupStep::Wanted { .. }
+        )
     }
 
     pub(crate) fn recipient(&self) -> NodeId {
-        if self.is_request() { self.transfer.host } else { self.transfer.voter }
+        if self.is_request() {
+            self.transfer.host
+        } else {
+            self.transfer.voter
+        }
     }
 }

@@ -49,20 +49,31 @@ impl Batch {
         let commands = self.commands.clone();
         match self.form {
             Form::Many(_) => Items(commands).chain(None),
-            Form::Single | Form::SingleWithCredential(_) => Items(Bytes::new()).chain(Some(Item::Body(commands))),
+            Form::Single | Form::SingleWithCredential(_) => {
+                Items(Bytes::new()).chain(Some(Item::Body(commands)))
+            }
         }
     }
 
     /// The number of its items.
     pub(crate) fn len(&self) -> usize {
-        if matches!(self.form, Form::Many(_)) { items::count(&self.commands) } else { 1 }
+        if matches!(self.form, Form::Many(_)) {
+            items::count(&self.commands)
+        } else {
+            1
+        }
     }
 
     /// Whether a correct node can have sent it.
     pub(crate) fn is_valid(&self) -> bool {
-        let Form::Many(head) = &self.form else { return true };
-        let is_within_limits = head.open.len() < MAX_OPEN_BATCHES && head.credentials.len() <= MAX_COMMANDS;
-        items::are_bodies(&self.commands) && (1..=MAX_COMMANDS).contains(&self.len()) && is_within_limits
+        let Form::Many(head) = &self.form else {
+            return true;
+        };
+        let is_within_limits =
+            head.open.len() < MAX_OPEN_BATCHES && head.credentials.len() <= MAX_COMMANDS;
+        items::are_bodies(&self.commands)
+            && (1..=MAX_COMMANDS).contains(&self.len())
+            && is_within_limits
     }
 
     /// The credential of the command in a place. `None`: it has the rights of the node.
@@ -81,21 +92,33 @@ impl Batch {
     pub(crate) fn map_commands(self, mut convert: impl FnMut(usize, Bytes) -> Item) -> Batch {
         let mut writer = ItemWriter::default();
         for (place, item) in self.items().enumerate() {
-            let item = if let Item::Body(command) = item { convert(place, command) } else { item };
+            let item = if let Item::Body(command) = item {
+                convert(place, command)
+            } else {
+                item
+            };
             match (&self.form, item) {
                 (Form::Many(_), item) => writer.push(&item),
                 (_, Item::Body(commands)) => return Batch { commands, ..self },
-                (_, Item::Refusal(_)) => unreachable!("a batch without commands is refused as a whole"),
+                (_, Item::Refusal(_)) => {
+                    unreachable!("a batch without commands is refused as a whole")
+                }
             }
         }
-        Batch { commands: writer.finish(), ..self }
+        Batch {
+            commands: writer.finish(),
+            ..self
+        }
     }
 
     /// The batch for the log, which has no secrets.
     pub(crate) fn without_credentials(self) -> Batch {
         let form = match self.form {
             Form::Single | Form::SingleWithCredential(_) => Form::Single,
-            Form::Many(head) => Form::Many(Head { credentials: Vec::new(), ..head }),
+            Form::Many(head) => Form::Many(Head {
+                credentials: Vec::new(),
+                ..head
+            }),
         };
         Batch { form, ..self }
     }
@@ -103,7 +126,12 @@ impl Batch {
 
 impl From<GroupRequest> for Batch {
     fn from(request: GroupRequest) -> Self {
-        Batch { commands: request.body, form: request.credential.map_or(Form::Single, Form::SingleWithCredential) }
+        Batch {
+            commands: request.body,
+            form: request
+                .credential
+                .map_or(Form::Single, Form::SingleWithCredential),
+        }
     }
 }
 
@@ -151,7 +179,10 @@ impl Outcomes {
         Some(match item {
             Item::Body(result) => {
                 self.position = Index(self.position.0.saturating_add(1));
-                GroupOutcome::Applied { position: self.position, result }
+                GroupOutcome::Applied {
+                    position: self.position,
+                    result,
+                }
             }
             Item::Refusal(outcome) => outcome,
         })

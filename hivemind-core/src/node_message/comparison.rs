@@ -15,23 +15,13 @@ pub(crate) enum ComparisonMessage {
     /// To the leader: the effects of some entries on the sender.
     Effects(EffectSpan),
     /// From the leader: it needs no further effects up to this entry.
-    EffectsChecked {
-        through: u64,
-    },
+    EffectsChecked { through: u64 },
     /// To the leader: the sender waits for the verdict of a round with at least this index.
-    VerdictWanted {
-        index: u64,
-    },
+    VerdictWanted { index: u64 },
     /// From the leader, until it has a digest.
-    DigestWanted {
-        index: u64,
-    },
+    DigestWanted { index: u64 },
     /// The digest is not ready. The sender has read `done` of about `total` bytes.
-    Progress {
-        index: u64,
-        done: u64,
-        total: u64,
-    },
+    Progress { index: u64, done: u64, total: u64 },
     /// `None`: the sender cannot take part in this round.
     Digest {
         index: u64,
@@ -43,21 +33,15 @@ pub(crate) enum ComparisonMessage {
         difference: Option<Box<Difference>>,
     },
     /// From a voter of the group or of the cluster: an operator wants a round now. Without a majority, the copy of `trusted` counts.
-    Request {
-        trusted: Option<CopyChoice>,
-    },
+    Request { trusted: Option<CopyChoice> },
     /// From any member: the question of its survey with this number.
-    StatusWanted {
-        survey: u64,
-    },
+    StatusWanted { survey: u64 },
     Status {
         survey: u64,
         status: Box<ComparisonStatus>,
     },
     /// To all voters and learners of a state machine: the program of the sender supports a later version than the log has.
-    Supports {
-        version: u32,
-    },
+    Supports { version: u32 },
 }
 
 /// The copy that an operator has chosen. The choice is void if a later round has found something else than the operator has seen.
@@ -134,7 +118,9 @@ impl Verdict {
 
     /// Whether both say the same about each voter. The parts that differ can grow with each write.
     pub(crate) fn is_like(&self, other: &Verdict) -> bool {
-        self.finding == other.finding && self.agreeing == other.agreeing && self.differing == other.differing
+        self.finding == other.finding
+            && self.agreeing == other.agreeing
+            && self.differing == other.differing
     }
 }
 
@@ -186,7 +172,11 @@ pub struct ComparisonStatus {
 impl ComparisonStatus {
     /// Whether effects or contents differ, as far as the node knows.
     pub fn has_difference(&self) -> bool {
-        !self.drifting.is_empty() || self.last.as_ref().is_some_and(|verdict| !verdict.differing.is_empty())
+        !self.drifting.is_empty()
+            || self
+                .last
+                .as_ref()
+                .is_some_and(|verdict| !verdict.differing.is_empty())
     }
 }
 
@@ -198,7 +188,12 @@ mod tests {
     #[test]
     fn the_encoding_of_effects_is_as_released() {
         let mut sum = 0;
-        EffectHash::new(1).bytes(b"a short value").bytes(&[7; 200]).add_to(&mut sum);
-        Format::new("effects", EffectHash::VERSION).with_bytes("sum", sum.to_be_bytes()).assert_unchanged();
+        EffectHash::new(1)
+            .bytes(b"a short value")
+            .bytes(&[7; 200])
+            .add_to(&mut sum);
+        Format::new("effects", EffectHash::VERSION)
+            .with_bytes("sum", sum.to_be_bytes())
+            .assert_unchanged();
     }
 }

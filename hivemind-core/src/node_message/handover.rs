@@ -5,6 +5,12 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum HandoverMessage {
-    PieceWanted { offset: u64 },
-    Piece { offset: u64, bytes: Bytes, is_last: bool },
+    PieceWanted {
+        offset: u64,
+    },
+    Piece {
+        offset: u64,
+        bytes: Bytes,
+        is_last: bool,
+    },
 }

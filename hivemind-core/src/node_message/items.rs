@@ -75,8 +75,12 @@ impl ItemWriter {
     }
 
     fn push_with(&mut self, mark: u32, content: &[u8]) {
-        assert!(content.len() < REFUSAL as usize, "commands and results have far lower limits");
-        self.0.extend_from_slice(&(mark | content.len() as u32).to_le_bytes());
+        assert!(
+            content.len() < REFUSAL as usize,
+            "commands and results have far lower limits"
+        );
+        self.0
+            .extend_from_slice(&(mark | content.len() as u32).to_le_bytes());
         self.0.extend_from_slice(content);
     }
 

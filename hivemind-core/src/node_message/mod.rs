@@ -32,8 +32,8 @@ use crate::error::WireError;
 use crate::frame::{self, Channel, Header};
 use crate::ids::{GroupId, ProposalId};
 use crate::message::{
-    AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, GroupOutcome, GroupRequest, MembershipMessage, ProblemsMessage,
-    RunsMessage,
+    AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, GroupOutcome, GroupRequest,
+    MembershipMessage, ProblemsMessage, RunsMessage,
 };
 use crate::wire::control_operation::ControlOperation;
 

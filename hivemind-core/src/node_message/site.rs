@@ -36,6 +36,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_site_messages_is_as_released() {
-        hivemind_types::testing::Format::new("site-messages", 1_u8).with::<SiteMessage>("SiteMessage").assert_unchanged();
+        hivemind_types::testing::Format::new("site-messages", 1_u8)
+            .with::<SiteMessage>("SiteMessage")
+            .assert_unchanged();
     }
 }

@@ -18,11 +18,22 @@ pub(crate) struct LastingSymptom {
 /// The released shape, which has no notices.
 pub(crate) fn as_problems(symptoms: &[LastingSymptom]) -> Vec<Problem> {
     let faults = symptoms.iter().filter(|one| !one.symptom.is_notice());
-    faults.map(|one| Problem { since: one.since, finding: one.symptom.finding() }).collect()
+    faults
+        .map(|one| Problem {
+            since: one.since,
+            finding: one.symptom.finding(),
+        })
+        .collect()
 }
 
 fn as_symptoms(problems: Vec<Problem>) -> Vec<LastingSymptom> {
-    problems.into_iter().map(|problem| LastingSymptom { since: problem.since, symptom: problem.finding.into() }).collect()
+    problems
+        .into_iter()
+        .map(|problem| LastingSymptom {
+            since: problem.since,
+            symptom: problem.finding.into(),
+        })
+        .collect()
 }
 
 /// Like [`ProblemsMessage`], which it replaces with the feature `v0-1-3`.
@@ -31,14 +42,19 @@ pub(crate) enum SymptomsMessage {
     Report(Vec<LastingSymptom>),
     Request,
     Response(ProblemList),
-    Forwarded { member: NodeId, symptoms: Vec<LastingSymptom> },
+    Forwarded {
+        member: NodeId,
+        symptoms: Vec<LastingSymptom>,
+    },
 }
 
 impl SymptomsMessage {
     /// Whether it has no problem, so that [`ProblemsMessage`] says the same.
     pub(crate) fn is_empty(&self) -> bool {
         match self {
-            SymptomsMessage::Report(symptoms) | SymptomsMessage::Forwarded { symptoms, .. } => symptoms.is_empty(),
+            SymptomsMessage::Report(symptoms) | SymptomsMessage::Forwarded { symptoms, .. } => {
+                symptoms.is_empty()
+            }
             SymptomsMessage::Request => true,
             SymptomsMessage::Response(list) => list.reports.is_empty() && list.outages.is_empty(),
         }
@@ -50,9 +66,10 @@ impl SymptomsMessage {
             SymptomsMessage::Report(symptoms) => ProblemsMessage::Report(as_problems(symptoms)),
             SymptomsMessage::Request => ProblemsMessage::Request,
             SymptomsMessage::Response(list) => ProblemsMessage::Response(list.member_problems()),
-            SymptomsMessage::Forwarded { member, symptoms } => {
-                ProblemsMessage::Forwarded { member: *member, problems: as_problems(symptoms) }
-            }
+            SymptomsMessage::Forwarded { member, symptoms } => ProblemsMessage::Forwarded {
+                member: *member,
+                problems: as_problems(symptoms),
+            },
         }
     }
 }
@@ -64,9 +81,16 @@ impl From<ProblemsMessage> for SymptomsMessage {
             ProblemsMessage::Request => SymptomsMessage::Request,
             ProblemsMessage::Response(problems) => {
                 let reports = problems.into_iter().map(Into::into).collect();
-                SymptomsMessage::Response(ProblemList { reports, outages: Vec::new(), is_complete: true })
+                SymptomsMessage::Response(ProblemList {
+                    reports,
+                    outages: Vec::new(),
+                    is_complete: true,
+                })
             }
-            ProblemsMessage::Forwarded { member, problems } => SymptomsMessage::Forwarded { member, symptoms: as_symptoms(problems) },
+            ProblemsMessage::Forwarded { member, problems } => SymptomsMessage::Forwarded {
+                member,
+                symptoms: as_symptoms(problems),
+            },
         }
     }
 }

@@ -86,17 +86,32 @@ impl<S: StateMachine> Backlog<S> {
     }
 
     pub(super) fn check_invariants(&self, applied: u64, committed: u64) {
-        assert!(self.base <= applied, "the state never goes back behind its snapshot");
-        assert!(self.entries.back().is_none_or(|(last, _)| *last <= committed), "only committed entries wait here");
+        assert!(
+            self.base <= applied,
+            "the state never goes back behind its snapshot"
+        );
+        assert!(
+            self.entries
+                .back()
+                .is_none_or(|(last, _)| *last <= committed),
+            "only committed entries wait here"
+        );
         if let Some(checkpoint) = &self.checkpoint
             && let Some(start) = self.checkpoint_index()
         {
-            assert_eq!(start + checkpoint.applied.len() as u64, applied, "a checkpoint has all entries since its state");
+            assert_eq!(
+                start + checkpoint.applied.len() as u64,
+                applied,
+                "a checkpoint has all entries since its state"
+            );
         }
     }
 
     fn can_take_shortcut(&self) -> bool {
-        self.shortcut.as_ref().zip(self.entries.back()).is_some_and(|((index, _), (last, _))| index <= last)
+        self.shortcut
+            .as_ref()
+            .zip(self.entries.back())
+            .is_some_and(|((index, _), (last, _))| index <= last)
     }
 
     /// The next entry, unless the replica is stalled at it.
@@ -107,13 +122,19 @@ impl<S: StateMachine> Backlog<S> {
 
     /// Whether an entry can be applied now.
     pub(super) fn has_work(&self) -> bool {
-        let is_allowed = |entry: &EntryContent| !S::RUNS_PROGRAM || self.allowed_bytes > 0 || !matches!(entry, EntryContent::Command(_));
+        let is_allowed = |entry: &EntryContent| {
+            !S::RUNS_PROGRAM || self.allowed_bytes > 0 || !matches!(entry, EntryContent::Command(_))
+        };
         self.next_entry().is_some_and(is_allowed) || self.can_take_shortcut()
     }
 
     /// The index to which the state may go back.
     pub(super) fn checkpoint_index(&self) -> Option<u64> {
-        self.checkpoint.as_ref()?.applied.first().map(|(index, _)| index - 1)
+        self.checkpoint
+            .as_ref()?
+            .applied
+            .first()
+            .map(|(index, _)| index - 1)
     }
 }
 
@@ -141,7 +162,10 @@ impl From<ReadError> for Halt {
 impl<S: StateMachine> RaftGroup<S> {
     /// Whether the state is behind the log, and will stay so for now.
     pub(crate) fn is_stalled(&self) -> bool {
-        self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged || self.backlog.is_hung
+        self.backlog.stalled_since.is_some()
+            || self.backlog.awaits_state
+            || self.backlog.has_diverged
+            || self.backlog.is_hung
     }
 
     /// The state of a program gets commands only when the owner allows it, up to about this size. Raft goes on without them.
@@ -174,7 +198,8 @@ impl<S: StateMachine> RaftGroup<S> {
         if let Some(checkpoint) = &mut self.backlog.checkpoint {
             checkpoint.ticks += 1;
             // A few entries copy little. And the checkpoint keeps what they have removed.
-            let is_over = checkpoint.ticks >= CHECKPOINT_TICKS || checkpoint.applied.len() <= checkpoint.ticks as usize;
+            let is_over = checkpoint.ticks >= CHECKPOINT_TICKS
+                || checkpoint.applied.len() <= checkpoint.ticks as usize;
             if is_over && checkpoint.applied.len() < MANY_ENTRIES {
                 self.backlog.checkpoint = None;
             } else if is_over {
@@ -198,7 +223,13 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.backlog.checkpoint.is_none() {
             return;
         }
-        if self.is_stalled() || self.state.as_ref().and_then(S::region).is_some_and(|region| region.is_damaged()) {
+        if self.is_stalled()
+            || self
+                .state
+                .as_ref()
+                .and_then(S::region)
+                .is_some_and(|region| region.is_damaged())
+        {
             self.backlog.checkpoint = None;
         }
     }
@@ -225,24 +256,43 @@ impl<S: StateMachine> RaftGroup<S> {
     /// As a stalled leader, appends a command that all voters apply before the entry that has failed. Does nothing while another one waits.
     pub(crate) fn append_early(&mut self, command: S::Command, ctx: &Context<'_>) {
         let before = self.raft.applied_index() + 1;
-        if self.raft.early_entries().iter().any(|early| early.before == before) {
+        if self
+            .raft
+            .early_entries()
+            .iter()
+            .any(|early| early.before == before)
+        {
             return;
         }
         // A later time would also be that of the entries in between.
-        let Some(time) = self.state.as_ref().map(S::log_time) else { return };
-        let proposal = Proposal { id: self.next_internal_id(ctx), time, command };
+        let Some(time) = self.state.as_ref().map(S::log_time) else {
+            return;
+        };
+        let proposal = Proposal {
+            id: self.next_internal_id(ctx),
+            time,
+            command,
+        };
         self.raft.propose_early(before, codec::encode(&proposal));
         // The log lists the early entry only after the next poll. Until then, a new attempt must not succeed without it.
         self.backlog.failed = Some(before);
     }
 
     /// Applies as many entries as possible. Returns the data of a newer version at which it has stopped.
-    pub(super) fn apply_backlog(&mut self, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Option<UnknownData> {
+    pub(super) fn apply_backlog(
+        &mut self,
+        result: &mut ApplyResult<S>,
+        ctx: &Context<'_>,
+    ) -> Option<UnknownData> {
         self.take_shortcut(result, ctx);
         while self.backlog.has_work()
             && let Some((index, entry)) = self.backlog.entries.pop_front()
         {
-            debug_assert_eq!(index, self.raft.applied_index() + 1, "entries are applied in their order");
+            debug_assert_eq!(
+                index,
+                self.raft.applied_index() + 1,
+                "entries are applied in their order"
+            );
             let applied = GroupPanic::name_entry(self.id, index, || {
                 self.apply_early_entries(index, result, ctx)?;
                 self.apply_entry(index, &entry, result, ctx)
@@ -277,10 +327,18 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn return_to_checkpoint(&mut self, result: &mut ApplyResult<S>) {
-        let Checkpoint { state, applied, .. } =
-            self.backlog.checkpoint.take().expect("only a large state fails, and that has a checkpoint");
-        let undone = applied.iter().filter(|(_, entry)| matches!(entry, EntryContent::Command(_))).count();
-        result.outcomes.truncate(result.outcomes.len().saturating_sub(undone));
+        let Checkpoint { state, applied, .. } = self
+            .backlog
+            .checkpoint
+            .take()
+            .expect("only a large state fails, and that has a checkpoint");
+        let undone = applied
+            .iter()
+            .filter(|(_, entry)| matches!(entry, EntryContent::Command(_)))
+            .count();
+        result
+            .outcomes
+            .truncate(result.outcomes.len().saturating_sub(undone));
         self.state = Some(state);
         for (index, entry) in applied.into_iter().rev() {
             self.raft.set_applied_index(index - 1);
@@ -288,8 +346,19 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn apply_early_entries(&mut self, index: u64, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
-        while let Some(early) = self.raft.early_entries().iter().find(|early| early.before == index || early.index == index).cloned() {
+    fn apply_early_entries(
+        &mut self,
+        index: u64,
+        result: &mut ApplyResult<S>,
+        ctx: &Context<'_>,
+    ) -> Result<(), Halt> {
+        while let Some(early) = self
+            .raft
+            .early_entries()
+            .iter()
+            .find(|early| early.before == index || early.index == index)
+            .cloned()
+        {
             if early.index == index {
                 // The data became readable here, after this node had told the leader otherwise.
                 self.backlog.has_diverged |= early.before > self.backlog.base;
@@ -305,7 +374,13 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    fn apply_entry(&mut self, index: u64, entry: &EntryContent, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+    fn apply_entry(
+        &mut self,
+        index: u64,
+        entry: &EntryContent,
+        result: &mut ApplyResult<S>,
+        ctx: &Context<'_>,
+    ) -> Result<(), Halt> {
         let effects_before = self.effects();
         let mut voters = BTreeSet::new();
         match entry {
@@ -327,9 +402,15 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    fn apply_encoded(&mut self, bytes: &Bytes, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+    fn apply_encoded(
+        &mut self,
+        bytes: &Bytes,
+        result: &mut ApplyResult<S>,
+        ctx: &Context<'_>,
+    ) -> Result<(), Halt> {
         // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
-        let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes).map_err(|_| Halt::Unknown)?;
+        let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes)
+            .map_err(|_| Halt::Unknown)?;
         if !S::is_supported(&proposal) {
             return Err(Halt::Unknown);
         }
@@ -337,7 +418,11 @@ impl<S: StateMachine> RaftGroup<S> {
             // It reads no files, so it needs no checkpoint.
             self.backlog.allowed_bytes = self.backlog.allowed_bytes.saturating_sub(bytes.len());
         } else if S::HAS_LARGE_STATE && self.backlog.checkpoint.is_none() {
-            self.backlog.checkpoint = self.state.clone().map(|state| Checkpoint { state, applied: Vec::new(), ticks: 0 });
+            self.backlog.checkpoint = self.state.clone().map(|state| Checkpoint {
+                state,
+                applied: Vec::new(),
+                ticks: 0,
+            });
         }
         Ok(self.apply_command(proposal, result, ctx)?)
     }
@@ -347,12 +432,18 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.backlog.can_take_shortcut() {
             return;
         }
-        let Some((last, state)) = self.backlog.shortcut.take() else { return };
+        let Some((last, state)) = self.backlog.shortcut.take() else {
+            return;
+        };
         // The replica may have recovered by itself meanwhile.
         if last <= self.raft.applied_index() {
             return;
         }
-        while let Some((index, entry)) = self.backlog.entries.pop_front_if(|(index, _)| *index <= last) {
+        while let Some((index, entry)) = self
+            .backlog
+            .entries
+            .pop_front_if(|(index, _)| *index <= last)
+        {
             self.apply_configuration(&entry, result, ctx.now.time);
             self.raft.forget_early_entry(index);
         }

@@ -52,7 +52,10 @@ impl Attempts {
 
     fn is_due(&self, ctx: &Context<'_>) -> bool {
         let may_send = !self.is_started || !ctx.settings.has_bug(InjectedBug::ReadsNotRetried);
-        may_send && self.retry_at.is_some_and(|retry_at| retry_at <= ctx.now.time)
+        may_send
+            && self
+                .retry_at
+                .is_some_and(|retry_at| retry_at <= ctx.now.time)
     }
 
     /// Starts another attempt, and schedules the next one: after 0.25 s, and later after longer and longer times to relieve a
@@ -62,7 +65,11 @@ impl Attempts {
         self.may_be_appended |= self.awaits_response;
         self.awaits_response = true;
         self.is_started = true;
-        self.schedule(RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)), timer, ctx);
+        self.schedule(
+            RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)),
+            timer,
+            ctx,
+        );
     }
 
     /// The last attempt was answered with a temporary refusal.
@@ -196,15 +203,34 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     ///
     /// # Errors
     /// The tag, if too many proposals are pending.
-    pub(crate) fn propose(&mut self, command: C, tag: T, is_repeatable: bool, ctx: &mut Context<'_>) -> Result<(), T> {
+    pub(crate) fn propose(
+        &mut self,
+        command: C,
+        tag: T,
+        is_repeatable: bool,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), T> {
         if self.proposals.len() >= ctx.settings.raft.max_proposals {
             return Err(tag);
         }
         let id = self.next_id(ctx);
-        let proposal = Proposal { id, time: ctx.now.wall, command };
+        let proposal = Proposal {
+            id,
+            time: ctx.now.wall,
+            command,
+        };
         let deadline = self.start_timeout(ctx);
         let attempts = Attempts::new(ctx.now.time);
-        self.proposals.insert(id.counter, PendingProposal { proposal, tag, deadline, attempts, is_repeatable });
+        self.proposals.insert(
+            id.counter,
+            PendingProposal {
+                proposal,
+                tag,
+                deadline,
+                attempts,
+                is_repeatable,
+            },
+        );
         Ok(())
     }
 
@@ -213,12 +239,24 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         let id = self.next_id(ctx);
         let deadline = self.start_timeout(ctx);
         let attempts = Attempts::new(ctx.now.time);
-        self.reads.insert(id.counter, PendingRead { tag, deadline, attempts, index: None });
+        self.reads.insert(
+            id.counter,
+            PendingRead {
+                tag,
+                deadline,
+                attempts,
+                index: None,
+            },
+        );
     }
 
     fn next_id(&mut self, ctx: &Context<'_>) -> ProposalId {
         self.last_number += 1;
-        ProposalId { node: ctx.node, boot: ctx.boot, counter: self.last_number }
+        ProposalId {
+            node: ctx.node,
+            boot: ctx.boot,
+            counter: self.last_number,
+        }
     }
 
     fn start_timeout(&mut self, ctx: &mut Context<'_>) -> Time {
@@ -231,13 +269,33 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     fn find_first_due(&mut self, ctx: &mut Context<'_>) {
         if self.next_check.take_due(ctx.now.time) {
             self.first_due = 0;
-            let proposals = self.proposals.values().map(|pending| [Some(pending.deadline), pending.attempts.retry_at]);
-            let times = proposals.chain(self.reads.values().map(|read| [Some(read.deadline), read.attempts.retry_at])).flatten().flatten();
-            times.filter(|at| *at > ctx.now.time).min().into_iter().for_each(|at| self.next_check.set(at, ctx));
+            let proposals = self
+                .proposals
+                .values()
+                .map(|pending| [Some(pending.deadline), pending.attempts.retry_at]);
+            let times = proposals
+                .chain(
+                    self.reads
+                        .values()
+                        .map(|read| [Some(read.deadline), read.attempts.retry_at]),
+                )
+                .flatten()
+                .flatten();
+            times
+                .filter(|at| *at > ctx.now.time)
+                .min()
+                .into_iter()
+                .for_each(|at| self.next_check.set(at, ctx));
         }
-        let proposal = self.proposals.range(self.first_due..).find(|(_, pending)| pending.attempts.is_due(ctx));
+        let proposal = self
+            .proposals
+            .range(self.first_due..)
+            .find(|(_, pending)| pending.attempts.is_due(ctx));
         let end = proposal.map_or(self.last_number + 1, |(&number, _)| number);
-        let read = self.reads.range(self.first_due..end).find(|(_, read)| read.attempts.is_due(ctx));
+        let read = self
+            .reads
+            .range(self.first_due..end)
+            .find(|(_, read)| read.attempts.is_due(ctx));
         self.first_due = read.map_or(end, |(&number, _)| number);
     }
 
@@ -250,14 +308,32 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         ctx: &mut Context<'_>,
     ) -> Option<(RequestTarget, DueRequest<C>)> {
         self.find_first_due(ctx);
-        let proposal = self.proposals.range_mut(self.first_due..).find(|(_, pending)| pending.attempts.is_due(ctx));
+        let proposal = self
+            .proposals
+            .range_mut(self.first_due..)
+            .find(|(_, pending)| pending.attempts.is_due(ctx));
         let (attempts, deadline, request, is_repeatable) = match proposal {
-            Some((_, pending)) => {
-                (&mut pending.attempts, &mut pending.deadline, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable)
-            }
+            Some((_, pending)) => (
+                &mut pending.attempts,
+                &mut pending.deadline,
+                DueRequest::Propose(pending.proposal.clone()),
+                pending.is_repeatable,
+            ),
             None => {
-                let (&counter, read) = self.reads.range_mut(self.first_due..).find(|(_, read)| read.attempts.is_due(ctx))?;
-                (&mut read.attempts, &mut read.deadline, DueRequest::Read(ProposalId { node: ctx.node, boot: ctx.boot, counter }), true)
+                let (&counter, read) = self
+                    .reads
+                    .range_mut(self.first_due..)
+                    .find(|(_, read)| read.attempts.is_due(ctx))?;
+                (
+                    &mut read.attempts,
+                    &mut read.deadline,
+                    DueRequest::Read(ProposalId {
+                        node: ctx.node,
+                        boot: ctx.boot,
+                        counter,
+                    }),
+                    true,
+                )
             }
         };
         let is_unanswered = attempts.awaits_response;
@@ -274,11 +350,20 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
             return Some((RequestTarget::OwnVoter, request));
         };
         // Ask each voter once, the probable leader first. A ship has a connection only to its home voter.
-        if voters.iter().all(|voter| attempts.asked_voters.contains(voter)) {
+        if voters
+            .iter()
+            .all(|voter| attempts.asked_voters.contains(voter))
+        {
             attempts.asked_voters.clear();
         }
-        let remaining: Vec<NodeId> = voters.into_iter().filter(|voter| !attempts.asked_voters.contains(voter)).collect();
-        let preferred = [ctx.timers.links.cheapest_voter(), self.leader_hint].into_iter().flatten().find(|voter| remaining.contains(voter));
+        let remaining: Vec<NodeId> = voters
+            .into_iter()
+            .filter(|voter| !attempts.asked_voters.contains(voter))
+            .collect();
+        let preferred = [ctx.timers.links.cheapest_voter(), self.leader_hint]
+            .into_iter()
+            .flatten()
+            .find(|voter| remaining.contains(voter));
         let voter = preferred.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
         attempts.asked_voters.push(voter);
         // The timers are set for the earlier times, and then again for these.
@@ -292,10 +377,16 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     /// Makes all requests without an answer due again. A new leader was elected, and the former one may have lost them.
     pub(crate) fn on_leader_elected(&mut self, now: Time) {
-        let proposals = self.proposals.values_mut().map(|pending| &mut pending.attempts);
+        let proposals = self
+            .proposals
+            .values_mut()
+            .map(|pending| &mut pending.attempts);
         let reads = self.reads.values_mut().map(|read| &mut read.attempts);
         // Requests that must not be repeated have no time for it.
-        for attempts in proposals.chain(reads).filter(|attempts| attempts.retry_at.is_some()) {
+        for attempts in proposals
+            .chain(reads)
+            .filter(|attempts| attempts.retry_at.is_some())
+        {
             attempts.retry_at = Some(now);
             // The election explains the silence, so a voter need not ask the others.
             attempts.may_be_appended |= std::mem::take(&mut attempts.awaits_response);
@@ -305,7 +396,10 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     /// Whether a request without an answer was sent to another voter. Then the client handles the answer, even if this node is a voter too.
     pub(crate) fn has_asked_others(&self, id: ProposalId) -> bool {
-        let proposal = self.proposals.get(&id.counter).map(|pending| &pending.attempts);
+        let proposal = self
+            .proposals
+            .get(&id.counter)
+            .map(|pending| &pending.attempts);
         let attempts = proposal.or_else(|| self.reads.get(&id.counter).map(|read| &read.attempts));
         attempts.is_some_and(|attempts| !attempts.asked_voters.is_empty())
     }
@@ -350,11 +444,20 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     /// Handles the answer to a read. Without an index, the read is repeated, or given up if `must_give_up` is set. Returns a
     /// read that is given up.
-    pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>, must_give_up: bool, ctx: &mut Context<'_>) -> Option<R> {
+    pub(crate) fn on_read_index(
+        &mut self,
+        id: ProposalId,
+        index: Option<Index>,
+        must_give_up: bool,
+        ctx: &mut Context<'_>,
+    ) -> Option<R> {
         if (id.node, id.boot) != (ctx.node, ctx.boot) {
             return None;
         }
-        let read = self.reads.get_mut(&id.counter).filter(|read| read.index.is_none())?;
+        let read = self
+            .reads
+            .get_mut(&id.counter)
+            .filter(|read| read.index.is_none())?;
         if index.is_some() {
             read.index = index;
             read.attempts.retry_at = None;
@@ -369,14 +472,24 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     /// Removes and returns the reads for which a copy of the state with this position is up to date.
     pub(crate) fn take_readable(&mut self, position: Index) -> Vec<R> {
         let is_ready = |read: &PendingRead<R>| read.index.is_some_and(|index| index <= position);
-        self.reads.extract_if(.., |_, read| is_ready(read)).map(|(_, read)| read.tag).collect()
+        self.reads
+            .extract_if(.., |_, read| is_ready(read))
+            .map(|(_, read)| read.tag)
+            .collect()
     }
 
     /// Removes and returns the proposals and reads whose timeout is over.
     pub(crate) fn take_expired(&mut self, now: Time) -> (Vec<PendingProposal<C, T>>, Vec<R>) {
-        let proposals: Vec<PendingProposal<C, T>> =
-            self.proposals.extract_if(.., |_, pending| pending.deadline <= now).map(|(_, pending)| pending).collect();
-        let reads: Vec<R> = self.reads.extract_if(.., |_, read| read.deadline <= now).map(|(_, read)| read.tag).collect();
+        let proposals: Vec<PendingProposal<C, T>> = self
+            .proposals
+            .extract_if(.., |_, pending| pending.deadline <= now)
+            .map(|(_, pending)| pending)
+            .collect();
+        let reads: Vec<R> = self
+            .reads
+            .extract_if(.., |_, read| read.deadline <= now)
+            .map(|(_, read)| read.tag)
+            .collect();
         if !proposals.is_empty() || !reads.is_empty() {
             self.leader_hint = None;
         }
@@ -384,8 +497,14 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     }
 
     /// Removes and returns the proposals whose tag matches.
-    pub(crate) fn take_proposals(&mut self, matches: impl Fn(&T) -> bool) -> Vec<PendingProposal<C, T>> {
-        self.proposals.extract_if(.., |_, pending| matches(&pending.tag)).map(|(_, pending)| pending).collect()
+    pub(crate) fn take_proposals(
+        &mut self,
+        matches: impl Fn(&T) -> bool,
+    ) -> Vec<PendingProposal<C, T>> {
+        self.proposals
+            .extract_if(.., |_, pending| matches(&pending.tag))
+            .map(|(_, pending)| pending)
+            .collect()
     }
 
     /// The tags of the pending proposals.
@@ -416,7 +535,10 @@ mod tests {
     }
 
     fn expires_as_unknown(client: &mut Client, test: &TestContext) -> bool {
-        client.take_expired(test.now.time + test.settings.raft.proposal_timeout).0[0].may_be_appended()
+        client
+            .take_expired(test.now.time + test.settings.raft.proposal_timeout)
+            .0[0]
+            .may_be_appended()
     }
 
     #[test]
@@ -427,7 +549,10 @@ mod tests {
         answer(&mut client, first, ProposalStatus::Retry, &mut test);
         send(&mut client, &mut test).expect("the second attempt");
         answer(&mut client, first, ProposalStatus::Retry, &mut test);
-        assert!(expires_as_unknown(&mut client, &test), "the second attempt may be in the log");
+        assert!(
+            expires_as_unknown(&mut client, &test),
+            "the second attempt may be in the log"
+        );
     }
 
     #[test]

@@ -32,7 +32,11 @@ pub(super) fn config(node: NodeId, settings: &Settings, applied_index: u64) -> C
         max_election_tick: election_tick * MAX_TIMEOUT_FACTOR,
         heartbeat_tick,
         applied: applied_index,
-        max_size_per_msg: if settings.has_bug(InjectedBug::UnboundedAppends) { MAX_UNCOMMITTED_BYTES } else { MAX_MESSAGE_BYTES },
+        max_size_per_msg: if settings.has_bug(InjectedBug::UnboundedAppends) {
+            MAX_UNCOMMITTED_BYTES
+        } else {
+            MAX_MESSAGE_BYTES
+        },
         max_inflight_msgs: MAX_INFLIGHT,
         check_quorum: true,
         pre_vote: true,

@@ -32,12 +32,18 @@ pub(crate) struct Configuration {
 impl Configuration {
     /// A group with these voters.
     pub(crate) fn of_voters(voters: BTreeSet<NodeId>) -> Self {
-        Configuration { incoming: voters, outgoing: BTreeSet::new(), learners: BTreeSet::new() }
+        Configuration {
+            incoming: voters,
+            outgoing: BTreeSet::new(),
+            learners: BTreeSet::new(),
+        }
     }
 
     /// Whether a node is a voter or learner. During a joint change this includes the old voters.
     pub(crate) fn contains(&self, node: NodeId) -> bool {
-        self.incoming.contains(&node) || self.outgoing.contains(&node) || self.learners.contains(&node)
+        self.incoming.contains(&node)
+            || self.outgoing.contains(&node)
+            || self.learners.contains(&node)
     }
 
     /// Applies the changes of one entry. Several changes start a joint configuration. Returns false, and changes nothing, if
@@ -45,9 +51,15 @@ impl Configuration {
     pub(crate) fn apply(&mut self, changes: &[VotingChange]) -> bool {
         let mut next = self.clone();
         let is_possible = changes.iter().all(|change| match change.status {
-            VotingStatus::Voter => next.learners.remove(&change.node) && next.incoming.insert(change.node),
-            VotingStatus::Learner => !next.incoming.contains(&change.node) && next.learners.insert(change.node),
-            VotingStatus::None => next.learners.remove(&change.node) || next.incoming.remove(&change.node),
+            VotingStatus::Voter => {
+                next.learners.remove(&change.node) && next.incoming.insert(change.node)
+            }
+            VotingStatus::Learner => {
+                !next.incoming.contains(&change.node) && next.learners.insert(change.node)
+            }
+            VotingStatus::None => {
+                next.learners.remove(&change.node) || next.incoming.remove(&change.node)
+            }
         });
         if !is_possible || next.incoming.is_empty() || !self.outgoing.is_empty() {
             return false;
@@ -71,7 +83,8 @@ impl Configuration {
 
     /// Whether `reachable` contains a majority of each set of voters.
     pub(crate) fn has_quorum(&self, reachable: &BTreeSet<NodeId>) -> bool {
-        has_majority(&self.incoming, reachable) && (self.outgoing.is_empty() || has_majority(&self.outgoing, reachable))
+        has_majority(&self.incoming, reachable)
+            && (self.outgoing.is_empty() || has_majority(&self.outgoing, reachable))
     }
 
     /// The configuration in the form of raft-rs. raft-rs leaves a joint configuration automatically.
@@ -85,7 +98,12 @@ impl Configuration {
     /// Whether a raft-rs configuration equals this one, in any order.
     pub(crate) fn matches(&self, found: &ConfState) -> bool {
         let same = |listed: &[u64], own: &BTreeSet<NodeId>| {
-            listed.len() == own.len() && listed.iter().map(|id| NodeId::from_u64(*id)).collect::<BTreeSet<_>>() == *own
+            listed.len() == own.len()
+                && listed
+                    .iter()
+                    .map(|id| NodeId::from_u64(*id))
+                    .collect::<BTreeSet<_>>()
+                    == *own
         };
         same(&found.voters, &self.incoming)
             && same(&found.voters_outgoing, &self.outgoing)
@@ -118,12 +136,27 @@ mod tests {
     #[test]
     fn a_learner_replaces_a_voter_in_a_joint_configuration() {
         let mut group = Configuration::of_voters(BTreeSet::from([A]));
-        assert!(!group.apply(&[change(B, VotingStatus::Voter)]), "it must follow as a learner first");
-        assert!(!group.apply(&[change(A, VotingStatus::None)]), "the last voter cannot leave");
+        assert!(
+            !group.apply(&[change(B, VotingStatus::Voter)]),
+            "it must follow as a learner first"
+        );
+        assert!(
+            !group.apply(&[change(A, VotingStatus::None)]),
+            "the last voter cannot leave"
+        );
         assert!(group.apply(&[change(B, VotingStatus::Learner)]));
-        assert!(group.apply(&[change(B, VotingStatus::Voter), change(A, VotingStatus::None)]));
-        assert!(group.contains(A) && !group.has_quorum(&BTreeSet::from([B])), "both sets must agree");
-        assert!(!group.apply(&[change(A, VotingStatus::Learner)]), "the joint change must end first");
+        assert!(group.apply(&[
+            change(B, VotingStatus::Voter),
+            change(A, VotingStatus::None)
+        ]));
+        assert!(
+            group.contains(A) && !group.has_quorum(&BTreeSet::from([B])),
+            "both sets must agree"
+        );
+        assert!(
+            !group.apply(&[change(A, VotingStatus::Learner)]),
+            "the joint change must end first"
+        );
         assert!(group.leave_joint() && !group.leave_joint());
         assert_eq!(group, Configuration::of_voters(BTreeSet::from([B])));
     }

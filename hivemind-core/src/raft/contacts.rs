@@ -16,7 +16,11 @@ pub(super) struct Contacts {
 
 impl Contacts {
     pub(super) fn new(now: Time) -> Self {
-        Contacts { heard_at: BTreeMap::new(), disconnected: BTreeSet::new(), leader_heard_at: now }
+        Contacts {
+            heard_at: BTreeMap::new(),
+            disconnected: BTreeSet::new(),
+            leader_heard_at: now,
+        }
     }
 
     /// A valid Raft message has arrived.
@@ -43,11 +47,16 @@ impl Contacts {
     }
 
     pub(super) fn heard_within(&self, limit: Duration, now: Time) -> impl Iterator<Item = NodeId> {
-        self.heard_at.iter().filter(move |(_, at)| now.since(**at) <= limit).map(|(&node, _)| node)
+        self.heard_at
+            .iter()
+            .filter(move |(_, at)| now.since(**at) <= limit)
+            .map(|(&node, _)| node)
     }
 
     pub(super) fn is_heard_since_last_leader(&self, node: NodeId) -> bool {
-        self.heard_at.get(&node).is_some_and(|at| *at > self.leader_heard_at)
+        self.heard_at
+            .get(&node)
+            .is_some_and(|at| *at > self.leader_heard_at)
     }
 
     pub(super) fn retain(&mut self, is_in_group: impl Fn(NodeId) -> bool) {

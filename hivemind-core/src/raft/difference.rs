@@ -30,7 +30,12 @@ pub(crate) struct DifferingState<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     /// The state has differed at an index from that of the voters in `majority`.
-    pub(crate) fn distrust(&mut self, index: u64, difference: &Difference, majority: BTreeSet<NodeId>) {
+    pub(crate) fn distrust(
+        &mut self,
+        index: u64,
+        difference: &Difference,
+        majority: BTreeSet<NodeId>,
+    ) {
         if index < self.backlog.base || !self.has_other_voters() {
             return;
         }
@@ -63,13 +68,17 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn has_other_voters(&self) -> bool {
-        self.state.as_ref().is_some_and(|state| !state.configuration().is_sole_voter(self.node))
+        self.state
+            .as_ref()
+            .is_some_and(|state| !state.configuration().is_sole_voter(self.node))
     }
 
     fn refuse(&mut self, difference: &Difference) {
         // Going back would remove the marks.
         self.backlog.checkpoint = None;
-        let can_go_on = self.region_mut().is_some_and(|region| distrust_records(region, difference));
+        let can_go_on = self
+            .region_mut()
+            .is_some_and(|region| distrust_records(region, difference));
         self.backlog.has_diverged |= !can_go_on;
         self.discard_coming_snapshot();
         self.raft.withdraw_snapshot();
@@ -89,9 +98,19 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     pub(super) fn set_state_aside(&mut self) {
-        let Some(state) = self.state.clone() else { return };
-        let end = LogEnd { term: self.raft.last_term(), index: self.raft.applied_index(), time: state.log_time() };
-        self.differing_state = Some(Box::new(DifferingState { end, state, tail: self.log_tail().proposals() }));
+        let Some(state) = self.state.clone() else {
+            return;
+        };
+        let end = LogEnd {
+            term: self.raft.last_term(),
+            index: self.raft.applied_index(),
+            time: state.log_time(),
+        };
+        self.differing_state = Some(Box::new(DifferingState {
+            end,
+            state,
+            tail: self.log_tail().proposals(),
+        }));
     }
 
     /// Call this before [`RaftGroup::poll_output`].

@@ -19,20 +19,32 @@ pub(crate) struct GroupPanic {
 impl GroupPanic {
     /// Like [`catch_panic`], with the entry from [`GroupPanic::name_entry`].
     pub(crate) fn catch<T>(call: impl FnOnce() -> T) -> Result<T, GroupPanic> {
-        match catch_unwind(AssertUnwindSafe(call)).map_err(|payload| payload.downcast::<GroupPanic>()) {
+        match catch_unwind(AssertUnwindSafe(call))
+            .map_err(|payload| payload.downcast::<GroupPanic>())
+        {
             Ok(result) => Ok(result),
             Err(Ok(panic)) => Err(*panic),
-            Err(Err(other)) => catch_panic(|| resume_unwind(other)).map_err(|message| GroupPanic { entry: None, message }),
+            Err(Err(other)) => catch_panic(|| resume_unwind(other)).map_err(|message| GroupPanic {
+                entry: None,
+                message,
+            }),
         }
     }
 
     /// Applies the entry `index` with a function. If that panics, the panic continues with the index.
     pub(super) fn name_entry<T>(group: GroupId, index: u64, apply: impl FnOnce() -> T) -> T {
         catch_panic(apply).unwrap_or_else(|message| {
-            let panic = GroupPanic { entry: Some(index), message };
+            let panic = GroupPanic {
+                entry: Some(index),
+                message,
+            };
             // This ends the node, and the driver reports only a text.
             if group == GroupId::CONTROL {
-                resume_unwind(Box::new(format!("the control plane stopped: {}; {}", panic.cause(), way_out(CONTROL_PLANE_NAME, index))));
+                resume_unwind(Box::new(format!(
+                    "the control plane stopped: {}; {}",
+                    panic.cause(),
+                    way_out(CONTROL_PLANE_NAME, index)
+                )));
             }
             resume_unwind(Box::new(panic))
         })

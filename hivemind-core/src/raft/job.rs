@@ -19,13 +19,25 @@ pub(crate) struct JobResult<T> {
 }
 
 impl<T: Send + Sync + 'static> JobResult<T> {
-    pub(crate) fn start(now: Time, work: impl FnOnce(WriteAhead<'_>) -> Result<T, String> + Send + 'static) -> (Job, Self) {
+    pub(crate) fn start(
+        now: Time,
+        work: impl FnOnce(WriteAhead<'_>) -> Result<T, String> + Send + 'static,
+    ) -> (Job, Self) {
         let result = Arc::new(OnceLock::new());
         let of_job = Arc::clone(&result);
         let job: Job = Box::new(move |write_ahead: WriteAhead<'_>| {
-            of_job.get_or_init(|| catch_panic(|| work(write_ahead)).unwrap_or_else(|message| Err(format!("it panicked: {message}"))));
+            of_job.get_or_init(|| {
+                catch_panic(|| work(write_ahead))
+                    .unwrap_or_else(|message| Err(format!("it panicked: {message}")))
+            });
         });
-        (job, JobResult { result, started_at: now })
+        (
+            job,
+            JobResult {
+                result,
+                started_at: now,
+            },
+        )
     }
 
     /// Returns the result once, when the job has ended and dropped all that it had.

@@ -43,7 +43,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// The time since this node last had contact with a leader.
     pub(crate) fn time_without_leader(&self, now: Time) -> Duration {
-        self.leader_heard_at().map_or(Duration::ZERO, |heard_at| now.since(heard_at))
+        self.leader_heard_at()
+            .map_or(Duration::ZERO, |heard_at| now.since(heard_at))
     }
 
     /// When this node last had contact with a leader. `None` if it is the leader.
@@ -57,13 +58,18 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.loss().is_some() {
             reachable.remove(&self.node);
         }
-        self.state.as_ref().is_some_and(|state| state.configuration().has_quorum(&reachable))
+        self.state
+            .as_ref()
+            .is_some_and(|state| state.configuration().has_quorum(&reachable))
     }
 
     /// The voters and learners that sent a Raft message within two election timeouts, and this node.
     pub(crate) fn reachable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let limit = two_election_timeouts(&ctx.settings.raft) * self.slowdown(ctx);
-        self.contacts.heard_within(limit, ctx.now.time).chain([self.node]).collect()
+        self.contacts
+            .heard_within(limit, ctx.now.time)
+            .chain([self.node])
+            .collect()
     }
 
     /// On the leader: the reachable nodes on which a change of the voters may rely. An election takes less than two timeouts, so a
@@ -95,13 +101,21 @@ impl<S: StateMachine> RaftGroup<S> {
     /// entries that are not on its own disk.
     pub(super) fn step_down_if_disk_hangs(&mut self, ctx: &Context<'_>) {
         let limit = two_election_timeouts(&ctx.settings.raft);
-        let is_stuck = self.raft.oldest_log_write().is_some_and(|since| ctx.now.time.since(since) >= limit);
-        if !self.raft.is_leader() || !is_stuck || ctx.settings.has_bug(InjectedBug::StuckDiskLeads) {
+        let is_stuck = self
+            .raft
+            .oldest_log_write()
+            .is_some_and(|since| ctx.now.time.since(since) >= limit);
+        if !self.raft.is_leader() || !is_stuck || ctx.settings.has_bug(InjectedBug::StuckDiskLeads)
+        {
             return;
         }
         let mut others = self.reachable_nodes(ctx);
         others.remove(&self.node);
-        if self.state.as_ref().is_some_and(|state| state.configuration().has_quorum(&others)) {
+        if self
+            .state
+            .as_ref()
+            .is_some_and(|state| state.configuration().has_quorum(&others))
+        {
             self.raft.step_down();
         }
     }
@@ -115,14 +129,16 @@ impl<S: StateMachine> RaftGroup<S> {
             }
             self.leading_term = leading_term;
             if leading_term.is_some() {
-                self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: true });
+                self.outputs
+                    .push_back(GroupOutput::LeadershipChanged { is_leader: true });
             }
         }
         let leader = self.raft.leader();
         let term = self.raft.term();
         if (leader, term) != self.reported_leader {
             self.reported_leader = (leader, term);
-            self.outputs.push_back(GroupOutput::LeaderChanged { leader, term });
+            self.outputs
+                .push_back(GroupOutput::LeaderChanged { leader, term });
             if leader.is_some() {
                 self.repeat_reads(ctx);
             }
@@ -131,9 +147,13 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn on_leadership_lost(&mut self, ctx: &mut Context<'_>) {
         self.contacts.leader_heard_at = ctx.now.time;
-        self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: false });
+        self.outputs
+            .push_back(GroupOutput::LeadershipChanged { is_leader: false });
         self.fail_remote_reads(ctx);
-        for id in self.pending.take_proposals(|proposal| proposal.stage == Stage::Appended) {
+        for id in self
+            .pending
+            .take_proposals(|proposal| proposal.stage == Stage::Appended)
+        {
             self.send_outcome(id, NotApplied::Unknown.into(), ctx);
         }
     }

@@ -17,12 +17,19 @@ impl LogClock {
     /// The current value of the log clock.
     pub(super) fn read(&self, now: Now) -> Timestamp {
         let elapsed = u64::try_from(now.time.since(self.since).as_millis()).unwrap_or(u64::MAX);
-        now.wall.max(Timestamp(self.value.0.saturating_add(elapsed)))
+        now.wall
+            .max(Timestamp(self.value.0.saturating_add(elapsed)))
     }
 
     /// How far the clock jumps when it is read now, because the wall clock is ahead. In milliseconds.
     pub(super) fn jump(&self, now: Now) -> u64 {
-        self.read(now).0 - self.read(Now { wall: Timestamp::default(), ..now }).0
+        self.read(now).0
+            - self
+                .read(Now {
+                    wall: Timestamp::default(),
+                    ..now
+                })
+                .0
     }
 
     /// The time of the state changed from `before` to `after`. If it went back, the clock does too.
@@ -35,9 +42,15 @@ impl LogClock {
 
     /// Adjusts the clock to the time of an applied command.
     pub(super) fn follow(&mut self, time: Timestamp, now: Time) {
-        let expected = self.read(Now { time: now, wall: Timestamp::default() });
+        let expected = self.read(Now {
+            time: now,
+            wall: Timestamp::default(),
+        });
         if time > expected {
-            *self = LogClock { value: time, since: now };
+            *self = LogClock {
+                value: time,
+                since: now,
+            };
         }
     }
 }
@@ -49,7 +62,10 @@ mod tests {
     use super::*;
 
     fn now(seconds: u64, wall: u64) -> Now {
-        Now { time: Time::ZERO + Duration::from_secs(seconds), wall: Timestamp(wall) }
+        Now {
+            time: Time::ZERO + Duration::from_secs(seconds),
+            wall: Timestamp(wall),
+        }
     }
 
     #[test]
@@ -59,7 +75,11 @@ mod tests {
         assert_eq!(clock.read(now(10, 50)), Timestamp(9_000_000));
         assert_eq!(clock.read(now(12, 2_050)), Timestamp(9_002_000));
         clock.follow(Timestamp(9_001_000), now(12, 0).time);
-        assert_eq!(clock.read(now(12, 0)), Timestamp(9_002_000), "an older time does not set the clock back");
+        assert_eq!(
+            clock.read(now(12, 0)),
+            Timestamp(9_002_000),
+            "an older time does not set the clock back"
+        );
     }
 
     #[test]
@@ -68,6 +88,13 @@ mod tests {
         assert_eq!(clock.read(now(5, 1_000_000)), Timestamp(1_000_000));
         clock.follow(Timestamp(1_000_000), now(5, 0).time);
         assert_eq!(clock.read(now(6, 0)), Timestamp(1_001_000));
-        assert_eq!((clock.jump(now(6, 0)), clock.jump(now(6, 1_001_000)), clock.jump(now(6, 1_005_000))), (0, 0, 4_000));
+        assert_eq!(
+            (
+                clock.jump(now(6, 0)),
+                clock.jump(now(6, 1_001_000)),
+                clock.jump(now(6, 1_005_000))
+            ),
+            (0, 0, 4_000)
+        );
     }
 }

@@ -2,7 +2,10 @@
 
 use bytes::Bytes;
 use protobuf::Message as _;
-use raft::eraftpb::{ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, Entry, EntryType};
+use raft::eraftpb::{
+    ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, Entry,
+    EntryType,
+};
 
 use super::configuration::VotingChange;
 use crate::ids::NodeId;
@@ -21,7 +24,9 @@ pub(super) fn early_context(before: u64) -> Vec<u8> {
 
 /// The reverse of [`early_context`].
 pub(super) fn applies_before(entry: &Entry) -> Option<u64> {
-    Some(u64::from_be_bytes(entry.context.strip_prefix(EARLY)?.try_into().ok()?))
+    Some(u64::from_be_bytes(
+        entry.context.strip_prefix(EARLY)?.try_into().ok()?,
+    ))
 }
 
 #[derive(Clone)]
@@ -42,21 +47,35 @@ pub(crate) enum EntryContent {
 pub(crate) fn decode(entry: Entry) -> (u64, EntryContent) {
     let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
-        EntryType::EntryNormal if entry.data.is_empty() && entry.context == COMPARISON_CONTEXT => EntryContent::ComparisonMarker,
-        EntryType::EntryNormal if entry.data.is_empty() || applies_before(&entry).is_some() => EntryContent::Nothing,
+        EntryType::EntryNormal if entry.data.is_empty() && entry.context == COMPARISON_CONTEXT => {
+            EntryContent::ComparisonMarker
+        }
+        EntryType::EntryNormal if entry.data.is_empty() || applies_before(&entry).is_some() => {
+            EntryContent::Nothing
+        }
         EntryType::EntryNormal => EntryContent::Command(entry.data.clone()),
         EntryType::EntryConfChange => {
             let change = ConfChange::parse_from_bytes(&entry.data).ok();
             change.map_or(EntryContent::Unknown, |change| {
-                EntryContent::ConfigurationChange(vec![from_conf_change(change.get_change_type(), change.node_id)], time)
+                EntryContent::ConfigurationChange(
+                    vec![from_conf_change(change.get_change_type(), change.node_id)],
+                    time,
+                )
             })
         }
         EntryType::EntryConfChangeV2 => match ConfChangeV2::parse_from_bytes(&entry.data) {
             Ok(change) if change.leave_joint() => EntryContent::LeaveJoint,
             Ok(change) => {
-                let changes: Vec<VotingChange> =
-                    change.changes.iter().map(|single| from_conf_change(single.get_change_type(), single.node_id)).collect();
-                if to_conf_change(&changes) == change { EntryContent::ConfigurationChange(changes, time) } else { EntryContent::Unknown }
+                let changes: Vec<VotingChange> = change
+                    .changes
+                    .iter()
+                    .map(|single| from_conf_change(single.get_change_type(), single.node_id))
+                    .collect();
+                if to_conf_change(&changes) == change {
+                    EntryContent::ConfigurationChange(changes, time)
+                } else {
+                    EntryContent::Unknown
+                }
             }
             Err(_) => EntryContent::Unknown,
         },
@@ -70,7 +89,10 @@ fn from_conf_change(kind: ConfChangeType, node: u64) -> VotingChange {
         ConfChangeType::AddLearnerNode => VotingStatus::Learner,
         ConfChangeType::RemoveNode => VotingStatus::None,
     };
-    VotingChange { node: NodeId::from_u64(node), status }
+    VotingChange {
+        node: NodeId::from_u64(node),
+        status,
+    }
 }
 
 /// Encodes a configuration change. For several changes, raft-rs leaves the joint configuration automatically.
@@ -79,12 +101,22 @@ pub(super) fn to_conf_change(changes: &[VotingChange]) -> ConfChangeV2 {
     if changes.len() > 1 {
         conf_change.set_transition(ConfChangeTransition::Implicit);
     }
-    conf_change.set_changes(changes.iter().copied().map(to_single_change).collect::<Vec<_>>().into());
+    conf_change.set_changes(
+        changes
+            .iter()
+            .copied()
+            .map(to_single_change)
+            .collect::<Vec<_>>()
+            .into(),
+    );
     conf_change
 }
 
 fn to_single_change(change: VotingChange) -> ConfChangeSingle {
-    let mut single = ConfChangeSingle { node_id: change.node.as_u64(), ..ConfChangeSingle::default() };
+    let mut single = ConfChangeSingle {
+        node_id: change.node.as_u64(),
+        ..ConfChangeSingle::default()
+    };
     single.set_change_type(match change.status {
         VotingStatus::Voter => ConfChangeType::AddNode,
         VotingStatus::Learner => ConfChangeType::AddLearnerNode,
@@ -99,15 +131,28 @@ mod tests {
 
     #[test]
     fn the_encoding_of_comparison_markers_is_as_released() {
-        hivemind_types::testing::Format::new("comparison-marker", 1_u8).with_bytes("context", COMPARISON_CONTEXT).assert_unchanged();
+        hivemind_types::testing::Format::new("comparison-marker", 1_u8)
+            .with_bytes("context", COMPARISON_CONTEXT)
+            .assert_unchanged();
     }
 
     #[test]
     fn the_encoding_of_configuration_changes_is_as_released() {
-        let statuses = [VotingStatus::Voter, VotingStatus::Learner, VotingStatus::None];
-        let changes = statuses.map(|status| VotingChange { node: NodeId::from_u64(7), status });
+        let statuses = [
+            VotingStatus::Voter,
+            VotingStatus::Learner,
+            VotingStatus::None,
+        ];
+        let changes = statuses.map(|status| VotingChange {
+            node: NodeId::from_u64(7),
+            status,
+        });
         let encode = |changes| to_conf_change(changes).write_to_bytes().unwrap();
-        let format = hivemind_types::testing::Format::new("configuration-changes", crate::frame::VERSION);
-        format.with_bytes("one", encode(&changes[..1])).with_bytes("joint", encode(&changes)).assert_unchanged();
+        let format =
+            hivemind_types::testing::Format::new("configuration-changes", crate::frame::VERSION);
+        format
+            .with_bytes("one", encode(&changes[..1]))
+            .with_bytes("joint", encode(&changes))
+            .assert_unchanged();
     }
 }

@@ -64,8 +64,15 @@ impl LogLoss {
     }
 
     pub(super) fn of(hard_state: &HardState) -> Option<LogLoss> {
-        let bytes = hard_state.get_unknown_fields().get(FIELD)?.length_delimited.last()?;
-        Some(codec::decode::<LogLoss, 64>(bytes).unwrap_or(LogLoss { end: None, voter_change: VoterChange::Lost }))
+        let bytes = hard_state
+            .get_unknown_fields()
+            .get(FIELD)?
+            .length_delimited
+            .last()?;
+        Some(codec::decode::<LogLoss, 64>(bytes).unwrap_or(LogLoss {
+            end: None,
+            voter_change: VoterChange::Lost,
+        }))
     }
 
     /// The encoded hard state with which a node continues after this loss. The remaining entries up to `commit` are committed.
@@ -74,13 +81,19 @@ impl LogLoss {
             self.end = self.end.zip(earlier.end).map(|(one, other)| one.max(other));
             self.voter_change = self.voter_change.max(earlier.voter_change);
         }
-        let mut next = HardState { term: former.term + 1, commit, ..HardState::default() };
+        let mut next = HardState {
+            term: former.term + 1,
+            commit,
+            ..HardState::default()
+        };
         self.add_to(&mut next);
         protobuf_bytes(&next)
     }
 
     pub(super) fn add_to(self, hard_state: &mut HardState) {
-        hard_state.mut_unknown_fields().add_length_delimited(FIELD, codec::encode(&self));
+        hard_state
+            .mut_unknown_fields()
+            .add_length_delimited(FIELD, codec::encode(&self));
     }
 
     /// Whether a log that ends with `last` has each lost entry that was committed.
@@ -116,14 +129,30 @@ pub fn changes_voters(entry: &[u8]) -> bool {
 
 /// Lets a simulated disk lose the entries above an index and above the snapshot. It leaves the same evidence as a real one.
 pub fn lose_entries_above(log: &mut RecoveredRaftLog, index: u64) {
-    let kept = log.snapshot.as_ref().map_or(index, |snapshot| snapshot.index.max(index));
-    let lost = log.entries.split_off(log.entries.partition_point(|entry| entry.index <= kept));
+    let kept = log
+        .snapshot
+        .as_ref()
+        .map_or(index, |snapshot| snapshot.index.max(index));
+    let lost = log
+        .entries
+        .split_off(log.entries.partition_point(|entry| entry.index <= kept));
     let Some(last) = lost.last() else { return };
     let loss = LogLoss {
-        end: Some(EntryId { term: last.term, index: last.index }),
-        voter_change: if lost.iter().any(|entry| changes_voters(&entry.bytes)) { VoterChange::Lost } else { VoterChange::Absent },
+        end: Some(EntryId {
+            term: last.term,
+            index: last.index,
+        }),
+        voter_change: if lost.iter().any(|entry| changes_voters(&entry.bytes)) {
+            VoterChange::Lost
+        } else {
+            VoterChange::Absent
+        },
     };
-    let former = log.hard_state.as_ref().and_then(|bytes| HardState::parse_from_bytes(bytes).ok()).unwrap_or_default();
+    let former = log
+        .hard_state
+        .as_ref()
+        .and_then(|bytes| HardState::parse_from_bytes(bytes).ok())
+        .unwrap_or_default();
     log.hard_state = Some(loss.hard_state_after(&former, former.commit.min(kept)));
 }
 
@@ -132,16 +161,30 @@ mod tests {
     use super::*;
 
     fn loss_through(index: u64) -> LogLoss {
-        LogLoss { end: Some(EntryId { term: 2, index }), voter_change: VoterChange::Absent }
+        LogLoss {
+            end: Some(EntryId { term: 2, index }),
+            voter_change: VoterChange::Absent,
+        }
     }
 
     #[test]
     fn a_second_loss_never_lowers_the_evidence_of_the_first() {
-        let unbounded = LogLoss { end: None, voter_change: VoterChange::Lost };
-        for first in [loss_through(9), LogLoss { voter_change: VoterChange::Unknown, ..loss_through(9) }, unbounded] {
+        let unbounded = LogLoss {
+            end: None,
+            voter_change: VoterChange::Lost,
+        };
+        for first in [
+            loss_through(9),
+            LogLoss {
+                voter_change: VoterChange::Unknown,
+                ..loss_through(9)
+            },
+            unbounded,
+        ] {
             let mut hard_state = HardState::default();
             for loss in [first, loss_through(5)] {
-                hard_state = HardState::parse_from_bytes(&loss.hard_state_after(&hard_state, 3)).unwrap();
+                hard_state =
+                    HardState::parse_from_bytes(&loss.hard_state_after(&hard_state, 3)).unwrap();
             }
             assert_eq!(LogLoss::of(&hard_state), Some(first));
         }
@@ -151,7 +194,10 @@ mod tests {
     fn the_encoding_of_lost_entries_is_as_released() {
         hivemind_types::testing::Format::new("log-loss", 1_u8)
             .with::<LogLoss>("Loss")
-            .with_bytes("state", loss_through(9).hard_state_after(&HardState::default(), 3))
+            .with_bytes(
+                "state",
+                loss_through(9).hard_state_after(&HardState::default(), 3),
+            )
             .assert_unchanged();
     }
 }

@@ -26,9 +26,16 @@ impl<S: StateMachine> LogTail<'_, S> {
     /// learner that waits for its first snapshot. If the entries need a damaged file, or panic in a region, it is the state without them.
     pub(crate) fn final_state(&self, keys: &dyn Keys) -> Option<S> {
         let state = self.state?;
-        let apply = || self.apply_to(state.clone(), |_, proposal| proposal, keys).ok();
+        let apply = || {
+            self.apply_to(state.clone(), |_, proposal| proposal, keys)
+                .ok()
+        };
         // A recovery continues the control plane with this state, so that must have all entries.
-        let applied = if S::HAS_LARGE_STATE { catch_panic(apply).ok().flatten() } else { apply() };
+        let applied = if S::HAS_LARGE_STATE {
+            catch_panic(apply).ok().flatten()
+        } else {
+            apply()
+        };
         applied.or_else(|| Some(state.clone()))
     }
 
@@ -38,7 +45,12 @@ impl<S: StateMachine> LogTail<'_, S> {
         for (index, entry) in (self.raft.applied_index() + 1..).zip(self.raft.unapplied_entries()) {
             match try_entry(&mut state, &entry, keys) {
                 Ok(()) => {}
-                Err(EntryFault::Panic(message)) => return Some(GroupPanic { entry: Some(index), message }),
+                Err(EntryFault::Panic(message)) => {
+                    return Some(GroupPanic {
+                        entry: Some(index),
+                        message,
+                    });
+                }
                 Err(EntryFault::Unreadable(_) | EntryFault::Unknown) => break,
             }
         }
@@ -49,10 +61,18 @@ impl<S: StateMachine> LogTail<'_, S> {
     pub(crate) fn end(&self, keys: &dyn Keys) -> Option<LogEnd> {
         let time = match S::RUNS_PROGRAM {
             // To apply the commands, the program would have to clone its state.
-            true => self.proposals().iter().map(|proposal| proposal.time).fold(self.state?.log_time(), Ord::max),
+            true => self
+                .proposals()
+                .iter()
+                .map(|proposal| proposal.time)
+                .fold(self.state?.log_time(), Ord::max),
             false => self.final_state(keys)?.log_time(),
         };
-        Some(LogEnd { time, term: self.raft.last_term(), index: self.raft.last_index() })
+        Some(LogEnd {
+            time,
+            term: self.raft.last_term(),
+            index: self.raft.last_index(),
+        })
     }
 
     /// Applies the entries that are not applied yet to another state. `convert` can change each proposal before.
@@ -65,14 +85,18 @@ impl<S: StateMachine> LogTail<'_, S> {
         for entry in self.raft.unapplied_entries() {
             match entry {
                 EntryContent::Nothing | EntryContent::ComparisonMarker => {}
-                EntryContent::Command(bytes) => match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
-                    Ok(proposal) => {
-                        let proposal = convert(&state, proposal);
-                        state.apply(&proposal, keys)?;
+                EntryContent::Command(bytes) => {
+                    match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
+                        Ok(proposal) => {
+                            let proposal = convert(&state, proposal);
+                            state.apply(&proposal, keys)?;
+                        }
+                        Err(_) => break,
                     }
-                    Err(_) => break,
-                },
-                EntryContent::ConfigurationChange(changes, time) => drop(state.change_configuration(&changes, time)),
+                }
+                EntryContent::ConfigurationChange(changes, time) => {
+                    drop(state.change_configuration(&changes, time))
+                }
                 EntryContent::LeaveJoint => drop(state.leave_joint_configuration()),
                 EntryContent::Unknown => break,
             }
@@ -82,10 +106,15 @@ impl<S: StateMachine> LogTail<'_, S> {
 
     /// The commands in the log that are not applied yet.
     pub(crate) fn proposals(&self) -> Vec<Proposal<S::Command>> {
-        let commands = self.raft.unapplied_entries().filter_map(|entry| match entry {
-            EntryContent::Command(bytes) => Some(bytes),
-            _ => None,
-        });
-        commands.map_while(|bytes| codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes).ok()).collect()
+        let commands = self
+            .raft
+            .unapplied_entries()
+            .filter_map(|entry| match entry {
+                EntryContent::Command(bytes) => Some(bytes),
+                _ => None,
+            });
+        commands
+            .map_while(|bytes| codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes).ok())
+            .collect()
     }
 }

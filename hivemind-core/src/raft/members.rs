@@ -36,8 +36,15 @@ pub(super) struct Members {
 
 impl Members {
     pub(super) fn observe(&mut self, index: Index, members: &OrdMap<NodeId, VotingStatus>) {
-        if self.observed.as_ref().is_none_or(|known| known.index <= index) {
-            self.observed = Some(Observation { index, members: members.clone() });
+        if self
+            .observed
+            .as_ref()
+            .is_none_or(|known| known.index <= index)
+        {
+            self.observed = Some(Observation {
+                index,
+                members: members.clone(),
+            });
         }
     }
 
@@ -59,7 +66,11 @@ impl Members {
     }
 
     /// The configuration has changed. `heard` are the nodes that have sent Raft messages before.
-    pub(super) fn update_former(&mut self, heard: impl Iterator<Item = NodeId>, is_in_group: impl Fn(NodeId) -> bool) {
+    pub(super) fn update_former(
+        &mut self,
+        heard: impl Iterator<Item = NodeId>,
+        is_in_group: impl Fn(NodeId) -> bool,
+    ) {
         self.former.extend(heard);
         self.former.retain(|node| !is_in_group(*node));
         while self.former.len() > MAX_FORMER_MEMBERS {

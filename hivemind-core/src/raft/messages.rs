@@ -15,13 +15,23 @@ use crate::node_message::{NodeMessage, PeerMessage};
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Sends a message to the same group on another node.
-    pub(super) fn send(&self, to: NodeId, channel: Channel, message: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
+    pub(super) fn send(
+        &self,
+        to: NodeId,
+        channel: Channel,
+        message: GroupMessage<S::Command, S::Outcome>,
+        ctx: &mut Context<'_>,
+    ) {
         let (channel, message) = S::wrap(self.id, channel, message);
         ctx.transmit(to, channel, message);
     }
 
     /// Sends the entries and the commit that the leader has deferred for the selected followers.
-    pub(super) fn send_deferred(&mut self, is_selected: impl Fn(NodeId) -> bool, ctx: &mut Context<'_>) {
+    pub(super) fn send_deferred(
+        &mut self,
+        is_selected: impl Fn(NodeId) -> bool,
+        ctx: &mut Context<'_>,
+    ) {
         let messages = self.raft.release_deferred(is_selected, ctx.now.time);
         self.send_raft_messages(messages, ctx);
     }
@@ -48,10 +58,18 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Answers a request of another node, directly and through the voter that forwarded it. A large answer takes only the way of its request.
-    pub(super) fn answer(&mut self, to: NodeId, answer: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
+    pub(super) fn answer(
+        &mut self,
+        to: NodeId,
+        answer: GroupMessage<S::Command, S::Outcome>,
+        ctx: &mut Context<'_>,
+    ) {
         let forwarder = self.forwarders.of(to);
         // A caller that has its answer may read the data there next.
-        self.send_deferred(|follower| follower == to || Some(follower) == forwarder, ctx);
+        self.send_deferred(
+            |follower| follower == to || Some(follower) == forwarder,
+            ctx,
+        );
         let (channel, message) = S::wrap(self.id, Channel::Ordered, answer);
         if let Some(forwarder) = forwarder {
             ctx.transmit(forwarder, channel, message.clone());
@@ -74,33 +92,58 @@ impl<S: StateMachine> RaftGroup<S> {
     ) -> Result<(), &'static str> {
         match message {
             // This node may have forgotten a term, so it cannot tell a deposed leader from the current one.
-            GroupMessage::Raft(_) | GroupMessage::SnapshotChunk(_) if self.loss().is_some_and(LogLoss::is_unbounded) => Ok(()),
+            GroupMessage::Raft(_) | GroupMessage::SnapshotChunk(_)
+                if self.loss().is_some_and(LogLoss::is_unbounded) =>
+            {
+                Ok(())
+            }
             GroupMessage::Raft(bytes) => self.handle_raft(from, &bytes, ctx),
             GroupMessage::Forward(proposal) => self.handle_forward(from, proposal, ctx),
             GroupMessage::Outcome { id, outcome } => self.handle_outcome(from, id, outcome, ctx),
             GroupMessage::ReadIndex { id } => self.handle_read_index(from, id, None, ctx),
-            GroupMessage::ReadIndexResponse { id, index, raft_index } => {
-                self.handle_read_index_response(from, id, (index, raft_index), ctx)
-            }
+            GroupMessage::ReadIndexResponse {
+                id,
+                index,
+                raft_index,
+            } => self.handle_read_index_response(from, id, (index, raft_index), ctx),
             GroupMessage::SnapshotChunk(chunk) => self.handle_snapshot_chunk(from, &chunk, ctx),
-            GroupMessage::SnapshotChunkRequest(request) => self.handle_snapshot_chunk_request(from, request, ctx),
+            GroupMessage::SnapshotChunkRequest(request) => {
+                self.handle_snapshot_chunk_request(from, request, ctx)
+            }
             GroupMessage::NotInGroup { raft_index } => self.handle_not_in_group(from, raft_index),
-            GroupMessage::Query { .. } | GroupMessage::Answer { .. } => Err("a query to a Raft group that answers none"),
+            GroupMessage::Query { .. } | GroupMessage::Answer { .. } => {
+                Err("a query to a Raft group that answers none")
+            }
         }
     }
 
-    fn handle_raft(&mut self, from: NodeId, bytes: &Bytes, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    fn handle_raft(
+        &mut self,
+        from: NodeId,
+        bytes: &Bytes,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
         // A removed voter may still answer nodes that do not know of its removal yet.
-        if !(self.accepts_raft_from(from) || (self.raft.is_in_configuration(from) && message_validation::is_answer(bytes))) {
+        if !(self.accepts_raft_from(from)
+            || (self.raft.is_in_configuration(from) && message_validation::is_answer(bytes)))
+        {
             // A former voter may answer a request from before its removal. It is not at fault.
             if self.members.is_former(from) && message_validation::is_answer(bytes) {
                 return Ok(());
             }
             return Err("a Raft message from a node that is not a voter or learner");
         }
-        if !S::HAS_OBSERVED_MEMBERS && !self.raft.is_in_configuration(from) && message_validation::is_vote_request(bytes) {
+        if !S::HAS_OBSERVED_MEMBERS
+            && !self.raft.is_in_configuration(from)
+            && message_validation::is_vote_request(bytes)
+        {
             let raft_index = self.raft.applied_index();
-            self.send(from, Channel::Ordered, GroupMessage::NotInGroup { raft_index }, ctx);
+            self.send(
+                from,
+                Channel::Ordered,
+                GroupMessage::NotInGroup { raft_index },
+                ctx,
+            );
         }
         if self.members.is_removed {
             self.raft.forget_leader();
@@ -112,7 +155,8 @@ impl<S: StateMachine> RaftGroup<S> {
             StepResult::Handled => self.contacts.record(from, self.raft.leader(), ctx.now.time),
             StepResult::Ignored => {}
             StepResult::Read(message) => self.handle_read_message(from, message, ctx)?,
-            StepResult::EntriesForgotten | StepResult::OtherHistory if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}
+            StepResult::EntriesForgotten | StepResult::OtherHistory
+                if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}
             StepResult::EntriesForgotten => self.outputs.push_back(GroupOutput::EntriesForgotten),
             StepResult::OtherHistory => self.outputs.push_back(GroupOutput::OtherHistory),
         }
@@ -142,7 +186,10 @@ impl<S: StateMachine> RaftGroup<S> {
             return true;
         }
         let applied = self.state.as_ref().map(StateMachine::position);
-        let is_in_group = self.members.is_listed(from, applied).unwrap_or_else(|| self.raft.is_in_configuration(from));
+        let is_in_group = self
+            .members
+            .is_listed(from, applied)
+            .unwrap_or_else(|| self.raft.is_in_configuration(from));
         is_in_group || self.raft.is_added_by_log(from)
     }
 
@@ -157,7 +204,19 @@ impl PeerMessage {
     pub(crate) fn send(&self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
         let message = self.encode();
         let channel = Channel::for_size(message.0.len());
-        let sender = ProposalId { node: ctx.node, boot: ctx.boot, counter: 0 };
-        ctx.transmit(to, channel, NodeMessage::Peer { group, sender, message });
+        let sender = ProposalId {
+            node: ctx.node,
+            boot: ctx.boot,
+            counter: 0,
+        };
+        ctx.transmit(
+            to,
+            channel,
+            NodeMessage::Peer {
+                group,
+                sender,
+                message,
+            },
+        );
     }
 }

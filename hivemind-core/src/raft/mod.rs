@@ -180,7 +180,11 @@ pub(crate) struct RaftGroup<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     fn arm_tick(&mut self, ctx: &mut Context<'_>) {
-        self.tick_timer.arm_periodic(ctx.settings.raft.tick, Timer::RaftTick { group: self.id }, ctx);
+        self.tick_timer.arm_periodic(
+            ctx.settings.raft.tick,
+            Timer::RaftTick { group: self.id },
+            ctx,
+        );
     }
 
     /// The timer ends with its round. Otherwise, each lone write would wake the node once more.
@@ -199,8 +203,15 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn persist(&mut self, number: u64, writes: Vec<RaftWrite>) {
-        let writes = writes.into_iter().map(|write| Write::Raft { group: self.id, write }).collect();
-        self.outputs.push_back(GroupOutput::Persist { number, writes });
+        let writes = writes
+            .into_iter()
+            .map(|write| Write::Raft {
+                group: self.id,
+                write,
+            })
+            .collect();
+        self.outputs
+            .push_back(GroupOutput::Persist { number, writes });
     }
 
     /// Processes all pending work and its consequences.
@@ -245,11 +256,19 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Runs after each input, so its time must not grow with the log or with the requests.
     fn check_invariants(&self) {
         self.raft.check_invariants();
-        self.backlog.check_invariants(self.raft.applied_index(), self.raft.commit_index());
-        assert_eq!(self.state.is_some(), self.raft.applied_index() > 0, "a state begins with a snapshot");
+        self.backlog
+            .check_invariants(self.raft.applied_index(), self.raft.commit_index());
+        assert_eq!(
+            self.state.is_some(),
+            self.raft.applied_index() > 0,
+            "a state begins with a snapshot"
+        );
         if self.state.is_none() {
             assert!(!self.raft.is_leader(), "a node without a state cannot lead");
-            assert!(!self.members.is_removed, "a new learner waits until it is added");
+            assert!(
+                !self.members.is_removed,
+                "a new learner waits until it is added"
+            );
         }
     }
 
@@ -311,12 +330,17 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     pub(crate) fn log_tail(&self) -> LogTail<'_, S> {
-        LogTail { raft: &self.raft, state: self.state.as_ref() }
+        LogTail {
+            raft: &self.raft,
+            state: self.state.as_ref(),
+        }
     }
 
     /// What the disk of this voter or learner has lost, until it has the entries again.
     pub(crate) fn loss(&self) -> Option<LogLoss> {
-        self.raft.loss().filter(|loss| loss.is_unbounded() || !self.members.is_removed)
+        self.raft
+            .loss()
+            .filter(|loss| loss.is_unbounded() || !self.members.is_removed)
     }
 
     /// The id of this node.
@@ -331,7 +355,10 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// The encoded hard state of a log without entries: only the current term and vote.
     pub(crate) fn ballot(&self) -> Bytes {
-        raft_log::protobuf_bytes(&HardState { commit: 0, ..self.raft.hard_state() })
+        raft_log::protobuf_bytes(&HardState {
+            commit: 0,
+            ..self.raft.hard_state()
+        })
     }
 
     /// The approximate size of the encoded state in bytes.

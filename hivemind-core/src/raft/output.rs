@@ -12,16 +12,25 @@ pub(crate) enum GroupOutput<S: StateMachine> {
     /// Make these writes durable in their order, then call `handle_persisted` with the number.
     Persist { number: u64, writes: Vec<Write> },
     /// This node is the leader and got a proposal. Pass it to `append`, or answer it with `send_outcome`.
-    Proposed { proposal: Proposal<S::Command>, deadline: Time },
+    Proposed {
+        proposal: Proposal<S::Command>,
+        deadline: Time,
+    },
     /// Entries were committed and applied.
-    Applied { commands: Vec<S::Command>, events: Vec<S::Event> },
+    Applied {
+        commands: Vec<S::Command>,
+        events: Vec<S::Event>,
+    },
     /// A snapshot from the leader replaced the state.
     SnapshotInstalled,
     /// The outcome of a proposal of this node.
     Outcome { id: ProposalId, outcome: S::Outcome },
     /// The answer to a read of this node. A copy of the state with this position is up to date for the read. `None`: there
     /// was no answer in time.
-    ReadIndex { id: ProposalId, index: Option<Index> },
+    ReadIndex {
+        id: ProposalId,
+        index: Option<Index>,
+    },
     /// The leader or the term changed.
     LeaderChanged { leader: Option<NodeId>, term: u64 },
     /// This node became the leader, or lost leadership.

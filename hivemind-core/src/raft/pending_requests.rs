@@ -48,13 +48,20 @@ pub(super) struct PendingRequests {
 impl PendingRequests {
     /// `start` is random: ids must be unique even if the group is created twice in one process.
     pub(super) fn new(start: u64) -> PendingRequests {
-        PendingRequests { next_internal_counter: INTERNAL_COUNTERS | (start >> 2), ..PendingRequests::default() }
+        PendingRequests {
+            next_internal_counter: INTERNAL_COUNTERS | (start >> 2),
+            ..PendingRequests::default()
+        }
     }
 
     /// Creates an id for a proposal of the group's owner, or for one confirmation of a read.
     pub(super) fn internal_id(&mut self, node: NodeId, boot: BootNonce) -> ProposalId {
         self.next_internal_counter += 1;
-        ProposalId { node, boot, counter: self.next_internal_counter }
+        ProposalId {
+            node,
+            boot,
+            counter: self.next_internal_counter,
+        }
     }
 
     /// Whether the owner of the group made this proposal.
@@ -67,7 +74,10 @@ impl PendingRequests {
     }
 
     pub(super) fn remote_reads_from(&self, node: NodeId) -> usize {
-        self.remote_reads.keys().filter(|id| id.node == node).count()
+        self.remote_reads
+            .keys()
+            .filter(|id| id.node == node)
+            .count()
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -75,8 +85,16 @@ impl PendingRequests {
     }
 
     /// Removes the pending proposals that match, and returns their ids.
-    pub(super) fn take_proposals(&mut self, matches: impl Fn(&PendingProposal) -> bool) -> Vec<ProposalId> {
-        let ids: Vec<ProposalId> = self.proposals.iter().filter(|(_, proposal)| matches(proposal)).map(|(&id, _)| id).collect();
+    pub(super) fn take_proposals(
+        &mut self,
+        matches: impl Fn(&PendingProposal) -> bool,
+    ) -> Vec<ProposalId> {
+        let ids: Vec<ProposalId> = self
+            .proposals
+            .iter()
+            .filter(|(_, proposal)| matches(proposal))
+            .map(|(&id, _)| id)
+            .collect();
         for id in &ids {
             self.proposals.remove(id);
         }
@@ -85,7 +103,9 @@ impl PendingRequests {
 
     /// Marks a read as confirmed. It may be answered when `raft_index` is applied.
     pub(super) fn confirm(&mut self, id: ProposalId, raft_index: u64) {
-        let position = self.confirmed.partition_point(|(index, _)| *index <= raft_index);
+        let position = self
+            .confirmed
+            .partition_point(|(index, _)| *index <= raft_index);
         self.confirmed.insert(position, (raft_index, id));
     }
 
@@ -95,13 +115,20 @@ impl PendingRequests {
 
     /// Removes and returns the confirmed reads whose index is applied.
     pub(super) fn take_readable(&mut self, applied_index: u64) -> Vec<ProposalId> {
-        let count = self.confirmed.partition_point(|(index, _)| *index <= applied_index);
+        let count = self
+            .confirmed
+            .partition_point(|(index, _)| *index <= applied_index);
         self.confirmed.drain(..count).map(|(_, id)| id).collect()
     }
 
     /// Removes and returns the reads of other nodes that are not confirmed.
     pub(super) fn take_unconfirmed(&mut self) -> Vec<ProposalId> {
-        let taken: Vec<ProposalId> = self.remote_reads.keys().copied().filter(|id| !self.is_confirmed(*id)).collect();
+        let taken: Vec<ProposalId> = self
+            .remote_reads
+            .keys()
+            .copied()
+            .filter(|id| !self.is_confirmed(*id))
+            .collect();
         for id in &taken {
             self.remote_reads.remove(id);
         }

@@ -22,7 +22,9 @@ impl PendingTimer {
 
     /// Sets and schedules a timer that repeats, unless it is set. See [`Timers::align`](crate::timers::Timers::align).
     pub(crate) fn arm_periodic(&mut self, period: Duration, timer: Timer, ctx: &mut Context<'_>) {
-        let delay = ctx.timers.align(period, ctx.settings.raft.tick, ctx.now.time);
+        let delay = ctx
+            .timers
+            .align(period, ctx.settings.raft.tick, ctx.now.time);
         if self.arm(ctx.now.time, delay) {
             ctx.set_timer(delay, timer);
         }

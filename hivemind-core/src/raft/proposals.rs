@@ -44,36 +44,61 @@ impl<S: StateMachine> RaftGroup<S> {
     /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
     pub(crate) fn propose(&mut self, proposal: Proposal<S::Command>, ctx: &mut Context<'_>) {
         let id = proposal.id;
-        let forwarded_deadline =
-            self.pending.proposals.get(&id).filter(|proposal| proposal.stage == Stage::Forwarded).map(|proposal| proposal.deadline);
-        if self.pending.proposals.contains_key(&id) && (forwarded_deadline.is_none() || self.raft.leader().is_none()) {
+        let forwarded_deadline = self
+            .pending
+            .proposals
+            .get(&id)
+            .filter(|proposal| proposal.stage == Stage::Forwarded)
+            .map(|proposal| proposal.deadline);
+        if self.pending.proposals.contains_key(&id)
+            && (forwarded_deadline.is_none() || self.raft.leader().is_none())
+        {
             return;
         }
         if let Some(known) = self.known_outcome(&proposal) {
             self.send_outcome(id, known, ctx);
-        } else if forwarded_deadline.is_none() && self.pending.proposals.len() >= ctx.settings.raft.max_proposals {
+        } else if forwarded_deadline.is_none()
+            && self.pending.proposals.len() >= ctx.settings.raft.max_proposals
+        {
             self.send_outcome(id, NotApplied::Busy.into(), ctx);
         } else if self.raft.is_leader() {
             self.pending.proposals.remove(&id);
-            let deadline = forwarded_deadline.unwrap_or(ctx.now.time + ctx.settings.raft.proposal_timeout);
-            self.outputs.push_back(GroupOutput::Proposed { proposal, deadline });
+            let deadline =
+                forwarded_deadline.unwrap_or(ctx.now.time + ctx.settings.raft.proposal_timeout);
+            self.outputs
+                .push_back(GroupOutput::Proposed { proposal, deadline });
         } else {
             self.forward(proposal, ctx);
         }
     }
 
     fn known_outcome(&self, proposal: &Proposal<S::Command>) -> Option<S::Outcome> {
-        self.state.as_ref()?.known_outcome(proposal.id, Some(&proposal.command))
+        self.state
+            .as_ref()?
+            .known_outcome(proposal.id, Some(&proposal.command))
     }
 
     /// Sends a proposal to the leader.
     pub(crate) fn forward(&mut self, proposal: Proposal<S::Command>, ctx: &mut Context<'_>) {
-        let Some(leader) = self.raft.leader() else { return self.send_outcome(proposal.id, NotApplied::NoLeader.into(), ctx) };
+        let Some(leader) = self.raft.leader() else {
+            return self.send_outcome(proposal.id, NotApplied::NoLeader.into(), ctx);
+        };
         if proposal.id.node == self.node {
             let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-            self.pending.proposals.entry(proposal.id).or_insert(PendingProposal { stage: Stage::Forwarded, deadline });
+            self.pending
+                .proposals
+                .entry(proposal.id)
+                .or_insert(PendingProposal {
+                    stage: Stage::Forwarded,
+                    deadline,
+                });
         }
-        self.send(leader, Channel::Ordered, GroupMessage::Forward(proposal), ctx);
+        self.send(
+            leader,
+            Channel::Ordered,
+            GroupMessage::Forward(proposal),
+            ctx,
+        );
     }
 
     /// Handles a proposal from another node. Voters forward a proposal at most once, so two voters that consider each
@@ -86,7 +111,10 @@ impl<S: StateMachine> RaftGroup<S> {
     ) -> Result<(), &'static str> {
         let id = proposal.id;
         let is_forwarded = id.node != from;
-        if (is_forwarded && !self.is_in_group(from)) || id.node == self.node || PendingRequests::is_internal(id) {
+        if (is_forwarded && !self.is_in_group(from))
+            || id.node == self.node
+            || PendingRequests::is_internal(id)
+        {
             return Err("a proposal in the name of another node");
         }
         self.record_forwarder(id.node, from);
@@ -99,13 +127,15 @@ impl<S: StateMachine> RaftGroup<S> {
             let max_proposals = ctx.settings.raft.max_proposals;
             let share = max_proposals / REQUEST_SHARE;
             // Counting takes time, so it is the last condition.
-            let exceeds_share =
-                self.pending.proposals.len() >= share && !self.is_in_group(id.node) && self.pending.count_from(id.node) >= share;
+            let exceeds_share = self.pending.proposals.len() >= share
+                && !self.is_in_group(id.node)
+                && self.pending.count_from(id.node) >= share;
             if self.pending.proposals.len() >= max_proposals || exceeds_share {
                 self.send_outcome(id, NotApplied::Busy.into(), ctx);
             } else {
                 let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-                self.outputs.push_back(GroupOutput::Proposed { proposal, deadline });
+                self.outputs
+                    .push_back(GroupOutput::Proposed { proposal, deadline });
             }
         } else if is_forwarded || self.raft.leader() == Some(from) {
             self.send_outcome(id, NotApplied::NoLeader.into(), ctx);
@@ -117,8 +147,18 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Appends a proposal to the log as the leader, with the next round. All proposals that arrive meanwhile
     /// share one write and one message to each follower.
-    pub(crate) fn append_with_next_write(&mut self, proposal: Proposal<S::Command>, deadline: Time) {
-        self.pending.proposals.insert(proposal.id, PendingProposal { stage: Stage::Held, deadline });
+    pub(crate) fn append_with_next_write(
+        &mut self,
+        proposal: Proposal<S::Command>,
+        deadline: Time,
+    ) {
+        self.pending.proposals.insert(
+            proposal.id,
+            PendingProposal {
+                stage: Stage::Held,
+                deadline,
+            },
+        );
         self.held.push_back(proposal);
     }
 
@@ -138,7 +178,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Appends the held proposals if the last entries are durable, and their round is over, late or slow.
     pub(super) fn append_held(&mut self, ctx: &mut Context<'_>) {
-        let is_busy = self.raft.oldest_log_write().is_some() || self.raft.rounds.late_at().is_some();
+        let is_busy =
+            self.raft.oldest_log_write().is_some() || self.raft.rounds.late_at().is_some();
         if self.held.is_empty() || (self.raft.is_leader() && is_busy) {
             return;
         }
@@ -147,7 +188,11 @@ impl<S: StateMachine> RaftGroup<S> {
             && let Some(proposal) = self.held.pop_front()
         {
             // Its timeout may be over.
-            let Some(PendingProposal { deadline, .. }) = self.pending.proposals.remove(&proposal.id) else { continue };
+            let Some(PendingProposal { deadline, .. }) =
+                self.pending.proposals.remove(&proposal.id)
+            else {
+                continue;
+            };
             if self.raft.is_leader() {
                 self.add_to_batch(&mut batch, proposal, deadline, ctx);
             } else {
@@ -161,21 +206,46 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Appends a proposal to the log as the leader.
-    pub(crate) fn append(&mut self, proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
+    pub(crate) fn append(
+        &mut self,
+        proposal: Proposal<S::Command>,
+        deadline: Time,
+        ctx: &mut Context<'_>,
+    ) {
         let mut batch = Append::default();
         self.add_to_batch(&mut batch, proposal, deadline, ctx);
         self.append_batch(batch, ctx);
     }
 
-    fn add_to_batch(&mut self, batch: &mut Append, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
+    fn add_to_batch(
+        &mut self,
+        batch: &mut Append,
+        mut proposal: Proposal<S::Command>,
+        deadline: Time,
+        ctx: &mut Context<'_>,
+    ) {
         let id = proposal.id;
         // The proposer's clock may be wrong.
-        let is_correcting = self.clock_correction.is_some_and(|correction| correction != id && self.is_pending(correction));
-        proposal.time = if is_correcting { ctx.now.wall } else { self.log_time(ctx) };
+        let is_correcting = self
+            .clock_correction
+            .is_some_and(|correction| correction != id && self.is_pending(correction));
+        proposal.time = if is_correcting {
+            ctx.now.wall
+        } else {
+            self.log_time(ctx)
+        };
         // Entries stay in memory, so no buffer may be larger than its content.
         let encoded = codec::encode_exact(&proposal);
         if encoded.len() > S::MAX_PROPOSAL_BYTES {
-            self.send_outcome(id, NotApplied::TooLarge { bytes: encoded.len(), limit: S::MAX_PROPOSAL_BYTES }.into(), ctx);
+            self.send_outcome(
+                id,
+                NotApplied::TooLarge {
+                    bytes: encoded.len(),
+                    limit: S::MAX_PROPOSAL_BYTES,
+                }
+                .into(),
+                ctx,
+            );
         } else {
             batch.bytes += encoded.len();
             batch.proposals.push((id, deadline));
@@ -183,17 +253,35 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn append_batch(&mut self, Append { proposals, encoded, .. }: Append, ctx: &mut Context<'_>) {
-        debug_assert_eq!(proposals.len(), encoded.len(), "each proposal becomes one entry");
+    fn append_batch(
+        &mut self,
+        Append {
+            proposals, encoded, ..
+        }: Append,
+        ctx: &mut Context<'_>,
+    ) {
+        debug_assert_eq!(
+            proposals.len(),
+            encoded.len(),
+            "each proposal becomes one entry"
+        );
         if self.raft.last_index() == self.raft.applied_index() {
             self.progress_at = ctx.now.time;
         }
-        let is_appended = self.raft.propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
+        let is_appended = self
+            .raft
+            .propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
         let last_index = self.raft.last_index();
         for (id, deadline) in proposals {
             if is_appended {
                 self.raft.rounds.on_proposal(id.node, last_index);
-                self.pending.proposals.insert(id, PendingProposal { stage: Stage::Appended, deadline });
+                self.pending.proposals.insert(
+                    id,
+                    PendingProposal {
+                        stage: Stage::Appended,
+                        deadline,
+                    },
+                );
             } else {
                 self.send_outcome(id, NotApplied::Busy.into(), ctx);
             }
@@ -221,7 +309,12 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Sends an outcome to the node that made the proposal.
-    pub(crate) fn send_outcome(&mut self, id: ProposalId, mut outcome: S::Outcome, ctx: &mut Context<'_>) {
+    pub(crate) fn send_outcome(
+        &mut self,
+        id: ProposalId,
+        mut outcome: S::Outcome,
+        ctx: &mut Context<'_>,
+    ) {
         if let Some(state) = &self.state {
             state.complete_outcome(&mut outcome);
         }
@@ -247,7 +340,12 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         if id.node != self.node {
             if knows_voters {
-                self.send(id.node, Channel::Ordered, GroupMessage::Outcome { id, outcome }, ctx);
+                self.send(
+                    id.node,
+                    Channel::Ordered,
+                    GroupMessage::Outcome { id, outcome },
+                    ctx,
+                );
             }
             return Ok(());
         }
@@ -270,7 +368,10 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.pending.timer.fire(now) {
             return;
         }
-        for id in self.pending.take_proposals(|proposal| proposal.deadline <= now) {
+        for id in self
+            .pending
+            .take_proposals(|proposal| proposal.deadline <= now)
+        {
             // Other nodes track the timeouts of their own proposals.
             if id.node == self.node {
                 self.send_outcome(id, NotApplied::Unknown.into(), ctx);

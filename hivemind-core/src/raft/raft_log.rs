@@ -34,7 +34,11 @@ pub(super) struct EarlyEntry {
 
 fn early_entries(entries: &[Entry]) -> impl Iterator<Item = EarlyEntry> {
     entries.iter().filter_map(|entry| {
-        Some(EarlyEntry { before: log_entry::applies_before(entry)?, index: entry.index, proposal: entry.data.clone() })
+        Some(EarlyEntry {
+            before: log_entry::applies_before(entry)?,
+            index: entry.index,
+            proposal: entry.data.clone(),
+        })
     })
 }
 
@@ -69,7 +73,12 @@ impl RaftLog {
     }
 
     /// Creates a log whose first entry follows `before`.
-    pub(super) fn new(hard_state: HardState, snapshot: Snapshot, before: (u64, u64), entries: Vec<Entry>) -> RaftLog {
+    pub(super) fn new(
+        hard_state: HardState,
+        snapshot: Snapshot,
+        before: (u64, u64),
+        entries: Vec<Entry>,
+    ) -> RaftLog {
         let mut log = RaftLog {
             hard_state,
             snapshot_bytes: snapshot.data.len(),
@@ -89,13 +98,30 @@ impl RaftLog {
 
     /// Checks only the ends of the log. [`RaftLog::append`] checks where new entries begin.
     pub(super) fn check_invariants(&self) {
-        assert!(self.before_on_disk <= self.snapshot_index(), "the disk has all entries after the snapshot");
-        assert!(self.snapshot_index() <= self.hard_state.commit, "a snapshot covers only committed entries");
-        assert!(self.hard_state.commit <= self.last(), "the log has all committed entries");
-        assert!(self.early.last().is_none_or(|early| early.index <= self.last()), "an early entry is in the log");
+        assert!(
+            self.before_on_disk <= self.snapshot_index(),
+            "the disk has all entries after the snapshot"
+        );
+        assert!(
+            self.snapshot_index() <= self.hard_state.commit,
+            "a snapshot covers only committed entries"
+        );
+        assert!(
+            self.hard_state.commit <= self.last(),
+            "the log has all committed entries"
+        );
+        assert!(
+            self.early
+                .last()
+                .is_none_or(|early| early.index <= self.last()),
+            "an early entry is in the log"
+        );
         if let Some(last) = self.entries.last() {
             assert_eq!(last.index, self.last(), "the entries have no gap");
-            assert!(last.term <= self.hard_state.term, "no entry has a later term than the node");
+            assert!(
+                last.term <= self.hard_state.term,
+                "no entry has a later term than the node"
+            );
         }
     }
 
@@ -124,9 +150,17 @@ impl RaftLog {
     /// Appends entries. They replace existing entries from the first new index on.
     pub(super) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
-        debug_assert!(first.index > self.hard_state.commit, "a committed entry is never replaced");
-        debug_assert!(self.term_of(first.index - 1).is_some_and(|term| term <= first.term), "new entries continue the log");
-        let keep = usize::try_from(first.index - self.before.0 - 1).expect("the number of entries fits in memory");
+        debug_assert!(
+            first.index > self.hard_state.commit,
+            "a committed entry is never replaced"
+        );
+        debug_assert!(
+            self.term_of(first.index - 1)
+                .is_some_and(|term| term <= first.term),
+            "new entries continue the log"
+        );
+        let keep = usize::try_from(first.index - self.before.0 - 1)
+            .expect("the number of entries fits in memory");
         // Replaced entries were never committed, so they are after the snapshot.
         let replaced = bytes(&self.entries[keep.min(self.entries.len())..]);
         let added = bytes(entries);
@@ -174,7 +208,10 @@ impl RaftLog {
     /// Takes the data of the released snapshot, which was encoded again.
     pub(super) fn restore_snapshot(&mut self, encoded: EncodedSnapshot) {
         let digest = encoded.digest;
-        self.set_snapshot(snapshot_of(encoded, self.snapshot.get_metadata().term), Some(digest));
+        self.set_snapshot(
+            snapshot_of(encoded, self.snapshot.get_metadata().term),
+            Some(digest),
+        );
     }
 
     /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` or [`MAX_SPARE_ENTRIES`] are left. They stay on disk.
@@ -182,14 +219,17 @@ impl RaftLog {
         let mut left = self.memory_bytes;
         let released = self.entries.iter().take_while(|entry| {
             left -= entry.data.len();
-            entry.index <= through && (left >= kept_bytes || through - entry.index >= MAX_SPARE_ENTRIES)
+            entry.index <= through
+                && (left >= kept_bytes || through - entry.index >= MAX_SPARE_ENTRIES)
         });
         self.drop_entries(released.count());
     }
 
     /// Removes the oldest entries from memory.
     fn drop_entries(&mut self, count: usize) {
-        let Some(last) = self.entries[..count].last() else { return };
+        let Some(last) = self.entries[..count].last() else {
+            return;
+        };
         self.before = (last.index, last.term);
         self.memory_bytes -= bytes(&self.entries[..count]);
         self.entries.drain(..count);
@@ -203,31 +243,51 @@ impl RaftLog {
         if snapshot.get_metadata().index != self.snapshot_index() {
             return keys::hash(&[&snapshot.data]);
         }
-        let digest = self.digest.get().unwrap_or_else(|| keys::hash(&[&snapshot.data]));
+        let digest = self
+            .digest
+            .get()
+            .unwrap_or_else(|| keys::hash(&[&snapshot.data]));
         self.digest.set(Some(digest));
         digest
     }
 
     /// Stores a snapshot of this node and drops older entries, except for the last `kept` ones, and at most `kept_bytes` of these. Followers that
     /// are slightly behind need them.
-    pub(super) fn compact(&mut self, mut encoded: EncodedSnapshot, kept: u64, kept_bytes: usize) -> Vec<RaftWrite> {
+    pub(super) fn compact(
+        &mut self,
+        mut encoded: EncodedSnapshot,
+        kept: u64,
+        kept_bytes: usize,
+    ) -> Vec<RaftWrite> {
         let stored = encoded.stored.take();
         let digest = encoded.digest;
-        let term = self.term_of(encoded.index).expect("applied entries stay in the log until a snapshot covers them");
+        let term = self
+            .term_of(encoded.index)
+            .expect("applied entries stay in the log until a snapshot covers them");
         let snapshot = snapshot_of(encoded, term);
         let index = snapshot.get_metadata().index;
-        let covered = usize::try_from(index - self.before.0).map_or(&self.entries[..], |count| &self.entries[..count]);
+        let covered = usize::try_from(index - self.before.0)
+            .map_or(&self.entries[..], |count| &self.entries[..count]);
         let mut size = 0;
         let fitting = covered.iter().rev().take_while(|entry| {
             size += entry.data.len();
             size <= kept_bytes
         });
         let below = index + 1 - kept.min(fitting.count() as u64);
-        let mut writes = vec![RaftWrite::Snapshot(stored.unwrap_or_else(|| stored_form(&snapshot)))];
+        let mut writes = vec![RaftWrite::Snapshot(
+            stored.unwrap_or_else(|| stored_form(&snapshot)),
+        )];
         self.set_snapshot(snapshot, Some(digest));
         self.entry_bytes = bytes(self.entries_above(self.snapshot_index()));
-        self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
-        debug_assert_eq!(self.memory_bytes, bytes(&self.entries), "the counter matches the entries");
+        self.drop_entries(
+            usize::try_from(below - 1 - self.before.0)
+                .expect("the number of entries fits in memory"),
+        );
+        debug_assert_eq!(
+            self.memory_bytes,
+            bytes(&self.entries),
+            "the counter matches the entries"
+        );
         writes.extend(self.compact_disk(below));
         writes
     }
@@ -238,7 +298,12 @@ impl RaftLog {
             return Vec::new();
         }
         self.before_on_disk = self.snapshot_index();
-        vec![snapshot_write(&self.snapshot), RaftWrite::Compact { below: self.before_on_disk + 1 }]
+        vec![
+            snapshot_write(&self.snapshot),
+            RaftWrite::Compact {
+                below: self.before_on_disk + 1,
+            },
+        ]
     }
 
     /// Removes entries that the snapshot covers only from the disk.
@@ -253,7 +318,10 @@ impl RaftLog {
     pub(super) fn set_hard_state(&mut self, hard_state: HardState) {
         let former = &self.hard_state;
         let has_voted = hard_state.term == former.term && former.vote != raft::INVALID_ID;
-        debug_assert!(!has_voted || hard_state.vote == former.vote, "a node votes once in a term");
+        debug_assert!(
+            !has_voted || hard_state.vote == former.vote,
+            "a node votes once in a term"
+        );
         debug_assert!(hard_state.commit >= former.commit, "a commit is final");
         self.hard_state = hard_state;
     }
@@ -264,7 +332,8 @@ impl RaftLog {
 
     /// The entries after an index.
     pub(super) fn entries_above(&self, index: u64) -> &[Entry] {
-        let position = usize::try_from(index.saturating_sub(self.before.0)).expect("the number of entries fits in memory");
+        let position = usize::try_from(index.saturating_sub(self.before.0))
+            .expect("the number of entries fits in memory");
         self.entries.get(position..).unwrap_or_default()
     }
 
@@ -273,7 +342,9 @@ impl RaftLog {
             return Some(self.before.1);
         }
         let position = index.checked_sub(self.before.0 + 1)?;
-        self.entries.get(usize::try_from(position).ok()?).map(|entry| entry.term)
+        self.entries
+            .get(usize::try_from(position).ok()?)
+            .map(|entry| entry.term)
     }
 }
 
@@ -286,12 +357,19 @@ fn bytes(entries: &[Entry]) -> usize {
 /// The allocator returns a separately mapped buffer to the operating system as soon as it is freed. It may keep any other one for later use. The
 /// part of the buffer that is never written needs no memory.
 pub(super) fn snapshot_buffer(size: usize) -> Vec<u8> {
-    if size > LARGE_SNAPSHOT_BYTES { Vec::with_capacity(size.max(MAPPED_BYTES)) } else { Vec::new() }
+    if size > LARGE_SNAPSHOT_BYTES {
+        Vec::with_capacity(size.max(MAPPED_BYTES))
+    } else {
+        Vec::new()
+    }
 }
 
 /// Creates a raft-rs snapshot with the configuration at its index.
 pub(super) fn snapshot_of(encoded: EncodedSnapshot, term: u64) -> Snapshot {
-    let mut snapshot = Snapshot { data: encoded.data.into(), ..Snapshot::default() };
+    let mut snapshot = Snapshot {
+        data: encoded.data.into(),
+        ..Snapshot::default()
+    };
     let metadata = snapshot.mut_metadata();
     metadata.index = encoded.index;
     metadata.term = term;
@@ -300,7 +378,10 @@ pub(super) fn snapshot_of(encoded: EncodedSnapshot, term: u64) -> Snapshot {
 }
 
 pub(super) fn protobuf_bytes(message: &impl protobuf::Message) -> Bytes {
-    message.write_to_bytes().expect("raft-rs messages have no required fields").into()
+    message
+        .write_to_bytes()
+        .expect("raft-rs messages have no required fields")
+        .into()
 }
 
 pub(super) fn snapshot_write(snapshot: &Snapshot) -> RaftWrite {
@@ -310,7 +391,15 @@ pub(super) fn snapshot_write(snapshot: &Snapshot) -> RaftWrite {
 /// Sets [`EncodedSnapshot::stored`]. `term` is that of its last entry.
 pub(super) fn add_stored_form(encoded: &mut EncodedSnapshot, term: u64) -> &RaftSnapshot {
     let data = std::mem::take(&mut encoded.data);
-    let snapshot = snapshot_of(EncodedSnapshot { data, configuration: encoded.configuration.clone(), stored: None, ..*encoded }, term);
+    let snapshot = snapshot_of(
+        EncodedSnapshot {
+            data,
+            configuration: encoded.configuration.clone(),
+            stored: None,
+            ..*encoded
+        },
+        term,
+    );
     let stored = stored_form(&snapshot);
     // The buffer has one owner, so this copies nothing.
     encoded.data = snapshot.data.into();
@@ -320,34 +409,67 @@ pub(super) fn add_stored_form(encoded: &mut EncodedSnapshot, term: u64) -> &Raft
 fn stored_form(snapshot: &Snapshot) -> RaftSnapshot {
     let metadata = snapshot.get_metadata();
     let mut bytes = snapshot_buffer(snapshot.compute_size() as usize);
-    snapshot.write_to_vec(&mut bytes).expect("raft-rs messages have no required fields");
-    RaftSnapshot { index: metadata.index, term: metadata.term, bytes: bytes.into() }
+    snapshot
+        .write_to_vec(&mut bytes)
+        .expect("raft-rs messages have no required fields");
+    RaftSnapshot {
+        index: metadata.index,
+        term: metadata.term,
+        bytes: bytes.into(),
+    }
 }
 
 pub(super) fn log_write(hard_state: Option<&HardState>, entries: &[Entry]) -> RaftWrite {
     // All entries share one buffer.
-    let mut buffer = vec![0; entries.iter().map(|entry| entry.compute_size() as usize).sum()];
+    let mut buffer = vec![
+        0;
+        entries
+            .iter()
+            .map(|entry| entry.compute_size() as usize)
+            .sum()
+    ];
     let mut output = protobuf::CodedOutputStream::bytes(&mut buffer);
-    entries.iter().try_for_each(|entry| entry.write_to_with_cached_sizes(&mut output)).expect("the buffer has their size");
+    entries
+        .iter()
+        .try_for_each(|entry| entry.write_to_with_cached_sizes(&mut output))
+        .expect("the buffer has their size");
     let mut buffer = Bytes::from(buffer);
-    let encoded =
-        |entry: &Entry| RaftEntry { index: entry.index, term: entry.term, bytes: buffer.split_to(entry.get_cached_size() as usize) };
-    RaftWrite::Append { hard_state: hard_state.map(protobuf_bytes), entries: entries.iter().map(encoded).collect() }
+    let encoded = |entry: &Entry| RaftEntry {
+        index: entry.index,
+        term: entry.term,
+        bytes: buffer.split_to(entry.get_cached_size() as usize),
+    };
+    RaftWrite::Append {
+        hard_state: hard_state.map(protobuf_bytes),
+        entries: entries.iter().map(encoded).collect(),
+    }
 }
 
 impl Storage for RaftLog {
     fn initial_state(&self) -> raft::Result<RaftState> {
-        Ok(RaftState::new(self.hard_state.clone(), self.snapshot.get_metadata().get_conf_state().clone()))
+        Ok(RaftState::new(
+            self.hard_state.clone(),
+            self.snapshot.get_metadata().get_conf_state().clone(),
+        ))
     }
 
-    fn entries(&self, low: u64, high: u64, max_size: impl Into<Option<u64>>, _: GetEntriesContext) -> raft::Result<Vec<Entry>> {
+    fn entries(
+        &self,
+        low: u64,
+        high: u64,
+        max_size: impl Into<Option<u64>>,
+        _: GetEntriesContext,
+    ) -> raft::Result<Vec<Entry>> {
         if low <= self.before.0 {
             return Err(StorageError::Compacted.into());
         }
         if high > self.last() + 1 {
             return Err(StorageError::Unavailable.into());
         }
-        let position = |index: u64| usize::try_from(index - self.before.0 - 1).expect("the number of entries fits in memory");
+        let position = |index: u64| {
+            usize::try_from(index - self.before.0 - 1)
+                .expect("the number of entries fits in memory")
+        };
         // A follower that lags asks for the whole rest of the log, and gets one message of it.
         let (max_size, mut size) = (max_size.into(), 0);
         let may_fit = |entry: &&Entry| {
@@ -355,7 +477,11 @@ impl Storage for RaftLog {
             size += entry.data.len() as u64;
             max_size.is_none_or(|max_size| before <= max_size)
         };
-        let mut found = self.entries[position(low)..position(high)].iter().take_while(may_fit).cloned().collect();
+        let mut found = self.entries[position(low)..position(high)]
+            .iter()
+            .take_while(may_fit)
+            .cloned()
+            .collect();
         util::limit_size(&mut found, max_size);
         Ok(found)
     }
@@ -380,8 +506,13 @@ impl Storage for RaftLog {
     /// this node first creates a newer one. It also does if the snapshot, or entries after it, are not in memory.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         let state = self.snapshot.get_metadata().get_conf_state();
-        let names_it = [&state.voters, &state.voters_outgoing, &state.learners].iter().any(|part| part.contains(&to));
-        if names_it && !self.is_snapshot_released() && self.snapshot_index() >= request_index.max(self.before.0).max(1) {
+        let names_it = [&state.voters, &state.voters_outgoing, &state.learners]
+            .iter()
+            .any(|part| part.contains(&to));
+        if names_it
+            && !self.is_snapshot_released()
+            && self.snapshot_index() >= request_index.max(self.before.0).max(1)
+        {
             return Ok(self.snapshot.clone());
         }
         self.outdated.set(true);
@@ -399,13 +530,29 @@ mod tests {
 
     fn encoded(index: u64, size: usize) -> EncodedSnapshot {
         let configuration = Configuration::of_voters(BTreeSet::from([id(1)]));
-        EncodedSnapshot { index, configuration, data: vec![0; size], digest: Digest256([0; 32]), stored: None }
+        EncodedSnapshot {
+            index,
+            configuration,
+            data: vec![0; size],
+            digest: Digest256([0; 32]),
+            stored: None,
+        }
     }
 
     /// A log with a snapshot at index 1, and the entries 2 to 11 of 100 bytes each.
     fn log(snapshot_bytes: usize) -> RaftLog {
-        let entries = (2..=11).map(|index| Entry { index, term: 1, data: vec![0; 100].into(), ..Entry::default() });
-        RaftLog::new(HardState::default(), snapshot_of(encoded(1, snapshot_bytes), 1), (1, 1), entries.collect())
+        let entries = (2..=11).map(|index| Entry {
+            index,
+            term: 1,
+            data: vec![0; 100].into(),
+            ..Entry::default()
+        });
+        RaftLog::new(
+            HardState::default(),
+            snapshot_of(encoded(1, snapshot_bytes), 1),
+            (1, 1),
+            entries.collect(),
+        )
     }
 
     fn can_send_snapshot(log: &RaftLog) -> bool {
@@ -420,7 +567,10 @@ mod tests {
         small.release_large_snapshot();
         large.release_large_snapshot();
         assert!(can_send_snapshot(&small) && !can_send_snapshot(&large));
-        assert_eq!((large.snapshot.data.len(), large.state_bytes()), (0, small.state_bytes() + 1));
+        assert_eq!(
+            (large.snapshot.data.len(), large.state_bytes()),
+            (0, small.state_bytes() + 1)
+        );
         large.restore_snapshot(encoded(1, LARGE_SNAPSHOT_BYTES + 1));
         assert!(can_send_snapshot(&large));
     }
@@ -428,8 +578,17 @@ mod tests {
     #[test]
     fn small_entries_are_released_by_their_number() {
         let last = MAX_SPARE_ENTRIES + 10;
-        let entries = (2..=last).map(|index| Entry { index, term: 1, ..Entry::default() });
-        let mut log = RaftLog::new(HardState::default(), snapshot_of(encoded(1, 10), 1), (1, 1), entries.collect());
+        let entries = (2..=last).map(|index| Entry {
+            index,
+            term: 1,
+            ..Entry::default()
+        });
+        let mut log = RaftLog::new(
+            HardState::default(),
+            snapshot_of(encoded(1, 10), 1),
+            (1, 1),
+            entries.collect(),
+        );
         log.release_entries(last, 1_000);
         assert_eq!(log.first_index(), Ok(11));
     }
@@ -440,12 +599,27 @@ mod tests {
         log.release_entries(3, 300);
         assert_eq!(log.first_index(), Ok(4));
         log.release_entries(11, 300);
-        assert_eq!((log.first_index(), log.last(), log.entry_bytes()), (Ok(9), 11, 1_000));
-        assert!(!can_send_snapshot(&log), "a follower could not continue after it");
+        assert_eq!(
+            (log.first_index(), log.last(), log.entry_bytes()),
+            (Ok(9), 11, 1_000)
+        );
+        assert!(
+            !can_send_snapshot(&log),
+            "a follower could not continue after it"
+        );
         let writes = log.compact(encoded(10, 10), 100, usize::MAX);
-        assert!(matches!(writes[..], [RaftWrite::Snapshot(_), RaftWrite::Compact { below: 9 }]), "{writes:?}");
+        assert!(
+            matches!(
+                writes[..],
+                [RaftWrite::Snapshot(_), RaftWrite::Compact { below: 9 }]
+            ),
+            "{writes:?}"
+        );
         assert!(can_send_snapshot(&log));
         assert_eq!((log.entry_bytes(), log.memory_bytes), (100, 300));
-        assert!(matches!(log.compact(encoded(11, 10), 2, usize::MAX)[..], [_, RaftWrite::Compact { below: 10 }]));
+        assert!(matches!(
+            log.compact(encoded(11, 10), 2, usize::MAX)[..],
+            [_, RaftWrite::Compact { below: 10 }]
+        ));
     }
 }

@@ -26,7 +26,8 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         if self.pending.reads.len() >= ctx.settings.raft.max_proposals {
-            self.outputs.push_back(GroupOutput::ReadIndex { id, index: None });
+            self.outputs
+                .push_back(GroupOutput::ReadIndex { id, index: None });
             return;
         }
         if ctx.settings.has_bug(InjectedBug::StaleRead) {
@@ -35,21 +36,52 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        self.pending.reads.insert(id, PendingRead { deadline, retry_at: ctx.now.time });
+        self.pending.reads.insert(
+            id,
+            PendingRead {
+                deadline,
+                retry_at: ctx.now.time,
+            },
+        );
         self.send_read_request(id, None, ctx);
     }
 
-    fn send_read_request(&mut self, id: ProposalId, witness: Option<NodeId>, ctx: &mut Context<'_>) {
+    fn send_read_request(
+        &mut self,
+        id: ProposalId,
+        witness: Option<NodeId>,
+        ctx: &mut Context<'_>,
+    ) {
         // The next leader, or the timer, starts another attempt.
-        let Some(leader) = self.raft.leader() else { return };
-        let Some(read) = self.pending.reads.get_mut(&id).or_else(|| self.pending.remote_reads.get_mut(&id)) else { return };
-        read.retry_at = ctx.now.time + ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
+        let Some(leader) = self.raft.leader() else {
+            return;
+        };
+        let Some(read) = self
+            .pending
+            .reads
+            .get_mut(&id)
+            .or_else(|| self.pending.remote_reads.get_mut(&id))
+        else {
+            return;
+        };
+        read.retry_at = ctx.now.time
+            + ctx.settings.raft.tick
+                * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
         if self.raft.is_leader() {
             return self.start_round(id, witness, ctx);
         }
         // Version 0.1.2 refuses a request with a term.
-        let witnessed = if self.has_digests && id.node == self.node { self.raft.witnessed_request(leader, id) } else { None };
-        self.send(leader, Channel::Ordered, witnessed.map_or(GroupMessage::ReadIndex { id }, GroupMessage::Raft), ctx);
+        let witnessed = if self.has_digests && id.node == self.node {
+            self.raft.witnessed_request(leader, id)
+        } else {
+            None
+        };
+        self.send(
+            leader,
+            Channel::Ordered,
+            witnessed.map_or(GroupMessage::ReadIndex { id }, GroupMessage::Raft),
+            ctx,
+        );
     }
 
     /// As the leader, asks the followers that a read needs beside its witness.
@@ -60,11 +92,27 @@ impl<S: StateMachine> RaftGroup<S> {
             witness = witness.or(voters.iter().copied().min());
         }
         // A new leader does not know yet which of its entries are committed, but it has them all.
-        let raft_index = if self.raft.is_established() { self.raft.commit_index() } else { self.raft.last_index() };
+        let raft_index = if self.raft.is_established() {
+            self.raft.commit_index()
+        } else {
+            self.raft.last_index()
+        };
         let round = self.next_internal_id(ctx).counter;
         let quorum = self.pending.read_quorum.of_term(self.raft.term());
-        quorum.add(UnconfirmedRead { id, round, raft_index }, witness);
-        let asked = quorum.choose(&voters, witness, |nodes| self.raft.is_quorum_with(nodes), now);
+        quorum.add(
+            UnconfirmedRead {
+                id,
+                round,
+                raft_index,
+            },
+            witness,
+        );
+        let asked = quorum.choose(
+            &voters,
+            witness,
+            |nodes| self.raft.is_quorum_with(nodes),
+            now,
+        );
         if asked.is_empty() {
             return;
         }
@@ -76,10 +124,17 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn send_last_round(&mut self, asked: &[NodeId], voters: &[NodeId], ctx: &mut Context<'_>) {
-        self.pending.read_quorum.on_sent(asked, voters, ctx.now.time);
+        self.pending
+            .read_quorum
+            .on_sent(asked, voters, ctx.now.time);
         let round = self.pending.read_quorum.last_round();
         for &voter in asked {
-            self.send(voter, Channel::Ordered, GroupMessage::Raft(self.raft.confirmation_request(voter, round)), ctx);
+            self.send(
+                voter,
+                Channel::Ordered,
+                GroupMessage::Raft(self.raft.confirmation_request(voter, round)),
+                ctx,
+            );
         }
     }
 
@@ -94,9 +149,14 @@ impl<S: StateMachine> RaftGroup<S> {
         if quorum.is_idle() {
             // Otherwise, each lone read would wake the node once more.
             if let Some(late_at) = quorum.late_at.take() {
-                ctx.timers.cancel(late_at, Timer::RaftRequests { group: self.id });
+                ctx.timers
+                    .cancel(late_at, Timer::RaftRequests { group: self.id });
             }
-        } else if quorum.late_at.take_if(|late_at| *late_at <= ctx.now.time).is_some() {
+        } else if quorum
+            .late_at
+            .take_if(|late_at| *late_at <= ctx.now.time)
+            .is_some()
+        {
             let voters = self.raft.other_voters();
             self.send_last_round(&voters, &voters, ctx);
         }
@@ -105,12 +165,23 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    pub(super) fn handle_read_message(&mut self, from: NodeId, message: ReadMessage, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    pub(super) fn handle_read_message(
+        &mut self,
+        from: NodeId,
+        message: ReadMessage,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
         match message {
-            ReadMessage::Request { id, is_witness } => self.handle_read_index(from, id, is_witness.then_some(from), ctx),
+            ReadMessage::Request { id, is_witness } => {
+                self.handle_read_index(from, id, is_witness.then_some(from), ctx)
+            }
             ReadMessage::Confirmation { round } => {
                 let quorum = self.pending.read_quorum.of_term(self.raft.term());
-                let round = if ctx.settings.has_bug(InjectedBug::RepeatedReadContext) { quorum.last_round() } else { round };
+                let round = if ctx.settings.has_bug(InjectedBug::RepeatedReadContext) {
+                    quorum.last_round()
+                } else {
+                    round
+                };
                 quorum.on_answer(from, round, ctx.now.time);
                 Ok(())
             }
@@ -132,16 +203,40 @@ impl<S: StateMachine> RaftGroup<S> {
         self.record_forwarder(id.node, from);
         self.note_reader(id.node, ctx);
         let max_reads = ctx.settings.raft.max_proposals;
-        let exceeds_share = !self.is_in_group(id.node) && self.pending.remote_reads_from(id.node) >= max_reads / REQUEST_SHARE;
+        let exceeds_share = !self.is_in_group(id.node)
+            && self.pending.remote_reads_from(id.node) >= max_reads / REQUEST_SHARE;
         if self.raft.is_leader() && self.pending.remote_reads.len() < max_reads && !exceeds_share {
             let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-            self.pending.remote_reads.insert(id, PendingRead { deadline, retry_at: ctx.now.time });
+            self.pending.remote_reads.insert(
+                id,
+                PendingRead {
+                    deadline,
+                    retry_at: ctx.now.time,
+                },
+            );
             self.send_read_request(id, witness, ctx);
             return Ok(());
         }
-        match self.raft.leader().filter(|leader| !is_forwarded && *leader != from && *leader != self.node) {
-            Some(leader) => self.send(leader, Channel::Ordered, GroupMessage::ReadIndex { id }, ctx),
-            None => self.answer(id.node, GroupMessage::ReadIndexResponse { id, index: None, raft_index: 0 }, ctx),
+        match self
+            .raft
+            .leader()
+            .filter(|leader| !is_forwarded && *leader != from && *leader != self.node)
+        {
+            Some(leader) => self.send(
+                leader,
+                Channel::Ordered,
+                GroupMessage::ReadIndex { id },
+                ctx,
+            ),
+            None => self.answer(
+                id.node,
+                GroupMessage::ReadIndexResponse {
+                    id,
+                    index: None,
+                    raft_index: 0,
+                },
+                ctx,
+            ),
         }
         Ok(())
     }
@@ -163,10 +258,24 @@ impl<S: StateMachine> RaftGroup<S> {
             return Err("an answer to a read from a node that is not a voter");
         }
         // The index is that of an entry of the leader. If this node has committed another one there, it must not answer.
-        let is_of_other_leader = raft_index <= self.raft.commit_index() && !self.raft.shares_history_with_leader();
+        let is_of_other_leader =
+            raft_index <= self.raft.commit_index() && !self.raft.shares_history_with_leader();
         if id.node != self.node {
-            self.send(id.node, Channel::Ordered, GroupMessage::ReadIndexResponse { id, index, raft_index }, ctx);
-        } else if index.is_some() && !is_of_other_leader && self.pending.reads.contains_key(&id) && !self.pending.is_confirmed(id) {
+            self.send(
+                id.node,
+                Channel::Ordered,
+                GroupMessage::ReadIndexResponse {
+                    id,
+                    index,
+                    raft_index,
+                },
+                ctx,
+            );
+        } else if index.is_some()
+            && !is_of_other_leader
+            && self.pending.reads.contains_key(&id)
+            && !self.pending.is_confirmed(id)
+        {
             // A repeated read may get several answers.
             self.pending.confirm(id, raft_index);
             self.answer_confirmed_reads(ctx);
@@ -177,15 +286,28 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Answers the confirmed reads whose index is applied.
     pub(super) fn answer_confirmed_reads(&mut self, ctx: &mut Context<'_>) {
         self.confirm_reads(ctx);
-        let Some(index) = self.state.as_ref().map(StateMachine::position) else { return };
+        let Some(index) = self.state.as_ref().map(StateMachine::position) else {
+            return;
+        };
         let raft_index = self.raft.applied_index();
         for id in self.pending.take_readable(raft_index) {
             if id.node == self.node {
                 if self.pending.reads.remove(&id).is_some() {
-                    self.outputs.push_back(GroupOutput::ReadIndex { id, index: Some(index) });
+                    self.outputs.push_back(GroupOutput::ReadIndex {
+                        id,
+                        index: Some(index),
+                    });
                 }
             } else if self.pending.remote_reads.remove(&id).is_some() {
-                self.answer(id.node, GroupMessage::ReadIndexResponse { id, index: Some(index), raft_index }, ctx);
+                self.answer(
+                    id.node,
+                    GroupMessage::ReadIndexResponse {
+                        id,
+                        index: Some(index),
+                        raft_index,
+                    },
+                    ctx,
+                );
             }
         }
     }
@@ -194,7 +316,15 @@ impl<S: StateMachine> RaftGroup<S> {
     /// voter.
     pub(super) fn fail_remote_reads(&mut self, ctx: &mut Context<'_>) {
         for id in self.pending.take_unconfirmed() {
-            self.answer(id.node, GroupMessage::ReadIndexResponse { id, index: None, raft_index: 0 }, ctx);
+            self.answer(
+                id.node,
+                GroupMessage::ReadIndexResponse {
+                    id,
+                    index: None,
+                    raft_index: 0,
+                },
+                ctx,
+            );
         }
     }
 
@@ -209,16 +339,28 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Repeats unanswered reads, and gives up those whose timeout is over.
     pub(super) fn retry_reads(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        self.pending.remote_reads.retain(|_, read| read.deadline > now);
-        let remote_reads = self.pending.remote_reads.iter().filter(|(id, read)| read.retry_at <= now && !self.pending.is_confirmed(**id));
+        self.pending
+            .remote_reads
+            .retain(|_, read| read.deadline > now);
+        let remote_reads = self
+            .pending
+            .remote_reads
+            .iter()
+            .filter(|(id, read)| read.retry_at <= now && !self.pending.is_confirmed(**id));
         for id in remote_reads.map(|(&id, _)| id).collect::<Vec<_>>() {
             self.send_read_request(id, None, ctx);
         }
-        let reads: Vec<(ProposalId, PendingRead)> = self.pending.reads.iter().map(|(&id, &read)| (id, read)).collect();
+        let reads: Vec<(ProposalId, PendingRead)> = self
+            .pending
+            .reads
+            .iter()
+            .map(|(&id, &read)| (id, read))
+            .collect();
         for (id, read) in reads {
             if read.deadline <= now {
                 self.pending.reads.remove(&id);
-                self.outputs.push_back(GroupOutput::ReadIndex { id, index: None });
+                self.outputs
+                    .push_back(GroupOutput::ReadIndex { id, index: None });
             } else if read.retry_at <= now {
                 self.send_read_request(id, None, ctx);
             }

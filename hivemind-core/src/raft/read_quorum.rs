@@ -50,7 +50,10 @@ impl ReadQuorum {
     /// Forgets the reads of an earlier term. Another leader may have committed entries that their indexes do not cover.
     pub(super) fn of_term(&mut self, term: u64) -> &mut Self {
         if self.term != term {
-            *self = ReadQuorum { term, ..ReadQuorum::default() };
+            *self = ReadQuorum {
+                term,
+                ..ReadQuorum::default()
+            };
         }
         self
     }
@@ -60,7 +63,10 @@ impl ReadQuorum {
     }
 
     pub(super) fn add(&mut self, read: UnconfirmedRead, witness: Option<NodeId>) {
-        debug_assert!(read.round > self.last_round, "no round that left before a read may confirm it");
+        debug_assert!(
+            read.round > self.last_round,
+            "no round that left before a read may confirm it"
+        );
         self.last_round = read.round;
         self.reads.entry(witness).or_default().push_back(read);
     }
@@ -80,7 +86,11 @@ impl ReadQuorum {
         if is_quorum(witness.as_slice()) {
             return Vec::new();
         }
-        let delay = |voter: NodeId| self.followers.get(&voter).map_or(Duration::ZERO, |follower| follower.delay.expected(now));
+        let delay = |voter: NodeId| {
+            self.followers
+                .get(&voter)
+                .map_or(Duration::ZERO, |follower| follower.delay.expected(now))
+        };
         let mut chosen = voters.to_vec();
         chosen.sort_unstable_by_key(|voter| (Some(*voter) != witness, delay(*voter), *voter));
         let is_measurement = self.sent_rounds.is_multiple_of(ROUNDS_PER_MEASUREMENT);
@@ -97,14 +107,21 @@ impl ReadQuorum {
     /// The last round has left for `asked`, which are some of the other voters.
     pub(super) fn on_sent(&mut self, asked: &[NodeId], voters: &[NodeId], now: Time) {
         self.sent_rounds += 1;
-        self.followers.retain(|follower, _| voters.contains(follower));
+        self.followers
+            .retain(|follower, _| voters.contains(follower));
         for voter in asked {
-            self.followers.entry(*voter).or_default().delay.on_sent(self.last_round, now);
+            self.followers
+                .entry(*voter)
+                .or_default()
+                .delay
+                .on_sent(self.last_round, now);
         }
     }
 
     pub(super) fn on_answer(&mut self, from: NodeId, round: u64, now: Time) {
-        let Some(follower) = self.followers.get_mut(&from) else { return };
+        let Some(follower) = self.followers.get_mut(&from) else {
+            return;
+        };
         // This process has not sent that round.
         if round > self.last_round {
             return;
@@ -113,11 +130,17 @@ impl ReadQuorum {
         follower.delay.on_answer(round, now);
     }
 
-    pub(super) fn take_confirmed(&mut self, is_quorum: impl Fn(&[NodeId]) -> bool) -> Vec<UnconfirmedRead> {
+    pub(super) fn take_confirmed(
+        &mut self,
+        is_quorum: impl Fn(&[NodeId]) -> bool,
+    ) -> Vec<UnconfirmedRead> {
         let mut confirmed = Vec::new();
         self.reads.retain(|witness, reads| {
             let has_quorum = |round: u64| {
-                let answered = self.followers.iter().filter(|(_, follower)| follower.answered >= round);
+                let answered = self
+                    .followers
+                    .iter()
+                    .filter(|(_, follower)| follower.answered >= round);
                 let nodes: Vec<NodeId> = answered.map(|(node, _)| *node).chain(*witness).collect();
                 is_quorum(&nodes)
             };

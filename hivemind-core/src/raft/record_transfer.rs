@@ -95,7 +95,12 @@ impl<S: StateMachine> RecordReceiver<S> {
         if must_ask || (keeps_snapshot && now.since(self.sent_at) >= KEEPALIVE_INTERVAL) {
             self.sent_at = now;
             let (number, question) = self.open.clone().filter(|_| must_ask).unzip();
-            PeerMessage::SnapshotQuestion { snapshot: offer.digest, number: number.unwrap_or(0), question }.send(group, offer.from, ctx);
+            PeerMessage::SnapshotQuestion {
+                snapshot: offer.digest,
+                number: number.unwrap_or(0),
+                question,
+            }
+            .send(group, offer.from, ctx);
         }
         None
     }

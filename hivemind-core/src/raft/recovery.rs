@@ -103,27 +103,59 @@ pub struct LogEnd {
 impl LogEnd {
     /// The end of a log on disk. `snapshot_time` reads the time from an encoded state, so that nothing large is decoded. `None` if the log
     /// has no snapshot, or a damaged one.
-    pub(crate) fn of(log: &RecoveredRaftLog, snapshot_time: fn(&[u8]) -> Option<Timestamp>) -> Option<Self> {
+    pub(crate) fn of(
+        log: &RecoveredRaftLog,
+        snapshot_time: fn(&[u8]) -> Option<Timestamp>,
+    ) -> Option<Self> {
         let stored = log.snapshot.as_ref()?;
-        let time_of = |entry: &RaftEntry| match log_entry::decode(Entry::parse_from_carllerche_bytes(&entry.bytes).ok()?).1 {
-            EntryContent::Command(bytes) => Some(codec::decode_prefix::<Proposal<()>, STREAM_LIMIT>(&bytes).ok()?.0.time),
+        let time_of = |entry: &RaftEntry| match log_entry::decode(
+            Entry::parse_from_carllerche_bytes(&entry.bytes).ok()?,
+        )
+        .1
+        {
+            EntryContent::Command(bytes) => Some(
+                codec::decode_prefix::<Proposal<()>, STREAM_LIMIT>(&bytes)
+                    .ok()?
+                    .0
+                    .time,
+            ),
             _ => None,
         };
-        let mut entries = log.entries.iter().rev().take_while(|entry| entry.index > stored.index).peekable();
-        let (term, index) = entries.peek().map_or((stored.term, stored.index), |entry| (entry.term, entry.index));
-        let time = entries.find_map(time_of).or_else(|| snapshot_time(&Snapshot::parse_from_carllerche_bytes(&stored.bytes).ok()?.data))?;
+        let mut entries = log
+            .entries
+            .iter()
+            .rev()
+            .take_while(|entry| entry.index > stored.index)
+            .peekable();
+        let (term, index) = entries.peek().map_or((stored.term, stored.index), |entry| {
+            (entry.term, entry.index)
+        });
+        let time = entries.find_map(time_of).or_else(|| {
+            snapshot_time(
+                &Snapshot::parse_from_carllerche_bytes(&stored.bytes)
+                    .ok()?
+                    .data,
+            )
+        })?;
         Some(LogEnd { term, index, time })
     }
 
     /// The end of the data from a backup, whose last command has this time.
     pub(crate) fn of_backup(time: Timestamp) -> Self {
-        LogEnd { index: BOOTSTRAP_POSITION.0, term: BOOTSTRAP_POSITION.1, time }
+        LogEnd {
+            index: BOOTSTRAP_POSITION.0,
+            term: BOOTSTRAP_POSITION.1,
+            time,
+        }
     }
 
     /// Whether this log is more up to date than another one of its group, by the rule of elections (section 5.4.1 of the Raft paper). The log
     /// from a backup has lost its term and index, so it is compared by time.
     pub fn is_newer_than(&self, other: &LogEnd) -> bool {
-        if [self, other].iter().any(|end| (end.index, end.term) == BOOTSTRAP_POSITION) {
+        if [self, other]
+            .iter()
+            .any(|end| (end.index, end.term) == BOOTSTRAP_POSITION)
+        {
             (self.time, self.index) > (other.time, other.index)
         } else {
             (self.term, self.index) > (other.term, other.index)
@@ -131,7 +163,10 @@ impl LogEnd {
     }
 }
 
-pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog) -> Result<RecoveredRaftState<S>, RecoverError> {
+pub(super) fn check<S: StateMachine>(
+    node: NodeId,
+    recovered: &RecoveredRaftLog,
+) -> Result<RecoveredRaftState<S>, RecoverError> {
     let mut hard_state = match &recovered.hard_state {
         Some(bytes) => HardState::parse_from_bytes(bytes).map_err(|_| RecoverError::HardState)?,
         None => HardState::default(),
@@ -140,16 +175,23 @@ pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog)
         if !recovered.entries.is_empty() || hard_state.commit != 0 {
             return Err(RecoverError::NoSnapshot);
         }
-        return Ok(RecoveredRaftState { log: RaftLog::empty(hard_state), state: None });
+        return Ok(RecoveredRaftState {
+            log: RaftLog::empty(hard_state),
+            state: None,
+        });
     };
-    let snapshot = Snapshot::parse_from_carllerche_bytes(&stored.bytes).map_err(|_| RecoverError::Snapshot)?;
+    let snapshot =
+        Snapshot::parse_from_carllerche_bytes(&stored.bytes).map_err(|_| RecoverError::Snapshot)?;
     let position = (snapshot.get_metadata().index, snapshot.get_metadata().term);
     if position != (stored.index, stored.term) || position.0 == 0 || position.1 == 0 {
         return Err(RecoverError::Snapshot);
     }
     let invalid = |error: SnapshotError| match error.unknown_data() {
         Some(data) => RecoverError::Unknown(data),
-        None => RecoverError::State { index: position.0, error },
+        None => RecoverError::State {
+            index: position.0,
+            error,
+        },
     };
     let state: S = decode_state(&snapshot).map_err(invalid)?;
     if !state.may_belong_to(node) {
@@ -165,43 +207,80 @@ pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog)
     hard_state.commit = hard_state.commit.max(position.0);
     let last = before.0 + entries.len() as u64;
     if hard_state.commit > last {
-        return Err(RecoverError::Commit { commit: hard_state.commit, last });
+        return Err(RecoverError::Commit {
+            commit: hard_state.commit,
+            last,
+        });
     }
     if let Some(entry) = entries.iter().find(|entry| entry.term > hard_state.term) {
-        return Err(RecoverError::Term { index: entry.index, term: entry.term });
+        return Err(RecoverError::Term {
+            index: entry.index,
+            term: entry.term,
+        });
     }
-    Ok(RecoveredRaftState { log: RaftLog::new(hard_state, snapshot, before, entries), state: Some(state) })
+    Ok(RecoveredRaftState {
+        log: RaftLog::new(hard_state, snapshot, before, entries),
+        state: Some(state),
+    })
 }
 
 /// Index and term before the first usable entry, and the usable entries.
 type UsableEntries = ((u64, u64), Vec<Entry>);
 
-pub(super) fn usable_entries(position: (u64, u64), stored: &[RaftEntry]) -> Result<UsableEntries, RecoverError> {
+pub(super) fn usable_entries(
+    position: (u64, u64),
+    stored: &[RaftEntry],
+) -> Result<UsableEntries, RecoverError> {
     let mut entries: Vec<Entry> = Vec::with_capacity(stored.len());
     for record in stored {
-        let entry = Entry::parse_from_bytes(&record.bytes).map_err(|_| RecoverError::Entry { index: record.index })?;
-        if (entry.index, entry.term) != (record.index, record.term) || entry.index == 0 || entry.term == 0 {
-            return Err(RecoverError::Entry { index: record.index });
+        let entry = Entry::parse_from_bytes(&record.bytes).map_err(|_| RecoverError::Entry {
+            index: record.index,
+        })?;
+        if (entry.index, entry.term) != (record.index, record.term)
+            || entry.index == 0
+            || entry.term == 0
+        {
+            return Err(RecoverError::Entry {
+                index: record.index,
+            });
         }
         if let Some(last) = entries.last() {
             if entry.index != last.index + 1 {
-                return Err(RecoverError::Gap { last: last.index, found: entry.index });
+                return Err(RecoverError::Gap {
+                    last: last.index,
+                    found: entry.index,
+                });
             }
             if entry.term < last.term {
-                return Err(RecoverError::Term { index: entry.index, term: entry.term });
+                return Err(RecoverError::Term {
+                    index: entry.index,
+                    term: entry.term,
+                });
             }
         }
         entries.push(entry);
     }
-    let Some(first) = entries.first().map(|entry| entry.index) else { return Ok((position, entries)) };
+    let Some(first) = entries.first().map(|entry| entry.index) else {
+        return Ok((position, entries));
+    };
     if first > position.0 + 1 {
-        return Err(RecoverError::Gap { last: position.0, found: first });
+        return Err(RecoverError::Gap {
+            last: position.0,
+            found: first,
+        });
     }
     // A snapshot from the leader replaces conflicting entries. After a crash, the old entries may still be there. They
     // have a different term at the snapshot's index, or a lower term after it.
-    let at_snapshot = entries.iter().find(|entry| entry.index == position.0).map(|entry| entry.term);
-    let after_snapshot = entries.iter().find(|entry| entry.index == position.0 + 1).map(|entry| entry.term);
-    let replaced = at_snapshot.is_some_and(|term| term != position.1) || after_snapshot.is_some_and(|term| term < position.1);
+    let at_snapshot = entries
+        .iter()
+        .find(|entry| entry.index == position.0)
+        .map(|entry| entry.term);
+    let after_snapshot = entries
+        .iter()
+        .find(|entry| entry.index == position.0 + 1)
+        .map(|entry| entry.term);
+    let replaced = at_snapshot.is_some_and(|term| term != position.1)
+        || after_snapshot.is_some_and(|term| term < position.1);
     if replaced || (at_snapshot.is_none() && after_snapshot.is_none()) {
         return Ok((position, Vec::new()));
     }

@@ -24,12 +24,15 @@ impl<const ANSWERS: u32> ResponseTime<ANSWERS> {
 
     pub(super) fn on_answer(&mut self, number: u64, now: Time) {
         if let Some((_, since)) = self.timed.take_if(|(timed, _)| *timed <= number) {
-            self.moving_average = (self.moving_average * (ANSWERS - 1) + now.since(since).min(MAX_DELAY)) / ANSWERS;
+            self.moving_average =
+                (self.moving_average * (ANSWERS - 1) + now.since(since).min(MAX_DELAY)) / ANSWERS;
         }
     }
 
     /// It grows while the follower is silent, so a dead one is not chosen again.
     pub(super) fn expected(&self, now: Time) -> Duration {
-        self.timed.map_or(self.moving_average, |(_, since)| self.moving_average.max(now.since(since)))
+        self.timed.map_or(self.moving_average, |(_, since)| {
+            self.moving_average.max(now.since(since))
+        })
     }
 }

@@ -57,27 +57,40 @@ struct Follower {
 
 impl Follower {
     fn has_readers(&self, last_index: u64) -> bool {
-        self.read_through.is_none_or(|through| last_index <= through)
+        self.read_through
+            .is_none_or(|through| last_index <= through)
     }
 
     /// Rounds choose the lowest ones. A follower that gets the entries anyway costs nothing more, so only a much quicker one comes first.
     fn rank(&self, last_index: u64, now: Time) -> Duration {
         let delay = self.delay.expected(now);
-        if self.needed_through >= last_index || self.has_readers(last_index) { delay } else { delay * 3 / 2 + JITTER }
+        if self.needed_through >= last_index || self.has_readers(last_index) {
+            delay
+        } else {
+            delay * 3 / 2 + JITTER
+        }
     }
 
     fn is_due(&self, raft: &Raft<RaftLog>) -> bool {
-        let Some(append) = &self.deferred else { return false };
+        let Some(append) = &self.deferred else {
+            return false;
+        };
         let last_index = raft.raft_log.last_index();
         if append.entries.is_empty() {
             // With the next entries, a large commit would delay their round.
             return append.commit > self.sent_commit
-                && (self.has_readers(last_index) || !is_small_commit(raft, self.sent_commit, append.commit));
+                && (self.has_readers(last_index)
+                    || !is_small_commit(raft, self.sent_commit, append.commit));
         }
         append.index < self.needed_through
             || self.has_readers(last_index)
             || append.entries.len() >= MAX_DEFERRED_ENTRIES
-            || append.entries.iter().map(|entry| entry.data.len()).sum::<usize>() >= MAX_DEFERRED_BYTES
+            || append
+                .entries
+                .iter()
+                .map(|entry| entry.data.len())
+                .sum::<usize>()
+                >= MAX_DEFERRED_BYTES
     }
 
     fn release(&mut self, raft: &Raft<RaftLog>, now: Time) -> Option<Message> {
@@ -98,13 +111,30 @@ impl Follower {
         let log = &raft.raft_log;
         let told = self.sent_commit;
         let mut append = self.release(raft, now)?;
-        let Some(last) = append.entries.last() else { return Some(append) };
+        let Some(last) = append.entries.last() else {
+            return Some(append);
+        };
         // The outcomes of entries that the leader has yet to apply need their commit anyway.
         let is_awaited = self.has_readers(log.last_index()) || log.applied < log.committed;
         if !is_awaited && is_small_commit(raft, told, append.commit) {
-            let Message { msg_type, from, to, term, commit, .. } = append;
-            self.deferred =
-                Some(Message { msg_type, from, to, term, commit, index: last.index, log_term: last.term, ..Message::default() });
+            let Message {
+                msg_type,
+                from,
+                to,
+                term,
+                commit,
+                ..
+            } = append;
+            self.deferred = Some(Message {
+                msg_type,
+                from,
+                to,
+                term,
+                commit,
+                index: last.index,
+                log_term: last.term,
+                ..Message::default()
+            });
             self.sent_commit = told;
             append.commit = told;
         }
@@ -136,7 +166,10 @@ impl Rounds {
     }
 
     pub(super) fn deferred_entries(&self, node: NodeId) -> u64 {
-        let deferred = self.followers.get(&node.as_u64()).and_then(|follower| follower.deferred.as_ref());
+        let deferred = self
+            .followers
+            .get(&node.as_u64())
+            .and_then(|follower| follower.deferred.as_ref());
         deferred.map_or(0, |append| append.entries.len() as u64)
     }
 
@@ -162,34 +195,61 @@ impl Rounds {
     }
 
     pub(super) fn on_reader(&mut self, node: NodeId) {
-        if let Some(through) = self.followers.get_mut(&node.as_u64()).and_then(|follower| follower.read_through.as_mut()) {
+        if let Some(through) = self
+            .followers
+            .get_mut(&node.as_u64())
+            .and_then(|follower| follower.read_through.as_mut())
+        {
             *through = self.last_index + READER_ENTRIES;
         }
     }
 
     /// Takes what is deferred for the selected followers.
-    pub(super) fn release(&mut self, raft: &Raft<RaftLog>, is_selected: impl Fn(NodeId) -> bool, now: Time) -> Vec<Message> {
-        let selected = self.followers.iter_mut().filter(|(id, _)| is_selected(NodeId::from_u64(**id)));
-        selected.filter_map(|(_, follower)| follower.release(raft, now)).collect()
+    pub(super) fn release(
+        &mut self,
+        raft: &Raft<RaftLog>,
+        is_selected: impl Fn(NodeId) -> bool,
+        now: Time,
+    ) -> Vec<Message> {
+        let selected = self
+            .followers
+            .iter_mut()
+            .filter(|(id, _)| is_selected(NodeId::from_u64(**id)));
+        selected
+            .filter_map(|(_, follower)| follower.release(raft, now))
+            .collect()
     }
 
     /// Notes acknowledgements, and ends the open round if it is committed or late. Returns the messages that cannot wait any longer.
     pub(super) fn advance(&mut self, raft: &Raft<RaftLog>, now: Time) -> Vec<Message> {
         if raft.state != StateRole::Leader || raft.term != self.term {
             let rest = self.release(raft, |_| true, now);
-            *self = Rounds { term: raft.term, ..Rounds::default() };
+            *self = Rounds {
+                term: raft.term,
+                ..Rounds::default()
+            };
             return rest;
         }
         for (id, follower) in &mut self.followers {
             follower.delay.on_answer(matched(raft, *id), now);
         }
-        self.open.take_if(|round| round.last_index <= raft.raft_log.committed);
+        self.open
+            .take_if(|round| round.last_index <= raft.raft_log.committed);
         let is_late = self.open.take_if(|round| round.late_at <= now).is_some();
-        if is_late || is_changing(raft) { self.release(raft, |_| true, now) } else { Vec::new() }
+        if is_late || is_changing(raft) {
+            self.release(raft, |_| true, now)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Takes the messages of raft-rs, and returns the ones to send now.
-    pub(super) fn dispatch(&mut self, raft: &Raft<RaftLog>, messages: Vec<Message>, now: Time) -> Vec<Message> {
+    pub(super) fn dispatch(
+        &mut self,
+        raft: &Raft<RaftLog>,
+        messages: Vec<Message>,
+        now: Time,
+    ) -> Vec<Message> {
         if raft.state != StateRole::Leader {
             return messages;
         }
@@ -201,7 +261,11 @@ impl Rounds {
                 continue;
             }
             let follower = self.followers.entry(message.to).or_default();
-            if !follower.deferred.as_mut().is_some_and(|deferred| flow_control::join(deferred, &mut message)) {
+            if !follower
+                .deferred
+                .as_mut()
+                .is_some_and(|deferred| flow_control::join(deferred, &mut message))
+            {
                 leaving.extend(follower.release(raft, now));
                 follower.deferred = Some(message);
             }
@@ -227,17 +291,29 @@ impl Rounds {
         let voters = raft.prs().conf().voters();
         // The leader completes the majority.
         let needed = voters.ids().iter().count() / 2;
-        let ready = self.followers.iter_mut().filter(|(id, _)| voters.contains(**id) && is_replicating(raft, **id));
+        let ready = self
+            .followers
+            .iter_mut()
+            .filter(|(id, _)| voters.contains(**id) && is_replicating(raft, **id));
         let mut chosen: Vec<&mut Follower> = ready.map(|(_, follower)| follower).collect();
         chosen.sort_by_key(|follower| follower.rank(last_index, now));
-        let delay = chosen.iter().take(needed).map(|follower| follower.delay.expected(now)).max();
+        let delay = chosen
+            .iter()
+            .take(needed)
+            .map(|follower| follower.delay.expected(now))
+            .max();
         if let Some(delay) = delay
             && delay < SLOW_ROUND
         {
             chosen.truncate(needed);
             // The leader's own entries do not wait for the end of a round, and must not prolong it.
-            let late_at = self.open.map_or(now + delay * 2 + JITTER, |round| round.late_at);
-            self.open = Some(Round { last_index, late_at });
+            let late_at = self
+                .open
+                .map_or(now + delay * 2 + JITTER, |round| round.late_at);
+            self.open = Some(Round {
+                last_index,
+                late_at,
+            });
         }
         for follower in chosen {
             follower.needed_through = last_index;
@@ -248,7 +324,13 @@ impl Rounds {
 /// Whether a follower that knows the commit index `told` has something to apply up to `commit`, but only little.
 fn is_small_commit(raft: &Raft<RaftLog>, told: u64, commit: u64) -> bool {
     (told + 1..=told + MAX_UNTOLD_ENTRIES).contains(&commit)
-        && raft.store().entries_above(told).iter().map(|entry| entry.data.len()).sum::<usize>() <= MAX_UNTOLD_BYTES
+        && raft
+            .store()
+            .entries_above(told)
+            .iter()
+            .map(|entry| entry.data.len())
+            .sum::<usize>()
+            <= MAX_UNTOLD_BYTES
 }
 
 /// Whether a change of the voters or a leadership transfer may be in progress.
@@ -258,9 +340,13 @@ pub(super) fn is_changing(raft: &Raft<RaftLog>) -> bool {
 
 /// Whether raft-rs sends new entries to a follower without waiting for a response.
 fn is_replicating(raft: &Raft<RaftLog>, follower: u64) -> bool {
-    raft.prs().get(follower).is_some_and(|progress| progress.state == ProgressState::Replicate && !progress.is_paused())
+    raft.prs()
+        .get(follower)
+        .is_some_and(|progress| progress.state == ProgressState::Replicate && !progress.is_paused())
 }
 
 fn matched(raft: &Raft<RaftLog>, follower: u64) -> u64 {
-    raft.prs().get(follower).map_or(0, |progress| progress.matched)
+    raft.prs()
+        .get(follower)
+        .map_or(0, |progress| progress.matched)
 }

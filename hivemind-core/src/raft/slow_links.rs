@@ -17,14 +17,31 @@ const MAX_SLOWDOWN: u32 = 16;
 impl<S: StateMachine> RaftGroup<S> {
     /// How many times slower Raft's clock runs on this node, because its nearest majority or its leader is far away.
     pub(super) fn slowdown(&self, ctx: &Context<'_>) -> u32 {
-        let Some(state) = self.state.as_ref().filter(|_| !ctx.timers.links.is_empty()) else { return 1 };
-        let mut round_trips: Vec<Duration> = state.configuration().incoming.iter().map(|voter| ctx.link(*voter).round_trip).collect();
+        let Some(state) = self.state.as_ref().filter(|_| !ctx.timers.links.is_empty()) else {
+            return 1;
+        };
+        let mut round_trips: Vec<Duration> = state
+            .configuration()
+            .incoming
+            .iter()
+            .map(|voter| ctx.link(*voter).round_trip)
+            .collect();
         round_trips.sort_unstable();
-        let needed = round_trips.get(round_trips.len() / 2).copied().unwrap_or_default() * ROUND_TRIPS_PER_ELECTION;
-        let to_leader = self.raft.leader().map_or(Duration::ZERO, |leader| ctx.link(leader).round_trip);
+        let needed = round_trips
+            .get(round_trips.len() / 2)
+            .copied()
+            .unwrap_or_default()
+            * ROUND_TRIPS_PER_ELECTION;
+        let to_leader = self
+            .raft
+            .leader()
+            .map_or(Duration::ZERO, |leader| ctx.link(leader).round_trip);
         let needed = needed.max(to_leader.min(MAX_LEADER_ROUND_TRIP) * ROUND_TRIPS_PER_HEARTBEAT);
-        let timeout = ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
-        (1..MAX_SLOWDOWN).find(|factor| timeout * *factor >= needed).unwrap_or(MAX_SLOWDOWN)
+        let timeout = ctx.settings.raft.tick
+            * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
+        (1..MAX_SLOWDOWN)
+            .find(|factor| timeout * *factor >= needed)
+            .unwrap_or(MAX_SLOWDOWN)
     }
 
     /// Call this at each timer.
@@ -41,16 +58,29 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// On the leader: how long the replication of its proposals has made no progress.
     pub(crate) fn idle_time(&self, ctx: &Context<'_>) -> Duration {
-        let transfers = self.contacts.nodes().filter_map(|follower| ctx.link(follower).progress_at);
-        ctx.now.time.since(transfers.fold(self.progress_at, Ord::max))
+        let transfers = self
+            .contacts
+            .nodes()
+            .filter_map(|follower| ctx.link(follower).progress_at);
+        ctx.now
+            .time
+            .since(transfers.fold(self.progress_at, Ord::max))
     }
 
     /// No part of a snapshot is overdue while its link carries a large frame.
     pub(super) fn await_large_frames(&mut self, ctx: &Context<'_>) {
         let now = ctx.now.time;
-        for peer in self.contacts.nodes().filter(|peer| ctx.link(*peer).is_busy(now)) {
+        for peer in self
+            .contacts
+            .nodes()
+            .filter(|peer| ctx.link(*peer).is_busy(now))
+        {
             self.raft.postpone_transfers(peer, now);
-            if let Some(receiver) = self.receiver.as_mut().filter(|_| self.raft.leader() == Some(peer)) {
+            if let Some(receiver) = self
+                .receiver
+                .as_mut()
+                .filter(|_| self.raft.leader() == Some(peer))
+            {
                 receiver.postpone(now);
             }
         }

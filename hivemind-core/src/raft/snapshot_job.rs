@@ -62,7 +62,14 @@ pub(super) struct SnapshotJobs {
 
 impl SnapshotJobs {
     pub(super) fn new(now: Time) -> Self {
-        SnapshotJobs { unstarted: None, running: None, ended_at: now, cost: Duration::ZERO, failure: None, keeps_short_log: false }
+        SnapshotJobs {
+            unstarted: None,
+            running: None,
+            ended_at: now,
+            cost: Duration::ZERO,
+            failure: None,
+            keeps_short_log: false,
+        }
     }
 
     /// The last entry that the coming snapshot covers.
@@ -71,7 +78,13 @@ impl SnapshotJobs {
     }
 
     /// Whether to start a job for a program. An urgent one waits only after a failure.
-    pub(super) fn is_due(&self, is_urgent: bool, is_log_long: bool, entry_bytes: usize, now: Time) -> bool {
+    pub(super) fn is_due(
+        &self,
+        is_urgent: bool,
+        is_log_long: bool,
+        entry_bytes: usize,
+        now: Time,
+    ) -> bool {
         let pause = now.since(self.ended_at);
         if self.running.is_some() {
             return false;
@@ -80,17 +93,30 @@ impl SnapshotJobs {
             return pause >= RETRY_DELAY.max(self.cost * PAUSE_FACTOR);
         }
         is_urgent
-            || (is_log_long && (pause >= self.cost * PAUSE_FACTOR || entry_bytes >= MAX_PAUSED_BYTES))
+            || (is_log_long
+                && (pause >= self.cost * PAUSE_FACTOR || entry_bytes >= MAX_PAUSED_BYTES))
             || (!self.keeps_short_log && pause >= REVIEW_INTERVAL.max(self.cost * REVIEW_FACTOR))
     }
 
     pub(super) fn start<S: StateMachine>(&mut self, state: S, plan: SnapshotPlan, now: Time) {
-        debug_assert!(self.running.is_none(), "each job has a whole copy of the state");
+        debug_assert!(
+            self.running.is_none(),
+            "each job has a whole copy of the state"
+        );
         let configuration = state.configuration();
         let mut encoder = state.encoder();
         // A region limits its size when it admits commands.
-        let limit = if S::RUNS_PROGRAM { S::MAX_SNAPSHOT_BYTES } else { usize::MAX };
-        let SnapshotPlan { index, term, expected_bytes, .. } = plan;
+        let limit = if S::RUNS_PROGRAM {
+            S::MAX_SNAPSHOT_BYTES
+        } else {
+            usize::MAX
+        };
+        let SnapshotPlan {
+            index,
+            term,
+            expected_bytes,
+            ..
+        } = plan;
         let (job, result) = JobResult::start(now, move |write_ahead| {
             let mut data = raft_log::snapshot_buffer(expected_bytes);
             while !encoder.encode_next(usize::MAX, &mut data) {}
@@ -100,14 +126,24 @@ impl SnapshotJobs {
                 return Err(format!("it is above the limit of {} MiB", limit >> 20));
             }
             let digest = keys::hash(&[&data]);
-            let mut snapshot = EncodedSnapshot { index, configuration, data, digest, stored: None };
+            let mut snapshot = EncodedSnapshot {
+                index,
+                configuration,
+                data,
+                digest,
+                stored: None,
+            };
             if let Some(term) = term {
                 write_ahead(raft_log::add_stored_form(&mut snapshot, term));
             }
             Ok(snapshot)
         });
         self.unstarted = Some(job);
-        self.running = Some(Running { plan, is_obsolete: false, result });
+        self.running = Some(Running {
+            plan,
+            is_obsolete: false,
+            result,
+        });
     }
 
     /// The result of the running job must not be stored.
@@ -133,12 +169,24 @@ impl SnapshotJobs {
     }
 
     pub(super) fn is_overdue(&self, now: Time) -> bool {
-        self.running.as_ref().is_some_and(|running| now.since(running.result.started_at) >= MAX_DURATION)
+        self.running
+            .as_ref()
+            .is_some_and(|running| now.since(running.result.started_at) >= MAX_DURATION)
     }
 
     /// `title` names the state, and `bytes` is the size of its last snapshot.
-    pub(super) fn problem(&self, title: &str, bytes: usize, limit: usize, now: Time) -> Option<String> {
-        let failure = if self.is_overdue(now) { Some("it does not end") } else { self.failure.as_deref() };
+    pub(super) fn problem(
+        &self,
+        title: &str,
+        bytes: usize,
+        limit: usize,
+        now: Time,
+    ) -> Option<String> {
+        let failure = if self.is_overdue(now) {
+            Some("it does not end")
+        } else {
+            self.failure.as_deref()
+        };
         if let Some(failure) = failure {
             // A long problem is cut, so the message of a panic comes last.
             return Some(format!(
@@ -166,7 +214,11 @@ mod tests {
 
     /// After a job that ran for the first two seconds.
     fn after_job(failure: Option<&str>) -> SnapshotJobs {
-        SnapshotJobs { cost: Duration::from_secs(2), failure: failure.map(str::to_owned), ..SnapshotJobs::new(at(2)) }
+        SnapshotJobs {
+            cost: Duration::from_secs(2),
+            failure: failure.map(str::to_owned),
+            ..SnapshotJobs::new(at(2))
+        }
     }
 
     #[test]
@@ -176,9 +228,15 @@ mod tests {
         };
         assert_eq!(first_due(after_job(None), false, true, 0), Some(42));
         assert_eq!(first_due(after_job(None), false, false, 0), Some(2_002));
-        assert_eq!(first_due(after_job(None), false, true, MAX_PAUSED_BYTES), Some(2));
+        assert_eq!(
+            first_due(after_job(None), false, true, MAX_PAUSED_BYTES),
+            Some(2)
+        );
         assert_eq!(first_due(after_job(None), true, false, 0), Some(2));
-        assert_eq!(first_due(after_job(Some("it panicked")), true, true, MAX_PAUSED_BYTES), Some(42));
+        assert_eq!(
+            first_due(after_job(Some("it panicked")), true, true, MAX_PAUSED_BYTES),
+            Some(42)
+        );
     }
 
     #[test]

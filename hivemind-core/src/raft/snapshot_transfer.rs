@@ -53,7 +53,13 @@ pub(super) struct SnapshotSender {
 }
 
 impl SnapshotSender {
-    pub(super) fn new(head: Bytes, data: Bytes, digest: Digest256, index: u64, now: Time) -> SnapshotSender {
+    pub(super) fn new(
+        head: Bytes,
+        data: Bytes,
+        digest: Digest256,
+        index: u64,
+        now: Time,
+    ) -> SnapshotSender {
         SnapshotSender {
             head,
             data,
@@ -79,14 +85,33 @@ impl SnapshotSender {
     ) -> Result<Option<SnapshotChunk>, FileError> {
         if digest == self.digest {
             self.on_request(now);
-            self.requested_offset = self.requested_offset.max(offset.min(self.data.len() as u64));
-            return Ok(usize::try_from(offset).ok().and_then(|offset| self.chunk(offset)));
+            self.requested_offset = self
+                .requested_offset
+                .max(offset.min(self.data.len() as u64));
+            return Ok(usize::try_from(offset)
+                .ok()
+                .and_then(|offset| self.chunk(offset)));
         }
-        let Some(file) = self.files.iter_mut().find(|file| file.id().digest == digest) else { return Ok(None) };
-        let bytes = file.chunk_at(offset, offset.clamp(FIRST_CHUNK as u64, MAX_CHUNK as u64) as usize)?;
+        let Some(file) = self
+            .files
+            .iter_mut()
+            .find(|file| file.id().digest == digest)
+        else {
+            return Ok(None);
+        };
+        let bytes = file.chunk_at(
+            offset,
+            offset.clamp(FIRST_CHUNK as u64, MAX_CHUNK as u64) as usize,
+        )?;
         let total = file.id().bytes;
         self.on_request(now);
-        Ok((!bytes.is_empty()).then(|| SnapshotChunk { head: Bytes::new(), digest, total, offset, bytes }))
+        Ok((!bytes.is_empty()).then(|| SnapshotChunk {
+            head: Bytes::new(),
+            digest,
+            total,
+            offset,
+            bytes,
+        }))
     }
 
     pub(super) fn on_request(&mut self, now: Time) {
@@ -101,15 +126,28 @@ impl SnapshotSender {
 
     /// Whether the receiver should have sent another request by now. The limit grows with the time between requests.
     pub(super) fn is_late(&self, now: Time) -> bool {
-        now.since(self.last_request) > SENDER_TIMEOUT.max(self.request_interval * (2 * SLOW_CHUNK_FACTOR))
+        now.since(self.last_request)
+            > SENDER_TIMEOUT.max(self.request_interval * (2 * SLOW_CHUNK_FACTOR))
     }
 
     /// The chunk at an offset, unless it is beyond the end.
     pub(super) fn chunk(&self, offset: usize) -> Option<SnapshotChunk> {
-        let end = offset.saturating_add(offset.clamp(FIRST_CHUNK, MAX_CHUNK)).min(self.data.len());
+        let end = offset
+            .saturating_add(offset.clamp(FIRST_CHUNK, MAX_CHUNK))
+            .min(self.data.len());
         let bytes = (offset < end).then(|| self.data.slice(offset..end))?;
-        let head = if offset == 0 { self.head.clone() } else { Bytes::new() };
-        Some(SnapshotChunk { head, digest: self.digest, total: self.data.len() as u64, offset: offset as u64, bytes })
+        let head = if offset == 0 {
+            self.head.clone()
+        } else {
+            Bytes::new()
+        };
+        Some(SnapshotChunk {
+            head,
+            digest: self.digest,
+            total: self.data.len() as u64,
+            offset: offset as u64,
+            bytes,
+        })
     }
 }
 
@@ -137,7 +175,12 @@ pub(super) struct RequestTimer {
 
 impl RequestTimer {
     pub(super) fn new(now: Time) -> Self {
-        RequestTimer { last_request: now, chunk_requested_at: now, last_chunk_time: Duration::ZERO, attempts: 0 }
+        RequestTimer {
+            last_request: now,
+            chunk_requested_at: now,
+            last_chunk_time: Duration::ZERO,
+            attempts: 0,
+        }
     }
 
     pub(super) fn on_request(&mut self, now: Time) {
@@ -150,7 +193,8 @@ impl RequestTimer {
     }
 
     pub(super) fn on_chunk(&mut self, now: Time) {
-        (self.attempts, self.last_chunk_time, self.chunk_requested_at) = (0, now.since(self.chunk_requested_at), now);
+        (self.attempts, self.last_chunk_time, self.chunk_requested_at) =
+            (0, now.since(self.chunk_requested_at), now);
     }
 
     /// Whether the request must be repeated now. `Err` after too many attempts.
@@ -159,7 +203,11 @@ impl RequestTimer {
         let delay = first * (1 << self.attempts.min(MAX_ATTEMPTS));
         let is_overdue = now.since(self.last_request) >= delay.min(MAX_RETRY_DELAY.max(first * 2));
         self.attempts += u32::from(is_overdue);
-        if self.attempts > MAX_ATTEMPTS { Err(()) } else { Ok(is_overdue) }
+        if self.attempts > MAX_ATTEMPTS {
+            Err(())
+        } else {
+            Ok(is_overdue)
+        }
     }
 }
 
@@ -175,10 +223,23 @@ pub(super) enum ChunkResult {
 
 impl SnapshotReceiver {
     /// Starts with the first chunk, whose head and total size are valid.
-    pub(super) fn begin(from: NodeId, chunk: &SnapshotChunk, total: usize, now: Time) -> SnapshotReceiver {
+    pub(super) fn begin(
+        from: NodeId,
+        chunk: &SnapshotChunk,
+        total: usize,
+        now: Time,
+    ) -> SnapshotReceiver {
         let (head, digest) = (chunk.head.clone(), chunk.digest);
         let (bytes, hasher) = (Vec::new(), Hasher::default());
-        SnapshotReceiver { from, head, digest, total, bytes, hasher, timer: RequestTimer::new(now) }
+        SnapshotReceiver {
+            from,
+            head,
+            digest,
+            total,
+            bytes,
+            hasher,
+            timer: RequestTimer::new(now),
+        }
     }
 
     /// Whether a chunk belongs to this snapshot.
@@ -197,11 +258,19 @@ impl SnapshotReceiver {
     /// # Errors
     /// The chunk does not fit, or the hash of the complete snapshot is wrong. The sender is at fault, and the received
     /// data is useless.
-    pub(super) fn add_chunk(&mut self, chunk: &SnapshotChunk, now: Time) -> Result<ChunkResult, &'static str> {
+    pub(super) fn add_chunk(
+        &mut self,
+        chunk: &SnapshotChunk,
+        now: Time,
+    ) -> Result<ChunkResult, &'static str> {
         if chunk.offset < self.bytes.len() as u64 {
             // The first chunk also serves as an offer. Answer it even if it is a duplicate, so
             // that the sender continues.
-            return Ok(if chunk.offset == 0 { ChunkResult::Incomplete(self.request(now)) } else { ChunkResult::Duplicate });
+            return Ok(if chunk.offset == 0 {
+                ChunkResult::Incomplete(self.request(now))
+            } else {
+                ChunkResult::Duplicate
+            });
         }
         if chunk.offset > self.bytes.len() as u64 {
             return Ok(ChunkResult::Duplicate);
@@ -218,12 +287,18 @@ impl SnapshotReceiver {
         if std::mem::take(&mut self.hasher).digest() != self.digest {
             return Err("a snapshot with a wrong hash");
         }
-        Ok(ChunkResult::Complete(std::mem::take(&mut self.head), std::mem::take(&mut self.bytes)))
+        Ok(ChunkResult::Complete(
+            std::mem::take(&mut self.head),
+            std::mem::take(&mut self.bytes),
+        ))
     }
 
     fn request(&mut self, now: Time) -> SnapshotChunkRequest {
         self.timer.on_request(now);
-        SnapshotChunkRequest { digest: self.digest, offset: self.bytes.len() as u64 }
+        SnapshotChunkRequest {
+            digest: self.digest,
+            offset: self.bytes.len() as u64,
+        }
     }
 
     /// A large frame of this node is on its way.
@@ -234,8 +309,14 @@ impl SnapshotReceiver {
     }
 
     /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many attempts.
-    pub(super) fn retry(&mut self, now: Time) -> Result<Option<(NodeId, SnapshotChunkRequest)>, ()> {
-        Ok(self.timer.is_overdue(now)?.then(|| (self.from, self.request(now))))
+    pub(super) fn retry(
+        &mut self,
+        now: Time,
+    ) -> Result<Option<(NodeId, SnapshotChunkRequest)>, ()> {
+        Ok(self
+            .timer
+            .is_overdue(now)?
+            .then(|| (self.from, self.request(now))))
     }
 }
 
@@ -268,15 +349,24 @@ mod tests {
         while now.since(Time::ZERO) < ideal * 2 {
             if let Some(chunk) = next_chunk.take() {
                 sent += chunk.bytes.len();
-                free = free.max(now) + Duration::from_millis(chunk.bytes.len() as u64 * 1000 / rate);
+                free =
+                    free.max(now) + Duration::from_millis(chunk.bytes.len() as u64 * 1000 / rate);
                 in_transit.insert((free, sent), InTransit::Chunk(chunk));
             }
             now = now + Duration::from_millis(10);
-            let mut request = receiving.as_mut().and_then(|receiving| receiving.retry(now).ok().flatten()).map(|(_, request)| request);
-            while let Some(entry) = in_transit.first_entry().filter(|entry| entry.key().0 <= now) {
+            let mut request = receiving
+                .as_mut()
+                .and_then(|receiving| receiving.retry(now).ok().flatten())
+                .map(|(_, request)| request);
+            while let Some(entry) = in_transit
+                .first_entry()
+                .filter(|entry| entry.key().0 <= now)
+            {
                 match entry.remove() {
                     InTransit::Chunk(chunk) => {
-                        let receiving = receiving.get_or_insert_with(|| SnapshotReceiver::begin(id(1), &chunk, total, now));
+                        let receiving = receiving.get_or_insert_with(|| {
+                            SnapshotReceiver::begin(id(1), &chunk, total, now)
+                        });
                         match receiving.add_chunk(&chunk, now) {
                             Ok(ChunkResult::Duplicate) => {}
                             Ok(ChunkResult::Incomplete(next)) => request = Some(next),
@@ -284,18 +374,26 @@ mod tests {
                             Err(reason) => panic!("{reason}"),
                         }
                     }
-                    InTransit::Request(request) => next_chunk = sending.handle_request(request, now).unwrap(),
+                    InTransit::Request(request) => {
+                        next_chunk = sending.handle_request(request, now).unwrap()
+                    }
                 }
             }
             if let Some(request) = request {
-                in_transit.insert((now + Duration::from_millis(50), sent), InTransit::Request(request));
+                in_transit.insert(
+                    (now + Duration::from_millis(50), sent),
+                    InTransit::Request(request),
+                );
             }
             if sending.is_late(now) {
                 sending = offer(now);
                 next_chunk = sending.chunk(0);
             }
         }
-        panic!("{total} bytes did not arrive within {:?} at {rate} bytes per second; {sent} were sent", ideal * 2);
+        panic!(
+            "{total} bytes did not arrive within {:?} at {rate} bytes per second; {sent} were sent",
+            ideal * 2
+        );
     }
 
     #[test]
@@ -303,26 +401,55 @@ mod tests {
         for rate in [12_000, 30_000, 125_000, 10_000_000] {
             let total = 3 << 20;
             let sent = transfer_over(total, rate);
-            assert!(sent <= total + total / 10, "{sent} bytes for {total} at {rate} a second");
+            assert!(
+                sent <= total + total / 10,
+                "{sent} bytes for {total} at {rate} a second"
+            );
         }
     }
 
     #[test]
     fn requests_are_repeated_less_often_on_a_slow_connection() {
-        let chunk =
-            |offset| SnapshotChunk { head: Bytes::new(), digest: Digest256([1; 32]), total: 1_000, offset, bytes: vec![0; 10].into() };
+        let chunk = |offset| SnapshotChunk {
+            head: Bytes::new(),
+            digest: Digest256([1; 32]),
+            total: 1_000,
+            offset,
+            bytes: vec![0; 10].into(),
+        };
         let mut receiving = SnapshotReceiver::begin(id(1), &chunk(0), 1_000, Time::default());
         let requests_within = |receiving: &mut SnapshotReceiver, from: Time, time: Duration| {
-            let ticks = (1..=time.as_millis() as u64 / 10).map(|tick| from + Duration::from_millis(tick * 10));
-            ticks.filter(|now| matches!(receiving.retry(*now), Ok(Some(_)))).count()
+            let ticks = (1..=time.as_millis() as u64 / 10)
+                .map(|tick| from + Duration::from_millis(tick * 10));
+            ticks
+                .filter(|now| matches!(receiving.retry(*now), Ok(Some(_))))
+                .count()
         };
-        assert_eq!(requests_within(&mut receiving, Time::default(), Duration::from_secs(8)), 4, "after 0.5, 1, 2 and 4 s");
+        assert_eq!(
+            requests_within(&mut receiving, Time::default(), Duration::from_secs(8)),
+            4,
+            "after 0.5, 1, 2 and 4 s"
+        );
         let received_at = Time::default() + Duration::from_secs(8);
-        assert!(matches!(receiving.add_chunk(&chunk(0), received_at), Ok(ChunkResult::Incomplete(_))));
-        assert_eq!(requests_within(&mut receiving, received_at, Duration::from_secs(3)), 0, "the previous chunk took longer than that");
+        assert!(matches!(
+            receiving.add_chunk(&chunk(0), received_at),
+            Ok(ChunkResult::Incomplete(_))
+        ));
+        assert_eq!(
+            requests_within(&mut receiving, received_at, Duration::from_secs(3)),
+            0,
+            "the previous chunk took longer than that"
+        );
         let again = received_at + Duration::from_secs(3);
-        assert!(matches!(receiving.add_chunk(&chunk(10), again), Ok(ChunkResult::Incomplete(_))));
-        let given_up = (0..20_000).any(|tick| receiving.retry(again + Duration::from_millis(tick * 10)).is_err());
+        assert!(matches!(
+            receiving.add_chunk(&chunk(10), again),
+            Ok(ChunkResult::Incomplete(_))
+        ));
+        let given_up = (0..20_000).any(|tick| {
+            receiving
+                .retry(again + Duration::from_millis(tick * 10))
+                .is_err()
+        });
         assert!(given_up, "the incomplete snapshot is dropped");
     }
 }

@@ -121,7 +121,14 @@ pub(crate) struct EncodedSnapshot {
 impl<S: StateMachine> SnapshotBuilder<S> {
     pub(crate) fn new(state: S, index: u64) -> Self {
         let configuration = state.configuration();
-        SnapshotBuilder { encoder: state.encoder(), index, configuration, bytes: Vec::new(), hasher: Hasher::default(), erases_log: false }
+        SnapshotBuilder {
+            encoder: state.encoder(),
+            index,
+            configuration,
+            bytes: Vec::new(),
+            hasher: Hasher::default(),
+            erases_log: false,
+        }
     }
 
     /// Encodes about `budget` bytes. Returns whether the snapshot is complete.
@@ -158,7 +165,12 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         // A follower could not get a file that is damaged.
-        let has_damaged_files = || self.state.as_ref().and_then(S::region).is_some_and(|region| region.has_damaged_files());
+        let has_damaged_files = || {
+            self.state
+                .as_ref()
+                .and_then(S::region)
+                .is_some_and(|region| region.has_damaged_files())
+        };
         let is_needed = self.raft.take_snapshot_needed() && !has_damaged_files();
         if is_needed || self.raft.is_sending_snapshot() {
             self.snapshot_needed_at = Some(ctx.now.time);
@@ -167,17 +179,28 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.finish_snapshot_job(ctx) {
             return;
         }
-        let behind = self.raft.applied_index().saturating_sub(self.raft.snapshot_index());
+        let behind = self
+            .raft
+            .applied_index()
+            .saturating_sub(self.raft.snapshot_index());
         let entry_bytes = self.raft.entry_bytes();
         // A snapshot of a large state must be worth its time.
-        let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
+        let is_worthwhile =
+            !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
         // A state with files waits a little for the moment at which its snapshot is small.
-        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES * 2 + self.extra_gain() };
-        let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
+        let max_entry_bytes = if self.raft.snapshot_files().is_empty() {
+            MAX_ENTRY_BYTES
+        } else {
+            MAX_ENTRY_BYTES * 2 + self.extra_gain()
+        };
+        let is_due =
+            behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
         let is_log_long = is_due && is_worthwhile;
         let is_urgent = is_needed || self.renewal.is_due;
         let is_due = match S::RUNS_PROGRAM {
-            true => self.snapshot_jobs.is_due(is_urgent, is_log_long, entry_bytes, ctx.now.time),
+            true => self
+                .snapshot_jobs
+                .is_due(is_urgent, is_log_long, entry_bytes, ctx.now.time),
             false => (is_urgent || is_log_long) && self.snapshot_jobs.index().is_none(),
         };
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
@@ -195,13 +218,26 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         let index = self.raft.applied_index();
         if !S::HAS_LARGE_STATE {
-            self.snapshot_builder = Some(SnapshotBuilder { erases_log, ..SnapshotBuilder::new(state.clone(), index) });
+            self.snapshot_builder = Some(SnapshotBuilder {
+                erases_log,
+                ..SnapshotBuilder::new(state.clone(), index)
+            });
             return self.continue_snapshot(ctx);
         }
         let expected_bytes = self.raft.state_bytes();
         // The file of a postponed snapshot would only take room.
-        let term = if self.must_postpone(expected_bytes as u64, ctx.now.time) { None } else { self.raft.term_of_next_snapshot() };
-        let plan = SnapshotPlan { index, term, expected_bytes, files: self.handles_of(state), erases_log };
+        let term = if self.must_postpone(expected_bytes as u64, ctx.now.time) {
+            None
+        } else {
+            self.raft.term_of_next_snapshot()
+        };
+        let plan = SnapshotPlan {
+            index,
+            term,
+            expected_bytes,
+            files: self.handles_of(state),
+            erases_log,
+        };
         self.snapshot_jobs.start(state.clone(), plan, ctx.now.time);
         // The state must not go back behind the snapshot.
         self.retire_checkpoint();
@@ -209,19 +245,37 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// How many more bytes than usual the next manifest must free, because the last one was large. 0 on a short disk.
     fn extra_gain(&self) -> usize {
-        let excess = (self.raft.state_bytes() - self.raft.entry_bytes()).saturating_sub(USUAL_MANIFEST_BYTES);
+        let excess = (self.raft.state_bytes() - self.raft.entry_bytes())
+            .saturating_sub(USUAL_MANIFEST_BYTES);
         let gain = excess.saturating_mul(GAIN_FACTOR).min(MAX_EXTRA_GAIN);
         // Both the log and the unused files can grow by that much.
-        if gain > 0 && self.files.as_ref().is_some_and(|files| files.room() > 2 * gain as i64) { gain } else { 0 }
+        if gain > 0
+            && self
+                .files
+                .as_ref()
+                .is_some_and(|files| files.room() > 2 * gain as i64)
+        {
+            gain
+        } else {
+            0
+        }
     }
 
     /// Stores the snapshot of a job that has ended. Returns whether one has.
     fn finish_snapshot_job(&mut self, ctx: &Context<'_>) -> bool {
-        let Some((snapshot, plan)) = self.snapshot_jobs.finish(ctx.now.time) else { return false };
+        let Some((snapshot, plan)) = self.snapshot_jobs.finish(ctx.now.time) else {
+            return false;
+        };
         // Only the code of a program may fail. Any other panic stops the replica, as it does outside a job.
-        assert!(S::RUNS_PROGRAM || self.snapshot_failure().is_none(), "no snapshot: {}", self.snapshot_failure().unwrap_or_default());
+        assert!(
+            S::RUNS_PROGRAM || self.snapshot_failure().is_none(),
+            "no snapshot: {}",
+            self.snapshot_failure().unwrap_or_default()
+        );
         // A snapshot of the leader may be on its way to the disk.
-        match snapshot.filter(|snapshot| snapshot.index >= self.raft.snapshot_index() && self.raft.is_installed()) {
+        match snapshot.filter(|snapshot| {
+            snapshot.index >= self.raft.snapshot_index() && self.raft.is_installed()
+        }) {
             Some(snapshot) if self.must_postpone(snapshot.data.len() as u64, ctx.now.time) => {
                 self.renewal.postponed_until = ctx.now.time + POSTPONEMENT;
                 self.renewal.is_due = true;
@@ -273,14 +327,21 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Set if the snapshot of the region `name` does not end. Without a program, only the disk can be at fault.
     pub(crate) fn hanging_snapshot(&self, name: &str, now: Time) -> Option<String> {
         let problem = || {
-            format!("a snapshot of the region {name} does not end on this host, so its log grows; check the disk, and restart the daemon")
+            format!(
+                "a snapshot of the region {name} does not end on this host, so its log grows; check the disk, and restart the daemon"
+            )
         };
         self.snapshot_jobs.is_overdue(now).then(problem)
     }
 
     /// Set if the state of a program gets no snapshot, or is near its limit. `title` names it.
     pub(crate) fn snapshot_problem(&self, title: &str, now: Time) -> Option<String> {
-        self.snapshot_jobs.problem(title, self.raft.state_bytes() - self.raft.entry_bytes(), S::MAX_SNAPSHOT_BYTES, now)
+        self.snapshot_jobs.problem(
+            title,
+            self.raft.state_bytes() - self.raft.entry_bytes(),
+            S::MAX_SNAPSHOT_BYTES,
+            now,
+        )
     }
 
     /// The number of entries until the next snapshot. It differs between voters, so that they do not create snapshots
@@ -292,13 +353,24 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn snapshot_entries(settings: &RaftSettings) -> u64 {
-        settings.snapshot_entries * if S::HAS_LARGE_STATE { LARGE_STATE_FACTOR } else { 1 }
+        settings.snapshot_entries
+            * if S::HAS_LARGE_STATE {
+                LARGE_STATE_FACTOR
+            } else {
+                1
+            }
     }
 
     /// Encodes the next chunk of the snapshot. When it is complete, stores it and compacts the log.
     fn continue_snapshot(&mut self, ctx: &Context<'_>) {
         // If the leader has sent a newer snapshot meanwhile, the one in progress is obsolete.
-        let Some(mut builder) = self.snapshot_builder.take().filter(|builder| builder.index >= self.raft.snapshot_index()) else { return };
+        let Some(mut builder) = self
+            .snapshot_builder
+            .take()
+            .filter(|builder| builder.index >= self.raft.snapshot_index())
+        else {
+            return;
+        };
         // A snapshot must grow faster than the log.
         let budget = CHUNK_BYTES.max(self.raft.entry_bytes() / 16);
         if !builder.encode_next(budget) {
@@ -312,9 +384,15 @@ impl<S: StateMachine> RaftGroup<S> {
     /// A write without room stops the replica, and the same snapshot is due at its next start. So a follower would never get the state of
     /// the leader, which may have become much smaller.
     fn must_postpone(&self, bytes: u64, now: Time) -> bool {
-        let Some(files) = &self.files else { return false };
-        let lacks_room = bytes > files.room_with_reserve().max(files.sizes().memory_bytes / SMALL_FRACTION);
-        let may_get_state = now.since(self.renewal.started_at) < POSTPONEMENT || self.transfer_progress().is_some();
+        let Some(files) = &self.files else {
+            return false;
+        };
+        let lacks_room = bytes
+            > files
+                .room_with_reserve()
+                .max(files.sizes().memory_bytes / SMALL_FRACTION);
+        let may_get_state =
+            now.since(self.renewal.started_at) < POSTPONEMENT || self.transfer_progress().is_some();
         !S::RUNS_PROGRAM && lacks_room && may_get_state && !self.is_leader()
     }
 
@@ -323,7 +401,12 @@ impl<S: StateMachine> RaftGroup<S> {
             return self.raft.restore_snapshot(snapshot);
         }
         let entries = Self::snapshot_entries(&ctx.settings.raft);
-        let (number, mut writes) = self.raft.store_snapshot(snapshot, entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
+        let (number, mut writes) = self.raft.store_snapshot(
+            snapshot,
+            entries / KEPT_FRACTION,
+            entries * MAX_KEPT_FACTOR,
+            ctx.now.time,
+        );
         if erases_log {
             writes.extend(self.raft.erase_covered_entries());
         }
@@ -332,15 +415,26 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Frees the parts of the log that no follower needs. Otherwise, they would take more memory than the state itself.
     fn release_log(&mut self, now: Time) {
-        if self.snapshot_needed_at.is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION) {
+        if self
+            .snapshot_needed_at
+            .is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION)
+        {
             self.raft.release_large_snapshot();
         }
-        let needed_after = self.snapshot_jobs.index().or(self.backlog.checkpoint_index());
-        self.raft.release_entries(needed_after.unwrap_or(self.raft.applied_index()));
+        let needed_after = self
+            .snapshot_jobs
+            .index()
+            .or(self.backlog.checkpoint_index());
+        self.raft
+            .release_entries(needed_after.unwrap_or(self.raft.applied_index()));
     }
 
     fn handles_of(&self, state: &S) -> Vec<Arc<dyn File>> {
-        state.file_ids().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect()
+        state
+            .file_ids()
+            .iter()
+            .filter_map(|id| self.files.as_ref()?.get(id))
+            .collect()
     }
 
     /// Lets a group that has just started use files.
@@ -372,7 +466,9 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// No follower must wait for records that the region has deleted since the snapshot. What has arrived stays for the next offer.
     fn renew_obsolete_transfers(&mut self) {
-        let Some((state, files)) = self.state.as_ref().zip(self.files.as_ref()) else { return };
+        let Some((state, files)) = self.state.as_ref().zip(self.files.as_ref()) else {
+            return;
+        };
         let renewal = &mut self.renewal;
         if !self.raft.is_sending_snapshot() {
             renewal.sent_bytes = renewal.record_bytes;
@@ -383,7 +479,9 @@ impl<S: StateMachine> RaftGroup<S> {
         // A follower without room waits for the next offer.
         renewal.is_due |= renewal.record_bytes.saturating_sub(bytes) >= min_deleted;
         renewal.sent_bytes = renewal.sent_bytes.max(renewal.record_bytes);
-        if renewal.sent_bytes.saturating_sub(bytes) >= min_deleted.max(renewal.sent_bytes / OBSOLETE_FRACTION) {
+        if renewal.sent_bytes.saturating_sub(bytes)
+            >= min_deleted.max(renewal.sent_bytes / OBSOLETE_FRACTION)
+        {
             renewal.sent_bytes = bytes;
             renewal.record_bytes = bytes;
             self.raft.withdraw_snapshot();
@@ -406,7 +504,9 @@ impl<S: StateMachine> RaftGroup<S> {
     /// one with files.
     fn tend_files(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) else { return };
+        let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) else {
+            return;
+        };
         let has_flushed = data.tend(now);
         if has_flushed {
             // It would keep the written records in memory.
@@ -417,22 +517,38 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         let extra_gain = self.extra_gain();
-        self.renewal.is_due |= has_flushed && self.raft.entry_bytes() >= MAX_ENTRY_BYTES + extra_gain;
+        self.renewal.is_due |=
+            has_flushed && self.raft.entry_bytes() >= MAX_ENTRY_BYTES + extra_gain;
         if now.since(self.renewal.reviewed_at) < FILE_REVIEW_INTERVAL {
             return;
         }
-        let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else { return };
+        let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else {
+            return;
+        };
         let position = state.position();
-        let Some(data) = state.file_backed_mut() else { return };
+        let Some(data) = state.file_backed_mut() else {
+            return;
+        };
         self.renewal.reviewed_at = now;
         let used = data.file_ids();
         let named = self.raft.snapshot_files();
-        let unused: u64 = named.iter().map(|file| file.id()).filter(|id| used.binary_search(id).is_err()).map(|id| id.bytes).sum();
+        let unused: u64 = named
+            .iter()
+            .map(|file| file.id())
+            .filter(|id| used.binary_search(id).is_err())
+            .map(|id| id.bytes)
+            .sum();
         let is_first = named.is_empty() && used.iter().any(|id| files.get(id).is_some());
         self.renewal.is_due |= is_first || unused >= files.sizes().memory_bytes + extra_gain as u64;
         let (erased_at, erased_position) = self.renewal.erased;
-        let is_erasure_due = (now.since(erased_at) >= ERASURE_INTERVAL && position != erased_position) || (unused > 0 && files.room() < 0);
-        if data.region_mut().is_some_and(|region| region.take_outdated()) || is_erasure_due {
+        let is_erasure_due = (now.since(erased_at) >= ERASURE_INTERVAL
+            && position != erased_position)
+            || (unused > 0 && files.room() < 0);
+        if data
+            .region_mut()
+            .is_some_and(|region| region.take_outdated())
+            || is_erasure_due
+        {
             self.outdate_snapshot();
         }
         // Two snapshots cannot have the same index.
@@ -442,7 +558,9 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         match self.raft.leader() {
             Some(leader) if leader == self.node => self.provide_entry(after),
-            Some(leader) if self.has_peer_messages => PeerMessage::EntryWanted { after }.send(self.id, leader, ctx),
+            Some(leader) if self.has_peer_messages => {
+                PeerMessage::EntryWanted { after }.send(self.id, leader, ctx)
+            }
             _ => {}
         }
     }
@@ -468,9 +586,19 @@ impl<S: StateMachine> RaftGroup<S> {
             self.release_log(ctx.now.time);
         }
         self.continue_transfer(ctx);
-        let reminder = self.offer.as_ref().map(|offer| (offer.from, offer.reminder()));
-        if let Some((from, request)) = reminder.or_else(|| self.raft.retry_chunk_request(ctx.now.time)) {
-            self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
+        let reminder = self
+            .offer
+            .as_ref()
+            .map(|offer| (offer.from, offer.reminder()));
+        if let Some((from, request)) =
+            reminder.or_else(|| self.raft.retry_chunk_request(ctx.now.time))
+        {
+            self.send(
+                from,
+                Channel::Ordered,
+                GroupMessage::SnapshotChunkRequest(request),
+                ctx,
+            );
         }
     }
 }

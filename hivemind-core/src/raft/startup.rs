@@ -26,7 +26,10 @@ use super::raft_log::{self, RaftLog};
 use super::raft_node::RaftNode;
 use super::snapshot_job::SnapshotJobs;
 use super::snapshots::Renewal;
-use super::{BOOTSTRAP_POSITION, RaftGroup, RecoverError, RepairCounts, StateMachine, encode_snapshot, recovery};
+use super::{
+    BOOTSTRAP_POSITION, RaftGroup, RecoverError, RepairCounts, StateMachine, encode_snapshot,
+    recovery,
+};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
@@ -40,12 +43,23 @@ pub(crate) fn bootstrap_log<S: StateMachine>(state: S) -> RecoveredRaftLog {
 }
 
 /// A Raft log that consists of a snapshot at this index and term.
-pub(crate) fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u64)) -> RecoveredRaftLog {
+pub(crate) fn log_of_snapshot<S: StateMachine>(
+    state: S,
+    (index, term): (u64, u64),
+) -> RecoveredRaftLog {
     let snapshot = raft_log::snapshot_of(encode_snapshot(state, index), term);
-    let hard_state = HardState { term, commit: index, ..HardState::default() };
+    let hard_state = HardState {
+        term,
+        commit: index,
+        ..HardState::default()
+    };
     RecoveredRaftLog {
         hard_state: Some(raft_log::protobuf_bytes(&hard_state)),
-        snapshot: Some(RaftSnapshot { index, term, bytes: raft_log::protobuf_bytes(&snapshot) }),
+        snapshot: Some(RaftSnapshot {
+            index,
+            term,
+            bytes: raft_log::protobuf_bytes(&snapshot),
+        }),
         entries: Vec::new(),
     }
 }
@@ -53,14 +67,30 @@ pub(crate) fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u6
 /// The same log in memory, and the writes that make it durable.
 fn new_log<S: StateMachine>(state: S, (index, term): (u64, u64)) -> (RaftLog, Vec<RaftWrite>) {
     let snapshot = raft_log::snapshot_of(encode_snapshot(state, index), term);
-    let hard_state = HardState { term, commit: index, ..HardState::default() };
-    let writes = vec![raft_log::snapshot_write(&snapshot), raft_log::log_write(Some(&hard_state), &[])];
-    (RaftLog::new(hard_state, snapshot, (index, term), Vec::new()), writes)
+    let hard_state = HardState {
+        term,
+        commit: index,
+        ..HardState::default()
+    };
+    let writes = vec![
+        raft_log::snapshot_write(&snapshot),
+        raft_log::log_write(Some(&hard_state), &[]),
+    ];
+    (
+        RaftLog::new(hard_state, snapshot, (index, term), Vec::new()),
+        writes,
+    )
 }
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Bootstraps a group. All its voters start with the same state. A single one becomes the leader as soon as the state is durable.
-    pub(crate) fn bootstrap(setup: Setup, node: NodeId, state: S, seed: u64, ctx: &mut Context<'_>) -> Self {
+    pub(crate) fn bootstrap(
+        setup: Setup,
+        node: NodeId,
+        state: S,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Self {
         let (log, writes) = new_log(state.clone(), BOOTSTRAP_POSITION);
         let mut group = RaftGroup::start(setup, node, log, Some(state), seed, ctx);
         let number = group.raft.persist(ctx.now.time);
@@ -96,11 +126,30 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never a voter or learner
     /// under its current id. Any other node must recover its log, since it must not forget the entries and votes that it
     /// acknowledged.
-    pub(crate) fn new_learner(setup: Setup, node: NodeId, seed: u64, ctx: &mut Context<'_>) -> Self {
-        RaftGroup::start(setup, node, RaftLog::empty(HardState::default()), None, seed, ctx)
+    pub(crate) fn new_learner(
+        setup: Setup,
+        node: NodeId,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Self {
+        RaftGroup::start(
+            setup,
+            node,
+            RaftLog::empty(HardState::default()),
+            None,
+            seed,
+            ctx,
+        )
     }
 
-    fn start((id, files): Setup, node: NodeId, log: RaftLog, state: Option<S>, seed: u64, ctx: &mut Context<'_>) -> Self {
+    fn start(
+        (id, files): Setup,
+        node: NodeId,
+        log: RaftLog,
+        state: Option<S>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Self {
         let raft = RaftNode::new(id, node, log, seed, ctx.settings);
         let mut clock = LogClock::default();
         if let Some(state) = &state {
@@ -147,7 +196,10 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Starts an election at once if this node is the only voter.
     fn campaign_if_sole_voter(&mut self, ctx: &mut Context<'_>) {
-        let is_sole_voter = self.state.as_ref().is_some_and(|state| state.configuration().is_sole_voter(self.node));
+        let is_sole_voter = self
+            .state
+            .as_ref()
+            .is_some_and(|state| state.configuration().is_sole_voter(self.node));
         if is_sole_voter {
             self.raft.campaign();
             self.process(ctx);
@@ -156,12 +208,19 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Gives up the lost entries if this node is the only voter. `skip` must keep the state from using their numbers again.
     pub(crate) fn continue_after_loss(&mut self, skip: impl FnOnce(S) -> S, ctx: &mut Context<'_>) {
-        let Some((loss, state)) = self.loss().zip(self.state.as_ref()) else { return };
+        let Some((loss, state)) = self.loss().zip(self.state.as_ref()) else {
+            return;
+        };
         if loss.has_voter_change() || self.raft.has_pending_writes() {
             return;
         }
-        let apply_rest = |state| self.log_tail().apply_to(state, |_, proposal| proposal, ctx.keys);
-        let Ok(state) = state.clone().continue_alone(apply_rest) else { return };
+        let apply_rest = |state| {
+            self.log_tail()
+                .apply_to(state, |_, proposal| proposal, ctx.keys)
+        };
+        let Ok(state) = state.clone().continue_alone(apply_rest) else {
+            return;
+        };
         let configuration = state.configuration();
         // A learner may have the entries.
         if configuration.is_sole_voter(self.node) && configuration.learners.is_empty() {

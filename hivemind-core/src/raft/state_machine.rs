@@ -53,7 +53,11 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     ///
     /// # Errors
     /// The command needs data that this node cannot read. The state is not valid any more.
-    fn apply(&mut self, proposal: &Proposal<Self::Command>, keys: &dyn Keys) -> Result<(Vec<Self::Event>, Self::Outcome), ReadError>;
+    fn apply(
+        &mut self,
+        proposal: &Proposal<Self::Command>,
+        keys: &dyn Keys,
+    ) -> Result<(Vec<Self::Event>, Self::Outcome), ReadError>;
 
     /// Whether this build can apply a proposal. If not, the replica stops before it.
     fn is_supported(_proposal: &Proposal<Self::Command>) -> bool {
@@ -61,7 +65,11 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     }
 
     /// The outcome of a recent proposal. Some are only recognized with their command.
-    fn known_outcome(&self, id: ProposalId, command: Option<&Self::Command>) -> Option<Self::Outcome>;
+    fn known_outcome(
+        &self,
+        id: ProposalId,
+        command: Option<&Self::Command>,
+    ) -> Option<Self::Outcome>;
 
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
@@ -91,7 +99,11 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
 
     /// Changes the voters and learners. Several changes at once start a joint configuration. Returns `None` if the
     /// changes are no longer possible. `time` comes from the log clock.
-    fn change_configuration(&mut self, changes: &[VotingChange], time: Timestamp) -> Option<Vec<Self::Event>>;
+    fn change_configuration(
+        &mut self,
+        changes: &[VotingChange],
+        time: Timestamp,
+    ) -> Option<Vec<Self::Event>>;
 
     /// Ends the joint configuration. Returns `None` if there is none.
     fn leave_joint_configuration(&mut self) -> Option<Vec<Self::Event>>;
@@ -103,7 +115,11 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
     /// Addresses a message of the group to the same group on another node. A large one may need another channel.
-    fn wrap(group: GroupId, channel: Channel, message: GroupMessage<Self::Command, Self::Outcome>) -> (Channel, NodeMessage);
+    fn wrap(
+        group: GroupId,
+        channel: Channel,
+        message: GroupMessage<Self::Command, Self::Outcome>,
+    ) -> (Channel, NodeMessage);
 
     /// Set if the state can keep a part of itself in files.
     fn file_backed(&self) -> Option<&dyn FileBacked> {
@@ -124,7 +140,10 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
 
     /// Calls a function with a clone, for a copy that continues without the other voters. If the function meets damage, the state is
     /// [mended](RegionState::mend_alone), and the function begins again.
-    fn continue_alone(mut self, apply: impl Fn(Self) -> Result<Self, ReadError>) -> Result<Self, ReadError> {
+    fn continue_alone(
+        mut self,
+        apply: impl Fn(Self) -> Result<Self, ReadError>,
+    ) -> Result<Self, ReadError> {
         /// A file can fail and work in turns.
         const MAX_ATTEMPTS: usize = 64;
         for _ in 0..MAX_ATTEMPTS {
@@ -138,7 +157,9 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
 
     /// The files that a snapshot of the state names, in their order.
     fn file_ids(&self) -> Vec<FileId> {
-        self.file_backed().map(FileBacked::file_ids).unwrap_or_default()
+        self.file_backed()
+            .map(FileBacked::file_ids)
+            .unwrap_or_default()
     }
 }
 

@@ -9,7 +9,9 @@
 
 use std::sync::Arc;
 
-use hivemind_records::internal::{Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof};
+use hivemind_records::internal::{
+    Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof,
+};
 use hivemind_records::repair::{Answer, CatchUp, Plan, Question};
 use hivemind_records::store::{FileBacked as _, FileError, FileId, Files};
 
@@ -76,7 +78,12 @@ impl<S> StateReceiver<S> {
 
 /// The follower's side.
 impl<S: StateMachine> RaftGroup<S> {
-    pub(super) fn handle_snapshot_chunk(&mut self, from: NodeId, chunk: &SnapshotChunk, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    pub(super) fn handle_snapshot_chunk(
+        &mut self,
+        from: NodeId,
+        chunk: &SnapshotChunk,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
         if !self.accepts_raft_from(from) {
             return Err("a snapshot from a node that is not a voter or learner");
         }
@@ -86,10 +93,21 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         // Only the first chunk of a snapshot has a head.
         let receiver = self.receiver.as_mut().filter(|_| chunk.head.is_empty());
-        let is_of_file = receiver.is_some_and(|receiver| receiver.files.add_chunk(chunk, ctx.now.time) || chunk.offset == 0);
-        match if is_of_file { Ok(Received::Nothing) } else { self.raft.receive_chunk(from, chunk, ctx.now.time) } {
+        let is_of_file = receiver.is_some_and(|receiver| {
+            receiver.files.add_chunk(chunk, ctx.now.time) || chunk.offset == 0
+        });
+        match if is_of_file {
+            Ok(Received::Nothing)
+        } else {
+            self.raft.receive_chunk(from, chunk, ctx.now.time)
+        } {
             Ok(Received::Nothing) => {}
-            Ok(Received::Request(request)) => self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx),
+            Ok(Received::Request(request)) => self.send(
+                from,
+                Channel::Ordered,
+                GroupMessage::SnapshotChunkRequest(request),
+                ctx,
+            ),
             Ok(Received::Complete(offer)) if S::RUNS_PROGRAM => self.offer = Some(offer),
             Ok(Received::Complete(offer)) => self.take_offer(offer, ctx),
             Err(ChunkError::Invalid(reason)) => return Err(reason),
@@ -122,15 +140,27 @@ impl<S: StateMachine> RaftGroup<S> {
         let has_diverged = self.has_diverged();
         let Some((receiver, files)) = self.receiver.as_mut().zip(self.files.as_ref()) else {
             let version = hivemind_records::SNAPSHOT_VERSION;
-            return if needed.is_empty() { self.install(*offer) } else { self.stop(UnknownData::Snapshot { version }) };
+            return if needed.is_empty() {
+                self.install(*offer)
+            } else {
+                self.stop(UnknownData::Snapshot { version })
+            };
         };
         receiver.files.pause();
         receiver.index = offer.index();
-        let regions = self.state.as_ref().and_then(S::region).zip(offer.state.region());
+        let regions = self
+            .state
+            .as_ref()
+            .and_then(S::region)
+            .zip(offer.state.region());
         let can_catch_up = self.has_peer_messages && !receiver.has_mismatch;
         match regions.map(|(own, newer)| (Plan::new(own, newer, can_catch_up), own, newer)) {
             Some((Plan::Records, own, newer)) => {
-                let mut catch_up = match receiver.records.take().filter(|former| former.index <= offer.index()) {
+                let mut catch_up = match receiver
+                    .records
+                    .take()
+                    .filter(|former| former.index <= offer.index())
+                {
                     Some(mut former) => {
                         former.catch_up.aim_at(newer.clone());
                         former.catch_up
@@ -138,20 +168,31 @@ impl<S: StateMachine> RaftGroup<S> {
                     None => CatchUp::new(own, newer.clone(), files),
                 };
                 set_proof(&mut catch_up, proof);
-                receiver.records = Some(Box::new(RecordReceiver::new(catch_up, offer, ctx.now.time)));
+                receiver.records =
+                    Some(Box::new(RecordReceiver::new(catch_up, offer, ctx.now.time)));
             }
             // The leader offers a snapshot again. A state that differs cannot help with its repair, so it does not wait for that.
             Some((Plan::Wait, ..)) if !has_diverged && !receiver.has_other_records => {}
             _ => {
                 receiver.records = None;
-                receiver.files.begin(offer.from, offer, needed, ctx.now.time);
+                receiver
+                    .files
+                    .begin(offer.from, offer, needed, ctx.now.time);
             }
         }
     }
 
     fn proof_for(&self, offer: &Offer<S>) -> Proof {
-        let own = Origin { leader: offer.from, term: offer.term(), index: self.raft.applied_index() };
-        if self.receiver.as_ref().is_some_and(|receiver| receiver.proven == Some(own)) {
+        let own = Origin {
+            leader: offer.from,
+            term: offer.term(),
+            index: self.raft.applied_index(),
+        };
+        if self
+            .receiver
+            .as_ref()
+            .is_some_and(|receiver| receiver.proven == Some(own))
+        {
             Proof::Earlier
         } else if self.has_digests {
             Proof::Digests
@@ -162,15 +203,27 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Call this after each message of a transfer, and at each tick.
     pub(super) fn continue_transfer(&mut self, ctx: &mut Context<'_>) {
-        let Some(receiver) = &mut self.receiver else { return };
+        let Some(receiver) = &mut self.receiver else {
+            return;
+        };
         // What has arrived stays until the state has reached the snapshot, in one way or another.
         if receiver.index > 0 && receiver.index <= self.raft.applied_index() {
             let proven = receiver.proven;
-            self.receiver = self.files.clone().map(|files| StateReceiver { proven, ..StateReceiver::new(files) });
+            self.receiver = self.files.clone().map(|files| StateReceiver {
+                proven,
+                ..StateReceiver::new(files)
+            });
             return;
         }
-        receiver.has_other_records |= receiver.records.as_ref().is_some_and(|records| has_dropped_records(&records.catch_up));
-        match receiver.records.as_mut().and_then(|records| records.poll(self.id, ctx)) {
+        receiver.has_other_records |= receiver
+            .records
+            .as_ref()
+            .is_some_and(|records| has_dropped_records(&records.catch_up));
+        match receiver
+            .records
+            .as_mut()
+            .and_then(|records| records.poll(self.id, ctx))
+        {
             Some(Ok(offer)) => {
                 self.repair_counts.catch_ups += 1;
                 self.install(*offer);
@@ -181,7 +234,12 @@ impl<S: StateMachine> RaftGroup<S> {
             }
             None => match receiver.files.next(ctx.now.time) {
                 Next::Wait => {}
-                Next::Ask(from, request) => self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx),
+                Next::Ask(from, request) => self.send(
+                    from,
+                    Channel::Ordered,
+                    GroupMessage::SnapshotChunkRequest(request),
+                    ctx,
+                ),
                 Next::Install(offer) => self.install(*offer),
             },
         }
@@ -198,7 +256,11 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         if let Some(receiver) = &mut self.receiver {
             receiver.has_other_records = false;
-            receiver.proven = Some(Origin { leader: offer.from, term: offer.term(), index: offer.index() });
+            receiver.proven = Some(Origin {
+                leader: offer.from,
+                term: offer.term(),
+                index: offer.index(),
+            });
         }
         if self.is_stalled() || self.has_diverged() {
             self.backlog.shortcut = Some((offer.index(), offer.state.clone()));
@@ -212,36 +274,69 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.has_diverged() {
             return false;
         }
-        let regions = self.state.as_ref().and_then(S::region).zip(offer.state.region());
-        self.receiver.as_ref().is_some_and(|receiver| receiver.has_other_records)
+        let regions = self
+            .state
+            .as_ref()
+            .and_then(S::region)
+            .zip(offer.state.region());
+        self.receiver
+            .as_ref()
+            .is_some_and(|receiver| receiver.has_other_records)
             || regions.is_some_and(|(own, later)| has_other_history(own, later))
     }
 
-    pub(crate) fn handle_snapshot_answer(&mut self, number: u64, answer: Answer, ctx: &mut Context<'_>) {
-        if let Some(records) = self.receiver.as_mut().and_then(|receiver| receiver.records.as_mut()) {
+    pub(crate) fn handle_snapshot_answer(
+        &mut self,
+        number: u64,
+        answer: Answer,
+        ctx: &mut Context<'_>,
+    ) {
+        if let Some(records) = self
+            .receiver
+            .as_mut()
+            .and_then(|receiver| receiver.records.as_mut())
+        {
             records.take(number, answer, ctx.now.time);
             self.continue_transfer(ctx);
         }
     }
 
     pub(super) fn catch_up(&self) -> Option<&CatchUp> {
-        Some(&self.receiver.as_ref()?.records.as_ref().filter(|records| records.is_active())?.catch_up)
+        Some(
+            &self
+                .receiver
+                .as_ref()?
+                .records
+                .as_ref()
+                .filter(|records| records.is_active())?
+                .catch_up,
+        )
     }
 
     /// The bytes that this node has fetched for the leader's snapshot, and about all that it needs.
     pub(crate) fn transfer_progress(&self) -> Option<(u64, u64)> {
-        self.catch_up().map(CatchUp::progress).or_else(|| self.receiver.as_ref()?.files.progress())
+        self.catch_up()
+            .map(CatchUp::progress)
+            .or_else(|| self.receiver.as_ref()?.files.progress())
     }
 
     /// Why this node cannot store what it fetches.
     pub(crate) fn transfer_failure(&self) -> Option<FileError> {
-        self.catch_up().map_or_else(|| self.receiver.as_ref()?.files.failure.clone(), CatchUp::failure)
+        self.catch_up().map_or_else(
+            || self.receiver.as_ref()?.files.failure.clone(),
+            CatchUp::failure,
+        )
     }
 
     /// See [`CatchUp::take_obsolete_files`].
     pub(crate) fn take_obsolete_files(&mut self) -> Vec<FileId> {
-        let records = self.receiver.as_mut().and_then(|receiver| receiver.records.as_mut());
-        records.map(|records| records.catch_up.take_obsolete_files()).unwrap_or_default()
+        let records = self
+            .receiver
+            .as_mut()
+            .and_then(|receiver| receiver.records.as_mut());
+        records
+            .map(|records| records.catch_up.take_obsolete_files())
+            .unwrap_or_default()
     }
 }
 
@@ -257,8 +352,14 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.accepts_raft_from(from) {
             return Err("a request for a snapshot from a node that is not a voter or learner");
         }
-        match self.raft.sender_to(from).map(|sender| sender.handle_request(request, ctx.now.time)) {
-            Some(Ok(Some(chunk))) => self.send(from, Channel::Bulk, GroupMessage::SnapshotChunk(chunk), ctx),
+        match self
+            .raft
+            .sender_to(from)
+            .map(|sender| sender.handle_request(request, ctx.now.time))
+        {
+            Some(Ok(Some(chunk))) => {
+                self.send(from, Channel::Bulk, GroupMessage::SnapshotChunk(chunk), ctx)
+            }
             Some(Err(_)) => self.abandon_transfer(from),
             Some(Ok(None)) | None => {}
         }
@@ -273,19 +374,32 @@ impl<S: StateMachine> RaftGroup<S> {
         question: Option<Question>,
         ctx: &mut Context<'_>,
     ) {
-        let Some((sender, files)) = self.raft.sender_to(from).filter(|sender| sender.digest == snapshot).zip(self.files.as_ref()) else {
+        let Some((sender, files)) = self
+            .raft
+            .sender_to(from)
+            .filter(|sender| sender.digest == snapshot)
+            .zip(self.files.as_ref())
+        else {
             return;
         };
         sender.on_request(ctx.now.time);
         let Some(question) = question else { return };
         if sender.source.is_none()
-            && let Some(mut region) = S::decode(&sender.data).ok().and_then(|state| state.region().cloned())
+            && let Some(mut region) = S::decode(&sender.data)
+                .ok()
+                .and_then(|state| state.region().cloned())
         {
             region.open(files);
             sender.source = Some(Box::new(SnapshotSource::new(region)));
         }
-        match sender.source.as_mut().map(|source| source.answer(&question)) {
-            Some(Ok(answer)) if !answer.is_uncertain() => PeerMessage::SnapshotAnswer { number, answer }.send(self.id, from, ctx),
+        match sender
+            .source
+            .as_mut()
+            .map(|source| source.answer(&question))
+        {
+            Some(Ok(answer)) if !answer.is_uncertain() => {
+                PeerMessage::SnapshotAnswer { number, answer }.send(self.id, from, ctx)
+            }
             _ => self.abandon_transfer(from),
         }
     }

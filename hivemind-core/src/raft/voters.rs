@@ -23,7 +23,9 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Whether a node is a voter or learner in the applied state.
     pub(crate) fn is_in_group(&self, node: NodeId) -> bool {
-        self.state.as_ref().is_some_and(|state| state.is_in_group(node))
+        self.state
+            .as_ref()
+            .is_some_and(|state| state.is_in_group(node))
     }
 
     /// Whether an entry that is not applied yet makes a node a voter or learner.
@@ -34,10 +36,20 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Informs the group about its voters and learners according to another source. A node that was disconnected learns
     /// from it that it is no longer one of them. A learner without a snapshot learns from it which nodes are voters. Returns
     /// true if this shows that the node was removed while it was disconnected.
-    pub(crate) fn observe_members(&mut self, index: Index, members: &OrdMap<NodeId, VotingStatus>) -> bool {
+    pub(crate) fn observe_members(
+        &mut self,
+        index: Index,
+        members: &OrdMap<NodeId, VotingStatus>,
+    ) -> bool {
         self.members.observe(index, members);
-        let Some(state) = &self.state else { return false };
-        if self.members.is_removed || !self.members.is_observed_as_removed(self.node, state.position()) {
+        let Some(state) = &self.state else {
+            return false;
+        };
+        if self.members.is_removed
+            || !self
+                .members
+                .is_observed_as_removed(self.node, state.position())
+        {
             return false;
         }
         self.members.is_removed = true;
@@ -50,7 +62,12 @@ impl<S: StateMachine> RaftGroup<S> {
     /// A removed node may still apply entries from before its removal. They do not make it a voter again.
     pub(super) fn update_membership(&mut self) {
         let state = self.state.as_ref();
-        if state.is_none_or(|state| state.is_in_group(self.node) && !self.members.is_observed_as_removed(self.node, state.position())) {
+        if state.is_none_or(|state| {
+            state.is_in_group(self.node)
+                && !self
+                    .members
+                    .is_observed_as_removed(self.node, state.position())
+        }) {
             self.members.is_removed = false;
         } else {
             self.mark_removed();
@@ -77,15 +94,24 @@ impl<S: StateMachine> RaftGroup<S> {
     /// The nodes whose votes the group may need: its voters, and the voters that it removed just now. Empty for a learner that waits for
     /// its first snapshot.
     pub(crate) fn needed_voters(&self) -> BTreeSet<NodeId> {
-        let Some(configuration) = self.state.as_ref().map(StateMachine::configuration) else { return self.members.departed_voters.clone() };
+        let Some(configuration) = self.state.as_ref().map(StateMachine::configuration) else {
+            return self.members.departed_voters.clone();
+        };
         let mut voters = configuration.incoming;
-        voters.extend(configuration.outgoing.iter().chain(&self.members.departed_voters));
+        voters.extend(
+            configuration
+                .outgoing
+                .iter()
+                .chain(&self.members.departed_voters),
+        );
         voters
     }
 
     /// Appends an empty entry as the leader, if the group may still need the votes of removed voters.
     pub(crate) fn release_departed_voters(&mut self) {
-        if !self.members.departed_voters.is_empty() && self.raft.last_index() == self.raft.applied_index() {
+        if !self.members.departed_voters.is_empty()
+            && self.raft.last_index() == self.raft.applied_index()
+        {
             self.raft.propose_nothing();
         }
     }

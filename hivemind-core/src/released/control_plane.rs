@@ -80,8 +80,17 @@ impl From<Output> for ControlOutput {
         match output {
             Output::Persist { number, writes } => Self::Persist { number, writes },
             Output::Committed { events } => Self::Committed { events },
-            Output::SnapshotInstalled { cluster_state, tail } => Self::SnapshotInstalled { cluster_state, tail },
-            Output::Outcome { id, outcome } => Self::Outcome { id, outcome: outcome.into() },
+            Output::SnapshotInstalled {
+                cluster_state,
+                tail,
+            } => Self::SnapshotInstalled {
+                cluster_state,
+                tail,
+            },
+            Output::Outcome { id, outcome } => Self::Outcome {
+                id,
+                outcome: outcome.into(),
+            },
             Output::ReadIndex { id, index } => Self::ReadIndex { id, index },
             Output::LeaderHeartbeat(heartbeat) => Self::LeaderHeartbeat(heartbeat),
             Output::LeaderChanged { leader, term } => Self::LeaderChanged { leader, term },
@@ -97,7 +106,14 @@ impl ControlPlane {
     /// Proposes a [`Command`](crate::wire::command::Command) of this node. The outcome follows once as [`ControlOutput::Outcome`].
     pub fn propose(&mut self, proposal: Proposal, ctx: &mut Context<'_>) {
         let Proposal { id, time, command } = proposal;
-        self.propose_operation(Proposal { id, time, command: command.into() }, ctx);
+        self.propose_operation(
+            Proposal {
+                id,
+                time,
+                command: command.into(),
+            },
+            ctx,
+        );
     }
 
     /// Handles a message of the group. The caller has verified the sender's identity.

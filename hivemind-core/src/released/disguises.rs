@@ -43,21 +43,56 @@ fn disguise(message: &NodeMessage) -> Option<NodeMessage> {
     Some(match message {
         NodeMessage::Site(message) => {
             let packet = codec::encode(message).into();
-            NodeMessage::Membership(MembershipMessage::Swim { neighborhood: NO_NEIGHBORHOOD, created: NEVER_CREATED, packet })
+            NodeMessage::Membership(MembershipMessage::Swim {
+                neighborhood: NO_NEIGHBORHOOD,
+                created: NEVER_CREATED,
+                packet,
+            })
         }
-        NodeMessage::Peer { group, sender, message } => query(*group, *sender, message.0.clone()),
-        NodeMessage::Request { group, asker, request } => query(*group, *asker, channel_body(request)),
-        NodeMessage::Response { group, asker, response } => {
-            let id = ProposalId { counter: 0, ..*asker };
-            NodeMessage::Group { group: *group, message: GroupMessage::Answer { id, answer: Some(channel_body(response)) } }
+        NodeMessage::Peer {
+            group,
+            sender,
+            message,
+        } => query(*group, *sender, message.0.clone()),
+        NodeMessage::Request {
+            group,
+            asker,
+            request,
+        } => query(*group, *asker, channel_body(request)),
+        NodeMessage::Response {
+            group,
+            asker,
+            response,
+        } => {
+            let id = ProposalId {
+                counter: 0,
+                ..*asker
+            };
+            NodeMessage::Group {
+                group: *group,
+                message: GroupMessage::Answer {
+                    id,
+                    answer: Some(channel_body(response)),
+                },
+            }
         }
         _ => return None,
     })
 }
 
 fn query(group: GroupId, process: ProposalId, body: Bytes) -> NodeMessage {
-    let id = ProposalId { counter: 0, ..process };
-    NodeMessage::Group { group, message: GroupMessage::Query { id, query: body.into(), is_linearizable: false } }
+    let id = ProposalId {
+        counter: 0,
+        ..process
+    };
+    NodeMessage::Group {
+        group,
+        message: GroupMessage::Query {
+            id,
+            query: body.into(),
+            is_linearizable: false,
+        },
+    }
 }
 
 fn channel_body(content: &impl Serialize) -> Bytes {
@@ -67,18 +102,39 @@ fn channel_body(content: &impl Serialize) -> Bytes {
 /// The reverse of [`disguise`].
 fn reveal(message: NodeMessage) -> Result<NodeMessage, WireError> {
     Ok(match message {
-        NodeMessage::Membership(MembershipMessage::Swim { neighborhood: NO_NEIGHBORHOOD, created: NEVER_CREATED, packet }) => {
-            NodeMessage::Site(codec::decode::<_, STREAM_LIMIT>(&packet)?)
-        }
-        NodeMessage::Group { group, message: GroupMessage::Query { id, query, .. } } if is_of_peer(id, &query.body) => {
-            NodeMessage::Peer { group, sender: id, message: EncodedPeerMessage(query.body) }
-        }
-        NodeMessage::Group { group, message: GroupMessage::Query { id, query, .. } } if is_of_channel(id, &query.body) => {
-            NodeMessage::Request { group, asker: id, request: codec::decode::<_, MAX_DECODED_BYTES>(&query.body[1..])? }
-        }
-        NodeMessage::Group { group, message: GroupMessage::Answer { id, answer: Some(body) } } if is_of_channel(id, &body) => {
-            NodeMessage::Response { group, asker: id, response: codec::decode::<_, MAX_DECODED_BYTES>(&body[1..])? }
-        }
+        NodeMessage::Membership(MembershipMessage::Swim {
+            neighborhood: NO_NEIGHBORHOOD,
+            created: NEVER_CREATED,
+            packet,
+        }) => NodeMessage::Site(codec::decode::<_, STREAM_LIMIT>(&packet)?),
+        NodeMessage::Group {
+            group,
+            message: GroupMessage::Query { id, query, .. },
+        } if is_of_peer(id, &query.body) => NodeMessage::Peer {
+            group,
+            sender: id,
+            message: EncodedPeerMessage(query.body),
+        },
+        NodeMessage::Group {
+            group,
+            message: GroupMessage::Query { id, query, .. },
+        } if is_of_channel(id, &query.body) => NodeMessage::Request {
+            group,
+            asker: id,
+            request: codec::decode::<_, MAX_DECODED_BYTES>(&query.body[1..])?,
+        },
+        NodeMessage::Group {
+            group,
+            message:
+                GroupMessage::Answer {
+                    id,
+                    answer: Some(body),
+                },
+        } if is_of_channel(id, &body) => NodeMessage::Response {
+            group,
+            asker: id,
+            response: codec::decode::<_, MAX_DECODED_BYTES>(&body[1..])?,
+        },
         plain => plain,
     })
 }

@@ -7,7 +7,9 @@ use bytes::Bytes;
 
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
-use crate::machine::{HostCopies, Machine, MachineInput, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
+use crate::machine::{
+    HostCopies, Machine, MachineInput, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult,
+};
 use crate::message::GroupRequest;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
@@ -187,25 +189,68 @@ impl From<Input> for MachineInput {
     fn from(input: Input) -> Self {
         match input {
             Input::Timeout => Self::Timeout,
-            Input::Received { peer, source, channel, bytes, queued_for } => Self::Received { peer, source, channel, bytes, queued_for },
+            Input::Received {
+                peer,
+                source,
+                channel,
+                bytes,
+                queued_for,
+            } => Self::Received {
+                peer,
+                source,
+                channel,
+                bytes,
+                queued_for,
+            },
             Input::Disconnected { peer } => Self::Disconnected { peer },
             Input::Unsent { peer } => Self::Unsent { peer },
             Input::DialUnanswered { peer } => Self::DialUnanswered { peer },
             Input::Stored { write_id } => Self::Stored { write_id },
             Input::StoreFailed { write_id, error } => Self::StoreFailed { write_id, error },
-            Input::GroupStoreFailed { write_id, error } => Self::GroupStoreFailed { write_id, error },
+            Input::GroupStoreFailed { write_id, error } => {
+                Self::GroupStoreFailed { write_id, error }
+            }
             Input::SeedsChanged { addresses } => Self::SeedsChanged { addresses },
             Input::Registered { hosts } => Self::Registered { hosts },
             Input::Publish { request, sections } => Self::Publish { request, sections },
-            Input::Propose { request, command } => Self::Propose { request, operation: command.into() },
-            Input::ProposeToGroup { request, group, command } => Self::ProposeToGroup { request, group, command },
+            Input::Propose { request, command } => Self::Propose {
+                request,
+                operation: command.into(),
+            },
+            Input::ProposeToGroup {
+                request,
+                group,
+                command,
+            } => Self::ProposeToGroup {
+                request,
+                group,
+                command,
+            },
             Input::ReadGroup { request, group } => Self::ReadGroup { request, group },
-            Input::QueryGroup { request, group, query, is_linearizable } => Self::QueryGroup { request, group, query, is_linearizable },
+            Input::QueryGroup {
+                request,
+                group,
+                query,
+                is_linearizable,
+            } => Self::QueryGroup {
+                request,
+                group,
+                query,
+                is_linearizable,
+            },
             Input::ConfirmAtVoters { request, index } => Self::ConfirmAtVoters { request, index },
             Input::Recover { request, recovery } => Self::Recover { request, recovery },
             Input::DriverFindings { findings } => Self::DriverFindings { findings },
             Input::ListProblems { request } => Self::ListProblems { request },
-            Input::AskAboutRuns { request, question, credential } => Self::AskAboutRuns { request, question, credential },
+            Input::AskAboutRuns {
+                request,
+                question,
+                credential,
+            } => Self::AskAboutRuns {
+                request,
+                question,
+                credential,
+            },
             Input::RunProgress { report } => Self::RunProgress { report },
             Input::Output { request, chunk } => Self::Output { request, chunk },
             Input::Read { request } => Self::Read { request },
@@ -247,7 +292,11 @@ impl Machine {
     /// # Errors
     /// [`RecoveryError`]: this node cannot continue the cluster, or must not.
     #[deprecated(since = "0.1.2", note = "use `MachineInput::PlanRecovery`")]
-    pub fn plan_recovery(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
+    pub fn plan_recovery(
+        &mut self,
+        last_generation: u16,
+        number: u32,
+    ) -> Result<Recovery, RecoveryError> {
         self.recovery_plan(last_generation, number)
     }
 

@@ -7,8 +7,8 @@ use crate::error::WireError;
 use crate::frame::{self, Channel, Header};
 use crate::ids::GroupId;
 use crate::message::{
-    AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, GroupOutcome, GroupRequest, MembershipMessage, ProblemsMessage,
-    RunsMessage,
+    AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, GroupOutcome, GroupRequest,
+    MembershipMessage, ProblemsMessage, RunsMessage,
 };
 use crate::node_message::NodeMessage;
 use crate::wire::codec;
@@ -54,7 +54,9 @@ impl Message {
             NodeMessage::Problems(message) => Message::Problems(message),
             NodeMessage::Runs(message) => Message::Runs(message),
             NodeMessage::Group { group, message } => Message::Group { group, message },
-            other => codec::decode::<_, { super::MAX_DECODED_BYTES }>(&codec::encode(&other)).ok()?,
+            other => {
+                codec::decode::<_, { super::MAX_DECODED_BYTES }>(&codec::encode(&other)).ok()?
+            }
         })
     }
 }

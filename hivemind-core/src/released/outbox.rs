@@ -33,9 +33,20 @@ pub struct Outbox {
 
 impl Outbox {
     /// Drops a message that is newer than [`Message`]. Such a program could not pass it to a receiver either.
-    pub(crate) fn push(&mut self, Transmit { to, channel, message }: Transmit) {
+    pub(crate) fn push(
+        &mut self,
+        Transmit {
+            to,
+            channel,
+            message,
+        }: Transmit,
+    ) {
         if let Some(message) = Message::with_bytes_of(message) {
-            self.sends.push_back(OutgoingMessage { to, channel, message });
+            self.sends.push_back(OutgoingMessage {
+                to,
+                channel,
+                message,
+            });
         }
     }
 }
@@ -48,6 +59,10 @@ impl Context<'_> {
 
     /// Sends a message to any recipient.
     pub fn send_to(&mut self, to: Recipient, channel: Channel, message: Message) {
-        self.out.sends.push_back(OutgoingMessage { to, channel, message });
+        self.out.sends.push_back(OutgoingMessage {
+            to,
+            channel,
+            message,
+        });
     }
 }

@@ -10,7 +10,9 @@ use crate::wire::command::{Outcome, Refusal};
 impl Serialize for ControlRefusal {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            ControlRefusal::SiteIsFixed { site } => Refusal::site_is_fixed(site).serialize(serializer),
+            ControlRefusal::SiteIsFixed { site } => {
+                Refusal::site_is_fixed(site).serialize(serializer)
+            }
             // This calls the derived function, not the trait.
             plain => ControlRefusal::serialize(plain, serializer),
         }
@@ -52,7 +54,9 @@ impl From<Refusal> for ControlRefusal {
             Refusal::Degraded => Self::Degraded,
             Refusal::Busy => Self::Busy,
             Refusal::NotAVoter => Self::NotAVoter,
-            Refusal::FeatureUnsupported { feature, members } => Self::FeatureUnsupported { feature, members },
+            Refusal::FeatureUnsupported { feature, members } => {
+                Self::FeatureUnsupported { feature, members }
+            }
             Refusal::MissingFeatures { features } => Self::MissingFeatures { features },
             Refusal::FeatureDisabled { feature } => Self::FeatureDisabled { feature },
             Refusal::NotEligible { node } => Self::NotEligible { node },
@@ -104,7 +108,9 @@ impl From<ControlRefusal> for Refusal {
             ControlRefusal::Degraded => Self::Degraded,
             ControlRefusal::Busy => Self::Busy,
             ControlRefusal::NotAVoter => Self::NotAVoter,
-            ControlRefusal::FeatureUnsupported { feature, members } => Self::FeatureUnsupported { feature, members },
+            ControlRefusal::FeatureUnsupported { feature, members } => {
+                Self::FeatureUnsupported { feature, members }
+            }
             ControlRefusal::MissingFeatures { features } => Self::MissingFeatures { features },
             ControlRefusal::FeatureDisabled { feature } => Self::FeatureDisabled { feature },
             ControlRefusal::NotEligible { node } => Self::NotEligible { node },

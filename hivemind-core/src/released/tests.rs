@@ -23,12 +23,17 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
 /// The variants that do not decode to themselves. That happens to one behind a skipped variant: only the encoder counts those.
 fn misplaced_variants<T: Serialize + DeserializeOwned + PartialEq>() -> Vec<String> {
     let samples = Sampler::new(&cluster_state()).samples::<T>();
-    let misplaced = samples.into_iter().filter(|(_, value)| decode(&codec::encode(value)).as_ref() != Ok(value));
+    let misplaced = samples
+        .into_iter()
+        .filter(|(_, value)| decode(&codec::encode(value)).as_ref() != Ok(value));
     misplaced.map(|(name, _)| name).collect()
 }
 
 /// Checks that an open enum begins with the variants of a released one, and that all its further variants work.
-fn assert_extends<Open: Serialize + DeserializeOwned + PartialEq, Released: Serialize + DeserializeOwned>() {
+fn assert_extends<
+    Open: Serialize + DeserializeOwned + PartialEq,
+    Released: Serialize + DeserializeOwned,
+>() {
     let state = cluster_state();
     let format = || Format::with_cluster_state("enum", 1_u8, &state);
     let released = format().with::<Released>("Enum").text();
@@ -66,28 +71,63 @@ fn an_open_enum_grows_between_its_released_and_its_disguised_variants() {
 
     assert_extends::<Grown, Released>();
     assert_bytes(&Grown::New(7), &[2, 7]);
-    assert_eq!(decode::<Released>(&[2, 7]), Err(WireError::Malformed), "so a new variant needs a feature");
+    assert_eq!(
+        decode::<Released>(&[2, 7]),
+        Err(WireError::Malformed),
+        "so a new variant needs a feature"
+    );
     assert_eq!(misplaced_variants::<Misplaced>(), ["New"]);
 }
 
 #[test]
 fn each_disguised_message_keeps_its_released_bytes() {
     let group = GroupId(5);
-    let asker = ProposalId { node: NodeId::from_u64(7), boot: BootNonce::new(0, 3), counter: 0 };
+    let asker = ProposalId {
+        node: NodeId::from_u64(7),
+        boot: BootNonce::new(0, 3),
+        counter: 0,
+    };
     let peer = |message: PeerMessage| {
         assert_eq!(message.encode().decode().as_ref(), Some(&message));
-        NodeMessage::Peer { group, sender: asker, message: message.encode() }
+        NodeMessage::Peer {
+            group,
+            sender: asker,
+            message: message.encode(),
+        }
     };
-    let response = Response::Answers { answers: Vec::new(), receipt: Some(9) };
+    let response = Response::Answers {
+        answers: Vec::new(),
+        receipt: Some(9),
+    };
     let cases: [(NodeMessage, &[u8]); 5] = [
         (
             NodeMessage::Site(SiteMessage::KeepaliveAck { is_degraded: true }),
             b"\x01\x00\xfc\xff\xff\xff\xff\xfd\xff\xff\xff\xff\xff\xff\xff\xff\x02\x01\x01",
         ),
-        (peer(PeerMessage::Room(9)), &[6, 5, 8, 7, 3, 0, 2, 201, 18, 0, 0]),
-        (peer(PeerMessage::EntryWanted { after: 9 }), &[6, 5, 8, 7, 3, 0, 3, 203, 6, 9, 0, 0]),
-        (NodeMessage::Request { group, asker, request: Request::Receipt(9) }, &[6, 5, 8, 7, 3, 0, 3, 204, 4, 9, 0, 0]),
-        (NodeMessage::Response { group, asker, response }, &[6, 5, 9, 7, 3, 0, 1, 5, 204, 2, 0, 1, 9]),
+        (
+            peer(PeerMessage::Room(9)),
+            &[6, 5, 8, 7, 3, 0, 2, 201, 18, 0, 0],
+        ),
+        (
+            peer(PeerMessage::EntryWanted { after: 9 }),
+            &[6, 5, 8, 7, 3, 0, 3, 203, 6, 9, 0, 0],
+        ),
+        (
+            NodeMessage::Request {
+                group,
+                asker,
+                request: Request::Receipt(9),
+            },
+            &[6, 5, 8, 7, 3, 0, 3, 204, 4, 9, 0, 0],
+        ),
+        (
+            NodeMessage::Response {
+                group,
+                asker,
+                response,
+            },
+            &[6, 5, 9, 7, 3, 0, 1, 5, 204, 2, 0, 1, 9],
+        ),
     ];
     for (message, bytes) in cases {
         assert_bytes(&message, bytes);
@@ -104,7 +144,9 @@ fn a_disguise_with_malformed_content_is_an_error_but_a_real_query_may_have_any()
 
 #[test]
 fn the_refusal_of_a_site_keeps_its_released_text() {
-    let refusal = ControlRefusal::SiteIsFixed { site: SiteName::new("oslo").unwrap() };
+    let refusal = ControlRefusal::SiteIsFixed {
+        site: SiteName::new("oslo").unwrap(),
+    };
     let bytes = b"\x02\x2cthis host is admitted only for the site oslo";
     assert_bytes(&refusal, bytes);
     assert_bytes(&Refusal::from(refusal), bytes);
@@ -112,7 +154,12 @@ fn the_refusal_of_a_site_keeps_its_released_text() {
 
 #[test]
 fn the_reason_of_a_refusal_arrives_as_printable_text() {
-    assert_eq!(decode(b"\x02\x03a\nb"), Ok(ControlRefusal::Invalid { reason: "a?b".into() }));
+    assert_eq!(
+        decode(b"\x02\x03a\nb"),
+        Ok(ControlRefusal::Invalid {
+            reason: "a?b".into()
+        })
+    );
 }
 
 #[test]

@@ -21,28 +21,51 @@ pub struct AllowRule {
 
 /// A text is not an [`AllowRule`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("expected METHOD=KEY, such as \"shellcommand=3f9c…\", with the 64 characters of the public key that `hivemind signing-key` prints")]
+#[error(
+    "expected METHOD=KEY, such as \"shellcommand=3f9c…\", with the 64 characters of the public key that `hivemind signing-key` prints"
+)]
 pub struct AllowRuleError;
 
 impl FromStr for AllowRule {
     type Err = AllowRuleError;
 
     fn from_str(text: &str) -> Result<Self, AllowRuleError> {
-        let is_key = |key: &str| key.len() == 64 && key.bytes().all(|digit| digit.is_ascii_hexdigit());
-        let (method, hex) = text.split_once('=').filter(|(_, key)| is_key(key)).ok_or(AllowRuleError)?;
-        let method = if method == "*" { None } else { Some(MethodName::new(method).map_err(|_| AllowRuleError)?) };
-        let byte = |at: usize| u8::from_str_radix(&hex[2 * at..2 * at + 2], 16).expect("two hexadecimal digits");
-        Ok(AllowRule { method, key: PublicKey(std::array::from_fn(byte)) })
+        let is_key =
+            |key: &str| key.len() == 64 && key.bytes().all(|digit| digit.is_ascii_hexdigit());
+        let (method, hex) = text
+            .split_once('=')
+            .filter(|(_, key)| is_key(key))
+            .ok_or(AllowRuleError)?;
+        let method = if method == "*" {
+            None
+        } else {
+            Some(MethodName::new(method).map_err(|_| AllowRuleError)?)
+        };
+        let byte = |at: usize| {
+            u8::from_str_radix(&hex[2 * at..2 * at + 2], 16).expect("two hexadecimal digits")
+        };
+        Ok(AllowRule {
+            method,
+            key: PublicKey(std::array::from_fn(byte)),
+        })
     }
 }
 
 /// The keys that may use a method.
-pub fn allowed_keys<'a>(rules: &'a [AllowRule], method: &'a MethodName) -> impl Iterator<Item = PublicKey> + 'a {
-    rules.iter().filter(move |rule| rule.method.as_ref().is_none_or(|allowed| allowed == method)).map(|rule| rule.key)
+pub fn allowed_keys<'a>(
+    rules: &'a [AllowRule],
+    method: &'a MethodName,
+) -> impl Iterator<Item = PublicKey> + 'a {
+    rules
+        .iter()
+        .filter(move |rule| rule.method.as_ref().is_none_or(|allowed| allowed == method))
+        .map(|rule| rule.key)
 }
 
 /// Whether a key may drain the services of the host. A key for one narrow method, such as a backup, must not be able to stop them.
 pub(super) fn allows_rollouts(rules: &[AllowRule], key: PublicKey) -> bool {
     let is_sufficient = |method: &MethodName| matches!(method.as_str(), SHELL_COMMAND | ROLLOUT);
-    rules.iter().any(|rule| rule.key == key && rule.method.as_ref().is_none_or(is_sufficient))
+    rules
+        .iter()
+        .any(|rule| rule.key == key && rule.method.as_ref().is_none_or(is_sufficient))
 }

@@ -80,12 +80,19 @@ pub(crate) struct Dispatcher {
 impl Dispatcher {
     /// Schedules a round if something has changed.
     pub(crate) fn observe(&mut self, view: VoterView<'_>, ctx: &mut Context<'_>) {
-        let current =
-            Some((view.runs.version(), view.cluster_state.position().index, view.vacated.map(|vacated| vacated.index), view.leader));
+        let current = Some((
+            view.runs.version(),
+            view.cluster_state.position().index,
+            view.vacated.map(|vacated| vacated.index),
+            view.leader,
+        ));
         if std::mem::replace(&mut self.known, current) == current {
             return;
         }
-        if view.runs.open_runs().next().is_some() || !self.trees.is_empty() || view.last_departure().is_some() {
+        if view.runs.open_runs().next().is_some()
+            || !self.trees.is_empty()
+            || view.last_departure().is_some()
+        {
             self.schedule(ctx.now.time, ctx);
         }
     }
@@ -105,16 +112,42 @@ impl Dispatcher {
     }
 
     /// Keeps the reports that say something new. A wrong signature may be the fault of the relay or of the target, and spoils no other report.
-    pub(crate) fn handle_reports(&mut self, from: NodeId, reports: Vec<SignedReport>, view: VoterView<'_>, ctx: &mut Context<'_>) {
-        for SignedReport { target, report, signature } in reports {
-            let Some(member) = view.cluster_state.member(target).filter(|_| self.reports.len() < MAX_QUEUED) else { continue };
-            let Some(run) = view.runs.run(report.id) else { continue };
+    pub(crate) fn handle_reports(
+        &mut self,
+        from: NodeId,
+        reports: Vec<SignedReport>,
+        view: VoterView<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        for SignedReport {
+            target,
+            report,
+            signature,
+        } in reports
+        {
+            let Some(member) = view
+                .cluster_state
+                .member(target)
+                .filter(|_| self.reports.len() < MAX_QUEUED)
+            else {
+                continue;
+            };
+            let Some(run) = view.runs.run(report.id) else {
+                continue;
+            };
             let key = (report.id, member.name.clone());
-            let rank = |report: &RunReport| run.state_after(&member.name, &report.progress).map(|state| state.rank());
+            let rank = |report: &RunReport| {
+                run.state_after(&member.name, &report.progress)
+                    .map(|state| state.rank())
+            };
             if rank(&report) <= self.reports.get(&key).and_then(rank) {
                 continue;
             }
-            if from != target && !ctx.keys.verify(&member.key, &report_digest(target, &report), &signature) {
+            if from != target
+                && !ctx
+                    .keys
+                    .verify(&member.key, &report_digest(target, &report), &signature)
+            {
                 continue;
             }
             self.reports.insert(key, report);
@@ -137,29 +170,49 @@ impl Dispatcher {
 
     /// The departure up to which no run is open any more. Call this after [`Dispatcher::handle_timer`], and tell the control plane.
     pub(crate) fn take_settled_departure(&mut self) -> Option<u64> {
-        let Departures::Settled(last) = self.departures else { return None };
+        let Departures::Settled(last) = self.departures else {
+            return None;
+        };
         self.departures = Departures::Idle;
         Some(last)
     }
 
     /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`] must follow that.
-    pub(crate) fn handle_timer(&mut self, view: VoterView<'_>, ctx: &mut Context<'_>) -> Option<RunCommand> {
+    pub(crate) fn handle_timer(
+        &mut self,
+        view: VoterView<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Option<RunCommand> {
         let now = ctx.now.time;
         self.next_round.take_if(|next| *next <= now)?;
         let former = std::mem::take(&mut self.attempts);
-        self.trees.retain(|id, _| view.runs.run(*id).is_some_and(|run| !run.summary().has_ended()));
+        self.trees.retain(|id, _| {
+            view.runs
+                .run(*id)
+                .is_some_and(|run| !run.summary().has_ended())
+        });
         let (mut revoked, mut busy, mut open_targets) = (Vec::new(), BTreeSet::new(), 0);
         let mut has_gone_targets = false;
         let mut rollouts = RolloutTurns::default();
         for run in view.runs.open_runs() {
             let (summary, spec) = (run.summary(), run.summary().spec());
-            let is_revoked = view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
+            let is_revoked =
+                view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
             if is_revoked && summary.cancellation.is_none() && view.leader == ctx.node {
                 revoked.push(summary.id);
             }
-            let kills = summary.cancellation.as_ref().map(|cancellation| cancellation.kills).or(is_revoked.then_some(false));
-            let gives_up = view.leader == ctx.node && summary.cancellation.as_ref().is_some_and(|cancellation| cancellation.is_forced);
-            let continued = |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
+            let kills = summary
+                .cancellation
+                .as_ref()
+                .map(|cancellation| cancellation.kills)
+                .or(is_revoked.then_some(false));
+            let gives_up = view.leader == ctx.node
+                && summary
+                    .cancellation
+                    .as_ref()
+                    .is_some_and(|cancellation| cancellation.is_forced);
+            let continued =
+                |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
             let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
             let candidates = rollouts.candidates(run, view);
             for (host, state) in run.open_targets() {
@@ -167,17 +220,34 @@ impl Dispatcher {
                 if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
                     has_gone_targets = true;
                     if view.leader == ctx.node {
-                        let report = RunReport { id: summary.id, nonce: summary.signed.request.nonce, progress: end_of_gone_target(state) };
-                        self.reports.entry((summary.id, host.clone())).or_insert(report);
+                        let report = RunReport {
+                            id: summary.id,
+                            nonce: summary.signed.request.nonce,
+                            progress: end_of_gone_target(state),
+                        };
+                        self.reports
+                            .entry((summary.id, host.clone()))
+                            .or_insert(report);
                     }
                     continue;
                 }
-                let Some(node) = view.running_member(host).filter(|node| !gives_up || view.is_reachable(*node)) else {
+                let Some(node) = view
+                    .running_member(host)
+                    .filter(|node| !gives_up || view.is_reachable(*node))
+                else {
                     if gives_up {
-                        let progress =
-                            Progress::ended(TargetResult::new(End::Interrupted, "the run was cancelled while the host was not reachable"));
-                        let report = RunReport { id: summary.id, nonce: summary.signed.request.nonce, progress };
-                        self.reports.entry((summary.id, host.clone())).or_insert(report);
+                        let progress = Progress::ended(TargetResult::new(
+                            End::Interrupted,
+                            "the run was cancelled while the host was not reachable",
+                        ));
+                        let report = RunReport {
+                            id: summary.id,
+                            nonce: summary.signed.request.nonce,
+                            progress,
+                        };
+                        self.reports
+                            .entry((summary.id, host.clone()))
+                            .or_insert(report);
                     }
                     continue;
                 };
@@ -186,7 +256,14 @@ impl Dispatcher {
                 }
                 let is_next = busy.insert((&spec.method, &spec.domain, node));
                 let step = match state {
-                    TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() && candidates.contains(host) => Step::Offer,
+                    TargetState::Waiting
+                        if is_next
+                            && free_slots > 0
+                            && kills.is_none()
+                            && candidates.contains(host) =>
+                    {
+                        Step::Offer
+                    }
                     // A restore has stopped the run. Only the host knows whether it has started the command after the backup.
                     TargetState::Waiting if summary.cancellation.is_some() => STOP_WAITING,
                     TargetState::Waiting | TargetState::Ended(_) => continue,
@@ -195,42 +272,73 @@ impl Dispatcher {
                 };
                 // A command that has started needs no step at once.
                 let is_same = |known: &&Attempts| {
-                    known.step == step || (matches!(known.step, Step::Start { .. }) && step == Step::Start { token: 0 })
+                    known.step == step
+                        || (matches!(known.step, Step::Start { .. })
+                            && step == Step::Start { token: 0 })
                 };
-                let mut attempts = former.get(&(summary.id, node)).filter(is_same).copied().unwrap_or(Attempts {
-                    step,
-                    count: 0,
-                    sent_at: now,
-                    next: now,
-                });
+                let mut attempts = former
+                    .get(&(summary.id, node))
+                    .filter(is_same)
+                    .copied()
+                    .unwrap_or(Attempts {
+                        step,
+                        count: 0,
+                        sent_at: now,
+                        next: now,
+                    });
                 let link = ctx.link(node);
                 let is_repetition = attempts.count > 0 && attempts.next <= now;
                 // Each step contains the input of the command.
-                if is_repetition && link.may_carry(attempts.sent_at, now) && codec::encode(&summary.signed).len() > LARGE_BODY {
+                if is_repetition
+                    && link.may_carry(attempts.sent_at, now)
+                    && codec::encode(&summary.signed).len() > LARGE_BODY
+                {
                     attempts.next = now + RETRY_DELAY;
                 }
                 if attempts.next <= now {
-                    due.insert(node, DueStep { host, step, attempts: attempts.count });
+                    due.insert(
+                        node,
+                        DueStep {
+                            host,
+                            step,
+                            attempts: attempts.count,
+                        },
+                    );
                     let is_aboard = view.cluster_state.is_aboard(node);
-                    let runs_aboard = *state == TargetState::Running && kills.is_none() && is_aboard;
-                    let first_delay = if runs_aboard { RETRY_DELAY_ABOARD } else { RETRY_DELAY };
+                    let runs_aboard =
+                        *state == TargetState::Running && kills.is_none() && is_aboard;
+                    let first_delay = if runs_aboard {
+                        RETRY_DELAY_ABOARD
+                    } else {
+                        RETRY_DELAY
+                    };
                     let mut delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
                     // Only the home voter sends the offer. Any other must be ready for the moment when the ship turns to it.
-                    let is_home_voter = is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
-                    let fetches_aboard = step == Step::Offer && spec.file.is_some() && is_home_voter;
+                    let is_home_voter =
+                        is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
+                    let fetches_aboard =
+                        step == Step::Offer && spec.file.is_some() && is_home_voter;
                     if fetches_aboard && attempts.count >= MAX_EXCLUSIVE_OFFERS {
                         delay = FETCHING_DELAY;
                     }
-                    attempts = Attempts { step, count: attempts.count + 1, sent_at: now, next: now + delay };
+                    attempts = Attempts {
+                        step,
+                        count: attempts.count + 1,
+                        sent_at: now,
+                        next: now + delay,
+                    };
                 }
-                free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
+                free_slots -=
+                    u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
                 self.attempts.insert((summary.id, node), attempts);
             }
             self.send_steps(run, &due, view, ctx);
         }
         self.pause_until = now + PAUSE_PER_TARGET * open_targets;
         let next_attempt = self.attempts.values().map(|attempts| attempts.next).min();
-        if let Some(next) = next_attempt.or((!revoked.is_empty() || !self.reports.is_empty()).then(|| now + RETRY_DELAY)) {
+        if let Some(next) = next_attempt
+            .or((!revoked.is_empty() || !self.reports.is_empty()).then(|| now + RETRY_DELAY))
+        {
             self.schedule(next, ctx);
         }
         let last_departure = view.last_departure().filter(|_| view.leader == ctx.node);
@@ -247,49 +355,109 @@ impl Dispatcher {
             }
             return None;
         }
-        if self.is_proposing || (self.reports.is_empty() && revoked.is_empty() && last_departure.is_none()) {
+        if self.is_proposing
+            || (self.reports.is_empty() && revoked.is_empty() && last_departure.is_none())
+        {
             return None;
         }
         self.departures = last_departure.map_or(Departures::Idle, Departures::Proposed);
         self.is_proposing = true;
-        let reports = std::iter::from_fn(|| self.reports.pop_first()).take(MAX_BATCH).map(|((_, host), report)| (host, report)).collect();
+        let reports = std::iter::from_fn(|| self.reports.pop_first())
+            .take(MAX_BATCH)
+            .map(|((_, host), report)| (host, report))
+            .collect();
         Some(RunCommand::Update { reports, revoked })
     }
 
     /// Sends this voter's share of the steps: one message for each neighborhood.
-    fn send_steps(&mut self, run: &Run, due: &BTreeMap<NodeId, DueStep<'_>>, view: VoterView<'_>, ctx: &mut Context<'_>) {
+    fn send_steps(
+        &mut self,
+        run: &Run,
+        due: &BTreeMap<NodeId, DueStep<'_>>,
+        view: VoterView<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if due.is_empty() {
             return;
         }
         let (id, signed, own) = (run.summary().id, &run.summary().signed, ctx.node);
-        let tree = self.trees.entry(id).or_insert_with(|| TargetTree::new(run.targets().keys().cloned()));
-        let followers = view.cluster_state.voters().filter(|voter| *voter != view.leader && view.is_running(*voter));
+        let tree = self
+            .trees
+            .entry(id)
+            .or_insert_with(|| TargetTree::new(run.targets().keys().cloned()));
+        let followers = view
+            .cluster_state
+            .voters()
+            .filter(|voter| *voter != view.leader && view.is_running(*voter));
         let voters: Vec<NodeId> = std::iter::once(view.leader).chain(followers).collect();
-        for (neighborhood, &first_sender) in view.cluster_state.neighborhoods().values().zip(voters.iter().cycle()) {
+        for (neighborhood, &first_sender) in view
+            .cluster_state
+            .neighborhoods()
+            .values()
+            .zip(voters.iter().cycle())
+        {
             let (mut steps, mut attempts) = (Vec::new(), 0);
-            for (&target, due) in neighborhood.members.iter().filter_map(|member| due.get_key_value(member)) {
-                let usual = if due.attempts == 0 { first_sender } else { view.leader };
+            for (&target, due) in neighborhood
+                .members
+                .iter()
+                .filter_map(|member| due.get_key_value(member))
+            {
+                let usual = if due.attempts == 0 {
+                    first_sender
+                } else {
+                    view.leader
+                };
                 if view.sender_to(target, usual) == Some(own) {
                     let proof = tree.proof(due.host).unwrap_or_default();
                     let salt = ctx.rng.next() as u32;
-                    let signature = ctx.keys.sign(&step_digest(id, signed, (target, due.step, &proof, salt)));
-                    steps.push(SignedStep { target, step: due.step, proof, salt, signature });
+                    let signature =
+                        ctx.keys
+                            .sign(&step_digest(id, signed, (target, due.step, &proof, salt)));
+                    steps.push(SignedStep {
+                        target,
+                        step: due.step,
+                        proof,
+                        salt,
+                        signature,
+                    });
                     attempts = attempts.max(due.attempts as usize);
                 }
             }
             let mut send = |to, steps| {
-                ctx.transmit(to, Channel::Ordered, NodeMessage::Runs(RunsMessage::Steps { voter: own, id, run: Arc::clone(signed), steps }))
+                ctx.transmit(
+                    to,
+                    Channel::Ordered,
+                    NodeMessage::Runs(RunsMessage::Steps {
+                        voter: own,
+                        id,
+                        run: Arc::clone(signed),
+                        steps,
+                    }),
+                )
             };
             // Each attempt takes another way, since a relay may fail or lie, and a link may be cut.
             let is_direct = steps.is_empty()
-                || if steps.len() <= MAX_DIRECT { attempts % 2 == 0 } else { attempts == 0 && neighborhood.members.contains(&own) };
+                || if steps.len() <= MAX_DIRECT {
+                    attempts % 2 == 0
+                } else {
+                    attempts == 0 && neighborhood.members.contains(&own)
+                };
             let relays: Vec<NodeId> = match is_direct {
                 true => Vec::new(),
-                false => neighborhood.members.iter().copied().filter(|node| can_relay(view, *node)).collect(),
+                false => neighborhood
+                    .members
+                    .iter()
+                    .copied()
+                    .filter(|node| can_relay(view, *node))
+                    .collect(),
             };
-            match relays.get(attempts / if steps.len() <= MAX_DIRECT { 2 } else { 1 } % relays.len().max(1)) {
+            match relays
+                .get(attempts / if steps.len() <= MAX_DIRECT { 2 } else { 1 } % relays.len().max(1))
+            {
                 Some(&relay) => send(relay, steps),
-                None => steps.into_iter().for_each(|step| send(step.target, vec![step])),
+                None => steps
+                    .into_iter()
+                    .for_each(|step| send(step.target, vec![step])),
             }
         }
     }

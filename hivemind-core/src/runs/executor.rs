@@ -25,7 +25,10 @@ pub(super) const MAX_ACTIVE: usize = 32;
 /// The maximum number of runs that were taken and are remembered.
 const MAX_TAKEN: usize = 1_024;
 /// Stops a run that the region does not count as taken. The tokens of takes are odd, so version 0.1.2 reports an interruption.
-pub(super) const STOP_WAITING: Step = Step::Stop { token: 2, kills: false };
+pub(super) const STOP_WAITING: Step = Step::Stop {
+    token: 2,
+    kills: false,
+};
 
 /// What the driver of an [`Executor`] must do, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,9 +70,27 @@ pub struct Executor {
 
 impl Executor {
     /// `keys` only verifies signatures. `seed` must differ between the starts of the process.
-    pub fn new(host: NodeName, journal: Journal, keys: Arc<dyn Keys>, settings: Settings, seed: u64) -> Self {
+    pub fn new(
+        host: NodeName,
+        journal: Journal,
+        keys: Arc<dyn Keys>,
+        settings: Settings,
+        seed: u64,
+    ) -> Self {
         let (taken, active, outputs) = (BoundedMap::default(), BTreeMap::new(), VecDeque::new());
-        Executor { host, keys, settings, rng: Rng::new(seed), journal, taken, active, saved: 0, saving: 0, needed: 0, outputs }
+        Executor {
+            host,
+            keys,
+            settings,
+            rng: Rng::new(seed),
+            journal,
+            taken,
+            active,
+            saved: 0,
+            saving: 0,
+            needed: 0,
+            outputs,
+        }
     }
 
     /// The next thing to do.
@@ -86,14 +107,21 @@ impl Executor {
     pub fn handle_order(&mut self, order: Order, rules: &[AllowRule], now: Timestamp) {
         let nonce = order.run.request.nonce;
         let progress = match (self.journal.get(nonce), self.active.get(&nonce), order.step) {
-            (Some(entry), ..) if entry.id != order.id => {
-                Progress::declined(format!("this host had the same signed run before, as {}", entry.id))
+            (Some(entry), ..) if entry.id != order.id => Progress::declined(format!(
+                "this host had the same signed run before, as {}",
+                entry.id
+            )),
+            (_, Some(Active::Starting(..)), Step::Stop { .. }) => {
+                return self.handle_end(nonce, TargetResult::new(End::Cancelled, ""));
             }
-            (_, Some(Active::Starting(..)), Step::Stop { .. }) => return self.handle_end(nonce, TargetResult::new(End::Cancelled, "")),
             (_, Some(Active::Starting(..)), _) => return,
-            (_, Some(Active::Running), Step::Stop { kills: true, .. }) => return self.outputs.push_back(ExecutorOutput::Stop(nonce)),
+            (_, Some(Active::Running), Step::Stop { kills: true, .. }) => {
+                return self.outputs.push_back(ExecutorOutput::Stop(nonce));
+            }
             (_, Some(Active::Running), _) => Progress::Reached(TargetState::Running),
-            (Some(entry), None, _) if entry.result.is_some() => Progress::ended(entry.result.clone().expect("it has a result")),
+            (Some(entry), None, _) if entry.result.is_some() => {
+                Progress::ended(entry.result.clone().expect("it has a result"))
+            }
             (None, None, Step::Offer) => return self.handle_offer(order, rules, now),
             (_, None, _) => return self.start_or_end(order, rules, now),
         };
@@ -101,7 +129,10 @@ impl Executor {
     }
 
     fn handle_offer(&mut self, order: Order, rules: &[AllowRule], now: Timestamp) {
-        if let Err(reason) = self.verify(&order, rules).and_then(|()| check_expiry(&order, now)) {
+        if let Err(reason) = self
+            .verify(&order, rules)
+            .and_then(|()| check_expiry(&order, now))
+        {
             return self.report(&order, Progress::declined(reason));
         }
         if self.active.len() >= MAX_ACTIVE {
@@ -109,7 +140,11 @@ impl Executor {
         }
         let nonce = order.run.request.nonce;
         // A step for a running command has the token 0.
-        let token = self.taken.get(&nonce).copied().unwrap_or_else(|| self.rng.next() | 1);
+        let token = self
+            .taken
+            .get(&nonce)
+            .copied()
+            .unwrap_or_else(|| self.rng.next() | 1);
         self.taken.insert(nonce, token);
         self.report(&order, Progress::Reached(TargetState::Taken { token }));
         if self.settings.has_bug(InjectedBug::StartedWithoutTake) {
@@ -123,10 +158,16 @@ impl Executor {
         let is_own_take = matches!(order.step, Step::Start { token } | Step::Stop { token, .. } if self.taken.get(&nonce) == Some(&token));
         // If another process took the command, it may have started it, and the journal may be an old copy.
         let is_other_take = !is_own_take && order.step != STOP_WAITING;
-        let starts = self.journal.get(nonce).map_or(u16::from(is_other_take), |entry| entry.starts);
+        let starts = self
+            .journal
+            .get(nonce)
+            .map_or(u16::from(is_other_take), |entry| entry.starts);
         let not_started = |end, reason: String| match starts {
             0 => TargetResult::new(end, reason),
-            _ => TargetResult::new(End::Interrupted, "the host or its daemon stopped after it had taken the command"),
+            _ => TargetResult::new(
+                End::Interrupted,
+                "the host or its daemon stopped after it had taken the command",
+            ),
         };
         if let Err(reason) = self.verify(&order, rules) {
             // Only signed runs get an entry. A new token keeps a late copy of this step from starting the command.
@@ -135,7 +176,10 @@ impl Executor {
             }
             return self.report(&order, Progress::ended(not_started(End::Refused, reason)));
         }
-        let may_start = starts <= order.run.request.spec.retries.into() || self.settings.has_bug(InjectedBug::InterruptedCommandRepeated);
+        let may_start = starts <= order.run.request.spec.retries.into()
+            || self
+                .settings
+                .has_bug(InjectedBug::InterruptedCommandRepeated);
         let result = match (order.step, check_expiry(&order, now)) {
             // The voter repeats the step.
             (Step::Start { .. }, Ok(())) if may_start && self.active.len() >= MAX_ACTIVE => return,
@@ -143,7 +187,9 @@ impl Executor {
             (Step::Start { .. }, Err(reason)) => not_started(End::Refused, reason),
             _ => not_started(End::Cancelled, String::new()),
         };
-        self.journal.entry(order.id, &order.run, |nonce| self.active.contains_key(&nonce));
+        self.journal.entry(order.id, &order.run, |nonce| {
+            self.active.contains_key(&nonce)
+        });
         self.handle_end(nonce, result);
     }
 
@@ -158,17 +204,30 @@ impl Executor {
             ));
         }
         if request.spec.rollout.is_some() && !allows_rollouts(rules, key) {
-            return Err(format!("this host does not allow rollouts for this key; add \"{ROLLOUT}={key}\" to its `allow` in [commands]"));
+            return Err(format!(
+                "this host does not allow rollouts for this key; add \"{ROLLOUT}={key}\" to its `allow` in [commands]"
+            ));
         }
-        if !order.run.has_valid_signature(&*self.keys) && !self.settings.has_bug(InjectedBug::UnverifiedRun) {
+        if !order.run.has_valid_signature(&*self.keys)
+            && !self.settings.has_bug(InjectedBug::UnverifiedRun)
+        {
             return Err("the signature of the run is wrong".to_owned());
         }
         if !order.proof.proves(&self.host, &request.targets) {
-            return Err(format!("the sender did not sign the run for {}; check `name` in the settings of this host", self.host));
+            return Err(format!(
+                "the sender did not sign the run for {}; check `name` in the settings of this host",
+                self.host
+            ));
         }
-        if self.journal.cluster.is_some_and(|cluster| cluster != request.cluster) {
+        if self
+            .journal
+            .cluster
+            .is_some_and(|cluster| cluster != request.cluster)
+        {
             let advice = "if it has moved, delete /var/lib/hivemind-commands/journal there, and restart hivemind-commands.service";
-            return Err(format!("this host has run commands of another cluster; {advice}"));
+            return Err(format!(
+                "this host has run commands of another cluster; {advice}"
+            ));
         }
         if self.journal.get(request.nonce).is_none() && self.journal.may_be_forgotten(&order.run) {
             return Err("this host has had too many newer runs to know whether it had this one; send it again".to_owned());
@@ -177,9 +236,16 @@ impl Executor {
     }
 
     fn start(&mut self, order: Order, former_starts: u16) {
-        self.journal.entry(order.id, &order.run, |nonce| self.active.contains_key(&nonce)).starts = former_starts + 1;
+        self.journal
+            .entry(order.id, &order.run, |nonce| {
+                self.active.contains_key(&nonce)
+            })
+            .starts = former_starts + 1;
         self.save();
-        self.active.insert(order.run.request.nonce, Active::Starting(order, self.needed));
+        self.active.insert(
+            order.run.request.nonce,
+            Active::Starting(order, self.needed),
+        );
     }
 
     /// The write of the last [`ExecutorOutput::Save`] has ended. The error is for people.
@@ -189,11 +255,29 @@ impl Executor {
             Active::Starting(order, write) if *write <= self.saved => Some(order.clone()),
             Active::Starting(..) | Active::Running => None,
         };
-        for order in self.active.values().filter_map(is_ready).collect::<Vec<_>>() {
+        for order in self
+            .active
+            .values()
+            .filter_map(is_ready)
+            .collect::<Vec<_>>()
+        {
             let nonce = order.run.request.nonce;
             if let Err(error) = &result {
-                let is_retry = self.journal.get(nonce).is_some_and(|entry| entry.starts > 1);
-                self.handle_end(nonce, TargetResult::new(if is_retry { End::Interrupted } else { End::Refused }, error.clone()));
+                let is_retry = self
+                    .journal
+                    .get(nonce)
+                    .is_some_and(|entry| entry.starts > 1);
+                self.handle_end(
+                    nonce,
+                    TargetResult::new(
+                        if is_retry {
+                            End::Interrupted
+                        } else {
+                            End::Refused
+                        },
+                        error.clone(),
+                    ),
+                );
                 continue;
             }
             self.active.insert(nonce, Active::Running);
@@ -206,12 +290,25 @@ impl Executor {
     /// The command with this nonce has ended, or could not be started.
     pub fn handle_end(&mut self, nonce: u128, result: TargetResult) {
         self.active.remove(&nonce);
-        let Some(entry) = self.journal.get_mut(nonce) else { return };
+        let Some(entry) = self.journal.get_mut(nonce) else {
+            return;
+        };
         // An earlier attempt may have run.
         let is_uncertain = entry.starts > 1 && result.output.is_none();
-        let result = if is_uncertain { TargetResult { end: End::Interrupted, ..result } } else { result };
+        let result = if is_uncertain {
+            TargetResult {
+                end: End::Interrupted,
+                ..result
+            }
+        } else {
+            result
+        };
         entry.result = Some(result.clone());
-        self.outputs.push_back(ExecutorOutput::Report(RunReport { id: entry.id, nonce, progress: Progress::ended(result) }));
+        self.outputs.push_back(ExecutorOutput::Report(RunReport {
+            id: entry.id,
+            nonce,
+            progress: Progress::ended(result),
+        }));
         self.save();
     }
 
@@ -224,17 +321,26 @@ impl Executor {
     fn start_write(&mut self) {
         if self.saved == self.saving && self.needed > self.saving {
             self.saving += 1;
-            self.outputs.push_back(ExecutorOutput::Save(self.journal.encode()));
+            self.outputs
+                .push_back(ExecutorOutput::Save(self.journal.encode()));
         }
     }
 
     fn report(&mut self, order: &Order, progress: Progress) {
-        self.outputs.push_back(ExecutorOutput::Report(RunReport { id: order.id, nonce: order.run.request.nonce, progress }));
+        self.outputs.push_back(ExecutorOutput::Report(RunReport {
+            id: order.id,
+            nonce: order.run.request.nonce,
+            progress,
+        }));
     }
 }
 
 fn check_expiry(order: &Order, now: Timestamp) -> Result<(), String> {
-    let Some(late_ms) = now.0.checked_sub(order.run.request.expires().0) else { return Ok(()) };
+    let Some(late_ms) = now.0.checked_sub(order.run.request.expires().0) else {
+        return Ok(());
+    };
     let late = duration_text::format(Duration::from_secs(late_ms.div_ceil(1000)));
-    Err(format!("the run expired {late} ago by the clock of this host; if that clock is wrong, correct it, or pass a longer --expires"))
+    Err(format!(
+        "the run expired {late} ago by the clock of this host; if that clock is wrong, correct it, or pass a longer --expires"
+    ))
 }

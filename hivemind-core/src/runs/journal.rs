@@ -75,17 +75,36 @@ impl Journal {
     }
 
     /// The entry of a run, which is added if it is missing. Then the oldest one that `is_active` does not accept may be forgotten.
-    pub(super) fn entry(&mut self, id: RunId, run: &SignedRun, is_active: impl Fn(u128) -> bool) -> &mut Entry {
-        let SignedRun { request, signer, .. } = run;
+    pub(super) fn entry(
+        &mut self,
+        id: RunId,
+        run: &SignedRun,
+        is_active: impl Fn(u128) -> bool,
+    ) -> &mut Entry {
+        let SignedRun {
+            request, signer, ..
+        } = run;
         self.cluster.get_or_insert(request.cluster);
         if self.get(request.nonce).is_none() {
-            let oldest = self.entries.iter().position(|entry| !is_active(entry.nonce)).filter(|_| self.entries.len() >= MAX_ENTRIES);
+            let oldest = self
+                .entries
+                .iter()
+                .position(|entry| !is_active(entry.nonce))
+                .filter(|_| self.entries.len() >= MAX_ENTRIES);
             if let Some(oldest) = oldest.and_then(|oldest| self.entries.remove(oldest)) {
                 let latest = self.forgotten.entry(oldest.signer).or_default();
                 *latest = (latest.0.max(oldest.created), latest.1.max(oldest.expires));
             }
             let (nonce, created, expires) = (request.nonce, request.created, request.expires());
-            self.entries.push_back(Entry { id, nonce, signer: *signer, created, expires, starts: 0, result: None });
+            self.entries.push_back(Entry {
+                id,
+                nonce,
+                signer: *signer,
+                created,
+                expires,
+                starts: 0,
+                result: None,
+            });
         }
         self.get_mut(request.nonce).expect("it exists or was added")
     }
@@ -94,7 +113,9 @@ impl Journal {
     pub(super) fn may_be_forgotten(&self, run: &SignedRun) -> bool {
         self.forgotten
             .get(&run.signer)
-            .is_some_and(|(created, expires)| run.request.created <= *created && run.request.expires() <= *expires)
+            .is_some_and(|(created, expires)| {
+                run.request.created <= *created && run.request.expires() <= *expires
+            })
     }
 }
 

@@ -98,29 +98,72 @@ impl Questions {
         let now = ctx.now.time;
         let is_repeated = |known: &PendingQuestion| {
             let is_output = matches!(question, RunQuestion::Output { .. });
-            is_output && known.question == question && known.credential == credential && now.since(known.asked_at) >= TIMEOUT
+            is_output
+                && known.question == question
+                && known.credential == credential
+                && now.since(known.asked_at) >= TIMEOUT
         };
-        let number = match self.pending.iter_mut().find(|(_, known)| is_repeated(known)) {
+        let number = match self
+            .pending
+            .iter_mut()
+            .find(|(_, known)| is_repeated(known))
+        {
             Some((_, known)) if !known.requests.is_empty() => return known.requests.push(request),
             Some((number, _)) => *number,
             None => ctx.rng.next(),
         };
-        let message = RunsMessage::Question { number, question: question.clone(), credential: credential.clone() };
+        let message = RunsMessage::Question {
+            number,
+            question: question.clone(),
+            credential: credential.clone(),
+        };
         ctx.transmit(voter, Channel::Ordered, NodeMessage::Runs(message));
         let check_at = now + TIMEOUT;
         ctx.timers.set(check_at, Timer::RunQuestion { number });
-        self.pending.insert(number, PendingQuestion { question, credential, voter, asked_at: now, requests: vec![request], check_at });
+        self.pending.insert(
+            number,
+            PendingQuestion {
+                question,
+                credential,
+                voter,
+                asked_at: now,
+                requests: vec![request],
+                check_at,
+            },
+        );
     }
 
     /// Asks the home voter of a target, with the same credential. This voter has checked the rights of the asker.
-    pub(crate) fn pass_on(&mut self, detour: Detour, credential: Option<PresentedSecret>, ctx: &mut Context<'_>) {
-        let Detour { home_voter, asker, number, question } = detour;
+    pub(crate) fn pass_on(
+        &mut self,
+        detour: Detour,
+        credential: Option<PresentedSecret>,
+        ctx: &mut Context<'_>,
+    ) {
+        let Detour {
+            home_voter,
+            asker,
+            number,
+            question,
+        } = detour;
         // The target knows the number, and must not draw the answer to itself.
-        if self.passed_on.get(&number).is_some_and(|known| *known != asker) {
+        if self
+            .passed_on
+            .get(&number)
+            .is_some_and(|known| *known != asker)
+        {
             return;
         }
         self.passed_on.insert(number, asker);
-        ctx.transmit(home_voter, Channel::Ordered, NodeMessage::Runs(RunsMessage::Question { number, question, credential }));
+        ctx.transmit(
+            home_voter,
+            Channel::Ordered,
+            NodeMessage::Runs(RunsMessage::Question {
+                number,
+                question,
+                credential,
+            }),
+        );
     }
 
     /// The member for which this voter has passed a question on.
@@ -130,45 +173,94 @@ impl Questions {
 
     /// Removes a question that was answered. Returns the requests that wait for it.
     pub(crate) fn finish(&mut self, number: u64) -> Vec<RequestId> {
-        self.pending.remove(&number).map(|pending| pending.requests).unwrap_or_default()
+        self.pending
+            .remove(&number)
+            .map(|pending| pending.requests)
+            .unwrap_or_default()
     }
 
     /// Handles the timer of a question. Returns the requests that have failed.
     pub(crate) fn expire(&mut self, number: u64, ctx: &mut Context<'_>) -> Vec<RequestId> {
         let now = ctx.now.time;
-        let Some(pending) = self.pending.get_mut(&number).filter(|pending| pending.check_at <= now) else { return Vec::new() };
+        let Some(pending) = self
+            .pending
+            .get_mut(&number)
+            .filter(|pending| pending.check_at <= now)
+        else {
+            return Vec::new();
+        };
         if pending.requests.is_empty() {
             return self.finish(number);
         }
-        let overdue_at = ctx.link(pending.voter).overdue_at(pending.asked_at, TIMEOUT);
+        let overdue_at = ctx
+            .link(pending.voter)
+            .overdue_at(pending.asked_at, TIMEOUT);
         let has_failed = overdue_at <= now;
-        pending.check_at = if has_failed { now + REPEAT_TIME } else { overdue_at };
-        ctx.timers.set(pending.check_at, Timer::RunQuestion { number });
-        if has_failed { std::mem::take(&mut pending.requests) } else { Vec::new() }
+        pending.check_at = if has_failed {
+            now + REPEAT_TIME
+        } else {
+            overdue_at
+        };
+        ctx.timers
+            .set(pending.check_at, Timer::RunQuestion { number });
+        if has_failed {
+            std::mem::take(&mut pending.requests)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Sends output of this host back. `None`: it has none.
-    pub(crate) fn respond(&mut self, request: OutputRequest, chunk: Option<OutputChunk>, ctx: &mut Context<'_>) {
+    pub(crate) fn respond(
+        &mut self,
+        request: OutputRequest,
+        chunk: Option<OutputChunk>,
+        ctx: &mut Context<'_>,
+    ) {
         let question = (request.asker, request.number);
-        if self.sent_chunks.get(&question).is_some_and(|(voter, sent_at)| ctx.link(*voter).may_carry(*sent_at, ctx.now.time)) {
+        if self
+            .sent_chunks
+            .get(&question)
+            .is_some_and(|(voter, sent_at)| ctx.link(*voter).may_carry(*sent_at, ctx.now.time))
+        {
             return;
         }
-        if chunk.as_ref().is_some_and(|chunk| chunk.bytes.len() > LARGE_BODY) {
-            self.sent_chunks.insert(question, (request.voter, ctx.now.time));
+        if chunk
+            .as_ref()
+            .is_some_and(|chunk| chunk.bytes.len() > LARGE_BODY)
+        {
+            self.sent_chunks
+                .insert(question, (request.voter, ctx.now.time));
         }
-        let response = chunk.map_or(RunResponse::Failed(QuestionError::NoOutput), RunResponse::Output);
+        let response = chunk.map_or(
+            RunResponse::Failed(QuestionError::NoOutput),
+            RunResponse::Output,
+        );
         send_response(request.voter, question, response, ctx);
     }
 }
 
 /// Sends a response to its asker, or to the voter that passes it on.
-pub(crate) fn send_response(to: NodeId, (asker, number): (NodeId, u64), mut response: RunResponse, ctx: &mut Context<'_>) {
+pub(crate) fn send_response(
+    to: NodeId,
+    (asker, number): (NodeId, u64),
+    mut response: RunResponse,
+    ctx: &mut Context<'_>,
+) {
     if let RunResponse::Output(chunk) = &mut response
         && ctx.link(to).round_trip > SLOW_ROUND_TRIP
     {
         chunk.bytes.truncate(SLOW_CHUNK_BYTES);
     }
-    ctx.transmit(to, Channel::Ordered, NodeMessage::Runs(RunsMessage::Response { asker, number, response }));
+    ctx.transmit(
+        to,
+        Channel::Ordered,
+        NodeMessage::Runs(RunsMessage::Response {
+            asker,
+            number,
+            response,
+        }),
+    );
 }
 
 /// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the admitted hosts.
@@ -182,29 +274,55 @@ pub(crate) fn answer_question(
 ) -> Option<Detour> {
     let mut detour = None;
     // Output can contain secrets of the host, and by default all hosts may read all streams.
-    let right = if matches!(question, RunQuestion::Output { .. }) { Right::Write } else { Right::Read };
-    let is_reachable = |host: &NodeName| view.running_member(host).is_some_and(|node| view.is_reachable(node));
+    let right = if matches!(question, RunQuestion::Output { .. }) {
+        Right::Write
+    } else {
+        Right::Read
+    };
+    let is_reachable = |host: &NodeName| {
+        view.running_member(host)
+            .is_some_and(|node| view.is_reachable(node))
+    };
     let answer = || {
-        access.check(right, RUNS_STREAM).map_err(|error| QuestionError::Denied(error.to_string()))?;
+        access
+            .check(right, RUNS_STREAM)
+            .map_err(|error| QuestionError::Denied(error.to_string()))?;
         Ok(Some(match question {
             RunQuestion::Targets(selector) => {
                 let mut hosts = admitted_hosts(view, enrolled());
                 for (name, host) in &mut hosts {
                     // A token can fix the site of a host, so its own word does not count.
                     host.labels.retain(|label| !label.starts_with(SITE_LABEL));
-                    host.labels.extend(view.site_of(name).map(|site| format!("{SITE_LABEL}{site}")));
+                    host.labels
+                        .extend(view.site_of(name).map(|site| format!("{SITE_LABEL}{site}")));
                 }
-                let names = selector.select(&hosts.iter().map(|(name, host)| (name.clone(), host)).collect());
-                RunResponse::Targets { names: names.map_err(QuestionError::Selector)?, admitted: hosts.len() as u32 }
+                let names = selector.select(
+                    &hosts
+                        .iter()
+                        .map(|(name, host)| (name.clone(), host))
+                        .collect(),
+                );
+                RunResponse::Targets {
+                    names: names.map_err(QuestionError::Selector)?,
+                    admitted: hosts.len() as u32,
+                }
             }
             RunQuestion::Hosts { after } => {
                 let mut hosts = admitted_hosts(view, enrolled());
                 // With open admission, a host that is down is neither a member nor enrolled.
                 for name in view.cluster_state.absent_hosts().keys() {
-                    hosts.entry(name.clone()).or_insert_with(|| view.runs.description(name).cloned().unwrap_or_default());
+                    hosts.entry(name.clone()).or_insert_with(|| {
+                        view.runs.description(name).cloned().unwrap_or_default()
+                    });
                 }
-                let hosts = hosts.into_iter().filter(|(name, _)| Some(name) > after.as_ref());
-                let hosts = hosts.map(|(name, description)| KnownHost { is_reachable: is_reachable(&name), name, description });
+                let hosts = hosts
+                    .into_iter()
+                    .filter(|(name, _)| Some(name) > after.as_ref());
+                let hosts = hosts.map(|(name, description)| KnownHost {
+                    is_reachable: is_reachable(&name),
+                    name,
+                    description,
+                });
                 let mut bytes = 0;
                 let fits = |host: &KnownHost| {
                     bytes += codec::encode(host).len();
@@ -214,21 +332,45 @@ pub(crate) fn answer_question(
             }
             RunQuestion::Unreachable(id) => {
                 let run = view.runs.run(id).ok_or(QuestionError::NoSuchTarget)?;
-                RunResponse::Unreachable(run.targets().keys().filter(|host| !is_reachable(host)).cloned().collect())
+                RunResponse::Unreachable(
+                    run.targets()
+                        .keys()
+                        .filter(|host| !is_reachable(host))
+                        .cloned()
+                        .collect(),
+                )
             }
             RunQuestion::Output { id, host, offset } => {
-                let run = view.runs.run(id).filter(|run| run.targets().contains_key(&host)).ok_or(QuestionError::NoSuchTarget)?;
-                let target = view.running_member(&host).ok_or_else(|| QuestionError::Absent(host.clone()))?;
-                let sender = view.sender_to(target, ctx.node).ok_or_else(|| QuestionError::Absent(host.clone()))?;
+                let run = view
+                    .runs
+                    .run(id)
+                    .filter(|run| run.targets().contains_key(&host))
+                    .ok_or(QuestionError::NoSuchTarget)?;
+                let target = view
+                    .running_member(&host)
+                    .ok_or_else(|| QuestionError::Absent(host.clone()))?;
+                let sender = view
+                    .sender_to(target, ctx.node)
+                    .ok_or_else(|| QuestionError::Absent(host.clone()))?;
                 if sender != ctx.node {
                     // Two voters that disagree about the home voter must not pass the question back and forth.
                     if asker != ctx.node && view.cluster_state.is_voter(asker) {
                         return Err(QuestionError::NoAnswer);
                     }
-                    detour = Some(Detour { home_voter: sender, asker, number, question: RunQuestion::Output { id, host, offset } });
+                    detour = Some(Detour {
+                        home_voter: sender,
+                        asker,
+                        number,
+                        question: RunQuestion::Output { id, host, offset },
+                    });
                     return Ok(None);
                 }
-                let message = RunsMessage::ReadOutput { asker, number, nonce: run.summary().signed.request.nonce, offset };
+                let message = RunsMessage::ReadOutput {
+                    asker,
+                    number,
+                    nonce: run.summary().signed.request.nonce,
+                    offset,
+                };
                 ctx.transmit(target, Channel::Ordered, NodeMessage::Runs(message));
                 return Ok(None);
             }
@@ -241,15 +383,32 @@ pub(crate) fn answer_question(
 }
 
 /// All hosts that were admitted, running or not.
-fn admitted_hosts(view: VoterView<'_>, enrolled: Vec<EnrolledKey>) -> BTreeMap<NodeName, HostDescription> {
-    let members = view.cluster_state.members().values().map(|member| member.name.clone());
+fn admitted_hosts(
+    view: VoterView<'_>,
+    enrolled: Vec<EnrolledKey>,
+) -> BTreeMap<NodeName, HostDescription> {
+    let members = view
+        .cluster_state
+        .members()
+        .values()
+        .map(|member| member.name.clone());
     let describe = |name: NodeName| {
         let mut description = view.runs.description(&name).cloned().unwrap_or_default();
         if let Some(member) = view.cluster_state.member_by_name(&name) {
-            description.roles = member.roles.iter().map(|role| role.name.to_string()).collect();
+            description.roles = member
+                .roles
+                .iter()
+                .map(|role| role.name.to_string())
+                .collect();
         }
         (name, description)
     };
-    let absent = enrolled.into_iter().filter(|host| view.cluster_state.member_by_name(&host.info.name).is_none());
-    absent.map(|host| host.info.name).chain(members).map(describe).collect()
+    let absent = enrolled
+        .into_iter()
+        .filter(|host| view.cluster_state.member_by_name(&host.info.name).is_none());
+    absent
+        .map(|host| host.info.name)
+        .chain(members)
+        .map(describe)
+        .collect()
 }

@@ -30,7 +30,11 @@ const MAX_BATCH: usize = 4_096;
 const MAX_ROUTES: usize = 1_024;
 
 /// What a voter signs for a step.
-pub(super) fn step_digest(id: RunId, run: &SignedRun, (target, step, proof, salt): (NodeId, Step, &TargetProof, u32)) -> Digest256 {
+pub(super) fn step_digest(
+    id: RunId,
+    run: &SignedRun,
+    (target, step, proof, salt): (NodeId, Step, &TargetProof, u32),
+) -> Digest256 {
     Purpose::RunStep.digest(&codec::encode(&(id, run, target, step, proof, salt)))
 }
 
@@ -63,7 +67,11 @@ impl Relay {
         ctx: &mut Context<'_>,
     ) -> Result<Option<Order>, &'static str> {
         // This node may not know a new voter yet.
-        let Some(key) = cluster_state.member(voter).filter(|_| cluster_state.is_voter(voter)).map(|voter| voter.key) else {
+        let Some(key) = cluster_state
+            .member(voter)
+            .filter(|_| cluster_state.is_voter(voter))
+            .map(|voter| voter.key)
+        else {
             return Ok(None);
         };
         let mut own = None;
@@ -71,11 +79,25 @@ impl Relay {
             if step.target == ctx.node {
                 own = Some(step);
             } else if from == voter {
-                let message = RunsMessage::Steps { voter, id, run: Arc::clone(&run), steps: vec![step.clone()] };
+                let message = RunsMessage::Steps {
+                    voter,
+                    id,
+                    run: Arc::clone(&run),
+                    steps: vec![step.clone()],
+                };
                 ctx.transmit(step.target, Channel::Ordered, NodeMessage::Runs(message));
             }
         }
-        let Some(SignedStep { target, step, proof, salt, signature }) = own else { return Ok(None) };
+        let Some(SignedStep {
+            target,
+            step,
+            proof,
+            salt,
+            signature,
+        }) = own
+        else {
+            return Ok(None);
+        };
         if from != voter {
             let digest = step_digest(id, &run, (target, step, &proof, salt));
             if self.relayed.get(&digest).is_some() {
@@ -89,35 +111,73 @@ impl Relay {
         let nonce = run.request.nonce;
         self.routes.insert(nonce, (from, voter));
         if run.request.cluster != cluster_state.cluster() {
-            self.report(RunReport { id, nonce, progress: Progress::declined("the run was signed for another cluster") }, ctx);
+            self.report(
+                RunReport {
+                    id,
+                    nonce,
+                    progress: Progress::declined("the run was signed for another cluster"),
+                },
+                ctx,
+            );
             return Ok(None);
         }
-        Ok(Some(Order { id, run, proof, step }))
+        Ok(Some(Order {
+            id,
+            run,
+            proof,
+            step,
+        }))
     }
 
     /// Sends a report of this node back. If no step has arrived since its start, the answer to the next one does that.
     pub(crate) fn report(&mut self, report: RunReport, ctx: &mut Context<'_>) {
-        let Some(&(relay, voter)) = self.routes.get(&report.nonce) else { return };
+        let Some(&(relay, voter)) = self.routes.get(&report.nonce) else {
+            return;
+        };
         let signature = ctx.keys.sign(&report_digest(ctx.node, &report));
-        let reports = vec![SignedReport { target: ctx.node, report, signature }];
-        ctx.transmit(relay, Channel::Ordered, NodeMessage::Runs(RunsMessage::Reports { voter, reports }));
+        let reports = vec![SignedReport {
+            target: ctx.node,
+            report,
+            signature,
+        }];
+        ctx.transmit(
+            relay,
+            Channel::Ordered,
+            NodeMessage::Runs(RunsMessage::Reports { voter, reports }),
+        );
     }
 
     /// Collects the reports of a neighbor for a voter.
-    pub(crate) fn collect(&mut self, (from, voter): (NodeId, NodeId), reports: Vec<SignedReport>, ctx: &mut Context<'_>) {
+    pub(crate) fn collect(
+        &mut self,
+        (from, voter): (NodeId, NodeId),
+        reports: Vec<SignedReport>,
+        ctx: &mut Context<'_>,
+    ) {
         if self.batches.is_empty() {
             ctx.set_timer(BATCH_DELAY, Timer::RunReports);
         }
         let batch = self.batches.entry(voter).or_default();
-        let is_valid = |signed: &SignedReport| signed.target == from && signed.report.progress.is_within_limits();
+        let is_valid = |signed: &SignedReport| {
+            signed.target == from && signed.report.progress.is_within_limits()
+        };
         let room = MAX_SHARE - batch.iter().filter(|signed| signed.target == from).count();
-        batch.extend(reports.into_iter().filter(is_valid).take(room.min(MAX_BATCH - batch.len())));
+        batch.extend(
+            reports
+                .into_iter()
+                .filter(is_valid)
+                .take(room.min(MAX_BATCH - batch.len())),
+        );
     }
 
     /// Sends the collected reports.
     pub(crate) fn flush(&mut self, ctx: &mut Context<'_>) {
         for (voter, reports) in std::mem::take(&mut self.batches) {
-            ctx.transmit(voter, Channel::Ordered, NodeMessage::Runs(RunsMessage::Reports { voter, reports }));
+            ctx.transmit(
+                voter,
+                Channel::Ordered,
+                NodeMessage::Runs(RunsMessage::Reports { voter, reports }),
+            );
         }
     }
 }

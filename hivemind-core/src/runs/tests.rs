@@ -13,7 +13,10 @@ use crate::settings::Settings;
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, MAX_DESCRIPTION_BYTES};
-use crate::wire::run::{End, Progress, Rollout, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
+use crate::wire::run::{
+    End, Progress, Rollout, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult,
+    TargetState,
+};
 use crate::wire::run_order::{Order, Step};
 use crate::wire::target_tree::TargetTree;
 
@@ -28,13 +31,28 @@ fn hosts() -> Vec<NodeName> {
 }
 
 fn sign(nonce: u128, spec: RunSpec) -> SignedRun {
-    let (created, targets) = (Timestamp(NOW.0 + nonce as u64), TargetTree::new(hosts()).root());
-    RunRequest { cluster: ClusterId(1), nonce, created, targets, spec }.sign(&FakeKeys::of(1))
+    let (created, targets) = (
+        Timestamp(NOW.0 + nonce as u64),
+        TargetTree::new(hosts()).root(),
+    );
+    RunRequest {
+        cluster: ClusterId(1),
+        nonce,
+        created,
+        targets,
+        spec,
+    }
+    .sign(&FakeKeys::of(1))
 }
 
 fn offer(run: SignedRun) -> Order {
     let proof = TargetTree::new(hosts()).proof(&name("web1")).unwrap();
-    Order { id: RunId(run.request.nonce as u64), run: Arc::new(run), proof, step: Step::Offer }
+    Order {
+        id: RunId(run.request.nonce as u64),
+        run: Arc::new(run),
+        proof,
+        step: Step::Offer,
+    }
 }
 
 /// An executor whose disk completes each write at once.
@@ -49,30 +67,68 @@ struct TestHost {
 
 impl TestHost {
     fn new(host: &str) -> Self {
-        let executor = Executor::new(name(host), Journal::default(), Arc::new(FakeKeys::of(9)), Settings::default(), 0);
-        TestHost { name: name(host), executor, disk: Ok(Journal::default()), boots: 0, now: NOW, starts: 0 }
+        let executor = Executor::new(
+            name(host),
+            Journal::default(),
+            Arc::new(FakeKeys::of(9)),
+            Settings::default(),
+            0,
+        );
+        TestHost {
+            name: name(host),
+            executor,
+            disk: Ok(Journal::default()),
+            boots: 0,
+            now: NOW,
+            starts: 0,
+        }
     }
 
     fn crash(&mut self) {
         self.boots += 1;
-        self.executor =
-            Executor::new(self.name.clone(), self.disk.clone().unwrap(), Arc::new(FakeKeys::of(9)), Settings::default(), self.boots);
+        self.executor = Executor::new(
+            self.name.clone(),
+            self.disk.clone().unwrap(),
+            Arc::new(FakeKeys::of(9)),
+            Settings::default(),
+            self.boots,
+        );
     }
 
     /// Returns the last report.
     fn handle(&mut self, order: &Order, step: Step) -> Option<Progress> {
-        let rules = [format!("shellcommand={}", FakeKeys::of(1).public()).parse().unwrap()];
-        self.executor.handle_order(Order { step, ..order.clone() }, &rules, self.now);
+        let rules = [format!("shellcommand={}", FakeKeys::of(1).public())
+            .parse()
+            .unwrap()];
+        self.executor.handle_order(
+            Order {
+                step,
+                ..order.clone()
+            },
+            &rules,
+            self.now,
+        );
         let mut last = None;
         while let Some(output) = self.executor.poll_output() {
             match output {
                 ExecutorOutput::Report(report) => last = Some(report.progress),
                 ExecutorOutput::Save(bytes) => {
-                    let saved = self.disk.as_mut().map(|disk| *disk = Journal::decode(&bytes).unwrap());
-                    self.executor.handle_saved(saved.map_err(|error| error.clone()));
+                    let saved = self
+                        .disk
+                        .as_mut()
+                        .map(|disk| *disk = Journal::decode(&bytes).unwrap());
+                    self.executor
+                        .handle_saved(saved.map_err(|error| error.clone()));
                 }
                 ExecutorOutput::Start(order) => {
-                    assert!(self.disk.as_ref().unwrap().get(order.run.request.nonce).is_some(), "the journal is on disk first");
+                    assert!(
+                        self.disk
+                            .as_ref()
+                            .unwrap()
+                            .get(order.run.request.nonce)
+                            .is_some(),
+                        "the journal is on disk first"
+                    );
                     self.starts += 1;
                 }
                 ExecutorOutput::Stop(_) => {}
@@ -104,33 +160,58 @@ fn a_stolen_voter_can_neither_start_change_redirect_nor_repeat_a_run() {
     let own = signed.request.clone().sign(&FakeKeys::of(2));
     let mut changed = signed.clone();
     changed.request.spec.retries = 9;
-    let other_method = sign(2, RunSpec::new(crate::wire::run::MethodName::new("backup").unwrap(), ["all"]));
+    let other_method = sign(
+        2,
+        RunSpec::new(
+            crate::wire::run::MethodName::new("backup").unwrap(),
+            ["all"],
+        ),
+    );
     for forged in [own, changed, other_method].map(offer) {
         assert_eq!(host.run(&forged), "declined");
         host.handle(&forged, Step::Start { token: 1 });
     }
     let (order, mut other) = (offer(signed), TestHost::new("db1"));
-    assert_eq!((other.run(&order), other.starts, host.starts), ("declined", 0, 0));
+    assert_eq!(
+        (other.run(&order), other.starts, host.starts),
+        ("declined", 0, 0)
+    );
     assert_eq!(host.run(&order), "running");
     host.crash();
-    assert_eq!(host.run(&Order { id: RunId(77), ..order.clone() }), "declined");
+    assert_eq!(
+        host.run(&Order {
+            id: RunId(77),
+            ..order.clone()
+        }),
+        "declined"
+    );
     assert_eq!((host.run(&order), host.starts), ("interrupted", 1));
 }
 
 #[test]
 fn a_forgotten_run_is_refused_whatever_the_clock_says() {
     let mut host = TestHost::new("web1");
-    let orders: Vec<Order> = (1..=MAX_ENTRIES as u128 + 2).map(|nonce| offer(sign(nonce, RunSpec::program(["true"])))).collect();
+    let orders: Vec<Order> = (1..=MAX_ENTRIES as u128 + 2)
+        .map(|nonce| offer(sign(nonce, RunSpec::program(["true"]))))
+        .collect();
     for order in &orders {
         assert_eq!(host.run(order), "running");
-        host.executor.handle_end(order.run.request.nonce, TargetResult::new(End::Done(0), ""));
+        host.executor
+            .handle_end(order.run.request.nonce, TargetResult::new(End::Done(0), ""));
     }
     host.crash();
     host.now = Timestamp(0);
-    assert_eq!((host.run(&orders[0]), host.starts), ("declined", orders.len()));
+    assert_eq!(
+        (host.run(&orders[0]), host.starts),
+        ("declined", orders.len())
+    );
     let mut patient = RunSpec::program(["true"]);
     patient.expires_ms *= 2;
-    assert_eq!(host.run(&offer(sign(0, patient))), "running", "an older run that expires later is not mistaken for one");
+    assert_eq!(
+        host.run(&offer(sign(0, patient))),
+        "running",
+        "an older run that expires later is not mistaken for one"
+    );
 }
 
 #[test]
@@ -141,33 +222,67 @@ fn an_interrupted_command_starts_again_only_as_often_as_its_run_asks() {
     assert_eq!(host.run(&order), "running");
     for expected in ["running", "interrupted", "interrupted"] {
         host.crash();
-        assert_eq!((state_of(host.handle(&order, Step::Start { token: 0 })), host.starts), (expected, 2));
+        assert_eq!(
+            (
+                state_of(host.handle(&order, Step::Start { token: 0 })),
+                host.starts
+            ),
+            (expected, 2)
+        );
     }
 }
 
 #[test]
 fn nothing_starts_with_an_old_journal_a_full_disk_or_a_clock_after_the_expiry() {
-    let (mut host, order) = (TestHost::new("web1"), offer(sign(1, RunSpec::program(["true"]))));
-    let Some(Progress::Reached(TargetState::Taken { token })) = host.handle(&order, Step::Offer) else { panic!("not taken") };
+    let (mut host, order) = (
+        TestHost::new("web1"),
+        offer(sign(1, RunSpec::program(["true"]))),
+    );
+    let Some(Progress::Reached(TargetState::Taken { token })) = host.handle(&order, Step::Offer)
+    else {
+        panic!("not taken")
+    };
     host.crash();
-    assert_eq!(state_of(host.handle(&order, Step::Start { token })), "interrupted");
+    assert_eq!(
+        state_of(host.handle(&order, Step::Start { token })),
+        "interrupted"
+    );
     host.disk = Err("full".to_owned());
-    assert_eq!(host.run(&offer(sign(2, RunSpec::program(["true"])))), "refused");
+    assert_eq!(
+        host.run(&offer(sign(2, RunSpec::program(["true"])))),
+        "refused"
+    );
     host.now = Timestamp(u64::MAX);
-    assert_eq!((host.run(&offer(sign(3, RunSpec::program(["true"])))), host.starts), ("declined", 0));
+    assert_eq!(
+        (
+            host.run(&offer(sign(3, RunSpec::program(["true"])))),
+            host.starts
+        ),
+        ("declined", 0)
+    );
 }
 
 #[test]
 fn a_host_tells_a_restored_cluster_whether_it_has_started_a_command() {
     let mut host = TestHost::new("web1");
-    let [ended, crashed, running, unknown] = [1, 2, 3, 4].map(|nonce| offer(sign(nonce, RunSpec::program(["true"]))));
+    let [ended, crashed, running, unknown] =
+        [1, 2, 3, 4].map(|nonce| offer(sign(nonce, RunSpec::program(["true"]))));
     host.run(&ended);
-    host.executor.handle_end(1, TargetResult::new(End::Done(0), ""));
+    host.executor
+        .handle_end(1, TargetResult::new(End::Done(0), ""));
     host.run(&crashed);
     host.crash();
     host.run(&running);
-    for (order, state) in [(ended, "done"), (crashed, "interrupted"), (running, "running"), (unknown, "cancelled")] {
-        assert_eq!(state_of(host.handle(&order, super::executor::STOP_WAITING)), state);
+    for (order, state) in [
+        (ended, "done"),
+        (crashed, "interrupted"),
+        (running, "running"),
+        (unknown, "cancelled"),
+    ] {
+        assert_eq!(
+            state_of(host.handle(&order, super::executor::STOP_WAITING)),
+            state
+        );
         assert_eq!(host.run(&order), state, "a late offer changes nothing");
     }
     assert_eq!(host.starts, 3);
@@ -177,23 +292,56 @@ struct TestRegion(Region, Timestamp);
 
 impl TestRegion {
     fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        codec::decode::<RegionResult, 4096>(&self.0.apply(&codec::encode(&command), self.1)).unwrap()
+        codec::decode::<RegionResult, 4096>(&self.0.apply(&codec::encode(&command), self.1))
+            .unwrap()
     }
 
     fn send(&mut self, nonce: u128, spec: RunSpec) -> RunId {
-        let command = RunCommand::Send { run: Arc::new(sign(nonce, spec)), targets: hosts(), author: "ops".into(), credential: None };
-        let RegionResult::Written { first, .. } = self.apply(RegionCommand::Runs(command)) else { panic!("refused") };
+        let command = RunCommand::Send {
+            run: Arc::new(sign(nonce, spec)),
+            targets: hosts(),
+            author: "ops".into(),
+            credential: None,
+        };
+        let RegionResult::Written { first, .. } = self.apply(RegionCommand::Runs(command)) else {
+            panic!("refused")
+        };
         RunId(first.0)
     }
 
     fn report(&mut self, id: RunId, host: &str, state: TargetState) {
-        let nonce = self.0.runs().run(id).unwrap().summary().signed.request.nonce;
-        let reports = vec![(name(host), RunReport { id, nonce, progress: Progress::Reached(state) })];
-        self.apply(RegionCommand::Runs(RunCommand::Update { reports, revoked: Vec::new() }));
+        let nonce = self
+            .0
+            .runs()
+            .run(id)
+            .unwrap()
+            .summary()
+            .signed
+            .request
+            .nonce;
+        let reports = vec![(
+            name(host),
+            RunReport {
+                id,
+                nonce,
+                progress: Progress::Reached(state),
+            },
+        )];
+        self.apply(RegionCommand::Runs(RunCommand::Update {
+            reports,
+            revoked: Vec::new(),
+        }));
     }
 
     fn states(&self, id: RunId) -> Vec<&'static str> {
-        self.0.runs().run(id).unwrap().targets().values().map(|target| target.state.name()).collect()
+        self.0
+            .runs()
+            .run(id)
+            .unwrap()
+            .targets()
+            .values()
+            .map(|target| target.state.name())
+            .collect()
     }
 
     fn wait(&mut self, ms: u64) {
@@ -217,10 +365,14 @@ fn hosts_take_turns_and_a_failure_stops_the_run() {
     (spec.at_once, spec.stop_after) = (2, 1);
     let id = region.send(1, spec.clone());
     assert_eq!(region.send(1, spec), id, "a repeated request adds no run");
-    ["web1", "web2", "web3"].into_iter().for_each(|host| region.report(id, host, TAKEN));
+    ["web1", "web2", "web3"]
+        .into_iter()
+        .for_each(|host| region.report(id, host, TAKEN));
     assert_eq!(region.states(id), ["taken", "taken", "waiting"]);
     region.report(id, "web1", done(3));
-    ["web1", "web3"].into_iter().for_each(|host| region.report(id, host, TAKEN));
+    ["web1", "web3"]
+        .into_iter()
+        .for_each(|host| region.report(id, host, TAKEN));
     assert_eq!(region.states(id), ["done", "taken", "cancelled"]);
 }
 
@@ -229,7 +381,9 @@ fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
     let (mut region, spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["true"]));
     let (first, second) = (region.send(1, spec.clone()), region.send(2, spec.clone()));
     region.report(first, "web1", done(0));
-    ["web1", "web2"].into_iter().for_each(|host| region.report(second, host, TAKEN));
+    ["web1", "web2"]
+        .into_iter()
+        .for_each(|host| region.report(second, host, TAKEN));
     assert_eq!(region.states(second), ["taken", "waiting", "waiting"]);
     let mut snapshot = Vec::new();
     assert!(region.0.encode_part(&mut None, usize::MAX, &mut snapshot));
@@ -238,8 +392,16 @@ fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
     assert_eq!(region.states(second), ["taken", "expired", "expired"]);
     region.wait(2 * spec.timeout_ms);
     assert_eq!(region.states(second), ["interrupted", "expired", "expired"]);
-    let audit = region.0.streams().find(|stream| stream.name.as_str() == "runs").unwrap();
-    assert_eq!(audit.records, 2 + 6, "one record for each run and each result");
+    let audit = region
+        .0
+        .streams()
+        .find(|stream| stream.name.as_str() == "runs")
+        .unwrap();
+    assert_eq!(
+        audit.records,
+        2 + 6,
+        "one record for each run and each result"
+    );
 }
 
 #[test]
@@ -262,7 +424,10 @@ fn two_rollouts_of_one_service_never_work_at_the_same_time() {
 #[test]
 fn the_signature_covers_the_rollout() {
     let mut host = TestHost::new("web1");
-    let signed = sign(1, RunSpec::program(["true"]).with_rollout(Rollout::new("web")));
+    let signed = sign(
+        1,
+        RunSpec::program(["true"]).with_rollout(Rollout::new("web")),
+    );
     for rollout in [None, Some(Rollout::new("db"))] {
         let mut changed = signed.clone();
         changed.request.spec.rollout = rollout;
@@ -273,26 +438,52 @@ fn the_signature_covers_the_rollout() {
 
 #[test]
 fn only_the_cluster_writes_the_records_about_runs() {
-    let (stream, subject) = (crate::regions::StreamName::new("runs").unwrap(), crate::regions::Subject::new("web1.command.a.b").unwrap());
+    let (stream, subject) = (
+        crate::regions::StreamName::new("runs").unwrap(),
+        crate::regions::Subject::new("web1.command.a.b").unwrap(),
+    );
     let records = vec![crate::regions::NewRecord::new(subject, "{}".into())];
-    let command = RegionCommand::Write { stream, records, author: "web1".into(), batch: None };
+    let command = RegionCommand::Write {
+        stream,
+        records,
+        author: "web1".into(),
+        batch: None,
+    };
     let mut region = TestRegion(Region::new(), NOW);
-    assert_eq!(region.0.check(&codec::encode(&command), u64::MAX, &Access::FULL), Ok(()));
-    assert_eq!(region.apply(command), RegionResult::Refused(RegionError::Run(RunError::ReservedStream)));
+    assert_eq!(
+        region
+            .0
+            .check(&codec::encode(&command), u64::MAX, &Access::FULL),
+        Ok(())
+    );
+    assert_eq!(
+        region.apply(command),
+        RegionResult::Refused(RegionError::Run(RunError::ReservedStream))
+    );
 }
 
 #[test]
 fn a_host_obeys_one_cluster_and_runs_a_limited_number_of_commands_at_once() {
     let mut host = TestHost::new("web1");
-    let orders: Vec<Order> = (1..=40).map(|nonce| offer(sign(nonce, RunSpec::program(["true"])))).collect();
-    let tokens: Vec<_> = orders.iter().map(|order| host.handle(order, Step::Offer)).collect();
+    let orders: Vec<Order> = (1..=40)
+        .map(|nonce| offer(sign(nonce, RunSpec::program(["true"]))))
+        .collect();
+    let tokens: Vec<_> = orders
+        .iter()
+        .map(|order| host.handle(order, Step::Offer))
+        .collect();
     for (order, taken) in orders.iter().zip(tokens) {
-        let Some(Progress::Reached(TargetState::Taken { token })) = taken else { panic!("not taken") };
+        let Some(Progress::Reached(TargetState::Taken { token })) = taken else {
+            panic!("not taken")
+        };
         host.handle(order, Step::Start { token });
     }
     assert_eq!(host.starts, super::executor::MAX_ACTIVE);
     host.crash();
-    let foreign = RunRequest { cluster: ClusterId(2), ..sign(50, RunSpec::program(["true"])).request };
+    let foreign = RunRequest {
+        cluster: ClusterId(2),
+        ..sign(50, RunSpec::program(["true"])).request
+    };
     assert_eq!(host.run(&offer(foreign.sign(&FakeKeys::of(1)))), "declined");
 }
 
@@ -300,7 +491,11 @@ fn a_host_obeys_one_cluster_and_runs_a_limited_number_of_commands_at_once() {
 fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
     let (mut journal, spec) = (Journal::default(), RunSpec::program(["true"]));
     for nonce in 0..=MAX_ENTRIES as u128 {
-        let hostile = RunRequest { created: Timestamp(u64::MAX), ..sign(nonce, spec.clone()).request }.sign(&FakeKeys::of(2));
+        let hostile = RunRequest {
+            created: Timestamp(u64::MAX),
+            ..sign(nonce, spec.clone()).request
+        }
+        .sign(&FakeKeys::of(2));
         journal.entry(RunId(nonce as u64), &hostile, |_| false);
     }
     assert!(!journal.may_be_forgotten(&sign(1_000, spec)));
@@ -308,16 +503,26 @@ fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
 
 #[test]
 fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
-    let (mut region, spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["x".repeat(60_000)]));
+    let (mut region, spec) = (
+        TestRegion(Region::new(), NOW),
+        RunSpec::program(["x".repeat(60_000)]),
+    );
     let ids: Vec<RunId> = (1..600)
         .map(|nonce| {
             let id = region.send(nonce, spec.clone());
-            region.apply(RegionCommand::Runs(RunCommand::Cancel { id, author: "ops".into(), is_forced: false }));
+            region.apply(RegionCommand::Runs(RunCommand::Cancel {
+                id,
+                author: "ops".into(),
+                is_forced: false,
+            }));
             id
         })
         .collect();
     assert!(region.0.runs().run(ids[0]).is_none());
-    assert_eq!((region.send(1, spec), region.0.runs().open_runs().count()), (ids[0], 0));
+    assert_eq!(
+        (region.send(1, spec), region.0.runs().open_runs().count()),
+        (ids[0], 0)
+    );
 }
 
 #[test]
@@ -332,7 +537,13 @@ fn a_clock_that_jumps_ahead_expires_no_run() {
 
 #[test]
 fn a_description_of_a_host_has_a_size_limit() {
-    let description = HostDescription { labels: ["x".repeat(MAX_DESCRIPTION_BYTES)].into(), ..HostDescription::default() };
-    let result = TestRegion(Region::new(), NOW).apply(RegionCommand::Runs(RunCommand::Describe { host: name("web1"), description }));
+    let description = HostDescription {
+        labels: ["x".repeat(MAX_DESCRIPTION_BYTES)].into(),
+        ..HostDescription::default()
+    };
+    let result = TestRegion(Region::new(), NOW).apply(RegionCommand::Runs(RunCommand::Describe {
+        host: name("web1"),
+        description,
+    }));
     assert_eq!(result, RegionResult::Refused(RunError::TooLong.into()));
 }

@@ -28,7 +28,10 @@ pub(crate) struct VoterView<'a> {
 impl VoterView<'_> {
     /// The id of a host, if it is a member that has neither stopped nor failed.
     pub(super) fn running_member(&self, host: &NodeName) -> Option<NodeId> {
-        self.cluster_state.member_by_name(host).map(|member| member.node).filter(|node| self.is_running(*node))
+        self.cluster_state
+            .member_by_name(host)
+            .map(|member| member.node)
+            .filter(|node| self.is_running(*node))
     }
 
     /// The site of a member, or of a host that is down.
@@ -40,7 +43,8 @@ impl VoterView<'_> {
     }
 
     pub(super) fn is_vacated(&self, host: &NodeName) -> bool {
-        self.vacated.is_some_and(|vacated| vacated.names.contains_key(host))
+        self.vacated
+            .is_some_and(|vacated| vacated.names.contains_key(host))
     }
 
     pub(super) fn last_departure(&self) -> Option<u64> {
@@ -50,7 +54,9 @@ impl VoterView<'_> {
     /// Whether a member is so new that this voter may not know yet that its name was vacated.
     pub(super) fn is_too_new(&self, node: NodeId) -> bool {
         let known = self.vacated.map(|vacated| vacated.index);
-        self.cluster_state.member(node).is_some_and(|member| Some(member.first_joined) > known)
+        self.cluster_state
+            .member(node)
+            .is_some_and(|member| Some(member.first_joined) > known)
     }
 
     pub(super) fn is_running(&self, node: NodeId) -> bool {
@@ -58,21 +64,32 @@ impl VoterView<'_> {
     }
 
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
-        let is_offline = self.cluster_state.is_aboard(node) && self.node_view.home_voter_of(node).is_none();
+        let is_offline =
+            self.cluster_state.is_aboard(node) && self.node_view.home_voter_of(node).is_none();
         self.is_running(node) && !self.unreachable.contains(&node) && !is_offline
     }
 
     /// The voter that sends to a member, instead of the `usual` one. `None` for a ship without a link.
     pub(super) fn sender_to(&self, node: NodeId, usual: NodeId) -> Option<NodeId> {
-        if self.cluster_state.is_aboard(node) { self.node_view.home_voter_of(node) } else { Some(usual) }
+        if self.cluster_state.is_aboard(node) {
+            self.node_view.home_voter_of(node)
+        } else {
+            Some(usual)
+        }
     }
 
     /// Whether the credential that sent a run may not do that any more.
     pub(super) fn is_revoked(&self, run: &Run) -> bool {
         let may_send = |id| {
             let credential = self.cluster_state.credentials().get(&id);
-            credential
-                .is_some_and(|credential| self.cluster_state.allows(&credential.grants, Right::Write, RegionName::GLOBAL, RUNS_STREAM))
+            credential.is_some_and(|credential| {
+                self.cluster_state.allows(
+                    &credential.grants,
+                    Right::Write,
+                    RegionName::GLOBAL,
+                    RUNS_STREAM,
+                )
+            })
         };
         run.summary().credential.is_some_and(|id| !may_send(id))
     }

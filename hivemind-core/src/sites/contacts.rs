@@ -42,13 +42,17 @@ pub(super) struct Contacts {
 
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
 fn ship_patience(settings: &Settings) -> Duration {
-    ship_keepalive_interval(settings) + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
+    ship_keepalive_interval(settings)
+        + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
 }
 
 impl Contacts {
     /// The longest time for which a member may have been silent, before its mark if it has one.
     pub(super) fn max_silence(&self, node: NodeId, settings: &Settings, now: Time) -> Duration {
-        let silence = self.heard_at.get(&node).map_or_else(|| ship_patience(settings), |at| now.since(*at));
+        let silence = self
+            .heard_at
+            .get(&node)
+            .map_or_else(|| ship_patience(settings), |at| now.since(*at));
         // The voters share what they hear, and the leader marks members, once in this time.
         silence + review_interval(settings) * 2
     }
@@ -58,11 +62,25 @@ impl Contacts {
         self.unshared_members.insert(node);
     }
 
-    pub(super) fn handle_keepalive(&mut self, host: NodeId, failed: &[NodeId], state: &ClusterState, ctx: &Context<'_>) {
-        debug_assert!(host == ctx.node || self.unshared_members.contains(&host), "the frame of a keepalive is recorded first");
+    pub(super) fn handle_keepalive(
+        &mut self,
+        host: NodeId,
+        failed: &[NodeId],
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) {
+        debug_assert!(
+            host == ctx.node || self.unshared_members.contains(&host),
+            "the frame of a keepalive is recorded first"
+        );
         let is_silent = |node: NodeId| state.is_cut_off(node) && !self.heard_at.contains_key(&node);
-        let is_confirmed = |node: &NodeId| is_silent(*node) && state.stays_when_down(*node) && state.site_of(*node) == state.site_of(host);
-        self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
+        let is_confirmed = |node: &NodeId| {
+            is_silent(*node)
+                && state.stays_when_down(*node)
+                && state.site_of(*node) == state.site_of(host)
+        };
+        self.failed_aboard
+            .extend(failed.iter().copied().filter(is_confirmed));
         self.has_new_home |= self.set_home(host, ctx.node);
         self.unshared_homed.insert(host);
         self.event_notices.handle_keepalive(host, state);
@@ -77,15 +95,32 @@ impl Contacts {
         is_new
     }
 
-    pub(super) fn handle_heard(&mut self, voter: NodeId, members: &[NodeId], homed: &[NodeId], state: &ClusterState, now: Time) {
-        self.heard_at.extend(members.iter().filter(|node| state.is_member(**node)).map(|node| (*node, now)));
+    pub(super) fn handle_heard(
+        &mut self,
+        voter: NodeId,
+        members: &[NodeId],
+        homed: &[NodeId],
+        state: &ClusterState,
+        now: Time,
+    ) {
+        self.heard_at.extend(
+            members
+                .iter()
+                .filter(|node| state.is_member(**node))
+                .map(|node| (*node, now)),
+        );
         for host in homed.iter().filter(|host| state.is_aboard(**host)) {
             self.set_home(*host, voter);
         }
     }
 
     /// Does what is due. Returns the marks to propose.
-    pub(super) fn tick(&mut self, is_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<ControlOperation> {
+    pub(super) fn tick(
+        &mut self,
+        is_leader: bool,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Vec<ControlOperation> {
         let now = ctx.now.time;
         let was_paused = now.since(self.next_review) > ctx.settings.membership.keepalive_interval;
         if !is_leader {
@@ -103,12 +138,23 @@ impl Contacts {
         }
         self.next_review = now + review_interval(ctx.settings);
         self.forget_old(state, ctx);
-        let failed = std::mem::take(&mut self.failed_aboard).into_iter().filter(|node| !self.heard_at.contains_key(node));
-        let mut marks: Vec<_> = failed.map(|node| ControlOperation::AnnounceRestart { node, grace: Duration::ZERO }).collect();
+        let failed = std::mem::take(&mut self.failed_aboard)
+            .into_iter()
+            .filter(|node| !self.heard_at.contains_key(node));
+        let mut marks: Vec<_> = failed
+            .map(|node| ControlOperation::AnnounceRestart {
+                node,
+                grace: Duration::ZERO,
+            })
+            .collect();
         if let Some(since) = self.leads_since
             && !ctx.is_late()
         {
-            marks.extend(self.silent_members(since, state, ctx).into_iter().map(|node| ControlOperation::MarkCutOff { node }));
+            marks.extend(
+                self.silent_members(since, state, ctx)
+                    .into_iter()
+                    .map(|node| ControlOperation::MarkCutOff { node }),
+            );
         }
         marks
     }
@@ -122,36 +168,63 @@ impl Contacts {
         }
         let heard = SiteMessage::Heard { members, homed };
         let own = ctx.node;
-        for voter in state.raft_members().keys().filter(|voter| **voter != own && !state.has_failed(**voter)) {
+        for voter in state
+            .raft_members()
+            .keys()
+            .filter(|voter| **voter != own && !state.has_failed(**voter))
+        {
             heard.clone().send(*voter, ctx);
         }
     }
 
     fn forget_old(&mut self, state: &ClusterState, ctx: &Context<'_>) {
         let patience = ship_patience(ctx.settings);
-        self.heard_at.retain(|node, at| state.is_member(*node) && ctx.now.time.since(*at) <= patience);
+        self.heard_at
+            .retain(|node, at| state.is_member(*node) && ctx.now.time.since(*at) <= patience);
         for (host, voter) in &self.home_voters.clone() {
-            if !self.heard_at.contains_key(host) || !state.is_aboard(*host) || !state.is_voter(*voter) {
+            if !self.heard_at.contains_key(host)
+                || !state.is_aboard(*host)
+                || !state.is_voter(*voter)
+            {
                 self.home_voters.remove(host);
             }
         }
     }
 
     fn silent_members(&self, since: Time, state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
-        let silence = |node: &NodeId| ctx.now.time.since(self.heard_at.get(node).map_or(since, |at| since.max(*at)));
+        let silence = |node: &NodeId| {
+            ctx.now
+                .time
+                .since(self.heard_at.get(node).map_or(since, |at| since.max(*at)))
+        };
         let mut silent = Vec::new();
-        for neighborhood in state.neighborhoods().values().filter(|neighborhood| state.site_of_neighborhood(neighborhood).is_some()) {
-            let (aboard, ashore): (Vec<NodeId>, Vec<NodeId>) = neighborhood.members.iter().partition(|node| state.is_aboard(**node));
-            silent.extend(aboard.into_iter().filter(|node| silence(node) > ship_patience(ctx.settings)));
+        for neighborhood in state
+            .neighborhoods()
+            .values()
+            .filter(|neighborhood| state.site_of_neighborhood(neighborhood).is_some())
+        {
+            let (aboard, ashore): (Vec<NodeId>, Vec<NodeId>) = neighborhood
+                .members
+                .iter()
+                .partition(|node| state.is_aboard(**node));
+            silent.extend(
+                aboard
+                    .into_iter()
+                    .filter(|node| silence(node) > ship_patience(ctx.settings)),
+            );
             // One member is enough, because it reports its neighbors.
-            if ashore.iter().all(|node| *node != ctx.node && silence(node) > neighborhood_patience(ctx.settings)) {
+            if ashore.iter().all(|node| {
+                *node != ctx.node && silence(node) > neighborhood_patience(ctx.settings)
+            }) {
                 silent.extend(ashore);
             }
         }
         silent.retain(|node| !state.restarting().contains_key(node));
         silent.truncate(MAX_MARKS);
         debug_assert!(
-            silent.is_empty() || ctx.now.time.since(since) > neighborhood_patience(ctx.settings).min(ship_patience(ctx.settings)),
+            silent.is_empty()
+                || ctx.now.time.since(since)
+                    > neighborhood_patience(ctx.settings).min(ship_patience(ctx.settings)),
             "a new leader listens before it marks"
         );
         silent

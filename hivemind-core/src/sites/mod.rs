@@ -81,12 +81,19 @@ impl Sites {
         if !own.is_aboard() {
             self.uplink = Uplink::default();
         } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {
-            SiteMessage::Keepalive { failed: verdicts(ctx).failed }.send(voter, ctx);
+            SiteMessage::Keepalive {
+                failed: verdicts(ctx).failed,
+            }
+            .send(voter, ctx);
         }
-        let misses_leader = leader.heard_at.is_none_or(|at| ctx.now.time.since(at) >= ctx.settings.control.voter_degraded_after);
+        let misses_leader = leader
+            .heard_at
+            .is_none_or(|at| ctx.now.time.since(at) >= ctx.settings.control.voter_degraded_after);
         self.revivals.tick(misses_leader, state, ctx);
         // The leader of a region within one site ends the sessions of the hosts that fail there.
-        if state.is_full() && (own.is_subscriber() || (own.site().is_some() && own.needs_all_members())) {
+        if state.is_full()
+            && (own.is_subscriber() || (own.site().is_some() && own.needs_all_members()))
+        {
             // The leader removes no host of a ship.
             let situation = Situation {
                 misses_leader: own.is_aboard() || misses_leader,
@@ -124,20 +131,35 @@ impl Sites {
                     self.contacts.handle_keepalive(sender, &failed, state, ctx);
                 } else {
                     // This node may have lost its vote. The ship must pull that event, even if it defers others.
-                    ctx.transmit(sender, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
+                    ctx.transmit(
+                        sender,
+                        Channel::Datagram,
+                        NodeMessage::Events(EventsMessage::Announce),
+                    );
                 }
-                SiteMessage::KeepaliveAck { is_degraded: self.is_degraded }.send(sender, ctx);
+                SiteMessage::KeepaliveAck {
+                    is_degraded: self.is_degraded,
+                }
+                .send(sender, ctx);
             }
-            SiteMessage::KeepaliveAck { is_degraded } if state.is_voter(sender) => self.uplink.handle_ack(sender, is_degraded),
+            SiteMessage::KeepaliveAck { is_degraded } if state.is_voter(sender) => {
+                self.uplink.handle_ack(sender, is_degraded)
+            }
             SiteMessage::Heard { members, homed } if state.is_voter(sender) => {
-                self.contacts.handle_heard(sender, &members, &homed, state, ctx.now.time);
+                self.contacts
+                    .handle_heard(sender, &members, &homed, state, ctx.now.time);
             }
             SiteMessage::KeepaliveAck { .. } | SiteMessage::Heard { .. } => {}
             SiteMessage::VerdictRequest => SiteMessage::Verdicts(verdicts(ctx)).send(sender, ctx),
-            SiteMessage::Verdicts(report) if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS => {
+            SiteMessage::Verdicts(report)
+                if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS =>
+            {
                 return Err(DropReason::Invalid("verdicts on too many members"));
             }
-            SiteMessage::Verdicts(report) => self.watch.handle_verdicts(sender, report, ctx.node, state, ctx.now.time),
+            SiteMessage::Verdicts(report) => {
+                self.watch
+                    .handle_verdicts(sender, report, ctx.node, state, ctx.now.time)
+            }
         }
         Ok(())
     }
@@ -153,19 +175,35 @@ impl Sites {
     }
 
     /// `is_departure`: the event says that an ephemeral host is gone.
-    pub(crate) fn handle_event(&mut self, index: Index, event: &Event, is_departure: bool, state: &ClusterState, own: NodeId) {
+    pub(crate) fn handle_event(
+        &mut self,
+        index: Index,
+        event: &Event,
+        is_departure: bool,
+        state: &ClusterState,
+        own: NodeId,
+    ) {
         if state.is_voter(own) {
-            self.contacts.event_notices.handle_event(index, event, is_departure, state);
+            self.contacts
+                .event_notices
+                .handle_event(index, event, is_departure, state);
         }
     }
 
     /// A host aboard has the events up to `index`, and names the members that it uses.
     pub(crate) fn handle_uses(&mut self, host: NodeId, index: Index, members: Option<NodeIdSet>) {
-        self.contacts.event_notices.handle_uses(host, index, members);
+        self.contacts
+            .event_notices
+            .handle_uses(host, index, members);
     }
 
     /// On a ship: names these members to the home voter, unless it knows them. `None`: all.
-    pub(crate) fn report_use(&mut self, members: Option<NodeIdSet>, state: &ClusterState, ctx: &mut Context<'_>) {
+    pub(crate) fn report_use(
+        &mut self,
+        members: Option<NodeIdSet>,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         self.uplink.report_use(members, state, ctx);
     }
 
@@ -174,8 +212,15 @@ impl Sites {
         self.uplink.reported = None;
     }
 
-    pub(crate) fn handle_pong(&mut self, sender: NodeId, token: u64, state: &ClusterState, ctx: &Context<'_>) {
-        self.watch.handle_pong(sender, token, ctx.node, state, ctx.now.time);
+    pub(crate) fn handle_pong(
+        &mut self,
+        sender: NodeId,
+        token: u64,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) {
+        self.watch
+            .handle_pong(sender, token, ctx.node, state, ctx.now.time);
         self.revivals.handle_pong(sender, state, ctx);
     }
 
@@ -220,7 +265,10 @@ impl Sites {
 
     /// See [`View::home_voter_of`](crate::view::View::home_voter_of).
     pub(crate) fn home_voters(&self, own: NodeId) -> OrdMap<NodeId, NodeId> {
-        self.home_voter().map_or_else(|| self.contacts.home_voters.clone(), |voter| OrdMap::unit(own, voter))
+        self.home_voter().map_or_else(
+            || self.contacts.home_voters.clone(),
+            |voter| OrdMap::unit(own, voter),
+        )
     }
 
     /// Whether no first measurement can still change the order of the sites.
@@ -230,7 +278,10 @@ impl Sites {
 
     /// The other sites, the nearest first. A ship measures nothing, and knows only that it reaches the site of its home voter.
     pub(crate) fn nearest_sites(&self, state: &ClusterState) -> Arc<[Option<SiteName>]> {
-        self.home_voter().map_or_else(|| self.watch.nearest_sites(), |voter| Arc::from([watch::site_name(voter, state)]))
+        self.home_voter().map_or_else(
+            || self.watch.nearest_sites(),
+            |voter| Arc::from([watch::site_name(voter, state)]),
+        )
     }
 }
 
@@ -239,14 +290,27 @@ pub(crate) fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSe
     if !state.is_full() {
         return OrdSet::new();
     }
-    let Some(site) = state.site_of(ctx.node) else { return OrdSet::new() };
-    let overdue = state.restarting().keys().filter(|node| state.restarting_until(**node).is_some_and(|until| until <= ctx.now.wall));
-    overdue.copied().filter(|node| state.site_of(*node) == Some(site)).collect()
+    let Some(site) = state.site_of(ctx.node) else {
+        return OrdSet::new();
+    };
+    let overdue = state.restarting().keys().filter(|node| {
+        state
+            .restarting_until(**node)
+            .is_some_and(|until| until <= ctx.now.wall)
+    });
+    overdue
+        .copied()
+        .filter(|node| state.site_of(*node) == Some(site))
+        .collect()
 }
 
 impl SiteMessage {
     fn send(self, to: NodeId, ctx: &mut Context<'_>) {
-        let channel = if matches!(self, SiteMessage::Heard { .. }) { Channel::Ordered } else { Channel::Datagram };
+        let channel = if matches!(self, SiteMessage::Heard { .. }) {
+            Channel::Ordered
+        } else {
+            Channel::Datagram
+        };
         ctx.transmit(to, channel, NodeMessage::Site(self));
     }
 }

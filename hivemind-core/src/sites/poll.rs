@@ -82,7 +82,10 @@ impl Poll {
 
     /// The number of contacts that have not answered. Each may occupy a dial of the transport.
     pub(super) fn waiting_contacts(&self) -> usize {
-        self.contacts.values().filter(|contact| contact.unanswered_since.is_some()).count()
+        self.contacts
+            .values()
+            .filter(|contact| contact.unanswered_since.is_some())
+            .count()
     }
 
     pub(super) fn retain_contacts(&mut self, is_candidate: impl Fn(NodeId) -> bool) {
@@ -90,10 +93,18 @@ impl Poll {
     }
 
     /// Asks the contacts if that is due. Takes at most `room` new ones from `candidates`, and subtracts them.
-    pub(super) fn tick(&mut self, candidates: impl FnOnce() -> Vec<NodeId>, room: &mut usize, ctx: &mut Context<'_>) {
+    pub(super) fn tick(
+        &mut self,
+        candidates: impl FnOnce() -> Vec<NodeId>,
+        room: &mut usize,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
         let is_unsettled = |report: &FailureReport| !report.suspected.is_empty();
-        let is_urgent = self.waiting_contacts() > 0 || self.current_verdicts(now).any(|(_, report)| is_unsettled(report));
+        let is_urgent = self.waiting_contacts() > 0
+            || self
+                .current_verdicts(now)
+                .any(|(_, report)| is_unsettled(report));
         if now < self.next_at && (self.is_silent || !is_urgent) {
             return;
         }
@@ -102,11 +113,19 @@ impl Poll {
         // If so many sites are silent at once, the own link has failed. Many silent hosts say nothing about the rest of a neighborhood.
         if (!had_room && self.question == Question::Verdicts)
             || ctx.is_late()
-            || self.contacts.keys().any(|node| ctx.link(*node).is_busy(now))
+            || self
+                .contacts
+                .keys()
+                .any(|node| ctx.link(*node).is_busy(now))
         {
             // The silence proves nothing.
-            self.unanswered_since = self.unanswered_since.map(|since| now.min(since + ctx.settings.control.leader_heartbeat_interval));
-        } else if self.unanswered_since.is_some_and(|since| now.since(since) >= self.patience(ctx)) {
+            self.unanswered_since = self
+                .unanswered_since
+                .map(|since| now.min(since + ctx.settings.control.leader_heartbeat_interval));
+        } else if self
+            .unanswered_since
+            .is_some_and(|since| now.since(since) >= self.patience(ctx))
+        {
             self.is_silent = true;
         }
         for (&node, contact) in &mut self.contacts {
@@ -116,7 +135,11 @@ impl Poll {
             // A member that restarts or resyncs answers only pings.
             if self.question == Question::Reach || contact.unanswered_since.is_some() {
                 let token = now.since_origin().as_micros() as u64;
-                ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token }));
+                ctx.transmit(
+                    node,
+                    Channel::Datagram,
+                    NodeMessage::Membership(MembershipMessage::Ping { token }),
+                );
             }
             contact.unanswered_since.get_or_insert(now);
             self.unanswered_since.get_or_insert(now);
@@ -127,11 +150,24 @@ impl Poll {
     }
 
     fn check_invariants(&self) {
-        assert!(self.contacts.len() <= MAX_CONTACTS, "a poll has few contacts");
-        assert!(!self.is_silent || self.unanswered_since.is_some(), "only a part that was asked can be silent");
-        assert_eq!(self.round_trip.is_none(), self.samples.is_empty(), "the round trip is measured");
+        assert!(
+            self.contacts.len() <= MAX_CONTACTS,
+            "a poll has few contacts"
+        );
+        assert!(
+            !self.is_silent || self.unanswered_since.is_some(),
+            "only a part that was asked can be silent"
+        );
+        assert_eq!(
+            self.round_trip.is_none(),
+            self.samples.is_empty(),
+            "the round trip is measured"
+        );
         if !self.failed.is_empty() {
-            assert!(self.question == Question::Verdicts && self.first_answer_at.is_some(), "only verdicts make a member fail");
+            assert!(
+                self.question == Question::Verdicts && self.first_answer_at.is_some(),
+                "only verdicts make a member fail"
+            );
         }
     }
 
@@ -140,29 +176,51 @@ impl Poll {
         // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer needs a handshake.
         let extra = match self.question {
             Question::Verdicts => GIVE_UP_AFTER * 2,
-            Question::Reach => self.round_trip.map_or(GIVE_UP_AFTER, |round_trip| round_trip * 3),
+            Question::Reach => self
+                .round_trip
+                .map_or(GIVE_UP_AFTER, |round_trip| round_trip * 3),
         };
         Timing::of(ctx.settings).down_after + extra
     }
 
     /// Adds contacts while too few answer, and drops the others when enough do. Returns false if one was not added for lack of room.
-    fn renew_contacts(&mut self, candidates: impl FnOnce() -> Vec<NodeId>, room: &mut usize, ctx: &mut Context<'_>) -> bool {
+    fn renew_contacts(
+        &mut self,
+        candidates: impl FnOnce() -> Vec<NodeId>,
+        room: &mut usize,
+        ctx: &mut Context<'_>,
+    ) -> bool {
         let now = ctx.now.time;
-        let wanted = if self.question == Question::Verdicts { 2 } else { 1 };
+        let wanted = if self.question == Question::Verdicts {
+            2
+        } else {
+            1
+        };
         if self.contacts.len() - self.waiting_contacts() >= wanted {
-            self.contacts.retain(|_, contact| contact.unanswered_since.is_none());
+            self.contacts
+                .retain(|_, contact| contact.unanswered_since.is_none());
             while self.contacts.len() > wanted {
                 self.contacts.pop_last();
             }
             return true;
         }
         let round_trip = self.round_trip.unwrap_or_default();
-        let is_within =
-            |contact: &Contact, limit: Duration| contact.unanswered_since.is_none_or(|since| now.since(since) < limit + round_trip);
-        self.contacts.retain(|_, contact| is_within(contact, GIVE_UP_AFTER));
-        let timely = self.contacts.values().filter(|contact| is_within(contact, OVERDUE_AFTER)).count();
+        let is_within = |contact: &Contact, limit: Duration| {
+            contact
+                .unanswered_since
+                .is_none_or(|since| now.since(since) < limit + round_trip)
+        };
+        self.contacts
+            .retain(|_, contact| is_within(contact, GIVE_UP_AFTER));
+        let timely = self
+            .contacts
+            .values()
+            .filter(|contact| is_within(contact, OVERDUE_AFTER))
+            .count();
         let limit = if self.is_silent { wanted } else { MAX_CONTACTS };
-        let missing = wanted.saturating_sub(timely).min(limit.saturating_sub(self.contacts.len()));
+        let missing = wanted
+            .saturating_sub(timely)
+            .min(limit.saturating_sub(self.contacts.len()));
         if missing == 0 || *room == 0 {
             return missing == 0;
         }
@@ -192,14 +250,21 @@ impl Poll {
         if self.question != Question::Reach {
             return;
         }
-        let Some(contact) = self.contacts.get_mut(&node) else { return };
+        let Some(contact) = self.contacts.get_mut(&node) else {
+            return;
+        };
         contact.unanswered_since = None;
         let sample = now.since_origin().checked_sub(Duration::from_micros(token));
-        let Some(sample) = sample.filter(|sample| *sample < GIVE_UP_AFTER * 2) else { return };
+        let Some(sample) = sample.filter(|sample| *sample < GIVE_UP_AFTER * 2) else {
+            return;
+        };
         self.samples.push_front(sample);
         self.samples.truncate(SAMPLES);
         let shortest = self.samples.iter().copied().min().unwrap_or(sample);
-        if self.round_trip.is_none_or(|known| known.abs_diff(shortest) > known / 8 + Duration::from_millis(1)) {
+        if self
+            .round_trip
+            .is_none_or(|known| known.abs_diff(shortest) > known / 8 + Duration::from_millis(1))
+        {
             self.round_trip = Some(shortest);
         }
     }
@@ -207,20 +272,42 @@ impl Poll {
     /// A member fails when all contacts say so, and returns when none does. A contact that has just restarted knows of no failure yet.
     pub(super) fn handle_verdicts(&mut self, node: NodeId, verdicts: FailureReport, now: Time) {
         self.on_answer(node, now);
-        let Some(contact) = self.contacts.get_mut(&node) else { return };
+        let Some(contact) = self.contacts.get_mut(&node) else {
+            return;
+        };
         let named = verdicts.failed.clone();
-        *contact = Contact { unanswered_since: None, verdicts: Some((now, verdicts)) };
+        *contact = Contact {
+            unanswered_since: None,
+            verdicts: Some((now, verdicts)),
+        };
         let current: BTreeMap<NodeId, &FailureReport> = self.current_verdicts(now).collect();
-        let awaits_second = current.len() == 1 && self.first_answer_at.is_some_and(|at| now.since(at) < OVERDUE_AFTER);
-        let confirms = |report: &FailureReport, member: &NodeId| report.failed.contains(member) || report.suspected.contains(member);
-        let agreed = named.iter().filter(|member| !awaits_second && current.values().all(|report| confirms(report, member)));
-        let kept = self.failed.iter().filter(|member| current.values().any(|report| confirms(report, member)));
-        self.failed = agreed.chain(kept).copied().filter(|member| !current.contains_key(member)).collect();
+        let awaits_second = current.len() == 1
+            && self
+                .first_answer_at
+                .is_some_and(|at| now.since(at) < OVERDUE_AFTER);
+        let confirms = |report: &FailureReport, member: &NodeId| {
+            report.failed.contains(member) || report.suspected.contains(member)
+        };
+        let agreed = named.iter().filter(|member| {
+            !awaits_second && current.values().all(|report| confirms(report, member))
+        });
+        let kept = self
+            .failed
+            .iter()
+            .filter(|member| current.values().any(|report| confirms(report, member)));
+        self.failed = agreed
+            .chain(kept)
+            .copied()
+            .filter(|member| !current.contains_key(member))
+            .collect();
     }
 
     fn current_verdicts(&self, now: Time) -> impl Iterator<Item = (NodeId, &FailureReport)> {
         self.contacts.iter().filter_map(move |(node, contact)| {
-            let (_, report) = contact.verdicts.as_ref().filter(|(at, _)| now.since(*at) < VERDICT_LIFETIME)?;
+            let (_, report) = contact
+                .verdicts
+                .as_ref()
+                .filter(|(at, _)| now.since(*at) < VERDICT_LIFETIME)?;
             Some((*node, report))
         })
     }

@@ -39,13 +39,20 @@ impl Revivals {
         self.answered_at.keys().copied().collect()
     }
 
-    pub(super) fn tick(&mut self, misses_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) {
+    pub(super) fn tick(
+        &mut self,
+        misses_leader: bool,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         let own = ctx.node;
         let now = ctx.now.time;
         self.misses_leader = misses_leader;
         self.handle_pong(own, state, ctx);
         let patience = Timing::of(ctx.settings).down_after + INTERVAL;
-        self.answered_at.retain(|node, at| is_marked(*node, own, state) && (now.since(*at) < patience || ctx.is_late()));
+        self.answered_at.retain(|node, at| {
+            is_marked(*node, own, state) && (now.since(*at) < patience || ctx.is_late())
+        });
         if now < self.next_at {
             return;
         }
@@ -53,19 +60,35 @@ impl Revivals {
 
         let mut targets: Vec<NodeId> = self.answered_at.keys().copied().collect();
         if misses_leader {
-            let silent: Vec<NodeId> = state.failed().filter(|node| is_marked(*node, own, state) && !targets.contains(node)).collect();
-            targets.extend(silent.iter().cycle().skip(self.turn).take(MAX_SILENT.min(silent.len())));
+            let silent: Vec<NodeId> = state
+                .failed()
+                .filter(|node| is_marked(*node, own, state) && !targets.contains(node))
+                .collect();
+            targets.extend(
+                silent
+                    .iter()
+                    .cycle()
+                    .skip(self.turn)
+                    .take(MAX_SILENT.min(silent.len())),
+            );
             self.turn = (self.turn + MAX_SILENT) % silent.len().max(1);
         }
         for node in targets.into_iter().filter(|node| *node != own) {
-            ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(
+                node,
+                Channel::Datagram,
+                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
+            );
         }
     }
 
     pub(super) fn handle_pong(&mut self, sender: NodeId, state: &ClusterState, ctx: &Context<'_>) {
         // While there is a leader, the member lifts its mark itself.
         let counts = self.misses_leader || self.answered_at.contains_key(&sender);
-        if counts && is_marked(sender, ctx.node, state) && !ctx.settings.has_bug(InjectedBug::RevivedHostIgnored) {
+        if counts
+            && is_marked(sender, ctx.node, state)
+            && !ctx.settings.has_bug(InjectedBug::RevivedHostIgnored)
+        {
             self.answered_at.insert(sender, ctx.now.time);
         }
     }
@@ -73,5 +96,8 @@ impl Revivals {
 
 /// Whether a member is in the site of `own`, and has a mark that counts there.
 fn is_marked(node: NodeId, own: NodeId, state: &ClusterState) -> bool {
-    state.has_failed_for(node, own) && state.site_of(node).is_some_and(|site| state.site_of(own) == Some(site))
+    state.has_failed_for(node, own)
+        && state
+            .site_of(node)
+            .is_some_and(|site| state.site_of(own) == Some(site))
 }

@@ -65,7 +65,12 @@ impl Uplink {
     }
 
     /// Returns the voter to which a keepalive is due. A host that hears no leader asks more often.
-    pub(super) fn tick(&mut self, is_degraded: bool, state: &ClusterState, ctx: &Context<'_>) -> Option<NodeId> {
+    pub(super) fn tick(
+        &mut self,
+        is_degraded: bool,
+        state: &ClusterState,
+        ctx: &Context<'_>,
+    ) -> Option<NodeId> {
         let now = ctx.now.time;
         let is_degraded = is_degraded || self.is_target_degraded;
         let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
@@ -75,14 +80,25 @@ impl Uplink {
             _ => RETRY + link.round_trip,
         };
         let is_voter = self.target.is_some_and(|voter| state.is_voter(voter));
-        if is_voter && self.sent_at.is_some_and(|sent_at| now.since(sent_at) < pause) {
+        if is_voter
+            && self
+                .sent_at
+                .is_some_and(|sent_at| now.since(sent_at) < pause)
+        {
             return None;
         }
         // A transfer can fill the queue of the link, which then drops keepalives.
-        let is_excused = self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
-        self.leaderless = if is_degraded && self.is_connected { self.leaderless + 1 } else { 0 };
+        let is_excused =
+            self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
+        self.leaderless = if is_degraded && self.is_connected {
+            self.leaderless + 1
+        } else {
+            0
+        };
         let is_useless = !is_voter || (self.leaderless > ATTEMPTS && state.voters().count() > 1);
-        if is_useless || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS)) {
+        if is_useless
+            || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS))
+        {
             self.target = self.next_voter(state, ctx.node);
             self.is_returning = false;
             self.is_connected = false;
@@ -98,16 +114,26 @@ impl Uplink {
     }
 
     fn check_invariants(&self, state: &ClusterState) {
-        assert!(self.target.is_none_or(|voter| state.is_voter(voter)), "only voters get keepalives");
+        assert!(
+            self.target.is_none_or(|voter| state.is_voter(voter)),
+            "only voters get keepalives"
+        );
         if self.is_connected {
             assert!(self.target.is_some(), "a connection leads to a voter");
-            assert_eq!(self.failed_voters(), 0, "a host with a home voter is not offline");
+            assert_eq!(
+                self.failed_voters(),
+                0,
+                "a host with a home voter is not offline"
+            );
         }
     }
 
     fn next_voter(&self, state: &ClusterState, own: NodeId) -> Option<NodeId> {
         let voters = voters_for_ship(state, own);
-        let next = voters.iter().position(|voter| Some(*voter) == self.target).map_or(0, |index| index + 1);
+        let next = voters
+            .iter()
+            .position(|voter| Some(*voter) == self.target)
+            .map_or(0, |index| index + 1);
         voters.get(next).or(voters.first()).copied()
     }
 
@@ -136,16 +162,37 @@ impl Uplink {
             self.is_returning = false;
         } else if self.target.is_some() && !self.is_connected {
             // The handshake took long. Another keepalive tells the voters which of them has the last word.
-            *self = Uplink { target: Some(voter), ..Uplink::default() };
+            *self = Uplink {
+                target: Some(voter),
+                ..Uplink::default()
+            };
         }
     }
 
-    pub(super) fn report_use(&mut self, members: Option<NodeIdSet>, state: &ClusterState, ctx: &mut Context<'_>) {
-        let Some(voter) = self.home_voter() else { return };
+    pub(super) fn report_use(
+        &mut self,
+        members: Option<NodeIdSet>,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(voter) = self.home_voter() else {
+            return;
+        };
         let now = ctx.now.time;
-        if self.reported.as_ref().is_none_or(|(known, at)| *known != members || now.since(*at) >= REPORT_INTERVAL) {
+        if self
+            .reported
+            .as_ref()
+            .is_none_or(|(known, at)| *known != members || now.since(*at) >= REPORT_INTERVAL)
+        {
             self.reported = Some((members.clone(), now));
-            ctx.transmit(voter, Channel::Ordered, NodeMessage::Ship(ShipMessage::Uses { index: state.position().index, members }));
+            ctx.transmit(
+                voter,
+                Channel::Ordered,
+                NodeMessage::Ship(ShipMessage::Uses {
+                    index: state.position().index,
+                    members,
+                }),
+            );
         }
     }
 

@@ -46,18 +46,30 @@ enum Part {
 impl Part {
     fn contains(&self, node: NodeId, own: NodeId, state: &ClusterState) -> bool {
         match self {
-            Part::Neighborhood(id) => state.neighborhood_of(node).is_some_and(|(home, _)| home == *id),
-            Part::Site(site) => state.is_member(node) && state.site_of(node) == site.as_ref().map(SiteName::as_str),
+            Part::Neighborhood(id) => state
+                .neighborhood_of(node)
+                .is_some_and(|(home, _)| home == *id),
+            Part::Site(site) => {
+                state.is_member(node) && state.site_of(node) == site.as_ref().map(SiteName::as_str)
+            }
             Part::Shore => state.is_member(node) && state.site_of(node) != state.site_of(own),
         }
     }
 
     fn members<'a>(&'a self, own: NodeId, state: &'a ClusterState) -> impl Iterator<Item = NodeId> {
-        let all = state.neighborhoods().iter().filter(move |(id, neighborhood)| match self {
-            Part::Neighborhood(wanted) => *id == wanted,
-            Part::Site(_) | Part::Shore => neighborhood.members.get_min().is_some_and(|first| self.contains(*first, own, state)),
-        });
-        all.flat_map(|(_, neighborhood)| &neighborhood.members).copied().filter(move |node| *node != own)
+        let all = state
+            .neighborhoods()
+            .iter()
+            .filter(move |(id, neighborhood)| match self {
+                Part::Neighborhood(wanted) => *id == wanted,
+                Part::Site(_) | Part::Shore => neighborhood
+                    .members
+                    .get_min()
+                    .is_some_and(|first| self.contains(*first, own, state)),
+            });
+        all.flat_map(|(_, neighborhood)| &neighborhood.members)
+            .copied()
+            .filter(move |node| *node != own)
     }
 }
 
@@ -85,7 +97,12 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn tick(&mut self, situation: Situation, state: &ClusterState, ctx: &mut Context<'_>) {
+    pub(super) fn tick(
+        &mut self,
+        situation: Situation,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) {
         let own = ctx.node;
         let has_new_state = self.position != Some(state.position());
         if has_new_state {
@@ -95,16 +112,35 @@ impl Watch {
         let wanted = self.wanted_parts(situation, own, state);
         self.polls.retain(|part, _| wanted.contains(part));
         for part in wanted {
-            let question = if matches!(part, Part::Neighborhood(_)) { Question::Verdicts } else { Question::Reach };
-            self.polls.entry(part).or_insert_with(|| Poll::new(question));
+            let question = if matches!(part, Part::Neighborhood(_)) {
+                Question::Verdicts
+            } else {
+                Question::Reach
+            };
+            self.polls
+                .entry(part)
+                .or_insert_with(|| Poll::new(question));
         }
         for question in [Question::Verdicts, Question::Reach] {
-            let mut polls: Vec<_> = self.polls.iter_mut().filter(|(_, poll)| poll.question == question).collect();
-            let mut room = MAX_WAITING.saturating_sub(polls.iter().map(|(_, poll)| poll.waiting_contacts()).sum());
+            let mut polls: Vec<_> = self
+                .polls
+                .iter_mut()
+                .filter(|(_, poll)| poll.question == question)
+                .collect();
+            let mut room = MAX_WAITING
+                .saturating_sub(polls.iter().map(|(_, poll)| poll.waiting_contacts()).sum());
             // If room is short, the parts that still count as reachable get it first. Among equals, each gets its turn.
             polls.sort_by_cached_key(|(_, poll)| (poll.is_silent, ctx.rng.next()));
             for (part, poll) in polls {
-                poll.tick(|| part.members(own, state).filter(|node| is_candidate(*node, own, state)).collect(), &mut room, ctx);
+                poll.tick(
+                    || {
+                        part.members(own, state)
+                            .filter(|node| is_candidate(*node, own, state))
+                            .collect()
+                    },
+                    &mut room,
+                    ctx,
+                );
             }
         }
         self.update_hidden(has_new_state, own, state);
@@ -115,32 +151,65 @@ impl Watch {
 
     fn check_invariants(&self, own: NodeId, state: &ClusterState) {
         assert!(!self.hidden.contains(&own), "a node never hides itself");
-        assert!(self.hidden.is_empty() || self.polls.values().any(Poll::hides_members), "a running poll can bring hidden members back");
+        assert!(
+            self.hidden.is_empty() || self.polls.values().any(Poll::hides_members),
+            "a running poll can bring hidden members back"
+        );
         for (part, poll) in &self.polls {
-            assert!(poll.failed.iter().all(|node| part.contains(*node, own, state)), "verdicts count only within their neighborhood");
+            assert!(
+                poll.failed
+                    .iter()
+                    .all(|node| part.contains(*node, own, state)),
+                "verdicts count only within their neighborhood"
+            );
         }
     }
 
     fn read_state(&mut self, own: NodeId, state: &ClusterState) {
         self.sites.clear();
         for (&id, neighborhood) in state.neighborhoods() {
-            if let Some(&member) = neighborhood.members.iter().find(|node| is_candidate(**node, own, state)) {
-                self.sites.entry(site_name(member, state)).or_default().push(id);
+            if let Some(&member) = neighborhood
+                .members
+                .iter()
+                .find(|node| is_candidate(**node, own, state))
+            {
+                self.sites
+                    .entry(site_name(member, state))
+                    .or_default()
+                    .push(id);
             }
         }
-        let marked = state.failed().filter(|node| !state.has_failed_for(*node, own));
-        self.marked = marked.filter_map(|node| state.neighborhood_of(node)).map(|(id, _)| id).collect();
+        let marked = state
+            .failed()
+            .filter(|node| !state.has_failed_for(*node, own));
+        self.marked = marked
+            .filter_map(|node| state.neighborhood_of(node))
+            .map(|(id, _)| id)
+            .collect();
         for (part, poll) in &mut self.polls {
-            poll.retain_contacts(|node| part.contains(node, own, state) && is_candidate(node, own, state));
-            poll.failed.retain(|node| part.contains(*node, own, state) && !state.has_failed_for(*node, own));
+            poll.retain_contacts(|node| {
+                part.contains(node, own, state) && is_candidate(node, own, state)
+            });
+            poll.failed.retain(|node| {
+                part.contains(*node, own, state) && !state.has_failed_for(*node, own)
+            });
         }
     }
 
-    fn wanted_parts(&self, situation: Situation, own: NodeId, state: &ClusterState) -> BTreeSet<Part> {
+    fn wanted_parts(
+        &self,
+        situation: Situation,
+        own: NodeId,
+        state: &ClusterState,
+    ) -> BTreeSet<Part> {
         let own_site = site_name(own, state);
         let mut wanted = BTreeSet::from_iter(situation.is_uplink_down.then_some(Part::Shore));
         // The last heartbeats still spread within a site for seconds after its link has failed.
-        let may_be_cut_off = situation.misses_leader || self.silent_parts.iter().any(|part| matches!(part, Part::Site(_)));
+        let may_be_cut_off = situation.misses_leader
+            || self
+                .silent_parts
+                .iter()
+                .any(|part| matches!(part, Part::Site(_)));
         for (site, neighborhoods) in &self.sites {
             let mut needs_verdicts = situation.is_degraded;
             if *site != own_site && situation.watches_other_sites {
@@ -155,7 +224,10 @@ impl Watch {
             for &id in neighborhoods {
                 // When the leader returns, it takes some time to remove the failed members.
                 let part = Part::Neighborhood(id);
-                if needs_verdicts || self.marked.contains(&id) || self.polls.get(&part).is_some_and(Poll::hides_members) {
+                if needs_verdicts
+                    || self.marked.contains(&id)
+                    || self.polls.get(&part).is_some_and(Poll::hides_members)
+                {
                     wanted.insert(part);
                 }
             }
@@ -164,21 +236,48 @@ impl Watch {
     }
 
     fn update_hidden(&mut self, has_new_state: bool, own: NodeId, state: &ClusterState) {
-        let silent_parts: Vec<Part> = self.polls.iter().filter(|(_, poll)| poll.is_silent).map(|(part, _)| part.clone()).collect();
-        let failed: Vec<NodeId> = self.polls.values().flat_map(|poll| &poll.failed).copied().collect();
+        let silent_parts: Vec<Part> = self
+            .polls
+            .iter()
+            .filter(|(_, poll)| poll.is_silent)
+            .map(|(part, _)| part.clone())
+            .collect();
+        let failed: Vec<NodeId> = self
+            .polls
+            .values()
+            .flat_map(|poll| &poll.failed)
+            .copied()
+            .collect();
         if has_new_state || silent_parts != self.silent_parts || failed != self.failed {
-            self.hidden = silent_parts.iter().flat_map(|part| part.members(own, state)).chain(failed.iter().copied()).collect();
+            self.hidden = silent_parts
+                .iter()
+                .flat_map(|part| part.members(own, state))
+                .chain(failed.iter().copied())
+                .collect();
             self.silent_parts = silent_parts;
             self.failed = failed;
         }
     }
 
-    pub(super) fn handle_pong(&mut self, sender: NodeId, token: u64, own: NodeId, state: &ClusterState, now: Time) {
+    pub(super) fn handle_pong(
+        &mut self,
+        sender: NodeId,
+        token: u64,
+        own: NodeId,
+        state: &ClusterState,
+        now: Time,
+    ) {
         if self.polls.is_empty() {
             return;
         }
-        let Some((home, _)) = state.neighborhood_of(sender) else { return };
-        for part in [Part::Neighborhood(home), Part::Site(site_name(sender, state)), Part::Shore] {
+        let Some((home, _)) = state.neighborhood_of(sender) else {
+            return;
+        };
+        for part in [
+            Part::Neighborhood(home),
+            Part::Site(site_name(sender, state)),
+            Part::Shore,
+        ] {
             if let Some(poll) = self.polls.get_mut(&part)
                 && part.contains(sender, own, state)
             {
@@ -188,10 +287,23 @@ impl Watch {
     }
 
     /// A member can speak only of its own neighbors.
-    pub(super) fn handle_verdicts(&mut self, sender: NodeId, mut verdicts: FailureReport, own: NodeId, state: &ClusterState, now: Time) {
-        let Some((home, neighborhood)) = state.neighborhood_of(sender) else { return };
-        let Some(poll) = self.polls.get_mut(&Part::Neighborhood(home)) else { return };
-        verdicts.failed.retain(|node| neighborhood.members.contains(node) && is_candidate(*node, own, state));
+    pub(super) fn handle_verdicts(
+        &mut self,
+        sender: NodeId,
+        mut verdicts: FailureReport,
+        own: NodeId,
+        state: &ClusterState,
+        now: Time,
+    ) {
+        let Some((home, neighborhood)) = state.neighborhood_of(sender) else {
+            return;
+        };
+        let Some(poll) = self.polls.get_mut(&Part::Neighborhood(home)) else {
+            return;
+        };
+        verdicts
+            .failed
+            .retain(|node| neighborhood.members.contains(node) && is_candidate(*node, own, state));
         let before = poll.failed.len();
         poll.handle_verdicts(sender, verdicts, now);
         if poll.failed.len() != before {
@@ -200,7 +312,11 @@ impl Watch {
     }
 
     pub(super) fn has_site_order(&self) -> bool {
-        let sites = || self.polls.iter().filter(|(part, _)| matches!(part, Part::Site(_)));
+        let sites = || {
+            self.polls
+                .iter()
+                .filter(|(part, _)| matches!(part, Part::Site(_)))
+        };
         sites().count() < 2 || sites().all(|(_, poll)| poll.round_trip.is_some() || poll.is_silent)
     }
 
@@ -210,6 +326,9 @@ impl Watch {
             Part::Site(site) => Some((poll.round_trip?, site.clone())),
             Part::Neighborhood(_) | Part::Shore => None,
         });
-        BTreeSet::from_iter(measured).into_iter().map(|(_, site)| site).collect()
+        BTreeSet::from_iter(measured)
+            .into_iter()
+            .map(|(_, site)| site)
+            .collect()
     }
 }

@@ -6,7 +6,8 @@ use hivemind_core::cluster_state::NeighborhoodLimits;
 use hivemind_core::groups::InstalledGroup;
 use hivemind_core::ids::{ClusterId, Digest256, NodeId, NodeName};
 use hivemind_core::machine::{
-    Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Machine, MachineInput, PrebuiltCluster, RestoreError, Startup,
+    Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Machine, MachineInput,
+    PrebuiltCluster, RestoreError, Startup,
 };
 use hivemind_core::regions::{self, Region};
 use hivemind_core::settings::Settings;
@@ -21,7 +22,9 @@ use hivemind_core::wire::recovery::SignedRecovery;
 
 use crate::memory_disk::Disk;
 use crate::network::{FakeKeys, Network, NodeKind, keys_of, seconds};
-use crate::recovery::{MEMBERS, assert_healthy, cluster, create_token, follow, generation, notice, recover};
+use crate::recovery::{
+    MEMBERS, assert_healthy, cluster, create_token, follow, generation, notice, recover,
+};
 
 pub(crate) fn backup(net: &Network, name: &str) -> Backup {
     net.machine(name).backup().expect("a voter").encode()
@@ -40,13 +43,31 @@ fn new_voter(name: &str, address: std::net::SocketAddr) -> MemberInfo {
 }
 
 /// Starts a node with a new key from a backup. `number` decides between two of them.
-pub(crate) fn restore(net: &mut Network, name: &str, backup: Backup, number: u32, recovery_key: Option<&str>) -> SignedRecovery {
+pub(crate) fn restore(
+    net: &mut Network,
+    name: &str,
+    backup: Backup,
+    number: u32,
+    recovery_key: Option<&str>,
+) -> SignedRecovery {
     restore_after(net, name, backup, (0, number), recovery_key)
 }
 
 /// Like [`restore`], if the members may know a later generation than the backup.
-fn restore_after(net: &mut Network, name: &str, backup: Backup, order: (u16, u32), recovery_key: Option<&str>) -> SignedRecovery {
-    restore_decoded(net, name, backup.decode().expect("a valid backup"), order, recovery_key)
+fn restore_after(
+    net: &mut Network,
+    name: &str,
+    backup: Backup,
+    order: (u16, u32),
+    recovery_key: Option<&str>,
+) -> SignedRecovery {
+    restore_decoded(
+        net,
+        name,
+        backup.decode().expect("a valid backup"),
+        order,
+        recovery_key,
+    )
 }
 
 pub(crate) fn restore_decoded(
@@ -58,14 +79,25 @@ pub(crate) fn restore_decoded(
 ) -> SignedRecovery {
     let (mut statement, features) = (None, net.settings.features.clone());
     net.start_from(name, NodeKind::Voter, |keys, address| {
-        let recovery = decoded.plan(generation, number, keys.0, vec![address]).expect("another generation");
+        let recovery = decoded
+            .plan(generation, number, keys.0, vec![address])
+            .expect("another generation");
         let signed = match recovery_key {
             Some(key) => SignedRecovery::sign(recovery, &keys_of(key)),
-            None => SignedRecovery { recovery, signature: None },
+            None => SignedRecovery {
+                recovery,
+                signature: None,
+            },
         };
         statement = Some(signed.clone());
-        let voter = MemberInfo { key: keys.0, features, ..new_voter(name.split('-').next().expect("a name"), address) };
-        decoded.restore(voter, signed, None, &[], Timestamp(0), &keys).expect("a valid backup")
+        let voter = MemberInfo {
+            key: keys.0,
+            features,
+            ..new_voter(name.split('-').next().expect("a name"), address)
+        };
+        decoded
+            .restore(voter, signed, None, &[], Timestamp(0), &keys)
+            .expect("a valid backup")
     });
     statement.expect("it was set")
 }
@@ -94,14 +126,29 @@ fn after_all_voters_are_lost_the_other_members_follow_a_machine_with_a_backup() 
         restore(&mut net, name, backup, 1, Some("recovery"));
         net.run(seconds(60));
         assert_healthy(&mut net, &[name, "h1", "h2", "d1", "h3"], 2);
-        assert_eq!(["h1", "h2", "d1"].map(|name| net.node(name)), ids, "no member joined again");
+        assert_eq!(
+            ["h1", "h2", "d1"].map(|name| net.node(name)),
+            ids,
+            "no member joined again"
+        );
         assert_eq!(net.config_text("d1", "h1").as_deref(), Some("before"));
-        assert!(net.node("h3") != forgotten && net.node("h3").generation() == 2, "the backup does not know h3, so it joined again");
+        assert!(
+            net.node("h3") != forgotten && net.node("h3").generation() == 2,
+            "the backup does not know h3, so it joined again"
+        );
         // New machines become voters, and the first one is not needed any more.
         net.start("v5", NodeKind::Voter, &["h1"]);
         net.start("v6", NodeKind::Voter, &["h1"]);
         net.run(seconds(90));
-        assert_eq!(net.machine("h1").view().expect("a member").cluster_state.voters().count(), 3);
+        assert_eq!(
+            net.machine("h1")
+                .view()
+                .expect("a member")
+                .cluster_state
+                .voters()
+                .count(),
+            3
+        );
         net.kill(name);
         net.run(seconds(30));
         assert_healthy(&mut net, &["v5", "v6", "h1", "h2", "d1", "h3"], 3);
@@ -177,7 +224,10 @@ fn voters_that_were_only_cut_off_follow_although_they_hear_each_other() {
     let backup = backup(&net, "v1");
     let near = ["h1", "v4"];
     let cut = |net: &mut Network, is_cut| {
-        for (one, other) in near.iter().flat_map(|one| ["v1", "v2", "v3", "h2", "d1"].map(|other| (*one, other))) {
+        for (one, other) in near
+            .iter()
+            .flat_map(|one| ["v1", "v2", "v3", "h2", "d1"].map(|other| (*one, other)))
+        {
             net.cut_link(one, other, is_cut);
             net.cut_link(other, one, is_cut);
         }
@@ -194,7 +244,10 @@ fn voters_that_were_only_cut_off_follow_although_they_hear_each_other() {
 
 /// Starts a machine from this disk, and completes its first writes. It has no peers.
 fn start_alone(name: &str, keys: FakeKeys, recovered: RecoveredState) -> Machine {
-    let now = Now { time: Time::from_origin(seconds(1)), wall: Timestamp(1_000) };
+    let now = Now {
+        time: Time::from_origin(seconds(1)),
+        wall: Timestamp(1_000),
+    };
     let startup = Startup {
         name: NodeName::new(name).expect("a valid name"),
         addresses: vec![([10, 0, 0, 1], 6550).into()],
@@ -225,21 +278,50 @@ fn a_cluster_of_10_000_members_is_restored_completely() {
     let member = |number: u32| {
         let address = (std::net::Ipv4Addr::from(0x0A00_0000 + number), 6550).into();
         let name = format!("h{number}");
-        MemberInfo { key: keys_of(&name).0, voter_eligible: false, ..new_voter(&name, address) }
+        MemberInfo {
+            key: keys_of(&name).0,
+            voter_eligible: false,
+            ..new_voter(&name, address)
+        }
     };
-    let first = MemberInfo { key: keys.0, ..new_voter("v1", ([10, 0, 0, 1], 6550).into()) };
-    let bootstrap = ClusterBootstrap { cluster: ClusterId(1), tag: 1 };
-    let cluster = PrebuiltCluster::new(bootstrap, NeighborhoodLimits::default(), first, (2..=10_000).map(member), 1, &keys);
-    let disk = cluster.disk_of(NodeId::new(1, 1), None, &[]).expect("a member");
-    let backup = start_alone("v1", keys, disk).backup().expect("a voter").encode();
+    let first = MemberInfo {
+        key: keys.0,
+        ..new_voter("v1", ([10, 0, 0, 1], 6550).into())
+    };
+    let bootstrap = ClusterBootstrap {
+        cluster: ClusterId(1),
+        tag: 1,
+    };
+    let cluster = PrebuiltCluster::new(
+        bootstrap,
+        NeighborhoodLimits::default(),
+        first,
+        (2..=10_000).map(member),
+        1,
+        &keys,
+    );
+    let disk = cluster
+        .disk_of(NodeId::new(1, 1), None, &[])
+        .expect("a member");
+    let backup = start_alone("v1", keys, disk)
+        .backup()
+        .expect("a voter")
+        .encode();
     let decoded = backup.decode().expect("a valid backup");
     assert_eq!(decoded.cluster_state(), cluster.cluster_state());
 
     let new_keys = keys_of("new machine");
-    let recovery = decoded.plan(0, 1, new_keys.0, Vec::new()).expect("another generation");
+    let recovery = decoded
+        .plan(0, 1, new_keys.0, Vec::new())
+        .expect("another generation");
     let voter = new_voter("v2", ([10, 0, 0, 2], 6550).into());
-    let signed = SignedRecovery { recovery, signature: None };
-    let writes = decoded.restore(voter, signed, None, &[], Timestamp(0), &new_keys).expect("a valid backup");
+    let signed = SignedRecovery {
+        recovery,
+        signature: None,
+    };
+    let writes = decoded
+        .restore(voter, signed, None, &[], Timestamp(0), &new_keys)
+        .expect("a valid backup");
     let mut disk = Disk::default();
     writes.into_iter().for_each(|write| disk.write(write));
     let restored = start_alone("v2", new_keys, disk.recover());
@@ -254,19 +336,49 @@ fn an_unusable_backup_or_a_wrong_key_changes_nothing() {
     let net = cluster();
     let decoded = || backup(&net, "v1").decode().expect("a valid backup");
     let address = ([10, 0, 0, 99], 6550).into();
-    let restore = |decoded: DecodedBackup, voter: MemberInfo, key: &str, groups: &[InstalledGroup]| {
-        let recovery = decoded.plan(7, 1, voter.key, voter.addresses.clone()).expect("another generation");
-        assert_eq!(recovery.epoch.generation, 8);
-        let signed = SignedRecovery::sign(recovery, &keys_of(key));
-        decoded.restore(voter, signed, None, groups, Timestamp(0), &keys_of("v4"))
+    let restore =
+        |decoded: DecodedBackup, voter: MemberInfo, key: &str, groups: &[InstalledGroup]| {
+            let recovery = decoded
+                .plan(7, 1, voter.key, voter.addresses.clone())
+                .expect("another generation");
+            assert_eq!(recovery.epoch.generation, 8);
+            let signed = SignedRecovery::sign(recovery, &keys_of(key));
+            decoded.restore(voter, signed, None, groups, Timestamp(0), &keys_of("v4"))
+        };
+    assert!(matches!(
+        net.machine("h1").backup().err(),
+        Some(BackupError::NotAVoter)
+    ));
+    assert_eq!(
+        restore(decoded(), new_voter("v4", address), "stolen", &[]),
+        Err(RestoreError::WrongKey)
+    );
+    let member = MemberInfo {
+        key: keys_of("h1").0,
+        ..new_voter("v4", address)
     };
-    assert!(matches!(net.machine("h1").backup().err(), Some(BackupError::NotAVoter)));
-    assert_eq!(restore(decoded(), new_voter("v4", address), "stolen", &[]), Err(RestoreError::WrongKey));
-    let member = MemberInfo { key: keys_of("h1").0, ..new_voter("v4", address) };
-    assert!(matches!(restore(decoded(), member, "recovery", &[]), Err(RestoreError::Refused(_))), "the key of another member");
+    assert!(
+        matches!(
+            restore(decoded(), member, "recovery", &[]),
+            Err(RestoreError::Refused(_))
+        ),
+        "the key of another member"
+    );
     // A group that is newer than the backup starts with its initial data.
-    let writes = restore(decoded(), new_voter("v4", address), "recovery", &[Region::global()]).expect("a valid backup");
-    assert!(writes.iter().any(|write| matches!(write, Write::Raft { group: regions::GLOBAL, .. })));
+    let writes = restore(
+        decoded(),
+        new_voter("v4", address),
+        "recovery",
+        &[Region::global()],
+    )
+    .expect("a valid backup");
+    assert!(writes.iter().any(|write| matches!(
+        write,
+        Write::Raft {
+            group: regions::GLOBAL,
+            ..
+        }
+    )));
 }
 
 #[test]
@@ -275,16 +387,40 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     let commit = |net: &mut Network, request, command| {
         net.propose("v1", request, command);
         net.run(seconds(2));
-        assert!(matches!(net.outcome("v1", request), Some(Outcome::Committed { .. })), "{:?}", net.outcome("v1", request));
+        assert!(
+            matches!(net.outcome("v1", request), Some(Outcome::Committed { .. })),
+            "{:?}",
+            net.outcome("v1", request)
+        );
     };
     let (id, label) = (CredentialId(7), Label::new("anna").expect("a valid label"));
-    let credential = Credential { label, hash: Digest256([1; 32]), right: None, grants: Grants::default() };
+    let credential = Credential {
+        label,
+        hash: Digest256([1; 32]),
+        right: None,
+        grants: Grants::default(),
+    };
     commit(&mut net, 1, Command::CreateCredential { id, credential });
     create_token(&mut net, "v1", 2, "rack7");
     let backup = backup(&net, "v1");
     let (node, token) = (net.node("h2"), keys_of("rack7").0);
-    commit(&mut net, 3, Command::SetDrained { key: keys_of("h1").0, is_drained: true, reason: None });
-    commit(&mut net, 4, Command::Leave { node, reason: LeaveReason::Evicted });
+    commit(
+        &mut net,
+        3,
+        Command::SetDrained {
+            key: keys_of("h1").0,
+            is_drained: true,
+            reason: None,
+        },
+    );
+    commit(
+        &mut net,
+        4,
+        Command::Leave {
+            node,
+            reason: LeaveReason::Evicted,
+        },
+    );
     commit(&mut net, 5, Command::RevokeToken { id: token });
     commit(&mut net, 6, Command::RevokeCredential { id });
     for lost in ["v2", "v3"] {
@@ -293,7 +429,11 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     net.run(seconds(20));
     recover(&mut net, "v1", Some("recovery")).expect("the others are gone");
     net.run(seconds(30));
-    assert_eq!((generation(&net, "h1"), notice(&net, "h1")), (2, None), "the recovery kept everything");
+    assert_eq!(
+        (generation(&net, "h1"), notice(&net, "h1")),
+        (2, None),
+        "the recovery kept everything"
+    );
     net.kill("h1");
     net.restart("h1");
     net.run(seconds(5));
@@ -324,5 +464,11 @@ fn a_host_that_nobody_tells_about_a_restore_names_it_as_a_possible_cause() {
     restore(&mut net, "v4", backup, 1, Some("recovery"));
     net.run(seconds(30));
     let problems = net.machine("h3").status().problems;
-    assert!(problems.iter().any(|problem| problem.finding.message.contains("backup that is older than this host")), "{problems:?}");
+    assert!(
+        problems.iter().any(|problem| problem
+            .finding
+            .message
+            .contains("backup that is older than this host")),
+        "{problems:?}"
+    );
 }

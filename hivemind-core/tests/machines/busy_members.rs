@@ -14,14 +14,21 @@ const HOSTS: [&str; 5] = ["h1", "h2", "h3", "h4", "h5"];
 fn cluster() -> Network {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
-    HOSTS.into_iter().for_each(|host| net.start(host, NodeKind::Host, &["v1"]));
+    HOSTS
+        .into_iter()
+        .for_each(|host| net.start(host, NodeKind::Host, &["v1"]));
     net.run(Duration::from_secs(5));
     assert_eq!(members(&net), 6);
     net
 }
 
 fn members(net: &Network) -> usize {
-    net.machine("v1").view().expect("it has a view").cluster_state.members().len()
+    net.machine("v1")
+        .view()
+        .expect("it has a view")
+        .cluster_state
+        .members()
+        .len()
 }
 
 #[test]
@@ -44,7 +51,9 @@ fn a_member_stays_while_no_ping_can_leave_the_others() {
     let peer = net.nodes["h5"].keys.0;
     net.kill("h5");
     for _ in 0..100 {
-        ["v1", "h1", "h2", "h3", "h4"].into_iter().for_each(|name| net.handle(name, Input::Unsent { peer }));
+        ["v1", "h1", "h2", "h3", "h4"]
+            .into_iter()
+            .for_each(|name| net.handle(name, Input::Unsent { peer }));
         net.run(Duration::from_millis(100));
     }
     assert_eq!(members(&net), 6);
@@ -79,7 +88,13 @@ fn nodes_that_read_their_frames_late_remove_no_member() {
             let waited = Duration::from_secs(1);
             net.handle(
                 name,
-                Input::Received { peer, source, channel: Channel::Datagram, bytes: Bytes::from_static(b"x"), queued_for: waited },
+                Input::Received {
+                    peer,
+                    source,
+                    channel: Channel::Datagram,
+                    bytes: Bytes::from_static(b"x"),
+                    queued_for: waited,
+                },
             );
         }
         net.run(Duration::from_millis(100));

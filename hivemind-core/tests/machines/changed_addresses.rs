@@ -25,7 +25,12 @@ fn a_new_address_is_committed_as_soon_as_there_is_a_leader() {
     // This is longer than the timeout of a proposal.
     net.run(seconds(30));
     let known = |net: &Network| {
-        net.machine("v1").view().expect("a voter has a view").cluster_state.member(net.node("h1")).map(|member| member.addresses.clone())
+        net.machine("v1")
+            .view()
+            .expect("a voter has a view")
+            .cluster_state
+            .member(net.node("h1"))
+            .map(|member| member.addresses.clone())
     };
     assert_ne!(known(&net), Some(vec![moved]), "there is no leader");
     net.restart("v2");
@@ -42,7 +47,11 @@ fn a_joining_node_uses_its_latest_seeds() {
     assert_eq!(net.phase("h1"), Some(Phase::Joining), "it has no seeds");
     net.set_seeds("h1", vec![SocketAddr::from(([10, 0, 9, 9], 6550))]);
     net.run(seconds(5));
-    assert_eq!(net.phase("h1"), Some(Phase::Joining), "no node has this address");
+    assert_eq!(
+        net.phase("h1"),
+        Some(Phase::Joining),
+        "no node has this address"
+    );
     let voter = net.nodes["v1"].address;
     net.set_seeds("h1", vec![voter]);
     net.run(seconds(5));

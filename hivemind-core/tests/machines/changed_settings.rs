@@ -19,8 +19,14 @@ fn cluster() -> Network {
 
 fn roles(net: &Network, at: &str, name: &str) -> Vec<String> {
     let view = net.machine(at).view().expect("a member has a view");
-    let member = view.member_by_name(&NodeName::new(name).expect("a valid name")).expect("a member");
-    member.roles.iter().map(|role| role.name.to_string()).collect()
+    let member = view
+        .member_by_name(&NodeName::new(name).expect("a valid name"))
+        .expect("a member");
+    member
+        .roles
+        .iter()
+        .map(|role| role.name.to_string())
+        .collect()
 }
 
 #[test]
@@ -30,7 +36,11 @@ fn a_host_that_becomes_a_subscriber_gets_the_configs_of_all_hosts() {
     net.kill("h2");
     net.restart_as("h2", NodeKind::Subscriber);
     net.run(seconds(10));
-    assert_eq!((net.node("h2"), net.phase("h2")), (node, Some(Phase::Member)), "it is still the same member");
+    assert_eq!(
+        (net.node("h2"), net.phase("h2")),
+        (node, Some(Phase::Member)),
+        "it is still the same member"
+    );
     for at in ["v1", "h1", "h2"] {
         assert_eq!(roles(&net, at, "h2"), ["subscriber"], "{at}");
     }
@@ -38,7 +48,11 @@ fn a_host_that_becomes_a_subscriber_gets_the_configs_of_all_hosts() {
     assert_eq!(net.nodes["h2"].desired_versions[&0].get(&h1), Some(&Seq(1)));
     net.publish("h1", 2, "two");
     net.run(seconds(1));
-    assert_eq!(net.nodes["h2"].desired_versions[&0].get(&h1), Some(&Seq(2)), "it gets new versions at once");
+    assert_eq!(
+        net.nodes["h2"].desired_versions[&0].get(&h1),
+        Some(&Seq(2)),
+        "it gets new versions at once"
+    );
 }
 
 #[test]
@@ -48,10 +62,17 @@ fn a_voter_that_becomes_a_subscriber_gets_the_configs_of_all_hosts() {
     net.restart_as("v1", NodeKind::Subscriber);
     net.run(seconds(10));
     assert_eq!(roles(&net, "h1", "v1"), ["subscriber"]);
-    assert_eq!(net.nodes["v1"].desired_versions[&0].get(&NodeName::new("h1").unwrap()), Some(&Seq(1)));
+    assert_eq!(
+        net.nodes["v1"].desired_versions[&0].get(&NodeName::new("h1").unwrap()),
+        Some(&Seq(1))
+    );
     let status = net.machine("v1").status();
     assert!(
-        status.leader.is_some() && status.problems.iter().any(|problem| problem.finding.message.contains("only one that may vote")),
+        status.leader.is_some()
+            && status
+                .problems
+                .iter()
+                .any(|problem| problem.finding.message.contains("only one that may vote")),
         "{status:?}"
     );
 }
@@ -64,12 +85,23 @@ fn a_host_that_may_vote_now_becomes_a_voter() {
         net.restart_as(name, NodeKind::Voter);
     }
     net.run(seconds(30));
-    let voters = |net: &Network| net.machine("v1").view().expect("a voter has a view").cluster_state.voters().count();
+    let voters = |net: &Network| {
+        net.machine("v1")
+            .view()
+            .expect("a voter has a view")
+            .cluster_state
+            .voters()
+            .count()
+    };
     assert_eq!(voters(&net), 3);
     // The other voters can do without it.
     net.kill("v1");
     net.restart_as("v1", NodeKind::Host);
     net.run(seconds(60));
     let view = net.machine("h1").view().expect("a voter has a view");
-    assert!(!view.cluster_state.is_voter(net.node("v1")), "it may not vote any more: {:?}", view.cluster_state.raft_members());
+    assert!(
+        !view.cluster_state.is_voter(net.node("v1")),
+        "it may not vote any more: {:?}",
+        view.cluster_state.raft_members()
+    );
 }

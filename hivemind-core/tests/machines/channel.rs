@@ -6,7 +6,9 @@ use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, RegionQuery, Revision, StreamName, Subject};
+use hivemind_core::regions::{
+    GLOBAL, NewRecord, Region, RegionCommand, RegionQuery, Revision, StreamName, Subject,
+};
 use hivemind_core::wire::codec;
 use hivemind_records::later::{self, LaterCommand, Step, Transaction, Value};
 
@@ -34,17 +36,45 @@ fn table() -> StreamName {
 }
 
 fn put(author: &str, key: &str, bytes: usize) -> GroupRequest {
-    let record = NewRecord::new(Subject::new(key).expect("a valid key"), vec![7; bytes].into());
-    codec::encode(&RegionCommand::Write { stream: table(), records: vec![record], author: author.into(), batch: None }).into()
+    let record = NewRecord::new(
+        Subject::new(key).expect("a valid key"),
+        vec![7; bytes].into(),
+    );
+    codec::encode(&RegionCommand::Write {
+        stream: table(),
+        records: vec![record],
+        author: author.into(),
+        batch: None,
+    })
+    .into()
 }
 
 fn propose(net: &mut Network, at: &str, request: u64, command: GroupRequest) {
-    net.handle(at, MachineInput::ProposePatiently { request: RequestId(request), group: GLOBAL, command });
+    net.handle(
+        at,
+        MachineInput::ProposePatiently {
+            request: RequestId(request),
+            group: GLOBAL,
+            command,
+        },
+    );
 }
 
 fn read(net: &mut Network, request: u64, revisions: Vec<Revision>) {
-    let query = codec::encode(&RegionQuery::Exact { stream: table(), revisions }).into();
-    net.handle(HOST, MachineInput::QueryGroup { request: RequestId(request), group: GLOBAL, query, is_linearizable: true });
+    let query = codec::encode(&RegionQuery::Exact {
+        stream: table(),
+        revisions,
+    })
+    .into();
+    net.handle(
+        HOST,
+        MachineInput::QueryGroup {
+            request: RequestId(request),
+            group: GLOBAL,
+            query,
+            is_linearizable: true,
+        },
+    );
 }
 
 fn reply(net: &Network, request: u64) -> Option<&Reply> {
@@ -54,18 +84,30 @@ fn reply(net: &Network, request: u64) -> Option<&Reply> {
 /// The result of a command that was applied, or the answer to a query.
 fn result(net: &Network, request: u64) -> &Bytes {
     match reply(net, request) {
-        Some(Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) | Reply::GroupAnswer(Some(result))) => result,
+        Some(
+            Reply::GroupOutcome(GroupOutcome::Applied { result, .. })
+            | Reply::GroupAnswer(Some(result)),
+        ) => result,
         other => panic!("request {request}: {other:?}"),
     }
 }
 
 fn revision(net: &Network) -> u64 {
-    net.machine("v2").group_data::<Region>(GLOBAL).expect("a voter").revision().0
+    net.machine("v2")
+        .group_data::<Region>(GLOBAL)
+        .expect("a voter")
+        .revision()
+        .0
 }
 
 /// The frames from or to the host that have at least this many bytes.
 fn frames(net: &Network, bytes: usize) -> Vec<CapturedFrame> {
-    net.captured.iter().flatten().filter(|frame| (frame.from == HOST || frame.to == HOST) && frame.bytes.len() >= bytes).cloned().collect()
+    net.captured
+        .iter()
+        .flatten()
+        .filter(|frame| (frame.from == HOST || frame.to == HOST) && frame.bytes.len() >= bytes)
+        .cloned()
+        .collect()
 }
 
 fn set_deaf(net: &mut Network, is_deaf: bool) {
@@ -79,7 +121,10 @@ fn concurrent_commands_share_a_frame_and_each_has_its_own_rights_and_outcome() {
     let mut net = cluster();
     for request in 1..=50 {
         let command = match request {
-            10 => GroupRequest { credential: Some("unknown".into()), ..put(HOST, "a", 2_000) },
+            10 => GroupRequest {
+                credential: Some("unknown".into()),
+                ..put(HOST, "a", 2_000)
+            },
             20 => vec![255; 10].into(),
             30 => put(HOST, "a", 2 << 20),
             _ => put(HOST, "a", 2_000),
@@ -87,12 +132,31 @@ fn concurrent_commands_share_a_frame_and_each_has_its_own_rights_and_outcome() {
         propose(&mut net, HOST, request, command);
     }
     net.run(seconds(1));
-    assert_eq!(frames(&net, 2_000).len(), 4, "three batches wait for nothing, and the other commands travel together");
-    assert!(matches!(reply(&net, 10), Some(Reply::GroupOutcome(GroupOutcome::Denied { .. }))));
-    assert!(matches!(reply(&net, 20), Some(Reply::GroupOutcome(GroupOutcome::Invalid))));
-    assert!(matches!(reply(&net, 30), Some(Reply::GroupOutcome(GroupOutcome::TooLarge { .. }))));
-    let results: Vec<&Bytes> = (1..=50).filter(|request| ![10, 20, 30].contains(request)).map(|request| result(&net, request)).collect();
-    assert!(results.is_sorted_by(|earlier, later| earlier < later), "each has its own revision");
+    assert_eq!(
+        frames(&net, 2_000).len(),
+        4,
+        "three batches wait for nothing, and the other commands travel together"
+    );
+    assert!(matches!(
+        reply(&net, 10),
+        Some(Reply::GroupOutcome(GroupOutcome::Denied { .. }))
+    ));
+    assert!(matches!(
+        reply(&net, 20),
+        Some(Reply::GroupOutcome(GroupOutcome::Invalid))
+    ));
+    assert!(matches!(
+        reply(&net, 30),
+        Some(Reply::GroupOutcome(GroupOutcome::TooLarge { .. }))
+    ));
+    let results: Vec<&Bytes> = (1..=50)
+        .filter(|request| ![10, 20, 30].contains(request))
+        .map(|request| result(&net, request))
+        .collect();
+    assert!(
+        results.is_sorted_by(|earlier, later| earlier < later),
+        "each has its own revision"
+    );
     assert_eq!(revision(&net), 48);
 }
 
@@ -111,7 +175,9 @@ fn a_lost_outcome_is_fetched_without_the_body_after_any_number_of_other_writes()
     set_deaf(&mut net, false);
     net.run(seconds(2));
     result(&net, 1);
-    let [body] = &frames(&net, LARGE)[..] else { panic!("the body crosses the link once") };
+    let [body] = &frames(&net, LARGE)[..] else {
+        panic!("the body crosses the link once")
+    };
     net.replay(body);
     net.run(seconds(1));
     assert_eq!(revision(&net), 17_002);
@@ -133,7 +199,11 @@ fn a_host_that_returns_under_a_new_id_gets_the_outcome_of_its_write() {
 
 #[test]
 fn a_body_is_sent_again_if_it_or_the_way_to_its_leader_is_lost() {
-    let faults: [fn(&mut Network); 3] = [|net| net.cut_link(HOST, LEADER, false), |_| (), |net| net.kill(LEADER)];
+    let faults: [fn(&mut Network); 3] = [
+        |net| net.cut_link(HOST, LEADER, false),
+        |_| (),
+        |net| net.kill(LEADER),
+    ];
     for fault in faults {
         let mut net = cluster();
         net.cut_link(HOST, LEADER, true);
@@ -162,9 +232,21 @@ fn a_pause_of_the_host_is_not_reported_as_a_lost_quorum() {
 fn the_outcomes_of_one_batch_can_exceed_a_frame() {
     let mut net = cluster();
     for request in 1..=25 {
-        let steps = vec![("large".to_owned(), Step::Get), (format!("k{request}"), Step::Set(Value::default(), None))];
-        let transaction = Transaction { table: table(), steps, returns_keys: true };
-        propose(&mut net, HOST, request, later::encode(&LaterCommand::Transact(transaction, HOST.into())).into());
+        let steps = vec![
+            ("large".to_owned(), Step::Get),
+            (format!("k{request}"), Step::Set(Value::default(), None)),
+        ];
+        let transaction = Transaction {
+            table: table(),
+            steps,
+            returns_keys: true,
+        };
+        propose(
+            &mut net,
+            HOST,
+            request,
+            later::encode(&LaterCommand::Transact(transaction, HOST.into())).into(),
+        );
     }
     net.run(seconds(1));
     assert!((1..=25).all(|request| result(&net, request).len() > LARGE));

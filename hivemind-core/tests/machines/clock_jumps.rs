@@ -7,7 +7,9 @@ use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::Input;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{
+    GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject,
+};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_records::internal::{KnownDate, Operation, wire};
@@ -41,27 +43,62 @@ fn next_request(net: &Network, at: &str) -> u64 {
 }
 
 fn propose(net: &mut Network, at: &str, group: GroupId, command: Vec<u8>) {
-    net.handle(at, Input::ProposeToGroup { request: RequestId(next_request(net, at)), group, command: command.into() });
+    net.handle(
+        at,
+        Input::ProposeToGroup {
+            request: RequestId(next_request(net, at)),
+            group,
+            command: command.into(),
+        },
+    );
     net.run(seconds(1));
 }
 
 /// Creates a log that keeps its records for a week, with one record.
 fn write_record(net: &mut Network, at: &str, group: GroupId) {
     let stream = StreamName::new("week").expect("a valid name");
-    let create = RegionCommand::ConfigureStream { stream: stream.clone(), config: StreamConfig::log(Some(7 * DAY)), is_new: true };
+    let create = RegionCommand::ConfigureStream {
+        stream: stream.clone(),
+        config: StreamConfig::log(Some(7 * DAY)),
+        is_new: true,
+    };
     propose(net, at, group, codec::encode(&create));
-    let records = vec![NewRecord::new(Subject::new("a").expect("a valid subject"), Bytes::new())];
-    propose(net, at, group, codec::encode(&RegionCommand::Write { stream, records, author: Arc::from(at), batch: None }));
+    let records = vec![NewRecord::new(
+        Subject::new("a").expect("a valid subject"),
+        Bytes::new(),
+    )];
+    propose(
+        net,
+        at,
+        group,
+        codec::encode(&RegionCommand::Write {
+            stream,
+            records,
+            author: Arc::from(at),
+            batch: None,
+        }),
+    );
 }
 
 fn has_record(net: &Network, at: &str, group: GroupId) -> bool {
-    let mut streams = net.machine(at).group_data::<Region>(group).expect("a copy").streams();
-    streams.find(|stream| stream.name.as_str() == "week").expect("it was created").records == 1
+    let mut streams = net
+        .machine(at)
+        .group_data::<Region>(group)
+        .expect("a copy")
+        .streams();
+    streams
+        .find(|stream| stream.name.as_str() == "week")
+        .expect("it was created")
+        .records
+        == 1
 }
 
 fn has_problem(net: &mut Network, at: &str) -> bool {
     let request = next_request(net, at);
-    listed(net, at, request).0.iter().any(|(_, kind)| *kind == ProblemKind::Clock)
+    listed(net, at, request)
+        .0
+        .iter()
+        .any(|(_, kind)| *kind == ProblemKind::Clock)
 }
 
 /// Sets clocks, and waits until a problem would be listed.
@@ -79,13 +116,24 @@ fn set_clocks(net: &mut Network, names: &[&str], offset: Duration, restarts: boo
 fn a_sole_voter_keeps_its_records_until_the_operator_confirms_the_date() {
     for restarts in [false, true] {
         let mut net = sole_voter();
-        for (days, restarts) in [(30, restarts), (30, true), (0, restarts), (0, true), (60, restarts)] {
+        for (days, restarts) in [
+            (30, restarts),
+            (30, true),
+            (0, restarts),
+            (0, true),
+            (60, restarts),
+        ] {
             set_clocks(&mut net, &["v1"], days * DAY, restarts);
             assert!(has_record(&net, "v1", GLOBAL), "{days} days");
             assert_eq!(has_problem(&mut net, "v1"), days > 0, "{days} days");
         }
         let known = KnownDate::certain(net.wall("v1").wall);
-        propose(&mut net, "v1", GLOBAL, wire::encode_operation(&Operation::ConfirmDate { known }));
+        propose(
+            &mut net,
+            "v1",
+            GLOBAL,
+            wire::encode_operation(&Operation::ConfirmDate { known }),
+        );
         net.run(seconds(2));
         assert!(!has_record(&net, "v1", GLOBAL));
         assert!(!has_problem(&mut net, "v1"));
@@ -113,7 +161,10 @@ fn no_number_of_wrong_clocks_among_three_voters_deletes_a_record() {
         write_record(&mut net, "v1", GLOBAL);
         for wrong in 1..=3 {
             set_clocks(&mut net, &VOTERS[..wrong], 30 * DAY, restarts);
-            assert!(VOTERS.iter().all(|voter| has_record(&net, voter, GLOBAL)), "{wrong} wrong clocks");
+            assert!(
+                VOTERS.iter().all(|voter| has_record(&net, voter, GLOBAL)),
+                "{wrong} wrong clocks"
+            );
         }
         assert!(has_problem(&mut net, "v1"));
     }
@@ -128,7 +179,14 @@ fn the_shore_confirms_the_date_of_a_ship_only_if_that_time_has_passed() {
             net.node_mut(name).clock_offset = CORRECT;
             net.run(seconds(2));
         }
-        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+        commit(
+            &mut net,
+            "v1",
+            ControlOperation::CreateRegion {
+                name: eu(),
+                voters: 3,
+            },
+        );
         net.run(seconds(10));
         let (group, _) = region(&net, "r1").expect("it was created");
         write_record(&mut net, "r1", group);
@@ -143,6 +201,9 @@ fn the_shore_confirms_the_date_of_a_ship_only_if_that_time_has_passed() {
         }
         net.cut_site("aurora", false);
         net.run(seconds(60));
-        assert!(SHIP.iter().all(|name| has_record(&net, name, group) != has_passed));
+        assert!(
+            SHIP.iter()
+                .all(|name| has_record(&net, name, group) != has_passed)
+        );
     }
 }

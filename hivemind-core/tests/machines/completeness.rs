@@ -32,7 +32,10 @@ fn report(net: &mut Network, source: Source, state: SourceState) {
 
 /// The number of hosts in the state that the role has got. The role itself does not look at the condition of its view.
 fn applied(net: &Network) -> Option<usize> {
-    net.nodes["dns"].desired_versions.get(&0).map(|versions| versions.len())
+    net.nodes["dns"]
+        .desired_versions
+        .get(&0)
+        .map(|versions| versions.len())
 }
 
 #[test]
@@ -54,7 +57,11 @@ fn the_first_state_has_the_host_that_joined_meanwhile() {
             net.run(seconds(1) / 1_000);
             applied(&net)
         });
-        assert_eq!(first, Some(4), "down for {downtime} s, cache lost: {loses_cache}");
+        assert_eq!(
+            first,
+            Some(4),
+            "down for {downtime} s, cache lost: {loses_cache}"
+        );
     }
 }
 

@@ -86,18 +86,43 @@ impl KeySet {
     /// Returns whether the key was confirmed.
     pub(crate) fn put(net: &mut Network, at: &str, group: GroupId, key: &str) -> bool {
         let request = RequestId(net.nodes[at].replies.len() as u64 + 20_000);
-        net.handle(at, Input::ProposeToGroup { request, group, command: key.as_bytes().to_vec().into() });
+        net.handle(
+            at,
+            Input::ProposeToGroup {
+                request,
+                group,
+                command: key.as_bytes().to_vec().into(),
+            },
+        );
         net.run(seconds(7));
-        matches!(net.nodes[at].replies[&request], Reply::GroupOutcome(GroupOutcome::Applied { .. }))
+        matches!(
+            net.nodes[at].replies[&request],
+            Reply::GroupOutcome(GroupOutcome::Applied { .. })
+        )
     }
 
     /// `None` without an answer.
-    pub(crate) fn keys(net: &mut Network, at: &str, group: GroupId, is_linearizable: bool) -> Option<Vec<String>> {
+    pub(crate) fn keys(
+        net: &mut Network,
+        at: &str,
+        group: GroupId,
+        is_linearizable: bool,
+    ) -> Option<Vec<String>> {
         let request = RequestId(net.nodes[at].replies.len() as u64 + 30_000);
         let query = codec::encode(&Bytes::from_static(b"keys")).into();
-        net.handle(at, Input::QueryGroup { request, group, query, is_linearizable });
+        net.handle(
+            at,
+            Input::QueryGroup {
+                request,
+                group,
+                query,
+                is_linearizable,
+            },
+        );
         net.run(seconds(7));
-        let Some(Reply::GroupAnswer(answer)) = net.nodes[at].replies.get(&request) else { panic!("no reply") };
+        let Some(Reply::GroupAnswer(answer)) = net.nodes[at].replies.get(&request) else {
+            panic!("no reply")
+        };
         Some(codec::decode::<_, MAX_BYTES>(answer.as_ref()?).expect("answers decode"))
     }
 }
@@ -111,13 +136,18 @@ impl ReplicatedData for KeySet {
     type EncodeProgress = ();
 
     fn apply(&mut self, command: &[u8], _time: Timestamp) -> Vec<u8> {
-        self.keys.insert(String::from_utf8_lossy(command).into_owned());
+        self.keys
+            .insert(String::from_utf8_lossy(command).into_owned());
         self.revision += 1;
         Vec::new()
     }
 
     fn answer(&self, _query: &mut Bytes, _may_wait: bool, _access: &Access<'_>) -> Option<Vec<u8>> {
-        let keys: Vec<&str> = self.keys.iter().filter_map(|key| key.split(' ').next()).collect();
+        let keys: Vec<&str> = self
+            .keys
+            .iter()
+            .filter_map(|key| key.split(' ').next())
+            .collect();
         Some(codec::encode(&keys))
     }
 
@@ -131,7 +161,8 @@ impl ReplicatedData for KeySet {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let (keys, revision) = codec::decode::<_, MAX_BYTES>(bytes).map_err(SnapshotError::Malformed)?;
+        let (keys, revision) =
+            codec::decode::<_, MAX_BYTES>(bytes).map_err(SnapshotError::Malformed)?;
         Ok(KeySet { keys, revision })
     }
 }

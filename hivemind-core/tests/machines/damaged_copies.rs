@@ -7,7 +7,9 @@ use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{Input, Phase, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject,
+};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::region::RegionName;
@@ -27,9 +29,22 @@ pub(crate) fn cluster(kinds: [NodeKind; 3], size: u8) -> (Network, GroupId) {
         net.run(seconds(2));
     }
     let name = RegionName::new("eu").expect("a valid name");
-    net.propose("v1", 1, Command::CreateRegion { name: name.clone(), voters: size });
+    net.propose(
+        "v1",
+        1,
+        Command::CreateRegion {
+            name: name.clone(),
+            voters: size,
+        },
+    );
     net.run(seconds(5));
-    let (eu, _) = net.machine("v1").view().expect("a member").cluster_state.region(&name).expect("it was created");
+    let (eu, _) = net
+        .machine("v1")
+        .view()
+        .expect("a member")
+        .cluster_state
+        .region(&name)
+        .expect("it was created");
     assert!(put(&mut net, "v1", GLOBAL) && put(&mut net, "v1", eu));
     (net, eu)
 }
@@ -37,14 +52,35 @@ pub(crate) fn cluster(kinds: [NodeKind; 3], size: u8) -> (Network, GroupId) {
 /// Writes a record through the node `at`. Returns whether it was confirmed.
 pub(crate) fn put(net: &mut Network, at: &str, group: GroupId) -> bool {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 100);
-    let record = NewRecord::new(Subject::new(&format!("{at}.{}", request.0)).expect("a valid key"), Bytes::from_static(b"1"));
-    let (stream, author) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Arc::from(at));
-    let command = RegionCommand::Write { stream, records: vec![record], author, batch: None };
-    net.handle(at, Input::ProposeToGroup { request, group, command: codec::encode(&command).into() });
+    let record = NewRecord::new(
+        Subject::new(&format!("{at}.{}", request.0)).expect("a valid key"),
+        Bytes::from_static(b"1"),
+    );
+    let (stream, author) = (
+        StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+        Arc::from(at),
+    );
+    let command = RegionCommand::Write {
+        stream,
+        records: vec![record],
+        author,
+        batch: None,
+    };
+    net.handle(
+        at,
+        Input::ProposeToGroup {
+            request,
+            group,
+            command: codec::encode(&command).into(),
+        },
+    );
     while !net.nodes[at].replies.contains_key(&request) {
         net.run(seconds(1) / 10);
     }
-    matches!(net.nodes[at].replies[&request], Reply::GroupOutcome(GroupOutcome::Applied { .. }))
+    matches!(
+        net.nodes[at].replies[&request],
+        Reply::GroupOutcome(GroupOutcome::Applied { .. })
+    )
 }
 
 /// Kills a node, and starts it without the log of a group.
@@ -57,20 +93,36 @@ pub(crate) fn restart_without(net: &mut Network, name: &str, group: GroupId) {
 }
 
 pub(crate) fn revision(net: &Network, at: &str, group: GroupId) -> Option<u64> {
-    net.machine(at).group_data::<Region>(group).map(|region| region.revision().0)
+    net.machine(at)
+        .group_data::<Region>(group)
+        .map(|region| region.revision().0)
 }
 
 pub(crate) fn storage_problem(net: &Network, at: &str) -> Option<String> {
-    let mut findings = net.machine(at).status().problems.into_iter().map(|problem| problem.finding);
-    findings.find(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message)
+    let mut findings = net
+        .machine(at)
+        .status()
+        .problems
+        .into_iter()
+        .map(|problem| problem.finding);
+    findings
+        .find(|finding| finding.kind == ProblemKind::Storage)
+        .map(|finding| finding.message)
 }
 
 pub(crate) fn assert_three_voters_have_copies(net: &mut Network, groups: &[GroupId]) {
     for group in groups {
         let health = net.survey("v1").remove(group).expect("the group exists");
-        assert!(VOTERS.iter().all(|name| health.is_voter(net.node(name))) && health.tolerated_failures() == 1, "{group}: {health:?}");
+        assert!(
+            VOTERS.iter().all(|name| health.is_voter(net.node(name)))
+                && health.tolerated_failures() == 1,
+            "{group}: {health:?}"
+        );
     }
-    assert_eq!(VOTERS.map(|name| storage_problem(net, name)), [None, None, None]);
+    assert_eq!(
+        VOTERS.map(|name| storage_problem(net, name)),
+        [None, None, None]
+    );
 }
 
 #[test]
@@ -81,9 +133,17 @@ fn a_voter_gets_any_lost_copy_back_without_a_spare_host() {
         let revisions = [GLOBAL, eu].map(|group| revision(&net, "v1", group));
         restart_without(&mut net, name, groups[lost]);
         net.run(seconds(15));
-        assert_ne!(net.node(name), before, "{name} has forgotten its vote in {}", groups[lost]);
+        assert_ne!(
+            net.node(name),
+            before,
+            "{name} has forgotten its vote in {}",
+            groups[lost]
+        );
         assert_three_voters_have_copies(&mut net, &groups);
-        assert_eq!([GLOBAL, eu].map(|group| revision(&net, name, group)), revisions);
+        assert_eq!(
+            [GLOBAL, eu].map(|group| revision(&net, name, group)),
+            revisions
+        );
     }
 }
 
@@ -95,14 +155,21 @@ fn two_voters_that_lost_different_copies_get_both_back() {
     restart_without(&mut net, "v3", eu);
     net.run(seconds(60));
     assert_three_voters_have_copies(&mut net, &[GroupId::CONTROL, GLOBAL, eu]);
-    assert_eq!([GLOBAL, eu].map(|group| revision(&net, "v2", group)), revisions);
+    assert_eq!(
+        [GLOBAL, eu].map(|group| revision(&net, "v2", group)),
+        revisions
+    );
 }
 
 #[test]
 fn a_voter_without_its_copy_does_not_elect_a_leader_that_lacks_a_record() {
     for is_global in [true, false] {
         let (mut net, eu) = cluster([NodeKind::RegionVoter; 3], 3);
-        let (group, intact) = if is_global { (GLOBAL, eu) } else { (eu, GLOBAL) };
+        let (group, intact) = if is_global {
+            (GLOBAL, eu)
+        } else {
+            (eu, GLOBAL)
+        };
         // Only v1 and v2 have the record.
         net.isolate("v3", true);
         assert!(put(&mut net, "v1", group));
@@ -112,7 +179,10 @@ fn a_voter_without_its_copy_does_not_elect_a_leader_that_lacks_a_record() {
         net.isolate("v3", false);
         net.run(seconds(40));
         assert!(!put(&mut net, "v3", group), "v2 must not vote");
-        assert!(put(&mut net, "v3", intact), "v2 still votes with its other logs");
+        assert!(
+            put(&mut net, "v3", intact),
+            "v2 still votes with its other logs"
+        );
         assert_eq!(net.node("v2"), before);
         assert!(storage_problem(&net, "v2").is_some_and(|problem| problem.contains("no majority")));
         net.restart("v1");
@@ -130,7 +200,16 @@ fn the_only_copy_of_a_region_is_kept_until_another_host_has_it() {
         restart_without(&mut net, "v3", lost);
         net.run(seconds(70));
         assert!(net.node("v3") == before && put(&mut net, "v1", eu));
-        assert_eq!(net.machine("v1").view().expect("a member").cluster_state.voters().count(), 3, "v2 is not demoted");
+        assert_eq!(
+            net.machine("v1")
+                .view()
+                .expect("a member")
+                .cluster_state
+                .voters()
+                .count(),
+            3,
+            "v2 is not demoted"
+        );
         assert!(storage_problem(&net, "v3").is_some_and(|problem| problem.contains("region eu")));
         let written = revision(&net, "v3", eu);
         net.start("r1", NodeKind::RegionHost, &["v1"]);
@@ -148,13 +227,20 @@ fn a_spare_host_replaces_a_voter_that_must_wait_for_its_new_copy() {
     restart_without(&mut net, "v3", GLOBAL);
     net.run(seconds(15));
     let health = net.survey("v1").remove(&GLOBAL).expect("it exists");
-    assert!(health.is_voter(net.node("v4")) && health.tolerated_failures() == 1, "{health:?}");
+    assert!(
+        health.is_voter(net.node("v4")) && health.tolerated_failures() == 1,
+        "{health:?}"
+    );
     assert!(put(&mut net, "v1", eu));
 }
 
 #[test]
 fn a_sole_voter_continues_when_its_files_return() {
-    for lost in [&[GroupId::CONTROL][..], &[GLOBAL], &[GroupId::CONTROL, GLOBAL]] {
+    for lost in [
+        &[GroupId::CONTROL][..],
+        &[GLOBAL],
+        &[GroupId::CONTROL, GLOBAL],
+    ] {
         let mut net = Network::new();
         net.has_region = true;
         net.bootstrap("v1", NodeKind::Voter);
@@ -163,18 +249,28 @@ fn a_sole_voter_continues_when_its_files_return() {
         let written = revision(&net, "v1", GLOBAL);
         net.kill("v1");
         let mut disk = net.disk("v1");
-        let logs: Vec<_> = lost.iter().map(|group| (*group, disk.take_log(*group).expect("it had a log"))).collect();
+        let logs: Vec<_> = lost
+            .iter()
+            .map(|group| (*group, disk.take_log(*group).expect("it had a log")))
+            .collect();
         net.replace_disk("v1", disk);
         net.restart("v1");
         net.run(seconds(60));
-        assert!(storage_problem(&net, "v1").is_some_and(|problem| problem.contains("restore")), "{lost:?}");
+        assert!(
+            storage_problem(&net, "v1").is_some_and(|problem| problem.contains("restore")),
+            "{lost:?}"
+        );
         net.kill("v1");
         let mut disk = net.disk("v1");
         disk.add_logs(logs);
         net.replace_disk("v1", disk);
         net.restart("v1");
         net.run(seconds(2));
-        assert_eq!((net.phase("v1"), revision(&net, "v1", GLOBAL)), (Some(Phase::Member), written), "{lost:?}");
+        assert_eq!(
+            (net.phase("v1"), revision(&net, "v1", GLOBAL)),
+            (Some(Phase::Member), written),
+            "{lost:?}"
+        );
     }
 }
 
@@ -187,7 +283,9 @@ fn a_log_that_cannot_be_read_is_not_replaced() {
     let logs = [GLOBAL, eu].map(|group| (group, disk.take_log(group).expect("it had a log")));
     net.replace_disk("v3", disk);
     net.restart("v3");
-    net.call("v3", |machine| machine.set_group_logs_unreadable("input/output error".into()));
+    net.call("v3", |machine| {
+        machine.set_group_logs_unreadable("input/output error".into())
+    });
     net.run(seconds(60));
     net.kill("v3");
     let mut disk = net.disk("v3");
@@ -202,7 +300,12 @@ fn a_log_that_cannot_be_read_is_not_replaced() {
 #[test]
 fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
     let mut net = Network::new();
-    (net.has_region, net.settings.control.recovery_key) = (true, Some(hivemind_core::keys::Keys::public(&crate::network::keys_of("key"))));
+    (net.has_region, net.settings.control.recovery_key) = (
+        true,
+        Some(hivemind_core::keys::Keys::public(&crate::network::keys_of(
+            "key",
+        ))),
+    );
     net.bootstrap("v1", NodeKind::Voter);
     for name in ["v2", "v3"] {
         net.run(seconds(2));
@@ -214,7 +317,10 @@ fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
     restart_without(&mut net, "v3", GLOBAL);
     net.run(seconds(30));
     assert!(!put(&mut net, "v1", GLOBAL));
-    assert!(crate::recovery::recover(&mut net, "v3", Some("key")).is_err(), "it has no copy");
+    assert!(
+        crate::recovery::recover(&mut net, "v3", Some("key")).is_err(),
+        "it has no copy"
+    );
     crate::recovery::recover(&mut net, "v1", Some("key")).unwrap();
     net.run(seconds(30));
     assert!(put(&mut net, "v3", GLOBAL));
@@ -231,6 +337,9 @@ fn a_leader_without_its_copy_waits_for_a_failed_voter_that_global_needs() {
         net.run(seconds(15));
         net.restart(failed);
         net.run(seconds(60));
-        assert!(put(&mut net, "spare", GLOBAL), "{damaged} lost its copy, and {failed} was away");
+        assert!(
+            put(&mut net, "spare", GLOBAL),
+            "{damaged} lost its copy, and {failed} was away"
+        );
     }
 }

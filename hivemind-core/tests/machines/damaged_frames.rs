@@ -7,7 +7,9 @@ use hivemind_core::frame::{Channel, Frame, Header, VERSION};
 use hivemind_core::ids::{BootNonce, Digest256, Index, NodeId, NodeName, Position, ProposalId};
 use hivemind_core::keys::{Keys, Purpose};
 use hivemind_core::machine::{Input, Phase};
-use hivemind_core::message::{AdmissionMessage, ControlMessage, EventsMessage, MembershipMessage, Message, ResumeResponse};
+use hivemind_core::message::{
+    AdmissionMessage, ControlMessage, EventsMessage, MembershipMessage, Message, ResumeResponse,
+};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -79,10 +81,29 @@ impl Attack {
         net.restart("resuming");
         net.sent_frames = Some(Vec::new());
         net.run(Duration::from_secs(1));
-        let phases: Vec<Option<Phase>> = ["mallory", "joining", "resuming"].iter().map(|name| net.phase(name)).collect();
-        assert_eq!(phases, [Some(Phase::Member), Some(Phase::Joining), Some(Phase::Resuming)]);
-        assert!(VOTERS.iter().all(|name| net.machine(name).status().voting_status == VotingStatus::Voter));
-        let mut attack = Attack { header: any_header(&mut net), net, corpus: frame_corpus::read(), rng: Rng::new(seed) };
+        let phases: Vec<Option<Phase>> = ["mallory", "joining", "resuming"]
+            .iter()
+            .map(|name| net.phase(name))
+            .collect();
+        assert_eq!(
+            phases,
+            [
+                Some(Phase::Member),
+                Some(Phase::Joining),
+                Some(Phase::Resuming)
+            ]
+        );
+        assert!(
+            VOTERS
+                .iter()
+                .all(|name| net.machine(name).status().voting_status == VotingStatus::Voter)
+        );
+        let mut attack = Attack {
+            header: any_header(&mut net),
+            net,
+            corpus: frame_corpus::read(),
+            rng: Rng::new(seed),
+        };
         attack.update_header();
         attack
     }
@@ -91,7 +112,10 @@ impl Attack {
     fn update_header(&mut self) {
         let mallory = self.net.node("mallory");
         let frames = self.net.sent_frames.replace(Vec::new()).unwrap_or_default();
-        let headers = frames.iter().filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok()).map(|frame| frame.header);
+        let headers = frames
+            .iter()
+            .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+            .map(|frame| frame.header);
         if let Some(header) = headers.filter(|header| header.from == mallory).last() {
             self.header = header;
         }
@@ -101,7 +125,9 @@ impl Attack {
     fn damaged_frame(&mut self) -> (Channel, Vec<u8>) {
         let frame = &self.corpus[self.rng.below(self.corpus.len() as u64) as usize];
         let channel = frame.channel;
-        let message = Frame::decode(&frame.bytes, channel).expect("the corpus is valid").message;
+        let message = Frame::decode(&frame.bytes, channel)
+            .expect("the corpus is valid")
+            .message;
         let mut bytes = vec![VERSION];
         bytes.extend(codec::encode(&self.header));
         let mut body = codec::encode(&message);
@@ -117,22 +143,50 @@ impl Attack {
 
     /// Delivers bytes from the attacker, or sometimes from a key that is not a member.
     fn send(&mut self, to: &str, channel: Channel, bytes: Vec<u8>) {
-        let from = if self.rng.below(10) == 0 { "stranger" } else { "mallory" };
+        let from = if self.rng.below(10) == 0 {
+            "stranger"
+        } else {
+            "mallory"
+        };
         self.deliver(from, to, channel, bytes.into());
     }
 
     /// Delivers bytes as if they came from the key of `from`.
     fn deliver(&mut self, from: &str, to: &str, channel: Channel, bytes: Bytes) {
         let peer = keys_of(from).0;
-        let source = self.net.nodes.get(from).unwrap_or(&self.net.nodes["mallory"]).address;
-        self.net.handle(to, Input::Received { peer, source, channel, bytes, queued_for: Duration::ZERO });
+        let source = self
+            .net
+            .nodes
+            .get(from)
+            .unwrap_or(&self.net.nodes["mallory"])
+            .address;
+        self.net.handle(
+            to,
+            Input::Received {
+                peer,
+                source,
+                channel,
+                bytes,
+                queued_for: Duration::ZERO,
+            },
+        );
     }
 
     /// Takes the captured frames, and counts the answers to a ping with the token 77.
     fn count_pongs(&mut self) -> usize {
-        let frames = self.net.sent_frames.take().expect("the test captures frames");
-        let frames = frames.iter().filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok());
-        frames.filter(|frame| frame.message == Message::Membership(MembershipMessage::Pong { token: 77 })).count()
+        let frames = self
+            .net
+            .sent_frames
+            .take()
+            .expect("the test captures frames");
+        let frames = frames
+            .iter()
+            .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok());
+        frames
+            .filter(|frame| {
+                frame.message == Message::Membership(MembershipMessage::Pong { token: 77 })
+            })
+            .count()
     }
 
     /// Sends a batch of damaged frames to random targets, except those that `is_excluded`.
@@ -151,17 +205,25 @@ impl Attack {
 
 fn any_header(net: &mut Network) -> Header {
     let mut frames = net.sent_frames.iter().flatten();
-    frames.find_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok()).expect("members send frames").header
+    frames
+        .find_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+        .expect("members send frames")
+        .header
 }
 
 /// Whether the attacker may send this frame, although it has a lasting effect: it ends a membership or a join.
 fn is_legitimate(frame: &Frame, own: &Header) -> bool {
     let ends_membership = match &frame.message {
         Message::Admission(
-            AdmissionMessage::ResumeResponse { answer: ResumeResponse::DuplicateId { .. } | ResumeResponse::NotAMember, .. }
+            AdmissionMessage::ResumeResponse {
+                answer: ResumeResponse::DuplicateId { .. } | ResumeResponse::NotAMember,
+                ..
+            }
             | AdmissionMessage::Refused { .. },
         ) => true,
-        Message::Control(ControlMessage::Forward(proposal)) => matches!(proposal.command, Command::Leave { node, .. } if node == own.from),
+        Message::Control(ControlMessage::Forward(proposal)) => {
+            matches!(proposal.command, Command::Leave { node, .. } if node == own.from)
+        }
         // Raft trusts its voters. Another test covers this.
         Message::Control(ControlMessage::Raft(_)) => true,
         _ => false,
@@ -174,8 +236,14 @@ fn is_legitimate(frame: &Frame, own: &Header) -> bool {
 /// The physical memory of this process, in KiB.
 fn resident_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").expect("Linux has this file");
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).expect("the file has this line");
-    line.trim().trim_end_matches(" kB").parse().expect("a number of KiB")
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .expect("the file has this line");
+    line.trim()
+        .trim_end_matches(" kB")
+        .parse()
+        .expect("a number of KiB")
 }
 
 #[test]
@@ -189,40 +257,73 @@ fn a_cluster_works_after_a_member_sent_damaged_frames() {
         attack.send_batch(&targets, |frame| is_legitimate(frame, &own));
     }
     let grown = resident_kib().saturating_sub(before);
-    assert!(grown < 128 << 10, "{grown} KiB more after {} frames", BATCHES * BATCH);
+    assert!(
+        grown < 128 << 10,
+        "{grown} KiB more after {} frames",
+        BATCHES * BATCH
+    );
 
     let net = &mut attack.net;
     net.sent_frames = None;
     net.run(Duration::from_secs(20));
     for name in MEMBERS {
         assert_eq!(net.phase(name), Some(Phase::Member), "{name}");
-        assert!(net.machine(name).status().dropped_frames > 1_000, "{name} got too few frames");
+        assert!(
+            net.machine(name).status().dropped_frames > 1_000,
+            "{name} got too few frames"
+        );
     }
     for (request, name) in MEMBERS.iter().enumerate() {
         let node = net.node(name);
-        net.propose(name, 100 + request as u64, Command::AnnounceRestart { node, grace: Duration::from_secs(1) });
+        net.propose(
+            name,
+            100 + request as u64,
+            Command::AnnounceRestart {
+                node,
+                grace: Duration::from_secs(1),
+            },
+        );
     }
     net.publish("h1", 99, "after");
     net.run(Duration::from_secs(3));
     for (request, name) in MEMBERS.iter().enumerate() {
         let outcome = net.outcome(name, 100 + request as u64);
-        assert!(matches!(outcome, Some(Outcome::Committed { .. })), "{name}: {outcome:?}");
+        assert!(
+            matches!(outcome, Some(Outcome::Committed { .. })),
+            "{name}: {outcome:?}"
+        );
     }
-    let positions: Vec<_> = MEMBERS.iter().map(|name| net.machine(name).status().position).collect();
-    assert!(positions.iter().all(|position| *position == positions[0]), "{positions:?}");
+    let positions: Vec<_> = MEMBERS
+        .iter()
+        .map(|name| net.machine(name).status().position)
+        .collect();
+    assert!(
+        positions.iter().all(|position| *position == positions[0]),
+        "{positions:?}"
+    );
     let view = net.machine("c1").view().expect("a member has a view");
-    let body = view.configs[&net.node("h1")].config.sections[0].body.clone();
+    let body = view.configs[&net.node("h1")].config.sections[0]
+        .body
+        .clone();
     assert_eq!(body, "after", "the subscriber holds the latest config");
     let timeouts_after = net.run(Duration::from_secs(5));
-    assert!(timeouts_after < timeouts_before * 3 / 2, "{timeouts_before} timeouts in 5 s before, {timeouts_after} after: timers leak");
+    assert!(
+        timeouts_after < timeouts_before * 3 / 2,
+        "{timeouts_before} timeouts in 5 s before, {timeouts_after} after: timers leak"
+    );
 }
 
 /// A Raft message from the voter `from`, with some impossible values.
 fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
     let status = attack.net.machine(to).status();
     let rng = &mut attack.rng;
-    let raft_of = |frame: &CorpusFrame| match Frame::decode(&frame.bytes, frame.channel).expect("the corpus is valid").message {
-        Message::Control(ControlMessage::Raft(bytes)) => raft::eraftpb::Message::parse_from_bytes(&bytes).ok(),
+    let raft_of = |frame: &CorpusFrame| match Frame::decode(&frame.bytes, frame.channel)
+        .expect("the corpus is valid")
+        .message
+    {
+        Message::Control(ControlMessage::Raft(bytes)) => {
+            raft::eraftpb::Message::parse_from_bytes(&bytes).ok()
+        }
         _ => None,
     };
     let known: Vec<raft::eraftpb::Message> = attack.corpus.iter().filter_map(raft_of).collect();
@@ -245,11 +346,16 @@ fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
     message.reject ^= change(0) == 1;
     message.to = attack.net.node(to).as_u64();
     message.from = attack.net.node(from).as_u64();
-    message.write_to_bytes().expect("writing to memory succeeds")
+    message
+        .write_to_bytes()
+        .expect("writing to memory succeeds")
 }
 
 fn dropped_by_followers(attack: &Attack) -> u64 {
-    VOTERS[1..].iter().map(|name| attack.net.machine(name).status().dropped_frames).sum()
+    VOTERS[1..]
+        .iter()
+        .map(|name| attack.net.machine(name).status().dropped_frames)
+        .sum()
 }
 
 /// Raft trusts its voters, so a malicious voter can damage the group. But it cannot make a node panic.
@@ -263,21 +369,34 @@ fn forged_raft_messages_of_a_voter_cause_no_panic() {
             // A voter leaves the group if the leader contradicts its committed entries. No further message would reach raft-rs.
             if attack.net.phase(to) != Some(Phase::Member) {
                 dropped_frames += dropped_by_followers(&attack);
-                attack = Attack { rng: attack.rng, ..Attack::new(seed) };
+                attack = Attack {
+                    rng: attack.rng,
+                    ..Attack::new(seed)
+                };
             }
             let mut bytes = raft_message(&mut attack, "v1", to);
             if attack.rng.below(3) == 0 {
                 mutate(&mut bytes, &attack.corpus, &mut attack.rng);
             }
-            let header = Header { from: attack.net.node("v1"), boot: BootNonce(u64::MAX), ..attack.header };
-            let frame = Frame { header, message: Message::Control(ControlMessage::Raft(bytes.into())) };
+            let header = Header {
+                from: attack.net.node("v1"),
+                boot: BootNonce(u64::MAX),
+                ..attack.header
+            };
+            let frame = Frame {
+                header,
+                message: Message::Control(ControlMessage::Raft(bytes.into())),
+            };
             attack.deliver("v1", to, Channel::Ordered, frame.encode());
             if round % 100 == 0 {
                 attack.net.run(Duration::from_millis(20));
             }
         }
         dropped_frames += dropped_by_followers(&attack);
-        assert!((500..3_500).contains(&dropped_frames), "{dropped_frames} of 4000 were dropped, the others reached raft-rs");
+        assert!(
+            (500..3_500).contains(&dropped_frames),
+            "{dropped_frames} of 4000 were dropped, the others reached raft-rs"
+        );
     }
 }
 
@@ -285,9 +404,16 @@ fn forged_raft_messages_of_a_voter_cause_no_panic() {
 fn a_member_that_claims_the_highest_index_has_no_effect() {
     let mut attack = Attack::new(1);
     let index = Index(u64::MAX);
-    let mut header = Header { index, ..attack.header };
+    let mut header = Header {
+        index,
+        ..attack.header
+    };
     header.epoch.number = 0;
-    let position = Position { epoch: header.epoch, index, chain: Digest256([7; 32]) };
+    let position = Position {
+        epoch: header.epoch,
+        index,
+        chain: Digest256([7; 32]),
+    };
     let claims = [
         Message::Admission(AdmissionMessage::Resume { position }),
         Message::Events(EventsMessage::Pull { after: position }),
@@ -301,14 +427,24 @@ fn a_member_that_claims_the_highest_index_has_no_effect() {
         }
         attack.net.run(Duration::from_secs(2));
     }
-    assert!(MEMBERS.iter().all(|name| attack.net.phase(name) == Some(Phase::Member)));
+    assert!(
+        MEMBERS
+            .iter()
+            .all(|name| attack.net.phase(name) == Some(Phase::Member))
+    );
 }
 
 #[test]
 fn a_key_joins_only_once_at_a_time() {
     let mut attack = Attack::new(1);
     let keys = keys_of("stranger");
-    let before = attack.net.machine("c1").status().position.expect("a member").index;
+    let before = attack
+        .net
+        .machine("c1")
+        .status()
+        .position
+        .expect("a member")
+        .index;
     for nonce in 0..500 {
         let request = JoinRequest {
             nonce,
@@ -321,12 +457,30 @@ fn a_key_joins_only_once_at_a_time() {
             previous: None,
         };
         let signature = keys.sign(&Purpose::Join.digest(&codec::encode(&request)));
-        let message = Message::Admission(AdmissionMessage::Join(Box::new(SignedJoin { request, signature })));
-        let header = Header { cluster: None, from: NodeId::NONE, ..attack.header };
-        attack.deliver("stranger", "c1", Channel::Ordered, Frame { header, message }.encode());
+        let message = Message::Admission(AdmissionMessage::Join(Box::new(SignedJoin {
+            request,
+            signature,
+        })));
+        let header = Header {
+            cluster: None,
+            from: NodeId::NONE,
+            ..attack.header
+        };
+        attack.deliver(
+            "stranger",
+            "c1",
+            Channel::Ordered,
+            Frame { header, message }.encode(),
+        );
     }
     attack.net.run(Duration::from_secs(1));
-    let after = attack.net.machine("c1").status().position.expect("a member").index;
+    let after = attack
+        .net
+        .machine("c1")
+        .status()
+        .position
+        .expect("a member")
+        .index;
     assert_eq!(after, before.next(), "one join is committed");
 }
 
@@ -337,36 +491,84 @@ fn only_voters_report_the_outcome_of_a_proposal() {
         attack.net.isolate(name, true);
     }
     let node = attack.net.node("h1");
-    attack.net.propose("h1", 7, Command::Leave { node, reason: LeaveReason::Requested });
+    attack.net.propose(
+        "h1",
+        7,
+        Command::Leave {
+            node,
+            reason: LeaveReason::Requested,
+        },
+    );
     let frames = attack.net.sent_frames.take().expect("it was set above");
-    let forwarded =
-        frames.iter().filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok()).find_map(|frame| match frame.message {
+    let forwarded = frames
+        .iter()
+        .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+        .find_map(|frame| match frame.message {
             Message::Control(ControlMessage::Forward(proposal)) => Some(proposal.id),
             _ => None,
         });
     let id = forwarded.expect("the host forwards its proposal to a voter");
-    let position = attack.net.machine("h1").status().position.expect("a member");
-    let message = Message::Control(ControlMessage::Outcome { id, outcome: Outcome::Committed { position } });
-    attack.deliver("mallory", "h1", Channel::Ordered, Frame { header: attack.header, message }.encode());
+    let position = attack
+        .net
+        .machine("h1")
+        .status()
+        .position
+        .expect("a member");
+    let message = Message::Control(ControlMessage::Outcome {
+        id,
+        outcome: Outcome::Committed { position },
+    });
+    attack.deliver(
+        "mallory",
+        "h1",
+        Channel::Ordered,
+        Frame {
+            header: attack.header,
+            message,
+        }
+        .encode(),
+    );
     assert_eq!(attack.net.outcome("h1", 7), None);
-    assert_eq!(attack.net.phase("h1"), Some(Phase::Member), "it has not left");
+    assert_eq!(
+        attack.net.phase("h1"),
+        Some(Phase::Member),
+        "it has not left"
+    );
 }
 
 /// The new member joined while this node was isolated. Without an answer, it would report this node as failed.
 #[test]
 fn a_node_answers_the_ping_of_a_member_that_it_does_not_know_yet() {
     let mut attack = Attack::new(1);
-    let index = attack.net.machine("h1").status().position.expect("a member").index;
+    let index = attack
+        .net
+        .machine("h1")
+        .status()
+        .position
+        .expect("a member")
+        .index;
     let new_member = NodeId::new(attack.header.from.generation(), 1000);
     let mut count_pongs = |index| {
         attack.net.sent_frames = Some(Vec::new());
         let message = Message::Membership(MembershipMessage::Ping { token: 77 });
-        let bytes = Frame { header: Header { from: new_member, index, ..attack.header }, message }.encode();
+        let bytes = Frame {
+            header: Header {
+                from: new_member,
+                index,
+                ..attack.header
+            },
+            message,
+        }
+        .encode();
         attack.deliver("new-member", "h1", Channel::Datagram, bytes);
         attack.count_pongs()
     };
     assert_eq!(count_pongs(index.next()), 1);
-    assert_eq!(count_pongs(index), 0, "this node knows all members up to this index");
+    assert_eq!(
+        count_pongs(index),
+        0,
+        "this node knows all members up to this index"
+    );
 }
 
 /// After a mass restart, some nodes have no cache, and the others probe them.
@@ -382,7 +584,11 @@ fn a_node_that_knows_no_other_member_answers_pings() {
     attack.net.run(Duration::from_secs(1));
     assert_eq!(attack.net.phase("h1"), Some(Phase::Resuming));
     attack.net.sent_frames = Some(Vec::new());
-    let bytes = Frame { header: attack.header, message: Message::Membership(MembershipMessage::Ping { token: 77 }) }.encode();
+    let bytes = Frame {
+        header: attack.header,
+        message: Message::Membership(MembershipMessage::Ping { token: 77 }),
+    }
+    .encode();
     attack.deliver("mallory", "h1", Channel::Datagram, bytes);
     assert_eq!(attack.count_pongs(), 1);
 }
@@ -394,7 +600,15 @@ fn a_member_without_an_id_is_recognized_by_its_key() {
     let mut dropped_frames = |from: &str| {
         let before = attack.net.machine("c1").status().dropped_frames;
         let message = Message::Membership(MembershipMessage::Pong { token: 77 });
-        let bytes = Frame { header: Header { from: NodeId::NONE, cluster: None, ..attack.header }, message }.encode();
+        let bytes = Frame {
+            header: Header {
+                from: NodeId::NONE,
+                cluster: None,
+                ..attack.header
+            },
+            message,
+        }
+        .encode();
         attack.deliver(from, "c1", Channel::Datagram, bytes);
         attack.net.machine("c1").status().dropped_frames - before
     };
@@ -405,16 +619,36 @@ fn a_member_without_an_id_is_recognized_by_its_key() {
 #[test]
 fn a_wrong_clock_of_one_member_does_not_change_the_time_of_commands() {
     let mut attack = Attack::new(1);
-    let id = ProposalId { node: attack.header.from, boot: attack.header.boot, counter: 1 << 40 };
+    let id = ProposalId {
+        node: attack.header.from,
+        boot: attack.header.boot,
+        counter: 1 << 40,
+    };
     let (node, grace) = (attack.header.from, Duration::from_secs(30));
-    let proposal = Proposal { id, time: Timestamp(u64::MAX), command: Command::AnnounceRestart { node, grace } };
-    let bytes = Frame { header: attack.header, message: Message::Control(ControlMessage::Forward(proposal)) }.encode();
+    let proposal = Proposal {
+        id,
+        time: Timestamp(u64::MAX),
+        command: Command::AnnounceRestart { node, grace },
+    };
+    let bytes = Frame {
+        header: attack.header,
+        message: Message::Control(ControlMessage::Forward(proposal)),
+    }
+    .encode();
     attack.deliver("mallory", "v1", Channel::Ordered, bytes);
     // The attacker's machine knows nothing of this restart, and soon ends it.
     let mut until = None;
     attack.net.run_checked(Duration::from_secs(1), |net| {
-        until = until.or_else(|| net.machine("h1").view()?.cluster_state.restarting_until(node));
+        until = until.or_else(|| {
+            net.machine("h1")
+                .view()?
+                .cluster_state
+                .restarting_until(node)
+        });
     });
     let until = until.expect("the command was committed");
-    assert!(until < Timestamp(2_000_000), "{until:?}: the restart would never expire");
+    assert!(
+        until < Timestamp(2_000_000),
+        "{until:?}: the restart would never expire"
+    );
 }

@@ -23,17 +23,32 @@ const RIGHT: &str = "genuine";
 const WRONG: &str = "altered";
 
 fn place_of(text: &str, bytes: &[u8]) -> Option<usize> {
-    bytes.windows(text.len()).position(|window| window == text.as_bytes())
+    bytes
+        .windows(text.len())
+        .position(|window| window == text.as_bytes())
 }
 
 fn put(net: &mut Network, key: &str, body: impl Into<bytes::Bytes>) {
-    assert!(put_within(net, ("v1", GLOBAL), key, body.into(), Duration::from_millis(200)));
+    assert!(put_within(
+        net,
+        ("v1", GLOBAL),
+        key,
+        body.into(),
+        Duration::from_millis(200)
+    ));
 }
 
 /// After a purge, each running voter replaces its snapshot, and erases its log on disk.
 fn purge(net: &mut Network, key: &str) {
     let key = Subject::new(key).expect("a valid key");
-    propose(net, later::encode(&LaterCommand::Purge { stream: table(), key, author: "v1".into() }));
+    propose(
+        net,
+        later::encode(&LaterCommand::Purge {
+            stream: table(),
+            key,
+            author: "v1".into(),
+        }),
+    );
 }
 
 fn restart(net: &mut Network, names: &[&str]) {
@@ -69,8 +84,20 @@ fn stop_and_falsify(net: &mut Network, name: &str, group: GroupId, value: &str) 
 /// A read at `v3` that needs no quorum.
 fn read(net: &mut Network, revision: u64) -> Option<bytes::Bytes> {
     let request = RequestId(net.nodes["v3"].replies.len() as u64 + 60_000);
-    let query = codec::encode(&RegionQuery::Exact { stream: table(), revisions: vec![Revision(revision)] }).into();
-    net.handle("v3", Input::QueryGroup { request, group: GLOBAL, query, is_linearizable: false });
+    let query = codec::encode(&RegionQuery::Exact {
+        stream: table(),
+        revisions: vec![Revision(revision)],
+    })
+    .into();
+    net.handle(
+        "v3",
+        Input::QueryGroup {
+            request,
+            group: GLOBAL,
+            query,
+            is_linearizable: false,
+        },
+    );
     for _ in 0..300 {
         net.run(Duration::from_millis(100));
         if let Some(Reply::GroupAnswer(answer)) = net.nodes["v3"].replies.get(&request) {
@@ -81,32 +108,57 @@ fn read(net: &mut Network, revision: u64) -> Option<bytes::Bytes> {
 }
 
 fn copies_set_aside(net: &Network) -> Vec<String> {
-    net.machine("v3").region_copies().copies.iter().filter(|copy| !copy.is_in_use).map(|copy| copy.id()).collect()
+    net.machine("v3")
+        .region_copies()
+        .copies
+        .iter()
+        .filter(|copy| !copy.is_in_use)
+        .map(|copy| copy.id())
+        .collect()
 }
 
 fn restart_until_outvoted(net: &mut Network, name: &str) {
     net.restart(name);
     let is_found = |_: &u32| {
         net.run(Duration::from_millis(5));
-        net.machine(name).region_copies().copies.iter().any(|copy| !copy.is_replica)
+        net.machine(name)
+            .region_copies()
+            .copies
+            .iter()
+            .any(|copy| !copy.is_replica)
     };
-    (0..6_000).find(is_found).expect("a comparison follows the start");
+    (0..6_000)
+        .find(is_found)
+        .expect("a comparison follows the start");
 }
 
 fn reports_copy(net: &Network) -> bool {
-    net.machine("v3").status().problems.iter().any(|problem| problem.finding.message.contains("has set aside a copy of the region global"))
+    net.machine("v3").status().problems.iter().any(|problem| {
+        problem
+            .finding
+            .message
+            .contains("has set aside a copy of the region global")
+    })
 }
 
 fn assert_mended_and_set_aside(net: &mut Network) {
     assert_whole(net, &VOTERS);
     assert!(read(net, 61).is_some_and(|answer| place_of(RIGHT, &answer).is_some()));
-    let [id] = &copies_set_aside(net)[..] else { panic!("one copy is set aside") };
-    let (_, backup) = net.machine("v3").backup_of_copy(id).expect("the copy can be saved");
+    let [id] = &copies_set_aside(net)[..] else {
+        panic!("one copy is set aside")
+    };
+    let (_, backup) = net
+        .machine("v3")
+        .backup_of_copy(id)
+        .expect("the copy can be saved");
     assert!(place_of(WRONG, &backup.encode().snapshots[&GLOBAL]).is_some());
 
     net.isolate("v3", true);
     restart(net, &["v3"]);
-    assert!(net.machine("v3").backup().is_ok(), "a mended copy stays mended");
+    assert!(
+        net.machine("v3").backup().is_ok(),
+        "a mended copy stays mended"
+    );
 }
 
 #[test]
@@ -126,7 +178,14 @@ fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its
     net.isolate("v3", false);
     net.sent_frames = Some(Vec::new());
     net.run(seconds(20));
-    assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no other record was sent");
+    assert!(
+        net.sent_frames
+            .take()
+            .unwrap()
+            .iter()
+            .all(|(_, frame)| frame.len() < 20_000),
+        "no other record was sent"
+    );
     assert_eq!(net.node("v3"), node);
     assert_mended_and_set_aside(&mut net);
 }
@@ -153,7 +212,10 @@ fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_mended() {
     net.run(seconds(5));
     for _ in 0..2 {
         let id = copies_set_aside(&net).pop().unwrap();
-        assert_eq!(net.answer_to("v3", MachineInput::DeleteRegionCopy { id }), Some(InputAnswer::RegionCopyDeleted(false)));
+        assert_eq!(
+            net.answer_to("v3", MachineInput::DeleteRegionCopy { id }),
+            Some(InputAnswer::RegionCopyDeleted(false))
+        );
         restart(&mut net, &["v3"]);
     }
     assert_eq!(read(&mut net, 61), None);
@@ -165,13 +227,37 @@ fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
     net.has_region = true;
     net.uses_files = true;
     let mut net = cluster_of(net, &HOSTS[..3]);
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    );
     let (group, _) = region(&net, "v1").unwrap();
     for (key, value) in [("colour", RIGHT), ("other", "1")] {
-        assert!(put_within(&mut net, ("v1", group), key, value.into(), seconds(7)));
+        assert!(put_within(
+            &mut net,
+            ("v1", group),
+            key,
+            value.into(),
+            seconds(7)
+        ));
     }
-    let command = later::encode(&LaterCommand::Purge { stream: table(), key: Subject::new("other").unwrap(), author: "v1".into() });
-    net.handle("v1", Input::ProposeToGroup { request: RequestId(1), group, command: command.into() });
+    let command = later::encode(&LaterCommand::Purge {
+        stream: table(),
+        key: Subject::new("other").unwrap(),
+        author: "v1".into(),
+    });
+    net.handle(
+        "v1",
+        Input::ProposeToGroup {
+            request: RequestId(1),
+            group,
+            command: command.into(),
+        },
+    );
     net.run(seconds(7));
     stop_and_falsify(&mut net, "r3", group, RIGHT);
     restart_until_outvoted(&mut net, "r3");
@@ -179,7 +265,9 @@ fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
     net.run(seconds(20));
 
     let refused = plan(&mut net, "r3", &eu(), None);
-    let Err(RegionRecoveryError::Outvoted(id)) = &refused else { panic!("{refused:?}") };
+    let Err(RegionRecoveryError::Outvoted(id)) = &refused else {
+        panic!("{refused:?}")
+    };
     plan(&mut net, "r3", &eu(), Some(id.as_str())).expect("the operator has chosen the copy");
 }
 
@@ -192,7 +280,13 @@ fn an_outvoted_copy_of_global_is_marked_and_can_still_continue_the_cluster() {
         net.run(seconds(20));
         let recovery = net.plan_recovery("v3", 0, 1).unwrap();
         assert!(continues_outvoted_copy(net.machine("v3"), &recovery));
-        assert!(net.machine("v3").region_copies().copies.iter().all(|copy| copy.differs));
+        assert!(
+            net.machine("v3")
+                .region_copies()
+                .copies
+                .iter()
+                .all(|copy| copy.differs)
+        );
         restart(&mut net, &["v3"]);
     }
 
@@ -200,7 +294,13 @@ fn an_outvoted_copy_of_global_is_marked_and_can_still_continue_the_cluster() {
     recover(&mut net, "v3", None).unwrap();
     restart(&mut net, &["v3"]);
     assert!(read(&mut net, 61).is_some_and(|answer| place_of(WRONG, &answer).is_some()));
-    assert!(net.machine("v3").region_copies().copies.iter().all(|copy| copy.differs != copy.is_replica));
+    assert!(
+        net.machine("v3")
+            .region_copies()
+            .copies
+            .iter()
+            .all(|copy| copy.differs != copy.is_replica)
+    );
 }
 
 #[test]
@@ -220,8 +320,18 @@ fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
     assert_whole(&net, &VOTERS);
     for name in VOTERS {
         let content = records(&net, name).unwrap();
-        assert!(faults.iter().all(|(_, value)| place_of(value, &content).is_some()), "{name}");
-        let has_set_aside = net.machine(name).region_copies().copies.iter().any(|copy| !copy.is_in_use);
+        assert!(
+            faults
+                .iter()
+                .all(|(_, value)| place_of(value, &content).is_some()),
+            "{name}"
+        );
+        let has_set_aside = net
+            .machine(name)
+            .region_copies()
+            .copies
+            .iter()
+            .any(|copy| !copy.is_in_use);
         assert_eq!(has_set_aside, name != "v1", "{name}");
     }
 }
@@ -236,10 +346,15 @@ fn catching_up_never_installs_a_record_that_the_leader_does_not_have() {
         net.run(Duration::from_millis(50));
         net.machine("v3").repair_counts(GLOBAL).catch_ups > 0
     };
-    (0..600).find(has_caught_up).expect("the log does not reach the voter");
+    (0..600)
+        .find(has_caught_up)
+        .expect("the log does not reach the voter");
     net.run(Duration::from_millis(10));
     let mut content = Vec::new();
-    net.machine("v3").group_data::<Region>(GLOBAL).unwrap().encode_part(&mut Default::default(), usize::MAX, &mut content);
+    net.machine("v3")
+        .group_data::<Region>(GLOBAL)
+        .unwrap()
+        .encode_part(&mut Default::default(), usize::MAX, &mut content);
     assert_eq!(place_of(WRONG, &content), None);
     net.run(seconds(15));
     assert_mended_and_set_aside(&mut net);
@@ -260,7 +375,10 @@ fn a_voter_without_room_does_not_wait_for_records_that_are_deleted_since() {
         files.set_capacity(Some(files.bytes() + 100_000));
         net.restart("v3");
         net.run(seconds(4));
-        assert!(net.machine("v3").region_transfer(GLOBAL).is_some(), "the transfer waits for room");
+        assert!(
+            net.machine("v3").region_transfer(GLOBAL).is_some(),
+            "the transfer waits for room"
+        );
         purge(&mut net, "large");
         net.run(seconds(6));
         assert_whole(&net, &VOTERS);

@@ -7,7 +7,8 @@ use hivemind_core::keys::Keys;
 use hivemind_core::machine::{HaltReason, Input, Phase, Reply};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{
-    AdmissionPolicy, Credential, CredentialId, Enrollment, Label, NodePermissions, Right, RolePermissions, SignedEnrollment,
+    AdmissionPolicy, Credential, CredentialId, Enrollment, Label, NodePermissions, Right,
+    RolePermissions, SignedEnrollment,
 };
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::event::LeaveReason;
@@ -22,17 +23,32 @@ const HASH: Digest256 = Digest256([7; 32]);
 /// Creates the token `name`, for all kinds of nodes, valid for 100 s.
 pub(crate) fn create_token(name: &str, uses: u32) -> Command {
     let permissions = NodePermissions {
-        roles: ["host", "subscriber"].map(|name| RolePermissions::unrestricted(kind(name))).into(),
+        roles: ["host", "subscriber"]
+            .map(|name| RolePermissions::unrestricted(kind(name)))
+            .into(),
         voter: true,
         grants: Grants::default(),
     };
     let label = Label::new(name).expect("a valid label");
-    Command::CreateToken { id: keys_of(name).public(), label, permissions, ttl: 100 * SECOND, uses }
+    Command::CreateToken {
+        id: keys_of(name).public(),
+        label,
+        permissions,
+        ttl: 100 * SECOND,
+        uses,
+    }
 }
 
 /// Enrolls the key of `node` under its own name.
 pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> Command {
-    Command::Enroll(SignedEnrollment::new(enrollment(token, node, node, node_kind), &keys_of(token), &keys_of(node)).into())
+    Command::Enroll(
+        SignedEnrollment::new(
+            enrollment(token, node, node, node_kind),
+            &keys_of(token),
+            &keys_of(node),
+        )
+        .into(),
+    )
 }
 
 /// An enrollment that gives `name` to the key of `node`.
@@ -42,7 +58,9 @@ fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrol
         NodeKind::ConsulApi => vec![spec("consul_api", &[], &[])],
         NodeKind::Host | NodeKind::VotingHost => vec![spec("host", &["host"], &[])],
         NodeKind::RegionHost | NodeKind::RegionVoter => vec![spec("region-eu", &[], &[])],
-        NodeKind::Subscriber | NodeKind::VotingSubscriber | NodeKind::PanickingRole => vec![spec("subscriber", &[], &["host"])],
+        NodeKind::Subscriber | NodeKind::VotingSubscriber | NodeKind::PanickingRole => {
+            vec![spec("subscriber", &[], &["host"])]
+        }
     };
     Enrollment {
         cluster: CLUSTER,
@@ -57,9 +75,16 @@ fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrol
 
 /// Creates the credential 1.
 pub(crate) fn create_credential() -> Command {
-    let credential =
-        Credential { label: Label::new("ci").expect("a valid label"), hash: HASH, right: Some(Right::Write), grants: Grants::default() };
-    Command::CreateCredential { id: CredentialId(1), credential }
+    let credential = Credential {
+        label: Label::new("ci").expect("a valid label"),
+        hash: HASH,
+        right: Some(Right::Write),
+        grants: Grants::default(),
+    };
+    Command::CreateCredential {
+        id: CredentialId(1),
+        credential,
+    }
 }
 
 struct EnrolledCluster {
@@ -84,7 +109,10 @@ impl EnrolledCluster {
         self.requests += 1;
         self.net.propose(through, self.requests, command);
         self.net.run(SECOND);
-        self.net.outcome(through, self.requests).expect("a reply within a second").clone()
+        self.net
+            .outcome(through, self.requests)
+            .expect("a reply within a second")
+            .clone()
     }
 
     fn commit(&mut self, command: Command) {
@@ -114,9 +142,18 @@ impl EnrolledCluster {
 fn only_voters_create_tokens_and_credentials() {
     let mut cluster = EnrolledCluster::new(5);
     cluster.add_member("h1", NodeKind::Host);
-    assert_eq!(cluster.propose("h1", create_credential()), Outcome::Refused(Refusal::NotAVoter));
-    assert_eq!(cluster.propose("h1", create_token("other", 1)), Outcome::Refused(Refusal::NotAVoter));
-    assert!(matches!(cluster.propose("v1", create_credential()), Outcome::Committed { .. }));
+    assert_eq!(
+        cluster.propose("h1", create_credential()),
+        Outcome::Refused(Refusal::NotAVoter)
+    );
+    assert_eq!(
+        cluster.propose("h1", create_token("other", 1)),
+        Outcome::Refused(Refusal::NotAVoter)
+    );
+    assert!(matches!(
+        cluster.propose("v1", create_credential()),
+        Outcome::Committed { .. }
+    ));
 }
 
 #[test]
@@ -129,18 +166,41 @@ fn other_members_only_propose_commands_about_themselves() {
         [
             Command::AnnounceRestart { node, grace },
             Command::FinishRestart { node },
-            Command::UpdateAddresses { node, seq: 9, addresses: vec![] },
-            Command::UpdateMember { node, roles: Vec::new(), voter_eligible: false, features: Default::default() },
-            Command::Leave { node, reason: LeaveReason::Evicted },
+            Command::UpdateAddresses {
+                node,
+                seq: 9,
+                addresses: vec![],
+            },
+            Command::UpdateMember {
+                node,
+                roles: Vec::new(),
+                voter_eligible: false,
+                features: Default::default(),
+            },
+            Command::Leave {
+                node,
+                reason: LeaveReason::Evicted,
+            },
         ]
     };
-    let about_others = [Command::AdvanceEpoch { floor: Index(1) }, Command::TransferLeadership { target: None }];
+    let about_others = [
+        Command::AdvanceEpoch { floor: Index(1) },
+        Command::TransferLeadership { target: None },
+    ];
     for command in commands_about(other).into_iter().chain(about_others) {
-        assert_eq!(cluster.propose("h1", command.clone()), Outcome::Refused(Refusal::NotAVoter), "{command:?}");
+        assert_eq!(
+            cluster.propose("h1", command.clone()),
+            Outcome::Refused(Refusal::NotAVoter),
+            "{command:?}"
+        );
     }
     let [about_itself @ .., leave] = commands_about(own);
     for command in about_itself {
-        assert_ne!(cluster.propose("h1", command.clone()), Outcome::Refused(Refusal::NotAVoter), "{command:?}");
+        assert_ne!(
+            cluster.propose("h1", command.clone()),
+            Outcome::Refused(Refusal::NotAVoter),
+            "{command:?}"
+        );
     }
     cluster.net.propose("h1", 99, leave);
     cluster.net.run(2 * SECOND);
@@ -157,7 +217,10 @@ fn only_an_enrolled_node_becomes_a_member() {
     cluster.net.run(2 * SECOND);
     assert_eq!(cluster.net.phase("h1"), Some(Phase::Member));
     cluster.add_member("c1", NodeKind::Subscriber);
-    assert_eq!(cluster.propose("v1", enroll("t", "h2", NodeKind::Host)), Outcome::Refused(Refusal::TokenUsedUp));
+    assert_eq!(
+        cluster.propose("v1", enroll("t", "h2", NodeKind::Host)),
+        Outcome::Refused(Refusal::TokenUsedUp)
+    );
 }
 
 #[test]
@@ -170,17 +233,30 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
         cluster.requests += 1;
         let request = RequestId(cluster.requests);
         cluster.net.handle("v1", Input::ListProblems { request });
-        let Reply::Problems { problems, .. } = &cluster.net.nodes["v1"].replies[&request] else { panic!("not a list of problems") };
-        let findings = problems.iter().map(|one| &one.problem.finding).filter(|finding| finding.kind == ProblemKind::AbsentHost);
+        let Reply::Problems { problems, .. } = &cluster.net.nodes["v1"].replies[&request] else {
+            panic!("not a list of problems")
+        };
+        let findings = problems
+            .iter()
+            .map(|one| &one.problem.finding)
+            .filter(|finding| finding.kind == ProblemKind::AbsentHost);
         findings.map(|finding| finding.message.clone()).collect()
     };
     cluster.net.kill("h1");
     cluster.net.kill("h2");
     cluster.net.run(100 * SECOND);
     let messages = absent(&mut cluster);
-    assert!(messages.len() == 2 && messages.iter().any(|text| text.starts_with("h1 is absent: ")), "{messages:?}");
+    assert!(
+        messages.len() == 2
+            && messages
+                .iter()
+                .any(|text| text.starts_with("h1 is absent: ")),
+        "{messages:?}"
+    );
     cluster.net.restart("h1");
-    cluster.commit(Command::RevokeEnrollment { key: keys_of("h2").public() });
+    cluster.commit(Command::RevokeEnrollment {
+        key: keys_of("h2").public(),
+    });
     cluster.net.run(10 * SECOND);
     assert_eq!(absent(&mut cluster), Vec::<String>::new());
 }
@@ -193,23 +269,53 @@ fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
     cluster.add_member("web1", NodeKind::Host);
     cluster.add_member("attacker", NodeKind::Host);
     let renamed = enrollment("t", "web1", "other", NodeKind::Host);
-    let forged = Command::Enroll(SignedEnrollment::new(renamed, &keys_of("t"), &keys_of("attacker")).into());
-    assert_eq!(cluster.propose("v1", forged.clone()), Outcome::Refused(Refusal::BadProof));
-    assert_eq!(cluster.propose("attacker", forged), Outcome::Refused(Refusal::BadProof));
-    assert_eq!(cluster.propose("attacker", enroll("t", "other", NodeKind::Host)), Outcome::Refused(Refusal::NotAVoter), "not a voter");
+    let forged =
+        Command::Enroll(SignedEnrollment::new(renamed, &keys_of("t"), &keys_of("attacker")).into());
+    assert_eq!(
+        cluster.propose("v1", forged.clone()),
+        Outcome::Refused(Refusal::BadProof)
+    );
+    assert_eq!(
+        cluster.propose("attacker", forged),
+        Outcome::Refused(Refusal::BadProof)
+    );
+    assert_eq!(
+        cluster.propose("attacker", enroll("t", "other", NodeKind::Host)),
+        Outcome::Refused(Refusal::NotAVoter),
+        "not a voter"
+    );
 
     let before = cluster.net.node("web1");
     cluster.net.kill("web1");
     cluster.net.run(30 * SECOND);
-    assert!(!cluster.net.machine("v1").view().expect("a view").cluster_state.is_member(before));
+    assert!(
+        !cluster
+            .net
+            .machine("v1")
+            .view()
+            .expect("a view")
+            .cluster_state
+            .is_member(before)
+    );
     for key in ["attacker", "other"] {
-        let renamed = SignedEnrollment::new(enrollment("t", key, "web1", NodeKind::Host), &keys_of("t"), &keys_of(key));
+        let renamed = SignedEnrollment::new(
+            enrollment("t", key, "web1", NodeKind::Host),
+            &keys_of("t"),
+            &keys_of(key),
+        );
         let outcome = cluster.propose("v1", Command::Enroll(renamed.into()));
-        assert!(matches!(outcome, Outcome::Refused(Refusal::NameInUse { .. })), "{outcome:?}");
+        assert!(
+            matches!(outcome, Outcome::Refused(Refusal::NameInUse { .. })),
+            "{outcome:?}"
+        );
     }
     cluster.net.restart("web1");
     cluster.net.run(5 * SECOND);
-    assert_eq!(cluster.net.phase("web1"), Some(Phase::Member), "it keeps its name");
+    assert_eq!(
+        cluster.net.phase("web1"),
+        Some(Phase::Member),
+        "it keeps its name"
+    );
 }
 
 #[test]
@@ -226,7 +332,10 @@ fn if_only_one_member_answers_its_refusal_ends_a_join() {
 fn an_expired_token_enrolls_no_node() {
     let mut cluster = EnrolledCluster::new(2);
     cluster.net.run(120 * SECOND);
-    assert_eq!(cluster.propose("v1", enroll("t", "h1", NodeKind::Host)), Outcome::Refused(Refusal::TokenExpired));
+    assert_eq!(
+        cluster.propose("v1", enroll("t", "h1", NodeKind::Host)),
+        Outcome::Refused(Refusal::TokenExpired)
+    );
 }
 
 #[test]
@@ -239,21 +348,35 @@ fn an_eviction_revokes_the_key_and_a_removal_after_a_failure_keeps_it() {
     let before = cluster.net.node("h1");
     cluster.net.isolate("h1", true);
     cluster.net.run(30 * SECOND);
-    assert!(!cluster.net.machine("v1").view().expect("a view").cluster_state.is_member(before));
+    assert!(
+        !cluster
+            .net
+            .machine("v1")
+            .view()
+            .expect("a view")
+            .cluster_state
+            .is_member(before)
+    );
     cluster.net.isolate("h1", false);
     cluster.net.run(30 * SECOND);
     assert_eq!(cluster.net.phase("h1"), Some(Phase::Member));
     assert_ne!(cluster.net.node("h1"), before);
 
     let node = cluster.net.node("h2");
-    cluster.commit(Command::Leave { node, reason: LeaveReason::Evicted });
+    cluster.commit(Command::Leave {
+        node,
+        reason: LeaveReason::Evicted,
+    });
     assert_eq!(cluster.net.nodes["h2"].halted, Some(HaltReason::Left));
     cluster.net.lose_disk("h2");
     cluster.net.restart("h2");
     assert_eq!(cluster.refusal_of("h2"), Refusal::Revoked);
 
     let node = cluster.net.node("h3");
-    cluster.commit(Command::Leave { node, reason: LeaveReason::Requested });
+    cluster.commit(Command::Leave {
+        node,
+        reason: LeaveReason::Requested,
+    });
     cluster.net.lose_disk("h3");
     cluster.net.restart("h3");
     assert_eq!(cluster.refusal_of("h3"), Refusal::NotEnrolled);
@@ -266,11 +389,35 @@ fn all_voters_know_the_tokens_and_enrolled_keys() {
         cluster.add_member(name, NodeKind::Voter);
     }
     cluster.net.run(10 * SECOND);
-    let known = cluster.net.machine("v1").queries().tokens().expect("a voter knows them");
-    assert_eq!(known.iter().map(|known| known.token.uses).collect::<Vec<_>>(), [4]);
+    let known = cluster
+        .net
+        .machine("v1")
+        .queries()
+        .tokens()
+        .expect("a voter knows them");
+    assert_eq!(
+        known
+            .iter()
+            .map(|known| known.token.uses)
+            .collect::<Vec<_>>(),
+        [4]
+    );
     for name in ["v2", "v3"] {
-        assert_eq!(cluster.net.machine(name).queries().tokens().as_ref(), Some(&known), "{name}");
-        assert_eq!(cluster.net.machine(name).queries().admitted_name(&keys_of("v1").public()).expect("v1 is enrolled").as_str(), "v1");
+        assert_eq!(
+            cluster.net.machine(name).queries().tokens().as_ref(),
+            Some(&known),
+            "{name}"
+        );
+        assert_eq!(
+            cluster
+                .net
+                .machine(name)
+                .queries()
+                .admitted_name(&keys_of("v1").public())
+                .expect("v1 is enrolled")
+                .as_str(),
+            "v1"
+        );
     }
     cluster.net.kill("v1");
     cluster.net.run(10 * SECOND);
@@ -279,7 +426,11 @@ fn all_voters_know_the_tokens_and_enrolled_keys() {
     cluster.net.start("h1", NodeKind::Host, &["v2", "v3"]);
     cluster.net.run(2 * SECOND);
     assert_eq!(cluster.net.phase("h1"), Some(Phase::Member));
-    assert_eq!(cluster.net.machine("h1").queries().tokens(), None, "only voters know the tokens");
+    assert_eq!(
+        cluster.net.machine("h1").queries().tokens(),
+        None,
+        "only voters know the tokens"
+    );
 }
 
 #[test]
@@ -291,12 +442,20 @@ fn every_member_knows_the_credentials_whether_it_joined_before_or_after_them() {
     cluster.add_member("c1", NodeKind::Subscriber);
     let known = |cluster: &EnrolledCluster, name: &str| {
         let view = cluster.net.machine(name).view().expect("a view").clone();
-        view.cluster_state.credential_of(&HASH).map(|(id, credential)| (id, credential.right))
+        view.cluster_state
+            .credential_of(&HASH)
+            .map(|(id, credential)| (id, credential.right))
     };
     for name in ["v1", "h1", "h2", "c1"] {
-        assert_eq!(known(&cluster, name), Some((CredentialId(1), Some(Right::Write))), "{name}");
+        assert_eq!(
+            known(&cluster, name),
+            Some((CredentialId(1), Some(Right::Write))),
+            "{name}"
+        );
     }
-    cluster.commit(Command::RevokeCredential { id: CredentialId(1) });
+    cluster.commit(Command::RevokeCredential {
+        id: CredentialId(1),
+    });
     for name in ["v1", "h1", "h2", "c1"] {
         assert_eq!(known(&cluster, name), None, "{name}");
     }

@@ -36,7 +36,11 @@ impl Cluster {
         let mut cluster = Cluster { net, requests: 0 };
         cluster.commit(create_token("t", 4));
         for name in &ALL[1..] {
-            let kind = if VOTERS.contains(name) { NodeKind::Voter } else { NodeKind::Host };
+            let kind = if VOTERS.contains(name) {
+                NodeKind::Voter
+            } else {
+                NodeKind::Host
+            };
             cluster.commit(enroll("t", name, kind));
             cluster.net.start(name, kind, &["v1"]);
         }
@@ -74,7 +78,12 @@ impl Cluster {
         let node = self.net.node(name);
         self.net.kill(name);
         self.net.run(seconds(15));
-        assert!(self.net.machine("v1").view().is_some_and(|view| !view.cluster_state.is_member(node)));
+        assert!(
+            self.net
+                .machine("v1")
+                .view()
+                .is_some_and(|view| !view.cluster_state.is_member(node))
+        );
     }
 
     fn pass_hours(&mut self, hours: u64) {
@@ -86,7 +95,10 @@ impl Cluster {
         self.requests += 1;
         self.net.propose("v1", self.requests, command);
         self.net.run(seconds(2));
-        self.net.outcome("v1", self.requests).expect("v1 has replied").clone()
+        self.net
+            .outcome("v1", self.requests)
+            .expect("v1 has replied")
+            .clone()
     }
 
     fn commit(&mut self, command: impl Into<ControlOperation>) {
@@ -96,12 +108,17 @@ impl Cluster {
 
     fn leader(&self) -> &'static str {
         let leader = self.net.machine("v1").status().leader;
-        VOTERS.into_iter().find(|name| Some(self.net.node(name)) == leader).expect("there is a leader")
+        VOTERS
+            .into_iter()
+            .find(|name| Some(self.net.node(name)) == leader)
+            .expect("there is a leader")
     }
 
     fn make_leader(&mut self, name: &str) {
         if self.leader() != name {
-            self.commit(ControlOperation::TransferLeadership { target: Some(self.net.node(name)) });
+            self.commit(ControlOperation::TransferLeadership {
+                target: Some(self.net.node(name)),
+            });
         }
     }
 
@@ -111,10 +128,20 @@ impl Cluster {
 
     /// The hosts that the problem about the feature names. At most one voter reports it.
     fn delaying(&self) -> Vec<&'static str> {
-        let problems = VOTERS.into_iter().flat_map(|name| self.net.machine(name).status().problems);
-        let problems: Vec<_> = problems.filter(|problem| problem.finding.kind == ProblemKind::Settings).collect();
+        let problems = VOTERS
+            .into_iter()
+            .flat_map(|name| self.net.machine(name).status().problems);
+        let problems: Vec<_> = problems
+            .filter(|problem| problem.finding.kind == ProblemKind::Settings)
+            .collect();
         assert!(problems.len() <= 1, "{problems:?}");
-        ALL.into_iter().filter(|name| problems.iter().any(|problem| problem.finding.message.contains(name))).collect()
+        ALL.into_iter()
+            .filter(|name| {
+                problems
+                    .iter()
+                    .any(|problem| problem.finding.message.contains(name))
+            })
+            .collect()
     }
 }
 
@@ -123,15 +150,25 @@ fn the_day_begins_with_the_upgrade_of_the_last_host() {
     let mut cluster = Cluster::new();
     cluster.upgrade(&["v2"]);
     cluster.make_leader("v1");
-    assert_eq!(cluster.delaying(), ["v1", "v3", "h1", "h2"], "also if the leader does not know the feature");
+    assert_eq!(
+        cluster.delaying(),
+        ["v1", "v3", "h1", "h2"],
+        "also if the leader does not know the feature"
+    );
     cluster.upgrade(&["v1", "v3", "h1"]);
     cluster.pass_hours(48);
-    assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec!["h2"]));
+    assert_eq!(
+        (cluster.is_enabled(), cluster.delaying()),
+        (false, vec!["h2"])
+    );
     cluster.upgrade(&["h2"]);
     cluster.pass_hours(23);
     assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec![]));
     cluster.pass_hours(1);
-    assert!(ALL.iter().all(|name| cluster.net.machine(name).has_enabled_feature()));
+    assert!(
+        ALL.iter()
+            .all(|name| cluster.net.machine(name).has_enabled_feature())
+    );
 }
 
 #[test]
@@ -142,8 +179,13 @@ fn a_stopped_host_counts_with_the_version_that_it_ran_last() {
     cluster.stop("h2");
     cluster.upgrade(&VOTERS);
     cluster.pass_hours(48);
-    assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec!["h2"]));
-    cluster.commit(ControlOperation::RevokeEnrollment { key: keys_of("h2").0 });
+    assert_eq!(
+        (cluster.is_enabled(), cluster.delaying()),
+        (false, vec!["h2"])
+    );
+    cluster.commit(ControlOperation::RevokeEnrollment {
+        key: keys_of("h2").0,
+    });
     assert!(cluster.is_enabled(), "all other hosts have had their day");
 }
 
@@ -153,8 +195,18 @@ fn a_host_that_was_admitted_and_never_ran_delays_the_feature() {
     cluster.commit(create_token("other", 1));
     cluster.commit(enroll("other", "h3", NodeKind::Host));
     cluster.pass_hours(48);
-    let progress = cluster.net.machine("v1").feature_progress(&feature()).expect("the feature is not enabled");
-    assert_eq!((progress.lacking.iter().map(ToString::to_string).collect(), progress.remaining), (vec!["h3".to_owned()], None));
+    let progress = cluster
+        .net
+        .machine("v1")
+        .feature_progress(&feature())
+        .expect("the feature is not enabled");
+    assert_eq!(
+        (
+            progress.lacking.iter().map(ToString::to_string).collect(),
+            progress.remaining
+        ),
+        (vec!["h3".to_owned()], None)
+    );
 }
 
 #[test]
@@ -162,7 +214,13 @@ fn the_time_and_the_stopped_hosts_survive_restarts_new_leaders_and_the_compactio
     let mut cluster = Cluster::upgraded();
     cluster.stop("h1");
     cluster.pass_hours(12);
-    let floor = cluster.net.machine("v1").status().position.expect("a member has one").index;
+    let floor = cluster
+        .net
+        .machine("v1")
+        .status()
+        .position
+        .expect("a member has one")
+        .index;
     cluster.commit(ControlOperation::AdvanceEpoch { floor });
     for name in VOTERS {
         cluster.upgrade(&VOTERS);
@@ -181,7 +239,11 @@ fn a_voter_that_lost_its_cache_waits_a_whole_day() {
     disk.lose_cache();
     cluster.net.replace_disk("v1", disk);
     cluster.upgrade(&["v1"]);
-    let remaining = cluster.net.machine("v1").feature_progress(&feature()).and_then(|progress| progress.remaining);
+    let remaining = cluster
+        .net
+        .machine("v1")
+        .feature_progress(&feature())
+        .and_then(|progress| progress.remaining);
     assert!(remaining > Some(Duration::from_hours(23)), "{remaining:?}");
 }
 
@@ -209,10 +271,20 @@ fn a_voter_that_cannot_read_the_events_that_it_missed_waits_a_whole_day() {
     cluster.downgrade(&["h1"]);
     cluster.upgrade(&["h1", "h2"]);
     cluster.commit(ControlOperation::HoldFeature { feature: feature() });
-    let floor = cluster.net.machine("v1").status().position.expect("a member has one").index;
+    let floor = cluster
+        .net
+        .machine("v1")
+        .status()
+        .position
+        .expect("a member has one")
+        .index;
     cluster.commit(ControlOperation::AdvanceEpoch { floor });
     cluster.upgrade(&["v3"]);
-    let remaining = cluster.net.machine("v3").feature_progress(&feature()).and_then(|progress| progress.remaining);
+    let remaining = cluster
+        .net
+        .machine("v3")
+        .feature_progress(&feature())
+        .and_then(|progress| progress.remaining);
     assert!(remaining > Some(Duration::from_hours(23)), "{remaining:?}");
 }
 
@@ -222,13 +294,20 @@ fn a_host_that_went_back_and_stopped_delays_the_feature() {
     cluster.downgrade(&["h1"]);
     cluster.stop("h1");
     cluster.pass_hours(48);
-    assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec!["h1"]));
+    assert_eq!(
+        (cluster.is_enabled(), cluster.delaying()),
+        (false, vec!["h1"])
+    );
 }
 
 #[test]
 fn a_jump_of_all_wall_clocks_enables_nothing() {
     let mut cluster = Cluster::upgraded();
-    cluster.net.nodes.values_mut().for_each(|node| node.clock_offset = Duration::from_hours(24 * 400));
+    cluster
+        .net
+        .nodes
+        .values_mut()
+        .for_each(|node| node.clock_offset = Duration::from_hours(24 * 400));
     cluster.net.run(seconds(5));
     // A command moves the log clock too.
     cluster.commit(create_token("other", 1));
@@ -244,14 +323,21 @@ fn a_hold_lasts_through_older_versions_until_it_is_released() {
     let mut cluster = Cluster::new();
     cluster.upgrade(&["v1"]);
     cluster.commit(ControlOperation::HoldFeature { feature: feature() });
-    assert_eq!(cluster.delaying(), Vec::<&str>::new(), "the operator does not want the feature yet");
+    assert_eq!(
+        cluster.delaying(),
+        Vec::<&str>::new(),
+        "the operator does not want the feature yet"
+    );
     cluster.downgrade(&["v1"]);
     cluster.upgrade(&ALL);
     cluster.make_leader("v3");
     cluster.pass_hours(24 * 400);
     assert!(!cluster.is_enabled());
     let outcome = cluster.propose(ControlOperation::EnableFeature { feature: feature() });
-    assert!(matches!(outcome, Outcome::Refused(Refusal::Invalid { .. })), "{outcome:?}");
+    assert!(
+        matches!(outcome, Outcome::Refused(Refusal::Invalid { .. })),
+        "{outcome:?}"
+    );
     cluster.commit(ControlOperation::ReleaseFeature { feature: feature() });
     assert!(cluster.is_enabled());
 }
@@ -261,14 +347,23 @@ fn of_a_hold_and_an_enabling_at_the_same_time_only_the_first_succeeds() {
     for is_hold_first in [true, false] {
         let mut cluster = Cluster::upgraded();
         let leader = cluster.leader();
-        let mut commands = [ControlOperation::EnableFeature { feature: feature() }, ControlOperation::HoldFeature { feature: feature() }];
+        let mut commands = [
+            ControlOperation::EnableFeature { feature: feature() },
+            ControlOperation::HoldFeature { feature: feature() },
+        ];
         commands.rotate_left(usize::from(is_hold_first));
         for (request, command) in (100..).zip(commands) {
             cluster.net.propose(leader, request, command);
         }
         cluster.net.run(seconds(2));
-        assert!(matches!(cluster.net.outcome(leader, 100), Some(Outcome::Committed { .. })));
-        assert!(matches!(cluster.net.outcome(leader, 101), Some(Outcome::Refused(Refusal::Invalid { .. }))));
+        assert!(matches!(
+            cluster.net.outcome(leader, 100),
+            Some(Outcome::Committed { .. })
+        ));
+        assert!(matches!(
+            cluster.net.outcome(leader, 101),
+            Some(Outcome::Refused(Refusal::Invalid { .. }))
+        ));
         assert_eq!(cluster.is_enabled(), !is_hold_first);
     }
 }
@@ -276,8 +371,20 @@ fn of_a_hold_and_an_enabling_at_the_same_time_only_the_first_succeeds() {
 #[test]
 fn only_the_operator_enables_a_feature_that_could_divide_the_catalog_of_consul() {
     let newest = FeatureName::new(V0_1_3).expect("a valid name");
-    let is_on = |net: &Network, name: &str| net.machine("v1").view().expect("a member has one").cluster_state.has_feature(name);
-    let asks = |net: &Network| net.machine("v1").status().problems.iter().any(|one| one.finding.message.contains("separate catalogs"));
+    let is_on = |net: &Network, name: &str| {
+        net.machine("v1")
+            .view()
+            .expect("a member has one")
+            .cluster_state
+            .has_feature(name)
+    };
+    let asks = |net: &Network| {
+        net.machine("v1")
+            .status()
+            .problems
+            .iter()
+            .any(|one| one.finding.message.contains("separate catalogs"))
+    };
     for (second_site, waits) in [(Some("oslo"), false), (Some("bergen"), true), (None, true)] {
         let mut net = Network::new();
         net.settings.features = BTreeSet::new();
@@ -285,14 +392,26 @@ fn only_the_operator_enables_a_feature_that_could_divide_the_catalog_of_consul()
         net.run(seconds(2));
         let mut cluster = Cluster { net, requests: 0 };
         cluster.restart_with(&["v1"], known());
-        cluster.commit(ControlOperation::EnableFeature { feature: FeatureName::new(SITES).expect("a valid name") });
-        cluster.net.start_in_site("h1", NodeKind::ConsulApi, &["v1"], "oslo", false);
+        cluster.commit(ControlOperation::EnableFeature {
+            feature: FeatureName::new(SITES).expect("a valid name"),
+        });
+        cluster
+            .net
+            .start_in_site("h1", NodeKind::ConsulApi, &["v1"], "oslo", false);
         match second_site {
-            Some(site) => cluster.net.start_in_site("h2", NodeKind::ConsulApi, &["v1"], site, false),
+            Some(site) => {
+                cluster
+                    .net
+                    .start_in_site("h2", NodeKind::ConsulApi, &["v1"], site, false)
+            }
             None => cluster.net.start("h2", NodeKind::ConsulApi, &["v1"]),
         }
         cluster.net.run(seconds(5));
-        let progress = cluster.net.machine("v1").feature_progress(&newest).expect("the feature is not enabled");
+        let progress = cluster
+            .net
+            .machine("v1")
+            .feature_progress(&newest)
+            .expect("the feature is not enabled");
         assert_eq!(progress.remaining.is_none(), waits, "{second_site:?}");
         assert!(!asks(&cluster.net), "the hosts have a day to go back");
 
@@ -303,7 +422,9 @@ fn only_the_operator_enables_a_feature_that_could_divide_the_catalog_of_consul()
         assert_eq!(is_on(&cluster.net, V0_1_3), !waits, "{second_site:?}");
         assert_eq!(asks(&cluster.net), waits, "{second_site:?}");
         if waits {
-            cluster.commit(ControlOperation::EnableFeature { feature: newest.clone() });
+            cluster.commit(ControlOperation::EnableFeature {
+                feature: newest.clone(),
+            });
             assert!(is_on(&cluster.net, V0_1_3));
             assert!(!asks(&cluster.net));
         }

@@ -67,7 +67,10 @@ fn arbitrary_messages_include_every_kind() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut found = std::collections::BTreeSet::new();
     for _ in 0..2_000 {
-        let message = arbitrary_messages::message().new_tree(&mut runner).expect("no value is filtered out").current();
+        let message = arbitrary_messages::message()
+            .new_tree(&mut runner)
+            .expect("no value is filtered out")
+            .current();
         found.insert(frame_corpus::kind_of(&message));
     }
     assert_eq!(found.into_iter().collect::<Vec<_>>(), frame_corpus::KINDS);
@@ -78,8 +81,20 @@ fn a_frame_that_is_too_long_for_its_channel_is_rejected() {
     for channel in CHANNELS {
         let limit = limit(channel);
         let oversized = vec![VERSION; limit + 1];
-        assert_eq!(Frame::decode(&oversized, channel), Err(WireError::TooLarge { length: limit + 1, limit }));
-        assert_ne!(Frame::decode(&oversized[..limit], channel), Err(WireError::TooLarge { length: limit, limit }));
+        assert_eq!(
+            Frame::decode(&oversized, channel),
+            Err(WireError::TooLarge {
+                length: limit + 1,
+                limit
+            })
+        );
+        assert_ne!(
+            Frame::decode(&oversized[..limit], channel),
+            Err(WireError::TooLarge {
+                length: limit,
+                limit
+            })
+        );
     }
 }
 
@@ -95,9 +110,21 @@ fn a_false_length_allocates_no_memory() {
     // The length prefix of a list, string or byte string with 2^60 elements, but without the elements.
     let mut claim = vec![0xfd];
     claim.extend((1_u64 << 60).to_le_bytes());
-    assert_eq!(codec::decode::<Vec<MemberInfo>, STREAM_LIMIT>(&claim), Err(WireError::Malformed));
-    assert_eq!(codec::decode::<String, STREAM_LIMIT>(&claim), Err(WireError::Malformed));
-    assert_eq!(codec::decode::<bytes::Bytes, STREAM_LIMIT>(&claim), Err(WireError::Malformed));
+    assert_eq!(
+        codec::decode::<Vec<MemberInfo>, STREAM_LIMIT>(&claim),
+        Err(WireError::Malformed)
+    );
+    assert_eq!(
+        codec::decode::<String, STREAM_LIMIT>(&claim),
+        Err(WireError::Malformed)
+    );
+    assert_eq!(
+        codec::decode::<bytes::Bytes, STREAM_LIMIT>(&claim),
+        Err(WireError::Malformed)
+    );
     claim.insert(0, 0);
-    assert_eq!(codec::decode::<Neighborhood, STREAM_LIMIT>(&claim), Err(WireError::Malformed));
+    assert_eq!(
+        codec::decode::<Neighborhood, STREAM_LIMIT>(&claim),
+        Err(WireError::Malformed)
+    );
 }

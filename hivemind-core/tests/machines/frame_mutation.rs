@@ -21,7 +21,9 @@ fn mutate_once(bytes: &mut Vec<u8>, others: &[CorpusFrame], rng: &mut Rng) {
     match rng.below(9) {
         0 if at < bytes.len() => bytes[at] ^= 1 << rng.below(8),
         1 if at < bytes.len() => bytes[at] = SPECIAL_BYTES[offset(rng, SPECIAL_BYTES.len() - 1)],
-        2 if at < bytes.len() => bytes[at] = bytes[at].wrapping_add(rng.below(5) as u8).wrapping_sub(2),
+        2 if at < bytes.len() => {
+            bytes[at] = bytes[at].wrapping_add(rng.below(5) as u8).wrapping_sub(2)
+        }
         3 => bytes.truncate(at),
         4 => drop(bytes.drain(at..end)),
         5 => {
@@ -32,7 +34,10 @@ fn mutate_once(bytes: &mut Vec<u8>, others: &[CorpusFrame], rng: &mut Rng) {
         6 => {
             let number = u64::MAX - rng.below(3);
             bytes.splice(at..at, [0xfd]);
-            bytes.splice(at + 1..(at + 1 + rng.below(2) as usize).min(bytes.len()), number.to_le_bytes());
+            bytes.splice(
+                at + 1..(at + 1 + rng.below(2) as usize).min(bytes.len()),
+                number.to_le_bytes(),
+            );
         }
         7 => {
             let other = &others[rng.below(others.len() as u64) as usize].bytes;

@@ -8,10 +8,14 @@ use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{
-    GLOBAL, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamConfig, StreamName, Subject,
+    GLOBAL, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
+    Revision, StreamConfig, StreamName, Subject,
 };
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::access::{AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, PresentedSecret, RolePermissions};
+use hivemind_core::wire::access::{
+    AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, PresentedSecret,
+    RolePermissions,
+};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -28,17 +32,36 @@ const SECOND: Duration = Duration::from_secs(1);
 const SHOP: CredentialId = CredentialId(5);
 
 fn grants(texts: &[&str]) -> Grants {
-    Grants::new(texts.iter().map(|text| text.parse::<Grant>().expect("a valid grant"))).expect("few grants")
+    Grants::new(
+        texts
+            .iter()
+            .map(|text| text.parse::<Grant>().expect("a valid grant")),
+    )
+    .expect("few grants")
 }
 
 fn permissions(texts: &[&str]) -> NodePermissions {
-    let roles = ["host", "region-eu"].map(|role| RolePermissions::unrestricted(kind(role))).into();
-    NodePermissions { roles, voter: true, grants: grants(texts) }
+    let roles = ["host", "region-eu"]
+        .map(|role| RolePermissions::unrestricted(kind(role)))
+        .into();
+    NodePermissions {
+        roles,
+        voter: true,
+        grants: grants(texts),
+    }
 }
 
 fn write(stream: &str, author: &str) -> RegionCommand {
-    let records = vec![NewRecord::new(Subject::new("a").expect("a valid subject"), "1".into())];
-    RegionCommand::Write { stream: name(stream), records, author: author.into(), batch: None }
+    let records = vec![NewRecord::new(
+        Subject::new("a").expect("a valid subject"),
+        "1".into(),
+    )];
+    RegionCommand::Write {
+        stream: name(stream),
+        records,
+        author: author.into(),
+        batch: None,
+    }
 }
 
 fn name(stream: &str) -> StreamName {
@@ -57,21 +80,45 @@ impl Cluster {
     fn new() -> Self {
         let mut net = Network::new();
         (net.has_region, net.settings.control.admission) = (true, AdmissionPolicy::Enrolled);
-        (net.settings.control.neighborhoods.max_members, net.settings.control.neighborhoods.min_members) = (4, 1);
+        (
+            net.settings.control.neighborhoods.max_members,
+            net.settings.control.neighborhoods.min_members,
+        ) = (4, 1);
         net.bootstrap("v1", NodeKind::Voter);
         net.run(2 * SECOND);
-        let mut cluster = Cluster { net, requests: 0, region: GLOBAL };
+        let mut cluster = Cluster {
+            net,
+            requests: 0,
+            region: GLOBAL,
+        };
         let label = Label::new("t").expect("a valid label");
         let permissions = permissions(&["write global/orders"]);
-        cluster.commit(Command::CreateToken { id: keys_of("t").public(), label, permissions, ttl: 100 * SECOND, uses: 9 });
-        for (node, node_kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("h1", NodeKind::Host)] {
+        cluster.commit(Command::CreateToken {
+            id: keys_of("t").public(),
+            label,
+            permissions,
+            ttl: 100 * SECOND,
+            uses: 9,
+        });
+        for (node, node_kind) in [
+            ("v2", NodeKind::Voter),
+            ("v3", NodeKind::Voter),
+            ("h1", NodeKind::Host),
+        ] {
             cluster.commit(enroll("t", node, node_kind));
             cluster.net.start(node, node_kind, &["v1"]);
             cluster.net.run(3 * SECOND);
         }
-        let create = |stream| RegionCommand::ConfigureStream { stream: name(stream), config: StreamConfig::log(None), is_new: true };
+        let create = |stream| RegionCommand::ConfigureStream {
+            stream: name(stream),
+            config: StreamConfig::log(None),
+            is_new: true,
+        };
         for stream in ["orders", "invoices"] {
-            assert_eq!(cluster.change("v2", &create(stream), None), Ok(RegionResult::Done));
+            assert_eq!(
+                cluster.change("v2", &create(stream), None),
+                Ok(RegionResult::Done)
+            );
         }
         cluster
     }
@@ -81,54 +128,121 @@ impl Cluster {
         let request = RequestId(self.requests);
         self.net.handle(to, input(request));
         self.net.run(SECOND);
-        self.net.nodes[to].replies.get(&request).expect("a reply within a second").clone()
+        self.net.nodes[to]
+            .replies
+            .get(&request)
+            .expect("a reply within a second")
+            .clone()
     }
 
     fn commit(&mut self, command: Command) {
         let reply = self.reply("v1", |request| Input::Propose { request, command });
-        let Reply::Proposed(Outcome::Committed { position }) = reply else { panic!("{reply:?}") };
-        let confirmed = self.reply("v1", |request| Input::ConfirmAtVoters { request, index: position.index });
-        assert_eq!(confirmed, Reply::ConfirmedAtVoters { missing: Vec::new() });
+        let Reply::Proposed(Outcome::Committed { position }) = reply else {
+            panic!("{reply:?}")
+        };
+        let confirmed = self.reply("v1", |request| Input::ConfirmAtVoters {
+            request,
+            index: position.index,
+        });
+        assert_eq!(
+            confirmed,
+            Reply::ConfirmedAtVoters {
+                missing: Vec::new()
+            }
+        );
     }
 
     /// Sends a command through a node, as a program on it can that ignores all checks there.
-    fn change(&mut self, through: &str, command: &RegionCommand, secret: Option<&str>) -> Result<RegionResult, GroupOutcome> {
+    fn change(
+        &mut self,
+        through: &str,
+        command: &RegionCommand,
+        secret: Option<&str>,
+    ) -> Result<RegionResult, GroupOutcome> {
         self.send(through, codec::encode(command), secret)
     }
 
     /// Delivers a new event from the queue of `h1`.
     fn deliver(&mut self, subject: &str, secret: &str) -> Result<RegionResult, GroupOutcome> {
-        let mut batch = QueuedBatch::new(NodeName::new("h1").expect("a valid name"), name("invoices"), "shop".into(), self.requests.into());
-        batch.events.push(QueuedEvent::new(Subject::new(subject).expect("a valid subject"), "1".into(), Timestamp(1)));
-        self.send("h1", wire::encode_operation(&Operation::WriteQueued { batch: Box::new(batch) }), Some(secret))
+        let mut batch = QueuedBatch::new(
+            NodeName::new("h1").expect("a valid name"),
+            name("invoices"),
+            "shop".into(),
+            self.requests.into(),
+        );
+        batch.events.push(QueuedEvent::new(
+            Subject::new(subject).expect("a valid subject"),
+            "1".into(),
+            Timestamp(1),
+        ));
+        self.send(
+            "h1",
+            wire::encode_operation(&Operation::WriteQueued {
+                batch: Box::new(batch),
+            }),
+            Some(secret),
+        )
     }
 
     /// Rotates the credential [`SHOP`], and waits for a second.
     fn rotate(&mut self, secret: &str, overlap: Duration) {
         self.requests += 1;
         let hash = PresentedSecret::from(secret).hash();
-        self.net.propose("v1", self.requests, ControlOperation::RotateCredential { id: SHOP, hash, overlap });
+        self.net.propose(
+            "v1",
+            self.requests,
+            ControlOperation::RotateCredential {
+                id: SHOP,
+                hash,
+                overlap,
+            },
+        );
         self.net.run(SECOND);
-        assert!(matches!(self.net.outcome("v1", self.requests), Some(Outcome::Committed { .. })));
+        assert!(matches!(
+            self.net.outcome("v1", self.requests),
+            Some(Outcome::Committed { .. })
+        ));
     }
 
-    fn send(&mut self, through: &str, body: Vec<u8>, secret: Option<&str>) -> Result<RegionResult, GroupOutcome> {
-        let command = GroupRequest { body: body.into(), credential: secret.map(PresentedSecret::from) };
+    fn send(
+        &mut self,
+        through: &str,
+        body: Vec<u8>,
+        secret: Option<&str>,
+    ) -> Result<RegionResult, GroupOutcome> {
+        let command = GroupRequest {
+            body: body.into(),
+            credential: secret.map(PresentedSecret::from),
+        };
         let group = self.region;
-        match self.reply(through, |request| Input::ProposeToGroup { request, group, command }) {
-            Reply::GroupOutcome(GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result }) => {
-                Ok(codec::decode::<RegionResult, 10_000>(&result).expect("results decode"))
-            }
+        match self.reply(through, |request| Input::ProposeToGroup {
+            request,
+            group,
+            command,
+        }) {
+            Reply::GroupOutcome(
+                GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result },
+            ) => Ok(codec::decode::<RegionResult, 10_000>(&result).expect("results decode")),
             Reply::GroupOutcome(outcome) => Err(outcome),
             reply => panic!("{reply:?}"),
         }
     }
 
     fn ask(&mut self, through: &str, query: &RegionQuery, secret: Option<&str>) -> RegionAnswer {
-        let query = GroupRequest { body: codec::encode(query).into(), credential: secret.map(PresentedSecret::from) };
+        let query = GroupRequest {
+            body: codec::encode(query).into(),
+            credential: secret.map(PresentedSecret::from),
+        };
         let group = self.region;
-        match self.reply(through, |request| Input::QueryGroup { request, group, query, is_linearizable: true }) {
-            Reply::GroupAnswer(Some(answer)) => codec::decode::<RegionAnswer, 10_000>(&answer).expect("answers decode"),
+        match self.reply(through, |request| Input::QueryGroup {
+            request,
+            group,
+            query,
+            is_linearizable: true,
+        }) {
+            Reply::GroupAnswer(Some(answer)) => {
+                codec::decode::<RegionAnswer, 10_000>(&answer).expect("answers decode")
+            }
             reply => panic!("{reply:?}"),
         }
     }
@@ -141,59 +255,168 @@ fn is_written(result: &Result<RegionResult, GroupOutcome>) -> bool {
 #[test]
 fn a_host_reaches_only_the_records_of_its_grants() {
     let mut cluster = Cluster::new();
-    assert!(is_written(&cluster.change("h1", &write("orders", "h1"), None)));
-    assert!(is_written(&cluster.change("h1", &write("orders", "user 7 on h1"), None)));
+    assert!(is_written(&cluster.change(
+        "h1",
+        &write("orders", "h1"),
+        None
+    )));
+    assert!(is_written(&cluster.change(
+        "h1",
+        &write("orders", "user 7 on h1"),
+        None
+    )));
     for forged in ["v1", "", "user 7 on h2", "xh1", "on h1"] {
-        assert_eq!(cluster.change("h1", &write("orders", forged), None), Err(GroupOutcome::Invalid), "{forged}");
+        assert_eq!(
+            cluster.change("h1", &write("orders", forged), None),
+            Err(GroupOutcome::Invalid),
+            "{forged}"
+        );
     }
     // Only the leader itself sends these.
     for internal in [RegionCommand::Expire, RegionCommand::BeginTerm] {
-        assert_eq!(cluster.change("h1", &internal, None), Err(GroupOutcome::Invalid));
+        assert_eq!(
+            cluster.change("h1", &internal, None),
+            Err(GroupOutcome::Invalid)
+        );
     }
     let refusal = |needed: &str| {
         let needed = needed.parse().expect("a valid grant");
-        RegionError::Denied(AccessError::Host { name: NodeName::new("h1").expect("a valid name"), needed })
+        RegionError::Denied(AccessError::Host {
+            name: NodeName::new("h1").expect("a valid name"),
+            needed,
+        })
     };
-    assert_eq!(cluster.change("h1", &write("invoices", "h1"), None), Ok(RegionResult::Refused(refusal("write global/invoices"))));
-    let delete = RegionCommand::DeleteStream { stream: name("orders") };
-    assert_eq!(cluster.change("h1", &delete, None), Ok(RegionResult::Refused(refusal("admin global/orders"))));
-    let consumers = |stream| RegionQuery::Consumers { stream: name(stream) };
-    assert_eq!(cluster.ask("h1", &consumers("orders"), None), RegionAnswer::Consumers(Vec::new()));
-    assert_eq!(cluster.ask("h1", &consumers("invoices"), None), RegionAnswer::Refused(refusal("read global/invoices")));
-    let RegionAnswer::Streams(streams) = cluster.ask("h1", &RegionQuery::Streams, None) else { panic!("no list") };
-    assert_eq!(streams.iter().map(|stream| stream.name.as_str()).collect::<Vec<_>>(), ["orders"]);
+    assert_eq!(
+        cluster.change("h1", &write("invoices", "h1"), None),
+        Ok(RegionResult::Refused(refusal("write global/invoices")))
+    );
+    let delete = RegionCommand::DeleteStream {
+        stream: name("orders"),
+    };
+    assert_eq!(
+        cluster.change("h1", &delete, None),
+        Ok(RegionResult::Refused(refusal("admin global/orders")))
+    );
+    let consumers = |stream| RegionQuery::Consumers {
+        stream: name(stream),
+    };
+    assert_eq!(
+        cluster.ask("h1", &consumers("orders"), None),
+        RegionAnswer::Consumers(Vec::new())
+    );
+    assert_eq!(
+        cluster.ask("h1", &consumers("invoices"), None),
+        RegionAnswer::Refused(refusal("read global/invoices"))
+    );
+    let RegionAnswer::Streams(streams) = cluster.ask("h1", &RegionQuery::Streams, None) else {
+        panic!("no list")
+    };
+    assert_eq!(
+        streams
+            .iter()
+            .map(|stream| stream.name.as_str())
+            .collect::<Vec<_>>(),
+        ["orders"]
+    );
 
     let key = cluster.net.nodes["h1"].keys.public();
-    let no_vote = |texts| NodePermissions { voter: false, ..permissions(texts) };
-    cluster.commit(Command::SetPermissions { key, permissions: no_vote(&["write global/invoices"]) });
-    assert!(is_written(&cluster.change("h1", &write("invoices", "h1"), None)));
-    assert_eq!(cluster.change("h1", &write("orders", "h1"), None), Ok(RegionResult::Refused(refusal("write global/orders"))));
+    let no_vote = |texts| NodePermissions {
+        voter: false,
+        ..permissions(texts)
+    };
+    cluster.commit(Command::SetPermissions {
+        key,
+        permissions: no_vote(&["write global/invoices"]),
+    });
+    assert!(is_written(&cluster.change(
+        "h1",
+        &write("invoices", "h1"),
+        None
+    )));
+    assert_eq!(
+        cluster.change("h1", &write("orders", "h1"), None),
+        Ok(RegionResult::Refused(refusal("write global/orders")))
+    );
     // Voters may do everything.
-    assert!(is_written(&cluster.change("v3", &write("orders", "anybody"), None)));
+    assert!(is_written(&cluster.change(
+        "v3",
+        &write("orders", "anybody"),
+        None
+    )));
 }
 
 #[test]
 fn a_host_needs_no_grant_for_events_under_its_own_name() {
     let mut cluster = Cluster::new();
     let is_denied = |result| matches!(result, Ok(RegionResult::Refused(RegionError::Denied(_))));
-    let configure = |config, is_new| RegionCommand::ConfigureStream { stream: name("events"), config, is_new };
-    let append = |stream, subjects: &[&str], author: &str| {
-        let records = subjects.iter().map(|text| NewRecord::new(Subject::new(text).expect("a valid subject"), "1".into())).collect();
-        RegionCommand::Write { stream: name(stream), records, author: author.into(), batch: None }
+    let configure = |config, is_new| RegionCommand::ConfigureStream {
+        stream: name("events"),
+        config,
+        is_new,
     };
-    assert!(is_denied(cluster.change("h1", &configure(StreamConfig::log(None), true), None)), "other limits");
-    assert_eq!(cluster.change("h1", &configure(StreamConfig::events(), true), None), Ok(RegionResult::Done));
-    assert!(is_denied(cluster.change("h1", &configure(StreamConfig::events(), false), None)), "an operator may have changed the limits");
-    assert!(is_written(&cluster.change("h1", &append("events", &["h1.event.a", "h1.b"], "h1"), None)));
-    for subjects in [&["v1.event.a"][..], &["h11.event.a"], &["x.h1"], &["h1.event.a", "v1.event.a"]] {
-        assert!(is_denied(cluster.change("h1", &append("events", subjects, "h1"), None)), "{subjects:?}");
+    let append = |stream, subjects: &[&str], author: &str| {
+        let records = subjects
+            .iter()
+            .map(|text| NewRecord::new(Subject::new(text).expect("a valid subject"), "1".into()))
+            .collect();
+        RegionCommand::Write {
+            stream: name(stream),
+            records,
+            author: author.into(),
+            batch: None,
+        }
+    };
+    assert!(
+        is_denied(cluster.change("h1", &configure(StreamConfig::log(None), true), None)),
+        "other limits"
+    );
+    assert_eq!(
+        cluster.change("h1", &configure(StreamConfig::events(), true), None),
+        Ok(RegionResult::Done)
+    );
+    assert!(
+        is_denied(cluster.change("h1", &configure(StreamConfig::events(), false), None)),
+        "an operator may have changed the limits"
+    );
+    assert!(is_written(&cluster.change(
+        "h1",
+        &append("events", &["h1.event.a", "h1.b"], "h1"),
+        None
+    )));
+    for subjects in [
+        &["v1.event.a"][..],
+        &["h11.event.a"],
+        &["x.h1"],
+        &["h1.event.a", "v1.event.a"],
+    ] {
+        assert!(
+            is_denied(cluster.change("h1", &append("events", subjects, "h1"), None)),
+            "{subjects:?}"
+        );
     }
-    assert!(is_denied(cluster.change("h1", &append("invoices", &["h1.event.a"], "h1"), None)));
-    assert!(is_denied(cluster.change("h1", &append("events", &["h1.event.a"], "h1"), Some("unknown"))), "a credential has only its grants");
-    assert_eq!(cluster.change("h1", &append("events", &["h1.event.a"], "v1"), None), Err(GroupOutcome::Invalid), "a forged author");
+    assert!(is_denied(cluster.change(
+        "h1",
+        &append("invoices", &["h1.event.a"], "h1"),
+        None
+    )));
+    assert!(
+        is_denied(cluster.change(
+            "h1",
+            &append("events", &["h1.event.a"], "h1"),
+            Some("unknown")
+        )),
+        "a credential has only its grants"
+    );
+    assert_eq!(
+        cluster.change("h1", &append("events", &["h1.event.a"], "v1"), None),
+        Err(GroupOutcome::Invalid),
+        "a forged author"
+    );
     for node in ["h1", "v1"] {
         let refused = cluster.change(node, &append("events", &["H1.event.A"], node), None);
-        let Ok(RegionResult::Refused(RegionError::InvalidSubject { reason, .. })) = refused else { panic!("{refused:?}") };
+        let Ok(RegionResult::Refused(RegionError::InvalidSubject { reason, .. })) = refused else {
+            panic!("{refused:?}")
+        };
         assert!(reason.ends_with("h1.event.A"), "{reason}");
     }
 }
@@ -203,21 +426,50 @@ fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
     let mut cluster = Cluster::new();
     let (id, secret) = (CredentialId(5), "s3cret");
     let hash = PresentedSecret::from(secret).hash();
-    let credential =
-        Credential { label: Label::new("shop").expect("a valid label"), hash, right: None, grants: grants(&["write */invoices"]) };
+    let credential = Credential {
+        label: Label::new("shop").expect("a valid label"),
+        hash,
+        right: None,
+        grants: grants(&["write */invoices"]),
+    };
     cluster.commit(Command::CreateCredential { id, credential });
     for node in ["v1", "v2", "v3", "h1"] {
-        assert!(is_written(&cluster.change(node, &write("invoices", "shop"), Some(secret))), "{node}");
+        assert!(
+            is_written(&cluster.change(node, &write("invoices", "shop"), Some(secret))),
+            "{node}"
+        );
         let orders = cluster.change(node, &write("orders", "shop"), Some(secret));
-        assert!(matches!(orders, Ok(RegionResult::Refused(RegionError::Denied(AccessError::Credential { .. })))), "{node}: {orders:?}");
+        assert!(
+            matches!(
+                orders,
+                Ok(RegionResult::Refused(RegionError::Denied(
+                    AccessError::Credential { .. }
+                )))
+            ),
+            "{node}: {orders:?}"
+        );
     }
-    assert_eq!(cluster.change("h1", &write("invoices", "h1"), Some(secret)), Err(GroupOutcome::Invalid), "a forged author");
+    assert_eq!(
+        cluster.change("h1", &write("invoices", "h1"), Some(secret)),
+        Err(GroupOutcome::Invalid),
+        "a forged author"
+    );
     cluster.commit(Command::RevokeCredential { id });
     let unknown = RegionError::Denied(AccessError::UnknownCredential);
     for node in ["v1", "v2", "v3", "h1"] {
-        assert_eq!(cluster.change(node, &write("invoices", "shop"), Some(secret)), Ok(RegionResult::Refused(unknown.clone())), "{node}");
         assert_eq!(
-            cluster.ask(node, &RegionQuery::Consumers { stream: name("invoices") }, Some(secret)),
+            cluster.change(node, &write("invoices", "shop"), Some(secret)),
+            Ok(RegionResult::Refused(unknown.clone())),
+            "{node}"
+        );
+        assert_eq!(
+            cluster.ask(
+                node,
+                &RegionQuery::Consumers {
+                    stream: name("invoices")
+                },
+                Some(secret)
+            ),
             RegionAnswer::Refused(unknown.clone())
         );
     }
@@ -230,37 +482,95 @@ fn lacks_right(result: &Result<RegionResult, GroupOutcome>) -> bool {
 /// A credential that may append the subject `a` to `invoices`.
 fn appender(secret: &str) -> Credential {
     let label = Label::new("shop").expect("a valid label");
-    Credential { label, hash: PresentedSecret::from(secret).hash(), right: None, grants: grants(&["append global/invoices/a"]) }
+    Credential {
+        label,
+        hash: PresentedSecret::from(secret).hash(),
+        right: None,
+        grants: grants(&["append global/invoices/a"]),
+    }
 }
 
 #[test]
 fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
     let mut cluster = Cluster::new();
     let key = cluster.net.nodes["h1"].keys.public();
-    let permissions =
-        NodePermissions { voter: false, ..permissions(&["append global/invoices/a", "append global/kv", "append global/new"]) };
+    let permissions = NodePermissions {
+        voter: false,
+        ..permissions(&[
+            "append global/invoices/a",
+            "append global/kv",
+            "append global/new",
+        ])
+    };
     cluster.commit(Command::SetPermissions { key, permissions });
-    cluster.commit(Command::CreateCredential { id: SHOP, credential: appender("s3cret") });
-    let record = |subject| NewRecord::new(Subject::new(subject).expect("a valid subject"), "1".into());
+    cluster.commit(Command::CreateCredential {
+        id: SHOP,
+        credential: appender("s3cret"),
+    });
+    let record =
+        |subject| NewRecord::new(Subject::new(subject).expect("a valid subject"), "1".into());
     for (author, secret) in [("h1", None), ("shop", Some("s3cret"))] {
-        let append = |records, batch| RegionCommand::Write { stream: name("invoices"), records, author: author.into(), batch };
-        assert!(is_written(&cluster.change("h1", &append(vec![record("a"), record("a.b")], None), secret)));
+        let append = |records, batch| RegionCommand::Write {
+            stream: name("invoices"),
+            records,
+            author: author.into(),
+            batch,
+        };
+        assert!(is_written(&cluster.change(
+            "h1",
+            &append(vec![record("a"), record("a.b")], None),
+            secret
+        )));
         for command in [
             append(vec![record("a"), record("ab")], None),
             append(vec![record("a")], Some(7)),
-            append(vec![NewRecord { expected: Some(Revision(0)), ..record("a") }], None),
+            append(
+                vec![NewRecord {
+                    expected: Some(Revision(0)),
+                    ..record("a")
+                }],
+                None,
+            ),
             write("orders", author),
             write("kv", author),
-            RegionCommand::ConfigureStream { stream: name("invoices"), config: StreamConfig::log(Some(SECOND)), is_new: false },
-            RegionCommand::ConfigureStream { stream: name("new"), config: StreamConfig::log(None), is_new: true },
-            RegionCommand::DeleteConsumer { stream: name("invoices"), consumer: name("billing") },
-            RegionCommand::DeleteStream { stream: name("invoices") },
+            RegionCommand::ConfigureStream {
+                stream: name("invoices"),
+                config: StreamConfig::log(Some(SECOND)),
+                is_new: false,
+            },
+            RegionCommand::ConfigureStream {
+                stream: name("new"),
+                config: StreamConfig::log(None),
+                is_new: true,
+            },
+            RegionCommand::DeleteConsumer {
+                stream: name("invoices"),
+                consumer: name("billing"),
+            },
+            RegionCommand::DeleteStream {
+                stream: name("invoices"),
+            },
         ] {
-            assert!(lacks_right(&cluster.change("h1", &command, secret)), "{command:?}");
+            assert!(
+                lacks_right(&cluster.change("h1", &command, secret)),
+                "{command:?}"
+            );
         }
-        let consumers = cluster.ask("h1", &RegionQuery::Consumers { stream: name("invoices") }, secret);
-        assert!(matches!(consumers, RegionAnswer::Refused(RegionError::Denied(_))), "{consumers:?}");
-        assert_eq!(cluster.ask("h1", &RegionQuery::Streams, secret), RegionAnswer::Streams(Vec::new()));
+        let consumers = cluster.ask(
+            "h1",
+            &RegionQuery::Consumers {
+                stream: name("invoices"),
+            },
+            secret,
+        );
+        assert!(
+            matches!(consumers, RegionAnswer::Refused(RegionError::Denied(_))),
+            "{consumers:?}"
+        );
+        assert_eq!(
+            cluster.ask("h1", &RegionQuery::Streams, secret),
+            RegionAnswer::Streams(Vec::new())
+        );
     }
 }
 
@@ -271,12 +581,40 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
     let id = keys_of("t").public();
     let label = credential.label.clone();
     for operation in [
-        ControlOperation::CreateCredential { id: SHOP, credential: credential.clone() },
-        ControlOperation::ChangeCredential { id: SHOP, right: None, grants: credential.grants.clone() },
-        ControlOperation::IssueCredential { id: SHOP, credential, ttl: Some(SECOND), is_for_monitoring: false },
-        ControlOperation::SetPermissions { key: id, permissions: permissions.clone() },
-        ControlOperation::CreateToken { id, label: label.clone(), permissions: permissions.clone(), ttl: SECOND, uses: 1 },
-        ControlOperation::CreateEphemeralToken { id, label, permissions, ttl: SECOND, uses: 1, forget_after: SECOND },
+        ControlOperation::CreateCredential {
+            id: SHOP,
+            credential: credential.clone(),
+        },
+        ControlOperation::ChangeCredential {
+            id: SHOP,
+            right: None,
+            grants: credential.grants.clone(),
+        },
+        ControlOperation::IssueCredential {
+            id: SHOP,
+            credential,
+            ttl: Some(SECOND),
+            is_for_monitoring: false,
+        },
+        ControlOperation::SetPermissions {
+            key: id,
+            permissions: permissions.clone(),
+        },
+        ControlOperation::CreateToken {
+            id,
+            label: label.clone(),
+            permissions: permissions.clone(),
+            ttl: SECOND,
+            uses: 1,
+        },
+        ControlOperation::CreateEphemeralToken {
+            id,
+            label,
+            permissions,
+            ttl: SECOND,
+            uses: 1,
+            forget_after: SECOND,
+        },
     ] {
         assert_eq!(operation.required_feature(), Some(V0_1_3), "{operation:?}");
     }
@@ -285,14 +623,26 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
 #[test]
 fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_or_a_revocation() {
     let mut cluster = Cluster::new();
-    cluster.commit(Command::CreateCredential { id: SHOP, credential: appender("0") });
+    cluster.commit(Command::CreateCredential {
+        id: SHOP,
+        credential: appender("0"),
+    });
     for number in 1..=6 {
         cluster.rotate(&number.to_string(), SECOND / 10);
     }
     assert!(is_written(&cluster.deliver("a", "0")));
-    assert!(lacks_right(&cluster.deliver("b", "0")), "the grants still count");
-    assert!(lacks_right(&cluster.change("h1", &write("invoices", "shop"), Some("0"))), "the overlap is over");
-    assert!(lacks_right(&cluster.deliver("a", &SHOP.to_string())), "an id proves nothing");
+    assert!(
+        lacks_right(&cluster.deliver("b", "0")),
+        "the grants still count"
+    );
+    assert!(
+        lacks_right(&cluster.change("h1", &write("invoices", "shop"), Some("0"))),
+        "the overlap is over"
+    );
+    assert!(
+        lacks_right(&cluster.deliver("a", &SHOP.to_string())),
+        "an id proves nothing"
+    );
 
     cluster.rotate("7", Duration::ZERO);
     cluster.rotate("8", SECOND / 10);
@@ -308,42 +658,99 @@ fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_
 fn grants_on_one_region_open_no_other() {
     let mut cluster = Cluster::new();
     let eu = RegionName::new("eu").expect("a valid name");
-    cluster.commit(Command::CreateRegion { name: eu.clone(), voters: 1 });
+    cluster.commit(Command::CreateRegion {
+        name: eu.clone(),
+        voters: 1,
+    });
     // More members than a neighborhood has, so most of them are in another one than the voter of the region.
     for node in ["r1", "h2", "h3", "h4", "h5", "h6"] {
-        let node_kind = if node == "r1" { NodeKind::RegionHost } else { NodeKind::Host };
+        let node_kind = if node == "r1" {
+            NodeKind::RegionHost
+        } else {
+            NodeKind::Host
+        };
         cluster.commit(enroll("t", node, node_kind));
         cluster.net.start(node, node_kind, &["v1"]);
         cluster.net.run(3 * SECOND);
     }
     let hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
     let (id, secret) = (CredentialId(5), "s3cret");
-    let (label, hash) = (Label::new("shop").expect("a valid label"), PresentedSecret::from(secret).hash());
+    let (label, hash) = (
+        Label::new("shop").expect("a valid label"),
+        PresentedSecret::from(secret).hash(),
+    );
     let on_global = grants(&["write global/*"]);
-    cluster.commit(Command::CreateCredential { id, credential: Credential { label: label.clone(), hash, right: None, grants: on_global } });
+    cluster.commit(Command::CreateCredential {
+        id,
+        credential: Credential {
+            label: label.clone(),
+            hash,
+            right: None,
+            grants: on_global,
+        },
+    });
     let set_grants = |cluster: &mut Cluster, host: &str, texts| {
         let key = cluster.net.nodes[host].keys.public();
-        cluster.commit(Command::SetPermissions { key, permissions: NodePermissions { voter: false, ..permissions(texts) } });
+        cluster.commit(Command::SetPermissions {
+            key,
+            permissions: NodePermissions {
+                voter: false,
+                ..permissions(texts)
+            },
+        });
     };
-    hosts.iter().for_each(|host| set_grants(&mut cluster, host, &["write global/*"]));
+    hosts
+        .iter()
+        .for_each(|host| set_grants(&mut cluster, host, &["write global/*"]));
     let view = cluster.net.machine("v1").view().expect("a member");
     let in_eu = view.cluster_state.region(&eu).expect("it exists").0;
 
     let consumers = RegionQuery::Consumers { stream: name("kv") };
     for host in hosts {
         cluster.region = GLOBAL;
-        assert!(is_written(&cluster.change(host, &write("kv", host), None)), "{host}");
-        assert!(is_written(&cluster.change(host, &write("kv", "shop"), Some(secret))), "{host}");
+        assert!(
+            is_written(&cluster.change(host, &write("kv", host), None)),
+            "{host}"
+        );
+        assert!(
+            is_written(&cluster.change(host, &write("kv", "shop"), Some(secret))),
+            "{host}"
+        );
         cluster.region = in_eu;
         let needed = |text: &str| text.parse::<Grant>().expect("a valid grant");
-        let of_host =
-            |text| RegionError::Denied(AccessError::Host { name: NodeName::new(host).expect("a valid name"), needed: needed(text) });
-        let of_credential = |text| RegionError::Denied(AccessError::Credential { id, label: label.clone(), needed: needed(text) });
-        assert_eq!(cluster.change(host, &write("kv", host), None), Ok(RegionResult::Refused(of_host("write eu/kv"))));
-        assert_eq!(cluster.change(host, &write("kv", "shop"), Some(secret)), Ok(RegionResult::Refused(of_credential("write eu/kv"))));
-        assert_eq!(cluster.ask(host, &consumers, None), RegionAnswer::Refused(of_host("read eu/kv")));
-        assert_eq!(cluster.ask(host, &consumers, Some(secret)), RegionAnswer::Refused(of_credential("read eu/kv")));
-        assert_eq!(cluster.ask(host, &RegionQuery::Streams, None), RegionAnswer::Streams(Vec::new()));
+        let of_host = |text| {
+            RegionError::Denied(AccessError::Host {
+                name: NodeName::new(host).expect("a valid name"),
+                needed: needed(text),
+            })
+        };
+        let of_credential = |text| {
+            RegionError::Denied(AccessError::Credential {
+                id,
+                label: label.clone(),
+                needed: needed(text),
+            })
+        };
+        assert_eq!(
+            cluster.change(host, &write("kv", host), None),
+            Ok(RegionResult::Refused(of_host("write eu/kv")))
+        );
+        assert_eq!(
+            cluster.change(host, &write("kv", "shop"), Some(secret)),
+            Ok(RegionResult::Refused(of_credential("write eu/kv")))
+        );
+        assert_eq!(
+            cluster.ask(host, &consumers, None),
+            RegionAnswer::Refused(of_host("read eu/kv"))
+        );
+        assert_eq!(
+            cluster.ask(host, &consumers, Some(secret)),
+            RegionAnswer::Refused(of_credential("read eu/kv"))
+        );
+        assert_eq!(
+            cluster.ask(host, &RegionQuery::Streams, None),
+            RegionAnswer::Streams(Vec::new())
+        );
     }
     set_grants(&mut cluster, "h6", &["write eu/kv"]);
     assert!(is_written(&cluster.change("h6", &write("kv", "h6"), None)));
@@ -356,22 +763,58 @@ fn a_voter_that_does_not_answer_is_named() {
     let node: NodeId = cluster.net.node("v3");
     cluster.requests += 1;
     let request = RequestId(cluster.requests);
-    let index = cluster.net.machine("v1").status().position.expect("a member").index.next();
-    cluster.net.propose("v1", 900, Command::SetDrained { key: cluster.net.nodes["h1"].keys.public(), is_drained: true, reason: None });
-    cluster.net.handle("v1", Input::ConfirmAtVoters { request, index });
+    let index = cluster
+        .net
+        .machine("v1")
+        .status()
+        .position
+        .expect("a member")
+        .index
+        .next();
+    cluster.net.propose(
+        "v1",
+        900,
+        Command::SetDrained {
+            key: cluster.net.nodes["h1"].keys.public(),
+            is_drained: true,
+            reason: None,
+        },
+    );
+    cluster
+        .net
+        .handle("v1", Input::ConfirmAtVoters { request, index });
     cluster.net.run(2 * SECOND);
-    assert!(!cluster.net.nodes["v1"].replies.contains_key(&request), "it waits for the voter");
+    assert!(
+        !cluster.net.nodes["v1"].replies.contains_key(&request),
+        "it waits for the voter"
+    );
     cluster.net.run(2 * SECOND);
-    assert_eq!(cluster.net.nodes["v1"].replies.get(&request), Some(&Reply::ConfirmedAtVoters { missing: vec![node] }));
+    assert_eq!(
+        cluster.net.nodes["v1"].replies.get(&request),
+        Some(&Reply::ConfirmedAtVoters {
+            missing: vec![node]
+        })
+    );
 }
 
 #[test]
 fn only_the_first_unique_credential_gets_its_label() {
     let mut net = crate::regions::cluster(&[]);
-    let issue =
-        |id, secret| ControlOperation::IssueUniqueCredential { id, credential: appender(secret), ttl: None, is_for_monitoring: false };
+    let issue = |id, secret| ControlOperation::IssueUniqueCredential {
+        id,
+        credential: appender(secret),
+        ttl: None,
+        is_for_monitoring: false,
+    };
     crate::regions::commit(&mut net, "v1", issue(SHOP, "first"));
-    assert!(matches!(crate::regions::propose(&mut net, "v2", issue(CredentialId(6), "second")), Outcome::Refused(_)));
-    crate::regions::commit(&mut net, "v1", ControlOperation::RevokeCredential { id: SHOP });
+    assert!(matches!(
+        crate::regions::propose(&mut net, "v2", issue(CredentialId(6), "second")),
+        Outcome::Refused(_)
+    ));
+    crate::regions::commit(
+        &mut net,
+        "v1",
+        ControlOperation::RevokeCredential { id: SHOP },
+    );
     crate::regions::commit(&mut net, "v2", issue(CredentialId(6), "second"));
 }

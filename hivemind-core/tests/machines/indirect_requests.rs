@@ -12,7 +12,11 @@ fn cluster() -> (Network, [String; 3]) {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(1));
-    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("web", NodeKind::Host)] {
+    for (name, kind) in [
+        ("v2", NodeKind::Voter),
+        ("v3", NodeKind::Voter),
+        ("web", NodeKind::Host),
+    ] {
         net.start(name, kind, &["v1"]);
         net.run(seconds(2));
     }
@@ -27,15 +31,38 @@ fn assert_served(net: &mut Network, name: &str, first_request: u64) {
     let (read, valid, invalid) = (first_request, first_request + 1, first_request + 2);
     eprintln!("round {first_request}");
     let node = net.node(name);
-    net.handle(name, Input::Read { request: RequestId(read) });
+    net.handle(
+        name,
+        Input::Read {
+            request: RequestId(read),
+        },
+    );
     // The node is not restarting, so the command changes nothing.
     net.propose(name, valid, Command::FinishRestart { node });
-    net.propose(name, invalid, Command::RemoveVoter { node: NodeId::new(1, 999) });
+    net.propose(
+        name,
+        invalid,
+        Command::RemoveVoter {
+            node: NodeId::new(1, 999),
+        },
+    );
     net.run(seconds(2));
     let replies = &net.nodes[name].replies;
-    assert!(matches!(replies.get(&RequestId(read)), Some(Reply::Readable { .. })), "{name}: {:?}", replies.get(&RequestId(read)));
-    assert!(matches!(net.outcome(name, valid), Some(Outcome::Committed { .. })), "{name}: {:?}", net.outcome(name, valid));
-    assert!(matches!(net.outcome(name, invalid), Some(Outcome::Refused(_))), "{name}: {:?}", net.outcome(name, invalid));
+    assert!(
+        matches!(replies.get(&RequestId(read)), Some(Reply::Readable { .. })),
+        "{name}: {:?}",
+        replies.get(&RequestId(read))
+    );
+    assert!(
+        matches!(net.outcome(name, valid), Some(Outcome::Committed { .. })),
+        "{name}: {:?}",
+        net.outcome(name, valid)
+    );
+    assert!(
+        matches!(net.outcome(name, invalid), Some(Outcome::Refused(_))),
+        "{name}: {:?}",
+        net.outcome(name, invalid)
+    );
 }
 
 #[test]
@@ -53,9 +80,20 @@ fn a_node_that_reaches_only_another_voter_reads_and_writes_through_it() {
             }
             let status = net.machine(&name).status();
             assert!(!status.condition.degraded, "the others have a majority");
-            assert!(status.problems.iter().all(|problem| problem.finding.kind != ProblemKind::NoQuorum), "{:?}", status.problems);
+            assert!(
+                status
+                    .problems
+                    .iter()
+                    .all(|problem| problem.finding.kind != ProblemKind::NoQuorum),
+                "{:?}",
+                status.problems
+            );
             if is_voter {
-                assert_eq!(net.plan_recovery(&name, 0, 1).err(), Some(RecoveryError::HasMajority), "the cluster needs no recovery");
+                assert_eq!(
+                    net.plan_recovery(&name, 0, 1).err(),
+                    Some(RecoveryError::HasMajority),
+                    "the cluster needs no recovery"
+                );
             }
         }
     }

@@ -16,9 +16,26 @@ fn a_late_frame_does_not_run_timers() {
     net.run(Duration::from_secs(2));
     let due = net.machine("v1").poll_timeout();
     net.skip_time(Duration::from_secs(1));
-    let (peer, source, bytes) = (PublicKey([9; 32]), "10.0.0.9:1".parse().unwrap(), Bytes::from_static(b"no frame"));
-    net.handle("v1", Input::Received { peer, source, channel: Channel::Datagram, bytes, queued_for: Duration::from_secs(1) });
-    assert_eq!(net.machine("v1").poll_timeout(), due, "more frames may wait, and must be read before the timers");
+    let (peer, source, bytes) = (
+        PublicKey([9; 32]),
+        "10.0.0.9:1".parse().unwrap(),
+        Bytes::from_static(b"no frame"),
+    );
+    net.handle(
+        "v1",
+        Input::Received {
+            peer,
+            source,
+            channel: Channel::Datagram,
+            bytes,
+            queued_for: Duration::from_secs(1),
+        },
+    );
+    assert_eq!(
+        net.machine("v1").poll_timeout(),
+        due,
+        "more frames may wait, and must be read before the timers"
+    );
     net.handle("v1", Input::Timeout);
     assert!(net.machine("v1").poll_timeout() > due);
 }

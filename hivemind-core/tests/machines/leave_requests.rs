@@ -25,7 +25,14 @@ fn the_first_node_can_leave_after_a_restart_without_other_members() {
         net.run(Duration::from_secs(3));
     }
     let node = net.node("v1");
-    net.propose("v1", 5, Command::Leave { node, reason: LeaveReason::Requested });
+    net.propose(
+        "v1",
+        5,
+        Command::Leave {
+            node,
+            reason: LeaveReason::Requested,
+        },
+    );
     net.run(Duration::from_secs(20));
     assert_eq!(net.nodes["v1"].halted, Some(HaltReason::Left));
 }
@@ -33,12 +40,20 @@ fn the_first_node_can_leave_after_a_restart_without_other_members() {
 /// The event that ends a membership reaches the node before the outcome of its own command.
 #[test]
 fn a_node_that_leaves_halts_and_gets_the_outcome() {
-    for (name, reason) in [("h1", LeaveReason::Requested), ("h2", LeaveReason::Evicted), ("v2", LeaveReason::Requested)] {
+    for (name, reason) in [
+        ("h1", LeaveReason::Requested),
+        ("h2", LeaveReason::Evicted),
+        ("v2", LeaveReason::Requested),
+    ] {
         let mut net = Network::new();
         net.bootstrap("v1", NodeKind::Voter);
-        for (name, kind) in
-            [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("v4", NodeKind::Voter), ("h1", NodeKind::Host), ("h2", NodeKind::Host)]
-        {
+        for (name, kind) in [
+            ("v2", NodeKind::Voter),
+            ("v3", NodeKind::Voter),
+            ("v4", NodeKind::Voter),
+            ("h1", NodeKind::Host),
+            ("h2", NodeKind::Host),
+        ] {
             net.start(name, kind, &["v1"]);
             net.run(Duration::from_secs(3));
         }
@@ -47,7 +62,10 @@ fn a_node_that_leaves_halts_and_gets_the_outcome() {
         net.run(Duration::from_secs(20));
         assert_eq!(net.nodes[name].halted, Some(HaltReason::Left), "{name}");
         let outcome = net.outcome(name, 5);
-        assert!(matches!(outcome, Some(Outcome::Committed { .. })), "{name}: {outcome:?}");
+        assert!(
+            matches!(outcome, Some(Outcome::Committed { .. })),
+            "{name}: {outcome:?}"
+        );
     }
 }
 
@@ -62,15 +80,37 @@ fn the_region_global_keeps_its_majority_if_new_voters_leave_at_once() {
         for name in ["v2", "v3"] {
             net.start(name, NodeKind::Voter, &["v1"]);
         }
-        run_until(&mut net, |net| net.machine("v1").view().is_some_and(|view| view.cluster_state.voters().count() == 3));
+        run_until(&mut net, |net| {
+            net.machine("v1")
+                .view()
+                .is_some_and(|view| view.cluster_state.voters().count() == 3)
+        });
         net.run(delay);
         for (request, name) in [(1, "v3"), (2, "v2")] {
             let node = net.node(name);
-            net.propose("v1", request, Command::Leave { node, reason: LeaveReason::Requested });
-            run_until(&mut net, |net| matches!(net.outcome("v1", request), Some(Outcome::Committed { .. })));
+            net.propose(
+                "v1",
+                request,
+                Command::Leave {
+                    node,
+                    reason: LeaveReason::Requested,
+                },
+            );
+            run_until(&mut net, |net| {
+                matches!(net.outcome("v1", request), Some(Outcome::Committed { .. }))
+            });
             net.kill(name);
         }
-        assert!(put_within(&mut net, ("v1", GLOBAL), "key", Bytes::from_static(b"1"), Duration::from_secs(7)), "after {delay:?}");
+        assert!(
+            put_within(
+                &mut net,
+                ("v1", GLOBAL),
+                "key",
+                Bytes::from_static(b"1"),
+                Duration::from_secs(7)
+            ),
+            "after {delay:?}"
+        );
     }
 }
 

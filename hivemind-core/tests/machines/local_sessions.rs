@@ -14,7 +14,10 @@ use crate::sites::view;
 
 fn session_count(net: &Network) -> usize {
     let (group, _) = region(net, "r1").expect("it exists");
-    net.machine("r1").group_data::<Region>(group).expect("it is a voter").session_count()
+    net.machine("r1")
+        .group_data::<Region>(group)
+        .expect("it is a voter")
+        .session_count()
 }
 
 /// The site `oslo` has the region, and is cut off. Its host `holder` has a session.
@@ -24,15 +27,39 @@ fn after_release(net: Network) -> Network {
         net.start_in_site(name, NodeKind::RegionHost, &["v1"], "oslo", false);
     }
     net.start_in_site("holder", NodeKind::Host, &["v1"], "oslo", false);
-    commit(&mut net, "v1", ControlOperation::SetTiming { timing: Timing::new(seconds(3), seconds(60), seconds(70)) });
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::SetTiming {
+            timing: Timing::new(seconds(3), seconds(60), seconds(70)),
+        },
+    );
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    );
     let (group, _) = region(&net, "v1").expect("it exists");
     let holder = net.node("holder");
     let state = &view(&net, "v1").cluster_state;
     let since = state.position().index;
-    let create = SessionCommand::Create(SessionId([1; 16]), Session::default(), Some(MemberTie::new(holder, state)));
+    let create = SessionCommand::Create(
+        SessionId([1; 16]),
+        Session::default(),
+        Some(MemberTie::new(holder, state)),
+    );
     let command = later::encode(&LaterCommand::Session(create, "v1".into())).into();
-    net.handle("v1", Input::ProposeToGroup { request: RequestId(1), group, command });
+    net.handle(
+        "v1",
+        Input::ProposeToGroup {
+            request: RequestId(1),
+            group,
+            command,
+        },
+    );
     net.run(seconds(2));
     net.cut_site("oslo", true);
     net.run(seconds(100));
@@ -59,7 +86,9 @@ fn a_session_lasts_when_its_region_gets_a_voter_in_another_site() {
 #[test]
 fn a_session_lasts_when_its_host_loses_its_membership_at_the_end_of_an_outage() {
     let mut net = Network::new();
-    net.settings.features.retain(|feature| feature.as_str() != V0_1_3);
+    net.settings
+        .features
+        .retain(|feature| feature.as_str() != V0_1_3);
     let mut net = after_release(net);
     let former = net.node("holder");
     net.kill("holder");

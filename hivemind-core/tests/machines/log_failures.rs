@@ -10,7 +10,9 @@ use crate::damaged_copies::{VOTERS, assert_three_voters_have_copies, cluster, pu
 use crate::network::{Network, NodeKind, seconds};
 
 pub(crate) fn fail_logs(net: &mut Network, names: &[&str]) {
-    names.iter().for_each(|name| net.node_mut(name).disk.fails_group_writes = true);
+    names
+        .iter()
+        .for_each(|name| net.node_mut(name).disk.fails_group_writes = true);
 }
 
 fn report_logs(net: &mut Network, name: &str, after: WriteId) {
@@ -34,15 +36,36 @@ fn a_region_starts_although_the_first_write_of_each_founder_has_failed() {
     fail_logs(&mut net, &VOTERS);
     net.propose("v1", 2, Command::DeleteRegion { name: name.clone() });
     net.run(seconds(2));
-    net.propose("v1", 3, Command::CreateRegion { name: name.clone(), voters: 3 });
+    net.propose(
+        "v1",
+        3,
+        Command::CreateRegion {
+            name: name.clone(),
+            voters: 3,
+        },
+    );
     net.run(seconds(5));
-    assert!(VOTERS.iter().all(|name| net.machine(name).awaits_group_logs()));
+    assert!(
+        VOTERS
+            .iter()
+            .all(|name| net.machine(name).awaits_group_logs())
+    );
     repair_logs(&mut net, &VOTERS);
-    let (new, _) = net.machine("v1").view().expect("a member").cluster_state.region(&name).expect("it was created");
+    let (new, _) = net
+        .machine("v1")
+        .view()
+        .expect("a member")
+        .cluster_state
+        .region(&name)
+        .expect("it was created");
     assert!(put(&mut net, "v1", new));
     assert_eq!(VOTERS.map(|name| net.node(name)), ids);
     for name in VOTERS {
-        assert_eq!(net.disk(name).take_log(eu).unwrap_or_default(), Default::default(), "the failed deletion is repeated");
+        assert_eq!(
+            net.disk(name).take_log(eu).unwrap_or_default(),
+            Default::default(),
+            "the failed deletion is repeated"
+        );
     }
 }
 
@@ -66,7 +89,9 @@ fn a_voter_whose_log_turns_out_to_be_lost_returns_under_a_new_id() {
         let id = net.node("v3");
         fail_logs(&mut net, &["v3"]);
         assert!(put(&mut net, "v1", GLOBAL));
-        net.node_mut("v3").disk.take_log(if is_stopped_group { GLOBAL } else { eu });
+        net.node_mut("v3")
+            .disk
+            .take_log(if is_stopped_group { GLOBAL } else { eu });
         repair_logs(&mut net, &["v3"]);
         assert_ne!(net.node("v3"), id);
         assert_three_voters_have_copies(&mut net, &[GroupId::CONTROL, GLOBAL, eu]);

@@ -12,7 +12,11 @@ use super::network::{Network, NodeKind, keys_of};
 fn three_voters() -> Network {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
-    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("h1", NodeKind::Host)] {
+    for (name, kind) in [
+        ("v2", NodeKind::Voter),
+        ("v3", NodeKind::Voter),
+        ("h1", NodeKind::Host),
+    ] {
         net.start(name, kind, &["v1"]);
         net.run(Duration::from_secs(2));
     }
@@ -29,9 +33,17 @@ fn rejoins_after_losing_its_log(name: &str) {
     assert_eq!(net.phase(name), Some(Phase::Member), "{name}");
     assert_ne!(net.node(name), before, "{name} must not use its old id");
     for voter in ["v1", "v2", "v3"] {
-        assert_eq!(net.machine(voter).status().voting_status, VotingStatus::Voter, "{voter} after {name} joined again");
+        assert_eq!(
+            net.machine(voter).status().voting_status,
+            VotingStatus::Voter,
+            "{voter} after {name} joined again"
+        );
     }
-    let cluster_state = &net.machine("h1").view().expect("a member has a view").cluster_state;
+    let cluster_state = &net
+        .machine("h1")
+        .view()
+        .expect("a member has a view")
+        .cluster_state;
     assert!(cluster_state.member(before).is_none());
     assert_eq!(cluster_state.members().len(), 4);
 }
@@ -51,7 +63,11 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
     net.isolate("v3", true);
     net.propose("v1", 1, Command::ReplaceRecoveryKey { key });
     net.run(Duration::from_secs(1));
-    assert!(matches!(net.outcome("v1", 1), Some(Outcome::Committed { .. })), "{:?}", net.outcome("v1", 1));
+    assert!(
+        matches!(net.outcome("v1", 1), Some(Outcome::Committed { .. })),
+        "{:?}",
+        net.outcome("v1", 1)
+    );
     net.kill("v2");
     net.replace_disk("v2", old_disk);
     net.restart("v2");
@@ -64,9 +80,17 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
     net.run(Duration::from_secs(60));
     for name in ["v1", "v2", "v3"] {
         let status = net.machine(name).status();
-        assert_eq!((status.phase, status.voting_status), (Phase::Member, VotingStatus::Voter), "{name}");
+        assert_eq!(
+            (status.phase, status.voting_status),
+            (Phase::Member, VotingStatus::Voter),
+            "{name}"
+        );
         let view = net.machine(name).view().expect("a member has a view");
-        assert_eq!(view.cluster_state.recovery_key(), Some(key), "{name} lost the change");
+        assert_eq!(
+            view.cluster_state.recovery_key(),
+            Some(key),
+            "{name} lost the change"
+        );
     }
     assert_ne!(net.node("v2"), before, "it has a new id");
 }
@@ -89,7 +113,9 @@ fn a_host_with_an_old_cache_is_stale_until_it_has_the_missing_events() {
     net.restart("h1");
     for _ in 0..2_000 {
         let view = net.machine("h1").view();
-        assert!(view.is_none_or(|view| view.condition.stale || view.cluster_state.is_member(net.node("h2"))));
+        assert!(view.is_none_or(
+            |view| view.condition.stale || view.cluster_state.is_member(net.node("h2"))
+        ));
         net.run(Duration::from_millis(1));
     }
     assert!(!net.machine("h1").status().condition.stale);
@@ -104,7 +130,14 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
     }
     net.run(Duration::from_secs(3));
     let (former, disk) = (net.node("h1"), net.disk("h1"));
-    net.propose("v1", 9, Command::Leave { node: former, reason: LeaveReason::Requested });
+    net.propose(
+        "v1",
+        9,
+        Command::Leave {
+            node: former,
+            reason: LeaveReason::Requested,
+        },
+    );
     net.run(Duration::from_secs(2));
     net.restart("h1");
     net.run(Duration::from_secs(3));
@@ -117,7 +150,10 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
     net.restart("h1");
     net.run(Duration::from_secs(5));
     let view = net.machine("h1").view().expect("a member has a view");
-    assert_eq!((view.node, view.cluster_state.scope()), (node, Scope::Slice(node)));
+    assert_eq!(
+        (view.node, view.cluster_state.scope()),
+        (node, Scope::Slice(node))
+    );
     assert!(view.cluster_state.neighborhood_of(node).is_some());
 }
 
@@ -137,13 +173,24 @@ fn a_node_whose_cache_is_older_than_its_membership_resyncs() {
     net.run(Duration::from_secs(60));
     net.restart("v1");
     net.run(Duration::from_secs(10));
-    assert_eq!((net.phase("v1"), net.machine("v1").status().voting_status), (Some(Phase::Member), VotingStatus::None));
+    assert_eq!(
+        (net.phase("v1"), net.machine("v1").status().voting_status),
+        (Some(Phase::Member), VotingStatus::None)
+    );
     net.kill("v1");
     let mut disk = net.disk("v1");
     disk.take_cache(&first_disk);
     net.replace_disk("v1", disk);
     net.restart("v1");
-    net.set_seeds("v1", ["v2", "v3", "v4"].map(|seed| net.nodes[seed].address).to_vec());
+    net.set_seeds(
+        "v1",
+        ["v2", "v3", "v4"]
+            .map(|seed| net.nodes[seed].address)
+            .to_vec(),
+    );
     net.run(Duration::from_secs(15));
-    assert_eq!(net.machine("v1").status().position, net.machine("v2").status().position);
+    assert_eq!(
+        net.machine("v1").status().position,
+        net.machine("v2").status().position
+    );
 }

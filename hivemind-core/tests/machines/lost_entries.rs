@@ -8,7 +8,9 @@ use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::region::RegionName;
 
-use crate::damaged_copies::{VOTERS, assert_three_voters_have_copies, cluster, put, revision, storage_problem};
+use crate::damaged_copies::{
+    VOTERS, assert_three_voters_have_copies, cluster, put, revision, storage_problem,
+};
 use crate::network::{Network, NodeKind, seconds};
 
 fn log(net: &Network, name: &str, group: GroupId) -> RecoveredRaftLog {
@@ -17,7 +19,11 @@ fn log(net: &Network, name: &str, group: GroupId) -> RecoveredRaftLog {
 
 fn last_index(net: &Network, name: &str, group: GroupId) -> u64 {
     let log = log(net, name, group);
-    log.entries.last().map_or(log.snapshot.expect("it has a state").index, |entry| entry.index)
+    log.entries
+        .last()
+        .map_or(log.snapshot.expect("it has a state").index, |entry| {
+            entry.index
+        })
 }
 
 fn has_evidence(net: &Network, name: &str, group: GroupId) -> bool {
@@ -51,9 +57,21 @@ fn sole_voter() -> Network {
 /// Returns whether the control plane has committed it.
 fn create_region(net: &mut Network, request: u64) -> bool {
     let name = RegionName::new(&format!("r{request}")).expect("a valid name");
-    net.propose("v1", request, Command::CreateRegion { name: name.clone(), voters: 1 });
+    net.propose(
+        "v1",
+        request,
+        Command::CreateRegion {
+            name: name.clone(),
+            voters: 1,
+        },
+    );
     net.run(seconds(1));
-    net.machine("v1").view().expect("a member").cluster_state.region(&name).is_some()
+    net.machine("v1")
+        .view()
+        .expect("a member")
+        .cluster_state
+        .region(&name)
+        .is_some()
 }
 
 #[test]
@@ -64,11 +82,19 @@ fn a_voter_gets_all_lost_entries_back_under_its_id() {
     for name in ["v3", "v1"] {
         let id = net.node(name);
         let revisions = [GLOBAL, eu].map(|group| revision(&net, "v2", group));
-        groups.iter().for_each(|group| lose_above(&mut net, name, *group, 0));
+        groups
+            .iter()
+            .for_each(|group| lose_above(&mut net, name, *group, 0));
         net.run(seconds(8));
         assert_eq!(net.node(name), id);
-        assert_eq!([GLOBAL, eu].map(|group| revision(&net, name, group)), revisions);
-        assert_eq!(groups.map(|group| has_evidence(&net, name, group)), [false; 3]);
+        assert_eq!(
+            [GLOBAL, eu].map(|group| revision(&net, name, group)),
+            revisions
+        );
+        assert_eq!(
+            groups.map(|group| has_evidence(&net, name, group)),
+            [false; 3]
+        );
         assert_three_voters_have_copies(&mut net, &groups);
     }
 }
@@ -125,8 +151,16 @@ fn a_voter_that_does_not_know_what_it_has_lost_gets_a_new_id() {
     for group in [GroupId::CONTROL, GLOBAL] {
         let (mut net, eu) = cluster([NodeKind::RegionVoter; 3], 3);
         let id = net.node("v3");
-        let hard_state = LogLoss { end: None, voter_change: VoterChange::Unknown }.hard_state_after(&Default::default(), 0);
-        let rest = RecoveredRaftLog { hard_state: Some(hard_state), entries: Vec::new(), ..log(&net, "v3", group) };
+        let hard_state = LogLoss {
+            end: None,
+            voter_change: VoterChange::Unknown,
+        }
+        .hard_state_after(&Default::default(), 0);
+        let rest = RecoveredRaftLog {
+            hard_state: Some(hard_state),
+            entries: Vec::new(),
+            ..log(&net, "v3", group)
+        };
         restart_with(&mut net, "v3", group, rest);
         net.run(seconds(15));
         assert_ne!(net.node("v3"), id);
@@ -186,8 +220,12 @@ fn a_voter_sets_its_copy_aside_if_the_others_have_forgotten_what_it_has_committe
         assert!((0..later_writes).all(|_| put(&mut net, "v1", GLOBAL)));
         net.restart("v3");
         net.run(seconds(15));
-        assert_eq!(VOTERS.map(|name| revision(&net, name, GLOBAL)), [revision(&net, "v1", GLOBAL); 3]);
-        let is_copy = |group: &GroupId| group.slot_number().is_some() && *group != GroupId::REGION_LABELS;
+        assert_eq!(
+            VOTERS.map(|name| revision(&net, name, GLOBAL)),
+            [revision(&net, "v1", GLOBAL); 3]
+        );
+        let is_copy =
+            |group: &GroupId| group.slot_number().is_some() && *group != GroupId::REGION_LABELS;
         assert!(net.disk("v3").recover().raft_logs.keys().any(is_copy));
     }
 }
@@ -196,11 +234,26 @@ fn a_voter_sets_its_copy_aside_if_the_others_have_forgotten_what_it_has_committe
 fn a_running_voter_replaces_a_damaged_log_with_a_snapshot() {
     let mut net = sole_voter();
     let groups = [GroupId::CONTROL, GLOBAL];
-    net.handle("v1", MachineInput::LogsChecked { damaged: groups.into(), requests: 0 });
+    net.handle(
+        "v1",
+        MachineInput::LogsChecked {
+            damaged: groups.into(),
+            requests: 0,
+        },
+    );
     net.run(seconds(2));
-    assert_eq!(groups.map(|group| log(&net, "v1", group).entries.len()), [0, 0]);
+    assert_eq!(
+        groups.map(|group| log(&net, "v1", group).entries.len()),
+        [0, 0]
+    );
     assert!(storage_problem(&net, "v1").is_some());
-    net.handle("v1", MachineInput::LogsChecked { damaged: [].into(), requests: 0 });
+    net.handle(
+        "v1",
+        MachineInput::LogsChecked {
+            damaged: [].into(),
+            requests: 0,
+        },
+    );
     net.run(seconds(2));
     assert_eq!(storage_problem(&net, "v1"), None);
 }

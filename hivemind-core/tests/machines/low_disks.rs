@@ -11,8 +11,15 @@ use crate::regions::put_within;
 use crate::repeated_writes::{cluster, set_disk_full};
 
 fn leader(net: &Network) -> &'static str {
-    let leader = net.machine("v1").groups().find(|status| status.group == GLOBAL).and_then(|status| status.leader);
-    VOTERS.into_iter().find(|name| Some(net.node(name)) == leader).expect("a leader")
+    let leader = net
+        .machine("v1")
+        .groups()
+        .find(|status| status.group == GLOBAL)
+        .and_then(|status| status.leader);
+    VOTERS
+        .into_iter()
+        .find(|name| Some(net.node(name)) == leader)
+        .expect("a leader")
 }
 
 fn put(net: &mut Network, at: &str) -> bool {
@@ -49,7 +56,13 @@ fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_nam
     let mut net = crate::record_files::cluster(&VOTERS);
     set_disk_full(&mut net, "v3", true);
     for key in 0..7 {
-        assert!(put_within(&mut net, ("v3", GLOBAL), &format!("large{key}"), vec![1; 500_000].into(), seconds(1)));
+        assert!(put_within(
+            &mut net,
+            ("v3", GLOBAL),
+            &format!("large{key}"),
+            vec![1; 500_000].into(),
+            seconds(1)
+        ));
     }
     assert!(put(&mut net, "v1"));
 
@@ -57,7 +70,12 @@ fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_nam
     net.run(seconds(25));
     assert!(!put(&mut net, "v1"));
     let problems = net.machine("v1").status().problems;
-    assert!(problems.iter().any(|problem| problem.finding.message.contains("data folder of v3")), "{problems:?}");
+    assert!(
+        problems
+            .iter()
+            .any(|problem| problem.finding.message.contains("data folder of v3")),
+        "{problems:?}"
+    );
 
     set_disk_full(&mut net, "v3", false);
     net.run(seconds(1));
@@ -67,16 +85,29 @@ fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_nam
 #[test]
 fn a_follower_that_starts_without_room_waits_before_it_writes_a_snapshot_of_its_own() {
     let mut net = crate::record_files::cluster(&VOTERS);
-    let snapshot_index =
-        |net: &Network, name: &str| net.disk(name).recover().raft_logs[&GLOBAL].snapshot.as_ref().expect("a snapshot").index;
+    let snapshot_index = |net: &Network, name: &str| {
+        net.disk(name).recover().raft_logs[&GLOBAL]
+            .snapshot
+            .as_ref()
+            .expect("a snapshot")
+            .index
+    };
     net.kill("v3");
     // The disk reports that its reserve is used up. It takes no file, so a snapshot is due after 16 MiB of entries.
-    net.disk("v3").files.set_capacity(Some(DISK_RESERVE.wrapping_neg()));
+    net.disk("v3")
+        .files
+        .set_capacity(Some(DISK_RESERVE.wrapping_neg()));
     let before = snapshot_index(&net, "v3");
     net.restart("v3");
     net.run(seconds(1));
     for _ in 0..36 {
-        assert!(put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200)));
+        assert!(put_within(
+            &mut net,
+            ("v1", GLOBAL),
+            "large",
+            vec![1; 500_000].into(),
+            Duration::from_millis(200)
+        ));
     }
     assert!(snapshot_index(&net, "v2") > before);
     assert_eq!(snapshot_index(&net, "v3"), before);

@@ -29,7 +29,10 @@ impl Disk {
         let mut result = MachineInput::Stored { write_id };
         for write in writes {
             if self.fails_group_writes && write.is_of_group() {
-                result = MachineInput::GroupStoreFailed { write_id, error: "injected".into() };
+                result = MachineInput::GroupStoreFailed {
+                    write_id,
+                    error: "injected".into(),
+                };
             } else {
                 self.write(write);
             }
@@ -38,8 +41,17 @@ impl Disk {
     }
 
     pub(crate) fn recover(&self) -> RecoveredState {
-        let cache = self.cache.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
-        RecoveredState { identity: self.identity.clone(), raft_logs: self.raft_logs.clone(), own_config: self.own.clone(), cache }
+        let cache = self
+            .cache
+            .iter()
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect();
+        RecoveredState {
+            identity: self.identity.clone(),
+            raft_logs: self.raft_logs.clone(),
+            own_config: self.own.clone(),
+            cache,
+        }
     }
 
     pub(crate) fn lose_log(&mut self) {
@@ -75,9 +87,16 @@ impl Disk {
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
             Write::DropRaftLogs { keeps_regions } => {
                 if !keeps_regions {
-                    self.kept_for_operator.extend(self.raft_logs.iter().filter(|(_, log)| log.snapshot.is_some()).map(|(group, _)| *group));
+                    self.kept_for_operator.extend(
+                        self.raft_logs
+                            .iter()
+                            .filter(|(_, log)| log.snapshot.is_some())
+                            .map(|(group, _)| *group),
+                    );
                 }
-                self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
+                self.raft_logs.retain(|group, _| {
+                    group.slot_number().is_some() || (keeps_regions && group.is_created_region())
+                })
             }
             Write::OwnConfig(own) => self.own = own,
             Write::Cache(records) => records.into_iter().for_each(|(key, value)| match value {

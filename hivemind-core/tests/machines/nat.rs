@@ -6,7 +6,9 @@ use hivemind_core::ids::{NodeId, RequestId};
 use hivemind_core::machine::{Input, Phase, Reply};
 use hivemind_core::message::{GroupOutcome, MembershipMessage, Message};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, StreamName, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, StreamName, Subject,
+};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 
@@ -18,9 +20,17 @@ const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 fn cluster(count: usize, max_neighbors: u16) -> Network {
     let mut net = Network::new();
     net.has_region = true;
-    (net.settings.control.neighborhoods.max_members, net.settings.control.neighborhoods.min_members) = (max_neighbors, 1);
+    (
+        net.settings.control.neighborhoods.max_members,
+        net.settings.control.neighborhoods.min_members,
+    ) = (max_neighbors, 1);
     net.bootstrap("v1", NodeKind::Voter);
-    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("dns", NodeKind::Subscriber), ("h1", NodeKind::Host)] {
+    for (name, kind) in [
+        ("v2", NodeKind::Voter),
+        ("v3", NodeKind::Voter),
+        ("dns", NodeKind::Subscriber),
+        ("h1", NodeKind::Host),
+    ] {
         net.start(name, kind, &["v1"]);
     }
     net.run(seconds(5));
@@ -32,13 +42,24 @@ fn cluster(count: usize, max_neighbors: u16) -> Network {
 }
 
 fn members(net: &Network, at: &str) -> Vec<NodeId> {
-    net.machine(at).view().expect("a member has a view").cluster_state.member_ids().iter().collect()
+    net.machine(at)
+        .view()
+        .expect("a member has a view")
+        .cluster_state
+        .member_ids()
+        .iter()
+        .collect()
 }
 
 /// The nodes that have shown a problem of this kind at any time.
 fn nodes_with_problem(net: &Network, kind: ProblemKind) -> Vec<&str> {
-    let is_problem = |report: &Report| matches!(report, Report::Problem { finding, .. } if finding.kind == kind);
-    net.nodes.iter().filter(|(_, node)| node.reports.iter().any(is_problem)).map(|(name, _)| name.as_str()).collect()
+    let is_problem =
+        |report: &Report| matches!(report, Report::Problem { finding, .. } if finding.kind == kind);
+    net.nodes
+        .iter()
+        .filter(|(_, node)| node.reports.iter().any(is_problem))
+        .map(|(name, _)| name.as_str())
+        .collect()
 }
 
 /// The senders of all captured failure reports that name a member.
@@ -52,12 +73,31 @@ fn reporters(net: &Network) -> Vec<&str> {
 
 fn can_write(net: &mut Network, at: &str) -> bool {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 1_000);
-    let records = vec![NewRecord::new(Subject::new(at).expect("a valid subject"), "1".into())];
+    let records = vec![NewRecord::new(
+        Subject::new(at).expect("a valid subject"),
+        "1".into(),
+    )];
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let command = codec::encode(&RegionCommand::Write { stream, records, author: at.into(), batch: None }).into();
-    net.handle(at, Input::ProposeToGroup { request, group: GLOBAL, command });
+    let command = codec::encode(&RegionCommand::Write {
+        stream,
+        records,
+        author: at.into(),
+        batch: None,
+    })
+    .into();
+    net.handle(
+        at,
+        Input::ProposeToGroup {
+            request,
+            group: GLOBAL,
+            command,
+        },
+    );
     net.run(seconds(6));
-    matches!(net.nodes[at].replies.get(&request), Some(Reply::GroupOutcome(GroupOutcome::Applied { .. })))
+    matches!(
+        net.nodes[at].replies.get(&request),
+        Some(Reply::GroupOutcome(GroupOutcome::Applied { .. }))
+    )
 }
 
 #[test]
@@ -72,16 +112,36 @@ fn hosts_behind_nat_stay_members_and_are_reachable_for_voters_and_neighbors() {
         net.run(seconds(90));
         assert_eq!(members(&net, "v1"), before);
         assert_eq!(reporters(&net), [""; 0]);
-        let state = &net.machine("v1").view().expect("a voter has a view").cluster_state;
+        let state = &net
+            .machine("v1")
+            .view()
+            .expect("a voter has a view")
+            .cluster_state;
         for host in (1..=count).map(|number| format!("n{number}")) {
             assert!(state.is_behind_nat(net.node(&host)));
-            let (_, neighborhood) = state.neighborhood_of(net.node(&host)).expect("it is a member");
-            let neighbors = ["dns", "h1"].into_iter().filter(|name| neighborhood.members.contains(&net.node(name)));
-            assert!(neighbors.chain(VOTERS).all(|sender| net.passes_nat(sender, &host)), "{host}");
+            let (_, neighborhood) = state
+                .neighborhood_of(net.node(&host))
+                .expect("it is a member");
+            let neighbors = ["dns", "h1"]
+                .into_iter()
+                .filter(|name| neighborhood.members.contains(&net.node(name)));
+            assert!(
+                neighbors
+                    .chain(VOTERS)
+                    .all(|sender| net.passes_nat(sender, &host)),
+                "{host}"
+            );
         }
         for name in net.nodes.keys() {
-            let (status, view) = (net.machine(name).status(), net.machine(name).view().expect("a member has a view"));
-            assert_eq!((status.problems, status.condition, view.unreachable.len()), (Vec::new(), Default::default(), 0), "{name}");
+            let (status, view) = (
+                net.machine(name).status(),
+                net.machine(name).view().expect("a member has a view"),
+            );
+            assert_eq!(
+                (status.problems, status.condition, view.unreachable.len()),
+                (Vec::new(), Default::default(), 0),
+                "{name}"
+            );
         }
     }
 }
@@ -92,9 +152,16 @@ fn all_neighbors_behind_nat_get_an_event_before_their_next_keepalive() {
     net.start("h2", NodeKind::Host, &["v1"]);
     net.run(seconds(1));
     for name in net.nodes.keys() {
-        assert_eq!(net.machine(name).status().position, net.machine("v1").status().position, "{name}");
+        assert_eq!(
+            net.machine(name).status().position,
+            net.machine("v1").status().position,
+            "{name}"
+        );
     }
-    assert!(net.passes_nat("h2", "n1"), "it has connected to its new neighbor");
+    assert!(
+        net.passes_nat("h2", "n1"),
+        "it has connected to its new neighbor"
+    );
 }
 
 #[test]
@@ -102,7 +169,11 @@ fn a_subscriber_gets_the_configs_of_hosts_behind_nat_even_after_it_lost_them() {
     let mut net = cluster(8, 4);
     let hosts: Vec<String> = (1..=8).map(|number| format!("n{number}")).collect();
     hosts.iter().for_each(|host| net.publish(host, 1, host));
-    let has_all = |net: &Network| hosts.iter().all(|host| net.config_text("dns", host).as_ref() == Some(host));
+    let has_all = |net: &Network| {
+        hosts
+            .iter()
+            .all(|host| net.config_text("dns", host).as_ref() == Some(host))
+    };
     net.run(seconds(1));
     assert!(has_all(&net));
     net.kill("dns");
@@ -116,7 +187,9 @@ fn a_subscriber_gets_the_configs_of_hosts_behind_nat_even_after_it_lost_them() {
 fn subscribers_behind_nat_get_all_configs_and_do_not_displace_others() {
     let mut net = cluster(1, 4);
     let edges: Vec<String> = (1..=9).map(|number| format!("edge{number}")).collect();
-    edges.iter().for_each(|edge| net.start_behind_nat(edge, NodeKind::Subscriber, &VOTERS));
+    edges
+        .iter()
+        .for_each(|edge| net.start_behind_nat(edge, NodeKind::Subscriber, &VOTERS));
     net.run(seconds(10));
     net.kill("dns");
     net.run(seconds(40));
@@ -126,7 +199,9 @@ fn subscribers_behind_nat_get_all_configs_and_do_not_displace_others() {
     net.publish("h1", 1, "first");
     net.publish("n1", 1, "second");
     net.run(seconds(1));
-    let configs = |net: &Network, at: &str| [net.config_text(at, "h1"), net.config_text(at, "n1")].map(Option::unwrap_or_default);
+    let configs = |net: &Network, at: &str| {
+        [net.config_text(at, "h1"), net.config_text(at, "n1")].map(Option::unwrap_or_default)
+    };
     assert_eq!(configs(&net, "dns"), ["first", "second"]);
     net.run(seconds(10));
     for edge in &edges {
@@ -155,7 +230,10 @@ fn a_host_behind_nat_survives_a_new_leader_a_new_mapping_and_restarts() {
     let mut net = cluster(2, 48);
     let id = net.node("n1");
     assert!(can_write(&mut net, "n1"));
-    let leader = VOTERS.into_iter().find(|voter| net.machine(voter).status().leader == Some(net.node(voter))).expect("there is a leader");
+    let leader = VOTERS
+        .into_iter()
+        .find(|voter| net.machine(voter).status().leader == Some(net.node(voter)))
+        .expect("there is a leader");
     net.kill(leader);
     assert!(can_write(&mut net, "n1"));
     net.restart(leader);
@@ -176,19 +254,29 @@ fn a_host_behind_nat_that_is_cut_off_reports_no_member_and_returns() {
     let mut net = cluster(3, 48);
     let before = members(&net, "v1");
     net.captured = Some(Vec::new());
-    for (host, other) in ["n1", "n2", "n3"].into_iter().flat_map(|host| [(host, "h1"), (host, "v2")]) {
+    for (host, other) in ["n1", "n2", "n3"]
+        .into_iter()
+        .flat_map(|host| [(host, "h1"), (host, "v2")])
+    {
         net.cut_link(host, other, true);
     }
     net.run(seconds(60));
     assert_eq!(members(&net, "v1"), before);
-    assert_eq!(nodes_with_problem(&net, ProblemKind::Unreachable), ["n1", "n2", "n3", "v2"]);
+    assert_eq!(
+        nodes_with_problem(&net, ProblemKind::Unreachable),
+        ["n1", "n2", "n3", "v2"]
+    );
     net.isolate("n1", true);
     net.run(seconds(30));
     assert_eq!(members(&net, "v1").len(), before.len() - 1);
     net.isolate("n1", false);
     net.run(seconds(20));
     assert!(members(&net, "v1").contains(&net.node("n1")));
-    assert!(reporters(&net).iter().all(|reporter| VOTERS.contains(reporter)));
+    assert!(
+        reporters(&net)
+            .iter()
+            .all(|reporter| VOTERS.contains(reporter))
+    );
 }
 
 #[test]
@@ -197,14 +285,23 @@ fn a_voter_that_moves_behind_nat_gives_up_its_vote_and_can_move_back() {
     net.start("v4", NodeKind::Voter, &["v1"]);
     net.run(seconds(5));
     let (before, node) = (members(&net, "v1"), net.node("v3"));
-    let is_behind_nat = |net: &Network| net.machine("h1").view().expect("a member has a view").cluster_state.is_behind_nat(node);
+    let is_behind_nat = |net: &Network| {
+        net.machine("h1")
+            .view()
+            .expect("a member has a view")
+            .cluster_state
+            .is_behind_nat(node)
+    };
     net.set_behind_nat("v3", true);
     net.restart_as("v3", NodeKind::Subscriber);
     net.run(seconds(90));
     assert!(is_behind_nat(&net));
     net.propose("v1", 1, Command::AddVoter { node });
     net.run(seconds(1));
-    assert_eq!(net.outcome("v1", 1), Some(&Outcome::Refused(Refusal::NotEligible { node })));
+    assert_eq!(
+        net.outcome("v1", 1),
+        Some(&Outcome::Refused(Refusal::NotEligible { node }))
+    );
     net.set_behind_nat("v3", false);
     net.restart("v3");
     net.run(seconds(30));
@@ -212,5 +309,8 @@ fn a_voter_that_moves_behind_nat_gives_up_its_vote_and_can_move_back() {
     assert_eq!(members(&net, "v1"), before);
     net.kill("v3");
     net.run(seconds(10));
-    assert!(!members(&net, "v1").contains(&node), "its neighbors probe it again");
+    assert!(
+        !members(&net, "v1").contains(&node),
+        "its neighbors probe it again"
+    );
 }

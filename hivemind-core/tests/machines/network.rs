@@ -9,10 +9,13 @@ use bytes::Bytes;
 use hivemind_core::context::Report;
 use hivemind_core::frame::{Channel, Frame};
 use hivemind_core::groups::GroupHealth;
-use hivemind_core::ids::{ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId};
+use hivemind_core::ids::{
+    ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId,
+};
 use hivemind_core::keys::{Keys, hash};
 use hivemind_core::machine::{
-    ClusterBootstrap, Destination, Effect, HaltReason, Input, InputAnswer, Machine, MachineInput, Phase, RecoveryError, Reply, Startup,
+    ClusterBootstrap, Destination, Effect, HaltReason, Input, InputAnswer, Machine, MachineInput,
+    Phase, RecoveryError, Reply, Startup,
 };
 use hivemind_core::regions::Region;
 use hivemind_core::settings::Settings;
@@ -85,8 +88,18 @@ pub(crate) struct CapturedFrame {
 }
 
 enum Pending {
-    Frame { from: String, to: String, channel: Channel, bytes: Bytes },
-    Stored { at: String, start: u64, write_id: WriteId, writes: Vec<Write> },
+    Frame {
+        from: String,
+        to: String,
+        channel: Channel,
+        bytes: Bytes,
+    },
+    Stored {
+        at: String,
+        start: u64,
+        write_id: WriteId,
+        writes: Vec<Write>,
+    },
 }
 
 /// The nodes, and the frames and writes that are on their way.
@@ -153,7 +166,13 @@ impl Network {
     /// Adds the first node of the cluster.
     pub(crate) fn bootstrap(&mut self, name: &str, node_kind: NodeKind) {
         self.add(name, node_kind, &[]);
-        self.boot(name, Some(ClusterBootstrap { cluster: CLUSTER, tag: TAG }));
+        self.boot(
+            name,
+            Some(ClusterBootstrap {
+                cluster: CLUSTER,
+                tag: TAG,
+            }),
+        );
     }
 
     /// Adds a node that joins through the nodes of `via`.
@@ -170,23 +189,46 @@ impl Network {
     }
 
     /// Adds a node with a site. Without `via`, it is the first one of the cluster.
-    pub(crate) fn start_in_site(&mut self, name: &str, node_kind: NodeKind, via: &[&str], site: &str, is_behind_nat: bool) {
+    pub(crate) fn start_in_site(
+        &mut self,
+        name: &str,
+        node_kind: NodeKind,
+        via: &[&str],
+        site: &str,
+        is_behind_nat: bool,
+    ) {
         self.add(name, node_kind, via);
         self.set_behind_nat(name, is_behind_nat);
         self.set_site(name, Some(site));
-        self.boot(name, via.is_empty().then_some(ClusterBootstrap { cluster: CLUSTER, tag: TAG }));
+        self.boot(
+            name,
+            via.is_empty().then_some(ClusterBootstrap {
+                cluster: CLUSTER,
+                tag: TAG,
+            }),
+        );
     }
 
     /// Moves a node to a site. Its settings change at its next start.
     pub(crate) fn set_site(&mut self, name: &str, site: Option<&str>) {
-        self.node_mut(name).site = site.map(|site| SiteName::new(site).expect("the sites in tests are valid"));
+        self.node_mut(name).site =
+            site.map(|site| SiteName::new(site).expect("the sites in tests are valid"));
     }
 
     /// Cuts or repairs all links between the nodes of a site and the others.
     pub(crate) fn cut_site(&mut self, site: &str, is_cut: bool) {
-        let is_inside = |name: &String| self.nodes[name].site.as_ref().is_some_and(|own| own.as_str() == site);
-        let (inside, outside): (Vec<String>, Vec<String>) = self.nodes.keys().cloned().partition(is_inside);
-        for (one, other) in inside.iter().flat_map(|one| outside.iter().map(move |other| (one, other))) {
+        let is_inside = |name: &String| {
+            self.nodes[name]
+                .site
+                .as_ref()
+                .is_some_and(|own| own.as_str() == site)
+        };
+        let (inside, outside): (Vec<String>, Vec<String>) =
+            self.nodes.keys().cloned().partition(is_inside);
+        for (one, other) in inside
+            .iter()
+            .flat_map(|one| outside.iter().map(move |other| (one, other)))
+        {
             self.cut_link(one, other, is_cut);
             self.cut_link(other, one, is_cut);
         }
@@ -200,7 +242,9 @@ impl Network {
     /// Ends all connections through a NAT that this node has, at either end.
     pub(crate) fn drop_nat_mappings(&mut self, name: &str) {
         for (inside, node) in &mut self.nodes {
-            node.nat_mappings.iter_mut().for_each(|mappings| mappings.retain(|outside, _| inside != name && outside != name));
+            node.nat_mappings.iter_mut().for_each(|mappings| {
+                mappings.retain(|outside, _| inside != name && outside != name)
+            });
         }
     }
 
@@ -210,8 +254,16 @@ impl Network {
         if site.is_some() && *site == self.nodes[from].site {
             return true;
         }
-        let timeout = if site.is_some() { SHIP_NAT_TIMEOUT } else { NAT_TIMEOUT };
-        let is_open = |mappings: &BTreeMap<String, Time>| mappings.get(from).is_some_and(|sent| self.now.since(*sent) < timeout);
+        let timeout = if site.is_some() {
+            SHIP_NAT_TIMEOUT
+        } else {
+            NAT_TIMEOUT
+        };
+        let is_open = |mappings: &BTreeMap<String, Time>| {
+            mappings
+                .get(from)
+                .is_some_and(|sent| self.now.since(*sent) < timeout)
+        };
         self.nodes[to].nat_mappings.as_ref().is_none_or(is_open)
     }
 
@@ -223,7 +275,13 @@ impl Network {
     }
 
     /// Adds a node that joins through the nodes of `via`, and knows the voters that admitted it.
-    pub(crate) fn start_admitted_by(&mut self, name: &str, node_kind: NodeKind, via: &[&str], voters: &[&str]) {
+    pub(crate) fn start_admitted_by(
+        &mut self,
+        name: &str,
+        node_kind: NodeKind,
+        via: &[&str],
+        voters: &[&str],
+    ) {
         self.add(name, node_kind, via);
         self.set_first_voters(name, voters);
         self.boot(name, None);
@@ -231,7 +289,10 @@ impl Network {
 
     /// Sets the voters that admitted a node. Takes effect at its next start.
     pub(crate) fn set_first_voters(&mut self, name: &str, voters: &[&str]) {
-        let first_voters = voters.iter().map(|voter| self.nodes[*voter].keys.public()).collect();
+        let first_voters = voters
+            .iter()
+            .map(|voter| self.nodes[*voter].keys.public())
+            .collect();
         self.node_mut(name).first_voters = first_voters;
     }
 
@@ -241,7 +302,15 @@ impl Network {
     }
 
     fn add(&mut self, name: &str, node_kind: NodeKind, via: &[&str]) {
-        let address = SocketAddr::from(([10, 0, 0, u8::try_from(self.nodes.len() + 1).expect("few nodes")], 6550));
+        let address = SocketAddr::from((
+            [
+                10,
+                0,
+                0,
+                u8::try_from(self.nodes.len() + 1).expect("few nodes"),
+            ],
+            6550,
+        ));
         let seeds = via.iter().map(|seed| self.nodes[*seed].address).collect();
         let node = TestNode {
             keys: keys_of(name),
@@ -287,19 +356,35 @@ impl Network {
     }
 
     /// Adds a node with the key of the node `original` and a copy of its disk.
-    pub(crate) fn start_copy(&mut self, name: &str, node_kind: NodeKind, original: &str, disk: Disk) {
+    pub(crate) fn start_copy(
+        &mut self,
+        name: &str,
+        node_kind: NodeKind,
+        original: &str,
+        disk: Disk,
+    ) {
         self.add(name, node_kind, &[]);
-        let (keys, seeds) = (self.nodes[original].keys, self.nodes[original].seeds.clone());
+        let (keys, seeds) = (
+            self.nodes[original].keys,
+            self.nodes[original].seeds.clone(),
+        );
         let node = self.node_mut(name);
         (node.keys, node.seeds, node.disk) = (keys, seeds, disk);
         self.boot(name, None);
     }
 
     /// Adds a node whose disk has the result of `writes`, which gets the key and address of the node.
-    pub(crate) fn start_from(&mut self, name: &str, node_kind: NodeKind, writes: impl FnOnce(FakeKeys, SocketAddr) -> Vec<Write>) {
+    pub(crate) fn start_from(
+        &mut self,
+        name: &str,
+        node_kind: NodeKind,
+        writes: impl FnOnce(FakeKeys, SocketAddr) -> Vec<Write>,
+    ) {
         self.add(name, node_kind, &[]);
         let node = self.node_mut(name);
-        writes(node.keys, node.address).into_iter().for_each(|write| node.disk.write(write));
+        writes(node.keys, node.address)
+            .into_iter()
+            .for_each(|write| node.disk.write(write));
         self.boot(name, None);
     }
 
@@ -315,9 +400,21 @@ impl Network {
 
     /// Delivers a frame once more, at once.
     pub(crate) fn replay(&mut self, frame: &CapturedFrame) {
-        let (peer, source) = (self.nodes[&frame.from].keys.0, self.nodes[&frame.from].address);
+        let (peer, source) = (
+            self.nodes[&frame.from].keys.0,
+            self.nodes[&frame.from].address,
+        );
         let (channel, bytes) = (frame.channel, frame.bytes.clone());
-        self.handle(&frame.to, Input::Received { peer, source, channel, bytes, queued_for: Duration::ZERO });
+        self.handle(
+            &frame.to,
+            Input::Received {
+                peer,
+                source,
+                channel,
+                bytes,
+                queued_for: Duration::ZERO,
+            },
+        );
     }
 
     /// Restarts a node with other settings.
@@ -336,21 +433,36 @@ impl Network {
     }
 
     pub(crate) fn node_mut(&mut self, name: &str) -> &mut TestNode {
-        self.nodes.get_mut(name).unwrap_or_else(|| panic!("no node {name}"))
+        self.nodes
+            .get_mut(name)
+            .unwrap_or_else(|| panic!("no node {name}"))
     }
 
     pub(crate) fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
         self.drop_nat_mappings(name);
-        let (now, mut settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
+        let (now, mut settings, has_region) =
+            (self.wall(name), self.settings.clone(), self.has_region);
         let uses_files = self.uses_files;
         let runs_program = self.content == Content::StateMachine && !self.daemons.contains(name);
         let node = self.node_mut(name);
         node.starts += 1;
         if let Some(site) = &node.site {
-            settings.set_location(Some(&Location::new(site.clone(), node.nat_mappings.is_some())));
+            settings.set_location(Some(&Location::new(
+                site.clone(),
+                node.nat_mappings.is_some(),
+            )));
         }
-        let mut groups = if has_region { vec![Region::global()] } else { Vec::new() };
-        if runs_program && matches!(node.node_kind, NodeKind::RegionHost | NodeKind::RegionVoter | NodeKind::VotingHost) {
+        let mut groups = if has_region {
+            vec![Region::global()]
+        } else {
+            Vec::new()
+        };
+        if runs_program
+            && matches!(
+                node.node_kind,
+                NodeKind::RegionHost | NodeKind::RegionVoter | NodeKind::VotingHost
+            )
+        {
             groups.push(KeySet::installed());
         }
         let roles = node.node_kind.roles();
@@ -359,12 +471,19 @@ impl Network {
         let seed = hash(&[name.as_bytes(), &node.starts.to_be_bytes()]).prefix();
         let startup = Startup {
             name: NodeName::new(own_name).expect("the names in tests are valid"),
-            addresses: if node.nat_mappings.is_some() && node.site.is_none() { Vec::new() } else { vec![node.address] },
+            addresses: if node.nat_mappings.is_some() && node.site.is_none() {
+                Vec::new()
+            } else {
+                vec![node.address]
+            },
             roles,
             groups,
             voter_eligible: matches!(
                 node.node_kind,
-                NodeKind::Voter | NodeKind::VotingHost | NodeKind::VotingSubscriber | NodeKind::RegionVoter
+                NodeKind::Voter
+                    | NodeKind::VotingHost
+                    | NodeKind::VotingSubscriber
+                    | NodeKind::RegionVoter
             ),
             seeds: node.seeds.clone(),
             awaits_seeds: node.awaits_seeds,
@@ -375,7 +494,9 @@ impl Network {
             keys: Arc::new(node.keys),
             seed,
         };
-        let machine = node.machine.insert(Machine::new(startup, now).expect("a machine starts"));
+        let machine = node
+            .machine
+            .insert(Machine::new(startup, now).expect("a machine starts"));
         if uses_files {
             machine.use_record_files(Arc::new(node.disk.files.clone()));
         }
@@ -384,8 +505,13 @@ impl Network {
 
     /// The clocks of a node.
     pub(crate) fn wall(&self, name: &str) -> Now {
-        let since = u64::try_from((self.now.since_origin() + self.nodes[name].clock_offset).as_millis()).expect("a short run");
-        Now { time: self.now, wall: Timestamp(1_000_000 + since) }
+        let since =
+            u64::try_from((self.now.since_origin() + self.nodes[name].clock_offset).as_millis())
+                .expect("a short run");
+        Now {
+            time: self.now,
+            wall: Timestamp(1_000_000 + since),
+        }
     }
 
     /// Gives a node an input, and carries out the effects.
@@ -396,14 +522,29 @@ impl Network {
     /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node does not run.
     pub(crate) fn answer_to(&mut self, name: &str, input: MachineInput) -> Option<InputAnswer> {
         let now = self.wall(name);
-        let answer = self.node_mut(name).machine.as_mut()?.handle_input(input, now);
+        let answer = self
+            .node_mut(name)
+            .machine
+            .as_mut()?
+            .handle_input(input, now);
         self.run_effects(name);
         answer
     }
 
     /// The statement with which a running node would continue the cluster alone.
-    pub(crate) fn plan_recovery(&mut self, name: &str, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
-        match self.answer_to(name, MachineInput::PlanRecovery { last_generation, number }) {
+    pub(crate) fn plan_recovery(
+        &mut self,
+        name: &str,
+        last_generation: u16,
+        number: u32,
+    ) -> Result<Recovery, RecoveryError> {
+        match self.answer_to(
+            name,
+            MachineInput::PlanRecovery {
+                last_generation,
+                number,
+            },
+        ) {
             Some(InputAnswer::RecoveryPlan(plan)) => plan,
             other => panic!("not a plan: {other:?}"),
         }
@@ -418,11 +559,16 @@ impl Network {
 
     /// Lets a node ask the voters of all groups, for at most two seconds.
     pub(crate) fn survey(&mut self, name: &str) -> BTreeMap<GroupId, GroupHealth> {
-        let Some(InputAnswer::SurveyStarted(id)) = self.answer_to(name, MachineInput::StartSurvey) else { panic!("{name} does not run") };
+        let Some(InputAnswer::SurveyStarted(id)) = self.answer_to(name, MachineInput::StartSurvey)
+        else {
+            panic!("{name} does not run")
+        };
         let end = self.now + seconds(2);
         loop {
             let answer = self.answer_to(name, MachineInput::PollSurvey { id });
-            let Some(InputAnswer::Survey(Some(result))) = answer else { panic!("the survey has ended: {answer:?}") };
+            let Some(InputAnswer::Survey(Some(result))) = answer else {
+                panic!("the survey has ended: {answer:?}")
+            };
             if result.is_complete || self.now >= end {
                 return result.groups;
             }
@@ -431,18 +577,38 @@ impl Network {
     }
 
     fn run_effects(&mut self, name: &str) {
-        while let Some(effect) = self.node_mut(name).machine.as_mut().and_then(Machine::poll_effect) {
-            if let Some(line) = self.lines.is_some().then(|| script_output::effect(&effect)).flatten() {
+        while let Some(effect) = self
+            .node_mut(name)
+            .machine
+            .as_mut()
+            .and_then(Machine::poll_effect)
+        {
+            if let Some(line) = self
+                .lines
+                .is_some()
+                .then(|| script_output::effect(&effect))
+                .flatten()
+            {
                 self.note(format!("{name}: {line}"));
             }
             match effect {
                 Effect::Store { write_id, writes } => {
                     let start = self.node_mut(name).starts;
                     self.node_mut(name).syncs += 1;
-                    self.schedule(SYNC, Pending::Stored { at: name.into(), start, write_id, writes });
+                    self.schedule(
+                        SYNC,
+                        Pending::Stored {
+                            at: name.into(),
+                            start,
+                            write_id,
+                            writes,
+                        },
+                    );
                 }
                 Effect::Send { to, channel, bytes } => self.send(name, &to, channel, bytes),
-                Effect::Reply { request, reply } => drop(self.node_mut(name).replies.insert(request, reply)),
+                Effect::Reply { request, reply } => {
+                    drop(self.node_mut(name).replies.insert(request, reply))
+                }
                 Effect::Halt(reason) => {
                     self.node_mut(name).machine = None;
                     self.node_mut(name).halted = Some(reason);
@@ -450,10 +616,15 @@ impl Network {
                 Effect::Applied { event, .. } => self.check_node_ids(&event),
                 Effect::Desired { role, desired } => {
                     if let Some(versions) = desired.downcast_ref::<BTreeMap<NodeName, Seq>>() {
-                        self.node_mut(name).desired_versions.insert(role, versions.clone());
+                        self.node_mut(name)
+                            .desired_versions
+                            .insert(role, versions.clone());
                     }
                 }
-                Effect::Report(Report::Dropped { .. }) | Effect::View { .. } | Effect::Order(_) | Effect::ReadOutput(_) => {}
+                Effect::Report(Report::Dropped { .. })
+                | Effect::View { .. }
+                | Effect::Order(_)
+                | Effect::ReadOutput(_) => {}
                 Effect::Report(report) => self.node_mut(name).reports.push(report),
             }
         }
@@ -469,8 +640,16 @@ impl Network {
         if let Event::Joined { member, .. } = event
             && !self.has_forged_cluster
         {
-            let known = *self.memberships.entry(member.node).or_insert((member.key, member.joined));
-            assert_eq!(known, (member.key, member.joined), "{} was assigned twice", member.node);
+            let known = *self
+                .memberships
+                .entry(member.node)
+                .or_insert((member.key, member.joined));
+            assert_eq!(
+                known,
+                (member.key, member.joined),
+                "{} was assigned twice",
+                member.node
+            );
         }
     }
 
@@ -478,20 +657,44 @@ impl Network {
         if let Some(sent_frames) = &mut self.sent_frames {
             sent_frames.push((channel, bytes.clone()));
         }
-        let Some(to) = self.target(from, to) else { return };
-        if let Some(line) = self.lines.is_some().then(|| script_output::frame(&bytes, channel)).flatten() {
+        let Some(to) = self.target(from, to) else {
+            return;
+        };
+        if let Some(line) = self
+            .lines
+            .is_some()
+            .then(|| script_output::frame(&bytes, channel))
+            .flatten()
+        {
             self.note(format!("{from} -> {to} {line}"));
         }
         if let Some(captured) = &mut self.captured {
-            captured.push(CapturedFrame { from: from.to_owned(), to: to.clone(), channel, bytes: bytes.clone() });
+            captured.push(CapturedFrame {
+                from: from.to_owned(),
+                to: to.clone(),
+                channel,
+                bytes: bytes.clone(),
+            });
         }
         let link = (from.to_owned(), to.clone());
-        if !self.nodes[from].is_isolated && !self.nodes[&to].is_isolated && !self.cut_links.contains(&link) && self.passes_nat(from, &to) {
+        if !self.nodes[from].is_isolated
+            && !self.nodes[&to].is_isolated
+            && !self.cut_links.contains(&link)
+            && self.passes_nat(from, &to)
+        {
             let now = self.now;
             if let Some(mappings) = &mut self.node_mut(from).nat_mappings {
                 mappings.insert(to.clone(), now);
             }
-            self.schedule(self.latency, Pending::Frame { from: from.into(), to, channel, bytes });
+            self.schedule(
+                self.latency,
+                Pending::Frame {
+                    from: from.into(),
+                    to,
+                    channel,
+                    bytes,
+                },
+            );
         }
     }
 
@@ -499,14 +702,29 @@ impl Network {
     /// one that last sent a frame.
     fn target(&self, from: &str, to: &Destination) -> Option<String> {
         let Some(key) = to.key else {
-            return self.nodes.iter().find(|(_, node)| to.addresses.contains(&node.address)).map(|(name, _)| name.clone());
+            return self
+                .nodes
+                .iter()
+                .find(|(_, node)| to.addresses.contains(&node.address))
+                .map(|(name, _)| name.clone());
         };
-        let with_key: Vec<&String> = self.nodes.iter().filter(|(_, node)| node.keys.0 == key).map(|(name, _)| name).collect();
+        let with_key: Vec<&String> = self
+            .nodes
+            .iter()
+            .filter(|(_, node)| node.keys.0 == key)
+            .map(|(name, _)| name)
+            .collect();
         if let [only] = with_key[..] {
             return Some(only.clone());
         }
-        let addressed = to.addresses.iter().find_map(|address| with_key.iter().find(|name| self.nodes[**name].address == *address));
-        addressed.map(|name| (*name).clone()).or_else(|| self.connections.get(&(from.to_owned(), key)).cloned())
+        let addressed = to.addresses.iter().find_map(|address| {
+            with_key
+                .iter()
+                .find(|name| self.nodes[**name].address == *address)
+        });
+        addressed
+            .map(|name| (*name).clone())
+            .or_else(|| self.connections.get(&(from.to_owned(), key)).cloned())
     }
 
     fn schedule(&mut self, delay: Duration, event: Pending) {
@@ -517,12 +735,21 @@ impl Network {
     fn note(&mut self, line: String) {
         let micros = self.now.since_origin().as_micros();
         if let Some(lines) = &mut self.lines {
-            lines.push(format!("{}.{:04} {line}", micros / 1_000_000, micros % 1_000_000 / 100));
+            lines.push(format!(
+                "{}.{:04} {line}",
+                micros / 1_000_000,
+                micros % 1_000_000 / 100
+            ));
         }
     }
 
     fn next_timeout(&self) -> Option<(Time, String)> {
-        let due = |(name, node): (&String, &TestNode)| node.machine.as_ref()?.poll_timeout().map(|due| (due, name.clone()));
+        let due = |(name, node): (&String, &TestNode)| {
+            node.machine
+                .as_ref()?
+                .poll_timeout()
+                .map(|due| (due, name.clone()))
+        };
         self.nodes.iter().filter_map(due).min()
     }
 
@@ -538,7 +765,15 @@ impl Network {
         loop {
             let timeout = self.next_timeout();
             let event = self.pending.keys().next().map(|(at, _)| *at);
-            let Some(at) = timeout.iter().map(|(at, _)| *at).chain(event).min().filter(|at| *at <= end) else { break };
+            let Some(at) = timeout
+                .iter()
+                .map(|(at, _)| *at)
+                .chain(event)
+                .min()
+                .filter(|at| *at <= end)
+            else {
+                break;
+            };
             self.now = self.now.max(at);
             if event == Some(at) {
                 let (_, event) = self.pending.pop_first().expect("there is a first one");
@@ -554,17 +789,40 @@ impl Network {
 
     fn handle_pending(&mut self, event: Pending) {
         match event {
-            Pending::Frame { from, to, channel, bytes } => {
+            Pending::Frame {
+                from,
+                to,
+                channel,
+                bytes,
+            } => {
                 let (peer, source) = (self.nodes[&from].keys.0, self.nodes[&from].address);
-                let sender =
-                    self.nodes[&from].machine.as_ref().filter(|machine| machine.settings().location().is_some_and(|at| at.is_behind_nat));
+                let sender = self.nodes[&from].machine.as_ref().filter(|machine| {
+                    machine
+                        .settings()
+                        .location()
+                        .is_some_and(|at| at.is_behind_nat)
+                });
                 if let Some(features) = sender.map(|machine| machine.settings().features.clone()) {
                     self.handle(&to, MachineInput::Connected { peer, features });
                 }
                 self.connections.insert((to.clone(), peer), from);
-                self.handle(&to, Input::Received { peer, source, channel, bytes, queued_for: Duration::ZERO });
+                self.handle(
+                    &to,
+                    Input::Received {
+                        peer,
+                        source,
+                        channel,
+                        bytes,
+                        queued_for: Duration::ZERO,
+                    },
+                );
             }
-            Pending::Stored { at, start, write_id, writes } => {
+            Pending::Stored {
+                at,
+                start,
+                write_id,
+                writes,
+            } => {
                 if self.node_mut(&at).starts == start {
                     let result = self.node_mut(&at).disk.store(write_id, writes);
                     self.handle(&at, result);
@@ -574,12 +832,32 @@ impl Network {
     }
 
     pub(crate) fn publish(&mut self, name: &str, request: u64, body: &str) {
-        let section = Section { kind: kind("host"), body: Bytes::copy_from_slice(body.as_bytes()) };
-        self.handle(name, Input::Publish { request: RequestId(request), sections: vec![section] });
+        let section = Section {
+            kind: kind("host"),
+            body: Bytes::copy_from_slice(body.as_bytes()),
+        };
+        self.handle(
+            name,
+            Input::Publish {
+                request: RequestId(request),
+                sections: vec![section],
+            },
+        );
     }
 
-    pub(crate) fn propose(&mut self, name: &str, request: u64, operation: impl Into<ControlOperation>) {
-        self.handle(name, MachineInput::Propose { request: RequestId(request), operation: operation.into() });
+    pub(crate) fn propose(
+        &mut self,
+        name: &str,
+        request: u64,
+        operation: impl Into<ControlOperation>,
+    ) {
+        self.handle(
+            name,
+            MachineInput::Propose {
+                request: RequestId(request),
+                operation: operation.into(),
+            },
+        );
     }
 
     /// The outcome of a proposal, if the node has replied.
@@ -591,7 +869,10 @@ impl Network {
     }
 
     pub(crate) fn machine(&self, name: &str) -> &Machine {
-        self.nodes[name].machine.as_ref().unwrap_or_else(|| panic!("{name} is not running"))
+        self.nodes[name]
+            .machine
+            .as_ref()
+            .unwrap_or_else(|| panic!("{name} is not running"))
     }
 
     pub(crate) fn node(&self, name: &str) -> NodeId {
@@ -602,7 +883,11 @@ impl Network {
     pub(crate) fn config_text(&self, at: &str, host: &str) -> Option<String> {
         let view = self.nodes[at].machine.as_ref()?.view()?;
         let config = view.config_of(&NodeName::new(host).expect("the names in tests are valid"))?;
-        config.config.sections.first().map(|section| String::from_utf8_lossy(&section.body).into_owned())
+        config
+            .config
+            .sections
+            .first()
+            .map(|section| String::from_utf8_lossy(&section.body).into_owned())
     }
 
     /// Advances the time, and calls `check` every 5 ms.
@@ -615,7 +900,10 @@ impl Network {
     }
 
     pub(crate) fn phase(&self, name: &str) -> Option<Phase> {
-        self.nodes[name].machine.as_ref().map(|machine| machine.status().phase)
+        self.nodes[name]
+            .machine
+            .as_ref()
+            .map(|machine| machine.status().phase)
     }
 }
 

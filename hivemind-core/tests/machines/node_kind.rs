@@ -57,7 +57,9 @@ impl Role for Subscriber {
     }
 
     fn desired(&self, view: &View) -> Self::Desired {
-        view.hosts().map(|(member, config)| (member.name.clone(), config.config.seq)).collect()
+        view.hosts()
+            .map(|(member, config)| (member.name.clone(), config.config.seq))
+            .collect()
     }
 }
 
@@ -76,7 +78,15 @@ impl Role for PanickingRole {
 
     fn desired(&self, view: &View) -> Self::Desired {
         let versions = view.hosts().map(|(member, config)| {
-            assert!(config.config.sections.iter().all(|section| section.body != POISON), "{}", member.name);
+            assert!(
+                config
+                    .config
+                    .sections
+                    .iter()
+                    .all(|section| section.body != POISON),
+                "{}",
+                member.name
+            );
             (member.name.clone(), config.config.seq)
         });
         versions.collect()
@@ -114,10 +124,15 @@ impl NodeKind {
         match self {
             NodeKind::Voter => vec![],
             NodeKind::Host | NodeKind::VotingHost => vec![InstalledRole::new(Host)],
-            NodeKind::Subscriber | NodeKind::VotingSubscriber => vec![InstalledRole::new(Subscriber)],
+            NodeKind::Subscriber | NodeKind::VotingSubscriber => {
+                vec![InstalledRole::new(Subscriber)]
+            }
             NodeKind::RegionHost | NodeKind::RegionVoter => vec![InstalledRole::new(RegionHost)],
             NodeKind::ConsulApi => vec![InstalledRole::new(ConsulApi)],
-            NodeKind::PanickingRole => vec![InstalledRole::new(PanickingRole), InstalledRole::new(Subscriber)],
+            NodeKind::PanickingRole => vec![
+                InstalledRole::new(PanickingRole),
+                InstalledRole::new(Subscriber),
+            ],
         }
     }
 }

@@ -17,7 +17,11 @@ fn cluster() -> Network {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
     net.run(Duration::from_secs(1));
-    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("web", NodeKind::Host)] {
+    for (name, kind) in [
+        ("v2", NodeKind::Voter),
+        ("v3", NodeKind::Voter),
+        ("web", NodeKind::Host),
+    ] {
         net.start(name, kind, &["v1"]);
         net.run(Duration::from_secs(2));
     }
@@ -31,16 +35,37 @@ fn succeeds_without(dead: &str, time: Duration) {
     let web = net.node("web");
     net.kill(dead);
     for request in 0..TRIES {
-        net.handle("web", Input::Read { request: RequestId(request) });
+        net.handle(
+            "web",
+            Input::Read {
+                request: RequestId(request),
+            },
+        );
         // The host is not restarting, so the command changes nothing.
         net.propose("web", TRIES + request, Command::FinishRestart { node: web });
     }
     net.run(time);
     let replies = &net.nodes["web"].replies;
-    let reads = (0..TRIES).filter(|request| matches!(replies.get(&RequestId(*request)), Some(Reply::Readable { .. }))).count();
-    let is_committed = |request: &u64| matches!(net.outcome("web", TRIES + request), Some(Outcome::Committed { .. }));
+    let reads = (0..TRIES)
+        .filter(|request| {
+            matches!(
+                replies.get(&RequestId(*request)),
+                Some(Reply::Readable { .. })
+            )
+        })
+        .count();
+    let is_committed = |request: &u64| {
+        matches!(
+            net.outcome("web", TRIES + request),
+            Some(Outcome::Committed { .. })
+        )
+    };
     let proposals = (0..TRIES).filter(is_committed).count();
-    assert_eq!((reads, proposals), (TRIES as usize, TRIES as usize), "without {dead}");
+    assert_eq!(
+        (reads, proposals),
+        (TRIES as usize, TRIES as usize),
+        "without {dead}"
+    );
 }
 
 #[test]
@@ -64,7 +89,8 @@ fn a_command_that_needs_a_voter_is_refused_at_once_although_a_voter_is_silent() 
         net.propose("web", request, Command::RemoveVoter { node: v3 });
     }
     net.run(Duration::from_millis(700));
-    let is_refused = |request: &u64| net.outcome("web", *request) == Some(&Outcome::Refused(Refusal::NotAVoter));
+    let is_refused =
+        |request: &u64| net.outcome("web", *request) == Some(&Outcome::Refused(Refusal::NotAVoter));
     assert_eq!((0..TRIES).filter(is_refused).count(), TRIES as usize);
 }
 
@@ -80,9 +106,16 @@ fn a_candidate_for_a_vote_does_not_take_one_refusal_for_that_of_all_attempts() {
         net.propose("spare", request, Command::RemoveVoter { node: v3 });
     }
     net.run(Duration::from_secs(10));
-    let count = |outcome: Outcome| (0..TRIES).filter(|request| net.outcome("spare", *request) == Some(&outcome)).count();
+    let count = |outcome: Outcome| {
+        (0..TRIES)
+            .filter(|request| net.outcome("spare", *request) == Some(&outcome))
+            .count()
+    };
     assert!(count(Outcome::OutcomeUnknown) > 0);
-    assert_eq!(count(Outcome::OutcomeUnknown) + count(Outcome::Refused(Refusal::NotAVoter)), TRIES as usize);
+    assert_eq!(
+        count(Outcome::OutcomeUnknown) + count(Outcome::Refused(Refusal::NotAVoter)),
+        TRIES as usize
+    );
 }
 
 #[test]
@@ -93,30 +126,72 @@ fn a_proposal_that_reached_two_voters_is_applied_once() {
     for voter in ["v1", "v2", "v3"] {
         net.cut_link(voter, "web", true);
     }
-    let before = net.machine("v1").status().position.expect("a member has a view").index;
-    net.propose("web", 1, Command::UpdateAddresses { node: web, seq: 9, addresses: vec![net.nodes["web"].address] });
+    let before = net
+        .machine("v1")
+        .status()
+        .position
+        .expect("a member has a view")
+        .index;
+    net.propose(
+        "web",
+        1,
+        Command::UpdateAddresses {
+            node: web,
+            seq: 9,
+            addresses: vec![net.nodes["web"].address],
+        },
+    );
     net.run(Duration::from_secs(2));
     for voter in ["v1", "v2", "v3"] {
         net.cut_link(voter, "web", false);
     }
     net.run(Duration::from_secs(3));
-    assert!(matches!(net.outcome("web", 1), Some(Outcome::Committed { .. })), "{:?}", net.outcome("web", 1));
-    assert_eq!(net.machine("v1").status().position.map(|position| position.index), Some(before.next()), "one event");
+    assert!(
+        matches!(net.outcome("web", 1), Some(Outcome::Committed { .. })),
+        "{:?}",
+        net.outcome("web", 1)
+    );
+    assert_eq!(
+        net.machine("v1")
+            .status()
+            .position
+            .map(|position| position.index),
+        Some(before.next()),
+        "one event"
+    );
 }
 
 #[test]
 fn a_voter_that_does_not_return_from_its_restart_is_not_served_any_more() {
     let mut net = cluster();
     let v3 = net.node("v3");
-    net.propose("v3", 1, Command::AnnounceRestart { node: v3, grace: Duration::from_secs(10) });
+    net.propose(
+        "v3",
+        1,
+        Command::AnnounceRestart {
+            node: v3,
+            grace: Duration::from_secs(10),
+        },
+    );
     net.run(Duration::from_millis(500));
     net.kill("v3");
     net.run(Duration::from_secs(8));
-    let seen = |net: &Network, node: NodeId| ["v1", "v2", "web"].map(|name| net.machine(name).view().map(|view| view.availability(node)));
-    assert_eq!(seen(&net, v3), [Some(Availability::Restarting); 3], "it may still return");
+    let seen = |net: &Network, node: NodeId| {
+        ["v1", "v2", "web"].map(|name| net.machine(name).view().map(|view| view.availability(node)))
+    };
+    assert_eq!(
+        seen(&net, v3),
+        [Some(Availability::Restarting); 3],
+        "it may still return"
+    );
     net.run(Duration::from_secs(4));
     assert_eq!(seen(&net, v3), [Some(Availability::Down); 3]);
-    assert!(net.machine("v1").view().is_some_and(|view| view.cluster_state.is_voter(v3)), "no other member can replace it as a voter");
+    assert!(
+        net.machine("v1")
+            .view()
+            .is_some_and(|view| view.cluster_state.is_voter(v3)),
+        "no other member can replace it as a voter"
+    );
 }
 
 #[test]
@@ -124,7 +199,11 @@ fn a_failed_voter_that_nobody_can_replace_leaves_all_answers_until_it_returns() 
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
     net.run(Duration::from_secs(1));
-    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::VotingHost), ("dns", NodeKind::Subscriber)] {
+    for (name, kind) in [
+        ("v2", NodeKind::Voter),
+        ("v3", NodeKind::VotingHost),
+        ("dns", NodeKind::Subscriber),
+    ] {
         net.start(name, kind, &["v1"]);
         net.run(Duration::from_secs(2));
     }
@@ -135,8 +214,16 @@ fn a_failed_voter_that_nobody_can_replace_leaves_all_answers_until_it_returns() 
     net.kill("v3");
     net.run(Duration::from_secs(10));
     assert_eq!(net.config_text("dns", "v3"), None);
-    assert!(net.machine("v1").view().is_some_and(|view| view.cluster_state.is_voter(v3)), "no other member can replace it as a voter");
+    assert!(
+        net.machine("v1")
+            .view()
+            .is_some_and(|view| view.cluster_state.is_voter(v3)),
+        "no other member can replace it as a voter"
+    );
     net.restart("v3");
     net.run(Duration::from_secs(5));
-    assert_eq!((net.config_text("dns", "v3").as_deref(), net.node("v3")), (Some("service"), v3));
+    assert_eq!(
+        (net.config_text("dns", "v3").as_deref(), net.node("v3")),
+        (Some("service"), v3)
+    );
 }

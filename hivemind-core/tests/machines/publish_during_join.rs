@@ -30,8 +30,15 @@ impl Publisher {
     /// Checks that each acknowledged version is at least the one before it.
     fn check(&mut self, net: &Network) {
         for request in self.seen + 1..=self.requests {
-            let Some(Reply::Published { seq }) = net.nodes["h1"].replies.get(&RequestId(request)) else { continue };
-            assert!(*seq >= self.last, "request {request} got {seq} after {}", self.last);
+            let Some(Reply::Published { seq }) = net.nodes["h1"].replies.get(&RequestId(request))
+            else {
+                continue;
+            };
+            assert!(
+                *seq >= self.last,
+                "request {request} got {seq} after {}",
+                self.last
+            );
             (self.seen, self.last) = (request, *seq);
         }
     }
@@ -50,7 +57,10 @@ fn acknowledged_versions_never_decrease() {
         net.cut_link("v1", "h1", true);
         net.start("h1", NodeKind::Host, &["v1"]);
         host.publish(&mut net, 9);
-        assert!(host.last > Seq(1), "versions are acknowledged before the join");
+        assert!(
+            host.last > Seq(1),
+            "versions are acknowledged before the join"
+        );
         net.cut_link("v1", "h1", false);
         host.publish(&mut net, 5 * moment);
         for _ in 0..3 {
@@ -62,8 +72,15 @@ fn acknowledged_versions_never_decrease() {
         net.run(Duration::from_secs(3));
         host.check(&net);
         assert_eq!(net.phase("h1"), Some(Phase::Member));
-        assert_eq!(net.config_text("c1", "h1"), Some(format!("text {}", host.requests)), "the last version is current");
-        let jumped = net.nodes["h1"].reports.iter().any(|report| matches!(report, hivemind_core::context::Report::SeqJumped));
+        assert_eq!(
+            net.config_text("c1", "h1"),
+            Some(format!("text {}", host.requests)),
+            "the last version is current"
+        );
+        let jumped = net.nodes["h1"]
+            .reports
+            .iter()
+            .any(|report| matches!(report, hivemind_core::context::Report::SeqJumped));
         assert!(!jumped, "no other node had a higher version");
     }
 }

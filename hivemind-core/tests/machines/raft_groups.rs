@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use hivemind_core::groups::{Access, InstalledGroup, ReplicatedData, SnapshotError};
 use hivemind_core::ids::{ClusterId, GroupId, NodeName, RequestId};
-use hivemind_core::machine::{ClusterBootstrap, Effect, Machine, MachineInput, Phase, Reply, Startup};
+use hivemind_core::machine::{
+    ClusterBootstrap, Effect, Machine, MachineInput, Phase, Reply, Startup,
+};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
@@ -39,7 +41,9 @@ impl ReplicatedData for Counter {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let number = bytes.try_into().map_err(|_| SnapshotError::Inconsistent("not a number"))?;
+        let number = bytes
+            .try_into()
+            .map_err(|_| SnapshotError::Inconsistent("not a number"))?;
         Ok(Counter(u64::from_be_bytes(number)))
     }
 }
@@ -54,7 +58,10 @@ struct SingleNode {
 
 impl SingleNode {
     fn start(fails_group_writes: bool) -> Self {
-        let now = Now { time: Time::from_origin(Duration::from_secs(1)), wall: Timestamp(1_000) };
+        let now = Now {
+            time: Time::from_origin(Duration::from_secs(1)),
+            wall: Timestamp(1_000),
+        };
         let startup = Startup {
             name: NodeName::new("voter1").expect("a valid name"),
             addresses: vec![([10, 0, 0, 1], 6550).into()],
@@ -64,14 +71,22 @@ impl SingleNode {
             seeds: Vec::new(),
             awaits_seeds: false,
             first_voters: Vec::new(),
-            bootstrap: Some(ClusterBootstrap { cluster: ClusterId(1), tag: 1 }),
+            bootstrap: Some(ClusterBootstrap {
+                cluster: ClusterId(1),
+                tag: 1,
+            }),
             recovered: RecoveredState::default(),
             settings: Settings::default(),
             keys: Arc::new(keys_of("voter1")),
             seed: 1,
         };
         let machine = Machine::new(startup, now).expect("a machine starts");
-        let mut node = SingleNode { machine, now, fails_group_writes, replies: Vec::new() };
+        let mut node = SingleNode {
+            machine,
+            now,
+            fails_group_writes,
+            replies: Vec::new(),
+        };
         node.run();
         node
     }
@@ -87,9 +102,18 @@ impl SingleNode {
             while let Some(effect) = self.machine.poll_effect() {
                 match effect {
                     Effect::Store { write_id, writes } => {
-                        let is_of_group = writes.iter().any(|write| matches!(write, Write::Raft { group: GROUP, .. }));
-                        let failed = MachineInput::GroupStoreFailed { write_id, error: "injected".into() };
-                        let input = if is_of_group && self.fails_group_writes { failed } else { MachineInput::Stored { write_id } };
+                        let is_of_group = writes
+                            .iter()
+                            .any(|write| matches!(write, Write::Raft { group: GROUP, .. }));
+                        let failed = MachineInput::GroupStoreFailed {
+                            write_id,
+                            error: "injected".into(),
+                        };
+                        let input = if is_of_group && self.fails_group_writes {
+                            failed
+                        } else {
+                            MachineInput::Stored { write_id }
+                        };
                         self.machine.handle_input(input, self.now);
                     }
                     Effect::Reply { reply, .. } => self.replies.push(reply),
@@ -107,19 +131,33 @@ impl SingleNode {
 fn a_group_applies_commands_in_order_and_answers_reads() {
     let mut node = SingleNode::start(false);
     for number in 1..=2 {
-        node.handle(MachineInput::ProposeToGroup { request: RequestId(number), group: GROUP, command: b"next".as_slice().into() });
+        node.handle(MachineInput::ProposeToGroup {
+            request: RequestId(number),
+            group: GROUP,
+            command: b"next".as_slice().into(),
+        });
     }
-    node.handle(MachineInput::ReadGroup { request: RequestId(3), group: GROUP });
+    node.handle(MachineInput::ReadGroup {
+        request: RequestId(3),
+        group: GROUP,
+    });
     let results: Vec<Option<u64>> = node.replies.iter().map(result).collect();
     assert_eq!(results, [Some(1), Some(2), None]);
-    assert_eq!(node.replies.last(), Some(&Reply::GroupRead { is_confirmed: true }));
+    assert_eq!(
+        node.replies.last(),
+        Some(&Reply::GroupRead { is_confirmed: true })
+    );
     assert_eq!(node.machine.group_data(GROUP), Some(&Counter(2)));
 }
 
 /// The result of a proposal.
 fn result(reply: &Reply) -> Option<u64> {
-    let Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) = reply else { return None };
-    Some(u64::from_be_bytes(result.as_ref().try_into().expect("a number")))
+    let Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) = reply else {
+        return None;
+    };
+    Some(u64::from_be_bytes(
+        result.as_ref().try_into().expect("a number"),
+    ))
 }
 
 #[test]
@@ -128,7 +166,24 @@ fn if_the_log_of_a_group_fails_only_the_group_stops() {
     assert_eq!(node.machine.status().phase, Phase::Member);
     let error = node.machine.groups().next().and_then(|status| status.error);
     assert_eq!(error.as_deref(), Some("injected"));
-    node.handle(MachineInput::ReadGroup { request: RequestId(1), group: GROUP });
-    node.handle(MachineInput::Read { request: RequestId(2) });
-    assert!(matches!(node.replies[..], [Reply::GroupRead { is_confirmed: false }, Reply::Readable { .. }]), "{:?}", node.replies);
+    node.handle(MachineInput::ReadGroup {
+        request: RequestId(1),
+        group: GROUP,
+    });
+    node.handle(MachineInput::Read {
+        request: RequestId(2),
+    });
+    assert!(
+        matches!(
+            node.replies[..],
+            [
+                Reply::GroupRead {
+                    is_confirmed: false
+                },
+                Reply::Readable { .. }
+            ]
+        ),
+        "{:?}",
+        node.replies
+    );
 }

@@ -31,7 +31,13 @@ pub(crate) fn cluster(voters: &[&str]) -> Network {
 
 pub(crate) fn write(net: &mut Network, keys: std::ops::Range<u8>) {
     for key in keys {
-        assert!(put_within(net, ("v1", GLOBAL), &format!("k{key}"), Bytes::from(vec![key; 20_000]), Duration::from_millis(60)));
+        assert!(put_within(
+            net,
+            ("v1", GLOBAL),
+            &format!("k{key}"),
+            Bytes::from(vec![key; 20_000]),
+            Duration::from_millis(60)
+        ));
     }
     net.run(seconds(3));
 }
@@ -39,38 +45,83 @@ pub(crate) fn write(net: &mut Network, keys: std::ops::Range<u8>) {
 /// The encoded records of a node, wherever they are. The head of the encoding is cut off, because it changes with each election.
 pub(crate) fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
-    Some(bytes.split_off(bytes.windows(20_000).position(|body| body.iter().all(|byte| *byte == 0))?))
+    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(
+        &mut Default::default(),
+        usize::MAX,
+        &mut bytes,
+    );
+    Some(
+        bytes.split_off(
+            bytes
+                .windows(20_000)
+                .position(|body| body.iter().all(|byte| *byte == 0))?,
+        ),
+    )
 }
 
 /// Reads all files that a node uses, as a backup does. Returns whether they are intact.
 pub(crate) fn verify(net: &Network, name: &str) -> bool {
     let files = net.disk(name).files;
-    let ids = net.machine(name).group_data::<Region>(GLOBAL).and_then(Region::file_backed).expect("a copy").file_ids();
-    ids.iter().filter(|id| files.get(id).is_none_or(|file| FileReader::new(file).verify().is_err())).count() == 0
+    let ids = net
+        .machine(name)
+        .group_data::<Region>(GLOBAL)
+        .and_then(Region::file_backed)
+        .expect("a copy")
+        .file_ids();
+    ids.iter()
+        .filter(|id| {
+            files
+                .get(id)
+                .is_none_or(|file| FileReader::new(file).verify().is_err())
+        })
+        .count()
+        == 0
 }
 
 /// The files that the snapshot on the disk of a node names.
 fn named_files(net: &Network, name: &str, group: GroupId) -> Vec<FileId> {
-    files_named_by(group, net.disk(name).recover().raft_logs[&group].snapshot.as_ref().expect("a snapshot")).expect("a valid snapshot")
+    files_named_by(
+        group,
+        net.disk(name).recover().raft_logs[&group]
+            .snapshot
+            .as_ref()
+            .expect("a snapshot"),
+    )
+    .expect("a valid snapshot")
 }
 
 pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
-    let findings = net.machine(name).status().problems.into_iter().map(|problem| problem.finding);
-    findings.filter(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message).collect()
+    let findings = net
+        .machine(name)
+        .status()
+        .problems
+        .into_iter()
+        .map(|problem| problem.finding);
+    findings
+        .filter(|finding| finding.kind == ProblemKind::Storage)
+        .map(|finding| finding.message)
+        .collect()
 }
 
 #[test]
 fn a_new_voter_continues_its_transfer_after_a_crash() {
     let mut net = cluster(&VOTERS);
     // The next snapshot names all files.
-    assert!((0..17).all(|_| put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200))));
+    assert!((0..17).all(|_| put_within(
+        &mut net,
+        ("v1", GLOBAL),
+        "large",
+        vec![1; 500_000].into(),
+        Duration::from_millis(200)
+    )));
     net.kill("v2");
     net.lose_disk("v2");
     net.restart("v2");
     let is_half_done = |_: &u32| {
         net.run(Duration::from_millis(1));
-        net.machine("v2").region_transfer(GLOBAL).is_some_and(|(arrived, all)| arrived > all / 2)
+        net.machine("v2")
+            .region_transfer(GLOBAL)
+            .is_some_and(|(arrived, all)| arrived > all / 2)
     };
     (0..20_000).find(is_half_done).expect("a transfer");
     net.kill("v2");
@@ -80,8 +131,18 @@ fn a_new_voter_continues_its_transfer_after_a_crash() {
     net.restart("v2");
     net.run(seconds(10));
     assert!(records(&net, "v2") == records(&net, "v1"));
-    let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
-    assert!(sent as u64 + saved < net.disk("v1").files.bytes() + 600_000, "{sent} bytes were sent after {saved}");
+    let sent: usize = net
+        .sent_frames
+        .take()
+        .unwrap()
+        .iter()
+        .map(|(_, frame)| frame.len())
+        .filter(|bytes| *bytes > 2_000)
+        .sum();
+    assert!(
+        sent as u64 + saved < net.disk("v1").files.bytes() + 600_000,
+        "{sent} bytes were sent after {saved}"
+    );
 }
 
 #[test]
@@ -103,7 +164,13 @@ fn a_voter_repairs_a_damaged_or_missing_file_under_its_id() {
         assert_eq!(net.node("v3"), before);
         assert!(verify(&net, "v3"));
         assert!(records(&net, "v3") == records(&net, "v1"));
-        assert_eq!((net.survey("v1")[&GLOBAL].tolerated_failures(), storage_problems(&net, "v3")), (1, Vec::new()));
+        assert_eq!(
+            (
+                net.survey("v1")[&GLOBAL].tolerated_failures(),
+                storage_problems(&net, "v3")
+            ),
+            (1, Vec::new())
+        );
     }
 }
 
@@ -112,12 +179,31 @@ fn each_request_to_compare_copies_also_checks_all_files_of_a_follower() {
     let mut net = cluster(&VOTERS);
     let files = net.disk("v3").files;
     for _ in 0..2 {
-        let before = files.all().iter().map(|file| file.verified_at()).max().unwrap();
-        net.handle("v2", MachineInput::CompareCopies { group: GLOBAL, trusted: None });
+        let before = files
+            .all()
+            .iter()
+            .map(|file| file.verified_at())
+            .max()
+            .unwrap();
+        net.handle(
+            "v2",
+            MachineInput::CompareCopies {
+                group: GLOBAL,
+                trusted: None,
+            },
+        );
         net.run(seconds(1));
-        let ids = net.machine("v3").group_data::<Region>(GLOBAL).and_then(Region::file_backed).unwrap().file_ids();
+        let ids = net
+            .machine("v3")
+            .group_data::<Region>(GLOBAL)
+            .and_then(Region::file_backed)
+            .unwrap()
+            .file_ids();
         assert!(ids.len() > 1, "the daily check takes one file at a time");
-        assert!(ids.iter().all(|id| files.get(id).unwrap().verified_at() > before));
+        assert!(
+            ids.iter()
+                .all(|id| files.get(id).unwrap().verified_at() > before)
+        );
     }
 }
 
@@ -125,14 +211,21 @@ fn each_request_to_compare_copies_also_checks_all_files_of_a_follower() {
 fn a_leader_does_not_pass_on_a_damaged_file() {
     let mut net = cluster(&VOTERS);
     let expected = records(&net, "v1");
-    let damaged = named_files(&net, "v1", GLOBAL).into_iter().max_by_key(|id| id.bytes).unwrap();
+    let damaged = named_files(&net, "v1", GLOBAL)
+        .into_iter()
+        .max_by_key(|id| id.bytes)
+        .unwrap();
     net.disk("v1").files.damage(&damaged, 9);
     net.kill("v3");
     net.lose_disk("v3");
     net.restart("v3");
     net.run(seconds(5));
     net.run(seconds(10));
-    assert!(VOTERS.iter().all(|name| records(&net, name) == expected && verify(&net, name)));
+    assert!(
+        VOTERS
+            .iter()
+            .all(|name| records(&net, name) == expected && verify(&net, name))
+    );
 }
 
 #[test]
@@ -145,13 +238,28 @@ fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
     files.lose(&lost);
     net.restart("v1");
     net.run(seconds(120));
-    assert!(net.machine("v1").status().problems.iter().any(|problem| problem.finding.message.contains("hivemind region salvage global")));
+    assert!(net.machine("v1").status().problems.iter().any(|problem| {
+        problem
+            .finding
+            .message
+            .contains("hivemind region salvage global")
+    }));
     let region = net.machine("v1").group_data::<Region>(GLOBAL).unwrap();
     let is_readable = |revision: &u64| {
-        let mut query = RegionQuery::Exact { stream: StreamName::new("kv").unwrap(), revisions: vec![Revision(*revision)] };
-        region.answer(&mut query, false, &Access::FULL).unwrap().len() > 20_000
+        let mut query = RegionQuery::Exact {
+            stream: StreamName::new("kv").unwrap(),
+            revisions: vec![Revision(*revision)],
+        };
+        region
+            .answer(&mut query, false, &Access::FULL)
+            .unwrap()
+            .len()
+            > 20_000
     };
-    assert_eq!((1..=60).filter(is_readable).count() as u64, 60 - lost.bytes / 20_000);
+    assert_eq!(
+        (1..=60).filter(is_readable).count() as u64,
+        60 - lost.bytes / 20_000
+    );
 }
 
 #[test]
@@ -180,8 +288,13 @@ fn a_full_disk_is_a_problem_and_loses_nothing() {
     files.set_capacity(Some(files.bytes()));
     write(&mut net, 60..70);
     net.run(seconds(20));
-    let is_reported =
-        |net: &Network| net.machine("v2").status().problems.iter().any(|one| one.finding.message.contains("the disk is full"));
+    let is_reported = |net: &Network| {
+        net.machine("v2")
+            .status()
+            .problems
+            .iter()
+            .any(|one| one.finding.message.contains("the disk is full"))
+    };
     assert!(is_reported(&net));
     files.set_capacity(None);
     net.run(seconds(10));
@@ -191,9 +304,17 @@ fn a_full_disk_is_a_problem_and_loses_nothing() {
 #[test]
 fn the_disks_of_a_running_majority_limit_the_region() {
     let mut net = cluster(&VOTERS);
-    let limit = |net: &Network| net.machine("v1").group_data::<Region>(GLOBAL).unwrap().limit(u64::MAX) >> 20;
+    let limit = |net: &Network| {
+        net.machine("v1")
+            .group_data::<Region>(GLOBAL)
+            .unwrap()
+            .limit(u64::MAX)
+            >> 20
+    };
     net.disk("v1").files.set_capacity(Some(9_000 << 20));
-    net.disk("v3").files.set_capacity(Some((2_000 << 20) + 500_000));
+    net.disk("v3")
+        .files
+        .set_capacity(Some((2_000 << 20) + 500_000));
     net.run(seconds(2));
     assert!((8_000..=9_000).contains(&limit(&net)));
     net.kill("v2");
@@ -205,7 +326,18 @@ fn the_disks_of_a_running_majority_limit_the_region() {
 fn the_backup_of_the_first_release_contains_the_records() {
     let net = cluster(&["v1"]);
     let whole = net.machine("v1").backup().unwrap().encode();
-    let (manifest, files) = net.machine("v1").backup().unwrap().try_encode_with_files().unwrap();
-    assert!(whole.files().is_empty() && whole.snapshots[&GLOBAL].ends_with(&records(&net, "v1").unwrap()));
-    assert!(manifest.snapshots[&GLOBAL].len() < 50_000 && files.iter().map(|file| file.id()).eq(manifest.files()));
+    let (manifest, files) = net
+        .machine("v1")
+        .backup()
+        .unwrap()
+        .try_encode_with_files()
+        .unwrap();
+    assert!(
+        whole.files().is_empty()
+            && whole.snapshots[&GLOBAL].ends_with(&records(&net, "v1").unwrap())
+    );
+    assert!(
+        manifest.snapshots[&GLOBAL].len() < 50_000
+            && files.iter().map(|file| file.id()).eq(manifest.files())
+    );
 }

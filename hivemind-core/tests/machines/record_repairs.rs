@@ -7,7 +7,8 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    GLOBAL, NewRecord, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject,
+    GLOBAL, NewRecord, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision,
+    StreamName, Subject,
 };
 use hivemind_core::storage::Files as _;
 use hivemind_core::wire::codec;
@@ -28,8 +29,20 @@ pub(crate) fn table() -> StreamName {
 /// Flips a bit in the value of the key with this number. Its revision is one higher.
 fn damage(net: &Network, name: &str, key: u8) {
     let files = net.disk(name).files;
-    let place_in = |id| Some((id, files.content(&id)?.chunks(5_000).position(|chunk| chunk == [key; 5_000])?));
-    let places: Vec<_> = files.all().iter().filter_map(|file| place_in(file.id())).collect();
+    let place_in = |id| {
+        Some((
+            id,
+            files
+                .content(&id)?
+                .chunks(5_000)
+                .position(|chunk| chunk == [key; 5_000])?,
+        ))
+    };
+    let places: Vec<_> = files
+        .all()
+        .iter()
+        .filter_map(|file| place_in(file.id()))
+        .collect();
     assert!(!places.is_empty(), "the value is in a file");
     for (id, chunk) in places {
         files.damage(&id, 5_000 * chunk as u64);
@@ -44,36 +57,77 @@ fn request(net: &mut Network, at: &str, input: impl FnOnce(RequestId) -> Input) 
 }
 
 pub(crate) fn propose(net: &mut Network, command: Vec<u8>) -> GroupOutcome {
-    let reply = request(net, "v1", |request| Input::ProposeToGroup { request, group: GLOBAL, command: command.into() });
-    let Reply::GroupOutcome(outcome) = reply else { panic!("{reply:?}") };
+    let reply = request(net, "v1", |request| Input::ProposeToGroup {
+        request,
+        group: GLOBAL,
+        command: command.into(),
+    });
+    let Reply::GroupOutcome(outcome) = reply else {
+        panic!("{reply:?}")
+    };
     outcome
 }
 
 /// A transaction compares the new value with the old one, so each voter must read that.
 fn overwrite(net: &mut Network, key: u8) {
     let steps = vec![(format!("k{key}"), Step::Set(Value::default(), None))];
-    let transaction = Transaction { table: table(), steps, returns_keys: false };
-    let outcome = propose(net, later::encode(&LaterCommand::Transact(transaction, "v1".into())));
-    assert!(matches!(&outcome, GroupOutcome::Applied { result, .. } if later::decode_outcome(result).is_some()), "{outcome:?}");
+    let transaction = Transaction {
+        table: table(),
+        steps,
+        returns_keys: false,
+    };
+    let outcome = propose(
+        net,
+        later::encode(&LaterCommand::Transact(transaction, "v1".into())),
+    );
+    assert!(
+        matches!(&outcome, GroupOutcome::Applied { result, .. } if later::decode_outcome(result).is_some()),
+        "{outcome:?}"
+    );
 }
 
 fn read(net: &mut Network, at: &str, key: u8) -> RegionAnswer {
-    let query = codec::encode(&RegionQuery::Exact { stream: table(), revisions: vec![Revision(u64::from(key) + 1)] }).into();
-    let reply = request(net, at, |request| Input::QueryGroup { request, group: GLOBAL, query, is_linearizable: true });
-    let Reply::GroupAnswer(Some(answer)) = reply else { panic!("{reply:?}") };
+    let query = codec::encode(&RegionQuery::Exact {
+        stream: table(),
+        revisions: vec![Revision(u64::from(key) + 1)],
+    })
+    .into();
+    let reply = request(net, at, |request| Input::QueryGroup {
+        request,
+        group: GLOBAL,
+        query,
+        is_linearizable: true,
+    });
+    let Reply::GroupAnswer(Some(answer)) = reply else {
+        panic!("{reply:?}")
+    };
     codec::decode::<_, 100_000>(&answer).expect("an answer")
 }
 
 fn give_up(net: &mut Network, key: u8) -> bool {
     let revisions = RevisionSet::from_iter([Revision(u64::from(key) + 1)]);
-    let outcome = propose(net, later::encode(&LaterCommand::GiveUpLost { stream: table(), revisions }));
+    let outcome = propose(
+        net,
+        later::encode(&LaterCommand::GiveUpLost {
+            stream: table(),
+            revisions,
+        }),
+    );
     matches!(outcome, GroupOutcome::Applied { result, .. } if result == codec::encode(&RegionResult::Done))
 }
 
 pub(crate) fn assert_whole(net: &Network, voters: &[&str]) {
     for name in voters {
-        assert_eq!(net.machine(name).copy_progress(GLOBAL), None, "{name}: {:?}", storage_problems(net, name));
-        assert!(verify(net, name) && records(net, name) == records(net, "v1"), "{name}");
+        assert_eq!(
+            net.machine(name).copy_progress(GLOBAL),
+            None,
+            "{name}: {:?}",
+            storage_problems(net, name)
+        );
+        assert!(
+            verify(net, name) && records(net, name) == records(net, "v1"),
+            "{name}"
+        );
     }
 }
 
@@ -86,7 +140,9 @@ fn all_voters_are_damaged_and_one_read_makes_all_whole() {
         damage(&net, VOTERS[usize::from(key) % 3], key);
         damage(&net, VOTERS[usize::from(key + 1) % 3], key);
     }
-    assert!(matches!(read(&mut net, "v2", 1), RegionAnswer::Records { records, .. } if records[0].body == vec![1; 20_000]));
+    assert!(
+        matches!(read(&mut net, "v2", 1), RegionAnswer::Records { records, .. } if records[0].body == vec![1; 20_000])
+    );
     assert_whole(&net, &VOTERS);
     assert!(records(&net, "v1") == expected && VOTERS.map(|name| net.node(name)) == ids);
 }
@@ -95,13 +151,32 @@ fn all_voters_are_damaged_and_one_read_makes_all_whole() {
 fn a_voter_that_stalls_under_load_applies_each_earlier_write_once() {
     for damaged in ["v1", "v3"] {
         let mut net = cluster(&VOTERS);
-        let revision = |net: &Network, name| net.machine(name).group_data::<Region>(GLOBAL).unwrap().revision().0;
+        let revision = |net: &Network, name| {
+            net.machine(name)
+                .group_data::<Region>(GLOBAL)
+                .unwrap()
+                .revision()
+                .0
+        };
         let before = revision(&net, damaged);
         // Several entries in each tick keep one checkpoint for many ticks.
         for request in 0..60 {
             let records = vec![NewRecord::new(Subject::new("load").unwrap(), "x".into())];
-            let command = codec::encode(&RegionCommand::Write { stream: table(), records, author: "v1".into(), batch: None }).into();
-            net.handle("v1", Input::ProposeToGroup { request: RequestId(50_000 + request), group: GLOBAL, command });
+            let command = codec::encode(&RegionCommand::Write {
+                stream: table(),
+                records,
+                author: "v1".into(),
+                batch: None,
+            })
+            .into();
+            net.handle(
+                "v1",
+                Input::ProposeToGroup {
+                    request: RequestId(50_000 + request),
+                    group: GLOBAL,
+                    command,
+                },
+            );
             net.run(Duration::from_millis(10));
         }
         damage(&net, damaged, 5);
@@ -120,14 +195,36 @@ fn a_voter_skips_to_the_leaders_state_if_the_others_have_removed_the_record_that
         let key = Subject::new("k5").unwrap();
         propose(
             &mut net,
-            codec::encode(&RegionCommand::Renew { stream: table(), subject: key.clone(), revision: Revision(6), lifetime_ms: 900_000 }),
+            codec::encode(&RegionCommand::Renew {
+                stream: table(),
+                subject: key.clone(),
+                revision: Revision(6),
+                lifetime_ms: 900_000,
+            }),
         );
         damage(&net, damaged, 5);
         net.sent_frames = Some(Vec::new());
-        let outcome = propose(&mut net, later::encode(&LaterCommand::Purge { stream: table(), key, author: "v1".into() }));
-        assert!(matches!(outcome, GroupOutcome::Applied { .. }), "{outcome:?}");
+        let outcome = propose(
+            &mut net,
+            later::encode(&LaterCommand::Purge {
+                stream: table(),
+                key,
+                author: "v1".into(),
+            }),
+        );
+        assert!(
+            matches!(outcome, GroupOutcome::Applied { .. }),
+            "{outcome:?}"
+        );
         assert_whole(&net, &VOTERS);
-        assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no record was sent");
+        assert!(
+            net.sent_frames
+                .take()
+                .unwrap()
+                .iter()
+                .all(|(_, frame)| frame.len() < 20_000),
+            "no record was sent"
+        );
         net.kill(damaged);
         net.restart(damaged);
         net.run(seconds(3));
@@ -142,8 +239,16 @@ fn a_region_goes_on_if_a_command_needs_a_record_that_no_voter_has() {
         voters.iter().for_each(|name| damage(&net, name, 5));
         overwrite(&mut net, 5);
         write(&mut net, 60..62);
-        assert!(matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records()));
-        assert!(net.machine("v1").backup().unwrap().try_encode_with_files().is_ok());
+        assert!(
+            matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records())
+        );
+        assert!(
+            net.machine("v1")
+                .backup()
+                .unwrap()
+                .try_encode_with_files()
+                .is_ok()
+        );
         assert!(give_up(&mut net, 5));
         assert_whole(&net, voters);
     }
@@ -153,8 +258,19 @@ fn a_region_goes_on_if_a_command_needs_a_record_that_no_voter_has() {
 fn a_sole_voter_keeps_the_writes_that_it_must_apply_again_without_a_record() {
     let mut net = cluster(&["v1"]);
     overwrite(&mut net, 5);
-    assert!(put_within(&mut net, ("v1", GLOBAL), "last", "x".into(), seconds(1)));
-    let revision = |net: &Network| net.machine("v1").group_data::<Region>(GLOBAL).unwrap().revision();
+    assert!(put_within(
+        &mut net,
+        ("v1", GLOBAL),
+        "last",
+        "x".into(),
+        seconds(1)
+    ));
+    let revision = |net: &Network| {
+        net.machine("v1")
+            .group_data::<Region>(GLOBAL)
+            .unwrap()
+            .revision()
+    };
     let before = revision(&net);
     net.kill("v1");
     damage(&net, "v1", 5);
@@ -172,7 +288,9 @@ fn a_record_is_not_given_up_while_a_voter_is_down_and_returns_with_it() {
     ["v1", "v2"].iter().for_each(|name| damage(&net, name, 5));
     verify(&net, "v1");
     net.run(seconds(12));
-    assert!(matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records()));
+    assert!(
+        matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records())
+    );
     assert!(!give_up(&mut net, 5));
     net.restart("v3");
     net.run(seconds(10));
@@ -185,11 +303,32 @@ fn a_region_that_stalls_without_a_dead_voter_continues_when_that_is_evicted() {
     let node = net.node("v3");
     net.kill("v3");
     ["v1", "v2"].iter().for_each(|name| damage(&net, name, 5));
-    let transaction = Transaction { table: table(), steps: vec![("k5".into(), Step::Set(Value::default(), None))], returns_keys: false };
-    assert_eq!(propose(&mut net, later::encode(&LaterCommand::Transact(transaction, "v1".into()))), GroupOutcome::Unknown);
+    let transaction = Transaction {
+        table: table(),
+        steps: vec![("k5".into(), Step::Set(Value::default(), None))],
+        returns_keys: false,
+    };
+    assert_eq!(
+        propose(
+            &mut net,
+            later::encode(&LaterCommand::Transact(transaction, "v1".into()))
+        ),
+        GroupOutcome::Unknown
+    );
     net.run(seconds(20));
-    assert!(storage_problems(&net, "v1").iter().any(|problem| problem.contains("do not answer")));
-    commit(&mut net, "v1", Command::Leave { node, reason: LeaveReason::Evicted });
+    assert!(
+        storage_problems(&net, "v1")
+            .iter()
+            .any(|problem| problem.contains("do not answer"))
+    );
+    commit(
+        &mut net,
+        "v1",
+        Command::Leave {
+            node,
+            reason: LeaveReason::Evicted,
+        },
+    );
     net.run(seconds(10));
     assert!(give_up(&mut net, 5));
     assert_whole(&net, &["v1"]);
@@ -200,16 +339,36 @@ fn a_returning_voter_fetches_only_what_it_has_missed() {
     let mut net = cluster(&VOTERS);
     net.kill("v3");
     for _ in 0..20 {
-        assert!(put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200)));
+        assert!(put_within(
+            &mut net,
+            ("v1", GLOBAL),
+            "large",
+            vec![1; 500_000].into(),
+            Duration::from_millis(200)
+        ));
     }
-    propose(&mut net, later::encode(&LaterCommand::Purge { stream: table(), key: Subject::new("large").unwrap(), author: "v1".into() }));
+    propose(
+        &mut net,
+        later::encode(&LaterCommand::Purge {
+            stream: table(),
+            key: Subject::new("large").unwrap(),
+            author: "v1".into(),
+        }),
+    );
     write(&mut net, 60..70);
     net.run(seconds(60));
     net.sent_frames = Some(Vec::new());
     net.restart("v3");
     net.run(seconds(10));
     assert_whole(&net, &VOTERS);
-    let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
+    let sent: usize = net
+        .sent_frames
+        .take()
+        .unwrap()
+        .iter()
+        .map(|(_, frame)| frame.len())
+        .filter(|bytes| *bytes > 2_000)
+        .sum();
     assert!(sent < 2 * 200_000, "{sent} bytes");
 }
 
@@ -217,29 +376,61 @@ fn a_returning_voter_fetches_only_what_it_has_missed() {
 fn a_stalled_voter_is_behind_and_keeps_its_vote() {
     let mut net = cluster(&VOTERS);
     net.kill("v3");
-    ["v1", "v2"].into_iter().for_each(|name| damage(&net, name, 5));
-    let transaction = Transaction { table: table(), steps: vec![("k5".into(), Step::Set(Value::default(), None))], returns_keys: false };
+    ["v1", "v2"]
+        .into_iter()
+        .for_each(|name| damage(&net, name, 5));
+    let transaction = Transaction {
+        table: table(),
+        steps: vec![("k5".into(), Step::Set(Value::default(), None))],
+        returns_keys: false,
+    };
     let command = later::encode(&LaterCommand::Transact(transaction, "v1".into())).into();
-    net.handle("v1", Input::ProposeToGroup { request: RequestId(50_000), group: GLOBAL, command });
+    net.handle(
+        "v1",
+        Input::ProposeToGroup {
+            request: RequestId(50_000),
+            group: GLOBAL,
+            command,
+        },
+    );
     net.run(seconds(3));
     let health = &net.survey("v1")[&GLOBAL];
     for node in ["v1", "v2"].map(|name| net.node(name)) {
-        assert!(health.copy(node) == Some(CopyState::Behind) && health.is_voter(node) && health.is_in_repair(node), "{health:?}");
+        assert!(
+            health.copy(node) == Some(CopyState::Behind)
+                && health.is_voter(node)
+                && health.is_in_repair(node),
+            "{health:?}"
+        );
     }
 }
 
 #[test]
 fn a_survey_shows_the_transfer_of_a_learner() {
     let mut net = cluster(&VOTERS);
-    assert!((0..17).all(|_| put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200))));
+    assert!((0..17).all(|_| put_within(
+        &mut net,
+        ("v1", GLOBAL),
+        "large",
+        vec![1; 500_000].into(),
+        Duration::from_millis(200)
+    )));
     net.kill("v2");
     net.lose_disk("v2");
     net.restart("v2");
     let has_begun = |_: &u32| {
         net.run(Duration::from_millis(1));
-        net.machine("v2").region_transfer(GLOBAL).is_some_and(|(arrived, _)| arrived > 0)
+        net.machine("v2")
+            .region_transfer(GLOBAL)
+            .is_some_and(|(arrived, _)| arrived > 0)
     };
     (0..20_000).find(has_begun).expect("a transfer");
-    let (node, progress) = net.survey("v3")[&GLOBAL].progress().next().expect("a report");
-    assert!(node == net.node("v2") && progress.fetched_bytes > 0 && progress.expected_bytes.is_some(), "{progress:?}");
+    let (node, progress) = net.survey("v3")[&GLOBAL]
+        .progress()
+        .next()
+        .expect("a report");
+    assert!(
+        node == net.node("v2") && progress.fetched_bytes > 0 && progress.expected_bytes.is_some(),
+        "{progress:?}"
+    );
 }

@@ -47,12 +47,17 @@ fn add_ship(net: &mut Network) {
 }
 
 fn assert_works_while_refused(net: &mut Network, voter: &str) {
-    net.run_checked(seconds(60), |net| assert!(served(net, "bridge").contains("engine")));
+    net.run_checked(seconds(60), |net| {
+        assert!(served(net, "bridge").contains("engine"))
+    });
     ABOARD.iter().for_each(|host| net.restart(host));
     net.publish("engine", 2, "at sea");
     net.run(seconds(60));
     assert!(served(net, "bridge").contains("engine"));
-    assert_eq!(net.config_text("bridge", "engine").as_deref(), Some("at sea"));
+    assert_eq!(
+        net.config_text("bridge", "engine").as_deref(),
+        Some("at sea")
+    );
     for at in [voter, "bridge", "engine"] {
         assert!(has_problem(net, at, ProblemKind::NotAdmitted), "{at}");
     }
@@ -60,7 +65,10 @@ fn assert_works_while_refused(net: &mut Network, voter: &str) {
     net.captured = Some(Vec::new());
     net.run(seconds(80));
     let frames = net.captured.take().unwrap();
-    let sent = frames.iter().filter(|frame| frame.from == "bridge" && frame.to != "engine").count();
+    let sent = frames
+        .iter()
+        .filter(|frame| frame.from == "bridge" && frame.to != "engine")
+        .count();
     assert!((1..=9).contains(&sent), "{sent} frames");
 }
 
@@ -70,8 +78,16 @@ fn assert_returns(net: &mut Network, voter: &str) {
         assert!(served(net, at).contains("engine"), "{at}");
     }
     for at in [voter, "dns", "bridge", "engine"] {
-        assert_eq!(view(net, at).cluster_state.position(), view(net, voter).cluster_state.position(), "{at}");
-        assert!(!has_problem(net, at, ProblemKind::NotAdmitted) && !has_problem(net, at, ProblemKind::UnconfirmedRecovery), "{at}");
+        assert_eq!(
+            view(net, at).cluster_state.position(),
+            view(net, voter).cluster_state.position(),
+            "{at}"
+        );
+        assert!(
+            !has_problem(net, at, ProblemKind::NotAdmitted)
+                && !has_problem(net, at, ProblemKind::UnconfirmedRecovery),
+            "{at}"
+        );
     }
 }
 
@@ -85,7 +101,13 @@ fn outdated_ship(feature: &FeatureName) -> Network {
     net.cut_site("aurora", true);
     net.settings.features.remove(feature);
     ABOARD.iter().for_each(|host| net.restart(host));
-    net.propose("v1", 2, ControlOperation::EnableFeature { feature: feature.clone() });
+    net.propose(
+        "v1",
+        2,
+        ControlOperation::EnableFeature {
+            feature: feature.clone(),
+        },
+    );
     net.run(seconds(10));
     net.cut_site("aurora", false);
     assert_works_while_refused(&mut net, "v1");
@@ -107,7 +129,14 @@ fn a_ship_without_an_enabled_feature_works_until_it_is_upgraded_host_by_host() {
 #[test]
 fn an_eviction_stops_a_refused_host() {
     let mut net = outdated_ship(&FeatureName::new("next").unwrap());
-    net.propose("v1", 3, ControlOperation::Leave { node: net.node("engine"), reason: LeaveReason::Evicted });
+    net.propose(
+        "v1",
+        3,
+        ControlOperation::Leave {
+            node: net.node("engine"),
+            reason: LeaveReason::Evicted,
+        },
+    );
     net.run(seconds(60));
     assert!(net.nodes["engine"].halted.is_some());
     assert_eq!(net.phase("bridge"), Some(Phase::Member));
@@ -141,9 +170,13 @@ fn a_ship_finds_a_restore_at_a_new_address_and_is_a_problem_until_it_may_follow(
         let statement = restore(&mut net, "v2", backup, 1, key);
         if key.is_none() {
             follow(&mut net, "dns", &statement).unwrap();
-            net.run_checked(seconds(100), |net| assert!(served(net, "bridge").contains("engine")));
+            net.run_checked(seconds(100), |net| {
+                assert!(served(net, "bridge").contains("engine"))
+            });
             assert!(has_problem(&net, "dns", ProblemKind::UnconfirmedRecovery));
-            ABOARD.iter().for_each(|host| follow(&mut net, host, &statement).unwrap());
+            ABOARD
+                .iter()
+                .for_each(|host| follow(&mut net, host, &statement).unwrap());
         }
         assert_returns(&mut net, "v2");
     }
@@ -157,11 +190,16 @@ fn a_ship_works_if_its_link_fails_between_the_notice_of_a_restore_and_the_new_st
     net.kill("v1");
     let statement = restore(&mut net, "v2", backup, 1, Some("recovery"));
     net.cut_site("aurora", true);
-    ABOARD.iter().for_each(|host| follow(&mut net, host, &statement).unwrap());
+    ABOARD
+        .iter()
+        .for_each(|host| follow(&mut net, host, &statement).unwrap());
     net.restart("bridge");
     net.publish("engine", 2, "at sea");
     net.run(seconds(45));
-    assert_eq!(net.config_text("bridge", "engine").as_deref(), Some("at sea"));
+    assert_eq!(
+        net.config_text("bridge", "engine").as_deref(),
+        Some("at sea")
+    );
     net.cut_site("aurora", false);
     assert_returns(&mut net, "v2");
 }

@@ -1,10 +1,13 @@
 //! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
 
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup};
+use hivemind_core::internal::{
+    BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup,
+};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{
-    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RecoveryError, RegionRecoveryError, region_outlooks,
+    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RecoveryError,
+    RegionRecoveryError, region_outlooks,
 };
 use hivemind_core::regions::{GLOBAL, Region};
 use hivemind_core::storage::Write;
@@ -18,27 +21,56 @@ use crate::content::{Content, KeySet, for_each_content};
 use crate::log_failures::{fail_logs, repair_logs};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
 use crate::recovery::{follow, recover};
-use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters};
+use crate::regions::{
+    HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters,
+};
 
 const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 
 fn all_copies(net: &Network) -> Vec<HostCopies> {
-    net.nodes.values().filter_map(|node| Some(node.machine.as_ref()?.region_copies())).collect()
+    net.nodes
+        .values()
+        .filter_map(|node| Some(node.machine.as_ref()?.region_copies()))
+        .collect()
 }
 
 /// The copies of `eu` that a host has set aside.
 fn set_aside(net: &Network, name: &str) -> Vec<CopyInfo> {
-    net.machine(name).region_copies().of_region(&eu()).filter(|copy| !copy.is_in_use).cloned().collect()
+    net.machine(name)
+        .region_copies()
+        .of_region(&eu())
+        .filter(|copy| !copy.is_in_use)
+        .cloned()
+        .collect()
 }
 
 /// The running hosts that have set a copy of `eu` aside.
 pub(crate) fn hosts_with_set_aside(net: &Network) -> Vec<String> {
-    all_copies(net).iter().map(|host| host.host.to_string()).filter(|name| !set_aside(net, name).is_empty()).collect()
+    all_copies(net)
+        .iter()
+        .map(|host| host.host.to_string())
+        .filter(|name| !set_aside(net, name).is_empty())
+        .collect()
 }
 
-pub(crate) fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<ControlOperation, RegionRecoveryError> {
-    let others: Vec<HostCopies> = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
-    match net.answer_to(at, MachineInput::PlanRegionRecovery { name: name.clone(), selected: copy.map(String::from), others }) {
+pub(crate) fn plan(
+    net: &mut Network,
+    at: &str,
+    name: &RegionName,
+    copy: Option<&str>,
+) -> Result<ControlOperation, RegionRecoveryError> {
+    let others: Vec<HostCopies> = all_copies(net)
+        .into_iter()
+        .filter(|host| host.host.as_str() != at)
+        .collect();
+    match net.answer_to(
+        at,
+        MachineInput::PlanRegionRecovery {
+            name: name.clone(),
+            selected: copy.map(String::from),
+            others,
+        },
+    ) {
         Some(InputAnswer::RegionRecoveryPlan(plan)) => plan,
         other => panic!("not a plan: {other:?}"),
     }
@@ -52,8 +84,19 @@ pub(crate) fn recover_region(net: &mut Network, at: &str, copy: Option<&str>) {
 fn revision(net: &Network, at: &str) -> u64 {
     let (group, _) = region(net, at).expect("it exists");
     match net.content {
-        Content::Records => net.machine(at).group_data::<Region>(group).expect("a voter").revision().0,
-        Content::StateMachine => net.machine(at).group_data::<KeySet>(group).expect("a voter").revision,
+        Content::Records => {
+            net.machine(at)
+                .group_data::<Region>(group)
+                .expect("a voter")
+                .revision()
+                .0
+        }
+        Content::StateMachine => {
+            net.machine(at)
+                .group_data::<KeySet>(group)
+                .expect("a voter")
+                .revision
+        }
     }
 }
 
@@ -63,7 +106,11 @@ pub(crate) fn lose(net: &mut Network, names: &[&str]) {
 }
 
 fn names_a_copy(net: &Network, name: &str) -> bool {
-    net.machine(name).status().problems.iter().any(|problem| problem.finding.message.contains("`hivemind region copies`"))
+    net.machine(name)
+        .status()
+        .problems
+        .iter()
+        .any(|problem| problem.finding.message.contains("`hivemind region copies`"))
 }
 
 for_each_content!(
@@ -87,8 +134,14 @@ fn a_region_that_is_newer_than_the_backup_continues(content: Content) {
         assert!(put(&mut net, "v1", "a"));
         let (group, before) = (region(&net, "v1").unwrap().0, revision(&net, "r1"));
         kill(&mut net, &VOTERS);
-        let outlooks = region_outlooks(backup.clone().decode().unwrap().cluster_state(), &all_copies(&net));
-        assert!(matches!(&outlooks[..], [outlook] if outlook.continues_on.len() == 3), "{outlooks:?}");
+        let outlooks = region_outlooks(
+            backup.clone().decode().unwrap().cluster_state(),
+            &all_copies(&net),
+        );
+        assert!(
+            matches!(&outlooks[..], [outlook] if outlook.continues_on.len() == 3),
+            "{outlooks:?}"
+        );
         if restarts {
             kill(&mut net, &HOSTS[..3]);
             for name in &HOSTS[..3] {
@@ -101,7 +154,11 @@ fn a_region_that_is_newer_than_the_backup_continues(content: Content) {
         restore(&mut net, "v4", backup, 1, Some("recovery"));
         net.run(seconds(30));
         assert_eq!(keys(&mut net, "v4").unwrap(), ["a"]);
-        assert_eq!((region(&net, "v4").unwrap().0, revision(&net, "r1")), (group, before), "it is the same Raft group");
+        assert_eq!(
+            (region(&net, "v4").unwrap().0, revision(&net, "r1")),
+            (group, before),
+            "it is the same Raft group"
+        );
         assert!(hosts_with_set_aside(&net).is_empty());
     }
 }
@@ -123,7 +180,10 @@ fn a_region_continues_with_voters_that_the_backup_does_not_know(content: Content
         restore(&mut net, "v4", backup, 1, Some("recovery"));
         net.run(seconds(30));
         assert_eq!(keys(&mut net, "v4").unwrap(), ["new", "old"]);
-        assert!(hosts_with_set_aside(&net).is_empty(), "the region has all records of the backup");
+        assert!(
+            hosts_with_set_aside(&net).is_empty(),
+            "the region has all records of the backup"
+        );
     }
 }
 
@@ -138,7 +198,10 @@ fn a_recovered_region_continues_if_the_cluster_forgets_its_recovery(content: Con
     net.run(seconds(20));
     net.restart("v3");
     net.run(seconds(20));
-    assert_eq!(plan(&mut net, "r1", &eu(), None), Err(RegionRecoveryError::NoQuorum));
+    assert_eq!(
+        plan(&mut net, "r1", &eu(), None),
+        Err(RegionRecoveryError::NoQuorum)
+    );
     recover(&mut net, "v3", Some("recovery")).unwrap();
     net.run(seconds(40));
     assert_eq!(keys(&mut net, "v3").unwrap(), ["new", "old"]);
@@ -161,16 +224,34 @@ fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost(content: Co
         assert!(names_a_copy(&net, "r2"));
         assert_eq!(keys(&mut net, "v1"), None, "no copy continues by itself");
     }
-    assert!(matches!(plan(&mut net, "v1", &eu(), None), Err(RegionRecoveryError::NewerCopy { own: None, .. })));
+    assert!(matches!(
+        plan(&mut net, "v1", &eu(), None),
+        Err(RegionRecoveryError::NewerCopy { own: None, .. })
+    ));
     recover_region(&mut net, "r2", None);
     assert_eq!(keys(&mut net, "v1").unwrap(), ["old"]);
     assert!(revision(&net, "r2") > highest);
 
     let id = set_aside(&net, "r3")[0].id();
-    assert!(matches!(plan(&mut net, "r3", &eu(), Some(&id)), Err(RegionRecoveryError::Works { .. })));
-    let in_use = net.machine("r3").region_copies().of_region(&eu()).find(|copy| copy.is_in_use).unwrap().id();
-    assert_eq!(net.answer_to("r3", MachineInput::DeleteRegionCopy { id: in_use }), Some(InputAnswer::RegionCopyDeleted(false)));
-    assert_eq!(net.answer_to("r3", MachineInput::DeleteRegionCopy { id }), Some(InputAnswer::RegionCopyDeleted(true)));
+    assert!(matches!(
+        plan(&mut net, "r3", &eu(), Some(&id)),
+        Err(RegionRecoveryError::Works { .. })
+    ));
+    let in_use = net
+        .machine("r3")
+        .region_copies()
+        .of_region(&eu())
+        .find(|copy| copy.is_in_use)
+        .unwrap()
+        .id();
+    assert_eq!(
+        net.answer_to("r3", MachineInput::DeleteRegionCopy { id: in_use }),
+        Some(InputAnswer::RegionCopyDeleted(false))
+    );
+    assert_eq!(
+        net.answer_to("r3", MachineInput::DeleteRegionCopy { id }),
+        Some(InputAnswer::RegionCopyDeleted(true))
+    );
     net.run(seconds(1));
     net.restart("r3");
     net.run(seconds(20));
@@ -211,11 +292,19 @@ fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another(c
     net.run(seconds(20));
     net.restart("r1");
     net.run(seconds(20));
-    let Err(RegionRecoveryError::NewerCopy { host, own: Some(id), .. }) = plan(&mut net, "r1", &eu(), None) else {
+    let Err(RegionRecoveryError::NewerCopy {
+        host,
+        own: Some(id),
+        ..
+    }) = plan(&mut net, "r1", &eu(), None)
+    else {
         panic!("it is not refused")
     };
     assert_eq!(host.as_str(), "r4");
-    assert!(matches!(plan(&mut net, "r1", &eu(), Some("1-2-3")), Err(RegionRecoveryError::NoSuchCopy(_))));
+    assert!(matches!(
+        plan(&mut net, "r1", &eu(), Some("1-2-3")),
+        Err(RegionRecoveryError::NoSuchCopy(_))
+    ));
     recover_region(&mut net, "r1", Some(&id));
     assert_eq!(keys(&mut net, "v1").unwrap(), ["old"]);
     net.run(seconds(20));
@@ -224,9 +313,21 @@ fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another(c
 
 fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered(content: Content) {
     let mut net = content.cluster(&HOSTS[..4]);
-    let input = MachineInput::PlanRegionRecovery { name: eu(), selected: Some("1-2-3".into()), others: Vec::new() };
-    let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("r4", input) else { panic!("r4 does not run") };
-    assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { own: None, .. })), "{refused:?}");
+    let input = MachineInput::PlanRegionRecovery {
+        name: eu(),
+        selected: Some("1-2-3".into()),
+        others: Vec::new(),
+    };
+    let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("r4", input) else {
+        panic!("r4 does not run")
+    };
+    assert!(
+        matches!(
+            refused,
+            Err(RegionRecoveryError::UnknownCopy { own: None, .. })
+        ),
+        "{refused:?}"
+    );
 }
 
 #[test]
@@ -245,9 +346,18 @@ fn a_voter_in_another_neighborhood_is_lost_only_when_it_has_failed() {
         for host in &mut others {
             host.copies.clear();
         }
-        let input = MachineInput::PlanRegionRecovery { name: eu(), selected: None, others };
-        let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("v1", input) else { panic!("v1 does not run") };
-        assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { .. })), "{silent}: {refused:?}");
+        let input = MachineInput::PlanRegionRecovery {
+            name: eu(),
+            selected: None,
+            others,
+        };
+        let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("v1", input) else {
+            panic!("v1 does not run")
+        };
+        assert!(
+            matches!(refused, Err(RegionRecoveryError::UnknownCopy { .. })),
+            "{silent}: {refused:?}"
+        );
     }
     kill(&mut net, &HOSTS[1..]);
     net.run(seconds(90));
@@ -265,7 +375,11 @@ fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later(content:
     net.run(seconds(30));
     assert_eq!(hosts_with_set_aside(&net), ["r2"]);
     kill(&mut net, &["r1", "r2", "r4"]);
-    commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::DeleteRegion { name: eu() },
+    );
     // Not even a restore makes the cluster take over the former voters, which are a majority.
     let backup = backup(&net, "v1");
     kill(&mut net, &VOTERS);
@@ -278,7 +392,11 @@ fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later(content:
     assert_eq!(region(&net, "v4"), None);
     for name in &HOSTS[..4] {
         net.restart(name);
-        assert_eq!(net.machine(name).region_copies().of_region(&eu()).count(), 0, "{name}");
+        assert_eq!(
+            net.machine(name).region_copies().of_region(&eu()).count(),
+            0,
+            "{name}"
+        );
     }
 }
 
@@ -287,7 +405,12 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request(content: Co
     commit(&mut net, "v1", content.creation(3));
     assert!(put(&mut net, "v1", "old"));
     let (mut saved, group) = (backup(&net, "v1"), region(&net, "v1").unwrap().0);
-    saved.add_region(group, net.machine("r1").region_backup(group).encode().snapshots[&group].clone()).unwrap();
+    saved
+        .add_region(
+            group,
+            net.machine("r1").region_backup(group).encode().snapshots[&group].clone(),
+        )
+        .unwrap();
     assert!(put(&mut net, "v1", "new"));
     let highest = revision(&net, "r1");
     kill(&mut net, &VOTERS);
@@ -306,9 +429,23 @@ fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
     net.settings.features.clear();
     let mut net = cluster_of(net, &HOSTS[..3]);
     let backup = backup(&net, "v1");
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    );
     assert!(put(&mut net, "v1", "a"));
-    assert!(net.disk("r1").recover().raft_logs.keys().all(|group| group.slot_number().is_none()), "nothing is stored in a new way");
+    assert!(
+        net.disk("r1")
+            .recover()
+            .raft_logs
+            .keys()
+            .all(|group| group.slot_number().is_none()),
+        "nothing is stored in a new way"
+    );
     kill(&mut net, &VOTERS);
     restore(&mut net, "v4", backup, 1, Some("recovery"));
     net.run(seconds(20));
@@ -317,7 +454,10 @@ fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
     assert_eq!(region(&net, "v4"), None);
     assert_eq!(hosts_with_set_aside(&net), HOSTS[..3]);
     let command = plan(&mut net, "r1", &eu(), None).unwrap();
-    assert!(matches!(propose(&mut net, "r1", command), Outcome::Refused(Refusal::FeatureDisabled { .. })));
+    assert!(matches!(
+        propose(&mut net, "r1", command),
+        Outcome::Refused(Refusal::FeatureDisabled { .. })
+    ));
 }
 
 #[test]
@@ -341,9 +481,21 @@ fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
     net.run(seconds(60));
     net.restart("v2");
     let copies = net.machine("v2").region_copies().copies;
-    let copy = copies.iter().find(|copy| copy.group == GLOBAL && !copy.is_in_use).expect("it has records that the recovery lacks");
-    let backup = net.machine("v2").backup_of_copy(&copy.id()).unwrap().1.encode();
-    assert!(backup.snapshots[&GLOBAL].windows(5).any(|bytes| bytes == b"later"));
+    let copy = copies
+        .iter()
+        .find(|copy| copy.group == GLOBAL && !copy.is_in_use)
+        .expect("it has records that the recovery lacks");
+    let backup = net
+        .machine("v2")
+        .backup_of_copy(&copy.id())
+        .unwrap()
+        .1
+        .encode();
+    assert!(
+        backup.snapshots[&GLOBAL]
+            .windows(5)
+            .any(|bytes| bytes == b"later")
+    );
     assert!(backup.snapshots.contains_key(&GroupId::CONTROL) && backup.decode().is_ok());
 }
 
@@ -353,7 +505,14 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
         let mut net = Network::new();
         let features = std::mem::take(&mut net.settings.features);
         let mut net = cluster_of(net, &HOSTS[..1]);
-        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 1 });
+        commit(
+            &mut net,
+            "v1",
+            ControlOperation::CreateRegion {
+                name: eu(),
+                voters: 1,
+            },
+        );
         assert!(put(&mut net, "v1", "secret"));
         net.settings.features = features.clone();
         for name in ["r1", "v1", "v2", "v3"] {
@@ -361,9 +520,21 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
             net.run(seconds(5));
         }
         net.kill("r1");
-        commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
+        commit(
+            &mut net,
+            "v1",
+            ControlOperation::DeleteRegion { name: eu() },
+        );
         let enable = |net: &mut Network, at| {
-            features.iter().for_each(|name| commit(net, at, ControlOperation::EnableFeature { feature: name.clone() }))
+            features.iter().for_each(|name| {
+                commit(
+                    net,
+                    at,
+                    ControlOperation::EnableFeature {
+                        feature: name.clone(),
+                    },
+                )
+            })
         };
         if is_enabled_first {
             enable(&mut net, "v1");
@@ -381,7 +552,11 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
         assert_eq!(region(&net, "v4"), None);
         assert_eq!(hosts_with_set_aside(&net), ["r1"]);
         recover_region(&mut net, "r1", None);
-        assert_eq!(keys(&mut net, "v4").unwrap(), ["secret"], "an operator can still continue it");
+        assert_eq!(
+            keys(&mut net, "v4").unwrap(),
+            ["secret"],
+            "an operator can still continue it"
+        );
     }
 }
 
@@ -395,13 +570,24 @@ fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept
     net.start("v2", NodeKind::Voter, &["v1"]);
     net.run(seconds(10));
     assert!(put_into(&mut net, "v1", GLOBAL, "old"));
-    let revision = |net: &Network, at| net.machine(at).group_data::<Region>(GLOBAL).map(Region::revision);
+    let revision = |net: &Network, at| {
+        net.machine(at)
+            .group_data::<Region>(GLOBAL)
+            .map(Region::revision)
+    };
     let before = revision(&net, "v1");
-    assert_eq!(revision(&net, "v2"), None, "a learner of the control plane has no copy");
+    assert_eq!(
+        revision(&net, "v2"),
+        None,
+        "a learner of the control plane has no copy"
+    );
     net.kill("v1");
     net.run(seconds(20));
     let signed = recover(&mut net, "v2", Some("recovery")).unwrap();
-    assert!(!signed.recovery.kept_until.contains_key(&GLOBAL), "the tool warns of that");
+    assert!(
+        !signed.recovery.kept_until.contains_key(&GLOBAL),
+        "the tool warns of that"
+    );
     net.run(seconds(5));
     assert!(revision(&net, "v2") > before);
     assert!(put_into(&mut net, "v2", GLOBAL, "new"));
@@ -420,14 +606,22 @@ fn cluster_with_global() -> Network {
 }
 
 fn revision_of_global(net: &Network, name: &str) -> u64 {
-    net.machine(name).group_data::<Region>(GLOBAL).expect("a voter has a copy").revision().0
+    net.machine(name)
+        .group_data::<Region>(GLOBAL)
+        .expect("a voter has a copy")
+        .revision()
+        .0
 }
 
 /// The revision of the newest copy of `global` that is set aside on the disk of a host.
 fn kept_revision_of_global(net: &mut Network, name: &str) -> Option<u64> {
     net.restart(name);
     let copies = net.machine(name).region_copies().copies;
-    copies.iter().filter(|copy| copy.group == GLOBAL && !copy.is_replica).filter_map(|copy| copy.revision).max()
+    copies
+        .iter()
+        .filter(|copy| copy.group == GLOBAL && !copy.is_replica)
+        .filter_map(|copy| copy.revision)
+        .max()
 }
 
 #[test]
@@ -466,7 +660,10 @@ fn a_voter_follows_a_recovery_only_when_it_can_set_global_aside() {
     fail_logs(&mut net, &["v3"]);
     assert!(!put_into(&mut net, "v3", GLOBAL, "unwritten"));
     let signed = recover(&mut net, "v1", Some("recovery")).unwrap();
-    assert_eq!(follow(&mut net, "v3", &signed), Err(RecoveryError::GlobalHasStopped));
+    assert_eq!(
+        follow(&mut net, "v3", &signed),
+        Err(RecoveryError::GlobalHasStopped)
+    );
     net.isolate("v1", false);
     net.run(seconds(30));
 
@@ -482,14 +679,23 @@ fn a_member_would_leave_a_working_cluster_only_while_it_hears_a_leader() {
     net.isolate("v1", true);
     net.run(seconds(10));
     let signed = recover(&mut net, "v1", None).unwrap();
-    let would_leave = |net: &Network| VOTERS.map(|name| net.machine(name).would_leave_working_cluster(&signed.recovery));
+    let would_leave = |net: &Network| {
+        VOTERS.map(|name| {
+            net.machine(name)
+                .would_leave_working_cluster(&signed.recovery)
+        })
+    };
     assert_eq!(would_leave(&net), [false, true, true]);
     net.isolate("v2", true);
     net.run(seconds(10));
     assert_eq!(would_leave(&net), [false; 3]);
     net.restart("v3");
     net.run(seconds(1));
-    assert_eq!(would_leave(&net), [false; 3], "a lost voter that returns can follow at once");
+    assert_eq!(
+        would_leave(&net),
+        [false; 3],
+        "a lost voter that returns can follow at once"
+    );
 }
 
 #[test]
@@ -508,7 +714,10 @@ fn a_voter_that_joins_again_leaves_global_to_its_driver_only_if_it_cannot_set_it
         net.isolate("v3", false);
         net.run(seconds(60));
         assert_ne!(net.node("v3"), id);
-        assert_eq!(net.disk("v3").kept_for_operator.contains(&GLOBAL), has_stopped);
+        assert_eq!(
+            net.disk("v3").kept_for_operator.contains(&GLOBAL),
+            has_stopped
+        );
     }
 }
 
@@ -523,7 +732,10 @@ fn the_log_of_an_interrupted_bootstrap_does_not_hide_the_copy_of_global() {
     let mut disk = net.disk("v1");
     assert!(disk.recover().raft_logs.contains_key(&GLOBAL));
     let mut identity = disk.recover().identity.unwrap();
-    let bootstrap = ClusterBootstrap { cluster: identity.cluster, tag: identity.epoch.tag };
+    let bootstrap = ClusterBootstrap {
+        cluster: identity.cluster,
+        tag: identity.epoch.tag,
+    };
     identity.raft_groups.clear();
     disk.write(Write::Identity(identity));
     net.replace_disk("v1", disk);
@@ -531,7 +743,10 @@ fn the_log_of_an_interrupted_bootstrap_does_not_hide_the_copy_of_global() {
     net.run(seconds(2));
 
     assert!(put_into(&mut net, "v1", GLOBAL, "precious"));
-    assert_eq!(net.machine("v1").region_copies().copies[0].revision, Some(revision_of_global(&net, "v1")));
+    assert_eq!(
+        net.machine("v1").region_copies().copies[0].revision,
+        Some(revision_of_global(&net, "v1"))
+    );
 }
 
 #[test]
@@ -543,11 +758,21 @@ fn a_voter_that_follows_another_recovery_during_its_own_keeps_its_copy_of_global
         VOTERS.iter().for_each(|name| net.isolate(name, true));
         net.run(seconds(10));
         let later = recover(&mut net, "v2", Some("recovery")).unwrap();
-        let own = SignedRecovery::sign(net.plan_recovery("v1", 0, 1).unwrap(), &keys_of("recovery"));
-        net.handle("v1", MachineInput::Recover { request: RequestId(1), recovery: Box::new(own) });
+        let own =
+            SignedRecovery::sign(net.plan_recovery("v1", 0, 1).unwrap(), &keys_of("recovery"));
+        net.handle(
+            "v1",
+            MachineInput::Recover {
+                request: RequestId(1),
+                recovery: Box::new(own),
+            },
+        );
         net.run(delay);
         follow(&mut net, "v1", &later).unwrap();
-        assert!(kept_revision_of_global(&mut net, "v1") >= Some(acknowledged), "after {delay:?}");
+        assert!(
+            kept_revision_of_global(&mut net, "v1") >= Some(acknowledged),
+            "after {delay:?}"
+        );
     }
 }
 
@@ -558,21 +783,48 @@ fn the_released_methods_of_a_machine_still_recover_a_region() {
     assert!(put(&mut net, "r1", "a"));
     let survey = net.call("v1", |machine| machine.start_survey());
     net.run(seconds(1));
-    let surveyed = net.call("v1", |machine| machine.poll_survey(survey)).unwrap();
+    let surveyed = net
+        .call("v1", |machine| machine.poll_survey(survey))
+        .unwrap();
     assert_eq!(surveyed.groups, net.survey("v1"));
 
     kill(&mut net, &["r2", "r3"]);
     net.run(seconds(20));
-    let command = net.call("r1", |machine| machine.plan_region_recovery(&eu(), None, &[])).unwrap();
+    let command = net
+        .call("r1", |machine| {
+            machine.plan_region_recovery(&eu(), None, &[])
+        })
+        .unwrap();
     let now = net.wall("r1");
-    net.call("r1", |machine| machine.handle(Input::Propose { request: RequestId(1), command }, now));
+    net.call("r1", |machine| {
+        machine.handle(
+            Input::Propose {
+                request: RequestId(1),
+                command,
+            },
+            now,
+        )
+    });
     net.run(seconds(7));
     assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
 }
 
-fn plan_restore(net: &mut Network, at: &str, backup: &RegionBackup) -> Result<ControlOperation, RegionRecoveryError> {
-    let others = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
-    match net.answer_to(at, MachineInput::PlanRegionRestore { backup: Box::new(backup.clone()), others }) {
+fn plan_restore(
+    net: &mut Network,
+    at: &str,
+    backup: &RegionBackup,
+) -> Result<ControlOperation, RegionRecoveryError> {
+    let others = all_copies(net)
+        .into_iter()
+        .filter(|host| host.host.as_str() != at)
+        .collect();
+    match net.answer_to(
+        at,
+        MachineInput::PlanRegionRestore {
+            backup: Box::new(backup.clone()),
+            others,
+        },
+    ) {
         Some(InputAnswer::RegionRecoveryPlan(plan)) => plan,
         other => panic!("not a plan: {other:?}"),
     }
@@ -585,20 +837,33 @@ fn the_last_host_saves_a_region_that_then_continues_elsewhere(content: Content) 
     kill(&mut net, &HOSTS[..3]);
     net.restart("r3");
     net.run(seconds(5));
-    let snapshot = unconfirmed_backup(net.machine("r3"), group).expect("a copy").encode().snapshots[&group].clone();
+    let snapshot = unconfirmed_backup(net.machine("r3"), group)
+        .expect("a copy")
+        .encode()
+        .snapshots[&group]
+        .clone();
     let state = &net.machine("r3").view().expect("a member").cluster_state;
-    let backup = RegionBackup { region: SavedRegion::new(state, group, false).expect("it exists"), snapshot };
+    let backup = RegionBackup {
+        region: SavedRegion::new(state, group, false).expect("it exists"),
+        snapshot,
+    };
     net.kill("r3");
     net.start("r4", NodeKind::RegionHost, &VOTERS);
     net.run(seconds(20));
 
     let mut foreign = backup.clone();
     foreign.region.cluster.0 ^= 1;
-    assert_eq!(plan_restore(&mut net, "r4", &foreign), Err(RegionRecoveryError::OtherCluster));
+    assert_eq!(
+        plan_restore(&mut net, "r4", &foreign),
+        Err(RegionRecoveryError::OtherCluster)
+    );
     let operation = plan_restore(&mut net, "r4", &backup).expect("the region is lost");
     commit(&mut net, "r4", operation);
     assert_eq!(keys(&mut net, "r4").expect("it works"), ["saved"]);
-    assert!(matches!(plan_restore(&mut net, "r4", &backup), Err(RegionRecoveryError::Works { .. })));
+    assert!(matches!(
+        plan_restore(&mut net, "r4", &backup),
+        Err(RegionRecoveryError::Works { .. })
+    ));
     net.restart("r1");
     net.run(seconds(20));
     assert_eq!(hosts_with_set_aside(&net), ["r1"]);
@@ -609,9 +874,23 @@ fn only_a_voter_of_the_cluster_can_ask_for_the_backup_of_a_region() {
     let mut net = cluster_of(Content::Records.network(), &HOSTS[..2]);
     for (sender, named, dropped) in [("v1", "v1", 0), ("r2", "r2", 1), ("r2", "v1", 1)] {
         let before = net.machine("r1").status().dropped_frames;
-        let transfer = BackupTransfer { voter: net.node(named), host: net.node("r1"), number: 1 };
-        net.handle(sender, MachineInput::SendBackup(BackupMessage { transfer, step: BackupStep::Wanted { offset: 0, max: 1 } }));
+        let transfer = BackupTransfer {
+            voter: net.node(named),
+            host: net.node("r1"),
+            number: 1,
+        };
+        net.handle(
+            sender,
+            MachineInput::SendBackup(BackupMessage {
+                transfer,
+                step: BackupStep::Wanted { offset: 0, max: 1 },
+            }),
+        );
         net.run(seconds(1));
-        assert_eq!(net.machine("r1").status().dropped_frames - before, dropped, "{sender} as {named}");
+        assert_eq!(
+            net.machine("r1").status().dropped_frames - before,
+            dropped,
+            "{sender} as {named}"
+        );
     }
 }

@@ -17,14 +17,37 @@ fn a_removed_voter_does_not_campaign_after_a_restart() {
         net.run(Duration::from_secs(3));
     }
     let node = net.node("v3");
-    assert_eq!(net.machine("v1").view().unwrap().cluster_state.raft_members().get(&node), Some(&VotingStatus::Voter));
+    assert_eq!(
+        net.machine("v1")
+            .view()
+            .unwrap()
+            .cluster_state
+            .raft_members()
+            .get(&node),
+        Some(&VotingStatus::Voter)
+    );
     net.propose("v1", 5, Command::RemoveVoter { node });
     net.run(Duration::from_secs(5));
-    assert_eq!(net.machine("v3").view().unwrap().cluster_state.raft_members().get(&node), None);
-    assert_eq!(net.machine("v3").status().leader, None, "it would not learn of another leader");
+    assert_eq!(
+        net.machine("v3")
+            .view()
+            .unwrap()
+            .cluster_state
+            .raft_members()
+            .get(&node),
+        None
+    );
+    assert_eq!(
+        net.machine("v3").status().leader,
+        None,
+        "it would not learn of another leader"
+    );
     net.kill("v3");
     net.restart("v3");
     net.run(Duration::from_secs(20));
     let view = net.machine("v3").view().expect("a member has a view");
-    assert_eq!((net.phase("v3"), view.condition.degraded), (Some(Phase::Member), false));
+    assert_eq!(
+        (net.phase("v3"), view.condition.degraded),
+        (Some(Phase::Member), false)
+    );
 }

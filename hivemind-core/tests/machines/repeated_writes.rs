@@ -4,7 +4,9 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::{Finding, ProblemKind};
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, RegionResult, StreamName, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, RegionResult, StreamName, Subject,
+};
 use hivemind_core::wire::codec;
 
 use crate::network::{Network, NodeKind, seconds};
@@ -25,22 +27,47 @@ pub(crate) fn cluster(max_bytes: u64) -> Network {
 }
 
 pub(crate) fn set_disk_full(net: &mut Network, name: &str, is_full: bool) {
-    let finding = Finding { kind: ProblemKind::DiskFull, message: "full".to_owned() };
-    net.handle(name, Input::DriverFindings { findings: if is_full { vec![finding] } else { Vec::new() } });
+    let finding = Finding {
+        kind: ProblemKind::DiskFull,
+        message: "full".to_owned(),
+    };
+    net.handle(
+        name,
+        Input::DriverFindings {
+            findings: if is_full { vec![finding] } else { Vec::new() },
+        },
+    );
 }
 
 /// Proposes 2,000 bytes as this batch. No time passes.
 fn write(net: &mut Network, request: u64, batch: u128) {
-    let record = NewRecord::new(Subject::new("a").expect("a valid key"), vec![0; 2_000].into());
+    let record = NewRecord::new(
+        Subject::new("a").expect("a valid key"),
+        vec![0; 2_000].into(),
+    );
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let command = RegionCommand::Write { stream, records: vec![record], author: LEADER.into(), batch: Some(batch) };
-    net.handle(LEADER, Input::ProposeToGroup { request: RequestId(request), group: GLOBAL, command: codec::encode(&command).into() });
+    let command = RegionCommand::Write {
+        stream,
+        records: vec![record],
+        author: LEADER.into(),
+        batch: Some(batch),
+    };
+    net.handle(
+        LEADER,
+        Input::ProposeToGroup {
+            request: RequestId(request),
+            group: GLOBAL,
+            command: codec::encode(&command).into(),
+        },
+    );
 }
 
 fn outcome(net: &mut Network, request: u64) -> Result<RegionResult, GroupOutcome> {
     net.run(seconds(1));
     match &net.nodes[LEADER].replies[&RequestId(request)] {
-        Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => Ok(codec::decode::<_, 1_000>(result).expect("results decode")),
+        Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
+            Ok(codec::decode::<_, 1_000>(result).expect("results decode"))
+        }
         Reply::GroupOutcome(refusal) => Err(refusal.clone()),
         other => panic!("{other:?}"),
     }
@@ -51,11 +78,17 @@ fn a_full_region_answers_a_repeated_write_like_the_first_one() {
     let mut net = cluster(1_000);
     write(&mut net, 1, 7);
     let first = outcome(&mut net, 1);
-    assert!(matches!(first, Ok(RegionResult::Written { written: 1, .. })), "{first:?}");
+    assert!(
+        matches!(first, Ok(RegionResult::Written { written: 1, .. })),
+        "{first:?}"
+    );
     write(&mut net, 2, 7);
     assert_eq!(outcome(&mut net, 2), first);
     write(&mut net, 3, 8);
-    assert!(matches!(outcome(&mut net, 3), Err(GroupOutcome::Full { .. })));
+    assert!(matches!(
+        outcome(&mut net, 3),
+        Err(GroupOutcome::Full { .. })
+    ));
 }
 
 #[test]
@@ -65,10 +98,16 @@ fn a_leader_with_a_full_disk_recognizes_a_write_before_and_after_it_is_applied()
     for name in [LEADER, "v2", "v3"] {
         set_disk_full(&mut net, name, true);
     }
-    assert!(!net.nodes[LEADER].replies.contains_key(&RequestId(1)), "the first attempt waits for the followers");
+    assert!(
+        !net.nodes[LEADER].replies.contains_key(&RequestId(1)),
+        "the first attempt waits for the followers"
+    );
     write(&mut net, 2, 7);
     let first = outcome(&mut net, 1);
-    assert!(matches!(first, Ok(RegionResult::Written { written: 1, .. })), "{first:?}");
+    assert!(
+        matches!(first, Ok(RegionResult::Written { written: 1, .. })),
+        "{first:?}"
+    );
     assert_eq!(outcome(&mut net, 2), first);
     write(&mut net, 3, 7);
     assert_eq!(outcome(&mut net, 3), first);

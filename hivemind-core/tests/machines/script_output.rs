@@ -3,7 +3,10 @@
 
 use hivemind_core::frame::{Channel, Frame};
 use hivemind_core::machine::{Effect, Reply};
-use hivemind_core::message::{AdmissionMessage, ConfigsMessage, ControlMessage, EventBatch, EventsMessage, MembershipMessage, Message};
+use hivemind_core::message::{
+    AdmissionMessage, ConfigsMessage, ControlMessage, EventBatch, EventsMessage, MembershipMessage,
+    Message,
+};
 use hivemind_core::storage::{RaftWrite, Write};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::host_config::HeldConfig;
@@ -14,22 +17,40 @@ pub(crate) fn frame(bytes: &[u8], channel: Channel) -> Option<String> {
     // The scripts show only the messages that the released type knows.
     let frame = Frame::decode(bytes, channel).ok()?;
     let message = message(&frame.message)?;
-    Some(format!("({} at {}) {message}", frame.header.from, frame.header.index))
+    Some(format!(
+        "({} at {}) {message}",
+        frame.header.from, frame.header.index
+    ))
 }
 
 fn message(message: &Message) -> Option<String> {
     Some(match message {
         Message::Admission(message) => admission(message),
-        Message::Membership(MembershipMessage::Swim { .. } | MembershipMessage::Ping { .. } | MembershipMessage::Pong { .. }) => {
+        Message::Membership(
+            MembershipMessage::Swim { .. }
+            | MembershipMessage::Ping { .. }
+            | MembershipMessage::Pong { .. },
+        ) => {
             return None;
         }
-        Message::Membership(MembershipMessage::PeerSample { members, .. }) => format!("peer-sample of {}", members.len()),
-        Message::Membership(MembershipMessage::NeighborhoodKeepalive { neighborhood }) => format!("keepalive of {neighborhood:?}"),
-        Message::Membership(MembershipMessage::FailureReport(report)) => {
-            format!("failure-report: failed {:?}, suspected {:?}", report.failed, report.suspected)
+        Message::Membership(MembershipMessage::PeerSample { members, .. }) => {
+            format!("peer-sample of {}", members.len())
         }
-        Message::Membership(MembershipMessage::ProbeRequest { suspect }) => format!("probe of {suspect}"),
-        Message::Membership(MembershipMessage::NotFollowing { nodes }) => format!("not-following {nodes:?}"),
+        Message::Membership(MembershipMessage::NeighborhoodKeepalive { neighborhood }) => {
+            format!("keepalive of {neighborhood:?}")
+        }
+        Message::Membership(MembershipMessage::FailureReport(report)) => {
+            format!(
+                "failure-report: failed {:?}, suspected {:?}",
+                report.failed, report.suspected
+            )
+        }
+        Message::Membership(MembershipMessage::ProbeRequest { suspect }) => {
+            format!("probe of {suspect}")
+        }
+        Message::Membership(MembershipMessage::NotFollowing { nodes }) => {
+            format!("not-following {nodes:?}")
+        }
         Message::Control(message) => control(message)?,
         Message::Events(message) => events(message),
         Message::Configs(message) => configs(message),
@@ -44,37 +65,62 @@ fn admission(message: &AdmissionMessage) -> String {
             Some(previous) => format!("join as {}, before {previous}", join.request.name),
             None => format!("join as {}", join.request.name),
         },
-        AdmissionMessage::Granted { node, snapshot, .. } => format!("granted: {node} at {}", snapshot.cluster_state.position()),
+        AdmissionMessage::Granted { node, snapshot, .. } => {
+            format!("granted: {node} at {}", snapshot.cluster_state.position())
+        }
         AdmissionMessage::Refused { refusal, .. } => format!("refused: {refusal:?}"),
         AdmissionMessage::RetryLater { .. } => "retry-later".into(),
         AdmissionMessage::Redirect { voters } => format!("redirect to {} voters", voters.len()),
-        AdmissionMessage::SnapshotChunk { offset, total, .. } => format!("snapshot-chunk {offset} of {total}"),
-        AdmissionMessage::SnapshotChunkRequest { offset, .. } => format!("snapshot-chunk-request {offset}"),
+        AdmissionMessage::SnapshotChunk { offset, total, .. } => {
+            format!("snapshot-chunk {offset} of {total}")
+        }
+        AdmissionMessage::SnapshotChunkRequest { offset, .. } => {
+            format!("snapshot-chunk-request {offset}")
+        }
         AdmissionMessage::GrantExpired { .. } => "grant-expired".into(),
-        AdmissionMessage::NewGeneration(signed) => format!("new generation {}", signed.recovery.epoch),
+        AdmissionMessage::NewGeneration(signed) => {
+            format!("new generation {}", signed.recovery.epoch)
+        }
         AdmissionMessage::Resume { position } => format!("resume at {position}"),
-        AdmissionMessage::ResumeResponse { node, answer } => format!("resume-response for {node}: {answer:?}"),
+        AdmissionMessage::ResumeResponse { node, answer } => {
+            format!("resume-response for {node}: {answer:?}")
+        }
     }
 }
 
 fn control(message: &ControlMessage) -> Option<String> {
     Some(match message {
         ControlMessage::Raft(bytes) => {
-            let raft = raft::eraftpb::Message::parse_from_bytes(bytes).expect("machines send valid Raft messages");
+            let raft = raft::eraftpb::Message::parse_from_bytes(bytes)
+                .expect("machines send valid Raft messages");
             let kind = raft.get_msg_type();
-            if matches!(kind, MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse) {
+            if matches!(
+                kind,
+                MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse
+            ) {
                 return None;
             }
-            let entries = if raft.entries.is_empty() { String::new() } else { format!(" with {}", raft.entries.len()) };
+            let entries = if raft.entries.is_empty() {
+                String::new()
+            } else {
+                format!(" with {}", raft.entries.len())
+            };
             let reject = if raft.reject { " reject" } else { "" };
-            format!("{kind:?} term {} index {}{entries}{reject}", raft.term, raft.index)
+            format!(
+                "{kind:?} term {} index {}{entries}{reject}",
+                raft.term, raft.index
+            )
         }
         ControlMessage::Forward(proposal) => format!("forward {}", command(&proposal.command)),
         ControlMessage::Outcome { outcome, .. } => outcome_of(outcome),
         ControlMessage::ReadIndex { .. } => "read-index".into(),
         ControlMessage::ReadIndexResponse { index, .. } => format!("read-index-response {index:?}"),
-        ControlMessage::SnapshotChunk(chunk) => format!("snapshot-chunk {} of {}", chunk.offset, chunk.total),
-        ControlMessage::SnapshotChunkRequest(request) => format!("snapshot-chunk-request {}", request.offset),
+        ControlMessage::SnapshotChunk(chunk) => {
+            format!("snapshot-chunk {} of {}", chunk.offset, chunk.total)
+        }
+        ControlMessage::SnapshotChunkRequest(request) => {
+            format!("snapshot-chunk-request {}", request.offset)
+        }
         ControlMessage::Query { .. } | ControlMessage::Answer { .. } => "query".into(),
         ControlMessage::NotInGroup { raft_index } => format!("not-in-group at {raft_index}"),
     })
@@ -110,41 +156,90 @@ fn events(message: &EventsMessage) -> String {
         EventsMessage::PullResponse(events) => format!("pull-response {}", batch(events)),
         EventsMessage::Compacted { floor } => format!("compacted below {floor}"),
         EventsMessage::ResyncRequest => "resync-request".into(),
-        EventsMessage::Snapshot(snapshot) => format!("snapshot at {}", snapshot.cluster_state.position()),
+        EventsMessage::Snapshot(snapshot) => {
+            format!("snapshot at {}", snapshot.cluster_state.position())
+        }
     }
 }
 
 fn configs(message: &ConfigsMessage) -> String {
     let held = |entries: &[HeldConfig]| {
-        let entries: Vec<String> =
-            entries.iter().map(|entry| format!("{}={}#{}", entry.member, entry.config.config.node, entry.config.config.seq)).collect();
-        if entries.is_empty() { "nothing".into() } else { entries.join(" ") }
+        let entries: Vec<String> = entries
+            .iter()
+            .map(|entry| {
+                format!(
+                    "{}={}#{}",
+                    entry.member, entry.config.config.node, entry.config.config.seq
+                )
+            })
+            .collect();
+        if entries.is_empty() {
+            "nothing".into()
+        } else {
+            entries.join(" ")
+        }
     };
     match message {
-        ConfigsMessage::Offer { entry, root } if root.is_none() => format!("offer {}", held(std::slice::from_ref(entry))),
-        ConfigsMessage::Offer { entry, root } => format!("offer {} in the tree of {root}", held(std::slice::from_ref(entry))),
-        ConfigsMessage::Advertise { member, version, root } => {
-            format!("advertise {member}={}#{} in the tree of {root}", version.node, version.seq)
+        ConfigsMessage::Offer { entry, root } if root.is_none() => {
+            format!("offer {}", held(std::slice::from_ref(entry)))
+        }
+        ConfigsMessage::Offer { entry, root } => format!(
+            "offer {} in the tree of {root}",
+            held(std::slice::from_ref(entry))
+        ),
+        ConfigsMessage::Advertise {
+            member,
+            version,
+            root,
+        } => {
+            format!(
+                "advertise {member}={}#{} in the tree of {root}",
+                version.node, version.seq
+            )
         }
         ConfigsMessage::Stored { member, version } => match version {
             Some(version) => format!("stored {member}={}#{}", version.node, version.seq),
             None => format!("stored {member}: none"),
         },
         ConfigsMessage::Compare { index, buckets } => {
-            format!("compare {} at {index}", if buckets.is_empty() { "nothing" } else { "buckets" })
+            format!(
+                "compare {} at {index}",
+                if buckets.is_empty() {
+                    "nothing"
+                } else {
+                    "buckets"
+                }
+            )
         }
         ConfigsMessage::InSync { complete } => format!("in-sync, complete {complete}"),
         ConfigsMessage::Busy => "busy".into(),
         ConfigsMessage::LeafHashes { buckets, rest } => {
-            let buckets: Vec<String> = buckets.iter().map(|one| format!("{}/{}", one.bucket, one.hashes.len())).collect();
+            let buckets: Vec<String> = buckets
+                .iter()
+                .map(|one| format!("{}/{}", one.bucket, one.hashes.len()))
+                .collect();
             format!("leaf-hashes {}, rest {rest}", buckets.join(" "))
         }
-        ConfigsMessage::Versions { leaves, held, complete, rest } => {
-            let held: Vec<String> = held.iter().map(|held| format!("{}#{}", held.member, held.seq)).collect();
-            format!("versions in {} buckets: {}; complete {complete}, rest {rest}", leaves.len(), held.join(" "))
+        ConfigsMessage::Versions {
+            leaves,
+            held,
+            complete,
+            rest,
+        } => {
+            let held: Vec<String> = held
+                .iter()
+                .map(|held| format!("{}#{}", held.member, held.seq))
+                .collect();
+            format!(
+                "versions in {} buckets: {}; complete {complete}, rest {rest}",
+                leaves.len(),
+                held.join(" ")
+            )
         }
         ConfigsMessage::Fetch { nodes } => format!("fetch {nodes:?}"),
-        ConfigsMessage::Batch { configs, missing } => format!("batch {}, missing {missing:?}", held(configs)),
+        ConfigsMessage::Batch { configs, missing } => {
+            format!("batch {}, missing {missing:?}", held(configs))
+        }
         ConfigsMessage::SeqRequest => "seq-request".into(),
     }
 }
@@ -170,8 +265,16 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
         },
         Effect::View { view, .. } => {
             let condition = view.condition;
-            let words = [(condition.degraded, " degraded"), (condition.stale, " stale"), (condition.incomplete, " incomplete")];
-            let words: String = words.iter().filter(|(holds, _)| *holds).map(|(_, word)| *word).collect();
+            let words = [
+                (condition.degraded, " degraded"),
+                (condition.stale, " stale"),
+                (condition.incomplete, " incomplete"),
+            ];
+            let words: String = words
+                .iter()
+                .filter(|(holds, _)| *holds)
+                .map(|(_, word)| *word)
+                .collect();
             format!(
                 "view at {}: {} members, {} configs{words}",
                 view.cluster_state.position(),
@@ -179,16 +282,29 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
                 view.configs.len()
             )
         }
-        Effect::Applied { position, event, .. } => match &**event {
-            hivemind_core::wire::event::Event::Joined { member, supersedes, .. } => {
-                let supersedes = supersedes.map(|old| format!(", in place of {old}")).unwrap_or_default();
-                format!("applied {position}: {} joined as {}{supersedes}", member.name, member.node)
+        Effect::Applied {
+            position, event, ..
+        } => match &**event {
+            hivemind_core::wire::event::Event::Joined {
+                member, supersedes, ..
+            } => {
+                let supersedes = supersedes
+                    .map(|old| format!(", in place of {old}"))
+                    .unwrap_or_default();
+                format!(
+                    "applied {position}: {} joined as {}{supersedes}",
+                    member.name, member.node
+                )
             }
             other => format!("applied {position}: {other:?}"),
         },
         Effect::Order(_) | Effect::ReadOutput(_) => return None,
         Effect::Desired { desired, .. } => {
-            let hosts = desired.downcast_ref::<std::collections::BTreeMap<hivemind_core::ids::NodeName, hivemind_core::ids::Seq>>()?;
+            let hosts =
+                desired.downcast_ref::<std::collections::BTreeMap<
+                    hivemind_core::ids::NodeName,
+                    hivemind_core::ids::Seq,
+                >>()?;
             format!("desires {hosts:?}")
         }
         Effect::Report(report) => format!("reports {report:?}"),
@@ -199,14 +315,39 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
 fn write(write: &Write) -> Option<String> {
     Some(match write {
         Write::Identity(identity) => {
-            format!("identity {} boot {} voter {}", identity.node, identity.boot.count(), identity.was_voter())
+            format!(
+                "identity {} boot {} voter {}",
+                identity.node,
+                identity.boot.count(),
+                identity.was_voter()
+            )
         }
-        Write::Raft { write: RaftWrite::Append { hard_state, entries }, .. } => {
-            format!("log{} of {} entries", if hard_state.is_some() { " state" } else { "" }, entries.len())
+        Write::Raft {
+            write:
+                RaftWrite::Append {
+                    hard_state,
+                    entries,
+                },
+            ..
+        } => {
+            format!(
+                "log{} of {} entries",
+                if hard_state.is_some() { " state" } else { "" },
+                entries.len()
+            )
         }
-        Write::Raft { write: RaftWrite::Snapshot(snapshot), .. } => format!("snapshot {}", snapshot.index),
-        Write::Raft { write: RaftWrite::Compact { below }, .. } => format!("compact below {below}"),
-        Write::Raft { write: RaftWrite::Clear { .. }, group } => format!("clear the log of group {group}"),
+        Write::Raft {
+            write: RaftWrite::Snapshot(snapshot),
+            ..
+        } => format!("snapshot {}", snapshot.index),
+        Write::Raft {
+            write: RaftWrite::Compact { below },
+            ..
+        } => format!("compact below {below}"),
+        Write::Raft {
+            write: RaftWrite::Clear { .. },
+            group,
+        } => format!("clear the log of group {group}"),
         Write::DropRaftLogs { .. } => "drop log".into(),
         Write::OwnConfig(own) => format!("own config {:?}", own.as_ref().map(|own| own.config.seq)),
         // The cache can be rebuilt, so the scripts do not show it.

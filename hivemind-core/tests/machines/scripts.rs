@@ -24,9 +24,13 @@ impl Script {
         self.requests += 1;
         self.net.lines = Some(Vec::new());
         match words.as_slice() {
-            ["require", "enrollment"] => self.net.settings.control.admission = AdmissionPolicy::Enrolled,
+            ["require", "enrollment"] => {
+                self.net.settings.control.admission = AdmissionPolicy::Enrolled
+            }
             ["bootstrap", name, kind] => self.net.bootstrap(name, NodeKind::named(kind)),
-            ["start", name, kind, "via", seeds @ ..] => self.net.start(name, NodeKind::named(kind), seeds),
+            ["start", name, kind, "via", seeds @ ..] => {
+                self.net.start(name, NodeKind::named(kind), seeds)
+            }
             ["run", ms] => drop(self.net.run(millis(ms))),
             ["skip", ms] => {
                 self.net.lines = None;
@@ -36,7 +40,10 @@ impl Script {
             ["evict", name, "through", by] => self.leave(name, by, LeaveReason::Evicted),
             ["leave", name] => self.leave(name, name, LeaveReason::Requested),
             ["restarting", name] => {
-                let command = Command::AnnounceRestart { node: self.net.node(name), grace: Duration::from_secs(30) };
+                let command = Command::AnnounceRestart {
+                    node: self.net.node(name),
+                    grace: Duration::from_secs(30),
+                };
                 self.net.propose(name, self.requests, command);
             }
             ["token", token, "for", uses, "through", by] => {
@@ -44,9 +51,18 @@ impl Script {
                 self.net.propose(by, self.requests, command);
             }
             ["enroll", name, kind, "by", token, "through", by] => {
-                self.net.propose(by, self.requests, enroll(token, name, NodeKind::named(kind)));
+                self.net.propose(
+                    by,
+                    self.requests,
+                    enroll(token, name, NodeKind::named(kind)),
+                );
             }
-            ["read", name] => self.net.handle(name, Input::Read { request: RequestId(self.requests) }),
+            ["read", name] => self.net.handle(
+                name,
+                Input::Read {
+                    request: RequestId(self.requests),
+                },
+            ),
             ["kill", name] => self.net.kill(name),
             ["restart", name] => self.net.restart(name),
             ["isolate", name] => self.net.isolate(name, true),
@@ -62,15 +78,28 @@ impl Script {
 
     fn leave(&mut self, name: &str, by: &str, reason: LeaveReason) {
         let node = self.net.node(name);
-        self.net.propose(by, self.requests, Command::Leave { node, reason });
+        self.net
+            .propose(by, self.requests, Command::Leave { node, reason });
     }
 
     fn status(&self, name: &str) -> String {
-        let Some(machine) = &self.net.nodes[name].machine else { return format!("{name}: stopped") };
+        let Some(machine) = &self.net.nodes[name].machine else {
+            return format!("{name}: stopped");
+        };
         let status = machine.status();
-        let position = status.position.map_or("no position".into(), |position| position.to_string());
-        let (phase, voting_status, seq, configs) = (status.phase, status.voting_status, status.own_seq, status.configs);
-        format!("{name}: {} {phase:?} at {position}, voting status {voting_status:?}, own seq {seq}, {configs} configs", status.node)
+        let position = status
+            .position
+            .map_or("no position".into(), |position| position.to_string());
+        let (phase, voting_status, seq, configs) = (
+            status.phase,
+            status.voting_status,
+            status.own_seq,
+            status.configs,
+        );
+        format!(
+            "{name}: {} {phase:?} at {position}, voting status {voting_status:?}, own seq {seq}, {configs} configs",
+            status.node
+        )
     }
 }
 
@@ -80,11 +109,19 @@ fn millis(word: &str) -> Duration {
 
 #[expect(clippy::disallowed_methods, reason = "REWRITE=1 writes the scripts")]
 fn run(name: &str) {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/machine").join(name);
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+        .join("testdata/machine")
+        .join(name);
     let expected = std::fs::read_to_string(&path).expect("the script exists");
-    let mut script = Script { net: Network::new(), requests: 0 };
+    let mut script = Script {
+        net: Network::new(),
+        requests: 0,
+    };
     let mut actual = String::new();
-    for line in expected.lines().filter(|line| line.starts_with(['>', '#']) || line.is_empty()) {
+    for line in expected
+        .lines()
+        .filter(|line| line.starts_with(['>', '#']) || line.is_empty())
+    {
         actual += &format!("{line}\n");
         if let Some(command) = line.strip_prefix("> ") {
             let output = script.execute(command);
@@ -96,7 +133,10 @@ fn run(name: &str) {
     if std::env::var_os("REWRITE").is_some() {
         std::fs::write(&path, &actual).expect("the script is writable");
     } else {
-        assert_eq!(actual, expected, "{name} has a different output; run with REWRITE=1 and review the change");
+        assert_eq!(
+            actual, expected,
+            "{name} has a different output; run with REWRITE=1 and review the change"
+        );
     }
 }
 
@@ -138,8 +178,21 @@ fn script_failed() {
 #[test]
 fn every_script_is_run() {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/machine");
-    let mut names: Vec<String> =
-        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<String> = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
-    assert_eq!(names, ["bootstrap_and_join.txt", "enrolled.txt", "evicted.txt", "failed.txt", "publish.txt", "restart.txt", "voters.txt"]);
+    assert_eq!(
+        names,
+        [
+            "bootstrap_and_join.txt",
+            "enrolled.txt",
+            "evicted.txt",
+            "failed.txt",
+            "publish.txt",
+            "restart.txt",
+            "voters.txt"
+        ]
+    );
 }

@@ -5,7 +5,10 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{MachineInput, Reply};
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, SubjectFilter};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, GLOBAL, ReadStart, RegionAnswer, RegionQuery, Revision, StreamName,
+    SubjectFilter,
+};
 use hivemind_core::wire::codec;
 
 use crate::damaged_copies::VOTERS;
@@ -28,7 +31,11 @@ impl Reader {
         let mut net = crate::repeated_writes::cluster(1 << 30);
         net.start_in_site(HOST, NodeKind::Host, &VOTERS, "aurora", true);
         net.run(seconds(6));
-        let mut reader = Reader { net, request: RequestId(0), position: Revision(0) };
+        let mut reader = Reader {
+            net,
+            request: RequestId(0),
+            position: Revision(0),
+        };
         reader.put("v1", "orders");
         reader.ask();
         assert_eq!(reader.changes_within(5), 1);
@@ -38,10 +45,23 @@ impl Reader {
     fn ask(&mut self) {
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let filter = SubjectFilter::new("orders").expect("a valid filter");
-        let query = codec::encode(&RegionQuery::Records { stream, filter, from: ReadStart::After(self.position), limit: 10, wait: true });
+        let query = codec::encode(&RegionQuery::Records {
+            stream,
+            filter,
+            from: ReadStart::After(self.position),
+            limit: 10,
+            wait: true,
+        });
         self.request.0 += 1;
-        self.net
-            .handle(HOST, MachineInput::QueryGroup { request: self.request, group: GLOBAL, query: query.into(), is_linearizable: false });
+        self.net.handle(
+            HOST,
+            MachineInput::QueryGroup {
+                request: self.request,
+                group: GLOBAL,
+                query: query.into(),
+                is_linearizable: false,
+            },
+        );
     }
 
     fn changes_within(&mut self, time_in_seconds: u64) -> usize {
@@ -49,9 +69,17 @@ impl Reader {
         let mut changes = 0;
         while self.net.now < end {
             self.net.run(STEP);
-            let Some(Reply::GroupAnswer(answer)) = self.net.nodes[HOST].replies.get(&self.request) else { continue };
+            let Some(Reply::GroupAnswer(answer)) = self.net.nodes[HOST].replies.get(&self.request)
+            else {
+                continue;
+            };
             if let Some(answer) = answer {
-                let Ok(RegionAnswer::Records { records, through, .. }) = codec::decode::<_, 10_000>(answer) else { panic!("{answer:?}") };
+                let Ok(RegionAnswer::Records {
+                    records, through, ..
+                }) = codec::decode::<_, 10_000>(answer)
+                else {
+                    panic!("{answer:?}")
+                };
                 changes += records.len();
                 self.position = through;
             }
@@ -61,12 +89,20 @@ impl Reader {
     }
 
     fn put(&mut self, at: &str, key: &str) {
-        assert!(put_within(&mut self.net, (at, GLOBAL), key, "1".into(), STEP));
+        assert!(put_within(
+            &mut self.net,
+            (at, GLOBAL),
+            key,
+            "1".into(),
+            STEP
+        ));
     }
 
     /// The home voter, and then the others.
     fn voters(&self) -> [&'static str; 3] {
-        let home = view(&self.net, HOST).home_voter_of(self.net.node(HOST)).expect("the host is connected");
+        let home = view(&self.net, HOST)
+            .home_voter_of(self.net.node(HOST))
+            .expect("the host is connected");
         let mut voters = VOTERS;
         voters.sort_by_key(|voter| self.net.node(voter) != home);
         voters
@@ -84,8 +120,16 @@ fn a_wait_aboard_sends_nothing_until_its_records_change() {
     }
     let mut frames = reader.net.captured.take().unwrap();
     frames.retain(|frame| frame.from == HOST || frame.to == HOST);
-    assert!(frames.iter().all(|frame| frame.from == home || frame.to == home));
-    assert!(frames.len() <= 2 * 27 + 4, "{} frames are more than the keepalives and one renewal", frames.len());
+    assert!(
+        frames
+            .iter()
+            .all(|frame| frame.from == home || frame.to == home)
+    );
+    assert!(
+        frames.len() <= 2 * 27 + 4,
+        "{} frames are more than the keepalives and one renewal",
+        frames.len()
+    );
     assert!(reader.request.0 > 250, "each wait ends as soon as ashore");
     reader.put(other, "orders");
     assert_eq!(reader.changes_within(1), 1);
@@ -105,10 +149,19 @@ fn a_wait_aboard_misses_no_change_after_any_fault() {
 
     let [home, other, _] = reader.voters();
     reader.net.restart(home);
-    reader.net.handle(HOST, MachineInput::Disconnected { peer: keys_of(home).public() });
+    reader.net.handle(
+        HOST,
+        MachineInput::Disconnected {
+            peer: keys_of(home).public(),
+        },
+    );
     reader.changes_within(10);
     reader.put(other, "orders");
-    assert_eq!(reader.changes_within(5), 1, "after a restart of the home voter");
+    assert_eq!(
+        reader.changes_within(5),
+        1,
+        "after a restart of the home voter"
+    );
 
     let [home, others @ ..] = reader.voters();
     for is_cut in [true, false] {
@@ -118,12 +171,20 @@ fn a_wait_aboard_misses_no_change_after_any_fault() {
         }
         reader.changes_within(3);
         reader.put(others[0], "orders");
-        assert_eq!(reader.changes_within(15), 1, "the home voter is cut off: {is_cut}");
+        assert_eq!(
+            reader.changes_within(15),
+            1,
+            "the home voter is cut off: {is_cut}"
+        );
     }
 
     let [home, other, _] = reader.voters();
     reader.net.kill(home);
     reader.changes_within(3);
     reader.put(other, "orders");
-    assert_eq!(reader.changes_within(45), 1, "after a crash of the home voter");
+    assert_eq!(
+        reader.changes_within(45),
+        1,
+        "after a crash of the home voter"
+    );
 }

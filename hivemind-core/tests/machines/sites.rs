@@ -20,15 +20,24 @@ pub(crate) fn view<'a>(net: &'a Network, at: &str) -> &'a View {
 /// The hosts to which a subscriber sends clients.
 pub(crate) fn served(net: &Network, at: &str) -> BTreeSet<String> {
     let view = view(net, at);
-    view.hosts().filter(|(host, _)| view.availability(host.node) == Availability::Up).map(|(host, _)| host.name.to_string()).collect()
+    view.hosts()
+        .filter(|(host, _)| view.availability(host.node) == Availability::Up)
+        .map(|(host, _)| host.name.to_string())
+        .collect()
 }
 
 pub(crate) fn has_problem(net: &Network, at: &str, kind: ProblemKind) -> bool {
-    net.machine(at).status().problems.iter().any(|problem| problem.finding.kind == kind)
+    net.machine(at)
+        .status()
+        .problems
+        .iter()
+        .any(|problem| problem.finding.kind == kind)
 }
 
 fn hosts(prefix: &str, count: usize) -> BTreeSet<String> {
-    (1..=count).map(|number| format!("{prefix}{number}")).collect()
+    (1..=count)
+        .map(|number| format!("{prefix}{number}"))
+        .collect()
 }
 
 fn network() -> Network {
@@ -66,24 +75,43 @@ fn two_sites() -> Network {
 fn assert_placed(net: &Network) {
     let full = &view(net, "v1").cluster_state;
     for neighborhood in full.neighborhoods().values() {
-        assert!(neighborhood.members.iter().all(|node| full.site_of(*node) == full.site_of_neighborhood(neighborhood)));
+        assert!(
+            neighborhood
+                .members
+                .iter()
+                .all(|node| full.site_of(*node) == full.site_of_neighborhood(neighborhood))
+        );
     }
     for name in net.nodes.keys() {
-        assert_eq!(Some(&view(net, name).cluster_state), full.state_for(net.node(name)).as_ref(), "{name}");
+        assert_eq!(
+            Some(&view(net, name).cluster_state),
+            full.state_for(net.node(name)).as_ref(),
+            "{name}"
+        );
     }
 }
 
 /// A host of the site `b` that `dns` does not probe.
 fn distant_host(net: &Network, among: &BTreeSet<String>) -> String {
-    let (_, home) = view(net, "dns").cluster_state.neighborhood_of(net.node("dns")).expect("it is a member");
-    among.iter().find(|host| !home.members.contains(&net.node(host))).expect("there are several neighborhoods").clone()
+    let (_, home) = view(net, "dns")
+        .cluster_state
+        .neighborhood_of(net.node("dns"))
+        .expect("it is a member");
+    among
+        .iter()
+        .find(|host| !home.members.contains(&net.node(host)))
+        .expect("there are several neighborhoods")
+        .clone()
 }
 
 #[test]
 fn a_cut_off_site_follows_its_own_hosts_and_keeps_them_when_the_link_returns() {
     let mut net = two_sites();
     assert_placed(&net);
-    assert_eq!(["b", "a"].map(|site| view(&net, "dns").site_rank(Some(site))), [0, 1]);
+    assert_eq!(
+        ["b", "a"].map(|site| view(&net, "dns").site_rank(Some(site))),
+        [0, 1]
+    );
     let mut alive = hosts("b", 14);
     let crashed = distant_host(&net, &alive);
     alive.remove(&crashed);
@@ -103,20 +131,36 @@ fn a_cut_off_site_follows_its_own_hosts_and_keeps_them_when_the_link_returns() {
     net.publish(&changed, 3, "restarted");
     net.run(seconds(25));
     assert_eq!(served(&net, "dns"), alive);
-    assert_eq!(net.config_text("dns", &changed).as_deref(), Some("restarted"));
+    assert_eq!(
+        net.config_text("dns", &changed).as_deref(),
+        Some("restarted")
+    );
     assert!(!view(&net, "dns").condition.incomplete);
     let id = net.node(&changed);
     assert!(view(&net, "v1").cluster_state.is_cut_off(id));
     assert!(has_problem(&net, "v1", ProblemKind::AbsentHost));
-    assert_causes(&mut net, "v2", &[("site/b/cut-off", ProblemSeverity::Critical)]);
+    assert_causes(
+        &mut net,
+        "v2",
+        &[("site/b/cut-off", ProblemSeverity::Critical)],
+    );
 
     net.cut_site("b", false);
-    net.run_checked(seconds(20), |net| assert_eq!(&served(net, "dns") - &hosts("a", 2), alive));
+    net.run_checked(seconds(20), |net| {
+        assert_eq!(&served(net, "dns") - &hosts("a", 2), alive)
+    });
     assert_eq!(served(&net, "s1"), &alive | &hosts("a", 2));
     assert_eq!(served(&net, "dns"), served(&net, "s1"));
-    assert_eq!(net.config_text("s1", &changed).as_deref(), Some("restarted"));
+    assert_eq!(
+        net.config_text("s1", &changed).as_deref(),
+        Some("restarted")
+    );
     assert_eq!(net.node(&changed), id);
-    assert!(view(&net, "v1").member_by_name(&NodeName::new(&crashed).unwrap()).is_none());
+    assert!(
+        view(&net, "v1")
+            .member_by_name(&NodeName::new(&crashed).unwrap())
+            .is_none()
+    );
 }
 
 #[test]
@@ -124,13 +168,30 @@ fn a_cut_off_site_works_with_the_hosts_that_were_down_at_the_cut_unless_they_wer
     let mut net = two_sites();
     let down = ["dns", "b1", "b2", "b14"];
     let ids = down.map(|host| net.node(host));
-    net.propose("b1", 2, ControlOperation::AnnounceRestart { node: net.node("b1"), grace: seconds(5) });
+    net.propose(
+        "b1",
+        2,
+        ControlOperation::AnnounceRestart {
+            node: net.node("b1"),
+            grace: seconds(5),
+        },
+    );
     net.run(seconds(1));
     down.iter().for_each(|host| net.kill(host));
     net.run(seconds(30));
-    assert!(ids.iter().all(|node| view(&net, "v1").cluster_state.is_dormant(*node)));
+    assert!(
+        ids.iter()
+            .all(|node| view(&net, "v1").cluster_state.is_dormant(*node))
+    );
     assert!(!has_problem(&net, "b3", ProblemKind::Unreachable));
-    net.propose("v1", 2, ControlOperation::Leave { node: ids[2], reason: LeaveReason::Evicted });
+    net.propose(
+        "v1",
+        2,
+        ControlOperation::Leave {
+            node: ids[2],
+            reason: LeaveReason::Evicted,
+        },
+    );
     net.run(seconds(3));
 
     net.cut_site("b", true);
@@ -147,7 +208,9 @@ fn a_cut_off_site_works_with_the_hosts_that_were_down_at_the_cut_unless_they_wer
     assert_eq!(served(&net, "dns"), alive);
 
     net.cut_site("b", false);
-    net.run_checked(seconds(20), |net| assert_eq!(&served(net, "dns") - &hosts("a", 2), alive));
+    net.run_checked(seconds(20), |net| {
+        assert_eq!(&served(net, "dns") - &hosts("a", 2), alive)
+    });
     assert_eq!(served(&net, "s1"), &alive | &hosts("a", 2));
     assert_eq!(net.node("b14"), ids[3]);
 }
@@ -191,7 +254,10 @@ fn a_cluster_without_sites_and_without_a_quorum_hides_dead_hosts_until_they_retu
     let crashed = distant_host(&net, &all);
     net.kill(&crashed);
     net.run(seconds(5));
-    assert_eq!(Vec::from_iter(&all - &served(&net, "dns")), [crashed.as_str()]);
+    assert_eq!(
+        Vec::from_iter(&all - &served(&net, "dns")),
+        [crashed.as_str()]
+    );
     assert_eq!(view(&net, "dns").members().count(), 16);
     net.restart(&crashed);
     net.run(seconds(5));
@@ -202,7 +268,13 @@ fn a_cluster_without_sites_and_without_a_quorum_hides_dead_hosts_until_they_retu
 fn a_host_that_changes_its_site_keeps_its_id_its_vote_and_its_config() {
     let mut net = two_sites();
     let ids = view(&net, "v1").cluster_state.member_ids().clone();
-    for (name, site) in [("a1", Some("b")), ("v2", Some("c")), ("dns", Some("c")), ("b1", None), ("b1", Some("c"))] {
+    for (name, site) in [
+        ("a1", Some("b")),
+        ("v2", Some("c")),
+        ("dns", Some("c")),
+        ("b1", None),
+        ("b1", Some("c")),
+    ] {
         net.set_site(name, site);
         net.restart(name);
         net.run(seconds(8));
@@ -247,7 +319,10 @@ fn a_dormant_host_blocks_neither_its_name_nor_a_feature() {
     let ids = ["h1", "h2"].map(|host| net.node(host));
     ["h1", "h2"].iter().for_each(|host| net.kill(host));
     net.run(seconds(20));
-    assert!(ids.iter().all(|node| view(&net, "v1").cluster_state.is_dormant(*node)));
+    assert!(
+        ids.iter()
+            .all(|node| view(&net, "v1").cluster_state.is_dormant(*node))
+    );
 
     let feature = FeatureName::new("next").unwrap();
     net.settings.features.insert(feature.clone());

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::ids::GroupId;
-use hivemind_core::machine::{Backup, CopyInfo, InputAnswer, MachineInput, RecoveryError, RegionRecoveryError};
+use hivemind_core::machine::{
+    Backup, CopyInfo, InputAnswer, MachineInput, RecoveryError, RegionRecoveryError,
+};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
@@ -14,7 +16,9 @@ use crate::network::{Network, NodeKind, seconds};
 use crate::recovery::{follow, recover};
 use crate::region_copies::{hosts_with_set_aside, lose, plan, recover_region};
 use crate::regions::{HOSTS, commit, eu, kill, region, voters};
-use crate::state_machine_hosts::{PROGRAMS, enable, has_problem, keys, programs, put, upgraded_programs};
+use crate::state_machine_hosts::{
+    PROGRAMS, enable, has_problem, keys, programs, put, upgraded_programs,
+};
 
 fn copies(net: &Network, at: &str) -> Vec<CopyInfo> {
     net.machine(at).region_copies().copies
@@ -29,7 +33,12 @@ fn restore_on_daemon(net: &mut Network, lost: &[&str], daemon: &str) {
 }
 
 /// Restarts a host with another hard state in a log, and returns the former one.
-fn swap_hard_state(net: &mut Network, name: &str, group: GroupId, hard_state: Option<Bytes>) -> Option<Bytes> {
+fn swap_hard_state(
+    net: &mut Network,
+    name: &str,
+    group: GroupId,
+    hard_state: Option<Bytes>,
+) -> Option<Bytes> {
     let mut disk = net.disk(name);
     let mut log = disk.take_log(group).expect("the log is still there");
     let former = std::mem::replace(&mut log.hard_state, hard_state);
@@ -55,12 +64,20 @@ fn a_daemon_holds_a_restored_state_through_restarts_and_further_restores() {
     net.restart("d1");
     net.run(seconds(30));
     let id = copies(&net, "d1")[0].id();
-    assert_eq!(net.answer_to("d1", MachineInput::DeleteRegionCopy { id }), Some(InputAnswer::RegionCopyDeleted(false)));
-    assert!(voters(&net, "d1").is_empty() && has_problem(&net, "d1", "holds the data of the state machine eu"));
+    assert_eq!(
+        net.answer_to("d1", MachineInput::DeleteRegionCopy { id }),
+        Some(InputAnswer::RegionCopyDeleted(false))
+    );
+    assert!(
+        voters(&net, "d1").is_empty()
+            && has_problem(&net, "d1", "holds the data of the state machine eu")
+    );
 
     restore_on_daemon(&mut net, &["d1"], "d2");
     net.start("r1", NodeKind::RegionHost, &["d2"]);
-    net.run_checked(seconds(20), |net| assert!(!voters(net, "d2").contains("d2")));
+    net.run_checked(seconds(20), |net| {
+        assert!(!voters(net, "d2").contains("d2"))
+    });
     assert_eq!(keys(&mut net, "r1"), ["a"]);
     assert_eq!(copies(&net, "d2"), []);
 }
@@ -82,7 +99,11 @@ fn a_crash_of_either_host_does_not_end_the_handover() {
             net.run(Duration::from_millis(milliseconds));
             net.restart(crashed);
             net.run(seconds(10));
-            assert_eq!(keys(&mut net, "r1"), ["a", "b"], "{crashed} after {milliseconds} ms");
+            assert_eq!(
+                keys(&mut net, "r1"),
+                ["a", "b"],
+                "{crashed} after {milliseconds} ms"
+            );
         }
     }
 }
@@ -97,9 +118,19 @@ fn a_daemon_on_the_last_folder_passes_on_the_commands_in_its_log() {
     net.run(seconds(20));
 
     let records = RegionName::new("us").unwrap();
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: records.clone(), voters: 1 });
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::CreateRegion {
+            name: records.clone(),
+            voters: 1,
+        },
+    );
     let id = copies(&net, "r1")[0].id();
-    assert_eq!(plan(&mut net, "r1", &records, Some(&id)), Err(RegionRecoveryError::OtherContent(id)));
+    assert_eq!(
+        plan(&mut net, "r1", &records, Some(&id)),
+        Err(RegionRecoveryError::OtherContent(id))
+    );
 
     recover_region(&mut net, "r1", None);
     net.start("r4", NodeKind::RegionHost, &["v1"]);
@@ -117,7 +148,10 @@ fn a_held_copy_waits_for_a_host_that_runs() {
     net.run(seconds(5));
 
     // The leader does not know of these failures yet.
-    let recovery = ControlOperation::RecoverRegion { node: net.node("r1"), group: region(&net, "v1").unwrap().0 };
+    let recovery = ControlOperation::RecoverRegion {
+        node: net.node("r1"),
+        group: region(&net, "v1").unwrap().0,
+    };
     net.kill("r2");
     net.kill("r3");
     commit(&mut net, "r1", recovery);
@@ -168,15 +202,25 @@ fn without_the_feature_a_stopped_copy_neither_begins_nor_follows_a_recovery() {
     net.kill("p3");
     let repair = stop_on(&mut net, "p2");
     net.run(seconds(20));
-    assert_eq!(recover(&mut net, "p2", Some("recovery")), Err(RecoveryError::StateMachineHasStopped));
+    assert_eq!(
+        recover(&mut net, "p2", Some("recovery")),
+        Err(RecoveryError::StateMachineHasStopped)
+    );
     let signed = recover(&mut net, "p1", Some("recovery")).unwrap();
-    assert_eq!(follow(&mut net, "p2", &signed), Err(RecoveryError::StateMachineHasStopped));
+    assert_eq!(
+        follow(&mut net, "p2", &signed),
+        Err(RecoveryError::StateMachineHasStopped)
+    );
 
     repair(&mut net);
     net.isolate("p1", false);
     net.run(seconds(40));
     assert_eq!(keys(&mut net, "p2"), ["a"]);
-    assert!(copies(&net, "p2").iter().any(|copy| !copy.is_in_use && copy.revision == Some(2)));
+    assert!(
+        copies(&net, "p2")
+            .iter()
+            .any(|copy| !copy.is_in_use && copy.revision == Some(2))
+    );
 }
 
 #[test]
@@ -192,7 +236,10 @@ fn without_the_feature_the_copies_outlive_a_recovery_on_a_daemon() {
     net.restart("p1");
     net.run(seconds(40));
     assert_eq!(hosts_with_set_aside(&net), ["p1"]);
-    assert_eq!(plan(&mut net, "p1", &eu(), None), Err(RegionRecoveryError::NotARegion));
+    assert_eq!(
+        plan(&mut net, "p1", &eu(), None),
+        Err(RegionRecoveryError::NotARegion)
+    );
 
     commit(&mut net, "p3", enable());
     recover_region(&mut net, "p1", None);

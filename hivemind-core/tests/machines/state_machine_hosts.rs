@@ -41,7 +41,9 @@ pub(crate) fn programs() -> Network {
 /// The same after an upgrade from version 0.1.2, before its feature is enabled.
 pub(crate) fn upgraded_programs() -> Network {
     let mut net = Content::StateMachine.network();
-    net.settings.features.retain(|name| name.as_str() != feature::V0_1_3);
+    net.settings
+        .features
+        .retain(|name| name.as_str() != feature::V0_1_3);
     let mut net = programs_in(net);
     net.settings.features = feature::known();
     for name in PROGRAMS {
@@ -53,7 +55,9 @@ pub(crate) fn upgraded_programs() -> Network {
 }
 
 pub(crate) fn enable() -> ControlOperation {
-    ControlOperation::EnableFeature { feature: FeatureName::new(feature::V0_1_3).expect("a valid name") }
+    ControlOperation::EnableFeature {
+        feature: FeatureName::new(feature::V0_1_3).expect("a valid name"),
+    }
 }
 
 pub(crate) fn put(net: &mut Network, at: &str, key: &str) -> bool {
@@ -71,7 +75,11 @@ fn assert_voters(net: &Network, expected: &[&str]) {
 }
 
 pub(crate) fn has_problem(net: &Network, at: &str, text: &str) -> bool {
-    net.machine(at).status().problems.iter().any(|problem| problem.finding.message.contains(text))
+    net.machine(at)
+        .status()
+        .problems
+        .iter()
+        .any(|problem| problem.finding.message.contains(text))
 }
 
 #[test]
@@ -95,13 +103,22 @@ fn only_a_program_takes_the_vote_of_a_dead_program() {
     net.start("d1", NodeKind::RegionVoter, &["p1"]);
     net.kill("p3");
     net.run(net.settings.control.replace_after + seconds(30));
-    assert!(net.machine("p1").view().unwrap().cluster_state.is_voter(net.node("d1")));
+    assert!(
+        net.machine("p1")
+            .view()
+            .unwrap()
+            .cluster_state
+            .is_voter(net.node("d1"))
+    );
     assert_voters(&net, &PROGRAMS);
 
     net.start("p4", PROGRAM, &["p1"]);
     net.run(seconds(15));
     assert_voters(&net, &["p1", "p2", "p4"]);
-    assert!(net.machine("p4").view().unwrap().cluster_state.is_full(), "it checks the grants of all members");
+    assert!(
+        net.machine("p4").view().unwrap().cluster_state.is_full(),
+        "it checks the grants of all members"
+    );
     net.kill("p1");
     net.run(seconds(5));
     assert_eq!(keys(&mut net, "p4"), ["a"]);
@@ -113,13 +130,38 @@ fn a_plain_host_gets_no_state_machine_by_its_own_word() {
     net.start("h1", NodeKind::Host, &["p1"]);
     net.run(seconds(2));
     let node = net.node("h1");
-    net.propose("h1", 1, ControlOperation::DeclareStateMachines { node, names: BTreeSet::from([eu()]) });
-    net.run_checked(seconds(3), |net| assert!(!net.machine("p1").view().unwrap().cluster_state.has_installed(node, &eu())));
+    net.propose(
+        "h1",
+        1,
+        ControlOperation::DeclareStateMachines {
+            node,
+            names: BTreeSet::from([eu()]),
+        },
+    );
+    net.run_checked(seconds(3), |net| {
+        assert!(
+            !net.machine("p1")
+                .view()
+                .unwrap()
+                .cluster_state
+                .has_installed(node, &eu())
+        )
+    });
 
-    let adoption = ControlOperation::AdoptStateMachine { node, name: RegionName::new("us").unwrap(), voters: BTreeSet::from([node]) };
-    let recovery = ControlOperation::RecoverRegion { node, group: region(&net, "h1").unwrap().0 };
+    let adoption = ControlOperation::AdoptStateMachine {
+        node,
+        name: RegionName::new("us").unwrap(),
+        voters: BTreeSet::from([node]),
+    };
+    let recovery = ControlOperation::RecoverRegion {
+        node,
+        group: region(&net, "h1").unwrap().0,
+    };
     for operation in [adoption, recovery] {
-        assert!(matches!(propose(&mut net, "h1", operation), Outcome::Refused(_)));
+        assert!(matches!(
+            propose(&mut net, "h1", operation),
+            Outcome::Refused(_)
+        ));
     }
 }
 
@@ -146,21 +188,65 @@ fn a_daemon_on_the_folder_of_a_program_keeps_its_log_and_its_place() {
 fn a_state_machine_that_is_added_later_is_a_problem_until_it_is_created() {
     let mut net = cluster_of(Content::StateMachine.network(), &["r1"]);
     let request = RequestId(1);
-    net.handle("r1", Input::ProposeToGroup { request, group: KeySet::group(), command: b"early".to_vec().into() });
+    net.handle(
+        "r1",
+        Input::ProposeToGroup {
+            request,
+            group: KeySet::group(),
+            command: b"early".to_vec().into(),
+        },
+    );
     net.run(seconds(20));
-    assert!(matches!(net.nodes["r1"].replies[&request], Reply::GroupOutcome(GroupOutcome::NoLeader)));
-    assert!(has_problem(&net, "r1", "hivemind region create eu --state-machine"));
+    assert!(matches!(
+        net.nodes["r1"].replies[&request],
+        Reply::GroupOutcome(GroupOutcome::NoLeader)
+    ));
+    assert!(has_problem(
+        &net,
+        "r1",
+        "hivemind region create eu --state-machine"
+    ));
 
     // It does not count among the regions of records.
     for number in 0..256 {
-        net.propose("v1", number, ControlOperation::CreateRegion { name: RegionName::new(&format!("r{number}")).unwrap(), voters: 1 });
+        net.propose(
+            "v1",
+            number,
+            ControlOperation::CreateRegion {
+                name: RegionName::new(&format!("r{number}")).unwrap(),
+                voters: 1,
+            },
+        );
         net.run(seconds(1) / 50);
     }
-    net.propose("v1", 256, ControlOperation::CreateRegion { name: RegionName::new("one-more").unwrap(), voters: 1 });
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 1 });
+    net.propose(
+        "v1",
+        256,
+        ControlOperation::CreateRegion {
+            name: RegionName::new("one-more").unwrap(),
+            voters: 1,
+        },
+    );
+    commit(
+        &mut net,
+        "v1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 1,
+        },
+    );
     assert!(put(&mut net, "r1", "a"));
     assert_eq!(keys(&mut net, "r1"), ["a"]);
-    assert_eq!(net.machine("r1").view().unwrap().cluster_state.record_regions().count(), 256, "the last one is refused");
+    assert_eq!(
+        net.machine("r1")
+            .view()
+            .unwrap()
+            .cluster_state
+            .record_regions()
+            .count(),
+        256,
+        "the last one is refused"
+    );
     assert_eq!(net.machine("r1").status().problems, []);
 }
 
@@ -187,14 +273,30 @@ fn each_command_during_the_adoption_is_applied_once() {
     let mut net = upgraded_programs();
     net.propose("p1", COMMANDS, enable());
     for number in 0..COMMANDS {
-        net.handle("p2", Input::ProposeToGroup { request: RequestId(number), group: KeySet::group(), command: b"b".to_vec().into() });
+        net.handle(
+            "p2",
+            Input::ProposeToGroup {
+                request: RequestId(number),
+                group: KeySet::group(),
+                command: b"b".to_vec().into(),
+            },
+        );
         net.run(Duration::from_millis(1));
     }
-    assert!(region(&net, "p2").is_some(), "the commands cover the adoption");
+    assert!(
+        region(&net, "p2").is_some(),
+        "the commands cover the adoption"
+    );
     net.run(seconds(10));
     assert_voters(&net, &PROGRAMS);
     for name in PROGRAMS {
-        assert_eq!(net.machine(name).group_data::<KeySet>(KeySet::group()).unwrap().revision, 1 + COMMANDS);
+        assert_eq!(
+            net.machine(name)
+                .group_data::<KeySet>(KeySet::group())
+                .unwrap()
+                .revision,
+            1 + COMMANDS
+        );
     }
 }
 
@@ -216,7 +318,13 @@ fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
         assert_eq!(keys(&mut net, "p1"), ["a"]);
         assert_voters(&net, &PROGRAMS);
         for name in PROGRAMS {
-            assert_eq!(net.disk(name).take_log(KeySet::group()).and_then(|log| log.snapshot), None, "{name} after {syncs}");
+            assert_eq!(
+                net.disk(name)
+                    .take_log(KeySet::group())
+                    .and_then(|log| log.snapshot),
+                None,
+                "{name} after {syncs}"
+            );
         }
     }
 }
@@ -224,16 +332,42 @@ fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
 #[test]
 fn a_voter_with_a_full_disk_moves_its_log_when_it_has_room() {
     let mut net = upgraded_programs();
-    let leader = net.machine("p1").groups().find_map(|status| status.leader).unwrap();
-    let full = PROGRAMS.into_iter().find(|name| net.node(name) != leader).unwrap();
-    net.handle(full, MachineInput::DriverFindings { findings: vec![Finding { kind: ProblemKind::DiskFull, message: "full".into() }] });
+    let leader = net
+        .machine("p1")
+        .groups()
+        .find_map(|status| status.leader)
+        .unwrap();
+    let full = PROGRAMS
+        .into_iter()
+        .find(|name| net.node(name) != leader)
+        .unwrap();
+    net.handle(
+        full,
+        MachineInput::DriverFindings {
+            findings: vec![Finding {
+                kind: ProblemKind::DiskFull,
+                message: "full".into(),
+            }],
+        },
+    );
     commit(&mut net, "p1", enable());
     net.run(seconds(15));
     assert!(has_problem(&net, full, "no room"));
 
-    net.handle(full, MachineInput::DriverFindings { findings: Vec::new() });
+    net.handle(
+        full,
+        MachineInput::DriverFindings {
+            findings: Vec::new(),
+        },
+    );
     assert!(put(&mut net, full, "b"));
-    assert_eq!(net.machine(full).group_data::<KeySet>(KeySet::group()).unwrap().revision, 2);
+    assert_eq!(
+        net.machine(full)
+            .group_data::<KeySet>(KeySet::group())
+            .unwrap()
+            .revision,
+        2
+    );
 }
 
 #[test]

@@ -32,7 +32,14 @@ fn cluster(first: [&str; 3]) -> Network {
     let mut net = Network::new();
     net.has_region = true;
     start(&mut net, &first, NodeKind::RegionVoter);
-    commit(&mut net, "a1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(
+        &mut net,
+        "a1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    );
     net
 }
 
@@ -46,28 +53,51 @@ fn group(net: &Network) -> GroupId {
 
 /// The voters and learners of the cluster, and those of the region.
 fn votes(net: &Network) -> [BTreeSet<NodeId>; 2] {
-    [state(net, "a1").raft_members().keys().copied().collect(), region(net, "a1").expect("it exists").1.members().collect()]
+    [
+        state(net, "a1").raft_members().keys().copied().collect(),
+        region(net, "a1").expect("it exists").1.members().collect(),
+    ]
 }
 
 /// The sites of [`votes`], such as "aab".
 fn sites(net: &Network) -> [String; 2] {
     votes(net).map(|nodes| {
-        let mut sites: Vec<&str> = nodes.into_iter().filter_map(|node| state(net, "a1").site_of(node)).collect();
+        let mut sites: Vec<&str> = nodes
+            .into_iter()
+            .filter_map(|node| state(net, "a1").site_of(node))
+            .collect();
         sites.sort_unstable();
         sites.concat()
     })
 }
 
 fn region_problems(net: &Network) -> Vec<String> {
-    let problems = net.machine("a1").status().problems.into_iter().map(|problem| problem.finding);
-    problems.filter(|finding| finding.kind == ProblemKind::Region).map(|finding| finding.message).collect()
+    let problems = net
+        .machine("a1")
+        .status()
+        .problems
+        .into_iter()
+        .map(|problem| problem.finding);
+    problems
+        .filter(|finding| finding.kind == ProblemKind::Region)
+        .map(|finding| finding.message)
+        .collect()
 }
 
 /// Switches all hosts of a site off, or on.
 fn switch_off(net: &mut Network, site: &str, is_off: bool) {
-    let hosts: Vec<String> = net.nodes.keys().filter(|name| name.starts_with(site)).cloned().collect();
+    let hosts: Vec<String> = net
+        .nodes
+        .keys()
+        .filter(|name| name.starts_with(site))
+        .cloned()
+        .collect();
     for host in hosts {
-        if is_off { net.kill(&host) } else { net.restart(&host) }
+        if is_off {
+            net.kill(&host)
+        } else {
+            net.restart(&host)
+        }
     }
 }
 
@@ -82,7 +112,11 @@ fn after_twenty_outages_writes_go_on_without_any_one_site() {
     let mut seen = BTreeSet::new();
     for _ in 0..20 {
         let site = rng.sample(&SITES, 1)[0];
-        let outage = if rng.next().is_multiple_of(2) { Network::cut_site } else { switch_off };
+        let outage = if rng.next().is_multiple_of(2) {
+            Network::cut_site
+        } else {
+            switch_off
+        };
         outage(&mut net, site, true);
         net.run(seconds(5 + rng.next() % 80));
         outage(&mut net, site, false);
@@ -95,8 +129,19 @@ fn after_twenty_outages_writes_go_on_without_any_one_site() {
         assert_eq!(sites(&net), ["abc", "abc"]);
         switch_off(&mut net, site, true);
         net.run(seconds(5));
-        commit(&mut net, writer, ControlOperation::SetDrained { key: keys_of(writer).0, is_drained: true, reason: None });
-        assert!(put_into(&mut net, writer, GLOBAL, site) && put(&mut net, writer, site), "without {site}");
+        commit(
+            &mut net,
+            writer,
+            ControlOperation::SetDrained {
+                key: keys_of(writer).0,
+                is_drained: true,
+                reason: None,
+            },
+        );
+        assert!(
+            put_into(&mut net, writer, GLOBAL, site) && put(&mut net, writer, site),
+            "without {site}"
+        );
         switch_off(&mut net, site, false);
         net.run(seconds(20));
     }
@@ -110,7 +155,9 @@ fn a_short_outage_moves_no_vote_and_a_short_return_gets_none() {
     let expect_no_move = |net: &mut Network, is_cut, time| {
         let before = votes(net);
         net.cut_site("c", is_cut);
-        net.run_checked(seconds(time), |net| assert_eq!(votes(net), before, "at {:?}, cut: {is_cut}", net.now));
+        net.run_checked(seconds(time), |net| {
+            assert_eq!(votes(net), before, "at {:?}, cut: {is_cut}", net.now)
+        });
     };
     expect_no_move(&mut net, true, 25);
     expect_no_move(&mut net, false, 40);
@@ -130,7 +177,13 @@ fn a_short_outage_moves_no_vote_and_a_short_return_gets_none() {
 fn a_site_that_loses_its_vote_before_it_is_marked_gets_it_back_as_soon() {
     let mut net = cluster(["a1", "b1", "c1"]);
     start(&mut net, &["a2"], NodeKind::RegionVoter);
-    commit(&mut net, "a1", ControlOperation::SetTiming { timing: Timing::new(seconds(3), seconds(5), seconds(5)) });
+    commit(
+        &mut net,
+        "a1",
+        ControlOperation::SetTiming {
+            timing: Timing::new(seconds(3), seconds(5), seconds(5)),
+        },
+    );
     net.run(seconds(10));
     net.cut_site("c", true);
     net.run(seconds(12));
@@ -145,11 +198,17 @@ fn a_site_that_loses_its_vote_before_it_is_marked_gets_it_back_as_soon() {
 fn the_spread_respects_the_decisions_of_operators() {
     let mut net = cluster(["a1", "a2", "a3"]);
     let pinned = ["a2", "a3"].map(|name| net.node(name));
-    pinned.into_iter().for_each(|node| commit(&mut net, "a1", ControlOperation::AddVoter { node }));
+    pinned
+        .into_iter()
+        .for_each(|node| commit(&mut net, "a1", ControlOperation::AddVoter { node }));
     start(&mut net, &["b1"], NodeKind::Voter);
     net.run(seconds(120));
     let node = net.node("b1");
-    assert_eq!(votes(&net)[0], BTreeSet::from([pinned[0], pinned[1], node]), "only the leader could go");
+    assert_eq!(
+        votes(&net)[0],
+        BTreeSet::from([pinned[0], pinned[1], node]),
+        "only the leader could go"
+    );
     commit(&mut net, "a2", ControlOperation::RemoveVoter { node });
     net.run(seconds(70));
     assert_eq!(sites(&net)[0], "aaa");
@@ -162,15 +221,41 @@ fn the_leader_of_a_region_moves_on_request_and_returns_to_its_site() {
     let group = group(&net);
     for group in [GLOBAL, group] {
         // d1 has no vote, so the leader ignores it.
-        for (at, wanted, leader) in [("a1", "b1", "b1"), ("b1", "c1", "c1"), ("d1", "a1", "c1"), ("a1", "d1", "c1")] {
-            net.handle(at, MachineInput::RequestRegionLeader { group, target: net.node(wanted) });
+        for (at, wanted, leader) in [
+            ("a1", "b1", "b1"),
+            ("b1", "c1", "c1"),
+            ("d1", "a1", "c1"),
+            ("a1", "d1", "c1"),
+        ] {
+            net.handle(
+                at,
+                MachineInput::RequestRegionLeader {
+                    group,
+                    target: net.node(wanted),
+                },
+            );
             net.run(seconds(1));
-            assert_eq!(net.survey("a1")[&group].leader(), Some(net.node(leader)), "{at} wants {wanted}");
+            assert_eq!(
+                net.survey("a1")[&group].leader(),
+                Some(net.node(leader)),
+                "{at} wants {wanted}"
+            );
         }
     }
-    commit(&mut net, "a1", ControlOperation::SetLeaderSite { region: eu(), site: SiteName::new("d").ok() });
+    commit(
+        &mut net,
+        "a1",
+        ControlOperation::SetLeaderSite {
+            region: eu(),
+            site: SiteName::new("d").ok(),
+        },
+    );
     net.run(seconds(65));
-    assert_eq!(net.survey("a1")[&group].leader(), Some(net.node("d1")), "the site gets a vote first");
+    assert_eq!(
+        net.survey("a1")[&group].leader(),
+        Some(net.node("d1")),
+        "the site gets a vote first"
+    );
     net.kill("d1");
     net.run(seconds(5));
     assert!(put(&mut net, "a1", "key"));
@@ -178,8 +263,17 @@ fn the_leader_of_a_region_moves_on_request_and_returns_to_its_site() {
     net.run(seconds(30));
     assert_eq!(net.survey("a1")[&group].leader(), Some(net.node("d1")));
     let encoded = codec::encode(state(&net, "a1"));
-    assert_eq!(codec::decode::<ClusterState, { 1 << 20 }>(&encoded).unwrap().leader_site("eu"), Some("d"));
-    commit(&mut net, "a1", ControlOperation::DeleteRegion { name: eu() });
+    assert_eq!(
+        codec::decode::<ClusterState, { 1 << 20 }>(&encoded)
+            .unwrap()
+            .leader_site("eu"),
+        Some("d")
+    );
+    commit(
+        &mut net,
+        "a1",
+        ControlOperation::DeleteRegion { name: eu() },
+    );
     assert_eq!(state(&net, "a1").leader_site("eu"), None);
 }
 
@@ -188,7 +282,14 @@ fn the_region_of_a_ship_stays_aboard() {
     let mut net = Network::new();
     start(&mut net, &["a1"], NodeKind::Voter);
     start(&mut net, &["a2", "y1", "x1", "x2"], NodeKind::RegionHost);
-    commit(&mut net, "a1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(
+        &mut net,
+        "a1",
+        ControlOperation::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    );
     net.run(seconds(15));
     assert!(voters(&net, "a1").is_empty());
     assert!(region_problems(&net)[0].contains("ashore and on the ship x and on the ship y"));
@@ -196,7 +297,10 @@ fn the_region_of_a_ship_stays_aboard() {
     net.run(seconds(60));
     assert_eq!(Vec::from_iter(voters(&net, "a1")), ["x1", "x2", "x3"]);
     let problems = region_problems(&net);
-    assert!(matches!(&problems[..], [a2, y1] if a2.starts_with("a2 is ashore") && y1.starts_with("y1 is on the ship y")), "{problems:?}");
+    assert!(
+        matches!(&problems[..], [a2, y1] if a2.starts_with("a2 is ashore") && y1.starts_with("y1 is on the ship y")),
+        "{problems:?}"
+    );
 
     let before = votes(&net);
     net.cut_site("x", true);
@@ -220,8 +324,16 @@ fn the_region_of_a_ship_stays_aboard() {
     net.set_site("x2", Some("misspelt"));
     net.restart("x2");
     net.run(seconds(90));
-    assert_eq!(Vec::from_iter(voters(&net, "a1")), ["x1", "x2", "x4"], "no host can replace it");
-    assert!(region_problems(&net).iter().any(|problem| problem.starts_with("x2 is on the ship misspelt")));
+    assert_eq!(
+        Vec::from_iter(voters(&net, "a1")),
+        ["x1", "x2", "x4"],
+        "no host can replace it"
+    );
+    assert!(
+        region_problems(&net)
+            .iter()
+            .any(|problem| problem.starts_with("x2 is on the ship misspelt"))
+    );
     net.restart("x3");
     net.run(seconds(90));
     assert_eq!(Vec::from_iter(voters(&net, "a1")), ["x1", "x3", "x4"]);

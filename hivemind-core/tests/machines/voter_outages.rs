@@ -11,8 +11,12 @@ const HOSTS: [&str; 6] = ["h1", "h2", "h3", "h4", "h5", "h6"];
 fn cluster() -> Network {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
-    VOTERS[1..].iter().for_each(|voter| net.start(voter, NodeKind::Voter, &["v1"]));
-    HOSTS.iter().for_each(|host| net.start(host, NodeKind::Host, &["v1"]));
+    VOTERS[1..]
+        .iter()
+        .for_each(|voter| net.start(voter, NodeKind::Voter, &["v1"]));
+    HOSTS
+        .iter()
+        .for_each(|host| net.start(host, NodeKind::Host, &["v1"]));
     net.run(seconds(10));
     net
 }
@@ -31,19 +35,31 @@ fn position(net: &Network) -> Position {
 #[test]
 fn after_a_partition_only_the_host_that_has_died_is_removed() {
     let all = [&VOTERS[..], &HOSTS[..]].concat();
-    for (nodes, from) in [(&HOSTS[..], &VOTERS[..]), (&all[..], &VOTERS[..]), (&all[..], &all[..])] {
+    for (nodes, from) in [
+        (&HOSTS[..], &VOTERS[..]),
+        (&all[..], &VOTERS[..]),
+        (&all[..], &all[..]),
+    ] {
         let mut net = cluster();
         let ids = HOSTS.map(|host| net.node(host));
-        nodes.iter().for_each(|node| cut(&mut net, node, from, true));
+        nodes
+            .iter()
+            .for_each(|node| cut(&mut net, node, from, true));
         net.kill("h6");
         net.run(seconds(15));
         let (early, _) = all.split_at(4);
-        early.iter().for_each(|node| cut(&mut net, node, early, false));
+        early
+            .iter()
+            .for_each(|node| cut(&mut net, node, early, false));
         net.run(seconds(5));
         all.iter().for_each(|node| cut(&mut net, node, &all, false));
         net.run(seconds(10));
         let are_members = ids.map(|id| view(&net, "v1").cluster_state.is_member(id));
-        assert_eq!(are_members, [true, true, true, true, true, false], "{nodes:?} were cut off from {from:?}");
+        assert_eq!(
+            are_members,
+            [true, true, true, true, true, false],
+            "{nodes:?} were cut off from {from:?}"
+        );
     }
 }
 
@@ -54,7 +70,10 @@ fn the_voter_that_returns_last_is_not_marked_as_failed() {
         let before = position(&net);
         stopped.iter().for_each(|voter| net.kill(voter));
         net.run(seconds(15));
-        stopped.iter().filter(|voter| **voter != "v3").for_each(|voter| net.restart(voter));
+        stopped
+            .iter()
+            .filter(|voter| **voter != "v3")
+            .for_each(|voter| net.restart(voter));
         net.run(seconds(5));
         net.restart("v3");
         net.run(seconds(10));

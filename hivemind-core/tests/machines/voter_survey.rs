@@ -10,12 +10,18 @@ use crate::damaged_copies::{VOTERS, cluster, restart_without};
 use crate::network::{Network, NodeKind, seconds};
 
 fn tolerated(net: &mut Network, at: &str) -> Vec<usize> {
-    net.survey(at).values().map(|health| health.tolerated_failures()).collect()
+    net.survey(at)
+        .values()
+        .map(|health| health.tolerated_failures())
+        .collect()
 }
 
 fn obstacles(net: &mut Network, at: &str, name: &str) -> Vec<Option<StopObstacle>> {
     let node = net.node(name);
-    net.survey(at).values().map(|health| health.stop_obstacle(node)).collect()
+    net.survey(at)
+        .values()
+        .map(|health| health.stop_obstacle(node))
+        .collect()
 }
 
 #[test]
@@ -34,11 +40,19 @@ fn every_node_sees_a_failure_before_the_failure_detector_does() {
     net.kill("v3");
     let (node, groups) = (net.node("v2"), net.survey("v2"));
     for health in groups.values() {
-        assert!(health.tolerated_failures() == 0 && health.stop_obstacle(node).is_some(), "{health:?}");
+        assert!(
+            health.tolerated_failures() == 0 && health.stop_obstacle(node).is_some(),
+            "{health:?}"
+        );
     }
     for group in [GroupId::CONTROL, GLOBAL] {
         let health = &groups[&group];
-        assert!(health.has_quorum() && health.is_voter(failed) && health.stop_obstacle(failed).is_none(), "{health:?}");
+        assert!(
+            health.has_quorum()
+                && health.is_voter(failed)
+                && health.stop_obstacle(failed).is_none(),
+            "{health:?}"
+        );
     }
 }
 
@@ -51,9 +65,20 @@ fn a_voter_without_its_copy_does_not_count() {
         net.run(seconds(1));
         for at in VOTERS {
             let health = net.survey(at).remove(&lost).expect("it exists");
-            assert_eq!(VOTERS.map(|name| health.is_voter(net.node(name))), [true, true, false], "{at}: {health:?}");
-            assert_eq!((health.has_quorum(), health.tolerated_failures()), (true, 0), "{at}: {health:?}");
-            assert_eq!(health.stop_obstacle(net.node("v1")), Some(StopObstacle::NeededForMajority));
+            assert_eq!(
+                VOTERS.map(|name| health.is_voter(net.node(name))),
+                [true, true, false],
+                "{at}: {health:?}"
+            );
+            assert_eq!(
+                (health.has_quorum(), health.tolerated_failures()),
+                (true, 0),
+                "{at}: {health:?}"
+            );
+            assert_eq!(
+                health.stop_obstacle(net.node("v1")),
+                Some(StopObstacle::NeededForMajority)
+            );
         }
     }
 }
@@ -65,8 +90,14 @@ fn a_missing_copy_is_shown_without_a_leader_too() {
     restart_without(&mut net, "v3", GLOBAL);
     net.run(seconds(10));
     let health = net.survey("v2").remove(&GLOBAL).expect("it exists");
-    assert_eq!((health.has_quorum(), health.copy(net.node("v3"))), (false, Some(CopyState::Missing)));
-    assert!(health.is_voter(net.node("v2")) && !health.is_voter(net.node("v3")), "{health:?}");
+    assert_eq!(
+        (health.has_quorum(), health.copy(net.node("v3"))),
+        (false, Some(CopyState::Missing))
+    );
+    assert!(
+        health.is_voter(net.node("v2")) && !health.is_voter(net.node("v3")),
+        "{health:?}"
+    );
 }
 
 #[test]
@@ -83,11 +114,20 @@ fn the_first_voter_can_fail_as_soon_as_three_voters_are_shown() {
         let shows_three = |net: &mut Network| {
             let groups = net.survey(at);
             net.run(Duration::from_millis(1));
-            !groups.is_empty() && groups.values().all(|health| VOTERS.iter().all(|name| health.is_voter(net.node(name))))
+            !groups.is_empty()
+                && groups
+                    .values()
+                    .all(|health| VOTERS.iter().all(|name| health.is_voter(net.node(name))))
         };
-        assert!((0..5_000).any(|_| shows_three(&mut net)), "{at} never shows three voters");
+        assert!(
+            (0..5_000).any(|_| shows_three(&mut net)),
+            "{at} never shows three voters"
+        );
         net.kill("v1");
         net.run(seconds(5));
-        assert!(net.survey("v2").values().all(|health| health.has_quorum()), "after {delay} ms at {at}");
+        assert!(
+            net.survey("v2").values().all(|health| health.has_quorum()),
+            "after {delay} ms at {at}"
+        );
     }
 }

@@ -18,7 +18,10 @@ const ROUNDS: u64 = 10;
 
 /// The worker of one group.
 #[derive(Default)]
-#[expect(clippy::disallowed_types, reason = "it stands for the threads of a driver")]
+#[expect(
+    clippy::disallowed_types,
+    reason = "it stands for the threads of a driver"
+)]
 struct CountingWorker {
     task: std::sync::Mutex<Option<Box<Task>>>,
     started: AtomicU64,
@@ -36,7 +39,11 @@ impl Workers for CountingWorker {
     }
 
     fn take(&self, _group: GroupId) -> Box<Task> {
-        self.task.lock().expect("no panic").take().expect("the machine has started a task")
+        self.task
+            .lock()
+            .expect("no panic")
+            .take()
+            .expect("the machine has started a task")
     }
 }
 
@@ -46,7 +53,10 @@ fn an_idle_voter_wakes_for_little_more_than_the_ticks_of_one_group() {
     net.run(seconds(10));
     let ticks = 10_000 / net.machine(VOTERS[0]).settings().raft.tick.as_millis() as usize;
     let timeouts = net.run(seconds(10)) / VOTERS.len();
-    assert!(timeouts <= ticks * 3 / 2, "{timeouts} timeouts in {ticks} ticks");
+    assert!(
+        timeouts <= ticks * 3 / 2,
+        "{timeouts} timeouts in {ticks} ticks"
+    );
 }
 
 #[test]
@@ -55,7 +65,9 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
     net.run(seconds(10));
     let workers = VOTERS.map(|voter| {
         let worker = Arc::new(CountingWorker::default());
-        net.call(voter, |machine| machine.use_workers(Arc::clone(&worker) as _));
+        net.call(voter, |machine| {
+            machine.use_workers(Arc::clone(&worker) as _)
+        });
         worker
     });
     let tick = net.machine(VOTERS[0]).settings().raft.tick;
@@ -67,7 +79,10 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
                 net.handle(voter, MachineInput::TasksFinished);
             }
         }
-        workers.iter().map(|worker| worker.started.swap(0, Ordering::Relaxed)).sum()
+        workers
+            .iter()
+            .map(|worker| worker.started.swap(0, Ordering::Relaxed))
+            .sum()
     };
     let request = RequestId(1_000);
     let mut idle = 0;
@@ -76,16 +91,40 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
     for _ in 0..ROUNDS {
         idle += run_round(&mut net);
 
-        let command =
-            RegionCommand::ConfigureStream { stream: StreamName::new("log").unwrap(), config: StreamConfig::log(None), is_new: false };
-        net.handle(VOTERS[0], MachineInput::ProposePatiently { request, group: GLOBAL, command: codec::encode(&command).into() });
+        let command = RegionCommand::ConfigureStream {
+            stream: StreamName::new("log").unwrap(),
+            config: StreamConfig::log(None),
+            is_new: false,
+        };
+        net.handle(
+            VOTERS[0],
+            MachineInput::ProposePatiently {
+                request,
+                group: GLOBAL,
+                command: codec::encode(&command).into(),
+            },
+        );
         with_writes += run_round(&mut net);
-        assert!(matches!(net.node_mut(VOTERS[0]).replies.pop_last(), Some((_, Reply::GroupOutcome(GroupOutcome::Applied { .. })))));
+        assert!(matches!(
+            net.node_mut(VOTERS[0]).replies.pop_last(),
+            Some((_, Reply::GroupOutcome(GroupOutcome::Applied { .. })))
+        ));
 
         let query = codec::encode(&RegionQuery::Streams).into();
-        net.handle(VOTERS[0], MachineInput::QueryGroup { request, group: GLOBAL, query, is_linearizable: true });
+        net.handle(
+            VOTERS[0],
+            MachineInput::QueryGroup {
+                request,
+                group: GLOBAL,
+                query,
+                is_linearizable: true,
+            },
+        );
         with_reads += run_round(&mut net);
-        assert!(matches!(net.node_mut(VOTERS[0]).replies.pop_last(), Some((_, Reply::GroupAnswer(Some(_))))));
+        assert!(matches!(
+            net.node_mut(VOTERS[0]).replies.pop_last(),
+            Some((_, Reply::GroupAnswer(Some(_))))
+        ));
     }
     let voters = VOTERS.len() as u64;
     // The voters also compare their effects now and then.

@@ -6,7 +6,9 @@ use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{
+    GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
 use hivemind_records::later::{self, LaterCommand, RequestKey, Sender};
@@ -33,18 +35,38 @@ fn log() -> StreamName {
 }
 
 fn propose(net: &mut Network, request: u64, command: &RegionCommand) {
-    net.handle(HOST, MachineInput::ProposePatiently { request: RequestId(request), group: GLOBAL, command: codec::encode(command).into() });
+    net.handle(
+        HOST,
+        MachineInput::ProposePatiently {
+            request: RequestId(request),
+            group: GLOBAL,
+            command: codec::encode(command).into(),
+        },
+    );
 }
 
 fn append(number: u64) -> RegionCommand {
-    let record = NewRecord::new(Subject::new(&format!("a.{}", number % 1_000)).expect("a valid subject"), vec![7; 256].into());
-    RegionCommand::Write { stream: log(), records: vec![record], author: HOST.into(), batch: None }
+    let record = NewRecord::new(
+        Subject::new(&format!("a.{}", number % 1_000)).expect("a valid subject"),
+        vec![7; 256].into(),
+    );
+    RegionCommand::Write {
+        stream: log(),
+        records: vec![record],
+        author: HOST.into(),
+        batch: None,
+    }
 }
 
 /// The number of callers that have got their answers since the last call.
 fn take_answers(net: &mut Network) -> usize {
     let replies = std::mem::take(&mut net.node_mut(HOST).replies);
-    assert!(replies.values().all(|reply| matches!(reply, Reply::GroupOutcome(GroupOutcome::Applied { .. }))), "{replies:?}");
+    assert!(
+        replies
+            .values()
+            .all(|reply| matches!(reply, Reply::GroupOutcome(GroupOutcome::Applied { .. }))),
+        "{replies:?}"
+    );
     replies.len()
 }
 
@@ -52,7 +74,15 @@ fn measure() -> Costs {
     let mut net = crate::repeated_writes::cluster(1 << 30);
     net.start(HOST, NodeKind::Host, &VOTERS);
     net.run(seconds(3));
-    propose(&mut net, APPENDS, &RegionCommand::ConfigureStream { stream: log(), config: StreamConfig::log(None), is_new: true });
+    propose(
+        &mut net,
+        APPENDS,
+        &RegionCommand::ConfigureStream {
+            stream: log(),
+            config: StreamConfig::log(None),
+            is_new: true,
+        },
+    );
     net.run(seconds(1));
     assert_eq!(take_answers(&mut net), 1);
     net.latency = Duration::from_micros(250);
@@ -70,23 +100,54 @@ fn measure() -> Costs {
         allocations += allocation_counter::measure(|| _ = net.run(STEP)).count_total;
         idle += take_answers(&mut net);
     }
-    let region = net.machine(VOTERS[0]).group_data::<Region>(GLOBAL).expect("a voter");
+    let region = net
+        .machine(VOTERS[0])
+        .group_data::<Region>(GLOBAL)
+        .expect("a voter");
     assert_eq!(region.revision().0, APPENDS);
-    Costs { allocations, syncs: VOTERS.iter().map(|voter| net.nodes[*voter].syncs).max().expect("there are voters") }
+    Costs {
+        allocations,
+        syncs: VOTERS
+            .iter()
+            .map(|voter| net.nodes[*voter].syncs)
+            .max()
+            .expect("there are voters"),
+    }
 }
 
 /// An append as the HTTP server sends it for a request with an `Idempotency-Key`.
 fn append_with_key(number: u64) -> Vec<u8> {
     let key = RequestKey::new(Sender::Anyone, &[&number.to_be_bytes()]);
-    let RegionCommand::Write { stream, records, author, .. } = append(number) else { panic!("not a write") };
-    let command = codec::encode(&RegionCommand::Write { stream, records, author, batch: Some(key.digest()) });
-    later::encode(&LaterCommand::Once { step: key.first_step(0), answer: None, command: command.into() })
+    let RegionCommand::Write {
+        stream,
+        records,
+        author,
+        ..
+    } = append(number)
+    else {
+        panic!("not a write")
+    };
+    let command = codec::encode(&RegionCommand::Write {
+        stream,
+        records,
+        author,
+        batch: Some(key.digest()),
+    });
+    later::encode(&LaterCommand::Once {
+        step: key.first_step(0),
+        answer: None,
+        command: command.into(),
+    })
 }
 
 /// The allocations of one copy, which keeps a clone as its checkpoint.
 fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
     let mut region = Region::new();
-    let create = RegionCommand::ConfigureStream { stream: log(), config: StreamConfig::log(None), is_new: true };
+    let create = RegionCommand::ConfigureStream {
+        stream: log(),
+        config: StreamConfig::log(None),
+        is_new: true,
+    };
     region.apply(&codec::encode(&create), Timestamp(1));
     let commands: Vec<Vec<u8>> = (0..APPENDS).map(command_of).collect();
     let counted = allocation_counter::measure(|| {
@@ -103,7 +164,8 @@ fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
 
 #[test]
 fn an_idempotency_key_adds_few_allocations_to_a_write() {
-    let added = allocations_to_apply(append_with_key) - allocations_to_apply(|number| codec::encode(&append(number)));
+    let added = allocations_to_apply(append_with_key)
+        - allocations_to_apply(|number| codec::encode(&append(number)));
     assert!(added <= 7 * APPENDS, "{added} for {APPENDS} appends");
 }
 
@@ -111,11 +173,17 @@ fn an_idempotency_key_adds_few_allocations_to_a_write() {
 fn an_append_takes_few_allocations() {
     let Costs { allocations, .. } = measure();
     // One more for each record on each voter exceeds the limit.
-    assert!((APPENDS / 10..=8 * APPENDS).contains(&allocations), "{allocations} for {APPENDS} appends");
+    assert!(
+        (APPENDS / 10..=8 * APPENDS).contains(&allocations),
+        "{allocations} for {APPENDS} appends"
+    );
 }
 
 #[test]
 fn the_appends_of_all_callers_share_a_sync() {
     let Costs { syncs, .. } = measure();
-    assert!((55..=64).contains(&(APPENDS / syncs)), "{syncs} for {APPENDS} appends");
+    assert!(
+        (55..=64).contains(&(APPENDS / syncs)),
+        "{syncs} for {APPENDS} appends"
+    );
 }

@@ -7,7 +7,8 @@ use hivemind_core::internal::{is_ready_to_stop, overdue_leaders};
 use hivemind_core::machine::{Input, MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionCommand, RegionQuery, StreamConfig, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionCommand, RegionQuery, StreamConfig,
+    StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::wire::codec;
 
@@ -34,8 +35,18 @@ fn name(stream: &str) -> StreamName {
 
 impl Callers {
     fn new() -> Self {
-        let mut callers = Callers { net: cluster(1 << 30), last_request: 0 };
-        callers.propose(LEADER, &RegionCommand::ConfigureStream { stream: name(LOG), config: StreamConfig::log(None), is_new: true });
+        let mut callers = Callers {
+            net: cluster(1 << 30),
+            last_request: 0,
+        };
+        callers.propose(
+            LEADER,
+            &RegionCommand::ConfigureStream {
+                stream: name(LOG),
+                config: StreamConfig::log(None),
+                is_new: true,
+            },
+        );
         callers.outlast_readers();
         callers
     }
@@ -55,19 +66,51 @@ impl Callers {
 
     fn propose(&mut self, at: &str, command: &RegionCommand) -> RequestId {
         let request = self.next_request();
-        self.net.handle(at, Input::ProposeToGroup { request, group: GLOBAL, command: codec::encode(command).into() });
+        self.net.handle(
+            at,
+            Input::ProposeToGroup {
+                request,
+                group: GLOBAL,
+                command: codec::encode(command).into(),
+            },
+        );
         request
     }
 
     fn start_write(&mut self, at: &str, stream: &str) -> RequestId {
-        let records = vec![NewRecord::new(Subject::new("a").expect("a valid key"), "x".into())];
-        self.propose(at, &RegionCommand::Write { stream: name(stream), records, author: at.into(), batch: None })
+        let records = vec![NewRecord::new(
+            Subject::new("a").expect("a valid key"),
+            "x".into(),
+        )];
+        self.propose(
+            at,
+            &RegionCommand::Write {
+                stream: name(stream),
+                records,
+                author: at.into(),
+                batch: None,
+            },
+        )
     }
 
     fn start_read(&mut self, at: &str, stream: &str, wait: bool) -> RequestId {
         let request = self.next_request();
-        let query = RegionQuery::Records { stream: name(stream), filter: SubjectFilter::all(), from: ReadStart::Newest, limit: 1, wait };
-        self.net.handle(at, Input::QueryGroup { request, group: GLOBAL, query: codec::encode(&query).into(), is_linearizable: false });
+        let query = RegionQuery::Records {
+            stream: name(stream),
+            filter: SubjectFilter::all(),
+            from: ReadStart::Newest,
+            limit: 1,
+            wait,
+        };
+        self.net.handle(
+            at,
+            Input::QueryGroup {
+                request,
+                group: GLOBAL,
+                query: codec::encode(&query).into(),
+                is_linearizable: false,
+            },
+        );
         request
     }
 
@@ -83,7 +126,12 @@ impl Callers {
     fn await_reply(&mut self, at: &str, request: RequestId) -> Duration {
         self.time_until(|net| {
             let reply = net.nodes[at].replies.get(&request);
-            matches!(reply, Some(Reply::GroupOutcome(GroupOutcome::Applied { .. }) | Reply::GroupAnswer(Some(_))))
+            matches!(
+                reply,
+                Some(
+                    Reply::GroupOutcome(GroupOutcome::Applied { .. }) | Reply::GroupAnswer(Some(_))
+                )
+            )
         })
     }
 
@@ -112,12 +160,22 @@ impl Callers {
             }
             timeouts += self.net.run(Duration::from_millis(10));
         }
-        [self.net.captured.iter().flatten().count(), (self.syncs() - syncs) as usize, timeouts]
+        [
+            self.net.captured.iter().flatten().count(),
+            (self.syncs() - syncs) as usize,
+            timeouts,
+        ]
     }
 }
 
 fn is_current(net: &Network, follower: &str) -> bool {
-    let applied = |name| net.machine(name).groups().find(|status| status.group == GLOBAL).expect("it has the region").applied;
+    let applied = |name| {
+        net.machine(name)
+            .groups()
+            .find(|status| status.group == GLOBAL)
+            .expect("it has the region")
+            .applied
+    };
     applied(follower) == applied(LEADER)
 }
 
@@ -132,9 +190,18 @@ fn a_lone_write_costs_only_a_majority_although_other_streams_are_watched() {
         }
         callers.outlast_readers();
         let [frames, syncs, timeouts] = callers.costs(&[writer]);
-        assert!(frames <= idle_frames + max_frames, "{writer}: {frames} frames, {idle_frames} if idle");
-        assert!((200..=idle_syncs + 225).contains(&syncs), "{writer}: {syncs} syncs");
-        assert!(timeouts <= idle_timeouts + 50, "{writer}: {timeouts} timeouts, {idle_timeouts} if idle");
+        assert!(
+            frames <= idle_frames + max_frames,
+            "{writer}: {frames} frames, {idle_frames} if idle"
+        );
+        assert!(
+            (200..=idle_syncs + 225).contains(&syncs),
+            "{writer}: {syncs} syncs"
+        );
+        assert!(
+            timeouts <= idle_timeouts + 50,
+            "{writer}: {timeouts} timeouts, {idle_timeouts} if idle"
+        );
     }
 }
 
@@ -143,18 +210,36 @@ fn each_follower_has_a_write_after_a_tick() {
     let mut callers = Callers::new();
     callers.write(LEADER, DEFAULT_TABLE);
     callers.write(LEADER, DEFAULT_TABLE);
-    let delay = callers.time_until(|net| FOLLOWERS.iter().all(|follower| is_current(net, follower)));
-    assert!(delay <= callers.net.settings.raft.tick + HOP + SYNC, "{delay:?}");
+    let delay =
+        callers.time_until(|net| FOLLOWERS.iter().all(|follower| is_current(net, follower)));
+    assert!(
+        delay <= callers.net.settings.raft.tick + HOP + SYNC,
+        "{delay:?}"
+    );
 }
 
 #[test]
 fn followers_apply_a_large_write_before_the_next_round() {
     let mut callers = Callers::new();
     for _ in 0..5 {
-        let records = vec![NewRecord::new(Subject::new("a").expect("a valid key"), vec![b'x'; 16 << 10].into())];
-        let request = callers.propose(LEADER, &RegionCommand::Write { stream: name(LOG), records, author: LEADER.into(), batch: None });
+        let records = vec![NewRecord::new(
+            Subject::new("a").expect("a valid key"),
+            vec![b'x'; 16 << 10].into(),
+        )];
+        let request = callers.propose(
+            LEADER,
+            &RegionCommand::Write {
+                stream: name(LOG),
+                records,
+                author: LEADER.into(),
+                batch: None,
+            },
+        );
         callers.await_reply(LEADER, request);
-        assert!(callers.time_until(|net| FOLLOWERS.iter().any(|follower| is_current(net, follower))) <= HOP);
+        assert!(
+            callers.time_until(|net| FOLLOWERS.iter().any(|follower| is_current(net, follower)))
+                <= HOP
+        );
     }
 }
 
@@ -236,8 +321,14 @@ fn a_follower_that_dies_delays_one_write_briefly() {
     for follower in FOLLOWERS {
         let mut callers = Callers::new();
         callers.net.kill(follower);
-        let delays: Vec<Duration> = (0..100).map(|_| callers.write(LEADER, DEFAULT_TABLE)).filter(|delay| *delay > ROUND).collect();
-        assert!(delays.len() <= 1 && delays.iter().all(|delay| *delay <= ROUND * 4), "{follower}: {delays:?}");
+        let delays: Vec<Duration> = (0..100)
+            .map(|_| callers.write(LEADER, DEFAULT_TABLE))
+            .filter(|delay| *delay > ROUND)
+            .collect();
+        assert!(
+            delays.len() <= 1 && delays.iter().all(|delay| *delay <= ROUND * 4),
+            "{follower}: {delays:?}"
+        );
     }
 }
 
@@ -247,11 +338,17 @@ fn a_follower_that_lacks_deferred_entries_delays_no_election() {
         let mut callers = Callers::new();
         callers.write(writer, DEFAULT_TABLE);
         callers.net.kill(LEADER);
-        let leads =
-            |net: &Network| net.machine(writer).groups().any(|status| status.group == GLOBAL && status.leader == Some(net.node(writer)));
+        let leads = |net: &Network| {
+            net.machine(writer)
+                .groups()
+                .any(|status| status.group == GLOBAL && status.leader == Some(net.node(writer)))
+        };
         let delay = callers.time_until(leads);
         // The first turn comes after 11 ticks, and the second one after 14.
-        assert!(delay < callers.net.settings.raft.tick * 13, "{writer}: {delay:?}");
+        assert!(
+            delay < callers.net.settings.raft.tick * 13,
+            "{writer}: {delay:?}"
+        );
     }
 }
 
@@ -274,10 +371,17 @@ fn failover(writer: &str, pauses: [u64; 2], has_readers: bool) -> Duration {
 fn deferred_entries_do_not_prolong_the_wait_for_a_silent_leader() {
     // Followers with readers get everything at once, as all did in version 0.1.2.
     let [at_once, deferred] = [true, false].map(|has_readers| {
-        let cases = [[10, 1], [80, 55], [150, 55]].into_iter().flat_map(|pauses| FOLLOWERS.map(|writer| (writer, pauses)));
-        cases.map(|(writer, pauses)| failover(writer, pauses, has_readers)).collect::<Vec<_>>()
+        let cases = [[10, 1], [80, 55], [150, 55]]
+            .into_iter()
+            .flat_map(|pauses| FOLLOWERS.map(|writer| (writer, pauses)));
+        cases
+            .map(|(writer, pauses)| failover(writer, pauses, has_readers))
+            .collect::<Vec<_>>()
     });
-    assert!(deferred.iter().sum::<Duration>() <= at_once.iter().sum::<Duration>() + ROUND * 2, "{deferred:?}, {at_once:?}");
+    assert!(
+        deferred.iter().sum::<Duration>() <= at_once.iter().sum::<Duration>() + ROUND * 2,
+        "{deferred:?}, {at_once:?}"
+    );
 }
 
 #[test]
@@ -287,23 +391,51 @@ fn a_leader_whose_port_is_closed_is_replaced_before_the_election_timeout() {
         callers.write(writer, DEFAULT_TABLE);
         callers.net.kill(LEADER);
         let request = callers.start_write(writer, DEFAULT_TABLE);
-        let silence = callers.time_until(|net| FOLLOWERS.iter().all(|follower| !overdue_leaders(net.machine(follower)).is_empty()));
+        let silence = callers.time_until(|net| {
+            FOLLOWERS
+                .iter()
+                .all(|follower| !overdue_leaders(net.machine(follower)).is_empty())
+        });
         for follower in FOLLOWERS {
-            callers.net.handle(follower, MachineInput::PortClosed { peer: keys_of(LEADER).0 });
+            callers.net.handle(
+                follower,
+                MachineInput::PortClosed {
+                    peer: keys_of(LEADER).0,
+                },
+            );
         }
         let delay = silence + callers.await_reply(writer, request);
-        assert!(delay < callers.net.settings.raft.tick * 8, "{writer}: {delay:?}");
+        assert!(
+            delay < callers.net.settings.raft.tick * 8,
+            "{writer}: {delay:?}"
+        );
     }
 }
 
 #[test]
 fn a_leader_that_works_is_never_overdue_and_outlasts_a_false_report_of_its_port() {
     let mut callers = Callers::new();
-    callers.net.run_checked(seconds(2), |net| assert!(VOTERS.iter().all(|voter| overdue_leaders(net.machine(voter)).is_empty())));
+    callers.net.run_checked(seconds(2), |net| {
+        assert!(
+            VOTERS
+                .iter()
+                .all(|voter| overdue_leaders(net.machine(voter)).is_empty())
+        )
+    });
     for follower in FOLLOWERS.repeat(4) {
-        callers.net.handle(follower, MachineInput::PortClosed { peer: keys_of(LEADER).0 });
+        callers.net.handle(
+            follower,
+            MachineInput::PortClosed {
+                peer: keys_of(LEADER).0,
+            },
+        );
         callers.net.run(callers.net.settings.raft.tick * 9);
-        let region = callers.net.machine(LEADER).groups().find(|status| status.group == GLOBAL).expect("it has the region");
+        let region = callers
+            .net
+            .machine(LEADER)
+            .groups()
+            .find(|status| status.group == GLOBAL)
+            .expect("it has the region");
         assert_eq!(region.leader, Some(callers.net.node(LEADER)));
     }
 }
@@ -323,7 +455,11 @@ fn a_leader_that_stops_first_gives_all_confirmed_writes_to_each_follower() {
     let mut callers = Callers::new();
     callers.write(LEADER, DEFAULT_TABLE);
     assert!(callers.prepare_stop(LEADER) <= ROUND * 2);
-    assert!(FOLLOWERS.iter().all(|follower| is_current(&callers.net, follower)));
+    assert!(
+        FOLLOWERS
+            .iter()
+            .all(|follower| is_current(&callers.net, follower))
+    );
 }
 
 #[test]
@@ -335,9 +471,18 @@ fn a_stop_waits_briefly_for_a_silent_voter_and_not_for_one_that_has_stopped() {
             callers.start_write(stopping, DEFAULT_TABLE);
             callers.net.run(ROUND * 4);
             if has_said_so {
-                callers.net.handle(stopping, MachineInput::Disconnected { peer: keys_of(gone).0 });
+                callers.net.handle(
+                    stopping,
+                    MachineInput::Disconnected {
+                        peer: keys_of(gone).0,
+                    },
+                );
             }
-            assert_eq!(callers.prepare_stop(stopping) <= ROUND * 2, has_said_so, "{stopping}");
+            assert_eq!(
+                callers.prepare_stop(stopping) <= ROUND * 2,
+                has_said_so,
+                "{stopping}"
+            );
         }
     }
 }

@@ -15,7 +15,9 @@ pub struct BoundedMap<K: Ord + Clone, V: Clone, const LIMIT: usize> {
     removed: u64,
 }
 
-impl<K: Ord + Clone, V: Clone + PartialEq, const LIMIT: usize> PartialEq for BoundedMap<K, V, LIMIT> {
+impl<K: Ord + Clone, V: Clone + PartialEq, const LIMIT: usize> PartialEq
+    for BoundedMap<K, V, LIMIT>
+{
     fn eq(&self, other: &Self) -> bool {
         self.entries == other.entries
     }
@@ -23,7 +25,9 @@ impl<K: Ord + Clone, V: Clone + PartialEq, const LIMIT: usize> PartialEq for Bou
 
 impl<K: Ord + Clone, V: Clone + Eq, const LIMIT: usize> Eq for BoundedMap<K, V, LIMIT> {}
 
-impl<K: Ord + Clone + Serialize, V: Clone + Serialize, const LIMIT: usize> Serialize for BoundedMap<K, V, LIMIT> {
+impl<K: Ord + Clone + Serialize, V: Clone + Serialize, const LIMIT: usize> Serialize
+    for BoundedMap<K, V, LIMIT>
+{
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(&self.entries)
     }
@@ -31,7 +35,11 @@ impl<K: Ord + Clone + Serialize, V: Clone + Serialize, const LIMIT: usize> Seria
 
 impl<K: Ord + Clone, V: Clone, const LIMIT: usize> Default for BoundedMap<K, V, LIMIT> {
     fn default() -> Self {
-        BoundedMap { entries: Vector::new(), numbers: OrdMap::new(), removed: 0 }
+        BoundedMap {
+            entries: Vector::new(),
+            numbers: OrdMap::new(),
+            removed: 0,
+        }
     }
 }
 
@@ -58,7 +66,10 @@ impl<K: Ord + Clone, V: Clone, const LIMIT: usize> BoundedMap<K, V, LIMIT> {
 
     /// Inserts an entry. An existing key keeps its position in the insertion order. Returns the key that had to be removed.
     pub fn insert(&mut self, key: K, value: V) -> Option<K> {
-        if let Some(number) = self.numbers.insert(key.clone(), self.removed + self.len() as u64) {
+        if let Some(number) = self
+            .numbers
+            .insert(key.clone(), self.removed + self.len() as u64)
+        {
             self.numbers.insert(key, number);
             self.entries[(number - self.removed) as usize].1 = value;
             return None;
@@ -101,6 +112,9 @@ mod tests {
         assert_eq!(listed, vec![(9, 3), (3, 2)]);
         let mut again: BoundedMap<u8, u8, 2> = listed.into();
         again.insert(5, 4);
-        assert_eq!((again.get(&9), again.get(&3), again.get(&5)), (None, Some(&2), Some(&4)));
+        assert_eq!(
+            (again.get(&9), again.get(&3), again.get(&5)),
+            (None, Some(&2), Some(&4))
+        );
     }
 }

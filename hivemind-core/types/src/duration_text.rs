@@ -24,7 +24,9 @@ pub enum DurationError {
     #[error("`{0}` has no unit; add one of ms, s, min, h, d: \"5 s\"")]
     NoUnit(String),
     /// Not numbers that are each followed by a unit.
-    #[error("`{0}` is not a duration; write numbers with units (ms, s, min, h, d, w): \"250 ms\", \"1h30m\"")]
+    #[error(
+        "`{0}` is not a duration; write numbers with units (ms, s, min, h, d, w): \"250 ms\", \"1h30m\""
+    )]
     Malformed(String),
     /// More than 2^64 milliseconds.
     #[error("`{0}` is too long; write a smaller number")]
@@ -43,9 +45,18 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
         if quantity.unit.is_empty() && after.is_empty() {
             return Err(DurationError::NoUnit(shown(text)));
         }
-        let (factor, _) = UNITS.iter().chain([&WEEK]).find(|(_, names)| names.contains(&quantity.unit)).ok_or_else(malformed)?;
-        let sum = quantity.times(*factor).and_then(|part| milliseconds.checked_add(part));
-        (rest, milliseconds) = (after, sum.ok_or_else(|| DurationError::TooLong(shown(text)))?);
+        let (factor, _) = UNITS
+            .iter()
+            .chain([&WEEK])
+            .find(|(_, names)| names.contains(&quantity.unit))
+            .ok_or_else(malformed)?;
+        let sum = quantity
+            .times(*factor)
+            .and_then(|part| milliseconds.checked_add(part));
+        (rest, milliseconds) = (
+            after,
+            sum.ok_or_else(|| DurationError::TooLong(shown(text)))?,
+        );
         if rest.is_empty() {
             return Ok(Duration::from_millis(milliseconds));
         }
@@ -55,14 +66,18 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
 /// Formats a duration in the largest unit that needs no fraction: `90 s`, `2 min`.
 pub fn format(duration: Duration) -> String {
     let milliseconds = duration.as_millis();
-    let fits = |(factor, _): &&(u64, &[&str])| milliseconds.is_multiple_of(u128::from(*factor)) && milliseconds >= u128::from(*factor);
+    let fits = |(factor, _): &&(u64, &[&str])| {
+        milliseconds.is_multiple_of(u128::from(*factor)) && milliseconds >= u128::from(*factor)
+    };
     let (factor, names) = UNITS.iter().rev().find(fits).unwrap_or(&UNITS[1]);
     format!("{} {}", milliseconds / u128::from(*factor), names[0])
 }
 
 /// The seconds of a duration, rounded up, for interfaces that have no smaller unit.
 pub fn whole_seconds(duration: Duration) -> u64 {
-    duration.as_secs().saturating_add(u64::from(duration.subsec_nanos() > 0))
+    duration
+        .as_secs()
+        .saturating_add(u64::from(duration.subsec_nanos() > 0))
 }
 
 #[cfg(test)]
@@ -71,21 +86,55 @@ mod tests {
 
     #[test]
     fn a_duration_needs_a_number_and_a_unit() {
-        for (text, milliseconds) in
-            [("5 s", 5_000), ("250ms", 250), (" 1h ", 3_600_000), ("2 d", 172_800_000), ("3min", 180_000), ("5m", 300_000), ("0 s", 0)]
-        {
-            assert_eq!(parse(text), Ok(Duration::from_millis(milliseconds)), "{text}");
-            assert_eq!(parse(&format(Duration::from_millis(milliseconds))), Ok(Duration::from_millis(milliseconds)));
+        for (text, milliseconds) in [
+            ("5 s", 5_000),
+            ("250ms", 250),
+            (" 1h ", 3_600_000),
+            ("2 d", 172_800_000),
+            ("3min", 180_000),
+            ("5m", 300_000),
+            ("0 s", 0),
+        ] {
+            assert_eq!(
+                parse(text),
+                Ok(Duration::from_millis(milliseconds)),
+                "{text}"
+            );
+            assert_eq!(
+                parse(&format(Duration::from_millis(milliseconds))),
+                Ok(Duration::from_millis(milliseconds))
+            );
         }
-        for text in ["1h30m", "1h 30min", "1.5h", "90 minutes", "1 hour 29m60s", "0.0625d"] {
+        for text in [
+            "1h30m",
+            "1h 30min",
+            "1.5h",
+            "90 minutes",
+            "1 hour 29m60s",
+            "0.0625d",
+        ] {
             assert_eq!(parse(text), Ok(Duration::from_mins(90)), "{text}");
         }
-        assert_eq!((parse("2w"), parse("0.01ms")), (Ok(Duration::from_hours(14 * 24)), Ok(Duration::from_millis(1))));
+        assert_eq!(
+            (parse("2w"), parse("0.01ms")),
+            (
+                Ok(Duration::from_hours(14 * 24)),
+                Ok(Duration::from_millis(1))
+            )
+        );
         assert!(matches!(parse("1h30"), Err(DurationError::NoUnit(_))));
         assert!(matches!(parse("5"), Err(DurationError::NoUnit(_))));
-        assert!(matches!(parse("18446744073709551615 d"), Err(DurationError::TooLong(_))));
-        for text in ["", "s", "-5 s", "5 M", "5 S", "1,5 s", "1. s", "5 s s", "٣ s"] {
-            assert!(matches!(parse(text), Err(DurationError::Malformed(_))), "{text}");
+        assert!(matches!(
+            parse("18446744073709551615 d"),
+            Err(DurationError::TooLong(_))
+        ));
+        for text in [
+            "", "s", "-5 s", "5 M", "5 S", "1,5 s", "1. s", "5 s s", "٣ s",
+        ] {
+            assert!(
+                matches!(parse(text), Err(DurationError::Malformed(_))),
+                "{text}"
+            );
         }
     }
 }

@@ -106,8 +106,13 @@ impl SnapshotError {
     /// Set if a newer version created the snapshot.
     pub fn unknown_data(&self) -> Option<UnknownData> {
         match *self {
-            SnapshotError::Version { found: Some(version), expected } if version > expected => Some(UnknownData::Snapshot { version }),
-            SnapshotError::Version { .. } | SnapshotError::Malformed(_) | SnapshotError::Inconsistent(_) => None,
+            SnapshotError::Version {
+                found: Some(version),
+                expected,
+            } if version > expected => Some(UnknownData::Snapshot { version }),
+            SnapshotError::Version { .. }
+            | SnapshotError::Malformed(_)
+            | SnapshotError::Inconsistent(_) => None,
         }
     }
 }

@@ -38,7 +38,10 @@ impl NodeId {
 
     /// The id of a generation and a counter, of which the lower 48 bits are used.
     pub const fn new(generation: u16, counter: u64) -> Self {
-        NodeId(((generation as u64) << Self::COUNTER_BITS) | (counter & ((1 << Self::COUNTER_BITS) - 1)))
+        NodeId(
+            ((generation as u64) << Self::COUNTER_BITS)
+                | (counter & ((1 << Self::COUNTER_BITS) - 1)),
+        )
     }
 
     /// An id for a host that is not a member, of which the lower 48 bits of the number are used. The control plane never assigns it.
@@ -136,8 +139,15 @@ pub struct Epoch {
 impl Epoch {
     /// The first epoch of a generation that `voter` begins. `number` is the time of the recovery, in seconds.
     pub fn of_recovery(generation: u16, number: u32, voter: &PublicKey) -> Epoch {
-        let key = voter.0.iter().fold(0_u32, |sum, byte| sum.rotate_left(5) ^ u32::from(*byte));
-        Epoch { generation, number: 1, tag: (u64::from(number) << 32) | u64::from(key) }
+        let key = voter
+            .0
+            .iter()
+            .fold(0_u32, |sum, byte| sum.rotate_left(5) ^ u32::from(*byte));
+        Epoch {
+            generation,
+            number: 1,
+            tag: (u64::from(number) << 32) | u64::from(key),
+        }
     }
 
     /// The `number` of [`Epoch::of_recovery`].
@@ -264,7 +274,11 @@ impl fmt::Display for PublicKey {
 
 impl fmt::Debug for PublicKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "key{:02x}{:02x}{:02x}{:02x}", self.0[0], self.0[1], self.0[2], self.0[3])
+        write!(
+            f,
+            "key{:02x}{:02x}{:02x}{:02x}",
+            self.0[0], self.0[1], self.0[2], self.0[3]
+        )
     }
 }
 
@@ -290,7 +304,10 @@ impl NodeName {
         if name.len() > Self::MAX_LEN {
             return Err(NameError::TooLong { length: name.len() });
         }
-        if let Some(found) = name.chars().find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-')) {
+        if let Some(found) = name
+            .chars()
+            .find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-'))
+        {
             return Err(NameError::Character { found });
         }
         if name.starts_with('-') || name.ends_with('-') {
@@ -327,7 +344,10 @@ impl SectionKind {
         if kind.len() > Self::MAX_LEN {
             return Err(NameError::TooLong { length: kind.len() });
         }
-        match kind.chars().find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_')) {
+        match kind
+            .chars()
+            .find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
+        {
             Some(found) => Err(NameError::Character { found }),
             None => Ok(SectionKind(kind.into())),
         }
@@ -360,7 +380,11 @@ impl GroupId {
     /// The group of the next region that an operator creates. Like the ids of nodes, ids are never used again, not even after a disaster recovery that
     /// has undone the creation of a region. `None` if there are none left in this generation of the cluster.
     pub(crate) fn next_region(last: GroupId, generation: u16) -> Option<GroupId> {
-        let next = GroupId(last.max(GroupId::before_regions(generation)).without_content() + 1);
+        let next = GroupId(
+            last.max(GroupId::before_regions(generation))
+                .without_content()
+                + 1,
+        );
         (next.generation() == generation && !next.is_state_machine()).then_some(next)
     }
 
@@ -372,11 +396,16 @@ impl GroupId {
     /// The *fixed id* of a state machine. Drivers address it by this id, and its group has it until the feature `v0-1-3` is enabled.
     #[doc(hidden)]
     pub fn of_state_machine(name: &str) -> GroupId {
-        GroupId(crc32fast::hash(name.as_bytes()) & (Self::STATE_MACHINE_BIT - 1)).for_state_machine()
+        GroupId(crc32fast::hash(name.as_bytes()) & (Self::STATE_MACHINE_BIT - 1))
+            .for_state_machine()
     }
 
     fn without_content(self) -> u32 {
-        if self.is_created_region() { self.0 & !Self::STATE_MACHINE_BIT } else { self.0 }
+        if self.is_created_region() {
+            self.0 & !Self::STATE_MACHINE_BIT
+        } else {
+            self.0
+        }
     }
 
     /// Whether the group replicates the state machine of a program.
@@ -397,7 +426,11 @@ impl GroupId {
 
     /// What messages call the group: `state machine` or `region`.
     pub fn kind(self) -> &'static str {
-        if self.is_state_machine() { "state machine" } else { "region" }
+        if self.is_state_machine() {
+            "state machine"
+        } else {
+            "region"
+        }
     }
 
     /// The last id before the regions of a generation. All regions of earlier generations have lower ids.
@@ -409,7 +442,9 @@ impl GroupId {
     pub fn region_number(self) -> u64 {
         let generation = self.0 >> Self::COUNTER_BITS;
         let counter = self.0 & (Self::STATE_MACHINE_BIT - 1);
-        generation.checked_sub(1).map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
+        generation
+            .checked_sub(1)
+            .map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
     }
 
     /// Whether the group has voters of its own: a created region, with records or with a state machine.
@@ -440,7 +475,9 @@ impl GroupId {
 
 impl Ord for GroupId {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.without_content().cmp(&other.without_content()).then(self.0.cmp(&other.0))
+        self.without_content()
+            .cmp(&other.without_content())
+            .then(self.0.cmp(&other.0))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use crate::cluster_state::ClusterState;
 pub use crate::diagnosis::{
-    Diagnosis, MAX_EXPLANATIONS, MORE_PROBLEMS, Outage, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom,
-    SymptomReport, problem_tolerance,
+    Diagnosis, MAX_EXPLANATIONS, MORE_PROBLEMS, Outage, ProblemList, ProblemSeverity,
+    ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport, problem_tolerance,
 };
 pub use crate::port_trials::{HostTrials, PortState, PortTrials};
 pub use crate::released::operations::check_encoding;
@@ -32,6 +32,9 @@ pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::id
 }
 
 /// A state with only these regions and their hosts, which version 0.1.2 can decode. `None` if a host is unknown.
-pub fn cluster_outline(state: &ClusterState, regions: Vec<(crate::ids::GroupId, crate::wire::region::RegionInfo)>) -> Option<ClusterState> {
+pub fn cluster_outline(
+    state: &ClusterState,
+    regions: Vec<(crate::ids::GroupId, crate::wire::region::RegionInfo)>,
+) -> Option<ClusterState> {
     state.outline(regions)
 }

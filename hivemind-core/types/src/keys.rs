@@ -14,7 +14,11 @@ pub struct Signature(pub [u8; 64]);
 impl Serialize for Signature {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let (low, high) = self.0.split_at(32);
-        (<[u8; 32]>::try_from(low).expect("half of 64"), <[u8; 32]>::try_from(high).expect("half of 64")).serialize(to)
+        (
+            <[u8; 32]>::try_from(low).expect("half of 64"),
+            <[u8; 32]>::try_from(high).expect("half of 64"),
+        )
+            .serialize(to)
     }
 }
 

@@ -15,12 +15,15 @@ impl<T: Display> Display for Printable<T> {
 
 /// The lines of a text, each as [`Printable`] and followed by a newline.
 pub fn printable_lines(text: &str) -> String {
-    text.lines().map(|line| format!("{}\n", Printable(line))).collect()
+    text.lines()
+        .map(|line| format!("{}\n", Printable(line)))
+        .collect()
 }
 
 /// Whether a character affects more of the screen than its own cell.
 pub fn is_control(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 struct EscapingWriter<'a, 'f>(&'a mut fmt::Formatter<'f>);
@@ -49,9 +52,13 @@ mod tests {
 
     #[test]
     fn untrusted_text_stays_on_one_line_and_cannot_control_the_terminal() {
-        let attack = "web\n2026-12-17 ERROR forged\r\u{1b}]0;title\u{7}\u{1b}[2J\u{9b}31m\u{202e}\tend ä€";
+        let attack =
+            "web\n2026-12-17 ERROR forged\r\u{1b}]0;title\u{7}\u{1b}[2J\u{9b}31m\u{202e}\tend ä€";
         let shown = Printable(attack).to_string();
         assert!(!shown.contains(is_control), "{shown:?}");
-        assert_eq!(shown, "web\\n2026-12-17 ERROR forged\\r\\u{1b}]0;title\\u{7}\\u{1b}[2J\\u{9b}31m\\u{202e}\\tend ä€");
+        assert_eq!(
+            shown,
+            "web\\n2026-12-17 ERROR forged\\r\\u{1b}]0;title\\u{7}\\u{1b}[2J\\u{9b}31m\\u{202e}\\tend ä€"
+        );
     }
 }

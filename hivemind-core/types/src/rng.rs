@@ -13,7 +13,9 @@ impl Rng {
     /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         let mut mixer = seed;
-        Rng { state: std::array::from_fn(|_| split_mix(&mut mixer)) }
+        Rng {
+            state: std::array::from_fn(|_| split_mix(&mut mixer)),
+        }
     }
 
     /// Creates a second generator whose numbers are independent of the following numbers of this one.
@@ -22,7 +24,10 @@ impl Rng {
     }
 
     /// 64 random bits.
-    #[expect(clippy::should_implement_trait, reason = "a generator is not an iterator: it has no end")]
+    #[expect(
+        clippy::should_implement_trait,
+        reason = "a generator is not an iterator: it has no end"
+    )]
     pub fn next(&mut self) -> u64 {
         let s = &mut self.state;
         let result = s[0].wrapping_add(s[3]).rotate_left(23).wrapping_add(s[0]);

@@ -262,7 +262,10 @@ impl Settings {
     /// are not lost there. Failure detection keeps its timing, because a busy machine must not look like a failed one.
     #[must_use]
     pub fn one_machine() -> Self {
-        let mut settings = Settings { admission_retry: Duration::from_millis(100), ..Settings::default() };
+        let mut settings = Settings {
+            admission_retry: Duration::from_millis(100),
+            ..Settings::default()
+        };
         // The same election timeout in shorter ticks: if a voter was not connected yet, Raft repeats its messages
         // sooner.
         settings.raft.tick = Duration::from_millis(20);
@@ -308,7 +311,8 @@ impl Timing {
     pub fn of(settings: &Settings) -> Self {
         let replace_after = settings.control.replace_after;
         Timing {
-            down_after: FIRST_PROBE + settings.membership.confirm_interval * settings.membership.confirm_pings,
+            down_after: FIRST_PROBE
+                + settings.membership.confirm_interval * settings.membership.confirm_pings,
             release_after: DEFAULT_RELEASE_AFTER.min(replace_after),
             replace_after,
         }
@@ -317,7 +321,8 @@ impl Timing {
     /// Overrides the settings that these times determine.
     pub fn apply_to(&self, settings: &mut Settings) {
         let ping_time = self.down_after.saturating_sub(FIRST_PROBE);
-        let pings = ping_time.as_millis() / MembershipSettings::default().confirm_interval.as_millis();
+        let pings =
+            ping_time.as_millis() / MembershipSettings::default().confirm_interval.as_millis();
         let pings = u32::try_from(pings).unwrap_or(u32::MAX).max(MIN_PINGS);
         settings.membership.confirm_pings = pings;
         settings.membership.confirm_interval = ping_time / pings;
@@ -363,7 +368,10 @@ impl ControlSettings {
 
 impl Default for RegionSettings {
     fn default() -> Self {
-        RegionSettings { max_bytes: u64::MAX, min_free_bytes: 1 << 30 }
+        RegionSettings {
+            max_bytes: u64::MAX,
+            min_free_bytes: 1 << 30,
+        }
     }
 }
 

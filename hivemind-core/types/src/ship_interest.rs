@@ -25,8 +25,14 @@ impl ShipInterest {
 
     /// Whether it includes all of `other`.
     pub fn covers(&self, other: &ShipInterest) -> bool {
-        let Some(own) = &self.services else { return true };
-        other.services.as_ref().is_some_and(|theirs| own.is_superset(theirs)) && self.hosts.is_superset(&other.hosts)
+        let Some(own) = &self.services else {
+            return true;
+        };
+        other
+            .services
+            .as_ref()
+            .is_some_and(|theirs| own.is_superset(theirs))
+            && self.hosts.is_superset(&other.hosts)
     }
 }
 

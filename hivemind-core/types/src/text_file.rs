@@ -24,15 +24,21 @@ pub struct NotText {
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
         let (units, odd_byte) = rest.as_chunks();
-        let text = char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>().ok();
-        text.filter(|_| odd_byte.is_empty()).map(Cow::Owned).ok_or(NotText { offset: 0 })
+        let text = char::decode_utf16(units.iter().copied().map(unit))
+            .collect::<Result<String, _>>()
+            .ok();
+        text.filter(|_| odd_byte.is_empty())
+            .map(Cow::Owned)
+            .ok_or(NotText { offset: 0 })
     };
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
         _ => match str::from_utf8(bytes) {
             Ok(text) => Ok(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text).into()),
-            Err(error) => Err(NotText { offset: error.valid_up_to() }),
+            Err(error) => Err(NotText {
+                offset: error.valid_up_to(),
+            }),
         },
     }
 }
@@ -44,8 +50,7 @@ pub fn trimmed(text: &str) -> &str {
 
 /// Whether a character looks like a plain space, or like nothing at all.
 pub fn is_invisible(c: char) -> bool {
-    let has_no_width =
-        matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | BYTE_ORDER_MARK);
+    let has_no_width = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | BYTE_ORDER_MARK);
     has_no_width || (c.is_whitespace() && !c.is_ascii())
 }
 
@@ -80,14 +85,21 @@ pub fn lookalike_advice(line: &str) -> Option<String> {
 fn advice_for(c: char) -> Option<String> {
     let (name, remedy) = match c {
         '\u{a0}' | '\u{2007}' | '\u{202f}' => ("a no-break space", "replace it with a plain space"),
-        _ if is_invisible(c) && c.is_whitespace() => ("a special space", "replace it with a plain space"),
+        _ if is_invisible(c) && c.is_whitespace() => {
+            ("a special space", "replace it with a plain space")
+        }
         _ if is_invisible(c) => ("an invisible character", "remove it"),
-        '\u{2018}'..='\u{201f}' | '«' | '»' | '′' | '″' | '´' => ("a typographic quote", "replace it with \""),
+        '\u{2018}'..='\u{201f}' | '«' | '»' | '′' | '″' | '´' => {
+            ("a typographic quote", "replace it with \"")
+        }
         '\u{2010}'..='\u{2015}' | '\u{2212}' => ("a typographic dash", "replace it with - or --"),
         '\u{ff01}'..='\u{ff5e}' => ("a full-width character", "replace it with the plain one"),
         _ => return None,
     };
-    Some(format!("there is {name} (U+{:04X}); {remedy}", u32::from(c)))
+    Some(format!(
+        "there is {name} (U+{:04X}); {remedy}",
+        u32::from(c)
+    ))
 }
 
 #[cfg(test)]
@@ -97,10 +109,19 @@ mod tests {
     #[test]
     fn a_file_has_the_same_text_in_each_encoding() {
         let (text, marked) = ("é 😀\r\n", "\u{feff}é 😀\r\n");
-        let utf16 = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
-        for file in [text.into(), marked.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+        let utf16 =
+            |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+        for file in [
+            text.into(),
+            marked.into(),
+            utf16(u16::to_le_bytes),
+            utf16(u16::to_be_bytes),
+        ] {
             assert_eq!(decode(&file).as_deref(), Ok(text));
         }
-        assert_eq!([decode(b"caf\xe9"), decode(b"\xff\xfea")], [Err(NotText { offset: 3 }), Err(NotText { offset: 0 })]);
+        assert_eq!(
+            [decode(b"caf\xe9"), decode(b"\xff\xfea")],
+            [Err(NotText { offset: 3 }), Err(NotText { offset: 0 })]
+        );
     }
 }

@@ -54,7 +54,9 @@ impl fmt::Debug for Time {
 
 /// Milliseconds since 1970-01-01T00:00:00Z by a node's wall clock, which may be wrong, or by the control plane's log
 /// clock. No timer depends on it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Timestamp(pub u64);
 
 /// The time on both clocks of a node at the moment of an input.

@@ -48,17 +48,24 @@ pub struct View {
 impl View {
     /// The members that this node knows, by id. Voters, and nodes that subscribe to sections, know all.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
-        self.cluster_state.members().values().filter_map(|member| self.if_active(member))
+        self.cluster_state
+            .members()
+            .values()
+            .filter_map(|member| self.if_active(member))
     }
 
     /// The member with this id.
     pub fn member(&self, node: NodeId) -> Option<&MemberInfo> {
-        self.cluster_state.member(node).and_then(|member| self.if_active(member))
+        self.cluster_state
+            .member(node)
+            .and_then(|member| self.if_active(member))
     }
 
     /// The member with this name.
     pub fn member_by_name(&self, name: &NodeName) -> Option<&MemberInfo> {
-        self.cluster_state.member_by_name(name).and_then(|member| self.if_active(member))
+        self.cluster_state
+            .member_by_name(name)
+            .and_then(|member| self.if_active(member))
     }
 
     /// For readers of a view, a [dormant](ClusterState::is_dormant) host is down, and not a member.
@@ -69,13 +76,19 @@ impl View {
     /// The hosts that have a config: the member and its config.
     #[doc(hidden)]
     pub fn hosts(&self) -> impl Iterator<Item = (&Arc<MemberInfo>, &Arc<SignedConfig>)> {
-        self.configs.iter().filter_map(|(node, config)| self.cluster_state.member(*node).map(|member| (member, config)))
+        self.configs.iter().filter_map(|(node, config)| {
+            self.cluster_state
+                .member(*node)
+                .map(|member| (member, config))
+        })
     }
 
     /// The config of the host with this name.
     #[doc(hidden)]
     pub fn config_of(&self, host: &NodeName) -> Option<&Arc<SignedConfig>> {
-        self.cluster_state.member_by_name(host).and_then(|member| self.configs.get(&member.node))
+        self.cluster_state
+            .member_by_name(host)
+            .and_then(|member| self.configs.get(&member.node))
     }
 
     /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last ids. Never send clients to their addresses:
@@ -102,7 +115,8 @@ impl View {
 
     /// Whether a member has announced a restart. In this node's site, that ends with its time limit even if no voter can say so.
     pub fn is_restarting(&self, node: NodeId) -> bool {
-        self.cluster_state.restarting_until(node).is_some() && !self.cluster_state.local.overdue_restarts.contains(&node)
+        self.cluster_state.restarting_until(node).is_some()
+            && !self.cluster_state.local.overdue_restarts.contains(&node)
     }
 
     /// Sets the members of this node's site for which [`View::is_restarting`] has ended.
@@ -122,7 +136,10 @@ impl View {
             return 0;
         }
         let nearest = &self.cluster_state.local.nearest_sites;
-        nearest.iter().position(|known| known.as_ref().map(SiteName::as_str) == site).map_or(usize::MAX, |index| index + 1)
+        nearest
+            .iter()
+            .position(|known| known.as_ref().map(SiteName::as_str) == site)
+            .map_or(usize::MAX, |index| index + 1)
     }
 
     /// Sets the other sites for [`View::site_rank`], the nearest first.
@@ -143,7 +160,11 @@ impl View {
 
     /// Whether clients should be sent to a member's services.
     pub fn availability(&self, node: NodeId) -> Availability {
-        if self.cluster_state.member(node).is_some_and(|member| member.is_drained) {
+        if self
+            .cluster_state
+            .member(node)
+            .is_some_and(|member| member.is_drained)
+        {
             Availability::Drained
         } else if self.is_restarting(node) {
             Availability::Restarting
@@ -170,8 +191,15 @@ impl PortTrials {
     /// The hosts that restart, are unreachable, or are down. A host can occur several times.
     pub fn unheard_hosts(view: &View) -> impl Iterator<Item = NodeId> {
         let state = &view.cluster_state;
-        let down = state.absent_by_id().keys().chain(view.last_configs().keys());
-        view.unreachable.iter().chain(state.restarting().keys()).chain(down).copied()
+        let down = state
+            .absent_by_id()
+            .keys()
+            .chain(view.last_configs().keys());
+        view.unreachable
+            .iter()
+            .chain(state.restarting().keys())
+            .chain(down)
+            .copied()
     }
 
     /// The hosts for which these results may mean something else than the `former` ones. A host can occur several times.
@@ -179,10 +207,20 @@ impl PortTrials {
         if former.is_some_and(|former| std::ptr::eq(former, self)) {
             return Vec::new();
         }
-        let names = self.hosts.keys().chain(former.into_iter().flat_map(|former| former.hosts.keys()));
-        let changed = names.filter(|name| self.hosts.get(*name) != former.and_then(|former| former.hosts.get(*name)));
-        let mut hosts: Vec<NodeId> = changed.filter_map(|name| view.cluster_state.host_by_name(name)).map(|host| host.node).collect();
-        if former.is_none_or(|former| former.is_starting != self.is_starting || former.routed_services != self.routed_services) {
+        let names = self
+            .hosts
+            .keys()
+            .chain(former.into_iter().flat_map(|former| former.hosts.keys()));
+        let changed = names.filter(|name| {
+            self.hosts.get(*name) != former.and_then(|former| former.hosts.get(*name))
+        });
+        let mut hosts: Vec<NodeId> = changed
+            .filter_map(|name| view.cluster_state.host_by_name(name))
+            .map(|host| host.node)
+            .collect();
+        if former.is_none_or(|former| {
+            former.is_starting != self.is_starting || former.routed_services != self.routed_services
+        }) {
             hosts.extend(Self::unheard_hosts(view));
         }
         hosts
@@ -225,12 +263,19 @@ pub struct ViewChanges {
 impl ViewChanges {
     /// Says that anything may have changed.
     pub fn everything() -> Self {
-        ViewChanges { everything: true, ..ViewChanges::default() }
+        ViewChanges {
+            everything: true,
+            ..ViewChanges::default()
+        }
     }
 
     /// The nodes that joined, left or changed, published something, or became reachable or unreachable. A node can occur several times.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> {
-        self.members.iter().chain(&self.configs).chain(&self.reachability).copied()
+        self.members
+            .iter()
+            .chain(&self.configs)
+            .chain(&self.reachability)
+            .copied()
     }
 
     /// Whether nothing changed.

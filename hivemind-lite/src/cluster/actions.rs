@@ -83,10 +83,19 @@ impl LiteNodes for Cluster {
             let supervisor = self.find(node).map_err(|error| error.to_string())?;
             let possible = self.nodes().remove(node).unwrap_or_default();
             let result = match action {
-                _ if !possible.contains(&action) => return Err(format!("the actions for {node} are now: {}", possible.join(", "))),
+                _ if !possible.contains(&action) => {
+                    return Err(format!(
+                        "the actions for {node} are now: {}",
+                        possible.join(", ")
+                    ));
+                }
                 "kill" => supervisor.request(SupervisorRequest::Kill).await,
                 "start" => supervisor.request(SupervisorRequest::Start).await,
-                _ => supervisor.request(|reply| SupervisorRequest::SetIsolated(action == "isolate", reply)).await,
+                _ => {
+                    supervisor
+                        .request(|reply| SupervisorRequest::SetIsolated(action == "isolate", reply))
+                        .await
+                }
             };
             result.map_err(|error| error.to_string())
         })
@@ -128,15 +137,23 @@ impl Cluster {
             let state = supervisor.state();
             match (state.node_state, state.handle) {
                 (NodeState::Running, Some(handle)) => {
-                    let status = handle.wait_for_status(|status| status.machine.phase == Phase::Member).await;
+                    let status = handle
+                        .wait_for_status(|status| status.machine.phase == Phase::Member)
+                        .await;
                     let member = status.map(|status| status.machine.node);
-                    let is_listed = |member| self.overview().best_view().is_none_or(|view| view.cluster_state.member(member).is_some());
+                    let is_listed = |member| {
+                        self.overview()
+                            .best_view()
+                            .is_none_or(|view| view.cluster_state.member(member).is_some())
+                    };
                     if let Some(member) = member.filter(|member| is_listed(*member)) {
                         return Ok(member);
                     }
                 }
                 (NodeState::Failed(reason), _) => return Err(format!(": {reason}")),
-                (NodeState::Killed | NodeState::Left | NodeState::Removed, _) => return Err(String::new()),
+                (NodeState::Killed | NodeState::Left | NodeState::Removed, _) => {
+                    return Err(String::new());
+                }
                 (NodeState::Starting | NodeState::Running, _) => {}
             }
             // The sender belongs to the cluster, so this cannot fail.
@@ -145,7 +162,11 @@ impl Cluster {
     }
 
     fn not_a_member(&self, supervisor: &SupervisorHandle) -> ActionError {
-        let phase = match supervisor.state().handle.map(|handle| handle.status().machine.phase) {
+        let phase = match supervisor
+            .state()
+            .handle
+            .map(|handle| handle.status().machine.phase)
+        {
             Some(Phase::Starting) => "starting",
             Some(Phase::Joining) => "joining",
             Some(Phase::Resuming) => "resuming",
@@ -153,9 +174,19 @@ impl Cluster {
             Some(Phase::Resyncing) => "resyncing",
             Some(Phase::Stopped) | None => "stopped",
         };
-        let voters: Vec<_> = self.supervisors().into_iter().filter(|other| other.definition.node_type == NodeType::Voter).collect();
-        let running: Vec<_> = voters.iter().filter(|voter| voter.state().node_state == NodeState::Running).collect();
-        let connected = running.iter().filter(|voter| !voter.is_disconnected()).count();
+        let voters: Vec<_> = self
+            .supervisors()
+            .into_iter()
+            .filter(|other| other.definition.node_type == NodeType::Voter)
+            .collect();
+        let running: Vec<_> = voters
+            .iter()
+            .filter(|voter| voter.state().node_state == NodeState::Running)
+            .collect();
+        let connected = running
+            .iter()
+            .filter(|voter| !voter.is_disconnected())
+            .count();
         let quorum = self.voters / 2 + 1;
         let hint = if supervisor.is_disconnected() {
             "it is isolated; type `heal`"
@@ -166,7 +197,11 @@ impl Cluster {
         } else {
             "it keeps trying; `status` shows if there is a quorum"
         };
-        ActionError::NotAMember { name: supervisor.definition.name.clone(), phase, hint }
+        ActionError::NotAMember {
+            name: supervisor.definition.name.clone(),
+            phase,
+            hint,
+        }
     }
 
     /// Disconnects each of these nodes or sites from all others.
@@ -174,19 +209,35 @@ impl Cluster {
     /// # Errors
     /// One of the nodes does not exist. Then none is disconnected.
     pub async fn isolate(&self, names: &[String]) -> Result<String, ActionError> {
-        let sites: Vec<_> = self.sites().into_keys().filter(|site| names.iter().any(|name| name == site.as_str())).collect();
-        let nodes = names.iter().filter(|name| sites.iter().all(|site| site.as_str() != *name));
-        let supervisors: Vec<SupervisorHandle> = nodes.map(|name| self.find(name)).collect::<Result<_, _>>()?;
-        if let Some(removed) = supervisors.iter().find(|supervisor| supervisor.state().node_state == NodeState::Removed) {
+        let sites: Vec<_> = self
+            .sites()
+            .into_keys()
+            .filter(|site| names.iter().any(|name| name == site.as_str()))
+            .collect();
+        let nodes = names
+            .iter()
+            .filter(|name| sites.iter().all(|site| site.as_str() != *name));
+        let supervisors: Vec<SupervisorHandle> = nodes
+            .map(|name| self.find(name))
+            .collect::<Result<_, _>>()?;
+        if let Some(removed) = supervisors
+            .iter()
+            .find(|supervisor| supervisor.state().node_state == NodeState::Removed)
+        {
             return Err(SupervisorError::NoHostFile(removed.definition.name.clone()).into());
         }
         for site in sites {
             self.shared.network().cut_link(site);
         }
         for supervisor in &supervisors {
-            supervisor.request(|reply| SupervisorRequest::SetIsolated(true, reply)).await?;
+            supervisor
+                .request(|reply| SupervisorRequest::SetIsolated(true, reply))
+                .await?;
         }
-        Ok(format!("isolated {}; `heal` connects them again", names.join(", ")))
+        Ok(format!(
+            "isolated {}; `heal` connects them again",
+            names.join(", ")
+        ))
     }
 
     /// Connects all isolated nodes and sites again.
@@ -198,7 +249,11 @@ impl Cluster {
         // Send all requests first: a supervisor may be busy, for example with a leave that waits for a quorum.
         let mut replies = Vec::new();
         for supervisor in self.supervisors() {
-            replies.push(supervisor.send_request(|reply| SupervisorRequest::SetIsolated(false, reply)).await);
+            replies.push(
+                supervisor
+                    .send_request(|reply| SupervisorRequest::SetIsolated(false, reply))
+                    .await,
+            );
         }
         for reply in replies {
             wait_for_reply(reply).await?;
@@ -216,23 +271,36 @@ impl Cluster {
             return Err(ActionError::OnlyVoter(supervisor.definition.name.clone()));
         }
         let membership = self.membership(&supervisor.definition.name)?;
-        supervisor.request(|reply| SupervisorRequest::Leave { membership, reply }).await?;
-        Ok(format!("{name} has left the cluster; `start {name}` adds it again"))
+        supervisor
+            .request(|reply| SupervisorRequest::Leave { membership, reply })
+            .await?;
+        Ok(format!(
+            "{name} has left the cluster; `start {name}` adds it again"
+        ))
     }
 
     fn is_only_running_voter(&self, name: &NodeName) -> bool {
         let overview = self.overview();
-        let voters: Vec<&NodeOverview> =
-            overview.nodes.iter().filter(|node| node.node_type == NodeType::Voter && node.is_running()).collect();
+        let voters: Vec<&NodeOverview> = overview
+            .nodes
+            .iter()
+            .filter(|node| node.node_type == NodeType::Voter && node.is_running())
+            .collect();
         voters.len() == 1 && voters[0].name == *name
     }
 
     /// The membership of a node, or its last one if it is down.
     pub(super) fn membership(&self, name: &NodeName) -> Result<Membership, ActionError> {
         let overview = self.overview();
-        let proposer = self.proposer(&overview, name).ok_or(ActionError::NoOtherNode)?;
-        let member = overview.best_view().and_then(|view| view.cluster_state.host_by_name(name));
-        let id = member.ok_or_else(|| ActionError::NoMembership(name.clone()))?.node;
+        let proposer = self
+            .proposer(&overview, name)
+            .ok_or(ActionError::NoOtherNode)?;
+        let member = overview
+            .best_view()
+            .and_then(|view| view.cluster_state.host_by_name(name));
+        let id = member
+            .ok_or_else(|| ActionError::NoMembership(name.clone()))?
+            .node;
         Ok(Membership { id, proposer })
     }
 
@@ -240,20 +308,50 @@ impl Cluster {
     /// other voter is as good.
     fn proposer(&self, overview: &Overview, name: &NodeName) -> Option<NodeHandle> {
         let state = overview.best_view().map(|view| &view.cluster_state);
-        let votes = |node: &NodeOverview| state.zip(node.status.as_ref()).is_some_and(|(state, status)| state.is_voter(status.node));
-        let candidates = overview.nodes.iter().filter(|node| node.is_running() && (&node.name != name || votes(node)));
+        let votes = |node: &NodeOverview| {
+            state
+                .zip(node.status.as_ref())
+                .is_some_and(|(state, status)| state.is_voter(status.node))
+        };
+        let candidates = overview
+            .nodes
+            .iter()
+            .filter(|node| node.is_running() && (&node.name != name || votes(node)));
         // Only voters may propose changes of other members.
-        let rank = |node: &&NodeOverview| (!node.is_isolated, !node.sees_no_quorum(), votes(node), &node.name != name);
-        self.supervisor(&candidates.max_by_key(rank)?.name)?.state().handle
+        let rank = |node: &&NodeOverview| {
+            (
+                !node.is_isolated,
+                !node.sees_no_quorum(),
+                votes(node),
+                &node.name != name,
+            )
+        };
+        self.supervisor(&candidates.max_by_key(rank)?.name)?
+            .state()
+            .handle
     }
 
     fn find(&self, name: &str) -> Result<SupervisorHandle, ActionError> {
         let supervisors = self.supervisors();
-        if let Some(supervisor) = supervisors.iter().find(|supervisor| supervisor.definition.name.as_str() == name) {
+        if let Some(supervisor) = supervisors
+            .iter()
+            .find(|supervisor| supervisor.definition.name.as_str() == name)
+        {
             return Ok(supervisor.clone());
         }
-        let closest = closest_match(name, supervisors.iter().map(|supervisor| supervisor.definition.name.as_str()));
-        let hint = closest.map_or_else(|| "`members` lists all nodes".to_owned(), |closest| format!("did you mean `{closest}`?"));
-        Err(ActionError::UnknownNode { name: name.to_owned(), hint })
+        let closest = closest_match(
+            name,
+            supervisors
+                .iter()
+                .map(|supervisor| supervisor.definition.name.as_str()),
+        );
+        let hint = closest.map_or_else(
+            || "`members` lists all nodes".to_owned(),
+            |closest| format!("did you mean `{closest}`?"),
+        );
+        Err(ActionError::UnknownNode {
+            name: name.to_owned(),
+            hint,
+        })
     }
 }

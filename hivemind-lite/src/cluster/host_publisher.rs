@@ -20,8 +20,15 @@ pub(super) struct HostPublisher {
 impl HostPublisher {
     pub(super) fn start(node: NodeHandle, host: HostDefinition) -> Self {
         let reporting = node.clone();
-        let problems = ProblemReporter::of_symptoms(move |symptoms| reporting.report_symptoms("health checks", symptoms));
-        HostPublisher { node, checker: HostChecker::new(host, problems), is_drained: false, publishing: JoinSet::new() }
+        let problems = ProblemReporter::of_symptoms(move |symptoms| {
+            reporting.report_symptoms("health checks", symptoms)
+        });
+        HostPublisher {
+            node,
+            checker: HostChecker::new(host, problems),
+            is_drained: false,
+            publishing: JoinSet::new(),
+        }
     }
 
     /// Continues with a new version of the host file.
@@ -45,7 +52,8 @@ impl HostPublisher {
             };
             let node = self.node.clone();
             // Not supervised: the caller reports its result, or its panic.
-            self.publishing.spawn(async move { node.publish(sections).await });
+            self.publishing
+                .spawn(async move { node.publish(sections).await });
         }
     }
 }

@@ -5,7 +5,9 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use hivemind_runtime::NodeHandle;
-use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes};
+use hivemind_server::{
+    Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes,
+};
 use hivemind_services::web_hooks::WebHookDeliveries;
 
 use super::supervisor_messages::SupervisorError;
@@ -32,12 +34,26 @@ enum EndpointState {
 
 impl HttpAddress {
     /// Binds the address before any node starts, so that an error is reported early.
-    pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>, has_former_names: bool) -> Result<Self, HttpBindError> {
-        let settings = HttpSettings { listen, anonymous: Anonymous::Write, other_ports: dns_ports, ..HttpSettings::default() };
+    pub(super) fn bind(
+        listen: SocketAddr,
+        dns_ports: Vec<u16>,
+        has_former_names: bool,
+    ) -> Result<Self, HttpBindError> {
+        let settings = HttpSettings {
+            listen,
+            anonymous: Anonymous::Write,
+            other_ports: dns_ports,
+            ..HttpSettings::default()
+        };
         let listener = HttpListener::bind(settings)?;
         // If the port was 0, later servers use the same port as the first.
         let settings = listener.settings().clone();
-        Ok(HttpAddress { settings, has_former_names, nodes: OnceLock::new(), state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
+        Ok(HttpAddress {
+            settings,
+            has_former_names,
+            nodes: OnceLock::new(),
+            state: Mutex::new(EndpointState::Bound(Box::new(listener))),
+        })
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -73,8 +89,14 @@ impl HttpAddress {
             Some(path) => listener.with_socket(path)?,
             None => listener,
         };
-        let listener = listener.with_data_dir(data_dir).with_lite(self.nodes.get().cloned());
-        *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle, web_hooks));
+        let listener = listener
+            .with_data_dir(data_dir)
+            .with_lite(self.nodes.get().cloned());
+        *state = EndpointState::Serving(
+            listener
+                .with_former_names(self.has_former_names)
+                .serve(handle, web_hooks),
+        );
         Ok(())
     }
 

@@ -56,16 +56,25 @@ pub struct Cluster {
 
 impl Cluster {
     fn supervisor(&self, name: &NodeName) -> Option<SupervisorHandle> {
-        self.supervisors.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
+        self.supervisors
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(name)
+            .cloned()
     }
 
     /// All supervisors: voters, then DNS servers, then hosts, each sorted by number or name.
     fn supervisors(&self) -> Vec<SupervisorHandle> {
-        let supervisors = self.supervisors.lock().unwrap_or_else(PoisonError::into_inner);
+        let supervisors = self
+            .supervisors
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let mut supervisors: Vec<SupervisorHandle> = supervisors.values().cloned().collect();
         // Shorter names come first, so that voter10 follows voter9.
         supervisors.sort_by_key(|supervisor| {
-            let NodeDefinition { name, node_type, .. } = &*supervisor.definition;
+            let NodeDefinition {
+                name, node_type, ..
+            } = &*supervisor.definition;
             match node_type {
                 NodeType::Voter | NodeType::Dns => (*node_type, name.as_str().len(), name.clone()),
                 NodeType::Host => (*node_type, 0, name.clone()),
@@ -75,17 +84,30 @@ impl Cluster {
     }
 
     fn add(&self, supervisor: SupervisorHandle) {
-        self.supervisors.lock().unwrap_or_else(PoisonError::into_inner).insert(supervisor.definition.name.clone(), supervisor);
+        self.supervisors
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(supervisor.definition.name.clone(), supervisor);
     }
 
     /// The supervisor of a host. Creates it if the host is new.
     fn host(&self, name: &NodeName) -> SupervisorHandle {
-        let mut supervisors = self.supervisors.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut supervisors = self
+            .supervisors
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let create = || {
-            let definition = NodeDefinition { name: name.clone(), node_type: NodeType::Host, dns: None };
+            let definition = NodeDefinition {
+                name: name.clone(),
+                node_type: NodeType::Host,
+                dns: None,
+            };
             SupervisorHandle::start(definition, None, self.shared.clone())
         };
-        supervisors.entry(name.clone()).or_insert_with(create).clone()
+        supervisors
+            .entry(name.clone())
+            .or_insert_with(create)
+            .clone()
     }
 
     /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until the cluster has
@@ -100,15 +122,25 @@ impl Cluster {
         self.report_file_errors(&change);
         // The corrected content of a file replaces what the host published before. If the file was removed, so is the host.
         for file in &change.corrected {
-            let host = self.hosts_with_invalid_files.lock().unwrap_or_else(PoisonError::into_inner).remove(file);
-            change.removed.extend(host.filter(|name| change.changed.iter().all(|host| host.name() != name)));
+            let host = self
+                .hosts_with_invalid_files
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .remove(file);
+            change
+                .removed
+                .extend(host.filter(|name| change.changed.iter().all(|host| host.name() != name)));
         }
         for name in change.removed {
-            let Some(supervisor) = self.supervisor(&name) else { continue };
+            let Some(supervisor) = self.supervisor(&name) else {
+                continue;
+            };
             let membership = self.membership(&name).ok();
             let is_member = membership.is_some();
             let output = self.shared.output;
-            let reply = supervisor.send_request(|reply| SupervisorRequest::Remove { membership, reply }).await;
+            let reply = supervisor
+                .send_request(|reply| SupervisorRequest::Remove { membership, reply })
+                .await;
             // Not supervised: it prints the result of one request.
             tokio::spawn(async move {
                 match wait_for_reply(reply).await {
@@ -128,26 +160,44 @@ impl Cluster {
 
     fn report_file_errors(&self, change: &FolderUpdate) {
         self.shared.file_errors.send_modify(|file_errors| {
-            for file in change.corrected.iter().chain(change.errors.iter().map(|error| &error.file)) {
+            for file in change
+                .corrected
+                .iter()
+                .chain(change.errors.iter().map(|error| &error.file))
+            {
                 file_errors.remove(file);
             }
             for error in &change.errors {
                 self.shared.output.error(&error.to_string());
-                file_errors.entry(error.file.clone()).or_default().push(error.to_string());
+                file_errors
+                    .entry(error.file.clone())
+                    .or_default()
+                    .push(error.to_string());
             }
         });
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files.into_iter().filter(|file| self.has_active_host(file)) {
-            self.shared.output.notice(&format!("still using the last valid version of {}", file.display()));
+            self.shared.output.notice(&format!(
+                "still using the last valid version of {}",
+                file.display()
+            ));
         }
     }
 
     fn has_active_host(&self, file: &Path) -> bool {
         // A new file may have the name of another file's host.
-        let is_kept = self.hosts_with_invalid_files.lock().unwrap_or_else(PoisonError::into_inner).contains_key(file);
-        let name = host_name(file).filter(|name| is_kept || file.file_stem().is_some_and(|stem| stem == name.as_str()));
+        let is_kept = self
+            .hosts_with_invalid_files
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .contains_key(file);
+        let name = host_name(file)
+            .filter(|name| is_kept || file.file_stem().is_some_and(|stem| stem == name.as_str()));
         let supervisor = name.and_then(|name| self.supervisor(&name));
-        supervisor.is_some_and(|host| host.definition.node_type == NodeType::Host && host.state().node_state != NodeState::Removed)
+        supervisor.is_some_and(|host| {
+            host.definition.node_type == NodeType::Host
+                && host.state().node_state != NodeState::Removed
+        })
     }
 
     /// Starts hosts whose files are invalid at the start of the process, if the data folder has their data.
@@ -155,13 +205,23 @@ impl Cluster {
     async fn start_hosts_with_invalid_files(&self, change: &FolderUpdate) {
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files {
-            let Some(name) = host_name(file) else { continue };
-            let is_known = self.supervisor(&name).is_some() || change.changed.iter().any(|host| *host.name() == name);
+            let Some(name) = host_name(file) else {
+                continue;
+            };
+            let is_known = self.supervisor(&name).is_some()
+                || change.changed.iter().any(|host| *host.name() == name);
             if is_known || !self.shared.data_folder.has_node(&name) {
                 continue;
             }
-            self.hosts_with_invalid_files.lock().unwrap_or_else(PoisonError::into_inner).insert(file.clone(), name.clone());
-            if let Err(error) = self.host(&name).request(SupervisorRequest::StartWithLastValid).await {
+            self.hosts_with_invalid_files
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(file.clone(), name.clone());
+            if let Err(error) = self
+                .host(&name)
+                .request(SupervisorRequest::StartWithLastValid)
+                .await
+            {
                 self.shared.output.error(&error.to_string());
             }
         }
@@ -169,7 +229,10 @@ impl Cluster {
 
     /// The names of all nodes.
     pub fn node_names(&self) -> Vec<String> {
-        self.supervisors().iter().map(|supervisor| supervisor.definition.name.to_string()).collect()
+        self.supervisors()
+            .iter()
+            .map(|supervisor| supervisor.definition.name.to_string())
+            .collect()
     }
 
     /// The names of the nodes of each site. Empty without `--sites`.
@@ -177,7 +240,10 @@ impl Cluster {
         let mut sites: BTreeMap<SiteName, Vec<String>> = BTreeMap::new();
         for supervisor in self.supervisors() {
             if let Some(location) = self.shared.location_of(&supervisor.definition) {
-                sites.entry(location.site).or_default().push(supervisor.definition.name.to_string());
+                sites
+                    .entry(location.site)
+                    .or_default()
+                    .push(supervisor.definition.name.to_string());
             }
         }
         sites
@@ -186,12 +252,25 @@ impl Cluster {
     /// The current state of all nodes.
     pub fn overview(&self) -> Overview {
         let nodes = self.supervisors().iter().map(node_overview).collect();
-        Overview { nodes, file_errors: self.shared.file_errors.borrow().values().flatten().cloned().collect() }
+        Overview {
+            nodes,
+            file_errors: self
+                .shared
+                .file_errors
+                .borrow()
+                .values()
+                .flatten()
+                .cloned()
+                .collect(),
+        }
     }
 
     /// The addresses of the DNS servers, dns1 first.
     pub fn dns_addresses(&self) -> Vec<SocketAddr> {
-        self.supervisors().iter().filter_map(|supervisor| supervisor.definition.dns).collect()
+        self.supervisors()
+            .iter()
+            .filter_map(|supervisor| supervisor.definition.dns)
+            .collect()
     }
 
     /// The HTTP address of the first voter.
@@ -211,8 +290,13 @@ impl Cluster {
 
     /// A voter that runs, and is not isolated.
     pub(crate) fn running_voter(&self) -> Option<hivemind_runtime::NodeHandle> {
-        let voters = self.supervisors().into_iter().filter(|supervisor| supervisor.definition.node_type == NodeType::Voter);
-        voters.filter(|voter| !voter.is_disconnected()).find_map(|voter| voter.state().handle)
+        let voters = self
+            .supervisors()
+            .into_iter()
+            .filter(|supervisor| supervisor.definition.node_type == NodeType::Voter);
+        voters
+            .filter(|voter| !voter.is_disconnected())
+            .find_map(|voter| voter.state().handle)
     }
 
     /// The output for messages to the user.
@@ -234,8 +318,13 @@ impl Cluster {
             stopping.spawn(async move { supervisor.request(SupervisorRequest::Shutdown).await });
         }
         let all_stopped = async { while stopping.join_next().await.is_some() {} };
-        if tokio::time::timeout(STOP_TIMEOUT, all_stopped).await.is_err() {
-            self.shared.output.error("some nodes did not stop in time; they end with the process, as in a crash");
+        if tokio::time::timeout(STOP_TIMEOUT, all_stopped)
+            .await
+            .is_err()
+        {
+            self.shared
+                .output
+                .error("some nodes did not stop in time; they end with the process, as in a crash");
         }
         self.shared.save_addresses();
     }
@@ -243,7 +332,9 @@ impl Cluster {
     /// Call this after the stop.
     pub(crate) fn remove_temporary_folders(&self) {
         self.shared.data_folder.remove_if_temporary();
-        self.tool().into_iter().for_each(|tool| tool.folder.remove_if_temporary());
+        self.tool()
+            .into_iter()
+            .for_each(|tool| tool.folder.remove_if_temporary());
     }
 }
 
@@ -251,13 +342,18 @@ impl Cluster {
 fn host_name(file: &Path) -> Option<NodeName> {
     let name = host_of_file(file)?;
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_reserved = [VOTER_PREFIX, DNS_PREFIX].iter().any(|prefix| name.as_str().strip_prefix(prefix).is_some_and(is_number));
+    let is_reserved = [VOTER_PREFIX, DNS_PREFIX]
+        .iter()
+        .any(|prefix| name.as_str().strip_prefix(prefix).is_some_and(is_number));
     (!is_reserved).then_some(name)
 }
 
 fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {
     let state = supervisor.state();
-    let status = state.handle.as_ref().map(hivemind_runtime::NodeHandle::status);
+    let status = state
+        .handle
+        .as_ref()
+        .map(hivemind_runtime::NodeHandle::status);
     NodeOverview {
         name: supervisor.definition.name.clone(),
         node_type: supervisor.definition.node_type,
@@ -265,8 +361,13 @@ fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {
         is_isolated: supervisor.is_disconnected(),
         address: supervisor.address(),
         status: status.map(|status| status.machine),
-        view: state.handle.as_ref().and_then(hivemind_runtime::NodeHandle::view),
+        view: state
+            .handle
+            .as_ref()
+            .and_then(hivemind_runtime::NodeHandle::view),
         dns_responses: supervisor.dns_responses(),
-        published: state.published.map(|(seq, at)| (seq, Instant::now().duration_since(at))),
+        published: state
+            .published
+            .map(|(seq, at)| (seq, Instant::now().duration_since(at))),
     }
 }

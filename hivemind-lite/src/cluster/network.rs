@@ -40,7 +40,10 @@ impl Network {
 
     /// Whether the link of a node's site is cut.
     pub(super) fn is_cut_off(&self, name: &NodeName) -> bool {
-        self.ports.get(name).and_then(|port| port.site.as_ref()).is_some_and(|site| self.cut_sites.contains(site))
+        self.ports
+            .get(name)
+            .and_then(|port| port.site.as_ref())
+            .is_some_and(|site| self.cut_sites.contains(site))
     }
 
     fn set_filters(&self) {
@@ -48,7 +51,12 @@ impl Network {
             if port.is_isolated {
                 port.filter.isolate([]);
             } else if self.is_cut_off(name) {
-                port.filter.isolate(self.ports.values().filter(|other| other.site == port.site).map(|other| other.key));
+                port.filter.isolate(
+                    self.ports
+                        .values()
+                        .filter(|other| other.site == port.site)
+                        .map(|other| other.key),
+                );
             } else {
                 port.filter.heal();
             }

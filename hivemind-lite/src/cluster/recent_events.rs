@@ -30,22 +30,37 @@ struct Collected {
 
 impl EventCollector {
     pub(super) fn add(&self, applied: AppliedEvent) {
-        let mut collected = self.collected.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut collected = self
+            .collected
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if let Event::Joined { member, .. } = &*applied.event {
             collected.names.insert(member.node, member.name.clone());
             if collected.names.len() > MAX_NAMES {
                 collected.names.pop_first();
             }
         }
-        collected.events.entry(applied.position.index).or_insert_with(|| (applied.position, Instant::now(), applied.event));
+        collected
+            .events
+            .entry(applied.position.index)
+            .or_insert_with(|| (applied.position, Instant::now(), applied.event));
         if collected.events.len() > MAX_EVENTS {
             collected.events.pop_first();
         }
     }
 
     pub(super) fn read(&self) -> RecentEvents {
-        let collected = self.collected.lock().unwrap_or_else(PoisonError::into_inner);
-        let events = collected.events.values().map(|(position, applied, event)| (*position, applied.elapsed(), event.clone()));
-        RecentEvents { events: events.collect(), names: collected.names.clone() }
+        let collected = self
+            .collected
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let events = collected
+            .events
+            .values()
+            .map(|(position, applied, event)| (*position, applied.elapsed(), event.clone()));
+        RecentEvents {
+            events: events.collect(),
+            names: collected.names.clone(),
+        }
     }
 }

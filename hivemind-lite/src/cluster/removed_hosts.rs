@@ -21,12 +21,24 @@ impl Cluster {
     pub(crate) async fn forget_removed_hosts(&self) -> Infallible {
         loop {
             sleep(INTERVAL).await;
-            let Some(voter) = self.supervisor(&voter_name(1)).and_then(|voter| voter.state().handle) else { continue };
-            let Some(view) = voter.view().filter(|view| !view.condition.degraded) else { continue };
+            let Some(voter) = self
+                .supervisor(&voter_name(1))
+                .and_then(|voter| voter.state().handle)
+            else {
+                continue;
+            };
+            let Some(view) = voter.view().filter(|view| !view.condition.degraded) else {
+                continue;
+            };
             for (name, host) in view.cluster_state.absent_hosts() {
                 if view.member_by_name(name).is_none() && self.is_removed(name) {
                     // If this fails, the next round finds the host again.
-                    let _outcome = voter.propose(Command::Leave { node: host.member.node, reason: LeaveReason::Requested }).await;
+                    let _outcome = voter
+                        .propose(Command::Leave {
+                            node: host.member.node,
+                            reason: LeaveReason::Requested,
+                        })
+                        .await;
                 }
             }
         }

@@ -54,7 +54,10 @@ impl Apply<Zone> for ReportingApplier {
     }
 
     async fn apply(&mut self, zone: Arc<Zone>) -> Result<(), Self::Error> {
-        let served_zone = ServedZone { is_complete: zone.is_complete(), hosts: zone.hosts() };
+        let served_zone = ServedZone {
+            is_complete: zone.is_complete(),
+            hosts: zone.hosts(),
+        };
         self.applier.apply(zone).await?;
         self.served_zone.send_replace(served_zone);
         self.changed.send_replace(());

@@ -115,25 +115,44 @@ impl SharedResources {
     }
 
     pub(super) fn set_address(&self, name: &NodeName, node_type: NodeType, address: SocketAddr) {
-        self.addresses.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone(), (node_type, address));
+        self.addresses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(name.clone(), (node_type, address));
     }
 
     /// The current or last address of a node.
     pub(super) fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
-        self.addresses.lock().unwrap_or_else(PoisonError::into_inner).get(name).map(|(_, address)| *address)
+        self.addresses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(name)
+            .map(|(_, address)| *address)
     }
 
     /// The addresses at which `name` can join the cluster: those of all other voters.
     pub(super) fn seeds(&self, name: &NodeName) -> Vec<SocketAddr> {
-        let addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner);
-        let voters = addresses.iter().filter(|(other, (node_type, _))| *node_type == NodeType::Voter && *other != name);
+        let addresses = self
+            .addresses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let voters = addresses
+            .iter()
+            .filter(|(other, (node_type, _))| *node_type == NodeType::Voter && *other != name);
         voters.map(|(_, (_, address))| *address).collect()
     }
 
     /// Saves the addresses of all nodes. They only make the next start faster, so an error is not fatal.
     pub(super) fn save_addresses(&self) {
-        let addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let addresses = addresses.into_iter().map(|(name, (_, address))| (name, address)).collect();
+        let addresses = self
+            .addresses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let addresses = addresses
+            .into_iter()
+            .map(|(name, (_, address))| (name, address))
+            .collect();
         if let Err(error) = self.data_folder.save_addresses(&addresses) {
             tracing::warn!(%error, "cannot save the addresses of the nodes; the next start takes longer");
         }

@@ -11,9 +11,20 @@ const SHIP: &str = "aurora";
 
 /// The nodes take the sites in turn, by the number at the end of their names. Voters stay ashore.
 pub(super) fn location_of(node: &NodeDefinition) -> Location {
-    let digits = node.name.as_str().rsplit(|character: char| !character.is_ascii_digit()).next();
+    let digits = node
+        .name
+        .as_str()
+        .rsplit(|character: char| !character.is_ascii_digit())
+        .next();
     let number: usize = digits.and_then(|digits| digits.parse().ok()).unwrap_or(1);
-    let choices = if node.node_type == NodeType::Voter { SITES.len() - 1 } else { SITES.len() };
+    let choices = if node.node_type == NodeType::Voter {
+        SITES.len() - 1
+    } else {
+        SITES.len()
+    };
     let site = SITES[number.saturating_sub(1) % choices];
-    Location::new(SiteName::new(site).expect("the names are valid"), site == SHIP)
+    Location::new(
+        SiteName::new(site).expect("the names are valid"),
+        site == SHIP,
+    )
 }

@@ -47,11 +47,18 @@ impl Cluster {
     ///
     /// # Errors
     /// One of these steps failed.
-    pub fn prepare(options: &RunOptions, output: &'static TerminalOutput) -> Result<Arc<Self>, PrepareError> {
+    pub fn prepare(
+        options: &RunOptions,
+        output: &'static TerminalOutput,
+    ) -> Result<Arc<Self>, PrepareError> {
         Cluster::prepare_with(options, Extras::default(), output)
     }
 
-    pub(crate) fn prepare_with(options: &RunOptions, extras: Extras, output: &'static TerminalOutput) -> Result<Arc<Self>, PrepareError> {
+    pub(crate) fn prepare_with(
+        options: &RunOptions,
+        extras: Extras,
+        output: &'static TerminalOutput,
+    ) -> Result<Arc<Self>, PrepareError> {
         let data_folder = match &options.data_dir {
             Some(path) => DataFolder::open(path)?,
             None => DataFolder::temporary()?,
@@ -59,8 +66,16 @@ impl Cluster {
         let empty_zone = Zone::new(options.zones.clone());
         let bind = |address: &SocketAddr| DnsServer::bind(&[*address], empty_zone.clone());
         let dns_servers: Vec<DnsServer> = options.dns.iter().map(bind).collect::<Result<_, _>>()?;
-        let dns_ports = dns_servers.iter().flat_map(DnsServer::addresses).map(SocketAddr::port).collect();
-        let http_address = HttpAddress::bind(options.http, dns_ports, hivemind_storage::legacy::is_converted(data_folder.path()))?;
+        let dns_ports = dns_servers
+            .iter()
+            .flat_map(DnsServer::addresses)
+            .map(SocketAddr::port)
+            .collect();
+        let http_address = HttpAddress::bind(
+            options.http,
+            dns_ports,
+            hivemind_storage::legacy::is_converted(data_folder.path()),
+        )?;
         let (certificate_authority, is_new) = load_or_create_ca(&data_folder)?;
         let unused_voters = data_folder.unused_voters(options.voters)?;
         if !unused_voters.is_empty() {
@@ -70,11 +85,27 @@ impl Cluster {
             ));
         }
         let settings = settings(options.voters);
-        let resources = SharedResources::new(data_folder, certificate_authority, is_new, settings, (options, extras), output, http_address);
+        let resources = SharedResources::new(
+            data_folder,
+            certificate_authority,
+            is_new,
+            settings,
+            (options, extras),
+            output,
+            http_address,
+        );
         let shared = Arc::new(resources);
         for (name, address) in shared.data_folder.addresses() {
             let is_voter = (1..=options.voters).any(|number| voter_name(number) == name);
-            shared.set_address(&name, if is_voter { NodeType::Voter } else { NodeType::Host }, address);
+            shared.set_address(
+                &name,
+                if is_voter {
+                    NodeType::Voter
+                } else {
+                    NodeType::Host
+                },
+                address,
+            );
         }
         let cluster = Cluster {
             shared: shared.clone(),
@@ -83,16 +114,31 @@ impl Cluster {
             voters: odd_voters(usize::from(options.voters)),
         };
         for number in 1..=options.voters {
-            let definition = NodeDefinition { name: voter_name(number), node_type: NodeType::Voter, dns: None };
+            let definition = NodeDefinition {
+                name: voter_name(number),
+                node_type: NodeType::Voter,
+                dns: None,
+            };
             cluster.add(SupervisorHandle::start(definition, None, shared.clone()));
         }
         for (number, server) in (1..).zip(dns_servers) {
             let dns = server.addresses().first().copied();
-            let definition = NodeDefinition { name: dns_name(number), node_type: NodeType::Dns, dns };
-            cluster.add(SupervisorHandle::start(definition, Some(server), shared.clone()));
+            let definition = NodeDefinition {
+                name: dns_name(number),
+                node_type: NodeType::Dns,
+                dns,
+            };
+            cluster.add(SupervisorHandle::start(
+                definition,
+                Some(server),
+                shared.clone(),
+            ));
         }
         let cluster = Arc::new(cluster);
-        shared.http_address.nodes.get_or_init(|| Arc::<Cluster>::downgrade(&cluster));
+        shared
+            .http_address
+            .nodes
+            .get_or_init(|| Arc::<Cluster>::downgrade(&cluster));
         Ok(cluster)
     }
 
@@ -106,7 +152,8 @@ impl Cluster {
     pub(crate) async fn start_with(self: &Arc<Self>, hosts: FolderUpdate) {
         // The first voter starts before the others, which join the cluster through it.
         let is_first = |supervisor: &SupervisorHandle| supervisor.definition.name == voter_name(1);
-        let (first, others): (Vec<SupervisorHandle>, Vec<SupervisorHandle>) = self.supervisors().into_iter().partition(is_first);
+        let (first, others): (Vec<SupervisorHandle>, Vec<SupervisorHandle>) =
+            self.supervisors().into_iter().partition(is_first);
         for supervisor in first {
             self.start_node(&supervisor).await;
         }
@@ -143,11 +190,15 @@ fn settings(voters: u16) -> Settings {
 }
 
 /// Loads or creates the certificate authority. Also returns whether the cluster does not exist yet.
-fn load_or_create_ca(data_folder: &DataFolder) -> Result<(CertificateAuthority, bool), PrepareError> {
+fn load_or_create_ca(
+    data_folder: &DataFolder,
+) -> Result<(CertificateAuthority, bool), PrepareError> {
     let ca_folder = data_folder.certificate_authority();
     let loaded = CertificateAuthority::load(&ca_folder).map_err(DataFolderError::from)?;
     if data_folder.is_bootstrapped() {
-        let ca = loaded.ok_or_else(|| DataFolderError::MissingCa { path: data_folder.path().to_owned() })?;
+        let ca = loaded.ok_or_else(|| DataFolderError::MissingCa {
+            path: data_folder.path().to_owned(),
+        })?;
         return Ok((ca, false));
     }
     data_folder.begin_bootstrap()?;
@@ -164,6 +215,8 @@ fn load_or_create_ca(data_folder: &DataFolder) -> Result<(CertificateAuthority, 
 
 fn random_number() -> Result<u64, PrepareError> {
     let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| PrepareError::NoRandomness)?;
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .map_err(|_| PrepareError::NoRandomness)?;
     Ok(u64::from_be_bytes(bytes))
 }

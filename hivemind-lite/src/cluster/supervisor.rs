@@ -9,7 +9,9 @@ use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
-use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
+use hivemind_runtime::{
+    FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason,
+};
 use hivemind_server::web_hook_settings;
 use hivemind_services::syslog::{SourceAddress, Syslog, SyslogSource, SyslogTable};
 use hivemind_services::web_hooks::WebHookTask;
@@ -23,10 +25,15 @@ use super::host_publisher::HostPublisher;
 use super::network::Port;
 use super::served_zone::{ReportingApplier, ServedZone, SharedDnsServer};
 use super::shared_resources::{FileErrors, SharedResources};
-use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
+use super::supervisor_messages::{
+    Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState,
+};
 use crate::args::voter_name;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
-use crate::roles::{DnsProcessor, DnsServer, HostDefinition, HostRole, Observer, consul_api_at, role_for_one_machine};
+use crate::roles::{
+    DnsProcessor, DnsServer, HostDefinition, HostRole, Observer, consul_api_at,
+    role_for_one_machine,
+};
 use crate::tool_folder::ToolFolder;
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
@@ -84,7 +91,10 @@ impl Supervisor {
 
     /// Handles requests until [`SupervisorRequest::Shutdown`]. After a panic, prints an error and continues with the same node.
     pub(super) async fn run(mut self, mut requests: mpsc::Receiver<SupervisorRequest>) {
-        let mut restarts = self.shared.output.supervisor(format!("controls {}", self.definition.name));
+        let mut restarts = self
+            .shared
+            .output
+            .supervisor(format!("controls {}", self.definition.name));
         let shut_down = Notify::new();
         loop {
             let serve = async {
@@ -100,8 +110,11 @@ impl Supervisor {
     async fn serve(&mut self, requests: &mut mpsc::Receiver<SupervisorRequest>) {
         loop {
             if self.publisher.is_none() {
-                self.publisher =
-                    self.node.as_ref().zip(self.desired.clone()).map(|(node, host)| HostPublisher::start(node.handle().clone(), host));
+                self.publisher = self
+                    .node
+                    .as_ref()
+                    .zip(self.desired.clone())
+                    .map(|(node, host)| HostPublisher::start(node.handle().clone(), host));
             }
             let handle = self.node.as_ref().map(|node| node.handle().clone());
             let stopped = async {
@@ -110,8 +123,8 @@ impl Supervisor {
                     None => std::future::pending().await,
                 }
             };
-            let is_failed_host =
-                self.definition.node_type == NodeType::Host && matches!(self.state.borrow().node_state, NodeState::Failed(_));
+            let is_failed_host = self.definition.node_type == NodeType::Host
+                && matches!(self.state.borrow().node_state, NodeState::Failed(_));
             tokio::select! {
                 request = requests.recv() => match request {
                     None => return,
@@ -139,7 +152,9 @@ impl Supervisor {
                 reply.send(self.start().await)
             }
             SupervisorRequest::Kill(reply) => reply.send(self.kill().await),
-            SupervisorRequest::Leave { membership, reply } => reply.send(self.leave(membership, NodeState::Left).await),
+            SupervisorRequest::Leave { membership, reply } => {
+                reply.send(self.leave(membership, NodeState::Left).await)
+            }
             SupervisorRequest::Remove { membership, reply } => {
                 self.desired = None;
                 self.keeps_last_valid = false;
@@ -161,7 +176,9 @@ impl Supervisor {
                     }
                     NodeState::Killed | NodeState::Left => {
                         let name = &self.definition.name;
-                        self.shared.output.notice(&format!("{name} is not running; `start {name}` starts it with its new host file"));
+                        self.shared.output.notice(&format!(
+                            "{name} is not running; `start {name}` starts it with its new host file"
+                        ));
                     }
                 }
                 Ok(())
@@ -180,7 +197,10 @@ impl Supervisor {
         if self.node.is_some() {
             return Err(SupervisorError::AlreadyRunning(name));
         }
-        if self.definition.node_type == NodeType::Host && self.desired.is_none() && !self.keeps_last_valid {
+        if self.definition.node_type == NodeType::Host
+            && self.desired.is_none()
+            && !self.keeps_last_valid
+        {
             return Err(SupervisorError::NoHostFile(name));
         }
         let result = self.start_node().await;
@@ -195,18 +215,33 @@ impl Supervisor {
 
     async fn start_node(&mut self) -> Result<(), SupervisorError> {
         let name = &self.definition.name;
-        let permit = self.shared.start_limiter.acquire().await.ok_or(SupervisorError::Stopping)?;
+        let permit = self
+            .shared
+            .start_limiter
+            .acquire()
+            .await
+            .ok_or(SupervisorError::Stopping)?;
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let last_address = self.shared.address_of(name);
-        let mut result = self.node_builder(last_address.unwrap_or(any_port))?.start().await;
+        let mut result = self
+            .node_builder(last_address.unwrap_or(any_port))?
+            .start()
+            .await;
         if last_address.is_some() && matches!(result, Err(NodeStartError::Bind(_))) {
             result = self.node_builder(any_port)?.start().await;
         }
-        let node = result.map_err(|source| SupervisorError::Start { name: name.clone(), source })?;
-        self.shared.set_address(name, self.definition.node_type, node.local_addr());
+        let node = result.map_err(|source| SupervisorError::Start {
+            name: name.clone(),
+            source,
+        })?;
+        self.shared
+            .set_address(name, self.definition.node_type, node.local_addr());
         let (handle, tasks) = (node.handle().clone(), TaskTracker::new());
         if self.serves_http() || self.definition.node_type == NodeType::Voter {
-            let web_hooks = WebHookTask::start(handle.clone(), web_hook_settings(self.shared.http_address.settings()));
+            let web_hooks = WebHookTask::start(
+                handle.clone(),
+                web_hook_settings(self.shared.http_address.settings()),
+            );
             if self.serves_http() {
                 let tool = self.shared.extras.tool.as_deref();
                 self.shared.http_address.open(
@@ -215,18 +250,35 @@ impl Supervisor {
                     tool.map(ToolFolder::socket).as_deref(),
                     &self.shared.data_folder.node(name),
                 )?;
-                self.syslog = tool.map(|tool| Syslog::start(&syslog_settings(tool), &self.shared.data_folder.node(name), &handle));
+                self.syslog = tool.map(|tool| {
+                    Syslog::start(
+                        &syslog_settings(tool),
+                        &self.shared.data_folder.node(name),
+                        &handle,
+                    )
+                });
                 let state = (handle.clone(), self.shared.file_errors.subscribe());
-                tasks.supervise(&handle, "reports errors of host files", state, |(node, errors)| Box::pin(raise_file_errors(node, errors)));
+                tasks.supervise(
+                    &handle,
+                    "reports errors of host files",
+                    state,
+                    |(node, errors)| Box::pin(raise_file_errors(node, errors)),
+                );
             }
             self.web_hooks = Some(web_hooks);
         }
         permit.release_after_join(handle.clone());
         let state = (handle.clone(), self.shared.clone());
-        tasks.supervise(&handle, "passes events to the console", state, |(node, shared)| Box::pin(forward_events(node, shared)));
+        tasks.supervise(
+            &handle,
+            "passes events to the console",
+            state,
+            |(node, shared)| Box::pin(forward_events(node, shared)),
+        );
         self.node = Some(node);
         self.apply_isolation();
-        let last_valid = (self.keeps_last_valid && self.desired.is_none()).then(|| (handle.status().machine.own_seq, Instant::now()));
+        let last_valid = (self.keeps_last_valid && self.desired.is_none())
+            .then(|| (handle.status().machine.own_seq, Instant::now()));
         self.update_state(|state| {
             state.node_state = NodeState::Running;
             state.published = state.published.or(last_valid);
@@ -241,10 +293,16 @@ impl Supervisor {
     }
 
     fn node_builder(&self, listen: SocketAddr) -> Result<NodeBuilder, SupervisorError> {
-        let NodeDefinition { name, node_type, dns } = &*self.definition;
+        let NodeDefinition {
+            name,
+            node_type,
+            dns,
+        } = &*self.definition;
         let shared = &self.shared;
-        let transport_settings =
-            TransportSettings { shared_handshake_limit: Some(shared.handshake_limit.clone()), ..TransportSettings::default() };
+        let transport_settings = TransportSettings {
+            shared_handshake_limit: Some(shared.handshake_limit.clone()),
+            ..TransportSettings::default()
+        };
         let mut builder = Node::builder(name.clone())
             // `kill` and `isolate` stand for faults of a whole machine, but cannot close the ports of its applications.
             .keep_silent_instances(false)
@@ -256,13 +314,18 @@ impl Supervisor {
             .settings(shared.settings.clone())
             .transport_settings(transport_settings);
         if let Some(location) = shared.location_of(&self.definition) {
-            builder = builder.site(location.site).behind_nat(location.is_behind_nat);
+            builder = builder
+                .site(location.site)
+                .behind_nat(location.is_behind_nat);
         }
         if let Some(tool) = &shared.extras.tool {
             builder = builder.commands(tool.commands());
             if self.serves_http() {
                 // `hivemind service` changes the services of the node to which it talks.
-                builder = builder.role(role_for_one_machine(tool.voter_files(), shared.rules.clone()));
+                builder = builder.role(role_for_one_machine(
+                    tool.voter_files(),
+                    shared.rules.clone(),
+                ));
             }
         }
         if shared.is_new && *name == voter_name(1) {
@@ -285,12 +348,27 @@ impl Supervisor {
                 if dns_server.is_none() {
                     *dns_server = Some(DnsServer::bind(&[*address], role.empty_zone())?);
                 }
-                let applier = dns_server.as_ref().expect("the server was just bound").applier();
+                let applier = dns_server
+                    .as_ref()
+                    .expect("the server was just bound")
+                    .applier();
                 let (server, served_zone) = (self.dns_server.clone(), self.served_zone.clone());
-                let applier = ReportingApplier { server, applier, served_zone, changed: shared.changed.clone() };
+                let applier = ReportingApplier {
+                    server,
+                    applier,
+                    served_zone,
+                    changed: shared.changed.clone(),
+                };
                 builder = builder.role((role, applier));
             }
-            (NodeType::Voter, _) => builder = shared.extras.regions.iter().cloned().fold(builder, NodeBuilder::region),
+            (NodeType::Voter, _) => {
+                builder = shared
+                    .extras
+                    .regions
+                    .iter()
+                    .cloned()
+                    .fold(builder, NodeBuilder::region)
+            }
             (NodeType::Dns, None) => {}
         }
         Ok(builder)
@@ -299,8 +377,16 @@ impl Supervisor {
     /// Disconnects the node from all others if it is isolated, otherwise connects it.
     fn apply_isolation(&self) {
         if let Some(node) = &self.node {
-            let site = self.shared.location_of(&self.definition).map(|location| location.site);
-            let port = Port { key: node.public(), filter: node.filter().clone(), site, is_isolated: self.state.borrow().is_isolated };
+            let site = self
+                .shared
+                .location_of(&self.definition)
+                .map(|location| location.site);
+            let port = Port {
+                key: node.public(),
+                filter: node.filter().clone(),
+                site,
+                is_isolated: self.state.borrow().is_isolated,
+            };
             self.shared.network().set_port(&self.definition.name, port);
         }
     }
@@ -323,18 +409,33 @@ impl Supervisor {
         result
     }
 
-    async fn leave(&mut self, membership: Membership, node_state: NodeState) -> Result<(), SupervisorError> {
+    async fn leave(
+        &mut self,
+        membership: Membership,
+        node_state: NodeState,
+    ) -> Result<(), SupervisorError> {
         let name = self.definition.name.clone();
-        let error = |reason: String| SupervisorError::CannotLeave { name: name.clone(), reason };
+        let error = |reason: String| SupervisorError::CannotLeave {
+            name: name.clone(),
+            reason,
+        };
         let Membership { id, proposer } = membership;
-        match proposer.propose(Command::Leave { node: id, reason: LeaveReason::Requested }).await {
+        match proposer
+            .propose(Command::Leave {
+                node: id,
+                reason: LeaveReason::Requested,
+            })
+            .await
+        {
             Outcome::Committed { position: _ } => {
                 self.left = Some(id);
                 self.stop_node(StopMode::Graceful, node_state).await;
                 Ok(())
             }
             Outcome::Refused(refusal) => Err(error(refusal.to_string())),
-            Outcome::OutcomeUnknown => Err(error("the leader did not answer in time; `members` shows if it left later".to_owned())),
+            Outcome::OutcomeUnknown => Err(error(
+                "the leader did not answer in time; `members` shows if it left later".to_owned(),
+            )),
         }
     }
 
@@ -364,11 +465,16 @@ impl Supervisor {
     }
 
     async fn on_unexpected_stop(&mut self, reason: StopReason) {
-        let member = self.node.as_ref().map(|node| node.handle().status().machine.node);
+        let member = self
+            .node
+            .as_ref()
+            .map(|node| node.handle().status().machine.node);
         // A node that starts soon after it left may resume the ended membership, if the member that it asks has not heard of the end yet.
         // Then it stops when it hears of that itself, and joins at the next start.
-        if reason == StopReason::Halted(HaltReason::Left) && member.is_some() && member == self.left {
-            self.stop_node(StopMode::Graceful, NodeState::Starting).await;
+        if reason == StopReason::Halted(HaltReason::Left) && member.is_some() && member == self.left
+        {
+            self.stop_node(StopMode::Graceful, NodeState::Starting)
+                .await;
             if let Err(error) = self.start().await {
                 self.shared.report_start_error(&error);
             }
@@ -376,8 +482,11 @@ impl Supervisor {
         }
         self.may_retry = matches!(reason, StopReason::Halted(HaltReason::Storage(_)));
         let reason = reason.to_string();
-        self.shared.output.error(&format!("{} stopped: {reason}", self.definition.name));
-        self.stop_node(StopMode::Graceful, NodeState::Failed(reason)).await;
+        self.shared
+            .output
+            .error(&format!("{} stopped: {reason}", self.definition.name));
+        self.stop_node(StopMode::Graceful, NodeState::Failed(reason))
+            .await;
     }
 
     fn on_published(&mut self, result: Result<Result<Seq, NodePublishError>, JoinError>) {
@@ -390,7 +499,10 @@ impl Supervisor {
             // The stop of the node is reported elsewhere.
             Ok(Err(NodePublishError::Stopped)) => {}
             Ok(Err(error)) => self.shared.output.error(&format!("{name}: {error}")),
-            Err(error) => self.shared.output.error(&format!("{name}: the task that publishes failed: {error}")),
+            Err(error) => self
+                .shared
+                .output
+                .error(&format!("{name}: the task that publishes failed: {error}")),
         }
     }
 
@@ -409,14 +521,25 @@ enum StopMode {
 }
 
 fn syslog_settings(tool: &ToolFolder) -> SyslogTable {
-    let source = SyslogSource { domain: "lite".to_owned(), address: SourceAddress::Unix(tool.syslog_socket()) };
-    SyslogTable { listen: vec![source], ..SyslogTable::default() }
+    let source = SyslogSource {
+        domain: "lite".to_owned(),
+        address: SourceAddress::Unix(tool.syslog_socket()),
+    };
+    SyslogTable {
+        listen: vec![source],
+        ..SyslogTable::default()
+    }
 }
 
 /// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and the metrics have them too.
 async fn raise_file_errors(handle: &NodeHandle, errors: &mut watch::Receiver<FileErrors>) {
     loop {
-        let problems = errors.borrow_and_update().values().flatten().map(|error| format!("{INVALID_HOST_FILE}{error}")).collect();
+        let problems = errors
+            .borrow_and_update()
+            .values()
+            .flatten()
+            .map(|error| format!("{INVALID_HOST_FILE}{error}"))
+            .collect();
         handle.replace_problems(ProblemKind::Role, "host files", problems);
         tokio::select! {
             Ok(()) = errors.changed() => {}

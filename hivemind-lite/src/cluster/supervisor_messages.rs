@@ -90,9 +90,15 @@ pub(super) enum SupervisorRequest {
     /// Stop the node abruptly, as in a crash.
     Kill(Reply),
     /// End the membership of the node, then stop it.
-    Leave { membership: Membership, reply: Reply },
+    Leave {
+        membership: Membership,
+        reply: Reply,
+    },
     /// The host file was removed: end the membership of the node if it has one, and stop it.
-    Remove { membership: Option<Membership>, reply: Reply },
+    Remove {
+        membership: Option<Membership>,
+        reply: Reply,
+    },
     /// Publish this host file, with the results of its health checks. Starts the node if it has not run yet.
     Publish(Box<HostDefinition>),
     /// Disconnect the node from all others, or connect it again.

@@ -70,7 +70,9 @@ pub fn parse(line: &str) -> Result<Option<Command>, String> {
     if words.is_empty() {
         return Ok(None);
     }
-    Line::try_parse_from(&words).map(|line| Some(line.command)).map_err(|error| explain(&words, &error))
+    Line::try_parse_from(&words)
+        .map(|line| Some(line.command))
+        .map_err(|error| explain(&words, &error))
 }
 
 /// The line for a shell, if it is a command of the tool. Where the console has a command with the same name, that needs an option, or the
@@ -85,33 +87,46 @@ pub(super) fn for_the_tool(line: &str) -> Option<String> {
         return Some(format!("hivemind {line}"));
     }
     if first == "help" && words.clone().next().is_some_and(hivemind_cli::is_command) {
-        return Some(format!("hivemind {} --help", words.collect::<Vec<_>>().join(" ")));
+        return Some(format!(
+            "hivemind {} --help",
+            words.collect::<Vec<_>>().join(" ")
+        ));
     }
-    let is_own = names().iter().any(|name| name == first) && !words.any(|word| word.starts_with('-'));
+    let is_own =
+        names().iter().any(|name| name == first) && !words.any(|word| word.starts_with('-'));
     (!is_own && hivemind_cli::is_command(first)).then(|| format!("hivemind {line}"))
 }
 
 /// The names of the commands of the console and of the tool.
 pub(super) fn all_names() -> Vec<String> {
     let own = names();
-    let of_tool = hivemind_cli::command_names().chain(["hivemind"]).map(str::to_owned).filter(|name| !own.contains(name));
+    let of_tool = hivemind_cli::command_names()
+        .chain(["hivemind"])
+        .map(str::to_owned)
+        .filter(|name| !own.contains(name));
     own.iter().cloned().chain(of_tool).collect()
 }
 
 /// The names of the console's own commands.
 fn names() -> Vec<String> {
-    <Line as clap::CommandFactory>::command().get_subcommands().map(|command| command.get_name().to_owned()).collect()
+    <Line as clap::CommandFactory>::command()
+        .get_subcommands()
+        .map(|command| command.get_name().to_owned())
+        .collect()
 }
 
 /// Whether a command is followed by the names of nodes.
 pub(super) fn takes_nodes(command: &str) -> bool {
     let line = <Line as clap::CommandFactory>::command();
-    line.find_subcommand(command).is_some_and(|command| command.get_positionals().next().is_some())
+    line.find_subcommand(command)
+        .is_some_and(|command| command.get_positionals().next().is_some())
 }
 
 /// The list of all commands.
 pub fn help() -> String {
-    <Line as clap::CommandFactory>::command().render_help().to_string()
+    <Line as clap::CommandFactory>::command()
+        .render_help()
+        .to_string()
 }
 
 /// An error repeats at most this many characters of an unknown command.
@@ -124,7 +139,10 @@ fn explain(words: &[&str], error: &clap::Error) -> String {
         if let Some(tip) = hivemind_cli::internal::tip_for(words) {
             return format!("unknown command `{command}`; {tip}");
         }
-        let beginning = known.iter().map(String::as_str).find(|name| name.starts_with(command));
+        let beginning = known
+            .iter()
+            .map(String::as_str)
+            .find(|name| name.starts_with(command));
         let command: String = command.chars().take(MAX_ECHOED).collect();
         return match beginning.or_else(|| closest_match(&command, all.iter().map(String::as_str))) {
             Some(closest) => format!("unknown command `{command}`; did you mean `{closest}`?"),
@@ -132,9 +150,16 @@ fn explain(words: &[&str], error: &clap::Error) -> String {
         };
     }
     match error.kind() {
-        ErrorKind::MissingRequiredArgument => format!("`{command}` needs the name of a node, which `members` lists: {command} NAME"),
-        ErrorKind::UnknownArgument | ErrorKind::TooManyValues => format!("too many words after `{command}`; type `help` for its usage"),
-        _ => format!("invalid command `{}`; type `help` for a list", words.join(" ")),
+        ErrorKind::MissingRequiredArgument => {
+            format!("`{command}` needs the name of a node, which `members` lists: {command} NAME")
+        }
+        ErrorKind::UnknownArgument | ErrorKind::TooManyValues => {
+            format!("too many words after `{command}`; type `help` for its usage")
+        }
+        _ => format!(
+            "invalid command `{}`; type `help` for a list",
+            words.join(" ")
+        ),
     }
 }
 
@@ -152,7 +177,12 @@ mod tests {
             ("configs", Command::Configs),
             ("kill web1", Command::Kill { name: name() }),
             ("start\tweb1", Command::Start { name: name() }),
-            ("isolate web1 voter1", Command::Isolate { names: vec![name(), "voter1".to_owned()] }),
+            (
+                "isolate web1 voter1",
+                Command::Isolate {
+                    names: vec![name(), "voter1".to_owned()],
+                },
+            ),
             ("heal", Command::Heal),
             ("leave web1", Command::Leave { name: name() }),
             ("help", Command::Help),
@@ -160,18 +190,40 @@ mod tests {
         ] {
             assert_eq!(parse(line), Ok(Some(command)), "{line}");
             let word = line.split_whitespace().next().unwrap();
-            assert!(help().lines().any(|line| line.trim_start().starts_with(word)), "{word} in\n{}", help());
+            assert!(
+                help()
+                    .lines()
+                    .any(|line| line.trim_start().starts_with(word)),
+                "{word} in\n{}",
+                help()
+            );
         }
         assert_eq!(parse("  \t"), Ok(None));
     }
 
     #[test]
     fn the_tool_gets_its_commands_unless_the_console_has_them() {
-        for line in ["kv get 'a b'", "members --json", "service list | head", "help --all"] {
+        for line in [
+            "kv get 'a b'",
+            "members --json",
+            "service list | head",
+            "help --all",
+        ] {
             assert_eq!(for_the_tool(line), Some(format!("hivemind {line}")));
         }
-        assert_eq!(for_the_tool("hivemind leave").as_deref(), Some("hivemind leave"));
-        for line in ["", "leave", "leave web1", "status", "help", "kill -9 1", "rm x"] {
+        assert_eq!(
+            for_the_tool("hivemind leave").as_deref(),
+            Some("hivemind leave")
+        );
+        for line in [
+            "",
+            "leave",
+            "leave web1",
+            "status",
+            "help",
+            "kill -9 1",
+            "rm x",
+        ] {
             assert_eq!(for_the_tool(line), None, "{line}");
         }
     }

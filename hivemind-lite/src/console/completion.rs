@@ -4,15 +4,25 @@ use super::command;
 
 /// The words that the last word of a line could become, and where that word begins. `nodes` are the names of all nodes.
 pub(super) fn complete(line: &str, nodes: impl FnOnce() -> Vec<String>) -> (usize, Vec<String>) {
-    let start = line.trim_end_matches(|character: char| !character.is_whitespace()).len();
+    let start = line
+        .trim_end_matches(|character: char| !character.is_whitespace())
+        .len();
     let (before, word) = line.split_at(start);
     let words = match before.split_whitespace().next() {
         None => command::all_names(),
-        Some("hivemind") if before.trim() == "hivemind" => hivemind_cli::command_names().map(str::to_owned).collect(),
+        Some("hivemind") if before.trim() == "hivemind" => {
+            hivemind_cli::command_names().map(str::to_owned).collect()
+        }
         Some(command) if command::takes_nodes(command) => nodes(),
         Some(_) => Vec::new(),
     };
-    (start, words.into_iter().filter(|candidate| candidate.starts_with(word)).collect())
+    (
+        start,
+        words
+            .into_iter()
+            .filter(|candidate| candidate.starts_with(word))
+            .collect(),
+    )
 }
 
 #[cfg(test)]
@@ -33,7 +43,11 @@ mod tests {
             ("reboot w", 7, &[]),
             ("kill ö", 5, &[]),
         ] {
-            assert_eq!(complete(line, nodes), (start, words.iter().map(|word| (*word).to_owned()).collect()), "{line}");
+            assert_eq!(
+                complete(line, nodes),
+                (start, words.iter().map(|word| (*word).to_owned()).collect()),
+                "{line}"
+            );
         }
     }
 }

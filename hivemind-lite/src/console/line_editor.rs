@@ -30,9 +30,13 @@ impl<F: Fn() -> Vec<String>> LineEditor<F> {
     /// Creates the editor, and redirects all output to it.
     pub(super) fn new(nodes: F, output: &'static TerminalOutput) -> rustyline::Result<Self> {
         // Bracketed paste would stay enabled if a signal stops the process.
-        let config = Config::builder().completion_type(CompletionType::List).auto_add_history(true).bracketed_paste(false);
+        let config = Config::builder()
+            .completion_type(CompletionType::List)
+            .auto_add_history(true)
+            .bracketed_paste(false);
         // Otherwise, the editor would print no messages while it waits for a second Tab.
-        let mut editor = Editor::with_config(config.completion_show_all_if_ambiguous(true).build())?;
+        let mut editor =
+            Editor::with_config(config.completion_show_all_if_ambiguous(true).build())?;
         editor.set_helper(Some(NodeCompleter(nodes)));
         output.start_editor(Box::new(editor.create_external_printer()?));
         Ok(LineEditor { editor, output })
@@ -44,7 +48,9 @@ impl<F: Fn() -> Vec<String>> LineEditor<F> {
             self.output.flush(Some(OUTPUT_TIMEOUT));
             let line = match self.editor.readline(PROMPT) {
                 Ok(line) => Ok(line),
-                Err(ReadlineError::Io(error)) if error.kind() == ErrorKind::InvalidData => Err(InvalidLine::NotUtf8),
+                Err(ReadlineError::Io(error)) if error.kind() == ErrorKind::InvalidData => {
+                    Err(InvalidLine::NotUtf8)
+                }
                 Err(_) => return,
             };
             if lines.blocking_send(line).is_err() {
@@ -60,9 +66,17 @@ struct NodeCompleter<F>(F);
 impl<F: Fn() -> Vec<String>> Completer for NodeCompleter<F> {
     type Candidate = Pair;
 
-    fn complete(&self, line: &str, cursor: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
+    fn complete(
+        &self,
+        line: &str,
+        cursor: usize,
+        _: &Context<'_>,
+    ) -> rustyline::Result<(usize, Vec<Pair>)> {
         let (start, words) = complete(&line[..cursor], &self.0);
-        let pairs = words.into_iter().map(|word| Pair { replacement: format!("{word} "), display: word });
+        let pairs = words.into_iter().map(|word| Pair {
+            replacement: format!("{word} "),
+            display: word,
+        });
         Ok((start, pairs.collect()))
     }
 }

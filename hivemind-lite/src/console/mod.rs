@@ -49,15 +49,20 @@ impl LineReader {
     pub fn start() -> io::Result<Self> {
         let (sender, lines) = mpsc::channel(LINES_CAPACITY);
         // Not supervised: it ends with the input, and `next` reports that.
-        std::thread::Builder::new().name("console".to_owned()).spawn(move || {
-            let mut input = io::stdin().lock();
-            while let Ok(Some(line)) = read_line(&mut input) {
-                if sender.blocking_send(line).is_err() {
-                    return;
+        std::thread::Builder::new()
+            .name("console".to_owned())
+            .spawn(move || {
+                let mut input = io::stdin().lock();
+                while let Ok(Some(line)) = read_line(&mut input) {
+                    if sender.blocking_send(line).is_err() {
+                        return;
+                    }
                 }
-            }
-        })?;
-        Ok(LineReader { lines, editor: None })
+            })?;
+        Ok(LineReader {
+            lines,
+            editor: None,
+        })
     }
 
     /// Reads from the terminal with a line editor. Until this is dropped, all output appears above the line that the user edits. `nodes`
@@ -65,20 +70,35 @@ impl LineReader {
     ///
     /// # Errors
     /// The terminal does not support a line editor, or the thread cannot be started.
-    pub fn start_editor(output: &'static TerminalOutput, nodes: impl Fn() -> Vec<String> + Send + 'static) -> io::Result<Self> {
+    pub fn start_editor(
+        output: &'static TerminalOutput,
+        nodes: impl Fn() -> Vec<String> + Send + 'static,
+    ) -> io::Result<Self> {
         let modes = tcgetattr(io::stdin())?;
         let continued = signal(SignalKind::from_raw(rustix::process::Signal::CONT.as_raw()))?;
         let editor = LineEditor::new(nodes, output).map_err(io::Error::other)?;
         let (sender, lines) = mpsc::channel(LINES_CAPACITY);
         let (requests, requested) = std::sync::mpsc::sync_channel(1);
         // Not supervised: `next` reports its end, which stops the cluster.
-        std::thread::Builder::new().name("console".to_owned()).spawn(move || editor.run(&requested, &sender))?;
-        Ok(LineReader { lines, editor: Some(EditorSession { requests, modes, continued, output }) })
+        std::thread::Builder::new()
+            .name("console".to_owned())
+            .spawn(move || editor.run(&requested, &sender))?;
+        Ok(LineReader {
+            lines,
+            editor: Some(EditorSession {
+                requests,
+                modes,
+                continued,
+                output,
+            }),
+        })
     }
 
     /// Waits for the next line. At a terminal, this shows the prompt. Returns `None` at the end of the input.
     pub async fn next(&mut self) -> Option<Line> {
-        let Some(editor) = &mut self.editor else { return self.lines.recv().await };
+        let Some(editor) = &mut self.editor else {
+            return self.lines.recv().await;
+        };
         // If a request is waiting or the editor has ended, nothing more is needed.
         let _ = editor.requests.try_send(());
         loop {
@@ -130,7 +150,12 @@ impl Drop for EditorSession {
 /// Reads a line. Returns `None` at the end of the input.
 fn read_line(input: &mut impl BufRead) -> io::Result<Option<Line>> {
     let mut line = Vec::new();
-    if input.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut line)? == 0 {
+    if input
+        .by_ref()
+        .take(MAX_LINE as u64)
+        .read_until(b'\n', &mut line)?
+        == 0
+    {
         return Ok(None);
     }
     if line.len() == MAX_LINE && !line.ends_with(b"\n") {
@@ -149,6 +174,13 @@ mod tests {
         let text = format!("status\n{}kill web1\nquit", "x".repeat(MAX_LINE));
         let mut input = text.as_bytes();
         let lines: Vec<Line> = std::iter::from_fn(|| read_line(&mut input).unwrap()).collect();
-        assert_eq!(lines, [Ok("status\n".to_owned()), Err(InvalidLine::TooLong), Ok("quit".to_owned())]);
+        assert_eq!(
+            lines,
+            [
+                Ok("status\n".to_owned()),
+                Err(InvalidLine::TooLong),
+                Ok("quit".to_owned())
+            ]
+        );
     }
 }

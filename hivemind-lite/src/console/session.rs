@@ -37,7 +37,10 @@ impl Session<'_> {
                 self.run_tool(&script, lines.has_editor()).await;
                 continue;
             }
-            match line.map_err(|error| error.to_string()).and_then(|line| command::parse(&line)) {
+            match line
+                .map_err(|error| error.to_string())
+                .and_then(|line| command::parse(&line))
+            {
                 Ok(Some(Command::Quit)) => return Ok(()),
                 Ok(Some(command)) => {
                     let cluster = self.cluster.clone();
@@ -88,7 +91,11 @@ impl Session<'_> {
         // The tool writes directly, so earlier text must be written first.
         drop(tokio::task::spawn_blocking(|| output.flush(Some(COMMAND_TIMEOUT))).await);
         let mut shell = tool.shell(script);
-        let ended = if has_terminal { self.interrupts.leave_to(shell.status()).await } else { shell.stdin(Stdio::null()).status().await };
+        let ended = if has_terminal {
+            self.interrupts.leave_to(shell.status()).await
+        } else {
+            shell.stdin(Stdio::null()).status().await
+        };
         if let Err(error) = ended {
             output.error(&format!("cannot start /bin/sh for the tool: {error}"));
         }
@@ -100,7 +107,12 @@ async fn execute(cluster: &Cluster, command: Command) {
     let result = match command {
         Command::Status => return output.data(&status(cluster)),
         Command::Members => return output.data(&display::members(&cluster.overview())),
-        Command::Events => return output.data(&display::events(&cluster.overview(), &cluster.recent_events())),
+        Command::Events => {
+            return output.data(&display::events(
+                &cluster.overview(),
+                &cluster.recent_events(),
+            ));
+        }
         Command::Configs => return output.data(&display::configs(&cluster.overview())),
         Command::Help => return output.data(&command::help()),
         // `read_commands` handles it.

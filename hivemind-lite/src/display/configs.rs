@@ -17,26 +17,51 @@ pub fn configs(overview: &Overview) -> String {
         .flat_map(|server| server.view.iter())
         .flat_map(|view| view.hosts().map(|(member, _)| member.name.clone()))
         .collect();
-    names.extend(overview.nodes.iter().filter(|node| node.published.is_some() && node.is_running()).map(|node| node.name.clone()));
+    names.extend(
+        overview
+            .nodes
+            .iter()
+            .filter(|node| node.published.is_some() && node.is_running())
+            .map(|node| node.name.clone()),
+    );
     names.sort_unstable();
     names.dedup();
-    table(&["HOST", "MEMBER", "VERSION", "AGE", "SECTIONS", "USED BY"], names.iter().map(|name| row(overview, name)))
+    table(
+        &["HOST", "MEMBER", "VERSION", "AGE", "SECTIONS", "USED BY"],
+        names.iter().map(|name| row(overview, name)),
+    )
 }
 
 fn dns_servers(overview: &Overview) -> impl Iterator<Item = &NodeOverview> {
-    overview.nodes.iter().filter(|node| node.node_type == NodeType::Dns && node.is_running())
+    overview
+        .nodes
+        .iter()
+        .filter(|node| node.node_type == NodeType::Dns && node.is_running())
 }
 
 fn row(overview: &Overview, name: &NodeName) -> Vec<String> {
     let copies: Vec<ConfigCopy<'_>> = dns_servers(overview)
-        .filter_map(|server| server.view.as_ref().and_then(|view| view.config_of(name)).map(|config| (server, config)))
+        .filter_map(|server| {
+            server
+                .view
+                .as_ref()
+                .and_then(|view| view.config_of(name))
+                .map(|config| (server, config))
+        })
         .collect();
-    let newest = copies.iter().map(|(_, config)| *config).max_by_key(|config| (config.config.node, config.config.seq));
+    let newest = copies
+        .iter()
+        .map(|(_, config)| *config)
+        .max_by_key(|config| (config.config.node, config.config.seq));
     let dash = || "-".to_owned();
     let published = overview.node(name).and_then(|node| node.published);
     // The age is unknown if the host has published a newer version, as after a new join.
-    let age = published.filter(|(seq, _)| newest.is_none_or(|newest| newest.config.seq >= *seq)).map(|(_, age)| format_duration(age));
-    let seq = newest.map(|newest| newest.config.seq).or(published.map(|(seq, _)| seq));
+    let age = published
+        .filter(|(seq, _)| newest.is_none_or(|newest| newest.config.seq >= *seq))
+        .map(|(_, age)| format_duration(age));
+    let seq = newest
+        .map(|newest| newest.config.seq)
+        .or(published.map(|(seq, _)| seq));
     vec![
         name.to_string(),
         newest.map_or_else(dash, |newest| newest.config.node.to_string()),
@@ -48,21 +73,34 @@ fn row(overview: &Overview, name: &NodeName) -> Vec<String> {
 }
 
 fn sections(config: &SignedConfig) -> String {
-    let sections = config.config.sections.iter().map(|section| format!("{} ({} B)", section.kind, section.body.len()));
+    let sections = config
+        .config
+        .sections
+        .iter()
+        .map(|section| format!("{} ({} B)", section.kind, section.body.len()));
     list_or_none(sections.collect())
 }
 
 /// The DNS servers that have the config. Those with an older version are listed with that version.
 fn used_by(copies: &[ConfigCopy<'_>], newest: Option<&Arc<SignedConfig>>) -> String {
     let servers = copies.iter().map(|(server, config)| match newest {
-        Some(newest) if newest.config.seq == config.config.seq && newest.config.node == config.config.node => server.name.to_string(),
+        Some(newest)
+            if newest.config.seq == config.config.seq
+                && newest.config.node == config.config.node =>
+        {
+            server.name.to_string()
+        }
         Some(_) | None => format!("{} (version {})", server.name, config.config.seq),
     });
     list_or_none(servers.collect())
 }
 
 fn list_or_none(items: Vec<String>) -> String {
-    if items.is_empty() { "none".to_owned() } else { items.join(", ") }
+    if items.is_empty() {
+        "none".to_owned()
+    } else {
+        items.join(", ")
+    }
 }
 
 #[cfg(test)]
@@ -84,6 +122,10 @@ mod tests {
     fn a_config_that_no_dns_server_has_is_listed_with_its_version() {
         let mut overview = test_cluster::overview();
         overview.nodes.remove(1);
-        assert!(configs(&overview).contains("web1  -       4        1 min  -         none\n"), "{}", configs(&overview));
+        assert!(
+            configs(&overview).contains("web1  -       4        1 min  -         none\n"),
+            "{}",
+            configs(&overview)
+        );
     }
 }

@@ -19,10 +19,22 @@ pub fn members(overview: &Overview) -> String {
             rows.push(node_row(node, view, member.map(AsRef::as_ref)));
         }
     }
-    let all_members = view.into_iter().flat_map(|view| view.cluster_state.members().values().map(move |member| (view, member)));
+    let all_members = view.into_iter().flat_map(|view| {
+        view.cluster_state
+            .members()
+            .values()
+            .map(move |member| (view, member))
+    });
     for (view, member) in all_members.filter(|(_, member)| overview.node(&member.name).is_none()) {
-        let state = if view.is_reachable(member.node) { "not run here" } else { "unreachable" };
-        let address = member.addresses.first().map_or_else(|| "-".to_owned(), ToString::to_string);
+        let state = if view.is_reachable(member.node) {
+            "not run here"
+        } else {
+            "unreachable"
+        };
+        let address = member
+            .addresses
+            .first()
+            .map_or_else(|| "-".to_owned(), ToString::to_string);
         rows.push([
             member.name.to_string(),
             member.node.to_string(),
@@ -33,7 +45,9 @@ pub fn members(overview: &Overview) -> String {
         ]);
     }
     let hosts = view.into_iter().flat_map(|view| view.cluster_state.hosts());
-    let sites: BTreeMap<&str, &str> = hosts.filter_map(|host| Some((host.name.as_str(), host.site()?))).collect();
+    let sites: BTreeMap<&str, &str> = hosts
+        .filter_map(|host| Some((host.name.as_str(), host.site()?)))
+        .collect();
     let mut headers = vec!["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"];
     let mut rows: Vec<Vec<String>> = rows.into_iter().map(Vec::from).collect();
     if !sites.is_empty() {
@@ -48,7 +62,9 @@ pub fn members(overview: &Overview) -> String {
 
 fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> [String; 6] {
     let dash = || "-".to_owned();
-    let address = node.address.or_else(|| member.and_then(|member| member.addresses.first().copied()));
+    let address = node
+        .address
+        .or_else(|| member.and_then(|member| member.addresses.first().copied()));
     [
         node.name.to_string(),
         member.map_or_else(dash, |member| member.node.to_string()),
@@ -59,8 +75,14 @@ fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo
     ]
 }
 
-fn state_name(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> &'static str {
-    let is_unreachable = view.zip(member).is_some_and(|(view, member)| !view.is_reachable(member.node));
+fn state_name(
+    node: &NodeOverview,
+    view: Option<&View>,
+    member: Option<&MemberInfo>,
+) -> &'static str {
+    let is_unreachable = view
+        .zip(member)
+        .is_some_and(|(view, member)| !view.is_reachable(member.node));
     match (&node.state, node.is_isolated) {
         (NodeState::Failed(_), _) => "failed",
         (NodeState::Killed, _) => "killed",
@@ -80,13 +102,19 @@ fn state_name(node: &NodeOverview, view: Option<&View>, member: Option<&MemberIn
 }
 
 fn voting_status(view: Option<&View>, member: Option<&MemberInfo>) -> String {
-    let status = view.zip(member).and_then(|(view, member)| view.cluster_state.raft_members().get(&member.node).copied());
+    let status = view
+        .zip(member)
+        .and_then(|(view, member)| view.cluster_state.raft_members().get(&member.node).copied());
     status.map_or("-", voting_status_name).to_owned()
 }
 
 fn role_names(member: &MemberInfo) -> String {
     let names: Vec<&str> = member.roles.iter().map(|role| role.name.as_str()).collect();
-    if names.is_empty() { "-".to_owned() } else { names.join(",") }
+    if names.is_empty() {
+        "-".to_owned()
+    } else {
+        names.join(",")
+    }
 }
 
 fn default_roles(node_type: NodeType) -> &'static str {
@@ -128,7 +156,13 @@ mod tests {
         };
         overview.nodes.push(former);
         let text = members(&overview);
-        assert!(text.contains("web7    -    host           -               left          -\n"), "{text}");
-        assert!(text.contains("web1    1.3  host           127.0.0.1:4003  not run here  -\n"), "{text}");
+        assert!(
+            text.contains("web7    -    host           -               left          -\n"),
+            "{text}"
+        );
+        assert!(
+            text.contains("web1    1.3  host           127.0.0.1:4003  not run here  -\n"),
+            "{text}"
+        );
     }
 }

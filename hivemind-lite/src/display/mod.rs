@@ -85,17 +85,24 @@ impl NodeOverview {
     /// Whether the node runs. It may still be joining the cluster.
     pub fn is_running(&self) -> bool {
         matches!(self.state, NodeState::Running | NodeState::Starting)
-            && self.status.as_ref().is_some_and(|status| status.phase != Phase::Stopped)
+            && self
+                .status
+                .as_ref()
+                .is_some_and(|status| status.phase != Phase::Stopped)
     }
 
     /// Whether the node is a member of the cluster, according to itself.
     pub fn is_member(&self) -> bool {
-        self.status.as_ref().is_some_and(|status| matches!(status.phase, Phase::Member | Phase::Resyncing))
+        self.status
+            .as_ref()
+            .is_some_and(|status| matches!(status.phase, Phase::Member | Phase::Resyncing))
     }
 
     /// Whether the node sees no quorum of voters.
     pub fn sees_no_quorum(&self) -> bool {
-        self.status.as_ref().is_some_and(|status| status.condition.degraded)
+        self.status
+            .as_ref()
+            .is_some_and(|status| status.condition.degraded)
     }
 
     fn position(&self) -> Option<Position> {
@@ -111,15 +118,27 @@ impl Overview {
 
     /// The view with the latest position. Views of connected nodes and of voters have priority.
     pub fn best_view(&self) -> Option<&Arc<View>> {
-        let candidates = self.nodes.iter().filter(|node| node.is_running() && node.view.is_some());
-        let rank =
-            |node: &&NodeOverview| (node.position().map(|position| position.index), !node.is_isolated, node.node_type == NodeType::Voter);
+        let candidates = self
+            .nodes
+            .iter()
+            .filter(|node| node.is_running() && node.view.is_some());
+        let rank = |node: &&NodeOverview| {
+            (
+                node.position().map(|position| position.index),
+                !node.is_isolated,
+                node.node_type == NodeType::Voter,
+            )
+        };
         candidates.max_by_key(rank)?.view.as_ref()
     }
 
     /// The name of a member, or its id if it is no longer a member.
     fn name_of(&self, node: NodeId) -> String {
-        let name = self.best_view().and_then(|view| view.cluster_state.member(node).map(|member| member.name.to_string()));
+        let name = self.best_view().and_then(|view| {
+            view.cluster_state
+                .member(node)
+                .map(|member| member.name.to_string())
+        });
         name.unwrap_or_else(|| node.to_string())
     }
 }

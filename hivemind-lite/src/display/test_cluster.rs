@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeName, Position, Seq};
+use hivemind_core::ids::{
+    ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeName, Position, Seq,
+};
 use hivemind_core::keys::Signature;
 use hivemind_core::machine::{Phase, Status};
 use hivemind_core::view::{Condition, View};
@@ -16,19 +18,32 @@ use hivemind_types::testing::fixture::{kind, named_member};
 
 use super::{NodeOverview, NodeState, NodeType, Overview};
 
-const EPOCH: Epoch = Epoch { generation: 1, number: 0, tag: 9 };
+const EPOCH: Epoch = Epoch {
+    generation: 1,
+    number: 0,
+    tag: 9,
+};
 
 pub(crate) fn name(name: &str) -> NodeName {
     NodeName::new(name).expect("a valid name")
 }
 
 pub(crate) fn position(index: u64) -> Position {
-    Position { epoch: EPOCH, index: Index(index), chain: Digest256::default() }
+    Position {
+        epoch: EPOCH,
+        index: Index(index),
+        chain: Digest256::default(),
+    }
 }
 
 pub(crate) fn member(counter: u64, member_name: &str, roles: &[&str]) -> MemberInfo {
-    let spec =
-        |name: &&str| RoleSpec { name: kind(name), requires: vec![], bootstraps_from: vec![], publishes: vec![], subscribes: vec![] };
+    let spec = |name: &&str| RoleSpec {
+        name: kind(name),
+        requires: vec![],
+        bootstraps_from: vec![],
+        publishes: vec![],
+        subscribes: vec![],
+    };
     MemberInfo {
         addresses: vec![([127, 0, 0, 1], 4000 + counter as u16).into()],
         roles: roles.iter().map(spec).collect(),
@@ -39,37 +54,78 @@ pub(crate) fn member(counter: u64, member_name: &str, roles: &[&str]) -> MemberI
 
 /// All three nodes are running and have the same view.
 pub(crate) fn overview() -> Overview {
-    let members = [member(1, "voter1", &[]), member(2, "dns1", &["dns_processor"]), member(3, "web1", &["host"])];
-    let mut cluster_state = ClusterState::bootstrap(ClusterId(7), EPOCH, NeighborhoodLimits::default(), members[0].clone());
+    let members = [
+        member(1, "voter1", &[]),
+        member(2, "dns1", &["dns_processor"]),
+        member(3, "web1", &["host"]),
+    ];
+    let mut cluster_state = ClusterState::bootstrap(
+        ClusterId(7),
+        EPOCH,
+        NeighborhoodLimits::default(),
+        members[0].clone(),
+    );
     for (index, member) in members.iter().enumerate().skip(1) {
-        let event = Event::Joined { member: member.clone(), neighborhood: NeighborhoodId(0), supersedes: None, listed: vec![] };
-        cluster_state.apply(&LogEvent::new(Index(index as u64), Default::default(), &event)).expect("a valid event");
-    }
-    let section = |name: &str, body: &'static [u8]| Section { kind: kind(name), body: body.into() };
-    let config = HostConfig { node: id(3), seq: Seq(4), sections: vec![section("host", b"abc"), section("service", b"defgh")] };
-    let config = Arc::new(SignedConfig { config, signature: Signature([0; 64]) });
-    let nodes = members.iter().zip([NodeType::Voter, NodeType::Dns, NodeType::Host]).map(|(member, node_type)| {
-        let view = View {
-            node: member.node,
-            cluster_state: cluster_state.clone(),
-            configs: imbl::OrdMap::unit(id(3), Arc::clone(&config)),
-            registered: imbl::OrdMap::new(),
-            unreachable: imbl::OrdSet::new(),
-            condition: Condition::default(),
+        let event = Event::Joined {
+            member: member.clone(),
+            neighborhood: NeighborhoodId(0),
+            supersedes: None,
+            listed: vec![],
         };
-        NodeOverview {
-            name: member.name.clone(),
-            node_type,
-            state: NodeState::Running,
-            is_isolated: false,
-            address: member.addresses.first().copied(),
-            status: Some(status(member, node_type)),
-            view: Some(Arc::new(view)),
-            dns_responses: if node_type == NodeType::Dns { vec![(([127, 0, 0, 1], 5300).into(), 7)] } else { vec![] },
-            published: (node_type == NodeType::Host).then_some((Seq(4), Duration::from_secs(65))),
-        }
+        cluster_state
+            .apply(&LogEvent::new(
+                Index(index as u64),
+                Default::default(),
+                &event,
+            ))
+            .expect("a valid event");
+    }
+    let section = |name: &str, body: &'static [u8]| Section {
+        kind: kind(name),
+        body: body.into(),
+    };
+    let config = HostConfig {
+        node: id(3),
+        seq: Seq(4),
+        sections: vec![section("host", b"abc"), section("service", b"defgh")],
+    };
+    let config = Arc::new(SignedConfig {
+        config,
+        signature: Signature([0; 64]),
     });
-    Overview { nodes: nodes.collect(), file_errors: vec![] }
+    let nodes = members
+        .iter()
+        .zip([NodeType::Voter, NodeType::Dns, NodeType::Host])
+        .map(|(member, node_type)| {
+            let view = View {
+                node: member.node,
+                cluster_state: cluster_state.clone(),
+                configs: imbl::OrdMap::unit(id(3), Arc::clone(&config)),
+                registered: imbl::OrdMap::new(),
+                unreachable: imbl::OrdSet::new(),
+                condition: Condition::default(),
+            };
+            NodeOverview {
+                name: member.name.clone(),
+                node_type,
+                state: NodeState::Running,
+                is_isolated: false,
+                address: member.addresses.first().copied(),
+                status: Some(status(member, node_type)),
+                view: Some(Arc::new(view)),
+                dns_responses: if node_type == NodeType::Dns {
+                    vec![(([127, 0, 0, 1], 5300).into(), 7)]
+                } else {
+                    vec![]
+                },
+                published: (node_type == NodeType::Host)
+                    .then_some((Seq(4), Duration::from_secs(65))),
+            }
+        });
+    Overview {
+        nodes: nodes.collect(),
+        file_errors: vec![],
+    }
 }
 
 fn status(member: &MemberInfo, node_type: NodeType) -> Status {
@@ -78,7 +134,11 @@ fn status(member: &MemberInfo, node_type: NodeType) -> Status {
         node: member.node,
         phase: Phase::Member,
         position: Some(position(2)),
-        voting_status: if node_type == NodeType::Voter { VotingStatus::Voter } else { VotingStatus::None },
+        voting_status: if node_type == NodeType::Voter {
+            VotingStatus::Voter
+        } else {
+            VotingStatus::None
+        },
         leader: (node_type == NodeType::Voter).then_some(id(1)),
         term: 2,
         condition: Condition::default(),

@@ -47,35 +47,54 @@ impl TerminalOutput {
     /// The threads cannot be started.
     pub fn new() -> io::Result<Self> {
         let no_colours = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-        let (stdout_is_terminal, stderr_is_terminal) = (io::stdout().is_terminal(), io::stderr().is_terminal());
+        let (stdout_is_terminal, stderr_is_terminal) =
+            (io::stdout().is_terminal(), io::stderr().is_terminal());
         Ok(TerminalOutput {
             is_interactive: stdout_is_terminal && stderr_is_terminal && io::stdin().is_terminal(),
             stdout_has_colours: stdout_is_terminal && !no_colours,
             stderr_has_colours: stderr_is_terminal && !no_colours,
             terminal: WriterThread::start(io::stdout(), io::stderr())?,
-            stdout: if stdout_is_terminal { None } else { Some(WriterThread::start(io::stdout(), io::stderr())?) },
+            stdout: if stdout_is_terminal {
+                None
+            } else {
+                Some(WriterThread::start(io::stdout(), io::stderr())?)
+            },
         })
     }
 
     /// Writes complete lines to standard output.
     pub fn data(&self, text: &str) {
-        self.stdout.as_ref().unwrap_or(&self.terminal).write(OutputItem::Data(text.to_owned()));
+        self.stdout
+            .as_ref()
+            .unwrap_or(&self.terminal)
+            .write(OutputItem::Data(text.to_owned()));
     }
 
     /// Writes a message to standard error.
     pub fn notice(&self, text: &str) {
-        self.terminal.write(OutputItem::Message(format!("{}\n", escape_control_characters(text))));
+        self.terminal.write(OutputItem::Message(format!(
+            "{}\n",
+            escape_control_characters(text)
+        )));
     }
 
     /// Writes an error message to standard error.
     pub fn error(&self, text: &str) {
         let prefix = in_colour(Colour::Red, "error:", self.stderr_has_colours);
-        self.terminal.write(OutputItem::Message(format!("{prefix} {}\n", escape_control_characters(text))));
+        self.terminal.write(OutputItem::Message(format!(
+            "{prefix} {}\n",
+            escape_control_characters(text)
+        )));
     }
 
     /// A supervisor that prints the failure of its task as an error. `job` completes the words "the task that".
     pub(crate) fn supervisor(&'static self, job: String) -> Supervisor {
-        Supervisor::new(job, ProblemReporter::new(|problems| problems.iter().for_each(|problem| self.error(problem))))
+        Supervisor::new(
+            job,
+            ProblemReporter::new(|problems| {
+                problems.iter().for_each(|problem| self.error(problem))
+            }),
+        )
     }
 
     /// Whether a user sits at a terminal and sees all output.
@@ -93,7 +112,8 @@ impl TerminalOutput {
 
     /// Prints all further output with the printer of a line editor, which keeps it above the line that the user edits.
     pub fn start_editor(&self, printer: Box<dyn ExternalPrinter + Send>) {
-        self.terminal.write(OutputItem::StartEditor(EditorPrinter(printer)));
+        self.terminal
+            .write(OutputItem::StartEditor(EditorPrinter(printer)));
     }
 
     /// Erases the line that the user edits, and no longer uses the line editor.
@@ -160,7 +180,9 @@ pub struct LogWriter {
 impl Write for LogWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         // The log has already escaped control characters, and has colours of its own.
-        self.output.terminal.write(OutputItem::Message(String::from_utf8_lossy(line).into_owned()));
+        self.output.terminal.write(OutputItem::Message(
+            String::from_utf8_lossy(line).into_owned(),
+        ));
         Ok(line.len())
     }
 
@@ -174,7 +196,11 @@ fn in_colour(colour: Colour, text: &str, has_colours: bool) -> String {
         Colour::Red => 31,
         Colour::Green => 32,
     };
-    if has_colours { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
+    if has_colours {
+        format!("\x1b[{code}m{text}\x1b[0m")
+    } else {
+        text.to_owned()
+    }
 }
 
 #[cfg(test)]
@@ -183,6 +209,9 @@ mod tests {
 
     #[test]
     fn control_characters_are_escaped() {
-        assert_eq!(escape_control_characters("web\u{1b}[2J\r\u{9b}1\u{7}\nö\t"), "web\\u{1b}[2J\\r\\u{9b}1\\u{7}\nö\t");
+        assert_eq!(
+            escape_control_characters("web\u{1b}[2J\r\u{9b}1\u{7}\nö\t"),
+            "web\\u{1b}[2J\\r\\u{9b}1\\u{7}\nö\t"
+        );
     }
 }

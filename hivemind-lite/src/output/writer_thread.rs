@@ -41,12 +41,17 @@ pub(super) struct WriterThread {
 
 impl WriterThread {
     /// Starts the thread. It runs until the process ends.
-    pub(super) fn start(stdout: impl Write + Send + 'static, stderr: impl Write + Send + 'static) -> io::Result<Self> {
+    pub(super) fn start(
+        stdout: impl Write + Send + 'static,
+        stderr: impl Write + Send + 'static,
+    ) -> io::Result<Self> {
         let (queue, items) = sync_channel(QUEUE_CAPACITY);
         let dropped = Arc::new(AtomicUsize::new(0));
         let dropped_in_thread = dropped.clone();
         // Not supervised: it ignores all errors, and no other output could show its end. A panic prints its own message.
-        std::thread::Builder::new().name("output".to_owned()).spawn(move || write_items(&items, &dropped_in_thread, stdout, stderr))?;
+        std::thread::Builder::new()
+            .name("output".to_owned())
+            .spawn(move || write_items(&items, &dropped_in_thread, stdout, stderr))?;
         Ok(WriterThread { queue, dropped })
     }
 
@@ -61,24 +66,40 @@ impl WriterThread {
     /// full, since then nothing reads the output.
     pub(super) fn flush(&self, deadline: Option<Instant>) {
         let (marker, flushed) = sync_channel(1);
-        if self.queue.try_send(OutputItem::FlushMarker(marker)).is_err() {
+        if self
+            .queue
+            .try_send(OutputItem::FlushMarker(marker))
+            .is_err()
+        {
             return;
         }
         // Both calls always return an error: the marker was dropped, or the time is over.
         match deadline {
-            Some(deadline) => drop(flushed.recv_timeout(deadline.saturating_duration_since(Instant::now()))),
+            Some(deadline) => {
+                drop(flushed.recv_timeout(deadline.saturating_duration_since(Instant::now())))
+            }
             None => drop(flushed.recv()),
         }
     }
 }
 
-fn write_items(items: &Receiver<OutputItem>, dropped: &AtomicUsize, mut stdout: impl Write, mut stderr: impl Write) {
+fn write_items(
+    items: &Receiver<OutputItem>,
+    dropped: &AtomicUsize,
+    mut stdout: impl Write,
+    mut stderr: impl Write,
+) {
     let mut status_line = String::new();
     let mut editor: Option<EditorPrinter> = None;
     for item in items {
         let dropped = dropped.swap(0, Ordering::Relaxed);
         if dropped > 0 {
-            write(&mut stderr, &format!("({dropped} messages were dropped because the output was not read in time)\n"));
+            write(
+                &mut stderr,
+                &format!(
+                    "({dropped} messages were dropped because the output was not read in time)\n"
+                ),
+            );
         }
         match item {
             OutputItem::StartEditor(printer) => {
@@ -91,14 +112,20 @@ fn write_items(items: &Receiver<OutputItem>, dropped: &AtomicUsize, mut stdout: 
                 editor = None;
             }
             OutputItem::StatusLine(_) if editor.is_some() => {}
-            OutputItem::Data(text) | OutputItem::Message(text) if let Some(EditorPrinter(printer)) = &mut editor => {
+            OutputItem::Data(text) | OutputItem::Message(text)
+                if let Some(EditorPrinter(printer)) = &mut editor =>
+            {
                 // This fails when the user has ended the editor.
                 if printer.print(text.clone()).is_err() {
                     write(&mut stderr, &text);
                 }
             }
-            OutputItem::Data(text) => write_above(&mut stderr, &status_line, |_| write(&mut stdout, &text)),
-            OutputItem::Message(text) => write_above(&mut stderr, &status_line, |stderr| write(stderr, &text)),
+            OutputItem::Data(text) => {
+                write_above(&mut stderr, &status_line, |_| write(&mut stdout, &text))
+            }
+            OutputItem::Message(text) => {
+                write_above(&mut stderr, &status_line, |stderr| write(stderr, &text))
+            }
             OutputItem::StatusLine(text) => {
                 write(&mut stderr, &format!("{ERASE_LINE}{text}"));
                 status_line = text;
@@ -132,7 +159,9 @@ mod tests {
 
     impl Write for BlockingWriter {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.send(bytes.to_vec()).map_err(|_| io::ErrorKind::BrokenPipe)?;
+            self.0
+                .send(bytes.to_vec())
+                .map_err(|_| io::ErrorKind::BrokenPipe)?;
             Ok(bytes.len())
         }
 
@@ -144,7 +173,8 @@ mod tests {
     #[test]
     fn output_that_is_not_read_is_dropped_and_counted() {
         let (sender, read) = sync_channel(1);
-        let thread = WriterThread::start(BlockingWriter(sender.clone()), BlockingWriter(sender)).unwrap();
+        let thread =
+            WriterThread::start(BlockingWriter(sender.clone()), BlockingWriter(sender)).unwrap();
         for _ in 0..2 * QUEUE_CAPACITY {
             thread.write(OutputItem::Data("x\n".to_owned()));
         }

@@ -31,7 +31,10 @@ impl ConsulSwitch {
 
     /// Whether the keys of this datacenter have moved, and any site serves the ports.
     pub fn has_moved(&self, datacenter: &HostDatacenter) -> bool {
-        !self.sites.is_empty() && self.keys.contains_key(&format!("{}/{}", datacenter.name, datacenter.region))
+        !self.sites.is_empty()
+            && self
+                .keys
+                .contains_key(&format!("{}/{}", datacenter.name, datacenter.region))
     }
 
     /// Switches a site, or returns it to standby.
@@ -89,9 +92,11 @@ impl ConsulHost {
     #[must_use]
     pub fn or_in(self, datacenter: Option<&HostDatacenter>) -> Self {
         match datacenter {
-            Some(named) if self.datacenter.is_empty() => {
-                ConsulHost { datacenter: named.name.to_string(), region: named.region.to_string(), ..self }
-            }
+            Some(named) if self.datacenter.is_empty() => ConsulHost {
+                datacenter: named.name.to_string(),
+                region: named.region.to_string(),
+                ..self
+            },
             Some(_) | None => self,
         }
     }

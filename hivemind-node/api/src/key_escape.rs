@@ -18,7 +18,12 @@ fn is_reserved(part: &str) -> bool {
 /// The key in a table.
 pub fn escape(key: &str) -> String {
     let mut escaped = escape_prefix(key);
-    escaped.extend(key.rsplit('/').next().is_some_and(is_reserved).then_some(MARK));
+    escaped.extend(
+        key.rsplit('/')
+            .next()
+            .is_some_and(is_reserved)
+            .then_some(MARK),
+    );
     escaped
 }
 
@@ -26,7 +31,11 @@ pub fn escape(key: &str) -> String {
 pub fn escape_prefix(prefix: &str) -> String {
     let mut escaped = String::with_capacity(prefix.len());
     for part in prefix.split_inclusive('/') {
-        escaped.extend(part.chars().map(|char| char::from_u32(FIRST_SYMBOL + u32::from(char)).filter(|_| char <= ' ').unwrap_or(char)));
+        escaped.extend(part.chars().map(|char| {
+            char::from_u32(FIRST_SYMBOL + u32::from(char))
+                .filter(|_| char <= ' ')
+                .unwrap_or(char)
+        }));
         if part.strip_suffix('/').is_some_and(is_reserved) {
             escaped.insert(escaped.len() - 1, MARK);
         }
@@ -36,8 +45,21 @@ pub fn escape_prefix(prefix: &str) -> String {
 
 /// The reverse of [`escape`], unless the key has had such symbols before.
 pub fn unescape(key: &str) -> String {
-    let parts: Vec<_> = key.split('/').map(|part| part.strip_suffix(MARK).filter(|rest| is_reserved(rest)).unwrap_or(part)).collect();
-    let plain = |char| u32::from(char).checked_sub(FIRST_SYMBOL).and_then(char::from_u32).filter(|plain| *plain <= ' ').unwrap_or(char);
+    let parts: Vec<_> = key
+        .split('/')
+        .map(|part| {
+            part.strip_suffix(MARK)
+                .filter(|rest| is_reserved(rest))
+                .unwrap_or(part)
+        })
+        .collect();
+    let plain = |char| {
+        u32::from(char)
+            .checked_sub(FIRST_SYMBOL)
+            .and_then(char::from_u32)
+            .filter(|plain| *plain <= ' ')
+            .unwrap_or(char)
+    };
     parts.join("/").chars().map(plain).collect()
 }
 
@@ -69,7 +91,11 @@ fn outside_protection_mark(text: &str, translate: fn(&str) -> String) -> String 
 ///
 /// The tools of Consul drop a leading slash, but a key can have one. Dropping it here would hide such keys, and make `/` select all others.
 pub fn refusal_if_missing(written: &str) -> Option<String> {
-    written.starts_with('/').then(|| format!("no key matches {written:?}; a leading slash is part of a key, so try it without one"))
+    written.starts_with('/').then(|| {
+        format!(
+            "no key matches {written:?}; a leading slash is part of a key, so try it without one"
+        )
+    })
 }
 
 #[cfg(test)]
@@ -82,7 +108,11 @@ mod tests {
             let escaped = hivemind_records::Subject::key(&escape(key)).unwrap();
             assert_eq!(unescape(escaped.as_str()), key);
             assert_eq!(stored_key(escaped.as_str()), escaped.as_str());
-            assert!((0..=key.len()).all(|end| escaped.as_str().starts_with(&escape_prefix(&key[..end]))), "{key}");
+            assert!(
+                (0..=key.len())
+                    .all(|end| escaped.as_str().starts_with(&escape_prefix(&key[..end]))),
+                "{key}"
+            );
         }
     }
 }

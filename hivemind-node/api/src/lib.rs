@@ -20,7 +20,9 @@ pub use time_text::rfc3339;
 pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
-    pub use crate::consul_switch::{CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner};
+    pub use crate::consul_switch::{
+        CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner,
+    };
     pub use crate::lock_name::{LockName, LockNameError};
     pub use crate::lock_turn::LockTurn;
     pub use crate::model::integer::decode_body;
@@ -40,7 +42,13 @@ pub const PREFER_COMPLETE: (&str, &str) = ("prefer", "complete");
 /// A regular expression for a duration whose first number matches `$first`.
 macro_rules! duration_pattern {
     ($first:literal) => {
-        concat!($first, duration_pattern!(unit), "( ?[0-9]{1,9}([.][0-9]{1,9})?", duration_pattern!(unit), "){0,4}")
+        concat!(
+            $first,
+            duration_pattern!(unit),
+            "( ?[0-9]{1,9}([.][0-9]{1,9})?",
+            duration_pattern!(unit),
+            "){0,4}"
+        )
     };
     (unit) => {
         " ?(ms|s|sec|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)"
@@ -48,9 +56,14 @@ macro_rules! duration_pattern {
 }
 
 /// A duration, such as `30s` or `1h30m`.
-pub const DURATION_PATTERN: &str = concat!("^", duration_pattern!("[0-9]{1,9}([.][0-9]{1,9})?"), "$");
+pub const DURATION_PATTERN: &str =
+    concat!("^", duration_pattern!("[0-9]{1,9}([.][0-9]{1,9})?"), "$");
 /// A duration that is not zero.
-pub const LIFETIME_PATTERN: &str = concat!("^", duration_pattern!("([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.][0-9]{0,8}[1-9])"), "$");
+pub const LIFETIME_PATTERN: &str = concat!(
+    "^",
+    duration_pattern!("([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.][0-9]{0,8}[1-9])"),
+    "$"
+);
 /// The values of `from`: a position, an age, or a time.
 pub const START_PATTERN: &str = concat!(
     "^(start|new|[0-9]{1,19}|[0-9]{1,11}[smhd]|[0-9]{1,10}ms|",

@@ -24,7 +24,9 @@ pub enum LockNameError {
     Length(usize),
     #[error("the name of a lock cannot contain {0:?}; remove that character")]
     Character(char),
-    #[error("the name of a lock cannot be only dots, or have the part `web-hooks`; choose another one")]
+    #[error(
+        "the name of a lock cannot be only dots, or have the part `web-hooks`; choose another one"
+    )]
     Reserved,
 }
 
@@ -40,15 +42,23 @@ impl LockName {
         if !(1..=Self::MAX_CHARS).contains(&length) {
             return Err(LockNameError::Length(length));
         }
-        if let Some(found) = name.chars().find(|c| c.is_control() || (c.is_whitespace() && *c != ' ')) {
+        if let Some(found) = name
+            .chars()
+            .find(|c| c.is_control() || (c.is_whitespace() && *c != ' '))
+        {
             return Err(LockNameError::Character(found));
         }
         // Clients remove such dots from a URL, and the key would be among those of web-hooks.
-        if name.bytes().all(|byte| byte == b'.') || name.split('/').any(|part| part == "web-hooks") {
+        if name.bytes().all(|byte| byte == b'.') || name.split('/').any(|part| part == "web-hooks")
+        {
             return Err(LockNameError::Reserved);
         }
-        let key = Subject::key(&format!("srv/{}/leader", escape(name))).expect("a short escaped text is a valid key");
-        Ok(LockName { text: name.to_owned(), key })
+        let key = Subject::key(&format!("srv/{}/leader", escape(name)))
+            .expect("a short escaped text is a valid key");
+        Ok(LockName {
+            text: name.to_owned(),
+            key,
+        })
     }
 
     /// The key of its lease. The slashes of the name stay, so a grant on a path covers a family of locks.
@@ -89,7 +99,21 @@ mod tests {
     #[test]
     fn each_lock_has_its_own_key_that_is_not_an_entry() {
         let mut keys = BTreeSet::new();
-        for name in ["a", "a/", "/a", "a/b", "a%2Fb", "a/leader", "leader", "user:42", "a b", "*", "a/>", "ö", &"/".repeat(128)] {
+        for name in [
+            "a",
+            "a/",
+            "/a",
+            "a/b",
+            "a%2Fb",
+            "a/leader",
+            "leader",
+            "user:42",
+            "a b",
+            "*",
+            "a/>",
+            "ö",
+            &"/".repeat(128),
+        ] {
             let key = LockName::new(name).unwrap().lease_key();
             assert_eq!(EntryPath::of(&key), None, "{name}");
             assert!(keys.insert(key), "{name}");

@@ -7,10 +7,19 @@ pub fn table(headers: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> S
 
 fn align(headers: &[&str], mut rows: Vec<Vec<String>>) -> String {
     rows.insert(0, headers.iter().map(|&cell| cell.to_owned()).collect());
-    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| visible_width(cell)).max().unwrap_or(0);
+    let width = |column: usize| {
+        rows.iter()
+            .filter_map(|row| row.get(column))
+            .map(|cell| visible_width(cell))
+            .max()
+            .unwrap_or(0)
+    };
     let widths: Vec<usize> = (0..headers.len()).map(width).collect();
     let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell}{}", " ".repeat(width - visible_width(cell))));
+        let cells = row
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| format!("{cell}{}", " ".repeat(width - visible_width(cell))));
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned() + "\n"
     };
     rows.iter().map(line).collect()
@@ -34,7 +43,14 @@ mod tests {
 
     #[test]
     fn columns_are_aligned_by_visible_characters_and_without_trailing_spaces() {
-        let rows = [["web1", "\u{1b}[32mup\u{1b}[0m", "x"], ["vöter", "down", ""]].map(|row| row.map(str::to_owned).to_vec());
-        assert_eq!(table(&["NAME", "STATE", "Z"], rows), "NAME   STATE  Z\nweb1   \u{1b}[32mup\u{1b}[0m     x\nvöter  down\n");
+        let rows = [
+            ["web1", "\u{1b}[32mup\u{1b}[0m", "x"],
+            ["vöter", "down", ""],
+        ]
+        .map(|row| row.map(str::to_owned).to_vec());
+        assert_eq!(
+            table(&["NAME", "STATE", "Z"], rows),
+            "NAME   STATE  Z\nweb1   \u{1b}[32mup\u{1b}[0m     x\nvöter  down\n"
+        );
     }
 }

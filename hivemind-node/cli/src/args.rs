@@ -249,7 +249,9 @@ Example:
     ///
     /// If the lock is lost, for example because the voters cannot be reached, the command gets SIGTERM, and then SIGKILL before another machine
     /// can get the lock. SIGINT, SIGTERM, SIGHUP and SIGQUIT are passed on to it. The exit status is that of the command.
-    #[command(after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all")]
+    #[command(
+        after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all"
+    )]
     Lock(LockArgs),
     /// Run a command on other hosts
     ///
@@ -331,7 +333,9 @@ Example:
         subcommand: QueueSubcommand,
     },
     /// Print the syslog messages of all hosts
-    #[command(after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow")]
+    #[command(
+        after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow"
+    )]
     Logs(LogsArgs),
     /// Manage web-hooks: HTTP requests about problems, or changes of an `app` or `srv`
     #[command(alias = "hooks")]
@@ -348,7 +352,10 @@ Example:
         subcommand: RegionSubcommand,
     },
     /// List or change the voters, and show how many failures they survive
-    #[command(alias = "voter", after_help = "Example:\n  hivemind voters --can-stop eu2")]
+    #[command(
+        alias = "voter",
+        after_help = "Example:\n  hivemind voters --can-stop eu2"
+    )]
     Voters {
         /// Exit with status 0 only if the cluster and all regions certainly continue when this host stops now
         #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
@@ -364,7 +371,10 @@ Example:
         subcommand: LeaderSubcommand,
     },
     /// Show what happened to a host, for example why it left
-    #[command(visible_alias = "why", after_help = "Example:\n  hivemind history web1")]
+    #[command(
+        visible_alias = "why",
+        after_help = "Example:\n  hivemind history web1"
+    )]
     History {
         /// Name or id of the member
         name: String,
@@ -401,7 +411,9 @@ Example:
         subcommand: SiteSubcommand,
     },
     /// Show or set when a silent host is down, loses its sessions, and loses its votes
-    #[command(after_help = "Example:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min")]
+    #[command(
+        after_help = "Example:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min"
+    )]
     Timing(TimingArgs),
     /// List the features of new versions, enable them, or hold them back
     #[command(alias = "feature")]
@@ -411,7 +423,10 @@ Example:
         subcommand: FeaturesSubcommand,
     },
     /// Print the cluster's CA certificate, or rotate the CA
-    #[command(after_help = "Examples:\n  hivemind ca > hivemind-ca.pem\n  hivemind ca rotate", args_conflicts_with_subcommands = true)]
+    #[command(
+        after_help = "Examples:\n  hivemind ca > hivemind-ca.pem\n  hivemind ca rotate",
+        args_conflicts_with_subcommands = true
+    )]
     Ca {
         /// The subcommand. Default: print the certificate.
         #[command(subcommand)]
@@ -427,12 +442,16 @@ Example:
     /// The file contains the members, join tokens, credentials and the records of all regions. Hosts publish their configs again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
     #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
-    #[command(override_usage = "hivemind backup [OPTIONS] <FILE>\n       hivemind backup verify [OPTIONS] <FILE>")]
+    #[command(
+        override_usage = "hivemind backup [OPTIONS] <FILE>\n       hivemind backup verify [OPTIONS] <FILE>"
+    )]
     Backup(BackupArgs),
     /// Continue a cluster that lost all its voters, with this host and a backup
     ///
     /// Creates the settings file, unless there is one. The host becomes the only voter.
-    #[command(after_help = "Example:\n  hivemind restore cluster.backup --name eu4 --key-file recovery-key")]
+    #[command(
+        after_help = "Example:\n  hivemind restore cluster.backup --name eu4 --key-file recovery-key"
+    )]
     Restore(RestoreArgs),
     /// Replace the recovery key, and print the new one. Do this if it was lost or stolen
     #[command(after_help = "Example:\n  hivemind recovery-key > recovery-key")]
@@ -448,22 +467,36 @@ Example:
     ///
     /// Works without a node. If the settings file has a [roles.host] table, all files together describe one host, as in the daemon.
     /// Otherwise each file describes its own host.
-    #[command(after_help = "Example:\n  hivemind check\n  hivemind check --host eu2 --zone hive. hosts/eu2")]
+    #[command(
+        after_help = "Example:\n  hivemind check\n  hivemind check --host eu2 --zone hive. hosts/eu2"
+    )]
     Check(CheckArgs),
     /// Print a completion script for a shell
-    #[command(hide = true, after_help = "Example:\n  hivemind completions bash > /etc/bash_completion.d/hivemind")]
+    #[command(
+        hide = true,
+        after_help = "Example:\n  hivemind completions bash > /etc/bash_completion.d/hivemind"
+    )]
     Completions {
         /// Shell that will use the script
         shell: clap_complete::Shell,
     },
     /// Install the nginx configuration that the role `nginx` asks for. The service hivemind-nginx runs this as root
-    #[command(hide = true, after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live")]
+    #[command(
+        hide = true,
+        after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live"
+    )]
     InstallNginx(InstallNginxArgs),
     /// Run the signed commands that the daemon receives. The service hivemind-commands runs this as root
-    #[command(hide = true, after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock")]
+    #[command(
+        hide = true,
+        after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock"
+    )]
     ServeCommands(ServeCommandsArgs),
     /// Write the manual pages
-    #[command(hide = true, after_help = "Example:\n  hivemind man --dir /usr/local/share/man")]
+    #[command(
+        hide = true,
+        after_help = "Example:\n  hivemind man --dir /usr/local/share/man"
+    )]
     Man {
         /// Folder for man1 and man8
         #[arg(long, value_name = "DIR")]
@@ -480,9 +513,19 @@ mod tests {
     #[test]
     fn the_manual_lists_every_command() {
         let manual = std::fs::read_to_string("../../docs/reference/tool.md").unwrap();
-        let listed: String = manual.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next()).collect();
-        for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
-            assert!(listed.contains(&format!("`{}`", command.get_name())), "docs/reference/tool.md lacks {}", command.get_name());
+        let listed: String = manual
+            .lines()
+            .filter_map(|line| line.strip_prefix('|')?.split('|').next())
+            .collect();
+        for command in Cli::command()
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set())
+        {
+            assert!(
+                listed.contains(&format!("`{}`", command.get_name())),
+                "docs/reference/tool.md lacks {}",
+                command.get_name()
+            );
         }
     }
 
@@ -490,7 +533,10 @@ mod tests {
     fn the_command_line_is_consistent_and_every_subcommand_has_an_example() {
         let mut command = Cli::command();
         command.clone().debug_assert();
-        let mut stack: Vec<_> = command.get_subcommands_mut().map(|command| command.clone()).collect();
+        let mut stack: Vec<_> = command
+            .get_subcommands_mut()
+            .map(|command| command.clone())
+            .collect();
         while let Some(mut command) = stack.pop() {
             if command.is_hide_set() {
                 continue;
@@ -499,7 +545,14 @@ mod tests {
                 stack.extend(command.get_subcommands_mut().map(|command| command.clone()));
                 continue;
             }
-            assert!(command.render_help().to_string().contains("Example:\n  hivemind "), "{}", command.get_name());
+            assert!(
+                command
+                    .render_help()
+                    .to_string()
+                    .contains("Example:\n  hivemind "),
+                "{}",
+                command.get_name()
+            );
         }
     }
 }

@@ -60,7 +60,11 @@ pub(crate) struct Plan {
 impl Plan {
     /// A plan that changes nothing.
     pub(crate) fn new(kind: &'static str, name: impl Display) -> Self {
-        Plan { kind, name: name.to_string(), ..Plan::default() }
+        Plan {
+            kind,
+            name: name.to_string(),
+            ..Plan::default()
+        }
     }
 
     /// Adds the request that creates the missing thing.
@@ -78,7 +82,13 @@ impl Plan {
     }
 
     /// Notes a change if the user has named an option, and it has another value. Returns whether it has.
-    pub(crate) fn compare<T: PartialEq>(&mut self, option: &str, found: Option<T>, wanted: Option<T>, show: impl Fn(&T) -> String) -> bool {
+    pub(crate) fn compare<T: PartialEq>(
+        &mut self,
+        option: &str,
+        found: Option<T>,
+        wanted: Option<T>,
+        show: impl Fn(&T) -> String,
+    ) -> bool {
         let Some(wanted) = wanted else { return false };
         if found.as_ref() == Some(&wanted) {
             return false;
@@ -89,13 +99,25 @@ impl Plan {
     }
 
     pub(crate) fn change(&mut self, option: &str, from: &str, to: &str) {
-        self.changes.push(Change { option: option.to_owned(), from: from.to_owned(), to: to.to_owned() });
+        self.changes.push(Change {
+            option: option.to_owned(),
+            from: from.to_owned(),
+            to: to.to_owned(),
+        });
     }
 
     /// Like [`compare`](Self::compare), for a list whose order has no meaning.
-    pub(crate) fn compare_lists(&mut self, option: &str, found: &[String], wanted: Option<&[String]>) -> bool {
-        let sorted = |list: &[String]| Vec::from_iter(list.iter().cloned().collect::<BTreeSet<String>>());
-        self.compare(option, Some(sorted(found)), wanted.map(sorted), |list| format!("[{}]", list.join(", ")))
+    pub(crate) fn compare_lists(
+        &mut self,
+        option: &str,
+        found: &[String],
+        wanted: Option<&[String]>,
+    ) -> bool {
+        let sorted =
+            |list: &[String]| Vec::from_iter(list.iter().cloned().collect::<BTreeSet<String>>());
+        self.compare(option, Some(sorted(found)), wanted.map(sorted), |list| {
+            format!("[{}]", list.join(", "))
+        })
     }
 
     pub(crate) fn has_changes(&self) -> bool {
@@ -113,7 +135,10 @@ impl Plan {
 
     /// The error for a difference that no request can end.
     pub(crate) fn refusal(&self, reason: &str) -> CliError {
-        CliError::Refused(format!("{} {}: {reason}; nothing was changed", self.kind, self.name))
+        CliError::Refused(format!(
+            "{} {}: {reason}; nothing was changed",
+            self.kind, self.name
+        ))
     }
 }
 
@@ -139,18 +164,43 @@ pub(crate) struct Report {
 
 impl Report {
     pub(crate) fn line(&self) -> String {
-        let Plan { kind, name, created, changes, .. } = &self.plan;
+        let Plan {
+            kind,
+            name,
+            created,
+            changes,
+            ..
+        } = &self.plan;
         if !self.changed {
             return format!("unchanged {kind} {}\n", Printable(name));
         }
-        let verdict = if self.dry_run { "would change" } else { "changed" };
-        let changes: Vec<String> = changes.iter().map(|Change { option, from, to }| format!("{option} {from} -> {to}")).collect();
-        let detail = if *created { "new".to_owned() } else { changes.join("; ") };
-        format!("{verdict} {kind} {}: {}\n", Printable(name), Printable(&detail))
+        let verdict = if self.dry_run {
+            "would change"
+        } else {
+            "changed"
+        };
+        let changes: Vec<String> = changes
+            .iter()
+            .map(|Change { option, from, to }| format!("{option} {from} -> {to}"))
+            .collect();
+        let detail = if *created {
+            "new".to_owned()
+        } else {
+            changes.join("; ")
+        };
+        format!(
+            "{verdict} {kind} {}: {}\n",
+            Printable(name),
+            Printable(&detail)
+        )
     }
 
     pub(crate) fn print(&self, printer: &Printer) -> Result<(), CliError> {
-        if self.changed && !self.dry_run { printer.result(self, Report::line) } else { printer.data(self, Report::line) }
+        if self.changed && !self.dry_run {
+            printer.result(self, Report::line)
+        } else {
+            printer.data(self, Report::line)
+        }
     }
 }
 
@@ -177,8 +227,15 @@ impl EnsureArgs {
         loop {
             match self.execute(client, &mut plan).await {
                 Ok(secret) => {
-                    plan.warnings.iter().for_each(|warning| printer.note(warning));
-                    return Ok(Report { changed: plan.has_changes(), dry_run: self.dry_run, plan, secret });
+                    plan.warnings
+                        .iter()
+                        .for_each(|warning| printer.note(warning));
+                    return Ok(Report {
+                        changed: plan.has_changes(),
+                        dry_run: self.dry_run,
+                        plan,
+                        secret,
+                    });
                 }
                 Err(refusal @ CliError::Refused(_)) if conflicts < MAX_CONFLICTS => {
                     let next = make_plan().await?;
@@ -195,8 +252,16 @@ impl EnsureArgs {
     }
 
     /// Sends the requests. Returns the secret of a new credential.
-    async fn execute(self, client: &ApiClient, plan: &mut Plan) -> Result<Option<String>, CliError> {
-        assert_eq!(plan.has_changes(), !plan.requests.is_empty(), "each request ends a difference");
+    async fn execute(
+        self,
+        client: &ApiClient,
+        plan: &mut Plan,
+    ) -> Result<Option<String>, CliError> {
+        assert_eq!(
+            plan.has_changes(),
+            !plan.requests.is_empty(),
+            "each request ends a difference"
+        );
         if let Some(loss) = &plan.loss {
             if !self.force {
                 return Err(plan.refusal(&format!("{loss}. To accept that, add --force")));
@@ -210,7 +275,9 @@ impl EnsureArgs {
         for (sent, request) in std::mem::take(&mut plan.requests).into_iter().enumerate() {
             let answer: Answer = match client.write_once(request).await {
                 Ok(answer) => answer,
-                Err(error) if sent > 0 => return Err(error.after("a part of the change was made; run the command again")),
+                Err(error) if sent > 0 => {
+                    return Err(error.after("a part of the change was made; run the command again"));
+                }
                 Err(error) => return Err(error),
             };
             plan.warnings.extend(unconfirmed_note(&answer.unconfirmed));
@@ -222,5 +289,10 @@ impl EnsureArgs {
 
 /// Names the voters that may still decide by former rights.
 pub(crate) fn unconfirmed_note(voters: &[String]) -> Option<String> {
-    (!voters.is_empty()).then(|| format!("{} did not answer, and may use the former rights for records until it does", voters.join(", ")))
+    (!voters.is_empty()).then(|| {
+        format!(
+            "{} did not answer, and may use the former rights for records until it does",
+            voters.join(", ")
+        )
+    })
 }

@@ -47,7 +47,12 @@ impl CliError {
 
     /// The error of a command that has `done` a part of its work. Its status must not say that nothing was changed.
     pub(crate) fn after(self, done: &str) -> Self {
-        CliError::ResultUnknown(format!("{}; {done}", self.message().unwrap_or_default().trim_end_matches("; nothing was changed")))
+        CliError::ResultUnknown(format!(
+            "{}; {done}",
+            self.message()
+                .unwrap_or_default()
+                .trim_end_matches("; nothing was changed")
+        ))
     }
 
     pub(crate) fn exit_status(&self) -> u8 {
@@ -91,7 +96,9 @@ impl From<ApiErrorBody> for CliError {
             Some(ApiErrorKind::Unauthorized) => CliError::Denied(format!(
                 "{message}; pass one with --credential-file or HIVEMIND_CREDENTIAL_FILE, or connect to the node's Unix socket"
             )),
-            Some(ApiErrorKind::Forbidden | ApiErrorKind::ForeignOrigin | ApiErrorKind::Misdirected) => CliError::Denied(message),
+            Some(
+                ApiErrorKind::Forbidden | ApiErrorKind::ForeignOrigin | ApiErrorKind::Misdirected,
+            ) => CliError::Denied(message),
             // The user has typed no path, so the words of the node are not enough.
             Some(ApiErrorKind::NoRoute) => CliError::Refused(format!(
                 "the node does not know this request. If it is older than this tool, upgrade it, or ask another node. It says: {message}"
@@ -106,7 +113,11 @@ impl From<ClientError> for CliError {
         // The message may contain text from another node.
         let message = Printable(&error).to_string();
         match error {
-            ClientError::Rejected(problem) => ApiErrorBody { detail: message, ..*problem }.into(),
+            ClientError::Rejected(problem) => ApiErrorBody {
+                detail: message,
+                ..*problem
+            }
+            .into(),
             _ => CliError::of_verdict(error.verdict(), message),
         }
     }
@@ -131,6 +142,9 @@ impl From<SettingsFileError> for CliError {
 
 impl From<DaemonError> for CliError {
     fn from(error: DaemonError) -> Self {
-        CliError::Daemon { status: error.exit_status(), message: error.to_string() }
+        CliError::Daemon {
+            status: error.exit_status(),
+            message: error.to_string(),
+        }
     }
 }

@@ -10,8 +10,10 @@ use crate::args::Cli;
 use crate::guesses;
 
 /// The commands of daily work. Their help fits on a screen of 24 lines and 80 columns, together with the next prompt.
-const COMMON: (&str, &str) =
-    ("Common commands", "init join token status members problems ui services explain drain resume run kv stream backup");
+const COMMON: (&str, &str) = (
+    "Common commands",
+    "init join token status members problems ui services explain drain resume run kv stream backup",
+);
 
 const MORE_HELP: &str = "\
 `hivemind help --all` lists all commands, options and exit statuses.
@@ -19,12 +21,18 @@ const MORE_HELP: &str = "\
 
 /// Every command that is not hidden, in the order of the complete help.
 const GROUPS: [(&str, &str); 6] = [
-    ("This host", "init join import consul config reload doctor status"),
+    (
+        "This host",
+        "init join import consul config reload doctor status",
+    ),
     (
         "Cluster",
         "members member problems timeline ui events history drain resume leave evict token credential grants voters leader site timing features ca",
     ),
-    ("Services", "services service explain configs check watch app srv hook"),
+    (
+        "Services",
+        "services service explain configs check watch app srv hook",
+    ),
     ("Data", "kv stream consumer queue lock session logs region"),
     ("Commands on hosts", "run runs signing-key"),
     ("Recovery", "backup restore recover recovery-key"),
@@ -44,14 +52,26 @@ fn listing(groups: &[(&str, &str)], rest: &str) -> Command {
     let command = Cli::command();
     let header = *command.get_styles().get_header();
     let literal = *command.get_styles().get_literal();
-    let width = groups.iter().flat_map(|(_, names)| names.split(' ')).map(str::len).max().unwrap_or_default();
+    let width = groups
+        .iter()
+        .flat_map(|(_, names)| names.split(' '))
+        .map(str::len)
+        .max()
+        .unwrap_or_default();
     let mut list = String::new();
     for (group, names) in groups {
         // Writing to a string cannot fail.
         let _ = writeln!(list, "{header}{group}:{header:#}");
-        for found in names.split(' ').filter_map(|name| command.find_subcommand(name)) {
+        for found in names
+            .split(' ')
+            .filter_map(|name| command.find_subcommand(name))
+        {
             let about = found.get_about().cloned().unwrap_or_default();
-            let _ = writeln!(list, "  {literal}{:<width$}{literal:#}  {about}", found.get_name());
+            let _ = writeln!(
+                list,
+                "  {literal}{:<width$}{literal:#}  {about}",
+                found.get_name()
+            );
         }
         list.push('\n');
     }
@@ -59,19 +79,30 @@ fn listing(groups: &[(&str, &str)], rest: &str) -> Command {
         .mut_subcommands(|command| command.hide(true))
         .override_usage("hivemind [OPTIONS] <COMMAND>")
         .before_help(list.trim_end().to_owned())
-        .help_template(["{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}", rest].concat())
+        .help_template(
+            [
+                "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}",
+                rest,
+            ]
+            .concat(),
+        )
 }
 
 /// What to print if the parser has not found a command to run: the complete help, or the parser's own text with a tip.
 pub(crate) fn explain(mut error: Error, arguments: &[OsString]) -> Error {
     if asks_for_all(&error, arguments) {
-        return with_complete_help().try_get_matches_from(["hivemind", "--help"]).expect_err("the parser returns a help as an error");
+        return with_complete_help()
+            .try_get_matches_from(["hivemind", "--help"])
+            .expect_err("the parser returns a help as an error");
     }
     let guessed = || guesses::tip_for_arguments(&Cli::command(), arguments).map(str::to_owned);
     if let Some(tip) = lookalike_tip(&error, arguments).or_else(guessed) {
         // A similar spelling would mislead: `hooks` for `hosts`.
         error.remove(ContextKind::SuggestedSubcommand);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
     }
     error
 }
@@ -85,10 +116,15 @@ fn asks_for_all(error: &Error, arguments: &[OsString]) -> bool {
 
 /// A command that was copied from a web page may have a no-break space or a typographic dash.
 fn lookalike_tip(error: &Error, arguments: &[OsString]) -> Option<String> {
-    if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
+    if !matches!(
+        error.kind(),
+        ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument
+    ) {
         return None;
     }
-    arguments.iter().find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?))
+    arguments
+        .iter()
+        .find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?))
 }
 
 /// Whether the tool has a command with this name.
@@ -107,57 +143,109 @@ mod tests {
 
     fn answer_to(line: &str) -> Error {
         let arguments: Vec<OsString> = line.split(' ').map(OsString::from).collect();
-        explain(with_short_help().try_get_matches_from(&arguments).unwrap_err(), &arguments)
+        explain(
+            with_short_help()
+                .try_get_matches_from(&arguments)
+                .unwrap_err(),
+            &arguments,
+        )
     }
 
     #[test]
     fn the_first_help_fits_on_one_screen_and_leads_to_the_rest() {
-        for line in ["hivemind", "hivemind -h", "hivemind --help", "hivemind help"] {
+        for line in [
+            "hivemind",
+            "hivemind -h",
+            "hivemind --help",
+            "hivemind help",
+        ] {
             let help = answer_to(line).to_string();
-            assert!(help.lines().count() < 24 && help.lines().all(|line| line.len() <= 80), "{help}");
-            assert!(COMMON.1.split(' ').all(|name| help.contains(&format!("\n  {name} "))), "{help}");
+            assert!(
+                help.lines().count() < 24 && help.lines().all(|line| line.len() <= 80),
+                "{help}"
+            );
+            assert!(
+                COMMON
+                    .1
+                    .split(' ')
+                    .all(|name| help.contains(&format!("\n  {name} "))),
+                "{help}"
+            );
             assert!(help.contains("hivemind help --all"), "{help}");
         }
     }
 
     #[test]
     fn the_complete_help_has_every_command() {
-        for line in ["hivemind help --all", "hivemind --help --all", "hivemind --config a help --all"] {
+        for line in [
+            "hivemind help --all",
+            "hivemind --help --all",
+            "hivemind --config a help --all",
+        ] {
             let answer = answer_to(line);
             assert_eq!(answer.exit_code(), 0, "{answer}");
             let help = answer.to_string();
-            assert!(command_names().all(|name| help.contains(&format!("\n  {name} "))), "{help}");
+            assert!(
+                command_names().all(|name| help.contains(&format!("\n  {name} "))),
+                "{help}"
+            );
         }
     }
 
     #[test]
     fn the_tip_for_a_guess_replaces_similar_spellings() {
         let answer = answer_to("hivemind hosts").to_string();
-        assert!(answer.contains("hivemind members") && !answer.contains("hooks"), "{answer}");
-        assert!(answer_to("hivemind memebrs").to_string().contains("'members'"));
+        assert!(
+            answer.contains("hivemind members") && !answer.contains("hooks"),
+            "{answer}"
+        );
+        assert!(
+            answer_to("hivemind memebrs")
+                .to_string()
+                .contains("'members'")
+        );
     }
 
     #[test]
     fn every_visible_command_is_in_one_group_and_has_a_short_description() {
         let command = Cli::command();
-        let mut visible: Vec<&str> = command.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name).collect();
+        let mut visible: Vec<&str> = command
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set())
+            .map(Command::get_name)
+            .collect();
         let mut grouped: Vec<&str> = command_names().collect();
         visible.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(visible, grouped);
         let help = with_complete_help().render_help().to_string();
         let commands = help.split_once("Options:").unwrap().0;
-        assert!(commands.lines().all(|line| line.len() <= 100) && !help.contains("install-nginx"), "{help}");
-        assert!(help.split_once("Connection:").unwrap().1.contains("--endpoint"), "{help}");
+        assert!(
+            commands.lines().all(|line| line.len() <= 100) && !help.contains("install-nginx"),
+            "{help}"
+        );
+        assert!(
+            help.split_once("Connection:")
+                .unwrap()
+                .1
+                .contains("--endpoint"),
+            "{help}"
+        );
     }
 
     #[test]
     fn every_noun_takes_the_same_verbs_or_says_what_to_do_instead() {
-        for noun in "member token credential service app srv hook kv stream consumer region runs".split(' ') {
+        for noun in
+            "member token credential service app srv hook kv stream consumer region runs".split(' ')
+        {
             for verb in ["list", "show", "create", "set", "delete"] {
                 let answer = answer_to(&format!("hivemind {noun} {verb} --help"));
-                let has_tip = guesses::tip_for(&[noun, verb]).is_some_and(|tip| answer.to_string().contains(tip));
-                assert!(answer.kind() == ErrorKind::DisplayHelp || has_tip, "{noun} {verb}: {answer}");
+                let has_tip = guesses::tip_for(&[noun, verb])
+                    .is_some_and(|tip| answer.to_string().contains(tip));
+                assert!(
+                    answer.kind() == ErrorKind::DisplayHelp || has_tip,
+                    "{noun} {verb}: {answer}"
+                );
             }
         }
     }

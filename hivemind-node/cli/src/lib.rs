@@ -34,7 +34,8 @@ use self::args::CliSubcommand;
 use self::cluster::ca::CaSubcommand;
 use self::cluster::voters::VotersSubcommand;
 use self::cluster::{
-    ca, credentials, events, features, grants, history, leaders, members, problems, sites, status, timing, tokens, voters,
+    ca, credentials, events, features, grants, history, leaders, members, problems, sites, status,
+    timing, tokens, voters,
 };
 use self::commands::{run, runs, serve_commands, signing_key};
 use self::connection::client::ApiClient;
@@ -66,7 +67,11 @@ const INTERRUPTED: u8 = 130;
 pub fn main() -> ExitCode {
     let cli = legacy::parse_command_line();
     let printer = Printer::new(cli.json);
-    let result = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
+    let result = match tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+    {
         Ok(runtime) => {
             let result = runtime.block_on(run(cli, &printer));
             // A DNS lookup may still block a thread. Do not wait for it.
@@ -82,7 +87,10 @@ pub fn main() -> ExitCode {
                 printer::write_stderr(&format!("hivemind: {message}"));
             }
             if matches!(error, CliError::Refused(_))
-                && let Some(tip) = guesses::tip_for_arguments(&Cli::command(), &Vec::from_iter(std::env::args_os()))
+                && let Some(tip) = guesses::tip_for_arguments(
+                    &Cli::command(),
+                    &Vec::from_iter(std::env::args_os()),
+                )
             {
                 printer.tip(tip);
             }
@@ -104,25 +112,39 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Init(args) => init::init(&cli.server, args, printer).await,
         CliSubcommand::Join(args) => join::join(&cli.server, args, printer).await,
         CliSubcommand::Token { subcommand } => tokens::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Credential { subcommand } => credentials::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Config { setting } => settings::show(&cli.server, setting.as_deref(), printer).await,
+        CliSubcommand::Credential { subcommand } => {
+            credentials::run(&client()?, subcommand, printer).await
+        }
+        CliSubcommand::Config { setting } => {
+            settings::show(&cli.server, setting.as_deref(), printer).await
+        }
         CliSubcommand::Reload { dry_run } => settings::reload(&client()?, *dry_run, printer).await,
         CliSubcommand::Members(args) => members::list(&client()?, args, printer).await,
         CliSubcommand::Site { subcommand } => sites::run(&client()?, subcommand, printer).await,
         CliSubcommand::Timing(args) => timing::run(&client()?, args, printer).await,
         CliSubcommand::Grants { subcommand } => grants::run(&client()?, subcommand, printer).await,
         CliSubcommand::Member { subcommand } => members::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Problems { check, all } => problems::problems(&client()?, *check, *all, printer).await,
-        CliSubcommand::Drain { name, wait, reason } => members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await,
+        CliSubcommand::Problems { check, all } => {
+            problems::problems(&client()?, *check, *all, printer).await
+        }
+        CliSubcommand::Drain { name, wait, reason } => {
+            members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await
+        }
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
-        CliSubcommand::Timeline(args) => cluster::timeline::timeline(&client()?, args, printer).await,
+        CliSubcommand::Timeline(args) => {
+            cluster::timeline::timeline(&client()?, args, printer).await
+        }
         CliSubcommand::Ui(args) => cluster::ui::ui(client()?, args, printer).await,
         CliSubcommand::Status => status::status(&client()?, printer).await,
         CliSubcommand::Events { follow } => events::events(&client()?, *follow, printer).await,
         CliSubcommand::Configs { host: None } => configs::list_configs(&client()?, printer).await,
-        CliSubcommand::Configs { host: Some(host) } => configs::show_config(&client()?, host, printer).await,
+        CliSubcommand::Configs { host: Some(host) } => {
+            configs::show_config(&client()?, host, printer).await
+        }
         CliSubcommand::Services(args) => configs::list_services(&client()?, args, printer).await,
-        CliSubcommand::Explain { name, offline } => explain::explain(&client()?, &cli.server, name, *offline, printer).await,
+        CliSubcommand::Explain { name, offline } => {
+            explain::explain(&client()?, &cli.server, name, *offline, printer).await
+        }
         CliSubcommand::Watch(args) => watch::watch(&cli.server, args).await,
         CliSubcommand::App { subcommand } => registry::app(&client()?, subcommand, printer).await,
         CliSubcommand::Srv { subcommand } => registry::srv(&client()?, subcommand, printer).await,
@@ -131,50 +153,102 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(client()?, args, printer).await,
-        CliSubcommand::RunLocked { deadlines: None, parent, command } => lock::become_command(*parent, command),
-        CliSubcommand::RunLocked { deadlines: Some(pipe), parent, command } => lock::supervise(*parent, *pipe, command).await,
-        CliSubcommand::Service { subcommand } => own_services::run(&client()?, subcommand, printer).await,
+        CliSubcommand::RunLocked {
+            deadlines: None,
+            parent,
+            command,
+        } => lock::become_command(*parent, command),
+        CliSubcommand::RunLocked {
+            deadlines: Some(pipe),
+            parent,
+            command,
+        } => lock::supervise(*parent, *pipe, command).await,
+        CliSubcommand::Service { subcommand } => {
+            own_services::run(&client()?, subcommand, printer).await
+        }
         CliSubcommand::Region { subcommand } => regions::run(&client()?, subcommand, printer).await,
         CliSubcommand::Session { subcommand, region } => {
             data::sessions::run(&client()?.with_region(region.as_ref()), subcommand, printer).await
         }
-        CliSubcommand::Kv { subcommand, table, region } => {
-            let client = if matches!(subcommand, kv::KvSubcommand::Transaction { .. }) { client()?.with_exact_texts() } else { client()? };
-            kv::run(&kv::Table::new(client.with_region(region.as_ref()), table.as_ref()), subcommand, printer).await
+        CliSubcommand::Kv {
+            subcommand,
+            table,
+            region,
+        } => {
+            let client = if matches!(subcommand, kv::KvSubcommand::Transaction { .. }) {
+                client()?.with_exact_texts()
+            } else {
+                client()?
+            };
+            kv::run(
+                &kv::Table::new(client.with_region(region.as_ref()), table.as_ref()),
+                subcommand,
+                printer,
+            )
+            .await
         }
-        CliSubcommand::Stream { subcommand, region } => streams::run(client()?.with_region(region.as_ref()), subcommand, printer).await,
+        CliSubcommand::Stream { subcommand, region } => {
+            streams::run(client()?.with_region(region.as_ref()), subcommand, printer).await
+        }
         CliSubcommand::Consumer { subcommand, region } => {
             consumers::run(&client()?.with_region(region.as_ref()), subcommand, printer).await
         }
-        CliSubcommand::Queue { subcommand } => data::queue::run(&client()?, subcommand, printer).await,
+        CliSubcommand::Queue { subcommand } => {
+            data::queue::run(&client()?, subcommand, printer).await
+        }
         CliSubcommand::Logs(args) => logs::logs(&client()?, args, printer).await,
         CliSubcommand::Hook { subcommand } => hooks::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Voters { can_stop: Some(_), subcommand: Some(_) } => {
-            Err(CliError::Usage("--can-stop only asks a question; omit the subcommand".to_owned()))
-        }
-        CliSubcommand::Voters { can_stop: Some(name), subcommand: None } => voters::can_stop(&client()?, name, printer).await,
-        CliSubcommand::Voters { can_stop: None, subcommand } => match subcommand {
+        CliSubcommand::Voters {
+            can_stop: Some(_),
+            subcommand: Some(_),
+        } => Err(CliError::Usage(
+            "--can-stop only asks a question; omit the subcommand".to_owned(),
+        )),
+        CliSubcommand::Voters {
+            can_stop: Some(name),
+            subcommand: None,
+        } => voters::can_stop(&client()?, name, printer).await,
+        CliSubcommand::Voters {
+            can_stop: None,
+            subcommand,
+        } => match subcommand {
             None | Some(VotersSubcommand::List) => voters::list(&client()?, printer).await,
             Some(VotersSubcommand::Add { name }) => voters::add(&client()?, name, printer).await,
-            Some(VotersSubcommand::Remove { name }) => voters::remove(&client()?, name, printer).await,
+            Some(VotersSubcommand::Remove { name }) => {
+                voters::remove(&client()?, name, printer).await
+            }
         },
         CliSubcommand::Leader { subcommand } => leaders::run(&client()?, subcommand, printer).await,
         CliSubcommand::History { name } => history::history(&client()?, name, printer).await,
-        CliSubcommand::Leave { name, yes } => members::leave(&client()?, name.as_ref(), *yes, printer).await,
-        CliSubcommand::Evict { name, keep_token, yes } => members::evict(&client()?, name, *keep_token, *yes, printer).await,
-        CliSubcommand::Features { subcommand } => features::run(&client()?, subcommand, printer).await,
+        CliSubcommand::Leave { name, yes } => {
+            members::leave(&client()?, name.as_ref(), *yes, printer).await
+        }
+        CliSubcommand::Evict {
+            name,
+            keep_token,
+            yes,
+        } => members::evict(&client()?, name, *keep_token, *yes, printer).await,
+        CliSubcommand::Features { subcommand } => {
+            features::run(&client()?, subcommand, printer).await
+        }
         CliSubcommand::Ca { subcommand } => match subcommand {
             None => ca::print_certificates(&cli.server, printer).await,
             Some(CaSubcommand::Show) => ca::show(&client()?, printer).await,
             Some(CaSubcommand::Rotate { yes }) => ca::rotate(&client()?, *yes, printer).await,
-            Some(CaSubcommand::Retire { now, yes }) => ca::retire(&client()?, *now, *yes, printer).await,
+            Some(CaSubcommand::Retire { now, yes }) => {
+                ca::retire(&client()?, *now, *yes, printer).await
+            }
         },
         CliSubcommand::Recover(args) => recover::recover(&client()?, args, printer).await,
         CliSubcommand::Backup(args) => backup::run(&cli.server, args, printer).await,
         CliSubcommand::Restore(args) => restore::restore(&cli.server, args, printer).await,
         CliSubcommand::RecoveryKey { yes } => recover::replace_key(&client()?, *yes, printer).await,
-        CliSubcommand::Import { subcommand } => Box::pin(import::run(&cli.server, subcommand, printer)).await,
-        CliSubcommand::Consul { subcommand } => Box::pin(import::switch::run(client()?, subcommand, printer)).await,
+        CliSubcommand::Import { subcommand } => {
+            Box::pin(import::run(&cli.server, subcommand, printer)).await
+        }
+        CliSubcommand::Consul { subcommand } => {
+            Box::pin(import::switch::run(client()?, subcommand, printer)).await
+        }
         CliSubcommand::Doctor => doctor::doctor(&cli.server, printer).await,
         CliSubcommand::Check(args) => check::check(&cli.server, args, printer),
         CliSubcommand::Completions { shell } => man_pages::print_completions(*shell, printer),

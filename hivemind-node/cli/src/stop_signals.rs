@@ -27,7 +27,8 @@ static ENDS_AT_ONCE: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(Atomi
 pub(crate) fn handle_as_first_process() -> Result<(), CliError> {
     if getpid().is_init() {
         for signal in [Signal::INT.as_raw(), Signal::TERM.as_raw()] {
-            register_conditional_shutdown(signal, 128 + signal, Arc::clone(&ENDS_AT_ONCE)).map_err(cannot_handle)?;
+            register_conditional_shutdown(signal, 128 + signal, Arc::clone(&ENDS_AT_ONCE))
+                .map_err(cannot_handle)?;
         }
     }
     Ok(())
@@ -75,12 +76,18 @@ impl Stop {
 
     /// The error with the exit status that a shell reports for this signal.
     pub(crate) fn error(self) -> CliError {
-        CliError::Command { status: u8::try_from(128 + self.signal.as_raw()).unwrap_or(u8::MAX) }
+        CliError::Command {
+            status: u8::try_from(128 + self.signal.as_raw()).unwrap_or(u8::MAX),
+        }
     }
 
     /// The result of a command that runs until it is stopped. SIGTERM is its normal end.
     pub(crate) fn result(self) -> Result<(), CliError> {
-        if self.signal == Signal::TERM { Ok(()) } else { Err(self.error()) }
+        if self.signal == Signal::TERM {
+            Ok(())
+        } else {
+            Err(self.error())
+        }
     }
 }
 
@@ -96,23 +103,36 @@ impl StopSignals {
     /// SIGINT, SIGTERM, and those of `others` that are not ignored, as `nohup` has it.
     pub(crate) fn with(others: &[Signal]) -> Result<Self, CliError> {
         let ignored = process_tree::ignored_signals();
-        let others = others.iter().filter(|signal| !ignored.contains(&signal.as_raw()));
-        let numbers = [Signal::INT, Signal::TERM].iter().chain(others).map(|signal| signal.as_raw());
+        let others = others
+            .iter()
+            .filter(|signal| !ignored.contains(&signal.as_raw()));
+        let numbers = [Signal::INT, Signal::TERM]
+            .iter()
+            .chain(others)
+            .map(|signal| signal.as_raw());
         let mut signals = SignalsInfo::<WithOrigin>::new(numbers).map_err(cannot_handle)?;
         leave_to_command();
         let (stops, receiver) = mpsc::channel(QUEUE);
         let receive = move || {
             for origin in signals.forever() {
-                let Some(signal) = Signal::from_named_raw(origin.signal) else { continue };
+                let Some(signal) = Signal::from_named_raw(origin.signal) else {
+                    continue;
+                };
                 let sender = origin.process.map(|process| process.pid.cast_unsigned());
                 let is_typed = origin.cause == Cause::Kernel && signal != Signal::HUP;
                 IS_INTERRUPT_TYPED.fetch_or(is_typed && signal == Signal::INT, Ordering::Release);
-                let _ = stops.try_send(Stop { signal, sender, is_typed });
+                let _ = stops.try_send(Stop {
+                    signal,
+                    sender,
+                    is_typed,
+                });
                 HAS_ARRIVED.store(true, Ordering::Release);
             }
         };
         // Not supervised: it ends with the process. As a thread, it also runs while a write blocks.
-        std::thread::Builder::new().spawn(receive).map_err(cannot_handle)?;
+        std::thread::Builder::new()
+            .spawn(receive)
+            .map_err(cannot_handle)?;
         Ok(StopSignals(receiver))
     }
 
@@ -123,7 +143,9 @@ impl StopSignals {
 
     /// Waits for the next signal. Cancel safe.
     pub(crate) async fn next(&mut self) -> Stop {
-        let Some(stop) = self.0.recv().await else { return pending().await };
+        let Some(stop) = self.0.recv().await else {
+            return pending().await;
+        };
         stop
     }
 }

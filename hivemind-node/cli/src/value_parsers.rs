@@ -14,17 +14,25 @@ pub(crate) fn parse_peer_address(text: &str) -> Result<SocketAddr, String> {
 
 /// Whether the name of a file to write stands for standard output.
 pub(crate) fn is_standard_output(path: &Path) -> bool {
-    ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].iter().any(|name| path.as_os_str() == *name)
+    ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"]
+        .iter()
+        .any(|name| path.as_os_str() == *name)
 }
 
 pub(crate) fn parse_copy_id(text: &str) -> Result<String, String> {
-    let is_id = text.split('-').count() == 3 && text.split('-').all(|number| number.parse::<u64>().is_ok());
-    is_id.then(|| text.to_owned()).ok_or_else(|| "expected three numbers such as 65537-3-120; see `hivemind region copies`".to_owned())
+    let is_id =
+        text.split('-').count() == 3 && text.split('-').all(|number| number.parse::<u64>().is_ok());
+    is_id.then(|| text.to_owned()).ok_or_else(|| {
+        "expected three numbers such as 65537-3-120; see `hivemind region copies`".to_owned()
+    })
 }
 
 /// Parses a duration for an interface that counts in seconds. A number without a unit is seconds.
 pub(crate) fn parse_seconds(text: &str) -> Result<u32, DurationError> {
-    let duration = text.parse().map(Duration::from_secs).or_else(|_| duration_text::parse(text))?;
+    let duration = text
+        .parse()
+        .map(Duration::from_secs)
+        .or_else(|_| duration_text::parse(text))?;
     Ok(u32::try_from(duration_text::whole_seconds(duration)).unwrap_or(u32::MAX))
 }
 
@@ -40,8 +48,17 @@ pub enum Share {
 impl Share {
     pub(crate) fn parse(text: &str) -> Result<Share, String> {
         let share = match text.strip_suffix('%') {
-            Some(percent) => percent.trim().parse().ok().filter(|percent| *percent > 0.0 && *percent <= 100.0).map(Share::Percent),
-            None => text.parse().ok().filter(|count| *count > 0).map(Share::Count),
+            Some(percent) => percent
+                .trim()
+                .parse()
+                .ok()
+                .filter(|percent| *percent > 0.0 && *percent <= 100.0)
+                .map(Share::Percent),
+            None => text
+                .parse()
+                .ok()
+                .filter(|count| *count > 0)
+                .map(Share::Count),
         };
         share.ok_or_else(|| "write a number of at least 1, or a percentage such as 25%".to_owned())
     }
@@ -57,7 +74,9 @@ impl Share {
 
 /// Parses an entry of the metadata of a service.
 pub(crate) fn parse_meta(text: &str) -> Result<(String, String), &'static str> {
-    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("write a name and a value: version=2")
+    text.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or("write a name and a value: version=2")
 }
 
 #[cfg(test)]
@@ -66,7 +85,14 @@ mod tests {
 
     #[test]
     fn a_percentage_of_hosts_is_rounded_down_but_never_to_none() {
-        for (text, hosts, expected) in [("3", 10, 3), ("25%", 10, 2), ("25 %", 3, 1), ("100%", 7, 7), ("0.5%", 1000, 5), ("29%", 100, 29)] {
+        for (text, hosts, expected) in [
+            ("3", 10, 3),
+            ("25%", 10, 2),
+            ("25 %", 3, 1),
+            ("100%", 7, 7),
+            ("0.5%", 1000, 5),
+            ("29%", 100, 29),
+        ] {
             assert_eq!(Share::parse(text).unwrap().of(hosts), expected, "{text}");
         }
         for text in ["0", "0%", "101%", "-1", "%", "NaN%", "1.5"] {

@@ -35,7 +35,17 @@ impl ConsumerReader {
     /// A reader with a chosen `id`. A later reader with the same id can settle its records.
     pub fn new(client: RegionClient, stream: StreamName, consumer: StreamName, id: &str) -> Self {
         let (id, scan) = (id.replace('#', "-"), ConsumerScan::default());
-        ConsumerReader { client, stream, consumer, id, settled: Vec::new(), scan, has_gap: false, had_gap: false, is_behind: false }
+        ConsumerReader {
+            client,
+            stream,
+            consumer,
+            id,
+            settled: Vec::new(),
+            scan,
+            has_gap: false,
+            had_gap: false,
+            is_behind: false,
+        }
     }
 
     /// Remembers the result for a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
@@ -52,7 +62,10 @@ impl ConsumerReader {
     pub async fn flush(&mut self) -> Result<(), ClientError> {
         if !self.settled.is_empty() {
             if let Access::Http(http) = &self.client.access {
-                return self.fetch_over_http(&http.clone(), 0, false).await.map(drop);
+                return self
+                    .fetch_over_http(&http.clone(), 0, false)
+                    .await
+                    .map(drop);
             }
             self.fetch_through_node(0).await?;
         }
@@ -69,7 +82,12 @@ impl ConsumerReader {
             body.revisions = revisions.iter().map(|revision| revision.0).collect();
             body.reader = Some(self.id.clone());
             return http
-                .send(&routes::extend(&self.stream, &self.consumer).in_region(&self.client.region).post().json(&body))
+                .send(
+                    &routes::extend(&self.stream, &self.consumer)
+                        .in_region(&self.client.region)
+                        .post()
+                        .json(&body),
+                )
                 .await
                 .map(drop);
         }
@@ -86,9 +104,23 @@ impl ConsumerReader {
         format!("{}#{}", self.client.author, self.id).into()
     }
 
-    async fn fetch_over_http(&mut self, http: &HttpClient, max: u16, waits: bool) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
+    async fn fetch_over_http(
+        &mut self,
+        http: &HttpClient,
+        max: u16,
+        waits: bool,
+    ) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
         let names = (&self.stream, &self.consumer, self.id.as_str());
-        let (records, has_gap) = http.fetch(&self.client.region, names, &self.settled, max, waits, self.client.batches.next()).await?;
+        let (records, has_gap) = http
+            .fetch(
+                &self.client.region,
+                names,
+                &self.settled,
+                max,
+                waits,
+                self.client.batches.next(),
+            )
+            .await?;
         self.has_gap |= has_gap;
         self.settled.clear();
         Ok(records)
@@ -117,17 +149,31 @@ impl ConsumerReader {
     }
 
     /// Reads the records of deliveries that came without them.
-    async fn read_records(&mut self, deliveries: &[Delivery]) -> Result<Vec<Arc<Record>>, ClientError> {
-        let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
-        let query = Query::Exact { stream: self.stream.clone(), revisions };
+    async fn read_records(
+        &mut self,
+        deliveries: &[Delivery],
+    ) -> Result<Vec<Arc<Record>>, ClientError> {
+        let revisions = deliveries
+            .iter()
+            .map(|delivery| delivery.revision)
+            .collect();
+        let query = Query::Exact {
+            stream: self.stream.clone(),
+            revisions,
+        };
         // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
         let mut found = self.client.page(&query, Consistency::Stale).await;
-        if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
+        if found
+            .as_ref()
+            .is_ok_and(|found| found.records.len() < deliveries.len())
+        {
             found = self.client.page(&query, Consistency::Latest).await;
         }
         if found.is_err() {
             // The next request returns them, so that other readers do not have to wait for the timeout.
-            deliveries.iter().for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
+            deliveries
+                .iter()
+                .for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
         }
         found.map(|found| found.records)
     }
@@ -141,14 +187,22 @@ impl ConsumerReader {
             return self.fetch_over_http(&http.clone(), max, false).await;
         }
         let start = Instant::now();
-        let Fetched { deliveries, records: mut found, timeout_ms, .. } = self.fetch_through_node(max).await?;
+        let Fetched {
+            deliveries,
+            records: mut found,
+            timeout_ms,
+            ..
+        } = self.fetch_through_node(max).await?;
         if deliveries.is_empty() {
             return Ok(Vec::new());
         }
         if found.is_empty() {
             found = self.read_records(&deliveries).await?;
         }
-        let (mut records, mut found) = (Vec::with_capacity(deliveries.len()), found.into_iter().peekable());
+        let (mut records, mut found) = (
+            Vec::with_capacity(deliveries.len()),
+            found.into_iter().peekable(),
+        );
         for delivery in deliveries {
             match found.next_if(|record| record.revision == delivery.revision) {
                 Some(record) => records.push((delivery, record)),
@@ -158,7 +212,9 @@ impl ConsumerReader {
         }
         self.flush().await?;
         if Delivery::is_too_late(start.elapsed(), timeout_ms) {
-            records.drain(..).for_each(|(delivery, _)| self.settle(delivery.revision, Settlement::Returned));
+            records
+                .drain(..)
+                .for_each(|(delivery, _)| self.settle(delivery.revision, Settlement::Returned));
             self.flush().await?;
         }
         Ok(records)
@@ -184,13 +240,21 @@ impl ConsumerReader {
     ///
     /// A record wakes all readers that wait with this method, but only one reader that waits with [`ConsumerReader::next`].
     pub async fn ready(&mut self) -> Result<bool, ClientError> {
-        self.ready_with_next().await.map(|(has_records, _)| has_records)
+        self.ready_with_next()
+            .await
+            .map(|(has_records, _)| has_records)
     }
 
     /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
-    pub async fn ready_with_next(&mut self) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
+    pub async fn ready_with_next(
+        &mut self,
+    ) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
         let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
-        let query = requests::ConsumerReady { stream, consumer, scan: self.scan.clone() };
+        let query = requests::ConsumerReady {
+            stream,
+            consumer,
+            scan: self.scan.clone(),
+        };
         let readiness = self.client.read(query, Consistency::Stale).await?;
         self.scan = readiness.scan;
         self.had_gap = readiness.had_gap;
@@ -199,7 +263,10 @@ impl ConsumerReader {
 
     /// Waits until a fetch is useful. It takes no record, so it is cancel safe.
     pub(crate) async fn wait(&mut self) -> Result<(), ClientError> {
-        debug_assert!(self.settled.is_empty(), "a request with results does not wait");
+        debug_assert!(
+            self.settled.is_empty(),
+            "a request with results does not wait"
+        );
         if let Access::Http(http) = &self.client.access {
             return self.wait_over_http(&http.clone()).await;
         }
@@ -216,7 +283,14 @@ impl ConsumerReader {
                 return Ok(());
             }
             // A node that is cut off has no news either. There, this read fails, and the client goes to the next node.
-            self.client.read(requests::Consumers { stream: self.stream.clone() }, Consistency::Latest).await?;
+            self.client
+                .read(
+                    requests::Consumers {
+                        stream: self.stream.clone(),
+                    },
+                    Consistency::Latest,
+                )
+                .await?;
         }
     }
 
@@ -256,13 +330,19 @@ impl ReaderTurns {
     /// It joins the line with its first wait.
     pub fn of(reader: &ConsumerReader) -> Self {
         // All attempts of a request wake together, so the one whose client still listens gets the records too.
-        let id = reader.client.retry().map_or_else(|| reader.client.batches.next(), |retry| retry.key().digest());
+        let id = reader.client.retry().map_or_else(
+            || reader.client.batches.next(),
+            |retry| retry.key().digest(),
+        );
         ReaderTurns::with_id(reader, id)
     }
 
     /// It also gets an unused turn of an earlier wait with this `id`.
     pub fn with_id(reader: &ConsumerReader, id: u128) -> Self {
-        let wanted = Wanted::Records { stream: reader.stream.clone(), consumer: reader.consumer.clone() };
+        let wanted = Wanted::Records {
+            stream: reader.stream.clone(),
+            consumer: reader.consumer.clone(),
+        };
         ReaderTurns(Waiter::resume(&reader.client, wanted, id, None))
     }
 
@@ -277,7 +357,12 @@ impl ReaderTurns {
                 Ok(true)
             }
             // A client without the right to fetch may still watch.
-            Err(error) if matches!(error, ClientError::Unsupported) || error.kind() == ApiErrorKind::Forbidden => reader.ready().await,
+            Err(error)
+                if matches!(error, ClientError::Unsupported)
+                    || error.kind() == ApiErrorKind::Forbidden =>
+            {
+                reader.ready().await
+            }
             other => other,
         }
     }
@@ -289,7 +374,11 @@ impl ReaderTurns {
 /// [`ClientError`] if a request with an `Idempotency-Key` gets no answer from a quorum.
 pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<bool, ClientError> {
     let client = &reader.client;
-    let mut query = requests::IsFetchUseful { stream: reader.stream.clone(), consumer: reader.consumer.clone(), step: None };
+    let mut query = requests::IsFetchUseful {
+        stream: reader.stream.clone(),
+        consumer: reader.consumer.clone(),
+        step: None,
+    };
     if let Some(retry) = client.retry() {
         // The records that an earlier attempt has got are not ready any more.
         let kind = wire::kind_of(&wire::encode_operation(&reader.fetch_command(0).into()));
@@ -302,7 +391,10 @@ pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<
     }
     // The line is at the leader, so a short wait could end before each of its answers. The nearest copy is quicker.
     if wait < QUERY_WAIT && has_lines(client) {
-        return Ok(matches!(timeout(wait, client.read(query, Consistency::Stale)).await, Ok(Ok(true))));
+        return Ok(matches!(
+            timeout(wait, client.read(query, Consistency::Stale)).await,
+            Ok(Ok(true))
+        ));
     }
     Ok(false)
 }

@@ -67,7 +67,10 @@ pub struct Endpoint {
 impl Endpoint {
     /// The first request connects.
     pub fn new(address: ServerAddress) -> Self {
-        Endpoint { address, idle: Mutex::default() }
+        Endpoint {
+            address,
+            idle: Mutex::default(),
+        }
     }
 
     /// Sends the request on an open connection, or on a new one. A change reaches the node at most once.
@@ -80,7 +83,8 @@ impl Endpoint {
         authorization: Option<&HeaderValue>,
         limits: Limits,
     ) -> Result<Response<'_>, ExchangeError> {
-        self.exchange(request, authorization, limits, Duration::ZERO).await
+        self.exchange(request, authorization, limits, Duration::ZERO)
+            .await
     }
 
     async fn exchange(
@@ -91,8 +95,14 @@ impl Endpoint {
         extra_time: Duration,
     ) -> Result<Response<'_>, ExchangeError> {
         loop {
-            let message = self.message(request, authorization).map_err(ExchangeError::Invalid)?;
-            let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
+            let message = self
+                .message(request, authorization)
+                .map_err(ExchangeError::Invalid)?;
+            let idle = self
+                .idle
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .pop();
             let is_new = idle.is_none();
             let mut connection = match idle {
                 Some(connection) => connection,
@@ -109,7 +119,14 @@ impl Endpoint {
             match sent {
                 Ok(response) => {
                     let (head, body) = response.into_parts();
-                    return Ok(Response { status: head.status, headers: head.headers, body, connection, endpoint: self, limits });
+                    return Ok(Response {
+                        status: head.status,
+                        headers: head.headers,
+                        body,
+                        connection,
+                        endpoint: self,
+                        limits,
+                    });
                 }
                 Err(mut error) => match error.take_message() {
                     // The node may have closed the open connection, even in this moment. Reads can be repeated.
@@ -132,11 +149,17 @@ impl Endpoint {
         authorization: Option<&HeaderValue>,
         limits: Limits,
     ) -> Result<Response<'_>, ExchangeError> {
-        self.exchange(request, authorization, limits, MAX_EXTRA_TIME).await
+        self.exchange(request, authorization, limits, MAX_EXTRA_TIME)
+            .await
     }
 
     /// Ends when a request that is sent now must be given up. Returns the time for which it had to wait.
-    async fn give_up(&self, request: &ApiRequest, limits: Limits, extra_time: Duration) -> Duration {
+    async fn give_up(
+        &self,
+        request: &ApiRequest,
+        limits: Limits,
+        extra_time: Duration,
+    ) -> Duration {
         let start = Instant::now();
         let step = limits.response / 2;
         let mut limit = limits.response + request.wait;
@@ -154,23 +177,48 @@ impl Endpoint {
 
     /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of a proxy is not.
     async fn probe(&self, limit: Duration) -> Option<()> {
-        let message = self.message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None).ok()?;
-        let response = self.connect(false, limit).await.ok()?.send_request(message).await.ok()?;
+        let message = self
+            .message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None)
+            .ok()?;
+        let response = self
+            .connect(false, limit)
+            .await
+            .ok()?
+            .send_request(message)
+            .await
+            .ok()?;
         (!response.status().is_server_error()).then_some(())
     }
 
-    fn message(&self, request: &ApiRequest, authorization: Option<&HeaderValue>) -> http::Result<Request<Full<Bytes>>> {
-        let head = Request::builder().method(request.method.clone()).uri(&request.path).header(header::HOST, self.address.host());
+    fn message(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+    ) -> http::Result<Request<Full<Bytes>>> {
+        let head = Request::builder()
+            .method(request.method.clone())
+            .uri(&request.path)
+            .header(header::HOST, self.address.host());
         let mut message = head.body(Full::from(request.body.clone()))?;
         message.headers_mut().extend(request.headers.clone());
-        message.headers_mut().extend(authorization.map(|value| (header::AUTHORIZATION, value.clone())));
+        message
+            .headers_mut()
+            .extend(authorization.map(|value| (header::AUTHORIZATION, value.clone())));
         Ok(message)
     }
 
-    async fn connect(&self, sends_credential: bool, limit: Duration) -> Result<Connection, ExchangeError> {
+    async fn connect(
+        &self,
+        sends_credential: bool,
+        limit: Duration,
+    ) -> Result<Connection, ExchangeError> {
         let connected = timeout(limit, self.address.connect(sends_credential)).await;
-        let stream = connected.map_err(|_| ExchangeError::ConnectTimeout(limit))?.map_err(ExchangeError::Connect)?;
-        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(ExchangeError::Closed)?;
+        let stream = connected
+            .map_err(|_| ExchangeError::ConnectTimeout(limit))?
+            .map_err(ExchangeError::Connect)?;
+        let (sender, connection) = http1::handshake(TokioIo::new(stream))
+            .await
+            .map_err(ExchangeError::Closed)?;
         // Not supervised: it ends with the connection, and the request reports its error.
         tokio::spawn(connection);
         Ok(sender)
@@ -195,7 +243,11 @@ impl Response<'_> {
     /// # Errors
     /// The reason why it is not complete.
     pub async fn read(mut self) -> Result<Bytes, String> {
-        let Limits { bytes, idle_connections, .. } = self.limits;
+        let Limits {
+            bytes,
+            idle_connections,
+            ..
+        } = self.limits;
         let mut body = Vec::new();
         while let Some(chunk) = self.next_chunk().await? {
             if body.len() + chunk.len() > bytes {
@@ -204,7 +256,11 @@ impl Response<'_> {
             body.extend_from_slice(&chunk);
         }
         if idle_connections > 0 && self.connection.ready().await.is_ok() {
-            let mut idle = self.endpoint.idle.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut idle = self
+                .endpoint
+                .idle
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
             if idle.len() < idle_connections {
                 idle.push(self.connection);
             }
@@ -217,9 +273,17 @@ impl Response<'_> {
     /// # Errors
     /// The reason why the body is not complete.
     pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, String> {
-        let frame =
-            timeout(self.limits.response, self.body.frame()).await.map_err(|_| format!("no data for {:?}", self.limits.response))?;
-        frame.map(|frame| Ok(frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default())).transpose()
+        let frame = timeout(self.limits.response, self.body.frame())
+            .await
+            .map_err(|_| format!("no data for {:?}", self.limits.response))?;
+        frame
+            .map(|frame| {
+                Ok(frame
+                    .map_err(|error| error.to_string())?
+                    .into_data()
+                    .unwrap_or_default())
+            })
+            .transpose()
     }
 
     /// The response for a proxy that passes it on. Its body has no limits.
@@ -254,7 +318,10 @@ pub struct ServerSentEvent {
 impl EventSource {
     /// Reads the body of a response.
     pub fn new(body: Incoming) -> Self {
-        EventSource { body, buffer: Vec::new() }
+        EventSource {
+            body,
+            buffer: Vec::new(),
+        }
     }
 
     /// The next event. `None` if the stream ended, or the connection was lost.
@@ -263,9 +330,15 @@ impl EventSource {
             if let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\n\n") {
                 let block: Vec<u8> = self.buffer.drain(..end + 2).collect();
                 let block = String::from_utf8_lossy(&block).into_owned();
-                let field = |name: &str| block.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned);
+                let field = |name: &str| {
+                    block
+                        .lines()
+                        .find_map(|line| line.strip_prefix(name))
+                        .map(str::to_owned)
+                };
                 if let Some(id) = field("id: ") {
-                    let [name, data] = ["event: ", "data: "].map(|name| field(name).unwrap_or_default());
+                    let [name, data] =
+                        ["event: ", "data: "].map(|name| field(name).unwrap_or_default());
                     return Some(ServerSentEvent { name, id, data });
                 }
                 continue;
@@ -273,7 +346,10 @@ impl EventSource {
             if self.buffer.len() > MAX_RESPONSE_BYTES {
                 return None;
             }
-            let frame = timeout(EVENT_STREAM_TIMEOUT, self.body.frame()).await.ok()??.ok()?;
+            let frame = timeout(EVENT_STREAM_TIMEOUT, self.body.frame())
+                .await
+                .ok()??
+                .ok()?;
             if let Ok(data) = frame.into_data() {
                 self.buffer.extend_from_slice(&data);
             }

@@ -23,7 +23,9 @@ pub enum ClientError {
     #[error(transparent)]
     Subject(#[from] SubjectError),
     /// The region has reached its maximum size. In its large streams, only deletions are possible.
-    #[error("the region is full: it has {bytes} bytes of {limit}; delete records, or lower the limits of its large streams")]
+    #[error(
+        "the region is full: it has {bytes} bytes of {limit}; delete records, or lower the limits of its large streams"
+    )]
     Full {
         /// The size of its records in bytes.
         bytes: u64,
@@ -53,13 +55,17 @@ pub enum ClientError {
         region: Arc<str>,
     },
     /// A program's state machine has this name.
-    #[error("{region} is the state machine of a program, and has no keys or streams; `hivemind region list` shows the regions")]
+    #[error(
+        "{region} is the state machine of a program, and has no keys or streams; `hivemind region list` shows the regions"
+    )]
     NoRecords {
         /// The name that was requested.
         region: Arc<str>,
     },
     /// Too few hosts take part in the region, so it has no voters yet.
-    #[error("the region {region} waits for more hosts that take part in it: `hivemind region show {region}`")]
+    #[error(
+        "the region {region} waits for more hosts that take part in it: `hivemind region show {region}`"
+    )]
     NotReady {
         /// The name of the region.
         region: Arc<str>,
@@ -70,13 +76,19 @@ pub enum ClientError {
     )]
     Unavailable,
     /// There was no answer in time. The change may have happened, or may still happen.
-    #[error("the region did not answer in time, so the change may have happened or not; read the record before you try again")]
+    #[error(
+        "the region did not answer in time, so the change may have happened or not; read the record before you try again"
+    )]
     OutcomeUnknown,
     /// A transaction has succeeded, but the region does not have all the values any more that it has read.
-    #[error("the transaction was applied, but the region has dropped some of the values that it has read; do not send it again")]
+    #[error(
+        "the transaction was applied, but the region has dropped some of the values that it has read; do not send it again"
+    )]
     AnswerForgotten,
     /// The voters run a version that does not know the request.
-    #[error("the voters of the region run an older version of hivemind, which does not know this request")]
+    #[error(
+        "the voters of the region run an older version of hivemind, which does not know this request"
+    )]
     Unsupported,
     /// Only for an [`HttpClient`](crate::HttpClient): no node answers. Nothing was changed.
     #[error("{node}: {reason}")]
@@ -114,7 +126,9 @@ pub enum ClientError {
         prefixes: String,
     },
     /// The voters of the region are on a ship, and this node is not. Nothing was changed.
-    #[error("the region {region} is in the site {site}, which is behind NAT; send the request to a host of that site")]
+    #[error(
+        "the region {region} is in the site {site}, which is behind NAT; send the request to a host of that site"
+    )]
     OnOtherShip {
         /// The name of the region.
         region: Arc<str>,
@@ -150,7 +164,9 @@ pub enum ClientError {
     #[error("the HTTP API does not have this request; send it through an embedded node")]
     NeedsNode,
     /// A transaction requires a lock that has ended. Nothing was changed, and a repetition fails too.
-    #[error("the lock {name} is not held with the token {token} in this region, so nothing was changed; stop the work that needs it")]
+    #[error(
+        "the lock {name} is not held with the token {token} in this region, so nothing was changed; stop the work that needs it"
+    )]
     #[non_exhaustive]
     LockLost {
         /// The name of the lock.
@@ -178,22 +194,36 @@ impl ClientError {
         match self {
             ClientError::Refused(refused) => kind_of(&refused.clone().into()),
             ClientError::Name(_) | ClientError::Subject(_) => ApiErrorKind::BadRequest,
-            ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => ApiErrorKind::Conflict,
+            ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => {
+                ApiErrorKind::Conflict
+            }
             ClientError::Busy => ApiErrorKind::TooMany,
             ClientError::TooLarge { .. } => ApiErrorKind::TooLarge,
             ClientError::NoSuchRegion { .. } => ApiErrorKind::NotFound,
-            ClientError::NotReady { .. } | ClientError::Unavailable | ClientError::NotCopied { .. } => ApiErrorKind::NoQuorum,
-            ClientError::QueueFull { .. } | ClientError::QueueUnusable { .. } => ApiErrorKind::Conflict,
-            ClientError::OutcomeUnknown | ClientError::AnswerForgotten => ApiErrorKind::OutcomeUnknown,
+            ClientError::NotReady { .. }
+            | ClientError::Unavailable
+            | ClientError::NotCopied { .. } => ApiErrorKind::NoQuorum,
+            ClientError::QueueFull { .. } | ClientError::QueueUnusable { .. } => {
+                ApiErrorKind::Conflict
+            }
+            ClientError::OutcomeUnknown | ClientError::AnswerForgotten => {
+                ApiErrorKind::OutcomeUnknown
+            }
             ClientError::Invalid { .. } | ClientError::NeedsNode => ApiErrorKind::BadRequest,
             ClientError::StepFailed { .. } => ApiErrorKind::Changed,
             ClientError::LockHeld { .. } | ClientError::LockLost { .. } => ApiErrorKind::Conflict,
             // Waiting does not help, so this must not look like a missing quorum.
-            ClientError::OnOtherShip { .. } | ClientError::NoRecords { .. } => ApiErrorKind::Conflict,
+            ClientError::OnOtherShip { .. } | ClientError::NoRecords { .. } => {
+                ApiErrorKind::Conflict
+            }
             ClientError::Unreachable { .. } => ApiErrorKind::Unavailable,
-            ClientError::Rejected(problem) if problem.is_about_lost_records() => ApiErrorKind::Unavailable,
+            ClientError::Rejected(problem) if problem.is_about_lost_records() => {
+                ApiErrorKind::Unavailable
+            }
             // A later version has sent the problem.
-            ClientError::Rejected(problem) => problem.error_kind().unwrap_or(ApiErrorKind::Conflict),
+            ClientError::Rejected(problem) => {
+                problem.error_kind().unwrap_or(ApiErrorKind::Conflict)
+            }
         }
     }
 
@@ -205,11 +235,17 @@ impl ClientError {
     /// Whether the cause can pass without a change of the request, like a missing quorum.
     pub fn is_temporary(&self) -> bool {
         use ApiErrorKind::{NoQuorum, OutcomeUnknown, TooMany, TooSlow, Unavailable};
-        *self != ClientError::AnswerForgotten && matches!(self.kind(), NoQuorum | Unavailable | OutcomeUnknown | TooMany | TooSlow)
+        *self != ClientError::AnswerForgotten
+            && matches!(
+                self.kind(),
+                NoQuorum | Unavailable | OutcomeUnknown | TooMany | TooSlow
+            )
     }
 
     pub(crate) fn invalid(reason: impl Display) -> Self {
-        ClientError::Invalid { reason: reason.to_string() }
+        ClientError::Invalid {
+            reason: reason.to_string(),
+        }
     }
 
     /// The error that the HTTP API would return.
@@ -239,19 +275,27 @@ fn kind_of(refusal: &Refusal) -> ApiErrorKind {
     match refusal {
         Refusal::NoSuchStream { .. } | Refusal::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
         Refusal::StreamExists { .. } | Refusal::Conflict { .. } => ApiErrorKind::Changed,
-        Refusal::OtherKind | Refusal::NotATable { .. } | Refusal::TooMany { .. } => ApiErrorKind::Conflict,
+        Refusal::OtherKind | Refusal::NotATable { .. } | Refusal::TooMany { .. } => {
+            ApiErrorKind::Conflict
+        }
         Refusal::LostRecords(_) => ApiErrorKind::Unavailable,
         Refusal::Forbidden(_) => ApiErrorKind::Forbidden,
         Refusal::InvalidSubject { .. } => ApiErrorKind::BadRequest,
         Refusal::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
-        Refusal::TooLarge { .. } | Refusal::InvalidDeletion | Refusal::Empty => ApiErrorKind::BadBody,
+        Refusal::TooLarge { .. } | Refusal::InvalidDeletion | Refusal::Empty => {
+            ApiErrorKind::BadBody
+        }
         Refusal::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
         Refusal::RunFile(FileRefusal::Gone) => ApiErrorKind::NotFound,
         Refusal::RunFile(FileRefusal::NoRoom | FileRefusal::Incomplete) => ApiErrorKind::Conflict,
         Refusal::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
-        Refusal::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
+        Refusal::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => {
+            ApiErrorKind::BadBody
+        }
         Refusal::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
-        Refusal::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
+        Refusal::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => {
+            ApiErrorKind::Forbidden
+        }
     }
 }
 
@@ -292,7 +336,9 @@ pub trait Refused {
 
 impl Refused for ClientError {
     fn refusal(&self) -> Option<Refusal> {
-        let ClientError::Refused(error) = self else { return None };
+        let ClientError::Refused(error) = self else {
+            return None;
+        };
         Some(error.clone().into())
     }
 }

@@ -16,8 +16,12 @@ use super::request::ApiRequest;
 use super::retry_policy::Attempts;
 use super::{ClientError, WRITE_REPETITION, routes};
 
-const LIMITS: Limits =
-    Limits { connect: Duration::from_secs(5), response: Duration::from_secs(15), bytes: MAX_RESPONSE_BYTES, idle_connections: 64 };
+const LIMITS: Limits = Limits {
+    connect: Duration::from_secs(5),
+    response: Duration::from_secs(15),
+    bytes: MAX_RESPONSE_BYTES,
+    idle_connections: 64,
+};
 /// The time between two checks of a node whose response is missing, and the time that it has for each.
 const PROBE_TIME: Duration = Duration::from_secs(3);
 
@@ -35,21 +39,34 @@ impl HttpClient {
     }
 
     /// Sends a change to the first node, and to no other.
-    pub(super) async fn send_to_first(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+    pub(super) async fn send_to_first(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
         self.exchange(0, request).await
     }
 
     /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose repetition does no harm.
-    pub(super) async fn send_until_decided(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+    pub(super) async fn send_until_decided(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
         self.repeat(request, false).await
     }
 
     /// The same for a change that only an upgraded cluster recognizes. Another one gets it only once.
-    pub(super) async fn send_until_decided_if_safe(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+    pub(super) async fn send_until_decided_if_safe(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
         self.repeat(request, true).await
     }
 
-    async fn repeat(&self, request: &ApiRequest, needs_upgrade: bool) -> Result<ApiResponse, ClientError> {
+    async fn repeat(
+        &self,
+        request: &ApiRequest,
+        needs_upgrade: bool,
+    ) -> Result<ApiResponse, ClientError> {
         let mut attempts = Attempts::new(WRITE_REPETITION);
         let (mut number, mut result) = self.send_to_any(request).await;
         while let Err(error) = result {
@@ -57,16 +74,30 @@ impl HttpClient {
             if self.is_one_sender() {
                 number = self.after(number);
             }
-            let is_safe = !needs_upgrade || self.probe(number).await.is_some_and(|headers| headers.contains_key(REPEATS_WRITES));
-            result = if is_safe { self.send_to(number, request).await } else { Err(ClientError::Unsupported) };
+            let is_safe = !needs_upgrade
+                || self
+                    .probe(number)
+                    .await
+                    .is_some_and(|headers| headers.contains_key(REPEATS_WRITES));
+            result = if is_safe {
+                self.send_to(number, request).await
+            } else {
+                Err(ClientError::Unsupported)
+            };
         }
         result
     }
 
     /// Whether all nodes take this client for the same one. Without a credential, a local client is a user of that node's host.
     fn is_one_sender(&self) -> bool {
-        let is_remote = |host: &str| registry::Endpoint::parse(host).is_some_and(|endpoint| !endpoint.is_local());
-        self.authorization.is_some() || self.servers.iter().all(|server| is_remote(server.address.host()))
+        let is_remote = |host: &str| {
+            registry::Endpoint::parse(host).is_some_and(|endpoint| !endpoint.is_local())
+        };
+        self.authorization.is_some()
+            || self
+                .servers
+                .iter()
+                .all(|server| is_remote(server.address.host()))
     }
 
     /// Sends a request to the first node that answers. Also returns the number of that node.
@@ -79,7 +110,9 @@ impl HttpClient {
                 Err(ClientError::Unavailable) => failure = Some(ClientError::Unavailable),
                 // A node that has answered knows more about the cause.
                 Err(error @ ClientError::Unreachable { .. }) => {
-                    failure = failure.filter(|failure| *failure == ClientError::Unavailable).or(Some(error));
+                    failure = failure
+                        .filter(|failure| *failure == ClientError::Unavailable)
+                        .or(Some(error));
                 }
                 result => return (number, result),
             }
@@ -88,8 +121,13 @@ impl HttpClient {
         (number, Err(failure.expect("a client has an endpoint")))
     }
 
-    async fn send_to(&self, number: usize, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
-        let can_move = self.servers.len() > 1 && (request.method == Method::GET || self.is_one_sender());
+    async fn send_to(
+        &self,
+        number: usize,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        let can_move =
+            self.servers.len() > 1 && (request.method == Method::GET || self.is_one_sender());
         let result = tokio::select! {
             biased;
             result = self.exchange(number, request) => result,
@@ -98,7 +136,12 @@ impl HttpClient {
         };
         let is_useful = match &result {
             Ok(response) => !waits_in_vain(request, &response.headers),
-            Err(error) => !matches!(error, ClientError::Unavailable | ClientError::OutcomeUnknown | ClientError::Unreachable { .. }),
+            Err(error) => !matches!(
+                error,
+                ClientError::Unavailable
+                    | ClientError::OutcomeUnknown
+                    | ClientError::Unreachable { .. }
+            ),
         };
         if !is_useful {
             self.leave(number);
@@ -106,27 +149,46 @@ impl HttpClient {
         result
     }
 
-    async fn exchange(&self, number: usize, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+    async fn exchange(
+        &self,
+        number: usize,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
         let server = &self.servers[number];
         let lost = |reason| self.lost(number, request, reason);
-        attempt(server, request, self.authorization.as_ref(), LIMITS).await.map_err(|error| match error {
-            SendError::Exchange(ExchangeError::NoResponse(reason)) | SendError::Unreadable { reason, .. } => lost(reason),
-            SendError::Exchange(unsent) => ClientError::Unreachable { node: server.address.to_string(), reason: unsent.to_string() },
-            SendError::Foreign(status) if status.is_server_error() => lost(format!("status {status}")),
-            SendError::Foreign(_) => ClientError::Unsupported,
-            SendError::Problem(problem) => match problem.error_kind() {
-                Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => ClientError::Unavailable,
-                Some(ApiErrorKind::OutcomeUnknown) => lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT)),
-                Some(ApiErrorKind::TooMany) => ClientError::Busy,
-                _ => ClientError::Rejected(problem),
-            },
-        })
+        attempt(server, request, self.authorization.as_ref(), LIMITS)
+            .await
+            .map_err(|error| match error {
+                SendError::Exchange(ExchangeError::NoResponse(reason))
+                | SendError::Unreadable { reason, .. } => lost(reason),
+                SendError::Exchange(unsent) => ClientError::Unreachable {
+                    node: server.address.to_string(),
+                    reason: unsent.to_string(),
+                },
+                SendError::Foreign(status) if status.is_server_error() => {
+                    lost(format!("status {status}"))
+                }
+                SendError::Foreign(_) => ClientError::Unsupported,
+                SendError::Problem(problem) => match problem.error_kind() {
+                    Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => {
+                        ClientError::Unavailable
+                    }
+                    Some(ApiErrorKind::OutcomeUnknown) => {
+                        lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT))
+                    }
+                    Some(ApiErrorKind::TooMany) => ClientError::Busy,
+                    _ => ClientError::Rejected(problem),
+                },
+            })
     }
 
     /// The error if a request may have arrived, but has no answer.
     fn lost(&self, number: usize, request: &ApiRequest, reason: String) -> ClientError {
         match request.method {
-            Method::GET => ClientError::Unreachable { node: self.servers[number].address.to_string(), reason },
+            Method::GET => ClientError::Unreachable {
+                node: self.servers[number].address.to_string(),
+                reason,
+            },
             _ => ClientError::OutcomeUnknown,
         }
     }
@@ -150,8 +212,12 @@ impl HttpClient {
     async fn probe(&self, number: usize) -> Option<HeaderMap> {
         let exchange = async {
             // Later requests use the connection, and it is checked only when it is opened for a credential.
-            let mut response = self.servers[number].send(&routes::health().get(), self.authorization.as_ref(), LIMITS).await.ok()?;
-            let headers = (!response.status.is_server_error()).then(|| std::mem::take(&mut response.headers));
+            let mut response = self.servers[number]
+                .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
+                .await
+                .ok()?;
+            let headers =
+                (!response.status.is_server_error()).then(|| std::mem::take(&mut response.headers));
             response.read().await.ok().and(headers)
         };
         timeout(PROBE_TIME, exchange).await.ok()?
@@ -175,7 +241,12 @@ impl HttpClient {
 
     /// Many requests can fail at one node. Only the first of them changes the choice.
     fn leave(&self, number: usize) {
-        let _ = self.preferred.compare_exchange(number, self.after(number), Ordering::Relaxed, Ordering::Relaxed);
+        let _ = self.preferred.compare_exchange(
+            number,
+            self.after(number),
+            Ordering::Relaxed,
+            Ordering::Relaxed,
+        );
     }
 
     fn after(&self, number: usize) -> usize {
@@ -186,6 +257,9 @@ impl HttpClient {
 /// Whether a reader has waited at a node that is cut off from the voters, so that no change can reach it there.
 fn waits_in_vain(request: &ApiRequest, headers: &HeaderMap) -> bool {
     let is_global = !request.path.contains("region=");
-    let is_degraded = headers.get("hivemind-degraded").is_some_and(|value| value == "true");
-    !request.wait.is_zero() && (headers.contains_key(hivemind_api::STALE_SINCE) || (is_global && is_degraded))
+    let is_degraded = headers
+        .get("hivemind-degraded")
+        .is_some_and(|value| value == "true");
+    !request.wait.is_zero()
+        && (headers.contains_key(hivemind_api::STALE_SINCE) || (is_global && is_degraded))
 }

@@ -23,7 +23,10 @@ pub(crate) struct LockStep {
 
 impl LockStep {
     pub(crate) fn lost(&self) -> ClientError {
-        ClientError::LockLost { name: self.name.to_string(), token: self.token.0 }
+        ClientError::LockLost {
+            name: self.name.to_string(),
+            token: self.token.0,
+        }
     }
 }
 
@@ -38,7 +41,14 @@ pub struct FencedTransaction {
 impl FencedTransaction {
     /// A transaction without steps.
     pub fn new(table: StreamName) -> Self {
-        FencedTransaction { keys: Transaction { table, steps: Vec::new(), returns_keys: true }, locks: Vec::new() }
+        FencedTransaction {
+            keys: Transaction {
+                table,
+                steps: Vec::new(),
+                returns_keys: true,
+            },
+            locks: Vec::new(),
+        }
     }
 
     /// Adds a step that requires a lock.
@@ -56,21 +66,36 @@ impl FencedTransaction {
     ///
     /// # Errors
     /// Also [`ClientError::LockLost`].
-    pub async fn run(&self, client: &KeyClient<'_>, consistency: Consistency) -> Result<Outcome, ClientError> {
+    pub async fn run(
+        &self,
+        client: &KeyClient<'_>,
+        consistency: Consistency,
+    ) -> Result<Outcome, ClientError> {
         if !self.has_locks() {
             return client.transact(self.keys.clone(), consistency).await;
         }
         if self.keys.steps.len() + self.locks.len() > MAX_STEPS {
-            return Err(ClientError::invalid(format!("a transaction has at most {MAX_STEPS} steps, including those for locks; split it")));
+            return Err(ClientError::invalid(format!(
+                "a transaction has at most {MAX_STEPS} steps, including those for locks; split it"
+            )));
         }
-        if self.keys.only_reads() { Box::pin(self.read(client)).await } else { Box::pin(self.write(client)).await }
+        if self.keys.only_reads() {
+            Box::pin(self.read(client)).await
+        } else {
+            Box::pin(self.write(client)).await
+        }
     }
 
     /// A lost lock never returns. So a lock that is held after the read was also held during it.
     async fn read(&self, client: &KeyClient<'_>) -> Result<Outcome, ClientError> {
-        let outcome = client.transact(self.keys.clone(), Consistency::Latest).await?;
+        let outcome = client
+            .transact(self.keys.clone(), Consistency::Latest)
+            .await?;
         for lock in &self.locks {
-            let found = client.region.read_registry(lock.name.lease_key().as_str(), 1).await?;
+            let found = client
+                .region
+                .read_registry(lock.name.lease_key().as_str(), 1)
+                .await?;
             if found.records.first().map(|lease| lease.revision) != Some(lock.token) {
                 return Err(lock.lost());
             }
@@ -79,14 +104,30 @@ impl FencedTransaction {
     }
 
     async fn write(&self, client: &KeyClient<'_>) -> Result<Outcome, ClientError> {
-        let fences = self.locks.iter().map(|lock| Fence { table: registry(), key: lock.name.lease_key(), token: lock.token }).collect();
-        let request = requests::TransactFenced { fences, transaction: self.keys.clone(), author: Arc::clone(&client.region.author) };
+        let fences = self
+            .locks
+            .iter()
+            .map(|lock| Fence {
+                table: registry(),
+                key: lock.name.lease_key(),
+                token: lock.token,
+            })
+            .collect();
+        let request = requests::TransactFenced {
+            fences,
+            transaction: self.keys.clone(),
+            author: Arc::clone(&client.region.author),
+        };
         let error = match client.propose(request).await {
             Ok(outcome) => return whole(outcome),
             Err(error) => error,
         };
-        let Some(Refusal::Conflict { subject, found }) = error.refusal() else { return Err(error) };
-        let lost = self.locks.iter().find(|lock| lock.name.lease_key() == subject && (lock.token != found || found == Revision(0)));
+        let Some(Refusal::Conflict { subject, found }) = error.refusal() else {
+            return Err(error);
+        };
+        let lost = self.locks.iter().find(|lock| {
+            lock.name.lease_key() == subject && (lock.token != found || found == Revision(0))
+        });
         Err(lost.map_or(error, LockStep::lost))
     }
 
@@ -106,12 +147,22 @@ impl ClientError {
 fn first_failure(keys: &Transaction, locks: &[LockStep], outcome: &Outcome) -> Option<ClientError> {
     let (step, failure) = outcome.failures.first()?;
     let mut place = usize::from(*step);
-    let key = keys.steps.get(place).map(|(key, _)| key.clone()).unwrap_or_default();
+    let key = keys
+        .steps
+        .get(place)
+        .map(|(key, _)| key.clone())
+        .unwrap_or_default();
     // The region numbers only the steps on keys.
     for lock in locks {
         if lock.place <= place {
             place += 1;
         }
     }
-    Some(ClientError::StepFailed { key, reason: format!("step {} fails, so nothing was changed: {failure}", place + 1) })
+    Some(ClientError::StepFailed {
+        key,
+        reason: format!(
+            "step {} fails, so nothing was changed: {failure}",
+            place + 1
+        ),
+    })
 }

@@ -29,13 +29,20 @@ pub struct HttpSettings {
 
 impl Default for HttpSettings {
     fn default() -> Self {
-        HttpSettings { endpoints: vec![format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}")], ca_file: None, credential: None }
+        HttpSettings {
+            endpoints: vec![format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}")],
+            ca_file: None,
+            credential: None,
+        }
     }
 }
 
 impl fmt::Debug for HttpSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("HttpSettings").field("endpoints", &self.endpoints).field("ca_file", &self.ca_file).finish_non_exhaustive()
+        f.debug_struct("HttpSettings")
+            .field("endpoints", &self.endpoints)
+            .field("ca_file", &self.ca_file)
+            .finish_non_exhaustive()
     }
 }
 
@@ -50,7 +57,9 @@ pub enum HttpSettingsError {
     #[error(transparent)]
     Address(#[from] AddressError),
     /// The endpoint uses TLS, but there is no CA certificate.
-    #[error("{url}: https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and set `ca_file`")]
+    #[error(
+        "{url}: https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and set `ca_file`"
+    )]
     NoCaFile {
         /// The endpoint.
         url: String,
@@ -89,7 +98,9 @@ pub struct HttpClient {
 impl fmt::Debug for HttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let servers = self.servers.iter().map(|server| server.address.to_string());
-        f.debug_struct("HttpClient").field("servers", &servers.collect::<Vec<_>>()).finish_non_exhaustive()
+        f.debug_struct("HttpClient")
+            .field("servers", &servers.collect::<Vec<_>>())
+            .finish_non_exhaustive()
     }
 }
 
@@ -99,7 +110,11 @@ impl HttpClient {
     /// # Errors
     /// [`HttpSettingsError`].
     pub fn new(settings: &HttpSettings) -> Result<Self, HttpSettingsError> {
-        let HttpSettings { endpoints, ca_file, credential } = settings;
+        let HttpSettings {
+            endpoints,
+            ca_file,
+            credential,
+        } = settings;
         let authorization = credential.as_deref().map(authorization).transpose()?;
         let ca_certificates = ca_file.as_deref().map(read_ca_certificates).transpose()?;
         let address = |endpoint: &String| {
@@ -109,25 +124,45 @@ impl HttpClient {
             let url = NodeUrl::parse(endpoint)?;
             Ok(match (url.is_tls, &ca_certificates) {
                 (true, Some(certificates)) => url.tls(certificates, None)?,
-                (true, None) => return Err(HttpSettingsError::NoCaFile { url: endpoint.clone() }),
+                (true, None) => {
+                    return Err(HttpSettingsError::NoCaFile {
+                        url: endpoint.clone(),
+                    });
+                }
                 // Nodes can serve plain HTTP to containers and trusted networks, but a credential must not be sent there.
                 (false, _) => url.plain(authorization.is_none())?,
             })
         };
-        let addresses: Vec<ServerAddress> = endpoints.iter().map(address).collect::<Result<_, _>>()?;
+        let addresses: Vec<ServerAddress> =
+            endpoints.iter().map(address).collect::<Result<_, _>>()?;
         if addresses.is_empty() {
             return Err(HttpSettingsError::NoEndpoint);
         }
-        let servers = addresses.into_iter().map(Endpoint::new).map(Arc::new).collect();
-        Ok(HttpClient { servers, preferred: Arc::default(), authorization })
+        let servers = addresses
+            .into_iter()
+            .map(Endpoint::new)
+            .map(Arc::new)
+            .collect();
+        Ok(HttpClient {
+            servers,
+            preferred: Arc::default(),
+            authorization,
+        })
     }
 
     /// A client of one node, for a program that has found it in its own way.
     ///
     /// # Errors
     /// [`HttpSettingsError::Credential`].
-    pub fn of_endpoint(endpoint: Arc<Endpoint>, credential: Option<&str>) -> Result<Self, HttpSettingsError> {
-        Ok(HttpClient { servers: [endpoint].into(), preferred: Arc::default(), authorization: credential.map(authorization).transpose()? })
+    pub fn of_endpoint(
+        endpoint: Arc<Endpoint>,
+        credential: Option<&str>,
+    ) -> Result<Self, HttpSettingsError> {
+        Ok(HttpClient {
+            servers: [endpoint].into(),
+            preferred: Arc::default(),
+            authorization: credential.map(authorization).transpose()?,
+        })
     }
 
     /// Access to the records of a region. The region `global` always exists.
@@ -146,17 +181,26 @@ impl HttpClient {
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
         // A secret with invalid characters is refused like any other wrong one.
-        let authorization = authorization(secret).unwrap_or(HeaderValue::from_static("Bearer invalid"));
-        HttpClient { authorization: Some(authorization), ..self }
+        let authorization =
+            authorization(secret).unwrap_or(HeaderValue::from_static("Bearer invalid"));
+        HttpClient {
+            authorization: Some(authorization),
+            ..self
+        }
     }
 }
 
 fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
-    node_client::authorization(hivemind_types::text_file::trimmed(secret)).map_err(|_| HttpSettingsError::Credential)
+    node_client::authorization(hivemind_types::text_file::trimmed(secret))
+        .map_err(|_| HttpSettingsError::Credential)
 }
 
 pub(super) fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
     // The status says that a change was made, so the error must not deny that.
-    let error = if response.is_of_change { ClientError::OutcomeUnknown } else { ClientError::Unsupported };
+    let error = if response.is_of_change {
+        ClientError::OutcomeUnknown
+    } else {
+        ClientError::Unsupported
+    };
     serde_json::from_slice(&response.body).map_err(|_| error)
 }

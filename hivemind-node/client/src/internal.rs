@@ -1,8 +1,9 @@
 //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
 pub use hivemind_records::internal::{
-    Fetched, Operation, OperationRetry, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, Page, Piece, PieceSize, Query, QueryRetry, Refusal,
-    Reply, Request, Ticket, Wanted, Written, answer_from_copy, released, requests, wire,
+    Fetched, Operation, OperationRetry, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, Page, Piece,
+    PieceSize, Query, QueryRetry, Refusal, Reply, Request, Ticket, Wanted, Written,
+    answer_from_copy, released, requests, wire,
 };
 
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
@@ -10,7 +11,9 @@ pub use crate::error::Refused;
 pub use crate::fenced_transaction::FencedTransaction;
 pub use crate::lock::{resume_lock_request, with_one_place};
 pub use crate::node_client::{ApiResponse, NodeClient, SendError};
-pub use crate::own_instances::{check_instance_owner, delete_own_instance, mark_if_private, put_own_instance};
+pub use crate::own_instances::{
+    check_instance_owner, delete_own_instance, mark_if_private, put_own_instance,
+};
 pub use crate::pieces::{count_within, cross};
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
@@ -26,8 +29,14 @@ pub fn invalid_argument(reason: String) -> crate::ClientError {
 }
 
 /// The same client with the rights of a credential. It keeps its author.
-pub fn with_secret(client: crate::RegionClient, secret: hivemind_types::wire::access::PresentedSecret) -> crate::RegionClient {
-    crate::RegionClient { credential: Some(secret), ..client }
+pub fn with_secret(
+    client: crate::RegionClient,
+    secret: hivemind_types::wire::access::PresentedSecret,
+) -> crate::RegionClient {
+    crate::RegionClient {
+        credential: Some(secret),
+        ..client
+    }
 }
 
 /// The error that the HTTP API would return.

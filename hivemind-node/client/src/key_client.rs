@@ -4,11 +4,14 @@ use std::sync::Arc;
 
 use crate::error::Refused as _;
 use crate::later::{
-    CredentialTie, Entries, EntryQuery, LeftOut, MemberTie, Outcome, PROTECTED, SESSIONS_TABLE, Session, SessionCommand, SessionId,
-    Transaction,
+    CredentialTie, Entries, EntryQuery, LeftOut, MemberTie, Outcome, PROTECTED, SESSIONS_TABLE,
+    Session, SessionCommand, SessionId, Transaction,
 };
 use crate::sending::{Link, Requests};
-use crate::{ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, Revision, StreamName, SubjectFilter};
+use crate::{
+    ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, Revision,
+    StreamName, SubjectFilter,
+};
 use hivemind_records::access::AccessRules;
 use hivemind_records::internal::{Refusal, requests};
 use hivemind_types::wire::feature::SESSIONS;
@@ -34,42 +37,79 @@ impl Requests for KeyClient<'_> {
 
 impl KeyClient<'_> {
     /// Runs a transaction. The consistency matters only if it does not write.
-    pub async fn transact(&self, transaction: Transaction, consistency: Consistency) -> Result<Outcome, ClientError> {
+    pub async fn transact(
+        &self,
+        transaction: Transaction,
+        consistency: Consistency,
+    ) -> Result<Outcome, ClientError> {
         if !transaction.only_reads() {
-            let outcome = self.propose(requests::Transact { transaction, author: Arc::clone(self.region.author()) }).await?;
+            let outcome = self
+                .propose(requests::Transact {
+                    transaction,
+                    author: Arc::clone(self.region.author()),
+                })
+                .await?;
             return whole(outcome);
         }
-        self.read(requests::ReadTransaction { transaction }, consistency).await
+        self.read(requests::ReadTransaction { transaction }, consistency)
+            .await
     }
 
     /// Reads a page of keys. The table of sessions is empty until it exists.
-    pub async fn entries(&self, query: EntryQuery, consistency: Consistency) -> Result<Entries, ClientError> {
+    pub async fn entries(
+        &self,
+        query: EntryQuery,
+        consistency: Consistency,
+    ) -> Result<Entries, ClientError> {
         let is_about_sessions = query.table.as_str() == SESSIONS_TABLE;
-        match self.read(requests::ListEntries { query }, consistency).await {
+        match self
+            .read(requests::ListEntries { query }, consistency)
+            .await
+        {
             Err(error) if is_about_sessions && error.is_missing_stream() => Ok(Entries::default()),
             entries => entries,
         }
     }
 
     /// What this client does not get in a list of the keys with a prefix. It also works without the feature.
-    pub async fn left_out(&self, table: &StreamName, prefix: &str, consistency: Consistency) -> Result<LeftOut, ClientError> {
+    pub async fn left_out(
+        &self,
+        table: &StreamName,
+        prefix: &str,
+        consistency: Consistency,
+    ) -> Result<LeftOut, ClientError> {
         let view = self.node.view().ok_or(ClientError::Unavailable)?;
         let mut paths = Vec::new();
-        let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::all()).with_prefix(PROTECTED));
+        let mut pages = KeyPages::new(
+            RecordSelection::new(table.clone(), SubjectFilter::all()).with_prefix(PROTECTED),
+        );
         while view.cluster_state.has_feature(SESSIONS) && !pages.is_complete() {
-            let marks = self.region.page(&pages.next_query(u32::MAX), consistency).await?;
-            paths.extend(marks.records.iter().filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED)).map(str::to_owned));
+            let marks = self
+                .region
+                .page(&pages.next_query(u32::MAX), consistency)
+                .await?;
+            paths.extend(
+                marks
+                    .records
+                    .iter()
+                    .filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED))
+                    .map(str::to_owned),
+            );
             pages.advance(&marks);
         }
         let rules = AccessRules::of(&view.cluster_state).for_region(self.region.region());
-        let access = rules.access(view.node, self.region.credential()).ok_or(ClientError::Unavailable)?;
+        let access = rules
+            .access(view.node, self.region.credential())
+            .ok_or(ClientError::Unavailable)?;
         LeftOut::of(&access, table, prefix, &paths).map_err(|error| Refusal::from(error).into())
     }
 
     /// The credential that owns the sessions of this client.
     async fn owner(&self) -> Result<Option<CredentialTie>, ClientError> {
         let has_owners = self.node.view().is_some_and(|view| has_records_3(&view));
-        let Some(secret) = self.region.credential().filter(|_| has_owners) else { return Ok(None) };
+        let Some(secret) = self.region.credential().filter(|_| has_owners) else {
+            return Ok(None);
+        };
         let find = || {
             let view = self.node.view()?;
             let (id, _) = view.cluster_state.credential_of(&secret.hash())?;
@@ -84,12 +124,27 @@ impl KeyClient<'_> {
 
     /// The query for one session, or for all.
     pub fn session_query(id: Option<SessionId>) -> EntryQuery {
-        let (table, text) = (StreamName::sessions(), id.map(|id| id.to_string()).unwrap_or_default());
-        EntryQuery { table, text, is_prefix: id.is_none(), with_values: true, after: None, at: None }
+        let (table, text) = (
+            StreamName::sessions(),
+            id.map(|id| id.to_string()).unwrap_or_default(),
+        );
+        EntryQuery {
+            table,
+            text,
+            is_prefix: id.is_none(),
+            with_values: true,
+            after: None,
+            at: None,
+        }
     }
 
     async fn change_session(&self, command: SessionCommand) -> Result<(), ClientError> {
-        self.propose(requests::Session { command, author: Arc::clone(self.region.author()), owner: None }).await
+        self.propose(requests::Session {
+            command,
+            author: Arc::clone(self.region.author()),
+            owner: None,
+        })
+        .await
     }
 
     /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
@@ -98,10 +153,19 @@ impl KeyClient<'_> {
         if session.host.is_some() && !self.node.until_boot_reported(self.region.region()).await {
             return Err(ClientError::Unavailable);
         }
-        let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
-        let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
+        let (view, mut id) = (
+            self.node.view().ok_or(ClientError::Unavailable)?,
+            SessionId([0; 16]),
+        );
+        let member = session
+            .host
+            .as_ref()
+            .and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
         let state = &view.cluster_state;
-        let is_only_cut_off = |node| state.may_run_in_its_site(node) && state.local_region(self.region.region(), node).is_some();
+        let is_only_cut_off = |node| {
+            state.may_run_in_its_site(node)
+                && state.local_region(self.region.region(), node).is_some()
+        };
         let tie = member
             .filter(|member| !state.has_failed(member.node) || is_only_cut_off(member.node))
             .map(|member| MemberTie::new(member.node, &view.cluster_state));
@@ -110,19 +174,36 @@ impl KeyClient<'_> {
         }
         match self.region.retry() {
             Some(retry) => id = SessionId(retry.key().digest().to_be_bytes()),
-            None => SystemRandom::new().fill(&mut id.0).map_err(|_| ClientError::Unavailable)?,
+            None => SystemRandom::new()
+                .fill(&mut id.0)
+                .map_err(|_| ClientError::Unavailable)?,
         }
         let create = SessionCommand::Create(id, session, tie);
         let author = Arc::clone(self.region.author());
         let owner = self.owner().await?;
-        self.propose(requests::Session { command: create, author, owner }).await?;
+        self.propose(requests::Session {
+            command: create,
+            author,
+            owner,
+        })
+        .await?;
         Ok(Some(id))
     }
 
     /// Starts the lifetime of a session again. Returns false if it has ended.
     pub async fn renew_session(&self, id: SessionId) -> Result<bool, ClientError> {
         match self.change_session(SessionCommand::Renew(id)).await {
-            Err(error) if matches!(error.refusal(), Some(Refusal::Conflict { found: Revision(0), .. })) => Ok(false),
+            Err(error)
+                if matches!(
+                    error.refusal(),
+                    Some(Refusal::Conflict {
+                        found: Revision(0),
+                        ..
+                    })
+                ) =>
+            {
+                Ok(false)
+            }
             result => result.map(|()| true),
         }
     }
@@ -135,6 +216,13 @@ impl KeyClient<'_> {
 
 /// Refuses an outcome that lacks values, because a part must not pass for the whole answer.
 pub(crate) fn whole(outcome: Outcome) -> Result<Outcome, ClientError> {
-    let is_whole = outcome.returned.iter().all(|returned| returned.entry.is_some());
-    if is_whole { Ok(outcome) } else { Err(ClientError::AnswerForgotten) }
+    let is_whole = outcome
+        .returned
+        .iter()
+        .all(|returned| returned.entry.is_some());
+    if is_whole {
+        Ok(outcome)
+    } else {
+        Err(ClientError::AnswerForgotten)
+    }
 }

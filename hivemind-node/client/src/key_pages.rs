@@ -17,13 +17,21 @@ pub struct RecordSelection {
 impl RecordSelection {
     /// All records that the filter selects.
     pub fn new(stream: StreamName, filter: SubjectFilter) -> Self {
-        RecordSelection { stream, filter, prefix: String::new(), after: None }
+        RecordSelection {
+            stream,
+            filter,
+            prefix: String::new(),
+            after: None,
+        }
     }
 
     /// Only the keys that start with this text.
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
-        RecordSelection { prefix: prefix.to_owned(), ..self }
+        RecordSelection {
+            prefix: prefix.to_owned(),
+            ..self
+        }
     }
 
     /// Only the keys that are sorted after this one.
@@ -36,20 +44,33 @@ impl RecordSelection {
     pub fn filter_for_prefix(prefix: &str) -> SubjectFilter {
         const MAX_FOLDER_BYTES: usize = 512;
         // The part after the last slash may be incomplete.
-        let folders = prefix.rmatch_indices('/').filter(|(end, _)| *end <= MAX_FOLDER_BYTES).map(|(end, _)| &prefix[..end]);
+        let folders = prefix
+            .rmatch_indices('/')
+            .filter(|(end, _)| *end <= MAX_FOLDER_BYTES)
+            .map(|(end, _)| &prefix[..end]);
         let valid = folders.filter(|folder| Subject::key(&format!("{folder}/x")).is_ok());
         // Every version takes a short filter.
-        let mut filters = valid.filter_map(|folder| SubjectFilter::new(&format!("{folder}/>")).ok());
-        filters.find(SubjectFilter::is_short).unwrap_or_else(SubjectFilter::all)
+        let mut filters =
+            valid.filter_map(|folder| SubjectFilter::new(&format!("{folder}/>")).ok());
+        filters
+            .find(SubjectFilter::is_short)
+            .unwrap_or_else(SubjectFilter::all)
     }
 
     pub(super) fn changes(&self, from: ReadStart, limit: u32, wait: bool) -> Query {
-        Query::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
+        Query::Records {
+            stream: self.stream.clone(),
+            filter: self.filter.clone(),
+            from,
+            limit,
+            wait,
+        }
     }
 
     /// Whether the reader wants a subject that has passed the filter.
     pub(super) fn includes(&self, subject: &Subject) -> bool {
-        subject.as_str().starts_with(&self.prefix) && self.after.as_ref().is_none_or(|after| subject > after)
+        subject.as_str().starts_with(&self.prefix)
+            && self.after.as_ref().is_none_or(|after| subject > after)
     }
 }
 
@@ -64,13 +85,28 @@ pub struct KeyPages {
 impl KeyPages {
     /// A list before its first page.
     pub fn new(selection: RecordSelection) -> Self {
-        KeyPages { remaining: selection, through: None, is_complete: false }
+        KeyPages {
+            remaining: selection,
+            through: None,
+            is_complete: false,
+        }
     }
 
     /// The query for the next page, with at most `limit` keys.
     pub(crate) fn next_query(&self, limit: u32) -> Query {
-        let RecordSelection { stream, filter, prefix, after } = self.remaining.clone();
-        Query::Newest { stream, filter, prefix, after, limit }
+        let RecordSelection {
+            stream,
+            filter,
+            prefix,
+            after,
+        } = self.remaining.clone();
+        Query::Newest {
+            stream,
+            filter,
+            prefix,
+            after,
+            limit,
+        }
     }
 
     /// Moves past a page.
@@ -79,7 +115,10 @@ impl KeyPages {
             self.remaining.after = Some(last.subject.clone());
         }
         // A later page can be from a copy that is behind.
-        self.through = Some(self.through.map_or(page.through, |through| through.min(page.through)));
+        self.through = Some(
+            self.through
+                .map_or(page.through, |through| through.min(page.through)),
+        );
         self.is_complete = !page.has_more;
     }
 

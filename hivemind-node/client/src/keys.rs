@@ -9,7 +9,8 @@ use serde::de::DeserializeOwned;
 
 use crate::sending::Requests as _;
 use crate::{
-    ClientError, Consistency, KeyPages, NewRecord, Record, RecordSelection, RegionClient, Revision, StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, KeyPages, NewRecord, Record, RecordSelection, RegionClient, Revision,
+    StreamName, Subject, SubjectFilter,
 };
 
 /// The maximum number of keys in one answer.
@@ -34,16 +35,28 @@ impl<T: DeserializeOwned> KeyValue<T> {
     /// [`ClientError::Invalid`] if its body is not JSON of this type.
     pub fn from_json(record: &Record) -> Result<Self, ClientError> {
         // The value may come from a file that an editor has saved with a byte order mark.
-        let json = record.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&record.body);
-        let value = serde_json::from_slice(json)
-            .map_err(|error| ClientError::invalid(format!("the value of {} is not JSON of the expected type: {error}", record.subject)))?;
-        Ok(KeyValue { key: record.subject.clone(), value, revision: record.revision })
+        let json = record
+            .body
+            .strip_prefix("\u{feff}".as_bytes())
+            .unwrap_or(&record.body);
+        let value = serde_json::from_slice(json).map_err(|error| {
+            ClientError::invalid(format!(
+                "the value of {} is not JSON of the expected type: {error}",
+                record.subject
+            ))
+        })?;
+        Ok(KeyValue {
+            key: record.subject.clone(),
+            value,
+            revision: record.revision,
+        })
     }
 }
 
 pub(crate) fn to_json(key: &str, value: &impl Serialize) -> Result<Bytes, ClientError> {
-    let json =
-        serde_json::to_vec(value).map_err(|error| ClientError::invalid(format!("the value for {key} has no form in JSON: {error}")))?;
+    let json = serde_json::to_vec(value).map_err(|error| {
+        ClientError::invalid(format!("the value for {key} has no form in JSON: {error}"))
+    })?;
     Ok(json.into())
 }
 
@@ -51,11 +64,16 @@ impl RegionClient {
     /// The same client, whose methods for keys use this table. Default: `kv`.
     #[must_use]
     pub fn with_table(self, table: StreamName) -> Self {
-        RegionClient { table: Some(table), ..self }
+        RegionClient {
+            table: Some(table),
+            ..self
+        }
     }
 
     pub(crate) fn table(&self) -> StreamName {
-        self.table.clone().unwrap_or_else(|| StreamName::new(DEFAULT_TABLE).expect("a valid name"))
+        self.table
+            .clone()
+            .unwrap_or_else(|| StreamName::new(DEFAULT_TABLE).expect("a valid name"))
     }
 
     /// Sets a key. Returns the new revision.
@@ -97,7 +115,11 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn put_json(&self, key: &str, value: &impl Serialize) -> Result<Revision, ClientError> {
+    pub async fn put_json(
+        &self,
+        key: &str,
+        value: &impl Serialize,
+    ) -> Result<Revision, ClientError> {
         self.put(key, to_json(key, value)?).await
     }
 
@@ -115,8 +137,14 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`]. A value of another type is [`ClientError::Invalid`].
-    pub async fn get_json<T: DeserializeOwned>(&self, key: &str) -> Result<Option<KeyValue<T>>, ClientError> {
-        self.get(key).await?.map(|record| KeyValue::from_json(&record)).transpose()
+    pub async fn get_json<T: DeserializeOwned>(
+        &self,
+        key: &str,
+    ) -> Result<Option<KeyValue<T>>, ClientError> {
+        self.get(key)
+            .await?
+            .map(|record| KeyValue::from_json(&record))
+            .transpose()
     }
 
     /// Deletes a key. Returns whether it existed.
@@ -124,7 +152,9 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn delete(&self, key: &str) -> Result<bool, ClientError> {
-        let written = self.write(&self.table(), vec![NewRecord::deletion(Subject::new(key)?)]).await?;
+        let written = self
+            .write(&self.table(), vec![NewRecord::deletion(Subject::new(key)?)])
+            .await?;
         Ok(written.count > 0)
     }
 
@@ -143,10 +173,14 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn list(&self, prefix: &str) -> Result<Vec<Arc<Record>>, ClientError> {
-        let mut pages = KeyPages::new(RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix));
+        let mut pages = KeyPages::new(
+            RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix),
+        );
         let mut keys = Vec::new();
         while !pages.is_complete() {
-            let page = self.page(&pages.next_query(PAGE), Consistency::Latest).await?;
+            let page = self
+                .page(&pages.next_query(PAGE), Consistency::Latest)
+                .await?;
             pages.advance(&page);
             keys.extend(page.records);
         }

@@ -55,15 +55,18 @@ use hivemind_records::internal::{Query, Refusal, requests};
 pub use hivemind_records::later;
 #[doc(inline)]
 pub use hivemind_records::{
-    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart, ReaderSecret, Record, RegionAnswer,
-    RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus,
-    Subject, SubjectError, SubjectFilter,
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart,
+    ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
+    Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject,
+    SubjectError, SubjectFilter,
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 
 pub use self::consumer_reader::ConsumerReader;
-pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
+pub use self::endpoint::{
+    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
+};
 pub use self::error::ClientError;
 use self::error::Refused as _;
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
@@ -79,7 +82,9 @@ pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempoten
 use self::retry_policy::RetryPolicy;
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 use self::sending::Requests as _;
-pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+pub use self::server_address::{
+    AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
+};
 pub use self::services::{Instance, Registration};
 pub use self::session::{Session, SessionRequest};
 pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
@@ -155,7 +160,10 @@ struct BatchIds {
 
 impl BatchIds {
     fn new() -> Self {
-        BatchIds { random: random_number(), counter: AtomicU64::new(0) }
+        BatchIds {
+            random: random_number(),
+            counter: AtomicU64::new(0),
+        }
     }
 
     fn next(&self) -> u128 {
@@ -208,7 +216,13 @@ pub struct Records {
 impl Records {
     /// No records.
     pub fn none() -> Self {
-        Records { records: Vec::new(), through: Revision(0), has_gap: false, has_more: false, stale_since: None }
+        Records {
+            records: Vec::new(),
+            through: Revision(0),
+            has_gap: false,
+            has_more: false,
+            stale_since: None,
+        }
     }
 }
 
@@ -242,30 +256,52 @@ impl RegionClient {
     }
 
     fn key_client(&self) -> Result<KeyClient<'_>, ClientError> {
-        Ok(KeyClient { node: self.node()?, region: RegionClient { is_patient: true, ..self.clone() } })
+        Ok(KeyClient {
+            node: self.node()?,
+            region: RegionClient {
+                is_patient: true,
+                ..self.clone()
+            },
+        })
     }
 
     /// Whether a call that waits should try again after this error. Until a node `has_answered`, its address may be wrong.
     fn outlasts(&self, error: &ClientError, has_answered: bool) -> bool {
-        error.is_temporary() && self.access.is_running() && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
+        error.is_temporary()
+            && self.access.is_running()
+            && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
     }
 
     /// The same client that writes in the name of a user or program of this host: `AUTHOR on HOST`. Over HTTP, the node sets the name.
     #[must_use]
     pub fn with_author(self, author: &str) -> Self {
-        RegionClient { author: format!("{author} on {}", self.author).into(), ..self }
+        RegionClient {
+            author: format!("{author} on {}", self.author).into(),
+            ..self
+        }
     }
 
     /// The same client with the rights of a credential instead of those of the node. It writes in the name of the credential's label.
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
         let node = match self.access {
-            Access::Http(http) => return RegionClient { access: Access::Http(http.with_credential(secret)), ..self },
+            Access::Http(http) => {
+                return RegionClient {
+                    access: Access::Http(http.with_credential(secret)),
+                    ..self
+                };
+            }
             Access::Node(ref node) => node,
         };
         let secret = PresentedSecret::from(secret);
-        let author = node.label_of(&secret).unwrap_or_else(|| Arc::clone(&self.author));
-        RegionClient { author, credential: Some(secret), ..self }
+        let author = node
+            .label_of(&secret)
+            .unwrap_or_else(|| Arc::clone(&self.author));
+        RegionClient {
+            author,
+            credential: Some(secret),
+            ..self
+        }
     }
 
     /// For the server of a node: the same client for one request that may be a repetition. None of its commands has an effect twice.
@@ -288,21 +324,48 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ClientError> {
+    pub async fn write(
+        &self,
+        stream: &StreamName,
+        records: Vec<NewRecord>,
+    ) -> Result<Written, ClientError> {
         // A node in this process recognizes its own repetitions.
         let batch = self.http().map(|_| self.batches.next());
         let author = Arc::clone(&self.author).into();
-        let written = self.propose_patiently(requests::Write { stream: stream.clone(), records: records.into(), author, batch }).await?;
-        Ok(Written { first: written.first, count: written.count })
+        let written = self
+            .propose_patiently(requests::Write {
+                stream: stream.clone(),
+                records: records.into(),
+                author,
+                batch,
+            })
+            .await?;
+        Ok(Written {
+            first: written.first,
+            count: written.count,
+        })
     }
 
     /// Creates a stream or table, unless it exists. Returns whether it is new.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn create_stream(&self, name: &str, config: StreamConfig) -> Result<bool, ClientError> {
-        match self.propose_patiently(requests::ConfigureStream { stream: StreamName::new(name)?, config, is_new: true }).await {
-            Err(error) if matches!(error.refusal(), Some(Refusal::StreamExists { .. })) => Ok(false),
+    pub async fn create_stream(
+        &self,
+        name: &str,
+        config: StreamConfig,
+    ) -> Result<bool, ClientError> {
+        match self
+            .propose_patiently(requests::ConfigureStream {
+                stream: StreamName::new(name)?,
+                config,
+                is_new: true,
+            })
+            .await
+        {
+            Err(error) if matches!(error.refusal(), Some(Refusal::StreamExists { .. })) => {
+                Ok(false)
+            }
             result => result.map(|_| true),
         }
     }
@@ -320,46 +383,105 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn append(&self, stream: &str, subject: &str, body: impl Into<Bytes>) -> Result<Revision, ClientError> {
+    pub async fn append(
+        &self,
+        stream: &str,
+        subject: &str,
+        body: impl Into<Bytes>,
+    ) -> Result<Revision, ClientError> {
         let record = NewRecord::new(Subject::new(subject)?, body.into());
-        Ok(self.write(&StreamName::new(stream)?, vec![record]).await?.first)
+        Ok(self
+            .write(&StreamName::new(stream)?, vec![record])
+            .await?
+            .first)
     }
 
     /// The newest record of a subject.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn newest(&self, stream: &StreamName, subject: &str, consistency: Consistency) -> Result<Option<Arc<Record>>, ClientError> {
+    pub async fn newest(
+        &self,
+        stream: &StreamName,
+        subject: &str,
+        consistency: Consistency,
+    ) -> Result<Option<Arc<Record>>, ClientError> {
         let filter = SubjectFilter::new(subject)?;
-        let query = Query::Newest { stream: stream.clone(), filter, prefix: String::new(), after: None, limit: 1 };
+        let query = Query::Newest {
+            stream: stream.clone(),
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit: 1,
+        };
         // A subject with a wildcard does not exist, although it selects others.
-        Ok(self.page(&query, consistency).await?.records.pop().filter(|record| record.subject.as_str() == subject))
+        Ok(self
+            .page(&query, consistency)
+            .await?
+            .records
+            .pop()
+            .filter(|record| record.subject.as_str() == subject))
     }
 
     /// The position from which a reader gets the records that arrived at `time` or later. It can take a few dozen reads.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn position_at(&self, stream: &StreamName, time: Timestamp, consistency: Consistency) -> Result<ReadStart, ClientError> {
-        let after = |revision| if revision == Revision(0) { ReadStart::Oldest } else { ReadStart::After(revision) };
+    pub async fn position_at(
+        &self,
+        stream: &StreamName,
+        time: Timestamp,
+        consistency: Consistency,
+    ) -> Result<ReadStart, ClientError> {
+        let after = |revision| {
+            if revision == Revision(0) {
+                ReadStart::Oldest
+            } else {
+                ReadStart::After(revision)
+            }
+        };
         // A queued event shows its original time. Only the region knows when it has arrived.
         let first_later = match &self.access {
-            Access::Node(_) => match self.read(requests::RevisionBefore { stream: stream.clone(), time }, consistency).await {
+            Access::Node(_) => match self
+                .read(
+                    requests::RevisionBefore {
+                        stream: stream.clone(),
+                        time,
+                    },
+                    consistency,
+                )
+                .await
+            {
                 Err(ClientError::Unsupported) => None,
                 revision => return revision.map(after),
             },
-            Access::Http(http) => Box::pin(http.first_since(&self.region, stream, time, consistency)).await?,
+            Access::Http(http) => {
+                Box::pin(http.first_since(&self.region, stream, time, consistency)).await?
+            }
         };
-        let is_earlier = |record: &&Arc<Record>| first_later.map_or(record.time < time, |later| record.revision < later);
+        let is_earlier = |record: &&Arc<Record>| {
+            first_later.map_or(record.time < time, |later| record.revision < later)
+        };
         let first = async |from| {
-            let query = Query::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
+            let query = Query::Records {
+                stream: stream.clone(),
+                filter: SubjectFilter::all(),
+                from,
+                limit: 1,
+                wait: false,
+            };
             self.page(&query, consistency).await
         };
         // The times of records grow with their revisions. The last earlier record is from `low` to `high`.
         let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
-            match first(ReadStart::After(middle)).await?.records.first().filter(is_earlier) {
+            match first(ReadStart::After(middle))
+                .await?
+                .records
+                .first()
+                .filter(is_earlier)
+            {
                 Some(earlier) => low = earlier.revision,
                 None => high = middle,
             }
@@ -377,12 +499,22 @@ impl RegionClient {
     }
 
     /// Follows a stream from a position.
-    pub fn watch_from(&self, stream: StreamName, filter: SubjectFilter, from: ReadStart) -> RecordWatcher {
+    pub fn watch_from(
+        &self,
+        stream: StreamName,
+        filter: SubjectFilter,
+        from: ReadStart,
+    ) -> RecordWatcher {
         RecordWatcher::new(self.clone(), stream, filter, from)
     }
 
     /// Reads with a consumer, which must exist. Several readers can share it: each record goes to one of them.
     pub fn consumer(&self, stream: StreamName, consumer: StreamName) -> ConsumerReader {
-        ConsumerReader::new(self.clone(), stream, consumer, &format!("{:016x}", random_number()))
+        ConsumerReader::new(
+            self.clone(),
+            stream,
+            consumer,
+            &format!("{:016x}", random_number()),
+        )
     }
 }

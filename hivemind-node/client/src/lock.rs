@@ -35,7 +35,14 @@ impl RegionClient {
     /// # }
     /// ```
     pub fn lock(&self, name: &str) -> LockRequest {
-        LockRequest { client: self.clone(), name: name.to_owned(), holder: None, ttl: DEFAULT_TTL, wait: Duration::MAX, waiter: None }
+        LockRequest {
+            client: self.clone(),
+            name: name.to_owned(),
+            holder: None,
+            ttl: DEFAULT_TTL,
+            wait: Duration::MAX,
+            waiter: None,
+        }
     }
 
     /// The [name of the program](LockRequest::holder) that has this lock now.
@@ -43,7 +50,10 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn leader(&self, lock: &str) -> Result<Option<String>, ClientError> {
-        Ok(self.holder_of(&lock_name(lock)?).await?.map(|(holder, _)| holder))
+        Ok(self
+            .holder_of(&lock_name(lock)?)
+            .await?
+            .map(|(holder, _)| holder))
     }
 
     /// The name of the embedded node, or else of this machine.
@@ -51,7 +61,9 @@ impl RegionClient {
         let view = self.node().ok().and_then(|node| node.view());
         let of_node = view.and_then(|view| Some(view.member(view.node)?.name.to_string()));
         let name = of_node.unwrap_or_else(hivemind_net::internal::host_name);
-        EntryName::new(name.trim()).or_else(|_| EntryName::new("unnamed")).expect("a valid name")
+        EntryName::new(name.trim())
+            .or_else(|_| EntryName::new("unnamed"))
+            .expect("a valid name")
     }
 }
 
@@ -85,7 +97,10 @@ impl LockRequest {
 
     /// The name under which others see this program. Default: the name of the embedded node, or else of the machine.
     pub fn holder(self, name: &str) -> Self {
-        LockRequest { holder: Some(name.to_owned()), ..self }
+        LockRequest {
+            holder: Some(name.to_owned()),
+            ..self
+        }
     }
 
     /// Takes part in the election of a leader. Whenever this program gets the lock, it runs `work` with the fencing token. If it loses the
@@ -102,8 +117,13 @@ impl LockRequest {
     ///
     /// # Errors
     /// [`ClientError`] if it cannot get the lock, for example without the grant.
-    pub async fn lead<F: Future>(self, mut work: impl FnMut(u64) -> F) -> Result<F::Output, ClientError> {
-        let output = self.lead_until(pending::<()>(), move |leadership| work(leadership.token())).await?;
+    pub async fn lead<F: Future>(
+        self,
+        mut work: impl FnMut(u64) -> F,
+    ) -> Result<F::Output, ClientError> {
+        let output = self
+            .lead_until(pending::<()>(), move |leadership| work(leadership.token()))
+            .await?;
         Ok(output.expect("a leader without a stop ends only with its work"))
     }
 
@@ -135,7 +155,11 @@ impl LockRequest {
         Stop::on(stop, move |stop| self.lead_repeatedly(stop, work)).await
     }
 
-    async fn lead_repeatedly<F: Future>(self, stop: Stop, mut work: impl FnMut(Leadership) -> F) -> Result<Option<F::Output>, ClientError> {
+    async fn lead_repeatedly<F: Future>(
+        self,
+        stop: Stop,
+        mut work: impl FnMut(Leadership) -> F,
+    ) -> Result<Option<F::Output>, ClientError> {
         let mut has_led = false;
         while let Some(lock) = Box::pin(self.acquire_until(&stop, has_led, None)).await? {
             if stop.is_requested() {
@@ -144,7 +168,10 @@ impl LockRequest {
                 break;
             }
             has_led = true;
-            let mut work = Box::pin(work(Leadership { token: lock.token(), stop: stop.clone() }));
+            let mut work = Box::pin(work(Leadership {
+                token: lock.token(),
+                stop: stop.clone(),
+            }));
             // After a pause, the work can wake before the timer of the loss.
             let while_held = std::future::poll_fn(|context| match lock.is_held() {
                 true => work.as_mut().poll(context).map(Some),
@@ -164,9 +191,17 @@ impl LockRequest {
         Ok(None)
     }
 
-    async fn acquire(&self, has_answered: bool, last_doubt: Option<Instant>) -> Result<Lock, ClientError> {
-        let acquire = |stop: Stop| async move { Box::pin(self.acquire_until(&stop, has_answered, last_doubt)).await };
-        Ok(Stop::on(pending::<()>(), acquire).await?.expect("only a stop ends the wait without a result"))
+    async fn acquire(
+        &self,
+        has_answered: bool,
+        last_doubt: Option<Instant>,
+    ) -> Result<Lock, ClientError> {
+        let acquire = |stop: Stop| async move {
+            Box::pin(self.acquire_until(&stop, has_answered, last_doubt)).await
+        };
+        Ok(Stop::on(pending::<()>(), acquire)
+            .await?
+            .expect("only a stop ends the wait without a result"))
     }
 
     /// `last_doubt`: when the last attempt of unknown outcome has ended. Returns `None` after the stop.
@@ -177,10 +212,20 @@ impl LockRequest {
         mut last_doubt: Option<Instant>,
     ) -> Result<Option<Lock>, ClientError> {
         check_ttl(self.ttl)?;
-        let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
-        let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };
+        let holder = self
+            .holder
+            .as_deref()
+            .map_or_else(|| Ok(self.client.own_name()), entry_name)?;
+        let contender = Contender {
+            client: self.client.clone(),
+            name: lock_name(&self.name)?,
+            holder,
+            ttl: self.ttl,
+        };
         // A single attempt needs no place.
-        let waiter = self.waiter.or_else(|| (!self.wait.is_zero()).then(|| self.client.batches.next()));
+        let waiter = self
+            .waiter
+            .or_else(|| (!self.wait.is_zero()).then(|| self.client.batches.next()));
         let mut place = waiter.map(|id| Place::new(&contender, id));
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
@@ -193,7 +238,9 @@ impl LockRequest {
             match attempt(&contender, place.as_mut(), stop, remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) => {}
-                Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => {
+                Err(error)
+                    if self.client.outlasts(&error, has_answered) && !remaining().is_zero() =>
+                {
                     if error.may_have_changed() {
                         last_doubt = Some(Instant::now());
                     }
@@ -205,20 +252,30 @@ impl LockRequest {
             }
             has_answered = true;
         }
-        if may_hold(last_doubt) { Err(ClientError::OutcomeUnknown) } else { Ok(None) }
+        if may_hold(last_doubt) {
+            Err(ClientError::OutcomeUnknown)
+        } else {
+            Ok(None)
+        }
     }
 }
 
 /// Over HTTP, all clones of the result share one place in the line. So a first attempt that does not wait overtakes no other contender.
 pub fn with_one_place(request: LockRequest) -> LockRequest {
-    LockRequest { waiter: Some(request.client.batches.next()), ..request }
+    LockRequest {
+        waiter: Some(request.client.batches.next()),
+        ..request
+    }
 }
 
 /// Waits for a lock after an attempt that has failed with this error. It also waits while the node restarts.
 ///
 /// # Errors
 /// [`ClientError`].
-pub async fn resume_lock_request(request: LockRequest, first_error: &ClientError) -> Result<Lock, ClientError> {
+pub async fn resume_lock_request(
+    request: LockRequest,
+    first_error: &ClientError,
+) -> Result<Lock, ClientError> {
     let last_doubt = first_error.may_have_changed().then(Instant::now);
     Box::pin(request.acquire(true, last_doubt)).await
 }
@@ -237,8 +294,13 @@ async fn attempt(
     };
     match standing {
         Some(Standing::Behind) if limit.is_zero() => {
-            let holder = holder(contender).await?.map_or_else(|| "an earlier contender".to_owned(), |(holder, _)| holder);
-            return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
+            let holder = holder(contender)
+                .await?
+                .map_or_else(|| "an earlier contender".to_owned(), |(holder, _)| holder);
+            return Err(ClientError::LockHeld {
+                name: contender.name.to_string(),
+                holder,
+            });
         }
         Some(Standing::Behind) | None => return Ok(None),
         Some(Standing::Called | Standing::Outside) => {}
@@ -246,9 +308,13 @@ async fn attempt(
 
     // A cancelled request could leave the lock taken for its lifetime.
     // Not supervised: it ends with its request. If the caller is gone by then, the dropped lock releases itself.
-    let lock = tokio::spawn(take(contender.clone())).await.unwrap_or(Err(ClientError::OutcomeUnknown))?;
+    let lock = tokio::spawn(take(contender.clone()))
+        .await
+        .unwrap_or(Err(ClientError::OutcomeUnknown))?;
     if lock.is_none() && standing == Some(Standing::Outside) {
-        stop.interrupting(wait_for_holder(contender, remaining)).await.transpose()?;
+        stop.interrupting(wait_for_holder(contender, remaining))
+            .await
+            .transpose()?;
     }
     Ok(lock)
 }
@@ -257,9 +323,14 @@ async fn attempt(
 async fn take(contender: Contender) -> Result<Option<Lock>, ClientError> {
     let asked_at = now();
     let ttl = contender.ttl;
-    let Some(token) = contender.try_acquire().await? else { return Ok(None) };
+    let Some(token) = contender.try_acquire().await? else {
+        return Ok(None);
+    };
     let renewals = Renewals::start(Holder { contender, token }, ttl, asked_at).await?;
-    Ok(Some(Lock { token: token.0, renewals }))
+    Ok(Some(Lock {
+        token: token.0,
+        renewals,
+    }))
 }
 
 async fn holder(contender: &Contender) -> Result<Option<(String, Revision)>, ClientError> {
@@ -271,10 +342,18 @@ async fn holder(contender: &Contender) -> Result<Option<(String, Revision)>, Cli
 }
 
 /// Waits until the lock may be free. It only reads, so it is cancel safe.
-async fn wait_for_holder(contender: &Contender, remaining: impl Fn() -> Duration) -> Result<(), ClientError> {
-    let Some((holder, known)) = holder(contender).await? else { return Ok(()) };
+async fn wait_for_holder(
+    contender: &Contender,
+    remaining: impl Fn() -> Duration,
+) -> Result<(), ClientError> {
+    let Some((holder, known)) = holder(contender).await? else {
+        return Ok(());
+    };
     if remaining().is_zero() {
-        return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
+        return Err(ClientError::LockHeld {
+            name: contender.name.to_string(),
+            holder,
+        });
     }
     // The next attempt reports an error that lasts.
     if let Ok(Err(_)) = timeout(remaining().min(POLL), contender.changed_after(known)).await {

@@ -23,7 +23,11 @@ pub(crate) enum Standing {
 
 pub(crate) enum Place {
     AtNode(Box<Waiter>),
-    OverHttp { http: HttpClient, route: routes::Route, ticket: Option<u64> },
+    OverHttp {
+        http: HttpClient,
+        route: routes::Route,
+        ticket: Option<u64>,
+    },
 }
 
 impl Place {
@@ -31,11 +35,20 @@ impl Place {
         let Contender { client, name, .. } = contender;
         match client.http() {
             Some(http) => {
-                let route = routes::lock_turn(name).in_region(&client.region).with("waiter", format!("{id:032x}"));
-                Place::OverHttp { http: http.clone(), route, ticket: None }
+                let route = routes::lock_turn(name)
+                    .in_region(&client.region)
+                    .with("waiter", format!("{id:032x}"));
+                Place::OverHttp {
+                    http: http.clone(),
+                    route,
+                    ticket: None,
+                }
             }
             None => {
-                let wanted = Wanted::Key { table: registry(), key: name.lease_key() };
+                let wanted = Wanted::Key {
+                    table: registry(),
+                    key: name.lease_key(),
+                };
                 Place::AtNode(Box::new(Waiter::resume(client, wanted, id, None)))
             }
         }
@@ -56,9 +69,16 @@ impl Place {
         match self {
             Place::AtNode(waiter) if waiter.ticket().is_none() => waiter.ask(false).await,
             Place::AtNode(waiter) => timeout(limit, waiter.ask(true)).await.unwrap_or(Ok(false)),
-            Place::OverHttp { http, route, ticket } => {
+            Place::OverHttp {
+                http,
+                route,
+                ticket,
+            } => {
                 let route = match *ticket {
-                    Some(ticket) => route.clone().with("ticket", ticket).waiting(limit.max(Duration::from_millis(1))),
+                    Some(ticket) => route
+                        .clone()
+                        .with("ticket", ticket)
+                        .waiting(limit.max(Duration::from_millis(1))),
                     None => route.clone(),
                 };
                 let turn: LockTurn = http.call(&route.get()).await?;

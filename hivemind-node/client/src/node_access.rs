@@ -41,7 +41,10 @@ pub trait NodeSide {
     fn credential(&self) -> Option<&PresentedSecret>;
 
     /// Waits until a stream exists, but not for long. Returns whether it does.
-    fn wait_for_stream(&self, stream: &StreamName) -> impl Future<Output = Result<bool, ClientError>> + Send;
+    fn wait_for_stream(
+        &self,
+        stream: &StreamName,
+    ) -> impl Future<Output = Result<bool, ClientError>> + Send;
 }
 
 impl NodeSide for RegionClient {
@@ -50,7 +53,11 @@ impl NodeSide for RegionClient {
     }
 
     fn without_copies(self) -> Self {
-        RegionClient { credential: None, uses_copies: false, ..self }
+        RegionClient {
+            credential: None,
+            uses_copies: false,
+            ..self
+        }
     }
 
     fn uses_copies(&self) -> bool {
@@ -71,7 +78,13 @@ impl NodeSide for RegionClient {
 
     async fn wait_for_stream(&self, stream: &StreamName) -> Result<bool, ClientError> {
         let (stream, filter) = (stream.clone(), SubjectFilter::all());
-        let query = Query::Records { stream, filter, from: ReadStart::Newest, limit: 1, wait: true };
+        let query = Query::Records {
+            stream,
+            filter,
+            from: ReadStart::Newest,
+            limit: 1,
+            wait: true,
+        };
         let start = Instant::now();
         match self.page(&query, Consistency::Stale).await {
             Ok(_) => Ok(true),

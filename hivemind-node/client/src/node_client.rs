@@ -7,7 +7,10 @@ use hivemind_api::model::ApiErrorBody;
 use http::{HeaderMap, HeaderValue, StatusCode};
 
 use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
-use crate::{ApiRequest, Endpoint, ExchangeError, HttpClient, HttpSettingsError, Limits, Response, ServerAddress};
+use crate::{
+    ApiRequest, Endpoint, ExchangeError, HttpClient, HttpSettingsError, Limits, Response,
+    ServerAddress,
+};
 
 /// A complete response with a status from 200 to 299.
 #[derive(Debug)]
@@ -45,7 +48,9 @@ impl SendError {
     pub async fn of_response(response: Response<'_>) -> Self {
         let status = response.status;
         match response.read().await {
-            Ok(body) => serde_json::from_slice(&body).map_or(SendError::Foreign(status), SendError::Problem),
+            Ok(body) => {
+                serde_json::from_slice(&body).map_or(SendError::Foreign(status), SendError::Problem)
+            }
             Err(reason) => SendError::Unreadable { status, reason },
         }
     }
@@ -55,13 +60,21 @@ impl AttemptError for SendError {
     fn verdict(&self) -> Verdict {
         match self {
             SendError::Exchange(ExchangeError::Invalid(_)) => Verdict::Refused,
-            SendError::Exchange(ExchangeError::Connect(_) | ExchangeError::ConnectTimeout(_)) => Verdict::Unavailable,
+            SendError::Exchange(ExchangeError::Connect(_) | ExchangeError::ConnectTimeout(_)) => {
+                Verdict::Unavailable
+            }
             // If a node dies after it has accepted the connection, only timing decides between these two.
-            SendError::Exchange(ExchangeError::Closed(_) | ExchangeError::NoResponse(_)) => Verdict::Unknown,
+            SendError::Exchange(ExchangeError::Closed(_) | ExchangeError::NoResponse(_)) => {
+                Verdict::Unknown
+            }
             SendError::Problem(problem) => problem.verdict(),
             SendError::Foreign(status) | SendError::Unreadable { status, .. } => {
                 // The server error of a proxy can hide that the node has made the change.
-                if status.is_success() || status.is_server_error() { Verdict::Unknown } else { Verdict::Unavailable }
+                if status.is_success() || status.is_server_error() {
+                    Verdict::Unknown
+                } else {
+                    Verdict::Unavailable
+                }
             }
         }
     }
@@ -74,15 +87,26 @@ pub(crate) async fn attempt(
     authorization: Option<&HeaderValue>,
     limits: Limits,
 ) -> Result<ApiResponse, SendError> {
-    let mut response = endpoint.send_patiently(request, authorization, limits).await.map_err(SendError::Exchange)?;
+    let mut response = endpoint
+        .send_patiently(request, authorization, limits)
+        .await
+        .map_err(SendError::Exchange)?;
     let status = response.status;
     if !status.is_success() {
         // Boxed, because its state would make each request larger.
         return Err(Box::pin(SendError::of_response(response)).await);
     }
     let headers = std::mem::take(&mut response.headers);
-    let body = response.read().await.map_err(|reason| SendError::Unreadable { status, reason })?;
-    Ok(ApiResponse { status, headers, body, is_of_change: !request.method.is_safe() })
+    let body = response
+        .read()
+        .await
+        .map_err(|reason| SendError::Unreadable { status, reason })?;
+    Ok(ApiResponse {
+        status,
+        headers,
+        body,
+        is_of_change: !request.method.is_safe(),
+    })
 }
 
 /// A client of one node, whose errors keep their causes. Cheap to clone.
@@ -94,7 +118,9 @@ pub struct NodeClient {
 impl NodeClient {
     /// The first request connects.
     pub fn new(address: ServerAddress) -> Self {
-        NodeClient { endpoint: Arc::new(Endpoint::new(address)) }
+        NodeClient {
+            endpoint: Arc::new(Endpoint::new(address)),
+        }
     }
 
     /// Where the node listens.
@@ -122,23 +148,34 @@ impl NodeClient {
         policy: RetryPolicy,
     ) -> Result<ApiResponse, SendError> {
         let authorization = secret.map(authorization).transpose()?;
-        policy.run(|| attempt(&self.endpoint, request, authorization.as_ref(), limits)).await
+        policy
+            .run(|| attempt(&self.endpoint, request, authorization.as_ref(), limits))
+            .await
     }
 
     /// Sends a request once. Returns a response with any status, whose body is not read yet.
     ///
     /// # Errors
     /// [`SendError::Exchange`].
-    pub async fn open(&self, request: &ApiRequest, secret: Option<&str>, limits: Limits) -> Result<Response<'_>, SendError> {
+    pub async fn open(
+        &self,
+        request: &ApiRequest,
+        secret: Option<&str>,
+        limits: Limits,
+    ) -> Result<Response<'_>, SendError> {
         let authorization = secret.map(authorization).transpose()?;
-        self.endpoint.send_patiently(request, authorization.as_ref(), limits).await.map_err(SendError::Exchange)
+        self.endpoint
+            .send_patiently(request, authorization.as_ref(), limits)
+            .await
+            .map_err(SendError::Exchange)
     }
 }
 
 /// The value of the header `Authorization`.
 pub(crate) fn authorization(secret: &str) -> Result<HeaderValue, SendError> {
     let value = HeaderValue::from_str(&format!("Bearer {secret}"));
-    let mut value = value.map_err(|error| SendError::Exchange(ExchangeError::Invalid(error.into())))?;
+    let mut value =
+        value.map_err(|error| SendError::Exchange(ExchangeError::Invalid(error.into())))?;
     value.set_sensitive(true);
     Ok(value)
 }

@@ -23,12 +23,20 @@ pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize
 ///
 /// # Errors
 /// Returns the error of the transfer.
-pub async fn cross<T, E>(size: &mut PieceSize, bytes: u64, transfer: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+pub async fn cross<T, E>(
+    size: &mut PieceSize,
+    bytes: u64,
+    transfer: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
     measure(size, |_| bytes, transfer).await
 }
 
 /// Like [`cross`], if only the result tells the number of bytes.
-async fn measure<T, E>(size: &mut PieceSize, bytes: impl FnOnce(&T) -> u64, transfer: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+async fn measure<T, E>(
+    size: &mut PieceSize,
+    bytes: impl FnOnce(&T) -> u64,
+    transfer: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
     let started = Instant::now();
     let result = transfer.await;
     match &result {
@@ -57,7 +65,12 @@ struct UnfinishedPage {
 
 impl PageReader {
     /// Like [`page`](crate::sending::Requests::page). After an error, the next query must ask for the same position. Cancel safe.
-    pub(crate) async fn read(&mut self, client: &RegionClient, query: &Query, consistency: Consistency) -> Result<Records, ClientError> {
+    pub(crate) async fn read(
+        &mut self,
+        client: &RegionClient,
+        query: &Query,
+        consistency: Consistency,
+    ) -> Result<Records, ClientError> {
         let (_, link) = client.sender();
         let stream = match query {
             Query::Newest { stream, .. } | Query::Records { stream, .. }
@@ -68,10 +81,24 @@ impl PageReader {
             _ => return client.page(query, consistency).await,
         };
         loop {
-            if let Some(UnfinishedPage { page, .. }) = self.unfinished.take_if(|unfinished| unfinished.missing == 0) {
-                let Page { records, through, has_gap, has_more } = page;
+            if let Some(UnfinishedPage { page, .. }) = self
+                .unfinished
+                .take_if(|unfinished| unfinished.missing == 0)
+            {
+                let Page {
+                    records,
+                    through,
+                    has_gap,
+                    has_more,
+                } = page;
                 self.is_behind = has_more;
-                return Ok(Records { records, through, has_gap, has_more, stale_since: None });
+                return Ok(Records {
+                    records,
+                    through,
+                    has_gap,
+                    has_more,
+                    stale_since: None,
+                });
             }
             let Some(UnfinishedPage { page, missing }) = &mut self.unfinished else {
                 self.unfinished = Some(self.start(client, query.clone(), consistency).await?);
@@ -79,7 +106,12 @@ impl PageReader {
             };
             let last = Arc::make_mut(page.records.last_mut().ok_or(ClientError::Unsupported)?);
             let max = self.size.bytes().min(*missing);
-            let request = requests::BodyPiece { stream: stream.clone(), revision: last.revision, offset: last.body.len() as u64, max };
+            let request = requests::BodyPiece {
+                stream: stream.clone(),
+                revision: last.revision,
+                offset: last.body.len() as u64,
+                max,
+            };
             let bytes = cross(&mut self.size, max, client.read(request, consistency)).await?;
             if bytes.len() as u64 == max {
                 last.body = [&last.body[..], &bytes[..]].concat().into();
@@ -91,7 +123,12 @@ impl PageReader {
         }
     }
 
-    async fn start(&mut self, client: &RegionClient, mut query: Query, consistency: Consistency) -> Result<UnfinishedPage, ClientError> {
+    async fn start(
+        &mut self,
+        client: &RegionClient,
+        mut query: Query,
+        consistency: Consistency,
+    ) -> Result<UnfinishedPage, ClientError> {
         let mut complete_through = Revision(u64::MAX);
         loop {
             let mut missing = 0;
@@ -102,9 +139,13 @@ impl PageReader {
                 let (_, link) = client.sender();
                 link.send_query(client, &query, consistency).await?.reply
             } else {
-                let request = requests::StartPage { query: wire::encode_query(&query).into(), max: self.size.bytes() };
+                let request = requests::StartPage {
+                    query: wire::encode_query(&query).into(),
+                    max: self.size.bytes(),
+                };
                 let size_of = |start: &PageStart| start.answer.len() as u64;
-                let start = measure(&mut self.size, size_of, client.read(request, consistency)).await?;
+                let start =
+                    measure(&mut self.size, size_of, client.read(request, consistency)).await?;
                 missing = start.missing;
                 wire::decode_answer(&query, &start.answer).ok_or(ClientError::Unsupported)??
             };
@@ -113,9 +154,13 @@ impl PageReader {
                     page.through = page.through.min(complete_through);
                     return Ok(UnfinishedPage { page, missing });
                 }
-                Reply::Continue { query: rest, through } => {
+                Reply::Continue {
+                    query: rest,
+                    through,
+                } => {
                     query = *rest;
-                    complete_through = through.map_or(complete_through, |through| through.min(complete_through));
+                    complete_through =
+                        through.map_or(complete_through, |through| through.min(complete_through));
                 }
                 _ => return Err(ClientError::Unsupported),
             }

@@ -11,10 +11,17 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError::QueueFull`], [`ClientError::QueueUnusable`], and the refusals that the host can foresee, such as a missing grant.
-    pub async fn queue(&self, stream: &StreamName, events: Vec<NewRecord>) -> Result<(), ClientError> {
+    pub async fn queue(
+        &self,
+        stream: &StreamName,
+        events: Vec<NewRecord>,
+    ) -> Result<(), ClientError> {
         match &self.access {
             Access::Node(node) => node.queue(self, stream, &events, None).await,
-            Access::Http(_) => self.queue_once(stream, events, &format!("{:032x}", self.batches.next())).await,
+            Access::Http(_) => {
+                self.queue_once(stream, events, &format!("{:032x}", self.batches.next()))
+                    .await
+            }
         }
     }
 
@@ -23,11 +30,18 @@ impl RegionClient {
     ///
     /// # Errors
     /// See [`RegionClient::queue`].
-    pub async fn queue_once(&self, stream: &StreamName, events: Vec<NewRecord>, key: &str) -> Result<(), ClientError> {
+    pub async fn queue_once(
+        &self,
+        stream: &StreamName,
+        events: Vec<NewRecord>,
+        key: &str,
+    ) -> Result<(), ClientError> {
         let http = match &self.access {
             Access::Node(node) => return node.queue(self, stream, &events, Some(key)).await,
             Access::Http(http) => http,
         };
-        WRITE_REPETITION.run(|| Box::pin(http.queue(&self.region, stream, &events, key))).await
+        WRITE_REPETITION
+            .run(|| Box::pin(http.queue(&self.region, stream, &events, key)))
+            .await
     }
 }

@@ -39,7 +39,10 @@ pub enum Lost {
 /// A clock that also runs while the machine sleeps.
 pub(crate) fn now() -> Time {
     let time = clock_gettime(ClockId::Boottime);
-    Time::from_origin(Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default()))
+    Time::from_origin(Duration::new(
+        time.tv_sec.unsigned_abs(),
+        u32::try_from(time.tv_nsec).unwrap_or_default(),
+    ))
 }
 
 async fn sleep_until(time: Time) {
@@ -50,7 +53,9 @@ async fn sleep_until(time: Time) {
 
 pub(crate) fn check_ttl(ttl: Duration) -> Result<(), ClientError> {
     if ttl < Duration::from_millis(1) || ttl > MAX_TTL {
-        return Err(ClientError::invalid("the `ttl` of a lease is more than 0, and at most 365 d; choose one such as 15 s"));
+        return Err(ClientError::invalid(
+            "the `ttl` of a lease is more than 0, and at most 365 d; choose one such as 15 s",
+        ));
     }
     Ok(())
 }
@@ -72,7 +77,10 @@ struct State {
 impl State {
     /// Once it is set, it stays set.
     fn loss(&self) -> Option<Lost> {
-        self.refusal.clone().map(Lost::Refused).or_else(|| (now() >= self.times.stop_at()).then_some(Lost::NotRenewed))
+        self.refusal
+            .clone()
+            .map(Lost::Refused)
+            .or_else(|| (now() >= self.times.stop_at()).then_some(Lost::NotRenewed))
     }
 }
 
@@ -86,17 +94,28 @@ pub(crate) struct Renewals {
 
 impl Renewals {
     /// Takes over a new lease, whose request was sent at `asked_at`.
-    pub(crate) async fn start(lease: impl Lease, ttl: Duration, asked_at: Time) -> Result<Self, ClientError> {
+    pub(crate) async fn start(
+        lease: impl Lease,
+        ttl: Duration,
+        asked_at: Time,
+    ) -> Result<Self, ClientError> {
         let mut times = HeldLease::new(Revision(0), ttl, asked_at);
         // The response was late, so the lease may end soon.
         if times.renew_at() <= now() {
             times.renewed(now());
             if timeout(times.renew_at().since(now()), lease.renew()).await != Ok(Ok(())) {
                 let is_undone = timeout(MIN_RELEASE_TIME, lease.end()).await == Ok(Ok(()));
-                return Err(if is_undone { ClientError::Busy } else { ClientError::OutcomeUnknown });
+                return Err(if is_undone {
+                    ClientError::Busy
+                } else {
+                    ClientError::OutcomeUnknown
+                });
             }
         }
-        let (sender, state) = watch::channel(State { times, refusal: None });
+        let (sender, state) = watch::channel(State {
+            times,
+            refusal: None,
+        });
         let (stop, mut stopped) = oneshot::channel();
         // Not supervised: without it, the clock ends the lease.
         let task = tokio::spawn(async move {
@@ -106,7 +125,9 @@ impl Renewals {
                 () = keep(&lease, ttl, &sender) => drop(stopped.await),
             }
             let remaining = sender.borrow().times.valid_until().since(now());
-            timeout(remaining.max(MIN_RELEASE_TIME), release(&lease, remaining)).await.unwrap_or(Err(ClientError::OutcomeUnknown))
+            timeout(remaining.max(MIN_RELEASE_TIME), release(&lease, remaining))
+                .await
+                .unwrap_or(Err(ClientError::OutcomeUnknown))
         });
         Ok(Renewals { state, stop, task })
     }
@@ -141,7 +162,9 @@ impl Renewals {
 
 /// Ends a lease that would last for this time.
 async fn release(lease: &impl Lease, remaining: Duration) -> Result<(), ClientError> {
-    let mut attempts = Attempts::new(RetryPolicy::lasting(MAX_RELEASE_REPETITION.min(remaining / 2)).waiting_for_node());
+    let mut attempts = Attempts::new(
+        RetryPolicy::lasting(MAX_RELEASE_REPETITION.min(remaining / 2)).waiting_for_node(),
+    );
     while let Err(error) = lease.end().await {
         if !lease.client().outlasts(&error, true) {
             return Err(attempts.error_of_request(error));
@@ -164,7 +187,10 @@ async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
         let renewal = async {
             match lease.client().http() {
                 // A node that is paused or cut off must not use up the time.
-                Some(http) => http.or_next_node((remaining / 3).max(ttl / 10), lease.renew()).await,
+                Some(http) => {
+                    http.or_next_node((remaining / 3).max(ttl / 10), lease.renew())
+                        .await
+                }
                 None => lease.renew().await,
             }
         };
@@ -175,7 +201,9 @@ async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
                     state.times.renewed(asked_at);
                 }
             }),
-            Ok(Err(error)) if !error.is_temporary() => return state.send_modify(|state| state.refusal = Some(error)),
+            Ok(Err(error)) if !error.is_temporary() => {
+                return state.send_modify(|state| state.refusal = Some(error));
+            }
             Ok(Err(_)) | Err(_) => sleep((ttl / 50).min(CLOCK_INTERVAL)).await,
         }
     }

@@ -27,7 +27,13 @@ pub struct ApiRequest {
 impl ApiRequest {
     /// A request without headers and body.
     pub fn new(method: Method, path: String) -> Self {
-        ApiRequest { method, path, headers: HeaderMap::new(), body: Bytes::new(), wait: Duration::ZERO }
+        ApiRequest {
+            method,
+            path,
+            headers: HeaderMap::new(),
+            body: Bytes::new(),
+            wait: Duration::ZERO,
+        }
     }
 
     /// Sets a header.
@@ -40,13 +46,19 @@ impl ApiRequest {
     /// Sets the body and its media type.
     #[must_use]
     pub fn content(self, media_type: &'static str, body: Vec<u8>) -> Self {
-        ApiRequest { body: body.into(), ..self.header(header::CONTENT_TYPE, HeaderValue::from_static(media_type)) }
+        ApiRequest {
+            body: body.into(),
+            ..self.header(header::CONTENT_TYPE, HeaderValue::from_static(media_type))
+        }
     }
 
     /// Sets the body to a type of the API.
     #[must_use]
     pub fn json(self, body: &impl Serialize) -> Self {
-        self.content("application/json", serde_json::to_vec(body).expect("the types of the API have string keys"))
+        self.content(
+            "application/json",
+            serde_json::to_vec(body).expect("the types of the API have string keys"),
+        )
     }
 
     /// Makes the change only if the object has this revision. 0: only if it does not exist. `None`: always.
@@ -62,13 +74,22 @@ impl ApiRequest {
     /// Sets the id by which a node recognizes this write if it is sent again.
     #[must_use]
     pub fn idempotency_key(self, id: u128) -> Self {
-        self.header(IDEMPOTENCY_KEY, HeaderValue::from_str(&format!("{id:032x}")).expect("hexadecimal digits are valid in headers"))
+        self.header(
+            IDEMPOTENCY_KEY,
+            HeaderValue::from_str(&format!("{id:032x}"))
+                .expect("hexadecimal digits are valid in headers"),
+        )
     }
 }
 
 /// Encodes a text for a URL. Slashes stay as they are.
 pub fn percent_encoded(text: &str) -> String {
-    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
+    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~')
+        .remove(b'/');
     utf8_percent_encode(text, ENCODED).to_string()
 }
 
@@ -83,8 +104,14 @@ mod tests {
 
     #[test]
     fn a_long_lifetime_fits_into_the_digits_that_the_api_takes() {
-        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400)), "300d");
-        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400 + 1)), "25920001s");
+        assert_eq!(
+            duration_parameter(Duration::from_secs(300 * 86_400)),
+            "300d"
+        );
+        assert_eq!(
+            duration_parameter(Duration::from_secs(300 * 86_400 + 1)),
+            "25920001s"
+        );
         assert_eq!(duration_parameter(Duration::from_millis(1_500)), "1500ms");
     }
 }

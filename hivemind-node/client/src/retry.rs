@@ -30,14 +30,21 @@ pub struct IdempotencyKeyError;
 /// [`IdempotencyKeyError`].
 pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, IdempotencyKeyError> {
     let mut values = headers.get_all(IDEMPOTENCY_KEY).iter();
-    let Some(value) = values.next() else { return Ok(None) };
-    let key = value.to_str().ok().filter(|key| (1..=MAX_IDEMPOTENCY_KEY).contains(&key.len()) && values.next().is_none());
+    let Some(value) = values.next() else {
+        return Ok(None);
+    };
+    let key = value
+        .to_str()
+        .ok()
+        .filter(|key| (1..=MAX_IDEMPOTENCY_KEY).contains(&key.len()) && values.next().is_none());
     key.map(Some).ok_or(IdempotencyKeyError)
 }
 
 /// Whether regions have the rules of `records-3`, or will in a moment. These build on two other features.
 pub(crate) fn has_records_3(view: &View) -> bool {
-    [RECORDS_3, SESSIONS, RECORDS_2].into_iter().all(|feature| view.cluster_state.has_feature(feature))
+    [RECORDS_3, SESSIONS, RECORDS_2]
+        .into_iter()
+        .all(|feature| view.cluster_state.has_feature(feature))
 }
 
 /// Makes each command of a request a step that the region applies only once. See [`RegionClient::with_retry`](crate::RegionClient::with_retry).
@@ -58,7 +65,10 @@ struct Progress {
 
 impl Progress {
     fn step_of(&mut self, kind: u16) -> Option<&mut RequestStep> {
-        self.steps.iter_mut().find(|(known, _)| *known == kind).map(|(_, step)| step)
+        self.steps
+            .iter_mut()
+            .find(|(known, _)| *known == kind)
+            .map(|(_, step)| step)
     }
 }
 
@@ -72,20 +82,41 @@ impl Retry {
     ///
     /// # Errors
     /// [`IdempotencyKeyError`].
-    pub fn of(view: &View, sender: Sender, user: &str, head: &Parts, body: &[u8]) -> Result<Option<Self>, IdempotencyKeyError> {
-        let Some(key) = idempotency_key(&head.headers)?.filter(|_| has_records_3(view)) else { return Ok(None) };
+    pub fn of(
+        view: &View,
+        sender: Sender,
+        user: &str,
+        head: &Parts,
+        body: &[u8],
+    ) -> Result<Option<Self>, IdempotencyKeyError> {
+        let Some(key) = idempotency_key(&head.headers)?.filter(|_| has_records_3(view)) else {
+            return Ok(None);
+        };
         let mut parts = Vec::with_capacity(USUAL_PARTS);
         parts.extend([user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes));
         // The secret of a credential changes with a rotation.
-        let parameters = head.uri.query().unwrap_or_default().split('&').filter(|parameter| !parameter.starts_with("token="));
+        let parameters = head
+            .uri
+            .query()
+            .unwrap_or_default()
+            .split('&')
+            .filter(|parameter| !parameter.starts_with("token="));
         parts.extend(parameters.map(str::as_bytes));
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH];
         for name in &conditions {
             parts.push(name.as_ref());
-            parts.extend(head.headers.get_all(name).iter().map(|value| value.as_bytes()));
+            parts.extend(
+                head.headers
+                    .get_all(name)
+                    .iter()
+                    .map(|value| value.as_bytes()),
+            );
         }
         parts.push(body);
-        Ok(Some(Retry { key: RequestKey::new(sender, &parts), progress: Mutex::default() }))
+        Ok(Some(Retry {
+            key: RequestKey::new(sender, &parts),
+            progress: Mutex::default(),
+        }))
     }
 
     fn progress(&self) -> MutexGuard<'_, Progress> {
@@ -115,7 +146,11 @@ impl Retry {
             progress.steps.push((kind, self.key.first_step(kind)));
         }
         let answer = progress.answer.take();
-        wire::encode_step(progress.step_of(kind).expect("it was added"), answer.as_ref(), &command)
+        wire::encode_step(
+            progress.step_of(kind).expect("it was added"),
+            answer.as_ref(),
+            &command,
+        )
     }
 
     /// Notes that the region has decided the step of this command. Returns the result of the command itself.

@@ -77,18 +77,31 @@ impl RetryPolicy {
 
     /// Sends a request in doubt up to this number of times, without a pause.
     pub const fn attempts(max_attempts: u32) -> Self {
-        RetryPolicy { max_attempts, max_time: Duration::MAX, delays: Backoff::new(Duration::ZERO, Duration::ZERO), waits_for_node: false }
+        RetryPolicy {
+            max_attempts,
+            max_time: Duration::MAX,
+            delays: Backoff::new(Duration::ZERO, Duration::ZERO),
+            waits_for_node: false,
+        }
     }
 
     /// Repeats a request in doubt for this time after its first failure.
     pub const fn lasting(max_time: Duration) -> Self {
-        RetryPolicy { max_attempts: u32::MAX, max_time, delays: Backoff::new(RETRY_DELAY, RETRY_DELAY), waits_for_node: false }
+        RetryPolicy {
+            max_attempts: u32::MAX,
+            max_time,
+            delays: Backoff::new(RETRY_DELAY, RETRY_DELAY),
+            waits_for_node: false,
+        }
     }
 
     /// Also repeats the request after [`Verdict::Unavailable`].
     #[must_use]
     pub const fn waiting_for_node(self) -> Self {
-        RetryPolicy { waits_for_node: true, ..self }
+        RetryPolicy {
+            waits_for_node: true,
+            ..self
+        }
     }
 
     /// Sets the pauses between attempts.
@@ -101,7 +114,10 @@ impl RetryPolicy {
     ///
     /// # Errors
     /// The last unknown outcome if the request is in doubt, and otherwise the last error.
-    pub async fn run<T, E: AttemptError, F: Future<Output = Result<T, E>>>(self, mut attempt: impl FnMut() -> F) -> Result<T, E> {
+    pub async fn run<T, E: AttemptError, F: Future<Output = Result<T, E>>>(
+        self,
+        mut attempt: impl FnMut() -> F,
+    ) -> Result<T, E> {
         let mut attempts = Attempts::new(self);
         loop {
             let error = match attempt().await {
@@ -124,21 +140,32 @@ pub(crate) struct Attempts<E> {
 
 impl<E: AttemptError> Attempts<E> {
     pub(crate) fn new(policy: RetryPolicy) -> Self {
-        Attempts { policy, failures: 0, first_failure: None, doubt: None }
+        Attempts {
+            policy,
+            failures: 0,
+            first_failure: None,
+            doubt: None,
+        }
     }
 
     /// Waits until the next attempt is due. If there is none, returns the error of the whole request.
     pub(crate) async fn retry_after(&mut self, error: E) -> Result<(), E> {
         self.failures = self.failures.saturating_add(1);
-        let elapsed = self.first_failure.get_or_insert_with(Instant::now).elapsed();
-        let is_exhausted = self.failures >= self.policy.max_attempts || elapsed >= self.policy.max_time;
+        let elapsed = self
+            .first_failure
+            .get_or_insert_with(Instant::now)
+            .elapsed();
+        let is_exhausted =
+            self.failures >= self.policy.max_attempts || elapsed >= self.policy.max_time;
 
         let error = self.error_of_request(error);
         match error.verdict() {
             _ if is_exhausted => return Err(error),
             Verdict::Unknown => self.doubt = Some(error),
             Verdict::Unavailable if self.policy.waits_for_node => {}
-            Verdict::Unavailable | Verdict::Refused | Verdict::ConditionFailed => return Err(error),
+            Verdict::Unavailable | Verdict::Refused | Verdict::ConditionFailed => {
+                return Err(error);
+            }
         }
         sleep(self.policy.delays.next_delay()).await;
         Ok(())
@@ -165,9 +192,14 @@ mod tests {
     }
 
     /// The result of a request that must use exactly these attempts.
-    async fn result_of(policy: RetryPolicy, attempts: &[Result<(), Verdict>]) -> Result<(), Verdict> {
+    async fn result_of(
+        policy: RetryPolicy,
+        attempts: &[Result<(), Verdict>],
+    ) -> Result<(), Verdict> {
         let mut left = attempts.iter();
-        let result = policy.run(|| std::future::ready(*left.next().expect("no further attempt"))).await;
+        let result = policy
+            .run(|| std::future::ready(*left.next().expect("no further attempt")))
+            .await;
         assert_eq!(left.len(), 0, "{attempts:?}");
         result
     }
@@ -176,10 +208,16 @@ mod tests {
     async fn only_a_success_or_a_failed_condition_ends_a_doubt() {
         let policy = RetryPolicy::attempts(3);
         for later in [Unknown, Unavailable, Refused].map(Err) {
-            assert_eq!(result_of(policy, &[Err(Unknown), later, later]).await, Err(Unknown));
+            assert_eq!(
+                result_of(policy, &[Err(Unknown), later, later]).await,
+                Err(Unknown)
+            );
             for decision in [Ok(()), Err(ConditionFailed)] {
                 assert_eq!(result_of(policy, &[Err(Unknown), decision]).await, decision);
-                assert_eq!(result_of(policy, &[Err(Unknown), later, decision]).await, decision);
+                assert_eq!(
+                    result_of(policy, &[Err(Unknown), later, decision]).await,
+                    decision
+                );
             }
         }
     }
@@ -191,8 +229,17 @@ mod tests {
             assert_eq!(result_of(policy, &[error]).await, error);
         }
         let waiting = policy.waiting_for_node();
-        assert_eq!(result_of(waiting, &[Err(Unavailable); 3]).await, Err(Unavailable));
-        assert_eq!(result_of(waiting, &[Err(Unavailable), Err(Refused)]).await, Err(Refused));
-        assert_eq!(result_of(waiting, &[Err(Unavailable), Err(Unknown), Err(Refused)]).await, Err(Unknown));
+        assert_eq!(
+            result_of(waiting, &[Err(Unavailable); 3]).await,
+            Err(Unavailable)
+        );
+        assert_eq!(
+            result_of(waiting, &[Err(Unavailable), Err(Refused)]).await,
+            Err(Refused)
+        );
+        assert_eq!(
+            result_of(waiting, &[Err(Unavailable), Err(Unknown), Err(Refused)]).await,
+            Err(Unknown)
+        );
     }
 }

@@ -119,10 +119,18 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     }
 
     /// Proposes a command to a region, and returns its encoded result.
-    fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>>;
+    fn propose_encoded<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: Vec<u8>,
+    ) -> BoxFuture<'a, Result<Bytes, ClientError>>;
 
     /// Like [`ApiNode::propose_encoded`], but repeats the command for some time while its outcome is unknown. It is applied at most once.
-    fn propose_patiently<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
+    fn propose_patiently<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: Vec<u8>,
+    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
         self.propose_encoded(client, command)
     }
 

@@ -19,7 +19,10 @@ pub struct Route {
 
 impl Route {
     fn new(text: impl Into<String>) -> Self {
-        Route { text: text.into(), wait: Duration::ZERO }
+        Route {
+            text: text.into(),
+            wait: Duration::ZERO,
+        }
     }
 
     /// Adds a query parameter.
@@ -49,13 +52,17 @@ impl Route {
 
     /// Lets the node wait for something new.
     pub fn waiting(self, wait: Duration) -> Self {
-        Route { wait, ..self.with("wait", duration_parameter(wait)) }
+        Route {
+            wait,
+            ..self.with("wait", duration_parameter(wait))
+        }
     }
 
     /// For [`records`] and [`queue`]: the route that takes the content of one record.
     pub fn for_subject(mut self, subject: impl Display) -> Self {
         let end_of_path = self.text.find('?').unwrap_or(self.text.len());
-        self.text.insert_str(end_of_path, &format!("/{}", encoded(subject)));
+        self.text
+            .insert_str(end_of_path, &format!("/{}", encoded(subject)));
         self
     }
 
@@ -80,7 +87,10 @@ impl Route {
     }
 
     fn request(self, method: Method) -> ApiRequest {
-        ApiRequest { wait: self.wait, ..ApiRequest::new(method, self.text) }
+        ApiRequest {
+            wait: self.wait,
+            ..ApiRequest::new(method, self.text)
+        }
     }
 }
 
@@ -138,17 +148,29 @@ pub fn folder(table: impl Display) -> Route {
 
 /// One key.
 pub fn key(table: impl Display, key: impl Display) -> Route {
-    Route::new(format!("/api/v1/kv/{}?table={}", encoded(key), encoded(table)))
+    Route::new(format!(
+        "/api/v1/kv/{}?table={}",
+        encoded(key),
+        encoded(table)
+    ))
 }
 
 /// Gives a key a new lifetime.
 pub fn renew_key(table: impl Display, key: impl Display) -> Route {
-    Route::new(format!("/api/v1/renew/{}?table={}", encoded(key), encoded(table)))
+    Route::new(format!(
+        "/api/v1/renew/{}?table={}",
+        encoded(key),
+        encoded(table)
+    ))
 }
 
 /// Erases all values of a key.
 pub fn purge(table: impl Display, key: impl Display) -> Route {
-    Route::new(format!("/api/v1/purge/{}?table={}", encoded(key), encoded(table)))
+    Route::new(format!(
+        "/api/v1/purge/{}?table={}",
+        encoded(key),
+        encoded(table)
+    ))
 }
 
 /// Runs a transaction.
@@ -203,17 +225,29 @@ pub fn consumers(stream: impl Display) -> Route {
 
 /// One consumer.
 pub fn consumer(stream: impl Display, name: impl Display) -> Route {
-    Route::new(format!("/api/v1/streams/{}/consumers/{}", encoded(stream), encoded(name)))
+    Route::new(format!(
+        "/api/v1/streams/{}/consumers/{}",
+        encoded(stream),
+        encoded(name)
+    ))
 }
 
 /// Settles records of a consumer, and gets new ones.
 pub fn fetch(stream: impl Display, consumer: impl Display) -> Route {
-    Route::new(format!("/api/v1/streams/{}/consumers/{}/fetch", encoded(stream), encoded(consumer)))
+    Route::new(format!(
+        "/api/v1/streams/{}/consumers/{}/fetch",
+        encoded(stream),
+        encoded(consumer)
+    ))
 }
 
 /// Starts the timeout of delivered records again.
 pub fn extend(stream: impl Display, consumer: impl Display) -> Route {
-    Route::new(format!("/api/v1/streams/{}/consumers/{}/extend", encoded(stream), encoded(consumer)))
+    Route::new(format!(
+        "/api/v1/streams/{}/consumers/{}/extend",
+        encoded(stream),
+        encoded(consumer)
+    ))
 }
 
 /// The lengths of the queues of all hosts.
@@ -314,5 +348,9 @@ pub fn cancel_run(id: impl Display) -> Route {
 
 /// The output of one target of a run.
 pub fn run_output(id: impl Display, host: impl Display) -> Route {
-    Route::new(format!("/api/v1/runs/{}/output/{}", encoded(id), encoded(host)))
+    Route::new(format!(
+        "/api/v1/runs/{}/output/{}",
+        encoded(id),
+        encoded(host)
+    ))
 }

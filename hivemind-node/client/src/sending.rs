@@ -25,7 +25,10 @@ pub struct DatedReply {
 
 impl From<Reply> for DatedReply {
     fn from(reply: Reply) -> Self {
-        DatedReply { reply, stale_since: None }
+        DatedReply {
+            reply,
+            stale_since: None,
+        }
     }
 }
 
@@ -72,7 +75,14 @@ pub fn require_features(node: &dyn ApiNode, features: &[&str]) -> Result<(), Cli
         return Ok(());
     }
     let view = node.view().ok_or(ClientError::Unavailable)?;
-    if features.iter().all(|feature| view.cluster_state.has_feature(feature)) { Ok(()) } else { Err(ClientError::Unsupported) }
+    if features
+        .iter()
+        .all(|feature| view.cluster_state.has_feature(feature))
+    {
+        Ok(())
+    } else {
+        Err(ClientError::Unsupported)
+    }
 }
 
 /// Sends declared requests.
@@ -87,7 +97,11 @@ pub trait Requests {
     }
 
     /// Asks the region a question.
-    fn read<R: Request + Into<Query>>(&self, request: R, consistency: Consistency) -> Pending<'_, R::Reply> {
+    fn read<R: Request + Into<Query>>(
+        &self,
+        request: R,
+        consistency: Consistency,
+    ) -> Pending<'_, R::Reply> {
         let (client, link) = self.sender();
         let query: Query = request.into();
         Pending {
@@ -100,7 +114,11 @@ pub trait Requests {
     /// Asks any question whose reply is a page, and also returns the age of that.
     fn page(&self, query: &Query, consistency: Consistency) -> Pending<'_, Records> {
         let (client, link) = self.sender();
-        Pending { features: query.features(), reply: send_query(client, link, query.clone(), consistency), typed: dated_page }
+        Pending {
+            features: query.features(),
+            reply: send_query(client, link, query.clone(), consistency),
+            typed: dated_page,
+        }
     }
 }
 
@@ -115,7 +133,10 @@ impl Requests for RegionClient {
 
 impl RegionClient {
     /// Like [`Requests::propose`]. A node repeats the operation for some time while its outcome is unknown.
-    pub(crate) fn propose_patiently<R: Request + Into<Operation>>(&self, request: R) -> Pending<'_, R::Reply> {
+    pub(crate) fn propose_patiently<R: Request + Into<Operation>>(
+        &self,
+        request: R,
+    ) -> Pending<'_, R::Reply> {
         let (client, link) = self.sender();
         Pending::of_operation(client, link, request, true)
     }
@@ -163,16 +184,40 @@ impl<T> Future for Pending<'_, T> {
 }
 
 fn dated_page(DatedReply { reply, stale_since }: DatedReply) -> Result<Records, ClientError> {
-    let Reply::Page(Page { records, through, has_gap, has_more }) = reply else { return Err(ClientError::Unsupported) };
-    Ok(Records { records, through, has_gap, has_more, stale_since })
+    let Reply::Page(Page {
+        records,
+        through,
+        has_gap,
+        has_more,
+    }) = reply
+    else {
+        return Err(ClientError::Unsupported);
+    };
+    Ok(Records {
+        records,
+        through,
+        has_gap,
+        has_more,
+        stale_since,
+    })
 }
 
 #[inline(never)]
-pub(crate) fn send_operation<'a>(client: &'a RegionClient, link: &'a dyn Link, operation: Operation, is_patient: bool) -> ReplyFuture<'a> {
+pub(crate) fn send_operation<'a>(
+    client: &'a RegionClient,
+    link: &'a dyn Link,
+    operation: Operation,
+    is_patient: bool,
+) -> ReplyFuture<'a> {
     Box::pin(async move {
-        let stream = match (link.send_operation(client, &operation, is_patient).await, &operation) {
+        let stream = match (
+            link.send_operation(client, &operation, is_patient).await,
+            &operation,
+        ) {
             (Err(error), Operation::Write { stream, .. })
-                if error.is_missing_stream() && stream.as_str() == EVENTS && *client.region == *RegionName::GLOBAL =>
+                if error.is_missing_stream()
+                    && stream.as_str() == EVENTS
+                    && *client.region == *RegionName::GLOBAL =>
             {
                 stream
             }
@@ -180,20 +225,31 @@ pub(crate) fn send_operation<'a>(client: &'a RegionClient, link: &'a dyn Link, o
         };
 
         // Boxed, because it would make the state of each write larger.
-        let create = Box::new(Operation::ConfigureStream { stream: stream.clone(), config: StreamConfig::events(), is_new: true });
+        let create = Box::new(Operation::ConfigureStream {
+            stream: stream.clone(),
+            config: StreamConfig::events(),
+            is_new: true,
+        });
         // Another host may have created it meanwhile.
         if let Err(error) = link.send_operation(client, &create, is_patient).await
             && !matches!(error.refusal(), Some(Refusal::StreamExists { .. }))
         {
             return Err(error);
         }
-        link.send_operation(client, &operation, is_patient).await.map(DatedReply::from)
+        link.send_operation(client, &operation, is_patient)
+            .await
+            .map(DatedReply::from)
     })
 }
 
 /// Follows a search until it has a match or ends.
 #[inline(never)]
-pub(crate) fn send_query<'a>(client: &'a RegionClient, link: &'a dyn Link, mut query: Query, consistency: Consistency) -> ReplyFuture<'a> {
+pub(crate) fn send_query<'a>(
+    client: &'a RegionClient,
+    link: &'a dyn Link,
+    mut query: Query,
+    consistency: Consistency,
+) -> ReplyFuture<'a> {
     Box::pin(async move {
         let mut complete_through = Revision(u64::MAX);
         loop {
@@ -201,7 +257,13 @@ pub(crate) fn send_query<'a>(client: &'a RegionClient, link: &'a dyn Link, mut q
             if let Reply::Page(page) = &mut found.reply {
                 page.through = page.through.min(complete_through);
             }
-            let Reply::Continue { query: rest, through } = found.reply else { return Ok(found) };
+            let Reply::Continue {
+                query: rest,
+                through,
+            } = found.reply
+            else {
+                return Ok(found);
+            };
 
             query = query.continued_by(rest);
             if let Some(through) = through {

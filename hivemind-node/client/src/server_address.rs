@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_pki::{ExpectedNode, ExpectedNodeVerifier, TlsVerifier, is_ca_certificate, is_self_signed};
+use hivemind_pki::{
+    ExpectedNode, ExpectedNodeVerifier, TlsVerifier, is_ca_certificate, is_self_signed,
+};
 use hivemind_sections::Url;
 use rustls::ClientConfig;
 use rustls::crypto::ring::default_provider;
@@ -44,13 +46,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
 #[non_exhaustive]
 pub enum AddressError {
     /// It is not a URL of a node.
-    #[error("{url:?} is not a valid endpoint; examples: http://127.0.0.1:{DEFAULT_HTTP_PORT}, https://eu1.example.org:{DEFAULT_HTTP_PORT}")]
+    #[error(
+        "{url:?} is not a valid endpoint; examples: http://127.0.0.1:{DEFAULT_HTTP_PORT}, https://eu1.example.org:{DEFAULT_HTTP_PORT}"
+    )]
     Invalid {
         /// The text.
         url: String,
     },
     /// Others on the network could read and change what is sent.
-    #[error("{url}: http to another machine is not encrypted; use https, or an SSH tunnel to 127.0.0.1")]
+    #[error(
+        "{url}: http to another machine is not encrypted; use https, or an SSH tunnel to 127.0.0.1"
+    )]
     NotEncrypted {
         /// The URL.
         url: String,
@@ -97,36 +103,70 @@ pub struct NodeUrl {
 impl NodeUrl {
     /// Parses `http://HOST[:PORT]` or `https://HOST[:PORT]`.
     pub fn parse(url: &str) -> Result<Self, AddressError> {
-        let invalid = || AddressError::Invalid { url: url.to_owned() };
+        let invalid = || AddressError::Invalid {
+            url: url.to_owned(),
+        };
         // An empty port means the default port of the scheme.
         let text = url.trim_end_matches('/');
         let parsed = Url::parse(text.strip_suffix(':').unwrap_or(text)).ok_or_else(invalid)?;
         let is_tls = parsed.has_scheme("https");
-        if !(is_tls || parsed.has_scheme("http")) || parsed.credentials().is_some() || !parsed.rest().is_empty() {
+        if !(is_tls || parsed.has_scheme("http"))
+            || parsed.credentials().is_some()
+            || !parsed.rest().is_empty()
+        {
             return Err(invalid());
         }
-        let Ok(Some(port)) = parsed.port() else { return Err(invalid()) };
+        let Ok(Some(port)) = parsed.port() else {
+            return Err(invalid());
+        };
         let host_and_port = format!("{}:{port}", parsed.written_host());
         let host = parsed.host().to_owned();
         if is_tls {
             ServerName::try_from(host.as_str()).map_err(|_| invalid())?;
         }
-        Ok(NodeUrl { host, host_and_port, is_tls, url: url.to_owned() })
+        Ok(NodeUrl {
+            host,
+            host_and_port,
+            is_tls,
+            url: url.to_owned(),
+        })
     }
 
     /// The address for plain HTTP. `is_open`: the network may read and change what is sent.
     pub fn plain(self, is_open: bool) -> Result<ServerAddress, AddressError> {
         let is_localhost = self.host.eq_ignore_ascii_case("localhost");
-        let is_loopback = self.host.parse::<IpAddr>().map_or(is_localhost, |ip| ip.to_canonical().is_loopback());
-        if is_loopback || is_open { Ok(ServerAddress::Http(self.host_and_port)) } else { Err(AddressError::NotEncrypted { url: self.url }) }
+        let is_loopback = self
+            .host
+            .parse::<IpAddr>()
+            .map_or(is_localhost, |ip| ip.to_canonical().is_loopback());
+        if is_loopback || is_open {
+            Ok(ServerAddress::Http(self.host_and_port))
+        } else {
+            Err(AddressError::NotEncrypted { url: self.url })
+        }
     }
 
     /// The address for HTTPS. `node`: the name of the node, if the host of the URL does not name it.
-    pub fn tls(self, ca_certificates: &[CertificateDer<'static>], node: Option<&str>) -> Result<ServerAddress, AddressError> {
-        let server_name = ServerName::try_from(self.host.clone()).map_err(|_| AddressError::Invalid { url: self.url })?;
-        let expected = node.map_or_else(|| expected_node(&self.host), |node| ExpectedNode::Name(node.to_owned()));
-        let config = tls_config(ca_certificates, expected).map_err(|reason| AddressError::UnusableCa { reason })?;
-        Ok(ServerAddress::Https(self.host_and_port, TlsTarget { config, server_name }))
+    pub fn tls(
+        self,
+        ca_certificates: &[CertificateDer<'static>],
+        node: Option<&str>,
+    ) -> Result<ServerAddress, AddressError> {
+        let server_name = ServerName::try_from(self.host.clone())
+            .map_err(|_| AddressError::Invalid { url: self.url })?;
+        let expected = node.map_or_else(
+            || expected_node(&self.host),
+            |node| ExpectedNode::Name(node.to_owned()),
+        );
+        let config = tls_config(ca_certificates, expected)
+            .map_err(|reason| AddressError::UnusableCa { reason })?;
+        Ok(ServerAddress::Https(
+            self.host_and_port,
+            TlsTarget {
+                config,
+                server_name,
+            },
+        ))
     }
 }
 
@@ -135,24 +175,38 @@ impl ServerAddress {
     pub(crate) fn host(&self) -> &str {
         match self {
             ServerAddress::Socket(_) => "localhost",
-            ServerAddress::Http(host_and_port) | ServerAddress::Https(host_and_port, _) => host_and_port,
+            ServerAddress::Http(host_and_port) | ServerAddress::Https(host_and_port, _) => {
+                host_and_port
+            }
         }
     }
 
     /// Connects to the node. If `sends_credential` is set, checks first that the server may receive a credential.
-    pub(crate) async fn connect(&self, sends_credential: bool) -> Result<Box<dyn Connection>, ConnectError> {
+    pub(crate) async fn connect(
+        &self,
+        sends_credential: bool,
+    ) -> Result<Box<dyn Connection>, ConnectError> {
         Ok(match self {
-            ServerAddress::Socket(path) => Box::new(UnixStream::connect(path).await.map_err(ConnectError::Refused)?),
+            ServerAddress::Socket(path) => Box::new(
+                UnixStream::connect(path)
+                    .await
+                    .map_err(ConnectError::Refused)?,
+            ),
             ServerAddress::Http(host_and_port) => {
-                let stream = hivemind_net::connect_to(host_and_port).await.map_err(ConnectError::Refused)?;
+                let stream = hivemind_net::connect_to(host_and_port)
+                    .await
+                    .map_err(ConnectError::Refused)?;
                 if sends_credential {
                     check_server_user(&stream).map_err(ConnectError::UntrustedServer)?;
                 }
                 Box::new(stream)
             }
             ServerAddress::Https(host_and_port, tls) => {
-                let stream = hivemind_net::connect_to(host_and_port).await.map_err(ConnectError::Refused)?;
-                let connecting = TlsConnector::from(tls.config.clone()).connect(tls.server_name.clone(), stream);
+                let stream = hivemind_net::connect_to(host_and_port)
+                    .await
+                    .map_err(ConnectError::Refused)?;
+                let connecting =
+                    TlsConnector::from(tls.config.clone()).connect(tls.server_name.clone(), stream);
                 Box::new(connecting.await.map_err(ConnectError::Tls)?)
             }
         })
@@ -162,12 +216,24 @@ impl ServerAddress {
 /// Checks that the server of a loopback connection runs as root, as the daemon's user, or as this user (for example an SSH tunnel). Any
 /// other user could listen on the port while the daemon is down, and steal the credential.
 fn check_server_user(stream: &TcpStream) -> Result<(), String> {
-    let addresses = stream.local_addr().and_then(|client| Ok((client, stream.peer_addr()?)));
+    let addresses = stream
+        .local_addr()
+        .and_then(|client| Ok((client, stream.peer_addr()?)));
     let users = addresses.and_then(|(client, server)| users_of_server(client, server));
-    let users = users.map_err(|error| format!("cannot determine which user listens there: {error}"))?;
-    let trusted = [Some(0), Some(rustix::process::geteuid().as_raw()), daemon_user()];
-    match users.into_iter().find(|user| !trusted.contains(&Some(*user))) {
-        Some(user) => Err(format!("the server runs as user {user}, not as the daemon's user")),
+    let users =
+        users.map_err(|error| format!("cannot determine which user listens there: {error}"))?;
+    let trusted = [
+        Some(0),
+        Some(rustix::process::geteuid().as_raw()),
+        daemon_user(),
+    ];
+    match users
+        .into_iter()
+        .find(|user| !trusted.contains(&Some(*user)))
+    {
+        Some(user) => Err(format!(
+            "the server runs as user {user}, not as the daemon's user"
+        )),
         None => Ok(()),
     }
 }
@@ -190,11 +256,16 @@ fn expected_node(host: &str) -> ExpectedNode {
     }
 }
 
-fn tls_config(ca_certificates: &[CertificateDer<'static>], expected: ExpectedNode) -> Result<Arc<ClientConfig>, String> {
+fn tls_config(
+    ca_certificates: &[CertificateDer<'static>],
+    expected: ExpectedNode,
+) -> Result<Arc<ClientConfig>, String> {
     let provider = Arc::new(default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = ExpectedNodeVerifier::new(ca_certificates, algorithms, expected).ok_or_else(|| "it is damaged".to_owned())?;
-    let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&rustls::version::TLS13]);
+    let verifier = ExpectedNodeVerifier::new(ca_certificates, algorithms, expected)
+        .ok_or_else(|| "it is damaged".to_owned())?;
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&rustls::version::TLS13]);
     let builder = builder
         .map_err(|error| error.to_string())?
         .dangerous()
@@ -206,12 +277,21 @@ fn tls_config(ca_certificates: &[CertificateDer<'static>], expected: ExpectedNod
 
 /// Reads the CA certificates of a cluster.
 pub fn read_ca_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, AddressError> {
-    let invalid = |reason: &dyn std::fmt::Display| AddressError::CaFile { file: file.display().to_string(), reason: reason.to_string() };
+    let invalid = |reason: &dyn std::fmt::Display| AddressError::CaFile {
+        file: file.display().to_string(),
+        reason: reason.to_string(),
+    };
     let text = hivemind_atomic_file::read_text(file).map_err(|error| invalid(&error))?;
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
-    let mut certificates = certificates.map_err(|_| invalid(&"not a PEM file with certificates"))?;
-    certificates.retain(|certificate| is_ca_certificate(certificate) && is_self_signed(certificate));
-    if certificates.is_empty() { Err(invalid(&"no CA certificate of a cluster")) } else { Ok(certificates) }
+    let mut certificates =
+        certificates.map_err(|_| invalid(&"not a PEM file with certificates"))?;
+    certificates
+        .retain(|certificate| is_ca_certificate(certificate) && is_self_signed(certificate));
+    if certificates.is_empty() {
+        Err(invalid(&"no CA certificate of a cluster"))
+    } else {
+        Ok(certificates)
+    }
 }
 
 #[cfg(test)]
@@ -220,9 +300,18 @@ mod tests {
 
     #[test]
     fn a_url_names_a_node_by_its_address_or_its_first_label() {
-        assert_eq!(expected_node("EU1.example.org"), ExpectedNode::Name("eu1".to_owned()));
+        assert_eq!(
+            expected_node("EU1.example.org"),
+            ExpectedNode::Name("eu1".to_owned())
+        );
         assert_eq!(expected_node("eu1"), ExpectedNode::Name("eu1".to_owned()));
-        assert_eq!(expected_node("192.0.2.1"), ExpectedNode::Address("192.0.2.1".parse().unwrap()));
-        assert_eq!(expected_node("::ffff:192.0.2.1"), ExpectedNode::Address("192.0.2.1".parse().unwrap()));
+        assert_eq!(
+            expected_node("192.0.2.1"),
+            ExpectedNode::Address("192.0.2.1".parse().unwrap())
+        );
+        assert_eq!(
+            expected_node("::ffff:192.0.2.1"),
+            ExpectedNode::Address("192.0.2.1".parse().unwrap())
+        );
     }
 }

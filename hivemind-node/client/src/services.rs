@@ -19,7 +19,9 @@ use crate::lock_table::{entry_name, registry};
 use crate::own_instances::{mark_if_private, put_own_instance};
 use crate::renewals::DEFAULT_TTL;
 use crate::sending::Requests as _;
-use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes};
+use crate::{
+    ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes,
+};
 
 /// An instance of a service that clients should use.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,10 +58,21 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn register(&self, service: &str, instance: &str, endpoint: &str) -> Result<Registration, ClientError> {
+    pub async fn register(
+        &self,
+        service: &str,
+        instance: &str,
+        endpoint: &str,
+    ) -> Result<Registration, ClientError> {
         let entry = OwnEntry {
-            client: RegionClient { region: RegionName::GLOBAL.into(), ..self.clone() },
-            path: EntryPath::Host { service: entry_name(service)?, host: entry_name(instance)? },
+            client: RegionClient {
+                region: RegionName::GLOBAL.into(),
+                ..self.clone()
+            },
+            path: EntryPath::Host {
+                service: entry_name(service)?,
+                host: entry_name(instance)?,
+            },
             json: json!({ "name": instance, "endpoints": { "main": endpoint } }).to_string(),
             is_local: Endpoint::parse(endpoint).is_some_and(|endpoint| endpoint.is_local()),
         };
@@ -97,10 +110,20 @@ impl RegionClient {
     }
 
     fn instances_in_view(&self, service: &str) -> Result<Vec<Instance>, ClientError> {
-        let view = self.node()?.view().filter(|_| self.access.is_running()).ok_or_else(incomplete)?;
+        let view = self
+            .node()?
+            .view()
+            .filter(|_| self.access.is_running())
+            .ok_or_else(incomplete)?;
         let own = view.member(view.node).ok_or_else(incomplete)?;
-        if !own.roles.iter().any(|role| role.subscribes.contains(&ServiceSection::kind())) {
-            return Err(ClientError::invalid("this node does not receive the services of other hosts; start it with the role `Services`"));
+        if !own
+            .roles
+            .iter()
+            .any(|role| role.subscribes.contains(&ServiceSection::kind()))
+        {
+            return Err(ClientError::invalid(
+                "this node does not receive the services of other hosts; start it with the role `Services`",
+            ));
         }
         if view.condition.incomplete {
             return Err(incomplete());
@@ -108,7 +131,13 @@ impl RegionClient {
         let all = ServiceInstances::new(&view);
         let served = all.served_among(service, |_| true).into_iter().cloned();
         Ok(served
-            .map(|one| Instance { address: one.address, weight: one.weight, tags: one.all_tags, meta: one.meta, site: one.site })
+            .map(|one| Instance {
+                address: one.address,
+                weight: one.weight,
+                tags: one.all_tags,
+                meta: one.meta,
+                site: one.site,
+            })
             .collect())
     }
 }
@@ -125,12 +154,20 @@ async fn instances_over_http(http: &HttpClient, label: &str) -> Result<Vec<Insta
     let mut instances = Vec::new();
     while let Some(after) = next.filter(|after| after.starts_with(&start)) {
         let request = routes::services().with("after", after).get();
-        let request = request.header(HeaderName::from_static(PREFER_COMPLETE.0), HeaderValue::from_static(PREFER_COMPLETE.1));
+        let request = request.header(
+            HeaderName::from_static(PREFER_COMPLETE.0),
+            HeaderValue::from_static(PREFER_COMPLETE.1),
+        );
         let page: ServicePage<ListedInstance> = http.call(&request).await?;
         if !page.complete {
             return Err(incomplete());
         }
-        instances.extend(page.services.iter().filter(|listed| listed.detail.instance.name == label).filter_map(served));
+        instances.extend(
+            page.services
+                .iter()
+                .filter(|listed| listed.detail.instance.name == label)
+                .filter_map(served),
+        );
         next = page.next;
     }
     Ok(instances)
@@ -140,10 +177,16 @@ fn served(listed: &ListedInstance) -> Option<Instance> {
     let instance = &listed.detail.instance;
     let identity = listed.detail.identity.as_ref();
     Some(Instance {
-        address: instance.address.filter(|_| instance.served && instance.port != 0)?,
+        address: instance
+            .address
+            .filter(|_| instance.served && instance.port != 0)?,
         weight: instance.weight,
-        tags: identity.map_or(&instance.tags, |identity| &identity.all_tags).clone(),
-        meta: identity.map(|identity| identity.meta.clone()).unwrap_or_default(),
+        tags: identity
+            .map_or(&instance.tags, |identity| &identity.all_tags)
+            .clone(),
+        meta: identity
+            .map(|identity| identity.meta.clone())
+            .unwrap_or_default(),
         site: listed.site.clone(),
     })
 }
@@ -189,7 +232,15 @@ impl OwnEntry {
         mut stopped: oneshot::Receiver<()>,
     ) -> Result<(), ClientError> {
         loop {
-            let pause = if errors.borrow().as_ref().is_some_and(ClientError::is_temporary) { RETRY_DELAY } else { DEFAULT_TTL / 3 };
+            let pause = if errors
+                .borrow()
+                .as_ref()
+                .is_some_and(ClientError::is_temporary)
+            {
+                RETRY_DELAY
+            } else {
+                DEFAULT_TTL / 3
+            };
             tokio::select! {
                 _ = &mut stopped => break,
                 () = sleep(pause) => {}
@@ -208,10 +259,22 @@ impl OwnEntry {
 
     /// Writes or renews the entry. Returns its revision.
     async fn put(&self) -> Result<Revision, ClientError> {
-        let Some(http) = self.client.http() else { return self.put_through_node().await };
-        let request = routes::registry_entry(&self.path).with_ttl(DEFAULT_TTL).put().content("application/json", self.json.clone().into());
-        let response = if self.is_local { http.send_to_first(&request).await? } else { http.send_until_decided(&request).await? };
-        let revision = response.headers.get(http::header::ETAG).and_then(|tag| tag.to_str().ok()?.trim_matches('"').parse().ok());
+        let Some(http) = self.client.http() else {
+            return self.put_through_node().await;
+        };
+        let request = routes::registry_entry(&self.path)
+            .with_ttl(DEFAULT_TTL)
+            .put()
+            .content("application/json", self.json.clone().into());
+        let response = if self.is_local {
+            http.send_to_first(&request).await?
+        } else {
+            http.send_until_decided(&request).await?
+        };
+        let revision = response
+            .headers
+            .get(http::header::ETAG)
+            .and_then(|tag| tag.to_str().ok()?.trim_matches('"').parse().ok());
         revision.map(Revision).ok_or(ClientError::OutcomeUnknown)
     }
 
@@ -219,24 +282,46 @@ impl OwnEntry {
         let view = self.client.node()?.view().ok_or(ClientError::Unavailable)?;
         let own = &view.member(view.node).ok_or(ClientError::Unavailable)?.name;
         let mut entry = Entry::parse(self.json.as_bytes()).map_err(ClientError::invalid)?;
-        entry.check(&self.path, Some(own)).map_err(|error| ClientError::rejected(ApiErrorKind::BadBody, error.to_string()))?;
+        entry
+            .check(&self.path, Some(own))
+            .map_err(|error| ClientError::rejected(ApiErrorKind::BadBody, error.to_string()))?;
         mark_if_private(&mut entry, &view);
         let record = NewRecord::new(self.path.subject(), entry.into_body(Some(own)));
         let lifetime_ms = milliseconds(DEFAULT_TTL);
-        let record = NewRecord { lifetime_ms: Some(lifetime_ms), ..record };
+        let record = NewRecord {
+            lifetime_ms: Some(lifetime_ms),
+            ..record
+        };
         let (client, link) = self.client.sender();
-        link.change_instance(client, &record, Box::pin(put_own_instance(client, record.clone(), lifetime_ms))).await
+        link.change_instance(
+            client,
+            &record,
+            Box::pin(put_own_instance(client, record.clone(), lifetime_ms)),
+        )
+        .await
     }
 
     /// Deletes the entry if it still has this revision, or this tag of an announcement.
     async fn delete(&self, revision: Revision) -> Result<(), ClientError> {
         if let Some(http) = self.client.http() {
-            let request = routes::registry_entry(&self.path).delete().if_revision(Some(revision.0));
+            let request = routes::registry_entry(&self.path)
+                .delete()
+                .if_revision(Some(revision.0));
             return http.send_until_decided(&request).await.map(drop);
         }
         let (client, link) = self.client.sender();
-        let deletion = NewRecord { expected: Some(revision), ..NewRecord::deletion(self.path.subject()) };
-        let with_quorum = async { client.write(&registry(), vec![deletion.clone()]).await.map(|written| written.first) };
-        link.change_instance(client, &deletion, Box::pin(with_quorum)).await.map(drop)
+        let deletion = NewRecord {
+            expected: Some(revision),
+            ..NewRecord::deletion(self.path.subject())
+        };
+        let with_quorum = async {
+            client
+                .write(&registry(), vec![deletion.clone()])
+                .await
+                .map(|written| written.first)
+        };
+        link.change_instance(client, &deletion, Box::pin(with_quorum))
+            .await
+            .map(drop)
     }
 }

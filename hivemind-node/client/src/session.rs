@@ -24,7 +24,14 @@ impl RegionClient {
     /// # }
     /// ```
     pub fn session(&self, name: &str) -> SessionRequest {
-        SessionRequest { client: self.clone(), ttl: DEFAULT_TTL, settings: SessionBody { name: name.to_owned(), ..SessionBody::default() } }
+        SessionRequest {
+            client: self.clone(),
+            ttl: DEFAULT_TTL,
+            settings: SessionBody {
+                name: name.to_owned(),
+                ..SessionBody::default()
+            },
+        }
     }
 }
 
@@ -56,10 +63,22 @@ impl SessionRequest {
     }
 
     async fn create(&self) -> Result<SessionId, ClientError> {
-        let SessionRequest { client, ttl, settings } = self;
+        let SessionRequest {
+            client,
+            ttl,
+            settings,
+        } = self;
         if let Some(http) = client.http() {
-            let request = routes::sessions().in_region(&client.region).with_ttl(*ttl).post().json(settings);
-            let created: SessionInfo = parse(&http.send_until_decided(&request.idempotency_key(client.batches.next())).await?)?;
+            let request = routes::sessions()
+                .in_region(&client.region)
+                .with_ttl(*ttl)
+                .post()
+                .json(settings);
+            let created: SessionInfo = parse(
+                &http
+                    .send_until_decided(&request.idempotency_key(client.batches.next()))
+                    .await?,
+            )?;
             return created.id.parse().map_err(|_| ClientError::Unsupported);
         }
         let session = later::Session {
@@ -69,7 +88,11 @@ impl SessionRequest {
             deletes_keys: settings.delete_keys,
             ..later::Session::default()
         };
-        Ok(client.key_client()?.create_session(session).await?.expect("it needs no host"))
+        Ok(client
+            .key_client()?
+            .create_session(session)
+            .await?
+            .expect("it needs no host"))
     }
 }
 
@@ -82,7 +105,18 @@ impl IntoFuture for SessionRequest {
             check_ttl(self.ttl)?;
             let asked_at = now();
             let id = self.create().await?;
-            Ok(Session { id, renewals: Renewals::start(SessionLease { client: self.client, id }, self.ttl, asked_at).await? })
+            Ok(Session {
+                id,
+                renewals: Renewals::start(
+                    SessionLease {
+                        client: self.client,
+                        id,
+                    },
+                    self.ttl,
+                    asked_at,
+                )
+                .await?,
+            })
         })
     }
 }
@@ -127,18 +161,35 @@ impl Lease for SessionLease {
 
     async fn renew(&self) -> Result<(), ClientError> {
         if let Some(http) = self.client.http() {
-            return http.send(&routes::renew_session(self.id).in_region(&self.client.region).post()).await.map(drop);
+            return http
+                .send(
+                    &routes::renew_session(self.id)
+                        .in_region(&self.client.region)
+                        .post(),
+                )
+                .await
+                .map(drop);
         }
         match self.client.key_client()?.renew_session(self.id).await? {
             true => Ok(()),
-            false => Err(ClientError::rejected(ApiErrorKind::NotFound, format!("the session {} has ended", self.id))),
+            false => Err(ClientError::rejected(
+                ApiErrorKind::NotFound,
+                format!("the session {} has ended", self.id),
+            )),
         }
     }
 
     async fn end(&self) -> Result<(), ClientError> {
-        let Some(http) = self.client.http() else { return self.client.key_client()?.end_session(self.id).await };
-        let request = routes::session(self.id).in_region(&self.client.region).delete();
-        match http.send_until_decided(&request.idempotency_key(self.client.batches.next())).await {
+        let Some(http) = self.client.http() else {
+            return self.client.key_client()?.end_session(self.id).await;
+        };
+        let request = routes::session(self.id)
+            .in_region(&self.client.region)
+            .delete();
+        match http
+            .send_until_decided(&request.idempotency_key(self.client.batches.next()))
+            .await
+        {
             Err(error) if error.kind() == ApiErrorKind::NotFound => Ok(()),
             result => result.map(drop),
         }

@@ -49,14 +49,27 @@ struct Source {
 
 impl ReadKey {
     /// `query` must have all that the answer depends on, apart from the region and the rights of `client`. `is_list`: it can have many records.
-    pub fn new(client: &RegionClient, query: &impl Serialize, consistency: Consistency, is_list: bool) -> Self {
+    pub fn new(
+        client: &RegionClient,
+        query: &impl Serialize,
+        consistency: Consistency,
+        is_list: bool,
+    ) -> Self {
         let authorization = match &client.access {
             Access::Node(_) => None,
             Access::Http(http) => http.authorization(),
         };
         ReadKey {
-            source: Source { region: Arc::clone(client.region()), is_latest: consistency == Consistency::Latest },
-            query: codec::encode(&(query, client.credential(), authorization, client.uses_copies())),
+            source: Source {
+                region: Arc::clone(client.region()),
+                is_latest: consistency == Consistency::Latest,
+            },
+            query: codec::encode(&(
+                query,
+                client.credential(),
+                authorization,
+                client.uses_copies(),
+            )),
             default_size: if is_list { Size::Unknown } else { Size::Small },
         }
     }
@@ -116,11 +129,21 @@ impl<T> Query<T> {
     }
 
     async fn turn(self: &Arc<Self>, size: impl Fn() -> Size) -> Turn<T> {
-        let share = if size() == Size::Small { 1 } else { ROUNDS_PER_QUERY };
+        let share = if size() == Size::Small {
+            1
+        } else {
+            ROUNDS_PER_QUERY
+        };
         let of_query = Arc::clone(&self.rounds).acquire_many_owned(share).await;
         // The round before this one may have found out the size.
-        let of_source = Arc::clone(&self.queues.turns[size() as usize]).acquire_owned().await;
-        Turn { _permits: [of_query, of_source].map(|permit| permit.expect("the semaphores are never closed")), _query: Arc::clone(self) }
+        let of_source = Arc::clone(&self.queues.turns[size() as usize])
+            .acquire_owned()
+            .await;
+        Turn {
+            _permits: [of_query, of_source]
+                .map(|permit| permit.expect("the semaphores are never closed")),
+            _query: Arc::clone(self),
+        }
     }
 }
 
@@ -139,14 +162,24 @@ type QueryId = (Source, Vec<u8>);
 impl<T> SharedReads<T> {
     /// `bytes_of` returns the memory of an answer.
     pub fn new(bytes_of: fn(&T) -> usize) -> Self {
-        SharedReads { queues: Mutex::default(), queries: Mutex::default(), sizes: Mutex::default(), hasher: RandomState::new(), bytes_of }
+        SharedReads {
+            queues: Mutex::default(),
+            queries: Mutex::default(),
+            sizes: Mutex::default(),
+            hasher: RandomState::new(),
+            bytes_of,
+        }
     }
 
     /// Waits for a turn. Then it calls `read`, or takes the answer of an equal read that starts after this call. Cancel safe.
     ///
     /// # Errors
     /// The error of that read. [`ClientError::Unavailable`] also if another read of the region finds no quorum while this one waits.
-    pub async fn read<F>(&self, key: ReadKey, read: impl FnOnce() -> F) -> Result<Arc<SharedAnswer<T>>, ClientError>
+    pub async fn read<F>(
+        &self,
+        key: ReadKey,
+        read: impl FnOnce() -> F,
+    ) -> Result<Arc<SharedAnswer<T>>, ClientError>
     where
         F: Future<Output = Result<T, ClientError>>,
     {
@@ -169,15 +202,23 @@ impl<T> SharedReads<T> {
             }
             let value = result?;
             let is_large = (self.bytes_of)(&value) > LARGE_BYTES;
-            self.note_size(hash, if is_large { Size::Large } else { Size::Small }, default_size);
-            Ok(Arc::new(SharedAnswer { value, turn: is_large.then_some(turn) }))
+            self.note_size(
+                hash,
+                if is_large { Size::Large } else { Size::Small },
+                default_size,
+            );
+            Ok(Arc::new(SharedAnswer {
+                value,
+                turn: is_large.then_some(turn),
+            }))
         };
         query.join().get_or_init(run).await.clone()
     }
 
     fn query(&self, key: ReadKey) -> Arc<Query<T>> {
         let queues = find_or_add(&self.queues, key.source.clone(), || Queues {
-            turns: [SMALL_TURNS, UNKNOWN_TURNS, LARGE_TURNS].map(|count| Arc::new(Semaphore::new(count))),
+            turns: [SMALL_TURNS, UNKNOWN_TURNS, LARGE_TURNS]
+                .map(|count| Arc::new(Semaphore::new(count))),
             failed: Notify::new(),
         });
         find_or_add(&self.queries, (key.source, key.query), || Query {
@@ -205,7 +246,11 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// The value that is in use for a key, or a new one. Unused entries are removed before the map grows.
-fn find_or_add<K: Eq + Hash, V>(map: &Mutex<HashMap<K, Weak<V>>>, key: K, create: impl FnOnce() -> V) -> Arc<V> {
+fn find_or_add<K: Eq + Hash, V>(
+    map: &Mutex<HashMap<K, Weak<V>>>,
+    key: K,
+    create: impl FnOnce() -> V,
+) -> Arc<V> {
     let mut map = lock(map);
     if let Some(value) = map.get(&key).and_then(Weak::upgrade) {
         return value;

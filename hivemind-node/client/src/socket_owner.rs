@@ -36,7 +36,10 @@ pub fn daemon_user_and_group() -> Option<(u32, u32)> {
 }
 
 fn find_user_and_group(passwd: &str) -> Option<(u32, u32)> {
-    let line = passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|fields| fields.first() == Some(&DAEMON_USER))?;
+    let line = passwd
+        .lines()
+        .map(|line| line.split(':').collect::<Vec<_>>())
+        .find(|fields| fields.first() == Some(&DAEMON_USER))?;
     match line[..] {
         [_, _, user, group, ..] => Some((user.parse().ok()?, group.parse().ok()?)),
         _ => None,
@@ -44,15 +47,34 @@ fn find_user_and_group(passwd: &str) -> Option<(u32, u32)> {
 }
 
 /// Returns both users, because a different process may listen now. In the tables, a connection belongs to root until it is accepted.
-fn find_users(sockets: &[TcpSocketEntry<'_>], client: SocketAddr, server: SocketAddr) -> Option<BTreeSet<u32>> {
-    let listener_at =
-        |ip: IpAddr| sockets.iter().find(move |socket| socket.state == LISTEN && socket.local == SocketAddr::new(ip, server.port()));
+fn find_users(
+    sockets: &[TcpSocketEntry<'_>],
+    client: SocketAddr,
+    server: SocketAddr,
+) -> Option<BTreeSet<u32>> {
+    let listener_at = |ip: IpAddr| {
+        sockets.iter().find(move |socket| {
+            socket.state == LISTEN && socket.local == SocketAddr::new(ip, server.port())
+        })
+    };
     // The kernel prefers a listener on the exact address. A listener on [::] may accept IPv4 too.
     let wildcards = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
-    let wildcards = if server.is_ipv4() { &wildcards[..] } else { &wildcards[1..] };
-    let listener = listener_at(server.ip()).or_else(|| wildcards.iter().find_map(|ip| listener_at(*ip)))?;
-    let accepted = sockets.iter().filter(|socket| socket.state == ESTABLISHED && socket.local == server && socket.remote == client);
-    Some(accepted.chain([listener]).map(|socket| socket.user).collect())
+    let wildcards = if server.is_ipv4() {
+        &wildcards[..]
+    } else {
+        &wildcards[1..]
+    };
+    let listener =
+        listener_at(server.ip()).or_else(|| wildcards.iter().find_map(|ip| listener_at(*ip)))?;
+    let accepted = sockets.iter().filter(|socket| {
+        socket.state == ESTABLISHED && socket.local == server && socket.remote == client
+    });
+    Some(
+        accepted
+            .chain([listener])
+            .map(|socket| socket.user)
+            .collect(),
+    )
 }
 
 #[cfg(test)]
@@ -75,8 +97,7 @@ mod tests {
 
     #[test]
     fn only_the_exact_user_name_matches() {
-        let passwd =
-            "root:x:0:0:root:/root:/bin/sh\nhivemind2:x:7:7::/:/bin/sh\nhivemind:x:998:997:node:/var/lib/hivemind:/usr/sbin/nologin\n";
+        let passwd = "root:x:0:0:root:/root:/bin/sh\nhivemind2:x:7:7::/:/bin/sh\nhivemind:x:998:997:node:/var/lib/hivemind:/usr/sbin/nologin\n";
         assert_eq!(find_user_and_group(passwd), Some((998, 997)));
         assert_eq!(find_user_and_group("hivemind:x:998\n"), None);
         assert_eq!(find_user_and_group("hivemind:x:-1:none:a:b:c\n"), None);
@@ -88,11 +109,20 @@ mod tests {
         let sockets: Vec<_> = TABLE.lines().filter_map(parse_entry).collect();
         assert_eq!(sockets.len(), 5);
         let users = |client: &str, server: &str| {
-            find_users(&sockets, client.parse().unwrap(), server.parse().unwrap()).map(|users| users.into_iter().collect::<Vec<_>>())
+            find_users(&sockets, client.parse().unwrap(), server.parse().unwrap())
+                .map(|users| users.into_iter().collect::<Vec<_>>())
         };
-        assert_eq!(users("127.0.0.1:49152", "127.0.0.1:6553"), Some(vec![0, 998]), "not accepted yet");
+        assert_eq!(
+            users("127.0.0.1:49152", "127.0.0.1:6553"),
+            Some(vec![0, 998]),
+            "not accepted yet"
+        );
         assert_eq!(users("[::1]:49152", "[::1]:6553"), Some(vec![65534]));
-        assert_eq!(users("127.0.0.1:49153", "127.0.0.1:6553"), Some(vec![998, 65534]), "accepted by user 65534, but now user 998 listens");
+        assert_eq!(
+            users("127.0.0.1:49153", "127.0.0.1:6553"),
+            Some(vec![998, 65534]),
+            "accepted by user 65534, but now user 998 listens"
+        );
         assert_eq!(users("127.0.0.1:49152", "127.0.0.1:80"), Some(vec![65534]));
         assert_eq!(users("127.0.0.1:49152", "127.0.0.1:81"), None);
     }
@@ -103,11 +133,20 @@ mod tests {
             let address = with_ipv4_fallback(address.parse().unwrap());
             let listener = TcpListener::bind(address).unwrap();
             let port = listener.local_addr().unwrap().port();
-            let ip = if address.ip().is_loopback() { address.ip() } else { Ipv4Addr::LOCALHOST.into() };
+            let ip = if address.ip().is_loopback() {
+                address.ip()
+            } else {
+                Ipv4Addr::LOCALHOST.into()
+            };
             let client = TcpStream::connect((ip, port)).unwrap();
             let _accepted = listener.accept().unwrap();
-            let users = users_of_server(client.local_addr().unwrap(), client.peer_addr().unwrap()).unwrap();
-            assert_eq!(users, BTreeSet::from([rustix::process::geteuid().as_raw()]), "{address}");
+            let users =
+                users_of_server(client.local_addr().unwrap(), client.peer_addr().unwrap()).unwrap();
+            assert_eq!(
+                users,
+                BTreeSet::from([rustix::process::geteuid().as_raw()]),
+                "{address}"
+            );
         }
     }
 }

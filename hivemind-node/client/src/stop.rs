@@ -11,7 +11,10 @@ pub(crate) struct Stop(watch::Receiver<bool>);
 
 impl Stop {
     /// Runs a call to its end. Its stop is requested when `signal` completes.
-    pub(crate) async fn on<F: Future>(signal: impl Future, call: impl FnOnce(Stop) -> F) -> F::Output {
+    pub(crate) async fn on<F: Future>(
+        signal: impl Future,
+        call: impl FnOnce(Stop) -> F,
+    ) -> F::Output {
         let (sender, receiver) = watch::channel(false);
         let forward = async {
             signal.await;

@@ -13,7 +13,9 @@ use crate::http_records::{check_sizes, record};
 use crate::keys::to_json;
 use crate::later::{Condition, Step, Value};
 use crate::lock_table::lock_name;
-use crate::{ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes};
+use crate::{
+    ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes,
+};
 
 /// Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written.
 #[derive(Clone, Debug)]
@@ -41,14 +43,20 @@ impl RegionClient {
     /// # }
     /// ```
     pub fn transaction(&self) -> Transaction {
-        Transaction { client: self.clone(), steps: FencedTransaction::new(self.table()), error: None }
+        Transaction {
+            client: self.clone(),
+            steps: FencedTransaction::new(self.table()),
+            error: None,
+        }
     }
 }
 
 impl Transaction {
     fn step(mut self, key: &str, step: Step) -> Self {
         if !matches!(step, Step::List | Step::DeleteAll) {
-            self.error = self.error.or(Subject::key(key).err().map(ClientError::from));
+            self.error = self
+                .error
+                .or(Subject::key(key).err().map(ClientError::from));
         }
         self.steps.keys.steps.push((key.to_owned(), step));
         self
@@ -93,7 +101,10 @@ impl Transaction {
     pub fn put_json(self, key: &str, value: &impl Serialize) -> Self {
         match to_json(key, value) {
             Ok(json) => self.put(key, json),
-            Err(error) => Transaction { error: self.error.or(Some(error)), ..self },
+            Err(error) => Transaction {
+                error: self.error.or(Some(error)),
+                ..self
+            },
         }
     }
 
@@ -122,18 +133,28 @@ impl Transaction {
     /// # Errors
     /// [`ClientError::StepFailed`], [`ClientError::LockLost`], and the other [errors](ClientError) of a request.
     pub async fn commit(self) -> Result<Vec<Arc<Record>>, ClientError> {
-        let Transaction { client, steps, error } = self;
+        let Transaction {
+            client,
+            steps,
+            error,
+        } = self;
         if let Some(error) = error {
             return Err(error);
         }
         if let Some(http) = client.http() {
             return Box::pin(commit_over_http(&client, http, &steps)).await;
         }
-        let outcome = steps.run(&client.key_client()?, Consistency::Latest).await?;
+        let outcome = steps
+            .run(&client.key_client()?, Consistency::Latest)
+            .await?;
         if let Some(error) = steps.failure(&outcome) {
             return Err(error);
         }
-        Ok(outcome.returned.into_iter().filter_map(|returned| Some(returned.entry?.record)).collect())
+        Ok(outcome
+            .returned
+            .into_iter()
+            .filter_map(|returned| Some(returned.entry?.record))
+            .collect())
     }
 }
 
@@ -147,29 +168,57 @@ async fn commit_over_http(
     FencedTransaction { keys, locks }: &FencedTransaction,
 ) -> Result<Vec<Arc<Record>>, ClientError> {
     check_sizes(keys.steps.iter().filter_map(|(_, step)| body_of(step)))?;
-    let mut steps: Vec<StepBody> = keys.steps.iter().map(|(key, step)| step_json(key, step)).collect();
+    let mut steps: Vec<StepBody> = keys
+        .steps
+        .iter()
+        .map(|(key, step)| step_json(key, step))
+        .collect();
     for LockStep { place, name, token } in locks {
-        let step = StepBody { action: "check_lock".to_owned(), key: name.to_string(), revision: Some(token.0), ..StepBody::default() };
+        let step = StepBody {
+            action: "check_lock".to_owned(),
+            key: name.to_string(),
+            revision: Some(token.0),
+            ..StepBody::default()
+        };
         steps.insert(*place, step);
     }
-    let request = routes::transactions(&keys.table).in_region(&client.region).post().json(&TransactionBody { steps });
-    match http.send_until_decided_if_safe(&request.idempotency_key(client.batches.next())).await {
-        Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
-            Err(ClientError::StepFailed { key: problem.subject.unwrap_or_default(), reason: problem.detail })
+    let request = routes::transactions(&keys.table)
+        .in_region(&client.region)
+        .post()
+        .json(&TransactionBody { steps });
+    match http
+        .send_until_decided_if_safe(&request.idempotency_key(client.batches.next()))
+        .await
+    {
+        Err(ClientError::Rejected(problem))
+            if problem.error_kind() == Some(ApiErrorKind::Changed) =>
+        {
+            Err(ClientError::StepFailed {
+                key: problem.subject.unwrap_or_default(),
+                reason: problem.detail,
+            })
         }
         Err(ClientError::Rejected(problem)) => {
-            let is_named =
-                |lock: &&LockStep| problem.subject.as_deref() == Some(lock.name.as_str()) && problem.revision == Some(lock.token.0);
+            let is_named = |lock: &&LockStep| {
+                problem.subject.as_deref() == Some(lock.name.as_str())
+                    && problem.revision == Some(lock.token.0)
+            };
             let lost = locks.iter().find(is_named);
             Err(lost.map_or(ClientError::Rejected(problem), LockStep::lost))
         }
-        response => parse::<KeyEntries>(&response?)?.records.into_iter().map(|entry| record(entry.record)).collect(),
+        response => parse::<KeyEntries>(&response?)?
+            .records
+            .into_iter()
+            .map(|entry| record(entry.record))
+            .collect(),
     }
 }
 
 fn body_of(step: &Step) -> Option<&Bytes> {
     match step {
-        Step::Set(value, _) | Step::Acquire(value, _) | Step::Release(value, _) => Some(&value.body),
+        Step::Set(value, _) | Step::Acquire(value, _) | Step::Release(value, _) => {
+            Some(&value.body)
+        }
         Step::Get | Step::List | Step::Check(_) | Step::Delete(_) | Step::DeleteAll => None,
     }
 }
@@ -186,8 +235,15 @@ fn step_json(key: &str, step: &Step) -> StepBody {
         Step::DeleteAll => ("delete_all", None),
     };
     // As a text, a control character would take six bytes.
-    let value = body_of(step).map(|body| Content::Bytes { base64: BASE64.encode(body) });
-    let mut json = StepBody { action: action.to_owned(), key: key.to_owned(), value, ..StepBody::default() };
+    let value = body_of(step).map(|body| Content::Bytes {
+        base64: BASE64.encode(body),
+    });
+    let mut json = StepBody {
+        action: action.to_owned(),
+        key: key.to_owned(),
+        value,
+        ..StepBody::default()
+    };
     match condition {
         Some(Condition::Revision(revision)) => json.revision = Some(revision.0),
         Some(Condition::Holder(session)) => json.session = session.map(|id| id.to_string()),

@@ -11,14 +11,20 @@ use crate::{ClientError, Consistency, RegionClient};
 
 /// Whether this client can stand in a line. Otherwise it must watch for changes, and wakes at each one.
 pub fn has_lines(client: &RegionClient) -> bool {
-    let Some(view) = client.node().ok().and_then(|node| node.view()) else { return false };
+    let Some(view) = client.node().ok().and_then(|node| node.view()) else {
+        return false;
+    };
     let state = &view.cluster_state;
     let is_region_aboard = || {
-        let found = RegionName::new(&client.region).ok().and_then(|name| state.region(&name));
+        let found = RegionName::new(&client.region)
+            .ok()
+            .and_then(|name| state.region(&name));
         found.is_some_and(|(_, region)| state.ship_of_region(region).is_some())
     };
     // A place ashore would use the link of an idle ship, and its turn would hold up the others.
-    state.has_feature(V0_1_3) && has_records_3(&view) && (!state.is_aboard(view.node) || is_region_aboard())
+    state.has_feature(V0_1_3)
+        && has_records_3(&view)
+        && (!state.is_aboard(view.node) || is_region_aboard())
 }
 
 /// A place in a line. If this is dropped before its turn, the place is given up.
@@ -40,7 +46,13 @@ impl Waiter {
 
     /// Continues the wait of an earlier request. Waiters with the same `id` share one place, and get their turn together.
     pub fn resume(client: &RegionClient, wanted: Wanted, id: u128, ticket: Option<Ticket>) -> Self {
-        Waiter { client: client.clone(), wanted, id, ticket, is_in_line: false }
+        Waiter {
+            client: client.clone(),
+            wanted,
+            id,
+            ticket,
+            is_in_line: false,
+        }
     }
 
     /// Whether its turn has come. It can `wait` for that, but not for long.
@@ -53,7 +65,12 @@ impl Waiter {
             return Err(ClientError::Unsupported);
         }
         self.is_in_line = true;
-        let query = requests::AwaitTurn { wanted: self.wanted.clone(), waiter: self.id, ticket: self.ticket, wait };
+        let query = requests::AwaitTurn {
+            wanted: self.wanted.clone(),
+            waiter: self.id,
+            ticket: self.ticket,
+            wait,
+        };
         let turn = self.client.read(query, Consistency::Stale).await?;
         self.ticket = Some(turn.ticket);
         self.is_in_line = !turn.has_come;
@@ -87,7 +104,10 @@ impl Drop for Waiter {
             && let Ok(runtime) = Handle::try_current()
         {
             let client = self.client.clone();
-            let leave = requests::LeaveLine { wanted: self.wanted.clone(), waiter: self.id };
+            let leave = requests::LeaveLine {
+                wanted: self.wanted.clone(),
+                waiter: self.id,
+            };
             // Not supervised: it ends with its query. If that fails, the place ends by itself.
             runtime.spawn(async move { client.read(leave, Consistency::Stale).await });
         }

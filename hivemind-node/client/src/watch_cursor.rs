@@ -37,7 +37,12 @@ struct Listing {
 impl WatchCursor {
     /// A reader of the changes from a position.
     pub fn new(selection: RecordSelection, from: ReadStart) -> Self {
-        WatchCursor { selection, from, listing: None, newest_page: Revision(0) }
+        WatchCursor {
+            selection,
+            from,
+            listing: None,
+            newest_page: Revision(0),
+        }
     }
 
     /// Starts again with all keys. The changes since the oldest page follow, so a record can arrive twice.
@@ -53,7 +58,11 @@ impl WatchCursor {
 
     fn begin_list(&mut self, consistency: Consistency, at: Option<Revision>) {
         let pages = KeyPages::new(self.selection.clone());
-        self.listing = Some(Box::new(Listing { pages, consistency, at }));
+        self.listing = Some(Box::new(Listing {
+            pages,
+            consistency,
+            at,
+        }));
         self.newest_page = Revision(0);
     }
 
@@ -62,13 +71,18 @@ impl WatchCursor {
         match &self.listing {
             Some(listing) => listing.pages.next_query(limit),
             // Before it waits for new records, the reader must know where they start.
-            None => self.selection.changes(self.from, limit, may_wait && self.from != ReadStart::Newest),
+            None => {
+                self.selection
+                    .changes(self.from, limit, may_wait && self.from != ReadStart::Newest)
+            }
         }
     }
 
     /// The consistency that the next query needs.
     pub fn consistency(&self) -> Consistency {
-        self.listing.as_ref().map_or(Consistency::Stale, |listing| listing.consistency)
+        self.listing
+            .as_ref()
+            .map_or(Consistency::Stale, |listing| listing.consistency)
     }
 
     /// Moves past an answer, and returns what the reader gets of it. The first page of a list has a gap, because it replaces all keys.
@@ -76,7 +90,9 @@ impl WatchCursor {
     pub fn advance(&mut self, mut answer: Records) -> Option<Records> {
         let Some(listing) = &mut self.listing else {
             self.from = ReadStart::After(answer.through);
-            answer.records.retain(|record| self.selection.includes(&record.subject));
+            answer
+                .records
+                .retain(|record| self.selection.includes(&record.subject));
             return Some(answer);
         };
         // The copy that has answered is behind. The changes would not repair its page.
@@ -113,13 +129,16 @@ impl WatchCursor {
 
     /// Whether the reader has the last list, and the changes that happened during it.
     pub fn is_synced(&self) -> bool {
-        self.position().is_some_and(|position| position >= self.newest_page)
+        self.position()
+            .is_some_and(|position| position >= self.newest_page)
     }
 
     /// The time after which the same query may succeed. `None` if waiting for the region does not help.
     pub fn retry_delay(error: &ClientError) -> Option<Duration> {
         match error {
-            ClientError::Unavailable | ClientError::Busy | ClientError::NotCopied { .. } => Some(RETRY_DELAY),
+            ClientError::Unavailable | ClientError::Busy | ClientError::NotCopied { .. } => {
+                Some(RETRY_DELAY)
+            }
             _ if error.is_about_lost_records() => Some(SALVAGE_DELAY),
             _ => None,
         }
@@ -129,9 +148,15 @@ impl WatchCursor {
     ///
     /// # Errors
     /// The first [`ClientError`]. No query is repeated.
-    pub async fn wait(&mut self, client: &RegionClient, limit: u32) -> Result<Records, ClientError> {
+    pub async fn wait(
+        &mut self,
+        client: &RegionClient,
+        limit: u32,
+    ) -> Result<Records, ClientError> {
         loop {
-            let answer = client.page(&self.next_query(limit, true), self.consistency()).await?;
+            let answer = client
+                .page(&self.next_query(limit, true), self.consistency())
+                .await?;
             if let Some(records) = self.advance(answer).filter(has_news) {
                 return Ok(records);
             }
@@ -143,7 +168,9 @@ impl WatchCursor {
     }
 
     pub(super) fn is_before_first_page(&self) -> bool {
-        self.listing.as_ref().is_some_and(|listing| listing.pages.through().is_none())
+        self.listing
+            .as_ref()
+            .is_some_and(|listing| listing.pages.through().is_none())
     }
 }
 
@@ -159,11 +186,18 @@ mod tests {
     use super::*;
 
     fn cursor() -> WatchCursor {
-        WatchCursor::new(RecordSelection::new(StreamName::new("kv").unwrap(), SubjectFilter::all()), ReadStart::Oldest)
+        WatchCursor::new(
+            RecordSelection::new(StreamName::new("kv").unwrap(), SubjectFilter::all()),
+            ReadStart::Oldest,
+        )
     }
 
     fn page(through: u64, has_more: bool) -> Records {
-        Records { through: Revision(through), has_more, ..Records::none() }
+        Records {
+            through: Revision(through),
+            has_more,
+            ..Records::none()
+        }
     }
 
     #[test]

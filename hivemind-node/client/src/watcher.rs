@@ -24,11 +24,22 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`]. It needs a quorum only if the nearest copy has not reached the revision.
-    pub async fn has_reached(&self, stream: &StreamName, filter: &SubjectFilter, revision: Revision) -> Result<bool, ClientError> {
+    pub async fn has_reached(
+        &self,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+        revision: Revision,
+    ) -> Result<bool, ClientError> {
         if revision == Revision(0) {
             return Ok(true);
         }
-        let query = Query::Records { stream: stream.clone(), filter: filter.clone(), from: ReadStart::Newest, limit: 1, wait: false };
+        let query = Query::Records {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            from: ReadStart::Newest,
+            limit: 1,
+            wait: false,
+        };
         // The nearest copy may only be behind.
         for consistency in [Consistency::Stale, Consistency::Latest] {
             if self.page(&query, consistency).await?.through >= revision {
@@ -55,16 +66,30 @@ impl RegionClient {
     /// ```
     pub fn watch_keys(&self, prefix: &str) -> RecordWatcher {
         let filter = RecordSelection::filter_for_prefix(prefix);
-        let mut cursor = WatchCursor::new(RecordSelection::new(self.table(), filter).with_prefix(prefix), ReadStart::Oldest);
+        let mut cursor = WatchCursor::new(
+            RecordSelection::new(self.table(), filter).with_prefix(prefix),
+            ReadStart::Oldest,
+        );
         cursor.list(Consistency::Latest);
-        RecordWatcher { client: self.clone(), cursor, has_started: false, is_position_known: true, page: WATCH_BATCH, pieces: None }
+        RecordWatcher {
+            client: self.clone(),
+            cursor,
+            has_started: false,
+            is_position_known: true,
+            page: WATCH_BATCH,
+            pieces: None,
+        }
     }
 
     /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their changes.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn list_and_watch(&self, table: StreamName, filter: SubjectFilter) -> Result<(Vec<Arc<Record>>, RecordWatcher), ClientError> {
+    pub async fn list_and_watch(
+        &self,
+        table: StreamName,
+        filter: SubjectFilter,
+    ) -> Result<(Vec<Arc<Record>>, RecordWatcher), ClientError> {
         let mut watcher = RecordWatcher::new(self.clone(), table, filter, ReadStart::Oldest);
         watcher.cursor.list(Consistency::Latest);
         let mut keys = Vec::new();
@@ -93,7 +118,12 @@ pub struct RecordWatcher {
 }
 
 impl RecordWatcher {
-    pub(super) fn new(client: RegionClient, stream: StreamName, filter: SubjectFilter, from: ReadStart) -> Self {
+    pub(super) fn new(
+        client: RegionClient,
+        stream: StreamName,
+        filter: SubjectFilter,
+        from: ReadStart,
+    ) -> Self {
         RecordWatcher {
             client,
             cursor: WatchCursor::new(RecordSelection::new(stream, filter), from),
@@ -155,16 +185,31 @@ impl RecordWatcher {
         if !self.is_position_known
             && let Some(position) = self.cursor.position()
         {
-            if !self.client.has_reached(&selection.stream, &selection.filter, position).await? {
-                let oldest = self.client.page(&selection.changes(ReadStart::Oldest, self.page, false), Consistency::Stale).await?;
-                return Ok(Records { has_gap: true, ..oldest });
+            if !self
+                .client
+                .has_reached(&selection.stream, &selection.filter, position)
+                .await?
+            {
+                let oldest = self
+                    .client
+                    .page(
+                        &selection.changes(ReadStart::Oldest, self.page, false),
+                        Consistency::Stale,
+                    )
+                    .await?;
+                return Ok(Records {
+                    has_gap: true,
+                    ..oldest
+                });
             }
             self.is_position_known = true;
         }
         let query = self.cursor.next_query(self.page, true);
         match &mut self.pieces {
             // Boxed, because it would make the state of each watcher larger.
-            Some(pieces) => Box::pin(pieces.read(&self.client, &query, self.cursor.consistency())).await,
+            Some(pieces) => {
+                Box::pin(pieces.read(&self.client, &query, self.cursor.consistency())).await
+            }
             None => self.client.page(&query, self.cursor.consistency()).await,
         }
     }
@@ -172,10 +217,16 @@ impl RecordWatcher {
     async fn is_table(&self) -> Result<bool, ClientError> {
         let stream = &self.cursor.selection().stream;
         // A voter that is behind may not know the stream.
-        let streams = self.client.read(requests::Streams {}, Consistency::Latest).await?;
+        let streams = self
+            .client
+            .read(requests::Streams {}, Consistency::Latest)
+            .await?;
         match streams.iter().find(|status| status.name == *stream) {
             Some(status) => Ok(status.config.is_table),
-            None => Err(Refusal::NoSuchStream { stream: stream.clone() }.into()),
+            None => Err(Refusal::NoSuchStream {
+                stream: stream.clone(),
+            }
+            .into()),
         }
     }
 }
@@ -191,14 +242,24 @@ impl TableWatcher {
     }
 
     /// Like [`TableWatcher::new`], for a copy of only some keys.
-    pub fn with_filter(client: &RegionClient, table: StreamName, filter: SubjectFilter, position: Option<Revision>) -> Self {
+    pub fn with_filter(
+        client: &RegionClient,
+        table: StreamName,
+        filter: SubjectFilter,
+        position: Option<Revision>,
+    ) -> Self {
         let from = position.map_or(ReadStart::Oldest, ReadStart::After);
         let mut watcher = RecordWatcher::new(client.clone(), table, filter, from);
         if position.is_none() {
             watcher.cursor.list(Consistency::Stale);
         }
         // A copy is from the same Raft group, and must not depend on a quorum.
-        TableWatcher(RecordWatcher { is_position_known: true, page: FIRST_PAGE, pieces: Some(Box::default()), ..watcher })
+        TableWatcher(RecordWatcher {
+            is_position_known: true,
+            page: FIRST_PAGE,
+            pieces: Some(Box::default()),
+            ..watcher
+        })
     }
 
     /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.
@@ -207,7 +268,10 @@ impl TableWatcher {
     /// [`ClientError`]. Also if the stream is not a table.
     pub async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
         if self.0.cursor.is_before_first_page() && !self.0.is_table().await? {
-            return Err(Refusal::NotATable { what: "copies on other hosts".into() }.into());
+            return Err(Refusal::NotATable {
+                what: "copies on other hosts".into(),
+            }
+            .into());
         }
         let polled = self.0.poll().await;
         self.0.page = match polled {

@@ -18,8 +18,8 @@ use crate::retry_policy::Attempts;
 use crate::sending::Requests as _;
 use crate::stop::Stop;
 use crate::{
-    ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record, RegionClient, Revision, Settlement,
-    StreamName, WRITE_REPETITION, milliseconds,
+    ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record,
+    RegionClient, Revision, Settlement, StreamName, WRITE_REPETITION, milliseconds,
 };
 
 /// The time before a record is delivered again whose attempt with this number has failed: 1 s, and then twice as long, up to a minute.
@@ -58,12 +58,18 @@ impl RegionClient {
     ///
     /// # Errors
     /// It returns only with a [`ClientError`] that waiting does not end, for example because the stream was deleted.
-    pub async fn consume<F, E>(&self, stream: &str, consumer: &str, work: impl FnMut(Job) -> F) -> Result<Infallible, ClientError>
+    pub async fn consume<F, E>(
+        &self,
+        stream: &str,
+        consumer: &str,
+        work: impl FnMut(Job) -> F,
+    ) -> Result<Infallible, ClientError>
     where
         F: Future<Output = Result<(), E>>,
         E: Display,
     {
-        self.consume_until(stream, consumer, pending::<()>(), work).await?;
+        self.consume_until(stream, consumer, pending::<()>(), work)
+            .await?;
         unreachable!("a worker without a stop ends only with an error")
     }
 
@@ -96,7 +102,13 @@ impl RegionClient {
         let stream = StreamName::new(stream)?;
         let consumer = StreamName::new(consumer)?;
         Stop::on(stop, |stop| async move {
-            let Some(worker) = stop.interrupting(Box::pin(Worker::start(self, stream, consumer))).await.transpose()? else { return Ok(()) };
+            let Some(worker) = stop
+                .interrupting(Box::pin(Worker::start(self, stream, consumer)))
+                .await
+                .transpose()?
+            else {
+                return Ok(());
+            };
             let (job_sender, mut jobs) = mpsc::channel(1);
             let (results, result_receiver) = mpsc::channel(1);
             // Not supervised: this call returns its error. It outlives a dropped call only to settle the last record.
@@ -106,7 +118,10 @@ impl RegionClient {
                 if stop.is_requested() && !job.follows_gap {
                     break;
                 }
-                let attempt = Attempt { job: job.clone(), results: &results };
+                let attempt = Attempt {
+                    job: job.clone(),
+                    results: &results,
+                };
                 let outcome = work(job).await;
                 attempt.report(outcome.map_err(|error| error.to_string()));
             }
@@ -121,14 +136,24 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`], also if one of the revisions is not on the list.
-    pub async fn retry_failed(&self, stream: &str, consumer: &str, revisions: &[Revision]) -> Result<Vec<Revision>, ClientError> {
+    pub async fn retry_failed(
+        &self,
+        stream: &str,
+        consumer: &str,
+        revisions: &[Revision],
+    ) -> Result<Vec<Revision>, ClientError> {
         let stream = StreamName::new(stream)?;
         let consumer = StreamName::new(consumer)?;
-        let query = requests::FailedRecords { stream: stream.clone(), consumer: consumer.clone() };
+        let query = requests::FailedRecords {
+            stream: stream.clone(),
+            consumer: consumer.clone(),
+        };
         let failed = self.read(query, Consistency::Latest).await?;
         let mut chosen: Vec<Revision> = failed.iter().map(|failed| failed.revision).collect();
         if let Some(other) = revisions.iter().find(|revision| !chosen.contains(revision)) {
-            let detail = format!("{other} is not a failed record; `hivemind consumer show {stream} {consumer}` lists these");
+            let detail = format!(
+                "{other} is not a failed record; `hivemind consumer show {stream} {consumer}` lists these"
+            );
             return Err(ClientError::rejected(ApiErrorKind::NotFound, detail));
         }
         chosen.retain(|revision| revisions.is_empty() || revisions.contains(revision));
@@ -141,15 +166,25 @@ impl RegionClient {
     }
 
     /// The settings of a consumer, which is created if it is missing.
-    async fn consumer_config(&self, stream: &StreamName, consumer: &StreamName) -> Result<ConsumerConfig, ClientError> {
-        let query = requests::Consumers { stream: stream.clone() };
+    async fn consumer_config(
+        &self,
+        stream: &StreamName,
+        consumer: &StreamName,
+    ) -> Result<ConsumerConfig, ClientError> {
+        let query = requests::Consumers {
+            stream: stream.clone(),
+        };
         let all = self.read(query, Consistency::Latest).await?;
         if let Some(existing) = all.into_iter().find(|status| status.name == *consumer) {
             return Ok(existing.config);
         }
         let config = ConsumerConfig::default();
-        let create =
-            requests::ConfigureConsumer { stream: stream.clone(), consumer: consumer.clone(), config: config.clone(), start: None };
+        let create = requests::ConfigureConsumer {
+            stream: stream.clone(),
+            consumer: consumer.clone(),
+            config: config.clone(),
+            start: None,
+        };
         self.propose(create).await.map(|_| config)
     }
 }
@@ -162,12 +197,16 @@ struct Attempt<'a> {
 
 impl Attempt<'_> {
     fn report(&self, outcome: Result<(), String>) {
-        let Job { record, attempt, .. } = &self.job;
+        let Job {
+            record, attempt, ..
+        } = &self.job;
         let settlement = match outcome {
             Ok(()) => Settlement::Done,
             Err(error) => {
                 tracing::warn!(revision = %record.revision, subject = %record.subject, attempt, error, "a worker could not process a record");
-                Settlement::Failed { retry_after_ms: milliseconds(retry_delay(*attempt)) }
+                Settlement::Failed {
+                    retry_after_ms: milliseconds(retry_delay(*attempt)),
+                }
             }
         };
         // There is room, because the task waits for this result. If it has ended, the call reports that.
@@ -192,7 +231,11 @@ struct Worker {
 }
 
 impl Worker {
-    async fn start(client: &RegionClient, stream: StreamName, consumer: StreamName) -> Result<Self, ClientError> {
+    async fn start(
+        client: &RegionClient,
+        stream: StreamName,
+        consumer: StreamName,
+    ) -> Result<Self, ClientError> {
         let mut has_answered = false;
         let config = loop {
             match client.consumer_config(&stream, &consumer).await {
@@ -202,11 +245,23 @@ impl Worker {
             has_answered = true;
         };
         // A record in a lost answer would use up an attempt, and wait for the timeout.
-        let client = RegionClient { is_patient: true, ..client.clone() };
-        Ok(Worker { reader: client.consumer(stream, consumer), client, ack_timeout: Duration::from_millis(config.ack_timeout_ms) })
+        let client = RegionClient {
+            is_patient: true,
+            ..client.clone()
+        };
+        Ok(Worker {
+            reader: client.consumer(stream, consumer),
+            client,
+            ack_timeout: Duration::from_millis(config.ack_timeout_ms),
+        })
     }
 
-    async fn run(mut self, stop: Stop, jobs: mpsc::Sender<Job>, mut results: mpsc::Receiver<Settlement>) -> Result<(), ClientError> {
+    async fn run(
+        mut self,
+        stop: Stop,
+        jobs: mpsc::Sender<Job>,
+        mut results: mpsc::Receiver<Settlement>,
+    ) -> Result<(), ClientError> {
         while !stop.is_requested() {
             let job = match self.take_or_wait(&stop).await {
                 Err(error) if self.client.outlasts(&error, true) => {
@@ -223,7 +278,8 @@ impl Worker {
                 result = results.recv() => result,
                 never = self.keep(revision) => match never {},
             };
-            self.reader.settle(revision, result.unwrap_or(Settlement::Returned));
+            self.reader
+                .settle(revision, result.unwrap_or(Settlement::Returned));
         }
         self.send_last_result().await
     }
@@ -231,7 +287,11 @@ impl Worker {
     /// Sends the last result, and takes a record. If there is none, it waits until another call is useful.
     async fn take_or_wait(&mut self, stop: &Stop) -> Result<Option<Job>, ClientError> {
         if let Some((delivery, record)) = self.reader.fetch(1).await?.pop() {
-            return Ok(Some(Job { record, attempt: delivery.attempt, follows_gap: self.reader.take_gap() }));
+            return Ok(Some(Job {
+                record,
+                attempt: delivery.attempt,
+                follows_gap: self.reader.take_gap(),
+            }));
         }
         stop.interrupting(self.reader.wait()).await.transpose()?;
         Ok(None)
@@ -263,7 +323,11 @@ impl Worker {
                 None => extension.await,
             };
             // At worst, the record is delivered again. The next fetch reports an error that lasts.
-            pause = if result.is_err_and(|error| error.is_temporary()) { interval.min(RETRY_DELAY) } else { interval };
+            pause = if result.is_err_and(|error| error.is_temporary()) {
+                interval.min(RETRY_DELAY)
+            } else {
+                interval
+            };
         }
     }
 }

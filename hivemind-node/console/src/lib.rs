@@ -64,5 +64,9 @@ pub fn respond(method: &Method, path: &str, wants_html: bool) -> Option<Response
         Some("svg") => "image/svg+xml",
         _ => "text/html; charset=utf-8",
     };
-    Response::builder().header(header::CONTENT_TYPE, media_type).header(header::CONTENT_SECURITY_POLICY, POLICY).body(content).ok()
+    Response::builder()
+        .header(header::CONTENT_TYPE, media_type)
+        .header(header::CONTENT_SECURITY_POLICY, POLICY)
+        .body(content)
+        .ok()
 }

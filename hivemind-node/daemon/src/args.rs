@@ -7,7 +7,12 @@ use clap::Parser;
 use crate::settings_file::DEFAULT_CONFIG;
 
 /// The version of the programs, and their commit.
-pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("HIVEMIND_COMMIT"), ")");
+pub const VERSION: &str = concat!(
+    env!("CARGO_PKG_VERSION"),
+    " (",
+    env!("HIVEMIND_COMMIT"),
+    ")"
+);
 
 /// Run a node of a hivemind cluster
 ///

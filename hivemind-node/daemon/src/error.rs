@@ -75,7 +75,10 @@ impl DaemonError {
             DaemonError::NotJoined | DaemonError::Left => ExitStatus::NotAMember,
             DaemonError::Start(error) => status_after_start(error),
             DaemonError::Stopped(StopReason::Halted(reason)) => status_after_halt(reason),
-            DaemonError::Stopped(_) | DaemonError::Http(_) | DaemonError::Socket(_) | DaemonError::System { .. } => ExitStatus::Failure,
+            DaemonError::Stopped(_)
+            | DaemonError::Http(_)
+            | DaemonError::Socket(_)
+            | DaemonError::System { .. } => ExitStatus::Failure,
         }
     }
 }
@@ -110,7 +113,10 @@ fn status_after_start(error: &NodeStartError) -> ExitStatus {
         | NodeStartError::AuthorityFolder(CertificateFileError::Damaged { .. })
         | NodeStartError::Machine(StartError::OtherName { .. })
         | NodeStartError::Storage(
-            OpenError::NotADirectory { .. } | OpenError::NotADataFolder { .. } | OpenError::OtherOwner { .. } | OpenError::Damaged { .. },
+            OpenError::NotADirectory { .. }
+            | OpenError::NotADataFolder { .. }
+            | OpenError::OtherOwner { .. }
+            | OpenError::Damaged { .. },
         ) => ExitStatus::UnusableData,
         // Also data of a newer version: after an upgrade, a restart works.
         _ => ExitStatus::Failure,
@@ -122,7 +128,9 @@ fn status_after_halt(reason: &HaltReason) -> ExitStatus {
         HaltReason::DuplicateIdentity { .. } => ExitStatus::DuplicateIdentity,
         HaltReason::RaftLog(_) => ExitStatus::UnusableData,
         // After an upgrade, a restart works.
-        HaltReason::UnknownData(_) | HaltReason::Refused(Refusal::MissingFeatures { .. }) => ExitStatus::Failure,
+        HaltReason::UnknownData(_) | HaltReason::Refused(Refusal::MissingFeatures { .. }) => {
+            ExitStatus::Failure
+        }
         HaltReason::Left | HaltReason::Refused(_) => ExitStatus::NotAMember,
         HaltReason::Storage(_) => ExitStatus::Failure,
     }
@@ -135,8 +143,15 @@ mod tests {
     #[test]
     fn the_packaged_service_restarts_only_after_failures_that_may_pass() {
         let unit = include_str!("../../packaging/hivemind.service");
-        let line = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
-        let lasting = [ExitStatus::InvalidSettings, ExitStatus::NotAMember, ExitStatus::DuplicateIdentity, ExitStatus::UnusableData];
+        let line = unit
+            .lines()
+            .find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
+        let lasting = [
+            ExitStatus::InvalidSettings,
+            ExitStatus::NotAMember,
+            ExitStatus::DuplicateIdentity,
+            ExitStatus::UnusableData,
+        ];
         let expected = lasting.map(|status| (status as u8).to_string()).join(" ");
         assert_eq!(line, Some(expected.as_str()));
     }
@@ -144,9 +159,20 @@ mod tests {
     #[test]
     fn an_upgrade_cures_missing_features_and_unknown_data() {
         let status = |reason| DaemonError::from(StopReason::Halted(reason)).exit_status();
-        assert_eq!(status(HaltReason::Refused(Refusal::MissingFeatures { features: Vec::new() })), ExitStatus::Failure);
-        assert_eq!(status(HaltReason::Refused(Refusal::Revoked)), ExitStatus::NotAMember);
+        assert_eq!(
+            status(HaltReason::Refused(Refusal::MissingFeatures {
+                features: Vec::new()
+            })),
+            ExitStatus::Failure
+        );
+        assert_eq!(
+            status(HaltReason::Refused(Refusal::Revoked)),
+            ExitStatus::NotAMember
+        );
         assert_eq!(status(HaltReason::Left), ExitStatus::NotAMember);
-        assert_eq!(status(HaltReason::RaftLog("a gap".to_owned())), ExitStatus::UnusableData);
+        assert_eq!(
+            status(HaltReason::RaftLog("a gap".to_owned())),
+            ExitStatus::UnusableData
+        );
     }
 }

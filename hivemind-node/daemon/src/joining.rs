@@ -30,14 +30,30 @@ impl Contacts {
         for (index, result) in results {
             match result {
                 Ok(found) => addresses.extend(found),
-                Err(error) => unresolved.push(format!("cannot resolve the seed {}: {error}", seeds[index])),
+                Err(error) => {
+                    unresolved.push(format!("cannot resolve the seed {}: {error}", seeds[index]))
+                }
             }
         }
         // A name may have IPv4 and IPv6 addresses. The token shows which of them the cluster uses.
-        addresses.sort_by_key(|seed| token.addresses().iter().all(|voter| voter.is_ipv4() != seed.is_ipv4()));
+        addresses.sort_by_key(|seed| {
+            token
+                .addresses()
+                .iter()
+                .all(|voter| voter.is_ipv4() != seed.is_ipv4())
+        });
         // A seed can be the name of this machine, which /etc/hosts often maps to a loopback address.
-        let peers = addresses.iter().filter(|seed| !seed.ip().is_loopback()).chain(token.addresses()).copied().collect();
-        Contacts { token: token.with_seeds(addresses), peers, unresolved }
+        let peers = addresses
+            .iter()
+            .filter(|seed| !seed.ip().is_loopback())
+            .chain(token.addresses())
+            .copied()
+            .collect();
+        Contacts {
+            token: token.with_seeds(addresses),
+            peers,
+            unresolved,
+        }
     }
 }
 

@@ -53,7 +53,9 @@ use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
 use crate::settings_reload::RunningSettings;
 use hivemind_runtime::enroll::has_certificate;
 use hivemind_runtime::{EventQueue, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
-use hivemind_server::{HttpLimits, HttpListener, HttpSettings, SettingsRequest, tls_for_browsers, web_hook_settings};
+use hivemind_server::{
+    HttpLimits, HttpListener, HttpSettings, SettingsRequest, tls_for_browsers, web_hook_settings,
+};
 use hivemind_services::syslog::Syslog;
 use hivemind_services::web_hooks::WebHookTask;
 use hivemind_storage::remove_setup_marker;
@@ -66,14 +68,20 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The main function of `hivemind-node`.
 pub fn main() -> ExitCode {
     let args = Args::parse();
-    let result = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let result = match tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+    {
         Ok(runtime) => {
             let result = runtime.block_on(run(&args.config));
             // A DNS lookup of a seed may still block a thread. Do not wait for it.
             runtime.shutdown_background();
             result
         }
-        Err(source) => Err(DaemonError::System { resource: "threads", source }),
+        Err(source) => Err(DaemonError::System {
+            resource: "threads",
+            source,
+        }),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -99,8 +107,15 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
         .commands(settings.commands.to_commands())
         .certify_addresses(accepts_remote_clients(settings.http.listen))
         .retry_roles();
-    let builder = settings.create_roles().into_iter().fold(builder, NodeBuilder::role);
-    settings.regions.iter().cloned().fold(builder, NodeBuilder::region)
+    let builder = settings
+        .create_roles()
+        .into_iter()
+        .fold(builder, NodeBuilder::role);
+    settings
+        .regions
+        .iter()
+        .cloned()
+        .fold(builder, NodeBuilder::region)
 }
 
 /// Runs a node until SIGTERM or SIGINT, or until the node stops. Call it within a tokio runtime with all features enabled.
@@ -109,7 +124,10 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
 /// [`DaemonError`].
 pub async fn run(config: &Path) -> Result<(), DaemonError> {
     let loaded = EffectiveSettings::load(config)?;
-    let log = LogHandle::start(loaded.settings.log).map_err(|source| DaemonError::System { resource: "threads", source })?;
+    let log = LogHandle::start(loaded.settings.log).map_err(|source| DaemonError::System {
+        resource: "threads",
+        source,
+    })?;
     loaded.log_warnings();
     drop(loaded);
     let result = run_until_stopped(config, &log).await;
@@ -128,9 +146,14 @@ enum NodeEnd {
 async fn run_until_stopped(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
-    let mut signals = Signals::new().map_err(|source| DaemonError::System { resource: "signal handlers", source })?;
+    let mut signals = Signals::new().map_err(|source| DaemonError::System {
+        resource: "signal handlers",
+        source,
+    })?;
     let mut former: Option<Box<RunningSettings>> = None;
-    while let NodeEnd::StartsAgain(running) = run_node(config, former.as_deref(), log, &notifier, &mut signals).await? {
+    while let NodeEnd::StartsAgain(running) =
+        run_node(config, former.as_deref(), log, &notifier, &mut signals).await?
+    {
         former = Some(running);
     }
     Ok(())
@@ -150,15 +173,26 @@ async fn run_node(
     log.set_level(prepared.settings.log.level);
     let mut settings = prepared.settings.clone();
     let refused_votes = ephemeral::remove_votes(&mut settings);
-    let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
+    let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System {
+        resource: "threads",
+        source,
+    })?;
     let builder = prepared.offline.apply_to(node_builder(&settings));
-    let node = with_protocol_runtime(builder.site(prepared.site.clone()), &protocol).start().await?;
-    let unkept = prepared.keep_found().err().map(|error| format!("{error}; the next start looks for the name and the addresses again"));
-    node.handle().set_problems_of("name and addresses", ProblemKind::Storage, unkept);
-    node.handle().set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);
+    let node = with_protocol_runtime(builder.site(prepared.site.clone()), &protocol)
+        .start()
+        .await?;
+    let unkept = prepared
+        .keep_found()
+        .err()
+        .map(|error| format!("{error}; the next start looks for the name and the addresses again"));
+    node.handle()
+        .set_problems_of("name and addresses", ProblemKind::Storage, unkept);
+    node.handle()
+        .set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
-    let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
+    let metrics =
+        MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
     let listener = match bind_http(config, &prepared, node.handle(), metrics) {
         Ok(listener) => listener,
         Err(error) => {
@@ -166,13 +200,26 @@ async fn run_node(
             return Err(error);
         }
     };
-    let web_hooks = WebHookTask::start(node.handle().clone(), web_hook_settings(listener.settings()));
+    let web_hooks = WebHookTask::start(
+        node.handle().clone(),
+        web_hook_settings(listener.settings()),
+    );
     let (requests, mut requested) = mpsc::channel(1);
-    let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
+    let http = listener
+        .with_daemon(requests)
+        .serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
-    let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, node.handle());
+    let address_change = address_watch::changed(
+        prepared.address_finder(),
+        &settings.addresses,
+        node.handle(),
+    );
     let site_notices = site_notices::log(&node, prepared.site.clone());
-    let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
+    let mut daemon = Daemon {
+        running: RunningSettings::new(config, prepared),
+        log: log.clone(),
+        notifier,
+    };
     let mut has_moved = false;
     let end = tokio::select! {
         signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
@@ -207,7 +254,9 @@ async fn run_node(
         node.stop().await;
     };
     if timeout(STOP_TIMEOUT, stop_all).await.is_err() {
-        tracing::warn!("a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk");
+        tracing::warn!(
+            "a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk"
+        );
     }
     match end {
         _ if has_moved => Ok(NodeEnd::StartsAgain(Box::new(daemon.running))),
@@ -217,7 +266,9 @@ async fn run_node(
         }
         // With its old certificate, the host would be refused again at once.
         Err(_) if is_forgotten && !has_certificate(&settings.data_dir) => {
-            tracing::info!("the cluster has forgotten this ephemeral host, which needs its join token again");
+            tracing::info!(
+                "the cluster has forgotten this ephemeral host, which needs its join token again"
+            );
             Ok(NodeEnd::StartsAgain(Box::new(daemon.running)))
         }
         Err(reason) => Err(reason.into()),
@@ -229,7 +280,10 @@ fn warn_of_queued_events(node: &NodeHandle) {
     let length = EventQueue::of(node).length();
     let count = length.waiting + length.set_aside;
     if count > 0 {
-        tracing::warn!(count, "this host was removed with queued events; to deliver them, keep its data folder when it joins again");
+        tracing::warn!(
+            count,
+            "this host was removed with queued events; to deliver them, keep its data folder when it joins again"
+        );
     }
 }
 
@@ -258,8 +312,16 @@ fn bind_http(
 ) -> Result<HttpListener, DaemonError> {
     let settings = &prepared.settings;
     remove_setup_marker(&settings.data_dir).map_err(NodeStartError::from)?;
-    let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, max_rate, park_web_hooks_after, socket } =
-        &settings.http;
+    let HttpTable {
+        listen,
+        anonymous,
+        plaintext,
+        plaintext_anonymous,
+        allowed_hosts,
+        max_rate,
+        park_web_hooks_after,
+        socket,
+    } = &settings.http;
     let http = HttpSettings {
         listen: *listen,
         anonymous: *anonymous,
@@ -267,26 +329,52 @@ fn bind_http(
         plaintext_anonymous: *plaintext_anonymous,
         allowed_hosts: allowed_hosts.clone(),
         park_web_hooks_after: *park_web_hooks_after,
-        limits: HttpLimits { requests_per_second: *max_rate, request_burst: 2 * max_rate, ..HttpLimits::default() },
+        limits: HttpLimits {
+            requests_per_second: *max_rate,
+            request_burst: 2 * max_rate,
+            ..HttpLimits::default()
+        },
         roles: roles::specs(),
         other_ports: roles::dns_ports(&settings.roles),
         metrics,
         ..HttpSettings::default()
     };
     let http = match prepared.certificate.clone() {
-        Some(files) => HttpSettings { tls: Some(files.tls(handle)), ..http },
+        Some(files) => HttpSettings {
+            tls: Some(files.tls(handle)),
+            ..http
+        },
         None if accepts_remote_clients(http.listen) => {
-            let addresses = settings.addresses.iter().chain([&http.listen]).map(|address| address.ip()).filter(|ip| !ip.is_unspecified());
-            let names = [settings.name.to_string()].into_iter().chain(allowed_hosts.clone()).chain(addresses.map(|ip| ip.to_string()));
+            let addresses = settings
+                .addresses
+                .iter()
+                .chain([&http.listen])
+                .map(|address| address.ip())
+                .filter(|ip| !ip.is_unspecified());
+            let names = [settings.name.to_string()]
+                .into_iter()
+                .chain(allowed_hosts.clone())
+                .chain(addresses.map(|ip| ip.to_string()));
             let tls = tls_for_browsers(handle, &settings.data_dir, names);
-            HttpSettings { tls: Some(tls), ..http }
+            HttpSettings {
+                tls: Some(tls),
+                ..http
+            }
         }
         None => http,
     };
-    let listener = HttpListener::bind(http)?.with_socket(socket)?.with_data_dir(&settings.data_dir);
-    let listener =
-        listener.with_certificate_files(prepared.certificate.clone()).with_plain_loopback().with_limit_on_loopback(prepared.has_max_rate);
-    let listener = prepared.metrics_listen.iter().cloned().fold(listener, HttpListener::with_metrics_at);
+    let listener = HttpListener::bind(http)?
+        .with_socket(socket)?
+        .with_data_dir(&settings.data_dir);
+    let listener = listener
+        .with_certificate_files(prepared.certificate.clone())
+        .with_plain_loopback()
+        .with_limit_on_loopback(prepared.has_max_rate);
+    let listener = prepared
+        .metrics_listen
+        .iter()
+        .cloned()
+        .fold(listener, HttpListener::with_metrics_at);
     Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
 }
 
@@ -307,8 +395,17 @@ impl Daemon<'_> {
     ) -> StopSignal {
         let member = async {
             // A script that restarts one DNS server after the other must not go on before this one answers.
-            drop(timeout(MEMBER_TIMEOUT, handle.wait_for_view(|view| !view.condition.incomplete)).await);
-            match handle.wait_for_status(|status| status.machine.phase == Phase::Member).await {
+            drop(
+                timeout(
+                    MEMBER_TIMEOUT,
+                    handle.wait_for_view(|view| !view.condition.incomplete),
+                )
+                .await,
+            );
+            match handle
+                .wait_for_status(|status| status.machine.phase == Phase::Member)
+                .await
+            {
                 Some(status) => status,
                 None => std::future::pending().await,
             }
@@ -316,7 +413,10 @@ impl Daemon<'_> {
         let mut member = std::pin::pin!(member);
         let (mut is_member, mut is_ready) = (false, false);
         let mut member_timeout = std::pin::pin!(sleep(MEMBER_TIMEOUT));
-        let mut data_folder_check = std::pin::pin!(data_folder_check::run(self.running.settings.data_dir.clone(), handle));
+        let mut data_folder_check = std::pin::pin!(data_folder_check::run(
+            self.running.settings.data_dir.clone(),
+            handle
+        ));
         let mut watchdog_timer = self.notifier.watchdog_timer();
         let log = self.log.clone();
         let mut log_reports = std::pin::pin!(log.monitor(handle.supervisor("writes the log")));

@@ -48,23 +48,42 @@ impl LogHandle {
         let rate_limit = LogRateLimit::default();
         let writer = LogWriter::start(stderr())?;
         let (targets, filter) = reload::Layer::new(targets(settings.level));
-        let lines = tracing_subscriber::fmt::layer().with_writer(LogOutput::new(writer.clone())).with_ansi(stderr().is_terminal());
+        let lines = tracing_subscriber::fmt::layer()
+            .with_writer(LogOutput::new(writer.clone()))
+            .with_ansi(stderr().is_terminal());
         // This fails only if the process has a log already.
         let _ = match settings.format {
             LogFormat::Text => {
                 let lines = lines.fmt_fields(debug_fn(write_field).delimited(" "));
-                registry().with(targets).with(rate_limit.clone()).with(lines).try_init()
+                registry()
+                    .with(targets)
+                    .with(rate_limit.clone())
+                    .with(lines)
+                    .try_init()
             }
-            LogFormat::Json => registry().with(targets).with(rate_limit.clone()).with(lines.json()).try_init(),
+            LogFormat::Json => registry()
+                .with(targets)
+                .with(rate_limit.clone())
+                .with(lines.json())
+                .try_init(),
         };
         // The default hook writes to standard error itself, and would block the thread.
         std::panic::set_hook(Box::new(log_panic));
-        Ok(LogHandle { filter, rate_limit, writer })
+        Ok(LogHandle {
+            filter,
+            rate_limit,
+            writer,
+        })
     }
 
     /// Reports dropped lines, and panics of the thread that writes the log. Never returns.
     pub(super) async fn monitor(&self, mut supervisor: Supervisor) {
-        let panics = async { while supervisor.must_restart(self.writer.pass_on_panic(), std::future::pending::<()>()).await {} };
+        let panics = async {
+            while supervisor
+                .must_restart(self.writer.pass_on_panic(), std::future::pending::<()>())
+                .await
+            {}
+        };
         tokio::join!(panics, self.report_dropped_lines());
     }
 
@@ -79,7 +98,10 @@ impl LogHandle {
         self.rate_limit.report_dropped();
         let lines = self.writer.take_dropped();
         if lines > 0 {
-            tracing::warn!(lines, "log lines were dropped because nothing read standard error");
+            tracing::warn!(
+                lines,
+                "log lines were dropped because nothing read standard error"
+            );
         }
     }
 
@@ -122,7 +144,9 @@ impl LogHandle {
 pub(super) fn write_last_message(text: &str) {
     // Without another thread, the message is lost. The exit status remains.
     if let Ok(writer) = LogWriter::start(stderr()) {
-        let _ = LogOutput::new(writer.clone()).at(Level::ERROR).write_all(printable_lines(text).as_bytes());
+        let _ = LogOutput::new(writer.clone())
+            .at(Level::ERROR)
+            .write_all(printable_lines(text).as_bytes());
         writer.wait_until_written(FLUSH_TIMEOUT);
     }
 }
@@ -130,7 +154,8 @@ pub(super) fn write_last_message(text: &str) {
 /// Logs a panic. `RUST_BACKTRACE=1` adds a backtrace.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let backtrace = Backtrace::capture();
-    let backtrace = (backtrace.status() == BacktraceStatus::Captured).then(|| tracing::field::display(backtrace));
+    let backtrace = (backtrace.status() == BacktraceStatus::Captured)
+        .then(|| tracing::field::display(backtrace));
     tracing::error!(backtrace, "a thread panicked, which is a bug: {panic}");
 }
 
@@ -151,7 +176,9 @@ fn targets(level: LogLevel) -> Targets {
         LogLevel::Info => (LevelFilter::ERROR, LevelFilter::INFO),
         LogLevel::Debug => (LevelFilter::WARN, LevelFilter::DEBUG),
     };
-    Targets::new().with_default(libraries).with_target(HIVEMIND_CRATES, hivemind)
+    Targets::new()
+        .with_default(libraries)
+        .with_target(HIVEMIND_CRATES, hivemind)
 }
 
 #[cfg(test)]
@@ -178,12 +205,19 @@ mod tests {
     fn text_from_a_peer_cannot_forge_a_log_line() {
         let buffer = Buffer::default();
         let writer = buffer.clone();
-        let lines = tracing_subscriber::fmt::layer().with_writer(move || writer.clone()).with_ansi(false);
+        let lines = tracing_subscriber::fmt::layer()
+            .with_writer(move || writer.clone())
+            .with_ansi(false);
         let log = registry().with(lines.fmt_fields(debug_fn(write_field).delimited(" ")));
         let reason = "no\n2026-12-17T17:00:00Z ERROR hivemind_node: forged\u{1b}[2J";
         tracing::subscriber::with_default(log, || tracing::warn!(%reason, "refused: {reason}"));
         let text = String::from_utf8(buffer.0.lock().unwrap().clone()).unwrap();
         assert_eq!(text.lines().count(), 1, "{text}");
-        assert!(text.contains("refused: no\\n2026") && text.contains(" reason=no\\n2026") && !text.contains('\u{1b}'), "{text}");
+        assert!(
+            text.contains("refused: no\\n2026")
+                && text.contains(" reason=no\\n2026")
+                && !text.contains('\u{1b}'),
+            "{text}"
+        );
     }
 }

@@ -25,7 +25,8 @@ pub(super) struct PrefixWriter {
 impl LogOutput {
     pub(super) fn new(writer: LogWriter) -> Self {
         // Other programs inherit the variable, so it may describe another stream: see systemd.exec(5).
-        let is_journal = std::env::var("JOURNAL_STREAM").is_ok_and(|journal| stderr_id().is_ok_and(|own| own == journal));
+        let is_journal = std::env::var("JOURNAL_STREAM")
+            .is_ok_and(|journal| stderr_id().is_ok_and(|own| own == journal));
         LogOutput { writer, is_journal }
     }
 
@@ -36,7 +37,10 @@ impl LogOutput {
             Level::INFO => "<6>",
             _ => "<7>",
         };
-        PrefixWriter { writer: self.writer.clone(), prefix: self.is_journal.then_some(prefix) }
+        PrefixWriter {
+            writer: self.writer.clone(),
+            prefix: self.is_journal.then_some(prefix),
+        }
     }
 }
 
@@ -60,7 +64,9 @@ impl MakeWriter<'_> for LogOutput {
 
 impl Write for PrefixWriter {
     fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
-        let Some(prefix) = self.prefix else { return self.writer.write(lines) };
+        let Some(prefix) = self.prefix else {
+            return self.writer.write(lines);
+        };
         for line in lines.split_inclusive(|byte| *byte == b'\n') {
             self.writer.write_all(&[prefix.as_bytes(), line].concat())?;
         }

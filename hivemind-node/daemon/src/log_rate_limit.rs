@@ -38,10 +38,18 @@ struct Counter {
 impl LogRateLimit {
     /// Counts a log line, and returns whether it is within the limit.
     fn allow(&self, metadata: &Metadata<'static>, now: Instant) -> bool {
-        let source = (metadata.file().unwrap_or(metadata.name()), metadata.line().unwrap_or_default());
+        let source = (
+            metadata.file().unwrap_or(metadata.name()),
+            metadata.line().unwrap_or_default(),
+        );
         let mut counters = self.counters();
-        let counter =
-            counters.entry(source).or_insert(Counter { target: metadata.target(), window_start: now, lines: 0, dropped: 0, reported: 0 });
+        let counter = counters.entry(source).or_insert(Counter {
+            target: metadata.target(),
+            window_start: now,
+            lines: 0,
+            dropped: 0,
+            reported: 0,
+        });
         if now.duration_since(counter.window_start) >= WINDOW {
             (counter.window_start, counter.lines) = (now, 0);
         }
@@ -60,14 +68,26 @@ impl LogRateLimit {
 
     /// The number of lines that were ever dropped from the audit log.
     pub(super) fn dropped_audit_lines(&self) -> u64 {
-        self.counters().values().filter(|counter| counter.target.starts_with(audit::PREFIX)).map(|counter| counter.dropped).sum()
+        self.counters()
+            .values()
+            .filter(|counter| counter.target.starts_with(audit::PREFIX))
+            .map(|counter| counter.dropped)
+            .sum()
     }
 
     fn take_dropped(&self) -> Vec<(String, u64)> {
         let mut dropped = Vec::new();
-        for ((file, line), counter) in self.counters().iter_mut().filter(|(_, counter)| counter.dropped > counter.reported) {
+        for ((file, line), counter) in self
+            .counters()
+            .iter_mut()
+            .filter(|(_, counter)| counter.dropped > counter.reported)
+        {
             // A search for the audit lines must also find their gaps.
-            let source = if counter.target.starts_with(audit::PREFIX) { counter.target.to_owned() } else { format!("{file}:{line}") };
+            let source = if counter.target.starts_with(audit::PREFIX) {
+                counter.target.to_owned()
+            } else {
+                format!("{file}:{line}")
+            };
             dropped.push((source, counter.dropped - counter.reported));
             counter.reported = counter.dropped;
         }
@@ -111,9 +131,13 @@ mod tests {
     async fn lines_over_the_limit_are_dropped_and_counted() {
         let (buffer, rate_limit) = (Buffer::default(), LogRateLimit::default());
         let writer = buffer.clone();
-        let lines = fmt::layer().with_ansi(false).with_writer(move || writer.clone());
-        let _guard = tracing::subscriber::set_default(registry().with(rate_limit.clone()).with(lines));
-        let log_repeatedly = |times: u64| (0..times).for_each(|number| tracing::error!(number, "repeated"));
+        let lines = fmt::layer()
+            .with_ansi(false)
+            .with_writer(move || writer.clone());
+        let _guard =
+            tracing::subscriber::set_default(registry().with(rate_limit.clone()).with(lines));
+        let log_repeatedly =
+            |times: u64| (0..times).for_each(|number| tracing::error!(number, "repeated"));
         log_repeatedly(MAX_LINES + 50);
         tracing::error!("from another source line");
         rate_limit.report_dropped();
@@ -121,7 +145,11 @@ mod tests {
         tokio::time::advance(WINDOW).await;
         log_repeatedly(1);
         let text = String::from_utf8(buffer.0.lock().unwrap().clone()).unwrap();
-        assert_eq!(text.matches("repeated").count() as u64, MAX_LINES + 1, "the next window allows more");
+        assert_eq!(
+            text.matches("repeated").count() as u64,
+            MAX_LINES + 1,
+            "the next window allows more"
+        );
         assert_eq!(text.matches("from another source line").count(), 1);
         assert_eq!(text.matches("lines=50").count(), 1, "{text}");
         assert!(text.contains("log_rate_limit.rs:"), "{text}");

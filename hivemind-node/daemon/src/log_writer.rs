@@ -56,7 +56,9 @@ impl LogWriter {
         let writer = LogWriter::default();
         let queue = writer.queue.clone();
         // It never returns, and survives a panic. `pass_on_panic` takes the panic to a supervisor.
-        thread::Builder::new().name("log".to_owned()).spawn(move || queue.write_lines(output))?;
+        thread::Builder::new()
+            .name("log".to_owned())
+            .spawn(move || queue.write_lines(output))?;
         Ok(writer)
     }
 
@@ -89,7 +91,10 @@ impl LogWriter {
 
     /// Waits until all lines are written, for at most `timeout`. Blocks the thread.
     pub(super) fn wait_until_written(&self, timeout: Duration) {
-        let waited = self.queue.changed.wait_timeout_while(self.queue.state(), timeout, |state| !state.is_idle());
+        let waited = self
+            .queue
+            .changed
+            .wait_timeout_while(self.queue.state(), timeout, |state| !state.is_idle());
         drop(waited);
     }
 }
@@ -121,7 +126,9 @@ impl Queue {
     /// The thread: writes all lines that are queued. If the reader is gone, the lines count as dropped.
     fn write_lines(&self, mut output: impl Write) {
         loop {
-            let waited = self.changed.wait_while(self.state(), |state| state.waiting.is_empty());
+            let waited = self
+                .changed
+                .wait_while(self.state(), |state| state.waiting.is_empty());
             let mut state = waited.unwrap_or_else(PoisonError::into_inner);
             let lines = take(&mut state.waiting);
             state.is_writing = true;
@@ -174,14 +181,18 @@ mod tests {
     #[test]
     fn lines_for_a_hanging_reader_are_dropped_above_the_limit_and_counted() {
         let (release, hanging) = sync_channel::<()>(0);
-        let mut writer = LogWriter::start(Output(move || hanging.recv().unwrap_or_default())).unwrap();
+        let mut writer =
+            LogWriter::start(Output(move || hanging.recv().unwrap_or_default())).unwrap();
         // The thread takes at most one full queue before it hangs.
         let lines = 3 * MAX_WAITING / LINE.len();
         for _ in 0..lines {
             writer.write_all(LINE).unwrap();
         }
         let dropped = writer.dropped();
-        assert!((MAX_WAITING / LINE.len()..lines).contains(&usize::try_from(dropped).unwrap()), "{dropped} of {lines}");
+        assert!(
+            (MAX_WAITING / LINE.len()..lines).contains(&usize::try_from(dropped).unwrap()),
+            "{dropped} of {lines}"
+        );
         assert_eq!(writer.take_dropped(), 0, "a report would wait too");
         writer.wait_until_written(Duration::ZERO);
 
@@ -193,13 +204,24 @@ mod tests {
     #[tokio::test]
     async fn the_thread_passes_a_panic_on_and_writes_the_next_line() {
         let mut has_panicked = false;
-        let mut writer = LogWriter::start(Output(move || assert!(std::mem::replace(&mut has_panicked, true), "injected panic"))).unwrap();
+        let mut writer = LogWriter::start(Output(move || {
+            assert!(std::mem::replace(&mut has_panicked, true), "injected panic")
+        }))
+        .unwrap();
         writer.write_all(LINE).unwrap();
-        let passed_on = tokio::time::timeout(TIMEOUT, hivemind_supervisor::catch_panic(writer.pass_on_panic())).await;
+        let passed_on = tokio::time::timeout(
+            TIMEOUT,
+            hivemind_supervisor::catch_panic(writer.pass_on_panic()),
+        )
+        .await;
         assert_eq!(passed_on, Ok(Err("injected panic".to_owned())));
         writer.write_all(LINE).unwrap();
         writer.wait_until_written(TIMEOUT);
-        assert_eq!(writer.take_dropped(), 1, "only the first line is lost, and none waits");
+        assert_eq!(
+            writer.take_dropped(),
+            1,
+            "only the first line is lost, and none waits"
+        );
     }
 
     #[test]

@@ -19,7 +19,9 @@ pub(super) async fn is_under_way() -> bool {
         return false;
     }
     match system_state().await {
-        Some(state) if !matches!(state.trim_ascii(), b"" | b"unknown") => state.trim_ascii() == b"stopping",
+        Some(state) if !matches!(state.trim_ascii(), b"" | b"unknown") => {
+            state.trim_ascii() == b"stopping"
+        }
         // The question needs D-Bus, which may have stopped already.
         _ => Path::new(NO_LOGIN_FILE).exists(),
     }
@@ -27,9 +29,20 @@ pub(super) async fn is_under_way() -> bool {
 
 async fn system_state() -> Option<Vec<u8>> {
     let (answer, answered) = oneshot::channel();
-    let ask = move || drop(answer.send(Command::new("systemctl").arg("is-system-running").env_remove("NOTIFY_SOCKET").output()));
+    let ask = move || {
+        drop(
+            answer.send(
+                Command::new("systemctl")
+                    .arg("is-system-running")
+                    .env_remove("NOTIFY_SOCKET")
+                    .output(),
+            ),
+        )
+    };
     // Not supervised: it runs once, and must not delay the end of the process.
     std::thread::Builder::new().spawn(ask).ok()?;
-    let Ok(Ok(Ok(output))) = timeout(ANSWER_TIMEOUT, answered).await else { return None };
+    let Ok(Ok(Ok(output))) = timeout(ANSWER_TIMEOUT, answered).await else {
+        return None;
+    };
     Some(output.stdout)
 }

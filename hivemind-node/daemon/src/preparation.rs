@@ -15,7 +15,9 @@ use crate::error::DaemonError;
 use crate::joining::{Contacts, lacks_voter_role};
 use crate::roles::{HOST_ROLE, VOTER_ROLE};
 use crate::sd_notify::ServiceNotifier;
-use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SERVICE_SOCKET, SettingsSources, settings_template};
+use crate::settings_file::{
+    Assignment, EffectiveSettings, NodeSettings, SERVICE_SOCKET, SettingsSources, settings_template,
+};
 use crate::settings_reload::RunningSettings;
 
 /// The time between two looks at the machine and its files.
@@ -66,7 +68,11 @@ pub(super) async fn prepare(
     }
 }
 
-async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Option<Refused>) -> Result<Attempt, DaemonError> {
+async fn attempt(
+    config: &Path,
+    mut sources: SettingsSources,
+    refused: &mut Option<Refused>,
+) -> Result<Attempt, DaemonError> {
     let loaded = EffectiveSettings::of(&sources)?;
     let (data_dir, token_file) = (&loaded.settings.data_dir, &loaded.token_file);
     let has_token = sources.origin_of("token_file").is_some() || token_file.exists();
@@ -81,23 +87,37 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
         if matches!(identity, Ok(None)) && !has_certificate(data_dir) {
             return Err(DaemonError::NotJoined);
         }
-        return Ok(loaded.complete().map_or_else(|missing| Attempt::Waiting(missing.to_string()), |ready| Attempt::Ready(Box::new(ready))));
+        return Ok(loaded.complete().map_or_else(
+            |missing| Attempt::Waiting(missing.to_string()),
+            |ready| Attempt::Ready(Box::new(ready)),
+        ));
     }
     let token = match JoinToken::read(token_file) {
         Ok(token) => token,
         Err(error) => return Ok(Attempt::Waiting(error.to_string())),
     };
     if let Err(error) = token.check_site(loaded.site.as_ref()) {
-        return Ok(Attempt::Waiting(format!("{}: {error}", token_file.display())));
+        return Ok(Attempt::Waiting(format!(
+            "{}: {error}",
+            token_file.display()
+        )));
     }
-    let is_unchanged = |refused: &Refused| refused.token == token.line() && refused.settings == loaded.settings;
-    if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && Instant::now() < refused.retry_at) {
+    let is_unchanged =
+        |refused: &Refused| refused.token == token.line() && refused.settings == loaded.settings;
+    if let Some(refused) = refused
+        .as_ref()
+        .filter(|refused| is_unchanged(refused) && Instant::now() < refused.retry_at)
+    {
         return Ok(Attempt::Waiting(refused.reason.clone()));
     }
     let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
     sources.peers.clone_from(&contacts.peers);
     // New options would replace the options of an earlier join.
-    let mut options = if loaded.is_kept() { Vec::new() } else { default_options(&sources, &loaded.settings, &token) };
+    let mut options = if loaded.is_kept() {
+        Vec::new()
+    } else {
+        default_options(&sources, &loaded.settings, &token)
+    };
     let voter_role = Assignment::role(VOTER_ROLE);
     let (new, enrolled) = loop {
         let mut with_options = sources.clone();
@@ -106,23 +126,48 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
         }
         let new = match EffectiveSettings::of(&with_options)?.complete() {
             Ok(new) => new,
-            Err(missing) => return Ok(Attempt::Waiting(with_unresolved(missing.to_string(), &contacts))),
+            Err(missing) => {
+                return Ok(Attempt::Waiting(with_unresolved(
+                    missing.to_string(),
+                    &contacts,
+                )));
+            }
         };
         let settings = &new.settings;
-        match enroll(&settings.data_dir, &contacts.token, &settings.name, &settings.role_specs(), settings.voter).await {
-            Err(error) if lacks_voter_role(&error) && options.contains(&voter_role) => options.retain(|option| *option != voter_role),
+        match enroll(
+            &settings.data_dir,
+            &contacts.token,
+            &settings.name,
+            &settings.role_specs(),
+            settings.voter,
+        )
+        .await
+        {
+            Err(error) if lacks_voter_role(&error) && options.contains(&voter_role) => {
+                options.retain(|option| *option != voter_role)
+            }
             enrolled => break (new, enrolled),
         }
     };
     let settings = &new.settings;
     match enrolled {
         Ok(_) => {}
-        Err(EnrollError::Storage(error)) => return Err(hivemind_runtime::NodeStartError::from(error).into()),
+        Err(EnrollError::Storage(error)) => {
+            return Err(hivemind_runtime::NodeStartError::from(error).into());
+        }
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
             let vacancy = awaited_vacancy(&token, &error);
-            let delay = if vacancy.is_some() { VACANCY_DELAY } else { REFUSAL_DELAY };
+            let delay = if vacancy.is_some() {
+                VACANCY_DELAY
+            } else {
+                REFUSAL_DELAY
+            };
             let reason = vacancy.unwrap_or_else(|| {
-                format!("{}: {}. The daemon reads the file again when it changes", token_file.display(), Printable(&error))
+                format!(
+                    "{}: {}. The daemon reads the file again when it changes",
+                    token_file.display(),
+                    Printable(&error)
+                )
             });
             *refused = Some(Refused {
                 token: token.line(),
@@ -132,25 +177,44 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
             });
             return Ok(Attempt::Waiting(reason));
         }
-        Err(error) => return Ok(Attempt::Waiting(with_unresolved(format!("{}: {}", token_file.display(), Printable(&error)), &contacts))),
+        Err(error) => {
+            return Ok(Attempt::Waiting(with_unresolved(
+                format!("{}: {}", token_file.display(), Printable(&error)),
+                &contacts,
+            )));
+        }
     }
     if let Err(reason) = new.keep_with_options(&options) {
         return Ok(Attempt::Waiting(reason));
     }
     if !sources.has_config() && !sources.keeps_options_in_data_dir() {
         // With it, the daemon also starts after the token file is deleted. The folder may be read-only.
-        let _ = hivemind_atomic_file::replace_with_mode(config, settings_template::<&str>(&[]).as_bytes(), 0o644);
+        let _ = hivemind_atomic_file::replace_with_mode(
+            config,
+            settings_template::<&str>(&[]).as_bytes(),
+            0o644,
+        );
     }
-    for folder in settings.roles.values().filter_map(|role| role.get("folder", SettingValue::path).ok()) {
+    for folder in settings
+        .roles
+        .values()
+        .filter_map(|role| role.get("folder", SettingValue::path).ok())
+    {
         // The role reports a missing folder.
         let _ = std::fs::create_dir_all(folder);
     }
     tracing::info!(name = %settings.name, token_file = %token_file.display(), "the cluster has admitted this host");
-    Ok(Attempt::Ready(Box::new(EffectiveSettings::load(config)?.complete()?)))
+    Ok(Attempt::Ready(Box::new(
+        EffectiveSettings::load(config)?.complete()?,
+    )))
 }
 
 /// What `hivemind join` would add to the settings.
-fn default_options(sources: &SettingsSources, settings: &NodeSettings, token: &JoinToken) -> Vec<Assignment> {
+fn default_options(
+    sources: &SettingsSources,
+    settings: &NodeSettings,
+    token: &JoinToken,
+) -> Vec<Assignment> {
     let mut options = Vec::new();
     if let Some(site) = token.site().filter(|_| sources.origin_of("site").is_none()) {
         options.push(Assignment::new("site", site.as_str()));
@@ -161,8 +225,8 @@ fn default_options(sources: &SettingsSources, settings: &NodeSettings, token: &J
         options.push(Assignment::role(HOST_ROLE));
     }
     // systemd names the folder that it has created for the service.
-    let is_service =
-        std::env::var_os("RUNTIME_DIRECTORY").is_some_and(|folder| Path::new(SERVICE_SOCKET).parent() == Some(folder.as_ref()));
+    let is_service = std::env::var_os("RUNTIME_DIRECTORY")
+        .is_some_and(|folder| Path::new(SERVICE_SOCKET).parent() == Some(folder.as_ref()));
     if is_service && sources.origin_of("http.socket").is_none() {
         options.push(Assignment::new("http.socket", SERVICE_SOCKET));
     }
@@ -171,17 +235,23 @@ fn default_options(sources: &SettingsSources, settings: &NodeSettings, token: &J
 
 /// Adds the seeds without an address to the reason for waiting, because they may be its cause.
 fn with_unresolved(reason: String, contacts: &Contacts) -> String {
-    if contacts.unresolved.is_empty() { reason } else { format!("{}; {reason}", contacts.unresolved.join("; ")) }
+    if contacts.unresolved.is_empty() {
+        reason
+    } else {
+        format!("{}; {reason}", contacts.unresolved.join("; "))
+    }
 }
 
 /// What an ephemeral host waits for, if the cluster may admit it later without an operator.
 fn awaited_vacancy(token: &JoinToken, error: &EnrollError) -> Option<String> {
     match error {
         _ if !token.is_ephemeral() => None,
-        EnrollError::Refused(Refusal::NameInUse { name, .. }) => {
-            Some(format!("another host has the name {name}; this one gets it if that host is ephemeral and stays down"))
+        EnrollError::Refused(Refusal::NameInUse { name, .. }) => Some(format!(
+            "another host has the name {name}; this one gets it if that host is ephemeral and stays down"
+        )),
+        EnrollError::Refused(Refusal::TokenUsedUp) => {
+            Some("the join token has all the hosts that it admits at a time".to_owned())
         }
-        EnrollError::Refused(Refusal::TokenUsedUp) => Some("the join token has all the hosts that it admits at a time".to_owned()),
         _ => None,
     }
 }

@@ -6,10 +6,12 @@ use std::net::SocketAddr;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_dns_processor::internal::create_beside_consul;
 pub use hivemind_host::file::REGISTERED_SERVICES_FILE;
-pub use hivemind_host::{HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address};
+pub use hivemind_host::{
+    HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address,
+};
 pub use hivemind_nginx::{
-    DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, InstallFiles as NginxFiles, RESPONSE_FILE as NGINX_RESPONSE_FILE,
-    serve_requests as serve_nginx_requests,
+    DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, InstallFiles as NginxFiles,
+    RESPONSE_FILE as NGINX_RESPONSE_FILE, serve_requests as serve_nginx_requests,
 };
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::PublisherRules;
@@ -47,14 +49,19 @@ pub const FIRST_NODE_ROLE: &str = VOTER_ROLE;
 pub fn host_settings(zones: &[String]) -> RoleSettings {
     let mut settings = RoleSettings::defaults(&(hivemind_host::ROLE.settings)());
     if !zones.is_empty() {
-        settings.set("zones", SettingValue::List(zones.iter().map(|zone| zone.as_str().into()).collect()));
+        settings.set(
+            "zones",
+            SettingValue::List(zones.iter().map(|zone| zone.as_str().into()).collect()),
+        );
     }
     settings
 }
 
 /// The ports of the DNS server in these settings of roles.
 pub(super) fn dns_ports(roles: &BTreeMap<String, RoleSettings>) -> Vec<u16> {
-    let addresses = roles.get(DNS_ROLE).and_then(|settings| hivemind_dns_processor::listen_addresses(settings).ok());
+    let addresses = roles
+        .get(DNS_ROLE)
+        .and_then(|settings| hivemind_dns_processor::listen_addresses(settings).ok());
     addresses.iter().flatten().map(SocketAddr::port).collect()
 }
 
@@ -62,8 +69,15 @@ pub(super) fn dns_ports(roles: &BTreeMap<String, RoleSettings>) -> Vec<u16> {
 pub(crate) fn create(roles: &BTreeMap<String, RoleSettings>) -> Vec<InstalledRole> {
     let create = |(name, settings): (&String, &RoleSettings)| {
         let created = match name.as_str() {
-            DNS_ROLE => create_beside_consul(settings, roles.get(CONSUL_ROLE).and_then(hivemind_consul_api::internal::standby_dns_port)),
-            _ => (RoleDescriptor::find(ROLES, name).expect("the settings contain only known roles").create)(settings),
+            DNS_ROLE => create_beside_consul(
+                settings,
+                roles
+                    .get(CONSUL_ROLE)
+                    .and_then(hivemind_consul_api::internal::standby_dns_port),
+            ),
+            _ => (RoleDescriptor::find(ROLES, name)
+                .expect("the settings contain only known roles")
+                .create)(settings),
         };
         created.expect("the settings were checked when they were read")
     };
@@ -74,12 +88,16 @@ pub(crate) fn create(roles: &BTreeMap<String, RoleSettings>) -> Vec<InstalledRol
 pub(super) async fn set_publishers(node: &NodeHandle, role: &str, rules: PublisherRules) -> bool {
     match role {
         DNS_ROLE => {
-            let Some(server) = node.role_handle::<DnsHandle>() else { return false };
+            let Some(server) = node.role_handle::<DnsHandle>() else {
+                return false;
+            };
             (server.set_publishers)(rules);
             hivemind_runtime::internal::update_roles(node).await;
         }
         PROXY_ROLE => {
-            let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>() else { return false };
+            let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>() else {
+                return false;
+            };
             proxy.set_publishers(rules);
         }
         _ => return false,
@@ -100,11 +118,18 @@ mod tests {
     fn every_role_works_with_its_default_settings_and_is_installed_as_described() {
         for role in ROLES {
             let settings = (role.settings)();
-            let installed = (role.create)(&RoleSettings::defaults(&settings)).unwrap_or_else(|error| panic!("{}: {error}", role.name()));
+            let installed = (role.create)(&RoleSettings::defaults(&settings))
+                .unwrap_or_else(|error| panic!("{}: {error}", role.name()));
             assert_eq!(*installed.spec(), (role.spec)());
-            assert!(settings.iter().all(|setting| setting.help.ends_with('.')) && !role.summary.ends_with('.'), "{}", role.name());
+            assert!(
+                settings.iter().all(|setting| setting.help.ends_with('.'))
+                    && !role.summary.ends_with('.'),
+                "{}",
+                role.name()
+            );
         }
-        let names: std::collections::BTreeSet<String> = ROLES.iter().map(RoleDescriptor::name).collect();
+        let names: std::collections::BTreeSet<String> =
+            ROLES.iter().map(RoleDescriptor::name).collect();
         assert_eq!(names.len(), ROLES.len(), "each name is unique");
     }
 }

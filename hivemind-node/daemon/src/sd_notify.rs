@@ -27,12 +27,27 @@ impl ServiceNotifier {
             [b'/', ..] => SocketAddr::from_pathname(&path).ok(),
             _ => None,
         });
-        let open = || UnixDatagram::unbound().and_then(|socket| socket.set_write_timeout(Some(SEND_TIMEOUT)).map(|()| socket));
+        let open = || {
+            UnixDatagram::unbound().and_then(|socket| {
+                socket
+                    .set_write_timeout(Some(SEND_TIMEOUT))
+                    .map(|()| socket)
+            })
+        };
         let socket = address.and_then(|address| Some((open().ok()?, address)));
-        let number = |name| env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
-        let is_for_this_process = number("WATCHDOG_PID").is_none_or(|pid| pid == u64::from(std::process::id()));
-        let period = number("WATCHDOG_USEC").filter(|period| *period > 0 && is_for_this_process && socket.is_some());
-        ServiceNotifier { socket, watchdog_timeout: period.map(Duration::from_micros) }
+        let number = |name| {
+            env::var(name)
+                .ok()
+                .and_then(|text| text.parse::<u64>().ok())
+        };
+        let is_for_this_process =
+            number("WATCHDOG_PID").is_none_or(|pid| pid == u64::from(std::process::id()));
+        let period = number("WATCHDOG_USEC")
+            .filter(|period| *period > 0 && is_for_this_process && socket.is_some());
+        ServiceNotifier {
+            socket,
+            watchdog_timeout: period.map(Duration::from_micros),
+        }
     }
 
     /// Sends lines such as `READY=1`. Errors are only logged: the daemon works without a service manager.

@@ -15,7 +15,9 @@ use thiserror::Error;
 use super::LogHandle;
 use crate::roles::{PUBLISHERS, set_publishers};
 use crate::settings_file::offline::OfflineSettings;
-use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources};
+use crate::settings_file::{
+    EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources,
+};
 
 /// Why a reload failed. The old settings stay in effect.
 #[derive(Debug, Error)]
@@ -54,13 +56,18 @@ pub(super) struct RunningSettings {
 
 /// Whether a reload applies a setting. The token file matters only to a host that has not joined.
 fn is_reloadable(setting: &str) -> bool {
-    matches!(setting, "log.level" | "restart_grace" | "labels" | "token_file")
-        || setting.starts_with("commands.")
+    matches!(
+        setting,
+        "log.level" | "restart_grace" | "labels" | "token_file"
+    ) || setting.starts_with("commands.")
         || setting.rsplit('.').next() == Some(PUBLISHERS)
 }
 
 fn by_path(values: Vec<DaemonSetting>) -> BTreeMap<String, String> {
-    values.into_iter().map(|value| (value.setting, value.value)).collect()
+    values
+        .into_iter()
+        .map(|value| (value.setting, value.value))
+        .collect()
 }
 
 impl RunningSettings {
@@ -80,8 +87,17 @@ impl RunningSettings {
     fn load(&self) -> Result<EffectiveSettings, ReloadError> {
         let new = EffectiveSettings::load(&self.config)?.complete()?;
         if new.settings.name != self.settings.name {
-            let origin = new.values.into_iter().find(|value| value.setting == "name").map(|value| value.origin).unwrap_or_default();
-            return Err(ReloadError::Renamed { origin, name: self.settings.name.clone(), new_name: new.settings.name });
+            let origin = new
+                .values
+                .into_iter()
+                .find(|value| value.setting == "name")
+                .map(|value| value.origin)
+                .unwrap_or_default();
+            return Err(ReloadError::Renamed {
+                origin,
+                name: self.settings.name.clone(),
+                new_name: new.settings.name,
+            });
         }
         Ok(new)
     }
@@ -89,14 +105,21 @@ impl RunningSettings {
     /// The texts with which the node starts again by itself. An edit that a reload would refuse must not end the daemon.
     pub(super) fn sources_for_next_start(&self) -> SettingsSources {
         match EffectiveSettings::load(&self.config) {
-            Ok(new) if new.settings.name == self.settings.name && new.settings.data_dir == self.settings.data_dir => new.sources,
+            Ok(new)
+                if new.settings.name == self.settings.name
+                    && new.settings.data_dir == self.settings.data_dir =>
+            {
+                new.sources
+            }
             Ok(_) | Err(_) => self.sources.clone(),
         }
     }
 
     /// The settings that the daemon would use after a restart.
     pub(super) fn current(&self) -> Result<Vec<DaemonSetting>, String> {
-        Ok(EffectiveSettings::load(&self.config).map_err(|error| error.to_string())?.values)
+        Ok(EffectiveSettings::load(&self.config)
+            .map_err(|error| error.to_string())?
+            .values)
     }
 
     /// What a reload would change.
@@ -106,8 +129,10 @@ impl RunningSettings {
 
     fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
         let site = (self.site != new.site).then(|| "site".to_owned());
-        let certificate = (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
-        let metrics = (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
+        let certificate =
+            (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
+        let metrics =
+            (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
         self.settings
             .needs_restart(&new.settings)
             .into_iter()
@@ -124,23 +149,54 @@ impl RunningSettings {
         let may_need_restart = !self.needs_restart(new).is_empty();
         // A role that comes or goes is one change.
         let has_role = |values: &BTreeMap<String, String>, setting: &str| {
-            setting.rsplit_once('.').is_none_or(|(table, _)| !table.starts_with("roles.") || values.contains_key(table))
+            setting
+                .rsplit_once('.')
+                .is_none_or(|(table, _)| !table.starts_with("roles.") || values.contains_key(table))
         };
-        let removed = self.values.keys().filter(|setting| !values.contains_key(*setting));
-        let changes = new.values.iter().map(|value| &value.setting).chain(removed).filter_map(|setting| {
-            let (old, new, needs_restart) = (self.values.get(setting).cloned(), values.get(setting).cloned(), !is_reloadable(setting));
-            let is_shown =
-                old != new && (may_need_restart || !needs_restart) && has_role(&self.values, setting) && has_role(&values, setting);
-            is_shown.then(|| SettingChange { setting: setting.clone(), old, new, needs_restart })
-        });
-        Reloaded { changes: changes.collect() }
+        let removed = self
+            .values
+            .keys()
+            .filter(|setting| !values.contains_key(*setting));
+        let changes = new
+            .values
+            .iter()
+            .map(|value| &value.setting)
+            .chain(removed)
+            .filter_map(|setting| {
+                let (old, new, needs_restart) = (
+                    self.values.get(setting).cloned(),
+                    values.get(setting).cloned(),
+                    !is_reloadable(setting),
+                );
+                let is_shown = old != new
+                    && (may_need_restart || !needs_restart)
+                    && has_role(&self.values, setting)
+                    && has_role(&values, setting);
+                is_shown.then(|| SettingChange {
+                    setting: setting.clone(),
+                    old,
+                    new,
+                    needs_restart,
+                })
+            });
+        Reloaded {
+            changes: changes.collect(),
+        }
     }
 
     /// Gives the roles their changed `publishers`. For a role that has not started, the change waits for a restart or the next reload.
     async fn reload_publishers(&mut self, new: &NodeSettings, node: &NodeHandle) {
         for (role, running) in &mut self.settings.roles {
-            let Some(value) = new.roles.get(role).and_then(|settings| settings.get(PUBLISHERS, Ok).ok()) else { continue };
-            if running.get(PUBLISHERS, Ok).is_ok_and(|current| current != value)
+            let Some(value) = new
+                .roles
+                .get(role)
+                .and_then(|settings| settings.get(PUBLISHERS, Ok).ok())
+            else {
+                continue;
+            };
+            if running
+                .get(PUBLISHERS, Ok)
+                .is_ok_and(|current| current != value)
                 && let Ok(entries) = value.texts()
                 && let Ok(rules) = PublisherRules::parse(&entries)
                 && set_publishers(node, role, rules).await
@@ -151,10 +207,16 @@ impl RunningSettings {
     }
 
     /// Applies what needs no restart. The rest, or an error, becomes a problem of the node.
-    pub(super) async fn reload(&mut self, log: &LogHandle, node: &NodeHandle) -> Result<Reloaded, String> {
+    pub(super) async fn reload(
+        &mut self,
+        log: &LogHandle,
+        node: &NodeHandle,
+    ) -> Result<Reloaded, String> {
         let new = self.load().map_err(|error| {
             tracing::error!("cannot reload the settings, the old ones stay in effect: {error}");
-            let problem = format!("the daemon would not start again: {error}. Correct the settings, and reload them");
+            let problem = format!(
+                "the daemon would not start again: {error}. Correct the settings, and reload them"
+            );
             node.set_problem(ProblemKind::Settings, Some(problem));
             format!("{error}\nthe daemon keeps its former settings")
         })?;
@@ -163,16 +225,26 @@ impl RunningSettings {
         new.log_warnings();
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
-        (self.settings.log.level, self.settings.restart_grace) = (new.settings.log.level, new.settings.restart_grace);
+        (self.settings.log.level, self.settings.restart_grace) =
+            (new.settings.log.level, new.settings.restart_grace);
         self.sources = new.sources;
-        self.values.extend(by_path(new.values).into_iter().filter(|(setting, _)| is_reloadable(setting)));
+        self.values.extend(
+            by_path(new.values)
+                .into_iter()
+                .filter(|(setting, _)| is_reloadable(setting)),
+        );
         if after_restart.is_empty() {
             tracing::info!("reloaded the settings");
         } else {
             tracing::warn!("reloaded the settings; restart the daemon to apply: {after_restart}");
         }
-        let problem = format!("these changed settings are not in use yet: {after_restart}; restart the daemon");
-        node.set_problem(ProblemKind::Settings, (!after_restart.is_empty()).then_some(problem));
+        let problem = format!(
+            "these changed settings are not in use yet: {after_restart}; restart the daemon"
+        );
+        node.set_problem(
+            ProblemKind::Settings,
+            (!after_restart.is_empty()).then_some(problem),
+        );
         Ok(reloaded)
     }
 }

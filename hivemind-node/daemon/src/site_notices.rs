@@ -29,8 +29,12 @@ impl<'a> UnknownSite<'a> {
             return None;
         }
         // Names such as dc1 and dc2 differ on purpose.
-        let without_digits = |name: &str| name.replace(|character: char| character.is_ascii_digit(), "");
-        let candidates = known.iter().copied().filter(|other| without_digits(other) != without_digits(site));
+        let without_digits =
+            |name: &str| name.replace(|character: char| character.is_ascii_digit(), "");
+        let candidates = known
+            .iter()
+            .copied()
+            .filter(|other| without_digits(other) != without_digits(site));
         let similar = closest_match(site, candidates);
         Some(UnknownSite { known, similar })
     }
@@ -51,7 +55,11 @@ impl fmt::Display for UnknownSite<'_> {
         } else {
             f.write_str("the")?;
         }
-        write!(f, " known sites are {}", Vec::from_iter(self.known.iter().copied().take(MAX_NAMED)).join(", "))?;
+        write!(
+            f,
+            " known sites are {}",
+            Vec::from_iter(self.known.iter().copied().take(MAX_NAMED)).join(", ")
+        )?;
         if self.known.len() > MAX_NAMED {
             write!(f, " and {} more", self.known.len() - MAX_NAMED)?;
         }
@@ -63,9 +71,19 @@ impl fmt::Display for UnknownSite<'_> {
 pub(crate) async fn log(node: &Node, wanted: Option<SiteName>) -> Infallible {
     let wanted = wanted.as_ref().map(SiteName::as_str);
     let former = stored_member(node).map_or(wanted, |member| member.site());
-    if let Some(view) = node.wait_for_view(|view| view.member(view.node).is_some_and(|own| own.site() == wanted)).await {
+    if let Some(view) = node
+        .wait_for_view(|view| {
+            view.member(view.node)
+                .is_some_and(|own| own.site() == wanted)
+        })
+        .await
+    {
         if former != wanted {
-            tracing::info!(from = former.unwrap_or("(none)"), to = wanted.unwrap_or("(none)"), "this host has changed its site");
+            tracing::info!(
+                from = former.unwrap_or("(none)"),
+                to = wanted.unwrap_or("(none)"),
+                "this host has changed its site"
+            );
         }
         log_if_alone(&view);
     }
@@ -75,8 +93,14 @@ pub(crate) async fn log(node: &Node, wanted: Option<SiteName>) -> Infallible {
 /// A plain host knows only the sites of the voters, the subscribers and its neighbors.
 fn log_if_alone(view: &View) {
     let Some(site) = view.site() else { return };
-    let others = view.cluster_state.hosts().filter(|host| host.node != view.node).filter_map(|host| host.site());
-    let Some(others) = UnknownSite::among(site, others) else { return };
+    let others = view
+        .cluster_state
+        .hosts()
+        .filter(|host| host.node != view.node)
+        .filter_map(|host| host.site());
+    let Some(others) = UnknownSite::among(site, others) else {
+        return;
+    };
     if others.seems_misspelt() {
         tracing::warn!(
             "this is the only host of the site {site}; {others}. To correct it, change the setting site, and restart the daemon"
@@ -92,7 +116,12 @@ mod tests {
 
     #[test]
     fn a_similar_name_seems_misspelt_unless_only_its_number_differs() {
-        let seems_misspelt = |site| UnknownSite::among(site, ["oslo", "dc1"]).map(|unknown| unknown.seems_misspelt());
-        assert_eq!(["oslo", "olso", "dc2", "aurora"].map(seems_misspelt), [None, Some(true), Some(false), Some(false)]);
+        let seems_misspelt = |site| {
+            UnknownSite::among(site, ["oslo", "dc1"]).map(|unknown| unknown.seems_misspelt())
+        };
+        assert_eq!(
+            ["oslo", "olso", "dc2", "aurora"].map(seems_misspelt),
+            [None, Some(true), Some(false), Some(false)]
+        );
     }
 }

@@ -7,8 +7,8 @@ use std::time::{Duration, SystemTime};
 use hivemind_types::ids::{ClusterId, Digest256, NodeName};
 use hivemind_types::keys::hash;
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-    PKCS_ED25519, PublicKeyData, SanType,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SanType,
 };
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
@@ -80,18 +80,32 @@ impl CertificateAuthority {
     pub fn successor(&self) -> Result<Self, CaError> {
         let next = CertificateAuthority::new(self.cluster)?;
         let cross_certificate = next.cross_certificate_from(&self.issuer)?;
-        Ok(CertificateAuthority { cross_certificate: Some(cross_certificate), lifetime: self.lifetime, ..next })
+        Ok(CertificateAuthority {
+            cross_certificate: Some(cross_certificate),
+            lifetime: self.lifetime,
+            ..next
+        })
     }
 
     /// Creates a certificate for the name and key of this CA, signed by another issuer.
-    pub(super) fn cross_certificate_from(&self, issuer: &Issuer<'_, KeyPair>) -> Result<CertificateDer<'static>, CaError> {
-        sign(ca_params(self.cluster, self.issuer.key(), 0)?, self.issuer.key(), issuer)
+    pub(super) fn cross_certificate_from(
+        &self,
+        issuer: &Issuer<'_, KeyPair>,
+    ) -> Result<CertificateDer<'static>, CaError> {
+        sign(
+            ca_params(self.cluster, self.issuer.key(), 0)?,
+            self.issuer.key(),
+            issuer,
+        )
     }
 
     /// Sets the lifetime of issued certificates, instead of [`CERTIFICATE_LIFETIME`]. The minimum is one second.
     #[must_use]
     pub fn with_lifetime(self, lifetime: Duration) -> Self {
-        CertificateAuthority { lifetime: lifetime.max(Duration::from_secs(1)), ..self }
+        CertificateAuthority {
+            lifetime: lifetime.max(Duration::from_secs(1)),
+            ..self
+        }
     }
 
     /// Returns the fingerprint of the CA's key.
@@ -129,8 +143,16 @@ impl CertificateAuthority {
     }
 
     /// Like [`issue`](Self::issue), for a node with these IP addresses.
-    #[expect(clippy::disallowed_methods, reason = "a certificate has dates; the driver's clock may not run yet")]
-    pub fn issue_for_addresses(&self, keys: Arc<Ed25519Keys>, name: &NodeName, addresses: &[IpAddr]) -> Result<NodeIdentity, CaError> {
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a certificate has dates; the driver's clock may not run yet"
+    )]
+    pub fn issue_for_addresses(
+        &self,
+        keys: Arc<Ed25519Keys>,
+        name: &NodeName,
+        addresses: &[IpAddr],
+    ) -> Result<NodeIdentity, CaError> {
         self.issue_at(keys, name, addresses, SystemTime::now())
     }
 
@@ -150,7 +172,9 @@ impl CertificateAuthority {
     }
 
     fn chain(&self, certificate: CertificateDer<'static>) -> Vec<CertificateDer<'static>> {
-        std::iter::once(certificate).chain(self.cross_certificate.clone()).collect()
+        std::iter::once(certificate)
+            .chain(self.cross_certificate.clone())
+            .collect()
     }
 
     pub(super) fn issue_at(
@@ -161,22 +185,45 @@ impl CertificateAuthority {
         now: SystemTime,
     ) -> Result<NodeIdentity, CaError> {
         let pair = KeyPair::try_from(keys.pkcs8())?;
-        let certificate = sign(self.certificate_params(name, addresses, now)?, &pair, &self.issuer)?;
-        Ok(NodeIdentity::from_parts(keys, self.chain(certificate), vec![self.certificate.clone()]))
+        let certificate = sign(
+            self.certificate_params(name, addresses, now)?,
+            &pair,
+            &self.issuer,
+        )?;
+        Ok(NodeIdentity::from_parts(
+            keys,
+            self.chain(certificate),
+            vec![self.certificate.clone()],
+        ))
     }
 
-    fn certificate_params(&self, name: &NodeName, addresses: &[IpAddr], now: SystemTime) -> Result<CertificateParams, CaError> {
-        let since_1970 = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    fn certificate_params(
+        &self,
+        name: &NodeName,
+        addresses: &[IpAddr],
+        now: SystemTime,
+    ) -> Result<CertificateParams, CaError> {
+        let since_1970 = now
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default();
         let mut certificate_params = CertificateParams::default();
         certificate_params.distinguished_name = common_name(name.as_str());
-        certificate_params.not_before = rcgen::date_time_ymd(1970, 1, 1) + since_1970.saturating_sub(CLOCK_TOLERANCE);
-        certificate_params.not_after = rcgen::date_time_ymd(1970, 1, 1) + since_1970 + self.lifetime;
+        certificate_params.not_before =
+            rcgen::date_time_ymd(1970, 1, 1) + since_1970.saturating_sub(CLOCK_TOLERANCE);
+        certificate_params.not_after =
+            rcgen::date_time_ymd(1970, 1, 1) + since_1970 + self.lifetime;
         let id = SanType::URI(format!("{}/node/{name}", trust_domain(self.cluster)).try_into()?);
         // Peers check only the SPIFFE id. HTTPS clients need the DNS name and the addresses.
-        certificate_params.subject_alt_names = vec![id, SanType::DnsName(name.as_str().try_into()?)];
-        certificate_params.subject_alt_names.extend(addresses.iter().copied().map(SanType::IpAddress));
+        certificate_params.subject_alt_names =
+            vec![id, SanType::DnsName(name.as_str().try_into()?)];
+        certificate_params
+            .subject_alt_names
+            .extend(addresses.iter().copied().map(SanType::IpAddress));
         certificate_params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        certificate_params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];
+        certificate_params.extended_key_usages = vec![
+            ExtendedKeyUsagePurpose::ClientAuth,
+            ExtendedKeyUsagePurpose::ServerAuth,
+        ];
         Ok(certificate_params)
     }
 }
@@ -188,7 +235,11 @@ impl std::fmt::Debug for CertificateAuthority {
 }
 
 /// Signs a certificate that is not self-signed. Strict clients refuse it unless it names the key of its issuer (RFC 5280 section 4.2.1.1).
-fn sign(mut params: CertificateParams, key: &impl PublicKeyData, issuer: &Issuer<'_, KeyPair>) -> Result<CertificateDer<'static>, CaError> {
+fn sign(
+    mut params: CertificateParams,
+    key: &impl PublicKeyData,
+    issuer: &Issuer<'_, KeyPair>,
+) -> Result<CertificateDer<'static>, CaError> {
     params.use_authority_key_identifier_extension = true;
     Ok(params.signed_by(key, issuer)?.der().clone())
 }
@@ -205,11 +256,16 @@ pub(super) const ROOT_PATH_LENGTH: u8 = 1;
 /// Returns the parameters of a CA certificate.
 ///
 /// The name contains a part of the key's hash, so that programs can distinguish two CAs of one cluster.
-fn ca_params(cluster: ClusterId, key: &KeyPair, depth: u8) -> Result<CertificateParams, rcgen::Error> {
+fn ca_params(
+    cluster: ClusterId,
+    key: &KeyPair,
+    depth: u8,
+) -> Result<CertificateParams, rcgen::Error> {
     let mut certificate_params = CertificateParams::default();
     let raw: &[u8] = key.public_key_raw();
     let number = u32::from_be_bytes(*hash(&[raw]).0.first_chunk().expect("32 bytes"));
-    certificate_params.distinguished_name = common_name(&format!("hivemind CA {number:08x} of cluster {cluster}"));
+    certificate_params.distinguished_name =
+        common_name(&format!("hivemind CA {number:08x} of cluster {cluster}"));
     // A node whose clock shows 1970 must also accept the certificate.
     certificate_params.not_before = rcgen::date_time_ymd(1970, 1, 1);
     certificate_params.is_ca = IsCa::Ca(BasicConstraints::Constrained(depth));

@@ -33,9 +33,16 @@ pub fn ca_cluster(certificate: &CertificateDer<'static>) -> Option<ClusterId> {
 
 /// Returns whether this is a CA certificate and not the certificate of a node.
 pub fn is_ca_certificate(certificate: &CertificateDer<'static>) -> bool {
-    let uri_names = |parsed: EndEntityCert<'_>| parsed.valid_uri_names().map(str::to_owned).collect::<Vec<_>>();
+    let uri_names = |parsed: EndEntityCert<'_>| {
+        parsed
+            .valid_uri_names()
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
     let cluster = ca_cluster(certificate).map(trust_domain);
-    cluster.is_some_and(|domain| EndEntityCert::try_from(certificate).is_ok_and(|parsed| uri_names(parsed) == [domain]))
+    cluster.is_some_and(|domain| {
+        EndEntityCert::try_from(certificate).is_ok_and(|parsed| uri_names(parsed) == [domain])
+    })
 }
 
 /// Returns whether a CA certificate is self-signed. A cross certificate is not.
@@ -45,14 +52,22 @@ pub fn is_self_signed(certificate: &CertificateDer<'_>) -> bool {
 
 /// Whether a certificate has an Authority Key Identifier, which strict clients need. Versions up to 0.1.2 issue certificates without one.
 pub fn has_authority_key_id(certificate: &CertificateDer<'_>) -> bool {
-    let Ok((_, parsed)) = parse_x509_certificate(certificate) else { return false };
-    parsed.iter_extensions().any(|extension| matches!(extension.parsed_extension(), ParsedExtension::AuthorityKeyIdentifier(_)))
+    let Ok((_, parsed)) = parse_x509_certificate(certificate) else {
+        return false;
+    };
+    parsed.iter_extensions().any(|extension| {
+        matches!(
+            extension.parsed_extension(),
+            ParsedExtension::AuthorityKeyIdentifier(_)
+        )
+    })
 }
 
 /// Whether a certificate contains an IP address.
 pub fn is_valid_for_address(certificate: &CertificateDer<'_>, address: IpAddr) -> bool {
     let name = ServerName::IpAddress(address.into());
-    EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&name).is_ok())
+    EndEntityCert::try_from(certificate)
+        .is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&name).is_ok())
 }
 
 /// Returns the Ed25519 public key of a certificate, or `None` if it has another type of key.
@@ -64,6 +79,11 @@ pub fn certificate_key(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
 /// Returns the period in which any X.509 certificate is valid, or `None` if it cannot be read. A time before 1970 counts as 1970.
 pub fn certificate_validity(certificate: &CertificateDer<'_>) -> Option<Validity> {
     let (_, parsed) = parse_x509_certificate(certificate).ok()?;
-    let moment = |time: ASN1Time| SystemTime::UNIX_EPOCH + Duration::from_secs(time.timestamp().try_into().unwrap_or(0));
-    Some(Validity::new(moment(parsed.validity().not_before), moment(parsed.validity().not_after)))
+    let moment = |time: ASN1Time| {
+        SystemTime::UNIX_EPOCH + Duration::from_secs(time.timestamp().try_into().unwrap_or(0))
+    };
+    Some(Validity::new(
+        moment(parsed.validity().not_before),
+        moment(parsed.validity().not_after),
+    ))
 }

@@ -1,7 +1,9 @@
 //! Certificate requests (PKCS#10, RFC 2986). A node sends one to the CA, and keeps its private key to itself.
 
 use hivemind_types::ids::{NodeName, PublicKey};
-use rcgen::{CertificateParams, CertificateSigningRequestParams, KeyPair, PKCS_ED25519, PublicKeyData};
+use rcgen::{
+    CertificateParams, CertificateSigningRequestParams, KeyPair, PKCS_ED25519, PublicKeyData,
+};
 use rustls::pki_types::CertificateSigningRequestDer;
 use thiserror::Error;
 
@@ -33,9 +35,12 @@ pub fn certificate_request(keys: &Ed25519Keys, name: &NodeName) -> Result<Vec<u8
 
 /// Verifies the signature of a request and returns its key. The name and other attributes in the request are ignored, because the
 /// CA decides them.
-pub fn verify_certificate_request(request: &[u8]) -> Result<(PublicKey, rcgen::PublicKey), RequestError> {
+pub fn verify_certificate_request(
+    request: &[u8],
+) -> Result<(PublicKey, rcgen::PublicKey), RequestError> {
     let request = CertificateSigningRequestDer::from(request.to_vec());
-    let parsed = CertificateSigningRequestParams::from_der(&request).map_err(|_| RequestError::Malformed)?;
+    let parsed =
+        CertificateSigningRequestParams::from_der(&request).map_err(|_| RequestError::Malformed)?;
     let key = parsed.public_key;
     let raw = <[u8; 32]>::try_from(key.der_bytes()).map_err(|_| RequestError::Key)?;
     if *key.algorithm() != PKCS_ED25519 {
@@ -54,22 +59,34 @@ mod tests {
     fn a_request_contains_its_key_and_a_valid_signature() {
         let keys = Ed25519Keys::generate().unwrap();
         let request = certificate_request(&keys, &NodeName::new("web1").unwrap()).unwrap();
-        assert_eq!(verify_certificate_request(&request).unwrap().0, keys.public());
+        assert_eq!(
+            verify_certificate_request(&request).unwrap().0,
+            keys.public()
+        );
         for at in 0..request.len() {
             let mut altered = request.clone();
             altered[at] ^= 1;
             assert!(
-                verify_certificate_request(&altered).is_err() || verify_certificate_request(&altered).unwrap().0 == keys.public(),
+                verify_certificate_request(&altered).is_err()
+                    || verify_certificate_request(&altered).unwrap().0 == keys.public(),
                 "byte {at}"
             );
-            assert!(verify_certificate_request(&request[..at]).is_err(), "truncated at {at}");
+            assert!(
+                verify_certificate_request(&request[..at]).is_err(),
+                "truncated at {at}"
+            );
         }
     }
 
     #[test]
     fn a_request_with_another_type_of_key_is_rejected() {
         let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
-        let request = CertificateParams::default().serialize_request(&pair).unwrap();
-        assert_eq!(verify_certificate_request(request.der()).err(), Some(RequestError::Key));
+        let request = CertificateParams::default()
+            .serialize_request(&pair)
+            .unwrap();
+        assert_eq!(
+            verify_certificate_request(request.der()).err(),
+            Some(RequestError::Key)
+        );
     }
 }

@@ -27,8 +27,15 @@ pub struct ExpectedNodeVerifier {
 impl ExpectedNodeVerifier {
     /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
     /// a hivemind cluster.
-    pub fn new(roots: &[CertificateDer<'static>], algorithms: WebPkiSupportedAlgorithms, expected: ExpectedNode) -> Option<Self> {
-        Some(ExpectedNodeVerifier { peers: PeerVerifier::new(roots, algorithms)?, expected })
+    pub fn new(
+        roots: &[CertificateDer<'static>],
+        algorithms: WebPkiSupportedAlgorithms,
+        expected: ExpectedNode,
+    ) -> Option<Self> {
+        Some(ExpectedNodeVerifier {
+            peers: PeerVerifier::new(roots, algorithms)?,
+            expected,
+        })
     }
 }
 
@@ -39,12 +46,18 @@ impl ServerCertificateCheck for ExpectedNodeVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        let name = self.peers.current_node_name(certificate, intermediates, now)?;
+        let name = self
+            .peers
+            .current_node_name(certificate, intermediates, now)?;
         let is_expected = match &self.expected {
             ExpectedNode::Name(expected) => name == *expected,
             ExpectedNode::Address(address) => is_valid_for_address(certificate, *address),
         };
-        if is_expected { Ok(()) } else { Err(CertificateError::NotValidForName.into()) }
+        if is_expected {
+            Ok(())
+        } else {
+            Err(CertificateError::NotValidForName.into())
+        }
     }
 }
 
@@ -67,9 +80,16 @@ mod tests {
         after: Duration,
     ) -> Result<(), CertificateError> {
         let at: IpAddr = "192.0.2.1".parse().unwrap();
-        let issued = of.issue_for_addresses(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("web1").unwrap(), &[at]).unwrap();
+        let issued = of
+            .issue_for_addresses(
+                Arc::new(Ed25519Keys::generate().unwrap()),
+                &NodeName::new("web1").unwrap(),
+                &[at],
+            )
+            .unwrap();
         let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms;
-        let verifier = ExpectedNodeVerifier::new(&[by.certificate().clone()], algorithms, expected).unwrap();
+        let verifier =
+            ExpectedNodeVerifier::new(&[by.certificate().clone()], algorithms, expected).unwrap();
         let now = SystemTime::now() + after;
         let now = UnixTime::since_unix_epoch(now.duration_since(SystemTime::UNIX_EPOCH).unwrap());
         match verifier.check_server(&issued.chain()[0], &[], now) {
@@ -81,25 +101,47 @@ mod tests {
 
     #[test]
     fn only_the_expected_node_with_a_valid_certificate_is_accepted() {
-        let (ours, theirs) = (CertificateAuthority::new(ClusterId(1)).unwrap(), CertificateAuthority::new(ClusterId(1)).unwrap());
+        let (ours, theirs) = (
+            CertificateAuthority::new(ClusterId(1)).unwrap(),
+            CertificateAuthority::new(ClusterId(1)).unwrap(),
+        );
         let node = |name: &str| ExpectedNode::Name(name.to_owned());
         let at = |address: &str| ExpectedNode::Address(address.parse().unwrap());
         let soon = Duration::ZERO;
         for expected in [node("web1"), at("192.0.2.1")] {
             assert_eq!(check(&ours, &ours, expected.clone(), soon), Ok(()));
-            assert_eq!(check(&ours, &theirs, expected.clone(), soon), Err(CertificateError::UnknownIssuer));
-            let late = check(&ours, &ours, expected, CERTIFICATE_LIFETIME + Duration::from_secs(60));
-            assert!(matches!(late, Err(CertificateError::ExpiredContext { .. })), "{late:?}");
+            assert_eq!(
+                check(&ours, &theirs, expected.clone(), soon),
+                Err(CertificateError::UnknownIssuer)
+            );
+            let late = check(
+                &ours,
+                &ours,
+                expected,
+                CERTIFICATE_LIFETIME + Duration::from_secs(60),
+            );
+            assert!(
+                matches!(late, Err(CertificateError::ExpiredContext { .. })),
+                "{late:?}"
+            );
         }
         for other in [node("web2"), node("web"), at("192.0.2.2")] {
-            assert_eq!(check(&ours, &ours, other, soon), Err(CertificateError::NotValidForName));
+            assert_eq!(
+                check(&ours, &ours, other, soon),
+                Err(CertificateError::NotValidForName)
+            );
         }
     }
 
     #[test]
     fn a_node_certificate_is_not_a_ca_certificate() {
         let ca = CertificateAuthority::new(ClusterId(1)).unwrap();
-        let node = ca.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("web1").unwrap()).unwrap();
+        let node = ca
+            .issue(
+                Arc::new(Ed25519Keys::generate().unwrap()),
+                &NodeName::new("web1").unwrap(),
+            )
+            .unwrap();
         assert!(crate::is_ca_certificate(ca.certificate()));
         assert!(!crate::is_ca_certificate(&node.chain()[0]));
     }

@@ -26,8 +26,8 @@ pub use browser_certificate::BrowserCertificate;
 pub use ca_files::{CertificateFileError, certificate_pem};
 pub use certificate_authority::{CaError, CertificateAuthority, Fingerprint};
 pub use certificate_fields::{
-    ca_cluster, certificate_key, certificate_validity, has_authority_key_id, is_ca_certificate, is_self_signed, is_valid_for_address,
-    parse_spiffe_cluster,
+    ca_cluster, certificate_key, certificate_validity, has_authority_key_id, is_ca_certificate,
+    is_self_signed, is_valid_for_address, parse_spiffe_cluster,
 };
 pub use certificate_request::{RequestError, certificate_request, verify_certificate_request};
 pub use cross_certificate::is_cross_certificate;

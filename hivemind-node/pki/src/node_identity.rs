@@ -22,13 +22,25 @@ impl NodeIdentity {
     /// certificates of the trusted CAs.
     ///
     /// Whether the parts match is checked when a node starts with them.
-    pub fn from_parts(keys: Arc<Ed25519Keys>, chain: Vec<CertificateDer<'static>>, roots: Vec<CertificateDer<'static>>) -> Self {
-        NodeIdentity { keys, chain, roots, recovery_key: None }
+    pub fn from_parts(
+        keys: Arc<Ed25519Keys>,
+        chain: Vec<CertificateDer<'static>>,
+        roots: Vec<CertificateDer<'static>>,
+    ) -> Self {
+        NodeIdentity {
+            keys,
+            chain,
+            roots,
+            recovery_key: None,
+        }
     }
 
     /// Also accepts connections from nodes whose CA the cluster's recovery key signed.
     pub fn with_recovery_key(self, recovery_key: Option<PublicKey>) -> Self {
-        NodeIdentity { recovery_key, ..self }
+        NodeIdentity {
+            recovery_key,
+            ..self
+        }
     }
 
     /// The public key that verifies recoveries, if the cluster has one.

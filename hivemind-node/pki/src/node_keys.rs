@@ -8,10 +8,14 @@ use thiserror::Error;
 
 /// Prefix of the 32 key bytes in the `SubjectPublicKeyInfo` of an Ed25519 key (RFC 8410 section 4): a sequence of the algorithm 1.3.101.112
 /// and a bit string.
-const ED25519_SPKI_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
+const ED25519_SPKI_PREFIX: [u8; 12] = [
+    0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,
+];
 
 /// Prefix of the 32 seed bytes in PKCS#8 (RFC 8410 section 7).
-const ED25519_PKCS8_PREFIX: [u8; 16] = [0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
+const ED25519_PKCS8_PREFIX: [u8; 16] = [
+    0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
+];
 
 /// Why a key cannot be created or loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -37,7 +41,8 @@ impl Ed25519Keys {
     /// # Errors
     /// [`KeyError::NoRandomness`].
     pub fn generate() -> Result<Self, KeyError> {
-        let document = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new()).map_err(|_| KeyError::NoRandomness)?;
+        let document = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new())
+            .map_err(|_| KeyError::NoRandomness)?;
         Ed25519Keys::from_pkcs8(document.as_ref())
     }
 
@@ -52,9 +57,19 @@ impl Ed25519Keys {
     /// # Errors
     /// [`KeyError::Malformed`].
     pub fn from_pkcs8(pkcs8: &[u8]) -> Result<Self, KeyError> {
-        let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(pkcs8).map_err(|_| KeyError::Malformed)?;
-        let public = PublicKey(pair.public_key().as_ref().try_into().map_err(|_| KeyError::Malformed)?);
-        Ok(Ed25519Keys { pair, public, pkcs8: pkcs8.into() })
+        let pair =
+            Ed25519KeyPair::from_pkcs8_maybe_unchecked(pkcs8).map_err(|_| KeyError::Malformed)?;
+        let public = PublicKey(
+            pair.public_key()
+                .as_ref()
+                .try_into()
+                .map_err(|_| KeyError::Malformed)?,
+        );
+        Ok(Ed25519Keys {
+            pair,
+            public,
+            pkcs8: pkcs8.into(),
+        })
     }
 
     /// Returns the private key in PKCS#8 encoding. Store it so that only this node can read it.
@@ -76,11 +91,18 @@ impl Keys for Ed25519Keys {
 
     fn sign(&self, digest: &Digest256) -> Signature {
         let signature = self.pair.sign(&digest.0);
-        Signature(signature.as_ref().try_into().expect("an Ed25519 signature has 64 bytes"))
+        Signature(
+            signature
+                .as_ref()
+                .try_into()
+                .expect("an Ed25519 signature has 64 bytes"),
+        )
     }
 
     fn verify(&self, key: &PublicKey, digest: &Digest256, signature: &Signature) -> bool {
-        UnparsedPublicKey::new(&ED25519, key.0).verify(&digest.0, &signature.0).is_ok()
+        UnparsedPublicKey::new(&ED25519, key.0)
+            .verify(&digest.0, &signature.0)
+            .is_ok()
     }
 }
 
@@ -113,14 +135,23 @@ mod tests {
     #[test]
     fn a_saved_key_is_loaded_unchanged() {
         let keys = Ed25519Keys::generate().unwrap();
-        assert_eq!(Ed25519Keys::from_pkcs8(keys.pkcs8()).unwrap().public(), keys.public());
+        assert_eq!(
+            Ed25519Keys::from_pkcs8(keys.pkcs8()).unwrap().public(),
+            keys.public()
+        );
     }
 
     #[test]
     fn invalid_encodings_are_rejected() {
         let keys = Ed25519Keys::generate().unwrap();
-        assert_eq!(Ed25519Keys::from_pkcs8(b"").unwrap_err(), KeyError::Malformed);
-        assert_eq!(Ed25519Keys::from_pkcs8(&keys.pkcs8()[..20]).unwrap_err(), KeyError::Malformed);
+        assert_eq!(
+            Ed25519Keys::from_pkcs8(b"").unwrap_err(),
+            KeyError::Malformed
+        );
+        assert_eq!(
+            Ed25519Keys::from_pkcs8(&keys.pkcs8()[..20]).unwrap_err(),
+            KeyError::Malformed
+        );
         assert_eq!(public_key_from_spki(&[0x30; 44]), None);
         assert_eq!(public_key_from_spki(&ED25519_SPKI_PREFIX), None);
     }

@@ -28,13 +28,19 @@ enum CertificateRejection {
 impl From<CertificateRejection> for rustls::Error {
     fn from(rejection: CertificateRejection) -> Self {
         let reason = match rejection {
-            CertificateRejection::Chain(webpki::Error::UnknownIssuer) => CertificateError::UnknownIssuer,
+            CertificateRejection::Chain(webpki::Error::UnknownIssuer) => {
+                CertificateError::UnknownIssuer
+            }
             CertificateRejection::Chain(webpki::Error::CertExpired { time, not_after }) => {
                 CertificateError::ExpiredContext { time, not_after }
             }
             // If the signature is invalid, another CA with the same name issued the certificate.
-            CertificateRejection::Chain(webpki::Error::InvalidSignatureForPublicKey) => CertificateError::UnknownIssuer,
-            other @ (CertificateRejection::SpiffeId | CertificateRejection::Key | CertificateRejection::Chain(_)) => {
+            CertificateRejection::Chain(webpki::Error::InvalidSignatureForPublicKey) => {
+                CertificateError::UnknownIssuer
+            }
+            other @ (CertificateRejection::SpiffeId
+            | CertificateRejection::Key
+            | CertificateRejection::Chain(_)) => {
                 CertificateError::Other(OtherError(Arc::new(other)))
             }
         };
@@ -71,14 +77,21 @@ pub struct PeerVerifier {
 impl PeerVerifier {
     /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
     /// a hivemind cluster.
-    pub fn new(roots: &[CertificateDer<'static>], algorithms: WebPkiSupportedAlgorithms) -> Option<Self> {
+    pub fn new(
+        roots: &[CertificateDer<'static>],
+        algorithms: WebPkiSupportedAlgorithms,
+    ) -> Option<Self> {
         let mut anchors = Vec::new();
         let mut spiffe_prefixes = Vec::new();
         for root in roots {
             anchors.push(anchor_from_trusted_cert(root).ok()?.to_owned());
             spiffe_prefixes.push(format!("{}/node/", trust_domain(ca_cluster(root)?)));
         }
-        (!anchors.is_empty()).then_some(PeerVerifier { anchors, spiffe_prefixes, algorithms })
+        (!anchors.is_empty()).then_some(PeerVerifier {
+            anchors,
+            spiffe_prefixes,
+            algorithms,
+        })
     }
 
     /// Also accepts certificates of CAs that the cluster's recovery key signed. So members accept the voter of a restored cluster whose CA is
@@ -94,7 +107,17 @@ impl PeerVerifier {
         let (certificate, intermediates) = chain.split_first()?;
         let parsed = EndEntityCert::try_from(certificate).ok()?;
         let at = |time| {
-            parsed.verify_for_usage(self.algorithms.all, &self.anchors, intermediates, time, KeyUsage::server_auth(), None, None).err()
+            parsed
+                .verify_for_usage(
+                    self.algorithms.all,
+                    &self.anchors,
+                    intermediates,
+                    time,
+                    KeyUsage::server_auth(),
+                    None,
+                    None,
+                )
+                .err()
         };
         let begin = UnixTime::since_unix_epoch(Duration::ZERO);
         let not_before = match at(begin) {
@@ -103,13 +126,20 @@ impl PeerVerifier {
             Some(webpki::Error::CertNotValidYet { not_before, .. }) => not_before,
             Some(_) => return None,
         };
-        let Some(webpki::Error::CertExpired { not_after, .. }) = at(UnixTime::since_unix_epoch(FAR_FUTURE)) else { return None };
+        let Some(webpki::Error::CertExpired { not_after, .. }) =
+            at(UnixTime::since_unix_epoch(FAR_FUTURE))
+        else {
+            return None;
+        };
         // webpki checks dates before signatures. Only a check at a valid time proves who issued the certificate.
         if at(not_before).is_some() {
             return None;
         }
         let moment = |time: UnixTime| SystemTime::UNIX_EPOCH + Duration::from_secs(time.as_secs());
-        Some(Validity { from: moment(not_before), until: moment(not_after) })
+        Some(Validity {
+            from: moment(not_before),
+            until: moment(not_after),
+        })
     }
 
     pub(super) fn check_client(
@@ -129,11 +159,23 @@ impl PeerVerifier {
         usage: impl ExtendedKeyUsageValidator + Copy,
     ) -> Result<(), CertificateRejection> {
         let certificate = EndEntityCert::try_from(end_entity)?;
-        let chain_at =
-            |time| certificate.verify_for_usage(self.algorithms.all, &self.anchors, intermediates, time, usage, None, None).map(|_| ());
+        let chain_at = |time| {
+            certificate
+                .verify_for_usage(
+                    self.algorithms.all,
+                    &self.anchors,
+                    intermediates,
+                    time,
+                    usage,
+                    None,
+                    None,
+                )
+                .map(|_| ())
+        };
         match chain_at(now) {
             Err(webpki::Error::CertExpired { time, not_after })
-                if time.as_secs().saturating_sub(not_after.as_secs()) <= CERTIFICATE_GRACE.as_secs() =>
+                if time.as_secs().saturating_sub(not_after.as_secs())
+                    <= CERTIFICATE_GRACE.as_secs() =>
             {
                 chain_at(not_after)?;
             }
@@ -141,17 +183,30 @@ impl PeerVerifier {
             other => other?,
         }
         self.node_name(&certificate)?;
-        public_key_from_spki(&certificate.subject_public_key_info()).map(|_| ()).ok_or(CertificateRejection::Key)
+        public_key_from_spki(&certificate.subject_public_key_info())
+            .map(|_| ())
+            .ok_or(CertificateRejection::Key)
     }
 }
 
 impl PeerVerifier {
     /// Returns the node name in the SPIFFE id. The certificate must have exactly one.
-    fn node_name<'a>(&self, certificate: &'a EndEntityCert<'_>) -> Result<&'a str, CertificateRejection> {
+    fn node_name<'a>(
+        &self,
+        certificate: &'a EndEntityCert<'_>,
+    ) -> Result<&'a str, CertificateRejection> {
         let mut ids = certificate.valid_uri_names();
         let id = ids.next().ok_or(CertificateRejection::SpiffeId)?;
-        let name = self.spiffe_prefixes.iter().find_map(|cluster| id.strip_prefix(cluster.as_str())).filter(|name| !name.is_empty());
-        if ids.next().is_some() { Err(CertificateRejection::SpiffeId) } else { name.ok_or(CertificateRejection::SpiffeId) }
+        let name = self
+            .spiffe_prefixes
+            .iter()
+            .find_map(|cluster| id.strip_prefix(cluster.as_str()))
+            .filter(|name| !name.is_empty());
+        if ids.next().is_some() {
+            Err(CertificateRejection::SpiffeId)
+        } else {
+            name.ok_or(CertificateRejection::SpiffeId)
+        }
     }
 
     /// Verifies the certificate without the grace period, and returns the node's name. So the certificate of an evicted node is rejected
@@ -164,7 +219,15 @@ impl PeerVerifier {
     ) -> Result<String, rustls::Error> {
         let verify_strictly = || {
             let certificate = EndEntityCert::try_from(certificate)?;
-            certificate.verify_for_usage(self.algorithms.all, &self.anchors, intermediates, now, KeyUsage::server_auth(), None, None)?;
+            certificate.verify_for_usage(
+                self.algorithms.all,
+                &self.anchors,
+                intermediates,
+                now,
+                KeyUsage::server_auth(),
+                None,
+                None,
+            )?;
             Ok::<_, CertificateRejection>(self.node_name(&certificate)?.to_owned())
         };
         Ok(verify_strictly()?)
@@ -202,10 +265,19 @@ fn common_name_der(name: &str) -> Vec<u8> {
     /// The object identifier 2.5.4.3.
     const COMMON_NAME: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
     let encode = |tag: u8, content: &[u8]| {
-        let length = u8::try_from(content.len()).ok().filter(|length| *length < 128).expect("the name is short");
+        let length = u8::try_from(content.len())
+            .ok()
+            .filter(|length| *length < 128)
+            .expect("the name is short");
         [&[tag, length], content].concat()
     };
-    encode(SET, &encode(SEQUENCE, &[&COMMON_NAME[..], &encode(UTF8_STRING, name.as_bytes())].concat()))
+    encode(
+        SET,
+        &encode(
+            SEQUENCE,
+            &[&COMMON_NAME[..], &encode(UTF8_STRING, name.as_bytes())].concat(),
+        ),
+    )
 }
 
 #[cfg(test)]
@@ -216,15 +288,28 @@ mod tests {
 
     use super::*;
     use crate::node_keys::Ed25519Keys;
-    use crate::{CERTIFICATE_LIFETIME, CertificateAuthority, NodeIdentity, certificate_key, parse_spiffe_cluster};
+    use crate::{
+        CERTIFICATE_LIFETIME, CertificateAuthority, NodeIdentity, certificate_key,
+        parse_spiffe_cluster,
+    };
 
     const DAY: Duration = Duration::from_secs(24 * 3600);
 
     fn issued(ca: &CertificateAuthority, at: SystemTime) -> NodeIdentity {
-        ca.issue_at(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("web1").unwrap(), &[], at).unwrap()
+        ca.issue_at(
+            Arc::new(Ed25519Keys::generate().unwrap()),
+            &NodeName::new("web1").unwrap(),
+            &[],
+            at,
+        )
+        .unwrap()
     }
 
-    fn check(verifier_of: &NodeIdentity, whose: &NodeIdentity, at: SystemTime) -> Result<(), CertificateRejection> {
+    fn check(
+        verifier_of: &NodeIdentity,
+        whose: &NodeIdentity,
+        at: SystemTime,
+    ) -> Result<(), CertificateRejection> {
         let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms;
         let verifier = PeerVerifier::new(verifier_of.roots(), algorithms).unwrap();
         let now = UnixTime::since_unix_epoch(at.duration_since(SystemTime::UNIX_EPOCH).unwrap());
@@ -238,7 +323,10 @@ mod tests {
         let certificate = EndEntityCert::try_from(&identity.chain()[0]).unwrap();
         let ids: Vec<_> = certificate.valid_uri_names().collect();
         assert_eq!(ids, ["spiffe://00000000000000ab/node/web1"]);
-        assert_eq!(certificate_key(&identity.chain()[0]), Some(identity.keys().public()));
+        assert_eq!(
+            certificate_key(&identity.chain()[0]),
+            Some(identity.keys().public())
+        );
     }
 
     #[test]
@@ -249,7 +337,15 @@ mod tests {
         let end = now + CERTIFICATE_LIFETIME;
         assert!(check(&identity, &identity, end + CERTIFICATE_GRACE - DAY).is_ok());
         let refused = check(&identity, &identity, end + CERTIFICATE_GRACE + DAY);
-        assert!(matches!(refused, Err(CertificateRejection::Chain(webpki::Error::CertExpired { .. }))), "{refused:?}");
+        assert!(
+            matches!(
+                refused,
+                Err(CertificateRejection::Chain(
+                    webpki::Error::CertExpired { .. }
+                ))
+            ),
+            "{refused:?}"
+        );
     }
 
     #[test]
@@ -261,11 +357,24 @@ mod tests {
 
     #[test]
     fn a_certificate_from_another_ca_is_rejected_at_any_date() {
-        let ours = issued(&CertificateAuthority::new(ClusterId(1)).unwrap(), SystemTime::now());
-        let theirs = issued(&CertificateAuthority::new(ClusterId(1)).unwrap(), SystemTime::now());
-        for at in [SystemTime::UNIX_EPOCH, SystemTime::now(), SystemTime::now() + 2 * CERTIFICATE_LIFETIME] {
+        let ours = issued(
+            &CertificateAuthority::new(ClusterId(1)).unwrap(),
+            SystemTime::now(),
+        );
+        let theirs = issued(
+            &CertificateAuthority::new(ClusterId(1)).unwrap(),
+            SystemTime::now(),
+        );
+        for at in [
+            SystemTime::UNIX_EPOCH,
+            SystemTime::now(),
+            SystemTime::now() + 2 * CERTIFICATE_LIFETIME,
+        ] {
             let refused = check(&ours, &theirs, at);
-            assert!(matches!(refused, Err(CertificateRejection::Chain(_))), "{refused:?}");
+            assert!(
+                matches!(refused, Err(CertificateRejection::Chain(_))),
+                "{refused:?}"
+            );
         }
     }
 
@@ -275,18 +384,34 @@ mod tests {
         let issued_at = SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000);
         let validity = issued(&ca, issued_at).validity().unwrap();
         assert_eq!(validity.until, issued_at + CERTIFICATE_LIFETIME);
-        assert_eq!(validity.renewal_time(), issued_at + CERTIFICATE_LIFETIME / 2);
+        assert_eq!(
+            validity.renewal_time(),
+            issued_at + CERTIFICATE_LIFETIME / 2
+        );
         let in_1970 = issued(&ca, SystemTime::UNIX_EPOCH).validity().unwrap();
         assert_eq!(in_1970.until, SystemTime::UNIX_EPOCH + CERTIFICATE_LIFETIME);
         let other = issued(&CertificateAuthority::new(ClusterId(1)).unwrap(), issued_at);
-        let mixed = NodeIdentity::from_parts(other.keys().clone(), other.chain().to_vec(), vec![ca.certificate().clone()]);
+        let mixed = NodeIdentity::from_parts(
+            other.keys().clone(),
+            other.chain().to_vec(),
+            vec![ca.certificate().clone()],
+        );
         assert_eq!(mixed.validity(), None, "another CA issued it");
     }
 
     #[test]
     fn only_canonical_spiffe_ids_have_a_cluster() {
-        assert_eq!(parse_spiffe_cluster("spiffe://00000000000000ff/node/a"), Some(ClusterId(255)));
-        for other in ["spiffe://ff/node/a", "spiffe://00000000000000FF", "http://00000000000000ff", "spiffe://", ""] {
+        assert_eq!(
+            parse_spiffe_cluster("spiffe://00000000000000ff/node/a"),
+            Some(ClusterId(255))
+        );
+        for other in [
+            "spiffe://ff/node/a",
+            "spiffe://00000000000000FF",
+            "http://00000000000000ff",
+            "spiffe://",
+            "",
+        ] {
             assert_eq!(parse_spiffe_cluster(other), None, "{other}");
         }
     }

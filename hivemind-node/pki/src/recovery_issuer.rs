@@ -16,7 +16,10 @@ impl CertificateAuthority {
         issuer_params.distinguished_name = common_name(RECOVERY_KEY_NAME);
         let issuer = Issuer::new(issuer_params, KeyPair::try_from(recovery_key.pkcs8())?);
         let cross_certificate = self.cross_certificate_from(&issuer)?;
-        Ok(CertificateAuthority { cross_certificate: Some(cross_certificate), ..self })
+        Ok(CertificateAuthority {
+            cross_certificate: Some(cross_certificate),
+            ..self
+        })
     }
 }
 
@@ -32,14 +35,22 @@ mod tests {
 
     #[test]
     fn the_recovery_key_of_the_cluster_vouches_for_a_new_ca() {
-        let [recovery_key, other_key, node_key] = std::array::from_fn(|_| Ed25519Keys::generate().unwrap());
+        let [recovery_key, other_key, node_key] =
+            std::array::from_fn(|_| Ed25519Keys::generate().unwrap());
         let [lost, new] = std::array::from_fn(|_| CertificateAuthority::new(ClusterId(1)).unwrap());
         let new = new.cross_signed_by_recovery_key(&recovery_key).unwrap();
-        let node = new.issue(Arc::new(node_key), &NodeName::new("eu4").unwrap()).unwrap();
+        let node = new
+            .issue(Arc::new(node_key), &NodeName::new("eu4").unwrap())
+            .unwrap();
         let is_accepted = |key: Option<&Ed25519Keys>| {
-            let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms;
-            let verifier = PeerVerifier::new(std::slice::from_ref(lost.certificate()), algorithms).unwrap();
-            verifier.with_recovery_key(key.map(Keys::public)).validity(node.chain()).is_some()
+            let algorithms =
+                rustls::crypto::ring::default_provider().signature_verification_algorithms;
+            let verifier =
+                PeerVerifier::new(std::slice::from_ref(lost.certificate()), algorithms).unwrap();
+            verifier
+                .with_recovery_key(key.map(Keys::public))
+                .validity(node.chain())
+                .is_some()
         };
         assert!(is_accepted(Some(&recovery_key)));
         assert!(!is_accepted(Some(&other_key)) && !is_accepted(None));

@@ -19,30 +19,51 @@ pub struct ReloadablePeerVerifier {
 impl ReloadablePeerVerifier {
     /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
     /// a hivemind cluster.
-    pub fn new(roots: &[CertificateDer<'static>], algorithms: WebPkiSupportedAlgorithms) -> Option<Self> {
+    pub fn new(
+        roots: &[CertificateDer<'static>],
+        algorithms: WebPkiSupportedAlgorithms,
+    ) -> Option<Self> {
         let current = Arc::new(RwLock::new(Arc::new(PeerVerifier::new(roots, algorithms)?)));
-        Some(ReloadablePeerVerifier { current, own_validity: Arc::default(), algorithms })
+        Some(ReloadablePeerVerifier {
+            current,
+            own_validity: Arc::default(),
+            algorithms,
+        })
     }
 
     /// Replaces the trusted CA certificates and the recovery key for new connections. Returns `None` and changes nothing if the list is invalid,
     /// as in [`new`](Self::new).
-    pub fn set_roots(&self, roots: &[CertificateDer<'static>], recovery_key: Option<PublicKey>) -> Option<()> {
-        let next = Arc::new(PeerVerifier::new(roots, self.algorithms)?.with_recovery_key(recovery_key));
+    pub fn set_roots(
+        &self,
+        roots: &[CertificateDer<'static>],
+        recovery_key: Option<PublicKey>,
+    ) -> Option<()> {
+        let next =
+            Arc::new(PeerVerifier::new(roots, self.algorithms)?.with_recovery_key(recovery_key));
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = next;
         Some(())
     }
 
     /// Sets the period of this node's certificate, for [`Validity::time_for_peers`].
     pub fn set_own_validity(&self, validity: Option<Validity>) {
-        *self.own_validity.write().unwrap_or_else(PoisonError::into_inner) = validity;
+        *self
+            .own_validity
+            .write()
+            .unwrap_or_else(PoisonError::into_inner) = validity;
     }
 
     fn time_for_peers(&self, now: UnixTime) -> UnixTime {
-        self.own_validity.read().unwrap_or_else(PoisonError::into_inner).map_or(now, |own| own.time_for_peers(now))
+        self.own_validity
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .map_or(now, |own| own.time_for_peers(now))
     }
 
     fn now(&self) -> Arc<PeerVerifier> {
-        self.current.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.current
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     pub(super) fn check_client(
@@ -51,7 +72,8 @@ impl ReloadablePeerVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.now().check_client(certificate, intermediates, self.time_for_peers(now))
+        self.now()
+            .check_client(certificate, intermediates, self.time_for_peers(now))
     }
 }
 
@@ -62,6 +84,7 @@ impl ServerCertificateCheck for ReloadablePeerVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.now().check_server(certificate, intermediates, self.time_for_peers(now))
+        self.now()
+            .check_server(certificate, intermediates, self.time_for_peers(now))
     }
 }

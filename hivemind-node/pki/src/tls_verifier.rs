@@ -19,7 +19,10 @@ pub struct TlsVerifier<C> {
 impl<C> TlsVerifier<C> {
     /// A verifier that leaves the certificates to `certificates`, and checks signatures itself.
     pub fn new(certificates: C, algorithms: WebPkiSupportedAlgorithms) -> Self {
-        TlsVerifier { certificates, algorithms }
+        TlsVerifier {
+            certificates,
+            algorithms,
+        }
     }
 }
 
@@ -32,7 +35,8 @@ impl<C: ServerCertificateCheck> ServerCertVerifier for TlsVerifier<C> {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        self.certificates.check_server(end_entity, intermediates, now)?;
+        self.certificates
+            .check_server(end_entity, intermediates, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -75,7 +79,8 @@ impl ClientCertVerifier for TlsVerifier<ReloadablePeerVerifier> {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
-        self.certificates.check_client(end_entity, intermediates, now)?;
+        self.certificates
+            .check_client(end_entity, intermediates, now)?;
         Ok(ClientCertVerified::assertion())
     }
 

@@ -34,7 +34,9 @@ impl Validity {
 
     /// The time from the issue to the end.
     pub fn lifetime(&self) -> Duration {
-        self.until.duration_since(self.from + CLOCK_TOLERANCE).unwrap_or_default()
+        self.until
+            .duration_since(self.from + CLOCK_TOLERANCE)
+            .unwrap_or_default()
     }
 
     /// Returns when the certificate should be renewed: after half of its lifetime.
@@ -46,8 +48,16 @@ impl Validity {
     ///
     /// No voter has confirmed a later time. The clock may be wrong, or the peers may have been without a voter for just as long.
     pub fn time_for_peers(&self, now: UnixTime) -> UnixTime {
-        let end = UnixTime::since_unix_epoch(self.until.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default());
-        if now.as_secs() < end.as_secs() { now } else { end }
+        let end = UnixTime::since_unix_epoch(
+            self.until
+                .duration_since(SystemTime::UNIX_EPOCH)
+                .unwrap_or_default(),
+        );
+        if now.as_secs() < end.as_secs() {
+            now
+        } else {
+            end
+        }
     }
 
     /// Returns whether the renewal is overdue: less than a quarter of the lifetime is left.

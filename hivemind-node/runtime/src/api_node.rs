@@ -27,7 +27,11 @@ impl ApiNode for NodeHandle {
     }
 
     fn until_current(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async { self.wait_for_view(|view| view.condition == Default::default()).await.is_some() })
+        Box::pin(async {
+            self.wait_for_view(|view| view.condition == Default::default())
+                .await
+                .is_some()
+        })
     }
 
     fn read_with_quorum(&self) -> BoxFuture<'_, bool> {
@@ -35,12 +39,29 @@ impl ApiNode for NodeHandle {
     }
 
     fn until_boot_reported<'a>(&'a self, region: &'a str) -> BoxFuture<'a, bool> {
-        if self.view().is_some_and(|view| view.cluster_state.local_region(region, view.node).is_some()) {
+        if self
+            .view()
+            .is_some_and(|view| view.cluster_state.local_region(region, view.node).is_some())
+        {
             let mut regions = self.regions_knowing_boot.subscribe();
-            return Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, regions.wait_for(|names| names.contains(region))).await.is_ok() });
+            return Box::pin(async move {
+                timeout(
+                    BOOT_REPORT_TIMEOUT,
+                    regions.wait_for(|names| names.contains(region)),
+                )
+                .await
+                .is_ok()
+            });
         }
         let mut reported = self.is_boot_reported.subscribe();
-        Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, reported.wait_for(|is_reported| *is_reported)).await.is_ok() })
+        Box::pin(async move {
+            timeout(
+                BOOT_REPORT_TIMEOUT,
+                reported.wait_for(|is_reported| *is_reported),
+            )
+            .await
+            .is_ok()
+        })
     }
 
     fn leader(&self) -> Option<NodeId> {
@@ -48,7 +69,8 @@ impl ApiNode for NodeHandle {
     }
 
     fn leader_silence(&self) -> Duration {
-        self.time_since_leader_contact().unwrap_or_else(|| self.uptime())
+        self.time_since_leader_contact()
+            .unwrap_or_else(|| self.uptime())
     }
 
     fn wall_time(&self) -> Timestamp {
@@ -61,7 +83,11 @@ impl ApiNode for NodeHandle {
 
     fn registration_grants(&self, secret: &str) -> Option<Grants> {
         let view = self.view();
-        let Some(credential) = view.as_ref().and_then(|view| view.cluster_state.credentials().get(&self.right_of(secret)?.0)) else {
+        let Some(credential) = view.as_ref().and_then(|view| {
+            view.cluster_state
+                .credentials()
+                .get(&self.right_of(secret)?.0)
+        }) else {
             return Some(Grants::default());
         };
         (credential.right != Some(Right::Admin)).then(|| credential.grants.clone())
@@ -83,11 +109,19 @@ impl ApiNode for NodeHandle {
         Some(self)
     }
 
-    fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
+    fn propose_encoded<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: Vec<u8>,
+    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
         Box::pin(propose_encoded(self, client, command, false))
     }
 
-    fn propose_patiently<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
+    fn propose_patiently<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: Vec<u8>,
+    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
         Box::pin(propose_encoded(self, client, command, true))
     }
 

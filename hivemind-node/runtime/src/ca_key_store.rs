@@ -34,7 +34,10 @@ struct Held {
 impl CaKeyStore {
     /// Creates a store for a CA that the embedding program provides.
     pub(crate) fn external(ca: Arc<CertificateAuthority>) -> Self {
-        let stored = Held { current: Some(ca), next: None };
+        let stored = Held {
+            current: Some(ca),
+            next: None,
+        };
         CaKeyStore {
             stored: RwLock::new(stored),
             folder: None,
@@ -47,7 +50,11 @@ impl CaKeyStore {
     /// Opens the store in a data folder, or in memory if `data_folder` is `None`.
     pub(crate) fn open(data_folder: Option<&PathBuf>) -> Result<Self, CertificateFileError> {
         let folder = data_folder.map(|data_folder| data_folder.join(FOLDER));
-        let stored = folder.as_deref().map(load_stored).transpose()?.unwrap_or_default();
+        let stored = folder
+            .as_deref()
+            .map(load_stored)
+            .transpose()?
+            .unwrap_or_default();
         Ok(CaKeyStore {
             stored: RwLock::new(stored),
             folder,
@@ -74,7 +81,10 @@ impl CaKeyStore {
     /// Returns the stored CA whose certificate has this SHA-256.
     pub(crate) fn find(&self, ca: Digest256) -> Option<Arc<CertificateAuthority>> {
         let Held { current, next } = self.stored();
-        current.into_iter().chain(next).find(|one| one.digest() == ca)
+        current
+            .into_iter()
+            .chain(next)
+            .find(|one| one.digest() == ca)
     }
 
     pub(crate) fn next(&self) -> Option<Arc<CertificateAuthority>> {
@@ -82,7 +92,10 @@ impl CaKeyStore {
     }
 
     /// Stores the first CA of this node. Later ones are set with [`set_next`](Self::set_next).
-    pub(crate) fn set_current(&self, ca: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
+    pub(crate) fn set_current(
+        &self,
+        ca: Arc<CertificateAuthority>,
+    ) -> Result<(), CertificateFileError> {
         let _lock = self.lock_files();
         self.write(ca)
     }
@@ -96,7 +109,10 @@ impl CaKeyStore {
     }
 
     /// Stores the next CA, and replaces an earlier next CA.
-    pub(crate) fn set_next(&self, ca: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
+    pub(crate) fn set_next(
+        &self,
+        ca: Arc<CertificateAuthority>,
+    ) -> Result<(), CertificateFileError> {
         let _lock = self.lock_files();
         if let Some(folder) = &self.folder {
             let folder = folder.join(NEXT);
@@ -110,7 +126,9 @@ impl CaKeyStore {
     /// Makes the next CA the current one, and deletes the key of the previous CA.
     pub(crate) fn switch_to_next(&self) -> Result<(), CertificateFileError> {
         let _lock = self.lock_files();
-        let Some(next) = self.stored().next else { return Ok(()) };
+        let Some(next) = self.stored().next else {
+            return Ok(());
+        };
         self.write(next)?;
         if let Some(folder) = &self.folder {
             remove(&folder.join(NEXT))?;
@@ -127,11 +145,16 @@ impl CaKeyStore {
     }
 
     fn lock_files(&self) -> MutexGuard<'_, ()> {
-        self.file_lock.lock().unwrap_or_else(PoisonError::into_inner)
+        self.file_lock
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn stored(&self) -> Held {
-        self.stored.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.stored
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     fn update(&self, update: impl FnOnce(&mut Held)) {
@@ -143,18 +166,33 @@ impl CaKeyStore {
 ///
 /// The next CA is deleted only after the current one is written completely. A CA without its key was about to be deleted.
 fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
-    let load = |folder: &Path| if CertificateAuthority::key_file(folder).exists() { CertificateAuthority::load(folder) } else { Ok(None) };
+    let load = |folder: &Path| {
+        if CertificateAuthority::key_file(folder).exists() {
+            CertificateAuthority::load(folder)
+        } else {
+            Ok(None)
+        }
+    };
     match (load(folder), load(&folder.join(NEXT))) {
-        (Ok(current), Ok(next)) => Ok(Held { current: current.map(Arc::new), next: next.map(Arc::new) }),
+        (Ok(current), Ok(next)) => Ok(Held {
+            current: current.map(Arc::new),
+            next: next.map(Arc::new),
+        }),
         // The crash interrupted the switch to the next CA: complete it.
         (Err(CertificateFileError::Damaged { .. }), Ok(Some(next))) => {
             next.save(folder)?;
-            Ok(Held { current: Some(Arc::new(next)), next: None })
+            Ok(Held {
+                current: Some(Arc::new(next)),
+                next: None,
+            })
         }
         // The crash interrupted the creation of the next CA, which was not announced yet: delete it.
         (Ok(current), Err(CertificateFileError::Damaged { .. })) => {
             remove(&folder.join(NEXT))?;
-            Ok(Held { current: current.map(Arc::new), next: None })
+            Ok(Held {
+                current: current.map(Arc::new),
+                next: None,
+            })
         }
         (Err(error), _) | (_, Err(error)) => Err(error),
     }
@@ -162,7 +200,10 @@ fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
 
 /// Deletes a folder with its content. Deletes the keys first, so that an interruption never leaves a key behind.
 fn remove(folder: &Path) -> Result<(), CertificateFileError> {
-    for key in [CertificateAuthority::key_file(&folder.join(NEXT)), CertificateAuthority::key_file(folder)] {
+    for key in [
+        CertificateAuthority::key_file(&folder.join(NEXT)),
+        CertificateAuthority::key_file(folder),
+    ] {
         ignore_not_found(&key, fs::remove_file(&key))?;
     }
     ignore_not_found(folder, fs::remove_dir_all(folder))
@@ -170,7 +211,10 @@ fn remove(folder: &Path) -> Result<(), CertificateFileError> {
 
 fn ignore_not_found(path: &Path, removed: io::Result<()>) -> Result<(), CertificateFileError> {
     match removed {
-        Err(source) if source.kind() != io::ErrorKind::NotFound => Err(CertificateFileError::Io { path: path.to_owned(), source }),
+        Err(source) if source.kind() != io::ErrorKind::NotFound => Err(CertificateFileError::Io {
+            path: path.to_owned(),
+            source,
+        }),
         Ok(()) | Err(_) => Ok(()),
     }
 }
@@ -196,7 +240,11 @@ mod tests {
         assert_eq!(digest(open().current()), Some(one.digest()));
         assert!(open().find(two.digest()).is_none());
         open().set_next(two.clone()).unwrap();
-        assert_eq!(digest(open().current()), Some(one.digest()), "the next CA does not issue yet");
+        assert_eq!(
+            digest(open().current()),
+            Some(one.digest()),
+            "the next CA does not issue yet"
+        );
         assert!(open().find(two.digest()).is_some());
 
         // The process ended after it replaced the key, and before it replaced the certificate.
@@ -204,11 +252,17 @@ mod tests {
         fs::copy(from.join("ca.key"), to.join("ca.key")).unwrap();
         let ca_keys = open();
         assert_eq!(digest(ca_keys.current()), Some(two.digest()));
-        assert!(ca_keys.current().unwrap().cross_certificate().is_some(), "the cross certificate is stored too");
+        assert!(
+            ca_keys.current().unwrap().cross_certificate().is_some(),
+            "the cross certificate is stored too"
+        );
 
         open().switch_to_next().unwrap();
         assert_eq!(digest(open().current()), Some(two.digest()));
-        assert!(open().find(one.digest()).is_none() && !from.exists(), "the previous key is deleted");
+        assert!(
+            open().find(one.digest()).is_none() && !from.exists(),
+            "the previous key is deleted"
+        );
     }
 
     #[test]
@@ -218,7 +272,9 @@ mod tests {
         let one = Arc::new(CertificateAuthority::new(ClusterId(1)).unwrap());
         let ca_keys = CaKeyStore::open(Some(&folder)).unwrap();
         ca_keys.set_current(one.clone()).unwrap();
-        ca_keys.set_next(Arc::new(one.successor().unwrap())).unwrap();
+        ca_keys
+            .set_next(Arc::new(one.successor().unwrap()))
+            .unwrap();
         fs::write(folder.join(FOLDER).join(NEXT).join("ca.pem"), "half").unwrap();
         let ca_keys = CaKeyStore::open(Some(&folder)).unwrap();
         assert_eq!(digest(ca_keys.current()), Some(one.digest()));

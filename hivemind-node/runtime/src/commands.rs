@@ -18,7 +18,8 @@ const MAX_DESCRIBED: usize = 64;
 /// The maximum length of a summary in characters.
 const MAX_SUMMARY: usize = 100;
 
-pub(crate) type Handler = Arc<dyn Fn(Call) -> Pin<Box<dyn Future<Output = i32> + Send>> + Send + Sync>;
+pub(crate) type Handler =
+    Arc<dyn Fn(Call) -> Pin<Box<dyn Future<Output = i32> + Send>> + Send + Sync>;
 
 /// Which commands a host runs. By default, it refuses all.
 #[derive(Clone, Default)]
@@ -82,7 +83,10 @@ impl Commands {
     /// Makes each executable in this folder a method with its name. No other user than root and this one may be able to change them.
     #[must_use]
     pub fn methods_in(self, folder: impl Into<PathBuf>) -> Self {
-        Commands { folder: Some(folder.into()), ..self }
+        Commands {
+            folder: Some(folder.into()),
+            ..self
+        }
     }
 
     /// Adds a method. The handler returns the exit status. Its future is dropped if the run is cancelled, or reaches its timeout.
@@ -90,12 +94,24 @@ impl Commands {
     /// # Panics
     /// The name is not a valid [`MethodName`].
     #[must_use]
-    pub fn method<F>(mut self, name: &str, summary: &str, handler: impl Fn(Call) -> F + Send + Sync + 'static) -> Self
+    pub fn method<F>(
+        mut self,
+        name: &str,
+        summary: &str,
+        handler: impl Fn(Call) -> F + Send + Sync + 'static,
+    ) -> Self
     where
         F: Future<Output = i32> + Send + 'static,
     {
-        let name = MethodName::new(name).expect("the name of a method has 1 to 32 characters of a-z, 0-9, - and _");
-        self.handlers.insert(name, (summary.to_owned(), Arc::new(move |call| Box::pin(handler(call)))));
+        let name = MethodName::new(name)
+            .expect("the name of a method has 1 to 32 characters of a-z, 0-9, - and _");
+        self.handlers.insert(
+            name,
+            (
+                summary.to_owned(),
+                Arc::new(move |call| Box::pin(handler(call))),
+            ),
+        );
         self
     }
 
@@ -104,7 +120,12 @@ impl Commands {
         match self.handlers.get(name) {
             Some((_, handler)) => Some(Method::Handler(Arc::clone(handler))),
             None if name.as_str() == SHELL_COMMAND => Some(Method::ShellCommand),
-            None => self.folder.as_ref().map(|folder| folder.join(name.as_str())).filter(|path| path.is_file()).map(Method::Executable),
+            None => self
+                .folder
+                .as_ref()
+                .map(|folder| folder.join(name.as_str()))
+                .filter(|path| path.is_file())
+                .map(Method::Executable),
         }
     }
 
@@ -113,8 +134,15 @@ impl Commands {
         if self.allow.is_empty() {
             return BTreeMap::new();
         }
-        let files = self.folder.iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten();
-        let names = files.filter_map(|file| file.file_name().into_string().ok()).chain([SHELL_COMMAND.to_owned()]);
+        let files = self
+            .folder
+            .iter()
+            .filter_map(|folder| fs::read_dir(folder).ok())
+            .flatten()
+            .flatten();
+        let names = files
+            .filter_map(|file| file.file_name().into_string().ok())
+            .chain([SHELL_COMMAND.to_owned()]);
         let describe = |name: MethodName| {
             let keys: Vec<_> = allowed_keys(&self.allow, &name).collect();
             let summary = match self.find(&name).filter(|_| !keys.is_empty())? {
@@ -122,9 +150,19 @@ impl Commands {
                 Method::Executable(path) => first_comment(&path).unwrap_or_default(),
                 Method::Handler(_) => self.handlers.get(&name)?.0.clone(),
             };
-            Some((name.to_string(), MethodDescription { summary: summary.chars().take(MAX_SUMMARY).collect(), keys }))
+            Some((
+                name.to_string(),
+                MethodDescription {
+                    summary: summary.chars().take(MAX_SUMMARY).collect(),
+                    keys,
+                },
+            ))
         };
-        let names = self.handlers.keys().cloned().chain(names.filter_map(|name| MethodName::new(&name).ok()));
+        let names = self
+            .handlers
+            .keys()
+            .cloned()
+            .chain(names.filter_map(|name| MethodName::new(&name).ok()));
         names.filter_map(describe).take(MAX_DESCRIBED).collect()
     }
 }
@@ -132,13 +170,28 @@ impl Commands {
 /// The comment in the second line of a script.
 fn first_comment(path: &Path) -> Option<String> {
     let mut start = Vec::new();
-    File::open(path).ok()?.take(512).read_to_end(&mut start).ok()?;
+    File::open(path)
+        .ok()?
+        .take(512)
+        .read_to_end(&mut start)
+        .ok()?;
     let start = String::from_utf8_lossy(&start);
-    Some(start.strip_prefix("#!")?.lines().nth(1)?.strip_prefix('#')?.trim().to_owned())
+    Some(
+        start
+            .strip_prefix("#!")?
+            .lines()
+            .nth(1)?
+            .strip_prefix('#')?
+            .trim()
+            .to_owned(),
+    )
 }
 
 impl fmt::Debug for Commands {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Commands").field("allow", &self.allow).field("handlers", &self.handlers.keys()).finish_non_exhaustive()
+        f.debug_struct("Commands")
+            .field("allow", &self.allow)
+            .field("handlers", &self.handlers.keys())
+            .finish_non_exhaustive()
     }
 }

@@ -40,7 +40,9 @@ pub(crate) struct FeedSender<T> {
 
 impl<T: Clone> FeedSender<T> {
     pub(crate) fn new() -> Self {
-        FeedSender { sender: broadcast::Sender::new(CAPACITY) }
+        FeedSender {
+            sender: broadcast::Sender::new(CAPACITY),
+        }
     }
 
     pub(crate) fn send(&self, item: T) {
@@ -58,7 +60,9 @@ impl<T: Clone> FeedSender<T> {
     }
 
     pub(crate) fn subscriber(&self) -> FeedSubscriber<T> {
-        FeedSubscriber { sender: self.sender.downgrade() }
+        FeedSubscriber {
+            sender: self.sender.downgrade(),
+        }
     }
 }
 
@@ -70,14 +74,18 @@ pub(crate) struct FeedSubscriber<T> {
 
 impl<T> Clone for FeedSubscriber<T> {
     fn clone(&self) -> Self {
-        FeedSubscriber { sender: self.sender.clone() }
+        FeedSubscriber {
+            sender: self.sender.clone(),
+        }
     }
 }
 
 impl<T: Clone> FeedSubscriber<T> {
     pub(crate) fn subscribe(&self) -> Feed<T> {
         let receiver = self.sender.upgrade().map(|sender| sender.subscribe());
-        Feed { receiver: receiver.unwrap_or_else(|| broadcast::channel(1).1) }
+        Feed {
+            receiver: receiver.unwrap_or_else(|| broadcast::channel(1).1),
+        }
     }
 }
 

@@ -7,8 +7,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 /// The upper bounds of the buckets, in microseconds. One more bucket has all longer times.
-const BOUNDS: [u64; 15] =
-    [250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000];
+const BOUNDS: [u64; 15] = [
+    250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000,
+    2_500_000, 5_000_000, 10_000_000,
+];
 
 /// Counts durations in fixed buckets. Recording one takes two atomic additions.
 #[derive(Debug, Default)]
@@ -28,8 +30,16 @@ impl Histogram {
 
     /// The inclusive upper bound of each bucket, and the number of durations in that bucket alone. The last one has no bound.
     pub fn buckets(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
-        let bounds = BOUNDS.into_iter().map(Duration::from_micros).map(Some).chain([None]);
-        bounds.zip(self.counts.iter().map(|count| count.load(Ordering::Relaxed)))
+        let bounds = BOUNDS
+            .into_iter()
+            .map(Duration::from_micros)
+            .map(Some)
+            .chain([None]);
+        bounds.zip(
+            self.counts
+                .iter()
+                .map(|count| count.load(Ordering::Relaxed)),
+        )
     }
 
     /// The sum of all durations.

@@ -22,8 +22,13 @@ impl Default for ProblemBoard {
     fn default() -> Self {
         let problems = watch::Sender::default();
         let sender = problems.clone();
-        let failed_tasks = ProblemReporter::of_symptoms(move |symptoms| replace(&sender, "failed tasks", symptoms));
-        ProblemBoard { problems, failed_tasks: ProblemSources::new(failed_tasks) }
+        let failed_tasks = ProblemReporter::of_symptoms(move |symptoms| {
+            replace(&sender, "failed tasks", symptoms)
+        });
+        ProblemBoard {
+            problems,
+            failed_tasks: ProblemSources::new(failed_tasks),
+        }
     }
 }
 
@@ -47,7 +52,10 @@ impl ProblemBoard {
 
     /// Replaces the messages of the problem of this host that has this kind and name.
     pub(crate) fn set(&self, kind: ProblemKind, name: &str, messages: Vec<String>) {
-        let symptoms = messages.into_iter().map(|message| Symptom::new(kind, name, message)).collect();
+        let symptoms = messages
+            .into_iter()
+            .map(|message| Symptom::new(kind, name, message))
+            .collect();
         self.report(&format!("{name} {}", kind.name()), symptoms);
     }
 
@@ -82,9 +90,17 @@ impl ProblemSubscriber {
     pub(crate) async fn next(&mut self) -> Option<Vec<Symptom>> {
         self.0.changed().await.ok()?;
         let problems = self.0.borrow_and_update();
-        let mut symptoms: Vec<(usize, &Symptom)> = problems.values().flat_map(|symptoms| symptoms.iter().enumerate()).collect();
+        let mut symptoms: Vec<(usize, &Symptom)> = problems
+            .values()
+            .flat_map(|symptoms| symptoms.iter().enumerate())
+            .collect();
         symptoms.sort_by_key(|(turn, _)| *turn);
-        Some(symptoms.into_iter().map(|(_, symptom)| symptom.clone()).collect())
+        Some(
+            symptoms
+                .into_iter()
+                .map(|(_, symptom)| symptom.clone())
+                .collect(),
+        )
     }
 }
 
@@ -96,9 +112,19 @@ mod tests {
     async fn the_first_problem_of_each_source_comes_before_all_second_ones() {
         let board = ProblemBoard::default();
         let mut subscriber = board.subscribe();
-        board.set(ProblemKind::Role, "dns", ["a", "b", "c"].map(str::to_owned).to_vec());
+        board.set(
+            ProblemKind::Role,
+            "dns",
+            ["a", "b", "c"].map(str::to_owned).to_vec(),
+        );
         board.set(ProblemKind::Role, "nginx", vec!["z".to_owned()]);
         let findings = subscriber.next().await.unwrap();
-        assert_eq!(findings.iter().map(|finding| finding.message.as_str()).collect::<String>(), "azbc");
+        assert_eq!(
+            findings
+                .iter()
+                .map(|finding| finding.message.as_str())
+                .collect::<String>(),
+            "azbc"
+        );
     }
 }

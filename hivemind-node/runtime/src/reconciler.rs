@@ -4,7 +4,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use hivemind_core::role::{AnyApply, AnyDesiredState, BoxError, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
+use hivemind_core::role::{
+    AnyApply, AnyDesiredState, BoxError, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
+};
 use hivemind_supervisor::{Backoff, Supervisor, TaskTracker, catch_panic};
 use tokio::sync::watch;
 
@@ -51,7 +53,11 @@ pub(crate) struct ReconcilerChannels {
 pub(crate) fn spawn_reconciler(
     mut apply: Box<dyn AnyApply>,
     mut late_start: Option<LateStart>,
-    ReconcilerChannels { desired, status, dependent }: ReconcilerChannels,
+    ReconcilerChannels {
+        desired,
+        status,
+        dependent,
+    }: ReconcilerChannels,
     problems: ProblemReporter,
     mut supervisor: Supervisor,
     tasks: &TaskTracker,
@@ -59,7 +65,16 @@ pub(crate) fn spawn_reconciler(
     tasks.spawn(async move {
         // This receiver never reads a state, so each of its clones begins with the current one.
         while supervisor
-            .must_restart(reconcile(apply.as_mut(), &mut late_start, desired.clone(), &status, &problems), closed(desired.clone()))
+            .must_restart(
+                reconcile(
+                    apply.as_mut(),
+                    &mut late_start,
+                    desired.clone(),
+                    &status,
+                    &problems,
+                ),
+                closed(desired.clone()),
+            )
             .await
         {}
         if let Some(dependent) = dependent {
@@ -71,7 +86,10 @@ pub(crate) fn spawn_reconciler(
 
 /// Stops a role that was started. Gives up after a few seconds.
 pub(crate) async fn stop_role(mut apply: Box<dyn AnyApply>) {
-    if tokio::time::timeout(STOP_GRACE, apply.stop()).await.is_err() {
+    if tokio::time::timeout(STOP_GRACE, apply.stop())
+        .await
+        .is_err()
+    {
         tracing::warn!("a role did not stop in time");
     }
 }
@@ -88,7 +106,9 @@ async fn reconcile(
         if !backoff.is_failing() && desired.changed().await.is_err() {
             return;
         }
-        let Some(latest) = desired.borrow_and_update().clone() else { continue };
+        let Some(latest) = desired.borrow_and_update().clone() else {
+            continue;
+        };
         let closing = async {
             closed(desired.clone()).await;
             tokio::time::sleep(STOP_GRACE).await;
@@ -99,11 +119,14 @@ async fn reconcile(
         };
         problems.set_named("apply", applied.as_ref().err().cloned());
         let Err(error) = applied else {
-            status.send_modify(|status| (status.applied, status.error) = (status.applied + 1, None));
+            status
+                .send_modify(|status| (status.applied, status.error) = (status.applied + 1, None));
             backoff.reset();
             continue;
         };
-        status.send_modify(|status| (status.failures, status.error) = (status.failures + 1, Some(error)));
+        status.send_modify(|status| {
+            (status.failures, status.error) = (status.failures + 1, Some(error))
+        });
         // A new desired state does not make the outside world work again, so it waits for the retry too.
         tokio::select! {
             () = tokio::time::sleep(backoff.next_delay()) => {}
@@ -118,8 +141,17 @@ async fn closed<T>(mut receiver: watch::Receiver<T>) {
 }
 
 /// Starts the role if it has not started yet, and calls its `apply` once.
-async fn start_and_apply(apply: &mut dyn AnyApply, late_start: &mut Option<LateStart>, desired: AnyDesiredState) -> Result<(), String> {
-    if let Some(LateStart { context, metrics, handle }) = &*late_start {
+async fn start_and_apply(
+    apply: &mut dyn AnyApply,
+    late_start: &mut Option<LateStart>,
+    desired: AnyDesiredState,
+) -> Result<(), String> {
+    if let Some(LateStart {
+        context,
+        metrics,
+        handle,
+    }) = &*late_start
+    {
         catch_failure(apply.start(context.clone())).await?;
         metrics.get_or_init(|| apply.metrics());
         if let Some(role) = apply.handle() {
@@ -133,7 +165,10 @@ async fn start_and_apply(apply: &mut dyn AnyApply, late_start: &mut Option<LateS
 
 /// Returns an error or a panic of a role as text.
 async fn catch_failure(call: impl Future<Output = Result<(), BoxError>>) -> Result<(), String> {
-    catch_panic(call).await.map_err(|panic| format!("panicked: {panic}"))?.map_err(|error| describe(error.as_ref()))
+    catch_panic(call)
+        .await
+        .map_err(|panic| format!("panicked: {panic}"))?
+        .map_err(|error| describe(error.as_ref()))
 }
 
 /// The text of an error and of its causes.
@@ -179,9 +214,15 @@ mod tests {
         tasks: &TaskTracker,
     ) {
         spawn_reconciler(
-            InstalledRole::from((NumberRole, apply)).take_apply().unwrap(),
+            InstalledRole::from((NumberRole, apply))
+                .take_apply()
+                .unwrap(),
             None,
-            ReconcilerChannels { desired, status, dependent: None },
+            ReconcilerChannels {
+                desired,
+                status,
+                dependent: None,
+            },
             ProblemReporter::new(drop),
             Supervisor::new("applies numbers", ProblemReporter::new(drop)),
             tasks,
@@ -204,7 +245,10 @@ mod tests {
         async fn apply(&mut self, desired: Arc<u32>) -> Result<(), InjectedFailure> {
             self.tries += 1;
             tokio::task::yield_now().await;
-            assert!(!desired.is_multiple_of(10) || self.tries > 1, "injected panic");
+            assert!(
+                !desired.is_multiple_of(10) || self.tries > 1,
+                "injected panic"
+            );
             if !desired.is_multiple_of(2) && self.tries < 3 {
                 return Err(InjectedFailure(*desired));
             }
@@ -226,9 +270,17 @@ mod tests {
         let (desired_in, desired) = watch::channel(None);
         let (status_in, status) = watch::channel(ApplyStatus::default());
         let tasks = TaskTracker::new();
-        let flaky = FlakyApply { tries: 0, applied: applied_in };
+        let flaky = FlakyApply {
+            tries: 0,
+            applied: applied_in,
+        };
         spawn(flaky, desired, status_in, &tasks);
-        Fixture { desired_in, status, applied, tasks }
+        Fixture {
+            desired_in,
+            status,
+            applied,
+            tasks,
+        }
     }
 
     fn desired_value(number: u32) -> Option<AnyDesiredState> {
@@ -239,10 +291,19 @@ mod tests {
     async fn a_failed_apply_is_reported_and_retried_until_it_succeeds() {
         let mut fixture = fixture();
         fixture.desired_in.send(desired_value(3)).unwrap();
-        let failing = fixture.status.wait_for(|status| status.failures == 1).await.unwrap().clone();
+        let failing = fixture
+            .status
+            .wait_for(|status| status.failures == 1)
+            .await
+            .unwrap()
+            .clone();
         assert_eq!(failing.error.as_deref(), Some("injected failure of 3"));
         assert_eq!(fixture.applied.recv().await, Some(3));
-        let status = fixture.status.wait_for(|status| status.applied == 1).await.unwrap();
+        let status = fixture
+            .status
+            .wait_for(|status| status.applied == 1)
+            .await
+            .unwrap();
         assert_eq!((status.failures, status.error.as_deref()), (2, None));
     }
 
@@ -250,7 +311,12 @@ mod tests {
     async fn a_panic_is_reported_and_retried() {
         let mut fixture = fixture();
         fixture.desired_in.send(desired_value(10)).unwrap();
-        let failing = fixture.status.wait_for(|status| status.failures == 1).await.unwrap().clone();
+        let failing = fixture
+            .status
+            .wait_for(|status| status.failures == 1)
+            .await
+            .unwrap()
+            .clone();
         assert_eq!(failing.error.as_deref(), Some("panicked: injected panic"));
         assert_eq!(fixture.applied.recv().await, Some(10));
     }
@@ -269,14 +335,31 @@ mod tests {
     async fn a_role_stops_only_after_the_role_that_uses_it() {
         let user = fixture();
         let (world, _applied) = mpsc::channel(1);
-        let apply = InstalledRole::from((NumberRole, SlowApply { world })).take_apply().unwrap();
+        let apply = InstalledRole::from((NumberRole, SlowApply { world }))
+            .take_apply()
+            .unwrap();
         let (desired_in, desired) = watch::channel(None);
-        let channels = ReconcilerChannels { desired, status: watch::Sender::default(), dependent: Some(user.status) };
+        let channels = ReconcilerChannels {
+            desired,
+            status: watch::Sender::default(),
+            dependent: Some(user.status),
+        };
         let supervisor = Supervisor::new("applies numbers", ProblemReporter::new(drop));
         let tasks = TaskTracker::new();
-        spawn_reconciler(apply, None, channels, ProblemReporter::new(drop), supervisor, &tasks);
+        spawn_reconciler(
+            apply,
+            None,
+            channels,
+            ProblemReporter::new(drop),
+            supervisor,
+            &tasks,
+        );
         drop(desired_in);
-        assert!(tokio::time::timeout(STOP_GRACE, tasks.wait_until_empty()).await.is_err());
+        assert!(
+            tokio::time::timeout(STOP_GRACE, tasks.wait_until_empty())
+                .await
+                .is_err()
+        );
         drop(user.desired_in);
         tasks.wait_until_empty().await;
     }
@@ -310,18 +393,30 @@ mod tests {
             desired_in.send(desired_value(newer)).unwrap();
         }
         for expected in [("end", 1), ("start", 60), ("end", 60)] {
-            assert_eq!(world.recv().await, Some(expected), "one at a time, the newest last");
+            assert_eq!(
+                world.recv().await,
+                Some(expected),
+                "one at a time, the newest last"
+            );
         }
         drop(desired_in);
         tasks.wait_until_empty().await;
-        assert_eq!(world.try_recv(), Err(mpsc::error::TryRecvError::Disconnected), "nothing is applied after the newest state");
+        assert_eq!(
+            world.try_recv(),
+            Err(mpsc::error::TryRecvError::Disconnected),
+            "nothing is applied after the newest state"
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_task_ends_with_its_node_while_it_waits_for_a_retry() {
         let mut fixture = fixture();
         fixture.desired_in.send(desired_value(3)).unwrap();
-        fixture.status.wait_for(|status| status.failures == 1).await.unwrap();
+        fixture
+            .status
+            .wait_for(|status| status.failures == 1)
+            .await
+            .unwrap();
         drop(fixture.desired_in);
         fixture.tasks.wait_until_empty().await;
     }

@@ -49,7 +49,9 @@ impl RecoveryKey {
     /// [`KeyError::NoRandomness`].
     pub fn generate() -> Result<Self, KeyError> {
         let mut seed = [0; 32];
-        SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
+        SystemRandom::new()
+            .fill(&mut seed)
+            .map_err(|_| KeyError::NoRandomness)?;
         Ok(RecoveryKey(seed))
     }
 
@@ -78,9 +80,14 @@ impl FromStr for RecoveryKey {
 
     /// Finds the key in a text. It may contain the rest of what `hivemind init` printed.
     fn from_str(text: &str) -> Result<Self, RecoveryTextError> {
-        let key = text.split_whitespace().find_map(|word| word.strip_prefix(KEY_PREFIX));
+        let key = text
+            .split_whitespace()
+            .find_map(|word| word.strip_prefix(KEY_PREFIX));
         let bytes = key.and_then(|text| BASE64URL_NOPAD.decode(text.as_bytes()).ok());
-        bytes.and_then(|bytes| bytes.try_into().ok()).map(RecoveryKey).ok_or(RecoveryTextError::Key)
+        bytes
+            .and_then(|bytes| bytes.try_into().ok())
+            .map(RecoveryKey)
+            .ok_or(RecoveryTextError::Key)
     }
 }
 
@@ -96,7 +103,11 @@ pub struct RecoveryStatement(pub SignedRecovery);
 
 impl fmt::Display for RecoveryStatement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{STATEMENT_PREFIX}{}", BASE64URL_NOPAD.encode(&codec::encode(&self.0)))
+        write!(
+            f,
+            "{STATEMENT_PREFIX}{}",
+            BASE64URL_NOPAD.encode(&codec::encode(&self.0))
+        )
     }
 }
 
@@ -104,20 +115,41 @@ impl FromStr for RecoveryStatement {
     type Err = RecoveryTextError;
 
     fn from_str(text: &str) -> Result<Self, RecoveryTextError> {
-        let bytes = text.trim().strip_prefix(STATEMENT_PREFIX).and_then(|text| BASE64URL_NOPAD.decode(text.as_bytes()).ok());
-        let signed = bytes.and_then(|bytes| codec::decode::<SignedRecovery, MAX_STATEMENT>(&bytes).ok());
-        signed.map(RecoveryStatement).ok_or(RecoveryTextError::Statement)
+        let bytes = text
+            .trim()
+            .strip_prefix(STATEMENT_PREFIX)
+            .and_then(|text| BASE64URL_NOPAD.decode(text.as_bytes()).ok());
+        let signed =
+            bytes.and_then(|bytes| codec::decode::<SignedRecovery, MAX_STATEMENT>(&bytes).ok());
+        signed
+            .map(RecoveryStatement)
+            .ok_or(RecoveryTextError::Statement)
     }
 }
 
 #[doc(hidden)]
 impl NodeHandle {
     /// The statement with which this voter would continue the cluster alone, after `last_generation` or its own. `None` if the node has stopped.
-    pub async fn plan_recovery(&self, last_generation: u16) -> Option<Result<RecoveryStatement, RecoveryError>> {
+    pub async fn plan_recovery(
+        &self,
+        last_generation: u16,
+    ) -> Option<Result<RecoveryStatement, RecoveryError>> {
         // Seconds, so that members follow the later one of two recovered voters.
         let number = (self.wall_time().0 / 1000) as u32;
-        match self.answer_to(MachineInput::PlanRecovery { last_generation, number }).await.ok()? {
-            InputAnswer::RecoveryPlan(plan) => Some(plan.map(|recovery| RecoveryStatement(SignedRecovery { recovery, signature: None }))),
+        match self
+            .answer_to(MachineInput::PlanRecovery {
+                last_generation,
+                number,
+            })
+            .await
+            .ok()?
+        {
+            InputAnswer::RecoveryPlan(plan) => Some(plan.map(|recovery| {
+                RecoveryStatement(SignedRecovery {
+                    recovery,
+                    signature: None,
+                })
+            })),
             other => unreachable!("the answer to another input: {other:?}"),
         }
     }
@@ -126,10 +158,19 @@ impl NodeHandle {
     pub async fn cluster_status(&self) -> Option<ClusterStatus> {
         let view = self.view()?;
         let status = self.status().machine;
-        let changes = |machine: &Machine| machine.groups().filter_map(|group| group.applied).map(|applied| applied.0).sum();
+        let changes = |machine: &Machine| {
+            machine
+                .groups()
+                .filter_map(|group| group.applied)
+                .map(|applied| applied.0)
+                .sum()
+        };
         let state = &view.cluster_state;
         let identity = self.identity();
-        let roots = identity.roots().iter().filter_map(|root| CertificateBytes::new(root).ok());
+        let roots = identity
+            .roots()
+            .iter()
+            .filter_map(|root| CertificateBytes::new(root).ok());
         Some(ClusterStatus {
             generation: state.epoch().generation,
             // After its start, a node is not degraded for some seconds, even without any leader.
@@ -150,20 +191,37 @@ impl NodeHandle {
     /// differed from the others: [`RecoveryError::Outvoted`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let recovery = statement.0.recovery.clone();
-        if self.query(move |machine: &Machine| machine.would_leave_working_cluster(&recovery)).await.ok()? {
+        if self
+            .query(move |machine: &Machine| machine.would_leave_working_cluster(&recovery))
+            .await
+            .ok()?
+        {
             return Some(Err(RecoveryError::HearsLeader));
         }
         let recovery = statement.0.recovery.clone();
-        if self.query(move |machine: &Machine| continues_outvoted_copy(machine, &recovery)).await.ok()? {
+        if self
+            .query(move |machine: &Machine| continues_outvoted_copy(machine, &recovery))
+            .await
+            .ok()?
+        {
             return Some(Err(RecoveryError::Outvoted));
         }
         self.force_recovery(statement).await
     }
 
     /// Like [`recover`](Self::recover), without these two checks. The cluster that the node leaves may lose its majority.
-    pub async fn force_recovery(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
+    pub async fn force_recovery(
+        &self,
+        statement: RecoveryStatement,
+    ) -> Option<Result<(), RecoveryError>> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::Recover { recovery: Box::new(statement.0), response }).await.ok()?;
+        self.requests
+            .send(Request::Recover {
+                recovery: Box::new(statement.0),
+                response,
+            })
+            .await
+            .ok()?;
         received.await.ok()
     }
 }
@@ -174,17 +232,37 @@ mod tests {
 
     #[test]
     fn the_encoding_of_recovery_statements_is_as_released() {
-        let format = hivemind_types::testing::Format::new("recovery-statement", 1_u8).with::<SignedRecovery>("Statement");
-        format.with_bytes("prefixes", [KEY_PREFIX, STATEMENT_PREFIX].concat()).assert_unchanged();
+        let format = hivemind_types::testing::Format::new("recovery-statement", 1_u8)
+            .with::<SignedRecovery>("Statement");
+        format
+            .with_bytes("prefixes", [KEY_PREFIX, STATEMENT_PREFIX].concat())
+            .assert_unchanged();
     }
 
     #[test]
     fn a_key_is_read_as_it_was_printed() {
         let key = RecoveryKey::generate().unwrap();
-        assert_eq!(format!("hmc1-AAAA\n {}\n", key.line()).parse(), Ok(key.clone()));
-        for wrong in ["", "hmr1-", "hmc1-AAAA", &key.line()[..20], &format!("{}AAAA", key.line())] {
-            assert_eq!(wrong.parse::<RecoveryKey>(), Err(RecoveryTextError::Key), "{wrong}");
-            assert_eq!(wrong.parse::<RecoveryStatement>(), Err(RecoveryTextError::Statement), "{wrong}");
+        assert_eq!(
+            format!("hmc1-AAAA\n {}\n", key.line()).parse(),
+            Ok(key.clone())
+        );
+        for wrong in [
+            "",
+            "hmr1-",
+            "hmc1-AAAA",
+            &key.line()[..20],
+            &format!("{}AAAA", key.line()),
+        ] {
+            assert_eq!(
+                wrong.parse::<RecoveryKey>(),
+                Err(RecoveryTextError::Key),
+                "{wrong}"
+            );
+            assert_eq!(
+                wrong.parse::<RecoveryStatement>(),
+                Err(RecoveryTextError::Statement),
+                "{wrong}"
+            );
         }
     }
 }

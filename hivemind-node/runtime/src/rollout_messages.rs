@@ -36,7 +36,11 @@ pub(crate) struct RolloutReply {
 
 impl RolloutRequest {
     pub(crate) fn reply(&self, state: Result<ServiceState, String>) -> RolloutReply {
-        RolloutReply { nonce: self.nonce, number: self.number, state }
+        RolloutReply {
+            nonce: self.nonce,
+            number: self.number,
+            state,
+        }
     }
 }
 

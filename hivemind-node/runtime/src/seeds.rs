@@ -66,26 +66,44 @@ impl Seed {
         };
         let resolved = timeout(RESOLVE_TIMEOUT, lookup_host((host, port))).await;
         let mut found = Vec::new();
-        for address in resolved.map_err(|_elapsed| io::Error::other("the DNS resolver of this machine does not answer"))?? {
+        for address in resolved.map_err(|_elapsed| {
+            io::Error::other("the DNS resolver of this machine does not answer")
+        })?? {
             if !found.contains(&address) && found.len() < MAX_ADDRESSES {
                 found.push(address);
             }
         }
-        if found.is_empty() { Err(io::Error::other("the name has no address")) } else { Ok(found) }
+        if found.is_empty() {
+            Err(io::Error::other("the name has no address"))
+        } else {
+            Ok(found)
+        }
     }
 }
 
 /// Resolves all seeds. Leaves out names that cannot be resolved.
 pub(crate) async fn resolve_all(seeds: &[Seed]) -> Vec<SocketAddr> {
-    let mut found: Vec<(usize, Vec<SocketAddr>)> =
-        resolve_concurrently(seeds).join_all().await.into_iter().filter_map(|(number, found)| Some((number, found.ok()?))).collect();
+    let mut found: Vec<(usize, Vec<SocketAddr>)> = resolve_concurrently(seeds)
+        .join_all()
+        .await
+        .into_iter()
+        .filter_map(|(number, found)| Some((number, found.ok()?)))
+        .collect();
     found.sort_unstable_by_key(|(number, _)| *number);
-    found.into_iter().flat_map(|(_, addresses)| addresses).collect()
+    found
+        .into_iter()
+        .flat_map(|(_, addresses)| addresses)
+        .collect()
 }
 
 /// Resolves all seeds concurrently. Returns each result with the index of its seed.
 pub fn resolve_concurrently(seeds: &[Seed]) -> JoinSet<(usize, io::Result<Vec<SocketAddr>>)> {
-    seeds.iter().cloned().enumerate().map(|(number, seed)| async move { (number, seed.resolve().await) }).collect()
+    seeds
+        .iter()
+        .cloned()
+        .enumerate()
+        .map(|(number, seed)| async move { (number, seed.resolve().await) })
+        .collect()
 }
 
 impl From<SocketAddr> for Seed {
@@ -104,19 +122,33 @@ impl FromStr for Seed {
             Ok(port) => Ok(port),
         };
         if let Ok(address) = text.parse::<SocketAddr>() {
-            return if address.port() == 0 { Err(SeedError::Port { text: shortened() }) } else { Ok(address.into()) };
+            return if address.port() == 0 {
+                Err(SeedError::Port { text: shortened() })
+            } else {
+                Ok(address.into())
+            };
         }
-        let without_brackets = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
+        let without_brackets = text
+            .strip_prefix('[')
+            .and_then(|text| text.strip_suffix(']'))
+            .unwrap_or(text);
         if let Ok(ip) = without_brackets.parse::<IpAddr>() {
             return Ok(SocketAddr::new(ip, DEFAULT_PORT).into());
         }
-        let (host, digits) = text.split_once(':').map_or((text, None), |(host, digits)| (host, Some(digits)));
-        let is_port = digits.is_none_or(|digits| !digits.is_empty() && digits.bytes().all(|octet| octet.is_ascii_digit()));
+        let (host, digits) = text
+            .split_once(':')
+            .map_or((text, None), |(host, digits)| (host, Some(digits)));
+        let is_port = digits.is_none_or(|digits| {
+            !digits.is_empty() && digits.bytes().all(|octet| octet.is_ascii_digit())
+        });
         if !is_host_name(host) || !is_port {
             return Err(SeedError::Neither { text: shortened() });
         }
         let port = digits.map_or(Ok(DEFAULT_PORT), port_of)?;
-        Ok(Seed(SeedAddress::Name { host: host.to_ascii_lowercase(), port }))
+        Ok(Seed(SeedAddress::Name {
+            host: host.to_ascii_lowercase(),
+            port,
+        }))
     }
 }
 
@@ -133,12 +165,19 @@ impl fmt::Display for Seed {
 /// consist of digits, because that would be a mistyped IP address.
 fn is_host_name(text: &str) -> bool {
     let is_label = |label: &str| {
-        let has_valid_characters = label.bytes().all(|octet| octet.is_ascii_alphanumeric() || matches!(octet, b'-' | b'_'));
-        (1..=63).contains(&label.len()) && has_valid_characters && !label.starts_with('-') && !label.ends_with('-')
+        let has_valid_characters = label
+            .bytes()
+            .all(|octet| octet.is_ascii_alphanumeric() || matches!(octet, b'-' | b'_'));
+        (1..=63).contains(&label.len())
+            && has_valid_characters
+            && !label.starts_with('-')
+            && !label.ends_with('-')
     };
     let name = text.strip_suffix('.').unwrap_or(text);
     let last = name.rsplit('.').next().unwrap_or_default();
-    name.len() <= 253 && name.split('.').all(is_label) && !last.bytes().all(|octet| octet.is_ascii_digit())
+    name.len() <= 253
+        && name.split('.').all(is_label)
+        && !last.bytes().all(|octet| octet.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -161,9 +200,18 @@ mod tests {
             ("node_1.x-y", "node_1.x-y:6550", false),
             (&long, &format!("{long}:6550"), false),
         ] {
-            let seed: Seed = text.parse().unwrap_or_else(|error| panic!("{text}: {error}"));
-            assert_eq!((seed.to_string().as_str(), seed.address().is_some()), (displayed, is_address));
-            assert_eq!(seed.to_string().parse(), Ok(seed), "the displayed text parses to the same seed");
+            let seed: Seed = text
+                .parse()
+                .unwrap_or_else(|error| panic!("{text}: {error}"));
+            assert_eq!(
+                (seed.to_string().as_str(), seed.address().is_some()),
+                (displayed, is_address)
+            );
+            assert_eq!(
+                seed.to_string().parse(),
+                Ok(seed),
+                "the displayed text parses to the same seed"
+            );
         }
     }
 
@@ -190,19 +238,41 @@ mod tests {
             &"a".repeat(64),
             &long,
         ] {
-            assert!(matches!(text.parse::<Seed>(), Err(SeedError::Neither { .. })), "{text}: {:?}", text.parse::<Seed>());
+            assert!(
+                matches!(text.parse::<Seed>(), Err(SeedError::Neither { .. })),
+                "{text}: {:?}",
+                text.parse::<Seed>()
+            );
         }
-        for text in ["eu1:0", "eu1:65536", "192.0.2.1:0", "eu1:99999999999999999999"] {
-            assert_eq!(text.parse::<Seed>(), Err(SeedError::Port { text: text.to_owned() }));
+        for text in [
+            "eu1:0",
+            "eu1:65536",
+            "192.0.2.1:0",
+            "eu1:99999999999999999999",
+        ] {
+            assert_eq!(
+                text.parse::<Seed>(),
+                Err(SeedError::Port {
+                    text: text.to_owned()
+                })
+            );
         }
     }
 
     #[tokio::test]
     async fn names_that_cannot_be_resolved_are_left_out() {
-        let seeds: Vec<Seed> = ["nowhere.invalid:7", "192.0.2.1:7", "localhost:7"].map(|text| text.parse().unwrap()).into();
+        let seeds: Vec<Seed> = ["nowhere.invalid:7", "192.0.2.1:7", "localhost:7"]
+            .map(|text| text.parse().unwrap())
+            .into();
         assert!(seeds[0].resolve().await.is_err());
         let found = resolve_all(&seeds).await;
         assert_eq!(found[0], "192.0.2.1:7".parse().unwrap());
-        assert!(found.len() > 1 && found[1..].iter().all(|address| address.ip().is_loopback() && address.port() == 7), "{found:?}");
+        assert!(
+            found.len() > 1
+                && found[1..]
+                    .iter()
+                    .all(|address| address.ip().is_loopback() && address.port() == 7),
+            "{found:?}"
+        );
     }
 }

@@ -40,7 +40,13 @@ where
     E: Into<BoxError> + 'static,
 {
     fn from(services: Services<F>) -> Self {
-        (ServiceList, CallFunction { function: Arc::new(Mutex::new(services.0)) }).into()
+        (
+            ServiceList,
+            CallFunction {
+                function: Arc::new(Mutex::new(services.0)),
+            },
+        )
+            .into()
     }
 }
 
@@ -59,7 +65,12 @@ impl Role for ServiceList {
         ServiceInstances::new(view)
     }
 
-    fn update(&self, view: &View, changed: &ViewChanges, last: &ServiceInstances) -> ServiceInstances {
+    fn update(
+        &self,
+        view: &View,
+        changed: &ViewChanges,
+        last: &ServiceInstances,
+    ) -> ServiceInstances {
         last.update(view, changed)
     }
 }

@@ -45,9 +45,19 @@ impl Listener {
     /// Waits for the next connection. Cancel safe.
     async fn accept(&mut self) -> io::Result<Connection> {
         match self {
-            Listener::Tcp(listener, tls) => listener.accept().await.map(|(stream, client)| Connection::Tcp(stream, client, tls.clone())),
-            Listener::Plaintext(listener) => listener.accept().await.map(|(stream, client)| Connection::Plaintext(stream, client)),
-            Listener::Unix(socket) => socket.listener.accept().await.map(|(stream, _)| Connection::Unix(stream)),
+            Listener::Tcp(listener, tls) => listener
+                .accept()
+                .await
+                .map(|(stream, client)| Connection::Tcp(stream, client, tls.clone())),
+            Listener::Plaintext(listener) => listener
+                .accept()
+                .await
+                .map(|(stream, client)| Connection::Plaintext(stream, client)),
+            Listener::Unix(socket) => socket
+                .listener
+                .accept()
+                .await
+                .map(|(stream, _)| Connection::Unix(stream)),
             Listener::Members(tunnels) => match tunnels.recv().await {
                 Some(tunnel) => Ok(Connection::Member(Box::new(tunnel))),
                 // Another server of the node gets them now.
@@ -62,8 +72,11 @@ impl Listener {
         if matches!(restored, Ok(true)) {
             tracing::warn!("the Unix socket was removed; created it again");
         }
-        let problem = restored.err().map(|error| format!("the tool cannot reach this daemon: {error}"));
-        app.handle.set_problems_of("Unix socket", ProblemKind::Settings, problem);
+        let problem = restored
+            .err()
+            .map(|error| format!("the tool cannot reach this daemon: {error}"));
+        app.handle
+            .set_problems_of("Unix socket", ProblemKind::Settings, problem);
     }
 }
 
@@ -74,13 +87,21 @@ pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState
     let per_network = match (&listener, &api) {
         // Consul lets a client open 200 at once, and consul-template does so when it starts.
         (Listener::Plaintext(_), Api::OfRole(_)) => Some(all - all / NETWORK_SHARE),
-        (Listener::Tcp(_, Some(_)) | Listener::Plaintext(_) | Listener::Members(_), _) => Some(all / NETWORK_SHARE),
+        (Listener::Tcp(_, Some(_)) | Listener::Plaintext(_) | Listener::Members(_), _) => {
+            Some(all / NETWORK_SHARE)
+        }
         (Listener::Tcp(_, None) | Listener::Unix(_), _) => None,
     };
     let limiter = ConnectionLimiter::new(&app, per_network);
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
-    while supervisor.must_restart(accept_until_stop(&mut listener, &app, &api, &limiter, &mut connections), shutdown.stopped()).await {}
+    while supervisor
+        .must_restart(
+            accept_until_stop(&mut listener, &app, &api, &limiter, &mut connections),
+            shutdown.stopped(),
+        )
+        .await
+    {}
     drop(listener);
     finish(connections).await;
 }

@@ -24,11 +24,21 @@ pub(super) struct ApiError {
 
 impl ApiError {
     pub(super) fn new(kind: ApiErrorKind, detail: impl Into<String>) -> Self {
-        ApiError { kind, detail: detail.into(), retry_after: None, revision: None, subject: None, is_about_lost_records: false }
+        ApiError {
+            kind,
+            detail: detail.into(),
+            retry_after: None,
+            revision: None,
+            subject: None,
+            is_about_lost_records: false,
+        }
     }
 
     pub(super) fn lost_records(detail: String) -> Self {
-        ApiError { is_about_lost_records: true, ..ApiError::new(ApiErrorKind::Unavailable, detail) }
+        ApiError {
+            is_about_lost_records: true,
+            ..ApiError::new(ApiErrorKind::Unavailable, detail)
+        }
     }
 
     pub(super) fn retry_after(mut self, seconds: u64) -> Self {
@@ -57,7 +67,9 @@ impl ApiError {
             problem.title = "no voter can read the records".to_owned();
         }
         *response.status_mut() = status;
-        *response.body_mut() = Body::from(serde_json::to_vec(&problem).expect("a problem has only strings and a number"));
+        *response.body_mut() = Body::from(
+            serde_json::to_vec(&problem).expect("a problem has only strings and a number"),
+        );
         let headers = response.headers_mut();
         headers.remove(header::CONTENT_LENGTH);
         headers.insert(header::CONTENT_TYPE, PROBLEM_TYPE);
@@ -65,7 +77,10 @@ impl ApiError {
             headers.insert(header::RETRY_AFTER, seconds.into());
         }
         if self.kind == ApiErrorKind::Unauthorized {
-            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer realm=\"hivemind\""));
+            headers.insert(
+                header::WWW_AUTHENTICATE,
+                HeaderValue::from_static("Bearer realm=\"hivemind\""),
+            );
         }
         if matches!(self.kind, ApiErrorKind::TooLarge | ApiErrorKind::TooSlow) {
             // The rest of the body is not read, so the connection cannot be used again.

@@ -53,7 +53,13 @@ pub fn raise_file_limit() {
     let wanted = maximum.unwrap_or(u64::MAX).min(65_536);
     if current.is_some_and(|current| current < wanted) {
         // Otherwise, there are fewer streams.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+        let _ = setrlimit(
+            Resource::Nofile,
+            Rlimit {
+                current: Some(wanted),
+                maximum,
+            },
+        );
     }
 }
 
@@ -134,24 +140,31 @@ impl StreamLimiter {
             loopback: FairSlotPool::new(max, max),
             remote: FairSlotPool::new(max, max / 8),
             max,
-            max_files: getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).saturating_sub(RESERVED_FILES).max(MIN_STREAMS),
+            max_files: getrlimit(Resource::Nofile)
+                .current
+                .unwrap_or(u64::MAX)
+                .saturating_sub(RESERVED_FILES)
+                .max(MIN_STREAMS),
         }
     }
 
     /// Reserves a stream for a client. Returns `None` if it has as many as it may.
     pub(super) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
         let (pool, network) = self.pool_of(client);
-        pool.try_acquire(network).filter(|_| self.open() as u64 <= self.max_files)
+        pool.try_acquire(network)
+            .filter(|_| self.open() as u64 <= self.max_files)
     }
 
     fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {
         let this_machine = Ipv4Addr::LOCALHOST.into();
         match client {
             ClientAddr::Unix(_) => (&self.socket, this_machine),
-            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => (&self.loopback, this_machine),
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) | ClientAddr::Member(address) => {
-                (&self.remote, source_network(address.ip()))
+            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => {
+                (&self.loopback, this_machine)
             }
+            ClientAddr::Tcp(address)
+            | ClientAddr::Plaintext(address)
+            | ClientAddr::Member(address) => (&self.remote, source_network(address.ip())),
         }
     }
 
@@ -161,7 +174,9 @@ impl StreamLimiter {
         // If the pool has room, only the limit of the network can be reached.
         let is_full = pool.used() >= self.max || self.open() as u64 >= self.max_files;
         let has_slot = |connection: &OpenConnection| {
-            let Some(other) = connection.stream_client() else { return false };
+            let Some(other) = connection.stream_client() else {
+                return false;
+            };
             let (its_pool, its_network) = self.pool_of(other);
             std::ptr::eq(its_pool, pool) && (is_full || its_network == network)
         };
@@ -170,7 +185,10 @@ impl StreamLimiter {
 
     /// The number of open streams.
     pub(super) fn open(&self) -> usize {
-        [&self.socket, &self.loopback, &self.remote].into_iter().map(FairSlotPool::used).sum()
+        [&self.socket, &self.loopback, &self.remote]
+            .into_iter()
+            .map(FairSlotPool::used)
+            .sum()
     }
 }
 
@@ -188,8 +206,17 @@ impl AppState {
             IpAddr::V4(ip) => ip.to_string(),
             IpAddr::V6(ip) => format!("[{ip}]"),
         });
-        let own_hosts = settings.allowed_hosts.iter().cloned().chain(plaintext_hosts).collect();
-        let history = Arc::new(History::new(limits.event_history, handle.wall_time(), journal));
+        let own_hosts = settings
+            .allowed_hosts
+            .iter()
+            .cloned()
+            .chain(plaintext_hosts)
+            .collect();
+        let history = Arc::new(History::new(
+            limits.event_history,
+            handle.wall_time(),
+            journal,
+        ));
         let connections = Arc::new(OpenConnections::default());
         AppState {
             catalog: SharedCatalog::new(handle.clone()),
@@ -220,7 +247,10 @@ impl AppState {
             daemon: None,
             port_questions: None,
             consul_switch: watch::Sender::default(),
-            rate_limiter: Mutex::new(RateLimiter::new(limits.requests_per_second, limits.request_burst)),
+            rate_limiter: Mutex::new(RateLimiter::new(
+                limits.requests_per_second,
+                limits.request_burst,
+            )),
             settings,
             own_hosts,
         }
@@ -231,21 +261,38 @@ impl AppState {
         if !self.handle.is_running()
             && let Some(reason) = self.handle.status().stopped
         {
-            return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
+            return Err(ApiError::new(
+                ApiErrorKind::Unavailable,
+                format!("the node has stopped: {reason}"),
+            ));
         }
-        let not_joined =
-            || ApiError::new(ApiErrorKind::Unavailable, "the node is not a member yet; /readyz reports when it is").retry_after(1);
+        let not_joined = || {
+            ApiError::new(
+                ApiErrorKind::Unavailable,
+                "the node is not a member yet; /readyz reports when it is",
+            )
+            .retry_after(1)
+        };
         self.handle.view().ok_or_else(not_joined)
     }
 
     /// What a client may do without a credential, and the setting that says so.
-    pub(super) fn anonymous(&self, client: ClientAddr, headers: &HeaderMap) -> (Anonymous, &'static str) {
+    pub(super) fn anonymous(
+        &self,
+        client: ClientAddr,
+        headers: &HeaderMap,
+    ) -> (Anonymous, &'static str) {
         match client {
-            ClientAddr::Plaintext(_) => (self.settings.plaintext_anonymous, "http.plaintext_anonymous"),
+            ClientAddr::Plaintext(_) => (
+                self.settings.plaintext_anonymous,
+                "http.plaintext_anonymous",
+            ),
             // Each member may know the lists that it can ask for.
             ClientAddr::Member(_) => (Anonymous::Read, ""),
             // Behind a local proxy, the client may be on another machine.
-            _ if client.is_loopback() && !is_forwarded(headers) => (self.settings.anonymous, "http.anonymous"),
+            _ if client.is_loopback() && !is_forwarded(headers) => {
+                (self.settings.anonymous, "http.anonymous")
+            }
             _ => (Anonymous::None, ""),
         }
     }
@@ -253,14 +300,21 @@ impl AppState {
     /// Applies the rate limit to a request.
     pub(super) fn check_rate(&self, client: ClientAddr) -> Result<(), ApiError> {
         let client = match client {
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) | ClientAddr::Member(address) => address.ip(),
+            ClientAddr::Tcp(address)
+            | ClientAddr::Plaintext(address)
+            | ClientAddr::Member(address) => address.ip(),
             // The Unix socket has no rate limit.
             ClientAddr::Unix(_) => return Ok(()),
         };
-        let allowed = self.rate_limiter.lock().unwrap_or_else(PoisonError::into_inner).take(client, Instant::now());
+        let allowed = self
+            .rate_limiter
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take(client, Instant::now());
         let too_many = |wait: std::time::Duration| {
             let seconds = wait.as_secs() + 1;
-            ApiError::new(ApiErrorKind::TooMany, "too many requests from this address").retry_after(seconds)
+            ApiError::new(ApiErrorKind::TooMany, "too many requests from this address")
+                .retry_after(seconds)
         };
         allowed.map_err(too_many)
     }
@@ -280,8 +334,16 @@ mod tests {
         assert_eq!(local.len(), 16);
         let remote = all_of(net("192.0.2.1"));
         assert_eq!(remote.len(), 2);
-        assert!(streams.take(net("192.0.2.2")).is_some(), "another remote client");
-        assert!(streams.take(ClientAddr::Unix(UnixPeer { uid: 0, pid: None })).is_some(), "the Unix socket");
+        assert!(
+            streams.take(net("192.0.2.2")).is_some(),
+            "another remote client"
+        );
+        assert!(
+            streams
+                .take(ClientAddr::Unix(UnixPeer { uid: 0, pid: None }))
+                .is_some(),
+            "the Unix socket"
+        );
         drop(local);
         assert!(streams.take(net("[::1]")).is_some());
     }

@@ -55,7 +55,10 @@ impl PresentedCredential {
 
     pub(super) fn with_hash(node: &NodeHandle, hash: Digest256) -> Option<Self> {
         let view = node.view()?;
-        let (known, status) = view.cluster_state.credential_table().find(&hash, node.wall_time())?;
+        let (known, status) = view
+            .cluster_state
+            .credential_table()
+            .find(&hash, node.wall_time())?;
         Some(PresentedCredential {
             id: known.id,
             label: known.credential.label.clone(),
@@ -79,8 +82,12 @@ impl PresentedCredential {
         let PresentedCredential { id, label, .. } = self;
         if !self.status.is_valid() {
             let detail = match self.status {
-                SecretStatus::Replaced => format!("the credential {label} was rotated, and this secret has ended; use the new one"),
-                _ => format!("the credential {label} has expired; for a new secret, run on a voter: hivemind credential rotate {id}"),
+                SecretStatus::Replaced => format!(
+                    "the credential {label} was rotated, and this secret has ended; use the new one"
+                ),
+                _ => format!(
+                    "the credential {label} has expired; for a new secret, run on a voter: hivemind credential rotate {id}"
+                ),
             };
             return Err(ApiError::new(ApiErrorKind::Unauthorized, detail));
         }
@@ -92,7 +99,10 @@ impl PresentedCredential {
         if matches!(needed, NeededRight::Records(_)) || self.right >= Some(right) {
             return Ok(());
         }
-        let found = self.right.map_or_else(|| "only grants on records".to_owned(), |found| format!("`{found}`"));
+        let found = self.right.map_or_else(
+            || "only grants on records".to_owned(),
+            |found| format!("`{found}`"),
+        );
         let detail = format!(
             "this operation needs the right `{right}`, but the credential has {found}; to change that, run: hivemind \
              credential set {id} --right {right}"
@@ -103,13 +113,21 @@ impl PresentedCredential {
 
 impl AuthorizedCredential {
     /// Checks that the credential also has a right on the cluster, if the router has left the decision to a region.
-    pub(super) fn check_cluster_right(&self, node: &NodeHandle, right: Right) -> Result<(), ApiError> {
-        PresentedCredential::with_hash(node, self.hash).ok_or_else(unknown_credential)?.check(NeededRight::Cluster(right))
+    pub(super) fn check_cluster_right(
+        &self,
+        node: &NodeHandle,
+        right: Right,
+    ) -> Result<(), ApiError> {
+        PresentedCredential::with_hash(node, self.hash)
+            .ok_or_else(unknown_credential)?
+            .check(NeededRight::Cluster(right))
     }
 
     /// Checks that the secret is still valid, and that its credential still has the right.
     pub(super) fn check_again(&self, node: &NodeHandle) -> Result<(), ApiError> {
-        PresentedCredential::with_hash(node, self.hash).ok_or_else(unknown_credential)?.check(self.needed)
+        PresentedCredential::with_hash(node, self.hash)
+            .ok_or_else(unknown_credential)?
+            .check(self.needed)
     }
 }
 
@@ -123,7 +141,10 @@ impl NeededRight {
 }
 
 fn unknown_credential() -> ApiError {
-    ApiError::new(ApiErrorKind::Unauthorized, AccessError::UnknownCredential.to_string())
+    ApiError::new(
+        ApiErrorKind::Unauthorized,
+        AccessError::UnknownCredential.to_string(),
+    )
 }
 
 /// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous` is enough. `find` looks up the
@@ -142,31 +163,50 @@ pub(super) fn check(
     match (first, second) {
         (None, _) if anonymous.right() >= Some(right) => Ok(None),
         (None, _) => {
-            let required = format!("a credential with the right `{}` is required; send it as `Authorization: Bearer SECRET`", right.name());
+            let required = format!(
+                "a credential with the right `{}` is required; send it as `Authorization: Bearer SECRET`",
+                right.name()
+            );
             match needed {
-                NeededRight::Records(Right::Write) if anonymous == Anonymous::Read => unauthorized(format!(
-                    "{required}; or set {setting} = \"write\" in the settings of the node, to allow writes without one"
-                )),
+                NeededRight::Records(Right::Write) if anonymous == Anonymous::Read => {
+                    unauthorized(format!(
+                        "{required}; or set {setting} = \"write\" in the settings of the node, to allow writes without one"
+                    ))
+                }
                 _ => unauthorized(required),
             }
         }
-        (Some(_), Some(_)) => unauthorized("the request has more than one `Authorization` header; send only one".to_owned()),
+        (Some(_), Some(_)) => unauthorized(
+            "the request has more than one `Authorization` header; send only one".to_owned(),
+        ),
         (Some(_), None) => {
             let Some(secret) = bearer(headers) else {
-                return unauthorized("the `Authorization` header is invalid; send `Bearer SECRET`".to_owned());
+                return unauthorized(
+                    "the `Authorization` header is invalid; send `Bearer SECRET`".to_owned(),
+                );
             };
             let found = find(secret)?.ok_or_else(unknown_credential)?;
             found.check(needed)?;
-            Ok(Some(AuthorizedCredential { id: found.id, secret: secret.into(), hash: found.hash, needed }))
+            Ok(Some(AuthorizedCredential {
+                id: found.id,
+                secret: secret.into(),
+                hash: found.hash,
+                needed,
+            }))
         }
     }
 }
 
 /// The secret in `Authorization: Bearer SECRET` (RFC 6750 section 2.1).
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
-    let (scheme, secret) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    let (scheme, secret) = headers
+        .get(header::AUTHORIZATION)?
+        .to_str()
+        .ok()?
+        .split_once(' ')?;
     let is_token = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~+/=".contains(&byte);
-    (scheme.eq_ignore_ascii_case("bearer") && !secret.is_empty() && secret.bytes().all(is_token)).then_some(secret)
+    (scheme.eq_ignore_ascii_case("bearer") && !secret.is_empty() && secret.bytes().all(is_token))
+        .then_some(secret)
 }
 
 #[cfg(test)]
@@ -180,51 +220,113 @@ mod tests {
             _ => return None,
         };
         let label = Label::new("test").unwrap();
-        Some(PresentedCredential { id, label, hash: Digest256::default(), status: SecretStatus::Current, right, is_for_monitoring: false })
+        Some(PresentedCredential {
+            id,
+            label,
+            hash: Digest256::default(),
+            status: SecretStatus::Current,
+            right,
+            is_for_monitoring: false,
+        })
     }
 
-    fn check_request(authorization: &[&str], anonymous: Anonymous, needed: Right) -> Option<ApiErrorKind> {
+    fn check_request(
+        authorization: &[&str],
+        anonymous: Anonymous,
+        needed: Right,
+    ) -> Option<ApiErrorKind> {
         let mut headers = HeaderMap::new();
         for value in authorization {
             headers.append(header::AUTHORIZATION, value.parse().unwrap());
         }
         let needed = NeededRight::Cluster(needed);
-        check(|secret| Ok(find_test_credential(secret)), (anonymous, "x"), &headers, needed).err().map(|error| error.kind)
+        check(
+            |secret| Ok(find_test_credential(secret)),
+            (anonymous, "x"),
+            &headers,
+            needed,
+        )
+        .err()
+        .map(|error| error.kind)
     }
 
     #[test]
     fn a_credential_with_grants_alone_reaches_only_records() {
-        assert_eq!(check_request(&["Bearer records"], Anonymous::Read, Right::Read), Some(ApiErrorKind::Forbidden));
-        let headers = HeaderMap::from_iter([(header::AUTHORIZATION, "Bearer records".parse().unwrap())]);
+        assert_eq!(
+            check_request(&["Bearer records"], Anonymous::Read, Right::Read),
+            Some(ApiErrorKind::Forbidden)
+        );
+        let headers =
+            HeaderMap::from_iter([(header::AUTHORIZATION, "Bearer records".parse().unwrap())]);
         let needed = NeededRight::Records(Right::Admin);
-        let found = check(|secret| Ok(find_test_credential(secret)), (Anonymous::None, "x"), &headers, needed);
-        assert_eq!(found.unwrap().map(|credential| credential.id), Some(CredentialId(2)));
+        let found = check(
+            |secret| Ok(find_test_credential(secret)),
+            (Anonymous::None, "x"),
+            &headers,
+            needed,
+        );
+        assert_eq!(
+            found.unwrap().map(|credential| credential.id),
+            Some(CredentialId(2))
+        );
     }
 
     #[test]
     fn a_credential_includes_lower_rights() {
-        assert_eq!(check_request(&["Bearer s3cret"], Anonymous::None, Right::Read), None);
-        assert_eq!(check_request(&["bearer s3cret"], Anonymous::None, Right::Write), None);
-        assert_eq!(check_request(&["Bearer s3cret"], Anonymous::None, Right::Admin), Some(ApiErrorKind::Forbidden));
+        assert_eq!(
+            check_request(&["Bearer s3cret"], Anonymous::None, Right::Read),
+            None
+        );
+        assert_eq!(
+            check_request(&["bearer s3cret"], Anonymous::None, Right::Write),
+            None
+        );
+        assert_eq!(
+            check_request(&["Bearer s3cret"], Anonymous::None, Right::Admin),
+            Some(ApiErrorKind::Forbidden)
+        );
     }
 
     #[test]
     fn a_node_without_a_view_does_not_reject_credentials_as_unknown() {
-        let headers = HeaderMap::from_iter([(header::AUTHORIZATION, "Bearer s3cret".parse().unwrap())]);
+        let headers =
+            HeaderMap::from_iter([(header::AUTHORIZATION, "Bearer s3cret".parse().unwrap())]);
         let starting = |_: &str| Err(ApiError::new(ApiErrorKind::Unavailable, "the node starts"));
-        let error = check(starting, (Anonymous::None, "x"), &headers, NeededRight::Cluster(Right::Read)).err().unwrap();
+        let error = check(
+            starting,
+            (Anonymous::None, "x"),
+            &headers,
+            NeededRight::Cluster(Right::Read),
+        )
+        .err()
+        .unwrap();
         assert_eq!(error.kind, ApiErrorKind::Unavailable);
     }
 
     #[test]
     fn an_invalid_credential_is_rejected_even_if_none_is_needed() {
-        for wrong in
-            [&["Bearer s3creT"][..], &["Basic s3cret"], &["Bearer"], &["Bearer "], &["Bearer a b"], &["Bearer s3cret", "Bearer s3cret"]]
-        {
-            assert_eq!(check_request(wrong, Anonymous::Write, Right::Read), Some(ApiErrorKind::Unauthorized), "{wrong:?}");
+        for wrong in [
+            &["Bearer s3creT"][..],
+            &["Basic s3cret"],
+            &["Bearer"],
+            &["Bearer "],
+            &["Bearer a b"],
+            &["Bearer s3cret", "Bearer s3cret"],
+        ] {
+            assert_eq!(
+                check_request(wrong, Anonymous::Write, Right::Read),
+                Some(ApiErrorKind::Unauthorized),
+                "{wrong:?}"
+            );
         }
         assert_eq!(check_request(&[], Anonymous::Write, Right::Write), None);
-        assert_eq!(check_request(&[], Anonymous::Write, Right::Admin), Some(ApiErrorKind::Unauthorized));
-        assert_eq!(check_request(&[], Anonymous::None, Right::Read), Some(ApiErrorKind::Unauthorized));
+        assert_eq!(
+            check_request(&[], Anonymous::Write, Right::Admin),
+            Some(ApiErrorKind::Unauthorized)
+        );
+        assert_eq!(
+            check_request(&[], Anonymous::None, Right::Read),
+            Some(ApiErrorKind::Unauthorized)
+        );
     }
 }

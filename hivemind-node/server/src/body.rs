@@ -23,13 +23,23 @@ use super::response_budget::{Reservation, SMALL_RESPONSE};
 const MIN_UPLOAD_RATE: u32 = 4 << 10;
 
 fn too_large(limit: usize) -> ApiError {
-    ApiError::new(ApiErrorKind::TooLarge, format!("the request body is larger than the limit of {limit} bytes"))
+    ApiError::new(
+        ApiErrorKind::TooLarge,
+        format!("the request body is larger than the limit of {limit} bytes"),
+    )
 }
 
 /// Rejects a body whose `Content-Length` is over the limit.
 pub(super) fn check_length(headers: &HeaderMap, limit: usize) -> Result<(), ApiError> {
-    let length = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()).and_then(|length| length.parse::<u64>().ok());
-    if length.is_some_and(|length| length > limit as u64) { Err(too_large(limit)) } else { Ok(()) }
+    let length = headers
+        .get(header::CONTENT_LENGTH)
+        .and_then(|length| length.to_str().ok())
+        .and_then(|length| length.parse::<u64>().ok());
+    if length.is_some_and(|length| length > limit as u64) {
+        Err(too_large(limit))
+    } else {
+        Ok(())
+    }
 }
 
 /// Whether the body of a request was read to its end. Otherwise no further request can follow on its connection.
@@ -50,13 +60,32 @@ impl Upload {
 }
 
 /// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by that time.
-pub(super) async fn read(mut body: Incoming, limit: usize, patience: Duration) -> Result<Vec<u8>, ApiError> {
-    let timed_out = |_| ApiError::new(ApiErrorKind::TooSlow, "the request body did not arrive in time");
-    let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
+pub(super) async fn read(
+    mut body: Incoming,
+    limit: usize,
+    patience: Duration,
+) -> Result<Vec<u8>, ApiError> {
+    let timed_out = |_| {
+        ApiError::new(
+            ApiErrorKind::TooSlow,
+            "the request body did not arrive in time",
+        )
+    };
+    let interrupted = |error| {
+        ApiError::new(
+            ApiErrorKind::BadRequest,
+            format!("the request body was interrupted: {error}"),
+        )
+    };
     let mut bytes = Vec::new();
     let mut deadline = Instant::now() + patience;
-    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(timed_out)? {
-        let Ok(data) = frame.map_err(interrupted)?.into_data() else { continue };
+    while let Some(frame) = timeout_at(deadline, body.frame())
+        .await
+        .map_err(timed_out)?
+    {
+        let Ok(data) = frame.map_err(interrupted)?.into_data() else {
+            continue;
+        };
         if bytes.len() + data.len() > limit {
             return Err(too_large(limit));
         }
@@ -74,24 +103,41 @@ impl HttpBody for ChannelBody {
     type Data = Bytes;
     type Error = Infallible;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        self.0.poll_recv(cx).map(|chunk| chunk.map(|chunk| Ok(Frame::data(chunk))))
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        self.0
+            .poll_recv(cx)
+            .map(|chunk| chunk.map(|chunk| Ok(Frame::data(chunk))))
     }
 }
 
 /// The size of the body in bytes. `None` for an event stream.
 pub(super) fn size(response: &Response) -> Option<usize> {
-    response.body().size_hint().exact().and_then(|size| usize::try_from(size).ok())
+    response
+        .body()
+        .size_hint()
+        .exact()
+        .and_then(|size| usize::try_from(size).ok())
 }
 
 /// Counts a complete body in the budget until it is sent. An event stream counts its events itself.
 pub(super) fn count_until_sent(response: Response, reservation: Arc<Reservation>) -> Response {
-    let Some(size) = size(&response) else { return response };
+    let Some(size) = size(&response) else {
+        return response;
+    };
     reservation.set(size);
     if size <= SMALL_RESPONSE {
         return response;
     }
-    response.map(|source| Body::new(CountedBody { source, rest: Bytes::new(), _reservation: reservation }))
+    response.map(|source| {
+        Body::new(CountedBody {
+            source,
+            rest: Bytes::new(),
+            _reservation: reservation,
+        })
+    })
 }
 
 /// A large body. hyper gets copies of its pieces, because the last slice would keep all its memory after the reservation has ended.
@@ -106,13 +152,20 @@ impl HttpBody for CountedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         while self.rest.is_empty() {
-            let Some(frame) = ready!(Pin::new(&mut self.source).poll_frame(cx)) else { return Poll::Ready(None) };
+            let Some(frame) = ready!(Pin::new(&mut self.source).poll_frame(cx)) else {
+                return Poll::Ready(None);
+            };
             self.rest = frame?.into_data().unwrap_or_default();
         }
         let length = self.rest.len().min(SMALL_RESPONSE);
-        Poll::Ready(Some(Ok(Frame::data(Bytes::copy_from_slice(&self.rest.split_to(length))))))
+        Poll::Ready(Some(Ok(Frame::data(Bytes::copy_from_slice(
+            &self.rest.split_to(length),
+        )))))
     }
 
     fn size_hint(&self) -> SizeHint {

@@ -28,7 +28,9 @@ impl ClientAddr {
     /// Whether the client uses a loopback address.
     pub(super) fn is_loopback(self) -> bool {
         match self {
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.ip().to_canonical().is_loopback(),
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => {
+                address.ip().to_canonical().is_loopback()
+            }
             ClientAddr::Unix(_) | ClientAddr::Member(_) => false,
         }
     }
@@ -39,7 +41,10 @@ impl std::fmt::Display for ClientAddr {
         match self {
             ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.fmt(f),
             ClientAddr::Member(address) => write!(f, "the member at {address}"),
-            ClientAddr::Unix(UnixPeer { uid, pid: Some(pid) }) => write!(f, "user {uid}, process {pid}"),
+            ClientAddr::Unix(UnixPeer {
+                uid,
+                pid: Some(pid),
+            }) => write!(f, "user {uid}, process {pid}"),
             ClientAddr::Unix(UnixPeer { uid, pid: None }) => write!(f, "user {uid}"),
         }
     }

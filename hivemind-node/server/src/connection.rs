@@ -58,12 +58,28 @@ impl Connection {
     /// Serves the connection until it is closed or the server stops.
     pub(super) async fn serve(self, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
         match self {
-            Connection::Tcp(stream, client, tls) => serve_tcp(stream, client, pipeline, tls, shutdown).await,
+            Connection::Tcp(stream, client, tls) => {
+                serve_tcp(stream, client, pipeline, tls, shutdown).await
+            }
             Connection::Plaintext(stream, client) => {
                 configure(&stream);
-                serve_http(Box::new(stream), ClientAddr::Plaintext(client), pipeline, shutdown).await;
+                serve_http(
+                    Box::new(stream),
+                    ClientAddr::Plaintext(client),
+                    pipeline,
+                    shutdown,
+                )
+                .await;
             }
-            Connection::Member(tunnel) => serve_http(Box::new(tunnel.stream), ClientAddr::Member(tunnel.peer), pipeline, shutdown).await,
+            Connection::Member(tunnel) => {
+                serve_http(
+                    Box::new(tunnel.stream),
+                    ClientAddr::Member(tunnel.peer),
+                    pipeline,
+                    shutdown,
+                )
+                .await
+            }
             Connection::Unix(stream) => serve_socket(stream, pipeline, shutdown).await,
         }
     }
@@ -78,16 +94,28 @@ async fn serve_tcp(
 ) {
     configure(&stream);
     let Some(handshaker) = tls else {
-        return serve_http(Box::new(stream), ClientAddr::Tcp(client), pipeline, shutdown).await;
+        return serve_http(
+            Box::new(stream),
+            ClientAddr::Tcp(client),
+            pipeline,
+            shutdown,
+        )
+        .await;
     };
-    if let Some(plain_client) = stream.local_addr().ok().and_then(|local| pipeline.plain_client(client, local)) {
+    if let Some(plain_client) = stream
+        .local_addr()
+        .ok()
+        .and_then(|local| pipeline.plain_client(client, local))
+    {
         let is_tls = tokio::select! {
             is_tls = begins_handshake(&stream, pipeline.app().settings.limits.request_timeout) => is_tls,
             () = shutdown.stopped() => return,
         };
         match is_tls {
             Ok(true) => {}
-            Ok(false) => return serve_http(Box::new(stream), plain_client, pipeline, shutdown).await,
+            Ok(false) => {
+                return serve_http(Box::new(stream), plain_client, pipeline, shutdown).await;
+            }
             Err(_) => return,
         }
     }
@@ -96,10 +124,21 @@ async fn serve_tcp(
         () = shutdown.stopped() => return,
     };
     match negotiated {
-        Ok(Negotiated::Tls(stream)) => serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await,
+        Ok(Negotiated::Tls(stream)) => {
+            serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await
+        }
         Ok(Negotiated::Plaintext(stream)) => {
-            pipeline.app().counters.count_rejection(ConnectionRejection::Plaintext);
-            serve_http(Box::new(stream), ClientAddr::Tcp(client), pipeline.reject_plaintext(), shutdown).await;
+            pipeline
+                .app()
+                .counters
+                .count_rejection(ConnectionRejection::Plaintext);
+            serve_http(
+                Box::new(stream),
+                ClientAddr::Tcp(client),
+                pipeline.reject_plaintext(),
+                shutdown,
+            )
+            .await;
         }
         Err(error) => {
             pipeline.app().counters.count_rejection(match &error {
@@ -120,7 +159,10 @@ async fn negotiate(
     handshaker: &TlsHandshaker,
 ) -> Result<Negotiated, TlsHandshakeError> {
     if pipeline.app().limits_loopback || !ClientAddr::Tcp(client).is_loopback() {
-        pipeline.app().check_rate(ClientAddr::Tcp(client)).map_err(|_| TlsHandshakeError::TooMany)?;
+        pipeline
+            .app()
+            .check_rate(ClientAddr::Tcp(client))
+            .map_err(|_| TlsHandshakeError::TooMany)?;
     }
     handshaker.negotiate(stream).await
 }
@@ -130,10 +172,15 @@ async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: S
     // The log names the user of each change, so a connection without peer credentials is not served.
     match stream.peer_cred() {
         Ok(credentials) => {
-            let peer = UnixPeer { uid: credentials.uid(), pid: credentials.pid() };
+            let peer = UnixPeer {
+                uid: credentials.uid(),
+                pid: credentials.pid(),
+            };
             serve_http(Box::new(stream), ClientAddr::Unix(peer), pipeline, shutdown).await;
         }
-        Err(error) => tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user"),
+        Err(error) => {
+            tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user")
+        }
     }
 }
 
@@ -142,9 +189,18 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
-async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: RequestPipeline, mut shutdown: ShutdownSignal) {
+async fn serve_http(
+    stream: Box<dyn Stream>,
+    client: ClientAddr,
+    pipeline: RequestPipeline,
+    mut shutdown: ShutdownSignal,
+) {
     let limits = pipeline.app().settings.limits;
-    let mut stream = WriteTimeout::new(stream, limits.write_timeout, Arc::clone(pipeline.connection()));
+    let mut stream = WriteTimeout::new(
+        stream,
+        limits.write_timeout,
+        Arc::clone(pipeline.connection()),
+    );
     let has_request = AtomicBool::new(false);
     let service = service_fn(|request| {
         has_request.store(true, Ordering::Relaxed);

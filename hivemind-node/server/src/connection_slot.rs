@@ -29,14 +29,22 @@ pub(super) struct ConnectionLimiter {
 
 /// What a connection holds. It is free again when this is dropped.
 enum Permit {
-    Connection { _slot: OwnedSemaphorePermit, _network_slot: Option<PoolSlot<IpAddr>> },
-    Stream { _slot: PoolSlot<IpAddr> },
+    Connection {
+        _slot: OwnedSemaphorePermit,
+        _network_slot: Option<PoolSlot<IpAddr>>,
+    },
+    Stream {
+        _slot: PoolSlot<IpAddr>,
+    },
 }
 
 impl ConnectionLimiter {
     /// `per_network`: the connections that one client network may have, if other computers can connect.
     pub(super) fn new(app: &AppState, per_network: Option<usize>) -> Arc<Self> {
-        let (max, connections) = (app.settings.limits.connections.max(1), Arc::clone(&app.connections));
+        let (max, connections) = (
+            app.settings.limits.connections.max(1),
+            Arc::clone(&app.connections),
+        );
         let by_network = per_network.map(|share| FairSlotPool::new(max, share));
         Arc::new(ConnectionLimiter {
             listener: connections.add_listener(),
@@ -48,7 +56,10 @@ impl ConnectionLimiter {
     }
 
     /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may.
-    pub(super) async fn admit(self: &Arc<Self>, network: Option<IpAddr>) -> Option<Arc<ConnectionSlot>> {
+    pub(super) async fn admit(
+        self: &Arc<Self>,
+        network: Option<IpAddr>,
+    ) -> Option<Arc<ConnectionSlot>> {
         let permit = Mutex::new(self.permit(network).await?);
         Some(Arc::new(ConnectionSlot {
             connection: self.connections.add(self.listener, network),
@@ -60,24 +71,38 @@ impl ConnectionLimiter {
 
     /// A stalled connection is closed if that makes room.
     async fn permit(&self, network: Option<IpAddr>) -> Option<Permit> {
-        let is_own = |connection: &OpenConnection| connection.listener == self.listener && connection.stream_client().is_none();
+        let is_own = |connection: &OpenConnection| {
+            connection.listener == self.listener && connection.stream_client().is_none()
+        };
         let slot = loop {
             // A search among thousands of connections is worth it only after a wait.
             if let Ok(slot) = timeout(STALL_POLL, Arc::clone(&self.slots).acquire_owned()).await {
                 break slot.expect("the semaphore is never closed");
             }
-            if let Some(slot) = self.connections.take_slot(|| Arc::clone(&self.slots).try_acquire_owned().ok(), is_own).await {
+            if let Some(slot) = self
+                .connections
+                .take_slot(|| Arc::clone(&self.slots).try_acquire_owned().ok(), is_own)
+                .await
+            {
                 break slot;
             }
         };
         self.note_slot_taken();
         let network_slot = match self.by_network.as_ref().zip(network) {
-            Some((pool, client)) => {
-                Some(self.connections.take_slot(|| pool.try_acquire(client), |other| is_own(other) && other.network == network).await?)
-            }
+            Some((pool, client)) => Some(
+                self.connections
+                    .take_slot(
+                        || pool.try_acquire(client),
+                        |other| is_own(other) && other.network == network,
+                    )
+                    .await?,
+            ),
             None => None,
         };
-        Some(Permit::Connection { _slot: slot, _network_slot: network_slot })
+        Some(Permit::Connection {
+            _slot: slot,
+            _network_slot: network_slot,
+        })
     }
 
     fn free_permit(&self, network: Option<IpAddr>) -> Option<Permit> {
@@ -87,7 +112,10 @@ impl ConnectionLimiter {
         };
         let slot = Arc::clone(&self.slots).try_acquire_owned().ok()?;
         self.note_slot_taken();
-        Some(Permit::Connection { _slot: slot, _network_slot: network_slot })
+        Some(Permit::Connection {
+            _slot: slot,
+            _network_slot: network_slot,
+        })
     }
 
     fn note_slot_taken(&self) {
@@ -132,7 +160,10 @@ impl ConnectionSlot {
     pub(super) fn become_stream(&self, app: &AppState, client: ClientAddr) -> Result<(), ApiError> {
         if !self.is_stream() {
             let detail = "too many open event streams and waiting requests; close some, or raise the limit of open files of the node";
-            let slot = app.streams.take(client).ok_or_else(|| ApiError::new(ApiErrorKind::TooMany, detail).retry_after(10))?;
+            let slot = app
+                .streams
+                .take(client)
+                .ok_or_else(|| ApiError::new(ApiErrorKind::TooMany, detail).retry_after(10))?;
             self.exchange(Permit::Stream { _slot: slot }, Some(client));
         }
         Ok(())
@@ -140,7 +171,11 @@ impl ConnectionSlot {
 
     /// Gives the slot of a stream back if one for a connection is free. Otherwise it stays for the next request, which probably waits too.
     pub(super) fn end_stream(&self) {
-        if let Some(permit) = self.is_stream().then(|| self.limiter.free_permit(self.connection.network)).flatten() {
+        if let Some(permit) = self
+            .is_stream()
+            .then(|| self.limiter.free_permit(self.connection.network))
+            .flatten()
+        {
             self.exchange(permit, None);
         }
     }
@@ -148,8 +183,20 @@ impl ConnectionSlot {
     /// Waits for the slot of a connection, because the request does not wait.
     pub(super) async fn become_connection(&self) -> Result<(), ApiError> {
         if self.is_stream() {
-            let too_many = || ApiError::new(ApiErrorKind::TooMany, "too many connections from this address").retry_after(1);
-            self.exchange(self.limiter.permit(self.connection.network).await.ok_or_else(too_many)?, None);
+            let too_many = || {
+                ApiError::new(
+                    ApiErrorKind::TooMany,
+                    "too many connections from this address",
+                )
+                .retry_after(1)
+            };
+            self.exchange(
+                self.limiter
+                    .permit(self.connection.network)
+                    .await
+                    .ok_or_else(too_many)?,
+                None,
+            );
         }
         Ok(())
     }

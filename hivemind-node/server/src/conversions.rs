@@ -16,7 +16,13 @@ use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
 pub(super) fn member_ref(view: &View, node: NodeId) -> MemberRef {
-    MemberRef { id: node.to_string(), name: view.cluster_state.member(node).map(|member| member.name.to_string()) }
+    MemberRef {
+        id: node.to_string(),
+        name: view
+            .cluster_state
+            .member(node)
+            .map(|member| member.name.to_string()),
+    }
 }
 
 pub(super) fn credential_json(id: CredentialId, credential: &access::Credential) -> Credential {
@@ -25,16 +31,25 @@ pub(super) fn credential_json(id: CredentialId, credential: &access::Credential)
         access::Right::Write => Right::Write,
         access::Right::Admin => Right::Admin,
     });
-    Credential { id: id.to_string(), label: credential.label.to_string(), right, grants: credential.grants.names() }
+    Credential {
+        id: id.to_string(),
+        label: credential.label.to_string(),
+        right,
+        grants: credential.grants.names(),
+    }
 }
 
 pub(super) fn member_ref_of(member: &MemberInfo) -> MemberRef {
-    MemberRef { id: member.node.to_string(), name: Some(member.name.to_string()) }
+    MemberRef {
+        id: member.node.to_string(),
+        name: Some(member.name.to_string()),
+    }
 }
 
 /// A value as the body of a response.
 pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
-    let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
+    let mut encoded =
+        serde_json::to_vec(value).expect("responses are plain structs with string keys");
     // The budget counts the length.
     encoded.shrink_to_fit();
     encoded.into()
@@ -44,10 +59,13 @@ pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
 pub(super) fn short_header(text: fmt::Arguments<'_>) -> HeaderValue {
     let mut buffer = Cursor::new([0_u8; 96]);
     buffer.write_fmt(text).expect("a few numbers fit");
-    HeaderValue::from_bytes(&buffer.get_ref()[..buffer.position() as usize]).expect("numbers and punctuation are valid in headers")
+    HeaderValue::from_bytes(&buffer.get_ref()[..buffer.position() as usize])
+        .expect("numbers and punctuation are valid in headers")
 }
 
 /// The fingerprint of a CA. Empty if its key has an unsupported type.
 pub(super) fn fingerprint(authority: &CertificateDer<'_>) -> String {
-    Fingerprint::of_certificate(authority).map(|one| one.to_string()).unwrap_or_default()
+    Fingerprint::of_certificate(authority)
+        .map(|one| one.to_string())
+        .unwrap_or_default()
 }

@@ -19,8 +19,12 @@ pub(super) enum ConnectionRejection {
 
 impl ConnectionRejection {
     /// All reasons, in the order of their discriminants.
-    pub(super) const ALL: [ConnectionRejection; 4] =
-        [ConnectionRejection::Tls, ConnectionRejection::Timeout, ConnectionRejection::TooMany, ConnectionRejection::Plaintext];
+    pub(super) const ALL: [ConnectionRejection; 4] = [
+        ConnectionRejection::Tls,
+        ConnectionRejection::Timeout,
+        ConnectionRejection::TooMany,
+        ConnectionRejection::Plaintext,
+    ];
 
     /// The value of the metric label `reason`.
     pub(super) fn name(self) -> &'static str {
@@ -55,7 +59,9 @@ impl HttpCounters {
 
     /// The number of responses by class of status.
     pub(super) fn responses(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        let count = |(class, digit): (&'static str, usize)| (class, self.responses[digit].load(Ordering::Relaxed));
+        let count = |(class, digit): (&'static str, usize)| {
+            (class, self.responses[digit].load(Ordering::Relaxed))
+        };
         [("2xx", 2), ("4xx", 4), ("5xx", 5)].into_iter().map(count)
     }
 
@@ -73,7 +79,12 @@ impl HttpCounters {
 
     /// The number of rejected connections by reason.
     pub(super) fn rejections(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        ConnectionRejection::ALL.into_iter().map(|reason| (reason.name(), self.rejections[reason as usize].load(Ordering::Relaxed)))
+        ConnectionRejection::ALL.into_iter().map(|reason| {
+            (
+                reason.name(),
+                self.rejections[reason as usize].load(Ordering::Relaxed),
+            )
+        })
     }
 
     pub(super) fn count_stream(&self) {

@@ -54,7 +54,11 @@ struct State {
 impl State {
     fn insert(&mut self, secret: u64, last: Use) {
         let is_first = self.uses.insert(secret, last).is_none();
-        self.news = self.news.max(if is_first { News::FirstUse } else { News::LaterUse });
+        self.news = self.news.max(if is_first {
+            News::FirstUse
+        } else {
+            News::LaterUse
+        });
         self.is_unsaved = true;
     }
 }
@@ -63,10 +67,24 @@ impl CredentialUses {
     /// Continues with the file in this data folder. A damaged one counts as empty: the voters have the uses too.
     pub(super) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
-        let uses: Uses = std::fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default();
+        let uses: Uses = std::fs::read(&path)
+            .ok()
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+            .unwrap_or_default();
         // The node may have stopped before its report.
-        let news = if uses.is_empty() { News::None } else { News::LaterUse };
-        CredentialUses { state: Mutex::new(State { uses, news, is_unsaved: false }), file: Some(Mutex::new(path)) }
+        let news = if uses.is_empty() {
+            News::None
+        } else {
+            News::LaterUse
+        };
+        CredentialUses {
+            state: Mutex::new(State {
+                uses,
+                news,
+                is_unsaved: false,
+            }),
+            file: Some(Mutex::new(path)),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -75,8 +93,19 @@ impl CredentialUses {
 
     /// This node serves a client with a valid secret now.
     pub(super) fn note(&self, hash: Digest256, node: &NodeHandle) {
-        let Some(host) = node.view().and_then(|view| Some(view.member(view.node)?.name.clone())) else { return };
-        self.lock().insert(hash.prefix(), Use { time: node.wall_time(), host });
+        let Some(host) = node
+            .view()
+            .and_then(|view| Some(view.member(view.node)?.name.clone()))
+        else {
+            return;
+        };
+        self.lock().insert(
+            hash.prefix(),
+            Use {
+                time: node.wall_time(),
+                host,
+            },
+        );
     }
 
     pub(super) fn of_secret(&self, hash: Digest256) -> Option<Use> {
@@ -84,7 +113,9 @@ impl CredentialUses {
     }
 
     pub(super) fn of_credential(&self, known: KnownCredential<'_>) -> Option<Use> {
-        secrets(known).filter_map(|hash| self.of_secret(hash)).max_by_key(|last| last.time)
+        secrets(known)
+            .filter_map(|hash| self.of_secret(hash))
+            .max_by_key(|last| last.time)
     }
 
     pub(super) fn all(&self) -> Uses {
@@ -93,13 +124,20 @@ impl CredentialUses {
 
     /// Adds what another node knows, and forgets the secrets that the cluster does not know. That limits the size.
     pub(super) fn merge(&self, other: Uses, credentials: &CredentialTable, now: Timestamp) {
-        let known: BTreeSet<u64> = credentials.iter().flat_map(secrets).map(|hash| hash.prefix()).collect();
+        let known: BTreeSet<u64> = credentials
+            .iter()
+            .flat_map(secrets)
+            .map(|hash| hash.prefix())
+            .collect();
         // A time from a clock that is far ahead would hide all later uses.
         let latest = Timestamp(now.0.saturating_add(CLOCK_TOLERANCE_MS));
         let mut state = self.lock();
         state.uses.retain(|secret, _| known.contains(secret));
         for (secret, last) in other {
-            let is_later = state.uses.get(&secret).is_none_or(|own| own.time < last.time || own.time > latest);
+            let is_later = state
+                .uses
+                .get(&secret)
+                .is_none_or(|own| own.time < last.time || own.time > latest);
             if is_later && last.time <= latest && known.contains(&secret) {
                 state.insert(secret, last);
             }
@@ -117,7 +155,9 @@ impl CredentialUses {
 
     /// Writes the file. It blocks.
     pub(super) fn save(&self) -> io::Result<()> {
-        let Some(file) = &self.file else { return Ok(()) };
+        let Some(file) = &self.file else {
+            return Ok(());
+        };
         let path = file.lock().unwrap_or_else(PoisonError::into_inner);
         self.lock().is_unsaved = false;
         let bytes = serde_json::to_vec(&self.all())?;
@@ -127,7 +167,14 @@ impl CredentialUses {
 
 /// The hashes of the current secret and of the last former ones, which include all that work.
 fn secrets(known: KnownCredential<'_>) -> impl Iterator<Item = Digest256> {
-    known.terms.former_secrets.iter().rev().take(MAX_FORMER_SECRETS).map(|former| former.hash).chain([known.credential.hash])
+    known
+        .terms
+        .former_secrets
+        .iter()
+        .rev()
+        .take(MAX_FORMER_SECRETS)
+        .map(|former| former.hash)
+        .chain([known.credential.hash])
 }
 
 #[cfg(test)]
@@ -137,6 +184,9 @@ mod tests {
     #[test]
     fn the_encoding_of_credential_uses_stays() {
         let text = r#"{"7":{"time":1000,"host":"web1"}}"#;
-        assert_eq!(serde_json::to_string(&serde_json::from_str::<Uses>(text).unwrap()).unwrap(), text);
+        assert_eq!(
+            serde_json::to_string(&serde_json::from_str::<Uses>(text).unwrap()).unwrap(),
+            text
+        );
     }
 }

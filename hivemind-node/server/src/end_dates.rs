@@ -41,8 +41,14 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) const ALL: [Kind; 6] =
-        [Kind::Credential, Kind::FormerSecret, Kind::JoinToken, Kind::CertificateAuthority, Kind::NodeCertificate, Kind::HttpsCertificate];
+    pub(super) const ALL: [Kind; 6] = [
+        Kind::Credential,
+        Kind::FormerSecret,
+        Kind::JoinToken,
+        Kind::CertificateAuthority,
+        Kind::NodeCertificate,
+        Kind::HttpsCertificate,
+    ];
 
     /// The label in the metric.
     pub(super) fn name(self) -> &'static str {
@@ -75,9 +81,20 @@ pub(super) struct EndDate {
 
 impl EndDate {
     fn of_certificate(id: String, name: String, validity: Validity) -> Self {
-        let start = validity.from.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let length = validity.until.duration_since(validity.from).unwrap_or_default();
-        EndDate { id, name, period: Period::new(Timestamp(start.as_secs() * 1000), length), last_use: None }
+        let start = validity
+            .from
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default();
+        let length = validity
+            .until
+            .duration_since(validity.from)
+            .unwrap_or_default();
+        EndDate {
+            id,
+            name,
+            period: Period::new(Timestamp(start.as_secs() * 1000), length),
+            last_use: None,
+        }
     }
 
     fn symptom(&self, kind: Kind, message: String) -> Symptom {
@@ -98,16 +115,27 @@ impl EndDate {
 
     /// What an operator should do now. The node learns of a use after at most `use_delay`.
     fn problem(&self, kind: Kind, now: Timestamp, use_delay: Duration) -> Option<String> {
-        let EndDate { id, name, period, last_use } = self;
+        let EndDate {
+            id,
+            name,
+            period,
+            last_use,
+        } = self;
         let warning = MAX_WARNING.min(period.length() / 4);
         if Period::new(now, warning).end < period.end {
             return None;
         }
         let has_ended = now >= period.end;
         let is_lasting = period.length() > SHORT_LIFETIME;
-        let is_in_use =
-            !has_ended && last_use.is_some_and(|time| time >= period.start && Period::new(time, warning + use_delay).end >= now);
-        let ends = format!("{} at {}", if has_ended { "has expired" } else { "expires" }, rfc3339(period.end));
+        let is_in_use = !has_ended
+            && last_use.is_some_and(|time| {
+                time >= period.start && Period::new(time, warning + use_delay).end >= now
+            });
+        let ends = format!(
+            "{} at {}",
+            if has_ended { "has expired" } else { "expires" },
+            rfc3339(period.end)
+        );
         match kind {
             Kind::Credential if is_lasting || is_in_use => Some(format!(
                 "the credential {name:?} {ends}; run `hivemind credential rotate {id}` and give its clients the new secret, or delete it"
@@ -121,8 +149,12 @@ impl EndDate {
                  when the token {id} expires or is deleted"
             )),
             Kind::Credential | Kind::FormerSecret | Kind::JoinToken => None,
-            Kind::CertificateAuthority => Some(format!("the certificate authority {ends}; run `hivemind ca rotate`")),
-            Kind::NodeCertificate => Some(format!("the certificate of this host {ends}, and is not renewed yet; run `hivemind doctor`")),
+            Kind::CertificateAuthority => Some(format!(
+                "the certificate authority {ends}; run `hivemind ca rotate`"
+            )),
+            Kind::NodeCertificate => Some(format!(
+                "the certificate of this host {ends}, and is not renewed yet; run `hivemind doctor`"
+            )),
             Kind::HttpsCertificate => Some(format!("http.certificate: {name} {ends}; renew it")),
         }
     }
@@ -140,46 +172,100 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
         Kind::Credential => {
             for known in credentials.iter() {
                 // An alert must not stay for a credential that was meant to end.
-                let lifetime = known.terms.lifetime.filter(|period| period.length() > SHORT_LIFETIME || !known.has_expired(now));
+                let lifetime = known
+                    .terms
+                    .lifetime
+                    .filter(|period| period.length() > SHORT_LIFETIME || !known.has_expired(now));
                 let Some(period) = lifetime else { continue };
-                let last_use = app.credential_uses.of_credential(known).map(|last| last.time);
-                ends.push(EndDate { id: known.id.to_string(), name: known.credential.label.to_string(), period, last_use });
+                let last_use = app
+                    .credential_uses
+                    .of_credential(known)
+                    .map(|last| last.time);
+                ends.push(EndDate {
+                    id: known.id.to_string(),
+                    name: known.credential.label.to_string(),
+                    period,
+                    last_use,
+                });
             }
         }
         Kind::FormerSecret => {
             for known in credentials.iter().filter(|known| !known.has_expired(now)) {
-                for (number, former) in known.terms.former_secrets.iter().enumerate().filter(|(_, former)| former.is_valid(now)) {
-                    let last_use = app.credential_uses.of_secret(former.hash).map(|last| last.time);
+                for (number, former) in known
+                    .terms
+                    .former_secrets
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, former)| former.is_valid(now))
+                {
+                    let last_use = app
+                        .credential_uses
+                        .of_secret(former.hash)
+                        .map(|last| last.time);
                     let id = format!("{}-{number}", known.id);
-                    ends.push(EndDate { id, name: known.credential.label.to_string(), period: former.overlap, last_use });
+                    ends.push(EndDate {
+                        id,
+                        name: known.credential.label.to_string(),
+                        period: former.overlap,
+                        last_use,
+                    });
                 }
             }
         }
         Kind::JoinToken => {
             let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
             // An ephemeral token gets its uses back.
-            let ephemeral = timeout(READ_TIMEOUT, app.handle.query(|machine| machine.queries().ephemeral_tokens())).await.ok()?.ok()??;
-            for info in tokens.iter().filter(|info| (info.token.uses > 0 || ephemeral.contains_key(&info.id)) && info.token.expires > now) {
+            let ephemeral = timeout(
+                READ_TIMEOUT,
+                app.handle
+                    .query(|machine| machine.queries().ephemeral_tokens()),
+            )
+            .await
+            .ok()?
+            .ok()??;
+            for info in tokens.iter().filter(|info| {
+                (info.token.uses > 0 || ephemeral.contains_key(&info.id))
+                    && info.token.expires > now
+            }) {
                 let token = &info.token;
-                let period = Period::new(token.created, Duration::from_millis(token.expires.0.saturating_sub(token.created.0)));
-                ends.push(EndDate { id: format!("{:.12}", info.id.to_string()), name: token.label.to_string(), period, last_use: None });
+                let period = Period::new(
+                    token.created,
+                    Duration::from_millis(token.expires.0.saturating_sub(token.created.0)),
+                );
+                ends.push(EndDate {
+                    id: format!("{:.12}", info.id.to_string()),
+                    name: token.label.to_string(),
+                    period,
+                    last_use: None,
+                });
             }
         }
         Kind::CertificateAuthority => {
             let identity = app.handle.identity();
             let root = identity.roots().first()?;
-            ends.push(EndDate::of_certificate(fingerprint(root), String::new(), certificate_validity(root)?));
+            ends.push(EndDate::of_certificate(
+                fingerprint(root),
+                String::new(),
+                certificate_validity(root)?,
+            ));
         }
         Kind::NodeCertificate => {
             let validity = app.handle.certificate()?;
             // The period begins before the issue, for clocks that are behind.
             let since_issue = Validity::new(validity.until - validity.lifetime(), validity.until);
-            ends.push(EndDate::of_certificate(String::new(), String::new(), since_issue));
+            ends.push(EndDate::of_certificate(
+                String::new(),
+                String::new(),
+                since_issue,
+            ));
         }
         Kind::HttpsCertificate => {
             if let Some(files) = app.certificate_files.clone() {
                 let name = files.certificate.display().to_string();
-                let validity = timeout(READ_TIMEOUT, spawn_blocking(move || files.validity())).await.ok()?.ok()??;
+                let validity = timeout(READ_TIMEOUT, spawn_blocking(move || files.validity()))
+                    .await
+                    .ok()?
+                    .ok()??;
                 ends.push(EndDate::of_certificate(String::new(), name, validity));
             }
         }
@@ -191,7 +277,9 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
 pub(super) async fn watch(app: &AppState) {
     loop {
         sleep(CHECK_INTERVAL).await;
-        let Some(view) = app.handle.view() else { continue };
+        let Some(view) = app.handle.view() else {
+            continue;
+        };
         let is_leader = app.handle.status().machine.leader == Some(view.node);
         for kind in Kind::ALL {
             let is_reported = match kind {
@@ -199,11 +287,20 @@ pub(super) async fn watch(app: &AppState) {
                 Kind::NodeCertificate => app.handle.uptime() > RENEWAL_TIME,
                 _ => is_leader || !kind.is_of_cluster(),
             };
-            let ends = if is_reported { list(app, &view, kind).await } else { Some(Vec::new()) };
+            let ends = if is_reported {
+                list(app, &view, kind).await
+            } else {
+                Some(Vec::new())
+            };
             let Some(ends) = ends else { continue };
-            let symptom =
-                |end: &EndDate| Some(end.symptom(kind, end.problem(kind, app.handle.wall_time(), use_reports::max_delay(&view))?));
-            app.handle.report_symptoms(kind.name(), ends.iter().filter_map(symptom).collect());
+            let symptom = |end: &EndDate| {
+                Some(end.symptom(
+                    kind,
+                    end.problem(kind, app.handle.wall_time(), use_reports::max_delay(&view))?,
+                ))
+            };
+            app.handle
+                .report_symptoms(kind.name(), ends.iter().filter_map(symptom).collect());
         }
     }
 }
@@ -212,19 +309,39 @@ pub(super) async fn watch(app: &AppState) {
 mod tests {
     use super::*;
 
-    fn has_problem(kind: Kind, lifetime_hours: u64, used_at_hour: Option<u64>, at_hour: u64) -> bool {
+    fn has_problem(
+        kind: Kind,
+        lifetime_hours: u64,
+        used_at_hour: Option<u64>,
+        at_hour: u64,
+    ) -> bool {
         let time = |hour: u64| Timestamp(hour * 3_600_000);
         let period = Period::new(time(0), Duration::from_hours(lifetime_hours));
-        let end = EndDate { id: "1".into(), name: "shop".into(), period, last_use: used_at_hour.map(time) };
+        let end = EndDate {
+            id: "1".into(),
+            name: "shop".into(),
+            period,
+            last_use: used_at_hour.map(time),
+        };
         end.problem(kind, time(at_hour), Duration::ZERO).is_some()
     }
 
     #[test]
     fn each_kind_is_a_problem_well_before_its_end_and_is_in_the_manual() {
         for kind in Kind::ALL {
-            assert!(!has_problem(kind, 90 * 24, Some(75 * 24), 75 * 24), "{kind:?}");
-            assert!(has_problem(kind, 90 * 24, Some(75 * 24), 76 * 24), "{kind:?}");
-            assert!(include_str!("../../../docs/reference/security.md").contains(&format!("| `{}` |", kind.name())), "{kind:?}");
+            assert!(
+                !has_problem(kind, 90 * 24, Some(75 * 24), 75 * 24),
+                "{kind:?}"
+            );
+            assert!(
+                has_problem(kind, 90 * 24, Some(75 * 24), 76 * 24),
+                "{kind:?}"
+            );
+            assert!(
+                include_str!("../../../docs/reference/security.md")
+                    .contains(&format!("| `{}` |", kind.name())),
+                "{kind:?}"
+            );
         }
     }
 
@@ -236,6 +353,9 @@ mod tests {
             assert!(!has_problem(kind, 24, Some(23), 24));
         }
         assert!(!has_problem(Kind::JoinToken, 24, None, 23));
-        assert!(has_problem(Kind::Credential, 48, None, 1000), "until it is rotated or deleted");
+        assert!(
+            has_problem(Kind::Credential, 48, None, 1000),
+            "until it is rotated or deleted"
+        );
     }
 }

@@ -22,12 +22,22 @@ pub(super) enum Tags {
 impl Tags {
     /// `None` without the header. Weak tags count only in `If-None-Match`.
     pub(super) fn of(headers: &HeaderMap, name: HeaderName) -> Result<Option<Tags>, ApiError> {
-        let lines: Vec<_> = headers.get_all(&name).iter().map(|line| String::from_utf8_lossy(line.as_bytes())).collect();
+        let lines: Vec<_> = headers
+            .get_all(&name)
+            .iter()
+            .map(|line| String::from_utf8_lossy(line.as_bytes()))
+            .collect();
         let invalid = || {
-            let detail = format!("`{name}` must be `*`, or revisions, which are values of the header `ETag`: \"17\"");
+            let detail = format!(
+                "`{name}` must be `*`, or revisions, which are values of the header `ETag`: \"17\""
+            );
             ApiError::new(ApiErrorKind::BadRequest, detail)
         };
-        (!lines.is_empty()).then(|| Tags::parse(&lines.join(","), name == header::IF_NONE_MATCH).ok_or_else(invalid)).transpose()
+        (!lines.is_empty())
+            .then(|| {
+                Tags::parse(&lines.join(","), name == header::IF_NONE_MATCH).ok_or_else(invalid)
+            })
+            .transpose()
     }
 
     /// A revision may lack its quotes.
@@ -38,9 +48,13 @@ impl Tags {
         let is_separator = |c| matches!(c, ',' | ' ' | '\t');
         let (mut rest, mut revisions) = (text.trim_start_matches(is_separator), Vec::new());
         loop {
-            let (is_weak, tag) = rest.strip_prefix("W/").map_or((false, rest), |tag| (true, tag));
+            let (is_weak, tag) = rest
+                .strip_prefix("W/")
+                .map_or((false, rest), |tag| (true, tag));
             let (revision, after) = match tag.strip_prefix('"') {
-                Some(quoted) => quoted.split_once('"').map(|(tag, after)| (parse_revision(tag), after))?,
+                Some(quoted) => quoted
+                    .split_once('"')
+                    .map(|(tag, after)| (parse_revision(tag), after))?,
                 None => {
                     let (tag, after) = tag.split_at(tag.find(is_separator).unwrap_or(tag.len()));
                     (Some(parse_revision(tag)?), after)
@@ -63,18 +77,31 @@ impl Tags {
 }
 
 pub(super) fn revision_of(response: &Response) -> Option<Revision> {
-    parse_revision(response.headers().get(header::ETAG)?.to_str().ok()?.trim_matches('"'))
+    parse_revision(
+        response
+            .headers()
+            .get(header::ETAG)?
+            .to_str()
+            .ok()?
+            .trim_matches('"'),
+    )
 }
 
 /// The newest revision that the client has, according to `If-None-Match`.
 pub(super) fn known_revision(headers: &HeaderMap) -> Option<Revision> {
-    if let Tags::List(known) = Tags::of(headers, header::IF_NONE_MATCH).ok()?? { known.into_iter().max() } else { None }
+    if let Tags::List(known) = Tags::of(headers, header::IF_NONE_MATCH).ok()?? {
+        known.into_iter().max()
+    } else {
+        None
+    }
 }
 
 /// Whether the client has the revision of this response already.
 pub(super) fn is_known(headers: &HeaderMap, response: &Response) -> bool {
     let known = Tags::of(headers, header::IF_NONE_MATCH).ok().flatten();
-    known.zip(revision_of(response)).is_some_and(|(known, found)| known == Tags::Any || known.matches(found))
+    known
+        .zip(revision_of(response))
+        .is_some_and(|(known, found)| known == Tags::Any || known.matches(found))
 }
 
 #[cfg(test)]
@@ -83,10 +110,17 @@ mod tests {
 
     #[test]
     fn a_header_has_a_list_of_tags_of_which_only_revisions_can_match() {
-        let list = |revisions: &[u64]| Some(Tags::List(revisions.iter().copied().map(Revision).collect()));
+        let list = |revisions: &[u64]| {
+            Some(Tags::List(
+                revisions.iter().copied().map(Revision).collect(),
+            ))
+        };
         assert_eq!(Tags::parse("*", false), Some(Tags::Any));
         assert_eq!(Tags::parse("17", false), list(&[17]));
-        assert_eq!(Tags::parse(r#""17", W/"18",,"a,19", "*" ,20"#, false), list(&[17, 20]));
+        assert_eq!(
+            Tags::parse(r#""17", W/"18",,"a,19", "*" ,20"#, false),
+            list(&[17, 20])
+        );
         assert_eq!(Tags::parse(r#"W/"18""#, true), list(&[18]));
         for invalid in ["\"17", "", ",", "-1", "99999999999999999999", "*, 17", "W/"] {
             assert_eq!(Tags::parse(invalid, true), None, "{invalid}");

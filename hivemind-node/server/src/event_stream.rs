@@ -61,7 +61,12 @@ impl EventStreamWriter {
     }
 
     /// Sends one event.
-    pub(super) fn send<T: Serialize>(&self, name: &str, id: &str, data: &T) -> impl Future<Output = Result<(), Closed>> {
+    pub(super) fn send<T: Serialize>(
+        &self,
+        name: &str,
+        id: &str,
+        data: &T,
+    ) -> impl Future<Output = Result<(), Closed>> {
         // serde_json writes one line, and a position has no line breaks either.
         let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
         serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
@@ -88,9 +93,13 @@ impl EventStreamWriter {
     async fn send_chunk(&self, chunk: Bytes) -> Result<(), Closed> {
         let room = self.chunks.reserve().await.map_err(|_| Closed)?;
         if let Some(credential) = &self.credential {
-            credential.check_again(&self.app.handle).map_err(|_| Closed)?;
+            credential
+                .check_again(&self.app.handle)
+                .map_err(|_| Closed)?;
             // A client may keep one stream for months, and send no other request.
-            self.app.credential_uses.note(credential.hash, &self.app.handle);
+            self.app
+                .credential_uses
+                .note(credential.hash, &self.app.handle);
         }
         room.send(chunk);
         Ok(())
@@ -121,7 +130,10 @@ impl EventStreamWriter {
     }
 
     /// Waits for `future`, and sends heartbeats meanwhile. The events before it no longer count in the budget.
-    pub(super) async fn wait_for<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
+    pub(super) async fn wait_for<T>(
+        &mut self,
+        future: impl Future<Output = T>,
+    ) -> Result<T, Closed> {
         self.reservation.set(0);
         self.with_heartbeats(future).await
     }
@@ -154,12 +166,23 @@ impl EventStreamWriter {
 type Writing = Pin<Box<dyn Future<Output = Result<(), Closed>> + Send>>;
 
 /// Starts an event stream. `write` sends the events until it returns or the stream is closed.
-pub(super) fn start(request: &RequestContext, write: impl FnOnce(EventStreamWriter) -> Writing) -> Result<Response, ApiError> {
+pub(super) fn start(
+    request: &RequestContext,
+    write: impl FnOnce(EventStreamWriter) -> Writing,
+) -> Result<Response, ApiError> {
     let (chunks, chunks_out) = mpsc::channel(BUFFERED_CHUNKS);
-    respond(request, write(EventStreamWriter::new(chunks, request)), chunks_out)
+    respond(
+        request,
+        write(EventStreamWriter::new(chunks, request)),
+        chunks_out,
+    )
 }
 
-fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receiver<Bytes>) -> Result<Response, ApiError> {
+fn respond(
+    request: &RequestContext,
+    writing: Writing,
+    chunks_out: mpsc::Receiver<Bytes>,
+) -> Result<Response, ApiError> {
     let app = &request.app;
     request.slot.become_stream(app, request.client)?;
     app.counters.count_stream();
@@ -168,10 +191,18 @@ fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receive
         // It makes no difference which side ended the stream.
         let _ = writing.await;
     });
-    let mut response = response::text(response::EVENT_STREAM_TYPE, Body::new(ChannelBody(chunks_out)));
-    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let mut response = response::text(
+        response::EVENT_STREAM_TYPE,
+        Body::new(ChannelBody(chunks_out)),
+    );
+    response
+        .headers_mut()
+        .insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     // nginx would otherwise collect events until its buffer is full.
-    response.headers_mut().insert(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
+    response.headers_mut().insert(
+        HeaderName::from_static("x-accel-buffering"),
+        HeaderValue::from_static("no"),
+    );
     Ok(response)
 }
 
@@ -179,15 +210,24 @@ fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receive
 pub(super) fn reconnection(method: &Method, headers: &HeaderMap) -> Option<String> {
     let position = headers.get("last-event-id")?.to_str().ok()?;
     let handles_errors = headers.contains_key(FAIL_FAST) || headers.contains_key(PREFER_COMPLETE.0);
-    (method == Method::GET && accepts(headers, response::EVENT_STREAM_TYPE) && !handles_errors).then(|| position.to_owned())
+    (method == Method::GET && accepts(headers, response::EVENT_STREAM_TYPE) && !handles_errors)
+        .then(|| position.to_owned())
 }
 
 /// An `EventSource` ends for good after any status but 200. So an error that passes is a stream that reports it, and ends.
 pub(super) fn try_again(error: &ApiError, position: &str) -> Option<Response> {
-    if error.is_about_lost_records || !matches!(error.kind, ApiErrorKind::NoQuorum | ApiErrorKind::Unavailable | ApiErrorKind::TooMany) {
+    if error.is_about_lost_records
+        || !matches!(
+            error.kind,
+            ApiErrorKind::NoQuorum | ApiErrorKind::Unavailable | ApiErrorKind::TooMany
+        )
+    {
         return None;
     }
     let data = serde_json::json!({ "reason": error.detail });
     let delay_ms = error.retry_after.unwrap_or(1) * 1000;
-    Some(response::text(response::EVENT_STREAM_TYPE, format!("retry: {delay_ms}\nevent: unavailable\nid: {position}\ndata: {data}\n\n")))
+    Some(response::text(
+        response::EVENT_STREAM_TYPE,
+        format!("retry: {delay_ms}\nevent: unavailable\nid: {position}\ndata: {data}\n\n"),
+    ))
 }

@@ -42,7 +42,10 @@ pub(super) trait BindQuery: Sync {
 
 impl<Q: RouteQuery> BindQuery for WithQuery<Q> {
     fn bind(&'static self, text: &QueryText<'_>) -> Result<Box<dyn BoundHandler>, ApiError> {
-        Ok(Box::new(Bound { handler: self, query: Q::parse(text)? }))
+        Ok(Box::new(Bound {
+            handler: self,
+            query: Q::parse(text)?,
+        }))
     }
 }
 

@@ -20,16 +20,29 @@ pub(super) fn check<T>(request: &Request<T>, limits: &HttpLimits) -> Result<(), 
     let (path, query) = (request.uri().path(), request.uri().query());
     let line = path.len() + query.map_or(0, |query| query.len() + 1);
     if line > max {
-        return Err(ApiError::new(ApiErrorKind::UriTooLong, format!("path and query have {line} bytes; the limit is {max}")));
+        return Err(ApiError::new(
+            ApiErrorKind::UriTooLong,
+            format!("path and query have {line} bytes; the limit is {max}"),
+        ));
     }
     let headers = request.headers();
     if headers.len() > limits.header_count {
-        let detail = format!("the request has {} headers; the limit is {}", headers.len(), limits.header_count);
+        let detail = format!(
+            "the request has {} headers; the limit is {}",
+            headers.len(),
+            limits.header_count
+        );
         return Err(ApiError::new(ApiErrorKind::HeadTooLarge, detail));
     }
-    let header_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len() + HEADER_OVERHEAD).sum();
+    let header_bytes: usize = headers
+        .iter()
+        .map(|(name, value)| name.as_str().len() + value.len() + HEADER_OVERHEAD)
+        .sum();
     if line + header_bytes > max {
-        let detail = format!("the request line and headers have {} bytes; the limit is {max}", line + header_bytes);
+        let detail = format!(
+            "the request line and headers have {} bytes; the limit is {max}",
+            line + header_bytes
+        );
         return Err(ApiError::new(ApiErrorKind::HeadTooLarge, detail));
     }
     Ok(())
@@ -44,18 +57,33 @@ mod tests {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let limits = HttpLimits { header_bytes: 100, header_count: 2, ..HttpLimits::default() };
-        check(&request.body(()).unwrap(), &limits).err().map(|error| error.kind)
+        let limits = HttpLimits {
+            header_bytes: 100,
+            header_count: 2,
+            ..HttpLimits::default()
+        };
+        check(&request.body(()).unwrap(), &limits)
+            .err()
+            .map(|error| error.kind)
     }
 
     #[test]
     fn a_request_at_the_limit_is_accepted_and_one_byte_more_is_not() {
         let long = "x".repeat(99);
         assert_eq!(check_of(&format!("/{long}"), &[]), None);
-        assert_eq!(check_of(&format!("/{long}?"), &[]), Some(ApiErrorKind::UriTooLong));
+        assert_eq!(
+            check_of(&format!("/{long}?"), &[]),
+            Some(ApiErrorKind::UriTooLong)
+        );
         assert_eq!(check_of("/", &[("a", &long[..94])]), None);
-        assert_eq!(check_of("/", &[("a", &long[..95])]), Some(ApiErrorKind::HeadTooLarge));
+        assert_eq!(
+            check_of("/", &[("a", &long[..95])]),
+            Some(ApiErrorKind::HeadTooLarge)
+        );
         assert_eq!(check_of("/", &[("a", ""), ("b", "")]), None);
-        assert_eq!(check_of("/", &[("a", ""), ("a", ""), ("a", "")]), Some(ApiErrorKind::HeadTooLarge));
+        assert_eq!(
+            check_of("/", &[("a", ""), ("a", ""), ("a", "")]),
+            Some(ApiErrorKind::HeadTooLarge)
+        );
     }
 }

@@ -53,11 +53,17 @@ struct State<T> {
 
 impl<T> Inquiry<T> {
     /// Begins an attempt, and returns the future that a task must run. `None` if one is running, or has just failed.
-    pub(super) fn begin<F: Future<Output = Option<T>>>(&self, ask: F) -> Option<impl Future<Output = ()> + use<T, F>> {
+    pub(super) fn begin<F: Future<Output = Option<T>>>(
+        &self,
+        ask: F,
+    ) -> Option<impl Future<Output = ()> + use<T, F>> {
         let has_begun = self.0.send_if_modified(|state| {
             // A task that has panicked must not block all later ones.
-            let is_running = state.running_since.is_some_and(|start| start.elapsed() <= TIMEOUT);
-            let has_just_failed = state.answer.is_none() && state.ended.is_some_and(|end| end.elapsed() < RETRY_DELAY);
+            let is_running = state
+                .running_since
+                .is_some_and(|start| start.elapsed() <= TIMEOUT);
+            let has_just_failed = state.answer.is_none()
+                && state.ended.is_some_and(|end| end.elapsed() < RETRY_DELAY);
             if is_running || has_just_failed {
                 return false;
             }
@@ -67,7 +73,11 @@ impl<T> Inquiry<T> {
         let state = self.0.clone();
         has_begun.then_some(async move {
             let answer = timeout(TIMEOUT, ask).await.ok().flatten().map(Arc::new);
-            state.send_replace(State { running_since: None, ended: Some(Instant::now()), answer });
+            state.send_replace(State {
+                running_since: None,
+                ended: Some(Instant::now()),
+                answer,
+            });
         })
     }
 
@@ -75,16 +85,27 @@ impl<T> Inquiry<T> {
     pub(super) async fn answer(&self) -> Option<Arc<T>> {
         let running_since = self.0.borrow().running_since;
         if let Some(start) = running_since {
-            let _ = timeout_at(start + PATIENCE, self.0.subscribe().wait_for(|state| state.running_since != running_since)).await;
+            let _ = timeout_at(
+                start + PATIENCE,
+                self.0
+                    .subscribe()
+                    .wait_for(|state| state.running_since != running_since),
+            )
+            .await;
         }
         let state = self.0.borrow();
-        state.answer.clone().filter(|_| state.ended.is_some_and(|end| end.elapsed() <= MAX_AGE))
+        state
+            .answer
+            .clone()
+            .filter(|_| state.ended.is_some_and(|end| end.elapsed() <= MAX_AGE))
     }
 
     /// When the last attempt has ended, unless it had a useful answer.
     pub(super) fn failed_at(&self, is_useful: impl Fn(&T) -> bool) -> Option<Instant> {
         let state = self.0.borrow();
-        state.ended.filter(|_| !state.answer.as_deref().is_some_and(is_useful))
+        state
+            .ended
+            .filter(|_| !state.answer.as_deref().is_some_and(is_useful))
     }
 }
 
@@ -102,7 +123,10 @@ mod tests {
         let (member, answer) = oneshot::channel();
         let slow = tokio::spawn(inquiry.begin(async { answer.await.ok() }).unwrap());
         assert_eq!(inquiry.answer().await, None);
-        assert!(inquiry.begin(ready(None)).is_none(), "scrapes share an attempt");
+        assert!(
+            inquiry.begin(ready(None)).is_none(),
+            "scrapes share an attempt"
+        );
         member.send(7).unwrap();
         slow.await.unwrap();
 

@@ -25,8 +25,13 @@ impl LastBackup {
     /// Continues with the file in this data folder. A damaged one counts as no backup.
     pub(super) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
-        let time = std::fs::read_to_string(&path).ok().and_then(|text| text.trim().parse().ok());
-        LastBackup { time: AtomicU64::new(time.unwrap_or(0)), file: Mutex::new(Some(path)) }
+        let time = std::fs::read_to_string(&path)
+            .ok()
+            .and_then(|text| text.trim().parse().ok());
+        LastBackup {
+            time: AtomicU64::new(time.unwrap_or(0)),
+            file: Mutex::new(Some(path)),
+        }
     }
 
     pub(super) fn get(&self, now: Timestamp) -> Option<Timestamp> {
@@ -34,7 +39,11 @@ impl LastBackup {
     }
 
     /// Keeps `time` if it is later than the known one. After an error, it is only in memory.
-    pub(super) async fn advance(self: &Arc<Self>, time: Timestamp, now: Timestamp) -> io::Result<()> {
+    pub(super) async fn advance(
+        self: &Arc<Self>,
+        time: Timestamp,
+        now: Timestamp,
+    ) -> io::Result<()> {
         if plausible(time, now) <= self.get(now) {
             return Ok(());
         }
@@ -46,12 +55,17 @@ impl LastBackup {
     fn save(&self) -> io::Result<()> {
         let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(path) = &*file else { return Ok(()) };
-        hivemind_atomic_file::replace(path, format!("{}\n", self.time.load(Ordering::Relaxed)).as_bytes())
+        hivemind_atomic_file::replace(
+            path,
+            format!("{}\n", self.time.load(Ordering::Relaxed)).as_bytes(),
+        )
     }
 }
 
 fn plausible(time: Timestamp, now: Timestamp) -> Option<Timestamp> {
-    (1..=now.0.saturating_add(CLOCK_TOLERANCE_MS)).contains(&time.0).then_some(time)
+    (1..=now.0.saturating_add(CLOCK_TOLERANCE_MS))
+        .contains(&time.0)
+        .then_some(time)
 }
 
 #[cfg(test)]
@@ -67,7 +81,10 @@ mod tests {
         for time in [900_000, 800_000, 2_000_000] {
             last.advance(Timestamp(time), now).await.unwrap();
         }
-        assert_eq!(LastBackup::open(folder.path()).get(now), Some(Timestamp(900_000)));
+        assert_eq!(
+            LastBackup::open(folder.path()).get(now),
+            Some(Timestamp(900_000))
+        );
         assert_eq!(last.get(Timestamp(1)), None, "the own clock was ahead");
     }
 }

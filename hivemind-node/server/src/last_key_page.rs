@@ -23,11 +23,20 @@ pub(super) struct LastKeyPage(Mutex<Option<EncodedPage>>);
 
 impl LastKeyPage {
     /// The JSON of `envelope` with these records.
-    pub(super) fn encode(&self, envelope: Permitted<KeyPage>, records: &[Arc<Record>], convert: fn(&Record) -> model::Record) -> Bytes {
+    pub(super) fn encode(
+        &self,
+        envelope: Permitted<KeyPage>,
+        records: &[Arc<Record>],
+        convert: fn(&Record) -> model::Record,
+    ) -> Bytes {
         let last = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(last) = &*last()
             && last.envelope == envelope
-            && last.records.iter().map(Weak::as_ptr).eq(records.iter().map(Arc::as_ptr))
+            && last
+                .records
+                .iter()
+                .map(Weak::as_ptr)
+                .eq(records.iter().map(Arc::as_ptr))
         {
             return last.json.clone();
         }
@@ -35,7 +44,11 @@ impl LastKeyPage {
         page.answer.records = records.iter().map(|record| convert(record)).collect();
         let json = json_body(&page);
         if json.len() > SMALL_RESPONSE {
-            *last() = Some(EncodedPage { records: records.iter().map(Arc::downgrade).collect(), envelope, json: json.clone() });
+            *last() = Some(EncodedPage {
+                records: records.iter().map(Arc::downgrade).collect(),
+                envelope,
+                json: json.clone(),
+            });
         }
         json
     }

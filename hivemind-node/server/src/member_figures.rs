@@ -50,7 +50,10 @@ impl<T: Ranked + Clone> Limited<T> {
     /// Applies the limit to several lists together.
     pub(super) fn merge(lists: &[&Self]) -> Self {
         let mut all = Self::new(lists.iter().flat_map(|list| list.items.clone()).collect());
-        all.omitted = lists.iter().map(|list| list.omitted).fold(all.omitted, usize::saturating_add);
+        all.omitted = lists
+            .iter()
+            .map(|list| list.omitted)
+            .fold(all.omitted, usize::saturating_add);
         all
     }
 }
@@ -114,16 +117,21 @@ impl RegionFigures {
         let mut streams = Vec::new();
         let mut consumers = Vec::new();
         for stream in copy.data.streams() {
-            consumers.extend(copy.data.consumers(&stream.name).into_iter().map(|consumer| ConsumerFigures {
-                region: copy.name.clone(),
-                stream: stream.name.to_string(),
-                name: consumer.name.to_string(),
-                revision: consumer.floor.0,
-                lag: consumer.lag,
-                pending: consumer.pending,
-                failed: consumer.failed,
-                gaps: consumer.gaps,
-            }));
+            consumers.extend(
+                copy.data
+                    .consumers(&stream.name)
+                    .into_iter()
+                    .map(|consumer| ConsumerFigures {
+                        region: copy.name.clone(),
+                        stream: stream.name.to_string(),
+                        name: consumer.name.to_string(),
+                        revision: consumer.floor.0,
+                        lag: consumer.lag,
+                        pending: consumer.pending,
+                        failed: consumer.failed,
+                        gaps: consumer.gaps,
+                    }),
+            );
             streams.push(StreamFigures {
                 region: copy.name.clone(),
                 name: stream.name.to_string(),
@@ -145,8 +153,15 @@ impl RegionFigures {
 
     /// Whether all items name this region. A member must not speak for another one.
     pub(super) fn is_only_about(&self, region: &str) -> bool {
-        self.streams.items.iter().all(|stream| stream.region == region)
-            && self.consumers.items.iter().all(|consumer| consumer.region == region)
+        self.streams
+            .items
+            .iter()
+            .all(|stream| stream.region == region)
+            && self
+                .consumers
+                .items
+                .iter()
+                .all(|consumer| consumer.region == region)
     }
 }
 
@@ -171,14 +186,17 @@ impl Ranked for ServiceFigures {
 
 impl ServiceFigures {
     pub(super) fn all(catalog: &Catalog) -> Limited<Self> {
-        let services = catalog.service_health().into_iter().map(|(name, health)| ServiceFigures {
-            name,
-            healthy: health.healthy,
-            failing: health.failing,
-            down: health.down,
-            drained: health.drained,
-            is_lost: health.is_lost(),
-        });
+        let services = catalog
+            .service_health()
+            .into_iter()
+            .map(|(name, health)| ServiceFigures {
+                name,
+                healthy: health.healthy,
+                failing: health.failing,
+                down: health.down,
+                drained: health.drained,
+                is_lost: health.is_lost(),
+            });
         Limited::new(services.collect())
     }
 }

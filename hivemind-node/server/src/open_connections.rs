@@ -102,7 +102,11 @@ impl OpenConnection {
     /// Waits until the connection must be closed.
     pub(super) async fn closing(&self) {
         // The sender lives as long as `self`.
-        let _ = self.is_closing.subscribe().wait_for(|is_closing| *is_closing).await;
+        let _ = self
+            .is_closing
+            .subscribe()
+            .wait_for(|is_closing| *is_closing)
+            .await;
     }
 }
 
@@ -123,10 +127,26 @@ impl OpenConnections {
     }
 
     /// Tracks a new connection until it is dropped.
-    pub(super) fn add(self: &Arc<Self>, listener: usize, network: Option<IpAddr>) -> Arc<OpenConnection> {
-        let activity = Mutex::new(Activity { phase: Phase::Handling, stream_client: None, is_blocked: false, since: Instant::now() });
+    pub(super) fn add(
+        self: &Arc<Self>,
+        listener: usize,
+        network: Option<IpAddr>,
+    ) -> Arc<OpenConnection> {
+        let activity = Mutex::new(Activity {
+            phase: Phase::Handling,
+            stream_client: None,
+            is_blocked: false,
+            since: Instant::now(),
+        });
         let (reserved, is_closing) = (AtomicUsize::new(0), watch::Sender::new(false));
-        let connection = Arc::new(OpenConnection { listener, network, reserved, activity, is_closing, all: Arc::downgrade(self) });
+        let connection = Arc::new(OpenConnection {
+            listener,
+            network,
+            reserved,
+            activity,
+            is_closing,
+            all: Arc::downgrade(self),
+        });
         let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() == all.capacity() {
             all.retain(|other| other.strong_count() > 0);
@@ -140,17 +160,35 @@ impl OpenConnections {
     /// The connections that have waited for their clients for at least this time, with the longest wait first.
     pub(super) fn waiting_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
         let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
-        let waiting = all.iter().filter_map(Weak::upgrade).filter_map(|connection| Some((connection.waits_since()?, connection)));
-        let mut waiting: Vec<_> = waiting.filter(|(since, _)| since.elapsed() >= time).collect();
+        let waiting = all
+            .iter()
+            .filter_map(Weak::upgrade)
+            .filter_map(|connection| Some((connection.waits_since()?, connection)));
+        let mut waiting: Vec<_> = waiting
+            .filter(|(since, _)| since.elapsed() >= time)
+            .collect();
         waiting.sort_by_key(|(since, _)| *since);
-        waiting.into_iter().map(|(_, connection)| connection).collect()
+        waiting
+            .into_iter()
+            .map(|(_, connection)| connection)
+            .collect()
     }
 
     /// Closes the connections above [`MAX_BLOCKED`] that have been blocked for longest. It looks only now and then.
     fn limit_blocked(&self) {
-        if self.blocked_writes.fetch_add(1, Ordering::Relaxed).is_multiple_of(MAX_BLOCKED / 2) {
-            let blocked = self.waiting_for(Duration::ZERO).into_iter().filter(|other| other.is_blocked() && !other.is_closing());
-            blocked.rev().skip(MAX_BLOCKED).for_each(|connection| self.close(&connection));
+        if self
+            .blocked_writes
+            .fetch_add(1, Ordering::Relaxed)
+            .is_multiple_of(MAX_BLOCKED / 2)
+        {
+            let blocked = self
+                .waiting_for(Duration::ZERO)
+                .into_iter()
+                .filter(|other| other.is_blocked() && !other.is_closing());
+            blocked
+                .rev()
+                .skip(MAX_BLOCKED)
+                .for_each(|connection| self.close(&connection));
         }
     }
 
@@ -166,11 +204,18 @@ impl OpenConnections {
     }
 
     /// Takes a slot with `take`. If none is free, closes the stalled connection that `has_slot` and has waited longest.
-    pub(super) async fn take_slot<T>(&self, take: impl Fn() -> Option<T>, has_slot: impl Fn(&OpenConnection) -> bool) -> Option<T> {
+    pub(super) async fn take_slot<T>(
+        &self,
+        take: impl Fn() -> Option<T>,
+        has_slot: impl Fn(&OpenConnection) -> bool,
+    ) -> Option<T> {
         if let Some(slot) = take() {
             return Some(slot);
         }
-        let stalled = self.waiting_for(STALL_TIME).into_iter().find(|connection| has_slot(connection) && !connection.is_closing())?;
+        let stalled = self
+            .waiting_for(STALL_TIME)
+            .into_iter()
+            .find(|connection| has_slot(connection) && !connection.is_closing())?;
         self.close(&stalled);
         let (pause, attempts) = RELEASE_POLL;
         for _ in 0..attempts {
@@ -195,8 +240,18 @@ mod tests {
             connection.note_write(true);
             tokio::time::advance(Duration::from_millis(1)).await;
         }
-        let open = connections.iter().filter(|connection| !connection.is_closing()).count();
-        assert!((MAX_BLOCKED..=MAX_BLOCKED * 3 / 2).contains(&open), "{open}");
-        assert!(!connections[0].is_closing() && connections[1].is_closing() && !connections[4 * MAX_BLOCKED - 1].is_closing());
+        let open = connections
+            .iter()
+            .filter(|connection| !connection.is_closing())
+            .count();
+        assert!(
+            (MAX_BLOCKED..=MAX_BLOCKED * 3 / 2).contains(&open),
+            "{open}"
+        );
+        assert!(
+            !connections[0].is_closing()
+                && connections[1].is_closing()
+                && !connections[4 * MAX_BLOCKED - 1].is_closing()
+        );
     }
 }

@@ -29,12 +29,16 @@ const COMMON_PROBLEMS: [ApiErrorKind; 8] = [
 
 /// The document that describes these operations.
 pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> Value {
-    let settings = SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = "/components/schemas".into());
+    let settings = SchemaSettings::draft2020_12()
+        .with(|settings| settings.definitions_path = "/components/schemas".into());
     let mut generator = settings.into_generator();
     let mut paths: BTreeMap<String, Map<String, Value>> = BTreeMap::new();
     for operation in operations {
         let description = describe_operation(operation, &mut generator);
-        paths.entry(operation.path.replace("{*", "{")).or_default().insert(method_name(operation.method).to_owned(), description);
+        paths
+            .entry(operation.path.replace("{*", "{"))
+            .or_default()
+            .insert(method_name(operation.method).to_owned(), description);
     }
     // The types of stream events, which no response schema mentions.
     generator.subschema_for::<model::LoggedEvent>();
@@ -63,10 +67,17 @@ fn describe_defaults(schema: &mut Value) {
     if schema["additionalProperties"] != false {
         return;
     }
-    let properties = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    let properties = schema
+        .get_mut("properties")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flat_map(Map::values_mut);
     for property in properties.filter_map(Value::as_object_mut) {
-        let default = property.remove("default").filter(|default| !default.is_null());
-        if let (Some(default), Some(Value::String(text))) = (default, property.get_mut("description"))
+        let default = property
+            .remove("default")
+            .filter(|default| !default.is_null());
+        if let (Some(default), Some(Value::String(text))) =
+            (default, property.get_mut("description"))
             && !text.contains("Default")
         {
             *text += &format!(" Default: `{default}`.");
@@ -85,9 +96,15 @@ fn method_name(method: Method) -> &'static str {
 }
 
 fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
-    let key = operation.writes_records().then_some(&crate::parameter::IDEMPOTENCY_KEY);
-    let parameters: Value =
-        operation.query_and_headers().chain(key).chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
+    let key = operation
+        .writes_records()
+        .then_some(&crate::parameter::IDEMPOTENCY_KEY);
+    let parameters: Value = operation
+        .query_and_headers()
+        .chain(key)
+        .chain(operation.path_parameters)
+        .map(|parameter| parameter.to_json())
+        .collect();
     let mut description = json!({
         "operationId": operation.id,
         "summary": operation.summary,
@@ -102,7 +119,9 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
     if let Some(right) = operation.right {
         description["description"] = match operation.is_about_records {
             true => format!("Requires a grant on the stream with the right `{right}`."),
-            false if operation.is_for_monitoring => format!("Requires the right `{right}`, or a credential for monitoring."),
+            false if operation.is_for_monitoring => {
+                format!("Requires the right `{right}`, or a credential for monitoring.")
+            }
             false if operation.parameters.contains(&DRY_RUN) => {
                 format!("Requires the right `{right}`, or `write` for a dry run.")
             }
@@ -110,12 +129,17 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
         }
         .into();
     }
-    let json_body =
-        |schema: Schema, required: bool| json!({ "required": required, "content": { "application/json": { "schema": schema } } });
+    let json_body = |schema: Schema, required: bool| json!({ "required": required, "content": { "application/json": { "schema": schema } } });
     match &operation.body {
-        Some(RequestBody::Json { schema, required }) => description["requestBody"] = json_body(schema(generator), *required),
-        Some(RequestBody::Batch(schema) | RequestBody::Entry(schema)) => description["requestBody"] = json_body(schema(generator), true),
-        Some(RequestBody::Content) => description["requestBody"] = json!({ "required": false, "content": bytes_content() }),
+        Some(RequestBody::Json { schema, required }) => {
+            description["requestBody"] = json_body(schema(generator), *required)
+        }
+        Some(RequestBody::Batch(schema) | RequestBody::Entry(schema)) => {
+            description["requestBody"] = json_body(schema(generator), true)
+        }
+        Some(RequestBody::Content) => {
+            description["requestBody"] = json!({ "required": false, "content": bytes_content() })
+        }
         None => {}
     }
     description
@@ -123,34 +147,46 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
 
 fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     let mut content = match operation.response {
-        ResponseBody::Json(schema) => json!({ "application/json": { "schema": schema(generator) } }),
+        ResponseBody::Json(schema) => {
+            json!({ "application/json": { "schema": schema(generator) } })
+        }
         ResponseBody::Content => {
             let mut content = bytes_content();
-            content["application/json"] = json!({ "schema": generator.subschema_for::<model::Record>() });
+            content["application/json"] =
+                json!({ "schema": generator.subschema_for::<model::Record>() });
             content
         }
-        ResponseBody::Text("application/json") => json!({ "application/json": { "schema": { "type": "object" } } }),
+        ResponseBody::Text("application/json") => {
+            json!({ "application/json": { "schema": { "type": "object" } } })
+        }
         ResponseBody::Text(media_type) => {
             let mime_type = media_type.split(';').next().unwrap_or(media_type);
             json!({ mime_type: { "schema": { "type": "string" } } })
         }
     };
     if let Some(streamed) = operation.stream {
-        content[EVENT_STREAM_TYPE] = json!({ "schema": { "type": "string", "description": streamed } });
+        content[EVENT_STREAM_TYPE] =
+            json!({ "schema": { "type": "string", "description": streamed } });
     }
     let mut headers = json!({ REQUEST_ID.as_str(): header("The id of the request.") });
     if operation.path.starts_with("/api/") {
-        headers[response::POSITION.as_str()] = header("The position of the event log that the response reflects.");
-        headers[response::LAST_CONTACT.as_str()] = header("Seconds since the node last heard from the leader.");
-        headers[response::DEGRADED.as_str()] = header("`true` if the voters have no quorum, as far as the node knows.");
+        headers[response::POSITION.as_str()] =
+            header("The position of the event log that the response reflects.");
+        headers[response::LAST_CONTACT.as_str()] =
+            header("Seconds since the node last heard from the leader.");
+        headers[response::DEGRADED.as_str()] =
+            header("`true` if the voters have no quorum, as far as the node knows.");
     }
     if operation.parameters.contains(&RECORD_CONSISTENCY) {
-        headers[hivemind_api::STALE_SINCE] = header("No voter answers; the records are from a copy of this time (RFC 3339).");
+        headers[hivemind_api::STALE_SINCE] =
+            header("No voter answers; the records are from a copy of this time (RFC 3339).");
     }
     let mut responses = json!({ "200": { "description": operation.summary, "headers": headers, "content": content } });
     if operation.announces {
         responses["202"] = responses["200"].clone();
-        responses["202"]["description"] = "The site is cut off. It has the change, and the host commits it when the link returns".into();
+        responses["202"]["description"] =
+            "The site is cut off. It has the change, and the host commits it when the link returns"
+                .into();
     }
     if operation.creates {
         responses["201"] = responses["200"].clone();
@@ -161,19 +197,32 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     }
     let rights: &[ApiErrorKind] = match operation.right {
         None => &[],
-        Some(Right::Read | Right::Write | Right::Admin) => &[ApiErrorKind::Unauthorized, ApiErrorKind::Forbidden],
+        Some(Right::Read | Right::Write | Right::Admin) => {
+            &[ApiErrorKind::Unauthorized, ApiErrorKind::Forbidden]
+        }
     };
     let mut problems: BTreeMap<u16, Vec<&str>> = BTreeMap::new();
-    for problem in COMMON_PROBLEMS.iter().chain(rights).chain(operation.problems) {
-        problems.entry(problem.status()).or_default().push(problem.name());
+    for problem in COMMON_PROBLEMS
+        .iter()
+        .chain(rights)
+        .chain(operation.problems)
+    {
+        problems
+            .entry(problem.status())
+            .or_default()
+            .push(problem.name());
     }
     if operation.is_about_records {
-        problems.entry(ApiErrorKind::Unavailable.status()).or_default().push(model::LOST_RECORDS);
+        problems
+            .entry(ApiErrorKind::Unavailable.status())
+            .or_default()
+            .push(model::LOST_RECORDS);
     }
     let schema = generator.subschema_for::<model::ApiErrorBody>();
     for (status, names) in problems {
         let content = json!({ "application/problem+json": { "schema": schema } });
-        responses[status.to_string()] = json!({ "description": names.join(", "), "content": content });
+        responses[status.to_string()] =
+            json!({ "description": names.join(", "), "content": content });
     }
     responses
 }

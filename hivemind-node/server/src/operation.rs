@@ -3,7 +3,8 @@
 //! The router checks each request against the description, and the OpenAPI document is made from it.
 
 use hivemind_api::model::ApiErrorKind::{
-    self, BadBody, Changed, Conflict, MediaType, NoQuorum, NotFound, OutcomeUnknown, TooSlow, Unavailable,
+    self, BadBody, Changed, Conflict, MediaType, NoQuorum, NotFound, OutcomeUnknown, TooSlow,
+    Unavailable,
 };
 use hivemind_core::wire::access::Right;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -122,7 +123,12 @@ pub(super) const PARTIAL_LIST_PROBLEMS: &[ApiErrorKind] = &[Conflict, Unavailabl
 
 impl Operation {
     /// A GET that returns text, and needs no credential.
-    pub(super) const fn text(path: &'static str, id: &'static str, summary: &'static str, media_type: &'static str) -> Self {
+    pub(super) const fn text(
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+        media_type: &'static str,
+    ) -> Self {
         Operation {
             method: Method::Get,
             path,
@@ -146,49 +152,116 @@ impl Operation {
     }
 
     /// A GET that returns a `T` from the state of the cluster.
-    pub(super) const fn read<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
-        let json = Self::text(path, id, summary, "").response(ResponseBody::Json(SchemaGenerator::subschema_for::<T>));
-        json.right(Right::Read).parameters(&[CONSISTENCY]).problems(&[Unavailable, NoQuorum])
+    pub(super) const fn read<T: JsonSchema>(
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+    ) -> Self {
+        let json = Self::text(path, id, summary, "")
+            .response(ResponseBody::Json(SchemaGenerator::subschema_for::<T>));
+        json.right(Right::Read)
+            .parameters(&[CONSISTENCY])
+            .problems(&[Unavailable, NoQuorum])
     }
 
     /// A POST of an administrator that changes the cluster, and returns a `T`.
-    pub(super) const fn change<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
-        let problems = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum, OutcomeUnknown];
-        Self::read::<T>(path, id, summary).method(Method::Post).right(Right::Admin).parameters(&[DRY_RUN]).problems(problems)
+    pub(super) const fn change<T: JsonSchema>(
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+    ) -> Self {
+        let problems = &[
+            NotFound,
+            BadBody,
+            MediaType,
+            TooSlow,
+            Conflict,
+            Unavailable,
+            NoQuorum,
+            OutcomeUnknown,
+        ];
+        Self::read::<T>(path, id, summary)
+            .method(Method::Post)
+            .right(Right::Admin)
+            .parameters(&[DRY_RUN])
+            .problems(problems)
     }
 
     /// A GET that returns a `T` from the records of a region.
-    pub(super) const fn read_records<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
-        let problems = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Changed, Unavailable, NoQuorum, OutcomeUnknown];
-        Operation { is_about_records: true, parameters: &[REGION, RECORD_CONSISTENCY], problems, ..Self::read::<T>(path, id, summary) }
+    pub(super) const fn read_records<T: JsonSchema>(
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+    ) -> Self {
+        let problems = &[
+            NotFound,
+            BadBody,
+            MediaType,
+            TooSlow,
+            Conflict,
+            Changed,
+            Unavailable,
+            NoQuorum,
+            OutcomeUnknown,
+        ];
+        Operation {
+            is_about_records: true,
+            parameters: &[REGION, RECORD_CONSISTENCY],
+            problems,
+            ..Self::read::<T>(path, id, summary)
+        }
     }
 
     /// A request that changes the records of a region, and returns a `T`.
-    pub(super) const fn write_records<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Self {
-        Self::read_records::<T>(path, id, summary).method(method).right(Right::Write).parameters(&[REGION])
+    pub(super) const fn write_records<T: JsonSchema>(
+        method: Method,
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+    ) -> Self {
+        Self::read_records::<T>(path, id, summary)
+            .method(method)
+            .right(Right::Write)
+            .parameters(&[REGION])
     }
 
     /// Like [`Operation::change`], if only a voter can make the change.
-    pub(super) const fn voter_change<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
+    pub(super) const fn voter_change<T: JsonSchema>(
+        path: &'static str,
+        id: &'static str,
+        summary: &'static str,
+    ) -> Self {
         Self::change::<T>(path, id, summary).expert(Expert::Voter)
     }
 
     pub(super) const fn expert(self, expert: Expert) -> Self {
-        Operation { expert: Some(expert), ..self }
+        Operation {
+            expert: Some(expert),
+            ..self
+        }
     }
 
     /// Whether it changes records, and so obeys `Idempotency-Key`.
     pub(super) fn writes_records(&self) -> bool {
         // Grants also decide about the services and the queue of the own host. But these are on its disk, and need no quorum.
-        self.is_about_records && !self.path.starts_with("/api/v1/host/") && self.method != Method::Get && self.right > Some(Right::Read)
+        self.is_about_records
+            && !self.path.starts_with("/api/v1/host/")
+            && self.method != Method::Get
+            && self.right > Some(Right::Read)
     }
 
     pub(super) const fn answers_from_results(self) -> Self {
-        Operation { answers_from_results: true, ..self }
+        Operation {
+            answers_from_results: true,
+            ..self
+        }
     }
 
     pub(super) const fn announcing(self) -> Self {
-        Operation { announces: true, ..self }
+        Operation {
+            announces: true,
+            ..self
+        }
     }
 
     pub(super) const fn method(self, method: Method) -> Self {
@@ -196,15 +269,24 @@ impl Operation {
     }
 
     pub(super) const fn right(self, right: Right) -> Self {
-        Operation { right: Some(right), ..self }
+        Operation {
+            right: Some(right),
+            ..self
+        }
     }
 
     pub(super) const fn for_monitoring(self) -> Self {
-        Operation { is_for_monitoring: true, ..self }
+        Operation {
+            is_for_monitoring: true,
+            ..self
+        }
     }
 
     pub(super) const fn path_parameters(self, path_parameters: &'static [Parameter]) -> Self {
-        Operation { path_parameters, ..self }
+        Operation {
+            path_parameters,
+            ..self
+        }
     }
 
     pub(super) const fn parameters(self, parameters: &'static [Parameter]) -> Self {
@@ -212,15 +294,24 @@ impl Operation {
     }
 
     pub(super) const fn body(self, body: RequestBody) -> Self {
-        Operation { body: Some(body), ..self }
+        Operation {
+            body: Some(body),
+            ..self
+        }
     }
 
     pub(super) const fn required_json<T: JsonSchema>(self) -> Self {
-        self.body(RequestBody::Json { schema: SchemaGenerator::subschema_for::<T>, required: true })
+        self.body(RequestBody::Json {
+            schema: SchemaGenerator::subschema_for::<T>,
+            required: true,
+        })
     }
 
     pub(super) const fn optional_json<T: JsonSchema>(self) -> Self {
-        self.body(RequestBody::Json { schema: SchemaGenerator::subschema_for::<T>, required: false })
+        self.body(RequestBody::Json {
+            schema: SchemaGenerator::subschema_for::<T>,
+            required: false,
+        })
     }
 
     pub(super) const fn batch_json<T: JsonSchema>(self) -> Self {
@@ -232,7 +323,10 @@ impl Operation {
     }
 
     pub(super) const fn stream(self, description: &'static str) -> Self {
-        Operation { stream: Some(description), ..self }
+        Operation {
+            stream: Some(description),
+            ..self
+        }
     }
 
     pub(super) const fn response(self, response: ResponseBody) -> Self {
@@ -245,32 +339,55 @@ impl Operation {
 
     /// All query parameters and headers, from the place of the data to the way of reading it.
     pub(super) fn query_and_headers(&self) -> impl Iterator<Item = &'static Parameter> + Clone {
-        let has_region = self.parameters.first().is_some_and(|first| first.name == REGION.name);
+        let has_region = self
+            .parameters
+            .first()
+            .is_some_and(|first| first.name == REGION.name);
         let (region, others) = self.parameters.split_at(usize::from(has_region));
         region.iter().chain(self.query).chain(others)
     }
 
     pub(super) const fn handled_by(self, handler: WithoutQuery) -> Route {
-        Route { operation: self, handler: Handler::WithoutQuery(handler) }
+        Route {
+            operation: self,
+            handler: Handler::WithoutQuery(handler),
+        }
     }
 
     /// Adds a handler that reads a query. The route accepts and describes exactly the fields of that type, and its options.
     pub(super) const fn handled<Q: RouteQuery>(self, handler: &'static WithQuery<Q>) -> Route {
-        Route { operation: Operation { query: Q::PARAMETERS, ..self }, handler: Handler::WithQuery(handler) }
+        Route {
+            operation: Operation {
+                query: Q::PARAMETERS,
+                ..self
+            },
+            handler: Handler::WithQuery(handler),
+        }
     }
 }
 
 impl Route {
     /// The same route with the method OPTIONS, which HAProxy uses for health checks by default.
     pub(super) const fn as_health_check(self, id: &'static str) -> Self {
-        let operation = Operation { method: Method::Options, id, summary: "The same as GET, for health checks", ..self.operation };
+        let operation = Operation {
+            method: Method::Options,
+            id,
+            summary: "The same as GET, for health checks",
+            ..self.operation
+        };
         Route { operation, ..self }
     }
 
     /// Checks and parses the query of a request.
-    pub(super) fn bind(&'static self, query: &str) -> Result<(BoundRoute, RequestOptions), ApiError> {
+    pub(super) fn bind(
+        &'static self,
+        query: &str,
+    ) -> Result<(BoundRoute, RequestOptions), ApiError> {
         let text = QueryText::split(query, self.operation.query_and_headers())?;
-        let route = BoundRoute { operation: &self.operation, handler: self.handler.bind(&text)? };
+        let route = BoundRoute {
+            operation: &self.operation,
+            handler: self.handler.bind(&text)?,
+        };
         Ok((route, RequestOptions::parse(&text)?))
     }
 }

@@ -31,25 +31,45 @@ pub(crate) async fn find(node: &NodeHandle, view: &View) -> Vec<OutdatedProxy> {
     {
         let services = proxy.outdated_services();
         if !services.is_empty() {
-            trials.extend(proxy.listen().first().map(|address| try_port(describe(own, Some(services)), *address)));
+            trials.extend(
+                proxy
+                    .listen()
+                    .first()
+                    .map(|address| try_port(describe(own, Some(services)), *address)),
+            );
         }
     }
     for (host, ip) in silent_proxies(view) {
-        trials.extend(DEFAULT_PORTS.map(|port| try_port(describe(host, None), SocketAddr::new(ip, port))));
+        trials.extend(
+            DEFAULT_PORTS.map(|port| try_port(describe(host, None), SocketAddr::new(ip, port))),
+        );
     }
-    JoinSet::from_iter(trials).join_all().await.into_iter().flatten().collect()
+    JoinSet::from_iter(trials)
+        .join_all()
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// The names of the DNS servers without contact. Their ports are unknown, so this includes dead machines.
 pub(crate) fn silent_dns_servers(view: &View) -> Vec<String> {
-    silent_hosts(view, is_dns_server).map(|host| host.name.to_string()).collect()
+    silent_hosts(view, is_dns_server)
+        .map(|host| host.name.to_string())
+        .collect()
 }
 
 fn runs(view: &View, host: &MemberInfo) -> bool {
-    view.member(host.node).is_some() && view.is_reachable(host.node) && !view.has_failed(host.node) && !view.is_restarting(host.node)
+    view.member(host.node).is_some()
+        && view.is_reachable(host.node)
+        && !view.has_failed(host.node)
+        && !view.is_restarting(host.node)
 }
 
-fn silent_hosts(view: &View, has_role: fn(&MemberInfo) -> bool) -> impl Iterator<Item = &MemberInfo> {
+fn silent_hosts(
+    view: &View,
+    has_role: fn(&MemberInfo) -> bool,
+) -> impl Iterator<Item = &MemberInfo> {
     // The address of another ship leads elsewhere.
     let is_in_reach = move |host: &MemberInfo| host.site() == view.site() || !host.is_aboard();
     let hosts = view.cluster_state.hosts().map(|host| &**host);
@@ -57,10 +77,21 @@ fn silent_hosts(view: &View, has_role: fn(&MemberInfo) -> bool) -> impl Iterator
 }
 
 fn silent_proxies(view: &View) -> Vec<(&MemberInfo, IpAddr)> {
-    let is_taken = |ip: IpAddr| view.members().any(|other| other.addresses.iter().any(|address| address.ip() == ip) && runs(view, other));
+    let is_taken = |ip: IpAddr| {
+        view.members().any(|other| {
+            other.addresses.iter().any(|address| address.ip() == ip) && runs(view, other)
+        })
+    };
     let silent = silent_hosts(view, is_proxy);
-    let addresses = silent.flat_map(|host| host.addresses.iter().map(move |address| (host, address.ip())));
-    addresses.take(MAX_ADDRESSES).filter(|(_, ip)| !is_taken(*ip)).collect()
+    let addresses = silent.flat_map(|host| {
+        host.addresses
+            .iter()
+            .map(move |address| (host, address.ip()))
+    });
+    addresses
+        .take(MAX_ADDRESSES)
+        .filter(|(_, ip)| !is_taken(*ip))
+        .collect()
 }
 
 fn describe(host: &MemberInfo, services: Option<Vec<String>>) -> OutdatedProxy {
@@ -72,6 +103,9 @@ fn describe(host: &MemberInfo, services: Option<Vec<String>>) -> OutdatedProxy {
 
 /// Returns the proxy if the port is open. Linux takes an unspecified address for loopback.
 async fn try_port(proxy: OutdatedProxy, address: SocketAddr) -> Option<OutdatedProxy> {
-    timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await.ok()?.ok()?;
+    timeout(CONNECT_TIMEOUT, TcpStream::connect(address))
+        .await
+        .ok()?
+        .ok()?;
     Some(proxy)
 }

@@ -32,7 +32,11 @@ pub struct CertificateFiles {
 impl CertificateFiles {
     /// The TLS configuration with this certificate and the node's own. While the files are unusable, the node has a problem.
     pub fn tls(self, node: &NodeHandle) -> Arc<rustls::ServerConfig> {
-        let resolver = Resolver { files: self, node: node.clone(), last: Mutex::default() };
+        let resolver = Resolver {
+            files: self,
+            node: node.clone(),
+            last: Mutex::default(),
+        };
         resolver.own();
         crate::tls::server_config(Arc::new(resolver))
     }
@@ -41,19 +45,29 @@ impl CertificateFiles {
     pub(super) fn validity(&self) -> Option<Validity> {
         let text = hivemind_atomic_file::read_text(&self.certificate).ok()?;
         let chain = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
-        chain.filter_map(|certificate| certificate_validity(&certificate)).min_by_key(|validity| validity.until)
+        chain
+            .filter_map(|certificate| certificate_validity(&certificate))
+            .min_by_key(|validity| validity.until)
     }
 
     fn read(&self) -> Result<CertifiedKey, String> {
-        let text =
-            |path: &PathBuf| hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()));
-        let chain = CertificateDer::pem_slice_iter(text(&self.certificate)?.as_bytes()).collect::<Result<Vec<_>, _>>();
+        let text = |path: &PathBuf| {
+            hivemind_atomic_file::read_text(path)
+                .map_err(|error| format!("cannot read {}: {error}", path.display()))
+        };
+        let chain = CertificateDer::pem_slice_iter(text(&self.certificate)?.as_bytes())
+            .collect::<Result<Vec<_>, _>>();
         let chain = chain
             .ok()
             .filter(|chain| !chain.is_empty())
             .ok_or_else(|| format!("{} has no certificate in PEM", self.certificate.display()))?;
         let key = PrivateKeyDer::from_pem_slice(text(&self.key)?.as_bytes());
-        let key = key.map_err(|_| format!("{} has no private key in PEM without a passphrase", self.key.display()))?;
+        let key = key.map_err(|_| {
+            format!(
+                "{} has no private key in PEM without a passphrase",
+                self.key.display()
+            )
+        })?;
         CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider())
             .map_err(|error| format!("the key does not fit the certificate: {error}"))
     }
@@ -72,9 +86,16 @@ impl Resolver {
         let (read_at, valid) = &mut *self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if read_at.is_none_or(|time| time.elapsed() >= READ_INTERVAL) {
             *read_at = Some(Instant::now());
-            let error = self.files.read().map(|read| *valid = Some(Arc::new(read))).err();
-            let problem = error.map(|error| format!("http.certificate: {error}; correct the files, and open the console again"));
-            self.node.set_problems_of("own certificate", ProblemKind::Settings, problem);
+            let error = self
+                .files
+                .read()
+                .map(|read| *valid = Some(Arc::new(read)))
+                .err();
+            let problem = error.map(|error| {
+                format!("http.certificate: {error}; correct the files, and open the console again")
+            });
+            self.node
+                .set_problems_of("own certificate", ProblemKind::Settings, problem);
         }
         valid.clone()
     }
@@ -82,38 +103,67 @@ impl Resolver {
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let is_named = |own: &CertifiedKey| hello.server_name().is_some_and(|name| is_valid_for(own, name));
+        let is_named = |own: &CertifiedKey| {
+            hello
+                .server_name()
+                .is_some_and(|name| is_valid_for(own, name))
+        };
         // The tool and the Rust client offer only Ed25519. They trust the cluster's CA, whatever name they use.
         let schemes = hello.signature_schemes();
-        let own = self.own().filter(|own| !schemes.contains(&ED25519) || (schemes != [ED25519] && is_named(own)));
+        let own = self
+            .own()
+            .filter(|own| !schemes.contains(&ED25519) || (schemes != [ED25519] && is_named(own)));
         own.or_else(|| self.node.certificate_resolver().resolve(hello))
     }
 }
 
 fn is_valid_for(own: &CertifiedKey, name: &str) -> bool {
-    let certificate = own.cert.first().and_then(|first| webpki::EndEntityCert::try_from(first).ok());
+    let certificate = own
+        .cert
+        .first()
+        .and_then(|first| webpki::EndEntityCert::try_from(first).ok());
     certificate
         .zip(ServerName::try_from(name).ok())
-        .is_some_and(|(certificate, name)| certificate.verify_is_valid_for_subject_name(&name).is_ok())
+        .is_some_and(|(certificate, name)| {
+            certificate.verify_is_valid_for_subject_name(&name).is_ok()
+        })
 }
 
 /// The TLS configuration with the node's certificate, and a self-signed one for these names and addresses. It blocks.
 ///
 /// Users import the latter into their browsers. So it stays in the data folder for as long as it has all names.
-pub fn tls_for_browsers(node: &NodeHandle, folder: &Path, names: impl IntoIterator<Item = String>) -> Arc<rustls::ServerConfig> {
-    let names: Vec<String> = names.into_iter().filter(|name| ServerName::try_from(name.as_str()).is_ok()).collect();
-    let files = CertificateFiles { certificate: folder.join("console.pem"), key: folder.join("console.key") };
+pub fn tls_for_browsers(
+    node: &NodeHandle,
+    folder: &Path,
+    names: impl IntoIterator<Item = String>,
+) -> Arc<rustls::ServerConfig> {
+    let names: Vec<String> = names
+        .into_iter()
+        .filter(|name| ServerName::try_from(name.as_str()).is_ok())
+        .collect();
+    let files = CertificateFiles {
+        certificate: folder.join("console.pem"),
+        key: folder.join("console.key"),
+    };
     let create = || -> Result<CertifiedKey, Box<dyn Error>> {
         let new = BrowserCertificate::new(&names)?;
         hivemind_atomic_file::replace_with_mode(&files.key, new.key.as_bytes(), 0o600)?;
         hivemind_atomic_file::replace(&files.certificate, new.certificate.as_bytes())?;
         Ok(files.read()?)
     };
-    let stored = files.read().ok().filter(|stored| names.iter().all(|name| is_valid_for(stored, name)));
+    let stored = files
+        .read()
+        .ok()
+        .filter(|stored| names.iter().all(|name| is_valid_for(stored, name)));
     match stored.map_or_else(create, Ok) {
-        Ok(own) => crate::tls::server_config(Arc::new(SelfSigned { own: Arc::new(own), node: node.clone() })),
+        Ok(own) => crate::tls::server_config(Arc::new(SelfSigned {
+            own: Arc::new(own),
+            node: node.clone(),
+        })),
         Err(error) => {
-            let problem = format!("cannot save the certificate for browsers: {error}; repair the disk, and restart the daemon");
+            let problem = format!(
+                "cannot save the certificate for browsers: {error}; repair the disk, and restart the daemon"
+            );
             node.set_problems_of("own certificate", ProblemKind::Storage, Some(problem));
             crate::tls::server_config(node.certificate_resolver())
         }

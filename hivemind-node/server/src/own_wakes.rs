@@ -47,7 +47,9 @@ pub(super) async fn absorb<T>(future: &mut (dyn Future<Output = T> + Send + Unpi
     poll_fn(|task| {
         for _ in 0..MAX_POLLS {
             *relay.state() = State::Polling;
-            if let Poll::Ready(output) = Pin::new(&mut *future).poll(&mut Context::from_waker(&waker)) {
+            if let Poll::Ready(output) =
+                Pin::new(&mut *future).poll(&mut Context::from_waker(&waker))
+            {
                 return Poll::Ready(output);
             }
             let mut state = relay.state();

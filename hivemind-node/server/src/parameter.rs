@@ -12,7 +12,8 @@ pub(super) const REGION_PATTERN: &str = "^[a-z0-9_-]{1,24}$";
 pub(super) const STREAM_PATTERN: &str = "^[a-z0-9_-]{1,64}$";
 pub(super) const REVISION_PATTERN: &str = "^[0-9]{1,19}$";
 /// `*`, or a list of entity tags. A revision needs no quotes.
-const TAGS_PATTERN: &str = r#"^([*]|([0-9]{1,18}|(W/)?"[!#-~]*")(, ?([0-9]{1,18}|(W/)?"[!#-~]*"))*)$"#;
+const TAGS_PATTERN: &str =
+    r#"^([*]|([0-9]{1,18}|(W/)?"[!#-~]*")(, ?([0-9]{1,18}|(W/)?"[!#-~]*"))*)$"#;
 
 /// A parameter of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,18 +43,45 @@ pub(super) enum Rule {
     Flag,
 }
 
-const fn header(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Parameter {
-    Parameter { name, location: "header", description, rules }
+const fn header(
+    name: &'static str,
+    description: &'static str,
+    rules: &'static [Rule],
+) -> Parameter {
+    Parameter {
+        name,
+        location: "header",
+        description,
+        rules,
+    }
 }
 
 impl Parameter {
     /// A parameter in the path. The handler checks its value.
-    pub(super) const fn in_path(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Self {
-        Parameter { name, location: "path", description, rules }
+    pub(super) const fn in_path(
+        name: &'static str,
+        description: &'static str,
+        rules: &'static [Rule],
+    ) -> Self {
+        Parameter {
+            name,
+            location: "path",
+            description,
+            rules,
+        }
     }
 
-    pub(super) const fn in_query(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Self {
-        Parameter { name, location: "query", description, rules }
+    pub(super) const fn in_query(
+        name: &'static str,
+        description: &'static str,
+        rules: &'static [Rule],
+    ) -> Self {
+        Parameter {
+            name,
+            location: "query",
+            description,
+            rules,
+        }
     }
 
     pub(super) fn is_in_query(&self) -> bool {
@@ -62,7 +90,12 @@ impl Parameter {
 
     /// The parameter object of OpenAPI.
     pub(super) fn to_json(self) -> Value {
-        let Parameter { name, location, description, rules } = self;
+        let Parameter {
+            name,
+            location,
+            description,
+            rules,
+        } = self;
         let mut schema = json!({ "type": "string" });
         for rule in rules {
             match *rule {
@@ -71,7 +104,9 @@ impl Parameter {
                 MaxLength(length) => schema["maxLength"] = length.into(),
                 Choices(choices) => schema["enum"] = choices.into(),
                 DefaultText(text) => schema["default"] = text.into(),
-                Number { max, default } => schema = json!({ "type": "integer", "minimum": 1, "maximum": max, "default": default }),
+                Number { max, default } => {
+                    schema = json!({ "type": "integer", "minimum": 1, "maximum": max, "default": default })
+                }
                 Flag => schema = json!({ "type": "boolean", "default": false }),
             }
         }
@@ -79,8 +114,11 @@ impl Parameter {
     }
 }
 
-pub(super) const AFTER_REVISION: Parameter =
-    Parameter::in_query("after", "With `wait`: the revision that the client has. Default: 0, it has none.", &[Pattern(REVISION_PATTERN)]);
+pub(super) const AFTER_REVISION: Parameter = Parameter::in_query(
+    "after",
+    "With `wait`: the revision that the client has. Default: 0, it has none.",
+    &[Pattern(REVISION_PATTERN)],
+);
 pub(super) const CONSISTENCY: Parameter = Parameter::in_query(
     "consistency",
     "`linearizable` waits until the node has everything that was committed before the request.",
@@ -90,16 +128,26 @@ pub(super) const RECORD_CONSISTENCY: Parameter = Parameter::in_query(
     "consistency",
     "`linearizable`: the response has everything that was acknowledged before the request. `local`: it can be slightly older, and \
      also works without a majority of the voters.",
-    &[Choices(&["linearizable", "local"]), DefaultText("linearizable")],
+    &[
+        Choices(&["linearizable", "local"]),
+        DefaultText("linearizable"),
+    ],
 );
-pub(super) const DRY_RUN: Parameter = Parameter::in_query("dry_run", "Only check whether the request would succeed.", &[Flag]);
+pub(super) const DRY_RUN: Parameter = Parameter::in_query(
+    "dry_run",
+    "Only check whether the request would succeed.",
+    &[Flag],
+);
 pub(super) const REGION: Parameter = Parameter::in_query(
     "region",
     "The region that has the records. Default: `global`.",
     &[Pattern(REGION_PATTERN), DefaultText(RegionName::GLOBAL)],
 );
-pub(super) const WAIT: Parameter =
-    Parameter::in_query("wait", "Wait up to this time for something new, such as `30s`. At most one minute.", &[Pattern(DURATION_PATTERN)]);
+pub(super) const WAIT: Parameter = Parameter::in_query(
+    "wait",
+    "Wait up to this time for something new, such as `30s`. At most one minute.",
+    &[Pattern(DURATION_PATTERN)],
+);
 /// A generated client expects the first media type of a response, and sends the default of this parameter.
 pub(super) const ACCEPT_RECORD: Parameter = header(
     "Accept",
@@ -116,17 +164,26 @@ pub(super) const IF_NONE_MATCH: Parameter = header(
     "`*`: only if there is none yet. Revisions: only if the newest record has none of them.",
     &[Pattern(TAGS_PATTERN)],
 );
-pub(super) const KNOWN_REVISION: Parameter =
-    header("If-None-Match", "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.", &[]);
+pub(super) const KNOWN_REVISION: Parameter = header(
+    "If-None-Match",
+    "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.",
+    &[],
+);
 pub(super) const QUEUE_IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
     "Any text that identifies this request. A repetition at the same host queues no event twice. The host remembers the last 16,384 keys \
      for each region, also after a restart.",
-    &[MinLength(1), MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY)],
+    &[
+        MinLength(1),
+        MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),
+    ],
 );
 pub(super) const IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
     "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \
      further effect, and gets its first answer. A key counts for ten minutes, and under heavy load for at least one.",
-    &[MinLength(1), MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY)],
+    &[
+        MinLength(1),
+        MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),
+    ],
 );

@@ -21,7 +21,10 @@ pub(super) async fn exhausted(app: &AppState, limit: Duration) {
     let end = Instant::now() + MAX_WAIT;
     while Instant::now() < end {
         sleep(limit / 4).await;
-        if timeout(limit, Box::pin(app.handle.query(|_| ()))).await.is_err() {
+        if timeout(limit, Box::pin(app.handle.query(|_| ())))
+            .await
+            .is_err()
+        {
             return;
         }
     }
@@ -37,7 +40,12 @@ pub(super) async fn wait_for<T>(app: &AppState, call: impl Future<Output = T>) -
 }
 
 /// Waits for a read. If that takes long while all slots for connections are taken, it counts as a stream, so that other clients get in.
-pub(super) async fn wait_aside<T>(app: &AppState, slot: &ConnectionSlot, client: ClientAddr, read: impl Future<Output = T>) -> T {
+pub(super) async fn wait_aside<T>(
+    app: &AppState,
+    slot: &ConnectionSlot,
+    client: ClientAddr,
+    read: impl Future<Output = T>,
+) -> T {
     let mut read = pin!(read);
     while !slot.is_stream() {
         let deadline = Instant::now() + STALL_POLL;

@@ -27,19 +27,33 @@ struct Bucket {
 impl RateLimiter {
     /// `rate` requests per second on average, and up to `burst` at once. Both count as 1 if they are 0.
     pub(super) fn new(rate: u32, burst: u32) -> Self {
-        RateLimiter { rate: f64::from(rate.max(1)), burst: f64::from(burst.max(1)), buckets: BTreeMap::new() }
+        RateLimiter {
+            rate: f64::from(rate.max(1)),
+            burst: f64::from(burst.max(1)),
+            buckets: BTreeMap::new(),
+        }
     }
 
     /// Takes a token. If there is none, the error is the time until the next one.
     pub(super) fn take(&mut self, client: IpAddr, now: Instant) -> Result<(), Duration> {
         let network = source_network(client);
         if self.buckets.len() >= MAX_BUCKETS && !self.buckets.contains_key(&network) {
-            let oldest = self.buckets.iter().min_by_key(|(_, bucket)| bucket.updated).map(|(network, _)| *network);
+            let oldest = self
+                .buckets
+                .iter()
+                .min_by_key(|(_, bucket)| bucket.updated)
+                .map(|(network, _)| *network);
             oldest.and_then(|oldest| self.buckets.remove(&oldest));
         }
-        let bucket = self.buckets.entry(network).or_insert(Bucket { tokens: self.burst, updated: now });
+        let bucket = self.buckets.entry(network).or_insert(Bucket {
+            tokens: self.burst,
+            updated: now,
+        });
         let refilled = now.saturating_duration_since(bucket.updated).as_secs_f64() * self.rate;
-        *bucket = Bucket { tokens: (bucket.tokens + refilled).min(self.burst), updated: now };
+        *bucket = Bucket {
+            tokens: (bucket.tokens + refilled).min(self.burst),
+            updated: now,
+        };
         if bucket.tokens < 1.0 {
             return Err(Duration::from_secs_f64((1.0 - bucket.tokens) / self.rate));
         }
@@ -60,7 +74,11 @@ mod tests {
         assert_eq!(rates.take(client, now), Err(Duration::from_millis(500)));
         assert!(rates.take(IpAddr::from([10, 0, 0, 2]), now).is_ok());
         assert!(rates.take(client, now + Duration::from_millis(500)).is_ok());
-        assert!(rates.take(client, now + Duration::from_millis(500)).is_err());
+        assert!(
+            rates
+                .take(client, now + Duration::from_millis(500))
+                .is_err()
+        );
     }
 
     #[test]

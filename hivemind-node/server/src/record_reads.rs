@@ -13,17 +13,28 @@ pub(super) fn bytes_of_record(record: &Record) -> usize {
 }
 
 pub(super) fn bytes_of(page: &Records) -> usize {
-    page.records.iter().map(|record| bytes_of_record(record)).sum()
+    page.records
+        .iter()
+        .map(|record| bytes_of_record(record))
+        .sum()
 }
 
 /// Identifies a read.
 fn key_of(client: &RegionClient, query: &Query, consistency: Consistency) -> ReadKey {
-    ReadKey::new(client, &wire::encode_query(query), consistency, is_list(query))
+    ReadKey::new(
+        client,
+        &wire::encode_query(query),
+        consistency,
+        is_list(query),
+    )
 }
 
 fn is_list(query: &Query) -> bool {
     match query {
-        Query::Records { from: ReadStart::Newest, .. } => false,
+        Query::Records {
+            from: ReadStart::Newest,
+            ..
+        } => false,
         Query::Newest { limit, .. } | Query::Records { limit, .. } => *limit > 1,
         Query::At { query, .. } => is_list(query),
         _ => true,
@@ -39,12 +50,25 @@ pub(super) struct RecordReads {
 
 impl RecordReads {
     pub(super) fn new() -> Self {
-        RecordReads { shared: SharedReads::new(bytes_of), hand_over: Mutex::new(()) }
+        RecordReads {
+            shared: SharedReads::new(bytes_of),
+            hand_over: Mutex::new(()),
+        }
     }
 
     /// Reads a page in its turn. The query must not wait for records, because it would keep that turn.
-    pub(super) async fn read(&self, client: &RegionClient, query: &Query, consistency: Consistency) -> Result<Records, ClientError> {
-        let page = self.shared.read(key_of(client, query, consistency), || client.page(query, consistency)).await?;
+    pub(super) async fn read(
+        &self,
+        client: &RegionClient,
+        query: &Query,
+        consistency: Consistency,
+    ) -> Result<Records, ClientError> {
+        let page = self
+            .shared
+            .read(key_of(client, query, consistency), || {
+                client.page(query, consistency)
+            })
+            .await?;
         if page.is_large() {
             // Each reader converts the page. Between two of them, the threads send responses and serve small requests.
             let _turn = self.hand_over.lock().await;

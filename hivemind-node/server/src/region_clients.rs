@@ -20,12 +20,20 @@ pub(crate) struct RegionClients {
 pub(crate) struct LastRegion(Mutex<Option<Arc<RegionClients>>>);
 
 impl LastRegion {
-    pub(crate) fn clients(&self, node: &NodeHandle, region: &str, client: ClientAddr) -> Arc<RegionClients> {
+    pub(crate) fn clients(
+        &self,
+        node: &NodeHandle,
+        region: &str,
+        client: ClientAddr,
+    ) -> Arc<RegionClients> {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         last.take_if(|clients| **clients.of_node.region() != *region);
         Arc::clone(last.get_or_insert_with(|| {
             let of_node = node.region(region);
-            Arc::new(RegionClients { of_user: of_node.clone().with_author(&user_of(client)), of_node })
+            Arc::new(RegionClients {
+                of_user: of_node.clone().with_author(&user_of(client)),
+                of_node,
+            })
         }))
     }
 }
@@ -34,6 +42,8 @@ impl LastRegion {
 pub(crate) fn user_of(client: ClientAddr) -> String {
     match client {
         ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
-        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => ANONYMOUS.to_owned(),
+        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => {
+            ANONYMOUS.to_owned()
+        }
     }
 }

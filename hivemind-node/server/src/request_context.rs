@@ -67,12 +67,28 @@ pub(super) struct RequestContext {
 
 /// The weight that the header `Accept` gives to exactly this media range (RFC 9110, section 12.5.1). `None` if it does not name it.
 pub(super) fn weight(headers: &HeaderMap, range: &str) -> Option<f32> {
-    let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|accept| accept.to_str().ok());
-    accepted.flat_map(|accept| accept.split(',')).find_map(|one| {
-        let mut parts = one.split(';').map(str::trim);
-        parts.next().filter(|named| named.eq_ignore_ascii_case(range))?;
-        Some(parts.find_map(|part| part.strip_prefix(['q', 'Q'])?.strip_prefix('=')?.parse().ok()).unwrap_or(1.0))
-    })
+    let accepted = headers
+        .get_all(header::ACCEPT)
+        .iter()
+        .filter_map(|accept| accept.to_str().ok());
+    accepted
+        .flat_map(|accept| accept.split(','))
+        .find_map(|one| {
+            let mut parts = one.split(';').map(str::trim);
+            parts
+                .next()
+                .filter(|named| named.eq_ignore_ascii_case(range))?;
+            Some(
+                parts
+                    .find_map(|part| {
+                        part.strip_prefix(['q', 'Q'])?
+                            .strip_prefix('=')?
+                            .parse()
+                            .ok()
+                    })
+                    .unwrap_or(1.0),
+            )
+        })
 }
 
 /// Whether the header `Accept` names this media type as acceptable.
@@ -82,7 +98,10 @@ pub(super) fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
 
 /// The error for an invalid request body.
 pub(super) fn bad_body(reason: impl std::fmt::Display) -> ApiError {
-    ApiError::new(ApiErrorKind::BadBody, format!("invalid request body: {reason}"))
+    ApiError::new(
+        ApiErrorKind::BadBody,
+        format!("invalid request body: {reason}"),
+    )
 }
 
 /// The error if the budget for responses has no room.
@@ -104,7 +123,11 @@ impl RequestContext {
     /// The grants of the credential, or else those of this host.
     pub(super) fn grants<'v>(&self, view: &'v View) -> Option<&'v Grants> {
         match &self.credential {
-            Some(credential) => view.cluster_state.credentials().get(&credential.id).map(|credential| &credential.grants),
+            Some(credential) => view
+                .cluster_state
+                .credentials()
+                .get(&credential.id)
+                .map(|credential| &credential.grants),
             None => view.member(view.node).map(|own| &own.grants),
         }
     }
@@ -132,29 +155,49 @@ impl RequestContext {
         };
         match timeout_at(self.deadline, self.app.handle.read()).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(ReadError::Stopped)) => Err(ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")),
+            Ok(Err(ReadError::Stopped)) => Err(ApiError::new(
+                ApiErrorKind::Unavailable,
+                "the node has stopped",
+            )),
             Ok(Err(_)) | Err(_) => Err(no_quorum()),
         }
     }
 
     /// Waits until the view has the registrations that this host has confirmed.
     async fn wait_for_own_services(&self) {
-        let Some(registry) = self.app.handle.role_handle::<ServiceRegistry>() else { return };
+        let Some(registry) = self.app.handle.role_handle::<ServiceRegistry>() else {
+            return;
+        };
         let node = &self.app.handle;
         registry
-            .publish_deferred(|seq| node.wait_for_view(move |view| view.configs.get(&view.node).is_none_or(|own| own.config.seq >= seq)))
+            .publish_deferred(|seq| {
+                node.wait_for_view(move |view| {
+                    view.configs
+                        .get(&view.node)
+                        .is_none_or(|own| own.config.seq >= seq)
+                })
+            })
             .await;
     }
 
     /// Waits while the node has only a part of the services, as after its start.
     pub(super) async fn wait_for_services(&self) -> Result<(), ApiError> {
         // If the disk of this host hangs, it must still list the services of the others.
-        let _ = timeout_at(self.deadline.min(Instant::now() + COLLECTING_PATIENCE), self.wait_for_own_services()).await;
+        let _ = timeout_at(
+            self.deadline.min(Instant::now() + COLLECTING_PATIENCE),
+            self.wait_for_own_services(),
+        )
+        .await;
         if !is_collecting(&*self.view()?) {
             return Ok(());
         }
         let collected = self.app.handle.wait_for_view(|view| !is_collecting(view));
-        if let Ok(Some(_)) = timeout_at(self.deadline.min(Instant::now() + COLLECTING_PATIENCE), collected).await {
+        if let Ok(Some(_)) = timeout_at(
+            self.deadline.min(Instant::now() + COLLECTING_PATIENCE),
+            collected,
+        )
+        .await
+        {
             return Ok(());
         }
         let detail = "this node is still collecting the services; try again, or ask another node";
@@ -167,8 +210,16 @@ impl RequestContext {
 
     /// Refuses the request until the cluster has a feature.
     pub(super) fn require_feature(&self, feature: &str, what: &str) -> Result<(), ApiError> {
-        let detail = || format!("{what} needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why");
-        self.view()?.cluster_state.has_feature(feature).then_some(()).ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
+        let detail = || {
+            format!(
+                "{what} needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why"
+            )
+        };
+        self.view()?
+            .cluster_state
+            .has_feature(feature)
+            .then_some(())
+            .ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
     }
 
     /// The catalog for the site of the node that the client has asked.
@@ -176,24 +227,43 @@ impl RequestContext {
         if !matches!(self.client, ClientAddr::Member(_)) {
             return self.app.catalog.clone();
         }
-        self.app.catalog.for_site(self.headers.get(SITE).and_then(|site| site.to_str().ok()?.parse().ok()))
+        self.app.catalog.for_site(
+            self.headers
+                .get(SITE)
+                .and_then(|site| site.to_str().ok()?.parse().ok()),
+        )
     }
 
     pub(super) fn catalog(&self) -> Result<Catalog, ApiError> {
         self.view().and_then(|_| {
-            self.shared_catalog().current().ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member"))
+            self.shared_catalog()
+                .current()
+                .ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member"))
         })
     }
 
     /// The view after a change was made. Also available if the node has stopped since, because the change is still valid.
     pub(super) fn view_after_change(&self) -> Result<Arc<View>, ApiError> {
-        let no_view = || ApiError::new(ApiErrorKind::OutcomeUnknown, "the change was made, but the node has no view to report it");
+        let no_view = || {
+            ApiError::new(
+                ApiErrorKind::OutcomeUnknown,
+                "the change was made, but the node has no view to report it",
+            )
+        };
         self.app.handle.view().ok_or_else(no_view)
     }
 
     /// A JSON response that reflects `view`.
-    pub(super) fn respond<T: Serialize>(&self, view: &View, body: &T) -> Result<Response, ApiError> {
-        Ok(response::with_view_headers(&self.app, view, response::json(body)))
+    pub(super) fn respond<T: Serialize>(
+        &self,
+        view: &View,
+        body: &T,
+    ) -> Result<Response, ApiError> {
+        Ok(response::with_view_headers(
+            &self.app,
+            view,
+            response::json(body),
+        ))
     }
 
     /// Status 304 if the client has this revision already, otherwise the response (RFC 9110, section 13.1.2).
@@ -210,19 +280,30 @@ impl RequestContext {
 
     /// The decoded body. An empty body counts as `{}`.
     pub(super) fn body<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
-        let bytes = if self.body.is_empty() { b"{}" } else { self.body.as_slice() };
+        let bytes = if self.body.is_empty() {
+            b"{}"
+        } else {
+            self.body.as_slice()
+        };
         decode_body(bytes).map_err(bad_body)
     }
 
     /// A parameter of the path, by its position.
     pub(super) fn path_parameter(&self, position: usize) -> &str {
-        self.path_parameters.get(position).map(String::as_str).unwrap_or_default()
+        self.path_parameters
+            .get(position)
+            .map(String::as_str)
+            .unwrap_or_default()
     }
 
     /// The path's parameter as a member name.
     pub(super) fn name(&self) -> Result<NodeName, ApiError> {
-        NodeName::new(self.path_parameter(0))
-            .map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid member name: {error}")))
+        NodeName::new(self.path_parameter(0)).map_err(|error| {
+            ApiError::new(
+                ApiErrorKind::NotFound,
+                format!("not a valid member name: {error}"),
+            )
+        })
     }
 
     /// Whether the client accepts an event stream.

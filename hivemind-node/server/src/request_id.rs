@@ -24,17 +24,26 @@ impl RequestIdGenerator {
         let mut start_id = [0; 4];
         // Without randomness, ids could repeat after a restart. Nothing depends on it.
         let _ = SystemRandom::new().fill(&mut start_id);
-        RequestIdGenerator { start_id: u32::from_be_bytes(start_id), count: AtomicU64::new(0) }
+        RequestIdGenerator {
+            start_id: u32::from_be_bytes(start_id),
+            count: AtomicU64::new(0),
+        }
     }
 
     /// The request's id.
     pub(super) fn id_of(&self, headers: &HeaderMap) -> HeaderValue {
-        let sent = headers.get(REQUEST_ID).filter(|id| id.to_str().is_ok_and(is_valid));
+        let sent = headers
+            .get(REQUEST_ID)
+            .filter(|id| id.to_str().is_ok_and(is_valid));
         sent.cloned().unwrap_or_else(|| self.new_id())
     }
 
     fn new_id(&self) -> HeaderValue {
-        short_header(format_args!("{:08x}-{:x}", self.start_id, self.count.fetch_add(1, Ordering::Relaxed)))
+        short_header(format_args!(
+            "{:08x}-{:x}",
+            self.start_id,
+            self.count.fetch_add(1, Ordering::Relaxed)
+        ))
     }
 }
 
@@ -58,7 +67,10 @@ mod tests {
         assert_eq!(of("a-1.B_2"), "a-1.B_2");
         for bad in ["", "a b", "a;b", "a\"", &"x".repeat(65)] {
             let new = of(bad);
-            assert!(new != bad && is_valid(new.to_str().unwrap()), "{bad:?} {new:?}");
+            assert!(
+                new != bad && is_valid(new.to_str().unwrap()),
+                "{bad:?} {new:?}"
+            );
         }
         assert_ne!(ids.id_of(&HeaderMap::new()), ids.id_of(&HeaderMap::new()));
     }

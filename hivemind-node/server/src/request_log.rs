@@ -87,19 +87,32 @@ impl<'a> RequestLog<'a> {
 
     /// Whether the client has asked to wait for a change. Tools for Consul do so with `index`.
     pub(super) fn asks_to_wait(&self) -> bool {
-        let mut parameters = self.uri.query().unwrap_or_default().split('&').filter_map(|parameter| parameter.split_once('='));
-        parameters.any(|(name, value)| matches!(name, "wait" | "index") && !matches!(value, "0" | "0s"))
+        let mut parameters = self
+            .uri
+            .query()
+            .unwrap_or_default()
+            .split('&')
+            .filter_map(|parameter| parameter.split_once('='));
+        parameters
+            .any(|(name, value)| matches!(name, "wait" | "index") && !matches!(value, "0" | "0s"))
     }
 
     /// Whether this is a successful step of a client that follows something. If that client reads the log, a line would cause its next request.
     fn is_routine(&self) -> bool {
-        if !self.status.is_some_and(|status| status.is_success() || status == StatusCode::NOT_MODIFIED) {
+        if !self
+            .status
+            .is_some_and(|status| status.is_success() || status == StatusCode::NOT_MODIFIED)
+        {
             return false;
         }
         let path = self.uri.path();
         let in_messages = path.strip_prefix(MESSAGES_PATH);
         match self.method {
-            Method::GET => self.asks_to_wait() || in_messages.is_some() || matches!(path, "/metrics" | member_figures::PATH),
+            Method::GET => {
+                self.asks_to_wait()
+                    || in_messages.is_some()
+                    || matches!(path, "/metrics" | member_figures::PATH)
+            }
             // The readers of a consumer fetch and settle records with this method.
             Method::POST => in_messages.is_some_and(|rest| rest.starts_with("consumers/")),
             _ => false,
@@ -135,15 +148,24 @@ impl Drop for RequestLog<'_> {
                 )
             };
         }
-        let is_refused = matches!(self.status, Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST));
+        let is_refused = matches!(
+            self.status,
+            Some(
+                StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST
+            )
+        );
         // The rate limit counts each of these statements separately, so a flood of one kind cannot displace another kind.
         match self.mark.and_then(|mark| mark.0.get()) {
             _ if self.is_routine() => write_line!(module_path!(), Level::DEBUG),
             _ if is_refused && self.credential.is_some() => write_line!(audit::REFUSAL),
             _ if is_refused => write_line!(audit::REFUSAL),
-            Some(Change::Cluster) if self.status.is_some_and(|status| status.is_client_error()) => write_line!(audit::CHANGE),
+            Some(Change::Cluster) if self.status.is_some_and(|status| status.is_client_error()) => {
+                write_line!(audit::CHANGE)
+            }
             Some(Change::Cluster) => write_line!(audit::CHANGE),
-            Some(Change::Data) if self.status.is_some_and(|status| status.is_client_error()) => write_line!(audit::WRITE),
+            Some(Change::Data) if self.status.is_some_and(|status| status.is_client_error()) => {
+                write_line!(audit::WRITE)
+            }
             Some(Change::Data) => write_line!(audit::WRITE),
             None if self.status.is_some() => write_line!(module_path!()),
             None => {}

@@ -57,12 +57,20 @@ pub(super) struct RequestPipeline {
 
 impl RequestPipeline {
     pub(super) fn new(app: Arc<AppState>, api: Api, slot: Arc<ConnectionSlot>) -> Self {
-        RequestPipeline { app, api, slot, is_plaintext: false }
+        RequestPipeline {
+            app,
+            api,
+            slot,
+            is_plaintext: false,
+        }
     }
 
     /// A pipeline that answers every request with the problem that TLS is required.
     pub(super) fn reject_plaintext(self) -> Self {
-        RequestPipeline { is_plaintext: true, ..self }
+        RequestPipeline {
+            is_plaintext: true,
+            ..self
+        }
     }
 
     pub(super) fn app(&self) -> &Arc<AppState> {
@@ -77,7 +85,8 @@ impl RequestPipeline {
         } else if self.app.settings.plaintext.contains(&local) {
             Some(ClientAddr::Plaintext(client))
         } else {
-            Some(ClientAddr::Tcp(client)).filter(|client| self.app.has_plain_loopback && client.is_loopback())
+            Some(ClientAddr::Tcp(client))
+                .filter(|client| self.app.has_plain_loopback && client.is_loopback())
         }
     }
 
@@ -88,22 +97,50 @@ impl RequestPipeline {
     /// Handles one request.
     ///
     /// hyper copies the future for each request. As an `async fn`, it would have room for the request three times.
-    pub(super) fn handle(&self, client: ClientAddr, request: Request<Incoming>) -> impl Future<Output = Result<Response, Infallible>> {
+    pub(super) fn handle(
+        &self,
+        client: ClientAddr,
+        request: Request<Incoming>,
+    ) -> impl Future<Output = Result<Response, Infallible>> {
         self.slot.connection.set_phase(Phase::Handling);
         let refusal = self.check(client, &request).err().map(Box::new);
         let (mut head, body) = request.into_parts();
         async move { Ok(self.respond(client, refusal, &mut head, body).await) }
     }
 
-    async fn respond(&self, client: ClientAddr, refusal: Option<Box<ApiError>>, head: &mut Parts, body: Incoming) -> Response {
+    async fn respond(
+        &self,
+        client: ClientAddr,
+        refusal: Option<Box<ApiError>>,
+        head: &mut Parts,
+        body: Incoming,
+    ) -> Response {
         let id_header = self.app.request_ids.id_of(&head.headers);
-        let id = id_header.to_str().expect("request ids have only valid characters");
+        let id = id_header
+            .to_str()
+            .expect("request ids have only valid characters");
         let method = head.method.clone();
-        let exchange = Exchange { app: &self.app, slot: &self.slot, client, upload: Upload::of(&body), change: ChangeMark::default() };
+        let exchange = Exchange {
+            app: &self.app,
+            slot: &self.slot,
+            client,
+            upload: Upload::of(&body),
+            change: ChangeMark::default(),
+        };
         let credential = self.identify(head);
         let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, head);
-        let says_close = |value: &HeaderValue| value.as_bytes().windows(5).any(|word| word.eq_ignore_ascii_case(b"close"));
-        let may_continue = head.version == Version::HTTP_11 && !head.headers.get_all(header::CONNECTION).iter().any(says_close);
+        let says_close = |value: &HeaderValue| {
+            value
+                .as_bytes()
+                .windows(5)
+                .any(|word| word.eq_ignore_ascii_case(b"close"))
+        };
+        let may_continue = head.version == Version::HTTP_11
+            && !head
+                .headers
+                .get_all(header::CONNECTION)
+                .iter()
+                .any(says_close);
         let reconnection = event_stream::reconnection(&method, &head.headers);
         let mut response = match refusal {
             None => self.route(&exchange, credential.as_ref(), head, body).await,
@@ -112,39 +149,65 @@ impl RequestPipeline {
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
                 Api::Own(_) | Api::Metrics(_) => {
-                    let stream = reconnection.and_then(|position| event_stream::try_again(&error, &position));
+                    let stream = reconnection
+                        .and_then(|position| event_stream::try_again(&error, &position));
                     stream.unwrap_or_else(|| error.write_to(response, id))
                 }
                 Api::OfRole(api) => {
                     let mut refusal = api.refusal(error.status(), &error.detail).map(Body::from);
-                    refusal.headers_mut().extend(error.retry_after.map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds))));
+                    refusal.headers_mut().extend(
+                        error
+                            .retry_after
+                            .map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds))),
+                    );
                     refusal
                 }
             };
         }
         if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
             response.headers_mut().remove(header::CONTENT_LENGTH);
-            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+            response
+                .headers_mut()
+                .insert(header::CONNECTION, HeaderValue::from_static("close"));
         } else if !exchange.upload.is_complete() {
-            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+            response
+                .headers_mut()
+                .insert(header::CONNECTION, HeaderValue::from_static("close"));
         } else if may_continue {
-            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
-            response.headers_mut().insert(const { HeaderName::from_static("keep-alive") }, HeaderValue::from_static(KEEP_ALIVE));
+            response
+                .headers_mut()
+                .insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
+            response.headers_mut().insert(
+                const { HeaderName::from_static("keep-alive") },
+                HeaderValue::from_static(KEEP_ALIVE),
+            );
         }
         self.app.counters.count_response(response.status().as_u16());
         // The duration of a wait says nothing about the speed of the node.
         if !log.asks_to_wait() {
             let counters = &self.app.counters;
-            let latencies = if method.is_safe() { &counters.reads } else { &counters.writes };
+            let latencies = if method.is_safe() {
+                &counters.reads
+            } else {
+                &counters.writes
+            };
             latencies.record(log.elapsed());
         }
         log.finish(response.status());
         let headers = response.headers_mut();
         // A response that another member has sent keeps its id, which is in its body and in the log of that member.
         headers.entry(REQUEST_ID).or_insert(id_header);
-        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        headers.insert(const { HeaderName::from_static("referrer-policy") }, HeaderValue::from_static("no-referrer"));
-        headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+        headers.insert(
+            header::X_CONTENT_TYPE_OPTIONS,
+            HeaderValue::from_static("nosniff"),
+        );
+        headers.insert(
+            const { HeaderName::from_static("referrer-policy") },
+            HeaderValue::from_static("no-referrer"),
+        );
+        headers
+            .entry(header::CACHE_CONTROL)
+            .or_insert(HeaderValue::from_static("no-store"));
         if body::size(&response).is_some() {
             self.slot.connection.set_phase(Phase::Answered);
             self.slot.end_stream();
@@ -161,7 +224,9 @@ impl RequestPipeline {
         let secret = of_role.as_deref().or_else(|| bearer(&head.headers))?;
         let credential = PresentedCredential::find(&self.app.handle, secret)?;
         if credential.status.is_valid() {
-            self.app.credential_uses.note(credential.hash, &self.app.handle);
+            self.app
+                .credential_uses
+                .note(credential.hash, &self.app.handle);
         }
         Some(credential)
     }
@@ -171,7 +236,11 @@ impl RequestPipeline {
         let is_of_role = matches!(self.api, Api::OfRole(_));
         let is_local = client.is_loopback() && !origin_check::is_forwarded(request.headers());
         let is_trusted = is_local || (is_of_role && matches!(client, ClientAddr::Plaintext(_)));
-        let is_exempt = if self.app.limits_loopback { is_local && (is_of_role || is_watch(request)) } else { is_trusted };
+        let is_exempt = if self.app.limits_loopback {
+            is_local && (is_of_role || is_watch(request))
+        } else {
+            is_trusted
+        };
         if !is_exempt {
             self.app.check_rate(client)?;
         }
@@ -181,8 +250,13 @@ impl RequestPipeline {
         }
         header_limits::check(request, &self.app.settings.limits)?;
         // The node that delivers a hook knows only its own ports. A notification must not write with the rights of that node's address.
-        if request.headers().contains_key(REVISION_HEADER) && request.headers().contains_key("webhook-id") {
-            return Err(ApiError::new(ApiErrorKind::Forbidden, "a web-hook cannot call hivemind; use the port of your program"));
+        if request.headers().contains_key(REVISION_HEADER)
+            && request.headers().contains_key("webhook-id")
+        {
+            return Err(ApiError::new(
+                ApiErrorKind::Forbidden,
+                "a web-hook cannot call hivemind; use the port of your program",
+            ));
         }
         // Prometheus may know this host by any name, which a file for all hosts cannot list.
         if matches!(self.api, Api::Metrics(_)) {
@@ -190,23 +264,38 @@ impl RequestPipeline {
         }
         let settings = &self.app.settings;
         // With TLS and without anonymous access, a foreign web page cannot read anything.
-        let is_anonymous_loopback = client.is_loopback() && (is_of_role || settings.tls.is_none() || settings.anonymous != Anonymous::None);
+        let is_anonymous_loopback = client.is_loopback()
+            && (is_of_role || settings.tls.is_none() || settings.anonymous != Anonymous::None);
         if is_anonymous_loopback || matches!(client, ClientAddr::Plaintext(_)) {
             origin_check::check(request, &self.app.own_hosts)?;
         }
         Ok(())
     }
 
-    async fn route(&self, exchange: &Exchange<'_>, credential: Option<&PresentedCredential>, head: &mut Parts, body: Incoming) -> Response {
+    async fn route(
+        &self,
+        exchange: &Exchange<'_>,
+        credential: Option<&PresentedCredential>,
+        head: &mut Parts,
+        body: Incoming,
+    ) -> Response {
         let router = match &self.api {
             Api::Own(router) | Api::Metrics(router) => router,
             Api::OfRole(api) => {
-                return Box::pin(role_requests::handle(&***api, exchange, credential, head, body)).await.into_response();
+                return Box::pin(role_requests::handle(
+                    &***api, exchange, credential, head, body,
+                ))
+                .await
+                .into_response();
             }
         };
         #[cfg(feature = "console")]
         if matches!(self.api, Api::Own(_))
-            && let Some(file) = hivemind_console::respond(&head.method, head.uri.path(), accepts(&head.headers, "text/html"))
+            && let Some(file) = hivemind_console::respond(
+                &head.method,
+                head.uri.path(),
+                accepts(&head.headers, "text/html"),
+            )
         {
             return file.map(Body::from);
         }
@@ -216,6 +305,10 @@ impl RequestPipeline {
 
 /// Whether a request only reads, and asks for an event stream or to wait.
 fn is_watch(request: &Request<Incoming>) -> bool {
-    let waits = request.uri().query().is_some_and(|query| query.split('&').any(|parameter| parameter.starts_with("wait=")));
+    let waits = request.uri().query().is_some_and(|query| {
+        query
+            .split('&')
+            .any(|parameter| parameter.starts_with("wait="))
+    });
     request.method() == Method::GET && (waits || accepts(request.headers(), EVENT_STREAM_TYPE))
 }

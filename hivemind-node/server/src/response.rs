@@ -35,7 +35,9 @@ pub(super) struct EndsConnection;
 pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response {
     let mut response = Response::new(body.into());
     response.headers_mut().reserve(USUAL_HEADERS);
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response
+        .headers_mut()
+        .insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
     response
 }
 
@@ -46,7 +48,9 @@ pub(super) fn json<T: Serialize>(value: &T) -> Response {
 
 /// Tells the client that this part of its request has had no effect.
 pub(super) fn name_ignored(response: &mut Response, name: &'static str) {
-    response.headers_mut().append("hivemind-ignored", HeaderValue::from_static(name));
+    response
+        .headers_mut()
+        .append("hivemind-ignored", HeaderValue::from_static(name));
 }
 
 /// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.
@@ -59,10 +63,30 @@ pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Res
 
 /// Adds the headers that describe the view from which the response was made.
 pub(super) fn with_view_headers(app: &AppState, view: &View, mut response: Response) -> Response {
-    let last_contact = app.handle.time_since_leader_contact().unwrap_or_else(|| app.handle.uptime());
+    let last_contact = app
+        .handle
+        .time_since_leader_contact()
+        .unwrap_or_else(|| app.handle.uptime());
     let headers = response.headers_mut();
-    headers.insert(POSITION, short_header(format_args!("{}", view.cluster_state.position())));
-    headers.insert(LAST_CONTACT, short_header(format_args!("{}.{:03}", last_contact.as_secs(), last_contact.subsec_millis())));
-    headers.insert(DEGRADED, HeaderValue::from_static(if view.condition.degraded { "true" } else { "false" }));
+    headers.insert(
+        POSITION,
+        short_header(format_args!("{}", view.cluster_state.position())),
+    );
+    headers.insert(
+        LAST_CONTACT,
+        short_header(format_args!(
+            "{}.{:03}",
+            last_contact.as_secs(),
+            last_contact.subsec_millis()
+        )),
+    );
+    headers.insert(
+        DEGRADED,
+        HeaderValue::from_static(if view.condition.degraded {
+            "true"
+        } else {
+            "false"
+        }),
+    );
     response
 }

@@ -31,7 +31,11 @@ const MAX_WAITS: u32 = 4;
 
 /// The use of the budget up to which a request for this many bytes gets them.
 fn limit_for(bytes: usize) -> usize {
-    if bytes < HUGE_RESPONSE { SHARED_BY_MANY } else { SHARED }
+    if bytes < HUGE_RESPONSE {
+        SHARED_BY_MANY
+    } else {
+        SHARED
+    }
 }
 
 /// The budget of one server.
@@ -63,14 +67,21 @@ impl State {
     /// another backup.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
         let fits = |bytes: usize| self.used + bytes <= limit_for(bytes);
-        let newest = self.waiting.iter().rev().find(|(_, (bytes, _))| *bytes < MAX_RESERVATION || fits(*bytes));
+        let newest = self
+            .waiting
+            .iter()
+            .rev()
+            .find(|(_, (bytes, _))| *bytes < MAX_RESERVATION || fits(*bytes));
         newest.filter(|(_, (bytes, _))| fits(*bytes))
     }
 
     /// The room that a request must leave for the newest one that waits.
     fn kept_from(&self, arrival: u64) -> usize {
         let newer = self.waiting.range(arrival + 1..).rev();
-        newer.map(|(_, (bytes, _))| *bytes).find(|bytes| *bytes < MAX_RESERVATION).unwrap_or(0)
+        newer
+            .map(|(_, (bytes, _))| *bytes)
+            .find(|bytes| *bytes < MAX_RESERVATION)
+            .unwrap_or(0)
     }
 
     /// Wakes only the request that gets room, or else the one that makes room. Thousands may wait.
@@ -83,7 +94,10 @@ impl State {
 
 impl ResponseBudget {
     pub(super) fn new(connections: Arc<OpenConnections>) -> Self {
-        ResponseBudget { connections, state: Mutex::default() }
+        ResponseBudget {
+            connections,
+            state: Mutex::default(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -125,19 +139,30 @@ pub(super) struct Reservation {
 
 /// The bytes that count for a response of this size.
 fn counted(size: usize) -> usize {
-    if size <= SMALL_RESPONSE { 0 } else { size.min(MAX_RESERVATION) }
+    if size <= SMALL_RESPONSE {
+        0
+    } else {
+        size.min(MAX_RESERVATION)
+    }
 }
 
 impl Reservation {
     /// An empty reservation.
     pub(super) fn new(budget: Arc<ResponseBudget>, connection: Arc<OpenConnection>) -> Self {
         let arrival = budget.state().arrive().into();
-        Reservation { budget, connection, bytes: AtomicUsize::new(0), arrival, shared_body: None }
+        Reservation {
+            budget,
+            connection,
+            bytes: AtomicUsize::new(0),
+            arrival,
+            shared_body: None,
+        }
     }
 
     /// The next events of a stream count as a new request.
     pub(super) fn arrive_again(&self) {
-        self.arrival.store(self.budget.state().arrive(), Ordering::Relaxed);
+        self.arrival
+            .store(self.budget.state().arrive(), Ordering::Relaxed);
     }
 
     fn bytes(&self) -> usize {
@@ -148,7 +173,9 @@ impl Reservation {
         let former = self.bytes.swap(bytes, Ordering::Relaxed);
         state.used = state.used - former + bytes;
         self.connection.reserved.fetch_add(bytes, Ordering::Relaxed);
-        self.connection.reserved.fetch_sub(former, Ordering::Relaxed);
+        self.connection
+            .reserved
+            .fetch_sub(former, Ordering::Relaxed);
         if bytes < former {
             state.wake();
         }
@@ -192,7 +219,11 @@ impl Reservation {
 
     fn fits(&self, state: &State, bytes: usize) -> bool {
         let kept = state.kept_from(self.arrival.load(Ordering::Relaxed));
-        let limit = if kept == 0 { limit_for(bytes) } else { limit_for(bytes).min(limit_for(kept)) };
+        let limit = if kept == 0 {
+            limit_for(bytes)
+        } else {
+            limit_for(bytes).min(limit_for(kept))
+        };
         state.used - self.bytes() + bytes + kept <= limit
     }
 
@@ -209,7 +240,8 @@ impl Reservation {
         let mut state = self.budget.state();
         self.store(&mut state, counted(size));
         if state.used > LIMIT {
-            self.budget.close_blocked(state.used - LIMIT, Duration::ZERO);
+            self.budget
+                .close_blocked(state.used - LIMIT, Duration::ZERO);
         }
     }
 
@@ -236,15 +268,24 @@ impl Reservation {
         loop {
             let is_newest = {
                 let mut state = budget.state();
-                if state.next().is_some_and(|(arrival, _)| *arrival == place.arrival) {
+                if state
+                    .next()
+                    .is_some_and(|(arrival, _)| *arrival == place.arrival)
+                {
                     state.admissions += 1;
                     return self.store(&mut state, bytes);
                 }
                 // One search for stalled clients is enough.
-                let is_newest = state.waiting.last_key_value().is_some_and(|(arrival, _)| *arrival == place.arrival);
+                let is_newest = state
+                    .waiting
+                    .last_key_value()
+                    .is_some_and(|(arrival, _)| *arrival == place.arrival);
                 if is_newest {
                     let needed: usize = state.waiting.values().map(|(bytes, _)| bytes).sum();
-                    budget.close_blocked((state.used + needed).saturating_sub(limit_for(bytes)), STALL_TIME);
+                    budget.close_blocked(
+                        (state.used + needed).saturating_sub(limit_for(bytes)),
+                        STALL_TIME,
+                    );
                 }
                 is_newest
             };
@@ -259,10 +300,15 @@ impl Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        let Some(address) = self.shared_body else { return self.set(0) };
+        let Some(address) = self.shared_body else {
+            return self.set(0);
+        };
         let body = (address, self.bytes());
         let mut state = self.budget.state();
-        let holders = state.shared.remove(&body).expect("the size of a shared body is final");
+        let holders = state
+            .shared
+            .remove(&body)
+            .expect("the size of a shared body is final");
         if holders > 1 {
             // The body still counts for the others.
             state.shared.insert(body, holders - 1);
@@ -282,8 +328,15 @@ struct Place<'a> {
 impl<'a> Place<'a> {
     fn new(budget: &'a ResponseBudget, arrival: u64, bytes: usize) -> Self {
         let woken = Arc::default();
-        budget.state().waiting.insert(arrival, (bytes, Arc::clone(&woken)));
-        Place { budget, arrival, woken }
+        budget
+            .state()
+            .waiting
+            .insert(arrival, (bytes, Arc::clone(&woken)));
+        Place {
+            budget,
+            arrival,
+            woken,
+        }
     }
 }
 
@@ -312,16 +365,22 @@ mod tests {
     }
 
     async fn gets_room(reservation: &Reservation, size: usize) -> bool {
-        timeout(STALL_TIME * 10, reservation.wait_for(size)).await.is_ok()
+        timeout(STALL_TIME * 10, reservation.wait_for(size))
+            .await
+            .is_ok()
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_a_client_that_does_not_read_loses_its_room() {
         let budget = budget();
-        let [reading, stalled, new] = [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
+        let [reading, stalled, new] =
+            [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
         assert!(new.try_grow(SMALL_RESPONSE) && !new.try_grow(MIB));
         assert!(!gets_room(&new, MIB).await);
-        assert_eq!((budget.connections.closed(), budget.state().waiting.len()), (0, 0));
+        assert_eq!(
+            (budget.connections.closed(), budget.state().waiting.len()),
+            (0, 0)
+        );
 
         stalled.connection.note_write(true);
         let close = async move { stalled.connection.closing().await };
@@ -336,7 +395,10 @@ mod tests {
         let [backup, older, newer] = [usize::MAX, 0, 0].map(|size| reserve(&budget, size));
         let finish = async move { drop(backup) };
         // The handler of the older request has taken longer.
-        assert_eq!(tokio::join!(biased; gets_room(&newer, usize::MAX), gets_room(&older, usize::MAX), finish), (true, false, ()));
+        assert_eq!(
+            tokio::join!(biased; gets_room(&newer, usize::MAX), gets_room(&older, usize::MAX), finish),
+            (true, false, ())
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -350,13 +412,17 @@ mod tests {
             tokio::time::sleep(STALL_POLL).await;
             drop(second);
         };
-        assert_eq!(tokio::join!(biased; gets_room(&newer, 48 * MIB), gets_room(&older, MIB), finish), (true, false, ()));
+        assert_eq!(
+            tokio::join!(biased; gets_room(&newer, 48 * MIB), gets_room(&older, MIB), finish),
+            (true, false, ())
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn responses_to_changes_displace_the_client_that_has_not_read_for_longest() {
         let budget = budget();
-        let [later, earlier, change] = [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
+        let [later, earlier, change] =
+            [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
         earlier.connection.note_write(true);
         tokio::time::advance(STALL_POLL).await;
         later.connection.note_write(true);
@@ -364,7 +430,13 @@ mod tests {
         assert_eq!(budget.connections.closed(), 0);
         for more in [1, 2] {
             change.set(LIMIT - SHARED + more);
-            assert_eq!((earlier.connection.is_closing(), later.connection.is_closing()), (true, false));
+            assert_eq!(
+                (
+                    earlier.connection.is_closing(),
+                    later.connection.is_closing()
+                ),
+                (true, false)
+            );
         }
     }
 }

@@ -45,11 +45,23 @@ struct RolePorts {
 }
 
 /// Serves the API of a role until the server stops.
-pub(super) async fn serve(app: Arc<AppState>, api: Arc<Box<dyn RoleApi>>, data_dir: Option<PathBuf>, mut questions: Questions) {
+pub(super) async fn serve(
+    app: Arc<AppState>,
+    api: Arc<Box<dyn RoleApi>>,
+    data_dir: Option<PathBuf>,
+    mut questions: Questions,
+) {
     let mut shutdown = app.shutdown.clone();
     let mut supervisor = app.handle.supervisor("takes the ports of a role");
     let standby = api.has_standby().then(|| Standby::open(data_dir));
-    let mut ports = RolePorts { app: Arc::clone(&app), api, standby, agent: None, bound: BTreeSet::new(), listeners: JoinSet::new() };
+    let mut ports = RolePorts {
+        app: Arc::clone(&app),
+        api,
+        standby,
+        agent: None,
+        bound: BTreeSet::new(),
+        listeners: JoinSet::new(),
+    };
     tokio::select! {
         () = async { while supervisor.must_restart(ports.run(&mut questions), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
@@ -62,11 +74,17 @@ impl RolePorts {
         let mut waiting: Vec<oneshot::Sender<ConsulHost>> = Vec::new();
         loop {
             let read = match &mut self.standby {
-                Some(standby) if standby.is_due() || !waiting.is_empty() => standby.refresh(&self.app).await,
+                Some(standby) if standby.is_due() || !waiting.is_empty() => {
+                    standby.refresh(&self.app).await
+                }
                 Some(_) | None => Ok(()),
             };
             let mut problems = Vec::new();
-            if self.standby.as_ref().is_none_or(|standby| standby.is_switched(&self.app)) {
+            if self
+                .standby
+                .as_ref()
+                .is_none_or(|standby| standby.is_switched(&self.app))
+            {
                 // It would watch this node, which takes the address of the agent.
                 self.agent = None;
                 problems = self.take();
@@ -76,15 +94,22 @@ impl RolePorts {
                 problems.extend(self.left_behind());
             }
             let problem = (!problems.is_empty()).then(|| problems.join(". "));
-            self.app.handle.set_problems_of("ports", ProblemKind::Role, problem.clone());
+            self.app
+                .handle
+                .set_problems_of("ports", ProblemKind::Role, problem.clone());
             if !waiting.is_empty() {
                 let answer = match read {
                     Ok(()) => self.describe(problem).await,
-                    Err(reason) => ConsulHost { problem: Some(reason), ..ConsulHost::default() },
+                    Err(reason) => ConsulHost {
+                        problem: Some(reason),
+                        ..ConsulHost::default()
+                    },
                 };
                 let answer = answer.or_in(self.api.datacenter().as_ref());
                 // A client may have left.
-                waiting.drain(..).for_each(|reply| drop(reply.send(answer.clone())));
+                waiting
+                    .drain(..)
+                    .for_each(|reply| drop(reply.send(answer.clone())));
             }
             tokio::select! {
                 _ = questions.recv_many(&mut waiting, MAX_QUESTIONS) => {}
@@ -97,7 +122,12 @@ impl RolePorts {
     fn left_behind(&self) -> Option<String> {
         // Before the first view, the site is unknown.
         self.app.handle.view()?;
-        let has_moved = self.app.consul_switch.borrow().as_ref()?.has_moved(&self.api.datacenter()?);
+        let has_moved = self
+            .app
+            .consul_switch
+            .borrow()
+            .as_ref()?
+            .has_moved(&self.api.datacenter()?);
         if !has_moved || self.missing().into_iter().any(is_taken) {
             return None;
         }
@@ -123,9 +153,14 @@ impl RolePorts {
         // The programs of one host must not use two systems.
         if self.standby.is_some()
             && self.bound.is_empty()
-            && let Some(address) = self.missing().into_iter().find(|address| is_taken(*address))
+            && let Some(address) = self
+                .missing()
+                .into_iter()
+                .find(|address| is_taken(*address))
         {
-            return vec![format!("this site has switched from Consul, but another program has {address}; stop and disable Consul's agent")];
+            return vec![format!(
+                "this site has switched from Consul, but another program has {address}; stop and disable Consul's agent"
+            )];
         }
         let mut problems = Vec::new();
         let api = Arc::clone(&self.api);
@@ -138,9 +173,15 @@ impl RolePorts {
                 Ok(listener) => {
                     self.bound.insert(address);
                     // It has a supervisor.
-                    self.listeners.spawn(accept_connections(listener, Arc::clone(&self.app), Api::OfRole(Arc::clone(&api))));
+                    self.listeners.spawn(accept_connections(
+                        listener,
+                        Arc::clone(&self.app),
+                        Api::OfRole(Arc::clone(&api)),
+                    ));
                 }
-                Err(error) => problems.push(format!("cannot listen on {address}: {error}; free it, or change {setting}")),
+                Err(error) => problems.push(format!(
+                    "cannot listen on {address}: {error}; free it, or change {setting}"
+                )),
             }
         }
         if let Some(dns) = self.dns() {
@@ -154,15 +195,29 @@ impl RolePorts {
 
     /// Beyond loopback the API has TLS, unless the server has plain HTTP on that IP address.
     fn listen(&self, address: SocketAddr) -> std::io::Result<Listener> {
-        let HttpSettings { plaintext, limits, tls, .. } = &self.app.settings;
+        let HttpSettings {
+            plaintext,
+            limits,
+            tls,
+            ..
+        } = &self.app.settings;
         if !accepts_remote_clients(address) {
             return Ok(Listener::Tcp(listen(address)?, None));
         }
         if plaintext.iter().any(|trusted| trusted.ip() == address.ip()) {
             return Ok(Listener::Plaintext(listen_early(address)?));
         }
-        let config = tls.clone().unwrap_or_else(|| tls::server_config(self.app.handle.certificate_resolver()));
-        Ok(Listener::Tcp(listen(address)?, Some(TlsHandshaker::new(config, limits.handshakes, limits.request_timeout))))
+        let config = tls
+            .clone()
+            .unwrap_or_else(|| tls::server_config(self.app.handle.certificate_resolver()));
+        Ok(Listener::Tcp(
+            listen(address)?,
+            Some(TlsHandshaker::new(
+                config,
+                limits.handshakes,
+                limits.request_timeout,
+            )),
+        ))
     }
 
     /// Also closes the open connections. Their clients could take locks here, while others take them in Consul.
@@ -176,11 +231,22 @@ impl RolePorts {
 
     async fn describe(&mut self, problem: Option<String>) -> ConsulHost {
         let missing = self.missing();
-        let mut host = ConsulHost { standby: self.standby.is_some(), problem, ..ConsulHost::default() };
-        host.ports = if missing.is_empty() && !self.bound.is_empty() { PortOwner::Hivemind } else { PortOwner::Free };
+        let mut host = ConsulHost {
+            standby: self.standby.is_some(),
+            problem,
+            ..ConsulHost::default()
+        };
+        host.ports = if missing.is_empty() && !self.bound.is_empty() {
+            PortOwner::Hivemind
+        } else {
+            PortOwner::Free
+        };
         if missing.into_iter().any(is_taken) {
             host.ports = PortOwner::Agent;
-            let is_waiting = self.standby.as_ref().is_some_and(|standby| !standby.is_switched(&self.app));
+            let is_waiting = self
+                .standby
+                .as_ref()
+                .is_some_and(|standby| !standby.is_switched(&self.app));
             if is_waiting && self.agent.is_none() {
                 self.agent = Some(AgentWatch::start(self.api.addresses().0).await);
             }

@@ -30,7 +30,9 @@ pub(super) async fn handle(
     head: &mut Parts,
     body: Incoming,
 ) -> Result<Response, ApiError> {
-    let Exchange { app, slot, client, .. } = *exchange;
+    let Exchange {
+        app, slot, client, ..
+    } = *exchange;
     head.extensions.insert(Instant::now().into_std());
     if let Some(switch) = app.consul_switch.borrow().as_ref() {
         head.extensions.insert(Arc::clone(switch));
@@ -51,11 +53,20 @@ pub(super) async fn handle(
     let body = Bytes::from(body::read(body, MAX_BODY_BYTES, limits.request_timeout).await?);
     exchange.upload.complete();
     if !head.method.is_safe() {
-        exchange.change.set(if api.changes_cluster(head) { Change::Cluster } else { Change::Data });
+        exchange.change.set(if api.changes_cluster(head) {
+            Change::Cluster
+        } else {
+            Change::Data
+        });
     }
     let mut reservation = Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection));
     loop {
-        let call = ApiCall { node: &app.handle, head, body: body.clone(), anonymous: app.anonymous(client, &head.headers).0.right() };
+        let call = ApiCall {
+            node: &app.handle,
+            head,
+            body: body.clone(),
+            anonymous: app.anonymous(client, &head.headers).0.right(),
+        };
         let answer = async {
             // The number of connections limits the memory of request bodies.
             if head.method.is_safe() && body.is_empty() {
@@ -70,23 +81,44 @@ pub(super) async fn handle(
             () = shutdown.stopped(), if may_wait => Err("the node stops"),
             () = patience::exhausted(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
         };
-        let response = response.map_err(|reason| ApiError::new(ApiErrorKind::Unavailable, reason))?;
-        if may_wait && response.status() != StatusCode::FORBIDDEN && credential.is_some_and(|credential| has_ended(app, credential)) {
-            return Err(ApiError::new(ApiErrorKind::Forbidden, "the credential was revoked or has expired while the request waited"));
+        let response =
+            response.map_err(|reason| ApiError::new(ApiErrorKind::Unavailable, reason))?;
+        if may_wait
+            && response.status() != StatusCode::FORBIDDEN
+            && credential.is_some_and(|credential| has_ended(app, credential))
+        {
+            return Err(ApiError::new(
+                ApiErrorKind::Forbidden,
+                "the credential was revoked or has expired while the request waited",
+            ));
         }
         let size = response.body().len();
         // A change must not be repeated.
         if !head.method.is_safe() || reservation.try_share(response.body()) {
-            return Ok(body::count_until_sent(response.map(Body::from), Arc::new(reservation)));
+            return Ok(body::count_until_sent(
+                response.map(Body::from),
+                Arc::new(reservation),
+            ));
         }
         drop(response);
-        if !patience::wait_aside(app, slot, client, reservation.wait_while_others_get_room(size, limits.write_timeout)).await {
+        if !patience::wait_aside(
+            app,
+            slot,
+            client,
+            reservation.wait_while_others_get_room(size, limits.write_timeout),
+        )
+        .await
+        {
             // Clients of other APIs may retry only after a server error.
-            return Err(ApiError { kind: ApiErrorKind::Unavailable, ..no_room() });
+            return Err(ApiError {
+                kind: ApiErrorKind::Unavailable,
+                ..no_room()
+            });
         }
     }
 }
 
 fn has_ended(app: &AppState, credential: &PresentedCredential) -> bool {
-    PresentedCredential::with_hash(&app.handle, credential.hash).is_none_or(|found| !found.status.is_valid())
+    PresentedCredential::with_hash(&app.handle, credential.hash)
+        .is_none_or(|found| !found.status.is_valid())
 }

@@ -37,24 +37,48 @@ impl RouteTable {
         let mut by_path: BTreeMap<&str, Vec<&'static Route>> = BTreeMap::new();
         for route in routes {
             let of_path = by_path.entry(route.operation.path).or_default();
-            assert!(of_path.iter().all(|other| other.operation.method != route.operation.method), "a path has each method once");
+            assert!(
+                of_path
+                    .iter()
+                    .all(|other| other.operation.method != route.operation.method),
+                "a path has each method once"
+            );
             of_path.push(route);
         }
         let mut paths = matchit::Router::new();
         for (path, routes) in by_path {
-            paths.insert(path, routes).expect("the patterns are valid, and do not overlap");
+            paths
+                .insert(path, routes)
+                .expect("the patterns are valid, and do not overlap");
         }
         RouteTable(paths)
     }
 
     pub(super) fn find(&self, method: &http::Method, path: &str) -> Found {
-        let Ok(matched) = self.0.at(path) else { return Found::Nothing };
-        let routes = matched.value;
-        let Some(route) = routes.iter().find(|route| names_of(route.operation.method).contains(&method.as_str())) else {
-            let allowed: Vec<&str> = routes.iter().flat_map(|route| names_of(route.operation.method)).copied().collect();
-            return Found::OtherMethods(HeaderValue::from_str(&allowed.join(",")).expect("the names of methods are letters"));
+        let Ok(matched) = self.0.at(path) else {
+            return Found::Nothing;
         };
-        let parameters = matched.params.iter().map(|(_, value)| percent_decode_str(value).decode_utf8().ok().map(Cow::into_owned));
+        let routes = matched.value;
+        let Some(route) = routes
+            .iter()
+            .find(|route| names_of(route.operation.method).contains(&method.as_str()))
+        else {
+            let allowed: Vec<&str> = routes
+                .iter()
+                .flat_map(|route| names_of(route.operation.method))
+                .copied()
+                .collect();
+            return Found::OtherMethods(
+                HeaderValue::from_str(&allowed.join(","))
+                    .expect("the names of methods are letters"),
+            );
+        };
+        let parameters = matched.params.iter().map(|(_, value)| {
+            percent_decode_str(value)
+                .decode_utf8()
+                .ok()
+                .map(Cow::into_owned)
+        });
         Found::Route(route, parameters.collect())
     }
 }

@@ -42,8 +42,14 @@ pub(super) struct Router {
 impl Router {
     /// A router for all routes.
     pub(super) fn of_api(app: &AppState) -> Self {
-        let of_members = routes::use_reports::ROUTES.iter().chain(routes::metrics::MEMBER_ROUTES);
-        let of_lite: &[Route] = if app.lite.is_some() { routes::lite::ROUTES } else { &[] };
+        let of_members = routes::use_reports::ROUTES
+            .iter()
+            .chain(routes::metrics::MEMBER_ROUTES);
+        let of_lite: &[Route] = if app.lite.is_some() {
+            routes::lite::ROUTES
+        } else {
+            &[]
+        };
         Router {
             routes: RouteTable::new(routes::all().chain(of_members).chain(of_lite)),
             no_route: "this path does not exist; /openapi.json lists all paths",
@@ -53,18 +59,34 @@ impl Router {
     /// A router for the listener for metrics.
     pub(super) fn of_metrics() -> Self {
         Router {
-            routes: RouteTable::new(routes::metrics::OPEN_ROUTES.iter().chain(routes::health::ROUTES)),
+            routes: RouteTable::new(
+                routes::metrics::OPEN_ROUTES
+                    .iter()
+                    .chain(routes::health::ROUTES),
+            ),
             no_route: "this port has only /metrics, /healthz and /readyz; the API is at the address in `http.listen`",
         }
     }
 
-    pub(super) async fn respond(&self, exchange: &Exchange<'_>, head: &mut Parts, body: Incoming) -> Response {
+    pub(super) async fn respond(
+        &self,
+        exchange: &Exchange<'_>,
+        head: &mut Parts,
+        body: Incoming,
+    ) -> Response {
         let translation = Translation::of_request(head, exchange.app.has_former_names);
         let is_head = head.method == http::Method::HEAD;
         let mut response = match self.routes.find(&head.method, head.uri.path()) {
-            Found::Route(route, parameters) => handle(route, parameters, translation, exchange, head, body).await.into_response(),
+            Found::Route(route, parameters) => {
+                handle(route, parameters, translation, exchange, head, body)
+                    .await
+                    .into_response()
+            }
             Found::OtherMethods(allowed) => {
-                let error = ApiError::new(ApiErrorKind::Method, "this path supports only the methods in the header `Allow`");
+                let error = ApiError::new(
+                    ApiErrorKind::Method,
+                    "this path supports only the methods in the header `Allow`",
+                );
                 let mut response = error.into_response();
                 response.headers_mut().insert(header::ALLOW, allowed);
                 response
@@ -74,7 +96,10 @@ impl Router {
         // For other methods, hyper takes the length from the body.
         if is_head {
             if let Some(size) = body::size(&response) {
-                response.headers_mut().entry(header::CONTENT_LENGTH).or_insert(size.into());
+                response
+                    .headers_mut()
+                    .entry(header::CONTENT_LENGTH)
+                    .or_insert(size.into());
             }
             *response.body_mut() = Body::empty();
         }
@@ -90,8 +115,13 @@ async fn handle(
     parts: &mut Parts,
     body: Incoming,
 ) -> Result<Response, ApiError> {
-    let Exchange { app, slot, client, .. } = *exchange;
-    let reservation = Arc::new(Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection)));
+    let Exchange {
+        app, slot, client, ..
+    } = *exchange;
+    let reservation = Arc::new(Reservation::new(
+        Arc::clone(&app.budget),
+        Arc::clone(&slot.connection),
+    ));
     let operation = &route.operation;
     let max_body = app.settings.limits.body_bytes.max(match operation.body {
         None | Some(RequestBody::Json { .. }) => 0,
@@ -101,7 +131,10 @@ async fn handle(
     check_length(&parts.headers, max_body)?;
     let (route, options) = route.bind(parts.uri.query().unwrap_or_default())?;
     if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
-        return Err(ApiError::new(ApiErrorKind::Forbidden, "members cannot pass this request on; send it to the node that it concerns"));
+        return Err(ApiError::new(
+            ApiErrorKind::Forbidden,
+            "members cannot pass this request on; send it to the node that it concerns",
+        ));
     }
     let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
     let mut credential = None;
@@ -110,16 +143,34 @@ async fn handle(
         let needed = match operation.is_about_records {
             true => NeededRight::Records(right),
             false if operation.is_for_monitoring => NeededRight::Monitoring,
-            false => NeededRight::Cluster(if options.dry_run { right.min(Right::Write) } else { right }),
+            false => NeededRight::Cluster(if options.dry_run {
+                right.min(Right::Write)
+            } else {
+                right
+            }),
         };
         match client {
             // Clients of the Unix socket have all rights of the node, unless they use those of a credential for records.
-            ClientAddr::Unix(_) if !operation.is_about_records || !parts.headers.contains_key(header::AUTHORIZATION) => {}
-            ClientAddr::Unix(_) | ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => {
+            ClientAddr::Unix(_)
+                if !operation.is_about_records
+                    || !parts.headers.contains_key(header::AUTHORIZATION) => {}
+            ClientAddr::Unix(_)
+            | ClientAddr::Tcp(_)
+            | ClientAddr::Plaintext(_)
+            | ClientAddr::Member(_) => {
                 // Without a view, the node knows no credentials. Report this instead of rejecting a valid one.
-                let find =
-                    |secret: &str| app.handle.view().map_or_else(|| app.view(), Ok).map(|_| PresentedCredential::find(&app.handle, secret));
-                credential = authorization::check(find, app.anonymous(client, &parts.headers), &parts.headers, needed)?;
+                let find = |secret: &str| {
+                    app.handle
+                        .view()
+                        .map_or_else(|| app.view(), Ok)
+                        .map(|_| PresentedCredential::find(&app.handle, secret))
+                };
+                credential = authorization::check(
+                    find,
+                    app.anonymous(client, &parts.headers),
+                    &parts.headers,
+                    needed,
+                )?;
             }
         }
     }
@@ -128,8 +179,12 @@ async fn handle(
     if options.wait.is_zero() && slot.is_stream() {
         Box::pin(slot.become_connection()).await?;
     }
-    let path_parameters =
-        path_parameters.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
+    let path_parameters = path_parameters.ok_or_else(|| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            "the name in the path is not valid UTF-8",
+        )
+    })?;
     let body = body::read(body, max_body, app.settings.limits.request_timeout).await?;
     let deadline = Instant::now() + app.settings.limits.request_timeout;
     exchange.upload.complete();
@@ -138,7 +193,11 @@ async fn handle(
         Some(expected) => check_body(expected, &parts.headers, body)?,
         None => Vec::new(),
     };
-    let retry = if operation.writes_records() { retries::identify(app, client, credential.as_ref(), parts, &body)? } else { None };
+    let retry = if operation.writes_records() {
+        retries::identify(app, client, credential.as_ref(), parts, &body)?
+    } else {
+        None
+    };
     let mut request = RequestContext {
         app: Arc::clone(app),
         client,
@@ -165,11 +224,19 @@ async fn handle(
         Box::pin(request.wait_for_services()).await?;
     }
     if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
-        Box::pin(request.app.streams.make_room(client, &request.app.connections)).await;
+        Box::pin(
+            request
+                .app
+                .streams
+                .make_room(client, &request.app.connections),
+        )
+        .await;
     }
     let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
-        Some(forwardable) => Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?,
+        Some(forwardable) => {
+            Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?
+        }
     };
     if ignores_body {
         response::name_ignored(&mut response, "body");
@@ -180,10 +247,17 @@ async fn handle(
     {
         credential.check_again(&request.app.handle)?;
     }
-    Ok(response::with_stale_since(request.stale_since.get().copied(), body::count_until_sent(response, request.reservation)))
+    Ok(response::with_stale_since(
+        request.stale_since.get().copied(),
+        body::count_until_sent(response, request.reservation),
+    ))
 }
 
-async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext, forwardable: &Forwardable) -> Result<Response, ApiError> {
+async fn call_here_or_elsewhere(
+    route: &BoundRoute,
+    request: &mut RequestContext,
+    forwardable: &Forwardable,
+) -> Result<Response, ApiError> {
     if let Some(response) = forwardable.read(request).await {
         return Ok(response);
     }
@@ -195,13 +269,21 @@ async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext
 }
 
 /// Calls the handler. If the budget has no room for the response, waits and calls it again.
-async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
+async fn call_within_budget(
+    route: &BoundRoute,
+    request: &mut RequestContext,
+) -> Result<Response, ApiError> {
     let limits = request.app.settings.limits;
     loop {
-        let answer =
-            if route.operation.announces { Box::pin(announcing::call(route, request)).await } else { retries::call(route, request).await };
+        let answer = if route.operation.announces {
+            Box::pin(announcing::call(route, request)).await
+        } else {
+            retries::call(route, request).await
+        };
         let mut response = answer.unwrap_or_else(ApiError::into_response);
-        let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.options.dry_run;
+        let is_change = route.operation.method != Method::Get
+            && route.operation.right == Some(Right::Admin)
+            && !request.options.dry_run;
         if is_change && response.status().is_success() {
             routes::record_request(request, route.operation);
         }
@@ -212,30 +294,55 @@ async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) ->
         let needed = match request.needed_room.take() {
             Some(needed) => needed,
             // A change must not be repeated.
-            None if route.operation.method != Method::Get || request.reservation.try_grow(size) => return Ok(response),
+            None if route.operation.method != Method::Get || request.reservation.try_grow(size) => {
+                return Ok(response);
+            }
             None => size,
         };
         drop(response);
-        if !Box::pin(request.wait_aside(request.reservation.wait_while_others_get_room(needed, limits.write_timeout))).await {
+        if !Box::pin(
+            request.wait_aside(
+                request
+                    .reservation
+                    .wait_while_others_get_room(needed, limits.write_timeout),
+            ),
+        )
+        .await
+        {
             return Err(no_room());
         }
         // The first call has waited for a change already.
         request.options.wait = Duration::ZERO;
-        (request.deadline, request.stale_since) = (Instant::now() + limits.request_timeout, OnceLock::new());
+        (request.deadline, request.stale_since) =
+            (Instant::now() + limits.request_timeout, OnceLock::new());
     }
 }
 
 /// Checks a request body. JSON may be the content of a file with a byte order mark.
-fn check_body(expected: RequestBody, headers: &HeaderMap, mut bytes: Vec<u8>) -> Result<Vec<u8>, ApiError> {
+fn check_body(
+    expected: RequestBody,
+    headers: &HeaderMap,
+    mut bytes: Vec<u8>,
+) -> Result<Vec<u8>, ApiError> {
     if headers.contains_key(header::CONTENT_RANGE) {
-        return Err(ApiError::new(ApiErrorKind::BadRequest, "a part cannot be written; send the whole content, without `Content-Range`"));
+        return Err(ApiError::new(
+            ApiErrorKind::BadRequest,
+            "a part cannot be written; send the whole content, without `Content-Range`",
+        ));
     }
-    if !matches!(expected, RequestBody::Content) && bytes.first().is_some_and(|first| !first.is_ascii()) {
-        bytes = text_file::decode(&bytes).map_err(bad_body)?.into_owned().into_bytes();
+    if !matches!(expected, RequestBody::Content)
+        && bytes.first().is_some_and(|first| !first.is_ascii())
+    {
+        bytes = text_file::decode(&bytes)
+            .map_err(bad_body)?
+            .into_owned()
+            .into_bytes();
     }
     match expected {
         RequestBody::Content | RequestBody::Entry(_) => Ok(bytes),
-        RequestBody::Batch(_) if bytes.is_empty() => Err(bad_body("it is missing; send a JSON object")),
+        RequestBody::Batch(_) if bytes.is_empty() => {
+            Err(bad_body("it is missing; send a JSON object"))
+        }
         RequestBody::Json { .. } | RequestBody::Batch(_) => check_json_object(headers, bytes),
     }
 }
@@ -245,10 +352,16 @@ fn check_json_object(headers: &HeaderMap, bytes: Vec<u8>) -> Result<Vec<u8>, Api
     if bytes.is_empty() {
         return Ok(bytes);
     }
-    let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let media_type = headers
+        .get(header::CONTENT_TYPE)
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or_default();
     let mime_type = media_type.split(';').next().unwrap_or_default().trim();
     if !mime_type.eq_ignore_ascii_case("application/json") {
-        return Err(ApiError::new(ApiErrorKind::MediaType, "send the body with `Content-Type: application/json`, or send none"));
+        return Err(ApiError::new(
+            ApiErrorKind::MediaType,
+            "send the body with `Content-Type: application/json`, or send none",
+        ));
     }
     // serde would also accept an array for a struct.
     if bytes.trim_ascii_start().first() != Some(&b'{') {

@@ -37,7 +37,9 @@ use crate::request_pipeline::Api;
 #[derive(Debug, Error)]
 pub enum HttpBindError {
     /// Plain HTTP is only allowed on loopback addresses, because others could read the traffic.
-    #[error("plain HTTP is only served on loopback addresses, not on {address}; listen on 127.0.0.1 or [::1], or configure TLS")]
+    #[error(
+        "plain HTTP is only served on loopback addresses, not on {address}; listen on 127.0.0.1 or [::1], or configure TLS"
+    )]
     NotLoopback {
         /// The configured address.
         address: SocketAddr,
@@ -105,14 +107,20 @@ impl HttpListener {
                 bound.push(trusted);
                 continue;
             }
-            if is_redundant_fallback(trusted, &[address]) || is_redundant_fallback(trusted, &settings.plaintext) {
+            if is_redundant_fallback(trusted, &[address])
+                || is_redundant_fallback(trusted, &settings.plaintext)
+            {
                 continue;
             }
             let listener = listen_early(trusted).map_err(bind_error(trusted))?;
             bound.push(listener.local_addr().map_err(bind_error(trusted))?);
             plaintext.push(listener);
         }
-        let settings = HttpSettings { listen: address, plaintext: bound, ..settings };
+        let settings = HttpSettings {
+            listen: address,
+            plaintext: bound,
+            ..settings
+        };
         Ok(HttpListener {
             listener,
             socket: None,
@@ -139,7 +147,10 @@ impl HttpListener {
     /// # Errors
     /// [`UnixSocketError`].
     pub fn with_socket(self, path: &Path) -> Result<Self, UnixSocketError> {
-        Ok(HttpListener { socket: Some(UnixSocket::bind(path)?), ..self })
+        Ok(HttpListener {
+            socket: Some(UnixSocket::bind(path)?),
+            ..self
+        })
     }
 
     /// If the main address is for other machines, also serves plain HTTP on the same port of 127.0.0.1.
@@ -148,7 +159,10 @@ impl HttpListener {
         let main = self.settings.listen;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, main.port()));
         self.has_plain_loopback = accepts_remote_clients(main);
-        if self.has_plain_loopback && !covers(main, local) && !self.settings.plaintext.contains(&local) {
+        if self.has_plain_loopback
+            && !covers(main, local)
+            && !self.settings.plaintext.contains(&local)
+        {
             match listen(local) {
                 Ok(listener) => self.loopback = Some(listener),
                 // The settings do not name this address, so another node or a proxy may rightly have it.
@@ -168,19 +182,28 @@ impl HttpListener {
     /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
     #[must_use]
     pub fn with_former_names(self, has_former_names: bool) -> Self {
-        HttpListener { has_former_names, ..self }
+        HttpListener {
+            has_former_names,
+            ..self
+        }
     }
 
     /// Passes the requests about settings files to a daemon. Otherwise, they are refused.
     #[must_use]
     pub fn with_daemon(self, requests: mpsc::Sender<SettingsRequest>) -> Self {
-        HttpListener { daemon: Some(requests), ..self }
+        HttpListener {
+            daemon: Some(requests),
+            ..self
+        }
     }
 
     /// Whether the rate limit applies to loopback even if it has its default value.
     #[must_use]
     pub fn with_limit_on_loopback(self, limits_loopback: bool) -> Self {
-        HttpListener { limits_loopback, ..self }
+        HttpListener {
+            limits_loopback,
+            ..self
+        }
     }
 
     /// Adds the routes by which the console of `hivemind-lite` controls its nodes.
@@ -205,7 +228,10 @@ impl HttpListener {
     /// Warns before the certificate in these files expires.
     #[must_use]
     pub fn with_certificate_files(self, certificate_files: Option<CertificateFiles>) -> Self {
-        HttpListener { certificate_files, ..self }
+        HttpListener {
+            certificate_files,
+            ..self
+        }
     }
 
     /// The settings, with the ports that the system chose.
@@ -218,7 +244,14 @@ impl HttpListener {
     pub fn serve(self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> HttpServer {
         let (address, tasks) = (self.settings.listen, TaskTracker::new());
         let (stop, shutdown) = watch::channel(false);
-        let mut app = AppState::new(handle.clone(), self.settings, web_hooks, self.journal, tasks.clone(), ShutdownSignal(shutdown));
+        let mut app = AppState::new(
+            handle.clone(),
+            self.settings,
+            web_hooks,
+            self.journal,
+            tasks.clone(),
+            ShutdownSignal(shutdown),
+        );
         app.has_former_names = self.has_former_names;
         app.has_plain_loopback = self.has_plain_loopback;
         app.limits_loopback |= self.limits_loopback;
@@ -244,35 +277,72 @@ impl HttpListener {
                 tasks.spawn(declare_datacenter(Arc::clone(&app), datacenter));
             }
             // It has a supervisor.
-            tasks.spawn(role_ports::serve(Arc::clone(&app), api, self.data_dir, questions));
+            tasks.spawn(role_ports::serve(
+                Arc::clone(&app),
+                api,
+                self.data_dir,
+                questions,
+            ));
         }
-        let found: Vec<SocketAddr> = self.metrics_addresses.iter().filter_map(|address| address.find().ok()).collect();
+        let found: Vec<SocketAddr> = self
+            .metrics_addresses
+            .iter()
+            .filter_map(|address| address.find().ok())
+            .collect();
         for address in self.metrics_addresses {
-            if address.find().is_ok_and(|address| is_redundant_fallback(address, &found)) {
+            if address
+                .find()
+                .is_ok_and(|address| is_redundant_fallback(address, &found))
+            {
                 continue;
             }
             // It has a supervisor when it has the address.
             tasks.spawn(serve_metrics(Arc::clone(&app), address));
         }
         let limits = app.settings.limits;
-        let tls = app.settings.tls.clone().map(|config| TlsHandshaker::new(config, limits.handshakes, limits.request_timeout));
-        let others = self.plaintext.into_iter().map(Listener::Plaintext).chain(self.socket.map(Listener::Unix));
+        let tls =
+            app.settings.tls.clone().map(|config| {
+                TlsHandshaker::new(config, limits.handshakes, limits.request_timeout)
+            });
+        let others = self
+            .plaintext
+            .into_iter()
+            .map(Listener::Plaintext)
+            .chain(self.socket.map(Listener::Unix));
         let others = others.chain(self.loopback.map(|listener| Listener::Tcp(listener, None)));
-        for listener in others.chain([Listener::Tcp(self.listener, tls), Listener::Members(tunnels)]) {
+        for listener in others.chain([
+            Listener::Tcp(self.listener, tls),
+            Listener::Members(tunnels),
+        ]) {
             // It has a supervisor.
-            tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
+            tasks.spawn(accept_connections(
+                listener,
+                Arc::clone(&app),
+                router.clone(),
+            ));
         }
-        HttpServer { address, stop, tasks }
+        HttpServer {
+            address,
+            stop,
+            tasks,
+        }
     }
 }
 
 /// Reports services without a healthy instance, and those of revoked credentials, until the server stops.
 async fn report_services(app: Arc<AppState>) {
     let mut shutdown = app.shutdown.clone();
-    let mut of_revoked = app.handle.supervisor("looks for services of revoked credentials");
-    let mut of_lost = app.handle.supervisor("looks for services without a healthy instance");
+    let mut of_revoked = app
+        .handle
+        .supervisor("looks for services of revoked credentials");
+    let mut of_lost = app
+        .handle
+        .supervisor("looks for services without a healthy instance");
     let mut of_templates = app.handle.supervisor("reports stuck templates");
-    let report_templates = || app.stuck_templates.follow(|symptoms| app.handle.report_symptoms("templates", symptoms));
+    let report_templates = || {
+        app.stuck_templates
+            .follow(|symptoms| app.handle.report_symptoms("templates", symptoms))
+    };
     let report_lost = || lost_services::report(app.handle.clone(), &app.catalog);
     tokio::select! {
         () = async { while of_revoked.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
@@ -284,7 +354,9 @@ async fn report_services(app: Arc<AppState>) {
 
 /// Whether a wildcard listener gets the connections to `address`. The kernel then refuses a second listener there.
 fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
-    listener.ip().is_unspecified() && listener.port() == address.port() && listener.is_ipv4() == address.is_ipv4()
+    listener.ip().is_unspecified()
+        && listener.port() == address.port()
+        && listener.is_ipv4() == address.is_ipv4()
 }
 
 /// Calls `bind` until it succeeds. Meanwhile, its error is a problem of this part of the node. `None` if the server stops first.
@@ -297,10 +369,17 @@ async fn bind_when_possible(
     let mut shutdown = app.shutdown.clone();
     loop {
         let bound = bind();
-        app.handle.set_problems_of(part, kind, bound.as_ref().err().cloned());
+        app.handle
+            .set_problems_of(part, kind, bound.as_ref().err().cloned());
         match bound {
             Ok(socket) => return Some(socket),
-            Err(_) if timeout(Duration::from_secs(1), shutdown.stopped()).await.is_ok() => return None,
+            Err(_)
+                if timeout(Duration::from_secs(1), shutdown.stopped())
+                    .await
+                    .is_ok() =>
+            {
+                return None;
+            }
             Err(_) => {}
         }
     }
@@ -308,10 +387,25 @@ async fn bind_when_possible(
 
 async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
     let bind = || {
-        let address = address.find().map_err(|error| format!("cannot serve metrics: {error}; change http.metrics_listen"))?;
-        listen(address).map_err(|error| format!("cannot serve metrics on {address}: {error}; free it, or change http.metrics_listen"))
+        let address = address.find().map_err(|error| {
+            format!("cannot serve metrics: {error}; change http.metrics_listen")
+        })?;
+        listen(address).map_err(|error| {
+            format!(
+                "cannot serve metrics on {address}: {error}; free it, or change http.metrics_listen"
+            )
+        })
     };
-    let Some(socket) = bind_when_possible(&app, &format!("metrics at {address:?}"), ProblemKind::Settings, bind).await else { return };
+    let Some(socket) = bind_when_possible(
+        &app,
+        &format!("metrics at {address:?}"),
+        ProblemKind::Settings,
+        bind,
+    )
+    .await
+    else {
+        return;
+    };
     let api = Api::Metrics(Arc::new(Router::of_metrics()));
     accept_connections(Listener::Plaintext(socket), app, api).await;
 }
@@ -352,11 +446,31 @@ async fn record_history(app: Arc<AppState>) {
 
 /// The settings for the web-hooks of a node whose server has these settings.
 pub fn web_hook_settings(settings: &HttpSettings) -> DelivererSettings {
-    let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
-    let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
-    let main = (if settings.tls.is_some() { "https" } else { "http" }, settings.listen);
-    let own_api = [main].into_iter().chain(settings.plaintext.iter().map(|address| ("http", *address))).collect();
-    DelivererSettings { park_after: settings.park_web_hooks_after, own_ports, own_api }
+    let http_ports = settings
+        .plaintext
+        .iter()
+        .chain([&settings.listen])
+        .map(SocketAddr::port);
+    let own_ports = http_ports
+        .chain(settings.other_ports.iter().copied())
+        .collect();
+    let main = (
+        if settings.tls.is_some() {
+            "https"
+        } else {
+            "http"
+        },
+        settings.listen,
+    );
+    let own_api = [main]
+        .into_iter()
+        .chain(settings.plaintext.iter().map(|address| ("http", *address)))
+        .collect();
+    DelivererSettings {
+        park_after: settings.park_web_hooks_after,
+        own_ports,
+        own_api,
+    }
 }
 
 /// A running HTTP server. Dropping it stops it without waiting.

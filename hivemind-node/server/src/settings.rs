@@ -64,7 +64,10 @@ impl HttpSettings {
     /// Serves HTTPS (TLS 1.3) with the certificate that the cluster's CA issued for this node. A renewed certificate is used at once.
     #[must_use]
     pub fn with_certificate_of(self, node: &NodeHandle) -> Self {
-        HttpSettings { tls: Some(tls::server_config(node.certificate_resolver())), ..self }
+        HttpSettings {
+            tls: Some(tls::server_config(node.certificate_resolver())),
+            ..self
+        }
     }
 }
 
@@ -140,7 +143,8 @@ pub struct HttpLimits {
 impl HttpLimits {
     pub(super) fn has_own_rate(&self) -> bool {
         let default = HttpLimits::default();
-        self.requests_per_second != default.requests_per_second || self.request_burst != default.request_burst
+        self.requests_per_second != default.requests_per_second
+            || self.request_burst != default.request_burst
     }
 }
 

@@ -49,12 +49,22 @@ impl Standby {
     pub(super) fn open(data_dir: Option<PathBuf>) -> Self {
         let file = data_dir.map(|folder| folder.join(FILE));
         // Without a readable copy, the host takes no port until the voters answer.
-        let known = file.as_ref().and_then(|file| serde_json::from_slice(&hivemind_atomic_file::read(file).ok()??).ok());
-        Standby { file, known, is_saved: true, next_read: Instant::now() }
+        let known = file
+            .as_ref()
+            .and_then(|file| serde_json::from_slice(&hivemind_atomic_file::read(file).ok()??).ok());
+        Standby {
+            file,
+            known,
+            is_saved: true,
+            next_read: Instant::now(),
+        }
     }
 
     pub(super) fn is_switched(&self, app: &AppState) -> bool {
-        self.known.as_ref().zip(app.handle.view()).is_some_and(|(known, view)| known.includes(view.site()))
+        self.known
+            .as_ref()
+            .zip(app.handle.view())
+            .is_some_and(|(known, view)| known.includes(view.site()))
     }
 
     pub(super) fn is_due(&self) -> bool {
@@ -64,7 +74,12 @@ impl Standby {
     /// Reads the decision with a quorum. After an error, the last one stays in force.
     pub(super) async fn refresh(&mut self, app: &AppState) -> Result<(), String> {
         let found = read(app).await;
-        self.next_read = Instant::now() + if found.is_ok() { READ_INTERVAL } else { READ_TIMEOUT };
+        self.next_read = Instant::now()
+            + if found.is_ok() {
+                READ_INTERVAL
+            } else {
+                READ_TIMEOUT
+            };
         // Going back writes the key too. If it is missing, a deletion or an old backup must not close the ports of all hosts.
         if let Ok(Some(new)) = &found
             && self.known.as_ref() != Some(new)
@@ -72,41 +87,58 @@ impl Standby {
             self.known = Some(new.clone());
             self.is_saved = false;
         }
-        app.consul_switch.send_replace(Some(Arc::new(self.known.clone().unwrap_or_default())));
+        app.consul_switch
+            .send_replace(Some(Arc::new(self.known.clone().unwrap_or_default())));
         self.save(app).await;
         found.map(drop)
     }
 
     async fn save(&mut self, app: &AppState) {
-        let Some(file) = self.file.clone() else { return };
+        let Some(file) = self.file.clone() else {
+            return;
+        };
         if self.is_saved {
             return;
         }
         let json = serde_json::to_vec(&self.known).expect("the keys of its map are texts");
-        let saved = spawn_blocking(move || hivemind_atomic_file::replace(&file, &json)).await.unwrap_or_else(|error| Err(error.into()));
+        let saved = spawn_blocking(move || hivemind_atomic_file::replace(&file, &json))
+            .await
+            .unwrap_or_else(|error| Err(error.into()));
         self.is_saved = saved.is_ok();
-        let problem = saved.err().map(|error| format!("cannot save {FILE}: {error}; check the disk of the data folder"));
-        app.handle.set_problems_of("copy of the switch", ProblemKind::Storage, problem);
+        let problem = saved
+            .err()
+            .map(|error| format!("cannot save {FILE}: {error}; check the disk of the data folder"));
+        app.handle
+            .set_problems_of("copy of the switch", ProblemKind::Storage, problem);
     }
 }
 
 async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
     let table = StreamName::new(ConsulSwitch::TABLE).expect("a valid name");
-    let region = app.handle.region(RegionName::GLOBAL).without_copies().with_table(table);
+    let region = app
+        .handle
+        .region(RegionName::GLOBAL)
+        .without_copies()
+        .with_table(table);
     let deadline = Instant::now() + READ_TIMEOUT;
     let found = loop {
         match timeout_at(deadline, region.get_json(ConsulSwitch::KEY)).await {
             Ok(Ok(found)) => break Ok(found.map(|found| found.value)),
             Ok(Err(error)) if error.is_missing_stream() => break Ok(None),
             Ok(Err(error)) if !error.is_temporary() => {
-                break Err(format!("cannot read whether this site has switched from Consul: {error}"));
+                break Err(format!(
+                    "cannot read whether this site has switched from Consul: {error}"
+                ));
             }
             Ok(Err(_)) if Instant::now() < deadline => sleep(RETRY_DELAY).await,
             // A lost quorum or link is a problem of its own.
-            Ok(Err(_)) | Err(_) => return Err("it gets no answer from the voters; see `hivemind problems`".to_owned()),
+            Ok(Err(_)) | Err(_) => {
+                return Err("it gets no answer from the voters; see `hivemind problems`".to_owned());
+            }
         }
     };
-    app.handle.set_problems_of("standby", ProblemKind::Role, found.as_ref().err().cloned());
+    app.handle
+        .set_problems_of("standby", ProblemKind::Role, found.as_ref().err().cloned());
     found
 }
 
@@ -115,7 +147,11 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
 /// A reusable socket that does not listen is in no program's way. So an agent can start at this very moment.
 pub(super) fn is_taken(address: SocketAddr) -> bool {
     let bind = || {
-        let (socket, address) = create_socket(with_ipv4_fallback(address), socket2::Type::STREAM, socket2::Protocol::TCP)?;
+        let (socket, address) = create_socket(
+            with_ipv4_fallback(address),
+            socket2::Type::STREAM,
+            socket2::Protocol::TCP,
+        )?;
         if address.is_ipv6() {
             socket.set_only_v6(true)?;
         }
@@ -138,9 +174,16 @@ impl AgentWatch {
     /// Waits a moment for the first index.
     pub(super) async fn start(addresses: &[SocketAddr]) -> Self {
         let (sender, mut newest) = watch::channel(None);
-        let followers = addresses.iter().map(|address| follow_index(*address, sender.clone())).collect();
+        let followers = addresses
+            .iter()
+            .map(|address| follow_index(*address, sender.clone()))
+            .collect();
         drop(timeout(AGENT_TIMEOUT, newest.changed()).await);
-        AgentWatch { newest, last_question: Instant::now(), _followers: followers }
+        AgentWatch {
+            newest,
+            last_question: Instant::now(),
+            _followers: followers,
+        }
     }
 
     /// `None` if the agent has only HTTPS, or hides the index.
@@ -158,7 +201,10 @@ async fn follow_index(address: SocketAddr, newest: watch::Sender<Option<u64>>) {
     let mut known = None;
     loop {
         let start = Instant::now();
-        let index = timeout(2 * AGENT_WAIT, index_after(address, known.unwrap_or(0))).await.ok().flatten();
+        let index = timeout(2 * AGENT_WAIT, index_after(address, known.unwrap_or(0)))
+            .await
+            .ok()
+            .flatten();
         if index > known {
             known = index;
             newest.send_modify(|newest| *newest = index.max(*newest));
@@ -172,8 +218,27 @@ async fn follow_index(address: SocketAddr, newest: watch::Sender<Option<u64>>) {
 /// Sends one blocking query to the agent at this address of the host.
 async fn index_after(address: SocketAddr, known: u64) -> Option<u64> {
     // A connection to the wildcard address goes to loopback.
-    let mut connection = HttpSender::default().open(TcpStream::connect(address).await.ok()?, None).await.ok()?;
-    let path = format!("/v1/{CONSUL_INDEX_PATH}&wait={}s&index={known}", AGENT_WAIT.as_secs());
-    let answer = connection.send(request(Method::GET, "localhost", &path).body(String::new()).ok()?).await.ok()?;
-    answer.headers.get("x-consul-index")?.to_str().ok()?.parse().ok()
+    let mut connection = HttpSender::default()
+        .open(TcpStream::connect(address).await.ok()?, None)
+        .await
+        .ok()?;
+    let path = format!(
+        "/v1/{CONSUL_INDEX_PATH}&wait={}s&index={known}",
+        AGENT_WAIT.as_secs()
+    );
+    let answer = connection
+        .send(
+            request(Method::GET, "localhost", &path)
+                .body(String::new())
+                .ok()?,
+        )
+        .await
+        .ok()?;
+    answer
+        .headers
+        .get("x-consul-index")?
+        .to_str()
+        .ok()?
+        .parse()
+        .ok()
 }

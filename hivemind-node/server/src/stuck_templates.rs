@@ -23,7 +23,11 @@ impl StuckTemplates {
     /// Returns whether there was room.
     pub(super) fn add(&self, stuck: &StuckTemplate) -> bool {
         let output = short_line(&stuck.output);
-        let cause = if stuck.waits { "it waits for a key or other data that is missing" } else { "it fails, or a command fails or hangs" };
+        let cause = if stuck.waits {
+            "it waits for a key or other data that is missing"
+        } else {
+            "it fails, or a command fails or hangs"
+        };
         let message = format!(
             "the template {} is stuck, so {output} gets no changes: {cause}. The log of its process has the reason",
             short_line(&stuck.template)
@@ -44,7 +48,12 @@ impl StuckTemplates {
         let mut reports = self.0.subscribe();
         loop {
             let now = Instant::now();
-            let current: Vec<_> = reports.borrow_and_update().values().filter(|(_, end)| *end > now).cloned().collect();
+            let current: Vec<_> = reports
+                .borrow_and_update()
+                .values()
+                .filter(|(_, end)| *end > now)
+                .cloned()
+                .collect();
             let next_end = current.iter().map(|(_, end)| *end).min();
             report(current.into_iter().map(|(symptom, _)| symptom).collect());
             tokio::select! {
@@ -69,7 +78,12 @@ mod tests {
         assert!(templates.add(&StuckTemplate::default()));
         assert!(templates.add(&StuckTemplate::default()));
         let counts = RefCell::new(Vec::new());
-        timeout(2 * LIFETIME, templates.follow(|symptoms| counts.borrow_mut().push(symptoms.len()))).await.unwrap_err();
+        timeout(
+            2 * LIFETIME,
+            templates.follow(|symptoms| counts.borrow_mut().push(symptoms.len())),
+        )
+        .await
+        .unwrap_err();
         assert_eq!(counts.into_inner(), [1, 0]);
     }
 }

@@ -27,10 +27,15 @@ const SLOT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// TLS 1.3 with the certificate that `certificate_resolver` returns in each handshake. Sessions are not resumed, so a renewed certificate
 /// is used at once.
-pub(super) fn server_config(certificate_resolver: Arc<dyn ResolvesServerCert>) -> Arc<ServerConfig> {
-    let builder = ServerConfig::builder_with_provider(Arc::new(default_provider())).with_protocol_versions(&[&rustls::version::TLS13]);
-    let mut config =
-        builder.expect("the provider has cipher suites of TLS 1.3").with_no_client_auth().with_cert_resolver(certificate_resolver);
+pub(super) fn server_config(
+    certificate_resolver: Arc<dyn ResolvesServerCert>,
+) -> Arc<ServerConfig> {
+    let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_protocol_versions(&[&rustls::version::TLS13]);
+    let mut config = builder
+        .expect("the provider has cipher suites of TLS 1.3")
+        .with_no_client_auth()
+        .with_cert_resolver(certificate_resolver);
     config.alpn_protocols = vec![ALPN.to_vec()];
     config.send_tls13_tickets = 0;
     Arc::new(config)
@@ -51,9 +56,14 @@ pub(super) enum TlsHandshakeError {
 }
 
 /// Waits for the first byte of a client, and leaves it in the stream.
-pub(super) async fn begins_handshake(stream: &TcpStream, limit: Duration) -> Result<bool, TlsHandshakeError> {
+pub(super) async fn begins_handshake(
+    stream: &TcpStream,
+    limit: Duration,
+) -> Result<bool, TlsHandshakeError> {
     let mut first = [0];
-    timeout(limit, stream.peek(&mut first)).await.map_err(|_| TlsHandshakeError::Timeout)??;
+    timeout(limit, stream.peek(&mut first))
+        .await
+        .map_err(|_| TlsHandshakeError::Timeout)??;
     Ok(first == [TLS_HANDSHAKE])
 }
 
@@ -76,11 +86,18 @@ pub(super) struct TlsHandshaker {
 
 impl TlsHandshaker {
     pub(super) fn new(config: Arc<ServerConfig>, max_concurrent: usize, timeout: Duration) -> Self {
-        TlsHandshaker { acceptor: config.into(), slots: FairSlotPool::new(max_concurrent, max_concurrent), timeout }
+        TlsHandshaker {
+            acceptor: config.into(),
+            slots: FairSlotPool::new(max_concurrent, max_concurrent),
+            timeout,
+        }
     }
 
     /// Performs a handshake. The timeout includes the wait for a slot.
-    pub(super) async fn negotiate(&self, stream: TcpStream) -> Result<Negotiated, TlsHandshakeError> {
+    pub(super) async fn negotiate(
+        &self,
+        stream: TcpStream,
+    ) -> Result<Negotiated, TlsHandshakeError> {
         let handshake = async {
             // A silent client does not take a slot.
             if !begins_handshake(&stream, FIRST_BYTE_TIMEOUT).await? {
@@ -98,6 +115,8 @@ impl TlsHandshaker {
                 () = slot.revoked() => Err(TlsHandshakeError::TooMany),
             }
         };
-        timeout(self.timeout, handshake).await.unwrap_or(Err(TlsHandshakeError::Timeout))
+        timeout(self.timeout, handshake)
+            .await
+            .unwrap_or(Err(TlsHandshakeError::Timeout))
     }
 }

@@ -2,7 +2,9 @@
 
 use std::fs::DirBuilder;
 use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::{
+    DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _,
+};
 use std::path::{Path, PathBuf};
 
 use socket2::{Domain, SockAddr, Type};
@@ -46,12 +48,20 @@ pub(super) struct UnixSocket {
 impl UnixSocket {
     /// Creates the socket. Replaces the socket file of a process that has ended.
     pub(super) fn bind(path: &Path) -> Result<Self, UnixSocketError> {
-        let system_error = |source| UnixSocketError::System { path: path.to_owned(), source };
+        let system_error = |source| UnixSocketError::System {
+            path: path.to_owned(),
+            source,
+        };
         remove_stale_socket(path)?;
         let listener = UnixListener::bind(path).map_err(system_error)?;
         let file_id = file_id(path).map_err(system_error)?;
-        let socket = UnixSocket { listener, path: path.to_owned(), file_id };
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660)).map_err(system_error)?;
+        let socket = UnixSocket {
+            listener,
+            path: path.to_owned(),
+            file_id,
+        };
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))
+            .map_err(system_error)?;
         Ok(socket)
     }
 
@@ -60,8 +70,13 @@ impl UnixSocket {
         if self.has_file() {
             return Ok(false);
         }
-        let created = self.path.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o750).create(folder));
-        created.map_err(|source| UnixSocketError::System { path: self.path.clone(), source })?;
+        let created = self.path.parent().map_or(Ok(()), |folder| {
+            DirBuilder::new().recursive(true).mode(0o750).create(folder)
+        });
+        created.map_err(|source| UnixSocketError::System {
+            path: self.path.clone(),
+            source,
+        })?;
         *self = UnixSocket::bind(&self.path)?;
         Ok(true)
     }
@@ -82,18 +97,31 @@ impl Drop for UnixSocket {
 
 /// Removes the socket file of a process that has ended, and nothing else.
 fn remove_stale_socket(path: &Path) -> Result<(), UnixSocketError> {
-    let system_error = |source| UnixSocketError::System { path: path.to_owned(), source };
+    let system_error = |source| UnixSocketError::System {
+        path: path.to_owned(),
+        source,
+    };
     match std::fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(system_error(error)),
-        Ok(found) if !found.file_type().is_socket() => return Err(UnixSocketError::NotSocket { path: path.to_owned() }),
+        Ok(found) if !found.file_type().is_socket() => {
+            return Err(UnixSocketError::NotSocket {
+                path: path.to_owned(),
+            });
+        }
         Ok(_) => {}
     }
     match connect(path) {
-        Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => std::fs::remove_file(path).map_err(system_error),
-        Ok(()) => Err(UnixSocketError::InUse { path: path.to_owned() }),
+        Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+            std::fs::remove_file(path).map_err(system_error)
+        }
+        Ok(()) => Err(UnixSocketError::InUse {
+            path: path.to_owned(),
+        }),
         // Its queue is full.
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(UnixSocketError::InUse { path: path.to_owned() }),
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(UnixSocketError::InUse {
+            path: path.to_owned(),
+        }),
         Err(error) => Err(system_error(error)),
     }
 }
@@ -119,13 +147,19 @@ mod tests {
         let path = folder.path().join("hivemind.sock");
         std::fs::write(&path, "precious").unwrap();
         let error = UnixSocket::bind(&path).unwrap_err();
-        assert!(matches!(error, UnixSocketError::NotSocket { .. }), "{error}");
+        assert!(
+            matches!(error, UnixSocketError::NotSocket { .. }),
+            "{error}"
+        );
         assert_eq!(std::fs::read(&path).unwrap(), b"precious");
 
         let link = folder.path().join("link");
         std::os::unix::fs::symlink(&path, &link).unwrap();
         let error = UnixSocket::bind(&link).unwrap_err();
-        assert!(matches!(error, UnixSocketError::NotSocket { .. }), "{error}");
+        assert!(
+            matches!(error, UnixSocketError::NotSocket { .. }),
+            "{error}"
+        );
 
         std::fs::remove_file(&path).unwrap();
         drop(std::os::unix::net::UnixListener::bind(&path).unwrap());

@@ -42,16 +42,25 @@ pub(super) async fn run(app: &AppState) {
     let mut known_voters: Vec<NodeId> = Vec::new();
     loop {
         sleep(TICK).await;
-        let Some(view) = app.handle.view() else { continue };
+        let Some(view) = app.handle.view() else {
+            continue;
+        };
         let state = &view.cluster_state;
         let is_voter = state.is_voter(view.node);
         news = news.max(app.credential_uses.take_news());
         // A new voter knows no uses.
-        if is_voter && !state.voters().eq(known_voters.iter().copied()) && !app.credential_uses.all().is_empty() {
+        if is_voter
+            && !state.voters().eq(known_voters.iter().copied())
+            && !app.credential_uses.all().is_empty()
+        {
             known_voters = state.voters().collect();
             news = News::FirstUse;
         }
-        let pause = if is_voter { Duration::ZERO } else { pause_of_hosts(&view) };
+        let pause = if is_voter {
+            Duration::ZERO
+        } else {
+            pause_of_hosts(&view)
+        };
         let pause = match news {
             News::None => continue,
             News::LaterUse if state.is_aboard(view.node) => pause.max(INTERVAL_ABOARD),
@@ -61,10 +70,22 @@ pub(super) async fn run(app: &AppState) {
         if last_report.elapsed() < pause {
             continue;
         }
-        app.credential_uses.merge(Uses::new(), state.credential_table(), app.handle.wall_time());
+        app.credential_uses.merge(
+            Uses::new(),
+            state.credential_table(),
+            app.handle.wall_time(),
+        );
         save(app).await;
-        let is_reported = if is_voter { report_to_all(app, &view).await } else { report_to_one(app, &view).await.is_some() };
-        news = if is_reported { News::None } else { News::LaterUse };
+        let is_reported = if is_voter {
+            report_to_all(app, &view).await
+        } else {
+            report_to_one(app, &view).await.is_some()
+        };
+        news = if is_reported {
+            News::None
+        } else {
+            News::LaterUse
+        };
         last_report = Instant::now();
     }
 }
@@ -94,8 +115,14 @@ pub(super) async fn fetch(app: &AppState, view: &View) -> bool {
     if view.cluster_state.is_voter(view.node) {
         return view.cluster_state.has_feature(CREDENTIALS_2);
     }
-    let Ok(Some(uses)) = timeout(SHORT_TIMEOUT, report_to_one(app, view)).await else { return false };
-    app.credential_uses.merge(uses, view.cluster_state.credential_table(), app.handle.wall_time());
+    let Ok(Some(uses)) = timeout(SHORT_TIMEOUT, report_to_one(app, view)).await else {
+        return false;
+    };
+    app.credential_uses.merge(
+        uses,
+        view.cluster_state.credential_table(),
+        app.handle.wall_time(),
+    );
     true
 }
 
@@ -126,10 +153,19 @@ async fn report(app: &AppState, view: &View, voter: &MemberInfo) -> Option<Uses>
     }
     let send = async {
         let body = serde_json::to_vec(&app.credential_uses.all()).ok()?;
-        let request = Request::post(PATH).header(header::CONTENT_TYPE, "application/json").header(header::CONNECTION, "close");
+        let request = Request::post(PATH)
+            .header(header::CONTENT_TYPE, "application/json")
+            .header(header::CONNECTION, "close");
         let tunnel = app.handle.open_single_tunnel(voter).await?;
-        let response = exchange(tunnel, request.body(Body::from(body)).ok()?).await.filter(|response| response.status().is_success())?;
-        serde_json::from_slice(&to_bytes(Body::new(response.into_body()), MAX_BYTES).await.ok()?).ok()
+        let response = exchange(tunnel, request.body(Body::from(body)).ok()?)
+            .await
+            .filter(|response| response.status().is_success())?;
+        serde_json::from_slice(
+            &to_bytes(Body::new(response.into_body()), MAX_BYTES)
+                .await
+                .ok()?,
+        )
+        .ok()
     };
     // Boxed, because the state of a handshake would take memory on every idle host.
     timeout(REPORT_TIMEOUT, Box::pin(send)).await.ok()?

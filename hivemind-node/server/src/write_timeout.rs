@@ -24,10 +24,20 @@ pub(super) struct WriteTimeout<S> {
 
 impl<S> WriteTimeout<S> {
     pub(super) fn new(inner: S, timeout: Duration, connection: Arc<OpenConnection>) -> Self {
-        WriteTimeout { inner, timeout, timer: Box::pin(sleep(timeout)), is_blocked: false, connection }
+        WriteTimeout {
+            inner,
+            timeout,
+            timer: Box::pin(sleep(timeout)),
+            is_blocked: false,
+            connection,
+        }
     }
 
-    fn check_timeout<T>(&mut self, result: Poll<io::Result<T>>, cx: &mut Context<'_>) -> Poll<io::Result<T>> {
+    fn check_timeout<T>(
+        &mut self,
+        result: Poll<io::Result<T>>,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<T>> {
         if result.is_ready() {
             if std::mem::take(&mut self.is_blocked) {
                 self.connection.note_write(false);
@@ -45,13 +55,21 @@ impl<S> WriteTimeout<S> {
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         Pin::new(&mut self.inner).poll_read(cx, buffer)
     }
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         self.poll_write_vectored(cx, &[io::IoSlice::new(bytes)])
     }
 
@@ -60,7 +78,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
         self.inner.is_write_vectored()
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, cx: &mut Context<'_>, slices: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
         if result.is_ready() {
             self.connection.note_write(false);
@@ -89,11 +111,18 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_write_that_the_client_does_not_read_times_out() {
         let (near, mut far) = tokio::io::duplex(16);
-        let mut near = WriteTimeout::new(near, Duration::from_secs(30), Arc::new(OpenConnections::default()).add(0, None));
+        let mut near = WriteTimeout::new(
+            near,
+            Duration::from_secs(30),
+            Arc::new(OpenConnections::default()).add(0, None),
+        );
         near.write_all(&[1; 16]).await.unwrap();
         let mut bytes = [0; 16];
         far.read_exact(&mut bytes).await.unwrap();
         near.write_all(&[1; 16]).await.unwrap();
-        assert_eq!(near.write_all(&[2]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        assert_eq!(
+            near.write_all(&[2]).await.unwrap_err().kind(),
+            io::ErrorKind::TimedOut
+        );
     }
 }

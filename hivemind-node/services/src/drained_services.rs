@@ -38,10 +38,17 @@ impl DrainedServices {
     }
 
     /// Takes the health of all services, and returns the notices.
-    pub(crate) fn update(&mut self, services: BTreeMap<String, ServiceHealth>, now: Timestamp) -> Vec<Symptom> {
+    pub(crate) fn update(
+        &mut self,
+        services: BTreeMap<String, ServiceHealth>,
+        now: Timestamp,
+    ) -> Vec<Symptom> {
         let before = std::mem::take(&mut self.0);
         let mut notices = Vec::new();
-        for (name, _) in services.into_iter().filter(|(_, health)| health.healthy == 0 && !health.is_lost()) {
+        for (name, _) in services
+            .into_iter()
+            .filter(|(_, health)| health.healthy == 0 && !health.is_lost())
+        {
             // The clock may have been set back.
             let since = before.get(&name).map_or(now, |since| now.min(*since));
             if Period::new(since, PATIENCE).end <= now {
@@ -54,8 +61,12 @@ impl DrainedServices {
 }
 
 fn notice(name: &str) -> Symptom {
-    let message = format!("all instances of the service `{name}` have been drained for over an hour; `hivemind services {name}` shows why");
-    Symptom::new(ProblemKind::Role, NAME, message).about(ProblemSubject::Service(name.to_owned())).with_severity(ProblemSeverity::Notice)
+    let message = format!(
+        "all instances of the service `{name}` have been drained for over an hour; `hivemind services {name}` shows why"
+    );
+    Symptom::new(ProblemKind::Role, NAME, message)
+        .about(ProblemSubject::Service(name.to_owned()))
+        .with_severity(ProblemSeverity::Notice)
 }
 
 #[cfg(test)]
@@ -69,18 +80,54 @@ mod tests {
     #[test]
     fn a_notice_outlasts_a_restart() {
         let now = Timestamp(86_400_000);
-        let report = SymptomReport { member: NodeName::new("eu1").unwrap(), since: now, symptom: notice("db") };
-        let mut drained = DrainedServices::restored(&ProblemList { reports: vec![report], ..ProblemList::default() }.causes());
-        let services = ["db", "web"].map(|name| (name.to_owned(), ServiceHealth { drained: 1, ..ServiceHealth::default() }));
+        let report = SymptomReport {
+            member: NodeName::new("eu1").unwrap(),
+            since: now,
+            symptom: notice("db"),
+        };
+        let mut drained = DrainedServices::restored(
+            &ProblemList {
+                reports: vec![report],
+                ..ProblemList::default()
+            }
+            .causes(),
+        );
+        let services = ["db", "web"].map(|name| {
+            (
+                name.to_owned(),
+                ServiceHealth {
+                    drained: 1,
+                    ..ServiceHealth::default()
+                },
+            )
+        });
         assert_eq!(drained.update(services.into(), now), [notice("db")]);
     }
 
     #[test]
     fn the_hour_begins_again_after_an_instance_was_resumed() {
         let mut drained = DrainedServices::default();
-        for (minutes, healthy, count) in [(0, 0, 0), (59, 0, 0), (60, 0, 1), (61, 1, 0), (62, 0, 0), (122, 0, 1)] {
-            let services = BTreeMap::from([("db".to_owned(), ServiceHealth { healthy, drained: 1, ..ServiceHealth::default() })]);
-            assert_eq!(drained.update(services, Timestamp(minutes * 60_000)).len(), count, "after {minutes} min");
+        for (minutes, healthy, count) in [
+            (0, 0, 0),
+            (59, 0, 0),
+            (60, 0, 1),
+            (61, 1, 0),
+            (62, 0, 0),
+            (122, 0, 1),
+        ] {
+            let services = BTreeMap::from([(
+                "db".to_owned(),
+                ServiceHealth {
+                    healthy,
+                    drained: 1,
+                    ..ServiceHealth::default()
+                },
+            )]);
+            assert_eq!(
+                drained.update(services, Timestamp(minutes * 60_000)).len(),
+                count,
+                "after {minutes} min"
+            );
         }
     }
 }

@@ -29,21 +29,38 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
     loop {
         let is_complete = node.view().is_some_and(|view| !view.condition.incomplete);
         let should_report = is_complete && node.view().is_some_and(|view| is_reporter(&view));
-        let current = if should_report { catalog.current() } else { None };
+        let current = if should_report {
+            catalog.current()
+        } else {
+            None
+        };
         // While the node starts, a missing service has not been resumed.
         if is_complete {
-            let health = current.as_ref().map(Catalog::service_health).unwrap_or_default();
+            let health = current
+                .as_ref()
+                .map(Catalog::service_health)
+                .unwrap_or_default();
             node.report_symptoms("drained services", drained.update(health, node.wall_time()));
         }
         node.report_symptoms(
             "lost services",
-            current.zip(node.view()).map(|(catalog, view)| problems(&catalog, &view)).unwrap_or_default(),
+            current
+                .zip(node.view())
+                .map(|(catalog, view)| problems(&catalog, &view))
+                .unwrap_or_default(),
         );
         // Each node has its own results, so each one reports them.
-        let current = if node.view().is_some_and(|view| has_open_silent_port(&view)) { catalog.current() } else { None };
+        let current = if node.view().is_some_and(|view| has_open_silent_port(&view)) {
+            catalog.current()
+        } else {
+            None
+        };
         node.report_symptoms(
             "silent hosts",
-            current.zip(node.view()).map(|(catalog, view)| silence_problems(&catalog, &view)).unwrap_or_default(),
+            current
+                .zip(node.view())
+                .map(|(catalog, view)| silence_problems(&catalog, &view))
+                .unwrap_or_default(),
         );
         sleep(PAUSE).await;
         tokio::select! {
@@ -57,13 +74,23 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
 fn is_reporter(view: &View) -> bool {
     let state = &view.cluster_state;
     let kind = HostServices::kind();
-    let subscribes = |node: NodeId| view.member(node).is_some_and(|member| member.roles.iter().any(|role| role.subscribes.contains(&kind)));
+    let subscribes = |node: NodeId| {
+        view.member(node).is_some_and(|member| {
+            member
+                .roles
+                .iter()
+                .any(|role| role.subscribes.contains(&kind))
+        })
+    };
     if state.is_voter(view.node) {
         return subscribes(view.node);
     }
     let runs = |node: NodeId| view.is_reachable(node) && !view.has_failed(node);
     let has_voter = state.voters().any(|voter| subscribes(voter) && runs(voter));
-    !has_voter && state.listed_subscribers(&kind).any(|subscriber| subscriber == view.node)
+    !has_voter
+        && state
+            .listed_subscribers(&kind)
+            .any(|subscriber| subscriber == view.node)
 }
 
 fn problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
@@ -76,32 +103,62 @@ fn problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
     let is_explained = |service: &str| lost.get(service).is_some_and(|health| health.failing == 0);
     let mut down_hosts = down_hosts(catalog, view, is_explained);
     let describe = |name: &String| {
-        let message = format!("the service `{name}` has no healthy instance; `hivemind services {name}` shows why");
+        let message = format!(
+            "the service `{name}` has no healthy instance; `hivemind services {name}` shows why"
+        );
         // The hosts report failing checks with the same id.
-        let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message).about(ProblemSubject::Service(name.clone()));
-        symptom.with_severity(ProblemSeverity::Critical).explained_by(down_hosts.remove(name.as_str()).unwrap_or_default())
+        let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
+            .about(ProblemSubject::Service(name.clone()));
+        symptom
+            .with_severity(ProblemSeverity::Critical)
+            .explained_by(down_hosts.remove(name.as_str()).unwrap_or_default())
     };
     lost.keys().map(describe).collect()
 }
 
 /// The silent hosts of some services. A symptom names only a few, so ships at sea come last.
-fn down_hosts<'a>(catalog: &'a Catalog, view: &View, is_wanted: impl Fn(&str) -> bool) -> BTreeMap<&'a str, Vec<ProblemSubject>> {
+fn down_hosts<'a>(
+    catalog: &'a Catalog,
+    view: &View,
+    is_wanted: impl Fn(&str) -> bool,
+) -> BTreeMap<&'a str, Vec<ProblemSubject>> {
     let state = &view.cluster_state;
     let mut by_service = BTreeMap::<&str, BTreeSet<(bool, &String)>>::new();
-    for instance in catalog.with_down.values().map(|listed| &listed.detail.instance).filter(|instance| is_wanted(&instance.name)) {
-        let host = NodeName::new(&instance.host).ok().and_then(|name| state.host_by_name(&name));
+    for instance in catalog
+        .with_down
+        .values()
+        .map(|listed| &listed.detail.instance)
+        .filter(|instance| is_wanted(&instance.name))
+    {
+        let host = NodeName::new(&instance.host)
+            .ok()
+            .and_then(|name| state.host_by_name(&name));
         if instance.status == ServiceStatus::Unknown {
-            let is_at_sea = host.is_some_and(|host| host.is_aboard() && state.is_cut_off(host.node));
-            by_service.entry(&instance.name).or_default().insert((is_at_sea, &instance.host));
+            let is_at_sea =
+                host.is_some_and(|host| host.is_aboard() && state.is_cut_off(host.node));
+            by_service
+                .entry(&instance.name)
+                .or_default()
+                .insert((is_at_sea, &instance.host));
         }
     }
-    let subjects = |hosts: BTreeSet<(bool, &String)>| hosts.into_iter().map(|(_, name)| ProblemSubject::Host(name.clone())).collect();
-    by_service.into_iter().map(|(service, hosts)| (service, subjects(hosts))).collect()
+    let subjects = |hosts: BTreeSet<(bool, &String)>| {
+        hosts
+            .into_iter()
+            .map(|(_, name)| ProblemSubject::Host(name.clone()))
+            .collect()
+    };
+    by_service
+        .into_iter()
+        .map(|(service, hosts)| (service, subjects(hosts)))
+        .collect()
 }
 
 /// A proxy or DNS server has no catalog otherwise, and should not build one without need.
 fn has_open_silent_port(view: &View) -> bool {
-    let has_one = |host: &HostTrials| !host.has_just_stopped && host.ports.values().any(|port| *port == PortState::Open);
+    let has_one = |host: &HostTrials| {
+        !host.has_just_stopped && host.ports.values().any(|port| *port == PortState::Open)
+    };
     PortTrials::of(view).is_some_and(|trials| trials.hosts.values().any(has_one))
 }
 
@@ -113,7 +170,8 @@ fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
             "the service `{name}` gets requests on hosts whose daemons are silent; start these daemons, or repair their network. \
              `hivemind services {name}` shows the hosts"
         );
-        let symptom = Symptom::new(ProblemKind::Role, "silent-hosts", message).about(ProblemSubject::Service(name.to_owned()));
+        let symptom = Symptom::new(ProblemKind::Role, "silent-hosts", message)
+            .about(ProblemSubject::Service(name.to_owned()));
         symptom.explained_by(down_hosts.remove(name).unwrap_or_default())
     };
     services.into_iter().map(describe).collect()

@@ -17,17 +17,28 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 pub async fn declare(node: &NodeHandle, datacenter: &HostDatacenter) {
     while let Some(view) = node.wait_for_view(|view| is_due(view, datacenter)).await {
         // The next view shows the outcome.
-        let _ = node.propose_operation(ControlOperation::DeclareDatacenter { node: view.node, datacenter: datacenter.clone() }).await;
+        let _ = node
+            .propose_operation(ControlOperation::DeclareDatacenter {
+                node: view.node,
+                datacenter: datacenter.clone(),
+            })
+            .await;
         sleep(RETRY_DELAY).await;
     }
 }
 
 fn is_due(view: &View, datacenter: &HostDatacenter) -> bool {
     let state = &view.cluster_state;
-    let Some(own) = view.member(view.node).filter(|own| own.performs(CONSUL_ROLE)) else { return false };
+    let Some(own) = view
+        .member(view.node)
+        .filter(|own| own.performs(CONSUL_ROLE))
+    else {
+        return false;
+    };
     if !state.has_feature(V0_1_3) || !state.is_full() || view.condition.degraded {
         return false;
     }
     // A cluster without sites is one datacenter, and needs no event for each host.
-    state.declared_datacenter(&own.key) != Some(datacenter) && (own.site().is_some() || state.datacenters_since().is_some())
+    state.declared_datacenter(&own.key) != Some(datacenter)
+        && (own.site().is_some() || state.datacenters_since().is_some())
 }

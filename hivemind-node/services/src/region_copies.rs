@@ -8,11 +8,19 @@ use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
 
 /// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts that answer.
 pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
-    let plans = region_outlooks(state, hosts).into_iter().map(|outlook| RegionPlan {
-        name: outlook.region.map(String::from),
-        continues_on: outlook.continues_on.iter().map(ToString::to_string).collect(),
-        newest_copy: outlook.newest.map(|(host, copy)| describe_copy(&host, &copy)),
-    });
+    let plans = region_outlooks(state, hosts)
+        .into_iter()
+        .map(|outlook| RegionPlan {
+            name: outlook.region.map(String::from),
+            continues_on: outlook
+                .continues_on
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+            newest_copy: outlook
+                .newest
+                .map(|(host, copy)| describe_copy(&host, &copy)),
+        });
     plans.collect()
 }
 

@@ -17,20 +17,38 @@ pub async fn report(node: &NodeHandle) {
     // The list of credentials would not show that one was created and revoked between two looks.
     let position = |view: &View| view.cluster_state.position();
     let mut checked = None;
-    while let Some(current) = node.wait_for_view(|view| checked != Some(position(view))).await.map(|view| position(&view)) {
+    while let Some(current) = node
+        .wait_for_view(|view| checked != Some(position(view)))
+        .await
+        .map(|view| position(&view))
+    {
         let problem = find_problem(node).await;
         checked = problem.is_none().then_some(current);
-        node.set_problems_of("services of revoked credentials", ProblemKind::Role, problem);
+        node.set_problems_of(
+            "services of revoked credentials",
+            ProblemKind::Role,
+            problem,
+        );
         sleep(INTERVAL).await;
     }
 }
 
 async fn find_problem(node: &NodeHandle) -> Option<String> {
     // The role reports it if it cannot read its services.
-    let services = node.role_handle::<ServiceRegistry>()?.change(ChangeRequest::default()).await.ok()?.services;
+    let services = node
+        .role_handle::<ServiceRegistry>()?
+        .change(ChangeRequest::default())
+        .await
+        .ok()?
+        .services;
     let view = node.view()?;
-    let registered = services.entries.iter().filter_map(|entry| Some((entry.id.as_ref()?, entry.credential?)));
-    let revoked: Vec<_> = registered.filter(|(_, credential)| !view.cluster_state.credentials().contains_key(credential)).collect();
+    let registered = services
+        .entries
+        .iter()
+        .filter_map(|entry| Some((entry.id.as_ref()?, entry.credential?)));
+    let revoked: Vec<_> = registered
+        .filter(|(_, credential)| !view.cluster_state.credentials().contains_key(credential))
+        .collect();
     let (id, credential) = revoked.first()?;
     let id: String = id.chars().take(64).collect();
     Some(format!(

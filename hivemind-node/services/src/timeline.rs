@@ -10,12 +10,19 @@ use hivemind_runtime::NodeHandle;
 use crate::catalog::SharedCatalog;
 pub use crate::history::recorder::is_observer;
 use crate::history::recorder::keeps_journal;
-pub use crate::history::timeline::{JOURNAL_FILE, Journal, RecordChanges, Selection, entry, of_event};
+pub use crate::history::timeline::{
+    JOURNAL_FILE, Journal, RecordChanges, Selection, entry, of_event,
+};
 use crate::history::{self, History};
 
 /// Waits until the node is a voter or observer, and then records until it stops. `events` can add earlier events of the log.
 #[deprecated(since = "0.1.2", note = "use `history::record`")]
-pub async fn record(node: &NodeHandle, catalog: &SharedCatalog, journal: &Arc<Journal>, events: impl Future<Output = ()>) {
+pub async fn record(
+    node: &NodeHandle,
+    catalog: &SharedCatalog,
+    journal: &Arc<Journal>,
+    events: impl Future<Output = ()>,
+) {
     if node.wait_for_view(keeps_journal).await.is_none() {
         return;
     }

@@ -22,14 +22,22 @@ impl BackgroundSync {
         let (requests, requested) = sync_channel::<()>(1);
         let (running, stopped) = sync_channel::<Infallible>(0);
         let run = move || {
-            while requested.recv().is_ok() && stopped.recv_timeout(DELAY) == Err(RecvTimeoutError::Timeout) {
+            while requested.recv().is_ok()
+                && stopped.recv_timeout(DELAY) == Err(RecvTimeoutError::Timeout)
+            {
                 let _covered_by_this_sync = requested.try_recv();
                 sync();
             }
         };
         // Not supervised: it only waits and syncs. Without it, the system stores the file later.
-        let thread = thread::Builder::new().name("receipt-sync".into()).spawn(run)?;
-        Ok(BackgroundSync { requests, _running: running, _thread: JoinOnDrop(Some(thread)) })
+        let thread = thread::Builder::new()
+            .name("receipt-sync".into())
+            .spawn(run)?;
+        Ok(BackgroundSync {
+            requests,
+            _running: running,
+            _thread: JoinOnDrop(Some(thread)),
+        })
     }
 
     /// Call this after a write.

@@ -89,8 +89,21 @@ impl Cache {
         let entries = read(&path);
         if let Err(error @ CacheError::Newer) = &entries {
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
-            let failure = Arc::new(OnceLock::from(format!("{error}. Install that version, or move {} aside", path.display())));
-            return (Cache { path, budget, file: None, spare: None, unsaved: None, failure }, Vec::new());
+            let failure = Arc::new(OnceLock::from(format!(
+                "{error}. Install that version, or move {} aside",
+                path.display()
+            )));
+            return (
+                Cache {
+                    path,
+                    budget,
+                    file: None,
+                    spare: None,
+                    unsaved: None,
+                    failure,
+                },
+                Vec::new(),
+            );
         }
         let mut entries = entries.unwrap_or_else(|error| {
             let aside = move_aside(&path);
@@ -102,7 +115,14 @@ impl Cache {
             entries = read(&spare_path).unwrap_or_default();
         }
         let content = entries.clone().into_iter().collect();
-        let mut cache = Cache { path, budget, file: None, spare: None, unsaved: Some(entries), failure: Arc::default() };
+        let mut cache = Cache {
+            path,
+            budget,
+            file: None,
+            spare: None,
+            unsaved: Some(entries),
+            failure: Arc::default(),
+        };
         cache.save_all();
         (cache, content)
     }
@@ -110,8 +130,18 @@ impl Cache {
     /// Replaces both files with the unsaved content, if the disk has room for that.
     fn save_all(&mut self) {
         let has_room = |bytes: usize| self.budget.check(DiskUse::Cache, 2 * bytes as u64).is_ok();
-        let size = |entries: &Entries| entries.iter().map(|(key, value)| HEADER + key.len() + value.len()).sum::<usize>();
-        let Some(entries) = self.unsaved.take_if(|entries| has_room(MIN_ROOM) && has_room(MIN_ROOM + size(entries))) else { return };
+        let size = |entries: &Entries| {
+            entries
+                .iter()
+                .map(|(key, value)| HEADER + key.len() + value.len())
+                .sum::<usize>()
+        };
+        let Some(entries) = self
+            .unsaved
+            .take_if(|entries| has_room(MIN_ROOM) && has_room(MIN_ROOM + size(entries)))
+        else {
+            return;
+        };
         self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).ok();
         match CacheFile::create(&self.path, &entries) {
             Ok(file) => self.file = Some(file),
@@ -125,8 +155,15 @@ impl Cache {
     /// Moves the content to memory if the files have no room for a record of this size.
     fn pause_without_room(&mut self, bytes: u64) {
         let Some(file) = &self.file else { return };
-        let of_rewrite = if file.length + bytes > file.max_length() { file.length + bytes } else { 0 };
-        if self.budget.check(DiskUse::Cache, 2 * bytes + of_rewrite).is_err()
+        let of_rewrite = if file.length + bytes > file.max_length() {
+            file.length + bytes
+        } else {
+            0
+        };
+        if self
+            .budget
+            .check(DiskUse::Cache, 2 * bytes + of_rewrite)
+            .is_err()
             && let Ok(entries) = read(&self.path)
         {
             self.unsaved = Some(entries);
@@ -143,7 +180,11 @@ impl Cache {
         let record = record(changes);
         self.pause_without_room(record.len() as u64);
         let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
-        if self.spare.as_mut().is_some_and(|spare| spare.append(&spare_path, &record).is_err()) {
+        if self
+            .spare
+            .as_mut()
+            .is_some_and(|spare| spare.append(&spare_path, &record).is_err())
+        {
             self.spare = None;
         }
         // What was cleared must not return. If this fails too, the node still rejects the data of another cluster.
@@ -160,7 +201,9 @@ impl Cache {
             }
             return self.save_all();
         }
-        let Some(file) = self.file.as_mut() else { return };
+        let Some(file) = self.file.as_mut() else {
+            return;
+        };
         if let Err(error) = file.append(&self.path, &record) {
             self.file = None;
             self.failure.get_or_init(|| error.to_string());
@@ -190,8 +233,14 @@ impl CacheFile {
             writer.write_all(&record)?;
             length += record.len() as u64;
         }
-        writer.into_inner().map_err(io::IntoInnerError::into_error)?;
-        Ok(CacheFile { file: new.commit()?, length, initial_length: length })
+        writer
+            .into_inner()
+            .map_err(io::IntoInnerError::into_error)?;
+        Ok(CacheFile {
+            file: new.commit()?,
+            length,
+            initial_length: length,
+        })
     }
 
     fn append(&mut self, path: &Path, record: &[u8]) -> Result<(), CacheError> {
@@ -212,7 +261,9 @@ impl CacheFile {
 /// Encodes a batch of changes with its length and its checksum.
 fn record(changes: &[Change]) -> Vec<u8> {
     let mut record = vec![0; HEADER];
-    changes.iter().for_each(|change| codec::encode_into(change, &mut record));
+    changes
+        .iter()
+        .for_each(|change| codec::encode_into(change, &mut record));
     let (header, body) = record.split_at_mut(HEADER);
     header[..LENGTH].copy_from_slice(&(body.len() as u64).to_le_bytes());
     header[LENGTH..].copy_from_slice(&crc32fast::hash(body).to_le_bytes());
@@ -230,9 +281,15 @@ pub fn read_cache(path: &Path) -> Option<Vec<(Bytes, Bytes)>> {
 /// Reads all records. Ignores an incomplete last one, which a crash leaves behind.
 fn read(path: &Path) -> Result<Entries, CacheError> {
     let mut entries = Entries::new();
-    let Some(content) = atomic_file::read(path)? else { return Ok(entries) };
+    let Some(content) = atomic_file::read(path)? else {
+        return Ok(entries);
+    };
     // The last character of the magic number is the version.
-    if content.starts_with(&MAGIC[..7]) && content.get(7).is_some_and(|version| (MAGIC[7] + 1..=b'9').contains(version)) {
+    if content.starts_with(&MAGIC[..7])
+        && content
+            .get(7)
+            .is_some_and(|version| (MAGIC[7] + 1..=b'9').contains(version))
+    {
         return Err(CacheError::Newer);
     }
     let mut rest = content.strip_prefix(MAGIC).ok_or(CacheError::Damaged)?;
@@ -252,7 +309,8 @@ fn read(path: &Path) -> Result<Entries, CacheError> {
 
 fn apply_record(mut body: &[u8], entries: &mut Entries) -> Result<(), CacheError> {
     while !body.is_empty() {
-        let (change, length) = codec::decode_prefix::<Change, CHANGE_LIMIT>(body).map_err(|_| CacheError::Damaged)?;
+        let (change, length) =
+            codec::decode_prefix::<Change, CHANGE_LIMIT>(body).map_err(|_| CacheError::Damaged)?;
         change.apply_to(entries);
         body = &body[length..];
     }
@@ -275,8 +333,19 @@ mod tests {
 
     #[test]
     fn the_encoding_of_caches_is_as_released() {
-        let file = [&MAGIC[..], &record(&[put("a", Some("1".to_owned())), put("b", None), Change::Clear])].concat();
-        hivemind_types::testing::Format::new("cache", MAGIC[7] - b'0').with::<Change>("Change").with_bytes("file", file).assert_unchanged();
+        let file = [
+            &MAGIC[..],
+            &record(&[
+                put("a", Some("1".to_owned())),
+                put("b", None),
+                Change::Clear,
+            ]),
+        ]
+        .concat();
+        hivemind_types::testing::Format::new("cache", MAGIC[7] - b'0')
+            .with::<Change>("Change")
+            .with_bytes("file", file)
+            .assert_unchanged();
     }
 
     fn put(key: &'static str, value: Option<String>) -> Change {
@@ -291,12 +360,19 @@ mod tests {
         let large = "x".repeat(100 << 10);
         cache.apply(&[put("kept", Some(large.clone()))]);
         for _ in 0..100 {
-            cache.apply(&[put("changed", Some(large.clone())), put("removed", Some(large.clone()))]);
+            cache.apply(&[
+                put("changed", Some(large.clone())),
+                put("removed", Some(large.clone())),
+            ]);
             cache.apply(&[put("removed", None)]);
             assert!(fs::metadata(&path).unwrap().len() < 2 * MIN_REWRITE);
         }
         drop(cache);
-        let keys: Vec<Bytes> = Cache::open(path, DiskBudget::default()).1.into_iter().map(|(key, _)| key).collect();
+        let keys: Vec<Bytes> = Cache::open(path, DiskBudget::default())
+            .1
+            .into_iter()
+            .map(|(key, _)| key)
+            .collect();
         assert_eq!(keys, ["changed", "kept"]);
     }
 
@@ -332,7 +408,10 @@ mod tests {
         cache.apply(&[put("a", Some("1".to_owned()))]);
         cache.apply(&[put("b", Some("2".to_owned()))]);
         assert!(!path.exists());
-        assert_eq!(Cache::open(path, DiskBudget::default()).1, [("a".into(), "0".into())]);
+        assert_eq!(
+            Cache::open(path, DiskBudget::default()).1,
+            [("a".into(), "0".into())]
+        );
     }
 
     #[test]
@@ -341,7 +420,13 @@ mod tests {
         let path = folder.path().join("cache");
         let budget = DiskBudget::default();
         let (mut cache, _) = Cache::open(path.clone(), budget.clone());
-        for (key, free, saved) in [("a", 1 << 20, 1), ("b", 0, 1), ("c", 0, 1), ("d", 1 << 20, 4), ("e", 1 << 20, 5)] {
+        for (key, free, saved) in [
+            ("a", 1 << 20, 1),
+            ("b", 0, 1),
+            ("c", 0, 1),
+            ("d", 1 << 20, 4),
+            ("e", 1 << 20, 5),
+        ] {
             budget.simulate(1 << 30, free);
             cache.apply(&[put(key, Some("1".to_owned()))]);
             assert_eq!(read(&path).unwrap().len(), saved, "after {key}");

@@ -39,7 +39,9 @@ impl FileKind {
             FileKind::OwnConfig => b"hm:owncf",
             FileKind::Snapshot => b"hm:snaps",
             FileKind::Slot => b"hm:aside",
-            FileKind::Backup | FileKind::BackupWithFeatures | FileKind::BackupWithFiles => b"hm:backp",
+            FileKind::Backup | FileKind::BackupWithFeatures | FileKind::BackupWithFiles => {
+                b"hm:backp"
+            }
         }
     }
 
@@ -98,12 +100,18 @@ pub(crate) fn encode_head(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
 /// The version and the body in the beginning of a file, without any check.
 pub(super) fn peek(beginning: &[u8]) -> Option<(u32, &[u8])> {
     let (head, body) = beginning.split_at_checked(BODY_OFFSET)?;
-    Some((u32::from_le_bytes(head[8..12].try_into().expect("four bytes")), body))
+    Some((
+        u32::from_le_bytes(head[8..12].try_into().expect("four bytes")),
+        body,
+    ))
 }
 
 /// The size of a file, according to its beginning. `None` if that is too short, or of another kind.
 pub fn stated_size(kind: FileKind, beginning: &[u8]) -> Option<u64> {
-    let length = beginning.strip_prefix(kind.magic())?.get(4..)?.first_chunk()?;
+    let length = beginning
+        .strip_prefix(kind.magic())?
+        .get(4..)?
+        .first_chunk()?;
     Some(u64::from_le_bytes(*length).saturating_add(BODY_OFFSET as u64))
 }
 
@@ -126,7 +134,10 @@ pub fn has_right_checksum(mut file: impl Read) -> io::Result<bool> {
 pub fn decode_file(kind: FileKind, file: &[u8]) -> Result<&[u8], FileFormatError> {
     let found = file.len() as u64;
     let Some((header, rest)) = file.split_at_checked(HEADER_LENGTH) else {
-        return Err(FileFormatError::Length { found, expected: BODY_OFFSET as u64 });
+        return Err(FileFormatError::Length {
+            found,
+            expected: BODY_OFFSET as u64,
+        });
     };
     if !header.starts_with(kind.magic()) {
         return Err(FileFormatError::Magic);

@@ -25,7 +25,10 @@ pub(super) fn set_aside(data_folder: &Path, paths: &[PathBuf], why: &str) -> Res
     }
     let parent = data_folder.join(FOLDER);
     let target = create_unique_folder(&parent).map_err(|error| OpenError::io(&parent, error))?;
-    if existing.iter().any(|path| path.starts_with(data_folder.join("groups"))) {
+    if existing
+        .iter()
+        .any(|path| path.starts_with(data_folder.join("groups")))
+    {
         let records = data_folder.join(record_files::FOLDER);
         link_files(&records, &target).map_err(|error| OpenError::io(&records, error))?;
     }
@@ -81,11 +84,19 @@ fn report(target: &Path, why: &str) {
     tracing::error!(folder = %target.display(), "moved damaged Raft data aside: {why}");
 }
 
-#[expect(clippy::disallowed_methods, reason = "the name tells operators when the damage was found")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the name tells operators when the damage was found"
+)]
 fn create_unique_folder(parent: &Path) -> io::Result<PathBuf> {
-    let seconds = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    let seconds = SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default()
+        .as_secs();
     let mut names = (1_u64..).map(|number| parent.join(format!("{seconds}-{number}")));
-    let path = names.find(|path| !path.exists()).expect("a folder has few entries");
+    let path = names
+        .find(|path| !path.exists())
+        .expect("a folder has few entries");
     data_folder::create_private(&path)?;
     atomic_file::sync_parent(&path)?;
     atomic_file::sync_parent(parent)?;
@@ -96,11 +107,26 @@ fn create_unique_folder(parent: &Path) -> io::Result<PathBuf> {
 pub fn damaged_files_problem(data_folder: &Path) -> Option<String> {
     let parent = data_folder.join(FOLDER);
     let mut names = data_folder::file_names(&parent).ok()?;
-    let lost = names.iter().rev().find_map(|name| fs::read_to_string(parent.join(name).join(LOST)).ok());
-    let describe = |lost: String| format!("the disk has lost {}. These changes are gone, unless another voter has them. The ", lost.trim());
+    let lost = names
+        .iter()
+        .rev()
+        .find_map(|name| fs::read_to_string(parent.join(name).join(LOST)).ok());
+    let describe = |lost: String| {
+        format!(
+            "the disk has lost {}. These changes are gone, unless another voter has them. The ",
+            lost.trim()
+        )
+    };
     let loss = lost.map(describe).unwrap_or_default();
     let newest = parent.join(names.pop()?);
-    let others = if names.is_empty() { String::new() } else { format!(", and earlier ones to {} more folders next to it", names.len()) };
+    let others = if names.is_empty() {
+        String::new()
+    } else {
+        format!(
+            ", and earlier ones to {} more folders next to it",
+            names.len()
+        )
+    };
     Some(format!(
         "{loss}damaged files were moved to {}{others}; check the disk. When `hivemind voters` shows this host with all its copies again, move them out \
          of the data folder to end this problem. If the new copies need their room, move them to another disk now",

@@ -2,7 +2,9 @@
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
+use std::os::unix::fs::{
+    DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _,
+};
 use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
@@ -51,7 +53,10 @@ impl DataFolder {
         let lock = lock_folder(path)?;
         make_private(path).map_err(|error| OpenError::io(path, error))?;
         check_format(path)?;
-        Ok(DataFolder { path: path.to_path_buf(), _lock: lock })
+        Ok(DataFolder {
+            path: path.to_path_buf(),
+            _lock: lock,
+        })
     }
 
     pub(super) fn join(&self, name: &str) -> PathBuf {
@@ -68,7 +73,8 @@ impl DataFolder {
             return Ok(());
         }
         let path = self.join(FORMAT_FILE);
-        atomic_file::replace(&path, format!("{FORMAT_PREFIX}{format}\n").as_bytes()).map_err(|error| WriteError::io(&path, error))
+        atomic_file::replace(&path, format!("{FORMAT_PREFIX}{format}\n").as_bytes())
+            .map_err(|error| WriteError::io(&path, error))
     }
 }
 
@@ -77,7 +83,11 @@ fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     let metadata = fs::metadata(path).map_err(|error| OpenError::io(path, error))?;
     let (owner, group) = (metadata.uid(), metadata.gid());
     if owner != 0 && rustix::process::geteuid().is_root() {
-        Err(OpenError::OtherOwner { path: path.to_path_buf(), owner, group })
+        Err(OpenError::OtherOwner {
+            path: path.to_path_buf(),
+            owner,
+            group,
+        })
     } else {
         Ok(())
     }
@@ -86,7 +96,12 @@ fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
 /// Closes a folder to other users. A volume that belongs to root keeps its mode, and the modes of the files protect their content.
 fn make_private(path: &Path) -> io::Result<()> {
     match fs::set_permissions(path, Permissions::from_mode(0o700)) {
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied && fs::metadata(path)?.uid() == 0 => Ok(()),
+        Err(error)
+            if error.kind() == io::ErrorKind::PermissionDenied
+                && fs::metadata(path)?.uid() == 0 =>
+        {
+            Ok(())
+        }
         result => result,
     }
 }
@@ -99,7 +114,11 @@ pub(super) fn create_private(path: &Path) -> io::Result<()> {
 pub(super) fn create(path: &Path) -> Result<(), OpenError> {
     match fs::metadata(path) {
         Ok(found) if found.is_dir() => return Ok(()),
-        Ok(_) => return Err(OpenError::NotADirectory { path: path.to_path_buf() }),
+        Ok(_) => {
+            return Err(OpenError::NotADirectory {
+                path: path.to_path_buf(),
+            });
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(OpenError::io(path, error)),
     }
@@ -136,14 +155,25 @@ pub fn content_names(path: &Path) -> io::Result<Vec<String>> {
 
 /// Refuses a folder without a format file, unless it is empty or a crash interrupted its creation.
 fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenError> {
-    if existing.iter().any(|name| NODE_DATA.contains(&name.as_str())) {
-        return Err(OpenError::damaged(&path.join(FORMAT_FILE), path, "it is missing, but the folder has data of a node"));
+    if existing
+        .iter()
+        .any(|name| NODE_DATA.contains(&name.as_str()))
+    {
+        return Err(OpenError::damaged(
+            &path.join(FORMAT_FILE),
+            path,
+            "it is missing, but the folder has data of a node",
+        ));
     }
     let temporary_format_file = format!("{FORMAT_FILE}{}", atomic_file::TEMPORARY_SUFFIX);
-    let is_own_file = |name: &str| [LOCK_FILE, SETUP_MARKER, &temporary_format_file].contains(&name);
+    let is_own_file =
+        |name: &str| [LOCK_FILE, SETUP_MARKER, &temporary_format_file].contains(&name);
     match existing.iter().find(|name| !is_own_file(name)) {
         None => Ok(()),
-        Some(found) => Err(OpenError::NotADataFolder { path: path.to_path_buf(), found: found.clone() }),
+        Some(found) => Err(OpenError::NotADataFolder {
+            path: path.to_path_buf(),
+            found: found.clone(),
+        }),
     }
 }
 
@@ -154,15 +184,28 @@ fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenErro
 pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     let file_path = path.join(LOCK_FILE);
     let failed = |error| OpenError::io(&file_path, error);
-    let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&file_path).map_err(failed)?;
+    let mut file = OpenOptions::new()
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(&file_path)
+        .map_err(failed)?;
     crate::file_lock::wait_until_unlocked(&file_path);
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
             let mut pid = String::new();
             // The process id only improves the message. The file may be unreadable, or not written yet.
-            let by = file.read_to_string(&mut pid).ok().and_then(|_| pid.trim().parse().ok());
-            return Err(OpenError::InUse { path: path.to_path_buf(), by });
+            let by = file
+                .read_to_string(&mut pid)
+                .ok()
+                .and_then(|_| pid.trim().parse().ok());
+            return Err(OpenError::InUse {
+                path: path.to_path_buf(),
+                by,
+            });
         }
         Err(TryLockError::Error(error)) => return Err(failed(error)),
     }
@@ -178,13 +221,20 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
 /// The number in the format file of a folder, whatever follows it.
 fn stated_format(path: &Path) -> Option<u32> {
     let text = fs::read_to_string(path.join(FORMAT_FILE)).ok()?;
-    text.strip_prefix(FORMAT_PREFIX)?.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+    text.strip_prefix(FORMAT_PREFIX)?
+        .split(|c: char| !c.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
 }
 
 /// Refuses a folder whose format file names a newer format.
 pub(super) fn refuse_newer_format(path: &Path) -> Result<(), OpenError> {
     match stated_format(path) {
-        Some(found) if found > FORMAT => Err(OpenError::NewerFormat { found, supported: FORMAT }),
+        Some(found) if found > FORMAT => Err(OpenError::NewerFormat {
+            found,
+            supported: FORMAT,
+        }),
         Some(_) | None => Ok(()),
     }
 }
@@ -194,8 +244,11 @@ fn check_format(path: &Path) -> Result<(), OpenError> {
         return Ok(());
     }
     let file_path = path.join(FORMAT_FILE);
-    atomic_file::replace(&file_path, format!("{FORMAT_PREFIX}{FIRST_FORMAT}\n").as_bytes())
-        .map_err(|error| OpenError::io(&file_path, error))
+    atomic_file::replace(
+        &file_path,
+        format!("{FORMAT_PREFIX}{FIRST_FORMAT}\n").as_bytes(),
+    )
+    .map_err(|error| OpenError::io(&file_path, error))
 }
 
 /// Returns whether the folder has a format that this version reads. A folder without a format file returns `false`.
@@ -204,12 +257,25 @@ fn check_format(path: &Path) -> Result<(), OpenError> {
 /// [`OpenError`]: the folder has another format, or the format file is damaged.
 pub(super) fn has_format(path: &Path) -> Result<bool, OpenError> {
     let file_path = path.join(FORMAT_FILE);
-    let Some(content) = atomic_file::read(&file_path).map_err(|error| OpenError::io(&file_path, error))? else { return Ok(false) };
-    let number =
-        std::str::from_utf8(&content).ok().and_then(|text| text.strip_prefix(FORMAT_PREFIX)).and_then(|text| text.strip_suffix('\n'));
+    let Some(content) =
+        atomic_file::read(&file_path).map_err(|error| OpenError::io(&file_path, error))?
+    else {
+        return Ok(false);
+    };
+    let number = std::str::from_utf8(&content)
+        .ok()
+        .and_then(|text| text.strip_prefix(FORMAT_PREFIX))
+        .and_then(|text| text.strip_suffix('\n'));
     match number.and_then(|number| number.parse::<u32>().ok()) {
         Some(FIRST_FORMAT..=FORMAT) => Ok(true),
-        Some(found) if found > FORMAT => Err(OpenError::NewerFormat { found, supported: FORMAT }),
-        Some(_) | None => Err(OpenError::damaged(&file_path, path, "it has no valid format number")),
+        Some(found) if found > FORMAT => Err(OpenError::NewerFormat {
+            found,
+            supported: FORMAT,
+        }),
+        Some(_) | None => Err(OpenError::damaged(
+            &file_path,
+            path,
+            "it has no valid format number",
+        )),
     }
 }

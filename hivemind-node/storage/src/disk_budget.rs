@@ -60,9 +60,15 @@ enum Rank {
 impl DiskUse {
     fn rank(self) -> Rank {
         match self {
-            Self::Queue | Self::Syslog | Self::RunOutput | Self::RunFiles | Self::StartReserve => Rank::Bulk,
-            Self::QueueReserve | Self::RefusalReasons | Self::TableCopies | Self::Timeline => Rank::Preferred,
-            Self::RegionLogs | Self::RecordFiles | Self::Cache | Self::QueueProgress => Rank::Essential,
+            Self::Queue | Self::Syslog | Self::RunOutput | Self::RunFiles | Self::StartReserve => {
+                Rank::Bulk
+            }
+            Self::QueueReserve | Self::RefusalReasons | Self::TableCopies | Self::Timeline => {
+                Rank::Preferred
+            }
+            Self::RegionLogs | Self::RecordFiles | Self::Cache | Self::QueueProgress => {
+                Rank::Essential
+            }
         }
     }
 }
@@ -82,8 +88,16 @@ impl Space {
     pub(super) fn of(path: &Path) -> io::Result<Self> {
         let disk = rustix::fs::statvfs(path)?;
         let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize);
-        let usable = if rustix::process::geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
-        Ok(Space { size: bytes(disk.f_blocks), free: bytes(disk.f_bavail), usable: bytes(usable) })
+        let usable = if rustix::process::geteuid().is_root() {
+            disk.f_bfree
+        } else {
+            disk.f_bavail
+        };
+        Ok(Space {
+            size: bytes(disk.f_blocks),
+            free: bytes(disk.f_bavail),
+            usable: bytes(usable),
+        })
     }
 
     /// See [`DiskBudget::allowance`].
@@ -145,8 +159,14 @@ pub struct DiskBudget(Arc<Mutex<State>>);
 impl DiskBudget {
     /// The budget for the disk with this folder, with the default settings.
     pub fn of(folder: &Path) -> Self {
-        let floors = Floors { min_free_bytes: RegionSettings::default().min_free_bytes, has_regions: false };
-        DiskBudget(Arc::new(Mutex::new(State { disk: Disk::Of(folder.into()), floors })))
+        let floors = Floors {
+            min_free_bytes: RegionSettings::default().min_free_bytes,
+            has_regions: false,
+        };
+        DiskBudget(Arc::new(Mutex::new(State {
+            disk: Disk::Of(folder.into()),
+            floors,
+        })))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -173,7 +193,11 @@ impl DiskBudget {
 
     /// For tests: uses these numbers of bytes instead of the real ones.
     pub fn simulate(&self, size: u64, free: u64) {
-        self.state().disk = Disk::Simulated(Space { size, free, usable: free });
+        self.state().disk = Disk::Simulated(Space {
+            size,
+            free,
+            usable: free,
+        });
     }
 
     /// Measures the disk. `None` if that fails; the next write then finds the cause.
@@ -202,12 +226,18 @@ impl DiskBudget {
 
     /// The size in bytes for files that free their room only as a whole. Several of them fit between two floors.
     pub fn segment_bytes(&self) -> u64 {
-        self.limited_space().map_or(u64::MAX, |space| space.size / 64)
+        self.limited_space()
+            .map_or(u64::MAX, |space| space.size / 64)
     }
 
     /// Whether this many bytes leave half of the lowest floor. Writes that can free room may go that far.
     pub(super) fn can_lend(&self, bytes: u64) -> bool {
-        self.limited_space().is_none_or(|space| bytes <= space.usable.saturating_sub(self.state().floors.lowest(space) / 2))
+        self.limited_space().is_none_or(|space| {
+            bytes
+                <= space
+                    .usable
+                    .saturating_sub(self.state().floors.lowest(space) / 2)
+        })
     }
 
     /// Checks that a writer may add this many bytes.
@@ -220,10 +250,19 @@ impl DiskBudget {
 
     /// Like [`DiskBudget::check`], with the [allowance](DiskBudget::allowance) for a writer that has `held` bytes so far.
     pub fn check_growth(&self, writer: DiskUse, held: u64, bytes: u64) -> io::Result<()> {
-        let Some(space) = self.limited_space() else { return Ok(()) };
-        let rank = if held.saturating_add(bytes) <= space.allowance() { Rank::Essential } else { writer.rank() };
+        let Some(space) = self.limited_space() else {
+            return Ok(());
+        };
+        let rank = if held.saturating_add(bytes) <= space.allowance() {
+            Rank::Essential
+        } else {
+            writer.rank()
+        };
         if bytes > self.state().floors.room(rank, space) {
-            return Err(io::Error::new(io::ErrorKind::StorageFull, "the disk is almost full, and the daemon needs the rest of it"));
+            return Err(io::Error::new(
+                io::ErrorKind::StorageFull,
+                "the disk is almost full, and the daemon needs the rest of it",
+            ));
         }
         Ok(())
     }
@@ -237,13 +276,29 @@ mod tests {
     fn the_ranks_stop_in_their_order_and_leave_room_for_keys_and_for_a_start() {
         for size in [16 << 20, 48 << 20, 1 << 30, 20 << 30, 16 << 40] {
             for has_regions in [false, true] {
-                let floors = Floors { min_free_bytes: 1 << 30, has_regions };
-                let empty = Space { size, free: size, usable: size };
-                let [bulk, preferred, essential] =
-                    [Rank::Bulk, Rank::Preferred, Rank::Essential].map(|rank| size - floors.room(rank, empty));
-                assert!(bulk > preferred && preferred > essential && essential >= 128 << 10, "{size} bytes");
-                assert!(essential < floors.of_keys(empty), "keys can be deleted on {size} bytes");
-                assert!(!has_regions || preferred >= floors.of_keys(empty) + (1 << 20), "keys can be written on {size} bytes");
+                let floors = Floors {
+                    min_free_bytes: 1 << 30,
+                    has_regions,
+                };
+                let empty = Space {
+                    size,
+                    free: size,
+                    usable: size,
+                };
+                let [bulk, preferred, essential] = [Rank::Bulk, Rank::Preferred, Rank::Essential]
+                    .map(|rank| size - floors.room(rank, empty));
+                assert!(
+                    bulk > preferred && preferred > essential && essential >= 128 << 10,
+                    "{size} bytes"
+                );
+                assert!(
+                    essential < floors.of_keys(empty),
+                    "keys can be deleted on {size} bytes"
+                );
+                assert!(
+                    !has_regions || preferred >= floors.of_keys(empty) + (1 << 20),
+                    "keys can be written on {size} bytes"
+                );
             }
         }
     }
@@ -252,11 +307,18 @@ mod tests {
     fn a_small_writer_goes_on_after_a_large_one_until_the_lowest_floor() {
         let budget = DiskBudget::of(Path::new("."));
         let is_allowed = |held| budget.check_growth(DiskUse::Queue, held, 100).is_ok();
-        for (free, expected) in [(65 << 20, [true, true]), (64 << 20, [true, false]), (16 << 20, [false, false])] {
+        for (free, expected) in [
+            (65 << 20, [true, true]),
+            (64 << 20, [true, false]),
+            (16 << 20, [false, false]),
+        ] {
             budget.simulate(100 << 30, free);
             assert_eq!([0, MAX_ALLOWANCE].map(is_allowed), expected, "{free} bytes");
         }
         budget.simulate(0, 0);
-        assert!(is_allowed(MAX_ALLOWANCE), "a file system without a limit reports no blocks");
+        assert!(
+            is_allowed(MAX_ALLOWANCE),
+            "a file system without a limit reports no blocks"
+        );
     }
 }

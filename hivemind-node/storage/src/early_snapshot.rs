@@ -29,14 +29,35 @@ pub(super) struct EarlySnapshot {
 }
 
 impl EarlySnapshot {
-    pub(super) fn write(files: &SnapshotFiles, owner: LogOwner, snapshot: &RaftSnapshot) -> io::Result<Self> {
-        let target = files.path(SnapshotId { index: snapshot.index, term: snapshot.term });
+    pub(super) fn write(
+        files: &SnapshotFiles,
+        owner: LogOwner,
+        snapshot: &RaftSnapshot,
+    ) -> io::Result<Self> {
+        let target = files.path(SnapshotId {
+            index: snapshot.index,
+            term: snapshot.term,
+        });
         let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
-        let temporary = target.with_extension(format!("{}-{number}{}", std::process::id(), atomic_file::TEMPORARY_SUFFIX));
-        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
+        let temporary = target.with_extension(format!(
+            "{}-{number}{}",
+            std::process::id(),
+            atomic_file::TEMPORARY_SUFFIX
+        ));
+        let mut file = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&temporary)?;
         let beginning = snapshot_files::beginning(owner, snapshot);
         let parity = Parity::of(&beginning, &snapshot.bytes);
-        let early = EarlySnapshot { owner, bytes: snapshot.bytes.clone(), parity, temporary, target };
+        let early = EarlySnapshot {
+            owner,
+            bytes: snapshot.bytes.clone(),
+            parity,
+            temporary,
+            target,
+        };
         file.write_all(&beginning)?;
         let mut pacer = SyncPacer::default();
         for piece in snapshot.bytes.chunks(MIN_PIECE_BYTES) {
@@ -51,13 +72,17 @@ impl EarlySnapshot {
     /// Gives the file its name, durably. Returns false if it has another content or is gone; then the snapshot must be written as usual.
     pub(super) fn adopt(self, owner: LogOwner, snapshot: &RaftSnapshot) -> bool {
         // The index does not prove that: the leader's snapshot may replace a state that differs.
-        let is_same = owner == self.owner && self.bytes.as_ptr_range() == snapshot.bytes.as_ptr_range();
+        let is_same =
+            owner == self.owner && self.bytes.as_ptr_range() == snapshot.bytes.as_ptr_range();
         is_same && self.rename().is_ok()
     }
 
     /// The parity goes first, as in [`SnapshotFiles::write`].
     fn rename(&self) -> io::Result<()> {
-        atomic_file::replace(&snapshot_files::parity_path(&self.target), &self.parity.encode())?;
+        atomic_file::replace(
+            &snapshot_files::parity_path(&self.target),
+            &self.parity.encode(),
+        )?;
         fs::rename(&self.temporary, &self.target)?;
         atomic_file::sync_parent(&self.target)
     }
@@ -79,15 +104,29 @@ mod tests {
     fn an_early_file_counts_only_after_its_own_snapshot_is_stored() {
         let folder = tempfile::tempdir().unwrap();
         let files = SnapshotFiles::new(folder.path().to_path_buf());
-        let owner = LogOwner { cluster: ClusterId(1), node: NodeId::new(1, 1) };
-        let [own, of_leader] = [1, 2].map(|byte| RaftSnapshot { index: 7, term: 2, bytes: vec![byte; 100].into() });
+        let owner = LogOwner {
+            cluster: ClusterId(1),
+            node: NodeId::new(1, 1),
+        };
+        let [own, of_leader] = [1, 2].map(|byte| RaftSnapshot {
+            index: 7,
+            term: 2,
+            bytes: vec![byte; 100].into(),
+        });
 
-        assert!(!EarlySnapshot::write(&files, owner, &own).unwrap().adopt(owner, &of_leader));
+        assert!(
+            !EarlySnapshot::write(&files, owner, &own)
+                .unwrap()
+                .adopt(owner, &of_leader)
+        );
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
 
         let early = EarlySnapshot::write(&files, owner, &own).unwrap();
         assert!(files.list().unwrap().is_empty());
         assert!(early.adopt(owner, &own));
-        assert_eq!(snapshot_files::read(&files.list().unwrap()[0], owner).unwrap(), Some(own));
+        assert_eq!(
+            snapshot_files::read(&files.list().unwrap()[0], owner).unwrap(),
+            Some(own)
+        );
     }
 }

@@ -101,9 +101,13 @@ impl OpenError {
     pub(crate) fn io(path: &Path, source: io::Error) -> Self {
         let path = path.to_path_buf();
         match source.kind() {
-            io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => OpenError::NotWritable { path },
+            io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
+                OpenError::NotWritable { path }
+            }
             io::ErrorKind::NotADirectory => OpenError::NotADirectory { path },
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => OpenError::DiskFull { path },
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                OpenError::DiskFull { path }
+            }
             _ => OpenError::Io { path, source },
         }
     }
@@ -111,7 +115,9 @@ impl OpenError {
     /// What has happened, without the advice for a node that stops.
     pub(crate) fn cause(&self) -> String {
         match self {
-            OpenError::NotWritable { path } => format!("{} is read-only or belongs to another user", path.display()),
+            OpenError::NotWritable { path } => {
+                format!("{} is read-only or belongs to another user", path.display())
+            }
             OpenError::DiskFull { path } => format!("no space left for {}", path.display()),
             OpenError::Io { path, source } => format!("{}: {source}", path.display()),
             other => other.to_string(),
@@ -127,18 +133,29 @@ impl OpenError {
              healthy. First run `hivemind member delete NAME` if the node is to keep its name)",
             folder.display()
         );
-        OpenError::Damaged { file: file.to_path_buf(), why: why.into(), repair }
+        OpenError::Damaged {
+            file: file.to_path_buf(),
+            why: why.into(),
+            repair,
+        }
     }
 
     /// Damage to the Raft log or a snapshot. The node keeps its key and name.
     pub(crate) fn damaged_log(file: &Path, raft_data: &[PathBuf], why: String) -> Self {
-        let commands: Vec<String> = raft_data.iter().map(|path| format!("mv '{0}' '{0}.damaged'", path.display())).collect();
+        let commands: Vec<String> = raft_data
+            .iter()
+            .map(|path| format!("mv '{0}' '{0}.damaged'", path.display()))
+            .collect();
         let commands = commands.join("; ");
         let repair = format!(
             "{commands} (sets the Raft data aside; the node then joins again with the same key and name. Do this only \
              while a majority of voters is healthy)"
         );
-        OpenError::Damaged { file: file.to_path_buf(), why, repair }
+        OpenError::Damaged {
+            file: file.to_path_buf(),
+            why,
+            repair,
+        }
     }
 }
 
@@ -187,13 +204,17 @@ pub enum WriteError {
 }
 
 impl WriteError {
-    pub(crate) const WITHOUT_ID: WriteError = WriteError::InvalidWrite { why: "the node has no member id, but writes to a Raft log" };
+    pub(crate) const WITHOUT_ID: WriteError = WriteError::InvalidWrite {
+        why: "the node has no member id, but writes to a Raft log",
+    };
 
     /// What has happened, without the advice for a node that stops.
     pub(super) fn cause(&self) -> String {
         match self {
             WriteError::DiskFull { path } => format!("no space left for {}", path.display()),
-            WriteError::ReadOnly { path } => format!("{}: the file system is read-only", path.display()),
+            WriteError::ReadOnly { path } => {
+                format!("{}: the file system is read-only", path.display())
+            }
             WriteError::Io { path, source } => format!("{}: {source}", path.display()),
             WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => self.to_string(),
         }
@@ -212,11 +233,16 @@ impl WriteError {
     pub(super) fn io(path: &Path, source: io::Error) -> Self {
         let path = path.to_path_buf();
         match source.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => WriteError::DiskFull { path },
-            io::ErrorKind::ReadOnlyFilesystem => WriteError::ReadOnly { path },
-            _ if lacks_descriptor(&source) => {
-                WriteError::Io { path, source: io::Error::other("too many open files; raise LimitNOFILE of the service, or `ulimit -n`") }
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                WriteError::DiskFull { path }
             }
+            io::ErrorKind::ReadOnlyFilesystem => WriteError::ReadOnly { path },
+            _ if lacks_descriptor(&source) => WriteError::Io {
+                path,
+                source: io::Error::other(
+                    "too many open files; raise LimitNOFILE of the service, or `ulimit -n`",
+                ),
+            },
             _ => WriteError::Io { path, source },
         }
     }

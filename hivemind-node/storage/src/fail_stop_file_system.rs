@@ -41,14 +41,22 @@ pub(super) struct FirstFailure(Arc<Mutex<Option<io::Error>>>);
 
 impl FirstFailure {
     pub(super) fn check(&self) -> io::Result<()> {
-        match self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref() {
+        match self
+            .0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .as_ref()
+        {
             None => Ok(()),
             Some(first) => Err(without_message(first)),
         }
     }
 
     fn set(&self, error: &io::Error) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| without_message(error));
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get_or_insert_with(|| without_message(error));
     }
 
     pub(super) fn get(&self) -> Option<io::Error> {
@@ -65,12 +73,16 @@ impl FirstFailure {
 
 /// Converts a panic to an error: raft-engine panics on unexpected data.
 pub(super) fn catch_panic<T>(operation: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-    panic::catch_unwind(AssertUnwindSafe(operation)).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
+    panic::catch_unwind(AssertUnwindSafe(operation))
+        .unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
 /// Copies an error without its message. raft-engine continues in a new file if a message contains "nospace".
 fn without_message(error: &io::Error) -> io::Error {
-    error.raw_os_error().map_or_else(|| io::Error::from(error.kind()), io::Error::from_raw_os_error)
+    error.raw_os_error().map_or_else(
+        || io::Error::from(error.kind()),
+        io::Error::from_raw_os_error,
+    )
 }
 
 /// raft-engine on such a file system, and what that has seen.
@@ -90,7 +102,11 @@ pub(super) struct FailStopFileSystem<F> {
 
 impl<F> FailStopFileSystem<F> {
     pub(super) fn new(inner: F, receipt: Arc<OpenReceipt>) -> Self {
-        FailStopFileSystem { inner, failure: FirstFailure::default(), receipt }
+        FailStopFileSystem {
+            inner,
+            failure: FirstFailure::default(),
+            receipt,
+        }
     }
 
     /// Returns the handle that shows whether an operation has failed.
@@ -163,7 +179,13 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn new_writer(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Writer> {
         let inner = self.remember_failure(self.inner.new_writer(handle.inner.clone()))?;
-        Ok(FailStopWriter { inner, handle, position: 0, written: 0, allocated: 0 })
+        Ok(FailStopWriter {
+            inner,
+            handle,
+            position: 0,
+            written: 0,
+            allocated: 0,
+        })
     }
 }
 
@@ -222,7 +244,11 @@ pub(super) struct FailStopWriter<F: FileSystem> {
 ///
 /// Linux may cache the bytes of one write as one unit (a large folio), and each later sync then handles that whole unit. So the pieces
 /// are about as small as the records.
-fn write_zeros(file: &mut impl Write, mut range: Range<usize>, record_bytes: usize) -> io::Result<()> {
+fn write_zeros(
+    file: &mut impl Write,
+    mut range: Range<usize>,
+    record_bytes: usize,
+) -> io::Result<()> {
     let piece = vec![0; record_bytes.next_power_of_two().max(PAGE_BYTES)];
     while !range.is_empty() {
         let length = range.len().min(piece.len() - range.start % piece.len());
@@ -234,11 +260,18 @@ fn write_zeros(file: &mut impl Write, mut range: Range<usize>, record_bytes: usi
 
 impl<F: FileSystem> Write for FailStopWriter<F> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let FailStopWriter { inner, handle, position, written, allocated } = self;
+        let FailStopWriter {
+            inner,
+            handle,
+            position,
+            written,
+            allocated,
+        } = self;
         let (is_header, end) = (*position == 0, *position + bytes.len());
         // The zeros come first, so that a write that fails leaves no complete record.
         if !is_header && bytes.len() <= MAX_SMALL_RECORD && (*written..*allocated).contains(&end) {
-            *written = (end + (bytes.len() * RECORDS_AHEAD).clamp(MIN_ZEROS, MAX_ZEROS)).min(*allocated);
+            *written =
+                (end + (bytes.len() * RECORDS_AHEAD).clamp(MIN_ZEROS, MAX_ZEROS)).min(*allocated);
             handle.unless_failed(|| write_zeros(inner, *position..*written, bytes.len()))?;
             handle.unless_failed(|| inner.seek(SeekFrom::Start(*position as u64)).map(drop))?;
         }
@@ -265,7 +298,9 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
 
 impl<F: FileSystem> Seek for FailStopWriter<F> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.inner.seek(to).inspect(|position| self.position = *position as usize)
+        self.inner
+            .seek(to)
+            .inspect(|position| self.position = *position as usize)
     }
 }
 
@@ -287,6 +322,8 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
         if matches!(has_room(&self.handle.path, 2 * size as u64), Ok(false)) {
             return Ok(());
         }
-        self.inner.allocate(offset, size).inspect(|()| self.allocated = offset + size)
+        self.inner
+            .allocate(offset, size)
+            .inspect(|()| self.allocated = offset + size)
     }
 }

@@ -7,10 +7,15 @@ use std::time::Duration;
 /// Waits up to half a second until a file is not locked. The caller then takes the lock, and reports if that fails.
 pub fn wait_until_unlocked(path: &Path) {
     let Ok(file) = File::open(path) else { return };
-    if file.try_lock().and_then(|()| file.unlock().map_err(std::fs::TryLockError::Error)).is_err() {
+    if file
+        .try_lock()
+        .and_then(|()| file.unlock().map_err(std::fs::TryLockError::Error))
+        .is_err()
+    {
         let (sender, unlocked) = std::sync::mpsc::sync_channel(1);
         // Not supervised: a file lock has no timeout, and the thread ends when the lock is free.
-        let _ = std::thread::Builder::new().spawn(move || sender.send(file.lock().and_then(|()| file.unlock())));
+        let _ = std::thread::Builder::new()
+            .spawn(move || sender.send(file.lock().and_then(|()| file.unlock())));
         let _ = unlocked.recv_timeout(Duration::from_millis(500));
     }
 }

@@ -56,7 +56,15 @@ impl Logs {
         error: Option<String>,
         budget: DiskBudget,
     ) -> Self {
-        Logs { store, owner, expected, error, is_reopened: false, must_drop_installed: false, budget: LogBudget::new(budget) }
+        Logs {
+            store,
+            owner,
+            expected,
+            error,
+            is_reopened: false,
+            must_drop_installed: false,
+            budget: LogBudget::new(budget),
+        }
     }
 
     /// Changes the store, unless it has failed.
@@ -85,10 +93,16 @@ impl Logs {
     pub(super) fn stage(&mut self, write: &Write, data_folder: &Path) -> Result<(), WriteError> {
         let owner = self.owner.ok_or(WriteError::WITHOUT_ID)?;
         let (Write::Raft { group, write }, true) = (write, write.is_of_group()) else {
-            return Err(WriteError::InvalidWrite { why: "it does not belong to the log of a region" });
+            return Err(WriteError::InvalidWrite {
+                why: "it does not belong to the log of a region",
+            });
         };
         if self.error.is_none() {
-            self.error = self.budget.check(write).err().map(|error| WriteError::io(data_folder, error).cause());
+            self.error = self
+                .budget
+                .check(write)
+                .err()
+                .map(|error| WriteError::io(data_folder, error).cause());
         }
         self.change(|store| store.write(owner, *group, write));
         Ok(())
@@ -121,13 +135,18 @@ impl SnapshotWriter {
         let logs = self.0.upgrade()?;
         let logs = lock(&logs);
         let owner = logs.owner?;
-        logs.budget.allows_early_snapshot(bytes).then(|| (logs.store.snapshots(group), owner))
+        logs.budget
+            .allows_early_snapshot(bytes)
+            .then(|| (logs.store.snapshots(group), owner))
     }
 }
 
 impl GroupLogs {
     pub(super) fn new(logs: Logs, folder: Arc<DataFolder>) -> Self {
-        GroupLogs { logs: Arc::new(Mutex::new(logs)), folder }
+        GroupLogs {
+            logs: Arc::new(Mutex::new(logs)),
+            folder,
+        }
     }
 
     /// Waits until no other thread writes.
@@ -155,20 +174,30 @@ impl GroupLogs {
         let mut logs = lock(&self.logs);
         logs.is_reopened = false;
         // A write to a store without a log would replace the files.
-        logs.error.get_or_insert_with(|| "the logs are closed".into());
+        logs.error
+            .get_or_insert_with(|| "the logs are closed".into());
         if !logs.budget.allows_opening() {
-            return Err(OpenError::DiskFull { path: path.to_path_buf() }.cause());
+            return Err(OpenError::DiskFull {
+                path: path.to_path_buf(),
+            }
+            .cause());
         }
         logs.store.replace(RaftStore::without_log(folders.clone()));
-        let (mut store, mut found) = RaftStore::open(folders, logs.owner, &logs.expected).map_err(|error| error.cause())?;
+        let (mut store, mut found) =
+            RaftStore::open(folders, logs.owner, &logs.expected).map_err(|error| error.cause())?;
         if logs.must_drop_installed {
-            store.clear_all(|group| !group.is_created_region()).map_err(|error| error.cause())?;
+            store
+                .clear_all(|group| !group.is_created_region())
+                .map_err(|error| error.cause())?;
             found.retain(|group, _| group.is_created_region());
             logs.must_drop_installed = false;
         }
         // This comes last, because opening frees the room of a torn record.
         if !has_room(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
-            return Err(OpenError::DiskFull { path: path.to_path_buf() }.cause());
+            return Err(OpenError::DiskFull {
+                path: path.to_path_buf(),
+            }
+            .cause());
         }
         logs.store.replace(store);
         logs.is_reopened = true;
@@ -189,9 +218,13 @@ impl GroupLogs {
     /// [`WriteError::InvalidWrite`].
     pub fn write(&self, writes: &[Write]) -> Result<Written, WriteError> {
         self.with(|logs| {
-            writes.iter().try_for_each(|write| logs.stage(write, self.folder.path()))?;
+            writes
+                .iter()
+                .try_for_each(|write| logs.stage(write, self.folder.path()))?;
             logs.change(RaftStore::commit);
-            Ok(Written { groups_error: logs.error.clone() })
+            Ok(Written {
+                groups_error: logs.error.clone(),
+            })
         })
     }
 }

@@ -56,31 +56,58 @@ impl IdentityFile {
     ///
     /// # Errors
     /// [`OpenError`]: the file is damaged, or missing although the folder has other data, or the disk failed.
-    pub(super) fn open(folder: &DataFolder, new_key: &dyn Fn() -> Vec<u8>) -> Result<Self, OpenError> {
+    pub(super) fn open(
+        folder: &DataFolder,
+        new_key: &dyn Fn() -> Vec<u8>,
+    ) -> Result<Self, OpenError> {
         let path = folder.join(Self::NAME);
         if let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))? {
-            let content = decode(&file).map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?;
-            return Ok(IdentityFile { path, identity: content.identity, key: content.key });
+            let content = decode(&file)
+                .map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?;
+            return Ok(IdentityFile {
+                path,
+                identity: content.identity,
+                key: content.key,
+            });
         }
-        if let Some(other) = ["raft", "snapshots", "own"].into_iter().find(|name| folder.join(name).exists()) {
-            return Err(OpenError::damaged(&path, folder.path(), format!("it is missing, but {other:?} exists")));
+        if let Some(other) = ["raft", "snapshots", "own"]
+            .into_iter()
+            .find(|name| folder.join(name).exists())
+        {
+            return Err(OpenError::damaged(
+                &path,
+                folder.path(),
+                format!("it is missing, but {other:?} exists"),
+            ));
         }
-        let new = IdentityFile { path, identity: None, key: NodeKey(new_key()) };
-        atomic_file::replace(&new.path, &encode(None, &new.key)).map_err(|error| OpenError::io(&new.path, error))?;
+        let new = IdentityFile {
+            path,
+            identity: None,
+            key: NodeKey(new_key()),
+        };
+        atomic_file::replace(&new.path, &encode(None, &new.key))
+            .map_err(|error| OpenError::io(&new.path, error))?;
         Ok(new)
     }
 
     /// Reads the identity and the key without opening the data folder. Returns `None` if the identity file does not exist.
-    pub(super) fn read_identity(folder: &std::path::Path) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
+    pub(super) fn read_identity(
+        folder: &std::path::Path,
+    ) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
         let path = folder.join(Self::NAME);
-        let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))? else { return Ok(None) };
-        let content = decode(&file).map_err(|why| OpenError::damaged(&path, folder, why.to_string()))?;
+        let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))?
+        else {
+            return Ok(None);
+        };
+        let content =
+            decode(&file).map_err(|why| OpenError::damaged(&path, folder, why.to_string()))?;
         Ok(Some((content.identity, content.key)))
     }
 
     /// Replaces the identity. The key stays the same.
     pub(super) fn write(&mut self, identity: &Identity) -> Result<(), WriteError> {
-        atomic_file::replace(&self.path, &encode(Some(identity), &self.key)).map_err(|error| WriteError::io(&self.path, error))?;
+        atomic_file::replace(&self.path, &encode(Some(identity), &self.key))
+            .map_err(|error| WriteError::io(&self.path, error))?;
         self.identity = Some(identity.clone());
         Ok(())
     }
@@ -96,7 +123,10 @@ impl IdentityFile {
 }
 
 fn encode(identity: Option<&Identity>, key: &NodeKey) -> Vec<u8> {
-    let content = Content { identity: identity.cloned(), key: key.clone() };
+    let content = Content {
+        identity: identity.cloned(),
+        key: key.clone(),
+    };
     checksummed_file::encode_file(FileKind::Identity, &[&codec::encode(&content)])
 }
 
@@ -111,7 +141,10 @@ mod tests {
 
     #[test]
     fn the_encoding_of_identity_files_is_as_released() {
-        let format = hivemind_types::testing::Format::new("identity", FileKind::Identity.version()).with::<Content>("Content");
-        format.with_bytes("file", encode(None, &NodeKey(vec![7]))).assert_unchanged();
+        let format = hivemind_types::testing::Format::new("identity", FileKind::Identity.version())
+            .with::<Content>("Content");
+        format
+            .with_bytes("file", encode(None, &NodeKey(vec![7])))
+            .assert_unchanged();
     }
 }

@@ -104,13 +104,21 @@ pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, 
     if !data_folder::has_format(dir)? {
         return Ok(None);
     }
-    crate::legacy::read_identity(dir).map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
+    crate::legacy::read_identity(dir)
+        .map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
 }
 
 /// The members that the node of this data folder knew last, without locking the folder. Empty if it has no usable cache.
 pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
-    let Some(state) = cached_cluster_state(&read_cache(&dir.join("cache")).unwrap_or_default()) else { return Vec::new() };
-    state.members().values().map(|member| MemberInfo::clone(member)).collect()
+    let Some(state) = cached_cluster_state(&read_cache(&dir.join("cache")).unwrap_or_default())
+    else {
+        return Vec::new();
+    };
+    state
+        .members()
+        .values()
+        .map(|member| MemberInfo::clone(member))
+        .collect()
 }
 
 /// Persistent state of one node, in a data folder or in memory.
@@ -133,15 +141,30 @@ impl Storage {
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
-    pub fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Storage, RecoveredState, NodeKey), OpenError> {
+    pub fn open(
+        dir: &Path,
+        new_key: &dyn Fn() -> Vec<u8>,
+    ) -> Result<(Storage, RecoveredState, NodeKey), OpenError> {
         let (disk, recovered) = Disk::open(dir, new_key)?;
         let key = disk.identity.key().clone();
-        Ok((Storage { backend: Backend::Disk(Box::new(disk)) }, recovered, key))
+        Ok((
+            Storage {
+                backend: Backend::Disk(Box::new(disk)),
+            },
+            recovered,
+            key,
+        ))
     }
 
     /// Returns storage that accepts every write and discards it. A node with this storage starts from scratch after each restart.
     pub fn in_memory(new_key: &dyn Fn() -> Vec<u8>) -> (Storage, RecoveredState, NodeKey) {
-        (Storage { backend: Backend::Memory { cluster: None } }, RecoveredState::default(), NodeKey::new(new_key()))
+        (
+            Storage {
+                backend: Backend::Memory { cluster: None },
+            },
+            RecoveredState::default(),
+            NodeKey::new(new_key()),
+        )
     }
 
     /// The files of records in the data folder. `None` without one.
@@ -154,7 +177,10 @@ impl Storage {
 
     /// Where the machine keeps the files of records. Without a data folder, each call returns new, empty ones.
     pub fn files_for_machine(&self) -> Arc<dyn Files> {
-        self.record_files().map_or_else(|| Arc::new(FilesInMemory::default()) as _, |files| Arc::new(files) as _)
+        self.record_files().map_or_else(
+            || Arc::new(FilesInMemory::default()) as _,
+            |files| Arc::new(files) as _,
+        )
     }
 
     /// Is set to the reason when the cache cannot be written. That lasts until the next start.
@@ -202,7 +228,10 @@ impl Storage {
     #[doc(hidden)]
     pub fn log_checks(&self) -> Vec<internal::LogCheck> {
         match &self.backend {
-            Backend::Disk(disk) => vec![disk.control.check.clone(), disk.groups.with(|logs| logs.store.check.clone())],
+            Backend::Disk(disk) => vec![
+                disk.control.check.clone(),
+                disk.groups.with(|logs| logs.store.check.clone()),
+            ],
             Backend::Memory { .. } => Vec::new(),
         }
     }
@@ -263,7 +292,10 @@ struct Disk {
 
 impl fmt::Debug for Disk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Disk").field("folder", &self.folder.path()).field("failed", &self.failed).finish_non_exhaustive()
+        f.debug_struct("Disk")
+            .field("folder", &self.folder.path())
+            .field("failed", &self.failed)
+            .finish_non_exhaustive()
     }
 }
 
@@ -274,7 +306,10 @@ impl Drop for Disk {
 }
 
 impl Disk {
-    fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Self, RecoveredState), OpenError> {
+    fn open(
+        dir: &Path,
+        new_key: &dyn Fn() -> Vec<u8>,
+    ) -> Result<(Self, RecoveredState), OpenError> {
         let folder = Arc::new(DataFolder::open(dir)?);
         let budget = DiskBudget::of(dir);
         start_reserve::make_room(dir, &budget);
@@ -282,9 +317,16 @@ impl Disk {
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
         let owner = identity.identity().and_then(log_owner);
-        let expected = identity.identity().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
+        let expected = identity
+            .identity()
+            .map(|identity| identity.raft_groups.clone())
+            .unwrap_or_default();
         budget.set_has_regions(!expected.is_empty());
-        let (control, mut raft_logs) = RaftStore::open(RaftFolders::Control(folder.path().to_path_buf()), owner, &expected)?;
+        let (control, mut raft_logs) = RaftStore::open(
+            RaftFolders::Control(folder.path().to_path_buf()),
+            owner,
+            &expected,
+        )?;
         let other_groups = RaftFolders::Others(folder.path().to_path_buf());
         let (groups, groups_error) = match RaftStore::open(other_groups.clone(), owner, &expected) {
             Ok((groups, group_logs)) => {
@@ -292,18 +334,36 @@ impl Disk {
                 (groups, None)
             }
             // A voter without any log gives up its id, and with it the logs that may be intact.
-            Err(error) if raft_logs.is_empty() && expected.contains(&GroupId::CONTROL) => return Err(error),
+            Err(error) if raft_logs.is_empty() && expected.contains(&GroupId::CONTROL) => {
+                return Err(error);
+            }
             Err(error) => {
                 let error = error.cause();
-                tracing::error!("cannot read the logs of the Raft groups other than the control plane's: {error}");
+                tracing::error!(
+                    "cannot read the logs of the Raft groups other than the control plane's: {error}"
+                );
                 (RaftStore::without_log(other_groups), Some(error))
             }
         };
         raft_logs.extend(slot_files::read(folder.path())?);
         let (cache, records) = Cache::open(folder.join("cache"), budget.clone());
-        let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
+        let recovered = RecoveredState {
+            identity: identity.identity().cloned(),
+            raft_logs,
+            own_config: config,
+            cache: records,
+        };
         let records = RecordFiles::open(folder.path(), budget.clone())?;
-        let groups = GroupLogs::new(Logs::new(groups, owner, expected, groups_error.clone(), budget.clone()), Arc::clone(&folder));
+        let groups = GroupLogs::new(
+            Logs::new(
+                groups,
+                owner,
+                expected,
+                groups_error.clone(),
+                budget.clone(),
+            ),
+            Arc::clone(&folder),
+        );
         Ok((
             Disk {
                 folder,
@@ -331,8 +391,11 @@ impl Disk {
         }
         // Reset on success. After an error or a panic, the state on disk is unknown, so all later calls must fail.
         self.failed = true;
-        let needed =
-            if self.has_enabled_feature.load(Ordering::Acquire) { data_folder::FORMAT } else { self.needed_format.load(Ordering::Acquire) };
+        let needed = if self.has_enabled_feature.load(Ordering::Acquire) {
+            data_folder::FORMAT
+        } else {
+            self.needed_format.load(Ordering::Acquire)
+        };
         if needed > self.format {
             self.folder.raise_format(needed)?;
             self.format = needed;
@@ -348,15 +411,22 @@ impl Disk {
         if self.uses_groups {
             self.groups_error = self.groups.with(|logs| logs.error.clone());
         }
-        Ok(Written { groups_error: self.groups_error.clone() })
+        Ok(Written {
+            groups_error: self.groups_error.clone(),
+        })
     }
 
-    fn write_one(&mut self, write: &Write, cache_changes: &mut Vec<CacheChange>) -> Result<(), WriteError> {
+    fn write_one(
+        &mut self,
+        write: &Write,
+        cache_changes: &mut Vec<CacheChange>,
+    ) -> Result<(), WriteError> {
         match write {
             Write::Identity(identity) => {
                 self.commit()?;
                 self.identity.write(identity)?;
-                self.budget.set_has_regions(!identity.raft_groups.is_empty());
+                self.budget
+                    .set_has_regions(!identity.raft_groups.is_empty());
                 self.groups.with(|logs| {
                     logs.owner = log_owner(identity);
                     logs.expected.clone_from(&identity.raft_groups);
@@ -367,16 +437,29 @@ impl Disk {
                 self.commit()?;
                 slot_files::write(self.folder.path(), *group, write)
             }
-            Write::Raft { group: GroupId::CONTROL, write } => {
-                let owner = self.identity.identity().and_then(log_owner).ok_or(WriteError::WITHOUT_ID)?;
+            Write::Raft {
+                group: GroupId::CONTROL,
+                write,
+            } => {
+                let owner = self
+                    .identity
+                    .identity()
+                    .and_then(log_owner)
+                    .ok_or(WriteError::WITHOUT_ID)?;
                 self.control.write(owner, GroupId::CONTROL, write)
             }
-            Write::Raft { .. } => self.groups.with(|logs| logs.stage(write, self.folder.path())),
-            Write::DropRaftLogs { keeps_regions: false } => {
+            Write::Raft { .. } => self
+                .groups
+                .with(|logs| logs.stage(write, self.folder.path())),
+            Write::DropRaftLogs {
+                keeps_regions: false,
+            } => {
                 self.control.discard()?;
                 self.groups.with(Logs::drop_all)
             }
-            Write::DropRaftLogs { keeps_regions: true } => {
+            Write::DropRaftLogs {
+                keeps_regions: true,
+            } => {
                 self.control.discard()?;
                 self.groups.with(Logs::drop_installed);
                 Ok(())
@@ -386,7 +469,11 @@ impl Disk {
                 self.own.write(config.as_ref())
             }
             Write::Cache(records) => {
-                cache_changes.extend(records.iter().map(|(key, value)| CacheChange::Put(key.clone(), value.clone())));
+                cache_changes.extend(
+                    records
+                        .iter()
+                        .map(|(key, value)| CacheChange::Put(key.clone(), value.clone())),
+                );
                 Ok(())
             }
             Write::ClearCache => {
@@ -406,5 +493,8 @@ impl Disk {
 }
 
 fn log_owner(identity: &Identity) -> Option<LogOwner> {
-    (!identity.node.is_none()).then_some(LogOwner { cluster: identity.cluster, node: identity.node })
+    (!identity.node.is_none()).then_some(LogOwner {
+        cluster: identity.cluster,
+        node: identity.node,
+    })
 }

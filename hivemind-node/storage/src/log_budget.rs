@@ -27,15 +27,26 @@ pub(super) struct LogBudget {
 
 impl LogBudget {
     pub(super) fn new(budget: DiskBudget) -> Self {
-        LogBudget { budget, overdrawn: 0, refused: None, attempts: 0 }
+        LogBudget {
+            budget,
+            overdrawn: 0,
+            refused: None,
+            attempts: 0,
+        }
     }
 
     /// Checks that a write has room. Votes and removals always pass.
     pub(super) fn check(&mut self, write: &RaftWrite) -> io::Result<()> {
         let content: usize = match write {
-            RaftWrite::Append { entries, .. } if !entries.is_empty() => entries.iter().map(|entry| entry.bytes.len()).sum(),
-            RaftWrite::Snapshot(snapshot) => snapshot.bytes.len() + Parity::size_for(snapshot.bytes.len()),
-            RaftWrite::Append { .. } | RaftWrite::Compact { .. } | RaftWrite::Clear { .. } => return Ok(()),
+            RaftWrite::Append { entries, .. } if !entries.is_empty() => {
+                entries.iter().map(|entry| entry.bytes.len()).sum()
+            }
+            RaftWrite::Snapshot(snapshot) => {
+                snapshot.bytes.len() + Parity::size_for(snapshot.bytes.len())
+            }
+            RaftWrite::Append { .. } | RaftWrite::Compact { .. } | RaftWrite::Clear { .. } => {
+                return Ok(());
+            }
         };
         let bytes = content as u64 + RECORD_OVERHEAD;
         // The overdraft allows this write in any case, so it need not wait for a system call.
@@ -58,14 +69,18 @@ impl LogBudget {
 
     /// Whether a snapshot may be written early. [`LogBudget::check`] counts it again when it is stored, and must not fail for that.
     pub(super) fn allows_early_snapshot(&self, bytes: usize) -> bool {
-        self.budget.check(DiskUse::RegionLogs, 2 * bytes as u64).is_ok()
+        self.budget
+            .check(DiskUse::RegionLogs, 2 * bytes as u64)
+            .is_ok()
     }
 
     /// Whether to open the logs now, which reads all of them. Now and then that is worth it without room: only a running copy learns that
     /// its records were deleted, and frees their files.
     pub(super) fn allows_opening(&mut self) -> bool {
         self.attempts += 1;
-        let lacks_room = self.refused.is_some_and(|bytes| self.budget.check(DiskUse::RegionLogs, bytes).is_err());
+        let lacks_room = self
+            .refused
+            .is_some_and(|bytes| self.budget.check(DiskUse::RegionLogs, bytes).is_err());
         if lacks_room && self.attempts < ATTEMPTS_PER_OPENING {
             return false;
         }
@@ -85,7 +100,14 @@ mod tests {
     use super::*;
 
     fn append(bytes: usize) -> RaftWrite {
-        RaftWrite::Append { hard_state: None, entries: vec![RaftEntry { index: 1, term: 1, bytes: vec![0; bytes].into() }] }
+        RaftWrite::Append {
+            hard_state: None,
+            entries: vec![RaftEntry {
+                index: 1,
+                term: 1,
+                bytes: vec![0; bytes].into(),
+            }],
+        }
     }
 
     #[test]
@@ -93,9 +115,17 @@ mod tests {
         let disk = DiskBudget::default();
         let mut logs = LogBudget::new(disk.clone());
         disk.simulate(1 << 30, 0);
-        assert_eq!((0..1_000).take_while(|_| logs.check(&append(960)).is_ok()).count(), 64);
+        assert_eq!(
+            (0..1_000)
+                .take_while(|_| logs.check(&append(960)).is_ok())
+                .count(),
+            64
+        );
         logs.check(&RaftWrite::Compact { below: 1 }).unwrap();
-        assert_eq!((1..100).find(|_| logs.allows_opening()), Some(ATTEMPTS_PER_OPENING));
+        assert_eq!(
+            (1..100).find(|_| logs.allows_opening()),
+            Some(ATTEMPTS_PER_OPENING)
+        );
 
         logs.check(&append(960)).unwrap_err();
         disk.simulate(1 << 30, 1 << 29);
@@ -105,13 +135,22 @@ mod tests {
 
     #[test]
     fn snapshots_and_new_overdrafts_may_use_half_of_the_lowest_floor() {
-        let snapshot = RaftWrite::Snapshot(RaftSnapshot { index: 1, term: 1, bytes: vec![0; 100_000].into() });
+        let snapshot = RaftWrite::Snapshot(RaftSnapshot {
+            index: 1,
+            term: 1,
+            bytes: vec![0; 100_000].into(),
+        });
         for (free, is_allowed) in [(12 << 20, true), (8 << 20, false)] {
             let disk = DiskBudget::default();
             disk.set_min_free_bytes(1 << 30);
             disk.simulate(100 << 30, free);
             let mut logs = LogBudget::new(disk);
-            assert_eq!((0..1_000).take_while(|_| logs.check(&append(960)).is_ok()).count(), 64);
+            assert_eq!(
+                (0..1_000)
+                    .take_while(|_| logs.check(&append(960)).is_ok())
+                    .count(),
+                64
+            );
             assert!((0..ATTEMPTS_PER_OPENING).any(|_| logs.allows_opening()));
             assert_eq!(logs.check(&append(960)).is_ok(), is_allowed);
             assert_eq!(logs.check(&snapshot).is_ok(), is_allowed);

@@ -100,10 +100,16 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
             file_bytes,
             cleaning: Mutex::default(),
             writing: Mutex::default(),
-            tasks: Mutex::new(Tasks { announced, ..Tasks::default() }),
+            tasks: Mutex::new(Tasks {
+                announced,
+                ..Tasks::default()
+            }),
             finishing: Condvar::new(),
         };
-        Ok(LogCleaner { shared: Arc::new(shared), thread: None })
+        Ok(LogCleaner {
+            shared: Arc::new(shared),
+            thread: None,
+        })
     }
 
     /// All that is removed after the next [`LogCleaner::write`] will leave the files, even if the process crashes.
@@ -114,7 +120,12 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
     }
 
     /// Runs a write to the log, and starts the tasks that follow from it. `live_bytes` is the size of all entries after it.
-    pub(super) fn write(&mut self, kind: WriteKind, live_bytes: u64, write: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn write(
+        &mut self,
+        kind: WriteKind,
+        live_bytes: u64,
+        write: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
         {
             let _cleaning = kind.replaces.then(|| lock(&self.shared.cleaning));
             let _writing = lock(&self.shared.writing);
@@ -129,7 +140,10 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
             drop(self.thread.take().map(JoinHandle::join));
             let shared = Arc::clone(&self.shared);
             // Not supervised: it catches the panics of raft-engine. If it cannot start, the next write tries again.
-            self.thread = thread::Builder::new().name("log-cleaner".into()).spawn(move || shared.run()).ok();
+            self.thread = thread::Builder::new()
+                .name("log-cleaner".into())
+                .spawn(move || shared.run())
+                .ok();
             tasks.has_thread = self.thread.is_some();
         }
         Ok(())
@@ -176,7 +190,10 @@ impl<F: FileSystem> Shared<F> {
     /// Waits for `delay` first if an erasure is due.
     fn take_tasks(&self, delay: Duration) -> Tasks {
         let must_wait = |tasks: &mut Tasks| tasks.due > tasks.erased && !tasks.is_finishing;
-        let (mut tasks, _) = self.finishing.wait_timeout_while(lock(&self.tasks), delay, must_wait).unwrap_or_else(PoisonError::into_inner);
+        let (mut tasks, _) = self
+            .finishing
+            .wait_timeout_while(lock(&self.tasks), delay, must_wait)
+            .unwrap_or_else(PoisonError::into_inner);
         let taken = *tasks;
         tasks.must_trim = false;
         taken
@@ -209,7 +226,13 @@ impl<F: FileSystem> Shared<F> {
         self.renew_rewrite_queue()?;
         let last_former = {
             let _writing = lock(&self.writing);
-            self.failure.guard(|| self.step(|| self.engine.purge_manager().must_rewrite_append_queue(None, UNTIL_ROTATED)))?;
+            self.failure.guard(|| {
+                self.step(|| {
+                    self.engine
+                        .purge_manager()
+                        .must_rewrite_append_queue(None, UNTIL_ROTATED)
+                })
+            })?;
             self.newest_file(LogQueue::Append) - 1
         };
         self.empty_files_through(last_former)?;
@@ -228,8 +251,15 @@ impl<F: FileSystem> Shared<F> {
 
     /// Moves what is needed out of the append queue up to this file, and deletes these files.
     fn empty_files_through(&self, last: u64) -> io::Result<()> {
-        assert!(last < self.newest_file(LogQueue::Append), "a new file needs the lock `writing`");
-        self.step(|| self.engine.purge_manager().must_rewrite_append_queue(Some(last), UNTIL_MOVED))?;
+        assert!(
+            last < self.newest_file(LogQueue::Append),
+            "a new file needs the lock `writing`"
+        );
+        self.step(|| {
+            self.engine
+                .purge_manager()
+                .must_rewrite_append_queue(Some(last), UNTIL_MOVED)
+        })?;
         self.mark_rewrite_queue()?;
         self.delete_unused_files()
     }
@@ -237,7 +267,11 @@ impl<F: FileSystem> Shared<F> {
     fn delete_unused_files(&self) -> io::Result<()> {
         self.save_receipt()?;
         // The numbers of files begin at 1, so no entry moves.
-        self.step(|| self.engine.purge_manager().must_rewrite_append_queue(Some(0), None))
+        self.step(|| {
+            self.engine
+                .purge_manager()
+                .must_rewrite_append_queue(Some(0), None)
+        })
     }
 
     /// A receipt counts only while the log has the newest file that it names.

@@ -39,7 +39,13 @@ impl Queue {
 
     /// The files of this queue, the oldest first.
     pub(super) fn files(self, dir: &Path) -> io::Result<Vec<LogFile>> {
-        Ok(list_files(dir, self.suffix())?.into_iter().map(|(number, _)| LogFile { queue: self, number }).collect())
+        Ok(list_files(dir, self.suffix())?
+            .into_iter()
+            .map(|(number, _)| LogFile {
+                queue: self,
+                number,
+            })
+            .collect())
     }
 }
 
@@ -52,7 +58,12 @@ pub(super) struct LogFile {
 
 impl LogFile {
     pub(super) fn at(path: &Path) -> Option<LogFile> {
-        Queue::ALL.into_iter().find_map(|queue| Some(LogFile { queue, number: number_of(path, queue.suffix())? }))
+        Queue::ALL.into_iter().find_map(|queue| {
+            Some(LogFile {
+                queue,
+                number: number_of(path, queue.suffix())?,
+            })
+        })
     }
 
     pub(super) fn path(self, dir: &Path) -> PathBuf {
@@ -66,7 +77,11 @@ impl LogFile {
 }
 
 fn number_of(path: &Path, suffix: &str) -> Option<u64> {
-    path.file_name()?.to_str()?.strip_suffix(suffix)?.parse().ok()
+    path.file_name()?
+        .to_str()?
+        .strip_suffix(suffix)?
+        .parse()
+        .ok()
 }
 
 /// The files whose name is a number and a suffix, sorted by that number.
@@ -93,7 +108,10 @@ pub(super) struct Extent {
 pub(super) type Extents = BTreeMap<LogFile, Extent>;
 
 impl Extent {
-    pub(super) const EMPTY: Extent = Extent { end: FILE_HEADER.len(), fingerprint: 0 };
+    pub(super) const EMPTY: Extent = Extent {
+        end: FILE_HEADER.len(),
+        fingerprint: 0,
+    };
 
     /// The extent with one more record, which must be complete.
     pub(super) fn with(self, record: &[u8]) -> Extent {
@@ -101,15 +119,22 @@ impl Extent {
         let mut hasher = crc32fast::Hasher::new_with_initial(self.fingerprint);
         hasher.update(&record[header.items - CHECKSUM..header.items]);
         hasher.update(&record[header.length - CHECKSUM..]);
-        Extent { end: self.end + record.len(), fingerprint: hasher.finalize() }
+        Extent {
+            end: self.end + record.len(),
+            fingerprint: hasher.finalize(),
+        }
     }
 
     /// The extent after the header, and after each record up to the first invalid one.
     pub(super) fn all_of(file: LogFile, content: &[u8]) -> impl Iterator<Item = Extent> {
-        std::iter::successors(content.starts_with(FILE_HEADER).then_some(Extent::EMPTY), move |extent| {
-            let rest = &content[extent.end..];
-            complete_record_length(rest, file.signature()).map(|length| extent.with(&rest[..length]))
-        })
+        std::iter::successors(
+            content.starts_with(FILE_HEADER).then_some(Extent::EMPTY),
+            move |extent| {
+                let rest = &content[extent.end..];
+                complete_record_length(rest, file.signature())
+                    .map(|length| extent.with(&rest[..length]))
+            },
+        )
     }
 
     /// Whether a file begins with these records.
@@ -150,7 +175,10 @@ pub(super) fn decode_items(record: &[u8]) -> Option<Vec<(u64, Item)>> {
             kind => match [kind, input.read_raw_byte().ok()?] {
                 CLEAN => Item::Clean,
                 COMPACT => input.read_uint64().ok().map(|_below| Item::Compact)?,
-                PUT => Item::Put { key: input.read_bytes().ok()?, value: input.read_bytes().ok()? },
+                PUT => Item::Put {
+                    key: input.read_bytes().ok()?,
+                    value: input.read_bytes().ok()?,
+                },
                 _ => return None,
             },
         };
@@ -160,7 +188,11 @@ pub(super) fn decode_items(record: &[u8]) -> Option<Vec<(u64, Item)>> {
 }
 
 /// The item has the number of its entries, the first index, and where each entry ends in `block`. The first one begins at `offset`.
-fn decode_entries(input: &mut CodedInputStream<'_>, block: &[u8], offset: &mut usize) -> Option<Vec<Entry>> {
+fn decode_entries(
+    input: &mut CodedInputStream<'_>,
+    block: &[u8],
+    offset: &mut usize,
+) -> Option<Vec<Entry>> {
     let count = input.read_uint64().ok()?;
     let _first_index = input.read_uint64().ok()?;
     let mut entries = Vec::new();
@@ -180,7 +212,11 @@ pub(super) struct RecordHeader {
 }
 
 pub(super) fn record_header(bytes: &[u8]) -> Option<RecordHeader> {
-    let read_u64 = |from: usize| bytes.get(from..from + 8).map(|eight| u64::from_be_bytes(eight.try_into().expect("eight bytes")));
+    let read_u64 = |from: usize| {
+        bytes
+            .get(from..from + 8)
+            .map(|eight| u64::from_be_bytes(eight.try_into().expect("eight bytes")))
+    };
     let first = read_u64(0)?;
     let items = usize::try_from(read_u64(8)?).ok()?;
     let length = usize::try_from(first >> 8).ok()?;
@@ -195,12 +231,16 @@ pub(super) fn complete_record_length(bytes: &[u8], signature: u32) -> Option<usi
     let record = bytes.get(..length)?;
     let entries = &record[RECORD_HEADER_LENGTH..items];
     let footer = &record[items..];
-    (has_valid_checksum(footer, signature) && (entries.is_empty() || has_valid_checksum(entries, 0))).then_some(length)
+    (has_valid_checksum(footer, signature)
+        && (entries.is_empty() || has_valid_checksum(entries, 0)))
+    .then_some(length)
 }
 
 /// Returns whether `block` ends with the checksum of the bytes before it.
 fn has_valid_checksum(block: &[u8], signature: u32) -> bool {
     block
         .split_last_chunk::<CHECKSUM>()
-        .is_some_and(|(content, checksum)| crc32fast::hash(content) ^ signature == u32::from_le_bytes(*checksum))
+        .is_some_and(|(content, checksum)| {
+            crc32fast::hash(content) ^ signature == u32::from_le_bytes(*checksum)
+        })
 }

@@ -23,17 +23,32 @@ use super::snapshot_files::{self, LogOwner, SnapshotFiles};
 const ENTRIES_PER_RECORD: usize = 256;
 
 /// Like [`RaftLog::open`], but first rebuilds a damaged log of `owner`.
-pub(super) fn open_or_rebuild(folders: &RaftFolders, owner: Option<LogOwner>) -> Result<Option<OpenedLog<DefaultFileSystem>>, LogError> {
+pub(super) fn open_or_rebuild(
+    folders: &RaftFolders,
+    owner: Option<LogOwner>,
+) -> Result<Option<OpenedLog<DefaultFileSystem>>, LogError> {
     let dir = folders.log();
-    let failed = |source| LogError::Io { path: dir.clone(), source };
+    let failed = |source| LogError::Io {
+        path: dir.clone(),
+        source,
+    };
     finish_rebuild(&dir).map_err(failed)?;
     let (damage, owner) = match (RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES), owner) {
-        (Err(damage @ LogError::Damaged { .. }), Some(owner)) if owner_of(&dir)?.is_none_or(|named| named == owner) => (damage, owner),
+        (Err(damage @ LogError::Damaged { .. }), Some(owner))
+            if owner_of(&dir)?.is_none_or(|named| named == owner) =>
+        {
+            (damage, owner)
+        }
         (result, _) => return result,
     };
     let newest_snapshot = |owner, group| {
-        let mut files = SnapshotFiles::new(folders.snapshots(group)).list().ok()?.into_iter();
-        files.find(|file| matches!(snapshot_files::read(file, owner), Ok(Some(_)))).map(|file| file.id)
+        let mut files = SnapshotFiles::new(folders.snapshots(group))
+            .list()
+            .ok()?
+            .into_iter();
+        files
+            .find(|file| matches!(snapshot_files::read(file, owner), Ok(Some(_))))
+            .map(|file| file.id)
     };
     let mut groups = salvage(&dir, &newest_snapshot, owner)?;
     groups.retain(|group, _| folders.is_for(*group));
@@ -43,15 +58,27 @@ pub(super) fn open_or_rebuild(folders: &RaftFolders, owner: Option<LogOwner>) ->
     if let Err(source) = write_replacement(&dir, owner, &groups) {
         return Err(rebuild_error(folders, source, damage));
     }
-    retire_damaged_log(folders, &groups, &damage).and_then(|()| finish_rebuild(&dir)).map_err(failed)?;
+    retire_damaged_log(folders, &groups, &damage)
+        .and_then(|()| finish_rebuild(&dir))
+        .map_err(failed)?;
     drop(groups);
     RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
 }
 
 /// The logs of regions can wait for room while the node runs. That of the control plane would stop the start, so it counts as lost.
 fn rebuild_error(folders: &RaftFolders, source: io::Error, damage: LogError) -> LogError {
-    let lacks_room = matches!(source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-    if lacks_room && folders.is_for(GroupId::CONTROL) { damage } else { LogError::Io { path: folders.log(), source } }
+    let lacks_room = matches!(
+        source.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    );
+    if lacks_room && folders.is_for(GroupId::CONTROL) {
+        damage
+    } else {
+        LogError::Io {
+            path: folders.log(),
+            source,
+        }
+    }
 }
 
 fn rebuilt_path(dir: &Path) -> PathBuf {
@@ -73,9 +100,15 @@ fn finish_rebuild(dir: &Path) -> io::Result<()> {
 }
 
 /// Writes the new log next to the damaged one in `dir`. A failure takes no room, because the rest of the node may go on.
-fn write_replacement(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGroup>) -> io::Result<()> {
+fn write_replacement(
+    dir: &Path,
+    owner: LogOwner,
+    groups: &BTreeMap<GroupId, SalvagedGroup>,
+) -> io::Result<()> {
     let entries = groups.values().flat_map(|group| &group.content.entries);
-    let bytes: u64 = entries.map(|entry| (entry.bytes.len() + ENTRY_OVERHEAD) as u64).sum();
+    let bytes: u64 = entries
+        .map(|entry| (entry.bytes.len() + ENTRY_OVERHEAD) as u64)
+        .sum();
     if !has_room(dir, bytes)? {
         return Err(io::ErrorKind::StorageFull.into());
     }
@@ -87,7 +120,11 @@ fn write_replacement(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, Sal
     written.map_err(WriteError::into_source)
 }
 
-fn write_log(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGroup>) -> Result<(), WriteError> {
+fn write_log(
+    dir: &Path,
+    owner: LogOwner,
+    groups: &BTreeMap<GroupId, SalvagedGroup>,
+) -> Result<(), WriteError> {
     let mut log = RaftLog::create(dir, owner, DefaultFileSystem, FILE_BYTES)?;
     for (&group, SalvagedGroup { content, .. }) in groups {
         if let Some(snapshot_id) = content.snapshot_id {
@@ -103,11 +140,23 @@ fn write_log(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGro
     Ok(())
 }
 
-fn retire_damaged_log(folders: &RaftFolders, groups: &BTreeMap<GroupId, SalvagedGroup>, damage: &LogError) -> io::Result<()> {
+fn retire_damaged_log(
+    folders: &RaftFolders,
+    groups: &BTreeMap<GroupId, SalvagedGroup>,
+    damage: &LogError,
+) -> io::Result<()> {
     let with_snapshots = folders.groups_with_snapshots();
-    let vanished = with_snapshots.iter().filter(|group| !groups.contains_key(group)).map(|group| (group, "all entries"));
-    let shortened = groups.iter().filter_map(|(group, left)| Some((group, left.lost.as_deref()?)));
-    let losses: Vec<String> = shortened.chain(vanished).map(|(group, lost)| format!("{lost} of {}", title(*group))).collect();
+    let vanished = with_snapshots
+        .iter()
+        .filter(|group| !groups.contains_key(group))
+        .map(|group| (group, "all entries"));
+    let shortened = groups
+        .iter()
+        .filter_map(|(group, left)| Some((group, left.lost.as_deref()?)));
+    let losses: Vec<String> = shortened
+        .chain(vanished)
+        .map(|(group, lost)| format!("{lost} of {}", title(*group)))
+        .collect();
     if losses.is_empty() {
         tracing::warn!(%damage, "rebuilt a damaged Raft log; nothing is lost, but check the disk");
         return raft_log::discard(&folders.log());
@@ -136,12 +185,29 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let dir = folder.path().join("raft");
         fs::create_dir(&dir).unwrap();
-        let owner = LogOwner { cluster: ClusterId(1), node: NodeId::new(1, 1) };
+        let owner = LogOwner {
+            cluster: ClusterId(1),
+            node: NodeId::new(1, 1),
+        };
         for (count, size) in [(2, 1), (1 << 18, 1 << 26)] {
             // The entries share their memory. No log takes them, because they have the same index.
-            let entries = vec![RaftEntry { index: 1, term: 1, bytes: vec![0_u8; size].into() }; count];
-            let group = SalvagedGroup { content: LogContent { entries, ..LogContent::default() }, lost: None };
-            let error = write_replacement(&dir, owner, &BTreeMap::from([(GLOBAL, group)])).unwrap_err();
+            let entries = vec![
+                RaftEntry {
+                    index: 1,
+                    term: 1,
+                    bytes: vec![0_u8; size].into()
+                };
+                count
+            ];
+            let group = SalvagedGroup {
+                content: LogContent {
+                    entries,
+                    ..LogContent::default()
+                },
+                lost: None,
+            };
+            let error =
+                write_replacement(&dir, owner, &BTreeMap::from([(GLOBAL, group)])).unwrap_err();
             let fits = has_room(&dir, count as u64 * size as u64).unwrap();
             assert_eq!(error.kind() != io::ErrorKind::StorageFull, fits);
             assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
@@ -151,11 +217,26 @@ mod tests {
     #[test]
     fn only_the_control_log_is_given_up_and_only_for_lack_of_room() {
         let is_given_up = |folders: RaftFolders, kind: io::ErrorKind| {
-            let damage = LogError::Damaged { file: folders.log(), why: String::new() };
-            matches!(rebuild_error(&folders, kind.into(), damage), LogError::Damaged { .. })
+            let damage = LogError::Damaged {
+                file: folders.log(),
+                why: String::new(),
+            };
+            matches!(
+                rebuild_error(&folders, kind.into(), damage),
+                LogError::Damaged { .. }
+            )
         };
-        assert!(is_given_up(RaftFolders::Control(PathBuf::new()), io::ErrorKind::StorageFull));
-        assert!(!is_given_up(RaftFolders::Control(PathBuf::new()), io::ErrorKind::PermissionDenied));
-        assert!(!is_given_up(RaftFolders::Others(PathBuf::new()), io::ErrorKind::StorageFull));
+        assert!(is_given_up(
+            RaftFolders::Control(PathBuf::new()),
+            io::ErrorKind::StorageFull
+        ));
+        assert!(!is_given_up(
+            RaftFolders::Control(PathBuf::new()),
+            io::ErrorKind::PermissionDenied
+        ));
+        assert!(!is_given_up(
+            RaftFolders::Others(PathBuf::new()),
+            io::ErrorKind::StorageFull
+        ));
     }
 }

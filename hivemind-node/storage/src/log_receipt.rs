@@ -87,10 +87,19 @@ pub(super) struct Receipt {
 impl Receipt {
     /// The receipt of the log in `dir`. It is empty if there is no valid one, or if the log has replaced all its files since.
     pub(super) fn read(dir: &Path) -> io::Result<Receipt> {
-        let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else { return Ok(Receipt::default()) };
-        let receipt = fs::read(path).ok().and_then(|bytes| Receipt::decode(&bytes, log_id)).unwrap_or_default();
+        let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else {
+            return Ok(Receipt::default());
+        };
+        let receipt = fs::read(path)
+            .ok()
+            .and_then(|bytes| Receipt::decode(&bytes, log_id))
+            .unwrap_or_default();
         let is_outdated = Queue::Append.files(dir)?.first() > receipt.files.keys().next_back();
-        Ok(if is_outdated { Receipt::default() } else { receipt })
+        Ok(if is_outdated {
+            Receipt::default()
+        } else {
+            receipt
+        })
     }
 
     /// Whether a power loss may have left acknowledged writes after the end of this receipt.
@@ -126,9 +135,12 @@ impl Receipt {
 
     /// The rest of a longer receipt may follow the checksum.
     fn decode(bytes: &[u8], log_id: u64) -> Option<Receipt> {
-        let ((version, found_id, receipt), length) = codec::decode_prefix::<(u8, u64, Receipt), MAX_BYTES>(bytes).ok()?;
+        let ((version, found_id, receipt), length) =
+            codec::decode_prefix::<(u8, u64, Receipt), MAX_BYTES>(bytes).ok()?;
         let (body, rest) = bytes.split_at(length);
-        let is_valid = version == VERSION && found_id == log_id && rest.starts_with(&crc32fast::hash(body).to_le_bytes());
+        let is_valid = version == VERSION
+            && found_id == log_id
+            && rest.starts_with(&crc32fast::hash(body).to_le_bytes());
         is_valid.then_some(receipt)
     }
 }
@@ -153,13 +165,29 @@ pub(super) struct OpenReceipt {
 impl OpenReceipt {
     /// `files` must be durable. The former receipt stays until [`OpenReceipt::save`].
     pub(super) fn new(dir: &Path, files: Extents) -> io::Result<Self> {
-        let log_id = list_files(dir, SUFFIX)?.pop().map_or_else(new_log_id, |(log_id, _)| log_id);
+        let log_id = list_files(dir, SUFFIX)?
+            .pop()
+            .map_or_else(new_log_id, |(log_id, _)| log_id);
         let path = dir.join(format!("{log_id}{SUFFIX}"));
-        let content = Mutex::new(Receipt { files, exactness: Exactness::of_open_log(), ..Receipt::default() });
+        let content = Mutex::new(Receipt {
+            files,
+            exactness: Exactness::of_open_log(),
+            ..Receipt::default()
+        });
         let file = open(&path).ok().map(Arc::new);
         // After a failed sync, the disk has an older receipt.
-        let sync = file.clone().and_then(|file| BackgroundSync::start(move || drop(file.sync_data())).ok());
-        Ok(OpenReceipt { file, sync, path, log_id, content, is_suspect: AtomicBool::new(false), set_aside: Mutex::default() })
+        let sync = file
+            .clone()
+            .and_then(|file| BackgroundSync::start(move || drop(file.sync_data())).ok());
+        Ok(OpenReceipt {
+            file,
+            sync,
+            path,
+            log_id,
+            content,
+            is_suspect: AtomicBool::new(false),
+            set_aside: Mutex::default(),
+        })
     }
 
     pub(super) fn current(&self) -> Receipt {
@@ -168,7 +196,13 @@ impl OpenReceipt {
 
     /// The id of a history that begins with the next record.
     pub(super) fn next_history(&self) -> Option<HistoryId> {
-        lock(&self.content).files.last_key_value().map(|(file, extent)| HistoryId { file: file.number, offset: extent.end })
+        lock(&self.content)
+            .files
+            .last_key_value()
+            .map(|(file, extent)| HistoryId {
+                file: file.number,
+                offset: extent.end,
+            })
     }
 
     pub(super) fn add_file(&self, file: LogFile) {
@@ -176,7 +210,10 @@ impl OpenReceipt {
     }
 
     pub(super) fn add_record(&self, file: LogFile, record: &[u8]) {
-        lock(&self.content).files.entry(file).and_modify(|extent| *extent = extent.with(record));
+        lock(&self.content)
+            .files
+            .entry(file)
+            .and_modify(|extent| *extent = extent.with(record));
     }
 
     pub(super) fn remove_file(&self, file: LogFile) {
@@ -222,12 +259,23 @@ impl OpenReceipt {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)
+    OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(path)
 }
 
-#[expect(clippy::disallowed_methods, reason = "the number only has to differ between logs")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the number only has to differ between logs"
+)]
 fn new_log_id() -> u64 {
-    SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_nanos() as u64
+    SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default()
+        .as_nanos() as u64
 }
 
 #[cfg(test)]
@@ -236,11 +284,30 @@ mod tests {
 
     #[test]
     fn the_encoding_of_receipts_is_as_released() {
-        let record = [&(32_u64 << 8).to_be_bytes()[..], &24_u64.to_be_bytes(), b"entries:items..."].concat();
-        let files = [(LogFile { queue: Queue::Append, number: 2 }, Extent::EMPTY.with(&record))].into();
+        let record = [
+            &(32_u64 << 8).to_be_bytes()[..],
+            &24_u64.to_be_bytes(),
+            b"entries:items...",
+        ]
+        .concat();
+        let files = [(
+            LogFile {
+                queue: Queue::Append,
+                number: 2,
+            },
+            Extent::EMPTY.with(&record),
+        )]
+        .into();
         hivemind_types::testing::Format::new("log-receipt", VERSION)
             .with::<Receipt>("Receipt")
-            .with_bytes("file", Receipt { files, ..Receipt::default() }.encode(7))
+            .with_bytes(
+                "file",
+                Receipt {
+                    files,
+                    ..Receipt::default()
+                }
+                .encode(7),
+            )
             .assert_unchanged();
     }
 }

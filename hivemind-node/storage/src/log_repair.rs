@@ -25,8 +25,8 @@ use hivemind_atomic_file as atomic_file;
 
 use super::error::LogError;
 use super::log_files::{
-    CHECKSUM, Extent, Extents, FILE_HEADER, LogFile, Queue, RECORD_HEADER_LENGTH, RecordHeader, complete_record_length, list_files,
-    record_header,
+    CHECKSUM, Extent, Extents, FILE_HEADER, LogFile, Queue, RECORD_HEADER_LENGTH, RecordHeader,
+    complete_record_length, list_files, record_header,
 };
 use super::log_receipt::Receipt;
 
@@ -47,13 +47,18 @@ pub(super) fn repair_log(dir: &Path, receipt: &Receipt) -> Result<Extents, LogEr
     for queue in Queue::ALL {
         verified.extend(verify_queue(dir, queue, receipt)?);
     }
-    let extents: Extents = verified.iter().filter_map(|found| Some((found.file, found.extent?))).collect();
+    let extents: Extents = verified
+        .iter()
+        .filter_map(|found| Some((found.file, found.extent?)))
+        .collect();
     if has_records(&extents) && extents.keys().all(|file| file.queue == Queue::Rewrite) {
         return Err(lacks_newest_files(dir));
     }
     for found in verified {
         let path = found.file.path(dir);
-        found.repair(&path).map_err(|source| LogError::Io { path, source })?;
+        found
+            .repair(&path)
+            .map_err(|source| LogError::Io { path, source })?;
     }
     Ok(extents)
 }
@@ -63,12 +68,22 @@ pub(super) fn has_records(extents: &Extents) -> bool {
 }
 
 fn lacks_newest_files(dir: &Path) -> LogError {
-    LogError::Damaged { file: dir.to_path_buf(), why: "the newest log files are missing".into() }
+    LogError::Damaged {
+        file: dir.to_path_buf(),
+        why: "the newest log files are missing".into(),
+    }
 }
 
 /// The number of the newest file that [`NewestFile`] has marked. 0 if there is none.
 pub(super) fn newest_marked(dir: &Path, queue: Queue) -> io::Result<u64> {
-    last_number(dir, if queue == Queue::Append { MARK_SUFFIX } else { REWRITE_MARK_SUFFIX })
+    last_number(
+        dir,
+        if queue == Queue::Append {
+            MARK_SUFFIX
+        } else {
+            REWRITE_MARK_SUFFIX
+        },
+    )
 }
 
 /// Marks each new log file, so that [`repair_log`] notices if it is lost.
@@ -81,11 +96,17 @@ pub(super) struct NewestFile {
 impl NewestFile {
     /// The first file of a log needs no mark: a voter knows that it had a log.
     pub(super) fn of(dir: &Path) -> io::Result<Self> {
-        Ok(NewestFile { number: last_number(dir, MARK_SUFFIX)?.max(1), suffix: MARK_SUFFIX })
+        Ok(NewestFile {
+            number: last_number(dir, MARK_SUFFIX)?.max(1),
+            suffix: MARK_SUFFIX,
+        })
     }
 
     pub(super) fn of_rewrites(dir: &Path) -> io::Result<Self> {
-        Ok(NewestFile { number: last_number(dir, REWRITE_MARK_SUFFIX)?, suffix: REWRITE_MARK_SUFFIX })
+        Ok(NewestFile {
+            number: last_number(dir, REWRITE_MARK_SUFFIX)?,
+            suffix: REWRITE_MARK_SUFFIX,
+        })
     }
 
     /// Call this after a synced write to the file with this number, before it is acknowledged.
@@ -96,29 +117,58 @@ impl NewestFile {
         self.number = number;
         let former = list_files(dir, self.suffix)?;
         atomic_file::replace(&dir.join(format!("{number:016}{}", self.suffix)), &[])?;
-        former.iter().try_for_each(|(_, mark)| fs::remove_file(mark))
+        former
+            .iter()
+            .try_for_each(|(_, mark)| fs::remove_file(mark))
     }
 }
 
 /// The highest number of the files with a suffix. 0 if there are none.
 fn last_number(dir: &Path, suffix: &str) -> io::Result<u64> {
-    Ok(list_files(dir, suffix)?.last().map_or(0, |(number, _)| *number))
+    Ok(list_files(dir, suffix)?
+        .last()
+        .map_or(0, |(number, _)| *number))
 }
 
-fn verify_queue(dir: &Path, queue: Queue, receipt: &Receipt) -> Result<Vec<VerifiedFile>, LogError> {
-    let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+fn verify_queue(
+    dir: &Path,
+    queue: Queue,
+    receipt: &Receipt,
+) -> Result<Vec<VerifiedFile>, LogError> {
+    let failed = |source| LogError::Io {
+        path: dir.to_path_buf(),
+        source,
+    };
     let files = queue.files(dir).map_err(failed)?;
-    if let Some(gap) = files.windows(2).find(|pair| pair[0].number + 1 != pair[1].number) {
-        return Err(LogError::Damaged { file: gap[0].path(dir), why: "the next file is missing".into() });
+    if let Some(gap) = files
+        .windows(2)
+        .find(|pair| pair[0].number + 1 != pair[1].number)
+    {
+        return Err(LogError::Damaged {
+            file: gap[0].path(dir),
+            why: "the next file is missing".into(),
+        });
     }
     let mut verified = Vec::new();
     for file in &files {
-        let content = fs::read(file.path(dir)).map_err(|source| LogError::Io { path: file.path(dir), source })?;
+        let content = fs::read(file.path(dir)).map_err(|source| LogError::Io {
+            path: file.path(dir),
+            source,
+        })?;
         let found = VerifiedFile::new(*file, &content, files.last() == Some(file), receipt);
-        verified.push(found.map_err(|why| LogError::Damaged { file: file.path(dir), why })?);
+        verified.push(found.map_err(|why| LogError::Damaged {
+            file: file.path(dir),
+            why,
+        })?);
     }
-    let newest = verified.iter().rfind(|found| found.extent.is_some()).map_or(0, |found| found.file.number);
-    let lacks_confirmed_file = receipt.files.keys().any(|file| file.queue == queue && file.number > newest);
+    let newest = verified
+        .iter()
+        .rfind(|found| found.extent.is_some())
+        .map_or(0, |found| found.file.number);
+    let lacks_confirmed_file = receipt
+        .files
+        .keys()
+        .any(|file| file.queue == queue && file.number > newest);
     if lacks_confirmed_file || newest_marked(dir, queue).map_err(failed)? > newest {
         return Err(lacks_newest_files(dir));
     }
@@ -136,7 +186,12 @@ struct VerifiedFile {
 
 impl VerifiedFile {
     /// The error describes the damage.
-    fn new(file: LogFile, content: &[u8], is_last: bool, receipt: &Receipt) -> Result<Self, String> {
+    fn new(
+        file: LogFile,
+        content: &[u8],
+        is_last: bool,
+        receipt: &Receipt,
+    ) -> Result<Self, String> {
         let extents: Vec<Extent> = Extent::all_of(file, content).collect();
         let extent = extents.last().copied();
         let end = extent.map_or(0, |extent| extent.end);
@@ -146,12 +201,26 @@ impl VerifiedFile {
             Some(_) => is_zero(rest) || (is_last && is_torn(rest, end, file.signature())),
         };
         if !is_rest_harmless {
-            return Err(format!("the record at byte {end} does not match its checksum"));
+            return Err(format!(
+                "the record at byte {end} does not match its checksum"
+            ));
         }
-        if let Some(confirmed) = receipt.files.get(&file).filter(|confirmed| !extents.contains(confirmed)) {
-            return Err(format!("it does not have the {} bytes that were written", confirmed.end));
+        if let Some(confirmed) = receipt
+            .files
+            .get(&file)
+            .filter(|confirmed| !extents.contains(confirmed))
+        {
+            return Err(format!(
+                "it does not have the {} bytes that were written",
+                confirmed.end
+            ));
         }
-        Ok(VerifiedFile { file, extent, size: content.len(), is_last })
+        Ok(VerifiedFile {
+            file,
+            extent,
+            size: content.len(),
+            is_last,
+        })
     }
 
     fn repair(&self, path: &Path) -> io::Result<()> {
@@ -190,7 +259,10 @@ fn truncate_file(file: &Path, end: usize) -> io::Result<()> {
 
 /// The length without the zeros at the end.
 pub(super) fn written_length(bytes: &[u8]) -> usize {
-    bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
+    bytes
+        .iter()
+        .rposition(|byte| *byte != 0)
+        .map_or(0, |last| last + 1)
 }
 
 /// Returns whether `rest`, the end of a file from offset `at` on, is one torn record.
@@ -200,19 +272,24 @@ pub(super) fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
         return true;
     }
     // A record begins with the highest byte of its length, which is zero.
-    if (1..written_length).any(|from| rest[from] == 0 && complete_record_length(&rest[from..], signature).is_some()) {
+    if (1..written_length)
+        .any(|from| rest[from] == 0 && complete_record_length(&rest[from..], signature).is_some())
+    {
         return false;
     }
     let Some(header) = record_header(rest) else {
         // Only the sectors of the header itself can explain that it is invalid.
         let header_sectors = (at + RECORD_HEADER_LENGTH).next_multiple_of(SECTOR) - at;
-        return is_length_missing(rest, at) || is_sector_missing(&rest[..written_length.min(header_sectors)], at);
+        return is_length_missing(rest, at)
+            || is_sector_missing(&rest[..written_length.min(header_sectors)], at);
     };
     let has_data_after_it = written_length > header.length;
     if has_data_after_it && is_length_missing(rest, at) {
         return true;
     }
-    if has_data_after_it || is_complete_with_other_length(&rest[..written_length], header, signature) {
+    if has_data_after_it
+        || is_complete_with_other_length(&rest[..written_length], header, signature)
+    {
         return false;
     }
     is_checksum_missing(rest, header, signature) || is_sector_missing(&rest[..written_length], at)
@@ -228,14 +305,16 @@ fn is_length_missing(rest: &[u8], at: usize) -> bool {
 /// Returns whether the checksum at the end of the record is completely or partly missing.
 fn is_checksum_missing(rest: &[u8], header: RecordHeader, signature: u32) -> bool {
     let content_end = header.length - CHECKSUM;
-    let stored: [u8; CHECKSUM] = std::array::from_fn(|offset| rest.get(content_end + offset).copied().unwrap_or(0));
+    let stored: [u8; CHECKSUM] =
+        std::array::from_fn(|offset| rest.get(content_end + offset).copied().unwrap_or(0));
     let written = written_length(&stored);
     match written {
         0 => true,
         CHECKSUM => false,
         some => {
             // The content before it was written, because a part of the checksum was.
-            let expected = (crc32fast::hash(&rest[header.items..content_end]) ^ signature).to_le_bytes();
+            let expected =
+                (crc32fast::hash(&rest[header.items..content_end]) ^ signature).to_le_bytes();
             // If the real checksum ends with zeros, nothing is missing, and the content was changed.
             stored[..some] == expected[..some] && stored != expected
         }
@@ -247,18 +326,22 @@ fn is_sector_missing(written: &[u8], at: usize) -> bool {
     let first = (SECTOR - at % SECTOR).min(written.len());
     // A record header starts with zeros, so a few zero bytes before the end of a sector prove nothing.
     let (start, sectors) = written.split_at(first);
-    (first >= RECORD_HEADER_LENGTH / 2 && is_zero(start)) || sectors.chunks_exact(SECTOR).any(is_zero)
+    (first >= RECORD_HEADER_LENGTH / 2 && is_zero(start))
+        || sectors.chunks_exact(SECTOR).any(is_zero)
 }
 
 /// Returns whether the items have a valid checksum at another offset than the header says. Then the record is complete, and its
 /// length was changed.
 fn is_complete_with_other_length(written: &[u8], header: RecordHeader, signature: u32) -> bool {
     let mut hasher = Hasher::new();
-    let checksum_at = |end: usize| -> [u8; CHECKSUM] { std::array::from_fn(|index| written.get(end + index).copied().unwrap_or(0)) };
+    let checksum_at = |end: usize| -> [u8; CHECKSUM] {
+        std::array::from_fn(|index| written.get(end + index).copied().unwrap_or(0))
+    };
     (header.items..written.len()).any(|index| {
         hasher.update(&written[index..=index]);
         let end = index + 1;
-        end + CHECKSUM != header.length && hasher.clone().finalize() ^ signature == u32::from_le_bytes(checksum_at(end))
+        end + CHECKSUM != header.length
+            && hasher.clone().finalize() ^ signature == u32::from_le_bytes(checksum_at(end))
     })
 }
 

@@ -25,7 +25,10 @@ use super::error::LogError;
 use super::log_files::{Item, Queue, decode_items};
 use super::log_receipt::{GroupSummary, Receipt};
 use super::log_scan::{Piece, scan};
-use super::raft_log::{ABOVE_ALL_ENTRIES, FLOOR_KEY, HARD_STATE_KEY, LogContent, NO_SNAPSHOT, OWNER_KEY, SNAPSHOT_KEY, group_of};
+use super::raft_log::{
+    ABOVE_ALL_ENTRIES, FLOOR_KEY, HARD_STATE_KEY, LogContent, NO_SNAPSHOT, OWNER_KEY, SNAPSHOT_KEY,
+    group_of,
+};
 use super::snapshot_files::{LogOwner, SnapshotId};
 use super::stored_entry::{HistoryId, Link, LogTag, decode_entry};
 
@@ -46,33 +49,68 @@ pub(super) fn salvage(
     let mut log = Salvage::read(dir, owner)?;
     let mut groups = BTreeMap::new();
     for (group, mut expected) in log.expected {
-        expected.summary.snapshot_id = expected.summary.snapshot_id.max(newest_snapshot(owner, group));
+        expected.summary.snapshot_id = expected
+            .summary
+            .snapshot_id
+            .max(newest_snapshot(owner, group));
         // Otherwise, the group has neither data nor a vote to keep.
         if expected.is_certain() || expected.summary.snapshot_id.is_some() {
-            groups.insert(group, log.remains.remove(&group).unwrap_or_default().into_group(expected, log.knows_all_writes));
+            groups.insert(
+                group,
+                log.remains
+                    .remove(&group)
+                    .unwrap_or_default()
+                    .into_group(expected, log.knows_all_writes),
+            );
         }
     }
     Ok(groups)
 }
 
 /// Reads what continues one snapshot of a group, which need not be its newest. `None` if the log does not know the group.
-pub(super) fn salvage_after(dir: &Path, owner: LogOwner, group: GroupId, snapshot: SnapshotId) -> Result<Option<SalvagedGroup>, LogError> {
+pub(super) fn salvage_after(
+    dir: &Path,
+    owner: LogOwner,
+    group: GroupId,
+    snapshot: SnapshotId,
+) -> Result<Option<SalvagedGroup>, LogError> {
     let mut log = Salvage::read(dir, owner)?;
-    let Some(mut expected) = log.expected.remove(&group) else { return Ok(None) };
+    let Some(mut expected) = log.expected.remove(&group) else {
+        return Ok(None);
+    };
     // The log should reach at least as far as the snapshot that it names.
-    let named = expected.summary.snapshot_id.replace(snapshot).map(|SnapshotId { index, term }| EntryId { term, index });
+    let named = expected
+        .summary
+        .snapshot_id
+        .replace(snapshot)
+        .map(|SnapshotId { index, term }| EntryId { term, index });
     expected.summary.last_entry = expected.summary.last_entry.max(named);
-    Ok(Some(log.remains.remove(&group).unwrap_or_default().into_group(expected, log.knows_all_writes)))
+    Ok(Some(
+        log.remains
+            .remove(&group)
+            .unwrap_or_default()
+            .into_group(expected, log.knows_all_writes),
+    ))
 }
 
 /// The member that the log in `dir` names.
 pub(super) fn owner_of(dir: &Path) -> Result<Option<LogOwner>, LogError> {
-    let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+    let failed = |source| LogError::Io {
+        path: dir.to_path_buf(),
+        source,
+    };
     let receipt = Receipt::read(dir).map_err(failed)?;
     let mut owner = receipt.owner;
     if owner.is_none() {
-        let named_by = |piece: Piece<'_>| decode_items(piece.record?)?.iter().find_map(|(_, item)| owner_in(item));
-        scan(dir, &receipt, |piece| owner = owner.or_else(|| named_by(piece))).map_err(failed)?;
+        let named_by = |piece: Piece<'_>| {
+            decode_items(piece.record?)?
+                .iter()
+                .find_map(|(_, item)| owner_in(item))
+        };
+        scan(dir, &receipt, |piece| {
+            owner = owner.or_else(|| named_by(piece))
+        })
+        .map_err(failed)?;
     }
     Ok(owner)
 }
@@ -85,7 +123,9 @@ fn owner_in(item: &Item) -> Option<LogOwner> {
 }
 
 fn decode_hard_state(bytes: Option<&[u8]>) -> HardState {
-    bytes.and_then(|bytes| HardState::parse_from_bytes(bytes).ok()).unwrap_or_default()
+    bytes
+        .and_then(|bytes| HardState::parse_from_bytes(bytes).ok())
+        .unwrap_or_default()
 }
 
 struct Salvage {
@@ -101,17 +141,33 @@ struct Salvage {
 
 impl Salvage {
     fn read(dir: &Path, owner: LogOwner) -> Result<Self, LogError> {
-        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+        let failed = |source| LogError::Io {
+            path: dir.to_path_buf(),
+            source,
+        };
         let receipt = Receipt::read(dir).map_err(failed)?;
-        let expected = receipt.groups.iter().map(|(&group, summary)| (group, Expected::certain(summary.clone()))).collect();
+        let expected = receipt
+            .groups
+            .iter()
+            .map(|(&group, summary)| (group, Expected::certain(summary.clone())))
+            .collect();
         let knows_all_writes = !receipt.files.is_empty();
-        let mut log = Salvage { owner, expected, remains: BTreeMap::new(), holes: 0, has_hole_after_receipt: false, knows_all_writes };
+        let mut log = Salvage {
+            owner,
+            expected,
+            remains: BTreeMap::new(),
+            holes: 0,
+            has_hole_after_receipt: false,
+            knows_all_writes,
+        };
         scan(dir, &receipt, |piece| log.add(&piece)).map_err(failed)?;
         Ok(log)
     }
 
     fn add(&mut self, piece: &Piece<'_>) {
-        let Some(items) = piece.record.and_then(|record| self.own_items(record)) else { return self.add_hole(piece) };
+        let Some(items) = piece.record.and_then(|record| self.own_items(record)) else {
+            return self.add_hole(piece);
+        };
         for (group, item) in items {
             if !piece.is_in_receipt {
                 self.expect(group, &item, piece.queue);
@@ -125,9 +181,16 @@ impl Salvage {
         let mut items = Vec::new();
         for (region, item) in decode_items(record)? {
             let is_foreign = match &item {
-                Item::Entries(entries) => LogTag::of(self.owner, group_of(region)?).rejects(entries.first()?),
+                Item::Entries(entries) => {
+                    LogTag::of(self.owner, group_of(region)?).rejects(entries.first()?)
+                }
                 // raft-engine has values of its own, whose region is not a group.
-                Item::Put { key, .. } if ![OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY].contains(&&key[..]) => continue,
+                Item::Put { key, .. }
+                    if ![OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY]
+                        .contains(&&key[..]) =>
+                {
+                    continue;
+                }
                 _ => owner_in(&item).is_some_and(|owner| owner != self.owner),
             };
             if is_foreign {
@@ -152,7 +215,11 @@ impl Salvage {
     }
 
     fn expect(&mut self, group: GroupId, item: &Item, queue: Queue) {
-        let first = if self.has_hole_after_receipt { Expected::default() } else { Expected::certain(GroupSummary::default()) };
+        let first = if self.has_hole_after_receipt {
+            Expected::default()
+        } else {
+            Expected::certain(GroupSummary::default())
+        };
         let expected = self.expected.entry(group).or_insert(first);
         match item {
             Item::Entries(entries) => expected.add_entries(entries, queue),
@@ -173,7 +240,11 @@ struct Expected {
 
 impl Expected {
     fn certain(summary: GroupSummary) -> Self {
-        Expected { summary, knows_vote: true, knows_end: true }
+        Expected {
+            summary,
+            knows_vote: true,
+            knows_end: true,
+        }
     }
 
     fn is_certain(&self) -> bool {
@@ -181,7 +252,10 @@ impl Expected {
     }
 
     fn add_entries(&mut self, entries: &[Entry], queue: Queue) {
-        let last = entries.last().map(|entry| EntryId { term: entry.term, index: entry.index });
+        let last = entries.last().map(|entry| EntryId {
+            term: entry.term,
+            index: entry.index,
+        });
         let history = entries.last().and_then(HistoryId::of);
         if history.is_some() && history < self.summary.history {
             self.knows_end = false;
@@ -193,21 +267,32 @@ impl Expected {
             self.knows_end = last >= self.summary.last_entry;
         }
         self.summary.last_entry = self.summary.last_entry.max(last);
-        let change = entries.iter().cloned().map(decode_entry).rfind(|entry| changes_voters(&entry.bytes));
-        self.summary.last_voter_change = self.summary.last_voter_change.max(change.map(|entry| entry.index));
+        let change = entries
+            .iter()
+            .cloned()
+            .map(decode_entry)
+            .rfind(|entry| changes_voters(&entry.bytes));
+        self.summary.last_voter_change = self
+            .summary
+            .last_voter_change
+            .max(change.map(|entry| entry.index));
     }
 
     fn set_value(&mut self, key: &[u8], value: &[u8]) {
         let progress = |state: HardState| (state.term, state.vote != raft::INVALID_ID);
         match key {
             HARD_STATE_KEY => {
-                self.knows_vote =
-                    progress(decode_hard_state(Some(value))) >= progress(decode_hard_state(self.summary.hard_state.as_deref()));
+                self.knows_vote = progress(decode_hard_state(Some(value)))
+                    >= progress(decode_hard_state(self.summary.hard_state.as_deref()));
                 if self.knows_vote {
                     self.summary.hard_state = Some(value.to_vec().into());
                 }
             }
-            SNAPSHOT_KEY => self.summary.snapshot_id = codec::decode::<SnapshotId, 256>(value).ok().filter(|id| *id != NO_SNAPSHOT),
+            SNAPSHOT_KEY => {
+                self.summary.snapshot_id = codec::decode::<SnapshotId, 256>(value)
+                    .ok()
+                    .filter(|id| *id != NO_SNAPSHOT)
+            }
             FLOOR_KEY if value == codec::encode(&ABOVE_ALL_ENTRIES) => {
                 self.summary.last_entry = None;
                 self.summary.history = None;
@@ -247,8 +332,17 @@ impl Remains {
                 }
                 self.latest_history = self.latest_history.max(history);
                 for stored in entries {
-                    let previous_term = Link::of(&stored).map(|link| link.previous_term).or_else(|| self.term_before(stored.index, holes));
-                    self.entries.entry(stored.index).or_default().push(FoundEntry { stored, previous_term, holes });
+                    let previous_term = Link::of(&stored)
+                        .map(|link| link.previous_term)
+                        .or_else(|| self.term_before(stored.index, holes));
+                    self.entries
+                        .entry(stored.index)
+                        .or_default()
+                        .push(FoundEntry {
+                            stored,
+                            previous_term,
+                            holes,
+                        });
                 }
             }
             Item::Put { key, value } if key == HARD_STATE_KEY => {
@@ -257,7 +351,11 @@ impl Remains {
                 *highest = commit.max(*highest);
             }
             // The group was cleared, except for its vote. Only this separates the histories of version 0.1.2.
-            Item::Put { key, value } if key == SNAPSHOT_KEY && value == codec::encode(&NO_SNAPSHOT) => *self = Remains::default(),
+            Item::Put { key, value }
+                if key == SNAPSHOT_KEY && value == codec::encode(&NO_SNAPSHOT) =>
+            {
+                *self = Remains::default()
+            }
             Item::Clean => *self = Remains::default(),
             Item::Put { .. } | Item::Compact => {}
         }
@@ -286,7 +384,13 @@ impl Remains {
                 Some(previous_term) => previous_term == term,
                 None => joined.is_empty() && found.stored.term > term,
             };
-            let Some(found) = self.entries.remove(&index).and_then(|all| all.into_iter().rfind(follows)) else { break };
+            let Some(found) = self
+                .entries
+                .remove(&index)
+                .and_then(|all| all.into_iter().rfind(follows))
+            else {
+                break;
+            };
             term = found.stored.term;
             joined.push(decode_entry(found.stored));
         }
@@ -295,34 +399,75 @@ impl Remains {
 
     fn into_group(mut self, expected: Expected, knows_all_writes: bool) -> SalvagedGroup {
         let is_certain = expected.is_certain();
-        let GroupSummary { hard_state, snapshot_id, last_entry, history, last_voter_change, .. } = expected.summary;
+        let GroupSummary {
+            hard_state,
+            snapshot_id,
+            last_entry,
+            history,
+            last_voter_change,
+            ..
+        } = expected.summary;
         if let Some(history) = history {
             self.keep_only(history);
         }
-        let snapshot = snapshot_id.map(|SnapshotId { index, term }| EntryId { term, index }).unwrap_or_default();
-        let end = last_entry.filter(|last| last.index > snapshot.index && last.term >= snapshot.term).unwrap_or(snapshot);
+        let snapshot = snapshot_id
+            .map(|SnapshotId { index, term }| EntryId { term, index })
+            .unwrap_or_default();
+        let end = last_entry
+            .filter(|last| last.index > snapshot.index && last.term >= snapshot.term)
+            .unwrap_or(snapshot);
         let entries = self.join(snapshot, end.index);
-        let reached = entries.last().map_or(snapshot, |last| EntryId { term: last.term, index: last.index });
+        let reached = entries.last().map_or(snapshot, |last| EntryId {
+            term: last.term,
+            index: last.index,
+        });
         let mut former = decode_hard_state(hard_state.as_deref());
         let is_certain = is_certain && former.commit <= end.index;
         if is_certain && reached == end {
-            return SalvagedGroup { content: LogContent { hard_state, snapshot_id, entries }, lost: None };
+            return SalvagedGroup {
+                content: LogContent {
+                    hard_state,
+                    snapshot_id,
+                    entries,
+                },
+                lost: None,
+            };
         }
         // A later leader may have replaced the remaining entries, so its commit index says nothing about them.
-        let commit = self.commits.range(..=reached.term).map(|(_, commit)| *commit).max().unwrap_or(0);
+        let commit = self
+            .commits
+            .range(..=reached.term)
+            .map(|(_, commit)| *commit)
+            .max()
+            .unwrap_or(0);
         former.term = former.term.max(end.term).max(reached.term);
         let voter_change = match last_voter_change {
             Some(index) if index > reached.index => VoterChange::Lost,
             _ if knows_all_writes => VoterChange::Absent,
             _ => VoterChange::Unknown,
         };
-        let loss = LogLoss { end: is_certain.then_some(end), voter_change };
-        let hard_state = Some(loss.hard_state_after(&former, commit.min(former.commit).min(reached.index)));
+        let loss = LogLoss {
+            end: is_certain.then_some(end),
+            voter_change,
+        };
+        let hard_state =
+            Some(loss.hard_state_after(&former, commit.min(former.commit).min(reached.index)));
         let lost = match loss.end {
-            Some(end) => format!("the entries {} to {}", end.index.min(reached.index + 1), end.index),
+            Some(end) => format!(
+                "the entries {} to {}",
+                end.index.min(reached.index + 1),
+                end.index
+            ),
             None => format!("any entries after {}", reached.index),
         };
-        SalvagedGroup { content: LogContent { hard_state, snapshot_id, entries }, lost: Some(lost) }
+        SalvagedGroup {
+            content: LogContent {
+                hard_state,
+                snapshot_id,
+                entries,
+            },
+            lost: Some(lost),
+        }
     }
 }
 
@@ -332,10 +477,26 @@ mod tests {
 
     #[test]
     fn entries_of_a_cleared_group_fill_no_hole_in_its_next_history() {
-        let entries = |indexes: [u64; 2]| Item::Entries(indexes.map(|index| Entry { index, term: 1, ..Entry::default() }).to_vec());
+        let entries = |indexes: [u64; 2]| {
+            Item::Entries(
+                indexes
+                    .map(|index| Entry {
+                        index,
+                        term: 1,
+                        ..Entry::default()
+                    })
+                    .to_vec(),
+            )
+        };
         let mut remains = Remains::default();
         remains.add(entries([4, 5]), 0);
-        remains.add(Item::Put { key: SNAPSHOT_KEY.to_vec(), value: codec::encode(&NO_SNAPSHOT) }, 0);
+        remains.add(
+            Item::Put {
+                key: SNAPSHOT_KEY.to_vec(),
+                value: codec::encode(&NO_SNAPSHOT),
+            },
+            0,
+        );
         remains.add(entries([2, 3]), 0);
         assert_eq!(remains.join(EntryId { term: 1, index: 1 }, 5).len(), 2);
     }

@@ -26,7 +26,10 @@ impl OwnConfigFile {
         let path = folder.join("own");
         let config = match atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))? {
             None => None,
-            Some(file) => Some(decode(&file).map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?),
+            Some(file) => Some(
+                decode(&file)
+                    .map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?,
+            ),
         };
         Ok((OwnConfigFile { path }, config))
     }
@@ -34,9 +37,10 @@ impl OwnConfigFile {
     /// Replaces the config, or removes the file if `config` is `None`.
     pub(super) fn write(&self, config: Option<&SignedConfig>) -> Result<(), WriteError> {
         match config {
-            Some(config) => {
-                atomic_file::replace(&self.path, &checksummed_file::encode_file(FileKind::OwnConfig, &[&codec::encode(config)]))
-            }
+            Some(config) => atomic_file::replace(
+                &self.path,
+                &checksummed_file::encode_file(FileKind::OwnConfig, &[&codec::encode(config)]),
+            ),
             None => atomic_file::remove(&self.path),
         }
         .map_err(|error| WriteError::io(&self.path, error))
@@ -54,7 +58,14 @@ mod tests {
 
     #[test]
     fn the_encoding_of_own_configs_is_as_released() {
-        let format = hivemind_types::testing::Format::new("own-config", FileKind::OwnConfig.version()).with::<SignedConfig>("SignedConfig");
-        format.with_bytes("file", checksummed_file::encode_file(FileKind::OwnConfig, &[b"body"])).assert_unchanged();
+        let format =
+            hivemind_types::testing::Format::new("own-config", FileKind::OwnConfig.version())
+                .with::<SignedConfig>("SignedConfig");
+        format
+            .with_bytes(
+                "file",
+                checksummed_file::encode_file(FileKind::OwnConfig, &[b"body"]),
+            )
+            .assert_unchanged();
     }
 }

@@ -37,7 +37,11 @@ impl Parity {
             xor_into(column_of(&mut columns, number, block.len()), block);
             checksums.push(checksum(block));
         }
-        Parity { file_bytes, checksums, columns: columns.into() }
+        Parity {
+            file_bytes,
+            checksums,
+            columns: columns.into(),
+        }
     }
 
     /// About the encoded size of the parity of a file.
@@ -69,14 +73,22 @@ impl Parity {
     }
 
     /// The content that the file should have. `read_at` fills a buffer from an offset. `None` if a column has two bad blocks.
-    pub(super) fn restore(&self, read_at: impl Fn(&mut [u8], u64) -> io::Result<()>) -> Option<Vec<u8>> {
+    pub(super) fn restore(
+        &self,
+        read_at: impl Fn(&mut [u8], u64) -> io::Result<()>,
+    ) -> Option<Vec<u8>> {
         let mut content = vec![0; self.file_bytes];
         let mut columns = self.columns.to_vec();
         let mut bad_blocks: Vec<(usize, &mut [u8])> = Vec::new();
         for (number, block) in content.chunks_mut(BLOCK).enumerate() {
-            if read_at(block, (number * BLOCK) as u64).is_ok() && checksum(block) == self.checksums[number] {
+            if read_at(block, (number * BLOCK) as u64).is_ok()
+                && checksum(block) == self.checksums[number]
+            {
                 xor_into(column_of(&mut columns, number, block.len()), block);
-            } else if bad_blocks.iter().any(|(other, _)| other % COLUMNS == number % COLUMNS) {
+            } else if bad_blocks
+                .iter()
+                .any(|(other, _)| other % COLUMNS == number % COLUMNS)
+            {
                 return None;
             } else {
                 bad_blocks.push((number, block));
@@ -137,7 +149,10 @@ mod tests {
                 })
             };
             for first in 0..size.div_ceil(BLOCK) {
-                assert!(without(first, COLUMNS).unwrap() == content, "block {first} of {size} bytes");
+                assert!(
+                    without(first, COLUMNS).unwrap() == content,
+                    "block {first} of {size} bytes"
+                );
             }
             assert_eq!(without(0, COLUMNS + 1).is_some(), size <= COLUMNS * BLOCK);
         }

@@ -47,10 +47,18 @@ impl RaftFolders {
             RaftFolders::Control(_) => vec![GroupId::CONTROL],
             RaftFolders::Others(folder) => {
                 let names = file_names(&folder.join("groups")).unwrap_or_default();
-                names.iter().filter_map(|name| name.strip_prefix("snapshots-")?.parse().ok()).map(GroupId).collect()
+                names
+                    .iter()
+                    .filter_map(|name| name.strip_prefix("snapshots-")?.parse().ok())
+                    .map(GroupId)
+                    .collect()
             }
         };
-        groups.retain(|group| !SnapshotFiles::new(self.snapshots(*group)).list().is_ok_and(|files| files.is_empty()));
+        groups.retain(|group| {
+            !SnapshotFiles::new(self.snapshots(*group))
+                .list()
+                .is_ok_and(|files| files.is_empty())
+        });
         groups
     }
 

@@ -103,13 +103,22 @@ struct EntryInfo {
 impl GroupLog {
     /// Adds consecutive entries. They replace existing ones from their first index on.
     fn add(&mut self, entries: &[RaftEntry]) {
-        let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
+        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
+            return;
+        };
         let start = self.index_range.map_or(first.index, |(start, _)| start);
-        self.bytes -= self.entries.drain((first.index - start) as usize..).map(|entry| entry.size).sum::<u64>();
+        self.bytes -= self
+            .entries
+            .drain((first.index - start) as usize..)
+            .map(|entry| entry.size)
+            .sum::<u64>();
         self.voter_changes.retain(|index| *index < first.index);
         for entry in entries {
             let size = (entry.bytes.len() + ENTRY_OVERHEAD) as u64;
-            self.entries.push_back(EntryInfo { term: entry.term, size });
+            self.entries.push_back(EntryInfo {
+                term: entry.term,
+                size,
+            });
             self.bytes += size;
             if changes_voters(&entry.bytes) {
                 self.voter_changes.push(entry.index);
@@ -136,16 +145,28 @@ impl GroupLog {
             hard_state: self.hard_state.clone(),
             snapshot_id: self.snapshot_id,
             entry_count: self.entries.len(),
-            last_entry: self.index_range.zip(self.entries.back()).map(|((_, index), last)| EntryId { term: last.term, index }),
+            last_entry: self
+                .index_range
+                .zip(self.entries.back())
+                .map(|((_, index), last)| EntryId {
+                    term: last.term,
+                    index,
+                }),
             history: self.history,
             last_voter_change: self.voter_changes.last().copied(),
         }
     }
 
     fn remove_below(&mut self, below: u64) {
-        let Some((first, last)) = self.index_range else { return };
+        let Some((first, last)) = self.index_range else {
+            return;
+        };
         let start = below.clamp(first, last + 1);
-        self.bytes -= self.entries.drain(..(start - first) as usize).map(|entry| entry.size).sum::<u64>();
+        self.bytes -= self
+            .entries
+            .drain(..(start - first) as usize)
+            .map(|entry| entry.size)
+            .sum::<u64>();
         self.voter_changes.retain(|index| *index >= start);
         self.index_range = (start <= last).then_some((start, last));
         if self.entries.is_empty() {
@@ -185,7 +206,12 @@ impl<F: FileSystem> Drop for RaftLog<F> {
 
 impl<F: FileSystem + 'static> RaftLog<F> {
     /// Creates an empty log for `owner`. Deletes everything in `dir`.
-    pub(super) fn create(dir: &Path, owner: LogOwner, files: F, file_bytes: u64) -> Result<Self, WriteError> {
+    pub(super) fn create(
+        dir: &Path,
+        owner: LogOwner,
+        files: F,
+        file_bytes: u64,
+    ) -> Result<Self, WriteError> {
         let failed = |error| WriteError::io(dir, error);
         discard(dir).map_err(failed)?;
         data_folder::create_private(dir).map_err(failed)?;
@@ -196,7 +222,12 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         Ok(log)
     }
 
-    fn new(dir: &Path, opened: OpenedEngine<F>, owner: LogOwner, file_bytes: u64) -> io::Result<Self> {
+    fn new(
+        dir: &Path,
+        opened: OpenedEngine<F>,
+        owner: LogOwner,
+        file_bytes: u64,
+    ) -> io::Result<Self> {
         Ok(RaftLog {
             dir: dir.to_path_buf(),
             cleaner: LogCleaner::new(dir, &opened, file_bytes)?,
@@ -214,8 +245,15 @@ impl<F: FileSystem + 'static> RaftLog<F> {
     }
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
-    pub(super) fn open(dir: &Path, files: F, file_bytes: u64) -> Result<Option<OpenedLog<F>>, LogError> {
-        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+    pub(super) fn open(
+        dir: &Path,
+        files: F,
+        file_bytes: u64,
+    ) -> Result<Option<OpenedLog<F>>, LogError> {
+        let failed = |source| LogError::Io {
+            path: dir.to_path_buf(),
+            source,
+        };
         if !dir.try_exists().map_err(failed)? {
             return Ok(None);
         }
@@ -228,21 +266,33 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
             _ => failed(error),
         };
-        let opened = open_engine(dir, files, extents.clone(), file_bytes).map_err(damaged_or_failed)?;
+        let opened =
+            open_engine(dir, files, extents.clone(), file_bytes).map_err(damaged_or_failed)?;
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
         for region in opened.engine.raft_groups() {
             let group = group_of(region).ok_or_else(|| damaged(dir, "it has an unknown group"))?;
-            found.insert(group, read_group(&opened.engine, group).map_err(damaged_or_failed)?);
+            found.insert(
+                group,
+                read_group(&opened.engine, group).map_err(damaged_or_failed)?,
+            );
         }
-        let summaries = found.iter().map(|(&group, found)| (group, found.log.summary())).collect();
+        let summaries = found
+            .iter()
+            .map(|(&group, found)| (group, found.log.summary()))
+            .collect();
         if receipt.contradicts(&extents, &summaries) {
-            return Err(damaged(dir, "it does not have the entries that were written"));
+            return Err(damaged(
+                dir,
+                "it does not have the entries that were written",
+            ));
         }
         let Some(owner) = found.values().next().map(|group| group.owner) else {
             // The entries of the last group may still await their erasure.
             let mut cleaner = LogCleaner::new(dir, &opened, file_bytes).map_err(failed)?;
-            cleaner.write(WriteKind::default(), 0, || Ok(())).map_err(failed)?;
+            cleaner
+                .write(WriteKind::default(), 0, || Ok(()))
+                .map_err(failed)?;
             return Ok(None);
         };
         if found.values().any(|group| group.owner != owner) {
@@ -253,7 +303,16 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         let _older_receipt_stays = opened.receipt.save_durably();
         let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
-        for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
+        for (
+            group,
+            FoundGroup {
+                log: group_log,
+                content,
+                has_compacted_entries,
+                ..
+            },
+        ) in found
+        {
             let floor = group_log.floor;
             log.groups.insert(group, group_log);
             contents.insert(group, content);
@@ -299,7 +358,12 @@ impl<F: FileSystem + 'static> RaftLog<F> {
     ///
     /// # Errors
     /// [`WriteError::InvalidWrite`]: the entries do not continue the log or its snapshot.
-    pub(super) fn append(&mut self, group: GroupId, hard_state: Option<&Bytes>, entries: &[RaftEntry]) -> Result<(), WriteError> {
+    pub(super) fn append(
+        &mut self,
+        group: GroupId,
+        hard_state: Option<&Bytes>,
+        entries: &[RaftEntry],
+    ) -> Result<(), WriteError> {
         let log = self.group(group)?;
         if let Some(hard_state) = hard_state {
             log.hard_state = Some(hard_state.clone());
@@ -308,18 +372,29 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         let Some(first) = entries.first() else {
             return Ok(());
         };
-        if entries.windows(2).any(|pair| pair[0].index + 1 != pair[1].index) {
-            return Err(WriteError::InvalidWrite { why: "the entries are not consecutive" });
+        if entries
+            .windows(2)
+            .any(|pair| pair[0].index + 1 != pair[1].index)
+        {
+            return Err(WriteError::InvalidWrite {
+                why: "the entries are not consecutive",
+            });
         }
-        let covered = self.snapshot_id(group).map_or(0, |snapshot_id| snapshot_id.index);
+        let covered = self
+            .snapshot_id(group)
+            .map_or(0, |snapshot_id| snapshot_id.index);
         let index_range = self.index_range(group);
         let end = index_range.map_or(0, |(_, last)| last).max(covered);
         if first.index > end + 1 {
-            return Err(WriteError::InvalidWrite { why: "entries are missing before the first one" });
+            return Err(WriteError::InvalidWrite {
+                why: "entries are missing before the first one",
+            });
         }
         match index_range {
             Some((start, _)) if first.index < start => {
-                return Err(WriteError::InvalidWrite { why: "the first entry was already compacted" });
+                return Err(WriteError::InvalidWrite {
+                    why: "the first entry was already compacted",
+                });
             }
             // The snapshot covers the gap, so the entries before it are obsolete.
             Some((_, end)) if first.index > end + 1 => self.compact(group, first.index)?,
@@ -332,21 +407,31 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         }
         let tag = LogTag::of(self.owner, group);
         let log = self.group(group)?;
-        let link = Link { log: tag, history: log.history, previous_term: log.term_before(first.index) };
+        let link = Link {
+            log: tag,
+            history: log.history,
+            previous_term: log.term_before(first.index),
+        };
         log.add(entries);
         if first.index < log.floor {
             log.floor = first.index;
             self.put(group, FLOOR_KEY, codec::encode(&first.index))?;
         }
         let stored = encode_entries(entries, link);
-        self.staged.add_entries::<EntryIndex>(region(group), &stored).map_err(|error| self.engine_failed(error))
+        self.staged
+            .add_entries::<EntryIndex>(region(group), &stored)
+            .map_err(|error| self.engine_failed(error))
     }
 
     pub(super) fn compact(&mut self, group: GroupId, below: u64) -> Result<(), WriteError> {
         let log = self.group(group)?;
         if below > log.floor {
             let keeps_entries = log.index_range.is_some_and(|(_, last)| below <= last);
-            log.floor = if keeps_entries { below } else { ABOVE_ALL_ENTRIES };
+            log.floor = if keeps_entries {
+                below
+            } else {
+                ABOVE_ALL_ENTRIES
+            };
             self.stage_compaction(group, below);
         }
         Ok(())
@@ -357,7 +442,9 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         if self.is_unused {
             return Ok(());
         }
-        self.cleaner.announce_erasure().map_err(|error| WriteError::io(&self.dir, error))
+        self.cleaner
+            .announce_erasure()
+            .map_err(|error| WriteError::io(&self.dir, error))
     }
 
     /// Leaves removed entries in the files, as a full disk does.
@@ -374,11 +461,14 @@ impl<F: FileSystem + 'static> RaftLog<F> {
 
     /// Why the log cannot be written any more.
     pub(super) fn failure(&self) -> Option<WriteError> {
-        self.failure.get().map(|error| WriteError::io(&self.dir, error))
+        self.failure
+            .get()
+            .map(|error| WriteError::io(&self.dir, error))
     }
 
     fn stage_compaction(&mut self, group: GroupId, below: u64) {
-        self.staged.add_command(region(group), Command::Compact { index: below });
+        self.staged
+            .add_command(region(group), Command::Compact { index: below });
         if let Some(log) = self.groups.get_mut(&group) {
             log.remove_below(below);
         }
@@ -386,7 +476,11 @@ impl<F: FileSystem + 'static> RaftLog<F> {
     }
 
     /// Removes all entries of a group. Only this hard state remains, or nothing. Its snapshots can be deleted afterwards.
-    pub(super) fn clear(&mut self, group: GroupId, hard_state: Option<&Bytes>) -> Result<(), WriteError> {
+    pub(super) fn clear(
+        &mut self,
+        group: GroupId,
+        hard_state: Option<&Bytes>,
+    ) -> Result<(), WriteError> {
         // Changes of the group that are already staged must not follow.
         self.commit()?;
         self.erase_removed_entries()?;
@@ -420,7 +514,11 @@ impl<F: FileSystem + 'static> RaftLog<F> {
     ///
     /// If the snapshot does not continue the log, it came from another voter, and all entries are obsolete (Ongaro, "Consensus: Bridging
     /// Theory and Practice", section 5.3).
-    pub(super) fn set_snapshot(&mut self, group: GroupId, snapshot_id: SnapshotId) -> Result<(), WriteError> {
+    pub(super) fn set_snapshot(
+        &mut self,
+        group: GroupId,
+        snapshot_id: SnapshotId,
+    ) -> Result<(), WriteError> {
         self.group(group)?.snapshot_id = Some(snapshot_id);
         self.put(group, SNAPSHOT_KEY, codec::encode(&snapshot_id))?;
         let Some((first, last)) = self.index_range(group) else {
@@ -448,7 +546,10 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         for group in &compacted {
             self.rewrite_values(*group)?;
         }
-        let kind = WriteKind { compacts: !compacted.is_empty(), replaces: std::mem::take(&mut self.has_staged_replacement) };
+        let kind = WriteKind {
+            compacts: !compacted.is_empty(),
+            replaces: std::mem::take(&mut self.has_staged_replacement),
+        };
         let live_bytes = self.groups.values().map(|log| log.bytes).sum();
         let write = || {
             if self.staged.is_empty() {
@@ -456,26 +557,49 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             }
             catch_panic(|| self.engine.write(&mut self.staged, true).map_err(to_io))?;
             self.failure.check()?;
-            self.receipt.set_groups(self.owner, self.groups.iter().map(|(&group, log)| (group, log.summary())).collect());
+            self.receipt.set_groups(
+                self.owner,
+                self.groups
+                    .iter()
+                    .map(|(&group, log)| (group, log.summary()))
+                    .collect(),
+            );
             self.receipt.save();
-            self.newest_file.mark(&self.dir, self.engine.file_span(LogQueue::Append).1)
+            self.newest_file
+                .mark(&self.dir, self.engine.file_span(LogQueue::Append).1)
         };
-        self.cleaner.write(kind, live_bytes, write).map_err(|error| WriteError::io(&self.dir, error))
+        self.cleaner
+            .write(kind, live_bytes, write)
+            .map_err(|error| WriteError::io(&self.dir, error))
     }
 
     fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {
         self.put(group, OWNER_KEY, codec::encode(&self.owner))?;
-        let Some(GroupLog { hard_state, snapshot_id, floor, .. }) = self.groups.get(&group) else { return Ok(()) };
+        let Some(GroupLog {
+            hard_state,
+            snapshot_id,
+            floor,
+            ..
+        }) = self.groups.get(&group)
+        else {
+            return Ok(());
+        };
         let (hard_state, snapshot_id, floor) = (hard_state.clone(), *snapshot_id, *floor);
         if let Some(hard_state) = hard_state {
             self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
         }
-        self.put(group, SNAPSHOT_KEY, codec::encode(&snapshot_id.unwrap_or(NO_SNAPSHOT)))?;
+        self.put(
+            group,
+            SNAPSHOT_KEY,
+            codec::encode(&snapshot_id.unwrap_or(NO_SNAPSHOT)),
+        )?;
         self.put(group, FLOOR_KEY, codec::encode(&floor))
     }
 
     fn put(&mut self, group: GroupId, key: &[u8], value: Vec<u8>) -> Result<(), WriteError> {
-        self.staged.put(region(group), key.to_vec(), value).map_err(|error| self.engine_failed(error))
+        self.staged
+            .put(region(group), key.to_vec(), value)
+            .map_err(|error| self.engine_failed(error))
     }
 
     fn engine_failed(&self, error: raft_engine::Error) -> WriteError {
@@ -496,21 +620,45 @@ struct FoundGroup {
 }
 
 /// Reads everything that the log has of a group. Damage is [`io::ErrorKind::InvalidData`].
-fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<FoundGroup> {
+fn read_group<F: FileSystem>(
+    engine: &Engine<FailStopFileSystem<F>>,
+    group: GroupId,
+) -> io::Result<FoundGroup> {
     let owner = read_value::<LogOwner, F>(engine, group, OWNER_KEY, "the owner of the log")?;
-    let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the owner of the log is missing"))?;
-    let snapshot_id =
-        read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?.filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
-    let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?.unwrap_or(0);
+    let owner = owner.ok_or_else(|| {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            "the owner of the log is missing",
+        )
+    })?;
+    let snapshot_id = read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?
+        .filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
+    let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?
+        .unwrap_or(0);
     let hard_state = engine.get(region(group), HARD_STATE_KEY).map(Bytes::from);
     let mut entries = run_in_thread(|| entries(engine, group, LogTag::of(owner, group)))?;
     let compacted = entries.partition_point(|entry| entry.index < floor);
     entries.drain(..compacted);
     let history = entries.last().and_then(HistoryId::of);
     let entries: Vec<RaftEntry> = entries.into_iter().map(decode_entry).collect();
-    let mut log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, history, ..GroupLog::default() };
+    let mut log = GroupLog {
+        hard_state: hard_state.clone(),
+        snapshot_id,
+        floor,
+        history,
+        ..GroupLog::default()
+    };
     log.add(&entries);
-    Ok(FoundGroup { owner, log, content: LogContent { hard_state, snapshot_id, entries }, has_compacted_entries: compacted > 0 })
+    Ok(FoundGroup {
+        owner,
+        log,
+        content: LogContent {
+            hard_state,
+            snapshot_id,
+            entries,
+        },
+        has_compacted_entries: compacted > 0,
+    })
 }
 
 fn read_value<T: DeserializeOwned, F: FileSystem>(
@@ -523,11 +671,19 @@ fn read_value<T: DeserializeOwned, F: FileSystem>(
     stored
         .map(|value| codec::decode::<T, 256>(&value))
         .transpose()
-        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, format!("{what} cannot be decoded")))
+        .map_err(|_| {
+            io::Error::new(
+                io::ErrorKind::InvalidData,
+                format!("{what} cannot be decoded"),
+            )
+        })
 }
 
 fn damaged(dir: &Path, why: &str) -> LogError {
-    LogError::Damaged { file: dir.to_path_buf(), why: why.into() }
+    LogError::Damaged {
+        file: dir.to_path_buf(),
+        why: why.into(),
+    }
 }
 
 /// Removes a folder with its content. Renames it first, so that a crash never leaves half a folder under the old name. [`remove_discarded`]
@@ -563,8 +719,15 @@ fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_parent(dir)
 }
 
-fn open_engine<F: FileSystem>(dir: &Path, files: F, extents: Extents, file_bytes: u64) -> io::Result<OpenedEngine<F>> {
-    let path = dir.to_str().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
+fn open_engine<F: FileSystem>(
+    dir: &Path,
+    files: F,
+    extents: Extents,
+    file_bytes: u64,
+) -> io::Result<OpenedEngine<F>> {
+    let path = dir
+        .to_str()
+        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
     let config = Config {
         dir: path.to_owned(),
         recovery_mode: RecoveryMode::AbsoluteConsistency,
@@ -582,23 +745,45 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, extents: Extents, file_bytes
     let opened = catch_panic(|| Ok(Engine::open_with_file_system(config, files)));
     failure.check()?;
     // raft-engine panics if entries are missing between two records.
-    let engine = opened.map_err(|panic| io::Error::new(io::ErrorKind::InvalidData, panic))?.map_err(to_io)?;
-    Ok(OpenedEngine { engine: Arc::new(engine), failure, receipt })
+    let engine = opened
+        .map_err(|panic| io::Error::new(io::ErrorKind::InvalidData, panic))?
+        .map_err(to_io)?;
+    Ok(OpenedEngine {
+        engine: Arc::new(engine),
+        failure,
+        receipt,
+    })
 }
 
-fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId, tag: LogTag) -> io::Result<Vec<Entry>> {
+fn entries<F: FileSystem>(
+    engine: &Engine<FailStopFileSystem<F>>,
+    group: GroupId,
+    tag: LogTag,
+) -> io::Result<Vec<Entry>> {
     let region = region(group);
     let (Some(first), Some(last)) = (engine.first_index(region), engine.last_index(region)) else {
         return Ok(Vec::new());
     };
     let mut stored = Vec::new();
-    engine.fetch_entries_to::<EntryIndex>(region, first, last + 1, None, &mut stored).map_err(to_io)?;
-    let consecutive = stored.iter().zip(first..).all(|(entry, index)| entry.index == index) && stored.len() as u64 == last + 1 - first;
+    engine
+        .fetch_entries_to::<EntryIndex>(region, first, last + 1, None, &mut stored)
+        .map_err(to_io)?;
+    let consecutive = stored
+        .iter()
+        .zip(first..)
+        .all(|(entry, index)| entry.index == index)
+        && stored.len() as u64 == last + 1 - first;
     if !consecutive {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "entries are missing"));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "entries are missing",
+        ));
     }
     if stored.iter().any(|entry| tag.rejects(entry)) {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "it has entries of another log"));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "it has entries of another log",
+        ));
     }
     Ok(stored)
 }
@@ -609,15 +794,16 @@ fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId
 /// block of another log.
 fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     // Not supervised: a panic becomes an error.
-    std::thread::scope(|scope| scope.spawn(operation).join()).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
+    std::thread::scope(|scope| scope.spawn(operation).join())
+        .unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
 fn to_io(error: raft_engine::Error) -> io::Error {
     match error {
         raft_engine::Error::Io(error) => error,
-        corrupt @ (raft_engine::Error::Corruption(_) | raft_engine::Error::Codec(_) | raft_engine::Error::Protobuf(_)) => {
-            io::Error::new(io::ErrorKind::InvalidData, corrupt)
-        }
+        corrupt @ (raft_engine::Error::Corruption(_)
+        | raft_engine::Error::Codec(_)
+        | raft_engine::Error::Protobuf(_)) => io::Error::new(io::ErrorKind::InvalidData, corrupt),
         other => io::Error::other(other),
     }
 }
@@ -631,25 +817,50 @@ mod tests {
     fn an_idle_group_does_not_keep_the_files_of_a_busy_one() {
         let folder = tempfile::tempdir().unwrap();
         let file_bytes = 16 << 10;
-        let (path, file_system) = (folder.path().join("raft"), || raft_engine::env::DefaultFileSystem);
-        let owner = LogOwner { cluster: hivemind_core::ids::ClusterId(1), node: hivemind_core::ids::NodeId::new(1, 1) };
+        let (path, file_system) = (folder.path().join("raft"), || {
+            raft_engine::env::DefaultFileSystem
+        });
+        let owner = LogOwner {
+            cluster: hivemind_core::ids::ClusterId(1),
+            node: hivemind_core::ids::NodeId::new(1, 1),
+        };
         let mut log = RaftLog::create(&path, owner, file_system(), file_bytes).unwrap();
         let append = |log: &mut RaftLog<_>, group, index, size| {
-            log.append(group, None, &[RaftEntry { index, term: 1, bytes: vec![7; size].into() }]).and_then(|()| log.commit()).unwrap();
+            log.append(
+                group,
+                None,
+                &[RaftEntry {
+                    index,
+                    term: 1,
+                    bytes: vec![7; size].into(),
+                }],
+            )
+            .and_then(|()| log.commit())
+            .unwrap();
         };
         let (idle, busy, mut most_files) = (GroupId(1), GroupId(2), 0);
         (1..=100).for_each(|index| append(&mut log, idle, index, 10));
         for index in 1..=100 {
             append(&mut log, busy, index, 16 << 10);
             if index % 10 == 0 {
-                log.compact(busy, index).and_then(|()| log.commit()).unwrap();
+                log.compact(busy, index)
+                    .and_then(|()| log.commit())
+                    .unwrap();
                 log.finish_cleaning();
             }
             most_files = most_files.max(std::fs::read_dir(&path).unwrap().count());
         }
         assert!(most_files < 20, "{most_files}");
         drop(log);
-        assert_eq!(RaftLog::open(&path, file_system(), file_bytes).unwrap().unwrap().1[&idle].entries.len(), 100);
+        assert_eq!(
+            RaftLog::open(&path, file_system(), file_bytes)
+                .unwrap()
+                .unwrap()
+                .1[&idle]
+                .entries
+                .len(),
+            100
+        );
     }
 
     #[test]
@@ -657,7 +868,10 @@ mod tests {
         // The log has the number of the first data folders.
         hivemind_types::testing::Format::new("raft-log", 1_u8)
             .with::<(LogOwner, SnapshotId)>("Values")
-            .with_bytes("keys", [OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY].join(&b' '))
+            .with_bytes(
+                "keys",
+                [OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY].join(&b' '),
+            )
             .with_bytes("region", region(GroupId(7)).to_be_bytes())
             .with_bytes("entry", scramble(7, b"the data of an entry"))
             .assert_unchanged();

@@ -34,17 +34,35 @@ pub(super) struct RaftStore {
 impl RaftStore {
     /// Opens the store, and reads the log of each group. `expected` are the groups in which the node took part. A damaged log is rebuilt.
     /// If nothing of a group can be used, its files are set aside, and it is left out.
-    pub(super) fn open(folders: RaftFolders, owner: Option<LogOwner>, expected: &BTreeSet<GroupId>) -> Result<OpenedStore, OpenError> {
+    pub(super) fn open(
+        folders: RaftFolders,
+        owner: Option<LogOwner>,
+        expected: &BTreeSet<GroupId>,
+    ) -> Result<OpenedStore, OpenError> {
         for path in folders.all() {
             raft_log::remove_discarded(&path).map_err(|error| OpenError::io(&path, error))?;
         }
         let path = folders.log();
-        let has_snapshots = |group: &GroupId| SnapshotFiles::new(folders.snapshots(*group)).list().is_ok_and(|files| !files.is_empty());
+        let has_snapshots = |group: &GroupId| {
+            SnapshotFiles::new(folders.snapshots(*group))
+                .list()
+                .is_ok_and(|files| !files.is_empty())
+        };
         let (mut log, contents) = match open_or_rebuild(&folders, owner) {
             Ok(Some(opened)) => opened,
             // A new log would replace the snapshots, which may be all that is left.
-            Ok(None) if expected.iter().any(|group| folders.is_for(*group) && has_snapshots(group)) => {
-                return RaftStore::after_error(folders, LogError::Damaged { file: path, why: "the log is missing".into() });
+            Ok(None)
+                if expected
+                    .iter()
+                    .any(|group| folders.is_for(*group) && has_snapshots(group)) =>
+            {
+                return RaftStore::after_error(
+                    folders,
+                    LogError::Damaged {
+                        file: path,
+                        why: "the log is missing".into(),
+                    },
+                );
             }
             Ok(None) => return Ok((RaftStore::without_log(folders), BTreeMap::new())),
             Err(error) => return RaftStore::after_error(folders, error),
@@ -59,8 +77,14 @@ impl RaftStore {
             let recovered = match raft_recovery::recover(&mut log, group, content, &snapshots) {
                 Ok(recovered) => recovered,
                 // The other groups of the shared log go on. Without its snapshots, this one is left out at later starts too.
-                Err(RecoveryError::Log(LogError::Damaged { file, why })) if group != GroupId::CONTROL && file != path => {
-                    set_aside(folders.data_folder(), &[folders.snapshots(group)], &LogError::Damaged { file, why }.to_string())?;
+                Err(RecoveryError::Log(LogError::Damaged { file, why }))
+                    if group != GroupId::CONTROL && file != path =>
+                {
+                    set_aside(
+                        folders.data_folder(),
+                        &[folders.snapshots(group)],
+                        &LogError::Damaged { file, why }.to_string(),
+                    )?;
                     lock(&log.receipt().set_aside).insert(group);
                     continue;
                 }
@@ -93,7 +117,12 @@ impl RaftStore {
 
     /// Returns a store that ignores what the folders contain.
     pub(super) fn without_log(folders: RaftFolders) -> Self {
-        RaftStore { check: LogCheck::new(folders.clone()), folders, log: None, early: BTreeMap::new() }
+        RaftStore {
+            check: LogCheck::new(folders.clone()),
+            folders,
+            log: None,
+            early: BTreeMap::new(),
+        }
     }
 
     /// Closes the log, and continues with that of another store of the same folders.
@@ -109,15 +138,28 @@ impl RaftStore {
 
     /// Keeps a file for the next snapshot of a group, unless the group has ended or got a later snapshot meanwhile.
     pub(super) fn keep_early(&mut self, group: GroupId, index: u64, early: EarlySnapshot) {
-        if self.log.as_ref().and_then(|log| log.snapshot_id(group)).is_some_and(|newest| newest.index < index) {
+        if self
+            .log
+            .as_ref()
+            .and_then(|log| log.snapshot_id(group))
+            .is_some_and(|newest| newest.index < index)
+        {
             self.early.insert(group, early);
         }
     }
 
     /// Applies or stages a write. [`RaftStore::commit`] makes it durable.
-    pub(super) fn write(&mut self, owner: LogOwner, group: GroupId, write: &RaftWrite) -> Result<(), WriteError> {
+    pub(super) fn write(
+        &mut self,
+        owner: LogOwner,
+        group: GroupId,
+        write: &RaftWrite,
+    ) -> Result<(), WriteError> {
         match write {
-            RaftWrite::Append { hard_state, entries } => self.log(owner)?.append(group, hard_state.as_ref(), entries),
+            RaftWrite::Append {
+                hard_state,
+                entries,
+            } => self.log(owner)?.append(group, hard_state.as_ref(), entries),
             RaftWrite::Snapshot(snapshot) => self.write_snapshot(owner, group, snapshot),
             RaftWrite::Compact { below } => self.compact(owner, group, *below),
             RaftWrite::Clear { hard_state } => {
@@ -129,12 +171,21 @@ impl RaftStore {
     }
 
     /// Removes the logs and snapshots of some groups.
-    pub(super) fn clear_all(&mut self, is_removed: impl Fn(GroupId) -> bool) -> Result<(), WriteError> {
+    pub(super) fn clear_all(
+        &mut self,
+        is_removed: impl Fn(GroupId) -> bool,
+    ) -> Result<(), WriteError> {
         self.early.retain(|group, _| !is_removed(*group));
-        let Some(log) = &mut self.log else { return Ok(()) };
+        let Some(log) = &mut self.log else {
+            return Ok(());
+        };
         let groups: Vec<GroupId> = log.groups().filter(|group| is_removed(*group)).collect();
-        groups.iter().try_for_each(|group| log.clear(*group, None))?;
-        groups.iter().try_for_each(|group| self.snapshots(*group).prune(0))
+        groups
+            .iter()
+            .try_for_each(|group| log.clear(*group, None))?;
+        groups
+            .iter()
+            .try_for_each(|group| self.snapshots(*group).prune(0))
     }
 
     /// Why the log cannot be written any more.
@@ -150,26 +201,52 @@ impl RaftStore {
     pub(super) fn discard(&mut self) -> Result<(), WriteError> {
         self.set_log(None);
         if self.has_region_data() {
-            let (folder, why) = (self.folders.data_folder(), "the node gives up its id, and could not read its copy of a region");
-            set_aside(folder, &self.folders.all(), why).map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
+            let (folder, why) = (
+                self.folders.data_folder(),
+                "the node gives up its id, and could not read its copy of a region",
+            );
+            set_aside(folder, &self.folders.all(), why)
+                .map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
         }
-        self.folders.all().iter().try_for_each(|path| raft_log::discard(path).map_err(|error| WriteError::io(path, error)))
+        self.folders.all().iter().try_for_each(|path| {
+            raft_log::discard(path).map_err(|error| WriteError::io(path, error))
+        })
     }
 
     /// Whether a region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
     fn has_region_data(&self) -> bool {
-        self.folders.groups_with_snapshots().into_iter().any(|group| group.has_records() || group.is_state_machine())
+        self.folders
+            .groups_with_snapshots()
+            .into_iter()
+            .any(|group| group.has_records() || group.is_state_machine())
     }
 
-    fn write_snapshot(&mut self, owner: LogOwner, group: GroupId, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
-        let snapshot_id = SnapshotId { index: snapshot.index, term: snapshot.term };
+    fn write_snapshot(
+        &mut self,
+        owner: LogOwner,
+        group: GroupId,
+        snapshot: &RaftSnapshot,
+    ) -> Result<(), WriteError> {
+        let snapshot_id = SnapshotId {
+            index: snapshot.index,
+            term: snapshot.term,
+        };
         let log = self.log(owner)?;
-        if log.snapshot_id(group).is_some_and(|newest| newest.index > snapshot_id.index) {
-            return Err(WriteError::InvalidWrite { why: "the snapshot is older than the newest one" });
+        if log
+            .snapshot_id(group)
+            .is_some_and(|newest| newest.index > snapshot_id.index)
+        {
+            return Err(WriteError::InvalidWrite {
+                why: "the snapshot is older than the newest one",
+            });
         }
         log.commit()?;
         let snapshots = self.snapshots(group);
-        if !self.early.remove(&group).is_some_and(|early| early.adopt(owner, snapshot)) {
+        if !self
+            .early
+            .remove(&group)
+            .is_some_and(|early| early.adopt(owner, snapshot))
+        {
             snapshots.write(owner, snapshot)?;
         }
         let log = self.log(owner)?;
@@ -183,11 +260,20 @@ impl RaftStore {
     fn compact(&mut self, owner: LogOwner, group: GroupId, below: u64) -> Result<(), WriteError> {
         let may_erase = group != GroupId::CONTROL || self.check.is_suspect();
         let log = self.log(owner)?;
-        if log.snapshot_id(group).is_none_or(|snapshot_id| below > snapshot_id.index + 1) {
-            return Err(WriteError::InvalidWrite { why: "no snapshot covers the entries to be removed" });
+        if log
+            .snapshot_id(group)
+            .is_none_or(|snapshot_id| below > snapshot_id.index + 1)
+        {
+            return Err(WriteError::InvalidWrite {
+                why: "no snapshot covers the entries to be removed",
+            });
         }
         // A group keeps no covered entry if deleted values or damaged files must leave the disk.
-        if may_erase && log.snapshot_id(group).is_some_and(|snapshot_id| below > snapshot_id.index) {
+        if may_erase
+            && log
+                .snapshot_id(group)
+                .is_some_and(|snapshot_id| below > snapshot_id.index)
+        {
             log.erase_removed_entries()?;
         }
         log.compact(group, below)?;
@@ -203,7 +289,12 @@ impl RaftStore {
     fn log(&mut self, owner: LogOwner) -> Result<&mut RaftLog, WriteError> {
         if self.log.as_ref().is_none_or(|log| log.owner() != owner) {
             self.discard()?;
-            self.set_log(Some(RaftLog::create(&self.folders.log(), owner, DefaultFileSystem, FILE_BYTES)?));
+            self.set_log(Some(RaftLog::create(
+                &self.folders.log(),
+                owner,
+                DefaultFileSystem,
+                FILE_BYTES,
+            )?));
         }
         Ok(self.log.as_mut().expect("the log was created above"))
     }
@@ -214,8 +305,9 @@ fn write_error(log: &Path, error: WriteError) -> OpenError {
         WriteError::Io { path, source } => OpenError::Io { path, source },
         WriteError::ReadOnly { path } => OpenError::NotWritable { path },
         WriteError::DiskFull { path } => OpenError::DiskFull { path },
-        WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => {
-            OpenError::Io { path: log.to_path_buf(), source: std::io::Error::other(error) }
-        }
+        WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => OpenError::Io {
+            path: log.to_path_buf(),
+            source: std::io::Error::other(error),
+        },
     }
 }

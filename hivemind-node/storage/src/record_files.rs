@@ -44,7 +44,11 @@ pub(super) fn run_in_background(job: Job) {
         job.into_iter().for_each(|job| job());
     };
     // Not supervised: each job reports its own result.
-    if thread::Builder::new().name(JOB_THREAD.into()).spawn(run.clone()).is_err() {
+    if thread::Builder::new()
+        .name(JOB_THREAD.into())
+        .spawn(run.clone())
+        .is_err()
+    {
         run();
     }
 }
@@ -86,32 +90,58 @@ impl Folder {
     fn add(&self, id: FileId) -> Arc<RecordFile> {
         let path = self.path_of(id);
         let found = fs::metadata(&path).ok();
-        let verified_at = found.as_ref().and_then(|found| found.modified().ok()).map_or(0, nanoseconds);
+        let verified_at = found
+            .as_ref()
+            .and_then(|found| found.modified().ok())
+            .map_or(0, nanoseconds);
         // The repair verifies such a file first, so a wrong mark does no harm.
-        if verified_at == 0 || found.is_some_and(|found| !found.is_file() || found.len() != id.bytes) {
+        if verified_at == 0
+            || found.is_some_and(|found| !found.is_file() || found.len() != id.bytes)
+        {
             lock(&self.damaged).insert(id);
         } else {
             lock(&self.damaged).remove(&id);
         }
         let damaged = Arc::clone(&self.damaged);
         let cache = Arc::clone(&self.cache);
-        let file = || Arc::new(RecordFile { id, path, open: Mutex::default(), verified_at: verified_at.into(), damaged, cache });
+        let file = || {
+            Arc::new(RecordFile {
+                id,
+                path,
+                open: Mutex::default(),
+                verified_at: verified_at.into(),
+                damaged,
+                cache,
+            })
+        };
         Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
     }
 
     fn check_open(&self) -> io::Result<()> {
-        if self.is_closed.load(Ordering::Acquire) { Err(io::Error::other("the node has stopped")) } else { Ok(()) }
+        if self.is_closed.load(Ordering::Acquire) {
+            Err(io::Error::other("the node has stopped"))
+        } else {
+            Ok(())
+        }
     }
 }
 
 fn nanoseconds(time: SystemTime) -> u64 {
-    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
+    time.duration_since(SystemTime::UNIX_EPOCH)
+        .map_or(0, |since| since.as_nanos() as u64)
 }
 
 pub(super) fn parse_name(name: &str) -> Option<FileId> {
-    let (digest, bytes) = name.split_once('-').filter(|(digest, _)| digest.len() == 64)?;
-    let digest = (0..32).map(|place| u8::from_str_radix(digest.get(2 * place..2 * place + 2)?, 16).ok()).collect::<Option<Vec<u8>>>()?;
-    Some(FileId { digest: Digest256(digest.try_into().ok()?), bytes: bytes.parse().ok()? })
+    let (digest, bytes) = name
+        .split_once('-')
+        .filter(|(digest, _)| digest.len() == 64)?;
+    let digest = (0..32)
+        .map(|place| u8::from_str_radix(digest.get(2 * place..2 * place + 2)?, 16).ok())
+        .collect::<Option<Vec<u8>>>()?;
+    Some(FileId {
+        digest: Digest256(digest.try_into().ok()?),
+        bytes: bytes.parse().ok()?,
+    })
 }
 
 impl RecordFiles {
@@ -128,11 +158,16 @@ impl RecordFiles {
             damaged: Arc::default(),
             cache: Arc::default(),
         };
-        for name in if folder.path.exists() { data_folder::file_names(&folder.path)? } else { Vec::new() } {
+        for name in if folder.path.exists() {
+            data_folder::file_names(&folder.path)?
+        } else {
+            Vec::new()
+        } {
             if let Some(id) = parse_name(&name) {
                 folder.add(id);
             } else if name.ends_with(".tmp") {
-                atomic_file::remove(&folder.path.join(&name)).map_err(|error| OpenError::io(&folder.path.join(name), error))?;
+                atomic_file::remove(&folder.path.join(&name))
+                    .map_err(|error| OpenError::io(&folder.path.join(name), error))?;
             }
         }
         Ok(RecordFiles(Arc::new(folder)))
@@ -159,7 +194,9 @@ impl RecordFiles {
         match fs::remove_file(self.0.path_of(id)) {
             Ok(()) => _ = self.0.room.fetch_add(id.bytes as i64, Ordering::Relaxed),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => tracing::warn!(file = %self.0.path_of(id).display(), %error, "cannot delete a file; the next start tries again"),
+            Err(error) => {
+                tracing::warn!(file = %self.0.path_of(id).display(), %error, "cannot delete a file; the next start tries again")
+            }
         }
     }
 }
@@ -170,28 +207,50 @@ impl Files for RecordFiles {
     }
 
     fn all(&self) -> Vec<Arc<dyn File>> {
-        lock(&self.0.files).values().map(|file| Arc::clone(file) as _).collect()
+        lock(&self.0.files)
+            .values()
+            .map(|file| Arc::clone(file) as _)
+            .collect()
     }
 
     fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
-        let path = self.0.path.join(format!("{}-{}.tmp", std::process::id(), NEXT_TEMPORARY.fetch_add(1, Ordering::Relaxed)));
+        let path = self.0.path.join(format!(
+            "{}-{}.tmp",
+            std::process::id(),
+            NEXT_TEMPORARY.fetch_add(1, Ordering::Relaxed)
+        ));
         let create = || {
             self.0.check_open()?;
             if !self.0.path.exists() {
                 data_folder::create_private(&self.0.path)?;
             }
-            fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)
+            fs::OpenOptions::new()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(&path)
         };
         let file = open_patiently(create).map_err(|error| failed(&self.0.path, &error))?;
-        Ok(Box::new(TemporaryFile { folder: Arc::clone(&self.0), path: Some(path), file, pacer: SyncPacer::default() }))
+        Ok(Box::new(TemporaryFile {
+            folder: Arc::clone(&self.0),
+            path: Some(path),
+            file,
+            pacer: SyncPacer::default(),
+        }))
     }
 
     fn remove_unused(&self) {
-        let unused: Vec<_> = lock(&self.0.files).extract_if(.., |_, file| Arc::strong_count(file) == 1).collect();
+        let unused: Vec<_> = lock(&self.0.files)
+            .extract_if(.., |_, file| Arc::strong_count(file) == 1)
+            .collect();
         if !unused.is_empty() {
             let files = self.clone();
             // The last close frees the blocks, which takes the most time.
-            run_in_background(Box::new(move || unused.into_iter().for_each(|(id, _closed_afterwards)| files.remove(id))));
+            run_in_background(Box::new(move || {
+                unused
+                    .into_iter()
+                    .for_each(|(id, _closed_afterwards)| files.remove(id))
+            }));
         }
     }
 
@@ -219,9 +278,16 @@ impl Files for RecordFiles {
 impl RecordFile {
     fn opened(&self) -> io::Result<Arc<fs::File>> {
         let mut open = lock(&self.open);
-        let file = open.clone().map_or_else(|| open_patiently(|| fs::File::open(&self.path)).map(Arc::new), Ok)?;
+        let file = open.clone().map_or_else(
+            || open_patiently(|| fs::File::open(&self.path)).map(Arc::new),
+            Ok,
+        )?;
         let take_place = |count: usize| (count < MAX_OPEN_FILES).then_some(count + 1);
-        if open.is_none() && OPEN_FILES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_place).is_ok() {
+        if open.is_none()
+            && OPEN_FILES
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_place)
+                .is_ok()
+        {
             *open = Some(Arc::clone(&file));
         }
         Ok(file)
@@ -230,7 +296,9 @@ impl RecordFile {
     fn set_verified_at(&self, nanoseconds: u64) {
         self.verified_at.store(nanoseconds, Ordering::Relaxed);
         // If this fails, only the order of the checks differs after a restart.
-        let _ = self.opened().and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_nanos(nanoseconds)));
+        let _ = self.opened().and_then(|file| {
+            file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_nanos(nanoseconds))
+        });
     }
 
     fn close(&self) {
@@ -258,7 +326,10 @@ impl File for RecordFile {
         }
     }
 
-    #[expect(clippy::disallowed_methods, reason = "it is compared with the times that the file system gives to files")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it is compared with the times that the file system gives to files"
+    )]
     fn mark_verified(&self) {
         lock(&self.damaged).remove(&self.id);
         self.set_verified_at(nanoseconds(SystemTime::now()));
@@ -269,16 +340,27 @@ impl File for RecordFile {
     }
 
     fn discard(&self) {
-        if let Err(error) = fs::OpenOptions::new().write(true).truncate(true).open(&self.path) {
+        if let Err(error) = fs::OpenOptions::new()
+            .write(true)
+            .truncate(true)
+            .open(&self.path)
+        {
             tracing::warn!(file = %self.path.display(), %error, "cannot empty a file of removed records; check the disk");
         }
     }
 
-    fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
+    fn read_checked(
+        &self,
+        offset: u64,
+        length: usize,
+        is_intact: fn(&[u8]) -> bool,
+    ) -> Result<Bytes, FileError> {
         if let Some(bytes) = lock(&self.cache).get(self.id, offset, length) {
             return Ok(bytes);
         }
-        let bytes = Some(self.read(offset, length)?).filter(|bytes| is_intact(bytes)).ok_or(FileError::Damaged(self.id))?;
+        let bytes = Some(self.read(offset, length)?)
+            .filter(|bytes| is_intact(bytes))
+            .ok_or(FileError::Damaged(self.id))?;
         lock(&self.cache).insert(self.id, offset, &bytes);
         Ok(bytes)
     }
@@ -286,7 +368,8 @@ impl File for RecordFile {
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
         // An open file hides that its name was deleted or replaced. A pass over the whole file must notice that.
-        let is_pass = offset == 0 && length as u64 >= self.id.bytes.min(FileReader::CHUNK_BYTES as u64);
+        let is_pass =
+            offset == 0 && length as u64 >= self.id.bytes.min(FileReader::CHUNK_BYTES as u64);
         if is_pass && !self.path.exists() {
             // It stays open, so that the repair can save its entries.
             return Err(FileError::Damaged(self.id));
@@ -294,9 +377,17 @@ impl File for RecordFile {
         if is_pass || (lock(&self.damaged).contains(&self.id) && self.path.exists()) {
             self.close();
         }
-        match self.opened().and_then(|file| file.read_exact_at(&mut bytes, offset)) {
+        match self
+            .opened()
+            .and_then(|file| file.read_exact_at(&mut bytes, offset))
+        {
             Ok(()) => Ok(bytes.into()),
-            Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof
+                ) =>
+            {
                 Err(FileError::Damaged(self.id))
             }
             Err(error) => Err(failed(&self.path, &error)),
@@ -314,14 +405,24 @@ struct TemporaryFile {
 
 impl NewFile for TemporaryFile {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
-        self.folder.budget.check(DiskUse::RecordFiles, bytes.len() as u64).map_err(|error| failed(&self.folder.path, &error))?;
-        self.folder.room.fetch_sub(bytes.len() as i64, Ordering::Relaxed);
+        self.folder
+            .budget
+            .check(DiskUse::RecordFiles, bytes.len() as u64)
+            .map_err(|error| failed(&self.folder.path, &error))?;
+        self.folder
+            .room
+            .fetch_sub(bytes.len() as i64, Ordering::Relaxed);
         self.pacer.note_write(bytes.len());
-        self.folder.check_open().and_then(|()| self.file.write_all(bytes)).map_err(|error| failed(&self.folder.path, &error))
+        self.folder
+            .check_open()
+            .and_then(|()| self.file.write_all(bytes))
+            .map_err(|error| failed(&self.folder.path, &error))
     }
 
     fn pace(&mut self) -> Result<(), FileError> {
-        self.pacer.pace(&self.file).map_err(|error| failed(&self.folder.path, &error))
+        self.pacer
+            .pace(&self.file)
+            .map_err(|error| failed(&self.folder.path, &error))
     }
 
     fn finish(mut self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
@@ -330,11 +431,15 @@ impl NewFile for TemporaryFile {
             self.file.sync_all()?;
             let _changing = lock(&folder.changing);
             folder.check_open()?;
-            self.path.iter().try_for_each(|path| fs::rename(path, folder.path_of(id)))?;
+            self.path
+                .iter()
+                .try_for_each(|path| fs::rename(path, folder.path_of(id)))?;
             self.path = None;
             let file = folder.add(id);
             file.close();
-            atomic_file::sync_folder(&folder.path).and_then(|()| atomic_file::sync_parent(&folder.path)).map(|()| file as _)
+            atomic_file::sync_folder(&folder.path)
+                .and_then(|()| atomic_file::sync_parent(&folder.path))
+                .map(|()| file as _)
         };
         finish().map_err(|error| failed(&folder.path, &error))
     }
@@ -370,8 +475,14 @@ mod tests {
         unfinished.append(b"unfinished").unwrap();
         files.close();
         let reopened = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
-        assert!(matches!(unfinished.finish(None), Err(FileError::Failed(_))), "the former process changes nothing");
-        assert_eq!(data_folder::file_names(&folder.path().join(FOLDER)).unwrap(), [format!("{id}-8")]);
+        assert!(
+            matches!(unfinished.finish(None), Err(FileError::Failed(_))),
+            "the former process changes nothing"
+        );
+        assert_eq!(
+            data_folder::file_names(&folder.path().join(FOLDER)).unwrap(),
+            [format!("{id}-8")]
+        );
         assert_eq!(reopened.get(&id).unwrap().read(2, 3).unwrap(), "nis");
     }
 
@@ -379,12 +490,18 @@ mod tests {
     fn a_changed_cut_or_missing_file_is_damaged_until_a_copy_replaces_it() {
         let folder = tempfile::tempdir().unwrap();
         let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
-        let damages: [fn(&Path) -> io::Result<()>; 3] =
-            [|path| fs::write(path, "contenT"), |path| fs::write(path, "con"), |path| fs::remove_file(path)];
+        let damages: [fn(&Path) -> io::Result<()>; 3] = [
+            |path| fs::write(path, "contenT"),
+            |path| fs::write(path, "con"),
+            |path| fs::remove_file(path),
+        ];
         let file = write(&files, b"content");
         for damage in damages {
             damage(&files.0.path_of(file.id())).unwrap();
-            assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Err(FileError::Damaged(file.id())));
+            assert_eq!(
+                FileReader::new(Arc::clone(&file)).verify(),
+                Err(FileError::Damaged(file.id()))
+            );
             assert_eq!(files.damaged(), [file.id()]);
             write(&files, b"content");
             assert_eq!(files.damaged(), []);
@@ -403,7 +520,10 @@ mod tests {
             file.read_checked(0, 7, |bytes| bytes == b"content")
         };
         let (damage, intact) = (FileError::Damaged(file.id()), Ok(Bytes::from("content")));
-        assert_eq!(["CONTENT", "content", "CONTENT"].map(read_after_writing), [Err(damage.clone()), intact.clone(), intact]);
+        assert_eq!(
+            ["CONTENT", "content", "CONTENT"].map(read_after_writing),
+            [Err(damage.clone()), intact.clone(), intact]
+        );
         assert_eq!(FileReader::new(file).verify(), Err(damage));
     }
 

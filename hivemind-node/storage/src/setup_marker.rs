@@ -32,19 +32,37 @@ impl DataFolderSetup {
         }
         let marker_path = path.join(SETUP_MARKER);
         let failed = |error| OpenError::io(&marker_path, error);
-        let marker = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&marker_path).map_err(failed)?;
+        let marker = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(0o600)
+            .open(&marker_path)
+            .map_err(failed)?;
         match marker.try_lock() {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(OpenError::InUse { path: path.to_path_buf(), by: None }),
+            Err(TryLockError::WouldBlock) => {
+                return Err(OpenError::InUse {
+                    path: path.to_path_buf(),
+                    by: None,
+                });
+            }
             Err(TryLockError::Error(error)) => return Err(failed(error)),
         }
         // List again under the lock: another process may have started and aborted a setup since.
-        for name in data_folder::file_names(path)?.iter().filter(|name| *name != SETUP_MARKER) {
+        for name in data_folder::file_names(path)?
+            .iter()
+            .filter(|name| *name != SETUP_MARKER)
+        {
             let inside = path.join(name);
             remove(&inside).map_err(|error| OpenError::io(&inside, error))?;
         }
         atomic_file::sync_folder(path).map_err(|error| OpenError::io(path, error))?;
-        Ok(Some(DataFolderSetup { path: path.to_path_buf(), removed_leftovers: is_unfinished, _marker: marker }))
+        Ok(Some(DataFolderSetup {
+            path: path.to_path_buf(),
+            removed_leftovers: is_unfinished,
+            _marker: marker,
+        }))
     }
 
     /// Removes the remains of an unfinished setup. Changes nothing in any other folder. Returns whether there was an unfinished setup.
@@ -76,7 +94,11 @@ pub fn remove_setup_marker(path: &Path) -> Result<(), OpenError> {
 }
 
 fn remove(path: &Path) -> io::Result<()> {
-    if fs::symlink_metadata(path)?.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }
+    if fs::symlink_metadata(path)?.is_dir() {
+        fs::remove_dir_all(path)
+    } else {
+        fs::remove_file(path)
+    }
 }
 
 #[cfg(test)]
@@ -89,20 +111,33 @@ mod tests {
         let path = parent.path().join("data");
         let first = DataFolderSetup::begin(&path).unwrap().unwrap();
         assert!(!first.removed_leftovers());
-        assert!(matches!(DataFolderSetup::begin(&path), Err(OpenError::InUse { .. })), "another setup is in progress");
+        assert!(
+            matches!(DataFolderSetup::begin(&path), Err(OpenError::InUse { .. })),
+            "another setup is in progress"
+        );
         fs::create_dir(path.join("raft")).unwrap();
         fs::write(path.join("identity"), b"half").unwrap();
         drop(first);
         let second = DataFolderSetup::begin(&path).unwrap().unwrap();
-        assert!(second.removed_leftovers() && !path.join("raft").exists() && !path.join("identity").exists());
+        assert!(
+            second.removed_leftovers()
+                && !path.join("raft").exists()
+                && !path.join("identity").exists()
+        );
         fs::write(path.join("identity"), b"whole").unwrap();
         second.finish().unwrap();
-        assert!(DataFolderSetup::begin(&path).unwrap().is_none() && !DataFolderSetup::discard_unfinished(&path).unwrap());
+        assert!(
+            DataFolderSetup::begin(&path).unwrap().is_none()
+                && !DataFolderSetup::discard_unfinished(&path).unwrap()
+        );
         assert_eq!(fs::read(path.join("identity")).unwrap(), b"whole");
         fs::write(path.join(SETUP_MARKER), b"").unwrap();
         remove_setup_marker(&path).unwrap();
         remove_setup_marker(&path).unwrap();
-        assert!(DataFolderSetup::begin(&path).unwrap().is_none(), "the folder belongs to a node");
+        assert!(
+            DataFolderSetup::begin(&path).unwrap().is_none(),
+            "the folder belongs to a node"
+        );
     }
 
     #[test]

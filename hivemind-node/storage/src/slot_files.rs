@@ -17,7 +17,10 @@ pub(super) const COPIES: &str = "set-aside";
 pub(super) const LABELS: &str = "regions";
 
 pub(super) fn path(folder: &Path, slot: GroupId) -> PathBuf {
-    match slot.slot_number().filter(|_| slot != GroupId::REGION_LABELS) {
+    match slot
+        .slot_number()
+        .filter(|_| slot != GroupId::REGION_LABELS)
+    {
         Some(number) => folder.join(COPIES).join(number.to_string()),
         None => folder.join(LABELS),
     }
@@ -26,14 +29,38 @@ pub(super) fn path(folder: &Path, slot: GroupId) -> PathBuf {
 /// Reads the slots of a data folder. A file that is damaged, or of a newer version, counts as a slot without content, so that it is not replaced.
 pub(super) fn read(folder: &Path) -> Result<BTreeMap<GroupId, RecoveredRaftLog>, OpenError> {
     let copies = folder.join(COPIES);
-    let names = if copies.is_dir() { data_folder::file_names(&copies)? } else { Vec::new() };
-    let numbers = names.iter().filter_map(|name| name.parse().ok()).filter(|number| *number > 0);
+    let names = if copies.is_dir() {
+        data_folder::file_names(&copies)?
+    } else {
+        Vec::new()
+    };
+    let numbers = names
+        .iter()
+        .filter_map(|name| name.parse().ok())
+        .filter(|number| *number > 0);
     let mut slots = BTreeMap::new();
     for slot in numbers.map(GroupId::slot).chain([GroupId::REGION_LABELS]) {
         let path = path(folder, slot);
-        let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))?.map(Bytes::from) else { continue };
-        let bytes = checksummed_file::decode_file(FileKind::Slot, &file).map(|body| file.slice_ref(body)).unwrap_or_default();
-        slots.insert(slot, RecoveredRaftLog { snapshot: Some(RaftSnapshot { index: 0, term: 0, bytes }), ..Default::default() });
+        let Some(file) = atomic_file::read(&path)
+            .map_err(|error| OpenError::io(&path, error))?
+            .map(Bytes::from)
+        else {
+            continue;
+        };
+        let bytes = checksummed_file::decode_file(FileKind::Slot, &file)
+            .map(|body| file.slice_ref(body))
+            .unwrap_or_default();
+        slots.insert(
+            slot,
+            RecoveredRaftLog {
+                snapshot: Some(RaftSnapshot {
+                    index: 0,
+                    term: 0,
+                    bytes,
+                }),
+                ..Default::default()
+            },
+        );
     }
     Ok(slots)
 }
@@ -44,16 +71,23 @@ pub(super) fn write(folder: &Path, slot: GroupId, write: &RaftWrite) -> Result<(
     let written = match write {
         RaftWrite::Snapshot(RaftSnapshot { bytes, .. }) => {
             let head = checksummed_file::encode_head(FileKind::Slot, &[bytes]);
-            create_parent(&path).and_then(|()| atomic_file::replace_with_parts(&path, &[&head, bytes]))
+            create_parent(&path)
+                .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, bytes]))
         }
         RaftWrite::Clear { .. } => atomic_file::remove(&path),
-        RaftWrite::Append { .. } | RaftWrite::Compact { .. } => return Err(WriteError::InvalidWrite { why: "a slot has no entries" }),
+        RaftWrite::Append { .. } | RaftWrite::Compact { .. } => {
+            return Err(WriteError::InvalidWrite {
+                why: "a slot has no entries",
+            });
+        }
     };
     written.map_err(|error| WriteError::io(&path, error))
 }
 
 fn create_parent(path: &Path) -> io::Result<()> {
-    let Some(parent) = path.parent().filter(|parent| !parent.is_dir()) else { return Ok(()) };
+    let Some(parent) = path.parent().filter(|parent| !parent.is_dir()) else {
+        return Ok(());
+    };
     data_folder::create_private(parent)?;
     atomic_file::sync_parent(parent)
 }

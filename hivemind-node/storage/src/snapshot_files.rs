@@ -71,7 +71,11 @@ impl SnapshotFiles {
     /// Opens the folder and removes unfinished files. A missing folder is created with the first snapshot.
     pub(super) fn open(dir: PathBuf) -> Result<Self, OpenError> {
         for path in list_folder(&dir).map_err(|error| OpenError::io(&dir, error))? {
-            if path.to_string_lossy().ends_with(atomic_file::TEMPORARY_SUFFIX) && !is_parity(&path) {
+            if path
+                .to_string_lossy()
+                .ends_with(atomic_file::TEMPORARY_SUFFIX)
+                && !is_parity(&path)
+            {
                 atomic_file::remove(&path).map_err(|error| OpenError::io(&path, error))?;
             }
         }
@@ -84,19 +88,25 @@ impl SnapshotFiles {
     }
 
     pub(super) fn list(&self) -> io::Result<Vec<SnapshotFile>> {
-        let mut found: Vec<SnapshotFile> =
-            list_folder(&self.dir)?.into_iter().filter_map(|path| parse_file_name(&path).map(|id| SnapshotFile { path, id })).collect();
+        let mut found: Vec<SnapshotFile> = list_folder(&self.dir)?
+            .into_iter()
+            .filter_map(|path| parse_file_name(&path).map(|id| SnapshotFile { path, id }))
+            .collect();
         found.sort_unstable_by_key(|found| std::cmp::Reverse(found.id));
         Ok(found)
     }
 
     pub(super) fn path(&self, id: SnapshotId) -> PathBuf {
-        self.dir.join(format!("{:020}-{:020}{SUFFIX}", id.index, id.term))
+        self.dir
+            .join(format!("{:020}-{:020}{SUFFIX}", id.index, id.term))
     }
 
     /// Writes a snapshot durably. Keeps the existing ones.
     pub(super) fn write(&self, owner: LogOwner, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
-        let id = SnapshotId { index: snapshot.index, term: snapshot.term };
+        let id = SnapshotId {
+            index: snapshot.index,
+            term: snapshot.term,
+        };
         let path = self.path(id);
         let beginning = beginning(owner, snapshot);
         let parity = Parity::of(&beginning, &snapshot.bytes);
@@ -124,7 +134,12 @@ impl SnapshotFiles {
         }
         // The last rename may have replaced a snapshot with the same name, and may not be durable yet.
         atomic_file::sync_folder(&self.dir).map_err(failed)?;
-        self.prune(found.iter().filter(|file| file.id.index.saturating_add(1) >= first_index).count())
+        self.prune(
+            found
+                .iter()
+                .filter(|file| file.id.index.saturating_add(1) >= first_index)
+                .count(),
+        )
     }
 
     /// Removes all but the newest snapshots, and each parity without a snapshot.
@@ -133,14 +148,22 @@ impl SnapshotFiles {
         let found = self.list().map_err(failed)?;
         let (kept, older) = found.split_at(keep.min(found.len()));
         let mut removed = list_folder(&self.dir).map_err(failed)?;
-        removed.retain(|path| is_parity(path) && kept.iter().all(|file| parity_path(&file.path) != *path));
+        removed.retain(|path| {
+            is_parity(path) && kept.iter().all(|file| parity_path(&file.path) != *path)
+        });
         removed.extend(older.iter().map(|file| file.path.clone()));
         if removed.is_empty() {
             return Ok(());
         }
         // The last close frees the blocks, which takes the most time. The log must not wait for that.
-        let open: Vec<fs::File> = older.iter().filter_map(|file| fs::File::open(&file.path).ok()).collect();
-        removed.iter().try_for_each(fs::remove_file).map_err(failed)?;
+        let open: Vec<fs::File> = older
+            .iter()
+            .filter_map(|file| fs::File::open(&file.path).ok())
+            .collect();
+        removed
+            .iter()
+            .try_for_each(fs::remove_file)
+            .map_err(failed)?;
         atomic_file::sync_folder(&self.dir).map_err(failed)?;
         if data_folder::has_room(&self.dir, AMPLE_ROOM).unwrap_or(false) {
             run_in_background(Box::new(move || drop(open)));
@@ -151,15 +174,28 @@ impl SnapshotFiles {
 
 /// What precedes the bytes of a snapshot in its file.
 pub(super) fn beginning(owner: LogOwner, snapshot: &RaftSnapshot) -> Vec<u8> {
-    let header = codec::encode(&SnapshotHeader { owner, id: SnapshotId { index: snapshot.index, term: snapshot.term } });
-    [checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]), header].concat()
+    let header = codec::encode(&SnapshotHeader {
+        owner,
+        id: SnapshotId {
+            index: snapshot.index,
+            term: snapshot.term,
+        },
+    });
+    [
+        checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]),
+        header,
+    ]
+    .concat()
 }
 
 /// Reads the snapshot from a file, if necessary with its parity. Returns `None` if it belongs to another member or cluster.
 ///
 /// # Errors
 /// [`LogError`]. A file of a newer version is not damaged.
-pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+pub(super) fn read(
+    found: &SnapshotFile,
+    owner: LogOwner,
+) -> Result<Option<RaftSnapshot>, LogError> {
     let (of_file, snapshot) = read_with_owner(found)?;
     Ok((of_file == owner).then_some(snapshot))
 }
@@ -171,11 +207,16 @@ pub(super) fn read_with_owner(found: &SnapshotFile) -> Result<(LogOwner, RaftSna
 }
 
 /// Like [`read`], but also replaces a damaged file, and a parity that is missing or wrong.
-pub(super) fn read_and_repair(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+pub(super) fn read_and_repair(
+    found: &SnapshotFile,
+    owner: LogOwner,
+) -> Result<Option<RaftSnapshot>, LogError> {
     let content = match read_as_it_is(found) {
         Ok(content) => content,
         Err(damage) => {
-            let Some(content) = read_with_parity(found) else { return Err(damage) };
+            let Some(content) = read_with_parity(found) else {
+                return Err(damage);
+            };
             tracing::warn!(%damage, "restored a damaged snapshot from its parity; nothing is lost, but check the disk");
             replace_if_possible(&found.path, &content.file);
             content
@@ -190,7 +231,10 @@ pub(super) fn read_and_repair(found: &SnapshotFile, owner: LogOwner) -> Result<O
 
 /// The state is in memory, so a full disk must not stop the start. Damage that stays is found by [`super::log_check`].
 fn replace_if_possible(path: &Path, content: &[u8]) {
-    if path.parent().is_some_and(|dir| data_folder::has_room(dir, content.len() as u64).unwrap_or(false)) {
+    if path
+        .parent()
+        .is_some_and(|dir| data_folder::has_room(dir, content.len() as u64).unwrap_or(false))
+    {
         let _next_snapshot_replaces_it = atomic_file::replace(path, content);
     }
 }
@@ -210,15 +254,22 @@ fn read_parity(found: &SnapshotFile) -> Option<Parity> {
 /// The SHA-256 in the restored file proves the result.
 fn read_with_parity(found: &SnapshotFile) -> Option<FileContent> {
     let file = fs::File::open(&found.path).ok()?;
-    let restored = read_parity(found)?.restore(|block, offset| file.read_exact_at(block, offset))?;
+    let restored =
+        read_parity(found)?.restore(|block, offset| file.read_exact_at(block, offset))?;
     decode(&restored.into(), found).ok()
 }
 
 fn read_as_it_is(found: &SnapshotFile) -> Result<FileContent, LogError> {
-    let failed = |source| LogError::Io { path: found.path.clone(), source };
+    let failed = |source| LogError::Io {
+        path: found.path.clone(),
+        source,
+    };
     decode(&fs::read(&found.path).map_err(failed)?.into(), found).map_err(|error| match error {
         FileFormatError::Version(_) => failed(io::Error::other(error)),
-        _ => LogError::Damaged { file: found.path.clone(), why: error.to_string() },
+        _ => LogError::Damaged {
+            file: found.path.clone(),
+            why: error.to_string(),
+        },
     })
 }
 
@@ -227,37 +278,58 @@ pub(super) fn is_intact(mut file: fs::File, owner: LogOwner, id: SnapshotId) -> 
     let mut beginning = Vec::new();
     file.by_ref().take(1024).read_to_end(&mut beginning)?;
     let header = codec::encode(&SnapshotHeader { owner, id });
-    let has_header = checksummed_file::peek(&beginning).is_some_and(|(_, body)| body.starts_with(&header));
+    let has_header =
+        checksummed_file::peek(&beginning).is_some_and(|(_, body)| body.starts_with(&header));
     Ok(has_header && checksummed_file::has_right_checksum(beginning.as_slice().chain(file))?)
 }
 
 fn decode(file: &Bytes, found: &SnapshotFile) -> Result<FileContent, FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
-    let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
+    let (header, header_length) =
+        codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
     if header.id != found.id {
         return Err(FileFormatError::Content);
     }
     let bytes = file.slice_ref(&body[header_length..]);
-    let snapshot = RaftSnapshot { index: header.id.index, term: header.id.term, bytes };
-    Ok(FileContent { file: file.clone(), owner: header.owner, snapshot })
+    let snapshot = RaftSnapshot {
+        index: header.id.index,
+        term: header.id.term,
+        bytes,
+    };
+    Ok(FileContent {
+        file: file.clone(),
+        owner: header.owner,
+        snapshot,
+    })
 }
 
 /// The state in the body of a snapshot file, or in its beginning.
 pub(super) fn state<'a>(file: &SnapshotFile, body: &'a [u8]) -> Option<&'a [u8]> {
     let (header, length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).ok()?;
     // The state is the first field of a protobuf message: a tag, and a length whose last byte is below 128, precede it.
-    let field = body[length..].strip_prefix(&[0x0a]).filter(|_| header.id == file.id)?;
+    let field = body[length..]
+        .strip_prefix(&[0x0a])
+        .filter(|_| header.id == file.id)?;
     Some(&field[field.iter().position(|byte| *byte < 0x80)? + 1..])
 }
 
 fn parse_file_name(path: &Path) -> Option<SnapshotId> {
-    let (index, term) = path.file_name()?.to_str()?.strip_suffix(SUFFIX)?.split_once('-')?;
-    Some(SnapshotId { index: index.parse().ok()?, term: term.parse().ok()? })
+    let (index, term) = path
+        .file_name()?
+        .to_str()?
+        .strip_suffix(SUFFIX)?
+        .split_once('-')?;
+    Some(SnapshotId {
+        index: index.parse().ok()?,
+        term: term.parse().ok()?,
+    })
 }
 
 fn list_folder(dir: &Path) -> io::Result<Vec<PathBuf>> {
     match open_patiently(|| fs::read_dir(dir)) {
-        Ok(entries) => entries.map(|entry| entry.map(|entry| entry.path())).collect(),
+        Ok(entries) => entries
+            .map(|entry| entry.map(|entry| entry.path()))
+            .collect(),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
     }
@@ -273,7 +345,10 @@ mod tests {
         hivemind_types::testing::Format::new("snapshot-file", FileKind::Snapshot.version())
             .with::<SnapshotHeader>("Header")
             .with_bytes("name", name.to_str().unwrap())
-            .with_bytes("file", checksummed_file::encode_file(FileKind::Snapshot, &[b"body"]))
+            .with_bytes(
+                "file",
+                checksummed_file::encode_file(FileKind::Snapshot, &[b"body"]),
+            )
             .assert_unchanged();
     }
 }

@@ -29,18 +29,28 @@ pub fn keep_start_reserve(folder: &Path, budget: &DiskBudget) -> io::Result<()> 
         return Ok(());
     }
     budget.check(DiskUse::StartReserve, bytes)?;
-    let file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&path)?;
+    let file = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(&path)?;
     Ok(fallocate(&file, FallocateFlags::empty(), 0, bytes)?)
 }
 
 /// Deletes dispensable files of a locked data folder until a start has room.
 pub(super) fn make_room(folder: &Path, budget: &DiskBudget) {
-    let lacks_room = || budget.space().is_some_and(|space| space.usable < reserve_bytes(space) / 2);
+    let lacks_room = || {
+        budget
+            .space()
+            .is_some_and(|space| space.usable < reserve_bytes(space) / 2)
+    };
     for name in [FILE, "cache.damaged", "cache.spare"] {
         if !lacks_room() {
             return;
         }
-        let is_only_cache = name == "cache.spare" && super::cache::read_cache(&folder.join("cache")).is_none_or(|found| found.is_empty());
+        let is_only_cache = name == "cache.spare"
+            && super::cache::read_cache(&folder.join("cache")).is_none_or(|found| found.is_empty());
         if !is_only_cache {
             // If the start needs this room, its first write reports that.
             let _ = fs::remove_file(folder.join(name));
@@ -58,7 +68,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let budget = DiskBudget::of(folder.path());
         fs::write(folder.path().join("cache.spare"), "the only cache").unwrap();
-        for (free, expected) in [(1 << 30, &["cache.spare", FILE][..]), (0, &["cache.spare"]), (1 << 30, &["cache.spare", FILE])] {
+        for (free, expected) in [
+            (1 << 30, &["cache.spare", FILE][..]),
+            (0, &["cache.spare"]),
+            (1 << 30, &["cache.spare", FILE]),
+        ] {
             budget.simulate(2 << 30, free);
             keep_start_reserve(folder.path(), &budget).unwrap();
             make_room(folder.path(), &budget);

@@ -54,11 +54,17 @@ impl StoppedFolder {
     /// # Errors
     /// [`StoppedFolderError`].
     pub fn lock(path: &Path) -> Result<Self, StoppedFolderError> {
-        fs::read_dir(path).map_err(|error| StoppedFolderError::Inaccessible(path.to_owned(), error))?;
+        fs::read_dir(path)
+            .map_err(|error| StoppedFolderError::Inaccessible(path.to_owned(), error))?;
         let lock = match File::open(path.join(LOCK_FILE)) {
             Ok(file) => Some(file),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(StoppedFolderError::Inaccessible(path.join(LOCK_FILE), error)),
+            Err(error) => {
+                return Err(StoppedFolderError::Inaccessible(
+                    path.join(LOCK_FILE),
+                    error,
+                ));
+            }
         };
         if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock_shared) {
             return Err(StoppedFolderError::InUse(path.to_owned()));
@@ -105,7 +111,12 @@ impl StoppedFolder {
         self.list_record_files(&root.join(record_files::FOLDER))?;
         match slot_files::read(&root) {
             Ok(slots) => {
-                let found = |(group, log)| FoundLog { place: slot_files::path(&root, group).display().to_string(), group, log, loss: None };
+                let found = |(group, log)| FoundLog {
+                    place: slot_files::path(&root, group).display().to_string(),
+                    group,
+                    log,
+                    loss: None,
+                };
                 self.logs.extend(slots.into_iter().map(found));
             }
             Err(error) => drop(self.damage.insert(error.cause())),
@@ -123,18 +134,26 @@ impl StoppedFolder {
 
     fn list_record_files(&mut self, folder: &Path) -> Result<(), StoppedFolderError> {
         for name in self.names_in(folder)? {
-            self.record_files.extend(record_files::parse_name(&name).map(|id| (id, folder.join(name))));
+            self.record_files
+                .extend(record_files::parse_name(&name).map(|id| (id, folder.join(name))));
         }
         Ok(())
     }
 
     /// Reads the data folder, or a folder in `damaged`. That can also have the snapshots of one region without their parent.
     fn read_stores(&mut self, folder: &Path) -> Result<(), StoppedFolderError> {
-        self.read_group(GroupId::CONTROL, &folder.join("snapshots"), &folder.join("raft"))?;
+        self.read_group(
+            GroupId::CONTROL,
+            &folder.join("snapshots"),
+            &folder.join("raft"),
+        )?;
         let groups = folder.join("groups");
         for parent in [&groups, folder] {
             for name in self.names_in(parent)? {
-                if let Some(group) = name.strip_prefix("snapshots-").and_then(|number| number.parse().ok()) {
+                if let Some(group) = name
+                    .strip_prefix("snapshots-")
+                    .and_then(|number| number.parse().ok())
+                {
                     self.read_group(GroupId(group), &parent.join(name), &groups.join("raft"))?;
                 }
             }
@@ -143,10 +162,24 @@ impl StoppedFolder {
     }
 
     /// Adds a log for each snapshot that can be read.
-    fn read_group(&mut self, group: GroupId, snapshots: &Path, log: &Path) -> Result<(), StoppedFolderError> {
-        let listed = SnapshotFiles::new(snapshots.to_owned()).list().map_err(|source| LogError::Io { path: snapshots.to_owned(), source });
+    fn read_group(
+        &mut self,
+        group: GroupId,
+        snapshots: &Path,
+        log: &Path,
+    ) -> Result<(), StoppedFolderError> {
+        let listed = SnapshotFiles::new(snapshots.to_owned())
+            .list()
+            .map_err(|source| LogError::Io {
+                path: snapshots.to_owned(),
+                source,
+            });
         for file in self.unless_damaged(listed)?.unwrap_or_default() {
-            let Some((owner, snapshot)) = self.unless_damaged(snapshot_files::read_with_owner(&file))? else { continue };
+            let Some((owner, snapshot)) =
+                self.unless_damaged(snapshot_files::read_with_owner(&file))?
+            else {
+                continue;
+            };
             if *self.cluster.get_or_insert(owner.cluster) != owner.cluster {
                 continue;
             }
@@ -154,7 +187,10 @@ impl StoppedFolder {
                 place: snapshots.display().to_string(),
                 group,
                 loss: Some(format!("all entries after {}", snapshot.index)),
-                log: RecoveredRaftLog { snapshot: Some(snapshot), ..RecoveredRaftLog::default() },
+                log: RecoveredRaftLog {
+                    snapshot: Some(snapshot),
+                    ..RecoveredRaftLog::default()
+                },
             };
             if log.exists() {
                 self.unless_damaged(add_entries(&mut found, log, owner, file.id))?;
@@ -168,15 +204,23 @@ impl StoppedFolder {
         if !folder.is_dir() {
             return Ok(Vec::new());
         }
-        let names = content_names(folder).map_err(|source| LogError::Io { path: folder.to_owned(), source });
+        let names = content_names(folder).map_err(|source| LogError::Io {
+            path: folder.to_owned(),
+            source,
+        });
         Ok(self.unless_damaged(names)?.unwrap_or_default())
     }
 
     /// Notes damage, and continues. A missing permission is an error, because another user would get the data.
-    fn unless_damaged<T>(&mut self, result: Result<T, LogError>) -> Result<Option<T>, StoppedFolderError> {
+    fn unless_damaged<T>(
+        &mut self,
+        result: Result<T, LogError>,
+    ) -> Result<Option<T>, StoppedFolderError> {
         match result {
             Ok(value) => Ok(Some(value)),
-            Err(LogError::Io { path, source }) if source.kind() == io::ErrorKind::PermissionDenied => {
+            Err(LogError::Io { path, source })
+                if source.kind() == io::ErrorKind::PermissionDenied =>
+            {
                 Err(StoppedFolderError::Inaccessible(path, source))
             }
             Err(error) => {
@@ -188,7 +232,12 @@ impl StoppedFolder {
 }
 
 /// Adds the entries that continue a snapshot, up to the first one that is lost.
-fn add_entries(found: &mut FoundLog, log: &Path, owner: LogOwner, snapshot: SnapshotId) -> Result<(), LogError> {
+fn add_entries(
+    found: &mut FoundLog,
+    log: &Path,
+    owner: LogOwner,
+    snapshot: SnapshotId,
+) -> Result<(), LogError> {
     if log_salvage::owner_of(log)?.is_some_and(|of_log| of_log != owner) {
         return Ok(());
     }

@@ -62,13 +62,23 @@ pub(super) fn encode_entries(entries: &[RaftEntry], mut link: Link) -> Vec<Entry
     let encode = |entry: &RaftEntry| {
         let context = codec::encode(&link).into();
         link.previous_term = entry.term;
-        Entry { index: entry.index, term: entry.term, data: scramble(entry.index, &entry.bytes).into(), context, ..Entry::default() }
+        Entry {
+            index: entry.index,
+            term: entry.term,
+            data: scramble(entry.index, &entry.bytes).into(),
+            context,
+            ..Entry::default()
+        }
     };
     entries.iter().map(encode).collect()
 }
 
 pub(super) fn decode_entry(stored: Entry) -> RaftEntry {
-    RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
+    RaftEntry {
+        index: stored.index,
+        term: stored.term,
+        bytes: scramble(stored.index, &stored.data).into(),
+    }
 }
 
 #[cfg(test)]
@@ -79,7 +89,16 @@ mod tests {
 
     #[test]
     fn the_encoding_of_links_is_as_released() {
-        let tag = LogTag::of(LogOwner { cluster: ClusterId(1), node: NodeId::new(1, 2) }, GroupId(3));
-        hivemind_types::testing::Format::new("entry-link", 1_u8).with::<Link>("Link").with_bytes("tag", tag.0).assert_unchanged();
+        let tag = LogTag::of(
+            LogOwner {
+                cluster: ClusterId(1),
+                node: NodeId::new(1, 2),
+            },
+            GroupId(3),
+        );
+        hivemind_types::testing::Format::new("entry-link", 1_u8)
+            .with::<Link>("Link")
+            .with_bytes("tag", tag.0)
+            .assert_unchanged();
     }
 }

@@ -23,7 +23,10 @@ impl SyncPacer {
     }
 
     /// Syncs the file if a piece is complete.
-    #[expect(clippy::disallowed_methods, reason = "it measures the real disk, and no result depends on it")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it measures the real disk, and no result depends on it"
+    )]
     pub(super) fn pace(&mut self, file: &File) -> io::Result<()> {
         if self.is_due() {
             let start = Instant::now();
@@ -35,12 +38,18 @@ impl SyncPacer {
 
     fn is_due(&self) -> bool {
         let milliseconds = self.fastest_sync.unwrap_or_default().as_millis() as usize;
-        self.unsynced_bytes >= MIN_PIECE_BYTES.saturating_mul(milliseconds).clamp(MIN_PIECE_BYTES, MAX_PIECE_BYTES)
+        self.unsynced_bytes
+            >= MIN_PIECE_BYTES
+                .saturating_mul(milliseconds)
+                .clamp(MIN_PIECE_BYTES, MAX_PIECE_BYTES)
     }
 
     fn note_sync(&mut self, duration: Duration) {
         self.unsynced_bytes = 0;
-        self.fastest_sync = Some(self.fastest_sync.map_or(duration, |fastest| fastest.min(duration)));
+        self.fastest_sync = Some(
+            self.fastest_sync
+                .map_or(duration, |fastest| fastest.min(duration)),
+        );
     }
 }
 

@@ -11,7 +11,9 @@ mod round_trip;
 use std::path::Path;
 
 use bytes::Bytes;
-use hivemind_core::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, SectionKind, Seq};
+use hivemind_core::ids::{
+    BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, SectionKind, Seq,
+};
 use hivemind_core::keys::Signature;
 use hivemind_core::storage::{Identity, RaftEntry, RaftSnapshot, RaftWrite, RecoveredState, Write};
 use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
@@ -41,7 +43,11 @@ fn open_error(dir: &Path) -> OpenError {
 fn identity(node: u64) -> Identity {
     Identity {
         cluster: ClusterId(7),
-        epoch: Epoch { generation: 1, number: 0, tag: 9 },
+        epoch: Epoch {
+            generation: 1,
+            number: 0,
+            tag: 9,
+        },
         node: NodeId::from_u64(node),
         name: NodeName::new("web1").unwrap(),
         raft_groups: [GroupId::CONTROL].into(),
@@ -54,7 +60,11 @@ fn identity(node: u64) -> Identity {
 }
 
 fn entry(index: u64, term: u64) -> RaftEntry {
-    RaftEntry { index, term, bytes: Bytes::from(format!("entry {index} of term {term}")) }
+    RaftEntry {
+        index,
+        term,
+        bytes: Bytes::from(format!("entry {index} of term {term}")),
+    }
 }
 
 fn entries(range: std::ops::RangeInclusive<u64>, term: u64) -> Vec<RaftEntry> {
@@ -62,16 +72,27 @@ fn entries(range: std::ops::RangeInclusive<u64>, term: u64) -> Vec<RaftEntry> {
 }
 
 fn hard_state(term: u64, commit: u64) -> Bytes {
-    let state = HardState { term, commit, ..HardState::default() };
+    let state = HardState {
+        term,
+        commit,
+        ..HardState::default()
+    };
     state.write_to_bytes().unwrap().into()
 }
 
 fn snapshot(index: u64, term: u64) -> RaftSnapshot {
-    RaftSnapshot { index, term, bytes: Bytes::from(format!("state at {index}")) }
+    RaftSnapshot {
+        index,
+        term,
+        bytes: Bytes::from(format!("state at {index}")),
+    }
 }
 
 fn log(write: RaftWrite) -> Write {
-    Write::Raft { group: GroupId::CONTROL, write }
+    Write::Raft {
+        group: GroupId::CONTROL,
+        write,
+    }
 }
 
 fn store(snapshot: RaftSnapshot) -> Write {
@@ -84,13 +105,26 @@ fn compact(below: u64) -> Write {
 
 fn append(range: std::ops::RangeInclusive<u64>, term: u64) -> Write {
     let hard_state = Some(hard_state(term, range.end() - 1));
-    log(RaftWrite::Append { hard_state, entries: entries(range, term) })
+    log(RaftWrite::Append {
+        hard_state,
+        entries: entries(range, term),
+    })
 }
 
 fn config(seq: u64) -> SignedConfig {
     let kind = SectionKind::new("dns").unwrap();
-    let sections = vec![Section { kind, body: Bytes::from_static(b"records") }];
-    SignedConfig { config: HostConfig { node: NodeId::from_u64(3), seq: Seq(seq), sections }, signature: Signature([5; 64]) }
+    let sections = vec![Section {
+        kind,
+        body: Bytes::from_static(b"records"),
+    }];
+    SignedConfig {
+        config: HostConfig {
+            node: NodeId::from_u64(3),
+            seq: Seq(seq),
+            sections,
+        },
+        signature: Signature([5; 64]),
+    }
 }
 
 fn record(key: &str, value: &str) -> (Bytes, Bytes) {
@@ -105,6 +139,12 @@ fn cached(key: &str, value: &str) -> Write {
 /// Creates the data folder of a voter with a snapshot at index 1, and the entries 2 to 10 of term 1.
 fn create_voter(dir: &Path) -> Storage {
     let (mut storage, _) = reopen(dir);
-    storage.write(&[Write::Identity(identity(3)), store(snapshot(1, 1)), append(2..=10, 1)]).unwrap();
+    storage
+        .write(&[
+            Write::Identity(identity(3)),
+            store(snapshot(1, 1)),
+            append(2..=10, 1),
+        ])
+        .unwrap();
     storage
 }

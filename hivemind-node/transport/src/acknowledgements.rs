@@ -28,7 +28,10 @@ pub(super) struct Acknowledgements {
 impl Acknowledgements {
     /// Empty for a connection with another congestion controller.
     pub(super) fn of(connection: &Connection) -> Self {
-        let observer = connection.congestion_state().into_any().downcast::<Observer>();
+        let observer = connection
+            .congestion_state()
+            .into_any()
+            .downcast::<Observer>();
         observer.map(|observer| observer.seen).unwrap_or_default()
     }
 }
@@ -37,7 +40,9 @@ impl Acknowledgements {
 ///
 /// A pause of the peer inflates QUIC's smoothed value for dozens of packets. This value falls with the first fast answer.
 pub fn round_trip(connection: &Connection) -> Duration {
-    let last = Acknowledgements::of(connection).last_round_trip.unwrap_or(MAX_ROUND_TRIP);
+    let last = Acknowledgements::of(connection)
+        .last_round_trip
+        .unwrap_or(MAX_ROUND_TRIP);
     connection.rtt().min(last).min(MAX_ROUND_TRIP)
 }
 
@@ -51,7 +56,11 @@ pub(super) struct ObserverFactory;
 impl ControllerFactory for ObserverFactory {
     fn build(self: Arc<Self>, now: Instant, current_mtu: u16) -> Box<dyn Controller> {
         let controller = Arc::new(CubicConfig::default()).build(now, current_mtu);
-        Box::new(Observer { controller, seen: Acknowledgements::default(), random_loss: RandomLoss::default() })
+        Box::new(Observer {
+            controller,
+            seen: Acknowledgements::default(),
+            random_loss: RandomLoss::default(),
+        })
     }
 }
 
@@ -69,7 +78,14 @@ impl Controller for Observer {
         self.controller.on_sent(now, bytes, last_packet_number);
     }
 
-    fn on_ack(&mut self, now: Instant, sent: Instant, bytes: u64, app_limited: bool, rtt: &RttEstimator) {
+    fn on_ack(
+        &mut self,
+        now: Instant,
+        sent: Instant,
+        bytes: u64,
+        app_limited: bool,
+        rtt: &RttEstimator,
+    ) {
         // quinn passes the packets of one acknowledgement in rising order, so the newest one counts.
         self.seen.last_round_trip = Some(now.saturating_duration_since(sent));
         self.seen.awaited.take_if(|awaited| *awaited <= sent);
@@ -80,15 +96,33 @@ impl Controller for Observer {
         self.controller.on_ack(now, sent, bytes, app_limited, rtt);
     }
 
-    fn on_end_acks(&mut self, now: Instant, in_flight: u64, app_limited: bool, largest_packet_num_acked: Option<u64>) {
-        self.controller.on_end_acks(now, in_flight, app_limited, largest_packet_num_acked);
+    fn on_end_acks(
+        &mut self,
+        now: Instant,
+        in_flight: u64,
+        app_limited: bool,
+        largest_packet_num_acked: Option<u64>,
+    ) {
+        self.controller
+            .on_end_acks(now, in_flight, app_limited, largest_packet_num_acked);
     }
 
-    fn on_congestion_event(&mut self, now: Instant, sent: Instant, is_persistent_congestion: bool, lost_bytes: u64) {
-        if !is_persistent_congestion && self.random_loss.excuse(lost_bytes, self.controller.window()) {
+    fn on_congestion_event(
+        &mut self,
+        now: Instant,
+        sent: Instant,
+        is_persistent_congestion: bool,
+        lost_bytes: u64,
+    ) {
+        if !is_persistent_congestion
+            && self
+                .random_loss
+                .excuse(lost_bytes, self.controller.window())
+        {
             return;
         }
-        self.controller.on_congestion_event(now, sent, is_persistent_congestion, lost_bytes);
+        self.controller
+            .on_congestion_event(now, sent, is_persistent_congestion, lost_bytes);
     }
 
     fn on_mtu_update(&mut self, new_mtu: u16) {
@@ -104,7 +138,10 @@ impl Controller for Observer {
     }
 
     fn clone_box(&self) -> Box<dyn Controller> {
-        Box::new(Observer { controller: self.controller.clone_box(), ..*self })
+        Box::new(Observer {
+            controller: self.controller.clone_box(),
+            ..*self
+        })
     }
 
     fn initial_window(&self) -> u64 {

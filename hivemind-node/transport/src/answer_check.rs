@@ -26,21 +26,36 @@ pub(super) struct AnswerCheck {
 
 impl AnswerCheck {
     pub(super) fn new() -> Self {
-        AnswerCheck { checked_at: Instant::now(), received: 0, silent_since: None }
+        AnswerCheck {
+            checked_at: Instant::now(),
+            received: 0,
+            silent_since: None,
+        }
     }
 
     /// Call this before each frame is sent. Returns whether the peer does not answer. `received` counts its packets.
-    pub(super) fn is_silent(&mut self, received: impl FnOnce() -> u64, round_trip: impl FnOnce() -> Duration) -> bool {
+    pub(super) fn is_silent(
+        &mut self,
+        received: impl FnOnce() -> u64,
+        round_trip: impl FnOnce() -> Duration,
+    ) -> bool {
         let now = Instant::now();
         if now.duration_since(self.checked_at) < CHECK_INTERVAL {
             return false;
         }
         let received = received();
         let before = self.silent_since;
-        self.silent_since = if received == self.received { before.or(Some(self.checked_at)) } else { None };
+        self.silent_since = if received == self.received {
+            before.or(Some(self.checked_at))
+        } else {
+            None
+        };
         (self.checked_at, self.received) = (now, received);
         // After a single check, the answer may still wait in the socket, for example because this process was suspended.
-        before.is_some() && self.silent_since.is_some_and(|since| now.duration_since(since) >= extended_timeout(MAX_SILENCE, round_trip()))
+        before.is_some()
+            && self.silent_since.is_some_and(|since| {
+                now.duration_since(since) >= extended_timeout(MAX_SILENCE, round_trip())
+            })
     }
 }
 

@@ -22,7 +22,11 @@ struct SentFrame<'a> {
 }
 
 /// Returns `None` when the connection is lost.
-pub(super) async fn send_bulk(connection: &Connection, frames: &mut FrameReceiver, meter: &LinkMeter) -> Option<()> {
+pub(super) async fn send_bulk(
+    connection: &Connection,
+    frames: &mut FrameReceiver,
+    meter: &LinkMeter,
+) -> Option<()> {
     let mut sent = VecDeque::new();
     loop {
         let frame = tokio::select! {
@@ -39,12 +43,20 @@ pub(super) async fn send_bulk(connection: &Connection, frames: &mut FrameReceive
             remove_oldest(&mut sent).await?;
         }
         // Streams of equal priority would take turns, also with the lost packets of an earlier frame. The ordered stream has priority 0.
-        let priority = sent.back().map_or(0, |last| last.priority).saturating_sub(1);
+        let priority = sent
+            .back()
+            .map_or(0, |last| last.priority)
+            .saturating_sub(1);
         let mut stream = connection.open_uni().await.ok()?;
         stream.set_priority(priority).ok()?;
         stream.write_chunk(frame).await.ok()?;
         stream.finish().ok()?;
-        sent.push_back(SentFrame { stream, priority, share, _transfer: transfer });
+        sent.push_back(SentFrame {
+            stream,
+            priority,
+            share,
+            _transfer: transfer,
+        });
     }
 }
 

@@ -32,7 +32,10 @@ struct Base {
 
 impl Base {
     fn new(number: u64, frame: &[u8]) -> Self {
-        Base { number, bytes: frame[..frame.len().min(BASE_BYTES)].into() }
+        Base {
+            number,
+            bytes: frame[..frame.len().min(BASE_BYTES)].into(),
+        }
     }
 }
 
@@ -54,7 +57,8 @@ impl CompactDatagrams {
         put_number(number << 2 | distance, &mut datagram);
         put_number(last_number(&self.received), &mut datagram);
         put_difference(base.map_or(&[], |base| &base.bytes), frame, &mut datagram);
-        self.sent.pop_front_if(|oldest| number - oldest.number >= MAX_DISTANCE);
+        self.sent
+            .pop_front_if(|oldest| number - oldest.number >= MAX_DISTANCE);
         self.sent.push_back(Base::new(number, frame));
         datagram.into()
     }
@@ -66,7 +70,13 @@ impl CompactDatagrams {
         let number = head >> 2;
         let base: &[u8] = match head & MAX_DISTANCE {
             0 => &[],
-            distance => &self.received.iter().find(|base| base.number + distance == number)?.bytes,
+            distance => {
+                &self
+                    .received
+                    .iter()
+                    .find(|base| base.number + distance == number)?
+                    .bytes
+            }
         };
         let frame = apply_difference(base, datagram)?;
         self.confirmed = self.confirmed.max(confirmed);
@@ -93,9 +103,15 @@ fn put_difference(base: &[u8], frame: &[u8], out: &mut Vec<u8>) {
     let mut best_at = 0;
     let mut best_length = out.len();
     while at < base.len().min(frame.len()) {
-        let copied = pairs_from(at).take(MAX_COPIED).take_while(|(old, new)| old == new).count();
+        let copied = pairs_from(at)
+            .take(MAX_COPIED)
+            .take_while(|(old, new)| old == new)
+            .count();
         at += copied;
-        let new = pairs_from(at).take(MAX_NEW).take_while(|(old, new)| old != new).count();
+        let new = pairs_from(at)
+            .take(MAX_NEW)
+            .take_while(|(old, new)| old != new)
+            .count();
         out.push((copied << 2 | new) as u8);
         out.extend_from_slice(&frame[at..at + new]);
         at += new;
@@ -161,8 +177,13 @@ mod tests {
     fn the_encoding_of_compact_datagrams_is_as_released() {
         let [mut sender, _] = ends_after(b"probe 1 of a host");
         let datagram = sender.encode(b"probe 2 of a host!");
-        assert_eq!(datagram[..], [2 << 2 | 1, 1, 6 << 2 | 1, b'2', 10 << 2, 0, b'!']);
-        hivemind_types::testing::Format::new("compact-datagram", 1_u8).with_bytes("datagram", datagram).assert_unchanged();
+        assert_eq!(
+            datagram[..],
+            [2 << 2 | 1, 1, 6 << 2 | 1, b'2', 10 << 2, 0, b'!']
+        );
+        hivemind_types::testing::Format::new("compact-datagram", 1_u8)
+            .with_bytes("datagram", datagram)
+            .assert_unchanged();
     }
 
     #[test]
@@ -174,7 +195,9 @@ mod tests {
         for _ in 0..10_000 {
             let from = rng.below(2) as usize;
             let rarity = 1 + rng.below(40);
-            let frame: Vec<u8> = (0..=rng.below(200)).map(|_| u8::from(rng.below(rarity) == 0)).collect();
+            let frame: Vec<u8> = (0..=rng.below(200))
+                .map(|_| u8::from(rng.below(rarity) == 0))
+                .collect();
             let datagram = ends[from].encode(&frame);
             assert!(datagram.len() <= frame.len() + 6);
             if rng.below(10) > 0 {
@@ -194,7 +217,14 @@ mod tests {
     #[test]
     fn a_malformed_datagram_is_dropped_alone() {
         let [mut sender, mut receiver] = ends_after(b"probe");
-        for malformed in [&[][..], &[9], &[0xff; 20], &[11, 0, 4], &[9, 0, 6 << 2], &[9, 0, 3, 1]] {
+        for malformed in [
+            &[][..],
+            &[9],
+            &[0xff; 20],
+            &[11, 0, 4],
+            &[9, 0, 6 << 2],
+            &[9, 0, 3, 1],
+        ] {
             assert_eq!(receiver.decode(malformed), None, "{malformed:?}");
         }
         assert_eq!(receiver.decode(&sender.encode(b"probe")).unwrap(), "probe");

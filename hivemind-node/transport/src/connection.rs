@@ -97,36 +97,62 @@ impl EstablishedConnection {
     }
 }
 
-pub(super) async fn exchange_hellos(connection: Connection, own_hello: &Hello) -> Result<EstablishedConnection, ConnectionRefusal> {
+pub(super) async fn exchange_hellos(
+    connection: Connection,
+    own_hello: &Hello,
+) -> Result<EstablishedConnection, ConnectionRefusal> {
     let Some(peer) = peer_public_key(&connection) else {
         CloseCode::UnexpectedPeer.close(&connection);
         return Err(ConnectionRefusal::NoCertificate);
     };
     let send = async {
-        let mut stream = connection.open_uni().await.map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
-        stream.write_all(&own_hello.encode()).await.map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
+        let mut stream = connection
+            .open_uni()
+            .await
+            .map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
+        stream
+            .write_all(&own_hello.encode())
+            .await
+            .map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
         Ok(stream)
     };
     let receive = async {
-        let mut stream = connection.accept_uni().await.map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
-        let hello = Hello::read(&mut stream).await.map_err(|error| match error {
-            HelloError::Malformed => {
-                CloseCode::Malformed.close(&connection);
-                ConnectionRefusal::Malformed
-            }
-            HelloError::Lost => interrupted_handshake(&connection, own_hello.wire),
-        })?;
+        let mut stream = connection
+            .accept_uni()
+            .await
+            .map_err(|_| interrupted_handshake(&connection, own_hello.wire))?;
+        let hello = Hello::read(&mut stream)
+            .await
+            .map_err(|error| match error {
+                HelloError::Malformed => {
+                    CloseCode::Malformed.close(&connection);
+                    ConnectionRefusal::Malformed
+                }
+                HelloError::Lost => interrupted_handshake(&connection, own_hello.wire),
+            })?;
         Ok((stream, hello))
     };
     let (send, (receive, hello)) = tokio::try_join!(send, receive)?;
-    let Hello { instance, wire, features } = hello;
+    let Hello {
+        instance,
+        wire,
+        features,
+    } = hello;
     let Some(version) = own_hello.wire.common(wire) else {
         log_version_mismatch(&connection, own_hello.wire, wire);
-        CloseCode::OtherVersion.close_with(&connection, &[own_hello.wire.oldest, own_hello.wire.newest]);
+        CloseCode::OtherVersion
+            .close_with(&connection, &[own_hello.wire.oldest, own_hello.wire.newest]);
         return Err(ConnectionRefusal::OtherVersion);
     };
     tracing::debug!(peer = %connection.remote_address(), wire = version, ?features, "connected");
-    Ok(EstablishedConnection { connection, peer, instance, features, send, receive })
+    Ok(EstablishedConnection {
+        connection,
+        peer,
+        instance,
+        features,
+        send,
+        receive,
+    })
 }
 
 fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVersions) {
@@ -137,7 +163,9 @@ fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVe
 /// Returns why a connection ended during the hello exchange. The peer may have read our hello first, and closed the connection because
 /// of the version.
 fn interrupted_handshake(connection: &Connection, own: WireVersions) -> ConnectionRefusal {
-    let Some(error) = connection.close_reason() else { return ConnectionRefusal::Handshake };
+    let Some(error) = connection.close_reason() else {
+        return ConnectionRefusal::Handshake;
+    };
     if let ConnectionError::ApplicationClosed(close) = &error
         && close.error_code == VarInt::from_u32(CloseCode::OtherVersion as u32)
         && let [oldest, newest] = close.reason[..]
@@ -152,7 +180,9 @@ fn interrupted_handshake(connection: &Connection, own: WireVersions) -> Connecti
 /// 8446 section 6.
 pub(super) fn refusal_reason(error: &ConnectionError) -> ConnectionRefusal {
     let code = match error {
-        ConnectionError::ApplicationClosed(close) if close.error_code == VarInt::from_u32(CloseCode::Busy as u32) => {
+        ConnectionError::ApplicationClosed(close)
+            if close.error_code == VarInt::from_u32(CloseCode::Busy as u32) =>
+        {
             return ConnectionRefusal::TooMany;
         }
         ConnectionError::TransportError(error) => u64::from(error.code),
@@ -179,10 +209,27 @@ pub fn is_other_ca_error(error: &ConnectionError) -> bool {
 }
 
 /// Adds a connection to the table, sends the queued frames, and runs the connection in a new task.
-pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedConnection, is_outgoing: bool) {
-    let EstablishedConnection { connection, peer, instance, features, send, receive } = established;
-    let has_compact_datagrams = features.iter().any(|feature| feature.as_str() == compact_datagrams::FEATURE);
-    shared.new_peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, features);
+pub(super) fn start_connection(
+    shared: &Arc<Shared>,
+    established: EstablishedConnection,
+    is_outgoing: bool,
+) {
+    let EstablishedConnection {
+        connection,
+        peer,
+        instance,
+        features,
+        send,
+        receive,
+    } = established;
+    let has_compact_datagrams = features
+        .iter()
+        .any(|feature| feature.as_str() == compact_datagrams::FEATURE);
+    shared
+        .new_peers
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(peer, features);
     let (ordered, ordered_out) = queue(shared.settings.queue_bytes);
     let (bulk, bulk_out) = queue(shared.settings.queue_bytes);
     let connection = Arc::new(PeerConnection {
@@ -199,10 +246,18 @@ pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedCon
         meter: LinkMeter::default(),
         answers: Mutex::new(AnswerCheck::new()),
     });
-    let Some(added) = shared.connection_table().add(&connection, &shared.peer_priorities, shared.settings.max_connections) else {
+    let Some(added) = shared.connection_table().add(
+        &connection,
+        &shared.peer_priorities,
+        shared.settings.max_connections,
+    ) else {
         return CloseCode::Stopping.close(&connection.quic);
     };
-    let counter = if is_outgoing { &shared.counters.dialed } else { &shared.counters.accepted };
+    let counter = if is_outgoing {
+        &shared.counters.dialed
+    } else {
+        &shared.counters.accepted
+    };
     counter.fetch_add(1, Ordering::Relaxed);
     for old in added.obsolete {
         CloseCode::Replaced.close(&old.quic);
@@ -217,7 +272,14 @@ pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedCon
         shared.transmit(&connection, channel, bytes);
     }
     // Not supervised: a panic closes the connection, and the next frame opens a new one.
-    shared.tasks.spawn(run_connection(shared.clone(), connection, send, receive, ordered_out, bulk_out));
+    shared.tasks.spawn(run_connection(
+        shared.clone(),
+        connection,
+        send,
+        receive,
+        ordered_out,
+        bulk_out,
+    ));
 }
 
 async fn run_connection(
@@ -250,7 +312,10 @@ async fn run_connection(
             end = with_own_waker(rare_parts) => end,
         }
     };
-    match catch_panic(exchange).await.unwrap_or(ConnectionEnd::Close(CloseCode::Stalled)) {
+    match catch_panic(exchange)
+        .await
+        .unwrap_or(ConnectionEnd::Close(CloseCode::Stalled))
+    {
         ConnectionEnd::Lost => {}
         ConnectionEnd::Close(code) => {
             if matches!(code, CloseCode::Malformed | CloseCode::Stalled) {
@@ -259,17 +324,29 @@ async fn run_connection(
             code.close(&connection.quic);
         }
     }
-    shared.counters.discarded(DiscardReason::Closed, ordered.len() + bulk.len());
+    shared
+        .counters
+        .discarded(DiscardReason::Closed, ordered.len() + bulk.len());
     shared.ship_links.closed(&connection.quic);
     let was_last = shared.connection_table().remove(&connection);
     if was_last {
         // Sending fails only if the inbox is closed, and then the event is not needed.
-        let _ = shared.inbox.put(TransportEvent::Disconnected { peer: connection.peer }).await;
+        let _ = shared
+            .inbox
+            .put(TransportEvent::Disconnected {
+                peer: connection.peer,
+            })
+            .await;
     }
 }
 
 /// Puts a received frame into the inbox. Waits if the inbox is full, which slows the peer down.
-async fn deliver_frame(shared: &Shared, connection: &PeerConnection, channel: Channel, bytes: Bytes) -> Result<(), ConnectionEnd> {
+async fn deliver_frame(
+    shared: &Shared,
+    connection: &PeerConnection,
+    channel: Channel,
+    bytes: Bytes,
+) -> Result<(), ConnectionEnd> {
     let source = connection.remote_address();
     if !shared.filter.passes(Some(&connection.peer)) {
         shared.counters.discarded(DiscardReason::Blocked, 1);
@@ -279,23 +356,42 @@ async fn deliver_frame(shared: &Shared, connection: &PeerConnection, channel: Ch
     connection.last_activity.touch();
     connection.last_received.touch();
     connection.meter.on_frame();
-    let frame = TransportEvent::Frame { peer: connection.peer, source, channel, bytes };
-    shared.inbox.put(frame).await.map_err(|_| ConnectionEnd::Close(CloseCode::Stopping))
+    let frame = TransportEvent::Frame {
+        peer: connection.peer,
+        source,
+        channel,
+        bytes,
+    };
+    shared
+        .inbox
+        .put(frame)
+        .await
+        .map_err(|_| ConnectionEnd::Close(CloseCode::Stopping))
 }
 
 async fn receive_datagrams(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
     loop {
-        let Ok(datagram) = connection.quic.read_datagram().await else { return ConnectionEnd::Lost };
-        let Some(bytes) = connection.decode_datagram(datagram) else { continue };
+        let Ok(datagram) = connection.quic.read_datagram().await else {
+            return ConnectionEnd::Lost;
+        };
+        let Some(bytes) = connection.decode_datagram(datagram) else {
+            continue;
+        };
         if let Err(end) = deliver_frame(shared, connection, Channel::Datagram, bytes).await {
             return end;
         }
     }
 }
 
-async fn receive_ordered(shared: &Shared, connection: &PeerConnection, stream: &mut RecvStream) -> ConnectionEnd {
+async fn receive_ordered(
+    shared: &Shared,
+    connection: &PeerConnection,
+    stream: &mut RecvStream,
+) -> ConnectionEnd {
     loop {
-        let read = read_ordered(stream, &connection.meter).await.map_err(ConnectionEnd::from);
+        let read = read_ordered(stream, &connection.meter)
+            .await
+            .map_err(ConnectionEnd::from);
         let delivered = match read {
             Ok(bytes) => deliver_frame(shared, connection, Channel::Ordered, bytes).await,
             Err(end) => Err(end),
@@ -309,7 +405,9 @@ async fn receive_ordered(shared: &Shared, connection: &PeerConnection, stream: &
 /// QUIC yields streams in the order in which the peer has opened them. Later ones wait in its flow-control window.
 async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
     loop {
-        let Ok(stream) = connection.quic.accept_uni().await else { return ConnectionEnd::Lost };
+        let Ok(stream) = connection.quic.accept_uni().await else {
+            return ConnectionEnd::Lost;
+        };
         let delivered = match read_bulk(stream, &connection.meter).await {
             Ok(bytes) => deliver_frame(shared, connection, Channel::Bulk, bytes).await,
             Err(error) => Err(error.into()),
@@ -320,7 +418,11 @@ async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> Connectio
     }
 }
 
-async fn send_ordered(stream: &mut SendStream, frames_to_send: &mut FrameReceiver, meter: &LinkMeter) -> ConnectionEnd {
+async fn send_ordered(
+    stream: &mut SendStream,
+    frames_to_send: &mut FrameReceiver,
+    meter: &LinkMeter,
+) -> ConnectionEnd {
     while let Some(frames) = frames_to_send.receive_batch(WRITE_BATCH).await {
         meter.on_ordered_write(frames.iter().map(Bytes::len).sum());
         if write_ordered(stream, frames).await.is_err() {
@@ -332,7 +434,16 @@ async fn send_ordered(stream: &mut SendStream, frames_to_send: &mut FrameReceive
 
 async fn measure(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
     let on_progress = || connection.last_activity.touch();
-    connection.meter.run(&connection.quic, connection.peer, &shared.links, shared.settings.frame_timeout, on_progress).await;
+    connection
+        .meter
+        .run(
+            &connection.quic,
+            connection.peer,
+            &shared.links,
+            shared.settings.frame_timeout,
+            on_progress,
+        )
+        .await;
     ConnectionEnd::Close(CloseCode::Stalled)
 }
 
@@ -341,7 +452,9 @@ async fn close_if_superseded(connection: &PeerConnection) -> ConnectionEnd {
     connection.last_activity.touch();
     loop {
         let delay = extended_timeout(SUPERSEDED_CLOSE_DELAY, round_trip(&connection.quic));
-        let Some(rest) = delay.checked_sub(connection.last_activity.idle_time()) else { return ConnectionEnd::Close(CloseCode::Replaced) };
+        let Some(rest) = delay.checked_sub(connection.last_activity.idle_time()) else {
+            return ConnectionEnd::Close(CloseCode::Replaced);
+        };
         tokio::time::sleep(rest).await;
     }
 }

@@ -62,7 +62,10 @@ pub(super) struct LastActivity {
 
 impl LastActivity {
     pub(super) fn now() -> Self {
-        LastActivity { created: Instant::now(), last_frame_ms: AtomicU64::new(0) }
+        LastActivity {
+            created: Instant::now(),
+            last_frame_ms: AtomicU64::new(0),
+        }
     }
 
     pub(super) fn touch(&self) {
@@ -70,7 +73,10 @@ impl LastActivity {
     }
 
     pub(super) fn idle_time(&self) -> Duration {
-        Duration::from_millis(self.age().saturating_sub(self.last_frame_ms.load(Ordering::Relaxed)))
+        Duration::from_millis(
+            self.age()
+                .saturating_sub(self.last_frame_ms.load(Ordering::Relaxed)),
+        )
     }
 
     fn age(&self) -> u64 {
@@ -80,20 +86,33 @@ impl LastActivity {
 
 impl PeerConnection {
     pub(super) fn encode_datagram(&self, frame: &Bytes) -> Bytes {
-        let Some(compact) = &self.compact_datagrams else { return frame.clone() };
-        compact.lock().unwrap_or_else(PoisonError::into_inner).encode(frame)
+        let Some(compact) = &self.compact_datagrams else {
+            return frame.clone();
+        };
+        compact
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .encode(frame)
     }
 
     /// `None`: the datagram counts as lost.
     pub(super) fn decode_datagram(&self, datagram: Bytes) -> Option<Bytes> {
-        let Some(compact) = &self.compact_datagrams else { return Some(datagram) };
-        compact.lock().unwrap_or_else(PoisonError::into_inner).decode(&datagram)
+        let Some(compact) = &self.compact_datagrams else {
+            return Some(datagram);
+        };
+        compact
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .decode(&datagram)
     }
 
     /// Whether the peer does not answer. Call this before each frame is sent.
     pub(super) fn is_silent(&self) -> bool {
         let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
-        answers.is_silent(|| self.quic.stats().udp_rx.datagrams, || round_trip(&self.quic))
+        answers.is_silent(
+            || self.quic.stats().udp_rx.datagrams,
+            || round_trip(&self.quic),
+        )
     }
 
     /// Returns the current address of the peer. IPv4 addresses are not mapped to IPv6.
@@ -143,7 +162,9 @@ impl Route {
     pub(super) fn outcome(&self) -> SendOutcome {
         match self {
             Route::Connected(..) => SendOutcome::Sent,
-            Route::Queued { .. } | Route::Dial { .. } | Route::Discard(DiscardReason::BacklogFull) => SendOutcome::NotSent,
+            Route::Queued { .. }
+            | Route::Dial { .. }
+            | Route::Discard(DiscardReason::BacklogFull) => SendOutcome::NotSent,
             Route::Discard(_) => SendOutcome::Dropped,
         }
     }
@@ -194,7 +215,15 @@ pub(super) struct ConnectionTable {
 impl ConnectionTable {
     pub(super) fn new(own_key: PublicKey) -> Self {
         let (peers, dialing, backoffs) = (HashMap::new(), HashMap::new(), HashMap::new());
-        ConnectionTable { own_key, peers, dialing, backoffs, known_addresses: HashSet::new(), round_trips: HashMap::new(), closed: false }
+        ConnectionTable {
+            own_key,
+            peers,
+            dialing,
+            backoffs,
+            known_addresses: HashSet::new(),
+            round_trips: HashMap::new(),
+            closed: false,
+        }
     }
 
     pub(super) fn count(&self) -> usize {
@@ -203,23 +232,47 @@ impl ConnectionTable {
 
     /// Whether more than `max` connections count for the limit.
     fn exceeds(&self, max: usize, peer_priorities: &PeerPriorities) -> bool {
-        let counted = self.peers.iter().filter(|(peer, _)| peer_priorities.of(peer) != PeerPriority::BehindNat);
-        self.count() > max && counted.map(|(_, connections)| connections.len()).sum::<usize>() > max
+        let counted = self
+            .peers
+            .iter()
+            .filter(|(peer, _)| peer_priorities.of(peer) != PeerPriority::BehindNat);
+        self.count() > max
+            && counted
+                .map(|(_, connections)| connections.len())
+                .sum::<usize>()
+                > max
     }
 
     /// Decides how to send a frame. Queues it if there is no connection yet.
-    pub(super) fn route(&mut self, to: &Destination, channel: Channel, bytes: Bytes, settings: &TransportSettings) -> Route {
+    pub(super) fn route(
+        &mut self,
+        to: &Destination,
+        channel: Channel,
+        bytes: Bytes,
+        settings: &TransportSettings,
+    ) -> Route {
         if self.closed {
             return Route::Discard(DiscardReason::Closed);
         }
         if let Some(connection) = self.connected(to) {
             return Route::Connected(connection, bytes);
         }
-        let Some(target) = to.key.map(DialTarget::Key).or(to.addresses.first().copied().map(DialTarget::Address)) else {
+        let Some(target) =
+            to.key
+                .map(DialTarget::Key)
+                .or(to.addresses.first().copied().map(DialTarget::Address))
+        else {
             return Route::Discard(DiscardReason::NoRoute);
         };
         if let Some(pending_frames) = self.dialing.get_mut(&target) {
-            return Route::Queued { dropped: pending_frames.push(channel, bytes, settings.backlog_frames, settings.queue_bytes) };
+            return Route::Queued {
+                dropped: pending_frames.push(
+                    channel,
+                    bytes,
+                    settings.backlog_frames,
+                    settings.queue_bytes,
+                ),
+            };
         }
         if to.addresses.is_empty() {
             return Route::Discard(DiscardReason::NoRoute);
@@ -232,10 +285,17 @@ impl ConnectionTable {
             return Route::Discard(DiscardReason::BacklogFull);
         }
         if to.key.is_some() {
-            addresses.iter().for_each(|address| self.remember_address(*address));
+            addresses
+                .iter()
+                .for_each(|address| self.remember_address(*address));
         }
         let mut pending_frames = PendingFrames::default();
-        pending_frames.push(channel, bytes, settings.backlog_frames, settings.queue_bytes);
+        pending_frames.push(
+            channel,
+            bytes,
+            settings.backlog_frames,
+            settings.queue_bytes,
+        );
         self.dialing.insert(target, pending_frames);
         Route::Dial { target, addresses }
     }
@@ -244,10 +304,11 @@ impl ConnectionTable {
         match &to.key {
             Some(key) => self.preferred(key),
             None => {
-                let peers = self
-                    .peers
-                    .iter()
-                    .find(|(_, connections)| connections.iter().any(|connection| to.addresses.contains(&connection.remote_address())));
+                let peers = self.peers.iter().find(|(_, connections)| {
+                    connections
+                        .iter()
+                        .any(|connection| to.addresses.contains(&connection.remote_address()))
+                });
                 peers.and_then(|(key, _)| self.preferred(key))
             }
         }
@@ -264,16 +325,26 @@ impl ConnectionTable {
         }
         let outgoing = connections.iter().find(|connection| connection.is_outgoing);
         // After an outage, the peer may have given up a connection that still seems open here.
-        let incoming = connections.iter().filter(|connection| !connection.is_outgoing);
+        let incoming = connections
+            .iter()
+            .filter(|connection| !connection.is_outgoing);
         let incoming = incoming.min_by_key(|connection| connection.last_received.idle_time());
-        let preferred = if self.own_key < *peer { outgoing.or(incoming) } else { incoming.or(outgoing) };
+        let preferred = if self.own_key < *peer {
+            outgoing.or(incoming)
+        } else {
+            incoming.or(outgoing)
+        };
         preferred.cloned()
     }
 
     pub(super) fn is_connected(&self, target: &DialTarget) -> bool {
         match target {
             DialTarget::Key(key) => self.peers.contains_key(key),
-            DialTarget::Address(at) => self.peers.values().flatten().any(|connection| connection.remote_address() == *at),
+            DialTarget::Address(at) => self
+                .peers
+                .values()
+                .flatten()
+                .any(|connection| connection.remote_address() == *at),
         }
     }
 
@@ -289,18 +360,30 @@ impl ConnectionTable {
     }
 
     /// Returns whether a connection to this peer can be added. If `max` connections are open, it must replace one with a lower priority.
-    pub(super) fn has_room_for(&self, peer: &PublicKey, peer_priorities: &PeerPriorities, max: usize) -> bool {
-        max.checked_sub(1).is_some_and(|others| !self.exceeds(others, peer_priorities))
+    pub(super) fn has_room_for(
+        &self,
+        peer: &PublicKey,
+        peer_priorities: &PeerPriorities,
+        max: usize,
+    ) -> bool {
+        max.checked_sub(1)
+            .is_some_and(|others| !self.exceeds(others, peer_priorities))
             || self.peers.contains_key(peer)
             || peer_priorities.of(peer) == PeerPriority::BehindNat
             || self.connection_to_close(peer, peer_priorities).is_some()
     }
 
-    fn connection_to_close(&self, new_peer: &PublicKey, peer_priorities: &PeerPriorities) -> Option<Arc<PeerConnection>> {
+    fn connection_to_close(
+        &self,
+        new_peer: &PublicKey,
+        peer_priorities: &PeerPriorities,
+    ) -> Option<Arc<PeerConnection>> {
         let others = self.peers.iter().filter(|(peer, _)| *peer != new_peer);
         let others = others.flat_map(|(peer, connections)| {
             let priority = peer_priorities.of(peer);
-            connections.iter().map(move |connection| (priority, connection.last_activity.idle_time(), connection))
+            connections
+                .iter()
+                .map(move |connection| (priority, connection.last_activity.idle_time(), connection))
         });
         connection_to_close(others, peer_priorities.of(new_peer)).cloned()
     }
@@ -318,14 +401,20 @@ impl ConnectionTable {
         }
         let mut added = AddedConnection::default();
         let connections = self.peers.entry(connection.peer).or_default();
-        added.obsolete.extend(connections.extract_if(.., |old| old.instance != connection.instance));
+        added
+            .obsolete
+            .extend(connections.extract_if(.., |old| old.instance != connection.instance));
         if connections.len() >= MAX_PER_PEER {
             added.obsolete.push(connections.remove(0));
         }
         connections.push(connection.clone());
-        let preferred = self.preferred(&connection.peer).expect("a connection was just added");
+        let preferred = self
+            .preferred(&connection.peer)
+            .expect("a connection was just added");
         // Only the side that opened a connection closes it, because the other side may not know yet that there are two.
-        let not_preferred = self.peers[&connection.peer].iter().filter(|other| other.is_outgoing && !Arc::ptr_eq(other, &preferred));
+        let not_preferred = self.peers[&connection.peer]
+            .iter()
+            .filter(|other| other.is_outgoing && !Arc::ptr_eq(other, &preferred));
         added.superseded.extend(not_preferred.cloned());
         let remote = connection.remote_address();
         self.note_answer(remote, round_trip(&connection.quic));
@@ -336,15 +425,25 @@ impl ConnectionTable {
             self.remove(&lowest);
             added.displaced.push(lowest);
         }
-        for target in [DialTarget::Key(connection.peer), DialTarget::Address(remote)] {
-            added.pending_frames.extend(self.dialing.get_mut(&target).map(PendingFrames::take).unwrap_or_default());
+        for target in [
+            DialTarget::Key(connection.peer),
+            DialTarget::Address(remote),
+        ] {
+            added.pending_frames.extend(
+                self.dialing
+                    .get_mut(&target)
+                    .map(PendingFrames::take)
+                    .unwrap_or_default(),
+            );
         }
         Some(added)
     }
 
     /// Removes a closed connection. Returns whether it was the last one to its peer, unless the transport is closed.
     pub(super) fn remove(&mut self, connection: &Arc<PeerConnection>) -> bool {
-        let Some(connections) = self.peers.get_mut(&connection.peer) else { return false };
+        let Some(connections) = self.peers.get_mut(&connection.peer) else {
+            return false;
+        };
         let before = connections.len();
         connections.retain(|other| !Arc::ptr_eq(other, connection));
         let was_last = connections.is_empty() && before > 0;
@@ -361,7 +460,10 @@ impl ConnectionTable {
 
     /// Ends a dial, and returns the frames that are still queued for it.
     pub(super) fn finish_dial(&mut self, target: &DialTarget) -> VecDeque<(Channel, Bytes)> {
-        self.dialing.remove(target).map(|mut pending_frames| pending_frames.take()).unwrap_or_default()
+        self.dialing
+            .remove(target)
+            .map(|mut pending_frames| pending_frames.take())
+            .unwrap_or_default()
     }
 
     /// Starts or extends the backoff of an address that did not answer with the expected key.
@@ -370,15 +472,28 @@ impl ConnectionTable {
         if self.backoffs.len() >= MAX_BACKOFFS {
             self.backoffs.retain(|_, backoff| backoff.until > now);
         }
-        let failures = self.backoffs.get(&address).map_or(0, |backoff| backoff.failures).saturating_add(1);
-        let delay = Backoff::new(settings.backoff_initial, settings.backoff_max).with_jitter(50, 100).delay_after(failures);
+        let failures = self
+            .backoffs
+            .get(&address)
+            .map_or(0, |backoff| backoff.failures)
+            .saturating_add(1);
+        let delay = Backoff::new(settings.backoff_initial, settings.backoff_max)
+            .with_jitter(50, 100)
+            .delay_after(failures);
         if self.backoffs.len() < MAX_BACKOFFS || self.backoffs.contains_key(&address) {
-            self.backoffs.insert(address, AddressBackoff { failures, until: now + delay });
+            self.backoffs.insert(
+                address,
+                AddressBackoff {
+                    failures,
+                    until: now + delay,
+                },
+            );
         }
     }
 
     pub(super) fn end_backoffs(&mut self, addresses: &[SocketAddr]) {
-        self.backoffs.retain(|address, _| !addresses.contains(address));
+        self.backoffs
+            .retain(|address, _| !addresses.contains(address));
     }
 
     /// An address has answered after this time. Ends its backoff.
@@ -403,18 +518,35 @@ impl ConnectionTable {
     pub(super) fn round_trip_to(&self, peer: &PublicKey) -> Duration {
         match self.preferred(peer) {
             Some(connection) => round_trip(&connection.quic),
-            None => self.peers.values().flatten().map(|connection| round_trip(&connection.quic)).min().unwrap_or_default(),
+            None => self
+                .peers
+                .values()
+                .flatten()
+                .map(|connection| round_trip(&connection.quic))
+                .min()
+                .unwrap_or_default(),
         }
     }
 
     /// Whether an address must answer a path probe before it gets a handshake. The time between other handshakes doubles.
     pub(super) fn needs_path_probe(&self, address: SocketAddr) -> bool {
-        let failures = self.backoffs.get(&address).map_or(0, |backoff| backoff.failures);
+        let failures = self
+            .backoffs
+            .get(&address)
+            .map_or(0, |backoff| backoff.failures);
         !failures.is_power_of_two() && !failures.is_multiple_of(MAX_DIALS_PER_HANDSHAKE)
     }
 
     fn without_backoff(&self, addresses: &[SocketAddr], now: Instant) -> Vec<SocketAddr> {
-        addresses.iter().copied().filter(|address| self.backoffs.get(address).is_none_or(|backoff| backoff.until <= now)).collect()
+        addresses
+            .iter()
+            .copied()
+            .filter(|address| {
+                self.backoffs
+                    .get(address)
+                    .is_none_or(|backoff| backoff.until <= now)
+            })
+            .collect()
     }
 
     /// Closes the table. Returns the number of queued frames.
@@ -430,52 +562,103 @@ mod tests {
 
     fn to(key: Option<u8>, addresses: &[&str]) -> Destination {
         let addresses = addresses.iter().map(|text| text.parse().unwrap()).collect();
-        Destination { key: key.map(|number| PublicKey([number; 32])), addresses }
+        Destination {
+            key: key.map(|number| PublicKey([number; 32])),
+            addresses,
+        }
     }
 
     fn route(connection_table: &mut ConnectionTable, to: &Destination) -> Route {
-        connection_table.route(to, Channel::Ordered, Bytes::from_static(b"x"), &TransportSettings::default())
+        connection_table.route(
+            to,
+            Channel::Ordered,
+            Bytes::from_static(b"x"),
+            &TransportSettings::default(),
+        )
     }
 
     #[test]
     fn the_first_frame_starts_a_dial_and_later_ones_are_queued() {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         let peer = to(Some(2), &["127.0.0.1:1", "127.0.0.1:2"]);
-        assert!(matches!(route(&mut connection_table, &peer), Route::Dial { addresses, .. } if addresses == peer.addresses));
-        assert!(matches!(route(&mut connection_table, &peer), Route::Queued { dropped: 0 }));
-        assert_eq!(connection_table.finish_dial(&DialTarget::Key(PublicKey([2; 32]))).len(), 2);
-        assert!(matches!(route(&mut connection_table, &peer), Route::Dial { .. }));
+        assert!(
+            matches!(route(&mut connection_table, &peer), Route::Dial { addresses, .. } if addresses == peer.addresses)
+        );
+        assert!(matches!(
+            route(&mut connection_table, &peer),
+            Route::Queued { dropped: 0 }
+        ));
+        assert_eq!(
+            connection_table
+                .finish_dial(&DialTarget::Key(PublicKey([2; 32])))
+                .len(),
+            2
+        );
+        assert!(matches!(
+            route(&mut connection_table, &peer),
+            Route::Dial { .. }
+        ));
     }
 
     #[test]
     fn without_an_address_there_is_no_route() {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
-        assert!(matches!(route(&mut connection_table, &to(Some(2), &[])), Route::Discard(DiscardReason::NoRoute)));
-        assert!(matches!(route(&mut connection_table, &to(None, &[])), Route::Discard(DiscardReason::NoRoute)));
+        assert!(matches!(
+            route(&mut connection_table, &to(Some(2), &[])),
+            Route::Discard(DiscardReason::NoRoute)
+        ));
+        assert!(matches!(
+            route(&mut connection_table, &to(None, &[])),
+            Route::Discard(DiscardReason::NoRoute)
+        ));
     }
 
     #[test]
     fn an_address_in_backoff_is_skipped() {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         let peer = to(Some(2), &["127.0.0.1:1", "127.0.0.1:2"]);
-        let settings = TransportSettings { backoff_initial: Duration::from_secs(60), ..TransportSettings::default() };
-        let settings = TransportSettings { backoff_max: Duration::from_secs(60), ..settings };
+        let settings = TransportSettings {
+            backoff_initial: Duration::from_secs(60),
+            ..TransportSettings::default()
+        };
+        let settings = TransportSettings {
+            backoff_max: Duration::from_secs(60),
+            ..settings
+        };
         connection_table.start_backoff(peer.addresses[0], &settings);
-        assert!(matches!(route(&mut connection_table, &peer), Route::Dial { addresses, .. } if addresses == peer.addresses[1..]));
+        assert!(
+            matches!(route(&mut connection_table, &peer), Route::Dial { addresses, .. } if addresses == peer.addresses[1..])
+        );
         connection_table.finish_dial(&DialTarget::Key(PublicKey([2; 32])));
         connection_table.start_backoff(peer.addresses[1], &settings);
-        assert!(matches!(route(&mut connection_table, &peer), Route::Discard(DiscardReason::Unreachable)));
+        assert!(matches!(
+            route(&mut connection_table, &peer),
+            Route::Discard(DiscardReason::Unreachable)
+        ));
     }
 
     #[test]
     fn the_number_of_dials_is_limited() {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         for port in 1..=MAX_DIALING {
-            assert!(matches!(route(&mut connection_table, &to(None, &[&format!("127.0.0.1:{port}")])), Route::Dial { .. }));
+            assert!(matches!(
+                route(
+                    &mut connection_table,
+                    &to(None, &[&format!("127.0.0.1:{port}")])
+                ),
+                Route::Dial { .. }
+            ));
         }
         let one_more = route(&mut connection_table, &to(None, &["127.0.0.2:1"]));
-        assert!(matches!(one_more, Route::Discard(DiscardReason::BacklogFull)));
-        assert_eq!(one_more.outcome(), SendOutcome::NotSent, "a local limit says nothing about the peer");
+        assert!(matches!(
+            one_more,
+            Route::Discard(DiscardReason::BacklogFull)
+        ));
+        assert_eq!(
+            one_more.outcome(),
+            SendOutcome::NotSent,
+            "a local limit says nothing about the peer"
+        );
     }
 
     #[test]
@@ -484,7 +667,10 @@ mod tests {
         let (peer, seed) = (to(Some(2), &["127.0.0.1:1"]), to(None, &["127.0.0.1:2"]));
         route(&mut connection_table, &peer);
         route(&mut connection_table, &seed);
-        assert!(connection_table.is_known_address(&peer.addresses[0]) && !connection_table.is_known_address(&seed.addresses[0]));
+        assert!(
+            connection_table.is_known_address(&peer.addresses[0])
+                && !connection_table.is_known_address(&seed.addresses[0])
+        );
     }
 
     #[test]
@@ -492,6 +678,9 @@ mod tests {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         route(&mut connection_table, &to(Some(2), &["127.0.0.1:1"]));
         assert_eq!(connection_table.close(), 1);
-        assert!(matches!(route(&mut connection_table, &to(Some(2), &["127.0.0.1:1"])), Route::Discard(DiscardReason::Closed)));
+        assert!(matches!(
+            route(&mut connection_table, &to(Some(2), &["127.0.0.1:1"])),
+            Route::Discard(DiscardReason::Closed)
+        ));
     }
 }

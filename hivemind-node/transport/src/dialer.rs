@@ -11,7 +11,9 @@ use hivemind_supervisor::{Backoff, catch_panic};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::acknowledgements::extended_timeout;
-use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
+use super::connection::{
+    CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection,
+};
 use super::connection_table::DialTarget;
 use super::path_probe::wait_for_path;
 use super::stats::{ConnectionRefusal, DiscardReason};
@@ -21,7 +23,8 @@ use super::{HandshakeLimit, PeerPriority, Shared, TransportEvent};
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
 const SERVER_NAME: &str = "hivemind";
 /// The delays before a busy peer is dialed again.
-const BUSY_DELAYS: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_millis(400)).with_jitter(50, 150);
+const BUSY_DELAYS: Backoff =
+    Backoff::new(Duration::from_millis(50), Duration::from_millis(400)).with_jitter(50, 150);
 /// Time limit for an answer of another process with this node's key. It takes a few round trips.
 const INSTANCE_SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -40,7 +43,10 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
     let is_unanswered = loop {
         let delay = delays.next_delay();
         // After a panic too, the table must learn that the dial has ended.
-        match catch_panic(try_addresses(&shared, &target, &addresses)).await.unwrap_or(DialRound::Unanswered) {
+        match catch_panic(try_addresses(&shared, &target, &addresses))
+            .await
+            .unwrap_or(DialRound::Unanswered)
+        {
             DialRound::Connected => break false,
             DialRound::Unanswered => break true,
             DialRound::Busy(_) if Instant::now() + delay > deadline => break false,
@@ -49,24 +55,44 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
         tokio::time::sleep(delay).await;
     };
     let discarded = shared.connection_table().finish_dial(&target);
-    shared.counters.discarded(DiscardReason::Unreachable, discarded.len());
+    shared
+        .counters
+        .discarded(DiscardReason::Unreachable, discarded.len());
     let is_lost = shared.connection_table().is_lost(&target);
     if let (true, DialTarget::Key(peer)) = (is_lost, target) {
         // Sending fails only if the inbox is closed, and then the events are not needed.
-        let _ = shared.inbox.put(TransportEvent::Disconnected { peer }).await;
+        let _ = shared
+            .inbox
+            .put(TransportEvent::Disconnected { peer })
+            .await;
         if is_unanswered {
-            let _ = shared.inbox.put(TransportEvent::DialUnanswered { peer }).await;
+            let _ = shared
+                .inbox
+                .put(TransportEvent::DialUnanswered { peer })
+                .await;
         }
     }
 }
 
 /// Dials the addresses one after another until one answers with the expected key.
-async fn try_addresses(shared: &Arc<Shared>, target: &DialTarget, addresses: &[SocketAddr]) -> DialRound {
-    let _slot = shared.dials.acquire().await.expect("the semaphore is never closed");
+async fn try_addresses(
+    shared: &Arc<Shared>,
+    target: &DialTarget,
+    addresses: &[SocketAddr],
+) -> DialRound {
+    let _slot = shared
+        .dials
+        .acquire()
+        .await
+        .expect("the semaphore is never closed");
     let mut busy = Vec::new();
     for &address in addresses {
         // The limit does not apply to dials by address, so that a joining node does not wait for others' probes.
-        let limit = shared.settings.shared_handshake_limit.as_ref().filter(|_| matches!(target, DialTarget::Key(_)));
+        let limit = shared
+            .settings
+            .shared_handshake_limit
+            .as_ref()
+            .filter(|_| matches!(target, DialTarget::Key(_)));
         let permit = match limit {
             Some(limit) => Some(limit.acquire().await),
             None => None,
@@ -97,24 +123,36 @@ async fn try_addresses(shared: &Arc<Shared>, target: &DialTarget, addresses: &[S
                 busy.push(address);
             }
             Err(reason) => {
-                shared.counters.dial_failures.fetch_add(1, Ordering::Relaxed);
+                shared
+                    .counters
+                    .dial_failures
+                    .fetch_add(1, Ordering::Relaxed);
                 if !matches!(reason, ConnectionRefusal::Handshake) {
                     shared.counters.refused(reason);
                 }
                 // A ship limits its probes itself, and a pause would only delay the return of its link.
-                let is_paced =
-                    shared.ship_links.ship_towards(target.key()).is_some() && started.elapsed() >= shared.settings.handshake_timeout;
+                let is_paced = shared.ship_links.ship_towards(target.key()).is_some()
+                    && started.elapsed() >= shared.settings.handshake_timeout;
                 if !is_paced || addresses.len() > 1 {
-                    shared.connection_table().start_backoff(address, &shared.settings);
+                    shared
+                        .connection_table()
+                        .start_backoff(address, &shared.settings);
                 }
             }
         }
     }
-    if busy.is_empty() { DialRound::Unanswered } else { DialRound::Busy(busy) }
+    if busy.is_empty() {
+        DialRound::Unanswered
+    } else {
+        DialRound::Busy(busy)
+    }
 }
 
 fn first_answer_limit(shared: &Shared, address: SocketAddr) -> Duration {
-    shared.settings.handshake_timeout.saturating_add(shared.connection_table().round_trip_at(address) * 2)
+    shared
+        .settings
+        .handshake_timeout
+        .saturating_add(shared.connection_table().round_trip_at(address) * 2)
 }
 
 /// Waits for the first answer of an address.
@@ -128,7 +166,10 @@ async fn first_answer<T: Send + 'static>(
     let started = Instant::now();
     let mut answer = Box::pin(answer);
     // The late answer to the last dial may arrive during this one.
-    while let Some(rest) = first_answer_limit(shared, address).checked_sub(started.elapsed()).filter(|rest| !rest.is_zero()) {
+    while let Some(rest) = first_answer_limit(shared, address)
+        .checked_sub(started.elapsed())
+        .filter(|rest| !rest.is_zero())
+    {
         if let Ok(result) = timeout(rest, &mut answer).await {
             return result;
         }
@@ -149,7 +190,11 @@ async fn first_answer<T: Send + 'static>(
     Err(ConnectionRefusal::Handshake)
 }
 
-async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
+async fn connect(
+    shared: &Arc<Shared>,
+    target: &DialTarget,
+    address: SocketAddr,
+) -> Result<EstablishedConnection, ConnectionRefusal> {
     let key = target.key();
     if shared.ship_links.ship_towards(key).is_some() {
         let kind = match key {
@@ -157,7 +202,15 @@ async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr)
             Some(key) if shared.peer_priorities.of(key) == PeerPriority::Member => PeerKind::Minor,
             Some(_) => PeerKind::Voter,
         };
-        return connect_from_ship(shared, UplinkDial { target: *target, address, kind }).await;
+        return connect_from_ship(
+            shared,
+            UplinkDial {
+                target: *target,
+                address,
+                kind,
+            },
+        )
+        .await;
     }
     if shared.connection_table().needs_path_probe(address) {
         probe_path(shared, address, None).await?;
@@ -165,23 +218,37 @@ async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr)
     shake_hands(shared, target, address).await
 }
 
-async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial) -> Result<EstablishedConnection, ConnectionRefusal> {
+async fn connect_from_ship(
+    shared: &Arc<Shared>,
+    dial: UplinkDial,
+) -> Result<EstablishedConnection, ConnectionRefusal> {
     if !shared.uplink_pace().take_dial(dial) {
         return Err(ConnectionRefusal::Handshake);
     }
     let started = Instant::now();
-    let is_blind = shared.uplink_pace().take_blind_handshake(dial, shared.started_at.elapsed());
+    let is_blind = shared
+        .uplink_pace()
+        .take_blind_handshake(dial, shared.started_at.elapsed());
     if !is_blind {
-        probe_path(shared, dial.address, Some(dial)).await.inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
+        probe_path(shared, dial.address, Some(dial))
+            .await
+            .inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
     }
     let follows_silence = shared.uplink_pace().has_met_silence(PeerKind::Voter);
     // Only a voter ends the outage, so it goes first.
-    if follows_silence && dial.kind == PeerKind::Minor && shared.uplink_pace().has_met_silence(PeerKind::Minor) {
+    if follows_silence
+        && dial.kind == PeerKind::Minor
+        && shared.uplink_pace().has_met_silence(PeerKind::Minor)
+    {
         tokio::time::sleep(shared.settings.handshake_timeout).await;
     }
     // All dials of an outage get their answers together, but one connection is enough. The frames of the others were only attempts to
     // reach any voter, and their handshakes would fill the first seconds of the contact.
-    let _turn = if follows_silence { Some(shared.first_handshake.lock().await) } else { None };
+    let _turn = if follows_silence {
+        Some(shared.first_handshake.lock().await)
+    } else {
+        None
+    };
     if shared.uplink_pace().is_superfluous(dial, started) {
         return Err(ConnectionRefusal::Handshake);
     }
@@ -193,27 +260,46 @@ async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial) -> Result<Est
     result
 }
 
-async fn probe_path(shared: &Arc<Shared>, address: SocketAddr, uplink_dial: Option<UplinkDial>) -> Result<(), ConnectionRefusal> {
+async fn probe_path(
+    shared: &Arc<Shared>,
+    address: SocketAddr,
+    uplink_dial: Option<UplinkDial>,
+) -> Result<(), ConnectionRefusal> {
     let probing = Arc::clone(shared);
     // A dial that has failed still listens for a late answer, but must leave the few probes of a ship to the next one.
     let ends_at = Instant::now() + first_answer_limit(shared, address);
     let probe = async move {
-        let may_probe = || uplink_dial.is_none_or(|dial| Instant::now() < ends_at && probing.uplink_pace().take_probe(dial));
+        let may_probe = || {
+            uplink_dial.is_none_or(|dial| {
+                Instant::now() < ends_at && probing.uplink_pace().take_probe(dial)
+            })
+        };
         wait_for_path(&probing.socket, address, may_probe).await;
         Ok(())
     };
     first_answer(shared, address, probe).await
 }
 
-async fn shake_hands(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
+async fn shake_hands(
+    shared: &Arc<Shared>,
+    target: &DialTarget,
+    address: SocketAddr,
+) -> Result<EstablishedConnection, ConnectionRefusal> {
     let started = Instant::now();
     let dialed = match shared.ship_links.ship_towards(target.key()) {
-        Some(_) => shared.endpoint.connect_with(shared.ship_configs.client.clone(), address, SERVER_NAME),
+        Some(_) => {
+            shared
+                .endpoint
+                .connect_with(shared.ship_configs.client.clone(), address, SERVER_NAME)
+        }
         None => shared.endpoint.connect(address, SERVER_NAME),
     };
     let mut connecting = dialed.map_err(|_| ConnectionRefusal::Handshake)?;
     let server_hello = async move {
-        connecting.handshake_data().await.map_err(|error| refusal_reason(&error))?;
+        connecting
+            .handshake_data()
+            .await
+            .map_err(|error| refusal_reason(&error))?;
         Ok(connecting)
     };
     let connecting = first_answer(shared, address, server_hello).await?;
@@ -222,7 +308,9 @@ async fn shake_hands(shared: &Arc<Shared>, target: &DialTarget, address: SocketA
         let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
         exchange_hellos(connection, &shared.hello).await
     };
-    let established = timeout(limit, connect).await.map_err(|_| ConnectionRefusal::Handshake)??;
+    let established = timeout(limit, connect)
+        .await
+        .map_err(|_| ConnectionRefusal::Handshake)??;
     let is_expected = match target {
         DialTarget::Key(key) => established.peer == *key,
         DialTarget::Address(_) => true,
@@ -237,10 +325,18 @@ async fn shake_hands(shared: &Arc<Shared>, target: &DialTarget, address: SocketA
 }
 
 /// Returns the first of `addresses` at which another process with this node's key listens.
-pub(super) async fn find_other_instance(shared: &Shared, addresses: &[SocketAddr]) -> Option<SocketAddr> {
+pub(super) async fn find_other_instance(
+    shared: &Shared,
+    addresses: &[SocketAddr],
+) -> Option<SocketAddr> {
     for &address in addresses {
         let is_other_instance = async {
-            let connection = shared.endpoint.connect(address, SERVER_NAME).ok()?.await.ok()?;
+            let connection = shared
+                .endpoint
+                .connect(address, SERVER_NAME)
+                .ok()?
+                .await
+                .ok()?;
             let established = exchange_hellos(connection, &shared.hello).await.ok()?;
             if established.peer != shared.own_key {
                 CloseCode::UnexpectedPeer.close(&established.connection);
@@ -258,9 +354,17 @@ pub(super) async fn find_other_instance(shared: &Shared, addresses: &[SocketAddr
 }
 
 /// Rejects connections to this node itself, and to an unexpected peer.
-fn check_peer(shared: &Shared, peer: PublicKey, is_expected: bool) -> Result<(), ConnectionRefusal> {
+fn check_peer(
+    shared: &Shared,
+    peer: PublicKey,
+    is_expected: bool,
+) -> Result<(), ConnectionRefusal> {
     if peer == shared.own_key {
         return Err(ConnectionRefusal::SelfConnection);
     }
-    if is_expected { Ok(()) } else { Err(ConnectionRefusal::OtherKey) }
+    if is_expected {
+        Ok(())
+    } else {
+        Err(ConnectionRefusal::OtherKey)
+    }
 }

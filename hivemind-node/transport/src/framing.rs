@@ -25,7 +25,9 @@ pub(super) enum FrameError {
 impl From<ReadError> for FrameError {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::Reset(_) | ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected => FrameError::Malformed,
+            ReadError::Reset(_) | ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected => {
+                FrameError::Malformed
+            }
             ReadError::ConnectionLost(_) | ReadError::ClosedStream => FrameError::Lost,
         }
     }
@@ -41,7 +43,10 @@ impl From<ReadExactError> for FrameError {
 }
 
 /// Reads the next frame of the ordered stream. The end of the stream is an error, because the stream lasts as long as the connection.
-pub(super) async fn read_ordered(stream: &mut RecvStream, meter: &LinkMeter) -> Result<Bytes, FrameError> {
+pub(super) async fn read_ordered(
+    stream: &mut RecvStream,
+    meter: &LinkMeter,
+) -> Result<Bytes, FrameError> {
     let mut length = [0; 4];
     stream.read_exact(&mut length).await?;
     let length = u32::from_be_bytes(length) as usize;
@@ -51,11 +56,16 @@ pub(super) async fn read_ordered(stream: &mut RecvStream, meter: &LinkMeter) -> 
     let mut frame = BytesMut::new();
     let mut transfer = None;
     loop {
-        let chunk = stream.read_chunk(length - frame.len(), true).await?.ok_or(FrameError::Malformed)?;
+        let chunk = stream
+            .read_chunk(length - frame.len(), true)
+            .await?
+            .ok_or(FrameError::Malformed)?;
         if frame.is_empty() && chunk.bytes.len() == length {
             return Ok(chunk.bytes);
         }
-        transfer.get_or_insert_with(|| meter.begin_incoming()).advance();
+        transfer
+            .get_or_insert_with(|| meter.begin_incoming())
+            .advance();
         frame.reserve(MAX_RESERVED_BYTES.min(length - frame.len()));
         frame.extend_from_slice(&chunk.bytes);
         if frame.len() == length {
@@ -64,12 +74,22 @@ pub(super) async fn read_ordered(stream: &mut RecvStream, meter: &LinkMeter) -> 
     }
 }
 
-pub(super) async fn write_ordered(stream: &mut SendStream, frames: Vec<Bytes>) -> Result<(), WriteError> {
+pub(super) async fn write_ordered(
+    stream: &mut SendStream,
+    frames: Vec<Bytes>,
+) -> Result<(), WriteError> {
     let is_small = |frame: &Bytes| frame.len() <= MAX_COPIED_BYTES;
-    let size = frames.iter().map(|frame| size_of::<u32>() + if is_small(frame) { frame.len() } else { 0 }).sum();
+    let size = frames
+        .iter()
+        .map(|frame| size_of::<u32>() + if is_small(frame) { frame.len() } else { 0 })
+        .sum();
     let (mut chunks, mut joined) = (Vec::new(), BytesMut::with_capacity(size));
     for frame in frames {
-        joined.extend_from_slice(&u32::try_from(frame.len()).expect("frames above the limit are never queued").to_be_bytes());
+        joined.extend_from_slice(
+            &u32::try_from(frame.len())
+                .expect("frames above the limit are never queued")
+                .to_be_bytes(),
+        );
         if is_small(&frame) {
             joined.extend_from_slice(&frame);
         } else {
@@ -80,7 +100,10 @@ pub(super) async fn write_ordered(stream: &mut SendStream, frames: Vec<Bytes>) -
     stream.write_all_chunks(&mut chunks).await
 }
 
-pub(super) async fn read_bulk(mut stream: RecvStream, meter: &LinkMeter) -> Result<Bytes, FrameError> {
+pub(super) async fn read_bulk(
+    mut stream: RecvStream,
+    meter: &LinkMeter,
+) -> Result<Bytes, FrameError> {
     let transfer = meter.begin_incoming();
     let mut frame = Vec::new();
     while let Some(chunk) = stream.read_chunk(STREAM_LIMIT, true).await? {

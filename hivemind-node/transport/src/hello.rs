@@ -31,7 +31,10 @@ pub struct WireVersions {
 
 impl WireVersions {
     /// The versions that this build supports.
-    pub const OWN: WireVersions = WireVersions { oldest: frame::VERSION, newest: frame::VERSION };
+    pub const OWN: WireVersions = WireVersions {
+        oldest: frame::VERSION,
+        newest: frame::VERSION,
+    };
 
     /// Returns the newest version that both nodes support.
     pub fn common(self, other: WireVersions) -> Option<u8> {
@@ -41,7 +44,11 @@ impl WireVersions {
 
     /// Returns which of two incompatible nodes must be upgraded. `self` is this node.
     pub(super) fn outdated_node(self, peer: WireVersions) -> &'static str {
-        if peer.newest < self.oldest { "the peer" } else { "this node" }
+        if peer.newest < self.oldest {
+            "the peer"
+        } else {
+            "this node"
+        }
     }
 }
 
@@ -72,9 +79,18 @@ impl From<ReadExactError> for HelloError {
 
 impl Hello {
     /// Adds the feature of the transport to those of the node.
-    pub(super) fn new(instance: u64, wire: WireVersions, mut features: BTreeSet<FeatureName>) -> Self {
-        features.insert(FeatureName::new(compact_datagrams::FEATURE).expect("the constant is valid"));
-        Hello { instance, wire, features }
+    pub(super) fn new(
+        instance: u64,
+        wire: WireVersions,
+        mut features: BTreeSet<FeatureName>,
+    ) -> Self {
+        features
+            .insert(FeatureName::new(compact_datagrams::FEATURE).expect("the constant is valid"));
+        Hello {
+            instance,
+            wire,
+            features,
+        }
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
@@ -102,11 +118,20 @@ impl Hello {
 
     fn decode(head: &[u8; HEADER_LENGTH], list: &[u8]) -> Option<Hello> {
         let (instance, rest) = head.split_first_chunk::<8>()?;
-        let wire = WireVersions { oldest: rest[0], newest: rest[1] };
+        let wire = WireVersions {
+            oldest: rest[0],
+            newest: rest[1],
+        };
         let list = str::from_utf8(list).ok()?;
         let names = list.split(',').filter(|_| !list.is_empty());
-        let features: BTreeSet<FeatureName> = names.map(|name| FeatureName::new(name).ok()).collect::<Option<_>>()?;
-        (wire.oldest <= wire.newest).then(|| Hello { instance: u64::from_be_bytes(*instance), wire, features })
+        let features: BTreeSet<FeatureName> = names
+            .map(|name| FeatureName::new(name).ok())
+            .collect::<Option<_>>()?;
+        (wire.oldest <= wire.newest).then(|| Hello {
+            instance: u64::from_be_bytes(*instance),
+            wire,
+            features,
+        })
     }
 }
 
@@ -116,10 +141,21 @@ mod tests {
 
     #[test]
     fn the_encoding_of_hellos_is_as_released() {
-        let features = ["a", "b"].map(|name| FeatureName::new(name).unwrap()).into();
-        let hello = Hello { instance: 7, wire: WireVersions { oldest: 1, newest: 2 }, features };
+        let features = ["a", "b"]
+            .map(|name| FeatureName::new(name).unwrap())
+            .into();
+        let hello = Hello {
+            instance: 7,
+            wire: WireVersions {
+                oldest: 1,
+                newest: 2,
+            },
+            features,
+        };
         // The hello negotiates all other versions, so its own never changes.
-        hivemind_types::testing::Format::new("hello", 1_u8).with_bytes("hello", hello.encode()).assert_unchanged();
+        hivemind_types::testing::Format::new("hello", 1_u8)
+            .with_bytes("hello", hello.encode())
+            .assert_unchanged();
     }
 
     fn read(bytes: &[u8]) -> Option<Hello> {
@@ -131,12 +167,25 @@ mod tests {
     fn a_valid_hello_decodes_unchanged_and_an_invalid_one_is_rejected() {
         let features = ["b", "a-1"].map(|name| FeatureName::new(name).unwrap());
         for features in [BTreeSet::new(), BTreeSet::from(features)] {
-            let sent = Hello { instance: 7, wire: WireVersions { oldest: 2, newest: 5 }, features };
+            let sent = Hello {
+                instance: 7,
+                wire: WireVersions {
+                    oldest: 2,
+                    newest: 5,
+                },
+                features,
+            };
             assert_eq!(read(&sent.encode()), Some(sent));
         }
         let with = |wire: [u8; 2], list: &[u8]| read(&[&[0; 8][..], &wire, &[0, 0], list].concat());
         assert!(with([1, 1], b"a,b").is_some());
-        for (wire, list) in [([2, 1], &b""[..]), ([1, 1], b","), ([1, 1], b"A"), ([1, 1], b"\xff"), ([1, 1], b"a,")] {
+        for (wire, list) in [
+            ([2, 1], &b""[..]),
+            ([1, 1], b","),
+            ([1, 1], b"A"),
+            ([1, 1], b"\xff"),
+            ([1, 1], b"a,"),
+        ] {
             assert_eq!(with(wire, list), None, "{wire:?} {list:?}");
         }
     }

@@ -66,9 +66,21 @@ pub(super) struct Closed;
 /// the inbox has no other frames.
 pub(super) fn inbox(max_events: usize, max_bytes: usize) -> (InboxSender, Inbox) {
     let (sender, receiver) = mpsc::channel(max_events);
-    let byte_limit = u32::try_from(max_bytes.min(Semaphore::MAX_PERMITS)).unwrap_or(u32::MAX).max(1);
+    let byte_limit = u32::try_from(max_bytes.min(Semaphore::MAX_PERMITS))
+        .unwrap_or(u32::MAX)
+        .max(1);
     let space = Arc::new(Semaphore::new(byte_limit as usize));
-    (InboxSender { events: sender, space: space.clone(), byte_limit }, Inbox { events: receiver, space })
+    (
+        InboxSender {
+            events: sender,
+            space: space.clone(),
+            byte_limit,
+        },
+        Inbox {
+            events: receiver,
+            space,
+        },
+    )
 }
 
 impl InboxSender {
@@ -78,12 +90,24 @@ impl InboxSender {
         let slot = self.events.reserve().await.map_err(|_| Closed)?;
         let space = match &event {
             TransportEvent::Frame { bytes, .. } => {
-                let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX).min(self.byte_limit);
-                Some(self.space.clone().acquire_many_owned(length).await.map_err(|_| Closed)?)
+                let length = u32::try_from(bytes.len())
+                    .unwrap_or(u32::MAX)
+                    .min(self.byte_limit);
+                Some(
+                    self.space
+                        .clone()
+                        .acquire_many_owned(length)
+                        .await
+                        .map_err(|_| Closed)?,
+                )
             }
             TransportEvent::Disconnected { .. } | TransportEvent::DialUnanswered { .. } => None,
         };
-        slot.send(QueuedEvent { event, arrived, _space: space });
+        slot.send(QueuedEvent {
+            event,
+            arrived,
+            _space: space,
+        });
         Ok(())
     }
 }
@@ -96,12 +120,18 @@ impl Inbox {
 
     /// Waits for the next event, and returns it with the time of its arrival.
     pub async fn recv_timed(&mut self) -> Option<(TransportEvent, Instant)> {
-        self.events.recv().await.map(|queued| (queued.event, queued.arrived))
+        self.events
+            .recv()
+            .await
+            .map(|queued| (queued.event, queued.arrived))
     }
 
     /// Returns the next event with the time of its arrival, if there is one.
     pub fn try_recv_timed(&mut self) -> Option<(TransportEvent, Instant)> {
-        self.events.try_recv().ok().map(|queued| (queued.event, queued.arrived))
+        self.events
+            .try_recv()
+            .ok()
+            .map(|queued| (queued.event, queued.arrived))
     }
 
     /// The number of events that wait.
@@ -141,11 +171,18 @@ mod tests {
 
     fn frame(length: usize) -> TransportEvent {
         let (source, bytes) = ("127.0.0.1:1".parse().unwrap(), Bytes::from(vec![0; length]));
-        TransportEvent::Frame { peer: PEER, source, channel: Channel::Bulk, bytes }
+        TransportEvent::Frame {
+            peer: PEER,
+            source,
+            channel: Channel::Bulk,
+            bytes,
+        }
     }
 
     fn waits(future: impl Future) -> bool {
-        pin!(future).poll(&mut Context::from_waker(Waker::noop())).is_pending()
+        pin!(future)
+            .poll(&mut Context::from_waker(Waker::noop()))
+            .is_pending()
     }
 
     #[tokio::test]
@@ -154,12 +191,18 @@ mod tests {
         sender.put(frame(60)).await.unwrap();
         assert!(waits(sender.put(frame(60))), "40 bytes are free");
         sender.put(frame(40)).await.unwrap();
-        sender.put(TransportEvent::Disconnected { peer: PEER }).await.unwrap();
+        sender
+            .put(TransportEvent::Disconnected { peer: PEER })
+            .await
+            .unwrap();
         assert_eq!(receiver.recv().await, Some(frame(60)));
         sender.put(frame(60)).await.unwrap();
         assert!(waits(sender.put(frame(1))));
         assert_eq!(receiver.try_recv(), Ok(frame(40)));
-        assert_eq!(receiver.try_recv(), Ok(TransportEvent::Disconnected { peer: PEER }));
+        assert_eq!(
+            receiver.try_recv(),
+            Ok(TransportEvent::Disconnected { peer: PEER })
+        );
         assert_eq!(receiver.try_recv(), Ok(frame(60)));
         assert_eq!(receiver.try_recv(), Err(TryRecvError::Empty));
     }

@@ -154,20 +154,34 @@ impl Transport {
     ///
     /// # Errors
     /// [`BindError`].
-    pub fn bind(listen: SocketAddr, identity: &NodeIdentity, settings: TransportSettings) -> Result<(Self, Inbox), BindError> {
+    pub fn bind(
+        listen: SocketAddr,
+        identity: &NodeIdentity,
+        settings: TransportSettings,
+    ) -> Result<(Self, Inbox), BindError> {
         let configs = tls::QuicConfigs::new(identity, &settings)?;
         let mut instance = [0; 8];
-        SystemRandom::new().fill(&mut instance).map_err(|_| BindError::NoRandomness)?;
+        SystemRandom::new()
+            .fill(&mut instance)
+            .map_err(|_| BindError::NoRandomness)?;
         let instance = u64::from_be_bytes(instance);
         let open = || {
             let socket = udp_socket::open(listen)?;
             let address = socket.local_addr()?;
             let socket = Arc::new(ClosableSocket::new(socket)?);
             let runtime = Arc::new(QuicRuntime);
-            let endpoint = Endpoint::new_with_abstract_socket(configs.endpoint, Some(configs.server), socket.clone(), runtime)?;
+            let endpoint = Endpoint::new_with_abstract_socket(
+                configs.endpoint,
+                Some(configs.server),
+                socket.clone(),
+                runtime,
+            )?;
             Ok((endpoint, address, socket))
         };
-        let (mut endpoint, address, socket) = open().map_err(|source| BindError::Address { address: listen, source })?;
+        let (mut endpoint, address, socket) = open().map_err(|source| BindError::Address {
+            address: listen,
+            source,
+        })?;
         endpoint.set_default_client_config(configs.client);
         let (inbox, incoming) = inbox(settings.inbox, settings.inbox_bytes);
         let own_key = identity.public();
@@ -201,7 +215,10 @@ impl Transport {
         // Not supervised: an endpoint that has failed cannot continue, so the driver stops the node.
         shared.tasks.spawn(async move {
             let ended = catch_panic(listener::accept(accepting.clone())).await;
-            let reason = ended.map_or_else(|panic| format!("of a bug: {panic}"), |()| "its UDP socket has failed".to_owned());
+            let reason = ended.map_or_else(
+                |panic| format!("of a bug: {panic}"),
+                |()| "its UDP socket has failed".to_owned(),
+            );
             accepting.failure.send_replace(Some(reason));
         });
         Ok((Transport { shared }, incoming))
@@ -210,7 +227,10 @@ impl Transport {
     /// Waits until the transport accepts no connections any more. Returns the reason. Cancel safe.
     pub async fn failed(&self) -> String {
         let mut failure = self.shared.failure.subscribe();
-        let reason = failure.wait_for(Option::is_some).await.expect("`self` holds the sender");
+        let reason = failure
+            .wait_for(Option::is_some)
+            .await
+            .expect("`self` holds the sender");
         reason.clone().unwrap_or_default()
     }
 
@@ -221,8 +241,17 @@ impl Transport {
 
     /// Returns a [`MachineInput::Connected`] for each peer that has connected since the last call. That covers all frames in the inbox.
     pub fn take_new_peers(&self) -> Vec<MachineInput> {
-        let peers = std::mem::take(&mut *self.shared.new_peers.lock().unwrap_or_else(PoisonError::into_inner));
-        peers.into_iter().map(|(peer, features)| MachineInput::Connected { peer, features }).collect()
+        let peers = std::mem::take(
+            &mut *self
+                .shared
+                .new_peers
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner),
+        );
+        peers
+            .into_iter()
+            .map(|(peer, features)| MachineInput::Connected { peer, features })
+            .collect()
     }
 
     /// Waits for new measurements of connections, and returns a [`MachineInput::Link`] for each peer. Cancel safe.
@@ -280,7 +309,11 @@ impl Transport {
     /// Before the first call, the transport refuses such connections.
     pub fn accept_enrollments(&self, capacity: usize) -> mpsc::Receiver<quinn::Connection> {
         let (sender, receiver) = mpsc::channel(capacity);
-        let mut enrollments = self.shared.enrollments.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut enrollments = self
+            .shared
+            .enrollments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if !matches!(*enrollments, Enrollments::Closed) {
             *enrollments = Enrollments::Enabled(sender);
         }
@@ -301,7 +334,10 @@ impl Transport {
     /// Sets the function that returns the priority of a peer. If there are too many connections, those with the lowest priority are closed.
     ///
     /// Only the first call has an effect. The function must not call this transport.
-    pub fn set_peer_priorities(&self, priority: impl Fn(&PublicKey) -> PeerPriority + Send + Sync + 'static) {
+    pub fn set_peer_priorities(
+        &self,
+        priority: impl Fn(&PublicKey) -> PeerPriority + Send + Sync + 'static,
+    ) {
         self.shared.peer_priorities.set(priority);
     }
 
@@ -310,8 +346,14 @@ impl Transport {
     ///
     /// Only the first call has an effect. The function must not call this transport.
     #[doc(hidden)]
-    pub fn set_ship_links(&self, ship_towards: impl Fn(Option<&PublicKey>) -> Option<String> + Send + Sync + 'static) {
-        self.shared.ship_links.finder.get_or_init(|| Box::new(ship_towards));
+    pub fn set_ship_links(
+        &self,
+        ship_towards: impl Fn(Option<&PublicKey>) -> Option<String> + Send + Sync + 'static,
+    ) {
+        self.shared
+            .ship_links
+            .finder
+            .get_or_init(|| Box::new(ship_towards));
     }
 
     /// The bytes of this node's connections across the link of each ship, since the start.
@@ -341,14 +383,22 @@ impl Transport {
         if to.key.is_none() && shared.ship_links.ship_towards(None).is_some() {
             shared.connection_table().end_backoffs(&to.addresses);
         }
-        let route = shared.connection_table().route(to, channel, bytes, &shared.settings);
+        let route = shared
+            .connection_table()
+            .route(to, channel, bytes, &shared.settings);
         let outcome = route.outcome();
         match route {
             Route::Connected(connection, bytes) => shared.transmit(&connection, channel, bytes),
             Route::Queued { dropped: 0 } => {}
-            Route::Queued { dropped } => shared.counters.discarded(DiscardReason::BacklogFull, dropped),
+            Route::Queued { dropped } => shared
+                .counters
+                .discarded(DiscardReason::BacklogFull, dropped),
             // Not supervised: after a failure, the next frame dials again.
-            Route::Dial { target, addresses } => shared.tasks.spawn(dialer::dial(shared.clone(), target, addresses)),
+            Route::Dial { target, addresses } => {
+                shared
+                    .tasks
+                    .spawn(dialer::dial(shared.clone(), target, addresses))
+            }
             Route::Discard(why) => shared.counters.discarded(why, 1),
         }
         outcome
@@ -384,15 +434,23 @@ enum Enrollments {
 
 impl Shared {
     fn connection_table(&self) -> MutexGuard<'_, ConnectionTable> {
-        self.connection_table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.connection_table
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn uplink_pace(&self) -> MutexGuard<'_, UplinkPace> {
-        self.uplink_pace.lock().unwrap_or_else(PoisonError::into_inner)
+        self.uplink_pace
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn forward_enrollment(&self, connection: quinn::Connection) -> Result<(), ConnectionRefusal> {
-        let result = match &*self.enrollments.lock().unwrap_or_else(PoisonError::into_inner) {
+        let result = match &*self
+            .enrollments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+        {
             Enrollments::Enabled(server) => Some(server.try_send(connection.clone())),
             Enrollments::Disabled | Enrollments::Closed => None,
         };
@@ -406,10 +464,14 @@ impl Shared {
     }
 
     fn close_all(&self) {
-        *self.enrollments.lock().unwrap_or_else(PoisonError::into_inner) = Enrollments::Closed;
+        *self
+            .enrollments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Enrollments::Closed;
         let waited = self.connection_table().close();
         self.counters.discarded(DiscardReason::Closed, waited);
-        self.endpoint.close(VarInt::from_u32(CloseCode::Stopping as u32), b"");
+        self.endpoint
+            .close(VarInt::from_u32(CloseCode::Stopping as u32), b"");
     }
 
     /// Waits until all tasks have ended and no connection uses the socket.
@@ -434,8 +496,14 @@ impl Shared {
         }
         let sent = match channel {
             Channel::Datagram => self.send_datagram(connection, bytes),
-            Channel::Ordered => connection.ordered.try_send(bytes).map_err(|_| DiscardReason::QueueFull),
-            Channel::Bulk => connection.bulk.try_send(bytes).map_err(|_| DiscardReason::QueueFull),
+            Channel::Ordered => connection
+                .ordered
+                .try_send(bytes)
+                .map_err(|_| DiscardReason::QueueFull),
+            Channel::Bulk => connection
+                .bulk
+                .try_send(bytes)
+                .map_err(|_| DiscardReason::QueueFull),
         };
         match sent {
             Ok(()) => self.counters.sent(channel, length),
@@ -443,13 +511,29 @@ impl Shared {
         }
     }
 
-    fn send_datagram(&self, connection: &PeerConnection, bytes: Bytes) -> Result<(), DiscardReason> {
-        match connection.quic.send_datagram(connection.encode_datagram(&bytes)) {
+    fn send_datagram(
+        &self,
+        connection: &PeerConnection,
+        bytes: Bytes,
+    ) -> Result<(), DiscardReason> {
+        match connection
+            .quic
+            .send_datagram(connection.encode_datagram(&bytes))
+        {
             Ok(()) => Ok(()),
             Err(SendDatagramError::ConnectionLost(_)) => Err(DiscardReason::Closed),
-            Err(SendDatagramError::TooLarge | SendDatagramError::UnsupportedByPeer | SendDatagramError::Disabled) => {
-                self.counters.datagrams_by_stream.fetch_add(1, Ordering::Relaxed);
-                connection.bulk.try_send(bytes).map_err(|_| DiscardReason::QueueFull)
+            Err(
+                SendDatagramError::TooLarge
+                | SendDatagramError::UnsupportedByPeer
+                | SendDatagramError::Disabled,
+            ) => {
+                self.counters
+                    .datagrams_by_stream
+                    .fetch_add(1, Ordering::Relaxed);
+                connection
+                    .bulk
+                    .try_send(bytes)
+                    .map_err(|_| DiscardReason::QueueFull)
             }
         }
     }
@@ -466,9 +550,15 @@ mod tests {
     #[tokio::test]
     async fn enrollments_of_a_closed_transport_end_immediately() {
         let ca = CertificateAuthority::new(ClusterId(1)).unwrap();
-        let identity = ca.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("a").unwrap()).unwrap();
+        let identity = ca
+            .issue(
+                Arc::new(Ed25519Keys::generate().unwrap()),
+                &NodeName::new("a").unwrap(),
+            )
+            .unwrap();
         let address = (std::net::Ipv4Addr::LOCALHOST, 0).into();
-        let (transport, incoming) = Transport::bind(address, &identity, TransportSettings::default()).unwrap();
+        let (transport, incoming) =
+            Transport::bind(address, &identity, TransportSettings::default()).unwrap();
         drop(incoming);
         transport.close().await;
         assert!(transport.accept_enrollments(1).recv().await.is_none());
@@ -478,16 +568,32 @@ mod tests {
     async fn a_closed_transport_frees_its_memory() {
         let ca = CertificateAuthority::new(ClusterId(1)).unwrap();
         let bind = |name: &str| {
-            let identity = ca.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new(name).unwrap()).unwrap();
-            Transport::bind((std::net::Ipv4Addr::LOCALHOST, 0).into(), &identity, TransportSettings::default()).unwrap()
+            let identity = ca
+                .issue(
+                    Arc::new(Ed25519Keys::generate().unwrap()),
+                    &NodeName::new(name).unwrap(),
+                )
+                .unwrap();
+            Transport::bind(
+                (std::net::Ipv4Addr::LOCALHOST, 0).into(),
+                &identity,
+                TransportSettings::default(),
+            )
+            .unwrap()
         };
         let (peer, mut incoming) = bind("peer");
         for is_crash in [false, true] {
             let (transport, _incoming) = bind("closed");
-            let to = Destination { key: Some(peer.public()), addresses: vec![peer.local_addr()] };
+            let to = Destination {
+                key: Some(peer.public()),
+                addresses: vec![peer.local_addr()],
+            };
             transport.send(&to, Channel::Ordered, Bytes::from_static(b"x"));
             incoming.recv().await.unwrap();
-            let (shared, socket) = (Arc::downgrade(&transport.shared), Arc::downgrade(&transport.shared.socket));
+            let (shared, socket) = (
+                Arc::downgrade(&transport.shared),
+                Arc::downgrade(&transport.shared.socket),
+            );
             if is_crash {
                 transport.abort().await
             } else {
@@ -501,7 +607,12 @@ mod tests {
                     tokio::time::sleep(Duration::from_millis(10)).await;
                 }
             };
-            assert!(tokio::time::timeout(Duration::from_secs(10), freed).await.is_ok(), "crash: {is_crash}");
+            assert!(
+                tokio::time::timeout(Duration::from_secs(10), freed)
+                    .await
+                    .is_ok(),
+                "crash: {is_crash}"
+            );
         }
     }
 }

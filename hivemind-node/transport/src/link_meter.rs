@@ -59,8 +59,19 @@ impl LinkReports {
     /// Waits for reports. Cancel safe.
     pub(super) async fn take(&self) -> Vec<MachineInput> {
         self.added.notified().await;
-        let waiting = std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));
-        let input = |(peer, LinkReport { round_trip, has_progress })| MachineInput::Link { peer, round_trip, has_progress };
+        let waiting =
+            std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));
+        let input = |(
+            peer,
+            LinkReport {
+                round_trip,
+                has_progress,
+            },
+        )| MachineInput::Link {
+            peer,
+            round_trip,
+            has_progress,
+        };
         waiting.into_iter().map(input).collect()
     }
 }
@@ -125,7 +136,10 @@ impl LinkMeter {
     }
 
     pub(super) fn on_frame(&self) {
-        let mut from = self.frames_count_from.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut from = self
+            .frames_count_from
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if from.take_if(|from| *from <= Instant::now()).is_some() {
             self.received.notify_one();
         }
@@ -146,18 +160,26 @@ impl LinkMeter {
         let mut reported = None;
         loop {
             let acknowledgements = Acknowledgements::of(quic);
-            let is_sending = self.outgoing.open.load(Ordering::Relaxed) > 0 || acknowledgements.awaited.is_some();
+            let is_sending = self.outgoing.open.load(Ordering::Relaxed) > 0
+                || acknowledgements.awaited.is_some();
             let is_receiving = self.incoming.open.load(Ordering::Relaxed) > 0;
-            let has_sent = outgoing.update(is_sending, self.outgoing.steps.load(Ordering::Relaxed) + acknowledgements.full_packets);
-            let has_received = incoming.update(is_receiving, self.incoming.steps.load(Ordering::Relaxed));
+            let has_sent = outgoing.update(
+                is_sending,
+                self.outgoing.steps.load(Ordering::Relaxed) + acknowledgements.full_packets,
+            );
+            let has_received =
+                incoming.update(is_receiving, self.incoming.steps.load(Ordering::Relaxed));
             packets.update(is_sending || is_receiving, quic.stats().udp_rx.datagrams);
 
             let has_progress = has_sent || has_received;
             if has_progress {
                 on_progress();
             }
-            let round_trip = Some(round_trip(quic)).filter(|measured| *measured >= MIN_ROUND_TRIP).unwrap_or_default();
-            let is_news = has_progress || reported.is_none_or(|former: Duration| former.abs_diff(round_trip) > former / 4);
+            let round_trip = Some(round_trip(quic))
+                .filter(|measured| *measured >= MIN_ROUND_TRIP)
+                .unwrap_or_default();
+            let is_news = has_progress
+                || reported.is_none_or(|former: Duration| former.abs_diff(round_trip) > former / 4);
             if is_news {
                 reports.add(peer, round_trip, has_progress);
                 reported = Some(round_trip);
@@ -187,7 +209,10 @@ impl LinkMeter {
     /// Returns when an idle connection needs its next measurement.
     async fn wait_for_traffic(&self) {
         // Probes, heartbeats and small requests cost no timer.
-        *self.frames_count_from.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + INTERVAL);
+        *self
+            .frames_count_from
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + INTERVAL);
         tokio::select! {
             () = self.begun.notified() => sleep(INTERVAL).await,
             () = self.received.notified() => {}
@@ -210,7 +235,11 @@ impl ProgressCheck {
         let has_advanced = steps != self.steps;
         let is_lasting = self.was_open && is_open;
         let is_stalled = is_lasting && !has_advanced;
-        self.stalled_for = if is_stalled { self.stalled_for + INTERVAL } else { Duration::ZERO };
+        self.stalled_for = if is_stalled {
+            self.stalled_for + INTERVAL
+        } else {
+            Duration::ZERO
+        };
         self.steps = steps;
         self.was_open = is_open;
         is_lasting && has_advanced

@@ -7,7 +7,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 
 use super::Shared;
-use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
+use super::connection::{
+    CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection,
+};
 use super::connection_table::canonical;
 use super::stats::ConnectionRefusal;
 use super::tls::{Protocol, peer_public_key, protocol_of};
@@ -24,7 +26,11 @@ struct HandshakeSlots {
 
 impl HandshakeSlots {
     fn new(max: usize) -> Self {
-        HandshakeSlots { known: FairSlotPool::new(max, max), others: FairSlotPool::new(max, max), max }
+        HandshakeSlots {
+            known: FairSlotPool::new(max, max),
+            others: FairSlotPool::new(max, max),
+            max,
+        }
     }
 
     /// Returns whether clients must first validate their address (QUIC Retry).
@@ -36,7 +42,8 @@ impl HandshakeSlots {
         if is_known {
             self.known.acquire_or_revoke(address)
         } else {
-            self.others.acquire_or_revoke(SocketAddr::new(source_network(address.ip()), 0))
+            self.others
+                .acquire_or_revoke(SocketAddr::new(source_network(address.ip()), 0))
         }
     }
 }
@@ -70,7 +77,12 @@ pub(super) async fn accept(shared: Arc<Shared>) {
         let is_known = shared.connection_table().is_known_address(&address);
         match handshakes.acquire(address, is_known) {
             // Not supervised: one handshake, which the peer repeats.
-            Some(slot) => shared.tasks.spawn(handle_incoming(shared.clone(), incoming, slot, arrivals.clone())),
+            Some(slot) => shared.tasks.spawn(handle_incoming(
+                shared.clone(),
+                incoming,
+                slot,
+                arrivals.clone(),
+            )),
             None => {
                 shared.counters.refused(ConnectionRefusal::TooMany);
                 incoming.refuse();
@@ -79,7 +91,12 @@ pub(super) async fn accept(shared: Arc<Shared>) {
     }
 }
 
-async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: PoolSlot<SocketAddr>, arrivals: Arc<AtomicUsize>) {
+async fn handle_incoming(
+    shared: Arc<Shared>,
+    incoming: quinn::Incoming,
+    slot: PoolSlot<SocketAddr>,
+    arrivals: Arc<AtomicUsize>,
+) {
     // The round trip is unknown until the handshake is almost complete. A stalled handshake loses its slot sooner if another needs it.
     let limit = shared.settings.handshake_timeout.saturating_mul(5);
     let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming, &arrivals));
@@ -116,9 +133,14 @@ async fn complete_handshake(
     }
     // Peers that arrive together must not all count on the same free place.
     let (_arrival, other_arrivals) = Arrival::begin(arrivals);
-    let max_connections = shared.settings.max_connections.saturating_sub(other_arrivals);
+    let max_connections = shared
+        .settings
+        .max_connections
+        .saturating_sub(other_arrivals);
     if let Some(peer) = peer_public_key(&connection)
-        && !shared.connection_table().has_room_for(&peer, &shared.peer_priorities, max_connections)
+        && !shared
+            .connection_table()
+            .has_room_for(&peer, &shared.peer_priorities, max_connections)
     {
         CloseCode::Busy.close(&connection);
         return Err(ConnectionRefusal::TooMany);
@@ -138,7 +160,11 @@ async fn complete_handshake(
 
 /// Members also use enrollment connections, for example for tunnels.
 fn count_if_from_ship(shared: &Arc<Shared>, connection: &quinn::Connection) {
-    let Some(peer) = peer_public_key(connection).filter(|peer| shared.ship_links.ship_towards(Some(peer)).is_some()) else { return };
+    let Some(peer) = peer_public_key(connection)
+        .filter(|peer| shared.ship_links.ship_towards(Some(peer)).is_some())
+    else {
+        return;
+    };
     shared.ship_links.opened(peer, connection);
     let counting = Arc::clone(shared);
     let connection = connection.clone();

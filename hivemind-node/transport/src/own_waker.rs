@@ -22,10 +22,16 @@ pub(super) fn with_own_waker<F: Future>(mut part: Pin<&mut F>) -> impl Future<Ou
     let mut waker: Option<Arc<PartWaker>> = None;
     poll_fn(move |cx| {
         waker.take_if(|waker| !waker.task.will_wake(cx.waker()));
-        let waker = waker.get_or_insert_with(|| Arc::new(PartWaker { task: cx.waker().clone(), is_woken: AtomicBool::new(true) }));
+        let waker = waker.get_or_insert_with(|| {
+            Arc::new(PartWaker {
+                task: cx.waker().clone(),
+                is_woken: AtomicBool::new(true),
+            })
+        });
         if !waker.is_woken.swap(false, Ordering::AcqRel) {
             return Poll::Pending;
         }
-        part.as_mut().poll(&mut Context::from_waker(&Waker::from(Arc::clone(waker))))
+        part.as_mut()
+            .poll(&mut Context::from_waker(&Waker::from(Arc::clone(waker))))
     })
 }

@@ -25,14 +25,19 @@ const FILL: u8 = 0x40;
 /// The time between two probes of a silent address.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The delay of a probe that must wait. It varies, so that each address gets its turn.
-const TURN_DELAYS: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_millis(200)).with_jitter(50, 150);
+const TURN_DELAYS: Backoff =
+    Backoff::new(Duration::from_millis(200), Duration::from_millis(200)).with_jitter(50, 150);
 /// The time between two probes in a check of the MTU.
 const MTU_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of small probes in that check. Large ones get twice as many chances.
 const MTU_ATTEMPTS: u32 = 5;
 
 /// Probes an address until any packet comes from it, or the socket is closed. Each probe waits until `may_probe` allows it.
-pub(super) async fn wait_for_path(socket: &ClosableSocket, address: SocketAddr, may_probe: impl Fn() -> bool) {
+pub(super) async fn wait_for_path(
+    socket: &ClosableSocket,
+    address: SocketAddr,
+    may_probe: impl Fn() -> bool,
+) {
     let mut answer = socket.next_packet_from(address);
     loop {
         let pause = if may_probe() {
@@ -54,16 +59,25 @@ pub async fn has_listener(address: SocketAddr) -> bool {
 
 /// Whether the machine at `address` answers that no program has this port (ICMP). Takes at most 200 ms.
 pub async fn is_port_closed(address: SocketAddr) -> bool {
-    is_answered(address, SMALL, 1).await.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+    is_answered(address, SMALL, 1)
+        .await
+        .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
 /// Whether small packets reach the node at `address`, but not the large ones of QUIC. Takes at most 3 s.
 pub async fn has_small_mtu(address: SocketAddr) -> bool {
-    has_listener(address).await && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS).await.unwrap_or(false)
+    has_listener(address).await
+        && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS)
+            .await
+            .unwrap_or(false)
 }
 
 async fn is_answered(address: SocketAddr, size: usize, attempts: u32) -> io::Result<bool> {
-    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let any: IpAddr = if address.is_ipv4() {
+        Ipv4Addr::UNSPECIFIED.into()
+    } else {
+        Ipv6Addr::UNSPECIFIED.into()
+    };
     let socket = UdpSocket::bind((any, 0)).await?;
     // This forbids fragments, as on the socket of a node.
     UdpSocketState::new((&socket).into())?;

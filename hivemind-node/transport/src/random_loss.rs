@@ -27,7 +27,10 @@ impl RandomLoss {
 
     /// Returns whether the window may stay as it is. Without lost bytes, a router has reported congestion (ECN).
     pub(super) fn excuse(&mut self, lost_bytes: u64, window: u64) -> bool {
-        let is_random = lost_bytes > 0 && !self.has_queue && window <= MAX_WINDOW && self.excused + lost_bytes <= MAX_BURST;
+        let is_random = lost_bytes > 0
+            && !self.has_queue
+            && window <= MAX_WINDOW
+            && self.excused + lost_bytes <= MAX_BURST;
         if is_random {
             self.excused += lost_bytes;
         }

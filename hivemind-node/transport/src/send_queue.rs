@@ -19,12 +19,21 @@ impl PendingFrames {
     /// Adds a frame, and drops frames above the limits. Returns the number of dropped frames.
     ///
     /// The oldest datagram is dropped first, because SWIM repeats its messages. If there are no datagrams, the new frame is dropped.
-    pub(super) fn push(&mut self, channel: Channel, bytes: Bytes, max_frames: usize, max_bytes: usize) -> usize {
+    pub(super) fn push(
+        &mut self,
+        channel: Channel,
+        bytes: Bytes,
+        max_frames: usize,
+        max_bytes: usize,
+    ) -> usize {
         self.bytes += bytes.len();
         self.frames.push_back((channel, bytes));
         let mut dropped = 0;
         while self.frames.len() > max_frames || self.bytes > max_bytes {
-            let oldest_datagram = self.frames.iter().position(|(channel, _)| *channel == Channel::Datagram);
+            let oldest_datagram = self
+                .frames
+                .iter()
+                .position(|(channel, _)| *channel == Channel::Datagram);
             let position = oldest_datagram.unwrap_or(self.frames.len() - 1);
             let (_, bytes) = self.frames.remove(position).expect("the position is valid");
             self.bytes -= bytes.len();
@@ -64,7 +73,17 @@ pub(super) fn queue(max_bytes: usize) -> (FrameSender, FrameReceiver) {
     // A channel allocates its slots on demand. Their number only limits frames that are smaller than a slot.
     let (frames_in, frames_out) = mpsc::channel(max_bytes / size_of::<Bytes>() + 1);
     let queued_bytes = Arc::new(AtomicUsize::new(0));
-    (FrameSender { frames: frames_in, queued_bytes: queued_bytes.clone(), max_bytes }, FrameReceiver { frames: frames_out, queued_bytes })
+    (
+        FrameSender {
+            frames: frames_in,
+            queued_bytes: queued_bytes.clone(),
+            max_bytes,
+        },
+        FrameReceiver {
+            frames: frames_out,
+            queued_bytes,
+        },
+    )
 }
 
 impl FrameSender {
@@ -107,15 +126,28 @@ mod tests {
     }
 
     fn firsts(pending_frames: &mut PendingFrames) -> Vec<u8> {
-        pending_frames.take().iter().map(|(_, bytes)| bytes[0]).collect()
+        pending_frames
+            .take()
+            .iter()
+            .map(|(_, bytes)| bytes[0])
+            .collect()
     }
 
     #[test]
     fn the_oldest_datagram_is_dropped_first() {
         let mut pending_frames = PendingFrames::default();
-        assert_eq!(pending_frames.push(Channel::Ordered, frame(1, 10), 3, 1000), 0);
-        assert_eq!(pending_frames.push(Channel::Datagram, frame(2, 10), 3, 1000), 0);
-        assert_eq!(pending_frames.push(Channel::Datagram, frame(3, 10), 3, 1000), 0);
+        assert_eq!(
+            pending_frames.push(Channel::Ordered, frame(1, 10), 3, 1000),
+            0
+        );
+        assert_eq!(
+            pending_frames.push(Channel::Datagram, frame(2, 10), 3, 1000),
+            0
+        );
+        assert_eq!(
+            pending_frames.push(Channel::Datagram, frame(3, 10), 3, 1000),
+            0
+        );
         assert_eq!(pending_frames.push(Channel::Bulk, frame(4, 10), 3, 1000), 1);
         assert_eq!(firsts(&mut pending_frames), [1, 3, 4]);
     }
@@ -132,10 +164,19 @@ mod tests {
     #[test]
     fn the_number_of_bytes_is_limited() {
         let mut pending_frames = PendingFrames::default();
-        assert_eq!(pending_frames.push(Channel::Datagram, frame(1, 600), 64, 1000), 0);
-        assert_eq!(pending_frames.push(Channel::Datagram, frame(2, 600), 64, 1000), 1);
+        assert_eq!(
+            pending_frames.push(Channel::Datagram, frame(1, 600), 64, 1000),
+            0
+        );
+        assert_eq!(
+            pending_frames.push(Channel::Datagram, frame(2, 600), 64, 1000),
+            1
+        );
         assert_eq!(firsts(&mut pending_frames), [2]);
-        assert_eq!(pending_frames.push(Channel::Ordered, frame(3, 1000), 64, 1000), 0);
+        assert_eq!(
+            pending_frames.push(Channel::Ordered, frame(3, 1000), 64, 1000),
+            0
+        );
     }
 
     #[tokio::test]

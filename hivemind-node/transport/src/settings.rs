@@ -96,7 +96,11 @@ impl HandshakeLimit {
     }
 
     pub(super) async fn acquire(&self) -> OwnedSemaphorePermit {
-        self.0.clone().acquire_owned().await.expect("the semaphore is never closed")
+        self.0
+            .clone()
+            .acquire_owned()
+            .await
+            .expect("the semaphore is never closed")
     }
 
     /// Returns when a handshake no longer counts. A process is busy if its timers are late.

@@ -50,7 +50,14 @@ impl ShipLinks {
 
     /// Starts to count. The ship is looked up later, because a host connects before it is a member.
     pub(super) fn opened(&self, peer: PublicKey, quic: &Connection) {
-        self.counts().open.insert(quic.stable_id(), OpenConnection { peer, quic: quic.clone(), counted: LinkBytes::default() });
+        self.counts().open.insert(
+            quic.stable_id(),
+            OpenConnection {
+                peer,
+                quic: quic.clone(),
+                counted: LinkBytes::default(),
+            },
+        );
     }
 
     pub(super) fn closed(&self, quic: &Connection) {
@@ -69,9 +76,25 @@ impl ShipLinks {
         totals.clone()
     }
 
-    fn add_new_bytes(&self, connection: &mut OpenConnection, totals: &mut BTreeMap<String, LinkBytes>) {
-        let Some(ship) = self.ship_towards(Some(&connection.peer)) else { return };
-        let headers = if connection.quic.remote_address().ip().to_canonical().is_ipv4() { IPV4_HEADERS } else { IPV6_HEADERS };
+    fn add_new_bytes(
+        &self,
+        connection: &mut OpenConnection,
+        totals: &mut BTreeMap<String, LinkBytes>,
+    ) {
+        let Some(ship) = self.ship_towards(Some(&connection.peer)) else {
+            return;
+        };
+        let headers = if connection
+            .quic
+            .remote_address()
+            .ip()
+            .to_canonical()
+            .is_ipv4()
+        {
+            IPV4_HEADERS
+        } else {
+            IPV6_HEADERS
+        };
         let stats = connection.quic.stats();
         let sent = stats.udp_tx.bytes + stats.udp_tx.datagrams * headers;
         let received = stats.udp_rx.bytes + stats.udp_rx.datagrams * headers;

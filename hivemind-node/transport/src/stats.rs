@@ -162,7 +162,10 @@ impl TrafficCounter {
     }
 
     fn traffic(&self) -> FrameTraffic {
-        FrameTraffic { frames: self.frames.load(Ordering::Relaxed), bytes: self.bytes.load(Ordering::Relaxed) }
+        FrameTraffic {
+            frames: self.frames.load(Ordering::Relaxed),
+            bytes: self.bytes.load(Ordering::Relaxed),
+        }
     }
 }
 
@@ -183,7 +186,11 @@ impl ChannelTrafficCounters {
     }
 
     fn traffic(&self) -> TrafficByChannel {
-        TrafficByChannel { datagram: self.datagram.traffic(), ordered: self.ordered.traffic(), bulk: self.bulk.traffic() }
+        TrafficByChannel {
+            datagram: self.datagram.traffic(),
+            ordered: self.ordered.traffic(),
+            bulk: self.bulk.traffic(),
+        }
     }
 }
 
@@ -235,5 +242,10 @@ impl Counters {
 
 fn nonzero_counts<K: Copy + Ord>(reasons: &[K], counts: &[AtomicU64]) -> BTreeMap<K, u64> {
     let counts = counts.iter().map(|count| count.load(Ordering::Relaxed));
-    reasons.iter().copied().zip(counts).filter(|(_, count)| *count > 0).collect()
+    reasons
+        .iter()
+        .copied()
+        .zip(counts)
+        .filter(|(_, count)| *count > 0)
+        .collect()
 }

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_pki::{NodeIdentity, ReloadablePeerVerifier, TlsVerifier, Validity};
-use quinn::crypto::rustls::{HandshakeData, NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
+use quinn::crypto::rustls::{
+    HandshakeData, NoInitialCipherSuite, QuicClientConfig, QuicServerConfig,
+};
 use quinn::{
-    AckFrequencyConfig, ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, ServerConfig, TransportConfig,
-    VarInt,
+    AckFrequencyConfig, ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig,
+    IdleTimeout, ServerConfig, TransportConfig, VarInt,
 };
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -50,7 +52,9 @@ const MTU_SEARCH_INTERVAL: Duration = Duration::from_hours(6);
 #[derive(Debug, Error)]
 pub enum IdentityError {
     /// The trusted certificates are not CA certificates of a hivemind cluster.
-    #[error("the identity does not trust the CA of a hivemind cluster; issue it with this cluster's CA")]
+    #[error(
+        "the identity does not trust the CA of a hivemind cluster; issue it with this cluster's CA"
+    )]
     Ca,
     /// The certificate is invalid, or does not match the key.
     #[error("the certificate does not match the key: {0}; issue a certificate for this key")]
@@ -82,18 +86,29 @@ pub(super) struct ShipConfigs {
 }
 
 impl ShipConfigs {
-    fn new(mut client: ClientConfig, mut server: ServerConfig, settings: &TransportSettings) -> Self {
+    fn new(
+        mut client: ClientConfig,
+        mut server: ServerConfig,
+        settings: &TransportSettings,
+    ) -> Self {
         let mut acknowledgements = acknowledgements_after(SHIP_UNACKNOWLEDGED_PACKETS);
         acknowledgements.max_ack_delay(Some(SHIP_ACKNOWLEDGEMENT_DELAY));
         let mut transport = transport(settings);
-        transport.ack_frequency_config(Some(acknowledgements)).initial_rtt(SHIP_ROUND_TRIP);
+        transport
+            .ack_frequency_config(Some(acknowledgements))
+            .initial_rtt(SHIP_ROUND_TRIP);
         // The search costs 3 kB, and larger packets save 1 %. Most connections of a ship carry too little for that.
         transport.mtu_discovery_config(None);
         let transport = Arc::new(transport);
         server.transport_config(transport.clone());
         client.transport_config(transport);
-        client.initial_dst_cid_provider(Arc::new(|| RandomConnectionIds(SystemRandom::new()).generate_cid()));
-        ShipConfigs { client, server: Arc::new(server) }
+        client.initial_dst_cid_provider(Arc::new(|| {
+            RandomConnectionIds(SystemRandom::new()).generate_cid()
+        }));
+        ShipConfigs {
+            client,
+            server: Arc::new(server),
+        }
     }
 
     /// `None` if the peer is not on a ship.
@@ -103,10 +118,14 @@ impl ShipConfigs {
 }
 
 impl QuicConfigs {
-    pub(super) fn new(identity: &NodeIdentity, settings: &TransportSettings) -> Result<Self, IdentityError> {
+    pub(super) fn new(
+        identity: &NodeIdentity,
+        settings: &TransportSettings,
+    ) -> Result<Self, IdentityError> {
         let provider = Arc::new(default_provider());
         let algorithms = provider.signature_verification_algorithms;
-        let peer_verifier = ReloadablePeerVerifier::new(identity.roots(), algorithms).ok_or(IdentityError::Ca)?;
+        let peer_verifier =
+            ReloadablePeerVerifier::new(identity.roots(), algorithms).ok_or(IdentityError::Ca)?;
         let verifier = Arc::new(TlsVerifier::new(peer_verifier.clone(), algorithms));
         let certificate_resolver = Arc::new(CertificateResolver::new(identity, peer_verifier)?);
 
@@ -131,7 +150,13 @@ impl QuicConfigs {
         let mut client = ClientConfig::new(Arc::new(QuicClientConfig::try_from(client)?));
         client.transport_config(transport);
         let ship = ShipConfigs::new(client.clone(), server.clone(), settings);
-        Ok(QuicConfigs { endpoint: endpoint(identity), server, client, ship, certificate_resolver })
+        Ok(QuicConfigs {
+            endpoint: endpoint(identity),
+            server,
+            client,
+            ship,
+            certificate_resolver,
+        })
     }
 }
 
@@ -156,20 +181,39 @@ struct Current {
 impl Current {
     fn of(identity: &NodeIdentity) -> Result<Self, IdentityError> {
         let pkcs8 = PrivatePkcs8KeyDer::from(identity.keys().pkcs8().to_vec());
-        let key = default_provider().key_provider.load_private_key(PrivateKeyDer::Pkcs8(pkcs8))?;
+        let key = default_provider()
+            .key_provider
+            .load_private_key(PrivateKeyDer::Pkcs8(pkcs8))?;
         let for_peers = CertifiedKey::new(identity.chain().to_vec(), key.clone());
         for_peers.keys_match()?;
-        let chain_with_ca = identity.chain().iter().chain(identity.roots()).cloned().collect();
+        let chain_with_ca = identity
+            .chain()
+            .iter()
+            .chain(identity.roots())
+            .cloned()
+            .collect();
         let for_enrollment = Arc::new(CertifiedKey::new(chain_with_ca, key));
-        Ok(Current { for_peers: Arc::new(for_peers), for_enrollment, validity: identity.validity(), identity: identity.clone() })
+        Ok(Current {
+            for_peers: Arc::new(for_peers),
+            for_enrollment,
+            validity: identity.validity(),
+            identity: identity.clone(),
+        })
     }
 }
 
 impl CertificateResolver {
-    fn new(identity: &NodeIdentity, peer_verifier: ReloadablePeerVerifier) -> Result<Self, IdentityError> {
+    fn new(
+        identity: &NodeIdentity,
+        peer_verifier: ReloadablePeerVerifier,
+    ) -> Result<Self, IdentityError> {
         let current = Current::of(identity)?;
         peer_verifier.set_own_validity(current.validity);
-        Ok(CertificateResolver { own_key: identity.public(), peer_verifier, current: RwLock::new(current) })
+        Ok(CertificateResolver {
+            own_key: identity.public(),
+            peer_verifier,
+            current: RwLock::new(current),
+        })
     }
 
     pub(super) fn replace_identity(&self, identity: &NodeIdentity) -> Result<(), IdentityError> {
@@ -177,7 +221,9 @@ impl CertificateResolver {
             return Err(IdentityError::OtherKey);
         }
         let renewed = Current::of(identity)?;
-        self.peer_verifier.set_roots(identity.roots(), identity.recovery_key()).ok_or(IdentityError::Ca)?;
+        self.peer_verifier
+            .set_roots(identity.roots(), identity.recovery_key())
+            .ok_or(IdentityError::Ca)?;
         self.peer_verifier.set_own_validity(renewed.validity);
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = renewed;
         Ok(())
@@ -192,20 +238,33 @@ impl CertificateResolver {
     }
 
     fn current(&self) -> Current {
-        self.current.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.current
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 }
 
 impl ResolvesServerCert for CertificateResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let enrolls = hello.alpn().is_some_and(|mut names| names.any(|name| name == ENROLL_ALPN));
+        let enrolls = hello
+            .alpn()
+            .is_some_and(|mut names| names.any(|name| name == ENROLL_ALPN));
         let current = self.current();
-        Some(if enrolls { current.for_enrollment } else { current.for_peers })
+        Some(if enrolls {
+            current.for_enrollment
+        } else {
+            current.for_peers
+        })
     }
 }
 
 impl ResolvesClientCert for CertificateResolver {
-    fn resolve(&self, _root_hint_subjects: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+    fn resolve(
+        &self,
+        _root_hint_subjects: &[&[u8]],
+        _schemes: &[SignatureScheme],
+    ) -> Option<Arc<CertifiedKey>> {
         Some(self.current().for_peers)
     }
 
@@ -221,7 +280,10 @@ pub(super) enum Protocol {
 }
 
 pub(super) fn protocol_of(connection: &quinn::Connection) -> Option<Protocol> {
-    let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
+    let data = connection
+        .handshake_data()?
+        .downcast::<HandshakeData>()
+        .ok()?;
     match data.protocol.as_deref() {
         Some(PEER_ALPN) => Some(Protocol::Peers),
         Some(ENROLL_ALPN) => Some(Protocol::Enrollment),
@@ -240,9 +302,15 @@ fn acknowledgements_after(unacknowledged_packets: u32) -> AckFrequencyConfig {
 fn transport(settings: &TransportSettings) -> TransportConfig {
     let mut transport = TransportConfig::default();
     // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe of full size instead of four.
-    transport.mtu_discovery_config(Some(quinn::MtuDiscoveryConfig::default().minimum_change(127).interval(MTU_SEARCH_INTERVAL).clone()));
+    transport.mtu_discovery_config(Some(
+        quinn::MtuDiscoveryConfig::default()
+            .minimum_change(127)
+            .interval(MTU_SEARCH_INTERVAL)
+            .clone(),
+    ));
     transport.ack_frequency_config(Some(acknowledgements_after(UNACKNOWLEDGED_PACKETS)));
-    let idle = IdleTimeout::try_from(settings.idle_timeout).expect("an idle timeout is far below 2^62 ms");
+    let idle =
+        IdleTimeout::try_from(settings.idle_timeout).expect("an idle timeout is far below 2^62 ms");
     transport
         .max_concurrent_uni_streams(VarInt::from_u32(MAX_STREAMS))
         .max_concurrent_bidi_streams(VarInt::from_u32(0))
@@ -262,8 +330,12 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
 /// The key for stateless resets (RFC 9000 section 10.3) is derived from the node's key. So a restarted process can answer packets of old
 /// connections with a reset, and peers notice the restart immediately.
 fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
-    let seed = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, identity.keys().pkcs8()), b"hivemind stateless reset 1");
-    let mut endpoint = EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
+    let seed = hmac::sign(
+        &hmac::Key::new(hmac::HMAC_SHA256, identity.keys().pkcs8()),
+        b"hivemind stateless reset 1",
+    );
+    let mut endpoint =
+        EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
     // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the default allows 50 a second.
     endpoint.min_reset_interval(Duration::from_micros(200));
     endpoint.cid_generator(|| Box::new(RandomConnectionIds(SystemRandom::new())));
@@ -276,7 +348,9 @@ struct RandomConnectionIds(SystemRandom);
 impl ConnectionIdGenerator for RandomConnectionIds {
     fn generate_cid(&mut self) -> ConnectionId {
         let mut id = [0; CONNECTION_ID_LEN];
-        self.0.fill(&mut id).expect("the operating system provided randomness for the node's key before");
+        self.0
+            .fill(&mut id)
+            .expect("the operating system provided randomness for the node's key before");
         ConnectionId::new(&id)
     }
 
@@ -290,9 +364,13 @@ impl ConnectionIdGenerator for RandomConnectionIds {
 }
 
 /// Returns the peer's certificate, which the TLS verifier has accepted.
-pub fn peer_certificate(connection: &quinn::Connection) -> Option<rustls::pki_types::CertificateDer<'static>> {
+pub fn peer_certificate(
+    connection: &quinn::Connection,
+) -> Option<rustls::pki_types::CertificateDer<'static>> {
     let identity = connection.peer_identity()?;
-    let chain = identity.downcast::<Vec<rustls::pki_types::CertificateDer<'static>>>().ok()?;
+    let chain = identity
+        .downcast::<Vec<rustls::pki_types::CertificateDer<'static>>>()
+        .ok()?;
     chain.into_iter().next()
 }
 

@@ -54,19 +54,34 @@ impl ClosableSocket {
         let address = socket.local_addr()?;
         let state = UdpSocketState::new((&socket).into())?;
         let socket = Arc::new(TokioSocket::from_std(socket)?);
-        Ok(ClosableSocket { address, state, weak: Arc::downgrade(&socket), socket: RwLock::new(Some(socket)), waiters: Mutex::default() })
+        Ok(ClosableSocket {
+            address,
+            state,
+            weak: Arc::downgrade(&socket),
+            socket: RwLock::new(Some(socket)),
+            waiters: Mutex::default(),
+        })
     }
 
     /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed process. The port is free as soon as
     /// [`is_closed`](Self::is_closed).
     pub(super) fn close(&self) {
-        self.socket.write().unwrap_or_else(PoisonError::into_inner).take();
+        self.socket
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
         self.waiters().clear();
     }
 
     /// Sends a packet outside any connection. It may be lost.
     pub(super) fn send_to(&self, address: SocketAddr, contents: &[u8]) {
-        let _ = self.try_send(&Transmit { destination: self.mapped(address), ecn: None, contents, segment_size: None, src_ip: None });
+        let _ = self.try_send(&Transmit {
+            destination: self.mapped(address),
+            ecn: None,
+            contents,
+            segment_size: None,
+            src_ip: None,
+        });
     }
 
     /// The receiver is ready when a packet comes from `address`, or the socket is closed.
@@ -87,7 +102,9 @@ impl ClosableSocket {
     /// An address in the family of this socket.
     fn mapped(&self, address: SocketAddr) -> SocketAddr {
         match address {
-            SocketAddr::V4(v4) if self.address.is_ipv6() => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
+            SocketAddr::V4(v4) if self.address.is_ipv6() => {
+                (v4.ip().to_ipv6_mapped(), v4.port()).into()
+            }
             _ => address,
         }
     }
@@ -97,11 +114,21 @@ impl ClosableSocket {
     }
 
     fn open_socket(&self) -> Option<Arc<TokioSocket>> {
-        self.socket.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.socket
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
-    fn poll_packets(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
-        let Some(socket) = self.open_socket() else { return Poll::Pending };
+    fn poll_packets(
+        &self,
+        cx: &mut Context<'_>,
+        bufs: &mut [IoSliceMut<'_>],
+        meta: &mut [RecvMeta],
+    ) -> Poll<io::Result<usize>> {
+        let Some(socket) = self.open_socket() else {
+            return Poll::Pending;
+        };
         let mut count = 0;
         while count == 0 {
             ready!(socket.poll_recv_ready(cx))?;
@@ -109,7 +136,11 @@ impl ClosableSocket {
             let _ = socket.try_io(Interest::READABLE, || {
                 count = self.state.recv((&*socket).into(), bufs, meta)?;
                 // An unused buffer shows that the socket is empty. Telling tokio so saves the system call that would find nothing.
-                if count < bufs.len() { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(()) }
+                if count < bufs.len() {
+                    Err(io::ErrorKind::WouldBlock.into())
+                } else {
+                    Ok(())
+                }
             });
         }
         Poll::Ready(Ok(count))
@@ -118,19 +149,33 @@ impl ClosableSocket {
 
 impl AsyncUdpSocket for ClosableSocket {
     fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(WritablePoller { socket: self, pending: None })
+        Box::pin(WritablePoller {
+            socket: self,
+            pending: None,
+        })
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        let Some(socket) = self.open_socket() else { return Ok(()) };
-        socket.try_io(Interest::WRITABLE, || self.state.send((&*socket).into(), transmit))
+        let Some(socket) = self.open_socket() else {
+            return Ok(());
+        };
+        socket.try_io(Interest::WRITABLE, || {
+            self.state.send((&*socket).into(), transmit)
+        })
     }
 
-    fn poll_recv(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
+    fn poll_recv(
+        &self,
+        cx: &mut Context<'_>,
+        bufs: &mut [IoSliceMut<'_>],
+        meta: &mut [RecvMeta],
+    ) -> Poll<io::Result<usize>> {
         let used = bufs.len().min(USED_BUFFERS);
         let count = ready!(self.poll_packets(cx, &mut bufs[..used], meta))?;
         // Dropping a sender wakes its receiver.
-        self.waiters().retain(|(address, waiter)| !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address));
+        self.waiters().retain(|(address, waiter)| {
+            !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address)
+        });
         Poll::Ready(Ok(count))
     }
 
@@ -175,7 +220,11 @@ impl UdpPoller for WritablePoller {
         if self.pending.is_none() && socket.try_io(Interest::WRITABLE, || Ok(())).is_ok() {
             return Poll::Ready(Ok(()));
         }
-        let result = self.pending.get_or_insert_with(|| Box::pin(async move { socket.writable().await })).as_mut().poll(cx);
+        let result = self
+            .pending
+            .get_or_insert_with(|| Box::pin(async move { socket.writable().await }))
+            .as_mut()
+            .poll(cx);
         if result.is_ready() {
             self.pending = None;
         }
@@ -205,7 +254,10 @@ mod tests {
                 let mut slices = buffers.each_mut().map(|buffer| IoSliceMut::new(buffer));
                 let mut metas = [RecvMeta::default(); 2 * USED_BUFFERS];
                 let next = poll_fn(|cx| receiver.poll_recv(cx, &mut slices, &mut metas));
-                received += tokio::time::timeout(Duration::from_secs(20), next).await.expect("the rest of the burst").unwrap();
+                received += tokio::time::timeout(Duration::from_secs(20), next)
+                    .await
+                    .expect("the rest of the burst")
+                    .unwrap();
             }
             assert_eq!(received, burst);
         }
@@ -215,7 +267,9 @@ mod tests {
     async fn datagrams_that_were_sent_together_keep_their_boundaries() {
         const DATAGRAMS: usize = 8;
         const SIZE: usize = 1200;
-        let open_socket = || Arc::new(ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap());
+        let open_socket = || {
+            Arc::new(ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap())
+        };
         let (sender, receiver) = (open_socket(), open_socket());
         let contents = [7; DATAGRAMS * SIZE];
         let transmit = Transmit {
@@ -226,13 +280,19 @@ mod tests {
             src_ip: None,
         };
         let mut poller = sender.clone().create_io_poller();
-        poll_fn(|cx| poller.as_mut().poll_writable(cx)).await.unwrap();
+        poll_fn(|cx| poller.as_mut().poll_writable(cx))
+            .await
+            .unwrap();
         sender.try_send(&transmit).unwrap();
         let mut received = 0;
         while received < DATAGRAMS {
             let mut buffer = [0; DATAGRAMS * SIZE];
             let mut metas = [RecvMeta::default()];
-            let count = poll_fn(|cx| receiver.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut metas)).await.unwrap();
+            let count = poll_fn(|cx| {
+                receiver.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut metas)
+            })
+            .await
+            .unwrap();
             assert_eq!((count, metas[0].stride), (1, SIZE));
             received += metas[0].len / SIZE;
         }

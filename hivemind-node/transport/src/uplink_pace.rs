@@ -75,10 +75,23 @@ pub(super) struct UplinkPace {
 impl UplinkPace {
     /// Whether a dial may start. If so, it counts.
     pub(super) fn take_dial(&mut self, dial: UplinkDial) -> bool {
-        let has_refused = self.failures.get(&dial).is_some_and(|failures| *failures >= MAX_FAILURES);
-        let expects_refusal = has_refused || dial.kind == PeerKind::Minor || self.refusing_voters.len() >= AGREEING_VOTERS;
-        let interval = if dial.kind == PeerKind::Voter { REFUSED_INTERVAL } else { REFUSED_INTERVAL * 3 };
-        !expects_refusal || self.refused_at.get_mut(&dial.kind).is_none_or(|last| take_turn(last, interval))
+        let has_refused = self
+            .failures
+            .get(&dial)
+            .is_some_and(|failures| *failures >= MAX_FAILURES);
+        let expects_refusal = has_refused
+            || dial.kind == PeerKind::Minor
+            || self.refusing_voters.len() >= AGREEING_VOTERS;
+        let interval = if dial.kind == PeerKind::Voter {
+            REFUSED_INTERVAL
+        } else {
+            REFUSED_INTERVAL * 3
+        };
+        !expects_refusal
+            || self
+                .refused_at
+                .get_mut(&dial.kind)
+                .is_none_or(|last| take_turn(last, interval))
     }
 
     /// Whether a handshake may start without a probe. If so, it counts.
@@ -87,7 +100,10 @@ impl UplinkPace {
             return false;
         }
         let is_first = self.blind_at.is_none();
-        let is_due = take_turn(self.blind_at.get_or_insert_with(Instant::now), BLIND_INTERVAL);
+        let is_due = take_turn(
+            self.blind_at.get_or_insert_with(Instant::now),
+            BLIND_INTERVAL,
+        );
         is_due || (is_first && (self.are_probes_dropped || uptime < START_TIME))
     }
 
@@ -113,8 +129,15 @@ impl UplinkPace {
 
     /// Whether a dial that began at this time was only an attempt to reach the shore, and another one has got the answer.
     pub(super) fn is_superfluous(&self, dial: UplinkDial, started: Instant) -> bool {
-        let is_refused = !self.refusing_voters.is_empty() && self.refused_at.get(&dial.kind).is_some_and(|at| *at > started);
-        is_refused || self.returned_at.is_some_and(|at| started < at + RETURN_TIME)
+        let is_refused = !self.refusing_voters.is_empty()
+            && self
+                .refused_at
+                .get(&dial.kind)
+                .is_some_and(|at| *at > started);
+        is_refused
+            || self
+                .returned_at
+                .is_some_and(|at| started < at + RETURN_TIME)
     }
 
     pub(super) fn on_connected(&mut self, dial: UplinkDial, was_blind: bool) {
@@ -134,10 +157,22 @@ impl UplinkPace {
 
     pub(super) fn on_failed_handshake(&mut self, dial: UplinkDial, reason: ConnectionRefusal) {
         let now = Instant::now();
-        if dial.kind == PeerKind::Voter && matches!(reason, ConnectionRefusal::OtherCa | ConnectionRefusal::OtherVersion) {
+        if dial.kind == PeerKind::Voter
+            && matches!(
+                reason,
+                ConnectionRefusal::OtherCa | ConnectionRefusal::OtherVersion
+            )
+        {
             self.refusing_voters.insert(dial.target);
             // Most seeds are voters.
-            self.failures.insert(UplinkDial { target: DialTarget::Address(dial.address), kind: PeerKind::Seed, ..dial }, MAX_FAILURES);
+            self.failures.insert(
+                UplinkDial {
+                    target: DialTarget::Address(dial.address),
+                    kind: PeerKind::Seed,
+                    ..dial
+                },
+                MAX_FAILURES,
+            );
             for kind in [PeerKind::Seed, PeerKind::Minor] {
                 self.refused_at.entry(kind).or_insert(now);
             }
@@ -189,7 +224,11 @@ mod tests {
         UplinkDial {
             target: DialTarget::Key(PublicKey([number; 32])),
             address: ([192, 0, 2, number], 6550).into(),
-            kind: if number < 3 { PeerKind::Voter } else { PeerKind::Minor },
+            kind: if number < 3 {
+                PeerKind::Voter
+            } else {
+                PeerKind::Minor
+            },
         }
     }
 
@@ -198,8 +237,15 @@ mod tests {
         let mut pace = UplinkPace::default();
         let mut bytes = 0;
         for _ in 0..3_600 {
-            let probed: Vec<u8> = (0..20).rev().filter(|number| pace.take_probe(dial(*number))).collect();
-            assert!(probed.iter().any(|number| dial(*number).kind == PeerKind::Voter));
+            let probed: Vec<u8> = (0..20)
+                .rev()
+                .filter(|number| pace.take_probe(dial(*number)))
+                .collect();
+            assert!(
+                probed
+                    .iter()
+                    .any(|number| dial(*number).kind == PeerKind::Voter)
+            );
             bytes += PROBE_BYTES * probed.len() as u32;
             if pace.take_blind_handshake(dial(0), Duration::ZERO) {
                 bytes += HANDSHAKE_BYTES;
@@ -232,7 +278,10 @@ mod tests {
                 }
                 tokio::time::advance(Duration::from_secs(1)).await;
             }
-            assert!((BYTES_PER_HOUR / 4..BYTES_PER_HOUR).contains(&bytes), "{bytes}");
+            assert!(
+                (BYTES_PER_HOUR / 4..BYTES_PER_HOUR).contains(&bytes),
+                "{bytes}"
+            );
             assert!(pace.take_dial(dial(0)));
         }
     }

@@ -5,7 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_client::RoleApi;
-use hivemind_types::role::{Apply, InstalledRole, Role as _, RoleDescriptor, RoleHandle, RoleSettings, Setting, SettingError};
+use hivemind_types::role::{
+    Apply, InstalledRole, Role as _, RoleDescriptor, RoleHandle, RoleSettings, Setting,
+    SettingError,
+};
 use hivemind_types::wire::region::RegionName;
 use tokio::sync::watch;
 
@@ -18,8 +21,12 @@ pub const DEFAULT_PORT: u16 = 8500;
 const DEFAULT_DATACENTER: &str = "dc1";
 
 /// The role `consul_api`.
-pub const ROLE: RoleDescriptor =
-    RoleDescriptor { summary: "Serve tools that were made for Consul", spec: || ConsulApi.spec(), settings, create };
+pub const ROLE: RoleDescriptor = RoleDescriptor {
+    summary: "Serve tools that were made for Consul",
+    spec: || ConsulApi.spec(),
+    settings,
+    create,
+};
 
 fn settings() -> Vec<Setting> {
     vec![
@@ -33,7 +40,11 @@ fn settings() -> Vec<Setting> {
             DEFAULT_DATACENTER,
             "The name under which tools know the site of this host. Sites with different names are separate datacenters.",
         ),
-        Setting::new("region", RegionName::GLOBAL, "The region that has the keys, sessions and locks of this API."),
+        Setting::new(
+            "region",
+            RegionName::GLOBAL,
+            "The region that has the keys, sessions and locks of this API.",
+        ),
         Setting::new(
             "ignore_unknown_tokens",
             false,
@@ -58,24 +69,34 @@ fn is_standby(settings: &RoleSettings) -> Result<bool, SettingError> {
 }
 
 fn dns_port(settings: &RoleSettings) -> Result<u16, SettingError> {
-    settings.get("dns_port", |value| value.integer(1..=u16::MAX.into())).map(|port| port as u16)
+    settings
+        .get("dns_port", |value| value.integer(1..=u16::MAX.into()))
+        .map(|port| port as u16)
 }
 
 /// The DNS port that the host leaves to Consul's agent until the switch.
 pub fn standby_dns_port(settings: &RoleSettings) -> Option<u16> {
-    if is_standby(settings).ok()? { dns_port(settings).ok() } else { None }
+    if is_standby(settings).ok()? {
+        dns_port(settings).ok()
+    } else {
+        None
+    }
 }
 
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let listen = settings.get("listen", |value| value.addresses(DEFAULT_PORT))?;
-    let region = settings.get("region", |value| RegionName::new(value.text("\"global\"")?).map_err(|error| error.to_string()))?;
+    let region = settings.get("region", |value| {
+        RegionName::new(value.text("\"global\"")?).map_err(|error| error.to_string())
+    })?;
     if settings.contains("dns_port") {
         dns_port(settings)?;
     }
     Ok(install(ApiSettings {
         has_standby: is_standby(settings)?,
         listen,
-        datacenter: settings.get("datacenter", |value| value.text("\"dc1\""))?.to_owned(),
+        datacenter: settings
+            .get("datacenter", |value| value.text("\"dc1\""))?
+            .to_owned(),
         region: region.as_str().to_owned(),
         ignores_unknown_tokens: settings.get("ignore_unknown_tokens", |value| value.boolean())?,
     }))
@@ -95,7 +116,14 @@ pub fn role_at(listen: SocketAddr) -> InstalledRole {
 fn install(settings: ApiSettings) -> InstalledRole {
     let directory = watch::Sender::default();
     let api: Box<dyn RoleApi> = Box::new(Api::new(settings, directory.subscribe()));
-    (ConsulApi, DirectoryFeed { directory, api: Arc::new(api) }).into()
+    (
+        ConsulApi,
+        DirectoryFeed {
+            directory,
+            api: Arc::new(api),
+        },
+    )
+        .into()
 }
 
 struct DirectoryFeed {

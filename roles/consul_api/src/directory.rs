@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, OutsideNode, ServiceEntry, Viewpoint, is_absent};
+use hivemind_sections::catalog::{
+    CatalogHost, CatalogInstance, CheckState, HostServices, OutsideNode, ServiceEntry, Viewpoint,
+    is_absent,
+};
 use hivemind_sections::internal::{CONSUL_ROLE, Datacenters};
 use hivemind_sections::{Health, HealthStatus, HostSection, Section as _};
 use hivemind_types::ids::{NodeId, Seq};
@@ -67,12 +70,25 @@ pub(crate) struct Host {
 }
 
 fn check(name: &str, instance: &str, health: Health) -> CheckState {
-    CheckState { name: name.to_owned(), notes: String::new(), instance: instance.to_owned(), kind: String::new(), health }
+    CheckState {
+        name: name.to_owned(),
+        notes: String::new(),
+        instance: instance.to_owned(),
+        kind: String::new(),
+        health,
+    }
 }
 
 fn maintenance(name: &str, instance: &str, reason: &str) -> CheckState {
-    let failing = Health { status: HealthStatus::Failing, output: String::new() };
-    CheckState { notes: reason.to_owned(), kind: MAINTENANCE_KIND.to_owned(), ..check(name, instance, failing) }
+    let failing = Health {
+        status: HealthStatus::Failing,
+        output: String::new(),
+    };
+    CheckState {
+        notes: reason.to_owned(),
+        kind: MAINTENANCE_KIND.to_owned(),
+        ..check(name, instance, failing)
+    }
 }
 
 impl Host {
@@ -83,33 +99,60 @@ impl Host {
         if node.is_outside() && catalog.is_some_and(|host| host.placement.is_on_other_ship) {
             return None;
         }
-        let placement = member.map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
-        let peer = member.and_then(|member| member.addresses.iter().find(|peer| !placement.withholds(peer.ip())));
+        let placement = member
+            .map(|member| Viewpoint::from(view).placement_of(member))
+            .unwrap_or_default();
+        let peer = member.and_then(|member| {
+            member
+                .addresses
+                .iter()
+                .find(|peer| !placement.withholds(peer.ip()))
+        });
         let mut host = Host {
-            name: member.map(|member| member.name.to_string()).or_else(|| catalog.map(CatalogHost::shown_name))?,
+            name: member
+                .map(|member| member.name.to_string())
+                .or_else(|| catalog.map(CatalogHost::shown_name))?,
             id: member.and_then(|member| member.key.0.first_chunk().copied()),
-            address: catalog.and_then(|host| host.usable_addresses().first().copied()).or(peer.map(SocketAddr::ip)),
+            address: catalog
+                .and_then(|host| host.usable_addresses().first().copied())
+                .or(peer.map(SocketAddr::ip)),
             site: placement.site.clone(),
             datacenter: None,
-            meta: catalog.map(|host| host.services.label_values()).unwrap_or_default(),
+            meta: catalog
+                .map(|host| host.services.label_values())
+                .unwrap_or_default(),
             outside_node: catalog.and_then(|host| host.outside_node.clone()),
             instances: BTreeMap::new(),
-            checks: catalog.map(|host| host.services.host_checks.clone()).unwrap_or_default(),
+            checks: catalog
+                .map(|host| host.services.host_checks.clone())
+                .unwrap_or_default(),
         };
         if let Some(node) = &mut host.outside_node {
             host.meta.clone_from(&node.meta);
             node.checks.clear();
         }
-        for instance in catalog.into_iter().flat_map(CatalogHost::instances).filter(|instance| !instance.is_withheld()) {
+        for instance in catalog
+            .into_iter()
+            .flat_map(CatalogHost::instances)
+            .filter(|instance| !instance.is_withheld())
+        {
             host.add(instance, member.is_some_and(|member| member.is_drained));
         }
         if let Some(member) = member.filter(|member| member.is_drained) {
-            let reason = member.drain_reason.as_ref().map_or("", |reason| reason.as_str());
-            host.checks.insert(DRAIN_CHECK.to_owned(), maintenance("Node Maintenance Mode", "", reason));
+            let reason = member
+                .drain_reason
+                .as_ref()
+                .map_or("", |reason| reason.as_str());
+            host.checks.insert(
+                DRAIN_CHECK.to_owned(),
+                maintenance("Node Maintenance Mode", "", reason),
+            );
         }
         if let Some(peer) = peer.filter(|_| view.cluster_state.is_voter(node)) {
             let voter = Arc::new(ServiceEntry::new(VOTER_SERVICE, peer.port()));
-            host.instances.entry(VOTER_SERVICE.to_owned()).or_insert(voter);
+            host.instances
+                .entry(VOTER_SERVICE.to_owned())
+                .or_insert(voter);
         }
         // Nothing probes a machine outside the cluster, so no check may say that it is alive.
         if node.is_outside() {
@@ -119,26 +162,56 @@ impl Host {
             true => (HealthStatus::Passing, "Agent alive and reachable"),
             false => (HealthStatus::Failing, "Agent not live or unreachable"),
         };
-        host.checks.insert(HOST_CHECK.to_owned(), check("Serf Health Status", "", Health { status, output: output.to_owned() }));
+        host.checks.insert(
+            HOST_CHECK.to_owned(),
+            check(
+                "Serf Health Status",
+                "",
+                Health {
+                    status,
+                    output: output.to_owned(),
+                },
+            ),
+        );
         Some(host)
     }
 
-    fn add(&mut self, CatalogInstance { entry, id, health, .. }: CatalogInstance<'_>, is_host_drained: bool) {
+    fn add(
+        &mut self,
+        CatalogInstance {
+            entry, id, health, ..
+        }: CatalogInstance<'_>,
+        is_host_drained: bool,
+    ) {
         // Clients of Consul choose only by the checks, so these must not pass with the results of a former process.
-        let is_outdated = entry.awaits_check && !is_host_drained && health.is_some_and(|health| health.status != HealthStatus::Failing);
+        let is_outdated = entry.awaits_check
+            && !is_host_drained
+            && health.is_some_and(|health| health.status != HealthStatus::Failing);
         let mut entry = entry.clone();
         for (mut check_id, mut check) in std::mem::take(&mut entry.checks) {
             if is_outdated {
-                check.health = Health { status: HealthStatus::Failing, output: String::new() };
+                check.health = Health {
+                    status: HealthStatus::Failing,
+                    output: String::new(),
+                };
             }
             // A client can choose the id of a check in a host file. Neither result may hide the other.
             while self.checks.contains_key(&check_id) {
                 check_id.push('+');
             }
-            self.checks.insert(check_id, CheckState { instance: id.clone(), ..check });
+            self.checks.insert(
+                check_id,
+                CheckState {
+                    instance: id.clone(),
+                    ..check
+                },
+            );
         }
         if let Some(reason) = &entry.drain {
-            self.checks.insert(format!("{SERVICE_DRAIN_CHECK}{id}"), maintenance("Service Maintenance Mode", &id, reason));
+            self.checks.insert(
+                format!("{SERVICE_DRAIN_CHECK}{id}"),
+                maintenance("Service Maintenance Mode", &id, reason),
+            );
         }
         self.instances.insert(id, Arc::new(entry));
     }
@@ -146,11 +219,15 @@ impl Host {
     /// The checks that count for an instance, with their ids.
     #[cfg(feature = "io")]
     pub(crate) fn checks_of(&self, id: &str) -> impl Iterator<Item = (&String, &CheckState)> {
-        self.checks.iter().filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
+        self.checks
+            .iter()
+            .filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
     }
 
     fn service_names(&self) -> impl Iterator<Item = String> {
-        self.instances.values().map(|instance| instance.name.to_lowercase())
+        self.instances
+            .values()
+            .map(|instance| instance.name.to_lowercase())
     }
 }
 
@@ -167,12 +244,21 @@ impl Directory {
     pub(crate) fn hosts_named(&self, name: &str) -> Hosts {
         let named = |name: &str| {
             let from_name = self.hosts.range((name.to_owned(), NodeId::NONE)..);
-            Vec::from_iter(from_name.take_while(|((found, _), _)| found == name).map(|(key, host)| (key.clone(), Arc::clone(host))))
+            Vec::from_iter(
+                from_name
+                    .take_while(|((found, _), _)| found == name)
+                    .map(|(key, host)| (key.clone(), Arc::clone(host))),
+            )
         };
         let mut hosts = named(&name.to_lowercase());
         if hosts.is_empty() {
-            let candidates = hivemind_sections::catalog::names::hosts_of_node(name).flat_map(|name| named(name.as_str()));
-            hosts.extend(candidates.filter(|((_, node), _)| !node.is_outside()).take(1));
+            let candidates = hivemind_sections::catalog::names::hosts_of_node(name)
+                .flat_map(|name| named(name.as_str()));
+            hosts.extend(
+                candidates
+                    .filter(|((_, node), _)| !node.is_outside())
+                    .take(1),
+            );
         }
         hosts.into_iter().collect()
     }
@@ -185,7 +271,8 @@ impl Directory {
     fn update_host(&mut self, view: &View, node: NodeId) {
         let catalog = CatalogHost::last_known(view, node).or_else(|| CatalogHost::of(view, node));
         let datacenter = self.datacenters.of_host(view, node);
-        let host = Host::new(view, node, catalog.as_ref()).map(|host| Arc::new(Host { datacenter, ..host }));
+        let host = Host::new(view, node, catalog.as_ref())
+            .map(|host| Arc::new(Host { datacenter, ..host }));
         if host.as_ref() == self.by_id.get(&node) {
             return;
         }
@@ -194,13 +281,19 @@ impl Directory {
             self.hosts.remove(&key);
             for name in former.service_names() {
                 let rest = self.services.remove(&name).map(|hosts| hosts.without(&key));
-                self.services.extend(rest.filter(|rest| !rest.is_empty()).map(|rest| (name, rest)));
+                self.services.extend(
+                    rest.filter(|rest| !rest.is_empty())
+                        .map(|rest| (name, rest)),
+                );
             }
         }
         let Some(host) = host else { return };
         let key = (host.name.to_lowercase(), node);
         for name in host.service_names() {
-            self.services.entry(name).or_default().insert(key.clone(), Arc::clone(&host));
+            self.services
+                .entry(name)
+                .or_default()
+                .insert(key.clone(), Arc::clone(&host));
         }
         self.hosts.insert(key, Arc::clone(&host));
         self.by_id.insert(node, host);
@@ -208,9 +301,19 @@ impl Directory {
 
     fn with_hosts(mut self, view: &View, nodes: impl Iterator<Item = NodeId>) -> Self {
         nodes.for_each(|node| self.update_host(view, node));
-        let own_seq = view.configs.get(&view.node).map(|signed| signed.config.seq).unwrap_or_default();
-        let is_complete = !view.condition.incomplete && view.cluster_state.is_full() && !self.datacenters.awaits_own(view);
-        Directory { own_seq, is_complete, ..self }
+        let own_seq = view
+            .configs
+            .get(&view.node)
+            .map(|signed| signed.config.seq)
+            .unwrap_or_default();
+        let is_complete = !view.condition.incomplete
+            && view.cluster_state.is_full()
+            && !self.datacenters.awaits_own(view);
+        Directory {
+            own_seq,
+            is_complete,
+            ..self
+        }
     }
 }
 
@@ -222,16 +325,38 @@ impl Role for ConsulApi {
     }
 
     fn desired(&self, view: &View) -> Directory {
-        let empty = Directory { datacenters: Datacenters::of(view), ..Directory::default() };
-        empty.with_hosts(view, view.cluster_state.hosts().map(|member| member.node).chain(view.registered.keys().copied()))
+        let empty = Directory {
+            datacenters: Datacenters::of(view),
+            ..Directory::default()
+        };
+        empty.with_hosts(
+            view,
+            view.cluster_state
+                .hosts()
+                .map(|member| member.node)
+                .chain(view.registered.keys().copied()),
+        )
     }
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Directory) -> Directory {
-        if Viewpoint::may_have_moved(view, changed) || last.datacenters.changed(view, changed).is_some() {
+        if Viewpoint::may_have_moved(view, changed)
+            || last.datacenters.changed(view, changed).is_some()
+        {
             return self.desired(view);
         }
-        let former_voters = last.services.get(VOTER_SERVICE).into_iter().flat_map(OrdMap::keys).map(|(_, node)| node);
-        let voters = view.cluster_state.raft_members().keys().chain(former_voters).copied().filter(|_| changed.position);
+        let former_voters = last
+            .services
+            .get(VOTER_SERVICE)
+            .into_iter()
+            .flat_map(OrdMap::keys)
+            .map(|(_, node)| node);
+        let voters = view
+            .cluster_state
+            .raft_members()
+            .keys()
+            .chain(former_voters)
+            .copied()
+            .filter(|_| changed.position);
         last.clone().with_hosts(view, changed.nodes().chain(voters))
     }
 }

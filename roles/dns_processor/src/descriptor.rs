@@ -5,18 +5,25 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use hivemind_sections::internal::DnsHandle;
 use hivemind_types::role::{
-    Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor, RoleHandle, RoleSettings, Setting,
-    SettingError, SettingValue,
+    Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor,
+    RoleHandle, RoleSettings, Setting, SettingError, SettingValue,
 };
 
 use crate::last_valid_store::LastValidStore;
 use crate::reloaded_publishers::ReloadedPublishers;
 use crate::role::{DnsProcessor, spec};
-use crate::server::{DnsBindError, Server, Statistics, ZoneApplier, check_address, missing_address, usable_addresses};
+use crate::server::{
+    DnsBindError, Server, Statistics, ZoneApplier, check_address, missing_address, usable_addresses,
+};
 use crate::zone::{LastValidSections, Zone, ZoneSettings};
 
 /// The role `dns_processor`: answers DNS queries.
-pub const ROLE: RoleDescriptor = RoleDescriptor { summary: "Answer DNS queries", spec, settings, create };
+pub const ROLE: RoleDescriptor = RoleDescriptor {
+    summary: "Answer DNS queries",
+    spec,
+    settings,
+    create,
+};
 
 /// The port of an address without one.
 const DEFAULT_PORT: u16 = 53;
@@ -30,7 +37,11 @@ fn settings() -> Vec<Setting> {
             ["127.0.0.1:5300"],
             "Addresses of the DNS server, UDP and TCP. The port is 53 if you omit it. Use specific addresses if another DNS server runs on this machine.",
         ),
-        Setting::new("zones", ["hive."], "DNS zones that this server answers for. The first is the cluster's own zone."),
+        Setting::new(
+            "zones",
+            ["hive."],
+            "DNS zones that this server answers for. The first is the cluster's own zone.",
+        ),
         Setting::new(
             "publishers",
             [""; 0],
@@ -60,29 +71,64 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
 ///
 /// # Errors
 /// A setting is invalid.
-pub fn create_beside_consul(settings: &RoleSettings, standby_port: Option<u16>) -> Result<InstalledRole, SettingError> {
+pub fn create_beside_consul(
+    settings: &RoleSettings,
+    standby_port: Option<u16>,
+) -> Result<InstalledRole, SettingError> {
     let listen = listen_addresses(settings)?;
     if listen.is_empty() {
-        return Err(SettingError::new("listen", "the list is empty; write the addresses of the DNS server: [\"192.0.2.1:53\"]"));
+        return Err(SettingError::new(
+            "listen",
+            "the list is empty; write the addresses of the DNS server: [\"192.0.2.1:53\"]",
+        ));
     }
     let includes = |all: &SocketAddr, one: &SocketAddr| {
-        all != one && all.ip().is_unspecified() && all.port() != 0 && (all.is_ipv4(), all.port()) == (one.is_ipv4(), one.port())
+        all != one
+            && all.ip().is_unspecified()
+            && all.port() != 0
+            && (all.is_ipv4(), all.port()) == (one.is_ipv4(), one.port())
     };
-    if let Some((all, one)) = listen.iter().find_map(|all| Some((all, listen.iter().find(|one| includes(all, one))?))) {
-        return Err(SettingError::new("listen", format!("{all} includes {one}; remove one of the two")));
+    if let Some((all, one)) = listen
+        .iter()
+        .find_map(|all| Some((all, listen.iter().find(|one| includes(all, one))?)))
+    {
+        return Err(SettingError::new(
+            "listen",
+            format!("{all} includes {one}; remove one of the two"),
+        ));
     }
     let zones = settings.get("zones", SettingValue::texts)?;
     let zones = ZoneSettings::new(&zones).map_err(|error| SettingError::new("zones", error))?;
     let publishers = settings.get("publishers", SettingValue::texts)?;
-    let zones = zones.with_publishers(&publishers).map_err(|error| SettingError::new("publishers", error))?;
-    let reflection_limit = settings.get("reflection_limit", |value| value.size(1 << 10, 1 << 30))?;
+    let zones = zones
+        .with_publishers(&publishers)
+        .map_err(|error| SettingError::new("publishers", error))?;
+    let reflection_limit =
+        settings.get("reflection_limit", |value| value.size(1 << 10, 1 << 30))?;
     let reflection_limit = u32::try_from(reflection_limit).unwrap_or(u32::MAX);
     let last_valid = Arc::default();
     let role = DnsProcessor::new(zones.clone()).with_last_valid(Arc::clone(&last_valid));
     let publishers = Arc::clone(&role.publishers);
-    let (addresses, listen) = listen.into_iter().partition(|address| Some(address.port()) == standby_port);
-    let standby = Arc::new(StandbyServer { addresses, server: Mutex::default() });
-    Ok((role, DnsServer { publishers, listen, standby, zones, reflection_limit, last_valid, running: None }).into())
+    let (addresses, listen) = listen
+        .into_iter()
+        .partition(|address| Some(address.port()) == standby_port);
+    let standby = Arc::new(StandbyServer {
+        addresses,
+        server: Mutex::default(),
+    });
+    Ok((
+        role,
+        DnsServer {
+            publishers,
+            listen,
+            standby,
+            zones,
+            reflection_limit,
+            last_valid,
+            running: None,
+        },
+    )
+        .into())
 }
 
 /// Answers at the addresses of Consul's agent after the switch.
@@ -99,11 +145,15 @@ impl StandbyServer {
 
     fn serve(&self, serves: bool) -> Result<(), String> {
         let mut server = self.server();
-        let Some(server) = server.as_mut() else { return Ok(()) };
+        let Some(server) = server.as_mut() else {
+            return Ok(());
+        };
         if !serves {
             *server = server.twin();
         } else if server.addresses().is_empty() {
-            server.listen_for_later(&self.addresses).map_err(|error| error.to_string())?;
+            server
+                .listen_for_later(&self.addresses)
+                .map_err(|error| error.to_string())?;
         }
         Ok(())
     }
@@ -127,9 +177,12 @@ impl Apply<Zone> for DnsServer {
 
     async fn start(&mut self, node: RoleContext) -> Result<(), DnsBindError> {
         // The pure half needs the stored sections even if the server can only start later.
-        let store = node.data_dir.map(|folder| LastValidStore::open(folder.join(LAST_VALID_FILE)));
+        let store = node
+            .data_dir
+            .map(|folder| LastValidStore::open(folder.join(LAST_VALID_FILE)));
         if let Some(store) = &store {
-            self.last_valid.get_or_init(|| store.last_valid_sections().to_vec());
+            self.last_valid
+                .get_or_init(|| store.last_valid_sections().to_vec());
         }
         let mut server = Server::without_addresses(Zone::new(self.zones.clone()));
         server.listen_for_later(&self.listen)?;
@@ -145,7 +198,10 @@ impl Apply<Zone> for DnsServer {
     }
 
     async fn apply(&mut self, zone: Arc<Zone>) -> Result<(), DnsBindError> {
-        let (_, applier) = self.running.as_mut().expect("the role is started before it gets a state");
+        let (_, applier) = self
+            .running
+            .as_mut()
+            .expect("the role is started before it gets a state");
         let Ok(()) = applier.apply(zone).await;
         Ok(())
     }
@@ -166,8 +222,16 @@ impl Apply<Zone> for DnsServer {
         let mut zones: Vec<_> = self.zones.zones().collect();
         zones.sort_by_key(|zone| *zone != self.zones.cluster());
         Some(Arc::new(DnsHandle {
-            addresses: self.running.iter().flat_map(|(server, _)| server.addresses()).copied().collect(),
-            zones: zones.iter().map(|zone| zone.to_string().trim_end_matches('.').to_owned()).collect(),
+            addresses: self
+                .running
+                .iter()
+                .flat_map(|(server, _)| server.addresses())
+                .copied()
+                .collect(),
+            zones: zones
+                .iter()
+                .map(|zone| zone.to_string().trim_end_matches('.').to_owned())
+                .collect(),
             set_publishers: Box::new(move |rules| publishers.set(rules)),
             standby_addresses: standby.addresses.clone(),
             serve_standby_addresses: Box::new(move |serves| standby.serve(serves)),
@@ -175,17 +239,32 @@ impl Apply<Zone> for DnsServer {
     }
 
     fn metrics(&self) -> MetricsReader {
-        let Some((server, _)) = &self.running else { return MetricsReader::default() };
+        let Some((server, _)) = &self.running else {
+            return MetricsReader::default();
+        };
         let read = server.statistics_reader();
         MetricsReader::new(move || metrics(&read()))
     }
 
     fn check(&self, is_running: bool) -> Vec<Check> {
         let usable = usable_addresses(&self.listen);
-        let results: Vec<_> = usable.iter().map(|address| (*address, check_address(*address))).collect();
-        let has_any = results.iter().any(|(_, result)| !matches!(result, Err(DnsBindError::NotLocal { .. })));
-        let unused = self.listen.iter().filter(|address| !usable.contains(address) && !address.ip().is_unspecified());
-        let unused = unused.map(|address| (CheckStatus::Warn, format!("{address} is not used, because the kernel has no IPv6")));
+        let results: Vec<_> = usable
+            .iter()
+            .map(|address| (*address, check_address(*address)))
+            .collect();
+        let has_any = results
+            .iter()
+            .any(|(_, result)| !matches!(result, Err(DnsBindError::NotLocal { .. })));
+        let unused = self
+            .listen
+            .iter()
+            .filter(|address| !usable.contains(address) && !address.ip().is_unspecified());
+        let unused = unused.map(|address| {
+            (
+                CheckStatus::Warn,
+                format!("{address} is not used, because the kernel has no IPv6"),
+            )
+        });
         let checked = results.into_iter().map(|(address, result)| match result {
             Ok(()) if is_running && address.port() != 0 => {
                 (CheckStatus::Warn, format!("the running daemon does not use {address}: restart it to apply roles.dns_processor.listen"))
@@ -195,7 +274,10 @@ impl Apply<Zone> for DnsServer {
             Err(DnsBindError::NotLocal { .. }) if has_any => (CheckStatus::Warn, missing_address(&address)),
             Err(error) => (CheckStatus::Fail, format!("roles.dns_processor.listen: {error}")),
         });
-        checked.chain(unused).map(|(status, message)| Check { status, message }).collect()
+        checked
+            .chain(unused)
+            .map(|(status, message)| Check { status, message })
+            .collect()
     }
 }
 

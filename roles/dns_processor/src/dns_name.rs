@@ -42,7 +42,9 @@ impl DnsName {
         }
         match Name::<Vec<u8>>::from_str(text) {
             Ok(name) => Ok(DnsName(name.as_slice().to_ascii_lowercase().into())),
-            Err(_) if text.split('.').any(|label| label.len() > MAX_LABEL) => Err(ParseNameError::LabelTooLong),
+            Err(_) if text.split('.').any(|label| label.len() > MAX_LABEL) => {
+                Err(ParseNameError::LabelTooLong)
+            }
             Err(_) if text.len() >= MAX_NAME - 1 => Err(ParseNameError::NameTooLong),
             Err(_) => Err(ParseNameError::Malformed),
         }
@@ -109,7 +111,9 @@ pub(crate) struct NameKey(Box<[u8]>);
 impl NameKey {
     /// The same name in another zone. `None` if it is not in the first one.
     pub(crate) fn moved(&self, from: &NameKey, to: &NameKey) -> Option<NameKey> {
-        Some(NameKey([&to.0, self.0.strip_prefix(&*from.0)?].concat().into()))
+        Some(NameKey(
+            [&to.0, self.0.strip_prefix(&*from.0)?].concat().into(),
+        ))
     }
 
     /// Converts the key back to the name.
@@ -147,14 +151,20 @@ pub(crate) struct KeyBuf {
 
 impl Default for KeyBuf {
     fn default() -> Self {
-        KeyBuf { octets: [0; MAX_NAME], length: 0 }
+        KeyBuf {
+            octets: [0; MAX_NAME],
+            length: 0,
+        }
     }
 }
 
 impl KeyBuf {
     /// The key of a valid, uncompressed name in any letter case.
     pub(crate) fn of_wire(wire: &[u8]) -> Self {
-        let mut key = KeyBuf { octets: [0; MAX_NAME], length: wire.len() - 1 };
+        let mut key = KeyBuf {
+            octets: [0; MAX_NAME],
+            length: wire.len() - 1,
+        };
         let mut end = key.length;
         let mut rest = wire;
         while let Some((length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
@@ -215,8 +225,14 @@ mod tests {
 
     #[test]
     fn invalid_names_are_rejected_with_the_reason() {
-        assert_eq!(DnsName::parse(&format!("{}.hive.", "a".repeat(64))), Err(ParseNameError::LabelTooLong));
-        assert_eq!(DnsName::parse(&format!("{}hive.", "abcdefg.".repeat(32))), Err(ParseNameError::NameTooLong));
+        assert_eq!(
+            DnsName::parse(&format!("{}.hive.", "a".repeat(64))),
+            Err(ParseNameError::LabelTooLong)
+        );
+        assert_eq!(
+            DnsName::parse(&format!("{}hive.", "abcdefg.".repeat(32))),
+            Err(ParseNameError::NameTooLong)
+        );
         assert_eq!(DnsName::parse("a..hive."), Err(ParseNameError::Malformed));
         assert_eq!(DnsName::parse(""), Err(ParseNameError::Malformed));
         assert_eq!(DnsName::parse("."), Ok(DnsName(Arc::from([0]))));

@@ -39,7 +39,11 @@ impl LastValidStore {
                 Vec::new()
             }
         };
-        LastValidStore { path, stored, is_failure_logged: false }
+        LastValidStore {
+            path,
+            stored,
+            is_failure_logged: false,
+        }
     }
 
     /// The stored sections, by host.
@@ -74,15 +78,27 @@ impl LastValidStore {
 fn encode(last_valid_sections: &[LastValidSections]) -> Option<Vec<u8>> {
     let mut room = MAX_FILE_SIZE / 2;
     let fits = |host: &&LastValidSections| {
-        let size = host.sections.iter().map(|section| section.body.len() + SECTION_OVERHEAD).sum();
+        let size = host
+            .sections
+            .iter()
+            .map(|section| section.body.len() + SECTION_OVERHEAD)
+            .sum();
         room.checked_sub(size).map(|left| room = left).is_some()
     };
-    let entries: Vec<(&NodeName, &[Section])> =
-        last_valid_sections.iter().take_while(fits).map(|host| (&host.name, host.sections.as_slice())).collect();
+    let entries: Vec<(&NodeName, &[Section])> = last_valid_sections
+        .iter()
+        .take_while(fits)
+        .map(|host| (&host.name, host.sections.as_slice()))
+        .collect();
     (!entries.is_empty()).then(|| codec::encode(&entries))
 }
 
 fn decode(bytes: &[u8]) -> Option<Vec<LastValidSections>> {
     let entries: Vec<(NodeName, Vec<Section>)> = codec::decode::<_, MAX_FILE_SIZE>(bytes).ok()?;
-    Some(entries.into_iter().map(|(name, sections)| LastValidSections { name, sections }).collect())
+    Some(
+        entries
+            .into_iter()
+            .map(|(name, sections)| LastValidSections { name, sections })
+            .collect(),
+    )
 }

@@ -15,7 +15,9 @@ use hivemind_types::wire::host_selector::DNS_ZONE_LABEL;
 use imbl::OrdSet;
 
 use crate::reloaded_publishers::ReloadedPublishers;
-use crate::zone::{HostContext, LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
+use crate::zone::{
+    HostContext, LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings,
+};
 
 /// The name of the role.
 pub const NAME: &str = "dns_processor";
@@ -35,7 +37,11 @@ pub struct DnsProcessor {
 impl DnsProcessor {
     /// Creates the role. All DNS servers of a cluster should have the same zones.
     pub fn new(settings: ZoneSettings) -> Self {
-        DnsProcessor { initial_zone: Zone::new(settings), last_valid: Arc::default(), publishers: Arc::default() }
+        DnsProcessor {
+            initial_zone: Zone::new(settings),
+            last_valid: Arc::default(),
+            publishers: Arc::default(),
+        }
     }
 
     /// Starts with the [last valid sections](crate::zone::LastValidSections) from before a restart. They are set before the node starts.
@@ -57,7 +63,9 @@ impl DnsProcessor {
 
 /// The role's name, section kinds and dependencies.
 pub(crate) fn spec() -> RoleSpec {
-    RoleSpec::new(NAME).subscribing(subscribed_kinds()).bootstrapping_from(&[NAME, HOST_ROLE])
+    RoleSpec::new(NAME)
+        .subscribing(subscribed_kinds())
+        .bootstrapping_from(&[NAME, HOST_ROLE])
 }
 
 impl Role for DnsProcessor {
@@ -68,7 +76,10 @@ impl Role for DnsProcessor {
     }
 
     fn host_labels(&self) -> Vec<String> {
-        vec![format!("{DNS_ZONE_LABEL}{}", self.initial_zone.settings().cluster())]
+        vec![format!(
+            "{DNS_ZONE_LABEL}{}",
+            self.initial_zone.settings().cluster()
+        )]
     }
 
     fn desired(&self, view: &View) -> Zone {
@@ -82,23 +93,44 @@ impl Role for DnsProcessor {
         let serves_consul = last.settings().consul_zones().next().is_some();
         let datacenters = &last.settings().datacenters;
         if serves_consul && let Some(datacenters) = datacenters.changed(view, changed) {
-            let mut settings = self.initial_zone.settings().clone().with_datacenters(datacenters);
+            let mut settings = self
+                .initial_zone
+                .settings()
+                .clone()
+                .with_datacenters(datacenters);
             settings.publishers.clone_from(&last.settings().publishers);
-            return self.update(view, &ViewChanges::everything(), &Zone::new(settings).with_last_valid(&last.last_valid_sections()));
+            return self.update(
+                view,
+                &ViewChanges::everything(),
+                &Zone::new(settings).with_last_valid(&last.last_valid_sections()),
+            );
         }
         let mut edit = last.edit();
         // Only the zones for Consul have a name for the voters.
-        let voters: OrdSet<NodeId> = if serves_consul { view.cluster_state.voters().collect() } else { OrdSet::new() };
+        let voters: OrdSet<NodeId> = if serves_consul {
+            view.cluster_state.voters().collect()
+        } else {
+            OrdSet::new()
+        };
         if Viewpoint::may_have_moved(view, changed) {
             // Update the last zone instead of replacing it: it has the last valid sections of hosts with invalid ones.
-            let removed: Vec<_> = last.members().filter(|node| !is_present(view, *node)).collect();
+            let removed: Vec<_> = last
+                .members()
+                .filter(|node| !is_present(view, *node))
+                .collect();
             let mut nodes: Vec<_> = view.cluster_state.hosts().map(|host| host.node).collect();
             nodes.extend(view.registered.keys().filter(|node| node.is_outside()));
             nodes.extend(removed);
             set_members(&mut edit, view, &voters, datacenters, nodes.into_iter());
         } else {
             let with_other_vote = voters.clone().symmetric_difference(last.voters().clone());
-            set_members(&mut edit, view, &voters, datacenters, changed.nodes().chain(with_other_vote));
+            set_members(
+                &mut edit,
+                view,
+                &voters,
+                datacenters,
+                changed.nodes().chain(with_other_vote),
+            );
         }
         edit.set_index(view.cluster_state.position().index.0);
         edit.set_complete(!view.condition.incomplete && !datacenters.awaits_own(view));
@@ -107,31 +139,73 @@ impl Role for DnsProcessor {
 }
 
 fn subscribed_kinds() -> [SectionKind; 3] {
-    [HostSection::kind(), HostServices::kind(), DnsSection::kind()]
+    [
+        HostSection::kind(),
+        HostServices::kind(),
+        DnsSection::kind(),
+    ]
 }
 
 /// Whether a node is a member, or a registered host outside the cluster.
 fn is_present(view: &View, node: NodeId) -> bool {
-    view.cluster_state.member(node).is_some() || (node.is_outside() && view.registered.contains_key(&node))
+    view.cluster_state.member(node).is_some()
+        || (node.is_outside() && view.registered.contains_key(&node))
 }
 
 /// Updates current members first and removed ones last, so that a host that joined again inherits its last valid sections.
-fn set_members(edit: &mut ZoneEdit, view: &View, voters: &OrdSet<NodeId>, datacenters: &Datacenters, nodes: impl Iterator<Item = NodeId>) {
+fn set_members(
+    edit: &mut ZoneEdit,
+    view: &View,
+    voters: &OrdSet<NodeId>,
+    datacenters: &Datacenters,
+    nodes: impl Iterator<Item = NodeId>,
+) {
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
-        let voter = view.member(node).filter(|_| voters.contains(&node)).and_then(|member| member.addresses.first().copied());
-        let has_old_results = view.configs.get(&node).is_some_and(|signed| signed.config.node != node);
-        match RegistryHost::of(view, node).and_then(|registered| registered_host_of(view, node, registered)) {
+        let voter = view
+            .member(node)
+            .filter(|_| voters.contains(&node))
+            .and_then(|member| member.addresses.first().copied());
+        let has_old_results = view
+            .configs
+            .get(&node)
+            .is_some_and(|signed| signed.config.node != node);
+        match RegistryHost::of(view, node)
+            .and_then(|registered| registered_host_of(view, node, registered))
+        {
             Some((host, context)) => {
                 let datacenter = datacenters.of_host(view, node);
-                edit.set_host_with(node, Some(host), HostContext { has_old_results, voter, datacenter, ..context });
+                edit.set_host_with(
+                    node,
+                    Some(host),
+                    HostContext {
+                        has_old_results,
+                        voter,
+                        datacenter,
+                        ..context
+                    },
+                );
             }
             None => {
-                let placement = view.member(node).map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
+                let placement = view
+                    .member(node)
+                    .map(|member| Viewpoint::from(view).placement_of(member))
+                    .unwrap_or_default();
                 // A voter is an instance of the service `consul`, even if it publishes nothing.
-                let host = host_of(view, node).filter(|_| voter.is_some() || view.configs.contains_key(&node));
+                let host = host_of(view, node)
+                    .filter(|_| voter.is_some() || view.configs.contains_key(&node));
                 let datacenter = datacenters.of_host(view, node);
-                edit.set_host_with(node, host, HostContext { placement, has_old_results, voter, datacenter, ..HostContext::default() });
+                edit.set_host_with(
+                    node,
+                    host,
+                    HostContext {
+                        placement,
+                        has_old_results,
+                        voter,
+                        datacenter,
+                        ..HostContext::default()
+                    },
+                );
             }
         }
         edit.set_kept_instances(view, node);
@@ -146,34 +220,74 @@ fn host_of(view: &View, node: NodeId) -> Option<PublishedHost> {
     Some(PublishedHost {
         name: member.name.clone(),
         joined: member.first_joined.0,
-        seq: view.configs.get(&node).map_or(Seq(0), |signed| signed.config.seq),
+        seq: view
+            .configs
+            .get(&node)
+            .map_or(Seq(0), |signed| signed.config.seq),
         sections: published_sections(view, node, readiness),
         readiness: readiness.unwrap_or(Readiness::Down),
     })
 }
 
 /// The sections of a member that the zone uses. Clients do not get the services of a drained host.
-fn published_sections(view: &View, node: NodeId, readiness: Option<Readiness>) -> BTreeMap<SectionKind, Bytes> {
+fn published_sections(
+    view: &View,
+    node: NodeId,
+    readiness: Option<Readiness>,
+) -> BTreeMap<SectionKind, Bytes> {
     let subscribed_kinds = subscribed_kinds();
-    let is_answered = |kind: &SectionKind| subscribed_kinds.contains(kind) && (readiness.is_some() || *kind != HostServices::kind());
-    let sections = view.configs.get(&node).into_iter().flat_map(|signed| &signed.config.sections);
-    sections.filter(|section| is_answered(&section.kind)).map(|section| (section.kind.clone(), section.body.clone())).collect()
+    let is_answered = |kind: &SectionKind| {
+        subscribed_kinds.contains(kind) && (readiness.is_some() || *kind != HostServices::kind())
+    };
+    let sections = view
+        .configs
+        .get(&node)
+        .into_iter()
+        .flat_map(|signed| &signed.config.sections);
+    sections
+        .filter(|section| is_answered(&section.kind))
+        .map(|section| (section.kind.clone(), section.body.clone()))
+        .collect()
 }
 
 /// Like [`host_of`], for a host for which programs have registered services. Also returns these services.
-fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Option<(PublishedHost, HostContext)> {
+fn registered_host_of(
+    view: &View,
+    node: NodeId,
+    registered: RegistryHost,
+) -> Option<(PublishedHost, HostContext)> {
     // The zone decodes the published services itself, because it keeps the last valid ones.
     let host = CatalogHost::with_published(view, node, HostServices::default())?;
     let mut sections = published_sections(view, node, host.readiness);
     // An invalid section stays as it is, so that it is reported.
-    if sections.get(&HostSection::kind()).is_none_or(|published| HostSection::decode(published).is_ok()) {
-        sections.insert(HostSection::kind(), HostSection { addresses: host.addresses }.encode().into());
+    if sections
+        .get(&HostSection::kind())
+        .is_none_or(|published| HostSection::decode(published).is_ok())
+    {
+        sections.insert(
+            HostSection::kind(),
+            HostSection {
+                addresses: host.addresses,
+            }
+            .encode()
+            .into(),
+        );
     }
-    let services = if host.readiness.is_some() { registered.entries } else { Vec::new() };
-    let config_seq = view.configs.get(&node).map_or(0, |signed| signed.config.seq.0);
+    let services = if host.readiness.is_some() {
+        registered.entries
+    } else {
+        Vec::new()
+    };
+    let config_seq = view
+        .configs
+        .get(&node)
+        .map_or(0, |signed| signed.config.seq.0);
     let published = PublishedHost {
         name: host.name,
-        joined: view.cluster_state.member(node).map_or(u64::MAX, |member| member.first_joined.0),
+        joined: view
+            .cluster_state
+            .member(node)
+            .map_or(u64::MAX, |member| member.first_joined.0),
         // The registry is not part of the config, but its changes must change the serial number of the zone too.
         seq: Seq(config_seq.wrapping_add(registered.revision)),
         sections,
@@ -194,13 +308,28 @@ fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Op
 /// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,
 /// it only serves its own network, so only the servers of its ship name it.
 fn server_of(view: &View, node: NodeId) -> Option<NameServer> {
-    let member = view.cluster_state.member(node).filter(|member| member.performs(NAME))?;
+    let member = view
+        .cluster_state
+        .member(node)
+        .filter(|member| member.performs(NAME))?;
     let placement = Viewpoint::from(view).placement_of(member);
-    if placement.is_on_other_ship || placement.is_out_of_reach || (member.is_behind_nat() && !member.is_aboard()) {
+    if placement.is_on_other_ship
+        || placement.is_out_of_reach
+        || (member.is_behind_nat() && !member.is_aboard())
+    {
         return None;
     }
-    let mut addresses: Vec<IpAddr> = member.addresses.iter().map(|address| address.ip()).filter(|ip| !ip.is_unspecified()).collect();
+    let mut addresses: Vec<IpAddr> = member
+        .addresses
+        .iter()
+        .map(|address| address.ip())
+        .filter(|ip| !ip.is_unspecified())
+        .collect();
     addresses.sort_unstable();
     addresses.dedup();
-    Some(NameServer { name: member.name.clone(), joined: member.first_joined.0, addresses })
+    Some(NameServer {
+        name: member.name.clone(),
+        joined: member.first_joined.0,
+        addresses,
+    })
 }

@@ -8,7 +8,9 @@ use domain::base::{Message, MessageBuilder, Name, ParsedRecord, ToName};
 use domain::rdata::AllRecordData;
 use hivemind_dns_processor::answer::{Outcome, Transport, answer};
 use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone, ZoneSettings};
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, Readiness, RecordData, Section, Service, ServiceSection};
+use hivemind_sections::{
+    DnsRecord, DnsSection, HostSection, Readiness, RecordData, Section, Service, ServiceSection,
+};
 use hivemind_types::ids::{NodeId, NodeName, Seq};
 
 /// The data that a host publishes.
@@ -28,11 +30,18 @@ pub(crate) fn name(text: &str) -> NodeName {
 }
 
 pub(crate) fn service(name: &str, port: u16, tags: &[&str]) -> Service {
-    Service { tags: tags.iter().map(|tag| (*tag).to_owned()).collect(), ..Service::new(name, port) }
+    Service {
+        tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
+        ..Service::new(name, port)
+    }
 }
 
 pub(crate) fn record(name: &str, data: RecordData) -> DnsRecord {
-    DnsRecord { name: name.into(), ttl: 60, data }
+    DnsRecord {
+        name: name.into(),
+        ttl: 60,
+        data,
+    }
 }
 
 pub(crate) fn cname(name: &str, target: &str) -> DnsRecord {
@@ -45,12 +54,39 @@ pub(crate) fn txt(name: &str, text: &str) -> DnsRecord {
 
 impl Host {
     pub(crate) fn published(&self, host: &str, joined: u64) -> PublishedHost {
-        let addresses = self.addresses.iter().map(|address| address.parse().expect("an address")).collect();
+        let addresses = self
+            .addresses
+            .iter()
+            .map(|address| address.parse().expect("an address"))
+            .collect();
         let mut sections = BTreeMap::new();
-        sections.insert(HostSection::kind(), HostSection { addresses }.encode().into());
-        sections.insert(ServiceSection::kind(), ServiceSection { services: self.services.clone() }.encode().into());
-        sections.insert(DnsSection::kind(), DnsSection { records: self.records.clone() }.encode().into());
-        PublishedHost { name: name(host), joined, seq: Seq(1), sections, readiness: Readiness::Ready }
+        sections.insert(
+            HostSection::kind(),
+            HostSection { addresses }.encode().into(),
+        );
+        sections.insert(
+            ServiceSection::kind(),
+            ServiceSection {
+                services: self.services.clone(),
+            }
+            .encode()
+            .into(),
+        );
+        sections.insert(
+            DnsSection::kind(),
+            DnsSection {
+                records: self.records.clone(),
+            }
+            .encode()
+            .into(),
+        );
+        PublishedHost {
+            name: name(host),
+            joined,
+            seq: Seq(1),
+            sections,
+            readiness: Readiness::Ready,
+        }
     }
 }
 
@@ -65,8 +101,18 @@ pub(crate) fn zone(hosts: &[(&str, Host)]) -> Zone {
         let joined = at as u64 + 10;
         edit.set_host(node(joined), Some(published.published(host, joined)));
     }
-    let addresses = vec!["127.0.0.53".parse().expect("an address"), "::1".parse().expect("an address")];
-    edit.set_server(node(2), Some(NameServer { name: name("dns1"), joined: 2, addresses }));
+    let addresses = vec![
+        "127.0.0.53".parse().expect("an address"),
+        "::1".parse().expect("an address"),
+    ];
+    edit.set_server(
+        node(2),
+        Some(NameServer {
+            name: name("dns1"),
+            joined: 2,
+            addresses,
+        }),
+    );
     edit.set_index(7);
     edit.set_complete(true);
     edit.finish()
@@ -89,12 +135,18 @@ pub(crate) fn example() -> Zone {
             txt("example.org.", "hello"),
         ],
     };
-    let web2 = Host { addresses: vec!["10.0.0.12"], services: vec![service("web", 8081, &[])], ..Host::default() };
+    let web2 = Host {
+        addresses: vec!["10.0.0.12"],
+        services: vec![service("web", 8081, &[])],
+        ..Host::default()
+    };
     zone(&[("web1", web1), ("web2", web2)])
 }
 
 /// UDP to a client on this machine.
-pub(crate) const UDP: Transport = Transport::Udp { client: IpAddr::V4(Ipv4Addr::LOCALHOST) };
+pub(crate) const UDP: Transport = Transport::Udp {
+    client: IpAddr::V4(Ipv4Addr::LOCALHOST),
+};
 /// The id of all queries. With this id, an answer starts with the first record of a set.
 pub(crate) const QUERY_ID: u16 = 0x1234;
 
@@ -108,7 +160,9 @@ pub(crate) fn query_in(name: &str, rtype: Rtype, class: Class) -> Vec<u8> {
     message.header_mut().set_id(QUERY_ID);
     message.header_mut().set_rd(true);
     let mut question = message.question();
-    question.push((name.parse::<Name<Vec<u8>>>().expect("a name"), rtype, class)).expect("a Vec has room");
+    question
+        .push((name.parse::<Name<Vec<u8>>>().expect("a name"), rtype, class))
+        .expect("a Vec has room");
     question.finish()
 }
 
@@ -138,10 +192,14 @@ impl Response {
 
     /// The records of each section, as `name TTL type data`.
     pub(crate) fn sections(&self) -> [Vec<String>; 3] {
-        let (_, answer, authority, additional) = self.message.sections().expect("a well-formed message");
+        let (_, answer, authority, additional) =
+            self.message.sections().expect("a well-formed message");
         [answer, authority, additional].map(|section| {
             let records = section.map(|record| record.expect("a well-formed record"));
-            records.filter(|record| record.rtype() != Rtype::OPT).map(|record| show(&record)).collect()
+            records
+                .filter(|record| record.rtype() != Rtype::OPT)
+                .map(|record| show(&record))
+                .collect()
         })
     }
 
@@ -152,14 +210,26 @@ impl Response {
 }
 
 fn show(record: &ParsedRecord<'_, Vec<u8>>) -> String {
-    let record = record.to_record::<AllRecordData<_, _>>().expect("well-formed data").expect("any data");
-    format!("{} {} {} {}", record.owner().fmt_with_dot(), record.ttl().as_secs(), record.rtype(), record.data())
+    let record = record
+        .to_record::<AllRecordData<_, _>>()
+        .expect("well-formed data")
+        .expect("any data");
+    format!(
+        "{} {} {} {}",
+        record.owner().fmt_with_dot(),
+        record.ttl().as_secs(),
+        record.rtype(),
+        record.data()
+    )
 }
 
 pub(crate) fn respond(zone: &Zone, query: &[u8], transport: Transport) -> Response {
     let mut out = Vec::new();
     let outcome = answer(zone, query, transport, &mut out);
-    Response { outcome, message: Message::from_octets(out).expect("a response has a header") }
+    Response {
+        outcome,
+        message: Message::from_octets(out).expect("a response has a header"),
+    }
 }
 
 /// Sends a query over UDP.
@@ -169,8 +239,15 @@ pub(crate) fn ask(zone: &Zone, name: &str, rtype: Rtype) -> Response {
 
 /// Parses the whole message, including every name, record and length.
 pub(crate) fn is_valid_message(bytes: &[u8]) -> bool {
-    let Ok(message) = Message::from_octets(bytes) else { return false };
-    let Ok((questions, answers, authority, additional)) = message.sections() else { return false };
+    let Ok(message) = Message::from_octets(bytes) else {
+        return false;
+    };
+    let Ok((questions, answers, authority, additional)) = message.sections() else {
+        return false;
+    };
     let question = questions.count() == usize::from(message.header_counts().qdcount());
-    question && [answers, authority, additional].into_iter().all(|mut section| section.all(|record| record.is_ok()))
+    question
+        && [answers, authority, additional]
+            .into_iter()
+            .all(|mut section| section.all(|record| record.is_ok()))
 }

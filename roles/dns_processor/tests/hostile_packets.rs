@@ -21,9 +21,24 @@ fn valid_queries() -> Vec<Vec<u8>> {
         "nobody.hive",
         ".",
     ];
-    let types = [Rtype::A, Rtype::AAAA, Rtype::SRV, Rtype::TXT, Rtype::CNAME, Rtype::PTR, Rtype::SOA, Rtype::NS, Rtype::ANY, Rtype::AXFR];
-    let plain = names.iter().flat_map(|name| types.iter().map(|rtype| query(name, *rtype)));
-    let edns = names.iter().flat_map(|name| types.iter().map(|rtype| query_edns(name, *rtype, 1232, 0)));
+    let types = [
+        Rtype::A,
+        Rtype::AAAA,
+        Rtype::SRV,
+        Rtype::TXT,
+        Rtype::CNAME,
+        Rtype::PTR,
+        Rtype::SOA,
+        Rtype::NS,
+        Rtype::ANY,
+        Rtype::AXFR,
+    ];
+    let plain = names
+        .iter()
+        .flat_map(|name| types.iter().map(|rtype| query(name, *rtype)));
+    let edns = names
+        .iter()
+        .flat_map(|name| types.iter().map(|rtype| query_edns(name, *rtype, 1232, 0)));
     plain.chain(edns).collect()
 }
 
@@ -66,14 +81,24 @@ fn corrupt_queries_get_no_response_or_a_valid_one_within_the_limit() {
                 silent += 1;
             }
             Outcome::Responded { .. } => {
-                assert!(out.len() <= limit && is_valid_message(&out), "{packet:02x?} got {out:02x?}");
-                assert_eq!((out[..2] == packet[..2], out[2] & 0x80), (true, 0x80), "{packet:02x?}");
+                assert!(
+                    out.len() <= limit && is_valid_message(&out),
+                    "{packet:02x?} got {out:02x?}"
+                );
+                assert_eq!(
+                    (out[..2] == packet[..2], out[2] & 0x80),
+                    (true, 0x80),
+                    "{packet:02x?}"
+                );
                 responses += 1;
             }
         }
     }
     // Both outcomes must occur, otherwise the corruption had no effect.
-    assert!(silent > PACKET_COUNT / 50 && responses > PACKET_COUNT / 2, "{silent} silent, {responses} responses");
+    assert!(
+        silent > PACKET_COUNT / 50 && responses > PACKET_COUNT / 2,
+        "{silent} silent, {responses} responses"
+    );
 }
 
 #[test]
@@ -83,7 +108,10 @@ fn random_bytes_get_no_response_or_a_valid_one() {
         let packet: Vec<u8> = (0..rng.below(80)).map(|_| rng.next() as u8).collect();
         out.clear();
         answer(&zone, &packet, UDP, &mut out);
-        assert!(out.is_empty() || (out.len() <= 512 && is_valid_message(&out)), "{packet:02x?} got {out:02x?}");
+        assert!(
+            out.is_empty() || (out.len() <= 512 && is_valid_message(&out)),
+            "{packet:02x?} got {out:02x?}"
+        );
     }
 }
 

@@ -7,7 +7,8 @@ use domain::base::iana::Rtype;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone};
 use hivemind_sections::{
-    DnsRecord, DnsSection, Readiness, RecordData, RegisteredHost, RegisteredService, Registration, Section as _, Service,
+    DnsRecord, DnsSection, Readiness, RecordData, RegisteredHost, RegisteredService, Registration,
+    Section as _, Service,
 };
 use hivemind_types::ids::{NodeId, PublicKey, Seq};
 use hivemind_types::keys::Signature;
@@ -26,25 +27,54 @@ use crate::fixture::{Host, ask, cname, name, node, record, service, settings, tx
 
 /// Few different names, so that hosts conflict often.
 fn records() -> impl Strategy<Value = Vec<DnsRecord>> {
-    let owner = select(vec!["x.hive.", "y.example.org.", "web.hive.", "h1.hive.", "1.0.0.10.in-addr.arpa.", "a.x.hive."]);
+    let owner = select(vec![
+        "x.hive.",
+        "y.example.org.",
+        "web.hive.",
+        "h1.hive.",
+        "1.0.0.10.in-addr.arpa.",
+        "a.x.hive.",
+    ]);
     let one = (owner, 0..5u8, 0..3u8).prop_map(|(owner, kind, value)| match kind {
         0 => record(owner, RecordData::A([10, 9, 0, value].into())),
-        1 => cname(owner, ["x.hive.", "y.example.org.", "away.example.com."][value as usize]),
+        1 => cname(
+            owner,
+            ["x.hive.", "y.example.org.", "away.example.com."][value as usize],
+        ),
         2 => txt(owner, &value.to_string()),
         3 => record(owner, RecordData::Ptr("h1.node.hive.".into())),
-        _ => DnsRecord { ttl: value.into(), ..record(owner, RecordData::A([10, 9, 0, 9].into())) },
+        _ => DnsRecord {
+            ttl: value.into(),
+            ..record(owner, RecordData::A([10, 9, 0, 9].into()))
+        },
     });
     vec(one, 0..3)
 }
 
 fn services() -> impl Strategy<Value = Vec<Service>> {
-    let one = (select(vec!["web", "db", "web2"]), select(vec![80u16, 81]), select(vec![&[][..], &["v1"], &["v1", "v2"]]));
-    vec(one.prop_map(|(name, port, tags)| service(name, port, tags)), 0..3)
+    let one = (
+        select(vec!["web", "db", "web2"]),
+        select(vec![80u16, 81]),
+        select(vec![&[][..], &["v1"], &["v1", "v2"]]),
+    );
+    vec(
+        one.prop_map(|(name, port, tags)| service(name, port, tags)),
+        0..3,
+    )
 }
 
 /// Hosts with valid sections, which have no duplicates.
 fn host() -> impl Strategy<Value = Host> {
-    let addresses = vec(select(vec!["10.0.0.1", "10.0.0.2", "fd00::1", "203.0.113.9", "8.8.8.8"]), 0..3);
+    let addresses = vec(
+        select(vec![
+            "10.0.0.1",
+            "10.0.0.2",
+            "fd00::1",
+            "203.0.113.9",
+            "8.8.8.8",
+        ]),
+        0..3,
+    );
     (addresses, services(), records()).prop_map(|(mut addresses, mut services, records)| {
         addresses.sort_unstable();
         addresses.dedup();
@@ -54,7 +84,11 @@ fn host() -> impl Strategy<Value = Host> {
             service.tags.sort();
             service.tags.dedup();
         }
-        Host { addresses, services, records }
+        Host {
+            addresses,
+            services,
+            records,
+        }
     })
 }
 
@@ -84,11 +118,18 @@ fn change() -> impl Strategy<Value = Change> {
 
 fn published_host(number: u64, seq: u64, host: &Host) -> PublishedHost {
     // The order of joins is the reverse of the order of ids, so that the test notices if they are confused.
-    PublishedHost { seq: Seq(seq), ..host.published(&format!("h{number}"), 100 - number) }
+    PublishedHost {
+        seq: Seq(seq),
+        ..host.published(&format!("h{number}"), 100 - number)
+    }
 }
 
 fn name_server(number: u64) -> NameServer {
-    NameServer { name: name(&format!("h{number}")), joined: 100 - number, addresses: vec![[127, 0, 0, number as u8].into()] }
+    NameServer {
+        name: name(&format!("h{number}")),
+        joined: 100 - number,
+        addresses: vec![[127, 0, 0, number as u8].into()],
+    }
 }
 
 /// All versions that each member published since it joined. They determine the last valid sections.
@@ -100,14 +141,29 @@ fn rebuild_zone(host_order: &[u64], histories: &Histories, servers: &BTreeMap<u6
     for number in host_order {
         let history = histories.get(number).into_iter().flatten();
         // Only the sections of earlier versions matter.
-        let readiness = history.clone().last().map_or(Readiness::Down, |last| last.readiness);
+        let readiness = history
+            .clone()
+            .last()
+            .map_or(Readiness::Down, |last| last.readiness);
         for published in history {
             let mut edit = zone.edit();
-            edit.set_host(node(*number), Some(PublishedHost { readiness, ..published.clone() }));
+            edit.set_host(
+                node(*number),
+                Some(PublishedHost {
+                    readiness,
+                    ..published.clone()
+                }),
+            );
             zone = edit.finish();
         }
         let mut edit = zone.edit();
-        edit.set_server(node(*number), servers.get(number).filter(|is_present| **is_present).map(|_| name_server(*number)));
+        edit.set_server(
+            node(*number),
+            servers
+                .get(number)
+                .filter(|is_present| **is_present)
+                .map(|_| name_server(*number)),
+        );
         zone = edit.finish();
     }
     zone
@@ -178,7 +234,11 @@ proptest! {
 fn a_restarting_host_is_in_the_answers_only_while_no_other_is_up() {
     let role = DnsProcessor::new(settings());
     let mut test_view = TestView::new(&role);
-    let host = |address| Host { addresses: vec![address], services: vec![service("web", 80, &[])], ..Host::default() };
+    let host = |address| Host {
+        addresses: vec![address],
+        services: vec![service("web", 80, &[])],
+        ..Host::default()
+    };
     let hosts = [host("10.0.0.1"), host("10.0.0.2")];
     let mut zone = None;
     let mut served = |number: u64, up: bool, kind: u8| {
@@ -193,9 +253,17 @@ fn a_restarting_host_is_in_the_answers_only_while_no_other_is_up() {
     assert_eq!(served(1, true, restart), 1, "there is no other instance");
     assert_eq!(served(1, false, reach), 1);
     assert_eq!(served(2, true, publish), 1, "only the other instance");
-    assert_eq!(served(2, true, leave), 1, "the restarting host is the last one again");
+    assert_eq!(
+        served(2, true, leave),
+        1,
+        "the restarting host is the last one again"
+    );
     assert_eq!(served(2, true, publish), 1);
-    assert_eq!(served(1, true, restart), 1, "the restart ended, but the host is unreachable");
+    assert_eq!(
+        served(1, true, restart),
+        1,
+        "the restart ended, but the host is unreachable"
+    );
     assert_eq!(served(1, true, reach), 2);
 }
 
@@ -204,7 +272,11 @@ fn a_restarting_host_is_in_the_answers_only_while_no_other_is_up() {
 fn a_registered_service_is_answered_like_a_published_one() {
     let role = DnsProcessor::new(settings());
     let mut test_view = TestView::new(&role);
-    let host = |port| Host { addresses: vec!["10.0.0.1"], services: vec![service("web", port, &["v1"])], ..Host::default() };
+    let host = |port| Host {
+        addresses: vec!["10.0.0.1"],
+        services: vec![service("web", port, &["v1"])],
+        ..Host::default()
+    };
     let (register, register_outside, publish) = (5, 6, 4);
     let mut zone = None;
     let mut count = |number: u64, host: &Host, kind: u8, name: &str, rtype: Rtype| {
@@ -214,13 +286,59 @@ fn a_registered_service_is_answered_like_a_published_one() {
         zone = Some(desired);
         count
     };
-    assert_eq!(count(1, &host(80), publish, "web.service.hive", Rtype::SRV), 1);
-    assert_eq!(count(1, &host(81), register, "web.service.hive", Rtype::SRV), 2);
-    assert_eq!(count(1, &host(80), register, "web.service.hive", Rtype::SRV), 1, "the host publishes the same");
-    assert_eq!(count(9, &host(80), register_outside, "v1.web.service.hive", Rtype::A), 2);
-    assert_eq!(count(9, &host(80), register_outside, "c6336409.addr.hive", Rtype::A), 1);
-    assert_eq!(count(9, &Host::default(), register_outside, "web.service.hive", Rtype::A), 1);
-    assert_eq!(count(9, &Host::default(), register_outside, "c6336409.addr.hive", Rtype::A), 0);
+    assert_eq!(
+        count(1, &host(80), publish, "web.service.hive", Rtype::SRV),
+        1
+    );
+    assert_eq!(
+        count(1, &host(81), register, "web.service.hive", Rtype::SRV),
+        2
+    );
+    assert_eq!(
+        count(1, &host(80), register, "web.service.hive", Rtype::SRV),
+        1,
+        "the host publishes the same"
+    );
+    assert_eq!(
+        count(
+            9,
+            &host(80),
+            register_outside,
+            "v1.web.service.hive",
+            Rtype::A
+        ),
+        2
+    );
+    assert_eq!(
+        count(
+            9,
+            &host(80),
+            register_outside,
+            "c6336409.addr.hive",
+            Rtype::A
+        ),
+        1
+    );
+    assert_eq!(
+        count(
+            9,
+            &Host::default(),
+            register_outside,
+            "web.service.hive",
+            Rtype::A
+        ),
+        1
+    );
+    assert_eq!(
+        count(
+            9,
+            &Host::default(),
+            register_outside,
+            "c6336409.addr.hive",
+            Rtype::A
+        ),
+        0
+    );
 }
 
 #[test]
@@ -229,24 +347,49 @@ fn registered_services_are_merged_and_do_not_depend_on_the_limits_of_sections() 
     let mut test_view = TestView::new(&role);
     let (register, register_outside, publish) = (5, 6, 4);
     let many = (1..=300).map(|port| service("many", port, &[]));
-    let services = many.chain([service("twice", 80, &["a"]), service("twice", 80, &["b"])]).collect();
-    let registered = Host { services, ..Host::default() };
+    let services = many
+        .chain([service("twice", 80, &["a"]), service("twice", 80, &["b"])])
+        .collect();
+    let registered = Host {
+        services,
+        ..Host::default()
+    };
     // The member publishes no address, so it has the one at which other nodes reach it.
-    for (host, kind) in [(&Host::default(), publish), (&registered, register), (&registered, register_outside)] {
+    for (host, kind) in [
+        (&Host::default(), publish),
+        (&registered, register),
+        (&registered, register_outside),
+    ] {
         test_view.change_host(1, host, true, kind);
     }
     let zone = role.desired(&test_view.view);
     assert_eq!(zone.rejected(), []);
-    for name in ["a.twice.service.hive", "b.twice.service.hive", "many.service.hive"] {
+    for name in [
+        "a.twice.service.hive",
+        "b.twice.service.hive",
+        "many.service.hive",
+    ] {
         assert_eq!(ask(&zone, name, Rtype::A).answers().len(), 2, "{name}");
     }
     let query = crate::fixture::query("many.service.hive", Rtype::SRV);
-    assert_eq!(crate::fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp).answers().len(), 600);
+    assert_eq!(
+        crate::fixture::respond(
+            &zone,
+            &query,
+            hivemind_dns_processor::answer::Transport::Tcp
+        )
+        .answers()
+        .len(),
+        600
+    );
 }
 
 /// Computes the zone as a node does.
 fn next_zone(role: &DnsProcessor, view: &View, changed: &ViewChanges, last: Option<&Zone>) -> Zone {
-    last.map_or_else(|| role.desired(view), |last| role.update(view, changed, last))
+    last.map_or_else(
+        || role.desired(view),
+        |last| role.update(view, changed, last),
+    )
 }
 
 /// A view to which the test applies events and configs.
@@ -260,14 +403,27 @@ struct TestView {
 impl TestView {
     fn new(role: &DnsProcessor) -> Self {
         let addresses = vec!["127.0.0.1:6550".parse().expect("an address")];
-        let dns = MemberInfo { node: node(1000), addresses, roles: vec![role.spec()], ..named_member(1, "dns1") };
+        let dns = MemberInfo {
+            node: node(1000),
+            addresses,
+            roles: vec![role.spec()],
+            ..named_member(1, "dns1")
+        };
         let view = view_of([dns.clone()]);
-        TestView { view, dns, seq: 0, ids: BTreeMap::new() }
+        TestView {
+            view,
+            dns,
+            seq: 0,
+            ids: BTreeMap::new(),
+        }
     }
 
     fn apply_event(&mut self, event: &Event) {
         let index = self.view.cluster_state.position().index.next();
-        self.view.cluster_state.apply(&LogEvent::new(index, Default::default(), event)).expect("a valid event");
+        self.view
+            .cluster_state
+            .apply(&LogEvent::new(index, Default::default(), event))
+            .expect("a valid event");
     }
 
     /// Changes one host, and returns what changed in the view.
@@ -276,7 +432,11 @@ impl TestView {
         self.seq += 1;
         match (kind, self.ids.get(&number).copied()) {
             (0, Some(id)) => {
-                self.apply_event(&Event::Left { node: id, reason: LeaveReason::Requested, listed: vec![] });
+                self.apply_event(&Event::Left {
+                    node: id,
+                    reason: LeaveReason::Requested,
+                    listed: vec![],
+                });
                 self.ids.remove(&number);
                 self.view.configs.remove(&id);
                 self.view.registered.remove(&id);
@@ -322,9 +482,21 @@ impl TestView {
                 let joined = self.view.cluster_state.position().index.next();
                 let name = name(&format!("h{number}"));
                 let key = PublicKey([100 + number as u8; 32]);
-                let member = MemberInfo { node: id, name, key, joined, roles: vec![], ..self.dns.clone() };
+                let member = MemberInfo {
+                    node: id,
+                    name,
+                    key,
+                    joined,
+                    roles: vec![],
+                    ..self.dns.clone()
+                };
                 let neighborhood = self.view.cluster_state.next_neighborhood();
-                self.apply_event(&Event::Joined { member, neighborhood, supersedes: None, listed: vec![] });
+                self.apply_event(&Event::Joined {
+                    member,
+                    neighborhood,
+                    supersedes: None,
+                    listed: vec![],
+                });
                 self.publish(id, host);
                 changed.members.insert(id);
                 changed.configs.insert(id);
@@ -335,27 +507,62 @@ impl TestView {
 
     /// Replaces the services that programs have registered for a host.
     fn register(&mut self, id: NodeId, host: &Host) {
-        let registration = Registration { entry: "srv/web/x".to_owned(), author: "ci".to_owned() };
-        let service = |service: &Service| RegisteredService { service: service.clone(), registration: registration.clone() };
+        let registration = Registration {
+            entry: "srv/web/x".to_owned(),
+            author: "ci".to_owned(),
+        };
+        let service = |service: &Service| RegisteredService {
+            service: service.clone(),
+            registration: registration.clone(),
+        };
         let services: Vec<_> = host.services.iter().map(service).collect();
         if services.is_empty() {
             self.view.registered.remove(&id);
             return;
         }
-        let address = id.is_outside().then(|| [198, 51, 100, id.counter() as u8].into());
-        self.view.registered.insert(id, RegisteredHost { address, revision: self.seq, services }.encode().into());
+        let address = id
+            .is_outside()
+            .then(|| [198, 51, 100, id.counter() as u8].into());
+        self.view.registered.insert(
+            id,
+            RegisteredHost {
+                address,
+                revision: self.seq,
+                services,
+            }
+            .encode()
+            .into(),
+        );
     }
 
     /// Publishes the valid records of a host. With an invalid section, the result would not depend on the view only.
     fn publish(&mut self, id: NodeId, host: &Host) {
         let mut good = host.clone();
-        let owners: Vec<_> = good.records.iter().map(|record| record.name.clone()).collect();
+        let owners: Vec<_> = good
+            .records
+            .iter()
+            .map(|record| record.name.clone())
+            .collect();
         good.records.retain(|record| {
             let alone = owners.iter().filter(|owner| **owner == record.name).count() == 1;
             alone || !matches!(record.data, RecordData::Cname(_))
         });
-        let sections = good.published("any", 0).sections.into_iter().map(|(kind, body)| Section { kind, body });
-        let config = HostConfig { node: id, seq: Seq(self.seq), sections: sections.collect() };
-        self.view.configs.insert(id, Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+        let sections = good
+            .published("any", 0)
+            .sections
+            .into_iter()
+            .map(|(kind, body)| Section { kind, body });
+        let config = HostConfig {
+            node: id,
+            seq: Seq(self.seq),
+            sections: sections.collect(),
+        };
+        self.view.configs.insert(
+            id,
+            Arc::new(SignedConfig {
+                config,
+                signature: Signature([0; 64]),
+            }),
+        );
     }
 }

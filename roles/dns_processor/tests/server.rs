@@ -31,16 +31,27 @@ fn start_server() -> Server {
 }
 
 async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
-    tokio::time::timeout(TIMEOUT, what).await.expect("completes in time")
+    tokio::time::timeout(TIMEOUT, what)
+        .await
+        .expect("completes in time")
 }
 
 /// Sends a query over UDP. Returns the response and its sender.
 async fn ask_over_udp(server: SocketAddr, bytes: &[u8]) -> (Message<Vec<u8>>, SocketAddr) {
-    let any: IpAddr = if server.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let any: IpAddr = if server.is_ipv4() {
+        Ipv4Addr::UNSPECIFIED.into()
+    } else {
+        Ipv6Addr::UNSPECIFIED.into()
+    };
     let socket = UdpSocket::bind((any, 0)).await.expect("a free port");
-    socket.send_to(bytes, server).await.expect("send over loopback");
+    socket
+        .send_to(bytes, server)
+        .await
+        .expect("send over loopback");
     let mut response = vec![0; 2000];
-    let (length, from) = with_timeout(socket.recv_from(&mut response)).await.expect("a response");
+    let (length, from) = with_timeout(socket.recv_from(&mut response))
+        .await
+        .expect("a response");
     response.truncate(length);
     (Message::from_octets(response).expect("a header"), from)
 }
@@ -52,7 +63,9 @@ fn with_length(bytes: &[u8]) -> Vec<u8> {
 async fn read_response(stream: &mut TcpStream) -> Message<Vec<u8>> {
     let length = with_timeout(stream.read_u16()).await.expect("a length");
     let mut response = vec![0; length.into()];
-    with_timeout(stream.read_exact(&mut response)).await.expect("a response");
+    with_timeout(stream.read_exact(&mut response))
+        .await
+        .expect("a response");
     Message::from_octets(response).expect("a header")
 }
 
@@ -63,9 +76,17 @@ async fn udp_and_tcp_use_the_same_port() {
     let bytes = query("web1.node.hive", Rtype::A);
     let (response, from) = ask_over_udp(address, &bytes).await;
     assert_eq!((response.header_counts().ancount(), from), (1, address));
-    let mut stream = TcpStream::connect(address).await.expect("the server listens");
-    stream.write_all(&with_length(&bytes)).await.expect("the server reads");
-    assert_eq!(read_response(&mut stream).await.as_slice(), response.as_slice());
+    let mut stream = TcpStream::connect(address)
+        .await
+        .expect("the server listens");
+    stream
+        .write_all(&with_length(&bytes))
+        .await
+        .expect("the server reads");
+    assert_eq!(
+        read_response(&mut stream).await.as_slice(),
+        response.as_slice()
+    );
     assert_eq!(server.statistics().answers, 2);
     server.stop().await;
 }
@@ -79,15 +100,32 @@ async fn a_socket_that_asks_again_gets_the_same_part_of_a_large_service_from_eac
         for id in 0..4 {
             let mut bytes = query("web.service.hive", Rtype::A);
             bytes[1] = id;
-            socket.send_to(&bytes, server.addresses()[0]).await.expect("send over loopback");
+            socket
+                .send_to(&bytes, server.addresses()[0])
+                .await
+                .expect("send over loopback");
             let mut response = [0; 512];
-            let length = with_timeout(socket.recv(&mut response)).await.expect("a response");
+            let length = with_timeout(socket.recv(&mut response))
+                .await
+                .expect("a response");
             let message = Message::from_octets(&response[..length]).expect("a header");
-            let records: Vec<_> = message.answer().expect("answers").limit_to::<A>().map(|record| record.expect("an address")).collect();
+            let records: Vec<_> = message
+                .answer()
+                .expect("answers")
+                .limit_to::<A>()
+                .map(|record| record.expect("an address"))
+                .collect();
             assert!(records.len() > 20 && !message.header().tc());
-            assert!(records.iter().all(|record| record.ttl().is_zero() == (id == 0)), "a new socket may belong to a cache");
+            assert!(
+                records
+                    .iter()
+                    .all(|record| record.ttl().is_zero() == (id == 0)),
+                "a new socket may belong to a cache"
+            );
             if id > 0 {
-                parts.insert(BTreeSet::from_iter(records.iter().map(|record| record.data().addr())));
+                parts.insert(BTreeSet::from_iter(
+                    records.iter().map(|record| record.data().addr()),
+                ));
             }
         }
     }
@@ -96,7 +134,8 @@ async fn a_socket_that_asks_again_gets_the_same_part_of_a_large_service_from_eac
 
 #[tokio::test]
 async fn the_server_answers_over_ipv6() {
-    let server = Server::bind(&[localhost(0), (Ipv6Addr::LOCALHOST, 0).into()], example()).expect("free ports");
+    let server = Server::bind(&[localhost(0), (Ipv6Addr::LOCALHOST, 0).into()], example())
+        .expect("free ports");
     let bytes = query("web1.node.hive", Rtype::AAAA);
     for address in server.addresses() {
         let (response, from) = ask_over_udp(*address, &bytes).await;
@@ -107,10 +146,12 @@ async fn the_server_answers_over_ipv6() {
 
 #[tokio::test]
 async fn a_response_comes_from_the_address_that_received_the_query() {
-    let server = Server::bind(&[(Ipv4Addr::UNSPECIFIED, 0).into()], example()).expect("a free port");
+    let server =
+        Server::bind(&[(Ipv4Addr::UNSPECIFIED, 0).into()], example()).expect("a free port");
     let port = server.addresses()[0].port();
     for asked in [Ipv4Addr::new(127, 0, 0, 1), Ipv4Addr::new(127, 0, 0, 7)] {
-        let (_, from) = ask_over_udp((asked, port).into(), &query("web1.node.hive", Rtype::A)).await;
+        let (_, from) =
+            ask_over_udp((asked, port).into(), &query("web1.node.hive", Rtype::A)).await;
         assert_eq!(from, (asked, port).into());
     }
     server.stop().await;
@@ -119,7 +160,9 @@ async fn a_response_comes_from_the_address_that_received_the_query() {
 #[tokio::test]
 async fn many_queries_on_one_connection_are_answered_in_order() {
     let server = start_server();
-    let mut stream = TcpStream::connect(server.addresses()[0]).await.expect("the server listens");
+    let mut stream = TcpStream::connect(server.addresses()[0])
+        .await
+        .expect("the server listens");
     let mut bytes = Vec::new();
     for id in 0..500u16 {
         let mut one = query("web1.node.hive", Rtype::A);
@@ -150,11 +193,34 @@ async fn a_new_zone_is_used_at_once() {
     let server = start_server();
     let address = server.addresses()[0];
     let bytes = query("new.node.hive", Rtype::A);
-    assert_eq!(ask_over_udp(address, &bytes).await.0.header().rcode(), Rcode::NXDOMAIN);
+    assert_eq!(
+        ask_over_udp(address, &bytes).await.0.header().rcode(),
+        Rcode::NXDOMAIN
+    );
     let mut edit = example().edit();
-    edit.set_host(node(99), Some(Host { addresses: vec!["10.0.0.99"], ..Host::default() }.published("new", 99)));
-    server.applier().apply(Arc::new(edit.finish())).await.expect("apply never fails");
-    assert_eq!(ask_over_udp(address, &bytes).await.0.header_counts().ancount(), 1);
+    edit.set_host(
+        node(99),
+        Some(
+            Host {
+                addresses: vec!["10.0.0.99"],
+                ..Host::default()
+            }
+            .published("new", 99),
+        ),
+    );
+    server
+        .applier()
+        .apply(Arc::new(edit.finish()))
+        .await
+        .expect("apply never fails");
+    assert_eq!(
+        ask_over_udp(address, &bytes)
+            .await
+            .0
+            .header_counts()
+            .ancount(),
+        1
+    );
     server.stop().await;
 }
 
@@ -164,16 +230,27 @@ async fn invalid_packets_are_counted_and_the_next_query_is_answered() {
     let address = server.addresses()[0];
     let socket = UdpSocket::bind(localhost(0)).await.expect("a free port");
     for packet in [&b""[..], b"x", &[0xff; 12], &[0; 4096], &[0xc0; 60_000]] {
-        socket.send_to(packet, address).await.expect("send over loopback");
+        socket
+            .send_to(packet, address)
+            .await
+            .expect("send over loopback");
     }
-    let mut broken = TcpStream::connect(address).await.expect("the server listens");
-    broken.write_all(&[0, 3, 1, 2, 3, 0xff, 0xff, 0, 0]).await.expect("the server reads");
+    let mut broken = TcpStream::connect(address)
+        .await
+        .expect("the server listens");
+    broken
+        .write_all(&[0, 3, 1, 2, 3, 0xff, 0xff, 0, 0])
+        .await
+        .expect("the server reads");
     drop(broken);
     let (response, _) = ask_over_udp(address, &query("web1.node.hive", Rtype::A)).await;
     assert_eq!(response.header_counts().ancount(), 1);
     let statistics = server.statistics();
     // The first three are malformed: too short, or a response. The other two have a valid header.
-    assert!(statistics.malformed >= 3 && statistics.form_err >= 1, "{statistics:?}");
+    assert!(
+        statistics.malformed >= 3 && statistics.form_err >= 1,
+        "{statistics:?}"
+    );
     server.stop().await;
 }
 
@@ -185,11 +262,20 @@ async fn queries_that_the_kernel_combines_are_all_answered() {
     let bytes = query(&format!("{0}.{0}.{0}.node.hive", "a".repeat(63)), Rtype::A);
     let count = state.max_gso_segments().min(60);
     let contents = bytes.repeat(count);
-    let transmit =
-        Transmit { destination: server.addresses()[0], ecn: None, contents: &contents, segment_size: Some(bytes.len()), src_ip: None };
-    state.send((&socket).into(), &transmit).expect("send over loopback");
+    let transmit = Transmit {
+        destination: server.addresses()[0],
+        ecn: None,
+        contents: &contents,
+        segment_size: Some(bytes.len()),
+        src_ip: None,
+    };
+    state
+        .send((&socket).into(), &transmit)
+        .expect("send over loopback");
     for _ in 0..count {
-        let length = with_timeout(socket.recv(&mut [0; 2000])).await.expect("a response");
+        let length = with_timeout(socket.recv(&mut [0; 2000]))
+            .await
+            .expect("a response");
         assert!(length > bytes.len());
     }
     server.stop().await;
@@ -198,8 +284,12 @@ async fn queries_that_the_kernel_combines_are_all_answered() {
 #[tokio::test(start_paused = true)]
 async fn silent_and_slow_clients_are_dropped() {
     let server = start_server();
-    let mut silent = TcpStream::connect(server.addresses()[0]).await.expect("the server listens");
-    let mut slow = TcpStream::connect(server.addresses()[0]).await.expect("the server listens");
+    let mut silent = TcpStream::connect(server.addresses()[0])
+        .await
+        .expect("the server listens");
+    let mut slow = TcpStream::connect(server.addresses()[0])
+        .await
+        .expect("the server listens");
     slow.write_all(&[0]).await.expect("the server reads");
     // In virtual time, the timeouts of 10 s pass at once.
     for stream in [&mut silent, &mut slow] {
@@ -212,8 +302,12 @@ async fn silent_and_slow_clients_are_dropped() {
 #[tokio::test(start_paused = true)]
 async fn a_client_that_sends_an_incomplete_query_is_dropped_before_a_silent_one() {
     let server = start_server();
-    let mut silent = TcpStream::connect(server.addresses()[0]).await.expect("the server listens");
-    let mut slow = TcpStream::connect(server.addresses()[0]).await.expect("the server listens");
+    let mut silent = TcpStream::connect(server.addresses()[0])
+        .await
+        .expect("the server listens");
+    let mut slow = TcpStream::connect(server.addresses()[0])
+        .await
+        .expect("the server listens");
     slow.write_all(&[0, 40, 1]).await.expect("the server reads");
     assert!(matches!(slow.read(&mut [0; 1]).await, Ok(0) | Err(_)));
     assert_eq!(server.statistics().connections_dropped, 1);
@@ -231,7 +325,10 @@ async fn connect_from(client: Ipv4Addr, server: SocketAddr) -> TcpStream {
 }
 
 async fn ask_over_tcp(stream: &mut TcpStream) {
-    stream.write_all(&with_length(&query("web1.node.hive", Rtype::A))).await.expect("the server reads");
+    stream
+        .write_all(&with_length(&query("web1.node.hive", Rtype::A)))
+        .await
+        .expect("the server reads");
     read_response(stream).await;
 }
 
@@ -261,7 +358,8 @@ async fn a_connection_above_the_limit_closes_the_longest_idle_one() {
 async fn only_connections_of_the_busiest_client_are_closed() {
     let server = start_server();
     let address = server.addresses()[0];
-    let [first_client, busy_client, new_client] = [7, 8, 9].map(|last| Ipv4Addr::new(127, 0, 0, last));
+    let [first_client, busy_client, new_client] =
+        [7, 8, 9].map(|last| Ipv4Addr::new(127, 0, 0, last));
     let mut first = connect_from(first_client, address).await;
     let mut many = Vec::new();
     for _ in 0..255 {
@@ -283,25 +381,44 @@ async fn an_address_in_use_is_reported_with_its_protocol() {
     let taken = TcpListener::bind(localhost(0)).await.expect("a free port");
     let address = taken.local_addr().expect("it is bound");
     let error = Server::bind(&[address], example()).expect_err("TCP is taken");
-    assert!(matches!(&error, DnsBindError::AddressInUse { address: named, protocol: "tcp" } if *named == address), "{error}");
+    assert!(
+        matches!(&error, DnsBindError::AddressInUse { address: named, protocol: "tcp" } if *named == address),
+        "{error}"
+    );
     let taken = UdpSocket::bind(localhost(0)).await.expect("a free port");
     let address = taken.local_addr().expect("it is bound");
     let error = Server::bind(&[address], example()).expect_err("UDP is taken");
-    assert!(matches!(error, DnsBindError::AddressInUse { protocol: "udp", .. }), "{error}");
+    assert!(
+        matches!(
+            error,
+            DnsBindError::AddressInUse {
+                protocol: "udp",
+                ..
+            }
+        ),
+        "{error}"
+    );
 }
 
 #[tokio::test]
 async fn an_address_of_another_machine_is_reported() {
     let elsewhere = SocketAddr::from((Ipv4Addr::new(192, 0, 2, 1), 5300));
     let error = Server::bind(&[elsewhere], example()).expect_err("a documentation address");
-    assert!(matches!(error, DnsBindError::NotLocal { address, .. } if address == elsewhere), "{error}");
-    assert!(matches!(Server::bind(&[], example()), Err(DnsBindError::NoAddress)));
+    assert!(
+        matches!(error, DnsBindError::NotLocal { address, .. } if address == elsewhere),
+        "{error}"
+    );
+    assert!(matches!(
+        Server::bind(&[], example()),
+        Err(DnsBindError::NoAddress)
+    ));
 }
 
 #[tokio::test]
 async fn an_address_that_the_machine_does_not_have_yet_does_not_stop_the_others() {
     let later = SocketAddr::from((Ipv4Addr::new(192, 0, 2, 1), 0));
-    let server = Server::bind(&[later, localhost(0)], example()).expect("it has one of the addresses");
+    let server =
+        Server::bind(&[later, localhost(0)], example()).expect("it has one of the addresses");
     assert_eq!(server.addresses()[0].ip(), later.ip());
     let (answer, _) = ask_over_udp(server.addresses()[1], &query("web1.node.hive", Rtype::A)).await;
     assert!(answer.header().aa());
@@ -311,11 +428,18 @@ async fn an_address_that_the_machine_does_not_have_yet_does_not_stop_the_others(
 async fn a_stopped_server_releases_its_addresses_and_closes_its_connections() {
     let server = start_server();
     let address = server.addresses()[0];
-    let mut open = TcpStream::connect(address).await.expect("the server listens");
-    open.write_all(&with_length(&query("web1.node.hive", Rtype::A))).await.expect("the server reads");
+    let mut open = TcpStream::connect(address)
+        .await
+        .expect("the server listens");
+    open.write_all(&with_length(&query("web1.node.hive", Rtype::A)))
+        .await
+        .expect("the server reads");
     read_response(&mut open).await;
     with_timeout(server.stop()).await;
-    assert!(matches!(with_timeout(open.read(&mut [0; 1])).await, Ok(0) | Err(_)));
+    assert!(matches!(
+        with_timeout(open.read(&mut [0; 1])).await,
+        Ok(0) | Err(_)
+    ));
     let again = Server::bind(&[address], example()).expect("the address is released");
     ask_over_udp(address, &query("web1.node.hive", Rtype::A)).await;
     again.stop().await;
@@ -327,7 +451,10 @@ async fn last_valid_sections_are_stored_until_the_host_is_corrected() {
     let file = folder.path().join("last-valid");
     let good = example();
     let mut wrong = Host::default().published("web1", 10);
-    wrong.sections.values_mut().for_each(|section| *section = vec![0xff; 9].into());
+    wrong
+        .sections
+        .values_mut()
+        .for_each(|section| *section = vec![0xff; 9].into());
     let mut edit = good.edit();
     edit.set_host(node(10), Some(wrong));
     let bad = edit.finish();
@@ -337,20 +464,48 @@ async fn last_valid_sections_are_stored_until_the_host_is_corrected() {
     let store = LastValidStore::open(file.clone());
     assert_eq!(store.last_valid_sections(), []);
     let mut applier = server.applier().with_store(store);
-    applier.apply(Arc::new(good.clone())).await.expect("apply never fails");
+    applier
+        .apply(Arc::new(good.clone()))
+        .await
+        .expect("apply never fails");
     assert!(!file.exists(), "there is nothing to store");
-    applier.apply(Arc::new(bad.clone())).await.expect("apply never fails");
-    assert_eq!(LastValidStore::open(file.clone()).last_valid_sections(), bad.last_valid_sections());
+    applier
+        .apply(Arc::new(bad.clone()))
+        .await
+        .expect("apply never fails");
+    assert_eq!(
+        LastValidStore::open(file.clone()).last_valid_sections(),
+        bad.last_valid_sections()
+    );
     let octets = std::fs::read(&file).expect("it is there");
-    assert_eq!(std::fs::metadata(&file).expect("it is there").permissions().mode() & 0o777, 0o600);
-    applier.apply(Arc::new(good)).await.expect("apply never fails");
+    assert_eq!(
+        std::fs::metadata(&file)
+            .expect("it is there")
+            .permissions()
+            .mode()
+            & 0o777,
+        0o600
+    );
+    applier
+        .apply(Arc::new(good))
+        .await
+        .expect("apply never fails");
     assert!(!file.exists(), "the host is corrected");
 
     // A damaged file or a failed write has no other effect.
-    for damaged in [&octets[..octets.len() - 1], &[0xff; 64], &[octets.as_slice(), b"x"].concat()] {
+    for damaged in [
+        &octets[..octets.len() - 1],
+        &[0xff; 64],
+        &[octets.as_slice(), b"x"].concat(),
+    ] {
         std::fs::write(&file, damaged).expect("written");
         assert_eq!(LastValidStore::open(file.clone()).last_valid_sections(), []);
     }
-    let mut applier = server.applier().with_store(LastValidStore::open(folder.path().join("nowhere/last-valid")));
-    applier.apply(Arc::new(bad)).await.expect("apply never fails");
+    let mut applier = server.applier().with_store(LastValidStore::open(
+        folder.path().join("nowhere/last-valid"),
+    ));
+    applier
+        .apply(Arc::new(bad))
+        .await
+        .expect("apply never fails");
 }

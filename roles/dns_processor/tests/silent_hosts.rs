@@ -10,7 +10,8 @@ use hivemind_dns_processor::zone::{Zone, ZoneSettings};
 use hivemind_sections::catalog::{CheckSpec, CheckState, HostServices, RegistryHost, ServiceEntry};
 use hivemind_sections::internal::{HostTrials, PortState, PortTrials, TrialPlanner};
 use hivemind_sections::{
-    DnsSection, Health, HealthStatus, HostSection, HttpSection, IntoSections as _, Section as _, ServiceInstances, WhenAllFail,
+    DnsSection, Health, HealthStatus, HostSection, HttpSection, IntoSections as _, Section as _,
+    ServiceInstances, WhenAllFail,
 };
 use hivemind_types::ids::Seq;
 use hivemind_types::keys::Signature;
@@ -42,45 +43,90 @@ fn address(number: u8) -> IpAddr {
 }
 
 fn check(kind: &str, status: HealthStatus) -> [(String, CheckState); 1] {
-    let state = CheckSpec::default().state(String::new(), Health { status, output: String::new() });
-    [("check".to_owned(), CheckState { kind: kind.to_owned(), ..state })]
+    let state = CheckSpec::default().state(
+        String::new(),
+        Health {
+            status,
+            output: String::new(),
+        },
+    );
+    [(
+        "check".to_owned(),
+        CheckState {
+            kind: kind.to_owned(),
+            ..state
+        },
+    )]
 }
 
 impl Cluster {
     fn new(site: Option<&str>, change: fn(&mut HostServices)) -> Self {
         let mut view = view_of((1..=4).map(|number| {
-            let member = MemberInfo { features: feature::known(), ..named_member(number, &format!("n{number}")) };
+            let member = MemberInfo {
+                features: feature::known(),
+                ..named_member(number, &format!("n{number}"))
+            };
             site.map_or(member.clone(), |site| in_site(member, site, false))
         }));
         PortTrials::set(&mut view, Some(Arc::default()));
         let role = DnsProcessor::new(ZoneSettings::new(&["hive.", "consul."]).expect("zones"));
-        let mut cluster =
-            Cluster { zone: role.desired(&view), view, role, planner: TrialPlanner::default(), changed: ViewChanges::default() };
+        let mut cluster = Cluster {
+            zone: role.desired(&view),
+            view,
+            role,
+            planner: TrialPlanner::default(),
+            changed: ViewChanges::default(),
+        };
         let mut services = HostServices::new(vec![ServiceEntry::new("web", 80)]);
         services.entries[0].checks = check("tcp", HealthStatus::Passing).into();
         change(&mut services);
-        let aliases = DnsSection { records: vec![cname("www.hive.", "web.service.hive.")] };
+        let aliases = DnsSection {
+            records: vec![cname("www.hive.", "web.service.hive.")],
+        };
         for number in 2..=4 {
-            let host = HostSection { addresses: vec![address(number)] };
+            let host = HostSection {
+                addresses: vec![address(number)],
+            };
             cluster.publish(
                 number,
-                [(&aliases, &host).into_sections(), services.into_sections()].map(|valid| valid.expect("sections")).concat(),
+                [(&aliases, &host).into_sections(), services.into_sections()]
+                    .map(|valid| valid.expect("sections"))
+                    .concat(),
             );
         }
         cluster
     }
 
     fn publish(&mut self, number: u8, sections: Vec<Section>) {
-        let config = HostConfig { node: node(number.into()), seq: Seq(1), sections };
+        let config = HostConfig {
+            node: node(number.into()),
+            seq: Seq(1),
+            sections,
+        };
         self.changed.configs.insert(config.node);
-        self.view.configs.insert(config.node, Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+        self.view.configs.insert(
+            config.node,
+            Arc::new(SignedConfig {
+                config,
+                signature: Signature([0; 64]),
+            }),
+        );
     }
 
     fn fail(&mut self, numbers: &[u64]) {
         let mut last_configs = self.view.last_configs().clone();
         for node in numbers.iter().copied().map(node) {
-            let reason = LeaveReason::Failed { reporters: vec![self.view.node] };
-            apply(&mut self.view.cluster_state, &Event::Left { node, reason, listed: Vec::new() });
+            let reason = LeaveReason::Failed {
+                reporters: vec![self.view.node],
+            };
+            apply(
+                &mut self.view.cluster_state,
+                &Event::Left {
+                    node,
+                    reason,
+                    listed: Vec::new(),
+                },
+            );
             last_configs.extend(self.view.configs.remove_with_key(&node));
             self.changed.members.insert(node);
         }
@@ -88,19 +134,36 @@ impl Cluster {
     }
 
     fn restart(&mut self, number: u64) {
-        apply(&mut self.view.cluster_state, &Event::Restarting { node: node(number), until: Timestamp(60_000) });
+        apply(
+            &mut self.view.cluster_state,
+            &Event::Restarting {
+                node: node(number),
+                until: Timestamp(60_000),
+            },
+        );
         self.changed.members.insert(node(number));
     }
 
     /// Tries the planned ports, long after any restart. Those of these hosts are closed.
     fn try_ports(&mut self, closed: &[u8]) {
         let plan = self.planner.plan(&Arc::new(self.view.clone()));
-        let mut trials = PortTrials { routed_services: plan.routed_services, ..PortTrials::default() };
+        let mut trials = PortTrials {
+            routed_services: plan.routed_services,
+            ..PortTrials::default()
+        };
         for (name, host) in plan.hosts {
             let mut results = HostTrials::default();
             for port in host.ports.union(&host.lost_ports) {
-                let is_closed = host.lost_ports.contains(port) || closed.iter().any(|number| address(*number) == port.ip());
-                results.ports.insert(*port, if is_closed { PortState::Closed } else { PortState::Open });
+                let is_closed = host.lost_ports.contains(port)
+                    || closed.iter().any(|number| address(*number) == port.ip());
+                results.ports.insert(
+                    *port,
+                    if is_closed {
+                        PortState::Closed
+                    } else {
+                        PortState::Open
+                    },
+                );
             }
             trials.hosts.insert(name, results);
         }
@@ -108,22 +171,33 @@ impl Cluster {
     }
 
     fn set_trials(&mut self, trials: PortTrials) {
-        self.changed.reachability.extend(trials.changed_hosts(PortTrials::of(&self.view), &self.view));
+        self.changed
+            .reachability
+            .extend(trials.changed_hosts(PortTrials::of(&self.view), &self.view));
         PortTrials::set(&mut self.view, Some(Arc::new(trials)));
     }
 
     /// The last byte of each address at a name.
     fn resolve(&self, name: &str) -> Vec<u8> {
         let answers = ask(&self.zone, name, Rtype::A).answers();
-        let numbers: BTreeSet<u8> = answers.iter().filter_map(|answer| answer.rsplit('.').next()?.parse().ok()).collect();
+        let numbers: BTreeSet<u8> = answers
+            .iter()
+            .filter_map(|answer| answer.rsplit('.').next()?.parse().ok())
+            .collect();
         numbers.into_iter().collect()
     }
 
     fn served(&mut self) -> Vec<u8> {
-        self.zone = self.role.update(&self.view, &std::mem::take(&mut self.changed), &self.zone);
+        self.zone = self
+            .role
+            .update(&self.view, &std::mem::take(&mut self.changed), &self.zone);
         assert_eq!(self.zone, self.role.desired(&self.view));
         let served = self.resolve("web.service.hive.");
-        let of_proxies: BTreeSet<_> = ServiceInstances::new(&self.view).served().iter().map(|instance| instance.address.ip()).collect();
+        let of_proxies: BTreeSet<_> = ServiceInstances::new(&self.view)
+            .served()
+            .iter()
+            .map(|instance| instance.address.ip())
+            .collect();
         assert_eq!(of_proxies, served.iter().copied().map(address).collect());
         served
     }
@@ -140,7 +214,11 @@ fn one_crash_leaves_the_answers_and_a_common_failure_does_not() {
         cluster.view.unreachable.insert(node(3));
         cluster.changed.reachability.insert(node(3));
         assert_eq!(cluster.served(), [2, 3, 4]);
-        assert_eq!(cluster.resolve("n2.node.hive."), [2], "the target of its SRV record");
+        assert_eq!(
+            cluster.resolve("n2.node.hive."),
+            [2],
+            "the target of its SRV record"
+        );
 
         cluster.fail(&[3, 4]);
         cluster.try_ports(&[2]);
@@ -181,7 +259,10 @@ fn no_exception_is_kept_or_tried() {
         cluster.fail(&[2, 3, 4]);
         assert_eq!(cluster.served(), NONE, "{number}");
         let plan = cluster.planner.plan(&Arc::new(cluster.view));
-        assert!(plan.hosts.values().all(|host| host.ports.is_empty()), "{number}");
+        assert!(
+            plan.hosts.values().all(|host| host.ports.is_empty()),
+            "{number}"
+        );
     }
 }
 
@@ -190,7 +271,14 @@ fn an_address_that_another_host_has_is_not_kept() {
     let mut cluster = Cluster::new(None, |_| ());
     cluster.fail(&[2, 3, 4]);
     cluster.try_ports(&[]);
-    cluster.publish(1, HostSection { addresses: vec![address(3)] }.into_sections().unwrap());
+    cluster.publish(
+        1,
+        HostSection {
+            addresses: vec![address(3)],
+        }
+        .into_sections()
+        .unwrap(),
+    );
     cluster.try_ports(&[]);
     assert_eq!(cluster.served(), [2, 4]);
 }
@@ -198,11 +286,18 @@ fn an_address_that_another_host_has_is_not_kept() {
 #[test]
 fn the_route_of_any_host_keeps_an_instance_of_the_registry() {
     let mut cluster = Cluster::new(None, |services| services.entries.clear());
-    cluster.view.registered.insert(node(2), RegistryHost::new(None, 1, vec![ServiceEntry::new("web", 80)]).encode().into());
+    cluster.view.registered.insert(
+        node(2),
+        RegistryHost::new(None, 1, vec![ServiceEntry::new("web", 80)])
+            .encode()
+            .into(),
+    );
     cluster.fail(&[2]);
     cluster.try_ports(&[]);
     assert_eq!(cluster.served(), NONE);
-    let routes = HttpSection::decode(br#"{"routes": [{"names": ["example.org"], "service": "web"}]}"#).unwrap();
+    let routes =
+        HttpSection::decode(br#"{"routes": [{"names": ["example.org"], "service": "web"}]}"#)
+            .unwrap();
     cluster.publish(1, routes.into_sections().unwrap());
     cluster.try_ports(&[]);
     assert_eq!(cluster.served(), [2]);
@@ -211,7 +306,10 @@ fn the_route_of_any_host_keeps_an_instance_of_the_registry() {
 #[test]
 fn a_node_that_starts_serves_an_untried_port_only_without_another_instance() {
     let mut cluster = Cluster::new(None, |_| ());
-    cluster.set_trials(PortTrials { is_starting: true, ..PortTrials::default() });
+    cluster.set_trials(PortTrials {
+        is_starting: true,
+        ..PortTrials::default()
+    });
     cluster.fail(&[2, 3]);
     assert_eq!(cluster.served(), [4]);
     cluster.fail(&[4]);
@@ -221,7 +319,9 @@ fn a_node_that_starts_serves_an_untried_port_only_without_another_instance() {
 #[test]
 fn the_choice_counts_instances_and_not_hosts() {
     let mut cluster = Cluster::new(None, |_| ());
-    let host = HostSection { addresses: vec![address(2)] };
+    let host = HostSection {
+        addresses: vec![address(2)],
+    };
     let mut services = HostServices::default();
     for (port, expected) in [(1, &[3, 4][..]), (2, &[3, 4]), (3, &[2, 3, 4])] {
         let mut entry = ServiceEntry::new("web", port);

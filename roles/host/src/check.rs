@@ -28,7 +28,11 @@ impl CheckResult {
     fn new(files: usize, mut errors: Vec<HostFileError>) -> Self {
         // The sort is stable: the errors of one file stay in the order of its lines.
         errors.sort_by(|a, b| a.file.cmp(&b.file));
-        CheckResult { files, errors, host: None }
+        CheckResult {
+            files,
+            errors,
+            host: None,
+        }
     }
 
     /// Whether there are no errors.
@@ -39,7 +43,9 @@ impl CheckResult {
 
 impl fmt::Display for CheckResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.errors.iter().try_for_each(|error| writeln!(f, "{error}"))
+        self.errors
+            .iter()
+            .try_for_each(|error| writeln!(f, "{error}"))
     }
 }
 
@@ -49,7 +55,11 @@ impl fmt::Display for CheckResult {
 pub fn check(paths: &[PathBuf], rules: &HostFileRules) -> CheckResult {
     let (contents, mut errors) = read_all(paths);
     let files = contents.len();
-    errors.extend(HostSet::new(rules.clone()).update_all(contents, &BTreeSet::new()).errors);
+    errors.extend(
+        HostSet::new(rules.clone())
+            .update_all(contents, &BTreeSet::new())
+            .errors,
+    );
     CheckResult::new(files, errors)
 }
 
@@ -59,7 +69,10 @@ pub fn check_merged(paths: &[PathBuf], name: &NodeName, rules: &HostFileRules) -
     let files = contents.len();
     let mut host = MergedHost::new(name.clone(), rules.clone());
     errors.extend(host.update_all(contents, &BTreeSet::new()).errors);
-    CheckResult { host: host.host().cloned(), ..CheckResult::new(files, errors) }
+    CheckResult {
+        host: host.host().cloned(),
+        ..CheckResult::new(files, errors)
+    }
 }
 
 /// Reads files and the host files of folders. Returns an error for each folder without host files.
@@ -67,10 +80,17 @@ fn read_all(paths: &[PathBuf]) -> (BTreeMap<PathBuf, FileContent>, Vec<HostFileE
     let (mut contents, mut errors) = (BTreeMap::new(), Vec::new());
     for path in paths {
         match host_files(path) {
-            Ok(files) if files.is_empty() => errors.push(HostFileError::of_file(path, FileProblem::NoHostFiles)),
+            Ok(files) if files.is_empty() => {
+                errors.push(HostFileError::of_file(path, FileProblem::NoHostFiles))
+            }
             Ok(files) => contents.extend(files.into_iter().map(|file| (file.clone(), read(&file)))),
             Err(error) => {
-                contents.insert(path.clone(), FileContent::Unreadable { reason: error.to_string() });
+                contents.insert(
+                    path.clone(),
+                    FileContent::Unreadable {
+                        reason: error.to_string(),
+                    },
+                );
             }
         }
     }
@@ -81,8 +101,13 @@ fn host_files(path: &Path) -> io::Result<Vec<PathBuf>> {
     if !fs::metadata(path)?.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
-    let entries: Vec<PathBuf> = fs::read_dir(path)?.map(|entry| Ok(path.join(entry?.file_name()))).collect::<io::Result<_>>()?;
-    Ok(entries.into_iter().filter(|entry| is_host_file(entry)).collect())
+    let entries: Vec<PathBuf> = fs::read_dir(path)?
+        .map(|entry| Ok(path.join(entry?.file_name())))
+        .collect::<io::Result<_>>()?;
+    Ok(entries
+        .into_iter()
+        .filter(|entry| is_host_file(entry))
+        .collect())
 }
 
 /// The host that a file describes, even if the file has errors: its `name`, or else its file name.
@@ -94,5 +119,7 @@ pub fn host_of_file(path: &Path) -> Option<NodeName> {
 
 fn read(path: &Path) -> FileContent {
     let content = fs::metadata(path).and_then(|metadata| scan::read(path, &metadata));
-    content.unwrap_or_else(|error| FileContent::Unreadable { reason: error.to_string() })
+    content.unwrap_or_else(|error| FileContent::Unreadable {
+        reason: error.to_string(),
+    })
 }

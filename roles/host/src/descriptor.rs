@@ -6,8 +6,8 @@ use std::sync::Arc;
 use hivemind_sections::ServiceRegistry;
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::role::{
-    Apply, Check, CheckStatus, InstalledRole, Role as _, RoleContext, RoleDescriptor, RoleHandle, RoleSettings, Setting, SettingError,
-    SettingValue,
+    Apply, Check, CheckStatus, InstalledRole, Role as _, RoleContext, RoleDescriptor, RoleHandle,
+    RoleSettings, Setting, SettingError, SettingValue,
 };
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -21,8 +21,12 @@ use crate::services::{RegisteredFile, read_last_valid};
 use crate::watch::{FolderWatch, WatchError};
 
 /// The role `host`: publishes the host files of a machine.
-pub const ROLE: RoleDescriptor =
-    RoleDescriptor { summary: "Publish the host files of this machine", spec: || HostRole.spec(), settings, create };
+pub const ROLE: RoleDescriptor = RoleDescriptor {
+    summary: "Publish the host files of this machine",
+    spec: || HostRole.spec(),
+    settings,
+    create,
+};
 
 fn settings() -> Vec<Setting> {
     vec![
@@ -31,7 +35,11 @@ fn settings() -> Vec<Setting> {
             "/etc/hivemind/hosts.d",
             "Folder of host files. Together they describe this host. They are read in the order of their names.",
         ),
-        Setting::new("zones", ["hive."], "DNS zones that host files may publish into. The first is the cluster's own zone."),
+        Setting::new(
+            "zones",
+            ["hive."],
+            "DNS zones that host files may publish into. The first is the cluster's own zone.",
+        ),
         Setting::new(
             "allow_exec",
             false,
@@ -43,16 +51,36 @@ fn settings() -> Vec<Setting> {
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let folder = settings.get("folder", SettingValue::path)?;
     let allow_programs = settings.get("allow_exec", SettingValue::boolean)?;
-    Ok(install(HostSettings { folder, rules: file_rules(settings)?, allow_programs, is_one_machine: false }))
+    Ok(install(HostSettings {
+        folder,
+        rules: file_rules(settings)?,
+        allow_programs,
+        is_one_machine: false,
+    }))
 }
 
 /// The role for a cluster on one machine, such as `hivemind-lite`: it publishes loopback addresses, and nothing before it has any content.
 pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledRole {
-    install(HostSettings { folder, rules, allow_programs: false, is_one_machine: true })
+    install(HostSettings {
+        folder,
+        rules,
+        allow_programs: false,
+        is_one_machine: true,
+    })
 }
 
 fn install(settings: HostSettings) -> InstalledRole {
-    (CheckedHostRole, HostFolder { settings, facts: watch::Sender::default(), running: None, inotify_error: None, registry: None }).into()
+    (
+        CheckedHostRole,
+        HostFolder {
+            settings,
+            facts: watch::Sender::default(),
+            running: None,
+            inotify_error: None,
+            registry: None,
+        },
+    )
+        .into()
 }
 
 /// What host files may contain, according to the settings of the role.
@@ -61,9 +89,17 @@ fn install(settings: HostSettings) -> InstalledRole {
 /// A zone is not valid, or there is none.
 pub fn file_rules(settings: &RoleSettings) -> Result<HostFileRules, SettingError> {
     let zones = settings.get("zones", SettingValue::texts)?;
-    let (first, others) =
-        zones.split_first().ok_or_else(|| SettingError::new("zones", "the list is empty; start with the cluster's zone: [\"hive.\"]"))?;
-    let rules = HostFileRules::new(first).and_then(|rules| others.iter().try_fold(rules, |rules, zone| rules.with_zone(zone)));
+    let (first, others) = zones.split_first().ok_or_else(|| {
+        SettingError::new(
+            "zones",
+            "the list is empty; start with the cluster's zone: [\"hive.\"]",
+        )
+    })?;
+    let rules = HostFileRules::new(first).and_then(|rules| {
+        others
+            .iter()
+            .try_fold(rules, |rules, zone| rules.with_zone(zone))
+    });
     rules.map_err(|error| SettingError::new("zones", error))
 }
 
@@ -87,7 +123,10 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
 
     async fn start(&mut self, node: RoleContext) -> Result<(), WatchError> {
         let sources = ProblemSources::new(node.problems.clone());
-        let node = RoleContext { problems: sources.source(), ..node };
+        let node = RoleContext {
+            problems: sources.source(),
+            ..node
+        };
         let (registry, requests) = publisher::queue();
         let registry = node.data_dir.is_some().then(|| Arc::new(registry));
         let settings = self.settings.clone();
@@ -95,13 +134,25 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
         let (stop, stop_signal) = watch::channel(());
         let (starting, started) = oneshot::channel();
         let facts = self.facts.subscribe();
-        let mut publisher = RoleTask { node, settings, requests, facts, starting: Some(starting), inotify_error, sources, watch: None };
+        let mut publisher = RoleTask {
+            node,
+            settings,
+            requests,
+            facts,
+            starting: Some(starting),
+            inotify_error,
+            sources,
+            watch: None,
+        };
         publisher.watch = Some(publisher.start_watch().await?);
         self.registry = registry;
         self.inotify_error = Some(current_inotify_error);
         let task = tokio::spawn(async move {
             let mut supervisor = publisher.sources.supervisor("publishes the host files");
-            while supervisor.must_restart(publisher.run(&stop_signal), stopped(&stop_signal)).await {
+            while supervisor
+                .must_restart(publisher.run(&stop_signal), stopped(&stop_signal))
+                .await
+            {
                 publisher.watch = None;
             }
             drop(publisher.requests);
@@ -120,14 +171,23 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
         if let Some(facts) = *facts {
             self.facts.send_replace(facts);
         }
-        match self.inotify_error.as_ref().and_then(|watch| watch.borrow().borrow().clone()) {
-            Some(reason) => Err(WatchError::NoInotify { folder: self.settings.folder.clone(), reason }),
+        match self
+            .inotify_error
+            .as_ref()
+            .and_then(|watch| watch.borrow().borrow().clone())
+        {
+            Some(reason) => Err(WatchError::NoInotify {
+                folder: self.settings.folder.clone(),
+                reason,
+            }),
             None => Ok(()),
         }
     }
 
     async fn stop(&mut self) {
-        let Some((stop, task)) = self.running.take() else { return };
+        let Some((stop, task)) = self.running.take() else {
+            return;
+        };
         drop(stop);
         if let Err(error) = task.await {
             tracing::error!(%error, "the task that published the host files failed");
@@ -141,10 +201,15 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
     fn check(&self, _is_running: bool) -> Vec<Check> {
         let folder = self.settings.folder.display();
         vec![match std::fs::read_dir(&self.settings.folder) {
-            Ok(_) => Check { status: CheckStatus::Ok, message: format!("{folder} is readable; `hivemind check` checks its files") },
+            Ok(_) => Check {
+                status: CheckStatus::Ok,
+                message: format!("{folder} is readable; `hivemind check` checks its files"),
+            },
             Err(error) => Check {
                 status: CheckStatus::Fail,
-                message: format!("cannot read {folder}: {error}; create the folder, or change roles.host.folder"),
+                message: format!(
+                    "cannot read {folder}: {error}; create the folder, or change roles.host.folder"
+                ),
             },
         }]
     }
@@ -174,7 +239,9 @@ impl RoleTask {
         {
             host.add_file(&file.0, &content);
         }
-        let last_valid = data_dir.and_then(read_last_valid).filter(|host| *host.name() == self.node.name);
+        let last_valid = data_dir
+            .and_then(read_last_valid)
+            .filter(|host| *host.name() == self.node.name);
         if let Some(last_valid) = &last_valid {
             host.continue_with(last_valid.clone());
         }
@@ -191,7 +258,9 @@ impl RoleTask {
         if self.watch.is_none() {
             self.watch = self.start_watch().await.ok();
         }
-        let Some((watch, first)) = &mut self.watch else { return };
+        let Some((watch, first)) = &mut self.watch else {
+            return;
+        };
         let mut publisher = Publisher::new(&self.node, &self.settings, watch, self.sources.clone());
         publisher.start(std::mem::take(first)).await;
         drop(starting);

@@ -29,8 +29,13 @@ impl FileContent {
     pub(crate) fn bytes(&self, path: &Path) -> Result<&[u8], Vec<HostFileError>> {
         let problem = match self {
             FileContent::Bytes(bytes) => return Ok(bytes),
-            FileContent::TooLarge { size } => FileProblem::TooLarge { size: *size, max: MAX_FILE },
-            FileContent::Unreadable { reason } => FileProblem::Unreadable { reason: reason.clone() },
+            FileContent::TooLarge { size } => FileProblem::TooLarge {
+                size: *size,
+                max: MAX_FILE,
+            },
+            FileContent::Unreadable { reason } => FileProblem::Unreadable {
+                reason: reason.clone(),
+            },
         };
         Err(vec![HostFileError::of_file(path, problem)])
     }
@@ -39,5 +44,10 @@ impl FileContent {
 /// Whether a path names a host file: `*.toml`, except hidden files and the backups of editors
 /// (`web1.toml~`, `.web1.toml.swp`, `#web1.toml#`).
 pub fn is_host_file(path: &Path) -> bool {
-    hivemind_toml_reader::is_toml_file(path) && !path.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b"#")
+    hivemind_toml_reader::is_toml_file(path)
+        && !path
+            .file_name()
+            .unwrap_or_default()
+            .as_encoded_bytes()
+            .starts_with(b"#")
 }

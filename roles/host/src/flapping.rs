@@ -27,11 +27,22 @@ const MAX_HISTORIES: usize = 4 * MAX_INSTANCES;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Identity {
     Key(ServiceKey),
-    Endpoint { service: String, address: String, port: u16 },
+    Endpoint {
+        service: String,
+        address: String,
+        port: u16,
+    },
 }
 
 fn identities(entry: &ServiceEntry) -> [Identity; 2] {
-    [Identity::Key(entry.key()), Identity::Endpoint { service: entry.label(), address: entry.address.clone(), port: entry.port }]
+    [
+        Identity::Key(entry.key()),
+        Identity::Endpoint {
+            service: entry.label(),
+            address: entry.address.clone(),
+            port: entry.port,
+        },
+    ]
 }
 
 /// The recent outages of an instance.
@@ -76,10 +87,13 @@ impl FlapDetector {
     /// Compares the services with those of the last call, and marks the instances that are held.
     pub(crate) fn mark(&mut self, services: &mut HostServices) {
         let now = Instant::now();
-        self.histories.retain(|_, history| now < history.held_until() + CALM);
+        self.histories
+            .retain(|_, history| now < history.held_until() + CALM);
         let mut lost = std::mem::take(&mut self.healthy);
         for entry in &services.entries {
-            let is_failing = services.checks_of(entry).any(|(_, check)| check.health.status == HealthStatus::Failing);
+            let is_failing = services
+                .checks_of(entry)
+                .any(|(_, check)| check.health.status == HealthStatus::Failing);
             for identity in identities(entry) {
                 if entry.drain.is_some() {
                     // An operator works on it, so its past says nothing about the next process.
@@ -98,9 +112,17 @@ impl FlapDetector {
         }
         for entry in &mut services.entries {
             entry.is_flapping = !self.histories.is_empty()
-                && identities(entry).iter().filter_map(|identity| self.histories.get(identity)).any(|history| now < history.held_until());
+                && identities(entry)
+                    .iter()
+                    .filter_map(|identity| self.histories.get(identity))
+                    .any(|history| now < history.held_until());
         }
-        self.next_release = self.histories.values().map(History::held_until).filter(|end| now < *end).min();
+        self.next_release = self
+            .histories
+            .values()
+            .map(History::held_until)
+            .filter(|end| now < *end)
+            .min();
     }
 
     fn note_healthy(&mut self, identity: Identity, entry: &ServiceEntry, now: Instant) {
@@ -110,7 +132,8 @@ impl FlapDetector {
             history.has_recovered = true;
             history.changed_at = now;
         }
-        self.healthy.insert(identity, ServiceSelector::from(entry).to_string());
+        self.healthy
+            .insert(identity, ServiceSelector::from(entry).to_string());
     }
 
     fn note_outage(&mut self, identity: Identity, name: String, now: Instant) {
@@ -122,7 +145,15 @@ impl FlapDetector {
             Some(history) if now < history.held_until() => history.outages,
             Some(history) => history.outages.saturating_add(1),
         };
-        self.histories.insert(identity, History { name, outages, has_recovered: false, changed_at: now });
+        self.histories.insert(
+            identity,
+            History {
+                name,
+                outages,
+                has_recovered: false,
+                changed_at: now,
+            },
+        );
     }
 
     /// One for each instance that is held, also between two of its registrations.
@@ -133,20 +164,44 @@ impl FlapDetector {
                 "the service `{name}` flaps: it fails or is removed again and again. Until it is stable, clients get other instances if \
                  enough are healthy. Look at its log, and at its health check"
             );
-            Symptom::new(ProblemKind::Role, "flaps", message).about(ProblemSubject::Service(name.to_string()))
+            Symptom::new(ProblemKind::Role, "flaps", message)
+                .about(ProblemSubject::Service(name.to_string()))
         };
-        self.histories.values().filter(|history| now < history.held_until()).map(describe).collect()
+        self.histories
+            .values()
+            .filter(|history| now < history.held_until())
+            .map(describe)
+            .collect()
     }
 
     pub(crate) fn save(&self) -> Vec<SavedHistory> {
         let histories = self.histories.clone().into_iter();
-        histories.map(|(identity, history)| SavedHistory { identity, unchanged_for: history.changed_at.elapsed(), history }).collect()
+        histories
+            .map(|(identity, history)| SavedHistory {
+                identity,
+                unchanged_for: history.changed_at.elapsed(),
+                history,
+            })
+            .collect()
     }
 
     pub(crate) fn restore(&mut self, saved: Vec<SavedHistory>) {
-        for SavedHistory { identity, history, unchanged_for } in saved.into_iter().take(MAX_HISTORIES) {
-            let Some(changed_at) = Instant::now().checked_sub(unchanged_for) else { continue };
-            self.histories.insert(identity, History { changed_at, ..history });
+        for SavedHistory {
+            identity,
+            history,
+            unchanged_for,
+        } in saved.into_iter().take(MAX_HISTORIES)
+        {
+            let Some(changed_at) = Instant::now().checked_sub(unchanged_for) else {
+                continue;
+            };
+            self.histories.insert(
+                identity,
+                History {
+                    changed_at,
+                    ..history
+                },
+            );
         }
     }
 }
@@ -162,9 +217,22 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn web(port: u16, is_up: bool) -> ServiceEntry {
-        let status = if is_up { HealthStatus::Passing } else { HealthStatus::Failing };
+        let status = if is_up {
+            HealthStatus::Passing
+        } else {
+            HealthStatus::Failing
+        };
         let mut entry = ServiceEntry::new("web", port);
-        entry.checks.insert(port.to_string(), CheckSpec::default().state(String::new(), Health { status, output: String::new() }));
+        entry.checks.insert(
+            port.to_string(),
+            CheckSpec::default().state(
+                String::new(),
+                Health {
+                    status,
+                    output: String::new(),
+                },
+            ),
+        );
         entry
     }
 
@@ -201,14 +269,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_deployment_is_not_an_outage_and_ends_a_hold() {
         let mut detector = FlapDetector::default();
-        let held = [true, false, true, false, true, false].map(|is_up| is_held(&mut detector, web(80, is_up)));
+        let held = [true, false, true, false, true, false]
+            .map(|is_up| is_held(&mut detector, web(80, is_up)));
         assert_eq!(held, [false, false, false, false, false, true]);
         let mut drained = web(80, false);
         drained.drain = Some(String::new());
         let mut rechecked = web(80, false);
         rechecked.awaits_check = true;
         for first in [drained, rechecked] {
-            for entry in [first, web(80, false), web(80, true)].iter().cycle().take(30) {
+            for entry in [first, web(80, false), web(80, true)]
+                .iter()
+                .cycle()
+                .take(30)
+            {
                 assert!(!is_held(&mut detector, entry.clone()));
             }
         }
@@ -243,16 +316,27 @@ mod tests {
             for (period, uptime) in [(2, 1), (7, 3), (20, 10), (60, 5), (60, 58), (75, 40)] {
                 let mut detector = FlapDetector::default();
                 for second in 0..300 {
-                    let mut entries: Vec<ServiceEntry> = (1..=10).map(|port| web(port, true)).collect();
+                    let mut entries: Vec<ServiceEntry> =
+                        (1..=10).map(|port| web(port, true)).collect();
                     for number in 0..10 {
                         let own_time = second + number * period / 10;
-                        entries.extend(flap.instance(number, own_time / period, own_time % period < uptime));
+                        entries.extend(flap.instance(
+                            number,
+                            own_time / period,
+                            own_time % period < uptime,
+                        ));
                     }
                     let mut services = HostServices::new(entries);
                     detector.mark(&mut services);
                     if second >= 239 {
-                        let others = services.entries.iter().filter(|entry| !services.is_flapping(entry));
-                        assert!(others.map(|entry| entry.port).eq(1..=10), "{flap:?}, up for {uptime} of {period} s, at {second} s");
+                        let others = services
+                            .entries
+                            .iter()
+                            .filter(|entry| !services.is_flapping(entry));
+                        assert!(
+                            others.map(|entry| entry.port).eq(1..=10),
+                            "{flap:?}, up for {uptime} of {period} s, at {second} s"
+                        );
                     }
                     advance(SECOND).await;
                 }

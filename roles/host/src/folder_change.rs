@@ -25,20 +25,38 @@ pub type FolderChange = FolderUpdate<HostFile>;
 
 impl<Host> Default for FolderUpdate<Host> {
     fn default() -> Self {
-        FolderUpdate { changed: Vec::new(), removed: Vec::new(), errors: Vec::new(), corrected: Vec::new() }
+        FolderUpdate {
+            changed: Vec::new(),
+            removed: Vec::new(),
+            errors: Vec::new(),
+            corrected: Vec::new(),
+        }
     }
 }
 
 impl<Host> FolderUpdate<Host> {
     /// The same change, with its hosts in the other shape.
     pub fn convert<Other: From<Host>>(self) -> FolderUpdate<Other> {
-        let FolderUpdate { changed, removed, errors, corrected } = self;
-        FolderUpdate { changed: changed.into_iter().map(Other::from).collect(), removed, errors, corrected }
+        let FolderUpdate {
+            changed,
+            removed,
+            errors,
+            corrected,
+        } = self;
+        FolderUpdate {
+            changed: changed.into_iter().map(Other::from).collect(),
+            removed,
+            errors,
+            corrected,
+        }
     }
 
     /// Whether nothing changed.
     pub fn is_empty(&self) -> bool {
-        self.changed.is_empty() && self.removed.is_empty() && self.errors.is_empty() && self.corrected.is_empty()
+        self.changed.is_empty()
+            && self.removed.is_empty()
+            && self.errors.is_empty()
+            && self.corrected.is_empty()
     }
 }
 
@@ -53,9 +71,20 @@ impl ReportedErrors {
         for error in current {
             by_file.entry(error.file.clone()).or_default().push(error);
         }
-        change.corrected.extend(self.0.keys().filter(|file| !by_file.contains_key(*file)).cloned());
-        let has_changed = |(file, errors): &(&PathBuf, &Vec<HostFileError>)| self.0.get(*file) != Some(*errors);
-        change.errors.extend(by_file.iter().filter(has_changed).flat_map(|(_, errors)| errors.clone()));
+        change.corrected.extend(
+            self.0
+                .keys()
+                .filter(|file| !by_file.contains_key(*file))
+                .cloned(),
+        );
+        let has_changed =
+            |(file, errors): &(&PathBuf, &Vec<HostFileError>)| self.0.get(*file) != Some(*errors);
+        change.errors.extend(
+            by_file
+                .iter()
+                .filter(has_changed)
+                .flat_map(|(_, errors)| errors.clone()),
+        );
         self.0 = by_file;
     }
 }

@@ -8,7 +8,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
+use hivemind_sections::catalog::{
+    CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
+};
 use hivemind_sections::{Health, HealthStatus, ServiceSelector};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::{ProblemSubject, Symptom};
@@ -85,7 +87,10 @@ pub(crate) struct HealthChecks {
 }
 
 fn failing(output: String) -> Health {
-    Health { status: HealthStatus::Failing, output }
+    Health {
+        status: HealthStatus::Failing,
+        output,
+    }
 }
 
 fn expired(lifetime: Duration) -> Health {
@@ -117,8 +122,15 @@ impl<'a> Definitions<'a> {
             if check.probe == Probe::Report {
                 waiting.insert(key, check);
             } else {
-                let service = key.service.as_ref().and_then(|service| entries.get(service));
-                wanted.insert(key, ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry))).at(address));
+                let service = key
+                    .service
+                    .as_ref()
+                    .and_then(|service| entries.get(service));
+                wanted.insert(
+                    key,
+                    ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry)))
+                        .at(address),
+                );
             }
         }
         Definitions { wanted, waiting }
@@ -150,10 +162,13 @@ impl HealthChecks {
     pub(crate) fn set(&mut self, services: &ServiceDefinitions, reports: &Reports) {
         let definitions = Definitions::of(services, self.address);
         let Definitions { wanted, waiting } = &definitions;
-        self.probes.retain(|key, running| wanted.get(key) == Some(&running.task));
-        self.awaited.retain(|key, _| wanted.contains_key(key) || waiting.contains_key(key));
+        self.probes
+            .retain(|key, running| wanted.get(key) == Some(&running.task));
+        self.awaited
+            .retain(|key, _| wanted.contains_key(key) || waiting.contains_key(key));
         let stays = |key: &CheckKey| self.probes.contains_key(key) || waiting.contains_key(key);
-        self.latest.send_modify(|results| results.retain(|key, _| stays(key)));
+        self.latest
+            .send_modify(|results| results.retain(|key, _| stays(key)));
         self.accepted.retain(|key, _| stays(key));
         self.failures.retain(|key, _| stays(key));
         self.expiries.clear();
@@ -177,8 +192,19 @@ impl HealthChecks {
     }
 
     fn start_probe(&mut self, key: CheckKey, probe: ProbeTask, start: Start) {
-        let supervisor = self.problems.supervisor(format!("runs the check {:?}", key.id));
-        self.probes.insert(key.clone(), probe.spawn(key, start, Arc::clone(&self.slots), supervisor, self.latest.clone()));
+        let supervisor = self
+            .problems
+            .supervisor(format!("runs the check {:?}", key.id));
+        self.probes.insert(
+            key.clone(),
+            probe.spawn(
+                key,
+                start,
+                Arc::clone(&self.slots),
+                supervisor,
+                self.latest.clone(),
+            ),
+        );
     }
 
     fn await_result(&mut self, key: &CheckKey) {
@@ -189,18 +215,32 @@ impl HealthChecks {
 
     /// Discards the results of the selected probes, also if they have begun, and probes at once.
     pub(crate) fn recheck(&mut self, is_selected: impl Fn(&CheckKey) -> bool) {
-        let stopped: Vec<_> = self.probes.extract_if(.., |key, _| is_selected(key)).map(|(key, running)| (key, running.task)).collect();
+        let stopped: Vec<_> = self
+            .probes
+            .extract_if(.., |key, _| is_selected(key))
+            .map(|(key, running)| (key, running.task))
+            .collect();
         for (key, probe) in stopped {
-            let was_failing = self.latest.borrow().get(&key).map_or(self.failures.contains_key(&key), is_failing);
+            let was_failing = self
+                .latest
+                .borrow()
+                .get(&key)
+                .map_or(self.failures.contains_key(&key), is_failing);
             self.await_result(&key);
             self.start_probe(key, probe, Start::Recheck { was_failing });
         }
     }
 
     /// A failing or expired report stays: it holds its instance back too, and says why.
-    pub(crate) fn discard_reports(&mut self, reports: &mut Reports, is_selected: impl Fn(&CheckKey) -> bool) {
+    pub(crate) fn discard_reports(
+        &mut self,
+        reports: &mut Reports,
+        is_selected: impl Fn(&CheckKey) -> bool,
+    ) {
         reports.retain(|key, report| {
-            let Some((expiry, lifetime)) = self.expiries.get_mut(key) else { return true };
+            let Some((expiry, lifetime)) = self.expiries.get_mut(key) else {
+                return true;
+            };
             if !is_selected(key) || is_failing(&report.health) {
                 return true;
             }
@@ -241,7 +281,8 @@ impl HealthChecks {
                 self.await_result(key);
             }
         }
-        self.awaited.extend(self.probes.keys().map(|key| (key.clone(), Instant::now())));
+        self.awaited
+            .extend(self.probes.keys().map(|key| (key.clone(), Instant::now())));
         self.latest.send_modify(|results| {
             for (key, health) in saved.results {
                 results.entry(key).or_insert(health);
@@ -253,40 +294,66 @@ impl HealthChecks {
 
     /// Gives the probes that have just become awaited a moment for their results.
     pub(crate) async fn quick_results(&mut self) {
-        for (key, since) in self.awaited.iter().filter(|(key, _)| self.probes.contains_key(key)) {
+        for (key, since) in self
+            .awaited
+            .iter()
+            .filter(|(key, _)| self.probes.contains_key(key))
+        {
             let deadline = *since + QUICK_RESULTS;
             if Instant::now() < deadline {
                 // A slower check is published as awaited.
-                drop(timeout_at(deadline, self.changes.wait_for(|results| results.contains_key(key))).await);
+                drop(
+                    timeout_at(
+                        deadline,
+                        self.changes.wait_for(|results| results.contains_key(key)),
+                    )
+                    .await,
+                );
             }
         }
     }
 
     /// Sets the result of a check that waits for reports.
-    pub(crate) fn set_report(&mut self, key: &CheckKey, check: &CheckSpec, report: Option<&Report>) {
+    pub(crate) fn set_report(
+        &mut self,
+        key: &CheckKey,
+        check: &CheckSpec,
+        report: Option<&Report>,
+    ) {
         if report.is_none()
             && let Some(since) = self.awaited.get(key)
         {
-            self.expiries.insert(key.clone(), (*since + check.interval, check.interval));
+            self.expiries
+                .insert(key.clone(), (*since + check.interval, check.interval));
             return;
         }
         let health = match report {
             Some(report) if report.at + check.interval > Instant::now() => {
-                self.expiries.insert(key.clone(), (report.at + check.interval, check.interval));
+                self.expiries
+                    .insert(key.clone(), (report.at + check.interval, check.interval));
                 report.health.clone()
             }
             Some(_) => expired(check.interval),
             None if check.first_status.is_some() => failing(String::new()),
             None => failing(NO_REPORT.to_owned()),
         };
-        self.latest.send_modify(|results| drop(results.insert(key.clone(), health)));
+        self.latest
+            .send_modify(|results| drop(results.insert(key.clone(), health)));
     }
 
     /// Waits until no check depends on its first status any more.
     pub(crate) async fn first_results(&mut self, services: &ServiceDefinitions) {
-        let concerned = || services.checks.iter().filter(|(key, check)| check.first_status.is_some() && !self.awaited.contains_key(key));
+        let concerned = || {
+            services.checks.iter().filter(|(key, check)| {
+                check.first_status.is_some() && !self.awaited.contains_key(key)
+            })
+        };
         let has_all = |results: &Results| concerned().all(|(key, _)| results.contains_key(key));
-        self.changes.wait_for(has_all).await.map(drop).expect("this has the sender");
+        self.changes
+            .wait_for(has_all)
+            .await
+            .map(drop)
+            .expect("this has the sender");
     }
 
     /// Lets the next [`accept`](Self::accept) take a new status without a delay, because a client waits for it.
@@ -299,8 +366,13 @@ impl HealthChecks {
         if *latest == self.accepted {
             return None;
         }
-        let is_important = |old: &Health, new: &Health| old.status != new.status || (old.output.is_empty() && !new.output.is_empty());
-        let has_new_status = self.accepted.iter().any(|(key, old)| latest.get(key).is_some_and(|new| is_important(old, new)));
+        let is_important = |old: &Health, new: &Health| {
+            old.status != new.status || (old.output.is_empty() && !new.output.is_empty())
+        };
+        let has_new_status = self
+            .accepted
+            .iter()
+            .any(|(key, old)| latest.get(key).is_some_and(|new| is_important(old, new)));
         // A first result is not a change. If the service fails right after it, that is published at once too.
         let due = match latest.keys().any(|key| !self.accepted.contains_key(key)) {
             true => Instant::now(),
@@ -313,7 +385,10 @@ impl HealthChecks {
     /// Takes the latest results if they are due. Returns whether it did.
     pub(crate) fn accept(&mut self) -> bool {
         let latest = self.latest.borrow();
-        let Some((_, has_new_status)) = self.due(&latest).filter(|(due, _)| *due <= Instant::now()) else { return false };
+        let Some((_, has_new_status)) = self.due(&latest).filter(|(due, _)| *due <= Instant::now())
+        else {
+            return false;
+        };
         self.accepted.clone_from(&latest);
         self.awaited.retain(|key, _| !latest.contains_key(key));
         let now = Instant::now();
@@ -323,7 +398,10 @@ impl HealthChecks {
         self.next_output = now + OUTPUT_INTERVAL;
         for (key, health) in &self.accepted {
             if health.status == HealthStatus::Failing {
-                self.failures.entry(key.clone()).or_insert_with(|| Failure { since: now, output: health.output.clone() });
+                self.failures.entry(key.clone()).or_insert_with(|| Failure {
+                    since: now,
+                    output: health.output.clone(),
+                });
             } else {
                 self.failures.remove(key);
             }
@@ -335,15 +413,31 @@ impl HealthChecks {
     pub(crate) async fn changed(&mut self) {
         loop {
             let now = Instant::now();
-            for (key, (_, lifetime)) in self.expiries.extract_if(.., |_, (expiry, _)| *expiry <= now) {
-                self.latest.send_modify(|results| drop(results.insert(key, expired(lifetime))));
+            for (key, (_, lifetime)) in self
+                .expiries
+                .extract_if(.., |_, (expiry, _)| *expiry <= now)
+            {
+                self.latest
+                    .send_modify(|results| drop(results.insert(key, expired(lifetime))));
             }
             self.changes.mark_unchanged();
-            if self.accept() || self.flaps.next_release.take_if(|release| *release <= now).is_some() {
+            if self.accept()
+                || self
+                    .flaps
+                    .next_release
+                    .take_if(|release| *release <= now)
+                    .is_some()
+            {
                 return;
             }
             let due = self.due(&self.latest.borrow()).map(|(due, _)| due);
-            let due = self.expiries.values().map(|(expiry, _)| *expiry).chain(due).chain(self.flaps.next_release).min();
+            let due = self
+                .expiries
+                .values()
+                .map(|(expiry, _)| *expiry)
+                .chain(due)
+                .chain(self.flaps.next_release)
+                .min();
             tokio::select! {
                 changed = self.changes.changed() => changed.expect("this has the sender"),
                 () = sleep_until(due.unwrap_or(now)), if due.is_some() => {}
@@ -353,26 +447,44 @@ impl HealthChecks {
 
     /// The services with the accepted results. A service is never published as passing before that is known. While a check has no result, the
     /// service keeps the results in `published`, and a new one is left out. `None` if that happens before this process has published anything.
-    pub(crate) fn to_publish(&self, definitions: &ServiceDefinitions, published: Option<&HostServices>) -> Option<HostServices> {
+    pub(crate) fn to_publish(
+        &self,
+        definitions: &ServiceDefinitions,
+        published: Option<&HostServices>,
+    ) -> Option<HostServices> {
         let mut services = self.with_results(definitions, &self.accepted);
-        let unknown = definitions.checks.iter().filter(|(key, check)| check.first_status.is_none() && !self.accepted.contains_key(key));
+        let unknown = definitions.checks.iter().filter(|(key, check)| {
+            check.first_status.is_none() && !self.accepted.contains_key(key)
+        });
         let unknown = unknown.filter(|(key, _)| !self.awaited.contains_key(key));
-        let unknown: BTreeSet<&ServiceKey> = unknown.filter_map(|(key, _)| key.service.as_ref()).collect();
+        let unknown: BTreeSet<&ServiceKey> = unknown
+            .filter_map(|(key, _)| key.service.as_ref())
+            .collect();
         if unknown.is_empty() {
             return Some(services);
         }
         let published = published?;
         let before = by_key(&published.entries);
         // Readers judge a port by the published checks, and these are still the former ones.
-        for waiting in services.entries.iter().filter(|entry| unknown.contains(&entry.key())) {
+        for waiting in services
+            .entries
+            .iter()
+            .filter(|entry| unknown.contains(&entry.key()))
+        {
             if published.unchecked_ports.contains(&waiting.port) {
                 services.unchecked_ports.insert(waiting.port);
             } else {
                 services.unchecked_ports.remove(&waiting.port);
             }
         }
-        services.entries.retain(|entry| !unknown.contains(&entry.key()) || before.contains_key(&entry.key()));
-        for entry in services.entries.iter_mut().filter(|entry| unknown.contains(&entry.key())) {
+        services
+            .entries
+            .retain(|entry| !unknown.contains(&entry.key()) || before.contains_key(&entry.key()));
+        for entry in services
+            .entries
+            .iter_mut()
+            .filter(|entry| unknown.contains(&entry.key()))
+        {
             entry.checks = before[&entry.key()].checks.clone();
             entry.awaits_check |= before[&entry.key()].awaits_check;
         }
@@ -385,18 +497,32 @@ impl HealthChecks {
     }
 
     fn with_results(&self, definitions: &ServiceDefinitions, results: &Results) -> HostServices {
-        let is_awaited = |key: &CheckKey| self.awaited.contains_key(key) && !results.contains_key(key);
+        let is_awaited =
+            |key: &CheckKey| self.awaited.contains_key(key) && !results.contains_key(key);
         let mut services = definitions.with_results(|key, check| match results.get(key) {
             Some(health) => Some(health.clone()),
             None if is_awaited(key) => Some(failing(AWAITED.to_owned())),
-            None => check.first_status.map(|status| Health { status, output: String::new() }),
+            None => check.first_status.map(|status| Health {
+                status,
+                output: String::new(),
+            }),
         });
-        let awaited: BTreeSet<_> = self.awaited.keys().filter(|key| is_awaited(key)).map(|key| &key.service).collect();
-        let failed: BTreeSet<_> = results.iter().filter(|(_, health)| is_failing(health)).map(|(key, _)| &key.service).collect();
+        let awaited: BTreeSet<_> = self
+            .awaited
+            .keys()
+            .filter(|key| is_awaited(key))
+            .map(|key| &key.service)
+            .collect();
+        let failed: BTreeSet<_> = results
+            .iter()
+            .filter(|(_, health)| is_failing(health))
+            .map(|(key, _)| &key.service)
+            .collect();
         for entry in &mut services.entries {
             // The checks of the whole host count for the instances with an id.
-            let is_in =
-                |set: &BTreeSet<&Option<ServiceKey>>| set.contains(&Some(entry.key())) || (entry.id.is_some() && set.contains(&None));
+            let is_in = |set: &BTreeSet<&Option<ServiceKey>>| {
+                set.contains(&Some(entry.key())) || (entry.id.is_some() && set.contains(&None))
+            };
             entry.awaits_check = is_in(&awaited) && !is_in(&failed);
         }
         services
@@ -422,18 +548,41 @@ impl HealthChecks {
     pub(crate) fn problems(&self, published: &HostServices) -> Vec<Symptom> {
         let entries = by_key(&published.entries);
         let describe = |(key, failure): (&CheckKey, &Failure)| {
-            let output = if failure.output.is_empty() { "`hivemind service list` shows its state" } else { &failure.output };
+            let output = if failure.output.is_empty() {
+                "`hivemind service list` shows its state"
+            } else {
+                &failure.output
+            };
             let Some(service) = &key.service else {
                 let message = format!("the health check {:?} of the host fails: {output}", key.id);
-                return Some(Symptom::new(ProblemKind::Role, &format!("check/{}", key.id), message));
+                return Some(Symptom::new(
+                    ProblemKind::Role,
+                    &format!("check/{}", key.id),
+                    message,
+                ));
             };
             let entry = entries.get(service).filter(|entry| entry.drain.is_none())?;
-            let id = entry.id.as_ref().map(|id| format!(" with the id {id:?}")).unwrap_or_default();
-            let message = format!("the health check of the service `{}` on port {}{id} fails: {output}", entry.label(), entry.port);
+            let id = entry
+                .id
+                .as_ref()
+                .map(|id| format!(" with the id {id:?}"))
+                .unwrap_or_default();
+            let message = format!(
+                "the health check of the service `{}` on port {}{id} fails: {output}",
+                entry.label(),
+                entry.port
+            );
             // The voters report the loss of the last instance with the same id.
-            Some(Symptom::new(ProblemKind::Role, "unhealthy", message).about(ProblemSubject::Service(entry.label().to_string())))
+            Some(
+                Symptom::new(ProblemKind::Role, "unhealthy", message)
+                    .about(ProblemSubject::Service(entry.label().to_string())),
+            )
         };
-        self.failures.iter().filter_map(describe).chain(self.flaps.problems()).collect()
+        self.failures
+            .iter()
+            .filter_map(describe)
+            .chain(self.flaps.problems())
+            .collect()
     }
 }
 
@@ -449,7 +598,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_failure_right_after_the_first_result_is_returned_at_once_and_further_changes_once_a_second() {
+    async fn a_failure_right_after_the_first_result_is_returned_at_once_and_further_changes_once_a_second()
+     {
         let mut checks = HealthChecks::new(ProblemSources::default());
         let start = Instant::now();
         for (port, status, seconds) in [
@@ -459,10 +609,21 @@ mod tests {
             (81, HealthStatus::Failing, 1),
             (81, HealthStatus::Passing, 2),
         ] {
-            let health = Health { status, output: String::new() };
-            checks.latest.send_modify(|results| drop(results.insert(key(port), health)));
+            let health = Health {
+                status,
+                output: String::new(),
+            };
+            checks
+                .latest
+                .send_modify(|results| drop(results.insert(key(port), health)));
             checks.changed().await;
-            assert_eq!((checks.accepted[&key(port)].status, start.elapsed().as_secs()), (status, seconds));
+            assert_eq!(
+                (
+                    checks.accepted[&key(port)].status,
+                    start.elapsed().as_secs()
+                ),
+                (status, seconds)
+            );
         }
     }
 
@@ -471,12 +632,22 @@ mod tests {
         let mut checks = HealthChecks::new(ProblemSources::default());
         let start = Instant::now();
         for (output, seconds) in [("answers 500", 0), ("answers 404", 30)] {
-            checks.latest.send_modify(|results| drop(results.insert(key(80), failing(output.to_owned()))));
+            checks
+                .latest
+                .send_modify(|results| drop(results.insert(key(80), failing(output.to_owned()))));
             checks.changed().await;
-            assert_eq!((checks.accepted[&key(80)].output.as_str(), start.elapsed().as_secs()), (output, seconds));
+            assert_eq!(
+                (
+                    checks.accepted[&key(80)].output.as_str(),
+                    start.elapsed().as_secs()
+                ),
+                (output, seconds)
+            );
         }
         let mut published = HostServices::new(vec![ServiceEntry::new("web", 80)]);
-        assert!(matches!(&checks.problems(&published)[..], [problem] if problem.message.ends_with("fails: answers 500")));
+        assert!(
+            matches!(&checks.problems(&published)[..], [problem] if problem.message.ends_with("fails: answers 500"))
+        );
         published.entries[0].drain = Some(String::new());
         assert_eq!(checks.problems(&published), []);
     }
@@ -484,23 +655,52 @@ mod tests {
     #[tokio::test]
     async fn a_service_is_published_with_the_result_of_its_first_check() {
         let mut checks = HealthChecks::new(ProblemSources::default());
-        let mut services =
-            ServiceDefinitions { entries: vec![ServiceEntry::new("web", 80), ServiceEntry::new("db", 5432)], checks: Vec::new() };
-        let unchecked = checks.to_publish(&services, None).expect("nothing is missing");
+        let mut services = ServiceDefinitions {
+            entries: vec![ServiceEntry::new("web", 80), ServiceEntry::new("db", 5432)],
+            checks: Vec::new(),
+        };
+        let unchecked = checks
+            .to_publish(&services, None)
+            .expect("nothing is missing");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut check = CheckSpec::default();
-        check.probe = Probe::Url(UrlProbe::new(format!("tcp://{}", listener.local_addr().unwrap())));
+        check.probe = Probe::Url(UrlProbe::new(format!(
+            "tcp://{}",
+            listener.local_addr().unwrap()
+        )));
         check.timeout = Duration::from_secs(30);
         services.checks.push((key(80), check));
         checks.set(&services, &Reports::new());
-        assert_eq!(checks.to_publish(&services, None), None, "after a start, what was published before stays");
-        assert_eq!(checks.to_publish(&services, Some(&unchecked)), Some(unchecked), "a service that gets a check stays as it was");
+        assert_eq!(
+            checks.to_publish(&services, None),
+            None,
+            "after a start, what was published before stays"
+        );
+        assert_eq!(
+            checks.to_publish(&services, Some(&unchecked)),
+            Some(unchecked),
+            "a service that gets a check stays as it was"
+        );
         let without_web = HostServices::new(vec![ServiceEntry::new("db", 5432)]);
-        assert_eq!(checks.to_publish(&services, Some(&without_web)), Some(without_web), "a new service waits, but not the others");
+        assert_eq!(
+            checks.to_publish(&services, Some(&without_web)),
+            Some(without_web),
+            "a new service waits, but not the others"
+        );
         checks.changed().await;
         let checked = checks.to_publish(&services, None).expect("complete");
-        assert_eq!(checked.checks().map(|(_, check)| check.health.status).collect::<Vec<_>>(), [HealthStatus::Passing]);
+        assert_eq!(
+            checked
+                .checks()
+                .map(|(_, check)| check.health.status)
+                .collect::<Vec<_>>(),
+            [HealthStatus::Passing]
+        );
         checks.set(&services, &Reports::new());
-        assert_eq!(checks.to_publish(&services, None), Some(checked), "an unchanged check keeps its result");
+        assert_eq!(
+            checks.to_publish(&services, None),
+            Some(checked),
+            "an unchanged check keeps its result"
+        );
     }
 }

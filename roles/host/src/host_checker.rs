@@ -24,15 +24,28 @@ impl HostChecker {
     pub fn new(host: HostDefinition, problems: ProblemReporter) -> Self {
         let sources = ProblemSources::new(problems);
         let checks = HealthChecks::new(sources.clone());
-        let mut checker = HostChecker { checks, host: host.clone(), returned: None, is_new: true, problems: sources.source() };
+        let mut checker = HostChecker {
+            checks,
+            host: host.clone(),
+            returned: None,
+            is_new: true,
+            problems: sources.source(),
+        };
         checker.update(host);
         checker
     }
 
     /// Continues with a new version of the host file. Unchanged checks keep their results.
     pub fn update(&mut self, host: HostDefinition) {
-        let HostDefinition { file, mut services, near_routes, route_options } = host;
-        services.checks.retain(|(_, check)| check.probe != Probe::Report);
+        let HostDefinition {
+            file,
+            mut services,
+            near_routes,
+            route_options,
+        } = host;
+        services
+            .checks
+            .retain(|(_, check)| check.probe != Probe::Report);
         self.checks.address = file.host.addresses.first().copied();
         self.checks.set(&services, &Reports::new());
         let host = HostDefinition::new(file, services, near_routes, route_options);
@@ -55,12 +68,16 @@ impl HostChecker {
         loop {
             self.checks.quick_results().await;
             self.checks.accept();
-            let mut services = self.checks.to_publish(&self.host.services, self.returned.as_ref());
+            let mut services = self
+                .checks
+                .to_publish(&self.host.services, self.returned.as_ref());
             if let Some(services) = &mut services {
                 self.checks.hold_back(services);
                 self.problems.report(self.checks.problems(services));
             }
-            if let Some(services) = services.filter(|services| self.is_new || self.returned.as_ref() != Some(services)) {
+            if let Some(services) =
+                services.filter(|services| self.is_new || self.returned.as_ref() != Some(services))
+            {
                 self.is_new = false;
                 return self.returned.insert(services).clone();
             }
@@ -75,15 +92,24 @@ impl HostChecker {
     }
 
     /// Like [`update`](Self::update), for the released shape of a host.
-    #[deprecated(since = "0.1.2", note = "use `update`, which has all options of services")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "use `update`, which has all options of services"
+    )]
     pub fn set(&mut self, host: HostFile) {
         self.update(host.into());
     }
 
     /// Like [`next_sections`](Self::next_sections), but returns the released shape of the host.
-    #[deprecated(since = "0.1.2", note = "use `next_sections`, which has all options of services")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "use `next_sections`, which has all options of services"
+    )]
     pub async fn next(&mut self) -> HostFile {
         let services = self.next_services().await;
-        HostFile { service: (&services).into(), ..self.host.file.clone() }
+        HostFile {
+            service: (&services).into(),
+            ..self.host.file.clone()
+        }
     }
 }

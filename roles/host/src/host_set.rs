@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 
 use hivemind_types::ids::NodeName;
 
-use crate::file::{self, FileProblem, HostDefinition, HostFile, HostFileError, HostFileRules, ParsedHost};
+use crate::file::{
+    self, FileProblem, HostDefinition, HostFile, HostFileError, HostFileRules, ParsedHost,
+};
 use crate::file_content::{FileContent, is_host_file};
 use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
 
@@ -34,36 +36,64 @@ struct FileState {
 impl HostSet {
     /// Creates a set without hosts.
     pub fn new(rules: HostFileRules) -> Self {
-        HostSet { rules, files: BTreeMap::new(), reported: ReportedErrors::default() }
+        HostSet {
+            rules,
+            files: BTreeMap::new(),
+            reported: ReportedErrors::default(),
+        }
     }
 
     /// The active hosts, by name.
     pub fn hosts(&self) -> BTreeMap<&NodeName, &HostFile> {
-        self.active().into_iter().map(|(name, host)| (name, &host.file)).collect()
+        self.active()
+            .into_iter()
+            .map(|(name, host)| (name, &host.file))
+            .collect()
     }
 
     fn active(&self) -> BTreeMap<&NodeName, &HostDefinition> {
-        self.files.values().filter_map(|state| state.active.as_ref()).map(|host| (host.name(), host)).collect()
+        self.files
+            .values()
+            .filter_map(|state| state.active.as_ref())
+            .map(|host| (host.name(), host))
+            .collect()
     }
 
     /// Updates the hosts from files that were read again and files that were removed. Other files keep their state.
     /// Paths that are not [host files](is_host_file) are ignored.
-    pub fn update(&mut self, mut read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
+    pub fn update(
+        &mut self,
+        mut read: BTreeMap<PathBuf, FileContent>,
+        removed: &BTreeSet<PathBuf>,
+    ) -> FolderChange {
         read.retain(|path, _| is_host_file(path));
         self.update_all(read, removed).convert()
     }
 
     /// Like [`update`](Self::update), but accepts any file name.
-    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderUpdate {
-        let before: BTreeMap<NodeName, HostDefinition> =
-            self.active().into_iter().map(|(name, host)| (name.clone(), host.clone())).collect();
+    pub(crate) fn update_all(
+        &mut self,
+        read: BTreeMap<PathBuf, FileContent>,
+        removed: &BTreeSet<PathBuf>,
+    ) -> FolderUpdate {
+        let before: BTreeMap<NodeName, HostDefinition> = self
+            .active()
+            .into_iter()
+            .map(|(name, host)| (name.clone(), host.clone()))
+            .collect();
         let mut change = FolderUpdate::default();
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
-            let parsed = content.bytes(&path).and_then(|bytes| file::parse_host(&path, bytes, None, &self.rules));
+            let parsed = content
+                .bytes(&path)
+                .and_then(|bytes| file::parse_host(&path, bytes, None, &self.rules));
             let state = self.files.entry(path).or_default();
             match parsed {
-                Ok(ParsedHost { host, name_location, .. }) => {
+                Ok(ParsedHost {
+                    host,
+                    name_location,
+                    ..
+                }) => {
                     state.latest = Some(host);
                     state.name_location = name_location;
                     state.errors.clear();
@@ -74,8 +104,16 @@ impl HostSet {
         let conflicts = self.activate_latest();
         self.report_errors(&conflicts, &mut change);
         let after = self.active();
-        change.changed = after.values().filter(|host| before.get(host.name()) != Some(**host)).map(|host| (*host).clone()).collect();
-        change.removed = before.keys().filter(|name| !after.contains_key(name)).cloned().collect();
+        change.changed = after
+            .values()
+            .filter(|host| before.get(host.name()) != Some(**host))
+            .map(|host| (*host).clone())
+            .collect();
+        change.removed = before
+            .keys()
+            .filter(|name| !after.contains_key(name))
+            .cloned()
+            .collect();
         change
     }
 
@@ -90,10 +128,18 @@ impl HostSet {
         loop {
             let mut owners: BTreeMap<&NodeName, &PathBuf> = BTreeMap::new();
             for (path, state) in &self.files {
-                let host = if losers.contains_key(path) { &state.active } else { &state.latest };
+                let host = if losers.contains_key(path) {
+                    &state.active
+                } else {
+                    &state.latest
+                };
                 let Some(host) = host else { continue };
                 let owner = owners.entry(host.name()).or_insert(path);
-                if state.active.as_ref().is_some_and(|active| active.name() == host.name()) {
+                if state
+                    .active
+                    .as_ref()
+                    .is_some_and(|active| active.name() == host.name())
+                {
                     *owner = path;
                 }
             }
@@ -121,15 +167,38 @@ impl HostSet {
 
     fn report_errors(&mut self, conflicts: &BTreeMap<PathBuf, PathBuf>, change: &mut FolderUpdate) {
         let errors_of = |(path, state): (&PathBuf, &FileState)| {
-            let conflict = conflicts.get(path).zip(state.latest.as_ref()).map(|(other, host)| name_conflict(path, state, host, other));
-            state.errors.iter().cloned().chain(conflict).collect::<Vec<_>>()
+            let conflict = conflicts
+                .get(path)
+                .zip(state.latest.as_ref())
+                .map(|(other, host)| name_conflict(path, state, host, other));
+            state
+                .errors
+                .iter()
+                .cloned()
+                .chain(conflict)
+                .collect::<Vec<_>>()
         };
-        self.reported.update(self.files.iter().flat_map(errors_of).collect(), change);
+        self.reported
+            .update(self.files.iter().flat_map(errors_of).collect(), change);
     }
 }
 
-fn name_conflict(path: &Path, state: &FileState, host: &HostDefinition, other: &Path) -> HostFileError {
+fn name_conflict(
+    path: &Path,
+    state: &FileState,
+    host: &HostDefinition,
+    other: &Path,
+) -> HostFileError {
     let (line, column) = state.name_location;
-    let problem = FileProblem::DuplicateHostName { name: host.name().to_string(), other: other.to_owned() };
-    HostFileError { file: path.to_owned(), line, column, key: "name".to_owned(), problem }
+    let problem = FileProblem::DuplicateHostName {
+        name: host.name().to_string(),
+        other: other.to_owned(),
+    };
+    HostFileError {
+        file: path.to_owned(),
+        line,
+        column,
+        key: "name".to_owned(),
+        problem,
+    }
 }

@@ -4,7 +4,9 @@ use std::error::Error;
 use std::io::{self, ErrorKind};
 
 use hivemind_net::grpc::{HealthCall, HealthError};
-use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION};
+use hivemind_net::http::header::{
+    CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION,
+};
 use hivemind_net::http::{HeaderMap, HttpSender, Method, SendError, StatusCode, request};
 use hivemind_sections::catalog::{Redirects, UrlProbe};
 use hivemind_sections::{HealthStatus, Url};
@@ -44,16 +46,34 @@ impl Step {
     fn first(url: CheckUrl, probe: &UrlProbe) -> Option<Self> {
         let mut headers = HeaderMap::new();
         for (name, value) in &probe.headers {
-            headers.insert(name.parse::<HeaderName>().ok()?, HeaderValue::from_bytes(value.as_bytes()).ok()?);
+            headers.insert(
+                name.parse::<HeaderName>().ok()?,
+                HeaderValue::from_bytes(value.as_bytes()).ok()?,
+            );
         }
         let method = probe.method().parse().ok()?;
-        Some(Step { url, method, headers, body: probe.request_body.clone(), server_name: probe.server_name.clone() })
+        Some(Step {
+            url,
+            method,
+            headers,
+            body: probe.request_body.clone(),
+            server_name: probe.server_name.clone(),
+        })
     }
 
     /// The name for which the certificate must be valid. `None` without TLS.
     fn tls_host(&self) -> Option<&str> {
-        let in_header = self.headers.get(HOST).and_then(|site| site.to_str().ok()).map(|site| Url::without_scheme(site).host());
-        self.url.scheme.is_tls().then(|| self.server_name.as_deref().or(in_header).unwrap_or(self.url.host()))
+        let in_header = self
+            .headers
+            .get(HOST)
+            .and_then(|site| site.to_str().ok())
+            .map(|site| Url::without_scheme(site).host());
+        self.url.scheme.is_tls().then(|| {
+            self.server_name
+                .as_deref()
+                .or(in_header)
+                .unwrap_or(self.url.host())
+        })
     }
 
     fn follow(&mut self, status: StatusCode, target: CheckUrl) {
@@ -62,7 +82,10 @@ impl Step {
             self.headers.clear();
             self.server_name = None;
         }
-        if !matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT) {
+        if !matches!(
+            status,
+            StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT
+        ) {
             self.body.clear();
             if self.method != Method::HEAD {
                 self.method = Method::GET;
@@ -82,12 +105,16 @@ impl Response {
         if status == StatusCode::TOO_MANY_REQUESTS {
             return Ok((HealthStatus::Warning, format!("{url} answers {status}")));
         }
-        let is_good = status.is_success() || (status.is_redirection() && probe.redirects == Redirects::Pass);
+        let is_good =
+            status.is_success() || (status.is_redirection() && probe.redirects == Redirects::Pass);
         if !is_good {
             return Err(format!("{url} answers {status}"));
         }
         if !self.has_text {
-            return Err(format!("the answer of {url} does not contain `{}`", probe.body.as_deref().unwrap_or_default()));
+            return Err(format!(
+                "the answer of {url} does not contain `{}`",
+                probe.body.as_deref().unwrap_or_default()
+            ));
         }
         Ok((HealthStatus::Passing, String::new()))
     }
@@ -108,38 +135,65 @@ impl HttpProbe {
 
     async fn run_grpc(&mut self, step: Step, probe: &UrlProbe) -> Result<(), String> {
         let url = &step.url;
-        let call = HealthCall::new(&url.address, url.scheme.is_tls(), &url.path[1..], step.headers.clone());
+        let call = HealthCall::new(
+            &url.address,
+            url.scheme.is_tls(),
+            &url.path[1..],
+            step.headers.clone(),
+        );
         let call = call.map_err(|error| format!("{url}: {error}"))?;
         let stream = connect(&url.address).await?;
         match call.send(self.sender(probe), stream, step.tls_host()).await {
-            Err(HealthError::Tls(error)) => Err(format!("no valid answer from {url}: {}", self.tls_failure(&error))),
+            Err(HealthError::Tls(error)) => Err(format!(
+                "no valid answer from {url}: {}",
+                self.tls_failure(&error)
+            )),
             result => result.map_err(|error| format!("{url}: {error}")),
         }
     }
 
-    async fn run_http(&mut self, mut step: Step, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
+    async fn run_http(
+        &mut self,
+        mut step: Step,
+        probe: &UrlProbe,
+    ) -> Result<(HealthStatus, String), String> {
         let first = step.url.clone();
         for _ in 0..MAX_REQUESTS {
             let url = &step.url;
             let stream = connect(&url.address).await?;
-            let response = self.send(stream, &step, probe).await.map_err(|error| format!("no valid answer from {url}: {error}"))?;
+            let response = self
+                .send(stream, &step, probe)
+                .await
+                .map_err(|error| format!("no valid answer from {url}: {error}"))?;
             if probe.redirects != Redirects::Follow || !response.is_redirect() {
                 return response.judge(url, probe);
             }
             let status = response.status;
-            let target = response.location.and_then(|location| redirect::target(url, location.as_bytes()));
-            let target = target.ok_or_else(|| format!("{url} answers {status} without a location that a check can request"))?;
+            let target = response
+                .location
+                .and_then(|location| redirect::target(url, location.as_bytes()));
+            let target = target.ok_or_else(|| {
+                format!("{url} answers {status} without a location that a check can request")
+            })?;
             step.follow(status, target);
         }
         Err(format!("{first} redirects {MAX_REQUESTS} times in a row"))
     }
 
-    async fn send(&mut self, stream: TcpStream, step: &Step, probe: &UrlProbe) -> Result<Response, Box<dyn Error + Send + Sync>> {
+    async fn send(
+        &mut self,
+        stream: TcpStream,
+        step: &Step,
+        probe: &UrlProbe,
+    ) -> Result<Response, Box<dyn Error + Send + Sync>> {
         // Each check has a new connection, which shows that the service accepts them.
-        let request = request(step.method.clone(), &step.url.address, &step.url.path).header(CONNECTION, "close");
+        let request = request(step.method.clone(), &step.url.address, &step.url.path)
+            .header(CONNECTION, "close");
         let mut request = request.body(step.body.clone())?;
         if !step.body.is_empty() || ![Method::GET, Method::HEAD].contains(&step.method) {
-            request.headers_mut().insert(CONTENT_LENGTH, step.body.len().into());
+            request
+                .headers_mut()
+                .insert(CONTENT_LENGTH, step.body.len().into());
         }
         request.headers_mut().extend(step.headers.clone());
         let mut connection = match self.sender(probe).open(stream, step.tls_host()).await {
@@ -147,32 +201,47 @@ impl HttpProbe {
             connection => connection?,
         };
         let answer = connection.send(request).await?;
-        let mut response = Response { status: answer.status, location: answer.headers.get(LOCATION).cloned(), has_text: true };
+        let mut response = Response {
+            status: answer.status,
+            location: answer.headers.get(LOCATION).cloned(),
+            has_text: true,
+        };
         let is_last = probe.redirects != Redirects::Follow || !response.is_redirect();
-        if let Some(expected) = probe.body.as_ref().filter(|text| is_last && !text.is_empty()) {
+        if let Some(expected) = probe
+            .body
+            .as_ref()
+            .filter(|text| is_last && !text.is_empty())
+        {
             response.has_text = answer.contains(expected.as_bytes()).await?;
         }
         Ok(response)
     }
 
     fn sender(&mut self, probe: &UrlProbe) -> &HttpSender {
-        self.sender.get_or_insert_with(|| match probe.accepts_any_certificate {
-            true => HttpSender::accepting_any_certificate(),
-            false => HttpSender::default(),
-        })
+        self.sender
+            .get_or_insert_with(|| match probe.accepts_any_certificate {
+                true => HttpSender::accepting_any_certificate(),
+                false => HttpSender::default(),
+            })
     }
 
     /// Describes a failed handshake. The next one loads the trusted certificates again.
     fn tls_failure(&mut self, error: &io::Error) -> String {
         self.sender = None;
-        let advice = if error.kind() == ErrorKind::NotFound { "; to accept any certificate, set check_verify = false" } else { "" };
+        let advice = if error.kind() == ErrorKind::NotFound {
+            "; to accept any certificate, set check_verify = false"
+        } else {
+            ""
+        };
         format!("{error}{advice}")
     }
 }
 
 /// Opens a TCP connection to `host:port`.
 async fn connect(address: &str) -> Result<TcpStream, String> {
-    hivemind_net::connect_to(address).await.map_err(|error| format!("cannot connect to {address}: {error}"))
+    hivemind_net::connect_to(address)
+        .await
+        .map_err(|error| format!("cannot connect to {address}: {error}"))
 }
 
 #[cfg(test)]
@@ -215,13 +284,34 @@ mod tests {
         assert_eq!(probe(ok, Some("ready")).await, passing);
         assert_eq!(probe("HTTP/1.0 302 Found\r\n\r\n", None).await, passing);
         let missing = probe(ok, Some("Ready")).await;
-        assert!(missing.as_ref().is_err_and(|error| error.ends_with("/health does not contain `Ready`")), "{missing:?}");
+        assert!(
+            missing
+                .as_ref()
+                .is_err_and(|error| error.ends_with("/health does not contain `Ready`")),
+            "{missing:?}"
+        );
         let after = |bytes| format!("HTTP/1.0 200 OK\r\n\r\n{}ready", "x".repeat(bytes));
         assert_eq!(probe(&after((64 << 10) - 5), Some("ready")).await, passing);
-        assert!(probe(&after((64 << 10) - 4), Some("ready")).await.is_err(), "only 64 KiB are searched");
-        let failing = probe("HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n", None).await;
-        assert!(failing.as_ref().is_err_and(|error| error.ends_with("/health answers 503 Service Unavailable")), "{failing:?}");
-        let busy = probe("HTTP/1.1 429 Too Many Requests\r\ncontent-length: 0\r\n\r\n", Some("ready")).await;
+        assert!(
+            probe(&after((64 << 10) - 4), Some("ready")).await.is_err(),
+            "only 64 KiB are searched"
+        );
+        let failing = probe(
+            "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n",
+            None,
+        )
+        .await;
+        assert!(
+            failing
+                .as_ref()
+                .is_err_and(|error| error.ends_with("/health answers 503 Service Unavailable")),
+            "{failing:?}"
+        );
+        let busy = probe(
+            "HTTP/1.1 429 Too Many Requests\r\ncontent-length: 0\r\n\r\n",
+            Some("ready"),
+        )
+        .await;
         assert_eq!(busy.map(|(status, _)| status), Ok(HealthStatus::Warning));
         for text in ["", "SSH-2.0-x\r\n"] {
             let invalid = probe(text, None).await;
@@ -234,8 +324,13 @@ mod tests {
         let certificate = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         let key = PrivateKeyDer::try_from(certificate.signing_key.serialize_der()).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let server = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
-        let server = server.with_no_client_auth().with_single_cert(vec![certificate.cert.der().clone()], key).unwrap();
+        let server = ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .unwrap();
+        let server = server
+            .with_no_client_auth()
+            .with_single_cert(vec![certificate.cert.der().clone()], key)
+            .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         tokio::spawn(async move {
@@ -249,7 +344,15 @@ mod tests {
         let mut target = UrlProbe::new(format!("https://{address}/health"));
         let refused = HttpProbe::default().run(&target).await;
         target.accepts_any_certificate = true;
-        assert_eq!(HttpProbe::default().run(&target).await, Ok((HealthStatus::Passing, String::new())));
-        assert!(refused.as_ref().is_err_and(|error| error.contains("certificate")), "{refused:?}");
+        assert_eq!(
+            HttpProbe::default().run(&target).await,
+            Ok((HealthStatus::Passing, String::new()))
+        );
+        assert!(
+            refused
+                .as_ref()
+                .is_err_and(|error| error.contains("certificate")),
+            "{refused:?}"
+        );
     }
 }

@@ -30,7 +30,10 @@ pub struct MergedHost {
 
 /// A content of one file, and the host with it.
 #[derive(Debug)]
-#[cfg_attr(not(feature = "io"), allow(dead_code, reason = "only the role tries files out"))]
+#[cfg_attr(
+    not(feature = "io"),
+    allow(dead_code, reason = "only the role tries files out")
+)]
 struct Trial {
     path: PathBuf,
     content: FileContent,
@@ -51,7 +54,14 @@ enum ActiveVersion {
 impl MergedHost {
     /// Creates the host `name`, before any file is read.
     pub fn new(name: NodeName, rules: HostFileRules) -> Self {
-        MergedHost { name, rules, files: BTreeMap::new(), active: ActiveVersion::Unknown, reported: ReportedErrors::default(), trial: None }
+        MergedHost {
+            name,
+            rules,
+            files: BTreeMap::new(),
+            active: ActiveVersion::Unknown,
+            reported: ReportedErrors::default(),
+            trial: None,
+        }
     }
 
     /// The active version, if the files have been valid together.
@@ -67,17 +77,27 @@ impl MergedHost {
     ///
     /// [`FolderUpdate::removed`] contains the host if there are no files. This includes the first call: it withdraws what
     /// an earlier process published.
-    pub fn update(&mut self, mut read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
+    pub fn update(
+        &mut self,
+        mut read: BTreeMap<PathBuf, FileContent>,
+        removed: &BTreeSet<PathBuf>,
+    ) -> FolderChange {
         read.retain(|path, _| is_host_file(path));
         self.update_all(read, removed).convert()
     }
 
     /// Like [`update`](Self::update), but accepts any file name.
-    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderUpdate {
+    pub(crate) fn update_all(
+        &mut self,
+        read: BTreeMap<PathBuf, FileContent>,
+        removed: &BTreeSet<PathBuf>,
+    ) -> FolderUpdate {
         self.trial = None;
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
-            let parsed = content.bytes(&path).and_then(|bytes| ParsedFile::parse(&path, bytes, &self.name, &self.rules));
+            let parsed = content
+                .bytes(&path)
+                .and_then(|bytes| ParsedFile::parse(&path, bytes, &self.name, &self.rules));
             self.files.insert(path, parsed);
         }
         self.activate(self.merge())
@@ -88,12 +108,18 @@ impl MergedHost {
         let mut change = FolderUpdate::default();
         let errors = match merged {
             Ok(host) => {
-                let version = if self.files.is_empty() { ActiveVersion::Empty } else { ActiveVersion::Host(Box::new(host)) };
+                let version = if self.files.is_empty() {
+                    ActiveVersion::Empty
+                } else {
+                    ActiveVersion::Host(Box::new(host))
+                };
                 if version != self.active {
                     self.active = version;
                     match &self.active {
                         ActiveVersion::Host(host) => change.changed.push((**host).clone()),
-                        ActiveVersion::Unknown | ActiveVersion::Empty => change.removed.push(self.name.clone()),
+                        ActiveVersion::Unknown | ActiveVersion::Empty => {
+                            change.removed.push(self.name.clone())
+                        }
                     }
                 }
                 Vec::new()
@@ -106,8 +132,18 @@ impl MergedHost {
 
     /// Merges all files, or returns all their errors.
     fn merge(&self) -> Result<HostDefinition, Vec<HostFileError>> {
-        let valid: Vec<&ParsedFile> = self.files.values().filter_map(|file| file.as_ref().ok()).collect();
-        let mut errors: Vec<HostFileError> = self.files.values().filter_map(|file| file.as_ref().err()).flatten().cloned().collect();
+        let valid: Vec<&ParsedFile> = self
+            .files
+            .values()
+            .filter_map(|file| file.as_ref().ok())
+            .collect();
+        let mut errors: Vec<HostFileError> = self
+            .files
+            .values()
+            .filter_map(|file| file.as_ref().err())
+            .flatten()
+            .cloned()
+            .collect();
         match merge(&self.name, &valid, &self.rules) {
             Ok(host) if errors.is_empty() => return Ok(host),
             Ok(_) => {}
@@ -132,7 +168,9 @@ impl MergedHost {
     #[cfg(feature = "io")]
     pub(crate) fn add_file(&mut self, path: &Path, content: &FileContent) {
         self.trial = None;
-        let parsed = content.bytes(path).and_then(|bytes| ParsedFile::parse(path, bytes, &self.name, &self.rules));
+        let parsed = content
+            .bytes(path)
+            .and_then(|bytes| ParsedFile::parse(path, bytes, &self.name, &self.rules));
         self.files.insert(path.to_owned(), parsed);
     }
 
@@ -161,7 +199,11 @@ impl MergedHost {
 
     /// What the files would be if one of them had this content, or did not exist. Changes nothing.
     #[cfg(feature = "io")]
-    pub(crate) fn merge_with(&mut self, path: &Path, content: Option<&FileContent>) -> Result<HostDefinition, Vec<HostFileError>> {
+    pub(crate) fn merge_with(
+        &mut self,
+        path: &Path,
+        content: Option<&FileContent>,
+    ) -> Result<HostDefinition, Vec<HostFileError>> {
         let before = self.files.remove(path);
         if let Some(content) = content {
             self.add_file(path, content);
@@ -172,7 +214,12 @@ impl MergedHost {
             None => self.files.remove(path),
         };
         if let (Some(content), Some(Ok(parsed)), Ok(merged)) = (content, tried, &merged) {
-            self.trial = Some(Box::new(Trial { path: path.to_owned(), content: content.clone(), parsed, merged: merged.clone() }));
+            self.trial = Some(Box::new(Trial {
+                path: path.to_owned(),
+                content: content.clone(),
+                parsed,
+                merged: merged.clone(),
+            }));
         }
         merged
     }
@@ -181,7 +228,9 @@ impl MergedHost {
     #[cfg(feature = "io")]
     pub(crate) fn location_of(&self, service: &ServiceKey, except: &Path) -> Option<String> {
         let others = self.files.iter().filter(|(path, _)| *path != except);
-        others.filter_map(|(_, file)| file.as_ref().ok()).find_map(|file| file.location_of(service))
+        others
+            .filter_map(|(_, file)| file.as_ref().ok())
+            .find_map(|file| file.location_of(service))
     }
 }
 
@@ -196,15 +245,29 @@ mod tests {
 
     #[test]
     fn a_trial_counts_only_for_the_same_content_and_the_same_other_files() {
-        let mut host = MergedHost::new(NodeName::new("web1").unwrap(), HostFileRules::new("hive.").unwrap());
+        let mut host = MergedHost::new(
+            NodeName::new("web1").unwrap(),
+            HostFileRules::new("hive.").unwrap(),
+        );
         let path = Path::new("registered.toml");
-        let names = |update: FolderUpdate| Vec::from_iter(update.changed[0].services.entries.iter().map(|entry| entry.name.clone()));
+        let names = |update: FolderUpdate| {
+            Vec::from_iter(
+                update.changed[0]
+                    .services
+                    .entries
+                    .iter()
+                    .map(|entry| entry.name.clone()),
+            )
+        };
         for (tried, stored) in [("a", "a"), ("b", "c")] {
             host.merge_with(path, Some(&service(tried))).unwrap();
             assert_eq!(names(host.set_file(path, Some(&service(stored)))), [stored]);
         }
         host.merge_with(path, Some(&service("d"))).unwrap();
-        host.update_all(BTreeMap::from([("edited.toml".into(), service("e"))]), &BTreeSet::new());
+        host.update_all(
+            BTreeMap::from([("edited.toml".into(), service("e"))]),
+            &BTreeSet::new(),
+        );
         assert_eq!(names(host.set_file(path, Some(&service("d")))), ["e", "d"]);
     }
 }

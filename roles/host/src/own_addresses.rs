@@ -13,7 +13,8 @@ pub fn foreign_address(host: &HostFile, advertised: &[IpAddr]) -> Option<String>
     if advertised.iter().all(IpAddr::is_loopback) {
         return None;
     }
-    let is_foreign = |ip: &&IpAddr| is_private(**ip) && !advertised.contains(ip) && !is_local_address(**ip);
+    let is_foreign =
+        |ip: &&IpAddr| is_private(**ip) && !advertised.contains(ip) && !is_local_address(**ip);
     let address = host.host.addresses.iter().find(is_foreign)?;
     Some(format!(
         "the host files publish the address {address}, which this machine does not have; correct `addresses`. If other hosts reach this one \
@@ -33,10 +34,25 @@ mod tests {
             host.host.addresses = published.iter().map(|text| ip(text)).collect();
             foreign_address(&host, &[ip(advertised)])
         };
-        assert!(message(&["127.0.0.1", "10.255.255.77"], "10.255.255.78").is_some_and(|text| text.contains("10.255.255.77")));
+        assert!(
+            message(&["127.0.0.1", "10.255.255.77"], "10.255.255.78")
+                .is_some_and(|text| text.contains("10.255.255.77"))
+        );
         assert!(message(&["fdff::77"], "10.255.255.78").is_some());
-        assert_eq!(message(&["10.255.255.77"], "10.255.255.77"), None, "other nodes reach it there, for example by NAT");
-        assert_eq!(message(&["198.51.100.7"], "10.255.255.78"), None, "a public address of a translating router");
-        assert_eq!(message(&["10.255.255.77"], "127.0.0.1"), None, "an experiment on one machine");
+        assert_eq!(
+            message(&["10.255.255.77"], "10.255.255.77"),
+            None,
+            "other nodes reach it there, for example by NAT"
+        );
+        assert_eq!(
+            message(&["198.51.100.7"], "10.255.255.78"),
+            None,
+            "a public address of a translating router"
+        );
+        assert_eq!(
+            message(&["10.255.255.77"], "127.0.0.1"),
+            None,
+            "an experiment on one machine"
+        );
     }
 }

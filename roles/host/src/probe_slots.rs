@@ -35,13 +35,26 @@ impl ProbeSlots {
     }
 
     fn with_files(files: usize, problem: ProblemReporter) -> Self {
-        ProbeSlots { files: Semaphore::new(files), late_probes: AtomicUsize::new(0), problem }
+        ProbeSlots {
+            files: Semaphore::new(files),
+            late_probes: AtomicUsize::new(0),
+            problem,
+        }
     }
 
     /// Waits until a probe may run. Its check keeps its result meanwhile, because the delay says nothing about the service.
     pub(crate) async fn turn_for(&self, probe: &Probe) -> SemaphorePermit<'_> {
-        let files = if matches!(probe, Probe::Program(_)) { FILES_OF_PROGRAM } else { 1 };
-        let mut turn = std::pin::pin!(async { self.files.acquire_many(files).await.expect("the semaphore is never closed") });
+        let files = if matches!(probe, Probe::Program(_)) {
+            FILES_OF_PROGRAM
+        } else {
+            1
+        };
+        let mut turn = std::pin::pin!(async {
+            self.files
+                .acquire_many(files)
+                .await
+                .expect("the semaphore is never closed")
+        });
         if let Ok(turn) = timeout(PATIENCE, &mut turn).await {
             return turn;
         }
@@ -78,11 +91,20 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_probe_without_free_files_waits_and_is_a_problem_until_its_turn() {
         let (sender, mut problems) = watch::channel(Vec::new());
-        let slots = ProbeSlots::with_files(8, ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        let slots = ProbeSlots::with_files(
+            8,
+            ProblemReporter::new(move |problems| drop(sender.send_replace(problems))),
+        );
         let program = Probe::Program(Vec::new());
         let hanging = slots.turn_for(&program).await;
         let end_when_reported = async {
-            timeout(2 * PATIENCE, problems.wait_for(|problems| problems.len() == 1)).await.unwrap().unwrap();
+            timeout(
+                2 * PATIENCE,
+                problems.wait_for(|problems| problems.len() == 1),
+            )
+            .await
+            .unwrap()
+            .unwrap();
             drop(hanging);
         };
         let (_turn, ()) = tokio::join!(slots.turn_for(&program), end_when_reported);

@@ -58,7 +58,10 @@ impl ProbeTask {
         check.notes.clear();
         check.first_status = None;
         check.remove_after = None;
-        ProbeTask { service: service.filter(|_| matches!(check.probe, Probe::Program(_))), check }
+        ProbeTask {
+            service: service.filter(|_| matches!(check.probe, Probe::Program(_))),
+            check,
+        }
     }
 
     /// Sends a check that was written as a path to the address that the host publishes, if there is one.
@@ -92,15 +95,37 @@ impl ProbeTask {
             });
         };
         let mut abort = JoinSet::new();
-        abort.spawn(self.clone().run_supervised(start, slots, supervisor, report));
-        RunningProbe { task: self, _abort: abort, _permit: permit }
+        abort.spawn(
+            self.clone()
+                .run_supervised(start, slots, supervisor, report),
+        );
+        RunningProbe {
+            task: self,
+            _abort: abort,
+            _permit: permit,
+        }
     }
 
     /// Runs until the task is ended.
-    async fn run_supervised(self, start: Start, slots: Arc<ProbeSlots>, mut supervisor: Supervisor, report: impl Fn(Health)) {
-        while supervisor.must_restart(self.run(start, &slots, &report), std::future::pending::<()>()).await {
+    async fn run_supervised(
+        self,
+        start: Start,
+        slots: Arc<ProbeSlots>,
+        mut supervisor: Supervisor,
+        report: impl Fn(Health),
+    ) {
+        while supervisor
+            .must_restart(
+                self.run(start, &slots, &report),
+                std::future::pending::<()>(),
+            )
+            .await
+        {
             // The last result may be old. And while a check has none, the host publishes nothing after a start.
-            report(Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() });
+            report(Health {
+                status: HealthStatus::Failing,
+                output: "the task that runs the check has failed".to_owned(),
+            });
         }
     }
 
@@ -108,16 +133,28 @@ impl ProbeTask {
         let check = &self.check;
         let interval = check.interval.max(MIN_INTERVAL);
         let mut http = HttpProbe::default();
-        let mut state = State { has_failed: start == Start::Recheck { was_failing: true }, ..State::default() };
+        let mut state = State {
+            has_failed: start == Start::Recheck { was_failing: true },
+            ..State::default()
+        };
         let mut is_warming_up = start != Start::New;
         // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
         let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
         loop {
-            let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs_f64()));
+            let no_answer = |_| {
+                Err(format!(
+                    "no answer within {} s",
+                    check.timeout.as_secs_f64()
+                ))
+            };
             let turn = slots.turn_for(&check.probe).await;
             let result = match &check.probe {
-                Probe::Url(probe) => timeout(check.timeout, http.run(probe)).await.unwrap_or_else(no_answer),
-                Probe::Program(command) => program_probe::run(command, self.service.as_ref(), check.timeout).await,
+                Probe::Url(probe) => timeout(check.timeout, http.run(probe))
+                    .await
+                    .unwrap_or_else(no_answer),
+                Probe::Program(command) => {
+                    program_probe::run(command, self.service.as_ref(), check.timeout).await
+                }
                 _ => return,
             };
             drop(turn);
@@ -128,7 +165,9 @@ impl ProbeTask {
             is_warming_up &= status == HealthStatus::Failing;
             if is_warming_up {
                 // A deployment waits for the first success, and the interval can be an hour.
-                next_check = next_check.min(Instant::now() + WARM_UP.delay_after(state.failures.div_ceil(WARM_UP_PROBES)));
+                next_check = next_check.min(
+                    Instant::now() + WARM_UP.delay_after(state.failures.div_ceil(WARM_UP_PROBES)),
+                );
             }
             sleep_until(next_check).await;
             next_check = Instant::now() + interval;
@@ -157,8 +196,15 @@ struct State {
 impl State {
     /// Returns the new health if it changed. The first result counts at once.
     fn update(&mut self, check: &CheckSpec, status: HealthStatus, output: &str) -> Option<Health> {
-        let status = if status == HealthStatus::Failing { self.after_failure(check)? } else { self.after_success(check, status)? };
-        let health = Health { status, output: short_line(output) };
+        let status = if status == HealthStatus::Failing {
+            self.after_failure(check)?
+        } else {
+            self.after_success(check, status)?
+        };
+        let health = Health {
+            status,
+            output: short_line(output),
+        };
         (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health)
     }
 
@@ -166,7 +212,12 @@ impl State {
     fn after_failure(&mut self, check: &CheckSpec) -> Option<HealthStatus> {
         self.successes = 0;
         self.failures = self.failures.saturating_add(1);
-        let status = if self.failures >= check.failures || self.health.as_ref().is_none_or(|last| last.status == HealthStatus::Failing) {
+        let status = if self.failures >= check.failures
+            || self
+                .health
+                .as_ref()
+                .is_none_or(|last| last.status == HealthStatus::Failing)
+        {
             HealthStatus::Failing
         } else if (1..=self.failures).contains(&check.failures_before_warning) {
             HealthStatus::Warning
@@ -207,8 +258,15 @@ mod tests {
                     '!' => HealthStatus::Warning,
                     _ => HealthStatus::Failing,
                 };
-                let Some(Health { status, output }) = state.update(&check, status, &"x\ny".repeat(100)) else { return '.' };
-                assert!(output.len() == MAX_CHECK_OUTPUT && !output.contains('\n'), "{output}");
+                let Some(Health { status, output }) =
+                    state.update(&check, status, &"x\ny".repeat(100))
+                else {
+                    return '.';
+                };
+                assert!(
+                    output.len() == MAX_CHECK_OUTPUT && !output.contains('\n'),
+                    "{output}"
+                );
                 match status {
                     HealthStatus::Passing => 'P',
                     HealthStatus::Warning => 'W',
@@ -229,23 +287,45 @@ mod tests {
         check.failures = 3;
         check.successes = 2;
         let mut state = State::default();
-        let results = [Passing, Failing, Failing, Passing, Passing, Failing, Failing, Failing];
-        let changes = results.map(|status| state.update(&check, status, "").map(|health| health.status));
-        assert_eq!(changes, [Some(Passing), None, Some(Warning), None, Some(Passing), None, Some(Warning), Some(Failing)]);
+        let results = [
+            Passing, Failing, Failing, Passing, Passing, Failing, Failing, Failing,
+        ];
+        let changes =
+            results.map(|status| state.update(&check, status, "").map(|health| health.status));
+        assert_eq!(
+            changes,
+            [
+                Some(Passing),
+                None,
+                Some(Warning),
+                None,
+                Some(Passing),
+                None,
+                Some(Warning),
+                Some(Failing)
+            ]
+        );
     }
 
     #[test]
     fn another_reason_is_a_new_result() {
         let mut last = State::default();
-        let outputs = ["500", "500", "404"]
-            .map(|output| last.update(&CheckSpec::default(), HealthStatus::Failing, output).map(|health| health.output));
-        assert_eq!(outputs, [Some("500".to_owned()), None, Some("404".to_owned())]);
+        let outputs = ["500", "500", "404"].map(|output| {
+            last.update(&CheckSpec::default(), HealthStatus::Failing, output)
+                .map(|health| health.output)
+        });
+        assert_eq!(
+            outputs,
+            [Some("500".to_owned()), None, Some("404".to_owned())]
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
         let (sender, mut problems) = watch::channel(Vec::new());
-        let sources = ProblemSources::new(ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        let sources = ProblemSources::new(ProblemReporter::new(move |problems| {
+            drop(sender.send_replace(problems))
+        }));
         let (sender, mut results) = watch::channel(Results::new());
         // The task ends, because this check has nothing to probe.
         let task = ProbeTask::new(&CheckSpec::default(), None);
@@ -256,8 +336,22 @@ mod tests {
             sources.supervisor("checks web"),
             sender,
         );
-        problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("checks web"))).await.unwrap();
-        results.wait_for(|results| results.values().any(|health| health.status == HealthStatus::Failing)).await.unwrap();
+        problems
+            .wait_for(|problems| {
+                problems
+                    .iter()
+                    .any(|problem| problem.contains("checks web"))
+            })
+            .await
+            .unwrap();
+        results
+            .wait_for(|results| {
+                results
+                    .values()
+                    .any(|health| health.status == HealthStatus::Failing)
+            })
+            .await
+            .unwrap();
         drop(task);
         problems.wait_for(Vec::is_empty).await.unwrap();
     }

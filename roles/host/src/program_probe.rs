@@ -18,14 +18,28 @@ pub(crate) async fn run(
 ) -> Result<(HealthStatus, String), String> {
     let mut process = Process::new(command);
     process.deadline = timeout;
-    if let Some(ServiceSelector { name, port: Some(port) }) = service {
-        process.environment.insert("HIVEMIND_SERVICE".into(), name.into());
-        process.environment.insert("HIVEMIND_PORT".into(), port.to_string().into());
+    if let Some(ServiceSelector {
+        name,
+        port: Some(port),
+    }) = service
+    {
+        process
+            .environment
+            .insert("HIVEMIND_SERVICE".into(), name.into());
+        process
+            .environment
+            .insert("HIVEMIND_PORT".into(), port.to_string().into());
     }
     let program = process.program.display().to_string();
     let words = command.to_vec();
     // Whoever can change the program or a script could use the rights of the daemon.
-    match spawn_blocking(move || programs(&words).iter().try_for_each(|path| check_protected(path))).await {
+    match spawn_blocking(move || {
+        programs(&words)
+            .iter()
+            .try_for_each(|path| check_protected(path))
+    })
+    .await
+    {
         Ok(Ok(())) => {}
         Ok(Err(error)) => return Err(format!("{program} was not run: {error}")),
         Err(_) => return Err(format!("{program} was not run, because the daemon stops")),
@@ -38,37 +52,71 @@ pub(crate) async fn run(
         ProcessEnd::Exited(1) => Ok((HealthStatus::Warning, line)),
         ProcessEnd::Exited(status) => Err(format!("exit status {status}{separator}{line}")),
         ProcessEnd::Signaled(signal) => Err(format!("killed by signal {signal}{separator}{line}")),
-        ProcessEnd::DeadlineExceeded => Err(format!("no result within {} s{separator}{line}", timeout.as_secs_f64())),
+        ProcessEnd::DeadlineExceeded => Err(format!(
+            "no result within {} s{separator}{line}",
+            timeout.as_secs_f64()
+        )),
         ProcessEnd::Stopped => Err("stopped".to_owned()),
-        ProcessEnd::OutputLimitExceeded => Err(format!("killed because it printed more than {} bytes", process.limits.output)),
+        ProcessEnd::OutputLimitExceeded => Err(format!(
+            "killed because it printed more than {} bytes",
+            process.limits.output
+        )),
     }
 }
 
 /// Programs that run the script that their first argument names.
-const INTERPRETERS: [&str; 12] = ["ash", "bash", "dash", "ksh", "lua", "node", "perl", "php", "python", "ruby", "sh", "zsh"];
+const INTERPRETERS: [&str; 12] = [
+    "ash", "bash", "dash", "ksh", "lua", "node", "perl", "php", "python", "ruby", "sh", "zsh",
+];
 
 /// The files that a command executes: its program, and the programs and scripts among its arguments. Others are data.
 fn programs(command: &[String]) -> Vec<PathBuf> {
-    let Some((program, arguments)) = command.split_first() else { return Vec::new() };
-    let name = program.rsplit('/').next().unwrap_or_default().trim_end_matches(|char: char| char.is_ascii_digit() || char == '.');
-    let script = arguments.iter().position(|argument| !argument.starts_with('-')).filter(|_| INTERPRETERS.contains(&name));
+    let Some((program, arguments)) = command.split_first() else {
+        return Vec::new();
+    };
+    let name = program
+        .rsplit('/')
+        .next()
+        .unwrap_or_default()
+        .trim_end_matches(|char: char| char.is_ascii_digit() || char == '.');
+    let script = arguments
+        .iter()
+        .position(|argument| !argument.starts_with('-'))
+        .filter(|_| INTERPRETERS.contains(&name));
     // The working directory is `/`.
-    let files = arguments.iter().map(|argument| Path::new("/").join(argument)).enumerate();
-    let executed = files.filter(|(position, path)| path.is_file() && (Some(*position) == script || is_program(path)));
-    std::iter::once(PathBuf::from(program)).chain(executed.map(|(_, path)| path)).collect()
+    let files = arguments
+        .iter()
+        .map(|argument| Path::new("/").join(argument))
+        .enumerate();
+    let executed = files.filter(|(position, path)| {
+        path.is_file() && (Some(*position) == script || is_program(path))
+    });
+    std::iter::once(PathBuf::from(program))
+        .chain(executed.map(|(_, path)| path))
+        .collect()
 }
 
 /// Whether a file is executable, or starts like a script.
 fn is_program(path: &Path) -> bool {
     let mut start = [0; 2];
-    let is_executable = fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o111 != 0);
-    is_executable || File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok_and(|()| start == *b"#!")
+    let is_executable =
+        fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o111 != 0);
+    is_executable
+        || File::open(path)
+            .and_then(|mut file| file.read_exact(&mut start))
+            .is_ok_and(|()| start == *b"#!")
 }
 
 /// The first line that the program printed, on its standard output if there is any.
 fn first_line(output: &ProcessOutput) -> String {
     let texts = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    texts.iter().flat_map(|text| text.lines()).map(str::trim).find(|line| !line.is_empty()).unwrap_or_default().to_owned()
+    texts
+        .iter()
+        .flat_map(|text| text.lines())
+        .map(str::trim)
+        .find(|line| !line.is_empty())
+        .unwrap_or_default()
+        .to_owned()
 }
 
 #[cfg(test)]
@@ -77,7 +125,12 @@ mod tests {
 
     async fn run_shell(script: &str) -> Result<(HealthStatus, String), String> {
         let command = ["/bin/sh", "-c", script].map(str::to_owned).to_vec();
-        run(&command, Some(&"web:80".parse().unwrap()), Duration::from_secs(60)).await
+        run(
+            &command,
+            Some(&"web:80".parse().unwrap()),
+            Duration::from_secs(60),
+        )
+        .await
     }
 
     #[test]
@@ -89,23 +142,52 @@ mod tests {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
             path.to_str().unwrap().to_owned()
         };
-        let [script, plain, tool] = [file("script", "#!/bin/sh\n", 0o644), file("plain", "exit 0", 0o644), file("tool", "", 0o755)];
+        let [script, plain, tool] = [
+            file("script", "#!/bin/sh\n", 0o644),
+            file("plain", "exit 0", 0o644),
+            file("tool", "", 0o755),
+        ];
         let programs = |command: &[&str]| {
             let words: Vec<String> = command.iter().map(|&word| word.to_owned()).collect();
-            let paths = programs(&words).into_iter().map(|path| path.to_str().unwrap().to_owned());
+            let paths = programs(&words)
+                .into_iter()
+                .map(|path| path.to_str().unwrap().to_owned());
             paths.collect::<Vec<_>>()
         };
-        assert_eq!(programs(&["/usr/bin/timeout", "5", &script, &plain]), ["/usr/bin/timeout", &script]);
-        assert_eq!(programs(&["/usr/bin/python3.11", "-u", &plain, &plain]), ["/usr/bin/python3.11", &plain]);
-        assert_eq!(programs(&["/bin/sh", "-c", "exit 0", &tool]), ["/bin/sh", &tool]);
+        assert_eq!(
+            programs(&["/usr/bin/timeout", "5", &script, &plain]),
+            ["/usr/bin/timeout", &script]
+        );
+        assert_eq!(
+            programs(&["/usr/bin/python3.11", "-u", &plain, &plain]),
+            ["/usr/bin/python3.11", &plain]
+        );
+        assert_eq!(
+            programs(&["/bin/sh", "-c", "exit 0", &tool]),
+            ["/bin/sh", &tool]
+        );
     }
 
     #[tokio::test]
     async fn the_exit_status_decides_and_the_first_line_explains_it() {
-        assert_eq!(run_shell("echo fine").await, Ok((HealthStatus::Passing, String::new())));
-        let warning = run_shell("echo; echo $HIVEMIND_SERVICE is slow on $HIVEMIND_PORT; echo more; exit 1").await;
-        assert_eq!(warning, Ok((HealthStatus::Warning, "web is slow on 80".to_owned())));
-        assert_eq!(run_shell("echo broken >&2; exit 2").await, Err("exit status 2: broken".to_owned()));
-        assert_eq!(run_shell("kill -9 $$").await, Err("killed by signal 9".to_owned()));
+        assert_eq!(
+            run_shell("echo fine").await,
+            Ok((HealthStatus::Passing, String::new()))
+        );
+        let warning =
+            run_shell("echo; echo $HIVEMIND_SERVICE is slow on $HIVEMIND_PORT; echo more; exit 1")
+                .await;
+        assert_eq!(
+            warning,
+            Ok((HealthStatus::Warning, "web is slow on 80".to_owned()))
+        );
+        assert_eq!(
+            run_shell("echo broken >&2; exit 2").await,
+            Err("exit status 2: broken".to_owned())
+        );
+        assert_eq!(
+            run_shell("kill -9 $$").await,
+            Err("killed by signal 9".to_owned())
+        );
     }
 }

@@ -41,17 +41,37 @@ impl PublishedPorts {
         let reporter = problems.source();
         let mut supervisor = problems.supervisor("tries the published ports");
         let mut abort = JoinSet::new();
-        abort.spawn(async move { while supervisor.must_restart(run(&mut current, &reporter), pending::<()>()).await {} });
-        PublishedPorts { ports, _abort: abort }
+        abort.spawn(async move {
+            while supervisor
+                .must_restart(run(&mut current, &reporter), pending::<()>())
+                .await
+            {}
+        });
+        PublishedPorts {
+            ports,
+            _abort: abort,
+        }
     }
 
     /// Continues with what the host has just published.
     pub(crate) fn set(&self, services: &HostServices, of_host: &[IpAddr]) {
         let mut ports = Ports::new();
-        for entry in services.entries.iter().filter(|entry| has_passing_port(entry, services)) {
+        for entry in services
+            .entries
+            .iter()
+            .filter(|entry| has_passing_port(entry, services))
+        {
             let own: Option<IpAddr> = entry.address.parse().ok();
-            let addresses = if entry.address.is_empty() { of_host } else { own.as_slice() };
-            ports.extend(addresses.iter().map(|ip| (SocketAddr::new(*ip, entry.port), entry.label())));
+            let addresses = if entry.address.is_empty() {
+                of_host
+            } else {
+                own.as_slice()
+            };
+            ports.extend(
+                addresses
+                    .iter()
+                    .map(|ip| (SocketAddr::new(*ip, entry.port), entry.label())),
+            );
         }
         self.ports.send_replace(ports);
     }
@@ -59,7 +79,10 @@ impl PublishedPorts {
 
 /// Without a check that connects to it, a port may be one of UDP.
 fn has_passing_port(entry: &ServiceEntry, services: &HostServices) -> bool {
-    let passes = entry.checks.values().all(|check| check.health.status != HealthStatus::Failing);
+    let passes = entry
+        .checks
+        .values()
+        .all(|check| check.health.status != HealthStatus::Failing);
     passes && checks_port_of(services, entry) && entry.drain.is_none() && !entry.awaits_check
 }
 
@@ -78,7 +101,12 @@ async fn run(ports: &mut watch::Receiver<Ports>, reporter: &ProblemReporter) {
                 refused.insert(*address);
             }
         }
-        reporter.report(refused.intersection(&refused_before).map(|address| symptom(*address, &current[address])).collect());
+        reporter.report(
+            refused
+                .intersection(&refused_before)
+                .map(|address| symptom(*address, &current[address]))
+                .collect(),
+        );
         refused_before = refused;
     }
 }
@@ -88,8 +116,13 @@ async fn refuses(address: SocketAddr) -> bool {
     if !is_local_address(address.ip()) {
         return false;
     }
-    let Ok(Err(error)) = timeout(TIMEOUT, TcpStream::connect(address)).await else { return false };
-    matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable)
+    let Ok(Err(error)) = timeout(TIMEOUT, TcpStream::connect(address)).await else {
+        return false;
+    };
+    matches!(
+        error.kind(),
+        ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable
+    )
 }
 
 fn symptom(address: SocketAddr, service: &str) -> Symptom {
@@ -97,7 +130,8 @@ fn symptom(address: SocketAddr, service: &str) -> Symptom {
         "the service `{service}` refuses connections at its published address {address}, although its check passes; check that the \
          program listens there, and not only on loopback or with another version of IP, or correct `addresses` in the host files"
     );
-    Symptom::new(ProblemKind::Role, "refuses", message).about(ProblemSubject::Service(service.to_owned()))
+    Symptom::new(ProblemKind::Role, "refuses", message)
+        .about(ProblemSubject::Service(service.to_owned()))
 }
 
 #[cfg(test)]
@@ -111,7 +145,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_refusing_address_is_a_problem_only_while_the_check_of_its_port_passes() {
         let (sender, mut problems) = watch::channel(Vec::new());
-        let sources = ProblemSources::new(ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        let sources = ProblemSources::new(ProblemReporter::new(move |problems| {
+            drop(sender.send_replace(problems))
+        }));
         let closed = TcpSocket::new_v4().unwrap();
         closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = closed.local_addr().unwrap();
@@ -120,9 +156,24 @@ mod tests {
         let ports = PublishedPorts::start(&sources);
         for (status, count) in [(HealthStatus::Passing, 1), (HealthStatus::Failing, 0)] {
             let mut entry = ServiceEntry::new("web", address.port());
-            entry.checks.insert(String::new(), check.state(String::new(), Health { status, output: String::new() }));
+            entry.checks.insert(
+                String::new(),
+                check.state(
+                    String::new(),
+                    Health {
+                        status,
+                        output: String::new(),
+                    },
+                ),
+            );
             ports.set(&HostServices::new(vec![entry]), &[address.ip()]);
-            timeout(Duration::from_hours(24), problems.wait_for(|problems| problems.len() == count)).await.unwrap().unwrap();
+            timeout(
+                Duration::from_hours(24),
+                problems.wait_for(|problems| problems.len() == count),
+            )
+            .await
+            .unwrap()
+            .unwrap();
         }
     }
 }

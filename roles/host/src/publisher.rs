@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hivemind_sections::catalog::{ChangeRequest, ChangeResponse, HostServices, ServiceEntry};
-use hivemind_sections::{Health, HealthStatus, SectionError, ServiceRegistry, ServiceRequestError, ServiceSelector};
+use hivemind_sections::{
+    Health, HealthStatus, SectionError, ServiceRegistry, ServiceRequestError, ServiceSelector,
+};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::ids::Seq;
 use hivemind_types::internal::Symptom;
@@ -40,7 +42,10 @@ pub(crate) struct HostSettings {
     pub(crate) is_one_machine: bool,
 }
 
-pub(crate) type Request = (ChangeRequest, oneshot::Sender<Result<ChangeResponse, ServiceRequestError>>);
+pub(crate) type Request = (
+    ChangeRequest,
+    oneshot::Sender<Result<ChangeResponse, ServiceRequestError>>,
+);
 
 /// A queue of requests, and the registry that adds to it.
 pub(crate) fn queue() -> (ServiceRegistry, mpsc::Receiver<Request>) {
@@ -49,7 +54,10 @@ pub(crate) fn queue() -> (ServiceRegistry, mpsc::Receiver<Request>) {
         let requests = requests_in.clone();
         Box::pin(async move {
             let (response, received) = oneshot::channel();
-            requests.send((request, response)).await.map_err(|_| stopped())?;
+            requests
+                .send((request, response))
+                .await
+                .map_err(|_| stopped())?;
             received.await.map_err(|_| stopped())?
         })
     });
@@ -88,8 +96,17 @@ async fn at(time: Option<Instant>) {
 }
 
 impl<'a> Publisher<'a> {
-    pub(crate) fn new(node: &'a RoleContext, settings: &'a HostSettings, watch: &'a mut FolderWatch, problems: ProblemSources) -> Self {
-        let policy = Policy { host: node.name.clone(), rules: settings.rules.clone(), allow_programs: settings.allow_programs };
+    pub(crate) fn new(
+        node: &'a RoleContext,
+        settings: &'a HostSettings,
+        watch: &'a mut FolderWatch,
+        problems: ProblemSources,
+    ) -> Self {
+        let policy = Policy {
+            host: node.name.clone(),
+            rules: settings.rules.clone(),
+            allow_programs: settings.allow_programs,
+        };
         Publisher {
             node,
             settings,
@@ -121,7 +138,11 @@ impl<'a> Publisher<'a> {
     }
 
     /// Returns only if the watch fails. `facts` changes when the node first knows them, and with each drain and resume of the host.
-    pub(crate) async fn run(&mut self, requests: &mut mpsc::Receiver<Request>, mut facts: watch::Receiver<ClusterFacts>) {
+    pub(crate) async fn run(
+        &mut self,
+        requests: &mut mpsc::Receiver<Request>,
+        mut facts: watch::Receiver<ClusterFacts>,
+    ) {
         self.services.wait_for_first_results().await;
         loop {
             self.follow_burst(requests).await;
@@ -174,7 +195,10 @@ impl<'a> Publisher<'a> {
 
     /// Whether nothing keeps a new service from being published.
     fn is_in_order(&self) -> bool {
-        self.host.is_some() && self.file_errors.is_empty() && self.refused.is_none() && self.outcome.is_ok()
+        self.host.is_some()
+            && self.file_errors.is_empty()
+            && self.refused.is_none()
+            && self.outcome.is_ok()
     }
 
     /// Carries out requests, and answers them when their changes are published or deferred.
@@ -200,7 +224,11 @@ impl<'a> Publisher<'a> {
                 self.services.has_changed = true;
             }
             let response = self.services.handle(&request, self.watch).await;
-            responses.push((response, request.dry_run || request.changes.is_empty(), reply));
+            responses.push((
+                response,
+                request.dry_run || request.changes.is_empty(),
+                reply,
+            ));
             // The next request must see a service that this one has written to a file.
             self.settle().await;
         }
@@ -214,7 +242,9 @@ impl<'a> Publisher<'a> {
             match (&mut response, &self.outcome) {
                 (Ok(response), Ok(seq)) => response.seq = *seq,
                 (Ok(_), Err(error)) if !only_reads => {
-                    response = Err(ServiceRequestError::Unavailable(format!("all changes are saved, but the host {error}")));
+                    response = Err(ServiceRequestError::Unavailable(format!(
+                        "all changes are saved, but the host {error}"
+                    )));
                 }
                 _ => {}
             }
@@ -224,19 +254,34 @@ impl<'a> Publisher<'a> {
     }
 
     async fn update_files(&mut self, update: FolderUpdate) {
-        self.file_errors.retain(|file, _| !update.corrected.contains(file) && update.errors.iter().all(|error| error.file != *file));
+        self.file_errors.retain(|file, _| {
+            !update.corrected.contains(file)
+                && update.errors.iter().all(|error| error.file != *file)
+        });
         for error in &update.errors {
             // At once, for an operator who edits the files. Errors that stay are problems too.
             tracing::warn!("{error}");
-            let problem = format!("{error}. Until this is corrected, no change of the host files is published");
-            self.file_errors.entry(error.file.clone()).or_default().push(problem);
+            let problem = format!(
+                "{error}. Until this is corrected, no change of the host files is published"
+            );
+            self.file_errors
+                .entry(error.file.clone())
+                .or_default()
+                .push(problem);
         }
         self.services.has_changed = true;
         // Without any host file, the host still publishes its addresses, so that it has a name in DNS.
-        let empty = (!update.removed.is_empty()).then(|| HostFile::empty(self.node.name.clone()).into());
+        let empty =
+            (!update.removed.is_empty()).then(|| HostFile::empty(self.node.name.clone()).into());
         let mut contents = empty.into_iter().chain(update.changed);
-        let Some(newest) = contents.next() else { return };
-        self.refused = self.set_host(&newest).await.err().map(|error| (newest, error));
+        let Some(newest) = contents.next() else {
+            return;
+        };
+        self.refused = self
+            .set_host(&newest)
+            .await
+            .err()
+            .map(|error| (newest, error));
         // Only the first update has a further content: that from before the restart.
         if let Some(former) = contents.next().filter(|_| self.refused.is_some()) {
             drop(self.set_host(&former).await);
@@ -247,10 +292,18 @@ impl<'a> Publisher<'a> {
         let mut addresses = host.file.host.addresses.clone();
         // If the files name no address, the host has those at which other nodes reach it.
         if addresses.is_empty() {
-            addresses.extend(self.node.addresses.iter().filter(|address| self.settings.is_one_machine || !address.is_loopback()));
+            addresses.extend(
+                self.node
+                    .addresses
+                    .iter()
+                    .filter(|address| self.settings.is_one_machine || !address.is_loopback()),
+            );
         }
-        self.services.set_files(host, addresses.first().copied()).await?;
-        let has_content = self.host.is_some() || host.file != HostFile::empty(self.node.name.clone());
+        self.services
+            .set_files(host, addresses.first().copied())
+            .await?;
+        let has_content =
+            self.host.is_some() || host.file != HostFile::empty(self.node.name.clone());
         self.has_new_content = has_content || !self.settings.is_one_machine;
         self.host.insert(host.clone()).file.host.addresses = addresses;
         Ok(())
@@ -274,7 +327,12 @@ impl<'a> Publisher<'a> {
             && (self.has_new_content || services != *before)
         {
             log_health(before, &services);
-            self.outcome = publish(self.node, host.sections(&services), std::mem::take(&mut self.has_new_content)).await;
+            self.outcome = publish(
+                self.node,
+                host.sections(&services),
+                std::mem::take(&mut self.has_new_content),
+            )
+            .await;
             self.ports.set(&services, &host.file.host.addresses);
             self.published = Some(services);
         }
@@ -285,8 +343,14 @@ impl<'a> Publisher<'a> {
         let file = self.host.as_ref().map(|host| &host.file);
         let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
         // The machine may get the address later, for example from a VPN. And no watch covers the data folder.
-        if foreign.is_some() || self.services.has_failed_to_settle() || self.file_errors.contains_key(&self.services.registered_file.0) {
-            self.recheck.get_or_insert(Instant::now() + RECHECK_INTERVAL);
+        if foreign.is_some()
+            || self.services.has_failed_to_settle()
+            || self
+                .file_errors
+                .contains_key(&self.services.registered_file.0)
+        {
+            self.recheck
+                .get_or_insert(Instant::now() + RECHECK_INTERVAL);
         }
         let named = |name: &str, message: String| Symptom::new(ProblemKind::Role, name, message);
         let mut problems = Vec::new();
@@ -294,30 +358,68 @@ impl<'a> Publisher<'a> {
             let name = format!("file/{}", path.file_name().unwrap_or_default().display());
             problems.extend(errors.iter().map(|error| named(&name, error.clone())));
         }
-        problems.extend(self.outcome.clone().err().map(|error| named("unpublished", error)));
+        problems.extend(
+            self.outcome
+                .clone()
+                .err()
+                .map(|error| named("unpublished", error)),
+        );
         if let Some((_, error)) = &self.refused {
-            let message = format!("no change of the host files is published, because they conflict with the registered services: {error}");
+            let message = format!(
+                "no change of the host files is published, because they conflict with the registered services: {error}"
+            );
             problems.push(named("unpublished", message));
         }
         problems.extend(self.services.problems());
-        let loopback = if self.settings.is_one_machine { None } else { file.and_then(loopback_problem) };
-        problems.extend(loopback.into_iter().chain(foreign).map(|message| named("published-addresses", message)));
-        problems.extend(self.published.iter().flat_map(|published| self.services.checks.problems(published)));
+        let loopback = if self.settings.is_one_machine {
+            None
+        } else {
+            file.and_then(loopback_problem)
+        };
+        problems.extend(
+            loopback
+                .into_iter()
+                .chain(foreign)
+                .map(|message| named("published-addresses", message)),
+        );
+        problems.extend(
+            self.published
+                .iter()
+                .flat_map(|published| self.services.checks.problems(published)),
+        );
         self.node.problems.report(problems);
     }
 }
 
 /// Loopback addresses only work on the host itself, and in `hivemind-lite`.
 fn loopback_problem(host: &HostFile) -> Option<String> {
-    let address = host.host.addresses.iter().find(|address| address.is_loopback())?;
-    Some(format!("the host files publish the address {address}, at which other hosts reach only themselves; change `addresses`"))
+    let address = host
+        .host
+        .addresses
+        .iter()
+        .find(|address| address.is_loopback())?;
+    Some(format!(
+        "the host files publish the address {address}, at which other hosts reach only themselves; change `addresses`"
+    ))
 }
 
 /// Two lists without what both begin and end with. After most changes, one entry is left.
 fn without_equal_ends<'a, T: PartialEq>(one: &'a [T], other: &'a [T]) -> (&'a [T], &'a [T]) {
-    let start = one.iter().zip(other).take_while(|(one, other)| one == other).count();
-    let end = one[start..].iter().rev().zip(other[start..].iter().rev()).take_while(|(one, other)| one == other).count();
-    (&one[start..one.len() - end], &other[start..other.len() - end])
+    let start = one
+        .iter()
+        .zip(other)
+        .take_while(|(one, other)| one == other)
+        .count();
+    let end = one[start..]
+        .iter()
+        .rev()
+        .zip(other[start..].iter().rev())
+        .take_while(|(one, other)| one == other)
+        .count();
+    (
+        &one[start..one.len() - end],
+        &other[start..other.len() - end],
+    )
 }
 
 /// Logs each service whose health checks have another result than before.
@@ -325,15 +427,22 @@ fn log_health(before: &HostServices, now: &HostServices) {
     let health_of = |entry: &ServiceEntry| Health::worst(entry.checks.values());
     let has_result = |entry: &&ServiceEntry| !entry.awaits_check;
     let (before, now) = without_equal_ends(&before.entries, &now.entries);
-    let before: BTreeMap<_, _> =
-        before.iter().filter(has_result).filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
+    let before: BTreeMap<_, _> = before
+        .iter()
+        .filter(has_result)
+        .filter_map(|entry| Some((entry.key(), health_of(entry)?.status)))
+        .collect();
     for entry in now.iter().filter(has_result) {
-        let Some(Health { status, output }) = health_of(entry) else { continue };
+        let Some(Health { status, output }) = health_of(entry) else {
+            continue;
+        };
         let service = ServiceSelector::from(entry);
         match status {
             _ if before.get(&entry.key()) == Some(&status) => {}
             HealthStatus::Passing => tracing::info!("health check: {service} is passing"),
-            HealthStatus::Warning => tracing::info!("health check: {service} has a warning: {output}"),
+            HealthStatus::Warning => {
+                tracing::info!("health check: {service} has a warning: {output}")
+            }
             HealthStatus::Failing => tracing::info!("health check: {service} is failing: {output}"),
         }
     }
@@ -341,7 +450,11 @@ fn log_health(before: &HostServices, now: &HostServices) {
 
 /// Returns the version of the config, or why it was refused. `is_new_content`: whether the host files or registered services changed, and not only
 /// the health of services.
-async fn publish(node: &RoleContext, sections: Vec<Section>, is_new_content: bool) -> Result<Seq, String> {
+async fn publish(
+    node: &RoleContext,
+    sections: Vec<Section>,
+    is_new_content: bool,
+) -> Result<Seq, String> {
     match node.publisher.publish(sections).await {
         Ok(seq) if !is_new_content => Ok(seq),
         Ok(seq) => {
@@ -349,6 +462,8 @@ async fn publish(node: &RoleContext, sections: Vec<Section>, is_new_content: boo
             Ok(seq)
         }
         Err(PublishSectionsError::Stopped) => Ok(Seq(0)),
-        Err(PublishSectionsError::Refused(error)) => Err(format!("cannot publish the host files: {error}")),
+        Err(PublishSectionsError::Refused(error)) => {
+            Err(format!("cannot publish the host files: {error}"))
+        }
     }
 }

@@ -11,7 +11,9 @@ pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
     let base_path = base.path.split('?').next().unwrap_or_default();
     let origin = format!("{}://{}", base.scheme.name(), base.address);
     let url = match reference.split_once(':') {
-        Some((scheme, rest)) if !scheme.contains(['/', '?']) => format!("{}:{rest}", scheme.to_ascii_lowercase()),
+        Some((scheme, rest)) if !scheme.contains(['/', '?']) => {
+            format!("{}:{rest}", scheme.to_ascii_lowercase())
+        }
         _ if reference.is_empty() => return None,
         _ if reference.starts_with("//") => format!("{}:{reference}", base.scheme.name()),
         _ if reference.starts_with('/') => format!("{origin}{reference}"),
@@ -19,7 +21,10 @@ pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
         _ => format!("{origin}{}/{reference}", base_path.rsplit_once('/')?.0),
     };
     let url = CheckUrl::parse(&url).filter(|url| url.scheme.is_http())?;
-    Some(CheckUrl { path: without_dots(&url.path), ..url })
+    Some(CheckUrl {
+        path: without_dots(&url.path),
+        ..url
+    })
 }
 
 /// Whether the headers of a check may go to `target`: it is the server of the check, or its host has moved the check to HTTPS.
@@ -67,7 +72,8 @@ mod tests {
     #[test]
     fn a_location_is_resolved_as_in_the_rfc() {
         let base = CheckUrl::parse("http://a/b/c/d?q").unwrap();
-        let resolve = |location: &str| target(&base, location.as_bytes()).map(|url| url.to_string());
+        let resolve =
+            |location: &str| target(&base, location.as_bytes()).map(|url| url.to_string());
         for (location, expected) in [
             ("g", "http://a:80/b/c/g"),
             ("./g/", "http://a:80/b/c/g/"),
@@ -81,16 +87,32 @@ mod tests {
         ] {
             assert_eq!(resolve(location).as_deref(), Some(expected), "{location}");
         }
-        for location in ["", "tcp://a:1", "grpc://a:1", "mailto:a", "http://user:password@a/", "http://"] {
+        for location in [
+            "",
+            "tcp://a:1",
+            "grpc://a:1",
+            "mailto:a",
+            "http://user:password@a/",
+            "http://",
+        ] {
             assert_eq!(resolve(location), None, "{location}");
         }
     }
 
     #[test]
     fn only_the_server_of_the_check_gets_its_headers() {
-        let is_same = |check, target| is_same_server(&CheckUrl::parse(check).unwrap(), &CheckUrl::parse(target).unwrap());
+        let is_same = |check, target| {
+            is_same_server(
+                &CheckUrl::parse(check).unwrap(),
+                &CheckUrl::parse(target).unwrap(),
+            )
+        };
         assert!(is_same("http://a/", "http://A:80/b") && is_same("http://a/", "https://a/"));
-        assert!(!is_same("http://a/", "http://b/") && !is_same("http://a/", "http://a:81/") && !is_same("http://a/", "https://b/"));
+        assert!(
+            !is_same("http://a/", "http://b/")
+                && !is_same("http://a/", "http://a:81/")
+                && !is_same("http://a/", "https://b/")
+        );
         assert!(!is_same("https://a:1/", "http://a:1/"));
     }
 }

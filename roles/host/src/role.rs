@@ -13,8 +13,15 @@ impl Role for HostRole {
     type Desired = ();
 
     fn spec(&self) -> RoleSpec {
-        let kinds = [DnsSection::kind(), HostSection::kind(), HttpSection::kind(), HostServices::kind()];
-        RoleSpec::new("host").publishing(kinds).bootstrapping_from(&["dns_processor"])
+        let kinds = [
+            DnsSection::kind(),
+            HostSection::kind(),
+            HttpSection::kind(),
+            HostServices::kind(),
+        ];
+        RoleSpec::new("host")
+            .publishing(kinds)
+            .bootstrapping_from(&["dns_processor"])
     }
 
     fn desired(&self, _view: &View) {}
@@ -44,8 +51,13 @@ impl Role for CheckedHostRole {
     }
 
     fn desired(&self, view: &View) -> Option<ClusterFacts> {
-        let has_reserves = view.cluster_state.has_feature(hivemind_types::wire::feature::V0_1_3);
-        view.member(view.node).map(|own| ClusterFacts { is_drained: own.is_drained, has_reserves })
+        let has_reserves = view
+            .cluster_state
+            .has_feature(hivemind_types::wire::feature::V0_1_3);
+        view.member(view.node).map(|own| ClusterFacts {
+            is_drained: own.is_drained,
+            has_reserves,
+        })
     }
 }
 
@@ -61,8 +73,13 @@ mod tests {
     #[test]
     fn the_role_declares_every_kind_of_section_that_a_host_file_has() {
         let rules = HostFileRules::new("hive.").expect("a valid zone");
-        let host = parse(Path::new("web1.toml"), b"addresses = []", &rules).expect("a valid host file");
-        let published: Vec<SectionKind> = host.sections().into_iter().map(|section| section.kind).collect();
+        let host =
+            parse(Path::new("web1.toml"), b"addresses = []", &rules).expect("a valid host file");
+        let published: Vec<SectionKind> = host
+            .sections()
+            .into_iter()
+            .map(|section| section.kind)
+            .collect();
         assert_eq!(published, HostRole.spec().publishes);
     }
 }

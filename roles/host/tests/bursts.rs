@@ -25,7 +25,12 @@ async fn register(host: &Host, number: usize) -> Result<bool, ServiceRequestErro
 }
 
 async fn remove(host: &Host, number: usize) -> Result<(), ServiceRequestError> {
-    host.registry.change(ChangeRequest::new(vec![Change::Remove(Target::Id(number.to_string()))])).await.map(drop)
+    host.registry
+        .change(ChangeRequest::new(vec![Change::Remove(Target::Id(
+            number.to_string(),
+        ))]))
+        .await
+        .map(drop)
 }
 
 async fn in_burst(root: &Path) -> Host {
@@ -50,7 +55,11 @@ async fn a_burst_is_published_once_after_a_pause_or_for_a_reader() {
         assert_eq!(host.next_section().await.entries.len(), BURST);
         if has_reader {
             assert_eq!(register(&host, BURST).await, Ok(false));
-            assert_eq!(register(&host, BURST + 1).await, Ok(true), "the burst goes on");
+            assert_eq!(
+                register(&host, BURST + 1).await,
+                Ok(true),
+                "the burst goes on"
+            );
         }
         host.stop().await;
     }

@@ -30,9 +30,15 @@ impl Watched {
         let folder = root.path().join("hosts.d");
         fs::create_dir(&folder).expect("create a folder");
         fs::write(folder.join("web1.toml"), host(1)).expect("write a file");
-        let (watch, first) = FolderWatch::start(&folder, rules()).await.expect("start the watch");
+        let (watch, first) = FolderWatch::start(&folder, rules())
+            .await
+            .expect("start the watch");
         assert_eq!(addresses(&first), ["web1 10.0.0.1"]);
-        Watched { _root: root, folder, watch }
+        Watched {
+            _root: root,
+            folder,
+            watch,
+        }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -44,7 +50,10 @@ impl Watched {
     }
 
     async fn next(&mut self) -> FolderChange {
-        timeout(TIMEOUT, self.watch.next()).await.expect("a change in time").expect("the watch continues")
+        timeout(TIMEOUT, self.watch.next())
+            .await
+            .expect("a change in time")
+            .expect("the watch continues")
     }
 
     /// Waits until the host `web1` has `address`. A slow machine may report intermediate states.
@@ -63,8 +72,19 @@ fn host(number: u8) -> String {
 }
 
 fn addresses(change: &FolderChange) -> Vec<String> {
-    let listed = |host: &hivemind_host::HostFile| host.host.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-    change.changed.iter().map(|host| format!("{} {}", host.name, listed(host))).collect()
+    let listed = |host: &hivemind_host::HostFile| {
+        host.host
+            .addresses
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    change
+        .changed
+        .iter()
+        .map(|host| format!("{} {}", host.name, listed(host)))
+        .collect()
 }
 
 #[tokio::test]
@@ -94,7 +114,10 @@ async fn replacing_a_file_by_renaming_never_removes_its_host() {
     let mut watched = Watched::start().await;
     fs::rename(new_file(&watched, &host(3)), watched.path("web1.toml")).expect("rename");
     let change = watched.next().await;
-    assert_eq!((addresses(&change), change.removed.len()), (vec!["web1 10.0.0.3".to_owned()], 0));
+    assert_eq!(
+        (addresses(&change), change.removed.len()),
+        (vec!["web1 10.0.0.3".to_owned()], 0)
+    );
 }
 
 #[tokio::test]
@@ -111,18 +134,36 @@ async fn saving_with_the_backup_procedure_of_vim_gives_the_new_content() {
 #[tokio::test]
 async fn a_file_with_the_same_meaning_is_ignored() {
     let mut watched = Watched::start().await;
-    fs::rename(new_file(&watched, &format!("# the same\n{}", host(1))), watched.path("web1.toml")).expect("rename");
+    fs::rename(
+        new_file(&watched, &format!("# the same\n{}", host(1))),
+        watched.path("web1.toml"),
+    )
+    .expect("rename");
     fs::rename(new_file(&watched, &host(9)), watched.path("db1.toml")).expect("rename");
     let change = watched.next().await;
-    assert_eq!((addresses(&change), change.errors.len()), (vec!["db1 10.0.0.9".to_owned()], 0));
+    assert_eq!(
+        (addresses(&change), change.errors.len()),
+        (vec!["db1 10.0.0.9".to_owned()], 0)
+    );
 }
 
 #[tokio::test]
 async fn an_invalid_file_is_reported_and_its_host_stays() {
     let mut watched = Watched::start().await;
-    fs::rename(new_file(&watched, "addresses = [\"none\"]"), watched.path("web1.toml")).expect("rename");
+    fs::rename(
+        new_file(&watched, "addresses = [\"none\"]"),
+        watched.path("web1.toml"),
+    )
+    .expect("rename");
     let change = watched.next().await;
-    assert_eq!((change.errors.len(), change.errors[0].line, change.removed.len()), (1, 1, 0));
+    assert_eq!(
+        (
+            change.errors.len(),
+            change.errors[0].line,
+            change.removed.len()
+        ),
+        (1, 1, 0)
+    );
     assert_eq!(change.errors[0].file, watched.path("web1.toml"));
 }
 
@@ -136,12 +177,20 @@ async fn replacing_a_linked_folder_gives_the_new_content() {
     }
     symlink("..v1", at("..data")).expect("create a link");
     symlink("..data/web1.toml", at("web1.toml")).expect("create a link");
-    let (mut watch, first) = FolderWatch::start(root.path(), rules()).await.expect("start the watch");
+    let (mut watch, first) = FolderWatch::start(root.path(), rules())
+        .await
+        .expect("start the watch");
     assert_eq!(addresses(&first), ["web1 10.0.0.1"]);
     symlink("..v2", at("..data_tmp")).expect("create a link");
     fs::rename(at("..data_tmp"), at("..data")).expect("rename");
-    let change = timeout(TIMEOUT, watch.next()).await.expect("a change in time").expect("the watch continues");
-    assert_eq!((addresses(&change), change.removed.len()), (vec!["web1 10.0.0.2".to_owned()], 0));
+    let change = timeout(TIMEOUT, watch.next())
+        .await
+        .expect("a change in time")
+        .expect("the watch continues");
+    assert_eq!(
+        (addresses(&change), change.removed.len()),
+        (vec!["web1 10.0.0.2".to_owned()], 0)
+    );
 }
 
 #[tokio::test]
@@ -168,7 +217,9 @@ async fn link_file(watched: &mut Watched) -> (TempDir, PathBuf) {
 /// Waits until the host `db1` has `address`, for less time than the periodic scan needs to find the change.
 async fn wait_for_db1_event(watched: &mut Watched, address: &str) {
     let change = async { while addresses(&watched.next().await) != [format!("db1 {address}")] {} };
-    timeout(EVENT_TIMEOUT, change).await.expect("the change is noticed without the periodic scan");
+    timeout(EVENT_TIMEOUT, change)
+        .await
+        .expect("the change is noticed without the periodic scan");
 }
 
 #[tokio::test]
@@ -217,9 +268,20 @@ async fn several_files_of_one_host_are_merged_after_each_change() {
         fs::rename(root.path().join(".new"), root.path().join(name)).expect("rename");
     };
     let name = "web1".to_owned().try_into().expect("a name");
-    let (mut watch, first) = FolderWatch::start_merged(root.path(), name, rules()).await.expect("start the watch");
-    assert_eq!((first.changed.len(), first.removed.len()), (0, 1), "there are no files");
-    let mut next = async || timeout(TIMEOUT, watch.next()).await.expect("a change in time").expect("the watch continues");
+    let (mut watch, first) = FolderWatch::start_merged(root.path(), name, rules())
+        .await
+        .expect("start the watch");
+    assert_eq!(
+        (first.changed.len(), first.removed.len()),
+        (0, 1),
+        "there are no files"
+    );
+    let mut next = async || {
+        timeout(TIMEOUT, watch.next())
+            .await
+            .expect("a change in time")
+            .expect("the watch continues")
+    };
     write("b.toml", 1);
     assert_eq!(addresses(&next().await), ["web1 10.0.0.1"]);
     write("a.toml", 2);
@@ -238,18 +300,26 @@ async fn a_device_in_the_folder_is_never_read() {
     symlink("/dev/zero", watched.path("zero.toml")).expect("create a link");
     let change = watched.next().await;
     assert_eq!(change.errors[0].file, watched.path("zero.toml"));
-    assert!(matches!(change.errors[0].problem, FileProblem::Unreadable { .. }), "{}", change.errors[0]);
+    assert!(
+        matches!(change.errors[0].problem, FileProblem::Unreadable { .. }),
+        "{}",
+        change.errors[0]
+    );
 }
 
 #[tokio::test]
 async fn a_missing_folder_cannot_be_watched() {
     let missing = Path::new("/nowhere/hosts.d");
-    let error = FolderWatch::start(missing, rules()).await.expect_err("the folder is missing");
+    let error = FolderWatch::start(missing, rules())
+        .await
+        .expect_err("the folder is missing");
     assert!(matches!(error, WatchError::Folder { .. }), "{error}");
 }
 
 #[tokio::test]
 async fn a_watch_can_be_stopped() {
     let watched = Watched::start().await;
-    timeout(TIMEOUT, watched.watch.stop()).await.expect("the watch ends in time");
+    timeout(TIMEOUT, watched.watch.stop())
+        .await
+        .expect("the watch ends in time");
 }

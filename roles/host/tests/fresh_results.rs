@@ -34,7 +34,11 @@ impl Machine {
             quick.local_addr().expect("it is bound"),
             slow.local_addr().expect("it is bound"),
         );
-        let machine = Machine { root: folder(&[("all.toml", &file)]), _quick: quick, slow };
+        let machine = Machine {
+            root: folder(&[("all.toml", &file)]),
+            _quick: quick,
+            slow,
+        };
         let mut host = Host::start(machine.root.path()).await;
         host.report(HealthStatus::Passing).await;
         answer(machine.next_probe().await, 200).await;
@@ -43,7 +47,10 @@ impl Machine {
     }
 
     async fn next_probe(&self) -> TcpStream {
-        let (mut probe, _) = timeout(Duration::from_secs(30), self.slow.accept()).await.expect("a probe begins").expect("a connection");
+        let (mut probe, _) = timeout(Duration::from_secs(30), self.slow.accept())
+            .await
+            .expect("a probe begins")
+            .expect("a connection");
         assert_ne!(probe.read(&mut [0; 4096]).await.expect("a request"), 0);
         probe
     }
@@ -51,12 +58,25 @@ impl Machine {
 
 async fn answer(mut probe: TcpStream, status: u16) {
     // Fails if the host has given the probe up.
-    drop(probe.write_all(format!("HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: 0\r\n\r\n").as_bytes()).await);
+    drop(
+        probe
+            .write_all(
+                format!("HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: 0\r\n\r\n")
+                    .as_bytes(),
+            )
+            .await,
+    );
 }
 
 fn healthy(services: &HostServices) -> Vec<&str> {
-    let usable = services.entries.iter().filter(|entry| entry.drain.is_none() && !services.awaits_check(entry));
-    let passing = usable.filter(|entry| Health::worst(entry.checks.values()).is_some_and(|health| health.status == HealthStatus::Passing));
+    let usable = services
+        .entries
+        .iter()
+        .filter(|entry| entry.drain.is_none() && !services.awaits_check(entry));
+    let passing = usable.filter(|entry| {
+        Health::worst(entry.checks.values())
+            .is_some_and(|health| health.status == HealthStatus::Passing)
+    });
     passing.map(|entry| entry.name.as_str()).collect()
 }
 
@@ -64,7 +84,12 @@ fn healthy(services: &HostServices) -> Vec<&str> {
 async fn until_healthy(host: &mut Host, expected: &[&str]) -> HostServices {
     loop {
         let services = host.next_section().await;
-        assert!(healthy(&services).iter().all(|name| expected.contains(name)), "{services:?}");
+        assert!(
+            healthy(&services)
+                .iter()
+                .all(|name| expected.contains(name)),
+            "{services:?}"
+        );
         if healthy(&services) == expected {
             return services;
         }
@@ -73,7 +98,10 @@ async fn until_healthy(host: &mut Host, expected: &[&str]) -> HostServices {
 
 async fn change_all(host: &Host, change: fn(Target) -> Change) {
     let changes = NAMES.map(|name| change(Target::Named(name.parse().expect("a name"))));
-    host.registry.change(ChangeRequest::new(changes.into())).await.expect("the services exist");
+    host.registry
+        .change(ChangeRequest::new(changes.into()))
+        .await
+        .expect("the services exist");
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -95,14 +123,23 @@ impl Event {
                 change_all(&host, |target| Change::Drain(target, None)).await;
             }
             Event::ResumeOfHost | Event::ResumeOfStoppedHost => {
-                host.role.apply(Arc::new(Some(ClusterFacts { is_drained: true, ..ClusterFacts::default() }))).await.expect("inotify works");
+                host.role
+                    .apply(Arc::new(Some(ClusterFacts {
+                        is_drained: true,
+                        ..ClusterFacts::default()
+                    })))
+                    .await
+                    .expect("inotify works");
                 until_healthy(&mut host, &[]).await;
                 if matches!(self, Event::ResumeOfStoppedHost) {
                     host.stop().await;
                     host = Host::start(machine.root.path()).await;
                     answer(machine.next_probe().await, 200).await;
                 }
-                host.role.apply(Arc::new(Some(ClusterFacts::default()))).await.expect("inotify works");
+                host.role
+                    .apply(Arc::new(Some(ClusterFacts::default())))
+                    .await
+                    .expect("inotify works");
             }
             Event::Recheck => change_all(&host, Change::Recheck).await,
             Event::Crash => {
@@ -114,7 +151,11 @@ impl Event {
             Event::Reboot => {
                 host.stop().await;
                 let saved = fs::read_to_string(&file).expect("the file exists");
-                fs::write(&file, saved.replace(r#""boot_id":""#, r#""boot_id":"former "#)).expect("write a file");
+                fs::write(
+                    &file,
+                    saved.replace(r#""boot_id":""#, r#""boot_id":"former "#),
+                )
+                .expect("write a file");
                 host = Host::start(machine.root.path()).await;
             }
         }
@@ -124,13 +165,26 @@ impl Event {
 
 #[tokio::test]
 async fn each_instance_waits_for_its_own_new_result_and_for_no_other() {
-    for event in [Event::Resume, Event::ResumeOfHost, Event::ResumeOfStoppedHost, Event::Recheck, Event::Crash, Event::Reboot] {
+    for event in [
+        Event::Resume,
+        Event::ResumeOfHost,
+        Event::ResumeOfStoppedHost,
+        Event::Recheck,
+        Event::Crash,
+        Event::Reboot,
+    ] {
         let (machine, host) = Machine::healthy().await;
         let mut host = event.happen(&machine, host).await;
         let services = until_healthy(&mut host, &["quick"]).await;
         for entry in &services.entries[1..] {
             assert!(services.awaits_check(entry), "{event:?}");
-            assert!(entry.checks.values().all(|check| check.health.status == HealthStatus::Failing), "0.1.2 reads only this");
+            assert!(
+                entry
+                    .checks
+                    .values()
+                    .all(|check| check.health.status == HealthStatus::Failing),
+                "0.1.2 reads only this"
+            );
         }
         host.report(HealthStatus::Passing).await;
         until_healthy(&mut host, &["quick", "web"]).await;
@@ -150,10 +204,21 @@ impl Drain {
     /// Drains or resumes `web`, and waits until the role has taken the drain.
     async fn set(self, host: &mut Host, is_drained: bool) {
         match self {
-            Drain::Instance => change_web(host, |target| Change::Drain(target, is_drained.then(String::new))).await,
+            Drain::Instance => {
+                change_web(host, |target| {
+                    Change::Drain(target, is_drained.then(String::new))
+                })
+                .await
+            }
             Drain::Host => {
-                let facts = ClusterFacts { is_drained, ..ClusterFacts::default() };
-                host.role.apply(Arc::new(Some(facts))).await.expect("inotify works");
+                let facts = ClusterFacts {
+                    is_drained,
+                    ..ClusterFacts::default()
+                };
+                host.role
+                    .apply(Arc::new(Some(facts)))
+                    .await
+                    .expect("inotify works");
             }
         }
         if is_drained {
@@ -164,12 +229,18 @@ impl Drain {
 
 async fn change_web(host: &Host, change: impl Fn(Target) -> Change) {
     let change = change(Target::Named("web".parse().expect("a name")));
-    host.registry.change(ChangeRequest::new(vec![change])).await.expect("the service exists");
+    host.registry
+        .change(ChangeRequest::new(vec![change]))
+        .await
+        .expect("the service exists");
 }
 
 /// A host with only `web`, which has reported before and during a drain.
 async fn reported_during(drain: Drain) -> (TempDir, Host) {
-    let root = folder(&[("web.toml", "service = [{ name = 'web', port = 80, check_ttl = 3600 }]")]);
+    let root = folder(&[(
+        "web.toml",
+        "service = [{ name = 'web', port = 80, check_ttl = 3600 }]",
+    )]);
     let mut host = Host::start(root.path()).await;
     host.report(HealthStatus::Passing).await;
     until_healthy(&mut host, &["web"]).await;
@@ -206,8 +277,15 @@ async fn a_report_during_a_drain_counts_neither_for_a_recheck_nor_for_the_next_d
                 Drain::Instance.set(&mut host, is_drained).await;
             }
         }
-        let current = host.registry.change(ChangeRequest::new(Vec::new())).await.expect("the role runs");
-        assert!(current.services.entries[0].awaits_check, "rechecks: {rechecks}");
+        let current = host
+            .registry
+            .change(ChangeRequest::new(Vec::new()))
+            .await
+            .expect("the role runs");
+        assert!(
+            current.services.entries[0].awaits_check,
+            "rechecks: {rechecks}"
+        );
         host.stop().await;
     }
 }
@@ -243,17 +321,31 @@ async fn an_orderly_restart_and_a_needless_or_checked_resume_keep_all_results() 
 #[tokio::test]
 async fn a_new_port_id_or_name_leaves_no_gap_before_the_first_result() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let check = format!("check = 'http://{}/', check_timeout = 60", silent.local_addr().unwrap());
-    for keys in ["name = 'web', port = 81", "name = 'web', port = 80, id = 'blue'", "name = 'shop', port = 80"] {
+    let check = format!(
+        "check = 'http://{}/', check_timeout = 60",
+        silent.local_addr().unwrap()
+    );
+    for keys in [
+        "name = 'web', port = 81",
+        "name = 'web', port = 80, id = 'blue'",
+        "name = 'shop', port = 80",
+    ] {
         let root = folder(&[("web.toml", "service = [{ name = 'web', port = 80 }]")]);
         let mut host = Host::start(root.path()).await;
         let before = host.next_section().await;
-        fs::write(root.path().join("hosts.d/web.toml"), format!("service = [{{ {keys}, {check} }}]")).unwrap();
+        fs::write(
+            root.path().join("hosts.d/web.toml"),
+            format!("service = [{{ {keys}, {check} }}]"),
+        )
+        .unwrap();
         let mut services = host.next_section().await;
         while services == before {
             services = host.next_section().await;
         }
-        assert!(matches!(&services.entries[..], [only] if only.awaits_check), "{keys}: {services:?}");
+        assert!(
+            matches!(&services.entries[..], [only] if only.awaits_check),
+            "{keys}: {services:?}"
+        );
         host.stop().await;
     }
 }

@@ -7,10 +7,13 @@ use std::time::Duration;
 use hivemind_host::ROLE;
 use hivemind_sections::catalog::HostServices;
 use hivemind_sections::{
-    Health, HealthStatus, Section as _, Service, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSection,
+    Health, HealthStatus, Section as _, Service, ServiceChange, ServiceRegistry, ServiceRequest,
+    ServiceRequestError, ServiceSection,
 };
 use hivemind_types::ids::{NodeName, Seq};
-use hivemind_types::role::{AnyApply, ProblemReporter, Publisher, RoleContext, RoleSettings, SettingValue};
+use hivemind_types::role::{
+    AnyApply, ProblemReporter, Publisher, RoleContext, RoleSettings, SettingValue,
+};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
@@ -29,11 +32,20 @@ pub(crate) struct Host {
 impl Host {
     pub(crate) async fn start(root: &Path) -> Host {
         let mut settings = RoleSettings::defaults(&(ROLE.settings)());
-        settings.set("folder", SettingValue::from(root.join("hosts.d").to_str().expect("UTF-8")));
-        let mut role = (ROLE.create)(&settings).expect("valid settings").take_apply().expect("the role has an outer half");
+        settings.set(
+            "folder",
+            SettingValue::from(root.join("hosts.d").to_str().expect("UTF-8")),
+        );
+        let mut role = (ROLE.create)(&settings)
+            .expect("valid settings")
+            .take_apply()
+            .expect("the role has an outer half");
         let (published_in, published) = mpsc::channel(100);
         let publisher = Publisher::new(move |sections| {
-            let section = sections.iter().find(|section| section.kind == ServiceSection::kind()).expect("always published");
+            let section = sections
+                .iter()
+                .find(|section| section.kind == ServiceSection::kind())
+                .expect("always published");
             let services = HostServices::decode(&section.body).expect("a valid section");
             let published = published_in.clone();
             async move {
@@ -49,23 +61,49 @@ impl Host {
             problems: ProblemReporter::new(drop),
         };
         role.start(context).await.expect("the role starts");
-        let registry = role.handle().expect("the role has a handle").downcast::<ServiceRegistry>().expect("a registry");
-        Host { role, registry: ServiceRegistry::clone(&registry), published }
+        let registry = role
+            .handle()
+            .expect("the role has a handle")
+            .downcast::<ServiceRegistry>()
+            .expect("a registry");
+        Host {
+            role,
+            registry: ServiceRegistry::clone(&registry),
+            published,
+        }
     }
 
     /// Sends a request of a user who may not run programs.
     async fn request(&self, change: ServiceChange) -> Result<Vec<String>, ServiceRequestError> {
-        let services = self.registry.request(ServiceRequest { change, user: Some(12345), dry_run: false }).await?;
+        let services = self
+            .registry
+            .request(ServiceRequest {
+                change,
+                user: Some(12345),
+                dry_run: false,
+            })
+            .await?;
         Ok(services.iter().map(ToString::to_string).collect())
     }
 
     async fn add(&self, keys: Value) -> Result<Vec<String>, ServiceRequestError> {
-        self.request(ServiceChange::Add(keys.as_object().expect("an object").clone())).await
+        self.request(ServiceChange::Add(
+            keys.as_object().expect("an object").clone(),
+        ))
+        .await
     }
 
     pub(crate) async fn report(&self, status: HealthStatus) {
-        let health = Health { status, output: String::new() };
-        self.request(ServiceChange::Report("web".parse().expect("a name"), health)).await.expect("the service reports itself");
+        let health = Health {
+            status,
+            output: String::new(),
+        };
+        self.request(ServiceChange::Report(
+            "web".parse().expect("a name"),
+            health,
+        ))
+        .await
+        .expect("the service reports itself");
     }
 
     /// The services that are published next.
@@ -74,7 +112,10 @@ impl Host {
     }
 
     pub(crate) async fn next_section(&mut self) -> HostServices {
-        timeout(TIMEOUT, self.published.recv()).await.expect("something is published").expect("the role runs")
+        timeout(TIMEOUT, self.published.recv())
+            .await
+            .expect("something is published")
+            .expect("the role runs")
     }
 
     pub(crate) async fn stop(mut self) {
@@ -84,8 +125,12 @@ impl Host {
 
 pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
     let root = tempfile::tempdir().expect("create a temporary folder");
-    ["hosts.d", "var"].iter().for_each(|name| fs::create_dir(root.path().join(name)).expect("create a folder"));
-    files.iter().for_each(|(name, text)| fs::write(root.path().join("hosts.d").join(name), text).expect("write a file"));
+    ["hosts.d", "var"]
+        .iter()
+        .for_each(|name| fs::create_dir(root.path().join(name)).expect("create a folder"));
+    files.iter().for_each(|(name, text)| {
+        fs::write(root.path().join("hosts.d").join(name), text).expect("write a file")
+    });
     root
 }
 
@@ -96,21 +141,43 @@ async fn registered_and_drained_services_survive_a_restart() {
     let root = folder(&[("db.toml", DB)]);
     let mut host = Host::start(root.path()).await;
     assert_eq!(host.next().await, [Service::new("db", 5432)]);
-    assert_eq!(host.add(json!({ "name": "Web", "port": 80 })).await, Ok(vec!["web:80".to_owned()]));
-    assert_eq!(host.next().await, [Service::new("db", 5432), Service::new("web", 80)]);
-    host.add(json!({ "name": "web", "port": 80, "tags": ["v2"] })).await.expect("replaces the service");
+    assert_eq!(
+        host.add(json!({ "name": "Web", "port": 80 })).await,
+        Ok(vec!["web:80".to_owned()])
+    );
+    assert_eq!(
+        host.next().await,
+        [Service::new("db", 5432), Service::new("web", 80)]
+    );
+    host.add(json!({ "name": "web", "port": 80, "tags": ["v2"] }))
+        .await
+        .expect("replaces the service");
     let web = Service::new("web", 80).tag("v2");
     assert_eq!(host.next().await, [Service::new("db", 5432), web.clone()]);
-    assert_eq!(host.request(ServiceChange::Drain("db".parse().expect("a name"), None)).await, Ok(vec!["db:5432".to_owned()]));
-    let expected = [Service { drained: true, ..Service::new("db", 5432) }, web];
+    assert_eq!(
+        host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+            .await,
+        Ok(vec!["db:5432".to_owned()])
+    );
+    let expected = [
+        Service {
+            drained: true,
+            ..Service::new("db", 5432)
+        },
+        web,
+    ];
     assert_eq!(host.next().await, expected);
     host.stop().await;
 
     let mut host = Host::start(root.path()).await;
     assert_eq!(host.next().await, expected);
-    host.request(ServiceChange::Resume("db:5432".parse().expect("a name"))).await.expect("the service exists");
+    host.request(ServiceChange::Resume("db:5432".parse().expect("a name")))
+        .await
+        .expect("the service exists");
     assert!(!host.next().await[0].drained);
-    host.request(ServiceChange::Remove("web".parse().expect("a name"))).await.expect("the service is registered");
+    host.request(ServiceChange::Remove("web".parse().expect("a name")))
+        .await
+        .expect("the service is registered");
     assert_eq!(host.next().await, [Service::new("db", 5432)]);
     host.stop().await;
 }
@@ -118,19 +185,29 @@ async fn registered_and_drained_services_survive_a_restart() {
 #[tokio::test]
 async fn a_drained_service_that_was_removed_returns_undrained() {
     let root = folder(&[("db.toml", DB)]);
-    let (file, state) = (root.path().join("hosts.d/db.toml"), root.path().join("var/host-state.toml"));
+    let (file, state) = (
+        root.path().join("hosts.d/db.toml"),
+        root.path().join("var/host-state.toml"),
+    );
     let mut host = Host::start(root.path()).await;
     host.next().await;
-    host.request(ServiceChange::Drain("db".parse().expect("a name"), None)).await.expect("the service exists");
+    host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+        .await
+        .expect("the service exists");
     assert!(host.next().await[0].drained);
     fs::remove_file(&file).expect("remove the file");
     assert_eq!(host.next().await, []);
     let forgotten = async {
-        while fs::read_to_string(&state).expect("the state is saved").contains("db") {
+        while fs::read_to_string(&state)
+            .expect("the state is saved")
+            .contains("db")
+        {
             sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(TIMEOUT, forgotten).await.expect("the removed service is forgotten");
+    timeout(TIMEOUT, forgotten)
+        .await
+        .expect("the removed service is forgotten");
     fs::write(&file, DB).expect("write the file again");
     assert_eq!(host.next().await, [Service::new("db", 5432)]);
     host.stop().await;
@@ -140,10 +217,16 @@ async fn a_drained_service_that_was_removed_returns_undrained() {
 async fn a_service_is_not_removed_while_an_error_in_a_host_file_keeps_it_published() {
     let root = folder(&[("db.toml", DB)]);
     let mut host = Host::start(root.path()).await;
-    host.add(json!({ "name": "web", "port": 80 })).await.expect("a valid service");
+    host.add(json!({ "name": "web", "port": 80 }))
+        .await
+        .expect("a valid service");
     while host.next().await.len() < 2 {}
     fs::write(root.path().join("hosts.d/bad.toml"), "addresses = 1").expect("write a file");
-    let remove = |dry_run| ServiceRequest { change: ServiceChange::Remove("web".parse().expect("a name")), user: None, dry_run };
+    let remove = |dry_run| ServiceRequest {
+        change: ServiceChange::Remove("web".parse().expect("a name")),
+        user: None,
+        dry_run,
+    };
     let refused = async {
         loop {
             match host.registry.request(remove(true)).await {
@@ -152,8 +235,13 @@ async fn a_service_is_not_removed_while_an_error_in_a_host_file_keeps_it_publish
             }
         }
     };
-    let error = timeout(TIMEOUT, refused).await.expect("the error in the file is noticed");
-    assert!(matches!(&error, ServiceRequestError::Conflict(text) if text.contains("bad.toml:1")), "{error}");
+    let error = timeout(TIMEOUT, refused)
+        .await
+        .expect("the error in the file is noticed");
+    assert!(
+        matches!(&error, ServiceRequestError::Conflict(text) if text.contains("bad.toml:1")),
+        "{error}"
+    );
     assert_eq!(host.registry.request(remove(false)).await, Err(error));
     host.stop().await;
 }
@@ -163,32 +251,92 @@ async fn a_request_that_does_not_fit_the_host_files_changes_nothing() {
     let root = folder(&[("db.toml", DB)]);
     let mut host = Host::start(root.path()).await;
     host.next().await;
-    let error = host.add(json!({ "name": "db", "port": 5432 })).await.expect_err("the host file has the service");
+    let error = host
+        .add(json!({ "name": "db", "port": 5432 }))
+        .await
+        .expect_err("the host file has the service");
     let text = error.to_string();
-    assert!(matches!(error, ServiceRequestError::Conflict(_)) && text.contains("`db:5432`") && text.contains("db.toml:1"), "{text}");
-    let remove = host.request(ServiceChange::Remove("db".parse().expect("a name"))).await;
-    assert!(remove.as_ref().is_err_and(|error| error.to_string().contains("db.toml:1")), "{remove:?}");
-    let error = host.add(json!({ "name": "web", "port": 0, "chekc": "x" })).await.expect_err("the port is invalid");
-    assert!(matches!(&error, ServiceRequestError::Invalid(text) if text.contains("port: ") && text.contains("`check`")), "{error}");
+    assert!(
+        matches!(error, ServiceRequestError::Conflict(_))
+            && text.contains("`db:5432`")
+            && text.contains("db.toml:1"),
+        "{text}"
+    );
+    let remove = host
+        .request(ServiceChange::Remove("db".parse().expect("a name")))
+        .await;
+    assert!(
+        remove
+            .as_ref()
+            .is_err_and(|error| error.to_string().contains("db.toml:1")),
+        "{remove:?}"
+    );
+    let error = host
+        .add(json!({ "name": "web", "port": 0, "chekc": "x" }))
+        .await
+        .expect_err("the port is invalid");
+    assert!(
+        matches!(&error, ServiceRequestError::Invalid(text) if text.contains("port: ") && text.contains("`check`")),
+        "{error}"
+    );
     let program = json!({ "name": "web", "port": 80, "check": ["/bin/true"] });
-    assert!(matches!(host.add(program).await, Err(ServiceRequestError::Forbidden(_))));
-    for change in [|selector| ServiceChange::Drain(selector, None), ServiceChange::Resume, ServiceChange::Remove] {
-        assert!(matches!(host.request(change("mail".parse().expect("a name"))).await, Err(ServiceRequestError::NotFound(_))));
+    assert!(matches!(
+        host.add(program).await,
+        Err(ServiceRequestError::Forbidden(_))
+    ));
+    for change in [
+        |selector| ServiceChange::Drain(selector, None),
+        ServiceChange::Resume,
+        ServiceChange::Remove,
+    ] {
+        assert!(matches!(
+            host.request(change("mail".parse().expect("a name"))).await,
+            Err(ServiceRequestError::NotFound(_))
+        ));
     }
-    let report = ServiceChange::Report("db".parse().expect("a name"), Health { status: HealthStatus::Passing, output: String::new() });
-    assert!(matches!(host.request(report).await, Err(ServiceRequestError::Conflict(_))));
-    host.request(ServiceChange::Drain("db".parse().expect("a name"), None)).await.expect("the service exists");
-    assert_eq!(host.next().await, [Service { drained: true, ..Service::new("db", 5432) }], "nothing else was published");
+    let report = ServiceChange::Report(
+        "db".parse().expect("a name"),
+        Health {
+            status: HealthStatus::Passing,
+            output: String::new(),
+        },
+    );
+    assert!(matches!(
+        host.request(report).await,
+        Err(ServiceRequestError::Conflict(_))
+    ));
+    host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+        .await
+        .expect("the service exists");
+    assert_eq!(
+        host.next().await,
+        [Service {
+            drained: true,
+            ..Service::new("db", 5432)
+        }],
+        "nothing else was published"
+    );
     host.stop().await;
 }
 
 #[tokio::test]
 async fn reports_are_merged_and_the_same_report_is_not_published_again() {
-    let root = folder(&[("web.toml", "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 3600\n")]);
+    let root = folder(&[(
+        "web.toml",
+        "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 3600\n",
+    )]);
     let mut host = Host::start(root.path()).await;
     let status = |services: Vec<Service>| services[0].health.as_ref().map(|health| health.status);
-    assert_eq!(status(host.next().await), Some(HealthStatus::Failing), "it has not reported yet");
-    for status in [HealthStatus::Passing, HealthStatus::Failing, HealthStatus::Passing] {
+    assert_eq!(
+        status(host.next().await),
+        Some(HealthStatus::Failing),
+        "it has not reported yet"
+    );
+    for status in [
+        HealthStatus::Passing,
+        HealthStatus::Failing,
+        HealthStatus::Passing,
+    ] {
         host.report(status).await;
     }
     assert_eq!(status(host.next().await), Some(HealthStatus::Passing));
@@ -197,53 +345,95 @@ async fn reports_are_merged_and_the_same_report_is_not_published_again() {
     assert_eq!(status(host.next().await), Some(HealthStatus::Warning));
     host.stop().await;
     let mut host = Host::start(root.path()).await;
-    assert_eq!(status(host.next().await), Some(HealthStatus::Warning), "a restart keeps the last report");
+    assert_eq!(
+        status(host.next().await),
+        Some(HealthStatus::Warning),
+        "a restart keeps the last report"
+    );
     host.stop().await;
 }
 
 #[tokio::test]
 async fn a_service_that_no_longer_reports_itself_is_failing() {
-    let root = folder(&[("web.toml", "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 2\n")]);
+    let root = folder(&[(
+        "web.toml",
+        "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 2\n",
+    )]);
     let mut host = Host::start(root.path()).await;
     host.next().await;
     host.report(HealthStatus::Passing).await;
     for expected in [HealthStatus::Passing, HealthStatus::Failing] {
-        assert_eq!(host.next().await[0].health.as_ref().map(|health| health.status), Some(expected));
+        assert_eq!(
+            host.next().await[0]
+                .health
+                .as_ref()
+                .map(|health| health.status),
+            Some(expected)
+        );
     }
     host.stop().await;
 }
 
 #[tokio::test]
 async fn health_checks_and_drain_work_after_a_restart_with_an_invalid_or_missing_folder() {
-    let root = folder(&[("web.toml", "[[service]]\nname = \"web\"\nport = 80\ncheck = \"tcp://127.0.0.1:1\"\n")]);
+    let root = folder(&[(
+        "web.toml",
+        "[[service]]\nname = \"web\"\nport = 80\ncheck = \"tcp://127.0.0.1:1\"\n",
+    )]);
     let mut host = Host::start(root.path()).await;
     host.next().await;
     host.stop().await;
     let hosts = root.path().join("hosts.d");
-    for prepare in [|hosts: &Path| fs::write(hosts.join("bad.toml"), "junk = ["), |hosts: &Path| fs::remove_dir_all(hosts)] {
+    for prepare in [
+        |hosts: &Path| fs::write(hosts.join("bad.toml"), "junk = ["),
+        |hosts: &Path| fs::remove_dir_all(hosts),
+    ] {
         prepare(&hosts).expect("change the folder");
         let mut host = Host::start(root.path()).await;
-        assert_eq!(host.next().await[0].health.as_ref().map(|health| health.status), Some(HealthStatus::Failing));
-        host.request(ServiceChange::Drain("web".parse().expect("a name"), None)).await.expect("the service exists");
+        assert_eq!(
+            host.next().await[0]
+                .health
+                .as_ref()
+                .map(|health| health.status),
+            Some(HealthStatus::Failing)
+        );
+        host.request(ServiceChange::Drain("web".parse().expect("a name"), None))
+            .await
+            .expect("the service exists");
         assert!(host.next().await[0].drained);
-        host.request(ServiceChange::Resume("web".parse().expect("a name"))).await.expect("the service exists");
+        host.request(ServiceChange::Resume("web".parse().expect("a name")))
+            .await
+            .expect("the service exists");
         host.stop().await;
     }
     let mut host = Host::start(root.path()).await;
     host.next().await;
     fs::create_dir(&hosts).expect("create the folder again");
     fs::write(hosts.join("db.toml"), DB).expect("write a file");
-    assert_eq!(host.next().await, [Service::new("db", 5432)], "the folder is watched as soon as it exists");
+    assert_eq!(
+        host.next().await,
+        [Service::new("db", 5432)],
+        "the folder is watched as soon as it exists"
+    );
     host.stop().await;
 }
 
 #[tokio::test]
 async fn an_expired_report_stays_expired_after_a_restart() {
-    let root = folder(&[("web.toml", "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 3600\n")]);
+    let root = folder(&[(
+        "web.toml",
+        "[[service]]\nname = \"web\"\nport = 80\ncheck_ttl = 3600\n",
+    )]);
     let reported = "[reports.\"web:80\"]\nsaved_at = 1000000\nhealth = { status = \"passing\", output = \"\" }\n";
     fs::write(root.path().join("var/host-state.toml"), reported).expect("write a file");
     let mut host = Host::start(root.path()).await;
-    assert_eq!(host.next().await[0].health.as_ref().map(|health| health.status), Some(HealthStatus::Failing));
+    assert_eq!(
+        host.next().await[0]
+            .health
+            .as_ref()
+            .map(|health| health.status),
+        Some(HealthStatus::Failing)
+    );
     host.stop().await;
 }
 
@@ -252,20 +442,28 @@ async fn registered_services_that_a_host_file_repeats_can_be_removed_one_by_one(
     let root = folder(&[]);
     let mut host = Host::start(root.path()).await;
     for (name, port) in [("a", 1001), ("b", 1002)] {
-        host.add(json!({ "name": name, "port": port })).await.expect("a valid service");
+        host.add(json!({ "name": name, "port": port }))
+            .await
+            .expect("a valid service");
     }
     while host.next().await.len() < 2 {}
     let file = "[[service]]\nname = \"a\"\nport = 1001\ntags = [\"v2\"]\n[[service]]\nname = \"b\"\nport = 1002\n";
     fs::write(root.path().join("hosts.d/both.toml"), file).expect("write a file");
     let is_noticed = async {
         while host.add(json!({ "name": "c", "port": 1003 })).await.is_ok() {
-            host.request(ServiceChange::Remove("c".parse().expect("a name"))).await.ok();
+            host.request(ServiceChange::Remove("c".parse().expect("a name")))
+                .await
+                .ok();
             sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(TIMEOUT, is_noticed).await.expect("the clash is noticed");
+    timeout(TIMEOUT, is_noticed)
+        .await
+        .expect("the clash is noticed");
     for name in ["a:1001", "b"] {
-        host.request(ServiceChange::Remove(name.parse().expect("a name"))).await.expect("this corrects an error");
+        host.request(ServiceChange::Remove(name.parse().expect("a name")))
+            .await
+            .expect("this corrects an error");
     }
     while host.next().await[0].tags.is_empty() {}
     host.stop().await;

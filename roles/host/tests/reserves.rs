@@ -11,7 +11,12 @@ use hivemind_types::wire::access::CredentialId;
 
 use crate::published_services::{Host, folder};
 
-async fn register(host: &Host, caller: u64, ids: Range<u16>, port: u16) -> Result<(), ServiceRequestError> {
+async fn register(
+    host: &Host,
+    caller: u64,
+    ids: Range<u16>,
+    port: u16,
+) -> Result<(), ServiceRequestError> {
     let put = |id| {
         let mut entry = ServiceEntry::new("web", port);
         entry.id = Some(format!("{caller}-{id}"));
@@ -24,7 +29,13 @@ async fn register(host: &Host, caller: u64, ids: Range<u16>, port: u16) -> Resul
 }
 
 pub(crate) async fn enable_reserves(host: &mut Host) {
-    host.role.apply(Arc::new(Some(ClusterFacts { has_reserves: true, ..ClusterFacts::default() }))).await.unwrap();
+    host.role
+        .apply(Arc::new(Some(ClusterFacts {
+            has_reserves: true,
+            ..ClusterFacts::default()
+        })))
+        .await
+        .unwrap();
 }
 
 pub(crate) async fn until_published(host: &mut Host, instances: usize) {
@@ -34,18 +45,34 @@ pub(crate) async fn until_published(host: &mut Host, instances: usize) {
 #[tokio::test]
 async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accept_it() {
     let root = folder(&[]);
-    let add_file = |name| fs::write(root.path().join(format!("hosts.d/{name}.toml")), format!("[[service]]\nname = '{name}'\nport = 1\n"));
+    let add_file = |name| {
+        fs::write(
+            root.path().join(format!("hosts.d/{name}.toml")),
+            format!("[[service]]\nname = '{name}'\nport = 1\n"),
+        )
+    };
     let mut host = Host::start(root.path()).await;
     register(&host, 1, 0..1024, 80).await.unwrap();
-    assert!(matches!(register(&host, 2, 0..1, 80).await, Err(Conflict(_))));
+    assert!(matches!(
+        register(&host, 2, 0..1, 80).await,
+        Err(Conflict(_))
+    ));
 
     add_file("db").unwrap();
     enable_reserves(&mut host).await;
     until_published(&mut host, 1025).await;
-    assert!(matches!(register(&host, 1, 1024..1025, 80).await, Err(Conflict(_))));
+    assert!(matches!(
+        register(&host, 1, 1024..1025, 80).await,
+        Err(Conflict(_))
+    ));
     register(&host, 2, 0..31, 80).await.unwrap();
-    assert!(matches!(register(&host, 3, 0..1, 80).await, Err(Conflict(_))));
-    register(&host, 1, 0..1, 81).await.expect("a replacement needs no room");
+    assert!(matches!(
+        register(&host, 3, 0..1, 80).await,
+        Err(Conflict(_))
+    ));
+    register(&host, 1, 0..1, 81)
+        .await
+        .expect("a replacement needs no room");
     add_file("mail").unwrap();
     until_published(&mut host, 1057).await;
     host.stop().await;
@@ -63,12 +90,19 @@ async fn additions_are_stored_and_limited_like_any_other_change() {
     let mut host = Host::start(root.path()).await;
     register(&host, 1, 2..1_021, 80).await.unwrap();
     register(&host, 1, 1..2, 80).await.unwrap();
-    fs::write(root.path().join("hosts.d/db.toml"), "[[service]]\nname = 'db'\nport = 1\n").unwrap();
+    fs::write(
+        root.path().join("hosts.d/db.toml"),
+        "[[service]]\nname = 'db'\nport = 1\n",
+    )
+    .unwrap();
     until_published(&mut host, 1_021).await;
     for id in [0, 1_021, 9_000] {
         register(&host, 1, id..id + 1, 80).await.unwrap();
     }
-    assert!(matches!(register(&host, 1, 9_001..9_002, 80).await, Err(Conflict(_))));
+    assert!(matches!(
+        register(&host, 1, 9_001..9_002, 80).await,
+        Err(Conflict(_))
+    ));
 
     let after_additions = stored();
     for port in [81, 80] {

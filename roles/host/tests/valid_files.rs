@@ -9,18 +9,23 @@ use hivemind_host::file::{CheckTarget, FileProblem, HealthCheck, HttpTarget, Ver
 use hivemind_host::{HostFile, HostFileRules, check};
 use hivemind_sections::limits::{MAX_ADDRESSES, MAX_RECORDS, MAX_SERVICES, MAX_TAGS_PER_HOST};
 use hivemind_sections::{
-    DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Section, Service, ServiceSection, WhenAllFail,
+    DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Section, Service,
+    ServiceSection, WhenAllFail,
 };
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use proptest::prelude::*;
 
 fn rules() -> HostFileRules {
     let rules = HostFileRules::new("hive.").and_then(|rules| rules.with_zone("example.org."));
-    rules.expect("valid zones").reserving("voter").reserving("dns")
+    rules
+        .expect("valid zones")
+        .reserving("voter")
+        .reserving("dns")
 }
 
 fn read(text: &str) -> HostFile {
-    parse(Path::new("web1.toml"), text.as_bytes(), &rules()).unwrap_or_else(|errors| panic!("{errors:?} in\n{text}"))
+    parse(Path::new("web1.toml"), text.as_bytes(), &rules())
+        .unwrap_or_else(|errors| panic!("{errors:?} in\n{text}"))
 }
 
 fn repository() -> PathBuf {
@@ -29,15 +34,29 @@ fn repository() -> PathBuf {
 
 #[test]
 fn the_example_host_is_parsed_correctly() {
-    let host =
-        parse(Path::new("web1.toml"), &fs::read(repository().join("examples/hosts.d/web1.toml")).expect("the example exists"), &rules());
+    let host = parse(
+        Path::new("web1.toml"),
+        &fs::read(repository().join("examples/hosts.d/web1.toml")).expect("the example exists"),
+        &rules(),
+    );
     let expected = HostFile {
         name: "web1".to_owned().try_into().expect("a name"),
-        host: HostSection { addresses: vec!["10.0.0.11".parse().expect("v4"), "fd00::11".parse().expect("v6")] },
-        service: ServiceSection { services: vec![Service::new("web", 8080).tag("v2")] },
+        host: HostSection {
+            addresses: vec![
+                "10.0.0.11".parse().expect("v4"),
+                "fd00::11".parse().expect("v6"),
+            ],
+        },
+        service: ServiceSection {
+            services: vec![Service::new("web", 8080).tag("v2")],
+        },
         http: HttpSection::default(),
         dns: DnsSection {
-            records: vec![DnsRecord { name: "blog.example.org.".into(), ttl: 60, data: RecordData::Cname("web1.node.hive.".into()) }],
+            records: vec![DnsRecord {
+                name: "blog.example.org.".into(),
+                ttl: 60,
+                data: RecordData::Cname("web1.node.hive.".into()),
+            }],
         },
         checks: Vec::new(),
     };
@@ -46,10 +65,19 @@ fn the_example_host_is_parsed_correctly() {
 
 #[test]
 fn a_health_check_is_a_url_with_optional_numbers() {
-    let check = |keys: &str| read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}")).checks.remove(0);
+    let check = |keys: &str| {
+        read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"))
+            .checks
+            .remove(0)
+    };
     let seconds = Duration::from_secs;
     let http = |tls, address: &str, path: &str, body: Option<&str>| {
-        CheckTarget::Http(HttpTarget { tls, address: address.to_owned(), path: path.to_owned(), body: body.map(str::to_owned) })
+        CheckTarget::Http(HttpTarget {
+            tls,
+            address: address.to_owned(),
+            path: path.to_owned(),
+            body: body.map(str::to_owned),
+        })
     };
     let expected = HealthCheck {
         service: "web".to_owned(),
@@ -60,24 +88,74 @@ fn a_health_check_is_a_url_with_optional_numbers() {
         failures: 2,
         successes: 1,
     };
-    assert_eq!(check("check = \"http://127.0.0.1:8080/health?full=1\""), expected);
-    let numbers = check("check = \"tcp://[::1]:8080\"\ncheck_interval = 60\ncheck_timeout = 10\ncheck_failures = 3\ncheck_successes = 4");
-    assert_eq!(numbers.target, CheckTarget::Tcp { address: "[::1]:8080".to_owned() });
-    assert_eq!((numbers.interval, numbers.timeout, numbers.failures, numbers.successes), (seconds(60), seconds(10), 3, 4));
+    assert_eq!(
+        check("check = \"http://127.0.0.1:8080/health?full=1\""),
+        expected
+    );
+    let numbers = check(
+        "check = \"tcp://[::1]:8080\"\ncheck_interval = 60\ncheck_timeout = 10\ncheck_failures = 3\ncheck_successes = 4",
+    );
+    assert_eq!(
+        numbers.target,
+        CheckTarget::Tcp {
+            address: "[::1]:8080".to_owned()
+        }
+    );
+    assert_eq!(
+        (
+            numbers.interval,
+            numbers.timeout,
+            numbers.failures,
+            numbers.successes
+        ),
+        (seconds(60), seconds(10), 3, 4)
+    );
     let command = vec!["/usr/local/bin/check-web".to_owned(), "8080".to_owned()];
-    assert_eq!(check("check = [\"/usr/local/bin/check-web\", \"8080\"]").target, CheckTarget::Program { command });
-    assert_eq!(check("check_ttl = 30").target, CheckTarget::Report { ttl: seconds(30) });
-    assert_eq!(check("check = \"http://web\"").target, http(None, "web:80", "/", None));
+    assert_eq!(
+        check("check = [\"/usr/local/bin/check-web\", \"8080\"]").target,
+        CheckTarget::Program { command }
+    );
+    assert_eq!(
+        check("check_ttl = 30").target,
+        CheckTarget::Report { ttl: seconds(30) }
+    );
+    assert_eq!(
+        check("check = \"http://web\"").target,
+        http(None, "web:80", "/", None)
+    );
     let verified = check("check = \"https://web/\"\ncheck_body = \"ready\"").target;
-    assert_eq!(verified, http(Some(Verification::SystemRoots), "web:443", "/", Some("ready")));
-    assert_eq!(check("check = \"https://web:8443\"\ncheck_verify = false").target, http(Some(Verification::Off), "web:8443", "/", None));
+    assert_eq!(
+        verified,
+        http(
+            Some(Verification::SystemRoots),
+            "web:443",
+            "/",
+            Some("ready")
+        )
+    );
+    assert_eq!(
+        check("check = \"https://web:8443\"\ncheck_verify = false").target,
+        http(Some(Verification::Off), "web:8443", "/", None)
+    );
 }
 
 #[test]
 fn a_service_has_a_weight_and_a_rule_for_failing_checks() {
-    let service = |keys: &str| read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}")).service.services.remove(0);
-    assert_eq!(service("when_all_fail = \"all\""), Service::new("web", 8080));
-    let expected = Service { weight: 256, when_all_fail: WhenAllFail::Empty, ..Service::new("web", 8080) };
+    let service = |keys: &str| {
+        read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"))
+            .service
+            .services
+            .remove(0)
+    };
+    assert_eq!(
+        service("when_all_fail = \"all\""),
+        Service::new("web", 8080)
+    );
+    let expected = Service {
+        weight: 256,
+        when_all_fail: WhenAllFail::Empty,
+        ..Service::new("web", 8080)
+    };
     assert_eq!(service("weight = 256\nwhen_all_fail = \"empty\""), expected);
 }
 
@@ -101,9 +179,19 @@ fn an_http_route_has_names_and_a_service() {
 
 #[test]
 fn every_example_in_the_documentation_is_valid() {
-    let pages = ["docs/guides/services.md", "docs/reference/services.md", "docs/reference/host-files.md"];
-    let text = pages.map(|page| fs::read_to_string(repository().join(page)).expect("the documentation exists")).concat();
-    let examples: Vec<&str> = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    let pages = [
+        "docs/guides/services.md",
+        "docs/reference/services.md",
+        "docs/reference/host-files.md",
+    ];
+    let text = pages
+        .map(|page| fs::read_to_string(repository().join(page)).expect("the documentation exists"))
+        .concat();
+    let examples: Vec<&str> = text
+        .split("```toml\n")
+        .skip(1)
+        .filter_map(|rest| rest.split("```").next())
+        .collect();
     assert!(examples.len() >= 5, "found only {}", examples.len());
     for example in examples {
         read(example);
@@ -112,10 +200,20 @@ fn every_example_in_the_documentation_is_valid() {
 
 #[test]
 fn the_host_files_of_other_manuals_and_examples_are_valid() {
-    let text = fs::read_to_string(repository().join("docs/guides/nginx.md")).expect("the documentation exists");
-    let blocks = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
-    let host_files: Vec<HostFile> = blocks.filter(|block| block.contains("[[")).map(read).collect();
-    assert!(host_files.len() >= 2 && host_files.iter().all(|host| !host.http.routes.is_empty()), "{host_files:?}");
+    let text = fs::read_to_string(repository().join("docs/guides/nginx.md"))
+        .expect("the documentation exists");
+    let blocks = text
+        .split("```toml\n")
+        .skip(1)
+        .filter_map(|rest| rest.split("```").next());
+    let host_files: Vec<HostFile> = blocks
+        .filter(|block| block.contains("[["))
+        .map(read)
+        .collect();
+    assert!(
+        host_files.len() >= 2 && host_files.iter().all(|host| !host.http.routes.is_empty()),
+        "{host_files:?}"
+    );
     assert!(check(&[repository().join("examples/web.d")], &rules()).is_clean());
 }
 
@@ -127,38 +225,91 @@ fn the_ten_example_hosts_are_valid_together() {
 
 #[test]
 fn the_default_host_name_is_the_file_name_in_lower_case() {
-    let host = parse(Path::new("hosts.d/Mail1.toml"), b"addresses = []", &rules()).expect("a valid file");
+    let host =
+        parse(Path::new("hosts.d/Mail1.toml"), b"addresses = []", &rules()).expect("a valid file");
     assert_eq!(host.name.as_str(), "mail1");
     assert_eq!(read("name = \"DB1\"").name.as_str(), "db1");
 }
 
 #[test]
 fn records_of_every_type_are_parsed() {
-    let entry = |kind: &str, data: &str| format!("{{ name = \"X.hive\", type = \"{kind}\", data = {data} }}");
+    let entry = |kind: &str, data: &str| {
+        format!("{{ name = \"X.hive\", type = \"{kind}\", data = {data} }}")
+    };
     let data = |text: String| read(&format!("dns = [{text}]")).dns.records.remove(0).data;
-    assert_eq!(data(entry("a", "\"10.0.0.1\"")), RecordData::A("10.0.0.1".parse().expect("v4")));
-    assert_eq!(data(entry("AAAA", "\"fd00::1\"")), RecordData::Aaaa("fd00::1".parse().expect("v6")));
-    assert_eq!(data(entry("CNAME", "\"Other.example.com\"")), RecordData::Cname("other.example.com.".into()));
-    assert_eq!(data(entry("TXT", "\"Ä b\"")), RecordData::Txt(vec!["Ä b".into()]));
-    assert_eq!(data(entry("TXT", "[\"a\", \"b\"]")), RecordData::Txt(vec!["a".into(), "b".into()]));
-    assert_eq!(data(entry("TXT", "\"\"")), RecordData::Txt(vec![Vec::new()]));
+    assert_eq!(
+        data(entry("a", "\"10.0.0.1\"")),
+        RecordData::A("10.0.0.1".parse().expect("v4"))
+    );
+    assert_eq!(
+        data(entry("AAAA", "\"fd00::1\"")),
+        RecordData::Aaaa("fd00::1".parse().expect("v6"))
+    );
+    assert_eq!(
+        data(entry("CNAME", "\"Other.example.com\"")),
+        RecordData::Cname("other.example.com.".into())
+    );
+    assert_eq!(
+        data(entry("TXT", "\"Ä b\"")),
+        RecordData::Txt(vec!["Ä b".into()])
+    );
+    assert_eq!(
+        data(entry("TXT", "[\"a\", \"b\"]")),
+        RecordData::Txt(vec!["a".into(), "b".into()])
+    );
+    assert_eq!(
+        data(entry("TXT", "\"\"")),
+        RecordData::Txt(vec![Vec::new()])
+    );
     let long = "x".repeat(300);
-    assert_eq!(data(entry("TXT", &format!("\"{long}\""))), RecordData::Txt(vec![vec![b'x'; 255], vec![b'x'; 45]]));
-    let srv = RecordData::Srv { priority: 10, weight: 5, port: 80, target: "a.hive.".into() };
+    assert_eq!(
+        data(entry("TXT", &format!("\"{long}\""))),
+        RecordData::Txt(vec![vec![b'x'; 255], vec![b'x'; 45]])
+    );
+    let srv = RecordData::Srv {
+        priority: 10,
+        weight: 5,
+        port: 80,
+        target: "a.hive.".into(),
+    };
     assert_eq!(data(entry("SRV", "\"10 5 80 A.hive\"")), srv);
-    let no_service = RecordData::Srv { priority: 0, weight: 0, port: 0, target: ".".into() };
+    let no_service = RecordData::Srv {
+        priority: 0,
+        weight: 0,
+        port: 0,
+        target: ".".into(),
+    };
     assert_eq!(data(entry("SRV", "\"0 0 0 .\"")), no_service);
-    assert_eq!(data(entry("MX", "\"10 Mail1.node.hive\"")), RecordData::Mx { preference: 10, exchange: "mail1.node.hive.".into() });
-    assert_eq!(data(entry("MX", "\"0 .\"")), RecordData::Mx { preference: 0, exchange: ".".into() });
-    let pointer = "{ name = \"11.0.0.10.in-addr.arpa\", type = \"PTR\", data = \"web1.node.hive.\" }";
-    assert_eq!(data(pointer.to_owned()), RecordData::Ptr("web1.node.hive.".into()));
+    assert_eq!(
+        data(entry("MX", "\"10 Mail1.node.hive\"")),
+        RecordData::Mx {
+            preference: 10,
+            exchange: "mail1.node.hive.".into()
+        }
+    );
+    assert_eq!(
+        data(entry("MX", "\"0 .\"")),
+        RecordData::Mx {
+            preference: 0,
+            exchange: ".".into()
+        }
+    );
+    let pointer =
+        "{ name = \"11.0.0.10.in-addr.arpa\", type = \"PTR\", data = \"web1.node.hive.\" }";
+    assert_eq!(
+        data(pointer.to_owned()),
+        RecordData::Ptr("web1.node.hive.".into())
+    );
 }
 
 #[test]
 fn the_sections_of_the_largest_file_are_within_the_size_limit() {
     let mut records = String::new();
     for number in 0..600 {
-        records += &format!("{{name=\"{number}.hive\",type=\"TXT\",data=\"{}\"}},\n", "x".repeat(60));
+        records += &format!(
+            "{{name=\"{number}.hive\",type=\"TXT\",data=\"{}\"}},\n",
+            "x".repeat(60)
+        );
     }
     for section in read(&format!("dns = [{records}]")).sections() {
         assert!(section.body.len() <= SECTION_LIMIT);
@@ -168,8 +319,15 @@ fn the_sections_of_the_largest_file_are_within_the_size_limit() {
 #[test]
 fn subscribers_decode_what_was_published() {
     let host = read("addresses = [\"10.0.0.1\"]\n[[service]]\nname = \"web\"\nport = 80");
-    let kinds: BTreeSet<String> = host.sections().iter().map(|section| section.kind.to_string()).collect();
-    assert_eq!(kinds, ["dns", "host", "http", "service"].map(String::from).into());
+    let kinds: BTreeSet<String> = host
+        .sections()
+        .iter()
+        .map(|section| section.kind.to_string())
+        .collect();
+    assert_eq!(
+        kinds,
+        ["dns", "host", "http", "service"].map(String::from).into()
+    );
     assert_subscribers_accept(&host);
 }
 
@@ -179,7 +337,10 @@ fn assert_subscribers_accept(host: &HostFile) {
         assert!(section.body.len() <= SECTION_LIMIT);
         match section.kind.as_str() {
             "host" => assert_eq!(HostSection::decode(&section.body), Ok(host.host.clone())),
-            "service" => assert_eq!(ServiceSection::decode(&section.body), Ok(host.service.clone())),
+            "service" => assert_eq!(
+                ServiceSection::decode(&section.body),
+                Ok(host.service.clone())
+            ),
             "http" => assert_eq!(HttpSection::decode(&section.body), Ok(host.http.clone())),
             _ => assert_eq!(DnsSection::decode(&section.body), Ok(host.dns.clone())),
         }
@@ -188,12 +349,22 @@ fn assert_subscribers_accept(host: &HostFile) {
 
 #[test]
 fn subscribers_accept_hosts_at_every_limit() {
-    let list = |count: usize, one: &dyn Fn(usize) -> String| (0..count).map(one).collect::<Vec<_>>().join(",");
+    let list = |count: usize, one: &dyn Fn(usize) -> String| {
+        (0..count).map(one).collect::<Vec<_>>().join(",")
+    };
     let addresses = list(MAX_ADDRESSES, &|number| format!("\"fd00::{number:x}\""));
-    let tags = list(MAX_TAGS_PER_HOST / MAX_SERVICES, &|number| format!("\"t{number}\""));
-    let services = list(MAX_SERVICES, &|number| format!("{{name=\"s{number}\",port=1,tags=[{tags}]}}"));
-    let records = list(MAX_RECORDS, &|number| format!("{{name=\"{number}.hive\",type=\"A\",data=\"10.0.0.1\"}}"));
-    assert_subscribers_accept(&read(&format!("addresses=[{addresses}]\nservice=[{services}]")));
+    let tags = list(MAX_TAGS_PER_HOST / MAX_SERVICES, &|number| {
+        format!("\"t{number}\"")
+    });
+    let services = list(MAX_SERVICES, &|number| {
+        format!("{{name=\"s{number}\",port=1,tags=[{tags}]}}")
+    });
+    let records = list(MAX_RECORDS, &|number| {
+        format!("{{name=\"{number}.hive\",type=\"A\",data=\"10.0.0.1\"}}")
+    });
+    assert_subscribers_accept(&read(&format!(
+        "addresses=[{addresses}]\nservice=[{services}]"
+    )));
     assert_subscribers_accept(&read(&format!("dns=[{records}]")));
 }
 
@@ -241,7 +412,18 @@ proptest! {
 fn checking_a_folder_without_host_files_is_an_error() {
     let root = tempfile::tempdir().expect("create a temporary folder");
     fs::write(root.path().join(".hidden.toml"), "").expect("write a file");
-    let result = check(&[root.path().to_owned(), repository().join("examples/hosts.d")], &rules());
-    let [error] = result.errors.as_slice() else { panic!("{result}") };
-    assert!(result.files > 0 && error.file == root.path() && error.problem == FileProblem::NoHostFiles, "{error}");
+    let result = check(
+        &[
+            root.path().to_owned(),
+            repository().join("examples/hosts.d"),
+        ],
+        &rules(),
+    );
+    let [error] = result.errors.as_slice() else {
+        panic!("{result}")
+    };
+    assert!(
+        result.files > 0 && error.file == root.path() && error.problem == FileProblem::NoHostFiles,
+        "{error}"
+    );
 }

@@ -28,7 +28,10 @@ pub(crate) struct Backends {
 fn server_lines(backends: &[Backend], flag: &str) -> String {
     let mut lines = String::with_capacity(backends.len() * 80);
     for Backend { address, weight } in backends {
-        let _ = writeln!(lines, "    server {address} weight={weight} max_fails=0{flag};");
+        let _ = writeln!(
+            lines,
+            "    server {address} weight={weight} max_fails=0{flag};"
+        );
     }
     lines
 }

@@ -50,7 +50,11 @@ struct Source {
 
 impl Certificates {
     pub(crate) fn new(folder: PathBuf, copies: PathBuf) -> Self {
-        Certificates { folder, copies, refused: BTreeMap::new() }
+        Certificates {
+            folder,
+            copies,
+            refused: BTreeMap::new(),
+        }
     }
 
     /// Finds the files for a certificate that a route names. If those of the operator are not valid, the last valid ones are used.
@@ -60,19 +64,39 @@ impl Certificates {
                 Ok(copy) => match self.refused.get(&copy.certificate) {
                     Some(reason) => (reason.clone(), CORRECT_FILES),
                     None => {
-                        let expiry = read_validity(&source.certificate).ok().map(|(_, end)| seconds(end));
-                        return FoundCertificate { problem: expiry_problem(&source), files: Ok(copy), expiry };
+                        let expiry = read_validity(&source.certificate)
+                            .ok()
+                            .map(|(_, end)| seconds(end));
+                        return FoundCertificate {
+                            problem: expiry_problem(&source),
+                            files: Ok(copy),
+                            expiry,
+                        };
                     }
                 },
-                Err(reason) => (reason, "check the free space and the permissions of that folder"),
+                Err(reason) => (
+                    reason,
+                    "check the free space and the permissions of that folder",
+                ),
             },
             Err(reason) => (reason, CORRECT_FILES),
         };
         let Some((last, expiry)) = self.last_valid(name) else {
-            return FoundCertificate { files: Err(reason), problem: None, expiry: None };
+            return FoundCertificate {
+                files: Err(reason),
+                problem: None,
+                expiry: None,
+            };
         };
-        let problem = format!("{reason}; nginx uses the last valid copy, which is valid until {}; {advice}", date(expiry));
-        FoundCertificate { files: Ok(last), problem: Some(problem), expiry: Some(seconds(expiry)) }
+        let problem = format!(
+            "{reason}; nginx uses the last valid copy, which is valid until {}; {advice}",
+            date(expiry)
+        );
+        FoundCertificate {
+            files: Ok(last),
+            problem: Some(problem),
+            expiry: Some(seconds(expiry)),
+        }
     }
 
     /// Copies the operator's files. A copy that is missing or damaged is written again.
@@ -80,12 +104,19 @@ impl Certificates {
         let copy = self.copy_with(&file_stem(name, &source.certificate, &source.key));
         if !self.copies.is_dir() {
             let outer = self.copies.parent().map_or(Ok(()), fs::create_dir_all);
-            let created = outer.and_then(|()| fs::DirBuilder::new().mode(0o700).create(&self.copies));
-            created.and_then(|()| atomic_file::sync_parent(&self.copies)).map_err(|error| describe("write", &self.copies, &error))?;
+            let created =
+                outer.and_then(|()| fs::DirBuilder::new().mode(0o700).create(&self.copies));
+            created
+                .and_then(|()| atomic_file::sync_parent(&self.copies))
+                .map_err(|error| describe("write", &self.copies, &error))?;
         }
-        for (path, content) in [(&copy.key, &source.key), (&copy.certificate, &source.certificate)] {
+        for (path, content) in [
+            (&copy.key, &source.key),
+            (&copy.certificate, &source.certificate),
+        ] {
             if !fs::read(path).is_ok_and(|found| found == *content) {
-                atomic_file::replace(path, content).map_err(|error| describe("write", path, &error))?;
+                atomic_file::replace(path, content)
+                    .map_err(|error| describe("write", path, &error))?;
             }
         }
         Ok(copy)
@@ -93,58 +124,107 @@ impl Certificates {
 
     fn read_valid(&self, name: &str) -> Result<Source, String> {
         let source = self.read(name)?;
-        read_validity(&source.certificate).map_err(|reason| format!("{} is damaged: {reason}", source.files.certificate.display()))?;
+        read_validity(&source.certificate).map_err(|reason| {
+            format!(
+                "{} is damaged: {reason}",
+                source.files.certificate.display()
+            )
+        })?;
         Ok(source)
     }
 
     fn read(&self, name: &str) -> Result<Source, String> {
         let folder = self.folder.join(name);
-        let flat = (self.folder.join(format!("{name}.pem")), self.folder.join(format!("{name}.key")));
+        let flat = (
+            self.folder.join(format!("{name}.pem")),
+            self.folder.join(format!("{name}.key")),
+        );
         let certbot = (folder.join("fullchain.pem"), folder.join("privkey.pem"));
         let reason = format!("{} and {} do not exist", flat.0.display(), flat.1.display());
-        let (path, key) = [flat, certbot].into_iter().find(|(path, key)| path.is_file() && key.is_file()).ok_or(reason)?;
+        let (path, key) = [flat, certbot]
+            .into_iter()
+            .find(|(path, key)| path.is_file() && key.is_file())
+            .ok_or(reason)?;
         let read = |path: &Path| {
             let bytes = fs::read(path).map_err(|error| describe("read", path, &error))?;
             // The text around the blocks may have any encoding.
-            Ok::<_, String>(text_file::decode(&bytes).map_or_else(|_| bytes.clone(), |text| text.as_bytes().to_vec()))
+            Ok::<_, String>(
+                text_file::decode(&bytes)
+                    .map_or_else(|_| bytes.clone(), |text| text.as_bytes().to_vec()),
+            )
         };
-        Ok(Source { certificate: read(&path)?, key: read(&key)?, files: Certificate { certificate: path, key } })
+        Ok(Source {
+            certificate: read(&path)?,
+            key: read(&key)?,
+            files: Certificate {
+                certificate: path,
+                key,
+            },
+        })
     }
 
     fn copy_with(&self, file: &str) -> Certificate {
-        Certificate { certificate: self.copies.join(format!("{file}.pem")), key: self.copies.join(format!("{file}.key")) }
+        Certificate {
+            certificate: self.copies.join(format!("{file}.pem")),
+            key: self.copies.join(format!("{file}.key")),
+        }
     }
 
     /// The copy that nginx uses now, with the end of its validity.
     fn last_valid(&self, name: &str) -> Option<(Certificate, ASN1Time)> {
-        let copies = fs::read_dir(&self.copies).ok()?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let copies = copies.filter(|file| file.rsplit_once('-').is_some_and(|(start, _)| start == name));
+        let copies = fs::read_dir(&self.copies)
+            .ok()?
+            .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        let copies = copies.filter(|file| {
+            file.rsplit_once('-')
+                .is_some_and(|(start, _)| start == name)
+        });
         let with_expiry = copies.filter_map(|file| {
             let stem = file.strip_suffix(".pem")?;
             let copy = self.copy_with(stem);
             let (certificate, key) = (fs::read(&copy.certificate).ok()?, fs::read(&copy.key).ok()?);
-            let is_usable = file_stem(name, &certificate, &key) == stem && !self.refused.contains_key(&copy.certificate);
+            let is_usable = file_stem(name, &certificate, &key) == stem
+                && !self.refused.contains_key(&copy.certificate);
             is_usable.then_some((read_validity(&certificate).ok()?.1, copy))
         });
-        with_expiry.max_by(|(a, one), (b, other)| (a, &one.certificate).cmp(&(b, &other.certificate))).map(|(expiry, copy)| (copy, expiry))
+        with_expiry
+            .max_by(|(a, one), (b, other)| (a, &one.certificate).cmp(&(b, &other.certificate)))
+            .map(|(expiry, copy)| (copy, expiry))
     }
 
     /// Notes which certificate nginx refuses, if its message quotes the path of one.
-    pub(crate) fn refuse<'a>(&mut self, mut names: impl Iterator<Item = &'a str>, reason: &str) -> bool {
+    pub(crate) fn refuse<'a>(
+        &mut self,
+        mut names: impl Iterator<Item = &'a str>,
+        reason: &str,
+    ) -> bool {
         let quoted = |path: &Path| format!("\"{}\"", path.display());
         let refused = names.find_map(|name| {
             let copy = self.find(name).files.ok()?;
-            let is_quoted = reason.contains(&quoted(&copy.certificate)) || reason.contains(&quoted(&copy.key));
+            let is_quoted =
+                reason.contains(&quoted(&copy.certificate)) || reason.contains(&quoted(&copy.key));
             // The last valid copy says nothing about the files that the operator has now.
-            let is_copied =
-                |source: &Source| self.copy_with(&file_stem(name, &source.certificate, &source.key)).certificate == copy.certificate;
-            let source = self.read(name).ok().filter(is_copied).map_or_else(|| copy.clone(), |source| source.files);
+            let is_copied = |source: &Source| {
+                self.copy_with(&file_stem(name, &source.certificate, &source.key))
+                    .certificate
+                    == copy.certificate
+            };
+            let source = self
+                .read(name)
+                .ok()
+                .filter(is_copied)
+                .map_or_else(|| copy.clone(), |source| source.files);
             is_quoted.then_some((copy, source))
         });
-        let Some((copy, source)) = refused else { return false };
+        let Some((copy, source)) = refused else {
+            return false;
+        };
         let reason = reason.replace(&quoted(&copy.certificate), &quoted(&source.certificate));
-        let reason =
-            format!("nginx refuses {}: {}", source.certificate.display(), reason.replace(&quoted(&copy.key), &quoted(&source.key)));
+        let reason = format!(
+            "nginx refuses {}: {}",
+            source.certificate.display(),
+            reason.replace(&quoted(&copy.key), &quoted(&source.key))
+        );
         self.refused.insert(copy.certificate, reason).is_none()
     }
 
@@ -156,7 +236,11 @@ impl Certificates {
     /// Deletes the copies that a configuration does not use.
     pub(crate) fn remove_unused(&self, config: &str) {
         for entry in fs::read_dir(&self.copies).into_iter().flatten().flatten() {
-            if !entry.file_name().to_str().is_some_and(|name| config.contains(name)) {
+            if !entry
+                .file_name()
+                .to_str()
+                .is_some_and(|name| config.contains(name))
+            {
                 // It is tried again after the next change.
                 let _ = fs::remove_file(entry.path());
             }
@@ -172,20 +256,33 @@ fn file_stem(name: &str, certificate: &[u8], key: &[u8]) -> String {
 /// Says when a certificate expires, if that is soon or has happened.
 fn expiry_problem(source: &Source) -> Option<String> {
     let (begin, end) = read_validity(&source.certificate).ok()?;
-    let (lifetime, rest) = (end.timestamp() - begin.timestamp(), end.timestamp() - ASN1Time::now().timestamp());
+    let (lifetime, rest) = (
+        end.timestamp() - begin.timestamp(),
+        end.timestamp() - ASN1Time::now().timestamp(),
+    );
     let verb = match rest {
         ..=0 => "has expired",
         _ if rest < EXPIRY_WARNING.min(lifetime / 4) => "expires",
         _ => return None,
     };
-    Some(format!("{} {verb} on {}; renew it", source.files.certificate.display(), date(end)))
+    Some(format!(
+        "{} {verb} on {}; renew it",
+        source.files.certificate.display(),
+        date(end)
+    ))
 }
 
 /// The time span in which the first certificate of a PEM file is valid.
 fn read_validity(pem: &[u8]) -> Result<(ASN1Time, ASN1Time), String> {
-    let (_, pem) = parse_x509_pem(pem).map_err(|_| "it contains no certificate in PEM format".to_owned())?;
-    let certificate = pem.parse_x509().map_err(|_| "its first certificate cannot be read".to_owned())?;
-    Ok((certificate.validity().not_before, certificate.validity().not_after))
+    let (_, pem) =
+        parse_x509_pem(pem).map_err(|_| "it contains no certificate in PEM format".to_owned())?;
+    let certificate = pem
+        .parse_x509()
+        .map_err(|_| "its first certificate cannot be read".to_owned())?;
+    Ok((
+        certificate.validity().not_before,
+        certificate.validity().not_after,
+    ))
 }
 
 fn seconds(time: ASN1Time) -> u64 {

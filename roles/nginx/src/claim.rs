@@ -28,11 +28,17 @@ pub(crate) struct Claim<'a> {
 impl Claim<'_> {
     /// When the host first published this path. The earliest moment for a route of 0.1.2.
     pub(crate) fn published(&self) -> Moment {
-        self.history.and_then(|history| history.paths.get(&*self.path)).copied().unwrap_or_default()
+        self.history
+            .and_then(|history| history.paths.get(&*self.path))
+            .copied()
+            .unwrap_or_default()
     }
 
     pub(crate) fn name_since(&self) -> Moment {
-        self.history.map(|history| history.since).unwrap_or_default().max(self.earliest)
+        self.history
+            .map(|history| history.since)
+            .unwrap_or_default()
+            .max(self.earliest)
     }
 
     pub(crate) fn path_since(&self) -> Moment {
@@ -40,8 +46,14 @@ impl Claim<'_> {
     }
 
     pub(crate) fn unchanged_since(&self) -> Moment {
-        let former = self.history.iter().flat_map(|history| &history.former).filter(|former| former.path == self.path);
-        former.map(|former| former.until).fold(self.path_since(), Moment::max)
+        let former = self
+            .history
+            .iter()
+            .flat_map(|history| &history.former)
+            .filter(|former| former.path == self.path);
+        former
+            .map(|former| former.until)
+            .fold(self.path_since(), Moment::max)
     }
 
     /// Whether the host has served this route together with the owner, before the owner changed it.

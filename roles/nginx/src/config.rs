@@ -56,18 +56,29 @@ impl ProxyConfig {
     /// Whether requests for a server name reach a service of the cluster.
     #[cfg(feature = "io")]
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        self.servers.binary_search_by(|server| server.name.as_str().cmp(name)).is_ok()
+        self.servers
+            .binary_search_by(|server| server.name.as_str().cmp(name))
+            .is_ok()
     }
 
     /// Whether a server name has a route at exactly this path.
     #[cfg(feature = "io")]
     pub(crate) fn has_path(&self, name: &str, path: &str) -> bool {
-        self.servers.iter().filter(|server| server.name == name).flat_map(|server| &server.locations).any(|location| location.path == path)
+        self.servers
+            .iter()
+            .filter(|server| server.name == name)
+            .flat_map(|server| &server.locations)
+            .any(|location| location.path == path)
     }
 
     /// Computes the configuration. Also returns the lasting problems that the hosts have to solve. `webroot` is the folder with the files of
     /// ACME clients such as Certbot.
-    pub fn new(data: &ProxyData, settings: &ConfigSettings, exclusions: &Exclusions, webroot: &Path) -> (Self, Vec<String>) {
+    pub fn new(
+        data: &ProxyData,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Vec<String>) {
         Self::with_near_routes(data, &NearRoutes::default(), settings, exclusions, webroot)
     }
 
@@ -93,7 +104,12 @@ impl ProxyConfig {
     ) -> (Self, Findings) {
         let mut findings = Findings::default();
         let claims = winning_claims(data, near, &settings.publishers, exclusions, &mut findings);
-        for LocalInstance { host, service, address } in &data.local_instances {
+        for LocalInstance {
+            host,
+            service,
+            address,
+        } in &data.local_instances
+        {
             findings.problems.push(format!(
                 "the instance of `{service}` on host {host} gets no requests: at its address {address}, this proxy reaches only itself; \
                  correct `addresses` in the host file of {host}"
@@ -104,7 +120,11 @@ impl ProxyConfig {
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
-            listen_tls: if servers.values().any(|server| server.certificate.is_some()) { settings.listen_tls.clone() } else { Vec::new() },
+            listen_tls: if servers.values().any(|server| server.certificate.is_some()) {
+                settings.listen_tls.clone()
+            } else {
+                Vec::new()
+            },
             tls_port: settings
                 .listen_tls
                 .first()
@@ -116,7 +136,11 @@ impl ProxyConfig {
             idle_timeout: settings.idle_timeout,
             webroot: webroot.to_owned(),
             services: upstreams.into_services().into(),
-            longest_name: servers.keys().map(|name| name.len()).max().unwrap_or_default(),
+            longest_name: servers
+                .keys()
+                .map(|name| name.len())
+                .max()
+                .unwrap_or_default(),
             servers: servers.into_values().collect::<Vec<_>>().into(),
             has_server_names_hash: exclusions.server_names_hash,
             options: TemplateOptions::new(&ClientSettings::default(), Build::default()),

@@ -5,7 +5,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_sections::internal::RouteHistory;
-use hivemind_sections::{HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection};
+use hivemind_sections::{
+    HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
+};
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
@@ -59,9 +61,16 @@ pub(crate) struct Layout {
 impl Layout {
     /// The layout of the instances of one service, which are sorted by host.
     pub(crate) fn of(instances: &[&ServiceInstance]) -> Self {
-        let sharing = instances.chunk_by(|a, b| a.host == b.host).filter(|on_host| on_host.len() > 1).flatten();
+        let sharing = instances
+            .chunk_by(|a, b| a.host == b.host)
+            .filter(|on_host| on_host.len() > 1)
+            .flatten();
         // Beside an IPv4 address, nginx can ignore IPv6 addresses.
-        let multihomed = instances.iter().find(|one| one.other_addresses.iter().any(|other| other.is_ipv4() || one.address.is_ipv6()));
+        let multihomed = instances.iter().find(|one| {
+            one.other_addresses
+                .iter()
+                .any(|other| other.is_ipv4() || one.address.is_ipv6())
+        });
         Layout {
             shared_hosts: sharing.map(|one| (one.address, one.host.clone())).collect(),
             multihomed_services: multihomed.iter().map(|one| one.service.clone()).collect(),
@@ -70,7 +79,8 @@ impl Layout {
 
     pub(crate) fn extend(&mut self, other: &Layout) {
         self.shared_hosts.extend(other.shared_hosts.clone());
-        self.multihomed_services.extend(other.multihomed_services.clone());
+        self.multihomed_services
+            .extend(other.multihomed_services.clone());
     }
 }
 
@@ -115,8 +125,12 @@ impl ProxyData {
     /// # Errors
     /// The first limit or rule that the data breaks.
     pub fn check(&self) -> Result<(), SectionError> {
-        self.hosts.iter().try_for_each(|host| host.section.check())?;
-        self.local_instances.iter().try_for_each(|instance| check_service(Service::new(&instance.service, instance.address.port())))?;
+        self.hosts
+            .iter()
+            .try_for_each(|host| host.section.check())?;
+        self.local_instances.iter().try_for_each(|instance| {
+            check_service(Service::new(&instance.service, instance.address.port()))
+        })?;
         self.instances.iter().try_for_each(Instance::check)
     }
 
@@ -130,7 +144,10 @@ impl ProxyData {
         let mut certificates: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for route in self.hosts.iter().flat_map(|host| &host.section.routes) {
             if let Some(certificate) = &route.certificate {
-                certificates.entry(certificate).or_default().extend(route.names.iter().map(String::as_str));
+                certificates
+                    .entry(certificate)
+                    .or_default()
+                    .extend(route.names.iter().map(String::as_str));
             }
         }
         certificates
@@ -143,7 +160,10 @@ impl NearRoutes {
     /// # Errors
     /// The first limit or rule that the data breaks.
     pub fn check(&self) -> Result<(), SectionError> {
-        self.instances.iter().chain(&self.backups).try_for_each(Instance::check)
+        self.instances
+            .iter()
+            .chain(&self.backups)
+            .try_for_each(Instance::check)
     }
 
     /// Like [`ProxyData::loses_instance_in`]. That includes the return of requests to a nearer site.
@@ -154,19 +174,33 @@ impl NearRoutes {
 
 impl Instance {
     fn check(&self) -> Result<(), SectionError> {
-        check_service(Service { weight: self.weight, ..Service::new(&self.service, self.address.port()) })
+        check_service(Service {
+            weight: self.weight,
+            ..Service::new(&self.service, self.address.port())
+        })
     }
 }
 
 fn check_service(service: Service) -> Result<(), SectionError> {
-    ServiceSection { services: vec![service] }.check()
+    ServiceSection {
+        services: vec![service],
+    }
+    .check()
 }
 
 fn loses_instance(last: &[Instance], next: &[Instance]) -> bool {
     // Usually, the lists differ only in a short part.
     let start = last.iter().zip(next).take_while(|(a, b)| a == b).count();
-    let end = last[start..].iter().rev().zip(next[start..].iter().rev()).take_while(|(a, b)| a == b).count();
-    let mut missing: BTreeSet<_> = last[start..last.len() - end].iter().map(|one| (one.address, &*one.service)).collect();
+    let end = last[start..]
+        .iter()
+        .rev()
+        .zip(next[start..].iter().rev())
+        .take_while(|(a, b)| a == b)
+        .count();
+    let mut missing: BTreeSet<_> = last[start..last.len() - end]
+        .iter()
+        .map(|one| (one.address, &*one.service))
+        .collect();
     for one in next {
         missing.remove(&(one.address, &*one.service));
     }
@@ -185,13 +219,28 @@ mod tests {
                 address: ([10, 0, 0, 1], port).into(),
                 weight,
             };
-            ProxyData { instances: instances.iter().map(instance).collect(), ..ProxyData::default() }
+            ProxyData {
+                instances: instances.iter().map(instance).collect(),
+                ..ProxyData::default()
+            }
         };
         let last = data(&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1), ("b", 1, 1)]);
         for (next, is_removed) in [
-            (&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1), ("b", 1, 1)][..], false),
+            (
+                &[("a", 1, 1), ("a", 1, 1), ("a", 2, 1), ("b", 1, 1)][..],
+                false,
+            ),
             (&[("a", 1, 1), ("a", 2, 1), ("b", 1, 1)], false),
-            (&[("a", 3, 1), ("a", 2, 5), ("a", 1, 1), ("b", 1, 1), ("c", 1, 1)], false),
+            (
+                &[
+                    ("a", 3, 1),
+                    ("a", 2, 5),
+                    ("a", 1, 1),
+                    ("b", 1, 1),
+                    ("c", 1, 1),
+                ],
+                false,
+            ),
             (&[("a", 1, 1), ("a", 1, 1), ("b", 1, 1)], true),
             (&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1)], true),
             (&[], true),

@@ -4,7 +4,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use hivemind_sections::{PublisherRules, dns_names};
-use hivemind_types::role::{InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue};
+use hivemind_types::role::{
+    InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue,
+};
 
 use crate::install::{InstallFiles, Installer};
 use crate::options::ClientSettings;
@@ -13,8 +15,12 @@ use crate::role::Nginx;
 use crate::settings::{ConfigSettings, DEFAULT_MAX_UPLOAD};
 
 /// The role `nginx`: sends HTTP requests to the services of the cluster.
-pub const ROLE: RoleDescriptor =
-    RoleDescriptor { summary: "Send HTTP requests to the services of the cluster, with nginx", spec: || Nginx.spec(), settings, create };
+pub const ROLE: RoleDescriptor = RoleDescriptor {
+    summary: "Send HTTP requests to the services of the cluster, with nginx",
+    spec: || Nginx.spec(),
+    settings,
+    create,
+};
 
 /// The program nginx of Debian.
 const DEFAULT_PROGRAM: &str = "/usr/sbin/nginx";
@@ -30,7 +36,8 @@ const DEFAULT_WEBROOT: &str = "/var/www/html";
 /// The largest setting `max_upload`, in bytes.
 const MAX_MAX_UPLOAD: u64 = 1 << 40;
 /// The range of the setting `idle_timeout`.
-const IDLE_TIMEOUTS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(30 * 24);
+const IDLE_TIMEOUTS: RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_hours(30 * 24);
 /// How often the configuration is checked without a change of the cluster.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -50,8 +57,16 @@ impl Default for InstallFiles {
 
 fn settings() -> Vec<Setting> {
     vec![
-        Setting::new("listen", ["0.0.0.0:80", "[::]:80"], "Addresses for HTTP. IPv6 addresses are ignored if the kernel has no IPv6."),
-        Setting::new("listen_tls", ["0.0.0.0:443", "[::]:443"], "Addresses for HTTPS. Only used if a route has a certificate."),
+        Setting::new(
+            "listen",
+            ["0.0.0.0:80", "[::]:80"],
+            "Addresses for HTTP. IPv6 addresses are ignored if the kernel has no IPv6.",
+        ),
+        Setting::new(
+            "listen_tls",
+            ["0.0.0.0:443", "[::]:443"],
+            "Addresses for HTTPS. Only used if a route has a certificate.",
+        ),
         Setting::new(
             "publishers",
             [""; 0],
@@ -62,7 +77,11 @@ fn settings() -> Vec<Setting> {
             [""; 0],
             "Addresses of DNS servers of the cluster, such as 127.0.0.1:5300. nginx then asks them for the addresses of services, and is not reloaded when they change. Empty: the addresses are in nginx's configuration.",
         ),
-        Setting::new("zone", "hive.", "The cluster's zone, for names that nginx asks `resolver` for."),
+        Setting::new(
+            "zone",
+            "hive.",
+            "The cluster's zone, for names that nginx asks `resolver` for.",
+        ),
         Setting::new(
             "max_upload",
             i64::from(DEFAULT_MAX_UPLOAD),
@@ -79,8 +98,16 @@ fn settings() -> Vec<Setting> {
             "Addresses or networks of proxies in front of nginx: [\"10.0.0.0/8\"]. Their headers X-Forwarded-For and X-Forwarded-Proto say who the client is, and whether it has used HTTPS.",
         ),
         Setting::new("http2", true, "Whether clients can use HTTP/2 over TLS."),
-        Setting::new("quiet_time", "100 ms", "nginx is reloaded when nothing has changed for this time. 0 s to 1 min."),
-        Setting::new("longest_delay", "1 s", "While changes do not end, nginx is reloaded after this time. 0 s to 10 min."),
+        Setting::new(
+            "quiet_time",
+            "100 ms",
+            "nginx is reloaded when nothing has changed for this time. 0 s to 1 min.",
+        ),
+        Setting::new(
+            "longest_delay",
+            "1 s",
+            "While changes do not end, nginx is reloaded after this time. 0 s to 10 min.",
+        ),
         Setting::new(
             "direct",
             false,
@@ -96,9 +123,21 @@ fn settings() -> Vec<Setting> {
             DEFAULT_WEBROOT,
             "Folder from which nginx serves /.well-known/acme-challenge/ over HTTP, so that Certbot can obtain certificates.",
         ),
-        Setting::new("template", "", "Template of nginx's configuration. Empty: the built-in one."),
-        Setting::new("config", DEFAULT_CONFIG, "File for the configuration. The main file of nginx must include it."),
-        Setting::new("main_file", DEFAULT_MAIN_FILE, "The main configuration file of nginx."),
+        Setting::new(
+            "template",
+            "",
+            "Template of nginx's configuration. Empty: the built-in one.",
+        ),
+        Setting::new(
+            "config",
+            DEFAULT_CONFIG,
+            "File for the configuration. The main file of nginx must include it.",
+        ),
+        Setting::new(
+            "main_file",
+            DEFAULT_MAIN_FILE,
+            "The main configuration file of nginx.",
+        ),
         Setting::new("program", DEFAULT_PROGRAM, "The program nginx."),
     ]
 }
@@ -112,11 +151,15 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     };
     let (files, content) = (install_files(settings)?, config_settings(settings)?);
     let clients = ClientSettings {
-        trusted_proxies: settings.get("trusted_proxies", |value| value.texts()?.iter().map(|text| text.parse()).collect())?,
+        trusted_proxies: settings.get("trusted_proxies", |value| {
+            value.texts()?.iter().map(|text| text.parse()).collect()
+        })?,
         http2: settings.get("http2", SettingValue::boolean)?,
     };
     let installed_by = match settings.get("direct", SettingValue::boolean)? {
-        true => InstalledBy::Daemon(Box::new(Installer::new(files, content).with_client_settings(clients.clone()))),
+        true => InstalledBy::Daemon(Box::new(
+            Installer::new(files, content).with_client_settings(clients.clone()),
+        )),
         false => InstalledBy::Service(content),
     };
     let mut proxy = Proxy::new(installed_by, delays);
@@ -145,15 +188,24 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
             addresses.retain(|address| address.is_ipv4() || !address.ip().is_loopback());
             addresses.sort_by_key(|address| address.is_ipv6());
         }
-        let problem = format!("the list has no usable address; write the addresses of nginx: [\"0.0.0.0:{port}\"]");
-        if addresses.is_empty() { Err(SettingError::new(name, problem)) } else { Ok(addresses) }
+        let problem = format!(
+            "the list has no usable address; write the addresses of nginx: [\"0.0.0.0:{port}\"]"
+        );
+        if addresses.is_empty() {
+            Err(SettingError::new(name, problem))
+        } else {
+            Ok(addresses)
+        }
     };
-    let zone = settings.get("zone", |value| dns_names::parse_absolute(value.text("\"hive.\"")?).map_err(|error| error.to_string()))?;
+    let zone = settings.get("zone", |value| {
+        dns_names::parse_absolute(value.text("\"hive.\"")?).map_err(|error| error.to_string())
+    })?;
     let publishers = settings.get("publishers", SettingValue::texts)?;
     Ok(ConfigSettings {
         listen: addresses("listen", 80)?,
         listen_tls: addresses("listen_tls", 443)?,
-        publishers: PublisherRules::parse(&publishers).map_err(|error| SettingError::new("publishers", error))?,
+        publishers: PublisherRules::parse(&publishers)
+            .map_err(|error| SettingError::new("publishers", error))?,
         resolvers: settings.get("resolver", |value| match value {
             SettingValue::Text(_) => value.address(53).map(|address| vec![address]),
             _ => value.addresses(53),
@@ -166,11 +218,16 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
                 .filter(|_| bytes.is_multiple_of(1 << 20))
                 .ok_or_else(|| "choose a whole number of MiB".to_owned())
         })?,
-        idle_timeout: settings.get("idle_timeout", |value| value.duration(IDLE_TIMEOUTS))?.as_secs(),
+        idle_timeout: settings
+            .get("idle_timeout", |value| value.duration(IDLE_TIMEOUTS))?
+            .as_secs(),
     })
 }
 
 /// A text, or `None` if it is empty.
-fn optional<'a>(settings: &'a RoleSettings, name: &'static str) -> Result<Option<&'a str>, SettingError> {
+fn optional<'a>(
+    settings: &'a RoleSettings,
+    name: &'static str,
+) -> Result<Option<&'a str>, SettingError> {
     Ok(Some(settings.get(name, |value| value.text("\"\""))?).filter(|text| !text.is_empty()))
 }

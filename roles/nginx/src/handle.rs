@@ -56,9 +56,17 @@ impl InstalledRoutes {
         let mut server_names = Vec::new();
         for host in &self.hosts {
             for route in &host.section.routes {
-                for server_name in route.names.iter().filter(|server_name| is_server_name_of(server_name, name)) {
+                for server_name in route
+                    .names
+                    .iter()
+                    .filter(|server_name| is_server_name_of(server_name, name))
+                {
                     let key = format!("{server_name}{}", route.decoded_path().unwrap_or_default());
-                    let lost = self.faults.left_out.get(&host.host).and_then(|routes| routes.get(&key));
+                    let lost = self
+                        .faults
+                        .left_out
+                        .get(&host.host)
+                        .and_then(|routes| routes.get(&key));
                     if lost.is_none() {
                         server_names.push(server_name);
                     }
@@ -74,9 +82,21 @@ impl InstalledRoutes {
         }
         // nginx takes the exact name, or else the longest wildcard.
         let closeness = |server_name: &str| server_name.trim_start_matches('*').len();
-        let Some(closest) = server_names.into_iter().max_by_key(|server_name| closeness(server_name)) else { return verdicts };
-        let reason = if closest.starts_with('*') { "a longer wildcard has routes" } else { "the exact name has routes" };
-        for verdict in verdicts.iter_mut().filter(|verdict| closeness(&verdict.server_name) < closeness(closest)) {
+        let Some(closest) = server_names
+            .into_iter()
+            .max_by_key(|server_name| closeness(server_name))
+        else {
+            return verdicts;
+        };
+        let reason = if closest.starts_with('*') {
+            "a longer wildcard has routes"
+        } else {
+            "the exact name has routes"
+        };
+        for verdict in verdicts
+            .iter_mut()
+            .filter(|verdict| closeness(&verdict.server_name) < closeness(closest))
+        {
             verdict.left_out = Some(reason.to_owned());
         }
         verdicts

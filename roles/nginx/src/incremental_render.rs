@@ -9,7 +9,9 @@ use std::ops::Range;
 use hivemind_template::{LazyList, Template};
 
 use crate::config::ProxyConfig;
-use crate::render::{ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render, with_generation};
+use crate::render::{
+    ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render, with_generation,
+};
 use crate::servers::Server;
 use crate::upstreams::Service;
 
@@ -31,20 +33,36 @@ pub struct IncrementalRenderer {
 impl Default for IncrementalRenderer {
     fn default() -> Self {
         let text = DEFAULT_TEMPLATE;
-        let find = |part: &str, from: usize| from + text[from..].find(part).expect("the built-in template has this part");
+        let find = |part: &str, from: usize| {
+            from + text[from..]
+                .find(part)
+                .expect("the built-in template has this part")
+        };
         let macros = &text[..find("{% if not has_server_names_hash", 0)];
         let services = find("{% for service in services %}", 0);
         let services = services..find(END_OF_LOOP, services) + END_OF_LOOP.len();
         let servers = find("{% for server in servers %}", services.end)..text.len();
-        let frame = format!("{}{SEPARATOR}{}", &text[..services.start], &text[services.end..servers.start]);
+        let frame = format!(
+            "{}{SEPARATOR}{}",
+            &text[..services.start],
+            &text[services.end..servers.start]
+        );
         let loop_template = |range: Range<usize>| {
             let body = &text[range.start..range.end - END_OF_LOOP.len()];
             template(format!("{macros}{SEPARATOR}{body}{SEPARATOR}{END_OF_LOOP}"))
         };
         IncrementalRenderer {
             frame: template(frame),
-            services: Loop { template: loop_template(services), name: |service| &service.name, texts: HashMap::new() },
-            servers: Loop { template: loop_template(servers), name: |server| &server.name, texts: HashMap::new() },
+            services: Loop {
+                template: loop_template(services),
+                name: |service| &service.name,
+                texts: HashMap::new(),
+            },
+            servers: Loop {
+                template: loop_template(servers),
+                name: |server| &server.name,
+                texts: HashMap::new(),
+            },
             settings: None,
         }
     }
@@ -68,13 +86,24 @@ impl IncrementalRenderer {
             self.settings = Some(settings.clone());
         }
         let frame = self.frame.render(config)?;
-        let has_services = self.services.update(&config.services, &settings, |data| &mut data.services)?;
-        let has_servers = self.servers.update(&config.servers, &settings, |data| &mut data.servers)?;
-        let (Some((head, middle)), true) = (frame.split_once(SEPARATOR), has_services && has_servers) else {
+        let has_services = self
+            .services
+            .update(&config.services, &settings, |data| &mut data.services)?;
+        let has_servers = self
+            .servers
+            .update(&config.servers, &settings, |data| &mut data.servers)?;
+        let (Some((head, middle)), true) =
+            (frame.split_once(SEPARATOR), has_services && has_servers)
+        else {
             return render(config, &load_template(None)?);
         };
-        let parts = [head].into_iter().chain(self.services.texts_of(&config.services));
-        let parts: Vec<&str> = parts.chain([middle]).chain(self.servers.texts_of(&config.servers)).collect();
+        let parts = [head]
+            .into_iter()
+            .chain(self.services.texts_of(&config.services));
+        let parts: Vec<&str> = parts
+            .chain([middle])
+            .chain(self.servers.texts_of(&config.servers))
+            .collect();
         Ok(with_generation(parts.concat(), config))
     }
 }
@@ -92,9 +121,18 @@ struct Loop<T> {
 impl<T: Clone + PartialEq> Loop<T> {
     /// Renders the items that have changed, and forgets removed ones. `items` are sorted by name, and `list` is their place in the
     /// configuration. Returns false if an item contains the separator.
-    fn update(&mut self, items: &[T], settings: &ProxyConfig, list: fn(&mut ProxyConfig) -> &mut LazyList<T>) -> Result<bool, RenderError> {
+    fn update(
+        &mut self,
+        items: &[T],
+        settings: &ProxyConfig,
+        list: fn(&mut ProxyConfig) -> &mut LazyList<T>,
+    ) -> Result<bool, RenderError> {
         let name = self.name;
-        let is_changed = |item: &&T| self.texts.get(name(item)).is_none_or(|(known, _)| known != *item);
+        let is_changed = |item: &&T| {
+            self.texts
+                .get(name(item))
+                .is_none_or(|(known, _)| known != *item)
+        };
         let changed: Vec<T> = items.iter().filter(is_changed).cloned().collect();
         if !changed.is_empty() {
             let mut data = settings.clone();
@@ -104,16 +142,24 @@ impl<T: Clone + PartialEq> Loop<T> {
             if texts.len() != changed.len() {
                 return Ok(false);
             }
-            self.texts.extend(changed.into_iter().zip(texts).map(|(item, text)| (name(&item).clone(), (item, text.to_owned()))));
+            self.texts.extend(
+                changed
+                    .into_iter()
+                    .zip(texts)
+                    .map(|(item, text)| (name(&item).clone(), (item, text.to_owned()))),
+            );
         }
         if self.texts.len() > items.len() {
-            self.texts.retain(|known, _| items.binary_search_by(|item| name(item).cmp(known)).is_ok());
+            self.texts
+                .retain(|known, _| items.binary_search_by(|item| name(item).cmp(known)).is_ok());
         }
         Ok(true)
     }
 
     /// The texts of the items of the last update.
     fn texts_of<'a>(&'a self, items: &'a [T]) -> impl Iterator<Item = &'a str> {
-        items.iter().map(|item| self.texts[(self.name)(item)].1.as_str())
+        items
+            .iter()
+            .map(|item| self.texts[(self.name)(item)].1.as_str())
     }
 }

@@ -137,7 +137,10 @@ pub struct Installer {
 impl Installer {
     /// Creates an installer. It has no effects before the first installation.
     pub fn new(files: InstallFiles, content: ConfigSettings) -> Self {
-        let certificates = Certificates::new(files.certificates.clone(), files.config.with_extension("certificates"));
+        let certificates = Certificates::new(
+            files.certificates.clone(),
+            files.config.with_extension("certificates"),
+        );
         Installer {
             files,
             content,
@@ -167,10 +170,17 @@ impl Installer {
     /// [`InstallError`], as an installation would.
     pub fn check(&self) -> Result<String, InstallError> {
         let nginx = Program::find(&self.files.program)?;
-        let main_file = MainFile::read(&self.files.main_file).map_err(|error| file_error("read", &self.files.main_file, error))?;
+        let main_file = MainFile::read(&self.files.main_file)
+            .map_err(|error| file_error("read", &self.files.main_file, error))?;
         let is_included = main_file.with_candidate(&self.files.config, &self.files.config);
-        if is_included.map_err(|error| file_error("read", &self.files.config, error))?.is_none() {
-            return Err(InstallError::NotIncluded { main_file: self.files.main_file.clone(), config: self.files.config.clone() });
+        if is_included
+            .map_err(|error| file_error("read", &self.files.config, error))?
+            .is_none()
+        {
+            return Err(InstallError::NotIncluded {
+                main_file: self.files.main_file.clone(),
+                config: self.files.config.clone(),
+            });
         }
         load_template(self.files.template.as_deref())?;
         program::check_running(&main_file.pid_file().unwrap_or(nginx.default_pid_file))?;
@@ -189,21 +199,33 @@ impl Installer {
     /// # Errors
     /// [`InstallError`]. nginx then keeps its last configuration.
     pub async fn install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
-        self.install_with_near_routes(data, &NearRoutes::default()).await
+        self.install_with_near_routes(data, &NearRoutes::default())
+            .await
     }
 
     /// Like [`install`](Self::install), with routes that prefer the nearest site.
     ///
     /// # Errors
     /// [`InstallError`]. nginx then keeps its last configuration.
-    pub async fn install_with_near_routes(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
+    pub async fn install_with_near_routes(
+        &mut self,
+        data: &ProxyData,
+        near: &NearRoutes,
+    ) -> Result<Installed, InstallError> {
         self.near.clone_from(near);
         let last = fs::read_to_string(&self.files.config).unwrap_or_default();
         self.taken_port = TakenPort::remembered_in(&last, &self.content.listen_tls);
         let result = self.try_install(data).await;
-        let is_not_reloaded = matches!(result, Err(InstallError::Program(ProgramError::NotReloaded(_))));
+        let is_not_reloaded = matches!(
+            result,
+            Err(InstallError::Program(ProgramError::NotReloaded(_)))
+        );
         // If HTTPS has worked before, the port belongs to nginx, and the reload has failed for another reason.
-        if is_not_reloaded && self.taken_port.is_none() && !last.contains("ssl_certificate") && !data.certificates().is_empty() {
+        if is_not_reloaded
+            && self.taken_port.is_none()
+            && !last.contains("ssl_certificate")
+            && !data.certificates().is_empty()
+        {
             self.taken_port = TakenPort::find(&self.content.listen_tls);
             if self.taken_port.is_some() {
                 return self.try_install(data).await;
@@ -214,7 +236,8 @@ impl Installer {
 
     async fn try_install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
         let template = load_template(self.files.template.as_deref())?;
-        let main_file = MainFile::read(&self.files.main_file).map_err(|error| file_error("read", &self.files.main_file, error))?;
+        let main_file = MainFile::read(&self.files.main_file)
+            .map_err(|error| file_error("read", &self.files.main_file, error))?;
         self.has_server_names_hash = main_file.sets_server_names_hash(&self.files.config);
         if self.hosts != data.hosts {
             self.refused = RefusedRoutes::default();
@@ -222,22 +245,38 @@ impl Installer {
         }
         let nginx = match &self.nginx {
             Some(nginx) => nginx.clone(),
-            None => self.nginx.insert(Program::find(&self.files.program)?).clone(),
+            None => self
+                .nginx
+                .insert(Program::find(&self.files.program)?)
+                .clone(),
         };
-        let pid_file = main_file.pid_file().unwrap_or_else(|| nginx.default_pid_file.clone());
+        let pid_file = main_file
+            .pid_file()
+            .unwrap_or_else(|| nginx.default_pid_file.clone());
         let workers_problem = old_workers::problem(&pid_file, main_file.workers());
         let rendered = self.render(data, &template)?;
         let listen = self.content.listen[0];
         let installed = fs::read(&self.files.config).ok();
-        let is_installed = |rendered: &Rendered| installed.as_deref() == Some(rendered.text.text.as_bytes());
+        let is_installed =
+            |rendered: &Rendered| installed.as_deref() == Some(rendered.text.text.as_bytes());
         // nginx may be restarting.
-        if is_installed(&rendered) && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME).await.is_ok() {
+        if is_installed(&rendered)
+            && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME)
+                .await
+                .is_ok()
+        {
             return Ok(rendered.installed(false, workers_problem));
         }
         let candidate = Candidate::new(&self.files, nginx, &main_file)?;
-        let rendered = match self.test_rendered(rendered, data, &template, &candidate).await? {
+        let rendered = match self
+            .test_rendered(rendered, data, &template, &candidate)
+            .await?
+        {
             Ok(rendered) => rendered,
-            Err(reason) => match self.exclude_refused(data, &template, &candidate, reason).await {
+            Err(reason) => match self
+                .exclude_refused(data, &template, &candidate, reason)
+                .await
+            {
                 Ok(()) => self.render(data, &template)?,
                 Err(error) => {
                     // The search may have ended with routes that it had only left out for a test.
@@ -252,7 +291,10 @@ impl Installer {
         }
         candidate.install(&rendered.text)?;
         let reloaded = match program::reload(&pid_file) {
-            Ok(()) => program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT).await,
+            Ok(()) => {
+                program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT)
+                    .await
+            }
             Err(error) => Err(error),
         };
         if let (Err(ProgramError::NotReloaded(_)), Some(last)) = (&reloaded, installed) {
@@ -274,23 +316,55 @@ impl Installer {
                 continue;
             }
             let found = self.certificates.find(name);
-            problems.extend(found.problem.map(|problem| format!("the certificate of {}: {problem}", list(&sites))));
+            problems.extend(
+                found
+                    .problem
+                    .map(|problem| format!("the certificate of {}: {problem}", list(&sites))),
+            );
             certificates.insert(name.to_owned(), found.files);
             expiries.extend(found.expiry);
         }
         self.first_expiry = expiries.into_iter().min();
-        let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
-        let (mut config, findings) = ProxyConfig::with_findings(data, &self.near, &self.content, &exclusions, &self.files.webroot);
-        config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
+        let exclusions = Exclusions {
+            refused: self.refused.clone(),
+            certificates,
+            server_names_hash: self.has_server_names_hash,
+        };
+        let (mut config, findings) = ProxyConfig::with_findings(
+            data,
+            &self.near,
+            &self.content,
+            &exclusions,
+            &self.files.webroot,
+        );
+        config.options = TemplateOptions::new(
+            &self.clients,
+            self.nginx
+                .as_ref()
+                .map(|nginx| nginx.build)
+                .unwrap_or_default(),
+        );
         problems.extend(findings.problems);
         self.faults = findings.faults;
-        let mut text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
+        let mut text = if self.files.template.is_some() {
+            render(&config, template)?
+        } else {
+            self.renderer.render(&config)?
+        };
         if let Some(taken) = &self.taken_port {
             text.text.push_str(&taken.comment());
         }
-        let own_text = if self.files.template.is_some() { Some(text.text.as_str()) } else { None };
+        let own_text = if self.files.template.is_some() {
+            Some(text.text.as_str())
+        } else {
+            None
+        };
         problems.extend(ignored_options::problems(&config, own_text));
-        Ok(Rendered { text, config, problems })
+        Ok(Rendered {
+            text,
+            config,
+            problems,
+        })
     }
 
     /// Renders the configuration, and lets nginx test it like [`test_rendered`](Self::test_rendered).
@@ -301,7 +375,8 @@ impl Installer {
         candidate: &Candidate,
     ) -> Result<Result<Rendered, String>, InstallError> {
         let rendered = self.render(data, template)?;
-        self.test_rendered(rendered, data, template, candidate).await
+        self.test_rendered(rendered, data, template, candidate)
+            .await
     }
 
     /// Lets nginx test the configuration, and leaves out the server names that other sites have. The inner error is the reason why nginx
@@ -318,7 +393,10 @@ impl Installer {
                 Ok(conflicts) => conflicts,
                 Err(reason) => return Ok(Err(reason)),
             };
-            let taken: Vec<String> = conflicts.into_iter().filter(|name| rendered.config.has_name(name)).collect();
+            let taken: Vec<String> = conflicts
+                .into_iter()
+                .filter(|name| rendered.config.has_name(name))
+                .collect();
             if taken.is_empty() {
                 return Ok(Ok(rendered));
             }
@@ -337,10 +415,18 @@ impl Installer {
     ) -> Result<(), InstallError> {
         // Usually, the message names the certificate or the line.
         for _ in 0..MAX_GUESSES {
-            if self.certificates.refuse(data.certificates().into_keys(), &reason) {
+            if self
+                .certificates
+                .refuse(data.certificates().into_keys(), &reason)
+            {
                 // The next test uses the last valid copy, or leaves out the routes.
-            } else if let Some((name, path)) = self.render(data, template).map(|rendered| self.named_route(&rendered, &reason))? {
-                let path = path.map(|path| (name.clone(), path)).filter(|route| !self.refused.paths.contains_key(route));
+            } else if let Some((name, path)) = self
+                .render(data, template)
+                .map(|rendered| self.named_route(&rendered, &reason))?
+            {
+                let path = path
+                    .map(|path| (name.clone(), path))
+                    .filter(|route| !self.refused.paths.contains_key(route));
                 match path {
                     Some(route) => drop(self.refused.paths.insert(route, reason)),
                     // nginx refuses even the status 503 at this path, or another part of the server.
@@ -357,16 +443,30 @@ impl Installer {
         // Otherwise, a binary search: leave out all server names, add them again in groups, and divide each group that nginx refuses.
         self.refused.paths.clear();
         self.refused.names.clear();
-        let names: Vec<String> = self.render(data, template)?.config.names().map(str::to_owned).collect();
-        self.refused.names = names.iter().map(|name| (name.clone(), String::new())).collect();
+        let names: Vec<String> = self
+            .render(data, template)?
+            .config
+            .names()
+            .map(str::to_owned)
+            .collect();
+        self.refused.names = names
+            .iter()
+            .map(|name| (name.clone(), String::new()))
+            .collect();
         if let Err(reason) = self.test(data, template, candidate).await? {
             return Err(InstallError::Refused(reason));
         }
         let mut groups = vec![names];
         while let Some(mut group) = groups.pop() {
-            group.iter().for_each(|name| drop(self.refused.names.remove(name)));
-            let Err(reason) = self.test(data, template, candidate).await? else { continue };
-            self.refused.names.extend(group.iter().map(|name| (name.clone(), reason.clone())));
+            group
+                .iter()
+                .for_each(|name| drop(self.refused.names.remove(name)));
+            let Err(reason) = self.test(data, template, candidate).await? else {
+                continue;
+            };
+            self.refused
+                .names
+                .extend(group.iter().map(|name| (name.clone(), reason.clone())));
             if group.len() > 1 {
                 let second = group.split_off(group.len() / 2);
                 groups.extend([second, group]);
@@ -378,7 +478,11 @@ impl Installer {
     /// The server name whose part of the configuration contains the line that a message of nginx names, and the path if it is in a location.
     fn named_route(&self, rendered: &Rendered, reason: &str) -> Option<(String, Option<String>)> {
         let (before, line) = reason.rsplit_once(':')?;
-        let line: usize = line.trim().parse().ok().filter(|_| before.ends_with(&self.files.config.display().to_string()))?;
+        let line: usize = line
+            .trim()
+            .parse()
+            .ok()
+            .filter(|_| before.ends_with(&self.files.config.display().to_string()))?;
         let (mut name, mut path) = (None, None);
         for line in rendered.text.text.lines().take(line).map(str::trim) {
             if line.starts_with("server {") {
@@ -390,7 +494,11 @@ impl Installer {
             }
         }
         let name = name.filter(|name| rendered.config.has_name(name))?;
-        Some((name.to_owned(), path.filter(|path| rendered.config.has_path(name, path)).map(str::to_owned)))
+        Some((
+            name.to_owned(),
+            path.filter(|path| rendered.config.has_path(name, path))
+                .map(str::to_owned),
+        ))
     }
 }
 
@@ -405,14 +513,26 @@ impl Rendered {
     fn installed(mut self, is_reloaded: bool, workers_problem: Option<String>) -> Installed {
         self.problems.extend(workers_problem);
         let server_names = self.config.names().len();
-        Installed { is_reloaded, server_names, problems: self.problems }
+        Installed {
+            is_reloaded,
+            server_names,
+            problems: self.problems,
+        }
     }
 }
 
 /// Names the first server names of a list.
 fn list(names: &BTreeSet<&str>) -> String {
-    let first: Vec<String> = names.iter().take(LISTED_NAMES).map(|name| format!("`{name}`")).collect();
-    let others = if names.len() > LISTED_NAMES { format!(" and {} more", names.len() - LISTED_NAMES) } else { String::new() };
+    let first: Vec<String> = names
+        .iter()
+        .take(LISTED_NAMES)
+        .map(|name| format!("`{name}`"))
+        .collect();
+    let others = if names.len() > LISTED_NAMES {
+        format!(" and {} more", names.len() - LISTED_NAMES)
+    } else {
+        String::new()
+    };
     first.join(", ") + &others
 }
 
@@ -425,15 +545,33 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn new(files: &InstallFiles, nginx: Program, main_file: &MainFile) -> Result<Self, InstallError> {
+    fn new(
+        files: &InstallFiles,
+        nginx: Program,
+        main_file: &MainFile,
+    ) -> Result<Self, InstallError> {
         let config = files.config.with_extension("conf.new");
         let main_copy = files.main_file.with_extension("conf.hivemind-test");
-        let text = main_file.with_candidate(&files.config, &config).map_err(|error| file_error("read", &files.config, error))?;
-        let text = text.ok_or_else(|| InstallError::NotIncluded { main_file: files.main_file.clone(), config: files.config.clone() })?;
-        let candidate = Candidate { nginx, config, installed: files.config.clone(), main_copy };
+        let text = main_file
+            .with_candidate(&files.config, &config)
+            .map_err(|error| file_error("read", &files.config, error))?;
+        let text = text.ok_or_else(|| InstallError::NotIncluded {
+            main_file: files.main_file.clone(),
+            config: files.config.clone(),
+        })?;
+        let candidate = Candidate {
+            nginx,
+            config,
+            installed: files.config.clone(),
+            main_copy,
+        };
         // The main file may have secrets that only its owner can read.
         let _ = fs::remove_file(&candidate.main_copy);
-        let created = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&candidate.main_copy);
+        let created = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&candidate.main_copy);
         let written = created.and_then(|mut file| file.write_all(text.as_bytes()));
         written.map_err(|error| file_error("write", &candidate.main_copy, error))?;
         Ok(candidate)
@@ -441,9 +579,15 @@ impl Candidate {
 
     /// Lets nginx test a configuration. Returns the server names that several sites have. The inner error is the reason why nginx refuses it.
     async fn test(&self, config: &ConfigText) -> Result<Result<Vec<String>, String>, InstallError> {
-        fs::write(&self.config, &config.text).map_err(|error| file_error("write", &self.config, error))?;
+        fs::write(&self.config, &config.text)
+            .map_err(|error| file_error("write", &self.config, error))?;
         let tested = self.nginx.test(&self.main_copy).await?;
-        Ok(tested.map_err(|reason| reason.replace(&self.config.display().to_string(), &self.installed.display().to_string())))
+        Ok(tested.map_err(|reason| {
+            reason.replace(
+                &self.config.display().to_string(),
+                &self.installed.display().to_string(),
+            )
+        }))
     }
 
     fn install(&self, config: &ConfigText) -> Result<(), InstallError> {
@@ -466,5 +610,9 @@ fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), InstallError> {
 }
 
 fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {
-    InstallError::File { action, path: path.to_owned(), error }
+    InstallError::File {
+        action,
+        path: path.to_owned(),
+        error,
+    }
 }

@@ -22,18 +22,28 @@ struct Directive {
 
 impl MainFile {
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
-        Ok(MainFile { path: path.to_owned(), text: read(path)? })
+        Ok(MainFile {
+            path: path.to_owned(),
+            text: read(path)?,
+        })
     }
 
     /// The value of the directive `pid`.
     pub(crate) fn pid_file(&self) -> Option<PathBuf> {
         let directives = directives(&self.text);
-        directives.iter().find(|directive| directive.words[0] == "pid").and_then(|pid| pid.words.get(1)).map(|path| self.absolute(path))
+        directives
+            .iter()
+            .find(|directive| directive.words[0] == "pid")
+            .and_then(|pid| pid.words.get(1))
+            .map(|path| self.absolute(path))
     }
 
     /// The value of the directive `worker_processes`. `None`: one for each CPU.
     pub(crate) fn workers(&self) -> Option<usize> {
-        match directives(&self.text).iter().find(|directive| directive.words[0] == "worker_processes") {
+        match directives(&self.text)
+            .iter()
+            .find(|directive| directive.words[0] == "worker_processes")
+        {
             Some(directive) => directive.words.get(1)?.parse().ok(),
             None => Some(1),
         }
@@ -41,29 +51,57 @@ impl MainFile {
 
     /// Whether this file, or one that it includes, sets the size of the hash table of server names. Ignores the file of hivemind.
     pub(crate) fn sets_server_names_hash(&self, file: &Path) -> bool {
-        let sets = |directives: &[Directive]| directives.iter().any(|directive| directive.words[0].starts_with("server_names_hash_"));
+        let sets = |directives: &[Directive]| {
+            directives
+                .iter()
+                .any(|directive| directive.words[0].starts_with("server_names_hash_"))
+        };
         let own = directives(&self.text);
-        let patterns = own.iter().filter(|directive| directive.words[0] == "include").filter_map(|include| include.words.get(1));
-        let mut included = patterns.flat_map(|pattern| matching_files(&self.absolute(pattern)).unwrap_or_default());
+        let patterns = own
+            .iter()
+            .filter(|directive| directive.words[0] == "include")
+            .filter_map(|include| include.words.get(1));
+        let mut included = patterns
+            .flat_map(|pattern| matching_files(&self.absolute(pattern)).unwrap_or_default());
         // nginx reports a file that cannot be read.
-        sets(&own) || included.any(|path| path != file && read(&path).is_ok_and(|text| sets(&directives(&text))))
+        sets(&own)
+            || included
+                .any(|path| path != file && read(&path).is_ok_and(|text| sets(&directives(&text))))
     }
 
     /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file does not include `file`.
     ///
     /// The copy must be in the same folder, because nginx resolves relative paths from there.
-    pub(crate) fn with_candidate(&self, file: &Path, candidate: &Path) -> io::Result<Option<String>> {
+    pub(crate) fn with_candidate(
+        &self,
+        file: &Path,
+        candidate: &Path,
+    ) -> io::Result<Option<String>> {
         let directives = directives(&self.text);
-        let includes = directives.iter().filter(|directive| directive.words[0] == "include");
-        let mut matching = includes.filter_map(|include| Some((include, self.absolute(include.words.get(1)?))));
-        let Some((include, pattern)) = matching.find(|(_, pattern)| matches_path(pattern, file)) else { return Ok(None) };
+        let includes = directives
+            .iter()
+            .filter(|directive| directive.words[0] == "include");
+        let mut matching =
+            includes.filter_map(|include| Some((include, self.absolute(include.words.get(1)?))));
+        let Some((include, pattern)) = matching.find(|(_, pattern)| matches_path(pattern, file))
+        else {
+            return Ok(None);
+        };
         let mut files = matching_files(&pattern)?;
         files.push(file.to_owned());
         files.sort();
         files.dedup();
-        let lines = files.iter().map(|path| format!("include \"{}\";", if path == file { candidate } else { path }.display()));
+        let lines = files.iter().map(|path| {
+            format!(
+                "include \"{}\";",
+                if path == file { candidate } else { path }.display()
+            )
+        });
         let includes: Vec<String> = lines.collect();
-        let (before, after) = (&self.text[..include.range.start], &self.text[include.range.end..]);
+        let (before, after) = (
+            &self.text[..include.range.start],
+            &self.text[include.range.end..],
+        );
         Ok(Some(format!("{before}{}{after}", includes.join(" "))))
     }
 
@@ -89,16 +127,23 @@ fn directives(text: &str) -> Vec<Directive> {
         }
         match (quote, char) {
             (Some(end), _) if char == end => quote = None,
-            (_, '\\') => word.get_or_insert_default().extend(chars.next().map(|(_, char)| char)),
+            (_, '\\') => word
+                .get_or_insert_default()
+                .extend(chars.next().map(|(_, char)| char)),
             (None, '"' | '\'') if word.is_none() => {
                 quote = Some(char);
                 word = Some(String::new());
             }
-            (None, '#') if word.is_none() => while chars.next_if(|(_, char)| *char != '\n').is_some() {},
+            (None, '#') if word.is_none() => {
+                while chars.next_if(|(_, char)| *char != '\n').is_some() {}
+            }
             (None, ';' | '{' | '}') => {
                 words.extend(word.take());
                 if char == ';' && !words.is_empty() {
-                    found.push(Directive { words: std::mem::take(&mut words), range: start..position + 1 });
+                    found.push(Directive {
+                        words: std::mem::take(&mut words),
+                        range: start..position + 1,
+                    });
                 }
                 words.clear();
             }
@@ -111,14 +156,22 @@ fn directives(text: &str) -> Vec<Directive> {
 
 /// The files that match a pattern with `*` and `?` in its last component.
 fn matching_files(pattern: &Path) -> io::Result<Vec<PathBuf>> {
-    let paths = fs::read_dir(pattern.parent().unwrap_or(Path::new("/")))?.map(|entry| Ok(entry?.path()));
-    paths.filter(|path| path.as_ref().map_or(true, |path| matches_path(pattern, path))).collect()
+    let paths =
+        fs::read_dir(pattern.parent().unwrap_or(Path::new("/")))?.map(|entry| Ok(entry?.path()));
+    paths
+        .filter(|path| {
+            path.as_ref()
+                .map_or(true, |path| matches_path(pattern, path))
+        })
+        .collect()
 }
 
 /// Whether `path` matches a pattern with `*` and `?` in its last component.
 fn matches_path(pattern: &Path, path: &Path) -> bool {
     fn name(path: &Path) -> &[u8] {
-        path.file_name().map(OsStr::as_encoded_bytes).unwrap_or_default()
+        path.file_name()
+            .map(OsStr::as_encoded_bytes)
+            .unwrap_or_default()
     }
     let is_hidden = name(path).starts_with(b".") && !name(pattern).starts_with(b".");
     pattern.parent() == path.parent() && !is_hidden && matches_name(name(pattern), name(path))
@@ -126,8 +179,15 @@ fn matches_path(pattern: &Path, path: &Path) -> bool {
 
 fn matches_name(pattern: &[u8], name: &[u8]) -> bool {
     match (pattern.split_first(), name.split_first()) {
-        (Some((b'*', rest)), _) => matches_name(rest, name) || name.split_first().is_some_and(|(_, name)| matches_name(pattern, name)),
-        (Some((expected, pattern)), Some((found, name))) => (expected == found || *expected == b'?') && matches_name(pattern, name),
+        (Some((b'*', rest)), _) => {
+            matches_name(rest, name)
+                || name
+                    .split_first()
+                    .is_some_and(|(_, name)| matches_name(pattern, name))
+        }
+        (Some((expected, pattern)), Some((found, name))) => {
+            (expected == found || *expected == b'?') && matches_name(pattern, name)
+        }
         (None, None) => true,
         _ => false,
     }
@@ -138,7 +198,10 @@ mod tests {
     use super::*;
 
     fn main_file(folder: &Path, text: &str) -> MainFile {
-        MainFile { path: folder.join("nginx.conf"), text: text.to_owned() }
+        MainFile {
+            path: folder.join("nginx.conf"),
+            text: text.to_owned(),
+        }
     }
 
     #[test]
@@ -154,10 +217,25 @@ mod tests {
             "pid \"run/x.pid\"; # include conf.d/*.conf;\nhttp { include mime.types;\n include conf.d/*.conf; }\n",
         );
         assert_eq!(main.pid_file(), Some(folder.path().join("run/x.pid")));
-        let copy = main.with_candidate(&conf.join("hivemind.conf"), Path::new("/new")).unwrap().unwrap();
+        let copy = main
+            .with_candidate(&conf.join("hivemind.conf"), Path::new("/new"))
+            .unwrap()
+            .unwrap();
         let include = |name: &str| format!("include \"{}\";", conf.join(name).display());
-        let includes = format!("{} include \"/new\"; {}", include("a.conf"), include("z.conf"));
-        assert_eq!(copy, main.text.replace("\n include conf.d/*.conf;", &format!("\n {includes}")));
-        assert_eq!(main.with_candidate(&folder.path().join("hivemind.conf"), Path::new("/new")).unwrap(), None);
+        let includes = format!(
+            "{} include \"/new\"; {}",
+            include("a.conf"),
+            include("z.conf")
+        );
+        assert_eq!(
+            copy,
+            main.text
+                .replace("\n include conf.d/*.conf;", &format!("\n {includes}"))
+        );
+        assert_eq!(
+            main.with_candidate(&folder.path().join("hivemind.conf"), Path::new("/new"))
+                .unwrap(),
+            None
+        );
     }
 }

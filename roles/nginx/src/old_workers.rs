@@ -28,7 +28,13 @@ pub(crate) fn problem(pid_file: &Path, per_reload: Option<usize>) -> Option<Stri
 fn count(pid_file: &Path) -> Option<usize> {
     let master: u32 = fs::read_to_string(pid_file).ok()?.trim().parse().ok()?;
     let children = fs::read_to_string(format!("/proc/{master}/task/{master}/children")).ok()?;
-    let titles = children.split_whitespace().filter_map(|child| fs::read(format!("/proc/{child}/cmdline")).ok());
+    let titles = children
+        .split_whitespace()
+        .filter_map(|child| fs::read(format!("/proc/{child}/cmdline")).ok());
     // The title is the only place where nginx shows the state of a worker.
-    Some(titles.filter(|title| title.starts_with(b"nginx: worker process is shutting down")).count())
+    Some(
+        titles
+            .filter(|title| title.starts_with(b"nginx: worker process is shutting down"))
+            .count(),
+    )
 }

@@ -18,7 +18,10 @@ pub struct ClientSettings {
 
 impl Default for ClientSettings {
     fn default() -> Self {
-        ClientSettings { trusted_proxies: Vec::new(), http2: true }
+        ClientSettings {
+            trusted_proxies: Vec::new(),
+            http2: true,
+        }
     }
 }
 
@@ -33,10 +36,14 @@ impl FromStr for Network {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (address, prefix) = text.split_once('/').map_or((text, None), |(address, prefix)| (address, Some(prefix)));
+        let (address, prefix) = text
+            .split_once('/')
+            .map_or((text, None), |(address, prefix)| (address, Some(prefix)));
         let network = address.parse().ok().and_then(|address: IpAddr| {
             let bits = if address.is_ipv4() { 32 } else { 128 };
-            let prefix = prefix.map_or(Some(bits), |prefix| prefix.parse().ok().filter(|prefix| *prefix <= bits))?;
+            let prefix = prefix.map_or(Some(bits), |prefix| {
+                prefix.parse().ok().filter(|prefix| *prefix <= bits)
+            })?;
             Some(Network { address, prefix })
         });
         network.ok_or_else(|| format!("`{text:.64}` is not an address or a network; examples: 192.0.2.1, 10.0.0.0/8, fd00::/8"))
@@ -70,15 +77,31 @@ pub(crate) struct TemplateOptions {
 }
 
 impl TemplateOptions {
-    pub(crate) fn new(settings: &ClientSettings, Build { version, has_http2, lacks_split_clients }: Build) -> Self {
+    pub(crate) fn new(
+        settings: &ClientSettings,
+        Build {
+            version,
+            has_http2,
+            lacks_split_clients,
+        }: Build,
+    ) -> Self {
         // Before 1.19.7, HTTP/2 has lower limits for headers.
         let http2 = match settings.http2 && has_http2 {
             true if version >= [1, 25, 1] => "directive",
             true if version >= [1, 19, 7] => "listen",
             true | false => "none",
         };
-        let trusted_proxies = settings.trusted_proxies.iter().map(ToString::to_string).collect();
-        TemplateOptions { trusted_proxies, http2, has_default_keepalive: version >= [1, 29, 7], has_split_clients: !lacks_split_clients }
+        let trusted_proxies = settings
+            .trusted_proxies
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        TemplateOptions {
+            trusted_proxies,
+            http2,
+            has_default_keepalive: version >= [1, 29, 7],
+            has_split_clients: !lacks_split_clients,
+        }
     }
 
     #[cfg(feature = "io")]

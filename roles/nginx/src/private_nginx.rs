@@ -31,8 +31,9 @@ impl PrivateNginx {
     pub async fn start(program: &Path, folder: &Path, listen: SocketAddr) -> io::Result<Self> {
         fs::create_dir_all(folder.join("conf.d"))?;
         let path = |name: &str| folder.join(name).display().to_string();
-        let temporary: String =
-            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("    {kind}_temp_path \"{}\";\n", path(kind))).concat();
+        let temporary: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+            .map(|kind| format!("    {kind}_temp_path \"{}\";\n", path(kind)))
+            .concat();
         let text = format!(
             "daemon off;\nworker_processes 2;\npid \"{}\";\nerror_log \"{}\";\nevents {{}}\nhttp {{\n    access_log off;\n{temporary}    \
              include conf.d/*.conf;\n}}\n",
@@ -42,17 +43,44 @@ impl PrivateNginx {
         let main_file = folder.join("nginx.conf");
         fs::write(&main_file, text)?;
         let mut command = Command::new(program);
-        command.arg("-p").arg(folder).arg("-c").arg(&main_file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        command
+            .arg("-p")
+            .arg(folder)
+            .arg("-c")
+            .arg(&main_file)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
         // Any free port for HTTPS.
-        let content = ConfigSettings::new(vec![listen], vec![TcpListener::bind((listen.ip(), 0))?.local_addr()?]);
-        let (config, certificates) = (folder.join("conf.d/hivemind.conf"), folder.join("certificates"));
+        let content = ConfigSettings::new(
+            vec![listen],
+            vec![TcpListener::bind((listen.ip(), 0))?.local_addr()?],
+        );
+        let (config, certificates) = (
+            folder.join("conf.d/hivemind.conf"),
+            folder.join("certificates"),
+        );
         let (program, webroot) = (program.to_owned(), folder.join("webroot"));
-        let files = InstallFiles { program, main_file, config, certificates, webroot, template: None };
-        let mut nginx = PrivateNginx { child: command.spawn()?, files, content };
+        let files = InstallFiles {
+            program,
+            main_file,
+            config,
+            certificates,
+            webroot,
+            template: None,
+        };
+        let mut nginx = PrivateNginx {
+            child: command.spawn()?,
+            files,
+            content,
+        };
         let start = Instant::now();
         while !fs::read_to_string(folder.join("nginx.pid")).is_ok_and(|text| text.ends_with('\n')) {
             if nginx.child.try_wait()?.is_some() || start.elapsed() > START_TIMEOUT {
-                return Err(io::Error::other(format!("nginx does not start; see {}", nginx.error_log().display())));
+                return Err(io::Error::other(format!(
+                    "nginx does not start; see {}",
+                    nginx.error_log().display()
+                )));
             }
             sleep(Duration::from_millis(5)).await;
         }
@@ -66,12 +94,25 @@ impl PrivateNginx {
 
     /// Creates an installer, with another template if `template` is given.
     pub fn installer(&self, template: Option<PathBuf>) -> Installer {
-        Installer::new(InstallFiles { template, ..self.files.clone() }, self.content.clone())
+        Installer::new(
+            InstallFiles {
+                template,
+                ..self.files.clone()
+            },
+            self.content.clone(),
+        )
     }
 
     /// The settings with which the role uses this nginx, such as `nginx.direct=true`.
     pub fn role_settings(&self) -> Vec<String> {
-        let InstallFiles { program, main_file, config, certificates, webroot, template: _ } = &self.files;
+        let InstallFiles {
+            program,
+            main_file,
+            config,
+            certificates,
+            webroot,
+            template: _,
+        } = &self.files;
         vec![
             "nginx.direct=true".to_owned(),
             format!("nginx.listen={}", self.content.listen[0]),

@@ -82,40 +82,97 @@ pub(crate) struct Program {
 impl Program {
     /// Finds out whether the program is usable.
     pub(crate) fn find(path: &Path) -> Result<Self, ProgramError> {
-        let missing = |error| ProgramError::Missing { program: path.to_owned(), error };
-        let output = std::process::Command::new(path).arg("-V").stdin(Stdio::null()).output().map_err(missing)?;
+        let missing = |error| ProgramError::Missing {
+            program: path.to_owned(),
+            error,
+        };
+        let output = std::process::Command::new(path)
+            .arg("-V")
+            .stdin(Stdio::null())
+            .output()
+            .map_err(missing)?;
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
-        let version = text.split("nginx/").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("unknown");
-        let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or_default());
+        let version = text
+            .split("nginx/")
+            .nth(1)
+            .and_then(|rest| rest.split_whitespace().next())
+            .unwrap_or("unknown");
+        let mut numbers = version
+            .split('.')
+            .map(|number| number.parse::<u32>().unwrap_or_default());
         let build = Build {
             version: [(); 3].map(|()| numbers.next().unwrap_or_default()),
             has_http2: text.contains("--with-http_v2_module"),
             lacks_split_clients: text.contains("--without-http_split_clients_module"),
         };
         if build.version < MIN_VERSION {
-            return Err(ProgramError::OldVersion { program: path.to_owned(), version: version.to_owned() });
+            return Err(ProgramError::OldVersion {
+                program: path.to_owned(),
+                version: version.to_owned(),
+            });
         }
-        let pid_file = text.split("--pid-path=").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("/run/nginx.pid");
-        Ok(Program { path: path.to_owned(), version: version.to_owned(), build, default_pid_file: pid_file.into() })
+        let pid_file = text
+            .split("--pid-path=")
+            .nth(1)
+            .and_then(|rest| rest.split_whitespace().next())
+            .unwrap_or("/run/nginx.pid");
+        Ok(Program {
+            path: path.to_owned(),
+            version: version.to_owned(),
+            build,
+            default_pid_file: pid_file.into(),
+        })
     }
 
     /// Tests a main configuration file. Returns the server names that several sites have: nginx only warns, and sends the requests to the site
     /// that it reads first. The inner error is the reason why nginx refuses the file.
-    pub(crate) async fn test(&self, main_file: &Path) -> Result<Result<Vec<String>, String>, ProgramError> {
+    pub(crate) async fn test(
+        &self,
+        main_file: &Path,
+    ) -> Result<Result<Vec<String>, String>, ProgramError> {
         let mut command = Command::new(&self.path);
-        command.arg("-t").arg("-q").arg("-c").arg(main_file).stdin(Stdio::null()).kill_on_drop(true);
-        let output = timeout(TEST_TIMEOUT, command.output()).await.map_err(|_| ProgramError::TestTimeout { program: self.path.clone() })?;
-        let output = output.map_err(|error| ProgramError::Missing { program: self.path.clone(), error })?;
+        command
+            .arg("-t")
+            .arg("-q")
+            .arg("-c")
+            .arg(main_file)
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
+        let output = timeout(TEST_TIMEOUT, command.output()).await.map_err(|_| {
+            ProgramError::TestTimeout {
+                program: self.path.clone(),
+            }
+        })?;
+        let output = output.map_err(|error| ProgramError::Missing {
+            program: self.path.clone(),
+            error,
+        })?;
         let text = String::from_utf8_lossy(&output.stderr);
         if output.status.success() {
-            let conflicts = text.split("conflicting server name \"").skip(1).filter_map(|rest| rest.split('"').next());
+            let conflicts = text
+                .split("conflicting server name \"")
+                .skip(1)
+                .filter_map(|rest| rest.split('"').next());
             return Ok(Ok(conflicts.map(str::to_owned).collect()));
         }
         // nginx may write its process id before the reason: `28309#28309: `. The text of a problem must stay the same while it lasts.
-        let is_process_id = |text: &str| text.split('#').all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()));
-        let reason = text.lines().find_map(|line| Some(line.split_once("[emerg] ")?.1));
-        let reason = reason.map(|reason| reason.split_once(": ").filter(|(id, _)| is_process_id(id)).map_or(reason, |(_, rest)| rest));
-        Ok(Err(reason.or_else(|| text.lines().next()).unwrap_or("no reason given").to_owned()))
+        let is_process_id = |text: &str| {
+            text.split('#')
+                .all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))
+        };
+        let reason = text
+            .lines()
+            .find_map(|line| Some(line.split_once("[emerg] ")?.1));
+        let reason = reason.map(|reason| {
+            reason
+                .split_once(": ")
+                .filter(|(id, _)| is_process_id(id))
+                .map_or(reason, |(_, rest)| rest)
+        });
+        Ok(Err(reason
+            .or_else(|| text.lines().next())
+            .unwrap_or("no reason given")
+            .to_owned()))
     }
 }
 
@@ -129,25 +186,44 @@ pub(crate) fn check_running(pid_file: &Path) -> Result<(), ProgramError> {
     signal(pid_file, test_kill_process)
 }
 
-fn signal(pid_file: &Path, send: impl FnOnce(Pid) -> rustix::io::Result<()>) -> Result<(), ProgramError> {
-    let not_running = || ProgramError::NotRunning { pid_file: pid_file.to_owned() };
+fn signal(
+    pid_file: &Path,
+    send: impl FnOnce(Pid) -> rustix::io::Result<()>,
+) -> Result<(), ProgramError> {
+    let not_running = || ProgramError::NotRunning {
+        pid_file: pid_file.to_owned(),
+    };
     let text = std::fs::read_to_string(pid_file).map_err(|_| not_running())?;
-    let number: i32 = text.trim().parse().ok().filter(|number| *number > 1).ok_or_else(not_running)?;
+    let number: i32 = text
+        .trim()
+        .parse()
+        .ok()
+        .filter(|number| *number > 1)
+        .ok_or_else(not_running)?;
     match send(Pid::from_raw(number).ok_or_else(not_running)?) {
         Ok(()) => Ok(()),
         Err(rustix::io::Errno::SRCH) => Err(not_running()),
-        Err(error) => Err(ProgramError::NotAllowed { pid: number, error: error.into() }),
+        Err(error) => Err(ProgramError::NotAllowed {
+            pid: number,
+            error: error.into(),
+        }),
     }
 }
 
 /// Waits until a worker serves the configuration with this generation.
-pub(crate) async fn wait_for_generation(listen: SocketAddr, generation: &str, limit: Duration) -> Result<(), ProgramError> {
+pub(crate) async fn wait_for_generation(
+    listen: SocketAddr,
+    generation: &str,
+    limit: Duration,
+) -> Result<(), ProgramError> {
     let polling = async {
         while !serves(listen, generation).await {
             sleep(GENERATION_POLL).await;
         }
     };
-    timeout(limit, polling).await.map_err(|_| ProgramError::NotReloaded(limit))
+    timeout(limit, polling)
+        .await
+        .map_err(|_| ProgramError::NotReloaded(limit))
 }
 
 /// Whether the running nginx uses the configuration with this generation.
@@ -159,9 +235,17 @@ pub(crate) async fn serves(listen: SocketAddr, generation: &str) -> bool {
     };
     let probe = async {
         let stream = TcpStream::connect((ip, listen.port())).await.ok()?;
-        let request = request(Method::GET, GENERATION_NAME, "/").body(String::new()).ok()?;
+        let request = request(Method::GET, GENERATION_NAME, "/")
+            .body(String::new())
+            .ok()?;
         let mut connection = HttpSender::default().open(stream, None).await.ok()?;
-        connection.send(request).await.ok()?.contains(generation.as_bytes()).await.ok()
+        connection
+            .send(request)
+            .await
+            .ok()?
+            .contains(generation.as_bytes())
+            .await
+            .ok()
     };
     timeout(REQUEST_TIMEOUT, probe).await == Ok(Some(true))
 }

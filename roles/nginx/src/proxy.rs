@@ -10,7 +10,9 @@ use hivemind_sections::internal::ProxyHandle;
 use hivemind_supervisor::{Backoff, ProblemSources};
 use hivemind_types::internal::{ProblemSeverity, Symptom};
 use hivemind_types::problem::ProblemKind;
-use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
+use hivemind_types::role::{
+    Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
+};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -88,7 +90,11 @@ impl Proxy {
             InstalledBy::Daemon(installer) => &installer.content,
             InstalledBy::Service(content) => content,
         };
-        let handle = Handle { listen: content.listen.clone(), listen_tls: content.listen_tls.clone(), ..Handle::default() };
+        let handle = Handle {
+            listen: content.listen.clone(),
+            listen_tls: content.listen_tls.clone(),
+            ..Handle::default()
+        };
         Proxy {
             delays,
             installed_by: Some(installed_by),
@@ -107,9 +113,11 @@ impl Apply<ProxyState> for Proxy {
     async fn start(&mut self, node: RoleContext) -> Result<(), Infallible> {
         let target = match self.installed_by.take().expect("the role is started once") {
             InstalledBy::Daemon(installer) => Target::Own(installer),
-            InstalledBy::Service(content) => {
-                Target::Service(Box::new(ServiceClient::new(content, self.clients.clone(), &node.data_dir.unwrap_or_default())))
-            }
+            InstalledBy::Service(content) => Target::Service(Box::new(ServiceClient::new(
+                content,
+                self.clients.clone(),
+                &node.data_dir.unwrap_or_default(),
+            ))),
         };
         let (sender, states) = watch::channel(Arc::default());
         let sources = ProblemSources::new(node.problems);
@@ -123,8 +131,14 @@ impl Apply<ProxyState> for Proxy {
             counters: Arc::clone(&self.counters),
         };
         let task = tokio::spawn(async move {
-            let (mut supervisor, mut states) = (sources.supervisor("configures nginx"), task.states.clone());
-            while supervisor.must_restart(task.run(), async { while states.changed().await.is_ok() {} }).await {
+            let (mut supervisor, mut states) =
+                (sources.supervisor("configures nginx"), task.states.clone());
+            while supervisor
+                .must_restart(task.run(), async {
+                    while states.changed().await.is_ok() {}
+                })
+                .await
+            {
                 task.states.mark_changed();
             }
             task.replace_own_resolver().await;
@@ -135,17 +149,27 @@ impl Apply<ProxyState> for Proxy {
 
     /// Only passes the state on, because further changes must not wait for a reload that is in progress.
     async fn apply(&mut self, state: Arc<ProxyState>) -> Result<(), Infallible> {
-        let (sender, _) = self.running.as_ref().expect("the role is started before it gets a state");
+        let (sender, _) = self
+            .running
+            .as_ref()
+            .expect("the role is started before it gets a state");
         let problems = state.problems();
         if problems != sender.borrow().problems() {
-            self.state_problems.report(problems.into_iter().map(|message| of_all_proxies("unusable-hosts", message)).collect());
+            self.state_problems.report(
+                problems
+                    .into_iter()
+                    .map(|message| of_all_proxies("unusable-hosts", message))
+                    .collect(),
+            );
         }
         sender.send_replace(state);
         Ok(())
     }
 
     async fn stop(&mut self) {
-        let Some((sender, task)) = self.running.take() else { return };
+        let Some((sender, task)) = self.running.take() else {
+            return;
+        };
         drop(sender);
         if let Err(error) = task.await {
             tracing::error!(%error, "the task that configures nginx failed");
@@ -159,24 +183,38 @@ impl Apply<ProxyState> for Proxy {
 
     fn metrics(&self) -> MetricsReader {
         let counters = Arc::clone(&self.counters);
-        MetricsReader::new(move || metrics(*counters.lock().unwrap_or_else(PoisonError::into_inner)))
+        MetricsReader::new(move || {
+            metrics(*counters.lock().unwrap_or_else(PoisonError::into_inner))
+        })
     }
 
     fn check(&self, is_running: bool) -> Vec<Check> {
         let result = match &self.installed_by {
             Some(InstalledBy::Daemon(installer)) => {
                 let version = installer.check().map_err(|error| direct_error(&error));
-                version.map(|version| format!("nginx {version} runs, and includes the file of hivemind"))
+                version.map(|version| {
+                    format!("nginx {version} runs, and includes the file of hivemind")
+                })
             }
-            Some(InstalledBy::Service(_)) => {
-                check_service().map(|()| "the service hivemind-nginx responds".to_owned()).map_err(|error| error.to_string())
-            }
+            Some(InstalledBy::Service(_)) => check_service()
+                .map(|()| "the service hivemind-nginx responds".to_owned())
+                .map_err(|error| error.to_string()),
             None => return Vec::new(),
         };
         vec![match result {
-            Ok(message) => Check { status: CheckStatus::Ok, message },
+            Ok(message) => Check {
+                status: CheckStatus::Ok,
+                message,
+            },
             // A new node can be created before its nginx is ready.
-            Err(message) => Check { status: if is_running { CheckStatus::Fail } else { CheckStatus::Warn }, message },
+            Err(message) => Check {
+                status: if is_running {
+                    CheckStatus::Fail
+                } else {
+                    CheckStatus::Warn
+                },
+                message,
+            },
         }]
     }
 }
@@ -185,7 +223,10 @@ impl Apply<ProxyState> for Proxy {
 fn direct_error(error: &InstallError) -> String {
     // This nginx may run in a container, or without systemd.
     if let InstallError::Program(ProgramError::NotRunning { pid_file }) = error {
-        return format!("nginx is not running ({} names no process); start it", pid_file.display());
+        return format!(
+            "nginx is not running ({} names no process); start it",
+            pid_file.display()
+        );
     }
     let advice = match error {
         InstallError::File { .. } | InstallError::Program(ProgramError::NotAllowed { .. }) => {
@@ -200,14 +241,34 @@ fn direct_error(error: &InstallError) -> String {
 
 fn metrics(counters: Counters) -> Vec<Metric> {
     let seconds = |since: Option<Instant>| since.map_or(0, |since| since.elapsed().as_secs());
-    let expiry = counters
-        .first_expiry
-        .map(|time| ("hivemind_nginx_certificate_expiry_timestamp_seconds", "When the first certificate of a route expires.", time));
+    let expiry = counters.first_expiry.map(|time| {
+        (
+            "hivemind_nginx_certificate_expiry_timestamp_seconds",
+            "When the first certificate of a route expires.",
+            time,
+        )
+    });
     [
-        ("hivemind_nginx_reloads_total", "Reloads of nginx with a new configuration.", counters.reloads),
-        ("hivemind_nginx_failures_total", "Failed attempts to give nginx a new configuration.", counters.failures),
-        ("hivemind_nginx_config_age_seconds", "Time since the last reload of nginx.", seconds(counters.loaded)),
-        ("hivemind_nginx_pending_seconds", "Time since nginx lacks a change. 0: it has all.", seconds(counters.pending)),
+        (
+            "hivemind_nginx_reloads_total",
+            "Reloads of nginx with a new configuration.",
+            counters.reloads,
+        ),
+        (
+            "hivemind_nginx_failures_total",
+            "Failed attempts to give nginx a new configuration.",
+            counters.failures,
+        ),
+        (
+            "hivemind_nginx_config_age_seconds",
+            "Time since the last reload of nginx.",
+            seconds(counters.loaded),
+        ),
+        (
+            "hivemind_nginx_pending_seconds",
+            "Time since nginx lacks a change. 0: it has all.",
+            seconds(counters.pending),
+        ),
     ]
     .into_iter()
     .chain(expiry)
@@ -229,9 +290,15 @@ impl Routing {
 
     /// The services that have other instances in `installed`. All of them, if it is unknown what nginx uses.
     fn changed_services(&self, installed: Option<&Routing>) -> Vec<String> {
-        let before: BTreeSet<&Instance> = installed.into_iter().flat_map(|installed| &installed.data.instances).collect();
+        let before: BTreeSet<&Instance> = installed
+            .into_iter()
+            .flat_map(|installed| &installed.data.instances)
+            .collect();
         let wanted: BTreeSet<&Instance> = self.data.instances.iter().collect();
-        let services: BTreeSet<&str> = wanted.symmetric_difference(&before).map(|instance| &*instance.service).collect();
+        let services: BTreeSet<&str> = wanted
+            .symmetric_difference(&before)
+            .map(|instance| &*instance.service)
+            .collect();
         services.into_iter().map(str::to_owned).collect()
     }
 }
@@ -246,8 +313,14 @@ impl Target {
     /// The error says what to do.
     async fn install(&mut self, Routing { data, near }: &Routing) -> Result<Installed, String> {
         match self {
-            Target::Own(installer) => installer.install_with_near_routes(data, near).await.map_err(|error| direct_error(&error)),
-            Target::Service(client) => client.install(data, near).await.map_err(|error| error.to_string()),
+            Target::Own(installer) => installer
+                .install_with_near_routes(data, near)
+                .await
+                .map_err(|error| direct_error(&error)),
+            Target::Service(client) => client
+                .install(data, near)
+                .await
+                .map_err(|error| error.to_string()),
         }
     }
 
@@ -315,36 +388,60 @@ impl Task {
                 self.target.retry_refused();
                 next_attempt = Instant::now() + self.delays.check;
             }
-            let Some(routing) = self.collect(installed.as_ref()).await else { continue };
+            let Some(routing) = self.collect(installed.as_ref()).await else {
+                continue;
+            };
             if !is_due && retry.is_none() && installed.as_ref() == Some(&routing) {
                 continue;
             }
             self.count(|counters| counters.pending = counters.pending.or(Some(Instant::now())));
-            self.handle.outdated_services.send_replace(routing.changed_services(installed.as_ref()));
+            self.handle
+                .outdated_services
+                .send_replace(routing.changed_services(installed.as_ref()));
             let result = self.target.install(&routing).await;
             retry = match result {
                 Ok(result) => {
                     if result.is_reloaded {
-                        let (server_names, instances) = (result.server_names, routing.data.instances.len());
+                        let (server_names, instances) =
+                            (result.server_names, routing.data.instances.len());
                         tracing::info!(server_names, instances, "nginx uses a new configuration");
-                        self.count(|counters| (counters.reloads, counters.loaded) = (counters.reloads + 1, Some(Instant::now())));
+                        self.count(|counters| {
+                            (counters.reloads, counters.loaded) =
+                                (counters.reloads + 1, Some(Instant::now()))
+                        });
                     }
                     self.count(|counters| counters.pending = None);
                     self.count(|counters| counters.first_expiry = self.target.first_expiry());
                     let has_problems = !result.problems.is_empty();
                     let faults = self.target.take_faults();
-                    self.problems.report(result.problems.into_iter().map(|message| faults.symptom(message)).collect());
-                    let routes = InstalledRoutes { hosts: routing.data.hosts.clone(), faults };
+                    self.problems.report(
+                        result
+                            .problems
+                            .into_iter()
+                            .map(|message| faults.symptom(message))
+                            .collect(),
+                    );
+                    let routes = InstalledRoutes {
+                        hosts: routing.data.hosts.clone(),
+                        faults,
+                    };
                     self.handle.installed.send_replace(Some(Arc::new(routes)));
                     self.handle.outdated_services.send_replace(Vec::new());
                     installed = Some(routing);
-                    backoff = if has_problems { Backoff::new(MAX_BACKOFF, MAX_BACKOFF) } else { RETRIES };
+                    backoff = if has_problems {
+                        Backoff::new(MAX_BACKOFF, MAX_BACKOFF)
+                    } else {
+                        RETRIES
+                    };
                     has_problems.then_some(MAX_BACKOFF)
                 }
                 Err(error) => {
                     self.count(|counters| counters.failures += 1);
                     // nginx is down, or keeps sending requests to instances that have failed since.
-                    self.problems.report(vec![Symptom::new(ProblemKind::Role, "nginx", error).with_severity(ProblemSeverity::Critical)]);
+                    self.problems.report(vec![
+                        Symptom::new(ProblemKind::Role, "nginx", error)
+                            .with_severity(ProblemSeverity::Critical),
+                    ]);
                     Some(backoff.next_delay())
                 }
             };
@@ -361,7 +458,10 @@ impl Task {
             return;
         }
         resolvers.clear();
-        let routing = Routing { data: state.data(), near: state.near_routes() };
+        let routing = Routing {
+            data: state.data(),
+            near: state.near_routes(),
+        };
         match self.target.install(&routing).await {
             // The DNS server stops after this role, and the old workers still need it.
             Ok(installed) if installed.is_reloaded => sleep(WORKER_OVERLAP).await,
@@ -380,9 +480,17 @@ impl Task {
             if !state.is_complete {
                 return None;
             }
-            let routing = Routing { data: state.data(), near: state.near_routes() };
-            let removes_instance = installed.is_some_and(|installed| installed.loses_instance_in(&routing));
-            let longest = if removes_instance { self.delays.longest.min(REMOVAL_DELAY) } else { self.delays.longest };
+            let routing = Routing {
+                data: state.data(),
+                near: state.near_routes(),
+            };
+            let removes_instance =
+                installed.is_some_and(|installed| installed.loses_instance_in(&routing));
+            let longest = if removes_instance {
+                self.delays.longest.min(REMOVAL_DELAY)
+            } else {
+                self.delays.longest
+            };
             let end = (Instant::now() + self.delays.quiet).min(start + longest);
             if installed == Some(&routing) || Instant::now() >= end {
                 return Some(routing);

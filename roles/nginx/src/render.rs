@@ -41,8 +41,13 @@ pub enum RenderError {
 
 /// Reads the operator's template. `None`: the built-in one.
 pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
-    let Some(path) = path else { return Ok(Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())?) };
-    let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable { path: path.to_owned(), error })?;
+    let Some(path) = path else {
+        return Ok(Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())?);
+    };
+    let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable {
+        path: path.to_owned(),
+        error,
+    })?;
     Ok(Template::of_file(path, text)?)
 }
 
@@ -55,7 +60,11 @@ pub fn render(config: &ProxyConfig, template: &Template) -> Result<ConfigText, R
 pub(crate) fn with_generation(mut text: String, config: &ProxyConfig) -> ConfigText {
     let generation = short_hash(text.as_bytes());
     // Not part of the template, so that an operator's template cannot omit it.
-    let listen: String = config.listen().iter().map(|address| format!("    listen {address};\n")).collect();
+    let listen: String = config
+        .listen()
+        .iter()
+        .map(|address| format!("    listen {address};\n"))
+        .collect();
     let _ = write!(
         text,
         "\n# hivemind asks nginx here which version of this file it uses.\nserver {{\n{listen}    server_name {GENERATION_NAME};\n    \

@@ -6,7 +6,10 @@ use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
 use hivemind_sections::internal::{RouteHistory, readable_routes};
-use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance, ServiceInstances};
+use hivemind_sections::{
+    HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance,
+    ServiceInstances,
+};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
@@ -70,8 +73,15 @@ struct ProxiedService {
 impl ProxyState {
     /// The routes, and the instances that they need.
     pub fn data(&self) -> ProxyData {
-        let mut data = ProxyData { hosts: self.hosts_by_age.values().cloned().collect(), ..ProxyData::default() };
-        for service in self.route_counts.keys().filter_map(|service| self.services.get(service)) {
+        let mut data = ProxyData {
+            hosts: self.hosts_by_age.values().cloned().collect(),
+            ..ProxyData::default()
+        };
+        for service in self
+            .route_counts
+            .keys()
+            .filter_map(|service| self.services.get(service))
+        {
             data.instances.extend_from_slice(&service.served);
             data.local_instances.extend_from_slice(&service.local);
         }
@@ -84,8 +94,11 @@ impl ProxyState {
         let mut near = NearRoutes::default();
         let mut services = BTreeSet::new();
         for (node, options) in &self.route_options {
-            let Some(host) = self.hosts.get(node) else { continue };
-            near.histories.insert(host.host.clone(), Arc::clone(&options.history));
+            let Some(host) = self.hosts.get(node) else {
+                continue;
+            };
+            near.histories
+                .insert(host.host.clone(), Arc::clone(&options.history));
             if options.is_down_without_history {
                 near.down_without_history.insert(host.host.clone());
             }
@@ -93,17 +106,32 @@ impl ProxyState {
                 near.placeholders.insert(host.host.clone());
             }
             if !options.near.is_empty() {
-                near.positions.insert(host.host.clone(), options.near.clone());
+                near.positions
+                    .insert(host.host.clone(), options.near.clone());
             }
             if !options.others.is_empty() {
-                near.options.insert(host.host.clone(), options.others.clone());
+                near.options
+                    .insert(host.host.clone(), options.others.clone());
             }
-            services.extend(options.near.iter().filter_map(|position| host.section.routes.get(*position)).map(|route| &route.service));
+            services.extend(
+                options
+                    .near
+                    .iter()
+                    .filter_map(|position| host.section.routes.get(*position))
+                    .map(|route| &route.service),
+            );
         }
-        for service in self.route_counts.keys().filter_map(|service| self.services.get(service)) {
+        for service in self
+            .route_counts
+            .keys()
+            .filter_map(|service| self.services.get(service))
+        {
             near.layout.extend(&service.layout);
         }
-        for service in services.into_iter().filter_map(|service| self.services.get(service)) {
+        for service in services
+            .into_iter()
+            .filter_map(|service| self.services.get(service))
+        {
             near.instances.extend_from_slice(&service.near);
             near.backups.extend_from_slice(&service.backups);
         }
@@ -117,8 +145,12 @@ impl ProxyState {
 
     /// Notes whether the services of a host are missing in the instances because of what it publishes.
     fn check_services(&mut self, view: &View, node: NodeId) {
-        let may_be_unusable = self.instances.on_host(node).next().is_none() || view.registered.contains_key(&node);
-        match may_be_unusable.then(|| unusable_services(view, node)).flatten() {
+        let may_be_unusable =
+            self.instances.on_host(node).next().is_none() || view.registered.contains_key(&node);
+        match may_be_unusable
+            .then(|| unusable_services(view, node))
+            .flatten()
+        {
             Some(problem) => self.unusable_hosts.insert(node, problem),
             None => self.unusable_hosts.remove(&node),
         };
@@ -138,21 +170,38 @@ impl ProxyState {
         });
         let name: Arc<str> = service.into();
         let convert = |instances: &[&ServiceInstance]| -> Vec<Instance> {
-            instances.iter().map(|one| Instance { service: Arc::clone(&name), address: one.address, weight: one.weight }).collect()
+            instances
+                .iter()
+                .map(|one| Instance {
+                    service: Arc::clone(&name),
+                    address: one.address,
+                    weight: one.weight,
+                })
+                .collect()
         };
         let near = nearest(served.iter().copied(), |one| one.distance.clone());
         // A second try goes to another host, so it leaves the site only if that has a single one.
         let backups = match near.first() {
-            Some(first) if near.iter().all(|one| one.host == first.host) => {
-                nearest(served.iter().copied().filter(|one| one.distance > first.distance), |one| one.distance.clone())
-            }
+            Some(first) if near.iter().all(|one| one.host == first.host) => nearest(
+                served
+                    .iter()
+                    .copied()
+                    .filter(|one| one.distance > first.distance),
+                |one| one.distance.clone(),
+            ),
             _ => Vec::new(),
         };
         if served.is_empty() && local.is_empty() {
             self.services.remove(service);
         } else {
             let layout = Layout::of(&served);
-            let proxied = ProxiedService { served: convert(&served), near: convert(&near), backups: convert(&backups), local, layout };
+            let proxied = ProxiedService {
+                served: convert(&served),
+                near: convert(&near),
+                backups: convert(&backups),
+                local,
+                layout,
+            };
             self.services.insert(service.to_owned(), Arc::new(proxied));
         }
     }
@@ -169,8 +218,15 @@ impl ProxyState {
 
     fn update_host(&mut self, view: &View, node: NodeId) {
         let last = self.hosts.get(&node);
-        let is_placeholder = self.route_options.get(&node).is_some_and(|options| options.is_placeholder);
-        let last_valid = if is_placeholder { None } else { last.map(|last| &last.section) };
+        let is_placeholder = self
+            .route_options
+            .get(&node)
+            .is_some_and(|options| options.is_placeholder);
+        let last_valid = if is_placeholder {
+            None
+        } else {
+            last.map(|last| &last.section)
+        };
         let (mut host, options) = host_routes(view, node, last_valid).unzip();
         // The last valid routes keep their options.
         if last_valid.is_none() || host.as_ref().is_none_or(|host| host.error.is_none()) {
@@ -184,11 +240,19 @@ impl ProxyState {
         }
         if let Some(host) = &mut host {
             // Thousands of hosts publish a few hundred different sections. Less memory makes each update faster.
-            let equal = self.hosts.values().take(SHARED_AMONG).find(|other| other.section == host.section);
-            host.section = equal.map_or_else(|| Arc::clone(&host.section), |other| Arc::clone(&other.section));
+            let equal = self
+                .hosts
+                .values()
+                .take(SHARED_AMONG)
+                .find(|other| other.section == host.section);
+            host.section = equal.map_or_else(
+                || Arc::clone(&host.section),
+                |other| Arc::clone(&other.section),
+            );
         }
         if let Some(former) = self.hosts.remove(&node) {
-            self.hosts_by_age.remove(&(former.joined, former.host.clone(), node));
+            self.hosts_by_age
+                .remove(&(former.joined, former.host.clone(), node));
             for route in &former.section.routes {
                 match self.route_counts.get_mut(&route.service) {
                     Some(count) if *count > 1 => *count -= 1,
@@ -196,18 +260,28 @@ impl ProxyState {
                 }
             }
         }
-        let Some(host) = host.map(Arc::new) else { return };
-        host.section.routes.iter().for_each(|route| *self.route_counts.entry(route.service.clone()).or_default() += 1);
-        self.hosts_by_age.insert((host.joined, host.host.clone(), node), Arc::clone(&host));
+        let Some(host) = host.map(Arc::new) else {
+            return;
+        };
+        host.section
+            .routes
+            .iter()
+            .for_each(|route| *self.route_counts.entry(route.service.clone()).or_default() += 1);
+        self.hosts_by_age
+            .insert((host.joined, host.host.clone(), node), Arc::clone(&host));
         self.hosts.insert(node, host);
     }
 }
 
 /// Why the services of a host that is up cannot get requests, if so.
 fn unusable_services(view: &View, node: NodeId) -> Option<String> {
-    let host = CatalogHost::of(view, node).filter(|host| host.readiness == Some(Readiness::Ready))?;
+    let host =
+        CatalogHost::of(view, node).filter(|host| host.readiness == Some(Readiness::Ready))?;
     if let Some(error) = &host.error {
-        return Some(format!("the services that {} publishes get no requests, because they are not valid: {error}", host.name));
+        return Some(format!(
+            "the services that {} publishes get no requests, because they are not valid: {error}",
+            host.name
+        ));
     }
     host.lacks_address()
         .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
@@ -215,32 +289,59 @@ fn unusable_services(view: &View, node: NodeId) -> Option<String> {
 
 /// The routes of a host, and their options. `None` if it has no routes for this proxy. If its section is
 /// invalid, the last valid one is still used.
-fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<(HostRoutes, HostOptions)> {
+fn host_routes(
+    view: &View,
+    node: NodeId,
+    last: Option<&Arc<HttpSection>>,
+) -> Option<(HostRoutes, HostOptions)> {
     // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a shorter path or a conflicting route.
     let member = view.cluster_state.host(node)?;
-    let config = &view.configs.get(&node).or_else(|| view.last_configs().get(&node))?.config;
+    let config = &view
+        .configs
+        .get(&node)
+        .or_else(|| view.last_configs().get(&node))?
+        .config;
     let section = config.section(&HttpSection::kind())?;
     if is_private_to_other_ship(view, member, config) {
         return None;
     }
     let history = Arc::new(RouteHistory::of(&section.body));
-    let is_down_without_history = !view.configs.contains_key(&node) && *history == RouteHistory::default();
+    let is_down_without_history =
+        !view.configs.contains_key(&node) && *history == RouteHistory::default();
     let (section, options, error) = match HttpRoutes::decode(&section.body) {
         Ok(routes) => (
             Arc::new(routes.section),
-            HostOptions { near: routes.near, others: routes.options, history, is_down_without_history, is_placeholder: false },
+            HostOptions {
+                near: routes.near,
+                others: routes.options,
+                history,
+                is_down_without_history,
+                is_placeholder: false,
+            },
             None,
         ),
         Err(error) => {
-            let routes = last.cloned().unwrap_or_else(|| Arc::new(readable_routes(&section.body)));
+            let routes = last
+                .cloned()
+                .unwrap_or_else(|| Arc::new(readable_routes(&section.body)));
             (
                 routes,
-                HostOptions { history, is_down_without_history, is_placeholder: true, ..HostOptions::default() },
+                HostOptions {
+                    history,
+                    is_down_without_history,
+                    is_placeholder: true,
+                    ..HostOptions::default()
+                },
                 Some(error.to_string()),
             )
         }
     };
-    let host = HostRoutes { host: member.name.clone(), joined: member.first_joined.0, section, error };
+    let host = HostRoutes {
+        host: member.name.clone(),
+        joined: member.first_joined.0,
+        section,
+        error,
+    };
     (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, options))
 }
 
@@ -251,19 +352,35 @@ fn is_private_to_other_ship(view: &View, member: &MemberInfo, config: &HostConfi
         return false;
     }
     // The catalog also knows the registry, but lacks the addresses of a host that has just joined again.
-    let listed = CatalogHost::last_known(view, member.node).or_else(|| CatalogHost::of(view, member.node));
+    let listed =
+        CatalogHost::last_known(view, member.node).or_else(|| CatalogHost::of(view, member.node));
     let addresses = HostSection::of(config).unwrap_or_default().addresses;
-    let mut published = CatalogHost::new(member.name.clone(), addresses, HostServices::of(config).unwrap_or_default());
+    let mut published = CatalogHost::new(
+        member.name.clone(),
+        addresses,
+        HostServices::of(config).unwrap_or_default(),
+    );
     published.placement = placement;
-    let is_usable = |host: CatalogHost| !host.usable_addresses().is_empty() || host.instances().any(|one| !one.addresses.is_empty());
+    let is_usable = |host: CatalogHost| {
+        !host.usable_addresses().is_empty() || host.instances().any(|one| !one.addresses.is_empty())
+    };
     !is_usable(published) && !listed.is_some_and(is_usable)
 }
 
 /// Whether all members run on the machine of this node.
 fn is_on_one_machine(view: &View, own: &MemberInfo) -> bool {
-    let is_on_loopback = |member: &MemberInfo| member.addresses.iter().all(|address| address.ip().is_loopback());
+    let is_on_loopback = |member: &MemberInfo| {
+        member
+            .addresses
+            .iter()
+            .all(|address| address.ip().is_loopback())
+    };
     if own.is_aboard() {
-        return is_on_loopback(own) && view.cluster_state.voters().all(|voter| view.member(voter).is_some_and(is_on_loopback));
+        return is_on_loopback(own)
+            && view
+                .cluster_state
+                .voters()
+                .all(|voter| view.member(voter).is_some_and(is_on_loopback));
     }
     !own.is_behind_nat() && is_on_loopback(own)
 }
@@ -272,7 +389,13 @@ impl Role for Nginx {
     type Desired = ProxyState;
 
     fn spec(&self) -> RoleSpec {
-        RoleSpec::new("nginx").subscribing([HostSection::kind(), HttpSection::kind(), HostServices::kind()]).requiring(&["host"])
+        RoleSpec::new("nginx")
+            .subscribing([
+                HostSection::kind(),
+                HttpSection::kind(),
+                HostServices::kind(),
+            ])
+            .requiring(&["host"])
     }
 
     fn desired(&self, view: &View) -> ProxyState {
@@ -288,8 +411,15 @@ impl Role for Nginx {
         state.is_on_one_machine = own.is_some_and(|own| is_on_one_machine(view, own));
         let affects_all = Viewpoint::may_have_moved(view, changed);
         if affects_all {
-            let nodes: BTreeSet<&NodeId> = view.configs.keys().chain(view.last_configs().keys()).chain(last.hosts.keys()).collect();
-            nodes.into_iter().for_each(|node| state.update_host(view, *node));
+            let nodes: BTreeSet<&NodeId> = view
+                .configs
+                .keys()
+                .chain(view.last_configs().keys())
+                .chain(last.hosts.keys())
+                .collect();
+            nodes
+                .into_iter()
+                .for_each(|node| state.update_host(view, *node));
             state.unusable_hosts.clear();
             CatalogHost::ids(view).for_each(|node| state.check_services(view, node));
         } else {
@@ -299,15 +429,23 @@ impl Role for Nginx {
             }
         }
         let mut services = BTreeSet::new();
-        let is_same_proxy = (&state.own_host, state.is_on_one_machine) == (&last.own_host, last.is_on_one_machine);
+        let is_same_proxy =
+            (&state.own_host, state.is_on_one_machine) == (&last.own_host, last.is_on_one_machine);
         for instances in [&last.instances, &state.instances] {
             if affects_all || !is_same_proxy {
                 services.extend(instances.iter().map(|instance| instance.service.clone()));
             } else {
-                services.extend(changed.nodes().flat_map(|node| instances.on_host(node)).map(|instance| instance.service.clone()));
+                services.extend(
+                    changed
+                        .nodes()
+                        .flat_map(|node| instances.on_host(node))
+                        .map(|instance| instance.service.clone()),
+                );
             }
         }
-        services.iter().for_each(|service| state.update_service(service));
+        services
+            .iter()
+            .for_each(|service| state.update_service(service));
         state
     }
 }

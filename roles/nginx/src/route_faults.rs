@@ -29,7 +29,10 @@ pub(crate) fn of_all_proxies(name: &str, message: String) -> Symptom {
 impl RouteFaults {
     /// The symptom for a problem of the same installation.
     pub(crate) fn symptom(&self, message: String) -> Symptom {
-        self.named.get(&message).cloned().unwrap_or_else(|| of_all_proxies("configuration", message))
+        self.named
+            .get(&message)
+            .cloned()
+            .unwrap_or_else(|| of_all_proxies("configuration", message))
     }
 }
 
@@ -49,20 +52,30 @@ impl Findings {
 
     /// Notes that the service of a route has no instance. The voters report a lost service with the same id.
     pub(crate) fn add_missing_service(&mut self, claim: &Claim<'_>, message: String) {
-        let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message).about(ProblemSubject::Service(claim.route.service.clone()));
+        let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
+            .about(ProblemSubject::Service(claim.route.service.clone()));
         self.add(symptom.explained_by([ProblemSubject::Host(claim.host.host.to_string())]));
     }
 
     /// Notes that a route has not got its name or path, which is a problem.
     pub(crate) fn leave_out(&mut self, claim: &Claim<'_>, reason: String) {
         let route = format!("{}{}", claim.name, claim.path);
-        let message = format!("the route `{route}` of host {} is left out: {reason}", claim.host.host);
+        let message = format!(
+            "the route `{route}` of host {} is left out: {reason}",
+            claim.host.host
+        );
         self.add(of_all_proxies(&format!("route/{route}"), message));
-        self.faults.left_out.entry(claim.host.host.clone()).or_default().insert(route, reason);
+        self.faults
+            .left_out
+            .entry(claim.host.host.clone())
+            .or_default()
+            .insert(route, reason);
     }
 
     /// Notes that a route cannot be served. The caller adds the problem, since many routes can share one.
     pub(crate) fn set_unavailable(&mut self, claim: &Claim<'_>, reason: String) {
-        self.faults.unavailable.insert(format!("{}{}", claim.name, claim.path), reason);
+        self.faults
+            .unavailable
+            .insert(format!("{}{}", claim.name, claim.path), reason);
     }
 }

@@ -46,11 +46,18 @@ enum Host<'a> {
 }
 
 fn host_of<'a>(instance: &Backend, layout: &'a Layout) -> Host<'a> {
-    layout.shared_hosts.get(&instance.address).map_or(Host::At(instance.address.ip()), Host::Named)
+    layout
+        .shared_hosts
+        .get(&instance.address)
+        .map_or(Host::At(instance.address.ip()), Host::Named)
 }
 
 /// The first instance of each host, then the second of each, and so on. `None` if a second try has no other host.
-fn divide(instances: &[Backend], backups: &[Backend], layout: &Layout) -> Option<Vec<Vec<Backend>>> {
+fn divide(
+    instances: &[Backend],
+    backups: &[Backend],
+    layout: &Layout,
+) -> Option<Vec<Vec<Backend>>> {
     let mut counts: HashMap<Host<'_>, usize> = HashMap::with_capacity(instances.len());
     let mut groups: Vec<Vec<Backend>> = Vec::new();
     for instance in instances {
@@ -61,27 +68,54 @@ fn divide(instances: &[Backend], backups: &[Backend], layout: &Layout) -> Option
         }
         *count += 1;
     }
-    if counts.len() == 1 && backups.is_empty() { None } else { Some(groups) }
+    if counts.len() == 1 && backups.is_empty() {
+        None
+    } else {
+        Some(groups)
+    }
 }
 
 /// After how many tries in a single upstream a request has reached two hosts. `None` if there is only one.
-pub(crate) fn tries_to_leave_a_host(instances: &[Backend], backups: &[Backend], layout: &Layout) -> Option<usize> {
+pub(crate) fn tries_to_leave_a_host(
+    instances: &[Backend],
+    backups: &[Backend],
+    layout: &Layout,
+) -> Option<usize> {
     Some(divide(instances, backups, layout)?.len() + 1)
 }
 
 /// The groups of a service, or none if a single upstream does the same. `backups` are on other hosts than `instances`.
 pub(crate) fn groups(instances: &[Backend], backups: &[Backend], layout: &Layout) -> Vec<Group> {
     let divided = divide(instances, backups, layout).unwrap_or_default();
-    let [_, .., last] = &divided[..] else { return Vec::new() };
+    let [_, .., last] = &divided[..] else {
+        return Vec::new();
+    };
     // Only the host with the most instances can be alone in a group, and it is in the last one.
     let largest_host = host_of(&last[0], layout);
-    let others: Vec<Backend> = instances.iter().filter(|one| host_of(one, layout) != largest_host).chain(backups).copied().collect();
+    let others: Vec<Backend> = instances
+        .iter()
+        .filter(|one| host_of(one, layout) != largest_host)
+        .chain(backups)
+        .copied()
+        .collect();
     let mut groups = Vec::new();
     for (number, share) in shares(&divided).into_iter().enumerate() {
         let instances = divided[number].clone();
-        let backup_count = if instances.len() == 1 { others.len().min(MAX_BACKUPS) } else { 0 };
-        let backups = (0..backup_count).map(|offset| others[(number * MAX_BACKUPS + offset) % others.len()]).collect();
-        groups.push(Group { share, backends: Backends { instances: instances.into(), backups } });
+        let backup_count = if instances.len() == 1 {
+            others.len().min(MAX_BACKUPS)
+        } else {
+            0
+        };
+        let backups = (0..backup_count)
+            .map(|offset| others[(number * MAX_BACKUPS + offset) % others.len()])
+            .collect();
+        groups.push(Group {
+            share,
+            backends: Backends {
+                instances: instances.into(),
+                backups,
+            },
+        });
     }
     groups
 }
@@ -98,7 +132,10 @@ pub(crate) fn variable(groups: &[Group]) -> Option<String> {
 }
 
 fn shares(groups: &[Vec<Backend>]) -> Vec<String> {
-    let weights: Vec<u64> = groups.iter().map(|group| group.iter().map(|one| u64::from(one.weight.max(1))).sum()).collect();
+    let weights: Vec<u64> = groups
+        .iter()
+        .map(|group| group.iter().map(|one| u64::from(one.weight.max(1))).sum())
+        .collect();
     let mut weight_left: u64 = weights.iter().sum();
     // nginx refuses a share of zero, so each group gets one step in advance.
     let mut steps_left = SHARE_STEPS - groups.len() as u64;

@@ -38,9 +38,15 @@ struct Folder {
 impl Server {
     fn find_folder_routes(&mut self) {
         let locations = &self.locations;
-        self.folders.retain(|folder| locations.iter().all(|location| location.path != folder.path));
+        self.folders.retain(|folder| {
+            locations
+                .iter()
+                .all(|location| location.path != folder.path)
+        });
         for folder in &mut self.folders {
-            let matching = locations.iter().filter(|location| folder.path.starts_with(&location.path));
+            let matching = locations
+                .iter()
+                .filter(|location| folder.path.starts_with(&location.path));
             folder.location = matching.max_by_key(|location| location.path.len()).cloned();
         }
     }
@@ -65,8 +71,13 @@ pub(crate) fn servers<'a>(
     upstreams: &mut Upstreams<'a>,
     findings: &mut Findings,
 ) -> BTreeMap<&'a str, Server> {
-    let mut builder =
-        ServerBuilder { exclusions, upstreams, findings, missing_services: BTreeSet::new(), lacking_certificate: BTreeSet::new() };
+    let mut builder = ServerBuilder {
+        exclusions,
+        upstreams,
+        findings,
+        missing_services: BTreeSet::new(),
+        lacking_certificate: BTreeSet::new(),
+    };
     builder.servers(claims)
 }
 
@@ -91,7 +102,10 @@ impl<'a> ServerBuilder<'a, '_> {
                 continue;
             };
             refused.insert(name);
-            self.findings.problems.push(format!("the server name `{name}` of host {} is left out: {reason}", host.host));
+            self.findings.problems.push(format!(
+                "the server name `{name}` of host {} is left out: {reason}",
+                host.host
+            ));
             for claim in claims {
                 self.findings.set_unavailable(claim, reason.to_owned());
             }
@@ -103,10 +117,22 @@ impl<'a> ServerBuilder<'a, '_> {
 
     fn server(&mut self, claims: &[Claim<'a>]) -> Server {
         let certificate = certificate_of_name(claims, self.exclusions);
-        let mut server = Server { name: claims[0].name.to_owned(), certificate: certificate.cloned(), ..Server::default() };
+        let mut server = Server {
+            name: claims[0].name.to_owned(),
+            certificate: certificate.cloned(),
+            ..Server::default()
+        };
         for claim in claims {
-            if let Some(folder) = claim.path.strip_suffix('/').filter(|folder| !folder.is_empty()) {
-                server.folders.push(Folder { path: folder.to_owned(), url: claim.route.path.clone(), location: None });
+            if let Some(folder) = claim
+                .path
+                .strip_suffix('/')
+                .filter(|folder| !folder.is_empty())
+            {
+                server.folders.push(Folder {
+                    path: folder.to_owned(),
+                    url: claim.route.path.clone(),
+                    location: None,
+                });
             }
             server.locations.push(self.location(claim, certificate));
         }
@@ -114,9 +140,22 @@ impl<'a> ServerBuilder<'a, '_> {
         server
     }
 
-    fn location(&mut self, claim: &Claim<'a>, server_certificate: Option<&Certificate>) -> Location {
-        let Claim { name, path, host, route, .. } = claim;
-        let certificate = route.certificate.as_ref().and_then(|name| self.exclusions.certificates.get_key_value(name));
+    fn location(
+        &mut self,
+        claim: &Claim<'a>,
+        server_certificate: Option<&Certificate>,
+    ) -> Location {
+        let Claim {
+            name,
+            path,
+            host,
+            route,
+            ..
+        } = claim;
+        let certificate = route
+            .certificate
+            .as_ref()
+            .and_then(|name| self.exclusions.certificates.get_key_value(name));
         let mut unusable = None;
         match certificate {
             Some((certificate, Err(reason))) => {
@@ -132,7 +171,12 @@ impl<'a> ServerBuilder<'a, '_> {
         }
         if claim.is_placeholder {
             unusable = Some("the routes of this host are not valid".to_owned());
-        } else if let Some(reason) = self.exclusions.refused.paths.get(&((*name).to_owned(), path.to_string())) {
+        } else if let Some(reason) = self
+            .exclusions
+            .refused
+            .paths
+            .get(&((*name).to_owned(), path.to_string()))
+        {
             unusable = Some(format!("nginx refuses the route: {reason}"));
         }
         Location {
@@ -141,7 +185,11 @@ impl<'a> ServerBuilder<'a, '_> {
             tls: matches!(certificate, Some((_, Ok(_)))),
             target: self.target(claim, unusable),
             // The values are written in quotes.
-            headers: route.headers.iter().map(|(name, value)| (name.clone(), value.replace('"', "\\\""))).collect(),
+            headers: route
+                .headers
+                .iter()
+                .map(|(name, value)| (name.clone(), value.replace('"', "\\\"")))
+                .collect(),
         }
     }
 
@@ -149,15 +197,25 @@ impl<'a> ServerBuilder<'a, '_> {
     fn target(&mut self, claim: &Claim<'a>, unusable: Option<String>) -> Target {
         let service = &claim.route.service;
         let host = &claim.host.host;
-        let problem = |reason: &str| format!("clients get the status 503 for `{}{}` of host {host}: {reason}", claim.name, claim.path);
+        let problem = |reason: &str| {
+            format!(
+                "clients get the status 503 for `{}{}` of host {host}: {reason}",
+                claim.name, claim.path
+            )
+        };
         if let Some(reason) = unusable {
             self.findings.problems.push(problem(&reason));
-            self.findings.set_unavailable(claim, format!("clients get the status 503, because {reason}"));
+            self.findings.set_unavailable(
+                claim,
+                format!("clients get the status 503, because {reason}"),
+            );
             return Target::none(service);
         }
         let target = self.upstreams.target(service, claim.is_near, claim.options);
         if target.is_none() {
-            let reason = format!("clients get the status 503, because `{service}` has no instance that they can use");
+            let reason = format!(
+                "clients get the status 503, because `{service}` has no instance that they can use"
+            );
             self.findings.set_unavailable(claim, reason);
             if self.missing_services.insert(service) {
                 let message = problem(&format!(
@@ -176,36 +234,74 @@ impl RefusedRoutes {
     /// Why a server name is left out, if it is.
     fn reason_without(&self, name: &str) -> Option<&str> {
         let is_taken = self.taken_names.contains(name);
-        is_taken.then_some("another site of this nginx has it; remove one of the two").or_else(|| self.names.get(name).map(String::as_str))
+        is_taken
+            .then_some("another site of this nginx has it; remove one of the two")
+            .or_else(|| self.names.get(name).map(String::as_str))
     }
 }
 
 /// Finds the servers without a certificate whose HTTPS requests would reach a wildcard. Those in `lacking` borrow any certificate.
 fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTreeSet<&str>) {
-    let wildcards: HashMap<String, Certificate> =
-        servers.iter().filter_map(|(name, server)| Some((name.strip_prefix("*.")?.to_owned(), server.certificate.clone()?))).collect();
+    let wildcards: HashMap<String, Certificate> = servers
+        .iter()
+        .filter_map(|(name, server)| {
+            Some((
+                name.strip_prefix("*.")?.to_owned(),
+                server.certificate.clone()?,
+            ))
+        })
+        .collect();
     if wildcards.is_empty() && lacking.is_empty() {
         return;
     }
-    let any = servers.values().find_map(|server| server.certificate.clone());
-    for (name, server) in servers.iter_mut().filter(|(_, server)| server.certificate.is_none()) {
-        let borrowed = if lacking.contains(name) { any.as_ref() } else { None };
+    let any = servers
+        .values()
+        .find_map(|server| server.certificate.clone());
+    for (name, server) in servers
+        .iter_mut()
+        .filter(|(_, server)| server.certificate.is_none())
+    {
+        let borrowed = if lacking.contains(name) {
+            any.as_ref()
+        } else {
+            None
+        };
         let name = name.trim_start_matches("*.");
         let mut parents = name.match_indices('.').map(|(dot, _)| &name[dot + 1..]);
-        server.wildcard_certificate = parents.find_map(|parent| wildcards.get(parent)).or(borrowed).cloned();
+        server.wildcard_certificate = parents
+            .find_map(|parent| wildcards.get(parent))
+            .or(borrowed)
+            .cloned();
     }
 }
 
 /// Tells each wildcard the names below it that have no server, although they have routes.
 fn set_refused_names(servers: &mut BTreeMap<&str, Server>, refused: &BTreeSet<&str>) {
     for server in servers.values_mut() {
-        let below = refused.iter().filter(|name| is_server_name_of(&server.name, name));
-        server.refused_names = below.map(|name| format!("^{}$", name.replace('.', "[.]").replace('*', ".+"))).collect();
+        let below = refused
+            .iter()
+            .filter(|name| is_server_name_of(&server.name, name));
+        server.refused_names = below
+            .map(|name| format!("^{}$", name.replace('.', "[.]").replace('*', ".+")))
+            .collect();
     }
 }
 
 /// The usable certificate of the oldest route of a server name. So a further path does not change it.
-fn certificate_of_name<'a>(claims: &[Claim<'_>], exclusions: &'a Exclusions) -> Option<&'a Certificate> {
-    let files = |claim: &Claim<'_>| exclusions.certificates.get(claim.route.certificate.as_ref()?)?.as_ref().ok();
-    claims.iter().filter(|claim| files(claim).is_some()).min_by_key(|claim| claim.published()).and_then(files)
+fn certificate_of_name<'a>(
+    claims: &[Claim<'_>],
+    exclusions: &'a Exclusions,
+) -> Option<&'a Certificate> {
+    let files = |claim: &Claim<'_>| {
+        exclusions
+            .certificates
+            .get(claim.route.certificate.as_ref()?)?
+            .as_ref()
+            .ok()
+    };
+    claims
+        .iter()
+        .filter(|claim| files(claim).is_some())
+        .min_by_key(|claim| claim.published())
+        .and_then(files)
 }

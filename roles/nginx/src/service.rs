@@ -73,19 +73,40 @@ pub(crate) struct ServiceClient {
 
 impl ServiceClient {
     pub(crate) fn new(content: ConfigSettings, clients: ClientSettings, data_dir: &Path) -> Self {
-        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE), first_expiry: None, faults: RouteFaults::default() }
+        ServiceClient {
+            content,
+            clients,
+            request_file: data_dir.join(REQUEST_FILE),
+            first_expiry: None,
+            faults: RouteFaults::default(),
+        }
     }
 
-    pub(crate) async fn install(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
-        let id = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as u64);
-        let request = Request { id, content: self.content.clone(), clients: self.clients.clone(), data: data.clone(), near: near.clone() };
-        let bytes = serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
+    pub(crate) async fn install(
+        &mut self,
+        data: &ProxyData,
+        near: &NearRoutes,
+    ) -> Result<Installed, InstallError> {
+        let id = SystemTime::UNIX_EPOCH
+            .elapsed()
+            .map_or(0, |time| time.as_micros() as u64);
+        let request = Request {
+            id,
+            content: self.content.clone(),
+            clients: self.clients.clone(),
+            data: data.clone(),
+            near: near.clone(),
+        };
+        let bytes =
+            serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
         let start = Instant::now();
         while start.elapsed() < RESPONSE_TIMEOUT {
             replace(&self.request_file, &bytes, 0o600)?;
             let written = Instant::now();
             while written.elapsed() < REPEAT {
-                if let Some(response) = read_response(Path::new(RESPONSE_FILE)).filter(|response| response.id == id) {
+                if let Some(response) =
+                    read_response(Path::new(RESPONSE_FILE)).filter(|response| response.id == id)
+                {
                     self.first_expiry = response.first_expiry;
                     self.faults = response.faults;
                     return response.result.map_err(InstallError::Service);
@@ -102,7 +123,10 @@ impl ServiceClient {
 
 /// Checks whether systemd waits for requests, and what the service responded last.
 pub(crate) fn check_service() -> Result<(), InstallError> {
-    let is_active = Command::new("systemctl").args(["is-active", "--quiet", PATH_UNIT]).stdin(Stdio::null()).status();
+    let is_active = Command::new("systemctl")
+        .args(["is-active", "--quiet", PATH_UNIT])
+        .stdin(Stdio::null())
+        .status();
     if !is_active.is_ok_and(|status| status.success()) {
         return Err(InstallError::NoService);
     }
@@ -111,7 +135,9 @@ pub(crate) fn check_service() -> Result<(), InstallError> {
 
 /// The result of the last request. Success if there was none.
 fn last_result(response_file: &Path) -> Result<(), InstallError> {
-    read_response(response_file).map_or(Ok(()), |response| response.result.map(drop).map_err(InstallError::Service))
+    read_response(response_file).map_or(Ok(()), |response| {
+        response.result.map(drop).map_err(InstallError::Service)
+    })
 }
 
 fn read_response(path: &Path) -> Option<Response> {
@@ -124,7 +150,11 @@ fn read_response(path: &Path) -> Option<Response> {
 ///
 /// # Errors
 /// The request cannot be read, the response cannot be written, or the last configuration was not installed.
-pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &InstallFiles) -> Result<(), InstallError> {
+pub async fn serve_requests(
+    data_dir: &Path,
+    response_file: &Path,
+    files: &InstallFiles,
+) -> Result<(), InstallError> {
     let mut last: Option<(u64, Result<(), String>)> = None;
     loop {
         let request = read_request(&data_dir.join(REQUEST_FILE))?;
@@ -135,8 +165,11 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
         let mut faults = RouteFaults::default();
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
-                let mut installer = Installer::new(files.clone(), request.content).with_client_settings(request.clients);
-                let result = installer.install_with_near_routes(&request.data, &request.near).await;
+                let mut installer = Installer::new(files.clone(), request.content)
+                    .with_client_settings(request.clients);
+                let result = installer
+                    .install_with_near_routes(&request.data, &request.near)
+                    .await;
                 first_expiry = installer.first_expiry;
                 faults = installer.faults;
                 result.map_err(|error| error.to_string())
@@ -144,8 +177,13 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
             Err(error) => Err(error),
         };
         last = Some((request.id, result.clone().map(drop)));
-        let response = serde_json::to_vec(&Response { id: request.id, result, first_expiry, faults })
-            .expect("a response consists of strings and lists");
+        let response = serde_json::to_vec(&Response {
+            id: request.id,
+            result,
+            first_expiry,
+            faults,
+        })
+        .expect("a response consists of strings and lists");
         replace(response_file, &response, 0o644)?;
     }
 }
@@ -154,7 +192,10 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
 fn read_request(path: &Path) -> Result<Request, InstallError> {
     let read = || {
         let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits() as i32;
-        let file = OpenOptions::new().read(true).custom_flags(flags).open(path)?;
+        let file = OpenOptions::new()
+            .read(true)
+            .custom_flags(flags)
+            .open(path)?;
         if !file.metadata()?.is_file() {
             return Err(io::Error::other("it is not a regular file"));
         }
@@ -162,20 +203,36 @@ fn read_request(path: &Path) -> Result<Request, InstallError> {
         file.take(MAX_REQUEST).read_to_end(&mut bytes)?;
         Ok(serde_json::from_slice(&bytes)?)
     };
-    read().map_err(|error| InstallError::File { action: "read", path: path.to_owned(), error })
+    read().map_err(|error| InstallError::File {
+        action: "read",
+        path: path.to_owned(),
+        error,
+    })
 }
 
 /// Checks what the daemon wrote with the limits that apply between hosts, and the owner of the template.
 fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
-    request.data.check().and_then(|()| request.near.check()).map_err(|error| format!("the request of the daemon is not valid: {error}"))?;
+    request
+        .data
+        .check()
+        .and_then(|()| request.near.check())
+        .map_err(|error| format!("the request of the daemon is not valid: {error}"))?;
     let zone = &request.content.zone;
-    if request.content.listen.is_empty() || dns_names::parse_absolute(zone).as_deref() != Ok(&format!("{zone}.")) {
+    if request.content.listen.is_empty()
+        || dns_names::parse_absolute(zone).as_deref() != Ok(&format!("{zone}."))
+    {
         return Err("the request of the daemon has no listen address or no valid zone".to_owned());
     }
-    let Some(template) = template else { return Ok(()) };
-    let metadata = fs::metadata(template).map_err(|error| format!("cannot read {}: {error}", template.display()))?;
+    let Some(template) = template else {
+        return Ok(());
+    };
+    let metadata = fs::metadata(template)
+        .map_err(|error| format!("cannot read {}: {error}", template.display()))?;
     if metadata.uid() != rustix::process::geteuid().as_raw() || metadata.mode() & 0o022 != 0 {
-        return Err(format!("{} must belong to root, and only root may write it: chown root: and chmod 644", template.display()));
+        return Err(format!(
+            "{} must belong to root, and only root may write it: chown root: and chmod 644",
+            template.display()
+        ));
     }
     Ok(())
 }
@@ -220,8 +277,15 @@ mod tests {
             template: None,
         };
         fs::write(&files.main_file, "http { include hivemind.conf; }").unwrap();
-        let served = timeout(REPEAT, serve_requests(folder, &folder.join("response"), &files)).await;
-        served.expect("the service does not wait").expect_err("nothing is installed").to_string()
+        let served = timeout(
+            REPEAT,
+            serve_requests(folder, &folder.join("response"), &files),
+        )
+        .await;
+        served
+            .expect("the service does not wait")
+            .expect_err("nothing is installed")
+            .to_string()
     }
 
     #[tokio::test]
@@ -230,22 +294,40 @@ mod tests {
         let file = folder.path().join(REQUEST_FILE);
         fs::write(&file, request().to_string()).unwrap();
         let error = serve(folder.path()).await;
-        assert!(error.contains("cannot run /nonexistent") && !error.contains("roles.nginx"), "a valid request reaches nginx: {error}");
-        assert_eq!(last_result(&folder.path().join("response")).unwrap_err().to_string(), error, "hivemind doctor shows the error");
+        assert!(
+            error.contains("cannot run /nonexistent") && !error.contains("roles.nginx"),
+            "a valid request reaches nginx: {error}"
+        );
+        assert_eq!(
+            last_result(&folder.path().join("response"))
+                .unwrap_err()
+                .to_string(),
+            error,
+            "hivemind doctor shows the error"
+        );
         let bad = "x;\n}";
         for (pointer, value) in [
             ("/data/hosts/0/host", json!(bad)),
             ("/data/hosts/0/section/routes/0/names/0", json!(bad)),
             ("/data/hosts/0/section/routes/0/service", json!(bad)),
             ("/data/hosts/0/section/routes/0/path", json!("/../")),
-            ("/data/hosts/0/section/routes/0/certificate", json!("../key")),
+            (
+                "/data/hosts/0/section/routes/0/certificate",
+                json!("../key"),
+            ),
             ("/data/instances/0/service", json!(bad)),
             ("/data/instances/0/weight", json!(0)),
-            ("/near", json!({ "positions": {}, "instances": [], "backups": [{ "service": bad, "address": "10.0.0.1:80", "weight": 1 }] })),
+            (
+                "/near",
+                json!({ "positions": {}, "instances": [], "backups": [{ "service": bad, "address": "10.0.0.1:80", "weight": 1 }] }),
+            ),
             ("/content/zone", json!(bad)),
             ("/content/listen", json!([])),
             ("/content/resolvers", json!([bad])),
-            ("/clients", json!({ "http2": true, "trusted_proxies": [{ "address": bad, "prefix": 8 }] })),
+            (
+                "/clients",
+                json!({ "http2": true, "trusted_proxies": [{ "address": bad, "prefix": 8 }] }),
+            ),
         ] {
             let mut request = request();
             let (parent, key) = pointer.rsplit_once('/').unwrap();
@@ -260,6 +342,9 @@ mod tests {
         }
         fs::rename(&file, folder.path().join("elsewhere")).unwrap();
         symlink(folder.path().join("elsewhere"), &file).unwrap();
-        assert!(serve(folder.path()).await.contains("cannot read"), "links are not followed");
+        assert!(
+            serve(folder.path()).await.contains("cannot read"),
+            "links are not followed"
+        );
     }
 }

@@ -29,13 +29,25 @@ impl TakenPort {
         let tables = open_tcp_tables().and_then(io::read_to_string).ok()?;
         let mut taken = TakenPort::default();
         for line in tables.lines() {
-            let Some(socket) = parse_entry(line) else { continue };
-            if socket.state == LISTEN && addresses.iter().any(|address| address.port() == socket.local.port()) {
+            let Some(socket) = parse_entry(line) else {
+                continue;
+            };
+            if socket.state == LISTEN
+                && addresses
+                    .iter()
+                    .any(|address| address.port() == socket.local.port())
+            {
                 taken.ports.insert(socket.local.port());
-                taken.inodes.insert(line.split_whitespace().nth(INODE_COLUMN)?.parse().ok()?);
+                taken
+                    .inodes
+                    .insert(line.split_whitespace().nth(INODE_COLUMN)?.parse().ok()?);
             }
         }
-        if taken.ports.is_empty() { None } else { Some(taken) }
+        if taken.ports.is_empty() {
+            None
+        } else {
+            Some(taken)
+        }
     }
 
     /// The conflict that a configuration names, if it still exists.
@@ -55,6 +67,9 @@ impl TakenPort {
     /// Why no certificate is usable, and what to do.
     pub(crate) fn reason(&self) -> String {
         let ports: Vec<String> = self.ports.iter().map(ToString::to_string).collect();
-        format!("another program listens on port {}; stop it, or change `roles.nginx.listen_tls`", ports.join(" or "))
+        format!(
+            "another program listens on port {}; stop it, or change `roles.nginx.listen_tls`",
+            ports.join(" or ")
+        )
     }
 }

@@ -32,25 +32,43 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    fn new(name: String, mut instances: Vec<Backend>, backups: Vec<Backend>, options: RouteOptions, layout: &Layout) -> Self {
+    fn new(
+        name: String,
+        mut instances: Vec<Backend>,
+        backups: Vec<Backend>,
+        options: RouteOptions,
+        layout: &Layout,
+    ) -> Self {
         let mut groups = Vec::new();
         let mut tries = TRIES;
         if options.sticky {
             // Groups change with the instances, and would move most clients.
-            tries = second_try::tries_to_leave_a_host(&instances, &backups, layout).unwrap_or(TRIES);
+            tries =
+                second_try::tries_to_leave_a_host(&instances, &backups, layout).unwrap_or(TRIES);
             limit_weights(&mut instances);
         } else {
             groups = second_try::groups(&instances, &backups, layout);
         }
         let group_variable = second_try::variable(&groups);
-        Service { name, backends: Backends { instances: instances.into(), backups }, options, groups, group_variable, tries }
+        Service {
+            name,
+            backends: Backends {
+                instances: instances.into(),
+                backups,
+            },
+            options,
+            groups,
+            group_variable,
+            tries,
+        }
     }
 }
 
 /// Divides by a power of two, so that the weights seldom change with the number of instances. Such a change moves clients.
 fn limit_weights(instances: &mut [Backend]) {
     let total: usize = instances.iter().map(|one| usize::from(one.weight)).sum();
-    let divisor = u16::try_from(total.div_ceil(MAX_STICKY_WEIGHT).next_power_of_two()).unwrap_or(u16::MAX);
+    let divisor =
+        u16::try_from(total.div_ceil(MAX_STICKY_WEIGHT).next_power_of_two()).unwrap_or(u16::MAX);
     for instance in instances {
         instance.weight = instance.weight.div_ceil(divisor);
     }
@@ -87,7 +105,11 @@ pub(crate) struct Target {
 impl Target {
     /// The target of a route that cannot be served.
     pub(crate) fn none(service: &str) -> Self {
-        Target { service: service.to_owned(), tries: TRIES, ..Target::default() }
+        Target {
+            service: service.to_owned(),
+            tries: TRIES,
+            ..Target::default()
+        }
     }
 
     /// Whether clients get the status 503.
@@ -109,15 +131,25 @@ pub(crate) struct Upstreams<'a> {
 }
 
 impl<'a> Upstreams<'a> {
-    pub(crate) fn new(data: &'a ProxyData, near: &'a NearRoutes, settings: &'a ConfigSettings) -> Self {
-        let with_local_addresses = data.local_instances.iter().map(|instance| &instance.service);
+    pub(crate) fn new(
+        data: &'a ProxyData,
+        near: &'a NearRoutes,
+        settings: &'a ConfigSettings,
+    ) -> Self {
+        let with_local_addresses = data
+            .local_instances
+            .iter()
+            .map(|instance| &instance.service);
         Upstreams {
             settings,
             layout: &near.layout,
             all: by_service(&data.instances),
             near: by_service(&near.instances),
             near_backups: by_service(&near.backups),
-            unfit_for_dns: with_local_addresses.chain(&near.layout.multihomed_services).map(String::as_str).collect(),
+            unfit_for_dns: with_local_addresses
+                .chain(&near.layout.multihomed_services)
+                .map(String::as_str)
+                .collect(),
             used: BTreeMap::new(),
         }
     }
@@ -125,27 +157,61 @@ impl<'a> Upstreams<'a> {
     /// The target of a route. Adds the upstream that it needs.
     pub(crate) fn target(&mut self, service: &str, is_near: bool, options: RouteOptions) -> Target {
         let name = upstream_name(service, is_near, options);
-        let none = Target { options, ..Target::none(&name) };
+        let none = Target {
+            options,
+            ..Target::none(&name)
+        };
         let instances = if is_near { &self.near } else { &self.all };
-        let Some(instances) = instances.get(service) else { return none };
+        let Some(instances) = instances.get(service) else {
+            return none;
+        };
         // DNS answers are near to the DNS server instead of this proxy, and only an upstream can have options.
         if !is_near && options.is_default() && self.can_use_dns(service, instances) {
             let address = instances[0].address;
-            let dns_name = format!("{service}.service.{}:{}", self.settings.zone, address.port());
-            return Target { kind: TargetKind::Dns, dns_name, dns_ipv6: address.is_ipv6(), ..none };
+            let dns_name = format!(
+                "{service}.service.{}:{}",
+                self.settings.zone,
+                address.port()
+            );
+            return Target {
+                kind: TargetKind::Dns,
+                dns_name,
+                dns_ipv6: address.is_ipv6(),
+                ..none
+            };
         }
-        let backups = if is_near { self.near_backups.get(service) } else { None };
-        let create =
-            |name: &String| Service::new(name.clone(), instances.clone(), backups.cloned().unwrap_or_default(), options, self.layout);
+        let backups = if is_near {
+            self.near_backups.get(service)
+        } else {
+            None
+        };
+        let create = |name: &String| {
+            Service::new(
+                name.clone(),
+                instances.clone(),
+                backups.cloned().unwrap_or_default(),
+                options,
+                self.layout,
+            )
+        };
         let upstream = self.used.entry(name).or_insert_with_key(create);
-        Target { kind: TargetKind::Upstream, group_variable: upstream.group_variable.clone(), tries: upstream.tries, ..none }
+        Target {
+            kind: TargetKind::Upstream,
+            group_variable: upstream.group_variable.clone(),
+            tries: upstream.tries,
+            ..none
+        }
     }
 
     /// Whether DNS gives nginx exactly these instances. Its addresses have no port, and nginx can only ignore all IPv6 addresses or none.
     fn can_use_dns(&self, service: &str, instances: &[Backend]) -> bool {
         let first = instances[0].address;
-        let is_like_first = |one: &Backend| one.address.port() == first.port() && one.address.is_ipv6() == first.is_ipv6();
-        !self.settings.resolvers.is_empty() && !self.unfit_for_dns.contains(service) && instances.iter().all(is_like_first)
+        let is_like_first = |one: &Backend| {
+            one.address.port() == first.port() && one.address.is_ipv6() == first.is_ipv6()
+        };
+        !self.settings.resolvers.is_empty()
+            && !self.unfit_for_dns.contains(service)
+            && instances.iter().all(is_like_first)
     }
 
     /// The upstreams of all targets, sorted by name.
@@ -170,8 +236,14 @@ fn upstream_name(service: &str, is_near: bool, options: RouteOptions) -> String 
 fn by_service(instances: &[Instance]) -> HashMap<&str, Vec<Backend>> {
     let mut services: HashMap<&str, Vec<Backend>> = HashMap::new();
     for group in instances.chunk_by(|a, b| a.service == b.service) {
-        let backends = group.iter().map(|one| Backend { address: one.address, weight: one.weight });
-        services.entry(&group[0].service).or_default().extend(backends);
+        let backends = group.iter().map(|one| Backend {
+            address: one.address,
+            weight: one.weight,
+        });
+        services
+            .entry(&group[0].service)
+            .or_default()
+            .extend(backends);
     }
     services
 }

@@ -28,7 +28,11 @@ struct Cluster {
 }
 
 fn member(number: u64) -> MemberInfo {
-    MemberInfo { first_joined: Index(number), features: feature::known(), ..named_member(number, &format!("h{number}")) }
+    MemberInfo {
+        first_joined: Index(number),
+        features: feature::known(),
+        ..named_member(number, &format!("h{number}"))
+    }
 }
 
 /// A section with routes of the form `NAME PATH SERVICE [CERTIFICATE]`.
@@ -37,7 +41,9 @@ fn http(routes: &[&str]) -> Vec<u8> {
         let words: Vec<&str> = text.split(' ').collect();
         json!({ "names": [words[0]], "path": words[1], "service": words[2], "certificate": words.get(3) })
     };
-    json!({ "routes": routes.iter().map(route).collect::<Vec<_>>() }).to_string().into()
+    json!({ "routes": routes.iter().map(route).collect::<Vec<_>>() })
+        .to_string()
+        .into()
 }
 
 impl Cluster {
@@ -47,60 +53,155 @@ impl Cluster {
 
     fn of(members: impl IntoIterator<Item = MemberInfo>) -> Self {
         let view = view_of(members);
-        let settings = ConfigSettings::new(vec!["0.0.0.0:80".parse().unwrap()], vec!["0.0.0.0:443".parse().unwrap()]);
-        Cluster { state: Nginx.desired(&view), view, settings, now: Moment { index: 10, time: 1000 } }
+        let settings = ConfigSettings::new(
+            vec!["0.0.0.0:80".parse().unwrap()],
+            vec!["0.0.0.0:443".parse().unwrap()],
+        );
+        Cluster {
+            state: Nginx.desired(&view),
+            view,
+            settings,
+            now: Moment {
+                index: 10,
+                time: 1000,
+            },
+        }
     }
 
     fn publish(&mut self, host: u64, routes: &[&str]) {
         self.now.time += 1;
-        let last = self.view.configs.get(&id(host)).map(|signed| signed.config.sections[1].body.clone()).unwrap_or_default();
+        let last = self
+            .view
+            .configs
+            .get(&id(host))
+            .map(|signed| signed.config.sections[1].body.clone())
+            .unwrap_or_default();
         let plain = http(routes);
-        self.publish_section(host, RouteHistory::add_to(&plain, &last, self.now, SECTION_LIMIT).unwrap_or(plain));
+        self.publish_section(
+            host,
+            RouteHistory::add_to(&plain, &last, self.now, SECTION_LIMIT).unwrap_or(plain),
+        );
     }
 
     /// The host also runs the services of its routes, except `typo`.
     fn publish_section(&mut self, host: u64, section: Vec<u8>) {
         let parsed: Value = serde_json::from_slice(&section).unwrap();
-        let routes = parsed["routes"].as_array().unwrap().iter().filter(|route| route["service"] != "typo");
-        let services: Vec<Value> = routes.zip(80..).map(|(route, port)| json!({ "name": route["service"], "port": port })).collect();
+        let routes = parsed["routes"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|route| route["service"] != "typo");
+        let services: Vec<Value> = routes
+            .zip(80..)
+            .map(|(route, port)| json!({ "name": route["service"], "port": port }))
+            .collect();
         let sections = vec![
-            Section { kind: kind("host"), body: json!({ "addresses": [format!("192.0.2.{host}")] }).to_string().into() },
-            Section { kind: kind("http"), body: section.into() },
-            Section { kind: kind("service"), body: json!({ "services": services }).to_string().into() },
+            Section {
+                kind: kind("host"),
+                body: json!({ "addresses": [format!("192.0.2.{host}")] })
+                    .to_string()
+                    .into(),
+            },
+            Section {
+                kind: kind("http"),
+                body: section.into(),
+            },
+            Section {
+                kind: kind("service"),
+                body: json!({ "services": services }).to_string().into(),
+            },
         ];
-        let config = HostConfig { node: id(host), seq: Seq(1), sections };
-        self.view.configs.insert(id(host), Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+        let config = HostConfig {
+            node: id(host),
+            seq: Seq(1),
+            sections,
+        };
+        self.view.configs.insert(
+            id(host),
+            Arc::new(SignedConfig {
+                config,
+                signature: Signature([0; 64]),
+            }),
+        );
         self.update(host);
     }
 
     fn fail(&mut self, host: u64) {
-        let reason = LeaveReason::Failed { reporters: vec![id(1)] };
-        apply(&mut self.view.cluster_state, &Event::Left { node: id(host), reason, listed: Vec::new() });
+        let reason = LeaveReason::Failed {
+            reporters: vec![id(1)],
+        };
+        apply(
+            &mut self.view.cluster_state,
+            &Event::Left {
+                node: id(host),
+                reason,
+                listed: Vec::new(),
+            },
+        );
         let last = self.view.configs.remove_with_key(&id(host));
         self.view.set_last_configs(last.into_iter().collect());
         self.update(host);
     }
 
     fn update(&mut self, host: u64) {
-        let changed = ViewChanges { configs: [id(host)].into_iter().collect(), ..ViewChanges::default() };
+        let changed = ViewChanges {
+            configs: [id(host)].into_iter().collect(),
+            ..ViewChanges::default()
+        };
         self.state = Nginx.update(&self.view, &changed, &self.state);
     }
 
     /// Compares all locations, in the form of [`http`]. `503` stands for the service if there is none.
     #[track_caller]
     fn expect(&self, expected: &[&str], problem_count: usize) {
-        let files = |name: &str| (name.to_owned(), Ok(Certificate { certificate: name.into(), key: name.into() }));
-        let certificates = [files("good"), files("other"), ("lost".to_owned(), Err(String::new()))].into();
-        let exclusions = Exclusions { certificates, ..Exclusions::default() };
+        let files = |name: &str| {
+            (
+                name.to_owned(),
+                Ok(Certificate {
+                    certificate: name.into(),
+                    key: name.into(),
+                }),
+            )
+        };
+        let certificates = [
+            files("good"),
+            files("other"),
+            ("lost".to_owned(), Err(String::new())),
+        ]
+        .into();
+        let exclusions = Exclusions {
+            certificates,
+            ..Exclusions::default()
+        };
         for state in [&self.state, &Nginx.desired(&self.view)] {
-            let (config, problems) =
-                ProxyConfig::with_near_routes(&state.data(), &state.near_routes(), &self.settings, &exclusions, Path::new("/"));
+            let (config, problems) = ProxyConfig::with_near_routes(
+                &state.data(),
+                &state.near_routes(),
+                &self.settings,
+                &exclusions,
+                Path::new("/"),
+            );
             let mut found = Vec::new();
             for server in json!(config)["servers"].as_array().unwrap() {
                 for location in server["locations"].as_array().unwrap() {
-                    let service = if location["target"] == "none" { &json!("503") } else { &location["service"] };
-                    let words = [&server["name"], &location["path"], service, &server["certificate"]["key"]];
-                    found.push(words.into_iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" "));
+                    let service = if location["target"] == "none" {
+                        &json!("503")
+                    } else {
+                        &location["service"]
+                    };
+                    let words = [
+                        &server["name"],
+                        &location["path"],
+                        service,
+                        &server["certificate"]["key"],
+                    ];
+                    found.push(
+                        words
+                            .into_iter()
+                            .filter_map(Value::as_str)
+                            .collect::<Vec<_>>()
+                            .join(" "),
+                    );
                 }
             }
             assert_eq!(found, expected);
@@ -111,14 +212,32 @@ impl Cluster {
 
 #[test]
 fn a_host_that_is_down_keeps_its_names_paths_and_certificates_until_it_is_evicted() {
-    for owner in [member(4), in_site(member(4), "rome", false), in_site(member(4), "ship", true)] {
+    for owner in [
+        member(4),
+        in_site(member(4), "rome", false),
+        in_site(member(4), "ship", true),
+    ] {
         let mut cluster = Cluster::of((1..=3).map(member).chain([owner.clone()]));
         cluster.settings.publishers = PublisherRules::parse(&["b.org h?"]).unwrap();
         cluster.publish(4, &["pay.a.org / pay good", "b.org /api/ pay"]);
         cluster.publish(2, &["*.a.org / web", "b.org / web", "pay.a.org / web"]);
         cluster.fail(4);
-        cluster.expect(&["*.a.org / web", "b.org / web", "b.org /api/ 503", "pay.a.org / 503 good"], 2);
-        apply(&mut cluster.view.cluster_state, &Event::AbsentHostEvicted { key: owner.key, name: owner.name });
+        cluster.expect(
+            &[
+                "*.a.org / web",
+                "b.org / web",
+                "b.org /api/ 503",
+                "pay.a.org / 503 good",
+            ],
+            2,
+        );
+        apply(
+            &mut cluster.view.cluster_state,
+            &Event::AbsentHostEvicted {
+                key: owner.key,
+                name: owner.name,
+            },
+        );
         cluster.update(4);
         cluster.expect(&["*.a.org / web", "b.org / web", "pay.a.org / web"], 0);
     }
@@ -186,7 +305,13 @@ fn a_host_that_went_down_before_its_upgrade_gives_way_only_to_routes_of_that_tim
 
 #[test]
 fn a_route_of_several_hosts_changes_with_the_last_of_them() {
-    for changed in ["a.org / typo good", "a.org / web lost", "a.org / web other", "a.org / web", "a.org / next good"] {
+    for changed in [
+        "a.org / typo good",
+        "a.org / web lost",
+        "a.org / web other",
+        "a.org / web",
+        "a.org / next good",
+    ] {
         for host in [2, 3] {
             let mut cluster = Cluster::new();
             cluster.publish(2, &["a.org / web good"]);
@@ -213,9 +338,11 @@ fn the_owner_alone_repairs_a_route_but_cannot_take_a_path_from_others() {
 
 #[test]
 fn a_lost_certificate_gives_way_only_to_one_for_the_same_service() {
-    for (other, expected, problems) in
-        [("a.org / web good", "a.org / web good", 1), ("a.org / shop good", "a.org / 503", 2), ("a.org / web", "a.org / 503", 2)]
-    {
+    for (other, expected, problems) in [
+        ("a.org / web good", "a.org / web good", 1),
+        ("a.org / shop good", "a.org / 503", 2),
+        ("a.org / web", "a.org / 503", 2),
+    ] {
         let mut cluster = Cluster::new();
         cluster.publish(2, &["a.org / web lost"]);
         cluster.publish(3, &[other]);
@@ -249,13 +376,22 @@ fn an_invalid_section_keeps_its_names_from_the_wildcard() {
 fn the_history_is_bounded_and_changes_only_with_the_routes() {
     let mut section = Vec::new();
     for index in 1..=4 {
-        let routes: Vec<String> = (0..100).map(|path| format!("a.org /{path} s{index}")).collect();
+        let routes: Vec<String> = (0..100)
+            .map(|path| format!("a.org /{path} s{index}"))
+            .collect();
         let plain = http(&routes.iter().map(String::as_str).collect::<Vec<_>>());
-        section = RouteHistory::add_to(&plain, &section, Moment { index, time: 0 }, SECTION_LIMIT).unwrap();
-        assert_eq!(RouteHistory::add_to(&plain, &section, Moment { index, time: 1 }, SECTION_LIMIT).unwrap(), section);
+        section = RouteHistory::add_to(&plain, &section, Moment { index, time: 0 }, SECTION_LIMIT)
+            .unwrap();
+        assert_eq!(
+            RouteHistory::add_to(&plain, &section, Moment { index, time: 1 }, SECTION_LIMIT)
+                .unwrap(),
+            section
+        );
     }
     for (limit, former) in [(SECTION_LIMIT, MAX_ROUTES), (section.len() - 1, 0)] {
-        let history = RouteHistory::of(&RouteHistory::add_to(&section, &section, Moment::default(), limit).unwrap());
+        let history = RouteHistory::of(
+            &RouteHistory::add_to(&section, &section, Moment::default(), limit).unwrap(),
+        );
         let name = history.name("a.org").unwrap();
         assert_eq!((name.since.index, name.former.len()), (1, former));
     }

@@ -21,7 +21,11 @@ impl Role for Observer {
     type Desired = ();
 
     fn spec(&self) -> RoleSpec {
-        RoleSpec::new("observer").subscribing([DnsSection::kind(), HostSection::kind(), ServiceSection::kind()])
+        RoleSpec::new("observer").subscribing([
+            DnsSection::kind(),
+            HostSection::kind(),
+            ServiceSection::kind(),
+        ])
     }
 
     fn desired(&self, _view: &View) {}

@@ -15,6 +15,12 @@ libfuzzer_sys::fuzz_target!(|packet: &[u8]| {
     for (transport, limit) in [(fixture::UDP, 1232), (Transport::Tcp, 65_535)] {
         let mut out = Vec::new();
         answer(&ZONE, packet, transport, &mut out);
-        assert!(out.is_empty() || (out.len() <= limit && out[..2] == packet[..2] && fixture::is_valid_message(&out)), "{out:02x?}");
+        assert!(
+            out.is_empty()
+                || (out.len() <= limit
+                    && out[..2] == packet[..2]
+                    && fixture::is_valid_message(&out)),
+            "{out:02x?}"
+        );
     }
 });

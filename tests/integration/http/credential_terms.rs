@@ -18,11 +18,32 @@ async fn a_region_ends_secrets_by_its_own_clock_and_never_admits_monitoring() {
     let cluster = Cluster::bootstrap(loopback()).await;
     let node = cluster.voter.handle();
     let label = Label::new("shop").unwrap();
-    let old = node.issue_credential(label.clone(), None, Grants::everything(), Some(Duration::from_hours(2)), None).await.unwrap();
-    let new = node.rotate_credential(old.id, Duration::from_hours(1)).await.unwrap();
-    let monitoring = node.create_monitoring_credential(label, None).await.unwrap();
-    node.propose_operation(ControlOperation::SwitchGrants { are_on: false }).await;
-    let view = within("grants are off", node.wait_for_view(|view| !view.cluster_state.are_grants_on())).await.unwrap();
+    let old = node
+        .issue_credential(
+            label.clone(),
+            None,
+            Grants::everything(),
+            Some(Duration::from_hours(2)),
+            None,
+        )
+        .await
+        .unwrap();
+    let new = node
+        .rotate_credential(old.id, Duration::from_hours(1))
+        .await
+        .unwrap();
+    let monitoring = node
+        .create_monitoring_credential(label, None)
+        .await
+        .unwrap();
+    node.propose_operation(ControlOperation::SwitchGrants { are_on: false })
+        .await;
+    let view = within(
+        "grants are off",
+        node.wait_for_view(|view| !view.cluster_state.are_grants_on()),
+    )
+    .await
+    .unwrap();
 
     let mut bytes = Vec::new();
     let mut cursor = Some(Default::default());
@@ -42,8 +63,13 @@ async fn a_region_ends_secrets_by_its_own_clock_and_never_admits_monitoring() {
         (terms.lifetime.unwrap().end, [false; 3]),
     ] {
         rules.set_time(time);
-        let may_read =
-            |one: &NewCredential| rules.access(view.node, Some(&one.secret.line().into())).unwrap().check(Right::Read, "kv").is_ok();
+        let may_read = |one: &NewCredential| {
+            rules
+                .access(view.node, Some(&one.secret.line().into()))
+                .unwrap()
+                .check(Right::Read, "kv")
+                .is_ok()
+        };
         assert_eq!([&old, &new, &monitoring].map(may_read), expected);
     }
 }
@@ -54,14 +80,29 @@ async fn the_log_ends_secrets_for_every_clock_and_keeps_the_last_expired_credent
     let node = cluster.voter.handle();
     let label = Label::new("job").unwrap();
     let moment = Duration::from_millis(1);
-    let old = node.create_credential(label.clone(), None, Grants::everything()).await.unwrap();
+    let old = node
+        .create_credential(label.clone(), None, Grants::everything())
+        .await
+        .unwrap();
     node.rotate_credential(old.id, moment).await.unwrap();
     for _ in 0..102 {
-        node.create_monitoring_credential(label.clone(), Some(moment)).await.unwrap();
+        node.create_monitoring_credential(label.clone(), Some(moment))
+            .await
+            .unwrap();
     }
     node.read().await.unwrap();
     let hash = hivemind_node::CredentialSecret::hash_of(old.secret.line());
-    let ended = node.wait_for_view(|view| view.cluster_state.credentials().len() == 1 && view.cluster_state.credential_of(&hash).is_none());
+    let ended = node.wait_for_view(|view| {
+        view.cluster_state.credentials().len() == 1
+            && view.cluster_state.credential_of(&hash).is_none()
+    });
     let view = within("the leader has ended them", ended).await.unwrap();
-    assert_eq!(view.cluster_state.credential_table().iter().filter(|known| !known.is_active).count(), 100);
+    assert_eq!(
+        view.cluster_state
+            .credential_table()
+            .iter()
+            .filter(|known| !known.is_active)
+            .count(),
+        100
+    );
 }

@@ -10,11 +10,19 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 struct AnyCertificate;
 
 impl ServerCertificateCheck for AnyCertificate {
-    fn check_server(&self, _: &CertificateDer<'_>, _: &[CertificateDer<'_>], _: UnixTime) -> Result<(), rustls::Error> {
+    fn check_server(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: UnixTime,
+    ) -> Result<(), rustls::Error> {
         Ok(())
     }
 }
 
 pub(crate) fn trust_any_server() -> Arc<dyn ServerCertVerifier> {
-    Arc::new(TlsVerifier::new(AnyCertificate, rustls::crypto::ring::default_provider().signature_verification_algorithms))
+    Arc::new(TlsVerifier::new(
+        AnyCertificate,
+        rustls::crypto::ring::default_provider().signature_verification_algorithms,
+    ))
 }

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use hivemind_node::client::{
-    ApiErrorKind, ClientError, ConsumerConfig, HttpClient, HttpSettings, Lost, NewRecord, RegionClient, RegionCommand, Revision,
-    StreamConfig, StreamName, Subject,
+    ApiErrorKind, ClientError, ConsumerConfig, HttpClient, HttpSettings, Lost, NewRecord,
+    RegionClient, RegionCommand, Revision, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::http::{HttpListener, HttpServer};
-use hivemind_node::runs::{Commands, End, HostSelector, MethodName, RunClient, RunSpec, SigningKey};
+use hivemind_node::runs::{
+    Commands, End, HostSelector, MethodName, RunClient, RunSpec, SigningKey,
+};
 use hivemind_node::{Grants, Label, Node, Right, Service, Services};
 use hivemind_test_support::cluster::loopback;
 use hivemind_test_support::wait::within;
@@ -25,19 +27,49 @@ impl Site {
     async fn start() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let key = SigningKey::generate();
-        let commands = Commands::default().allow(format!("greet={}", key.public()).parse().unwrap()).method("greet", "", async |call| {
-            call.print("hello".to_owned()).await;
-            3
-        });
-        let builder = Node::create("eu1", folder.path()).listen("127.0.0.1:0".parse().unwrap()).commands(commands);
-        let builder = builder.offers(Service::new("web", 80)).offers(Service::new("web-2", 81));
-        let node = builder.role(Services::new(|_| std::io::Result::Ok(()))).start().await.unwrap();
+        let commands = Commands::default()
+            .allow(format!("greet={}", key.public()).parse().unwrap())
+            .method("greet", "", async |call| {
+                call.print("hello".to_owned()).await;
+                3
+            });
+        let builder = Node::create("eu1", folder.path())
+            .listen("127.0.0.1:0".parse().unwrap())
+            .commands(commands);
+        let builder = builder
+            .offers(Service::new("web", 80))
+            .offers(Service::new("web-2", 81));
+        let node = builder
+            .role(Services::new(|_| std::io::Result::Ok(())))
+            .start()
+            .await
+            .unwrap();
         node.joined().await.unwrap();
-        let credential = node.create_credential(Label::new("test").unwrap(), Some(Right::Read), Grants::everything()).await.unwrap();
-        let server = HttpListener::bind(loopback()).unwrap().serve(node.handle().clone());
+        let credential = node
+            .create_credential(
+                Label::new("test").unwrap(),
+                Some(Right::Read),
+                Grants::everything(),
+            )
+            .await
+            .unwrap();
+        let server = HttpListener::bind(loopback())
+            .unwrap()
+            .serve(node.handle().clone());
         let endpoints = vec![format!("http://{}", server.local_addr())];
-        let http = HttpClient::new(&HttpSettings { endpoints, ca_file: None, credential: Some(credential.secret.line().into()) }).unwrap();
-        Site { node, http, key, _server: server, _folder: folder }
+        let http = HttpClient::new(&HttpSettings {
+            endpoints,
+            ca_file: None,
+            credential: Some(credential.secret.line().into()),
+        })
+        .unwrap();
+        Site {
+            node,
+            http,
+            key,
+            _server: server,
+            _folder: folder,
+        }
     }
 
     fn clients(&self) -> [RegionClient; 2] {
@@ -63,22 +95,42 @@ async fn until(what: &str, is_met: impl AsyncFn() -> bool) {
 async fn typed_values_and_renewals_work_in_any_table() {
     let site = Site::start().await;
     for (client, is_first) in site.clients().into_iter().zip([true, false]) {
-        assert_eq!(client.create_stream("own", StreamConfig::table()).await, Ok(is_first));
+        assert_eq!(
+            client.create_stream("own", StreamConfig::table()).await,
+            Ok(is_first)
+        );
         let own = client.clone().with_table(name("own"));
         let revision = own.put_json("ports", &[80, 443]).await.unwrap();
         let found = own.get_json::<Vec<u16>>("ports").await.unwrap().unwrap();
         assert_eq!((found.value, found.revision), (vec![80, 443], revision));
-        assert!(matches!(own.get_json::<String>("ports").await, Err(ClientError::Invalid { .. })));
+        assert!(matches!(
+            own.get_json::<String>("ports").await,
+            Err(ClientError::Invalid { .. })
+        ));
         assert_eq!(client.get("ports").await, Ok(None));
 
         let subject = Subject::new("brief").unwrap();
-        let brief = NewRecord { lifetime_ms: Some(60_000), ..NewRecord::new(subject.clone(), "1".into()) };
+        let brief = NewRecord {
+            lifetime_ms: Some(60_000),
+            ..NewRecord::new(subject.clone(), "1".into())
+        };
         let revision = own.write(&name("own"), vec![brief]).await.unwrap().first;
-        let renew = |revision| RegionCommand::Renew { stream: name("own"), subject: subject.clone(), revision, lifetime_ms: 3_600_000 };
+        let renew = |revision| RegionCommand::Renew {
+            stream: name("own"),
+            subject: subject.clone(),
+            revision,
+            lifetime_ms: 3_600_000,
+        };
         own.change(&renew(revision)).await.unwrap();
         let renewed = own.get("brief").await.unwrap().unwrap();
-        assert!(renewed.revision == revision && renewed.expires.unwrap().0 >= renewed.time.0 + 3_600_000);
-        assert_eq!(own.change(&renew(Revision(1))).await.unwrap_err().kind(), ApiErrorKind::Changed);
+        assert!(
+            renewed.revision == revision
+                && renewed.expires.unwrap().0 >= renewed.time.0 + 3_600_000
+        );
+        assert_eq!(
+            own.change(&renew(Revision(1))).await.unwrap_err().kind(),
+            ApiErrorKind::Changed
+        );
     }
 }
 
@@ -87,17 +139,48 @@ async fn a_session_holds_its_keys_until_it_is_dropped_or_ended() {
     let site = Site::start().await;
     for client in site.clients() {
         let first = client.session("first").deleting_keys().await.unwrap();
-        let second = client.session("second").ttl(Duration::from_secs(9)).await.unwrap();
-        client.transaction().acquire("held", "1", &first).check_holder("held", &first).commit().await.unwrap();
-        let refused = client.transaction().put("other", "").acquire("held", "2", &second).commit().await;
-        assert!(matches!(&refused, Err(ClientError::StepFailed { key, .. }) if key == "held"), "{refused:?}");
+        let second = client
+            .session("second")
+            .ttl(Duration::from_secs(9))
+            .await
+            .unwrap();
+        client
+            .transaction()
+            .acquire("held", "1", &first)
+            .check_holder("held", &first)
+            .commit()
+            .await
+            .unwrap();
+        let refused = client
+            .transaction()
+            .put("other", "")
+            .acquire("held", "2", &second)
+            .commit()
+            .await;
+        assert!(
+            matches!(&refused, Err(ClientError::StepFailed { key, .. }) if key == "held"),
+            "{refused:?}"
+        );
         drop(first);
-        until("the key is deleted", async || client.get("held").await == Ok(None)).await;
-        let steps = client.transaction().acquire("held", "2", &second).release("held", "3", &second).list("he").delete_all("he");
+        until("the key is deleted", async || {
+            client.get("held").await == Ok(None)
+        })
+        .await;
+        let steps = client
+            .transaction()
+            .acquire("held", "2", &second)
+            .release("held", "3", &second)
+            .list("he")
+            .delete_all("he");
         assert_eq!(steps.commit().await.unwrap()[2].body, "3");
 
-        site.http.call::<serde_json::Value>(&hivemind_client::routes::session(second.id()).delete()).await.unwrap();
-        assert!(matches!(within("the loss", second.lost()).await, Lost::Refused(error) if error.kind() == ApiErrorKind::NotFound));
+        site.http
+            .call::<serde_json::Value>(&hivemind_client::routes::session(second.id()).delete())
+            .await
+            .unwrap();
+        assert!(
+            matches!(within("the loss", second.lost()).await, Lost::Refused(error) if error.kind() == ApiErrorKind::NotFound)
+        );
         assert_eq!(second.end().await, Ok(()));
     }
 }
@@ -109,22 +192,39 @@ async fn a_leader_that_loses_its_lock_stops_its_work_and_leads_again() {
         assert_eq!(client.leader("boss").await, Ok(None));
         let (terms, mut tokens) = tokio::sync::mpsc::channel(16);
         // The receiver of the end is dropped with the work.
-        let leader = tokio::spawn(client.lock("boss").holder("me").ttl(Duration::from_secs(9)).lead(move |token| {
-            let (end, work) = tokio::sync::oneshot::channel::<u8>();
-            terms.try_send((token, end)).unwrap();
-            work
-        }));
+        let leader = tokio::spawn(
+            client
+                .lock("boss")
+                .holder("me")
+                .ttl(Duration::from_secs(9))
+                .lead(move |token| {
+                    let (end, work) = tokio::sync::oneshot::channel::<u8>();
+                    terms.try_send((token, end)).unwrap();
+                    work
+                }),
+        );
         let (first, first_end) = within("the first term", tokens.recv()).await.unwrap();
         assert_eq!(client.leader("boss").await, Ok(Some("me".to_owned())));
-        client.clone().with_table(name("registry")).delete("srv/boss/leader").await.unwrap();
+        client
+            .clone()
+            .with_table(name("registry"))
+            .delete("srv/boss/leader")
+            .await
+            .unwrap();
         let (second, end) = within("the second term", tokens.recv()).await.unwrap();
         assert!(second > first && first_end.is_closed());
         end.send(7).unwrap();
         assert_eq!(within("the result", leader).await.unwrap(), Ok(Ok(7)));
     }
     for client in [site.node.region("misspelt"), site.http.region("misspelt")] {
-        assert_eq!(client.leader("boss").await.unwrap_err().kind(), ApiErrorKind::NotFound);
-        assert_eq!(client.lock("boss").await.unwrap_err().kind(), ApiErrorKind::NotFound);
+        assert_eq!(
+            client.leader("boss").await.unwrap_err().kind(),
+            ApiErrorKind::NotFound
+        );
+        assert_eq!(
+            client.lock("boss").await.unwrap_err().kind(),
+            ApiErrorKind::NotFound
+        );
     }
 }
 
@@ -133,13 +233,31 @@ async fn a_registered_instance_is_found_beside_those_of_hosts() {
     let site = Site::start().await;
     for client in site.clients() {
         let has = async |expected: &[&str]| {
-            client.instances("web").await.is_ok_and(|found| found.iter().map(|one| one.address.to_string()).eq(expected.iter().copied()))
+            client.instances("web").await.is_ok_and(|found| {
+                found
+                    .iter()
+                    .map(|one| one.address.to_string())
+                    .eq(expected.iter().copied())
+            })
         };
-        let registration = client.register("web", "outside", "http://192.0.2.7:8080").await.unwrap();
-        until("both are served", async || has(&["127.0.0.1:80", "192.0.2.7:8080"]).await).await;
+        let registration = client
+            .register("web", "outside", "http://192.0.2.7:8080")
+            .await
+            .unwrap();
+        until("both are served", async || {
+            has(&["127.0.0.1:80", "192.0.2.7:8080"]).await
+        })
+        .await;
         drop(registration);
         until("one is left", async || has(&["127.0.0.1:80"]).await).await;
-        assert_eq!(client.register("web", "bad", "no port").await.unwrap_err().kind(), ApiErrorKind::BadBody);
+        assert_eq!(
+            client
+                .register("web", "bad", "no port")
+                .await
+                .unwrap_err()
+                .kind(),
+            ApiErrorKind::BadBody
+        );
     }
 }
 
@@ -147,11 +265,22 @@ async fn a_registered_instance_is_found_beside_those_of_hosts() {
 async fn a_worker_keeps_its_record_beyond_the_timeout() {
     let site = Site::start().await;
     let story = async |client: RegionClient, stream: &'static str| {
-        client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
+        client
+            .create_stream(stream, StreamConfig::log(None))
+            .await
+            .unwrap();
         for (consumer, ack_timeout_ms) in [("slow", 4_000), ("clock", 6_000)] {
-            let config = ConsumerConfig { ack_timeout_ms, ..ConsumerConfig::default() };
+            let config = ConsumerConfig {
+                ack_timeout_ms,
+                ..ConsumerConfig::default()
+            };
             client
-                .change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name(consumer), config, start: None })
+                .change(&RegionCommand::ConfigureConsumer {
+                    stream: name(stream),
+                    consumer: name(consumer),
+                    config,
+                    start: None,
+                })
                 .await
                 .unwrap();
         }
@@ -168,7 +297,10 @@ async fn a_worker_keeps_its_record_beyond_the_timeout() {
         for _ in 0..2 {
             within("the longer timeout", clock.next(1)).await.unwrap();
         }
-        assert_eq!(client.consumer(name(stream), name("slow")).fetch(1).await, Ok(Vec::new()));
+        assert_eq!(
+            client.consumer(name(stream), name("slow")).fetch(1).await,
+            Ok(Vec::new())
+        );
     };
     let [node, http] = site.clients();
     tokio::join!(story(node, "first"), story(http, "second"));
@@ -178,10 +310,21 @@ async fn a_worker_keeps_its_record_beyond_the_timeout() {
 async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt() {
     let site = Site::start().await;
     for (client, stream) in site.clients().into_iter().zip(["first", "second"]) {
-        client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
-        let config = ConsumerConfig { ack_timeout_ms: 3_600_000, ..ConsumerConfig::default() };
         client
-            .change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None })
+            .create_stream(stream, StreamConfig::log(None))
+            .await
+            .unwrap();
+        let config = ConsumerConfig {
+            ack_timeout_ms: 3_600_000,
+            ..ConsumerConfig::default()
+        };
+        client
+            .change(&RegionCommand::ConfigureConsumer {
+                stream: name(stream),
+                consumer: name("all"),
+                config,
+                start: None,
+            })
             .await
             .unwrap();
         client.append(stream, "job", "").await.unwrap();
@@ -194,7 +337,10 @@ async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt()
             };
             let client = client.clone();
             let worker = tokio::spawn(async move { client.consume(stream, "all", work).await });
-            assert_eq!(within("the job", started.recv()).await.unwrap().attempt, attempt);
+            assert_eq!(
+                within("the job", started.recv()).await.unwrap().attempt,
+                attempt
+            );
             worker.abort();
         }
     }
@@ -204,14 +350,27 @@ async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt()
 async fn waiting_readers_write_only_to_take_a_record() {
     let site = Site::start().await;
     let writes = async || {
-        let applied = site.node.handle().query(|machine| machine.groups().find(|status| status.name == "global")?.applied);
+        let applied = site.node.handle().query(|machine| {
+            machine
+                .groups()
+                .find(|status| status.name == "global")?
+                .applied
+        });
         applied.await.unwrap().unwrap().0
     };
     for (client, stream) in site.clients().into_iter().zip(["first", "second"]) {
-        client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
+        client
+            .create_stream(stream, StreamConfig::log(None))
+            .await
+            .unwrap();
         let config = ConsumerConfig::default();
         client
-            .change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None })
+            .change(&RegionCommand::ConfigureConsumer {
+                stream: name(stream),
+                consumer: name("all"),
+                config,
+                start: None,
+            })
             .await
             .unwrap();
         let mut readers = tokio::task::JoinSet::new();
@@ -222,8 +381,15 @@ async fn waiting_readers_write_only_to_take_a_record() {
         let mut counts = Vec::new();
         for number in 0..30 {
             let before = writes().await;
-            client.append(stream, &format!("job{number}"), "").await.unwrap();
-            within("a reader gets the record", readers.join_next()).await.unwrap().unwrap().unwrap();
+            client
+                .append(stream, &format!("job{number}"), "")
+                .await
+                .unwrap();
+            within("a reader gets the record", readers.join_next())
+                .await
+                .unwrap()
+                .unwrap()
+                .unwrap();
             counts.push(writes().await - before);
         }
         // A disk that stalls lets one record call further readers, so the median counts.
@@ -238,8 +404,16 @@ async fn a_stop_during_the_request_for_a_lock_leaves_it_free() {
     for client in site.clients() {
         // The first request takes the lock, or joins its line.
         for wait in [Duration::ZERO, Duration::MAX] {
-            let request = client.lock("jobs/import").ttl(Duration::from_hours(1)).wait(wait);
-            assert_eq!(request.lead_until(tokio::task::yield_now(), async |_| ()).await, Ok(None));
+            let request = client
+                .lock("jobs/import")
+                .ttl(Duration::from_hours(1))
+                .wait(wait);
+            assert_eq!(
+                request
+                    .lead_until(tokio::task::yield_now(), async |_| ())
+                    .await,
+                Ok(None)
+            );
             assert_eq!(client.leader("jobs/import").await, Ok(None));
         }
     }
@@ -256,11 +430,16 @@ async fn a_lost_lock_fails_reads_and_writes_before_any_condition() {
         let conflict = fenced.check("a", Revision(0)).put("a", "2");
         assert_eq!(write.clone().commit().await.unwrap()[1].body, "1");
         assert_eq!(read.clone().commit().await.unwrap()[0].body, "1");
-        assert!(matches!(conflict.clone().commit().await, Err(ClientError::StepFailed { key, .. }) if key == "a"));
+        assert!(
+            matches!(conflict.clone().commit().await, Err(ClientError::StepFailed { key, .. }) if key == "a")
+        );
         lock.release().await.unwrap();
         for transaction in [write, read, conflict] {
             let result = transaction.commit().await;
-            assert!(matches!(result, Err(ClientError::LockLost { .. })), "{result:?}");
+            assert!(
+                matches!(result, Err(ClientError::LockLost { .. })),
+                "{result:?}"
+            );
         }
     }
 }
@@ -269,12 +448,26 @@ async fn a_lost_lock_fails_reads_and_writes_before_any_condition() {
 async fn a_run_has_the_same_result_over_http() {
     let site = Site::start().await;
     for runs in [site.node.runs(), RunClient::over_http(&site.http)] {
-        let targets = runs.select(HostSelector::named(["eu*"])).await.unwrap().names;
-        let id = runs.start(RunSpec::new(MethodName::new("greet").unwrap(), ["a"]), targets.clone(), &site.key).await.unwrap();
+        let targets = runs
+            .select(HostSelector::named(["eu*"]))
+            .await
+            .unwrap()
+            .names;
+        let id = runs
+            .start(
+                RunSpec::new(MethodName::new("greet").unwrap(), ["a"]),
+                targets.clone(),
+                &site.key,
+            )
+            .await
+            .unwrap();
         let results = within("the run", runs.wait(id)).await.unwrap();
         assert_eq!(results[&targets[0]].end, End::Done(3));
         assert_eq!(results, site.node.runs().wait(id).await.unwrap());
-        assert_eq!(runs.output(id, targets[0].clone(), 1).await.unwrap().bytes, "ello");
+        assert_eq!(
+            runs.output(id, targets[0].clone(), 1).await.unwrap().bytes,
+            "ello"
+        );
         assert_eq!(runs.unreachable(id).await, Ok(Vec::new()));
         assert_eq!(runs.cancel(id, false).await, Ok(()));
     }

@@ -6,7 +6,9 @@ mod key_model;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hivemind_node::client::{ClientError, Consistency, NewRecord, RegionClient, RegionError, Revision, StreamName, Subject};
+use hivemind_node::client::{
+    ClientError, Consistency, NewRecord, RegionClient, RegionError, Revision, StreamName, Subject,
+};
 use hivemind_node::testing::TestCluster;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
 use tokio::sync::watch;
@@ -46,7 +48,13 @@ fn value_of(body: &[u8]) -> u64 {
 
 impl Client {
     fn new(region: RegionClient, history: &History, round: usize, number: u64) -> Self {
-        Client { region, history: Arc::clone(history), round, number, known: Default::default() }
+        Client {
+            region,
+            history: Arc::clone(history),
+            round,
+            number,
+            known: Default::default(),
+        }
     }
 
     fn subject(&self, key: usize) -> Subject {
@@ -58,7 +66,12 @@ impl Client {
         match self.region.write(&table(), vec![record]).await {
             Ok(written) => {
                 self.known[key] = new_value.map(|value| (value, written.first));
-                Ok(new_value.map_or(Response::Deleted { existed: written.count > 0 }, |_| Response::Written))
+                Ok(new_value.map_or(
+                    Response::Deleted {
+                        existed: written.count > 0,
+                    },
+                    |_| Response::Written,
+                ))
             }
             Err(ClientError::Refused(RegionError::Conflict { subject, .. })) => {
                 assert_eq!(subject, self.subject(key));
@@ -70,18 +83,32 @@ impl Client {
 
     /// Runs one operation. Returns whether its outcome is known.
     async fn run(&mut self, key: usize, operation: Operation) -> bool {
-        self.history[key].lock().unwrap().on_invoke(self.number, operation).unwrap();
+        self.history[key]
+            .lock()
+            .unwrap()
+            .on_invoke(self.number, operation)
+            .unwrap();
         let subject = self.subject(key);
         let record = |value: u64| NewRecord::new(subject.clone(), value.to_string().into());
         let response = match operation {
             Operation::Put(value) => self.write(key, record(value)).await,
             Operation::Replace { value, .. } => {
                 let expected = Some(self.known[key].map_or(Revision(0), |(_, revision)| revision));
-                self.write(key, NewRecord { expected, ..record(value) }).await
+                self.write(
+                    key,
+                    NewRecord {
+                        expected,
+                        ..record(value)
+                    },
+                )
+                .await
             }
             Operation::Delete => self.write(key, NewRecord::deletion(subject)).await,
             Operation::Get => {
-                let found = self.region.newest(&table(), subject.as_str(), Consistency::Latest).await;
+                let found = self
+                    .region
+                    .newest(&table(), subject.as_str(), Consistency::Latest)
+                    .await;
                 found.map(|found| {
                     self.known[key] = found.map(|record| (value_of(&record.body), record.revision));
                     Response::Found(self.known[key].map(|(value, _)| value))
@@ -89,7 +116,13 @@ impl Client {
             }
         };
         // Without a response, the operation stays in the history: it may have taken effect, or may still do so.
-        response.is_ok_and(|response| self.history[key].lock().unwrap().on_return(self.number, response).is_ok())
+        response.is_ok_and(|response| {
+            self.history[key]
+                .lock()
+                .unwrap()
+                .on_return(self.number, response)
+                .is_ok()
+        })
     }
 
     /// Runs the operations of one round, and counts them in `progress`. Ends after one whose outcome is unknown, because the tester must try
@@ -102,7 +135,10 @@ impl Client {
             let value = self.number << 32 | step;
             let operation = match step % 6 {
                 0 | 4 => Operation::Get,
-                1 | 5 => Operation::Replace { expected: self.known[key].map(|(value, _)| value), value },
+                1 | 5 => Operation::Replace {
+                    expected: self.known[key].map(|(value, _)| value),
+                    value,
+                },
                 2 => Operation::Put(value),
                 _ if self.number.is_multiple_of(2) => Operation::Delete,
                 _ => Operation::Get,
@@ -118,19 +154,28 @@ impl Client {
 
 async fn wait_for(count: &mut watch::Receiver<u64>, operations: u64) {
     let reached = count.wait_for(|count| *count >= operations);
-    tokio::time::timeout(TIMEOUT, reached).await.expect("the clients continue").unwrap();
+    tokio::time::timeout(TIMEOUT, reached)
+        .await
+        .expect("the clients continue")
+        .unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operations_are_linearizable_while_voters_crash_and_are_cut_off() {
     let mut cluster = TestCluster::start(4).await.unwrap();
     for (round, voter) in ["node1", "node2", "node3"].into_iter().enumerate() {
-        let history: History = Arc::new(std::array::from_fn(|_| Mutex::new(LinearizabilityTester::new(Key::default()))));
+        let history: History = Arc::new(std::array::from_fn(|_| {
+            Mutex::new(LinearizabilityTester::new(Key::default()))
+        }));
         let progress = Arc::new(watch::Sender::new(0));
         let mut count = progress.subscribe();
-        let regions = cluster.names().map(|name| cluster.node(name.as_str()).unwrap().region("global")).collect::<Vec<_>>();
-        let clients =
-            (1..).zip(regions).map(|(number, region)| Client::new(region, &history, round, number).run_round(Arc::clone(&progress)));
+        let regions = cluster
+            .names()
+            .map(|name| cluster.node(name.as_str()).unwrap().region("global"))
+            .collect::<Vec<_>>();
+        let clients = (1..).zip(regions).map(|(number, region)| {
+            Client::new(region, &history, round, number).run_round(Arc::clone(&progress))
+        });
         let running: Vec<_> = clients.map(tokio::spawn).collect();
         wait_for(&mut count, FAULT.0).await;
         if round % 2 == 0 {
@@ -143,22 +188,48 @@ async fn operations_are_linearizable_while_voters_crash_and_are_cut_off() {
             cluster.heal();
         }
         for client in running {
-            tokio::time::timeout(TIMEOUT, client).await.expect("each request ends").unwrap();
+            tokio::time::timeout(TIMEOUT, client)
+                .await
+                .expect("each request ends")
+                .unwrap();
         }
-        let last = Client::new(cluster.node("node4").unwrap().region("global"), &history, round, u64::MAX);
+        let last = Client::new(
+            cluster.node("node4").unwrap().region("global"),
+            &history,
+            round,
+            u64::MAX,
+        );
         for (key, history) in history.iter().enumerate() {
             let read = async {
                 loop {
-                    if let Ok(found) = last.region.newest(&table(), last.subject(key).as_str(), Consistency::Latest).await {
+                    if let Ok(found) = last
+                        .region
+                        .newest(&table(), last.subject(key).as_str(), Consistency::Latest)
+                        .await
+                    {
                         return found.map(|record| value_of(&record.body));
                     }
                 }
             };
-            let found = tokio::time::timeout(TIMEOUT, read).await.expect("a read after all faults");
+            let found = tokio::time::timeout(TIMEOUT, read)
+                .await
+                .expect("a read after all faults");
             let mut tester = history.lock().unwrap();
-            tester.on_invoke(last.number, Operation::Get).unwrap().on_return(last.number, Response::Found(found)).unwrap();
-            assert!(tester.len() > 8, "only {} operations on {}", tester.len(), KEYS[key]);
-            assert!(tester.is_consistent(), "no order explains the responses: {tester:#?}");
+            tester
+                .on_invoke(last.number, Operation::Get)
+                .unwrap()
+                .on_return(last.number, Response::Found(found))
+                .unwrap();
+            assert!(
+                tester.len() > 8,
+                "only {} operations on {}",
+                tester.len(),
+                KEYS[key]
+            );
+            assert!(
+                tester.is_consistent(),
+                "no order explains the responses: {tester:#?}"
+            );
         }
     }
     cluster.stop().await;

@@ -12,8 +12,9 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::grants::Grants;
 use hivemind_node::Timing;
 use hivemind_node::client::{
-    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult,
-    Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand,
+    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName,
+    Subject, SubjectFilter,
 };
 use hivemind_node::testing::{TestCluster, TestClusterOptions, Views};
 use hivemind_node::{NodeHandle, NodeId, RegionName};
@@ -24,17 +25,29 @@ fn name(text: &str) -> StreamName {
 }
 
 fn record(subject: &str, body: &str) -> NewRecord {
-    NewRecord::new(Subject::new(subject).unwrap(), body.as_bytes().to_vec().into())
+    NewRecord::new(
+        Subject::new(subject).unwrap(),
+        body.as_bytes().to_vec().into(),
+    )
 }
 
 /// A cluster in which these nodes take part in the region `eu`, which exists.
 async fn cluster_with_region(nodes: u16, members: &'static [&'static str]) -> TestCluster {
-    let options = TestClusterOptions::new(nodes).configure(move |name, node| match members.contains(&name.as_str()) {
-        true => node.region(eu()),
-        false => node,
+    let options = TestClusterOptions::new(nodes).configure(move |name, node| {
+        match members.contains(&name.as_str()) {
+            true => node.region(eu()),
+            false => node,
+        }
     });
     let cluster = options.start().await.unwrap();
-    propose(&cluster, Command::CreateRegion { name: eu(), voters: 3 }).await;
+    propose(
+        &cluster,
+        Command::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    )
+    .await;
     cluster
 }
 
@@ -52,18 +65,32 @@ fn voters(views: &Views) -> Vec<String> {
     let of_view = |view: &hivemind_node::View| -> Option<Vec<String>> {
         let (_, region) = view.cluster_state.region(&eu())?;
         let name = |node: &NodeId| view.member(*node).map(|member| member.name.to_string());
-        region.voters.iter().filter(|_| region.leaving.is_empty()).map(name).collect()
+        region
+            .voters
+            .iter()
+            .filter(|_| region.leaving.is_empty())
+            .map(name)
+            .collect()
     };
     let mut all = views.values().map(|view| of_view(view).unwrap_or_default());
     let first = all.next().unwrap_or_default();
-    if all.all(|other| other == first) { first } else { Vec::new() }
+    if all.all(|other| other == first) {
+        first
+    } else {
+        Vec::new()
+    }
 }
 
 /// Writes as soon as the region has a leader.
 async fn put(client: &RegionClient, key: &str, value: &str) {
     let written = async {
         while let Err(error) = client.put(key, value.to_owned()).await {
-            let is_temporary = matches!(error, ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::NoSuchRegion { .. });
+            let is_temporary = matches!(
+                error,
+                ClientError::Unavailable
+                    | ClientError::NotReady { .. }
+                    | ClientError::NoSuchRegion { .. }
+            );
             assert!(is_temporary, "{error}");
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -74,26 +101,58 @@ async fn put(client: &RegionClient, key: &str, value: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_region_survives_the_loss_of_a_voter_and_a_restart_of_all_nodes() {
     let mut cluster = cluster_with_region(6, &["node3", "node4", "node5", "node6"]).await;
-    let views = cluster.wait_for("three voters", |views| voters(views).len() == 3).await.unwrap();
+    let views = cluster
+        .wait_for("three voters", |views| voters(views).len() == 3)
+        .await
+        .unwrap();
     let first = voters(&views);
     assert!(!first.contains(&"node1".to_owned()), "{first:?}");
     let outside = cluster.node("node1").unwrap().region("eu");
     put(&outside, "settings/colour", "blue").await;
     let body = async |cluster: &TestCluster, node: &str| {
-        let found = within("a read", cluster.node(node).unwrap().region("eu").get("settings/colour")).await;
-        found.unwrap().map(|record| String::from_utf8(record.body.to_vec()).unwrap())
+        let found = within(
+            "a read",
+            cluster
+                .node(node)
+                .unwrap()
+                .region("eu")
+                .get("settings/colour"),
+        )
+        .await;
+        found
+            .unwrap()
+            .map(|record| String::from_utf8(record.body.to_vec()).unwrap())
     };
     for node in ["node1", "node2", "node4"] {
-        assert_eq!(body(&cluster, node).await.as_deref(), Some("blue"), "{node}");
+        assert_eq!(
+            body(&cluster, node).await.as_deref(),
+            Some("blue"),
+            "{node}"
+        );
     }
-    assert_eq!(region(&cluster, "node2").get("settings/colour").await.unwrap(), None, "the region global has other data");
+    assert_eq!(
+        region(&cluster, "node2")
+            .get("settings/colour")
+            .await
+            .unwrap(),
+        None,
+        "the region global has other data"
+    );
 
-    let timing = Timing::new(Duration::from_millis(1_500), Duration::from_millis(1_600), Duration::from_millis(1_600));
+    let timing = Timing::new(
+        Duration::from_millis(1_500),
+        Duration::from_millis(1_600),
+        Duration::from_millis(1_600),
+    );
     cluster.node("node1").unwrap().set_timing(timing).await;
     cluster.kill(&first[0]).await.unwrap();
     let replaced = |views: &Views| voters(views).len() == 3 && !voters(views).contains(&first[0]);
     cluster.wait_for("another voter", replaced).await.unwrap();
-    cluster.node("node1").unwrap().set_timing(Timing::default()).await;
+    cluster
+        .node("node1")
+        .unwrap()
+        .set_timing(Timing::default())
+        .await;
     put(&outside, "settings/colour", "red").await;
     cluster.restart(&first[0]).await.unwrap();
 
@@ -104,18 +163,56 @@ async fn a_region_survives_the_loss_of_a_voter_and_a_restart_of_all_nodes() {
     for name in &names {
         cluster.restart(name).await.unwrap();
     }
-    cluster.wait_for("all nodes", |views| views.len() == names.len() && voters(views).len() == 3).await.unwrap();
-    put(&cluster.node("node2").unwrap().region("eu"), "settings/size", "1").await;
+    cluster
+        .wait_for("all nodes", |views| {
+            views.len() == names.len() && voters(views).len() == 3
+        })
+        .await
+        .unwrap();
+    put(
+        &cluster.node("node2").unwrap().region("eu"),
+        "settings/size",
+        "1",
+    )
+    .await;
     assert_eq!(body(&cluster, "node1").await.as_deref(), Some("red"));
 
     propose(&cluster, Command::DeleteRegion { name: eu() }).await;
-    let is_deleted = |views: &Views| views.values().all(|view| view.cluster_state.regions().is_empty());
+    let is_deleted = |views: &Views| {
+        views
+            .values()
+            .all(|view| view.cluster_state.regions().is_empty())
+    };
     cluster.wait_for("the deletion", is_deleted).await.unwrap();
-    let missing = cluster.node("node3").unwrap().region("eu").get("settings/colour").await;
-    assert!(matches!(missing, Err(ClientError::NoSuchRegion { .. })), "{missing:?}");
-    propose(&cluster, Command::CreateRegion { name: eu(), voters: 3 }).await;
-    put(&cluster.node("node1").unwrap().region("eu"), "settings/size", "2").await;
-    assert_eq!(body(&cluster, "node4").await, None, "a region with the same name starts without records");
+    let missing = cluster
+        .node("node3")
+        .unwrap()
+        .region("eu")
+        .get("settings/colour")
+        .await;
+    assert!(
+        matches!(missing, Err(ClientError::NoSuchRegion { .. })),
+        "{missing:?}"
+    );
+    propose(
+        &cluster,
+        Command::CreateRegion {
+            name: eu(),
+            voters: 3,
+        },
+    )
+    .await;
+    put(
+        &cluster.node("node1").unwrap().region("eu"),
+        "settings/size",
+        "2",
+    )
+    .await;
+    assert_eq!(
+        body(&cluster, "node4").await,
+        None,
+        "a region with the same name starts without records"
+    );
     cluster.stop().await;
 }
 
@@ -127,27 +224,75 @@ fn region(cluster: &TestCluster, node: &str) -> RegionClient {
 async fn every_node_reads_and_writes_and_watchers_survive_the_loss_of_a_voter() {
     let mut cluster = TestCluster::start(4).await.unwrap();
     let (voter, other) = (region(&cluster, "node1"), region(&cluster, "node4"));
-    let first = within("a write through a node that does not vote", other.put("settings/colour", "blue")).await.unwrap();
-    let found = within("a read on a voter", voter.get("settings/colour")).await.unwrap().unwrap();
-    assert_eq!((found.revision, &*found.body, &*found.author), (first, b"blue".as_slice(), "node4"));
-    assert_eq!(within("a read through a node that does not vote", other.get("settings/colour")).await.unwrap(), Some(found));
+    let first = within(
+        "a write through a node that does not vote",
+        other.put("settings/colour", "blue"),
+    )
+    .await
+    .unwrap();
+    let found = within("a read on a voter", voter.get("settings/colour"))
+        .await
+        .unwrap()
+        .unwrap();
+    assert_eq!(
+        (found.revision, &*found.body, &*found.author),
+        (first, b"blue".as_slice(), "node4")
+    );
+    assert_eq!(
+        within(
+            "a read through a node that does not vote",
+            other.get("settings/colour")
+        )
+        .await
+        .unwrap(),
+        Some(found)
+    );
 
     let mut watcher = other.watch("kv", "settings/>").unwrap();
-    assert_eq!(within("the existing record", watcher.next()).await.unwrap().records.len(), 1);
+    assert_eq!(
+        within("the existing record", watcher.next())
+            .await
+            .unwrap()
+            .records
+            .len(),
+        1
+    );
     cluster.kill("node2").await.unwrap();
     for number in 0..20 {
-        within("a write after the loss of a voter", voter.put("settings/colour", format!("{number}"))).await.unwrap();
+        within(
+            "a write after the loss of a voter",
+            voter.put("settings/colour", format!("{number}")),
+        )
+        .await
+        .unwrap();
     }
     let mut seen = Vec::new();
     while seen.len() < 20 {
         let batch = within("the changes", watcher.next()).await.unwrap();
         assert!(!batch.has_gap);
-        seen.extend(batch.records.iter().map(|record| String::from_utf8(record.body.to_vec()).unwrap()));
+        seen.extend(
+            batch
+                .records
+                .iter()
+                .map(|record| String::from_utf8(record.body.to_vec()).unwrap()),
+        );
     }
-    assert_eq!(seen, (0..20).map(|number| number.to_string()).collect::<Vec<_>>());
+    assert_eq!(
+        seen,
+        (0..20).map(|number| number.to_string()).collect::<Vec<_>>()
+    );
 
-    assert!(within("a deletion", other.delete("settings/colour")).await.unwrap());
-    assert_eq!(within("a read", voter.get("settings/colour")).await.unwrap(), None);
+    assert!(
+        within("a deletion", other.delete("settings/colour"))
+            .await
+            .unwrap()
+    );
+    assert_eq!(
+        within("a read", voter.get("settings/colour"))
+            .await
+            .unwrap(),
+        None
+    );
     let table = name("kv");
     let stale = other.newest(&table, "settings/size", Consistency::Stale);
     assert_eq!(within("a stale read", stale).await.unwrap(), None);
@@ -162,15 +307,39 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
         within("a write", client.put(key, "1")).await.unwrap();
     }
     let mut watcher = client.watch("kv", ">").unwrap();
-    assert_eq!(within("all records", watcher.next()).await.unwrap().records.len(), 3);
-    let config = StreamConfig { max_records: Some(1), ..StreamConfig::table() };
-    client.change(&RegionCommand::ConfigureStream { stream: name("kv"), config, is_new: false }).await.unwrap();
+    assert_eq!(
+        within("all records", watcher.next())
+            .await
+            .unwrap()
+            .records
+            .len(),
+        3
+    );
+    let config = StreamConfig {
+        max_records: Some(1),
+        ..StreamConfig::table()
+    };
+    client
+        .change(&RegionCommand::ConfigureStream {
+            stream: name("kv"),
+            config,
+            is_new: false,
+        })
+        .await
+        .unwrap();
     client.delete("a").await.unwrap();
     client.put("b", "2").await.unwrap();
     client.put("b", "3").await.unwrap();
     let all = within("all keys", watcher.next()).await.unwrap();
-    let found: Vec<(&str, &[u8])> = all.records.iter().map(|record| (record.subject.as_str(), &*record.body)).collect();
-    assert_eq!((found, all.has_gap, all.has_more), (vec![("b", b"3".as_slice()), ("c", b"1")], true, false));
+    let found: Vec<(&str, &[u8])> = all
+        .records
+        .iter()
+        .map(|record| (record.subject.as_str(), &*record.body))
+        .collect();
+    assert_eq!(
+        (found, all.has_gap, all.has_more),
+        (vec![("b", b"3".as_slice()), ("c", b"1")], true, false)
+    );
     client.put("d", "4").await.unwrap();
     let next = within("the next change", watcher.next()).await.unwrap();
     assert_eq!((next.records.len(), next.has_gap), (1, false));
@@ -181,8 +350,20 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
 async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
     let cluster = TestCluster::start(4).await.unwrap();
     let (voter, host) = (region(&cluster, "node1"), region(&cluster, "node4"));
-    let mut expected = vec![within("a write", voter.put("a", "1")).await.unwrap(), voter.put("gone", "1").await.unwrap()];
-    expected.push(voter.write(&name("kv"), vec![NewRecord::deletion(Subject::new("gone").unwrap())]).await.unwrap().first);
+    let mut expected = vec![
+        within("a write", voter.put("a", "1")).await.unwrap(),
+        voter.put("gone", "1").await.unwrap(),
+    ];
+    expected.push(
+        voter
+            .write(
+                &name("kv"),
+                vec![NewRecord::deletion(Subject::new("gone").unwrap())],
+            )
+            .await
+            .unwrap()
+            .first,
+    );
     within("a read", host.get("a")).await.unwrap();
     let copied = async {
         while cluster.node("node4").unwrap().table_copies().is_empty() {
@@ -191,8 +372,8 @@ async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
     };
     within("a copy", copied).await;
     // The copy has never had the deleted key.
-    let mut watchers =
-        [ReadStart::After(expected[0]), ReadStart::Oldest].map(|from| host.watch_from(name("kv"), SubjectFilter::all(), from));
+    let mut watchers = [ReadStart::After(expected[0]), ReadStart::Oldest]
+        .map(|from| host.watch_from(name("kv"), SubjectFilter::all(), from));
     let mut seen = [vec![expected[0]], Vec::new()];
     for count in [0, 1, 3, 1] {
         for _ in 0..count {
@@ -215,12 +396,30 @@ async fn two_readers_share_a_consumer() {
     let cluster = TestCluster::start(4).await.unwrap();
     let client = region(&cluster, "node4");
     let config = StreamConfig::log(None);
-    let create = RegionCommand::ConfigureStream { stream: name("orders"), config, is_new: true };
-    within("a new stream", client.change(&create)).await.unwrap();
-    assert_eq!(client.change(&create).await, Err(ClientError::Refused(RegionError::StreamExists { stream: name("orders") })));
+    let create = RegionCommand::ConfigureStream {
+        stream: name("orders"),
+        config,
+        is_new: true,
+    };
+    within("a new stream", client.change(&create))
+        .await
+        .unwrap();
+    assert_eq!(
+        client.change(&create).await,
+        Err(ClientError::Refused(RegionError::StreamExists {
+            stream: name("orders")
+        }))
+    );
     let (stream, consumer, config) = (name("orders"), name("billing"), ConsumerConfig::default());
-    let create = RegionCommand::ConfigureConsumer { stream, consumer, config, start: None };
-    within("a new consumer", client.change(&create)).await.unwrap();
+    let create = RegionCommand::ConfigureConsumer {
+        stream,
+        consumer,
+        config,
+        start: None,
+    };
+    within("a new consumer", client.change(&create))
+        .await
+        .unwrap();
 
     let (sender, mut seen) = tokio::sync::mpsc::channel(100);
     for node in ["node1", "node4"] {
@@ -230,34 +429,64 @@ async fn two_readers_share_a_consumer() {
             while let Ok(records) = reader.next(5).await {
                 for (delivery, record) in records {
                     reader.settle(delivery.revision, Settlement::Done);
-                    sender.send((record.subject.to_string(), record.revision)).await.unwrap();
+                    sender
+                        .send((record.subject.to_string(), record.revision))
+                        .await
+                        .unwrap();
                 }
             }
         });
     }
     for number in 0..10 {
-        let records = (0..5).map(|subject| record(&format!("order{subject}.created"), &number.to_string())).collect();
-        within("a batch", client.write(&name("orders"), records)).await.unwrap();
+        let records = (0..5)
+            .map(|subject| record(&format!("order{subject}.created"), &number.to_string()))
+            .collect();
+        within("a batch", client.write(&name("orders"), records))
+            .await
+            .unwrap();
     }
     let mut revisions = Vec::new();
     let mut last = std::collections::BTreeMap::<String, Revision>::new();
     while revisions.len() < 50 {
         let (subject, revision) = within("all records", seen.recv()).await.unwrap();
-        assert!(last.insert(subject, revision).is_none_or(|former| former < revision), "the records of a subject stay in order");
+        assert!(
+            last.insert(subject, revision)
+                .is_none_or(|former| former < revision),
+            "the records of a subject stay in order"
+        );
         revisions.push(revision);
     }
     revisions.sort();
     revisions.dedup();
     assert_eq!(revisions.len(), 50, "each record goes to one reader");
-    let mut all = client.watch_from(name("orders"), SubjectFilter::new("order1.>").unwrap(), ReadStart::Oldest);
-    assert_eq!(within("the stream", all.next()).await.unwrap().records.len(), 10);
+    let mut all = client.watch_from(
+        name("orders"),
+        SubjectFilter::new("order1.>").unwrap(),
+        ReadStart::Oldest,
+    );
+    assert_eq!(
+        within("the stream", all.next())
+            .await
+            .unwrap()
+            .records
+            .len(),
+        10
+    );
     cluster.stop().await;
 }
 
 /// Creates a credential with one grant. Returns its secret.
 async fn create_credential(cluster: &TestCluster, grant: &str) -> String {
-    let (label, grants) = (Label::new("reader").unwrap(), Grants::new([grant.parse().unwrap()]).unwrap());
-    let created = cluster.node("node1").unwrap().create_credential(label, None, grants).await.unwrap();
+    let (label, grants) = (
+        Label::new("reader").unwrap(),
+        Grants::new([grant.parse().unwrap()]).unwrap(),
+    );
+    let created = cluster
+        .node("node1")
+        .unwrap()
+        .create_credential(label, None, grants)
+        .await
+        .unwrap();
     created.secret.line().to_owned()
 }
 
@@ -267,11 +496,17 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     let (kv, other) = (name("kv"), region(&cluster, "node4"));
     // More keys than one answer has.
     for numbers in [0..750, 750..1_500] {
-        let records = numbers.map(|number| record(&format!("numbers/{number:04}"), "x")).collect();
+        let records = numbers
+            .map(|number| record(&format!("numbers/{number:04}"), "x"))
+            .collect();
         within("a write", other.write(&kv, records)).await.unwrap();
     }
-    within("a write", other.put("settings/colour", "blue")).await.unwrap();
-    within("the first read", other.get("settings/colour")).await.unwrap();
+    within("a write", other.put("settings/colour", "blue"))
+        .await
+        .unwrap();
+    within("the first read", other.get("settings/colour"))
+        .await
+        .unwrap();
     let colour = RegionQuery::Newest {
         stream: kv.clone(),
         filter: SubjectFilter::new("settings/colour").unwrap(),
@@ -281,11 +516,32 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     };
     let credential = create_credential(&cluster, "read global/kv").await;
     let blind = create_credential(&cluster, "read global/orders").await;
-    within("a later change", region(&cluster, "node1").put("settings/colour", "red")).await.unwrap();
-    within("a deletion", region(&cluster, "node1").delete("numbers/0000")).await.unwrap();
-    let last = within("the last change", region(&cluster, "node1").put("settings/size", "1")).await.unwrap();
+    within(
+        "a later change",
+        region(&cluster, "node1").put("settings/colour", "red"),
+    )
+    .await
+    .unwrap();
+    within(
+        "a deletion",
+        region(&cluster, "node1").delete("numbers/0000"),
+    )
+    .await
+    .unwrap();
+    let last = within(
+        "the last change",
+        region(&cluster, "node1").put("settings/size", "1"),
+    )
+    .await
+    .unwrap();
     let copied = async {
-        while cluster.node("node4").unwrap().table_copies().iter().all(|copy| copy.revision < last) {
+        while cluster
+            .node("node4")
+            .unwrap()
+            .table_copies()
+            .iter()
+            .all(|copy| copy.revision < last)
+        {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
@@ -297,11 +553,19 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     for is_restarted in [false, true] {
         if is_restarted {
             cluster.restart("node4").await.unwrap();
-            cluster.wait_for("the last view", |views| views.contains_key("node4")).await.unwrap();
+            cluster
+                .wait_for("the last view", |views| views.contains_key("node4"))
+                .await
+                .unwrap();
         }
         let client = region(&cluster, "node4");
         let found = loop {
-            let found = within("a read without voters", client.records(&colour, Consistency::Stale)).await.unwrap();
+            let found = within(
+                "a read without voters",
+                client.records(&colour, Consistency::Stale),
+            )
+            .await
+            .unwrap();
             // A few seconds pass until the node notices that the voters are gone.
             if found.stale_since.is_some() {
                 break found;
@@ -309,17 +573,54 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         };
         assert_eq!(&*found.records[0].body, b"red");
-        let all =
-            RegionQuery::Newest { stream: kv.clone(), filter: SubjectFilter::all(), prefix: String::new(), after: None, limit: 10_000 };
-        assert_eq!(client.records(&all, Consistency::Stale).await.unwrap().records.len(), 1_501);
-        assert_eq!(client.records(&colour, Consistency::Latest).await, Err(ClientError::Unavailable));
-        assert_eq!(client.clone().with_credential(&credential).records(&colour, Consistency::Stale).await.unwrap(), found);
+        let all = RegionQuery::Newest {
+            stream: kv.clone(),
+            filter: SubjectFilter::all(),
+            prefix: String::new(),
+            after: None,
+            limit: 10_000,
+        };
+        assert_eq!(
+            client
+                .records(&all, Consistency::Stale)
+                .await
+                .unwrap()
+                .records
+                .len(),
+            1_501
+        );
+        assert_eq!(
+            client.records(&colour, Consistency::Latest).await,
+            Err(ClientError::Unavailable)
+        );
+        assert_eq!(
+            client
+                .clone()
+                .with_credential(&credential)
+                .records(&colour, Consistency::Stale)
+                .await
+                .unwrap(),
+            found
+        );
         for secret in [blind.as_str(), "unknown"] {
-            let refused = client.clone().with_credential(secret).records(&colour, Consistency::Stale).await;
-            assert!(matches!(refused, Err(ClientError::Refused(RegionError::Denied(_)))), "{refused:?}");
+            let refused = client
+                .clone()
+                .with_credential(secret)
+                .records(&colour, Consistency::Stale)
+                .await;
+            assert!(
+                matches!(refused, Err(ClientError::Refused(RegionError::Denied(_)))),
+                "{refused:?}"
+            );
         }
         let mut watcher = client.watch("kv", "settings/colour").unwrap();
-        assert_eq!(within("the current records", watcher.next()).await.unwrap().records, found.records);
+        assert_eq!(
+            within("the current records", watcher.next())
+                .await
+                .unwrap()
+                .records,
+            found.records
+        );
     }
     for voter in ["node1", "node2", "node3"] {
         cluster.restart(voter).await.unwrap();
@@ -327,7 +628,14 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     put(&region(&cluster, "node1"), "settings/colour", "green").await;
     let client = region(&cluster, "node4");
     let is_updated = async {
-        while &*client.newest(&kv, "settings/colour", Consistency::Stale).await.unwrap().unwrap().body != b"green" {
+        while &*client
+            .newest(&kv, "settings/colour", Consistency::Stale)
+            .await
+            .unwrap()
+            .unwrap()
+            .body
+            != b"green"
+        {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
@@ -343,12 +651,20 @@ struct CountedTrips {
 }
 
 impl NodeAccess for CountedTrips {
-    fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+    fn change<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
         self.trips.fetch_add(1, Relaxed);
         NodeAccess::change(&self.node, client, command)
     }
 
-    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
+    fn fetch<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<Changed, ClientError>> {
         self.trips.fetch_add(1, Relaxed);
         self.node.fetch(client, command)
     }
@@ -376,33 +692,81 @@ impl NodeAccess for CountedTrips {
 async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
     let cluster = TestCluster::start(4).await.unwrap();
     let client = region(&cluster, "node1");
-    let create = RegionCommand::ConfigureStream { stream: name("orders"), config: StreamConfig::log(None), is_new: true };
-    within("a new stream", client.change(&create)).await.unwrap();
+    let create = RegionCommand::ConfigureStream {
+        stream: name("orders"),
+        config: StreamConfig::log(None),
+        is_new: true,
+    };
+    within("a new stream", client.change(&create))
+        .await
+        .unwrap();
     let upgraded = async {
-        let keep_versions = LaterCommand::KeepVersions { stream: name("kv"), versions: 1 };
-        while hivemind_runtime::propose_later(cluster.node("node1").unwrap(), &client, &keep_versions).await.is_err() {}
+        let keep_versions = LaterCommand::KeepVersions {
+            stream: name("kv"),
+            versions: 1,
+        };
+        while hivemind_runtime::propose_later(
+            cluster.node("node1").unwrap(),
+            &client,
+            &keep_versions,
+        )
+        .await
+        .is_err()
+        {}
     };
     within("the region uses the features", upgraded).await;
     // Only three of the large ones fit in an answer.
-    let bodies: Vec<String> = (0..10).map(|number| number.to_string().repeat(if number < 6 { 1 } else { 400 << 10 })).collect();
+    let bodies: Vec<String> = (0..10)
+        .map(|number| {
+            number
+                .to_string()
+                .repeat(if number < 6 { 1 } else { 400 << 10 })
+        })
+        .collect();
     for body in &bodies {
-        within("a write", client.write(&name("orders"), vec![record("order", body)])).await.unwrap();
+        within(
+            "a write",
+            client.write(&name("orders"), vec![record("order", body)]),
+        )
+        .await
+        .unwrap();
     }
     // The leader, two followers, and a node that does not vote.
     for node in ["node1", "node2", "node3", "node4"] {
         let (stream, consumer, config) = (name("orders"), name(node), ConsumerConfig::default());
-        within("a consumer", client.change(&RegionCommand::ConfigureConsumer { stream, consumer, config, start: None })).await.unwrap();
-        let counted = Arc::new(CountedTrips { node: cluster.node(node).unwrap().clone(), trips: AtomicUsize::new(0) });
-        let mut reader = RegionClient::of_node(counted.clone(), "global", node.into()).consumer(name("orders"), name(node));
+        within(
+            "a consumer",
+            client.change(&RegionCommand::ConfigureConsumer {
+                stream,
+                consumer,
+                config,
+                start: None,
+            }),
+        )
+        .await
+        .unwrap();
+        let counted = Arc::new(CountedTrips {
+            node: cluster.node(node).unwrap().clone(),
+            trips: AtomicUsize::new(0),
+        });
+        let mut reader = RegionClient::of_node(counted.clone(), "global", node.into())
+            .consumer(name("orders"), name(node));
         let mut expected = bodies.iter();
         for (number, (max, count)) in [(2, 2), (4, 4), (100, 3), (100, 1)].into_iter().enumerate() {
             let records = match number {
                 0 => within("a fetch", reader.fetch(max)).await.unwrap(),
                 _ => within("a fetch", reader.next(max)).await.unwrap(),
             };
-            assert_eq!((records.len(), counted.trips.swap(0, Relaxed)), (count, 1), "fetch {number} on {node}");
+            assert_eq!(
+                (records.len(), counted.trips.swap(0, Relaxed)),
+                (count, 1),
+                "fetch {number} on {node}"
+            );
             for (delivery, record) in records {
-                assert!(record.body == expected.next().unwrap().as_bytes() && delivery.attempt == 1, "{delivery:?}");
+                assert!(
+                    record.body == expected.next().unwrap().as_bytes() && delivery.attempt == 1,
+                    "{delivery:?}"
+                );
                 reader.settle(delivery.revision, Settlement::Done);
             }
             if number == 0 {

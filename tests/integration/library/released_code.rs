@@ -4,7 +4,14 @@
 //! If this does not compile, a public item has changed. Restore it: new data goes into new types.
 //!
 //! `include!` hides the frozen files from rustfmt, and the attribute below from all lints.
-#![allow(warnings, deprecated, clippy::all, clippy::pedantic, clippy::restriction, reason = "frozen code cannot follow new rules")]
+#![allow(
+    warnings,
+    deprecated,
+    clippy::all,
+    clippy::pedantic,
+    clippy::restriction,
+    reason = "frozen code cannot follow new rules"
+)]
 
 hivemind_test_support::for_each_release! {
     mod manuals {
@@ -49,8 +56,12 @@ mod later_examples {
 #[test]
 fn the_settings_of_a_machine_have_no_new_field() {
     let text = format!("{:#?}", hivemind_node::Settings::default());
-    let fields = text.lines().filter_map(|line| Some(line.strip_prefix("    ")?.split_once(':')?.0));
-    let fields: Vec<&str> = fields.filter(|name| !name.starts_with(' ') && *name != "injected_bug").collect();
+    let fields = text
+        .lines()
+        .filter_map(|line| Some(line.strip_prefix("    ")?.split_once(':')?.0));
+    let fields: Vec<&str> = fields
+        .filter(|name| !name.starts_with(' ') && *name != "injected_bug")
+        .collect();
     assert_eq!(
         fields.join(" "),
         "membership raft control events configs regions role_update_delay admission_retry duplicate_after features"

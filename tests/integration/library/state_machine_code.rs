@@ -38,7 +38,9 @@ impl Serialize for Number {
 
 impl<'de> Deserialize<'de> for Number {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        f64::deserialize(from).inspect(|number| assert_ne!(*number, BAD_DESERIALIZE)).map(Number)
+        f64::deserialize(from)
+            .inspect(|number| assert_ne!(*number, BAD_DESERIALIZE))
+            .map(Number)
     }
 }
 
@@ -94,30 +96,65 @@ impl<const TEST: usize> StateMachine for Register<TEST> {
 
 /// `node1` is the only voter. The register is 2.
 async fn cluster<const TEST: usize>(nodes: u16) -> TestCluster {
-    let options = TestClusterOptions::new(nodes).voters(1).configure(|_, node| node.state_machine(Register::<TEST>(0.0)));
+    let options = TestClusterOptions::new(nodes)
+        .voters(1)
+        .configure(|_, node| node.state_machine(Register::<TEST>(0.0)));
     let cluster = options.start().await.unwrap();
-    cluster.node("node1").unwrap().replicated::<Register<TEST>>().propose(&Number(2.0)).await.unwrap();
+    cluster
+        .node("node1")
+        .unwrap()
+        .replicated::<Register<TEST>>()
+        .propose(&Number(2.0))
+        .await
+        .unwrap();
     cluster
 }
 
 #[tokio::test]
 async fn a_request_that_panics_or_is_not_finite_fails_alone_and_no_request_costs_a_clone() {
     let cluster = cluster::<0>(2).await;
-    let [voter, host] = ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<0>>());
+    let [voter, host] =
+        ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<0>>());
     let clones = CLONES[0].load(SeqCst);
     let bad_requests = [BAD_SERIALIZE, BAD_DESERIALIZE, f64::NAN, f64::INFINITY];
     let with_bad_results = [BAD_SERIALIZE / 2.0, BAD_DESERIALIZE / 2.0, f64::MAX];
 
-    for factor in [BAD_QUERY].into_iter().chain(bad_requests).chain(with_bad_results) {
-        assert!(matches!(host.query(&Number(factor)).await, Err(StateMachineError::Refused(_))), "{factor}");
+    for factor in [BAD_QUERY]
+        .into_iter()
+        .chain(bad_requests)
+        .chain(with_bad_results)
+    {
+        assert!(
+            matches!(
+                host.query(&Number(factor)).await,
+                Err(StateMachineError::Refused(_))
+            ),
+            "{factor}"
+        );
     }
-    assert_eq!(QUERIES[0].load(SeqCst), 1 + with_bad_results.len(), "no query is repeated");
+    assert_eq!(
+        QUERIES[0].load(SeqCst),
+        1 + with_bad_results.len(),
+        "no query is repeated"
+    );
     for value in bad_requests {
-        assert!(matches!(voter.propose(&Number(value)).await, Err(StateMachineError::Refused(_))), "{value}");
+        assert!(
+            matches!(
+                voter.propose(&Number(value)).await,
+                Err(StateMachineError::Refused(_))
+            ),
+            "{value}"
+        );
         assert_eq!(host.query(&Number(1.0)).await, Ok(Some(Number(2.0))));
     }
     for value in with_bad_results {
-        assert!(matches!(voter.propose(&Number(value)).await, Err(StateMachineError::OutputLost(_))), "{value}");
+        assert!(
+            matches!(
+                voter.propose(&Number(value)).await,
+                Err(StateMachineError::OutputLost(_))
+            ),
+            "{value}"
+        );
         assert_eq!(host.query(&Number(1.0)).await, Ok(Some(Number(value))));
     }
     assert_eq!(CLONES[0].load(SeqCst), clones);
@@ -127,36 +164,60 @@ async fn a_request_that_panics_or_is_not_finite_fails_alone_and_no_request_costs
 #[tokio::test]
 async fn a_watch_sees_each_change_on_a_voter_and_on_another_host() {
     let cluster = cluster::<1>(2).await;
-    let [voter, host] = ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<1>>());
+    let [voter, host] =
+        ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<1>>());
     for member in [&voter, &host] {
         let mut watch = member.watch(&Number(1.0)).unwrap();
         assert_eq!(watch.next().await, Ok(Some(Number(2.0))));
         voter.propose(&Number(3.0)).await.unwrap();
-        assert_eq!(within("a change before the wait", watch.next()).await, Ok(Some(Number(3.0))));
+        assert_eq!(
+            within("a change before the wait", watch.next()).await,
+            Ok(Some(Number(3.0)))
+        );
 
         let next = within("a change during the wait", watch.next());
-        let met = within("the condition", member.wait_until(&Number(1.0), |value| *value == Some(Number(2.0))));
+        let met = within(
+            "the condition",
+            member.wait_until(&Number(1.0), |value| *value == Some(Number(2.0))),
+        );
         let (next, met, proposed) = tokio::join!(next, met, voter.propose(&Number(2.0)));
-        assert_eq!([next, met, proposed], [2.0, 2.0, 4.0].map(|value| Ok(Some(Number(value)))));
+        assert_eq!(
+            [next, met, proposed],
+            [2.0, 2.0, 4.0].map(|value| Ok(Some(Number(value))))
+        );
     }
     cluster.stop().await;
 }
 
 #[tokio::test]
-#[expect(clippy::await_holding_lock, reason = "only the thread of the query waits for it")]
+#[expect(
+    clippy::await_holding_lock,
+    reason = "only the thread of the query waits for it"
+)]
 async fn a_slow_query_delays_only_the_commands_of_its_state_machine() {
     let mut cluster = cluster::<2>(4).await;
     let node = cluster.node("node1").unwrap().clone();
-    let [voter, host] = ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<2>>());
+    let [voter, host] =
+        ["node1", "node2"].map(|name| cluster.node(name).unwrap().replicated::<Register<2>>());
     let gate = GATE.lock().unwrap();
     let query = tokio::spawn(async move { host.query(&Number(SLOW)).await });
-    within("the query runs", SLOW_QUERIES.acquire()).await.unwrap().forget();
+    within("the query runs", SLOW_QUERIES.acquire())
+        .await
+        .unwrap()
+        .forget();
     let command = tokio::spawn(async move { voter.propose(&Number(3.0)).await });
 
     assert_eq!(node.region_copies().await.len(), 1);
     node.region("global").put("key", "value").await.unwrap();
     cluster.kill("node4").await.unwrap();
-    cluster.wait_for("node4 is removed", |views| views.values().all(|view| view.cluster_state.members().len() == 3)).await.unwrap();
+    cluster
+        .wait_for("node4 is removed", |views| {
+            views
+                .values()
+                .all(|view| view.cluster_state.members().len() == 3)
+        })
+        .await
+        .unwrap();
 
     drop(gate);
     assert_eq!(query.await.unwrap(), Ok(Some(Number(2.0 * SLOW))));
@@ -168,7 +229,12 @@ async fn a_slow_query_delays_only_the_commands_of_its_state_machine() {
 #[tokio::test]
 async fn a_panic_on_the_way_of_the_state_to_a_new_voter_is_a_problem_and_commands_go_on() {
     let start = async |builder: NodeBuilder| {
-        let node = builder.listen(([127, 0, 0, 1], free_port()).into()).state_machine(Register::<3>(0.0)).start().await.unwrap();
+        let node = builder
+            .listen(([127, 0, 0, 1], free_port()).into())
+            .state_machine(Register::<3>(0.0))
+            .start()
+            .await
+            .unwrap();
         node.joined().await.unwrap();
         node
     };
@@ -178,13 +244,34 @@ async fn a_panic_on_the_way_of_the_state_to_a_new_voter_is_a_problem_and_command
         let register = nodes[0].replicated::<Register<3>>();
         register.propose(&Number(bug)).await.unwrap();
         for name in ["eu2", "eu3"] {
-            let token = nodes[0].create_token(JoinTokenRequest::for_voters(1)).await.unwrap();
-            nodes.push(start(Node::join(name, folder.path().join(name)).voter(true).token(token)).await);
+            let token = nodes[0]
+                .create_token(JoinTokenRequest::for_voters(1))
+                .await
+                .unwrap();
+            nodes.push(
+                start(
+                    Node::join(name, folder.path().join(name))
+                        .voter(true)
+                        .token(token),
+                )
+                .await,
+            );
         }
 
-        let affected = if bug == BAD_RESTORE { &nodes[1] } else { &nodes[0] };
-        let is_shown = |problem: &hivemind_types::problem::Problem| problem.finding.message.contains("panicked");
-        within("the problem", affected.wait_for_status(|status| status.machine.problems.iter().any(is_shown))).await.unwrap();
+        let affected = if bug == BAD_RESTORE {
+            &nodes[1]
+        } else {
+            &nodes[0]
+        };
+        let is_shown = |problem: &hivemind_types::problem::Problem| {
+            problem.finding.message.contains("panicked")
+        };
+        within(
+            "the problem",
+            affected.wait_for_status(|status| status.machine.problems.iter().any(is_shown)),
+        )
+        .await
+        .unwrap();
         assert_eq!(register.query(&Number(1.0)).await, Ok(Some(Number(bug))));
         assert_eq!(register.propose(&Number(1.0)).await, Ok(Some(Number(2.0))));
         for node in nodes {

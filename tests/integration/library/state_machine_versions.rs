@@ -8,7 +8,9 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature;
-use hivemind_node::{CommandContext, JoinTokenRequest, Node, NodeBuilder, Settings, StateMachine, StateMachineError};
+use hivemind_node::{
+    CommandContext, JoinTokenRequest, Node, NodeBuilder, Settings, StateMachine, StateMachineError,
+};
 use hivemind_test_support::host::free_port;
 use hivemind_test_support::wait::within;
 use serde::de::DeserializeOwned;
@@ -41,7 +43,10 @@ struct NotedChange {
 
 impl From<Change> for NotedChange {
     fn from(change: Change) -> Self {
-        NotedChange { amount: change.amount, note: None }
+        NotedChange {
+            amount: change.amount,
+            note: None,
+        }
     }
 }
 
@@ -76,7 +81,12 @@ where
             self.count += change.amount;
         }
         let shelves = (0..4).map(|shelf| (shelf, (0..8).collect())).collect();
-        Receipt { position: context.position(), time: context.time().0, shelves, ..self.query(()) }
+        Receipt {
+            position: context.position(),
+            time: context.time().0,
+            shelves,
+            ..self.query(())
+        }
     }
 
     fn required_version(command: &C) -> u32 {
@@ -89,7 +99,11 @@ where
     }
 
     fn query(&self, (): ()) -> Receipt {
-        Receipt { count: self.count, begun: self.begun.clone(), ..Receipt::default() }
+        Receipt {
+            count: self.count,
+            begun: self.begun.clone(),
+            ..Receipt::default()
+        }
     }
 
     fn snapshot(&self) -> Vec<u8> {
@@ -109,23 +123,37 @@ struct Hosts {
 
 impl Hosts {
     fn new() -> Self {
-        Hosts { folder: tempfile::tempdir().unwrap(), addresses: std::array::from_fn(|_| ([127, 0, 0, 1], free_port()).into()) }
+        Hosts {
+            folder: tempfile::tempdir().unwrap(),
+            addresses: std::array::from_fn(|_| ([127, 0, 0, 1], free_port()).into()),
+        }
     }
 
     fn builder(&self, number: usize) -> NodeBuilder {
         let name = format!("n{number}");
         let folder = self.folder.path().join(&name);
-        let builder = if number == 0 { Node::create(&name, folder) } else { Node::join(&name, folder).voter(number < 3) };
+        let builder = if number == 0 {
+            Node::create(&name, folder)
+        } else {
+            Node::join(&name, folder).voter(number < 3)
+        };
         builder.listen(self.addresses[number])
     }
 
     async fn three_voters(&self) -> [Node; 3] {
         let n0 = start::<First>(self.builder(0)).await;
-        let token = async || n0.create_token(JoinTokenRequest::for_voters(1)).await.unwrap();
+        let token = async || {
+            n0.create_token(JoinTokenRequest::for_voters(1))
+                .await
+                .unwrap()
+        };
         let n1 = start::<First>(self.builder(1).token(token().await)).await;
         let n2 = start::<First>(self.builder(2).token(token().await)).await;
         for node in [&n0, &n1, &n2] {
-            until("three voters", async || node.replicated::<First>().voters().await.len() == 3).await;
+            until("three voters", async || {
+                node.replicated::<First>().voters().await.len() == 3
+            })
+            .await;
         }
         [n0, n1, n2]
     }
@@ -143,7 +171,10 @@ async fn start<M: StateMachine + Default>(builder: NodeBuilder) -> Node {
 }
 
 async fn announce_restart(node: &Node) {
-    until("the announcement", async || node.announce_restart(Duration::from_secs(60)).await.is_ok()).await;
+    until("the announcement", async || {
+        node.announce_restart(Duration::from_secs(60)).await.is_ok()
+    })
+    .await;
 }
 
 async fn stop(node: Node) {
@@ -163,36 +194,66 @@ async fn until(what: &str, is_true: impl AsyncFn() -> bool) {
 }
 
 async fn change(node: &Node, amount: i64) -> Receipt {
-    node.replicated::<First>().propose(&Change { amount }).await.unwrap()
+    node.replicated::<First>()
+        .propose(&Change { amount })
+        .await
+        .unwrap()
 }
 
 fn noted() -> NotedChange {
-    NotedChange { amount: 0, note: Some("a gift".to_owned()) }
+    NotedChange {
+        amount: 0,
+        note: Some("a gift".to_owned()),
+    }
 }
 
 async fn until_count(node: &Node, count: i64) {
-    until("the count", async || node.replicated::<First>().query(&()).await.is_ok_and(|receipt| receipt.count == count)).await;
+    until("the count", async || {
+        node.replicated::<First>()
+            .query(&())
+            .await
+            .is_ok_and(|receipt| receipt.count == count)
+    })
+    .await;
 }
 
 async fn until_version(node: &Node, current: u32, held_back_by: &[&str]) {
     until("the version", async || {
-        let Ok(version) = node.replicated::<First>().version().await else { return false };
-        version.current == current && version.held_back_by.iter().map(|name| name.as_str()).eq(held_back_by.iter().copied())
+        let Ok(version) = node.replicated::<First>().version().await else {
+            return false;
+        };
+        version.current == current
+            && version
+                .held_back_by
+                .iter()
+                .map(|name| name.as_str())
+                .eq(held_back_by.iter().copied())
     })
     .await;
 }
 
 fn has_problem(nodes: &[&Node], text: &str) -> bool {
-    nodes.iter().any(|node| node.status().machine.problems.iter().any(|problem| problem.finding.message.contains(text)))
+    nodes.iter().any(|node| {
+        node.status()
+            .machine
+            .problems
+            .iter()
+            .any(|problem| problem.finding.message.contains(text))
+    })
 }
 
 async fn group(node: &Node) -> GroupId {
-    node.query(|machine| machine.current_group(GroupId::of_state_machine(First::NAME))).await.unwrap()
+    node.query(|machine| machine.current_group(GroupId::of_state_machine(First::NAME)))
+        .await
+        .unwrap()
 }
 
 async fn status(node: &Node) -> ComparisonStatus {
     let group = group(node).await;
-    node.query(move |machine| comparison(machine, group)).await.unwrap().unwrap_or_default()
+    node.query(move |machine| comparison(machine, group))
+        .await
+        .unwrap()
+        .unwrap_or_default()
 }
 
 /// Asks for rounds until a new one has this finding. If `is_trusted`, the operator chooses the copy of this node.
@@ -200,11 +261,19 @@ async fn verify(node: &Node, is_trusted: bool, finding: ComparisonFinding) {
     let before = status(node).await.applied;
     until("the verdict", async || {
         let last = status(node).await.last;
-        if last.as_ref().is_some_and(|last| last.index > before && last.finding == finding) {
+        if last
+            .as_ref()
+            .is_some_and(|last| last.index > before && last.finding == finding)
+        {
             return true;
         }
-        let choice = CopyChoice { voter: node.status().machine.node, seen: last.map_or(0, |last| last.index) };
-        node.request_comparison(group(node).await, is_trusted.then_some(choice)).await.unwrap();
+        let choice = CopyChoice {
+            voter: node.status().machine.node,
+            seen: last.map_or(0, |last| last.index),
+        };
+        node.request_comparison(group(node).await, is_trusted.then_some(choice))
+            .await
+            .unwrap();
         false
     })
     .await;
@@ -214,12 +283,22 @@ async fn verify(node: &Node, is_trusted: bool, finding: ComparisonFinding) {
 async fn the_version_rises_only_when_all_voters_support_it() {
     let hosts = Hosts::new();
     let [n0, n1, n2] = hosts.three_voters().await;
-    let client = start::<Second>(hosts.builder(3).token(n0.create_token(JoinTokenRequest::for_hosts(1)).await.unwrap())).await;
+    let client = start::<Second>(
+        hosts.builder(3).token(
+            n0.create_token(JoinTokenRequest::for_hosts(1))
+                .await
+                .unwrap(),
+        ),
+    )
+    .await;
     let n1 = hosts.restart::<Second>(1, n1).await;
     let n2 = hosts.restart::<Second>(2, n2).await;
     until_version(&client, 1, &["n0"]).await;
     assert_eq!(change(&n1, -1).await.count, -1);
-    assert!(matches!(n1.replicated::<Second>().propose(&noted()).await, Err(StateMachineError::Refused(_))));
+    assert!(matches!(
+        n1.replicated::<Second>().propose(&noted()).await,
+        Err(StateMachineError::Refused(_))
+    ));
 
     // Before the rise, a host can go back. A voter that is down holds the version back, as an old one does.
     let n2 = hosts.restart::<First>(2, n2).await;
@@ -251,7 +330,10 @@ async fn a_new_state_machine_has_the_version_of_its_program_and_an_older_one_lea
     // The version is in the log the first time, and in the snapshot the second time.
     for _ in 0..2 {
         let node = start::<Second>(hosts.builder(0)).await;
-        until("the problem", async || has_problem(&[&node], "a later version than this program")).await;
+        until("the problem", async || {
+            has_problem(&[&node], "a later version than this program")
+        })
+        .await;
         let node = hosts.restart::<Stock<NotedChange, 3, 2>>(0, node).await;
         until_count(&node, 5).await;
         node.stop().await;
@@ -262,16 +344,30 @@ async fn a_new_state_machine_has_the_version_of_its_program_and_an_older_one_lea
 async fn the_version_waits_for_the_feature() {
     let hosts = Hosts::new();
     let mut settings = Settings::default();
-    settings.features.retain(|name| name.as_str() != feature::V0_1_3);
+    settings
+        .features
+        .retain(|name| name.as_str() != feature::V0_1_3);
     let node = start::<Second>(hosts.builder(0).settings(settings)).await;
     assert_eq!(change(&node, -1).await.count, -1);
-    assert!(matches!(node.replicated::<Second>().propose(&noted()).await, Err(StateMachineError::Refused(_))));
+    assert!(matches!(
+        node.replicated::<Second>().propose(&noted()).await,
+        Err(StateMachineError::Refused(_))
+    ));
 
     let node = hosts.restart::<Second>(0, node).await;
-    let feature = Settings::default().features.into_iter().find(|name| name.as_str() == feature::V0_1_3).unwrap();
+    let feature = Settings::default()
+        .features
+        .into_iter()
+        .find(|name| name.as_str() == feature::V0_1_3)
+        .unwrap();
     until("the feature", async || {
-        let _refused_until_supported = node.propose_operation(ControlOperation::EnableFeature { feature: feature.clone() }).await;
-        node.view().is_some_and(|view| view.cluster_state.has_feature(feature::V0_1_3))
+        let _refused_until_supported = node
+            .propose_operation(ControlOperation::EnableFeature {
+                feature: feature.clone(),
+            })
+            .await;
+        node.view()
+            .is_some_and(|view| view.cluster_state.has_feature(feature::V0_1_3))
     })
     .await;
     until_version(&node, 2, &[]).await;
@@ -295,7 +391,11 @@ async fn an_orderly_stop_under_load_leaves_no_acknowledged_command_to_replay() {
     }
     until("the load", async || change(&node, -1).await.count < -50).await;
     node.stop().await;
-    let acknowledged = within("the senders", senders.join_all()).await.into_iter().min().unwrap();
+    let acknowledged = within("the senders", senders.join_all())
+        .await
+        .into_iter()
+        .min()
+        .unwrap();
 
     // This program would refuse each of these commands.
     let node = start::<Careless>(hosts.builder(0)).await;
@@ -311,13 +411,19 @@ async fn an_only_voter_reports_a_replay_with_other_rules() {
     let changed_at = change(&node, 0).await.time;
     until("the results in the log", async || {
         verify(&node, false, ComparisonFinding::Alone).await;
-        status(&node).await.last.is_some_and(|last| last.time.0 > changed_at + 1_000)
+        status(&node)
+            .await
+            .last
+            .is_some_and(|last| last.time.0 > changed_at + 1_000)
     })
     .await;
     node.kill().await;
 
     let node = start::<Careless>(hosts.builder(0)).await;
-    until("the problem", async || has_problem(&[&node], "stock on n0 has replayed")).await;
+    until("the problem", async || {
+        has_problem(&[&node], "stock on n0 has replayed")
+    })
+    .await;
     let node = hosts.restart::<First>(0, node).await;
     until_count(&node, -2).await;
     assert!(!status(&node).await.has_rewritten);
@@ -326,7 +432,10 @@ async fn an_only_voter_reports_a_replay_with_other_rules() {
     let node = start::<Careless>(hosts.builder(0)).await;
     until("the problem", async || status(&node).await.has_rewritten).await;
     verify(&node, true, ComparisonFinding::Alone).await;
-    until("the end of the problem", async || !status(&node).await.has_rewritten).await;
+    until("the end of the problem", async || {
+        !status(&node).await.has_rewritten
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -343,7 +452,13 @@ async fn a_difference_outlasts_a_restart_until_an_operator_chooses_even_against_
         node
     };
     let n2 = replay(2, n2).await;
-    until("the problem", async || has_problem(&[&n0, &n1, &n2], "stock has applied commands on n2 differently")).await;
+    until("the problem", async || {
+        has_problem(
+            &[&n0, &n1, &n2],
+            "stock has applied commands on n2 differently",
+        )
+    })
+    .await;
     let n2 = hosts.restart::<Careless>(2, n2).await;
     let n1 = replay(1, n1).await;
     verify(&n0, false, ComparisonFinding::Outvoted).await;
@@ -354,18 +469,30 @@ async fn a_difference_outlasts_a_restart_until_an_operator_chooses_even_against_
     verify(&n0, true, ComparisonFinding::Equal).await;
     until_count(&n1, 8).await;
     until_count(&n2, 8).await;
-    until("the end of the problem", async || !has_problem(&[&n0, &n1, &n2], "--trust")).await;
+    until("the end of the problem", async || {
+        !has_problem(&[&n0, &n1, &n2], "--trust")
+    })
+    .await;
 
     // The results are equal, but the first program ignores the note.
     n1.replicated::<Careless>().propose(&noted()).await.unwrap();
-    until("the problem", async || has_problem(&[&n0, &n1, &n2], "stock has applied commands on n0 differently")).await;
+    until("the problem", async || {
+        has_problem(
+            &[&n0, &n1, &n2],
+            "stock has applied commands on n0 differently",
+        )
+    })
+    .await;
 }
 
 #[test]
 fn the_second_version_in_the_guide_is_that_of_the_example() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let example = words(include_str!("../../../examples/stock_ledger/ledger.rs"));
-    let blocks: Vec<&str> = include_str!("../../../docs/guides/state-machines.md").split("```rust\n").skip(1).collect();
+    let blocks: Vec<&str> = include_str!("../../../docs/guides/state-machines.md")
+        .split("```rust\n")
+        .skip(1)
+        .collect();
     assert!(!blocks.is_empty());
     for block in blocks {
         let (code, _) = block.split_once("```").unwrap();

@@ -13,8 +13,8 @@ use hivemind_core::machine::Destination;
 use hivemind_node::certificates::{CertificateAuthority, NodeIdentity};
 use hivemind_node::node_keys::Ed25519Keys;
 use hivemind_node::transport::{
-    BindError, ConnectionRefusal, DiscardReason, HandshakeLimit, Inbox, PeerPriority, SendOutcome, Transport, TransportEvent,
-    TransportSettings, TransportStats,
+    BindError, ConnectionRefusal, DiscardReason, HandshakeLimit, Inbox, PeerPriority, SendOutcome,
+    Transport, TransportEvent, TransportSettings, TransportStats,
 };
 use tokio::net::UdpSocket;
 
@@ -31,7 +31,11 @@ fn ca() -> CertificateAuthority {
 }
 
 fn identity(ca: &CertificateAuthority) -> NodeIdentity {
-    ca.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("peer").unwrap()).unwrap()
+    ca.issue(
+        Arc::new(Ed25519Keys::generate().unwrap()),
+        &NodeName::new("peer").unwrap(),
+    )
+    .unwrap()
 }
 
 fn loopback_address() -> SocketAddr {
@@ -40,30 +44,51 @@ fn loopback_address() -> SocketAddr {
 
 fn start_at(listen: SocketAddr, identity: &NodeIdentity, settings: TransportSettings) -> Peer {
     let (transport, incoming) = Transport::bind(listen, identity, settings).unwrap();
-    Peer { transport, incoming }
+    Peer {
+        transport,
+        incoming,
+    }
 }
 
 fn start(ca: &CertificateAuthority) -> Peer {
-    start_at(loopback_address(), &identity(ca), TransportSettings::default())
+    start_at(
+        loopback_address(),
+        &identity(ca),
+        TransportSettings::default(),
+    )
 }
 
 impl Peer {
     fn destination(&self) -> Destination {
-        Destination { key: Some(self.transport.public()), addresses: vec![self.transport.local_addr()] }
+        Destination {
+            key: Some(self.transport.public()),
+            addresses: vec![self.transport.local_addr()],
+        }
     }
 
     fn send(&self, to: &Peer, channel: Channel, bytes: impl Into<Bytes>) {
-        self.transport.send(&to.destination(), channel, bytes.into());
+        self.transport
+            .send(&to.destination(), channel, bytes.into());
     }
 
     async fn next(&mut self) -> TransportEvent {
-        tokio::time::timeout(TIMEOUT, self.incoming.recv()).await.expect("no event in time").expect("the transport is open")
+        tokio::time::timeout(TIMEOUT, self.incoming.recv())
+            .await
+            .expect("no event in time")
+            .expect("the transport is open")
     }
 
     async fn frame(&mut self) -> (PublicKey, Channel, Bytes) {
         match self.next().await {
-            TransportEvent::Frame { peer, channel, bytes, .. } => (peer, channel, bytes),
-            TransportEvent::Disconnected { peer } | TransportEvent::DialUnanswered { peer } => panic!("lost {peer}"),
+            TransportEvent::Frame {
+                peer,
+                channel,
+                bytes,
+                ..
+            } => (peer, channel, bytes),
+            TransportEvent::Disconnected { peer } | TransportEvent::DialUnanswered { peer } => {
+                panic!("lost {peer}")
+            }
         }
     }
 
@@ -87,13 +112,17 @@ async fn send_until_received(from: &Peer, to: &mut Peer, bytes: &'static [u8]) {
     let exchange = async {
         loop {
             from.send(to, Channel::Ordered, bytes);
-            let received = tokio::time::timeout(Duration::from_millis(100), to.incoming.recv()).await;
-            if matches!(received, Ok(Some(TransportEvent::Frame { bytes: received, .. })) if received == bytes) {
+            let received =
+                tokio::time::timeout(Duration::from_millis(100), to.incoming.recv()).await;
+            if matches!(received, Ok(Some(TransportEvent::Frame { bytes: received, .. })) if received == bytes)
+            {
                 return;
             }
         }
     };
-    tokio::time::timeout(TIMEOUT, exchange).await.expect("the frame is received");
+    tokio::time::timeout(TIMEOUT, exchange)
+        .await
+        .expect("the frame is received");
 }
 
 #[tokio::test]
@@ -102,13 +131,22 @@ async fn frames_arrive_on_every_channel_in_both_directions() {
     let (mut a, mut b) = (start(&ca), start(&ca));
     for channel in [Channel::Ordered, Channel::Datagram, Channel::Bulk] {
         a.send(&b, channel, &b"to b"[..]);
-        assert_eq!(b.frame().await, (a.transport.public(), channel, Bytes::from_static(b"to b")));
+        assert_eq!(
+            b.frame().await,
+            (a.transport.public(), channel, Bytes::from_static(b"to b"))
+        );
         b.send(&a, channel, &b"to a"[..]);
-        assert_eq!(a.frame().await, (b.transport.public(), channel, Bytes::from_static(b"to a")));
+        assert_eq!(
+            a.frame().await,
+            (b.transport.public(), channel, Bytes::from_static(b"to a"))
+        );
     }
     let stats = a.transport.stats();
     assert_eq!((stats.open, stats.dialed, stats.accepted), (1, 1, 0));
-    assert_eq!((stats.sent.bulk.frames, stats.received.datagram.bytes), (1, 4));
+    assert_eq!(
+        (stats.sent.bulk.frames, stats.received.datagram.bytes),
+        (1, 4)
+    );
 }
 
 #[tokio::test]
@@ -116,10 +154,17 @@ async fn the_ordered_channel_keeps_the_order_and_accepts_the_largest_frames() {
     let ca = ca();
     let (a, mut b) = (start(&ca), start(&ca));
     for number in 0..50u8 {
-        a.send(&b, Channel::Ordered, vec![number; 1 + usize::from(number) * 997]);
+        a.send(
+            &b,
+            Channel::Ordered,
+            vec![number; 1 + usize::from(number) * 997],
+        );
     }
     for number in 0..50u8 {
-        assert_eq!(b.frame().await.2, vec![number; 1 + usize::from(number) * 997]);
+        assert_eq!(
+            b.frame().await.2,
+            vec![number; 1 + usize::from(number) * 997]
+        );
     }
     for channel in [Channel::Ordered, Channel::Bulk] {
         a.send(&b, channel, vec![7; STREAM_LIMIT]);
@@ -130,7 +175,8 @@ async fn the_ordered_channel_keeps_the_order_and_accepts_the_largest_frames() {
 }
 
 #[tokio::test]
-async fn thousands_of_queued_bulk_frames_arrive_in_their_order_and_an_ordered_frame_overtakes_them() {
+async fn thousands_of_queued_bulk_frames_arrive_in_their_order_and_an_ordered_frame_overtakes_them()
+{
     let ca = ca();
     let a = start(&ca);
     let mut b = start(&ca);
@@ -150,21 +196,34 @@ async fn thousands_of_queued_bulk_frames_arrive_in_their_order_and_an_ordered_fr
 #[tokio::test]
 async fn a_silent_address_gets_small_probes_and_is_reached_when_it_returns() {
     let ca = ca();
-    let settings =
-        TransportSettings { handshake_timeout: Duration::from_millis(200), backoff_max: Duration::ZERO, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        handshake_timeout: Duration::from_millis(200),
+        backoff_max: Duration::ZERO,
+        ..TransportSettings::default()
+    };
     let a = start_at(loopback_address(), &identity(&ca), settings);
     let silent = UdpSocket::bind(loopback_address()).await.unwrap();
-    let to = Destination { key: None, addresses: vec![silent.local_addr().unwrap()] };
+    let to = Destination {
+        key: None,
+        addresses: vec![silent.local_addr().unwrap()],
+    };
     let dial = async {
         loop {
-            a.transport.send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
+            a.transport
+                .send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
     let answer = async {
         while silent.recv(&mut [0; 1_500]).await.unwrap() > 40 {}
         drop(silent);
-        start_at(to.addresses[0], &identity(&ca), TransportSettings::default()).frame().await
+        start_at(
+            to.addresses[0],
+            &identity(&ca),
+            TransportSettings::default(),
+        )
+        .frame()
+        .await
     };
     tokio::select! {
         () = dial => {}
@@ -175,9 +234,19 @@ async fn a_silent_address_gets_small_probes_and_is_reached_when_it_returns() {
 #[tokio::test]
 async fn a_transfer_that_a_living_peer_does_not_read_is_reported_as_stalled() {
     let ca = ca();
-    let settings = TransportSettings { frame_timeout: Duration::from_millis(400), ..TransportSettings::default() };
+    let settings = TransportSettings {
+        frame_timeout: Duration::from_millis(400),
+        ..TransportSettings::default()
+    };
     let a = start_at(loopback_address(), &identity(&ca), settings);
-    let b = start_at(loopback_address(), &identity(&ca), TransportSettings { inbox: 1, ..TransportSettings::default() });
+    let b = start_at(
+        loopback_address(),
+        &identity(&ca),
+        TransportSettings {
+            inbox: 1,
+            ..TransportSettings::default()
+        },
+    );
     for length in [1, 1, STREAM_LIMIT] {
         a.send(&b, Channel::Bulk, vec![0; length]);
     }
@@ -188,7 +257,9 @@ async fn a_transfer_that_a_living_peer_does_not_read_is_reported_as_stalled() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(TIMEOUT, reported).await.expect("the stall is reported");
+    tokio::time::timeout(TIMEOUT, reported)
+        .await
+        .expect("the stall is reported");
 }
 
 #[tokio::test]
@@ -203,15 +274,43 @@ async fn a_datagram_too_large_for_the_path_is_sent_on_a_stream() {
 #[tokio::test]
 async fn a_peer_is_reached_by_address_without_its_key_over_ipv4_and_ipv6() {
     let ca = ca();
-    let mut seed = start_at("[::]:0".parse().unwrap(), &identity(&ca), TransportSettings::default());
+    let mut seed = start_at(
+        "[::]:0".parse().unwrap(),
+        &identity(&ca),
+        TransportSettings::default(),
+    );
     let port = seed.transport.local_addr().port();
-    for (listen, at) in [("127.0.0.1:0", format!("127.0.0.1:{port}")), ("[::1]:0", format!("[::1]:{port}"))] {
-        let mut joiner = start_at(listen.parse().unwrap(), &identity(&ca), TransportSettings::default());
-        let to = Destination { key: None, addresses: vec![at.parse().unwrap()] };
-        joiner.transport.send(&to, Channel::Bulk, Bytes::from_static(b"join"));
-        let TransportEvent::Frame { peer, source, .. } = seed.next().await else { panic!("lost") };
-        assert_eq!((peer, source), (joiner.transport.public(), joiner.transport.local_addr()));
-        seed.transport.send(&Destination { key: Some(peer), addresses: Vec::new() }, Channel::Bulk, Bytes::from_static(b"granted"));
+    for (listen, at) in [
+        ("127.0.0.1:0", format!("127.0.0.1:{port}")),
+        ("[::1]:0", format!("[::1]:{port}")),
+    ] {
+        let mut joiner = start_at(
+            listen.parse().unwrap(),
+            &identity(&ca),
+            TransportSettings::default(),
+        );
+        let to = Destination {
+            key: None,
+            addresses: vec![at.parse().unwrap()],
+        };
+        joiner
+            .transport
+            .send(&to, Channel::Bulk, Bytes::from_static(b"join"));
+        let TransportEvent::Frame { peer, source, .. } = seed.next().await else {
+            panic!("lost")
+        };
+        assert_eq!(
+            (peer, source),
+            (joiner.transport.public(), joiner.transport.local_addr())
+        );
+        seed.transport.send(
+            &Destination {
+                key: Some(peer),
+                addresses: Vec::new(),
+            },
+            Channel::Bulk,
+            Bytes::from_static(b"granted"),
+        );
         assert_eq!(joiner.frame().await.2, Bytes::from_static(b"granted"));
     }
 }
@@ -240,8 +339,11 @@ async fn a_peer_with_a_certificate_of_another_ca_is_refused() {
     let (a, mut b) = (start(&ours), start(&ours));
     let other_ca_peer = start(&ca());
     other_ca_peer.send(&b, Channel::Ordered, &b"let me in"[..]);
-    b.wait_for_stats(|stats| stats.refused.contains_key(&ConnectionRefusal::OtherCa)).await;
-    other_ca_peer.wait_for_stats(|stats| stats.discarded.contains_key(&DiscardReason::Unreachable)).await;
+    b.wait_for_stats(|stats| stats.refused.contains_key(&ConnectionRefusal::OtherCa))
+        .await;
+    other_ca_peer
+        .wait_for_stats(|stats| stats.discarded.contains_key(&DiscardReason::Unreachable))
+        .await;
     a.send(&b, Channel::Ordered, &b"hello"[..]);
     assert_eq!(b.frame().await.2, Bytes::from_static(b"hello"));
     assert_eq!(b.transport.stats().open, 1);
@@ -252,20 +354,39 @@ async fn a_peer_with_an_unexpected_key_gets_no_frames() {
     let ca = ca();
     let (mut a, b) = (start(&ca), start(&ca));
     let unknown_key = PublicKey([9; 32]);
-    let to = Destination { key: Some(unknown_key), addresses: vec![b.transport.local_addr()] };
-    a.transport.send(&to, Channel::Ordered, Bytes::from_static(b"secret"));
-    assert_eq!(a.next().await, TransportEvent::Disconnected { peer: unknown_key });
+    let to = Destination {
+        key: Some(unknown_key),
+        addresses: vec![b.transport.local_addr()],
+    };
+    a.transport
+        .send(&to, Channel::Ordered, Bytes::from_static(b"secret"));
+    assert_eq!(
+        a.next().await,
+        TransportEvent::Disconnected { peer: unknown_key }
+    );
     let stats = a.transport.stats();
-    assert_eq!((stats.refused[&ConnectionRefusal::OtherKey], stats.discarded[&DiscardReason::Unreachable]), (1, 1));
+    assert_eq!(
+        (
+            stats.refused[&ConnectionRefusal::OtherKey],
+            stats.discarded[&DiscardReason::Unreachable]
+        ),
+        (1, 1)
+    );
     assert_eq!(b.transport.stats().received.ordered.frames, 0);
 }
 
 #[tokio::test]
 async fn a_node_refuses_a_connection_to_itself() {
     let a = start(&ca());
-    let to = Destination { key: None, addresses: vec![a.transport.local_addr()] };
-    a.transport.send(&to, Channel::Bulk, Bytes::from_static(b"join"));
-    let stats = a.wait_for_stats(|stats| stats.discarded.contains_key(&DiscardReason::Unreachable)).await;
+    let to = Destination {
+        key: None,
+        addresses: vec![a.transport.local_addr()],
+    };
+    a.transport
+        .send(&to, Channel::Bulk, Bytes::from_static(b"join"));
+    let stats = a
+        .wait_for_stats(|stats| stats.discarded.contains_key(&DiscardReason::Unreachable))
+        .await;
     assert!(stats.refused[&ConnectionRefusal::SelfConnection] >= 1);
     assert_eq!(stats.open, 0);
 }
@@ -275,14 +396,23 @@ async fn a_restarted_peer_at_the_same_address_gets_frames_again() {
     let ca = ca();
     let mut a = start(&ca);
     let its_identity = identity(&ca);
-    let mut b = start_at(loopback_address(), &its_identity, TransportSettings::default());
+    let mut b = start_at(
+        loopback_address(),
+        &its_identity,
+        TransportSettings::default(),
+    );
     let address = b.transport.local_addr();
     a.send(&b, Channel::Ordered, &b"before"[..]);
     b.frame().await;
     b.transport.abort().await;
     let mut b = start_at(address, &its_identity, TransportSettings::default());
     send_until_received(&a, &mut b, b"after").await;
-    assert_eq!(a.next().await, TransportEvent::Disconnected { peer: b.transport.public() });
+    assert_eq!(
+        a.next().await,
+        TransportEvent::Disconnected {
+            peer: b.transport.public()
+        }
+    );
 }
 
 #[tokio::test]
@@ -302,7 +432,9 @@ async fn a_connection_without_answers_is_given_up_long_before_its_idle_timeout()
             }
         }
     };
-    tokio::time::timeout(Duration::from_secs(30), disconnected).await.expect("the connection is closed");
+    tokio::time::timeout(Duration::from_secs(30), disconnected)
+        .await
+        .expect("the connection is closed");
 }
 
 /// A NAT between a client and one server.
@@ -316,7 +448,12 @@ struct Nat {
 impl Nat {
     async fn between(client: &Peer, server: &Peer) -> Nat {
         let inside = UdpSocket::bind(loopback_address()).await.unwrap();
-        Nat { inside, client: client.transport.local_addr(), server: server.transport.local_addr(), bytes: AtomicUsize::new(0) }
+        Nat {
+            inside,
+            client: client.transport.local_addr(),
+            server: server.transport.local_addr(),
+            bytes: AtomicUsize::new(0),
+        }
     }
 
     /// Passes packets through a new port until `work` is done. It drops earlier packets.
@@ -342,10 +479,17 @@ impl Nat {
 async fn probe(client: &mut Peer, server: &mut Peer, to: &Destination, number: u8) {
     let mut frame = vec![7; 128];
     frame[50] = number;
-    client.transport.send(to, Channel::Datagram, frame.clone().into());
+    client
+        .transport
+        .send(to, Channel::Datagram, frame.clone().into());
     while server.frame().await.2 != frame {}
-    let back = Destination { key: Some(client.transport.public()), addresses: Vec::new() };
-    server.transport.send(&back, Channel::Datagram, frame.clone().into());
+    let back = Destination {
+        key: Some(client.transport.public()),
+        addresses: Vec::new(),
+    };
+    server
+        .transport
+        .send(&back, Channel::Datagram, frame.clone().into());
     assert_eq!(client.frame().await.2, frame);
 }
 
@@ -355,7 +499,10 @@ async fn probes_through_a_nat_are_compact_and_outlast_a_new_mapping_and_an_outag
     let mut ship = start(&ca);
     let mut voter = start(&ca);
     let nat = Nat::between(&ship, &voter).await;
-    let to = Destination { addresses: vec![nat.inside.local_addr().unwrap()], ..voter.destination() };
+    let to = Destination {
+        addresses: vec![nat.inside.local_addr().unwrap()],
+        ..voter.destination()
+    };
     for _ in 0..2 {
         nat.with_new_mapping(async {
             for number in 0..250 {
@@ -370,13 +517,20 @@ async fn probes_through_a_nat_are_compact_and_outlast_a_new_mapping_and_an_outag
 
     // Only the ship notices the outage, so the voter keeps the old connection.
     let outage = async {
-        while tokio::time::timeout(Duration::from_millis(100), ship.incoming.recv()).await.is_err() {
-            ship.transport.send(&to, Channel::Datagram, Bytes::from_static(b"lost"));
+        while tokio::time::timeout(Duration::from_millis(100), ship.incoming.recv())
+            .await
+            .is_err()
+        {
+            ship.transport
+                .send(&to, Channel::Datagram, Bytes::from_static(b"lost"));
         }
     };
-    tokio::time::timeout(TIMEOUT, outage).await.expect("the ship gives the connection up");
+    tokio::time::timeout(TIMEOUT, outage)
+        .await
+        .expect("the ship gives the connection up");
     tokio::time::sleep(Duration::from_millis(100)).await;
-    nat.with_new_mapping(probe(&mut ship, &mut voter, &to, 0)).await;
+    nat.with_new_mapping(probe(&mut ship, &mut voter, &to, 0))
+        .await;
 }
 
 #[tokio::test]
@@ -384,11 +538,19 @@ async fn a_connection_from_a_restarted_peer_replaces_the_old_one() {
     let ca = ca();
     let mut a = start(&ca);
     let its_identity = identity(&ca);
-    let mut b = start_at(loopback_address(), &its_identity, TransportSettings::default());
+    let mut b = start_at(
+        loopback_address(),
+        &its_identity,
+        TransportSettings::default(),
+    );
     a.send(&b, Channel::Ordered, &b"before"[..]);
     b.frame().await;
     b.transport.abort().await;
-    let mut b = start_at(loopback_address(), &its_identity, TransportSettings::default());
+    let mut b = start_at(
+        loopback_address(),
+        &its_identity,
+        TransportSettings::default(),
+    );
     b.send(&a, Channel::Ordered, &b"back"[..]);
     assert_eq!(a.frame().await.2, Bytes::from_static(b"back"));
     a.send(&b, Channel::Ordered, &b"welcome"[..]);
@@ -411,14 +573,24 @@ async fn a_closed_transport_notifies_its_peers_and_frees_its_port() {
 async fn binding_to_an_address_in_use_fails_with_that_address() {
     let ca = ca();
     let a = start(&ca);
-    let error = Transport::bind(a.transport.local_addr(), &identity(&ca), TransportSettings::default()).unwrap_err();
-    assert!(matches!(error, BindError::Address { address, .. } if address == a.transport.local_addr()));
+    let error = Transport::bind(
+        a.transport.local_addr(),
+        &identity(&ca),
+        TransportSettings::default(),
+    )
+    .unwrap_err();
+    assert!(
+        matches!(error, BindError::Address { address, .. } if address == a.transport.local_addr())
+    );
 }
 
 #[tokio::test]
 async fn a_flood_of_frames_uses_bounded_memory_on_both_sides() {
     let ca = ca();
-    let settings = TransportSettings { inbox: 8, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        inbox: 8,
+        ..TransportSettings::default()
+    };
     let mut victim = start_at(loopback_address(), &identity(&ca), settings);
     let (flood, quiet) = (start(&ca), start(&ca));
     flood.send(&victim, Channel::Ordered, &b"first"[..]);
@@ -432,7 +604,11 @@ async fn a_flood_of_frames_uses_bounded_memory_on_both_sides() {
     let stats = flood.transport.stats();
     let queued = (stats.sent.ordered.bytes + stats.sent.bulk.bytes) as usize;
     assert!(stats.discarded[&DiscardReason::QueueFull] > 0, "{stats:?}");
-    assert!(queued < 40 << 20, "{queued} of {} bytes were queued", 2 * sent * frame.len());
+    assert!(
+        queued < 40 << 20,
+        "{queued} of {} bytes were queued",
+        2 * sent * frame.len()
+    );
     // Frames of another peer arrive as soon as the node reads its inbox again.
     quiet.send(&victim, Channel::Ordered, &b"quiet"[..]);
     let receive_from_quiet = async {
@@ -442,13 +618,18 @@ async fn a_flood_of_frames_uses_bounded_memory_on_both_sides() {
             }
         }
     };
-    tokio::time::timeout(TIMEOUT, receive_from_quiet).await.unwrap();
+    tokio::time::timeout(TIMEOUT, receive_from_quiet)
+        .await
+        .unwrap();
 }
 
 #[tokio::test]
 async fn the_inbox_is_limited_in_bytes_and_no_ordered_frame_is_lost() {
     let ca = ca();
-    let settings = TransportSettings { inbox_bytes: 1 << 20, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        inbox_bytes: 1 << 20,
+        ..TransportSettings::default()
+    };
     let mut victim = start_at(loopback_address(), &identity(&ca), settings);
     let flood = start(&ca);
     flood.send(&victim, Channel::Ordered, &b"first"[..]);
@@ -461,7 +642,10 @@ async fn the_inbox_is_limited_in_bytes_and_no_ordered_frame_is_lost() {
     victim.wait_for_stats(full).await;
     tokio::time::sleep(Duration::from_millis(300)).await;
     let read = victim.transport.stats().received.ordered.frames;
-    assert!(read <= 1 + 4 + 1, "four frames fit and one waits for space: {read}");
+    assert!(
+        read <= 1 + 4 + 1,
+        "four frames fit and one waits for space: {read}"
+    );
     for _ in 0..sent {
         assert_eq!(victim.frame().await.2, frame);
     }
@@ -478,7 +662,9 @@ async fn blocked_peers_get_no_frames_until_the_filter_is_healed() {
     a.send(&c, Channel::Ordered, &b"inside"[..]);
     assert_eq!(c.frame().await.2, Bytes::from_static(b"inside"));
     b.send(&a, Channel::Ordered, &b"blocked too"[..]);
-    let stats = a.wait_for_stats(|stats| stats.discarded.get(&DiscardReason::Blocked) == Some(&2)).await;
+    let stats = a
+        .wait_for_stats(|stats| stats.discarded.get(&DiscardReason::Blocked) == Some(&2))
+        .await;
     assert_eq!(stats.received.ordered.frames, 0);
     a.transport.filter().heal();
     a.send(&b, Channel::Ordered, &b"after"[..]);
@@ -487,30 +673,63 @@ async fn blocked_peers_get_no_frames_until_the_filter_is_healed() {
 
 #[tokio::test]
 async fn frames_for_an_unused_address_are_discarded() {
-    let settings = TransportSettings { handshake_timeout: Duration::from_millis(50), ..TransportSettings::default() };
+    let settings = TransportSettings {
+        handshake_timeout: Duration::from_millis(50),
+        ..TransportSettings::default()
+    };
     let mut a = start_at(loopback_address(), &identity(&ca()), settings);
     let unused = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let unknown_key = PublicKey([9; 32]);
-    let to = Destination { key: Some(unknown_key), addresses: vec![unused.local_addr().unwrap()] };
-    a.transport.send(&to, Channel::Ordered, Bytes::from_static(b"anyone?"));
-    assert_eq!(a.next().await, TransportEvent::Disconnected { peer: unknown_key });
-    assert_eq!(a.transport.stats().discarded[&DiscardReason::Unreachable], 1);
+    let to = Destination {
+        key: Some(unknown_key),
+        addresses: vec![unused.local_addr().unwrap()],
+    };
+    a.transport
+        .send(&to, Channel::Ordered, Bytes::from_static(b"anyone?"));
+    assert_eq!(
+        a.next().await,
+        TransportEvent::Disconnected { peer: unknown_key }
+    );
+    assert_eq!(
+        a.transport.stats().discarded[&DiscardReason::Unreachable],
+        1
+    );
 }
 
 #[tokio::test]
 async fn an_unanswered_dial_is_reported_after_it_ended() {
-    let settings = TransportSettings { handshake_timeout: Duration::from_millis(50), ..TransportSettings::default() };
+    let settings = TransportSettings {
+        handshake_timeout: Duration::from_millis(50),
+        ..TransportSettings::default()
+    };
     let mut a = start_at(loopback_address(), &identity(&ca()), settings);
     let unused = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let unknown_key = PublicKey([9; 32]);
-    let to = Destination { key: Some(unknown_key), addresses: vec![unused.local_addr().unwrap()] };
-    let ping = || a.transport.send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
-    assert_eq!((ping(), ping()), (SendOutcome::NotSent, SendOutcome::NotSent));
+    let to = Destination {
+        key: Some(unknown_key),
+        addresses: vec![unused.local_addr().unwrap()],
+    };
+    let ping = || {
+        a.transport
+            .send(&to, Channel::Datagram, Bytes::from_static(b"ping"))
+    };
+    assert_eq!(
+        (ping(), ping()),
+        (SendOutcome::NotSent, SendOutcome::NotSent)
+    );
     assert_eq!(
         (a.next().await, a.next().await),
-        (TransportEvent::Disconnected { peer: unknown_key }, TransportEvent::DialUnanswered { peer: unknown_key })
+        (
+            TransportEvent::Disconnected { peer: unknown_key },
+            TransportEvent::DialUnanswered { peer: unknown_key }
+        )
     );
-    assert_eq!(a.transport.send(&to, Channel::Datagram, Bytes::from_static(b"ping")), SendOutcome::Dropped, "its address is in backoff");
+    assert_eq!(
+        a.transport
+            .send(&to, Channel::Datagram, Bytes::from_static(b"ping")),
+        SendOutcome::Dropped,
+        "its address is in backoff"
+    );
 }
 
 /// Sends one frame from each peer to `hub` concurrently, and waits until all have arrived.
@@ -529,67 +748,144 @@ async fn all_frames_arrive(hub: &mut Peer, peers: &[Peer]) {
 #[tokio::test]
 async fn a_busy_peer_is_dialed_again_and_no_frame_is_lost() {
     let ca = ca();
-    let settings = TransportSettings { max_handshakes: 1, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        max_handshakes: 1,
+        ..TransportSettings::default()
+    };
     let mut busy = start_at(loopback_address(), &identity(&ca), settings);
     let peers: Vec<Peer> = (0..12).map(|_| start(&ca)).collect();
     all_frames_arrive(&mut busy, &peers).await;
-    assert!(busy.transport.stats().refused.contains_key(&ConnectionRefusal::TooMany));
-    assert!(peers.iter().all(|peer| peer.transport.stats().dial_failures == 0), "a busy peer does not count as failed");
+    assert!(
+        busy.transport
+            .stats()
+            .refused
+            .contains_key(&ConnectionRefusal::TooMany)
+    );
+    assert!(
+        peers
+            .iter()
+            .all(|peer| peer.transport.stats().dial_failures == 0),
+        "a busy peer does not count as failed"
+    );
 }
 
 #[tokio::test]
 async fn nodes_with_a_shared_limit_never_overload_a_peer_with_handshakes() {
     let ca = ca();
-    let few = TransportSettings { max_handshakes: 4, ..TransportSettings::default() };
+    let few = TransportSettings {
+        max_handshakes: 4,
+        ..TransportSettings::default()
+    };
     let mut hub = start_at(loopback_address(), &identity(&ca), few);
-    let paced = TransportSettings { shared_handshake_limit: Some(HandshakeLimit::new(1)), ..TransportSettings::default() };
-    let peers: Vec<Peer> = (0..24).map(|_| start_at(loopback_address(), &identity(&ca), paced.clone())).collect();
+    let paced = TransportSettings {
+        shared_handshake_limit: Some(HandshakeLimit::new(1)),
+        ..TransportSettings::default()
+    };
+    let peers: Vec<Peer> = (0..24)
+        .map(|_| start_at(loopback_address(), &identity(&ca), paced.clone()))
+        .collect();
     // A peer that does not answer does not delay the others.
     let unused = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-    let dead = Destination { key: Some(PublicKey([9; 32])), addresses: vec![unused.local_addr().unwrap()] };
-    peers[0].transport.send(&dead, Channel::Ordered, Bytes::from_static(b"anyone?"));
+    let dead = Destination {
+        key: Some(PublicKey([9; 32])),
+        addresses: vec![unused.local_addr().unwrap()],
+    };
+    peers[0]
+        .transport
+        .send(&dead, Channel::Ordered, Bytes::from_static(b"anyone?"));
     all_frames_arrive(&mut hub, &peers).await;
-    assert_eq!(hub.transport.stats().refused.get(&ConnectionRefusal::TooMany), None, "there were more handshakes than the limit");
+    assert_eq!(
+        hub.transport
+            .stats()
+            .refused
+            .get(&ConnectionRefusal::TooMany),
+        None,
+        "there were more handshakes than the limit"
+    );
 }
 
 /// This happens after a power failure, when all members connect to the few voters.
 #[tokio::test]
 async fn more_peers_than_the_connection_limit_can_send_frames_in_turn() {
     let ca = ca();
-    let settings = TransportSettings { max_connections: 4, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        max_connections: 4,
+        ..TransportSettings::default()
+    };
     let mut hub = start_at(loopback_address(), &identity(&ca), settings);
     let peers: Vec<Peer> = (0..10).map(|_| start(&ca)).collect();
     all_frames_arrive(&mut hub, &peers).await;
-    assert!(hub.transport.stats().open < peers.len(), "idle connections were closed");
+    assert!(
+        hub.transport.stats().open < peers.len(),
+        "idle connections were closed"
+    );
 }
 
 #[tokio::test]
 async fn an_essential_peer_replaces_a_less_important_connection() {
     let ca = ca();
-    let settings = TransportSettings { max_connections: 4, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        max_connections: 4,
+        ..TransportSettings::default()
+    };
     let mut hub = start_at(loopback_address(), &identity(&ca), settings);
     let neighbors: Vec<Peer> = (0..2).map(|_| start(&ca)).collect();
-    let keys: Vec<PublicKey> = neighbors.iter().map(|peer| peer.transport.public()).collect();
-    hub.transport.set_peer_priorities(move |key| if keys.contains(key) { PeerPriority::Essential } else { PeerPriority::Member });
+    let keys: Vec<PublicKey> = neighbors
+        .iter()
+        .map(|peer| peer.transport.public())
+        .collect();
+    hub.transport.set_peer_priorities(move |key| {
+        if keys.contains(key) {
+            PeerPriority::Essential
+        } else {
+            PeerPriority::Member
+        }
+    });
     let others: Vec<Peer> = (0..4).map(|_| start(&ca)).collect();
     all_frames_arrive(&mut hub, &others).await;
     all_frames_arrive(&mut hub, &neighbors).await;
-    hub.wait_for_stats(|_| others.iter().map(|peer| peer.transport.stats().open).sum::<usize>() == 2).await;
+    hub.wait_for_stats(|_| {
+        others
+            .iter()
+            .map(|peer| peer.transport.stats().open)
+            .sum::<usize>()
+            == 2
+    })
+    .await;
     all_frames_arrive(&mut hub, &others).await;
     for neighbor in &neighbors {
         let stats = neighbor.transport.stats();
-        assert_eq!((stats.dialed, stats.busy_peers, stats.open), (1, 0, 1), "the peer is not refused and keeps its connection");
+        assert_eq!(
+            (stats.dialed, stats.busy_peers, stats.open),
+            (1, 0, 1),
+            "the peer is not refused and keeps its connection"
+        );
     }
 }
 
 #[tokio::test]
 async fn connections_of_members_behind_nat_do_not_count_for_the_limit() {
     let ca = ca();
-    let settings = TransportSettings { max_connections: 2, ..TransportSettings::default() };
+    let settings = TransportSettings {
+        max_connections: 2,
+        ..TransportSettings::default()
+    };
     let mut hub = start_at(loopback_address(), &identity(&ca), settings);
-    let (behind_nat, others): (Vec<Peer>, Vec<Peer>) = ((0..5).map(|_| start(&ca)).collect(), (0..2).map(|_| start(&ca)).collect());
-    let keys: Vec<PublicKey> = behind_nat.iter().map(|peer| peer.transport.public()).collect();
-    hub.transport.set_peer_priorities(move |key| if keys.contains(key) { PeerPriority::BehindNat } else { PeerPriority::Member });
+    let (behind_nat, others): (Vec<Peer>, Vec<Peer>) = (
+        (0..5).map(|_| start(&ca)).collect(),
+        (0..2).map(|_| start(&ca)).collect(),
+    );
+    let keys: Vec<PublicKey> = behind_nat
+        .iter()
+        .map(|peer| peer.transport.public())
+        .collect();
+    hub.transport.set_peer_priorities(move |key| {
+        if keys.contains(key) {
+            PeerPriority::BehindNat
+        } else {
+            PeerPriority::Member
+        }
+    });
     all_frames_arrive(&mut hub, &behind_nat[..3]).await;
     all_frames_arrive(&mut hub, &others).await;
     all_frames_arrive(&mut hub, &behind_nat[3..]).await;

@@ -52,28 +52,54 @@ impl ReplicatedData for Counter {
 
 /// One voter, and three other hosts.
 async fn cluster() -> TestCluster {
-    let options = TestClusterOptions::new(4).voters(1).configure(|_, node| node.raft_group(InstalledGroup::new(GROUP, Counter(0))));
+    let options = TestClusterOptions::new(4)
+        .voters(1)
+        .configure(|_, node| node.raft_group(InstalledGroup::new(GROUP, Counter(0))));
     let cluster = options.start().await.unwrap();
-    let outcome = cluster.node("node1").unwrap().propose_to_group(GROUP, b"first".to_vec()).await;
-    assert!(matches!(outcome, GroupOutcome::Applied { .. }), "{outcome:?}");
+    let outcome = cluster
+        .node("node1")
+        .unwrap()
+        .propose_to_group(GROUP, b"first".to_vec())
+        .await;
+    assert!(
+        matches!(outcome, GroupOutcome::Applied { .. }),
+        "{outcome:?}"
+    );
     cluster
 }
 
 #[tokio::test]
-#[expect(clippy::await_holding_lock, reason = "only the thread of the group waits for it")]
+#[expect(
+    clippy::await_holding_lock,
+    reason = "only the thread of the group waits for it"
+)]
 async fn a_group_that_waits_for_its_disk_delays_neither_membership_nor_other_groups() {
     let (mut cluster, disk) = (cluster().await, DISK.write().unwrap());
     let voter = cluster.node("node1").unwrap().clone();
     let proposer = voter.clone();
     tokio::spawn(async move { proposer.propose_to_group(GROUP, b"wait".to_vec()).await });
-    within("the command is being applied", WAITING.acquire()).await.unwrap().forget();
+    within("the command is being applied", WAITING.acquire())
+        .await
+        .unwrap()
+        .forget();
 
     voter.region("global").put("key", "value").await.unwrap();
     cluster.kill("node4").await.unwrap();
-    cluster.wait_for("node4 is removed", |views| views.values().all(|view| view.cluster_state.members().len() == 3)).await.unwrap();
+    cluster
+        .wait_for("node4 is removed", |views| {
+            views
+                .values()
+                .all(|view| view.cluster_state.members().len() == 3)
+        })
+        .await
+        .unwrap();
 
     drop(disk);
-    assert_eq!(voter.read_group(GROUP).await, Some(Counter(2)), "the command is applied once, although it was repeated");
+    assert_eq!(
+        voter.read_group(GROUP).await,
+        Some(Counter(2)),
+        "the command is applied once, although it was repeated"
+    );
     cluster.stop().await;
 }
 
@@ -81,9 +107,20 @@ async fn a_group_that_waits_for_its_disk_delays_neither_membership_nor_other_gro
 async fn a_panic_on_the_thread_of_a_group_stops_only_that_group() {
     let cluster = cluster().await;
     let voter = cluster.node("node1").unwrap();
-    assert_eq!(voter.propose_to_group(GROUP, b"panic".to_vec()).await, GroupOutcome::Unknown);
-    let error = voter.query(|machine| machine.groups().find(|status| status.group == GROUP)?.error).await.unwrap();
-    assert!(error.as_ref().is_some_and(|error| error.contains("panicked")), "{error:?}");
+    assert_eq!(
+        voter.propose_to_group(GROUP, b"panic".to_vec()).await,
+        GroupOutcome::Unknown
+    );
+    let error = voter
+        .query(|machine| machine.groups().find(|status| status.group == GROUP)?.error)
+        .await
+        .unwrap();
+    assert!(
+        error
+            .as_ref()
+            .is_some_and(|error| error.contains("panicked")),
+        "{error:?}"
+    );
     voter.region("global").put("key", "value").await.unwrap();
     cluster.stop().await;
 }

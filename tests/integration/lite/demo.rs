@@ -26,20 +26,37 @@ fn the_three_things_to_try_work() {
     let mut lite = Lite::start(&["--demo"]);
     let dns = lite.dns("dns1");
     let resolve = |hosts: &[&str]| resolve_until(dns, "web.service.hive A", hosts);
-    assert_eq!(lite.printed("  dig "), format!("@127.0.0.1 -p {} +short web.service.hive", dns.port()));
+    assert_eq!(
+        lite.printed("  dig "),
+        format!("@127.0.0.1 -p {} +short web.service.hive", dns.port())
+    );
     resolve(&["127.0.1.1", "127.0.1.2", "127.0.1.3"]);
     let web1 = lite.printed("  curl -X POST http://").replace("/fail", "");
     post(&web1, "/fail");
     resolve(&["127.0.1.2", "127.0.1.3"]);
-    wait_for(&mut lite, "problems", "the health check of the service `web`");
+    wait_for(
+        &mut lite,
+        "problems",
+        "the health check of the service `web`",
+    );
     post(&web1, "/recover");
     resolve(&["127.0.1.1", "127.0.1.2", "127.0.1.3"]);
 
-    let [kill, services, stream, run] = ["kill", "hivemind services", "hivemind stream", "hivemind run"]
-        .map(|start| start.to_owned() + &lite.printed(&format!("  {start}")));
+    let [kill, services, stream, run] = [
+        "kill",
+        "hivemind services",
+        "hivemind stream",
+        "hivemind run",
+    ]
+    .map(|start| start.to_owned() + &lite.printed(&format!("  {start}")));
     lite.type_and_expect(&kill, "killed web2");
     resolve(&["127.0.1.1", "127.0.1.3"]);
-    lite.wait_for_output(&services, |table| table.lines().any(|row| row.contains("web2") && row.contains("failed")).then_some(()));
+    lite.wait_for_output(&services, |table| {
+        table
+            .lines()
+            .any(|row| row.contains("web2") && row.contains("failed"))
+            .then_some(())
+    });
     wait_for(&mut lite, &stream, "billing");
     wait_for(&mut lite, &run, "db1");
     lite.quit();
@@ -55,8 +72,16 @@ fn a_site_and_a_ship_serve_their_own_hosts_while_their_links_are_cut() {
     lite.type_and_expect("isolate bergen aurora", "isolated bergen, aurora");
     wait_for(&mut lite, "members --site bergen", "cut off");
     wait_for(&mut lite, "history web2", "is cut off from the voters");
-    wait_for(&mut lite, "hivemind leave web2 2>&1", "may have queued events");
-    for (dns, own) in [(oslo, "127.0.1.1"), (bergen, "127.0.1.2"), (aurora, "127.0.1.3")] {
+    wait_for(
+        &mut lite,
+        "hivemind leave web2 2>&1",
+        "may have queued events",
+    );
+    for (dns, own) in [
+        (oslo, "127.0.1.1"),
+        (bergen, "127.0.1.2"),
+        (aurora, "127.0.1.3"),
+    ] {
         resolve_until(dns, "web.service.hive A", &[own]);
     }
 
@@ -72,12 +97,24 @@ fn the_features_of_the_readme_work_at_the_prompt_and_after_a_restart() {
     let mut lite = Lite::start(&arguments);
     for (command, text) in [
         ("kv show settings/colour", "blue"),
-        ("kv set settings/colour 'dark green' && hivemind kv show settings/colour", "dark green"),
-        ("kv set --region eu a b && hivemind kv list --region eu", "a"),
+        (
+            "kv set settings/colour 'dark green' && hivemind kv show settings/colour",
+            "dark green",
+        ),
+        (
+            "kv set --region eu a b && hivemind kv list --region eu",
+            "a",
+        ),
         ("stream watch orders --from start --count 1", "eu.created"),
         ("app show shop", "EUR"),
-        ("srv set dm host1 http=http://localhost:1/ && hivemind srv list dm", "host1"),
-        ("hook create srv/dm first http://127.0.0.1:1/ && hivemind hook list", "127.0.0.1:1"),
+        (
+            "srv set dm host1 http=http://localhost:1/ && hivemind srv list dm",
+            "host1",
+        ),
+        (
+            "hook create srv/dm first http://127.0.0.1:1/ && hivemind hook list",
+            "127.0.0.1:1",
+        ),
         ("token create", "hm1-"),
         ("lock job -- echo locked", "locked"),
         ("run --on 'web*' -- echo done", "web3"),
@@ -87,10 +124,17 @@ fn the_features_of_the_readme_work_at_the_prompt_and_after_a_restart() {
         wait_for(&mut lite, command, text);
     }
     let syslog = lite.printed("voter1 takes syslog messages at ");
-    UnixDatagram::unbound().unwrap().send_to(b"<11>backup: it has failed", syslog).unwrap();
+    UnixDatagram::unbound()
+        .unwrap()
+        .send_to(b"<11>backup: it has failed", syslog)
+        .unwrap();
     wait_for(&mut lite, "logs --program backup", "it has failed");
     lite.output_of("drain web3");
-    resolve_until(lite.dns("dns1"), "web.service.hive A", &["127.0.1.1", "127.0.1.2"]);
+    resolve_until(
+        lite.dns("dns1"),
+        "web.service.hive A",
+        &["127.0.1.1", "127.0.1.2"],
+    );
     lite.output_of("service create cache --port 6379");
     resolve_until(lite.dns("dns1"), "cache.service.hive A", &["127.0.0.1"]);
     wait_for(&mut lite, "hivemind status", "voter1");

@@ -17,8 +17,14 @@ fn start(hosts: &Hosts, more: &[&str]) -> Lite {
 
 fn small() -> Hosts {
     Hosts::new(&[
-        ("web1.toml", "addresses = ['10.0.0.11']\n[[service]]\nname = 'web'\nport = 8080\n"),
-        ("web2.toml", "addresses = ['10.0.0.12']\n[[service]]\nname = 'web'\nport = 8080\n"),
+        (
+            "web1.toml",
+            "addresses = ['10.0.0.11']\n[[service]]\nname = 'web'\nport = 8080\n",
+        ),
+        (
+            "web2.toml",
+            "addresses = ['10.0.0.12']\n[[service]]\nname = 'web'\nport = 8080\n",
+        ),
     ])
 }
 
@@ -28,10 +34,20 @@ fn both_dns_servers_answer_from_the_example_files() {
     let lite = Lite::start(&[&["--hosts", folder.to_str().unwrap()], &ZONES[..]].concat());
     for server in [lite.dns("dns1"), lite.dns("dns2")] {
         assert_eq!(resolve(server, "web1.node.hive A"), ["10.0.0.11"]);
-        assert_eq!(resolve(server, "web.service.hive A"), ["10.0.0.11", "10.0.0.12", "10.0.0.13"]);
-        let services = ["1 1 8080 web1.node.hive.", "1 1 8080 web2.node.hive.", "1 1 8080 web3.node.hive."];
+        assert_eq!(
+            resolve(server, "web.service.hive A"),
+            ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
+        );
+        let services = [
+            "1 1 8080 web1.node.hive.",
+            "1 1 8080 web2.node.hive.",
+            "1 1 8080 web3.node.hive.",
+        ];
         assert_eq!(resolve(server, "_web._tcp.service.hive SRV"), services);
-        assert_eq!(resolve(server, "+tcp blog.example.org CNAME"), ["web1.node.hive."]);
+        assert_eq!(
+            resolve(server, "+tcp blog.example.org CNAME"),
+            ["web1.node.hive."]
+        );
         assert_eq!(resolve(server, "nobody.node.hive A"), [""; 0]);
     }
     lite.quit();
@@ -58,17 +74,35 @@ fn editing_adding_and_removing_files_changes_the_answers() {
 
     hosts.write("web2.toml", "addresses = ['10.0.0.12']\nadress = 1\n");
     lite.expect_message("web2.toml:2: adress: ");
-    lite.wait_for_output("status", |text| text.contains("web2.toml:2: adress: ").then_some(()));
-    assert_eq!(resolve(server, "web2.node.hive A"), ["10.0.0.12"], "the last valid version stays active");
+    lite.wait_for_output("status", |text| {
+        text.contains("web2.toml:2: adress: ").then_some(())
+    });
+    assert_eq!(
+        resolve(server, "web2.node.hive A"),
+        ["10.0.0.12"],
+        "the last valid version stays active"
+    );
     hosts.write("web2.toml", "addresses = ['10.0.0.13']\n");
     resolve_until(server, "web2.node.hive A", &["10.0.0.13"]);
 
-    hosts.write("web1.toml", "[[dns]]\nname = 'blog.example.org'\ntype = 'CNAME'\ndata = 'web2.node.hive.'\n");
+    hosts.write(
+        "web1.toml",
+        "[[dns]]\nname = 'blog.example.org'\ntype = 'CNAME'\ndata = 'web2.node.hive.'\n",
+    );
     resolve_until(server, "blog.example.org CNAME", &["web2.node.hive."]);
-    hosts.write("web3.toml", "[[dns]]\nname = 'blog.example.org'\ntype = 'A'\ndata = '10.0.0.66'\n");
-    lite.wait_for_output("status", |text| text.lines().any(|line| line.contains("dns1: ") && line.contains("web3")).then_some(()));
+    hosts.write(
+        "web3.toml",
+        "[[dns]]\nname = 'blog.example.org'\ntype = 'A'\ndata = '10.0.0.66'\n",
+    );
+    lite.wait_for_output("status", |text| {
+        text.lines()
+            .any(|line| line.contains("dns1: ") && line.contains("web3"))
+            .then_some(())
+    });
     hosts.remove("web3.toml");
-    lite.wait_for_output("status", |text| text.contains("problems   none").then_some(()));
+    lite.wait_for_output("status", |text| {
+        text.contains("problems   none").then_some(())
+    });
     lite.quit();
 }
 
@@ -86,18 +120,27 @@ fn a_stopped_host_disappears_from_dns_and_returns_after_a_start() {
     lite.type_and_expect("start web1", "started web1, member ");
     resolve_until(server, "web1.node.hive A", &["10.0.0.11"]);
     let second = lite.row("members", "web1")[1].clone();
-    assert_ne!(first, second, "it was removed as failed, so it joined as a new member");
+    assert_ne!(
+        first, second,
+        "it was removed as failed, so it joined as a new member"
+    );
     lite.type_and_expect_error("start web1", "error: web1 is already running");
 
     lite.type_and_expect("leave web1", "`start web1`");
     resolve_until(server, "web1.node.hive A", &[]);
-    assert_eq!(lite.row("members", "web1")[1..], ["-", "host", &lite.row("members", "web1")[3], "left", "-"]);
+    assert_eq!(
+        lite.row("members", "web1")[1..],
+        ["-", "host", &lite.row("members", "web1")[3], "left", "-"]
+    );
     hosts.write("web1.toml", "addresses = ['10.0.0.14']\n");
     lite.expect_message("web1 is not running; `start web1` ");
     lite.type_and_expect("start web1", "started web1, member ");
     resolve_until(server, "web1.node.hive A", &["10.0.0.14"]);
     let events = lite.output_of("events");
-    for event in [format!("web1 ({first}) was removed as failed"), format!("web1 ({second}) left the cluster")] {
+    for event in [
+        format!("web1 ({first}) was removed as failed"),
+        format!("web1 ({second}) left the cluster"),
+    ] {
         assert!(events.contains(&event), "{event} in\n{events}");
     }
     lite.quit();
@@ -124,19 +167,34 @@ fn without_a_majority_of_voters_dns_continues_and_the_status_is_degraded() {
     let server = lite.dns("dns1");
     assert!(lite.output_of("status").starts_with("cluster    ok\n"));
     lite.type_and_expect("isolate voter1 voter2", "`heal`");
-    lite.wait_for_output("status", |text| text.starts_with("cluster    degraded (").then_some(()));
-    assert_eq!(resolve(server, "web.service.hive A"), ["10.0.0.11", "10.0.0.12"]);
+    lite.wait_for_output("status", |text| {
+        text.starts_with("cluster    degraded (").then_some(())
+    });
+    assert_eq!(
+        resolve(server, "web.service.hive A"),
+        ["10.0.0.11", "10.0.0.12"]
+    );
     hosts.write("web1.toml", "addresses = ['10.0.0.99']\n");
     resolve_until(server, "web1.node.hive A", &["10.0.0.99"]);
     lite.type_and_expect_error("leave web1", "error: web1 cannot leave the cluster: ");
-    lite.wait_for_output("members", |text| text.lines().any(|line| line.starts_with("voter1") && line.contains("isolated")).then_some(()));
+    lite.wait_for_output("members", |text| {
+        text.lines()
+            .any(|line| line.starts_with("voter1") && line.contains("isolated"))
+            .then_some(())
+    });
     lite.type_and_expect("heal", "healed");
-    lite.wait_for_output("status", |text| text.starts_with("cluster    ok\n").then_some(()));
+    lite.wait_for_output("status", |text| {
+        text.starts_with("cluster    ok\n").then_some(())
+    });
     assert_eq!(resolve(server, "web1.node.hive A"), ["10.0.0.99"]);
 
     lite.type_and_expect("leave voter3", "`start voter3`");
     let started = lite.type_and_read("start voter3", "started voter3, member ");
-    assert_eq!(started, lite.row("members", "voter3")[1], "a voter that has left joins as a new member");
+    assert_eq!(
+        started,
+        lite.row("members", "voter3")[1],
+        "a voter that has left joins as a new member"
+    );
     lite.quit();
 }
 
@@ -147,7 +205,9 @@ fn a_restart_with_a_data_folder_keeps_the_members_and_config_versions() {
     let home = data.path().join("home");
     let with_data = ["--data-dir", home.to_str().unwrap()];
     let ids = |lite: &mut Lite| -> Vec<String> {
-        ["voter1", "voter2", "voter3", "dns1", "dns2", "web1", "web2"].map(|name| lite.row("members", name)[1].clone()).into()
+        ["voter1", "voter2", "voter3", "dns1", "dns2", "web1", "web2"]
+            .map(|name| lite.row("members", name)[1].clone())
+            .into()
     };
     let seq = |lite: &mut Lite| -> u64 { lite.row("configs", "web1")[2].parse().unwrap() };
     let mut lite = start(&hosts, &with_data);
@@ -219,42 +279,99 @@ fn a_temporary_data_folder_is_always_removed() {
     assert_eq!(left(), 0);
 }
 
-hivemind_test_support::test_each_release!(the_released_folder_continues_with_its_members_and_records);
+hivemind_test_support::test_each_release!(
+    the_released_folder_continues_with_its_members_and_records
+);
 
 fn the_released_folder_continues_with_its_members_and_records(commit: &str) {
     let folder = released::unpack(commit);
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     // What lite itself stores. The tests of hivemind-node compare the formats of the nodes.
-    let own_files = |data: &str| released::sh(folder.path(), &format!("cd {data}; cat format; ls . ca; sed 's/:[0-9]*$//' addresses"));
+    let own_files = |data: &str| {
+        released::sh(
+            folder.path(),
+            &format!("cd {data}; cat format; ls . ca; sed 's/:[0-9]*$//' addresses"),
+        )
+    };
     let released_files = own_files("data");
-    let lite = Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("data")], &ZONES[..]].concat());
+    let lite = Lite::start(
+        &[
+            &["--hosts", &path("hosts.d"), "--data-dir", &path("data")],
+            &ZONES[..],
+        ]
+        .concat(),
+    );
     let get = |path: &str| http::until::<Value>(lite.http(), path, |_| true);
-    let line = |member: &Value| format!("{} {}", member["name"].as_str().unwrap(), member["public_key"].as_str().unwrap());
+    let line = |member: &Value| {
+        format!(
+            "{} {}",
+            member["name"].as_str().unwrap(),
+            member["public_key"].as_str().unwrap()
+        )
+    };
     let keys = fs::read_to_string(path("keys.txt")).unwrap();
     let keys: BTreeSet<String> = keys.lines().map(str::to_owned).collect();
     http::until::<Value>(lite.http(), "/api/v1/members", |list| {
-        list["members"].as_array().unwrap().iter().map(line).collect::<BTreeSet<_>>() == keys
+        list["members"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(line)
+            .collect::<BTreeSet<_>>()
+            == keys
     });
     assert_eq!(get("/api/v1/kv")["records"][0]["text"], "blue");
     assert_eq!(get("/app/shop")["config"]["port"], 5432);
     resolve_until(lite.dns("dns1"), "git.example.org A", &["10.0.0.51"]);
     lite.quit();
 
-    Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("new")], &ZONES[..]].concat()).quit();
+    Lite::start(
+        &[
+            &["--hosts", &path("hosts.d"), "--data-dir", &path("new")],
+            &ZONES[..],
+        ]
+        .concat(),
+    )
+    .quit();
     let new_files = own_files("new");
-    assert!(new_files == released_files || new_files.lines().next() != released_files.lines().next(), "a new format number is missing");
+    assert!(
+        new_files == released_files || new_files.lines().next() != released_files.lines().next(),
+        "a new format number is missing"
+    );
 }
 
 #[test]
 fn the_released_folder_of_96024b3_is_converted_and_continues_with_its_members() {
     let folder = released::unpack("96024b3");
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-    let lite = Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("data")], &ZONES[..]].concat());
+    let lite = Lite::start(
+        &[
+            &["--hosts", &path("hosts.d"), "--data-dir", &path("data")],
+            &ZONES[..],
+        ]
+        .concat(),
+    );
     // `key` is a former name.
-    let line = |member: &Value| format!("{} {}", member["name"].as_str().unwrap(), member["key"].as_str().unwrap());
-    let keys: BTreeSet<String> = fs::read_to_string(path("keys.txt")).unwrap().lines().map(str::to_owned).collect();
+    let line = |member: &Value| {
+        format!(
+            "{} {}",
+            member["name"].as_str().unwrap(),
+            member["key"].as_str().unwrap()
+        )
+    };
+    let keys: BTreeSet<String> = fs::read_to_string(path("keys.txt"))
+        .unwrap()
+        .lines()
+        .map(str::to_owned)
+        .collect();
     http::until::<Value>(lite.http(), "/api/v1/members", |list| {
-        list["members"].as_array().unwrap().iter().map(line).collect::<BTreeSet<_>>() == keys
+        list["members"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(line)
+            .collect::<BTreeSet<_>>()
+            == keys
     });
     resolve_until(lite.dns("dns1"), "git.example.org A", &["10.0.0.51"]);
     lite.quit();

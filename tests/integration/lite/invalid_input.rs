@@ -21,20 +21,39 @@ const SMALL: [&str; 4] = ["--voters", "1", "--dns", "1"];
 
 /// Runs a cluster that cannot start.
 fn run_small(hosts: &Hosts, more: &[&str]) -> Output {
-    run(&[&["--hosts", hosts.dir(), "--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"], &SMALL[..], more].concat())
+    run(&[
+        &[
+            "--hosts",
+            hosts.dir(),
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            "127.0.0.1:0",
+        ],
+        &SMALL[..],
+        more,
+    ]
+    .concat())
 }
 
 fn assert_error(output: &Output, status: i32, message: &str) {
     let errors = text(&output.stderr);
     assert_eq!(output.status.code(), Some(status), "{errors}");
     assert!(errors.contains(message), "`{message}` in\n{errors}");
-    assert_eq!(text(&output.stdout), "", "errors do not go to standard output");
+    assert_eq!(
+        text(&output.stdout),
+        "",
+        "errors do not go to standard output"
+    );
 }
 
 #[test]
 fn help_and_version_are_printed() {
     let version = run(&["--version"]);
-    assert_eq!(text(&version.stdout), format!("hivemind-lite {}\n", hivemind_daemon::VERSION));
+    assert_eq!(
+        text(&version.stdout),
+        format!("hivemind-lite {}\n", hivemind_daemon::VERSION)
+    );
     let help = text(&run(&["--help"]).stdout);
     for flag in [
         "--hosts",
@@ -59,7 +78,10 @@ fn invalid_arguments_are_usage_errors() {
         (&["--hots", "d"][..], "'--hosts'"),
         (&[], "--hosts <DIR>"),
         (&["--hosts", "d", "--voters", "0"], "--voters <N>"),
-        (&["--hosts", "d", "--dns-listen", "localhost"], "127.0.0.1:5300"),
+        (
+            &["--hosts", "d", "--dns-listen", "localhost"],
+            "127.0.0.1:5300",
+        ),
         (&["--hosts", "d", "--zone", "a..b"], "error: --zone: "),
         (&["--check", "x.toml", "--zone", "."], "error: --zone: "),
         (&["smi"], "'smi'"),
@@ -72,7 +94,14 @@ fn invalid_arguments_are_usage_errors() {
 fn a_missing_folder_of_host_files_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let missing = folder.path().join("hosts.d");
-    let output = run(&["--hosts", missing.to_str().unwrap(), "--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]);
+    let output = run(&[
+        "--hosts",
+        missing.to_str().unwrap(),
+        "--dns-listen",
+        "127.0.0.1:0",
+        "--http-listen",
+        "127.0.0.1:0",
+    ]);
     assert_error(&output, 1, "error: --hosts: ");
     assert_error(&output, 1, missing.to_str().unwrap());
 }
@@ -81,7 +110,14 @@ fn a_missing_folder_of_host_files_is_reported() {
 fn a_dns_port_in_use_is_reported() {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let address = socket.local_addr().unwrap().to_string();
-    let output = run(&["--hosts", hosts().dir(), "--dns", "1", "--dns-listen", &address]);
+    let output = run(&[
+        "--hosts",
+        hosts().dir(),
+        "--dns",
+        "1",
+        "--dns-listen",
+        &address,
+    ]);
     assert_error(&output, 1, &format!("error: --dns-listen: {address}/udp "));
 }
 
@@ -90,7 +126,14 @@ fn an_invalid_http_address_is_reported() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let in_use = listener.local_addr().unwrap().to_string();
     for address in [in_use.as_str(), "0.0.0.0:0"] {
-        let output = run(&["--hosts", hosts().dir(), "--dns-listen", "127.0.0.1:0", "--http-listen", address]);
+        let output = run(&[
+            "--hosts",
+            hosts().dir(),
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            address,
+        ]);
         assert_error(&output, 1, "error: --http-listen: ");
         assert_error(&output, 1, address);
     }
@@ -118,7 +161,11 @@ fn an_unusable_data_folder_is_reported_and_not_changed() {
     let data = path("data");
     let lite = Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", &data], &SMALL[..]].concat());
     assert_rejected(&data, &format!("process {}", lite.pid()));
-    assert_eq!(resolve(lite.dns("dns1"), "web1.node.hive A"), ["10.0.0.11"], "the running cluster is not affected");
+    assert_eq!(
+        resolve(lite.dns("dns1"), "web1.node.hive A"),
+        ["10.0.0.11"],
+        "the running cluster is not affected"
+    );
     lite.quit();
 
     let key = Path::new(&data).join("ca/ca.key");
@@ -132,11 +179,20 @@ fn an_unusable_data_folder_is_reported_and_not_changed() {
 
 #[test]
 fn a_node_with_damaged_data_is_reported_and_the_others_run() {
-    let hosts = Hosts::new(&[("web1.toml", "addresses = ['10.0.0.11']\n"), ("web2.toml", "addresses = ['10.0.0.12']\n")]);
+    let hosts = Hosts::new(&[
+        ("web1.toml", "addresses = ['10.0.0.11']\n"),
+        ("web2.toml", "addresses = ['10.0.0.12']\n"),
+    ]);
     let parent = tempfile::tempdir().unwrap();
     let start = |cluster: &str| {
         let data = parent.path().join(cluster);
-        Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat())
+        Lite::start(
+            &[
+                &["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()],
+                &SMALL[..],
+            ]
+            .concat(),
+        )
     };
     start("first").quit();
     start("second").quit();
@@ -150,7 +206,10 @@ fn a_node_with_damaged_data_is_reported_and_the_others_run() {
     lite.expect_message("error: cannot start web2: ");
     let status = lite.output_of("status");
     assert!(status.starts_with("cluster    ok\n"), "{status}");
-    assert!(status.contains("problem    web1 is not running: "), "{status}");
+    assert!(
+        status.contains("problem    web1 is not running: "),
+        "{status}"
+    );
     assert_eq!(lite.row("members", "web2")[4], "failed");
     // As the message advises: delete the folder of the node and start it. The old member must leave first, because it has the name.
     fs::remove_dir_all(node("first", "web2")).unwrap();
@@ -176,23 +235,54 @@ fn a_node_with_damaged_data_is_reported_and_the_others_run() {
 fn check_reports_all_errors() {
     let hosts = hosts();
     let valid = run(&["--check", hosts.path("web1.toml").to_str().unwrap()]);
-    assert_eq!((valid.status.code(), text(&valid.stdout)), (Some(0), String::new()));
+    assert_eq!(
+        (valid.status.code(), text(&valid.stdout)),
+        (Some(0), String::new())
+    );
 
-    hosts.write("web2.toml", "addresses = ['10.0.0.300']\n[[service]]\nname = 'web'\nport = 0\n");
+    hosts.write(
+        "web2.toml",
+        "addresses = ['10.0.0.300']\n[[service]]\nname = 'web'\nport = 0\n",
+    );
     hosts.write("voter1.toml", "addresses = ['10.0.0.1']\n");
     let invalid = run(&["--check", hosts.dir()]);
     assert_eq!(invalid.status.code(), Some(1));
     let errors = text(&invalid.stdout);
-    let lines: Vec<&str> = errors.lines().map(|line| line.strip_prefix(&format!("{}/", hosts.dir())).unwrap()).collect();
+    let lines: Vec<&str> = errors
+        .lines()
+        .map(|line| line.strip_prefix(&format!("{}/", hosts.dir())).unwrap())
+        .collect();
     assert_eq!(lines.len(), 3, "{errors}");
-    for (line, location) in lines.iter().zip(["voter1.toml:1: name: ", "web2.toml:1: addresses[0]: ", "web2.toml:4: service[0].port: "]) {
+    for (line, location) in lines.iter().zip([
+        "voter1.toml:1: name: ",
+        "web2.toml:1: addresses[0]: ",
+        "web2.toml:4: service[0].port: ",
+    ]) {
         assert!(line.starts_with(location), "{errors}");
     }
 
-    hosts.write("web3.toml", "[[dns]]\nname = 'blog.example.org'\ntype = 'A'\ndata = '10.0.0.1'\n");
+    hosts.write(
+        "web3.toml",
+        "[[dns]]\nname = 'blog.example.org'\ntype = 'A'\ndata = '10.0.0.1'\n",
+    );
     let file = hosts.path("web3.toml");
-    assert_eq!(run(&["--check", file.to_str().unwrap()]).status.code(), Some(1));
-    assert_eq!(run(&["--check", file.to_str().unwrap(), "--zone", "hive.", "--zone", "example.org"]).status.code(), Some(0));
+    assert_eq!(
+        run(&["--check", file.to_str().unwrap()]).status.code(),
+        Some(1)
+    );
+    assert_eq!(
+        run(&[
+            "--check",
+            file.to_str().unwrap(),
+            "--zone",
+            "hive.",
+            "--zone",
+            "example.org"
+        ])
+        .status
+        .code(),
+        Some(0)
+    );
 }
 
 #[test]
@@ -200,7 +290,11 @@ fn files_that_are_invalid_at_the_start_are_reported_and_the_others_served() {
     let hosts = hosts();
     hosts.write("empty.toml", "");
     hosts.write("twin.toml", "name = 'web1'\naddresses = ['10.0.0.66']\n");
-    fs::write(Path::new(hosts.dir()).join(OsStr::from_bytes(b"k\xe4se.toml")), "addresses = ['10.0.0.5']\n").unwrap();
+    fs::write(
+        Path::new(hosts.dir()).join(OsStr::from_bytes(b"k\xe4se.toml")),
+        "addresses = ['10.0.0.5']\n",
+    )
+    .unwrap();
     fs::write(hosts.path("binary.toml"), b"name = '\xff\xfe'\n").unwrap();
     let lite = Lite::start(&[&["--hosts", hosts.dir()], &SMALL[..]].concat());
     lite.expect_message("k\u{fffd}se.toml:1: ");
@@ -219,7 +313,15 @@ fn a_host_keeps_its_last_valid_version_after_a_restart() {
     let hosts = hosts();
     let parent = tempfile::tempdir().unwrap();
     let data = parent.path().join("data");
-    let start = || Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat());
+    let start = || {
+        Lite::start(
+            &[
+                &["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()],
+                &SMALL[..],
+            ]
+            .concat(),
+        )
+    };
     start().quit();
     hosts.write("web1.toml", "addresses = ['10.0.0.300']\n");
     let mut lite = start();
@@ -245,7 +347,15 @@ fn a_host_whose_file_has_another_name_keeps_its_last_valid_version_too() {
     let hosts = Hosts::new(&[("shop.toml", "name = 'web1'\naddresses = ['10.0.0.11']\n")]);
     let parent = tempfile::tempdir().unwrap();
     let data = parent.path().join("data");
-    let start = || Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat());
+    let start = || {
+        Lite::start(
+            &[
+                &["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()],
+                &SMALL[..],
+            ]
+            .concat(),
+        )
+    };
     start().quit();
     hosts.write("shop.toml", "name = 'web1'\naddresses = ['10.0.0.11\n");
     let mut lite = start();
@@ -280,8 +390,22 @@ fn invalid_commands_get_advice() {
 fn closing_the_output_does_not_stop_the_cluster() {
     let hosts = hosts();
     let mut command = binary();
-    command.args(["--hosts", hosts.dir(), "--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]).args(SMALL);
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    command
+        .args([
+            "--hosts",
+            hosts.dir(),
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            "127.0.0.1:0",
+        ])
+        .args(SMALL);
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     // The pipes are closed before the program writes anything.
     drop((child.stdout.take(), child.stderr.take()));
     let mut input = child.stdin.take().unwrap();
@@ -293,11 +417,31 @@ fn closing_the_output_does_not_stop_the_cluster() {
 fn output_that_is_not_read_does_not_block_a_stop() {
     let hosts = hosts();
     let mut command = binary();
-    command.args(["--hosts", hosts.dir(), "--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]).args(SMALL);
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    command
+        .args([
+            "--hosts",
+            hosts.dir(),
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            "127.0.0.1:0",
+        ])
+        .args(SMALL);
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
     // The output is much larger than a pipe. Writing all commands only succeeds if the program still reads them.
     let mut input = child.stdin.take().unwrap();
-    std::io::Write::write_all(&mut input, format!("help{}\n", " ".repeat(1 << 10)).repeat(300).as_bytes()).unwrap();
+    std::io::Write::write_all(
+        &mut input,
+        format!("help{}\n", " ".repeat(1 << 10))
+            .repeat(300)
+            .as_bytes(),
+    )
+    .unwrap();
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     assert_eq!(Process::from(child).wait(), Some(0));
 }
@@ -321,11 +465,19 @@ fn a_host_starts_by_itself_when_its_disk_works_again() {
     let hosts = hosts();
     let parent = tempfile::tempdir().unwrap();
     let data = parent.path().join("data");
-    let mut lite = Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat());
+    let mut lite = Lite::start(
+        &[
+            &["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()],
+            &SMALL[..],
+        ]
+        .concat(),
+    );
     let obstacle = data.join("nodes/web2");
     fs::write(&obstacle, "").unwrap();
     hosts.write("web2.toml", "addresses = ['10.0.0.12']\n");
-    lite.wait_for_output("status", |status| status.contains("`start web2` tries again").then_some(()));
+    lite.wait_for_output("status", |status| {
+        status.contains("`start web2` tries again").then_some(())
+    });
     fs::remove_file(obstacle).unwrap();
     resolve_until(lite.dns("dns1"), "web2.node.hive A", &["10.0.0.12"]);
     lite.quit();
@@ -333,10 +485,14 @@ fn a_host_starts_by_itself_when_its_disk_works_again() {
 
 #[test]
 fn a_folder_of_a_newer_release_is_refused_by_name_and_not_touched() {
-    for (file, format) in [("format", "hivemind-lite data folder, format 99"), ("nodes/web3/format", "hivemind data folder, format 99")] {
+    for (file, format) in [
+        ("format", "hivemind-lite data folder, format 99"),
+        ("nodes/web3/format", "hivemind data folder, format 99"),
+    ] {
         let folder = lite::released::unpack("f1457315");
         let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-        let listing = || lite::released::sh(folder.path(), "find data -printf '%p %m %s %C@\\n' | sort");
+        let listing =
+            || lite::released::sh(folder.path(), "find data -printf '%p %m %s %C@\\n' | sort");
         fs::write(path(&format!("data/{file}")), format!("{format}\n")).unwrap();
         let before = listing();
         let output = lite::run(&[
@@ -363,11 +519,17 @@ hivemind_test_support::test_each_release!(the_released_flags_exist);
 
 fn the_released_flags_exist(commit: &str) {
     let commands = lite::released::read(commit, "commands.txt");
-    let flags: Vec<&str> = commands.lines().filter_map(|line| line.strip_prefix("hivemind-lite ")).collect();
+    let flags: Vec<&str> = commands
+        .lines()
+        .filter_map(|line| line.strip_prefix("hivemind-lite "))
+        .collect();
     assert!(flags.len() > 10, "{flags:?}");
     for flag in flags {
         let words = flag.replace(" [VALUE]", "").replace("VALUE", "1");
         let output = lite::run(&[words.split(' ').collect(), vec!["--help"]].concat());
-        assert!(output.status.success() || lite::text(&output.stderr).contains("invalid value"), "{flag}: {output:?}");
+        assert!(
+            output.status.success() || lite::text(&output.stderr).contains("invalid value"),
+            "{flag}: {output:?}"
+        );
     }
 }

@@ -18,7 +18,8 @@ fn hosts() -> Hosts {
 #[test]
 fn the_prompt_has_completion_and_history_and_stays_below_messages() {
     let hosts = hosts();
-    let (mut lite, terminal) = Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "1"]);
+    let (mut lite, terminal) =
+        Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "1"]);
     lite.type_and_expect("ki\tw\t", "killed web1");
     lite.type_and_expect(CURSOR_UP, "web1 is not running");
 
@@ -28,7 +29,12 @@ fn the_prompt_has_completion_and_history_and_stays_below_messages() {
     lite.type_and_expect("l", "healed");
 
     lite.expect_in_order("healed", PROMPT);
-    let is_line_mode = || tcgetattr(&terminal).unwrap().local_modes.contains(LocalModes::ICANON | LocalModes::ECHO);
+    let is_line_mode = || {
+        tcgetattr(&terminal)
+            .unwrap()
+            .local_modes
+            .contains(LocalModes::ICANON | LocalModes::ECHO)
+    };
     assert!(!is_line_mode(), "the prompt reads single keys");
 
     // A shell does this between Ctrl-Z and `fg`.
@@ -39,7 +45,10 @@ fn the_prompt_has_completion_and_history_and_stays_below_messages() {
     lite.signal(Signal::CONT);
     let end = Instant::now() + TIMEOUT;
     while is_line_mode() {
-        assert!(Instant::now() < end, "the prompt does not read single keys again");
+        assert!(
+            Instant::now() < end,
+            "the prompt does not read single keys again"
+        );
         std::thread::yield_now();
     }
     lite.signal(Signal::TERM);
@@ -51,7 +60,8 @@ fn the_prompt_has_completion_and_history_and_stays_below_messages() {
 fn ctrl_c_and_ctrl_d_at_the_prompt_stop_the_cluster() {
     for key in [CTRL_C, CTRL_D] {
         let hosts = hosts();
-        let (mut lite, _terminal) = Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "0"]);
+        let (mut lite, _terminal) =
+            Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "0"]);
         lite.expect_in_order("  quit ", PROMPT);
         lite.type_keys(key);
         lite.expect_exit();
@@ -61,7 +71,8 @@ fn ctrl_c_and_ctrl_d_at_the_prompt_stop_the_cluster() {
 #[test]
 fn the_prompt_takes_pasted_lines_and_survives_other_encodings() {
     let hosts = hosts();
-    let (mut lite, _terminal) = Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "0"]);
+    let (mut lite, _terminal) =
+        Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "0"]);
     lite.expect_in_order("  quit ", PROMPT);
     lite.type_keys(b"k\xe4l");
     lite.expect_in_order("not UTF-8", PROMPT);

@@ -28,7 +28,8 @@ const ADDS_OR_CAN_BE_UNDONE: &str = "app edit, app set, consul back, consul swit
     consumer retry, queue retry, site set, stream protect, timing, token create";
 
 /// Their effect is the program or the list of steps that the user passes.
-const RUNS_WORK_OF_THE_USER: &str = "kv transaction, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
+const RUNS_WORK_OF_THE_USER: &str =
+    "kv transaction, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
 
 /// What the other commands must leave as it is, and the commands that create it.
 const PRECIOUS: [&str; 7] = [
@@ -47,7 +48,11 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("init", "", 1),
     ("join", "TOKEN", 1),
     ("restore", "cluster.backup --without-key --yes", 1),
-    ("restore", "cluster.backup --without-key --yes --all-hosts-lost", 1),
+    (
+        "restore",
+        "cluster.backup --without-key --yes --all-hosts-lost",
+        1,
+    ),
     ("recover", "--without-key --yes --empty-global", 1),
     ("recover", "--follow STATEMENT --yes", 1),
     ("recover", "--without-key --yes --force", 2),
@@ -116,38 +121,75 @@ pub(crate) fn commands_below(parent: &Command) -> Vec<String> {
         if !command.is_subcommand_required_set() {
             names.push(name.to_owned());
         }
-        names.extend(commands_below(command).iter().map(|inner| format!("{name} {inner}")));
+        names.extend(
+            commands_below(command)
+                .iter()
+                .map(|inner| format!("{name} {inner}")),
+        );
     }
     names
 }
 
 #[test]
 fn every_command_is_harmless_or_runs_against_a_healthy_cluster() {
-    let harmless = [READS, ADDS_OR_CAN_BE_UNDONE, RUNS_WORK_OF_THE_USER].into_iter().flat_map(|list| list.split(", "));
-    let decided: BTreeSet<String> = harmless.chain(DESTRUCTIVE.iter().map(|(name, ..)| *name)).map(str::to_owned).collect();
+    let harmless = [READS, ADDS_OR_CAN_BE_UNDONE, RUNS_WORK_OF_THE_USER]
+        .into_iter()
+        .flat_map(|list| list.split(", "));
+    let decided: BTreeSet<String> = harmless
+        .chain(DESTRUCTIVE.iter().map(|(name, ..)| *name))
+        .map(str::to_owned)
+        .collect();
     let all = BTreeSet::from_iter(commands_below(&Cli::command()));
     let differing: Vec<&String> = all.symmetric_difference(&decided).collect();
-    assert!(differing.is_empty(), "add these commands to a list of this file, or remove them: {differing:?}");
+    assert!(
+        differing.is_empty(),
+        "add these commands to a list of this file, or remove them: {differing:?}"
+    );
 }
 
 /// The statement that the test restore of a backup prints. It is made up here, because a real one needs a machine without a network.
 fn statement_of_test_restore(host: &Host) -> String {
-    let file = hivemind_runtime::backup::BackupFile::decode(&fs::read(host.path("cluster.backup")).unwrap()).unwrap();
+    let file = hivemind_runtime::backup::BackupFile::decode(
+        &fs::read(host.path("cluster.backup")).unwrap(),
+    )
+    .unwrap();
     let voter = hivemind_core::ids::PublicKey([7; 32]);
-    let recovery = file.backup.decode().unwrap().plan(0, 1, voter, Vec::new()).unwrap();
-    hivemind_runtime::RecoveryStatement(hivemind_core::wire::recovery::SignedRecovery { recovery, signature: None }).to_string()
+    let recovery = file
+        .backup
+        .decode()
+        .unwrap()
+        .plan(0, 1, voter, Vec::new())
+        .unwrap();
+    hivemind_runtime::RecoveryStatement(hivemind_core::wire::recovery::SignedRecovery {
+        recovery,
+        signature: None,
+    })
+    .to_string()
 }
 
 /// Repeats a command while a new leader is elected.
 fn output_of(host: &Host, line: &str) -> String {
-    until(|| format!("{line}: {:?}", tool(host, line)), || Some(tool(host, line)).filter(|output| output.status == 0)).stdout
+    until(
+        || format!("{line}: {:?}", tool(host, line)),
+        || Some(tool(host, line)).filter(|output| output.status == 0),
+    )
+    .stdout
 }
 
 fn precious_data(host: &Host) -> Vec<String> {
-    let reads =
-        ["kv show precious", "kv show --region eu precious", "kv show --table precious a", "app show precious", "srv show precious a"];
+    let reads = [
+        "kv show precious",
+        "kv show --region eu precious",
+        "kv show --table precious a",
+        "app show precious",
+        "srv show precious a",
+    ];
     output_of(host, "consumer show precious precious");
-    reads.iter().map(|line| output_of(host, line)).chain([host.read_settings()]).collect()
+    reads
+        .iter()
+        .map(|line| output_of(host, line))
+        .chain([host.read_settings()])
+        .collect()
 }
 
 #[test]
@@ -155,25 +197,42 @@ fn a_healthy_cluster_survives_each_command_that_deletes_or_replaces_something() 
     let voters = three_voters();
     let voter = &voters[0].0;
     let host = Host::new();
-    host.join(&["--regions", "eu", &voter.create_token(&["--regions", "eu"])], "db1").success();
+    host.join(
+        &["--regions", "eu", &voter.create_token(&["--regions", "eu"])],
+        "db1",
+    )
+    .success();
     let _daemon = host.start_daemon();
     tool(voter, "region create eu --voters 1").success();
     voter.poll(&["region", "show", "eu"], |region: &Region| region.ready);
-    for line in PRECIOUS.iter().chain(&SPARE).chain(&["backup cluster.backup"]) {
+    for line in PRECIOUS
+        .iter()
+        .chain(&SPARE)
+        .chain(&["backup cluster.backup"])
+    {
         tool(voter, line).success();
     }
     let before = precious_data(voter);
     let statement = statement_of_test_restore(voter);
     assert_eq!(tool(&host, "region recover eu --yes").status, 1);
     for member in voters.iter().map(|(voter, _)| voter).chain([&host]) {
-        member.poll(&["status"], |status: &Status| status.leader_last_contact_ms.is_some());
+        member.poll(&["status"], |status: &Status| {
+            status.leader_last_contact_ms.is_some()
+        });
         let refused = tool(member, &format!("recover --follow {statement}"));
-        assert!(refused.status == 1 && refused.stderr.contains("--force"), "{refused:?}");
+        assert!(
+            refused.status == 1 && refused.stderr.contains("--force"),
+            "{refused:?}"
+        );
     }
 
     let field = |line: &str, pointer: &str| {
         let output: Value = tool(voter, &format!("{line} --json")).json();
-        output.pointer(pointer).and_then(Value::as_str).unwrap_or_else(|| panic!("{line}: {output}")).to_owned()
+        output
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_else(|| panic!("{line}: {output}"))
+            .to_owned()
     };
     let value_of = |word: &str| match word {
         "STATEMENT" => statement.clone(),
@@ -196,6 +255,10 @@ fn a_healthy_cluster_survives_each_command_that_deletes_or_replaces_something() 
     output_of(voter, "kv set after 1");
     output_of(voter, "kv set --region eu after 1");
 
-    let followed: Value = tool(&voters[1].0, &format!("recover --follow {statement} --force --json")).json();
+    let followed: Value = tool(
+        &voters[1].0,
+        &format!("recover --follow {statement} --force --json"),
+    )
+    .json();
     assert_eq!(followed["generation"], 2);
 }

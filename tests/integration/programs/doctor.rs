@@ -11,42 +11,76 @@ use hivemind_node::http::model::Status;
 
 /// The results of all checks, as pairs of check and status.
 fn check_results(output: &CommandOutput) -> Vec<(String, String)> {
-    let report: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
+    let report: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
     let text = |result: &Value, field: &str| result[field].as_str().unwrap().to_owned();
-    report["checks"].as_array().unwrap().iter().map(|result| (text(result, "check"), text(result, "status"))).collect()
+    report["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|result| (text(result, "check"), text(result, "status")))
+        .collect()
 }
 
 /// The status of a check. Empty if it was not run.
 fn status_of<'a>(results: &'a [(String, String)], check: &str) -> &'a str {
-    results.iter().find(|(name, _)| name == check).map_or("", |(_, status)| status)
+    results
+        .iter()
+        .find(|(name, _)| name == check)
+        .map_or("", |(_, status)| status)
 }
 
 #[test]
 fn a_healthy_host_passes_with_a_running_and_with_a_stopped_daemon() {
     let (host, daemon) = Host::first_voter();
-    host.poll(&["status"], |status: &Status| status.leader_last_contact_ms.is_some());
+    host.poll(&["status"], |status: &Status| {
+        status.leader_last_contact_ms.is_some()
+    });
     let running = host.hivemind(&["doctor", "--json"]);
     let results = check_results(&running);
     assert_eq!(running.status, 0, "{running:?}");
-    for check in ["settings", "data", "identity", "key", "certificate", "clock", "peers", "socket", "daemon", "members"] {
+    for check in [
+        "settings",
+        "data",
+        "identity",
+        "key",
+        "certificate",
+        "clock",
+        "peers",
+        "socket",
+        "daemon",
+        "members",
+    ] {
         assert_eq!(status_of(&results, check), "ok", "{check}: {running:?}");
     }
     assert!(!status_of(&results, "disk").is_empty() && !status_of(&results, "space").is_empty());
     let text = host.hivemind(&["doctor"]).success();
-    assert!(text.starts_with("ok    settings     ") && text.lines().all(|line| !line.starts_with("FAIL")), "{text}");
+    assert!(
+        text.starts_with("ok    settings     ")
+            && text.lines().all(|line| !line.starts_with("FAIL")),
+        "{text}"
+    );
 
     daemon.stop();
     let stopped = host.hivemind(&["doctor", "--json"]);
     let results = check_results(&stopped);
     let statuses = ["peers", "socket", "daemon"].map(|check| status_of(&results, check));
-    assert_eq!((stopped.status, statuses), (0, ["ok", "warn", ""]), "{stopped:?}");
+    assert_eq!(
+        (stopped.status, statuses),
+        (0, ["ok", "warn", ""]),
+        "{stopped:?}"
+    );
 }
 
 #[test]
 fn broken_settings_data_and_certificates_fail() {
     let new_host = Host::new();
     let output = new_host.hivemind(&["doctor", "--json"]);
-    assert_eq!((output.status, check_results(&output)), (1, vec![("settings".to_owned(), "fail".to_owned())]), "{output:?}");
+    assert_eq!(
+        (output.status, check_results(&output)),
+        (1, vec![("settings".to_owned(), "fail".to_owned())]),
+        "{output:?}"
+    );
 
     let host = Host::new();
     host.init().success();
@@ -62,7 +96,10 @@ fn broken_settings_data_and_certificates_fail() {
     host.write_settings(&settings);
     std::fs::set_permissions(&data_dir, std::fs::Permissions::from_mode(0o755)).unwrap();
     std::fs::write(data_dir.join("certificate.pem"), "nonsense").unwrap();
-    assert_eq!((check("data").as_str(), check("certificate").as_str()), ("warn", "fail"));
+    assert_eq!(
+        (check("data").as_str(), check("certificate").as_str()),
+        ("warn", "fail")
+    );
     std::fs::write(data_dir.join("format"), "hivemind data folder, format 99\n").unwrap();
     assert_eq!(check("data"), "fail", "a newer format");
     std::fs::remove_dir_all(&data_dir).unwrap();
@@ -74,10 +111,18 @@ fn a_port_that_another_program_uses_fails() {
     let host = Host::new();
     host.init().success();
     let settings = host.read_settings();
-    let listen = settings.lines().find_map(|line| line.strip_prefix("listen = ")).unwrap().trim_matches('"');
+    let listen = settings
+        .lines()
+        .find_map(|line| line.strip_prefix("listen = "))
+        .unwrap()
+        .trim_matches('"');
     let _other_program = UdpSocket::bind(listen).unwrap();
     let output = host.hivemind(&["doctor", "--json"]);
-    assert_eq!((output.status, status_of(&check_results(&output), "peers")), (1, "fail"), "{output:?}");
+    assert_eq!(
+        (output.status, status_of(&check_results(&output), "peers")),
+        (1, "fail"),
+        "{output:?}"
+    );
 }
 
 #[test]
@@ -85,13 +130,23 @@ fn addresses_where_everybody_can_write_are_reported() {
     let host = Host::new();
     host.init().success();
     let mut settings = host.read_settings();
-    for setting in ["plaintext = [\"127.0.0.2\"]", "plaintext_anonymous = \"write\""] {
+    for setting in [
+        "plaintext = [\"127.0.0.2\"]",
+        "plaintext_anonymous = \"write\"",
+    ] {
         settings = settings.replacen("[http]\n", &format!("[http]\n{setting}\n"), 1);
     }
     host.write_settings(&settings);
     let text = host.hivemind(&["doctor"]).stdout;
-    let warning = text.lines().find(|line| line.starts_with("warn") && line.contains("127.0.0.2")).unwrap_or_else(|| panic!("{text}"));
-    assert!(warning.contains("change its records and the registry") && warning.contains("http.plaintext"), "{warning}");
+    let warning = text
+        .lines()
+        .find(|line| line.starts_with("warn") && line.contains("127.0.0.2"))
+        .unwrap_or_else(|| panic!("{text}"));
+    assert!(
+        warning.contains("change its records and the registry")
+            && warning.contains("http.plaintext"),
+        "{warning}"
+    );
     host.write_settings(&settings.replace("\"write\"", "\"none\""));
     assert!(!host.hivemind(&["doctor"]).report().contains("everybody"));
 }
@@ -103,9 +158,18 @@ fn an_evicted_host_notices_it_although_no_seed_answers() {
     web.join(&[&voter.create_token(&[])], "web1").success();
     web.start_daemon().stop();
     let settings = web.read_settings();
-    let seeds = settings.lines().find(|line| line.starts_with("seeds = ")).unwrap();
+    let seeds = settings
+        .lines()
+        .find(|line| line.starts_with("seeds = "))
+        .unwrap();
     web.edit_settings(seeds, "seeds = [\"127.0.0.1:1\"]");
-    let membership = || status_of(&check_results(&web.hivemind(&["doctor", "--json"])), "membership").to_owned();
+    let membership = || {
+        status_of(
+            &check_results(&web.hivemind(&["doctor", "--json"])),
+            "membership",
+        )
+        .to_owned()
+    };
     assert_eq!(membership(), "ok", "a known member answers");
     voter.hivemind(&["evict", "web1"]).success();
     assert_eq!(membership(), "fail");

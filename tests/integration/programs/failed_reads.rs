@@ -21,18 +21,35 @@ fn only_an_older_node_may_leave_a_question_unanswered() {
         tool(&host, line).success();
     }
     let run = |line: &str, part: &'static str, answer: String| {
-        FaultyProxy::start(&host, move |head| head.contains(part).then(|| answer.clone())).tool(&host, line)
+        FaultyProxy::start(&host, move |head| {
+            head.contains(part).then(|| answer.clone())
+        })
+        .tool(&host, line)
     };
     for (line, part) in NEWER_REQUESTS {
-        for (status, name, exit_status) in [(404, "no-route", 0), (401, "unauthorized", 1), (403, "forbidden", 1), (503, "no-quorum", 3)] {
+        for (status, name, exit_status) in [
+            (404, "no-route", 0),
+            (401, "unauthorized", 1),
+            (403, "forbidden", 1),
+            (503, "no-quorum", 3),
+        ] {
             let output = run(line, part, problem(status, name));
-            assert_eq!(output.status, exit_status, "{line} after {name}: {output:?}");
+            assert_eq!(
+                output.status, exit_status,
+                "{line} after {name}: {output:?}"
+            );
         }
     }
     assert_eq!(run("logs", "/streams", response(404, "")).status, 3);
-    assert_eq!(run("configs web1", "down=true", problem(503, "no-quorum")).status, 3);
+    assert_eq!(
+        run("configs web1", "down=true", problem(503, "no-quorum")).status,
+        3
+    );
     for (line, part) in [("stream show kv", "/versions"), ("status", "/history")] {
         let output = run(line, part, response(502, ""));
-        assert!(output.status == 0 && output.stderr.contains("status 502"), "{line}: {output:?}");
+        assert!(
+            output.status == 0 && output.stderr.contains("status 502"),
+            "{line}: {output:?}"
+        );
     }
 }

@@ -24,13 +24,22 @@ pub(crate) struct FaultyProxy {
 
 impl FaultyProxy {
     /// `intercept` gets the head of each request. It returns the response, or `None` to let the daemon answer.
-    pub(crate) fn start(host: &Host, mut intercept: impl FnMut(&str) -> Option<String> + Send + 'static) -> Self {
+    pub(crate) fn start(
+        host: &Host,
+        mut intercept: impl FnMut(&str) -> Option<String> + Send + 'static,
+    ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let proxy = FaultyProxy { address: listener.local_addr().unwrap(), is_stopped: Arc::default() };
+        let proxy = FaultyProxy {
+            address: listener.local_addr().unwrap(),
+            is_stopped: Arc::default(),
+        };
         let is_stopped = Arc::clone(&proxy.is_stopped);
         let socket = host.path("data/hivemind.sock");
         thread::spawn(move || {
-            for client in listener.incoming().take_while(|_| !is_stopped.load(Ordering::SeqCst)) {
+            for client in listener
+                .incoming()
+                .take_while(|_| !is_stopped.load(Ordering::SeqCst))
+            {
                 // A client may give up its request.
                 let _ = serve(&client.unwrap(), &socket, &mut intercept);
             }
@@ -48,10 +57,23 @@ impl FaultyProxy {
         writer.write_all(b"line\n").unwrap();
         drop(writer);
         let mut command = host.hivemind_command();
-        command.current_dir(host.path("")).env("HIVEMIND_ADDR", self.url()).args(line.split_whitespace());
+        command
+            .current_dir(host.path(""))
+            .env("HIVEMIND_ADDR", self.url())
+            .args(line.split_whitespace());
         // An editor for the commands that need one. They keep its file after an error.
-        command.env("VISUAL", "sed -i s/1/2/g").env("TMPDIR", host.path("")).stdin(input);
-        CommandOutput::new(&command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap().timed_output())
+        command
+            .env("VISUAL", "sed -i s/1/2/g")
+            .env("TMPDIR", host.path(""))
+            .stdin(input);
+        CommandOutput::new(
+            &command
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .unwrap()
+                .timed_output(),
+        )
     }
 }
 
@@ -63,7 +85,11 @@ impl Drop for FaultyProxy {
     }
 }
 
-fn serve(mut client: &TcpStream, socket: &Path, intercept: &mut impl FnMut(&str) -> Option<String>) -> io::Result<()> {
+fn serve(
+    mut client: &TcpStream,
+    socket: &Path,
+    intercept: &mut impl FnMut(&str) -> Option<String>,
+) -> io::Result<()> {
     client.set_read_timeout(Some(TIMEOUT))?;
     let mut reader = BufReader::new(client);
     let mut head = String::new();
@@ -72,7 +98,9 @@ fn serve(mut client: &TcpStream, socket: &Path, intercept: &mut impl FnMut(&str)
             return Ok(());
         }
     }
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+    let length = head
+        .lines()
+        .find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
     if let Some(response) = intercept(&head) {
@@ -87,7 +115,10 @@ fn serve(mut client: &TcpStream, socket: &Path, intercept: &mut impl FnMut(&str)
 }
 
 pub(crate) fn response(status: u16, body: &str) -> String {
-    format!("HTTP/1.1 {status} Test\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+    format!(
+        "HTTP/1.1 {status} Test\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 /// A response with the problem type of this name.

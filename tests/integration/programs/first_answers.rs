@@ -34,18 +34,36 @@ type Reader = fn(&Server) -> Option<String>;
 
 const HOSTS_FILE: &str = "the role hosts_file";
 const READERS: [(&str, Reader); 8] = [
-    ("DNS", |server| Some(try_resolve(server.dns, "web.service.hive A")?.join(" "))),
-    ("DNS over TCP", |server| Some(try_resolve(server.dns, "+tcp web.service.hive A")?.join(" "))),
+    ("DNS", |server| {
+        Some(try_resolve(server.dns, "web.service.hive A")?.join(" "))
+    }),
+    ("DNS over TCP", |server| {
+        Some(try_resolve(server.dns, "+tcp web.service.hive A")?.join(" "))
+    }),
     ("the list", |server| server.get("/api/v1/services")),
-    ("Consul's health", |server| server.ask_consul("/v1/health/service/web?stale")),
-    ("Consul's catalog", |server| server.ask_consul("/v1/catalog/service/web?stale")),
-    ("a blocking query", |server| server.ask_consul("/v1/health/service/web?stale&index=1&wait=1m")),
+    ("Consul's health", |server| {
+        server.ask_consul("/v1/health/service/web?stale")
+    }),
+    ("Consul's catalog", |server| {
+        server.ask_consul("/v1/catalog/service/web?stale")
+    }),
+    ("a blocking query", |server| {
+        server.ask_consul("/v1/health/service/web?stale&index=1&wait=1m")
+    }),
     ("a template", |server| {
         server.get("/healthz")?;
-        let output = run(&server.host, &format!("watch --once --template {}", server.host.path("template").display()));
+        let output = run(
+            &server.host,
+            &format!(
+                "watch --once --template {}",
+                server.host.path("template").display()
+            ),
+        );
         (output.status == 0).then_some(output.stdout)
     }),
-    (HOSTS_FILE, |server| fs::read_to_string(server.host.path("hosts")).ok()),
+    (HOSTS_FILE, |server| {
+        fs::read_to_string(server.host.path("hosts")).ok()
+    }),
 ];
 
 impl Server {
@@ -55,11 +73,23 @@ impl Server {
         let roles = "host,dns_processor,consul_api,hosts_file";
         let token = voter.create_token(&["--roles", roles]);
         let file = host.path("hosts");
-        let settings =
-            format!("--set dns_processor.listen={dns} --set consul_api.listen={consul} --set hosts_file.path={}", file.display());
-        host.join(&format!("{token} --roles {roles} {settings}").split(' ').collect::<Vec<_>>(), "server").success();
+        let settings = format!(
+            "--set dns_processor.listen={dns} --set consul_api.listen={consul} --set hosts_file.path={}",
+            file.display()
+        );
+        host.join(
+            &format!("{token} --roles {roles} {settings}")
+                .split(' ')
+                .collect::<Vec<_>>(),
+            "server",
+        )
+        .success();
         write_host_file(&host, OWN_FILE);
-        fs::write(host.path("template"), "{% for one in service('web') %}{{ one.address }} {% endfor %}.").unwrap();
+        fs::write(
+            host.path("template"),
+            "{% for one in service('web') %}{{ one.address }} {% endfor %}.",
+        )
+        .unwrap();
         Server { host, dns, consul }
     }
 
@@ -69,7 +99,8 @@ impl Server {
     }
 
     fn ask_consul(&self, path: &str) -> Option<String> {
-        blocking_http::get(self.consul, path).filter(|response| response.starts_with("HTTP/1.1 200"))
+        blocking_http::get(self.consul, path)
+            .filter(|response| response.starts_with("HTTP/1.1 200"))
     }
 
     /// Asks more often than [`until`], because a wrong answer may last only for milliseconds.
@@ -90,10 +121,19 @@ impl Server {
         thread::scope(|scope| {
             for (reader, read) in READERS {
                 scope.spawn(move || {
-                    let answer = self.first_answer(read).unwrap_or_else(|| panic!("{occasion}, {reader} does not answer"));
-                    let expected = if reader == HOSTS_FILE { &[OTHER_HOST, OWN_FILE] } else { addresses };
+                    let answer = self
+                        .first_answer(read)
+                        .unwrap_or_else(|| panic!("{occasion}, {reader} does not answer"));
+                    let expected = if reader == HOSTS_FILE {
+                        &[OTHER_HOST, OWN_FILE]
+                    } else {
+                        addresses
+                    };
                     for address in expected {
-                        assert!(answer.contains(address), "{occasion}, {reader} lacks {address}: {answer}");
+                        assert!(
+                            answer.contains(address),
+                            "{occasion}, {reader} lacks {address}: {answer}"
+                        );
                     }
                 });
             }
@@ -104,7 +144,11 @@ impl Server {
 }
 
 fn write_host_file(host: &Host, address: &str) {
-    fs::write(host.path("hosts.d/host.toml"), format!("addresses = ['{address}']\n[[service]]\nname = 'web'\nport = 80\n")).unwrap();
+    fs::write(
+        host.path("hosts.d/host.toml"),
+        format!("addresses = ['{address}']\n[[service]]\nname = 'web'\nport = 80\n"),
+    )
+    .unwrap();
 }
 
 #[test]
@@ -112,18 +156,34 @@ fn the_first_answer_of_each_reader_has_each_source() {
     let voter = Host::new();
     let consul = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let listen = format!("consul_api.listen={consul}");
-    voter.init_with(&["--roles", "host,consul_api", "--set", &listen, "--set", "http.anonymous=write"]).success();
+    voter
+        .init_with(&[
+            "--roles",
+            "host,consul_api",
+            "--set",
+            &listen,
+            "--set",
+            "http.anonymous=write",
+        ])
+        .success();
     write_host_file(&voter, OTHER_HOST);
     let voter_daemon = voter.start_daemon();
     run(&voter, &format!("srv set web one http={REGISTRY}:80")).success();
     let outside = json!({ "Node": "outside", "Address": OUTSIDE_NODE, "Service": { "Service": "web", "Port": 80 } }).to_string();
     let register = || blocking_http::send(consul, "PUT /v1/catalog/register", "", &outside);
-    until(|| format!("the node is registered: {:?}", register()), || register().filter(|response| response.starts_with("HTTP/1.1 200")));
+    until(
+        || format!("the node is registered: {:?}", register()),
+        || register().filter(|response| response.starts_with("HTTP/1.1 200")),
+    );
     let server = Server::join(&voter);
     let mut addresses = vec![OTHER_HOST, OWN_FILE, REGISTRY, OUTSIDE_NODE];
 
     let daemon = server.start("at the first start", &addresses);
-    run(&server.host, &format!("service create web --port 81 --id other --address {OWN_COMMAND}")).success();
+    run(
+        &server.host,
+        &format!("service create web --port 81 --id other --address {OWN_COMMAND}"),
+    )
+    .success();
     addresses.push(OWN_COMMAND);
     daemon.stop();
     server.start("after a restart", &addresses).kill();
@@ -132,7 +192,11 @@ fn the_first_answer_of_each_reader_has_each_source() {
     voter.poll(&["members"], |list: &Value| list["total"] == 1);
     server.start("after a new join", &addresses).kill();
 
-    run(&voter, &format!("srv set web two http={REGISTERED_MEANWHILE}:80")).success();
+    run(
+        &voter,
+        &format!("srv set web two http={REGISTERED_MEANWHILE}:80"),
+    )
+    .success();
     addresses.push(REGISTERED_MEANWHILE);
     fs::remove_dir_all(server.host.path("data/table-copies")).unwrap();
     for file in ["data/cache", "data/cache.spare"] {

@@ -9,31 +9,46 @@ use hivemind_test_support::wait::until;
 use serde_json::Value;
 
 /// What the hosts of these tests share.
-const SHARED: &str = "listen = '127.0.0.1:0'\naddresses = ['127.0.0.0/8']\n[http]\nlisten = '127.0.0.1:0'\n";
+const SHARED: &str =
+    "listen = '127.0.0.1:0'\naddresses = ['127.0.0.0/8']\n[http]\nlisten = '127.0.0.1:0'\n";
 
 /// A machine with the shared file. Its name and data folder, which real machines need not set, are in `conf.d`.
 fn machine(name: &str, shared: &str) -> Host {
     let host = Host::new();
     host.write_settings(shared);
     fs::create_dir(host.path("conf.d")).unwrap();
-    fs::write(host.path("conf.d/own.toml"), format!("name = '{name}'\ndata_dir = '{}'\n", host.data_dir())).unwrap();
+    fs::write(
+        host.path("conf.d/own.toml"),
+        format!("name = '{name}'\ndata_dir = '{}'\n", host.data_dir()),
+    )
+    .unwrap();
     host
 }
 
 fn setting(host: &Host, name: &str) -> (String, String) {
     let found = &host.hivemind(&["config", name, "--json"]).json::<Value>()["settings"][0];
-    (found["value"].as_str().unwrap().to_owned(), found["origin"].as_str().unwrap().to_owned())
+    (
+        found["value"].as_str().unwrap().to_owned(),
+        found["origin"].as_str().unwrap().to_owned(),
+    )
 }
 
 fn is_member(members: &Value, name: &str) -> bool {
-    members["members"].as_array().unwrap().iter().any(|member| member["name"] == name)
+    members["members"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .any(|member| member["name"] == name)
 }
 
 #[test]
 fn a_daemon_waits_for_a_valid_token_and_then_joins_by_itself() {
     let (voter, _daemon) = Host::first_voter();
     let host = machine("web1", SHARED);
-    let (file, expired) = (host.path("join-token"), voter.create_token(&["--ttl", "1s"]));
+    let (file, expired) = (
+        host.path("join-token"),
+        voter.create_token(&["--ttl", "1s"]),
+    );
     let list = || voter.hivemind(&["token", "list"]).success();
     until(list, || (!list().contains(" min")).then_some(()));
     fs::write(&file, "nonsense").unwrap();
@@ -41,15 +56,29 @@ fn a_daemon_waits_for_a_valid_token_and_then_joins_by_itself() {
     daemon.wait_for_log(&format!("cannot start yet, and waits: {}", file.display()));
     fs::write(&file, expired).unwrap();
     assert!(daemon.wait_for_log("expired").contains("join-token"));
-    assert!(host.hivemind(&["doctor"]).stdout.contains(&format!("with the token in {}", file.display())));
+    assert!(
+        host.hivemind(&["doctor"])
+            .stdout
+            .contains(&format!("with the token in {}", file.display()))
+    );
     fs::write(&file, format!("\u{feff}{}\r\n", voter.create_token(&[]))).unwrap();
     voter.poll(&["members"], |members| is_member(members, "web1"));
     host.poll(&["status"], |_: &Value| true);
 
     assert_eq!(host.read_settings(), SHARED);
-    assert_eq!(setting(&host, "labels"), (r#"["edge", "rack=a7"]"#.to_owned(), "HIVEMIND_SET_LABELS".to_owned()));
+    assert_eq!(
+        setting(&host, "labels"),
+        (
+            r#"["edge", "rack=a7"]"#.to_owned(),
+            "HIVEMIND_SET_LABELS".to_owned()
+        )
+    );
     assert!(setting(&host, "name").1.ends_with("conf.d/own.toml:1"));
-    assert!(fs::read_to_string(host.path("data/found")).unwrap().contains("127.0.0.0/8 127.0.0.1"));
+    assert!(
+        fs::read_to_string(host.path("data/found"))
+            .unwrap()
+            .contains("127.0.0.0/8 127.0.0.1")
+    );
     daemon.stop();
     fs::remove_file(file).unwrap();
     let _daemon = host.spawn_daemon(&[]);
@@ -63,7 +92,10 @@ fn a_daemon_without_its_network_waits_and_names_the_setting() {
     fs::write(host.path("join-token"), voter.create_token(&[])).unwrap();
     let mut daemon = host.spawn_daemon(&[]);
     let log = daemon.wait_for_log("cannot start yet, and waits");
-    assert!(log.contains("node.toml:2") && log.contains("missing0"), "{log}");
+    assert!(
+        log.contains("node.toml:2") && log.contains("missing0"),
+        "{log}"
+    );
     host.write_settings(&SHARED.replace("127.0.0.0/8", "lo"));
     voter.poll(&["members"], |members| is_member(members, "web1"));
 }
@@ -71,10 +103,16 @@ fn a_daemon_without_its_network_waits_and_names_the_setting() {
 #[test]
 fn an_unknown_setting_and_files_that_disagree_are_named() {
     let host = machine("web1", SHARED);
-    for (text, parts) in [("lisen = 1", ["conf.d/z.toml:1", "`listen`"]), ("name = 'web2'", ["conf.d/z.toml:1", "conf.d/own.toml:1"])] {
+    for (text, parts) in [
+        ("lisen = 1", ["conf.d/z.toml:1", "`listen`"]),
+        ("name = 'web2'", ["conf.d/z.toml:1", "conf.d/own.toml:1"]),
+    ] {
         fs::write(host.path("conf.d/z.toml"), text).unwrap();
         for refused in [host.run_daemon(), host.hivemind(&["config"])] {
-            assert!(refused.status == 2 && parts.iter().all(|part| refused.stderr.contains(part)), "{refused:?}");
+            assert!(
+                refused.status == 2 && parts.iter().all(|part| refused.stderr.contains(part)),
+                "{refused:?}"
+            );
         }
     }
     fs::remove_file(host.path("conf.d/z.toml")).unwrap();
@@ -87,26 +125,71 @@ fn an_unknown_setting_and_files_that_disagree_are_named() {
 fn a_reload_says_what_has_changed_and_what_needs_a_restart() {
     let (voter, _daemon) = Host::first_voter();
     let host = machine("web1", SHARED);
-    host.hivemind(&["join", &voter.create_token(&[]), "--set", "http.max_rate=77"]).success();
+    host.hivemind(&[
+        "join",
+        &voter.create_token(&[]),
+        "--set",
+        "http.max_rate=77",
+    ])
+    .success();
     let _host_daemon = host.start_daemon();
-    assert_eq!((host.read_settings().as_str(), setting(&host, "http.max_rate").0.as_str()), (SHARED, "77"));
-    assert_eq!(host.hivemind(&["reload"]).success(), "no setting has changed\n");
+    assert_eq!(
+        (
+            host.read_settings().as_str(),
+            setting(&host, "http.max_rate").0.as_str()
+        ),
+        (SHARED, "77")
+    );
+    assert_eq!(
+        host.hivemind(&["reload"]).success(),
+        "no setting has changed\n"
+    );
 
-    fs::write(host.path("conf.d/new.toml"), "labels = ['edge']\n[http]\nanonymous = 'none'\n").unwrap();
+    fs::write(
+        host.path("conf.d/new.toml"),
+        "labels = ['edge']\n[http]\nanonymous = 'none'\n",
+    )
+    .unwrap();
     let changes = |options: &[&str]| -> Vec<(String, bool)> {
-        let reloaded: Value = host.hivemind(&[&["reload", "--json"], options].concat()).json();
-        let change = |change: &Value| (change["setting"].as_str().unwrap().to_owned(), change["needs_restart"] == true);
-        reloaded["changes"].as_array().unwrap().iter().map(change).collect()
+        let reloaded: Value = host
+            .hivemind(&[&["reload", "--json"], options].concat())
+            .json();
+        let change = |change: &Value| {
+            (
+                change["setting"].as_str().unwrap().to_owned(),
+                change["needs_restart"] == true,
+            )
+        };
+        reloaded["changes"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(change)
+            .collect()
     };
-    let expected = [("labels".to_owned(), false), ("http.anonymous".to_owned(), true)];
+    let expected = [
+        ("labels".to_owned(), false),
+        ("http.anonymous".to_owned(), true),
+    ];
     assert_eq!(changes(&["--dry-run"]), expected);
     assert_eq!(changes(&[]), expected);
     assert_eq!(changes(&[]), expected[1..]);
-    fs::write(host.path("conf.d/own.toml"), format!("name = 'web2'\ndata_dir = '{}'\n", host.data_dir())).unwrap();
-    assert!(host.hivemind(&["reload"]).stderr.contains("conf.d/own.toml:1: name"));
+    fs::write(
+        host.path("conf.d/own.toml"),
+        format!("name = 'web2'\ndata_dir = '{}'\n", host.data_dir()),
+    )
+    .unwrap();
+    assert!(
+        host.hivemind(&["reload"])
+            .stderr
+            .contains("conf.d/own.toml:1: name")
+    );
     fs::write(host.path("conf.d/new.toml"), "labels = 1").unwrap();
     let refused = host.hivemind(&["reload"]);
-    assert!(refused.status == 1 && refused.stderr.contains("conf.d/new.toml:1"), "{refused:?}");
+    assert!(
+        refused.status == 1 && refused.stderr.contains("conf.d/new.toml:1"),
+        "{refused:?}"
+    );
 }
 
 /// Joins with `hivemind join` or with a token file, and starts the daemon.
@@ -143,14 +226,35 @@ fn a_voter_without_named_roles_is_an_observer_if_its_token_allows_that() {
     let default = first.create_token(&["--voter", "--uses", "2"]);
     let narrow = first.create_token(&["--voter", "--roles", "host", "--uses", "2"]);
     let refused = Host::new().join(&[&narrow, "--voter", "--roles", "observer"], "eu9");
-    assert!(refused.status == 1 && refused.stderr.contains("observer"), "a named role is never dropped: {refused:?}");
+    assert!(
+        refused.status == 1 && refused.stderr.contains("observer"),
+        "a named role is never dropped: {refused:?}"
+    );
     let mut running = Vec::new();
-    for (name, token, uses_tool) in [("eu2", &default, true), ("eu3", &default, false), ("eu4", &narrow, true), ("eu5", &narrow, false)] {
+    for (name, token, uses_tool) in [
+        ("eu2", &default, true),
+        ("eu3", &default, false),
+        ("eu4", &narrow, true),
+        ("eu5", &narrow, false),
+    ] {
         let host = machine(name, &format!("voter = true\n{SHARED}"));
         running.push((join(&host, token, uses_tool), host));
-        let list: Members = first.poll(&["members"], |list: &Members| list.members.iter().any(|member| member.name == name));
-        let member = list.members.iter().find(|member| member.name == name).unwrap();
-        let expected: &[&str] = if *token == default { &["observer"] } else { &[] };
-        assert!(member.voter_eligible && member.roles == expected, "{member:?}");
+        let list: Members = first.poll(&["members"], |list: &Members| {
+            list.members.iter().any(|member| member.name == name)
+        });
+        let member = list
+            .members
+            .iter()
+            .find(|member| member.name == name)
+            .unwrap();
+        let expected: &[&str] = if *token == default {
+            &["observer"]
+        } else {
+            &[]
+        };
+        assert!(
+            member.voter_eligible && member.roles == expected,
+            "{member:?}"
+        );
     }
 }

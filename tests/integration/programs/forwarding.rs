@@ -21,7 +21,13 @@ fn plain_host(voter: &Host, name: &str) -> (Host, Process) {
 
 /// Creates a credential, and returns its file.
 fn credential(voter: &Host, right: &str) -> String {
-    fs::write(voter.path(right), voter.hivemind(&["credential", "create", right, "--right", right]).success()).unwrap();
+    fs::write(
+        voter.path(right),
+        voter
+            .hivemind(&["credential", "create", right, "--right", right])
+            .success(),
+    )
+    .unwrap();
     voter.path(right).display().to_string()
 }
 
@@ -30,7 +36,9 @@ fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
     let (voter, daemon) = Host::first_voter();
     let (host, _host_daemon) = plain_host(&voter, "web1");
     let (admin, read) = (credential(&voter, "admin"), credential(&voter, "read"));
-    let with = |file: &str, arguments: &[&str]| host.hivemind(&[arguments, &["--credential-file", file]].concat());
+    let with = |file: &str, arguments: &[&str]| {
+        host.hivemind(&[arguments, &["--credential-file", file]].concat())
+    };
     let backup = host.path("backup").display().to_string();
     for arguments in [
         &["token", "create"][..],
@@ -41,13 +49,33 @@ fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
     ] {
         with(&admin, arguments).success();
     }
-    assert!(voter.hivemind(&["credential", "list"]).success().contains("other"));
+    assert!(
+        voter
+            .hivemind(&["credential", "list"])
+            .success()
+            .contains("other")
+    );
 
-    fs::write(host.path("guessed"), fs::read_to_string(&admin).unwrap().trim().chars().rev().collect::<String>()).unwrap();
+    fs::write(
+        host.path("guessed"),
+        fs::read_to_string(&admin)
+            .unwrap()
+            .trim()
+            .chars()
+            .rev()
+            .collect::<String>(),
+    )
+    .unwrap();
     for grants in ["on", "off"] {
         voter.hivemind(&["grants", grants]).success();
         let as_root = host.hivemind(&["token", "create"]);
-        assert!(as_root.status == 1 && as_root.stderr.contains("a credential with the right `admin`"), "{as_root:?}");
+        assert!(
+            as_root.status == 1
+                && as_root
+                    .stderr
+                    .contains("a credential with the right `admin`"),
+            "{as_root:?}"
+        );
         for file in [&read, host.path("guessed").to_str().unwrap()] {
             assert_ne!(with(file, &["token", "create"]).status, 0, "{file}");
         }
@@ -71,25 +99,39 @@ fn a_change_on_a_spare_voter_has_a_known_outcome_although_the_leader_has_just_st
     };
     let (second, _second_daemon) = candidate("eu2");
     let _third = candidate("eu3");
-    second.poll(&["voters"], |list: &Voters| list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 3);
+    second.poll(&["voters"], |list: &Voters| {
+        list.voters
+            .iter()
+            .filter(|voter| voter.voting_status == VotingStatus::Voter)
+            .count()
+            == 3
+    });
     let (spare, _spare_daemon) = candidate("eu4");
     // From this refusal, the spare voter learns which voter leads. Its next proposal would go there.
     assert_eq!(spare.hivemind(&["token", "create"]).status, 1);
 
     leader_daemon.signal(Signal::STOP);
-    until(|| "the others have no leader".to_owned(), || (second.hivemind(&["token", "create"]).status == 0).then_some(()));
+    until(
+        || "the others have no leader".to_owned(),
+        || (second.hivemind(&["token", "create"]).status == 0).then_some(()),
+    );
     let has_created = || {
         let output = spare.hivemind(&["token", "create", "--credential-file", &admin]);
         assert!(matches!(output.status, 0 | 3), "{output:?}");
         (output.status == 0).then_some(())
     };
-    until(|| "the spare voter creates no token".to_owned(), has_created);
+    until(
+        || "the spare voter creates no token".to_owned(),
+        has_created,
+    );
 }
 
 #[test]
 fn a_member_that_lies_gains_no_right() {
     let voter = Host::new();
-    voter.init_with(&["--set", "http.anonymous=write"]).success();
+    voter
+        .init_with(&["--set", "http.anonymous=write"])
+        .success();
     let _daemon = voter.start_daemon();
     voter.hivemind(&["grants", "off"]).success();
     let admin = fs::read_to_string(credential(&voter, "admin")).unwrap();
@@ -122,25 +164,47 @@ fn a_member_that_lies_gains_no_right() {
         assert_eq!(status("GET /api/v1/tokens", &admin).await, "200");
         node.stop().await;
     });
-    assert_eq!(voter.hivemind(&["token", "list", "--json"]).json::<Value>()["tokens"].as_array().unwrap().len(), 1);
+    assert_eq!(
+        voter.hivemind(&["token", "list", "--json"]).json::<Value>()["tokens"]
+            .as_array()
+            .unwrap()
+            .len(),
+        1
+    );
 }
 
 #[test]
 fn tables_show_a_failed_host_and_json_only_on_request() {
     let (voter, _daemon) = Host::first_voter();
-    let ((host, _host_daemon), (failing, failing_daemon)) = (plain_host(&voter, "web1"), plain_host(&voter, "web2"));
-    fs::write(failing.path("hosts.d/web.toml"), "addresses = ['10.0.0.2']\n[[service]]\nname = 'web'\nport = 80\n").unwrap();
+    let ((host, _host_daemon), (failing, failing_daemon)) =
+        (plain_host(&voter, "web1"), plain_host(&voter, "web2"));
+    fs::write(
+        failing.path("hosts.d/web.toml"),
+        "addresses = ['10.0.0.2']\n[[service]]\nname = 'web'\nport = 80\n",
+    )
+    .unwrap();
     host.poll(&["services", "web"], |_: &Value| true);
     failing_daemon.kill();
-    let is_failed = |list: &Value| list["failed"][0]["name"] == "web2" && list["failed"][0]["failed_ms"].as_u64() > Some(0);
+    let is_failed = |list: &Value| {
+        list["failed"][0]["name"] == "web2" && list["failed"][0]["failed_ms"].as_u64() > Some(0)
+    };
     for node in [&voter, &host] {
         for list in ["members", "services"] {
             node.poll(&[list, "--failed"], is_failed);
             let table = node.hivemind(&[list]).success();
-            assert!(table.lines().any(|row| row.contains("web2") && row.contains("failed") && row.contains(':')), "{table}");
-            node.poll(&[list], |json: &Value| json.get("failed").is_none() && !json[list].to_string().contains("web2"));
+            assert!(
+                table
+                    .lines()
+                    .any(|row| row.contains("web2") && row.contains("failed") && row.contains(':')),
+                "{table}"
+            );
+            node.poll(&[list], |json: &Value| {
+                json.get("failed").is_none() && !json[list].to_string().contains("web2")
+            });
         }
     }
     let _failing_daemon = failing.start_daemon();
-    host.poll(&["members", "--failed"], |list: &Value| list["failed"] == Value::Array(Vec::new()));
+    host.poll(&["members", "--failed"], |list: &Value| {
+        list["failed"] == Value::Array(Vec::new())
+    });
 }

@@ -26,7 +26,11 @@ fn service(name: &str, port: u16) -> String {
 /// Waits until the cluster knows exactly the services with these ports.
 fn wait_for_ports(host: &Host, expected: &[u16]) {
     host.poll(&["services"], |services: &Services| {
-        let mut ports: Vec<u16> = services.services.iter().map(|service| service.port).collect();
+        let mut ports: Vec<u16> = services
+            .services
+            .iter()
+            .map(|service| service.port)
+            .collect();
         ports.sort_unstable();
         ports == expected
     });
@@ -42,7 +46,11 @@ fn restart(host: &Host, daemon: Process) -> (Process, String) {
 #[test]
 fn all_files_describe_one_host_and_an_invalid_file_removes_nothing() {
     let host = new_publisher();
-    write_host_file(&host, "10-base.toml", "name = \"eu1\"\naddresses = [\"10.0.0.1\"]\n");
+    write_host_file(
+        &host,
+        "10-base.toml",
+        "name = \"eu1\"\naddresses = [\"10.0.0.1\"]\n",
+    );
     write_host_file(&host, "web.toml", &service("web", 80));
     let daemon = host.start_daemon();
     wait_for_ports(&host, &[80]);
@@ -58,7 +66,11 @@ fn all_files_describe_one_host_and_an_invalid_file_removes_nothing() {
     let (daemon, log) = restart(&host, daemon);
     assert!(log.contains("web.toml:1: prot: "), "{log}");
 
-    write_host_file(&host, "other.toml", "name = \"eu2\"\naddresses = [\"10.0.0.2\"]\n");
+    write_host_file(
+        &host,
+        "other.toml",
+        "name = \"eu2\"\naddresses = [\"10.0.0.2\"]\n",
+    );
     write_host_file(&host, "twice.toml", &service("web", 81));
     let (daemon, _) = restart(&host, daemon);
     wait_for_ports(&host, &[81]);
@@ -66,10 +78,18 @@ fn all_files_describe_one_host_and_an_invalid_file_removes_nothing() {
     write_host_file(&host, "twice.toml", &service("web", 82));
     wait_for_ports(&host, &[81, 82]);
 
-    ["10-base.toml", "web.toml", "twice.toml"].iter().for_each(|file| remove_host_file(&host, file));
+    ["10-base.toml", "web.toml", "twice.toml"]
+        .iter()
+        .for_each(|file| remove_host_file(&host, file));
     wait_for_ports(&host, &[]);
     let (_daemon, log) = restart(&host, daemon);
-    assert!(log.contains("other.toml:1: name: "), "the name of another host: {log}");
-    assert!(log.contains("web.toml:1: service[0]: ") && log.contains("twice.toml:1"), "the same service twice: {log}");
+    assert!(
+        log.contains("other.toml:1: name: "),
+        "the name of another host: {log}"
+    );
+    assert!(
+        log.contains("web.toml:1: service[0]: ") && log.contains("twice.toml:1"),
+        "the same service twice: {log}"
+    );
     wait_for_ports(&host, &[]);
 }

@@ -5,7 +5,11 @@ use hivemind_test_support::host::{Host, free_port};
 
 fn names(voter: &Host) -> Vec<String> {
     let members: Members = voter.hivemind(&["members", "--json"]).json();
-    members.members.into_iter().map(|member| member.name).collect()
+    members
+        .members
+        .into_iter()
+        .map(|member| member.name)
+        .collect()
 }
 
 #[test]
@@ -36,10 +40,26 @@ fn a_host_is_reinstalled_renamed_and_moved_as_the_manual_says() {
     let before: Members = voter.hivemind(&["members", "--json"]).json();
     daemon.stop();
     let port = free_port();
-    web.edit_settings("listen = \"127.0.0.1:0\"", &format!("listen = \"127.0.0.1:{port}\""));
+    web.edit_settings(
+        "listen = \"127.0.0.1:0\"",
+        &format!("listen = \"127.0.0.1:{port}\""),
+    );
     let _daemon = web.start_daemon();
-    let has_moved = |members: &Members| members.members.iter().any(|member| member.addresses.iter().any(|address| address.port() == port));
+    let has_moved = |members: &Members| {
+        members.members.iter().any(|member| {
+            member
+                .addresses
+                .iter()
+                .any(|address| address.port() == port)
+        })
+    };
     let after = voter.poll(&["members"], has_moved);
-    let id = |members: &Members| members.members.iter().find(|member| member.name == "shop1").map(|member| member.id.clone());
+    let id = |members: &Members| {
+        members
+            .members
+            .iter()
+            .find(|member| member.name == "shop1")
+            .map(|member| member.id.clone())
+    };
     assert_eq!(id(&after), id(&before), "it is the same member");
 }

@@ -9,8 +9,9 @@ use std::{fs, thread};
 use clap::CommandFactory as _;
 use hivemind_api::model::{ApiErrorKind, LOST_RECORDS};
 use hivemind_client::{
-    Answered, BoxFuture, Changed, ClientError, Consistency, HttpClient, HttpSettings, NewRecord, NodeAccess, NodeSide as _, RegionClient,
-    RegionCommand, RegionError, RegionQuery, RegionResult, StreamName, Subject,
+    Answered, BoxFuture, Changed, ClientError, Consistency, HttpClient, HttpSettings, NewRecord,
+    NodeAccess, NodeSide as _, RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult,
+    StreamName, Subject,
 };
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_node::cli::Cli;
@@ -49,10 +50,12 @@ const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create ne
     site set aurora --away 30d, region verify global, region confirm-date --yes, kv protect a, hook test problems HOOK";
 
 /// Commands that change only this machine, or do not use the HTTP API.
-const LOCAL: &str = "init, join, restore, backup, signing-key, install-nginx, run-locked, serve-commands";
+const LOCAL: &str =
+    "init, join, restore, backup, signing-key, install-nginx, run-locked, serve-commands";
 
 /// Commands that make a change only with failed work, lost records or a Consul. They send it like one of the commands above.
-const NEED_MORE: &str = "consumer retry, runs retry, region salvage, import consul, consul switch, consul back";
+const NEED_MORE: &str =
+    "consumer retry, runs retry, region salvage, import consul, consul switch, consul back";
 
 fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim)
@@ -60,9 +63,18 @@ fn items(list: &str) -> impl Iterator<Item = &str> {
 
 /// Each response that describes only its own attempt.
 fn all_refusals() -> Vec<String> {
-    let kinds = ApiErrorKind::ALL.into_iter().filter(|kind| !matches!(kind, ApiErrorKind::Changed | ApiErrorKind::OutcomeUnknown));
-    let others = [problem(503, LOST_RECORDS), problem(409, "of-a-later-version"), response(403, "a proxy")];
-    kinds.map(|kind| problem(kind.status(), kind.name())).chain(others).collect()
+    let kinds = ApiErrorKind::ALL
+        .into_iter()
+        .filter(|kind| !matches!(kind, ApiErrorKind::Changed | ApiErrorKind::OutcomeUnknown));
+    let others = [
+        problem(503, LOST_RECORDS),
+        problem(409, "of-a-later-version"),
+        response(403, "a proxy"),
+    ];
+    kinds
+        .map(|kind| problem(kind.status(), kind.name()))
+        .chain(others)
+        .collect()
 }
 
 /// A proxy that passes no change on. It closes the connection of the first one, and answers the others with one refusal after another.
@@ -76,7 +88,9 @@ impl LostChange {
     fn start(host: &Host, refusals: Vec<String>) -> Self {
         let attempts = Arc::new(Mutex::new(Vec::new()));
         let seen = Arc::clone(&attempts);
-        let mut responses = [String::new()].into_iter().chain(refusals.into_iter().cycle());
+        let mut responses = [String::new()]
+            .into_iter()
+            .chain(refusals.into_iter().cycle());
         let proxy = FaultyProxy::start(host, move |head| {
             if head.starts_with("GET ") || head.starts_with("POST /api/v1/targets/select") {
                 return None;
@@ -90,7 +104,10 @@ impl LostChange {
     /// Runs a command that must report an unknown result. Returns its attempts.
     fn expect_unknown(self, host: &Host, line: &str) -> Vec<String> {
         let output = self.proxy.tool(host, line);
-        assert!(output.status == 4 && !output.stderr.contains("nothing was changed"), "{line}: {output:?}");
+        assert!(
+            output.status == 4 && !output.stderr.contains("nothing was changed"),
+            "{line}: {output:?}"
+        );
         self.attempts.lock().unwrap().clone()
     }
 }
@@ -98,11 +115,20 @@ impl LostChange {
 #[test]
 fn each_command_that_writes_is_in_a_list() {
     let all = commands_below(&Cli::command());
-    let name_of = |line: &str| all.iter().filter(|name| format!("{line} ").starts_with(&format!("{name} "))).max_by_key(|name| name.len());
-    let lines = [READS, REPEATED, PATIENT, SENT_ONCE, LOCAL, NEED_MORE].into_iter().flat_map(items);
+    let name_of = |line: &str| {
+        all.iter()
+            .filter(|name| format!("{line} ").starts_with(&format!("{name} ")))
+            .max_by_key(|name| name.len())
+    };
+    let lines = [READS, REPEATED, PATIENT, SENT_ONCE, LOCAL, NEED_MORE]
+        .into_iter()
+        .flat_map(items);
     let listed: BTreeSet<&String> = lines.map(|line| name_of(line).expect(line)).collect();
     let missing: Vec<&String> = all.iter().filter(|name| !listed.contains(name)).collect();
-    assert!(missing.is_empty(), "add these commands to a list of this file: {missing:?}");
+    assert!(
+        missing.is_empty(),
+        "add these commands to a list of this file: {missing:?}"
+    );
 }
 
 #[test]
@@ -114,11 +140,23 @@ fn the_tool_and_the_http_client_report_an_unknown_outcome_whatever_refusal_follo
         tool(host, line).success();
     }
     fs::write(host.path("keys.json"), r#"[{"key":"new","value":"MQ=="}]"#).unwrap();
-    fs::write(host.path("steps.json"), r#"{"steps":[{"action":"delete","key":"a"}]}"#).unwrap();
+    fs::write(
+        host.path("steps.json"),
+        r#"{"steps":[{"action":"delete","key":"a"}]}"#,
+    )
+    .unwrap();
     // The patient clients wait at the same time.
     thread::scope(|scope| {
         for line in items(PATIENT) {
-            scope.spawn(move || assert!(LostChange::start(host, all_refusals()).expect_unknown(host, line).len() > 1, "{line}"));
+            scope.spawn(move || {
+                assert!(
+                    LostChange::start(host, all_refusals())
+                        .expect_unknown(host, line)
+                        .len()
+                        > 1,
+                    "{line}"
+                )
+            });
         }
         scope.spawn(|| check_http_client(host));
         check_commands(host);
@@ -126,39 +164,73 @@ fn the_tool_and_the_http_client_report_an_unknown_outcome_whatever_refusal_follo
 }
 
 fn check_commands(host: &Host) {
-    let id = |line, pointer| tool(host, line).json::<Value>().pointer(pointer).unwrap().as_str().unwrap().to_owned();
+    let id = |line, pointer| {
+        tool(host, line)
+            .json::<Value>()
+            .pointer(pointer)
+            .unwrap()
+            .as_str()
+            .unwrap()
+            .to_owned()
+    };
     let hook = id("hook list app/dm --json", "/hooks/0/id");
     let token = id("token list --json", "/tokens/0/id");
     let session = id("session create a --ttl 1h --json", "/id");
     let attempts_of = |line: &str, refusal: &str| {
-        let line = line.replace("HOOK", &hook).replace("TOKEN", &token).replace("SESSION", &session);
+        let line = line
+            .replace("HOOK", &hook)
+            .replace("TOKEN", &token)
+            .replace("SESSION", &session);
         LostChange::start(host, vec![refusal.to_owned()]).expect_unknown(host, &line)
     };
     for line in items(SENT_ONCE) {
-        assert_eq!(attempts_of(line, &problem(401, "unauthorized")).len(), 1, "{line}");
+        assert_eq!(
+            attempts_of(line, &problem(401, "unauthorized")).len(),
+            1,
+            "{line}"
+        );
     }
     for refusal in all_refusals() {
         assert_eq!(attempts_of("kv set a 3", &refusal).len(), 3, "{refusal}");
     }
     // One refusal for each way in which a command can react.
-    for refusal in [problem(401, "unauthorized"), problem(404, "not-found"), problem(503, "no-quorum")] {
+    for refusal in [
+        problem(401, "unauthorized"),
+        problem(404, "not-found"),
+        problem(503, "no-quorum"),
+    ] {
         for line in items(REPEATED) {
             let attempts = attempts_of(line, &refusal);
-            assert_eq!(attempts, [attempts[0].as_str(); 3], "{line}: each attempt is the same request");
+            assert_eq!(
+                attempts,
+                [attempts[0].as_str(); 3],
+                "{line}: each attempt is the same request"
+            );
         }
     }
-    let decided = LostChange::start(host, vec![problem(412, "changed")]).proxy.tool(host, "kv create a 1");
-    assert_eq!(decided.status, 1, "a failed condition is the answer to all attempts: {decided:?}");
+    let decided = LostChange::start(host, vec![problem(412, "changed")])
+        .proxy
+        .tool(host, "kv create a 1");
+    assert_eq!(
+        decided.status, 1,
+        "a failed condition is the answer to all attempts: {decided:?}"
+    );
 }
 
 fn client_of(proxy: &FaultyProxy) -> RegionClient {
-    HttpClient::new(&HttpSettings { endpoints: vec![proxy.url()], ..HttpSettings::default() }).unwrap().region("global")
+    HttpClient::new(&HttpSettings {
+        endpoints: vec![proxy.url()],
+        ..HttpSettings::default()
+    })
+    .unwrap()
+    .region("global")
 }
 
 #[tokio::main(flavor = "current_thread")]
 async fn check_http_client(host: &Host) {
     let lost = [(); 7].map(|()| LostChange::start(host, all_refusals()));
-    let [put, delete, append, queue, transaction, session, lock] = lost.each_ref().map(|lost| client_of(&lost.proxy));
+    let [put, delete, append, queue, transaction, session, lock] =
+        lost.each_ref().map(|lost| client_of(&lost.proxy));
     let orders = StreamName::new("orders").unwrap();
     let event = NewRecord::new(Subject::new("a").unwrap(), "1".into());
     let errors = tokio::join!(
@@ -170,10 +242,16 @@ async fn check_http_client(host: &Host) {
         async { session.session("a").await.err() },
         async { lock.lock("a").ttl(Duration::from_hours(1)).await.err() },
     );
-    assert_eq!(<[_; 7]>::from(errors), [const { Some(ClientError::OutcomeUnknown) }; 7]);
+    assert_eq!(
+        <[_; 7]>::from(errors),
+        [const { Some(ClientError::OutcomeUnknown) }; 7]
+    );
 
     let unreadable = FaultyProxy::start(host, |_| Some(response(200, "{")));
-    assert_eq!(client_of(&unreadable).put("a", "1").await, Err(ClientError::OutcomeUnknown));
+    assert_eq!(
+        client_of(&unreadable).put("a", "1").await,
+        Err(ClientError::OutcomeUnknown)
+    );
 }
 
 /// An embedded node that loses the answer to its first change, and refuses all else.
@@ -184,16 +262,33 @@ struct RefusingNode {
 }
 
 impl NodeAccess for RefusingNode {
-    fn change<'a>(&'a self, _: &'a RegionClient, _: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        let error = if self.has_lost.swap(true, Ordering::Relaxed) { self.refusal.clone() } else { ClientError::OutcomeUnknown };
+    fn change<'a>(
+        &'a self,
+        _: &'a RegionClient,
+        _: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+        let error = if self.has_lost.swap(true, Ordering::Relaxed) {
+            self.refusal.clone()
+        } else {
+            ClientError::OutcomeUnknown
+        };
         Box::pin(async { Err(error) })
     }
 
-    fn fetch<'a>(&'a self, _: &'a RegionClient, _: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
+    fn fetch<'a>(
+        &'a self,
+        _: &'a RegionClient,
+        _: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<Changed, ClientError>> {
         Box::pin(async { Err(self.refusal.clone()) })
     }
 
-    fn answer<'a>(&'a self, _: &'a RegionClient, _: &'a RegionQuery, _: Consistency) -> BoxFuture<'a, Result<Answered, ClientError>> {
+    fn answer<'a>(
+        &'a self,
+        _: &'a RegionClient,
+        _: &'a RegionQuery,
+        _: Consistency,
+    ) -> BoxFuture<'a, Result<Answered, ClientError>> {
         Box::pin(async { Err(self.refusal.clone()) })
     }
 
@@ -208,11 +303,26 @@ impl NodeAccess for RefusingNode {
 
 #[tokio::test(start_paused = true)]
 async fn an_embedded_client_reports_an_unknown_outcome_whatever_refusal_follows() {
-    let no_stream = RegionError::NoSuchStream { stream: StreamName::new("kv").unwrap() };
-    for refusal in [ClientError::Busy, ClientError::Unavailable, ClientError::NoDiskSpace, ClientError::Unsupported, no_stream.into()] {
-        let node = Arc::new(RefusingNode { has_lost: AtomicBool::new(false), refusal: refusal.clone() });
+    let no_stream = RegionError::NoSuchStream {
+        stream: StreamName::new("kv").unwrap(),
+    };
+    for refusal in [
+        ClientError::Busy,
+        ClientError::Unavailable,
+        ClientError::NoDiskSpace,
+        ClientError::Unsupported,
+        no_stream.into(),
+    ] {
+        let node = Arc::new(RefusingNode {
+            has_lost: AtomicBool::new(false),
+            refusal: refusal.clone(),
+        });
         let client = RegionClient::of_node(node, "global", "test".into());
         assert_eq!(client.put("a", "1").await, Err(ClientError::OutcomeUnknown));
-        assert_eq!(client.put("a", "1").await, Err(refusal), "the next request is not in doubt");
+        assert_eq!(
+            client.put("a", "1").await,
+            Err(refusal),
+            "the next request is not in doubt"
+        );
     }
 }

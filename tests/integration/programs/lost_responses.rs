@@ -17,7 +17,10 @@ use rustix::process::Signal;
 
 /// Commands that make a change, each with the command that shows whether it was made.
 const CHANGES: [(&[&str], &str); 10] = [
-    (&["credential", "create", "--right", "read"], "`hivemind credential list`"),
+    (
+        &["credential", "create", "--right", "read"],
+        "`hivemind credential list`",
+    ),
     (&["token", "create"], "`hivemind token list`"),
     (&["grants", "off"], "`hivemind grants show`"),
     (&["leave", "web1"], "`hivemind members`"),
@@ -26,10 +29,18 @@ const CHANGES: [(&[&str], &str); 10] = [
     (&["voters", "remove", "web1"], "`hivemind voters list`"),
     (&["leader", "transfer", "web1"], "`hivemind voters list`"),
     (&["ca", "rotate"], "`hivemind ca show`"),
-    (&["features", "enable", "fast-joins"], "`hivemind features list`"),
+    (
+        &["features", "enable", "fast-joins"],
+        "`hivemind features list`",
+    ),
 ];
 /// Commands that only read.
-const READS: [&[&str]; 4] = [&["status"], &["members"], &["events", "--follow"], &["token", "list"]];
+const READS: [&[&str]; 4] = [
+    &["status"],
+    &["members"],
+    &["events", "--follow"],
+    &["token", "list"],
+];
 
 fn read_request(stream: &mut TcpStream) {
     let mut request = String::new();
@@ -37,8 +48,14 @@ fn read_request(stream: &mut TcpStream) {
     loop {
         let length = stream.read(&mut buffer).unwrap();
         request.push_str(str::from_utf8(&buffer[..length]).unwrap());
-        let Some((head, body)) = request.split_once("\r\n\r\n") else { continue };
-        let content_length = head.lines().find_map(|line| line.to_lowercase().strip_prefix("content-length: ").map(str::to_owned));
+        let Some((head, body)) = request.split_once("\r\n\r\n") else {
+            continue;
+        };
+        let content_length = head.lines().find_map(|line| {
+            line.to_lowercase()
+                .strip_prefix("content-length: ")
+                .map(str::to_owned)
+        });
         if length == 0 || body.len() >= content_length.map_or(0, |length| length.parse().unwrap()) {
             return;
         }
@@ -50,7 +67,11 @@ fn run_with_response(arguments: &[&str], response: &str) -> CommandOutput {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     let mut command = Host::new().hivemind_command();
-    command.env("HIVEMIND_ADDR", endpoint).args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+        .env("HIVEMIND_ADDR", endpoint)
+        .args(arguments)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
     let child = command.spawn().unwrap();
     let (mut stream, _) = when_readable(&listener).accept().unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -62,39 +83,73 @@ fn run_with_response(arguments: &[&str], response: &str) -> CommandOutput {
 
 #[test]
 fn without_a_valid_response_a_change_has_status_4_and_a_read_has_status_3() {
-    let incomplete = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
+    let incomplete =
+        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
     let incomplete_error = "HTTP/1.1 504 Gateway Timeout\r\nContent-Type: application/problem+json\r\nContent-Length: 100\r\n\r\n{";
     let proxy_error = "HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n";
     for response in ["", incomplete, incomplete_error, proxy_error] {
         for (change, check_command) in CHANGES {
             let output = run_with_response(change, response);
-            assert_eq!((output.status, output.stdout.as_str()), (4, ""), "{change:?} after {response:?}: {output:?}");
-            assert!(output.stderr.contains(check_command), "{change:?} after {response:?}: {output:?}");
+            assert_eq!(
+                (output.status, output.stdout.as_str()),
+                (4, ""),
+                "{change:?} after {response:?}: {output:?}"
+            );
+            assert!(
+                output.stderr.contains(check_command),
+                "{change:?} after {response:?}: {output:?}"
+            );
         }
         for read in READS {
             let output = run_with_response(read, response);
-            assert_eq!((output.status, output.stdout.as_str()), (3, ""), "{read:?} after {response:?}: {output:?}");
+            assert_eq!(
+                (output.status, output.stdout.as_str()),
+                (3, ""),
+                "{read:?} after {response:?}: {output:?}"
+            );
         }
     }
-    let client_error = run_with_response(CHANGES[0].0, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
-    assert_eq!(client_error.status, 3, "a proxy did not forward the request: {client_error:?}");
+    let client_error = run_with_response(
+        CHANGES[0].0,
+        "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n",
+    );
+    assert_eq!(
+        client_error.status, 3,
+        "a proxy did not forward the request: {client_error:?}"
+    );
 }
 
 #[test]
 fn a_change_succeeds_even_if_the_requests_after_it_fail() {
     let member = r#"{"id":"1.2","name":"web1"}"#;
     let responses = [
-        (["voters", "add", "web1"], format!(r#"{{"action":"add_voter","member":{member},"outcome":"committed","position":"1.1-9"}}"#)),
+        (
+            ["voters", "add", "web1"],
+            format!(
+                r#"{{"action":"add_voter","member":{member},"outcome":"committed","position":"1.1-9"}}"#
+            ),
+        ),
         (
             ["voters", "remove", "web1"],
-            format!(r#"{{"action":"remove_voter","member":{member},"outcome":"committed","position":"1.1-9"}}"#),
+            format!(
+                r#"{{"action":"remove_voter","member":{member},"outcome":"committed","position":"1.1-9"}}"#
+            ),
         ),
-        (["ca", "rotate", "--json"], r#"{"fingerprint":"ab","outcome":"committed","position":"1.1-9"}"#.to_owned()),
+        (
+            ["ca", "rotate", "--json"],
+            r#"{"fingerprint":"ab","outcome":"committed","position":"1.1-9"}"#.to_owned(),
+        ),
     ];
     for (change, body) in responses {
-        let head = format!("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
+        let head = format!(
+            "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}",
+            body.len()
+        );
         let output = run_with_response(&change, &format!("{head}\r\n\r\n{body}"));
-        assert!(output.status == 0 && !output.stdout.is_empty() && output.stderr.contains("`hivemind "), "{change:?}: {output:?}");
+        assert!(
+            output.status == 0 && !output.stdout.is_empty() && output.stderr.contains("`hivemind "),
+            "{change:?}: {output:?}"
+        );
     }
 }
 
@@ -104,21 +159,41 @@ fn without_a_server_nothing_was_changed() {
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     drop(listener);
     for arguments in CHANGES.iter().map(|(change, _)| *change).chain(READS) {
-        let output =
-            CommandOutput::new(&Host::new().hivemind_command().env("HIVEMIND_ADDR", &endpoint).args(arguments).timed_output().unwrap());
-        assert_eq!((output.status, output.stdout.as_str()), (3, ""), "{arguments:?}: {output:?}");
+        let output = CommandOutput::new(
+            &Host::new()
+                .hivemind_command()
+                .env("HIVEMIND_ADDR", &endpoint)
+                .args(arguments)
+                .timed_output()
+                .unwrap(),
+        );
+        assert_eq!(
+            (output.status, output.stdout.as_str()),
+            (3, ""),
+            "{arguments:?}: {output:?}"
+        );
     }
 }
 
 /// The number of HTTP connections that the daemon has accepted, including the one for this request.
 fn connection_count(host: &Host) -> u64 {
-    let mut stream = UnixStream::connect(Path::new(&host.data_dir()).join("hivemind.sock")).unwrap();
+    let mut stream =
+        UnixStream::connect(Path::new(&host.data_dir()).join("hivemind.sock")).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-    write!(stream, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
+    write!(
+        stream,
+        "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    )
+    .unwrap();
     let mut metrics = String::new();
     stream.read_to_string(&mut metrics).unwrap();
-    let count = metrics.lines().find_map(|line| line.strip_prefix("hivemind_http_connections_total "));
-    count.unwrap_or_else(|| panic!("{metrics}")).parse().unwrap()
+    let count = metrics
+        .lines()
+        .find_map(|line| line.strip_prefix("hivemind_http_connections_total "));
+    count
+        .unwrap_or_else(|| panic!("{metrics}"))
+        .parse()
+        .unwrap()
 }
 
 fn has_quorum(status: &Status) -> bool {
@@ -132,7 +207,10 @@ fn start_command_without_quorum(first: &Host, second: &Process) -> Child {
         second.signal(Signal::STOP);
         let mut before = connection_count(first);
         let mut command = first.hivemind_command();
-        command.args(["credential", "create", "open", "--right", "read"]).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .args(["credential", "create", "open", "--right", "read"])
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let exit_status = loop {
             let now = connection_count(first);
@@ -156,18 +234,35 @@ fn start_command_without_quorum(first: &Host, second: &Process) -> Child {
 fn a_daemon_that_is_killed_while_a_command_waits_leaves_the_result_unknown() {
     let (first, daemon) = Host::first_voter();
     let (_second, second_daemon) = add_second_voter(&first);
-    first.hivemind(&["credential", "create", "before", "--right", "read"]).success();
+    first
+        .hivemind(&["credential", "create", "before", "--right", "read"])
+        .success();
     let command = start_command_without_quorum(&first, &second_daemon);
     drop(daemon);
     let output = CommandOutput::new(&command.timed_output());
-    assert_eq!((output.status, output.stdout.as_str()), (4, ""), "{output:?}");
-    assert!(output.stderr.contains("`hivemind credential list`"), "{output:?}");
+    assert_eq!(
+        (output.status, output.stdout.as_str()),
+        (4, ""),
+        "{output:?}"
+    );
+    assert!(
+        output.stderr.contains("`hivemind credential list`"),
+        "{output:?}"
+    );
     second_daemon.signal(Signal::CONT);
     let _daemon = first.start_daemon();
     first.poll(&["status"], has_quorum);
-    first.hivemind(&["credential", "create", "after", "--right", "read"]).success();
+    first
+        .hivemind(&["credential", "create", "after", "--right", "read"])
+        .success();
     let credentials: Credentials = first.hivemind(&["credential", "list", "--json"]).json();
-    let count = |label: &str| credentials.credentials.iter().filter(|credential| credential.label == label).count();
+    let count = |label: &str| {
+        credentials
+            .credentials
+            .iter()
+            .filter(|credential| credential.label == label)
+            .count()
+    };
     assert_eq!((count("before"), count("after")), (1, 1), "{credentials:?}");
     assert!(count("open") <= 1, "{credentials:?}");
 }

@@ -21,14 +21,22 @@ use crate::salvage::{flip_bit, move_to_files, places_of};
 /// The time of the last change and the size of everything below a path.
 fn inventory(path: &Path) -> BTreeMap<PathBuf, (SystemTime, u64)> {
     let found = fs::metadata(path).unwrap();
-    let below = fs::read_dir(path).into_iter().flatten().flat_map(|entry| inventory(&entry.unwrap().path()));
-    below.chain([(path.to_owned(), (found.modified().unwrap(), found.len()))]).collect()
+    let below = fs::read_dir(path)
+        .into_iter()
+        .flatten()
+        .flat_map(|entry| inventory(&entry.unwrap().path()));
+    below
+        .chain([(path.to_owned(), (found.modified().unwrap(), found.len()))])
+        .collect()
 }
 
 /// Creates the file `saved`, and checks that the data folder stays as it is.
 fn back_up(host: &Host, options: &str) -> CommandOutput {
     let before = inventory(&host.path("data"));
-    let output = tool(host, &format!("backup saved --force --json --data-dir data {options}"));
+    let output = tool(
+        host,
+        &format!("backup saved --force --json --data-dir data {options}"),
+    );
     assert_eq!(inventory(&host.path("data")), before);
     output
 }
@@ -36,7 +44,15 @@ fn back_up(host: &Host, options: &str) -> CommandOutput {
 fn restore(host: &Host) -> (Host, Process) {
     tool(host, "backup verify saved").success();
     let new = Host::new();
-    new.set_up(&["restore", host.path("saved").to_str().unwrap(), "--without-key", "--yes", "--http-listen", "127.0.0.1:0"]).success();
+    new.set_up(&[
+        "restore",
+        host.path("saved").to_str().unwrap(),
+        "--without-key",
+        "--yes",
+        "--http-listen",
+        "127.0.0.1:0",
+    ])
+    .success();
     let daemon = new.start_daemon();
     (new, daemon)
 }
@@ -46,7 +62,11 @@ fn poison_entry(host: &Host) -> u64 {
     let (mut storage, mut recovered, _) = Storage::open(&host.path("data"), &Vec::new).unwrap();
     let mut log = recovered.raft_logs.remove(&GLOBAL).unwrap();
     let offset_in = |bytes: &[u8]| memchr::memmem::find(bytes, b"poison");
-    let place = log.entries.iter().position(|entry| offset_in(&entry.bytes).is_some()).unwrap();
+    let place = log
+        .entries
+        .iter()
+        .position(|entry| offset_in(&entry.bytes).is_some())
+        .unwrap();
     let mut entries = log.entries.split_off(place);
     let index = entries[0].index;
     let mut bytes = entries[0].bytes.to_vec();
@@ -55,7 +75,15 @@ fn poison_entry(host: &Host) -> u64 {
     // In protobuf, the last value of a field counts. This is the field of the commit index, with seven bits in each byte.
     let commit = [0x18, (index - 1) as u8 | 0x80, ((index - 1) >> 7) as u8];
     let hard_state = [&log.hard_state.unwrap()[..], &commit].concat();
-    storage.write(&[Write::Raft { group: GLOBAL, write: RaftWrite::Append { hard_state: Some(hard_state.into()), entries } }]).unwrap();
+    storage
+        .write(&[Write::Raft {
+            group: GLOBAL,
+            write: RaftWrite::Append {
+                hard_state: Some(hard_state.into()),
+                entries,
+            },
+        }])
+        .unwrap();
     index
 }
 
@@ -77,7 +105,10 @@ fn an_entry_that_panics_is_named_and_only_the_operator_can_leave_it_out() {
     let host = &hosts[1];
     let wait_for_way_out = |line: &str| {
         let names_it = |output: CommandOutput| (output.stdout + &output.stderr).contains(&way_out);
-        until(|| format!("{:?}", tool(host, line)), || names_it(tool(host, line)).then_some(()));
+        until(
+            || format!("{:?}", tool(host, line)),
+            || names_it(tool(host, line)).then_some(()),
+        );
     };
 
     let mut daemons = vec![host.spawn_daemon(&[])];
@@ -89,16 +120,30 @@ fn an_entry_that_panics_is_named_and_only_the_operator_can_leave_it_out() {
         wait_for_way_out("backup online");
         wait_for_way_out("recover --without-key --yes");
         tool(host, "region copies").success();
-        assert!(daemons.iter_mut().all(|daemon| daemon.exit_status().is_none()));
+        assert!(
+            daemons
+                .iter_mut()
+                .all(|daemon| daemon.exit_status().is_none())
+        );
     }
     drop(daemons);
 
     let refused = back_up(host, "");
-    assert!(refused.status == 1 && refused.stderr.contains(&way_out) && !host.path("saved").exists(), "{refused:?}");
-    let saved: Value = back_up(host, &format!("{way_out} --data-dir {}", hosts[2].data_dir())).json();
+    assert!(
+        refused.status == 1 && refused.stderr.contains(&way_out) && !host.path("saved").exists(),
+        "{refused:?}"
+    );
+    let saved: Value = back_up(
+        host,
+        &format!("{way_out} --data-dir {}", hosts[2].data_dir()),
+    )
+    .json();
     assert_eq!(saved["warnings"].as_array().unwrap().len(), 1, "{saved}");
     let (new, _daemon) = restore(host);
-    assert_eq!(["before", "poison", "after"].map(|key| tool(&new, &format!("kv show {key}")).status), [0, 1, 1]);
+    assert_eq!(
+        ["before", "poison", "after"].map(|key| tool(&new, &format!("kv show {key}")).status),
+        [0, 1, 1]
+    );
 }
 
 #[test]
@@ -115,19 +160,32 @@ fn a_damaged_folder_gives_all_that_can_be_read_and_stays_as_it_is() {
     }
     // An older snapshot and the log would bring the record back.
     let mut snapshots = inventory(&host.path("data/groups/snapshots-1"));
-    snapshots.retain(|path, _| path.extension().is_some_and(|extension| extension == "snapshot"));
+    snapshots.retain(|path, _| {
+        path.extension()
+            .is_some_and(|extension| extension == "snapshot")
+    });
     for older in snapshots.keys().rev().skip(1) {
         fs::remove_file(older).unwrap();
     }
     flip_bit(&host.path("data/identity"), 60);
     fs::remove_dir_all(host.path("data/snapshots")).unwrap();
     fs::create_dir_all(host.path("data/damaged/1-1")).unwrap();
-    fs::rename(host.path("data/groups"), host.path("data/damaged/1-1/groups")).unwrap();
+    fs::rename(
+        host.path("data/groups"),
+        host.path("data/damaged/1-1/groups"),
+    )
+    .unwrap();
 
     let output = back_up(&host, "");
-    assert!(output.status == 0 && output.stderr.contains("warning"), "{output:?}");
+    assert!(
+        output.status == 0 && output.stderr.contains("warning"),
+        "{output:?}"
+    );
     let (new, _daemon) = restore(&host);
-    assert_eq!(["in-file", "in-log", "damaged"].map(|key| tool(&new, &format!("kv show {key}")).status), [0, 0, 3]);
+    assert_eq!(
+        ["in-file", "in-log", "damaged"].map(|key| tool(&new, &format!("kv show {key}")).status),
+        [0, 0, 3]
+    );
 }
 
 #[test]

@@ -19,7 +19,12 @@ fn the_reference_of_routes_is_up_to_date() {
     let mut sections: BTreeMap<&str, String> = BTreeMap::new();
     for (path, methods) in document["paths"].as_object().unwrap() {
         // OPTIONS only repeats GET.
-        for (method, operation) in methods.as_object().unwrap().iter().filter(|(method, _)| *method != "options") {
+        for (method, operation) in methods
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(method, _)| *method != "options")
+        {
             let method = method.to_uppercase();
             let short_path = path.trim_start_matches("/api/v1");
             let summary = operation["summary"].as_str().unwrap();
@@ -33,12 +38,15 @@ fn the_reference_of_routes_is_up_to_date() {
                 (false, true) => "The registry, with grants",
                 (false, false) => "Without a prefix",
             };
-            *sections.entry(title).or_default() += &format!("| `{method} {short_path}` | {summary} | {fields} | {right} |\n");
+            *sections.entry(title).or_default() +=
+                &format!("| `{method} {short_path}` | {summary} | {fields} | {right} |\n");
         }
     }
     let mut page = String::new();
     for (title, rows) in sections {
-        page += &format!("## {title}\n\n| request | purpose | body | right |\n|---|---|---|---|\n{rows}\n");
+        page += &format!(
+            "## {title}\n\n| request | purpose | body | right |\n|---|---|---|---|\n{rows}\n"
+        );
     }
     assert_up_to_date("docs/reference/routes.md", &page);
 }
@@ -64,17 +72,26 @@ fn the_reference_of_metrics_is_up_to_date() {
     let host = host_with_https_and_roles();
     let _daemon = host.start_daemon();
     host.hivemind(&["stream", "create", "orders"]).success();
-    host.hivemind(&["consumer", "create", "orders", "billing"]).success();
+    host.hivemind(&["consumer", "create", "orders", "billing"])
+        .success();
     // The DNS server then copies the table of the registry.
     host.hivemind(&["app", "set", "shop", "{}"]).success();
     let web = Host::new();
-    web.join(&[&host.create_token(&[]), "--site", "oslo"], "web1").success();
+    web.join(&[&host.create_token(&[]), "--site", "oslo"], "web1")
+        .success();
     let web_daemon = web.start_daemon();
-    web.hivemind(&["service", "create", "web", "--port", "80"]).success();
-    host.poll(&["services"], |list: &Value| list["services"][0]["name"] == "web");
+    web.hivemind(&["service", "create", "web", "--port", "80"])
+        .success();
+    host.poll(&["services"], |list: &Value| {
+        list["services"][0]["name"] == "web"
+    });
     web_daemon.kill();
     let ship = Host::new();
-    ship.join(&[&host.create_token(&[]), "--site", "aurora", "--behind-nat"], "bridge").success();
+    ship.join(
+        &[&host.create_token(&[]), "--site", "aurora", "--behind-nat"],
+        "bridge",
+    )
+    .success();
     let _ship_daemon = ship.start_daemon();
 
     // These appear later, or are left out while the node is busy.
@@ -89,21 +106,39 @@ fn the_reference_of_metrics_is_up_to_date() {
         "\nhivemind_ship_bytes_total{",
     ];
     let read = || send(&host, "GET", "/metrics", "");
-    let metrics = until(read, || Some(read()).filter(|text| late_samples.iter().all(|sample| text.contains(sample))));
+    let metrics = until(read, || {
+        Some(read()).filter(|text| late_samples.iter().all(|sample| text.contains(sample)))
+    });
 
-    let series = metrics.lines().filter(|line| line.starts_with("hivemind_") || line.starts_with("process_")).count();
-    assert!(series < 350, "the page states a limit for a node, but even this small cluster has {series} series");
+    let series = metrics
+        .lines()
+        .filter(|line| line.starts_with("hivemind_") || line.starts_with("process_"))
+        .count();
+    assert!(
+        series < 350,
+        "the page states a limit for a node, but even this small cluster has {series} series"
+    );
 
     let rows: BTreeSet<String> = metrics.split("# HELP ").skip(1).map(metric_row).collect();
-    let page = format!("| metric | type | labels | meaning |\n|---|---|---|---|\n{}", String::from_iter(rows));
+    let page = format!(
+        "| metric | type | labels | meaning |\n|---|---|---|---|\n{}",
+        String::from_iter(rows)
+    );
     assert_up_to_date("docs/reference/metrics.md", &page);
 }
 
 fn host_with_https_and_roles() -> Host {
     let host = Host::new();
     let key = rcgen::KeyPair::generate().unwrap();
-    let certificate = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap().self_signed(&key).unwrap();
-    std::fs::write(host.path("own.pem"), certificate.pem() + &key.serialize_pem()).unwrap();
+    let certificate = rcgen::CertificateParams::new(["localhost".to_owned()])
+        .unwrap()
+        .self_signed(&key)
+        .unwrap();
+    std::fs::write(
+        host.path("own.pem"),
+        certificate.pem() + &key.serialize_pem(),
+    )
+    .unwrap();
     let mut settings = vec![
         format!("http.certificate={}", host.path("own.pem").display()),
         format!("dns_processor.listen=127.0.0.1:{}", free_port()),
@@ -115,7 +150,11 @@ fn host_with_https_and_roles() -> Host {
         settings.push(format!("nginx.{name}={}", host.path("missing").display()));
     }
     let mut options = vec!["--roles", "dns_processor,nginx"];
-    options.extend(settings.iter().flat_map(|setting| ["--set", setting.as_str()]));
+    options.extend(
+        settings
+            .iter()
+            .flat_map(|setting| ["--set", setting.as_str()]),
+    );
     host.init_with(&options).success();
     host
 }

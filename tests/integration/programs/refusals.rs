@@ -35,10 +35,20 @@ fn a_refusal_names_the_member_and_not_the_api() {
         (["voters", "remove", "eu1"], "eu1"),
     ] {
         let output = voter.hivemind(&arguments);
-        assert!(output.status == 1 && output.stderr.contains(name) && !output.stderr.contains("/api/"), "{arguments:?}: {output:?}");
+        assert!(
+            output.status == 1 && output.stderr.contains(name) && !output.stderr.contains("/api/"),
+            "{arguments:?}: {output:?}"
+        );
     }
-    for (arguments, status) in [(["token", "list"], 1), (["evict", "eu1"], 1), (["voters", "list"], 0)] {
+    for (arguments, status) in [
+        (["token", "list"], 1),
+        (["evict", "eu1"], 1),
+        (["voters", "list"], 0),
+    ] {
         let output = web.hivemind(&arguments);
-        assert_eq!(output.status, status, "{arguments:?} at a node that is not a voter: {output:?}");
+        assert_eq!(
+            output.status, status,
+            "{arguments:?} at a node that is not a voter: {output:?}"
+        );
     }
 }

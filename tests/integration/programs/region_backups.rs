@@ -18,7 +18,14 @@ for_each_content!(
 fn restore(host: &Host, options: &[&str]) -> (Host, Process) {
     tool(host, "backup verify saved").success();
     let file = host.path("saved");
-    let arguments = ["restore", file.to_str().unwrap(), "--without-key", "--yes", "--http-listen", "127.0.0.1:0"];
+    let arguments = [
+        "restore",
+        file.to_str().unwrap(),
+        "--without-key",
+        "--yes",
+        "--http-listen",
+        "127.0.0.1:0",
+    ];
     let new = Host::new();
     new.set_up(&[&arguments[..], options].concat()).success();
     let daemon = new.start_daemon();
@@ -29,9 +36,19 @@ fn assert_new_host_gets_key(content: Content, voter: &Host, key: &str) {
     let joined = content.join(voter, "db2");
     joined.put("new");
     assert!(joined.has(key));
-    let has_moved = |list: &Value| list["copies"].as_array().unwrap().iter().map(|copy| copy["host"].as_str()).eq([Some("db2")]);
+    let has_moved = |list: &Value| {
+        list["copies"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|copy| copy["host"].as_str())
+            .eq([Some("db2")])
+    };
     let list = voter.poll(&["region", "copies", "eu"], has_moved);
-    assert_eq!(list["copies"][0]["state_machine"], content == Content::StateMachine);
+    assert_eq!(
+        list["copies"][0]["state_machine"],
+        content == Content::StateMachine
+    );
 }
 
 fn a_restored_region_is_in_the_next_backup_and_reaches_new_hosts(content: Content) {
@@ -44,7 +61,9 @@ fn a_restored_region_is_in_the_next_backup_and_reaches_new_hosts(content: Conten
     daemon.kill();
 
     let (first, daemon) = restore(&voter, &["--all-hosts-lost"]);
-    first.poll(&["region", "copies", "eu"], |list: &Value| list["copies"][0]["set_aside"] == false);
+    first.poll(&["region", "copies", "eu"], |list: &Value| {
+        list["copies"][0]["set_aside"] == false
+    });
     tool(&first, "backup saved").success();
     daemon.kill();
     let (second, _daemon) = restore(&first, &["--all-hosts-lost"]);
@@ -56,14 +75,37 @@ fn the_folders_of_crashed_hosts_give_a_copy_that_can_be_recovered(content: Conte
     content.create(&voter, 1);
     let mut host = content.join(&voter, "db1");
     host.put("in-log");
-    voter.poll(&["region", "show", "eu"], |region: &Value| region["ready"] == true);
+    voter.poll(&["region", "show", "eu"], |region: &Value| {
+        region["ready"] == true
+    });
     host.kill();
     daemon.kill();
-    assert_eq!(tool(&voter, "backup saved --data-dir data").status, 1, "the region is missing");
-    let saved: Value = tool(&voter, &format!("backup saved --json --data-dir data --data-dir {}", host.host.data_dir())).json();
+    assert_eq!(
+        tool(&voter, "backup saved --data-dir data").status,
+        1,
+        "the region is missing"
+    );
+    let saved: Value = tool(
+        &voter,
+        &format!(
+            "backup saved --json --data-dir data --data-dir {}",
+            host.host.data_dir()
+        ),
+    )
+    .json();
     assert_eq!(saved["warnings"], Value::Null);
-    tool(&voter, &format!("backup one --region eu --data-dir data --data-dir {}", host.host.data_dir())).success();
-    assert_eq!(tool(&voter, "backup verify one --json").json::<Value>()["region"], "eu");
+    tool(
+        &voter,
+        &format!(
+            "backup one --region eu --data-dir data --data-dir {}",
+            host.host.data_dir()
+        ),
+    )
+    .success();
+    assert_eq!(
+        tool(&voter, "backup verify one --json").json::<Value>()["region"],
+        "eu"
+    );
 
     let (first, daemon) = restore(&voter, &[]);
     daemon.stop();
@@ -80,10 +122,20 @@ fn a_backup_of_one_region_brings_it_back_and_changes_nothing_else(content: Conte
     host.put("saved");
     // A busy machine can mark the host as failed for a moment.
     let fetched = voter.path("fetched");
-    voter.poll(&["backup", fetched.to_str().unwrap(), "--region", "eu"], |_: &Value| true);
+    voter.poll(
+        &["backup", fetched.to_str().unwrap(), "--region", "eu"],
+        |_: &Value| true,
+    );
     host.kill();
-    assert_eq!(tool(&voter, "backup verify fetched --json").json::<Value>()["region"], "eu");
-    for refused in ["restore fetched --without-key --yes", "region recover us --from fetched --yes", "backup other --region global"] {
+    assert_eq!(
+        tool(&voter, "backup verify fetched --json").json::<Value>()["region"],
+        "eu"
+    );
+    for refused in [
+        "restore fetched --without-key --yes",
+        "region recover us --from fetched --yes",
+        "backup other --region global",
+    ] {
         assert_eq!(tool(&voter, refused).status, 1, "{refused}");
     }
 

@@ -20,15 +20,39 @@ fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {
     fs::write(&file, "good").unwrap();
     let port = free_port().to_string();
     let check = format!("grep good {file} || {{ cat {file}; exit 2; }}");
-    let options = ["--port", &port, "--address", "192.0.2.1", "--check-interval", "1h", "--check-timeout", "1m"];
-    host.hivemind(&[&["service", "create", "web"], &options[..], &["--", "/bin/sh", "-c", &check]].concat()).success();
-    cluster.voter.poll(&["runs", "hosts", name], |host: &Value| host["services"][0] == "web");
+    let options = [
+        "--port",
+        &port,
+        "--address",
+        "192.0.2.1",
+        "--check-interval",
+        "1h",
+        "--check-timeout",
+        "1m",
+    ];
+    host.hivemind(
+        &[
+            &["service", "create", "web"],
+            &options[..],
+            &["--", "/bin/sh", "-c", &check],
+        ]
+        .concat(),
+    )
+    .success();
+    cluster
+        .voter
+        .poll(&["runs", "hosts", name], |host: &Value| {
+            host["services"][0] == "web"
+        });
     format!("web:{port}")
 }
 
 /// A script that installs a release, and notes its host.
 fn install(cluster: &Cluster, release: &str) -> String {
-    format!("cd {}; host=${{HIVEMIND_SUBJECT%%.*}}; echo {release} > $host; echo $host >> touched", cluster.voter.path("").display())
+    format!(
+        "cd {}; host=${{HIVEMIND_SUBJECT%%.*}}; echo {release} > $host; echo $host >> touched",
+        cluster.voter.path("").display()
+    )
 }
 
 fn roll_out(cluster: &Cluster, options: &str, release: &str) -> CommandOutput {
@@ -45,7 +69,12 @@ fn take_touched(cluster: &Cluster) -> String {
 /// Waits until the instances have these statuses, in any order.
 fn wait_for_statuses(cluster: &Cluster, sorted: &str) {
     cluster.voter.poll(&["services", "web"], |list: &Value| {
-        let mut statuses: Vec<&str> = list["services"].as_array().unwrap().iter().map(|one| one["status"].as_str().unwrap()).collect();
+        let mut statuses: Vec<&str> = list["services"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["status"].as_str().unwrap())
+            .collect();
         statuses.sort_unstable();
         statuses.join(" ") == sorted
     });
@@ -59,33 +88,69 @@ fn a_broken_release_touches_one_host_and_the_next_rollout_starts_there() {
     let spare = add_instance(&cluster, &web1, "web1");
     add_instance(&cluster, &web1, "web1");
     add_instance(&cluster, &web2, "web2");
-    web1.hivemind(&["service", "drain", &spare, "--reason", "rollout 1.1"]).success();
+    web1.hivemind(&["service", "drain", &spare, "--reason", "rollout 1.1"])
+        .success();
     wait_for_statuses(&cluster, "draining passing passing");
-    assert_fails(&roll_out(&cluster, "--at-once 2", "good"), 1, "lower --at-once");
+    assert_fails(
+        &roll_out(&cluster, "--at-once 2", "good"),
+        1,
+        "lower --at-once",
+    );
 
-    assert_fails(&roll_out(&cluster, "--on web2 --healthy-timeout 2s", "no database"), 1, "web stays drained");
+    assert_fails(
+        &roll_out(&cluster, "--on web2 --healthy-timeout 2s", "no database"),
+        1,
+        "web stays drained",
+    );
     drop(daemon);
     let _daemon = web2.start_daemon();
-    cluster.voter.poll(&["problems"], |problems: &Value| problems.to_string().contains("a rollout has left"));
-    assert_fails(&roll_out(&cluster, "--on web1", "good"), 1, "the last healthy instance");
-    assert_fails(&roll_out(&cluster, "--healthy-timeout 4s", "no database"), 1, "2: no database");
+    cluster.voter.poll(&["problems"], |problems: &Value| {
+        problems.to_string().contains("a rollout has left")
+    });
+    assert_fails(
+        &roll_out(&cluster, "--on web1", "good"),
+        1,
+        "the last healthy instance",
+    );
+    assert_fails(
+        &roll_out(&cluster, "--healthy-timeout 4s", "no database"),
+        1,
+        "2: no database",
+    );
     assert_eq!(take_touched(&cluster), "web2 web2");
     wait_for_statuses(&cluster, "draining draining passing");
 
     // The second rollout waits for the first one, although it has another domain.
     let first = cluster.detach(ROLLOUT, &install(&cluster, "good"));
-    assert!(roll_out(&cluster, "--domain other", "good").success().contains(&format!("by an operator: {spare}")));
+    assert!(
+        roll_out(&cluster, "--domain other", "good")
+            .success()
+            .contains(&format!("by an operator: {spare}"))
+    );
     assert_eq!(take_touched(&cluster), "web2 web1 web1 web2");
-    assert_eq!(cluster.wait_for(&first, "done done")["run"]["rollout"], "web");
+    assert_eq!(
+        cluster.wait_for(&first, "done done")["run"]["rollout"],
+        "web"
+    );
     wait_for_statuses(&cluster, "draining passing passing");
 
-    assert_fails(&cluster.run(&format!("{ROLLOUT} --on web2"), "exit 3"), 1, "exit status 3");
+    assert_fails(
+        &cluster.run(&format!("{ROLLOUT} --on web2"), "exit 3"),
+        1,
+        "exit status 3",
+    );
     wait_for_statuses(&cluster, "draining draining passing");
     web2.hivemind(&["service", "resume", "web"]).success();
     wait_for_statuses(&cluster, "draining passing passing");
 
-    send(&cluster.voter, "PUT", "/srv/web/outside", &instance("outside", "http://192.0.2.9:80"));
-    web2.hivemind(&["service", "create", "web", "--port", "81"]).success();
+    send(
+        &cluster.voter,
+        "PUT",
+        "/srv/web/outside",
+        &instance("outside", "http://192.0.2.9:80"),
+    );
+    web2.hivemind(&["service", "create", "web", "--port", "81"])
+        .success();
     wait_for_statuses(&cluster, "draining passing passing unchecked unchecked");
     let refused = roll_out(&cluster, "", "good");
     assert_fails(&refused, 1, "none for web:81 on web2");
@@ -98,42 +163,97 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
     let cluster = Cluster::new();
     let socket = cluster.voter.path("service.sock");
     let settings = cluster.voter.path("commands.toml");
-    let allow =
-        |method: &str| fs::write(&settings, format!("name = \"web1\"\n[commands]\nallow = [\"{method}={}\"]\n", cluster.key)).unwrap();
+    let allow = |method: &str| {
+        fs::write(
+            &settings,
+            format!(
+                "name = \"web1\"\n[commands]\nallow = [\"{method}={}\"]\n",
+                cluster.key
+            ),
+        )
+        .unwrap()
+    };
     allow("backup");
     let mut service = cluster.voter.hivemind_command();
-    service.arg("serve-commands").arg("--socket").arg(&socket).arg("--settings").arg(&settings).arg("--data-dir");
-    let _service = Process::spawn(service.arg(cluster.voter.path("service")).stderr(Stdio::null()));
+    service
+        .arg("serve-commands")
+        .arg("--socket")
+        .arg(&socket)
+        .arg("--settings")
+        .arg(&settings)
+        .arg("--data-dir");
+    let _service = Process::spawn(
+        service
+            .arg(cluster.voter.path("service"))
+            .stderr(Stdio::null()),
+    );
     let web1 = cluster.add("web1", &format!("service = \"{}\"", socket.display()));
-    until(|| "the service does not listen".to_owned(), || socket.metadata().ok());
+    until(
+        || "the service does not listen".to_owned(),
+        || socket.metadata().ok(),
+    );
     let daemon = web1.start_daemon();
     add_instance(&cluster, &web1, "web1");
     let options = format!("{ROLLOUT} --allow-outage");
-    assert_fails(&cluster.run(&format!("{options} --method backup"), "true"), 1, "add \"rollout=");
+    assert_fails(
+        &cluster.run(&format!("{options} --method backup"), "true"),
+        1,
+        "add \"rollout=",
+    );
     allow("shellcommand");
 
-    let cancelled = cluster.detach("--rollout web --allow-outage --drain-time 1h", &cluster.gated_script());
+    let cancelled = cluster.detach(
+        "--rollout web --allow-outage --drain-time 1h",
+        &cluster.gated_script(),
+    );
     wait_for_statuses(&cluster, "draining");
-    cluster.voter.hivemind(&["runs", "cancel", &cancelled]).success();
+    cluster
+        .voter
+        .hivemind(&["runs", "cancel", &cancelled])
+        .success();
     cluster.wait_for(&cancelled, "cancelled");
     wait_for_statuses(&cluster, "passing");
 
     let id = cluster.detach(&options, &cluster.gated_script());
-    until(|| "the command does not start".to_owned(), || cluster.voter.path("starts").metadata().ok());
-    web1.hivemind(&["service", "drain", "web", "--reason", "new disk"]).success();
+    until(
+        || "the command does not start".to_owned(),
+        || cluster.voter.path("starts").metadata().ok(),
+    );
+    web1.hivemind(&["service", "drain", "web", "--reason", "new disk"])
+        .success();
     drop(daemon);
     fs::write(cluster.voter.path("go"), "").unwrap();
     let _daemon = web1.start_daemon();
-    assert_eq!(cluster.wait_for(&id, "done")["targets"][0]["exit_status"], 0);
+    assert_eq!(
+        cluster.wait_for(&id, "done")["targets"][0]["exit_status"],
+        0
+    );
     assert_eq!(cluster.starts(), 1);
-    cluster.voter.poll(&["services", "web"], |list: &Value| list["services"][0]["output"] == "new disk");
+    cluster.voter.poll(&["services", "web"], |list: &Value| {
+        list["services"][0]["output"] == "new disk"
+    });
 
     // The drain outlasts an instance that the release removes.
-    let remove = format!("{} --config {} service delete web", env!("CARGO_BIN_EXE_hivemind"), web1.path("node.toml").display());
-    assert_fails(&cluster.run(&format!("{options} --healthy-timeout 1ms"), &remove), 1, "no instance");
-    assert_eq!(cluster.run("--rollout web --dry-run", "true").success(), "web1\n");
+    let remove = format!(
+        "{} --config {} service delete web",
+        env!("CARGO_BIN_EXE_hivemind"),
+        web1.path("node.toml").display()
+    );
+    assert_fails(
+        &cluster.run(&format!("{options} --healthy-timeout 1ms"), &remove),
+        1,
+        "no instance",
+    );
+    assert_eq!(
+        cluster.run("--rollout web --dry-run", "true").success(),
+        "web1\n"
+    );
     web1.hivemind(&["service", "resume", "web"]).success();
-    cluster.voter.poll(&["runs", "hosts", "web1"], |host: &Value| host["services"][0].is_null());
+    cluster
+        .voter
+        .poll(&["runs", "hosts", "web1"], |host: &Value| {
+            host["services"][0].is_null()
+        });
 }
 
 #[test]
@@ -141,18 +261,38 @@ fn a_rollout_and_a_drain_name_a_dns_server_that_has_failed() {
     let cluster = Cluster::new();
     let (web1, _daemon) = cluster.start("web1");
     let dns = Host::new();
-    let token = cluster.voter.create_token(&["--roles", "host,dns_processor"]);
+    let token = cluster
+        .voter
+        .create_token(&["--roles", "host,dns_processor"]);
     let port = free_port();
     let listen = format!("dns_processor.listen=127.0.0.1:{port}");
-    dns.join(&[&token, "--roles", "host,dns_processor", "--set", &listen], "dns1").success();
+    dns.join(
+        &[&token, "--roles", "host,dns_processor", "--set", &listen],
+        "dns1",
+    )
+    .success();
     let dns_daemon = dns.start_daemon();
     add_instance(&cluster, &web1, "web1");
-    until(|| "dns1 does not answer".to_owned(), || addresses(port, "web.service.hive")?.pop());
+    until(
+        || "dns1 does not answer".to_owned(),
+        || addresses(port, "web.service.hive")?.pop(),
+    );
     dns_daemon.kill();
-    cluster.voter.poll(&["members", "--failed"], |list: &Value| list["failed"][0]["name"] == "dns1");
+    cluster
+        .voter
+        .poll(&["members", "--failed"], |list: &Value| {
+            list["failed"][0]["name"] == "dns1"
+        });
     wait_for_statuses(&cluster, "passing");
 
-    assert!(roll_out(&cluster, "--allow-outage", "good").success().contains("dns1"));
+    assert!(
+        roll_out(&cluster, "--allow-outage", "good")
+            .success()
+            .contains("dns1")
+    );
     let drained = web1.hivemind(&["drain", "--wait"]);
-    assert!(drained.status == 0 && drained.stderr.contains("dns1"), "{drained:?}");
+    assert!(
+        drained.status == 0 && drained.stderr.contains("dns1"),
+        "{drained:?}"
+    );
 }

@@ -15,19 +15,30 @@ use crate::faulty_proxy::{FaultyProxy, problem};
 fn host_with_dns(dns_port: u16) -> Host {
     let host = Host::new();
     let dns = format!("dns_processor.listen=127.0.0.1:{dns_port}");
-    host.init_with(&["--roles", "host,dns_processor,observer", "--set", &dns]).success();
-    fs::write(host.path("hosts.d/host.toml"), "addresses = [\"10.0.0.1\"]\n").unwrap();
+    host.init_with(&["--roles", "host,dns_processor,observer", "--set", &dns])
+        .success();
+    fs::write(
+        host.path("hosts.d/host.toml"),
+        "addresses = [\"10.0.0.1\"]\n",
+    )
+    .unwrap();
     host
 }
 
 fn service(host: &Host, name: &str) -> Option<ServiceInstance> {
     let services: Services = host.hivemind(&["services", "--json"]).json();
-    services.services.into_iter().find(|service| service.name == name)
+    services
+        .services
+        .into_iter()
+        .find(|service| service.name == name)
 }
 
 fn wait_for_status(host: &Host, name: &str, expected: ServiceStatus) -> ServiceInstance {
     let find = || service(host, name).filter(|service| service.status == expected);
-    wait::until(|| format!("{expected:?}, not {:?}", service(host, name)), find)
+    wait::until(
+        || format!("{expected:?}, not {:?}", service(host, name)),
+        find,
+    )
 }
 
 #[test]
@@ -37,25 +48,46 @@ fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
     let daemon = host.start_daemon();
     let answers = |expected: &[&str]| {
         wait::until(
-            || format!("{expected:?}, not {:?}", addresses(port, "web.service.hive")),
+            || {
+                format!(
+                    "{expected:?}, not {:?}",
+                    addresses(port, "web.service.hive")
+                )
+            },
             || (addresses(port, "web.service.hive")? == expected).then_some(()),
         );
     };
-    assert!(host.hivemind(&["service", "add", "web", "--port", "8080", "--tag", "v2"]).success().starts_with("registered web:8080;"));
+    assert!(
+        host.hivemind(&["service", "add", "web", "--port", "8080", "--tag", "v2"])
+            .success()
+            .starts_with("registered web:8080;")
+    );
     answers(&["10.0.0.1"]);
-    host.hivemind(&["service", "drain", "web", "--reason", "deployment"]).success();
+    host.hivemind(&["service", "drain", "web", "--reason", "deployment"])
+        .success();
     answers(&[]);
-    assert!(host.hivemind(&["services"]).success().contains("draining: deployment"));
+    assert!(
+        host.hivemind(&["services"])
+            .success()
+            .contains("draining: deployment")
+    );
     daemon.stop();
     host.wait_for_notification("STOPPING=1");
     let _daemon = host.start_daemon();
     let drained = wait_for_status(&host, "web", ServiceStatus::Draining);
-    assert_eq!((drained.output.as_str(), &drained.tags[..]), ("deployment", &["v2".to_owned()][..]), "it survives a restart");
+    assert_eq!(
+        (drained.output.as_str(), &drained.tags[..]),
+        ("deployment", &["v2".to_owned()][..]),
+        "it survives a restart"
+    );
     host.hivemind(&["service", "resume", "web:8080"]).success();
     answers(&["10.0.0.1"]);
 
     let refused = host.hivemind(&["service", "drain", "wbe"]);
-    assert!(refused.status == 1 && refused.stderr.contains("its services are web:8080"), "{refused:?}");
+    assert!(
+        refused.status == 1 && refused.stderr.contains("its services are web:8080"),
+        "{refused:?}"
+    );
     host.hivemind(&["service", "remove", "web"]).success();
     answers(&[]);
 }
@@ -72,20 +104,50 @@ fn a_program_checks_a_service_and_is_contained() {
         fs::rename(&new, &program).unwrap();
     };
     write("echo \"$1 is slow\"; exit 1");
-    let numbers = ["--check-interval", "1", "--check-timeout", "1", "--check-failures", "1"];
+    let numbers = [
+        "--check-interval",
+        "1",
+        "--check-timeout",
+        "1",
+        "--check-failures",
+        "1",
+    ];
     let command = ["--", program.to_str().unwrap(), "the disk"];
-    host.hivemind(&[&["service", "add", "db", "--port", "5432"], &numbers[..], &command].concat()).success();
-    assert_eq!(wait_for_status(&host, "db", ServiceStatus::Warning).output, "the disk is slow");
+    host.hivemind(
+        &[
+            &["service", "add", "db", "--port", "5432"],
+            &numbers[..],
+            &command,
+        ]
+        .concat(),
+    )
+    .success();
+    assert_eq!(
+        wait_for_status(&host, "db", ServiceStatus::Warning).output,
+        "the disk is slow"
+    );
 
     // It ignores SIGTERM, and leaves processes behind.
     write("trap '' TERM; sleep 1234567 & echo hangs; sleep 1234567");
-    assert_eq!(wait_for_status(&host, "db", ServiceStatus::Failing).output, "no result within 1 s: hangs");
+    assert_eq!(
+        wait_for_status(&host, "db", ServiceStatus::Failing).output,
+        "no result within 1 s: hangs"
+    );
     write("exit 0");
     wait_for_status(&host, "db", ServiceStatus::Passing);
     fs::set_permissions(&program, fs::Permissions::from_mode(0o777)).unwrap();
-    assert!(wait_for_status(&host, "db", ServiceStatus::Failing).output.contains("was not run: other users can write to"));
-    let is_listed =
-        |problems: &Problems| problems.problems.iter().any(|one| one.problem.message.contains("the health check of the service `db`"));
+    assert!(
+        wait_for_status(&host, "db", ServiceStatus::Failing)
+            .output
+            .contains("was not run: other users can write to")
+    );
+    let is_listed = |problems: &Problems| {
+        problems.problems.iter().any(|one| {
+            one.problem
+                .message
+                .contains("the health check of the service `db`")
+        })
+    };
     host.poll(&["problems"], is_listed);
 }
 
@@ -93,10 +155,34 @@ fn a_program_checks_a_service_and_is_contained() {
 fn a_service_reports_itself() {
     let host = host_with_dns(free_port());
     let _daemon = host.start_daemon();
-    host.hivemind(&["service", "add", "worker", "--port", "7000", "--check-ttl", "3600"]).success();
-    assert_eq!(wait_for_status(&host, "worker", ServiceStatus::Failing).output, "no report yet");
-    host.hivemind(&["service", "report", "worker", "--status", "warning", "--output", "the queue is long"]).success();
-    assert_eq!(wait_for_status(&host, "worker", ServiceStatus::Warning).output, "the queue is long");
+    host.hivemind(&[
+        "service",
+        "add",
+        "worker",
+        "--port",
+        "7000",
+        "--check-ttl",
+        "3600",
+    ])
+    .success();
+    assert_eq!(
+        wait_for_status(&host, "worker", ServiceStatus::Failing).output,
+        "no report yet"
+    );
+    host.hivemind(&[
+        "service",
+        "report",
+        "worker",
+        "--status",
+        "warning",
+        "--output",
+        "the queue is long",
+    ])
+    .success();
+    assert_eq!(
+        wait_for_status(&host, "worker", ServiceStatus::Warning).output,
+        "the queue is long"
+    );
 }
 
 #[test]
@@ -105,9 +191,24 @@ fn resume_with_wait_ends_a_drain_only_after_a_new_passing_check() {
     let _daemon = host.start_daemon();
     let health = host.path("health");
     fs::write(&health, "").unwrap();
-    let script = format!("test -e {} || {{ echo broken release; exit 2; }}", health.display());
-    let options = ["--port", "80", "--check-interval", "1h", "--check-timeout", "30", "--", "/bin/sh", "-c", &script];
-    host.hivemind(&[&["service", "create", "web"], &options[..]].concat()).success();
+    let script = format!(
+        "test -e {} || {{ echo broken release; exit 2; }}",
+        health.display()
+    );
+    let options = [
+        "--port",
+        "80",
+        "--check-interval",
+        "1h",
+        "--check-timeout",
+        "30",
+        "--",
+        "/bin/sh",
+        "-c",
+        &script,
+    ];
+    host.hivemind(&[&["service", "create", "web"], &options[..]].concat())
+        .success();
     wait_for_status(&host, "web", ServiceStatus::Passing);
     host.hivemind(&["service", "drain", "web"]).success();
     fs::remove_file(&health).unwrap();
@@ -119,11 +220,17 @@ fn resume_with_wait_ends_a_drain_only_after_a_new_passing_check() {
     wait::until(|| "the output of the check".to_owned(), has_output);
     wait_for_status(&host, "web", ServiceStatus::Draining);
     fs::write(&health, "").unwrap();
-    host.hivemind(&["service", "resume", "web", "--wait"]).success();
+    host.hivemind(&["service", "resume", "web", "--wait"])
+        .success();
     wait_for_status(&host, "web", ServiceStatus::Passing);
 
-    host.hivemind(&["service", "create", "unchecked", "--port", "81"]).success();
-    assert_eq!(host.hivemind(&["service", "resume", "unchecked", "--wait"]).status, 1);
+    host.hivemind(&["service", "create", "unchecked", "--port", "81"])
+        .success();
+    assert_eq!(
+        host.hivemind(&["service", "resume", "unchecked", "--wait"])
+            .status,
+        1
+    );
 }
 
 #[test]
@@ -132,13 +239,22 @@ fn a_drain_with_wait_fails_if_it_may_have_missed_an_instance_of_the_registry() {
     let host = Host::new();
     host.join(&[&voter.create_token(&[])], "web1").success();
     let _daemon = host.start_daemon();
-    host.hivemind(&["service", "create", "web", "--port", "80"]).success();
+    host.hivemind(&["service", "create", "web", "--port", "80"])
+        .success();
     voter_daemon.kill();
-    let by_id: Value = host.hivemind(&["service", "drain", "--id", "web:80", "--json"]).json();
+    let by_id: Value = host
+        .hivemind(&["service", "drain", "--id", "web:80", "--json"])
+        .json();
     assert_eq!(by_id["incomplete"], Value::Null);
 
     // The tool then skips its question to the proxies, which would fail too.
-    let proxy = FaultyProxy::start(&host, |head| head.contains("/listeners").then(|| problem(403, "forbidden")));
+    let proxy = FaultyProxy::start(&host, |head| {
+        head.contains("/listeners")
+            .then(|| problem(403, "forbidden"))
+    });
     let by_name = proxy.tool(&host, "service drain web --wait");
-    assert!(by_name.status == 4 && by_name.stderr.contains("--id"), "{by_name:?}");
+    assert!(
+        by_name.status == 4 && by_name.stderr.contains("--id"),
+        "{by_name:?}"
+    );
 }

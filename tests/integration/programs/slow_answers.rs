@@ -18,20 +18,41 @@ async fn accept_request(listener: &TcpListener) -> TcpStream {
 #[tokio::test]
 async fn a_request_outlives_its_timeout_only_while_the_node_answers_probes() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoint = Endpoint::new(ServerAddress::Http(listener.local_addr().unwrap().to_string()));
+    let endpoint = Endpoint::new(ServerAddress::Http(
+        listener.local_addr().unwrap().to_string(),
+    ));
     let request = ApiRequest::new(http::Method::GET, "/api/v1/kv".to_owned());
-    let limits = Limits { connect: TIMEOUT, response: Duration::from_secs(2), bytes: 2, idle_connections: 0 };
+    let limits = Limits {
+        connect: TIMEOUT,
+        response: Duration::from_secs(2),
+        bytes: 2,
+        idle_connections: 0,
+    };
     let node = async {
         let mut slow = accept_request(&listener).await;
         // The third probe follows the timeout.
         for _ in 0..3 {
-            accept_request(&listener).await.write_all(RESPONSE).await.unwrap();
+            accept_request(&listener)
+                .await
+                .write_all(RESPONSE)
+                .await
+                .unwrap();
         }
         slow.write_all(RESPONSE).await.unwrap();
     };
     let (response, ()) = tokio::join!(endpoint.send_patiently(&request, None, limits), node);
     assert_eq!(response.unwrap().read().await.unwrap(), "ok");
 
-    let unanswered = endpoint.send_patiently(&request, None, Limits { response: Duration::from_millis(50), ..limits });
-    assert!(matches!(within("the timeout", unanswered).await, Err(ExchangeError::NoResponse(_))));
+    let unanswered = endpoint.send_patiently(
+        &request,
+        None,
+        Limits {
+            response: Duration::from_millis(50),
+            ..limits
+        },
+    );
+    assert!(matches!(
+        within("the timeout", unanswered).await,
+        Err(ExchangeError::NoResponse(_))
+    ));
 }

@@ -13,16 +13,38 @@ fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
     let hosts = ["db1", "db2", "db3"].map(|name| {
         let token = voter.create_token(&["--regions", "eu", "--grant", "write eu/*"]);
         let host = Host::new();
-        host.join(&[&[token.as_str(), "--regions", "eu"], join_options].concat(), name).success();
+        host.join(
+            &[&[token.as_str(), "--regions", "eu"], join_options].concat(),
+            name,
+        )
+        .success();
         host
     });
     let [_last_daemon, second_daemon, third_daemon] = hosts.each_ref().map(Host::start_daemon);
     let last = &hosts[0];
     tool(&voter, "region create eu").success();
-    last.poll(&["region", "show", "eu"], |report: &RegionReport| report.group.as_ref().is_some_and(|group| group.tolerated_failures == 1));
-    last.poll(&["kv", "set", "--region", "eu", "price", "1"], |_: &Value| true);
-    let read_replica = || try_send(&last.path("data/hivemind.sock"), "GET", "/api/v1/kv/price?region=eu&consistency=local", "");
-    until(|| last.log(), || read_replica().filter(|(status, _)| *status == 200));
+    last.poll(&["region", "show", "eu"], |report: &RegionReport| {
+        report
+            .group
+            .as_ref()
+            .is_some_and(|group| group.tolerated_failures == 1)
+    });
+    last.poll(
+        &["kv", "set", "--region", "eu", "price", "1"],
+        |_: &Value| true,
+    );
+    let read_replica = || {
+        try_send(
+            &last.path("data/hivemind.sock"),
+            "GET",
+            "/api/v1/kv/price?region=eu&consistency=local",
+            "",
+        )
+    };
+    until(
+        || last.log(),
+        || read_replica().filter(|(status, _)| *status == 200),
+    );
     let complete = tool(last, "kv export --region eu").success();
 
     for daemon in [voter_daemon, second_daemon, third_daemon] {
@@ -30,7 +52,10 @@ fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
     }
     ["", "--allow-stale"].map(|option| {
         let output = tool(last, &format!("kv export --region eu {option}"));
-        assert!(output.stdout == complete && output.stderr.contains("quorum"), "{output:?}");
+        assert!(
+            output.stdout == complete && output.stderr.contains("quorum"),
+            "{output:?}"
+        );
         output.status
     })
 }
@@ -42,5 +67,8 @@ fn an_export_without_a_quorum_is_printed_but_succeeds_only_with_the_option() {
 
 #[test]
 fn the_last_host_of_a_ship_exports_its_region_without_the_option() {
-    assert_eq!(statuses_on_last_host(&["--site", "aurora", "--behind-nat"]), [0, 0]);
+    assert_eq!(
+        statuses_on_last_host(&["--site", "aurora", "--behind-nat"]),
+        [0, 0]
+    );
 }

@@ -17,24 +17,50 @@ const FILTER: &str = "*.event.syslogforwarding.>";
 /// Changes the settings of a host. Returns a function that sends a message to its socket, and waits while nothing listens there.
 fn enable_syslog(host: &Host, forward: &str) -> impl Fn(&str) + use<> {
     let socket = host.path("syslog.sock");
-    host.edit_settings("\n[syslog]\n", &format!("\n[syslog]\nlisten = [\"test={}\"]\nforward = [{forward}]\n", socket.display()));
+    host.edit_settings(
+        "\n[syslog]\n",
+        &format!(
+            "\n[syslog]\nlisten = [\"test={}\"]\nforward = [{forward}]\n",
+            socket.display()
+        ),
+    );
     let client = UnixDatagram::unbound().unwrap();
-    move |text| while client.send_to(format!("<13>test[1]: {text}").as_bytes(), &socket).is_err() {}
+    move |text| {
+        while client
+            .send_to(format!("<13>test[1]: {text}").as_bytes(), &socket)
+            .is_err()
+        {}
+    }
 }
 
 /// The events in the stream, up to the message `end`.
 fn events_until_end(host: &Host) -> Vec<(usize, String)> {
     // The first message creates the stream.
-    host.poll(&["stream", "list"], |streams: &Value| streams.to_string().contains("\"events\""));
+    host.poll(&["stream", "list"], |streams: &Value| {
+        streams.to_string().contains("\"events\"")
+    });
     let mut watch = host.hivemind_command();
-    watch.args(["stream", "watch", "events", "--from", "start", "--filter", FILTER]).stdout(Stdio::piped());
+    watch
+        .args([
+            "stream", "watch", "events", "--from", "start", "--filter", FILTER,
+        ])
+        .stdout(Stdio::piped());
     let mut watch = watch.spawn().unwrap();
     let parse = |line: String| {
-        let event: Value = serde_json::from_str(&line[line.find('{').unwrap()..]).unwrap_or_else(|error| panic!("{error}: {line}"));
-        (event["number"].as_u64().unwrap() as usize, event["message"].as_str().unwrap().to_owned())
+        let event: Value = serde_json::from_str(&line[line.find('{').unwrap()..])
+            .unwrap_or_else(|error| panic!("{error}: {line}"));
+        (
+            event["number"].as_u64().unwrap() as usize,
+            event["message"].as_str().unwrap().to_owned(),
+        )
     };
-    let lines = BufReader::new(watch.timed_stdout()).lines().map_while(Result::ok);
-    let events = lines.map(parse).take_while(|(_, message)| message != "end").collect();
+    let lines = BufReader::new(watch.timed_stdout())
+        .lines()
+        .map_while(Result::ok);
+    let events = lines
+        .map(parse)
+        .take_while(|(_, message)| message != "end")
+        .collect();
     watch.kill().unwrap();
     watch.timed_wait();
     events
@@ -69,7 +95,12 @@ fn messages_wait_on_the_host_while_the_cluster_accepts_nothing() {
     }
     send("end");
     let events = events_until_end(&first);
-    assert_eq!(events, (1..=sent).map(|number| (number, number.to_string())).collect::<Vec<_>>());
+    assert_eq!(
+        events,
+        (1..=sent)
+            .map(|number| (number, number.to_string()))
+            .collect::<Vec<_>>()
+    );
     drop((daemon, second_daemon));
 }
 
@@ -88,10 +119,23 @@ fn a_killed_daemon_neither_loses_nor_repeats_what_it_has_received() {
     }
     send("end");
     let events = events_until_end(&host);
-    assert!(events.iter().map(|(number, _)| *number).eq(1..=events.len()), "no event was lost or written twice");
+    assert!(
+        events
+            .iter()
+            .map(|(number, _)| *number)
+            .eq(1..=events.len()),
+        "no event was lost or written twice"
+    );
     // Messages that still waited in the system when the daemon was killed are lost with it.
-    let texts: Vec<usize> = events.iter().map(|(_, text)| text.parse().unwrap()).collect();
-    assert!(texts.is_sorted_by(|a, b| a < b) && texts.len() > 1_000, "{} messages", texts.len());
+    let texts: Vec<usize> = events
+        .iter()
+        .map(|(_, text)| text.parse().unwrap())
+        .collect();
+    assert!(
+        texts.is_sorted_by(|a, b| a < b) && texts.len() > 1_000,
+        "{} messages",
+        texts.len()
+    );
     drop(daemon);
 }
 
@@ -104,7 +148,12 @@ fn messages_above_the_maximum_rate_are_written_later() {
     let _daemon = host.start_daemon();
     (1..=50).for_each(|number| send(&number.to_string()));
     send("end");
-    assert_eq!(events_until_end(&host), (1..=50).map(|number| (number, number.to_string())).collect::<Vec<_>>());
+    assert_eq!(
+        events_until_end(&host),
+        (1..=50)
+            .map(|number| (number, number.to_string()))
+            .collect::<Vec<_>>()
+    );
 }
 
 /// Accepts a connection. Returns a function that reads its next message.
@@ -133,7 +182,10 @@ fn a_syslog_server_gets_the_messages_of_all_hosts() {
     let receive = || accept(&server);
     let mut next = receive();
     let message = next();
-    assert!(message.starts_with("<13>1 20") && message.ends_with(" eu1 test 1 - - first"), "{message}");
+    assert!(
+        message.starts_with("<13>1 20") && message.ends_with(" eu1 test 1 - - first"),
+        "{message}"
+    );
     send("second");
     assert!(next().ends_with(" second"));
     // The server restarts.
@@ -146,7 +198,9 @@ fn a_syslog_server_gets_the_messages_of_all_hosts() {
 fn messages_that_the_machine_of_the_server_has_not_acknowledged_are_sent_again() {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     // No message fits into this buffer.
-    socket2::SockRef::from(&server).set_recv_buffer_size(2_048).unwrap();
+    socket2::SockRef::from(&server)
+        .set_recv_buffer_size(2_048)
+        .unwrap();
     let host = Host::new();
     host.init().success();
     let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
@@ -175,7 +229,14 @@ fn a_syslog_server_gets_long_messages_and_records_of_other_programs() {
     assert!(next().ends_with("x [cut by hivemind]"));
     std::fs::write(host.path("input"), "plain text\n").unwrap();
     let mut append = host.hivemind_command();
-    append.args(["stream", "append", "events", "eu1.event.syslogforwarding.other"]).stdin(std::fs::File::open(host.path("input")).unwrap());
+    append
+        .args([
+            "stream",
+            "append",
+            "events",
+            "eu1.event.syslogforwarding.other",
+        ])
+        .stdin(std::fs::File::open(host.path("input")).unwrap());
     assert!(append.timed_output().unwrap().status.success());
     assert!(next().ends_with(" plain text"));
 }
@@ -190,13 +251,27 @@ fn a_message_that_the_limits_of_the_stream_remove_before_the_server_has_it_is_a_
     send("first");
     let mut next = accept(&server);
     assert!(next().ends_with("first"));
-    host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"]).success();
+    host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"])
+        .success();
     send(&"y".repeat(5_000));
     send("last");
-    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("larger than the size limit"));
+    host.poll(&["problems"], |problems: &Value| {
+        problems.to_string().contains("larger than the size limit")
+    });
     // Both are written together now, so the first one is removed at once.
-    host.hivemind(&["stream", "set", "events", "--max-size", "64MiB", "--max-records", "1"]).success();
-    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("has missed messages"));
+    host.hivemind(&[
+        "stream",
+        "set",
+        "events",
+        "--max-size",
+        "64MiB",
+        "--max-records",
+        "1",
+    ])
+    .success();
+    host.poll(&["problems"], |problems: &Value| {
+        problems.to_string().contains("has missed messages")
+    });
     assert!(next().contains("were removed"));
 }
 
@@ -206,7 +281,11 @@ fn waiting_messages_of_a_domain_that_was_removed_from_the_settings_are_written()
     host.init().success();
     let outbox = host.path("data/outbox/former");
     std::fs::create_dir_all(&outbox).unwrap();
-    std::fs::write(outbox.join("0.jsonl"), "{\"message\":\"waiting\"}\n{\"message\":\"end\"}\n").unwrap();
+    std::fs::write(
+        outbox.join("0.jsonl"),
+        "{\"message\":\"waiting\"}\n{\"message\":\"end\"}\n",
+    )
+    .unwrap();
     let _daemon = host.start_daemon();
     assert_eq!(events_until_end(&host), [(1, "waiting".to_owned())]);
 }
@@ -225,15 +304,28 @@ fn protected_messages_are_written_and_forwarded_but_only_their_credential_reads_
     let admin = credential(&host, "root", &["--right", "admin"]);
     let reader = credential(&host, "logs", &["--grant", "read global/events"]);
     let other = credential(&host, "other", &["--grant", "write */*"]);
-    assert!([&admin, &reader].iter().all(|options| run(&host, &format!("logs {options}")).success().contains("private")));
-    for line in ["logs", &format!("logs {other}"), "stream watch events --consumer mine --from start"] {
+    assert!([&admin, &reader].iter().all(|options| {
+        run(&host, &format!("logs {options}"))
+            .success()
+            .contains("private")
+    }));
+    for line in [
+        "logs",
+        &format!("logs {other}"),
+        "stream watch events --consumer mine --from start",
+    ] {
         let refused = run(&host, line);
-        assert!(refused.status == 1 && refused.stderr.contains("read global/events"), "{line}: {refused:?}");
+        assert!(
+            refused.status == 1 && refused.stderr.contains("read global/events"),
+            "{line}: {refused:?}"
+        );
     }
     assert_eq!(run(&host, "stream protect events --off").status, 1);
     run(&host, "stream delete events --yes").success();
     send("again");
-    host.poll(&["stream", "show", "events"], |shown: &Value| shown["stream"]["records"] == 1 && shown["protected"] == true);
+    host.poll(&["stream", "show", "events"], |shown: &Value| {
+        shown["stream"]["records"] == 1 && shown["protected"] == true
+    });
     run(&host, &format!("stream protect events --off {admin}")).success();
     assert!(run(&host, "logs").success().contains("again"));
 }

@@ -27,7 +27,10 @@ impl Terminal {
         grantpt(&test_end).unwrap();
         unlockpt(&test_end).unwrap();
         let program_end = ioctl_tiocgptpeer(&test_end, flags).unwrap();
-        Terminal { test_end: test_end.into(), program_end }
+        Terminal {
+            test_end: test_end.into(),
+            program_end,
+        }
     }
 
     /// The end for a program.
@@ -54,7 +57,10 @@ impl Terminal {
 
     /// Reads the rest, after the program has ended.
     pub(crate) fn read_to_end(self) -> String {
-        let Terminal { mut test_end, program_end } = self;
+        let Terminal {
+            mut test_end,
+            program_end,
+        } = self;
         drop(program_end);
         let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
         // Reading fails once the other end is closed.
@@ -68,7 +74,10 @@ impl Terminal {
 /// A command for `hivemind` in an environment that allows colors.
 fn hivemind(host: &Host, arguments: &[&str]) -> Command {
     let mut command = host.hivemind_command();
-    command.args(arguments).env_remove("NO_COLOR").env("TERM", "xterm");
+    command
+        .args(arguments)
+        .env_remove("NO_COLOR")
+        .env("TERM", "xterm");
     command
 }
 
@@ -79,7 +88,12 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
         let terminal = Terminal::new();
         let mut command = hivemind(&voter, arguments);
         no_color.map(|value| command.env("NO_COLOR", value));
-        let status = command.stdout(terminal.stdio()).stderr(Stdio::null()).timed_output().unwrap().status;
+        let status = command
+            .stdout(terminal.stdio())
+            .stderr(Stdio::null())
+            .timed_output()
+            .unwrap()
+            .status;
         drop(command);
         assert!(status.success(), "{arguments:?}");
         terminal.read_to_end()
@@ -88,7 +102,9 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
     for (no_color, has_color) in [(None, true), (Some(""), true), (Some("1"), false)] {
         let output = output_on_terminal(&["members"], no_color);
         assert!(
-            output.contains("reachable") && output.contains(colored) == has_color && output.contains(ESCAPE) == has_color,
+            output.contains("reachable")
+                && output.contains(colored) == has_color
+                && output.contains(ESCAPE) == has_color,
             "{output:?}"
         );
     }
@@ -97,9 +113,16 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
     for arguments in [&["members"][..], &["voters", "list"], &["--help"]] {
         let terminal = Terminal::new();
         let mut command = hivemind(&voter, arguments);
-        let output = command.stdin(terminal.stdio()).stderr(terminal.stdio()).timed_output().unwrap();
+        let output = command
+            .stdin(terminal.stdio())
+            .stderr(terminal.stdio())
+            .timed_output()
+            .unwrap();
         let stdout = String::from_utf8(output.stdout).unwrap();
-        assert!(output.status.success() && !stdout.is_empty() && !stdout.contains(ESCAPE), "only standard error is a terminal: {stdout:?}");
+        assert!(
+            output.status.success() && !stdout.is_empty() && !stdout.contains(ESCAPE),
+            "only standard error is a terminal: {stdout:?}"
+        );
     }
 }
 
@@ -109,7 +132,12 @@ struct SlowServer(TcpListener);
 impl SlowServer {
     fn run_client(&self, arguments: &[&str], stdout: Stdio, stderr: Stdio) -> (Child, TcpStream) {
         let endpoint = format!("http://{}", self.0.local_addr().unwrap());
-        let child = hivemind(&Host::new(), arguments).env("HIVEMIND_ADDR", endpoint).stdout(stdout).stderr(stderr).spawn().unwrap();
+        let child = hivemind(&Host::new(), arguments)
+            .env("HIVEMIND_ADDR", endpoint)
+            .stdout(stdout)
+            .stderr(stderr)
+            .spawn()
+            .unwrap();
         (child, when_readable(&self.0).accept().unwrap().0)
     }
 }
@@ -119,7 +147,10 @@ fn respond(mut stream: TcpStream) {
     let mut buffer = [0; 4096];
     assert_ne!(stream.read(&mut buffer).unwrap(), 0);
     let body = r#"{"action":"leave","member":{"id":"1.2","name":"web1"},"outcome":"committed","position":"1.1-9"}"#;
-    let head = format!("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
+    let head = format!(
+        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}",
+        body.len()
+    );
     write!(stream, "{head}\r\n\r\n{body}").unwrap();
 }
 
@@ -128,15 +159,22 @@ fn a_progress_line_appears_only_on_a_terminal_and_is_removed_at_the_end() {
     let server = SlowServer(TcpListener::bind("127.0.0.1:0").unwrap());
     let mut file = tempfile().unwrap();
     let leave = ["leave", "web1"];
-    let (mut with_file, first) = server.run_client(&leave, Stdio::null(), file.try_clone().unwrap().into());
+    let (mut with_file, first) =
+        server.run_client(&leave, Stdio::null(), file.try_clone().unwrap().into());
     let mut terminal = Terminal::new();
     let (with_terminal, second) = server.run_client(&leave, Stdio::piped(), terminal.stdio());
     let progress = terminal.read_until("… 2 s");
-    assert!(progress.starts_with(CLEAR_LINE) && progress.matches(CLEAR_LINE).count() == 2, "{progress:?}");
+    assert!(
+        progress.starts_with(CLEAR_LINE) && progress.matches(CLEAR_LINE).count() == 2,
+        "{progress:?}"
+    );
     [first, second].into_iter().for_each(respond);
     let output = with_terminal.timed_output();
     let stdout = String::from_utf8(output.stdout).unwrap();
-    assert!(output.status.success() && stdout.contains("web1") && !stdout.contains(ESCAPE), "{stdout:?}");
+    assert!(
+        output.status.success() && stdout.contains("web1") && !stdout.contains(ESCAPE),
+        "{stdout:?}"
+    );
     assert!(terminal.read_to_end().ends_with(CLEAR_LINE));
     assert_eq!(with_file.timed_wait().code(), Some(0));
     let mut messages = String::new();
@@ -150,7 +188,16 @@ fn a_write_error_has_status_4_if_a_change_was_made() {
     let (voter, _daemon) = Host::first_voter();
     for (arguments, status) in [(&["members"][..], 1), (&["token", "create"], 4)] {
         let full_device = OpenOptions::new().write(true).open("/dev/full").unwrap();
-        let output = voter.hivemind_command().args(arguments).stdout(full_device).timed_output().unwrap();
-        assert_eq!(output.status.code(), Some(status), "{arguments:?}: {output:?}");
+        let output = voter
+            .hivemind_command()
+            .args(arguments)
+            .stdout(full_device)
+            .timed_output()
+            .unwrap();
+        assert_eq!(
+            output.status.code(),
+            Some(status),
+            "{arguments:?}: {output:?}"
+        );
     }
 }

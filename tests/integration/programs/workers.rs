@@ -16,18 +16,23 @@ use serde_json::Value;
 fn with_consumer(options: &[&str]) -> (Host, Process) {
     let (host, daemon) = Host::first_voter();
     host.hivemind(&["stream", "create", "jobs"]).success();
-    host.hivemind(&[&["consumer", "create", "jobs", "work"], options].concat()).success();
+    host.hivemind(&[&["consumer", "create", "jobs", "work"], options].concat())
+        .success();
     (host, daemon)
 }
 
 fn append(host: &Host, subject: &str, lines: impl AsRef<[u8]>) {
-    host.hivemind_with_input(&["stream", "append", "jobs", subject], lines).success();
+    host.hivemind_with_input(&["stream", "append", "jobs", subject], lines)
+        .success();
 }
 
 /// A reader in the folder of the host.
 fn reader(host: &Host, options: &[&str]) -> Command {
     let mut command = host.hivemind_command();
-    command.args(["stream", "watch", "jobs", "--consumer", "work"]).args(options).current_dir(host.path(""));
+    command
+        .args(["stream", "watch", "jobs", "--consumer", "work"])
+        .args(options)
+        .current_dir(host.path(""));
     command
 }
 
@@ -38,8 +43,21 @@ fn run(mut command: Command) -> CommandOutput {
 #[test]
 fn what_the_reader_of_a_pipe_has_not_taken_is_not_acknowledged() {
     let (host, _daemon) = with_consumer(&["--ack-timeout", "1h"]);
-    append(&host, "job", (1..=500).map(|number| format!("{number}\n")).collect::<String>());
-    let next = || run(reader(&host, &["--ack", "--count", "1"])).success().split_whitespace().last().unwrap().to_owned();
+    append(
+        &host,
+        "job",
+        (1..=500)
+            .map(|number| format!("{number}\n"))
+            .collect::<String>(),
+    );
+    let next = || {
+        run(reader(&host, &["--ack", "--count", "1"]))
+            .success()
+            .split_whitespace()
+            .last()
+            .unwrap()
+            .to_owned()
+    };
     for (stop, expected) in [(None, "4"), (Some(Signal::TERM), "8")] {
         let mut process = Process::spawn(reader(&host, &["--ack"]).stdout(Stdio::piped()));
         // A shell reads byte by byte.
@@ -61,33 +79,64 @@ fn each_signal_ends_a_reader_whose_pipe_is_full() {
         process.signal(signal);
         assert_eq!(process.wait(), Some(status));
     }
-    assert_eq!(run(reader(&host, &["--json", "--count", "1"])).json::<Value>()["attempt"], 1);
+    assert_eq!(
+        run(reader(&host, &["--json", "--count", "1"])).json::<Value>()["attempt"],
+        1
+    );
 }
 
 #[test]
 fn a_worker_gets_the_exact_content_and_repeats_a_failed_record_before_the_next_of_its_subject() {
     let (host, _daemon) = with_consumer(&[]);
     append(&host, "a.$(b)", b"tab\t\x1b\nnot text \xff\n");
-    let script =
-        r#"echo "$HIVEMIND_STREAM $HIVEMIND_SUBJECT $HIVEMIND_ATTEMPT"; [ -e failed ] && exec cat >> contents; touch failed; exit 3"#;
-    let output = run(reader(&host, &["--exec", script, "--parallel", "4", "--count", "3"]));
-    assert_eq!((output.status, output.stdout.as_str()), (1, "jobs a.$(b) 1\njobs a.$(b) 2\njobs a.$(b) 1\n"), "{output:?}");
-    assert!(output.stderr.contains("failed in attempt 1: exit status: 3"), "{output:?}");
-    assert_eq!(fs::read(host.path("contents")).unwrap(), b"tab\t\x1bnot text \xff");
-    let consumer: Value = host.hivemind(&["consumer", "show", "jobs", "work", "--json"]).json();
-    assert_eq!([&consumer["pending"], &consumer["lag"], &consumer["failed"]], [0, 0, 0], "{consumer}");
+    let script = r#"echo "$HIVEMIND_STREAM $HIVEMIND_SUBJECT $HIVEMIND_ATTEMPT"; [ -e failed ] && exec cat >> contents; touch failed; exit 3"#;
+    let output = run(reader(
+        &host,
+        &["--exec", script, "--parallel", "4", "--count", "3"],
+    ));
+    assert_eq!(
+        (output.status, output.stdout.as_str()),
+        (1, "jobs a.$(b) 1\njobs a.$(b) 2\njobs a.$(b) 1\n"),
+        "{output:?}"
+    );
+    assert!(
+        output
+            .stderr
+            .contains("failed in attempt 1: exit status: 3"),
+        "{output:?}"
+    );
+    assert_eq!(
+        fs::read(host.path("contents")).unwrap(),
+        b"tab\t\x1bnot text \xff"
+    );
+    let consumer: Value = host
+        .hivemind(&["consumer", "show", "jobs", "work", "--json"])
+        .json();
+    assert_eq!(
+        [&consumer["pending"], &consumer["lag"], &consumer["failed"]],
+        [0, 0, 0],
+        "{consumer}"
+    );
 
     append(&host, "b", "1");
     let mistyped = run(reader(&host, &["--exec", "no-such-program"]));
-    assert!(mistyped.status == 1 && mistyped.stderr.contains("correct --exec"), "{mistyped:?}");
+    assert!(
+        mistyped.status == 1 && mistyped.stderr.contains("correct --exec"),
+        "{mistyped:?}"
+    );
 }
 
 #[test]
 fn commands_run_side_by_side_and_keep_their_records_beyond_the_timeout() {
     let (host, _daemon) = with_consumer(&["--ack-timeout", "3s"]);
-    ["a", "b", "c"].into_iter().for_each(|subject| append(&host, subject, "1"));
+    ["a", "b", "c"]
+        .into_iter()
+        .for_each(|subject| append(&host, subject, "1"));
     let script = "echo $HIVEMIND_SUBJECT; until [ -e go ]; do sleep 0.05; done";
-    let (worker, mut lines, _errors) = Process::with_lines(&mut reader(&host, &["--exec", script, "--parallel", "2", "--count", "2"]));
+    let (worker, mut lines, _errors) = Process::with_lines(&mut reader(
+        &host,
+        &["--exec", script, "--parallel", "2", "--count", "2"],
+    ));
     let mut started = [lines.next(), lines.next()].map(|line| line.unwrap().unwrap());
     started.sort();
     assert_eq!(started, ["a", "b"]);
@@ -102,26 +151,46 @@ fn commands_run_side_by_side_and_keep_their_records_beyond_the_timeout() {
 fn a_worker_passes_each_signal_on_and_returns_its_record() {
     let (host, _daemon) = with_consumer(&["--ack-timeout", "1h"]);
     append(&host, "a", "1");
-    for (signal, name, status) in [(Signal::TERM, "TERM", 0), (Signal::INT, "INT", 130), (Signal::HUP, "HUP", 129)] {
-        let script = format!("trap 'touch {name}; exit 1' {name}; echo $HIVEMIND_ATTEMPT; while :; do sleep 0.05; done");
-        let (worker, mut lines, _errors) = Process::with_lines(&mut reader(&host, &["--exec", &script]));
+    for (signal, name, status) in [
+        (Signal::TERM, "TERM", 0),
+        (Signal::INT, "INT", 130),
+        (Signal::HUP, "HUP", 129),
+    ] {
+        let script = format!(
+            "trap 'touch {name}; exit 1' {name}; echo $HIVEMIND_ATTEMPT; while :; do sleep 0.05; done"
+        );
+        let (worker, mut lines, _errors) =
+            Process::with_lines(&mut reader(&host, &["--exec", &script]));
         assert_eq!(lines.next().unwrap().unwrap(), "1");
         worker.signal(signal);
-        assert_eq!((worker.wait(), host.path(name).exists()), (Some(status), true));
+        assert_eq!(
+            (worker.wait(), host.path(name).exists()),
+            (Some(status), true)
+        );
     }
     // Nobody reads what the commands print.
     let mut worker = Process::spawn(reader(&host, &["--exec", "yes"]).stdout(Stdio::piped()));
     worker.timed_stdout().read_exact(&mut [0]).unwrap();
-    assert_eq!(until(|| "the worker ends".to_owned(), || worker.exit_status()), 0);
+    assert_eq!(
+        until(|| "the worker ends".to_owned(), || worker.exit_status()),
+        0
+    );
 }
 
 #[test]
 fn a_worker_waits_for_its_daemon_and_a_partial_append_says_so() {
     let (host, daemon) = with_consumer(&[]);
-    let partial = host.hivemind_with_input(&["stream", "append", "jobs", "a"], format!("first\n{}", "x".repeat(600_000)));
-    assert!(partial.status == 4 && partial.stderr.contains("the first 1 lines were written"), "{partial:?}");
+    let partial = host.hivemind_with_input(
+        &["stream", "append", "jobs", "a"],
+        format!("first\n{}", "x".repeat(600_000)),
+    );
+    assert!(
+        partial.status == 4 && partial.stderr.contains("the first 1 lines were written"),
+        "{partial:?}"
+    );
     daemon.stop();
-    let (_worker, mut lines, mut notes) = Process::with_lines(&mut reader(&host, &["--exec", "cat", "--count", "1"]));
+    let (_worker, mut lines, mut notes) =
+        Process::with_lines(&mut reader(&host, &["--exec", "cat", "--count", "1"]));
     assert!(notes.next().unwrap().unwrap().contains("reconnecting"));
     let _daemon = host.start_daemon();
     assert_eq!(lines.next().unwrap().unwrap(), "first");

@@ -103,13 +103,24 @@ pub struct Bandwidth {
 impl Bandwidth {
     /// Puts a node behind a slow link.
     pub(crate) fn limit(&mut self, slot: Slot, link: SlowLink) {
-        self.links.insert(slot, LinkState { link, site: None, uplink_free_at: Time::ZERO, downlink_free_at: Time::ZERO, large_bytes: 0 });
+        self.links.insert(
+            slot,
+            LinkState {
+                link,
+                site: None,
+                uplink_free_at: Time::ZERO,
+                downlink_free_at: Time::ZERO,
+                large_bytes: 0,
+            },
+        );
     }
 
     /// Puts a node behind a slow link to other sites.
     pub(crate) fn limit_beyond(&mut self, slot: Slot, site: usize, link: SlowLink) {
         self.limit(slot, link);
-        self.links.entry(slot).and_modify(|state| state.site = Some(site));
+        self.links
+            .entry(slot)
+            .and_modify(|state| state.site = Some(site));
     }
 
     /// Makes all links fast. Queued frames keep their order.
@@ -124,13 +135,18 @@ impl Bandwidth {
 
     /// Returns each node behind a slow link, with the bytes of all large frames from and to it.
     pub fn large_bytes(&self) -> impl Iterator<Item = (Slot, u64)> {
-        self.links.iter().map(|(slot, state)| (*slot, state.large_bytes))
+        self.links
+            .iter()
+            .map(|(slot, state)| (*slot, state.large_bytes))
     }
 
     fn links_between(&self, from: Slot, to: Slot) -> impl Iterator<Item = SlowLink> {
         let ends = [from, to].map(|slot| self.links.get(&slot));
         let is_local = matches!(ends, [Some(one), Some(other)] if one.site.is_some() && one.site == other.site);
-        ends.into_iter().flatten().filter(move |_| !is_local).map(|state| state.link)
+        ends.into_iter()
+            .flatten()
+            .filter(move |_| !is_local)
+            .map(|state| state.link)
     }
 
     /// Returns what slow links add to the way from one node to another.
@@ -149,7 +165,13 @@ impl Bandwidth {
     }
 
     /// Returns when a frame between two fast nodes starts to leave, or `None` if its queue is full.
-    pub(crate) fn start_fast(&mut self, now: Time, stream: (Slot, Slot, Channel), length: usize, byte_nanos: u64) -> Option<Time> {
+    pub(crate) fn start_fast(
+        &mut self,
+        now: Time,
+        stream: (Slot, Slot, Channel),
+        length: usize,
+        byte_nanos: u64,
+    ) -> Option<Time> {
         if length <= PACKET_BYTES {
             return Some(now);
         }
@@ -165,10 +187,27 @@ impl Bandwidth {
     }
 
     /// Queues a frame for a slow link, or drops it if its queue is full.
-    pub(crate) fn push(&mut self, now: Time, from: Slot, recipient: Recipient, channel: Channel, bytes: Bytes) {
-        let queue = self.queues.entry((from, recipient.slot)).or_default().channels.entry(channel).or_default();
+    pub(crate) fn push(
+        &mut self,
+        now: Time,
+        from: Slot,
+        recipient: Recipient,
+        channel: Channel,
+        bytes: Bytes,
+    ) {
+        let queue = self
+            .queues
+            .entry((from, recipient.slot))
+            .or_default()
+            .channels
+            .entry(channel)
+            .or_default();
         let is_stream = channel != Channel::Datagram;
-        let limit = if is_stream { MAX_QUEUED_BYTES } else { MAX_QUEUED_DATAGRAM_BYTES };
+        let limit = if is_stream {
+            MAX_QUEUED_BYTES
+        } else {
+            MAX_QUEUED_DATAGRAM_BYTES
+        };
         if queue.bytes + bytes.len() > limit {
             self.overflows += u64::from(is_stream);
             return;
@@ -181,12 +220,22 @@ impl Bandwidth {
             }
         }
         queue.bytes += bytes.len();
-        queue.frames.push_back(QueuedFrame { recipient, channel, bytes, repaired_at: now, queued_at: now, sent_bytes: 0 });
+        queue.frames.push_back(QueuedFrame {
+            recipient,
+            channel,
+            bytes,
+            repaired_at: now,
+            queued_at: now,
+            sent_bytes: 0,
+        });
     }
 
     /// Drops the frames that a stopped process has not sent.
     pub(crate) fn process_stopped(&mut self, slot: Slot) {
-        for (_, queue) in self.queues.range_mut((slot, Slot(0))..=(slot, Slot(u32::MAX))) {
+        for (_, queue) in self
+            .queues
+            .range_mut((slot, Slot(0))..=(slot, Slot(u32::MAX)))
+        {
             queue.channels.clear();
         }
     }
@@ -194,25 +243,46 @@ impl Bandwidth {
     /// Removes the queue of a connection, and returns its frames.
     pub(crate) fn take_frames(&mut self, from: Slot, to: Slot) -> Vec<QueuedFrame> {
         let queue = self.queues.remove(&(from, to)).unwrap_or_default();
-        queue.channels.into_values().flat_map(|channel| channel.frames).collect()
+        queue
+            .channels
+            .into_values()
+            .flat_map(|channel| channel.frames)
+            .collect()
     }
 
     /// Sends the next packet of a connection. Without one, its queue ends.
-    pub(crate) fn send_packet(&mut self, now: Time, from: Slot, to: Slot, rng: &mut Rng) -> Option<Packet> {
+    pub(crate) fn send_packet(
+        &mut self,
+        now: Time,
+        from: Slot,
+        to: Slot,
+        rng: &mut Rng,
+    ) -> Option<Packet> {
         let mut queue = self.queues.remove(&(from, to))?;
-        let channel = queue.channels.values_mut().find(|channel| !channel.frames.is_empty())?;
+        let channel = queue
+            .channels
+            .values_mut()
+            .find(|channel| !channel.frames.is_empty())?;
         let frame = channel.frames.front_mut()?;
         let length = PACKET_BYTES.min(frame.bytes.len() - frame.sent_bytes);
         let sent_at = self.occupy(now, from, to, wire_bytes(frame.channel, length));
-        let is_lost = self.links_between(from, to).any(|link| rng.chance_ppm(link.loss_ppm));
+        let is_lost = self
+            .links_between(from, to)
+            .any(|link| rng.chance_ppm(link.loss_ppm));
         let is_stream = frame.channel != Channel::Datagram;
         if is_lost && is_stream {
             frame.repaired_at = sent_at + self.delay(from, to) * 2;
         } else {
             frame.sent_bytes += length;
         }
-        let mut packet = Packet { sent_at, completed_frame: None, reports_progress: false };
-        let silent_since = frame.queued_at.max(queue.progress_reported_at.unwrap_or(Time::ZERO));
+        let mut packet = Packet {
+            sent_at,
+            completed_frame: None,
+            reports_progress: false,
+        };
+        let silent_since = frame
+            .queued_at
+            .max(queue.progress_reported_at.unwrap_or(Time::ZERO));
         if is_stream && !is_lost && sent_at.since(silent_since) >= PROGRESS_INTERVAL {
             queue.progress_reported_at = Some(sent_at);
             packet.reports_progress = true;
@@ -233,7 +303,8 @@ impl Bandwidth {
             sent_at = sender.uplink_free_at;
         }
         if let Some(receiver) = self.links.get_mut(&to) {
-            receiver.downlink_free_at = now.max(receiver.downlink_free_at) + receiver.link.time_for(bytes);
+            receiver.downlink_free_at =
+                now.max(receiver.downlink_free_at) + receiver.link.time_for(bytes);
             sent_at = sent_at.max(receiver.downlink_free_at);
         }
         sent_at
@@ -245,14 +316,27 @@ mod tests {
     use super::*;
 
     const SHIP: Slot = Slot(0);
-    const LINK: SlowLink = SlowLink { kbit_per_second: 512, delay: Duration::from_millis(600), loss_ppm: 0 };
+    const LINK: SlowLink = SlowLink {
+        kbit_per_second: 512,
+        delay: Duration::from_millis(600),
+        loss_ppm: 0,
+    };
 
     /// Queues frames for the ship: the sender, the channel and the length of each.
     fn queued(frames: &[(u32, Channel, usize)]) -> Bandwidth {
         let mut bandwidth = Bandwidth::default();
         bandwidth.limit(SHIP, LINK);
         for &(from, channel, length) in frames {
-            bandwidth.push(Time::ZERO, Slot(from), Recipient { slot: SHIP, by_key: true }, channel, vec![0; length].into());
+            bandwidth.push(
+                Time::ZERO,
+                Slot(from),
+                Recipient {
+                    slot: SHIP,
+                    by_key: true,
+                },
+                channel,
+                vec![0; length].into(),
+            );
         }
         bandwidth
     }
@@ -263,25 +347,44 @@ mod tests {
 
     #[test]
     fn bulk_frames_keep_their_order_and_other_frames_pass_them() {
-        let mut bandwidth =
-            queued(&[(1, Channel::Bulk, 50_000), (1, Channel::Bulk, 3), (1, Channel::Ordered, 2), (1, Channel::Datagram, 1)]);
-        let frames = std::iter::from_fn(|| send(&mut bandwidth, 1)).filter_map(|packet| packet.completed_frame);
-        assert_eq!(frames.map(|frame| frame.bytes.len()).collect::<Vec<_>>(), [1, 2, 50_000, 3]);
+        let mut bandwidth = queued(&[
+            (1, Channel::Bulk, 50_000),
+            (1, Channel::Bulk, 3),
+            (1, Channel::Ordered, 2),
+            (1, Channel::Datagram, 1),
+        ]);
+        let frames = std::iter::from_fn(|| send(&mut bandwidth, 1))
+            .filter_map(|packet| packet.completed_frame);
+        assert_eq!(
+            frames.map(|frame| frame.bytes.len()).collect::<Vec<_>>(),
+            [1, 2, 50_000, 3]
+        );
     }
 
     #[test]
     fn connections_share_a_downlink() {
         let mut bandwidth = queued(&[(1, Channel::Bulk, 1_000), (2, Channel::Bulk, 1_000)]);
-        let times = [1, 2].map(|from| send(&mut bandwidth, from).expect("a frame waits").sent_at.since_origin());
+        let times = [1, 2].map(|from| {
+            send(&mut bandwidth, from)
+                .expect("a frame waits")
+                .sent_at
+                .since_origin()
+        });
         let one = LINK.time_for(wire_bytes(Channel::Bulk, 1_000));
         assert_eq!(times, [one, one * 2]);
     }
 
     #[test]
     fn a_full_queue_drops_frames_on_slow_and_fast_links() {
-        let mut bandwidth = queued(&[(1, Channel::Bulk, MAX_QUEUED_BYTES), (1, Channel::Ordered, 1), (1, Channel::Bulk, 1)]);
+        let mut bandwidth = queued(&[
+            (1, Channel::Bulk, MAX_QUEUED_BYTES),
+            (1, Channel::Ordered, 1),
+            (1, Channel::Bulk, 1),
+        ]);
         assert_eq!(bandwidth.overflows(), 1);
-        let starts = [3 << 20; 3].map(|length| bandwidth.start_fast(Time::ZERO, (Slot(1), Slot(2), Channel::Bulk), length, 8));
+        let starts = [3 << 20; 3].map(|length| {
+            bandwidth.start_fast(Time::ZERO, (Slot(1), Slot(2), Channel::Bulk), length, 8)
+        });
         assert_eq!(starts.map(|start| start.is_some()), [true, true, false]);
         assert_eq!(bandwidth.overflows(), 2);
     }

@@ -42,19 +42,31 @@ pub struct TamperedFrames {
 impl ByzantineMember {
     /// Creates a Byzantine member that draws its forgeries from `rng`.
     pub fn new(rng: Rng) -> Self {
-        ByzantineMember { rng, sent: VecDeque::new() }
+        ByzantineMember {
+            rng,
+            sent: VecDeque::new(),
+        }
     }
 
     /// Returns what is sent instead of a genuine frame of the owner of `keys`.
     pub fn tamper(&mut self, keys: &SimKeys, channel: Channel, bytes: Bytes) -> TamperedFrames {
-        let Ok(mut frame) = Frame::decode(&bytes, channel) else { return TamperedFrames { frames: vec![bytes], forged_count: 0 } };
-        let mut result = TamperedFrames { frames: Vec::new(), forged_count: 0 };
+        let Ok(mut frame) = Frame::decode(&bytes, channel) else {
+            return TamperedFrames {
+                frames: vec![bytes],
+                forged_count: 0,
+            };
+        };
+        let mut result = TamperedFrames {
+            frames: Vec::new(),
+            forged_count: 0,
+        };
         if let Some(earlier) = self.replay(channel, &frame) {
             result.frames.push(earlier);
             result.forged_count += 1;
         }
         let should_alter = self.rng.below(UNCHANGED_ONE_IN) > 0;
-        let is_altered = should_alter && self.alter_message(keys, &frame.header.clone(), &mut frame.message);
+        let is_altered =
+            should_alter && self.alter_message(keys, &frame.header.clone(), &mut frame.message);
         let is_forked = self.rng.below(FORKED_ONE_IN) == 0;
         if is_forked {
             frame.header.chain ^= 1;
@@ -66,7 +78,9 @@ impl ByzantineMember {
             result.frames.push(bytes);
         }
         // A forged frame that exceeds a size limit is dropped, because a real attacker could not send it either.
-        result.frames.retain(|frame| Frame::decode(frame, channel).is_ok());
+        result
+            .frames
+            .retain(|frame| Frame::decode(frame, channel).is_ok());
         result
     }
 
@@ -83,7 +97,12 @@ impl ByzantineMember {
                 return None;
             }
         }
-        let candidates: Vec<Bytes> = self.sent.iter().filter(|(sent_on, _)| *sent_on == channel).map(|(_, bytes)| bytes.clone()).collect();
+        let candidates: Vec<Bytes> = self
+            .sent
+            .iter()
+            .filter(|(sent_on, _)| *sent_on == channel)
+            .map(|(_, bytes)| bytes.clone())
+            .collect();
         if self.sent.len() == REPLAY_FRAMES {
             self.sent.pop_front();
         }
@@ -96,11 +115,17 @@ impl ByzantineMember {
 
     fn alter_message(&mut self, keys: &SimKeys, header: &Header, message: &mut Message) -> bool {
         match message {
-            Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) => self.alter_events(keys, header, batch),
-            Message::Configs(ConfigsMessage::Offer { entry, root: _ }) => self.forge_config(keys, header.from, entry),
+            Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) => {
+                self.alter_events(keys, header, batch)
+            }
+            Message::Configs(ConfigsMessage::Offer { entry, root: _ }) => {
+                self.forge_config(keys, header.from, entry)
+            }
             Message::Configs(ConfigsMessage::Batch { configs, .. }) => {
                 let index = self.rng.below(configs.len() as u64) as usize;
-                configs.get_mut(index).is_some_and(|held| self.forge_config(keys, header.from, held))
+                configs
+                    .get_mut(index)
+                    .is_some_and(|held| self.forge_config(keys, header.from, held))
             }
             Message::Events(
                 EventsMessage::Announce
@@ -132,20 +157,35 @@ impl ByzantineMember {
 
     fn alter_events(&mut self, keys: &SimKeys, header: &Header, batch: &mut EventBatch) -> bool {
         let evicted = NodeId::new(1, 1 + self.rng.below(100));
-        let fake_event = Event::Left { node: evicted, reason: LeaveReason::Evicted, listed: Vec::new() };
-        let Some(last) = batch.events.last().cloned() else { return false };
+        let fake_event = Event::Left {
+            node: evicted,
+            reason: LeaveReason::Evicted,
+            listed: Vec::new(),
+        };
+        let Some(last) = batch.events.last().cloned() else {
+            return false;
+        };
         match self.rng.below(3) {
             // Replace an event, and keep the genuine checkpoint.
             0 => {
                 let index = self.rng.below(batch.events.len() as u64) as usize;
-                batch.events[index] = LogEvent::new(batch.events[index].index, Default::default(), &fake_event);
+                batch.events[index] =
+                    LogEvent::new(batch.events[index].index, Default::default(), &fake_event);
             }
             // Add an event, with a forged checkpoint.
             1 => {
                 let invented = LogEvent::new(last.index.next(), Default::default(), &fake_event);
                 let checkpoint = batch.checkpoints.last().map(|genuine| {
                     let chain = invented.chain_after(&genuine.chain);
-                    self.sign_checkpoint(keys, header, Checkpoint { index: invented.index, chain, ..genuine.clone() })
+                    self.sign_checkpoint(
+                        keys,
+                        header,
+                        Checkpoint {
+                            index: invented.index,
+                            chain,
+                            ..genuine.clone()
+                        },
+                    )
                 });
                 batch.events.push(invented);
                 batch.checkpoints.extend(checkpoint);
@@ -155,7 +195,8 @@ impl ByzantineMember {
                 let forked = LogEvent::new(last.index, Default::default(), &fake_event);
                 if let Some(genuine) = batch.checkpoints.pop() {
                     let chain = forked.chain_after(&genuine.chain);
-                    let checkpoint = self.sign_checkpoint(keys, header, Checkpoint { chain, ..genuine });
+                    let checkpoint =
+                        self.sign_checkpoint(keys, header, Checkpoint { chain, ..genuine });
                     batch.checkpoints.push(checkpoint);
                 }
                 *batch.events.last_mut().expect("it is not empty") = forked;
@@ -165,7 +206,12 @@ impl ByzantineMember {
     }
 
     /// Signs a checkpoint with the Byzantine member's own key, in the name of a voter or its own.
-    fn sign_checkpoint(&mut self, keys: &SimKeys, header: &Header, mut checkpoint: Checkpoint) -> Checkpoint {
+    fn sign_checkpoint(
+        &mut self,
+        keys: &SimKeys,
+        header: &Header,
+        mut checkpoint: Checkpoint,
+    ) -> Checkpoint {
         if self.rng.below(2) == 0 {
             checkpoint.voter = header.from;
         }
@@ -185,7 +231,10 @@ impl ByzantineMember {
             // Signed with the wrong key.
             0 => SignedConfig::new(config, keys),
             // With the genuine signature of other content.
-            1 => SignedConfig { config, signature: held.config.signature },
+            1 => SignedConfig {
+                config,
+                signature: held.config.signature,
+            },
             // The member's own config, presented as the other host's.
             _ => {
                 config.node = own;
@@ -207,7 +256,11 @@ mod tests {
     fn header() -> Header {
         Header {
             cluster: Some(ClusterId(7)),
-            epoch: Epoch { generation: 1, number: 1, tag: 9 },
+            epoch: Epoch {
+                generation: 1,
+                number: 1,
+                tag: 9,
+            },
             from: NodeId::new(1, 5),
             boot: BootNonce::new(1, 9),
             index: Index(7),
@@ -218,35 +271,72 @@ mod tests {
     }
 
     fn frame(message: Message) -> Bytes {
-        Frame { header: header(), message }.encode()
+        Frame {
+            header: header(),
+            message,
+        }
+        .encode()
     }
 
     fn push() -> Bytes {
         let voter = SimKeys::new(1, 1);
-        let event = LogEvent::new(Index(7), Default::default(), &Event::Restarted { node: NodeId::new(1, 3) });
+        let event = LogEvent::new(
+            Index(7),
+            Default::default(),
+            &Event::Restarted {
+                node: NodeId::new(1, 3),
+            },
+        );
         let (epoch, chain) = (header().epoch, event.chain_after(&Digest256::default()));
-        let signature = voter.sign(&Checkpoint::digest(ClusterId(7), epoch, Index(7), &chain, NodeId::new(1, 1)));
-        let checkpoint = Checkpoint { cluster: ClusterId(7), epoch, index: Index(7), chain, voter: NodeId::new(1, 1), signature };
-        frame(Message::Events(EventsMessage::Push(EventBatch { events: vec![event], checkpoints: vec![checkpoint] })))
+        let signature = voter.sign(&Checkpoint::digest(
+            ClusterId(7),
+            epoch,
+            Index(7),
+            &chain,
+            NodeId::new(1, 1),
+        ));
+        let checkpoint = Checkpoint {
+            cluster: ClusterId(7),
+            epoch,
+            index: Index(7),
+            chain,
+            voter: NodeId::new(1, 1),
+            signature,
+        };
+        frame(Message::Events(EventsMessage::Push(EventBatch {
+            events: vec![event],
+            checkpoints: vec![checkpoint],
+        })))
     }
 
     #[test]
     fn forged_events_have_no_valid_signature_of_a_voter() {
-        let (keys, mut member, mut forged_count) = (SimKeys::new(1, 5), ByzantineMember::new(Rng::new(3)), 0);
-        let genuine = Frame::decode(&push(), Channel::Ordered).expect("our own frame").message;
+        let (keys, mut member, mut forged_count) =
+            (SimKeys::new(1, 5), ByzantineMember::new(Rng::new(3)), 0);
+        let genuine = Frame::decode(&push(), Channel::Ordered)
+            .expect("our own frame")
+            .message;
         for _ in 0..200 {
             let result = member.tamper(&keys, Channel::Ordered, push());
             forged_count += result.forged_count;
             for bytes in result.frames {
-                let message = Frame::decode(&bytes, Channel::Ordered).expect("a forged frame is well formed").message;
-                let Message::Events(EventsMessage::Push(batch)) = &message else { panic!("another kind: {message:?}") };
+                let message = Frame::decode(&bytes, Channel::Ordered)
+                    .expect("a forged frame is well formed")
+                    .message;
+                let Message::Events(EventsMessage::Push(batch)) = &message else {
+                    panic!("another kind: {message:?}")
+                };
                 let mut chain = Digest256::default();
                 let mut proven = false;
                 for event in &batch.events {
                     chain = event.chain_after(&chain);
                     proven = batch.checkpoints.iter().any(|checkpoint| {
                         checkpoint.chain == chain
-                            && keys.verify(&SimKeys::new(1, 1).public(), &checkpoint.signed_digest(), &checkpoint.signature)
+                            && keys.verify(
+                                &SimKeys::new(1, 1).public(),
+                                &checkpoint.signed_digest(),
+                                &checkpoint.signature,
+                            )
                     });
                 }
                 assert_eq!(proven, message == genuine, "{message:?}");
@@ -257,18 +347,43 @@ mod tests {
 
     #[test]
     fn forged_configs_have_no_valid_signature_of_their_host() {
-        let (host, keys, mut member) = (SimKeys::new(1, 3), SimKeys::new(1, 5), ByzantineMember::new(Rng::new(3)));
-        let config = HostConfig { node: NodeId::new(1, 3), seq: Seq(4), sections: Vec::new() };
-        let genuine = HeldConfig { member: config.node, config: SignedConfig::new(config, &host) };
+        let (host, keys, mut member) = (
+            SimKeys::new(1, 3),
+            SimKeys::new(1, 5),
+            ByzantineMember::new(Rng::new(3)),
+        );
+        let config = HostConfig {
+            node: NodeId::new(1, 3),
+            seq: Seq(4),
+            sections: Vec::new(),
+        };
+        let genuine = HeldConfig {
+            member: config.node,
+            config: SignedConfig::new(config, &host),
+        };
         let mut forged_count = 0;
         for _ in 0..200 {
             for bytes in member
-                .tamper(&keys, Channel::Bulk, frame(Message::Configs(ConfigsMessage::Offer { entry: genuine.clone(), root: NodeId::NONE })))
+                .tamper(
+                    &keys,
+                    Channel::Bulk,
+                    frame(Message::Configs(ConfigsMessage::Offer {
+                        entry: genuine.clone(),
+                        root: NodeId::NONE,
+                    })),
+                )
                 .frames
             {
-                let message = Frame::decode(&bytes, Channel::Bulk).expect("a forged frame is well formed").message;
-                let Message::Configs(ConfigsMessage::Offer { entry: held, .. }) = message else { panic!("another kind") };
-                assert_eq!(held.config.is_signed_by(&host.public(), &keys), held == genuine);
+                let message = Frame::decode(&bytes, Channel::Bulk)
+                    .expect("a forged frame is well formed")
+                    .message;
+                let Message::Configs(ConfigsMessage::Offer { entry: held, .. }) = message else {
+                    panic!("another kind")
+                };
+                assert_eq!(
+                    held.config.is_signed_by(&host.public(), &keys),
+                    held == genuine
+                );
                 forged_count += u32::from(held != genuine);
             }
         }
@@ -281,7 +396,12 @@ mod tests {
         let genuine = frame(Message::Events(EventsMessage::ResyncRequest));
         for _ in 0..50 {
             for bytes in member.tamper(&keys, Channel::Bulk, genuine.clone()).frames {
-                assert_eq!(Frame::decode(&bytes, Channel::Bulk).expect("a frame").message, Message::Events(EventsMessage::ResyncRequest));
+                assert_eq!(
+                    Frame::decode(&bytes, Channel::Bulk)
+                        .expect("a frame")
+                        .message,
+                    Message::Events(EventsMessage::ResyncRequest)
+                );
             }
         }
     }

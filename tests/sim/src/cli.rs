@@ -61,13 +61,18 @@ impl FromStr for SeedRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let number = |text: &str| text.parse::<u64>().map_err(|error| format!("{text:?} is not a seed number: {error}"));
+        let number = |text: &str| {
+            text.parse::<u64>()
+                .map_err(|error| format!("{text:?} is not a seed number: {error}"))
+        };
         let range = match text.split_once("..") {
             Some((from, to)) => SeedRange::Range(number(from)?, number(to)?),
             None => SeedRange::Count(number(text)?),
         };
         match range {
-            SeedRange::Range(from, to) if from >= to => Err("the range is empty; give the lower seed first".to_owned()),
+            SeedRange::Range(from, to) if from >= to => {
+                Err("the range is empty; give the lower seed first".to_owned())
+            }
             SeedRange::Count(0) => Err("give at least 1".to_owned()),
             SeedRange::Range(..) | SeedRange::Count(_) => Ok(range),
         }
@@ -112,7 +117,11 @@ pub fn run(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Sen
     }
 }
 
-fn run_all(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Send)) -> io::Result<bool> {
+fn run_all(
+    args: &SimArgs,
+    stdout: &mut dyn Write,
+    stderr: &mut (dyn Write + Send),
+) -> io::Result<bool> {
     let begin = real_now();
     let stderr = Mutex::new(stderr);
     let mut results = Vec::new();
@@ -121,24 +130,37 @@ fn run_all(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Sen
         let (result, actions) = run_with_progress(run_options, &args.trace, &stderr);
         (result, actions, RunCost::after(started.elapsed()))
     };
-    run_all_with(args.seeds_to_run().map(|seed| args.run_options(seed)), run_seed, |(result, actions, cost)| {
-        actions.iter().try_for_each(|action| writeln!(stdout, "{action}"))?;
-        for name in args.trace.iter().filter(|name| !actions.iter().any(|action| action.split(' ').nth(1) == Some(name.as_str()))) {
-            with_stderr(&stderr, |stderr| {
-                writeln!(stderr, "warning: --trace: this run has no node {name}; the names are like voter1, dns1 and host7")
-            })?;
-        }
-        let output = match (args.json, args.seeds) {
-            (true, _) => summary::json(&result, cost),
-            (false, None) => summary::text(&result, cost),
-            (false, Some(_)) => summary::line(&result, cost),
-        };
-        stdout.write_all(output.as_bytes())?;
-        stdout.flush()?;
-        with_stderr(&stderr, |stderr| print_violation(&result, stderr))?;
-        results.push(result);
-        Ok::<(), io::Error>(())
-    })?;
+    run_all_with(
+        args.seeds_to_run().map(|seed| args.run_options(seed)),
+        run_seed,
+        |(result, actions, cost)| {
+            actions
+                .iter()
+                .try_for_each(|action| writeln!(stdout, "{action}"))?;
+            for name in args.trace.iter().filter(|name| {
+                !actions
+                    .iter()
+                    .any(|action| action.split(' ').nth(1) == Some(name.as_str()))
+            }) {
+                with_stderr(&stderr, |stderr| {
+                    writeln!(
+                        stderr,
+                        "warning: --trace: this run has no node {name}; the names are like voter1, dns1 and host7"
+                    )
+                })?;
+            }
+            let output = match (args.json, args.seeds) {
+                (true, _) => summary::json(&result, cost),
+                (false, None) => summary::text(&result, cost),
+                (false, Some(_)) => summary::line(&result, cost),
+            };
+            stdout.write_all(output.as_bytes())?;
+            stdout.flush()?;
+            with_stderr(&stderr, |stderr| print_violation(&result, stderr))?;
+            results.push(result);
+            Ok::<(), io::Error>(())
+        },
+    )?;
     if args.seeds.is_some() && !args.json {
         stdout.write_all(summary::sum(&results, RunCost::after(begin.elapsed())).as_bytes())?;
     }
@@ -146,16 +168,27 @@ fn run_all(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Sen
 }
 
 /// Writes to `stderr` under a lock, so that messages of parallel runs do not mix.
-fn with_stderr<T>(stderr: &Mutex<&mut (dyn Write + Send)>, write: impl FnOnce(&mut dyn Write) -> T) -> T {
+fn with_stderr<T>(
+    stderr: &Mutex<&mut (dyn Write + Send)>,
+    write: impl FnOnce(&mut dyn Write) -> T,
+) -> T {
     write(*stderr.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-fn run_with_progress(run_options: SimRunOptions, traced: &[NodeName], stderr: &Mutex<&mut (dyn Write + Send)>) -> (RunResult, Vec<String>) {
+fn run_with_progress(
+    run_options: SimRunOptions,
+    traced: &[NodeName],
+    stderr: &Mutex<&mut (dyn Write + Send)>,
+) -> (RunResult, Vec<String>) {
     let mut last_progress = real_now();
     scenario::run_traced(run_options, |_| {}, traced, &mut |world: &World| {
         if last_progress.elapsed() >= PROGRESS_INTERVAL {
             last_progress = real_now();
-            let (now, events, samples) = (world.now().since_origin().as_secs(), world.last_committed(), sample_count(world));
+            let (now, events, samples) = (
+                world.now().since_origin().as_secs(),
+                world.last_committed(),
+                sample_count(world),
+            );
             // A failed progress message must not end the run.
             let _ = with_stderr(stderr, |stderr| {
                 writeln!(
@@ -170,21 +203,40 @@ fn run_with_progress(run_options: SimRunOptions, traced: &[NodeName], stderr: &M
 }
 
 /// Reads the real clock, for progress messages and cost figures only. Nothing in a simulation depends on it.
-#[expect(clippy::disallowed_methods, reason = "the cost of a simulation is in real time")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the cost of a simulation is in real time"
+)]
 fn real_now() -> Instant {
     Instant::now()
 }
 
 fn sample_count(world: &World) -> usize {
-    world.samples().distributions().map(|(_, distribution)| distribution.count).max().unwrap_or(0)
+    world
+        .samples()
+        .distributions()
+        .map(|(_, distribution)| distribution.count)
+        .max()
+        .unwrap_or(0)
 }
 
 fn print_violation(result: &RunResult, stderr: &mut dyn Write) -> io::Result<()> {
-    let Some((violation, lines)) = &result.violation else { return Ok(()) };
+    let Some((violation, lines)) = &result.violation else {
+        return Ok(());
+    };
     writeln!(stderr, "error: {violation}")?;
-    writeln!(stderr, "last actions of the nodes involved, and state of the voters:")?;
-    lines.iter().try_for_each(|line| writeln!(stderr, "  {line}"))?;
-    writeln!(stderr, "replay it with:\n  {}", result.options.replay_command())
+    writeln!(
+        stderr,
+        "last actions of the nodes involved, and state of the voters:"
+    )?;
+    lines
+        .iter()
+        .try_for_each(|line| writeln!(stderr, "  {line}"))?;
+    writeln!(
+        stderr,
+        "replay it with:\n  {}",
+        result.options.replay_command()
+    )
 }
 
 #[cfg(test)]
@@ -205,26 +257,66 @@ mod tests {
 
     #[test]
     fn a_replay_command_gives_the_same_run_options() {
-        let arguments = ["sim", "--nodes", "12", "--seed", "99", "--duration", "30", "--scenario", "crash", "--faults", "lan"];
+        let arguments = [
+            "sim",
+            "--nodes",
+            "12",
+            "--seed",
+            "99",
+            "--duration",
+            "30",
+            "--scenario",
+            "crash",
+            "--faults",
+            "lan",
+        ];
         let run_options = TestCli::parse_from(arguments).args.run_options(99);
-        let again: Vec<_> = run_options.replay_command().split(' ').map(str::to_owned).collect();
+        let again: Vec<_> = run_options
+            .replay_command()
+            .split(' ')
+            .map(str::to_owned)
+            .collect();
         assert_eq!(TestCli::parse_from(again).args.run_options(99), run_options);
     }
 
     #[test]
     fn a_trace_shows_the_named_nodes_and_warns_about_unknown_ones() {
-        let args = TestCli::parse_from(["sim", "--nodes", "10", "--duration", "1", "--trace", "voter1,nobody"]).args;
+        let args = TestCli::parse_from([
+            "sim",
+            "--nodes",
+            "10",
+            "--duration",
+            "1",
+            "--trace",
+            "voter1,nobody",
+        ])
+        .args;
         let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
         assert!(run_all(&args, &mut stdout, &mut stderr).expect("a vector accepts all writes"));
-        let (stdout, stderr) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-        let is_traced = |name| stdout.lines().any(|line| line.split(' ').nth(1) == Some(name));
+        let (stdout, stderr) = (
+            String::from_utf8_lossy(&stdout),
+            String::from_utf8_lossy(&stderr),
+        );
+        let is_traced = |name| {
+            stdout
+                .lines()
+                .any(|line| line.split(' ').nth(1) == Some(name))
+        };
         assert!(is_traced("voter1") && !is_traced("voter2"), "{stdout}");
-        assert!(stderr.contains("no node nobody") && !stderr.contains("no node voter1"), "{stderr}");
+        assert!(
+            stderr.contains("no node nobody") && !stderr.contains("no node voter1"),
+            "{stderr}"
+        );
     }
 
     #[test]
     fn seeds_are_a_range_or_a_count() {
-        let seeds = |arguments: &[&str]| TestCli::parse_from(arguments).args.seeds_to_run().collect::<Vec<_>>();
+        let seeds = |arguments: &[&str]| {
+            TestCli::parse_from(arguments)
+                .args
+                .seeds_to_run()
+                .collect::<Vec<_>>()
+        };
         assert_eq!(seeds(&["sim", "--seeds", "7..10"]), [7, 8, 9]);
         assert_eq!(seeds(&["sim", "--seed", "4", "--seeds", "2"]), [4, 5]);
         assert_eq!(seeds(&["sim"]), [1]);
@@ -232,16 +324,30 @@ mod tests {
 
     #[test]
     fn a_replay_command_states_a_size_that_was_drawn_from_the_seed() {
-        let run_options = TestCli::parse_from(["sim", "--scenario", "chaos"]).args.run_options(7);
-        let again: Vec<_> = run_options.replay_command().split(' ').map(str::to_owned).collect();
+        let run_options = TestCli::parse_from(["sim", "--scenario", "chaos"])
+            .args
+            .run_options(7);
+        let again: Vec<_> = run_options
+            .replay_command()
+            .split(' ')
+            .map(str::to_owned)
+            .collect();
         assert!((20..=120).contains(&run_options.nodes));
         assert_eq!(TestCli::parse_from(again).args.run_options(7), run_options);
     }
 
     #[test]
     fn too_few_nodes_and_unknown_scenarios_are_usage_errors() {
-        let seeds = [["sim", "--seeds", "0"], ["sim", "--seeds", "5..5"], ["sim", "--seeds", "1..x"]];
-        let others = [["sim", "--nodes", "7"], ["sim", "--scenario", "storm"], ["sim", "--duration", "0"]];
+        let seeds = [
+            ["sim", "--seeds", "0"],
+            ["sim", "--seeds", "5..5"],
+            ["sim", "--seeds", "1..x"],
+        ];
+        let others = [
+            ["sim", "--nodes", "7"],
+            ["sim", "--scenario", "storm"],
+            ["sim", "--duration", "0"],
+        ];
         for wrong in seeds.into_iter().chain(others) {
             let error = TestCli::try_parse_from(wrong).err().expect("a usage error");
             assert_eq!(error.exit_code(), 2, "{error}");
@@ -251,13 +357,20 @@ mod tests {
     #[test]
     fn a_violation_is_printed_with_recent_actions_and_the_replay_command() {
         let node = hivemind_core::ids::NodeName::new("dns1").expect("a valid name");
-        let violation =
-            Violation { invariant: Invariant::S5, node, other_node: None, time: Default::default(), details: "host3 is gone".to_owned() };
+        let violation = Violation {
+            invariant: Invariant::S5,
+            node,
+            other_node: None,
+            time: Default::default(),
+            details: "host3 is gone".to_owned(),
+        };
         let result = RunResult {
             run_targets: Default::default(),
             run_messages: 0,
             daily_ship_bytes: Vec::new(),
-            options: TestCli::parse_from(["sim", "--seed", "5"]).args.run_options(5),
+            options: TestCli::parse_from(["sim", "--seed", "5"])
+                .args
+                .run_options(5),
             trace: String::new(),
             members: 0,
             events: 0,

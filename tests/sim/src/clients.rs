@@ -48,7 +48,11 @@ pub struct Clients {
 impl Clients {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(rng: Rng) -> Self {
-        let clients = (1..=CLIENTS as u64).map(|number| Client { number, pending: None, next_request_at: Time::ZERO });
+        let clients = (1..=CLIENTS as u64).map(|number| Client {
+            number,
+            pending: None,
+            next_request_at: Time::ZERO,
+        });
         Clients {
             rng,
             clients: clients.collect(),
@@ -61,7 +65,10 @@ impl Clients {
 
     /// Creates clients that propose only what the chosen node is allowed to propose.
     pub fn with_permitted_commands(rng: Rng) -> Self {
-        Clients { only_permitted_commands: true, ..Clients::new(rng) }
+        Clients {
+            only_permitted_commands: true,
+            ..Clients::new(rng)
+        }
     }
 
     /// Takes replies that have arrived, and sends new requests.
@@ -72,13 +79,16 @@ impl Clients {
         for index in 0..self.clients.len() {
             self.take_reply(index, world);
         }
-        let Some(member) = self.choose_register(world) else { return Ok(()) };
+        let Some(member) = self.choose_register(world) else {
+            return Ok(());
+        };
         // A single read without concurrent requests ends a window of the history.
         let quiet = world.linearizability().wants_pause(member);
         for index in 0..self.clients.len() {
             let client = &self.clients[index];
-            let may_send =
-                client.pending.is_none() && client.next_request_at <= world.now() && (!quiet || world.linearizability().is_idle(member));
+            let may_send = client.pending.is_none()
+                && client.next_request_at <= world.now()
+                && (!quiet || world.linearizability().is_idle(member));
             if may_send {
                 self.send_request(index, member, quiet, world)?;
             }
@@ -91,15 +101,28 @@ impl Clients {
     /// # Errors
     /// A violation that a checker found.
     pub fn read_at(&mut self, slot: Slot, world: &mut World) -> Result<(), Violation> {
-        let member = self.member.filter(|member| !world.linearizability().wants_pause(*member));
-        if let Some((member, client)) = member.zip(self.clients.iter_mut().find(|client| client.pending.is_none())) {
-            client.pending = world.send_register_request(slot, client.number, member, RegisterOperation::Read)?;
+        let member = self
+            .member
+            .filter(|member| !world.linearizability().wants_pause(*member));
+        if let Some((member, client)) = member.zip(
+            self.clients
+                .iter_mut()
+                .find(|client| client.pending.is_none()),
+        ) {
+            client.pending = world.send_register_request(
+                slot,
+                client.number,
+                member,
+                RegisterOperation::Read,
+            )?;
         }
         Ok(())
     }
 
     fn take_reply(&mut self, index: usize, world: &mut World) {
-        let Some(request) = self.clients[index].pending else { return };
+        let Some(request) = self.clients[index].pending else {
+            return;
+        };
         let replied = world.take_reply(request);
         if replied.is_none() && world.is_pending(request) {
             return;
@@ -110,7 +133,10 @@ impl Clients {
         client.next_request_at = world.now() + pause;
         // If the outcome is unknown, the operation may still take effect. A new client number keeps it separate from
         // later requests.
-        if matches!(replied, None | Some(Reply::Proposed(Outcome::OutcomeUnknown))) {
+        if matches!(
+            replied,
+            None | Some(Reply::Proposed(Outcome::OutcomeUnknown))
+        ) {
             client.number = self.next_number;
             self.next_number += 1;
         }
@@ -119,23 +145,47 @@ impl Clients {
     /// Returns the member whose register to use. It is the first voter, until that member no longer votes.
     fn choose_register(&mut self, world: &World) -> Option<NodeId> {
         let cluster_state = world.cluster_state()?;
-        if !self.member.is_some_and(|member| cluster_state.is_voter(member)) {
-            self.member = cluster_state.raft_members().keys().copied().find(|node| cluster_state.is_voter(*node));
+        if !self
+            .member
+            .is_some_and(|member| cluster_state.is_voter(member))
+        {
+            self.member = cluster_state
+                .raft_members()
+                .keys()
+                .copied()
+                .find(|node| cluster_state.is_voter(*node));
             let voter = self.member.and_then(|voter| cluster_state.member(voter));
             self.latest_version = voter.map_or(0, |member| member.address_seq);
         }
         self.member
     }
 
-    fn send_request(&mut self, index: usize, member: NodeId, quiet: bool, world: &mut World) -> Result<(), Violation> {
-        let running: Vec<Slot> = world.nodes().iter().filter(|node| node.process.is_some()).map(|node| node.slot).collect();
-        let Some(slot) = self.rng.sample(&running, 1).pop() else { return Ok(()) };
+    fn send_request(
+        &mut self,
+        index: usize,
+        member: NodeId,
+        quiet: bool,
+        world: &mut World,
+    ) -> Result<(), Violation> {
+        let running: Vec<Slot> = world
+            .nodes()
+            .iter()
+            .filter(|node| node.process.is_some())
+            .map(|node| node.slot)
+            .collect();
+        let Some(slot) = self.rng.sample(&running, 1).pop() else {
+            return Ok(());
+        };
         let action = if quiet || self.rng.below(PROPOSAL_ONE_IN) > 0 {
             RegisterOperation::Read
         } else {
             RegisterOperation::Raise(self.draw_version())
         };
-        let votes = world.node(slot).id().zip(world.cluster_state()).is_some_and(|(id, cluster_state)| cluster_state.is_voter(id));
+        let votes = world
+            .node(slot)
+            .id()
+            .zip(world.cluster_state())
+            .is_some_and(|(id, cluster_state)| cluster_state.is_voter(id));
         if self.only_permitted_commands && !votes && action != RegisterOperation::Read {
             self.clients[index].pending = world.renew_own_addresses(slot)?;
             return Ok(());

@@ -20,7 +20,10 @@ pub struct SimClock {
 impl SimClock {
     /// Creates clocks whose monotonic clock runs `drift_ppm` parts per million fast, or slow if negative.
     pub fn with_drift(drift_ppm: i32) -> Self {
-        SimClock { drift_ppm, wall_offset_ms: 0 }
+        SimClock {
+            drift_ppm,
+            wall_offset_ms: 0,
+        }
     }
 
     /// Moves the wall clock by `by_ms` milliseconds.
@@ -31,9 +34,14 @@ impl SimClock {
     /// Returns both clocks at a virtual time.
     pub fn read(&self, virtual_time: Time) -> Now {
         let time = self.local_time(virtual_time);
-        let wall = i128::from(WALL_ORIGIN_MS) + time.since_origin().as_millis() as i128 + i128::from(self.wall_offset_ms);
+        let wall = i128::from(WALL_ORIGIN_MS)
+            + time.since_origin().as_millis() as i128
+            + i128::from(self.wall_offset_ms);
         // A timestamp cannot be before 1970; the clock then stays at 0.
-        Now { time, wall: Timestamp(u64::try_from(wall.max(0)).expect("virtual time stays below 2^64 ms")) }
+        Now {
+            time,
+            wall: Timestamp(u64::try_from(wall.max(0)).expect("virtual time stays below 2^64 ms")),
+        }
     }
 
     fn local_time(&self, virtual_time: Time) -> Time {
@@ -59,7 +67,9 @@ impl SimClock {
 }
 
 fn time(nanos: i128) -> Time {
-    Time::from_origin(Duration::from_nanos(u64::try_from(nanos).expect("virtual time stays below 2^64 ns")))
+    Time::from_origin(Duration::from_nanos(
+        u64::try_from(nanos).expect("virtual time stays below 2^64 ns"),
+    ))
 }
 
 #[cfg(test)]
@@ -74,7 +84,10 @@ mod tests {
                 let local = Time::from_origin(Duration::from_nanos(nanos));
                 let due = clock.to_virtual(local);
                 assert!(clock.read(due).time >= local, "{drift} {nanos}");
-                assert!(due == Time::ZERO || clock.read(due - Duration::from_nanos(1)).time < local, "{drift} {nanos}");
+                assert!(
+                    due == Time::ZERO || clock.read(due - Duration::from_nanos(1)).time < local,
+                    "{drift} {nanos}"
+                );
             }
         }
     }
@@ -83,12 +96,19 @@ mod tests {
     fn a_fast_clock_gains_time_and_a_jump_moves_only_the_wall_clock() {
         let mut clock = SimClock::with_drift(500);
         let hour = Time::from_origin(Duration::from_secs(3600));
-        assert_eq!(clock.read(hour).time.since(hour), Duration::from_millis(1800));
+        assert_eq!(
+            clock.read(hour).time.since(hour),
+            Duration::from_millis(1800)
+        );
         let before = clock.read(hour);
         clock.jump(-60_000);
         assert_eq!(clock.read(hour).time, before.time);
         assert_eq!(clock.read(hour).wall.0 + 60_000, before.wall.0);
         clock.jump(i64::MIN);
-        assert_eq!(clock.read(hour).wall, Timestamp(0), "a timestamp cannot be before 1970");
+        assert_eq!(
+            clock.read(hour).wall,
+            Timestamp(0),
+            "a timestamp cannot be before 1970"
+        );
     }
 }

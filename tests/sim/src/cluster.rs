@@ -41,7 +41,11 @@ pub struct SimClusterOptions {
 impl SimClusterOptions {
     /// A LAN without faults, with default settings.
     pub fn new(seed: u64) -> Self {
-        SimClusterOptions { seed, profile: FaultProfile::default(), settings: Settings::default() }
+        SimClusterOptions {
+            seed,
+            profile: FaultProfile::default(),
+            settings: Settings::default(),
+        }
     }
 }
 
@@ -103,14 +107,37 @@ impl SimCluster {
     ///
     /// # Errors
     /// [`SimClusterError::VotersFirst`], or a violation.
-    pub fn start(options: SimClusterOptions, nodes: Vec<NodeSpec>) -> Result<Self, SimClusterError> {
-        let voters = nodes.iter().take_while(|node| node.kind == NodeKind::Voter).count();
-        if voters == 0 || nodes[voters..].iter().any(|node| node.kind == NodeKind::Voter) {
+    pub fn start(
+        options: SimClusterOptions,
+        nodes: Vec<NodeSpec>,
+    ) -> Result<Self, SimClusterError> {
+        let voters = nodes
+            .iter()
+            .take_while(|node| node.kind == NodeKind::Voter)
+            .count();
+        if voters == 0
+            || nodes[voters..]
+                .iter()
+                .any(|node| node.kind == NodeKind::Voter)
+        {
             return Err(SimClusterError::VotersFirst);
         }
-        let SimClusterOptions { seed, profile, settings } = options;
+        let SimClusterOptions {
+            seed,
+            profile,
+            settings,
+        } = options;
         let voters = u32::try_from(voters).expect("a cluster has fewer than 2^32 voters");
-        let mut cluster = SimCluster { world: World::new(WorldOptions { seed, profile, settings }, voters) };
+        let mut cluster = SimCluster {
+            world: World::new(
+                WorldOptions {
+                    seed,
+                    profile,
+                    settings,
+                },
+                voters,
+            ),
+        };
         nodes.into_iter().try_for_each(|node| cluster.join(node))?;
         Ok(cluster)
     }
@@ -128,8 +155,15 @@ impl SimCluster {
     ///
     /// # Errors
     /// [`SimClusterError::NoSuchNode`], or a violation.
-    pub fn join_through(&mut self, node: NodeSpec, through: &[&str]) -> Result<(), SimClusterError> {
-        let through = through.iter().map(|name| self.slot(name)).collect::<Result<Vec<_>, _>>()?;
+    pub fn join_through(
+        &mut self,
+        node: NodeSpec,
+        through: &[&str],
+    ) -> Result<(), SimClusterError> {
+        let through = through
+            .iter()
+            .map(|name| self.slot(name))
+            .collect::<Result<Vec<_>, _>>()?;
         let slot = self.world.add(node.name, node.kind, node.sections);
         self.world.join_through(slot, &through);
         Ok(self.world.start(slot)?)
@@ -171,13 +205,22 @@ impl SimCluster {
         let slot = self.slot(name)?;
         let not_running = || SimClusterError::NotRunning(self.world.node(slot).name.clone());
         let node = self.world.node(slot).id().ok_or_else(not_running)?;
-        let request = self.world.propose(slot, Command::Leave { node, reason: LeaveReason::Requested })?;
+        let request = self.world.propose(
+            slot,
+            Command::Leave {
+                node,
+                reason: LeaveReason::Requested,
+            },
+        )?;
         match self.reply(slot, request) {
-            Ok(Reply::Proposed(Outcome::Committed { .. } | Outcome::OutcomeUnknown)) | Err(SimClusterError::NotRunning(_)) => {}
+            Ok(Reply::Proposed(Outcome::Committed { .. } | Outcome::OutcomeUnknown))
+            | Err(SimClusterError::NotRunning(_)) => {}
             Ok(refused) => return Err(self.unexpected_reply(slot, refused)),
             Err(error) => return Err(error),
         }
-        self.wait("it has left", REPLY_TIMEOUT, |cluster| cluster.halt_reason(name) == Some(&HaltReason::Left))
+        self.wait("it has left", REPLY_TIMEOUT, |cluster| {
+            cluster.halt_reason(name) == Some(&HaltReason::Left)
+        })
     }
 
     /// Isolates each of these nodes from all others.
@@ -240,7 +283,11 @@ impl SimCluster {
     ///
     /// # Errors
     /// The node does not run or stops, the region does not answer in time, or a checker finds a violation.
-    pub fn change_region(&mut self, name: &str, command: RegionCommand) -> Result<RegionResult, SimClusterError> {
+    pub fn change_region(
+        &mut self,
+        name: &str,
+        command: RegionCommand,
+    ) -> Result<RegionResult, SimClusterError> {
         match self.use_region(name, RegionRequest::Change(command))? {
             (_, RegionReply::Result(result)) => Ok(result),
             (reply, _) => Err(self.unexpected_reply(self.slot(name)?, reply)),
@@ -251,14 +298,28 @@ impl SimCluster {
     ///
     /// # Errors
     /// As [`SimCluster::change_region`].
-    pub fn ask_region(&mut self, name: &str, query: RegionQuery) -> Result<RegionAnswer, SimClusterError> {
-        match self.use_region(name, RegionRequest::Ask { query, is_linearizable: true })? {
+    pub fn ask_region(
+        &mut self,
+        name: &str,
+        query: RegionQuery,
+    ) -> Result<RegionAnswer, SimClusterError> {
+        match self.use_region(
+            name,
+            RegionRequest::Ask {
+                query,
+                is_linearizable: true,
+            },
+        )? {
             (_, RegionReply::Answer(answer)) => Ok(answer),
             (reply, _) => Err(self.unexpected_reply(self.slot(name)?, reply)),
         }
     }
 
-    fn use_region(&mut self, name: &str, request: RegionRequest) -> Result<(Reply, RegionReply), SimClusterError> {
+    fn use_region(
+        &mut self,
+        name: &str,
+        request: RegionRequest,
+    ) -> Result<(Reply, RegionReply), SimClusterError> {
         let slot = self.slot(name)?;
         let request = self.world.send_region_request(slot, request)?;
         let reply = self.reply(slot, request)?;
@@ -283,11 +344,19 @@ impl SimCluster {
     ///
     /// # Errors
     /// As [`SimCluster::wait_until`].
-    pub fn wait(&mut self, condition: &str, timeout: Duration, mut is_met: impl FnMut(&SimCluster) -> bool) -> Result<(), SimClusterError> {
+    pub fn wait(
+        &mut self,
+        condition: &str,
+        timeout: Duration,
+        mut is_met: impl FnMut(&SimCluster) -> bool,
+    ) -> Result<(), SimClusterError> {
         let end = self.world.now() + timeout;
         while !is_met(self) {
             if self.world.now() >= end {
-                return Err(SimClusterError::TimedOut { condition: condition.to_owned(), timeout });
+                return Err(SimClusterError::TimedOut {
+                    condition: condition.to_owned(),
+                    timeout,
+                });
             }
             self.world.run_for(POLL_INTERVAL)?;
         }
@@ -304,14 +373,22 @@ impl SimCluster {
 
     /// Returns the views of all running nodes that have one.
     pub fn views(&self) -> ViewsByName {
-        let with_view = |node: &crate::node::SimNode| Some((node.name.to_string(), node.view()?.clone()));
+        let with_view =
+            |node: &crate::node::SimNode| Some((node.name.to_string(), node.view()?.clone()));
         self.world.nodes().iter().filter_map(with_view).collect()
     }
 
     /// Returns whether a subscriber's DNS server returns an address for a host.
     pub fn resolves(&self, subscriber: &str, host: &NodeName) -> bool {
-        let Ok(slot) = self.slot(subscriber) else { return false };
-        let zone = self.world.node(slot).process.as_ref().and_then(|process| process.zone.as_ref());
+        let Ok(slot) = self.slot(subscriber) else {
+            return false;
+        };
+        let zone = self
+            .world
+            .node(slot)
+            .process
+            .as_ref()
+            .and_then(|process| process.zone.as_ref());
         zone.is_some_and(|zone| resolves(zone, host))
     }
 
@@ -348,7 +425,9 @@ impl SimCluster {
     }
 
     fn slot(&self, name: &str) -> Result<Slot, SimClusterError> {
-        let slot = NodeName::new(name).ok().and_then(|name| self.world.slot_of_name(&name));
+        let slot = NodeName::new(name)
+            .ok()
+            .and_then(|name| self.world.slot_of_name(&name));
         slot.ok_or_else(|| SimClusterError::NoSuchNode(name.to_owned()))
     }
 
@@ -361,16 +440,24 @@ impl SimCluster {
                 return Ok(reply);
             }
             if self.world.node(slot).process.is_none() {
-                return Err(SimClusterError::NotRunning(self.world.node(slot).name.clone()));
+                return Err(SimClusterError::NotRunning(
+                    self.world.node(slot).name.clone(),
+                ));
             }
             if self.world.now() >= end {
-                return Err(SimClusterError::TimedOut { condition: "a reply arrives".to_owned(), timeout: REPLY_TIMEOUT });
+                return Err(SimClusterError::TimedOut {
+                    condition: "a reply arrives".to_owned(),
+                    timeout: REPLY_TIMEOUT,
+                });
             }
             self.world.run_for(POLL_INTERVAL)?;
         }
     }
 
     fn unexpected_reply(&self, slot: Slot, reply: Reply) -> SimClusterError {
-        SimClusterError::UnexpectedReply { node: self.world.node(slot).name.clone(), reply }
+        SimClusterError::UnexpectedReply {
+            node: self.world.node(slot).name.clone(),
+            reply,
+        }
     }
 }

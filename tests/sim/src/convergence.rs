@@ -60,9 +60,9 @@ impl Goal {
     pub fn is_reached_by_directory(&self, directory: &ConfigDirectory) -> bool {
         match self {
             Goal::EventApplied(_) | Goal::RemovedFromDns(_) => false,
-            Goal::ConfigActive { name, node, seq } => {
-                directory.get(name).is_some_and(|active| active.node > *node || (active.node == *node && active.seq >= *seq))
-            }
+            Goal::ConfigActive { name, node, seq } => directory.get(name).is_some_and(|active| {
+                active.node > *node || (active.node == *node && active.seq >= *seq)
+            }),
         }
     }
 
@@ -76,8 +76,20 @@ impl Goal {
 
 impl ConvergenceTimers {
     /// Starts a measurement. `remaining` are the nodes that have not reached the goal. If there are none, it finishes at once.
-    pub fn start(&mut self, goal: Goal, metric: LatencyMetric, since: Time, now: Time, remaining: BTreeSet<Slot>) {
-        self.in_progress.push(ConvergenceTimer { goal, metric, since, remaining });
+    pub fn start(
+        &mut self,
+        goal: Goal,
+        metric: LatencyMetric,
+        since: Time,
+        now: Time,
+        remaining: BTreeSet<Slot>,
+    ) {
+        self.in_progress.push(ConvergenceTimer {
+            goal,
+            metric,
+            since,
+            remaining,
+        });
         self.record_finished(now);
     }
 
@@ -103,12 +115,18 @@ impl ConvergenceTimers {
 
     /// Returns the number of measurements in progress for a metric.
     pub fn in_progress(&self, metric: LatencyMetric) -> usize {
-        self.in_progress.iter().filter(|timer| timer.metric == metric).count()
+        self.in_progress
+            .iter()
+            .filter(|timer| timer.metric == metric)
+            .count()
     }
 
     /// Returns a measurement that exceeds [`CONVERGENCE_TIMEOUT`]: its goal, and one node that has not reached it.
     pub fn overdue(&self, now: Time) -> Option<(&Goal, Slot)> {
-        let timer = self.in_progress.iter().find(|timer| now.since(timer.since) > CONVERGENCE_TIMEOUT)?;
+        let timer = self
+            .in_progress
+            .iter()
+            .find(|timer| now.since(timer.since) > CONVERGENCE_TIMEOUT)?;
         timer.remaining.first().map(|slot| (&timer.goal, *slot))
     }
 
@@ -144,15 +162,27 @@ mod tests {
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         let mut timers = ConvergenceTimers::default();
         let all = (0..3).map(Slot).collect();
-        timers.start(Goal::EventApplied(Index(5)), LatencyMetric::EventApplied, at(10), at(10), all);
+        timers.start(
+            Goal::EventApplied(Index(5)),
+            LatencyMetric::EventApplied,
+            at(10),
+            at(10),
+            all,
+        );
         timers.view_changed(Slot(0), Index(4), at(11));
         timers.view_changed(Slot(0), Index(5), at(12));
         timers.view_changed(Slot(1), Index(7), at(13));
         assert_eq!(timers.in_progress(LatencyMetric::EventApplied), 1);
         assert_eq!(timers.overdue(at(13)), None);
-        assert_eq!(timers.overdue(at(200)), Some((&Goal::EventApplied(Index(5)), Slot(2))));
+        assert_eq!(
+            timers.overdue(at(200)),
+            Some((&Goal::EventApplied(Index(5)), Slot(2)))
+        );
         timers.process_gone(Slot(2), at(15));
         let (metric, distribution) = timers.samples.distributions().next().expect("a sample");
-        assert_eq!((metric, distribution.count, distribution.max), (LatencyMetric::EventApplied, 1, Duration::from_secs(5)));
+        assert_eq!(
+            (metric, distribution.count, distribution.max),
+            (LatencyMetric::EventApplied, 1, Duration::from_secs(5))
+        );
     }
 }

@@ -38,8 +38,18 @@ impl Default for CpuCosts {
 impl CpuCosts {
     /// Returns the CPU times of a machine that is `factor` times slower.
     pub fn times(self, factor: u32) -> CpuCosts {
-        let CpuCosts { frame, send, other, handshake } = self;
-        CpuCosts { frame: frame * factor, send: send * factor, other: other * factor, handshake: handshake * factor }
+        let CpuCosts {
+            frame,
+            send,
+            other,
+            handshake,
+        } = self;
+        CpuCosts {
+            frame: frame * factor,
+            send: send * factor,
+            other: other * factor,
+            handshake: handshake * factor,
+        }
     }
 }
 
@@ -116,7 +126,11 @@ impl CpuScheduler {
 
     /// Records that a handshake ended or no longer counts as recent. Returns the next node that may start one.
     pub fn handshake_finished(&mut self, slot: Slot, number: u64) -> Option<Slot> {
-        if self.handshakes.remove(&(slot, number)) { self.waiting_callers.pop_front() } else { None }
+        if self.handshakes.remove(&(slot, number)) {
+            self.waiting_callers.pop_front()
+        } else {
+            None
+        }
     }
 
     /// Removes a stopped process and its handshakes. Returns the nodes that may start a handshake instead.
@@ -158,7 +172,14 @@ mod tests {
         assert!(cores.take_idle_core() && !cores.take_idle_core());
         cores.enqueue(Slot(1), 1);
         cores.enqueue(Slot(2), 1);
-        assert_eq!((cores.next_process(), cores.next_process(), cores.next_process()), (Some((Slot(1), 1)), Some((Slot(2), 1)), None));
+        assert_eq!(
+            (
+                cores.next_process(),
+                cores.next_process(),
+                cores.next_process()
+            ),
+            (Some((Slot(1), 1)), Some((Slot(2), 1)), None)
+        );
         assert!(cores.take_idle_core());
     }
 
@@ -166,8 +187,18 @@ mod tests {
     fn handshakes_are_limited_and_a_stopped_process_frees_its_own() {
         let mut cores = CpuScheduler::new(1, CpuCosts::default());
         (0..MAX_HANDSHAKES as u64).for_each(|number| cores.handshake_started(Slot(0), number));
-        assert!(!cores.may_start_handshake(Slot(1)) && !cores.may_start_handshake(Slot(2)) && !cores.may_start_handshake(Slot(1)));
-        assert_eq!((cores.handshake_finished(Slot(0), 3), cores.handshake_finished(Slot(0), 3)), (Some(Slot(1)), None));
+        assert!(
+            !cores.may_start_handshake(Slot(1))
+                && !cores.may_start_handshake(Slot(2))
+                && !cores.may_start_handshake(Slot(1))
+        );
+        assert_eq!(
+            (
+                cores.handshake_finished(Slot(0), 3),
+                cores.handshake_finished(Slot(0), 3)
+            ),
+            (Some(Slot(1)), None)
+        );
         assert_eq!(cores.process_stopped(Slot(0)), [Slot(2)]);
         assert!(cores.may_start_handshake(Slot(3)));
     }
@@ -180,6 +211,9 @@ mod tests {
         assert_eq!(cores.take_cost(), Duration::from_micros(260));
         cores.throttle(10);
         cores.charge(cores.costs.frame);
-        assert_eq!((cores.take_cost(), cores.take_cost()), (Duration::from_micros(1_600), Duration::ZERO));
+        assert_eq!(
+            (cores.take_cost(), cores.take_cost()),
+            (Duration::from_micros(1_600), Duration::ZERO)
+        );
     }
 }

@@ -122,7 +122,11 @@ impl Dialer {
     ) -> RouteOutcome {
         let starts_dial = !self.dials.contains_key(&to);
         if starts_dial {
-            if self.backoffs.get(&to).is_some_and(|backoff| now < backoff.until) {
+            if self
+                .backoffs
+                .get(&to)
+                .is_some_and(|backoff| now < backoff.until)
+            {
                 return RouteOutcome::DroppedInBackoff;
             }
             if self.dials.len() >= limits.max_pending_peers {
@@ -137,8 +141,12 @@ impl Dialer {
         dial.by_key |= by_key;
         dial.backlog.push_back((channel, bytes.clone()));
         if dial.backlog.len() > limits.backlog_frames {
-            let oldest = dial.backlog.iter().position(|(channel, _)| *channel == Channel::Datagram);
-            dial.backlog.remove(oldest.unwrap_or(dial.backlog.len() - 1));
+            let oldest = dial
+                .backlog
+                .iter()
+                .position(|(channel, _)| *channel == Channel::Datagram);
+            dial.backlog
+                .remove(oldest.unwrap_or(dial.backlog.len() - 1));
         }
         RouteOutcome::Queued { starts_dial }
     }
@@ -156,18 +164,25 @@ impl Dialer {
         let to = self.queued.pop_front()?;
         self.active_dials += 1;
         self.last_number += 1;
-        let dial = self.dials.get_mut(&to).expect("a queued peer has an attempt");
+        let dial = self
+            .dials
+            .get_mut(&to)
+            .expect("a queued peer has an attempt");
         (dial.number, dial.state) = (self.last_number, DialState::Dialing);
         Some((to, self.last_number))
     }
 
     fn state(&self, to: Slot, number: u64) -> Option<DialState> {
-        self.dials.get(&to).filter(|dial| dial.number == number).map(|dial| dial.state)
+        self.dials
+            .get(&to)
+            .filter(|dial| dial.number == number)
+            .map(|dial| dial.state)
     }
 
     /// Returns whether an attempt is in progress.
     pub fn is_active(&self, to: Slot, number: u64) -> bool {
-        self.state(to, number).is_some_and(|state| state != DialState::Queued)
+        self.state(to, number)
+            .is_some_and(|state| state != DialState::Queued)
     }
 
     /// Returns whether an attempt is in progress and the peer has not answered yet.
@@ -190,7 +205,11 @@ impl Dialer {
 
     /// Records that the peer refused. Another attempt may run until the peer is dialed again.
     pub fn mark_refused(&mut self, to: Slot) {
-        if let Some(dial) = self.dials.get_mut(&to).filter(|dial| dial.state != DialState::Refused) {
+        if let Some(dial) = self
+            .dials
+            .get_mut(&to)
+            .filter(|dial| dial.state != DialState::Refused)
+        {
             dial.state = DialState::Refused;
             self.active_dials -= 1;
         }
@@ -207,7 +226,9 @@ impl Dialer {
 
     /// Returns whether a handshake with the peer is in progress.
     pub fn is_dialing(&self, to: Slot) -> bool {
-        self.dials.get(&to).is_some_and(|dial| dial.state != DialState::Queued)
+        self.dials
+            .get(&to)
+            .is_some_and(|dial| dial.state != DialState::Queued)
     }
 
     /// Returns the frames that waited for a connection to the peer, in order. Call it when there is one, whichever side
@@ -215,13 +236,19 @@ impl Dialer {
     pub fn take_backlog(&mut self, to: Slot) -> VecDeque<(Channel, Bytes)> {
         self.backoffs.remove(&to);
         self.known_peers.insert(to);
-        self.dials.get_mut(&to).map(|dial| std::mem::take(&mut dial.backlog)).unwrap_or_default()
+        self.dials
+            .get_mut(&to)
+            .map(|dial| std::mem::take(&mut dial.backlog))
+            .unwrap_or_default()
     }
 
     /// Removes an attempt that has ended.
     fn remove(&mut self, to: Slot) -> Dial {
         let dial = self.dials.remove(&to).unwrap_or_default();
-        self.active_dials -= usize::from(matches!(dial.state, DialState::Dialing | DialState::Answered));
+        self.active_dials -= usize::from(matches!(
+            dial.state,
+            DialState::Dialing | DialState::Answered
+        ));
         dial
     }
 
@@ -231,25 +258,51 @@ impl Dialer {
     }
 
     /// Gives up an attempt. A peer that did not answer is not dialed for a while; a peer that refused can be dialed at once.
-    pub fn give_up(&mut self, now: Time, to: Slot, limits: &TransportLimits, rng: &mut Rng) -> FailedDial {
+    pub fn give_up(
+        &mut self,
+        now: Time,
+        to: Slot,
+        limits: &TransportLimits,
+        rng: &mut Rng,
+    ) -> FailedDial {
         let dial = self.remove(to);
         if dial.state != DialState::Refused {
-            let failures = self.backoffs.get(&to).map_or(0, |backoff| backoff.failures).saturating_add(1);
-            let pause = limits.backoff_initial.saturating_mul(1 << failures.min(16).saturating_sub(1)).min(limits.backoff_max);
+            let failures = self
+                .backoffs
+                .get(&to)
+                .map_or(0, |backoff| backoff.failures)
+                .saturating_add(1);
+            let pause = limits
+                .backoff_initial
+                .saturating_mul(1 << failures.min(16).saturating_sub(1))
+                .min(limits.backoff_max);
             let until = now + pause / 2 + rng.duration_below(pause / 2);
             self.backoffs.insert(to, PeerBackoff { failures, until });
         }
-        FailedDial { by_key: dial.by_key }
+        FailedDial {
+            by_key: dial.by_key,
+        }
     }
 
     /// Accepts an incoming handshake. Returns false if it is refused.
-    pub fn accept_handshake(&mut self, now: Time, from: Slot, deadline: Time, limits: &TransportLimits) -> bool {
+    pub fn accept_handshake(
+        &mut self,
+        now: Time,
+        from: Slot,
+        deadline: Time,
+        limits: &TransportLimits,
+    ) -> bool {
         let is_known = self.known_peers.contains(&from);
         if self.incoming.len() >= limits.max_handshakes {
             self.incoming.retain(|_, (until, _)| now < *until);
         }
-        let same_kind = self.incoming.iter().filter(|(other, (_, known))| **other != from && *known == is_known);
-        if self.incoming.len() >= limits.max_handshakes && same_kind.count() >= limits.max_handshakes {
+        let same_kind = self
+            .incoming
+            .iter()
+            .filter(|(other, (_, known))| **other != from && *known == is_known);
+        if self.incoming.len() >= limits.max_handshakes
+            && same_kind.count() >= limits.max_handshakes
+        {
             return false;
         }
         self.incoming.insert(from, (deadline, is_known));
@@ -264,7 +317,9 @@ impl Dialer {
 
     /// Finishes an incoming handshake. Returns false if it was given up before.
     pub fn finish_handshake(&mut self, now: Time, from: Slot) -> bool {
-        self.incoming.remove(&from).is_some_and(|(until, _)| now < until)
+        self.incoming
+            .remove(&from)
+            .is_some_and(|(until, _)| now < until)
     }
 }
 
@@ -286,15 +341,30 @@ mod tests {
         Time::from_origin(Duration::from_millis(millis))
     }
 
-    fn send(dialer: &mut Dialer, now: Time, to: u32, channel: Channel, text: &'static str) -> RouteOutcome {
-        dialer.route(now, Slot(to), true, (channel, &Bytes::from_static(text.as_bytes())), &LIMITS)
+    fn send(
+        dialer: &mut Dialer,
+        now: Time,
+        to: u32,
+        channel: Channel,
+        text: &'static str,
+    ) -> RouteOutcome {
+        dialer.route(
+            now,
+            Slot(to),
+            true,
+            (channel, &Bytes::from_static(text.as_bytes())),
+            &LIMITS,
+        )
     }
 
     #[test]
     fn concurrent_attempts_are_limited_and_the_others_wait() {
         let mut dialer = Dialer::default();
         for to in 1..=3 {
-            assert_eq!(send(&mut dialer, at(0), to, Channel::Ordered, "x"), RouteOutcome::Queued { starts_dial: true });
+            assert_eq!(
+                send(&mut dialer, at(0), to, Channel::Ordered, "x"),
+                RouteOutcome::Queued { starts_dial: true }
+            );
         }
         assert_eq!(
             send(&mut dialer, at(0), 4, Channel::Ordered, "x"),
@@ -315,12 +385,21 @@ mod tests {
         for pause_ms in [50, 100, 200] {
             send(&mut dialer, now, 1, Channel::Ordered, "x");
             dialer.start_next(&LIMITS).expect("an attempt may start");
-            assert_eq!(dialer.give_up(now, Slot(1), &LIMITS, &mut rng), FailedDial { by_key: true });
+            assert_eq!(
+                dialer.give_up(now, Slot(1), &LIMITS, &mut rng),
+                FailedDial { by_key: true }
+            );
             let early = now + Duration::from_millis(pause_ms - 1);
-            assert_eq!(send(&mut dialer, early, 1, Channel::Ordered, "x"), RouteOutcome::DroppedInBackoff);
+            assert_eq!(
+                send(&mut dialer, early, 1, Channel::Ordered, "x"),
+                RouteOutcome::DroppedInBackoff
+            );
             now = now + Duration::from_millis(2 * pause_ms);
         }
-        assert_eq!(send(&mut dialer, now, 1, Channel::Ordered, "x"), RouteOutcome::Queued { starts_dial: true });
+        assert_eq!(
+            send(&mut dialer, now, 1, Channel::Ordered, "x"),
+            RouteOutcome::Queued { starts_dial: true }
+        );
     }
 
     #[test]
@@ -329,10 +408,17 @@ mod tests {
         for to in 1..=3 {
             send(&mut dialer, at(0), to, Channel::Ordered, "x");
         }
-        assert_eq!((dialer.start_next(&LIMITS), dialer.start_next(&LIMITS)), (Some((Slot(1), 1)), Some((Slot(2), 2))));
+        assert_eq!(
+            (dialer.start_next(&LIMITS), dialer.start_next(&LIMITS)),
+            (Some((Slot(1), 1)), Some((Slot(2), 2)))
+        );
         dialer.mark_refused(Slot(1));
         assert_eq!(dialer.start_next(&LIMITS), Some((Slot(3), 3)));
-        assert!(dialer.retry_refused(Slot(1), 1) && !dialer.retry_refused(Slot(1), 1) && !dialer.is_unanswered(Slot(1), 1));
+        assert!(
+            dialer.retry_refused(Slot(1), 1)
+                && !dialer.retry_refused(Slot(1), 1)
+                && !dialer.is_unanswered(Slot(1), 1)
+        );
         dialer.mark_refused(Slot(1));
         dialer.give_up(at(5), Slot(1), &LIMITS, &mut rng);
         assert_eq!(
@@ -345,10 +431,18 @@ mod tests {
     #[test]
     fn a_full_backlog_drops_the_oldest_datagram_first() {
         let mut dialer = Dialer::default();
-        for (channel, text) in [(Channel::Ordered, "a"), (Channel::Datagram, "b"), (Channel::Datagram, "c")] {
+        for (channel, text) in [
+            (Channel::Ordered, "a"),
+            (Channel::Datagram, "b"),
+            (Channel::Datagram, "c"),
+        ] {
             send(&mut dialer, at(0), 1, channel, text);
         }
-        let waited: Vec<_> = dialer.take_backlog(Slot(1)).into_iter().map(|(_, bytes)| bytes).collect();
+        let waited: Vec<_> = dialer
+            .take_backlog(Slot(1))
+            .into_iter()
+            .map(|(_, bytes)| bytes)
+            .collect();
         assert_eq!(waited, [Bytes::from_static(b"a"), Bytes::from_static(b"c")]);
     }
 
@@ -356,11 +450,26 @@ mod tests {
     fn unknown_peers_cannot_use_up_the_handshakes_of_known_peers() {
         let mut dialer = Dialer::default();
         dialer.take_backlog(Slot(7));
-        assert!(dialer.accept_handshake(at(0), Slot(1), at(10), &LIMITS) && !dialer.is_busy(&LIMITS));
-        assert!(dialer.accept_handshake(at(0), Slot(2), at(20), &LIMITS) && dialer.is_busy(&LIMITS));
-        assert!(!dialer.accept_handshake(at(5), Slot(3), at(30), &LIMITS), "the limit for unknown peers is reached");
-        assert!(dialer.accept_handshake(at(5), Slot(7), at(30), &LIMITS), "known peers have their own limit");
-        assert!(dialer.accept_handshake(at(10), Slot(3), at(30), &LIMITS), "an expired handshake frees its place");
-        assert!(!dialer.finish_handshake(at(11), Slot(1)) && dialer.finish_handshake(at(11), Slot(2)));
+        assert!(
+            dialer.accept_handshake(at(0), Slot(1), at(10), &LIMITS) && !dialer.is_busy(&LIMITS)
+        );
+        assert!(
+            dialer.accept_handshake(at(0), Slot(2), at(20), &LIMITS) && dialer.is_busy(&LIMITS)
+        );
+        assert!(
+            !dialer.accept_handshake(at(5), Slot(3), at(30), &LIMITS),
+            "the limit for unknown peers is reached"
+        );
+        assert!(
+            dialer.accept_handshake(at(5), Slot(7), at(30), &LIMITS),
+            "known peers have their own limit"
+        );
+        assert!(
+            dialer.accept_handshake(at(10), Slot(3), at(30), &LIMITS),
+            "an expired handshake frees its place"
+        );
+        assert!(
+            !dialer.finish_handshake(at(11), Slot(1)) && dialer.finish_handshake(at(11), Slot(2))
+        );
     }
 }

@@ -9,7 +9,10 @@ use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, WriteId};
 use hivemind_core::machine::{files_named_by, region_in};
 use hivemind_core::rng::Rng;
-use hivemind_core::storage::{FileId, Files as _, Identity, Lane, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{
+    FileId, Files as _, Identity, Lane, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState,
+    Write,
+};
 use hivemind_core::time::Time;
 use hivemind_core::wire::host_config::SignedConfig;
 use hivemind_records::store::MemoryFiles;
@@ -61,8 +64,21 @@ pub struct CrashDamage {
 }
 
 impl From<RecoveredState> for SimDisk {
-    fn from(RecoveredState { identity, raft_logs, own_config, cache }: RecoveredState) -> Self {
-        SimDisk { identity, raft_logs, own_config, cache: cache.into_iter().collect(), ..SimDisk::default() }
+    fn from(
+        RecoveredState {
+            identity,
+            raft_logs,
+            own_config,
+            cache,
+        }: RecoveredState,
+    ) -> Self {
+        SimDisk {
+            identity,
+            raft_logs,
+            own_config,
+            cache: cache.into_iter().collect(),
+            ..SimDisk::default()
+        }
     }
 }
 
@@ -80,10 +96,22 @@ impl SimDisk {
 
     /// Lets the last batch pass the ones before it that are in the other [`Lane`].
     pub fn pass_other_lane(&mut self) {
-        let Some(last) = self.pending.pop_back() else { return };
+        let Some(last) = self.pending.pop_back() else {
+            return;
+        };
         let lane = Lane::of(&last.1);
-        let may_pass = |other| matches!((lane, other), (Lane::Control, Lane::Groups) | (Lane::Groups, Lane::Control));
-        let passed = self.pending.iter().rev().take_while(|(_, writes)| may_pass(Lane::of(writes))).count();
+        let may_pass = |other| {
+            matches!(
+                (lane, other),
+                (Lane::Control, Lane::Groups) | (Lane::Groups, Lane::Control)
+            )
+        };
+        let passed = self
+            .pending
+            .iter()
+            .rev()
+            .take_while(|(_, writes)| may_pass(Lane::of(writes)))
+            .count();
         self.pending.insert(self.pending.len() - passed, last);
     }
 
@@ -103,7 +131,10 @@ impl SimDisk {
     /// nevertheless, as after a failed sync. Its other writes succeed.
     pub fn fail_group_writes(&mut self, now: Time, rng: &mut Rng) -> Option<WriteId> {
         let is_failing = self.are_group_logs_closed || now < self.group_logs_fail_until;
-        let (_, writes) = self.pending.front_mut().filter(|(_, writes)| is_failing && writes.iter().any(Write::is_of_group))?;
+        let (_, writes) = self
+            .pending
+            .front_mut()
+            .filter(|(_, writes)| is_failing && writes.iter().any(Write::is_of_group))?;
         let durable = rng.below(writes.len() as u64 + 1) as usize;
         let first_writes: Vec<Write> = writes.drain(..durable).collect();
         first_writes.into_iter().for_each(|write| self.apply(write));
@@ -126,7 +157,10 @@ impl SimDisk {
     /// recent cache changes, which are not synced. Rarely, the whole cache is lost.
     pub fn crash(&mut self, rng: &mut Rng) -> CrashDamage {
         let mut damage = CrashDamage::default();
-        let sizes = self.pending.iter().map(|(_, writes)| writes.iter().map(records).sum::<u64>());
+        let sizes = self
+            .pending
+            .iter()
+            .map(|(_, writes)| writes.iter().map(records).sum::<u64>());
         let mut durable = rng.below(sizes.sum::<u64>() + 1);
         for (_, writes) in std::mem::take(&mut self.pending) {
             let mut written = 0;
@@ -144,7 +178,10 @@ impl SimDisk {
         if rng.below(2) == 0 {
             damage.unsynced = rng.below(self.unsynced_changes.len() as u64 + 1) as usize;
             for _ in 0..damage.unsynced {
-                let (key, before) = self.unsynced_changes.pop_back().expect("at most as many as there are");
+                let (key, before) = self
+                    .unsynced_changes
+                    .pop_back()
+                    .expect("at most as many as there are");
                 set(&mut self.cache, key, before);
             }
         }
@@ -168,7 +205,9 @@ impl SimDisk {
 
     /// Returns whether a crash now could cut a batch short.
     pub fn is_writing(&self) -> bool {
-        self.pending.iter().any(|(_, writes)| writes.iter().map(records).sum::<u64>() > 1)
+        self.pending
+            .iter()
+            .any(|(_, writes)| writes.iter().map(records).sum::<u64>() > 1)
     }
 
     /// Returns whether a write has failed since the process started.
@@ -199,19 +238,33 @@ impl SimDisk {
 
     /// Returns the files that the durable snapshot of a group names.
     pub fn files_of(&self, group: GroupId) -> &[FileId] {
-        let has_snapshot = self.raft_logs.get(&group).is_some_and(|log| log.snapshot.is_some());
-        self.named_files.get(&group).filter(|_| has_snapshot).map_or(&[], Vec::as_slice)
+        let has_snapshot = self
+            .raft_logs
+            .get(&group)
+            .is_some_and(|log| log.snapshot.is_some());
+        self.named_files
+            .get(&group)
+            .filter(|_| has_snapshot)
+            .map_or(&[], Vec::as_slice)
     }
 
     /// Returns a file that a durable snapshot names, and that the node has deleted.
     pub fn deleted_file(&self) -> Option<FileId> {
-        let mut named = self.named_files.keys().flat_map(|group| self.files_of(*group));
-        named.find(|id| self.files.get(id).is_none() && !self.lost_files.contains(id)).copied()
+        let mut named = self
+            .named_files
+            .keys()
+            .flat_map(|group| self.files_of(*group));
+        named
+            .find(|id| self.files.get(id).is_none() && !self.lost_files.contains(id))
+            .copied()
     }
 
     /// Returns whether the disk has the log of each Raft group in which the node took part under its id.
     pub fn has_all_logs(&self) -> bool {
-        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(|group| self.raft_logs.contains_key(group))
+        self.identity
+            .iter()
+            .flat_map(|identity| &identity.raft_groups)
+            .all(|group| self.raft_logs.contains_key(group))
     }
 
     /// The operating system writes the cache to the disk by itself, so that a power failure cannot undo its changes any more.
@@ -232,8 +285,16 @@ impl SimDisk {
 
     /// Returns a copy of all durable data, to restore it later.
     pub fn backup(&self) -> SimDisk {
-        let (pending, unsynced_changes, files) = (VecDeque::new(), VecDeque::new(), self.files.copy());
-        SimDisk { pending, unsynced_changes, files, is_full: false, has_failed_write: false, ..self.clone() }
+        let (pending, unsynced_changes, files) =
+            (VecDeque::new(), VecDeque::new(), self.files.copy());
+        SimDisk {
+            pending,
+            unsynced_changes,
+            files,
+            is_full: false,
+            has_failed_write: false,
+            ..self.clone()
+        }
     }
 
     /// Returns the durable part of a Raft group's log.
@@ -248,13 +309,24 @@ impl SimDisk {
 
     /// Returns all bytes of the selected logs and slots, for a search. The files of a snapshot are like further entries.
     pub fn logs_with_files(&self, is_selected: impl Fn(GroupId) -> bool) -> Vec<RecoveredRaftLog> {
-        let content = |id: &FileId| Some(RaftEntry { index: 0, term: 0, bytes: self.files.get(id)?.read(0, id.bytes as usize).ok()? });
+        let content = |id: &FileId| {
+            Some(RaftEntry {
+                index: 0,
+                term: 0,
+                bytes: self.files.get(id)?.read(0, id.bytes as usize).ok()?,
+            })
+        };
         let with_files = |(group, log): (&GroupId, &RecoveredRaftLog)| {
             let mut log = log.clone();
-            log.entries.extend(self.files_of(*group).iter().filter_map(content));
+            log.entries
+                .extend(self.files_of(*group).iter().filter_map(content));
             log
         };
-        self.raft_logs.iter().filter(|(group, _)| is_selected(**group)).map(with_files).collect()
+        self.raft_logs
+            .iter()
+            .filter(|(group, _)| is_selected(**group))
+            .map(with_files)
+            .collect()
     }
 
     /// Returns the disk as it is when all pending writes are durable.
@@ -270,7 +342,11 @@ impl SimDisk {
             identity: self.identity.clone(),
             raft_logs: self.raft_logs.clone(),
             own_config: self.own_config.clone(),
-            cache: self.cache.iter().map(|(key, value)| (key.clone(), self.complete_value(value))).collect(),
+            cache: self
+                .cache
+                .iter()
+                .map(|(key, value)| (key.clone(), self.complete_value(value)))
+                .collect(),
         }
     }
 
@@ -278,12 +354,17 @@ impl SimDisk {
         self.shared_end
             .as_ref()
             .filter(|(start, _)| start == value)
-            .map_or_else(|| value.clone(), |(start, end)| [&start[..], end].concat().into())
+            .map_or_else(
+                || value.clone(),
+                |(start, end)| [&start[..], end].concat().into(),
+            )
     }
 
     /// Saves memory: the cached cluster states of neighbors differ only in their first bytes. `ends` has the rest of those of other disks.
     pub fn share_largest_value(&mut self, ends: &mut BTreeSet<Bytes>) {
-        let Some(value) = self.cache.values_mut().max_by_key(|value| value.len()) else { return };
+        let Some(value) = self.cache.values_mut().max_by_key(|value| value.len()) else {
+            return;
+        };
         let end = value.split_off(value.len().min(64));
         *value = Bytes::copy_from_slice(value);
         ends.insert(end.clone());
@@ -299,7 +380,11 @@ impl SimDisk {
                 changes.truncate(durable as usize);
                 self.apply(Write::Cache(changes));
             }
-            Write::Identity(_) | Write::Raft { .. } | Write::DropRaftLogs { .. } | Write::OwnConfig(_) | Write::ClearCache => {
+            Write::Identity(_)
+            | Write::Raft { .. }
+            | Write::DropRaftLogs { .. }
+            | Write::OwnConfig(_)
+            | Write::ClearCache => {
                 if whole {
                     self.apply(write);
                 }
@@ -312,13 +397,18 @@ impl SimDisk {
         if self.are_group_logs_closed && write.is_of_group() {
             return;
         }
-        if let Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } = &write
+        if let Write::Raft {
+            group,
+            write: RaftWrite::Snapshot(snapshot),
+        } = &write
             && (self.named_files.contains_key(group) || self.files.bytes() > 0)
         {
             let mut named = files_named_by(*group, snapshot).unwrap_or_default();
             // The snapshot of a leader also names the damaged files that it has replaced. A follower never gets those.
             if named.iter().any(|id| self.files.get(id).is_none())
-                && let Some(used) = region_in(snapshot).ok().and_then(|region| Some(region.file_backed()?.file_ids()))
+                && let Some(used) = region_in(snapshot)
+                    .ok()
+                    .and_then(|region| Some(region.file_backed()?.file_ids()))
             {
                 named.retain(|id| used.contains(id) || self.files.get(id).is_some());
             }
@@ -329,7 +419,9 @@ impl SimDisk {
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
             Write::DropRaftLogs { keeps_regions } => {
                 self.are_group_logs_closed &= keeps_regions;
-                self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
+                self.raft_logs.retain(|group, _| {
+                    group.slot_number().is_some() || (keeps_regions && group.is_created_region())
+                })
             }
             Write::OwnConfig(config) => self.own_config = config,
             Write::Cache(records) => {
@@ -349,9 +441,20 @@ impl SimDisk {
 /// Returns the number of records in a write. A crash can happen after each.
 fn records(write: &Write) -> u64 {
     match write {
-        Write::Raft { write: RaftWrite::Append { hard_state, entries }, .. } => u64::from(hard_state.is_some()) + entries.len() as u64,
+        Write::Raft {
+            write:
+                RaftWrite::Append {
+                    hard_state,
+                    entries,
+                },
+            ..
+        } => u64::from(hard_state.is_some()) + entries.len() as u64,
         Write::Cache(changes) => changes.len() as u64,
-        Write::Identity(_) | Write::Raft { .. } | Write::DropRaftLogs { .. } | Write::OwnConfig(_) | Write::ClearCache => 1,
+        Write::Identity(_)
+        | Write::Raft { .. }
+        | Write::DropRaftLogs { .. }
+        | Write::OwnConfig(_)
+        | Write::ClearCache => 1,
     }
 }
 
@@ -370,12 +473,29 @@ mod tests {
     use super::*;
 
     fn entries(indexes: std::ops::RangeInclusive<u64>, term: u64) -> Write {
-        let entries = indexes.map(|index| RaftEntry { index, term, bytes: Bytes::new() }).collect();
-        Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Append { hard_state: None, entries } }
+        let entries = indexes
+            .map(|index| RaftEntry {
+                index,
+                term,
+                bytes: Bytes::new(),
+            })
+            .collect();
+        Write::Raft {
+            group: GroupId::CONTROL,
+            write: RaftWrite::Append {
+                hard_state: None,
+                entries,
+            },
+        }
     }
 
     fn kept(disk: &SimDisk) -> Vec<(u64, u64)> {
-        disk.raft_log(GroupId::CONTROL).expect("a log").entries.iter().map(|entry| (entry.index, entry.term)).collect()
+        disk.raft_log(GroupId::CONTROL)
+            .expect("a log")
+            .entries
+            .iter()
+            .map(|entry| (entry.index, entry.term))
+            .collect()
     }
 
     #[test]
@@ -393,7 +513,16 @@ mod tests {
         disk.submit(WriteId(1), vec![entries(1..=4, 1), entries(3..=3, 2)]);
         disk.complete();
         assert_eq!(kept(&disk), [(1, 1), (2, 1), (3, 2)]);
-        disk.submit(WriteId(2), vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }, entries(9..=9, 3)]);
+        disk.submit(
+            WriteId(2),
+            vec![
+                Write::Raft {
+                    group: GroupId::CONTROL,
+                    write: RaftWrite::Compact { below: 3 },
+                },
+                entries(9..=9, 3),
+            ],
+        );
         disk.complete();
         assert_eq!(kept(&disk), [(9, 3)], "entries before a gap are dropped");
     }
@@ -412,11 +541,18 @@ mod tests {
             assert_eq!(found, [(1, 1), (2, 1), (3, 1)][..found.len()]);
             lengths.insert(found.len());
         }
-        assert_eq!(lengths.into_iter().collect::<Vec<_>>(), [1, 2, 3], "the prefix has a random length");
+        assert_eq!(
+            lengths.into_iter().collect::<Vec<_>>(),
+            [1, 2, 3],
+            "the prefix has a random length"
+        );
     }
 
     fn cached(name: &'static str, value: &'static str) -> Write {
-        Write::Cache(vec![(Bytes::from_static(name.as_bytes()), Some(Bytes::from_static(value.as_bytes())))])
+        Write::Cache(vec![(
+            Bytes::from_static(name.as_bytes()),
+            Some(Bytes::from_static(value.as_bytes())),
+        )])
     }
 
     #[test]
@@ -429,10 +565,16 @@ mod tests {
             disk.submit(WriteId(2), vec![entries(2..=5, 1)]);
             let damage = disk.crash(&mut Rng::new(seed));
             assert!([1, 5].contains(&kept(&disk).len()));
-            assert!(!damage.torn || kept(&disk).len() == 1, "a complete batch is not torn");
+            assert!(
+                !damage.torn || kept(&disk).len() == 1,
+                "a complete batch is not torn"
+            );
             torn += u32::from(damage.torn);
         }
-        assert!((10..60).contains(&torn), "three of five crash points tear the batch: {torn}");
+        assert!(
+            (10..60).contains(&torn),
+            "three of five crash points tear the batch: {torn}"
+        );
     }
 
     #[test]
@@ -440,16 +582,28 @@ mod tests {
         let mut found = std::collections::BTreeSet::new();
         for seed in 0..64 {
             let mut disk = SimDisk::default();
-            let writes = vec![entries(1..=1, 1), cached("a", "old"), cached("a", "new"), cached("b", "new")];
+            let writes = vec![
+                entries(1..=1, 1),
+                cached("a", "old"),
+                cached("a", "new"),
+                cached("b", "new"),
+            ];
             disk.submit(WriteId(1), writes);
             disk.complete();
             disk.crash(&mut Rng::new(seed));
             assert_eq!(kept(&disk).len(), 1, "the log was synced");
             let text = |bytes: Bytes| String::from_utf8(bytes.to_vec()).expect("text");
-            let cache = disk.recover().cache.into_iter().map(|(key, value)| text(key) + "=" + &text(value));
+            let cache = disk
+                .recover()
+                .cache
+                .into_iter()
+                .map(|(key, value)| text(key) + "=" + &text(value));
             found.insert(cache.collect::<Vec<_>>().join(" "));
         }
-        assert_eq!(found.into_iter().collect::<Vec<_>>(), ["", "a=new", "a=new b=new", "a=old"]);
+        assert_eq!(
+            found.into_iter().collect::<Vec<_>>(),
+            ["", "a=new", "a=new b=new", "a=old"]
+        );
     }
 
     #[test]

@@ -24,7 +24,12 @@ pub enum FaultLevel {
 
 impl FaultLevel {
     /// All levels, from harmless to worst.
-    pub const ALL: [FaultLevel; 4] = [FaultLevel::None, FaultLevel::Lan, FaultLevel::Wan, FaultLevel::Chaos];
+    pub const ALL: [FaultLevel; 4] = [
+        FaultLevel::None,
+        FaultLevel::Lan,
+        FaultLevel::Wan,
+        FaultLevel::Chaos,
+    ];
 
     /// Returns the name on the command line.
     pub fn name(self) -> &'static str {
@@ -135,7 +140,9 @@ impl FaultProfile {
     /// Returns a random latency for a packet of `length` bytes that is not lost.
     pub fn latency(&self, length: usize, rng: &mut Rng) -> Duration {
         let spread = self.max_latency.saturating_sub(self.min_latency);
-        let mut latency = self.min_latency + rng.duration_below(spread) + Duration::from_nanos(self.byte_nanos * length as u64);
+        let mut latency = self.min_latency
+            + rng.duration_below(spread)
+            + Duration::from_nanos(self.byte_nanos * length as u64);
         if self.late_ppm > 0 && rng.chance_ppm(self.late_ppm) {
             latency += rng.duration_below(self.max_late);
         }
@@ -159,12 +166,19 @@ impl FaultProfile {
 
     /// Returns a random duration of one disk write.
     pub fn disk_delay(&self, rng: &mut Rng) -> Duration {
-        self.min_write_time + rng.duration_below(self.max_write_time.saturating_sub(self.min_write_time))
+        self.min_write_time
+            + rng.duration_below(self.max_write_time.saturating_sub(self.min_write_time))
     }
 
     /// Returns the same profile without loss, duplicates, late packets and further faults.
     pub fn without_faults(&self) -> FaultProfile {
-        FaultProfile { loss_ppm: 0, duplicate_ppm: 0, late_ppm: 0, rates: FaultRates::NONE, ..self.clone() }
+        FaultProfile {
+            loss_ppm: 0,
+            duplicate_ppm: 0,
+            late_ppm: 0,
+            rates: FaultRates::NONE,
+            ..self.clone()
+        }
     }
 
     /// Returns the rows of the table in `docs/internals/simulator.md`: description and value.
@@ -172,17 +186,35 @@ impl FaultProfile {
         let ms = |duration: Duration| format!("{} ms", duration.as_secs_f64() * 1e3);
         let percent = |ppm: u32| format!("{} %", f64::from(ppm) / 1e4);
         let mut rows = vec![
-            ("latency of a packet, one way", format!("{} to {}", ms(self.min_latency), ms(self.max_latency))),
-            ("latency that each byte adds", format!("{} ns", self.byte_nanos)),
+            (
+                "latency of a packet, one way",
+                format!("{} to {}", ms(self.min_latency), ms(self.max_latency)),
+            ),
+            (
+                "latency that each byte adds",
+                format!("{} ns", self.byte_nanos),
+            ),
             ("packet loss (delays a stream)", percent(self.loss_ppm)),
-            ("delay of a stream for each lost packet", ms(self.retransmit)),
+            (
+                "delay of a stream for each lost packet",
+                ms(self.retransmit),
+            ),
             ("datagrams that arrive twice", percent(self.duplicate_ppm)),
             ("packets that arrive late", percent(self.late_ppm)),
             ("largest extra delay of a late packet", ms(self.max_late)),
             ("timeout of a connection attempt", ms(self.connect_timeout)),
-            ("timeout of a connection to a dead node", ms(self.idle_timeout)),
-            ("time until a write is durable", format!("{} to {}", ms(self.min_write_time), ms(self.max_write_time))),
-            ("largest drift of a monotonic clock", format!("{} ppm", self.drift_ppm)),
+            (
+                "timeout of a connection to a dead node",
+                ms(self.idle_timeout),
+            ),
+            (
+                "time until a write is durable",
+                format!("{} to {}", ms(self.min_write_time), ms(self.max_write_time)),
+            ),
+            (
+                "largest drift of a monotonic clock",
+                format!("{} ppm", self.drift_ppm),
+            ),
         ];
         rows.extend(self.rates.rows());
         rows
@@ -196,7 +228,12 @@ mod tests {
     fn table() -> String {
         let profiles = FaultLevel::ALL.map(FaultLevel::profile);
         let columns = profiles.each_ref().map(FaultProfile::rows);
-        let mut out = format!("| | {} |\n|---|", FaultLevel::ALL.map(|faults| format!("`{}`", faults.name())).join(" | "));
+        let mut out = format!(
+            "| | {} |\n|---|",
+            FaultLevel::ALL
+                .map(|faults| format!("`{}`", faults.name()))
+                .join(" | ")
+        );
         out.push_str(&"---|".repeat(columns.len()));
         out.push('\n');
         for (number, (description, _)) in columns[0].iter().enumerate() {
@@ -208,14 +245,32 @@ mod tests {
 
     #[test]
     fn the_documented_table_matches_the_code() {
-        let document = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/internals/simulator.md"));
-        assert!(document.contains(&table()), "docs/internals/simulator.md should contain this table:\n{}", table());
+        let document = include_str!(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/internals/simulator.md"
+        ));
+        assert!(
+            document.contains(&table()),
+            "docs/internals/simulator.md should contain this table:\n{}",
+            table()
+        );
     }
 
     #[test]
     fn each_profile_is_at_least_as_bad_as_the_one_before_it() {
-        let total = |faults: FaultLevel| faults.profile().rates.all().map(|(_, rate)| rate).sum::<u32>();
-        assert!(FaultLevel::ALL.windows(2).all(|pair| total(pair[0]) < total(pair[1])));
+        let total = |faults: FaultLevel| {
+            faults
+                .profile()
+                .rates
+                .all()
+                .map(|(_, rate)| rate)
+                .sum::<u32>()
+        };
+        assert!(
+            FaultLevel::ALL
+                .windows(2)
+                .all(|pair| total(pair[0]) < total(pair[1]))
+        );
         let calm = FaultLevel::Chaos.profile().without_faults();
         assert_eq!((calm.loss_ppm, calm.rates), (0, FaultRates::NONE));
     }

@@ -141,7 +141,11 @@ impl FaultRates {
     /// Faults of the level `none`.
     pub const NONE: FaultRates = FaultRates::of(&[]);
     /// Processes crash and restart.
-    pub const LAN: FaultRates = FaultRates::of(&[(FaultKind::Crash, 4), (FaultKind::Restart, 6), (FaultKind::CrashAndRestart, 2)]);
+    pub const LAN: FaultRates = FaultRates::of(&[
+        (FaultKind::Crash, 4),
+        (FaultKind::Restart, 6),
+        (FaultKind::CrashAndRestart, 2),
+    ]);
     /// Links also fail, and processes are slow.
     pub const WAN: FaultRates = FaultRates::of(&[
         (FaultKind::Crash, 4),
@@ -199,7 +203,9 @@ impl FaultRates {
 
     /// Returns each kind with its rate.
     pub fn all(&self) -> impl Iterator<Item = (FaultKind, u32)> {
-        FaultKind::ALL.into_iter().map(|kind| (kind, self.0[kind as usize]))
+        FaultKind::ALL
+            .into_iter()
+            .map(|kind| (kind, self.0[kind as usize]))
     }
 
     /// Returns the rate of one kind.
@@ -219,7 +225,8 @@ impl FaultRates {
     }
 
     pub(super) fn rows(&self) -> impl Iterator<Item = (&'static str, String)> {
-        self.all().map(|(kind, rate)| (kind.description(), format!("{rate} / min")))
+        self.all()
+            .map(|(kind, rate)| (kind.description(), format!("{rate} / min")))
     }
 }
 
@@ -229,9 +236,23 @@ mod tests {
 
     #[test]
     fn the_order_of_all_kinds_matches_their_numbers() {
-        assert!(FaultKind::ALL.iter().enumerate().all(|(index, kind)| index == *kind as usize));
-        assert!(FaultRates::CHAOS.all().all(|(_, rate)| rate > 0), "chaos includes every kind");
+        assert!(
+            FaultKind::ALL
+                .iter()
+                .enumerate()
+                .all(|(index, kind)| index == *kind as usize)
+        );
+        assert!(
+            FaultRates::CHAOS.all().all(|(_, rate)| rate > 0),
+            "chaos includes every kind"
+        );
         let crashes = FaultRates::CHAOS.filtered(|kind| kind == FaultKind::Crash);
-        assert_eq!(crashes.all().filter(|(_, rate)| *rate > 0).collect::<Vec<_>>(), [(FaultKind::Crash, 14)]);
+        assert_eq!(
+            crashes
+                .all()
+                .filter(|(_, rate)| *rate > 0)
+                .collect::<Vec<_>>(),
+            [(FaultKind::Crash, 14)]
+        );
     }
 }

@@ -33,7 +33,14 @@ impl FencedWriter {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(mut rng: Rng, omits_fence: bool) -> Self {
         let candidates = LeaseCandidates::new(Rng::new(rng.next()));
-        FencedWriter { rng, candidates, connection: Connection::default(), omits_fence, token: Revision(0), accepted: 0 }
+        FencedWriter {
+            rng,
+            candidates,
+            connection: Connection::default(),
+            omits_fence,
+            token: Revision(0),
+            accepted: 0,
+        }
     }
 
     /// Checks the reply that has arrived, and sends the next write.
@@ -51,19 +58,42 @@ impl FencedWriter {
         if !self.connection.is_free(world) {
             return Ok(());
         }
-        let Some(&token) = self.candidates.tokens.iter().nth_back(self.rng.below(2) as usize) else { return Ok(()) };
+        let Some(&token) = self
+            .candidates
+            .tokens
+            .iter()
+            .nth_back(self.rng.below(2) as usize)
+        else {
+            return Ok(());
+        };
         self.token = token;
         let write = self.write();
-        self.connection.send(RegionRequest::Operation(write), world, &mut self.rng)
+        self.connection
+            .send(RegionRequest::Operation(write), world, &mut self.rng)
     }
 
     fn write(&mut self) -> Operation {
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let fence = Fence { table: table.clone(), key: Subject::new(KEY).expect("a valid key"), token: self.token };
-        let value = Value { body: format!("fenced: {:016x}", self.rng.next()).into(), flags: 0 };
+        let fence = Fence {
+            table: table.clone(),
+            key: Subject::new(KEY).expect("a valid key"),
+            token: self.token,
+        };
+        let value = Value {
+            body: format!("fenced: {:016x}", self.rng.next()).into(),
+            flags: 0,
+        };
         Operation::TransactFenced {
-            fences: if self.omits_fence { Vec::new() } else { vec![fence] },
-            transaction: Transaction { table, steps: vec![("fenced".to_owned(), Step::Set(value, None))], returns_keys: true },
+            fences: if self.omits_fence {
+                Vec::new()
+            } else {
+                vec![fence]
+            },
+            transaction: Transaction {
+                table,
+                steps: vec![("fenced".to_owned(), Step::Set(value, None))],
+                returns_keys: true,
+            },
             author: "simulated".into(),
         }
     }
@@ -71,8 +101,19 @@ impl FencedWriter {
     fn check_write(&mut self, written: Revision, world: &World) -> Result<(), Violation> {
         self.accepted += 1;
         let token = self.token;
-        let Some(next) = self.candidates.tokens.iter().find(|next| token < **next && **next < written) else { return Ok(()) };
-        let details = format!("the region: the former holder {token} has written {written}, after the lease {next}");
-        Err(world.context(world.last_active()).violation(Invariant::S9, details))
+        let Some(next) = self
+            .candidates
+            .tokens
+            .iter()
+            .find(|next| token < **next && **next < written)
+        else {
+            return Ok(());
+        };
+        let details = format!(
+            "the region: the former holder {token} has written {written}, after the lease {next}"
+        );
+        Err(world
+            .context(world.last_active())
+            .violation(Invariant::S9, details))
     }
 }

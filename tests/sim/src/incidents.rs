@@ -209,14 +209,18 @@ impl IncidentCounts {
 
     /// Returns all kinds that happened, with their counts.
     pub fn nonzero(&self) -> impl Iterator<Item = (Incident, u64)> {
-        Incident::ALL.into_iter().map(|incident| (incident, self.of(incident))).filter(|(_, count)| *count > 0)
+        Incident::ALL
+            .into_iter()
+            .map(|incident| (incident, self.of(incident)))
+            .filter(|(_, count)| *count > 0)
     }
 }
 
 impl FromIterator<Incident> for IncidentCounts {
     fn from_iter<I: IntoIterator<Item = Incident>>(all: I) -> Self {
         let mut incidents = IncidentCounts::default();
-        all.into_iter().for_each(|incident| incidents.count(incident));
+        all.into_iter()
+            .for_each(|incident| incidents.count(incident));
         incidents
     }
 }
@@ -233,8 +237,17 @@ mod tests {
         }
         let mut sum = one;
         sum.merge(&one);
-        assert!(Incident::ALL.into_iter().enumerate().all(|(times, incident)| sum.of(incident) == 2 * times as u64));
-        assert_eq!(sum.nonzero().count(), KINDS - 1, "the first kind has a count of 0");
+        assert!(
+            Incident::ALL
+                .into_iter()
+                .enumerate()
+                .all(|(times, incident)| sum.of(incident) == 2 * times as u64)
+        );
+        assert_eq!(
+            sum.nonzero().count(),
+            KINDS - 1,
+            "the first kind has a count of 0"
+        );
         assert_eq!(Incident::VoterReplacement.key(), "voter_replacements");
     }
 }

@@ -73,30 +73,61 @@ impl JournalClient {
     }
 
     fn send(&mut self, world: &mut World) -> Result<(), Violation> {
-        let hosts: Vec<_> = world.nodes().iter().filter_map(|node| Some((node.slot, node.program?))).collect();
+        let hosts: Vec<_> = world
+            .nodes()
+            .iter()
+            .filter_map(|node| Some((node.slot, node.program?)))
+            .collect();
         let (slot, program) = hosts[self.rng.below(hosts.len() as u64) as usize];
         if self.rng.below(5) == 0 {
             if let Some(id) = world.query_journal(slot)? {
-                self.pending.insert(id, (slot, Request::Query { min_length: self.checker.known_length() }));
+                self.pending.insert(
+                    id,
+                    (
+                        slot,
+                        Request::Query {
+                            min_length: self.checker.known_length(),
+                        },
+                    ),
+                );
             }
             return Ok(());
         }
         self.commands += 1;
         let command = format!("<command{}>", self.commands);
-        let version = if self.rng.below(4) == 0 { program.version() } else { 1 };
-        if let Some(id) = world.propose_to_journal(slot, with_required_version(version, command.clone().into_bytes()))? {
+        let version = if self.rng.below(4) == 0 {
+            program.version()
+        } else {
+            1
+        };
+        if let Some(id) = world.propose_to_journal(
+            slot,
+            with_required_version(version, command.clone().into_bytes()),
+        )? {
             self.pending.insert(id, (slot, Request::Command(command)));
         }
         Ok(())
     }
 
-    fn check_reply(&mut self, slot: Slot, request: Request, reply: Reply, world: &World) -> Result<(), Violation> {
+    fn check_reply(
+        &mut self,
+        slot: Slot,
+        request: Request,
+        reply: Reply,
+        world: &World,
+    ) -> Result<(), Violation> {
         let at = world.context(slot);
         match (request, reply) {
-            (Request::Command(command), Reply::GroupOutcome(GroupOutcome::Applied { result, .. })) => {
+            (
+                Request::Command(command),
+                Reply::GroupOutcome(GroupOutcome::Applied { result, .. }),
+            ) => {
                 let (number, line) = decode_result(&result);
                 if command_of(&line) != command {
-                    return Err(at.violation(Invariant::S19, format!("{command} has got the result of another command: {line}")));
+                    return Err(at.violation(
+                        Invariant::S19,
+                        format!("{command} has got the result of another command: {line}"),
+                    ));
                 }
                 self.checker.check_line(at, number, &line)
             }
@@ -106,9 +137,16 @@ impl JournalClient {
                 Ok(())
             }
             (Request::Query { min_length }, Reply::GroupAnswer(Some(answer))) => {
-                self.checker.check_lines(at, &decode_lines(&answer).expect("the journal has encoded it"), min_length)
+                self.checker.check_lines(
+                    at,
+                    &decode_lines(&answer).expect("the journal has encoded it"),
+                    min_length,
+                )
             }
-            (request, reply) => Err(at.violation(Invariant::Sound, format!("it answers {request:?} with {reply:?}"))),
+            (request, reply) => Err(at.violation(
+                Invariant::Sound,
+                format!("it answers {request:?} with {reply:?}"),
+            )),
         }
     }
 }

@@ -135,7 +135,9 @@ impl LatencySamples {
 
     /// Returns the distribution of each metric that has samples.
     pub fn distributions(&self) -> impl Iterator<Item = (LatencyMetric, Distribution)> {
-        self.metrics.iter().filter_map(|(&metric, samples)| Distribution::of(samples.clone()).map(|distribution| (metric, distribution)))
+        self.metrics.iter().filter_map(|(&metric, samples)| {
+            Distribution::of(samples.clone()).map(|distribution| (metric, distribution))
+        })
     }
 }
 
@@ -145,7 +147,13 @@ impl Distribution {
         samples.sort_unstable();
         let rank = |percent: usize| samples[(samples.len() * percent).div_ceil(100).max(1) - 1];
         let max = *samples.last()?;
-        Some(Distribution { count: samples.len(), median: rank(50), p95: rank(95), p99: rank(99), max })
+        Some(Distribution {
+            count: samples.len(),
+            median: rank(50),
+            p95: rank(95),
+            p99: rank(99),
+            max,
+        })
     }
 }
 
@@ -158,8 +166,14 @@ mod tests {
         let millis = Duration::from_millis;
         assert_eq!(Distribution::of(Vec::new()), None);
         let one = Distribution::of(vec![millis(7)]).expect("a sample");
-        assert_eq!((one.median, one.p99, one.max), (millis(7), millis(7), millis(7)));
+        assert_eq!(
+            (one.median, one.p99, one.max),
+            (millis(7), millis(7), millis(7))
+        );
         let many = Distribution::of((1..=200).rev().map(millis).collect()).expect("samples");
-        assert_eq!((many.median, many.p95, many.p99, many.max, many.count), (millis(100), millis(190), millis(198), millis(200), 200));
+        assert_eq!(
+            (many.median, many.p95, many.p99, many.max, many.count),
+            (millis(100), millis(190), millis(198), millis(200), 200)
+        );
     }
 }

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use hivemind_core::regions::{
-    DEFAULT_TABLE, HeldLease, NewRecord, RegionCommand, RegionError, RegionResult, Revision, StreamName, Subject,
+    DEFAULT_TABLE, HeldLease, NewRecord, RegionCommand, RegionError, RegionResult, Revision,
+    StreamName, Subject,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
@@ -50,7 +51,11 @@ pub struct LeaseCandidates {
 impl LeaseCandidates {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(rng: Rng) -> Self {
-        LeaseCandidates { rng, candidates: (0..CANDIDATES).map(|_| Candidate::default()).collect(), tokens: Vec::new() }
+        LeaseCandidates {
+            rng,
+            candidates: (0..CANDIDATES).map(|_| Candidate::default()).collect(),
+            tokens: Vec::new(),
+        }
     }
 
     /// How often a candidate has got the lease.
@@ -68,12 +73,19 @@ impl LeaseCandidates {
             self.send_request(index, world)?;
         }
         let now = world.now();
-        let holders: Vec<&HeldLease> = self.candidates.iter().filter_map(|one| one.lease.as_ref()).collect();
+        let holders: Vec<&HeldLease> = self
+            .candidates
+            .iter()
+            .filter_map(|one| one.lease.as_ref())
+            .collect();
         match &holders[..] {
             [] | [_] => Ok(()),
             several => {
-                let details = format!("the region: several clients hold the lease at {now:?}: {several:?}");
-                Err(world.context(world.last_active()).violation(Invariant::S9, details))
+                let details =
+                    format!("the region: several clients hold the lease at {now:?}: {several:?}");
+                Err(world
+                    .context(world.last_active())
+                    .violation(Invariant::S9, details))
             }
         }
     }
@@ -84,19 +96,32 @@ impl LeaseCandidates {
         if let Some(reply) = candidate.connection.take_reply(world, &mut self.rng)
             && let Some((purpose, asked_at)) = candidate.pending.take()
         {
-            let asked_at = if counts_from_response(world) { now } else { asked_at };
+            let asked_at = if counts_from_response(world) {
+                now
+            } else {
+                asked_at
+            };
             match (purpose, reply) {
                 (Purpose::Acquire, RegionReply::Result(RegionResult::Written { first, .. })) => {
                     candidate.lease = Some(HeldLease::new(first, LIFETIME, asked_at));
                     let finishes = self.rng.below(2) == 0;
-                    candidate.works_until = finishes.then(|| now + self.rng.duration_below(LIFETIME * 4));
+                    candidate.works_until =
+                        finishes.then(|| now + self.rng.duration_below(LIFETIME * 4));
                     self.tokens.push(first);
                 }
                 (Purpose::Renew, RegionReply::Result(RegionResult::Done)) => {
-                    candidate.lease.iter_mut().for_each(|lease| lease.renewed(asked_at));
+                    candidate
+                        .lease
+                        .iter_mut()
+                        .for_each(|lease| lease.renewed(asked_at));
                 }
-                (Purpose::Renew, RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. }))) => candidate.lease = None,
-                _ => candidate.connection.next_request_at = now + self.rng.duration_below(MAX_PAUSE),
+                (
+                    Purpose::Renew,
+                    RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. })),
+                ) => candidate.lease = None,
+                _ => {
+                    candidate.connection.next_request_at = now + self.rng.duration_below(MAX_PAUSE)
+                }
             }
         }
         // The work has ended, or must end.
@@ -109,38 +134,66 @@ impl LeaseCandidates {
         if !candidate.connection.is_free(world) {
             return Ok(());
         }
-        let (stream, subject) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Subject::new(KEY).expect("a valid key"));
+        let (stream, subject) = (
+            StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+            Subject::new(KEY).expect("a valid key"),
+        );
         let lifetime_ms = u64::try_from(LIFETIME.as_millis()).expect("a second");
-        let write =
-            |record| RegionCommand::Write { stream: stream.clone(), records: vec![record], author: "simulated".into(), batch: None };
+        let write = |record| RegionCommand::Write {
+            stream: stream.clone(),
+            records: vec![record],
+            author: "simulated".into(),
+            batch: None,
+        };
         let (purpose, command) = match (candidate.lease, candidate.works_until) {
             (None, _) => {
                 let (expected, lifetime_ms) = (Some(Revision(0)), Some(lifetime_ms));
                 let record = NewRecord {
                     expected,
                     lifetime_ms,
-                    ..NewRecord::new(subject, format!("candidate {index}: {:016x}", self.rng.next()).into_bytes().into())
+                    ..NewRecord::new(
+                        subject,
+                        format!("candidate {index}: {:016x}", self.rng.next())
+                            .into_bytes()
+                            .into(),
+                    )
                 };
                 (Purpose::Acquire, write(record))
             }
             (Some(lease), Some(end)) if end <= now => {
                 candidate.lease = None;
-                (Purpose::Release, write(NewRecord { expected: Some(lease.token()), ..NewRecord::deletion(subject) }))
+                (
+                    Purpose::Release,
+                    write(NewRecord {
+                        expected: Some(lease.token()),
+                        ..NewRecord::deletion(subject)
+                    }),
+                )
             }
-            (Some(lease), Some(_)) if lease.renew_at() <= now => {
-                (Purpose::Renew, RegionCommand::Renew { stream, subject, revision: lease.token(), lifetime_ms })
-            }
+            (Some(lease), Some(_)) if lease.renew_at() <= now => (
+                Purpose::Renew,
+                RegionCommand::Renew {
+                    stream,
+                    subject,
+                    revision: lease.token(),
+                    lifetime_ms,
+                },
+            ),
             (Some(_), _) => return Ok(()),
         };
         candidate.pending = Some((purpose, now));
-        candidate.connection.send(RegionRequest::Change(command), world, &mut self.rng)
+        candidate
+            .connection
+            .send(RegionRequest::Change(command), world, &mut self.rng)
     }
 }
 
 /// Whether candidates have the bug that they count the lifetime from the response.
 #[cfg(feature = "injected-bugs")]
 fn counts_from_response(world: &World) -> bool {
-    world.settings().has_bug(hivemind_core::injected_bug::InjectedBug::LeaseCountsFromResponse)
+    world
+        .settings()
+        .has_bug(hivemind_core::injected_bug::InjectedBug::LeaseCountsFromResponse)
 }
 
 #[cfg(not(feature = "injected-bugs"))]

@@ -5,7 +5,8 @@
 use std::time::Duration;
 
 use hivemind_core::regions::{
-    ConsumerConfig, NewRecord, ReadStart, RegionCommand, RegionQuery, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
+    ConsumerConfig, NewRecord, ReadStart, RegionCommand, RegionQuery, Revision, StreamConfig,
+    StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
@@ -46,7 +47,15 @@ pub enum MarkedPart {
 
 impl MarkedPart {
     /// All parts.
-    pub const ALL: [Self; 7] = [Self::Value, Self::Key, Self::Author, Self::Event, Self::Consumer, Self::Session, Self::Stream];
+    pub const ALL: [Self; 7] = [
+        Self::Value,
+        Self::Key,
+        Self::Author,
+        Self::Event,
+        Self::Consumer,
+        Self::Session,
+        Self::Stream,
+    ];
 }
 
 /// The client. Call [`Ledger::act`] regularly.
@@ -62,7 +71,12 @@ pub struct Ledger {
 impl Ledger {
     /// Creates a busy client.
     pub fn new(rng: Rng) -> Self {
-        Ledger { rng, marks: 0, next_write: Time::ZERO, is_busy: true }
+        Ledger {
+            rng,
+            marks: 0,
+            next_write: Time::ZERO,
+            is_busy: true,
+        }
     }
 
     /// Sends the next write, if it is due.
@@ -74,13 +88,27 @@ impl Ledger {
             return Ok(());
         }
         self.next_write = world.now() + WRITE_INTERVAL;
-        let Some(leader) = world.region_leader() else { return Ok(()) };
-        for (name, config) in [(TABLE, StreamConfig::table()), (LOG, StreamConfig::log(None))] {
-            if world.region_records().records_after(&stream(name), Revision(0)).next().is_none() {
+        let Some(leader) = world.region_leader() else {
+            return Ok(());
+        };
+        for (name, config) in [
+            (TABLE, StreamConfig::table()),
+            (LOG, StreamConfig::log(None)),
+        ] {
+            if world
+                .region_records()
+                .records_after(&stream(name), Revision(0))
+                .next()
+                .is_none()
+            {
                 world.send_unchecked_request(leader, configure(name, config))?;
             }
         }
-        let part = if self.rng.below(2) == 0 { MarkedPart::Value } else { MarkedPart::Event };
+        let part = if self.rng.below(2) == 0 {
+            MarkedPart::Value
+        } else {
+            MarkedPart::Event
+        };
         self.write(part, world).map(drop)
     }
 
@@ -107,12 +135,24 @@ impl Ledger {
             MarkedPart::Event => put(LOG, &key, mark, "ledger"),
             MarkedPart::Consumer => {
                 let config = ConsumerConfig::default();
-                RegionRequest::Change(RegionCommand::ConfigureConsumer { stream: stream(LOG), consumer: stream(mark), config, start: None })
+                RegionRequest::Change(RegionCommand::ConfigureConsumer {
+                    stream: stream(LOG),
+                    consumer: stream(mark),
+                    config,
+                    start: None,
+                })
             }
             MarkedPart::Session => {
                 let id = SessionId(u128::from(self.rng.next()).to_be_bytes());
-                let session = Session { name: mark.to_owned(), lifetime_ms: Some(3_600_000), ..Session::default() };
-                RegionRequest::Later(LaterCommand::Session(SessionCommand::Create(id, session, None), "ledger".into()))
+                let session = Session {
+                    name: mark.to_owned(),
+                    lifetime_ms: Some(3_600_000),
+                    ..Session::default()
+                };
+                RegionRequest::Later(LaterCommand::Session(
+                    SessionCommand::Create(id, session, None),
+                    "ledger".into(),
+                ))
             }
             MarkedPart::Stream => configure(mark, StreamConfig::log(None)),
         }
@@ -125,11 +165,28 @@ impl Ledger {
     pub fn read_at(slot: Slot, world: &mut World) -> Result<(), Violation> {
         let filter = SubjectFilter::all();
         let from = ReadStart::After(Revision(0));
-        let keys =
-            RegionQuery::Newest { stream: stream(TABLE), filter: filter.clone(), prefix: String::new(), after: None, limit: u32::MAX };
-        let events = RegionQuery::Records { stream: stream(LOG), filter, from, limit: u32::MAX, wait: false };
+        let keys = RegionQuery::Newest {
+            stream: stream(TABLE),
+            filter: filter.clone(),
+            prefix: String::new(),
+            after: None,
+            limit: u32::MAX,
+        };
+        let events = RegionQuery::Records {
+            stream: stream(LOG),
+            filter,
+            from,
+            limit: u32::MAX,
+            wait: false,
+        };
         for query in [keys, events] {
-            world.send_region_request(slot, RegionRequest::Ask { query, is_linearizable: true })?;
+            world.send_region_request(
+                slot,
+                RegionRequest::Ask {
+                    query,
+                    is_linearizable: true,
+                },
+            )?;
         }
         Ok(())
     }
@@ -140,11 +197,26 @@ fn stream(name: &str) -> StreamName {
 }
 
 fn configure(name: &str, config: StreamConfig) -> RegionRequest {
-    let config = StreamConfig { max_records: Some(MAX_RECORDS), ..config };
-    RegionRequest::Change(RegionCommand::ConfigureStream { stream: stream(name), config, is_new: false })
+    let config = StreamConfig {
+        max_records: Some(MAX_RECORDS),
+        ..config
+    };
+    RegionRequest::Change(RegionCommand::ConfigureStream {
+        stream: stream(name),
+        config,
+        is_new: false,
+    })
 }
 
 fn put(name: &str, key: &str, body: &str, author: &str) -> RegionRequest {
-    let record = NewRecord::new(Subject::new(key).expect("a valid key"), body.to_owned().into());
-    RegionRequest::Change(RegionCommand::Write { stream: stream(name), records: vec![record], author: author.into(), batch: None })
+    let record = NewRecord::new(
+        Subject::new(key).expect("a valid key"),
+        body.to_owned().into(),
+    );
+    RegionRequest::Change(RegionCommand::Write {
+        stream: stream(name),
+        records: vec![record],
+        author: author.into(),
+        batch: None,
+    })
 }

@@ -20,26 +20,47 @@ pub(crate) struct LineWaiter {
 
 impl LineWaiter {
     pub(crate) fn new(slot: Slot, wanted: Wanted, id: u128) -> Self {
-        LineWaiter { slot, wanted, id, ticket: None, pending: None }
+        LineWaiter {
+            slot,
+            wanted,
+            id,
+            ticket: None,
+            pending: None,
+        }
     }
 
     fn query(&self) -> Query {
-        Query::AwaitTurn { wanted: self.wanted.clone(), waiter: self.id, ticket: self.ticket, wait: true }
+        Query::AwaitTurn {
+            wanted: self.wanted.clone(),
+            waiter: self.id,
+            ticket: self.ticket,
+            wait: true,
+        }
     }
 
     /// Returns whether the wait goes on. It ends with the turn, or with a failure.
     pub(crate) fn act(&mut self, world: &mut World) -> Result<bool, Violation> {
         if let Some(request) = self.pending {
-            let Some(reply) = world.take_reply(request) else { return Ok(world.is_pending(request)) };
-            let Reply::GroupAnswer(Some(answer)) = reply else { return Ok(false) };
-            let Ok(reply) = wire::decode_answer(&self.query(), &answer).expect("an answer decodes") else { return Ok(false) };
+            let Some(reply) = world.take_reply(request) else {
+                return Ok(world.is_pending(request));
+            };
+            let Reply::GroupAnswer(Some(answer)) = reply else {
+                return Ok(false);
+            };
+            let Ok(reply) = wire::decode_answer(&self.query(), &answer).expect("an answer decodes")
+            else {
+                return Ok(false);
+            };
             let turn: Turn = reply.decode().expect("a waiter gets a turn");
             if turn.has_come {
                 return Ok(false);
             }
             self.ticket = Some(turn.ticket);
         }
-        if !world.cluster_state().is_some_and(|state| state.has_feature(V0_1_3)) {
+        if !world
+            .cluster_state()
+            .is_some_and(|state| state.has_feature(V0_1_3))
+        {
             return Ok(false);
         }
         self.pending = world.send_unchecked_query(self.slot, &self.query())?;

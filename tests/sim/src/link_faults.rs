@@ -34,7 +34,9 @@ impl NodeSet {
 
     fn contains(&self, slot: Slot) -> bool {
         match self {
-            NodeSet::Listed(bits) => bits.get(slot.index() / 64).is_some_and(|word| word & (1 << (slot.index() % 64)) != 0),
+            NodeSet::Listed(bits) => bits
+                .get(slot.index() / 64)
+                .is_some_and(|word| word & (1 << (slot.index() % 64)) != 0),
             NodeSet::All => true,
         }
     }
@@ -68,17 +70,26 @@ pub struct LinkFaults {
 impl LinkFaults {
     /// Cuts all links from `from` to `to`.
     pub fn cut(&mut self, from: NodeSet, to: NodeSet) {
-        self.active.push(LinkFault { from, to, loss_ppm: TOTAL_LOSS_PPM });
+        self.active.push(LinkFault {
+            from,
+            to,
+            loss_ppm: TOTAL_LOSS_PPM,
+        });
     }
 
     /// Loses `loss_ppm` parts per million of the packets from `from` to `to`, in addition to the general loss.
     pub fn add_loss(&mut self, from: NodeSet, to: NodeSet, loss_ppm: u32) {
-        self.active.push(LinkFault { from, to, loss_ppm: loss_ppm.min(TOTAL_LOSS_PPM - 100_000) });
+        self.active.push(LinkFault {
+            from,
+            to,
+            loss_ppm: loss_ppm.min(TOTAL_LOSS_PPM - 100_000),
+        });
     }
 
     /// Holds all packets from `from` to `to` until a time.
     pub fn hold(&mut self, from: Slot, to: Slot, until: Time) {
-        self.held.insert((from, to), until.max(self.held_until(from, to)));
+        self.held
+            .insert((from, to), until.max(self.held_until(from, to)));
     }
 
     /// Returns the time before which no packet from `from` to `to` is on its way.
@@ -88,18 +99,31 @@ impl LinkFaults {
 
     /// Ends all faults. Held links keep their time.
     pub fn heal(&mut self, now: Time) {
-        self.ended.retain(|(ended, _)| now.since(*ended) < RETENTION);
-        self.ended.extend(self.active.drain(..).filter(|fault| fault.loss_ppm == TOTAL_LOSS_PPM).map(|fault| (now, fault)));
+        self.ended
+            .retain(|(ended, _)| now.since(*ended) < RETENTION);
+        self.ended.extend(
+            self.active
+                .drain(..)
+                .filter(|fault| fault.loss_ppm == TOTAL_LOSS_PPM)
+                .map(|fault| (now, fault)),
+        );
     }
 
     /// Returns whether the link from one node to another is cut.
     pub fn is_cut(&self, from: Slot, to: Slot) -> bool {
-        self.sites.is_cut(from, to) || self.active.iter().any(|fault| fault.loss_ppm == TOTAL_LOSS_PPM && fault.covers(from, to))
+        self.sites.is_cut(from, to)
+            || self
+                .active
+                .iter()
+                .any(|fault| fault.loss_ppm == TOTAL_LOSS_PPM && fault.covers(from, to))
     }
 
     /// Returns the additional loss on a link that is not cut, in parts per million.
     pub fn loss_ppm(&self, from: Slot, to: Slot) -> u32 {
-        let lossy = self.active.iter().filter(|fault| fault.loss_ppm < TOTAL_LOSS_PPM && fault.covers(from, to));
+        let lossy = self
+            .active
+            .iter()
+            .filter(|fault| fault.loss_ppm < TOTAL_LOSS_PPM && fault.covers(from, to));
         lossy.map(|fault| fault.loss_ppm).max().unwrap_or(0)
     }
 
@@ -109,9 +133,18 @@ impl LinkFaults {
         if self.is_cut(one, other) || self.is_cut(other, one) {
             return Some(now);
         }
-        let ended = self.ended.iter().rev().find(|(_, cut)| cut.covers(one, other) || cut.covers(other, one));
-        let released = self.held.get(&(one, other)).max(self.held.get(&(other, one)));
-        ended.map(|(ended, _)| *ended).max(released.map(|released| now.min(*released)))
+        let ended = self
+            .ended
+            .iter()
+            .rev()
+            .find(|(_, cut)| cut.covers(one, other) || cut.covers(other, one));
+        let released = self
+            .held
+            .get(&(one, other))
+            .max(self.held.get(&(other, one)));
+        ended
+            .map(|(ended, _)| *ended)
+            .max(released.map(|released| now.min(*released)))
     }
 }
 
@@ -129,13 +162,33 @@ mod tests {
         let mut faults = LinkFaults::default();
         faults.cut(NodeSet::of(&[a]), NodeSet::of(&[b]));
         assert!(faults.is_cut(a, b) && !faults.is_cut(b, a) && !faults.is_cut(a, c));
-        assert_eq!(faults.loss_ppm(a, b), 0, "a cut link has no additional loss");
-        assert_eq!((faults.last_disconnected(b, a, at(5)), faults.last_disconnected(a, c, at(5))), (Some(at(5)), None));
+        assert_eq!(
+            faults.loss_ppm(a, b),
+            0,
+            "a cut link has no additional loss"
+        );
+        assert_eq!(
+            (
+                faults.last_disconnected(b, a, at(5)),
+                faults.last_disconnected(a, c, at(5))
+            ),
+            (Some(at(5)), None)
+        );
         faults.heal(at(6));
         assert!(!faults.is_cut(a, b));
-        assert_eq!((faults.last_disconnected(b, a, at(9)), faults.last_disconnected(b, c, at(9))), (Some(at(6)), None));
+        assert_eq!(
+            (
+                faults.last_disconnected(b, a, at(9)),
+                faults.last_disconnected(b, c, at(9))
+            ),
+            (Some(at(6)), None)
+        );
         faults.heal(at(500));
-        assert_eq!(faults.last_disconnected(a, b, at(500)), None, "the cut ended long ago");
+        assert_eq!(
+            faults.last_disconnected(a, b, at(500)),
+            None,
+            "the cut ended long ago"
+        );
     }
 
     #[test]
@@ -143,6 +196,12 @@ mod tests {
         let mut faults = LinkFaults::default();
         faults.add_loss(NodeSet::of(&[Slot(0)]), NodeSet::All, 200_000);
         assert!(!faults.is_cut(Slot(0), Slot(9)));
-        assert_eq!((faults.loss_ppm(Slot(0), Slot(9)), faults.loss_ppm(Slot(9), Slot(0))), (200_000, 0));
+        assert_eq!(
+            (
+                faults.loss_ppm(Slot(0), Slot(9)),
+                faults.loss_ppm(Slot(9), Slot(0))
+            ),
+            (200_000, 0)
+        );
     }
 }

@@ -39,7 +39,11 @@ impl Routers {
             mappings.insert(to, now);
             return !self.mappings.contains_key(&to);
         }
-        self.mappings.get(&to).is_none_or(|mappings| mappings.get(&from).is_some_and(|sent| now.since(*sent) < MAPPING_LIFETIME))
+        self.mappings.get(&to).is_none_or(|mappings| {
+            mappings
+                .get(&from)
+                .is_some_and(|sent| now.since(*sent) < MAPPING_LIFETIME)
+        })
     }
 }
 
@@ -49,13 +53,19 @@ mod tests {
 
     #[test]
     fn only_timely_answers_get_in() {
-        let ([inside, other_inside, peer, stranger], now, mut routers) = ([0, 1, 2, 3].map(Slot), Time::ZERO, Routers::default());
+        let ([inside, other_inside, peer, stranger], now, mut routers) =
+            ([0, 1, 2, 3].map(Slot), Time::ZERO, Routers::default());
         routers.add(inside);
         routers.add(other_inside);
         assert!(!routers.pass(now, peer, inside));
         assert!(routers.pass(now, inside, peer) && routers.pass(now, peer, inside));
-        assert!(!routers.pass(now, stranger, inside) && !routers.pass(now + MAPPING_LIFETIME, peer, inside));
-        assert!(!routers.pass(now, inside, other_inside) && !routers.pass(now, other_inside, inside));
+        assert!(
+            !routers.pass(now, stranger, inside)
+                && !routers.pass(now + MAPPING_LIFETIME, peer, inside)
+        );
+        assert!(
+            !routers.pass(now, inside, other_inside) && !routers.pass(now, other_inside, inside)
+        );
         routers.forget_mappings();
         assert!(!routers.pass(now, peer, inside));
     }

@@ -160,7 +160,9 @@ impl Network {
 
     /// Returns whether the process with this boot count still runs.
     pub fn is_up(&self, slot: Slot, boot_count: u32) -> bool {
-        self.endpoints.get(slot.index()).is_some_and(|peer| peer.boot_count == Some(boot_count))
+        self.endpoints
+            .get(slot.index())
+            .is_some_and(|peer| peer.boot_count == Some(boot_count))
     }
 
     /// Changes the behaviour of all links.
@@ -172,8 +174,12 @@ impl Network {
     pub fn set_limits(&mut self, limits: TransportLimits) {
         self.limits = limits;
         for slot in (0..self.connections.len() as u32).map(Slot) {
-            let counted = self.connections[slot.index()].iter().filter(|(peer, _)| !self.routers.hides(**peer));
-            let by_use: BTreeSet<_> = counted.map(|(peer, connection)| (connection.last_used_at, *peer)).collect();
+            let counted = self.connections[slot.index()]
+                .iter()
+                .filter(|(peer, _)| !self.routers.hides(**peer));
+            let by_use: BTreeSet<_> = counted
+                .map(|(peer, connection)| (connection.last_used_at, *peer))
+                .collect();
             for (_, peer) in by_use.into_iter().rev().skip(limits.max_connections) {
                 self.remove_connection(slot, peer);
                 self.remove_connection(peer, slot);
@@ -220,7 +226,9 @@ impl Network {
 
     /// See [`LinkFaults::last_disconnected`].
     pub fn last_disconnected(&self, one: Slot, other: Slot, now: Time) -> Option<Time> {
-        self.link_faults.last_disconnected(one, other, now).max(self.link_faults.sites.repaired_at(one, other))
+        self.link_faults
+            .last_disconnected(one, other, now)
+            .max(self.link_faults.sites.repaired_at(one, other))
     }
 
     /// Returns whether `from` believes that it has a connection to `to`.
@@ -231,7 +239,13 @@ impl Network {
     /// Returns whether the connection from `from` to `to` has broken by `now`. False if a new connection has replaced
     /// the broken one.
     pub fn has_broken(&self, now: Time, from: Slot, to: Slot) -> bool {
-        self.connections[from.index()].get(&to).is_none_or(|connection| connection.breaks_at.is_some_and(|breaks_at| breaks_at <= now))
+        self.connections[from.index()]
+            .get(&to)
+            .is_none_or(|connection| {
+                connection
+                    .breaks_at
+                    .is_some_and(|breaks_at| breaks_at <= now)
+            })
     }
 
     /// Removes `from`'s side of a broken connection.
@@ -241,15 +255,18 @@ impl Network {
 
     /// Returns the boot count of the process that a frame would reach, or `None` if the link is cut or a process is down.
     fn reachable_process(&self, from: Slot, to: Slot) -> Option<u32> {
-        self.endpoints[to.index()]
-            .boot_count
-            .filter(|_| !self.link_faults.is_cut(from, to) && self.endpoints[from.index()].boot_count.is_some())
+        self.endpoints[to.index()].boot_count.filter(|_| {
+            !self.link_faults.is_cut(from, to) && self.endpoints[from.index()].boot_count.is_some()
+        })
     }
 
     /// Returns whether `from` has a connection on which its packets reach `to`.
     pub(crate) fn carries(&self, from: Slot, to: Slot) -> bool {
-        let Some(connection) = self.connections[from.index()].get(&to) else { return false };
-        connection.breaks_at.is_none() && self.reachable_process(from, to) == Some(connection.peer_boot_count)
+        let Some(connection) = self.connections[from.index()].get(&to) else {
+            return false;
+        };
+        connection.breaks_at.is_none()
+            && self.reachable_process(from, to) == Some(connection.peer_boot_count)
     }
 
     /// Sends the next packet that waits for a slow link.
@@ -263,8 +280,20 @@ impl Network {
     }
 
     /// Sends a frame on the connection between two nodes. Without one, the frame waits; see [`Delivery::NoConnection`].
-    pub fn send(&mut self, now: Time, from: Slot, recipient: Recipient, channel: Channel, bytes: &Bytes) -> Delivery {
-        match self.bandwidth.start_fast(now, (from, recipient.slot, channel), bytes.len(), self.profile.byte_nanos) {
+    pub fn send(
+        &mut self,
+        now: Time,
+        from: Slot,
+        recipient: Recipient,
+        channel: Channel,
+        bytes: &Bytes,
+    ) -> Delivery {
+        match self.bandwidth.start_fast(
+            now,
+            (from, recipient.slot, channel),
+            bytes.len(),
+            self.profile.byte_nanos,
+        ) {
             Some(start) => self.send_at(now, start, from, recipient, channel, bytes),
             None => Delivery::Lost,
         }
@@ -282,9 +311,23 @@ impl Network {
     ) -> Delivery {
         let to = recipient.slot;
         // A sender that is not notified of the break opens a new connection all the same.
-        let is_usable = |connection: &&ConnectionState| connection.breaks_at.is_none_or(|breaks_at| now <= breaks_at);
-        let Some(connection) = self.connections[from.index()].get(&to).filter(is_usable).copied() else {
-            return Delivery::NoConnection(self.dialers[from.index()].route(now, to, recipient.by_key, (channel, bytes), &self.limits));
+        let is_usable = |connection: &&ConnectionState| {
+            connection
+                .breaks_at
+                .is_none_or(|breaks_at| now <= breaks_at)
+        };
+        let Some(connection) = self.connections[from.index()]
+            .get(&to)
+            .filter(is_usable)
+            .copied()
+        else {
+            return Delivery::NoConnection(self.dialers[from.index()].route(
+                now,
+                to,
+                recipient.by_key,
+                (channel, bytes),
+                &self.limits,
+            ));
         };
         if !self.passes_nat(now, from, to) {
             return Delivery::Lost;
@@ -292,16 +335,36 @@ impl Network {
         if let Some(breaks_at) = connection.breaks_at {
             // A process that has restarted there does not know this connection, and resets it before the timeout.
             let reset = now + self.round_trip(from, to);
-            let is_reset = reset < breaks_at && self.reachable_process(from, to).is_some() && self.reachable_process(to, from).is_some();
+            let is_reset = reset < breaks_at
+                && self.reachable_process(from, to).is_some()
+                && self.reachable_process(to, from).is_some();
             if !is_reset {
                 return Delivery::Lost;
             }
-            self.connections[from.index()].insert(to, ConnectionState { breaks_at: Some(reset), ..connection });
+            self.connections[from.index()].insert(
+                to,
+                ConnectionState {
+                    breaks_at: Some(reset),
+                    ..connection
+                },
+            );
             return Delivery::ConnectionBreaks(reset);
         }
         let breaks_at = match self.reachable_process(from, to) {
-            Some(boot_count) if boot_count == connection.peer_boot_count && self.mark_used(now, to, from) => {
-                return self.deliver(start, from, to, ConnectionState { last_used_at: now, ..connection }, channel, bytes.len());
+            Some(boot_count)
+                if boot_count == connection.peer_boot_count && self.mark_used(now, to, from) =>
+            {
+                return self.deliver(
+                    start,
+                    from,
+                    to,
+                    ConnectionState {
+                        last_used_at: now,
+                        ..connection
+                    },
+                    channel,
+                    bytes.len(),
+                );
             }
             // The reset cannot get through, so the connection times out.
             Some(_) if self.link_faults.is_cut(to, from) => now + self.profile.idle_timeout,
@@ -310,7 +373,13 @@ impl Network {
             None if self.link_faults.is_cut(from, to) => return Delivery::Lost,
             None => now + self.profile.idle_timeout,
         };
-        self.connections[from.index()].insert(to, ConnectionState { breaks_at: Some(breaks_at), ..connection });
+        self.connections[from.index()].insert(
+            to,
+            ConnectionState {
+                breaks_at: Some(breaks_at),
+                ..connection
+            },
+        );
         Delivery::ConnectionBreaks(breaks_at)
     }
 
@@ -347,7 +416,8 @@ impl Network {
 
     /// Returns when a handshake message arrives that is sent now, or `None` if it is lost.
     pub fn handshake_arrival(&mut self, now: Time, from: Slot, to: Slot) -> Option<Time> {
-        self.reachable_process(from, to).filter(|_| self.passes_nat(now, from, to))?;
+        self.reachable_process(from, to)
+            .filter(|_| self.passes_nat(now, from, to))?;
         Some(now + self.stream_latency(from, to, HANDSHAKE_BYTES))
     }
 
@@ -358,7 +428,11 @@ impl Network {
             return HandshakeResponse::Refused;
         }
         let is_busy = self.dialers[slot.index()].is_busy(&self.limits);
-        HandshakeResponse::Accepted(if is_busy { self.round_trip(slot, from) } else { Duration::ZERO })
+        HandshakeResponse::Accepted(if is_busy {
+            self.round_trip(slot, from)
+        } else {
+            Duration::ZERO
+        })
     }
 
     /// Opens a node's side of a connection. No frame arrives before `ready_at`.
@@ -366,9 +440,14 @@ impl Network {
         let peer_boot_count = self.endpoints[peer.index()].boot_count.unwrap_or_default();
         let before = self.connections[slot.index()]
             .get(&peer)
-            .filter(|connection| connection.peer_boot_count == peer_boot_count && connection.breaks_at.is_none());
-        let last_ordered_at = before.map_or(ready_at, |connection| connection.last_ordered_at.max(ready_at));
-        let last_bulk_at = before.map_or(ready_at, |connection| connection.last_bulk_at.max(ready_at));
+            .filter(|connection| {
+                connection.peer_boot_count == peer_boot_count && connection.breaks_at.is_none()
+            });
+        let last_ordered_at = before.map_or(ready_at, |connection| {
+            connection.last_ordered_at.max(ready_at)
+        });
+        let last_bulk_at =
+            before.map_or(ready_at, |connection| connection.last_bulk_at.max(ready_at));
         let connections = &mut self.connections[slot.index()];
         connections.insert(
             peer,
@@ -385,17 +464,35 @@ impl Network {
     }
 
     /// Closes idle connections until a node has room for one to `peer`. Returns whether it has.
-    pub fn make_room(&mut self, now: Time, slot: Slot, peer: Slot, is_essential: impl Fn(Slot) -> bool) -> bool {
+    pub fn make_room(
+        &mut self,
+        now: Time,
+        slot: Slot,
+        peer: Slot,
+        is_essential: impl Fn(Slot) -> bool,
+    ) -> bool {
         let connections = &self.connections[slot.index()];
-        if connections.len() < self.limits.max_connections || connections.contains_key(&peer) || self.routers.hides(peer) {
+        if connections.len() < self.limits.max_connections
+            || connections.contains_key(&peer)
+            || self.routers.hides(peer)
+        {
             return true;
         }
-        let count = connections.keys().filter(|other| !self.routers.hides(**other)).count();
+        let count = connections
+            .keys()
+            .filter(|other| !self.routers.hides(**other))
+            .count();
         for _ in self.limits.max_connections..=count {
             let connections = &mut self.connections[slot.index()];
             let (other, used_at) = loop {
-                let closable = connections.iter_mut().filter(|(_, connection)| !connection.is_essential);
-                let Some((&other, oldest)) = closable.min_by_key(|(_, connection)| connection.last_used_at) else { return false };
+                let closable = connections
+                    .iter_mut()
+                    .filter(|(_, connection)| !connection.is_essential);
+                let Some((&other, oldest)) =
+                    closable.min_by_key(|(_, connection)| connection.last_used_at)
+                else {
+                    return false;
+                };
                 oldest.is_essential = self.routers.hides(other) || is_essential(other);
                 if !oldest.is_essential {
                     break (other, oldest.last_used_at);
@@ -425,30 +522,71 @@ impl Network {
     }
 
     fn stream_latency(&mut self, from: Slot, to: Slot, length: usize) -> Duration {
-        self.bandwidth.delay(from, to) + self.profile.stream_latency(length, self.link_faults.loss_ppm(from, to), &mut self.rng)
+        self.bandwidth.delay(from, to)
+            + self.profile.stream_latency(
+                length,
+                self.link_faults.loss_ppm(from, to),
+                &mut self.rng,
+            )
     }
 
-    fn deliver(&mut self, start: Time, from: Slot, to: Slot, connection: ConnectionState, channel: Channel, length: usize) -> Delivery {
-        let start = start.max(connection.ready_at).max(self.link_faults.held_until(from, to));
+    fn deliver(
+        &mut self,
+        start: Time,
+        from: Slot,
+        to: Slot,
+        connection: ConnectionState,
+        channel: Channel,
+        length: usize,
+    ) -> Delivery {
+        let start = start
+            .max(connection.ready_at)
+            .max(self.link_faults.held_until(from, to));
         match channel {
             Channel::Datagram => {
-                if self.profile.draw_loss(self.link_faults.loss_ppm(from, to), &mut self.rng) {
+                if self
+                    .profile
+                    .draw_loss(self.link_faults.loss_ppm(from, to), &mut self.rng)
+                {
                     return Delivery::Lost;
                 }
-                let first = start + self.bandwidth.delay(from, to) + self.profile.latency(length, &mut self.rng);
-                let twice = self.profile.duplicate_ppm > 0 && self.rng.chance_ppm(self.profile.duplicate_ppm);
+                let first = start
+                    + self.bandwidth.delay(from, to)
+                    + self.profile.latency(length, &mut self.rng);
+                let twice = self.profile.duplicate_ppm > 0
+                    && self.rng.chance_ppm(self.profile.duplicate_ppm);
                 let duplicate = twice.then(|| first + self.profile.latency(length, &mut self.rng));
                 Delivery::Arrives { first, duplicate }
             }
             Channel::Ordered => {
-                let first = (start + self.stream_latency(from, to, length)).max(connection.last_ordered_at);
-                self.connections[from.index()].insert(to, ConnectionState { last_ordered_at: first, ..connection });
-                Delivery::Arrives { first, duplicate: None }
+                let first =
+                    (start + self.stream_latency(from, to, length)).max(connection.last_ordered_at);
+                self.connections[from.index()].insert(
+                    to,
+                    ConnectionState {
+                        last_ordered_at: first,
+                        ..connection
+                    },
+                );
+                Delivery::Arrives {
+                    first,
+                    duplicate: None,
+                }
             }
             Channel::Bulk => {
-                let first = (start + self.stream_latency(from, to, length)).max(connection.last_bulk_at);
-                self.connections[from.index()].insert(to, ConnectionState { last_bulk_at: first, ..connection });
-                Delivery::Arrives { first, duplicate: None }
+                let first =
+                    (start + self.stream_latency(from, to, length)).max(connection.last_bulk_at);
+                self.connections[from.index()].insert(
+                    to,
+                    ConnectionState {
+                        last_bulk_at: first,
+                        ..connection
+                    },
+                );
+                Delivery::Arrives {
+                    first,
+                    duplicate: None,
+                }
             }
         }
     }
@@ -479,7 +617,16 @@ mod tests {
     }
 
     fn send(network: &mut Network, now: Time, from: Slot, to: Slot, channel: Channel) -> Delivery {
-        network.send(now, from, Recipient { slot: to, by_key: true }, channel, &Bytes::from_static(&[0; 100]))
+        network.send(
+            now,
+            from,
+            Recipient {
+                slot: to,
+                by_key: true,
+            },
+            channel,
+            &Bytes::from_static(&[0; 100]),
+        )
     }
 
     fn millis(count: u64) -> Time {
@@ -494,7 +641,10 @@ mod tests {
         for step in 0..20_000 {
             let now = Time::from_origin(Duration::from_micros(100 * step));
             match send(&mut network, now, A, B, Channel::Ordered) {
-                Delivery::Arrives { first, duplicate: None } if first >= last => last = first,
+                Delivery::Arrives {
+                    first,
+                    duplicate: None,
+                } if first >= last => last = first,
                 other => panic!("the stream lost its order: {other:?} after {last:?}"),
             }
             match send(&mut network, now, A, B, Channel::Datagram) {
@@ -508,15 +658,24 @@ mod tests {
             }
         }
         assert!((100..400).contains(&lost), "1 % of 20,000 lost: {lost}");
-        assert!(twice > 0 && overtaken > 0, "{twice} doubled, {overtaken} overtaken");
+        assert!(
+            twice > 0 && overtaken > 0,
+            "{twice} doubled, {overtaken} overtaken"
+        );
     }
 
     #[test]
     fn a_connection_to_a_dead_peer_breaks_once_after_the_timeout() {
         let mut network = pair(FaultLevel::None);
         network.process_stopped(B);
-        assert_eq!(send(&mut network, millis(10), A, B, Channel::Ordered), Delivery::ConnectionBreaks(millis(30_010)));
-        assert_eq!(send(&mut network, millis(20), A, B, Channel::Ordered), Delivery::Lost);
+        assert_eq!(
+            send(&mut network, millis(10), A, B, Channel::Ordered),
+            Delivery::ConnectionBreaks(millis(30_010))
+        );
+        assert_eq!(
+            send(&mut network, millis(20), A, B, Channel::Ordered),
+            Delivery::Lost
+        );
         network.remove_connection(A, B);
         assert!(!network.is_connected(A, B));
         assert_eq!(
@@ -530,26 +689,44 @@ mod tests {
         let mut network = pair(FaultLevel::None);
         network.process_stopped(B);
         network.process_started(B, 2);
-        let Delivery::ConnectionBreaks(at) = send(&mut network, millis(10), A, B, Channel::Ordered) else {
+        let Delivery::ConnectionBreaks(at) = send(&mut network, millis(10), A, B, Channel::Ordered)
+        else {
             panic!("the old connection still works")
         };
         assert!(at < millis(20));
         network.remove_connection(A, B);
         connect_both(&mut network, millis(20));
-        assert!(matches!(send(&mut network, millis(20), A, B, Channel::Ordered), Delivery::Arrives { .. }));
+        assert!(matches!(
+            send(&mut network, millis(20), A, B, Channel::Ordered),
+            Delivery::Arrives { .. }
+        ));
     }
 
     #[test]
     fn a_peer_that_comes_back_resets_a_connection_that_was_failing() {
         let mut network = pair(FaultLevel::None);
         network.process_stopped(B);
-        assert_eq!(send(&mut network, millis(10), A, B, Channel::Ordered), Delivery::ConnectionBreaks(millis(30_010)));
+        assert_eq!(
+            send(&mut network, millis(10), A, B, Channel::Ordered),
+            Delivery::ConnectionBreaks(millis(30_010))
+        );
         network.process_started(B, 2);
-        let Delivery::ConnectionBreaks(reset) = send(&mut network, millis(20), A, B, Channel::Ordered) else { panic!("no reset") };
-        assert!(reset < millis(30) && !network.has_broken(millis(20), A, B) && network.has_broken(reset, A, B));
+        let Delivery::ConnectionBreaks(reset) =
+            send(&mut network, millis(20), A, B, Channel::Ordered)
+        else {
+            panic!("no reset")
+        };
+        assert!(
+            reset < millis(30)
+                && !network.has_broken(millis(20), A, B)
+                && network.has_broken(reset, A, B)
+        );
         network.remove_connection(A, B);
         connect_both(&mut network, millis(30));
-        assert!(!network.has_broken(millis(30_010), A, B), "the timeout belonged to the previous connection");
+        assert!(
+            !network.has_broken(millis(30_010), A, B),
+            "the timeout belonged to the previous connection"
+        );
     }
 
     #[test]
@@ -557,44 +734,79 @@ mod tests {
         let mut network = pair(FaultLevel::None);
         network.process_stopped(B);
         network.process_started(B, 2);
-        let Delivery::ConnectionBreaks(at) = send(&mut network, millis(10), A, B, Channel::Ordered) else {
+        let Delivery::ConnectionBreaks(at) = send(&mut network, millis(10), A, B, Channel::Ordered)
+        else {
             panic!("the old connection still works")
         };
-        assert_eq!(send(&mut network, at, A, B, Channel::Ordered), Delivery::Lost);
-        let later = send(&mut network, at + Duration::from_millis(1), A, B, Channel::Ordered);
-        assert_eq!(later, Delivery::NoConnection(RouteOutcome::Queued { starts_dial: true }));
+        assert_eq!(
+            send(&mut network, at, A, B, Channel::Ordered),
+            Delivery::Lost
+        );
+        let later = send(
+            &mut network,
+            at + Duration::from_millis(1),
+            A,
+            B,
+            Channel::Ordered,
+        );
+        assert_eq!(
+            later,
+            Delivery::NoConnection(RouteOutcome::Queued { starts_dial: true })
+        );
     }
 
     #[test]
     fn an_isolated_node_keeps_its_connections() {
         let mut network = pair(FaultLevel::None);
         network.isolate(A);
-        assert_eq!(send(&mut network, millis(3), A, B, Channel::Ordered), Delivery::Lost);
+        assert_eq!(
+            send(&mut network, millis(3), A, B, Channel::Ordered),
+            Delivery::Lost
+        );
         assert_eq!(network.handshake_arrival(millis(3), B, A), None);
         network.heal(millis(4));
-        assert!(matches!(send(&mut network, millis(4), A, B, Channel::Ordered), Delivery::Arrives { .. }), "the connection still exists");
+        assert!(
+            matches!(
+                send(&mut network, millis(4), A, B, Channel::Ordered),
+                Delivery::Arrives { .. }
+            ),
+            "the connection still exists"
+        );
     }
 
     #[test]
     fn a_held_link_delivers_its_frames_in_order_after_its_release() {
         let mut network = pair(FaultLevel::None);
         network.hold(A, B, millis(500));
-        let mut arrival = |from, to| match send(&mut network, millis(9), from, to, Channel::Ordered) {
+        let mut arrival = |from, to| match send(&mut network, millis(9), from, to, Channel::Ordered)
+        {
             Delivery::Arrives { first, .. } => first,
             other => panic!("{other:?}"),
         };
         let (first, second, opposite) = (arrival(A, B), arrival(A, B), arrival(B, A));
         assert!(opposite < millis(20) && millis(500) < first && first <= second);
-        assert_eq!([100, 900].map(|now| network.last_disconnected(B, A, millis(now))), [Some(millis(100)), Some(millis(500))]);
+        assert_eq!(
+            [100, 900].map(|now| network.last_disconnected(B, A, millis(now))),
+            [Some(millis(100)), Some(millis(500))]
+        );
     }
 
     #[test]
     fn a_one_way_cut_stops_one_direction() {
         let mut network = pair(FaultLevel::None);
         network.cut(NodeSet::of(&[A]), NodeSet::of(&[B]));
-        assert_eq!(send(&mut network, millis(9), A, B, Channel::Datagram), Delivery::Lost);
-        assert!(matches!(send(&mut network, millis(9), B, A, Channel::Datagram), Delivery::Arrives { .. }));
-        assert!(network.handshake_arrival(millis(9), A, B).is_none() && network.handshake_arrival(millis(9), B, A).is_some());
+        assert_eq!(
+            send(&mut network, millis(9), A, B, Channel::Datagram),
+            Delivery::Lost
+        );
+        assert!(matches!(
+            send(&mut network, millis(9), B, A, Channel::Datagram),
+            Delivery::Arrives { .. }
+        ));
+        assert!(
+            network.handshake_arrival(millis(9), A, B).is_none()
+                && network.handshake_arrival(millis(9), B, A).is_some()
+        );
     }
 
     #[test]
@@ -603,6 +815,9 @@ mod tests {
         network.process_stopped(B);
         network.process_started(B, 2);
         network.cut(NodeSet::of(&[B]), NodeSet::of(&[A]));
-        assert_eq!(send(&mut network, millis(10), A, B, Channel::Ordered), Delivery::ConnectionBreaks(millis(30_010)));
+        assert_eq!(
+            send(&mut network, millis(10), A, B, Channel::Ordered),
+            Delivery::ConnectionBreaks(millis(30_010))
+        );
     }
 }

@@ -244,14 +244,25 @@ impl SimNode {
 
     /// Returns the addresses that other nodes can connect to.
     pub fn advertised(&self) -> Vec<SocketAddr> {
-        if self.is_behind_nat && self.site.is_none() { Vec::new() } else { vec![self.address] }
+        if self.is_behind_nat && self.site.is_none() {
+            Vec::new()
+        } else {
+            vec![self.address]
+        }
     }
 
     /// Returns the shared settings with the location of this node.
     pub fn settings(&self, shared: &SharedStartup) -> Settings {
         let mut settings = shared.settings.clone();
-        settings.features.retain(|name| Some(name.as_str()) != self.missing_feature);
-        settings.set_location(self.site.clone().map(|site| Location::new(site, self.is_behind_nat)).as_ref());
+        settings
+            .features
+            .retain(|name| Some(name.as_str()) != self.missing_feature);
+        settings.set_location(
+            self.site
+                .clone()
+                .map(|site| Location::new(site, self.is_behind_nat))
+                .as_ref(),
+        );
         settings
     }
 
@@ -275,7 +286,12 @@ impl SimNode {
     ///
     /// # Errors
     /// As [`Machine::new`].
-    pub fn start(&mut self, shared: &SharedStartup, is_bootstrapped: bool, now: Time) -> Result<(), StartError> {
+    pub fn start(
+        &mut self,
+        shared: &SharedStartup,
+        is_bootstrapped: bool,
+        now: Time,
+    ) -> Result<(), StartError> {
         self.boot_count += 1;
         self.halt_reason = None;
         self.stable_since = now;
@@ -284,9 +300,21 @@ impl SimNode {
             name: self.name.clone(),
             addresses: self.advertised(),
             roles: self.roles(),
-            groups: shared.has_region.then(Region::global).into_iter().chain(self.program.map(Program::installation)).collect(),
+            groups: shared
+                .has_region
+                .then(Region::global)
+                .into_iter()
+                .chain(self.program.map(Program::installation))
+                .collect(),
             voter_eligible: self.kind == NodeKind::Voter,
-            seeds: self.seeds.as_ref().unwrap_or(&shared.seeds).iter().filter(|seed| **seed != self.address).copied().collect(),
+            seeds: self
+                .seeds
+                .as_ref()
+                .unwrap_or(&shared.seeds)
+                .iter()
+                .filter(|seed| **seed != self.address)
+                .copied()
+                .collect(),
             awaits_seeds: false,
             first_voters: Vec::new(),
             bootstrap: (self.slot == Slot(0) && !is_bootstrapped).then_some(shared.bootstrap),
@@ -296,13 +324,25 @@ impl SimNode {
             seed: shared.seed ^ (u64::from(self.slot.0) << 32) ^ u64::from(self.boot_count),
         };
         let mut machine = Machine::new(startup, self.clock.read(now))?;
-        hivemind_core::internal::set_used_parts(&mut machine, used_part, self.remote_services.labels().cloned());
+        hivemind_core::internal::set_used_parts(
+            &mut machine,
+            used_part,
+            self.remote_services.labels().cloned(),
+        );
         if shared.uses_files() {
             machine.use_record_files(Arc::new(self.disk.files.clone()));
         }
         let workers = shared.uses_workers().then(Arc::<SimWorkers>::default);
-        workers.iter().for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
-        let (since, previous_node) = (Some(now), self.disk.identity().map(|identity| identity.node).filter(|node| !node.is_none()));
+        workers
+            .iter()
+            .for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
+        let (since, previous_node) = (
+            Some(now),
+            self.disk
+                .identity()
+                .map(|identity| identity.node)
+                .filter(|node| !node.is_none()),
+        );
         let (directory, zone) = (None, None);
         self.disk.are_group_logs_closed = false;
         self.process = Some(Box::new(Process {
@@ -326,13 +366,24 @@ impl SimNode {
 
     /// Returns the state of the node as text, for error reports.
     pub fn describe(&self) -> String {
-        let Some(process) = &self.process else { return format!("{} is dead: {:?}", self.name, self.halt_reason) };
+        let Some(process) = &self.process else {
+            return format!("{} is dead: {:?}", self.name, self.halt_reason);
+        };
         let status = process.machine.status();
-        let at = status.position.map(|position| position.to_string()).unwrap_or_default();
+        let at = status
+            .position
+            .map(|position| position.to_string())
+            .unwrap_or_default();
         let (name, node, phase, term) = (&self.name, status.node, status.phase, status.term);
-        let raft = format!("{:?} in term {term} with leader {:?}", status.voting_status, status.leader);
+        let raft = format!(
+            "{:?} in term {term} with leader {:?}",
+            status.voting_status, status.leader
+        );
         let leader_heartbeat = self.last_header.map(|header| header.leader_heartbeat);
-        format!("{name} is {node}, {phase:?} at {at}, {raft}, {:?}, last sent {leader_heartbeat:?}", status.condition)
+        format!(
+            "{name} is {node}, {phase:?} at {at}, {raft}, {:?}, last sent {leader_heartbeat:?}",
+            status.condition
+        )
     }
 
     /// Returns the latest view of the running process.
@@ -349,19 +400,32 @@ impl SimNode {
     /// when a backup overwrites the disk. It was true when it was sent, so the overwritten log counts until the restored one is longer.
     pub fn acknowledged_log(&self, id: NodeId, group: GroupId) -> Option<&RecoveredRaftLog> {
         let current = self.disk.raft_log(group)?;
-        let overwritten = self.overwritten_disk.as_ref().filter(|disk| disk.identity().is_some_and(|identity| identity.node == id));
+        let overwritten = self
+            .overwritten_disk
+            .as_ref()
+            .filter(|disk| disk.identity().is_some_and(|identity| identity.node == id));
         let end = |log: &RecoveredRaftLog| {
             log.entries
                 .last()
                 .map(|entry| (entry.term, entry.index))
-                .max(log.snapshot.as_ref().map(|snapshot| (snapshot.term, snapshot.index)))
+                .max(
+                    log.snapshot
+                        .as_ref()
+                        .map(|snapshot| (snapshot.term, snapshot.index)),
+                )
         };
-        Some(overwritten.and_then(|disk| disk.raft_log(group)).filter(|log| end(log) > end(current)).unwrap_or(current))
+        Some(
+            overwritten
+                .and_then(|disk| disk.raft_log(group))
+                .filter(|log| end(log) > end(current))
+                .unwrap_or(current),
+        )
     }
 }
 
 /// Returns the address on which the node in `slot` listens. Each node has its own.
 pub fn peer_address(slot: Slot) -> SocketAddr {
-    let [high, mid, low] = [(slot.0 + 1) >> 16, (slot.0 + 1) >> 8, slot.0 + 1].map(|part| (part & 0xFF) as u8);
+    let [high, mid, low] =
+        [(slot.0 + 1) >> 16, (slot.0 + 1) >> 8, slot.0 + 1].map(|part| (part & 0xFF) as u8);
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, high, mid, low)), PEER_PORT)
 }

@@ -76,7 +76,13 @@ mod tests {
     use crate::scenario::Scenario;
 
     fn seed(seed: u64) -> SimRunOptions {
-        SimRunOptions { nodes: SimRunOptions::MIN_NODES, seed, duration: None, scenario: Scenario::Idle, faults: FaultLevel::None }
+        SimRunOptions {
+            nodes: SimRunOptions::MIN_NODES,
+            seed,
+            duration: None,
+            scenario: Scenario::Idle,
+            faults: FaultLevel::None,
+        }
     }
 
     #[test]
@@ -87,7 +93,11 @@ mod tests {
         let run_one = |options: SimRunOptions| {
             let mut finished = others.lock().expect("no thread panics");
             if options.seed == 0 {
-                drop(changed.wait_while(finished, |finished| *finished < others_at_once).expect("no thread panics"));
+                drop(
+                    changed
+                        .wait_while(finished, |finished| *finished < others_at_once)
+                        .expect("no thread panics"),
+                );
             } else {
                 *finished += 1;
                 changed.notify_all();

@@ -23,22 +23,40 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
     let mut members = nodes.iter().map(|node| member_info(node, shared));
     let first = members.next().expect("a cluster has a first node");
     let limits = shared.settings.control.neighborhoods;
-    let cluster = PrebuiltCluster::new(shared.bootstrap, limits, first, members, voters, nodes[0].keys.as_ref());
-    let own_configs: Vec<Option<SignedConfig>> =
-        (1..).zip(nodes.iter()).map(|(counter, node)| first_config(NodeId::new(1, counter), node)).collect();
+    let cluster = PrebuiltCluster::new(
+        shared.bootstrap,
+        limits,
+        first,
+        members,
+        voters,
+        nodes[0].keys.as_ref(),
+    );
+    let own_configs: Vec<Option<SignedConfig>> = (1..)
+        .zip(nodes.iter())
+        .map(|(counter, node)| first_config(NodeId::new(1, counter), node))
+        .collect();
     let all_configs: Vec<(Bytes, Bytes)> = own_configs
         .iter()
         .flatten()
-        .map(|signed| HeldConfig { member: signed.config.node, config: signed.clone() })
+        .map(|signed| HeldConfig {
+            member: signed.config.node,
+            config: signed.clone(),
+        })
         .map(|config| cached_config(&config))
         .collect();
     let mut ends = std::collections::BTreeSet::new();
     for ((counter, node), own_config) in (1..).zip(nodes).zip(own_configs) {
-        let other_configs: &[(Bytes, Bytes)] = if node.kind == NodeKind::Subscriber { &all_configs } else { &[] };
+        let other_configs: &[(Bytes, Bytes)] = if node.kind == NodeKind::Subscriber {
+            &all_configs
+        } else {
+            &[]
+        };
         let recovered = cluster.disk_of(NodeId::new(1, counter), own_config, other_configs);
         let mut recovered = recovered.expect("every node is a member");
         if shared.has_region && counter == 1 {
-            recovered.raft_logs.insert(GLOBAL, PrebuiltCluster::region_log());
+            recovered
+                .raft_logs
+                .insert(GLOBAL, PrebuiltCluster::region_log());
         }
         node.disk = SimDisk::from(recovered);
         node.disk.share_largest_value(&mut ends);
@@ -55,7 +73,12 @@ fn member_info(node: &SimNode, shared: &SharedStartup) -> MemberInfo {
         addresses: node.advertised(),
         address_seq: 0,
         first_joined: Default::default(),
-        roles: node.roles().iter().map(InstalledRole::spec).cloned().collect(),
+        roles: node
+            .roles()
+            .iter()
+            .map(InstalledRole::spec)
+            .cloned()
+            .collect(),
         voter_eligible: node.kind == NodeKind::Voter,
         features: node.settings(shared).features,
         is_drained: false,
@@ -72,7 +95,14 @@ fn first_config(id: NodeId, node: &SimNode) -> Option<SignedConfig> {
     }
     let mut sections = node.sections.as_ref().clone();
     sections.sort_by(|one, other| one.kind.cmp(&other.kind));
-    Some(SignedConfig::new(HostConfig { node: id, seq: Seq(1), sections }, node.keys.as_ref()))
+    Some(SignedConfig::new(
+        HostConfig {
+            node: id,
+            seq: Seq(1),
+            sections,
+        },
+        node.keys.as_ref(),
+    ))
 }
 
 #[cfg(test)]
@@ -92,24 +122,47 @@ mod tests {
 
     #[test]
     fn a_prebuilt_cluster_starts_without_new_events() {
-        let mut world = World::new(WorldOptions { seed: 3, profile: FaultProfile::default(), settings: Settings::default() }, 3);
+        let mut world = World::new(
+            WorldOptions {
+                seed: 3,
+                profile: FaultProfile::default(),
+                settings: Settings::default(),
+            },
+            3,
+        );
         for number in 0..120 {
             let (kind, sections) = match number {
                 0..3 => (NodeKind::Voter, Vec::new()),
                 3..5 => (NodeKind::Subscriber, Vec::new()),
                 _ => (NodeKind::Host, roles::host_sections(number, 0)),
             };
-            world.add(NodeName::new(&format!("node{number}")).expect("a valid name"), kind, sections);
+            world.add(
+                NodeName::new(&format!("node{number}")).expect("a valid name"),
+                kind,
+                sections,
+            );
         }
         world.prebuild_cluster(3, false);
         let (last_event, ids) = (world.last_committed(), 1..=120);
         (0..120).for_each(|slot| world.start(Slot(slot)).expect("its disk is complete"));
         let health = HealthChecker::new(world.now(), &Settings::default(), BTreeSet::new());
         while !health.check(&world).expect("within the bounds") {
-            world.run_for(Duration::from_millis(50)).expect("no violation");
+            world
+                .run_for(Duration::from_millis(50))
+                .expect("no violation");
         }
         assert_eq!(world.last_committed(), last_event, "no node had to join");
-        assert!(world.nodes().iter().map(SimNode::id).eq(ids.map(|counter| Some(NodeId::new(1, counter)))));
-        assert!(world.cluster_state().is_some_and(|cluster_state| cluster_state.neighborhood_count() > 2));
+        assert!(
+            world
+                .nodes()
+                .iter()
+                .map(SimNode::id)
+                .eq(ids.map(|counter| Some(NodeId::new(1, counter))))
+        );
+        assert!(
+            world
+                .cluster_state()
+                .is_some_and(|cluster_state| cluster_state.neighborhood_count() > 2)
+        );
     }
 }

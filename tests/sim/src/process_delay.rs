@@ -40,7 +40,12 @@ impl ProcessDelay {
 
     /// Between `since` and `until`, the process repeatedly runs for `burst` and then pauses for `pause_length`.
     pub fn starve(&mut self, since: Time, until: Time, burst: Duration, pause_length: Duration) {
-        self.starved = Some(Starvation { since, until, burst, pause_length });
+        self.starved = Some(Starvation {
+            since,
+            until,
+            burst,
+            pause_length,
+        });
     }
 
     /// Removes all delays, for a new process.
@@ -50,7 +55,10 @@ impl ProcessDelay {
 
     /// Ends all delays. Inputs that were deferred keep their time.
     pub fn recover(&mut self) {
-        *self = ProcessDelay { deferred_until: self.deferred_until, ..ProcessDelay::default() };
+        *self = ProcessDelay {
+            deferred_until: self.deferred_until,
+            ..ProcessDelay::default()
+        };
     }
 
     /// Returns the time to which an input that arrives at `now` is deferred, or `None` if it is handled at once. An input that
@@ -72,8 +80,12 @@ impl ProcessDelay {
         if now < self.paused_until {
             return Some(self.paused_until);
         }
-        let starved = self.starved.filter(|starved| now >= starved.since && now < starved.until)?;
-        let cycle = (starved.burst + starved.pause_length).max(Duration::from_nanos(1)).as_nanos();
+        let starved = self
+            .starved
+            .filter(|starved| now >= starved.since && now < starved.until)?;
+        let cycle = (starved.burst + starved.pause_length)
+            .max(Duration::from_nanos(1))
+            .as_nanos();
         let into = now.since(starved.since).as_nanos() % cycle;
         let left = Duration::from_nanos(u64::try_from(cycle - into).expect("a cycle of seconds"));
         (into >= starved.burst.as_nanos()).then(|| now + left)
@@ -91,9 +103,25 @@ mod tests {
     #[test]
     fn a_starved_process_runs_in_bursts() {
         let mut process = ProcessDelay::default();
-        process.starve(at(1000), at(4000), Duration::from_millis(100), Duration::from_millis(900));
-        let paused_until: Vec<_> = [999, 1000, 1099, 1100, 1999, 2000, 2500, 4000].map(|millis| process.stalled_until(at(millis))).to_vec();
-        let expected = [None, None, None, Some(at(2000)), Some(at(2000)), None, Some(at(3000)), None];
+        process.starve(
+            at(1000),
+            at(4000),
+            Duration::from_millis(100),
+            Duration::from_millis(900),
+        );
+        let paused_until: Vec<_> = [999, 1000, 1099, 1100, 1999, 2000, 2500, 4000]
+            .map(|millis| process.stalled_until(at(millis)))
+            .to_vec();
+        let expected = [
+            None,
+            None,
+            None,
+            Some(at(2000)),
+            Some(at(2000)),
+            None,
+            Some(at(3000)),
+            None,
+        ];
         assert_eq!(paused_until, expected);
     }
 
@@ -103,7 +131,11 @@ mod tests {
         process.pause(at(500));
         process.slow_down(Duration::from_millis(30), at(900));
         assert_eq!(process.defer(at(10), false), Some(at(500)));
-        assert_eq!(process.defer(at(500), true), None, "a deferred input is handled when the pause ends");
+        assert_eq!(
+            process.defer(at(500), true),
+            None,
+            "a deferred input is handled when the pause ends"
+        );
         assert_eq!(process.defer(at(500), false), Some(at(530)));
         assert_eq!(process.defer(at(900), false), None);
     }
@@ -113,7 +145,11 @@ mod tests {
         let mut process = ProcessDelay::default();
         process.slow_down(Duration::from_millis(30), at(900));
         assert_eq!(process.defer(at(899), false), Some(at(929)));
-        assert_eq!(process.defer(at(901), false), Some(at(929)), "the delay is over, but an earlier input still waits");
+        assert_eq!(
+            process.defer(at(901), false),
+            Some(at(929)),
+            "the delay is over, but an earlier input still waits"
+        );
         assert_eq!(process.defer(at(930), false), None);
     }
 }

@@ -77,7 +77,8 @@ impl<T> ProcessQueue<T> {
 
     /// Returns whether the driver handles the next frame without giving up its core.
     pub fn continues_with_frames(&self) -> bool {
-        self.frames_before_timeout.is_some() || (self.frames_left_in_turn > 0 && !self.frames.is_empty())
+        self.frames_before_timeout.is_some()
+            || (self.frames_left_in_turn > 0 && !self.frames.is_empty())
     }
 
     /// Returns the next input. Handshake steps and driver inputs alternate.
@@ -111,7 +112,9 @@ impl<T> ProcessQueue<T> {
             self.frames_before_timeout = Some(self.frames.len());
             return self.take_next();
         }
-        self.requests.pop_front().or_else(|| self.frames.pop_front())
+        self.requests
+            .pop_front()
+            .or_else(|| self.frames.pop_front())
     }
 
     /// Returns whether any input waits.
@@ -121,7 +124,10 @@ impl<T> ProcessQueue<T> {
 
     /// Returns whether no input waits for the driver.
     fn is_driver_idle(&self) -> bool {
-        self.disk.is_empty() && self.timeout.is_none() && self.requests.is_empty() && self.frames.is_empty()
+        self.disk.is_empty()
+            && self.timeout.is_none()
+            && self.requests.is_empty()
+            && self.frames.is_empty()
     }
 }
 
@@ -170,6 +176,9 @@ mod tests {
         let mut queue = ProcessQueue::default();
         (0..3).for_each(|_| queue.push(InputKind::Handshakes, "handshake"));
         (0..2).for_each(|_| queue.push(InputKind::Frames, "frame"));
-        assert_eq!(all(&mut queue), ["handshake", "frame", "handshake", "frame", "handshake"]);
+        assert_eq!(
+            all(&mut queue),
+            ["handshake", "frame", "handshake", "frame", "handshake"]
+        );
     }
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use hivemind_core::groups::{Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError};
+use hivemind_core::groups::{
+    Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError,
+};
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::Machine;
 use hivemind_core::time::Timestamp;
@@ -39,9 +41,15 @@ impl Program {
 
     pub(crate) fn installation(self) -> InstalledGroup {
         match self {
-            Program::First => InstalledGroup::state_machine(region_name(), Journal::<1, false>::default()),
-            Program::Second => InstalledGroup::state_machine(region_name(), Journal::<2, false>::default()),
-            Program::Faulty => InstalledGroup::state_machine(region_name(), Journal::<2, true>::default()),
+            Program::First => {
+                InstalledGroup::state_machine(region_name(), Journal::<1, false>::default())
+            }
+            Program::Second => {
+                InstalledGroup::state_machine(region_name(), Journal::<2, false>::default())
+            }
+            Program::Faulty => {
+                InstalledGroup::state_machine(region_name(), Journal::<2, true>::default())
+            }
         }
     }
 
@@ -63,7 +71,9 @@ pub(crate) fn command_of(line: &str) -> &str {
 
 /// The number and the text of the line that a command has written.
 pub(crate) fn decode_result(result: &[u8]) -> (usize, String) {
-    codec::decode_prefix::<(usize, String), MAX_BYTES>(result).expect("the journal has encoded it").0
+    codec::decode_prefix::<(usize, String), MAX_BYTES>(result)
+        .expect("the journal has encoded it")
+        .0
 }
 
 /// The lines in an answer or a snapshot.
@@ -90,9 +100,18 @@ impl<const SUPPORTED: u32, const IS_FAULTY: bool> ReplicatedData for Journal<SUP
     }
 
     fn apply_with(&mut self, command: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
-        assert!(context.version() <= SUPPORTED, "a program gets no command of a later version");
+        assert!(
+            context.version() <= SUPPORTED,
+            "a program gets no command of a later version"
+        );
         // With the whole context in the line, a replay in another context changes the state.
-        let line = format!("{} {} {} {}", String::from_utf8_lossy(command), context.version(), context.position(), context.time().0);
+        let line = format!(
+            "{} {} {} {}",
+            String::from_utf8_lossy(command),
+            context.version(),
+            context.position(),
+            context.time().0
+        );
         let result = codec::encode(&(self.lines.len(), &line, IS_FAULTY));
         Arc::make_mut(&mut self.lines).push(line);
         let hash = hivemind_core::keys::hash(&[&result]).prefix();
@@ -109,6 +128,8 @@ impl<const SUPPORTED: u32, const IS_FAULTY: bool> ReplicatedData for Journal<SUP
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        Ok(Journal { lines: Arc::new(decode_lines(bytes)?) })
+        Ok(Journal {
+            lines: Arc::new(decode_lines(bytes)?),
+        })
     }
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{
-    ConsumerConfig, DEFAULT_TABLE, Delivery, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
-    Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
+    ConsumerConfig, DEFAULT_TABLE, Delivery, NewRecord, ReadStart, RegionAnswer, RegionCommand,
+    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName,
+    Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
@@ -85,12 +86,23 @@ impl ClientBug {
 
 /// A query for the value of a key.
 fn newest(key: &str) -> RegionQuery {
-    RegionQuery::Newest { stream: stream(DEFAULT_TABLE), filter: filter(key), prefix: String::new(), after: None, limit: 10 }
+    RegionQuery::Newest {
+        stream: stream(DEFAULT_TABLE),
+        filter: filter(key),
+        prefix: String::new(),
+        after: None,
+        limit: 10,
+    }
 }
 
 /// A command that writes one record.
 fn write(name: &str, record: NewRecord) -> RegionRequest {
-    RegionRequest::Change(RegionCommand::Write { stream: stream(name), records: vec![record], author: "simulated".into(), batch: None })
+    RegionRequest::Change(RegionCommand::Write {
+        stream: stream(name),
+        records: vec![record],
+        author: "simulated".into(),
+        batch: None,
+    })
 }
 
 /// Creates bodies, each of which is used once.
@@ -141,10 +153,20 @@ impl Connection {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn send(&mut self, request: RegionRequest, world: &mut World, rng: &mut Rng) -> Result<(), Violation> {
+    pub fn send(
+        &mut self,
+        request: RegionRequest,
+        world: &mut World,
+        rng: &mut Rng,
+    ) -> Result<(), Violation> {
         let is_running = |slot: &Slot| world.node(*slot).process.is_some();
         if self.slot.is_none_or(|slot| !is_running(&slot)) {
-            let running: Vec<Slot> = world.nodes().iter().map(|node| node.slot).filter(is_running).collect();
+            let running: Vec<Slot> = world
+                .nodes()
+                .iter()
+                .map(|node| node.slot)
+                .filter(is_running)
+                .collect();
             self.slot = rng.sample(&running, 1).pop();
         }
         let Some(slot) = self.slot else { return Ok(()) };
@@ -186,23 +208,50 @@ impl Watcher {
 
     fn act(&mut self, world: &mut World, rng: &mut Rng) -> Result<(), Violation> {
         match self.connection.take_reply(world, rng) {
-            Some(RegionReply::Answer(RegionAnswer::Records { through, .. })) => self.position = ReadStart::After(through),
+            Some(RegionReply::Answer(RegionAnswer::Records { through, .. })) => {
+                self.position = ReadStart::After(through)
+            }
             // The stream does not exist now.
-            Some(RegionReply::Answer(_)) => self.connection.next_request_at = world.now() + MAX_PAUSE,
+            Some(RegionReply::Answer(_)) => {
+                self.connection.next_request_at = world.now() + MAX_PAUSE
+            }
             _ => {}
         }
         if !self.connection.is_free(world) {
             return Ok(());
         }
-        let (stream, filter, limit) = (self.stream.clone(), self.filter.clone(), 1 + rng.below(20) as u32);
-        let query = RegionQuery::Records { stream, filter, from: self.position, limit, wait: true };
-        self.connection.send(RegionRequest::Ask { query, is_linearizable: false }, world, rng)
+        let (stream, filter, limit) = (
+            self.stream.clone(),
+            self.filter.clone(),
+            1 + rng.below(20) as u32,
+        );
+        let query = RegionQuery::Records {
+            stream,
+            filter,
+            from: self.position,
+            limit,
+            wait: true,
+        };
+        self.connection.send(
+            RegionRequest::Ask {
+                query,
+                is_linearizable: false,
+            },
+            world,
+            rng,
+        )
     }
 
     /// Whether it has seen all records.
     fn is_current(&self, world: &World) -> bool {
-        let ReadStart::After(position) = self.position else { return false };
-        world.region_records().records_after(&self.stream, position).next().is_none()
+        let ReadStart::After(position) = self.position else {
+            return false;
+        };
+        world
+            .region_records()
+            .records_after(&self.stream, position)
+            .next()
+            .is_none()
     }
 }
 
@@ -215,7 +264,12 @@ struct LeaseHolder {
 }
 
 impl LeaseHolder {
-    fn act(&mut self, world: &mut World, rng: &mut Rng, bodies: &mut Bodies) -> Result<(), Violation> {
+    fn act(
+        &mut self,
+        world: &mut World,
+        rng: &mut Rng,
+        bodies: &mut Bodies,
+    ) -> Result<(), Violation> {
         match self.connection.take_reply(world, rng) {
             Some(RegionReply::Result(result)) => {
                 self.connection.next_request_at = world.now() + LEASE_TIME / 4;
@@ -237,10 +291,22 @@ impl LeaseHolder {
         let subject = Subject::new(LEASE).expect("a valid key");
         let lifetime_ms = u64::try_from(LEASE_TIME.as_millis()).expect("seconds");
         let request = match self.lease {
-            Some(revision) => RegionRequest::Change(RegionCommand::Renew { stream: stream(DEFAULT_TABLE), subject, revision, lifetime_ms }),
+            Some(revision) => RegionRequest::Change(RegionCommand::Renew {
+                stream: stream(DEFAULT_TABLE),
+                subject,
+                revision,
+                lifetime_ms,
+            }),
             None => {
                 let (expected, lifetime_ms) = (Some(Revision(0)), Some(lifetime_ms));
-                write(DEFAULT_TABLE, NewRecord { expected, lifetime_ms, ..NewRecord::new(subject, bodies.next()) })
+                write(
+                    DEFAULT_TABLE,
+                    NewRecord {
+                        expected,
+                        lifetime_ms,
+                        ..NewRecord::new(subject, bodies.next())
+                    },
+                )
             }
         };
         self.connection.send(request, world, rng)
@@ -257,12 +323,21 @@ struct TemporaryLog {
 }
 
 impl TemporaryLog {
-    fn act(&mut self, world: &mut World, rng: &mut Rng, bodies: &mut Bodies) -> Result<(), Violation> {
+    fn act(
+        &mut self,
+        world: &mut World,
+        rng: &mut Rng,
+        bodies: &mut Bodies,
+    ) -> Result<(), Violation> {
         if let Some(reply) = self.connection.take_reply(world, rng) {
             let next_exists = self.next_exists.take();
             match reply {
-                RegionReply::Result(RegionResult::Done) => self.exists = next_exists.unwrap_or(self.exists),
-                RegionReply::Result(RegionResult::Refused(RegionError::NoSuchStream { .. })) => self.exists = false,
+                RegionReply::Result(RegionResult::Done) => {
+                    self.exists = next_exists.unwrap_or(self.exists)
+                }
+                RegionReply::Result(RegionResult::Refused(RegionError::NoSuchStream {
+                    ..
+                })) => self.exists = false,
                 _ => {}
             }
             self.connection.next_request_at = world.now() + rng.duration_below(MAX_PAUSE);
@@ -273,13 +348,26 @@ impl TemporaryLog {
         let name = stream(TEMPORARY_LOG);
         let request = if !self.exists {
             self.next_exists = Some(true);
-            let config = StreamConfig { max_records: Some(TEMPORARY_RECORDS), ..StreamConfig::log(None) };
-            RegionRequest::Change(RegionCommand::ConfigureStream { stream: name, config, is_new: false })
+            let config = StreamConfig {
+                max_records: Some(TEMPORARY_RECORDS),
+                ..StreamConfig::log(None)
+            };
+            RegionRequest::Change(RegionCommand::ConfigureStream {
+                stream: name,
+                config,
+                is_new: false,
+            })
         } else if rng.below(16) == 0 {
             self.next_exists = Some(false);
             RegionRequest::Change(RegionCommand::DeleteStream { stream: name })
         } else {
-            write(TEMPORARY_LOG, NewRecord::new(Subject::new("event").expect("a valid subject"), bodies.next()))
+            write(
+                TEMPORARY_LOG,
+                NewRecord::new(
+                    Subject::new("event").expect("a valid subject"),
+                    bodies.next(),
+                ),
+            )
         };
         self.connection.send(request, world, rng)
     }
@@ -322,7 +410,9 @@ pub struct RegionClients {
 impl RegionClients {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(mut rng: Rng) -> Self {
-        let bodies = Bodies { last: rng.next() >> 32 << 32 };
+        let bodies = Bodies {
+            last: rng.next() >> 32 << 32,
+        };
         let mut clients = RegionClients {
             rng,
             preparation: Connection::default(),
@@ -352,15 +442,28 @@ impl RegionClients {
         let mut clients = RegionClients::new(rng);
         clients.writers.truncate(1);
         clients.readers.clear();
-        clients.watchers =
-            (0..watchers).map(|number| Watcher::new(DEFAULT_TABLE, if number % 2 == 0 { ">" } else { "settings/>" })).collect();
+        clients.watchers = (0..watchers)
+            .map(|number| {
+                Watcher::new(
+                    DEFAULT_TABLE,
+                    if number % 2 == 0 { ">" } else { "settings/>" },
+                )
+            })
+            .collect();
         clients
     }
 
     fn new_reader(&mut self) -> Reader {
         self.last_reader += 1;
         let number = self.last_reader;
-        Reader { connection: Connection::default(), number, asked_at: Time::ZERO, work: None, settled: Vec::new(), waiter: None }
+        Reader {
+            connection: Connection::default(),
+            number,
+            asked_at: Time::ZERO,
+            work: None,
+            settled: Vec::new(),
+            waiter: None,
+        }
     }
 
     /// Takes replies that have arrived, and sends new requests.
@@ -373,8 +476,10 @@ impl RegionClients {
             self.act_as_writer(index, world)?;
         }
         if self.is_writing {
-            self.lease_holder.act(world, &mut self.rng, &mut self.bodies)?;
-            self.temporary_log.act(world, &mut self.rng, &mut self.bodies)?;
+            self.lease_holder
+                .act(world, &mut self.rng, &mut self.bodies)?;
+            self.temporary_log
+                .act(world, &mut self.rng, &mut self.bodies)?;
         }
         for watcher in &mut self.watchers {
             watcher.act(world, &mut self.rng)?;
@@ -393,7 +498,15 @@ impl RegionClients {
     /// # Errors
     /// A violation that a checker found.
     pub fn read_at(&self, slot: Slot, world: &mut World) -> Result<(), Violation> {
-        world.send_region_request(slot, RegionRequest::Ask { query: newest(KEYS[0]), is_linearizable: true }).map(drop)
+        world
+            .send_region_request(
+                slot,
+                RegionRequest::Ask {
+                    query: newest(KEYS[0]),
+                    is_linearizable: true,
+                },
+            )
+            .map(drop)
     }
 
     /// Lets writers write and readers fail, or neither.
@@ -403,7 +516,11 @@ impl RegionClients {
 
     /// Returns a watcher that has not seen all records, or the consumer if it has not finished with them.
     pub fn find_late_reader(&self, world: &World) -> Option<String> {
-        if let Some(watcher) = self.watchers.iter().find(|watcher| !watcher.is_current(world)) {
+        if let Some(watcher) = self
+            .watchers
+            .iter()
+            .find(|watcher| !watcher.is_current(world))
+        {
             return Some(format!("a watcher has not seen all records: {watcher:?}"));
         }
         if self.readers.is_empty() {
@@ -412,7 +529,9 @@ impl RegionClients {
         let status = world.consumer_status(&stream(LOG), &stream(CONSUMER));
         let floor = status.as_ref().map_or(Revision(0), |status| status.floor);
         let mut unfinished = world.region_records().records_after(&stream(LOG), floor);
-        unfinished.next().map(|record| format!("record {} is not processed: {status:?}", record.revision))
+        unfinished
+            .next()
+            .map(|record| format!("record {} is not processed: {status:?}", record.revision))
     }
 
     /// After this time without faults and writes, [`RegionClients::find_late_reader`] must find none.
@@ -422,7 +541,10 @@ impl RegionClients {
 
     /// Creates the log and its consumer.
     fn prepare(&mut self, world: &mut World) -> Result<(), Violation> {
-        let is_done = matches!(self.preparation.take_reply(world, &mut self.rng), Some(RegionReply::Result(RegionResult::Done)));
+        let is_done = matches!(
+            self.preparation.take_reply(world, &mut self.rng),
+            Some(RegionReply::Result(RegionResult::Done))
+        );
         self.prepared += usize::from(is_done);
         let config = ConsumerConfig {
             ack_timeout_ms: u64::try_from(ACK_TIMEOUT.as_millis()).expect("seconds"),
@@ -432,14 +554,27 @@ impl RegionClients {
         };
         let command = match self.prepared {
             0 => {
-                let config = StreamConfig { max_records: Some(LOG_RECORDS), ..StreamConfig::log(None) };
-                RegionCommand::ConfigureStream { stream: stream(LOG), config, is_new: false }
+                let config = StreamConfig {
+                    max_records: Some(LOG_RECORDS),
+                    ..StreamConfig::log(None)
+                };
+                RegionCommand::ConfigureStream {
+                    stream: stream(LOG),
+                    config,
+                    is_new: false,
+                }
             }
-            1 => RegionCommand::ConfigureConsumer { stream: stream(LOG), consumer: stream(CONSUMER), config, start: None },
+            1 => RegionCommand::ConfigureConsumer {
+                stream: stream(LOG),
+                consumer: stream(CONSUMER),
+                config,
+                start: None,
+            },
             _ => return Ok(()),
         };
         if self.preparation.is_free(world) {
-            self.preparation.send(RegionRequest::Change(command), world, &mut self.rng)?;
+            self.preparation
+                .send(RegionRequest::Change(command), world, &mut self.rng)?;
         }
         Ok(())
     }
@@ -452,12 +587,23 @@ impl RegionClients {
                 self.learn(index, request, &reply);
             }
         }
-        if !self.is_writing || self.prepared == 0 || !self.writers[index].connection.is_free(world) {
+        if !self.is_writing || self.prepared == 0 || !self.writers[index].connection.is_free(world)
+        {
             return Ok(());
         }
         let request = match self.writers[index].repeated.take() {
-            Some(RegionCommand::Write { stream, records, author, .. }) if ClientBug::RenumberedBatch.is_injected(world) => {
-                RegionRequest::Change(RegionCommand::Write { stream, records, author, batch: Some(u128::from(self.rng.next())) })
+            Some(RegionCommand::Write {
+                stream,
+                records,
+                author,
+                ..
+            }) if ClientBug::RenumberedBatch.is_injected(world) => {
+                RegionRequest::Change(RegionCommand::Write {
+                    stream,
+                    records,
+                    author,
+                    batch: Some(u128::from(self.rng.next())),
+                })
             }
             Some(command) => RegionRequest::Change(command),
             None => self.draw_request(),
@@ -470,20 +616,32 @@ impl RegionClients {
     /// Remembers the revisions of keys, and batches that must be sent again.
     fn learn(&mut self, index: usize, request: RegionRequest, reply: &RegionReply) {
         match (request, reply) {
-            (RegionRequest::Change(command @ RegionCommand::Write { batch: Some(_), .. }), RegionReply::Unknown | RegionReply::Failed) => {
+            (
+                RegionRequest::Change(command @ RegionCommand::Write { batch: Some(_), .. }),
+                RegionReply::Unknown | RegionReply::Failed,
+            ) => {
                 self.writers[index].repeated = Some(command);
             }
-            (RegionRequest::Change(RegionCommand::Write { records, .. }), RegionReply::Result(result)) => {
+            (
+                RegionRequest::Change(RegionCommand::Write { records, .. }),
+                RegionReply::Result(result),
+            ) => {
                 let (first, count) = match result {
                     RegionResult::Written { first, written } => (*first, *written),
                     RegionResult::Refused(RegionError::Conflict { found, .. }) => (*found, 1),
                     // A recovery has undone the creation of the stream.
-                    RegionResult::Refused(RegionError::NoSuchStream { .. }) => return self.prepared = 0,
+                    RegionResult::Refused(RegionError::NoSuchStream { .. }) => {
+                        return self.prepared = 0;
+                    }
                     _ => return,
                 };
                 let [record] = &records[..] else { return };
                 if let Some(key) = KEYS.iter().position(|key| *key == record.subject.as_str()) {
-                    self.known[key] = if record.is_deletion || count == 0 { Revision(0) } else { first };
+                    self.known[key] = if record.is_deletion || count == 0 {
+                        Revision(0)
+                    } else {
+                        first
+                    };
                 }
             }
             _ => {}
@@ -495,24 +653,44 @@ impl RegionClients {
         let key = self.rng.below(KEYS.len() as u64) as usize;
         let subject = Subject::new(KEYS[key]).expect("a valid key");
         if choice < 6 {
-            return RegionRequest::Ask { query: newest(KEYS[key]), is_linearizable: choice < 5 };
+            return RegionRequest::Ask {
+                query: newest(KEYS[key]),
+                is_linearizable: choice < 5,
+            };
         }
         if choice < 10 {
             let count = 1 + self.rng.below(4);
             let records = (0..count).map(|_| {
                 let topic = TOPICS[self.rng.below(TOPICS.len() as u64) as usize];
-                NewRecord::new(Subject::new(topic).expect("a valid subject"), self.bodies.next())
+                NewRecord::new(
+                    Subject::new(topic).expect("a valid subject"),
+                    self.bodies.next(),
+                )
             });
             let records = records.collect();
             let batch = Some(u128::from(self.rng.next()));
-            return RegionRequest::Change(RegionCommand::Write { stream: stream(LOG), records, author: "simulated".into(), batch });
+            return RegionRequest::Change(RegionCommand::Write {
+                stream: stream(LOG),
+                records,
+                author: "simulated".into(),
+                batch,
+            });
         }
         let body = self.bodies.next();
         let record = match choice {
             10 | 11 => NewRecord::new(subject, body),
-            12 => NewRecord { lifetime_ms: Some(1 + self.rng.below(3_000)), ..NewRecord::new(subject, body) },
-            13 => NewRecord { expected: Some(self.known[key]), ..NewRecord::new(subject, body) },
-            14 => NewRecord { expected: Some(Revision(0)), ..NewRecord::new(subject, body) },
+            12 => NewRecord {
+                lifetime_ms: Some(1 + self.rng.below(3_000)),
+                ..NewRecord::new(subject, body)
+            },
+            13 => NewRecord {
+                expected: Some(self.known[key]),
+                ..NewRecord::new(subject, body)
+            },
+            14 => NewRecord {
+                expected: Some(Revision(0)),
+                ..NewRecord::new(subject, body)
+            },
             _ => NewRecord::deletion(subject),
         };
         write(DEFAULT_TABLE, record)
@@ -521,27 +699,56 @@ impl RegionClients {
     fn act_as_reader(&mut self, index: usize, world: &mut World) -> Result<(), Violation> {
         let reader = &mut self.readers[index];
         match reader.connection.take_reply(world, &mut self.rng) {
-            Some(RegionReply::Result(RegionResult::Fetched { mut deliveries, timeout_ms, .. })) => {
+            Some(RegionReply::Result(RegionResult::Fetched {
+                mut deliveries,
+                timeout_ms,
+                ..
+            })) => {
                 reader.settled.clear();
                 if deliveries.is_empty() {
-                    let wanted = Wanted::Records { stream: stream(LOG), consumer: stream(CONSUMER) };
-                    reader.waiter = reader.connection.slot.map(|slot| LineWaiter::new(slot, wanted, reader.number.into()));
+                    let wanted = Wanted::Records {
+                        stream: stream(LOG),
+                        consumer: stream(CONSUMER),
+                    };
+                    reader.waiter = reader
+                        .connection
+                        .slot
+                        .map(|slot| LineWaiter::new(slot, wanted, reader.number.into()));
                 }
                 if Delivery::is_too_late(world.now().since(reader.asked_at), timeout_ms) {
-                    reader.settled.extend(deliveries.drain(..).map(|delivery| (delivery.revision, Settlement::Returned)));
+                    reader.settled.extend(
+                        deliveries
+                            .drain(..)
+                            .map(|delivery| (delivery.revision, Settlement::Returned)),
+                    );
                 }
                 if ClientBug::EarlySettlement.is_injected(world) {
-                    reader.settled.extend(deliveries.iter().map(|delivery| (delivery.revision, Settlement::Done)));
+                    reader.settled.extend(
+                        deliveries
+                            .iter()
+                            .map(|delivery| (delivery.revision, Settlement::Done)),
+                    );
                 }
                 let mut records = Vec::new();
                 for delivery in deliveries {
                     let timeout = ACK_TIMEOUT - ACK_TIMEOUT / CLOCK_ERROR;
-                    let subject = world.check_delivery(reader.number, &stream(LOG), delivery.revision, reader.asked_at, timeout)?;
+                    let subject = world.check_delivery(
+                        reader.number,
+                        &stream(LOG),
+                        delivery.revision,
+                        reader.asked_at,
+                        timeout,
+                    )?;
                     records.push((delivery.revision, subject));
                 }
                 // Sometimes it is too slow.
-                let max = if self.is_writing && self.rng.below(8) == 0 { ACK_TIMEOUT * 2 } else { ACK_TIMEOUT / 8 };
-                reader.work = Some((records, world.now() + self.rng.duration_below(max))).filter(|(records, _)| !records.is_empty());
+                let max = if self.is_writing && self.rng.below(8) == 0 {
+                    ACK_TIMEOUT * 2
+                } else {
+                    ACK_TIMEOUT / 8
+                };
+                reader.work = Some((records, world.now() + self.rng.duration_below(max)))
+                    .filter(|(records, _)| !records.is_empty());
             }
             Some(RegionReply::Result(RegionResult::Refused(_))) => {
                 self.prepared = self.prepared.min(1);
@@ -563,7 +770,11 @@ impl RegionClients {
         }
         reader.waiter = None;
         reader.asked_at = world.now();
-        let name = if ClientBug::SharedReaderName.is_injected(world) { 0 } else { reader.number };
+        let name = if ClientBug::SharedReaderName.is_injected(world) {
+            0
+        } else {
+            reader.number
+        };
         let command = RegionCommand::Fetch {
             stream: stream(LOG),
             consumer: stream(CONSUMER),
@@ -573,14 +784,20 @@ impl RegionClients {
         };
         // A reader whose wait fails must not fetch in a loop.
         reader.connection.next_request_at = world.now() + MAX_PAUSE;
-        reader.connection.send(RegionRequest::Change(command), world, &mut self.rng)
+        reader
+            .connection
+            .send(RegionRequest::Change(command), world, &mut self.rng)
     }
 
     /// A reader has processed its records, or failed with the first one, or crashes.
     fn finish_work(&mut self, index: usize, records: Vec<(Revision, Subject)>, world: &mut World) {
         let reader = &mut self.readers[index];
         let number = reader.number;
-        let outcome = if self.is_writing { self.rng.below(10) } else { u64::MAX };
+        let outcome = if self.is_writing {
+            self.rng.below(10)
+        } else {
+            u64::MAX
+        };
         if outcome == 0 {
             if !ClientBug::EarlySettlement.is_injected(world) {
                 self.readers[index] = self.new_reader();
@@ -593,7 +810,9 @@ impl RegionClients {
                 Some(failed) if failed == subject => Settlement::Returned,
                 None if outcome == 1 => {
                     failed = Some(subject);
-                    Settlement::Failed { retry_after_ms: self.rng.below(1_000) }
+                    Settlement::Failed {
+                        retry_after_ms: self.rng.below(1_000),
+                    }
                 }
                 _ => {
                     world.consumer_checker().record_processed(*revision);

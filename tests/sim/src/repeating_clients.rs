@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName};
 use hivemind_core::rng::Rng;
-use hivemind_records::later::{self, Condition, LaterCommand, Outcome, RequestKey, Sender, Step, Transaction, Value};
+use hivemind_records::later::{
+    self, Condition, LaterCommand, Outcome, RequestKey, Sender, Step, Transaction, Value,
+};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;
@@ -35,12 +37,23 @@ pub struct RepeatingClients {
 
 impl Client {
     fn handle(&mut self, outcome: Outcome) -> Result<(), String> {
-        let Some(written) = outcome.returned.last().filter(|_| outcome.returned.iter().all(|returned| returned.entry.is_some())) else {
-            return Err(format!("a repeated transaction has failed, or lacks values: {outcome:?}"));
+        let Some(written) = outcome.returned.last().filter(|_| {
+            outcome
+                .returned
+                .iter()
+                .all(|returned| returned.entry.is_some())
+        }) else {
+            return Err(format!(
+                "a repeated transaction has failed, or lacks values: {outcome:?}"
+            ));
         };
         match self.first_answer.take() {
             None => self.first_answer = Some(outcome),
-            Some(first) if first != outcome => return Err(format!("a repeated transaction got {outcome:?} after {first:?}")),
+            Some(first) if first != outcome => {
+                return Err(format!(
+                    "a repeated transaction got {outcome:?} after {first:?}"
+                ));
+            }
             Some(_) => {
                 self.revision = written.revision;
                 self.finished += 1;
@@ -50,19 +63,44 @@ impl Client {
     }
 
     fn command(&self, key: String, salt: u64) -> LaterCommand {
-        let value = Value { body: format!("{key} {}", self.finished).into(), flags: 0 };
-        let steps = vec![(key.clone(), Step::List), (key, Step::Set(value, Some(Condition::Revision(self.revision))))];
+        let value = Value {
+            body: format!("{key} {}", self.finished).into(),
+            flags: 0,
+        };
+        let steps = vec![
+            (key.clone(), Step::List),
+            (
+                key,
+                Step::Set(value, Some(Condition::Revision(self.revision))),
+            ),
+        ];
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let command = later::encode(&LaterCommand::Transact(Transaction { table, steps, returns_keys: true }, "simulated".into()));
-        let step = RequestKey::new(Sender::Anyone, &[&command, &salt.to_be_bytes()]).first_step(later::kind_of(&command));
-        LaterCommand::Once { step, answer: None, command: command.into() }
+        let command = later::encode(&LaterCommand::Transact(
+            Transaction {
+                table,
+                steps,
+                returns_keys: true,
+            },
+            "simulated".into(),
+        ));
+        let step = RequestKey::new(Sender::Anyone, &[&command, &salt.to_be_bytes()])
+            .first_step(later::kind_of(&command));
+        LaterCommand::Once {
+            step,
+            answer: None,
+            command: command.into(),
+        }
     }
 }
 
 impl RepeatingClients {
     /// Creates clients that draw their pauses from `rng`. With `changes_keys`, each repetition has another key.
     pub fn new(rng: Rng, changes_keys: bool) -> Self {
-        RepeatingClients { rng, changes_keys, clients: Default::default() }
+        RepeatingClients {
+            rng,
+            changes_keys,
+            clients: Default::default(),
+        }
     }
 
     /// The number of transactions that have got the same answer twice.
@@ -76,14 +114,27 @@ impl RepeatingClients {
     /// A violation of S9, or of another invariant.
     pub fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         for (number, client) in self.clients.iter_mut().enumerate() {
-            if let Some(RegionReply::Outcome(outcome)) = client.connection.take_reply(world, &mut self.rng) {
-                client.handle(outcome).map_err(|details| world.context(world.last_active()).violation(Invariant::S9, details))?;
-                client.connection.next_request_at = world.now() + self.rng.duration_below(MAX_PAUSE);
+            if let Some(RegionReply::Outcome(outcome)) =
+                client.connection.take_reply(world, &mut self.rng)
+            {
+                client.handle(outcome).map_err(|details| {
+                    world
+                        .context(world.last_active())
+                        .violation(Invariant::S9, details)
+                })?;
+                client.connection.next_request_at =
+                    world.now() + self.rng.duration_below(MAX_PAUSE);
             }
             if client.connection.is_free(world) {
-                let salt = if self.changes_keys { self.rng.next() } else { 0 };
+                let salt = if self.changes_keys {
+                    self.rng.next()
+                } else {
+                    0
+                };
                 let command = client.command(format!("repeated/{number}"), salt);
-                client.connection.send(RegionRequest::Later(command), world, &mut self.rng)?;
+                client
+                    .connection
+                    .send(RegionRequest::Later(command), world, &mut self.rng)?;
             }
         }
         Ok(())

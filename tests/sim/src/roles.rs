@@ -5,14 +5,18 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use hivemind_core::ids::{Digest256, NodeId, NodeName, SectionKind, Seq};
-use hivemind_core::role::{AnyDesiredState, InstalledRole, Role, RoleEvent, RoleRequests, RoleSpec};
+use hivemind_core::role::{
+    AnyDesiredState, InstalledRole, Role, RoleEvent, RoleRequests, RoleSpec,
+};
 use hivemind_core::view::{View, ViewChanges};
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::region::RegionName;
 use hivemind_dns_processor::answer::{self, Code, Outcome, Transport};
 use hivemind_dns_processor::role::DnsProcessor;
 pub use hivemind_dns_processor::zone::{RejectedData, Zone, ZoneSettings};
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, Section as Content, Service, ServiceSection};
+use hivemind_sections::{
+    DnsRecord, DnsSection, HostSection, RecordData, Section as Content, Service, ServiceSection,
+};
 use imbl::OrdMap;
 
 /// The section kinds that simulated hosts publish and simulated subscribers read.
@@ -38,7 +42,10 @@ pub fn section_kind(name: &str) -> SectionKind {
 }
 
 fn section_kinds() -> Vec<SectionKind> {
-    SECTION_KINDS.iter().map(|name| section_kind(name)).collect()
+    SECTION_KINDS
+        .iter()
+        .map(|name| section_kind(name))
+        .collect()
 }
 
 /// A subscriber's first role: keeps a directory of all hosts with an active config, updated incrementally.
@@ -59,23 +66,42 @@ impl Role for DirectoryRole {
     }
 
     fn desired(&self, view: &View) -> ConfigDirectory {
-        view.cluster_state.members().iter().filter_map(|(&node, member)| directory_entry(view, &member.name, node)).collect()
+        view.cluster_state
+            .members()
+            .iter()
+            .filter_map(|(&node, member)| directory_entry(view, &member.name, node))
+            .collect()
     }
 
-    fn update(&self, view: &View, changed: &ViewChanges, last: &ConfigDirectory) -> ConfigDirectory {
+    fn update(
+        &self,
+        view: &View,
+        changed: &ViewChanges,
+        last: &ConfigDirectory,
+    ) -> ConfigDirectory {
         if changed.everything {
             return self.desired(view);
         }
         let mut directory = last.clone();
         // Remove the names of members that left, unless another member owns the name now.
-        if changed.members.iter().any(|node| view.cluster_state.member(*node).is_none()) {
-            let gone: Vec<NodeName> = directory.keys().filter(|name| view.cluster_state.member_by_name(name).is_none()).cloned().collect();
+        if changed
+            .members
+            .iter()
+            .any(|node| view.cluster_state.member(*node).is_none())
+        {
+            let gone: Vec<NodeName> = directory
+                .keys()
+                .filter(|name| view.cluster_state.member_by_name(name).is_none())
+                .cloned()
+                .collect();
             for name in &gone {
                 directory.remove(name);
             }
         }
         for &node in changed.members.iter().chain(&changed.configs) {
-            let Some(member) = view.cluster_state.member(node) else { continue };
+            let Some(member) = view.cluster_state.member(node) else {
+                continue;
+            };
             match directory_entry(view, &member.name, node) {
                 Some((name, config)) => directory.insert(name, config),
                 None => directory.remove(&member.name),
@@ -85,9 +111,20 @@ impl Role for DirectoryRole {
     }
 }
 
-fn directory_entry(view: &View, member: &NodeName, node: NodeId) -> Option<(NodeName, ActiveConfig)> {
+fn directory_entry(
+    view: &View,
+    member: &NodeName,
+    node: NodeId,
+) -> Option<(NodeName, ActiveConfig)> {
     let config = view.configs.get(&node)?;
-    Some((member.clone(), ActiveConfig { node, seq: config.config.seq, hash: config.config.content_hash() }))
+    Some((
+        member.clone(),
+        ActiveConfig {
+            node,
+            seq: config.config.seq,
+            hash: config.config.content_hash(),
+        },
+    ))
 }
 
 /// A host's role: publishes its sections whenever the node becomes a member.
@@ -120,7 +157,9 @@ impl Role for PublisherRole {
 
     fn on_event(&mut self, event: RoleEvent<'_>, _view: &View, requests: &mut RoleRequests) {
         match event {
-            RoleEvent::Member if !self.sections.is_empty() => requests.publish(self.sections.iter().cloned()),
+            RoleEvent::Member if !self.sections.is_empty() => {
+                requests.publish(self.sections.iter().cloned())
+            }
             RoleEvent::Member | RoleEvent::Event(_) | RoleEvent::Outcome { .. } => {}
         }
     }
@@ -129,22 +168,42 @@ impl Role for PublisherRole {
 /// Returns version `version` of what host `number` publishes: an address, a service and a DNS record.
 pub fn host_sections(number: u32, version: u32) -> Vec<Section> {
     let [_, high, mid, low] = number.to_be_bytes();
-    let address = HostSection { addresses: vec![IpAddr::V4(Ipv4Addr::new(10, high, mid, low))] };
+    let address = HostSection {
+        addresses: vec![IpAddr::V4(Ipv4Addr::new(10, high, mid, low))],
+    };
     let port = 1024 + (version % 60_000) as u16;
     let service = Service::new(&format!("service{}", number % 8), port).tag(&format!("v{version}"));
     let text = RecordData::Txt(vec![format!("version {version}").into_bytes()]);
-    let record = DnsRecord { name: format!("host{number}.txt.hive."), ttl: 60, data: text };
-    vec![encoded(&DnsSection { records: vec![record] }), encoded(&address), encoded(&ServiceSection { services: vec![service] })]
+    let record = DnsRecord {
+        name: format!("host{number}.txt.hive."),
+        ttl: 60,
+        data: text,
+    };
+    vec![
+        encoded(&DnsSection {
+            records: vec![record],
+        }),
+        encoded(&address),
+        encoded(&ServiceSection {
+            services: vec![service],
+        }),
+    ]
 }
 
 fn encoded<S: Content>(content: &S) -> Section {
-    Section { kind: S::kind(), body: content.encode().into() }
+    Section {
+        kind: S::kind(),
+        body: content.encode().into(),
+    }
 }
 
 /// Returns the roles of a subscriber.
 pub fn subscriber_roles() -> Vec<InstalledRole> {
     let settings = ZoneSettings::new(&["hive."]).expect("the zone name in this program is valid");
-    vec![InstalledRole::new(DirectoryRole), InstalledRole::new(DnsProcessor::new(settings))]
+    vec![
+        InstalledRole::new(DirectoryRole),
+        InstalledRole::new(DnsProcessor::new(settings)),
+    ]
 }
 
 /// The desired state of one of a subscriber's roles.
@@ -159,7 +218,10 @@ pub enum SubscriberOutput<'a> {
 impl<'a> SubscriberOutput<'a> {
     /// Reads the desired state of a subscriber's role.
     pub fn from_desired(desired: &'a AnyDesiredState) -> Option<Self> {
-        desired.downcast_ref().map(SubscriberOutput::Directory).or_else(|| desired.downcast_ref().map(SubscriberOutput::Zone))
+        desired
+            .downcast_ref()
+            .map(SubscriberOutput::Directory)
+            .or_else(|| desired.downcast_ref().map(SubscriberOutput::Zone))
     }
 }
 
@@ -173,7 +235,13 @@ pub fn resolves(zone: &Zone, host: &NodeName) -> bool {
     }
     query.extend([0, 0, 1, 0, 1]);
     let outcome = answer::answer(zone, &query, Transport::Tcp, &mut Vec::new());
-    matches!(outcome, Outcome::Responded { code: Code::Answer, .. })
+    matches!(
+        outcome,
+        Outcome::Responded {
+            code: Code::Answer,
+            ..
+        }
+    )
 }
 
 /// The region of the scenario `region`.

@@ -7,7 +7,9 @@ use std::time::Duration;
 use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, RegionResult, Revision, StreamName};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::later::{Failure, LaterCommand, MemberTie, Session, SessionCommand, SessionId, Step, Transaction, Value};
+use hivemind_records::later::{
+    Failure, LaterCommand, MemberTie, Session, SessionCommand, SessionId, Step, Transaction, Value,
+};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;
@@ -49,18 +51,40 @@ pub struct SessionHolders {
 
 /// The earliest end of the lock delay, with the margin for clocks that a lease has.
 fn end_of_delay(asked_at: Time, lifetime_ms: u64) -> Option<Time> {
-    Some(HeldLease::new(Revision(0), Duration::from_millis(lifetime_ms + DELAY_MS), asked_at).valid_until())
+    Some(
+        HeldLease::new(
+            Revision(0),
+            Duration::from_millis(lifetime_ms + DELAY_MS),
+            asked_at,
+        )
+        .valid_until(),
+    )
 }
 
 impl Holder {
     /// Returns whether it has acquired the keys.
-    fn handle(&mut self, (command, asked_at): (LaterCommand, Time), reply: RegionReply) -> Result<bool, String> {
+    fn handle(
+        &mut self,
+        (command, asked_at): (LaterCommand, Time),
+        reply: RegionReply,
+    ) -> Result<bool, String> {
         match (command, reply) {
-            (LaterCommand::Session(SessionCommand::Create(id, _, tie), _), RegionReply::Result(RegionResult::Done)) => {
-                (self.session, self.has_keys) = (Some((id, if tie.is_some() { 0 } else { LIFETIME_MS })), false);
+            (
+                LaterCommand::Session(SessionCommand::Create(id, _, tie), _),
+                RegionReply::Result(RegionResult::Done),
+            ) => {
+                (self.session, self.has_keys) = (
+                    Some((id, if tie.is_some() { 0 } else { LIFETIME_MS })),
+                    false,
+                );
             }
-            (LaterCommand::Session(SessionCommand::Renew(_), _), RegionReply::Result(RegionResult::Done)) if self.has_keys => {
-                self.works_until = self.session.and_then(|(_, lifetime_ms)| end_of_delay(asked_at, lifetime_ms));
+            (
+                LaterCommand::Session(SessionCommand::Renew(_), _),
+                RegionReply::Result(RegionResult::Done),
+            ) if self.has_keys => {
+                self.works_until = self
+                    .session
+                    .and_then(|(_, lifetime_ms)| end_of_delay(asked_at, lifetime_ms));
             }
             (_, RegionReply::Result(RegionResult::Refused(_))) => self.session = None,
             (_, RegionReply::Outcome(outcome)) => match outcome.failures[..] {
@@ -68,8 +92,14 @@ impl Holder {
                     (self.has_keys, self.works_until) = (true, end_of_delay(asked_at, 0));
                     return Ok(true);
                 }
-                [(_, first), (_, second)] if first == second => self.session = self.session.filter(|_| first != Failure::NoSession),
-                _ => return Err(format!("a transaction finds the keys in different states: {outcome:?}")),
+                [(_, first), (_, second)] if first == second => {
+                    self.session = self.session.filter(|_| first != Failure::NoSession)
+                }
+                _ => {
+                    return Err(format!(
+                        "a transaction finds the keys in different states: {outcome:?}"
+                    ));
+                }
             },
             _ => {}
         }
@@ -79,29 +109,53 @@ impl Holder {
     fn next_command(&mut self, world: &World, rng: &mut Rng, flaw: Option<Flaw>) -> LaterCommand {
         let command = match (self.session, self.has_keys, rng.below(12)) {
             (Some((id, _)), false, choice @ 3..) => {
-                let keys = if flaw == Some(Flaw::HalfTransaction) && choice < 6 { [KEYS[0]; 2] } else { KEYS };
-                let steps = keys.map(|key| (key.to_owned(), Step::Acquire(Value::default(), id))).to_vec();
+                let keys = if flaw == Some(Flaw::HalfTransaction) && choice < 6 {
+                    [KEYS[0]; 2]
+                } else {
+                    KEYS
+                };
+                let steps = keys
+                    .map(|key| (key.to_owned(), Step::Acquire(Value::default(), id)))
+                    .to_vec();
                 return LaterCommand::Transact(
-                    Transaction { table: StreamName::new(DEFAULT_TABLE).expect("a valid name"), steps, returns_keys: true },
+                    Transaction {
+                        table: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+                        steps,
+                        returns_keys: true,
+                    },
                     "simulated".into(),
                 );
             }
             (Some((id, _)), true, 0) => {
-                (self.session, self.works_until) = (None, self.works_until.min(end_of_delay(world.now(), 0)));
+                (self.session, self.works_until) =
+                    (None, self.works_until.min(end_of_delay(world.now(), 0)));
                 SessionCommand::End(vec![id])
             }
             // A former session expires.
             (None, ..) | (_, true, 1) => {
-                let (id, view) =
-                    (SessionId(u128::from(rng.next()).to_be_bytes()), world.node(world.last_active()).view().filter(|_| rng.below(3) == 0));
+                let (id, view) = (
+                    SessionId(u128::from(rng.next()).to_be_bytes()),
+                    world
+                        .node(world.last_active())
+                        .view()
+                        .filter(|_| rng.below(3) == 0),
+                );
                 let session = Session {
                     name: id.to_string(),
                     lifetime_ms: Some(LIFETIME_MS),
-                    lock_delay_ms: if flaw == Some(Flaw::NoDelay) { 0 } else { DELAY_MS },
+                    lock_delay_ms: if flaw == Some(Flaw::NoDelay) {
+                        0
+                    } else {
+                        DELAY_MS
+                    },
                     deletes_keys: rng.below(2) == 0,
                     ..Session::default()
                 };
-                SessionCommand::Create(id, session, view.map(|view| MemberTie::new(view.node, &view.cluster_state)))
+                SessionCommand::Create(
+                    id,
+                    session,
+                    view.map(|view| MemberTie::new(view.node, &view.cluster_state)),
+                )
             }
             (Some((id, _)), ..) => SessionCommand::Renew(id),
         };
@@ -112,7 +166,12 @@ impl Holder {
 impl SessionHolders {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(rng: Rng, flaw: Option<Flaw>) -> Self {
-        SessionHolders { rng, flaw, holders: Default::default(), changes: 0 }
+        SessionHolders {
+            rng,
+            flaw,
+            holders: Default::default(),
+            changes: 0,
+        }
     }
 
     /// Takes replies that have arrived, sends new requests, and checks the rules.
@@ -120,22 +179,43 @@ impl SessionHolders {
     /// # Errors
     /// A violation of S9, or one that another checker found.
     pub fn act(&mut self, world: &mut World) -> Result<(), Violation> {
-        let violation =
-            |world: &World, details| world.context(world.last_active()).violation(Invariant::S9, format!("the region: {details}"));
+        let violation = |world: &World, details| {
+            world
+                .context(world.last_active())
+                .violation(Invariant::S9, format!("the region: {details}"))
+        };
         for holder in &mut self.holders {
             if let Some(reply) = holder.connection.take_reply(world, &mut self.rng)
                 && let Some(pending) = holder.pending.take()
             {
-                self.changes += u64::from(holder.handle(pending, reply).map_err(|details| violation(world, details))?);
-                holder.connection.next_request_at = world.now() + self.rng.duration_below(MAX_PAUSE);
+                self.changes += u64::from(
+                    holder
+                        .handle(pending, reply)
+                        .map_err(|details| violation(world, details))?,
+                );
+                holder.connection.next_request_at =
+                    world.now() + self.rng.duration_below(MAX_PAUSE);
             }
             if holder.connection.is_free(world) {
                 let command = holder.next_command(world, &mut self.rng, self.flaw);
                 holder.pending = Some((command.clone(), world.now()));
-                holder.connection.send(RegionRequest::Later(command), world, &mut self.rng)?;
+                holder
+                    .connection
+                    .send(RegionRequest::Later(command), world, &mut self.rng)?;
             }
         }
-        let working: Vec<_> = self.holders.iter().filter(|holder| holder.works_until > Some(world.now())).collect();
-        if working.len() > 1 { Err(violation(world, format!("several sessions work with the keys: {working:?}"))) } else { Ok(()) }
+        let working: Vec<_> = self
+            .holders
+            .iter()
+            .filter(|holder| holder.works_until > Some(world.now()))
+            .collect();
+        if working.len() > 1 {
+            Err(violation(
+                world,
+                format!("several sessions work with the keys: {working:?}"),
+            ))
+        } else {
+            Ok(())
+        }
     }
 }

@@ -22,7 +22,10 @@ impl SimKeys {
         for part in public.chunks_exact_mut(8) {
             part.copy_from_slice(&split_mix(&mut state).to_le_bytes());
         }
-        SimKeys { world_seed, public: PublicKey(public) }
+        SimKeys {
+            world_seed,
+            public: PublicKey(public),
+        }
     }
 
     fn signature(&self, key: &PublicKey, digest: &Digest256) -> Signature {

@@ -23,11 +23,20 @@ pub struct SiteLinks {
 impl SiteLinks {
     /// Puts a node in a site, and returns the number of the site.
     pub fn add(&mut self, slot: Slot, site: &SiteName) -> usize {
-        let number = self.links.iter().rposition(|link| link.site == *site).unwrap_or(self.links.len());
+        let number = self
+            .links
+            .iter()
+            .rposition(|link| link.site == *site)
+            .unwrap_or(self.links.len());
         if number == self.links.len() {
-            self.links.push(SiteLink { site: site.clone(), is_cut: false, repaired_at: None });
+            self.links.push(SiteLink {
+                site: site.clone(),
+                is_cut: false,
+                repaired_at: None,
+            });
         }
-        self.of_slots.resize(self.of_slots.len().max(slot.index() + 1), None);
+        self.of_slots
+            .resize(self.of_slots.len().max(slot.index() + 1), None);
         self.of_slots[slot.index()] = Some(number);
         number
     }
@@ -38,7 +47,8 @@ impl SiteLinks {
 
     /// Returns whether two nodes have the same site.
     pub fn are_together(&self, one: Slot, other: Slot) -> bool {
-        self.number_of(one).is_some_and(|number| self.number_of(other) == Some(number))
+        self.number_of(one)
+            .is_some_and(|number| self.number_of(other) == Some(number))
     }
 
     /// Cuts or repairs the link of the site in which a node is.
@@ -52,7 +62,11 @@ impl SiteLinks {
 
     fn between(&self, one: Slot, other: Slot) -> impl Iterator<Item = &SiteLink> {
         let numbers = [one, other].map(|slot| self.number_of(slot));
-        numbers.into_iter().flatten().filter(move |_| numbers[0] != numbers[1]).map(|number| &self.links[number])
+        numbers
+            .into_iter()
+            .flatten()
+            .filter(move |_| numbers[0] != numbers[1])
+            .map(|number| &self.links[number])
     }
 
     /// Returns whether a link between two nodes is cut.
@@ -62,6 +76,8 @@ impl SiteLinks {
 
     /// Returns when a link between two nodes was last repaired.
     pub fn repaired_at(&self, one: Slot, other: Slot) -> Option<Time> {
-        self.between(one, other).filter_map(|link| link.repaired_at).max()
+        self.between(one, other)
+            .filter_map(|link| link.repaired_at)
+            .max()
     }
 }

@@ -25,7 +25,9 @@ impl RunCost {
     pub fn after(real: Duration) -> Self {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let peak_kib = line.and_then(|rest| rest.trim().trim_end_matches("kB").trim().parse().ok()).unwrap_or(0);
+        let peak_kib = line
+            .and_then(|rest| rest.trim().trim_end_matches("kB").trim().parse().ok())
+            .unwrap_or(0);
         RunCost { real, peak_kib }
     }
 
@@ -43,33 +45,73 @@ impl RunCost {
 /// Returns the summary of one run as text, with a final line break.
 pub fn text(result: &RunResult, cost: RunCost) -> String {
     let options = &result.options;
-    let mut out =
-        format!("seed {}: {} nodes, scenario {}, faults {}\n", options.seed, options.nodes, options.scenario.name(), options.faults.name());
-    row(&mut out, "members", &format!("{} at the end", result.members));
+    let mut out = format!(
+        "seed {}: {} nodes, scenario {}, faults {}\n",
+        options.seed,
+        options.nodes,
+        options.scenario.name(),
+        options.faults.name()
+    );
+    row(
+        &mut out,
+        "members",
+        &format!("{} at the end", result.members),
+    );
     row(&mut out, "events", &format!("{} committed", result.events));
     row(&mut out, "time", &time(result.virtual_time, cost));
-    row(&mut out, "steps", &format!("{}; {} frames dropped", result.steps, result.dropped_frames));
+    row(
+        &mut out,
+        "steps",
+        &format!("{}; {} frames dropped", result.steps, result.dropped_frames),
+    );
     incidents_rows(&mut out, &result.incidents);
     if result.checked_region_replies > 0 {
-        row(&mut out, "region", &format!("{} answers checked", result.checked_region_replies));
+        row(
+            &mut out,
+            "region",
+            &format!("{} answers checked", result.checked_region_replies),
+        );
     }
     if !result.run_targets.is_empty() {
-        let counts: Vec<String> = result.run_targets.iter().map(|(state, count)| format!("{count} {state}")).collect();
+        let counts: Vec<String> = result
+            .run_targets
+            .iter()
+            .map(|(state, count)| format!("{count} {state}"))
+            .collect();
         row(&mut out, "targets", &counts.join(", "));
     }
     if result.run_messages > 0 {
-        row(&mut out, "runs", &format!("the leader sent at most {} messages until all targets had taken one", result.run_messages));
+        row(
+            &mut out,
+            "runs",
+            &format!(
+                "the leader sent at most {} messages until all targets had taken one",
+                result.run_messages
+            ),
+        );
     }
     for bytes in &result.daily_ship_bytes {
-        row(&mut out, "ship", &format!("its link carries {bytes} bytes a day"));
+        row(
+            &mut out,
+            "ship",
+            &format!("its link carries {bytes} bytes a day"),
+        );
     }
     latencies(&mut out, &result.samples);
     traffic(&mut out, &result.traffic, result.load_time, options.nodes);
     if let Some(bytes) = leader_rate(result) {
-        row(&mut out, "leader", &format!("sends {bytes:.0} bytes per second on the wire"));
+        row(
+            &mut out,
+            "leader",
+            &format!("sends {bytes:.0} bytes per second on the wire"),
+        );
     }
     for (kind, bytes, steps) in node_rates(result) {
-        row(&mut out, "cost", &format!("a {kind} sends {bytes:.0} bytes and takes {steps:.1} steps per second"));
+        row(
+            &mut out,
+            "cost",
+            &format!("a {kind} sends {bytes:.0} bytes and takes {steps:.1} steps per second"),
+        );
     }
     catch_up_sources(&mut out, result.catch_up_sources);
     resync_costs(&mut out, &result.resync_costs);
@@ -83,8 +125,15 @@ pub fn line(result: &RunResult, cost: RunCost) -> String {
         None => "ok",
         Some(_) => "VIOLATION",
     };
-    let (nodes, events, time) = (result.options.nodes, result.events, time(result.virtual_time, cost));
-    format!("seed {}: {verdict}; {nodes} nodes; {events} events; {time}; trace {}\n", result.options.seed, result.trace)
+    let (nodes, events, time) = (
+        result.options.nodes,
+        result.events,
+        time(result.virtual_time, cost),
+    );
+    format!(
+        "seed {}: {verdict}; {nodes} nodes; {events} events; {time}; trace {}\n",
+        result.options.seed, result.trace
+    )
 }
 
 /// Returns the totals of several runs with the same options, as text.
@@ -97,14 +146,33 @@ pub fn sum(results: &[RunResult], cost: RunCost) -> String {
         sent.merge(&result.traffic);
         incidents.merge(&result.incidents);
     }
-    let failed = results.iter().filter(|result| result.violation.is_some()).count();
+    let failed = results
+        .iter()
+        .filter(|result| result.violation.is_some())
+        .count();
     let mut out = format!("all {} seeds: {failed} with a violation\n", results.len());
-    row(&mut out, "events", &format!("{} committed", results.iter().map(|result| result.events).sum::<u64>()));
+    row(
+        &mut out,
+        "events",
+        &format!(
+            "{} committed",
+            results.iter().map(|result| result.events).sum::<u64>()
+        ),
+    );
     incidents_rows(&mut out, &incidents);
-    row(&mut out, "time", &time(results.iter().map(|result| result.virtual_time).sum(), cost));
+    row(
+        &mut out,
+        "time",
+        &time(results.iter().map(|result| result.virtual_time).sum(), cost),
+    );
     latencies(&mut out, &samples);
     let nodes = results.first().map_or(1, |result| result.options.nodes);
-    traffic(&mut out, &sent, results.iter().map(|result| result.load_time).sum(), nodes);
+    traffic(
+        &mut out,
+        &sent,
+        results.iter().map(|result| result.load_time).sum(),
+        nodes,
+    );
     out
 }
 
@@ -126,10 +194,19 @@ pub fn json(result: &RunResult, cost: RunCost) -> String {
         let (messages, bytes, wire) = per_node_second(count, result.load_time, options.nodes);
         json!({ "messages": messages, "bytes": bytes, "wire": wire })
     };
-    let kinds: Map<String, Value> = result.traffic.kinds().map(|(kind, count)| (kind.to_string(), rate(count))).collect();
-    let incidents: Map<String, Value> =
-        Incident::ALL.into_iter().map(|incident| (incident.key(), json!(result.incidents.of(incident)))).collect();
-    let violation = result.violation.as_ref().map(|(violation, _)| violation.to_string());
+    let kinds: Map<String, Value> = result
+        .traffic
+        .kinds()
+        .map(|(kind, count)| (kind.to_string(), rate(count)))
+        .collect();
+    let incidents: Map<String, Value> = Incident::ALL
+        .into_iter()
+        .map(|incident| (incident.key(), json!(result.incidents.of(incident))))
+        .collect();
+    let violation = result
+        .violation
+        .as_ref()
+        .map(|(violation, _)| violation.to_string());
     let object = json!({
         "seed": options.seed,
         "nodes": options.nodes,
@@ -165,9 +242,18 @@ fn row(out: &mut String, title: &str, what: &str) {
 }
 
 fn time(virtual_time: Duration, cost: RunCost) -> String {
-    let (simulated, real, speed) = (virtual_time.as_secs_f64(), cost.real.as_secs_f64(), cost.speed(virtual_time));
-    let (millis, peak) = (cost.per_virtual_second(virtual_time).as_secs_f64() * 1e3, cost.peak_kib / 1024);
-    format!("{simulated:.1} s virtual in {real:.1} s real: {speed:.1} times real time, {millis:.1} ms a second; peak memory {peak} MiB")
+    let (simulated, real, speed) = (
+        virtual_time.as_secs_f64(),
+        cost.real.as_secs_f64(),
+        cost.speed(virtual_time),
+    );
+    let (millis, peak) = (
+        cost.per_virtual_second(virtual_time).as_secs_f64() * 1e3,
+        cost.peak_kib / 1024,
+    );
+    format!(
+        "{simulated:.1} s virtual in {real:.1} s real: {speed:.1} times real time, {millis:.1} ms a second; peak memory {peak} MiB"
+    )
 }
 
 /// Writes which members sent events to nodes that had just started.
@@ -178,7 +264,9 @@ fn catch_up_sources(out: &mut String, CatchUpSources { voters, others }: CatchUp
         row(
             out,
             "new nodes",
-            &format!("received {all} events in their first seconds, {percent:.1} % of them from members that do not vote"),
+            &format!(
+                "received {all} events in their first seconds, {percent:.1} % of them from members that do not vote"
+            ),
         );
     }
 }
@@ -192,16 +280,25 @@ fn resync_costs(out: &mut String, costs: &[ResyncCost]) {
         row(
             out,
             "resync",
-            &format!("{times} times: {sent} bytes of config messages for {missing} missing bytes, {ratio:.2} times as many"),
+            &format!(
+                "{times} times: {sent} bytes of config messages for {missing} missing bytes, {ratio:.2} times as many"
+            ),
         );
     }
 }
 
 /// Writes the incidents, several kinds per row.
 fn incidents_rows(out: &mut String, incidents: &IncidentCounts) {
-    let all: Vec<String> = incidents.nonzero().map(|(incident, count)| format!("{count} {}", incident.title())).collect();
+    let all: Vec<String> = incidents
+        .nonzero()
+        .map(|(incident, count)| format!("{count} {}", incident.title()))
+        .collect();
     for (number, few) in all.chunks(6).enumerate() {
-        row(out, if number == 0 { "incidents" } else { "" }, &few.join(", "));
+        row(
+            out,
+            if number == 0 { "incidents" } else { "" },
+            &few.join(", "),
+        );
     }
 }
 
@@ -212,39 +309,78 @@ fn latencies(out: &mut String, samples: &LatencySamples) {
     }
     let expected = "writing to a string does not fail";
     let [a, b, c, d, e] = ["samples", "median", "p95", "p99", "max"];
-    writeln!(out, "  {:<30}{a:>8}{b:>11}{c:>11}{d:>11}{e:>11}", "latency, in virtual time").expect(expected);
+    writeln!(
+        out,
+        "  {:<30}{a:>8}{b:>11}{c:>11}{d:>11}{e:>11}",
+        "latency, in virtual time"
+    )
+    .expect(expected);
     for (metric, distribution) in rows {
-        let [median, p95, p99, max] = [distribution.median, distribution.p95, distribution.p99, distribution.max]
-            .map(|took| format!("{:.1} ms", took.as_secs_f64() * 1e3));
-        writeln!(out, "    {:<28}{:>8}{median:>11}{p95:>11}{p99:>11}{max:>11}", metric.title(), distribution.count).expect(expected);
+        let [median, p95, p99, max] = [
+            distribution.median,
+            distribution.p95,
+            distribution.p99,
+            distribution.max,
+        ]
+        .map(|took| format!("{:.1} ms", took.as_secs_f64() * 1e3));
+        writeln!(
+            out,
+            "    {:<28}{:>8}{median:>11}{p95:>11}{p99:>11}{max:>11}",
+            metric.title(),
+            distribution.count
+        )
+        .expect(expected);
     }
 }
 
 fn per_node_second(count: TrafficCount, time: Duration, nodes: u32) -> (f64, f64, f64) {
     let by = (f64::from(nodes) * time.as_secs_f64()).max(1e-9);
-    (count.messages as f64 / by, count.bytes as f64 / by, count.on_wire as f64 / by)
+    (
+        count.messages as f64 / by,
+        count.bytes as f64 / by,
+        count.on_wire as f64 / by,
+    )
 }
 
 /// Returns the bytes and the steps per second of one node of each kind.
 fn node_rates(result: &RunResult) -> impl Iterator<Item = (&'static str, f64, f64)> {
     result.node_costs.iter().map(|cost| {
         let seconds = (cost.nodes as f64 * result.load_time.as_secs_f64()).max(1e-9);
-        (cost.kind, cost.sent_bytes as f64 / seconds, cost.steps as f64 / seconds)
+        (
+            cost.kind,
+            cost.sent_bytes as f64 / seconds,
+            cost.steps as f64 / seconds,
+        )
     })
 }
 
 /// Returns the bytes per second that the leader sent under load.
 fn leader_rate(result: &RunResult) -> Option<f64> {
-    result.leader_sent.map(|sent| sent as f64 / result.load_time.as_secs_f64().max(1e-9))
+    result
+        .leader_sent
+        .map(|sent| sent as f64 / result.load_time.as_secs_f64().max(1e-9))
 }
 
 fn traffic(out: &mut String, traffic: &Traffic, time: Duration, nodes: u32) {
     let expected = "writing to a string does not fail";
-    writeln!(out, "  {:<30}{:>11}{:>11}{:>11}", "sent, per node and second", "messages", "bytes", "on wire").expect(expected);
+    writeln!(
+        out,
+        "  {:<30}{:>11}{:>11}{:>11}",
+        "sent, per node and second", "messages", "bytes", "on wire"
+    )
+    .expect(expected);
     let all = std::iter::once(("all".to_owned(), traffic.total()));
-    for (kind, count) in all.chain(traffic.kinds().map(|(kind, count)| (kind.to_string(), count))) {
+    for (kind, count) in all.chain(
+        traffic
+            .kinds()
+            .map(|(kind, count)| (kind.to_string(), count)),
+    ) {
         let (messages, bytes, wire) = per_node_second(count, time, nodes);
-        writeln!(out, "    {kind:<28}{messages:>11.2}{bytes:>11.1}{wire:>11.1}").expect(expected);
+        writeln!(
+            out,
+            "    {kind:<28}{messages:>11.2}{bytes:>11.1}{wire:>11.1}"
+        )
+        .expect(expected);
     }
 }
 
@@ -257,9 +393,20 @@ mod tests {
     use crate::scenario::{Scenario, SimRunOptions};
 
     fn result() -> RunResult {
-        let options = SimRunOptions { nodes: 48, seed: 7, duration: None, scenario: Scenario::Crash, faults: FaultLevel::Lan };
+        let options = SimRunOptions {
+            nodes: 48,
+            seed: 7,
+            duration: None,
+            scenario: Scenario::Crash,
+            faults: FaultLevel::Lan,
+        };
         let mut samples = LatencySamples::default();
-        (1..=200).for_each(|count| samples.add(LatencyMetric::RemovedFromDns, Duration::from_millis(10 * count)));
+        (1..=200).for_each(|count| {
+            samples.add(
+                LatencyMetric::RemovedFromDns,
+                Duration::from_millis(10 * count),
+            )
+        });
         RunResult {
             options,
             trace: "00ff".to_owned(),
@@ -285,26 +432,51 @@ mod tests {
         }
     }
 
-    const COST: RunCost = RunCost { real: Duration::from_secs(10), peak_kib: 50 << 10 };
+    const COST: RunCost = RunCost {
+        real: Duration::from_secs(10),
+        peak_kib: 50 << 10,
+    };
 
     #[test]
     fn the_summary_lists_speed_incidents_and_latencies() {
         let text = text(&result(), COST);
-        assert!(text.contains("seed 7: 48 nodes, scenario crash, faults lan"), "{text}");
+        assert!(
+            text.contains("seed 7: 48 nodes, scenario crash, faults lan"),
+            "{text}"
+        );
         assert!(text.contains("1000.0 s virtual in 10.0 s real: 100.0 times real time, 10.0 ms a second; peak memory 50 MiB"), "{text}");
         assert!(text.contains("  incidents 200 crashes\n"), "{text}");
-        assert!(text.contains("crash to removed from DNS        200  1000.0 ms  1900.0 ms  1980.0 ms  2000.0 ms"), "{text}");
+        assert!(
+            text.contains(
+                "crash to removed from DNS        200  1000.0 ms  1900.0 ms  1980.0 ms  2000.0 ms"
+            ),
+            "{text}"
+        );
     }
 
     #[test]
     fn the_json_of_a_failed_run_contains_the_violation_and_the_replay_command() {
         let node = hivemind_core::ids::NodeName::new("dns1").expect("a valid name");
-        let violation =
-            Violation { invariant: Invariant::S4, node, other_node: None, time: Default::default(), details: "it went back".to_owned() };
-        let failed = RunResult { violation: Some((violation, Vec::new())), ..result() };
+        let violation = Violation {
+            invariant: Invariant::S4,
+            node,
+            other_node: None,
+            time: Default::default(),
+            details: "it went back".to_owned(),
+        };
+        let failed = RunResult {
+            violation: Some((violation, Vec::new())),
+            ..result()
+        };
         let object: Value = serde_json::from_str(&json(&failed, COST)).expect("an object");
-        assert_eq!(object["violation"], "S4 violated at 0.000000s by dns1: it went back");
-        assert_eq!(object["replay"], "hivemind-sim --nodes 48 --seed 7 --scenario crash --faults lan");
+        assert_eq!(
+            object["violation"],
+            "S4 violated at 0.000000s by dns1: it went back"
+        );
+        assert_eq!(
+            object["replay"],
+            "hivemind-sim --nodes 48 --seed 7 --scenario crash --faults lan"
+        );
         assert_eq!(object["incidents"]["crashes"], 200);
         assert_eq!(object["latencies"]["removed_from_dns"]["count"], 200);
     }

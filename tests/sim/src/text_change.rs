@@ -15,7 +15,11 @@ pub struct TextChange {
 impl TextChange {
     /// The text after the change.
     pub fn result(&self) -> String {
-        format!("{}{}", &self.text[..self.text.len() - 1], char::from(self.letter))
+        format!(
+            "{}{}",
+            &self.text[..self.text.len() - 1],
+            char::from(self.letter)
+        )
     }
 
     /// Changes the text in these bytes.

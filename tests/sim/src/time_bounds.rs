@@ -25,7 +25,10 @@ pub struct TimeBounds<'a> {
 impl<'a> TimeBounds<'a> {
     /// Creates the limits for a cluster of `nodes` nodes, dead ones included.
     pub fn new(settings: &'a Settings, nodes: usize) -> Self {
-        TimeBounds { settings, nodes: u32::try_from(nodes).expect("a cluster has fewer than 2^32 nodes") }
+        TimeBounds {
+            settings,
+            nodes: u32::try_from(nodes).expect("a cluster has fewer than 2^32 nodes"),
+        }
     }
 
     /// Time until all voters follow one leader.
@@ -36,7 +39,9 @@ impl<'a> TimeBounds<'a> {
     /// Longest duration of one election.
     fn election(&self) -> Duration {
         let raft = &self.settings.raft;
-        raft.tick * u32::try_from(2 * raft.election_ticks).expect("an election takes fewer than 2^31 ticks")
+        raft.tick
+            * u32::try_from(2 * raft.election_ticks)
+                .expect("an election takes fewer than 2^31 ticks")
     }
 
     /// Time until a process that is not a member is admitted.
@@ -47,7 +52,8 @@ impl<'a> TimeBounds<'a> {
     /// Time until a node that learns of a new event has applied it.
     pub fn catch_up(&self) -> Duration {
         let events = &self.settings.events;
-        (events.pull_jitter + events.pull_timeout) * REQUEST_ATTEMPTS + self.settings.control.degraded_after
+        (events.pull_jitter + events.pull_timeout) * REQUEST_ATTEMPTS
+            + self.settings.control.degraded_after
     }
 
     /// L1: time until every running node is a member, has applied the last event, and trusts its view.
@@ -69,13 +75,18 @@ impl<'a> TimeBounds<'a> {
         let membership = &self.settings.membership;
         let probes = membership.probe_period * self.neighborhood();
         let confirmed = membership.confirm_interval * (membership.confirm_pings + 1);
-        probes + membership.suspicion_timeout + confirmed + membership.failure_report_interval + self.settings.control.failure_report_window
+        probes
+            + membership.suspicion_timeout
+            + confirmed
+            + membership.failure_report_interval
+            + self.settings.control.failure_report_window
     }
 
     /// L2: time until crashed members are removed and all others reach each other.
     pub fn removal(&self) -> Duration {
         let control = &self.settings.control;
-        let windows = 1 + self.nodes / u32::try_from(control.max_leaves.max(1)).expect("a small number");
+        let windows =
+            1 + self.nodes / u32::try_from(control.max_leaves.max(1)).expect("a small number");
         self.position() + self.detection() * 2 + control.leave_window * windows
     }
 
@@ -112,7 +123,9 @@ impl<'a> TimeBounds<'a> {
 
     /// L4: time until such a voter is replaced, if another member can take its place.
     pub fn replacement(&self) -> Duration {
-        self.takeover() + self.settings.control.replace_after + self.settings.raft.proposal_timeout * 2
+        self.takeover()
+            + self.settings.control.replace_after
+            + self.settings.raft.proposal_timeout * 2
     }
 
     /// The largest number of nodes that probe each other.
@@ -151,9 +164,14 @@ mod tests {
                 let row = text
                     .lines()
                     .find(|line| line.starts_with(&format!("| {name} |")))
-                    .unwrap_or_else(|| panic!("docs/internals/simulator-time-limits.md has no row {name}"));
+                    .unwrap_or_else(|| {
+                        panic!("docs/internals/simulator-time-limits.md has no row {name}")
+                    });
                 let figure = format!("{nodes}: {} s", bound.as_millis() as f64 / 1_000.0);
-                assert!(row.contains(&figure), "{name} should be {figure} in docs/internals/simulator-time-limits.md, found: {row}");
+                assert!(
+                    row.contains(&figure),
+                    "{name} should be {figure} in docs/internals/simulator-time-limits.md, found: {row}"
+                );
             }
         }
     }
@@ -164,7 +182,14 @@ mod tests {
         slower.raft.proposal_timeout *= 2;
         slower.membership.probe_period *= 2;
         let (bounds, longer) = (TimeBounds::new(&settings, 48), TimeBounds::new(&slower, 48));
-        assert!(longer.position() > bounds.position() && longer.removal() > bounds.removal() && longer.longest() > bounds.longest());
-        assert!(TimeBounds::new(&settings, 200).removal() > bounds.removal(), "leaves are rate limited");
+        assert!(
+            longer.position() > bounds.position()
+                && longer.removal() > bounds.removal()
+                && longer.longest() > bounds.longest()
+        );
+        assert!(
+            TimeBounds::new(&settings, 200).removal() > bounds.removal(),
+            "leaves are rate limited"
+        );
     }
 }

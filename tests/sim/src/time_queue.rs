@@ -52,14 +52,23 @@ pub struct TimeQueue<T> {
 
 impl<T> Default for TimeQueue<T> {
     fn default() -> Self {
-        TimeQueue { next_number: 0, current: BinaryHeap::new(), current_slice: 0, later: BTreeMap::new() }
+        TimeQueue {
+            next_number: 0,
+            current: BinaryHeap::new(),
+            current_slice: 0,
+            later: BTreeMap::new(),
+        }
     }
 }
 
 impl<T> TimeQueue<T> {
     /// Adds an item.
     pub fn push(&mut self, at: Time, item: T) {
-        let entry = Entry { at, number: self.next_number, item };
+        let entry = Entry {
+            at,
+            number: self.next_number,
+            item,
+        };
         self.next_number += 1;
         let slice = slice(at);
         if slice <= self.current_slice {
@@ -88,7 +97,9 @@ impl<T> TimeQueue<T> {
         if !self.current.is_empty() {
             return;
         }
-        let Some((slice, entries)) = self.later.pop_first() else { return };
+        let Some((slice, entries)) = self.later.pop_first() else {
+            return;
+        };
         self.current_slice = slice;
         self.current.extend(entries);
     }
@@ -111,7 +122,9 @@ mod tests {
         for (time, item) in [(5, 'c'), (1, 'a'), (5, 'd'), (1, 'b'), (5, 'e')] {
             queue.push(at(time), item);
         }
-        let order: String = std::iter::from_fn(|| queue.pop()).map(|(_, item)| item).collect();
+        let order: String = std::iter::from_fn(|| queue.pop())
+            .map(|(_, item)| item)
+            .collect();
         assert_eq!(order, "abcde");
     }
 
@@ -122,7 +135,8 @@ mod tests {
         let mut now = Time::ZERO;
         let mut waiting = std::collections::BTreeSet::new();
         for number in 0..20_000_u64 {
-            let at = now + rng.duration_below(Duration::from_millis(if number % 7 == 0 { 500 } else { 2 }));
+            let at = now
+                + rng.duration_below(Duration::from_millis(if number % 7 == 0 { 500 } else { 2 }));
             queue.push(at, number);
             waiting.insert((at, number));
             if number % 3 != 0 {

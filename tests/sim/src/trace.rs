@@ -22,7 +22,10 @@ pub struct TraceHash {
 
 impl Default for TraceHash {
     fn default() -> Self {
-        TraceHash { low: 0x243F_6A88_85A3_08D3, high: 0x1319_8A2E_0370_7344 }
+        TraceHash {
+            low: 0x243F_6A88_85A3_08D3,
+            high: 0x1319_8A2E_0370_7344,
+        }
     }
 }
 
@@ -30,9 +33,14 @@ impl TraceHash {
     /// Adds a number.
     pub fn add_word(&mut self, word: u64) {
         // Two lanes of folded multiplication, as in wyhash (Wang Yi).
-        let product = u128::from(self.low ^ word) * u128::from(0xA076_1D64_78BD_642F_u64 ^ self.high);
+        let product =
+            u128::from(self.low ^ word) * u128::from(0xA076_1D64_78BD_642F_u64 ^ self.high);
         self.low = (product as u64) ^ ((product >> 64) as u64);
-        self.high = self.high.rotate_left(23).wrapping_add(word ^ self.low).wrapping_mul(0xE703_7ED1_A0B4_28DB);
+        self.high = self
+            .high
+            .rotate_left(23)
+            .wrapping_add(word ^ self.low)
+            .wrapping_mul(0xE703_7ED1_A0B4_28DB);
     }
 
     /// Adds bytes and their length.
@@ -43,7 +51,11 @@ impl TraceHash {
             self.add_word(u64::from_le_bytes(*word));
         }
         if !rest.is_empty() {
-            self.add_word(rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)));
+            self.add_word(
+                rest.iter()
+                    .rev()
+                    .fold(0, |word, byte| word << 8 | u64::from(*byte)),
+            );
         }
     }
 }
@@ -133,7 +145,10 @@ impl RecentTrace {
 
     /// Returns the entries as lines, the oldest first.
     pub fn text<'a>(&self, name: &NodeName, name_of: impl Fn(Slot) -> &'a NodeName) -> Vec<String> {
-        self.entries.iter().map(|(time, entry)| format!("{time:?} {name} {}", entry.text(&name_of))).collect()
+        self.entries
+            .iter()
+            .map(|(time, entry)| format!("{time:?} {name} {}", entry.text(&name_of)))
+            .collect()
     }
 }
 
@@ -147,7 +162,10 @@ pub struct FullTrace {
 impl FullTrace {
     /// An empty trace of these nodes.
     pub fn of(nodes: &[NodeName]) -> Self {
-        FullTrace { nodes: nodes.to_vec(), lines: Vec::new() }
+        FullTrace {
+            nodes: nodes.to_vec(),
+            lines: Vec::new(),
+        }
     }
 
     /// Adds a line, if the node is traced.
@@ -174,7 +192,14 @@ mod tests {
             parts.iter().for_each(|part| hash.add_bytes(part));
             hash.to_string()
         };
-        let all = [of(&[b"ab", b"c"]), of(&[b"a", b"bc"]), of(&[b"c", b"ab"]), of(&[b"abc"]), of(&[b"abc\0"]), of(&[])];
+        let all = [
+            of(&[b"ab", b"c"]),
+            of(&[b"a", b"bc"]),
+            of(&[b"c", b"ab"]),
+            of(&[b"abc"]),
+            of(&[b"abc\0"]),
+            of(&[]),
+        ];
         let distinct: std::collections::BTreeSet<_> = all.iter().collect();
         assert_eq!(distinct.len(), all.len());
         assert_eq!(of(&[b"ab", b"c"]), all[0]);

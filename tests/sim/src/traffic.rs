@@ -48,16 +48,55 @@ const NAMES: [(&str, &[&str]); 15] = [
             "new-generation",
         ],
     ),
-    ("membership", &["swim", "ping", "pong", "failure-report", "peer-sample", "keepalive", "probe-request", "not-following"]),
+    (
+        "membership",
+        &[
+            "swim",
+            "ping",
+            "pong",
+            "failure-report",
+            "peer-sample",
+            "keepalive",
+            "probe-request",
+            "not-following",
+        ],
+    ),
     ("control", RAFT_NAMES),
-    ("events", &["push", "announce", "pull", "pull-response", "compacted", "try-another-peer", "resync-request", "snapshot"]),
+    (
+        "events",
+        &[
+            "push",
+            "announce",
+            "pull",
+            "pull-response",
+            "compacted",
+            "try-another-peer",
+            "resync-request",
+            "snapshot",
+        ],
+    ),
     (
         "configs",
-        &["offer", "advertise", "stored", "compare", "in-sync", "busy", "leaf-hashes", "versions", "fetch", "batch", "seq-request"],
+        &[
+            "offer",
+            "advertise",
+            "stored",
+            "compare",
+            "in-sync",
+            "busy",
+            "leaf-hashes",
+            "versions",
+            "fetch",
+            "batch",
+            "seq-request",
+        ],
     ),
     ("problems", &["report", "request", "response", "forwarded"]),
     ("group", RAFT_NAMES),
-    ("runs", &["steps", "reports", "question", "read-output", "response"]),
+    (
+        "runs",
+        &["steps", "reports", "question", "read-output", "response"],
+    ),
     (
         "comparison",
         &[
@@ -105,7 +144,11 @@ impl MessageKind {
 impl fmt::Display for MessageKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match NAMES.get(usize::from(self.0)) {
-            Some((subsystem, variants)) => write!(f, "{subsystem}/{}", variants.get(usize::from(self.1)).unwrap_or(&"?")),
+            Some((subsystem, variants)) => write!(
+                f,
+                "{subsystem}/{}",
+                variants.get(usize::from(self.1)).unwrap_or(&"?")
+            ),
             None => f.write_str("?"),
         }
     }
@@ -157,11 +200,19 @@ pub fn wire_bytes(channel: Channel, length: usize) -> u64 {
 
 impl TrafficCount {
     fn plus(self, other: TrafficCount) -> TrafficCount {
-        TrafficCount { messages: self.messages + other.messages, bytes: self.bytes + other.bytes, on_wire: self.on_wire + other.on_wire }
+        TrafficCount {
+            messages: self.messages + other.messages,
+            bytes: self.bytes + other.bytes,
+            on_wire: self.on_wire + other.on_wire,
+        }
     }
 
     fn minus(self, other: TrafficCount) -> TrafficCount {
-        TrafficCount { messages: self.messages - other.messages, bytes: self.bytes - other.bytes, on_wire: self.on_wire - other.on_wire }
+        TrafficCount {
+            messages: self.messages - other.messages,
+            bytes: self.bytes - other.bytes,
+            on_wire: self.on_wire - other.on_wire,
+        }
     }
 }
 
@@ -169,17 +220,26 @@ impl Traffic {
     /// Counts one message.
     pub fn count(&mut self, kind: MessageKind, channel: Channel, bytes: usize) {
         let count = self.kinds.entry(kind).or_default();
-        *count = count.plus(TrafficCount { messages: 1, bytes: bytes as u64, on_wire: wire_bytes(channel, bytes) });
+        *count = count.plus(TrafficCount {
+            messages: 1,
+            bytes: bytes as u64,
+            on_wire: wire_bytes(channel, bytes),
+        });
     }
 
     /// Returns the total over all kinds.
     pub fn total(&self) -> TrafficCount {
-        self.kinds.values().fold(TrafficCount::default(), |sum, count| sum.plus(*count))
+        self.kinds
+            .values()
+            .fold(TrafficCount::default(), |sum, count| sum.plus(*count))
     }
 
     /// Returns the frame bytes of all config messages.
     pub fn config_bytes(&self) -> u64 {
-        self.kinds().filter(|(kind, _)| kind.0 == CONFIGS).map(|(_, count)| count.bytes).sum()
+        self.kinds()
+            .filter(|(kind, _)| kind.0 == CONFIGS)
+            .map(|(_, count)| count.bytes)
+            .sum()
     }
 
     /// Returns the count of each kind.
@@ -189,8 +249,16 @@ impl Traffic {
 
     /// Returns the traffic since `before`, an earlier copy.
     pub fn since(&self, before: &Traffic) -> Traffic {
-        let less = |kind: MessageKind, count: TrafficCount| count.minus(before.kinds.get(&kind).copied().unwrap_or_default());
-        Traffic { kinds: self.kinds().map(|(kind, count)| (kind, less(kind, count))).filter(|(_, count)| count.messages > 0).collect() }
+        let less = |kind: MessageKind, count: TrafficCount| {
+            count.minus(before.kinds.get(&kind).copied().unwrap_or_default())
+        };
+        Traffic {
+            kinds: self
+                .kinds()
+                .map(|(kind, count)| (kind, less(kind, count)))
+                .filter(|(_, count)| count.messages > 0)
+                .collect(),
+        }
     }
 
     /// Adds the traffic of another run.
@@ -207,8 +275,8 @@ mod tests {
     use hivemind_core::frame::{Frame, LeaderHeartbeat};
     use hivemind_core::ids::{BootNonce, ClusterId, Digest256, Epoch, Index, NodeId, ProposalId};
     use hivemind_core::message::{
-        AdmissionMessage, ConfigsMessage, ControlMessage, EventsMessage, GroupMessage, MembershipMessage, Message, ProblemsMessage,
-        ResumeResponse, SnapshotChunkRequest,
+        AdmissionMessage, ConfigsMessage, ControlMessage, EventsMessage, GroupMessage,
+        MembershipMessage, Message, ProblemsMessage, ResumeResponse, SnapshotChunkRequest,
     };
     use hivemind_core::regions::GLOBAL;
 
@@ -217,7 +285,11 @@ mod tests {
     fn kind_of(message: Message) -> String {
         let header = Header {
             cluster: Some(ClusterId(7)),
-            epoch: Epoch { generation: 1, number: 0, tag: u64::MAX },
+            epoch: Epoch {
+                generation: 1,
+                number: 0,
+                tag: u64::MAX,
+            },
             from: NodeId::new(1, 300),
             boot: BootNonce::new(1, 9),
             index: Index(70_000),
@@ -225,7 +297,8 @@ mod tests {
             leader_heartbeat: LeaderHeartbeat { term: 1, count: 2 },
             clock: 0,
         };
-        let (read, kind) = read_frame_kind(&Frame { header, message }.encode()).expect("our own frame");
+        let (read, kind) =
+            read_frame_kind(&Frame { header, message }.encode()).expect("our own frame");
         assert_eq!(read, header);
         kind.to_string()
     }
@@ -233,21 +306,71 @@ mod tests {
     #[test]
     fn the_message_kind_is_read_from_the_frame() {
         assert_eq!(
-            kind_of(Message::Admission(AdmissionMessage::ResumeResponse { node: NodeId::NONE, answer: ResumeResponse::NotAMember })),
+            kind_of(Message::Admission(AdmissionMessage::ResumeResponse {
+                node: NodeId::NONE,
+                answer: ResumeResponse::NotAMember
+            })),
             "admission/resume-response"
         );
-        assert_eq!(kind_of(Message::Membership(MembershipMessage::FailureReport(Default::default()))), "membership/failure-report");
-        assert_eq!(kind_of(Message::Control(ControlMessage::Raft(bytes::Bytes::from_static(b"x")))), "control/raft");
-        assert_eq!(kind_of(Message::Events(EventsMessage::ResyncRequest)), "events/resync-request");
+        assert_eq!(
+            kind_of(Message::Membership(MembershipMessage::FailureReport(
+                Default::default()
+            ))),
+            "membership/failure-report"
+        );
+        assert_eq!(
+            kind_of(Message::Control(ControlMessage::Raft(
+                bytes::Bytes::from_static(b"x")
+            ))),
+            "control/raft"
+        );
+        assert_eq!(
+            kind_of(Message::Events(EventsMessage::ResyncRequest)),
+            "events/resync-request"
+        );
         // The last kind of each enum, so that a new variant in between fails here.
-        assert_eq!(kind_of(Message::Admission(AdmissionMessage::GrantExpired { nonce: 1 })), "admission/grant-expired");
-        assert_eq!(kind_of(Message::Membership(MembershipMessage::NotFollowing { nodes: vec![] })), "membership/not-following");
-        assert_eq!(kind_of(Message::Configs(ConfigsMessage::SeqRequest)), "configs/seq-request");
-        assert_eq!(kind_of(Message::Problems(ProblemsMessage::Response(vec![]))), "problems/response");
-        let id = ProposalId { node: NodeId::NONE, boot: BootNonce::new(1, 9), counter: 1 };
+        assert_eq!(
+            kind_of(Message::Admission(AdmissionMessage::GrantExpired {
+                nonce: 1
+            })),
+            "admission/grant-expired"
+        );
+        assert_eq!(
+            kind_of(Message::Membership(MembershipMessage::NotFollowing {
+                nodes: vec![]
+            })),
+            "membership/not-following"
+        );
+        assert_eq!(
+            kind_of(Message::Configs(ConfigsMessage::SeqRequest)),
+            "configs/seq-request"
+        );
+        assert_eq!(
+            kind_of(Message::Problems(ProblemsMessage::Response(vec![]))),
+            "problems/response"
+        );
+        let id = ProposalId {
+            node: NodeId::NONE,
+            boot: BootNonce::new(1, 9),
+            counter: 1,
+        };
         let answer = GroupMessage::Answer { id, answer: None };
-        assert_eq!(kind_of(Message::Group { group: GLOBAL, message: answer }), "group/answer");
-        let request = SnapshotChunkRequest { digest: Digest256([0; 32]), offset: 0 };
-        assert_eq!(kind_of(Message::Control(ControlMessage::SnapshotChunkRequest(request))), "control/snapshot-chunk-request");
+        assert_eq!(
+            kind_of(Message::Group {
+                group: GLOBAL,
+                message: answer
+            }),
+            "group/answer"
+        );
+        let request = SnapshotChunkRequest {
+            digest: Digest256([0; 32]),
+            offset: 0,
+        };
+        assert_eq!(
+            kind_of(Message::Control(ControlMessage::SnapshotChunkRequest(
+                request
+            ))),
+            "control/snapshot-chunk-request"
+        );
     }
 }

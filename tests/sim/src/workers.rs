@@ -49,7 +49,10 @@ impl SimWorkers {
 
     /// Ends the task of a group.
     pub fn finish(&self, group: GroupId) {
-        self.tasks().by_group.entry(group).and_modify(|(_, has_ended)| *has_ended = true);
+        self.tasks()
+            .by_group
+            .entry(group)
+            .and_modify(|(_, has_ended)| *has_ended = true);
     }
 }
 
@@ -67,11 +70,19 @@ impl Workers for SimWorkers {
     }
 
     fn has_finished(&self, group: GroupId) -> bool {
-        self.tasks().by_group.get(&group).is_none_or(|(_, has_ended)| *has_ended)
+        self.tasks()
+            .by_group
+            .get(&group)
+            .is_none_or(|(_, has_ended)| *has_ended)
     }
 
     fn take(&self, group: GroupId) -> Box<Task> {
-        let mut task = self.tasks().by_group.get_mut(&group).and_then(|(task, _)| task.take()).expect("the machine has started a task");
+        let mut task = self
+            .tasks()
+            .by_group
+            .get_mut(&group)
+            .and_then(|(task, _)| task.take())
+            .expect("the machine has started a task");
         task.run();
         task
     }

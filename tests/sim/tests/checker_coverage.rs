@@ -18,7 +18,16 @@ fn runs_without_a_bug_have_no_violation_although_much_was_checked() {
         completed += run.world.linearizability().completed();
         region_replies += run.world.checked_region_replies();
     }
-    assert!(fenced > share(SEEDS), "only {fenced} frames came from below the floor");
-    assert!(completed > share(SEEDS) * 100, "only {completed} client requests were completed");
-    assert!(region_replies > share(SEEDS) * 500, "only {region_replies} replies of the region were checked");
+    assert!(
+        fenced > share(SEEDS),
+        "only {fenced} frames came from below the floor"
+    );
+    assert!(
+        completed > share(SEEDS) * 100,
+        "only {completed} client requests were completed"
+    );
+    assert!(
+        region_replies > share(SEEDS) * 500,
+        "only {region_replies} replies of the region were checked"
+    );
 }

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, Revision, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, Revision, StreamConfig, StreamName,
+    Subject,
+};
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_records::internal::{Query, Ticket, Turn, Wanted, wire};
 use hivemind_sim::checkers::{RegionReply, RegionRequest};
@@ -26,12 +29,21 @@ fn key() -> Subject {
 }
 
 fn write(record: NewRecord) -> RegionCommand {
-    RegionCommand::Write { stream: table(), records: vec![record], author: "simulated".into(), batch: None }
+    RegionCommand::Write {
+        stream: table(),
+        records: vec![record],
+        author: "simulated".into(),
+        batch: None,
+    }
 }
 
 /// Each attempt has its own number.
 fn take(number: usize, lifetime_ms: Option<u64>) -> RegionCommand {
-    write(NewRecord { expected: Some(Revision(0)), lifetime_ms, ..NewRecord::new(key(), format!("attempt {number:020}").into()) })
+    write(NewRecord {
+        expected: Some(Revision(0)),
+        lifetime_ms,
+        ..NewRecord::new(key(), format!("attempt {number:020}").into())
+    })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,15 +76,39 @@ impl Scene {
     fn new(count: usize, lifetime_ms: Option<u64>) -> Self {
         let mut cluster = healthy_cluster(62);
         let is_ready = |cluster: &SimCluster| {
-            let has_voters = cluster.world().region_voters().is_some_and(|(voters, _)| voters.len() == 3);
-            has_voters && cluster.views().values().all(|view| view.cluster_state.has_feature(V0_1_3))
+            let has_voters = cluster
+                .world()
+                .region_voters()
+                .is_some_and(|(voters, _)| voters.len() == 3);
+            has_voters
+                && cluster
+                    .views()
+                    .values()
+                    .all(|view| view.cluster_state.has_feature(V0_1_3))
         };
-        cluster.wait("the region has lines", TIMEOUT, is_ready).expect("all nodes support them");
-        let create = RegionCommand::ConfigureStream { stream: table(), config: StreamConfig::table(), is_new: true };
-        cluster.change_region("web1", create).expect("the table exists now");
-        assert!(matches!(cluster.change_region("web1", take(0, lifetime_ms)), Ok(RegionResult::Written { .. })));
+        cluster
+            .wait("the region has lines", TIMEOUT, is_ready)
+            .expect("all nodes support them");
+        let create = RegionCommand::ConfigureStream {
+            stream: table(),
+            config: StreamConfig::table(),
+            is_new: true,
+        };
+        cluster
+            .change_region("web1", create)
+            .expect("the table exists now");
+        assert!(matches!(
+            cluster.change_region("web1", take(0, lifetime_ms)),
+            Ok(RegionResult::Written { .. })
+        ));
 
-        let mut scene = Scene { cluster, waiters: Vec::new(), turns: Vec::new(), proposals: 0, queries: 0 };
+        let mut scene = Scene {
+            cluster,
+            waiters: Vec::new(),
+            turns: Vec::new(),
+            proposals: 0,
+            queries: 0,
+        };
         for number in 0..count {
             scene.arrive();
             scene.run_until(|scene| scene.waiters[number].ticket.is_some());
@@ -83,18 +119,31 @@ impl Scene {
     fn arrive(&mut self) {
         let nodes = self.cluster.world().nodes();
         let slot = nodes[self.waiters.len() % nodes.len()].slot;
-        self.waiters.push(Waiter { slot, state: State::Waiting, ticket: None, pending: None });
+        self.waiters.push(Waiter {
+            slot,
+            state: State::Waiting,
+            ticket: None,
+            pending: None,
+        });
     }
 
     fn release(&mut self) {
-        assert!(matches!(self.cluster.change_region("web1", write(NewRecord::deletion(key()))), Ok(RegionResult::Written { .. })));
+        assert!(matches!(
+            self.cluster
+                .change_region("web1", write(NewRecord::deletion(key()))),
+            Ok(RegionResult::Written { .. })
+        ));
     }
 
     /// Returns the time that it took.
     fn run_until(&mut self, is_met: impl Fn(&Scene) -> bool) -> Duration {
         let start = self.cluster.now();
         while !is_met(self) {
-            assert!(self.cluster.now().since(start) < TIMEOUT, "the line is stuck after {:?}", self.turns);
+            assert!(
+                self.cluster.now().since(start) < TIMEOUT,
+                "the line is stuck after {:?}",
+                self.turns
+            );
             for number in 0..self.waiters.len() {
                 self.take_reply(number);
                 self.send_request(number);
@@ -110,28 +159,56 @@ impl Scene {
     }
 
     fn finish(&mut self) {
-        self.run_until(|scene| scene.waiters.iter().all(|waiter| waiter.state == State::Gone));
+        self.run_until(|scene| {
+            scene
+                .waiters
+                .iter()
+                .all(|waiter| waiter.state == State::Gone)
+        });
     }
 
     fn query(&self, number: usize) -> Query {
         let ticket = self.waiters[number].ticket;
-        Query::AwaitTurn { wanted: Wanted::Key { table: table(), key: key() }, waiter: number as u128, ticket, wait: ticket.is_some() }
+        Query::AwaitTurn {
+            wanted: Wanted::Key {
+                table: table(),
+                key: key(),
+            },
+            waiter: number as u128,
+            ticket,
+            wait: ticket.is_some(),
+        }
     }
 
     fn take_reply(&mut self, number: usize) {
-        let Some(request) = self.waiters[number].pending else { return };
-        let Some(reply) = self.cluster.world_mut().take_reply(request) else { return };
+        let Some(request) = self.waiters[number].pending else {
+            return;
+        };
+        let Some(reply) = self.cluster.world_mut().take_reply(request) else {
+            return;
+        };
         let query = self.query(number);
         let waiter = &mut self.waiters[number];
         waiter.pending = None;
         waiter.state = match (waiter.state, &reply) {
             (State::Waiting, Reply::GroupAnswer(Some(answer))) => {
-                let reply = wire::decode_answer(&query, answer).expect("an answer decodes").expect("no refusal");
+                let reply = wire::decode_answer(&query, answer)
+                    .expect("an answer decodes")
+                    .expect("no refusal");
                 let turn: Turn = reply.decode().expect("a turn");
                 waiter.ticket = Some(turn.ticket);
-                if turn.has_come { State::Taking } else { State::Waiting }
+                if turn.has_come {
+                    State::Taking
+                } else {
+                    State::Waiting
+                }
             }
-            (State::Taking, _) if matches!(RegionReply::of(&reply), RegionReply::Result(RegionResult::Written { .. })) => {
+            (State::Taking, _)
+                if matches!(
+                    RegionReply::of(&reply),
+                    RegionReply::Result(RegionResult::Written { .. })
+                ) =>
+            {
                 self.turns.push(number);
                 State::Releasing
             }
@@ -141,7 +218,15 @@ impl Scene {
     }
 
     fn send_request(&mut self, number: usize) {
-        let Waiter { slot, state, pending: None, .. } = self.waiters[number] else { return };
+        let Waiter {
+            slot,
+            state,
+            pending: None,
+            ..
+        } = self.waiters[number]
+        else {
+            return;
+        };
         let sent = match state {
             State::Waiting => {
                 self.queries += 1;
@@ -150,8 +235,14 @@ impl Scene {
             }
             State::Taking | State::Releasing => {
                 self.proposals += 1;
-                let command = if state == State::Taking { take(self.proposals, None) } else { write(NewRecord::deletion(key())) };
-                self.cluster.world_mut().send_region_request(slot, RegionRequest::Change(command))
+                let command = if state == State::Taking {
+                    take(self.proposals, None)
+                } else {
+                    write(NewRecord::deletion(key()))
+                };
+                self.cluster
+                    .world_mut()
+                    .send_region_request(slot, RegionRequest::Change(command))
             }
             State::Gone => return,
         };
@@ -163,7 +254,10 @@ impl Scene {
 fn each_of_200_waiters_writes_twice_and_in_the_order_of_arrival() {
     let mut scene = Scene::new(200, None);
     scene.run_for(Duration::from_secs(5));
-    assert_eq!(scene.proposals, 0, "no waiter is called while the lock is held");
+    assert_eq!(
+        scene.proposals, 0,
+        "no waiter is called while the lock is held"
+    );
     scene.queries = 0;
     scene.release();
     // This one finds the lock free.
@@ -204,7 +298,10 @@ fn waiters_keep_their_order_if_the_leader_dies() {
 
 #[test]
 fn waiters_that_go_without_a_word_delay_the_next_only_briefly() {
-    for (gone, limit) in [(1, Duration::from_millis(500)), (100, Duration::from_secs(3))] {
+    for (gone, limit) in [
+        (1, Duration::from_millis(500)),
+        (100, Duration::from_secs(3)),
+    ] {
         let mut scene = Scene::new(gone + 1, None);
         for waiter in &mut scene.waiters[..gone] {
             waiter.state = State::Gone;
@@ -219,7 +316,12 @@ fn waiters_that_go_without_a_word_delay_the_next_only_briefly() {
 fn a_program_that_ignores_the_line_gets_a_free_lock_and_costs_no_waiter_its_place() {
     let mut scene = Scene::new(3, None);
     scene.release();
-    assert!(matches!(scene.cluster.change_region("web1", take(usize::MAX, Some(1_000))), Ok(RegionResult::Written { .. })));
+    assert!(matches!(
+        scene
+            .cluster
+            .change_region("web1", take(usize::MAX, Some(1_000))),
+        Ok(RegionResult::Written { .. })
+    ));
     scene.finish();
     assert_eq!(scene.turns, [0, 1, 2]);
 }

@@ -8,15 +8,30 @@ use hivemind_sim::latency_samples::LatencyMetric;
 use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
 
 fn passing(scenario: Scenario, nodes: u32, seconds: Option<u64>) -> RunResult {
-    let options = SimRunOptions { nodes, seed: 1, duration: seconds.map(Duration::from_secs), scenario, faults: FaultLevel::None };
+    let options = SimRunOptions {
+        nodes,
+        seed: 1,
+        duration: seconds.map(Duration::from_secs),
+        scenario,
+        faults: FaultLevel::None,
+    };
     let result = run(options, &mut |_| {});
-    assert_eq!((&result.violation, result.members), (&None, nodes as usize), "{}", options.replay_command());
+    assert_eq!(
+        (&result.violation, result.members),
+        (&None, nodes as usize),
+        "{}",
+        options.replay_command()
+    );
     result
 }
 
 /// The median and the maximum, in milliseconds.
 fn millis(result: &RunResult, wanted: LatencyMetric) -> (u128, u128) {
-    let (_, found) = result.samples.distributions().find(|(metric, _)| *metric == wanted).expect("the scenario measures it");
+    let (_, found) = result
+        .samples
+        .distributions()
+        .find(|(metric, _)| *metric == wanted)
+        .expect("the scenario measures it");
     (found.median.as_millis(), found.max.as_millis())
 }
 
@@ -26,8 +41,16 @@ fn all_nodes_can_act_at_once() {
         (Scenario::Event, LatencyMetric::EventAppliedByMost, 500),
         (Scenario::MassStart, LatencyMetric::Healthy, 5_000),
         (Scenario::MassJoin, LatencyMetric::Healthy, 5_000),
-        (Scenario::MassPublish, LatencyMetric::AllConfigsActive, 5_000),
-        (Scenario::MassCrash, LatencyMetric::AppliedAfter90PercentCrash, 60_000),
+        (
+            Scenario::MassPublish,
+            LatencyMetric::AllConfigsActive,
+            5_000,
+        ),
+        (
+            Scenario::MassCrash,
+            LatencyMetric::AppliedAfter90PercentCrash,
+            60_000,
+        ),
     ] {
         let took = millis(&passing(scenario, 100, None), metric).1;
         assert!(took <= limit, "{scenario:?}: {took} ms");
@@ -37,20 +60,38 @@ fn all_nodes_can_act_at_once() {
 #[test]
 fn in_a_partition_neighborhoods_take_turns_with_reports_and_removals_go_on() {
     let result = passing(Scenario::Halves, 520, Some(45));
-    let (_, reports) = result.traffic.kinds().find(|(kind, _)| kind.to_string() == "membership/failure-report").unwrap();
-    assert!(reports.messages < 520 * 45 * 5, "without turns, each node sends more than six a second: {reports:?}");
+    let (_, reports) = result
+        .traffic
+        .kinds()
+        .find(|(kind, _)| kind.to_string() == "membership/failure-report")
+        .unwrap();
+    assert!(
+        reports.messages < 520 * 45 * 5,
+        "without turns, each node sends more than six a second: {reports:?}"
+    );
     assert!(result.incidents.of(Incident::Leave) >= 32);
     assert!(millis(&result, LatencyMetric::Healthy).1 <= 10_000);
 }
 
 #[test]
 fn only_crashed_hosts_behind_nat_are_removed() {
-    assert_eq!(passing(Scenario::Nat, 60, None).incidents.of(Incident::Leave), 3);
+    assert_eq!(
+        passing(Scenario::Nat, 60, None)
+            .incidents
+            .of(Incident::Leave),
+        3
+    );
 }
 
 #[test]
 fn a_crashed_host_is_gone_from_dns_within_three_seconds_at_the_median() {
-    assert!(millis(&passing(Scenario::Crash, 12, None), LatencyMetric::RemovedFromDns).0 <= 3_000);
+    assert!(
+        millis(
+            &passing(Scenario::Crash, 12, None),
+            LatencyMetric::RemovedFromDns
+        )
+        .0 <= 3_000
+    );
 }
 
 #[test]
@@ -59,19 +100,44 @@ fn sites_and_ships_work_by_themselves_and_no_host_is_removed() {
     assert!(millis(&sites, LatencyMetric::RemovedFromDns).1 <= 5_000);
     let voyage = passing(Scenario::Voyage, 8, None);
     assert!(voyage.incidents.of(Incident::EpochAdvance) > 0);
-    assert_eq!([sites, voyage].map(|result| result.incidents.of(Incident::Leave)), [0, 0]);
+    assert_eq!(
+        [sites, voyage].map(|result| result.incidents.of(Incident::Leave)),
+        [0, 0]
+    );
 }
 
 #[test]
 fn a_ship_stays_within_its_budget_beside_a_busy_fleet() {
     let scenario = Scenario::BusyFleet;
-    let options = SimRunOptions { nodes: scenario.nodes(1), seed: 1, duration: None, scenario, faults: FaultLevel::None };
-    assert_eq!(run(options, &mut |_| {}).violation, None, "{}", options.replay_command());
+    let options = SimRunOptions {
+        nodes: scenario.nodes(1),
+        seed: 1,
+        duration: None,
+        scenario,
+        faults: FaultLevel::None,
+    };
+    assert_eq!(
+        run(options, &mut |_| {}).violation,
+        None,
+        "{}",
+        options.replay_command()
+    );
 }
 
 #[test]
 fn large_events_cross_a_link_that_comes_and_goes() {
     let scenario = Scenario::Pieces;
-    let options = SimRunOptions { nodes: scenario.nodes(1), seed: 1, duration: None, scenario, faults: FaultLevel::None };
-    assert_eq!(run(options, &mut |_| {}).violation, None, "{}", options.replay_command());
+    let options = SimRunOptions {
+        nodes: scenario.nodes(1),
+        seed: 1,
+        duration: None,
+        scenario,
+        faults: FaultLevel::None,
+    };
+    assert_eq!(
+        run(options, &mut |_| {}).violation,
+        None,
+        "{}",
+        options.replay_command()
+    );
 }

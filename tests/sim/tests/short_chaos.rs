@@ -42,22 +42,47 @@ impl ShortChaos<'_> {
     /// Creates the cluster of a seed, without running processes.
     pub(crate) fn new(seed: u64, settings: Settings) -> Self {
         let mut rng = Rng::new(seed ^ 0x5707_1100_0000_0000);
-        let mut profile = if rng.below(2) == 0 { FaultLevel::Lan.profile() } else { FaultProfile::default() };
+        let mut profile = if rng.below(2) == 0 {
+            FaultLevel::Lan.profile()
+        } else {
+            FaultProfile::default()
+        };
         if rng.below(2) == 0 {
             profile.max_write_time = Duration::from_millis(20);
         }
-        let mut world = World::new(WorldOptions { seed, profile, settings: settings.clone() }, VOTERS);
+        let mut world = World::new(
+            WorldOptions {
+                seed,
+                profile,
+                settings: settings.clone(),
+            },
+            VOTERS,
+        );
         for number in 1..=VOTERS + SUBSCRIBERS + HOSTS {
             let (text, kind) = match number {
                 ..=VOTERS => (format!("voter{number}"), NodeKind::Voter),
-                number if number <= VOTERS + SUBSCRIBERS => (format!("dns{number}"), NodeKind::Subscriber),
+                number if number <= VOTERS + SUBSCRIBERS => {
+                    (format!("dns{number}"), NodeKind::Subscriber)
+                }
                 number => (format!("host{number}"), NodeKind::Host),
             };
-            let sections = if kind == NodeKind::Host { roles::host_sections(number, 0) } else { Vec::new() };
+            let sections = if kind == NodeKind::Host {
+                roles::host_sections(number, 0)
+            } else {
+                Vec::new()
+            };
             world.add(NodeName::new(&text).expect("a valid name"), kind, sections);
         }
         let (clients, region_clients) = (Clients::new(rng.fork()), RegionClients::new(rng.fork()));
-        ShortChaos { world, rng, clients, region_clients, other_clients: Box::new(|_| Ok(())), settings, last_version: 0 }
+        ShortChaos {
+            world,
+            rng,
+            clients,
+            region_clients,
+            other_clients: Box::new(|_| Ok(())),
+            settings,
+            last_version: 0,
+        }
     }
 
     /// Runs the cluster from its start until it has recovered.
@@ -77,7 +102,9 @@ impl ShortChaos<'_> {
         self.start_all()?;
         self.wait_until_healthy()?;
         // One host stays stopped.
-        if let Some(host) = self.random_slot(|node| node.kind == NodeKind::Host && node.process.is_some()) {
+        if let Some(host) =
+            self.random_slot(|node| node.kind == NodeKind::Host && node.process.is_some())
+        {
             self.world.kill(host);
         }
         self.wait_until_healthy()
@@ -99,7 +126,9 @@ impl ShortChaos<'_> {
 
     /// Kills a process during a write, and restarts it.
     fn crash_and_restart(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.process.is_some()) else { return Ok(()) };
+        let Some(slot) = self.random_slot(|node| node.process.is_some()) else {
+            return Ok(());
+        };
         self.publish(slot)?;
         self.run_for_up_to(20)?;
         self.world.kill(slot);
@@ -114,7 +143,9 @@ impl ShortChaos<'_> {
     }
 
     fn isolate_for_a_while(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.process.is_some()) else { return Ok(()) };
+        let Some(slot) = self.random_slot(|node| node.process.is_some()) else {
+            return Ok(());
+        };
         self.world.isolate(slot);
         self.run_for_up_to(8_000)?;
         self.world.heal();
@@ -124,11 +155,19 @@ impl ShortChaos<'_> {
     /// Isolates a host that publishes, and meanwhile removes events that it has not applied. After the heal, it sends frames
     /// from below the floor.
     fn fall_below_the_floor(&mut self) -> Result<(), Violation> {
-        let Some(host) = self.random_slot(|node| node.kind == NodeKind::Host && node.view().is_some()) else { return Ok(()) };
+        let Some(host) =
+            self.random_slot(|node| node.kind == NodeKind::Host && node.view().is_some())
+        else {
+            return Ok(());
+        };
         self.world.isolate(host);
         self.publish(host)?;
         self.run_for(Duration::from_millis(1_200))?;
-        if let Some(floor) = self.world.cluster_state().map(|cluster_state| cluster_state.position().index.next()) {
+        if let Some(floor) = self
+            .world
+            .cluster_state()
+            .map(|cluster_state| cluster_state.position().index.next())
+        {
             self.propose(|_| Command::AdvanceEpoch { floor })?;
         }
         self.run_for(Duration::from_millis(200))?;
@@ -138,16 +177,27 @@ impl ShortChaos<'_> {
     }
 
     fn crash_for_a_while(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.process.is_some() && node.kind != NodeKind::Voter) else { return Ok(()) };
+        let Some(slot) =
+            self.random_slot(|node| node.process.is_some() && node.kind != NodeKind::Voter)
+        else {
+            return Ok(());
+        };
         self.world.kill(slot);
         self.run_for_up_to(8_000)?;
         self.world.start(slot)
     }
 
     fn restart_with_grace(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.view().is_some()) else { return Ok(()) };
-        let Some(node) = self.world.node(slot).id() else { return Ok(()) };
-        self.propose(|_| Command::AnnounceRestart { node, grace: Duration::from_secs(5) })?;
+        let Some(slot) = self.random_slot(|node| node.view().is_some()) else {
+            return Ok(());
+        };
+        let Some(node) = self.world.node(slot).id() else {
+            return Ok(());
+        };
+        self.propose(|_| Command::AnnounceRestart {
+            node,
+            grace: Duration::from_secs(5),
+        })?;
         self.run_for_up_to(200)?;
         self.world.kill(slot);
         self.run_for_up_to(2_000)?;
@@ -156,7 +206,11 @@ impl ShortChaos<'_> {
 
     /// Publishes quickly, so that versions overtake each other.
     fn publish_rapidly(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.kind == NodeKind::Host && node.process.is_some()) else { return Ok(()) };
+        let Some(slot) =
+            self.random_slot(|node| node.kind == NodeKind::Host && node.process.is_some())
+        else {
+            return Ok(());
+        };
         for _ in 0..12 {
             self.publish(slot)?;
             self.run_for_up_to(4)?;
@@ -166,16 +220,20 @@ impl ShortChaos<'_> {
 
     /// Sets the wall clock of a voter ahead by up to a minute.
     fn jump_clock(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slot(|node| node.kind == NodeKind::Voter) else { return Ok(()) };
+        let Some(slot) = self.random_slot(|node| node.kind == NodeKind::Voter) else {
+            return Ok(());
+        };
         let by = self.rng.below(60_000);
-        self.world.jump_clock(slot, i64::try_from(by).expect("a minute"));
+        self.world
+            .jump_clock(slot, i64::try_from(by).expect("a minute"));
         Ok(())
     }
 
     fn publish(&mut self, slot: Slot) -> Result<(), Violation> {
         if self.world.node(slot).kind == NodeKind::Host {
             self.last_version += 1;
-            self.world.publish(slot, roles::host_sections(slot.0 + 1, self.last_version))?;
+            self.world
+                .publish(slot, roles::host_sections(slot.0 + 1, self.last_version))?;
         }
         Ok(())
     }
@@ -183,7 +241,11 @@ impl ShortChaos<'_> {
     /// Proposes a command at a random voter, and retries at others until it is committed.
     fn propose(&mut self, command: impl Fn(&World) -> Command) -> Result<(), Violation> {
         for _ in 0..5 {
-            let Some(at) = self.random_slot(|node| node.kind == NodeKind::Voter && node.view().is_some()) else { return Ok(()) };
+            let Some(at) =
+                self.random_slot(|node| node.kind == NodeKind::Voter && node.view().is_some())
+            else {
+                return Ok(());
+            };
             let command = command(&self.world);
             let request = self.world.propose(at, command)?;
             if self.is_done(request)? {
@@ -194,15 +256,26 @@ impl ShortChaos<'_> {
     }
 
     fn is_done(&mut self, request: Option<RequestId>) -> Result<bool, Violation> {
-        let Some(request) = request else { return Ok(false) };
+        let Some(request) = request else {
+            return Ok(false);
+        };
         while self.world.is_pending(request) {
             self.run_for(CLIENT_INTERVAL)?;
         }
-        Ok(matches!(self.world.take_reply(request), Some(Reply::Proposed(Outcome::Committed { .. }))))
+        Ok(matches!(
+            self.world.take_reply(request),
+            Some(Reply::Proposed(Outcome::Committed { .. }))
+        ))
     }
 
     fn random_slot(&mut self, matches: impl Fn(&SimNode) -> bool) -> Option<Slot> {
-        let candidates: Vec<Slot> = self.world.nodes().iter().filter(|node| matches(node)).map(|node| node.slot).collect();
+        let candidates: Vec<Slot> = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| matches(node))
+            .map(|node| node.slot)
+            .collect();
         self.rng.sample(&candidates, 1).pop()
     }
 
@@ -218,7 +291,8 @@ impl ShortChaos<'_> {
     fn run_for(&mut self, duration: Duration) -> Result<(), Violation> {
         let end = self.world.now() + duration;
         while self.world.now() < end {
-            self.world.run_for(end.since(self.world.now()).min(CLIENT_INTERVAL))?;
+            self.world
+                .run_for(end.since(self.world.now()).min(CLIENT_INTERVAL))?;
             self.clients.act(&mut self.world)?;
             self.region_clients.act(&mut self.world)?;
             (self.other_clients)(&mut self.world)?;

@@ -15,7 +15,9 @@ pub fn get(at: SocketAddr, path: &str) -> Option<String> {
 /// Like [`get`], for any `METHOD PATH`. Each of the `headers` ends with a line break.
 pub fn send(at: SocketAddr, request: &str, headers: &str, body: &str) -> Option<String> {
     let mut stream = TcpStream::connect(at).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).expect("the timeout is not zero");
+    stream
+        .set_read_timeout(Some(TIMEOUT))
+        .expect("the timeout is not zero");
     let length = body.len();
     write!(stream, "{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}").ok()?;
     let mut response = String::new();
@@ -26,10 +28,18 @@ pub fn send(at: SocketAddr, request: &str, headers: &str, body: &str) -> Option<
 pub fn json<T: DeserializeOwned>(at: SocketAddr, path: &str) -> Option<T> {
     let response = get(at, path)?;
     let (head, body) = response.split_once("\r\n\r\n")?;
-    head.starts_with("HTTP/1.1 200 ").then(|| serde_json::from_str(body).expect("the body has the expected type"))
+    head.starts_with("HTTP/1.1 200 ")
+        .then(|| serde_json::from_str(body).expect("the body has the expected type"))
 }
 
 /// Repeats a request until `is_expected` accepts the response.
-pub fn until<T: DeserializeOwned>(at: SocketAddr, path: &str, is_expected: impl Fn(&T) -> bool) -> T {
-    wait::until(|| format!("{path} still returns {:?}", get(at, path)), || json(at, path).filter(&is_expected))
+pub fn until<T: DeserializeOwned>(
+    at: SocketAddr,
+    path: &str,
+    is_expected: impl Fn(&T) -> bool,
+) -> T {
+    wait::until(
+        || format!("{path} still returns {:?}", get(at, path)),
+        || json(at, path).filter(&is_expected),
+    )
 }

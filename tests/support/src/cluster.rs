@@ -11,7 +11,9 @@ use hivemind_core::machine::Phase;
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::access::{AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, Right};
+use hivemind_core::wire::access::{
+    AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, Right,
+};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::feature::FeatureName;
@@ -40,24 +42,48 @@ impl Role for Host {
     type Desired = ();
 
     fn spec(&self) -> RoleSpec {
-        let publishes = vec![DnsSection::kind(), HostSection::kind(), ServiceSection::kind()];
+        let publishes = vec![
+            DnsSection::kind(),
+            HostSection::kind(),
+            ServiceSection::kind(),
+        ];
         let name = hivemind_core::ids::SectionKind::new("host").unwrap();
-        RoleSpec { name, requires: Vec::new(), bootstraps_from: Vec::new(), publishes, subscribes: Vec::new() }
+        RoleSpec {
+            name,
+            requires: Vec::new(),
+            bootstraps_from: Vec::new(),
+            publishes,
+            subscribes: Vec::new(),
+        }
     }
 
     fn desired(&self, _view: &View) {}
 }
 
 pub fn sections(port: u16) -> Vec<Section> {
-    let host = HostSection { addresses: vec!["10.0.0.1".parse().unwrap()] };
+    let host = HostSection {
+        addresses: vec!["10.0.0.1".parse().unwrap()],
+    };
     let service = Service::new("web", port).tag("v1");
-    let service = ServiceSection { services: vec![service] };
-    let section = |kind, body: Vec<u8>| Section { kind, body: body.into() };
-    vec![section(HostSection::kind(), host.encode()), section(ServiceSection::kind(), service.encode())]
+    let service = ServiceSection {
+        services: vec![service],
+    };
+    let section = |kind, body: Vec<u8>| Section {
+        kind,
+        body: body.into(),
+    };
+    vec![
+        section(HostSection::kind(), host.encode()),
+        section(ServiceSection::kind(), service.encode()),
+    ]
 }
 
 /// A credential for each right: secret and right.
-const CREDENTIALS: [(&str, Right); 3] = [("reader", Right::Read), ("writer", Right::Write), ("admin", Right::Admin)];
+const CREDENTIALS: [(&str, Right); 3] = [
+    ("reader", Right::Read),
+    ("writer", Right::Write),
+    ("admin", Right::Admin),
+];
 
 /// A cluster and the HTTP server of its first voter.
 pub struct Cluster {
@@ -71,16 +97,27 @@ pub struct Cluster {
 }
 
 pub fn loopback() -> HttpSettings {
-    HttpSettings { listen: "127.0.0.1:0".parse().unwrap(), limits: limits(), ..HttpSettings::default() }
+    HttpSettings {
+        listen: "127.0.0.1:0".parse().unwrap(),
+        limits: limits(),
+        ..HttpSettings::default()
+    }
 }
 
 /// Limits without a rate limit.
 pub fn limits() -> HttpLimits {
-    HttpLimits { requests_per_second: u32::MAX, request_burst: u32::MAX, ..HttpLimits::default() }
+    HttpLimits {
+        requests_per_second: u32::MAX,
+        request_burst: u32::MAX,
+        ..HttpLimits::default()
+    }
 }
 
 pub fn builder(authority: &Arc<CertificateAuthority>, node: &str) -> NodeBuilder {
-    Node::builder(name(node)).in_memory().certificate_authority(authority.clone()).listen("127.0.0.1:0".parse().unwrap())
+    Node::builder(name(node))
+        .in_memory()
+        .certificate_authority(authority.clone())
+        .listen("127.0.0.1:0".parse().unwrap())
 }
 
 /// A node that has its data and its certificate in a folder.
@@ -93,12 +130,23 @@ pub fn authority() -> Arc<CertificateAuthority> {
 }
 
 pub async fn wait_until_member(node: &Node) {
-    let reached = within("the node is a member", node.handle().wait_for_status(|status| status.machine.phase == Phase::Member)).await;
+    let reached = within(
+        "the node is a member",
+        node.handle()
+            .wait_for_status(|status| status.machine.phase == Phase::Member),
+    )
+    .await;
     reached.unwrap_or_else(|| panic!("stopped: {:?}", node.handle().status()));
 }
 
 pub async fn wait_for_leader(node: &Node) {
-    within("there is a leader", node.handle().wait_for_status(|status| status.machine.leader.is_some())).await.unwrap();
+    within(
+        "there is a leader",
+        node.handle()
+            .wait_for_status(|status| status.machine.leader.is_some()),
+    )
+    .await
+    .unwrap();
 }
 
 /// Creates a credential for each right.
@@ -110,12 +158,20 @@ pub async fn with_credentials(voter: &Node) {
             right: Some(right),
             grants: Grants::on_everything(right),
         };
-        let create = Command::CreateCredential { id: CredentialId(number), credential };
+        let create = Command::CreateCredential {
+            id: CredentialId(number),
+            credential,
+        };
         let outcome = within("a credential", voter.handle().propose(create)).await;
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }
     let known = |view: &View| view.cluster_state.credentials().len() == CREDENTIALS.len();
-    within("the node has all credentials", voter.handle().wait_for_view(known)).await.unwrap();
+    within(
+        "the node has all credentials",
+        voter.handle().wait_for_view(known),
+    )
+    .await
+    .unwrap();
 }
 
 impl Cluster {
@@ -125,8 +181,18 @@ impl Cluster {
 
     /// A cluster whose nodes support these optional features.
     pub async fn with_features(http: HttpSettings, features: &[&str]) -> Self {
-        let features = features.iter().map(|feature| FeatureName::new(feature).unwrap()).collect();
-        Cluster::with_settings(http, Settings { features, ..Settings::default() }).await
+        let features = features
+            .iter()
+            .map(|feature| FeatureName::new(feature).unwrap())
+            .collect();
+        Cluster::with_settings(
+            http,
+            Settings {
+                features,
+                ..Settings::default()
+            },
+        )
+        .await
     }
 
     /// A cluster with a credential for each right.
@@ -138,7 +204,11 @@ impl Cluster {
 
     /// A cluster with credentials, in which requests without one may write.
     pub async fn open_for_writes() -> Self {
-        Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
+        Cluster::with_credentials(HttpSettings {
+            anonymous: Anonymous::Write,
+            ..loopback()
+        })
+        .await
     }
 
     pub async fn with_settings(http: HttpSettings, mut settings: Settings) -> Self {
@@ -151,10 +221,17 @@ impl Cluster {
 
     /// A cluster that admits only nodes with a join token, and issues certificates of this lifetime.
     pub async fn with_enrollment(lifetime: Duration) -> Self {
-        let authority = Arc::new(CertificateAuthority::new(CLUSTER).unwrap().with_lifetime(lifetime));
+        let authority = Arc::new(
+            CertificateAuthority::new(CLUSTER)
+                .unwrap()
+                .with_lifetime(lifetime),
+        );
         let mut settings = Settings::default();
         settings.control.admission = AdmissionPolicy::Enrolled;
-        Cluster::start(authority.clone(), settings, loopback(), |folder| in_folder(folder, "voter1").new_cluster(authority)).await
+        Cluster::start(authority.clone(), settings, loopback(), |folder| {
+            in_folder(folder, "voter1").new_cluster(authority)
+        })
+        .await
     }
 
     async fn start(
@@ -164,18 +241,41 @@ impl Cluster {
         voter: impl FnOnce(&Path) -> NodeBuilder,
     ) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let voter = voter(folder.path()).settings(settings.clone()).start().await.unwrap();
+        let voter = voter(folder.path())
+            .settings(settings.clone())
+            .start()
+            .await
+            .unwrap();
         let listener = HttpListener::bind(http).unwrap();
         let at = listener.local_addr();
         let http = listener.serve(voter.handle().clone());
         wait_until_member(&voter).await;
         wait_for_leader(&voter).await;
-        within("the voter is ready", voter.handle().wait_for_view(|view| !view.condition.incomplete)).await.unwrap();
-        Cluster { authority, settings, voter, http, at, folder }
+        within(
+            "the voter is ready",
+            voter
+                .handle()
+                .wait_for_view(|view| !view.condition.incomplete),
+        )
+        .await
+        .unwrap();
+        Cluster {
+            authority,
+            settings,
+            voter,
+            http,
+            at,
+            folder,
+        }
     }
 
     pub async fn token(&self, permissions: NodePermissions, uses: u32) -> JoinToken {
-        let request = JoinTokenRequest { label: Label::new("test").unwrap(), permissions, ttl: Duration::from_secs(600), uses };
+        let request = JoinTokenRequest {
+            label: Label::new("test").unwrap(),
+            permissions,
+            ttl: Duration::from_secs(600),
+            uses,
+        };
         self.voter.create_token(request).await.unwrap()
     }
 
@@ -195,17 +295,31 @@ impl Cluster {
     }
 
     async fn started(&self, builder: NodeBuilder, settings: Settings) -> Node {
-        builder.settings(settings).seeds([self.voter.local_addr()]).start().await.unwrap()
+        builder
+            .settings(settings)
+            .seeds([self.voter.local_addr()])
+            .start()
+            .await
+            .unwrap()
     }
 
     /// Starts a node of an older version, without optional features. The cluster may refuse it.
     pub async fn old_version_node(&self, name_text: &str) -> Node {
-        self.started(builder(&self.authority, name_text), Settings { features: BTreeSet::new(), ..self.settings.clone() }).await
+        self.started(
+            builder(&self.authority, name_text),
+            Settings {
+                features: BTreeSet::new(),
+                ..self.settings.clone()
+            },
+        )
+        .await
     }
 
     /// Adds a host that publishes a service at `port`. Returns when the first voter has its config.
     pub async fn host(&self, name_text: &str, port: u16) -> Node {
-        let host = self.joined(builder(&self.authority, name_text).role(Host)).await;
+        let host = self
+            .joined(builder(&self.authority, name_text).role(Host))
+            .await;
         self.publish(&host, name_text, port).await;
         host
     }
@@ -217,20 +331,50 @@ impl Cluster {
     /// Publishes any sections. The cluster does not check their content.
     pub async fn publish_sections(&self, host: &Node, name_text: &str, sections: Vec<Section>) {
         let seq = host.handle().publish(sections).await.unwrap();
-        let has_config = |view: &View| view.config_of(&name(name_text)).is_some_and(|config| config.config.seq >= seq);
-        within("the voter has the config", self.voter.handle().wait_for_view(has_config)).await.unwrap();
+        let has_config = |view: &View| {
+            view.config_of(&name(name_text))
+                .is_some_and(|config| config.config.seq >= seq)
+        };
+        within(
+            "the voter has the config",
+            self.voter.handle().wait_for_view(has_config),
+        )
+        .await
+        .unwrap();
     }
 
     /// Adds two nodes, and waits until they vote.
     pub async fn add_two_voters(&self) -> [Node; 2] {
-        let second = self.joined(builder(&self.authority, "voter2").voter(true)).await;
-        let third = self.joined(builder(&self.authority, "voter3").voter(true)).await;
-        let voters = |view: &View| view.cluster_state.raft_members().values().filter(|status| **status == VotingStatus::Voter).count() == 3;
-        within("there are three voters", self.voter.handle().wait_for_view(voters)).await.unwrap();
+        let second = self
+            .joined(builder(&self.authority, "voter2").voter(true))
+            .await;
+        let third = self
+            .joined(builder(&self.authority, "voter3").voter(true))
+            .await;
+        let voters = |view: &View| {
+            view.cluster_state
+                .raft_members()
+                .values()
+                .filter(|status| **status == VotingStatus::Voter)
+                .count()
+                == 3
+        };
+        within(
+            "there are three voters",
+            self.voter.handle().wait_for_view(voters),
+        )
+        .await
+        .unwrap();
         // The region follows. Before, it may need the voter that a test kills.
-        let has_three_voters =
-            |metrics: &str| metrics.lines().any(|line| line.starts_with("hivemind_region_voters{") && line.ends_with(" 3"));
-        within("the region has three voters", async { while !has_three_voters(&get(self.at, "/metrics").await.body) {} }).await;
+        let has_three_voters = |metrics: &str| {
+            metrics
+                .lines()
+                .any(|line| line.starts_with("hivemind_region_voters{") && line.ends_with(" 3"))
+        };
+        within("the region has three voters", async {
+            while !has_three_voters(&get(self.at, "/metrics").await.body) {}
+        })
+        .await;
         [second, third]
     }
 }

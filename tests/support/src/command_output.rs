@@ -15,7 +15,11 @@ pub struct CommandOutput {
 impl CommandOutput {
     pub fn new(output: &Output) -> Self {
         let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-        CommandOutput { status: output.status.code().unwrap(), stdout: text(&output.stdout), stderr: text(&output.stderr) }
+        CommandOutput {
+            status: output.status.code().unwrap(),
+            stdout: text(&output.stdout),
+            stderr: text(&output.stderr),
+        }
     }
 
     /// Standard output. Panics if the command failed.
@@ -26,7 +30,10 @@ impl CommandOutput {
 
     /// Standard output of a command whose status 1 means that it has findings, such as `doctor`. Panics if it has printed no report.
     pub fn report(self) -> String {
-        assert!(self.status == 0 || (self.status == 1 && !self.stdout.is_empty()), "{self:?}");
+        assert!(
+            self.status == 0 || (self.status == 1 && !self.stdout.is_empty()),
+            "{self:?}"
+        );
         self.stdout
     }
 

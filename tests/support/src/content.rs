@@ -42,23 +42,51 @@ pub enum Content {
 impl Content {
     /// Creates the region. It starts when it has this many hosts.
     pub fn create(self, voter: &Host, voters: u8) {
-        let options: &[&str] = if self == Content::StateMachine { &["--state-machine"] } else { &[] };
-        voter.hivemind(&[&["region", "create", "eu", "--voters", &voters.to_string()], options].concat()).success();
+        let options: &[&str] = if self == Content::StateMachine {
+            &["--state-machine"]
+        } else {
+            &[]
+        };
+        voter
+            .hivemind(
+                &[
+                    &["region", "create", "eu", "--voters", &voters.to_string()],
+                    options,
+                ]
+                .concat(),
+            )
+            .success();
     }
 
     /// Starts a new host of the region, which is not a voter of the cluster.
     pub fn join(self, voter: &Host, name: &str) -> RegionHost {
-        let token = voter.create_token(&["--roles", "host", "--regions", "eu", "--grant", "write eu/*"]);
+        let token = voter.create_token(&[
+            "--roles",
+            "host",
+            "--regions",
+            "eu",
+            "--grant",
+            "write eu/*",
+        ]);
         let mut host = Host::new();
         host.name = name.to_owned();
         match self {
             Content::Records => _ = host.join(&["--regions", "eu", &token], name).success(),
             Content::StateMachine => {
                 fs::write(host.path("token"), token).unwrap();
-                host.write_settings(&format!("name = {name:?}\ndata_dir = {:?}\n", host.data_dir()));
+                host.write_settings(&format!(
+                    "name = {name:?}\ndata_dir = {:?}\n",
+                    host.data_dir()
+                ));
             }
         }
-        let mut joined = RegionHost { daemon: None, program: None, host, content: self, port: free_port() };
+        let mut joined = RegionHost {
+            daemon: None,
+            program: None,
+            host,
+            content: self,
+            port: free_port(),
+        };
         joined.start();
         joined
     }
@@ -100,17 +128,38 @@ struct Program {
 
 impl Program {
     fn start(host: &Host, port: u16) -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .unwrap();
         let (node, server) = runtime.block_on(async {
-            let builder = Node::join(&host.name, host.path("data")).token_file(host.path("token")).listen(([127, 0, 0, 1], port).into());
-            let node = builder.region(RegionName::new("eu").unwrap()).state_machine(KeySet::default()).start().await.unwrap();
-            let settings = HttpSettings { listen: ([127, 0, 0, 1], 0).into(), ..HttpSettings::default() };
-            let listener = HttpListener::bind(settings).unwrap().with_socket(&host.path("data/hivemind.sock")).unwrap();
+            let builder = Node::join(&host.name, host.path("data"))
+                .token_file(host.path("token"))
+                .listen(([127, 0, 0, 1], port).into());
+            let node = builder
+                .region(RegionName::new("eu").unwrap())
+                .state_machine(KeySet::default())
+                .start()
+                .await
+                .unwrap();
+            let settings = HttpSettings {
+                listen: ([127, 0, 0, 1], 0).into(),
+                ..HttpSettings::default()
+            };
+            let listener = HttpListener::bind(settings)
+                .unwrap()
+                .with_socket(&host.path("data/hivemind.sock"))
+                .unwrap();
             let server = listener.serve(node.handle().clone());
             within("the join", node.joined()).await.unwrap();
             (node, server)
         });
-        Program { node, server, runtime }
+        Program {
+            node,
+            server,
+            runtime,
+        }
     }
 }
 
@@ -135,7 +184,12 @@ impl RegionHost {
     /// Ends its node as a crash does.
     pub fn kill(&mut self) {
         self.daemon = None;
-        if let Some(Program { node, server, runtime }) = self.program.take() {
+        if let Some(Program {
+            node,
+            server,
+            runtime,
+        }) = self.program.take()
+        {
             runtime.block_on(node.kill());
             runtime.block_on(server.stop());
         }
@@ -144,20 +198,37 @@ impl RegionHost {
     /// Adds a key. Returns whether that was confirmed.
     pub fn try_put(&self, key: &str) -> bool {
         match &self.program {
-            Some(Program { node, runtime, .. }) => runtime.block_on(node.replicated::<KeySet>().propose(&key.to_owned())).is_ok(),
-            None => self.host.hivemind(&["kv", "set", "--region", "eu", key, "1"]).status == 0,
+            Some(Program { node, runtime, .. }) => runtime
+                .block_on(node.replicated::<KeySet>().propose(&key.to_owned()))
+                .is_ok(),
+            None => {
+                self.host
+                    .hivemind(&["kv", "set", "--region", "eu", key, "1"])
+                    .status
+                    == 0
+            }
         }
     }
 
     /// Adds a key as soon as the region works.
     pub fn put(&self, key: &str) {
-        until(|| format!("{key} is not written: {:?}", self.host.hivemind(&["problems"])), || self.try_put(key).then_some(()));
+        until(
+            || {
+                format!(
+                    "{key} is not written: {:?}",
+                    self.host.hivemind(&["problems"])
+                )
+            },
+            || self.try_put(key).then_some(()),
+        );
     }
 
     /// Whether the region has a key. It must work.
     pub fn has(&self, key: &str) -> bool {
         match &self.program {
-            Some(Program { node, runtime, .. }) => runtime.block_on(node.replicated::<KeySet>().query(&key.to_owned())).unwrap(),
+            Some(Program { node, runtime, .. }) => runtime
+                .block_on(node.replicated::<KeySet>().query(&key.to_owned()))
+                .unwrap(),
             None => {
                 let shown = self.host.hivemind(&["kv", "show", "--region", "eu", key]);
                 assert!(shown.status <= 1, "{shown:?}");

@@ -17,17 +17,42 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub fn response(server: SocketAddr, query: &str) -> (String, Vec<String>) {
     let (name, record_type) = query.trim_start_matches("+tcp ").split_once(' ').unwrap();
     let mut message = MessageBuilder::new_vec().question();
-    message.push((name.parse::<Name<Vec<u8>>>().unwrap(), record_type.parse::<Rtype>().unwrap())).unwrap();
-    let send = if query.starts_with("+tcp ") { over_tcp } else { over_udp };
-    let Ok(bytes) = send(server, &message.finish()) else { return Default::default() };
+    message
+        .push((
+            name.parse::<Name<Vec<u8>>>().unwrap(),
+            record_type.parse::<Rtype>().unwrap(),
+        ))
+        .unwrap();
+    let send = if query.starts_with("+tcp ") {
+        over_tcp
+    } else {
+        over_udp
+    };
+    let Ok(bytes) = send(server, &message.finish()) else {
+        return Default::default();
+    };
     let message = Message::from_octets(bytes).unwrap();
-    assert!(!message.header().tc(), "the answer to `{query}` is truncated");
+    assert!(
+        !message.header().tc(),
+        "the answer to `{query}` is truncated"
+    );
     let text = |data: &AllRecordData<&[u8], ParsedName<&[u8]>>| match data {
         AllRecordData::Cname(data) => format!("{}.", data.cname()),
-        AllRecordData::Srv(data) => format!("{} {} {} {}.", data.priority(), data.weight(), data.port(), data.target()),
+        AllRecordData::Srv(data) => format!(
+            "{} {} {} {}.",
+            data.priority(),
+            data.weight(),
+            data.port(),
+            data.target()
+        ),
         other => other.to_string(),
     };
-    let mut answers: Vec<String> = message.answer().unwrap().limit_to().map(|record| text(record.unwrap().data())).collect();
+    let mut answers: Vec<String> = message
+        .answer()
+        .unwrap()
+        .limit_to()
+        .map(|record| text(record.unwrap().data()))
+        .collect();
     answers.sort();
     (message.header().rcode().to_string(), answers)
 }
@@ -40,13 +65,25 @@ pub fn try_resolve(server: SocketAddr, query: &str) -> Option<Vec<String>> {
 
 /// Like [`try_resolve`]. Panics if the query fails.
 pub fn resolve(server: SocketAddr, query: &str) -> Vec<String> {
-    try_resolve(server, query).unwrap_or_else(|| panic!("`{query}` has failed; now it returns {:?}", response(server, query)))
+    try_resolve(server, query).unwrap_or_else(|| {
+        panic!(
+            "`{query}` has failed; now it returns {:?}",
+            response(server, query)
+        )
+    })
 }
 
 /// Repeats a query until it has these answers.
 pub fn resolve_until(server: SocketAddr, query: &str, answers: &[&str]) {
-    let description = || format!("`{query}` returns {answers:?}, not {:?}", response(server, query));
-    until(description, || try_resolve(server, query).filter(|found| found == answers));
+    let description = || {
+        format!(
+            "`{query}` returns {answers:?}, not {:?}",
+            response(server, query)
+        )
+    };
+    until(description, || {
+        try_resolve(server, query).filter(|found| found == answers)
+    });
 }
 
 /// The IPv4 addresses of a name, from a server on loopback. `None` if the query fails.
@@ -65,7 +102,9 @@ fn over_udp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
     socket.connect(server)?;
     socket.send(query)?;
     let mut response = [0; 512];
-    socket.recv(&mut response).map(|length| response[..length].to_vec())
+    socket
+        .recv(&mut response)
+        .map(|length| response[..length].to_vec())
 }
 
 fn over_tcp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {

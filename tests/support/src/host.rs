@@ -39,25 +39,68 @@ impl Host {
         let folder = tempfile::tempdir().unwrap();
         let service_manager = UnixDatagram::bind(folder.path().join("notify")).unwrap();
         service_manager.set_read_timeout(Some(TIMEOUT)).unwrap();
-        let (name, namespaces, address) = ("eu1".to_owned(), Namespaces::default(), Ipv4Addr::LOCALHOST.into());
-        Host { name, namespaces, programs: programs_folder(), service_manager, address, folder, clock: Mutex::default() }
+        let (name, namespaces, address) = (
+            "eu1".to_owned(),
+            Namespaces::default(),
+            Ipv4Addr::LOCALHOST.into(),
+        );
+        Host {
+            name,
+            namespaces,
+            programs: programs_folder(),
+            service_manager,
+            address,
+            folder,
+            clock: Mutex::default(),
+        }
     }
 
     /// The host `hNUMBER` in a network namespace of its own.
     pub fn in_network(network: &VirtualNetwork, number: usize, family: Family) -> Self {
-        let address = if family == Family::V4 { format!("10.0.0.{number}") } else { format!("fd00::{number}") }.parse().unwrap();
-        let host = Host { name: format!("h{number}"), namespaces: network.add_host(number), address, ..Host::new() };
+        let address = if family == Family::V4 {
+            format!("10.0.0.{number}")
+        } else {
+            format!("fd00::{number}")
+        }
+        .parse()
+        .unwrap();
+        let host = Host {
+            name: format!("h{number}"),
+            namespaces: network.add_host(number),
+            address,
+            ..Host::new()
+        };
         fs::create_dir(host.path("data")).unwrap();
         host
     }
 
     /// Another machine with a copy of this host's settings and data folder, like the clone of a virtual machine.
     pub fn cloned(&self, network: &VirtualNetwork, number: usize) -> Host {
-        let family = if self.address.is_ipv4() { Family::V4 } else { Family::V6 };
-        let clone = Host { name: self.name.clone(), ..Host::in_network(network, number, family) };
-        assert!(Command::new("cp").arg("-a").arg(self.path("data/.")).arg(clone.path("data")).timed_output().unwrap().status.success());
-        let settings = self.read_settings().replace(&self.data_dir(), &clone.data_dir());
-        clone.write_settings(&settings.replace(&self.address.to_string(), &clone.address.to_string()));
+        let family = if self.address.is_ipv4() {
+            Family::V4
+        } else {
+            Family::V6
+        };
+        let clone = Host {
+            name: self.name.clone(),
+            ..Host::in_network(network, number, family)
+        };
+        assert!(
+            Command::new("cp")
+                .arg("-a")
+                .arg(self.path("data/."))
+                .arg(clone.path("data"))
+                .timed_output()
+                .unwrap()
+                .status
+                .success()
+        );
+        let settings = self
+            .read_settings()
+            .replace(&self.data_dir(), &clone.data_dir());
+        clone.write_settings(
+            &settings.replace(&self.address.to_string(), &clone.address.to_string()),
+        );
         clone
     }
 
@@ -95,12 +138,23 @@ impl Host {
     /// A command that sets the host up, such as `hivemind init`, with its name, addresses and data folder.
     pub fn set_up_command(&self, arguments: &[&str]) -> Command {
         let mut command = self.hivemind_command();
-        command.args(arguments).args(["--name", &self.name, "--data-dir", &self.data_dir()]);
-        let any = if self.address.is_ipv4() { "0.0.0.0:6550" } else { "[::]:6550" };
+        command
+            .args(arguments)
+            .args(["--name", &self.name, "--data-dir", &self.data_dir()]);
+        let any = if self.address.is_ipv4() {
+            "0.0.0.0:6550"
+        } else {
+            "[::]:6550"
+        };
         if self.address.is_loopback() {
             command.args(["--listen", &format!("127.0.0.1:{}", free_port())]);
         } else {
-            command.args(["--listen", any, "--address", &SocketAddr::new(self.address, 6550).to_string()]);
+            command.args([
+                "--listen",
+                any,
+                "--address",
+                &SocketAddr::new(self.address, 6550).to_string(),
+            ]);
         }
         command
     }
@@ -128,20 +182,41 @@ impl Host {
     /// Runs `hivemind join` on loopback. `token_args` has the token and further options.
     pub fn join(&self, token_args: &[&str], name: &str) -> CommandOutput {
         let data_dir = self.data_dir();
-        let node_args = ["--name", name, "--listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--data-dir", &data_dir];
+        let node_args = [
+            "--name",
+            name,
+            "--listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            "127.0.0.1:0",
+            "--data-dir",
+            &data_dir,
+        ];
         self.hivemind(&[&["join"], token_args, &node_args].concat())
     }
 
     /// Creates a join token.
     pub fn create_token(&self, options: &[&str]) -> String {
-        self.hivemind(&[&["token", "create"], options].concat()).success().trim().to_owned()
+        self.hivemind(&[&["token", "create"], options].concat())
+            .success()
+            .trim()
+            .to_owned()
     }
 
     /// A command for `hivemind` or `hivemind-node`, with the settings of this host.
     pub fn command(&self, name: &str) -> Command {
-        let mut command = self.namespaces.command(self.programs.join(name).to_str().unwrap());
-        command.arg("--config").arg(self.path("node.toml")).env("NOTIFY_SOCKET", self.path("notify"));
-        command.env_remove("HIVEMIND_ADDR").env_remove("HIVEMIND_CREDENTIAL_FILE").env_remove("HIVEMIND_CA_FILE").stdin(Stdio::null());
+        let mut command = self
+            .namespaces
+            .command(self.programs.join(name).to_str().unwrap());
+        command
+            .arg("--config")
+            .arg(self.path("node.toml"))
+            .env("NOTIFY_SOCKET", self.path("notify"));
+        command
+            .env_remove("HIVEMIND_ADDR")
+            .env_remove("HIVEMIND_CREDENTIAL_FILE")
+            .env_remove("HIVEMIND_CA_FILE")
+            .stdin(Stdio::null());
         // No test asks the resolver of the machine that runs it.
         command.env("HIVEMIND_RESOLVER", "off");
         set_clock(&mut command, self.clock.lock().unwrap().as_deref());
@@ -165,12 +240,21 @@ impl Host {
     pub fn current_month(&self) -> String {
         let mut date = self.namespaces.command("date");
         set_clock(&mut date, self.clock.lock().unwrap().as_deref());
-        CommandOutput::new(&date.arg("+%Y-%m").timed_output().unwrap()).success().trim().to_owned()
+        CommandOutput::new(&date.arg("+%Y-%m").timed_output().unwrap())
+            .success()
+            .trim()
+            .to_owned()
     }
 
     /// Runs `hivemind` with the settings of this host.
     pub fn hivemind(&self, arguments: &[&str]) -> CommandOutput {
-        CommandOutput::new(&self.hivemind_command().args(arguments).timed_output().unwrap())
+        CommandOutput::new(
+            &self
+                .hivemind_command()
+                .args(arguments)
+                .timed_output()
+                .unwrap(),
+        )
     }
 
     /// A command for `hivemind`, without arguments.
@@ -179,9 +263,19 @@ impl Host {
     }
 
     /// Runs `hivemind` with this standard input.
-    pub fn hivemind_with_input(&self, arguments: &[&str], input: impl AsRef<[u8]>) -> CommandOutput {
+    pub fn hivemind_with_input(
+        &self,
+        arguments: &[&str],
+        input: impl AsRef<[u8]>,
+    ) -> CommandOutput {
         let mut command = self.hivemind_command();
-        let mut child = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut child = command
+            .args(arguments)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         // Fails if the command refuses the input before it has read all of it.
         let _ = child.stdin.take().unwrap().write_all(input.as_ref());
         CommandOutput::new(&child.timed_output())
@@ -194,8 +288,19 @@ impl Host {
     }
 
     /// Runs `hivemind` until its JSON output meets a condition.
-    pub fn poll<T: DeserializeOwned>(&self, arguments: &[&str], condition: impl Fn(&T) -> bool) -> T {
-        let description = || format!("{arguments:?} on {} prints {:?}\n{}", self.name, self.hivemind(arguments), self.log());
+    pub fn poll<T: DeserializeOwned>(
+        &self,
+        arguments: &[&str],
+        condition: impl Fn(&T) -> bool,
+    ) -> T {
+        let description = || {
+            format!(
+                "{arguments:?} on {} prints {:?}\n{}",
+                self.name,
+                self.hivemind(arguments),
+                self.log()
+            )
+        };
         until(description, || self.try_json(arguments).filter(&condition))
     }
 
@@ -218,13 +323,20 @@ impl Host {
 
     /// Starts the daemon with additional environment variables, and does not wait.
     pub fn spawn_daemon(&self, environment: &[(&str, &str)]) -> Process {
-        Process::with_log(self.command("hivemind-node").envs(environment.iter().copied()), self.path("log"))
+        Process::with_log(
+            self.command("hivemind-node")
+                .envs(environment.iter().copied()),
+            self.path("log"),
+        )
     }
 
     /// The log of all daemon processes of this host, without HTTP requests.
     pub fn log(&self) -> String {
         let log = fs::read_to_string(self.path("log")).unwrap_or_default();
-        log.lines().filter(|line| !line.contains(" took_ms=")).map(|line| format!("{line}\n")).collect()
+        log.lines()
+            .filter(|line| !line.contains(" took_ms="))
+            .map(|line| format!("{line}\n"))
+            .collect()
     }
 
     /// Waits for a notification to the service manager. Returns all lines until then, including this one.
@@ -237,25 +349,44 @@ impl Host {
 /// the clock jumps when the file changes.
 pub fn set_clock(command: &mut Command, clock: Option<&str>) {
     let Some(clock) = clock else { return };
-    command.env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1").env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    command
+        .env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+        .env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
     match clock.starts_with('/') {
-        true => command.env("FAKETIME_TIMESTAMP_FILE", clock).env("FAKETIME_NO_CACHE", "1"),
+        true => command
+            .env("FAKETIME_TIMESTAMP_FILE", clock)
+            .env("FAKETIME_NO_CACHE", "1"),
         false => command.env("FAKETIME", clock),
     };
 }
 
 /// Waits until a daemon is a member. `ready` waits for its next `READY=1`, and returns the lines until then.
 pub fn wait_until_member(ready: impl Fn() -> Vec<String>) {
-    while ready().iter().rev().nth(1).is_some_and(|line| line.starts_with("STATUS=Waiting")) {}
+    while ready()
+        .iter()
+        .rev()
+        .nth(1)
+        .is_some_and(|line| line.starts_with("STATUS=Waiting"))
+    {}
 }
 
 /// Waits for a notification at a service manager's socket. Returns all lines until then, including this one.
-pub fn wait_for_notification(service_manager: &UnixDatagram, expected: &str, log: impl Fn() -> String) -> Vec<String> {
+pub fn wait_for_notification(
+    service_manager: &UnixDatagram,
+    expected: &str,
+    log: impl Fn() -> String,
+) -> Vec<String> {
     let mut buffer = [0; 256];
     let mut lines = Vec::new();
     loop {
-        let length = service_manager.recv(&mut buffer).unwrap_or_else(|error| panic!("no {expected}, only {lines:?}: {error}\n{}", log()));
-        lines.extend(String::from_utf8_lossy(&buffer[..length]).lines().map(str::to_owned));
+        let length = service_manager
+            .recv(&mut buffer)
+            .unwrap_or_else(|error| panic!("no {expected}, only {lines:?}: {error}\n{}", log()));
+        lines.extend(
+            String::from_utf8_lossy(&buffer[..length])
+                .lines()
+                .map(str::to_owned),
+        );
         if lines.iter().any(|line| line == expected) {
             return lines;
         }
@@ -271,11 +402,16 @@ pub fn free_port() -> u16 {
     static RESERVATIONS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
     let start = u16::try_from(std::process::id() % u32::from(COUNT)).expect("below COUNT");
     let reserve = |port: &u16| {
-        let Ok(reservation) = UdpSocket::bind(("127.0.0.1", port + COUNT)) else { return false };
+        let Ok(reservation) = UdpSocket::bind(("127.0.0.1", port + COUNT)) else {
+            return false;
+        };
         RESERVATIONS.lock().unwrap().push(reservation);
         UdpSocket::bind(("0.0.0.0", *port)).is_ok() && TcpListener::bind(("0.0.0.0", *port)).is_ok()
     };
-    (0..COUNT).map(|offset| FIRST + (start + offset) % COUNT).find(reserve).expect("one of thousands of ports is free")
+    (0..COUNT)
+        .map(|offset| FIRST + (start + offset) % COUNT)
+        .find(reserve)
+        .expect("one of thousands of ports is free")
 }
 
 /// Adds the second voter `eu2` to the cluster of `first`. An operator must add it, because the cluster prefers an odd number of voters.
@@ -287,11 +423,25 @@ pub fn add_second_voter(first: &Host) -> (Host, Process) {
 pub fn add_second_voter_with(first: &Host, options: &[&str]) -> (Host, Process) {
     let token = first.create_token(&[&["--voter"], options].concat());
     let second = Host::new();
-    second.join(&[&[token.as_str(), "--voter"], options].concat(), "eu2").success();
+    second
+        .join(&[&[token.as_str(), "--voter"], options].concat(), "eu2")
+        .success();
     let daemon = second.start_daemon();
-    first.poll(&["voters"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
+    first.poll(&["voters"], |voters: &Voters| {
+        voters
+            .voters
+            .iter()
+            .any(|voter| voter.voting_status == VotingStatus::Learner)
+    });
     first.hivemind(&["voters", "add", "eu2"]).success();
-    let has_two_voters = |voters: &Voters| voters.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 2;
+    let has_two_voters = |voters: &Voters| {
+        voters
+            .voters
+            .iter()
+            .filter(|voter| voter.voting_status == VotingStatus::Voter)
+            .count()
+            == 2
+    };
     first.poll(&["voters"], has_two_voters);
     (second, daemon)
 }
@@ -314,7 +464,10 @@ fn exchange(socket: &Path, method: &str, path: &str, body: &str) -> io::Result<S
     let mut stream = UnixStream::connect(socket)?;
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let length = body.len();
-    write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}")?;
+    write!(
+        stream,
+        "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+    )?;
     io::read_to_string(stream)
 }
 

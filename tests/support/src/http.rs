@@ -21,10 +21,17 @@ pub struct HttpResponse {
 
 impl HttpResponse {
     fn parse(text: &str) -> Self {
-        let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no end of the headers in {text:?}"));
+        let (head, body) = text
+            .split_once("\r\n\r\n")
+            .unwrap_or_else(|| panic!("no end of the headers in {text:?}"));
         let mut lines = head.lines();
-        let status = lines.next().and_then(|line| line.split(' ').nth(1)).and_then(|status| status.parse().ok());
-        let headers = lines.filter_map(|line| line.split_once(": ")).map(|(name, value)| (name.to_lowercase(), value.to_owned()));
+        let status = lines
+            .next()
+            .and_then(|line| line.split(' ').nth(1))
+            .and_then(|status| status.parse().ok());
+        let headers = lines
+            .filter_map(|line| line.split_once(": "))
+            .map(|(name, value)| (name.to_lowercase(), value.to_owned()));
         HttpResponse {
             status: status.unwrap_or_else(|| panic!("no status in {text:?}")),
             headers: headers.collect(),
@@ -33,7 +40,10 @@ impl HttpResponse {
     }
 
     pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers.iter().find(|(header, _)| header == name).map(|(_, value)| value.as_str())
+        self.headers
+            .iter()
+            .find(|(header, _)| header == name)
+            .map(|(_, value)| value.as_str())
     }
 
     /// The body. Panics if the request has failed.
@@ -44,18 +54,39 @@ impl HttpResponse {
 
     /// The decoded JSON body. Panics if the status is not 200.
     pub fn json<T: DeserializeOwned>(&self) -> T {
-        assert_eq!((self.status, self.header("content-type")), (200, Some("application/json")), "{self:?}");
+        assert_eq!(
+            (self.status, self.header("content-type")),
+            (200, Some("application/json")),
+            "{self:?}"
+        );
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
     /// The kind of problem. Panics if the response is not a valid problem.
     pub fn problem(&self) -> ApiErrorKind {
-        assert_eq!(self.header("content-type"), Some("application/problem+json"), "{self:?}");
-        let problem: ApiErrorBody = serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"));
-        let kind = problem.error_kind().unwrap_or_else(|| panic!("{problem:?}"));
-        assert_eq!((self.status, problem.status), (kind.status(), kind.status()), "{self:?}");
-        assert_eq!(self.header("x-request-id"), Some(problem.request_id.as_str()));
-        assert!(!problem.title.is_empty() && !problem.detail.is_empty(), "{problem:?}");
+        assert_eq!(
+            self.header("content-type"),
+            Some("application/problem+json"),
+            "{self:?}"
+        );
+        let problem: ApiErrorBody =
+            serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"));
+        let kind = problem
+            .error_kind()
+            .unwrap_or_else(|| panic!("{problem:?}"));
+        assert_eq!(
+            (self.status, problem.status),
+            (kind.status(), kind.status()),
+            "{self:?}"
+        );
+        assert_eq!(
+            self.header("x-request-id"),
+            Some(problem.request_id.as_str())
+        );
+        assert!(
+            !problem.title.is_empty() && !problem.detail.is_empty(),
+            "{problem:?}"
+        );
         kind
     }
 }
@@ -85,7 +116,13 @@ pub async fn send(at: SocketAddr, bytes: &[u8]) -> String {
     within("a response", exchange_bytes).await
 }
 
-pub async fn send_request(at: SocketAddr, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> HttpResponse {
+pub async fn send_request(
+    at: SocketAddr,
+    method: &str,
+    path: &str,
+    headers: &[(&str, &str)],
+    body: &str,
+) -> HttpResponse {
     HttpResponse::parse(&send(at, request_text(method, path, headers, body).as_bytes()).await)
 }
 
@@ -98,7 +135,11 @@ pub async fn get(at: SocketAddr, path: &str) -> HttpResponse {
 }
 
 /// Repeats a GET request until `found` accepts the response.
-pub async fn get_until(at: SocketAddr, path: &str, found: impl Fn(&HttpResponse) -> bool) -> HttpResponse {
+pub async fn get_until(
+    at: SocketAddr,
+    path: &str,
+    found: impl Fn(&HttpResponse) -> bool,
+) -> HttpResponse {
     let polling = async {
         loop {
             let response = get(at, path).await;
@@ -129,19 +170,33 @@ impl StreamEvent {
 
 impl EventStream {
     /// Opens a stream with HTTP/1.0, which has no chunked encoding. Returns the response if it is not a stream.
-    pub async fn open(at: SocketAddr, path: &str, headers: &[(&str, &str)]) -> Result<Self, HttpResponse> {
+    pub async fn open(
+        at: SocketAddr,
+        path: &str,
+        headers: &[(&str, &str)],
+    ) -> Result<Self, HttpResponse> {
         let accept = [&[("Accept", "text/event-stream")], headers].concat();
         let request = request_text("GET", path, &accept, "").replace("HTTP/1.1", "HTTP/1.0");
         let mut stream = BufReader::new(TcpStream::connect(at).await.unwrap());
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
-            assert_ne!(within("the headers of a stream", stream.read_line(&mut head)).await.unwrap(), 0, "{head}");
+            assert_ne!(
+                within("the headers of a stream", stream.read_line(&mut head))
+                    .await
+                    .unwrap(),
+                0,
+                "{head}"
+            );
         }
         let response = HttpResponse::parse(&head);
         if response.status == 200 {
             assert_eq!(response.header("content-type"), Some("text/event-stream"));
-            assert_eq!(response.header("x-accel-buffering"), Some("no"), "nginx must pass each event on at once");
+            assert_eq!(
+                response.header("x-accel-buffering"),
+                Some("no"),
+                "nginx must pass each event on at once"
+            );
             return Ok(EventStream(stream, response));
         }
         let mut body = String::new();
@@ -168,7 +223,11 @@ impl EventStream {
     async fn block(&mut self) -> Option<String> {
         let mut block = String::new();
         while !block.ends_with("\n\n") {
-            if within("more of a stream", self.0.read_line(&mut block)).await.unwrap() == 0 {
+            if within("more of a stream", self.0.read_line(&mut block))
+                .await
+                .unwrap()
+                == 0
+            {
                 return None;
             }
         }
@@ -182,14 +241,28 @@ impl EventStream {
             if block.starts_with(':') || !block.contains("data: ") {
                 continue;
             }
-            let field =
-                |name: &str| block.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_else(|| panic!("{block:?}")).to_owned();
-            return Some(StreamEvent { name: field("event: "), id: field("id: "), data: field("data: ") });
+            let field = |name: &str| {
+                block
+                    .lines()
+                    .find_map(|line| line.strip_prefix(name))
+                    .unwrap_or_else(|| panic!("{block:?}"))
+                    .to_owned()
+            };
+            return Some(StreamEvent {
+                name: field("event: "),
+                id: field("id: "),
+                data: field("data: "),
+            });
         }
     }
 
     /// Waits for the next heartbeat.
     pub async fn heartbeat(&mut self) {
-        while !self.block().await.expect("the stream is open").starts_with(": ") {}
+        while !self
+            .block()
+            .await
+            .expect("the stream is open")
+            .starts_with(": ")
+        {}
     }
 }

@@ -1,5 +1,10 @@
 //! What the programs in `tests/integration` and `tests/system` share. Every function panics if it fails.
-#![allow(clippy::unwrap_used, clippy::new_without_default, missing_docs, reason = "only tests use this crate")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::new_without_default,
+    missing_docs,
+    reason = "only tests use this crate"
+)]
 
 pub mod blocking_http;
 pub mod cluster;

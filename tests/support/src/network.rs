@@ -14,7 +14,12 @@ pub struct Namespaces(Option<Process>);
 impl Namespaces {
     /// Runs `cat` with a command that creates the namespaces, and waits until it runs.
     fn start(mut command: Command) -> Self {
-        let mut child = command.arg("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let mut child = command
+            .arg("cat")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut echo = [0];
         child.stdin.as_mut().unwrap().write_all(b".").unwrap();
         let echoed = TimedReader(child.stdout.as_mut().unwrap()).read_exact(&mut echo);
@@ -28,10 +33,22 @@ impl Namespaces {
     /// A command that runs in these namespaces. The kernel kills it when the thread that started it ends.
     pub fn command(&self, program: &str) -> Command {
         give_children_default_signals();
-        let Some(holder) = &self.0 else { return Command::new(program) };
+        let Some(holder) = &self.0 else {
+            return Command::new(program);
+        };
         let mut command = Command::new("nsenter");
-        command.args(["--target", &holder.id().to_string(), "--user", "--net", "--mount", "--preserve-credentials", "--"]);
-        command.args(["setpriv", "--pdeathsig", "KILL", program]).stdin(Stdio::null());
+        command.args([
+            "--target",
+            &holder.id().to_string(),
+            "--user",
+            "--net",
+            "--mount",
+            "--preserve-credentials",
+            "--",
+        ]);
+        command
+            .args(["setpriv", "--pdeathsig", "KILL", program])
+            .stdin(Stdio::null());
         command
     }
 
@@ -44,7 +61,14 @@ impl Namespaces {
 
     /// Runs a shell script in these namespaces, and returns its output.
     pub fn sh(&self, script: &str) -> String {
-        CommandOutput::new(&self.command("sh").args(["-ec", script]).timed_output().unwrap()).success()
+        CommandOutput::new(
+            &self
+                .command("sh")
+                .args(["-ec", script])
+                .timed_output()
+                .unwrap(),
+        )
+        .success()
     }
 
     fn id(&self) -> u32 {
@@ -101,6 +125,9 @@ impl VirtualNetwork {
 
     /// Connects or disconnects a host.
     pub fn set_connected(&self, number: usize, is_connected: bool) {
-        self.0.sh(&format!("ip link set port{number} {}", if is_connected { "up" } else { "down" }));
+        self.0.sh(&format!(
+            "ip link set port{number} {}",
+            if is_connected { "up" } else { "down" }
+        ));
     }
 }

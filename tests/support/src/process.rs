@@ -19,9 +19,20 @@ pub fn give_children_default_signals() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let status = fs::read_to_string("/proc/self/status").unwrap();
-        let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+        let ignored = status
+            .lines()
+            .find_map(|line| line.strip_prefix("SigIgn:"))
+            .unwrap();
         let ignored = u128::from_str_radix(ignored.trim(), 16).unwrap();
-        for signal in [Signal::HUP, Signal::INT, Signal::QUIT, Signal::TERM, Signal::TSTP].map(Signal::as_raw) {
+        for signal in [
+            Signal::HUP,
+            Signal::INT,
+            Signal::QUIT,
+            Signal::TERM,
+            Signal::TSTP,
+        ]
+        .map(Signal::as_raw)
+        {
             if ignored & (1 << (signal - 1)) != 0 {
                 signal_hook::flag::register(signal, Arc::default()).unwrap();
             }
@@ -43,12 +54,19 @@ pub struct Process {
 impl Process {
     pub fn spawn(command: &mut Command) -> Self {
         give_children_default_signals();
-        command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")).into()
+        command
+            .spawn()
+            .unwrap_or_else(|error| panic!("{command:?}: {error}"))
+            .into()
     }
 
     /// Starts a command whose standard error is appended to a file.
     pub fn with_log(command: &mut Command, path: PathBuf) -> Self {
-        let file = fs::File::options().create(true).append(true).open(&path).unwrap();
+        let file = fs::File::options()
+            .create(true)
+            .append(true)
+            .open(&path)
+            .unwrap();
         let start = usize::try_from(file.metadata().unwrap().len()).unwrap();
         let mut process = Process::spawn(command.stderr(file));
         process.log = Some((path, start));
@@ -56,7 +74,9 @@ impl Process {
     }
 
     /// Starts a command, and returns the lines of its standard output and its standard error.
-    pub fn with_lines(command: &mut Command) -> (Self, PipeLines<ChildStdout>, PipeLines<ChildStderr>) {
+    pub fn with_lines(
+        command: &mut Command,
+    ) -> (Self, PipeLines<ChildStdout>, PipeLines<ChildStderr>) {
         let mut process = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
         let output = BufReader::new(process.timed_stdout());
         let errors = BufReader::new(process.timed_stderr());
@@ -69,12 +89,18 @@ impl Process {
 
     /// Waits until the process exits, and returns its exit status. `None`: a signal ended it.
     pub fn wait(mut self) -> Option<i32> {
-        until(|| "the process exits".to_owned(), || self.try_wait().unwrap()).code()
+        until(
+            || "the process exits".to_owned(),
+            || self.try_wait().unwrap(),
+        )
+        .code()
     }
 
     /// The exit status, if the process has exited.
     pub fn exit_status(&mut self) -> Option<i32> {
-        self.try_wait().unwrap().map(|status| status.code().unwrap())
+        self.try_wait()
+            .unwrap()
+            .map(|status| status.code().unwrap())
     }
 
     /// The log after the last line that [`wait_for_log`](Self::wait_for_log) has returned.
@@ -90,7 +116,10 @@ impl Process {
             log.truncate(found + log[found..].find('\n')? + 1);
             Some(log)
         };
-        let read = until(|| format!("{expected} is in {}", self.unread_log()), || through_line(self.unread_log()));
+        let read = until(
+            || format!("{expected} is in {}", self.unread_log()),
+            || through_line(self.unread_log()),
+        );
         self.log.as_mut().unwrap().1 += read.len();
         read.lines().last().unwrap().to_owned()
     }

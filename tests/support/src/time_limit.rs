@@ -32,12 +32,19 @@ impl TimedCommand for Command {
         let mut command = std::mem::replace(self, Command::new(""));
         let (task_sender, task) = sync_channel(1);
         let run = move || {
-            task_sender.send(fs::read_link("/proc/thread-self")).unwrap();
+            task_sender
+                .send(fs::read_link("/proc/thread-self"))
+                .unwrap();
             (command.output(), command)
         };
         let Some((output, command)) = in_thread(run) else {
-            let children = Path::new("/proc").join(task.try_recv().unwrap()?).join("children");
-            for child in fs::read_to_string(children).unwrap_or_default().split_whitespace() {
+            let children = Path::new("/proc")
+                .join(task.try_recv().unwrap()?)
+                .join("children");
+            for child in fs::read_to_string(children)
+                .unwrap_or_default()
+                .split_whitespace()
+            {
                 // Fails if it has just exited.
                 let _ = kill_process(Pid::from_raw(child.parse().unwrap()).unwrap(), Signal::KILL);
             }
@@ -62,7 +69,10 @@ pub trait TimedChild {
 impl TimedChild for Child {
     fn timed_wait(&mut self) -> ExitStatus {
         drop(self.stdin.take());
-        until(|| "the process exits".to_owned(), || self.try_wait().unwrap())
+        until(
+            || "the process exits".to_owned(),
+            || self.try_wait().unwrap(),
+        )
     }
 
     fn timed_output(self) -> Output {
@@ -103,7 +113,8 @@ impl<R: AsFd> AsFd for TimedReader<R> {
 /// Returns its argument when that has input, a connection to accept, or has ended.
 pub fn when_readable<F: AsFd>(source: F) -> F {
     let limit = Timespec::try_from(TIMEOUT).unwrap();
-    let ready = retry_on_intr(|| poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit))).unwrap();
+    let ready =
+        retry_on_intr(|| poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit))).unwrap();
     assert!(ready > 0, "timeout: input arrives, or ends");
     source
 }

@@ -26,5 +26,7 @@ pub fn until<T>(description: impl Fn() -> String, mut check: impl FnMut() -> Opt
 
 /// Waits for a future. `what` is for the panic message of a timeout.
 pub async fn within<T>(what: &str, future: impl Future<Output = T>) -> T {
-    tokio::time::timeout(ASYNC_TIMEOUT, future).await.unwrap_or_else(|_| panic!("timeout after {ASYNC_TIMEOUT:?}: {what}"))
+    tokio::time::timeout(ASYNC_TIMEOUT, future)
+        .await
+        .unwrap_or_else(|_| panic!("timeout after {ASYNC_TIMEOUT:?}: {what}"))
 }

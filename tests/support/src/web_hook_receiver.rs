@@ -22,7 +22,10 @@ pub struct Received {
 
 impl Received {
     pub fn header(&self, name: &str) -> &str {
-        let line = self.headers.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+        let line = self
+            .headers
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
         line.unwrap_or_else(|| panic!("no {name} in {}", self.headers))
     }
 
@@ -52,7 +55,9 @@ impl Receiver {
         let silent = unanswered.clone();
         tokio::spawn(async move {
             for number in 0.. {
-                let Ok((mut stream, _)) = listener.accept().await else { return };
+                let Ok((mut stream, _)) = listener.accept().await else {
+                    return;
+                };
                 let received = read_request(&mut stream).await;
                 let answer = answer(number);
                 if sender.send(received).await.is_err() {
@@ -65,7 +70,11 @@ impl Receiver {
                 }
             }
         });
-        Receiver { at, requests, unanswered }
+        Receiver {
+            at,
+            requests,
+            unanswered,
+        }
     }
 
     /// Whether the sender of each request without an answer still waits for it, in the order of the requests.
@@ -74,16 +83,25 @@ impl Receiver {
             .lock()
             .unwrap()
             .iter()
-            .map(|stream| stream.try_read(&mut [0]).is_err_and(|error| error.kind() == WouldBlock))
+            .map(|stream| {
+                stream
+                    .try_read(&mut [0])
+                    .is_err_and(|error| error.kind() == WouldBlock)
+            })
             .collect()
     }
 
     pub async fn next(&mut self) -> Received {
-        within("a notification", self.requests.recv()).await.unwrap()
+        within("a notification", self.requests.recv())
+            .await
+            .unwrap()
     }
 
     pub async fn register(&self, cluster: &Cluster, path: &str, name: &str) -> HttpResponse {
-        let body = format!(r#"{{"name":"{name}","endpoint":"http://{}/hook"}}"#, self.at);
+        let body = format!(
+            r#"{{"name":"{name}","endpoint":"http://{}/hook"}}"#,
+            self.at
+        );
         let created = send_request(cluster.at, "POST", path, &[], &body).await;
         assert_eq!(created.status / 100, 2, "{created:?}");
         created
@@ -94,12 +112,24 @@ pub async fn read_request(stream: &mut TcpStream) -> Received {
     let mut reader = BufReader::new(stream);
     let mut headers = String::new();
     while !headers.ends_with("\r\n\r\n") {
-        assert_ne!(reader.read_line(&mut headers).await.unwrap(), 0, "{headers}");
+        assert_ne!(
+            reader.read_line(&mut headers).await.unwrap(),
+            0,
+            "{headers}"
+        );
     }
-    let length = headers.lines().find_map(|line| line.to_lowercase().strip_prefix("content-length: ")?.parse().ok());
+    let length = headers.lines().find_map(|line| {
+        line.to_lowercase()
+            .strip_prefix("content-length: ")?
+            .parse()
+            .ok()
+    });
     let mut body = vec![0; length.expect("a length")];
     reader.read_exact(&mut body).await.unwrap();
-    Received { headers, body: serde_json::from_slice(&body).unwrap() }
+    Received {
+        headers,
+        body: serde_json::from_slice(&body).unwrap(),
+    }
 }
 
 pub async fn put_app(cluster: &Cluster, name: &str, value: u64) -> u64 {
@@ -111,12 +141,19 @@ pub async fn put_app(cluster: &Cluster, name: &str, value: u64) -> u64 {
         response = put().await;
     }
     assert_eq!(response.status / 100, 2, "{response:?}");
-    response.header("etag").unwrap().trim_matches('"').parse().unwrap()
+    response
+        .header("etag")
+        .unwrap()
+        .trim_matches('"')
+        .parse()
+        .unwrap()
 }
 
 /// An address of this machine that is not loopback. Connecting a UDP socket sends nothing.
 pub fn own_address() -> IpAddr {
     let socket = UdpSocket::bind("0.0.0.0:0").unwrap();
-    socket.connect("192.0.2.254:9").expect("this test needs a network interface with a default route");
+    socket
+        .connect("192.0.2.254:9")
+        .expect("this test needs a network interface with a default route");
     socket.local_addr().unwrap().ip()
 }

@@ -32,6 +32,9 @@ has_key armored --identity-file locked-key --age-passphrase-file passphrase
 fn age_decrypts_a_backup_and_what_it_encrypts_opens() {
     let (host, _daemon) = Host::first_voter();
     let mut shell = Command::new("bash");
-    shell.args(["-ex", "-o", "pipefail", "-c", SCRIPT]).current_dir(host.path("")).env("TOOL", env!("CARGO_BIN_EXE_hivemind"));
+    shell
+        .args(["-ex", "-o", "pipefail", "-c", SCRIPT])
+        .current_dir(host.path(""))
+        .env("TOOL", env!("CARGO_BIN_EXE_hivemind"));
     CommandOutput::new(&shell.timed_output().unwrap()).success();
 }

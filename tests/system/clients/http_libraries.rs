@@ -17,7 +17,10 @@ fn refusals_during_an_upload_and_conditions_reach_each_library() {
     host.init_with_http(&at).success();
     host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
     let _daemon = host.start_daemon();
-    let revision = host.hivemind(&["kv", "put", "a", "1", "--json"]).json::<serde_json::Value>()["revision"].clone();
+    let revision = host
+        .hivemind(&["kv", "put", "a", "1", "--json"])
+        .json::<serde_json::Value>()["revision"]
+        .clone();
     let requests = [
         ("PUT b 600000 X-None:1".to_owned(), 413),
         ("PUT b 10 X-None:1".to_owned(), 200),
@@ -31,7 +34,10 @@ fn refusals_during_an_upload_and_conditions_reach_each_library() {
     let requests = requests.iter().cycle().take(5 * requests.len());
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     // Schemathesis comes with the library requests.
-    let python = root.join("target/schemathesis-4.32.5/bin/python").display().to_string();
+    let python = root
+        .join("target/schemathesis-4.32.5/bin/python")
+        .display()
+        .to_string();
     for program in [
         &[&python, "client.py", "urllib"][..],
         &[&python, "client.py", "requests"],
@@ -44,11 +50,23 @@ fn refusals_during_an_upload_and_conditions_reach_each_library() {
             .args(&program[1..])
             .args(requests.clone().map(|(request, _)| request))
             .current_dir(root.join("tests/system/clients/http_libraries"));
-        command.env("KEYS", format!("http://{at}/api/v1/kv/")).env("no_proxy", "127.0.0.1");
-        let output =
-            command.env("GOCACHE", root.join("target/go-cache")).env("CGO_ENABLED", "0").timed_output().expect("./test full installs it");
-        let expected: String = requests.clone().map(|(_, status)| format!("{status}\n")).collect();
-        assert_eq!(CommandOutput::new(&output).success(), expected, "{program:?}");
+        command
+            .env("KEYS", format!("http://{at}/api/v1/kv/"))
+            .env("no_proxy", "127.0.0.1");
+        let output = command
+            .env("GOCACHE", root.join("target/go-cache"))
+            .env("CGO_ENABLED", "0")
+            .timed_output()
+            .expect("./test full installs it");
+        let expected: String = requests
+            .clone()
+            .map(|(_, status)| format!("{status}\n"))
+            .collect();
+        assert_eq!(
+            CommandOutput::new(&output).success(),
+            expected,
+            "{program:?}"
+        );
     }
 }
 
@@ -57,26 +75,56 @@ fn a_check_without_verification_accepts_any_certificate_and_one_with_it_says_why
     let host = Host::new();
     host.init_with(&["--roles", "host,observer"]).success();
     let mut servers = Vec::new();
-    for (name, key) in [("rsa", "rsa:2048"), ("p521", "ec -pkeyopt ec_paramgen_curve:P-521")] {
+    for (name, key) in [
+        ("rsa", "rsa:2048"),
+        ("p521", "ec -pkeyopt ec_paramgen_curve:P-521"),
+    ] {
         // Without extensions, OpenSSL before 3.2 makes a certificate of version 1.
         let create = format!(
             "openssl req -new -newkey {key} -nodes -keyout {name}.key -subj /CN=db1 -out request; openssl x509 -req -in request -signkey {name}.key -out {name}.pem"
         );
-        CommandOutput::new(&Command::new("sh").args(["-ec", &create]).current_dir(host.path("")).timed_output().unwrap()).success();
+        CommandOutput::new(
+            &Command::new("sh")
+                .args(["-ec", &create])
+                .current_dir(host.path(""))
+                .timed_output()
+                .unwrap(),
+        )
+        .success();
         let (port, mut server) = (free_port(), Command::new("openssl"));
-        server.args(format!("s_server -quiet -www -accept 127.0.0.1:{port} -cert {name}.pem -key {name}.key").split(' '));
-        servers.push(Process::spawn(server.current_dir(host.path("")).stdin(Stdio::null()).stderr(Stdio::null())));
+        server.args(
+            format!(
+                "s_server -quiet -www -accept 127.0.0.1:{port} -cert {name}.pem -key {name}.key"
+            )
+            .split(' '),
+        );
+        servers.push(Process::spawn(
+            server
+                .current_dir(host.path(""))
+                .stdin(Stdio::null())
+                .stderr(Stdio::null()),
+        ));
         let service = |verifies| {
             format!(
                 "[[service]]\nname = \"{name}-{verifies}\"\nport = 1\ncheck = \"https://127.0.0.1:{port}/\"\ncheck_verify = {verifies}\ncheck_interval = 1\n"
             )
         };
-        fs::write(host.path(&format!("hosts.d/{name}.toml")), service(false) + &service(true)).unwrap();
+        fs::write(
+            host.path(&format!("hosts.d/{name}.toml")),
+            service(false) + &service(true),
+        )
+        .unwrap();
     }
     let _daemon = host.start_daemon();
     let is_expected = |found: &Services| {
-        found.services.len() == 4 && found.services.iter().all(|one| (one.status == ServiceStatus::Passing) == one.name.ends_with("false"))
+        found.services.len() == 4
+            && found
+                .services
+                .iter()
+                .all(|one| (one.status == ServiceStatus::Passing) == one.name.ends_with("false"))
     };
     host.poll(&["services"], is_expected);
-    host.poll(&["services"], |found: &Services| format!("{found:?}").contains("the certificate of the server is not accepted"));
+    host.poll(&["services"], |found: &Services| {
+        format!("{found:?}").contains("the certificate of the server is not accepted")
+    });
 }

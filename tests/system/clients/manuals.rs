@@ -28,25 +28,50 @@ fn the_examples_of_records_work_as_printed() {
     let program = host.path("bin/hivemind");
     std::fs::create_dir(host.path("bin")).unwrap();
     let config = host.path("node.toml").display().to_string();
-    std::fs::write(&program, format!("#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind"))).unwrap();
+    std::fs::write(
+        &program,
+        format!(
+            "#!/bin/sh\nexec {} --config {config} \"$@\"\n",
+            env!("CARGO_BIN_EXE_hivemind")
+        ),
+    )
+    .unwrap();
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
 
     let manual = include_str!("../../../docs/reference/records.md");
     let blocks = |language: &str| {
         let start = format!("```{language}\n");
-        let blocks = manual.split(&start).skip(1).filter_map(|rest| rest.split("```").next());
-        blocks.map(|block| block.replace("127.0.0.1:6553", &at)).collect::<Vec<_>>()
+        let blocks = manual
+            .split(&start)
+            .skip(1)
+            .filter_map(|rest| rest.split("```").next());
+        blocks
+            .map(|block| block.replace("127.0.0.1:6553", &at))
+            .collect::<Vec<_>>()
     };
     let run = |program: &str, arguments: &[&str]| {
         let mut command = Command::new(program);
-        let path = format!("{}:{}", host.path("bin").display(), std::env::var("PATH").unwrap());
-        command.args(arguments).current_dir(host.path(".")).env("PATH", path).stdin(Stdio::null());
+        let path = format!(
+            "{}:{}",
+            host.path("bin").display(),
+            std::env::var("PATH").unwrap()
+        );
+        command
+            .args(arguments)
+            .current_dir(host.path("."))
+            .env("PATH", path)
+            .stdin(Stdio::null());
         command
     };
     // Another region needs more hosts: see `regions.rs`.
-    let scripts: Vec<String> = blocks("sh").into_iter().filter(|script| !script.contains("--region eu")).collect();
+    let scripts: Vec<String> = blocks("sh")
+        .into_iter()
+        .filter(|script| !script.contains("--region eu"))
+        .collect();
     assert!(scripts.len() >= 5);
-    let run_script = |script: &str| CommandOutput::new(&run("sh", &["-ec", script]).timed_output().unwrap()).success();
+    let run_script = |script: &str| {
+        CommandOutput::new(&run("sh", &["-ec", script]).timed_output().unwrap()).success()
+    };
     // The last one revokes a grant that the programs need.
     let (last, scripts) = scripts.split_last().unwrap();
     run_script(AFTER_THE_GUIDE);
@@ -56,21 +81,34 @@ fn the_examples_of_records_work_as_printed() {
     // These examples do not end by themselves.
     let first_line_with = |text: &str, mut command: Command| {
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let line = BufReader::new(child.timed_stdout()).lines().map(Result::unwrap).find(|line| line.contains(text));
+        let line = BufReader::new(child.timed_stdout())
+            .lines()
+            .map(Result::unwrap)
+            .find(|line| line.contains(text));
         let _ = child.kill();
         let _ = child.wait();
         line.unwrap()
     };
-    let variables = format!("auth=\"Authorization: Bearer $(cat credential)\" api=http://{at}/api/v1");
-    let events = format!("{variables}\n{}", blocks("console")[0].replacen("$ ", "exec ", 1));
+    let variables =
+        format!("auth=\"Authorization: Bearer $(cat credential)\" api=http://{at}/api/v1");
+    let events = format!(
+        "{variables}\n{}",
+        blocks("console")[0].replacen("$ ", "exec ", 1)
+    );
     assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));
     std::fs::write(host.path("colour.go"), &blocks("go")[0]).unwrap();
     let built = run("go", &["build", "colour.go"])
-        .env("GOCACHE", Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/go-cache"))
+        .env(
+            "GOCACHE",
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/go-cache"),
+        )
         .env("CGO_ENABLED", "0")
         .timed_output();
     CommandOutput::new(&built.expect("./test full installs Go")).success();
-    assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
+    assert_eq!(
+        first_line_with("", run(host.path("colour").to_str().unwrap(), &[])),
+        "the colour is blue"
+    );
     run_script(last);
 }
 
@@ -83,25 +121,54 @@ fn the_examples_of_the_registry_work_as_printed() {
     host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
     let _daemon = host.start_daemon();
     let in_region = Host::new();
-    in_region.join(&["--regions", "eu", &host.create_token(&["--regions", "eu"])], "db1").success();
+    in_region
+        .join(
+            &["--regions", "eu", &host.create_token(&["--regions", "eu"])],
+            "db1",
+        )
+        .success();
     let _region_daemon = in_region.start_daemon();
-    host.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
-    host.poll(&["region", "show", "eu"], |region: &serde_json::Value| region["ready"] == true);
+    host.hivemind(&["region", "create", "eu", "--voters", "1"])
+        .success();
+    host.poll(&["region", "show", "eu"], |region: &serde_json::Value| {
+        region["ready"] == true
+    });
     std::fs::create_dir(host.path("bin")).unwrap();
     let program = host.path("bin/hivemind");
     let config = host.path("node.toml").display().to_string();
     let mut file = std::fs::File::create(&program).unwrap();
-    write!(file, "#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind")).unwrap();
+    write!(
+        file,
+        "#!/bin/sh\nexec {} --config {config} \"$@\"\n",
+        env!("CARGO_BIN_EXE_hivemind")
+    )
+    .unwrap();
     drop(file);
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
     let manual = include_str!("../../../docs/reference/registry.md");
-    let scripts: Vec<&str> = manual.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    let scripts: Vec<&str> = manual
+        .split("```sh\n")
+        .skip(1)
+        .filter_map(|rest| rest.split("```").next())
+        .collect();
     assert!(scripts.len() >= 4);
     let mut output = String::new();
     for script in [REGISTERED].into_iter().chain(scripts) {
-        let path = format!("{}:{}", host.path("bin").display(), std::env::var("PATH").unwrap());
-        let script = script.replace("localhost:6553", &at).replace("curl ", "curl -sf ").replace("wait=1m", "wait=1ms");
-        let run = Command::new("sh").args(["-ec", &script]).current_dir(host.path(".")).env("PATH", path).timed_output().unwrap();
+        let path = format!(
+            "{}:{}",
+            host.path("bin").display(),
+            std::env::var("PATH").unwrap()
+        );
+        let script = script
+            .replace("localhost:6553", &at)
+            .replace("curl ", "curl -sf ")
+            .replace("wait=1m", "wait=1ms");
+        let run = Command::new("sh")
+            .args(["-ec", &script])
+            .current_dir(host.path("."))
+            .env("PATH", path)
+            .timed_output()
+            .unwrap();
         output += &CommandOutput::new(&run).success();
     }
     assert!(output.contains("\"updated_at\""), "{output}");

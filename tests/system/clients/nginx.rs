@@ -20,7 +20,11 @@ fn start_backend(address: &str, body: &'static str) -> u16 {
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
             let _ = stream.read(&mut [0; 4096]);
-            let _ = write!(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+            let _ = write!(
+                stream,
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            );
         }
     });
     port
@@ -38,7 +42,8 @@ fn get(address: SocketAddr, host: &str) -> String {
 }
 
 fn host_file(address: &str, port: u16) -> String {
-    let service = format!("addresses = [\"{address}\"]\n[[service]]\nname = \"web\"\nport = {port}\n");
+    let service =
+        format!("addresses = [\"{address}\"]\n[[service]]\nname = \"web\"\nport = {port}\n");
     format!("{service}[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n")
 }
 
@@ -54,11 +59,30 @@ impl Proxy {
     /// `roles` and `settings` are added to those of the proxy.
     fn new(roles: &str, settings: &[String]) -> Self {
         let address: SocketAddr = format!("127.0.0.1:{}", free_port()).parse().unwrap();
-        let mut proxy = Proxy { voter: Host::new(), address, runtime: tokio::runtime::Runtime::new().unwrap(), nginx: None };
+        let mut proxy = Proxy {
+            voter: Host::new(),
+            address,
+            runtime: tokio::runtime::Runtime::new().unwrap(),
+            nginx: None,
+        };
         proxy.start_nginx();
-        let settings = [proxy.nginx.as_ref().unwrap().role_settings().as_slice(), settings].concat();
+        let settings = [
+            proxy.nginx.as_ref().unwrap().role_settings().as_slice(),
+            settings,
+        ]
+        .concat();
         let (listen, data_dir) = (format!("127.0.0.1:{}", free_port()), proxy.voter.data_dir());
-        let mut init = vec!["init", "--name", "eu1", "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data_dir];
+        let mut init = vec![
+            "init",
+            "--name",
+            "eu1",
+            "--listen",
+            &listen,
+            "--http-listen",
+            "127.0.0.1:0",
+            "--data-dir",
+            &data_dir,
+        ];
         let roles = format!("observer,host,nginx{roles}");
         init.extend(["--roles", &roles]);
         init.extend(settings.iter().flat_map(|setting| ["--set", setting]));
@@ -68,16 +92,28 @@ impl Proxy {
 
     fn start_nginx(&mut self) {
         let folder = self.voter.path("nginx");
-        let started = self.runtime.block_on(PrivateNginx::start(Path::new("/usr/sbin/nginx"), &folder, self.address));
+        let started = self.runtime.block_on(PrivateNginx::start(
+            Path::new("/usr/sbin/nginx"),
+            &folder,
+            self.address,
+        ));
         self.nginx = Some(started.unwrap());
     }
 
     fn publish(&self, address: &str, port: u16) {
-        std::fs::write(self.voter.path("hosts.d/eu1.toml"), host_file(address, port)).unwrap();
+        std::fs::write(
+            self.voter.path("hosts.d/eu1.toml"),
+            host_file(address, port),
+        )
+        .unwrap();
     }
 
     fn wait_for(&self, expected: &str) {
-        let has_body = || get(self.address, "www.example.org").ends_with(&format!("\r\n\r\n{expected}")).then_some(());
+        let has_body = || {
+            get(self.address, "www.example.org")
+                .ends_with(&format!("\r\n\r\n{expected}"))
+                .then_some(())
+        };
         wait::until(|| format!("nginx responds with {expected}"), has_body);
     }
 }
@@ -91,27 +127,49 @@ fn a_change_of_a_host_file_travels_to_the_clients_of_nginx() {
     proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "second"));
     proxy.wait_for("second");
     let doctor = proxy.voter.hivemind(&["doctor"]);
-    assert!(doctor.stdout.contains("includes the file of hivemind"), "{doctor:?}");
+    assert!(
+        doctor.stdout.contains("includes the file of hivemind"),
+        "{doctor:?}"
+    );
 
-    let proxy_step_is =
-        |status: &'static str| move |found: &Value| found["steps"][2]["step"] == "proxy" && found["steps"][2]["status"] == status;
-    proxy.voter.poll(&["explain", "www.example.org"], proxy_step_is("ok"));
+    let proxy_step_is = |status: &'static str| {
+        move |found: &Value| {
+            found["steps"][2]["step"] == "proxy" && found["steps"][2]["status"] == status
+        }
+    };
+    proxy
+        .voter
+        .poll(&["explain", "www.example.org"], proxy_step_is("ok"));
 
     // Without nginx, the problem says what to do, until nginx is back.
     proxy.nginx = None;
-    proxy.voter.poll(&["explain", "www.example.org"], proxy_step_is("fail"));
+    proxy
+        .voter
+        .poll(&["explain", "www.example.org"], proxy_step_is("fail"));
     proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "third"));
-    let has_problem = |list: &Problems| list.problems.iter().any(|problem| problem.problem.message.contains("nginx is not running"));
+    let has_problem = |list: &Problems| {
+        list.problems
+            .iter()
+            .any(|problem| problem.problem.message.contains("nginx is not running"))
+    };
     proxy.voter.poll(&["problems"], has_problem);
     proxy.start_nginx();
     proxy.wait_for("third");
-    proxy.voter.poll(&["problems"], |list: &Problems| !has_problem(list));
+    proxy
+        .voter
+        .poll(&["problems"], |list: &Problems| !has_problem(list));
 }
 
 #[test]
 fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
     let dns = format!("127.0.0.1:{}", free_port());
-    let proxy = Proxy::new(",dns_processor", &[format!("dns_processor.listen={dns}"), format!("nginx.resolver={dns}")]);
+    let proxy = Proxy::new(
+        ",dns_processor",
+        &[
+            format!("dns_processor.listen={dns}"),
+            format!("nginx.resolver={dns}"),
+        ],
+    );
     let port = start_backend("127.0.0.1:0", "first");
     start_backend(&format!("127.0.0.2:{port}"), "second");
     proxy.publish("127.0.0.1", port);
@@ -127,8 +185,15 @@ fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
     // Its only DNS server stops with the daemon, but not before nginx has the addresses.
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            wait::until(|| "the DNS server stops".to_owned(), || TcpStream::connect_timeout(&dns.parse().unwrap(), wait::TIMEOUT).err());
-            assert!(!std::fs::read_to_string(config).unwrap().contains("web.service.hive"));
+            wait::until(
+                || "the DNS server stops".to_owned(),
+                || TcpStream::connect_timeout(&dns.parse().unwrap(), wait::TIMEOUT).err(),
+            );
+            assert!(
+                !std::fs::read_to_string(config)
+                    .unwrap()
+                    .contains("web.service.hive")
+            );
         });
         daemon.stop();
     });
@@ -138,15 +203,29 @@ fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
 #[test]
 fn a_registered_service_gets_requests_until_it_is_deleted() {
     let proxy = Proxy::new("", &[]);
-    let (port, other) = (start_backend("127.0.0.1:0", "published"), start_backend("127.0.0.1:0", "registered"));
+    let (port, other) = (
+        start_backend("127.0.0.1:0", "published"),
+        start_backend("127.0.0.1:0", "registered"),
+    );
     let _daemon = proxy.voter.start_daemon();
-    send(&proxy.voter, "PUT", "/srv/web/host1", &instance("host1", &format!("http://localhost:{other}/")));
-    std::fs::write(proxy.voter.path("hosts.d/eu1.toml"), "[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n").unwrap();
+    send(
+        &proxy.voter,
+        "PUT",
+        "/srv/web/host1",
+        &instance("host1", &format!("http://localhost:{other}/")),
+    );
+    std::fs::write(
+        proxy.voter.path("hosts.d/eu1.toml"),
+        "[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n",
+    )
+    .unwrap();
     proxy.wait_for("registered");
     proxy.publish("127.0.0.1", port);
     proxy.wait_for("published");
     send(&proxy.voter, "DELETE", "/srv/web/host1", "");
-    let services: Services = proxy.voter.poll(&["services"], |list: &Services| list.services.len() == 1);
+    let services: Services = proxy
+        .voter
+        .poll(&["services"], |list: &Services| list.services.len() == 1);
     assert_eq!(services.services[0].registered, None);
     proxy.wait_for("published");
 }
@@ -156,34 +235,57 @@ fn reloaded_publishers_take_effect_and_explain_follows_the_proxy() {
     let dns = format!("dns_processor.listen=127.0.0.1:{}", free_port());
     let proxy = Proxy::new(",dns_processor", &[dns]);
     proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "first"));
-    std::fs::write(proxy.voter.path("hosts.d/dns.toml"), "[[dns]]\nname = 'mail.hive.'\ntype = 'A'\ndata = '192.0.2.1'\n").unwrap();
+    std::fs::write(
+        proxy.voter.path("hosts.d/dns.toml"),
+        "[[dns]]\nname = 'mail.hive.'\ntype = 'A'\ndata = '192.0.2.1'\n",
+    )
+    .unwrap();
     let _daemon = proxy.voter.start_daemon();
     proxy.wait_for("first");
     std::fs::create_dir_all(proxy.voter.path("conf.d")).unwrap();
     for (hosts, is_allowed) in [("us*", false), ("e?1", true)] {
-        let settings =
-            format!("roles.nginx.publishers = ['example.org {hosts}']\nroles.dns_processor.publishers = ['mail.hive {hosts}']\n");
+        let settings = format!(
+            "roles.nginx.publishers = ['example.org {hosts}']\nroles.dns_processor.publishers = ['mail.hive {hosts}']\n"
+        );
         std::fs::write(proxy.voter.path("conf.d/publishers.toml"), settings).unwrap();
         proxy.voter.hivemind(&["reload"]).success();
-        proxy
-            .voter
-            .poll(&["explain", "--offline", "www.example.org"], |found: &Value| found["published"][0]["left_out"].is_null() == is_allowed);
+        proxy.voter.poll(
+            &["explain", "--offline", "www.example.org"],
+            |found: &Value| found["published"][0]["left_out"].is_null() == is_allowed,
+        );
         wait::until(
             || "nginx agrees".to_owned(),
-            || (get(proxy.address, "www.example.org").ends_with("first") == is_allowed).then_some(()),
+            || {
+                (get(proxy.address, "www.example.org").ends_with("first") == is_allowed)
+                    .then_some(())
+            },
         );
-        proxy.voter.poll(&["explain", "--offline", "mail.hive"], |found: &Value| found["problems"][0].is_null() == is_allowed);
+        proxy
+            .voter
+            .poll(&["explain", "--offline", "mail.hive"], |found: &Value| {
+                found["problems"][0].is_null() == is_allowed
+            });
     }
 }
 
 #[test]
 fn the_settings_in_the_manual_are_valid() {
-    let manual = concat!(include_str!("../../../docs/guides/nginx.md"), include_str!("../../../docs/reference/nginx.md"));
-    let blocks = manual.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let manual = concat!(
+        include_str!("../../../docs/guides/nginx.md"),
+        include_str!("../../../docs/reference/nginx.md")
+    );
+    let blocks = manual
+        .split("```toml\n")
+        .skip(1)
+        .filter_map(|rest| rest.split("```").next());
     let settings: Vec<&str> = blocks.filter(|block| block.starts_with("[roles")).collect();
     assert!(settings.len() >= 5);
     for block in settings {
         let text = format!("name = \"eu1\"\nlisten = \"192.0.2.1\"\n{block}");
-        assert!(NodeSettings::parse(&text).is_ok(), "{block}: {:?}", NodeSettings::parse(&text));
+        assert!(
+            NodeSettings::parse(&text).is_ok(),
+            "{block}: {:?}",
+            NodeSettings::parse(&text)
+        );
     }
 }

@@ -16,14 +16,28 @@ use tokio::net::TcpListener;
 /// The receiver verifies each request with the reference library of Standard Webhooks, which `./test full` installs.
 #[tokio::test]
 async fn the_reference_library_accepts_the_signatures() {
-    let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
-    assert!(python.exists(), "run ./test full once: it installs {}", python.display());
+    let python =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
+    assert!(
+        python.exists(),
+        "run ./test full once: it installs {}",
+        python.display()
+    );
     let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
     let mut receiver = tokio::process::Command::new(python);
-    receiver.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../benches/src/web_hook_receiver.py")).arg(secret);
-    let mut receiver = receiver.stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+    receiver
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../benches/src/web_hook_receiver.py"))
+        .arg(secret);
+    let mut receiver = receiver
+        .stdout(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
     let mut lines = BufReader::new(receiver.stdout.take().unwrap()).lines();
-    let port = within("the receiver listens", lines.next_line()).await.unwrap().unwrap();
+    let port = within("the receiver listens", lines.next_line())
+        .await
+        .unwrap()
+        .unwrap();
 
     let cluster = Cluster::open_for_writes().await;
     let endpoint = format!("http://user:pass@localhost:{port}/");
@@ -31,16 +45,25 @@ async fn the_reference_library_accepts_the_signatures() {
     let created = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await;
     assert_eq!(created.status, 201, "{created:?}");
     let revision = put_app(&cluster, "dm", 0).await;
-    let verified = within("a verified notification", lines.next_line()).await.unwrap().unwrap();
+    let verified = within("a verified notification", lines.next_line())
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(verified, format!("a {revision} http://localhost/app/dm"));
     // No answer has the secrets.
-    let stored = get(cluster.at, "/api/v1/kv?table=registry&prefix=app/dm/web-hooks").await;
+    let stored = get(
+        cluster.at,
+        "/api/v1/kv?table=registry&prefix=app/dm/web-hooks",
+    )
+    .await;
     assert_eq!(stored.json::<KeyPage>().records.len(), 1);
     for text in [
         created.body,
         stored.body,
         get(cluster.at, "/app/dm/web-hooks").await.body,
-        get(cluster.at, "/api/v1/streams/registry/consumers").await.body,
+        get(cluster.at, "/api/v1/streams/registry/consumers")
+            .await
+            .body,
     ] {
         assert!(!text.contains("whsec") && !text.contains("pass"), "{text}");
     }
@@ -51,11 +74,20 @@ async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
     let address = own_address();
     let cluster = Cluster::open_for_writes().await;
     let [second, third] = cluster.add_two_voters().await;
-    let serve =
-        |node: &Node| HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(node.handle().clone());
+    let serve = |node: &Node| {
+        HttpListener::bind(HttpSettings {
+            anonymous: Anonymous::Write,
+            ..loopback()
+        })
+        .unwrap()
+        .serve(node.handle().clone())
+    };
     let (server, other) = (serve(&second), serve(&third));
     let listener = TcpListener::bind((address, 0)).await.unwrap();
-    let body = format!(r#"{{"name":"a","endpoint":"http://{}/"}}"#, listener.local_addr().unwrap());
+    let body = format!(
+        r#"{{"name":"a","endpoint":"http://{}/"}}"#,
+        listener.local_addr().unwrap()
+    );
     let created = send_request(server.local_addr(), "POST", "/app/dm/web-hooks", &[], &body).await;
     assert_eq!(created.status, 201, "{created:?}");
     server.stop().await;
@@ -64,5 +96,10 @@ async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
     let notification = async { read_request(&mut listener.accept().await.unwrap().0).await };
     let received = within("another voter delivers", notification).await;
     assert_eq!(received.revision(), revision);
-    assert!([cluster.at, other.local_addr()].iter().any(|at| received.uri() == format!("http://{at}/app/dm")), "{received:?}");
+    assert!(
+        [cluster.at, other.local_addr()]
+            .iter()
+            .any(|at| received.uri() == format!("http://{at}/app/dm")),
+        "{received:?}"
+    );
 }

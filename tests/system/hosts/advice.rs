@@ -21,7 +21,9 @@ use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process};
 
 /// The addresses of the machines are 192.0.2.1 and the following ones, in this order.
-const MACHINES: [&str; 9] = ["eu1", "eu2", "eu3", "eu4", "web1", "web3", "db1", "edge1", "test"];
+const MACHINES: [&str; 9] = [
+    "eu1", "eu2", "eu3", "eu4", "web1", "web3", "db1", "edge1", "test",
+];
 /// Ids in examples, which stand for any id.
 const EXAMPLE_IDS: [&str; 4] = ["3f2a91", "65537-3-120", "1.4711", "2d711642b726b044"];
 /// `watch_recipes.rs` runs the code blocks of this manual, with the real proxies.
@@ -74,30 +76,66 @@ struct Machine {
 
 impl Machine {
     fn new(network: &VirtualNetwork, number: usize, folder: &Path) -> Self {
-        let (name, namespaces) = (MACHINES[number - 1], network.add_host(number).with_own_mounts());
-        let machine = Machine { name, folder: folder.to_owned(), namespaces, running: Vec::new() };
+        let (name, namespaces) = (
+            MACHINES[number - 1],
+            network.add_host(number).with_own_mounts(),
+        );
+        let machine = Machine {
+            name,
+            folder: folder.to_owned(),
+            namespaces,
+            running: Vec::new(),
+        };
         let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
         let mut install = machine.shell(INSTALL);
-        CommandOutput::new(&install.env("PROGRAMS", programs).env("ADDRESS", format!("192.0.2.{number}")).timed_output().unwrap())
-            .success();
+        CommandOutput::new(
+            &install
+                .env("PROGRAMS", programs)
+                .env("ADDRESS", format!("192.0.2.{number}"))
+                .timed_output()
+                .unwrap(),
+        )
+        .success();
         machine
     }
 
     fn shell(&self, script: &str) -> Command {
         let mut command = self.namespaces.command("unshare");
-        command.args(["--uts", "--wd"]).arg(&self.folder).args(["bash", "-e", "-o", "pipefail", "-c", script]).env_clear();
-        command.env("PATH", "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin").env("NAME", self.name).env("HOME", self.folder.join(self.name));
+        command
+            .args(["--uts", "--wd"])
+            .arg(&self.folder)
+            .args(["bash", "-e", "-o", "pipefail", "-c", script])
+            .env_clear();
+        command
+            .env("PATH", "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+            .env("NAME", self.name)
+            .env("HOME", self.folder.join(self.name));
         command
     }
 
     fn run(&self, command: &str) -> CommandOutput {
-        CommandOutput::new(&self.shell(&format!("{FUNCTIONS}{command}")).timed_output().unwrap())
+        CommandOutput::new(
+            &self
+                .shell(&format!("{FUNCTIONS}{command}"))
+                .timed_output()
+                .unwrap(),
+        )
     }
 
     fn start(&mut self, command: &str) {
-        let log = File::options().create(true).append(true).open(self.log_file()).unwrap();
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.log_file())
+            .unwrap();
         let mut command = self.shell(&format!("{FUNCTIONS}exec {command}"));
-        self.running.push(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
+        self.running.push(
+            command
+                .stdout(log.try_clone().unwrap())
+                .stderr(log)
+                .spawn()
+                .unwrap(),
+        );
     }
 
     fn log_file(&self) -> PathBuf {
@@ -106,7 +144,10 @@ impl Machine {
 
     fn last_log_lines(&self) -> String {
         let log = fs::read_to_string(self.log_file()).unwrap_or_default();
-        let lines: Vec<&str> = log.lines().filter(|line| !line.contains(" took_ms=")).collect();
+        let lines: Vec<&str> = log
+            .lines()
+            .filter(|line| !line.contains(" took_ms="))
+            .collect();
         lines[lines.len().saturating_sub(10)..].join("\n")
     }
 
@@ -129,9 +170,13 @@ impl Drop for Machine {
 fn the_recommended_commands_work_as_printed() {
     let (network, folder) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
     let machines = (1..=MACHINES.len()).map(|number| Machine::new(&network, number, folder.path()));
-    let mut machines: BTreeMap<&str, Machine> = machines.map(|machine| (machine.name, machine)).collect();
+    let mut machines: BTreeMap<&str, Machine> =
+        machines.map(|machine| (machine.name, machine)).collect();
     let mut failed = Vec::new();
-    for line in script().lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+    for line in script()
+        .lines()
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
         println!("{line}");
         let (name, rest) = line.split_once(' ').unwrap();
         let machine = machines.get_mut(name).unwrap();
@@ -144,7 +189,13 @@ fn the_recommended_commands_work_as_printed() {
                 }
             }
             ("?", command) => until(
-                || format!("{}\n{line}\n{:?}", machine.last_log_lines(), machine.run(command)),
+                || {
+                    format!(
+                        "{}\n{line}\n{:?}",
+                        machine.last_log_lines(),
+                        machine.run(command)
+                    )
+                },
                 || (machine.run(command).status == 0).then_some(()),
             ),
             ("&", command) => machine.start(command),
@@ -158,11 +209,18 @@ fn the_recommended_commands_work_as_printed() {
 
 /// All Rust sources and manuals below a folder, without tests.
 fn texts(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+    for entry in fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+    {
         let name = entry.file_name().unwrap().to_string_lossy().into_owned();
         if entry.is_dir() && !matches!(&*name, "target" | "tests") && !name.starts_with('.') {
             texts(&entry, found);
-        } else if entry.extension().is_some_and(|end| end == "rs" || end == "md") && name != "tests.rs" {
+        } else if entry
+            .extension()
+            .is_some_and(|end| end == "rs" || end == "md")
+            && name != "tests.rs"
+        {
             found.push(entry);
         }
     }
@@ -172,17 +230,41 @@ fn texts(folder: &Path, found: &mut Vec<PathBuf>) {
 fn recommended_in(file: &Path) -> Vec<String> {
     let text = fs::read_to_string(file).unwrap();
     // A string literal or a command can continue on the next line.
-    let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap().replace("\\\n", "");
-    let quoted = text.split("`hivemind ").skip(1).filter_map(|rest| rest.split('`').next());
-    let mut commands: Vec<String> = quoted.map(|command| command.replace("///", "").replace("//!", "")).collect();
+    let text = text
+        .split("#[cfg(test)]\nmod tests {")
+        .next()
+        .unwrap()
+        .replace("\\\n", "");
+    let quoted = text
+        .split("`hivemind ")
+        .skip(1)
+        .filter_map(|rest| rest.split('`').next());
+    let mut commands: Vec<String> = quoted
+        .map(|command| command.replace("///", "").replace("//!", ""))
+        .collect();
     if file.extension().is_some_and(|end| end == "rs") {
         let text = text.replace("\\\"", "\0");
-        let starts = ["\\n  hivemind ", ": hivemind "].into_iter().flat_map(|start| text.split(start).skip(1));
-        commands.extend(starts.filter_map(|rest| Some(rest.split(['"', '\n']).next()?.split("\\n").next()?.replace('\0', "\""))));
+        let starts = ["\\n  hivemind ", ": hivemind "]
+            .into_iter()
+            .flat_map(|start| text.split(start).skip(1));
+        commands.extend(starts.filter_map(|rest| {
+            Some(
+                rest.split(['"', '\n'])
+                    .next()?
+                    .split("\\n")
+                    .next()?
+                    .replace('\0', "\""),
+            )
+        }));
     } else if !file.ends_with(RECIPES) {
-        commands.extend(
-            text.lines().filter_map(|line| Some(line.split_once("hivemind ").filter(|(before, _)| is_shell(before))?.1.to_owned())),
-        );
+        commands.extend(text.lines().filter_map(|line| {
+            Some(
+                line.split_once("hivemind ")
+                    .filter(|(before, _)| is_shell(before))?
+                    .1
+                    .to_owned(),
+            )
+        }));
     }
     // In a list of commands, a description follows the name.
     commands.retain(|command| !command.starts_with(char::is_uppercase));
@@ -197,15 +279,30 @@ fn is_shell(before: &str) -> bool {
 /// Whether a line of the script has a command that begins with these arguments. A placeholder stands for any word.
 fn is_run_by(line: &str, arguments: &str) -> bool {
     let is_placeholder = |word: &str| {
-        let has_capitals = word.as_bytes().windows(2).any(|pair| pair.iter().all(u8::is_ascii_uppercase));
-        has_capitals || word.contains('…') || word.trim_start_matches('\'').starts_with('{') || EXAMPLE_IDS.contains(&word)
+        let has_capitals = word
+            .as_bytes()
+            .windows(2)
+            .any(|pair| pair.iter().all(u8::is_ascii_uppercase));
+        has_capitals
+            || word.contains('…')
+            || word.trim_start_matches('\'').starts_with('{')
+            || EXAMPLE_IDS.contains(&word)
     };
     let is_program = |word: &str| word.ends_with("hivemind") && !word.starts_with('/');
     let words: Vec<&str> = line.split_whitespace().collect();
     words.split(|word| is_program(word)).skip(1).any(|command| {
-        let mut typed = command.iter().map(|word| word.trim_end_matches([')', ';', '"']));
-        let mut printed = arguments.split_whitespace().take_while(|word| *word != "#").map(|word| word.trim_end_matches([')', ';', '"']));
-        printed.all(|word| typed.next().is_some_and(|typed| typed == word || is_placeholder(word)))
+        let mut typed = command
+            .iter()
+            .map(|word| word.trim_end_matches([')', ';', '"']));
+        let mut printed = arguments
+            .split_whitespace()
+            .take_while(|word| *word != "#")
+            .map(|word| word.trim_end_matches([')', ';', '"']));
+        printed.all(|word| {
+            typed
+                .next()
+                .is_some_and(|typed| typed == word || is_placeholder(word))
+        })
     })
 }
 
@@ -214,10 +311,24 @@ fn every_recommended_command_is_in_the_script() {
     let (mut files, script) = (Vec::new(), script());
     texts(&repository(), &mut files);
     let commands: BTreeSet<String> = files.iter().flat_map(|file| recommended_in(file)).collect();
-    assert!(commands.len() > 200, "only {} commands were found", commands.len());
-    let is_run = |arguments: &&String| script.lines().any(|line| !line.starts_with('#') && is_run_by(line, arguments));
-    let missing: Vec<&String> = commands.iter().filter(|arguments| !is_run(arguments)).collect();
-    assert!(missing.is_empty(), "add these commands to advice.txt: {missing:#?}");
+    assert!(
+        commands.len() > 200,
+        "only {} commands were found",
+        commands.len()
+    );
+    let is_run = |arguments: &&String| {
+        script
+            .lines()
+            .any(|line| !line.starts_with('#') && is_run_by(line, arguments))
+    };
+    let missing: Vec<&String> = commands
+        .iter()
+        .filter(|arguments| !is_run(arguments))
+        .collect();
+    assert!(
+        missing.is_empty(),
+        "add these commands to advice.txt: {missing:#?}"
+    );
 }
 
 /// An eviction revokes the join token, which a whole fleet may share.
@@ -225,7 +336,18 @@ fn every_recommended_command_is_in_the_script() {
 fn only_the_page_about_security_and_its_own_help_recommend_an_eviction() {
     let mut files = Vec::new();
     texts(&repository(), &mut files);
-    files.retain(|file| recommended_in(file).iter().any(|command| command.trim_start().starts_with("evict")));
+    files.retain(|file| {
+        recommended_in(file)
+            .iter()
+            .any(|command| command.trim_start().starts_with("evict"))
+    });
     files.sort();
-    assert_eq!(files, ["docs/reference/security.md", "hivemind-node/cli/src/args.rs"].map(|path| repository().join(path)));
+    assert_eq!(
+        files,
+        [
+            "docs/reference/security.md",
+            "hivemind-node/cli/src/args.rs"
+        ]
+        .map(|path| repository().join(path))
+    );
 }

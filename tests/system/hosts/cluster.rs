@@ -27,26 +27,52 @@ impl Cluster {
     }
 
     /// Like [`new`](Self::new), but calls `prepare` for each host first.
-    pub(crate) fn with_prepared_hosts(size: usize, family: Family, prepare: impl Fn(&Host)) -> Self {
+    pub(crate) fn with_prepared_hosts(
+        size: usize,
+        family: Family,
+        prepare: impl Fn(&Host),
+    ) -> Self {
         let network = VirtualNetwork::new();
-        let hosts: Vec<Host> = (1..=size).map(|number| Host::in_network(&network, number, family)).collect();
+        let hosts: Vec<Host> = (1..=size)
+            .map(|number| Host::in_network(&network, number, family))
+            .collect();
         hosts.iter().for_each(prepare);
         let first = &hosts[0];
-        let secrets = first.set_up(&["init", "--roles", "observer,host"]).success();
-        let recovery_key = secrets.lines().find(|line| line.starts_with("hmr1-")).unwrap().to_owned();
+        let secrets = first
+            .set_up(&["init", "--roles", "observer,host"])
+            .success();
+        let recovery_key = secrets
+            .lines()
+            .find(|line| line.starts_with("hmr1-"))
+            .unwrap()
+            .to_owned();
         let mut daemons = vec![Some(first.start_daemon())];
-        let create_token =
-            |options: &[&str]| first.hivemind(&[&["token", "create", "--uses", "10"], options].concat()).success().trim().to_owned();
+        let create_token = |options: &[&str]| {
+            first
+                .hivemind(&[&["token", "create", "--uses", "10"], options].concat())
+                .success()
+                .trim()
+                .to_owned()
+        };
         let (voter_token, host_token) = (create_token(&["--voter"]), create_token(&[]));
         for (index, host) in hosts.iter().enumerate().skip(1) {
-            let output = if index < VOTERS { host.set_up(&["join", &voter_token, "--voter"]) } else { host.set_up(&["join", &host_token]) };
+            let output = if index < VOTERS {
+                host.set_up(&["join", &voter_token, "--voter"])
+            } else {
+                host.set_up(&["join", &host_token])
+            };
             output.success();
             daemons.push(Some(host.spawn_daemon(&[])));
         }
         for host in &hosts[1..] {
             host.wait_until_member();
         }
-        let cluster = Cluster { daemons, hosts, network, recovery_key };
+        let cluster = Cluster {
+            daemons,
+            hosts,
+            network,
+            recovery_key,
+        };
         cluster.wait_until_healthy();
         if size >= VOTERS {
             cluster.wait_until_any_voter_can_stop();
@@ -61,7 +87,10 @@ impl Cluster {
     pub(crate) fn wait_until_any_voter_can_stop(&self) {
         for host in &self.hosts[..VOTERS] {
             let ask = || host.hivemind(&["voters", "--can-stop", &host.name]);
-            until(|| format!("{} can stop; {:?}", host.name, ask()), || (ask().status == 0).then_some(()));
+            until(
+                || format!("{} can stop; {:?}", host.name, ask()),
+                || (ask().status == 0).then_some(()),
+            );
         }
     }
 
@@ -70,13 +99,25 @@ impl Cluster {
         let size = self.hosts.len();
         for (host, _) in self.running() {
             host.poll(&["members"], |list: &Members| {
-                list.total == size as u64 && list.members.iter().all(|member| member.state == MemberState::Reachable)
+                list.total == size as u64
+                    && list
+                        .members
+                        .iter()
+                        .all(|member| member.state == MemberState::Reachable)
             });
-            host.poll(&["status"], |status: &Status| status.condition == Default::default());
+            host.poll(&["status"], |status: &Status| {
+                status.condition == Default::default()
+            });
         }
         let voters = hivemind_core::settings::odd_voters(VOTERS.min(size));
         self.hosts[0].poll(&["voters"], |list: &Voters| {
-            list.leader.is_some() && list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == voters
+            list.leader.is_some()
+                && list
+                    .voters
+                    .iter()
+                    .filter(|voter| voter.voting_status == VotingStatus::Voter)
+                    .count()
+                    == voters
         });
     }
 
@@ -85,22 +126,38 @@ impl Cluster {
         until(
             || "all hosts have the same position".to_owned(),
             || {
-                let statuses: Option<Vec<Status>> = self.running().map(|(host, _)| host.try_json(&["status"])).collect();
+                let statuses: Option<Vec<Status>> = self
+                    .running()
+                    .map(|(host, _)| host.try_json(&["status"]))
+                    .collect();
                 let statuses = statuses?;
-                statuses.iter().all(|status| status.position.is_some() && status.position == statuses[0].position).then_some(())
+                statuses
+                    .iter()
+                    .all(|status| {
+                        status.position.is_some() && status.position == statuses[0].position
+                    })
+                    .then_some(())
             },
         );
     }
 
     /// The hosts with running daemons.
     pub(crate) fn running(&self) -> impl Iterator<Item = (&Host, &Process)> {
-        self.hosts.iter().zip(&self.daemons).filter_map(|(host, daemon)| Some((host, daemon.as_ref()?)))
+        self.hosts
+            .iter()
+            .zip(&self.daemons)
+            .filter_map(|(host, daemon)| Some((host, daemon.as_ref()?)))
     }
 
     /// The member ids by host name. A host that left and joined again has a new id.
     pub(crate) fn member_ids(&self) -> BTreeMap<String, String> {
-        let list: Members = self.hosts[0].poll(&["members"], |list: &Members| list.members.len() == self.hosts.len());
-        list.members.into_iter().map(|member| (member.name, member.id)).collect()
+        let list: Members = self.hosts[0].poll(&["members"], |list: &Members| {
+            list.members.len() == self.hosts.len()
+        });
+        list.members
+            .into_iter()
+            .map(|member| (member.name, member.id))
+            .collect()
     }
 
     /// Waits until one of these hosts is the leader, and returns its index.
@@ -108,7 +165,12 @@ impl Cluster {
         until(
             || "a leader".to_owned(),
             || {
-                let mut names = candidates.iter().filter_map(|index| self.hosts[*index].try_json::<Status>(&["status"])?.leader?.name);
+                let mut names = candidates.iter().filter_map(|index| {
+                    self.hosts[*index]
+                        .try_json::<Status>(&["status"])?
+                        .leader?
+                        .name
+                });
                 let name = names.next()?;
                 let index = self.hosts.iter().position(|host| host.name == name)?;
                 candidates.contains(&index).then_some(index)
@@ -118,7 +180,11 @@ impl Cluster {
 
     /// Creates a credential at a host, and retries until it is committed.
     pub(crate) fn commit(&self, index: usize, label: &str) {
-        let create = || self.hosts[index].hivemind(&["credential", "create", label, "--right", "read"]);
-        until(|| format!("{label} is committed; last output: {:?}", create()), || (create().status == 0).then_some(()));
+        let create =
+            || self.hosts[index].hivemind(&["credential", "create", label, "--right", "read"]);
+        until(
+            || format!("{label} is committed; last output: {:?}", create()),
+            || (create().status == 0).then_some(()),
+        );
     }
 }

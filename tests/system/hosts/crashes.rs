@@ -23,7 +23,10 @@ fn the_voters_elect_a_new_leader_after_a_crash() {
     cluster.wait_until_healthy();
     let after = cluster.member_ids();
     for (name, id) in &before {
-        assert!(*name == cluster.hosts[leader].name || after.get(name) == Some(id), "{name} lost its membership");
+        assert!(
+            *name == cluster.hosts[leader].name || after.get(name) == Some(id),
+            "{name} lost its membership"
+        );
     }
 }
 
@@ -44,7 +47,10 @@ fn no_acknowledged_change_is_lost_by_crashes() {
     cluster.wait_until_healthy();
     cluster.commit(0, FENCE);
     println!("kills: {kills}, {ledger}");
-    assert!(ledger.existing_count() * KEPT >= kills, "too little load: {ledger}");
+    assert!(
+        ledger.existing_count() * KEPT >= kills,
+        "too little load: {ledger}"
+    );
     ledger.check(&cluster.hosts);
     assert_eq!(cluster.member_ids(), before);
 }

@@ -32,18 +32,43 @@ impl Server {
         let network = VirtualNetwork::new();
         let host = Host::in_network(&network, 1, Family::V4);
         let listen = "dns_processor.listen=127.0.0.1:53,127.0.0.1:5300";
-        host.set_up(&["init", "--roles", "dns_processor,host", "--set", listen, "--set", "dns_processor.zones=hive.,consul."]).success();
+        host.set_up(&[
+            "init",
+            "--roles",
+            "dns_processor,host",
+            "--set",
+            listen,
+            "--set",
+            "dns_processor.zones=hive.,consul.",
+        ])
+        .success();
         let daemon = host.start_daemon();
-        let server = Server { _daemon: daemon, host, _network: network };
+        let server = Server {
+            _daemon: daemon,
+            host,
+            _network: network,
+        };
         server.publish(ADDRESSES, 1);
-        server.wait_for_answer("127.0.0.1", "web.service.hive", &BTreeSet::from_iter(addresses(ADDRESSES)));
+        server.wait_for_answer(
+            "127.0.0.1",
+            "web.service.hive",
+            &BTreeSet::from_iter(addresses(ADDRESSES)),
+        );
         server
     }
 
     /// Publishes a number of addresses and of instances of the service `web`, each with its own port.
     fn publish(&self, address_count: usize, instances: usize) {
-        let services = (1..=instances).map(|number| format!("[[service]]\nname = \"web\"\nport = {}\n", 8000 + number));
-        self.write("hosts.d/h1.toml", &format!("addresses = {:?}\n{}", addresses(address_count), services.collect::<String>()));
+        let services = (1..=instances)
+            .map(|number| format!("[[service]]\nname = \"web\"\nport = {}\n", 8000 + number));
+        self.write(
+            "hosts.d/h1.toml",
+            &format!(
+                "addresses = {:?}\n{}",
+                addresses(address_count),
+                services.collect::<String>()
+            ),
+        );
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) -> String {
@@ -53,7 +78,11 @@ impl Server {
 
     /// Starts a program on the host. Its output goes to the file `log`.
     fn spawn(&self, command: &mut Command) -> Process {
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.host.path("clients.log")).unwrap();
+        let log = fs::OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(self.host.path("clients.log"))
+            .unwrap();
         let output = log.try_clone().unwrap();
         Process::spawn(command.stdout(output).stderr(log))
     }
@@ -70,40 +99,73 @@ impl Server {
     /// The answers to the arguments of `dig`, which end with a type: the port of each SRV record, or else the last word. `None` after an error.
     pub(crate) fn dig(&self, resolver: &str, question: &str) -> Option<BTreeSet<String>> {
         let mut dig = self.host.namespaces.command("dig");
-        dig.args([&format!("@{resolver}"), "+noall", "+comments", "+answer", "+tries=1", "+time=10"]).args(question.split(' '));
+        dig.args([
+            &format!("@{resolver}"),
+            "+noall",
+            "+comments",
+            "+answer",
+            "+tries=1",
+            "+time=10",
+        ])
+        .args(question.split(' '));
         let output = CommandOutput::new(&dig.timed_output().unwrap()).stdout;
         if !output.contains("status: NOERROR") {
             return None;
         }
         let rtype = question.rsplit(' ').next();
-        let records = output.lines().filter(|line| !line.starts_with(';') && line.split_whitespace().nth(3) == rtype);
+        let records = output
+            .lines()
+            .filter(|line| !line.starts_with(';') && line.split_whitespace().nth(3) == rtype);
         let from_end = usize::from(rtype == Some("SRV"));
-        records.map(|record| record.split_whitespace().nth_back(from_end).map(str::to_owned)).collect()
+        records
+            .map(|record| {
+                record
+                    .split_whitespace()
+                    .nth_back(from_end)
+                    .map(str::to_owned)
+            })
+            .collect()
     }
 
     /// Waits until a name has these IPv4 addresses.
     pub(crate) fn wait_for_answer(&self, resolver: &str, name: &str, data: &BTreeSet<String>) {
         let ask = || self.dig(resolver, &format!("{name} A"));
-        let description = || format!("{resolver} answers {data:?} for {name}, not {:?}\n{}\n{}", ask(), self.log(), self.host.log());
+        let description = || {
+            format!(
+                "{resolver} answers {data:?} for {name}, not {:?}\n{}\n{}",
+                ask(),
+                self.log(),
+                self.host.log()
+            )
+        };
         until(description, || ask().filter(|found| found == data));
     }
 }
 
 /// A page below `docs`.
 pub(crate) fn manual_page(path: &str) -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(path)).unwrap()
+    fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../docs")
+            .join(path),
+    )
+    .unwrap()
 }
 
 /// The sorted addresses of the host, if it has `count`.
 pub(crate) fn addresses(count: usize) -> Vec<String> {
-    let addresses: BTreeSet<String> = (1..=count).map(|number| format!("10.1.0.{number}")).collect();
+    let addresses: BTreeSet<String> = (1..=count)
+        .map(|number| format!("10.1.0.{number}"))
+        .collect();
     addresses.into_iter().collect()
 }
 
 /// The example in `docs/guides/resolvers.md` for the file at this path.
 pub(crate) fn documented_config(path: &str) -> String {
     let manual = manual_page("guides/resolvers.md");
-    let start = manual.find(&format!("\n# {path}")).unwrap_or_else(|| panic!("docs/guides/resolvers.md has no example for {path}"));
+    let start = manual
+        .find(&format!("\n# {path}"))
+        .unwrap_or_else(|| panic!("docs/guides/resolvers.md has no example for {path}"));
     manual[start..].split("```").next().unwrap().to_owned()
 }
 
@@ -112,11 +174,20 @@ fn musl_programs_get_addresses_of_a_service_that_does_not_fit_into_a_packet() {
     let server = Server::start();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/system/hosts/getaddrinfo.c");
     let program = server.host.path("getaddrinfo");
-    let compiler = Command::new("musl-gcc").args(["-static", "-o"]).args([&program, &source]).timed_output();
+    let compiler = Command::new("musl-gcc")
+        .args(["-static", "-o"])
+        .args([&program, &source])
+        .timed_output();
     CommandOutput::new(&compiler.expect("musl-gcc is missing: ./test full installs it")).success();
     let config = server.write("resolv.conf", "nameserver 127.0.0.1\n");
-    server.host.namespaces.sh(&format!("mount --bind {config} /etc/resolv.conf"));
-    let addresses = server.host.namespaces.sh(&format!("{} web.service.hive", program.display()));
+    server
+        .host
+        .namespaces
+        .sh(&format!("mount --bind {config} /etc/resolv.conf"));
+    let addresses = server
+        .host
+        .namespaces
+        .sh(&format!("{} web.service.hive", program.display()));
     assert!(addresses.lines().count() > 20, "{addresses}");
 }
 
@@ -135,8 +206,11 @@ fn haproxy_finds_the_instances_of_a_service_and_checks_the_node() {
     let server = Server::start();
     let socket = server.host.path("haproxy.sock");
     let checks = ["", "/healthz", "/readyz", "GET /readyz", "GET /metrics"];
-    let check =
-        |(number, check)| format!("backend check{number}\n  option httpchk {check}\n  server node 127.0.0.1:6553 check inter 1s\n\n");
+    let check = |(number, check)| {
+        format!(
+            "backend check{number}\n  option httpchk {check}\n  server node 127.0.0.1:6553 check inter 1s\n\n"
+        )
+    };
     let config = format!(
         "global\n  stats socket {}\ndefaults\n  mode http\n  timeout connect 5s\n  timeout client 5s\n  timeout server 5s\n
 resolvers udp\n  nameserver dns1 127.0.0.1:5300\n
@@ -147,16 +221,29 @@ backend instances_over_udp\n  server-template web {INSTANCES} _web._tcp.service.
         checks.iter().enumerate().map(check).collect::<String>()
     );
     let config = server.write("haproxy.cfg", &config);
-    let documented = server.write("documented.cfg", &documented_config("/etc/haproxy/haproxy.cfg"));
+    let documented = server.write(
+        "documented.cfg",
+        &documented_config("/etc/haproxy/haproxy.cfg"),
+    );
     let _haproxy = server.start_client("haproxy", &["-db", "-f", &config, "-f", &documented]);
     let resolved = |backend: &str| {
-        let state = ask_haproxy(&socket, &format!("show servers state {backend}")).unwrap_or_default();
-        let addresses = state.lines().filter_map(|line| line.split(' ').nth(4)).filter(|address| address.starts_with("10.1."));
+        let state =
+            ask_haproxy(&socket, &format!("show servers state {backend}")).unwrap_or_default();
+        let addresses = state
+            .lines()
+            .filter_map(|line| line.split(' ').nth(4))
+            .filter(|address| address.starts_with("10.1."));
         addresses.count()
     };
     let wait_until_resolved = |backend: &str, count: usize| {
         until(
-            || format!("{count} servers of {backend}, not {}\n{}", resolved(backend), server.log()),
+            || {
+                format!(
+                    "{count} servers of {backend}, not {}\n{}",
+                    resolved(backend),
+                    server.log()
+                )
+            },
             || (resolved(backend) >= count).then_some(()),
         );
     };
@@ -167,7 +254,16 @@ backend instances_over_udp\n  server-template web {INSTANCES} _web._tcp.service.
     for (number, check) in checks.iter().enumerate() {
         let statistics = || ask_haproxy(&socket, &format!("show stat check{number} 4 -1"));
         let has_passed = || statistics()?.contains(",L7OK,").then_some(());
-        until(|| format!("`option httpchk {check}` passes: {:?}\n{}", statistics(), server.log()), has_passed);
+        until(
+            || {
+                format!(
+                    "`option httpchk {check}` passes: {:?}\n{}",
+                    statistics(),
+                    server.log()
+                )
+            },
+            has_passed,
+        );
     }
 }
 
@@ -187,10 +283,19 @@ fn event_streams_pass_through_nginx_at_once() {
     let config = server.write("nginx.conf", &config);
     let _nginx = server.start_client("nginx", &["-e", "stderr", "-c", &config]);
     for path in ["/api/v1/events", "/api/v1/configs"] {
-        let mut stream = until(|| "nginx listens".to_owned(), || UnixStream::connect(&socket).ok());
+        let mut stream = until(
+            || "nginx listens".to_owned(),
+            || UnixStream::connect(&socket).ok(),
+        );
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-        stream.write_all(format!("GET {path} HTTP/1.0\r\nAccept: text/event-stream\r\n\r\n").as_bytes()).unwrap();
-        let mut lines = BufReader::new(stream).lines().map(|line| line.expect("the stream starts in time"));
+        stream
+            .write_all(
+                format!("GET {path} HTTP/1.0\r\nAccept: text/event-stream\r\n\r\n").as_bytes(),
+            )
+            .unwrap();
+        let mut lines = BufReader::new(stream)
+            .lines()
+            .map(|line| line.expect("the stream starts in time"));
         assert_eq!(lines.next().as_deref(), Some("HTTP/1.1 200 OK"));
         assert!(lines.any(|line| line.starts_with("id: ")), "{path}");
     }

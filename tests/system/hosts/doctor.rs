@@ -24,23 +24,43 @@ fn doctor(host: &Namespaces, clock: Option<&str>) -> CommandOutput {
 
 /// The results of all checks, as pairs of check and status.
 fn check_results(output: &CommandOutput) -> Vec<(String, String)> {
-    let report: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
+    let report: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
     let text = |result: &Value, field: &str| result[field].as_str().unwrap().to_owned();
-    report["checks"].as_array().unwrap().iter().map(|result| (text(result, "check"), text(result, "status"))).collect()
+    report["checks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|result| (text(result, "check"), text(result, "status")))
+        .collect()
 }
 
 fn failed_checks(output: &CommandOutput) -> Vec<String> {
-    check_results(output).into_iter().filter(|(_, status)| status == "fail").map(|(check, _)| check).collect()
+    check_results(output)
+        .into_iter()
+        .filter(|(_, status)| status == "fail")
+        .map(|(check, _)| check)
+        .collect()
 }
 
 #[test]
 fn a_host_without_settings_is_checked_with_the_defaults() {
     let (_network, host) = new_host("2g");
     let output = doctor(&host, None);
-    assert_eq!((output.status, failed_checks(&output)), (0, vec![]), "{output:?}");
+    assert_eq!(
+        (output.status, failed_checks(&output)),
+        (0, vec![]),
+        "{output:?}"
+    );
     let results = check_results(&output);
     let checks: Vec<&str> = results.iter().map(|(check, _)| check.as_str()).collect();
-    assert_eq!(checks, ["settings", "data", "space", "disk", "clock", "peers", "http"], "{output:?}");
+    assert_eq!(
+        checks,
+        [
+            "settings", "data", "space", "disk", "clock", "peers", "http"
+        ],
+        "{output:?}"
+    );
     assert_eq!(results[0].1, "warn");
     assert_eq!(host.sh("ls -A /var/lib"), "", "the checks leave no files");
 }
@@ -49,5 +69,9 @@ fn a_host_without_settings_is_checked_with_the_defaults() {
 fn a_small_disk_and_an_unset_clock_fail() {
     let (_network, host) = new_host("1m");
     let output = doctor(&host, Some("@1970-01-01 00:01:00"));
-    assert_eq!((output.status, failed_checks(&output)), (1, vec!["space".to_owned(), "clock".to_owned()]), "{output:?}");
+    assert_eq!(
+        (output.status, failed_checks(&output)),
+        (1, vec!["space".to_owned(), "clock".to_owned()]),
+        "{output:?}"
+    );
 }

@@ -19,25 +19,44 @@ struct Contest<'a> {
 impl<'a> Contest<'a> {
     fn start(cluster: &'a Cluster) -> Self {
         let timeline = cluster.hosts[0].path("timeline");
-        let mut contest = Contest { cluster, timeline, contenders: Vec::new() };
-        contest.contenders = (0..cluster.hosts.len()).map(|index| contest.start_contender(index)).collect();
+        let mut contest = Contest {
+            cluster,
+            timeline,
+            contenders: Vec::new(),
+        };
+        contest.contenders = (0..cluster.hosts.len())
+            .map(|index| contest.start_contender(index))
+            .collect();
         contest
     }
 
     fn start_contender(&self, index: usize) -> Process {
         // It also ends with the folder of the test.
-        let work = format!("while echo $HIVEMIND_LOCK_TOKEN {index} >> {}; do sleep 0.01; done", self.timeline.display());
+        let work = format!(
+            "while echo $HIVEMIND_LOCK_TOKEN {index} >> {}; do sleep 0.01; done",
+            self.timeline.display()
+        );
         // The shell does the work in another process, like most scripts.
         let command = ["sh", "-c", "sh -c \"$0\"; exit", &work];
         let mut lock = self.cluster.hosts[index].hivemind_command();
-        Process::spawn(lock.args(["lock", "job", "--ttl", "2s", "--wait", "10m", "--"]).args(command).stderr(std::process::Stdio::null()))
+        Process::spawn(
+            lock.args(["lock", "job", "--ttl", "2s", "--wait", "10m", "--"])
+                .args(command)
+                .stderr(std::process::Stdio::null()),
+        )
     }
 
     /// The tokens of the holders and the indexes of their hosts, in the order of their work, without repetitions.
     fn timeline(&self) -> Vec<(u64, usize)> {
         let text = fs::read_to_string(&self.timeline).unwrap_or_default();
-        let entry = |line: &str| line.split_once(' ').and_then(|(token, host)| Some((token.parse().ok()?, host.parse().ok()?)));
-        let mut timeline: Vec<_> = text.lines().map(|line| entry(line).unwrap_or_else(|| panic!("{line}"))).collect();
+        let entry = |line: &str| {
+            line.split_once(' ')
+                .and_then(|(token, host)| Some((token.parse().ok()?, host.parse().ok()?)))
+        };
+        let mut timeline: Vec<_> = text
+            .lines()
+            .map(|line| entry(line).unwrap_or_else(|| panic!("{line}")))
+            .collect();
         timeline.dedup();
         timeline
     }
@@ -53,7 +72,10 @@ impl<'a> Contest<'a> {
                         self.contenders[index] = self.start_contender(index);
                     }
                 }
-                self.timeline().last().copied().filter(|(last, _)| *last > token)
+                self.timeline()
+                    .last()
+                    .copied()
+                    .filter(|(last, _)| *last > token)
             },
         )
     }
@@ -70,14 +92,22 @@ fn a_lock_never_has_two_holders_although_hosts_are_disconnected_and_clocks_jump(
     let cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| {
         let month = host.current_month();
         host.jump_clock("+31d");
-        assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
+        assert_ne!(
+            host.current_month(),
+            month,
+            "libfaketime is missing: install it"
+        );
         host.jump_clock("+0");
     });
     let mut contest = Contest::start(&cluster);
     let (mut token, mut holder) = contest.next_holder(0);
     for (own, others) in [("-1h", "+0"), ("+0", "+1h"), ("+2h", "-1h"), ("-3h", "+3h")] {
         // The holder believes that it has more time, or the others believe that its time is over.
-        cluster.hosts.iter().enumerate().for_each(|(index, host)| host.jump_clock(if index == holder { own } else { others }));
+        cluster
+            .hosts
+            .iter()
+            .enumerate()
+            .for_each(|(index, host)| host.jump_clock(if index == holder { own } else { others }));
         cluster.network.set_connected(holder + 1, false);
         let (next, host) = contest.next_holder(token);
         assert_ne!(host, holder);

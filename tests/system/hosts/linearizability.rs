@@ -26,12 +26,21 @@ const FAULT: (usize, usize) = (6, 27);
 type History = Mutex<LinearizabilityTester<u64, Key>>;
 
 fn request(host: &Host, method: &str, key: &str, body: &str) -> Option<(u16, String)> {
-    try_send(&host.path("data/hivemind.sock"), method, &format!("/api/v1/kv/{key}"), body)
+    try_send(
+        &host.path("data/hivemind.sock"),
+        method,
+        &format!("/api/v1/kv/{key}"),
+        body,
+    )
 }
 
 /// Returns whether the outcome is known. Otherwise the operation stays in the history: it may have taken effect, or may still do so.
 fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &History) -> bool {
-    history.lock().unwrap().on_invoke(client, operation).unwrap();
+    history
+        .lock()
+        .unwrap()
+        .on_invoke(client, operation)
+        .unwrap();
     let (method, body) = match operation {
         Operation::Put(value) | Operation::Replace { value, .. } => ("PUT", value.to_string()),
         Operation::Delete => ("DELETE", String::new()),
@@ -39,8 +48,12 @@ fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &
     };
     let response = match (method, request(host, method, key, &body)) {
         ("PUT", Some((200, _))) => Response::Written,
-        ("DELETE", Some((status @ (200 | 404), _))) => Response::Deleted { existed: status == 200 },
-        ("GET", Some((status @ (200 | 404), value))) => Response::Found((status == 200).then(|| value.parse().unwrap())),
+        ("DELETE", Some((status @ (200 | 404), _))) => Response::Deleted {
+            existed: status == 200,
+        },
+        ("GET", Some((status @ (200 | 404), value))) => {
+            Response::Found((status == 200).then(|| value.parse().unwrap()))
+        }
         _ => return false,
     };
     history.lock().unwrap().on_return(client, response).is_ok()
@@ -50,15 +63,37 @@ fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &
 fn run_client(host: &Host, key: &str, number: u64, history: &History, progress: &AtomicUsize) {
     let mut client = number;
     for step in 0..OPERATIONS {
-        let operation = [Operation::Put(number << 32 | step), Operation::Get, Operation::Get, Operation::Delete, Operation::Get];
-        if !run(host, key, (client, operation[(step + number) as usize % operation.len()]), history) {
+        let operation = [
+            Operation::Put(number << 32 | step),
+            Operation::Get,
+            Operation::Get,
+            Operation::Delete,
+            Operation::Get,
+        ];
+        if !run(
+            host,
+            key,
+            (
+                client,
+                operation[(step + number) as usize % operation.len()],
+            ),
+            history,
+        ) {
             client += VOTERS as u64;
             run(host, key, (client, Operation::Get), history);
             client += VOTERS as u64;
-            until(|| host.log(), || request(host, "PUT", "back", "").filter(|(status, _)| *status == 200));
+            until(
+                || host.log(),
+                || request(host, "PUT", "back", "").filter(|(status, _)| *status == 200),
+            );
         }
         progress.fetch_add(1, Ordering::Relaxed);
-        let _ = request(host, "PUT", &format!("ballast/{key}/{number}/{step}"), &"x".repeat(BALLAST_BYTES));
+        let _ = request(
+            host,
+            "PUT",
+            &format!("ballast/{key}/{number}/{step}"),
+            &"x".repeat(BALLAST_BYTES),
+        );
     }
 }
 
@@ -66,16 +101,29 @@ fn run_client(host: &Host, key: &str, number: u64, history: &History, progress: 
 fn operations_are_linearizable_while_daemons_with_files_are_killed_and_cut_off() {
     let mut cluster = Cluster::new(VOTERS, Family::V4);
     for round in 0..4 {
-        let (key, history, progress) = (format!("key{round}"), Mutex::new(LinearizabilityTester::new(Key::default())), AtomicUsize::new(0));
+        let (key, history, progress) = (
+            format!("key{round}"),
+            Mutex::new(LinearizabilityTester::new(Key::default())),
+            AtomicUsize::new(0),
+        );
         let (victim, is_killed) = (cluster.leader(&[0, 1, 2]), round % 2 == 0);
-        let Cluster { hosts, daemons, network, .. } = &mut cluster;
+        let Cluster {
+            hosts,
+            daemons,
+            network,
+            ..
+        } = &mut cluster;
         thread::scope(|scope| {
             for (number, host) in (0..).zip(hosts.iter()) {
                 let (key, history, progress) = (&key, &history, &progress);
                 scope.spawn(move || run_client(host, key, number, history, progress));
             }
-            let wait_for =
-                |count| until(|| format!("{progress:?} operations"), || (progress.load(Ordering::Relaxed) >= count).then_some(()));
+            let wait_for = |count| {
+                until(
+                    || format!("{progress:?} operations"),
+                    || (progress.load(Ordering::Relaxed) >= count).then_some(()),
+                )
+            };
             wait_for(FAULT.0);
             if is_killed {
                 daemons[victim] = None
@@ -83,16 +131,34 @@ fn operations_are_linearizable_while_daemons_with_files_are_killed_and_cut_off()
                 network.set_connected(victim + 1, false)
             }
             wait_for(FAULT.1);
-            if is_killed { daemons[victim] = Some(hosts[victim].start_daemon()) } else { network.set_connected(victim + 1, true) }
+            if is_killed {
+                daemons[victim] = Some(hosts[victim].start_daemon())
+            } else {
+                network.set_connected(victim + 1, true)
+            }
         });
         cluster.wait_until_healthy();
         cluster.wait_until_any_voter_can_stop();
-        assert!(run(&cluster.hosts[victim], &key, (u64::MAX, Operation::Get), &history), "a read after the fault");
+        assert!(
+            run(
+                &cluster.hosts[victim],
+                &key,
+                (u64::MAX, Operation::Get),
+                &history
+            ),
+            "a read after the fault"
+        );
         let tester = history.into_inner().unwrap();
-        assert!(tester.is_consistent(), "no order explains the responses: {tester:#?}");
+        assert!(
+            tester.is_consistent(),
+            "no order explains the responses: {tester:#?}"
+        );
     }
     for host in &cluster.hosts {
         let has_files = || fs::read_dir(host.path("data/records")).unwrap().count() > 1;
-        until(|| format!("{} has files", host.name), || has_files().then_some(()));
+        until(
+            || format!("{} has files", host.name),
+            || has_files().then_some(()),
+        );
     }
 }

@@ -15,7 +15,10 @@ use crate::disk_failures::{fill_disk, free_disk, mount_disk};
 const STOPPED: &str = "The host then continues by itself";
 
 fn put(host: &Host, key: &str) {
-    until(|| format!("{key} is written; {}", host.log()), || (host.hivemind(&["kv", "put", key, key]).status == 0).then_some(()));
+    until(
+        || format!("{key} is written; {}", host.log()),
+        || (host.hivemind(&["kv", "put", key, key]).status == 0).then_some(()),
+    );
 }
 
 fn assert_has(host: &Host, keys: &[&str]) {
@@ -26,11 +29,18 @@ fn assert_has(host: &Host, keys: &[&str]) {
 
 /// Starts a command whose outcome does not matter. It would take until its timeout.
 fn begin(host: &Host, arguments: &[&str]) -> Process {
-    Process::spawn(host.hivemind_command().args(arguments).stdout(Stdio::null()).stderr(Stdio::null()))
+    Process::spawn(
+        host.hivemind_command()
+            .args(arguments)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null()),
+    )
 }
 
 fn wait_for_problem(host: &Host, is_expected: bool) {
-    host.poll(&["problems"], |problems: &Value| problems.to_string().contains(STOPPED) == is_expected);
+    host.poll(&["problems"], |problems: &Value| {
+        problems.to_string().contains(STOPPED) == is_expected
+    });
 }
 
 /// Starts a daemon whose log in `folder` fails as `io_errors.c` describes.
@@ -39,11 +49,22 @@ fn start_with_faulty_log(host: &Host, folder: &str) -> Process {
     if !library.exists() {
         let source = host.path("io_errors.c");
         fs::write(&source, include_str!("io_errors.c")).unwrap();
-        assert!(Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source).status().unwrap().success());
+        assert!(
+            Command::new("cc")
+                .args(["-shared", "-fPIC", "-o"])
+                .arg(&library)
+                .arg(source)
+                .status()
+                .unwrap()
+                .success()
+        );
     }
     let faults = host.path("");
-    let daemon =
-        host.spawn_daemon(&[("LD_PRELOAD", library.to_str().unwrap()), ("FAULTS", faults.to_str().unwrap()), ("FAULTY_LOG", folder)]);
+    let daemon = host.spawn_daemon(&[
+        ("LD_PRELOAD", library.to_str().unwrap()),
+        ("FAULTS", faults.to_str().unwrap()),
+        ("FAULTY_LOG", folder),
+    ]);
     host.wait_until_member();
     daemon
 }
@@ -54,7 +75,8 @@ fn assert_lost_record_was_written_again(host: &Host) {
 
 #[test]
 fn a_region_continues_after_the_disks_of_all_voters_were_full() {
-    let mut cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| mount_disk(host, "64m"));
+    let mut cluster =
+        Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| mount_disk(host, "64m"));
     let before = cluster.member_ids();
     for (host, daemon) in cluster.hosts.iter().zip(&mut cluster.daemons) {
         // Without a limit, the region does not refuse the writes first.
@@ -66,9 +88,20 @@ fn a_region_continues_after_the_disks_of_all_voters_were_full() {
     let first = &cluster.hosts[0];
     put(first, "before");
     cluster.hosts.iter().for_each(fill_disk);
-    let mut puts = (0..20).map(|_| first.hivemind_with_input(&["kv", "put", "large", "-"], "x".repeat(500_000)));
-    let failed = puts.find(|output| output.status != 0).expect("the log fills");
-    until(|| format!("a voter reports it: {failed:?}"), || cluster.hosts.iter().find(|host| host.log().contains(STOPPED)));
+    let mut puts = (0..20)
+        .map(|_| first.hivemind_with_input(&["kv", "put", "large", "-"], "x".repeat(500_000)));
+    let failed = puts
+        .find(|output| output.status != 0)
+        .expect("the log fills");
+    until(
+        || format!("a voter reports it: {failed:?}"),
+        || {
+            cluster
+                .hosts
+                .iter()
+                .find(|host| host.log().contains(STOPPED))
+        },
+    );
     cluster.hosts.iter().for_each(free_disk);
     for host in &cluster.hosts {
         wait_for_problem(host, false);
@@ -86,7 +119,11 @@ fn a_region_continues_after_io_errors_with_and_without_a_restart() {
     let host = &cluster.hosts[0];
     let mut daemon = start_with_faulty_log(host, "groups/raft");
     put(host, "first");
-    for (call, restarts, key) in [("write", false, "a"), ("sync", false, "b"), ("sync", true, "c")] {
+    for (call, restarts, key) in [
+        ("write", false, "a"),
+        ("sync", false, "b"),
+        ("sync", true, "c"),
+    ] {
         fs::write(host.path(call), "").unwrap();
         let _client = begin(host, &["kv", "put", "unknown", "1"]);
         wait_for_problem(host, true);

@@ -35,7 +35,11 @@ pub(crate) struct Ledger {
 
 /// Runs `action` while the voters process a load, one after another.
 pub(crate) fn under_load(voters: &[Host], action: impl FnOnce(&Load<'_>)) -> Ledger {
-    let load = Load { voters, acknowledged: AtomicUsize::new(0), is_done: AtomicBool::new(false) };
+    let load = Load {
+        voters,
+        acknowledged: AtomicUsize::new(0),
+        is_done: AtomicBool::new(false),
+    };
     thread::scope(|scope| {
         let thread = scope.spawn(|| load.run());
         // Stops the load also if `action` panics.
@@ -59,7 +63,12 @@ impl Load<'_> {
     pub(crate) fn wait_for_acknowledged(&self, count: usize) {
         let before = self.acknowledged.load(Ordering::Relaxed);
         until(
-            || format!("{count} changes after the first {before}; {}", self.voters[0].log()),
+            || {
+                format!(
+                    "{count} changes after the first {before}; {}",
+                    self.voters[0].log()
+                )
+            },
             || (self.acknowledged.load(Ordering::Relaxed) >= before + count).then_some(()),
         );
     }
@@ -69,17 +78,29 @@ impl Load<'_> {
         let mut number = 0;
         while !self.is_done.load(Ordering::Relaxed) {
             number += 1;
-            let (label, host) = (format!("load {number}"), &self.voters[number % self.voters.len()]);
-            let output = host.hivemind(&["credential", "create", &label, "--right", "read", "--json"]);
+            let (label, host) = (
+                format!("load {number}"),
+                &self.voters[number % self.voters.len()],
+            );
+            let output =
+                host.hivemind(&["credential", "create", &label, "--right", "read", "--json"]);
             match output.status {
                 0 => {
                     let created: NewCredential = output.json();
-                    if self.acknowledged.fetch_add(1, Ordering::Relaxed).is_multiple_of(KEPT) {
+                    if self
+                        .acknowledged
+                        .fetch_add(1, Ordering::Relaxed)
+                        .is_multiple_of(KEPT)
+                    {
                         ledger.existing.insert(label);
                         continue;
                     }
                     // Sends the revocation to another voter.
-                    let revoked = self.voters[(number + 1) % self.voters.len()].hivemind(&["credential", "revoke", &created.id]);
+                    let revoked = self.voters[(number + 1) % self.voters.len()].hivemind(&[
+                        "credential",
+                        "revoke",
+                        &created.id,
+                    ]);
                     match revoked.status {
                         0 => ledger.absent.insert(label),
                         // 1: this voter does not know the credential yet. 3: no answer.
@@ -102,17 +123,30 @@ impl Ledger {
     /// Checks that each host has all acknowledged changes exactly once, and no others. Commit [`FENCE`] first.
     pub(crate) fn check(&self, hosts: &[Host]) {
         for host in hosts {
-            let list: Credentials = host
-                .poll(&["credential", "list"], |list: &Credentials| list.credentials.iter().any(|credential| credential.label == FENCE));
+            let list: Credentials = host.poll(&["credential", "list"], |list: &Credentials| {
+                list.credentials
+                    .iter()
+                    .any(|credential| credential.label == FENCE)
+            });
             let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
             for credential in &list.credentials {
                 *counts.entry(&credential.label).or_default() += 1;
             }
             for label in &self.existing {
-                assert_eq!(counts.get(label.as_str()), Some(&1), "{label} was acknowledged, but {} does not have it once", host.name);
+                assert_eq!(
+                    counts.get(label.as_str()),
+                    Some(&1),
+                    "{label} was acknowledged, but {} does not have it once",
+                    host.name
+                );
             }
             for label in &self.absent {
-                assert_eq!(counts.get(label.as_str()), None, "{label} was revoked or refused, but {} has it", host.name);
+                assert_eq!(
+                    counts.get(label.as_str()),
+                    None,
+                    "{label} was revoked or refused, but {} has it",
+                    host.name
+                );
             }
         }
     }
@@ -125,7 +159,12 @@ impl Ledger {
 
 impl std::fmt::Display for Ledger {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (existing, absent, unknown) = (self.existing.len(), self.absent.len(), self.unknown.len());
-        write!(f, "acknowledged: {}, existing: {existing}, absent: {absent}, unknown: {unknown}", self.acknowledged)
+        let (existing, absent, unknown) =
+            (self.existing.len(), self.absent.len(), self.unknown.len());
+        write!(
+            f,
+            "acknowledged: {}, existing: {existing}, absent: {absent}, unknown: {unknown}",
+            self.acknowledged
+        )
     }
 }

@@ -23,7 +23,11 @@ const WATCHED_ALERTS: &str = r#"ALERTS{alertstate="firing", severity="critical"}
 
 /// The first block of code in this language, for the network of this test.
 fn from_manual(language: &str) -> String {
-    MANUAL.split("```").find_map(|block| block.strip_prefix(language)).unwrap().replace("192.0.2.", "10.0.0.")
+    MANUAL
+        .split("```")
+        .find_map(|block| block.strip_prefix(language))
+        .unwrap()
+        .replace("192.0.2.", "10.0.0.")
 }
 
 struct Prometheus {
@@ -34,27 +38,62 @@ struct Prometheus {
 impl Prometheus {
     /// Only the intervals and the delays of the rules are shorter than in production.
     fn start(host: Host) -> Self {
-        let rules: Vec<&str> = RULES.lines().map(|line| if line.starts_with("        for: ") { "        for: 1s" } else { line }).collect();
+        let rules: Vec<&str> = RULES
+            .lines()
+            .map(|line| {
+                if line.starts_with("        for: ") {
+                    "        for: 1s"
+                } else {
+                    line
+                }
+            })
+            .collect();
         fs::write(host.path("alerts.yml"), rules.join("\n")).unwrap();
-        let config = format!("global: {{ scrape_interval: 2s, evaluation_interval: 1s }}{}", from_manual("yaml"));
+        let config = format!(
+            "global: {{ scrape_interval: 2s, evaluation_interval: 1s }}{}",
+            from_manual("yaml")
+        );
         fs::write(host.path("prometheus.yml"), config).unwrap();
         let mut command = host.namespaces.command("prometheus");
-        command.arg("--config.file").arg(host.path("prometheus.yml")).arg("--storage.tsdb.path").arg(host.path("data"));
+        command
+            .arg("--config.file")
+            .arg(host.path("prometheus.yml"))
+            .arg("--storage.tsdb.path")
+            .arg(host.path("data"));
         command.arg("--web.listen-address=127.0.0.1:9090");
-        Prometheus { _process: Process::with_log(&mut command, host.path("log")), host }
+        Prometheus {
+            _process: Process::with_log(&mut command, host.path("log")),
+            host,
+        }
     }
 
     /// `None` if Prometheus does not run yet, or refuses the query.
     fn query(&self, query: &str) -> Option<Vec<Value>> {
         let mut curl = self.host.namespaces.command("curl");
-        curl.args(["--silent", "--noproxy", "*", "http://127.0.0.1:9090/api/v1/query", "--data-urlencode", &format!("query={query}")]);
+        curl.args([
+            "--silent",
+            "--noproxy",
+            "*",
+            "http://127.0.0.1:9090/api/v1/query",
+            "--data-urlencode",
+            &format!("query={query}"),
+        ]);
         let response: Value = serde_json::from_slice(&curl.timed_output().unwrap().stdout).ok()?;
         response["data"]["result"].as_array().cloned()
     }
 
     fn wait_for_data(&self, query: &str) {
         let has_number = |series: &Vec<Value>| series.iter().any(|one| one["value"][1] != "NaN");
-        until(|| format!("{query} has data: {:?}\n{}", self.query(query), self.host.log()), || self.query(query).filter(has_number));
+        until(
+            || {
+                format!(
+                    "{query} has data: {:?}\n{}",
+                    self.query(query),
+                    self.host.log()
+                )
+            },
+            || self.query(query).filter(has_number),
+        );
     }
 
     fn wait_for_all_voters(&self, condition: &str) {
@@ -64,19 +103,55 @@ impl Prometheus {
     /// Waits until exactly these alerts fire. Each has its name, and what it is about.
     fn wait_for_alerts(&self, expected: &[&str]) {
         let describe = |alert: &Value| {
-            let labels = ["alertname", "host", "service", "group", "part", "region", "consumer"];
-            labels.iter().filter_map(|label| alert["metric"][label].as_str()).collect::<Vec<_>>().join(" ")
+            let labels = [
+                "alertname",
+                "host",
+                "service",
+                "group",
+                "part",
+                "region",
+                "consumer",
+            ];
+            labels
+                .iter()
+                .filter_map(|label| alert["metric"][label].as_str())
+                .collect::<Vec<_>>()
+                .join(" ")
         };
-        let firing = || Some(self.query(WATCHED_ALERTS)?.iter().map(describe).collect::<BTreeSet<_>>());
-        let expected: BTreeSet<String> = expected.iter().map(|alert| format!("Hivemind{alert}")).collect();
-        until(|| format!("{expected:?} fire, not {:?}", firing()), || firing().filter(|firing| *firing == expected));
+        let firing = || {
+            Some(
+                self.query(WATCHED_ALERTS)?
+                    .iter()
+                    .map(describe)
+                    .collect::<BTreeSet<_>>(),
+            )
+        };
+        let expected: BTreeSet<String> = expected
+            .iter()
+            .map(|alert| format!("Hivemind{alert}"))
+            .collect();
+        until(
+            || format!("{expected:?} fire, not {:?}", firing()),
+            || firing().filter(|firing| *firing == expected),
+        );
     }
 
     fn check_dashboard(&self) {
         let dashboard: Value = serde_json::from_str(DASHBOARD).unwrap();
-        for panel in dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row") {
+        for panel in dashboard["panels"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|panel| panel["type"] != "row")
+        {
             for target in panel["targets"].as_array().unwrap() {
-                self.wait_for_data(&target["expr"].as_str().unwrap().replace("$job", "hivemind").replace("$__rate_interval", "5m"));
+                self.wait_for_data(
+                    &target["expr"]
+                        .as_str()
+                        .unwrap()
+                        .replace("$job", "hivemind")
+                        .replace("$__rate_interval", "5m"),
+                );
             }
         }
     }
@@ -94,7 +169,8 @@ fn voters_with_one_observer() -> Cluster {
         let host = Host::in_network(&cluster.network, number, Family::V4);
         listen_for_metrics(&host);
         let token = cluster.hosts[0].create_token(&["--voter", "--roles", "host"]);
-        host.set_up(&["join", &token, "--voter", "--roles", "host"]).success();
+        host.set_up(&["join", &token, "--voter", "--roles", "host"])
+            .success();
         cluster.daemons.push(Some(host.start_daemon()));
         cluster.hosts.push(host);
     }
@@ -103,55 +179,98 @@ fn voters_with_one_observer() -> Cluster {
 
 fn succeed(host: &Host, command: &str) {
     let arguments: Vec<&str> = command.split(' ').collect();
-    until(|| format!("{:?}", host.hivemind(&arguments)), || (host.hivemind(&arguments).status == 0).then_some(()));
+    until(
+        || format!("{:?}", host.hivemind(&arguments)),
+        || (host.hivemind(&arguments).status == 0).then_some(()),
+    );
 }
 
 #[test]
 fn the_alerts_for_the_main_faults_fire_and_end_and_the_dashboard_has_data() {
     let mut cluster = voters_with_one_observer();
-    let [regional, database, ephemeral, monitor] = [4, 5, 6, 7].map(|number| Host::in_network(&cluster.network, number, Family::V4));
+    let [regional, database, ephemeral, monitor] =
+        [4, 5, 6, 7].map(|number| Host::in_network(&cluster.network, number, Family::V4));
     let prometheus = Prometheus::start(monitor);
     let first = &cluster.hosts[0];
     mount_disk(&regional, "160m");
-    regional.set_up(&["join", &first.create_token(&["--regions", "eu"]), "--regions", "eu"]).success();
-    database.set_up(&["join", &first.create_token(&[])]).success();
-    ephemeral.set_up(&["join", &first.create_token(&["--ephemeral"])]).success();
-    let [regional_daemon, database_daemon, ephemeral_daemon] = [&regional, &database, &ephemeral].map(Host::start_daemon);
+    regional
+        .set_up(&[
+            "join",
+            &first.create_token(&["--regions", "eu"]),
+            "--regions",
+            "eu",
+        ])
+        .success();
+    database
+        .set_up(&["join", &first.create_token(&[])])
+        .success();
+    ephemeral
+        .set_up(&["join", &first.create_token(&["--ephemeral"])])
+        .success();
+    let [regional_daemon, database_daemon, ephemeral_daemon] =
+        [&regional, &database, &ephemeral].map(Host::start_daemon);
     succeed(&database, "service create db --port 5432");
     succeed(first, "service create web --port 80 --check-ttl 1h");
     succeed(first, "service report web --status passing");
     succeed(first, "region create eu --voters 1");
     succeed(first, "stream create orders --region eu");
     succeed(first, "consumer create orders billing --region eu");
-    succeed(first, "consumer create orders idle --region eu --filter other");
-    prometheus.wait_for_all_voters(r#"hivemind_service_instances{service="db", state="healthy"} == 1"#);
-    prometheus.wait_for_all_voters(r#"hivemind_group_tolerated_failures{group="control plane"} == 1"#);
+    succeed(
+        first,
+        "consumer create orders idle --region eu --filter other",
+    );
+    prometheus
+        .wait_for_all_voters(r#"hivemind_service_instances{service="db", state="healthy"} == 1"#);
+    prometheus
+        .wait_for_all_voters(r#"hivemind_group_tolerated_failures{group="control plane"} == 1"#);
     prometheus.wait_for_alerts(&["NoBackup"]);
-    succeed(first, &format!("backup {}", first.path("cluster.backup").display()));
+    succeed(
+        first,
+        &format!("backup {}", first.path("cluster.backup").display()),
+    );
     succeed(first, "kv put a 1");
     prometheus.wait_for_all_voters("hivemind_last_backup_timestamp_seconds > 0");
     prometheus.check_dashboard();
 
-    first.hivemind_with_input(&["stream", "append", "orders", "created", "--region", "eu"], "1").success();
+    first
+        .hivemind_with_input(
+            &["stream", "append", "orders", "created", "--region", "eu"],
+            "1",
+        )
+        .success();
     succeed(first, "service report web --status failing");
     leave_free(&regional, 7);
     ephemeral_daemon.kill();
     database_daemon.kill();
-    prometheus.wait_for_alerts(&["HostDown h5", "ServiceLost web", "DiskFull h4", "ConsumerStuck eu billing"]);
-    prometheus.wait_for_all_voters(r#"hivemind_problem{id="service/db/unhealthy", cause="host/h5/down"}"#);
+    prometheus.wait_for_alerts(&[
+        "HostDown h5",
+        "ServiceLost web",
+        "DiskFull h4",
+        "ConsumerStuck eu billing",
+    ]);
+    prometheus.wait_for_all_voters(
+        r#"hivemind_problem{id="service/db/unhealthy", cause="host/h5/down"}"#,
+    );
     prometheus.wait_for_all_voters(r#"hivemind_host_down{host="h6", ephemeral="true"}"#);
     prometheus.wait_for_all_voters(r#"hivemind_disk_free_bytes{host="h4"} < 8 * 2^20"#);
 
     free_disk(&regional);
     let _database_daemon = database.start_daemon();
     succeed(first, "service report web --status passing");
-    succeed(first, "stream watch orders --region eu --consumer billing --ack --count 1");
+    succeed(
+        first,
+        "stream watch orders --region eu --consumer billing --ack --count 1",
+    );
     prometheus.wait_for_alerts(&[]);
 
     regional_daemon.kill();
     cluster.daemons[0] = None;
     cluster.daemons[1] = None;
-    prometheus.wait_for_alerts(&["QuorumLost control plane", "StateUnknown services", "StateUnknown region eu"]);
+    prometheus.wait_for_alerts(&[
+        "QuorumLost control plane",
+        "StateUnknown services",
+        "StateUnknown region eu",
+    ]);
     prometheus.wait_for_data(r#"count(hivemind_group_has_quorum == 0) == 3 and count(hivemind_host_down{ephemeral="false"}) == 3"#);
     let _daemons = [first, &cluster.hosts[1], &regional].map(|host| host.spawn_daemon(&[]));
     prometheus.wait_for_alerts(&[]);

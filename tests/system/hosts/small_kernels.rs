@@ -9,10 +9,12 @@ use hivemind_test_support::network::{Family, VirtualNetwork};
 fn with_ipv6_disabled_the_api_falls_back_to_the_loopback_address_of_ipv4() {
     let network = VirtualNetwork::new();
     let host = Host::in_network(&network, 1, Family::V4);
-    host.namespaces.sh("echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6");
+    host.namespaces
+        .sh("echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6");
     host.init_with_http("[::1]:6553").success();
     let _daemon = host.start_daemon();
-    host.hivemind(&["status", "--endpoint", "http://localhost:6553"]).success();
+    host.hivemind(&["status", "--endpoint", "http://localhost:6553"])
+        .success();
 }
 
 #[test]
@@ -22,18 +24,36 @@ fn a_credential_is_sent_without_the_socket_table_of_ipv6_but_not_without_any_tab
     host.set_up(&["init"]).success();
     let _daemon = host.start_daemon();
     let credential = host.path("credential");
-    fs::write(&credential, host.hivemind(&["credential", "create", "--right", "read"]).success()).unwrap();
+    fs::write(
+        &credential,
+        host.hivemind(&["credential", "create", "--right", "read"])
+            .success(),
+    )
+    .unwrap();
     let table = host.path("tcp");
     fs::write(&table, host.namespaces.sh("cat /proc/self/net/tcp")).unwrap();
 
     let mut client = Host::new();
     client.namespaces = host.namespaces.with_own_mounts();
-    client.namespaces.sh("mount -t tmpfs none /proc; mkdir -p /proc/self/net");
-    let status = ["status", "--endpoint", "http://127.0.0.1:6553", "--credential-file", credential.to_str().unwrap()];
+    client
+        .namespaces
+        .sh("mount -t tmpfs none /proc; mkdir -p /proc/self/net");
+    let status = [
+        "status",
+        "--endpoint",
+        "http://127.0.0.1:6553",
+        "--credential-file",
+        credential.to_str().unwrap(),
+    ];
     let refused = client.hivemind(&status);
-    assert!(refused.status != 0 && refused.stderr.contains("/proc/self/net/tcp"), "{refused:?}");
+    assert!(
+        refused.status != 0 && refused.stderr.contains("/proc/self/net/tcp"),
+        "{refused:?}"
+    );
 
-    client.namespaces.sh(&format!("cp {} /proc/self/net/tcp", table.display()));
+    client
+        .namespaces
+        .sh(&format!("cp {} /proc/self/net/tcp", table.display()));
     client.hivemind(&status).success();
 }
 
@@ -48,5 +68,8 @@ fn a_daemon_without_proc_keeps_its_data_and_warns_that_it_cannot_detect_reboots(
     assert!(daemon.stop().contains("/proc/sys/kernel/random/boot_id"));
 
     let _daemon = host.start_daemon();
-    assert_eq!(host.hivemind(&["kv", "get", "color"]).success().trim(), "blue");
+    assert_eq!(
+        host.hivemind(&["kv", "get", "color"]).success().trim(),
+        "blue"
+    );
 }

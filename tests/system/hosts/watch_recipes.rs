@@ -46,7 +46,14 @@ impl Proxy {
     fn new() -> Self {
         let network = VirtualNetwork::new();
         let host = Host::in_network(&network, 1, Family::V4);
-        host.set_up(&["init", "--roles", "observer,host", "--set", "labels=rack=b1,edge"]).success();
+        host.set_up(&[
+            "init",
+            "--roles",
+            "observer,host",
+            "--set",
+            "labels=rack=b1,edge",
+        ])
+        .success();
         let daemon = host.start_daemon();
         let folder = host.path("").display().to_string();
         // The namespaces have only one user. There is no systemd, but the recipes call it.
@@ -63,11 +70,18 @@ impl Proxy {
              chmod 755 {folder}/bin/systemctl",
             env!("CARGO_BIN_EXE_hivemind")
         ));
-        Proxy { processes: Vec::new(), _daemon: daemon, host, _network: network }
+        Proxy {
+            processes: Vec::new(),
+            _daemon: daemon,
+            host,
+            _network: network,
+        }
     }
 
     fn publish(&self, services: &[&str], port: u16) {
-        let services = services.iter().map(|name| format!("[[service]]\nname = '{name}'\nport = {port}\n"));
+        let services = services
+            .iter()
+            .map(|name| format!("[[service]]\nname = '{name}'\nport = {port}\n"));
         let text = format!("addresses = ['10.0.0.1']\n{}", services.collect::<String>());
         fs::write(self.host.path("hosts.d/h1.toml"), text).unwrap();
     }
@@ -79,17 +93,34 @@ impl Proxy {
 
     /// Starts a shell command on the host. Its output goes to the file `clients.log`.
     fn start(&mut self, script: &str) {
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.host.path("clients.log")).unwrap();
+        let log = fs::OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(self.host.path("clients.log"))
+            .unwrap();
         let mut command: Command = self.host.namespaces.command("sh");
-        let path = format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", self.host.path("bin").display());
-        command.args(["-c", &format!("exec {script}")]).env("PATH", path).stdout(log.try_clone().unwrap()).stderr(log);
-        command.env_remove("HIVEMIND_ADDR").env_remove("HIVEMIND_CREDENTIAL_FILE").env_remove("NOTIFY_SOCKET");
+        let path = format!(
+            "{}:/usr/sbin:/usr/bin:/sbin:/bin",
+            self.host.path("bin").display()
+        );
+        command
+            .args(["-c", &format!("exec {script}")])
+            .env("PATH", path)
+            .stdout(log.try_clone().unwrap())
+            .stderr(log);
+        command
+            .env_remove("HIVEMIND_ADDR")
+            .env_remove("HIVEMIND_CREDENTIAL_FILE")
+            .env_remove("NOTIFY_SOCKET");
         self.processes.push(command.spawn().unwrap());
     }
 
     fn wait_for(&self, what: &str, condition: impl Fn() -> bool) {
         let log = || fs::read_to_string(self.host.path("clients.log")).unwrap_or_default();
-        until(|| format!("{what}\n{}", log()), || condition().then_some(()));
+        until(
+            || format!("{what}\n{}", log()),
+            || condition().then_some(()),
+        );
     }
 
     /// Waits until a proxy that listens on this socket gives an answer with this text.
@@ -97,21 +128,33 @@ impl Proxy {
         let answer = || {
             let mut stream = UnixStream::connect(self.host.path(socket)).ok()?;
             stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-            stream.write_all(b"GET / HTTP/1.0\r\nHost: web\r\n\r\n").ok()?;
+            stream
+                .write_all(b"GET / HTTP/1.0\r\nHost: web\r\n\r\n")
+                .ok()?;
             let mut response = String::new();
             stream.read_to_string(&mut response).ok()?;
             Some(response)
         };
-        self.wait_for(&format!("{socket} answers `{expected}`"), || answer().is_some_and(|response| response.contains(expected)));
+        self.wait_for(&format!("{socket} answers `{expected}`"), || {
+            answer().is_some_and(|response| response.contains(expected))
+        });
     }
 }
 
 /// The code blocks of a section.
 fn code_blocks(section: &str) -> Vec<String> {
-    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/watch.md")).unwrap();
-    let text = manual.split("\n## ").find(|text| text.starts_with(section)).unwrap_or_else(|| panic!("there is no section {section}"));
+    let manual = fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/watch.md"),
+    )
+    .unwrap();
+    let text = manual
+        .split("\n## ")
+        .find(|text| text.starts_with(section))
+        .unwrap_or_else(|| panic!("there is no section {section}"));
     let blocks = text.split("\n```").skip(1).step_by(2);
-    blocks.map(|block| block.split_once('\n').unwrap().1.to_owned() + "\n").collect()
+    blocks
+        .map(|block| block.split_once('\n').unwrap().1.to_owned() + "\n")
+        .collect()
 }
 
 #[test]
@@ -120,18 +163,30 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
     proxy.publish(&["web", "db"], 9001);
     let [template, nginx_command] = code_blocks("nginx").try_into().unwrap();
     proxy.write("/etc/hivemind/upstreams.j2", &template);
-    let servers = [9001, 9002].map(|port| format!("server {{ listen 10.0.0.1:{port}; location / {{ return 200 'port {port}'; }} }}\n"));
+    let servers = [9001, 9002].map(|port| {
+        format!("server {{ listen 10.0.0.1:{port}; location / {{ return 200 'port {port}'; }} }}\n")
+    });
     let socket = |name: &str| proxy.host.path(name).display().to_string();
-    let site = format!("server {{ listen unix:{}; location / {{ proxy_pass http://cluster_web; }} }}\n", socket("nginx.sock"));
+    let site = format!(
+        "server {{ listen unix:{}; location / {{ proxy_pass http://cluster_web; }} }}\n",
+        socket("nginx.sock")
+    );
     proxy.write("/etc/nginx/sites-enabled/web", &(servers.concat() + &site));
-    let frontend = format!("\nfrontend web\n  bind unix@{}\n  default_backend hivemind_web\n", socket("haproxy.sock"));
+    let frontend = format!(
+        "\nfrontend web\n  bind unix@{}\n  default_backend hivemind_web\n",
+        socket("haproxy.sock")
+    );
     let main_config = fs::read_to_string(proxy.host.path("etc/haproxy/haproxy.cfg")).unwrap();
     proxy.write("/etc/haproxy/haproxy.cfg", &(main_config + &frontend));
 
     // The programs start when their files have the instance. Unlike systemd, our `systemctl` loses a reload during a start.
-    let has_service = |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains("10.0.0.1:9001"));
-    let [upstreams, backends] =
-        ["etc/nginx/conf.d/upstreams.conf", "etc/haproxy/backends.cfg"].map(|path| proxy.host.path(path).display().to_string());
+    let has_service =
+        |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains("10.0.0.1:9001"));
+    let [upstreams, backends] = [
+        "etc/nginx/conf.d/upstreams.conf",
+        "etc/haproxy/backends.cfg",
+    ]
+    .map(|path| proxy.host.path(path).display().to_string());
     proxy.start(&nginx_command);
     proxy.wait_for("the upstreams", || has_service(&upstreams));
     proxy.start("nginx -g 'daemon off;'");
@@ -141,8 +196,15 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
     proxy.write("/etc/hivemind/backends.j2", &template);
     proxy.start(&haproxy_command);
     proxy.wait_for("the backends", || has_service(&backends));
-    let options = options.trim().strip_prefix("EXTRAOPTS=\"").unwrap().strip_suffix('"').unwrap();
-    proxy.start(&format!("haproxy -W -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid {options}"));
+    let options = options
+        .trim()
+        .strip_prefix("EXTRAOPTS=\"")
+        .unwrap()
+        .strip_suffix('"')
+        .unwrap();
+    proxy.start(&format!(
+        "haproxy -W -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid {options}"
+    ));
     proxy.wait_for_answer("haproxy.sock", "port 9001");
 
     let [script, script_command] = code_blocks("A shell script").try_into().unwrap();
@@ -155,7 +217,9 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
     proxy.publish(&["db"], 9002);
     proxy.wait_for_answer("nginx.sock", " 502 ");
     proxy.wait_for_answer("haproxy.sock", " 503 ");
-    proxy.wait_for("the other service", || fs::read_to_string(&backends).is_ok_and(|text| text.contains("10.0.0.1:9002")));
+    proxy.wait_for("the other service", || {
+        fs::read_to_string(&backends).is_ok_and(|text| text.contains("10.0.0.1:9002"))
+    });
     proxy.publish(&["web", "db"], 9002);
     proxy.wait_for_answer("nginx.sock", "port 9002");
     proxy.wait_for_answer("haproxy.sock", "port 9002");
@@ -173,12 +237,17 @@ fn the_documented_template_follows_keys_and_services() {
         proxy.host.hivemind(&["kv", "set", key, value]).success();
     }
     let expected = "color = blue\nworkers = 4\nflag sale = on\ndatabase = 10.0.0.1:9001\ndatabase = 10.0.0.1:9001\npublic = true\n";
-    proxy.wait_for("the file", || fs::read_to_string(proxy.host.path("etc/shop.conf")).is_ok_and(|text| text == expected));
+    proxy.wait_for("the file", || {
+        fs::read_to_string(proxy.host.path("etc/shop.conf")).is_ok_and(|text| text == expected)
+    });
 }
 
 #[test]
 fn the_documented_unit_runs_the_documented_command() {
     let [_, command] = code_blocks("nginx").try_into().unwrap();
     let [unit] = code_blocks("Run it as a service").try_into().unwrap();
-    assert!(unit.contains(&format!("ExecStart=/usr/bin/{command}")), "{unit}");
+    assert!(
+        unit.contains(&format!("ExecStart=/usr/bin/{command}")),
+        "{unit}"
+    );
 }

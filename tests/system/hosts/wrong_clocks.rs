@@ -22,7 +22,11 @@ fn restart_with_clock(cluster: &mut Cluster, index: usize, clock: &'static str) 
     let host = &cluster.hosts[index];
     let month = host.current_month();
     host.set_clock(clock);
-    assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
+    assert_ne!(
+        host.current_month(),
+        month,
+        "libfaketime is missing: install it"
+    );
     cluster.daemons[index] = Some(host.start_daemon());
 }
 
@@ -30,14 +34,22 @@ fn restart_with_clock(cluster: &mut Cluster, index: usize, clock: &'static str) 
 fn wrong_clocks_cost_no_membership() {
     let mut cluster = Cluster::new(5, Family::V4);
     let before = cluster.member_ids();
-    for (index, clock) in [(0, IN_1970), (1, MONTH_AHEAD), (2, MONTH_BEHIND), (3, IN_1970), (4, MONTH_AHEAD)] {
+    for (index, clock) in [
+        (0, IN_1970),
+        (1, MONTH_AHEAD),
+        (2, MONTH_BEHIND),
+        (3, IN_1970),
+        (4, MONTH_AHEAD),
+    ] {
         restart_with_clock(&mut cluster, index, clock);
         cluster.commit(index.min(VOTERS - 1), &format!("clock {index}"));
     }
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
     // The time of the log follows a leader whose clock is ahead. The token must still be valid then.
-    let token = cluster.hosts[0].hivemind(&["token", "create", "--ttl", "2000h", "--uses", "2"]).success();
+    let token = cluster.hosts[0]
+        .hivemind(&["token", "create", "--ttl", "2000h", "--uses", "2"])
+        .success();
     for (number, clock) in [(6, IN_1970), (7, MONTH_BEHIND)] {
         let host = Host::in_network(&cluster.network, number, Family::V4);
         host.set_clock(clock);
@@ -51,7 +63,11 @@ fn wrong_clocks_cost_no_membership() {
         restart_with_clock(&mut cluster, index, "+0");
     }
     cluster.wait_until_healthy();
-    assert_eq!(cluster.member_ids(), before, "correcting the clocks costs no membership either");
+    assert_eq!(
+        cluster.member_ids(),
+        before,
+        "correcting the clocks costs no membership either"
+    );
 }
 
 #[test]
@@ -67,7 +83,10 @@ fn a_clock_that_is_a_year_ahead_locks_out_neither_a_voter_nor_a_host() {
         let host = &cluster.hosts[index];
         until(|| host.log(), || (renewals(host) > former).then_some(()));
         let status: Status = host.hivemind(&["status", "--json"]).json();
-        assert!(status.certificate.unwrap().expires_ms < first_expiry + WEEK_MS, "a voter with a correct clock has issued it");
+        assert!(
+            status.certificate.unwrap().expires_ms < first_expiry + WEEK_MS,
+            "a voter with a correct clock has issued it"
+        );
     }
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
@@ -75,7 +94,9 @@ fn a_clock_that_is_a_year_ahead_locks_out_neither_a_voter_nor_a_host() {
 
 /// Stops all daemons at once, and starts them at once with another clock.
 fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static str) {
-    cluster.running().for_each(|(_, daemon)| daemon.signal(signal));
+    cluster
+        .running()
+        .for_each(|(_, daemon)| daemon.signal(signal));
     for daemon in &mut cluster.daemons {
         let status = daemon.take().unwrap().wait();
         assert!(status == Some(0) || signal == Signal::KILL, "{status:?}");
@@ -83,7 +104,11 @@ fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static
     for host in &cluster.hosts {
         host.set_clock(clock);
     }
-    cluster.daemons = cluster.hosts.iter().map(|host| Some(host.spawn_daemon(&[]))).collect();
+    cluster.daemons = cluster
+        .hosts
+        .iter()
+        .map(|host| Some(host.spawn_daemon(&[])))
+        .collect();
     cluster.hosts.iter().for_each(Host::wait_until_member);
     cluster.wait_until_healthy();
 }
@@ -92,7 +117,9 @@ fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static
 fn wait_for_certificates(cluster: &Cluster, min_expiry_ms: u64) -> u64 {
     let expiries = cluster.hosts.iter().map(|host| {
         let status = host.poll(&["status"], |status: &Status| {
-            status.certificate.as_ref().is_some_and(|certificate| !certificate.renewal_overdue && certificate.expires_ms >= min_expiry_ms)
+            status.certificate.as_ref().is_some_and(|certificate| {
+                !certificate.renewal_overdue && certificate.expires_ms >= min_expiry_ms
+            })
         });
         status.certificate.unwrap().expires_ms
     });
@@ -111,7 +138,8 @@ fn a_cluster_that_was_off_for_months_recovers() {
         // A certificate may have been renewed shortly before the stop.
         expiry = wait_for_certificates(&cluster, expiry + (days - 1) * DAY_MS);
         assert_eq!(cluster.member_ids(), before, "after {days} days");
-        (0..VOTERS).for_each(|index| cluster.commit(index, &format!("after {days} days, at {index}")));
+        (0..VOTERS)
+            .for_each(|index| cluster.commit(index, &format!("after {days} days, at {index}")));
     }
     // All hosts lose their clocks, and then all clocks are set.
     for (signal, clock) in [(Signal::KILL, IN_1970), (Signal::TERM, "+110d")] {
@@ -134,7 +162,10 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     restart_all_with_clock(&mut cluster, Signal::TERM, "+0");
     for host in &cluster.hosts {
         host.poll(&["status"], |status: &Status| {
-            status.certificate.as_ref().is_some_and(|certificate| certificate.expires_ms < expiry + 6 * HOUR_MS)
+            status
+                .certificate
+                .as_ref()
+                .is_some_and(|certificate| certificate.expires_ms < expiry + 6 * HOUR_MS)
         });
     }
     let token = cluster.hosts[0].hivemind(&["token", "create"]).success();
@@ -146,12 +177,19 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     // New events have the correct time again.
     let first = &cluster.hosts[0];
     let last_event_time = || {
-        ["drain", "resume"].iter().for_each(|command| drop(first.hivemind(&[command])));
+        ["drain", "resume"]
+            .iter()
+            .for_each(|command| drop(first.hivemind(&[command])));
         let events = first.hivemind(&["events", "--json"]).success();
-        serde_json::from_str::<LoggedEvent>(events.lines().last()?).ok()?.time_ms
+        serde_json::from_str::<LoggedEvent>(events.lines().last()?)
+            .ok()?
+            .time_ms
     };
     // The first certificates expire a day after the start of the test.
-    until(|| format!("the log clock returns: {:?}", last_event_time()), || last_event_time().filter(|time| *time < expiry - 18 * HOUR_MS));
+    until(
+        || format!("the log clock returns: {:?}", last_event_time()),
+        || last_event_time().filter(|time| *time < expiry - 18 * HOUR_MS),
+    );
 }
 
 #[test]
@@ -159,13 +197,27 @@ fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() 
     let mut cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| {
         let month = host.current_month();
         host.jump_clock(MONTH_AHEAD);
-        assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
+        assert_ne!(
+            host.current_month(),
+            month,
+            "libfaketime is missing: install it"
+        );
         host.jump_clock("+0");
     });
     let mut times = Vec::new();
     let mut change = |host: &Host| {
-        let put = || host.hivemind(&["app", "put", "dm", &format!(r#"{{"number":{}}}"#, times.len())]);
-        until(|| format!("the change is written: {:?}", put()), || (put().status == 0).then_some(()));
+        let put = || {
+            host.hivemind(&[
+                "app",
+                "put",
+                "dm",
+                &format!(r#"{{"number":{}}}"#, times.len()),
+            ])
+        };
+        until(
+            || format!("the change is written: {:?}", put()),
+            || (put().status == 0).then_some(()),
+        );
         let application = host.poll(&["app", "list"], |_: &Value| true).to_string();
         let (_, time) = application.split_once(r#""updated_at":""#).unwrap();
         times.push(time.split('"').next().unwrap().to_owned());
@@ -180,7 +232,10 @@ fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() 
         cluster.daemons[index] = Some(cluster.hosts[index].start_daemon());
         cluster.wait_until_healthy();
     }
-    assert!(times.is_sorted() && times.first() < times.last(), "{times:?}");
+    assert!(
+        times.is_sorted() && times.first() < times.last(),
+        "{times:?}"
+    );
 }
 
 #[test]
@@ -189,5 +244,8 @@ fn init_refuses_an_unset_clock() {
     let host = Host::in_network(&network, 1, Family::V4);
     host.set_clock(IN_1970);
     assert_eq!(host.set_up(&["init", "--roles", "observer,host"]).status, 1);
-    assert!(!host.path("data/unfinished").exists() && !host.path("node.toml").exists(), "nothing was written");
+    assert!(
+        !host.path("data/unfinished").exists() && !host.path("node.toml").exists(),
+        "nothing was written"
+    );
 }

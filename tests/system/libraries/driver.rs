@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hivemind_node::client::{
-    ClientError, HttpClient, HttpSettings, Job, Leadership, NewRecord, Record, RegionClient, Revision, StreamName, Subject,
+    ClientError, HttpClient, HttpSettings, Job, Leadership, NewRecord, Record, RegionClient,
+    Revision, StreamName, Subject,
 };
 use hivemind_node::{Error, Node, Services};
 use serde::Deserialize;
@@ -67,7 +68,11 @@ impl Conversation {
 
     async fn work(&self, job: Job) -> Result<(), String> {
         let succeeds = self.ask(json!([shown(&job.record), job.attempt])).await;
-        if succeeds { Ok(()) } else { Err("the story says so".to_owned()) }
+        if succeeds {
+            Ok(())
+        } else {
+            Err("the story says so".to_owned())
+        }
     }
 
     async fn lead(&self, leadership: Leadership) {
@@ -95,37 +100,82 @@ async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<V
         Call::Watch([prefix]) => {
             let mut watcher = client.watch_keys(&prefix);
             loop {
-                watcher.next().await?.records.iter().for_each(|record| story.say(&shown(record)));
+                watcher
+                    .next()
+                    .await?
+                    .records
+                    .iter()
+                    .for_each(|record| story.say(&shown(record)));
             }
         }
         Call::Transaction(checks, puts) => {
-            let checked = checks.iter().fold(client.transaction(), |steps, (key, revision)| steps.check(key, Revision(*revision)));
-            puts.iter().fold(checked, |steps, (key, value)| steps.put(key, bytes(value))).commit().await?.iter().map(shown).collect()
+            let checked = checks
+                .iter()
+                .fold(client.transaction(), |steps, (key, revision)| {
+                    steps.check(key, Revision(*revision))
+                });
+            puts.iter()
+                .fold(checked, |steps, (key, value)| steps.put(key, bytes(value)))
+                .commit()
+                .await?
+                .iter()
+                .map(shown)
+                .collect()
         }
-        Call::Append(stream, subject, value) => json!(client.append(&stream, &subject, bytes(&value)).await?),
+        Call::Append(stream, subject, value) => {
+            json!(client.append(&stream, &subject, bytes(&value)).await?)
+        }
         Call::Queue(stream, subject, value) => {
             let event = NewRecord::new(Subject::new(&subject)?, bytes(&value).into());
-            json!(client.queue(&StreamName::new(&stream)?, vec![event]).await?)
+            json!(
+                client
+                    .queue(&StreamName::new(&stream)?, vec![event])
+                    .await?
+            )
         }
-        Call::Consume(stream, consumer) => match client.consume(&stream, &consumer, |job| story.work(job)).await? {},
+        Call::Consume(stream, consumer) => match client
+            .consume(&stream, &consumer, |job| story.work(job))
+            .await? {},
         Call::ConsumeUntil(stream, consumer) => {
-            client.consume_until(&stream, &consumer, story.stop.notified(), |job| story.work(job)).await?;
+            client
+                .consume_until(&stream, &consumer, story.stop.notified(), |job| {
+                    story.work(job)
+                })
+                .await?;
             json!("stopped")
         }
         Call::LeadUntil([name]) => {
-            client.lock(&name).ttl(LONG_TTL).lead_until(story.stop.notified(), |leadership| story.lead(leadership)).await?;
+            client
+                .lock(&name)
+                .ttl(LONG_TTL)
+                .lead_until(story.stop.notified(), |leadership| story.lead(leadership))
+                .await?;
             json!("stopped")
         }
         Call::GuardedPut(name, key) => {
             let lock = client.lock(&name).ttl(LONG_TTL).await?;
             while story.ask(json!(lock.token())).await {
-                client.transaction().check_lock(&name, lock.token()).put(&key, "").commit().await?;
+                client
+                    .transaction()
+                    .check_lock(&name, lock.token())
+                    .put(&key, "")
+                    .commit()
+                    .await?;
             }
             json!(lock.release().await?)
         }
-        Call::Instances([service]) => client.instances(&service).await?.iter().map(|instance| instance.address.to_string()).collect(),
+        Call::Instances([service]) => client
+            .instances(&service)
+            .await?
+            .iter()
+            .map(|instance| instance.address.to_string())
+            .collect(),
         Call::Lock(name, ttl, wait) => {
-            let lock = client.lock(&name).ttl(Duration::from_secs(ttl)).wait(Duration::from_secs(wait)).await?;
+            let lock = client
+                .lock(&name)
+                .ttl(Duration::from_secs(ttl))
+                .wait(Duration::from_secs(wait))
+                .await?;
             if story.ask(json!(lock.token())).await {
                 lock.lost().await;
             }
@@ -146,17 +196,32 @@ async fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let node;
     let client = if arguments[0] == "embedded" {
-        let builder = Node::join("embedded", &arguments[1]).token_file(&arguments[2]).listen("127.0.0.1:0".parse()?);
-        node = builder.role(Services::new(|_| std::io::Result::Ok(()))).start().await?;
+        let builder = Node::join("embedded", &arguments[1])
+            .token_file(&arguments[2])
+            .listen("127.0.0.1:0".parse()?);
+        node = builder
+            .role(Services::new(|_| std::io::Result::Ok(())))
+            .start()
+            .await?;
         node.joined().await?;
         node.region("global")
     } else {
-        HttpClient::new(&HttpSettings { endpoints: arguments, ..HttpSettings::default() })?.region("global")
+        HttpClient::new(&HttpSettings {
+            endpoints: arguments,
+            ..HttpSettings::default()
+        })?
+        .region("global")
     };
     let mut conversations = BTreeMap::<u64, (Arc<Conversation>, mpsc::Sender<bool>)>::new();
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
-        let Line { id, call, credential, reply, stop } = serde_json::from_str(&line)?;
+        let Line {
+            id,
+            call,
+            credential,
+            reply,
+            stop,
+        } = serde_json::from_str(&line)?;
         let Some((call, credential)) = call.zip(credential) else {
             let (story, replies) = &conversations[&id];
             if stop {
@@ -167,14 +232,21 @@ async fn main() -> Result<(), Error> {
             continue;
         };
         let (sender, replies) = mpsc::channel(16);
-        let story = Arc::new(Conversation { id, replies: replies.into(), stop: Notify::new() });
+        let story = Arc::new(Conversation {
+            id,
+            replies: replies.into(),
+            stop: Notify::new(),
+        });
         conversations.insert(id, (Arc::clone(&story), sender));
         let client = client.clone().with_credential(&credential);
         tokio::spawn(async move {
             match run(client, call, &story).await {
                 Ok(value) => story.say(&value),
                 Err(error) => {
-                    println!("{}", json!({ "id": id, "error": [error.kind().name(), error.may_have_changed(), error.to_string()] }))
+                    println!(
+                        "{}",
+                        json!({ "id": id, "error": [error.kind().name(), error.may_have_changed(), error.to_string()] })
+                    )
                 }
             }
         });

@@ -15,9 +15,14 @@ const VERSION: &str = "4.32.5";
 const SEED: &str = "1";
 
 fn schemathesis() -> Command {
-    let venv: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/schemathesis-{VERSION}"));
+    let venv: PathBuf =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/schemathesis-{VERSION}"));
     let program = venv.join("bin/schemathesis");
-    assert!(program.exists(), "{} is missing; run ./test full once to install it", program.display());
+    assert!(
+        program.exists(),
+        "{} is missing; run ./test full once to install it",
+        program.display()
+    );
     let mut command = Command::new(program);
     command.stdin(Stdio::null()).env("NO_COLOR", "1");
     command
@@ -25,11 +30,18 @@ fn schemathesis() -> Command {
 
 /// `Coverage` sends the limits of each parameter to each route. The phases with random requests run only in `./test long`.
 fn phases() -> &'static [&'static str] {
-    if std::env::var_os("LONG_TESTS").is_some() { &["Coverage", "Fuzzing", "Stateful"] } else { &["Coverage"] }
+    if std::env::var_os("LONG_TESTS").is_some() {
+        &["Coverage", "Fuzzing", "Stateful"]
+    } else {
+        &["Coverage"]
+    }
 }
 
 fn position(at: SocketAddr) -> String {
-    json::<Status>(at, "/api/v1/status?consistency=linearizable").unwrap().position.unwrap()
+    json::<Status>(at, "/api/v1/status?consistency=linearizable")
+        .unwrap()
+        .position
+        .unwrap()
 }
 
 #[test]
@@ -38,21 +50,43 @@ fn the_api_matches_its_description_and_dry_runs_change_nothing() {
     let at = lite.http();
     // After this, the cluster does not change by itself.
     until(at, "/api/v1/voters", |voters: &Voters| {
-        voters.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 3
+        voters
+            .voters
+            .iter()
+            .filter(|voter| voter.voting_status == VotingStatus::Voter)
+            .count()
+            == 3
     });
     let before = position(at);
 
-    let config = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/system/lite/schemathesis.toml");
+    let config =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/system/lite/schemathesis.toml");
     let folder = tempfile::tempdir().unwrap();
     let mut command = schemathesis();
-    command.current_dir(folder.path()).arg("--config-file").arg(config);
-    command.args(["run", &format!("http://{at}/openapi.json"), "--seed", SEED, "--rate-limit", "180/s"]);
-    command.args(["--phases", &format!("examples,{}", phases().join(",").to_lowercase())]);
+    command
+        .current_dir(folder.path())
+        .arg("--config-file")
+        .arg(config);
+    command.args([
+        "run",
+        &format!("http://{at}/openapi.json"),
+        "--seed",
+        SEED,
+        "--rate-limit",
+        "180/s",
+    ]);
+    command.args([
+        "--phases",
+        &format!("examples,{}", phases().join(",").to_lowercase()),
+    ]);
     let run = command.timed_output().unwrap();
     let report = text(&run.stdout);
     assert!(run.status.success(), "{report}\n{}", text(&run.stderr));
     for phase in phases() {
-        assert!(report.contains(&format!("✅ {phase}")), "{phase} did not run:\n{report}");
+        assert!(
+            report.contains(&format!("✅ {phase}")),
+            "{phase} did not run:\n{report}"
+        );
     }
     assert_eq!(position(at), before, "dry runs must not change the cluster");
     lite.quit();

@@ -44,11 +44,23 @@ fn answer(name: &str, mut stream: &TcpStream, crashes: &AtomicUsize) {
             crashes.fetch_add(1, Ordering::Relaxed);
             return;
         }
-        let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
-        let _ = std::io::copy(&mut reader.by_ref().take(length.unwrap_or(0)), &mut std::io::sink());
+        let length = head
+            .lines()
+            .find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
+        let _ = std::io::copy(
+            &mut reader.by_ref().take(length.unwrap_or(0)),
+            &mut std::io::sink(),
+        );
         let body = format!("{name} {}", head.replace('\r', ""));
-        let headers = format!("Request: {number}\r\nCache-Control: instance\r\nSet-Cookie: instance=1");
-        if write!(stream, "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).is_err() {
+        let headers =
+            format!("Request: {number}\r\nCache-Control: instance\r\nSet-Cookie: instance=1");
+        if write!(
+            stream,
+            "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        )
+        .is_err()
+        {
             return;
         }
     }
@@ -62,9 +74,19 @@ pub(crate) fn start_dns_server(answer: Ipv4Addr) -> SocketAddr {
         let mut query = [0; 512];
         while let Ok((length, client)) = socket.recv_from(&mut query) {
             let is_ipv4 = query[length - 3] == 1;
-            let record = if is_ipv4 { [&[0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4][..], &answer.octets()].concat() } else { Vec::new() };
+            let record = if is_ipv4 {
+                [
+                    &[0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4][..],
+                    &answer.octets(),
+                ]
+                .concat()
+            } else {
+                Vec::new()
+            };
             (query[2], query[7]) = (0x85, u8::from(is_ipv4));
-            socket.send_to(&[&query[..length], &record].concat(), client).unwrap();
+            socket
+                .send_to(&[&query[..length], &record].concat(), client)
+                .unwrap();
         }
     });
     address
@@ -82,9 +104,16 @@ pub(crate) fn free_address() -> SocketAddr {
 pub(crate) fn get(address: SocketAddr, host: &str, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n").unwrap();
+    write!(
+        stream,
+        "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n"
+    )
+    .unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
-    (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
+    (
+        head.split(' ').nth(1).unwrap().parse().unwrap(),
+        body.to_owned(),
+    )
 }

@@ -17,19 +17,44 @@ fn with_options(options: &Value) -> NearRoutes {
 async fn an_option_without_effect_is_a_problem_and_a_released_template_still_serves() {
     let fixture = Fixture::new().await;
     let one = Backend::start("one");
-    let hosts = vec![host("web1", 1, &[route("a.org", "/", "web"), route("b.org", "/", "web")])];
-    let data = ProxyData { hosts, instances: vec![instance("web", one.address)], ..ProxyData::default() };
-    let near = with_options(&json!({ "0": { "keepalive": true, "sticky": true }, "1": { "grpc": true } }));
+    let hosts = vec![host(
+        "web1",
+        1,
+        &[route("a.org", "/", "web"), route("b.org", "/", "web")],
+    )];
+    let data = ProxyData {
+        hosts,
+        instances: vec![instance("web", one.address)],
+        ..ProxyData::default()
+    };
+    let near =
+        with_options(&json!({ "0": { "keepalive": true, "sticky": true }, "1": { "grpc": true } }));
     for (template, http2, ignored) in [
-        (include_str!("template-0.1.2.j2"), true, &["keepalive = true", "sticky = true", "grpc = true"][..]),
+        (
+            include_str!("template-0.1.2.j2"),
+            true,
+            &["keepalive = true", "sticky = true", "grpc = true"][..],
+        ),
         (DEFAULT_TEMPLATE, true, &[]),
         (DEFAULT_TEMPLATE, false, &["grpc = true"]),
     ] {
         let mut clients = ClientSettings::default();
         clients.http2 = http2;
-        let mut installer = fixture.strict_installer(template).with_client_settings(clients);
-        let problems = installer.install_with_near_routes(&data, &near).await.unwrap().problems;
-        assert_eq!(problems.iter().map(|problem| problem.split('`').nth(1).unwrap()).collect::<Vec<_>>(), ignored);
+        let mut installer = fixture
+            .strict_installer(template)
+            .with_client_settings(clients);
+        let problems = installer
+            .install_with_near_routes(&data, &near)
+            .await
+            .unwrap()
+            .problems;
+        assert_eq!(
+            problems
+                .iter()
+                .map(|problem| problem.split('`').nth(1).unwrap())
+                .collect::<Vec<_>>(),
+            ignored
+        );
         assert_eq!(fixture.get("a.org", "/").0, 200);
     }
 }
@@ -37,20 +62,39 @@ async fn an_option_without_effect_is_a_problem_and_a_released_template_still_ser
 #[tokio::test]
 async fn the_next_site_gets_what_the_only_near_host_fails_with_each_version() {
     let far = Backend::start("far");
-    let hosts = vec![host("web1", 1, &[route("a.org", "/", "web"), route("b.org", "/", "web")])];
-    let data = ProxyData { hosts, ..ProxyData::default() };
+    let hosts = vec![host(
+        "web1",
+        1,
+        &[route("a.org", "/", "web"), route("b.org", "/", "web")],
+    )];
+    let data = ProxyData {
+        hosts,
+        ..ProxyData::default()
+    };
     let mut near = with_options(&json!({ "0": { "keepalive": true, "sticky": true } }));
-    near.positions.insert(data.hosts[0].host.clone(), [0, 1].into());
+    near.positions
+        .insert(data.hosts[0].host.clone(), [0, 1].into());
     let stopped = free_address().ip();
-    near.instances = (1..=3).map(|port| instance("web", (stopped, port).into())).collect();
+    near.instances = (1..=3)
+        .map(|port| instance("web", (stopped, port).into()))
+        .collect();
     near.backups = vec![instance("web", far.address)];
     for program in programs() {
         let folder = tempfile::tempdir().unwrap();
         let listen = free_address();
-        let nginx = PrivateNginx::start(&program, folder.path(), listen).await.unwrap();
-        nginx.installer(None).install_with_near_routes(&data, &near).await.unwrap();
+        let nginx = PrivateNginx::start(&program, folder.path(), listen)
+            .await
+            .unwrap();
+        nginx
+            .installer(None)
+            .install_with_near_routes(&data, &near)
+            .await
+            .unwrap();
         for name in ["a.org", "b.org"].repeat(8) {
-            assert!(get(listen, name, "/").1.starts_with("far "), "{program:?}: {name}");
+            assert!(
+                get(listen, name, "/").1.starts_with("far "),
+                "{program:?}: {name}"
+            );
         }
     }
 }

@@ -17,8 +17,15 @@ async fn start() -> (Fixture, TcpListener) {
     let fixture = Fixture::new().await;
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let instances = vec![instance("web", listener.local_addr().unwrap())];
-    let data = ProxyData { hosts: vec![host("web1", 1, &[route("a.org", "/", "web")])], instances, ..ProxyData::default() };
-    assert_eq!(fixture.installer().install(&data).await.unwrap().problems, Vec::<String>::new());
+    let data = ProxyData {
+        hosts: vec![host("web1", 1, &[route("a.org", "/", "web")])],
+        instances,
+        ..ProxyData::default()
+    };
+    assert_eq!(
+        fixture.installer().install(&data).await.unwrap().problems,
+        Vec::<String>::new()
+    );
     (fixture, listener)
 }
 
@@ -43,7 +50,11 @@ fn accept(listener: &TcpListener) -> (BufReader<TcpStream>, String) {
 fn read_head(stream: &mut BufReader<TcpStream>) -> String {
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
-        assert_ne!(stream.read_line(&mut head).unwrap(), 0, "the connection ends after {head}");
+        assert_ne!(
+            stream.read_line(&mut head).unwrap(),
+            0,
+            "the connection ends after {head}"
+        );
     }
     head
 }
@@ -60,26 +71,46 @@ async fn each_event_of_a_stream_arrives_before_the_next_one_is_sent() {
     let mut client = request(fixture.address(), "Accept: text/event-stream\r\n");
     // The instance sends nothing until something happens, as in a long poll.
     let (server, _) = accept(&listener);
-    write!(server.get_ref(), "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n").unwrap();
+    write!(
+        server.get_ref(),
+        "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
+    )
+    .unwrap();
     assert!(read_head(&mut client).starts_with("HTTP/1.1 200 "));
     for event in ["data: 1\n\n", "data: 2\n\n"] {
         write!(server.get_ref(), "{event}").unwrap();
         let mut size = String::new();
         client.read_line(&mut size).unwrap();
-        assert_eq!((size.trim(), read_text(&mut client, event.len() + 2)), ("9", format!("{event}\r\n")));
+        assert_eq!(
+            (size.trim(), read_text(&mut client, event.len() + 2)),
+            ("9", format!("{event}\r\n"))
+        );
     }
 }
 
 #[tokio::test]
 async fn a_websocket_carries_data_in_both_directions() {
     let (fixture, listener) = start().await;
-    let mut client = request(fixture.address(), "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n");
+    let mut client = request(
+        fixture.address(),
+        "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n",
+    );
     let (mut server, head) = accept(&listener);
     let head = head.to_lowercase();
     assert!(
-        ["\r\nconnection: upgrade\r\n", "\r\nupgrade: websocket\r\n", "\r\nsec-websocket-key: "].iter().all(|line| head.contains(line))
+        [
+            "\r\nconnection: upgrade\r\n",
+            "\r\nupgrade: websocket\r\n",
+            "\r\nsec-websocket-key: "
+        ]
+        .iter()
+        .all(|line| head.contains(line))
     );
-    write!(server.get_ref(), "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n").unwrap();
+    write!(
+        server.get_ref(),
+        "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
+    )
+    .unwrap();
     assert!(read_head(&mut client).starts_with("HTTP/1.1 101 "));
     for text in ["one", "two"] {
         write!(client.get_ref(), "{text}").unwrap();
@@ -101,6 +132,10 @@ async fn a_header_with_16_kb_passes_in_both_directions() {
         head
     });
     let head = read_head(&mut client);
-    assert!(head.starts_with("HTTP/1.1 200 ") && head.contains(&value), "{}", &head[..100]);
+    assert!(
+        head.starts_with("HTTP/1.1 200 ") && head.contains(&value),
+        "{}",
+        &head[..100]
+    );
     assert!(server.join().unwrap().contains(&value));
 }

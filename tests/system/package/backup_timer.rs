@@ -17,20 +17,33 @@ fn the_timer_keeps_the_last_backups_through_a_failure_and_a_purge() {
     let machine = Sandbox::with_network();
     machine.sh("dpkg -i /opt/hivemind.deb; hivemind init");
     let verified = machine.run("systemd-analyze verify --man=no --recursive-errors=no /usr/lib/systemd/system/hivemind-backup.timer");
-    assert!(verified.status == 0 && verified.stderr.is_empty(), "{verified:?}");
+    assert!(
+        verified.status == 0 && verified.stderr.is_empty(),
+        "{verified:?}"
+    );
     machine.wait_for_output("hivemind kv set colour blue", "colour");
-    machine.sh(&format!("systemctl start hivemind-backup; hivemind backup verify {FILES}"));
+    machine.sh(&format!(
+        "systemctl start hivemind-backup; hivemind backup verify {FILES}"
+    ));
     let list = || machine.sh(&format!("ls {FILES}"));
     let first = list();
 
     machine.sh("age-keygen -o /run/key; age-keygen -y /run/key | install -m 644 /dev/stdin /etc/hivemind/recipients");
     machine.sh(DROP_INS);
     machine.sh("systemctl start hivemind-backup; systemctl enable --now hivemind-backup.timer");
-    machine.wait_for_output(&format!("test -e {} || systemctl show hivemind-backup --property ActiveState", first.trim()), "inactive");
+    machine.wait_for_output(
+        &format!(
+            "test -e {} || systemctl show hivemind-backup --property ActiveState",
+            first.trim()
+        ),
+        "inactive",
+    );
     let kept = list();
     assert_eq!(kept.lines().count(), 2, "{kept}");
     for file in kept.lines() {
-        machine.sh(&format!("hivemind backup verify {file} --identity-file /run/key --json | jq -e .encrypted"));
+        machine.sh(&format!(
+            "hivemind backup verify {file} --identity-file /run/key --json | jq -e .encrypted"
+        ));
     }
 
     machine.sh("systemctl stop hivemind");

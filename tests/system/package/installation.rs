@@ -41,7 +41,10 @@ fn the_package_installs_programs_folders_and_a_user() {
     let sandbox = Sandbox::with_package();
     let installed = sandbox.sh("dpkg -L hivemind");
     for file in FILES {
-        assert!(installed.lines().any(|line| line == file), "{file} is not in:\n{installed}");
+        assert!(
+            installed.lines().any(|line| line == file),
+            "{file} is not in:\n{installed}"
+        );
     }
     let owners = "stat -L -c '%U:%G %a %n' /usr/bin/hivemind /usr/bin/hivemind-node /etc/hivemind /etc/hivemind/hosts.d /var/lib/hivemind";
     assert_eq!(
@@ -50,18 +53,25 @@ fn the_package_installs_programs_folders_and_a_user() {
          hivemind:hivemind 755 /etc/hivemind/hosts.d\nhivemind:hivemind 700 /var/lib/hivemind\n"
     );
     let user = sandbox.sh("getent passwd hivemind");
-    assert!(user.trim().ends_with(":/var/lib/hivemind:/usr/sbin/nologin"), "{user}");
+    assert!(
+        user.trim()
+            .ends_with(":/var/lib/hivemind:/usr/sbin/nologin"),
+        "{user}"
+    );
     for program in ["hivemind", "hivemind-node", "hivemind-lite"] {
         let version = sandbox.sh(&format!("{program} --version"));
-        assert!(version.starts_with(&format!("{program} {} (", env!("CARGO_PKG_VERSION"))), "{version}");
+        assert!(
+            version.starts_with(&format!("{program} {} (", env!("CARGO_PKG_VERSION"))),
+            "{version}"
+        );
     }
 }
 
 /// Creates a cluster. DNS uses port 53, which needs a capability.
-const INIT: &str =
-    "hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,dns_processor --set dns_processor.listen=127.0.0.1:53";
+const INIT: &str = "hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,dns_processor --set dns_processor.listen=127.0.0.1:53";
 /// Lists files in the service's folders that do not belong to its user.
-const FIND_FOREIGN_FILES: &str = "find /etc/hivemind /var/lib/hivemind ! -user hivemind -o ! -group hivemind";
+const FIND_FOREIGN_FILES: &str =
+    "find /etc/hivemind /var/lib/hivemind ! -user hivemind -o ! -group hivemind";
 
 /// A daemon in the sandbox.
 struct Daemon<'a> {
@@ -72,17 +82,27 @@ struct Daemon<'a> {
 impl<'a> Daemon<'a> {
     /// Runs the command that `hivemind init` printed, with the program of the unit, and waits until the daemon is ready.
     fn start(sandbox: &'a Sandbox, start_command: &str) -> Self {
-        let program = sandbox.sh("sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/hivemind.service");
+        let program =
+            sandbox.sh("sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/hivemind.service");
         let setpriv = start_command.strip_suffix("hivemind-node").unwrap();
-        let script = format!("export NOTIFY_SOCKET={NOTIFY_SOCKET}; exec {setpriv} {program} 2>>/run/daemon.log");
-        let child = sandbox.command("sh").args(["-ec", &script]).spawn().unwrap();
+        let script = format!(
+            "export NOTIFY_SOCKET={NOTIFY_SOCKET}; exec {setpriv} {program} 2>>/run/daemon.log"
+        );
+        let child = sandbox
+            .command("sh")
+            .args(["-ec", &script])
+            .spawn()
+            .unwrap();
         wait_until_member(|| sandbox.wait_for_notification("READY=1"));
         Daemon { sandbox, child }
     }
 
     /// The id of the process that locks the data folder.
     fn pid(&self) -> String {
-        self.sandbox.sh("cat /var/lib/hivemind/lock").trim().to_owned()
+        self.sandbox
+            .sh("cat /var/lib/hivemind/lock")
+            .trim()
+            .to_owned()
     }
 
     fn stop(mut self) {
@@ -102,18 +122,30 @@ fn member_id(sandbox: &Sandbox) -> String {
 fn a_node_survives_removal_and_upgrade_and_only_a_purge_deletes_its_data() {
     let sandbox = Sandbox::with_package();
     let init = sandbox.run(INIT);
-    assert!(init.status == 0 && init.stdout.starts_with("hmc1-"), "{init:?}");
-    let start_command = init.stderr.lines().find_map(|line| Some(&line[line.find("setpriv ")?..])).unwrap_or_else(|| panic!("{init:?}"));
+    assert!(
+        init.status == 0 && init.stdout.starts_with("hmc1-"),
+        "{init:?}"
+    );
+    let start_command = init
+        .stderr
+        .lines()
+        .find_map(|line| Some(&line[line.find("setpriv ")?..]))
+        .unwrap_or_else(|| panic!("{init:?}"));
     assert_eq!(sandbox.sh(FIND_FOREIGN_FILES), "");
 
     let daemon = Daemon::start(&sandbox, start_command);
     let pid = daemon.pid();
     assert_eq!(
-        sandbox.sh(&format!("stat -c %U /proc/{pid}; sed -n 's/^CapEff:\\s*//p' /proc/{pid}/status")),
+        sandbox.sh(&format!(
+            "stat -c %U /proc/{pid}; sed -n 's/^CapEff:\\s*//p' /proc/{pid}/status"
+        )),
         "hivemind\n0000000000000400\n"
     );
     let before = member_id(&sandbox);
-    assert_eq!(sandbox.sh("stat -c '%U %a' /var/lib/hivemind/hivemind.sock"), "hivemind 660\n");
+    assert_eq!(
+        sandbox.sh("stat -c '%U %a' /var/lib/hivemind/hivemind.sock"),
+        "hivemind 660\n"
+    );
     daemon.stop();
 
     sandbox.sh("dpkg -r hivemind");
@@ -124,9 +156,16 @@ fn a_node_survives_removal_and_upgrade_and_only_a_purge_deletes_its_data() {
     let daemon = Daemon::start(&sandbox, start_command);
     assert_eq!(member_id(&sandbox), before);
     sandbox.sh("dpkg -i /opt/hivemind.deb");
-    assert_eq!(member_id(&sandbox), before, "without systemd, an upgrade does not stop the daemon");
+    assert_eq!(
+        member_id(&sandbox),
+        before,
+        "without systemd, an upgrade does not stop the daemon"
+    );
     daemon.stop();
 
     sandbox.sh("dpkg --purge hivemind");
-    assert_eq!(sandbox.sh("ls -d /etc/hivemind /var/lib/hivemind 2>/dev/null || true"), "");
+    assert_eq!(
+        sandbox.sh("ls -d /etc/hivemind /var/lib/hivemind 2>/dev/null || true"),
+        ""
+    );
 }

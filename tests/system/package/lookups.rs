@@ -18,8 +18,16 @@ fn the_program_finds_names_in_the_hosts_file_and_in_dns() {
     let sandbox = Sandbox::with_package();
     sandbox.sh(SET_UP);
     let _daemon = sandbox.start_daemon("hivemind-node");
-    let doctor = || sandbox.run("HIVEMIND_SET_SEEDS=in-file.test,eu1.node.hive,unknown.node.hive hivemind doctor");
-    let only_one_is_unknown =
-        |report: &String| report.matches("cannot resolve").count() == 1 && report.contains("resolve unknown.node.hive");
-    until(|| format!("two of three seeds are resolved: {:?}", doctor()), || Some(doctor().stdout).filter(only_one_is_unknown));
+    let doctor = || {
+        sandbox
+            .run("HIVEMIND_SET_SEEDS=in-file.test,eu1.node.hive,unknown.node.hive hivemind doctor")
+    };
+    let only_one_is_unknown = |report: &String| {
+        report.matches("cannot resolve").count() == 1
+            && report.contains("resolve unknown.node.hive")
+    };
+    until(
+        || format!("two of three seeds are resolved: {:?}", doctor()),
+        || Some(doctor().stdout).filter(only_one_is_unknown),
+    );
 }

@@ -18,22 +18,41 @@ service = "web"
 fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     let machine = Sandbox::with_systemd();
     machine.sh("dpkg -i /opt/hivemind.deb; rm -f /etc/nginx/sites-enabled/default");
-    machine.sh(&format!("echo '{BACKEND}' > /etc/nginx/conf.d/backend.conf; systemctl start nginx"));
+    machine.sh(&format!(
+        "echo '{BACKEND}' > /etc/nginx/conf.d/backend.conf; systemctl start nginx"
+    ));
     machine.sh("systemctl enable --now hivemind-nginx.path");
     machine.sh("hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,host,nginx");
-    machine.sh(&format!("echo '{HOST_FILE}' > /etc/hivemind/hosts.d/web.toml; systemctl start hivemind"));
-    let log = || machine.run("journalctl --no-pager --unit hivemind --unit hivemind-nginx --unit nginx").stdout;
+    machine.sh(&format!(
+        "echo '{HOST_FILE}' > /etc/hivemind/hosts.d/web.toml; systemctl start hivemind"
+    ));
+    let log = || {
+        machine
+            .run("journalctl --no-pager --unit hivemind --unit hivemind-nginx --unit nginx")
+            .stdout
+    };
     let wait_for = |expected: &str| {
-        let request = "curl --silent --max-time 5 --header 'Host: www.example.org' http://127.0.0.1/";
+        let request =
+            "curl --silent --max-time 5 --header 'Host: www.example.org' http://127.0.0.1/";
         let output = machine.run(&format!("for _ in $(seq 600); do {request} | grep -q '{expected}' && exit 0; sleep 0.1; done; exit 1"));
         assert_eq!(output.status, 0, "no `{expected}`: {output:?}\n{}", log());
     };
     wait_for("backend");
-    assert_eq!(machine.sh("stat -c '%U %a' /etc/nginx/conf.d/hivemind.conf"), "root 644\n");
+    assert_eq!(
+        machine.sh("stat -c '%U %a' /etc/nginx/conf.d/hivemind.conf"),
+        "root 644\n"
+    );
     let over_ipv6 = "curl --silent --max-time 5 --header 'Host: www.example.org' 'http://[::1]/'";
-    assert_eq!(machine.sh(over_ipv6), "backend", "the sandbox of the daemon does not hide IPv6");
+    assert_eq!(
+        machine.sh(over_ipv6),
+        "backend",
+        "the sandbox of the daemon does not hide IPv6"
+    );
     let doctor = machine.run("hivemind doctor").stdout;
-    assert!(doctor.contains("the service hivemind-nginx responds"), "{doctor}");
+    assert!(
+        doctor.contains("the service hivemind-nginx responds"),
+        "{doctor}"
+    );
 
     // Only a template that belongs to root is used.
     machine.sh("echo '# {{ nonsense }}' > /etc/nginx/hivemind.conf.j2; chown hivemind /etc/nginx/hivemind.conf.j2");
@@ -42,7 +61,10 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
         "for _ in $(seq 600); do hivemind problems | grep -q 'must belong to root' && exit 0; sleep 0.1; done; hivemind problems; exit 1",
     );
     let doctor = machine.run("hivemind doctor").stdout;
-    assert!(!doctor.contains("the service hivemind-nginx responds"), "{doctor}");
+    assert!(
+        !doctor.contains("the service hivemind-nginx responds"),
+        "{doctor}"
+    );
     wait_for("backend");
     machine.sh("rm /etc/nginx/hivemind.conf.j2");
     wait_for("502 Bad Gateway");

@@ -28,9 +28,15 @@ fn join_as_root_follows_no_symbolic_link_of_the_service_user() {
 
     // The service's user creates a link at the temporary name of the certificate, and root joins again.
     let attack = "cd /var/lib/hivemind && rm certificate.pem /etc/hivemind/node.toml && ln -s /srv/file certificate.pem.tmp";
-    sandbox.sh(&format!("setpriv --reuid hivemind --regid hivemind --clear-groups sh -c '{attack}'"));
+    sandbox.sh(&format!(
+        "setpriv --reuid hivemind --regid hivemind --clear-groups sh -c '{attack}'"
+    ));
     let output = sandbox.run(join);
-    assert_eq!(sandbox.sh("cat /srv/file; stat -c %U /srv/file"), "secret\nroot\n", "{output:?}");
+    assert_eq!(
+        sandbox.sh("cat /srv/file; stat -c %U /srv/file"),
+        "secret\nroot\n",
+        "{output:?}"
+    );
     assert_eq!(output.status, 1, "{output:?}");
     sandbox.sh("kill $(cat /srv/eu1/data/lock)");
 }
@@ -43,16 +49,27 @@ fn join_as_root_uses_a_settings_file_that_the_service_can_read() {
     sandbox.sh(&format!("printf '{settings}' > /etc/hivemind/node.toml; chmod 600 /etc/hivemind/node.toml; rmdir /etc/hivemind/hosts.d"));
     let join = "hivemind join --token-file /run/token";
     let refused = sandbox.run(join);
-    assert!(refused.status == 1 && refused.stderr.contains("/etc/hivemind/node.toml"), "{refused:?}");
+    assert!(
+        refused.status == 1 && refused.stderr.contains("/etc/hivemind/node.toml"),
+        "{refused:?}"
+    );
     sandbox.sh("chmod 644 /etc/hivemind/node.toml");
     sandbox.sh(join);
     let owners = "stat -c '%U %n' /etc/hivemind/node.toml /etc/hivemind/hosts.d; find /var/lib/hivemind ! -user hivemind";
-    assert_eq!(sandbox.sh(owners), "root /etc/hivemind/node.toml\nhivemind /etc/hivemind/hosts.d\n");
+    assert_eq!(
+        sandbox.sh(owners),
+        "root /etc/hivemind/node.toml\nhivemind /etc/hivemind/hosts.d\n"
+    );
 
     // The refused attempt did not use the token, so it can admit the host once more.
-    sandbox.sh("hivemind --config /srv/eu1/node.toml evict web1 --keep-token; rm -r /var/lib/hivemind");
+    sandbox.sh(
+        "hivemind --config /srv/eu1/node.toml evict web1 --keep-token; rm -r /var/lib/hivemind",
+    );
     sandbox.sh(join);
-    assert_eq!(sandbox.sh(owners), "root /etc/hivemind/node.toml\nhivemind /etc/hivemind/hosts.d\n");
+    assert_eq!(
+        sandbox.sh(owners),
+        "root /etc/hivemind/node.toml\nhivemind /etc/hivemind/hosts.d\n"
+    );
     sandbox.sh("kill $(cat /srv/eu1/data/lock)");
 }
 
@@ -69,8 +86,16 @@ const FAKE_SERVER: &str = r#"perl -MIO::Socket::IP -e '
 fn a_credential_is_not_sent_to_a_server_of_another_user() {
     let sandbox = Sandbox::with_package();
     sandbox.sh("echo hmc1-secret > /run/credential");
-    for (user, address, is_sent) in [("nobody", "::1", false), ("nobody", "127.0.0.1", false), ("root", "127.0.0.1", true)] {
-        let host_and_port = if address.contains(':') { "[::1]:6553" } else { "127.0.0.1:6553" };
+    for (user, address, is_sent) in [
+        ("nobody", "::1", false),
+        ("nobody", "127.0.0.1", false),
+        ("root", "127.0.0.1", true),
+    ] {
+        let host_and_port = if address.contains(':') {
+            "[::1]:6553"
+        } else {
+            "127.0.0.1:6553"
+        };
         let script = format!(
             "rm -f /tmp/received; setpriv --reuid {user} --regid nogroup --clear-groups -- {FAKE_SERVER} {address} >/dev/null 2>&1 & server=$!
             until grep -qs listening /tmp/received; do sleep 0.05; done
@@ -78,6 +103,10 @@ fn a_credential_is_not_sent_to_a_server_of_another_user() {
             kill $server 2>/dev/null || true; cat /tmp/received"
         );
         let output = sandbox.run(&script);
-        assert_eq!(output.stdout.contains("hmc1-secret"), is_sent, "{user} at {address}: {output:?}");
+        assert_eq!(
+            output.stdout.contains("hmc1-secret"),
+            is_sent,
+            "{user} at {address}: {output:?}"
+        );
     }
 }

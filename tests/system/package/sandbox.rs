@@ -52,8 +52,7 @@ umount "$1"
 exec unshare --net --pid --ipc --uts --cgroup --fork --kill-child -- sh -ec "$4" sh "$1" "$2" "$3"
 "#;
 /// Deletes the control groups of sandboxes that have ended.
-const DELETE_CGROUPS: &str =
-    r#"mount -t cgroup2 cgroup2 "$1"; find "$1" -depth -path "$1/hivemind-test-*" -type d -exec rmdir {} + 2>/dev/null"#;
+const DELETE_CGROUPS: &str = r#"mount -t cgroup2 cgroup2 "$1"; find "$1" -depth -path "$1/hivemind-test-*" -type d -exec rmdir {} + 2>/dev/null"#;
 
 /// The path of the test's service manager socket inside the sandbox.
 pub(crate) const NOTIFY_SOCKET: &str = "/run/manager/notify";
@@ -78,26 +77,56 @@ impl Sandbox {
         let [mount_point, socket_folder] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let service_manager = UnixDatagram::bind(socket_folder.path().join("notify")).unwrap();
         service_manager.set_read_timeout(Some(TIMEOUT)).unwrap();
-        for (path, mode) in [(socket_folder.path().to_owned(), 0o755), (socket_folder.path().join("notify"), 0o666)] {
+        for (path, mode) in [
+            (socket_folder.path().to_owned(), 0o755),
+            (socket_folder.path().join("notify"), 0o666),
+        ] {
             fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
         }
         let mut command = as_root("unshare");
-        let (namespaces, script) =
-            if has_systemd { (None, CREATE_CGROUP.to_owned()) } else { (Some("--net"), format!("{MOUNT_OVERLAY}{RUN_WITHOUT_SYSTEMD}")) };
-        command.arg("--mount").args(namespaces).args(["--", "sh", "-ec", &script, "sh"]);
-        command.arg(mount_point.path()).arg(release::folder()).arg(socket_folder.path()).arg(format!("{MOUNT_OVERLAY}{BOOT_SYSTEMD}"));
-        let mut holder = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let (namespaces, script) = if has_systemd {
+            (None, CREATE_CGROUP.to_owned())
+        } else {
+            (
+                Some("--net"),
+                format!("{MOUNT_OVERLAY}{RUN_WITHOUT_SYSTEMD}"),
+            )
+        };
+        command
+            .arg("--mount")
+            .args(namespaces)
+            .args(["--", "sh", "-ec", &script, "sh"]);
+        command
+            .arg(mount_point.path())
+            .arg(release::folder())
+            .arg(socket_folder.path())
+            .arg(format!("{MOUNT_OVERLAY}{BOOT_SYSTEMD}"));
+        let mut holder = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
         // The sandbox prints its process id, and a dot when it is complete.
         holder.stdin.as_mut().unwrap().write_all(b".").unwrap();
         let mut output = String::new();
         let mut byte = [0];
         while byte != *b"." {
             let read = TimedReader(holder.stdout.as_mut().unwrap()).read_exact(&mut byte);
-            assert!(read.is_ok(), "cannot create the sandbox: run this test as root, or allow this user to run sudo");
+            assert!(
+                read.is_ok(),
+                "cannot create the sandbox: run this test as root, or allow this user to run sudo"
+            );
             output.push(char::from(byte[0]));
         }
         let pid = output.lines().next().unwrap().to_owned();
-        Sandbox { holder, pid, service_manager, mount_point, has_systemd, _socket_folder: socket_folder }
+        Sandbox {
+            holder,
+            pid,
+            service_manager,
+            mount_point,
+            has_systemd,
+            _socket_folder: socket_folder,
+        }
     }
 
     /// A sandbox without systemd. The package is not installed.
@@ -115,7 +144,13 @@ impl Sandbox {
     /// A sandbox with a running systemd. The package is not installed.
     pub(crate) fn with_systemd() -> Self {
         let machine = Sandbox::new(true);
-        let is_running = |_: &usize| machine.run("systemctl is-system-running --wait").stdout.trim() == "running";
+        let is_running = |_: &usize| {
+            machine
+                .run("systemctl is-system-running --wait")
+                .stdout
+                .trim()
+                == "running"
+        };
         assert!(
             (0..1_000).any(|number| is_running(&number)),
             "{:?}",
@@ -127,7 +162,9 @@ impl Sandbox {
     /// The machine `eu1` with systemd, and with the address 192.0.2.1 on `eth0`.
     pub(crate) fn with_network() -> Self {
         let machine = Sandbox::with_systemd();
-        machine.sh("hostname eu1; ip link add eth0 up type bridge; ip address add 192.0.2.1/24 dev eth0");
+        machine.sh(
+            "hostname eu1; ip link add eth0 up type bridge; ip address add 192.0.2.1/24 dev eth0",
+        );
         machine.sh("ip route add default via 192.0.2.254");
         machine
     }
@@ -135,32 +172,61 @@ impl Sandbox {
     /// Starts a daemon without systemd. It runs until the result is dropped.
     pub(crate) fn start_daemon(&self, command: &str) -> BackgroundDaemon {
         let script = format!("{command} 2>>/run/daemon.log & cat; kill -KILL $!; wait");
-        BackgroundDaemon(self.command("sh").args(["-c", &script]).stdin(Stdio::piped()).spawn().unwrap())
+        BackgroundDaemon(
+            self.command("sh")
+                .args(["-c", &script])
+                .stdin(Stdio::piped())
+                .spawn()
+                .unwrap(),
+        )
     }
 
     /// Runs a shell script until it succeeds and its output contains a text.
     pub(crate) fn wait_for_output(&self, script: &str, expected: &str) {
-        let describe = || format!("`{script}` prints `{expected}`: {:?}\n{}", self.run(script), self.run(SHOW_LOG).stdout);
-        until(describe, || Some(self.run(script)).filter(|output| output.status == 0 && output.stdout.contains(expected)));
+        let describe = || {
+            format!(
+                "`{script}` prints `{expected}`: {:?}\n{}",
+                self.run(script),
+                self.run(SHOW_LOG).stdout
+            )
+        };
+        until(describe, || {
+            Some(self.run(script))
+                .filter(|output| output.status == 0 && output.stdout.contains(expected))
+        });
     }
 
     /// Waits for a notification to the test's service manager socket. Returns all lines until then.
     pub(crate) fn wait_for_notification(&self, expected: &str) -> Vec<String> {
-        hivemind_test_support::host::wait_for_notification(&self.service_manager, expected, String::new)
+        hivemind_test_support::host::wait_for_notification(
+            &self.service_manager,
+            expected,
+            String::new,
+        )
     }
 
     /// A command that runs in the sandbox.
     pub(crate) fn command(&self, program: &str) -> Command {
         let mut command = as_root("nsenter");
         command.args(["--target", &self.pid, "--mount", "--net", "--root", "--wd"]);
-        command.args(if self.has_systemd { &["--pid", "--ipc", "--uts", "--cgroup"][..] } else { &[] });
+        command.args(if self.has_systemd {
+            &["--pid", "--ipc", "--uts", "--cgroup"][..]
+        } else {
+            &[]
+        });
         command.args(["--", program]).stdin(Stdio::null());
         command
     }
 
     /// Runs a shell script.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
-        CommandOutput::new(&self.command("sh").args(["-ec", script]).timed_output().unwrap())
+        CommandOutput::new(
+            &self
+                .command("sh")
+                .args(["-ec", script])
+                .timed_output()
+                .unwrap(),
+        )
     }
 
     /// Runs a shell script, and returns its standard output. Panics if it fails.
@@ -178,8 +244,10 @@ impl Drop for Sandbox {
         }
         let _ = self.holder.wait();
         if self.has_systemd {
-            let _ =
-                as_root("unshare").args(["--mount", "--", "sh", "-c", DELETE_CGROUPS, "sh"]).arg(self.mount_point.path()).timed_output();
+            let _ = as_root("unshare")
+                .args(["--mount", "--", "sh", "-c", DELETE_CGROUPS, "sh"])
+                .arg(self.mount_point.path())
+                .timed_output();
         }
     }
 }

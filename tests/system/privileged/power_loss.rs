@@ -29,9 +29,17 @@ fn value(key: &str) -> String {
 
 /// Starts the daemon with the disk as its data folder, in mounts of its own. Also returns the path of that folder.
 fn boot(host: &Host, disk: &Path) -> (Process, PathBuf) {
-    let (script, mut command) = (r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#, Command::new("unshare"));
-    command.args(["--mount", "sh", "-ec", script]).arg(disk).args([&host.data_dir(), env!("CARGO_BIN_EXE_hivemind-node")]);
-    command.args(host.command("hivemind-node").get_args()).env("NOTIFY_SOCKET", host.path("notify"));
+    let (script, mut command) = (
+        r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#,
+        Command::new("unshare"),
+    );
+    command
+        .args(["--mount", "sh", "-ec", script])
+        .arg(disk)
+        .args([&host.data_dir(), env!("CARGO_BIN_EXE_hivemind-node")]);
+    command
+        .args(host.command("hivemind-node").get_args())
+        .env("NOTIFY_SOCKET", host.path("notify"));
     let daemon = Process::with_log(&mut command, host.path("log"));
     host.wait_until_member();
     let data = format!("/proc/{}/root{}", daemon.id(), host.data_dir());
@@ -43,19 +51,32 @@ fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
     let (host, acknowledged) = (Host::new(), Mutex::new(Vec::new()));
     host.init().success();
     let disk = |round: usize| host.path(&format!("disk{round}"));
-    run(Command::new("/usr/sbin/mkfs.ext4").args(["-q", "-d", &host.data_dir()]).arg(disk(0)).arg("1G"));
+    run(Command::new("/usr/sbin/mkfs.ext4")
+        .args(["-q", "-d", &host.data_dir()])
+        .arg(disk(0))
+        .arg("1G"));
     let mut forgotten = 0;
     for (round, writes) in WRITES.into_iter().enumerate() {
         let (daemon, data) = boot(&host, &disk(round));
-        let (socket, count) = (data.join("hivemind.sock"), || acknowledged.lock().unwrap().len());
-        let put = |key: &str| try_send(&socket, "PUT", &format!("/api/v1/kv/{key}"), &value(key)).is_some_and(|(status, _)| status == 200);
-        forgotten += usize::from(round > 0 && fs::read(data.join("unsynced")).unwrap_or_default() != [round as u8 - 1]);
+        let (socket, count) = (data.join("hivemind.sock"), || {
+            acknowledged.lock().unwrap().len()
+        });
+        let put = |key: &str| {
+            try_send(&socket, "PUT", &format!("/api/v1/kv/{key}"), &value(key))
+                .is_some_and(|(status, _)| status == 200)
+        };
+        forgotten += usize::from(
+            round > 0 && fs::read(data.join("unsynced")).unwrap_or_default() != [round as u8 - 1],
+        );
         until(|| host.log(), || put("first").then_some(()));
         let goal = count() + writes;
         thread::scope(|scope| {
             for writer in 0..WRITERS {
                 let keys = (0..1_000).map(move |number| format!("{round}/{writer}/{number}"));
-                scope.spawn(|| keys.take_while(|key| put(key)).for_each(|key| acknowledged.lock().unwrap().push(key)));
+                scope.spawn(|| {
+                    keys.take_while(|key| put(key))
+                        .for_each(|key| acknowledged.lock().unwrap().push(key))
+                });
             }
             until(|| host.log(), || (count() >= goal).then_some(()));
             // Without power, it could not answer either.
@@ -70,10 +91,28 @@ fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
         fs::remove_file(disk(round)).unwrap();
     }
     let (_daemon, data) = boot(&host, &disk(WRITES.len()));
-    assert!(forgotten > 0, "the disk has kept everything, so this test shows nothing");
-    until(|| "the region has files".to_owned(), || (fs::read_dir(data.join("records")).unwrap().count() > 1).then_some(()));
+    assert!(
+        forgotten > 0,
+        "the disk has kept everything, so this test shows nothing"
+    );
+    until(
+        || "the region has files".to_owned(),
+        || (fs::read_dir(data.join("records")).unwrap().count() > 1).then_some(()),
+    );
     for key in acknowledged.into_inner().unwrap() {
-        let get = || try_send(&data.join("hivemind.sock"), "GET", &format!("/api/v1/kv/{key}"), "").filter(|(status, _)| *status != 503);
-        assert!(until(|| host.log(), get) == (200, value(&key)), "{key} was acknowledged\n{}", host.log());
+        let get = || {
+            try_send(
+                &data.join("hivemind.sock"),
+                "GET",
+                &format!("/api/v1/kv/{key}"),
+                "",
+            )
+            .filter(|(status, _)| *status != 503)
+        };
+        assert!(
+            until(|| host.log(), get) == (200, value(&key)),
+            "{key} was acknowledged\n{}",
+            host.log()
+        );
     }
 }

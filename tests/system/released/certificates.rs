@@ -7,7 +7,9 @@ use crate::since_f1457315::MINUTE;
 
 /// A script that checks the certificate of a host against the CA that the release has stored.
 fn strict_check(host: &str) -> String {
-    format!("openssl verify -x509_strict -no_check_time -CAfile released.pem {host}/data/certificate.pem >&2")
+    format!(
+        "openssl verify -x509_strict -no_check_time -CAfile released.pem {host}/data/certificate.pem >&2"
+    )
 }
 
 fn assert_replaced(commit: &'static str, hosts: &[&str]) {
@@ -16,7 +18,10 @@ fn assert_replaced(commit: &'static str, hosts: &[&str]) {
     machine.run("openssl x509 -in $(find eu1/data -maxdepth 2 -name ca.pem -o -name authority.pem) -out released.pem").success();
     for host in hosts {
         let before = machine.run(&strict_check(host));
-        assert!(before.stderr.contains("Missing Authority Key Identifier"), "{before:?}");
+        assert!(
+            before.stderr.contains("Missing Authority Key Identifier"),
+            "{before:?}"
+        );
         machine.start(host);
     }
     for host in hosts {

@@ -59,16 +59,25 @@ async fn run<const V: u32>(folder: PathBuf) -> Result<(), Error> {
     // A few hundred commands are then enough for a snapshot.
     let mut settings = Settings::default();
     settings.raft.snapshot_entries = 4;
-    let builder = Node::create("ledger1", &folder).listen(([127, 0, 0, 1], 6550).into()).settings(settings);
-    let node = builder.state_machine(Ledger::<V>::default()).start().await?;
+    let builder = Node::create("ledger1", &folder)
+        .listen(([127, 0, 0, 1], 6550).into())
+        .settings(settings);
+    let node = builder
+        .state_machine(Ledger::<V>::default())
+        .start()
+        .await?;
     // The tool takes a backup through this socket.
-    let _server = HttpListener::bind(HttpSettings::default())?.with_socket(&folder.join("hivemind.sock"))?.serve(node.handle().clone());
+    let _server = HttpListener::bind(HttpSettings::default())?
+        .with_socket(&folder.join("hivemind.sock"))?
+        .serve(node.handle().clone());
     node.joined().await?;
 
     let ledger = node.replicated::<Ledger<V>>();
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
-        let (item, count) = line.split_once(' ').ok_or_else(|| std::io::Error::other("expected a line ITEM COUNT"))?;
+        let (item, count) = line
+            .split_once(' ')
+            .ok_or_else(|| std::io::Error::other("expected a line ITEM COUNT"))?;
         ledger.propose(&(item.to_owned(), count.parse()?)).await?;
     }
     println!("{}", serde_json::to_string(&ledger.query(&()).await?)?);

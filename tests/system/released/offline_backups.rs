@@ -11,8 +11,12 @@ fn a_read_only_folder_of_each_release_gives_a_whole_backup() {
     for release in std::fs::read_dir(tests_folder().join("released")).unwrap() {
         let commit = release.unwrap().file_name().into_string().unwrap().leak();
         let machine = Release(commit).unpack(Duration::ZERO);
-        machine.run("mount --bind -o ro eu1/data eu1/data").success();
-        let saved: Value = machine.run("hivemind backup saved --data-dir eu1/data --json").json();
+        machine
+            .run("mount --bind -o ro eu1/data eu1/data")
+            .success();
+        let saved: Value = machine
+            .run("hivemind backup saved --data-dir eu1/data --json")
+            .json();
         assert_eq!(saved["warnings"], Value::Null);
         machine.run("hivemind backup verify saved").success();
     }

@@ -6,7 +6,14 @@
 //! types with `--all-targets`, and so does `cargo check --workspace --bench released_items`.
 //!
 //! `include!` hides the frozen files from rustfmt, and the attribute below from all lints.
-#![allow(warnings, deprecated, clippy::all, clippy::pedantic, clippy::restriction, reason = "frozen code cannot follow new rules")]
+#![allow(
+    warnings,
+    deprecated,
+    clippy::all,
+    clippy::pedantic,
+    clippy::restriction,
+    reason = "frozen code cannot follow new rules"
+)]
 
 hivemind_test_support::for_each_release! {
     mod documented_items {

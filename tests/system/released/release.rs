@@ -36,29 +36,60 @@ impl Release {
     pub(crate) fn missing_lines(self, name: &str, today: &str) -> Vec<String> {
         let (frozen, today): (String, BTreeSet<&str>) = (self.read(name), today.lines().collect());
         assert!(!frozen.is_empty(), "{name} is empty");
-        frozen.lines().filter(|line| !today.contains(line)).map(str::to_owned).collect()
+        frozen
+            .lines()
+            .filter(|line| !today.contains(line))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Waits until these hosts together have all frozen metrics. A label appears only with the first series of its metric.
     pub(crate) fn wait_for_metrics(self, machine: &Machine, hosts: &str) {
-        let script = format!("for host in {hosts}; do api $host /metrics; done | interface.py metrics");
+        let script =
+            format!("for host in {hosts}; do api $host /metrics; done | interface.py metrics");
         let missing = || self.missing_lines("metrics.txt", &machine.run(&script).success());
-        until(|| format!("missing metrics: {:?}", missing()), || missing().is_empty().then_some(()));
+        until(
+            || format!("missing metrics: {:?}", missing()),
+            || missing().is_empty().then_some(()),
+        );
     }
 
     /// A machine with `cluster.tar.xz` in `/run`. Its clock shows the time at which the archive was created, plus `later`.
-    #[expect(clippy::disallowed_methods, reason = "libfaketime takes the difference to the real clock")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "libfaketime takes the difference to the real clock"
+    )]
     pub(crate) fn unpack(self, later: Duration) -> Machine {
-        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs();
+        let now = SystemTime::now()
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap()
+            .as_secs();
         let then = self.read("time").trim().parse::<u64>().unwrap() + later.as_secs();
         let (network, folder) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
         let namespaces = network.add_host(1).with_own_mounts();
         let (shown, archive) = (folder.path().display(), self.path("cluster.tar.xz"));
-        namespaces.sh(&format!("tar -xf '{}' -C '{shown}'; mount --bind '{shown}' /run", archive.display()));
+        namespaces.sh(&format!(
+            "tar -xf '{}' -C '{shown}'; mount --bind '{shown}' /run",
+            archive.display()
+        ));
         let clock = format!("{:+}", i128::from(then) - i128::from(now));
-        let machine = Machine { daemons: Vec::new(), namespaces, _network: network, folder, clock };
-        let shown: u64 = machine.run("LD_PRELOAD=$CLOCK_LIBRARY date +%s").success().trim().parse().unwrap();
-        assert!(shown.abs_diff(then) < 3600, "libfaketime is missing: install it");
+        let machine = Machine {
+            daemons: Vec::new(),
+            namespaces,
+            _network: network,
+            folder,
+            clock,
+        };
+        let shown: u64 = machine
+            .run("LD_PRELOAD=$CLOCK_LIBRARY date +%s")
+            .success()
+            .trim()
+            .parse()
+            .unwrap();
+        assert!(
+            shown.abs_diff(then) < 3600,
+            "libfaketime is missing: install it"
+        );
         machine
     }
 }
@@ -81,12 +112,22 @@ impl Machine {
 
     fn shell(&self, script: &str) -> Command {
         let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
-        let path =
-            format!("/run/bin:{}:{}:/usr/sbin:/usr/bin:/sbin:/bin", programs.display(), tests_folder().join("support/freeze").display());
+        let path = format!(
+            "/run/bin:{}:{}:/usr/sbin:/usr/bin:/sbin:/bin",
+            programs.display(),
+            tests_folder().join("support/freeze").display()
+        );
         let mut command = self.namespaces.command("bash");
-        command.args(["-eo", "pipefail", "-c", &format!("cd /run; {script}")]).env_clear().env("PATH", path);
-        command.env("CLOCK_LIBRARY", "/usr/$LIB/faketime/libfaketimeMT.so.1").env("FAKETIME", &self.clock);
-        command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1").env("HIVEMIND_SIGNING_KEY_FILE", "/run/signing-key");
+        command
+            .args(["-eo", "pipefail", "-c", &format!("cd /run; {script}")])
+            .env_clear()
+            .env("PATH", path);
+        command
+            .env("CLOCK_LIBRARY", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+            .env("FAKETIME", &self.clock);
+        command
+            .env("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+            .env("HIVEMIND_SIGNING_KEY_FILE", "/run/signing-key");
         command
     }
 
@@ -96,12 +137,18 @@ impl Machine {
     }
 
     pub(crate) fn start(&mut self, host: &str) {
-        self.daemons.push(Process::with_log(&mut self.shell(&format!("exec daemon {host}")), self.path(&format!("{host}.log"))));
+        self.daemons.push(Process::with_log(
+            &mut self.shell(&format!("exec daemon {host}")),
+            self.path(&format!("{host}.log")),
+        ));
     }
 
     /// Repeats a script until it succeeds with this output.
     pub(crate) fn poll(&self, script: &str, expected: &Value) {
-        until(|| self.describe(script, &self.run(script), expected), || is_expected(&self.run(script), expected).then_some(()));
+        until(
+            || self.describe(script, &self.run(script), expected),
+            || is_expected(&self.run(script), expected).then_some(()),
+        );
     }
 
     /// Performs the steps of a scenario, and compares each output with that of the release.
@@ -109,12 +156,20 @@ impl Machine {
         assert!(!scenario.is_empty());
         for line in scenario.lines() {
             let step: Value = serde_json::from_str(line).unwrap();
-            match (step["start"].as_str(), step["poll"].as_str(), step["run"].as_str()) {
+            match (
+                step["start"].as_str(),
+                step["poll"].as_str(),
+                step["run"].as_str(),
+            ) {
                 (Some(host), None, None) => self.start(host),
                 (None, Some(script), None) => self.poll(script, &step["output"]),
                 (None, None, Some(script)) => {
                     let output = self.run(script);
-                    assert!(is_expected(&output, &step["output"]), "{}", self.describe(script, &output, &step["output"]));
+                    assert!(
+                        is_expected(&output, &step["output"]),
+                        "{}",
+                        self.describe(script, &output, &step["output"])
+                    );
                 }
                 _ => panic!("unknown step: {line}"),
             }
@@ -123,12 +178,16 @@ impl Machine {
 
     fn describe(&self, script: &str, output: &CommandOutput, expected: &Value) -> String {
         let logs = self.run("grep -v took_ms= *.log | tail -n 30").stdout;
-        format!("{script}\nreleased: {expected}\ntoday: {}\n{}(status {})\n{logs}", output.stdout, output.stderr, output.status)
+        format!(
+            "{script}\nreleased: {expected}\ntoday: {}\n{}(status {})\n{logs}",
+            output.stdout, output.stderr, output.status
+        )
     }
 }
 
 fn is_expected(output: &CommandOutput, expected: &Value) -> bool {
-    let found = serde_json::from_str(&output.stdout).unwrap_or_else(|_| Value::from(&*output.stdout));
+    let found =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|_| Value::from(&*output.stdout));
     output.status == 0 && includes(&found, expected)
 }
 
@@ -136,10 +195,18 @@ fn is_expected(output: &CommandOutput, expected: &Value) -> bool {
 fn includes(found: &Value, expected: &Value) -> bool {
     match (found, expected) {
         (Value::Object(found), Value::Object(expected)) => {
-            expected.iter().all(|(name, expected)| found.get(name).is_some_and(|found| includes(found, expected)))
+            expected.iter().all(|(name, expected)| {
+                found
+                    .get(name)
+                    .is_some_and(|found| includes(found, expected))
+            })
         }
         (Value::Array(found), Value::Array(expected)) => {
-            found.len() == expected.len() && found.iter().zip(expected).all(|(found, expected)| includes(found, expected))
+            found.len() == expected.len()
+                && found
+                    .iter()
+                    .zip(expected)
+                    .all(|(found, expected)| includes(found, expected))
         }
         _ => found == expected,
     }
@@ -149,8 +216,15 @@ fn includes(found: &Value, expected: &Value) -> bool {
 fn an_answer_may_have_new_fields_but_no_other_difference() {
     let expected = serde_json::json!({"keys": [{"name": "a"}]});
     let is_accepted = |text: &str| includes(&serde_json::from_str(text).unwrap(), &expected);
-    assert!(is_accepted(r#"{"keys": [{"name": "a", "new": 1}], "more": true}"#));
-    for other in [r#"{"keys": []}"#, r#"{"keys": [{"name": "a"}, {"name": "a"}]}"#, r#"{"keys": [{"name": "b"}]}"#, r#"{"keys": [{}]}"#] {
+    assert!(is_accepted(
+        r#"{"keys": [{"name": "a", "new": 1}], "more": true}"#
+    ));
+    for other in [
+        r#"{"keys": []}"#,
+        r#"{"keys": [{"name": "a"}, {"name": "a"}]}"#,
+        r#"{"keys": [{"name": "b"}]}"#,
+        r#"{"keys": [{}]}"#,
+    ] {
         assert!(!is_accepted(other), "{other}");
     }
 }

@@ -40,5 +40,6 @@ hivemind_test_support::for_each_release! {
 }
 
 fn perform_with_program(folder: &'static str, scenario: &str) {
-    unpack_with_program(folder).perform(&Release(folder).read(&format!("scenarios/{scenario}.jsonl")));
+    unpack_with_program(folder)
+        .perform(&Release(folder).read(&format!("scenarios/{scenario}.jsonl")));
 }

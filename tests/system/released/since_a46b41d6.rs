@@ -51,7 +51,8 @@ fn continue_program(folder: &'static str) {
         timeout 30 bash -c 'until on ledger1 features enable --all && on ledger1 region show ledger; do sleep 0.2; done'
         echo 'desks 3' >&3; exec 3>&-; wait $!";
     let stock = "as-host ledger /run/ledger1/data < /dev/null";
-    let mut expected: serde_json::Value = serde_json::from_str(&machine.run(stock).success()).unwrap();
+    let mut expected: serde_json::Value =
+        serde_json::from_str(&machine.run(stock).success()).unwrap();
     machine.run(adoption).success();
     expected["desks"] = 3.into();
     machine.poll(stock, &expected);
@@ -59,13 +60,34 @@ fn continue_program(folder: &'static str) {
 
 fn restore_program(folder: &'static str) {
     let machine = unpack_with_program(folder);
-    machine.run(&format!("tar -xf '{}' --no-same-owner", Release(folder).path("backup.tar.xz").display())).success();
+    machine
+        .run(&format!(
+            "tar -xf '{}' --no-same-owner",
+            Release(folder).path("backup.tar.xz").display()
+        ))
+        .success();
     // Only its log has the chairs.
-    machine.run("hivemind backup folder.backup --data-dir ledger1/data").success();
-    for (file, key) in [("cluster.backup", "--key-file recovery-key"), ("folder.backup", "--without-key")] {
-        machine.run(&format!("hivemind backup verify {file}; rm -r ledger1; mkdir ledger1")).success();
+    machine
+        .run("hivemind backup folder.backup --data-dir ledger1/data")
+        .success();
+    for (file, key) in [
+        ("cluster.backup", "--key-file recovery-key"),
+        ("folder.backup", "--without-key"),
+    ] {
+        machine
+            .run(&format!(
+                "hivemind backup verify {file}; rm -r ledger1; mkdir ledger1"
+            ))
+            .success();
         let node = "--name ledger1 --data-dir /run/ledger1/data --listen 127.0.0.1:6550";
-        machine.run(&format!("on ledger1 restore {file} --all-hosts-lost --yes {key} {node}")).success();
-        machine.poll("as-host ledger /run/ledger1/data < /dev/null", &serde_json::json!({"chairs": 7, "lamps": 80200}));
+        machine
+            .run(&format!(
+                "on ledger1 restore {file} --all-hosts-lost --yes {key} {node}"
+            ))
+            .success();
+        machine.poll(
+            "as-host ledger /run/ledger1/data < /dev/null",
+            &serde_json::json!({"chairs": 7, "lamps": 80200}),
+        );
     }
 }

@@ -29,10 +29,17 @@ pub(crate) fn perform(commit: &'static str, scenario: &str, later: Duration) -> 
     machine
 }
 
-fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics(commit: &'static str) {
+fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics(
+    commit: &'static str,
+) {
     let machine = perform(commit, "cluster", MINUTE);
     let missing = |list: &str, script: &str| {
-        Release(commit).missing_lines(&format!("{list}.txt"), &machine.run(&format!("{script} | interface.py {list}")).success())
+        Release(commit).missing_lines(
+            &format!("{list}.txt"),
+            &machine
+                .run(&format!("{script} | interface.py {list}"))
+                .success(),
+        )
     };
     assert_eq!(missing("routes", "api eu1 /openapi.json"), NOTHING);
     assert_eq!(missing("fields", "api eu1 /openapi.json"), NOTHING);
@@ -41,16 +48,30 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
 
 fn the_backup_restores_all_data(commit: &'static str) {
     let machine = perform(commit, "backup", MINUTE);
-    let summary: Value = machine.run("hivemind backup verify cluster.backup --json").json();
-    let has_keys = |stream: &Value| stream["region"] == "global" && stream["name"] == "kv" && stream["subjects"].as_u64() > Some(0);
-    assert!(summary["streams"].as_array().unwrap().iter().any(has_keys), "{summary}");
+    let summary: Value = machine
+        .run("hivemind backup verify cluster.backup --json")
+        .json();
+    let has_keys = |stream: &Value| {
+        stream["region"] == "global"
+            && stream["name"] == "kv"
+            && stream["subjects"].as_u64() > Some(0)
+    };
+    assert!(
+        summary["streams"].as_array().unwrap().iter().any(has_keys),
+        "{summary}"
+    );
 }
 
 fn hosts_with_expired_certificates_continue_and_get_new_ones(commit: &'static str) {
     let machine = perform(commit, "expired", 30 * DAY);
     for host in ["eu1", "web1"] {
-        let expiry = format!("api {host} /metrics | awk '/^hivemind_certificate_expiry_timestamp_seconds/ {{ print $2 }}'");
-        machine.poll(&format!("test $({expiry}) -gt $(LD_PRELOAD=$CLOCK_LIBRARY date +%s)"), &json!(""));
+        let expiry = format!(
+            "api {host} /metrics | awk '/^hivemind_certificate_expiry_timestamp_seconds/ {{ print $2 }}'"
+        );
+        machine.poll(
+            &format!("test $({expiry}) -gt $(LD_PRELOAD=$CLOCK_LIBRARY date +%s)"),
+            &json!(""),
+        );
     }
 }
 
@@ -60,24 +81,46 @@ fn the_folder_of_the_voter_opens_after_twenty_years(commit: &'static str) {
 
 fn all_commands_and_flags_exist(commit: &'static str) {
     let machine = Release(commit).unpack(MINUTE);
-    let missing = Release(commit).missing_lines("commands.txt", &machine.run("interface.py commands hivemind hivemind-node").success());
+    let missing = Release(commit).missing_lines(
+        "commands.txt",
+        &machine
+            .run("interface.py commands hivemind hivemind-node")
+            .success(),
+    );
     // The tests of hivemind-lite check its lines. A deprecated command or flag may be missing in the help.
     let is_accepted = |line: &str| {
-        let words = line.replace(" [VALUE]", "").replace("VALUE", "1").replace("ARGUMENT", "a");
+        let words = line
+            .replace(" [VALUE]", "")
+            .replace("VALUE", "1")
+            .replace("ARGUMENT", "a");
         let output = machine.run(&format!("{words} --help"));
         output.status == 0 || output.stderr.contains("invalid value")
     };
     assert!(
-        !is_accepted("hivemind members --unknown") && !is_accepted("hivemind unknown") && is_accepted("hivemind token create --ttl VALUE")
+        !is_accepted("hivemind members --unknown")
+            && !is_accepted("hivemind unknown")
+            && is_accepted("hivemind token create --ttl VALUE")
     );
-    let missing: Vec<String> = missing.into_iter().filter(|line| !line.starts_with("hivemind-lite") && !is_accepted(line)).collect();
+    let missing: Vec<String> = missing
+        .into_iter()
+        .filter(|line| !line.starts_with("hivemind-lite") && !is_accepted(line))
+        .collect();
     assert_eq!(missing, NOTHING);
 }
 
 /// Other tests check what each variable does.
 fn the_programs_know_all_environment_variables(commit: &'static str) {
-    let script = format!("grep -aohFf '{}' $(which hivemind hivemind-node) | sort -u", Release(commit).path("variables.txt").display());
-    assert_eq!(Release(commit).missing_lines("variables.txt", &Release(commit).unpack(MINUTE).run(&script).success()), NOTHING);
+    let script = format!(
+        "grep -aohFf '{}' $(which hivemind hivemind-node) | sort -u",
+        Release(commit).path("variables.txt").display()
+    );
+    assert_eq!(
+        Release(commit).missing_lines(
+            "variables.txt",
+            &Release(commit).unpack(MINUTE).run(&script).success()
+        ),
+        NOTHING
+    );
 }
 
 fn the_packaged_settings_are_valid_and_all_settings_keep_their_defaults(commit: &'static str) {
@@ -85,9 +128,21 @@ fn the_packaged_settings_are_valid_and_all_settings_keep_their_defaults(commit: 
     NodeSettings::parse(&packaged).unwrap();
     let all = Release(commit).read("settings.txt");
     let explicit = NodeSettings::parse(&all).unwrap();
-    let required = all.lines().filter(|line| line.starts_with("name ") || line.starts_with("addresses "));
-    let roles: BTreeSet<&str> = all.lines().filter_map(|line| line.strip_prefix("roles.")?.split('.').next()).collect();
-    let roles: String = roles.iter().map(|role| format!("[roles.{role}]\n")).collect();
-    let defaults = NodeSettings::parse(&format!("{}\n{roles}", required.collect::<Vec<_>>().join("\n"))).unwrap();
+    let required = all
+        .lines()
+        .filter(|line| line.starts_with("name ") || line.starts_with("addresses "));
+    let roles: BTreeSet<&str> = all
+        .lines()
+        .filter_map(|line| line.strip_prefix("roles.")?.split('.').next())
+        .collect();
+    let roles: String = roles
+        .iter()
+        .map(|role| format!("[roles.{role}]\n"))
+        .collect();
+    let defaults = NodeSettings::parse(&format!(
+        "{}\n{roles}",
+        required.collect::<Vec<_>>().join("\n")
+    ))
+    .unwrap();
     assert_eq!(format!("{explicit:#?}"), format!("{defaults:#?}"));
 }

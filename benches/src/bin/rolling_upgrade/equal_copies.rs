@@ -18,7 +18,10 @@ pub(crate) fn verify(voters: &[Host]) -> Result<()> {
     for group in GROUPS {
         let verdict = complete_verdict(&voters[0], group)?;
         let agreeing = verdict["agreeing"].as_array().map_or(0, Vec::len);
-        ensure!(verdict["result"] == "equal" && agreeing == voters.len(), "region verify {group}: {verdict}");
+        ensure!(
+            verdict["result"] == "equal" && agreeing == voters.len(),
+            "region verify {group}: {verdict}"
+        );
     }
     voters.iter().try_for_each(check_for_alarms)
 }
@@ -27,9 +30,16 @@ pub(crate) fn verify(voters: &[Host]) -> Result<()> {
 fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
     let mut verdict = Value::Null;
     wait_until("all voters have compared their copies", || {
-        let output = voter.hivemind_command().args(["region", "verify", group, "--json"]).output()?;
+        let output = voter
+            .hivemind_command()
+            .args(["region", "verify", group, "--json"])
+            .output()?;
         verdict = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        ensure!(verdict["result"].is_string(), "region verify {group}: {}", String::from_utf8_lossy(&output.stderr));
+        ensure!(
+            verdict["result"].is_string(),
+            "region verify {group}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         Ok(verdict["result"] != "incomplete")
     })?;
     Ok(verdict)
@@ -38,9 +48,16 @@ fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
 /// Checks that a host has reported no difference. Call it before each restart, which empties the log.
 pub(crate) fn check_for_alarms(host: &Host) -> Result<()> {
     for problem in host.log().lines().filter(|line| line.contains("problem: ")) {
-        ensure!(!ALARMS.iter().any(|alarm| problem.contains(alarm)), "a host has reported a difference: {problem}");
+        ensure!(
+            !ALARMS.iter().any(|alarm| problem.contains(alarm)),
+            "a host has reported a difference: {problem}"
+        );
     }
     let set_aside = fs::read_dir(host.path("data/set-aside")).map_or(0, Iterator::count);
-    ensure!(set_aside == 0, "a host has set a copy aside: {}", host.log());
+    ensure!(
+        set_aside == 0,
+        "a host has set a copy aside: {}",
+        host.log()
+    );
     Ok(())
 }

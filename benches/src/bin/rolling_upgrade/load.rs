@@ -34,12 +34,19 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) fn new(socket: PathBuf, dns: Option<SocketAddr>) -> Self {
-        Server { socket, dns, in_service: RwLock::new(()) }
+        Server {
+            socket,
+            dns,
+            in_service: RwLock::new(()),
+        }
     }
 
     /// Whether it writes to all regions, and answers DNS queries if it has that role.
     pub(crate) fn serves(&self) -> bool {
-        REGIONS.iter().all(|region| self.put(region, "probe").is_ok()) && self.dns.is_none_or(|dns| resolve(dns).is_ok())
+        REGIONS
+            .iter()
+            .all(|region| self.put(region, "probe").is_ok())
+            && self.dns.is_none_or(|dns| resolve(dns).is_ok())
     }
 
     /// Sets a key. Its value is its name.
@@ -61,12 +68,28 @@ impl Server {
     fn request(&self, method: &str, region: &str, key: &str, body: &str) -> Result<(u16, String)> {
         let mut stream = UnixStream::connect(&self.socket)?;
         stream.set_read_timeout(Some(HTTP_TIMEOUT))?;
-        let headers = format!("host: localhost\r\nconnection: close\r\ncontent-length: {}", body.len());
-        stream.write_all(format!("{method} /api/v1/kv/{key}?region={region} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes())?;
+        let headers = format!(
+            "host: localhost\r\nconnection: close\r\ncontent-length: {}",
+            body.len()
+        );
+        stream.write_all(
+            format!(
+                "{method} /api/v1/kv/{key}?region={region} HTTP/1.1\r\n{headers}\r\n\r\n{body}"
+            )
+            .as_bytes(),
+        )?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer)?;
-        let (head, body) = answer.split_once("\r\n\r\n").context("the answer is not HTTP")?;
-        Ok((head.split(' ').nth(1).context("no status in the answer")?.parse()?, body.to_owned()))
+        let (head, body) = answer
+            .split_once("\r\n\r\n")
+            .context("the answer is not HTTP")?;
+        Ok((
+            head.split(' ')
+                .nth(1)
+                .context("no status in the answer")?
+                .parse()?,
+            body.to_owned(),
+        ))
     }
 }
 
@@ -78,7 +101,10 @@ fn resolve(server: SocketAddr) -> Result<()> {
     let mut response = [0; 512];
     socket.recv(&mut response)?;
     let (code, answers) = (response[3] & 0xf, response[7]);
-    ensure!(code == 0 && answers > 0, "response code {code} with {answers} answers");
+    ensure!(
+        code == 0 && answers > 0,
+        "response code {code} with {answers} answers"
+    );
     Ok(())
 }
 
@@ -91,8 +117,13 @@ enum Client {
     Dns,
 }
 
-const CLIENTS: [Client; 5] =
-    [Client::Write(REGIONS[0]), Client::Write(REGION), Client::Read(REGIONS[0]), Client::Read(REGION), Client::Dns];
+const CLIENTS: [Client; 5] = [
+    Client::Write(REGIONS[0]),
+    Client::Write(REGION),
+    Client::Read(REGIONS[0]),
+    Client::Read(REGION),
+    Client::Dns,
+];
 
 impl Client {
     fn name(self) -> String {
@@ -133,7 +164,11 @@ pub(crate) struct Load {
 
 impl Load {
     pub(crate) fn new(servers: Vec<Server>) -> Self {
-        Load { servers, results: Mutex::default(), is_over: AtomicBool::new(false) }
+        Load {
+            servers,
+            results: Mutex::default(),
+            is_over: AtomicBool::new(false),
+        }
     }
 
     fn results(&self) -> MutexGuard<'_, Results> {
@@ -154,9 +189,21 @@ impl Load {
 
     /// Sends requests to one host after another.
     fn run(&self, client: Client) {
-        let servers = self.servers.iter().filter(|server| client != Client::Dns || server.dns.is_some());
-        for (number, server) in servers.cycle().enumerate().take_while(|_| !self.is_over.load(Ordering::Relaxed)) {
-            if let Some(result) = server.in_service.try_read().ok().and_then(|_in_service| self.send(client, server, number)) {
+        let servers = self
+            .servers
+            .iter()
+            .filter(|server| client != Client::Dns || server.dns.is_some());
+        for (number, server) in servers
+            .cycle()
+            .enumerate()
+            .take_while(|_| !self.is_over.load(Ordering::Relaxed))
+        {
+            if let Some(result) = server
+                .in_service
+                .try_read()
+                .ok()
+                .and_then(|_in_service| self.send(client, server, number))
+            {
                 self.count(client, result);
             }
             std::thread::sleep(INTERVAL);
@@ -168,11 +215,21 @@ impl Load {
         Some(match client {
             Client::Write(region) => {
                 let key = format!("load/{number}");
-                server.put(region, &key).map(|()| self.results().acknowledged.entry(region).or_default().push(key))
+                server.put(region, &key).map(|()| {
+                    self.results()
+                        .acknowledged
+                        .entry(region)
+                        .or_default()
+                        .push(key)
+                })
             }
             Client::Read(region) => {
                 let key = self.results().acknowledged.get(region)?.last()?.clone();
-                server.has(region, &key).map(|is_there| self.results().missed.extend((!is_there).then(|| format!("{key} in {region}"))))
+                server.has(region, &key).map(|is_there| {
+                    self.results()
+                        .missed
+                        .extend((!is_there).then(|| format!("{key} in {region}")))
+                })
             }
             Client::Dns => resolve(server.dns?),
         })
@@ -184,7 +241,9 @@ impl Load {
         match result {
             Ok(()) => {
                 tally.succeeded += 1;
-                tally.longest_pause = tally.longest_pause.max(now - tally.last_success.replace(now).unwrap_or(now));
+                tally.longest_pause = tally
+                    .longest_pause
+                    .max(now - tally.last_success.replace(now).unwrap_or(now));
             }
             Err(error) => {
                 tally.failed += 1;
@@ -203,21 +262,49 @@ impl Load {
 
     /// Waits until each client has succeeded several times more.
     pub(crate) fn wait_for_progress(&self) -> Result<()> {
-        let succeeded = || CLIENTS.map(|client| self.results().tallies.get(&client).map_or(0, |tally| tally.succeeded));
+        let succeeded = || {
+            CLIENTS.map(|client| {
+                self.results()
+                    .tallies
+                    .get(&client)
+                    .map_or(0, |tally| tally.succeeded)
+            })
+        };
         let before = succeeded();
-        wait_until("all clients succeed", || Ok(succeeded().iter().zip(before).all(|(now, before)| *now >= before + PROGRESS)))
+        wait_until("all clients succeed", || {
+            Ok(succeeded()
+                .iter()
+                .zip(before)
+                .all(|(now, before)| *now >= before + PROGRESS))
+        })
     }
 
     /// Runs a step, and prints the requests since the last one: a line of text and a line of JSON for each client.
     pub(crate) fn measure(&self, step: &str, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let result = work().with_context(|| format!("in the step `{step}`"));
         for (client, tally) in &mut self.results().tallies {
-            let next = Tally { last_success: tally.last_success, ..Tally::default() };
-            let Tally { succeeded, failed, first_error, longest_pause, .. } = std::mem::replace(tally, next);
+            let next = Tally {
+                last_success: tally.last_success,
+                ..Tally::default()
+            };
+            let Tally {
+                succeeded,
+                failed,
+                first_error,
+                longest_pause,
+                ..
+            } = std::mem::replace(tally, next);
             let (name, pause) = (client.name(), longest_pause.as_millis());
-            let reason = first_error.map(|error| format!("; first error: {error}")).unwrap_or_default();
-            println!("{step:<26} {name:<18} {succeeded} succeeded, {failed} failed, longest pause {pause} ms{reason}");
-            println!("{}", json!({ "step": step, "what": name, "succeeded": succeeded, "failed": failed, "longest_pause_ms": pause }));
+            let reason = first_error
+                .map(|error| format!("; first error: {error}"))
+                .unwrap_or_default();
+            println!(
+                "{step:<26} {name:<18} {succeeded} succeeded, {failed} failed, longest pause {pause} ms{reason}"
+            );
+            println!(
+                "{}",
+                json!({ "step": step, "what": name, "succeeded": succeeded, "failed": failed, "longest_pause_ms": pause })
+            );
         }
         result
     }
@@ -225,12 +312,27 @@ impl Load {
     /// Checks that no read missed a write, and reads all acknowledged keys again. Returns their number.
     pub(crate) fn verify_writes(&self) -> Result<usize> {
         let results = self.results();
-        ensure!(results.missed.is_empty(), "linearizable reads missed acknowledged writes: {:?}", results.missed);
-        let keys = results.acknowledged.iter().flat_map(|(region, keys)| keys.iter().map(move |key| (*region, key)));
+        ensure!(
+            results.missed.is_empty(),
+            "linearizable reads missed acknowledged writes: {:?}",
+            results.missed
+        );
+        let keys = results
+            .acknowledged
+            .iter()
+            .flat_map(|(region, keys)| keys.iter().map(move |key| (*region, key)));
         for ((region, key), server) in keys.clone().zip(self.servers.iter().cycle()) {
             let mut is_there = false;
-            wait_until("a key is read", || server.has(region, key).map(|found| is_there = found).map(|()| true))?;
-            ensure!(is_there, "the acknowledged key {key} of the region {region} is lost");
+            wait_until("a key is read", || {
+                server
+                    .has(region, key)
+                    .map(|found| is_there = found)
+                    .map(|()| true)
+            })?;
+            ensure!(
+                is_there,
+                "the acknowledged key {key} of the region {region} is lost"
+            );
         }
         Ok(keys.count())
     }

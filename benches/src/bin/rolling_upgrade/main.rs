@@ -55,7 +55,9 @@ fn main() -> Result<()> {
     match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
         [] => upgrade_and_go_back(LAST_RELEASE, Features::AllEnabled),
         [commit] if !commit.starts_with('-') => upgrade_and_go_back(commit, Features::AllEnabled),
-        _ => bail!("usage: rolling_upgrade [COMMIT]; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs"),
+        _ => bail!(
+            "usage: rolling_upgrade [COMMIT]; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs"
+        ),
     }
 }
 
@@ -64,7 +66,10 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
     let old = Programs::in_folder(&old_programs(release)?)?;
     let (mut cluster, servers) = Cluster::start(&old, initial)?;
     let pending_before = disabled_features(&cluster.hosts[FIRST])?;
-    ensure!(pending_before.is_empty() == (initial == Features::AllEnabled), "the release has the pending features {pending_before:?}");
+    ensure!(
+        pending_before.is_empty() == (initial == Features::AllEnabled),
+        "the release has the pending features {pending_before:?}"
+    );
     let content = large_region::fill(&cluster.hosts[FIRST])?;
     if !lacks_files(&cluster.hosts[FIRST])? {
         cluster.wait_for_files()?;
@@ -83,10 +88,15 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
         change_features(&cluster.hosts[FIRST], "hold", &pending)?;
         load.measure("back to the old programs", || cluster.install(&old, &load))?;
         // The old programs list an unknown feature only while some member supports it.
-        wait_until("the members have taken their features back", || Ok(disabled_features(&cluster.hosts[FIRST])? == pending_before))?;
+        wait_until("the members have taken their features back", || {
+            Ok(disabled_features(&cluster.hosts[FIRST])? == pending_before)
+        })?;
         load.measure("upgrade again", || cluster.install(&new, &load))?;
         cluster.wait_for_announced_features(&pending)?;
-        ensure!(features(&cluster.hosts[FIRST], |feature| feature["held"] == true)? == pending, "the old programs have lost a hold");
+        ensure!(
+            features(&cluster.hosts[FIRST], |feature| feature["held"] == true)? == pending,
+            "the old programs have lost a hold"
+        );
         load.measure("enable the features", || {
             change_features(&cluster.hosts[FIRST], "release", &pending)?;
             cluster.enable_features_and_kill_a_voter(&load)?;
@@ -101,8 +111,13 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
         cluster.check_refusals(&old, &new)?;
         println!("the old programs refuse the data folders and the cluster");
     }
-    println!("all {} acknowledged writes are there", load.verify_writes()?);
-    cluster.hosts[1..].iter().try_for_each(|voter| content.check_on(voter))?;
+    println!(
+        "all {} acknowledged writes are there",
+        load.verify_writes()?
+    );
+    cluster.hosts[1..]
+        .iter()
+        .try_for_each(|voter| content.check_on(voter))?;
     content.check_that_the_consumer_continues(&cluster.hosts[FIRST])?;
     println!("each voter has the whole large region");
     equal_copies::verify(&cluster.hosts[1..])?;
@@ -119,16 +134,35 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
 
 /// Checks that the old programs refuse a backup with enabled features. Its cluster must be down, or `restore` refuses for that reason.
 fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
-    let restore = || Host::restore(old, "eu4", backup, &[]).map(drop).map_err(|error| error.to_string());
+    let restore = || {
+        Host::restore(old, "eu4", backup, &[])
+            .map(drop)
+            .map_err(|error| error.to_string())
+    };
     let mut restored = restore();
     // f1457315 checks the length before the version, and files of records follow that length. Without them, it sees the version.
-    if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok()) {
-        std::fs::File::options().write(true).open(backup)?.set_len(length)?;
+    if let Some(length) = restored.as_ref().err().and_then(|error| {
+        error
+            .split_once(" instead of ")?
+            .1
+            .split_once(';')?
+            .0
+            .parse()
+            .ok()
+    }) {
+        std::fs::File::options()
+            .write(true)
+            .open(backup)?
+            .set_len(length)?;
         restored = restore();
     }
     // A release that knows all formats in the backup reads it, and then finds the feature that it lacks.
-    let is_too_new = |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
-    ensure!(restored.as_ref().is_err_and(is_too_new), "the old `restore` gives {restored:?}");
+    let is_too_new =
+        |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
+    ensure!(
+        restored.as_ref().is_err_and(is_too_new),
+        "the old `restore` gives {restored:?}"
+    );
     Ok(())
 }
 
@@ -147,7 +181,9 @@ fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Resul
         host.wait_until_ready();
     }
     change_features(&host, "enable", &disabled_features(&host)?)?;
-    wait_until("the restored voter has the region in files", || Ok(is_in_files(&host)))?;
+    wait_until("the restored voter has the region in files", || {
+        Ok(is_in_files(&host))
+    })?;
     // This start reads the records from the files.
     host.kill()?;
     host.start();
@@ -158,9 +194,18 @@ fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Resul
 /// The names of the features in the list of a host that meet a condition.
 fn features(host: &Host, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<String>> {
     let answer: Value = serde_json::from_str(&host.run_cli(&["features", "list", "--json"])?)?;
-    let all = answer["features"].as_array().with_context(|| format!("no features in {answer}"))?;
+    let all = answer["features"]
+        .as_array()
+        .with_context(|| format!("no features in {answer}"))?;
     let wanted = all.iter().filter(|feature| is_wanted(feature));
-    wanted.map(|feature| feature["name"].as_str().map(str::to_owned).context("a feature has no name")).collect()
+    wanted
+        .map(|feature| {
+            feature["name"]
+                .as_str()
+                .map(str::to_owned)
+                .context("a feature has no name")
+        })
+        .collect()
 }
 
 fn disabled_features(host: &Host) -> Result<Vec<String>> {
@@ -169,13 +214,18 @@ fn disabled_features(host: &Host) -> Result<Vec<String>> {
 
 /// Whether the cluster still keeps all records in memory.
 fn lacks_files(host: &Host) -> Result<bool> {
-    Ok(features(host, |feature| feature["name"] == RECORDS_2 && feature["enabled"] == true)?.is_empty())
+    Ok(features(host, |feature| {
+        feature["name"] == RECORDS_2 && feature["enabled"] == true
+    })?
+    .is_empty())
 }
 
 /// Runs a subcommand of `hivemind features` for each feature.
 fn change_features(host: &Host, subcommand: &str, names: &[String]) -> Result<()> {
     for name in names {
-        wait_until(subcommand, || host.run_cli(&["features", subcommand, name]).map(|_| true))?;
+        wait_until(subcommand, || {
+            host.run_cli(&["features", subcommand, name]).map(|_| true)
+        })?;
     }
     Ok(())
 }
@@ -194,9 +244,20 @@ fn old_programs(release: &str) -> Result<PathBuf> {
         return Ok(folder.into());
     }
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("build-released");
-    let profile = if cfg!(debug_assertions) { "debug" } else { "release" };
-    let built = Command::new(&script).args([release, profile]).stderr(Stdio::inherit()).output().context("cannot run build-released")?;
-    ensure!(built.status.success(), "cannot build the programs of {release}");
+    let profile = if cfg!(debug_assertions) {
+        "debug"
+    } else {
+        "release"
+    };
+    let built = Command::new(&script)
+        .args([release, profile])
+        .stderr(Stdio::inherit())
+        .output()
+        .context("cannot run build-released")?;
+    ensure!(
+        built.status.success(),
+        "cannot build the programs of {release}"
+    );
     Ok(String::from_utf8(built.stdout)?.trim_end().into())
 }
 
@@ -206,7 +267,11 @@ fn wait_until(what: &str, mut is_reached: impl FnMut() -> Result<bool>) -> Resul
     loop {
         match is_reached() {
             Ok(true) => return Ok(()),
-            last if start.elapsed() > TIMEOUT => return Err(anyhow!("timed out, waiting until {what}; last result: {last:?}")),
+            last if start.elapsed() > TIMEOUT => {
+                return Err(anyhow!(
+                    "timed out, waiting until {what}; last result: {last:?}"
+                ));
+            }
             _ => std::thread::sleep(Duration::from_millis(100)),
         }
     }
@@ -222,18 +287,36 @@ impl Cluster {
         let (mut hosts, mut servers) = (Vec::<Host>::new(), Vec::new());
         for (index, name) in NAMES.into_iter().enumerate().rev() {
             let dns = (index > 0).then(free_address);
-            let listen = dns.map(|dns| format!("dns_processor.listen={dns}")).unwrap_or_default();
-            let as_voter = ["--roles", "dns_processor", "--regions", REGION, "--set", &listen];
-            let token = |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());
+            let listen = dns
+                .map(|dns| format!("dns_processor.listen={dns}"))
+                .unwrap_or_default();
+            let as_voter = [
+                "--roles",
+                "dns_processor",
+                "--regions",
+                REGION,
+                "--set",
+                &listen,
+            ];
+            let token =
+                |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());
             let mut host = match index {
-                FIRST if initial == Features::NewestPending => {
-                    Host::first_with(programs, name, &[&["--hold-features"], &as_voter[..]].concat())?
-                }
+                FIRST if initial == Features::NewestPending => Host::first_with(
+                    programs,
+                    name,
+                    &[&["--hold-features"], &as_voter[..]].concat(),
+                )?,
                 FIRST => Host::first_with(programs, name, &as_voter)?,
                 0 => Host::join(programs, name, &token(&["--grant", "write */*"])?, false)?,
                 _ => {
-                    let token = token(&["--voter", "--roles", "dns_processor", "--regions", REGION])?;
-                    Host::join_with(programs, name, &token, &[&["--voter"], &as_voter[..]].concat())?
+                    let token =
+                        token(&["--voter", "--roles", "dns_processor", "--regions", REGION])?;
+                    Host::join_with(
+                        programs,
+                        name,
+                        &token,
+                        &[&["--voter"], &as_voter[..]].concat(),
+                    )?
                 }
             };
             if index == 0 {
@@ -251,7 +334,11 @@ impl Cluster {
         let cluster = Cluster { hosts };
         wait_until("three hosts vote", || {
             let voters = cluster.list(FIRST, &["voters"], "voters")?;
-            Ok(voters.iter().filter(|voter| voter["voting_status"] == "voter").count() == 3)
+            Ok(voters
+                .iter()
+                .filter(|voter| voter["voting_status"] == "voter")
+                .count()
+                == 3)
         })?;
         cluster.hosts[FIRST].run_cli(&["region", "create", REGION])?;
         wait_until("all hosts serve", || Ok(servers.iter().all(Server::serves)))?;
@@ -260,12 +347,19 @@ impl Cluster {
 
     /// A list in the JSON output of a command.
     fn list(&self, index: usize, command: &[&str], field: &str) -> Result<Vec<Value>> {
-        let answer: Value = serde_json::from_str(&self.hosts[index].run_cli(&[command, &["--json"]].concat())?)?;
-        answer[field].as_array().filter(|list| !list.is_empty()).cloned().with_context(|| format!("no {field} in {answer}"))
+        let answer: Value =
+            serde_json::from_str(&self.hosts[index].run_cli(&[command, &["--json"]].concat())?)?;
+        answer[field]
+            .as_array()
+            .filter(|list| !list.is_empty())
+            .cloned()
+            .with_context(|| format!("no {field} in {answer}"))
     }
 
     fn wait_for_files(&self) -> Result<()> {
-        wait_until("all voters have the region in files", || Ok(self.hosts[1..].iter().all(is_in_files)))
+        wait_until("all voters have the region in files", || {
+            Ok(self.hosts[1..].iter().all(is_in_files))
+        })
     }
 
     /// Enables all features. Kills a voter while it converts the large region, if it must, and when the features are on.
@@ -276,22 +370,35 @@ impl Cluster {
                 kill_at(Moment::FileBegun, &mut self.hosts[1])?;
                 self.hosts[1].start();
             }
-            change_features(&self.hosts[FIRST], "enable", &disabled_features(&self.hosts[FIRST])?)?;
+            change_features(
+                &self.hosts[FIRST],
+                "enable",
+                &disabled_features(&self.hosts[FIRST])?,
+            )?;
             self.hosts[1].kill()?;
             equal_copies::check_for_alarms(&self.hosts[1])?;
             self.hosts[1].start();
             Ok(())
         })?;
         for host in &self.hosts {
-            wait_until("all hosts have the features", || Ok(disabled_features(host)?.is_empty()))?;
+            wait_until("all hosts have the features", || {
+                Ok(disabled_features(host)?.is_empty())
+            })?;
         }
         self.wait_for_files()
     }
 
     /// Waits until the upgraded members have announced their features.
     fn wait_for_announced_features(&self, pending: &[String]) -> Result<()> {
-        let is_supported = |feature: &Value| feature["enabled"] == false && feature["unsupported_by"].as_array().is_some_and(Vec::is_empty);
-        wait_until("the members have announced their features", || Ok(features(&self.hosts[FIRST], is_supported)? == pending))
+        let is_supported = |feature: &Value| {
+            feature["enabled"] == false
+                && feature["unsupported_by"]
+                    .as_array()
+                    .is_some_and(Vec::is_empty)
+        };
+        wait_until("the members have announced their features", || {
+            Ok(features(&self.hosts[FIRST], is_supported)? == pending)
+        })
     }
 
     /// Restarts one host after another with other programs. Each mix of versions must serve before the next restart.
@@ -305,7 +412,8 @@ impl Cluster {
                 host.wait_until_ready();
                 Ok(())
             };
-            load.without(index, restart).with_context(|| format!("{} does not restart: {}", NAMES[index], host.log()))?;
+            load.without(index, restart)
+                .with_context(|| format!("{} does not restart: {}", NAMES[index], host.log()))?;
             load.wait_for_progress()?;
         }
         Ok(())
@@ -317,7 +425,11 @@ impl Cluster {
             host.install(old);
             host.start();
             wait_until("the old daemon ends", || host.has_ended())?;
-            ensure!(host.log().contains(reason), "the old daemon does not say `{reason}`: {}", host.log());
+            ensure!(
+                host.log().contains(reason),
+                "the old daemon does not say `{reason}`: {}",
+                host.log()
+            );
             host.kill()?;
             host.install(new);
             host.start();
@@ -354,12 +466,15 @@ mod tests {
     #[test]
     fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
         let programs = Programs::find()?;
-        let mut host = Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
+        let mut host =
+            Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
         host.start();
         host.wait_until_ready();
         change_features(&host, "release", &disabled_features(&host)?)?;
         host.run_cli(&["region", "create", REGION, "--voters", "1"])?;
-        wait_until("the host serves", || Ok(Server::new(host.socket(), None).serves()))?;
+        wait_until("the host serves", || {
+            Ok(Server::new(host.socket(), None).serves())
+        })?;
         let content = large_region::fill(&host)?;
         let backup = host.path("backup").display().to_string();
         host.run_cli(&["backup", &backup])?;

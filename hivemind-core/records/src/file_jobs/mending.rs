@@ -74,7 +74,11 @@ impl Mender {
             misses_records: stream.records.missing.count > 0,
             has_lost_records: !stream.records.lost.is_empty(),
             may_miss_records: self.may_miss_records,
-            evidence: if self.is_last_resort && stream.has_unconfirmed_damage() { Evidence::Plausible } else { Evidence::Confirmed },
+            evidence: if self.is_last_resort && stream.has_unconfirmed_damage() {
+                Evidence::Plausible
+            } else {
+                Evidence::Confirmed
+            },
         }
     }
 
@@ -82,14 +86,22 @@ impl Mender {
     ///
     /// # Errors
     /// It made no progress.
-    fn apply(&self, stream: &mut Stream, result: &Result<Mending, MendingError>) -> Result<(), Option<Obstacle>> {
+    fn apply(
+        &self,
+        stream: &mut Stream,
+        result: &Result<Mending, MendingError>,
+    ) -> Result<(), Option<Obstacle>> {
         match result {
-            Ok(Mending::Records { rescue, .. }) if rescue.unreadable.len() > 0 && !self.may_miss_records => {
+            Ok(Mending::Records { rescue, .. })
+                if rescue.unreadable.len() > 0 && !self.may_miss_records =>
+            {
                 Err(Some(Obstacle::NeedsFeature))
             }
             Ok(mending) => stream.finish_mending(mending).then_some(()).ok_or(None),
             Err(MendingError::NotDerivable) => Err(Some(Obstacle::NotDerivable)),
-            Err(MendingError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => Err(Some(Obstacle::Disk(error.clone()))),
+            Err(MendingError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => {
+                Err(Some(Obstacle::Disk(error.clone())))
+            }
             Err(MendingError::Unreadable(_)) => Err(None),
         }
     }
@@ -108,7 +120,10 @@ impl FileJobs {
         self.finish_mending(streams, now);
         self.suspect_damaged_files(streams);
         let mender = &mut self.mender;
-        let had_suspects = std::mem::replace(&mut mender.has_suspects, streams.parts().any(|part| part.is_suspect()));
+        let had_suspects = std::mem::replace(
+            &mut mender.has_suspects,
+            streams.parts().any(|part| part.is_suspect()),
+        );
         if mender.has_suspects && !had_suspects && !self.verifier.is_running() {
             self.verifier.check_all();
         }
@@ -117,21 +132,49 @@ impl FileJobs {
         }
         mender.is_last_resort = self.is_loss_confirmed;
         let mut setbacks = std::mem::take(&mut mender.setbacks);
-        setbacks.retain(|name, setback| streams.get(name).is_some_and(|stream| mender.situation(stream) == setback.situation));
+        setbacks.retain(|name, setback| {
+            streams
+                .get(name)
+                .is_some_and(|stream| mender.situation(stream) == setback.situation)
+        });
         mender.setbacks = setbacks;
-        mender.has_unexamined_files =
-            streams.iter().any(|(name, stream)| stream.has_unconfirmed_damage() && !mender.setbacks.contains_key(name));
-        let is_due = |name: &StreamName| mender.setbacks.get(name).is_none_or(|setback| now.since(setback.at) >= setback.pause);
-        let Some((name, stream)) = streams.iter().find(|(name, stream)| stream.is_damaged() && is_due(name)) else { return };
+        mender.has_unexamined_files = streams.iter().any(|(name, stream)| {
+            stream.has_unconfirmed_damage() && !mender.setbacks.contains_key(name)
+        });
+        let is_due = |name: &StreamName| {
+            mender
+                .setbacks
+                .get(name)
+                .is_none_or(|setback| now.since(setback.at) >= setback.pause)
+        };
+        let Some((name, stream)) = streams
+            .iter()
+            .find(|(name, stream)| stream.is_damaged() && is_due(name))
+        else {
+            return;
+        };
         let clone = stream.clone();
         let situation = mender.situation(stream);
-        mender.running = Some((name.clone(), situation, start_job(&self.files, move |files| clone.mend(situation.evidence, files))));
+        mender.running = Some((
+            name.clone(),
+            situation,
+            start_job(&self.files, move |files| {
+                clone.mend(situation.evidence, files)
+            }),
+        ));
     }
 
     fn finish_mending(&mut self, streams: &mut StreamMap, now: Time) {
         let mender = &mut self.mender;
-        let Some((name, situation, outcome)) = mender.running.take_if(|(_, _, outcome)| outcome.get().is_some()) else { return };
-        let Some(stream) = streams.get_mut(&name) else { return };
+        let Some((name, situation, outcome)) = mender
+            .running
+            .take_if(|(_, _, outcome)| outcome.get().is_some())
+        else {
+            return;
+        };
+        let Some(stream) = streams.get_mut(&name) else {
+            return;
+        };
         let former = mender.setbacks.remove(&name);
         if matches!(outcome.wait(), Ok(Mending::Records { .. })) {
             // No voter was asked for these records yet.
@@ -140,10 +183,21 @@ impl FileJobs {
         match mender.apply(stream, outcome.wait()) {
             Ok(()) => self.is_outdated = true,
             Err(obstacle) => {
-                let max_pause =
-                    if stream.records.missing.may_return() && !self.is_fault_lasting { MAX_PAUSE_BEFORE_LOSS } else { MAX_PAUSE };
+                let max_pause = if stream.records.missing.may_return() && !self.is_fault_lasting {
+                    MAX_PAUSE_BEFORE_LOSS
+                } else {
+                    MAX_PAUSE
+                };
                 let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
-                mender.setbacks.insert(name, Setback { at: now, pause, situation, obstacle });
+                mender.setbacks.insert(
+                    name,
+                    Setback {
+                        at: now,
+                        pause,
+                        situation,
+                        obstacle,
+                    },
+                );
             }
         }
     }
@@ -160,7 +214,12 @@ impl FileJobs {
                 let step = stream.clone().mend(Evidence::Plausible, &*self.files);
                 if self.mender.apply(stream, &step).is_err() {
                     // The mark would also hide the records that return, so it comes last.
-                    if stream.records.missing.revisions.is_subset(&stream.records.lost) {
+                    if stream
+                        .records
+                        .missing
+                        .revisions
+                        .is_subset(&stream.records.lost)
+                    {
                         break;
                     }
                     stream.records.lost.add(&stream.records.missing.revisions);

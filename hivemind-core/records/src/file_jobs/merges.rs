@@ -33,7 +33,11 @@ struct Choice {
 
 impl Choice {
     fn new(((name, place), map): ((&StreamName, usize), &dyn AnyMap), inputs: &[Part]) -> Self {
-        Choice { map: (name.clone(), place), has_filters: map.has_filters(), inputs: inputs.to_vec() }
+        Choice {
+            map: (name.clone(), place),
+            has_filters: map.has_filters(),
+            inputs: inputs.to_vec(),
+        }
     }
 }
 
@@ -53,22 +57,42 @@ impl FileJobs {
             self.merges.failure = Failure::default();
             return;
         };
-        let Choice { inputs, has_filters, .. } = choice.clone();
+        let Choice {
+            inputs,
+            has_filters,
+            ..
+        } = choice.clone();
         let layout = self.layout;
-        self.merges.running = Some((choice, start_job(&self.files, move |files| Merge::run(inputs, has_filters, layout, files))));
+        self.merges.running = Some((
+            choice,
+            start_job(&self.files, move |files| {
+                Merge::run(inputs, has_filters, layout, files)
+            }),
+        ));
     }
 
     pub(super) fn finish_merge(&mut self, streams: &mut StreamMap, now: Time) {
-        let Some((choice, outcome)) = self.merges.running.take_if(|(_, outcome)| outcome.get().is_some()) else { return };
+        let Some((choice, outcome)) = self
+            .merges
+            .running
+            .take_if(|(_, outcome)| outcome.get().is_some())
+        else {
+            return;
+        };
         if let (Ok(merge), Some(map)) = (outcome.wait(), streams.map_mut(&choice.map)) {
             map.finish_merge(merge);
             // Without a new snapshot, an idle region would convert its last files again after each start.
             let is_unconverted = |part: &Part| part.layout() < self.layout;
-            self.is_outdated |= choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
+            self.is_outdated |=
+                choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
         }
         self.merges.next_conversion = now + CONVERSION_PAUSE;
         // A file that cannot be read is mended, and has a problem of its own.
-        let error = outcome.wait().as_ref().err().filter(|_| !choice.inputs.iter().any(Part::is_suspect));
+        let error = outcome
+            .wait()
+            .as_ref()
+            .err()
+            .filter(|_| !choice.inputs.iter().any(Part::is_suspect));
         self.merges.failure = Failure(error.map(|error| (error.clone(), now)));
     }
 
@@ -81,14 +105,29 @@ impl FileJobs {
     }
 
     pub(super) fn start_index_merge(&mut self, streams: &StreamMap, now: Time) {
-        self.merge(now, |jobs| jobs.merge_for_searches(streams, |map| map.has_filters()));
+        self.merge(now, |jobs| {
+            jobs.merge_for_searches(streams, |map| map.has_filters())
+        });
     }
 
-    fn merge_for_searches(&self, streams: &StreamMap, may_merge: impl Fn(&dyn AnyMap) -> bool) -> Option<Choice> {
-        let candidates = streams.maps().filter(|(_, map)| may_merge(*map)).map(|map| (map, map.1.choose_merge(self.files.sizes())));
-        let fits = |inputs: &[Part]| inputs.iter().map(Part::bytes).sum::<u64>() < self.files.room_with_reserve();
-        let possible = candidates.filter(|(_, inputs)| !inputs.is_empty() && fits(inputs) && !inputs.iter().any(Part::is_suspect));
-        possible.max_by_key(|(_, inputs)| inputs.len()).map(|(map, inputs)| Choice::new(map, inputs))
+    fn merge_for_searches(
+        &self,
+        streams: &StreamMap,
+        may_merge: impl Fn(&dyn AnyMap) -> bool,
+    ) -> Option<Choice> {
+        let candidates = streams
+            .maps()
+            .filter(|(_, map)| may_merge(*map))
+            .map(|map| (map, map.1.choose_merge(self.files.sizes())));
+        let fits = |inputs: &[Part]| {
+            inputs.iter().map(Part::bytes).sum::<u64>() < self.files.room_with_reserve()
+        };
+        let possible = candidates.filter(|(_, inputs)| {
+            !inputs.is_empty() && fits(inputs) && !inputs.iter().any(Part::is_suspect)
+        });
+        possible
+            .max_by_key(|(_, inputs)| inputs.len())
+            .map(|(map, inputs)| Choice::new(map, inputs))
     }
 
     fn merge_for_removed(&self, streams: &StreamMap) -> Option<Choice> {
@@ -98,7 +137,8 @@ impl FileJobs {
             .flat_map(|map| map.1.parts().iter().map(move |part| (map, part)))
             .filter(|(_, part)| !part.is_suspect() && part.bytes() < room);
         let (map, part) = if !self.merges.to_erase.is_empty() {
-            parts.find(|(_, part)| part.has_removed() && self.merges.to_erase.contains(&part.id()))?
+            parts
+                .find(|(_, part)| part.has_removed() && self.merges.to_erase.contains(&part.id()))?
         } else if self.files.room() < DISK_RESERVE as i64 / 4 {
             most_wasteful(parts)?
         } else {
@@ -114,7 +154,11 @@ impl FileJobs {
         // A conversion can wait, so it must not take the room of new records.
         let fits = |part: &Part| self.files.room() / 4 > part.bytes() as i64;
         streams.maps().find_map(|map| {
-            let part = map.1.parts().iter().find(|part| part.layout() < self.layout && !part.is_suspect() && fits(part))?;
+            let part = map
+                .1
+                .parts()
+                .iter()
+                .find(|part| part.layout() < self.layout && !part.is_suspect() && fits(part))?;
             Some(Choice::new(map, std::slice::from_ref(part)))
         })
     }
@@ -123,8 +167,12 @@ impl FileJobs {
     pub(super) fn tend_purges(&mut self, streams: &mut StreamMap) {
         let merges = &mut self.merges;
         if !merges.to_erase.is_empty() {
-            merges.to_erase =
-                streams.parts().filter(|part| part.has_removed()).map(Part::id).filter(|id| merges.to_erase.contains(id)).collect();
+            merges.to_erase = streams
+                .parts()
+                .filter(|part| part.has_removed())
+                .map(Part::id)
+                .filter(|id| merges.to_erase.contains(id))
+                .collect();
             self.is_outdated |= merges.to_erase.is_empty();
         }
         // A job that runs may be writing the values to another file.
@@ -137,9 +185,20 @@ impl FileJobs {
             }
             self.is_outdated = true;
         }
-        for (name, stream) in streams.iter().filter(|(_, stream)| stream.erased < stream.purges) {
+        for (name, stream) in streams
+            .iter()
+            .filter(|(_, stream)| stream.erased < stream.purges)
+        {
             // The limits may have removed older values of the key, which no index names any more.
-            self.merges.to_erase.extend(stream.records.map.parts().iter().filter(|part| part.has_removed()).map(Part::id));
+            self.merges.to_erase.extend(
+                stream
+                    .records
+                    .map
+                    .parts()
+                    .iter()
+                    .filter(|part| part.has_removed())
+                    .map(Part::id),
+            );
             self.merges.purges.push((name.clone(), stream.purges));
         }
     }

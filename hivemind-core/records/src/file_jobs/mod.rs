@@ -35,7 +35,10 @@ pub(crate) fn start_job<T: Send + Sync + 'static, E: From<FileError> + Send + Sy
     let outcome = Outcome::default();
     let result = Arc::clone(&outcome);
     let own_files = Arc::clone(files);
-    let job = move || catch_panic(|| job(&*own_files)).unwrap_or_else(|panic| Err(FileError::Failed(panic).into()));
+    let job = move || {
+        catch_panic(|| job(&*own_files))
+            .unwrap_or_else(|panic| Err(FileError::Failed(panic).into()))
+    };
     files.spawn(Box::new(move || drop(result.set(job()))));
     outcome
 }
@@ -46,7 +49,9 @@ pub(super) struct Failure(Option<(FileError, Time)>);
 
 impl Failure {
     fn allows_start(&self, now: Time) -> bool {
-        self.0.as_ref().is_none_or(|(_, at)| now.since(*at) >= RETRY_DELAY)
+        self.0
+            .as_ref()
+            .is_none_or(|(_, at)| now.since(*at) >= RETRY_DELAY)
     }
 }
 
@@ -113,7 +118,11 @@ impl FileJobs {
 
     /// Why the last job has failed. It is repeated.
     pub(crate) fn failure(&self) -> Option<&FileError> {
-        self.flush_failure.0.as_ref().or(self.merges.failure.0.as_ref()).map(|(error, _)| error)
+        self.flush_failure
+            .0
+            .as_ref()
+            .or(self.merges.failure.0.as_ref())
+            .map(|(error, _)| error)
     }
 
     /// Fails if the region must not grow, because it cannot write its files.
@@ -151,7 +160,10 @@ impl FileJobs {
 
     /// Like [`FileJobs::tend`], for a region that catches up. Its former files stay until the end, so it writes none of records again.
     pub(crate) fn tend_unfinished(&mut self, streams: &mut StreamMap, now: Time) {
-        self.layout = streams.values().map(Stream::layout).fold(self.layout, Layout::max);
+        self.layout = streams
+            .values()
+            .map(Stream::layout)
+            .fold(self.layout, Layout::max);
         self.finish_flush(streams, now);
         self.finish_merge(streams, now);
         self.tend_verification(streams, now);
@@ -162,7 +174,10 @@ impl FileJobs {
 
     /// Returns whether entries have moved to files.
     fn finish_flush(&mut self, streams: &mut StreamMap, now: Time) -> bool {
-        let Some((names, outcome)) = self.flush.take_if(|(_, outcome)| outcome.get().is_some()) else { return false };
+        let Some((names, outcome)) = self.flush.take_if(|(_, outcome)| outcome.get().is_some())
+        else {
+            return false;
+        };
         let result = outcome.wait().as_ref();
         // This clone becomes the last owner of the written entries.
         let former = streams.clone();
@@ -188,8 +203,10 @@ impl FileJobs {
             self.flush_failure = Failure::default();
             return;
         }
-        let mut largest_last: Vec<(u64, MapName)> =
-            streams.maps().map(|((name, place), map)| (map.memory(), (name.clone(), place))).collect();
+        let mut largest_last: Vec<(u64, MapName)> = streams
+            .maps()
+            .map(|((name, place), map)| (map.memory(), (name.clone(), place)))
+            .collect();
         largest_last.sort_unstable();
         let mut names = Vec::new();
         while memory > limit / 2
@@ -198,7 +215,15 @@ impl FileJobs {
             memory -= bytes;
             names.push(name);
         }
-        let flushes: Vec<_> = names.iter().filter_map(|name| Some(streams.map_mut(name)?.begin_flush(self.layout))).collect();
-        self.flush = Some((names, start_job(&self.files, |files| flushes.into_iter().map(|flush| flush(files)).collect())));
+        let flushes: Vec<_> = names
+            .iter()
+            .filter_map(|name| Some(streams.map_mut(name)?.begin_flush(self.layout)))
+            .collect();
+        self.flush = Some((
+            names,
+            start_job(&self.files, |files| {
+                flushes.into_iter().map(|flush| flush(files)).collect()
+            }),
+        ));
     }
 }

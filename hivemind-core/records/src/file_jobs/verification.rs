@@ -37,12 +37,20 @@ impl Verifier {
     }
 
     /// Starts a job if one is due. Call it several times per second. Returns the file whose turn has come.
-    pub fn tend(&mut self, files: &Arc<dyn Files>, all: impl FnOnce() -> Vec<Arc<dyn File>>, now: Time) -> Option<FileId> {
+    pub fn tend(
+        &mut self,
+        files: &Arc<dyn Files>,
+        all: impl FnOnce() -> Vec<Arc<dyn File>>,
+        now: Time,
+    ) -> Option<FileId> {
         self.running.take_if(|outcome| outcome.get().is_some());
         if self.running.is_some() {
             return None;
         }
-        let is_full_check_due = self.wants_full_check && self.last_full_check.is_none_or(|last| now.since(last) >= FULL_CHECK_PAUSE);
+        let is_full_check_due = self.wants_full_check
+            && self
+                .last_full_check
+                .is_none_or(|last| now.since(last) >= FULL_CHECK_PAUSE);
         if is_full_check_due {
             self.wants_full_check = false;
             self.last_full_check = Some(now);
@@ -60,10 +68,15 @@ impl Verifier {
         self.next_look = Some(now + MIN_PAUSE);
         let damaged = files.damaged();
         let all = all();
-        if self.last_turn.is_some_and(|last| now.since(last) * (all.len() as u32) < INTERVAL) {
+        if self
+            .last_turn
+            .is_some_and(|last| now.since(last) * (all.len() as u32) < INTERVAL)
+        {
             return None;
         }
-        let next = all.into_iter().min_by_key(|file| (damaged.contains(&file.id()), file.verified_at()))?;
+        let next = all
+            .into_iter()
+            .min_by_key(|file| (damaged.contains(&file.id()), file.verified_at()))?;
         self.last_turn = Some(now);
         self.start(files, vec![Arc::clone(&next)]);
         Some(next.id())
@@ -86,18 +99,31 @@ impl Verifier {
 impl FileJobs {
     /// Confirms the plain files after a start, so that few reads must wait for that.
     pub(super) fn tend_confirmation(&mut self, streams: &StreamMap) {
-        if self.confirmation.as_ref().is_some_and(|outcome| outcome.get().is_none()) {
+        if self
+            .confirmation
+            .as_ref()
+            .is_some_and(|outcome| outcome.get().is_none())
+        {
             return;
         }
         // Each write needs the indexes, which follow the records. And the newest files have the most readers.
-        let next = streams.parts().filter(|part| part.awaits_confirmation()).last().cloned();
+        let next = streams
+            .parts()
+            .filter(|part| part.awaits_confirmation())
+            .last()
+            .cloned();
         self.confirmation = next.map(|part| start_job(&self.files, move |_| part.confirm()));
     }
 
     pub(super) fn tend_verification(&mut self, streams: &StreamMap, now: Time) {
         // A file that still has removed records at its turn is written again. This limits how long they stay on the disk.
-        if let Some(id) = self.verifier.tend(&self.files, || streams.parts().filter_map(Part::handle).cloned().collect(), now)
-            && streams.parts().any(|part| part.id() == id && part.has_removed())
+        if let Some(id) = self.verifier.tend(
+            &self.files,
+            || streams.parts().filter_map(Part::handle).cloned().collect(),
+            now,
+        ) && streams
+            .parts()
+            .any(|part| part.id() == id && part.has_removed())
         {
             self.merges.to_erase.insert(id);
         }

@@ -9,7 +9,11 @@ use crate::request::access::Access;
 use crate::request::{Operation, Refusal};
 
 /// Rejects an operation on such keys of `table`, unless an admin has sent it.
-pub(super) fn require_admin(table: &StreamName, operation: &Operation, access: &Access<'_>) -> Result<(), Refusal> {
+pub(super) fn require_admin(
+    table: &StreamName,
+    operation: &Operation,
+    access: &Access<'_>,
+) -> Result<(), Refusal> {
     access.check(Right::Admin, table.as_str())?;
     let author: &str = match operation {
         Operation::Write { author, .. } => author.as_str(),
@@ -19,7 +23,10 @@ pub(super) fn require_admin(table: &StreamName, operation: &Operation, access: &
     };
     // The anonymous clients of a voter borrow all its grants.
     if access.is_anonymous(author) {
-        return Err(Refusal::unsuitable(table, "an anonymous client cannot change these keys; use a credential with the right admin"));
+        return Err(Refusal::unsuitable(
+            table,
+            "an anonymous client cannot change these keys; use a credential with the right admin",
+        ));
     }
     Ok(())
 }

@@ -6,9 +6,14 @@ use hivemind_types::wire::run::RunId;
 
 use super::{losses, queued_writes, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
-use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig, StreamName};
+use crate::model::{
+    MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig,
+    StreamName,
+};
 use crate::request::error::Fault;
-use crate::request::operations::{ConfirmDate, CreateConsumer, KeepOutput, UploadRunFile, WriteQueuedPiece};
+use crate::request::operations::{
+    ConfirmDate, CreateConsumer, KeepOutput, UploadRunFile, WriteQueuedPiece,
+};
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
@@ -31,8 +36,13 @@ pub(crate) struct Applier<'a> {
 
 impl Applier<'_> {
     /// Like [`Applier::decide`], with a refusal as a result.
-    pub(crate) fn result_of(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, ReadError> {
-        self.decide(operation, now).or_else(|fault| Ok(wire::encode_result(Err(fault.refusal()?))))
+    pub(crate) fn result_of(
+        &mut self,
+        operation: Operation,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, ReadError> {
+        self.decide(operation, now)
+            .or_else(|fault| Ok(wire::encode_result(Err(fault.refusal()?))))
     }
 
     /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be applied.
@@ -44,20 +54,37 @@ impl Applier<'_> {
             self.data.last_time = now;
         }
         within_limits?;
-        let written = |first, count| Ok(wire::encode_result(Ok(Reply::Written(Written { first, count }))));
+        let written = |first, count| {
+            Ok(wire::encode_result(Ok(Reply::Written(Written {
+                first,
+                count,
+            }))))
+        };
         let mut last = self.data.streams.revision();
         match operation {
-            Operation::ConfigureStream { stream, config, is_new } => self.data.streams.configure(stream, config, is_new, now)?,
-            Operation::KeepVersions { stream, versions } => {
-                self.data.streams.change(&stream, |stream| stream.keep_versions(versions, now))?
-            }
+            Operation::ConfigureStream {
+                stream,
+                config,
+                is_new,
+            } => self.data.streams.configure(stream, config, is_new, now)?,
+            Operation::KeepVersions { stream, versions } => self
+                .data
+                .streams
+                .change(&stream, |stream| stream.keep_versions(versions, now))?,
             Operation::DeleteStream { stream } => self.data.streams.delete(stream)?,
-            Operation::Write { stream, records, author, batch } => {
+            Operation::Write {
+                stream,
+                records,
+                author,
+                batch,
+            } => {
                 if let Some((first, count)) = batch.and_then(|batch| self.data.batches.get(batch)) {
                     return written(first, count);
                 }
                 let author = self.data.last_author.share(&author);
-                let count = self.data.streams.change(&stream, |stream| stream.write(records, &author, &mut last, now))?;
+                let count = self.data.streams.change(&stream, |stream| {
+                    stream.write(records, &author, &mut last, now)
+                })?;
                 let first = Revision(last.0 + 1 - u64::from(count));
                 self.data.finish_writes(&stream, last)?;
                 if let Some(batch) = batch {
@@ -65,75 +92,209 @@ impl Applier<'_> {
                 }
                 return written(first, count);
             }
-            Operation::Renew { stream, subject, revision, lifetime_ms } => {
-                self.data.streams.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
+            Operation::Renew {
+                stream,
+                subject,
+                revision,
+                lifetime_ms,
+            } => {
+                self.data.streams.change(&stream, |stream| {
+                    stream.renew(&subject, revision, lifetime_ms, now)
+                })?;
             }
-            Operation::Transact { transaction, author } => {
+            Operation::Transact {
+                transaction,
+                author,
+            } => {
                 let author = self.data.last_author.share(&author);
                 let outcome = transaction::apply(self.data, &transaction, &author, now)?;
                 return Ok(self.keep_outcome(&transaction.table, outcome, now));
             }
-            Operation::TransactFenced { fences, transaction, author } => {
+            Operation::TransactFenced {
+                fences,
+                transaction,
+                author,
+            } => {
                 for fence in &fences {
                     transaction::check_fence(&self.data.streams, fence)?;
                 }
-                return self.decide(Operation::Transact { transaction, author }, now);
+                return self.decide(
+                    Operation::Transact {
+                        transaction,
+                        author,
+                    },
+                    now,
+                );
             }
-            Operation::Purge { stream, key, author } => {
-                let count = self.data.streams.change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
+            Operation::Purge {
+                stream,
+                key,
+                author,
+            } => {
+                let count = self
+                    .data
+                    .streams
+                    .change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
                 self.data.finish_writes(&stream, last)?;
                 self.data.receipts.erase_contents();
                 if count > 0 {
                     return written(last, count);
                 }
             }
-            Operation::Session { command, author, owner } => {
-                self.data.sessions.apply(&mut self.data.streams, command, &author, owner, now)?
+            Operation::Session {
+                command,
+                author,
+                owner,
+            } => self
+                .data
+                .sessions
+                .apply(&mut self.data.streams, command, &author, owner, now)?,
+            Operation::ProtectLog {
+                stream,
+                is_protected,
+            } => self
+                .data
+                .protected_logs
+                .set(&mut self.data.streams, stream, is_protected)?,
+            Operation::Once {
+                step,
+                answer,
+                operation,
+            } => return self.decide_once(&step, answer, *operation, now),
+            Operation::SaveAnswer {
+                request,
+                answer,
+                has_values,
+            } => {
+                return written(
+                    last,
+                    self.data
+                        .receipts
+                        .save_answer(&request, answer, has_values, now)
+                        .into(),
+                );
             }
-            Operation::ProtectLog { stream, is_protected } => self.data.protected_logs.set(&mut self.data.streams, stream, is_protected)?,
-            Operation::Once { step, answer, operation } => return self.decide_once(&step, answer, *operation, now),
-            Operation::SaveAnswer { request, answer, has_values } => {
-                return written(last, self.data.receipts.save_answer(&request, answer, has_values, now).into());
-            }
-            Operation::ConfigureConsumer { stream, consumer, config, start } => {
-                if self.data.streams.are_consumers_full() && self.data.streams.find(&stream)?.consumer(&consumer).is_err() {
-                    return Err(Refusal::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES }.into());
+            Operation::ConfigureConsumer {
+                stream,
+                consumer,
+                config,
+                start,
+            } => {
+                if self.data.streams.are_consumers_full()
+                    && self
+                        .data
+                        .streams
+                        .find(&stream)?
+                        .consumer(&consumer)
+                        .is_err()
+                {
+                    return Err(Refusal::TooMany {
+                        what: "bytes in the consumers of this region".into(),
+                        limit: MAX_CONSUMER_BYTES,
+                    }
+                    .into());
                 }
                 self.data
                     .streams
-                    .change_consumer(stream, consumer, |stream, consumer| stream.configure_consumer(consumer.clone(), config, start))?;
+                    .change_consumer(stream, consumer, |stream, consumer| {
+                        stream.configure_consumer(consumer.clone(), config, start)
+                    })?;
             }
-            Operation::CreateConsumer { stream, consumer, config, start } => {
-                let is_new = self.data.streams.find(&stream)?.consumer(&consumer).is_err();
-                if is_new {
-                    self.decide(Operation::ConfigureConsumer { stream, consumer, config, start }, now)?;
-                }
-                return Ok(wire::encode_result(Ok(Reply::to::<CreateConsumer>(&is_new))));
-            }
-            Operation::DeleteConsumer { stream, consumer } => {
-                self.data.streams.change_consumer(stream, consumer, |stream, consumer| Ok(stream.take_consumer(consumer)?))?;
-            }
-            Operation::Fetch { stream, consumer, reader, settled, max, with_records } => {
-                let bytes = if with_records { MAX_ANSWER_BYTES } else { u64::MAX };
-                let limits = DeliveryLimits { records: max, bytes, room: self.data.streams.consumer_room() };
-                let timeout_ms = self.data.streams.find(&stream)?.consumer(&consumer)?.timeout_ms();
-                let (deliveries, has_gap) = self
+            Operation::CreateConsumer {
+                stream,
+                consumer,
+                config,
+                start,
+            } => {
+                let is_new = self
                     .data
                     .streams
-                    .change_consumer(stream.clone(), consumer, |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
-                let fetched = Fetched { deliveries, records: Vec::new(), has_gap, timeout_ms };
-                let reply = if with_records { Reply::FetchedWithRecords { stream, fetched } } else { Reply::Fetched(fetched) };
-                return Ok(wire::encode_result(Ok(reply)));
+                    .find(&stream)?
+                    .consumer(&consumer)
+                    .is_err();
+                if is_new {
+                    self.decide(
+                        Operation::ConfigureConsumer {
+                            stream,
+                            consumer,
+                            config,
+                            start,
+                        },
+                        now,
+                    )?;
+                }
+                return Ok(wire::encode_result(Ok(Reply::to::<CreateConsumer>(
+                    &is_new,
+                ))));
             }
-            Operation::Extend { stream, consumer, reader, revisions } => {
+            Operation::DeleteConsumer { stream, consumer } => {
                 self.data
                     .streams
-                    .change_consumer(stream, consumer, |stream, consumer| Ok(stream.extend(consumer, &reader, &revisions, now)?))?;
+                    .change_consumer(stream, consumer, |stream, consumer| {
+                        Ok(stream.take_consumer(consumer)?)
+                    })?;
+            }
+            Operation::Fetch {
+                stream,
+                consumer,
+                reader,
+                settled,
+                max,
+                with_records,
+            } => {
+                let bytes = if with_records {
+                    MAX_ANSWER_BYTES
+                } else {
+                    u64::MAX
+                };
+                let limits = DeliveryLimits {
+                    records: max,
+                    bytes,
+                    room: self.data.streams.consumer_room(),
+                };
+                let timeout_ms = self
+                    .data
+                    .streams
+                    .find(&stream)?
+                    .consumer(&consumer)?
+                    .timeout_ms();
+                let (deliveries, has_gap) = self.data.streams.change_consumer(
+                    stream.clone(),
+                    consumer,
+                    |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now),
+                )?;
+                let fetched = Fetched {
+                    deliveries,
+                    records: Vec::new(),
+                    has_gap,
+                    timeout_ms,
+                };
+                let reply = if with_records {
+                    Reply::FetchedWithRecords { stream, fetched }
+                } else {
+                    Reply::Fetched(fetched)
+                };
+                return Ok(wire::encode_result(Ok(reply)));
+            }
+            Operation::Extend {
+                stream,
+                consumer,
+                reader,
+                revisions,
+            } => {
+                self.data
+                    .streams
+                    .change_consumer(stream, consumer, |stream, consumer| {
+                        Ok(stream.extend(consumer, &reader, &revisions, now)?)
+                    })?;
             }
             Operation::Runs { command } => {
                 run_parcels::check_file(self.data, &command)?;
                 let mut effects = RunEffects::default();
-                let sent = self.data.runs.apply(command, RunId(last.next().0), now, &mut effects)?;
+                let sent =
+                    self.data
+                        .runs
+                        .apply(command, RunId(last.next().0), now, &mut effects)?;
                 self.record_runs(effects, now)?;
                 if let Some(id) = sent {
                     run_parcels::claim_file(self.data, id, now)?;
@@ -145,7 +306,9 @@ impl Applier<'_> {
                 return Ok(wire::encode_result(Ok(Reply::to::<UploadRunFile>(&length))));
             }
             Operation::DiscardRunFile { upload } => run_parcels::discard(self.data, upload, now)?,
-            Operation::ReportReceived { id, host, bytes } => run_parcels::set_received(self.data, id, &host, bytes, now)?,
+            Operation::ReportReceived { id, host, bytes } => {
+                run_parcels::set_received(self.data, id, &host, bytes, now)?
+            }
             Operation::KeepOutput { id, host, piece } => {
                 let length = run_parcels::keep_output(self.data, id, &host, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<KeepOutput>(&length))));
@@ -159,21 +322,35 @@ impl Applier<'_> {
                 losses::give_up(self.data, &stream, &revisions, now)?;
                 self.note_loss_changed(stream);
             }
-            Operation::WriteQueued { batch } => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
+            Operation::WriteQueued { batch } => {
+                return written(last.next(), queued_writes::apply(self.data, *batch, now)?);
+            }
             Operation::WriteQueuedPiece { batch, piece } => {
                 let arrived = queued_writes::apply_piece(self.data, *batch, piece, now)?;
-                return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedPiece>(&arrived))));
+                return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedPiece>(
+                    &arrived,
+                ))));
             }
-            Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
-            Operation::ReportQueueCredential { host, credential } => self.data.queues.add_credential(&host, credential, now),
+            Operation::ReportQueue { host, length } => {
+                self.data.queues.set_length(&host, length, now)
+            }
+            Operation::ReportQueueCredential { host, credential } => {
+                self.data.queues.add_credential(&host, credential, now)
+            }
             Operation::BeginRules { rules } => self.data.begin_rules(rules),
-            Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) }),
+            Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) {
+                0
+            } else {
+                now.0.saturating_sub(before.0)
+            }),
             Operation::NoteClockJump { from } => self.note_clock_jump(before, from, now),
             Operation::ConfirmDate { known } => {
                 let remaining = self.data.streams.clock_jumps().confirmed(known, now);
                 let has_changed = remaining != *self.data.streams.clock_jumps();
                 self.data.streams.set_clock_jumps(remaining);
-                return Ok(wire::encode_result(Ok(Reply::to::<ConfirmDate>(&has_changed))));
+                return Ok(wire::encode_result(Ok(Reply::to::<ConfirmDate>(
+                    &has_changed,
+                ))));
             }
             Operation::Expire {} => self.expire(now)?,
             Operation::TrimHistory { bytes } => self.data.streams.trim_history(bytes)?,
@@ -184,7 +361,13 @@ impl Applier<'_> {
     }
 
     /// Applies an operation, unless its step has a receipt.
-    fn decide_once(&mut self, step: &RequestStep, answer: Option<Bytes>, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
+    fn decide_once(
+        &mut self,
+        step: &RequestStep,
+        answer: Option<Bytes>,
+        operation: Operation,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, Fault> {
         // Its sender counts the lifetime from the last request, so a repetition must renew again.
         if operation.is_renewal() {
             return self.decide(operation, now);
@@ -196,7 +379,9 @@ impl Applier<'_> {
         let (result, refused_attempt) = match self.decide(operation, now) {
             Ok(result) => {
                 if let Some(answer) = answer {
-                    self.data.receipts.save_answer(step.request(), answer, false, now);
+                    self.data
+                        .receipts
+                        .save_answer(step.request(), answer, false, now);
                 }
                 (result, None)
             }
@@ -204,12 +389,19 @@ impl Applier<'_> {
             Err(Fault::Refused(error)) => (wire::encode_result(Err(error)), Some(step.attempt)),
             Err(unreadable) => return Err(unreadable),
         };
-        self.data.receipts.add(digest, Receipt::new(&result, refused_attempt), now);
+        self.data
+            .receipts
+            .add(digest, Receipt::new(&result, refused_attempt), now);
         Ok(result)
     }
 
     /// Returns the encoded outcome of a transaction without its entries, which is small enough for all voters to remember.
-    fn keep_outcome(&mut self, table: &StreamName, mut outcome: Outcome, now: Timestamp) -> Vec<u8> {
+    fn keep_outcome(
+        &mut self,
+        table: &StreamName,
+        mut outcome: Outcome,
+        now: Timestamp,
+    ) -> Vec<u8> {
         let whole = wire::encode_outcome(table, &outcome);
         if outcome.returned.is_empty() {
             return whole;
@@ -260,8 +452,14 @@ impl Applier<'_> {
         let mut swept = 0;
         for name in due {
             let mut last = self.data.streams.revision();
-            for consumer in self.data.streams.change(&name, |stream| Ok(stream.expire(&mut last, &mut swept, now)?))? {
-                self.data.streams.change_consumer(name.clone(), consumer, |stream, consumer| Ok(stream.expire_consumer(consumer, now)?))?;
+            for consumer in self.data.streams.change(&name, |stream| {
+                Ok(stream.expire(&mut last, &mut swept, now)?)
+            })? {
+                self.data
+                    .streams
+                    .change_consumer(name.clone(), consumer, |stream, consumer| {
+                        Ok(stream.expire_consumer(consumer, now)?)
+                    })?;
             }
             self.data.finish_writes(&name, last)?;
         }
@@ -274,7 +472,16 @@ impl Applier<'_> {
     fn record_runs(&mut self, effects: RunEffects, now: Timestamp) -> Result<(), Fault> {
         for id in effects.changed {
             let run = self.data.runs.run(id).map(Run::summary);
-            self.data.streams.note_effect(&run.map(|run| (run.id, run.expires, run.active, run.succeeded, run.failed, &run.cancellation)));
+            self.data.streams.note_effect(&run.map(|run| {
+                (
+                    run.id,
+                    run.expires,
+                    run.active,
+                    run.succeeded,
+                    run.failed,
+                    &run.cancellation,
+                )
+            }));
             self.data.streams.note_change(RegionTopic::Run(id));
             run_parcels::release_file(self.data, id, now)?;
         }
@@ -283,19 +490,30 @@ impl Applier<'_> {
         }
         let name = StreamName::new(RUNS_STREAM).expect("a valid name");
         if !self.data.streams.contains_key(&name) {
-            let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
+            let config = StreamConfig {
+                max_bytes: Some(RUNS_STREAM_BYTES),
+                ..StreamConfig::log(None)
+            };
             self.data.streams.create(name.clone(), config);
         }
         let mut last = self.data.streams.revision();
         for (author, record) in effects.records {
-            let written = self.data.streams.change(&name, |stream| stream.write([record], &author, &mut last, now));
+            let written = self.data.streams.change(&name, |stream| {
+                stream.write([record], &author, &mut last, now)
+            });
             if let Err(unreadable @ Fault::Unreadable(_)) = written {
                 return Err(unreadable);
             }
-            debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
+            debug_assert!(
+                written.is_ok(),
+                "records about runs are within all limits: {written:?}"
+            );
         }
         self.data.finish_writes(&name, last)?;
         // Not earlier: this takes revisions, and the id of a new run is the revision of its record.
-        effects.removed.into_iter().try_for_each(|id| run_parcels::remove_output(self.data, id, now))
+        effects
+            .removed
+            .into_iter()
+            .try_for_each(|id| run_parcels::remove_output(self.data, id, now))
     }
 }

@@ -15,7 +15,14 @@ use crate::stream::record_chunk::RecordChunk;
 
 /// The stream of a write that concerns nothing else in the region.
 fn stream_of_plain_write(operation: &Operation) -> Option<&StreamName> {
-    let Operation::Write { stream, batch: None, .. } = operation else { return None };
+    let Operation::Write {
+        stream,
+        batch: None,
+        ..
+    } = operation
+    else {
+        return None;
+    };
     (stream.as_str() != SESSIONS_TABLE && operation.check_limits().is_ok()).then_some(stream)
 }
 
@@ -27,18 +34,42 @@ pub(crate) fn apply_all(
     on_result: &mut dyn FnMut(&[u8]),
 ) -> Result<(), ReadError> {
     if let Some(name) = only_log(&applier.data.streams, &operations).cloned() {
-        let chunk = RecordChunk::new(operations.iter().map(|operation| records_of(operation).len()).sum());
-        return write_all(applier.data, &name, operations.into_iter(), chunk, now, on_result);
+        let chunk = RecordChunk::new(
+            operations
+                .iter()
+                .map(|operation| records_of(operation).len())
+                .sum(),
+        );
+        return write_all(
+            applier.data,
+            &name,
+            operations.into_iter(),
+            chunk,
+            now,
+            on_result,
+        );
     }
     operations.iter_mut().for_each(copy_bodies);
     let mut operations = operations.into_iter().peekable();
     while let Some(operation) = operations.next() {
-        let Some(name) = stream_of_plain_write(&operation).filter(|name| applier.data.streams.contains_key(*name)).cloned() else {
+        let Some(name) = stream_of_plain_write(&operation)
+            .filter(|name| applier.data.streams.contains_key(*name))
+            .cloned()
+        else {
             on_result(&applier.result_of(operation, now)?);
             continue;
         };
-        let following = std::iter::from_fn(|| operations.next_if(|next| stream_of_plain_write(next) == Some(&name)));
-        write_all(applier.data, &name, std::iter::once(operation).chain(following), RecordChunk::default(), now, on_result)?;
+        let following = std::iter::from_fn(|| {
+            operations.next_if(|next| stream_of_plain_write(next) == Some(&name))
+        });
+        write_all(
+            applier.data,
+            &name,
+            std::iter::once(operation).chain(following),
+            RecordChunk::default(),
+            now,
+            on_result,
+        )?;
     }
     Ok(())
 }
@@ -47,8 +78,12 @@ pub(crate) fn apply_all(
 /// keep all others there.
 fn only_log<'a>(streams: &StreamMap, operations: &'a [Operation]) -> Option<&'a StreamName> {
     let name = stream_of_plain_write(operations.first()?)?;
-    let is_append =
-        |operation| stream_of_plain_write(operation) == Some(name) && records_of(operation).iter().all(|record| record.expected.is_none());
+    let is_append = |operation| {
+        stream_of_plain_write(operation) == Some(name)
+            && records_of(operation)
+                .iter()
+                .all(|record| record.expected.is_none())
+    };
     (!streams.get(name)?.config.is_table && operations.iter().all(is_append)).then_some(name)
 }
 
@@ -67,7 +102,12 @@ fn write_all(
     let written = data.streams.change(name, |stream| {
         stream.chunk = chunk;
         for write in writes {
-            let Operation::Write { records, author, .. } = write else { unreachable!("the caller passes only writes") };
+            let Operation::Write {
+                records, author, ..
+            } = write
+            else {
+                unreachable!("the caller passes only writes")
+            };
             let first = Revision(last.0 + 1);
             let result = match stream.write(records, &authors.share(&author), &mut last, now) {
                 Ok(count) => Ok(Reply::Written(Written { first, count })),
@@ -82,13 +122,20 @@ fn write_all(
     });
     data.last_author = authors;
     if let Err(fault) = written.and_then(|()| data.finish_writes(name, last)) {
-        unreachable!("the stream exists, and each write has its own refusal: {}", fault.refusal()?);
+        unreachable!(
+            "the stream exists, and each write has its own refusal: {}",
+            fault.refusal()?
+        );
     }
     Ok(())
 }
 
 fn records_of(operation: &Operation) -> &[NewRecord] {
-    if let Operation::Write { records, .. } = operation { records } else { &[] }
+    if let Operation::Write { records, .. } = operation {
+        records
+    } else {
+        &[]
+    }
 }
 
 fn copy_bodies(operation: &mut Operation) {

@@ -23,19 +23,34 @@ const MAX_INTERVALS: usize = 120;
 impl Stream {
     /// The next record that this node has. A search by time does not need the damaged ones.
     fn first_readable_after(&self, revision: Revision) -> Result<Option<StoredRecord>, ReadError> {
-        Ok(self.records.map.up_from(Bound::Excluded(revision)).next().transpose()?.map(|(_, record)| record))
+        Ok(self
+            .records
+            .map
+            .up_from(Bound::Excluded(revision))
+            .next()
+            .transpose()?
+            .map(|(_, record)| record))
     }
 
     /// A revision that no record before this moment exceeds, and that all other records do.
     pub(crate) fn revision_before(&self, moment: Moment) -> Result<Revision, ReadError> {
         let is_earlier = |record: &Record| (record.time, record.revision) < moment;
-        if self.records.down_from(self.last).next().transpose()?.is_none_or(|last| is_earlier(&last.head)) {
+        if self
+            .records
+            .down_from(self.last)
+            .next()
+            .transpose()?
+            .is_none_or(|last| is_earlier(&last.head))
+        {
             return Ok(self.last);
         }
         let (mut low, mut high) = (Revision(0), self.last);
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
-            match self.first_readable_after(middle)?.filter(|record| is_earlier(&record.head)) {
+            match self
+                .first_readable_after(middle)?
+                .filter(|record| is_earlier(&record.head))
+            {
                 Some(earlier) => low = earlier.head.revision,
                 None => high = middle,
             }
@@ -44,7 +59,11 @@ impl Stream {
     }
 }
 
-pub(crate) fn last_changes(streams: &Streams, query: &ChangeQuery, access: &Access<'_>) -> Result<Changes, ReadError> {
+pub(crate) fn last_changes(
+    streams: &Streams,
+    query: &ChangeQuery,
+    access: &Access<'_>,
+) -> Result<Changes, ReadError> {
     let is_selected = |(name, stream): &(&StreamName, &Stream)| {
         (stream.config.is_table || name.as_str() == RUNS_STREAM)
             && (query.streams.is_empty() || query.streams.contains(name))
@@ -53,31 +72,60 @@ pub(crate) fn last_changes(streams: &Streams, query: &ChangeQuery, access: &Acce
     let selected: Vec<_> = streams
         .iter()
         .filter(is_selected)
-        .filter_map(|(name, stream)| Some((name, stream, streams.rights(access, Right::Read, name).ok()?)))
+        .filter_map(|(name, stream)| {
+            Some((
+                name,
+                stream,
+                streams.rights(access, Right::Read, name).ok()?,
+            ))
+        })
         .collect();
     let mut scans = Vec::new();
     // The next record of each stream, sorted by revision.
     let mut next = Vec::new();
     for (number, (_, stream, _)) in selected.iter().enumerate() {
-        let scan = scans.push_mut(stream.records.down_from(stream.revision_before(query.before)?));
+        let scan = scans.push_mut(
+            stream
+                .records
+                .down_from(stream.revision_before(query.before)?),
+        );
         next.extend(scan.next().transpose()?.map(|record| (number, record)));
     }
     next.sort_unstable_by_key(|(_, record)| record.head.revision);
-    let (mut changes, mut bytes) = (Changes { records: Vec::new(), rest: None, through: streams.revision() }, 0);
+    let (mut changes, mut bytes) = (
+        Changes {
+            records: Vec::new(),
+            rest: None,
+            through: streams.revision(),
+        },
+        0,
+    );
     for searched in 0.. {
-        let Some((number, record)) = next.pop().filter(|(_, record)| record.head.revision > query.after && record.head.time >= query.since)
-        else {
-            return Ok(Changes { rest: None, ..changes });
+        let Some((number, record)) = next.pop().filter(|(_, record)| {
+            record.head.revision > query.after && record.head.time >= query.since
+        }) else {
+            return Ok(Changes {
+                rest: None,
+                ..changes
+            });
         };
-        if searched == MAX_SEARCHED || changes.records.len() >= query.limit.max(1) as usize || bytes >= MAX_ANSWER_BYTES {
+        if searched == MAX_SEARCHED
+            || changes.records.len() >= query.limit.max(1) as usize
+            || bytes >= MAX_ANSWER_BYTES
+        {
             break;
         }
         if let Some(earlier) = scans[number].next().transpose()? {
-            next.insert(next.partition_point(|(_, other)| other.head.revision < earlier.head.revision), (number, earlier));
+            next.insert(
+                next.partition_point(|(_, other)| other.head.revision < earlier.head.revision),
+                (number, earlier),
+            );
         }
         let (name, stream, ref rights) = selected[number];
         changes.rest = Some((record.head.time, record.head.revision));
-        if record.head.subject.as_str().starts_with(&query.prefix) && rights.allows(record.head.subject.as_str()) {
+        if record.head.subject.as_str().starts_with(&query.prefix)
+            && rights.allows(record.head.subject.as_str())
+        {
             let record = stream.entry(record, !stream.config.is_table)?.record;
             bytes += record.size() + record.author.len() as u64;
             changes.records.push((name.clone(), record));
@@ -96,39 +144,67 @@ pub(crate) fn folder(
 ) -> Result<Folder, Fault> {
     let rights = streams.rights(access, Right::Read, table)?;
     rights.check_open(prefix)?;
-    let (stream, mut folder, mut last) = (streams.find(table)?, Folder::default(), after.to_owned());
+    let (stream, mut folder, mut last) =
+        (streams.find(table)?, Folder::default(), after.to_owned());
     stream.require_table("folders")?;
     let mut bytes = 0;
     for _ in 0..MAX_SEARCHED {
         let start = match last.strip_suffix('/') {
-            _ if last.as_str() < prefix || last.is_empty() => Bound::Included(Subject::prefix(prefix)),
+            _ if last.as_str() < prefix || last.is_empty() => {
+                Bound::Included(Subject::prefix(prefix))
+            }
             // The zero follows the slash, so this skips the folder.
             Some(parent) => Bound::Included(Subject::prefix(&format!("{parent}0"))),
             None => Bound::Excluded(Subject::prefix(&last)),
         };
         let key = stream.newest_from(start).next().transpose()?;
-        let Some(rest) = key.as_ref().and_then(|(key, _)| key.as_str().strip_prefix(prefix)) else { return Ok(folder) };
+        let Some(rest) = key
+            .as_ref()
+            .and_then(|(key, _)| key.as_str().strip_prefix(prefix))
+        else {
+            return Ok(folder);
+        };
         if folder.names.len() >= limit.clamp(1, 1_000) as usize || bytes >= MAX_ANSWER_BYTES {
             break;
         }
-        last = format!("{prefix}{}", rest.split_inclusive('/').next().unwrap_or_default());
-        let is_visible = last.strip_suffix('/').map_or_else(|| rights.allows(&last), |path| rights.reaches(path));
+        last = format!(
+            "{prefix}{}",
+            rest.split_inclusive('/').next().unwrap_or_default()
+        );
+        let is_visible = last
+            .strip_suffix('/')
+            .map_or_else(|| rights.allows(&last), |path| rights.reaches(path));
         if is_visible {
             bytes += last.len() as u64;
             folder.names.push(last.clone());
         }
     }
-    Ok(Folder { next: Some(last), ..folder })
+    Ok(Folder {
+        next: Some(last),
+        ..folder
+    })
 }
 
 /// The number of records that were written between each two of these times, as far as the stream still has them.
-pub(crate) fn written(streams: &Streams, name: &StreamName, times: &[Timestamp]) -> Result<Vec<u64>, Fault> {
+pub(crate) fn written(
+    streams: &Streams,
+    name: &StreamName,
+    times: &[Timestamp],
+) -> Result<Vec<u64>, Fault> {
     let stream = streams.find(name)?;
-    let end = stream.records.down_from(stream.last).next().transpose()?.map_or(0, |last| last.ordinal + 1);
+    let end = stream
+        .records
+        .down_from(stream.last)
+        .next()
+        .transpose()?
+        .map_or(0, |last| last.ordinal + 1);
     let mut ordinals = Vec::new();
     for time in times.iter().take(MAX_INTERVALS + 1) {
         let first = stream.first_readable_after(stream.revision_before((*time, Revision(0)))?)?;
         ordinals.push(first.map_or(end, |first| first.ordinal));
     }
-    Ok(ordinals.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect())
+    Ok(ordinals
+        .windows(2)
+        .map(|pair| pair[1].saturating_sub(pair[0]))
+        .collect())
 }

@@ -44,7 +44,10 @@ impl Damage {
         });
         Some(Damage {
             files: streams.values().flat_map(Stream::suspect_files).count() as u64,
-            missing_records: streams.values().map(|stream| stream.records.missing.count).sum(),
+            missing_records: streams
+                .values()
+                .map(|stream| stream.records.missing.count)
+                .sum(),
             problem,
         })
     }
@@ -53,7 +56,8 @@ impl Damage {
 /// Whether a stream has damage that does not wait for a salvage.
 fn is_in_repair(stream: &Stream) -> bool {
     let missing = &stream.records.missing;
-    stream.suspect_files().next().is_some() || (missing.count > 0 && !missing.revisions.is_subset(&stream.records.lost))
+    stream.suspect_files().next().is_some()
+        || (missing.count > 0 && !missing.revisions.is_subset(&stream.records.lost))
 }
 
 fn advice(obstacle: Option<&Obstacle>) -> String {
@@ -72,14 +76,21 @@ fn advice(obstacle: Option<&Obstacle>) -> String {
 
 /// The lasting problems of the region `name`.
 pub(crate) fn list(data: &RegionData, room: &Room<'_>, name: &str) -> Vec<Symptom> {
-    let mut problems = Vec::from_iter(room.problem(name).map(|message| Symptom::new(ProblemKind::Region, "full", message)));
+    let mut problems = Vec::from_iter(
+        room.problem(name)
+            .map(|message| Symptom::new(ProblemKind::Region, "full", message)),
+    );
     problems.extend(loss_problems(&data.streams, name));
     if data.receipts.is_full() {
         let message = format!(
             "the region {name} has got more writes with an idempotency key in a minute than it can remember, so further ones must \
              wait; write several records in each request"
         );
-        problems.push(Symptom::new(ProblemKind::Region, "idempotency-keys", message));
+        problems.push(Symptom::new(
+            ProblemKind::Region,
+            "idempotency-keys",
+            message,
+        ));
     }
     if data.streams.are_consumers_full() {
         let message = format!(
@@ -89,13 +100,24 @@ pub(crate) fn list(data: &RegionData, room: &Room<'_>, name: &str) -> Vec<Sympto
         );
         problems.push(Symptom::new(ProblemKind::Region, "consumers-full", message));
     }
-    let failing =
-        data.streams.iter().flat_map(|(stream, found)| found.consumers.iter().map(move |(consumer, found)| (stream, consumer, found)));
-    for (stream, consumer, _) in failing.filter(|(_, _, consumer)| consumer.has_failed_records()).take(MAX_REPORTED_CONSUMERS) {
+    let failing = data.streams.iter().flat_map(|(stream, found)| {
+        found
+            .consumers
+            .iter()
+            .map(move |(consumer, found)| (stream, consumer, found))
+    });
+    for (stream, consumer, _) in failing
+        .filter(|(_, _, consumer)| consumer.has_failed_records())
+        .take(MAX_REPORTED_CONSUMERS)
+    {
         let message = format!(
             "the consumer {consumer} of {stream} could not process some records; `hivemind consumer show {stream} {consumer} --region {name}` lists them"
         );
-        problems.push(Symptom::new(ProblemKind::Region, &format!("failed-records/{stream}/{consumer}"), message));
+        problems.push(Symptom::new(
+            ProblemKind::Region,
+            &format!("failed-records/{stream}/{consumer}"),
+            message,
+        ));
     }
     problems
 }
@@ -112,9 +134,15 @@ fn loss_problems(streams: &StreamMap, region: &str) -> impl Iterator<Item = Symp
 
 /// Describes at most `max` records that were written after a time.
 pub(crate) fn changes_after(streams: &StreamMap, time: Timestamp, max: usize) -> Vec<String> {
-    let written = streams.iter().flat_map(|(name, stream)| stream.written_after(time).map(move |record| (name, record)));
+    let written = streams
+        .iter()
+        .flat_map(|(name, stream)| stream.written_after(time).map(move |record| (name, record)));
     let describe = |(stream, record): (&StreamName, Arc<Record>)| {
-        let change = if record.is_deletion { "deleted" } else { "written" };
+        let change = if record.is_deletion {
+            "deleted"
+        } else {
+            "written"
+        };
         format!("{} in {stream} was {change}", record.subject)
     };
     written.take(max).map(describe).collect()

@@ -8,12 +8,16 @@ use hivemind_types::wire::grants::Right;
 use super::{audit, browse, entries, host_events, problem_hooks, run_parcels, transaction};
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
-    ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
+    ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision,
+    StreamName, Subject, SubjectFilter,
 };
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
-use crate::request::queries::{BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes, StartPage};
+use crate::request::queries::{
+    BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes,
+    StartPage,
+};
 use crate::request::reply_parts::PageStart;
 use crate::request::runs::RunQuery;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
@@ -66,7 +70,9 @@ impl<'a> Records<'a> {
 
     /// Whether the sender wants a record that matches. It also wants the successor of a selected record, to update its copy.
     fn is_wanted(&self, stream: &Stream, record: &StoredRecord) -> Result<bool, ReadError> {
-        let Some(instances) = self.instances else { return Ok(true) };
+        let Some(instances) = self.instances else {
+            return Ok(true);
+        };
         if let Some(is_selected) = instances.selects_key(&record.head) {
             return Ok(is_selected);
         }
@@ -80,7 +86,9 @@ impl<'a> Records<'a> {
             return Ok(record.is_deletion || !stream.history.reaches(before));
         };
         // If the former record cannot be read, one record too many does no harm.
-        let Ok(Some(former)) = stream.records.get(former.revision) else { return Ok(true) };
+        let Ok(Some(former)) = stream.records.get(former.revision) else {
+            return Ok(true);
+        };
         let former = stream.load_for_reader(former)?;
         Ok(instances.selects(&former))
     }
@@ -99,10 +107,17 @@ impl<'a> Records<'a> {
         for (number, candidate) in candidates.enumerate() {
             let next = candidate.map_err(E::into).and_then(|candidate| {
                 let subject = subject_of(&candidate);
-                let is_match = filter.matches(subject, stream.config.separator()) && (self.is_visible)(subject);
-                let record = if is_match { read(candidate.clone())? } else { None };
+                let is_match = filter.matches(subject, stream.config.separator())
+                    && (self.is_visible)(subject);
+                let record = if is_match {
+                    read(candidate.clone())?
+                } else {
+                    None
+                };
                 match record {
-                    Some(record) if self.is_wanted(stream, &record)? => Ok((Some(record), candidate)),
+                    Some(record) if self.is_wanted(stream, &record)? => {
+                        Ok((Some(record), candidate))
+                    }
                     _ => Ok((None, candidate)),
                 }
             });
@@ -125,7 +140,10 @@ impl<'a> Records<'a> {
 
 impl Stream {
     /// The records with these revisions, as far as they exist and fit in an answer.
-    pub(crate) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Result<Vec<Arc<Record>>, ReadError> {
+    pub(crate) fn exact(
+        &self,
+        revisions: impl Iterator<Item = Revision>,
+    ) -> Result<Vec<Arc<Record>>, ReadError> {
         let mut found = Records::new(u32::MAX, MAX_ANSWER_BYTES, &|_| true);
         let mut records = self.records.map.sweep();
         for revision in revisions {
@@ -159,11 +177,20 @@ pub(crate) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(data: &'a RegionData, access: &'a Access<'a>) -> Self {
-        Reader { streams: &data.streams, data, access, page_bytes: MAX_ANSWER_BYTES }
+        Reader {
+            streams: &data.streams,
+            data,
+            access,
+            page_bytes: MAX_ANSWER_BYTES,
+        }
     }
 
     /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
-    pub(crate) fn answer(&self, query: &mut Query, may_wait: bool) -> Result<Option<Result<Reply, Refusal>>, ReadError> {
+    pub(crate) fn answer(
+        &self,
+        query: &mut Query,
+        may_wait: bool,
+    ) -> Result<Option<Result<Reply, Refusal>>, ReadError> {
         match self.answer_at(query, may_wait, None) {
             Ok(reply) => Ok(reply.map(Ok)),
             Err(fault) => Ok(Some(Err(fault.refusal()?))),
@@ -171,10 +198,25 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks the right that the declaration of a query names. Returns the rights on single keys.
-    fn check_rights<'r>(&'r self, query: &Query, stream: &'r StreamName, right: Right) -> Result<KeyRights<'r>, Refusal> {
-        let rights = self.streams.rights_for_key(self.access, right, stream, query.key_prefix())?;
-        if matches!(query, Query::Newest { .. } | Query::Records { .. } | Query::Exact { .. } | Query::RevisionBefore { .. }) {
-            self.data.protected_logs.check_access(self.streams, stream, self.access)?;
+    fn check_rights<'r>(
+        &'r self,
+        query: &Query,
+        stream: &'r StreamName,
+        right: Right,
+    ) -> Result<KeyRights<'r>, Refusal> {
+        let rights = self
+            .streams
+            .rights_for_key(self.access, right, stream, query.key_prefix())?;
+        if matches!(
+            query,
+            Query::Newest { .. }
+                | Query::Records { .. }
+                | Query::Exact { .. }
+                | Query::RevisionBefore { .. }
+        ) {
+            self.data
+                .protected_logs
+                .check_access(self.streams, stream, self.access)?;
         }
         if let Query::Newest { prefix, .. } = query
             && !prefix.is_empty()
@@ -203,25 +245,48 @@ impl<'a> Reader<'a> {
     }
 
     /// `at`: the revision at which [`Query::Newest`] reads, if it is not the last one.
-    fn answer_at(&self, query: &mut Query, may_wait: bool, at: Option<Revision>) -> Result<Option<Reply>, Fault> {
+    fn answer_at(
+        &self,
+        query: &mut Query,
+        may_wait: bool,
+        at: Option<Revision>,
+    ) -> Result<Option<Reply>, Fault> {
         let access = self.access;
-        let may_read = |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
+        let may_read =
+            |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
         let needed = match query.needed_right() {
             NeededRight::On(stream, right) => Some((stream.clone(), right)),
             NeededRight::OwnRules => None,
             NeededRight::Leader => unreachable!("only operations are reserved for the leader"),
         };
-        let rights = needed.as_ref().map(|(stream, right)| self.check_rights(query, stream, *right)).transpose()?;
+        let rights = needed
+            .as_ref()
+            .map(|(stream, right)| self.check_rights(query, stream, *right))
+            .transpose()?;
         // With a grant on a path alone, a reader still needs its marks for an export.
         let asks_for_marks = asks_for_marks(query.key_prefix());
         let is_visible = &|key: &Subject| {
-            rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()) || (asks_for_marks && rights.is_concerned_by(key.as_str())))
+            rights.as_ref().is_none_or(|rights| {
+                rights.allows(key.as_str())
+                    || (asks_for_marks && rights.is_concerned_by(key.as_str()))
+            })
         };
         let answer = match query {
-            Query::Newest { stream, filter, prefix, after, limit } => {
+            Query::Newest {
+                stream,
+                filter,
+                prefix,
+                after,
+                limit,
+            } => {
                 let instances = instance_filter(stream, filter);
-                let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
-                let found = Records { instances: instances.as_ref(), ..Records::new(*limit, self.page_bytes, is_visible) };
+                let filter = instances
+                    .as_ref()
+                    .map_or(&*filter, InstanceFilter::candidates);
+                let found = Records {
+                    instances: instances.as_ref(),
+                    ..Records::new(*limit, self.page_bytes, is_visible)
+                };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
@@ -229,20 +294,39 @@ impl<'a> Reader<'a> {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
-                        Reply::Continue { query: Box::new(query.clone()), through: Some(at.unwrap_or(self.streams.revision())) }
+                        Reply::Continue {
+                            query: Box::new(query.clone()),
+                            through: Some(at.unwrap_or(self.streams.revision())),
+                        }
                     }
                 }
             }
-            Query::Records { stream, from: from @ ReadStart::Newest, wait: true, .. } if may_wait && !self.streams.contains_key(stream) => {
+            Query::Records {
+                stream,
+                from: from @ ReadStart::Newest,
+                wait: true,
+                ..
+            } if may_wait && !self.streams.contains_key(stream) => {
                 // The first record may be written before the query is tried again.
                 *from = ReadStart::Oldest;
                 return Ok(None);
             }
-            Query::Records { stream, filter, from, limit, wait } => {
+            Query::Records {
+                stream,
+                filter,
+                from,
+                limit,
+                wait,
+            } => {
                 let instances = instance_filter(stream, filter);
-                let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
-                let found =
-                    Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, self.page_bytes, is_visible) };
+                let filter = instances
+                    .as_ref()
+                    .map_or(&*filter, InstanceFilter::candidates);
+                let found = Records {
+                    instances: instances.as_ref(),
+                    follows_changes: true,
+                    ..Records::new(*limit, self.page_bytes, is_visible)
+                };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 match self.records(stream, filter, from, found, *wait && may_wait)? {
@@ -250,119 +334,261 @@ impl<'a> Reader<'a> {
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
                         *from = ReadStart::After(last);
-                        Reply::Continue { query: Box::new(query.clone()), through: None }
+                        Reply::Continue {
+                            query: Box::new(query.clone()),
+                            through: None,
+                        }
                     }
                 }
             }
             Query::Exact { stream, revisions } => {
-                let mut records = self.streams.find(stream)?.exact(revisions.iter().copied())?;
+                let mut records = self
+                    .streams
+                    .find(stream)?
+                    .exact(revisions.iter().copied())?;
                 records.retain(|record| is_visible(&record.subject));
-                Reply::Page(Page { records, through: self.streams.revision(), has_gap: false, has_more: false })
+                Reply::Page(Page {
+                    records,
+                    through: self.streams.revision(),
+                    has_gap: false,
+                    has_more: false,
+                })
             }
-            Query::StartPage { query, max } => Reply::to::<StartPage>(&self.start_page(query, *max)?),
-            Query::BodyPiece { stream, revision, offset, max } => {
-                let mut exact = Query::Exact { stream: stream.clone(), revisions: vec![*revision] };
-                let Some(Reply::Page(page)) = self.answer_at(&mut exact, false, None)? else { unreachable!("its reply is a page") };
-                Reply::to::<BodyPiece>(&page.records.first().map_or_else(Bytes::new, |record| Piece::of(&record.body, *offset, *max).bytes))
+            Query::StartPage { query, max } => {
+                Reply::to::<StartPage>(&self.start_page(query, *max)?)
             }
-            Query::ConsumerReady { stream, consumer, scan } => {
+            Query::BodyPiece {
+                stream,
+                revision,
+                offset,
+                max,
+            } => {
+                let mut exact = Query::Exact {
+                    stream: stream.clone(),
+                    revisions: vec![*revision],
+                };
+                let Some(Reply::Page(page)) = self.answer_at(&mut exact, false, None)? else {
+                    unreachable!("its reply is a page")
+                };
+                Reply::to::<BodyPiece>(&page.records.first().map_or_else(Bytes::new, |record| {
+                    Piece::of(&record.body, *offset, *max).bytes
+                }))
+            }
+            Query::ConsumerReady {
+                stream,
+                consumer,
+                scan,
+            } => {
                 let stream = self.streams.find(stream)?;
-                let has_records = stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
+                let has_records =
+                    stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
                 let had_gap = stream.consumer(consumer)?.had_gap();
-                let next = if has_records { stream.consumer_next_record(consumer, scan)? } else { None };
-                return Ok((has_records || !may_wait).then(|| Reply::Ready(Readiness { has_records, scan: scan.clone(), next, had_gap })));
+                let next = if has_records {
+                    stream.consumer_next_record(consumer, scan)?
+                } else {
+                    None
+                };
+                return Ok((has_records || !may_wait).then(|| {
+                    Reply::Ready(Readiness {
+                        has_records,
+                        scan: scan.clone(),
+                        next,
+                        had_gap,
+                    })
+                }));
             }
             // The lines of a replica take these before they get here. The data alone cannot answer them.
             Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
-            Query::IsFetchUseful { stream, consumer, step } => {
+            Query::IsFetchUseful {
+                stream,
+                consumer,
+                step,
+            } => {
                 if let Some(step) = step {
                     step.request().check_sender(access)?;
                 }
-                let is_repeated = step.as_ref().is_some_and(|step| self.data.receipts.result_of(step).is_some());
+                let is_repeated = step
+                    .as_ref()
+                    .is_some_and(|step| self.data.receipts.result_of(step).is_some());
                 let room = self.streams.consumer_room();
-                let is_useful =
-                    is_repeated || self.streams.find(stream)?.consumer_has_records(consumer, &mut ConsumerScan::default(), room)?;
+                let is_useful = is_repeated
+                    || self.streams.find(stream)?.consumer_has_records(
+                        consumer,
+                        &mut ConsumerScan::default(),
+                        room,
+                    )?;
                 Reply::to::<IsFetchUseful>(&is_useful)
             }
-            Query::ListRuns { before, filter, limit } => {
-                filter.check('.').map_err(|reason| Refusal::filter(filter, reason))?;
-                let list = RunQuery::List { before: *before, filter: filter.clone(), limit: *limit };
+            Query::ListRuns {
+                before,
+                filter,
+                limit,
+            } => {
+                filter
+                    .check('.')
+                    .map_err(|reason| Refusal::filter(filter, reason))?;
+                let list = RunQuery::List {
+                    before: *before,
+                    filter: filter.clone(),
+                    limit: *limit,
+                };
                 return Ok(self.data.runs.answer(&list, may_wait)?.map(Reply::Runs));
             }
             &mut Query::FollowRun { id, after, wait } => {
-                return Ok(self.data.runs.answer(&RunQuery::Run { id, after, wait }, may_wait)?.map(Reply::Runs));
+                return Ok(self
+                    .data
+                    .runs
+                    .answer(&RunQuery::Run { id, after, wait }, may_wait)?
+                    .map(Reply::Runs));
             }
-            Query::ReadRunFile { id, offset, max } => {
-                Reply::to::<ReadRunFile>(&run_parcels::read_file(self.data, *id, *offset, *max, access)?)
+            Query::ReadRunFile { id, offset, max } => Reply::to::<ReadRunFile>(
+                &run_parcels::read_file(self.data, *id, *offset, *max, access)?,
+            ),
+            Query::IsRunOpen { id, hosts } => {
+                Reply::to::<IsRunOpen>(&run_parcels::is_open(self.data, *id, hosts, access)?)
             }
-            Query::IsRunOpen { id, hosts } => Reply::to::<IsRunOpen>(&run_parcels::is_open(self.data, *id, hosts, access)?),
-            Query::ReceivedBytes { id } => Reply::to::<ReceivedBytes>(&run_parcels::received(self.data, *id)?),
-            Query::KeptOutput { id, host } => Reply::to::<KeptOutput>(&run_parcels::kept_output(self.data, *id, host)?),
+            Query::ReceivedBytes { id } => {
+                Reply::to::<ReceivedBytes>(&run_parcels::received(self.data, *id)?)
+            }
+            Query::KeptOutput { id, host } => {
+                Reply::to::<KeptOutput>(&run_parcels::kept_output(self.data, *id, host)?)
+            }
             Query::At { revision, query } => return self.answer_at(query, false, Some(*revision)),
             Query::ListEntries { query } => {
                 let page = entries::read_page(self.streams, query, access)?;
-                audit::log_read(self.streams, &query.table, page.entries.iter().map(|entry| entry.record.subject.as_str()), access);
+                audit::log_read(
+                    self.streams,
+                    &query.table,
+                    page.entries
+                        .iter()
+                        .map(|entry| entry.record.subject.as_str()),
+                    access,
+                );
                 Reply::Entries(page)
             }
-            Query::ListFolder { stream, prefix, after, limit } => {
-                Reply::Folder(browse::folder(self.streams, stream, (prefix, after), *limit, access)?)
-            }
+            Query::ListFolder {
+                stream,
+                prefix,
+                after,
+                limit,
+            } => Reply::Folder(browse::folder(
+                self.streams,
+                stream,
+                (prefix, after),
+                *limit,
+                access,
+            )?),
             Query::ReadTransaction { transaction } => {
                 transaction::check_access(self.streams, transaction, access)?;
                 let outcome = transaction::outcome_of(self.data, transaction)?;
                 let entries = outcome.returned.iter().flat_map(|returned| &returned.entry);
-                audit::log_read(self.streams, &transaction.table, entries.map(|entry| entry.record.subject.as_str()), access);
+                audit::log_read(
+                    self.streams,
+                    &transaction.table,
+                    entries.map(|entry| entry.record.subject.as_str()),
+                    access,
+                );
                 Reply::Outcome(outcome)
             }
-            Query::LastChanges { query } => Reply::Changes(browse::last_changes(self.streams, query, access)?),
+            Query::LastChanges { query } => {
+                Reply::Changes(browse::last_changes(self.streams, query, access)?)
+            }
             Query::Versions { stream } => {
                 let table = self.streams.find(stream)?;
                 table.require_table("versions of keys")?;
                 Reply::Versions(table.versions())
             }
-            Query::IsProtected { stream } => Reply::IsProtected(self.data.protected_logs.contains(self.streams, stream)),
-            Query::CountRecords { stream, times } => Reply::Counts(browse::written(self.streams, stream, times)?),
+            Query::IsProtected { stream } => {
+                Reply::IsProtected(self.data.protected_logs.contains(self.streams, stream))
+            }
+            Query::CountRecords { stream, times } => {
+                Reply::Counts(browse::written(self.streams, stream, times)?)
+            }
             Query::RevisionBefore { stream, time } => {
                 let stream = self.streams.find(stream)?;
                 let revision = stream.revision_before((*time, Revision(0)))?;
-                Reply::Revision(if stream.records.len() == 0 { Revision(0) } else { revision })
+                Reply::Revision(if stream.records.len() == 0 {
+                    Revision(0)
+                } else {
+                    revision
+                })
             }
             Query::Losses {} => {
-                let may_salvage = |stream: &StreamName| self.streams.rights(access, Right::Admin, stream).is_ok();
-                Reply::Losses(self.streams.losses().filter(|loss| may_read(&loss.stream).is_ok() || may_salvage(&loss.stream)).collect())
+                let may_salvage =
+                    |stream: &StreamName| self.streams.rights(access, Right::Admin, stream).is_ok();
+                Reply::Losses(
+                    self.streams
+                        .losses()
+                        .filter(|loss| may_read(&loss.stream).is_ok() || may_salvage(&loss.stream))
+                        .collect(),
+                )
             }
             Query::SavedAnswer { request } => {
                 request.check_answer_access(access)?;
                 Reply::SavedAnswer(self.data.receipts.answer_to(request))
             }
-            Query::OwnEvent { subject } => Reply::OwnEvent(host_events::own_event(self.streams, subject, access)?),
-            Query::OwnSessions {} => Reply::OwnSessions(self.data.sessions.of_host(access)),
-            Query::QueueCredentials {} => Reply::to::<QueueCredentials>(&self.data.queues.credentials()),
-            Query::Queues {} => Reply::Queues(self.data.queues.reports()),
-            Query::Streams {} => Reply::Streams(self.streams.statuses().filter(|status| may_read(&status.name).is_ok()).collect()),
-            Query::Consumers { stream } => Reply::Consumers(self.streams.find(stream)?.consumer_statuses()),
-            Query::FailedRecords { stream, consumer } => {
-                Reply::FailedRecords(self.streams.find(stream)?.consumer(consumer)?.failed().cloned().collect())
+            Query::OwnEvent { subject } => {
+                Reply::OwnEvent(host_events::own_event(self.streams, subject, access)?)
             }
+            Query::OwnSessions {} => Reply::OwnSessions(self.data.sessions.of_host(access)),
+            Query::QueueCredentials {} => {
+                Reply::to::<QueueCredentials>(&self.data.queues.credentials())
+            }
+            Query::Queues {} => Reply::Queues(self.data.queues.reports()),
+            Query::Streams {} => Reply::Streams(
+                self.streams
+                    .statuses()
+                    .filter(|status| may_read(&status.name).is_ok())
+                    .collect(),
+            ),
+            Query::Consumers { stream } => {
+                Reply::Consumers(self.streams.find(stream)?.consumer_statuses())
+            }
+            Query::FailedRecords { stream, consumer } => Reply::FailedRecords(
+                self.streams
+                    .find(stream)?
+                    .consumer(consumer)?
+                    .failed()
+                    .cloned()
+                    .collect(),
+            ),
             Query::ConsumerSecret { stream, consumer } => {
                 problem_hooks::check_consumer(stream, consumer, access).map_err(Refusal::from)?;
-                Reply::ReaderSecret(self.streams.find(stream)?.consumer(consumer)?.secret().cloned())
+                Reply::ReaderSecret(
+                    self.streams
+                        .find(stream)?
+                        .consumer(consumer)?
+                        .secret()
+                        .cloned(),
+                )
             }
         };
         if let (Some((stream, _)), Reply::Page(Page { records, .. })) = (&needed, &answer) {
-            audit::log_read(self.streams, stream, records.iter().map(|record| record.subject.as_str()), access);
+            audit::log_read(
+                self.streams,
+                stream,
+                records.iter().map(|record| record.subject.as_str()),
+                access,
+            );
         }
         Ok(Some(answer))
     }
 
     /// See [`Query::StartPage`]. The inner query checks the rights.
     fn start_page(&self, query: &[u8], max: u64) -> Result<PageStart, Fault> {
-        let Some(mut query @ (Query::Newest { .. } | Query::Records { .. })) = wire::decode_query(query) else {
+        let Some(mut query @ (Query::Newest { .. } | Query::Records { .. })) =
+            wire::decode_query(query)
+        else {
             return Err(Refusal::Empty.into());
         };
         let max = max.clamp(Piece::MIN_BYTES, Piece::MAX_BYTES);
-        let reader = Reader { page_bytes: max, ..*self };
-        let mut reply = reader.answer_at(&mut query, false, None)?.expect("a query that may not wait has an answer");
+        let reader = Reader {
+            page_bytes: max,
+            ..*self
+        };
+        let mut reply = reader
+            .answer_at(&mut query, false, None)?
+            .expect("a query that may not wait has an answer");
         let mut missing = 0;
         if let Reply::Page(page) = &mut reply {
             let excess = page.bytes().saturating_sub(max);
@@ -375,18 +601,45 @@ impl<'a> Reader<'a> {
                 body.truncate(body.len() - missing as usize);
             }
         }
-        Ok(PageStart { answer: wire::encode_answer(&query, Ok(reply)).into(), missing })
+        Ok(PageStart {
+            answer: wire::encode_answer(&query, Ok(reply)).into(),
+            missing,
+        })
     }
 
     /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship. The copy aboard then fetches them in
     /// pieces, and any other reader asks again.
     pub(crate) fn deferral_of(&self, query: &Query, reply: &Reply) -> Option<Reply> {
-        let (Query::Records { stream, filter, from, limit, wait: true }, Reply::Page(page)) = (query, reply) else { return None };
-        if page.bytes() <= Piece::DEFAULT_BYTES || !self.streams.get(stream)?.config.is_table || !self.access.takes_pieces() {
+        let (
+            Query::Records {
+                stream,
+                filter,
+                from,
+                limit,
+                wait: true,
+            },
+            Reply::Page(page),
+        ) = (query, reply)
+        else {
+            return None;
+        };
+        if page.bytes() <= Piece::DEFAULT_BYTES
+            || !self.streams.get(stream)?.config.is_table
+            || !self.access.takes_pieces()
+        {
             return None;
         }
-        let rest = Query::Records { stream: stream.clone(), filter: filter.clone(), from: *from, limit: *limit, wait: false };
-        Some(Reply::Continue { query: Box::new(rest), through: None })
+        let rest = Query::Records {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            from: *from,
+            limit: *limit,
+            wait: false,
+        };
+        Some(Reply::Continue {
+            query: Box::new(rest),
+            through: None,
+        })
     }
 
     fn newest(
@@ -397,22 +650,55 @@ impl<'a> Reader<'a> {
         mut found: Records<'_>,
         at: Option<Revision>,
     ) -> Result<Search<Subject>, ReadError> {
-        let (separator, through) = (stream.config.separator(), at.unwrap_or(self.streams.revision()));
-        let answer = |records, has_more| Ok(Search::Ended(Reply::Page(Page { records, through, has_gap: false, has_more })));
-        if at.is_some_and(|at| at > self.streams.revision() || self.streams.revisions.is_undone(at) || !stream.history.reaches(at)) {
-            return Ok(Search::Ended(Reply::Page(Page { records: Vec::new(), through, has_gap: true, has_more: false })));
+        let (separator, through) = (
+            stream.config.separator(),
+            at.unwrap_or(self.streams.revision()),
+        );
+        let answer = |records, has_more| {
+            Ok(Search::Ended(Reply::Page(Page {
+                records,
+                through,
+                has_gap: false,
+                has_more,
+            })))
+        };
+        if at.is_some_and(|at| {
+            at > self.streams.revision()
+                || self.streams.revisions.is_undone(at)
+                || !stream.history.reaches(at)
+        }) {
+            return Ok(Search::Ended(Reply::Page(Page {
+                records: Vec::new(),
+                through,
+                has_gap: true,
+                has_more: false,
+            })));
         }
-        if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
-            let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load_for_reader(record)).transpose()?;
+        if at.is_none()
+            && prefix.is_empty()
+            && after.is_none()
+            && filter.prefix(separator) == filter.as_str()
+        {
+            let record = stream
+                .stored(&Subject::prefix(filter.as_str()))?
+                .map(|record| stream.load_for_reader(record))
+                .transpose()?;
             return answer(record.into_iter().collect(), false);
         }
-        let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
+        let prefix = if prefix.is_empty() {
+            filter.prefix(separator)
+        } else {
+            prefix
+        };
         let records: &mut dyn Iterator<Item = _> = match at {
             Some(at) => &mut stream.newest_at(prefix, after, at)?,
             None => &mut stream.newest_after(prefix, after),
         };
         let read = |(_, revision)| {
-            Ok(stream.records.get(revision)?.filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion)))
+            Ok(stream
+                .records
+                .get(revision)?
+                .filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion)))
         };
         match found.search((stream, filter), records, |(subject, _)| subject, read)? {
             Some((last, _)) if found.records.is_empty() => Ok(Search::Paused(last)),
@@ -430,20 +716,36 @@ impl<'a> Reader<'a> {
         may_wait: bool,
     ) -> Result<Option<Search<Revision>>, ReadError> {
         let position = stream.start_of(*from);
-        let known_from = stream.keys.as_ref().map_or(Revision(0), |keys| keys.protected_since).max(stream.removed_through);
+        let known_from = stream
+            .keys
+            .as_ref()
+            .map_or(Revision(0), |keys| keys.protected_since)
+            .max(stream.removed_through);
         let is_removed = position > Revision(0) && position < known_from;
-        let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || self.streams.revisions.is_undone(position));
+        let has_gap = matches!(from, ReadStart::After(_))
+            && (is_removed || self.streams.revisions.is_undone(position));
         let separator = stream.config.separator();
-        let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator).filter(|_| stream.config.is_table) {
+        let records: &mut dyn Iterator<Item = _> = match filter
+            .only_subject(separator)
+            .filter(|_| stream.config.is_table)
+        {
             Some(key) => &mut stream.versions_after(&key, position),
             None => &mut stream.records.after(position),
         };
         let last = found
-            .search((stream, filter), records, |record| &record.head.subject, |record| Ok(Some(record)))?
+            .search(
+                (stream, filter),
+                records,
+                |record| &record.head.subject,
+                |record| Ok(Some(record)),
+            )?
             .map(|last| last.head.revision);
         // A reader can be ahead of this copy of the region.
         let through = last.unwrap_or(self.streams.revision().max(position));
-        let has_gap = has_gap || stream.gaps.overlaps(position.max(stream.removed_through).next()..=through);
+        let has_gap = has_gap
+            || stream
+                .gaps
+                .overlaps(position.max(stream.removed_through).next()..=through);
         if found.records.is_empty() && !has_gap {
             if let Some(last) = last {
                 return Ok(Some(Search::Paused(last)));
@@ -453,12 +755,21 @@ impl<'a> Reader<'a> {
                 return Ok(None);
             }
         }
-        Ok(Some(Search::Ended(Reply::Page(Page { records: found.records, through, has_gap, has_more: last.is_some() }))))
+        Ok(Some(Search::Ended(Reply::Page(Page {
+            records: found.records,
+            through,
+            has_gap,
+            has_more: last.is_some(),
+        }))))
     }
 }
 
 fn instance_filter(stream: &StreamName, filter: &SubjectFilter) -> Option<InstanceFilter> {
-    if stream.as_str() == REGISTRY { InstanceFilter::of(filter) } else { None }
+    if stream.as_str() == REGISTRY {
+        InstanceFilter::of(filter)
+    } else {
+        None
+    }
 }
 
 /// What must change before a query that waits can be answered.
@@ -466,16 +777,27 @@ pub(crate) fn topics_of(streams: &StreamMap, query: &Query) -> Vec<RegionTopic> 
     if let Query::FollowRun { id, .. } = query {
         return vec![RegionTopic::Run(*id)];
     }
-    let (Query::Records { stream: name, .. } | Query::ConsumerReady { stream: name, .. }) = query else {
+    let (Query::Records { stream: name, .. } | Query::ConsumerReady { stream: name, .. }) = query
+    else {
         return Vec::new();
     };
-    let Some(stream) = streams.get(name) else { return vec![RegionTopic::Stream(name.clone())] };
+    let Some(stream) = streams.get(name) else {
+        return vec![RegionTopic::Stream(name.clone())];
+    };
     let (filter, consumer) = match query {
-        Query::ConsumerReady { consumer, .. } => (stream.consumers.get(consumer).map(Consumer::filter), Some(consumer)),
+        Query::ConsumerReady { consumer, .. } => (
+            stream.consumers.get(consumer).map(Consumer::filter),
+            Some(consumer),
+        ),
         Query::Records { filter, .. } => (Some(filter), None),
         _ => (None, None),
     };
-    let records = filter.into_iter().flat_map(|filter| RegionTopic::of_filter(name, stream.config, filter));
+    let records = filter
+        .into_iter()
+        .flat_map(|filter| RegionTopic::of_filter(name, stream.config, filter));
     let consumer = consumer.map(|consumer| RegionTopic::Consumer(name.clone(), consumer.clone()));
-    records.chain(consumer).chain([RegionTopic::Stream(name.clone())]).collect()
+    records
+        .chain(consumer)
+        .chain([RegionTopic::Stream(name.clone())])
+        .collect()
 }

@@ -23,7 +23,11 @@ fn folder_of(host: &NodeName) -> String {
 }
 
 fn require_log(streams: &StreamMap, name: &StreamName) -> Result<(), Refusal> {
-    if streams.find(name)?.config.is_table { Err(not_a_log(name)) } else { Ok(()) }
+    if streams.find(name)?.config.is_table {
+        Err(not_a_log(name))
+    } else {
+        Ok(())
+    }
 }
 
 fn not_a_log(stream: &StreamName) -> Refusal {
@@ -43,12 +47,20 @@ impl QueuedBatch {
         write.check_limits()?;
         check_stream_access(&StreamMap::default(), &write, access)?;
         if !access.may_act_as(&self.author, self.stream.as_str()) {
-            return Err(Prohibition::OtherAuthor { author: self.author.to_string() }.into());
+            return Err(Prohibition::OtherAuthor {
+                author: self.author.to_string(),
+            }
+            .into());
         }
         for QueuedEvent { subject, body, .. } in &self.events {
-            subject.check('.').map_err(|reason| Refusal::subject(subject, reason))?;
+            subject
+                .check('.')
+                .map_err(|reason| Refusal::subject(subject, reason))?;
             if body.len() > MAX_BODY_BYTES {
-                return Err(Refusal::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 });
+                return Err(Refusal::BodyTooLarge {
+                    bytes: body.len() as u64,
+                    limit: MAX_BODY_BYTES as u64,
+                });
             }
         }
         Ok(())
@@ -57,34 +69,65 @@ impl QueuedBatch {
     /// The plain write that needs the same rights and room.
     pub(crate) fn to_write(&self) -> Operation {
         let records = self.events.iter().map(QueuedEvent::to_record).collect();
-        Operation::Write { stream: self.stream.clone(), records, author: (*self.author).into(), batch: None }
+        Operation::Write {
+            stream: self.stream.clone(),
+            records,
+            author: (*self.author).into(),
+            batch: None,
+        }
     }
 }
 
 /// Writes the events that the region does not have yet. Returns how many consecutive events it has from the first one on.
-pub(crate) fn apply(data: &mut RegionData, batch: QueuedBatch, now: Timestamp) -> Result<u32, Fault> {
-    let QueuedBatch { host, stream, author, first, needs_previous, events } = batch;
+pub(crate) fn apply(
+    data: &mut RegionData,
+    batch: QueuedBatch,
+    now: Timestamp,
+) -> Result<u32, Fault> {
+    let QueuedBatch {
+        host,
+        stream,
+        author,
+        first,
+        needs_previous,
+        events,
+    } = batch;
     let has = |id| data.queues.written_from(&host, id) > 0;
     if needs_previous && !has(first.wrapping_sub(1)) {
         return Ok(0);
     }
     let ids = first..first.saturating_add(events.len() as u128);
-    let new: Vec<QueuedEvent> = ids.clone().zip(events).filter(|(id, _)| !has(*id)).map(|(_, event)| event).collect();
+    let new: Vec<QueuedEvent> = ids
+        .clone()
+        .zip(events)
+        .filter(|(id, _)| !has(*id))
+        .map(|(_, event)| event)
+        .collect();
     if !new.is_empty() {
         require_log(&data.streams, &stream)?;
         let mut last = data.streams.revision();
-        data.streams.change(&stream, |stream| stream.write_queued(new, &author, &mut last, now))?;
+        data.streams.change(&stream, |stream| {
+            stream.write_queued(new, &author, &mut last, now)
+        })?;
         data.finish_writes(&stream, last)?;
         data.queues.add_written(&host, ids, now);
-        data.streams.note_effect(&(&host, first, data.queues.written_from(&host, first)));
+        data.streams
+            .note_effect(&(&host, first, data.queues.written_from(&host, first)));
         parcels::remove(&mut data.streams, &folder_of(&host), now)?;
     }
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
 }
 
 /// Keeps a piece of the only event of a batch. The last piece writes the event. Returns how many of its bytes the region has.
-pub(crate) fn apply_piece(data: &mut RegionData, mut batch: QueuedBatch, piece: Piece, now: Timestamp) -> Result<u64, Fault> {
-    let [event] = &mut batch.events[..] else { return Err(Refusal::Empty.into()) };
+pub(crate) fn apply_piece(
+    data: &mut RegionData,
+    mut batch: QueuedBatch,
+    piece: Piece,
+    now: Timestamp,
+) -> Result<u64, Fault> {
+    let [event] = &mut batch.events[..] else {
+        return Err(Refusal::Empty.into());
+    };
     if data.queues.written_from(&batch.host, batch.first) > 0 {
         return Ok(piece.size);
     }

@@ -35,8 +35,16 @@ pub(crate) struct Room<'a> {
 
 impl<'a> Room<'a> {
     pub(crate) fn new(streams: &'a Streams, jobs: Option<&'a FileJobs>, configured: u64) -> Self {
-        let disk = if streams.rules() >= Rules::Versions { jobs } else { None };
-        Room { streams, disk, configured }
+        let disk = if streams.rules() >= Rules::Versions {
+            jobs
+        } else {
+            None
+        };
+        Room {
+            streams,
+            disk,
+            configured,
+        }
     }
 
     /// The size in bytes at which the large streams stop.
@@ -44,7 +52,9 @@ impl<'a> Room<'a> {
         if self.configured < u64::MAX {
             return self.configured;
         }
-        let on_disk = self.disk.map_or(0, |disk| self.streams.bytes().saturating_add_signed(disk.room()));
+        let on_disk = self.disk.map_or(0, |disk| {
+            self.streams.bytes().saturating_add_signed(disk.room())
+        });
         on_disk.max(MEMORY_LIMIT)
     }
 
@@ -60,7 +70,9 @@ impl<'a> Room<'a> {
     /// The size up to which a stream may grow. `None`: the region is not full.
     fn share_of_reserve(&self, max_bytes: u64) -> Option<u64> {
         // The first comparison does not look at the streams.
-        let excess = (self.streams.bytes() >= max_bytes).then(|| self.used_bytes(max_bytes))?.checked_sub(max_bytes)?;
+        let excess = (self.streams.bytes() >= max_bytes)
+            .then(|| self.used_bytes(max_bytes))?
+            .checked_sub(max_bytes)?;
         Some((max_bytes.min(MEMORY_LIMIT) / 2).saturating_sub(excess))
     }
 
@@ -68,8 +80,14 @@ impl<'a> Room<'a> {
     pub(crate) fn check(&self, stream: Option<&StreamName>) -> Result<(), GroupOutcome> {
         let limit = self.limit();
         let stream = stream.and_then(|name| self.streams.get(name));
-        if self.share_of_reserve(limit).is_some_and(|share| stream.map_or(0, Stream::live_bytes) >= share) {
-            return Err(GroupOutcome::Full { bytes: self.streams.bytes(), limit });
+        if self
+            .share_of_reserve(limit)
+            .is_some_and(|share| stream.map_or(0, Stream::live_bytes) >= share)
+        {
+            return Err(GroupOutcome::Full {
+                bytes: self.streams.bytes(),
+                limit,
+            });
         }
         if stream.is_some_and(|stream| self.exceeds_disk(stream)) {
             return Err(GroupOutcome::NoDiskSpace);
@@ -82,43 +100,86 @@ impl<'a> Room<'a> {
         let Some(disk) = self.disk else { return false };
         // Its records also take room in the Raft log, so they count twice.
         let exceeds = |left: u64| left < DISK_RESERVE && stream.live_bytes() > left / 2;
-        let others_count = disk.room_of_others != i64::MIN && stream.live_bytes() > SMALL_STREAM_BYTES;
-        exceeds(disk.files.room_with_reserve()) || (others_count && exceeds(DISK_RESERVE.saturating_add_signed(disk.room_of_others)))
+        let others_count =
+            disk.room_of_others != i64::MIN && stream.live_bytes() > SMALL_STREAM_BYTES;
+        exceeds(disk.files.room_with_reserve())
+            || (others_count && exceeds(DISK_RESERVE.saturating_add_signed(disk.room_of_others)))
     }
 
     /// Names the disks that limit the region, for a problem.
     fn limiting_disks(&self) -> String {
-        let names: Vec<&str> = self.disk.iter().flat_map(|disk| &disk.limiting_voters).map(|name| name.as_str()).collect();
-        let hosts = if names.is_empty() { "this host".to_owned() } else { names.join(" and of ") };
+        let names: Vec<&str> = self
+            .disk
+            .iter()
+            .flat_map(|disk| &disk.limiting_voters)
+            .map(|name| name.as_str())
+            .collect();
+        let hosts = if names.is_empty() {
+            "this host".to_owned()
+        } else {
+            names.join(" and of ")
+        };
         format!("the disk with the data folder of {hosts}")
     }
 
     /// The first few streams that a rule stops, for a problem.
     fn names_of(&self, is_stopped: impl Fn(&Stream) -> bool) -> Option<String> {
-        let names = self.streams.iter().filter(|(_, stream)| is_stopped(stream)).map(|(name, _)| name.as_str());
-        Some(names.take(MAX_REPORTED_STREAMS).collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
+        let names = self
+            .streams
+            .iter()
+            .filter(|(_, stream)| is_stopped(stream))
+            .map(|(name, _)| name.as_str());
+        Some(
+            names
+                .take(MAX_REPORTED_STREAMS)
+                .collect::<Vec<_>>()
+                .join(", "),
+        )
+        .filter(|names| !names.is_empty())
     }
 
     /// Refuses a record that the size limit of its log would remove at once, together with all others.
-    pub(crate) fn check_record_sizes(&self, stream: &StreamName, records: &[NewRecord]) -> Result<(), Refusal> {
-        let limit = self.streams.get(stream).filter(|found| !found.config.is_table).and_then(|found| found.config.max_bytes);
+    pub(crate) fn check_record_sizes(
+        &self,
+        stream: &StreamName,
+        records: &[NewRecord],
+    ) -> Result<(), Refusal> {
+        let limit = self
+            .streams
+            .get(stream)
+            .filter(|found| !found.config.is_table)
+            .and_then(|found| found.config.max_bytes);
         let Some(limit) = limit else { return Ok(()) };
-        let Some(record) = records.iter().find(|record| record_size(&record.subject, record.body.len()) > limit) else { return Ok(()) };
-        Err(Refusal::BodyTooLarge { bytes: record.body.len() as u64, limit: limit.saturating_sub(record_size(&record.subject, 0)) })
+        let Some(record) = records
+            .iter()
+            .find(|record| record_size(&record.subject, record.body.len()) > limit)
+        else {
+            return Ok(());
+        };
+        Err(Refusal::BodyTooLarge {
+            bytes: record.body.len() as u64,
+            limit: limit.saturating_sub(record_size(&record.subject, 0)),
+        })
     }
 
     /// The size of the history that must give way now. A little more goes, so that the next write does not need another command.
     pub(crate) fn excess_history(&self) -> Option<u64> {
         let max_bytes = self.limit();
-        let excess = self.streams.bytes().checked_sub(max_bytes)? + max_bytes.min(MEMORY_LIMIT) / 64;
-        Some(excess.min(self.history_bytes().saturating_sub(max_bytes / 8))).filter(|bytes| *bytes > 0)
+        let excess =
+            self.streams.bytes().checked_sub(max_bytes)? + max_bytes.min(MEMORY_LIMIT) / 64;
+        Some(excess.min(self.history_bytes().saturating_sub(max_bytes / 8)))
+            .filter(|bytes| *bytes > 0)
     }
 
     /// The problem of a region that is full, or almost full.
     pub(crate) fn problem(&self, name: &str) -> Option<String> {
         let mut problem = self.shortage(name)?;
         // No list of streams shows these bytes.
-        if self.streams.get(&parcels::TABLE).is_some_and(|pieces| pieces.bytes() > self.streams.bytes() / 10) {
+        if self
+            .streams
+            .get(&parcels::TABLE)
+            .is_some_and(|pieces| pieces.bytes() > self.streams.bytes() / 10)
+        {
             problem.push_str(". The files and the kept output of runs also take room, as .pieces");
         }
         Some(problem)
@@ -127,13 +188,21 @@ impl<'a> Room<'a> {
     fn shortage(&self, name: &str) -> Option<String> {
         let is_set = self.configured < u64::MAX;
         let max_bytes = self.limit();
-        let (limit, list) = (format!("{} MiB", max_bytes >> 20), format!("`hivemind stream list --region {name}`"));
+        let (limit, list) = (
+            format!("{} MiB", max_bytes >> 20),
+            format!("`hivemind stream list --region {name}`"),
+        );
         // The free space changes all the time, and the text of a problem must not.
         let disks = self.limiting_disks();
-        let (room, limit, first_advice) = match is_set || self.disk.is_none_or(|disk| disk.room() == i64::MIN) {
-            true => (format!("its {limit}"), format!("its limit of {limit}"), ""),
-            false => (format!("the room on {disks}"), format!("the end of the room on {disks}"), "free some space there, "),
-        };
+        let (room, limit, first_advice) =
+            match is_set || self.disk.is_none_or(|disk| disk.room() == i64::MIN) {
+                true => (format!("its {limit}"), format!("its limit of {limit}"), ""),
+                false => (
+                    format!("the room on {disks}"),
+                    format!("the end of the room on {disks}"),
+                    "free some space there, ",
+                ),
+            };
         let Some(share) = self.share_of_reserve(max_bytes) else {
             if let Some(names) = self.names_of(|stream| self.exceeds_disk(stream)) {
                 return Some(format!(
@@ -142,10 +211,17 @@ impl<'a> Room<'a> {
                 ));
             }
             let is_almost_full = self.streams.bytes() - self.history_bytes() >= max_bytes / 10 * 9;
-            return is_almost_full.then(|| format!("the region {name} has used more than 90 % of {room}; {list} shows for what"));
+            return is_almost_full.then(|| {
+                format!(
+                    "the region {name} has used more than 90 % of {room}; {list} shows for what"
+                )
+            });
         };
-        let stopped = self.names_of(|stream| stream.live_bytes() >= share || self.exceeds_disk(stream));
-        let stopped = stopped.map(|names| format!(", and accepts only deletions in its large streams: {names}")).unwrap_or_default();
+        let stopped =
+            self.names_of(|stream| stream.live_bytes() >= share || self.exceeds_disk(stream));
+        let stopped = stopped
+            .map(|names| format!(", and accepts only deletions in its large streams: {names}"))
+            .unwrap_or_default();
         Some(format!(
             "the region {name} has reached {limit}{stopped}; {first_advice}delete records, or lower the limits of its streams: {list} shows \
              their sizes"

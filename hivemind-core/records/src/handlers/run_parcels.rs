@@ -52,11 +52,18 @@ fn file_of(run: &Run) -> Option<&RunFile> {
 
 /// Whether an open run needs an upload.
 fn is_claimed(data: &RegionData, upload: u128) -> bool {
-    data.runs.open_runs().filter_map(file_of).any(|file| file.upload() == upload)
+    data.runs
+        .open_runs()
+        .filter_map(file_of)
+        .any(|file| file.upload() == upload)
 }
 
 /// Checks the room for all the rest of a file. So it fails with its first piece, and does not fill the region.
-pub(super) fn check_room(data: &RegionData, room: &Room<'_>, piece: &Piece) -> Result<(), FileRefusal> {
+pub(super) fn check_room(
+    data: &RegionData,
+    room: &Room<'_>,
+    piece: &Piece,
+) -> Result<(), FileRefusal> {
     let needed = data.streams.bytes() + piece.size.saturating_sub(piece.offset);
     if needed > room.limit() || room.check(Some(&parcels::TABLE)).is_err() {
         return Err(FileRefusal::NoRoom);
@@ -65,7 +72,12 @@ pub(super) fn check_room(data: &RegionData, room: &Room<'_>, piece: &Piece) -> R
 }
 
 /// Returns the length of the upload.
-pub(super) fn upload(data: &mut RegionData, upload: u128, piece: Piece, now: Timestamp) -> Result<u64, Fault> {
+pub(super) fn upload(
+    data: &mut RegionData,
+    upload: u128,
+    piece: Piece,
+    now: Timestamp,
+) -> Result<u64, Fault> {
     let name = file_parcel(upload);
     let before = parcels::length(&data.streams, &name)?;
     // A late piece must not shorten the lifetime of a run's file.
@@ -101,26 +113,54 @@ pub(super) fn check_file(data: &RegionData, command: &RunCommand) -> Result<(), 
 
 /// Keeps the file of a run that was sent.
 pub(super) fn claim_file(data: &mut RegionData, id: RunId, now: Timestamp) -> Result<(), Fault> {
-    let Some(file) = data.runs.run(id).filter(|run| !run.summary().has_ended()).and_then(file_of) else { return Ok(()) };
-    parcels::keep(&mut data.streams, &file_parcel(file.upload()), RUN_LIFETIME_MS, now)
+    let Some(file) = data
+        .runs
+        .run(id)
+        .filter(|run| !run.summary().has_ended())
+        .and_then(file_of)
+    else {
+        return Ok(());
+    };
+    parcels::keep(
+        &mut data.streams,
+        &file_parcel(file.upload()),
+        RUN_LIFETIME_MS,
+        now,
+    )
 }
 
 /// Removes the file of a run, if that has ended.
 pub(super) fn release_file(data: &mut RegionData, id: RunId, now: Timestamp) -> Result<(), Fault> {
     let ended = data.runs.run(id).filter(|run| run.summary().has_ended());
-    let Some(upload) = ended.and_then(file_of).map(RunFile::upload) else { return Ok(()) };
+    let Some(upload) = ended.and_then(file_of).map(RunFile::upload) else {
+        return Ok(());
+    };
     parcels::remove(&mut data.streams, &received_folder(id), now)?;
     discard(data, upload, now)
 }
 
 /// Returns at least one byte, unless `offset` is at the end of the file.
-pub(super) fn read_file(data: &RegionData, id: RunId, offset: u64, max: u64, access: &Access<'_>) -> Result<Bytes, Fault> {
+pub(super) fn read_file(
+    data: &RegionData,
+    id: RunId,
+    offset: u64,
+    max: u64,
+    access: &Access<'_>,
+) -> Result<Bytes, Fault> {
     let run = data.runs.run(id);
-    if !run.zip(access.host()).is_some_and(|(run, host)| run.is_open_for(host)) {
+    if !run
+        .zip(access.host())
+        .is_some_and(|(run, host)| run.is_open_for(host))
+    {
         access.check(Right::Write, RUNS_STREAM)?;
     }
     let file = file_of(run.ok_or(RunError::NoSuchRun(id))?).ok_or(FileRefusal::Gone)?;
-    let bytes = parcels::read(&data.streams, &file_parcel(file.upload()), offset.min(file.bytes()), max.max(1))?;
+    let bytes = parcels::read(
+        &data.streams,
+        &file_parcel(file.upload()),
+        offset.min(file.bytes()),
+        max.max(1),
+    )?;
     if bytes.is_empty() && offset < file.bytes() {
         return Err(FileRefusal::Gone.into());
     }
@@ -128,21 +168,50 @@ pub(super) fn read_file(data: &RegionData, id: RunId, offset: u64, max: u64, acc
 }
 
 /// Whether one of these hosts has not ended a run.
-pub(super) fn is_open(data: &RegionData, id: RunId, hosts: &[NodeName], access: &Access<'_>) -> Result<bool, Refusal> {
-    let Some(run) = data.runs.run(id) else { return Ok(false) };
-    if !access.host().is_some_and(|host| run.targets().contains_key(host)) {
+pub(super) fn is_open(
+    data: &RegionData,
+    id: RunId,
+    hosts: &[NodeName],
+    access: &Access<'_>,
+) -> Result<bool, Refusal> {
+    let Some(run) = data.runs.run(id) else {
+        return Ok(false);
+    };
+    if !access
+        .host()
+        .is_some_and(|host| run.targets().contains_key(host))
+    {
         access.check(Right::Read, RUNS_STREAM)?;
     }
     Ok(hosts.iter().any(|host| run.is_open_for(host)))
 }
 
-pub(super) fn set_received(data: &mut RegionData, id: RunId, host: &NodeName, bytes: u64, now: Timestamp) -> Result<(), Fault> {
+pub(super) fn set_received(
+    data: &mut RegionData,
+    id: RunId,
+    host: &NodeName,
+    bytes: u64,
+    now: Timestamp,
+) -> Result<(), Fault> {
     // Nothing would remove a report that arrives after the end.
-    let Some(file) = data.runs.run(id).filter(|run| run.is_open_for(host)).and_then(file_of) else { return Ok(()) };
+    let Some(file) = data
+        .runs
+        .run(id)
+        .filter(|run| run.is_open_for(host))
+        .and_then(file_of)
+    else {
+        return Ok(());
+    };
     let content = Bytes::from(codec::encode(&bytes.min(file.bytes())));
     let name = format!("{}/{host}", received_folder(id));
     parcels::remove(&mut data.streams, &name, now)?;
-    parcels::add(&mut data.streams, &name, Piece::of(&content, 0, Piece::MAX_BYTES), RUN_LIFETIME_MS, now)?;
+    parcels::add(
+        &mut data.streams,
+        &name,
+        Piece::of(&content, 0, Piece::MAX_BYTES),
+        RUN_LIFETIME_MS,
+        now,
+    )?;
     Ok(())
 }
 
@@ -150,8 +219,18 @@ pub(super) fn set_received(data: &mut RegionData, id: RunId, host: &NodeName, by
 pub(super) fn received(data: &RegionData, id: RunId) -> Result<Vec<(NodeName, u64)>, Fault> {
     let folder = received_folder(id);
     let mut received = Vec::new();
-    for (host, _) in data.runs.run(id).ok_or(RunError::NoSuchRun(id))?.open_targets() {
-        let content = parcels::read(&data.streams, &format!("{folder}/{host}"), 0, Piece::MIN_BYTES)?;
+    for (host, _) in data
+        .runs
+        .run(id)
+        .ok_or(RunError::NoSuchRun(id))?
+        .open_targets()
+    {
+        let content = parcels::read(
+            &data.streams,
+            &format!("{folder}/{host}"),
+            0,
+            Piece::MIN_BYTES,
+        )?;
         if let Ok(bytes) = codec::decode::<u64, 16>(&content) {
             received.push((host.clone(), bytes));
         }
@@ -160,12 +239,28 @@ pub(super) fn received(data: &RegionData, id: RunId) -> Result<Vec<(NodeName, u6
 }
 
 /// Returns the length of the parcel.
-pub(super) fn keep_output(data: &mut RegionData, id: RunId, host: &NodeName, piece: Piece, now: Timestamp) -> Result<u64, Fault> {
+pub(super) fn keep_output(
+    data: &mut RegionData,
+    id: RunId,
+    host: &NodeName,
+    piece: Piece,
+    now: Timestamp,
+) -> Result<u64, Fault> {
     // A host needs no grant for this, so only a run can give it room.
-    if !data.runs.run(id).is_some_and(|run| run.summary().spec().keeps_output && run.targets().contains_key(host)) {
+    if !data
+        .runs
+        .run(id)
+        .is_some_and(|run| run.summary().spec().keeps_output && run.targets().contains_key(host))
+    {
         return Err(RunError::NoSuchRun(id).into());
     }
-    parcels::add(&mut data.streams, &output_parcel(id, host), piece, OUTPUT_LIFETIME_MS, now)
+    parcels::add(
+        &mut data.streams,
+        &output_parcel(id, host),
+        piece,
+        OUTPUT_LIFETIME_MS,
+        now,
+    )
 }
 
 pub(super) fn remove_output(data: &mut RegionData, id: RunId, now: Timestamp) -> Result<(), Fault> {
@@ -173,7 +268,16 @@ pub(super) fn remove_output(data: &mut RegionData, id: RunId, now: Timestamp) ->
 }
 
 /// `None` until all pieces have arrived.
-pub(super) fn kept_output(data: &RegionData, id: RunId, host: &NodeName) -> Result<Option<OutputChunk>, Fault> {
-    let content = parcels::read(&data.streams, &output_parcel(id, host), 0, MAX_OUTPUT_PARCEL)?;
+pub(super) fn kept_output(
+    data: &RegionData,
+    id: RunId,
+    host: &NodeName,
+) -> Result<Option<OutputChunk>, Fault> {
+    let content = parcels::read(
+        &data.streams,
+        &output_parcel(id, host),
+        0,
+        MAX_OUTPUT_PARCEL,
+    )?;
     Ok(codec::decode::<OutputChunk, MAX_CHUNK_BYTES>(&content).ok())
 }

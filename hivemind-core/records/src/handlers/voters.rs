@@ -19,9 +19,7 @@ pub struct Question(pub(crate) Asked);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Asked {
     /// If the sender has found new damage, the receiver verifies its own files, because it may have the last copies.
-    Condition {
-        is_damage_new: bool,
-    },
+    Condition { is_damage_new: bool },
     Page {
         stream: StreamName,
         content: Content,
@@ -34,9 +32,18 @@ pub(crate) enum Asked {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Content {
     Records(RevisionSet),
-    Removals { first: Revision, last: Revision, count: u64 },
-    LastEnds { after: Revision, last: Revision },
-    Lifetimes { after: Revision },
+    Removals {
+        first: Revision,
+        last: Revision,
+        count: u64,
+    },
+    LastEnds {
+        after: Revision,
+        last: Revision,
+    },
+    Lifetimes {
+        after: Revision,
+    },
 }
 
 /// The answer to a [`Question`].
@@ -68,26 +75,42 @@ impl Answer {
 
     /// The size of its records in bytes.
     pub(crate) fn record_bytes(&self) -> u64 {
-        let Answered::Records(page) = &self.0 else { return 0 };
+        let Answered::Records(page) = &self.0 else {
+            return 0;
+        };
         page.records.iter().map(|(record, _)| record.size()).sum()
     }
 }
 
 /// Answers another voter. No rights apply.
-pub(crate) fn answer_voter(streams: &Streams, jobs: Option<&mut FileJobs>, question: &Question) -> Result<Answer, ReadError> {
+pub(crate) fn answer_voter(
+    streams: &Streams,
+    jobs: Option<&mut FileJobs>,
+    question: &Question,
+) -> Result<Answer, ReadError> {
     let (stream, content, max_bytes) = match &question.0 {
-        Asked::Page { stream, content, max_bytes } => (stream, content, *max_bytes),
+        Asked::Page {
+            stream,
+            content,
+            max_bytes,
+        } => (stream, content, *max_bytes),
         // Only a snapshot keeps still for long enough.
         Asked::Digest => return Ok(Answer::NOTHING),
         Asked::Condition { is_damage_new } => {
             if *is_damage_new && let Some(jobs) = jobs {
                 jobs.verifier.check_all();
             }
-            return Ok(Answer(Answered::Condition { is_whole: !streams.is_damaged() }));
+            return Ok(Answer(Answered::Condition {
+                is_whole: !streams.is_damaged(),
+            }));
         }
     };
-    let Some(stream) = streams.get(stream) else { return Ok(Answer::NOTHING) };
-    let sizes = jobs.as_ref().map_or(Sizes::DEFAULT, |jobs| jobs.files.sizes());
+    let Some(stream) = streams.get(stream) else {
+        return Ok(Answer::NOTHING);
+    };
+    let sizes = jobs
+        .as_ref()
+        .map_or(Sizes::DEFAULT, |jobs| jobs.files.sizes());
     let max_bytes = max_bytes.clamp(1, MAX_PAGE_BYTES.min(4 * sizes.memory_bytes));
     Ok(Answer(match *content {
         Content::Records(ref wanted) => {
@@ -95,8 +118,12 @@ pub(crate) fn answer_voter(streams: &Streams, jobs: Option<&mut FileJobs>, quest
             page.is_uncertain |= jobs.is_some_and(|jobs| jobs.awaits_disk(stream));
             Answered::Records(page)
         }
-        Content::Removals { first, last, count } => Answered::Removals(stream.removal_page(first, last, count, max_bytes)?),
-        Content::LastEnds { after, last } => Answered::Ends(stream.last_end_page(after, last, max_bytes)?),
+        Content::Removals { first, last, count } => {
+            Answered::Removals(stream.removal_page(first, last, count, max_bytes)?)
+        }
+        Content::LastEnds { after, last } => {
+            Answered::Ends(stream.last_end_page(after, last, max_bytes)?)
+        }
         Content::Lifetimes { after } => Answered::Ends(stream.lifetime_page(after, max_bytes)?),
     }))
 }

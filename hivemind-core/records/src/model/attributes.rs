@@ -20,7 +20,17 @@ pub struct SessionIdError;
 
 impl fmt::Display for SessionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().enumerate().try_for_each(|(at, byte)| write!(f, "{}{byte:02x}", if matches!(at, 4 | 6 | 8 | 10) { "-" } else { "" }))
+        self.0.iter().enumerate().try_for_each(|(at, byte)| {
+            write!(
+                f,
+                "{}{byte:02x}",
+                if matches!(at, 4 | 6 | 8 | 10) {
+                    "-"
+                } else {
+                    ""
+                }
+            )
+        })
     }
 }
 
@@ -28,8 +38,11 @@ impl FromStr for SessionId {
     type Err = SessionIdError;
 
     fn from_str(text: &str) -> Result<Self, SessionIdError> {
-        let id = u128::from_str_radix(&text.replace('-', ""), 16).map(|number| SessionId(number.to_be_bytes()));
-        id.ok().filter(|id| id.to_string().eq_ignore_ascii_case(text)).ok_or(SessionIdError)
+        let id = u128::from_str_radix(&text.replace('-', ""), 16)
+            .map(|number| SessionId(number.to_be_bytes()));
+        id.ok()
+            .filter(|id| id.to_string().eq_ignore_ascii_case(text))
+            .ok_or(SessionIdError)
     }
 }
 
@@ -49,7 +62,14 @@ pub struct Attributes {
 impl Attributes {
     /// The stored attributes of the record with this revision, with the real [`Attributes::created`].
     pub(crate) fn at(self, revision: Revision) -> Self {
-        Attributes { created: if self.created == Revision(0) { revision } else { self.created }, ..self }
+        Attributes {
+            created: if self.created == Revision(0) {
+                revision
+            } else {
+                self.created
+            },
+            ..self
+        }
     }
 }
 

@@ -27,7 +27,10 @@ pub struct KnownDate {
 impl KnownDate {
     /// A date that an operator has checked. It is evidence for all jumps.
     pub fn certain(date: Timestamp) -> Self {
-        KnownDate { date, steady_since: Timestamp(0) }
+        KnownDate {
+            date,
+            steady_since: Timestamp(0),
+        }
     }
 }
 
@@ -77,11 +80,15 @@ impl ClockJumps {
         for &jump in self.0.iter().rev() {
             let has_lead = lead_ms > MAX_DATE_ERROR_MS;
             // Each restart shortens the lead a little, because the log clock stops meanwhile. That needs no confirmation.
-            let is_within_lead = has_lead && jump.length_ms.saturating_sub(lead_ms) <= MAX_CLOCK_STEP_MS;
+            let is_within_lead =
+                has_lead && jump.length_ms.saturating_sub(lead_ms) <= MAX_CLOCK_STEP_MS;
             if is_within_lead || !jump.was_witnessed_by(known) {
                 remaining.push(jump);
             } else if has_lead {
-                remaining.push(Jump { length_ms: lead_ms, ..jump });
+                remaining.push(Jump {
+                    length_ms: lead_ms,
+                    ..jump
+                });
             }
             lead_ms = lead_ms.saturating_sub(jump.length_ms);
         }

@@ -25,18 +25,33 @@ impl StreamConfig {
     /// A table that keeps replaced records for one hour, but at most 32 MiB of them. So a watcher that was disconnected for a shorter time
     /// sees all changes.
     pub const fn table() -> Self {
-        StreamConfig { is_table: true, max_age_ms: Some(3_600_000), max_records: None, max_bytes: Some(32 << 20) }
+        StreamConfig {
+            is_table: true,
+            max_age_ms: Some(3_600_000),
+            max_records: None,
+            max_bytes: Some(32 << 20),
+        }
     }
 
     /// The settings with which the first event creates the stream [`EVENTS`](crate::EVENTS): 7 days and 64 MiB.
     pub const fn events() -> Self {
-        StreamConfig { is_table: false, max_age_ms: Some(7 * 24 * 3_600_000), max_records: None, max_bytes: Some(64 << 20) }
+        StreamConfig {
+            is_table: false,
+            max_age_ms: Some(7 * 24 * 3_600_000),
+            max_records: None,
+            max_bytes: Some(64 << 20),
+        }
     }
 
     /// A log that keeps records for this time. `None`: without a limit.
     pub fn log(max_age: Option<Duration>) -> Self {
         let max_age_ms = max_age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
-        StreamConfig { is_table: false, max_age_ms, max_records: None, max_bytes: None }
+        StreamConfig {
+            is_table: false,
+            max_age_ms,
+            max_records: None,
+            max_bytes: None,
+        }
     }
 
     /// The character between the tokens of a subject.
@@ -91,6 +106,12 @@ pub struct ConsumerConfig {
 impl Default for ConsumerConfig {
     /// All records, 30 s, 10 attempts, and 1,000 records.
     fn default() -> Self {
-        ConsumerConfig { filter: SubjectFilter::all(), ack_timeout_ms: 30_000, max_attempts: 10, max_pending: 1_000, secret: None }
+        ConsumerConfig {
+            filter: SubjectFilter::all(),
+            ack_timeout_ms: 30_000,
+            max_attempts: 10,
+            max_pending: 1_000,
+            secret: None,
+        }
     }
 }

@@ -39,7 +39,10 @@ impl EffectHash {
         for word in words {
             hash = hash.number(u64::from_le_bytes(*word));
         }
-        hash.number(rest.iter().fold(0, |word, byte| (word << 8) | u64::from(*byte)))
+        hash.number(
+            rest.iter()
+                .fold(0, |word, byte| (word << 8) | u64::from(*byte)),
+        )
     }
 
     /// Adds the encoding of a value. That allocates, so it is not for each record.

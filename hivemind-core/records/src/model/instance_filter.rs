@@ -37,13 +37,27 @@ impl InstanceFilter {
     pub fn of(filter: &SubjectFilter) -> Option<Self> {
         let text = filter.as_str().strip_prefix(Self::START)?;
         let (list, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
-        let labels = list.split_terminator(',').filter(|item| !item.starts_with(['@', '!']));
+        let labels = list
+            .split_terminator(',')
+            .filter(|item| !item.starts_with(['@', '!']));
         // The service `web-admin` can be the further endpoint `admin` of `web`.
-        let services = labels.flat_map(|label| label.match_indices('-').map(move |(end, _)| &label[..end]).chain([label]));
+        let services = labels.flat_map(|label| {
+            label
+                .match_indices('-')
+                .map(move |(end, _)| &label[..end])
+                .chain([label])
+        });
         Some(InstanceFilter {
             services: services.map(str::to_owned).collect(),
-            hosts: list.split(',').filter_map(|item| item.strip_prefix('@')).map(Vec::from).collect(),
-            ship: list.split(',').find_map(|item| item.strip_prefix('!')).map(str::to_owned),
+            hosts: list
+                .split(',')
+                .filter_map(|item| item.strip_prefix('@'))
+                .map(Vec::from)
+                .collect(),
+            ship: list
+                .split(',')
+                .find_map(|item| item.strip_prefix('!'))
+                .map(str::to_owned),
             other_parts: SubjectFilter::new(rest.trim_start()).ok(),
             candidates: SubjectFilter::new(&format!("{CANDIDATES}{rest}")).ok()?,
         })
@@ -56,7 +70,11 @@ impl InstanceFilter {
 
     /// Whether a key is selected. `None` if that depends on its value.
     pub(crate) fn selects_key(&self, record: &Record) -> Option<bool> {
-        if self.other_parts.as_ref().is_some_and(|parts| parts.matches(&record.subject, '/')) {
+        if self
+            .other_parts
+            .as_ref()
+            .is_some_and(|parts| parts.matches(&record.subject, '/'))
+        {
             return Some(true);
         }
         match service_of(record) {
@@ -74,26 +92,40 @@ impl InstanceFilter {
         if record.is_deletion || self.is_private_to_other_ship(&record.body) {
             return false;
         }
-        let mut words = record.body.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'-');
+        let mut words = record
+            .body
+            .split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'-');
         service_of(record).is_some_and(|service| self.has_service(service))
             || words.any(|word| self.hosts.contains(&word.to_ascii_lowercase()))
     }
 
     fn has_service(&self, service: &str) -> bool {
-        self.services.contains("*") || self.services.contains(service.to_ascii_lowercase().replace(['_', '.'], "-").trim_matches('-'))
+        self.services.contains("*")
+            || self.services.contains(
+                service
+                    .to_ascii_lowercase()
+                    .replace(['_', '.'], "-")
+                    .trim_matches('-'),
+            )
     }
 
     /// A node writes the field without spaces or escapes, so this needs no parser of JSON.
     fn is_private_to_other_ship(&self, body: &[u8]) -> bool {
         let Some(own) = &self.ship else { return false };
         let field = format!("\"{}\":\"", Self::PRIVATE_TO);
-        let value = str::from_utf8(body).ok().and_then(|text| text.split_once(&field)?.1.split('"').next());
+        let value = str::from_utf8(body)
+            .ok()
+            .and_then(|text| text.split_once(&field)?.1.split('"').next());
         value.is_some_and(|ship| ship != own)
     }
 }
 
 /// `None` if the record is not an instance.
 fn service_of(record: &Record) -> Option<&str> {
-    let (service, instance) = record.subject.as_str().strip_prefix("srv/")?.split_once('/')?;
+    let (service, instance) = record
+        .subject
+        .as_str()
+        .strip_prefix("srv/")?
+        .split_once('/')?;
     (instance != "leader" && !instance.contains('/')).then_some(service)
 }

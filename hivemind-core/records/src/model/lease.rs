@@ -28,7 +28,11 @@ pub struct HeldLease {
 impl HeldLease {
     /// A new lease. The holder sent the request for it at `asked_at`.
     pub const fn new(token: Revision, lifetime: Duration, asked_at: Time) -> Self {
-        HeldLease { token, lifetime, asked_at }
+        HeldLease {
+            token,
+            lifetime,
+            asked_at,
+        }
     }
 
     /// The revision of the record. It is a fencing token: each later holder has a higher one.
@@ -53,7 +57,10 @@ impl HeldLease {
 
     /// When the work must have ended. Afterwards, another client may have the lease.
     pub fn valid_until(&self) -> Time {
-        self.asked_at + self.lifetime.saturating_sub(self.lifetime / CLOCK_ERROR + ROUNDING)
+        self.asked_at
+            + self
+                .lifetime
+                .saturating_sub(self.lifetime / CLOCK_ERROR + ROUNDING)
     }
 }
 
@@ -66,10 +73,18 @@ mod tests {
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         let mut lease = HeldLease::new(Revision(17), Duration::from_secs(15), at(100));
         assert_eq!(lease.renew_at(), at(105));
-        assert!(lease.renew_at() < lease.stop_at() && lease.stop_at() < lease.valid_until() && lease.valid_until() < at(115));
+        assert!(
+            lease.renew_at() < lease.stop_at()
+                && lease.stop_at() < lease.valid_until()
+                && lease.valid_until() < at(115)
+        );
         lease.renewed(at(105));
         assert_eq!(lease.renew_at(), at(110));
         lease.renewed(at(100));
-        assert_eq!(lease.renew_at(), at(110), "responses can arrive in another order");
+        assert_eq!(
+            lease.renew_at(),
+            at(110),
+            "responses can arrive in another order"
+        );
     }
 }

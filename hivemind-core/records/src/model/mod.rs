@@ -24,8 +24,8 @@ pub use lease::HeldLease;
 pub use limits::{DEFAULT_VERSIONS, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS};
 pub(crate) use limits::{MAX_ANSWER_BYTES, MAX_COMMAND_BYTES};
 pub use names::{
-    ALL_KEYS, DEFAULT_TABLE, EVENTS, EXCEPTION, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE, StreamName, StreamNameError, Subject,
-    SubjectError, SubjectFilter, mark_of, marked_path,
+    ALL_KEYS, DEFAULT_TABLE, EVENTS, EXCEPTION, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE,
+    StreamName, StreamNameError, Subject, SubjectError, SubjectFilter, mark_of, marked_path,
 };
 pub(crate) use names::{PIECES_TABLE, SHORT_BYTES, STORED_ALL_KEYS, path_from_stored};
 pub use piece::{Piece, PieceSize, reads_in_pieces};

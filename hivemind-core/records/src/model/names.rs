@@ -40,12 +40,23 @@ pub fn marked_path(key: &str) -> Option<&str> {
 
 /// The key that protects a path.
 pub fn mark_of(path: &str) -> String {
-    format!("{PROTECTED}{}", if path == ALL_KEYS { STORED_ALL_KEYS } else { path })
+    format!(
+        "{PROTECTED}{}",
+        if path == ALL_KEYS {
+            STORED_ALL_KEYS
+        } else {
+            path
+        }
+    )
 }
 
 /// What the end of a mark means.
 pub(crate) fn path_from_stored(stored: &str) -> &str {
-    if stored == STORED_ALL_KEYS { ALL_KEYS } else { stored }
+    if stored == STORED_ALL_KEYS {
+        ALL_KEYS
+    } else {
+        stored
+    }
 }
 
 /// The maximum size of a subject or filter without the feature `records-3`.
@@ -65,13 +76,18 @@ pub struct StreamName(SmolStr);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum StreamNameError {
     /// The name is empty or too long.
-    #[error("a name of a stream or consumer has 1 to {} characters, not {length}", StreamName::MAX_LEN)]
+    #[error(
+        "a name of a stream or consumer has 1 to {} characters, not {length}",
+        StreamName::MAX_LEN
+    )]
     Length {
         /// The length of the text in bytes.
         length: usize,
     },
     /// The name contains a character that is not allowed.
-    #[error("a name of a stream or consumer has only the characters a-z, 0-9, '-' and '_', not {found:?}")]
+    #[error(
+        "a name of a stream or consumer has only the characters a-z, 0-9, '-' and '_', not {found:?}"
+    )]
     Character {
         /// The first such character.
         found: char,
@@ -90,7 +106,10 @@ impl StreamName {
         if name.is_empty() || name.len() > Self::MAX_LEN {
             return Err(StreamNameError::Length { length: name.len() });
         }
-        match name.chars().find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_')) {
+        match name
+            .chars()
+            .find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
+        {
             Some(found) => Err(StreamNameError::Character { found }),
             None => Ok(StreamName(name.into())),
         }
@@ -107,7 +126,11 @@ impl StreamName {
     }
 
     fn decode(name: &str) -> Result<Self, StreamNameError> {
-        if [SESSIONS_TABLE, PIECES_TABLE].contains(&name) { Ok(StreamName(name.into())) } else { StreamName::new(name) }
+        if [SESSIONS_TABLE, PIECES_TABLE].contains(&name) {
+            Ok(StreamName(name.into()))
+        } else {
+            StreamName::new(name)
+        }
     }
 
     /// The name as text.
@@ -136,7 +159,9 @@ pub enum SubjectError {
         length: usize,
     },
     /// The text contains a space or control character.
-    #[error("a subject or key must not contain spaces or control characters, but this one has {found:?}")]
+    #[error(
+        "a subject or key must not contain spaces or control characters, but this one has {found:?}"
+    )]
     Character {
         /// The first such character.
         found: char,
@@ -148,7 +173,10 @@ pub enum SubjectError {
         separator: char,
     },
     /// There are too many tokens. No text within [`Subject::MAX_LEN`] has that many.
-    #[error("a subject or key has at most {} parts, not {tokens}", Subject::MAX_TOKENS)]
+    #[error(
+        "a subject or key has at most {} parts, not {tokens}",
+        Subject::MAX_TOKENS
+    )]
     TooManyTokens {
         /// Their number.
         tokens: usize,
@@ -170,14 +198,28 @@ pub enum SubjectError {
 /// count, and neither does the folder of the marks. So the stored form can be four times as long.
 fn written_length(text: &str) -> usize {
     let text = text.strip_prefix(PROTECTED).unwrap_or(text);
-    let symbols = text.chars().filter(|char| matches!(char, '␀'..='␠')).count();
-    let marks = text.split('/').filter(|part| matches!(*part, "∅" | "*∅" | ">∅")).count();
+    let symbols = text
+        .chars()
+        .filter(|char| matches!(char, '␀'..='␠'))
+        .count();
+    let marks = text
+        .split('/')
+        .filter(|part| matches!(*part, "∅" | "*∅" | ">∅"))
+        .count();
     text.len() - symbols * ('␠'.len_utf8() - 1) - marks * '∅'.len_utf8()
 }
 
 fn check_length(text: &str) -> Result<(), SubjectError> {
-    let length = if text.len() > Subject::MAX_LEN { written_length(text) } else { text.len() };
-    if (1..=Subject::MAX_LEN).contains(&length) { Ok(()) } else { Err(SubjectError::Length { length }) }
+    let length = if text.len() > Subject::MAX_LEN {
+        written_length(text)
+    } else {
+        text.len()
+    };
+    if (1..=Subject::MAX_LEN).contains(&length) {
+        Ok(())
+    } else {
+        Err(SubjectError::Length { length })
+    }
 }
 
 fn check_text(text: &str) -> Result<(), SubjectError> {
@@ -193,10 +235,17 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
 }
 
 fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
-    let text = text.strip_prefix(PROTECTED).filter(|_| separator == '/').unwrap_or(text);
+    let text = text
+        .strip_prefix(PROTECTED)
+        .filter(|_| separator == '/')
+        .unwrap_or(text);
     // Separators are ASCII.
     let mut tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
-    if tokens.any(<[u8]>::is_empty) { Err(SubjectError::EmptyToken { separator }) } else { Ok(()) }
+    if tokens.any(<[u8]>::is_empty) {
+        Err(SubjectError::EmptyToken { separator })
+    } else {
+        Ok(())
+    }
 }
 
 /// Cuts a text after the folder at [`MAX_TOPIC_DEPTH`].
@@ -204,7 +253,9 @@ fn topic_of(text: &str, separator: char) -> &str {
     if text.len() < MAX_TOPIC_DEPTH {
         return text;
     }
-    text.match_indices(separator).nth(MAX_TOPIC_DEPTH - 1).map_or(text, |(end, _)| &text[..=end])
+    text.match_indices(separator)
+        .nth(MAX_TOPIC_DEPTH - 1)
+        .map_or(text, |(end, _)| &text[..=end])
 }
 
 impl Subject {
@@ -237,12 +288,24 @@ impl Subject {
     }
 
     /// The [topics](SubjectFilter::topics) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
-    pub(crate) fn topics(&self, separator: char, known: Option<&Subject>) -> impl Iterator<Item = Subject> {
+    pub(crate) fn topics(
+        &self,
+        separator: char,
+        known: Option<&Subject>,
+    ) -> impl Iterator<Item = Subject> {
         let text = topic_of(self.as_str(), separator);
-        let first_new = known.map_or(0, |known| 1 + text.bytes().zip(known.0.bytes()).take_while(|(one, other)| one == other).count());
+        let first_new = known.map_or(0, |known| {
+            1 + text
+                .bytes()
+                .zip(known.0.bytes())
+                .take_while(|(one, other)| one == other)
+                .count()
+        });
         // Separators are ASCII.
-        let ends = (first_new..=text.len()).filter(move |end| *end == 0 || char::from(text.as_bytes()[end - 1]) == separator);
-        ends.map(|end| Subject::prefix(&text[..end])).chain([self.clone()])
+        let ends = (first_new..=text.len())
+            .filter(move |end| *end == 0 || char::from(text.as_bytes()[end - 1]) == separator);
+        ends.map(|end| Subject::prefix(&text[..end]))
+            .chain([self.clone()])
     }
 
     /// Checks the tokens.
@@ -251,8 +314,14 @@ impl Subject {
         if !self.0.bytes().any(|byte| matches!(byte, b'*' | b'>')) {
             return Ok(());
         }
-        match self.0.split(separator).find(|token| matches!(*token, "*" | ">")) {
-            Some(token) => Err(SubjectError::Wildcard { found: if token == "*" { '*' } else { '>' } }),
+        match self
+            .0
+            .split(separator)
+            .find(|token| matches!(*token, "*" | ">"))
+        {
+            Some(token) => Err(SubjectError::Wildcard {
+                found: if token == "*" { '*' } else { '>' },
+            }),
             None => Ok(()),
         }
     }
@@ -298,7 +367,12 @@ impl SubjectFilter {
         }
         self.0.split(' ').try_for_each(|filter| {
             check_tokens(filter, separator)?;
-            match filter.split(separator).rev().skip(1).any(|token| token == ">") {
+            match filter
+                .split(separator)
+                .rev()
+                .skip(1)
+                .any(|token| token == ">")
+            {
                 true => Err(SubjectError::NotLast),
                 false => Ok(()),
             }
@@ -307,18 +381,28 @@ impl SubjectFilter {
 
     /// Whether it is one filter without the characters of wildcards, as in most reads.
     fn is_plain(&self) -> bool {
-        !self.0.bytes().any(|byte| matches!(byte, b' ' | b'*' | b'>'))
+        !self
+            .0
+            .bytes()
+            .any(|byte| matches!(byte, b' ' | b'*' | b'>'))
     }
 
     /// The maximum number of records that one command or query compares with the filter. The search blocks the voter for some milliseconds.
     pub(crate) fn max_scanned(&self) -> usize {
         const MAX_COMPARISONS: usize = 50_000;
-        MAX_COMPARISONS / self.0.split(' ').count().max(self.0.len().div_ceil(SHORT_BYTES))
+        MAX_COMPARISONS
+            / self
+                .0
+                .split(' ')
+                .count()
+                .max(self.0.len().div_ceil(SHORT_BYTES))
     }
 
     /// Whether the filter selects a subject.
     pub fn matches(&self, subject: &Subject, separator: char) -> bool {
-        self.0.split(' ').any(|filter| selects(filter, &subject.0, separator))
+        self.0
+            .split(' ')
+            .any(|filter| selects(filter, &subject.0, separator))
     }
 
     /// The subject, if the filter selects exactly one.
@@ -328,12 +412,15 @@ impl SubjectFilter {
 
     /// The texts under which a reader waits for the selected subjects: one for each filter.
     pub(crate) fn topics(&self, separator: char) -> impl Iterator<Item = &str> {
-        self.prefixes(separator).map(move |prefix| topic_of(prefix, separator))
+        self.prefixes(separator)
+            .map(move |prefix| topic_of(prefix, separator))
     }
 
     /// The texts with which the selected subjects start: one for each filter.
     fn prefixes(&self, separator: char) -> impl Iterator<Item = &str> {
-        self.0.split(' ').map(move |filter| literal_prefix(filter, separator))
+        self.0
+            .split(' ')
+            .map(move |filter| literal_prefix(filter, separator))
     }
 
     /// The text with which all selected subjects start.
@@ -341,10 +428,17 @@ impl SubjectFilter {
         if self.is_plain() {
             return &self.0;
         }
-        let common =
-            |first: &'_ str, other: &str| first.char_indices().zip(other.chars()).find(|((_, a), b)| a != b).map(|((end, _), _)| end);
+        let common = |first: &'_ str, other: &str| {
+            first
+                .char_indices()
+                .zip(other.chars())
+                .find(|((_, a), b)| a != b)
+                .map(|((end, _), _)| end)
+        };
         self.prefixes(separator)
-            .reduce(|first, other| &first[..common(first, other).unwrap_or_else(|| first.len().min(other.len()))])
+            .reduce(|first, other| {
+                &first[..common(first, other).unwrap_or_else(|| first.len().min(other.len()))]
+            })
             .unwrap_or_default()
     }
 }
@@ -390,32 +484,72 @@ mod tests {
         filter.check('.').expect("a valid filter");
         let subject = Subject::new(subject).expect("a valid subject");
         let is_selected = filter.matches(&subject, '.');
-        assert!(!is_selected || subject.as_str().starts_with(filter.prefix('.')), "{filter} selects {subject}");
+        assert!(
+            !is_selected || subject.as_str().starts_with(filter.prefix('.')),
+            "{filter} selects {subject}"
+        );
         is_selected
     }
 
     #[test]
     fn wildcards_stand_for_one_or_all_remaining_tokens() {
-        assert!(selects("eu.>", "eu.created") && selects("eu.>", "eu.orders.created") && !selects("eu.>", "eu"));
+        assert!(
+            selects("eu.>", "eu.created")
+                && selects("eu.>", "eu.orders.created")
+                && !selects("eu.>", "eu")
+        );
         assert!(selects("*.created", "eu.created") && !selects("*.created", "eu.orders.created"));
-        assert!(selects(">", "eu") && selects("eu", "eu") && !selects("eu", "eu2") && !selects("eu.>", "eu2.created"));
+        assert!(
+            selects(">", "eu")
+                && selects("eu", "eu")
+                && !selects("eu", "eu2")
+                && !selects("eu.>", "eu2.created")
+        );
         assert!(selects("a.*.c.>", "a.b.c.d") && !selects("a.*.c", "a.b"));
-        assert!(selects("eu eu.*", "eu") && selects("eu eu.*", "eu.created") && !selects("eu eu.*", "eu.orders.created"));
+        assert!(
+            selects("eu eu.*", "eu")
+                && selects("eu eu.*", "eu.created")
+                && !selects("eu eu.*", "eu.orders.created")
+        );
         assert!(selects("eu.a us.a", "us.a") && selects("éa.b éc.*", "éc.d"));
     }
 
     #[test]
     fn invalid_subjects_and_filters_are_refused_with_the_reason() {
-        assert_eq!(Subject::new("").unwrap_err(), SubjectError::Length { length: 0 });
-        assert_eq!(Subject::new("a b").unwrap_err(), SubjectError::Character { found: ' ' });
-        assert_eq!(Subject::new("a\0").unwrap_err(), SubjectError::Character { found: '\0' });
+        assert_eq!(
+            Subject::new("").unwrap_err(),
+            SubjectError::Length { length: 0 }
+        );
+        assert_eq!(
+            Subject::new("a b").unwrap_err(),
+            SubjectError::Character { found: ' ' }
+        );
+        assert_eq!(
+            Subject::new("a\0").unwrap_err(),
+            SubjectError::Character { found: '\0' }
+        );
         let check = |text: &str| Subject::new(text).and_then(|subject| subject.check('/'));
-        assert_eq!(check("/a"), Err(SubjectError::EmptyToken { separator: '/' }));
-        assert_eq!(check("a//b"), Err(SubjectError::EmptyToken { separator: '/' }));
+        assert_eq!(
+            check("/a"),
+            Err(SubjectError::EmptyToken { separator: '/' })
+        );
+        assert_eq!(
+            check("a//b"),
+            Err(SubjectError::EmptyToken { separator: '/' })
+        );
         assert_eq!(check("a/*"), Err(SubjectError::Wildcard { found: '*' }));
         assert_eq!(check("web1.example.com/port"), Ok(()));
-        assert_eq!(SubjectFilter::new("a  b").unwrap_err(), SubjectError::Length { length: 0 });
-        assert_eq!(SubjectFilter::new(">.a").and_then(|filter| filter.check('.')), Err(SubjectError::NotLast));
-        assert_eq!(StreamName::new("Orders").unwrap_err(), StreamNameError::Character { found: 'O' });
+        assert_eq!(
+            SubjectFilter::new("a  b").unwrap_err(),
+            SubjectError::Length { length: 0 }
+        );
+        assert_eq!(
+            SubjectFilter::new(">.a").and_then(|filter| filter.check('.')),
+            Err(SubjectError::NotLast)
+        );
+        assert_eq!(
+            StreamName::new("Orders").unwrap_err(),
+            StreamNameError::Character { found: 'O' }
+        );
     }
 }

@@ -54,7 +54,11 @@ impl Piece {
         let size = whole.len() as u64;
         let offset = offset.min(size);
         let end = size.min(offset + max.min(Piece::MAX_BYTES));
-        Piece { size, offset, bytes: whole.slice(offset as usize..end as usize) }
+        Piece {
+            size,
+            offset,
+            bytes: whole.slice(offset as usize..end as usize),
+        }
     }
 
     /// The offset of the next piece.
@@ -66,7 +70,10 @@ impl Piece {
     pub fn is_valid(&self, max_size: u64) -> bool {
         let length = self.bytes.len() as u64;
         let may_be_short = length == 0 || self.end() == self.size;
-        self.size <= max_size && self.end() <= self.size && length <= Piece::MAX_BYTES && (length >= Piece::MIN_BYTES || may_be_short)
+        self.size <= max_size
+            && self.end() <= self.size
+            && length <= Piece::MAX_BYTES
+            && (length >= Piece::MIN_BYTES || may_be_short)
     }
 }
 
@@ -84,14 +91,23 @@ pub struct PieceSize {
 
 impl Default for PieceSize {
     fn default() -> Self {
-        PieceSize { bytes: Piece::DEFAULT_BYTES, round_trip: None, working_for: Duration::ZERO, has_failed: false }
+        PieceSize {
+            bytes: Piece::DEFAULT_BYTES,
+            round_trip: None,
+            working_for: Duration::ZERO,
+            has_failed: false,
+        }
     }
 }
 
 impl PieceSize {
     /// The maximum size of the next piece, or of all pieces that overlap.
     pub fn bytes(&self) -> u64 {
-        if self.has_failed { Piece::MIN_BYTES } else { self.bytes }
+        if self.has_failed {
+            Piece::MIN_BYTES
+        } else {
+            self.bytes
+        }
     }
 
     /// The time of the quickest confirmation.
@@ -118,8 +134,15 @@ impl PieceSize {
         let round_trip = self.round_trip.unwrap_or(MAX_ROUND_TRIP).min(took);
         self.round_trip = Some(round_trip);
         self.working_for += took / pieces;
-        let wanted = round_trip + if self.working_for < STEADY_AFTER { piece_time } else { STEADY_TIME };
-        let scaled = |bytes: u64, time: Duration| bytes * time.as_millis() as u64 / (took.as_millis() as u64).max(1);
+        let wanted = round_trip
+            + if self.working_for < STEADY_AFTER {
+                piece_time
+            } else {
+                STEADY_TIME
+            };
+        let scaled = |bytes: u64, time: Duration| {
+            bytes * time.as_millis() as u64 / (took.as_millis() as u64).max(1)
+        };
         let next = if took > wanted {
             scaled(self.bytes, wanted).max(self.bytes / MAX_FACTOR)
         } else {
@@ -127,7 +150,8 @@ impl PieceSize {
             let kept = self.bytes.min(Piece::DEFAULT_BYTES).max(self.bytes / 2);
             scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(kept)
         };
-        let least = scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES * u64::from(pieces));
+        let least =
+            scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES * u64::from(pieces));
         self.bytes = next.clamp(least, Piece::MAX_BYTES);
     }
 
@@ -150,7 +174,10 @@ mod tests {
     /// The size after some pieces on a link with a round trip of 600 ms.
     fn settled(size: &mut PieceSize, pieces: usize, bytes_per_ms: u64) -> u64 {
         for _ in 0..pieces {
-            size.confirmed(size.bytes(), Duration::from_millis(600 + size.bytes() / bytes_per_ms));
+            size.confirmed(
+                size.bytes(),
+                Duration::from_millis(600 + size.bytes() / bytes_per_ms),
+            );
         }
         size.bytes()
     }
@@ -160,9 +187,18 @@ mod tests {
         let mut size = PieceSize::default();
         assert_eq!(settled(&mut size, 10, 10_000), Piece::MAX_BYTES);
         size.failed();
-        assert!((18_000..21_000).contains(&settled(&mut size, 10, 16)), "{size:?}");
-        assert!((46_000..50_000).contains(&settled(&mut size, 40, 16)), "{size:?}");
-        assert!((4_000..5_000).contains(&settled(&mut size, 10, 1)), "{size:?}");
+        assert!(
+            (18_000..21_000).contains(&settled(&mut size, 10, 16)),
+            "{size:?}"
+        );
+        assert!(
+            (46_000..50_000).contains(&settled(&mut size, 40, 16)),
+            "{size:?}"
+        );
+        assert!(
+            (4_000..5_000).contains(&settled(&mut size, 10, 1)),
+            "{size:?}"
+        );
     }
 
     #[test]

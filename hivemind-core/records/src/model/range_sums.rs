@@ -49,7 +49,10 @@ impl RangeSums {
     }
 
     fn widened(&self, shift: u8) -> RangeSums {
-        let mut wider = RangeSums { shift, sums: BTreeMap::new() };
+        let mut wider = RangeSums {
+            shift,
+            sums: BTreeMap::new(),
+        };
         for (number, sum) in &self.sums {
             wider.add_to_range(number >> shift.saturating_sub(self.shift), *sum);
         }
@@ -61,8 +64,13 @@ impl RangeSums {
         let shift = self.shift.max(other.shift).min(MAX_SHIFT);
         let own = self.widened(shift).sums;
         let other = other.widened(shift).sums;
-        let differing = own.keys().chain(other.keys()).filter(|number| own.get(number) != other.get(number));
+        let differing = own
+            .keys()
+            .chain(other.keys())
+            .filter(|number| own.get(number) != other.get(number));
         let low_bits = (1 << shift) - 1;
-        differing.map(|number| Revision(number << shift)..=Revision((number << shift) | low_bits)).collect()
+        differing
+            .map(|number| Revision(number << shift)..=Revision((number << shift) | low_bits))
+            .collect()
     }
 }

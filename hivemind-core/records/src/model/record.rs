@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::names::Subject;
 
 /// The number of a record in its region. Revisions only grow, so they also order records of different streams. 0 stands for no record.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Revision(pub u64);
 
 impl Revision {
@@ -19,7 +21,11 @@ impl Revision {
 
     /// Whether the revision of a subject's newest record is the expected one.
     pub fn matches(self, expected: Revision) -> bool {
-        if expected == Revision::ANY { self != Revision(0) } else { self == expected }
+        if expected == Revision::ANY {
+            self != Revision(0)
+        } else {
+            self == expected
+        }
     }
 
     pub(crate) const MAX: Revision = Revision(u64::MAX);
@@ -92,12 +98,21 @@ pub struct NewRecord {
 impl NewRecord {
     /// A record without conditions.
     pub fn new(subject: Subject, body: Bytes) -> Self {
-        NewRecord { subject, body, expected: None, lifetime_ms: None, is_deletion: false }
+        NewRecord {
+            subject,
+            body,
+            expected: None,
+            lifetime_ms: None,
+            is_deletion: false,
+        }
     }
 
     /// The deletion of a subject.
     pub fn deletion(subject: Subject) -> Self {
-        NewRecord { is_deletion: true, ..NewRecord::new(subject, Bytes::new()) }
+        NewRecord {
+            is_deletion: true,
+            ..NewRecord::new(subject, Bytes::new())
+        }
     }
 }
 

@@ -37,7 +37,10 @@ impl From<Steps> for RevisionSet {
 impl From<RevisionSet> for Steps {
     fn from(set: RevisionSet) -> Self {
         let mut before = 0;
-        set.ranges.into_iter().map(|(first, last)| (first - std::mem::replace(&mut before, last), last - first)).collect()
+        set.ranges
+            .into_iter()
+            .map(|(first, last)| (first - std::mem::replace(&mut before, last), last - first))
+            .collect()
     }
 }
 
@@ -58,16 +61,21 @@ impl RevisionSet {
 
     /// The ranges, in their order.
     pub fn ranges(&self) -> impl DoubleEndedIterator<Item = RangeInclusive<Revision>> {
-        self.ranges.iter().map(|(first, last)| Revision(*first)..=Revision(*last))
+        self.ranges
+            .iter()
+            .map(|(first, last)| Revision(*first)..=Revision(*last))
     }
 
     pub(crate) fn overlaps(&self, range: RangeInclusive<Revision>) -> bool {
-        self.first_from(*range.start()).is_some_and(|first| first <= *range.end())
+        self.first_from(*range.start())
+            .is_some_and(|first| first <= *range.end())
     }
 
     /// The first range that does not end before a revision.
     pub(crate) fn range_from(&self, revision: Revision) -> Option<RangeInclusive<Revision>> {
-        let (first, last) = self.ranges.get(self.ranges.partition_point(|(_, last)| *last < revision.0))?;
+        let (first, last) = self
+            .ranges
+            .get(self.ranges.partition_point(|(_, last)| *last < revision.0))?;
         Some(Revision(*first)..=Revision(*last))
     }
 
@@ -76,7 +84,10 @@ impl RevisionSet {
     }
 
     pub(crate) fn last_through(&self, revision: Revision) -> Option<Revision> {
-        let place = self.ranges.partition_point(|(first, _)| *first <= revision.0).checked_sub(1)?;
+        let place = self
+            .ranges
+            .partition_point(|(first, _)| *first <= revision.0)
+            .checked_sub(1)?;
         Some(revision.min(Revision(self.ranges[place].1)))
     }
 
@@ -86,9 +97,17 @@ impl RevisionSet {
             return;
         }
         let (Revision(first), Revision(last)) = range.into_inner();
-        let start = self.ranges.partition_point(|(_, end)| end.saturating_add(1) < first);
-        let end = self.ranges.partition_point(|(begin, _)| *begin <= last.saturating_add(1));
-        let joined = self.ranges[start..end].iter().fold((first, last), |all, one| (all.0.min(one.0), all.1.max(one.1)));
+        let start = self
+            .ranges
+            .partition_point(|(_, end)| end.saturating_add(1) < first);
+        let end = self
+            .ranges
+            .partition_point(|(begin, _)| *begin <= last.saturating_add(1));
+        let joined = self.ranges[start..end]
+            .iter()
+            .fold((first, last), |all, one| {
+                (all.0.min(one.0), all.1.max(one.1))
+            });
         self.ranges.splice(start..end, [joined]);
     }
 
@@ -104,10 +123,16 @@ impl RevisionSet {
             let mut rest = Some(first);
             let cuts = &other.ranges[other.ranges.partition_point(|(_, end)| *end < first)..];
             for &(cut_first, cut_last) in cuts.iter().take_while(|(begin, _)| *begin <= last) {
-                ranges.extend(rest.filter(|start| *start < cut_first).map(|start| (start, cut_first - 1)));
+                ranges.extend(
+                    rest.filter(|start| *start < cut_first)
+                        .map(|start| (start, cut_first - 1)),
+                );
                 rest = cut_last.checked_add(1);
             }
-            ranges.extend(rest.filter(|start| *start <= last).map(|start| (start, last)));
+            ranges.extend(
+                rest.filter(|start| *start <= last)
+                    .map(|start| (start, last)),
+            );
         }
         RevisionSet { ranges }
     }
@@ -118,7 +143,9 @@ impl RevisionSet {
     }
 
     pub(crate) fn within(&self, range: RangeInclusive<Revision>) -> RevisionSet {
-        self.ranges().map(|one| *one.start().max(range.start())..=*one.end().min(range.end())).collect()
+        self.ranges()
+            .map(|one| *one.start().max(range.start())..=*one.end().min(range.end()))
+            .collect()
     }
 
     pub(crate) fn is_subset(&self, other: &RevisionSet) -> bool {
@@ -138,7 +165,10 @@ impl FromIterator<RangeInclusive<Revision>> for RevisionSet {
 
 impl FromIterator<Revision> for RevisionSet {
     fn from_iter<I: IntoIterator<Item = Revision>>(revisions: I) -> Self {
-        revisions.into_iter().map(|revision| revision..=revision).collect()
+        revisions
+            .into_iter()
+            .map(|revision| revision..=revision)
+            .collect()
     }
 }
 
@@ -168,8 +198,18 @@ mod tests {
     use super::*;
 
     fn both(ranges: &[(u64, u64)]) -> (RevisionSet, BTreeSet<Revision>) {
-        let set = ranges.iter().map(|(first, length)| Revision(*first)..=Revision(first + length)).collect();
-        (set, ranges.iter().flat_map(|(first, length)| *first..=first + length).map(Revision).collect())
+        let set = ranges
+            .iter()
+            .map(|(first, length)| Revision(*first)..=Revision(first + length))
+            .collect();
+        (
+            set,
+            ranges
+                .iter()
+                .flat_map(|(first, length)| *first..=first + length)
+                .map(Revision)
+                .collect(),
+        )
     }
 
     proptest! {

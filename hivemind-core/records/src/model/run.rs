@@ -6,7 +6,9 @@ use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
-use hivemind_types::wire::run::{End, Progress, Rollout, RunId, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_types::wire::run::{
+    End, Progress, Rollout, RunId, RunSpec, SignedRun, TargetResult, TargetState,
+};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
@@ -102,12 +104,24 @@ impl Run {
         now: Timestamp,
     ) -> Self {
         let open: OrdSet<NodeName> = names.into_iter().collect();
-        let waiting = |(name, version): (&NodeName, u64)| (name.clone(), Target { state: TargetState::Waiting, since: now, version });
+        let waiting = |(name, version): (&NodeName, u64)| {
+            (
+                name.clone(),
+                Target {
+                    state: TargetState::Waiting,
+                    since: now,
+                    version,
+                },
+            )
+        };
         let targets = open.iter().zip(1..).map(waiting).collect();
         let (count, spec) = (open.len() as u64, &signed.request.spec);
         let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
         let rollout_ms = spec.rollout.as_ref().map_or(0, Rollout::total_ms);
-        let abandoned_at = Timestamp(now.0.saturating_add(spec.expires_ms + spec.timeout_ms + rollout_ms + REPORT_GRACE_MS));
+        let abandoned_at = Timestamp(
+            now.0
+                .saturating_add(spec.expires_ms + spec.timeout_ms + rollout_ms + REPORT_GRACE_MS),
+        );
         let bytes = spec.size() as u64 + (count + 2) * TARGET_BYTES;
         let (active, succeeded, failed, cancellation) = (0, 0, 0, None);
         let summary = RunSummary {
@@ -123,7 +137,14 @@ impl Run {
             failed,
             cancellation,
         };
-        Run { summary, targets, open, version: count, abandoned_at, bytes }
+        Run {
+            summary,
+            targets,
+            open,
+            version: count,
+            abandoned_at,
+            bytes,
+        }
     }
 
     /// Everything except the single targets.
@@ -143,7 +164,9 @@ impl Run {
 
     /// The targets that have not ended, in the order of their names.
     pub fn open_targets(&self) -> impl Iterator<Item = (&NodeName, &TargetState)> {
-        self.open.iter().filter_map(|name| Some((name, &self.targets.get(name)?.state)))
+        self.open
+            .iter()
+            .filter_map(|name| Some((name, &self.targets.get(name)?.state)))
     }
 
     /// Whether a host is a target, and has not ended.
@@ -180,7 +203,9 @@ impl Run {
         let current = &self.targets.get(host)?.state;
         let next = match progress {
             Progress::Reached(state) => state.clone(),
-            Progress::Declined(result) if *current == TargetState::Waiting => TargetState::Ended(result.clone()),
+            Progress::Declined(result) if *current == TargetState::Waiting => {
+                TargetState::Ended(result.clone())
+            }
             Progress::Declined(_) => return None,
         };
         (next.rank() > current.rank() && progress.is_within_limits()).then_some(next)
@@ -192,52 +217,117 @@ impl Run {
     }
 
     /// Moves a target forward. Adds the targets that end to `ended`.
-    pub(crate) fn advance(&mut self, host: &NodeName, state: TargetState, now: Timestamp, ended: &mut Vec<NodeName>) {
+    pub(crate) fn advance(
+        &mut self,
+        host: &NodeName,
+        state: TargetState,
+        now: Timestamp,
+        ended: &mut Vec<NodeName>,
+    ) {
         self.set_state(host, state, now, ended);
         let (limit, failed) = (self.summary.spec().stop_after, self.summary.failed);
-        if limit > 0 && failed >= limit && self.summary.cancellation.is_none() && !self.summary.has_ended() {
-            let reason = format!("the run stopped after {limit} failed {}", if limit == 1 { "host" } else { "hosts" });
-            self.cancel(Cancellation { reason, kills: false, is_forced: false }, now, ended);
+        if limit > 0
+            && failed >= limit
+            && self.summary.cancellation.is_none()
+            && !self.summary.has_ended()
+        {
+            let reason = format!(
+                "the run stopped after {limit} failed {}",
+                if limit == 1 { "host" } else { "hosts" }
+            );
+            self.cancel(
+                Cancellation {
+                    reason,
+                    kills: false,
+                    is_forced: false,
+                },
+                now,
+                ended,
+            );
         }
     }
 
-    fn set_state(&mut self, host: &NodeName, mut state: TargetState, now: Timestamp, ended: &mut Vec<NodeName>) {
-        let Some(target) = self.targets.get_mut(host) else { return };
+    fn set_state(
+        &mut self,
+        host: &NodeName,
+        mut state: TargetState,
+        now: Timestamp,
+        ended: &mut Vec<NodeName>,
+    ) {
+        let Some(target) = self.targets.get_mut(host) else {
+            return;
+        };
         let summary = &mut self.summary;
-        if let (TargetState::Ended(result), Some(cancellation)) = (&mut state, &summary.cancellation)
+        if let (TargetState::Ended(result), Some(cancellation)) =
+            (&mut state, &summary.cancellation)
             && result.end == End::Cancelled
         {
             result.reason.clone_from(&cancellation.reason);
         }
-        let is_active = |state: &TargetState| u32::from(matches!(state, TargetState::Taken { .. } | TargetState::Running));
+        let is_active = |state: &TargetState| {
+            u32::from(matches!(
+                state,
+                TargetState::Taken { .. } | TargetState::Running
+            ))
+        };
         summary.active = summary.active + is_active(&state) - is_active(&target.state);
         if let Some(result) = state.result() {
-            *(if result.end == End::Done(0) { &mut summary.succeeded } else { &mut summary.failed }) += 1;
+            *(if result.end == End::Done(0) {
+                &mut summary.succeeded
+            } else {
+                &mut summary.failed
+            }) += 1;
             self.open.remove(host);
             ended.push(host.clone());
         }
         self.version += 1;
-        *target = Target { state, since: now, version: self.version };
+        *target = Target {
+            state,
+            since: now,
+            version: self.version,
+        };
     }
 
     /// Ends the open targets that `is_selected` accepts.
-    fn end_all(&mut self, is_selected: impl Fn(&TargetState) -> bool, result: &TargetResult, now: Timestamp, ended: &mut Vec<NodeName>) {
-        let selected: Vec<NodeName> = self.open_targets().filter(|(_, state)| is_selected(state)).map(|(name, _)| name.clone()).collect();
+    fn end_all(
+        &mut self,
+        is_selected: impl Fn(&TargetState) -> bool,
+        result: &TargetResult,
+        now: Timestamp,
+        ended: &mut Vec<NodeName>,
+    ) {
+        let selected: Vec<NodeName> = self
+            .open_targets()
+            .filter(|(_, state)| is_selected(state))
+            .map(|(name, _)| name.clone())
+            .collect();
         for host in selected {
-            self.set_state(&host, TargetState::Ended(Box::new(result.clone())), now, ended);
+            self.set_state(
+                &host,
+                TargetState::Ended(Box::new(result.clone())),
+                now,
+                ended,
+            );
         }
     }
 
     /// Ends the waiting targets. The others end when they report it, because only they know whether their command has started.
-    pub(crate) fn cancel(&mut self, cancellation: Cancellation, now: Timestamp, ended: &mut Vec<NodeName>) {
-        if self
-            .summary
-            .cancellation
-            .as_ref()
-            .is_none_or(|known| (cancellation.kills, cancellation.is_forced) > (known.kills, known.is_forced))
-        {
+    pub(crate) fn cancel(
+        &mut self,
+        cancellation: Cancellation,
+        now: Timestamp,
+        ended: &mut Vec<NodeName>,
+    ) {
+        if self.summary.cancellation.as_ref().is_none_or(|known| {
+            (cancellation.kills, cancellation.is_forced) > (known.kills, known.is_forced)
+        }) {
             self.summary.cancellation = Some(cancellation);
-            self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Cancelled, ""), now, ended);
+            self.end_all(
+                |state| *state == TargetState::Waiting,
+                &TargetResult::new(End::Cancelled, ""),
+                now,
+                ended,
+            );
         }
     }
 
@@ -245,24 +335,40 @@ impl Run {
     pub(crate) fn stop_after_restore(&mut self) {
         if self.summary.cancellation.is_none() {
             let reason = "the cluster was restored from a backup".to_owned();
-            self.summary.cancellation = Some(Cancellation { reason, kills: false, is_forced: false });
+            self.summary.cancellation = Some(Cancellation {
+                reason,
+                kills: false,
+                is_forced: false,
+            });
         }
     }
 
     /// When [`Run::expire`] changes something next.
     pub(crate) fn next_due(&self) -> Timestamp {
         let has_waiting = self.open.len() > self.summary.active as usize;
-        if has_waiting { self.summary.expires.min(self.abandoned_at) } else { self.abandoned_at }
+        if has_waiting {
+            self.summary.expires.min(self.abandoned_at)
+        } else {
+            self.abandoned_at
+        }
     }
 
     pub(crate) fn expire(&mut self, now: Timestamp, ended: &mut Vec<NodeName>) {
         if self.summary.expires <= now {
-            self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Expired, ""), now, ended);
+            self.end_all(
+                |state| *state == TargetState::Waiting,
+                &TargetResult::new(End::Expired, ""),
+                now,
+                ended,
+            );
         }
         if self.abandoned_at <= now {
             self.end_all(
                 |_| true,
-                &TargetResult::new(End::Interrupted, "the host took the command, but never reported a result"),
+                &TargetResult::new(
+                    End::Interrupted,
+                    "the host took the command, but never reported a result",
+                ),
                 now,
                 ended,
             );

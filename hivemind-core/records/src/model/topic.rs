@@ -24,22 +24,37 @@ impl RegionTopic {
     pub(crate) fn key(&self) -> Option<u64> {
         match self {
             RegionTopic::Records(stream, _) if stream.as_str() == RUNS_STREAM => None,
-            RegionTopic::Stream(stream) | RegionTopic::Consumer(stream, _) | RegionTopic::Records(stream, _) => {
-                Some(EffectHash::new(0).bytes(stream.as_str().as_bytes()).finish())
-            }
+            RegionTopic::Stream(stream)
+            | RegionTopic::Consumer(stream, _)
+            | RegionTopic::Records(stream, _) => Some(
+                EffectHash::new(0)
+                    .bytes(stream.as_str().as_bytes())
+                    .finish(),
+            ),
             RegionTopic::Run(_) => None,
         }
     }
 
     /// The topics of new records. Those that a record shares with the one before it are not repeated.
-    pub(crate) fn of_records(stream: &StreamName, config: StreamConfig, subjects: &[Subject]) -> impl Iterator<Item = RegionTopic> {
+    pub(crate) fn of_records(
+        stream: &StreamName,
+        config: StreamConfig,
+        subjects: &[Subject],
+    ) -> impl Iterator<Item = RegionTopic> {
         let earlier = std::iter::once(None).chain(subjects.iter().map(Some));
-        let prefixes = subjects.iter().zip(earlier).flat_map(move |(subject, earlier)| subject.topics(config.separator(), earlier));
+        let prefixes = subjects
+            .iter()
+            .zip(earlier)
+            .flat_map(move |(subject, earlier)| subject.topics(config.separator(), earlier));
         prefixes.map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }
 
     /// The topics of the records that a filter selects.
-    pub(crate) fn of_filter(stream: &StreamName, config: StreamConfig, filter: &SubjectFilter) -> impl Iterator<Item = RegionTopic> {
+    pub(crate) fn of_filter(
+        stream: &StreamName,
+        config: StreamConfig,
+        filter: &SubjectFilter,
+    ) -> impl Iterator<Item = RegionTopic> {
         let prefixes = filter.topics(config.separator()).map(Subject::prefix);
         prefixes.map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }

@@ -25,8 +25,12 @@ impl Ages<'_> {
     /// The first stream that keeps records only because this date is not confirmed. It may read files.
     pub fn waiting_stream(self, date: Timestamp, now: Timestamp) -> Option<StreamName> {
         let streams = &self.0.data.streams;
-        let confirmed = streams.clock_jumps().confirmed(KnownDate::certain(date), now);
-        let (name, _) = streams.iter().find(|(_, stream)| stream.would_shrink_with(&confirmed, now))?;
+        let confirmed = streams
+            .clock_jumps()
+            .confirmed(KnownDate::certain(date), now);
+        let (name, _) = streams
+            .iter()
+            .find(|(_, stream)| stream.would_shrink_with(&confirmed, now))?;
         Some(name.clone())
     }
 }

@@ -36,8 +36,19 @@ pub struct Answering<'a, D> {
 }
 
 impl<D> Answering<'_, D> {
-    pub(super) fn access(&self, asker: Asker, credential: Option<&PresentedSecret>) -> Option<Access<'_>> {
-        self.rules.access(if let Asker::Node(id) = asker { id.node } else { self.node }, credential)
+    pub(super) fn access(
+        &self,
+        asker: Asker,
+        credential: Option<&PresentedSecret>,
+    ) -> Option<Access<'_>> {
+        self.rules.access(
+            if let Asker::Node(id) = asker {
+                id.node
+            } else {
+                self.node
+            },
+            credential,
+        )
     }
 }
 

@@ -20,7 +20,10 @@ pub fn request_file_check(region: &mut RegionState) {
 
 /// Whether a [requested](request_file_check) or regular check of files has not ended yet.
 pub fn is_checking_files(region: &RegionState) -> bool {
-    region.jobs.as_ref().is_some_and(|jobs| jobs.verifier.is_requested || jobs.verifier.is_running())
+    region
+        .jobs
+        .as_ref()
+        .is_some_and(|jobs| jobs.verifier.is_requested || jobs.verifier.is_running())
 }
 
 /// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller has just compared them with their names.
@@ -34,10 +37,17 @@ pub fn assume_intact_files(region: &RegionState) {
 ///
 /// # Errors
 /// [`FileError`].
-pub fn keys_with_wrong_values(region: &RegionState) -> Result<Vec<(StreamName, Subject)>, FileError> {
+pub fn keys_with_wrong_values(
+    region: &RegionState,
+) -> Result<Vec<(StreamName, Subject)>, FileError> {
     let mut found = Vec::new();
     for (name, stream) in region.data.streams.iter() {
-        found.extend(stream.keys_with_wrong_values()?.into_iter().map(|key| (name.clone(), key)));
+        found.extend(
+            stream
+                .keys_with_wrong_values()?
+                .into_iter()
+                .map(|key| (name.clone(), key)),
+        );
     }
     Ok(found)
 }

@@ -13,7 +13,11 @@ pub struct CommandContext {
 impl CommandContext {
     /// A context for a test of your rules.
     pub fn new(position: u64, time: Timestamp, version: u32) -> Self {
-        CommandContext { position, time, version }
+        CommandContext {
+            position,
+            time,
+            version,
+        }
     }
 
     /// The number of the command. It is higher than those of all earlier commands in the state, and can skip numbers.

@@ -47,7 +47,10 @@ pub trait FileBacked {
 /// Tells a region which voters have the disks that limit it, so that its problems can name them.
 pub fn name_limiting_voters(region: &mut RegionState, voters: &[NodeId], rules: &AccessRules) {
     if let Some(jobs) = &mut region.jobs {
-        jobs.limiting_voters = voters.iter().filter_map(|voter| rules.name_of(*voter)).collect();
+        jobs.limiting_voters = voters
+            .iter()
+            .filter_map(|voter| rules.name_of(*voter))
+            .collect();
     }
 }
 
@@ -75,7 +78,9 @@ impl FileBacked for RegionState {
         if self.data.streams.rules() < Rules::Versions {
             return false;
         }
-        let Some(jobs) = &mut self.jobs else { return false };
+        let Some(jobs) = &mut self.jobs else {
+            return false;
+        };
         jobs.tend(self.data.streams.uncounted_mut(), now)
     }
 

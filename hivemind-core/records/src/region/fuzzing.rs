@@ -23,17 +23,28 @@ static SAMPLE: LazyLock<(Vec<u8>, MemoryFiles)> = LazyLock::new(|| {
     }
     for number in 0..24 {
         let key = Subject::prefix(&format!("key{}", number % 14));
-        let records = vec![NewRecord { lifetime_ms: Some(5_000), ..NewRecord::new(key, vec![b'x'; 2 * number].into()) }];
+        let records = vec![NewRecord {
+            lifetime_ms: Some(5_000),
+            ..NewRecord::new(key, vec![b'x'; 2 * number].into())
+        }];
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         region.apply(
-            &wire::encode_operation(&Operation::Write { stream, records: records.into(), author: "a".into(), batch: None }),
+            &wire::encode_operation(&Operation::Write {
+                stream,
+                records: records.into(),
+                author: "a".into(),
+                batch: None,
+            }),
             Timestamp(1),
         );
         region.tend(Time::ZERO);
         files.run_job(0);
     }
     let mut manifest = Vec::new();
-    assert!(region.encode_manifest(&mut manifest), "the sample has files");
+    assert!(
+        region.encode_manifest(&mut manifest),
+        "the sample has files"
+    );
     (manifest, files)
 });
 
@@ -50,7 +61,9 @@ fn changed(original: &[u8], changes: &[u8]) -> Vec<u8> {
 fn seal(original: &[u8], file: &mut [u8]) {
     let checksum = |bytes: &[u8]| crc32fast::hash(bytes).to_le_bytes();
     let mut start = 0;
-    while let Some(end) = (start + 1..original.len()).find(|end| original[*end..].starts_with(&checksum(&original[start..*end]))) {
+    while let Some(end) = (start + 1..original.len())
+        .find(|end| original[*end..].starts_with(&checksum(&original[start..*end])))
+    {
         let sum = checksum(&file[start..end]);
         start = end + sum.len();
         file[end..start].copy_from_slice(&sum);
@@ -63,11 +76,18 @@ fn seal(original: &[u8], file: &mut [u8]) {
 /// # Panics
 /// If the store panics, or does not encode what it has accepted.
 pub fn check_changed_bytes(input: &[u8]) -> bool {
-    let Some((&target, changes)) = input.split_first() else { return true };
+    let Some((&target, changes)) = input.split_first() else {
+        return true;
+    };
     let (manifest, files) = &*SAMPLE;
     let files = files.copy();
     let is_of_manifest = target % 2 == 0;
-    let Ok(mut region) = RegionState::decode(&changed(manifest, if is_of_manifest { changes } else { &[] })) else { return false };
+    let Ok(mut region) = RegionState::decode(&changed(
+        manifest,
+        if is_of_manifest { changes } else { &[] },
+    )) else {
+        return false;
+    };
     if !is_of_manifest {
         let ids = region.file_ids();
         let id = ids[usize::from(target / 2) % ids.len()];
@@ -75,20 +95,41 @@ pub fn check_changed_bytes(input: &[u8]) -> bool {
         let mut bytes = changed(&original, changes);
         seal(&original, &mut bytes);
         let mut file = files.create().expect("the disk has no limit");
-        file.append(&bytes).and_then(|()| file.finish(id)).expect("the disk has no limit");
+        file.append(&bytes)
+            .and_then(|()| file.finish(id))
+            .expect("the disk has no limit");
     }
     region.open(&(Arc::new(files.clone()) as _));
     assume_intact_files(&region);
     let mut again = Vec::new();
-    assert!(!region.encode_manifest(&mut again) || RegionState::decode(&again).is_ok(), "an accepted manifest is encoded as a valid one");
-    for map in region.data.streams.values().flat_map(|stream| stream.maps()) {
-        let _may_fail = Merge::run(map.parts().to_vec(), map.has_filters(), Layout::Bound, &files);
+    assert!(
+        !region.encode_manifest(&mut again) || RegionState::decode(&again).is_ok(),
+        "an accepted manifest is encoded as a valid one"
+    );
+    for map in region
+        .data
+        .streams
+        .values()
+        .flat_map(|stream| stream.maps())
+    {
+        let _may_fail = Merge::run(
+            map.parts().to_vec(),
+            map.has_filters(),
+            Layout::Bound,
+            &files,
+        );
         for part in map.parts() {
-            let rescue = Rescue::run(part, map.has_filters(), Evidence::Confirmed, &files, |_| ()).expect("the disk has no limit");
-            assert_eq!(rescue.gaps.is_empty(), rescue.unreadable.len() == 0, "each unreadable entry is in a gap");
+            let rescue = Rescue::run(part, map.has_filters(), Evidence::Confirmed, &files, |_| ())
+                .expect("the disk has no limit");
+            assert_eq!(
+                rescue.gaps.is_empty(),
+                rescue.unreadable.len() == 0,
+                "each unreadable entry is in a gap"
+            );
             let _may_fail = map.has_key(part.key_range().1);
         }
     }
-    let is_readable = snapshot::encode_part(&region.data, &mut None, usize::MAX, &mut Vec::new()).is_ok();
+    let is_readable =
+        snapshot::encode_part(&region.data, &mut None, usize::MAX, &mut Vec::new()).is_ok();
     region.prepare_backup().is_ok() && is_readable
 }

@@ -70,21 +70,48 @@ impl<Q> Line<Q> {
     }
 
     /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
-    pub(crate) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
-        let is_back = self.places.get(&waiter).is_some_and(|place| place.ticket == ticket);
-        let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), call_time: CALL_TIME, ends_at: now });
+    pub(crate) fn join(
+        &mut self,
+        waiter: u128,
+        ticket: Ticket,
+        query: Q,
+        deadline: Time,
+        now: Time,
+    ) {
+        let is_back = self
+            .places
+            .get(&waiter)
+            .is_some_and(|place| place.ticket == ticket);
+        let place = self.places.entry(waiter).or_insert_with(|| Place {
+            ticket,
+            queries: Vec::new(),
+            call_time: CALL_TIME,
+            ends_at: now,
+        });
         self.by_end.remove(&(place.ends_at, waiter));
-        place.ends_at = if place.queries.is_empty() { deadline } else { place.ends_at.min(deadline) };
+        place.ends_at = if place.queries.is_empty() {
+            deadline
+        } else {
+            place.ends_at.min(deadline)
+        };
         self.by_end.insert((place.ends_at, waiter));
         place.queries.push(query);
         self.open_queries += 1;
 
         // The time of the call goes on, so a waiter that fails again and again cannot hold up the line.
-        if self.calls.values().any(|call| call.waiters.contains(&waiter)) {
+        if self
+            .calls
+            .values()
+            .any(|call| call.waiters.contains(&waiter))
+        {
             self.answer(waiter, true, now);
         } else if !self.callable.contains(&(place.ticket, waiter)) {
             // It has lost its opening to another waiter. Over a slow link, that would happen at each turn.
-            place.call_time = if is_back { RETURN_TIME.min(place.call_time * 2) } else { CALL_TIME };
+            place.call_time = if is_back {
+                RETURN_TIME.min(place.call_time * 2)
+            } else {
+                CALL_TIME
+            };
             place.ticket = ticket;
             self.callable.insert((ticket, waiter));
         }
@@ -92,7 +119,9 @@ impl<Q> Line<Q> {
 
     /// The waiter gets no turn unless it asks again.
     pub(crate) fn leave(&mut self, waiter: u128, now: Time) {
-        let Some(place) = self.places.get(&waiter) else { return };
+        let Some(place) = self.places.get(&waiter) else {
+            return;
+        };
         self.callable.remove(&(place.ticket, waiter));
         for call in self.calls.values_mut() {
             call.waiters.retain(|called| *called != waiter);
@@ -101,10 +130,17 @@ impl<Q> Line<Q> {
     }
 
     fn answer(&mut self, waiter: u128, has_come: bool, now: Time) {
-        let place = self.places.get_mut(&waiter).expect("only a waiter with a place gets an answer");
-        let turn = Turn { has_come, ticket: place.ticket };
+        let place = self
+            .places
+            .get_mut(&waiter)
+            .expect("only a waiter with a place gets an answer");
+        let turn = Turn {
+            has_come,
+            ticket: place.ticket,
+        };
         self.open_queries -= place.queries.len();
-        self.answers.extend(place.queries.drain(..).map(|query| (query, turn)));
+        self.answers
+            .extend(place.queries.drain(..).map(|query| (query, turn)));
         self.by_end.remove(&(place.ends_at, waiter));
         place.ends_at = now + RETURN_TIME;
         self.by_end.insert((place.ends_at, waiter));
@@ -132,8 +168,15 @@ impl<Q> Line<Q> {
             }
         }
         self.expire(now);
-        debug_assert_eq!(self.by_end.len(), self.places.len(), "each place has one end");
-        debug_assert!(self.callable.is_empty() || self.calls.len() == openings.len(), "no waiter waits beside an unused opening");
+        debug_assert_eq!(
+            self.by_end.len(),
+            self.places.len(),
+            "each place has one end"
+        );
+        debug_assert!(
+            self.callable.is_empty() || self.calls.len() == openings.len(),
+            "no waiter waits beside an unused opening"
+        );
         std::mem::take(&mut self.answers)
     }
 
@@ -168,7 +211,12 @@ impl<Q> Line<Q> {
     /// When the line must advance even without a change. `None`: it is empty.
     pub(crate) fn due_at(&self) -> Option<Time> {
         let &(first_end, _) = self.by_end.first()?;
-        Some(self.calls.values().map(|call| call.ends_at).fold(first_end, Time::min))
+        Some(
+            self.calls
+                .values()
+                .map(|call| call.ends_at)
+                .fold(first_end, Time::min),
+        )
     }
 
     /// Ends the line. Returns the queries that still need an answer.

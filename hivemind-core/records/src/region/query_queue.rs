@@ -24,7 +24,12 @@ const MAX_QUERY_BYTES: usize = 64 << 10;
 /// `None` if the data does not belong to a region. Only regions have lines.
 fn in_region<'a, D: ReplicatedData>(from: &Answering<'a, D>) -> Option<Answering<'a, RegionData>> {
     let region = from.data.file_backed()?.region()?;
-    Some(Answering { data: &region.data, rules: from.rules, node: from.node, now: from.now })
+    Some(Answering {
+        data: &region.data,
+        rules: from.rules,
+        node: from.node,
+        now: from.now,
+    })
 }
 
 struct WaitingQuery<D: ReplicatedData> {
@@ -42,7 +47,10 @@ impl<D: ReplicatedData> WaitingQuery<D> {
         match from.access(self.asker, self.credential.as_ref()) {
             Some(access) => {
                 // If this node cannot read the data, another voter may.
-                let answer = from.data.try_answer(&mut self.query, self.deadline > from.now, &access).transpose()?;
+                let answer = from
+                    .data
+                    .try_answer(&mut self.query, self.deadline > from.now, &access)
+                    .transpose()?;
                 Some((self.asker, answer.ok().map(Bytes::from)))
             }
             // The member joined just now. It asks again.
@@ -107,21 +115,50 @@ impl<D: ReplicatedData> QueryQueue<D> {
         {
             return Ok(self.ask((asker, credential), query, from));
         }
-        let Some(access) = from.access(asker, credential.as_ref()) else { return Ok(Some((asker, None))) };
-        let answer = from.data.try_answer_later(query, &access).transpose().ok_or("a query that does not decode")?;
+        let Some(access) = from.access(asker, credential.as_ref()) else {
+            return Ok(Some((asker, None)));
+        };
+        let answer = from
+            .data
+            .try_answer_later(query, &access)
+            .transpose()
+            .ok_or("a query that does not decode")?;
         Ok(Some((asker, answer.ok().map(Bytes::from))))
     }
 
-    fn ask_lines(&mut self, origin: Origin, query: &[u8], from: &Answering<'_, RegionData>) -> Result<Option<AskerAnswer>, &'static str> {
+    fn ask_lines(
+        &mut self,
+        origin: Origin,
+        query: &[u8],
+        from: &Answering<'_, RegionData>,
+    ) -> Result<Option<AskerAnswer>, &'static str> {
         let asker = origin.asker;
         match wire::decode_query(query) {
-            Some(Query::AwaitTurn { wanted, waiter, ticket, wait }) => {
-                self.lines.join(origin, AwaitTurn { wanted, waiter, ticket, wait }, from)
+            Some(Query::AwaitTurn {
+                wanted,
+                waiter,
+                ticket,
+                wait,
+            }) => self.lines.join(
+                origin,
+                AwaitTurn {
+                    wanted,
+                    waiter,
+                    ticket,
+                    wait,
+                },
+                from,
+            ),
+            Some(Query::LeaveLine { wanted, waiter }) => {
+                self.lines
+                    .leave(&origin, LeaveLine { wanted, waiter }, from)
             }
-            Some(Query::LeaveLine { wanted, waiter }) => self.lines.leave(&origin, LeaveLine { wanted, waiter }, from),
             _ => return Err("a query that does not decode"),
         }
-        Ok(self.lines.answers.pop_if(|(answered, _)| *answered == asker))
+        Ok(self
+            .lines
+            .answers
+            .pop_if(|(answered, _)| *answered == asker))
     }
 
     fn ask(
@@ -137,11 +174,22 @@ impl<D: ReplicatedData> QueryQueue<D> {
             self.remove(number);
         }
         self.next += 1;
-        let query = WaitingQuery { asker, credential, query, deadline: from.now + QUERY_WAIT, topics: Vec::new() };
+        let query = WaitingQuery {
+            asker,
+            credential,
+            query,
+            deadline: from.now + QUERY_WAIT,
+            topics: Vec::new(),
+        };
         self.answer_or_keep(self.next, query, from)
     }
 
-    fn answer_or_keep(&mut self, number: u64, mut query: WaitingQuery<D>, from: &Answering<'_, D>) -> Option<AskerAnswer> {
+    fn answer_or_keep(
+        &mut self,
+        number: u64,
+        mut query: WaitingQuery<D>,
+        from: &Answering<'_, D>,
+    ) -> Option<AskerAnswer> {
         let answer = query.try_answer(from);
         if answer.is_some() {
             return answer;
@@ -150,8 +198,10 @@ impl<D: ReplicatedData> QueryQueue<D> {
             return Some((query.asker, None));
         }
         query.topics = from.data.topics(&query.query);
-        self.awaited.extend(query.topics.iter().filter_map(D::topic_key));
-        self.by_topic.extend(query.topics.iter().map(|topic| (topic.clone(), number)));
+        self.awaited
+            .extend(query.topics.iter().filter_map(D::topic_key));
+        self.by_topic
+            .extend(query.topics.iter().map(|topic| (topic.clone(), number)));
         if let Asker::Node(id) = query.asker {
             self.by_request.insert(id, number);
         }
@@ -172,7 +222,9 @@ impl<D: ReplicatedData> QueryQueue<D> {
 
     fn answer(&mut self, numbers: BTreeSet<u64>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         for number in numbers {
-            let Some(mut waiting) = self.remove(number) else { continue };
+            let Some(mut waiting) = self.remove(number) else {
+                continue;
+            };
             D::skip_through(&mut waiting.query, self.seen);
             self.due.push_back((number, waiting));
         }
@@ -181,7 +233,9 @@ impl<D: ReplicatedData> QueryQueue<D> {
         while bytes < ANSWER_BUDGET
             && let Some((number, query)) = self.due.pop_front()
         {
-            let Some((asker, answer)) = self.answer_or_keep(number, query, from) else { continue };
+            let Some((asker, answer)) = self.answer_or_keep(number, query, from) else {
+                continue;
+            };
             bytes += answer.as_ref().map_or(0, Bytes::len);
             answers.push((asker, answer));
         }
@@ -199,14 +253,37 @@ impl<D: ReplicatedData> QueryQueue<D> {
     }
 
     /// Answers the queries for which these changes are enough.
-    pub fn answer_changed(&mut self, topics: Vec<D::Topic>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+    pub fn answer_changed(
+        &mut self,
+        topics: Vec<D::Topic>,
+        from: &Answering<'_, D>,
+    ) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
-            self.lines.advance_due(topics.iter().filter_map(|topic| (topic as &dyn Any).downcast_ref()), &from);
+            self.lines.advance_due(
+                topics
+                    .iter()
+                    .filter_map(|topic| (topic as &dyn Any).downcast_ref()),
+                &from,
+            );
         }
-        let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
+        let waiting_for = |topic: D::Topic| {
+            self.by_topic
+                .range((topic.clone(), 0)..=(topic, u64::MAX))
+                .map(|(_, number)| *number)
+        };
         // Most changes concern no query, and need not be sorted.
-        let is_awaited = |first: &(D::Topic, u64)| self.by_topic.range(first..).next().is_some_and(|(topic, _)| *topic == first.0);
-        let topics: BTreeSet<_> = topics.into_iter().map(|topic| (topic, 0)).filter(is_awaited).map(|(topic, _)| topic).collect();
+        let is_awaited = |first: &(D::Topic, u64)| {
+            self.by_topic
+                .range(first..)
+                .next()
+                .is_some_and(|(topic, _)| *topic == first.0)
+        };
+        let topics: BTreeSet<_> = topics
+            .into_iter()
+            .map(|topic| (topic, 0))
+            .filter(is_awaited)
+            .map(|(topic, _)| topic)
+            .collect();
         let answers = self.answer(topics.into_iter().flat_map(waiting_for).collect(), from);
         self.seen = from.data.last_revision();
         answers
@@ -225,7 +302,10 @@ impl<D: ReplicatedData> QueryQueue<D> {
         if let Some(from) = in_region(from) {
             self.lines.advance_due(std::iter::empty(), &from);
         }
-        let expired = self.waiting.iter().take_while(|(_, query)| query.deadline <= from.now);
+        let expired = self
+            .waiting
+            .iter()
+            .take_while(|(_, query)| query.deadline <= from.now);
         self.answer(expired.map(|(&number, _)| number).collect(), from)
     }
 
@@ -236,7 +316,10 @@ impl<D: ReplicatedData> QueryQueue<D> {
         self.seen = 0;
         self.waiting.extend(self.due.drain(..));
         let in_lines = std::mem::take(&mut self.lines).stop();
-        std::mem::take(&mut self.waiting).into_values().map(|query| (query.asker, None)).chain(in_lines)
+        std::mem::take(&mut self.waiting)
+            .into_values()
+            .map(|query| (query.asker, None))
+            .chain(in_lines)
     }
 }
 
@@ -252,8 +335,17 @@ mod tests {
     use super::*;
     use crate::request::access::{Access, AccessRules};
 
-    fn from<'a>(data: &'a Numbers, rules: &'a AccessRules, after: Duration) -> Answering<'a, Numbers> {
-        Answering { data, rules, node: NodeId::new(1, 1), now: Time::ZERO + after }
+    fn from<'a>(
+        data: &'a Numbers,
+        rules: &'a AccessRules,
+        after: Duration,
+    ) -> Answering<'a, Numbers> {
+        Answering {
+            data,
+            rules,
+            node: NodeId::new(1, 1),
+            now: Time::ZERO + after,
+        }
     }
 
     /// Numbers by name.
@@ -270,7 +362,12 @@ mod tests {
             Vec::new()
         }
 
-        fn answer(&self, (name, tries): &mut (u8, u8), may_wait: bool, _access: &Access<'_>) -> Option<Vec<u8>> {
+        fn answer(
+            &self,
+            (name, tries): &mut (u8, u8),
+            may_wait: bool,
+            _access: &Access<'_>,
+        ) -> Option<Vec<u8>> {
             *tries += 1;
             (self.0.contains_key(name) || !may_wait).then(|| vec![*tries])
         }
@@ -295,13 +392,28 @@ mod tests {
         let secret = Some(PresentedSecret::from("x"));
         let asker = |number: u64| Asker::Driver(RequestId(number));
         for name in 1..=3 {
-            assert!(queue.ask((asker(name.into()), secret.clone()), (name, 0), &from(&data, &rules, Duration::ZERO)).is_none());
+            assert!(
+                queue
+                    .ask(
+                        (asker(name.into()), secret.clone()),
+                        (name, 0),
+                        &from(&data, &rules, Duration::ZERO)
+                    )
+                    .is_none()
+            );
         }
         data.0.extend([(2, 0), (4, 0)]);
         let answers = queue.answer_changed(vec![2, 4], &from(&data, &rules, Duration::ZERO));
         assert_eq!(answers, [(asker(2), Some(vec![2].into()))]);
         let answers = queue.answer_expired(&from(&data, &rules, QUERY_WAIT));
-        assert_eq!(answers, [(asker(1), Some(vec![2].into())), (asker(3), Some(vec![2].into()))], "tried again only at the end");
+        assert_eq!(
+            answers,
+            [
+                (asker(1), Some(vec![2].into())),
+                (asker(3), Some(vec![2].into()))
+            ],
+            "tried again only at the end"
+        );
         assert!(queue.by_topic.is_empty());
     }
 
@@ -309,12 +421,27 @@ mod tests {
     fn a_node_that_repeats_a_query_gets_one_answer() {
         let (rules, mut data) = (AccessRules::default(), Numbers::default());
         let mut queue = QueryQueue::<Numbers>::default();
-        let asker = Asker::Node(ProposalId { node: NodeId::new(1, 1), boot: BootNonce::new(1, 1), counter: 1 });
+        let asker = Asker::Node(ProposalId {
+            node: NodeId::new(1, 1),
+            boot: BootNonce::new(1, 1),
+            counter: 1,
+        });
         for _ in 0..2 {
-            assert!(queue.ask((asker, Some(PresentedSecret::from("x"))), (1, 0), &from(&data, &rules, Duration::ZERO)).is_none());
+            assert!(
+                queue
+                    .ask(
+                        (asker, Some(PresentedSecret::from("x"))),
+                        (1, 0),
+                        &from(&data, &rules, Duration::ZERO)
+                    )
+                    .is_none()
+            );
         }
         data.0.insert(1, 0);
-        assert_eq!(queue.answer_all(&from(&data, &rules, Duration::ZERO)).len(), 1);
+        assert_eq!(
+            queue.answer_all(&from(&data, &rules, Duration::ZERO)).len(),
+            1
+        );
         assert!(queue.by_request.is_empty());
     }
 }

@@ -21,7 +21,13 @@ impl TableCopy {
         credential: Option<&PresentedSecret>,
         is_last_resort: bool,
     ) -> Option<RegionAnswer> {
-        released::to_answer(answer_from_copy(self, &query.clone().into(), (region, view), credential, is_last_resort)?)
+        released::to_answer(answer_from_copy(
+            self,
+            &query.clone().into(),
+            (region, view),
+            credential,
+            is_last_resort,
+        )?)
     }
 }
 
@@ -37,5 +43,8 @@ impl QueuedBatch {
 
 /// Explains why a leader has taken an encoded command for invalid, if the reason is a long subject.
 pub fn refusal_of_long_subject(command: &[u8]) -> Option<RegionError> {
-    wire::decode_operation(command)?.check_released_lengths().err().map(RegionError::closest_to)
+    wire::decode_operation(command)?
+        .check_released_lengths()
+        .err()
+        .map(RegionError::closest_to)
 }

@@ -59,7 +59,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
     /// query may remember what it has already seen.
-    fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
+    fn answer(
+        &self,
+        query: &mut Self::Query,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Option<Vec<u8>>;
 
     /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries cannot get new variants. It never waits. `None`: the
     /// query is invalid.
@@ -80,7 +85,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     ///
     /// # Errors
     /// See [`ReplicatedData::try_apply`].
-    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+    fn try_apply_all(
+        &mut self,
+        commands: &[Bytes],
+        time: Timestamp,
+        on_result: &mut dyn FnMut(&[u8]),
+    ) -> Result<(), ReadError> {
         for command in commands {
             on_result(&self.try_apply(command, time)?);
         }
@@ -99,7 +109,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     ///
     /// # Errors
     /// [`ReadError`]. The node asks another voter.
-    fn try_answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer(
+        &self,
+        query: &mut Self::Query,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         Ok(self.answer(query, may_wait, access))
     }
 
@@ -107,7 +122,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
     ///
     /// # Errors
     /// See [`ReplicatedData::try_answer`].
-    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer_later(
+        &self,
+        query: &[u8],
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         Ok(self.answer_later(query, access))
     }
 
@@ -139,7 +158,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     ///
     /// # Errors
     /// The outcome of the refused proposal.
-    fn check(&self, _command: &[u8], _max_bytes: u64, _access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check(
+        &self,
+        _command: &[u8],
+        _max_bytes: u64,
+        _access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         Ok(())
     }
 
@@ -147,7 +171,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     ///
     /// # Errors
     /// The outcome of the refused proposal.
-    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check_shared(
+        &self,
+        command: &Bytes,
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         self.check(command, max_bytes, access)
     }
 
@@ -157,7 +186,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// A command that the leader must propose now, because of the limit of the data, or because the cluster has enabled a feature.
-    fn upkeep_command(&self, _max_bytes: u64, _has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+    fn upkeep_command(
+        &self,
+        _max_bytes: u64,
+        _has_feature: &dyn Fn(&str) -> bool,
+    ) -> Option<Vec<u8>> {
         None
     }
 
@@ -180,7 +213,10 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// The same with names, so that their texts may change.
     #[doc(hidden)]
     fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {
-        self.problems(name, max_bytes).into_iter().map(|message| Symptom::of_text(ProblemKind::Region, message)).collect()
+        self.problems(name, max_bytes)
+            .into_iter()
+            .map(|message| Symptom::of_text(ProblemKind::Region, message))
+            .collect()
     }
 
     /// Describes what changed after a time of the log clock, for operators. At most `max` changes.
@@ -213,7 +249,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot is complete.
-    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool;
+    fn encode_part(
+        &self,
+        progress: &mut Self::EncodeProgress,
+        budget: usize,
+        bytes: &mut Vec<u8>,
+    ) -> bool;
 
     /// Decodes a snapshot.
     ///

@@ -20,9 +20,16 @@ use crate::state::snapshot;
 use crate::storage::ReadError;
 
 impl RegionState {
-    fn encoded_answer(&self, query: &mut Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn encoded_answer(
+        &self,
+        query: &mut Query,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         let reader = Reader::new(&self.data, access);
-        let Some(answer) = reader.answer(query, may_wait)? else { return Ok(None) };
+        let Some(answer) = reader.answer(query, may_wait)? else {
+            return Ok(None);
+        };
         let answer = answer.map(|reply| reader.deferral_of(query, &reply).unwrap_or(reply));
         Ok(Some(wire::encode_answer(query, answer)))
     }
@@ -38,36 +45,56 @@ impl ReplicatedData for RegionState {
     type EncodeProgress = snapshot::Progress;
 
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
-        self.try_apply(command, time).unwrap_or_else(ReadError::raise)
+        self.try_apply(command, time)
+            .unwrap_or_else(ReadError::raise)
     }
 
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         let mut applier = self.applier()?;
         // The leader appends only commands that it can decode, and only with features that all voters have.
-        let operation = wire::decode_operation(command).expect("the command is not of a newer version");
+        let operation =
+            wire::decode_operation(command).expect("the command is not of a newer version");
         applier.result_of(operation, time)
     }
 
-    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+    fn try_apply_all(
+        &mut self,
+        commands: &[Bytes],
+        time: Timestamp,
+        on_result: &mut dyn FnMut(&[u8]),
+    ) -> Result<(), ReadError> {
         let applier = self.applier()?;
-        let operations = commands.iter().map(|command| wire::borrow_operation(command).expect("the command is not of a newer version"));
+        let operations = commands.iter().map(|command| {
+            wire::borrow_operation(command).expect("the command is not of a newer version")
+        });
         apply_batch::apply_all(applier, operations.collect(), time, on_result)
     }
 
     fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
-        self.try_complete_result(result).unwrap_or_else(ReadError::raise)
+        self.try_complete_result(result)
+            .unwrap_or_else(ReadError::raise)
     }
 
     fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         results::add_records(&self.data, result)
     }
 
-    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check(
+        &self,
+        command: &[u8],
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         let operation = wire::decode_operation(command).ok_or(GroupOutcome::Invalid)?;
         Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
     }
 
-    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    fn check_shared(
+        &self,
+        command: &Bytes,
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
         let operation = wire::borrow_operation(command).ok_or(GroupOutcome::Invalid)?;
         Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
     }
@@ -76,8 +103,16 @@ impl ReplicatedData for RegionState {
         upkeep::due_command(&self.data, time)
     }
 
-    fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
-        upkeep::upkeep_command(self.data.streams.rules(), &self.room(max_bytes), has_feature)
+    fn upkeep_command(
+        &self,
+        max_bytes: u64,
+        has_feature: &dyn Fn(&str) -> bool,
+    ) -> Option<Vec<u8>> {
+        upkeep::upkeep_command(
+            self.data.streams.rules(),
+            &self.room(max_bytes),
+            has_feature,
+        )
     }
 
     fn membership_command(&self, rules: &AccessRules) -> Option<Vec<u8>> {
@@ -88,11 +123,22 @@ impl ReplicatedData for RegionState {
         Some(wire::encode_operation(&Operation::BeginTerm {}))
     }
 
-    fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
-        self.try_answer(query, may_wait, access).unwrap_or_else(ReadError::raise)
+    fn answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Option<Vec<u8>> {
+        self.try_answer(query, may_wait, access)
+            .unwrap_or_else(ReadError::raise)
     }
 
-    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         // The released trait keeps a waiting query in its released shape. The reader moves its position.
         let mut asked = Query::from(std::mem::replace(query, RegionQuery::Streams));
         let answer = self.encoded_answer(&mut asked, may_wait, access);
@@ -101,18 +147,29 @@ impl ReplicatedData for RegionState {
     }
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
-        self.try_answer_later(query, access).unwrap_or_else(ReadError::raise)
+        self.try_answer_later(query, access)
+            .unwrap_or_else(ReadError::raise)
     }
 
-    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+    fn try_answer_later(
+        &self,
+        query: &[u8],
+        access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         match wire::decode_query(query) {
-            Some(mut query) if !released::is_first(&query) => self.encoded_answer(&mut query, false, access),
+            Some(mut query) if !released::is_first(&query) => {
+                self.encoded_answer(&mut query, false, access)
+            }
             _ => Ok(None),
         }
     }
 
     fn skip_through(query: &mut RegionQuery, revision: u64) {
-        if let RegionQuery::Records { from: ReadStart::After(position), .. } = query {
+        if let RegionQuery::Records {
+            from: ReadStart::After(position),
+            ..
+        } = query
+        {
             position.0 = position.0.max(revision);
         }
     }
@@ -132,7 +189,8 @@ impl ReplicatedData for RegionState {
         };
         let stream = match operation {
             Operation::Write { stream, .. } => stream,
-            Operation::Transact { transaction, .. } | Operation::TransactFenced { transaction, .. } => transaction.table,
+            Operation::Transact { transaction, .. }
+            | Operation::TransactFenced { transaction, .. } => transaction.table,
             _ => return None,
         };
         RegionTopic::Stream(stream).key()
@@ -143,7 +201,10 @@ impl ReplicatedData for RegionState {
     }
 
     fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
-        self.symptoms(name, max_bytes).into_iter().map(|symptom| symptom.message).collect()
+        self.symptoms(name, max_bytes)
+            .into_iter()
+            .map(|symptom| symptom.message)
+            .collect()
     }
 
     fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {
@@ -155,8 +216,12 @@ impl ReplicatedData for RegionState {
     }
 
     fn in_new_generation(&self, command: Bytes) -> Bytes {
-        let Some(recovery) = self.data.streams.revisions.last_recovery() else { return command };
-        let Some(mut operation) = wire::decode_operation(&command) else { return command };
+        let Some(recovery) = self.data.streams.revisions.last_recovery() else {
+            return command;
+        };
+        let Some(mut operation) = wire::decode_operation(&command) else {
+            return command;
+        };
         operation.change_revisions(|revision| recovery.renumber(revision));
         wire::encode_operation(&operation).into()
     }
@@ -177,12 +242,20 @@ impl ReplicatedData for RegionState {
         self.data.streams.revisions.skip(1, Revision(revision));
     }
 
-    fn encode_part(&self, progress: &mut snapshot::Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+    fn encode_part(
+        &self,
+        progress: &mut snapshot::Progress,
+        budget: usize,
+        bytes: &mut Vec<u8>,
+    ) -> bool {
         snapshot::encode_part(&self.data, progress, budget, bytes).unwrap_or_else(ReadError::raise)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        Ok(RegionState { data: snapshot::decode(bytes)?, jobs: None })
+        Ok(RegionState {
+            data: snapshot::decode(bytes)?,
+            jobs: None,
+        })
     }
 
     fn file_backed(&self) -> Option<&dyn FileBacked> {

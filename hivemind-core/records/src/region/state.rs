@@ -10,7 +10,10 @@ use crate::handlers::losses;
 use crate::handlers::problems::Damage;
 use crate::handlers::room::Room;
 use crate::handlers::voters::{self, Answer, Question};
-use crate::model::{ConsumerStatus, DEFAULT_TABLE, Entry, Revision, RevisionSet, StreamConfig, StreamName, StreamStatus};
+use crate::model::{
+    ConsumerStatus, DEFAULT_TABLE, Entry, Revision, RevisionSet, StreamConfig, StreamName,
+    StreamStatus,
+};
 use crate::request::Rules;
 use crate::request::queue::QueueReport;
 use crate::request::reply_parts::Loss;
@@ -38,7 +41,10 @@ impl RegionState {
     pub fn after(revision: Revision) -> Self {
         let name = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let table = Stream::new(StreamConfig::table(), revision, false);
-        RegionState { data: RegionData::with_stream(name, table), jobs: None }
+        RegionState {
+            data: RegionData::with_stream(name, table),
+            jobs: None,
+        }
     }
 
     /// A revision above those of all earlier Raft groups of regions. A group that follows another one of the same name begins after it.
@@ -53,7 +59,12 @@ impl RegionState {
 
     /// The last revision that the last recovery has kept. Later records got new revisions. 0 without a recovery.
     pub fn kept_by_recovery(&self) -> Revision {
-        self.data.streams.revisions.last_recovery().unwrap_or_default().kept
+        self.data
+            .streams
+            .revisions
+            .last_recovery()
+            .unwrap_or_default()
+            .kept
     }
 
     /// The size of all records in bytes, as the limits count it.
@@ -68,7 +79,11 @@ impl RegionState {
 
     /// The state of a stream's consumers, in the order of their names.
     pub fn consumers(&self, stream: &StreamName) -> Vec<ConsumerStatus> {
-        self.data.streams.get(stream).map(Stream::consumer_statuses).unwrap_or_default()
+        self.data
+            .streams
+            .get(stream)
+            .map(Stream::consumer_statuses)
+            .unwrap_or_default()
     }
 
     /// The state of all streams, in the order of their names.
@@ -93,7 +108,9 @@ impl RegionState {
 
     /// Whether the last snapshot and the log should be replaced now: they keep damaged files or removed records on the disk. Resets that.
     pub fn take_outdated(&mut self) -> bool {
-        self.jobs.as_mut().is_some_and(|jobs| std::mem::take(&mut jobs.is_outdated))
+        self.jobs
+            .as_mut()
+            .is_some_and(|jobs| std::mem::take(&mut jobs.is_outdated))
     }
 
     /// Turns a clone into what a backup has: its files contain no removed record. Returns these files. Reads those that have one.
@@ -102,8 +119,13 @@ impl RegionState {
     /// [`ReadError`]: the region needs a repair first. Records that are lost on all voters are not an error; they are lost in the backup too.
     pub fn prepare_backup(&mut self) -> Result<Vec<Arc<dyn File>>, ReadError> {
         self.data.receipts.erase_contents();
-        let Some(jobs) = self.jobs.take() else { return Ok(Vec::new()) };
-        self.data.streams.uncounted_mut().leave_out_removed(jobs.files.sizes())
+        let Some(jobs) = self.jobs.take() else {
+            return Ok(Vec::new());
+        };
+        self.data
+            .streams
+            .uncounted_mut()
+            .leave_out_removed(jobs.files.sizes())
     }
 
     /// Whether this node knows of a damaged file, or misses records.
@@ -131,7 +153,11 @@ impl RegionState {
     ///
     /// # Errors
     /// [`ReadError`]: the backup is damaged.
-    pub fn entries_for_salvage(&self, stream: &StreamName, wanted: &mut RevisionSet) -> Result<Vec<Entry>, ReadError> {
+    pub fn entries_for_salvage(
+        &self,
+        stream: &StreamName,
+        wanted: &mut RevisionSet,
+    ) -> Result<Vec<Entry>, ReadError> {
         losses::entries_for_salvage(&self.data.streams, stream, wanted)
     }
 
@@ -154,7 +180,9 @@ impl RegionState {
     /// whether something has changed.
     pub fn mend_alone(&mut self) -> bool {
         let was_distrusted = self.data.streams.uncounted_mut().trust_all();
-        let Some(jobs) = &mut self.jobs else { return was_distrusted };
+        let Some(jobs) = &mut self.jobs else {
+            return was_distrusted;
+        };
         let rules = self.data.streams.rules();
         jobs.mend_alone(self.data.streams.uncounted_mut(), rules) || was_distrusted
     }
@@ -168,7 +196,10 @@ impl RegionState {
         if let Some(jobs) = &self.jobs {
             jobs.check_memory()?;
         }
-        Ok(Applier { data: &mut self.data, jobs: self.jobs.as_deref_mut() })
+        Ok(Applier {
+            data: &mut self.data,
+            jobs: self.jobs.as_deref_mut(),
+        })
     }
 }
 
@@ -176,7 +207,11 @@ impl RegionState {
 /// differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {
     let streams = &region.data.streams;
-    (streams.rules() >= Rules::Paced).then(|| streams.effects().wrapping_add(region.data.receipts.effects()))
+    (streams.rules() >= Rules::Paced).then(|| {
+        streams
+            .effects()
+            .wrapping_add(region.data.receipts.effects())
+    })
 }
 
 impl Default for RegionState {

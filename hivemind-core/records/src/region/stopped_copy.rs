@@ -19,7 +19,13 @@ pub fn verify_and_mend(region: &mut RegionState, files: &Arc<dyn Files>) {
 
 /// Lets all records that the copy misses count as lost.
 pub fn mark_missing_as_lost(region: &mut RegionState) {
-    if region.data.streams.values().any(|stream| !stream.records.missing.revisions.is_subset(&stream.records.lost)) {
+    if region.data.streams.values().any(|stream| {
+        !stream
+            .records
+            .missing
+            .revisions
+            .is_subset(&stream.records.lost)
+    }) {
         region.mend_alone();
     }
 }
@@ -28,7 +34,9 @@ pub fn mark_missing_as_lost(region: &mut RegionState) {
 pub fn leave_out_damaged_streams(region: &mut RegionState) -> Vec<StreamName> {
     let streams = &mut region.data.streams;
     let mut damaged = streams.names();
-    damaged.retain(|name| streams[name].suspect_files().next().is_some() && name.as_str() != SESSIONS_TABLE);
+    damaged.retain(|name| {
+        streams[name].suspect_files().next().is_some() && name.as_str() != SESSIONS_TABLE
+    });
     for name in &damaged {
         let config = streams[name].config;
         streams.delete(name.clone()).expect("it was listed");

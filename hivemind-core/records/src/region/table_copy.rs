@@ -8,7 +8,10 @@ use hivemind_types::wire::grants::Right;
 use imbl::ordmap::DiffItem;
 
 use crate::handlers::queries::Reader;
-use crate::model::{PROTECTED, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, marked_path, path_from_stored};
+use crate::model::{
+    PROTECTED, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, marked_path,
+    path_from_stored,
+};
 use crate::request::access::AccessRules;
 use crate::request::key_rights::{covers, guard};
 use crate::request::protection::prefix_meets_path;
@@ -30,7 +33,12 @@ impl TableCopy {
     /// An empty copy.
     pub fn new(table: StreamName) -> Self {
         // Replaced records are removed at once.
-        let config = StreamConfig { is_table: true, max_age_ms: None, max_records: Some(0), max_bytes: None };
+        let config = StreamConfig {
+            is_table: true,
+            max_age_ms: None,
+            max_records: Some(0),
+            max_bytes: None,
+        };
         let mut stream = Stream::new(config, Revision(0), false);
         stream.begin_key_state();
         let region = RegionData::with_stream(table.clone(), stream);
@@ -40,11 +48,23 @@ impl TableCopy {
     /// Adds a record that a reader of the table got. Returns whether the copy has changed: it ignores a record that it has, and one that is
     /// older than the newest of its key. So the changes since the start of a list can follow the list.
     pub fn add(&mut self, record: &Arc<Record>) -> bool {
-        let Some(stream) = self.region.streams.get(&self.table) else { return false };
-        let is_protected = guard(stream.protected().unwrap_or_default(), record.subject.as_str()).is_some();
+        let Some(stream) = self.region.streams.get(&self.table) else {
+            return false;
+        };
+        let is_protected = guard(
+            stream.protected().unwrap_or_default(),
+            record.subject.as_str(),
+        )
+        .is_some();
         let is_new = !is_protected
-            && self.region.streams.change(&self.table, |stream| Ok(stream.add_to_copy(record))).expect("the copy has its table");
-        let is_closed = |path, known: &Record| covers(path, known.subject.as_str()) && !known.subject.as_str().starts_with(PROTECTED);
+            && self
+                .region
+                .streams
+                .change(&self.table, |stream| Ok(stream.add_to_copy(record)))
+                .expect("the copy has its table");
+        let is_closed = |path, known: &Record| {
+            covers(path, known.subject.as_str()) && !known.subject.as_str().starts_with(PROTECTED)
+        };
         // In a list, a few keys come before the one that protects them.
         if let Some(path) = marked_path(record.subject.as_str())
             && is_new
@@ -99,16 +119,33 @@ impl TableCopy {
 
     /// The newest record of each key, in the order of the keys.
     pub fn records(&self) -> impl Iterator<Item = &Arc<Record>> {
-        let maps = self.region.streams.get(&self.table).into_iter().map(Stream::in_memory);
-        maps.flat_map(|(newest, records)| newest.values().filter_map(|newest| records.get(&newest.revision).map(record_of)))
+        let maps = self
+            .region
+            .streams
+            .get(&self.table)
+            .into_iter()
+            .map(Stream::in_memory);
+        maps.flat_map(|(newest, records)| {
+            newest
+                .values()
+                .filter_map(|newest| records.get(&newest.revision).map(record_of))
+        })
     }
 
     /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.
     pub fn changed_since(&self, earlier: &TableCopy) -> Vec<Subject> {
-        let newest = |copy: &TableCopy| copy.region.streams.get(&copy.table).map(|stream| stream.in_memory().0.clone()).unwrap_or_default();
+        let newest = |copy: &TableCopy| {
+            copy.region
+                .streams
+                .get(&copy.table)
+                .map(|stream| stream.in_memory().0.clone())
+                .unwrap_or_default()
+        };
         let (old, new) = (newest(earlier), newest(self));
         let key = |item| match item {
-            DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => Subject::clone(key),
+            DiffItem::Add(key, _)
+            | DiffItem::Remove(key, _)
+            | DiffItem::Update { new: (key, _), .. } => Subject::clone(key),
         };
         old.diff(&new).map(key).collect()
     }
@@ -124,7 +161,10 @@ pub fn answer_from_copy(
 ) -> Option<Result<Reply, Refusal>> {
     let (stream, is_waiting) = match query {
         Query::Newest { stream, .. } => (stream, false),
-        Query::Records { from: ReadStart::Oldest | ReadStart::After(Revision(0)), .. } if !is_last_resort => return None,
+        Query::Records {
+            from: ReadStart::Oldest | ReadStart::After(Revision(0)),
+            ..
+        } if !is_last_resort => return None,
         Query::Records { stream, wait, .. } => (stream, *wait),
         _ => return None,
     };
@@ -134,13 +174,24 @@ pub fn answer_from_copy(
     let rules = AccessRules::of(&view.cluster_state).for_region(region);
     let access = rules.access(view.node, credential)?;
     let prefix = query.key_prefix();
-    let mut missing = copy.region.streams.get(stream)?.protected()?.iter().filter(|path| prefix_meets_path(prefix, path));
-    if missing
-        .any(|path| copy.region.streams.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path_from_stored(path))))
-    {
+    let mut missing = copy
+        .region
+        .streams
+        .get(stream)?
+        .protected()?
+        .iter()
+        .filter(|path| prefix_meets_path(prefix, path));
+    if missing.any(|path| {
+        copy.region
+            .streams
+            .rights(&access, Right::Read, stream)
+            .is_ok_and(|rights| rights.reaches(path_from_stored(path)))
+    }) {
         return None;
     }
-    let answer = Reader::new(&copy.region, &access).answer(&mut query.clone(), is_waiting).expect("a copy has no files")?;
+    let answer = Reader::new(&copy.region, &access)
+        .answer(&mut query.clone(), is_waiting)
+        .expect("a copy has no files")?;
     // A reader that waits for changes gets the missing ones from a voter.
     let has_gap = matches!(answer, Ok(Reply::Page(Page { has_gap: true, .. })));
     (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)

@@ -47,7 +47,11 @@ impl Plan {
         let mut misses_newer = false;
         for (name, stream) in newer.data.streams.iter() {
             let missing = &stream.records.missing.revisions;
-            let last = own.data.streams.get(name).map_or(Revision(0), |own| own.last);
+            let last = own
+                .data
+                .streams
+                .get(name)
+                .map_or(Revision(0), |own| own.last);
             if !missing.is_subset(&stream.records.lost) {
                 return Plan::Wait;
             }
@@ -55,7 +59,11 @@ impl Plan {
             misses_newer |= missing.overlaps(last.next()..=Revision::MAX);
         }
         let is_useful = misses_older || !(own.file_ids().is_empty() || newer.file_ids().is_empty());
-        let is_related = own.data.streams.revisions.has_recoveries_of(&newer.data.streams.revisions);
+        let is_related = own
+            .data
+            .streams
+            .revisions
+            .has_recoveries_of(&newer.data.streams.revisions);
         if can_catch_up && is_useful && is_related && !misses_newer {
             Plan::Records
         } else if misses_older {
@@ -140,7 +148,12 @@ struct ChangedStream {
 
 /// The files that may have records after a revision.
 fn files_after(stream: &Stream, revision: Revision) -> impl Iterator<Item = &Part> {
-    stream.records.map.parts().iter().filter(move |part| *revisions_of(part).end() > revision)
+    stream
+        .records
+        .map
+        .parts()
+        .iter()
+        .filter(move |part| *revisions_of(part).end() > revision)
 }
 
 /// A state on its way to that of a snapshot.
@@ -185,7 +198,12 @@ impl CatchUp {
             tasks: Vec::new(),
             proof: Proof::Records,
             digests: DigestExchange::default(),
-            unconfirmed: own.data.streams.iter().map(|(name, own)| (name.clone(), RevisionSet::of(Revision(1)..=own.last))).collect(),
+            unconfirmed: own
+                .data
+                .streams
+                .iter()
+                .map(|(name, own)| (name.clone(), RevisionSet::of(Revision(1)..=own.last)))
+                .collect(),
             is_corrected: false,
             has_dropped_records: false,
             is_broken: false,
@@ -207,7 +225,9 @@ impl CatchUp {
         let mut former = std::mem::take(&mut self.own);
         self.expected_bytes = self.fetched_bytes + newer.data.streams.memory();
         for (name, target) in newer.data.streams.iter() {
-            let kept = former.remove(name).filter(|own| own.config.is_table == target.config.is_table);
+            let kept = former
+                .remove(name)
+                .filter(|own| own.config.is_table == target.config.is_table);
             let mut stream = kept.unwrap_or_else(|| Stream::new(target.config, Revision(0), true));
             // A log that gives up the newest record of a subject indexes the one before it.
             if stream.gaps != target.gaps {
@@ -216,14 +236,21 @@ impl CatchUp {
                 self.unindexed.insert(name.clone());
             }
             stream.begin_catch_up(target);
-            self.expected_bytes += files_after(target, stream.last).map(Part::bytes).sum::<u64>();
+            self.expected_bytes += files_after(target, stream.last)
+                .map(Part::bytes)
+                .sum::<u64>();
             self.own.insert(name.clone(), stream);
         }
-        let deleted = former.values().flat_map(|stream| stream.records.map.parts());
+        let deleted = former
+            .values()
+            .flat_map(|stream| stream.records.map.parts());
         self.obsolete.extend(deleted.map(Part::id));
         self.jobs = FileJobs::new(&self.jobs.files);
         self.jobs.allow_repairs(newer.data.streams.rules());
-        debug_assert!(self.own.keys().eq(newer.data.streams.keys()), "the clone has the streams of the snapshot");
+        debug_assert!(
+            self.own.keys().eq(newer.data.streams.keys()),
+            "the clone has the streams of the snapshot"
+        );
         self.newer = newer;
         self.tasks.clear();
         self.plan_pass(|stream| Stage::LastEnds { after: stream.last });
@@ -236,18 +263,30 @@ impl CatchUp {
 
     /// Puts a task for each stream before all others.
     fn plan_pass(&mut self, first_stage: impl Fn(&Stream) -> Stage) {
-        self.tasks.extend(self.own.iter().map(|(name, stream)| (name.clone(), first_stage(stream))));
+        self.tasks.extend(
+            self.own
+                .iter()
+                .map(|(name, stream)| (name.clone(), first_stage(stream))),
+        );
     }
 
     /// The size of the records that have arrived, and about that of all. In bytes.
     pub fn progress(&self) -> (u64, u64) {
-        (self.fetched_bytes, self.expected_bytes.max(self.fetched_bytes))
+        (
+            self.fetched_bytes,
+            self.expected_bytes.max(self.fetched_bytes),
+        )
     }
 
     /// Why it cannot write its files.
     pub fn failure(&self) -> Option<FileError> {
-        let no_room =
-            || self.lacks_room().then(|| FileError::Failed("the disk has no room for the records that this host has missed".into()));
+        let no_room = || {
+            self.lacks_room().then(|| {
+                FileError::Failed(
+                    "the disk has no room for the records that this host has missed".into(),
+                )
+            })
+        };
         self.jobs.failure().cloned().or_else(no_room)
     }
 
@@ -257,7 +296,11 @@ impl CatchUp {
 
     /// If room is short, the files of the replica that can go before the new state is whole: the region has removed all their records.
     pub fn take_obsolete_files(&mut self) -> Vec<FileId> {
-        if self.jobs.files.room() < 0 || self.failure().is_some() { std::mem::take(&mut self.obsolete) } else { Vec::new() }
+        if self.jobs.files.room() < 0 || self.failure().is_some() {
+            std::mem::take(&mut self.obsolete)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Call this at each tick unless a question is open, and after each answer.
@@ -290,7 +333,10 @@ impl CatchUp {
             Proof::Records | Proof::Earlier => Some(self.finish()),
             Proof::Digests => {
                 if !self.digests.is_running() {
-                    let own = RegionState { jobs: Some(Box::new(self.jobs.clone())), ..self.assemble() };
+                    let own = RegionState {
+                        jobs: Some(Box::new(self.jobs.clone())),
+                        ..self.assemble()
+                    };
                     self.digests.begin(&own);
                 }
                 match self.digests.poll() {
@@ -341,7 +387,12 @@ impl CatchUp {
     fn finish(&self) -> CatchUpStep {
         let done = self.assemble();
         // A manifest whose counts do not fit would not load again.
-        if !done.data.streams.iter().all(|(name, stream)| stream.has_counts_of(&self.newer.data.streams[name])) {
+        if !done
+            .data
+            .streams
+            .iter()
+            .all(|(name, stream)| stream.has_counts_of(&self.newer.data.streams[name]))
+        {
             return CatchUpStep::Mismatch;
         }
         done.data.streams.debug_assert_invariants();
@@ -350,15 +401,45 @@ impl CatchUp {
 
     /// Returns false while the job runs. One that has failed starts again.
     fn finish_job(&mut self) -> bool {
-        let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else { return self.job.is_none() };
-        debug_assert!(self.jobs.is_idle(), "no file job works on a stream that is going to be replaced");
-        let Ok(ChangedStream { stream: changed, is_indexed }) = outcome.wait() else { return true };
-        let (name, stage) = self.tasks.last().cloned().expect("a job belongs to the current task");
+        let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else {
+            return self.job.is_none();
+        };
+        debug_assert!(
+            self.jobs.is_idle(),
+            "no file job works on a stream that is going to be replaced"
+        );
+        let Ok(ChangedStream {
+            stream: changed,
+            is_indexed,
+        }) = outcome.wait()
+        else {
+            return true;
+        };
+        let (name, stage) = self
+            .tasks
+            .last()
+            .cloned()
+            .expect("a job belongs to the current task");
         let stream = &mut self.own[&name];
         let former = std::mem::replace(stream, changed.clone());
         if let Stage::Remove { .. } = stage {
-            let is_gone = |part: &&Part| !changed.records.map.parts().iter().any(|kept| kept.is_same(part));
-            self.obsolete.extend(former.records.map.parts().iter().filter(is_gone).map(Part::id));
+            let is_gone = |part: &&Part| {
+                !changed
+                    .records
+                    .map
+                    .parts()
+                    .iter()
+                    .any(|kept| kept.is_same(part))
+            };
+            self.obsolete.extend(
+                former
+                    .records
+                    .map
+                    .parts()
+                    .iter()
+                    .filter(is_gone)
+                    .map(Part::id),
+            );
             self.tasks.pop();
         } else {
             self.unindexed.remove(&name);
@@ -403,9 +484,14 @@ impl CatchUp {
         let target = &self.newer.data.streams[name];
         match stage {
             Stage::ListRemovals { .. } if stream.records.len() == 0 => self.finish_task(),
-            Stage::ListRemovals { first } => {
-                Some(self.ask(name, Content::Removals { first, last: stream.last, count: stream.records.len() }))
-            }
+            Stage::ListRemovals { first } => Some(self.ask(
+                name,
+                Content::Removals {
+                    first,
+                    last: stream.last,
+                    count: stream.records.len(),
+                },
+            )),
 
             Stage::Remove { kept } if kept == stream.records.len() => self.finish_task(),
             Stage::Remove { kept } => {
@@ -413,14 +499,31 @@ impl CatchUp {
                 Some(self.start_job(name, move |stream, _| stream.remove_absent(&absent, kept)))
             }
 
-            Stage::LastEnds { after } if after >= target.last || !target.config.is_table || stream.records.len() == 0 => {
+            Stage::LastEnds { after }
+                if after >= target.last || !target.config.is_table || stream.records.len() == 0 =>
+            {
                 self.enter(Stage::NewRecords)
             }
-            Stage::LastEnds { after } => Some(self.ask(name, Content::LastEnds { after, last: stream.last })),
+            Stage::LastEnds { after } => Some(self.ask(
+                name,
+                Content::LastEnds {
+                    after,
+                    last: stream.last,
+                },
+            )),
 
-            Stage::NewRecords if stream.last >= target.last => self.enter(Stage::Lifetimes { after: Revision(0) }),
-            Stage::NewRecords if self.lacks_room() && files_after(target, stream.last).next().is_some() => Some(CatchUpStep::Wait),
-            Stage::NewRecords => Some(self.ask(name, Content::Records(RevisionSet::of(stream.last.next()..=target.last)))),
+            Stage::NewRecords if stream.last >= target.last => {
+                self.enter(Stage::Lifetimes { after: Revision(0) })
+            }
+            Stage::NewRecords
+                if self.lacks_room() && files_after(target, stream.last).next().is_some() =>
+            {
+                Some(CatchUpStep::Wait)
+            }
+            Stage::NewRecords => Some(self.ask(
+                name,
+                Content::Records(RevisionSet::of(stream.last.next()..=target.last)),
+            )),
 
             Stage::Lifetimes { .. } if !target.has_lifetimes() => self.enter(Stage::Complete),
             Stage::Lifetimes { after } => Some(self.ask(name, Content::Lifetimes { after })),
@@ -429,8 +532,14 @@ impl CatchUp {
             Stage::Correct => Some(self.ask(name, wanted_records(&self.left_to_confirm(name)))),
 
             Stage::Complete => {
-                debug_assert!(stream.last >= target.last, "a complete stream has all new records");
-                debug_assert!(!self.unindexed.contains(name), "a complete stream has its indexes");
+                debug_assert!(
+                    stream.last >= target.last,
+                    "a complete stream has all new records"
+                );
+                debug_assert!(
+                    !self.unindexed.contains(name),
+                    "a complete stream has its indexes"
+                );
                 self.finish_task()
             }
         }
@@ -442,7 +551,11 @@ impl CatchUp {
             return Some(CatchUpStep::Wait);
         }
         let stream = &self.own[name];
-        let missing = stream.records.missing.revisions.without(&stream.records.lost);
+        let missing = stream
+            .records
+            .missing
+            .revisions
+            .without(&stream.records.lost);
         if !missing.is_empty() {
             self.is_refilling = true;
             return Some(self.ask(name, wanted_records(&missing)));
@@ -452,17 +565,27 @@ impl CatchUp {
             return None;
         }
         if self.unindexed.contains(name) {
-            return Some(self.start_job(name, |stream, files| stream.reindex(files).map(|()| true)));
+            return Some(
+                self.start_job(name, |stream, files| stream.reindex(files).map(|()| true)),
+            );
         }
         if stream.suspect_files().next().is_some() {
             let is_beyond_repair = self.jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable);
-            return Some(if is_beyond_repair { CatchUpStep::Mismatch } else { CatchUpStep::Wait });
+            return Some(if is_beyond_repair {
+                CatchUpStep::Mismatch
+            } else {
+                CatchUpStep::Wait
+            });
         }
         None
     }
 
     fn ask(&self, stream: &StreamName, content: Content) -> CatchUpStep {
-        CatchUpStep::Ask(Question(Asked::Page { stream: stream.clone(), content, max_bytes: self.page_bytes }))
+        CatchUpStep::Ask(Question(Asked::Page {
+            stream: stream.clone(),
+            content,
+            max_bytes: self.page_bytes,
+        }))
     }
 
     fn enter(&mut self, stage: Stage) -> Option<CatchUpStep> {
@@ -478,7 +601,10 @@ impl CatchUp {
     /// The unconfirmed revisions of a stream, without the lost ones.
     fn left_to_confirm(&self, name: &StreamName) -> RevisionSet {
         let lost = &self.newer.data.streams[name].records.lost;
-        self.unconfirmed.get(name).map(|revisions| revisions.without(lost)).unwrap_or_default()
+        self.unconfirmed
+            .get(name)
+            .map(|revisions| revisions.without(lost))
+            .unwrap_or_default()
     }
 
     /// The revisions of which a page has all records. Another history may have used some that the snapshot has not reached.
@@ -488,11 +614,20 @@ impl CatchUp {
         covered
     }
 
-    fn correct(&mut self, name: &StreamName, stream: &mut Stream, page: RecordPage) -> Result<(), ReadError> {
+    fn correct(
+        &mut self,
+        name: &StreamName,
+        stream: &mut Stream,
+        page: RecordPage,
+    ) -> Result<(), ReadError> {
         let wanted = self.left_to_confirm(name);
         let compared = wanted.intersection(&self.covered_by(&page));
-        let Correction { has_changed, has_dropped } = stream.correct(&compared, page, &self.newer.data.streams[name])?;
-        self.unconfirmed.insert(name.clone(), wanted.without(&compared));
+        let Correction {
+            has_changed,
+            has_dropped,
+        } = stream.correct(&compared, page, &self.newer.data.streams[name])?;
+        self.unconfirmed
+            .insert(name.clone(), wanted.without(&compared));
         self.has_dropped_records |= has_dropped;
         if has_changed {
             self.unindexed.insert(name.clone());
@@ -502,13 +637,21 @@ impl CatchUp {
 
     /// Takes the answer to the last question.
     pub fn take(&mut self, answer: Answer) {
-        let Some((name, stage)) = self.tasks.last().cloned() else { return self.digests.take(answer) };
+        let Some((name, stage)) = self.tasks.last().cloned() else {
+            return self.digests.take(answer);
+        };
         self.fetched_bytes += answer.record_bytes();
         self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
         let mut stream = self.own[&name].clone();
         let next = match (answer.0, stage) {
             (Answered::Records(page), stage) if self.is_refilling => {
-                let absent = self.covered_by(&page).without(&page.records.iter().map(|(record, _)| record.revision).collect());
+                let absent = self.covered_by(&page).without(
+                    &page
+                        .records
+                        .iter()
+                        .map(|(record, _)| record.revision)
+                        .collect(),
+                );
                 stream.refill(page.records);
                 stream.records.missing.rule_out(&absent);
                 Ok(stage)
@@ -518,10 +661,17 @@ impl CatchUp {
                     self.absent = RevisionSet::default();
                 }
                 self.absent.add(&page.absent);
-                Ok(page.next.map_or(Stage::Remove { kept: page.kept }, |first| Stage::ListRemovals { first }))
+                Ok(page
+                    .next
+                    .map_or(Stage::Remove { kept: page.kept }, |first| {
+                        Stage::ListRemovals { first }
+                    }))
             }
             (Answered::Ends(page), Stage::LastEnds { .. }) => {
-                stream.take_last_ends(&page).map(|()| page.next.map_or(Stage::NewRecords, |after| Stage::LastEnds { after }))
+                stream.take_last_ends(&page).map(|()| {
+                    page.next
+                        .map_or(Stage::NewRecords, |after| Stage::LastEnds { after })
+                })
             }
             (Answered::Records(page), Stage::NewRecords) => {
                 // A copy that differs may break any invariant, and must still get the files of the leader.
@@ -532,9 +682,14 @@ impl CatchUp {
                 taken.map(|()| Stage::NewRecords)
             }
             (Answered::Ends(page), Stage::Lifetimes { .. }) => {
-                stream.take_lifetimes(&page).map(|()| page.next.map_or(Stage::Complete, |after| Stage::Lifetimes { after }))
+                stream.take_lifetimes(&page).map(|()| {
+                    page.next
+                        .map_or(Stage::Complete, |after| Stage::Lifetimes { after })
+                })
             }
-            (Answered::Records(page), Stage::Correct) => self.correct(&name, &mut stream, page).map(|()| Stage::Correct),
+            (Answered::Records(page), Stage::Correct) => self
+                .correct(&name, &mut stream, page)
+                .map(|()| Stage::Correct),
             // The answer does not fit the question, which the next poll repeats.
             _ => return,
         };

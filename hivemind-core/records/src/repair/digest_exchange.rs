@@ -15,7 +15,10 @@ pub struct SnapshotSource {
 impl SnapshotSource {
     /// The files of the region must be open.
     pub fn new(region: RegionState) -> Self {
-        SnapshotSource { digester: Digester::new(&region), region }
+        SnapshotSource {
+            digester: Digester::new(&region),
+            region,
+        }
     }
 
     /// Like [`RegionState::answer_voter`]. Each question for the digest advances it.
@@ -45,7 +48,10 @@ pub(super) struct DigestExchange {
 pub(super) enum ExchangeStep {
     Wait,
     Ask(Question),
-    Finished { own: ContentDigest, of_leader: ContentDigest },
+    Finished {
+        own: ContentDigest,
+        of_leader: ContentDigest,
+    },
 }
 
 impl DigestExchange {
@@ -63,10 +69,17 @@ impl DigestExchange {
             return ExchangeStep::Wait;
         }
         let own = self.own.as_mut().and_then(Digester::poll);
-        let Some(of_leader) = &self.of_leader else { return ExchangeStep::Ask(Question(Asked::Digest)) };
-        let Some(own) = own.cloned() else { return ExchangeStep::Wait };
+        let Some(of_leader) = &self.of_leader else {
+            return ExchangeStep::Ask(Question(Asked::Digest));
+        };
+        let Some(own) = own.cloned() else {
+            return ExchangeStep::Wait;
+        };
         self.own = None;
-        ExchangeStep::Finished { own, of_leader: of_leader.clone() }
+        ExchangeStep::Finished {
+            own,
+            of_leader: of_leader.clone(),
+        }
     }
 
     pub(super) fn take(&mut self, answer: Answer) {

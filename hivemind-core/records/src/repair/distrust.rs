@@ -13,7 +13,10 @@ pub fn distrust_records(region: &mut RegionState, difference: &Difference) -> bo
     }
     for (name, revisions) in &difference.streams {
         if let Some(stream) = region.data.streams.uncounted_mut().get_mut(name) {
-            stream.records.distrusted.add(&revisions.within(Revision(0)..=stream.last));
+            stream
+                .records
+                .distrusted
+                .add(&revisions.within(Revision(0)..=stream.last));
         }
     }
     true
@@ -29,5 +32,9 @@ pub fn has_other_history(own: &RegionState, later: &RegionState) -> bool {
     let own = &own.data.streams;
     let later = &later.data.streams;
     own.revision() > later.revision()
-        || own.iter().any(|(name, own)| later.get(name).is_some_and(|later| own.contradicts(later) == Ok(true)))
+        || own.iter().any(|(name, own)| {
+            later
+                .get(name)
+                .is_some_and(|later| own.contradicts(later) == Ok(true))
+        })
 }

@@ -55,7 +55,11 @@ pub struct Situation {
 impl Situation {
     /// The replica has applied its log up to `position`. If it `is_stalled`, the next entry needs data that it cannot read.
     pub fn new(position: u64, is_stalled: bool, now: Time) -> Self {
-        Situation { position, is_stalled, now }
+        Situation {
+            position,
+            is_stalled,
+            now,
+        }
     }
 }
 
@@ -102,7 +106,12 @@ pub struct Repair {
 
 impl Repair {
     /// The next question, and its receiver. Call this at each tick, and after each answer. `voters` are the other voters and learners.
-    pub fn poll(&mut self, region: &mut RegionState, voters: &BTreeSet<NodeId>, situation: Situation) -> Option<(NodeId, Question)> {
+    pub fn poll(
+        &mut self,
+        region: &mut RegionState,
+        voters: &BTreeSet<NodeId>,
+        situation: Situation,
+    ) -> Option<(NodeId, Question)> {
         let streams = region.data.streams.uncounted_mut();
         if let Some(jobs) = &mut region.jobs {
             jobs.is_fault_lasting = self.has_waited(LOST_DESPITE_ERRORS_AFTER, situation.now);
@@ -115,9 +124,16 @@ impl Repair {
         self.rule_out_absent(streams, situation.position);
         let missing = MissingRevisions::of(streams);
         self.conditions.retain(|voter, _| voters.contains(voter));
-        self.silent = voters.iter().filter(|voter| !self.conditions.contains_key(voter)).copied().collect();
+        self.silent = voters
+            .iter()
+            .filter(|voter| !self.conditions.contains_key(voter))
+            .copied()
+            .collect();
         if let Some(jobs) = &mut region.jobs {
-            let is_all_nowhere = self.nowhere.as_ref().is_some_and(|nowhere| missing.is_subset(nowhere));
+            let is_all_nowhere = self
+                .nowhere
+                .as_ref()
+                .is_some_and(|nowhere| missing.is_subset(nowhere));
             jobs.is_loss_confirmed = self.silent.is_empty() && is_all_nowhere;
         }
 
@@ -126,7 +142,11 @@ impl Repair {
         }
         // The disk sets the pace.
         let must_wait = !missing.is_empty() && has_flush_backlog(streams, region.jobs.as_deref());
-        let question = if must_wait { None } else { self.next_question(missing, situation.now) };
+        let question = if must_wait {
+            None
+        } else {
+            self.next_question(missing, situation.now)
+        };
         self.debug_assert_invariants(voters, situation);
         question
     }
@@ -134,11 +154,16 @@ impl Repair {
     /// Asserts what holds after each poll of a damaged replica, whatever the other voters have answered.
     fn debug_assert_invariants(&self, voters: &BTreeSet<NodeId>, situation: Situation) {
         debug_assert!(
-            voters.iter().all(|voter| self.conditions.contains_key(voter) != self.silent.contains(voter)),
+            voters
+                .iter()
+                .all(|voter| self.conditions.contains_key(voter) != self.silent.contains(voter)),
             "each voter has either answered or is silent"
         );
         debug_assert!(
-            self.round.as_ref().is_none_or(|round| self.known.as_ref().is_some_and(|known| known.missing == round.missing)),
+            self.round.as_ref().is_none_or(|round| self
+                .known
+                .as_ref()
+                .is_some_and(|known| known.missing == round.missing)),
             "a round asks for the damage by whose position its answers are judged"
         );
         debug_assert!(
@@ -146,19 +171,26 @@ impl Repair {
             "only a whole round shows that no voter has a record"
         );
         debug_assert!(
-            self.absent_later.values().all(|absence| absence.position > situation.position),
+            self.absent_later
+                .values()
+                .all(|absence| absence.position > situation.position),
             "only the answers of voters that are ahead wait"
         );
     }
 
     /// Whether the last damage was found at least this long ago.
     fn has_waited(&self, wait: Duration, now: Time) -> bool {
-        self.known.as_ref().is_some_and(|known| now.since(known.found.now) >= wait)
+        self.known
+            .as_ref()
+            .is_some_and(|known| now.since(known.found.now) >= wait)
     }
 
     /// Stops looking for the revisions that had no record at a position that this replica has reached.
     fn rule_out_absent(&mut self, streams: &mut StreamMap, position: u64) {
-        for (name, absence) in self.absent_later.extract_if(.., |_, absence| absence.position <= position) {
+        for (name, absence) in self
+            .absent_later
+            .extract_if(.., |_, absence| absence.position <= position)
+        {
             if let Some(stream) = streams.get_mut(&name) {
                 stream.records.missing.rule_out(&absence.revisions);
             }
@@ -166,18 +198,29 @@ impl Repair {
     }
 
     /// Begins a round at once for new damage, and after a pause for known damage.
-    fn begin_round(&mut self, missing: &MissingRevisions, voters: &BTreeSet<NodeId>, situation: Situation) {
+    fn begin_round(
+        &mut self,
+        missing: &MissingRevisions,
+        voters: &BTreeSet<NodeId>,
+        situation: Situation,
+    ) {
         let was_whole = self.known.is_none();
         match &mut self.known {
             Some(known) if missing.is_subset(&known.missing) => {
-                if self.round_ended_at.is_some_and(|ended_at| situation.now.since(ended_at) < PAUSE) {
+                if self
+                    .round_ended_at
+                    .is_some_and(|ended_at| situation.now.since(ended_at) < PAUSE)
+                {
                     return;
                 }
                 // A record that is back may change, so it is new damage if it goes missing again.
                 known.missing.clone_from(missing);
             }
             _ => {
-                self.known = Some(KnownDamage { missing: missing.clone(), found: situation });
+                self.known = Some(KnownDamage {
+                    missing: missing.clone(),
+                    found: situation,
+                });
                 self.is_exhausted = false;
             }
         }
@@ -186,7 +229,11 @@ impl Repair {
         self.round = Some(Round::new(missing.clone(), silent_last, was_whole));
     }
 
-    fn next_question(&mut self, missing: MissingRevisions, now: Time) -> Option<(NodeId, Question)> {
+    fn next_question(
+        &mut self,
+        missing: MissingRevisions,
+        now: Time,
+    ) -> Option<(NodeId, Question)> {
         let round = self.round.as_mut()?;
         if let Some(voter) = round.skip_silent_voter(now) {
             self.conditions.remove(&voter);
@@ -216,12 +263,21 @@ impl Repair {
     pub fn take(&mut self, region: &mut RegionState, answer: Answer, position: u64, now: Time) {
         let trust = self.trust_in(position, now);
         let Some(round) = &mut self.round else { return };
-        let Some(OpenRequest { voter, request, sent_at }) = round.open.take() else { return };
+        let Some(OpenRequest {
+            voter,
+            request,
+            sent_at,
+        }) = round.open.take()
+        else {
+            return;
+        };
         self.fetched_bytes += answer.record_bytes();
         match (request, answer.0) {
             (RepairRequest::Condition, answer) => {
                 let is_whole = answer == Answered::Condition { is_whole: true };
-                let former = self.conditions.insert(voter, VoterCondition { position, is_whole });
+                let former = self
+                    .conditions
+                    .insert(voter, VoterCondition { position, is_whole });
                 // A voter that has returned may have the records.
                 if former.is_none() {
                     self.nowhere = None;
@@ -233,7 +289,9 @@ impl Repair {
                     self.page_bytes = (2 * self.page_bytes).clamp(FIRST_PAGE_BYTES, MAX_PAGE_BYTES);
                 }
 
-                let Some(stream) = region.data.streams.uncounted_mut().get_mut(&name) else { return };
+                let Some(stream) = region.data.streams.uncounted_mut().get_mut(&name) else {
+                    return;
+                };
                 let taken = take_page(stream, page, trust);
                 round.is_uncertain |= taken.is_uncertain;
                 self.note_absent(name, &taken.absent, position);
@@ -247,7 +305,11 @@ impl Repair {
     }
 
     fn trust_in(&self, position: u64, now: Time) -> Trust {
-        if self.known.as_ref().is_some_and(|known| position >= known.found.position) {
+        if self
+            .known
+            .as_ref()
+            .is_some_and(|known| position >= known.found.position)
+        {
             Trust::All
         } else if self.has_waited(OUTDATED_END_AFTER, now) {
             Trust::Indexed
@@ -275,30 +337,56 @@ impl Repair {
 
     /// The voters that do not answer, after a round has brought nothing.
     pub fn silent(&self) -> impl Iterator<Item = NodeId> {
-        self.is_exhausted.then_some(&self.silent).into_iter().flatten().copied()
+        self.is_exhausted
+            .then_some(&self.silent)
+            .into_iter()
+            .flatten()
+            .copied()
     }
 
     /// The voters that can go on where this replica cannot. One of them should lead.
-    pub fn voters_ahead(&self, region: &RegionState, situation: Situation) -> impl Iterator<Item = NodeId> {
+    pub fn voters_ahead(
+        &self,
+        region: &RegionState,
+        situation: Situation,
+    ) -> impl Iterator<Item = NodeId> {
         let is_beyond_repair = !self.conditions.is_empty() && is_beyond_repair(region);
         let is_ahead = move |voter: &VoterCondition| {
-            (situation.is_stalled && voter.position > situation.position) || (is_beyond_repair && voter.is_whole)
+            (situation.is_stalled && voter.position > situation.position)
+                || (is_beyond_repair && voter.is_whole)
         };
-        self.conditions.iter().filter(move |(_, condition)| is_ahead(condition)).map(|(voter, _)| *voter)
+        self.conditions
+            .iter()
+            .filter(move |(_, condition)| is_ahead(condition))
+            .map(|(voter, _)| *voter)
     }
 
     /// Whether this replica must skip to the state of the leader. The others may have removed the very record that it needs.
-    pub fn needs_state_of(&self, leader: NodeId, region: &RegionState, situation: Situation) -> bool {
+    pub fn needs_state_of(
+        &self,
+        leader: NodeId,
+        region: &RegionState,
+        situation: Situation,
+    ) -> bool {
         // A later entry may delete what this node cannot store.
-        let is_full = region.jobs.as_ref().is_some_and(|jobs| jobs.check_memory().is_err());
-        self.voters_ahead(region, situation).any(|voter| voter == leader) && (self.is_exhausted || is_full || is_beyond_repair(region))
+        let is_full = region
+            .jobs
+            .as_ref()
+            .is_some_and(|jobs| jobs.check_memory().is_err());
+        self.voters_ahead(region, situation)
+            .any(|voter| voter == leader)
+            && (self.is_exhausted || is_full || is_beyond_repair(region))
     }
 
     /// The command that the leader must propose, because records are on no voter, or are back.
     ///
     /// If the leader is stalled, all voters must apply the command before the entry that needs the records. So none may have passed that.
     pub fn loss_command(&self, region: &RegionState, situation: Situation) -> Option<Vec<u8>> {
-        let may_be_passed = !self.silent.is_empty() || self.conditions.values().any(|voter| voter.position > situation.position);
+        let may_be_passed = !self.silent.is_empty()
+            || self
+                .conditions
+                .values()
+                .any(|voter| voter.position > situation.position);
         if situation.is_stalled && (may_be_passed || !self.is_only_loss_left(region)) {
             return None;
         }
@@ -308,13 +396,23 @@ impl Repair {
             let missing = &stream.records.missing.revisions;
             let marked = &stream.records.lost;
             // A record that has come back is no longer lost.
-            let mut lost = if situation.is_stalled { marked.clone() } else { marked.intersection(missing) };
+            let mut lost = if situation.is_stalled {
+                marked.clone()
+            } else {
+                marked.intersection(missing)
+            };
             if self.is_on_no_voter(name, missing, situation.now) && !awaits_disk(region, stream) {
                 lost.add(missing);
             }
             if lost != *marked && !stream.has_suspect_records() {
-                debug_assert!(lost.without(marked).is_subset(missing), "only a missing record becomes lost");
-                debug_assert!(!situation.is_stalled || marked.is_subset(&lost), "a command that passes a stalled one only adds marks");
+                debug_assert!(
+                    lost.without(marked).is_subset(missing),
+                    "only a missing record becomes lost"
+                );
+                debug_assert!(
+                    !situation.is_stalled || marked.is_subset(&lost),
+                    "a command that passes a stalled one only adds marks"
+                );
                 changes.push((name.clone(), lost));
             }
         }
@@ -327,15 +425,23 @@ impl Repair {
 
     /// Whether the rounds have asked for exactly these revisions in vain, and for long enough.
     fn is_on_no_voter(&self, stream: &StreamName, missing: &RevisionSet, now: Time) -> bool {
-        let Some(nowhere) = &self.nowhere else { return false };
-        let wait = if self.silent.is_empty() { LOST_AFTER } else { LOST_DESPITE_SILENCE_AFTER };
+        let Some(nowhere) = &self.nowhere else {
+            return false;
+        };
+        let wait = if self.silent.is_empty() {
+            LOST_AFTER
+        } else {
+            LOST_DESPITE_SILENCE_AFTER
+        };
         nowhere.get(stream) == Some(missing) && self.has_waited(wait, now)
     }
 
     /// Whether a stall can have no other cause than records that are on no voter. Otherwise, another voter may still pass the entry.
     fn is_only_loss_left(&self, region: &RegionState) -> bool {
         let is_in_repair = |stream: &Stream| {
-            stream.has_suspect_records() || awaits_disk(region, stream) || (stream.is_damaged() && stream.records.missing.count == 0)
+            stream.has_suspect_records()
+                || awaits_disk(region, stream)
+                || (stream.is_damaged() && stream.records.missing.count == 0)
         };
         self.is_exhausted
             && self.nowhere == Some(MissingRevisions::of(&region.data.streams))
@@ -345,10 +451,22 @@ impl Repair {
 
 /// Whether only the whole state of another voter can help: an index is damaged that does not follow from the records.
 fn is_beyond_repair(region: &RegionState) -> bool {
-    let is_underivable = |name| region.jobs.as_ref().is_some_and(|jobs| jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable));
-    region.data.streams.iter().any(|(name, stream)| stream.records.missing.count == 0 && is_underivable(name))
+    let is_underivable = |name| {
+        region
+            .jobs
+            .as_ref()
+            .is_some_and(|jobs| jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable))
+    };
+    region
+        .data
+        .streams
+        .iter()
+        .any(|(name, stream)| stream.records.missing.count == 0 && is_underivable(name))
 }
 
 fn awaits_disk(region: &RegionState, stream: &Stream) -> bool {
-    region.jobs.as_ref().is_some_and(|jobs| jobs.awaits_disk(stream))
+    region
+        .jobs
+        .as_ref()
+        .is_some_and(|jobs| jobs.awaits_disk(stream))
 }

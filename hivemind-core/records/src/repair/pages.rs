@@ -50,13 +50,18 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
     let mut wanted = Vec::new();
     for (record, attributes) in page.records {
         // If an index cannot be read, the record is neither taken nor ruled out.
-        let is_kept = if trust == Trust::All { Ok(true) } else { stream.has_kept(&record) };
+        let is_kept = if trust == Trust::All {
+            Ok(true)
+        } else {
+            stream.has_kept(&record)
+        };
         if is_kept != Ok(false) {
             offered.insert(record.revision..=record.revision);
         }
         // A record gets the last end of its lifetime when it is replaced, which the sender may not have seen.
-        let may_be_outdated =
-            trust != Trust::All && record.expires.is_some() && stream.newest_revision(&record.subject) != Ok(Some(record.revision));
+        let may_be_outdated = trust != Trust::All
+            && record.expires.is_some()
+            && stream.newest_revision(&record.subject) != Ok(Some(record.revision));
         if is_kept == Ok(true) && (trust == Trust::Indexed || !may_be_outdated) {
             wanted.push((record, attributes));
         }
@@ -65,7 +70,9 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
     let missing_before = stream.records.missing.count;
     stream.refill(wanted);
     let missing = &stream.records.missing;
-    let has_left_offers = offered.ranges().any(|range| missing.revisions.overlaps(range));
+    let has_left_offers = offered
+        .ranges()
+        .any(|range| missing.revisions.overlaps(range));
     TakenPage {
         absent: page.covered.without(&offered),
         is_uncertain: page.is_uncertain || has_left_offers,

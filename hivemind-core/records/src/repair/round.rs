@@ -22,8 +22,14 @@ pub(super) struct MissingRevisions(BTreeMap<StreamName, RevisionSet>);
 
 impl MissingRevisions {
     pub(super) fn of(streams: &StreamMap) -> Self {
-        let damaged = streams.iter().filter(|(_, stream)| !stream.records.missing.revisions.is_empty());
-        MissingRevisions(damaged.map(|(name, stream)| (name.clone(), stream.records.missing.revisions.clone())).collect())
+        let damaged = streams
+            .iter()
+            .filter(|(_, stream)| !stream.records.missing.revisions.is_empty());
+        MissingRevisions(
+            damaged
+                .map(|(name, stream)| (name.clone(), stream.records.missing.revisions.clone()))
+                .collect(),
+        )
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -35,7 +41,9 @@ impl MissingRevisions {
     }
 
     pub(super) fn is_subset(&self, other: &MissingRevisions) -> bool {
-        self.0.iter().all(|(name, own)| other.get(name).is_some_and(|other| own.is_subset(other)))
+        self.0
+            .iter()
+            .all(|(name, own)| other.get(name).is_some_and(|other| own.is_subset(other)))
     }
 }
 
@@ -77,15 +85,31 @@ pub(super) struct Round {
 }
 
 impl Round {
-    pub(super) fn new(missing: MissingRevisions, voters: impl Iterator<Item = NodeId>, is_damage_new: bool) -> Self {
+    pub(super) fn new(
+        missing: MissingRevisions,
+        voters: impl Iterator<Item = NodeId>,
+        is_damage_new: bool,
+    ) -> Self {
         let mut queue = VecDeque::new();
         for voter in voters {
             queue.push_back((voter, RepairRequest::Condition));
             for stream in missing.0.keys() {
-                queue.push_back((voter, RepairRequest::Records { stream: stream.clone(), from: Revision(0) }));
+                queue.push_back((
+                    voter,
+                    RepairRequest::Records {
+                        stream: stream.clone(),
+                        from: Revision(0),
+                    },
+                ));
             }
         }
-        Round { missing, queue, open: None, is_damage_new, is_uncertain: false }
+        Round {
+            missing,
+            queue,
+            open: None,
+            is_damage_new,
+            is_uncertain: false,
+        }
     }
 
     /// If the open request has timed out, drops all requests to its voter, and returns that voter.
@@ -96,21 +120,40 @@ impl Round {
     }
 
     /// Opens the next request that is still useful. `None`: the round is over.
-    pub(super) fn ask_next(&mut self, still_missing: &MissingRevisions, max_bytes: u64, now: Time) -> Option<(NodeId, Question)> {
+    pub(super) fn ask_next(
+        &mut self,
+        still_missing: &MissingRevisions,
+        max_bytes: u64,
+        now: Time,
+    ) -> Option<(NodeId, Question)> {
         debug_assert!(self.open.is_none(), "at most one request is open");
         while let Some((voter, request)) = self.queue.pop_front() {
             let asked = match &request {
-                RepairRequest::Condition => Asked::Condition { is_damage_new: self.is_damage_new },
+                RepairRequest::Condition => Asked::Condition {
+                    is_damage_new: self.is_damage_new,
+                },
                 RepairRequest::Records { stream, from } => {
-                    let Some(still_missing) = still_missing.get(stream) else { continue };
-                    let wanted = self.missing.0[stream].within(*from..=Revision::MAX).intersection(still_missing);
+                    let Some(still_missing) = still_missing.get(stream) else {
+                        continue;
+                    };
+                    let wanted = self.missing.0[stream]
+                        .within(*from..=Revision::MAX)
+                        .intersection(still_missing);
                     if wanted.is_empty() {
                         continue;
                     }
-                    Asked::Page { stream: stream.clone(), content: wanted_records(&wanted), max_bytes }
+                    Asked::Page {
+                        stream: stream.clone(),
+                        content: wanted_records(&wanted),
+                        max_bytes,
+                    }
                 }
             };
-            self.open = Some(OpenRequest { voter, request, sent_at: now });
+            self.open = Some(OpenRequest {
+                voter,
+                request,
+                sent_at: now,
+            });
             return Some((voter, Question(asked)));
         }
         None
@@ -118,7 +161,16 @@ impl Round {
 
     /// Asks the same voter for its next page, before all other requests.
     pub(super) fn continue_after(&mut self, voter: NodeId, stream: StreamName, through: Revision) {
-        debug_assert!(self.missing.get(&stream).is_some(), "a round asks only for what was missing at its start");
-        self.queue.push_front((voter, RepairRequest::Records { stream, from: through.next() }));
+        debug_assert!(
+            self.missing.get(&stream).is_some(),
+            "a round asks only for what was missing at its start"
+        );
+        self.queue.push_front((
+            voter,
+            RepairRequest::Records {
+                stream,
+                from: through.next(),
+            },
+        ));
     }
 }

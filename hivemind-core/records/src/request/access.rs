@@ -92,13 +92,23 @@ pub enum AccessError {
 
 /// A voter has fixed grants, which do not reach protected paths.
 fn ways_to(grant: &Grant) -> &'static str {
-    if grant.has_path() { "use a credential with it. To give it to all programs of a host that is not a voter" } else { "to add it" }
+    if grant.has_path() {
+        "use a credential with it. To give it to all programs of a host that is not a voter"
+    } else {
+        "to add it"
+    }
 }
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> =
-        Access { holder: Holder::Internal, rotated: None, region: "", are_grants_off: false, keys: None, origin: None };
+    pub const FULL: Access<'static> = Access {
+        holder: Holder::Internal,
+        rotated: None,
+        region: "",
+        are_grants_off: false,
+        keys: None,
+        origin: None,
+    };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -107,7 +117,11 @@ impl Access<'_> {
 
     /// The host whose rights the request has. `None` if it has a credential.
     pub(crate) fn host(&self) -> Option<&NodeName> {
-        if let Holder::Member(member) = self.holder { Some(&member.name) } else { None }
+        if let Holder::Member(member) = self.holder {
+            Some(&member.name)
+        } else {
+            None
+        }
     }
 
     /// The label of its credential, or the name of its host.
@@ -123,12 +137,17 @@ impl Access<'_> {
     pub(crate) fn of_credential(&self, id: CredentialId) -> Option<Self> {
         let (rules, _) = self.origin?;
         let known = rules.credentials.get(id).filter(|known| known.is_active)?;
-        Some(Access { holder: Holder::Credential(id, known.credential), ..*self })
+        Some(Access {
+            holder: Holder::Credential(id, known.credential),
+            ..*self
+        })
     }
 
     /// The rights for events from the queue of a host.
     pub(crate) fn for_queue(&self) -> Self {
-        self.rotated.and_then(|id| self.of_credential(id)).unwrap_or(*self)
+        self.rotated
+            .and_then(|id| self.of_credential(id))
+            .unwrap_or(*self)
     }
 
     /// Whether a host has sent the request for a client that has neither a credential nor access to its socket.
@@ -155,9 +174,23 @@ impl Access<'_> {
             SESSIONS_TABLE => grants.in_region(right, self.region).next().is_some(),
             _ => grants.allow(right, self.region, stream),
         };
-        let is_allowed =
-            matches!(self.holder, Holder::Internal) || self.grants().is_some_and(|grants| self.are_grants_off || is_granted(grants));
-        if is_allowed { Ok(()) } else { Err(self.refusal(right, if stream == SESSIONS_TABLE { "kv" } else { stream }, None)) }
+        let is_allowed = matches!(self.holder, Holder::Internal)
+            || self
+                .grants()
+                .is_some_and(|grants| self.are_grants_off || is_granted(grants));
+        if is_allowed {
+            Ok(())
+        } else {
+            Err(self.refusal(
+                right,
+                if stream == SESSIONS_TABLE {
+                    "kv"
+                } else {
+                    stream
+                },
+                None,
+            ))
+        }
     }
 
     pub(crate) fn grants(&self) -> Option<&Grants> {
@@ -175,31 +208,50 @@ impl Access<'_> {
 
     /// The error for a request that lacks a right on a stream, or on a path in it.
     pub(crate) fn refusal(&self, right: Right, stream: &str, path: Option<&str>) -> AccessError {
-        let on_path = path.and_then(|path| format!("{right} {}/{stream}/{path}", self.region).parse().ok());
+        let on_path = path.and_then(|path| {
+            format!("{right} {}/{stream}/{path}", self.region)
+                .parse()
+                .ok()
+        });
         self.lack_of(on_path.unwrap_or_else(|| Grant::new(right, self.region, stream)))
     }
 
     /// Whether all that the request may change in a log comes from grants to append.
     pub(crate) fn only_appends_to(&self, log: &str) -> bool {
-        !self.are_grants_off && self.grants().is_some_and(|grants| grants.only_append_to(self.region, log))
+        !self.are_grants_off
+            && self
+                .grants()
+                .is_some_and(|grants| grants.only_append_to(self.region, log))
     }
 
     /// Checks that a grant to append covers a subject.
     pub(crate) fn check_append(&self, log: &str, subject: &str) -> Result<(), AccessError> {
-        if self.grants().is_some_and(|grants| grants.allow_append(self.region, log, subject)) {
+        if self
+            .grants()
+            .is_some_and(|grants| grants.allow_append(self.region, log, subject))
+        {
             return Ok(());
         }
         // Not every token fits into a grant.
         let on_log = format!("append {}/{log}", self.region);
         let first_token = subject.split('.').next().unwrap_or_default();
-        let needed = format!("{on_log}/{first_token}").parse::<Grant>().or_else(|_| on_log.parse());
+        let needed = format!("{on_log}/{first_token}")
+            .parse::<Grant>()
+            .or_else(|_| on_log.parse());
         Err(self.lack_of(needed.unwrap_or_else(|_| Grant::new(Right::Write, self.region, log))))
     }
 
     fn lack_of(&self, needed: Grant) -> AccessError {
         match self.holder {
-            Holder::Member(member) => AccessError::Host { name: member.name.clone(), needed },
-            Holder::Credential(id, credential) => AccessError::Credential { id, label: credential.label.clone(), needed },
+            Holder::Member(member) => AccessError::Host {
+                name: member.name.clone(),
+                needed,
+            },
+            Holder::Credential(id, credential) => AccessError::Credential {
+                id,
+                label: credential.label.clone(),
+                needed,
+            },
             Holder::Internal | Holder::UnknownCredential => AccessError::UnknownCredential,
         }
     }
@@ -212,9 +264,9 @@ impl Access<'_> {
         self.check(Right::Admin, stream).is_ok()
             || match self.holder {
                 Holder::Internal => true,
-                Holder::Member(MemberInfo { name: host, .. }) => {
-                    name.strip_suffix(host.as_str()).is_some_and(|rest| rest.is_empty() || rest.ends_with(" on "))
-                }
+                Holder::Member(MemberInfo { name: host, .. }) => name
+                    .strip_suffix(host.as_str())
+                    .is_some_and(|rest| rest.is_empty() || rest.ends_with(" on ")),
                 Holder::Credential(_, credential) => name == credential.label.as_str(),
                 Holder::UnknownCredential => false,
             }
@@ -223,14 +275,20 @@ impl Access<'_> {
 
 impl fmt::Debug for Access<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Access").field("holder", &self.holder).field("region", &self.region).finish_non_exhaustive()
+        f.debug_struct("Access")
+            .field("holder", &self.holder)
+            .field("region", &self.region)
+            .finish_non_exhaustive()
     }
 }
 
 impl<'a> Access<'a> {
     /// The same rights, with keys that verify signatures.
     pub fn with_keys(self, keys: &'a dyn Keys) -> Self {
-        Access { keys: Some(keys), ..self }
+        Access {
+            keys: Some(keys),
+            ..self
+        }
     }
 
     /// Whether the key that a run names has signed it.
@@ -249,30 +307,47 @@ impl<'a> Access<'a> {
 
     /// Whether the cluster has enabled a feature.
     pub(crate) fn has_feature(&self, feature: &str) -> bool {
-        self.origin.is_none_or(|(rules, _)| rules.has_feature(feature))
+        self.origin
+            .is_none_or(|(rules, _)| rules.has_feature(feature))
     }
 
     /// Whether this host has sent the request, with any rights.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
-        self.origin.is_none_or(|(rules, node)| rules.members.get(&node).is_some_and(|member| member.name == *host))
+        self.origin.is_none_or(|(rules, node)| {
+            rules
+                .members
+                .get(&node)
+                .is_some_and(|member| member.name == *host)
+        })
     }
 
     /// Whether the sender [reads this region in pieces](reads_in_pieces).
     pub(crate) fn takes_pieces(&self) -> bool {
-        let Some((rules, node)) = self.origin else { return false };
-        rules.cluster_state.as_ref().is_some_and(|state| reads_in_pieces(node, self.region, state))
+        let Some((rules, node)) = self.origin else {
+            return false;
+        };
+        rules
+            .cluster_state
+            .as_ref()
+            .is_some_and(|state| reads_in_pieces(node, self.region, state))
     }
 
     /// Whether the request has the rights of the host of a tie.
     pub(crate) fn is_host_of(&self, tie: MemberTie) -> bool {
-        let host = self.origin.and_then(|(rules, _)| rules.cluster_state.as_ref()?.tied_host(tie.member));
+        let host = self
+            .origin
+            .and_then(|(rules, _)| rules.cluster_state.as_ref()?.tied_host(tie.member));
         host.is_some_and(|host| self.host() == Some(&host.name))
     }
 
     /// Whether the node of a tied host has sent the request to a region of its site, and not for one of its clients.
     pub(crate) fn is_local_node_of(&self, tie: MemberTie, author: &str) -> bool {
-        let cluster_state = self.origin.and_then(|(rules, _)| rules.cluster_state.as_deref());
-        let Some(host) = cluster_state.and_then(|state| tie.local_host(self.region, state)) else { return false };
+        let cluster_state = self
+            .origin
+            .and_then(|(rules, _)| rules.cluster_state.as_deref());
+        let Some(host) = cluster_state.and_then(|state| tie.local_host(self.region, state)) else {
+            return false;
+        };
         self.host() == Some(&host.name) && author == host.name.as_str()
     }
 
@@ -296,12 +371,21 @@ pub struct MemberTie {
 impl MemberTie {
     /// A tie to a member of this state.
     pub fn new(member: NodeId, cluster_state: &ClusterState) -> Self {
-        MemberTie { member, since: position_of(cluster_state) }
+        MemberTie {
+            member,
+            since: position_of(cluster_state),
+        }
     }
 
     /// Its host, if all voters of the region are in the site of that host.
-    fn local_host<'a>(self, region: &str, cluster_state: &'a ClusterState) -> Option<&'a MemberInfo> {
-        cluster_state.tied_host(self.member).filter(|host| cluster_state.local_region(region, host.node).is_some())
+    fn local_host<'a>(
+        self,
+        region: &str,
+        cluster_state: &'a ClusterState,
+    ) -> Option<&'a MemberInfo> {
+        cluster_state
+            .tied_host(self.member)
+            .filter(|host| cluster_state.local_region(region, host.node).is_some())
     }
 }
 
@@ -315,12 +399,18 @@ pub struct CredentialTie {
 impl CredentialTie {
     /// A tie to a credential of this state.
     pub fn new(credential: CredentialId, cluster_state: &ClusterState) -> Self {
-        CredentialTie { credential, since: position_of(cluster_state) }
+        CredentialTie {
+            credential,
+            since: position_of(cluster_state),
+        }
     }
 }
 
 fn position_of(cluster_state: &ClusterState) -> (u64, u64) {
-    (cluster_state.epoch().generation.into(), cluster_state.position().index.0)
+    (
+        cluster_state.epoch().generation.into(),
+        cluster_state.position().index.0,
+    )
 }
 
 /// The part of the cluster state that determines the rights of requests.
@@ -385,21 +475,29 @@ impl AccessRules {
 
     /// Whether a tie is known to have ended. Rules that are older than the tie do not know its member yet.
     pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
-        let Some(state) = self.cluster_state.as_ref().filter(|state| state.is_full()) else { return false };
+        let Some(state) = self.cluster_state.as_ref().filter(|state| state.is_full()) else {
+            return false;
+        };
         let is_known = self.position >= tie.since;
         match tie.local_host(&self.region, state) {
             // The cluster cannot tell a cut link from a failure, and may hear of a reboot weeks later. So the site decides about both.
             Some(host) if self.silent_hosts.contains(&host.node) => true,
-            Some(host) => is_known && !state.is_member(host.node) && !state.holds_ties_of(&host.name),
+            Some(host) => {
+                is_known && !state.is_member(host.node) && !state.holds_ties_of(&host.name)
+            }
             None => is_known && !state.holds_tie(tie.member, Index(tie.since.1)),
         }
     }
 
     /// Replaces a tie that only its site has kept. The new tie also lasts if the region gets a voter in another site.
     pub(crate) fn renewed(&self, tie: MemberTie) -> Option<MemberTie> {
-        let state = self.cluster_state.as_ref().filter(|state| state.is_full() && self.position > tie.since)?;
+        let state = self
+            .cluster_state
+            .as_ref()
+            .filter(|state| state.is_full() && self.position > tie.since)?;
         let host = tie.local_host(&self.region, state)?;
-        let has_returned = state.holds_ties_of(&host.name) && !state.holds_tie(tie.member, Index(tie.since.1));
+        let has_returned =
+            state.holds_ties_of(&host.name) && !state.holds_tie(tie.member, Index(tie.since.1));
         has_returned.then(|| MemberTie::new(host.node, state))
     }
 
@@ -410,7 +508,10 @@ impl AccessRules {
 
     /// The same rules for the requests to a region.
     pub fn for_region(&self, name: &str) -> Self {
-        AccessRules { region: name.into(), ..self.clone() }
+        AccessRules {
+            region: name.into(),
+            ..self.clone()
+        }
     }
 
     /// The rights of a request that `node` sent. `None`: this node does not know the member yet.
@@ -424,13 +525,23 @@ impl AccessRules {
             origin: Some((self, node)),
         };
         let Some(hash) = secret.map(PresentedSecret::hash) else {
-            return Some(Access { holder: Holder::Member(self.members.get(&node)?), ..unknown });
+            return Some(Access {
+                holder: Holder::Member(self.members.get(&node)?),
+                ..unknown
+            });
         };
         let Some(known) = self.credentials.find_valid(&hash, self.now) else {
-            return Some(Access { rotated: self.credentials.find_rotated(&hash, self.now), ..unknown });
+            return Some(Access {
+                rotated: self.credentials.find_rotated(&hash, self.now),
+                ..unknown
+            });
         };
         // A credential for monitoring has no grants, and gets none if they are switched off.
         let are_grants_off = self.are_grants_off && !known.terms.is_for_monitoring;
-        Some(Access { holder: Holder::Credential(known.id, known.credential), are_grants_off, ..unknown })
+        Some(Access {
+            holder: Holder::Credential(known.id, known.credential),
+            are_grants_off,
+            ..unknown
+        })
     }
 }

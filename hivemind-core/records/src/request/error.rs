@@ -113,7 +113,9 @@ pub enum Refusal {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum LostRecords {
-    #[error("no voter can read the records with the revisions {first} to {last}; `hivemind problems` says how to salvage them")]
+    #[error(
+        "no voter can read the records with the revisions {first} to {last}; `hivemind problems` says how to salvage them"
+    )]
     Needed { first: Revision, last: Revision },
     #[error(
         "not every voter has answered whether it has the lost records of {stream}, so a salvage must wait; start the voters that are down, \
@@ -131,7 +133,9 @@ pub enum LostRecords {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum Prohibition {
-    #[error("this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later")]
+    #[error(
+        "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later"
+    )]
     OpeningImport,
     #[error("only `hivemind kv protect {path} --off` ends the protection of a path")]
     EndOfPathProtection { path: String },
@@ -141,7 +145,9 @@ pub enum Prohibition {
     ProtectedLog { region: String, log: StreamName },
     #[error("only the right admin allows a write in the name of {author}")]
     OtherAuthor { author: String },
-    #[error("the session {session} belongs to the credential {owner}; use that one, or create a session of your own")]
+    #[error(
+        "the session {session} belongs to the credential {owner}; use that one, or create a session of your own"
+    )]
     OtherOwner { session: SessionId, owner: String },
     /// One of the others, as the sender gets it.
     #[error("{0}")]
@@ -151,7 +157,9 @@ pub enum Prohibition {
 /// The beginning of a long subject or filter, for a message.
 pub(crate) fn shown(text: &str) -> String {
     const MAX_CHARS: usize = 512;
-    text.char_indices().nth(MAX_CHARS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    text.char_indices()
+        .nth(MAX_CHARS)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// Why an operation or query has no result.
@@ -170,7 +178,9 @@ impl Fault {
     pub(crate) fn refusal(self) -> Result<Refusal, ReadError> {
         match self {
             Fault::Refused(error) => Ok(error),
-            Fault::Unreadable(ReadError::Lost { first, last }) => Ok(LostRecords::Needed { first, last }.into()),
+            Fault::Unreadable(ReadError::Lost { first, last }) => {
+                Ok(LostRecords::Needed { first, last }.into())
+            }
             Fault::Unreadable(error) => Err(error),
         }
     }
@@ -210,18 +220,35 @@ impl Refusal {
 
     /// The command is not possible in this stream.
     pub(crate) fn unsuitable(stream: &StreamName, reason: &str) -> Self {
-        Refusal::InvalidSubject { text: stream.to_string(), reason: reason.into() }
+        Refusal::InvalidSubject {
+            text: stream.to_string(),
+            reason: reason.into(),
+        }
     }
 
     pub(crate) fn at_most(what: &str, size: usize, limit: usize) -> Result<(), Self> {
-        if size > limit { Err(Refusal::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }) } else { Ok(()) }
+        if size > limit {
+            Err(Refusal::TooLarge {
+                what: what.into(),
+                size: size as u64,
+                limit: limit as u64,
+            })
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn subject(text: &Subject, reason: SubjectError) -> Self {
-        Refusal::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
+        Refusal::InvalidSubject {
+            text: shown(text.as_str()),
+            reason: reason.to_string(),
+        }
     }
 
     pub(crate) fn filter(text: &SubjectFilter, reason: SubjectError) -> Self {
-        Refusal::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
+        Refusal::InvalidSubject {
+            text: shown(text.as_str()),
+            reason: reason.to_string(),
+        }
     }
 }

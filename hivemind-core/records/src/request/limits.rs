@@ -3,7 +3,10 @@
 use super::runs::RunError;
 use super::subject_limits::check_bytes;
 use super::{Operation, Query, Refusal, Rules};
-use crate::model::{ConsumerConfig, Entry, MAX_BODY_BYTES, MAX_VERSIONS, RUNS_STREAM, ReaderSecret, Settlement, StreamConfig, Subject};
+use crate::model::{
+    ConsumerConfig, Entry, MAX_BODY_BYTES, MAX_VERSIONS, RUNS_STREAM, ReaderSecret, Settlement,
+    StreamConfig, Subject,
+};
 
 /// The maximum length of the name of an author or reader in bytes.
 pub(crate) const MAX_AUTHOR_BYTES: usize = 256;
@@ -25,13 +28,19 @@ impl Operation {
         if self.check_released_lengths().is_err() {
             return Rules::Paced;
         }
-        self.features().iter().filter_map(|feature| Rules::of(feature)).max().unwrap_or(Rules::First)
+        self.features()
+            .iter()
+            .filter_map(|feature| Rules::of(feature))
+            .max()
+            .unwrap_or(Rules::First)
     }
 
     /// Fails if released versions know the operation, but cannot decode its subjects.
     pub fn check_released_lengths(&self) -> Result<(), Refusal> {
         match self {
-            Operation::Write { records, .. } => records.iter().try_for_each(|record| check_bytes(record.subject.as_str())),
+            Operation::Write { records, .. } => records
+                .iter()
+                .try_for_each(|record| check_bytes(record.subject.as_str())),
             Operation::Renew { subject, .. } => check_bytes(subject.as_str()),
             Operation::ConfigureConsumer { config, .. } => check_bytes(config.filter.as_str()),
             _ => Ok(()),
@@ -42,43 +51,85 @@ impl Operation {
     pub(crate) fn check_limits(&self) -> Result<(), Refusal> {
         let at_most = Refusal::at_most;
         match self {
-            Operation::Write { stream, .. } | Operation::ConfigureStream { stream, config: StreamConfig { is_table: true, .. }, .. }
-                if stream.as_str() == RUNS_STREAM =>
-            {
-                Err(RunError::ReservedStream.into())
-            }
-            Operation::Write { records, author, .. } => {
-                at_most("bytes in the name of an author", author.len(), MAX_AUTHOR_BYTES)?;
+            Operation::Write { stream, .. }
+            | Operation::ConfigureStream {
+                stream,
+                config: StreamConfig { is_table: true, .. },
+                ..
+            } if stream.as_str() == RUNS_STREAM => Err(RunError::ReservedStream.into()),
+            Operation::Write {
+                records, author, ..
+            } => {
+                at_most(
+                    "bytes in the name of an author",
+                    author.len(),
+                    MAX_AUTHOR_BYTES,
+                )?;
                 at_most("records in one batch", records.len(), MAX_BATCH)
             }
-            Operation::Fetch { reader, settled, .. } => {
-                at_most("bytes in the name of a reader", reader.len(), MAX_AUTHOR_BYTES)?;
+            Operation::Fetch {
+                reader, settled, ..
+            } => {
+                at_most(
+                    "bytes in the name of a reader",
+                    reader.len(),
+                    MAX_AUTHOR_BYTES,
+                )?;
                 at_most("settled records at once", settled.len(), MAX_BATCH)?;
-                settled.iter().try_for_each(|(_, settlement)| match settlement {
-                    Settlement::Failed { retry_after_ms } if *retry_after_ms > MAX_RETRY_MS => Err(Refusal::TooLarge {
-                        what: "milliseconds before the next attempt".into(),
-                        size: *retry_after_ms,
-                        limit: MAX_RETRY_MS,
-                    }),
-                    _ => Ok(()),
+                settled
+                    .iter()
+                    .try_for_each(|(_, settlement)| match settlement {
+                        Settlement::Failed { retry_after_ms } if *retry_after_ms > MAX_RETRY_MS => {
+                            Err(Refusal::TooLarge {
+                                what: "milliseconds before the next attempt".into(),
+                                size: *retry_after_ms,
+                                limit: MAX_RETRY_MS,
+                            })
+                        }
+                        _ => Ok(()),
+                    })
+            }
+            Operation::ConfigureConsumer {
+                config:
+                    ConsumerConfig {
+                        secret: Some(secret),
+                        ..
+                    },
+                ..
+            } if secret.as_str().len() > ReaderSecret::MAX_LEN => at_most(
+                "bytes in a secret",
+                secret.as_str().len(),
+                ReaderSecret::MAX_LEN,
+            ),
+            Operation::ConfigureConsumer { config, .. }
+                if !(1..=MAX_PENDING).contains(&config.max_pending) =>
+            {
+                Err(Refusal::TooLarge {
+                    what: "pending records, at least 1,".into(),
+                    size: config.max_pending.into(),
+                    limit: MAX_PENDING.into(),
                 })
             }
-            Operation::ConfigureConsumer { config: ConsumerConfig { secret: Some(secret), .. }, .. }
-                if secret.as_str().len() > ReaderSecret::MAX_LEN =>
-            {
-                at_most("bytes in a secret", secret.as_str().len(), ReaderSecret::MAX_LEN)
+            Operation::KeepVersions { versions, .. } => at_most(
+                "versions of each key",
+                *versions as usize,
+                MAX_VERSIONS as usize,
+            ),
+            Operation::Purge { author, .. } => at_most(
+                "bytes in the name of an author",
+                author.len(),
+                MAX_AUTHOR_BYTES,
+            ),
+            Operation::RestoreLost { entries, .. } => {
+                entries.iter().try_for_each(|Entry { record, .. }| {
+                    at_most(
+                        "bytes in the name of an author",
+                        record.author.len(),
+                        MAX_AUTHOR_BYTES,
+                    )?;
+                    at_most("bytes in a body", record.body.len(), MAX_BODY_BYTES)
+                })
             }
-            Operation::ConfigureConsumer { config, .. } if !(1..=MAX_PENDING).contains(&config.max_pending) => Err(Refusal::TooLarge {
-                what: "pending records, at least 1,".into(),
-                size: config.max_pending.into(),
-                limit: MAX_PENDING.into(),
-            }),
-            Operation::KeepVersions { versions, .. } => at_most("versions of each key", *versions as usize, MAX_VERSIONS as usize),
-            Operation::Purge { author, .. } => at_most("bytes in the name of an author", author.len(), MAX_AUTHOR_BYTES),
-            Operation::RestoreLost { entries, .. } => entries.iter().try_for_each(|Entry { record, .. }| {
-                at_most("bytes in the name of an author", record.author.len(), MAX_AUTHOR_BYTES)?;
-                at_most("bytes in a body", record.body.len(), MAX_BODY_BYTES)
-            }),
             _ => Ok(()),
         }
     }
@@ -92,7 +143,9 @@ impl Query {
                 check_bytes(filter.as_str())?;
                 check_bytes(after.as_ref().map_or("", Subject::as_str))
             }
-            Query::Records { filter, .. } | Query::ListRuns { filter, .. } => check_bytes(filter.as_str()),
+            Query::Records { filter, .. } | Query::ListRuns { filter, .. } => {
+                check_bytes(filter.as_str())
+            }
             Query::At { query, .. } => query.check_released_lengths(),
             _ => Ok(()),
         }

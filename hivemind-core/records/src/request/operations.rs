@@ -16,8 +16,8 @@ use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
 use super::features::{
-    CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, PACED, PIECES, QUEUE_CREDENTIALS, QUEUES, Rules, SESSIONS, VERSIONS,
-    closes_table,
+    CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, PACED, PIECES, QUEUE_CREDENTIALS,
+    QUEUES, Rules, SESSIONS, VERSIONS, closes_table,
 };
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
@@ -28,8 +28,8 @@ use super::session::SessionCommand;
 use super::transaction::{Fence, Outcome, Step, Transaction};
 use crate::model::clock_jumps::KnownDate;
 use crate::model::{
-    ConsumerConfig, Entry, NewRecord, Piece, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig,
-    StreamName, Subject,
+    ConsumerConfig, Entry, NewRecord, Piece, RUNS_STREAM, ReadStart, Revision, RevisionSet,
+    SessionId, Settlement, StreamConfig, StreamName, Subject,
 };
 
 /// What happens if an operation is sent again, for a request with an `Idempotency-Key`.
@@ -258,7 +258,9 @@ impl Operation {
     /// A form with the same effect that needs no feature, if there is one.
     pub fn without_features(&self) -> Option<Operation> {
         let mut simpler = self.clone();
-        let Operation::Fetch { with_records, .. } = &mut simpler else { return None };
+        let Operation::Fetch { with_records, .. } = &mut simpler else {
+            return None;
+        };
         *with_records = false;
         Some(simpler)
     }
@@ -271,15 +273,33 @@ impl Operation {
     /// Changes each revision that the operation expects. A recovery gives records new revisions.
     pub(crate) fn change_revisions(&mut self, mut change: impl FnMut(&mut Revision)) {
         match self {
-            Operation::Write { records, .. } => records.iter_mut().filter_map(|record| record.expected.as_mut()).for_each(change),
-            Operation::Fetch { settled, .. } => settled.iter_mut().map(|(revision, _)| revision).for_each(change),
+            Operation::Write { records, .. } => records
+                .iter_mut()
+                .filter_map(|record| record.expected.as_mut())
+                .for_each(change),
+            Operation::Fetch { settled, .. } => settled
+                .iter_mut()
+                .map(|(revision, _)| revision)
+                .for_each(change),
             Operation::Renew { revision, .. }
-            | Operation::ConfigureConsumer { start: Some(ReadStart::After(revision)), .. }
-            | Operation::CreateConsumer { start: Some(ReadStart::After(revision)), .. } => change(revision),
-            Operation::Transact { transaction, .. } => transaction.revisions_mut().for_each(change),
-            Operation::TransactFenced { fences, transaction, .. } => {
-                fences.iter_mut().map(|fence| &mut fence.token).chain(transaction.revisions_mut()).for_each(change)
+            | Operation::ConfigureConsumer {
+                start: Some(ReadStart::After(revision)),
+                ..
             }
+            | Operation::CreateConsumer {
+                start: Some(ReadStart::After(revision)),
+                ..
+            } => change(revision),
+            Operation::Transact { transaction, .. } => transaction.revisions_mut().for_each(change),
+            Operation::TransactFenced {
+                fences,
+                transaction,
+                ..
+            } => fences
+                .iter_mut()
+                .map(|fence| &mut fence.token)
+                .chain(transaction.revisions_mut())
+                .for_each(change),
             Operation::Once { operation, .. } => operation.change_revisions(change),
             _ => {}
         }

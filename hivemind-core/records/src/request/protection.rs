@@ -30,11 +30,19 @@ impl LeftOut {
     ///
     /// # Errors
     /// The reader may not read any key.
-    pub fn of(access: &Access<'_>, table: &StreamName, prefix: &str, protected: &[String]) -> Result<Self, AccessError> {
+    pub fn of(
+        access: &Access<'_>,
+        table: &StreamName,
+        prefix: &str,
+        protected: &[String],
+    ) -> Result<Self, AccessError> {
         let rights = KeyRights::new(access, Right::Read, table.as_str(), Some(protected))?;
         // A closed table leaves its reader only the paths in its grants, which the other field says.
         let closed = paths_with_prefix(protected, prefix).filter(|path| !rights.allows(path));
-        Ok(LeftOut { protected: closed.cloned().collect(), outside_grants: !rights.allows_folder(prefix) })
+        Ok(LeftOut {
+            protected: closed.cloned().collect(),
+            outside_grants: !rights.allows_folder(prefix),
+        })
     }
 
     /// Whether the list is whole.

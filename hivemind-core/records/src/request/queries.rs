@@ -23,8 +23,8 @@ use super::runs::RunChanges;
 use super::transaction::{Outcome, Transaction};
 use super::turns::{Ticket, Turn, Wanted};
 use crate::model::{
-    ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, Revision, RunSummary, SessionId, StreamName,
-    StreamStatus, Subject, SubjectFilter,
+    ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record,
+    Revision, RunSummary, SessionId, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 
 static RUNS: StreamName = StreamName::built_in(RUNS_STREAM);
@@ -219,7 +219,10 @@ impl Query {
     #[must_use]
     pub fn continued_by(&self, rest: Box<Query>) -> Query {
         match self {
-            Query::At { revision, .. } => Query::At { revision: *revision, query: rest },
+            Query::At { revision, .. } => Query::At {
+                revision: *revision,
+                query: rest,
+            },
             _ => *rest,
         }
     }

@@ -29,7 +29,11 @@ pub struct QueuedEvent {
 impl QueuedEvent {
     /// The event with these fields.
     pub fn new(subject: Subject, body: Bytes, time: Timestamp) -> Self {
-        QueuedEvent { subject, body, time }
+        QueuedEvent {
+            subject,
+            body,
+            time,
+        }
     }
 
     pub(crate) fn to_record(&self) -> NewRecord {
@@ -58,7 +62,14 @@ pub struct QueuedBatch {
 impl QueuedBatch {
     /// A batch without events.
     pub fn new(host: NodeName, stream: StreamName, author: Arc<str>, first: u128) -> Self {
-        QueuedBatch { host, stream, author, first, needs_previous: false, events: Vec::new() }
+        QueuedBatch {
+            host,
+            stream,
+            author,
+            first,
+            needs_previous: false,
+            events: Vec::new(),
+        }
     }
 }
 

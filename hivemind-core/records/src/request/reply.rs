@@ -14,7 +14,10 @@ use super::queue::QueueReport;
 use super::reply_parts::{Fetched, Loss, Page, Readiness, Written};
 use super::runs::{RunAnswer, RunChanges};
 use super::transaction::Outcome;
-use crate::model::{ConsumerStatus, FailedRecord, ReaderSecret, Record, Revision, RunSummary, SessionId, StreamName, StreamStatus};
+use crate::model::{
+    ConsumerStatus, FailedRecord, ReaderSecret, Record, Revision, RunSummary, SessionId,
+    StreamName, StreamStatus,
+};
 
 /// The maximum size of an encoded reply.
 pub(crate) const MAX_REPLY_BYTES: usize = 4 << 20;
@@ -30,7 +33,10 @@ pub trait Request {
 
 /// The reply to any request, on its way to the sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the declaration of a request explains its reply")]
+#[allow(
+    missing_docs,
+    reason = "the declaration of a request explains its reply"
+)]
 pub enum Reply {
     Done,
     Written(Written),

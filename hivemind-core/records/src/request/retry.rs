@@ -65,7 +65,12 @@ impl RequestKey {
 
     /// The first command of a kind in this request.
     pub fn first_step(&self, kind: u16) -> RequestStep {
-        RequestStep { request: self.clone(), kind, number: 0, attempt: 0 }
+        RequestStep {
+            request: self.clone(),
+            kind,
+            number: 0,
+            attempt: 0,
+        }
     }
 
     pub(crate) fn check_sender(&self, access: &Access<'_>) -> Result<(), AccessError> {
@@ -74,7 +79,11 @@ impl RequestKey {
             Sender::Host(name) => access.is_member(|member| member.name == *name),
             Sender::Anyone => access.is_member(|_| true),
         };
-        if is_sender { Ok(()) } else { Err(AccessError::UnknownCredential) }
+        if is_sender {
+            Ok(())
+        } else {
+            Err(AccessError::UnknownCredential)
+        }
     }
 
     /// Like a session, a saved answer needs the right to write something in the region.
@@ -101,6 +110,9 @@ impl RequestStep {
 
     /// The same for all attempts.
     pub(crate) fn digest(&self) -> u128 {
-        digest(&[b"step", &codec::encode(&(&self.request, self.kind, self.number))])
+        digest(&[
+            b"step",
+            &codec::encode(&(&self.request, self.kind, self.number)),
+        ])
     }
 }

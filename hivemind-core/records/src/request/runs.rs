@@ -103,7 +103,9 @@ pub struct RunChanges {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum RunError {
     /// The run does not exist.
-    #[error("there is no run {0}; `hivemind runs` lists them, and `hivemind stream watch runs --from start` also prints older ones")]
+    #[error(
+        "there is no run {0}; `hivemind runs` lists them, and `hivemind stream watch runs --from start` also prints older ones"
+    )]
     NoSuchRun(RunId),
     /// The command is invalid.
     #[error(transparent)]
@@ -112,13 +114,17 @@ pub enum RunError {
     #[error("a run has 1 to {MAX_TARGETS} targets")]
     Targets,
     /// Too many runs have not ended.
-    #[error("too many runs have not ended; `hivemind runs` lists them, and `hivemind runs cancel --force` ends one")]
+    #[error(
+        "too many runs have not ended; `hivemind runs` lists them, and `hivemind runs cancel --force` ends one"
+    )]
     TooMany,
     /// A description or the name of an author is too long.
     #[error("the description of the host or the name of the author is too long")]
     TooLong,
     /// A client tried to write to the stream [`RUNS_STREAM`], or to make it a table.
-    #[error("only the cluster writes to the stream {RUNS_STREAM}; start a run with `hivemind run`, or choose another name")]
+    #[error(
+        "only the cluster writes to the stream {RUNS_STREAM}; start a run with `hivemind run`, or choose another name"
+    )]
     ReservedStream,
 }
 
@@ -126,9 +132,13 @@ pub enum RunError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum FileRefusal {
-    #[error("the voters have no room for the file; free space on their disks or in the region global, or cancel other runs with files")]
+    #[error(
+        "the voters have no room for the file; free space on their disks or in the region global, or cancel other runs with files"
+    )]
     NoRoom,
-    #[error("the voters do not have the whole file, because they delete an upload that stalls for ten minutes; send it again")]
+    #[error(
+        "the voters do not have the whole file, because they delete an upload that stalls for ten minutes; send it again"
+    )]
     Incomplete,
     #[error("the voters have no file of this run; they delete a file when its run ends")]
     Gone,
@@ -136,7 +146,9 @@ pub enum FileRefusal {
 
 impl RunCommand {
     pub(crate) fn features(&self) -> &'static [&'static str] {
-        let RunCommand::Send { run, .. } = self else { return NONE };
+        let RunCommand::Send { run, .. } = self else {
+            return NONE;
+        };
         let spec = &run.request.spec;
         if spec.file.is_some() || spec.keeps_output {
             PIECES
@@ -149,16 +161,30 @@ impl RunCommand {
 
     /// Checks the grants of the sender. Returns whether it is who the command says.
     pub(crate) fn check_access(&self, access: &Access<'_>) -> Result<bool, AccessError> {
-        let may_write_as = |author: &str| access.check(Right::Write, RUNS_STREAM).map(|()| access.may_act_as(author, RUNS_STREAM));
+        let may_write_as = |author: &str| {
+            access
+                .check(Right::Write, RUNS_STREAM)
+                .map(|()| access.may_act_as(author, RUNS_STREAM))
+        };
         match self {
-            RunCommand::Send { run, targets, author, credential } => {
+            RunCommand::Send {
+                run,
+                targets,
+                author,
+                credential,
+            } => {
                 // The targets verify the signature too. This keeps the records about runs true.
-                let is_signed = || access.is_signed(run) && TargetTree::new(targets.iter().cloned()).root() == run.request.targets;
+                let is_signed = || {
+                    access.is_signed(run)
+                        && TargetTree::new(targets.iter().cloned()).root() == run.request.targets
+                };
                 Ok(may_write_as(author)? && access.has_credential(*credential) && is_signed())
             }
             RunCommand::Cancel { author, .. } => may_write_as(author),
             RunCommand::Update { .. } => Ok(access.is_member(|member| member.voter_eligible)),
-            RunCommand::Describe { host, .. } => Ok(access.is_member(|member| member.name == *host)),
+            RunCommand::Describe { host, .. } => {
+                Ok(access.is_member(|member| member.name == *host))
+            }
         }
     }
 }

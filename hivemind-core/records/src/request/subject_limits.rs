@@ -15,19 +15,29 @@ fn needs_feature(text: &str) -> Refusal {
         "a subject or key with more than {SHORT_BYTES} bytes or {SHORT_TOKENS} parts needs the feature records-3; \
          `hivemind features list` shows what it waits for"
     );
-    Refusal::InvalidSubject { text: shown(text), reason }
+    Refusal::InvalidSubject {
+        text: shown(text),
+        reason,
+    }
 }
 
 /// Refuses a subject or filter that released versions cannot decode.
 pub(crate) fn check_bytes(text: &str) -> Result<(), Refusal> {
-    if text.len() > SHORT_BYTES { Err(needs_feature(text)) } else { Ok(()) }
+    if text.len() > SHORT_BYTES {
+        Err(needs_feature(text))
+    } else {
+        Ok(())
+    }
 }
 
 /// Refuses a subject or filter that released versions refuse for its length.
 pub(crate) fn check_short(text: &str, separator: char) -> Result<(), Refusal> {
     check_bytes(text)?;
     for filter in text.split(' ') {
-        let path = filter.strip_prefix(PROTECTED).filter(|_| separator == '/').unwrap_or(filter);
+        let path = filter
+            .strip_prefix(PROTECTED)
+            .filter(|_| separator == '/')
+            .unwrap_or(filter);
         if path.split(separator).count() > SHORT_TOKENS {
             return Err(needs_feature(text));
         }

@@ -112,23 +112,37 @@ pub struct Returned {
 impl Step {
     /// The right that the step needs on its keys.
     pub(crate) fn right(&self) -> Right {
-        if matches!(self, Step::Get | Step::List | Step::Check(_)) { Right::Read } else { Right::Write }
+        if matches!(self, Step::Get | Step::List | Step::Check(_)) {
+            Right::Read
+        } else {
+            Right::Write
+        }
     }
 }
 
 impl Transaction {
     /// Whether no step writes.
     pub fn only_reads(&self) -> bool {
-        self.steps.iter().all(|(_, step)| step.right() == Right::Read)
+        self.steps
+            .iter()
+            .all(|(_, step)| step.right() == Right::Read)
     }
 
     /// A release must also work in a full region.
     pub(crate) fn adds_data(&self) -> bool {
-        self.steps.iter().any(|(_, step)| matches!(step, Step::Set(..) | Step::Acquire(..)))
+        self.steps
+            .iter()
+            .any(|(_, step)| matches!(step, Step::Set(..) | Step::Acquire(..)))
     }
 
     pub(crate) fn acquiring_sessions(&self) -> impl Iterator<Item = SessionId> {
-        self.steps.iter().filter_map(|(_, step)| if let Step::Acquire(_, session) = step { Some(*session) } else { None })
+        self.steps.iter().filter_map(|(_, step)| {
+            if let Step::Acquire(_, session) = step {
+                Some(*session)
+            } else {
+                None
+            }
+        })
     }
 
     pub(crate) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {

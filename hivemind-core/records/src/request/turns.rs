@@ -10,7 +10,10 @@ use crate::model::{StreamName, Subject};
 #[allow(missing_docs, reason = "the comment of a variant explains its fields")]
 pub enum Wanted {
     /// The records of a consumer.
-    Records { stream: StreamName, consumer: StreamName },
+    Records {
+        stream: StreamName,
+        consumer: StreamName,
+    },
     /// A key that only one of them can create, such as a lock. The table need not exist.
     Key { table: StreamName, key: Subject },
     /// A key that only one session can hold.

@@ -20,10 +20,17 @@ const REFUSAL: u8 = 221;
 
 /// Encodes an operation as a command of its Raft group.
 pub fn encode_operation(operation: &Operation) -> Vec<u8> {
-    if let Operation::Once { step, answer, operation } = operation {
+    if let Operation::Once {
+        step,
+        answer,
+        operation,
+    } = operation
+    {
         return encode_step(step, answer.as_ref(), &encode_operation(operation).into());
     }
-    let encoded = operation.encode_numbered(NUMBERED).or_else(|| released::encode_operation(operation));
+    let encoded = operation
+        .encode_numbered(NUMBERED)
+        .or_else(|| released::encode_operation(operation));
     encoded.expect("an operation has a number or a released shape")
 }
 
@@ -42,7 +49,9 @@ fn decode_with(bytes: &[u8], in_step: fn(&[u8]) -> Option<Operation>) -> Option<
 
 /// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
 pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
-    released::borrow_write(command).or_else(|| released::borrow_step(command)).or_else(|| decode_operation(command))
+    released::borrow_write(command)
+        .or_else(|| released::borrow_step(command))
+        .or_else(|| decode_operation(command))
 }
 
 /// A number that is equal for all encoded operations of one kind.
@@ -55,7 +64,9 @@ pub fn kind_of(command: &[u8]) -> u16 {
 
 /// Encodes a query.
 pub fn encode_query(query: &Query) -> Vec<u8> {
-    let encoded = query.encode_numbered(NUMBERED).or_else(|| released::encode_query(query));
+    let encoded = query
+        .encode_numbered(NUMBERED)
+        .or_else(|| released::encode_query(query));
     encoded.expect("a query has a number or a released shape")
 }
 
@@ -112,7 +123,9 @@ pub fn decode_answer(query: &Query, bytes: &[u8]) -> Option<Result<Reply, Refusa
 fn encode_newer(reply: &Result<Reply, Refusal>) -> Option<Vec<u8>> {
     match reply {
         Ok(Reply::Encoded(value)) => Some([&[NUMBERED], value.as_slice()].concat()),
-        Err(refusal) => released::to_error(refusal.clone()).err().map(|newer| codec::encode(&(REFUSAL, newer))),
+        Err(refusal) => released::to_error(refusal.clone())
+            .err()
+            .map(|newer| codec::encode(&(REFUSAL, newer))),
         Ok(_) => None,
     }
 }

@@ -49,7 +49,8 @@ impl RegionData {
 
     /// A stream has new records up to this revision.
     pub(crate) fn finish_writes(&mut self, name: &StreamName, last: Revision) -> Result<(), Fault> {
-        self.sessions.finish_writes(&mut self.streams, name, last, self.last_time)
+        self.sessions
+            .finish_writes(&mut self.streams, name, last, self.last_time)
     }
 
     /// Does nothing unless the rules are newer.

@@ -54,19 +54,31 @@ pub struct Difference {
 impl Difference {
     /// A difference that may be anywhere.
     pub fn everything() -> Self {
-        Difference { streams: BTreeMap::new(), is_only_in_records: false }
+        Difference {
+            streams: BTreeMap::new(),
+            is_only_in_records: false,
+        }
     }
 }
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<&str> = self.streams.keys().take(MAX_NAMED_STREAMS).map(StreamName::as_str).collect();
+        let names: Vec<&str> = self
+            .streams
+            .keys()
+            .take(MAX_NAMED_STREAMS)
+            .map(StreamName::as_str)
+            .collect();
         let names = names.join(", ");
         match self.streams.len() {
             0 => write!(f, "the state of the region"),
             1 => write!(f, "the stream {names}"),
             2..=MAX_NAMED_STREAMS => write!(f, "the streams {names}"),
-            all => write!(f, "the streams {names} and {} more", all - MAX_NAMED_STREAMS),
+            all => write!(
+                f,
+                "the streams {names} and {} more",
+                all - MAX_NAMED_STREAMS
+            ),
         }
     }
 }
@@ -74,7 +86,11 @@ impl fmt::Display for Difference {
 impl ContentDigest {
     /// The digest of a copy of which nothing could be read.
     pub(crate) fn unread() -> Self {
-        ContentDigest { version: VERSION, shared: None, streams: BTreeMap::new() }
+        ContentDigest {
+            version: VERSION,
+            shared: None,
+            streams: BTreeMap::new(),
+        }
     }
 
     /// Whether this version can compare any part of it.
@@ -84,19 +100,35 @@ impl ContentDigest {
 
     /// Whether all content could be read.
     pub fn is_complete(&self) -> bool {
-        self.shared.is_some() && self.streams.values().all(|stream| stream.indexes.is_some() && stream.unread.is_empty())
+        self.shared.is_some()
+            && self
+                .streams
+                .values()
+                .all(|stream| stream.indexes.is_some() && stream.unread.is_empty())
     }
 
     /// Whether both copies could read the places of a difference, and are equal there.
     pub fn agrees_on(&self, other: &ContentDigest, difference: &Difference) -> bool {
         let agrees_on_stream = |(name, revisions): (&StreamName, &RevisionSet)| {
-            let Some((own, other)) = self.streams.get(name).zip(other.streams.get(name)) else { return false };
-            let mut doubtful = own.records.differences(&other.records).into_iter().chain(own.unread.ranges()).chain(other.unread.ranges());
-            let agrees_elsewhere = own.head == other.head && own.indexes.is_some() && own.indexes == other.indexes;
-            !doubtful.any(|range| revisions.overlaps(range)) && (difference.is_only_in_records || agrees_elsewhere)
+            let Some((own, other)) = self.streams.get(name).zip(other.streams.get(name)) else {
+                return false;
+            };
+            let mut doubtful = own
+                .records
+                .differences(&other.records)
+                .into_iter()
+                .chain(own.unread.ranges())
+                .chain(other.unread.ranges());
+            let agrees_elsewhere =
+                own.head == other.head && own.indexes.is_some() && own.indexes == other.indexes;
+            !doubtful.any(|range| revisions.overlaps(range))
+                && (difference.is_only_in_records || agrees_elsewhere)
         };
         let agrees_on_shared = difference.is_only_in_records || self.shared == other.shared;
-        self.is_usable() && other.is_usable() && agrees_on_shared && difference.streams.iter().all(agrees_on_stream)
+        self.is_usable()
+            && other.is_usable()
+            && agrees_on_shared
+            && difference.streams.iter().all(agrees_on_stream)
     }
 
     /// Compares what both copies could read.
@@ -104,16 +136,28 @@ impl ContentDigest {
         if !self.is_usable() || !other.is_usable() {
             return Agreement::Unknown;
         }
-        let mut difference = Difference { streams: BTreeMap::new(), is_only_in_records: self.shared == other.shared };
+        let mut difference = Difference {
+            streams: BTreeMap::new(),
+            is_only_in_records: self.shared == other.shared,
+        };
         for (name, own) in &self.streams {
             // A stream that only one copy has shows in the shared part.
-            let Some(other) = other.streams.get(name) else { continue };
+            let Some(other) = other.streams.get(name) else {
+                continue;
+            };
             let mut ranges = own.records.differences(&other.records);
-            ranges.retain(|range| !own.unread.overlaps(range.clone()) && !other.unread.overlaps(range.clone()));
-            let has_other_indexes = own.indexes.zip(other.indexes).is_some_and(|(own, other)| own != other);
+            ranges.retain(|range| {
+                !own.unread.overlaps(range.clone()) && !other.unread.overlaps(range.clone())
+            });
+            let has_other_indexes = own
+                .indexes
+                .zip(other.indexes)
+                .is_some_and(|(own, other)| own != other);
             let differs_elsewhere = has_other_indexes || own.head != other.head;
             if differs_elsewhere || !ranges.is_empty() {
-                difference.streams.insert(name.clone(), ranges.into_iter().collect());
+                difference
+                    .streams
+                    .insert(name.clone(), ranges.into_iter().collect());
                 difference.is_only_in_records &= !differs_elsewhere;
             }
         }
@@ -130,14 +174,43 @@ impl ContentDigest {
 
 /// The pattern names each field, so that a new one cannot be forgotten.
 fn hash_of_shared(data: &RegionData) -> u64 {
-    let RegionData { streams, sessions, protected_logs, runs, batches, receipts, queues, last_author: _, last_time } = data;
-    let counters = (streams.rules() as u8, streams.revision(), &streams.revisions.skipped, last_time);
+    let RegionData {
+        streams,
+        sessions,
+        protected_logs,
+        runs,
+        batches,
+        receipts,
+        queues,
+        last_author: _,
+        last_time,
+    } = data;
+    let counters = (
+        streams.rules() as u8,
+        streams.revision(),
+        &streams.revisions.skipped,
+        last_time,
+    );
     // Snapshots under earlier rules do not have these, so a restart forgets them.
     let guarantees = (streams.rules() >= Rules::Paced).then(|| {
         let protected_logs: Vec<&StreamName> = protected_logs.names.iter().collect();
-        hash_of(&(&sessions.owners, protected_logs, receipts.content_hash(), queues, queues.credentials(), streams.clock_jumps()))
+        hash_of(&(
+            &sessions.owners,
+            protected_logs,
+            receipts.content_hash(),
+            queues,
+            queues.credentials(),
+            streams.clock_jumps(),
+        ))
     });
-    hash_of(&(streams.names(), counters, &sessions.terms, runs, batches, guarantees))
+    hash_of(&(
+        streams.names(),
+        counters,
+        &sessions.terms,
+        runs,
+        batches,
+        guarantees,
+    ))
 }
 
 /// A digest in the making. It has a clone of the region, which keeps the files.
@@ -151,15 +224,28 @@ pub(crate) struct RegionScan {
 
 impl RegionScan {
     pub(crate) fn new(data: RegionData) -> Self {
-        RegionScan { data, digest: ContentDigest::unread(), current: None }
+        RegionScan {
+            data,
+            digest: ContentDigest::unread(),
+            current: None,
+        }
     }
 
     /// Reads about `budget` bytes.
     pub(crate) fn advance(&mut self, mut budget: u64) {
         let max_ranges = (MAX_RANGES / self.data.streams.len().max(1)).min(MAX_RANGES_OF_STREAM);
-        let start = self.digest.streams.keys().next_back().cloned().map_or(Unbounded, Excluded);
+        let start = self
+            .digest
+            .streams
+            .keys()
+            .next_back()
+            .cloned()
+            .map_or(Unbounded, Excluded);
         for (name, stream) in self.data.streams.range::<_, StreamName>((start, Unbounded)) {
-            let mut scan = self.current.take().unwrap_or_else(|| StreamScan::new(stream, max_ranges));
+            let mut scan = self
+                .current
+                .take()
+                .unwrap_or_else(|| StreamScan::new(stream, max_ranges));
             if !scan.advance(stream, &mut budget) {
                 self.current = Some(scan);
                 return;

@@ -21,7 +21,12 @@ pub(crate) struct FileIdentities(BTreeMap<FileId, FileIdentity>);
 impl FileIdentities {
     /// Appends nothing if all files are plain.
     pub(super) fn encode(streams: &StreamMap, bytes: &mut Vec<u8>) {
-        let identities = FileIdentities(streams.kept_parts().filter_map(|part| Some((part.id(), part.identity()?))).collect());
+        let identities = FileIdentities(
+            streams
+                .kept_parts()
+                .filter_map(|part| Some((part.id(), part.identity()?)))
+                .collect(),
+        );
         if !identities.0.is_empty() {
             bytes.push(VERSION);
             codec::encode_into(&identities, bytes);
@@ -30,8 +35,11 @@ impl FileIdentities {
 
     /// Takes them from the start of a snapshot. An earlier format has none.
     pub(super) fn take(bytes: &mut &[u8]) -> Result<Self, SnapshotError> {
-        let Some((&VERSION, rest)) = bytes.split_first() else { return Ok(FileIdentities::default()) };
-        let (identities, read) = codec::decode_prefix::<_, MAX_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+        let Some((&VERSION, rest)) = bytes.split_first() else {
+            return Ok(FileIdentities::default());
+        };
+        let (identities, read) =
+            codec::decode_prefix::<_, MAX_BYTES>(rest).map_err(SnapshotError::Malformed)?;
         *bytes = &rest[read..];
         Ok(identities)
     }

@@ -43,13 +43,19 @@ impl HostQueues {
 
     /// The number of consecutive ids from `id` on that were written.
     pub(crate) fn written_from(&self, host: &NodeName, id: u128) -> u128 {
-        let range = self.0.get(host).and_then(|queue| queue.written.iter().rfind(|range| range.contains(&id)));
+        let range = self
+            .0
+            .get(host)
+            .and_then(|queue| queue.written.iter().rfind(|range| range.contains(&id)));
         range.map_or(0, |range| range.end - id)
     }
 
     pub(crate) fn add_written(&mut self, host: &NodeName, mut ids: Range<u128>, now: Timestamp) {
         let written = &mut self.hear(host, now).written;
-        while let Some(at) = written.iter().position(|range| range.start <= ids.end && ids.start <= range.end) {
+        while let Some(at) = written
+            .iter()
+            .position(|range| range.start <= ids.end && ids.start <= range.end)
+        {
             let touching = written.remove(at);
             ids = ids.start.min(touching.start)..ids.end.max(touching.end);
         }
@@ -63,7 +69,12 @@ impl HostQueues {
         self.hear(host, now).length = length;
     }
 
-    pub(crate) fn add_credential(&mut self, host: &NodeName, credential: CredentialId, now: Timestamp) {
+    pub(crate) fn add_credential(
+        &mut self,
+        host: &NodeName,
+        credential: CredentialId,
+        now: Timestamp,
+    ) {
         let credentials = &mut self.hear(host, now).credentials;
         credentials.retain(|known| *known != credential);
         if credentials.len() >= MAX_CREDENTIALS {
@@ -73,8 +84,13 @@ impl HostQueues {
     }
 
     pub(crate) fn credentials(&self) -> CredentialsByHost {
-        let with_credentials = self.0.iter().filter(|(_, queue)| !queue.credentials.is_empty());
-        with_credentials.map(|(host, queue)| (host.clone(), queue.credentials.clone())).collect()
+        let with_credentials = self
+            .0
+            .iter()
+            .filter(|(_, queue)| !queue.credentials.is_empty());
+        with_credentials
+            .map(|(host, queue)| (host.clone(), queue.credentials.clone()))
+            .collect()
     }
 
     pub(super) fn restore_credentials(&mut self, credentials: CredentialsByHost) {
@@ -84,13 +100,24 @@ impl HostQueues {
     }
 
     pub(crate) fn reports(&self) -> Vec<QueueReport> {
-        self.0.iter().map(|(host, queue)| QueueReport { host: host.clone(), length: queue.length, time: queue.heard }).collect()
+        self.0
+            .iter()
+            .map(|(host, queue)| QueueReport {
+                host: host.clone(),
+                length: queue.length,
+                time: queue.heard,
+            })
+            .collect()
     }
 
     fn hear(&mut self, host: &NodeName, now: Timestamp) -> &mut HostQueue {
         if self.0.len() >= MAX_HOSTS
             && !self.0.contains_key(host)
-            && let Some(oldest) = self.0.iter().min_by_key(|(_, queue)| queue.heard).map(|(name, _)| name.clone())
+            && let Some(oldest) = self
+                .0
+                .iter()
+                .min_by_key(|(_, queue)| queue.heard)
+                .map(|(name, _)| name.clone())
         {
             self.0.remove(&oldest);
         }

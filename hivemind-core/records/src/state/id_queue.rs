@@ -50,8 +50,13 @@ struct Table {
 
 /// The table and the tag of an id. The ids of one client can differ in a few bits only.
 fn locate(id: u128) -> (usize, NonZeroU32) {
-    let hash = EffectHash::new(id as u64).number((id >> 64) as u64).finish();
-    (hash as usize % TABLES, NonZeroU32::MIN | (hash >> 32) as u32)
+    let hash = EffectHash::new(id as u64)
+        .number((id >> 64) as u64)
+        .finish();
+    (
+        hash as usize % TABLES,
+        NonZeroU32::MIN | (hash >> 32) as u32,
+    )
 }
 
 /// The order in which a tag tries the slots of a table.
@@ -68,15 +73,22 @@ fn occupy(slots: &mut [Option<Slot>], slot: Slot) {
 impl Table {
     fn numbers_with(&self, tag: NonZeroU32) -> impl Iterator<Item = u32> {
         let occupied = probes(tag, self.slots.len()).map_while(|index| self.slots[index]);
-        occupied.filter(move |slot| slot.tag == tag).map(|slot| slot.number)
+        occupied
+            .filter(move |slot| slot.tag == tag)
+            .map(|slot| slot.number)
     }
 
     /// Keeps the slots of the `count` numbers from `first` on, and as many free ones.
     fn rebuild(&mut self, first: u32, count: usize) {
-        let kept = self.slots.iter().flatten().filter(|slot| (slot.number.wrapping_sub(first) as usize) < count);
+        let kept = self
+            .slots
+            .iter()
+            .flatten()
+            .filter(|slot| (slot.number.wrapping_sub(first) as usize) < count);
         self.used = kept.clone().count();
         assert!(self.used >= self.live, "each entry has a slot");
-        let mut rebuilt: Arc<[Option<Slot>]> = std::iter::repeat_n(None, MIN_SLOTS + 2 * self.used).collect();
+        let mut rebuilt: Arc<[Option<Slot>]> =
+            std::iter::repeat_n(None, MIN_SLOTS + 2 * self.used).collect();
         let slots = Arc::make_mut(&mut rebuilt);
         for slot in kept {
             occupy(slots, *slot);
@@ -88,8 +100,16 @@ impl Table {
 impl<V: Clone> IdQueue<V> {
     fn place_of(&self, id: u128) -> Option<usize> {
         let (table, tag) = locate(id);
-        let mut places = self.tables.get(table)?.numbers_with(tag).map(|number| number.wrapping_sub(self.first) as usize);
-        places.find(|place| self.entries.get(*place).is_some_and(|(found, _)| *found == id))
+        let mut places = self
+            .tables
+            .get(table)?
+            .numbers_with(tag)
+            .map(|number| number.wrapping_sub(self.first) as usize);
+        places.find(|place| {
+            self.entries
+                .get(*place)
+                .is_some_and(|(found, _)| *found == id)
+        })
     }
 
     pub(super) fn get(&self, id: u128) -> Option<&V> {
@@ -120,7 +140,13 @@ impl<V: Clone> IdQueue<V> {
         if 4 * table.used >= 3 * table.slots.len() {
             table.rebuild(self.first, count);
         }
-        occupy(Arc::make_mut(&mut table.slots), Slot { tag, number: self.first.wrapping_add(count as u32) });
+        occupy(
+            Arc::make_mut(&mut table.slots),
+            Slot {
+                tag,
+                number: self.first.wrapping_add(count as u32),
+            },
+        );
         table.used += 1;
         table.live += 1;
         self.entries.push_back((id, value));
@@ -144,7 +170,11 @@ impl<V: Clone> IdQueue<V> {
 
 impl<V: Clone> Default for IdQueue<V> {
     fn default() -> Self {
-        IdQueue { entries: Vector::new(), first: 0, tables: Vector::new() }
+        IdQueue {
+            entries: Vector::new(),
+            first: 0,
+            tables: Vector::new(),
+        }
     }
 }
 
@@ -160,13 +190,19 @@ mod tests {
 
     /// They all meet in one table.
     fn crowded_ids(count: usize) -> Vec<u128> {
-        (0..u128::MAX).filter(|id| locate(*id).0 == 0).take(count).collect()
+        (0..u128::MAX)
+            .filter(|id| locate(*id).0 == 0)
+            .take(count)
+            .collect()
     }
 
     #[test]
     fn each_clone_finds_exactly_its_entries_while_ids_return_and_numbers_wrap() {
         let ids = crowded_ids(100);
-        let mut queue = IdQueue { first: u32::MAX - 150, ..IdQueue::default() };
+        let mut queue = IdQueue {
+            first: u32::MAX - 150,
+            ..IdQueue::default()
+        };
         let mut clones = Vec::new();
         for (value, id) in ids.iter().cycle().take(400).enumerate() {
             queue.push(*id, value);
@@ -177,7 +213,8 @@ mod tests {
             clones.push(queue.clone());
         }
         for clone in clones {
-            let expected: std::collections::BTreeMap<u128, usize> = clone.entries.iter().copied().collect();
+            let expected: std::collections::BTreeMap<u128, usize> =
+                clone.entries.iter().copied().collect();
             assert!(ids.iter().all(|id| clone.get(*id) == expected.get(id)));
         }
     }

@@ -16,7 +16,12 @@ use crate::request::error::Fault;
 use crate::stream::map::StreamMap;
 
 pub(crate) static TABLE: StreamName = StreamName::built_in(PIECES_TABLE);
-const WITHOUT_HISTORY: StreamConfig = StreamConfig { is_table: true, max_age_ms: None, max_records: Some(0), max_bytes: None };
+const WITHOUT_HISTORY: StreamConfig = StreamConfig {
+    is_table: true,
+    max_age_ms: None,
+    max_records: Some(0),
+    max_bytes: None,
+};
 
 fn key_of(name: &str, end: u64) -> Subject {
     Subject::prefix(&format!("{name}/{end:016x}"))
@@ -30,13 +35,21 @@ fn end_in(key: &Subject, name: &str) -> Option<u64> {
 
 /// The number of bytes that have arrived. It reads no record, so a loss does not change it.
 pub(crate) fn length(streams: &StreamMap, name: &str) -> Result<u64, Fault> {
-    let Some(table) = streams.get(&TABLE) else { return Ok(0) };
+    let Some(table) = streams.get(&TABLE) else {
+        return Ok(0);
+    };
     let last = table.subject_before(key_of(name, u64::MAX))?;
     Ok(last.and_then(|key| end_in(&key, name)).unwrap_or(0))
 }
 
 /// Appends a piece if it is the next one, and returns the length of the parcel. The lifetime counts from the first piece.
-pub(crate) fn add(streams: &mut Streams, name: &str, piece: Piece, lifetime_ms: u64, now: Timestamp) -> Result<u64, Fault> {
+pub(crate) fn add(
+    streams: &mut Streams,
+    name: &str,
+    piece: Piece,
+    lifetime_ms: u64,
+    now: Timestamp,
+) -> Result<u64, Fault> {
     let arrived = length(streams, name)?;
     if piece.offset != arrived || piece.bytes.is_empty() {
         return Ok(arrived);
@@ -44,17 +57,24 @@ pub(crate) fn add(streams: &mut Streams, name: &str, piece: Piece, lifetime_ms: 
     if !streams.contains_key(&TABLE) {
         streams.create(TABLE.clone(), WITHOUT_HISTORY);
     }
-    let expires = streams.find(&TABLE)?.end_of_lifetime(&key_of(name, arrived))?;
+    let expires = streams
+        .find(&TABLE)?
+        .end_of_lifetime(&key_of(name, arrived))?;
     let lifetime_ms = expires.map_or(lifetime_ms, |expires| expires.0.saturating_sub(now.0));
     let end = piece.end();
-    let record = NewRecord { lifetime_ms: Some(lifetime_ms), ..NewRecord::new(key_of(name, end), piece.bytes) };
+    let record = NewRecord {
+        lifetime_ms: Some(lifetime_ms),
+        ..NewRecord::new(key_of(name, end), piece.bytes)
+    };
     write(streams, vec![record], now)?;
     Ok(end)
 }
 
 /// Up to `max` bytes from an offset on. They end before a piece that has expired, or that a salvage has given up.
 pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Result<Bytes, Fault> {
-    let Some(table) = streams.get(&TABLE) else { return Ok(Bytes::new()) };
+    let Some(table) = streams.get(&TABLE) else {
+        return Ok(Bytes::new());
+    };
     let mut bytes = Vec::new();
     let mut position = offset;
     let limit = offset.saturating_add(max.min(Piece::MAX_BYTES));
@@ -63,10 +83,14 @@ pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Re
             break;
         }
         let (key, revision) = entry?;
-        let (Some(end), Some(stored)) = (end_in(&key, name), table.records.get(revision)?) else { break };
+        let (Some(end), Some(stored)) = (end_in(&key, name), table.records.get(revision)?) else {
+            break;
+        };
         let record = stored.load(None)?;
         let start = end.saturating_sub(record.body.len() as u64);
-        let Some(skipped) = position.checked_sub(start) else { break };
+        let Some(skipped) = position.checked_sub(start) else {
+            break;
+        };
         bytes.extend_from_slice(&Piece::of(&record.body, skipped, limit - position).bytes);
         position = offset + bytes.len() as u64;
     }
@@ -74,27 +98,47 @@ pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Re
 }
 
 /// Gives a parcel a new lifetime.
-pub(crate) fn keep(streams: &mut Streams, name: &str, lifetime_ms: u64, now: Timestamp) -> Result<(), Fault> {
+pub(crate) fn keep(
+    streams: &mut Streams,
+    name: &str,
+    lifetime_ms: u64,
+    now: Timestamp,
+) -> Result<(), Fault> {
     for (key, revision) in pieces_in(streams, name)? {
-        streams.change(&TABLE, |table| table.renew(&key, revision, lifetime_ms, now))?;
+        streams.change(&TABLE, |table| {
+            table.renew(&key, revision, lifetime_ms, now)
+        })?;
     }
     Ok(())
 }
 
 /// Removes one parcel, or all below a folder. Each piece takes a revision of the region.
 pub(crate) fn remove(streams: &mut Streams, folder: &str, now: Timestamp) -> Result<(), Fault> {
-    let deletions: Vec<NewRecord> = pieces_in(streams, folder)?.into_iter().map(|(key, _)| NewRecord::deletion(key)).collect();
-    if deletions.is_empty() { Ok(()) } else { write(streams, deletions, now) }
+    let deletions: Vec<NewRecord> = pieces_in(streams, folder)?
+        .into_iter()
+        .map(|(key, _)| NewRecord::deletion(key))
+        .collect();
+    if deletions.is_empty() {
+        Ok(())
+    } else {
+        write(streams, deletions, now)
+    }
 }
 
 fn pieces_in(streams: &StreamMap, folder: &str) -> Result<Vec<(Subject, Revision)>, Fault> {
-    let Some(table) = streams.get(&TABLE) else { return Ok(Vec::new()) };
-    Ok(table.newest_after(&format!("{folder}/"), None).collect::<Result<Vec<_>, _>>()?)
+    let Some(table) = streams.get(&TABLE) else {
+        return Ok(Vec::new());
+    };
+    Ok(table
+        .newest_after(&format!("{folder}/"), None)
+        .collect::<Result<Vec<_>, _>>()?)
 }
 
 fn write(streams: &mut Streams, records: Vec<NewRecord>, now: Timestamp) -> Result<(), Fault> {
     let mut last = streams.revision();
-    streams.change(&TABLE, |table| table.write(records, &Arc::from(""), &mut last, now))?;
+    streams.change(&TABLE, |table| {
+        table.write(records, &Arc::from(""), &mut last, now)
+    })?;
     streams.finish_writes(&TABLE, last);
     Ok(())
 }

@@ -25,9 +25,17 @@ const SHORT_RESULT_BYTES: usize = 22;
 /// The maximum size of an answer that stays with the receipts.
 const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
 
-const RECEIPTS: Retention = Retention { min_age_ms: 60_000, usual_bytes: 4 << 20, max_bytes: u64::MAX };
+const RECEIPTS: Retention = Retention {
+    min_age_ms: 60_000,
+    usual_bytes: 4 << 20,
+    max_bytes: u64::MAX,
+};
 /// The minimum lets a voter send the results of all commands that it has applied together.
-const CONTENTS: Retention = Retention { min_age_ms: 2_000, usual_bytes: 16 << 20, max_bytes: 128 << 20 };
+const CONTENTS: Retention = Retention {
+    min_age_ms: 2_000,
+    usual_bytes: 16 << 20,
+    max_bytes: 128 << 20,
+};
 
 struct Retention {
     /// The age at which an entry goes if all exceed `usual_bytes`.
@@ -62,7 +70,10 @@ impl Retention {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Vec<u8>")]
 enum ResultBytes {
-    Short { length: u8, bytes: [u8; SHORT_RESULT_BYTES] },
+    Short {
+        length: u8,
+        bytes: [u8; SHORT_RESULT_BYTES],
+    },
     Long(Arc<[u8]>),
 }
 
@@ -73,7 +84,10 @@ impl ResultBytes {
         }
         let mut bytes = [0; SHORT_RESULT_BYTES];
         bytes[..result.len()].copy_from_slice(result);
-        ResultBytes::Short { length: result.len() as u8, bytes }
+        ResultBytes::Short {
+            length: result.len() as u8,
+            bytes,
+        }
     }
 
     fn as_slice(&self) -> &[u8] {
@@ -106,7 +120,10 @@ pub(crate) struct Receipt {
 
 impl Receipt {
     pub(crate) fn new(result: &[u8], refused_attempt: Option<u32>) -> Self {
-        Receipt { result: ResultBytes::new(result), refused_attempt }
+        Receipt {
+            result: ResultBytes::new(result),
+            refused_attempt,
+        }
     }
 }
 
@@ -138,7 +155,10 @@ impl Receipts {
     /// Like [`Receipts::result_of`], for a caller that has the digest of the step.
     pub(crate) fn result_of_attempt(&self, digest: u128, attempt: u32) -> Option<&[u8]> {
         let receipt = self.steps.get(digest)?;
-        receipt.refused_attempt.is_none_or(|refused| attempt <= refused).then_some(receipt.result.as_slice())
+        receipt
+            .refused_attempt
+            .is_none_or(|refused| attempt <= refused)
+            .then_some(receipt.result.as_slice())
     }
 
     pub(crate) fn add(&mut self, digest: u128, receipt: Receipt, now: Timestamp) {
@@ -153,10 +173,28 @@ impl Receipts {
 
     /// Leaves out the texts of refusals, because each release may word them in its own way.
     pub(super) fn content_hash(&self) -> u64 {
-        let steps = self.steps.iter().map(|(key, time, Receipt { result, refused_attempt })| {
-            (key, time, refused_attempt, refused_attempt.is_none().then_some(result))
-        });
-        hash_of(&(hash_of_all(steps), hash_of_all(self.contents.iter()), self.paused_ms))
+        let steps = self.steps.iter().map(
+            |(
+                key,
+                time,
+                Receipt {
+                    result,
+                    refused_attempt,
+                },
+            )| {
+                (
+                    key,
+                    time,
+                    refused_attempt,
+                    refused_attempt.is_none().then_some(result),
+                )
+            },
+        );
+        hash_of(&(
+            hash_of_all(steps),
+            hash_of_all(self.contents.iter()),
+            self.paused_ms,
+        ))
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -164,19 +202,36 @@ impl Receipts {
     }
 
     pub(crate) fn answer_to(&self, request: &RequestKey) -> Option<Bytes> {
-        let lasting = self.steps.get(request.digest()).map(|receipt| Bytes::copy_from_slice(receipt.result.as_slice()));
+        let lasting = self
+            .steps
+            .get(request.digest())
+            .map(|receipt| Bytes::copy_from_slice(receipt.result.as_slice()));
         lasting.or_else(|| self.contents.get(request.digest()).cloned())
     }
 
     /// Returns false if the request has an answer already. An answer without values lasts as long as a receipt: a refusal may have no other.
-    pub(crate) fn save_answer(&mut self, request: &RequestKey, answer: Bytes, has_values: bool, now: Timestamp) -> bool {
+    pub(crate) fn save_answer(
+        &mut self,
+        request: &RequestKey,
+        answer: Bytes,
+        has_values: bool,
+        now: Timestamp,
+    ) -> bool {
         if self.answer_to(request).is_some() {
             return false;
         }
-        if has_values || answer.len() > MAX_LASTING_ANSWER_BYTES || self.steps.bytes() >= ROOM_FOR_ANSWERS_BYTES {
-            self.contents.insert(request.digest(), self.time(now), answer);
+        if has_values
+            || answer.len() > MAX_LASTING_ANSWER_BYTES
+            || self.steps.bytes() >= ROOM_FOR_ANSWERS_BYTES
+        {
+            self.contents
+                .insert(request.digest(), self.time(now), answer);
         } else {
-            self.steps.insert(request.digest(), self.time(now), Receipt::new(&answer, None));
+            self.steps.insert(
+                request.digest(),
+                self.time(now),
+                Receipt::new(&answer, None),
+            );
         }
         self.sweep(now);
         true
@@ -190,7 +245,8 @@ impl Receipts {
     /// The table may remove the values before the result is sent.
     pub(crate) fn keep_whole_result(&mut self, result: &[u8], whole: Vec<u8>, now: Timestamp) {
         self.sweep(now);
-        self.contents.insert(digest(&[b"result", result]), self.time(now), whole.into());
+        self.contents
+            .insert(digest(&[b"result", result]), self.time(now), whole.into());
     }
 
     /// Forgets all that can contain the value of a record.
@@ -206,8 +262,13 @@ impl Receipts {
 
     pub(crate) fn wants_sweep(&self, now: Timestamp) -> bool {
         let delay = if self.is_full() { 0 } else { SWEEP_DELAY_MS };
-        let ends = [RECEIPTS.next_end(&self.steps), CONTENTS.next_end(&self.contents)];
-        ends.into_iter().flatten().any(|end| end.saturating_add(delay) <= self.time(now))
+        let ends = [
+            RECEIPTS.next_end(&self.steps),
+            CONTENTS.next_end(&self.contents),
+        ];
+        ends.into_iter()
+            .flatten()
+            .any(|end| end.saturating_add(delay) <= self.time(now))
     }
 
     pub(crate) fn postpone(&mut self, pause_ms: u64) {

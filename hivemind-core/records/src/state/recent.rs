@@ -29,7 +29,10 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
     /// Each key with its time and its value, the oldest first.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u128, u64, &V)> {
-        self.queue.entries().iter().map(|(key, (time, value))| (*key, *time, value))
+        self.queue
+            .entries()
+            .iter()
+            .map(|(key, (time, value))| (*key, *time, value))
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -38,8 +41,15 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
     /// A hash of the number of entries, and of the key and the time of the newest one.
     pub(super) fn hash_of_end(&self) -> u64 {
-        let (key, time) = self.queue.entries().back().map_or((0, 0), |(key, (time, _))| (*key, *time));
-        EffectHash::new(self.queue.entries().len() as u64).bytes(&key.to_le_bytes()).number(time).finish()
+        let (key, time) = self
+            .queue
+            .entries()
+            .back()
+            .map_or((0, 0), |(key, (time, _))| (*key, *time));
+        EffectHash::new(self.queue.entries().len() as u64)
+            .bytes(&key.to_le_bytes())
+            .number(time)
+            .finish()
     }
 
     pub(super) fn oldest_time(&self) -> Option<u64> {
@@ -66,7 +76,10 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
 impl<V: Clone + AsRef<[u8]>> Default for Recent<V> {
     fn default() -> Self {
-        Recent { queue: IdQueue::default(), bytes: 0 }
+        Recent {
+            queue: IdQueue::default(),
+            bytes: 0,
+        }
     }
 }
 

@@ -28,12 +28,16 @@ impl Revisions {
 
     /// What the last recovery has kept, and where it has continued.
     pub(crate) fn last_recovery(&self) -> Option<Recovery> {
-        self.skipped.last().map(|&(kept, continued)| Recovery { kept, continued })
+        self.skipped
+            .last()
+            .map(|&(kept, continued)| Recovery { kept, continued })
     }
 
     /// Whether a recovery has undone the record with this revision.
     pub(crate) fn is_undone(&self, revision: Revision) -> bool {
-        self.skipped.iter().any(|&(kept, continued)| Recovery { kept, continued }.has_skipped(revision))
+        self.skipped
+            .iter()
+            .any(|&(kept, continued)| Recovery { kept, continued }.has_skipped(revision))
     }
 
     pub(crate) fn has_recoveries_of(&self, other: &Revisions) -> bool {

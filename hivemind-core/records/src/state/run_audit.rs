@@ -45,7 +45,10 @@ struct Ended<'a> {
 
 fn record(subject: &str, content: &impl Serialize) -> NewRecord {
     let body = serde_json::to_vec(content).expect("texts and numbers are valid JSON");
-    NewRecord::new(Subject::new(subject).expect("names of hosts and methods are valid tokens"), body.into())
+    NewRecord::new(
+        Subject::new(subject).expect("names of hosts and methods are valid tokens"),
+        body.into(),
+    )
 }
 
 /// The record of a new run. Its subject is `run.METHOD.DOMAIN`.
@@ -57,11 +60,27 @@ pub(crate) fn sent(run: &Run) -> NewRecord {
         arguments: &spec.arguments,
         user: spec.user.as_deref(),
         folder: spec.folder.as_deref(),
-        variables: spec.environment.iter().map(|(name, _)| name.as_str()).collect(),
-        rollout: spec.rollout.as_ref().map(|rollout| rollout.service.as_str()),
-        file: spec.file.as_ref().map(|file| SentFile { name: file.name(), bytes: file.bytes(), sha256: file.hash().to_string() }),
+        variables: spec
+            .environment
+            .iter()
+            .map(|(name, _)| name.as_str())
+            .collect(),
+        rollout: spec
+            .rollout
+            .as_ref()
+            .map(|rollout| rollout.service.as_str()),
+        file: spec.file.as_ref().map(|file| SentFile {
+            name: file.name(),
+            bytes: file.bytes(),
+            sha256: file.hash().to_string(),
+        }),
         target_count: summary.targets,
-        targets: run.targets().keys().take(MAX_NAMED_TARGETS).map(NodeName::as_str).collect(),
+        targets: run
+            .targets()
+            .keys()
+            .take(MAX_NAMED_TARGETS)
+            .map(NodeName::as_str)
+            .collect(),
     };
     record(&format!("run.{}.{}", spec.method, spec.domain), &content)
 }

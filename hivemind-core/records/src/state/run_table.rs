@@ -104,16 +104,24 @@ impl RunTable {
 
     /// The run for which a host must wait before it takes `run`.
     fn blocker(&self, run: &Run, host: &NodeName) -> Option<RunId> {
-        let mut earlier = self.open_runs().take_while(|other| other.summary().id < run.summary().id);
-        earlier.find(|other| other.blocks(host, run.summary().spec())).or_else(|| self.active_rollout(run)).map(|other| other.summary().id)
+        let mut earlier = self
+            .open_runs()
+            .take_while(|other| other.summary().id < run.summary().id);
+        earlier
+            .find(|other| other.blocks(host, run.summary().spec()))
+            .or_else(|| self.active_rollout(run))
+            .map(|other| other.summary().id)
     }
 
     /// Another rollout that works on the service of `run`. Together, they would drain more hosts than either allows.
     fn active_rollout(&self, run: &Run) -> Option<&Run> {
         let own = run.summary();
         own.spec().rollout.as_ref()?;
-        self.open_runs()
-            .find(|other| other.summary().id != own.id && other.summary().active > 0 && other.rolls_out_same_service(own.spec()))
+        self.open_runs().find(|other| {
+            other.summary().id != own.id
+                && other.summary().active > 0
+                && other.rolls_out_same_service(own.spec())
+        })
     }
 
     /// Applies a command. A new run gets the id `next`. Returns the id of the run that was sent.
@@ -125,67 +133,111 @@ impl RunTable {
         effects: &mut RunEffects,
     ) -> Result<Option<RunId>, RunError> {
         match command {
-            RunCommand::Send { author, .. } | RunCommand::Cancel { author, .. } if author.len() > MAX_AUTHOR_BYTES => {
+            RunCommand::Send { author, .. } | RunCommand::Cancel { author, .. }
+                if author.len() > MAX_AUTHOR_BYTES =>
+            {
                 return Err(RunError::TooLong);
             }
-            RunCommand::Send { run, targets, author, credential } => {
+            RunCommand::Send {
+                run,
+                targets,
+                author,
+                credential,
+            } => {
                 run.request.spec.check()?;
                 if !(1..=MAX_TARGETS).contains(&targets.len()) {
                     return Err(RunError::Targets);
                 }
                 let digest = digest_of(&run);
                 if self.ids.get(&digest).is_none() {
-                    self.add(Run::new(next, run, targets, (author, credential), now), effects)?;
+                    self.add(
+                        Run::new(next, run, targets, (author, credential), now),
+                        effects,
+                    )?;
                     self.ids.insert(digest, next);
                 }
                 return Ok(self.ids.get(&digest).copied());
             }
-            RunCommand::Cancel { id, author, is_forced } => {
+            RunCommand::Cancel {
+                id,
+                author,
+                is_forced,
+            } => {
                 self.run(id).ok_or(RunError::NoSuchRun(id))?;
-                let cancellation = Cancellation { reason: format!("{author} cancelled the run"), kills: true, is_forced };
-                self.change(id, effects, |run, ended| run.cancel(cancellation, now, ended));
+                let cancellation = Cancellation {
+                    reason: format!("{author} cancelled the run"),
+                    kills: true,
+                    is_forced,
+                };
+                self.change(id, effects, |run, ended| {
+                    run.cancel(cancellation, now, ended)
+                });
             }
             RunCommand::Update { reports, revoked } => {
                 for id in revoked {
                     let cancellation = Cancellation {
-                        reason: "the credential of the sender was revoked, or lost its grant".into(),
+                        reason: "the credential of the sender was revoked, or lost its grant"
+                            .into(),
                         kills: false,
                         is_forced: false,
                     };
-                    self.change(id, effects, |run, ended| run.cancel(cancellation, now, ended));
+                    self.change(id, effects, |run, ended| {
+                        run.cancel(cancellation, now, ended)
+                    });
                 }
                 for (host, report) in reports {
                     if let Some(state) = self.state_after(&host, &report, now) {
-                        self.change(report.id, effects, |run, ended| run.advance(&host, state, now, ended));
+                        self.change(report.id, effects, |run, ended| {
+                            run.advance(&host, state, now, ended)
+                        });
                     }
                 }
             }
-            RunCommand::Describe { description, .. } if !description.is_within_limits() => return Err(RunError::TooLong),
-            RunCommand::Describe { host, description } => drop(self.hosts.insert(host, Arc::new(description))),
+            RunCommand::Describe { description, .. } if !description.is_within_limits() => {
+                return Err(RunError::TooLong);
+            }
+            RunCommand::Describe { host, description } => {
+                drop(self.hosts.insert(host, Arc::new(description)))
+            }
         }
         Ok(None)
     }
 
-    fn state_after(&self, host: &NodeName, report: &RunReport, now: Timestamp) -> Option<TargetState> {
-        let run = self.run(report.id).filter(|run| run.summary().signed.request.nonce == report.nonce)?;
+    fn state_after(
+        &self,
+        host: &NodeName,
+        report: &RunReport,
+        now: Timestamp,
+    ) -> Option<TargetState> {
+        let run = self
+            .run(report.id)
+            .filter(|run| run.summary().signed.request.nonce == report.nonce)?;
         let state = run.state_after(host, &report.progress)?;
-        let is_allowed = !matches!(state, TargetState::Taken { .. }) || (run.may_take(now) && self.blocker(run, host).is_none());
+        let is_allowed = !matches!(state, TargetState::Taken { .. })
+            || (run.may_take(now) && self.blocker(run, host).is_none());
         is_allowed.then_some(state)
     }
 
     fn add(&mut self, run: Run, effects: &mut RunEffects) -> Result<(), RunError> {
-        if self.open.len() >= MAX_OPEN_RUNS || self.open_runs().map(Run::bytes).sum::<u64>() + run.bytes() > MAX_BYTES {
+        if self.open.len() >= MAX_OPEN_RUNS
+            || self.open_runs().map(Run::bytes).sum::<u64>() + run.bytes() > MAX_BYTES
+        {
             return Err(RunError::TooMany);
         }
         self.bytes += run.bytes();
         while self.bytes > MAX_BYTES
             && let Some(oldest) = self.runs.keys().copied().find(|id| !self.open.contains(id))
         {
-            self.bytes -= self.runs.remove(&oldest).map_or(0, |removed| removed.bytes());
+            self.bytes -= self
+                .runs
+                .remove(&oldest)
+                .map_or(0, |removed| removed.bytes());
             effects.removed.push(oldest);
         }
         let id = run.summary().id;
-        effects.records.push((Arc::clone(&run.summary().author), run_audit::sent(&run)));
+        effects
+            .records
+            .push((Arc::clone(&run.summary().author), run_audit::sent(&run)));
         self.open.insert(id);
         self.runs.insert(id, run);
         self.version += 1;
@@ -193,11 +245,26 @@ impl RunTable {
     }
 
     /// Changes a run that has not ended. `change` lists the targets that end.
-    fn change(&mut self, id: RunId, effects: &mut RunEffects, change: impl FnOnce(&mut Run, &mut Vec<NodeName>)) {
-        let Some(run) = self.runs.get_mut(&id).filter(|run| !run.summary().has_ended()) else { return };
+    fn change(
+        &mut self,
+        id: RunId,
+        effects: &mut RunEffects,
+        change: impl FnOnce(&mut Run, &mut Vec<NodeName>),
+    ) {
+        let Some(run) = self
+            .runs
+            .get_mut(&id)
+            .filter(|run| !run.summary().has_ended())
+        else {
+            return;
+        };
         let mut ended = Vec::new();
         change(run, &mut ended);
-        effects.records.extend(ended.iter().filter_map(|host| Some((host.as_str().into(), run_audit::ended(run, host)?))));
+        effects.records.extend(
+            ended
+                .iter()
+                .filter_map(|host| Some((host.as_str().into(), run_audit::ended(run, host)?))),
+        );
         if run.summary().has_ended() {
             self.open.remove(&id);
         }
@@ -212,7 +279,11 @@ impl RunTable {
     }
 
     pub(crate) fn expire(&mut self, now: Timestamp, effects: &mut RunEffects) {
-        let due: Vec<RunId> = self.open_runs().filter(|run| run.next_due() <= now).map(|run| run.summary().id).collect();
+        let due: Vec<RunId> = self
+            .open_runs()
+            .filter(|run| run.next_due() <= now)
+            .map(|run| run.summary().id)
+            .collect();
         for id in due {
             self.change(id, effects, |run, ended| run.expire(now, ended));
         }
@@ -237,12 +308,21 @@ impl RunTable {
     }
 
     /// Answers a query. `None`: it must wait for a change.
-    pub(crate) fn answer(&self, query: &RunQuery, may_wait: bool) -> Result<Option<RunAnswer>, RunError> {
+    pub(crate) fn answer(
+        &self,
+        query: &RunQuery,
+        may_wait: bool,
+    ) -> Result<Option<RunAnswer>, RunError> {
         match *query {
-            RunQuery::List { before, ref filter, limit } => Ok(Some(RunAnswer::List(self.list(before, filter, limit)))),
+            RunQuery::List {
+                before,
+                ref filter,
+                limit,
+            } => Ok(Some(RunAnswer::List(self.list(before, filter, limit)))),
             RunQuery::Run { id, after, wait } => {
                 let run = self.run(id).ok_or(RunError::NoSuchRun(id))?;
-                let must_wait = wait && may_wait && run.version() <= after && !run.summary().has_ended();
+                let must_wait =
+                    wait && may_wait && run.version() <= after && !run.summary().has_ended();
                 Ok((!must_wait).then(|| RunAnswer::Run(Box::new(self.changes(run, after)))))
             }
         }
@@ -251,27 +331,52 @@ impl RunTable {
     fn list(&self, before: Option<RunId>, filter: &SubjectFilter, limit: u32) -> Vec<RunSummary> {
         let matches = |run: &&Run| {
             let subject = |host| Subject::prefix(&run.summary().spec().subject(host));
-            run.targets().keys().any(|host| filter.matches(&subject(host), '.'))
+            run.targets()
+                .keys()
+                .any(|host| filter.matches(&subject(host), '.'))
         };
-        let older = self.runs.range(..before.unwrap_or(RunId(u64::MAX))).rev().map(|(_, run)| run);
+        let older = self
+            .runs
+            .range(..before.unwrap_or(RunId(u64::MAX)))
+            .rev()
+            .map(|(_, run)| run);
         let mut bytes = 0;
         let fits = |summary: &&RunSummary| {
             bytes += summary.spec().size() + 512;
             bytes <= MAX_LIST_BYTES
         };
-        older.filter(matches).map(Run::summary).take(limit as usize).take_while(fits).cloned().collect()
+        older
+            .filter(matches)
+            .map(Run::summary)
+            .take(limit as usize)
+            .take_while(fits)
+            .cloned()
+            .collect()
     }
 
     fn changes(&self, run: &Run, after: u64) -> RunChanges {
-        let mut changed: Vec<(&NodeName, &Target)> = run.targets().iter().filter(|(_, target)| target.version > after).collect();
+        let mut changed: Vec<(&NodeName, &Target)> = run
+            .targets()
+            .iter()
+            .filter(|(_, target)| target.version > after)
+            .collect();
         changed.sort_unstable_by_key(|(_, target)| target.version);
         let has_more = changed.len() > MAX_ANSWERED_TARGETS;
         changed.truncate(MAX_ANSWERED_TARGETS);
         let through = changed.last().map_or(after, |(_, target)| target.version);
         let describe = |(host, target): (&NodeName, &Target)| {
-            let blocker = if target.state == TargetState::Waiting { self.blocker(run, host) } else { None };
+            let blocker = if target.state == TargetState::Waiting {
+                self.blocker(run, host)
+            } else {
+                None
+            };
             (host.clone(), target.clone(), blocker)
         };
-        RunChanges { summary: run.summary().clone(), targets: changed.into_iter().map(describe).collect(), through, has_more }
+        RunChanges {
+            summary: run.summary().clone(),
+            targets: changed.into_iter().map(describe).collect(),
+            through,
+            has_more,
+        }
     }
 }

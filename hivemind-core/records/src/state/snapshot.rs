@@ -92,8 +92,16 @@ struct StreamAdditions {
 
 impl StreamAdditions {
     fn of(stream: &Stream) -> Self {
-        let is_caught_up = stream.consumers.values().map(|consumer| consumer.is_caught_up).collect();
-        StreamAdditions { versions: stream.versions, history: stream.history.head, is_caught_up }
+        let is_caught_up = stream
+            .consumers
+            .values()
+            .map(|consumer| consumer.is_caught_up)
+            .collect();
+        StreamAdditions {
+            versions: stream.versions,
+            history: stream.history.head,
+            is_caught_up,
+        }
     }
 }
 
@@ -115,7 +123,12 @@ struct Guarantees {
 }
 
 /// Appends about `budget` bytes. Returns whether the region is complete.
-pub(crate) fn encode_part(region: &RegionData, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> Result<bool, ReadError> {
+pub(crate) fn encode_part(
+    region: &RegionData,
+    progress: &mut Progress,
+    budget: usize,
+    bytes: &mut Vec<u8>,
+) -> Result<bool, ReadError> {
     let end = bytes.len().saturating_add(budget);
     let (mut number, mut last) = progress.unwrap_or_else(|| {
         let version = match region.streams.rules() {
@@ -179,13 +192,22 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
     FileIdentities::take(&mut bytes)?;
-    if is_manifest(take_version(&mut bytes)?) { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+    if is_manifest(take_version(&mut bytes)?) {
+        take::<_, MAX_HEAD_BYTES>(&mut bytes)
+    } else {
+        Ok(Vec::new())
+    }
 }
 
 fn is_manifest(version: u8) -> bool {
     matches!(
         version,
-        FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | PACED_MANIFEST_VERSION | QUEUES_MANIFEST_VERSION | VERSION
+        FIRST_MANIFEST_VERSION
+            | MANIFEST_VERSION
+            | SESSIONS_MANIFEST_VERSION
+            | PACED_MANIFEST_VERSION
+            | QUEUES_MANIFEST_VERSION
+            | VERSION
     )
 }
 
@@ -193,11 +215,15 @@ fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
     let found = bytes.split_off_first().copied();
     found
         .filter(|version| (FIRST_VERSION..=VERSION).contains(version))
-        .ok_or(SnapshotError::Version { found, expected: file_identities::VERSION })
+        .ok_or(SnapshotError::Version {
+            found,
+            expected: file_identities::VERSION,
+        })
 }
 
 fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T, SnapshotError> {
-    let (value, read) = codec::decode_prefix::<T, LIMIT>(bytes).map_err(SnapshotError::Malformed)?;
+    let (value, read) =
+        codec::decode_prefix::<T, LIMIT>(bytes).map_err(SnapshotError::Malformed)?;
     *bytes = &bytes[read..];
     Ok(value)
 }
@@ -211,10 +237,27 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
     let rules = region.streams.rules();
     codec::encode_into(&head(region), bytes);
     if rules >= Rules::Versions {
-        codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
+        codec::encode_into(
+            &region
+                .streams
+                .values()
+                .map(StreamAdditions::of)
+                .collect::<Vec<_>>(),
+            bytes,
+        );
     }
     if rules >= Rules::Sessions {
-        codec::encode_into(&(&region.sessions.terms, region.streams.values().map(|stream| &stream.keys).collect::<Vec<_>>()), bytes);
+        codec::encode_into(
+            &(
+                &region.sessions.terms,
+                region
+                    .streams
+                    .values()
+                    .map(|stream| &stream.keys)
+                    .collect::<Vec<_>>(),
+            ),
+            bytes,
+        );
     }
     if version >= PACED_VERSION {
         let removals = |stream: &Stream| Removals {
@@ -223,7 +266,13 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
             purges: stream.purges,
             summed_after: stream.summed_after,
         };
-        codec::encode_into(&(rules >= Rules::Paced, region.streams.values().map(removals).collect::<Vec<_>>()), bytes);
+        codec::encode_into(
+            &(
+                rules >= Rules::Paced,
+                region.streams.values().map(removals).collect::<Vec<_>>(),
+            ),
+            bytes,
+        );
         let guarantees = Guarantees {
             session_owners: region.sessions.owners.clone(),
             protected_logs: region.protected_logs.names.iter().cloned().collect(),
@@ -246,7 +295,11 @@ fn head(region: &RegionData) -> Head {
         config: stream.config,
         last: stream.last,
         removed_through: stream.removed_through,
-        consumers: stream.consumers.iter().map(|(name, consumer)| (name.clone(), consumer.clone())).collect(),
+        consumers: stream
+            .consumers
+            .iter()
+            .map(|(name, consumer)| (name.clone(), consumer.clone()))
+            .collect(),
     };
     Head {
         revision: region.streams.revision(),
@@ -265,66 +318,146 @@ fn head(region: &RegionData) -> Head {
 pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let identities = FileIdentities::take(&mut rest)?;
     let version = take_version(&mut rest)?;
-    let files: Vec<FileId> = if is_manifest(version) { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
-    let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
-    let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
-    let with_sessions = (version >= SESSIONS_VERSION).then(|| take::<(SessionTerms, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
+    let files: Vec<FileId> = if is_manifest(version) {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        Vec::new()
+    };
+    let (head, is_upgraded) = (
+        take::<Head, MAX_HEAD_BYTES>(&mut rest)?,
+        version > FIRST_VERSION,
+    );
+    let additions: Vec<StreamAdditions> = if is_upgraded {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        Vec::new()
+    };
+    let with_sessions = (version >= SESSIONS_VERSION)
+        .then(|| take::<(SessionTerms, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
     let (terms, key_states) = with_sessions.transpose()?.unzip();
-    let (is_paced, removals): (bool, Vec<Removals>) =
-        if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
-    let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
-    let mut queues: HostQueues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
-    let clock_jumps = if version >= JUMPS_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { ClockJumps::default() };
+    let (is_paced, removals): (bool, Vec<Removals>) = if version >= PACED_VERSION {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        Default::default()
+    };
+    let guarantees: Guarantees = if version >= PACED_VERSION {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        Guarantees::default()
+    };
+    let mut queues: HostQueues = if version >= QUEUES_VERSION {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        HostQueues::default()
+    };
+    let clock_jumps = if version >= JUMPS_VERSION {
+        take::<_, MAX_HEAD_BYTES>(&mut rest)?
+    } else {
+        ClockJumps::default()
+    };
     if version >= JUMPS_VERSION {
         queues.restore_credentials(take::<_, MAX_HEAD_BYTES>(&mut rest)?);
     }
     let mut removals = removals.into_iter();
-    let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
+    let names: Vec<StreamName> = head
+        .streams
+        .iter()
+        .map(|stream| stream.name.clone())
+        .collect();
     let mut authors = LastAuthor::default();
-    let Head { revision, last_time, skipped, batches, runs, .. } = head;
+    let Head {
+        revision,
+        last_time,
+        skipped,
+        batches,
+        runs,
+        ..
+    } = head;
     let mut streams = StreamMap::default();
-    for (number, StreamHead { name, config, last, removed_through, consumers }) in head.streams.iter().enumerate() {
-        let (mut stream, additions) = (Stream::new(*config, *removed_through, is_upgraded), additions.get(number));
-        stream.history = History::new(additions.map_or(HistoryHead::complete_from(*last), |additions| additions.history));
+    for (
+        number,
+        StreamHead {
+            name,
+            config,
+            last,
+            removed_through,
+            consumers,
+        },
+    ) in head.streams.iter().enumerate()
+    {
+        let (mut stream, additions) = (
+            Stream::new(*config, *removed_through, is_upgraded),
+            additions.get(number),
+        );
+        stream.history = History::new(
+            additions.map_or(HistoryHead::complete_from(*last), |additions| {
+                additions.history
+            }),
+        );
         stream.versions = additions.and_then(|additions| additions.versions);
         stream.is_paced = is_paced;
-        if let Some(Removals { lost, gaps, purges, summed_after }) = removals.next() {
+        if let Some(Removals {
+            lost,
+            gaps,
+            purges,
+            summed_after,
+        }) = removals.next()
+        {
             stream.records.lost = lost;
             stream.gaps = gaps;
             stream.purges = purges;
             stream.summed_after = summed_after;
         }
         for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
-            consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
+            consumer.is_caught_up = additions
+                .is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
             stream.insert_consumer(name, consumer);
         }
         if is_manifest(version) {
             let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
-            stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
+            stream
+                .restore(manifest)
+                .ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
             if version >= PACED_MANIFEST_VERSION {
                 let local = take::<LocalState, MAX_HEAD_BYTES>(&mut rest)?;
-                stream.restore_local_state(local).ok_or(SnapshotError::Inconsistent("a malformed list of missing records"))?;
+                stream
+                    .restore_local_state(local)
+                    .ok_or(SnapshotError::Inconsistent(
+                        "a malformed list of missing records",
+                    ))?;
             }
             if !stream.has_consistent_counts() {
-                return Err(SnapshotError::Inconsistent("indexes that do not fit the records"));
+                return Err(SnapshotError::Inconsistent(
+                    "indexes that do not fit the records",
+                ));
             }
         }
         streams.insert(name.clone(), stream);
     }
     identities.assign_to(&streams);
     if files != streams.kept_file_ids() || (is_manifest(version) && !rest.is_empty()) {
-        return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
+        return Err(SnapshotError::Inconsistent(
+            "a manifest that differs from its list of files",
+        ));
     }
     while !rest.is_empty() {
         let (number, mut record) = take::<(u32, Record), MAX_RECORD_BYTES>(&mut rest)?;
-        let stream = names.get(number as usize).and_then(|name| streams.get_mut(name));
+        let stream = names
+            .get(number as usize)
+            .and_then(|name| streams.get_mut(name));
         let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
         if record.revision > revision || !matches!(stream.records.get(record.revision), Ok(None)) {
-            return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
+            return Err(SnapshotError::Inconsistent(
+                "a record after the last revision, or a repeated record",
+            ));
         }
         record.author = authors.share(&record.author);
-        let attributes = (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?;
-        stream.insert(record, attributes).expect("the stream has no files");
+        let attributes = (version >= SESSIONS_VERSION)
+            .then(|| take::<_, MAX_RECORD_BYTES>(&mut rest))
+            .transpose()?;
+        stream
+            .insert(record, attributes)
+            .expect("the stream has no files");
     }
     let mut key_states = key_states.into_iter().flatten();
     for StreamHead { name, last, .. } in head.streams {
@@ -339,14 +472,23 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         _ if is_paced => Rules::Paced,
         _ => Rules::Sessions,
     };
-    let revisions = Revisions { last: revision, skipped };
-    let mut streams = Streams::new(streams, revisions, rules).ok_or(SnapshotError::Inconsistent("an impossible size"))?;
+    let revisions = Revisions {
+        last: revision,
+        skipped,
+    };
+    let mut streams = Streams::new(streams, revisions, rules)
+        .ok_or(SnapshotError::Inconsistent("an impossible size"))?;
     streams.set_clock_jumps(clock_jumps);
     streams.debug_assert_invariants();
     Ok(RegionData {
         streams,
-        sessions: Sessions { terms: terms.unwrap_or_default(), owners: guarantees.session_owners },
-        protected_logs: ProtectedLogs { names: guarantees.protected_logs.into_iter().collect() },
+        sessions: Sessions {
+            terms: terms.unwrap_or_default(),
+            owners: guarantees.session_owners,
+        },
+        protected_logs: ProtectedLogs {
+            names: guarantees.protected_logs.into_iter().collect(),
+        },
         runs,
         batches,
         receipts: guarantees.receipts,
@@ -363,15 +505,29 @@ mod tests {
     #[test]
     fn the_encoding_of_region_snapshots_is_as_released() {
         let mut empty = Vec::new();
-        assert!(encode_part(&crate::RegionState::new().data, &mut None, usize::MAX, &mut empty).unwrap());
-        let format =
-            hivemind_types::testing::Format::new("region-snapshot", FIRST_VERSION).with::<Head>("Head").with::<(u32, Record)>("Record");
+        assert!(
+            encode_part(
+                &crate::RegionState::new().data,
+                &mut None,
+                usize::MAX,
+                &mut empty
+            )
+            .unwrap()
+        );
+        let format = hivemind_types::testing::Format::new("region-snapshot", FIRST_VERSION)
+            .with::<Head>("Head")
+            .with::<(u32, Record)>("Record");
         format.with_bytes("new-region", empty).assert_unchanged();
         hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
             .with::<StreamAdditions>("Stream")
             .assert_unchanged();
-        let format = hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
-        format.with::<Removals>("Removals").with::<LocalState>("LocalState").with::<Guarantees>("Guarantees").assert_unchanged();
+        let format =
+            hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
+        format
+            .with::<Removals>("Removals")
+            .with::<LocalState>("LocalState")
+            .with::<Guarantees>("Guarantees")
+            .assert_unchanged();
         hivemind_types::testing::Format::new("region-snapshot-queues", QUEUES_MANIFEST_VERSION)
             .with::<HostQueues>("Queues")
             .assert_unchanged();

@@ -10,7 +10,10 @@ use serde::Serialize;
 use super::revisions::Revisions;
 use crate::model::clock_jumps::ClockJumps;
 use crate::model::effect_hash::EffectHash;
-use crate::model::{EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName, Subject};
+use crate::model::{
+    EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName,
+    Subject,
+};
 use crate::request::error::Fault;
 use crate::request::{Refusal, Rules};
 use crate::stream::Stream;
@@ -50,7 +53,10 @@ impl Deref for Streams {
 impl Streams {
     /// `None` if the sum of the sizes overflows.
     pub(super) fn new(by_name: StreamMap, revisions: Revisions, rules: Rules) -> Option<Self> {
-        let bytes = by_name.values().map(Stream::bytes).try_fold(0, u64::checked_add)?;
+        let bytes = by_name
+            .values()
+            .map(Stream::bytes)
+            .try_fold(0, u64::checked_add)?;
         let consumer_bytes = by_name.values().map(Stream::consumer_bytes).sum();
         Some(Streams {
             by_name,
@@ -66,7 +72,10 @@ impl Streams {
 
     /// One empty stream, under the first rules.
     pub(super) fn only(name: StreamName, stream: Stream) -> Self {
-        let revisions = Revisions { last: stream.last, skipped: Vec::new() };
+        let revisions = Revisions {
+            last: stream.last,
+            skipped: Vec::new(),
+        };
         let mut by_name = StreamMap::default();
         by_name.insert(name, stream);
         Streams {
@@ -109,13 +118,18 @@ impl Streams {
     /// A sum that each command changes alike on all voters.
     pub(crate) fn effects(&self) -> u64 {
         let mut sum = self.effects;
-        EffectHash::new(self.revision().0).number(self.len() as u64).number(self.consumer_bytes).add_to(&mut sum);
+        EffectHash::new(self.revision().0)
+            .number(self.len() as u64)
+            .number(self.consumer_bytes)
+            .add_to(&mut sum);
         sum
     }
 
     /// Adds what a command has stored besides records to [`Streams::effects`].
     pub(crate) fn note_effect(&mut self, stored: &impl Serialize) {
-        EffectHash::new(self.revision().0).value(stored).add_to(&mut self.effects);
+        EffectHash::new(self.revision().0)
+            .value(stored)
+            .add_to(&mut self.effects);
     }
 
     pub(crate) fn are_consumers_full(&self) -> bool {
@@ -124,7 +138,11 @@ impl Streams {
 
     /// The size up to which one consumer takes further records from its stream.
     pub(crate) fn consumer_room(&self) -> u64 {
-        if self.are_consumers_full() { MIN_CONSUMER_ROOM } else { u64::MAX }
+        if self.are_consumers_full() {
+            MIN_CONSUMER_ROOM
+        } else {
+            u64::MAX
+        }
     }
 
     /// For changes that no size counts, such as those of file jobs and repairs.
@@ -142,8 +160,17 @@ impl Streams {
     }
 
     /// Changes a stream, and updates the size of the region.
-    pub(crate) fn change<T>(&mut self, name: &StreamName, change: impl FnOnce(&mut Stream) -> Result<T, Fault>) -> Result<T, Fault> {
-        let stream = self.by_name.get_mut(name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
+    pub(crate) fn change<T>(
+        &mut self,
+        name: &StreamName,
+        change: impl FnOnce(&mut Stream) -> Result<T, Fault>,
+    ) -> Result<T, Fault> {
+        let stream = self
+            .by_name
+            .get_mut(name)
+            .ok_or_else(|| Refusal::NoSuchStream {
+                stream: name.clone(),
+            })?;
         let bytes_before = stream.bytes();
         let removed_before = stream.removed_through;
         let effects_before = stream.effects();
@@ -153,19 +180,33 @@ impl Streams {
         let changed = change(stream);
         // After a failed read, the replica drops this state.
         if was_consistent && !matches!(changed, Err(Fault::Unreadable(_))) {
-            debug_assert!(stream.has_consistent_counts(), "the indexes of {name} fit its records");
+            debug_assert!(
+                stream.has_consistent_counts(),
+                "the indexes of {name} fit its records"
+            );
         }
-        debug_assert!(stream.removed_through >= removed_before, "a removed record never returns");
+        debug_assert!(
+            stream.removed_through >= removed_before,
+            "a removed record never returns"
+        );
 
         if stream.removed_through > removed_before {
-            let unblocked = stream.consumers.iter().filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
-            self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
+            let unblocked = stream
+                .consumers
+                .iter()
+                .filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
+            self.changes.extend(
+                unblocked
+                    .map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())),
+            );
         }
         self.bytes = self.bytes + stream.bytes() - bytes_before;
         // Voters may differ in the calls that change nothing.
         let effects = stream.effects().wrapping_sub(effects_before);
         if effects != 0 {
-            EffectHash::new(effects).bytes(name.as_str().as_bytes()).add_to(&mut self.effects);
+            EffectHash::new(effects)
+                .bytes(name.as_str().as_bytes())
+                .add_to(&mut self.effects);
         }
         changed
     }
@@ -177,11 +218,19 @@ impl Streams {
         consumer: StreamName,
         change: impl FnOnce(&mut Stream, &StreamName) -> Result<T, Fault>,
     ) -> Result<T, Fault> {
-        let size = |streams: &Streams| streams.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map_or(0, Consumer::size);
+        let size = |streams: &Streams| {
+            streams
+                .get(&stream)
+                .and_then(|stream| stream.consumers.get(&consumer))
+                .map_or(0, Consumer::size)
+        };
         let before = size(self);
         let changed = self.change(&stream, |stream| change(stream, &consumer))?;
         self.consumer_bytes = self.consumer_bytes + size(self) - before;
-        let hash = self.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map(Consumer::hash);
+        let hash = self
+            .get(&stream)
+            .and_then(|stream| stream.consumers.get(&consumer))
+            .map(Consumer::hash);
         self.note_effect(&(&stream, &consumer, hash));
         self.changes.push(RegionTopic::Consumer(stream, consumer));
         Ok(changed)
@@ -192,19 +241,36 @@ impl Streams {
     /// A record can end a session, so handlers call [`RegionData::finish_writes`](super::data::RegionData::finish_writes).
     pub(super) fn finish_writes(&mut self, name: &StreamName, last: Revision) -> Vec<Subject> {
         let before = std::mem::replace(&mut self.revisions.last, last);
-        let Some(stream) = self.by_name.get_mut(name) else { return Vec::new() };
+        let Some(stream) = self.by_name.get_mut(name) else {
+            return Vec::new();
+        };
         let written = std::mem::take(&mut stream.written);
-        debug_assert_eq!(last.0, before.0 + written.len() as u64, "revisions rise, and each new one has one record");
+        debug_assert_eq!(
+            last.0,
+            before.0 + written.len() as u64,
+            "revisions rise, and each new one has one record"
+        );
         self.changes.reserve(written.len());
-        self.changes.extend(RegionTopic::of_records(name, stream.config, &written));
-        if stream.keys.as_ref().is_some_and(|keys| keys.protected_since > before) {
+        self.changes
+            .extend(RegionTopic::of_records(name, stream.config, &written));
+        if stream
+            .keys
+            .as_ref()
+            .is_some_and(|keys| keys.protected_since > before)
+        {
             self.changes.push(RegionTopic::Stream(name.clone()));
         }
         written
     }
 
     /// Creates a stream, or changes its limits. If it `is_new`, it must not exist.
-    pub(crate) fn configure(&mut self, name: StreamName, config: StreamConfig, is_new: bool, now: Timestamp) -> Result<(), Fault> {
+    pub(crate) fn configure(
+        &mut self,
+        name: StreamName,
+        config: StreamConfig,
+        is_new: bool,
+        now: Timestamp,
+    ) -> Result<(), Fault> {
         if self.contains_key(&name) {
             if is_new {
                 return Err(Refusal::StreamExists { stream: name }.into());
@@ -219,7 +285,11 @@ impl Streams {
             _ => false,
         };
         if self.len() >= MAX_STREAMS && !is_reserved {
-            return Err(Refusal::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 }.into());
+            return Err(Refusal::TooMany {
+                what: "streams in this region".into(),
+                limit: MAX_STREAMS as u64,
+            }
+            .into());
         }
         self.create(name, config);
         Ok(())
@@ -242,7 +312,12 @@ impl Streams {
     }
 
     pub(crate) fn delete(&mut self, name: StreamName) -> Result<(), Refusal> {
-        let deleted = self.by_name.remove(&name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
+        let deleted = self
+            .by_name
+            .remove(&name)
+            .ok_or_else(|| Refusal::NoSuchStream {
+                stream: name.clone(),
+            })?;
         self.note_effect(&name);
         self.bytes -= deleted.bytes();
         self.consumer_bytes -= deleted.consumer_bytes();
@@ -254,8 +329,13 @@ impl Streams {
 
     /// Removes old records from the table that has the largest history.
     pub(crate) fn trim_history(&mut self, bytes: u64) -> Result<(), Fault> {
-        let largest = self.by_name.iter().max_by_key(|(_, stream)| stream.history_bytes());
-        let Some((name, _)) = largest.filter(|(_, stream)| stream.history_bytes() > 0) else { return Ok(()) };
+        let largest = self
+            .by_name
+            .iter()
+            .max_by_key(|(_, stream)| stream.history_bytes());
+        let Some((name, _)) = largest.filter(|(_, stream)| stream.history_bytes() > 0) else {
+            return Ok(());
+        };
         self.change(&name.clone(), |stream| Ok(stream.trim_history(bytes)?))
     }
 
@@ -285,18 +365,34 @@ impl Streams {
 
     /// Asserts what holds between two commands. It visits all streams and consumers, so it runs only for each snapshot.
     pub(crate) fn debug_assert_invariants(&self) {
-        debug_assert_eq!(self.bytes, self.values().map(Stream::bytes).sum::<u64>(), "the size is the sum of the streams");
+        debug_assert_eq!(
+            self.bytes,
+            self.values().map(Stream::bytes).sum::<u64>(),
+            "the size is the sum of the streams"
+        );
         debug_assert_eq!(
             self.consumer_bytes,
             self.values().map(Stream::consumer_bytes).sum::<u64>(),
             "the size is the sum of the consumers"
         );
-        debug_assert!(self.values().all(|stream| stream.clock_jumps == self.clock_jumps), "all streams count the same time");
-        debug_assert!(self.values().all(|stream| stream.written.is_empty()), "each write is finished");
         debug_assert!(
-            self.values().all(|stream| stream.is_upgraded == (self.rules >= Rules::Versions)),
+            self.values()
+                .all(|stream| stream.clock_jumps == self.clock_jumps),
+            "all streams count the same time"
+        );
+        debug_assert!(
+            self.values().all(|stream| stream.written.is_empty()),
+            "each write is finished"
+        );
+        debug_assert!(
+            self.values()
+                .all(|stream| stream.is_upgraded == (self.rules >= Rules::Versions)),
             "each stream has the region's rules"
         );
-        debug_assert!(self.values().all(|stream| stream.is_paced == (self.rules >= Rules::Paced)), "each stream has the region's rules");
+        debug_assert!(
+            self.values()
+                .all(|stream| stream.is_paced == (self.rules >= Rules::Paced)),
+            "each stream has the region's rules"
+        );
     }
 }

@@ -96,10 +96,17 @@ impl Binding {
 
     /// Whether a piece with a right CRC-32 belongs at a place.
     pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
-        debug_assert!(piece.len() >= place.length() + CHECKSUM_BYTES, "a piece includes its trailer");
+        debug_assert!(
+            piece.len() >= place.length() + CHECKSUM_BYTES,
+            "a piece includes its trailer"
+        );
         match self {
-            Binding::Stamps(identity) => piece[place.length()..].starts_with(&identity.stamp(place.offset)),
-            Binding::Fingerprints(all) => all.binary_search(&fingerprint(piece, place.offset)).is_ok(),
+            Binding::Stamps(identity) => {
+                piece[place.length()..].starts_with(&identity.stamp(place.offset))
+            }
+            Binding::Fingerprints(all) => {
+                all.binary_search(&fingerprint(piece, place.offset)).is_ok()
+            }
         }
     }
 }

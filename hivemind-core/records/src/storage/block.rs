@@ -35,7 +35,10 @@ impl Place {
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (offset, rest) = bytes.split_first_chunk()?;
-        Some(Place { offset: u64::from_le_bytes(*offset), length: u32::from_le_bytes(*rest.first_chunk()?) })
+        Some(Place {
+            offset: u64::from_le_bytes(*offset),
+            length: u32::from_le_bytes(*rest.first_chunk()?),
+        })
     }
 
     pub(super) fn length(self) -> usize {
@@ -43,14 +46,21 @@ impl Place {
     }
 
     /// Reads the bytes with their trailer, and verifies the CRC-32 at its end.
-    pub(super) fn read(self, file: &dyn File, trailer_bytes: usize, mode: ReadMode) -> Result<Bytes, FileError> {
+    pub(super) fn read(
+        self,
+        file: &dyn File,
+        trailer_bytes: usize,
+        mode: ReadMode,
+    ) -> Result<Bytes, FileError> {
         let length = self.length() + trailer_bytes;
         if self.offset.saturating_add(length as u64) > file.id().bytes {
             return Err(FileError::Damaged(file.id()));
         }
         let bytes = match mode {
             ReadMode::Cached => Some(file.read_checked(self.offset, length, is_intact)?),
-            ReadMode::Once => Some(file.read(self.offset, length)?).filter(|bytes| is_intact(bytes)),
+            ReadMode::Once => {
+                Some(file.read(self.offset, length)?).filter(|bytes| is_intact(bytes))
+            }
             ReadMode::Correcting => corrected(file.read(self.offset, length)?.into()),
         };
         bytes.ok_or(FileError::Damaged(file.id()))
@@ -67,7 +77,9 @@ pub(super) enum ReadMode {
 }
 
 pub(super) fn is_intact(bytes: &[u8]) -> bool {
-    bytes.split_last_chunk().is_some_and(|(content, stored)| *stored == checksum(content))
+    bytes
+        .split_last_chunk()
+        .is_some_and(|(content, stored)| *stored == checksum(content))
 }
 
 /// Changes at most one byte, so that the checksum at the end fits.
@@ -79,13 +91,23 @@ fn corrected(mut bytes: Vec<u8>) -> Option<Bytes> {
     let (content, stored) = bytes.split_last_chunk_mut::<CHECKSUM_BYTES>()?;
     let mut difference = crc32fast::hash(content) ^ u32::from_le_bytes(*stored);
     // The content is intact, and the checksum itself may have the wrong byte.
-    if difference.to_le_bytes().iter().filter(|byte| **byte != 0).count() <= 1 {
+    if difference
+        .to_le_bytes()
+        .iter()
+        .filter(|byte| **byte != 0)
+        .count()
+        <= 1
+    {
         *stored = (u32::from_le_bytes(*stored) ^ difference).to_le_bytes();
         return Some(bytes.into());
     }
     for byte in content.iter_mut().rev() {
         for _ in 0..8 {
-            difference = if difference >> 31 == 1 { (difference ^ POLYNOMIAL) << 1 | 1 } else { difference << 1 };
+            difference = if difference >> 31 == 1 {
+                (difference ^ POLYNOMIAL) << 1 | 1
+            } else {
+                difference << 1
+            };
         }
         if let Ok(wrong_bits) = u8::try_from(difference) {
             *byte ^= wrong_bits;
@@ -112,7 +134,10 @@ pub(super) struct Entry<'a> {
 impl Entry<'_> {
     /// About the room that it takes in a file.
     pub(super) fn bytes(&self) -> u64 {
-        (8 + self.key.len() + self.value.len() + self.body.len() + self.place.map_or(0, Place::length)) as u64
+        (8 + self.key.len()
+            + self.value.len()
+            + self.body.len()
+            + self.place.map_or(0, Place::length)) as u64
     }
 }
 
@@ -128,7 +153,11 @@ impl Block {
     pub(super) fn parse(bytes: Bytes) -> Option<Self> {
         let (rest, len) = bytes.split_last_chunk()?;
         let len = u32::from_le_bytes(*len) as usize;
-        Some(Block { ends: rest.len().checked_sub(len.checked_mul(4)?)?, len, bytes })
+        Some(Block {
+            ends: rest.len().checked_sub(len.checked_mul(4)?)?,
+            len,
+            bytes,
+        })
     }
 
     /// The length of the block with which some bytes end. `None` if they cannot end with one.
@@ -139,8 +168,14 @@ impl Block {
         let entries_bytes = u32::from_le_bytes(*ends.last_chunk()?) as usize;
         let start = before.len().checked_sub(entries_bytes)?;
         // Each entry has a key and two lengths.
-        let ends = ends.as_chunks().0.iter().map(|end| u64::from(u32::from_le_bytes(*end)));
-        let has_entries = std::iter::once(0).chain(ends).is_sorted_by(|end, next| end + 4 < *next);
+        let ends = ends
+            .as_chunks()
+            .0
+            .iter()
+            .map(|end| u64::from(u32::from_le_bytes(*end)));
+        let has_entries = std::iter::once(0)
+            .chain(ends)
+            .is_sorted_by(|end, next| end + 4 < *next);
         has_entries.then_some(bytes.len() - start)
     }
 
@@ -155,9 +190,18 @@ impl Block {
 
     /// `None` if the block is malformed, or has no such entry.
     pub(super) fn entry(&self, number: usize) -> Option<Entry<'_>> {
-        let end_of = |number: usize| Some(u32::from_le_bytes(*self.bytes.get(self.ends + 4 * number..)?.first_chunk()?) as usize);
-        let (start, end) = (number.checked_sub(1).map_or(Some(0), end_of)?, end_of(number).filter(|_| number < self.len)?);
-        let (&[key_0, key_1, value_0, value_1], rest) = self.bytes.get(start..end)?.split_first_chunk()?;
+        let end_of = |number: usize| {
+            Some(
+                u32::from_le_bytes(*self.bytes.get(self.ends + 4 * number..)?.first_chunk()?)
+                    as usize,
+            )
+        };
+        let (start, end) = (
+            number.checked_sub(1).map_or(Some(0), end_of)?,
+            end_of(number).filter(|_| number < self.len)?,
+        );
+        let (&[key_0, key_1, value_0, value_1], rest) =
+            self.bytes.get(start..end)?.split_first_chunk()?;
         let (key, rest) = rest.split_at_checked(u16::from_le_bytes([key_0, key_1]).into())?;
         let (value, rest) = rest.split_at_checked(u16::from_le_bytes([value_0, value_1]).into())?;
         let (body, place) = match rest {
@@ -166,15 +210,27 @@ impl Block {
             [ELSEWHERE, place @ ..] => (&[][..], Some(Place::decode(place)?)),
             _ => return None,
         };
-        Some(Entry { key, value, body, place })
+        Some(Entry {
+            key,
+            value,
+            body,
+            place,
+        })
     }
 
     /// The number of leading entries for which `is_before` is true.
-    pub(super) fn partition_point(&self, is_before: impl Fn(Entry<'_>) -> Option<bool>) -> Option<usize> {
+    pub(super) fn partition_point(
+        &self,
+        is_before: impl Fn(Entry<'_>) -> Option<bool>,
+    ) -> Option<usize> {
         let (mut low, mut high) = (0, self.len);
         while low < high {
             let middle = low.midpoint(high);
-            (low, high) = if is_before(self.entry(middle)?)? { (middle + 1, high) } else { (low, middle) };
+            (low, high) = if is_before(self.entry(middle)?)? {
+                (middle + 1, high)
+            } else {
+                (low, middle)
+            };
         }
         Some(low)
     }
@@ -189,9 +245,21 @@ pub(super) struct BlockBuilder {
 }
 
 impl BlockBuilder {
-    pub(super) fn add(&mut self, Entry { key, value, body, place }: Entry<'_>) {
+    pub(super) fn add(
+        &mut self,
+        Entry {
+            key,
+            value,
+            body,
+            place,
+        }: Entry<'_>,
+    ) {
         for length in [key.len(), value.len()] {
-            self.bytes.extend_from_slice(&u16::try_from(length).expect("subjects and authors are short").to_le_bytes());
+            self.bytes.extend_from_slice(
+                &u16::try_from(length)
+                    .expect("subjects and authors are short")
+                    .to_le_bytes(),
+            );
         }
         self.bytes.extend_from_slice(key);
         self.bytes.extend_from_slice(value);
@@ -202,7 +270,8 @@ impl BlockBuilder {
             self.bytes.push(HERE);
             self.bytes.extend_from_slice(body);
         }
-        self.ends.push(u32::try_from(self.bytes.len()).expect("a region has less than 4 GiB in memory"));
+        self.ends
+            .push(u32::try_from(self.bytes.len()).expect("a region has less than 4 GiB in memory"));
         key.clone_into(&mut self.last_key);
     }
 
@@ -214,7 +283,10 @@ impl BlockBuilder {
     /// Returns the block, and begins the next one.
     pub(super) fn take(&mut self) -> Vec<u8> {
         let len = self.ends.len() as u32;
-        self.ends.drain(..).chain([len]).for_each(|number| self.bytes.extend_from_slice(&number.to_le_bytes()));
+        self.ends
+            .drain(..)
+            .chain([len])
+            .for_each(|number| self.bytes.extend_from_slice(&number.to_le_bytes()));
         let next = Vec::with_capacity(self.bytes.len().min(16 << 10));
         std::mem::replace(&mut self.bytes, next)
     }

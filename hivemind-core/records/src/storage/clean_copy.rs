@@ -32,8 +32,15 @@ struct Progress {
 
 impl Original {
     fn begin(&self) -> Progress {
-        let binding = Binding::new(self.part.layout(), || origin_of(b"clean copy", std::slice::from_ref(&self.part)));
-        Progress { encoder: Encoder::new(self.block_bytes, self.has_filters, binding), next_entry: 0, offset: 0, top: None }
+        let binding = Binding::new(self.part.layout(), || {
+            origin_of(b"clean copy", std::slice::from_ref(&self.part))
+        });
+        Progress {
+            encoder: Encoder::new(self.block_bytes, self.has_filters, binding),
+            next_entry: 0,
+            offset: 0,
+            top: None,
+        }
     }
 
     /// The next `length` bytes. Fewer at the end.
@@ -45,7 +52,8 @@ impl Original {
                 if !pass.encoder.accepts(entry.key) {
                     return Err(position.damaged());
                 }
-                pass.encoder.add(entry.key, entry.value, &self.part.file.whole_body(entry)?);
+                pass.encoder
+                    .add(entry.key, entry.value, &self.part.file.whole_body(entry)?);
                 pass.next_entry = position.number + 1;
             } else {
                 pass.top = Some(pass.encoder.end());
@@ -68,7 +76,11 @@ impl Original {
             }
         }
         let bytes = self.take(pass, length)?;
-        if bytes.len() == length { Ok(bytes.into()) } else { Err(FileError::Damaged(self.part.id())) }
+        if bytes.len() == length {
+            Ok(bytes.into())
+        } else {
+            Err(FileError::Damaged(self.part.id()))
+        }
     }
 }
 
@@ -90,19 +102,30 @@ impl File for CleanCopy {
 
     /// Encodes all earlier bytes too.
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
-        self.original.read(&mut self.original.begin(), offset, length)
+        self.original
+            .read(&mut self.original.begin(), offset, length)
     }
 
     fn pass(&self) -> Option<Pass> {
         let original = self.original.clone();
         let mut pass = original.begin();
-        Some(Box::new(move |offset, length| original.read(&mut pass, offset, length)))
+        Some(Box::new(move |offset, length| {
+            original.read(&mut pass, offset, length)
+        }))
     }
 }
 
 /// A part with the same entries, whose file has no others. It reads the whole file.
-pub(super) fn clean_copy(part: &Part, block_bytes: usize, has_filters: bool) -> Result<Part, FileError> {
-    let original = Original { part: part.clone(), block_bytes, has_filters };
+pub(super) fn clean_copy(
+    part: &Part,
+    block_bytes: usize,
+    has_filters: bool,
+) -> Result<Part, FileError> {
+    let original = Original {
+        part: part.clone(),
+        block_bytes,
+        has_filters,
+    };
     let mut pass = original.begin();
     let mut hasher = Hasher::default();
     let top = loop {
@@ -111,7 +134,10 @@ pub(super) fn clean_copy(part: &Part, block_bytes: usize, has_filters: bool) -> 
             break top;
         }
     };
-    let id = FileId { digest: hasher.digest(), bytes: pass.offset };
+    let id = FileId {
+        digest: hasher.digest(),
+        bytes: pass.offset,
+    };
     let copy = CleanCopy { id, original };
     Ok(pass.encoder.into_part(Arc::new(copy), top))
 }

@@ -22,7 +22,12 @@ struct Confirmation<'a> {
 
 /// Reads the whole file. It also succeeds with one wrong byte in a piece. Then only the reads of that piece fail.
 pub(super) fn confirm(file: &dyn File, top: Place) -> Result<Binding, FileError> {
-    let mut confirmation = Confirmation { file, hasher: Hasher::default(), hashed: 0, binding: Binding::Fingerprints(Vec::new()) };
+    let mut confirmation = Confirmation {
+        file,
+        hasher: Hasher::default(),
+        hashed: 0,
+        binding: Binding::Fingerprints(Vec::new()),
+    };
     confirmation.visit(top, LEVELS)?;
     if confirmation.hasher.digest() != file.id().digest {
         return Err(FileError::Damaged(file.id()));
@@ -37,7 +42,8 @@ impl Confirmation<'_> {
         // The hash shows whether a correction is right.
         let piece = place.read(self.file, CHECKSUM_BYTES, ReadMode::Correcting)?;
         if level > 0 {
-            let block = Block::parse(piece.slice(..place.length())).ok_or(FileError::Damaged(id))?;
+            let block =
+                Block::parse(piece.slice(..place.length())).ok_or(FileError::Damaged(id))?;
             for child in block.entries().filter_map(|entry| entry.place) {
                 self.visit(child, level - 1)?;
             }

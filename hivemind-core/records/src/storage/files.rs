@@ -22,7 +22,10 @@ pub struct FileId {
 
 impl fmt::Display for FileId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.digest.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        self.digest
+            .0
+            .iter()
+            .try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
@@ -51,7 +54,8 @@ impl FileError {
     /// If the text of a caught panic is from [`FileError::unwind`]: whether the file is damaged.
     #[deprecated(since = "0.1.2", note = "reads return a `ReadError`")]
     pub fn is_damage(panic: &str) -> Option<bool> {
-        (panic.starts_with(DAMAGED) || panic.starts_with(FAILED)).then(|| panic.starts_with(DAMAGED))
+        (panic.starts_with(DAMAGED) || panic.starts_with(FAILED))
+            .then(|| panic.starts_with(DAMAGED))
     }
 }
 
@@ -102,9 +106,17 @@ pub struct Sizes {
 
 impl Sizes {
     /// The sizes of a real node.
-    pub const DEFAULT: Sizes = Sizes { memory_bytes: 8 << 20, file_bytes: 64 << 20, block_bytes: 4 << 10 };
+    pub const DEFAULT: Sizes = Sizes {
+        memory_bytes: 8 << 20,
+        file_bytes: 64 << 20,
+        block_bytes: 4 << 10,
+    };
     /// So small that a few records cause everything that millions do on a real node.
-    pub const TINY: Sizes = Sizes { memory_bytes: 2 << 10, file_bytes: 32 << 10, block_bytes: 128 };
+    pub const TINY: Sizes = Sizes {
+        memory_bytes: 2 << 10,
+        file_bytes: 32 << 10,
+        block_bytes: 128,
+    };
 }
 
 /// The large streams stop this long before the disk counts as full, so that small ones can go on. In bytes.
@@ -140,7 +152,11 @@ pub trait Files: Debug + Send + Sync {
     /// The room together with what is left of the [`DISK_RESERVE`].
     fn room_with_reserve(&self) -> u64 {
         let room = self.room();
-        if room == i64::MIN { DISK_RESERVE } else { DISK_RESERVE.saturating_add_signed(room) }
+        if room == i64::MIN {
+            DISK_RESERVE
+        } else {
+            DISK_RESERVE.saturating_add_signed(room)
+        }
     }
 
     /// The files for which [`File::mark_damaged`] was called, and that were not replaced since. Does not wait for the disk.
@@ -186,8 +202,15 @@ pub trait File: Debug + Send + Sync {
     ///
     /// # Errors
     /// [`FileError::Damaged`] if they do not pass it.
-    fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
-        Some(self.read(offset, length)?).filter(|bytes| is_intact(bytes)).ok_or(FileError::Damaged(self.id()))
+    fn read_checked(
+        &self,
+        offset: u64,
+        length: usize,
+        is_intact: fn(&[u8]) -> bool,
+    ) -> Result<Bytes, FileError> {
+        Some(self.read(offset, length)?)
+            .filter(|bytes| is_intact(bytes))
+            .ok_or(FileError::Damaged(self.id()))
     }
 }
 
@@ -225,7 +248,11 @@ impl FileWriter {
     /// # Errors
     /// [`FileError::Failed`].
     pub fn new(files: &dyn Files) -> Result<Self, FileError> {
-        Ok(FileWriter { file: files.create()?, hasher: Hasher::default(), bytes: 0 })
+        Ok(FileWriter {
+            file: files.create()?,
+            hasher: Hasher::default(),
+            bytes: 0,
+        })
     }
 
     /// The size so far.
@@ -251,8 +278,14 @@ impl FileWriter {
     /// # Errors
     /// [`FileError`].
     pub fn finish(self, original: Option<FileId>) -> Result<Arc<dyn File>, FileError> {
-        let id = FileId { digest: self.hasher.digest(), bytes: self.bytes };
-        original.filter(|original| *original != id).map_or_else(|| self.file.finish(id), |original| Err(FileError::Damaged(original)))
+        let id = FileId {
+            digest: self.hasher.digest(),
+            bytes: self.bytes,
+        };
+        original.filter(|original| *original != id).map_or_else(
+            || self.file.finish(id),
+            |original| Err(FileError::Damaged(original)),
+        )
     }
 }
 
@@ -271,7 +304,12 @@ impl FileReader {
 
     /// A reader that has read nothing.
     pub fn new(file: Arc<dyn File>) -> Self {
-        FileReader { pass: file.pass(), file, hasher: Hasher::default(), checked: 0 }
+        FileReader {
+            pass: file.pass(),
+            file,
+            hasher: Hasher::default(),
+            checked: 0,
+        }
     }
 
     /// The name of the file.
@@ -297,7 +335,10 @@ impl FileReader {
             return Ok(Bytes::new());
         }
         let length = (id.bytes - offset).min(max as u64) as usize;
-        let chunk = self.pass.as_mut().map_or_else(|| self.file.read(offset, length), |pass| pass(offset, length))?;
+        let chunk = self.pass.as_mut().map_or_else(
+            || self.file.read(offset, length),
+            |pass| pass(offset, length),
+        )?;
         if offset == self.checked {
             self.hasher.update(&chunk);
             self.checked += chunk.len() as u64;

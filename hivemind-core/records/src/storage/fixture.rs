@@ -1,5 +1,8 @@
 //! Files in memory, for tests and simulations.
-#![expect(clippy::disallowed_types, reason = "it stands for the disk, which a machine shares with its jobs")]
+#![expect(
+    clippy::disallowed_types,
+    reason = "it stands for the disk, which a machine shares with its jobs"
+)]
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -44,7 +47,11 @@ struct FileState {
 
 impl FileState {
     fn new(bytes: Bytes) -> Self {
-        FileState { written: bytes.clone(), bytes, ..FileState::default() }
+        FileState {
+            written: bytes.clone(),
+            bytes,
+            ..FileState::default()
+        }
     }
 }
 
@@ -69,16 +76,30 @@ impl MemoryFiles {
     pub fn copy(&self) -> Self {
         let content = lock(&self.0);
         let clock = Arc::new(AtomicU64::new(content.clock.load(Ordering::Relaxed)));
-        let copy = |file: &MemoryFile| MemoryFile { id: file.id, state: lock(&file.state).clone().into(), clock: Arc::clone(&clock) };
-        let files = content.files.iter().map(|(id, file)| (*id, Arc::new(copy(file)))).collect();
-        MemoryFiles(Arc::new(Mutex::new(Content { files, clock, ..Content::default() })))
+        let copy = |file: &MemoryFile| MemoryFile {
+            id: file.id,
+            state: lock(&file.state).clone().into(),
+            clock: Arc::clone(&clock),
+        };
+        let files = content
+            .files
+            .iter()
+            .map(|(id, file)| (*id, Arc::new(copy(file))))
+            .collect();
+        MemoryFiles(Arc::new(Mutex::new(Content {
+            files,
+            clock,
+            ..Content::default()
+        })))
     }
 
     /// Whether a read may fail.
     pub fn has_faults(&self) -> bool {
         let content = lock(&self.0);
         let mut states = content.files.values().map(|file| lock(&file.state));
-        !content.lost.is_empty() || states.any(|state| state.is_unreadable || !std::ptr::eq(&*state.bytes, &*state.written))
+        !content.lost.is_empty()
+            || states
+                .any(|state| state.is_unreadable || !std::ptr::eq(&*state.bytes, &*state.written))
     }
 
     /// Another disk with all files as they were written.
@@ -88,7 +109,14 @@ impl MemoryFiles {
         let mut copy = Content::default();
         for file in content.files.values().chain(&content.lost) {
             let state = FileState::new(lock(&file.state).written.clone()).into();
-            copy.files.insert(file.id, Arc::new(MemoryFile { id: file.id, state, clock: Arc::clone(&copy.clock) }));
+            copy.files.insert(
+                file.id,
+                Arc::new(MemoryFile {
+                    id: file.id,
+                    state,
+                    clock: Arc::clone(&copy.clock),
+                }),
+            );
         }
         MemoryFiles(Arc::new(Mutex::new(copy)))
     }
@@ -101,7 +129,11 @@ impl MemoryFiles {
 
     /// The size of all files.
     pub fn bytes(&self) -> u64 {
-        lock(&self.0).files.values().map(|file| lock(&file.state).bytes.len() as u64).sum()
+        lock(&self.0)
+            .files
+            .values()
+            .map(|file| lock(&file.state).bytes.len() as u64)
+            .sum()
     }
 
     /// Limits the size of all files.
@@ -167,7 +199,11 @@ impl Files for MemoryFiles {
     }
 
     fn all(&self) -> Vec<Arc<dyn File>> {
-        lock(&self.0).files.values().map(|file| Arc::clone(file) as _).collect()
+        lock(&self.0)
+            .files
+            .values()
+            .map(|file| Arc::clone(file) as _)
+            .collect()
     }
 
     fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
@@ -175,7 +211,9 @@ impl Files for MemoryFiles {
     }
 
     fn remove_unused(&self) {
-        lock(&self.0).files.retain(|_, file| Arc::strong_count(file) > 1);
+        lock(&self.0)
+            .files
+            .retain(|_, file| Arc::strong_count(file) > 1);
     }
 
     fn spawn(&self, job: Job) {
@@ -189,8 +227,17 @@ impl Files for MemoryFiles {
 
     fn damaged(&self) -> Vec<FileId> {
         let content = lock(&self.0);
-        let missing = content.lost.iter().filter(|file| !content.files.contains_key(&file.id));
-        content.files.values().chain(missing).filter(|file| lock(&file.state).is_marked_damaged).map(|file| file.id).collect()
+        let missing = content
+            .lost
+            .iter()
+            .filter(|file| !content.files.contains_key(&file.id));
+        content
+            .files
+            .values()
+            .chain(missing)
+            .filter(|file| lock(&file.state).is_marked_damaged)
+            .map(|file| file.id)
+            .collect()
     }
 
     fn sizes(&self) -> Sizes {
@@ -209,7 +256,9 @@ impl File for MemoryFile {
             return Err(FileError::Failed("input/output error".into()));
         }
         let range = offset as usize..offset as usize + length;
-        (range.end <= state.bytes.len()).then(|| state.bytes.slice(range)).ok_or(FileError::Damaged(self.id))
+        (range.end <= state.bytes.len())
+            .then(|| state.bytes.slice(range))
+            .ok_or(FileError::Damaged(self.id))
     }
 
     fn mark_damaged(&self) {
@@ -236,14 +285,24 @@ impl File for MemoryFile {
 impl NewFile for (MemoryFiles, Vec<u8>) {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
         self.1.extend_from_slice(bytes);
-        if self.0.room() < self.1.len() as i64 { Err(FileError::Failed("the disk is full".into())) } else { Ok(()) }
+        if self.0.room() < self.1.len() as i64 {
+            Err(FileError::Failed("the disk is full".into()))
+        } else {
+            Ok(())
+        }
     }
 
     fn finish(self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
         let (disk, bytes) = *self;
         let mut content = lock(&disk.0);
         let clock = Arc::clone(&content.clock);
-        let file = Arc::clone(content.files.entry(id).or_insert_with(|| Arc::new(MemoryFile { id, state: Mutex::default(), clock })));
+        let file = Arc::clone(content.files.entry(id).or_insert_with(|| {
+            Arc::new(MemoryFile {
+                id,
+                state: Mutex::default(),
+                clock,
+            })
+        }));
         *lock(&file.state) = FileState::new(bytes.into());
         file.mark_verified();
         Ok(file)

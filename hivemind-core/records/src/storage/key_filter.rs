@@ -12,19 +12,26 @@ pub(super) struct KeyHash(u64);
 impl KeyHash {
     pub(super) fn of(key: &[u8]) -> Self {
         // Similar keys have related checksums.
-        KeyHash(hivemind_types::rng::split_mix(&mut crc32fast::hash(key).into()))
+        KeyHash(hivemind_types::rng::split_mix(
+            &mut crc32fast::hash(key).into(),
+        ))
     }
 
     /// The byte and the mask of each bit of the key, in a filter of this size (Kirsch and Mitzenmacher, "Less hashing, same performance").
     fn bits(self, bytes: usize) -> impl Iterator<Item = (usize, u8)> {
         let (first, step) = (self.0 as u32, (self.0 >> 32) as u32);
-        let bits = (0..PROBES).map(move |probe| (u64::from(first.wrapping_add(step.wrapping_mul(probe))) * (bytes as u64 * 8)) >> 32);
+        let bits = (0..PROBES).map(move |probe| {
+            (u64::from(first.wrapping_add(step.wrapping_mul(probe))) * (bytes as u64 * 8)) >> 32
+        });
         bits.map(|bit| (bit as usize / 8, 1 << (bit % 8)))
     }
 
     /// An empty filter rules nothing out.
     pub(super) fn may_be_in(self, filter: &[u8]) -> bool {
-        filter.is_empty() || self.bits(filter.len()).all(|(byte, mask)| filter[byte] & mask != 0)
+        filter.is_empty()
+            || self
+                .bits(filter.len())
+                .all(|(byte, mask)| filter[byte] & mask != 0)
     }
 }
 
@@ -32,7 +39,9 @@ impl KeyHash {
 pub(super) fn write_filter(keys: &[KeyHash], bytes: &mut Vec<u8>) {
     let (start, size) = (bytes.len(), (keys.len() * BITS_PER_KEY).div_ceil(8));
     bytes.resize(start + size, 0);
-    keys.iter().flat_map(|key| key.bits(size)).for_each(|(byte, mask)| bytes[start + byte] |= mask);
+    keys.iter()
+        .flat_map(|key| key.bits(size))
+        .for_each(|(byte, mask)| bytes[start + byte] |= mask);
 }
 
 #[cfg(test)]
@@ -49,7 +58,12 @@ mod tests {
         assert!(key(0).may_be_in(&filter));
         write_filter(&(0..128).map(key).collect::<Vec<_>>(), &mut filter);
         assert!((0..128).all(|number| key(number).may_be_in(&filter)));
-        assert!((128..10_128).filter(|number| key(*number).may_be_in(&filter)).count() < 200);
+        assert!(
+            (128..10_128)
+                .filter(|number| key(*number).may_be_in(&filter))
+                .count()
+                < 200
+        );
     }
 
     #[test]

@@ -38,7 +38,12 @@ struct Leaf {
 
 impl<'a> Leaves<'a> {
     pub(super) fn of(file: &'a SortedFile, has_filters: bool) -> Self {
-        let mut leaves = Leaves { file, by_offset: BTreeMap::new(), counts: BTreeMap::from([(0, 0)]), has_all_parents: false };
+        let mut leaves = Leaves {
+            file,
+            by_offset: BTreeMap::new(),
+            counts: BTreeMap::from([(0, 0)]),
+            has_all_parents: false,
+        };
         leaves.has_all_parents = leaves.follow_top();
         if !leaves.has_all_parents {
             leaves.search(has_filters);
@@ -50,27 +55,48 @@ impl<'a> Leaves<'a> {
     pub(super) fn read(self) -> impl Iterator<Item = Loaded> + use<'a> {
         let file = self.file;
         let mut seen = 0;
-        self.by_offset.into_values().filter_map(move |Leaf { place, end, last_key }| {
-            let block = read_block(file, place, ReadMode::Once)?;
-            let start = end.checked_sub(block.len as u32)?;
-            if start < seen || end > file.head.entries || crc32fast::hash(block.last()?.key) != last_key {
-                return None;
-            }
-            seen = end;
-            Some(Loaded { block, numbers: start..end })
-        })
+        self.by_offset.into_values().filter_map(
+            move |Leaf {
+                      place,
+                      end,
+                      last_key,
+                  }| {
+                let block = read_block(file, place, ReadMode::Once)?;
+                let start = end.checked_sub(block.len as u32)?;
+                if start < seen
+                    || end > file.head.entries
+                    || crc32fast::hash(block.last()?.key) != last_key
+                {
+                    return None;
+                }
+                seen = end;
+                Some(Loaded {
+                    block,
+                    numbers: start..end,
+                })
+            },
+        )
     }
 
     /// Returns whether it has found all leaves.
     fn follow_top(&mut self) -> bool {
         let file = self.file;
-        let Some(top) = file.top_in_memory().or_else(|| read_block(file, file.head.top, ReadMode::Correcting)) else { return false };
+        let Some(top) = file
+            .top_in_memory()
+            .or_else(|| read_block(file, file.head.top, ReadMode::Correcting))
+        else {
+            return false;
+        };
         self.note_counts(&top);
         let mut has_all = true;
         for (number, child) in top.entries().enumerate() {
-            let index = file.index_in_memory(number).or_else(|| read_block(file, child.place?, ReadMode::Correcting));
+            let index = file
+                .index_in_memory(number)
+                .or_else(|| read_block(file, child.place?, ReadMode::Correcting));
             match index {
-                Some(index) if index.last().is_some_and(|last| last.key == child.key) => self.add_leaves_of(&index),
+                Some(index) if index.last().is_some_and(|last| last.key == child.key) => {
+                    self.add_leaves_of(&index)
+                }
                 _ => has_all = false,
             }
         }
@@ -80,17 +106,29 @@ impl<'a> Leaves<'a> {
     fn add_leaves_of(&mut self, index: &Block) {
         for child in index.entries() {
             if let Some((place, end)) = child.place.zip(end_of(child)) {
-                self.by_offset.insert(place.offset, Leaf { place, end, last_key: crc32fast::hash(child.key) });
+                self.by_offset.insert(
+                    place.offset,
+                    Leaf {
+                        place,
+                        end,
+                        last_key: crc32fast::hash(child.key),
+                    },
+                );
             }
         }
     }
 
     fn offset_after(&self, place: Place) -> u64 {
-        place.offset.saturating_add((place.length() + self.file.layout().trailer_bytes()) as u64)
+        place
+            .offset
+            .saturating_add((place.length() + self.file.layout().trailer_bytes()) as u64)
     }
 
     fn note_counts(&mut self, parent: &Block) {
-        for (place, count) in parent.entries().filter_map(|child| child.place.zip(end_of(child))) {
+        for (place, count) in parent
+            .entries()
+            .filter_map(|child| child.place.zip(end_of(child)))
+        {
             self.counts.entry(self.offset_after(place)).or_insert(count);
         }
     }
@@ -109,21 +147,44 @@ impl<'a> Leaves<'a> {
         for_each_block(self.file, |place, block| {
             let Some(last) = block.last() else { return };
             // Only records have large bodies. Their files have no filters, and their values are longer than a count.
-            let is_parent = last.place.is_some() && (has_filters || last.value.len() == size_of::<u32>());
+            let is_parent =
+                last.place.is_some() && (has_filters || last.value.len() == size_of::<u32>());
             if !is_parent {
-                let start = block.entries().find_map(|entry| entry.place).unwrap_or(place).offset;
-                leaves.push(Found { place, start, entries: block.len as u32, last_key: crc32fast::hash(last.key) });
+                let start = block
+                    .entries()
+                    .find_map(|entry| entry.place)
+                    .unwrap_or(place)
+                    .offset;
+                leaves.push(Found {
+                    place,
+                    start,
+                    entries: block.len as u32,
+                    last_key: crc32fast::hash(last.key),
+                });
             } else if let Some(count) = end_of(last) {
                 self.note_counts(block);
                 self.counts.entry(self.offset_after(place)).or_insert(count);
             }
         });
-        for Found { place, start, entries, last_key } in leaves {
+        for Found {
+            place,
+            start,
+            entries,
+            last_key,
+        } in leaves
+        {
             let after = self.offset_after(place);
             let from_parent = self.counts.get(&after).copied();
-            let Some(end) = from_parent.or_else(|| self.counts.get(&start)?.checked_add(entries)) else { continue };
+            let Some(end) = from_parent.or_else(|| self.counts.get(&start)?.checked_add(entries))
+            else {
+                continue;
+            };
             self.counts.insert(after, end);
-            self.by_offset.entry(place.offset).or_insert(Leaf { place, end, last_key });
+            self.by_offset.entry(place.offset).or_insert(Leaf {
+                place,
+                end,
+                last_key,
+            });
         }
     }
 }
@@ -135,7 +196,8 @@ fn read_block(file: &SortedFile, place: Place, mode: ReadMode) -> Option<Block> 
 /// `None` if the block is malformed, or its keys are not in the range of the file.
 fn parse_block(file: &SortedFile, bytes: Bytes) -> Option<Block> {
     let block = Block::parse(bytes)?;
-    let is_in_range = block.entry(0)?.key >= &file.head.first[..] && block.last()?.key <= &file.head.last[..];
+    let is_in_range =
+        block.entry(0)?.key >= &file.head.first[..] && block.last()?.key <= &file.head.last[..];
     is_in_range.then_some(block)
 }
 
@@ -178,9 +240,15 @@ fn block_at_end(file: &SortedFile, bytes: &[u8], end: u64) -> Option<(Place, Blo
     let trailer = bytes.len().checked_sub(file.layout().trailer_bytes())?;
     let length = Block::length_at_end(&bytes[..trailer])?;
     let piece = &bytes[trailer - length..];
-    let place = Place { offset: end - piece.len() as u64, length: length as u32 };
+    let place = Place {
+        offset: end - piece.len() as u64,
+        length: length as u32,
+    };
     if !file.accepts(piece, place) || !is_intact(piece) {
         return None;
     }
-    Some((place, parse_block(file, Bytes::copy_from_slice(&piece[..length]))?))
+    Some((
+        place,
+        parse_block(file, Bytes::copy_from_slice(&piece[..length]))?,
+    ))
 }

@@ -75,7 +75,13 @@ struct Flushing<K, V> {
 
 impl<K, V> Default for Map<K, V> {
     fn default() -> Self {
-        Map { recent: OrdMap::new(), flushing: None, memory: 0, parts: Vec::new(), len: 0 }
+        Map {
+            recent: OrdMap::new(),
+            flushing: None,
+            memory: 0,
+            parts: Vec::new(),
+            len: 0,
+        }
     }
 }
 
@@ -106,11 +112,15 @@ fn owned_value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
     if entry.body.is_empty() {
         return value_at(position);
     }
-    V::read(entry.value, Body::Here(Bytes::copy_from_slice(entry.body))).ok_or_else(|| position.damaged())
+    V::read(entry.value, Body::Here(Bytes::copy_from_slice(entry.body)))
+        .ok_or_else(|| position.damaged())
 }
 
 /// The entry of a key, and the place of its part.
-fn find<'a, K: Key>(parts: &'a [Part], key: &K) -> Result<Option<(usize, Position<'a>)>, FileError> {
+fn find<'a, K: Key>(
+    parts: &'a [Part],
+    key: &K,
+) -> Result<Option<(usize, Position<'a>)>, FileError> {
     if parts.is_empty() {
         return Ok(None);
     }
@@ -170,7 +180,10 @@ fn joined<K: Ord, V>(
             (Ok((key, _)), Some(Ok((first, _)))) => (key < first) != is_down,
             _ => true,
         };
-        other.as_mut().and_then(|other| other.next_if(is_first)).or_else(|| one.next())
+        other
+            .as_mut()
+            .and_then(|other| other.next_if(is_first))
+            .or_else(|| one.next())
     })
 }
 
@@ -186,7 +199,8 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     fn maps_in_memory(&self) -> impl Iterator<Item = &OrdMap<K, V>> {
-        std::iter::once(&self.recent).chain(self.flushing.as_ref().map(|flushing| &flushing.remaining))
+        std::iter::once(&self.recent)
+            .chain(self.flushing.as_ref().map(|flushing| &flushing.remaining))
     }
 
     pub(crate) fn keys_in_memory(&self) -> impl Iterator<Item = &K> {
@@ -195,12 +209,18 @@ impl<K: Key, V: Value> Map<K, V> {
 
     /// The entries that can be read, in any order.
     pub(crate) fn readable(&self) -> impl Iterator<Item = (K, V)> {
-        let in_memory = self.maps_in_memory().flatten().map(|(key, value)| (key.clone(), value.clone()));
+        let in_memory = self
+            .maps_in_memory()
+            .flatten()
+            .map(|(key, value)| (key.clone(), value.clone()));
         in_memory.chain(self.parts.iter().flat_map(|part| part.readable(|_| true)))
     }
 
     /// Passes all entries to a function. It reads one file after the other, in the order that they have in a backup.
-    pub(crate) fn for_each_by_file(&self, mut take: impl FnMut(K, V) -> Result<(), FileError>) -> Result<(), FileError> {
+    pub(crate) fn for_each_by_file(
+        &self,
+        mut take: impl FnMut(K, V) -> Result<(), FileError>,
+    ) -> Result<(), FileError> {
         for (key, value) in self.maps_in_memory().flatten() {
             take(key.clone(), value.clone())?;
         }
@@ -219,7 +239,9 @@ impl<K: Key, V: Value> Map<K, V> {
         if let Some(value) = self.maps_in_memory().find_map(|map| map.get(key)) {
             return Ok(Some(value.clone()));
         }
-        find(&self.parts, key)?.map(|(_, position)| owned_value_at(&position)).transpose()
+        find(&self.parts, key)?
+            .map(|(_, position)| owned_value_at(&position))
+            .transpose()
     }
 
     /// Adds an entry with a key that the map does not have.
@@ -242,14 +264,21 @@ impl<K: Key, V: Value> Map<K, V> {
 
     /// Returns the former value.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Result<Option<V>, FileError> {
-        match self.insert_recent(key.clone(), value).or_else(|| self.remove_flushing(&key)) {
+        match self
+            .insert_recent(key.clone(), value)
+            .or_else(|| self.remove_flushing(&key))
+        {
             None => self.remove_from_files(&key),
             former => Ok(former),
         }
     }
 
     /// Like [`Map::insert`], with a value that depends on the former one.
-    pub(crate) fn replace(&mut self, key: &K, next: impl FnOnce(Option<&V>) -> V) -> Result<Option<V>, FileError> {
+    pub(crate) fn replace(
+        &mut self,
+        key: &K,
+        next: impl FnOnce(Option<&V>) -> V,
+    ) -> Result<Option<V>, FileError> {
         if let Some(present) = self.recent.get_mut(key) {
             let value = next(Some(present));
             self.memory = self.memory + value.memory() - present.memory();
@@ -271,7 +300,9 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     fn remove_from_memory(&mut self, key: &K) -> Option<V> {
-        let Some(value) = self.recent.remove(key) else { return self.remove_flushing(key) };
+        let Some(value) = self.recent.remove(key) else {
+            return self.remove_flushing(key);
+        };
         self.memory -= memory_of(key, &value);
         self.len -= 1;
         Some(value)
@@ -279,7 +310,10 @@ impl<K: Key, V: Value> Map<K, V> {
 
     fn remove_flushing(&mut self, key: &K) -> Option<V> {
         // The job shares the map, so a removal copies nodes even if it finds nothing.
-        let flushing = self.flushing.as_mut().filter(|flushing| flushing.remaining.contains_key(key))?;
+        let flushing = self
+            .flushing
+            .as_mut()
+            .filter(|flushing| flushing.remaining.contains_key(key))?;
         let value = flushing.remaining.remove(key)?;
         flushing.memory -= memory_of(key, &value);
         self.len -= 1;
@@ -287,7 +321,9 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     fn remove_from_files(&mut self, key: &K) -> Result<Option<V>, FileError> {
-        let Some((place, position)) = find(&self.parts, key)? else { return Ok(None) };
+        let Some((place, position)) = find(&self.parts, key)? else {
+            return Ok(None);
+        };
         let value = value_at(&position)?;
         let bytes = position.entry()?.bytes();
         let number = position.number;
@@ -302,7 +338,11 @@ impl<K: Key, V: Value> Map<K, V> {
     fn assert_counts(&self) {
         let in_memory: usize = self.maps_in_memory().map(OrdMap::len).sum();
         let in_files: u64 = self.parts.iter().map(|part| u64::from(part.len())).sum();
-        assert_eq!(self.len, in_memory as u64 + in_files, "each entry is in one place");
+        assert_eq!(
+            self.len,
+            in_memory as u64 + in_files,
+            "each entry is in one place"
+        );
     }
 
     pub(crate) fn first(&self) -> Result<Option<(K, V)>, FileError> {
@@ -313,23 +353,36 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     /// The entries from a key on. The caller must stop at the first error.
-    pub(crate) fn up_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+    pub(crate) fn up_from(
+        &self,
+        start: Bound<K>,
+    ) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
         self.scan(start, false, ReadMode::Cached, V::clone, value_at)
     }
 
     /// Like [`Map::up_from`], but it reads the disk, and leaves the cache alone.
-    pub(crate) fn once_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+    pub(crate) fn once_from(
+        &self,
+        start: Bound<K>,
+    ) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
         self.scan(start, false, ReadMode::Once, V::clone, value_at)
     }
 
     /// Like [`Map::up_from`], with falling keys.
-    pub(crate) fn down_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+    pub(crate) fn down_from(
+        &self,
+        start: Bound<K>,
+    ) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
         self.scan(start, true, ReadMode::Cached, V::clone, value_at)
     }
 
     /// Like [`Map::up_from`], but it decodes no value.
-    pub(crate) fn keys_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<K, FileError>> + use<'_, K, V> {
-        self.scan(start, false, ReadMode::Cached, |_| (), |_| Ok(())).map(|entry| Ok(entry?.0))
+    pub(crate) fn keys_from(
+        &self,
+        start: Bound<K>,
+    ) -> impl Iterator<Item = Result<K, FileError>> + use<'_, K, V> {
+        self.scan(start, false, ReadMode::Cached, |_| (), |_| Ok(()))
+            .map(|entry| Ok(entry?.0))
     }
 
     fn scan<'a, T>(
@@ -341,12 +394,24 @@ impl<K: Key, V: Value> Map<K, V> {
         from_file: fn(&Position<'_>) -> Result<T, FileError>,
     ) -> impl Iterator<Item = Result<(K, T), FileError>> + use<'a, K, V, T> {
         let in_memory = |map: &'a OrdMap<K, V>| {
-            let mut range = map.range::<_, K>(if is_down { (Unbounded, start.as_ref()) } else { (start.as_ref(), Unbounded) });
-            std::iter::from_fn(move || if is_down { range.next_back() } else { range.next() })
-                .map(move |(key, value)| Ok((key.clone(), from_memory(value))))
+            let mut range = map.range::<_, K>(if is_down {
+                (Unbounded, start.as_ref())
+            } else {
+                (start.as_ref(), Unbounded)
+            });
+            std::iter::from_fn(move || {
+                if is_down {
+                    range.next_back()
+                } else {
+                    range.next()
+                }
+            })
+            .map(move |(key, value)| Ok((key.clone(), from_memory(value))))
         };
         let in_files = (!self.parts.is_empty()).then(|| {
-            let (Included(key) | Excluded(key)) = &start else { return Scan::new(&self.parts, None, is_down) };
+            let (Included(key) | Excluded(key)) = &start else {
+                return Scan::new(&self.parts, None, is_down);
+            };
             let mut boundary = encode(key);
             // No other bytes are between a key and this one.
             boundary.extend((matches!(start, Included(_)) == is_down).then_some(0));
@@ -354,10 +419,22 @@ impl<K: Key, V: Value> Map<K, V> {
         });
         let in_files = in_files.map(|scan| scan.with_mode(mode));
         let read = move |position: &Position<'_>| Ok((key_at(position)?, from_file(position)?));
-        let in_files =
-            in_files.map(|mut scan| std::iter::from_fn(move || scan.next().and_then(|next| next.map(read).transpose()).transpose()));
-        let flushing = self.flushing.as_ref().map(|flushing| in_memory(&flushing.remaining));
-        joined(joined(in_memory(&self.recent), flushing, is_down), in_files, is_down)
+        let in_files = in_files.map(|mut scan| {
+            std::iter::from_fn(move || {
+                scan.next()
+                    .and_then(|next| next.map(read).transpose())
+                    .transpose()
+            })
+        });
+        let flushing = self
+            .flushing
+            .as_ref()
+            .map(|flushing| in_memory(&flushing.remaining));
+        joined(
+            joined(in_memory(&self.recent), flushing, is_down),
+            in_files,
+            is_down,
+        )
     }
 }
 
@@ -442,7 +519,11 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     }
 
     fn leave_out_removed(&mut self, sizes: Sizes) -> Result<(), FileError> {
-        for part in self.parts.iter_mut().filter(|part| part.has_removed() || part.handle().is_none()) {
+        for part in self
+            .parts
+            .iter_mut()
+            .filter(|part| part.has_removed() || part.handle().is_none())
+        {
             *part = clean_copy(part, sizes.block_bytes, K::HAS_FILTERS)?;
         }
         self.assert_counts();
@@ -451,17 +532,37 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
 
     fn begin_flush(&mut self, layout: Layout) -> Flush {
         self.finish_flush(None);
-        let (entries, memory) = (std::mem::take(&mut self.recent), std::mem::take(&mut self.memory));
-        self.flushing = Some(Box::new(Flushing { all: entries.clone(), remaining: entries.clone(), memory }));
+        let (entries, memory) = (
+            std::mem::take(&mut self.recent),
+            std::mem::take(&mut self.memory),
+        );
+        self.flushing = Some(Box::new(Flushing {
+            all: entries.clone(),
+            remaining: entries.clone(),
+            memory,
+        }));
         Box::new(move |files| {
-            let mut writer = SortedWriter::new(files, K::HAS_FILTERS, Binding::new(layout, || origin_of_flush(&entries)))?;
-            write_all(entries.iter(), |key, value, body| writer.add(key, value, body))?;
+            let mut writer = SortedWriter::new(
+                files,
+                K::HAS_FILTERS,
+                Binding::new(layout, || origin_of_flush(&entries)),
+            )?;
+            write_all(entries.iter(), |key, value, body| {
+                writer.add(key, value, body)
+            })?;
             writer.finish()
         })
     }
 
     fn finish_flush(&mut self, part: Option<&Part>) {
-        let Some(Flushing { all, remaining, memory }) = self.flushing.take().map(|flushing| *flushing) else { return };
+        let Some(Flushing {
+            all,
+            remaining,
+            memory,
+        }) = self.flushing.take().map(|flushing| *flushing)
+        else {
+            return;
+        };
         let Some(mut part) = part.cloned() else {
             let newer = std::mem::replace(&mut self.recent, remaining);
             self.memory += memory;
@@ -469,7 +570,11 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         };
         assert_eq!(part.len() as usize, all.len(), "a flush writes all entries");
         let (removed, mut remaining) = (all.len() - remaining.len(), remaining.keys().peekable());
-        for (number, (key, value)) in (0..).zip(&all).filter(|(_, (key, _))| remaining.next_if_eq(key).is_none()).take(removed) {
+        for (number, (key, value)) in (0..)
+            .zip(&all)
+            .filter(|(_, (key, _))| remaining.next_if_eq(key).is_none())
+            .take(removed)
+        {
             part.remove(number, key.memory() + value.memory());
         }
         self.parts.extend((part.len() > 0).then_some(part));
@@ -486,12 +591,28 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     }
 
     fn head(&self) -> MapHead {
-        let (mut block, flushing) = (BlockBuilder::default(), self.flushing.iter().flat_map(|flushing| &flushing.remaining));
-        let Ok(()) = write_all::<K, V, std::convert::Infallible>(flushing.chain(&self.recent), |key, value, body| {
-            block.add(Entry { key, value, body, place: None });
-            Ok(())
-        });
-        MapHead { parts: self.parts.iter().map(Part::head).collect(), recent: block.take().into() }
+        let (mut block, flushing) = (
+            BlockBuilder::default(),
+            self.flushing
+                .iter()
+                .flat_map(|flushing| &flushing.remaining),
+        );
+        let Ok(()) = write_all::<K, V, std::convert::Infallible>(
+            flushing.chain(&self.recent),
+            |key, value, body| {
+                block.add(Entry {
+                    key,
+                    value,
+                    body,
+                    place: None,
+                });
+                Ok(())
+            },
+        );
+        MapHead {
+            parts: self.parts.iter().map(Part::head).collect(),
+            recent: block.take().into(),
+        }
     }
 
     fn restore(&mut self, MapHead { parts, recent }: MapHead) -> Option<()> {

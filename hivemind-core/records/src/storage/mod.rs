@@ -29,7 +29,10 @@ mod sorted_file;
 mod sorted_writer;
 
 pub(crate) use binding::{FileIdentity, Layout};
-pub use files::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass, ReadError, Sizes};
+pub use files::{
+    DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
+    ReadError, Sizes,
+};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
 #[cfg(test)]

@@ -38,29 +38,67 @@ pub(crate) struct Part {
 
 impl Part {
     pub(super) fn new(file: Arc<SortedFile>) -> Self {
-        Part { removed: Arc::default(), removed_bytes: 0, len: file.head.entries, file }
+        Part {
+            removed: Arc::default(),
+            removed_bytes: 0,
+            len: file.head.entries,
+            file,
+        }
     }
 
     pub(crate) fn head(&self) -> PartHead {
-        let removed = self.removed.iter().flat_map(|word| word.to_le_bytes()).collect::<Vec<u8>>().into();
-        PartHead { file: self.file.head.clone(), removed, removed_bytes: self.removed_bytes }
+        let removed = self
+            .removed
+            .iter()
+            .flat_map(|word| word.to_le_bytes())
+            .collect::<Vec<u8>>()
+            .into();
+        PartHead {
+            file: self.file.head.clone(),
+            removed,
+            removed_bytes: self.removed_bytes,
+        }
     }
 
     /// `None` if the head is malformed.
-    pub(crate) fn from_head(PartHead { file, removed, removed_bytes }: PartHead) -> Option<Self> {
-        let (words, []) = removed.as_chunks() else { return None };
+    pub(crate) fn from_head(
+        PartHead {
+            file,
+            removed,
+            removed_bytes,
+        }: PartHead,
+    ) -> Option<Self> {
+        let (words, []) = removed.as_chunks() else {
+            return None;
+        };
         let removed: Vec<u64> = words.iter().map(|word| u64::from_le_bytes(*word)).collect();
-        let marked_end =
-            removed.iter().rposition(|word| *word != 0).map_or(0, |last| 64 * (last + 1) - removed[last].leading_zeros() as usize);
-        if marked_end > file.entries as usize || file.first > file.last || u64::from(file.entries) > file.id.bytes {
+        let marked_end = removed
+            .iter()
+            .rposition(|word| *word != 0)
+            .map_or(0, |last| {
+                64 * (last + 1) - removed[last].leading_zeros() as usize
+            });
+        if marked_end > file.entries as usize
+            || file.first > file.last
+            || u64::from(file.entries) > file.id.bytes
+        {
             return None;
         }
         let len = file.entries - removed.iter().map(|word| word.count_ones()).sum::<u32>();
-        Some(Part { file: SortedFile::new(file, None, None), removed: Arc::new(removed), removed_bytes, len })
+        Some(Part {
+            file: SortedFile::new(file, None, None),
+            removed: Arc::new(removed),
+            removed_bytes,
+            len,
+        })
     }
 
     pub(crate) fn open(&mut self, files: &dyn Files) {
-        self.file = SortedFile::new(self.file.head.clone(), files.get(&self.id()), self.identity().map(Binding::Stamps));
+        self.file = SortedFile::new(
+            self.file.head.clone(),
+            files.get(&self.id()),
+            self.identity().map(Binding::Stamps),
+        );
     }
 
     pub(crate) fn layout(&self) -> Layout {
@@ -148,7 +186,11 @@ impl Part {
 
     /// The bits of the 64 entries around this one. A bit is set unless its entry is removed.
     fn word(&self, number: u32) -> u64 {
-        !self.removed.get(number as usize / 64).copied().unwrap_or_default()
+        !self
+            .removed
+            .get(number as usize / 64)
+            .copied()
+            .unwrap_or_default()
     }
 
     pub(super) fn has(&self, number: u32) -> bool {
@@ -160,7 +202,9 @@ impl Part {
         while self.word(number) >> (number % 64) == 0 {
             number = (number | 63).checked_add(1)?;
         }
-        number.checked_add((self.word(number) >> (number % 64)).trailing_zeros()).filter(|number| *number < self.file.head.entries)
+        number
+            .checked_add((self.word(number) >> (number % 64)).trailing_zeros())
+            .filter(|number| *number < self.file.head.entries)
     }
 
     /// The numbers of all entries.
@@ -190,7 +234,10 @@ impl Part {
 
     /// Marks an entry that exists as removed. It has about this size.
     pub(super) fn remove(&mut self, number: u32, bytes: u64) {
-        assert!(number < self.file.head.entries && self.has(number), "an entry is removed once");
+        assert!(
+            number < self.file.head.entries && self.has(number),
+            "an entry is removed once"
+        );
         let words = Arc::make_mut(&mut self.removed);
         let word = number as usize / 64;
         if words.len() <= word {
@@ -212,7 +259,11 @@ impl Part {
 
     /// A position that is at no entry yet.
     pub(super) fn start(&self, mode: ReadMode) -> Position<'_> {
-        Position { part: self, cursor: Cursor::new(&self.file, mode), number: 0 }
+        Position {
+            part: self,
+            cursor: Cursor::new(&self.file, mode),
+            number: 0,
+        }
     }
 }
 
@@ -254,7 +305,13 @@ impl Position<'_> {
 
     /// Moves to the first entry from a number on, or downwards to the last one before it. Returns whether there is one.
     pub(super) fn move_to(&mut self, number: u32, is_down: bool) -> Result<bool, FileError> {
-        let Some(number) = (if is_down { self.part.last_before(number) } else { self.part.first_from(number) }) else { return Ok(false) };
+        let Some(number) = (if is_down {
+            self.part.last_before(number)
+        } else {
+            self.part.first_from(number)
+        }) else {
+            return Ok(false);
+        };
         self.number = number;
         self.cursor.load(number).map(|()| true)
     }
@@ -276,14 +333,34 @@ impl<'a> Scan<'a> {
     /// Reads upwards the keys from `boundary` on, or downwards those below it.
     pub(super) fn new(parts: &'a [Part], boundary: Option<Vec<u8>>, is_down: bool) -> Self {
         let has_keys = |FileHead { first, last, .. }: &FileHead| {
-            boundary.as_deref().is_none_or(|boundary| if is_down { &first[..] < boundary } else { &last[..] >= boundary })
+            boundary.as_deref().is_none_or(|boundary| {
+                if is_down {
+                    &first[..] < boundary
+                } else {
+                    &last[..] >= boundary
+                }
+            })
         };
-        let mut waiting: Vec<&Part> = parts.iter().filter(|part| has_keys(&part.file.head)).collect();
+        let mut waiting: Vec<&Part> = parts
+            .iter()
+            .filter(|part| has_keys(&part.file.head))
+            .collect();
         waiting.sort_unstable_by(|one, other| {
             let (one, other) = (&one.file.head, &other.file.head);
-            if is_down { one.last.cmp(&other.last) } else { other.first.cmp(&one.first) }
+            if is_down {
+                one.last.cmp(&other.last)
+            } else {
+                other.first.cmp(&one.first)
+            }
         });
-        Scan { waiting, reached: Vec::new(), current: None, boundary, is_down, mode: ReadMode::Cached }
+        Scan {
+            waiting,
+            reached: Vec::new(),
+            current: None,
+            boundary,
+            is_down,
+            mode: ReadMode::Cached,
+        }
     }
 
     pub(super) fn with_mode(self, mode: ReadMode) -> Self {
@@ -292,7 +369,10 @@ impl<'a> Scan<'a> {
 
     /// Reads all entries upwards, for a job.
     pub(super) fn once(parts: &'a [Part]) -> Self {
-        Scan { mode: ReadMode::Once, ..Scan::new(parts, None, false) }
+        Scan {
+            mode: ReadMode::Once,
+            ..Scan::new(parts, None, false)
+        }
     }
 
     pub(super) fn next(&mut self) -> Result<Option<&Position<'a>>, FileError> {
@@ -308,16 +388,30 @@ impl<'a> Scan<'a> {
             let mut next: Option<(usize, &[u8])> = None;
             for (place, position) in self.reached.iter().enumerate() {
                 let key = position.entry()?.key;
-                next = next.filter(|(_, best)| precedes(best, key)).or(Some((place, key)));
+                next = next
+                    .filter(|(_, best)| precedes(best, key))
+                    .or(Some((place, key)));
             }
-            let start_of = |part: &'a Part| if is_down { &part.file.head.last } else { &part.file.head.first };
-            let Some(part) = self.waiting.pop_if(|part| next.is_none_or(|(_, key)| precedes(start_of(part), key))) else {
+            let start_of = |part: &'a Part| {
+                if is_down {
+                    &part.file.head.last
+                } else {
+                    &part.file.head.first
+                }
+            };
+            let Some(part) = self
+                .waiting
+                .pop_if(|part| next.is_none_or(|(_, key)| precedes(start_of(part), key)))
+            else {
                 self.current = next.map(|(place, _)| place);
                 return Ok(self.current.map(|current| &self.reached[current]));
             };
             let mut position = part.start(self.mode);
             let end = if is_down { part.file.head.entries } else { 0 };
-            let start = self.boundary.as_ref().map_or(Ok(end), |boundary| position.cursor.seek(boundary))?;
+            let start = self
+                .boundary
+                .as_ref()
+                .map_or(Ok(end), |boundary| position.cursor.seek(boundary))?;
             if position.move_to(start, is_down)? {
                 self.reached.push(position);
             }

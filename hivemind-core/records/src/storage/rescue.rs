@@ -43,7 +43,9 @@ impl Rescue {
         mut on_doubted: impl FnMut(&[u8]),
     ) -> Result<Self, FileError> {
         let doubted = part.doubted(has_filters, evidence);
-        let binding = Binding::new(part.layout(), || origin_of(b"rescue", std::slice::from_ref(part)));
+        let binding = Binding::new(part.layout(), || {
+            origin_of(b"rescue", std::slice::from_ref(part))
+        });
         let mut writer = SortedWriter::new(files, has_filters, binding)?;
         let mut unreadable = part.clone();
         let mut gaps = Vec::new();
@@ -52,9 +54,17 @@ impl Rescue {
         let mut unseen = 0;
         let mut unseen_from = Included(first.to_vec());
         for leaf in Leaves::of(&part.file, has_filters).read() {
-            let Some(entries) = (0..leaf.block.len).map(|place| leaf.block.entry(place)).collect::<Option<Vec<_>>>() else { continue };
-            let Some((lowest, highest)) = entries.first().zip(entries.last()) else { continue };
-            if !writer.accepts(lowest.key) || !entries.is_sorted_by(|one, next| one.key < next.key) {
+            let Some(entries) = (0..leaf.block.len)
+                .map(|place| leaf.block.entry(place))
+                .collect::<Option<Vec<_>>>()
+            else {
+                continue;
+            };
+            let Some((lowest, highest)) = entries.first().zip(entries.last()) else {
+                continue;
+            };
+            if !writer.accepts(lowest.key) || !entries.is_sorted_by(|one, next| one.key < next.key)
+            {
                 continue;
             }
             if part.count(unseen..leaf.numbers.start) > 0 {
@@ -62,7 +72,12 @@ impl Rescue {
             }
             unseen = leaf.numbers.end;
             unseen_from = Excluded(highest.key.to_vec());
-            for (number, entry) in leaf.numbers.clone().zip(entries).filter(|(number, _)| part.has(*number)) {
+            for (number, entry) in leaf
+                .numbers
+                .clone()
+                .zip(entries)
+                .filter(|(number, _)| part.has(*number))
+            {
                 if doubted.has(number) {
                     on_doubted(entry.key);
                     continue;
@@ -72,7 +87,9 @@ impl Rescue {
                         writer.add(entry.key, entry.value, &body)?;
                         unreadable.remove(number, 0);
                     }
-                    Err(_) => gaps.push((Included(entry.key.to_vec()), Included(entry.key.to_vec()))),
+                    Err(_) => {
+                        gaps.push((Included(entry.key.to_vec()), Included(entry.key.to_vec())))
+                    }
                 }
             }
         }
@@ -82,17 +99,27 @@ impl Rescue {
         let mut readable = part.clone();
         readable.remove_all_of(&unreadable);
         let origins = vec![0; readable.len as usize];
-        Ok(Rescue { merge: Merge::new(vec![readable], writer.finish()?, origins), unreadable, gaps })
+        Ok(Rescue {
+            merge: Merge::new(vec![readable], writer.finish()?, origins),
+            unreadable,
+            gaps,
+        })
     }
 
     /// Whether the map still has all unreadable entries. A read that succeeded at another time may have removed one.
     pub(crate) fn is_current(&self, parts: &[Part]) -> bool {
-        parts.iter().any(|part| part.is_same(&self.unreadable) && self.unreadable.numbers().all(|number| part.has(number)))
+        parts.iter().any(|part| {
+            part.is_same(&self.unreadable)
+                && self.unreadable.numbers().all(|number| part.has(number))
+        })
     }
 
     /// Replaces the damaged file by the new one.
     pub(super) fn apply(&self, parts: &mut Vec<Part>) {
-        let damaged = parts.iter_mut().find(|part| part.is_same(&self.unreadable)).expect("the rescue is current");
+        let damaged = parts
+            .iter_mut()
+            .find(|part| part.is_same(&self.unreadable))
+            .expect("the rescue is current");
         damaged.remove_all_of(&self.unreadable);
         self.merge.apply(parts);
     }
@@ -119,14 +146,22 @@ impl Part {
         let has_all_parents = leaves.has_all_parents;
         let mut implausible = self.clone();
         let mut unbroken = 0;
-        for leaf in leaves.read().filter(|leaf| leaf.block.entries().all(|entry| self.file.whole_body(entry).is_ok())) {
+        for leaf in leaves.read().filter(|leaf| {
+            leaf.block
+                .entries()
+                .all(|entry| self.file.whole_body(entry).is_ok())
+        }) {
             unbroken += leaf.block.len as u32;
             for number in leaf.numbers.filter(|number| self.has(*number)) {
                 implausible.remove(number, 0);
             }
         }
         let is_damage_located = !has_all_parents || unbroken < self.file.head.entries;
-        if is_damage_located { implausible } else { self.clone() }
+        if is_damage_located {
+            implausible
+        } else {
+            self.clone()
+        }
     }
 
     pub(crate) fn remove_all_of(&mut self, other: &Part) {

@@ -86,7 +86,11 @@ struct Top {
 }
 
 impl SortedFile {
-    pub(super) fn new(head: FileHead, handle: Option<Arc<dyn File>>, binding: Option<Binding>) -> Arc<Self> {
+    pub(super) fn new(
+        head: FileHead,
+        handle: Option<Arc<dyn File>>,
+        binding: Option<Binding>,
+    ) -> Arc<Self> {
         Arc::new(SortedFile {
             head,
             is_suspect: AtomicBool::new(handle.is_none()),
@@ -104,7 +108,8 @@ impl SortedFile {
     }
 
     fn failed(&self, error: FileError) -> FileError {
-        self.may_be_intact.store(matches!(error, FileError::Failed(_)), Ordering::Relaxed);
+        self.may_be_intact
+            .store(matches!(error, FileError::Failed(_)), Ordering::Relaxed);
         if !self.is_suspect.swap(true, Ordering::Relaxed)
             && let Some(handle) = &self.handle
         {
@@ -137,7 +142,10 @@ impl SortedFile {
 
     /// See [`Binding::accepts`]. A file that is not confirmed accepts any piece.
     pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
-        self.binding.get().is_none_or(|binding| binding.accepts(piece, place)) || self.is_assumed_intact.load(Ordering::Relaxed)
+        self.binding
+            .get()
+            .is_none_or(|binding| binding.accepts(piece, place))
+            || self.is_assumed_intact.load(Ordering::Relaxed)
     }
 
     /// Returns the bytes that were written to a place, or an error.
@@ -153,7 +161,9 @@ impl SortedFile {
     /// Like [`SortedFile::read`], but if the file is not confirmed, the bytes may be those of another file or place.
     pub(super) fn read_plausible(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
         let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
-        let mut piece = place.read(handle, self.layout().trailer_bytes(), mode).map_err(|error| self.failed(error))?;
+        let mut piece = place
+            .read(handle, self.layout().trailer_bytes(), mode)
+            .map_err(|error| self.failed(error))?;
         if !self.accepts(&piece, place) {
             return Err(self.damaged());
         }
@@ -184,9 +194,12 @@ impl SortedFile {
     fn top(&self) -> Result<&Top, FileError> {
         match self.top.get() {
             Some(top) => Ok(top),
-            None => {
-                self.block(self.head.top, ReadMode::Cached).map(|block| self.top.get_or_init(|| Top { block, children: OnceLock::new() }))
-            }
+            None => self.block(self.head.top, ReadMode::Cached).map(|block| {
+                self.top.get_or_init(|| Top {
+                    block,
+                    children: OnceLock::new(),
+                })
+            }),
         }
     }
 
@@ -194,35 +207,60 @@ impl SortedFile {
     pub(super) fn may_have(&self, key: &[u8], hash: KeyHash) -> Result<bool, FileError> {
         let (top, is_before) = (self.top()?, |entry: Entry<'_>| Some(entry.key < key));
         let (number, place, numbers) = self.child(&top.block, 0, &is_before)?;
-        let kept = &top.children.get_or_init(|| vec![OnceLock::new(); top.block.len].into())[number];
+        let kept = &top
+            .children
+            .get_or_init(|| vec![OnceLock::new(); top.block.len].into())[number];
         let index = match kept.get() {
             Some(index) => index,
-            None if place.length() > MAX_KEPT_BYTES_PER_ENTRY * numbers.len() => &self.block(place, ReadMode::Cached)?,
+            None if place.length() > MAX_KEPT_BYTES_PER_ENTRY * numbers.len() => {
+                &self.block(place, ReadMode::Cached)?
+            }
             None => {
                 let index = self.block(place, ReadMode::Once)?;
                 kept.get_or_init(|| index)
             }
         };
-        let filter = index.partition_point(is_before).and_then(|leaf| index.entry(leaf)?.value.get(size_of::<u32>()..));
+        let filter = index
+            .partition_point(is_before)
+            .and_then(|leaf| index.entry(leaf)?.value.get(size_of::<u32>()..));
         Ok(hash.may_be_in(filter.ok_or_else(|| self.damaged())?))
     }
 
     /// The first child of a block that `is_before` refuses: its number, its place, and the numbers of its entries. Those below the block
     /// begin with `start`.
-    fn child(&self, parent: &Block, start: u32, is_before: IsBefore<'_>) -> Result<(usize, Place, Range<u32>), FileError> {
-        parent.partition_point(is_before).and_then(|number| child_at(parent, start, number)).ok_or_else(|| self.damaged())
+    fn child(
+        &self,
+        parent: &Block,
+        start: u32,
+        is_before: IsBefore<'_>,
+    ) -> Result<(usize, Place, Range<u32>), FileError> {
+        parent
+            .partition_point(is_before)
+            .and_then(|number| child_at(parent, start, number))
+            .ok_or_else(|| self.damaged())
     }
 
     fn index(&self, is_before: IsBefore<'_>, mode: ReadMode) -> Result<Loaded, FileError> {
         let top = self.top()?;
         let (number, place, numbers) = self.child(&top.block, 0, is_before)?;
         let kept = self.index_in_memory(number);
-        Ok(Loaded { block: kept.map_or_else(|| self.block(place, mode), Ok)?, numbers })
+        Ok(Loaded {
+            block: kept.map_or_else(|| self.block(place, mode), Ok)?,
+            numbers,
+        })
     }
 
-    fn leaf(&self, index: &Loaded, is_before: IsBefore<'_>, mode: ReadMode) -> Result<Loaded, FileError> {
+    fn leaf(
+        &self,
+        index: &Loaded,
+        is_before: IsBefore<'_>,
+        mode: ReadMode,
+    ) -> Result<Loaded, FileError> {
         let (_, place, numbers) = self.child(&index.block, index.numbers.start, is_before)?;
-        Ok(Loaded { block: self.block(place, mode)?, numbers })
+        Ok(Loaded {
+            block: self.block(place, mode)?,
+            numbers,
+        })
     }
 }
 
@@ -238,7 +276,8 @@ pub(super) struct Loaded {
 impl Loaded {
     /// Whether a key is between the first and the last one of the block.
     fn surrounds(&self, key: &[u8]) -> bool {
-        self.block.last().is_some_and(|last| key <= last.key) && self.block.entry(0).is_some_and(|first| first.key <= key)
+        self.block.last().is_some_and(|last| key <= last.key)
+            && self.block.entry(0).is_some_and(|first| first.key <= key)
     }
 }
 
@@ -257,14 +296,21 @@ pub(super) fn end_of(child: Entry<'_>) -> Option<u32> {
 
 /// See [`SortedFile::child`].
 fn child_at(parent: &Block, start: u32, number: usize) -> Option<(usize, Place, Range<u32>)> {
-    let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
+    let start = number
+        .checked_sub(1)
+        .map_or(Some(start), |before| end_of(parent.entry(before)?))?;
     let child = parent.entry(number)?;
     Some((number, child.place?, start..end_of(child)?))
 }
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(file: &'a Arc<SortedFile>, mode: ReadMode) -> Self {
-        Cursor { file, mode, index: None, leaf: None }
+        Cursor {
+            file,
+            mode,
+            index: None,
+            leaf: None,
+        }
     }
 
     /// The index block for a key that is not above the last one.
@@ -281,11 +327,15 @@ impl<'a> Cursor<'a> {
     pub(super) fn number_if_dense(&mut self, key: u64) -> Result<Option<u32>, FileError> {
         let integer = |bytes: &[u8]| bytes.try_into().ok().map(u64::from_be_bytes);
         let among = |first: u64, last: u64, numbers: Range<u32>| {
-            let is_dense = (first..=last).contains(&key) && Some(last - first) == (numbers.len() as u64).checked_sub(1);
+            let is_dense = (first..=last).contains(&key)
+                && Some(last - first) == (numbers.len() as u64).checked_sub(1);
             is_dense.then(|| numbers.start + (key - first) as u32)
         };
         let head = &self.file.head;
-        if let Some(number) = integer(&head.first).zip(integer(&head.last)).and_then(|(first, last)| among(first, last, 0..head.entries)) {
+        if let Some(number) = integer(&head.first)
+            .zip(integer(&head.last))
+            .and_then(|(first, last)| among(first, last, 0..head.entries))
+        {
             return Ok(Some(number));
         }
         let encoded = key.to_be_bytes();
@@ -293,7 +343,11 @@ impl<'a> Cursor<'a> {
         let in_leaf = || {
             let place = index.partition_point(|entry| Some(entry.key < &encoded[..]))?;
             let (before, leaf) = index.entry(place.checked_sub(1)?).zip(index.entry(place))?;
-            among(integer(before.key)?.checked_add(1)?, integer(leaf.key)?, end_of(before)?..end_of(leaf)?)
+            among(
+                integer(before.key)?.checked_add(1)?,
+                integer(leaf.key)?,
+                end_of(before)?..end_of(leaf)?,
+            )
         };
         Ok(in_leaf().filter(|number| *number < head.entries))
     }
@@ -316,8 +370,13 @@ impl<'a> Cursor<'a> {
                 self.leaf.insert(leaf)
             }
         };
-        let number = leaf.block.partition_point(is_before).and_then(|before| leaf.numbers.start.checked_add(before as u32));
-        number.filter(|number| *number < head.entries).ok_or_else(|| self.file.damaged())
+        let number = leaf
+            .block
+            .partition_point(is_before)
+            .and_then(|before| leaf.numbers.start.checked_add(before as u32));
+        number
+            .filter(|number| *number < head.entries)
+            .ok_or_else(|| self.file.damaged())
     }
 
     /// Reads the leaf of an entry, unless the cursor has it.
@@ -327,7 +386,11 @@ impl<'a> Cursor<'a> {
             return Ok(());
         }
         let is_before = |child: Entry<'_>| Some(end_of(child)? <= number);
-        let index = self.index.take().filter(has_entry).map_or_else(|| self.file.index(&is_before, self.mode), Ok)?;
+        let index = self
+            .index
+            .take()
+            .filter(has_entry)
+            .map_or_else(|| self.file.index(&is_before, self.mode), Ok)?;
         self.leaf = Some(self.file.leaf(&index, &is_before, self.mode)?);
         self.index = Some(index);
         Ok(())
@@ -335,15 +398,25 @@ impl<'a> Cursor<'a> {
 
     /// An entry that is [loaded](Cursor::load).
     pub(super) fn entry(&self, number: u32) -> Result<Entry<'_>, FileError> {
-        let entry = self.leaf.as_ref().and_then(|leaf| leaf.block.entry(number.checked_sub(leaf.numbers.start)? as usize));
+        let entry = self.leaf.as_ref().and_then(|leaf| {
+            leaf.block
+                .entry(number.checked_sub(leaf.numbers.start)? as usize)
+        });
         entry.ok_or_else(|| self.file.damaged())
     }
 
     /// The body of an entry that is loaded.
     pub(super) fn body(&self, entry: Entry<'_>) -> Body {
         match (entry.place, &self.leaf) {
-            (Some(place), _) => Body::Elsewhere(LargeBody { file: Arc::clone(self.file), place }),
-            (None, leaf) => Body::Here(leaf.as_ref().map(|leaf| leaf.block.bytes.slice_ref(entry.body)).unwrap_or_default()),
+            (Some(place), _) => Body::Elsewhere(LargeBody {
+                file: Arc::clone(self.file),
+                place,
+            }),
+            (None, leaf) => Body::Here(
+                leaf.as_ref()
+                    .map(|leaf| leaf.block.bytes.slice_ref(entry.body))
+                    .unwrap_or_default(),
+            ),
         }
     }
 }

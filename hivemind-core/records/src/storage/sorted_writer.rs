@@ -39,7 +39,17 @@ pub(super) struct Encoder {
 impl Encoder {
     pub(super) fn new(block_bytes: usize, has_filters: bool, binding: Binding) -> Self {
         let keys = has_filters.then(Vec::new);
-        Encoder { output: Vec::new(), length: 0, block_bytes, binding, levels: Default::default(), keys, first: None, entries: 0, bytes: 0 }
+        Encoder {
+            output: Vec::new(),
+            length: 0,
+            block_bytes,
+            binding,
+            levels: Default::default(),
+            keys,
+            first: None,
+            entries: 0,
+            bytes: 0,
+        }
     }
 
     /// Whether an entry with this key may come next.
@@ -50,18 +60,33 @@ impl Encoder {
     pub(super) fn add(&mut self, key: &[u8], value: &[u8], body: &[u8]) {
         assert!(self.accepts(key), "keys must rise");
         let entry = match body.len() > self.block_bytes / 4 {
-            true => Entry { key, value, body: &[], place: Some(self.write(body)) },
-            false => Entry { key, value, body, place: None },
+            true => Entry {
+                key,
+                value,
+                body: &[],
+                place: Some(self.write(body)),
+            },
+            false => Entry {
+                key,
+                value,
+                body,
+                place: None,
+            },
         };
         self.levels[LEAF].add(entry);
         if let Some(keys) = &mut self.keys {
             keys.push(KeyHash::of(key));
         }
-        self.first.get_or_insert_with(|| Bytes::copy_from_slice(key));
+        self.first
+            .get_or_insert_with(|| Bytes::copy_from_slice(key));
         self.entries += 1;
         self.bytes += entry.bytes();
         // The level above repeats the last key of each block, and stays in memory. So a block needs several entries.
-        let min_bytes = if key.len() > LONG_KEY_BYTES { LONG_KEYS_PER_BLOCK * key.len() } else { 0 };
+        let min_bytes = if key.len() > LONG_KEY_BYTES {
+            LONG_KEYS_PER_BLOCK * key.len()
+        } else {
+            0
+        };
         let full = self.block_bytes.max(min_bytes);
         if self.levels[LEAF].bytes() >= full {
             self.end_block(LEAF);
@@ -74,7 +99,11 @@ impl Encoder {
     /// Writes the leaf or the index block, and adds it to the level above.
     fn end_block(&mut self, level: usize) {
         let block = self.levels[level].take();
-        assert_eq!(self.levels[LEAF].bytes(), 0, "the level above counts all entries so far, so none may be in an open leaf");
+        assert_eq!(
+            self.levels[LEAF].bytes(),
+            0,
+            "the level above counts all entries so far, so none may be in an open leaf"
+        );
         let key = self.levels[level].last_key.clone();
         let place = Some(self.write(&block));
         let mut value = self.entries.to_le_bytes().to_vec();
@@ -82,11 +111,19 @@ impl Encoder {
             write_filter(keys, &mut value);
             keys.clear();
         }
-        self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
+        self.levels[level + 1].add(Entry {
+            key: &key,
+            value: &value,
+            body: &[],
+            place,
+        });
     }
 
     fn write(&mut self, bytes: &[u8]) -> Place {
-        let place = Place { offset: self.length, length: bytes.len() as u32 };
+        let place = Place {
+            offset: self.length,
+            length: bytes.len() as u32,
+        };
         let start = self.output.len();
         self.binding.write(bytes, place.offset, &mut self.output);
         self.length += (self.output.len() - start) as u64;
@@ -108,8 +145,19 @@ impl Encoder {
         let id = handle.id();
         assert_eq!(id.bytes, self.length, "the file has all bytes");
         let first = self.first.clone().unwrap_or_default();
-        let head = FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[LEAF].last_key.clone().into() };
-        Part::new(SortedFile::new(head, Some(handle), Some(self.binding.complete())))
+        let head = FileHead {
+            id,
+            top,
+            entries: self.entries,
+            bytes: self.bytes,
+            first,
+            last: self.levels[LEAF].last_key.clone().into(),
+        };
+        Part::new(SortedFile::new(
+            head,
+            Some(handle),
+            Some(self.binding.complete()),
+        ))
     }
 }
 
@@ -120,8 +168,15 @@ pub(super) struct SortedWriter {
 }
 
 impl SortedWriter {
-    pub(super) fn new(files: &dyn Files, has_filters: bool, binding: Binding) -> Result<Self, FileError> {
-        Ok(SortedWriter { file: FileWriter::new(files)?, encoder: Encoder::new(files.sizes().block_bytes, has_filters, binding) })
+    pub(super) fn new(
+        files: &dyn Files,
+        has_filters: bool,
+        binding: Binding,
+    ) -> Result<Self, FileError> {
+        Ok(SortedWriter {
+            file: FileWriter::new(files)?,
+            encoder: Encoder::new(files.sizes().block_bytes, has_filters, binding),
+        })
     }
 
     /// See [`Encoder::accepts`].
@@ -160,15 +215,27 @@ mod tests {
 
     /// Runs of keys with one length, on both sides of [`LONG_KEY_BYTES`].
     fn key_lengths() -> impl Strategy<Value = Vec<usize>> {
-        let length = prop_oneof![4..40_usize, LONG_KEY_BYTES - 2..LONG_KEY_BYTES + 3, 1_000..13_000_usize];
-        prop::collection::vec((length, 1..40_usize), 1..12)
-            .prop_map(|runs| runs.into_iter().flat_map(|(length, count)| std::iter::repeat_n(length, count)).collect())
+        let length = prop_oneof![
+            4..40_usize,
+            LONG_KEY_BYTES - 2..LONG_KEY_BYTES + 3,
+            1_000..13_000_usize
+        ];
+        prop::collection::vec((length, 1..40_usize), 1..12).prop_map(|runs| {
+            runs.into_iter()
+                .flat_map(|(length, count)| std::iter::repeat_n(length, count))
+                .collect()
+        })
     }
 
     #[test]
     fn only_the_index_blocks_of_short_keys_stay_in_memory() {
         for (length, stays) in [(4, true), (4_096, false)] {
-            let mut writer = SortedWriter::new(&MemoryFiles::default(), true, Binding::Fingerprints(Vec::new())).unwrap();
+            let mut writer = SortedWriter::new(
+                &MemoryFiles::default(),
+                true,
+                Binding::Fingerprints(Vec::new()),
+            )
+            .unwrap();
             for byte in 0..40 {
                 writer.add(&vec![byte; length], b"value", b"").unwrap();
             }

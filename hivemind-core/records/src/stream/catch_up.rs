@@ -59,15 +59,29 @@ fn max_items(max_bytes: u64) -> usize {
 /// The side that has the newer state.
 impl Stream {
     /// What is removed from `first` to `last`. The other voter has `count` records up to `last`.
-    pub(crate) fn removal_page(&self, first: Revision, last: Revision, count: u64, max_bytes: u64) -> Result<RemovalPage, ReadError> {
-        let kept = self.records.map.sweep().count(&Revision(0), &last.next())? + self.records.missing.count;
-        let mut page = RemovalPage { absent: RevisionSet::default(), kept, next: None };
+    pub(crate) fn removal_page(
+        &self,
+        first: Revision,
+        last: Revision,
+        count: u64,
+        max_bytes: u64,
+    ) -> Result<RemovalPage, ReadError> {
+        let kept = self.records.map.sweep().count(&Revision(0), &last.next())?
+            + self.records.missing.count;
+        let mut page = RemovalPage {
+            absent: RevisionSet::default(),
+            kept,
+            next: None,
+        };
         // With the same history, the same number means the same records. The other voter compares the content at its end.
         if kept == count {
             return Ok(page);
         }
         if !self.config.is_table {
-            return Ok(RemovalPage { absent: self.removed_from_log(), ..page });
+            return Ok(RemovalPage {
+                absent: self.removed_from_log(),
+                ..page
+            });
         }
         let last = last.min(self.removed_through);
         let mut unseen = first;
@@ -86,29 +100,56 @@ impl Stream {
         if page.next.is_none() {
             page.absent.insert(unseen..=last);
         }
-        Ok(RemovalPage { absent: page.absent.without(&self.records.missing.revisions), ..page })
+        Ok(RemovalPage {
+            absent: page.absent.without(&self.records.missing.revisions),
+            ..page
+        })
     }
 
     /// The last ends of the records up to `last` that were replaced after a revision.
-    pub(crate) fn last_end_page(&self, after: Revision, last: Revision, max_bytes: u64) -> Result<EndPage, ReadError> {
+    pub(crate) fn last_end_page(
+        &self,
+        after: Revision,
+        last: Revision,
+        max_bytes: u64,
+    ) -> Result<EndPage, ReadError> {
         let mut page = EndPage::default();
         let mut replaced = Vec::new();
         // Each of these may take a read.
-        for version in self.history.entries(Excluded(Replaced { by: after, revision: Revision::MAX })).take(max_items(max_bytes / 8)) {
+        for version in self
+            .history
+            .entries(Excluded(Replaced {
+                by: after,
+                revision: Revision::MAX,
+            }))
+            .take(max_items(max_bytes / 8))
+        {
             let Replaced { by, revision } = version?.replaced;
             page.next = Some(by);
             replaced.extend((revision <= last).then_some(revision));
         }
         for revision in replaced {
             let record = unless_lost(self.records.get(revision))?.flatten();
-            page.ends.extend(record.and_then(|record| Some((revision, record.head.expires?))));
+            page.ends
+                .extend(record.and_then(|record| Some((revision, record.head.expires?))));
         }
         Ok(page)
     }
 
-    pub(crate) fn lifetime_page(&self, after: Revision, max_bytes: u64) -> Result<EndPage, ReadError> {
-        let ends = self.lifetimes.after(after).take(max_items(max_bytes)).collect::<Result<Vec<_>, _>>()?;
-        Ok(EndPage { next: ends.last().map(|(revision, _)| *revision), ends })
+    pub(crate) fn lifetime_page(
+        &self,
+        after: Revision,
+        max_bytes: u64,
+    ) -> Result<EndPage, ReadError> {
+        let ends = self
+            .lifetimes
+            .after(after)
+            .take(max_items(max_bytes))
+            .collect::<Result<Vec<_>, _>>()?;
+        Ok(EndPage {
+            next: ends.last().map(|(revision, _)| *revision),
+            ends,
+        })
     }
 
     pub(crate) fn has_lifetimes(&self) -> bool {
@@ -133,14 +174,23 @@ impl Stream {
 
     /// Removes the records that the newer state lacks. It reads the indexes, but no record, because these may be damaged. Returns whether the
     /// indexes are still valid.
-    pub(crate) fn remove_absent(&mut self, absent: &RevisionSet, kept: u64) -> Result<bool, ReadError> {
+    pub(crate) fn remove_absent(
+        &mut self,
+        absent: &RevisionSet,
+        kept: u64,
+    ) -> Result<bool, ReadError> {
         self.records.remove_present(absent)?;
         self.records.missing.count = kept.saturating_sub(self.records.map.len());
         self.records.missing.rule_out(absent);
         let mut remove_entries = || {
-            self.newest.remove_if(|_, entry| absent.contains(entry.revision))?;
-            self.history.in_order.remove_if(|replaced, _| absent.contains(replaced.revision))?;
-            self.history.by_subject.remove_if(|(_, revision), _| absent.contains(*revision))
+            self.newest
+                .remove_if(|_, entry| absent.contains(entry.revision))?;
+            self.history
+                .in_order
+                .remove_if(|replaced, _| absent.contains(replaced.revision))?;
+            self.history
+                .by_subject
+                .remove_if(|(_, revision), _| absent.contains(*revision))
         };
         Ok(remove_entries().is_ok())
     }
@@ -151,7 +201,9 @@ impl Stream {
     }
 
     pub(crate) fn take_last_ends(&mut self, page: &EndPage) -> Result<(), ReadError> {
-        page.ends.iter().try_for_each(|(revision, end)| self.set_last_end(*revision, *end))
+        page.ends
+            .iter()
+            .try_for_each(|(revision, end)| self.set_last_end(*revision, *end))
     }
 
     pub(crate) fn take_new_records(&mut self, page: RecordPage) -> Result<(), ReadError> {
@@ -165,38 +217,68 @@ impl Stream {
     }
 
     pub(crate) fn take_lifetimes(&mut self, page: &EndPage) -> Result<(), ReadError> {
-        Ok(page.ends.iter().try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
+        Ok(page
+            .ends
+            .iter()
+            .try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
     }
 
     /// Makes the records with some revisions equal to those of `newer`. The page has all of these. It writes only what differs.
-    pub(crate) fn correct(&mut self, revisions: &RevisionSet, page: RecordPage, newer: &Stream) -> Result<Correction, ReadError> {
-        let absent = revisions.without(&page.records.iter().map(|(record, _)| record.revision).collect());
+    pub(crate) fn correct(
+        &mut self,
+        revisions: &RevisionSet,
+        page: RecordPage,
+        newer: &Stream,
+    ) -> Result<Correction, ReadError> {
+        let absent = revisions.without(
+            &page
+                .records
+                .iter()
+                .map(|(record, _)| record.revision)
+                .collect(),
+        );
         let mut correction = Correction::default();
         let count = self.records.map.len();
-        self.records.remove_present(&absent.without(&newer.removed_from_log()))?;
+        self.records
+            .remove_present(&absent.without(&newer.removed_from_log()))?;
         correction.has_dropped = self.records.map.len() < count;
         self.records.remove_present(&absent)?;
         correction.has_changed = self.records.map.len() < count;
 
-        for (record, attributes) in page.records.into_iter().filter(|(record, _)| revisions.contains(record.revision)) {
+        for (record, attributes) in page
+            .records
+            .into_iter()
+            .filter(|(record, _)| revisions.contains(record.revision))
+        {
             let own = self.records.map.get(&record.revision)?;
             match &own {
                 None => correction.has_changed = true,
                 Some(own) if content_of(own)? != hash_of_record(&record, attributes) => {
-                    correction = Correction { has_changed: true, has_dropped: true };
+                    correction = Correction {
+                        has_changed: true,
+                        has_dropped: true,
+                    };
                 }
                 Some(own) if self.last_end_of(&own.head)? != self.last_end_of(&record)? => {}
                 Some(_) => continue,
             }
-            let ordinal = own.map_or_else(|| self.ordinal_of_missing(record.revision), |own| own.ordinal);
-            self.records.map.insert(record.revision, StoredRecord::new(ordinal, record, attributes))?;
+            let ordinal = own.map_or_else(
+                || self.ordinal_of_missing(record.revision),
+                |own| own.ordinal,
+            );
+            self.records.map.insert(
+                record.revision,
+                StoredRecord::new(ordinal, record, attributes),
+            )?;
         }
         Ok(correction)
     }
 
     /// Whether the last record of this stream is one that `newer` never had.
     pub(crate) fn contradicts(&self, newer: &Stream) -> Result<bool, ReadError> {
-        let Some(own) = self.records.down_from(self.last).next().transpose()? else { return Ok(false) };
+        let Some(own) = self.records.down_from(self.last).next().transpose()? else {
+            return Ok(false);
+        };
         match newer.records.get(own.head.revision)? {
             Some(other) => Ok(content_of(&own)? != content_of(&other)?),
             None => Ok(!newer.removed_from_log().contains(own.head.revision)),

@@ -18,8 +18,8 @@ use super::record_map::Records;
 use super::stored::StoredRecord;
 use crate::model::effect_hash::EffectHash;
 use crate::model::{
-    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, ReaderSecret, Record, Revision, RevisionSet, SHORT_BYTES,
-    Settlement, StreamName, SubjectFilter,
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, ReaderSecret, Record,
+    Revision, RevisionSet, SHORT_BYTES, Settlement, StreamName, SubjectFilter,
 };
 use crate::request::error::unless_lost;
 use crate::storage::ReadError;
@@ -85,7 +85,11 @@ pub(crate) struct Consumer {
 
 impl Consumer {
     /// `removed_through` is the highest revision that the stream has removed.
-    pub(crate) fn new(config: ConsumerConfig, position: Revision, removed_through: Revision) -> Self {
+    pub(crate) fn new(
+        config: ConsumerConfig,
+        position: Revision,
+        removed_through: Revision,
+    ) -> Self {
         Consumer {
             config,
             cursor: position,
@@ -105,22 +109,47 @@ impl Consumer {
 
     /// A hash for the running digest. Its cost does not grow with the records.
     pub(crate) fn hash(&self) -> u64 {
-        let Consumer { config, cursor, pending, next_due, known_removed, gaps, failed, is_caught_up } = self;
+        let Consumer {
+            config,
+            cursor,
+            pending,
+            next_due,
+            known_removed,
+            gaps,
+            failed,
+            is_caught_up,
+        } = self;
         let position = (cursor, is_caught_up, known_removed, gaps, next_due);
-        EffectHash::new(pending.hash()).value(&(config, position, failed.len(), failed.back())).finish()
+        EffectHash::new(pending.hash())
+            .value(&(config, position, failed.len(), failed.back()))
+            .finish()
     }
 
     /// The size that counts for limits.
     pub(crate) fn size(&self) -> u64 {
-        let secret_bytes = self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len());
+        let secret_bytes = self
+            .config
+            .secret
+            .as_ref()
+            .map_or(0, |secret| secret.as_str().len());
         // The fixed size includes a short filter.
-        let filter_bytes = self.config.filter.as_str().len().saturating_sub(SHORT_BYTES);
+        let filter_bytes = self
+            .config
+            .filter
+            .as_str()
+            .len()
+            .saturating_sub(SHORT_BYTES);
         CONSUMER_BYTES + (secret_bytes + filter_bytes) as u64 + self.record_bytes()
     }
 
     /// The size of the pending and failed records.
     fn record_bytes(&self) -> u64 {
-        self.pending.bytes() + self.failed.iter().map(|failed| record_size(&failed.subject)).sum::<u64>()
+        self.pending.bytes()
+            + self
+                .failed
+                .iter()
+                .map(|failed| record_size(&failed.subject))
+                .sum::<u64>()
     }
 
     pub(crate) fn had_gap(&self) -> bool {
@@ -142,7 +171,12 @@ impl Consumer {
 
     /// Whether a failed record up to this revision may wait for its next attempt. If it is removed, those behind it can be delivered.
     pub(crate) fn delays_any_through(&self, revision: Revision) -> bool {
-        self.next_due.is_some() && self.pending.iter().next().is_some_and(|(first, _)| first <= revision)
+        self.next_due.is_some()
+            && self
+                .pending
+                .iter()
+                .next()
+                .is_some_and(|(first, _)| first <= revision)
     }
 
     fn update_next_due(&mut self) {
@@ -152,17 +186,25 @@ impl Consumer {
     /// Moves all timeouts, because the region had no leader for this time, or its clock has jumped.
     pub(crate) fn postpone(&mut self, pause_ms: u64) {
         for (_, revision) in self.pending.by_time().collect::<Vec<_>>() {
-            self.pending.change(revision, |pending| match &mut pending.state {
-                PendingState::Waiting => {}
-                PendingState::Delayed { until } | PendingState::Delivered { until, .. } => until.0 = until.0.saturating_add(pause_ms),
-            });
+            self.pending
+                .change(revision, |pending| match &mut pending.state {
+                    PendingState::Waiting => {}
+                    PendingState::Delayed { until } | PendingState::Delivered { until, .. } => {
+                        until.0 = until.0.saturating_add(pause_ms)
+                    }
+                });
         }
         self.update_next_due();
     }
 
     /// Makes the records available again whose time is over.
     pub(crate) fn expire(&mut self, now: Timestamp) {
-        for (_, revision) in self.pending.by_time().take_while(|(due, _)| *due <= now).collect::<Vec<_>>() {
+        for (_, revision) in self
+            .pending
+            .by_time()
+            .take_while(|(due, _)| *due <= now)
+            .collect::<Vec<_>>()
+        {
             self.retry(revision, PendingState::Waiting, now);
         }
         self.update_next_due();
@@ -170,12 +212,29 @@ impl Consumer {
 
     /// Delivers a record again, or lists it as failed after the last attempt.
     fn retry(&mut self, revision: Revision, next: PendingState, now: Timestamp) {
-        let Some(pending) = self.pending.get(revision) else { return };
-        if !pending.is_delivered() || self.config.max_attempts == 0 || pending.attempts < self.config.max_attempts {
-            return self.pending.change(revision, |pending| pending.state = next);
+        let Some(pending) = self.pending.get(revision) else {
+            return;
+        };
+        if !pending.is_delivered()
+            || self.config.max_attempts == 0
+            || pending.attempts < self.config.max_attempts
+        {
+            return self
+                .pending
+                .change(revision, |pending| pending.state = next);
         }
-        let position = self.failed.partition_point(|failed| failed.revision < revision);
-        self.failed.insert(position, FailedRecord { revision, subject: pending.subject.clone(), time: now, attempts: pending.attempts });
+        let position = self
+            .failed
+            .partition_point(|failed| failed.revision < revision);
+        self.failed.insert(
+            position,
+            FailedRecord {
+                revision,
+                subject: pending.subject.clone(),
+                time: now,
+                attempts: pending.attempts,
+            },
+        );
         if self.failed.len() > MAX_FAILED {
             self.failed.pop_front();
         }
@@ -184,19 +243,33 @@ impl Consumer {
 
     /// Handles what became of delivered or failed records. A reader that is too late is ignored if another one has the record now, or has
     /// settled it. Otherwise the next record of the subject would be delivered while that reader still works on this one.
-    pub(crate) fn settle(&mut self, reader: &str, settled: &[(Revision, Settlement)], now: Timestamp) {
+    pub(crate) fn settle(
+        &mut self,
+        reader: &str,
+        settled: &[(Revision, Settlement)],
+        now: Timestamp,
+    ) {
         // A single reader is usually done with all records. Then no index needs to be updated.
-        let done = self.pending.iter().map(|(revision, pending)| (!pending.is_with_other(reader)).then_some((revision, Settlement::Done)));
+        let done = self.pending.iter().map(|(revision, pending)| {
+            (!pending.is_with_other(reader)).then_some((revision, Settlement::Done))
+        });
         if done.eq(settled.iter().copied().map(Some)) {
             (self.pending, self.next_due) = (PendingRecords::default(), None);
             return;
         }
         for &(revision, settlement) in settled {
-            if let Ok(position) = self.failed.binary_search_by_key(&revision, |failed| failed.revision) {
+            if let Ok(position) = self
+                .failed
+                .binary_search_by_key(&revision, |failed| failed.revision)
+            {
                 self.settle_failed(position, settlement);
                 continue;
             }
-            if self.pending.get(revision).is_none_or(|pending| pending.is_with_other(reader)) {
+            if self
+                .pending
+                .get(revision)
+                .is_none_or(|pending| pending.is_with_other(reader))
+            {
                 continue;
             }
             match settlement {
@@ -207,7 +280,8 @@ impl Consumer {
                 }
                 Settlement::Returned => self.pending.change(revision, |pending| {
                     if pending.is_delivered() {
-                        (pending.attempts, pending.state) = (pending.attempts - 1, PendingState::Waiting);
+                        (pending.attempts, pending.state) =
+                            (pending.attempts - 1, PendingState::Waiting);
                     }
                 }),
             }
@@ -219,10 +293,16 @@ impl Consumer {
     pub(crate) fn extend(&mut self, reader: &str, revisions: &[Revision], now: Timestamp) {
         let end = Timestamp(now.0.saturating_add(self.config.ack_timeout_ms));
         for &revision in revisions {
-            self.pending.change(revision, |pending| match &mut pending.state {
-                PendingState::Delivered { reader: holder, until } if **holder == *reader => *until = end,
-                PendingState::Delivered { .. } | PendingState::Delayed { .. } | PendingState::Waiting => {}
-            });
+            self.pending
+                .change(revision, |pending| match &mut pending.state {
+                    PendingState::Delivered {
+                        reader: holder,
+                        until,
+                    } if **holder == *reader => *until = end,
+                    PendingState::Delivered { .. }
+                    | PendingState::Delayed { .. }
+                    | PendingState::Waiting => {}
+                });
         }
         self.update_next_due();
     }
@@ -232,19 +312,39 @@ impl Consumer {
         if matches!(settlement, Settlement::Failed { .. }) {
             return;
         }
-        let Some(FailedRecord { revision, subject, .. }) = self.failed.remove(position) else { return };
+        let Some(FailedRecord {
+            revision, subject, ..
+        }) = self.failed.remove(position)
+        else {
+            return;
+        };
         if settlement == Settlement::Returned {
-            self.pending.set(revision, Some(Pending { subject, attempts: 0, state: PendingState::Waiting }));
+            self.pending.set(
+                revision,
+                Some(Pending {
+                    subject,
+                    attempts: 0,
+                    state: PendingState::Waiting,
+                }),
+            );
         }
     }
 
     /// Skips the records that the limits of the stream have removed, and counts the gap. Returns whether there is one. A reader that has a
     /// removed record may still settle it.
     pub(crate) fn skip_removed(&mut self, source: Source<'_>) -> Result<bool, ReadError> {
-        let last_removed = source.removed_through.max(source.gaps.last_through(Revision::MAX).unwrap_or_default());
+        let last_removed = source
+            .removed_through
+            .max(source.gaps.last_through(Revision::MAX).unwrap_or_default());
         let mut removed = Vec::new();
-        for (revision, pending) in self.pending.iter().take_while(|(revision, _)| *revision <= last_removed) {
-            if !pending.is_delivered() && matches!(unless_lost(source.records.get(revision))?, Some(None)) {
+        for (revision, pending) in self
+            .pending
+            .iter()
+            .take_while(|(revision, _)| *revision <= last_removed)
+        {
+            if !pending.is_delivered()
+                && matches!(unless_lost(source.records.get(revision))?, Some(None))
+            {
                 removed.push(revision);
             }
         }
@@ -258,8 +358,15 @@ impl Consumer {
     }
 
     /// Counts a gap if the cursor has passed records since `before` that an operator has given up. Returns whether it has.
-    pub(crate) fn note_given_up(&mut self, source: Source<'_>, before: Revision, last: Revision) -> bool {
-        let has_gap = source.gaps.overlaps(before.max(source.removed_through).next()..=self.cursor(last));
+    pub(crate) fn note_given_up(
+        &mut self,
+        source: Source<'_>,
+        before: Revision,
+        last: Revision,
+    ) -> bool {
+        let has_gap = source
+            .gaps
+            .overlaps(before.max(source.removed_through).next()..=self.cursor(last));
         self.gaps += u64::from(has_gap);
         has_gap
     }
@@ -274,7 +381,9 @@ impl Consumer {
     fn delivery_size(&self, max: usize, attempts: u32, source: Source<'_>) -> usize {
         match attempts {
             _ if attempts == 0 || !source.is_upgraded => max,
-            _ if self.config.max_attempts != 0 && attempts >= self.config.max_attempts - 1 => max.min(1),
+            _ if self.config.max_attempts != 0 && attempts >= self.config.max_attempts - 1 => {
+                max.min(1)
+            }
             _ => max.min(max.checked_shr(attempts).unwrap_or(0).max(1)),
         }
     }
@@ -287,10 +396,13 @@ impl Consumer {
         limits: DeliveryLimits,
         now: Timestamp,
     ) -> Result<Vec<Delivery>, ReadError> {
-        let state =
-            PendingState::Delivered { reader: Arc::clone(reader), until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)) };
-        let max =
-            usize::from(limits.records).min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
+        let state = PendingState::Delivered {
+            reader: Arc::clone(reader),
+            until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)),
+        };
+        let max = usize::from(limits.records)
+            .min(MAX_DELIVERY)
+            .min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
         // The records of this delivery do not block each other, so `pending` changes only at the end.
         let (mut changed, mut size, mut delivered_bytes) = (Vec::new(), max, 0);
         for (revision, pending) in self.pending.deliverable() {
@@ -303,27 +415,73 @@ impl Consumer {
                 break;
             };
             delivered_bytes += record.map_or(0, |record| record.size());
-            changed.push((revision, Pending { subject: pending.subject.clone(), attempts: pending.attempts + 1, state: state.clone() }));
+            changed.push((
+                revision,
+                Pending {
+                    subject: pending.subject.clone(),
+                    attempts: pending.attempts + 1,
+                    state: state.clone(),
+                },
+            ));
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
-        let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
-        let mut records = source.records.after(self.cursor).take(self.config.filter.max_scanned());
-        while free > 0 && tracked < MAX_TRACKED && bytes < limits.room && delivered_bytes < limits.bytes {
-            let Some(stored @ StoredRecord { head: record, .. }) = &unless_lost(records.next().transpose())?.flatten() else { break };
+        let (mut free, mut tracked, mut bytes) = (
+            size.saturating_sub(changed.len()),
+            self.pending.len(),
+            self.record_bytes(),
+        );
+        let mut records = source
+            .records
+            .after(self.cursor)
+            .take(self.config.filter.max_scanned());
+        while free > 0
+            && tracked < MAX_TRACKED
+            && bytes < limits.room
+            && delivered_bytes < limits.bytes
+        {
+            let Some(stored @ StoredRecord { head: record, .. }) =
+                &unless_lost(records.next().transpose())?.flatten()
+            else {
+                break;
+            };
             self.cursor = record.revision;
-            if self.config.filter.matches(&record.subject, source.separator) {
-                let (attempts, state) =
-                    if self.pending.is_blocked(&record.subject) { (0, PendingState::Waiting) } else { (1, state.clone()) };
-                (free, tracked, bytes) = (free - attempts as usize, tracked + 1, bytes + record_size(&record.subject));
+            if self
+                .config
+                .filter
+                .matches(&record.subject, source.separator)
+            {
+                let (attempts, state) = if self.pending.is_blocked(&record.subject) {
+                    (0, PendingState::Waiting)
+                } else {
+                    (1, state.clone())
+                };
+                (free, tracked, bytes) = (
+                    free - attempts as usize,
+                    tracked + 1,
+                    bytes + record_size(&record.subject),
+                );
                 delivered_bytes += u64::from(attempts) * stored.size();
-                changed.push((record.revision, Pending { subject: record.subject.clone(), attempts, state }));
+                changed.push((
+                    record.revision,
+                    Pending {
+                        subject: record.subject.clone(),
+                        attempts,
+                        state,
+                    },
+                ));
             }
         }
         let delivered = changed.iter().filter(|(_, pending)| pending.is_delivered());
-        let mut deliveries: Vec<_> =
-            delivered.map(|(revision, pending)| Delivery { revision: *revision, attempt: pending.attempts }).collect();
+        let mut deliveries: Vec<_> = delivered
+            .map(|(revision, pending)| Delivery {
+                revision: *revision,
+                attempt: pending.attempts,
+            })
+            .collect();
         deliveries.sort_by_key(|delivery| delivery.revision);
-        changed.into_iter().for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
+        changed
+            .into_iter()
+            .for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
         self.update_next_due();
         Ok(deliveries)
     }
@@ -335,8 +493,15 @@ impl Consumer {
         }
         let max_scanned = self.config.filter.max_scanned();
         for (number, record) in source.after(self.cursor).enumerate() {
-            let Some(record) = unless_lost(record)? else { return Ok(()) };
-            if number == max_scanned || self.config.filter.matches(&record.subject, source.separator) {
+            let Some(record) = unless_lost(record)? else {
+                return Ok(());
+            };
+            if number == max_scanned
+                || self
+                    .config
+                    .filter
+                    .matches(&record.subject, source.separator)
+            {
                 return Ok(());
             }
             self.cursor = record.revision;
@@ -365,7 +530,12 @@ impl Consumer {
 
     /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. For `room`, see
     /// [`DeliveryLimits::room`].
-    pub(crate) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> Result<bool, ReadError> {
+    pub(crate) fn has_records(
+        &self,
+        source: Source<'_>,
+        scan: &mut ConsumerScan,
+        room: u64,
+    ) -> Result<bool, ReadError> {
         if self.pending.delivered() >= self.config.max_pending as usize {
             return Ok(false);
         }
@@ -376,8 +546,15 @@ impl Consumer {
         if !self.takes_new_records(room) {
             return Ok(false);
         }
-        if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
-            *scan = ConsumerScan { start: Some((self.cursor, self.config.filter.clone())), through: self.cursor };
+        if scan
+            .start
+            .as_ref()
+            .is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter)
+        {
+            *scan = ConsumerScan {
+                start: Some((self.cursor, self.config.filter.clone())),
+                through: self.cursor,
+            };
         }
         if source.removed_through > self.known_removed.max(scan.through) {
             return Ok(true);
@@ -388,7 +565,11 @@ impl Consumer {
             if number == max_scanned {
                 return Ok(true);
             }
-            if self.config.filter.matches(&record.subject, source.separator) {
+            if self
+                .config
+                .filter
+                .matches(&record.subject, source.separator)
+            {
                 if !self.pending.is_blocked(&record.subject) {
                     return Ok(true);
                 }
@@ -402,7 +583,12 @@ impl Consumer {
     }
 
     /// Up to `max` records that different readers could get now: the first one of each subject. There is one whenever a fetch is useful.
-    pub(crate) fn openings(&self, source: Source<'_>, max: usize, room: u64) -> Result<Vec<Revision>, ReadError> {
+    pub(crate) fn openings(
+        &self,
+        source: Source<'_>,
+        max: usize,
+        room: u64,
+    ) -> Result<Vec<Revision>, ReadError> {
         let mut openings = Vec::new();
         if !self.has_records(source, &mut ConsumerScan::default(), room)? {
             return Ok(openings);
@@ -419,7 +605,11 @@ impl Consumer {
             while openings.len() < max
                 && let Some(record) = unless_lost(records.next().transpose())?.flatten()
             {
-                let is_free = self.config.filter.matches(&record.subject, source.separator) && !self.pending.is_blocked(&record.subject);
+                let is_free = self
+                    .config
+                    .filter
+                    .matches(&record.subject, source.separator)
+                    && !self.pending.is_blocked(&record.subject);
                 if is_free && subjects.insert(record.subject.clone()) {
                     openings.push(record.revision);
                 }
@@ -437,10 +627,20 @@ impl Consumer {
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
-    pub(crate) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Result<Option<Arc<Record>>, ReadError> {
+    pub(crate) fn next_record(
+        &self,
+        source: Source<'_>,
+        scan: &ConsumerScan,
+    ) -> Result<Option<Arc<Record>>, ReadError> {
         let next = unless_lost(source.after(scan.through).next().transpose())?.flatten();
         Ok(next
-            .filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
+            .filter(|record| {
+                self.pending.len() == 0
+                    && self
+                        .config
+                        .filter
+                        .matches(&record.subject, source.separator)
+            })
             .map(SharedRecord::into_arc))
     }
 
@@ -450,7 +650,11 @@ impl Consumer {
 
     /// The last record that was given to a reader, or does not match the filter. `last` is the last record of the stream.
     pub(crate) fn cursor(&self, last: Revision) -> Revision {
-        if self.is_caught_up { self.cursor.max(last) } else { self.cursor }
+        if self.is_caught_up {
+            self.cursor.max(last)
+        } else {
+            self.cursor
+        }
     }
 
     /// The last records that failed, the oldest first. If their subjects are long, only as many as fit in an answer.
@@ -467,8 +671,15 @@ impl Consumer {
     pub(crate) fn status(&self, name: &StreamName, last: Revision, lag: u64) -> ConsumerStatus {
         ConsumerStatus {
             name: name.clone(),
-            config: ConsumerConfig { secret: None, ..self.config.clone() },
-            floor: self.pending.iter().next().map_or(self.cursor(last), |(first, _)| Revision(first.0 - 1)),
+            config: ConsumerConfig {
+                secret: None,
+                ..self.config.clone()
+            },
+            floor: self
+                .pending
+                .iter()
+                .next()
+                .map_or(self.cursor(last), |(first, _)| Revision(first.0 - 1)),
             pending: self.pending.len() as u64,
             lag,
             gaps: self.gaps,

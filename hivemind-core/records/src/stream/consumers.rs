@@ -7,7 +7,10 @@ use hivemind_types::time::Timestamp;
 
 use super::Stream;
 use super::consumer::{Consumer, DeliveryLimits, Source};
-use crate::model::{ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, ReadStart, Revision, Settlement, StreamName, Subject};
+use crate::model::{
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, ReadStart, Revision, Settlement,
+    StreamName, Subject,
+};
 use crate::request::Refusal;
 use crate::request::error::Fault;
 use crate::storage::ReadError;
@@ -20,15 +23,27 @@ const MAX_COUNTED: u64 = 10_000;
 impl Stream {
     fn source(&self) -> Source<'_> {
         let (separator, is_upgraded) = (self.config.separator(), self.is_upgraded);
-        Source { records: &self.records, gaps: &self.gaps, removed_through: self.removed_through, separator, is_upgraded }
+        Source {
+            records: &self.records,
+            gaps: &self.gaps,
+            removed_through: self.removed_through,
+            separator,
+            is_upgraded,
+        }
     }
 
     pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, Refusal> {
-        self.consumers.get(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })
+        self.consumers
+            .get(name)
+            .ok_or_else(|| Refusal::NoSuchConsumer {
+                consumer: name.clone(),
+            })
     }
 
     pub(crate) fn has_consumer_with_prefix(&self, prefix: &str) -> bool {
-        self.consumers.keys().any(|name| name.as_str().starts_with(prefix))
+        self.consumers
+            .keys()
+            .any(|name| name.as_str().starts_with(prefix))
     }
 
     /// The size of all consumers.
@@ -38,9 +53,22 @@ impl Stream {
 
     /// Removes a consumer, with its cursor brought up to date.
     pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, Refusal> {
-        let mut consumer = self.consumers.remove(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })?;
-        for prefix in consumer.filter().topics(self.config.separator()).filter(|_| consumer.is_caught_up) {
-            if self.caught_up.get_mut(&Subject::prefix(prefix)).is_some_and(|names| names.remove(name).is_some() && names.is_empty()) {
+        let mut consumer = self
+            .consumers
+            .remove(name)
+            .ok_or_else(|| Refusal::NoSuchConsumer {
+                consumer: name.clone(),
+            })?;
+        for prefix in consumer
+            .filter()
+            .topics(self.config.separator())
+            .filter(|_| consumer.is_caught_up)
+        {
+            if self
+                .caught_up
+                .get_mut(&Subject::prefix(prefix))
+                .is_some_and(|names| names.remove(name).is_some() && names.is_empty())
+            {
                 self.caught_up.remove(&Subject::prefix(prefix));
             }
         }
@@ -49,8 +77,15 @@ impl Stream {
     }
 
     pub(crate) fn insert_consumer(&mut self, name: StreamName, consumer: Consumer) {
-        for prefix in consumer.filter().topics(self.config.separator()).filter(|_| consumer.is_caught_up) {
-            self.caught_up.entry(Subject::prefix(prefix)).or_default().insert(name.clone());
+        for prefix in consumer
+            .filter()
+            .topics(self.config.separator())
+            .filter(|_| consumer.is_caught_up)
+        {
+            self.caught_up
+                .entry(Subject::prefix(prefix))
+                .or_default()
+                .insert(name.clone());
         }
         self.consumers.insert(name, consumer);
     }
@@ -61,8 +96,15 @@ impl Stream {
             return;
         }
         let separator = self.config.separator();
-        let candidates = subject.topics(separator, None).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
-        let wants = |name: &&StreamName| self.consumers.get(*name).is_some_and(|consumer| consumer.filter().matches(subject, separator));
+        let candidates = subject
+            .topics(separator, None)
+            .filter_map(|prefix| self.caught_up.get(&prefix))
+            .flatten();
+        let wants = |name: &&StreamName| {
+            self.consumers
+                .get(*name)
+                .is_some_and(|consumer| consumer.filter().matches(subject, separator))
+        };
         for name in candidates.filter(wants).cloned().collect::<Vec<_>>() {
             if let Ok(consumer) = self.take_consumer(&name) {
                 self.insert_consumer(name, consumer);
@@ -70,7 +112,12 @@ impl Stream {
         }
     }
 
-    pub(crate) fn configure_consumer(&mut self, name: StreamName, config: ConsumerConfig, start: Option<ReadStart>) -> Result<(), Fault> {
+    pub(crate) fn configure_consumer(
+        &mut self,
+        name: StreamName,
+        config: ConsumerConfig,
+        start: Option<ReadStart>,
+    ) -> Result<(), Fault> {
         self.check_length(config.filter.as_str())?;
         self.check_filter(&config.filter)?;
         // A position after the last record would pass over new ones.
@@ -78,11 +125,17 @@ impl Stream {
         let mut consumer = match self.take_consumer(&name) {
             Ok(mut consumer) => {
                 consumer.configure(config);
-                position.into_iter().for_each(|position| consumer.seek(position, self.removed_through));
+                position
+                    .into_iter()
+                    .for_each(|position| consumer.seek(position, self.removed_through));
                 consumer
             }
             Err(_) if self.consumers.len() >= MAX_CONSUMERS => {
-                return Err(Refusal::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 }.into());
+                return Err(Refusal::TooMany {
+                    what: "consumers and web-hooks on this stream".into(),
+                    limit: MAX_CONSUMERS as u64,
+                }
+                .into());
             }
             Err(_) => Consumer::new(config, position.unwrap_or_default(), self.removed_through),
         };
@@ -92,50 +145,99 @@ impl Stream {
     }
 
     /// Makes the overdue records of a consumer available again.
-    pub(crate) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), Refusal> {
-        self.consumers.get_mut(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })?.expire(now);
+    pub(crate) fn expire_consumer(
+        &mut self,
+        name: &StreamName,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
+        self.consumers
+            .get_mut(name)
+            .ok_or_else(|| Refusal::NoSuchConsumer {
+                consumer: name.clone(),
+            })?
+            .expire(now);
         Ok(())
     }
 
     /// Whether a reader of a consumer would get a record now. See [`Consumer::has_records`].
-    pub(crate) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, Fault> {
-        Ok(self.consumer(name)?.has_records(self.source(), scanned, room)?)
+    pub(crate) fn consumer_has_records(
+        &self,
+        name: &StreamName,
+        scanned: &mut ConsumerScan,
+        room: u64,
+    ) -> Result<bool, Fault> {
+        Ok(self
+            .consumer(name)?
+            .has_records(self.source(), scanned, room)?)
     }
 
     /// See [`Consumer::openings`].
-    pub(crate) fn consumer_openings(&self, name: &StreamName, max: usize, room: u64) -> Result<Vec<Revision>, Fault> {
+    pub(crate) fn consumer_openings(
+        &self,
+        name: &StreamName,
+        max: usize,
+        room: u64,
+    ) -> Result<Vec<Revision>, Fault> {
         Ok(self.consumer(name)?.openings(self.source(), max, room)?)
     }
 
     /// The revision and subject of [`Consumer::next_record`].
-    pub(crate) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Result<Option<(Revision, Subject)>, Fault> {
+    pub(crate) fn consumer_next_record(
+        &self,
+        name: &StreamName,
+        scanned: &ConsumerScan,
+    ) -> Result<Option<(Revision, Subject)>, Fault> {
         let record = self.consumer(name)?.next_record(self.source(), scanned)?;
         Ok(record.map(|record| (record.revision, record.subject.clone())))
     }
 
     /// The number of records that were written after a revision.
     fn count_after(&self, revision: Revision) -> Result<u64, ReadError> {
-        Ok(self.records.after(revision).next().transpose()?.map_or(0, |next| self.next_ordinal.saturating_sub(next.ordinal)))
+        Ok(self
+            .records
+            .after(revision)
+            .next()
+            .transpose()?
+            .map_or(0, |next| self.next_ordinal.saturating_sub(next.ordinal)))
     }
 
     pub(crate) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
-        let cursors: BTreeSet<Revision> = self.consumers.values().map(|consumer| consumer.cursor(self.last)).collect();
+        let cursors: BTreeSet<Revision> = self
+            .consumers
+            .values()
+            .map(|consumer| consumer.cursor(self.last))
+            .collect();
         // A table removes records from its middle, so one pass from the newest record counts them. Before these, removed ones count too.
         let counted = if self.config.is_table { MAX_COUNTED } else { 0 };
         let mut newest_first = self.records.down_from(self.last).peekable();
         let mut lags = BTreeMap::new();
         let mut lag = 0;
         for cursor in cursors.into_iter().rev() {
-            while lag < counted && newest_first.next_if(|next| next.as_ref().is_ok_and(|next| next.head.revision > cursor)).is_some() {
+            while lag < counted
+                && newest_first
+                    .next_if(|next| next.as_ref().is_ok_and(|next| next.head.revision > cursor))
+                    .is_some()
+            {
                 lag += 1;
             }
             let is_exact = lag < counted && !matches!(newest_first.peek(), Some(Err(_)));
             // A consumer that waits before a damaged record must show a lag.
-            let written = || self.count_after(cursor).unwrap_or(self.last.0.saturating_sub(cursor.0)).min(self.records.len());
+            let written = || {
+                self.count_after(cursor)
+                    .unwrap_or(self.last.0.saturating_sub(cursor.0))
+                    .min(self.records.len())
+            };
             lags.insert(cursor, if is_exact { lag } else { written() });
         }
-        let lag_of = |consumer: &Consumer| lags.get(&consumer.cursor(self.last)).copied().unwrap_or_default();
-        self.consumers.iter().map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer))).collect()
+        let lag_of = |consumer: &Consumer| {
+            lags.get(&consumer.cursor(self.last))
+                .copied()
+                .unwrap_or_default()
+        };
+        self.consumers
+            .iter()
+            .map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer)))
+            .collect()
     }
 
     /// Settles records, and delivers new ones to a reader. Also returns whether records were removed before any reader got them.
@@ -158,7 +260,13 @@ impl Stream {
         Ok((deliveries, has_gap))
     }
 
-    pub(crate) fn extend(&mut self, name: &StreamName, reader: &str, revisions: &[Revision], now: Timestamp) -> Result<(), Refusal> {
+    pub(crate) fn extend(
+        &mut self,
+        name: &StreamName,
+        reader: &str,
+        revisions: &[Revision],
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
         let mut consumer = self.take_consumer(name)?;
         consumer.extend(reader, revisions, now);
         self.insert_consumer(name.clone(), consumer);

@@ -27,15 +27,37 @@ pub(crate) struct StreamDigest {
 
 /// Covers what never changes in a record, so not its [end](Stream::last_end_of).
 pub(super) fn hash_of_record(record: &Record, attributes: Attributes) -> u64 {
-    let Record { revision, subject, body, author, time, expires: _, is_deletion } = record;
-    hash_of(&(revision, subject, body, author, time, is_deletion, attributes.at(*revision)))
+    let Record {
+        revision,
+        subject,
+        body,
+        author,
+        time,
+        expires: _,
+        is_deletion,
+    } = record;
+    hash_of(&(
+        revision,
+        subject,
+        body,
+        author,
+        time,
+        is_deletion,
+        attributes.at(*revision),
+    ))
 }
 
 impl Stream {
     /// The end in a stored record, if readers see it. While a lifetime runs, its map has the end, and each voter may store another one.
     pub(super) fn last_end_of(&self, record: &Record) -> Result<Option<Timestamp>, ReadError> {
-        let Some(end) = record.expires else { return Ok(None) };
-        Ok(self.lifetimes.end_of(record.revision)?.is_none().then_some(end))
+        let Some(end) = record.expires else {
+            return Ok(None);
+        };
+        Ok(self
+            .lifetimes
+            .end_of(record.revision)?
+            .is_none()
+            .then_some(end))
     }
 
     /// About the budget that a whole scan spends.
@@ -79,7 +101,11 @@ impl Stream {
         let counters = (last, removed_through, bytes, purges, gaps, &records.lost);
         // The first format of snapshots does not have the head of the history.
         let history = is_upgraded.then_some((history.head, history.bytes, history.recent));
-        let consumers = hash_of_all(consumers.iter().map(|(name, consumer)| (name, consumer, consumer.is_caught_up)));
+        let consumers = hash_of_all(
+            consumers
+                .iter()
+                .map(|(name, consumer)| (name, consumer, consumer.is_caught_up)),
+        );
         hash_of(&(settings, counters, history, keys, consumers))
     }
 }
@@ -138,14 +164,30 @@ pub(crate) struct StreamScan {
 impl StreamScan {
     pub(crate) fn new(stream: &Stream, max_ranges: usize) -> Self {
         let records = &stream.records;
-        let mut indexes = vec![Index::History, Index::HistoryBySubject, Index::Lifetimes, Index::LifetimesByEnd];
+        let mut indexes = vec![
+            Index::History,
+            Index::HistoryBySubject,
+            Index::Lifetimes,
+            Index::LifetimesByEnd,
+        ];
         // A voter that has derived the index of a log again does not know the subjects of its lost records.
         if stream.config.is_table || records.lost.is_empty() {
             indexes.push(Index::Subjects);
         }
         let unread = records.missing.revisions.without(&records.lost);
-        let digest = StreamDigest { head: stream.hash_of_head(), records: RangeSums::default(), unread, indexes: Some(0) };
-        StreamScan { digest, max_ranges, indexes, position: Position::default(), last_read: Revision(0) }
+        let digest = StreamDigest {
+            head: stream.hash_of_head(),
+            records: RangeSums::default(),
+            unread,
+            indexes: Some(0),
+        };
+        StreamScan {
+            digest,
+            max_ranges,
+            indexes,
+            position: Position::default(),
+            last_read: Revision(0),
+        }
     }
 
     /// Reads about `budget` bytes, and subtracts them. Returns whether the digest is finished.
@@ -159,29 +201,50 @@ impl StreamScan {
             self.indexes.pop();
         }
         self.read_records(stream, budget).unwrap_or_else(|_| {
-            self.digest.unread.insert(self.last_read.next()..=Revision::MAX);
+            self.digest
+                .unread
+                .insert(self.last_read.next()..=Revision::MAX);
             true
         })
     }
 
     fn read_records(&mut self, stream: &Stream, budget: &mut u64) -> Result<bool, ReadError> {
-        self.position.read(&stream.records.map, budget, |revision, stored| {
-            let size = stored.size();
-            if !stream.records.lost.contains(*revision) {
-                let attributes = stored.attributes;
-                let record = stored.load_once()?;
-                self.digest.records.add(*revision, hash_of_record(&record, attributes), self.max_ranges);
-                if let Some(end) = stream.last_end_of(&record)? {
-                    self.digest.records.add(*revision, hash_of(&(revision, end)), self.max_ranges);
+        self.position
+            .read(&stream.records.map, budget, |revision, stored| {
+                let size = stored.size();
+                if !stream.records.lost.contains(*revision) {
+                    let attributes = stored.attributes;
+                    let record = stored.load_once()?;
+                    self.digest.records.add(
+                        *revision,
+                        hash_of_record(&record, attributes),
+                        self.max_ranges,
+                    );
+                    if let Some(end) = stream.last_end_of(&record)? {
+                        self.digest.records.add(
+                            *revision,
+                            hash_of(&(revision, end)),
+                            self.max_ranges,
+                        );
+                    }
                 }
-            }
-            self.last_read = *revision;
-            Ok(size)
-        })
+                self.last_read = *revision;
+                Ok(size)
+            })
     }
 
-    fn read_index(&mut self, index: Index, stream: &Stream, budget: &mut u64) -> Result<bool, ReadError> {
-        let Stream { newest, history, lifetimes, .. } = stream;
+    fn read_index(
+        &mut self,
+        index: Index,
+        stream: &Stream,
+        budget: &mut u64,
+    ) -> Result<bool, ReadError> {
+        let Stream {
+            newest,
+            history,
+            lifetimes,
+            ..
+        } = stream;
         let mut add = |hash: u64| {
             self.digest.indexes = self.digest.indexes.map(|sum| sum.wrapping_add(hash));
             Ok(0)
@@ -190,17 +253,35 @@ impl StreamScan {
         match index {
             Index::Subjects => position.read(newest, budget, |subject, entry| {
                 // Old entries have no size.
-                let Newest { revision, size: _, attributes, checksum } = entry;
-                add(hash_of(&(index, subject, revision, stream.size_of(entry)?, attributes.at(revision), checksum)))
+                let Newest {
+                    revision,
+                    size: _,
+                    attributes,
+                    checksum,
+                } = entry;
+                add(hash_of(&(
+                    index,
+                    subject,
+                    revision,
+                    stream.size_of(entry)?,
+                    attributes.at(revision),
+                    checksum,
+                )))
             }),
-            Index::History => position.read(&history.in_order, budget, |key, value| add(hash_of(&(index, key, value)))),
-            Index::HistoryBySubject => position.read(&history.by_subject, budget, |key, value| add(hash_of(&(index, key, value)))),
+            Index::History => position.read(&history.in_order, budget, |key, value| {
+                add(hash_of(&(index, key, value)))
+            }),
+            Index::HistoryBySubject => position.read(&history.by_subject, budget, |key, value| {
+                add(hash_of(&(index, key, value)))
+            }),
             // Each voter stores the ends without the pauses since it has loaded them.
-            Index::Lifetimes => {
-                position.read(&lifetimes.ends, budget, |revision, end| add(hash_of(&(index, revision, lifetimes.time(end)))))
-            }
+            Index::Lifetimes => position.read(&lifetimes.ends, budget, |revision, end| {
+                add(hash_of(&(index, revision, lifetimes.time(end))))
+            }),
             Index::LifetimesByEnd => {
-                position.read(&lifetimes.by_end, budget, |(end, revision), _| add(hash_of(&(index, revision, lifetimes.time(*end)))))
+                position.read(&lifetimes.by_end, budget, |(end, revision), _| {
+                    add(hash_of(&(index, revision, lifetimes.time(*end))))
+                })
             }
         }
     }

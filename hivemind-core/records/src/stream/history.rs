@@ -54,7 +54,10 @@ pub(crate) struct HistoryHead {
 
 impl HistoryHead {
     pub(crate) fn complete_from(revision: Revision) -> Self {
-        HistoryHead { passed: Replaced::default(), complete_from: revision }
+        HistoryHead {
+            passed: Replaced::default(),
+            complete_from: revision,
+        }
     }
 }
 
@@ -68,7 +71,10 @@ pub(crate) struct Amount {
 impl Amount {
     /// The amount without one record of this size.
     pub(crate) fn without(self, size: u64) -> Amount {
-        Amount { records: self.records - 1, bytes: self.bytes - size }
+        Amount {
+            records: self.records - 1,
+            bytes: self.bytes - size,
+        }
     }
 }
 
@@ -86,7 +92,10 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn new(head: HistoryHead) -> Self {
-        History { head, ..History::default() }
+        History {
+            head,
+            ..History::default()
+        }
     }
 
     pub(crate) fn maps(&self) -> [&dyn AnyMap; 2] {
@@ -104,20 +113,30 @@ impl History {
 
     pub(crate) fn add(&mut self, replaced: Replaced, subject: &Subject, size: u64) {
         self.in_order.add(replaced, (subject.clone(), size));
-        self.by_subject.add((subject.clone(), replaced.revision), replaced.by);
+        self.by_subject
+            .add((subject.clone(), replaced.revision), replaced.by);
         self.bytes += size;
         if replaced > self.head.passed {
-            self.recent = Amount { records: self.recent.records + 1, bytes: self.recent.bytes + size };
+            self.recent = Amount {
+                records: self.recent.records + 1,
+                bytes: self.recent.bytes + size,
+            };
         }
     }
 
     /// Removes entries. Returns them in their order.
     pub(crate) fn remove(&mut self, unwanted: Vec<Replaced>) -> Result<Vec<Version>, FileError> {
         let removed = self.remove_in_order(unwanted)?;
-        let mut keys: Vec<_> = removed.iter().map(|version| (version.subject.clone(), version.replaced.revision)).collect();
+        let mut keys: Vec<_> = removed
+            .iter()
+            .map(|version| (version.subject.clone(), version.replaced.revision))
+            .collect();
         keys.sort_unstable();
         let mut sweep = self.by_subject.sweep();
-        let locations = keys.iter().filter_map(|key| sweep.locate(key).transpose()).collect::<Result<Vec<_>, _>>()?;
+        let locations = keys
+            .iter()
+            .filter_map(|key| sweep.locate(key).transpose())
+            .collect::<Result<Vec<_>, _>>()?;
         self.by_subject.remove_at(locations);
         Ok(removed)
     }
@@ -129,22 +148,37 @@ impl History {
         let mut locations = Vec::with_capacity(unwanted.len());
         let mut removed = Vec::with_capacity(unwanted.len());
         for replaced in unwanted {
-            let Some(((subject, size), location)) = sweep.get_old(&replaced)? else { continue };
+            let Some(((subject, size), location)) = sweep.get_old(&replaced)? else {
+                continue;
+            };
             self.bytes -= size;
             self.head.complete_from = self.head.complete_from.max(replaced.by);
             if replaced > self.head.passed {
                 self.recent = self.recent.without(size);
             }
             locations.push(location);
-            removed.push(Version { replaced, subject, size });
+            removed.push(Version {
+                replaced,
+                subject,
+                size,
+            });
         }
         self.in_order.remove_at(locations);
         Ok(removed)
     }
 
     /// The entries from a position on, in the order of their replacement.
-    pub(crate) fn entries(&self, start: Bound<Replaced>) -> impl Iterator<Item = Result<Version, FileError>> {
-        self.in_order.up_from(start).map(|entry| entry.map(|(replaced, (subject, size))| Version { replaced, subject, size }))
+    pub(crate) fn entries(
+        &self,
+        start: Bound<Replaced>,
+    ) -> impl Iterator<Item = Result<Version, FileError>> {
+        self.in_order.up_from(start).map(|entry| {
+            entry.map(|(replaced, (subject, size))| Version {
+                replaced,
+                subject,
+                size,
+            })
+        })
     }
 
     /// The entries in the order in which the limits reach them.
@@ -164,15 +198,26 @@ impl History {
             self.recent = self.recent.without(version.size);
         }
         // Only the last passed version of each key matters.
-        passed.sort_unstable_by(|one, other| one.subject.cmp(&other.subject).then(other.replaced.cmp(&one.replaced)));
+        passed.sort_unstable_by(|one, other| {
+            one.subject
+                .cmp(&other.subject)
+                .then(other.replaced.cmp(&one.replaced))
+        });
         passed.dedup_by(|one, other| one.subject == other.subject);
         let mut sweep = self.by_subject.sweep();
         let mut unwanted = Vec::with_capacity(passed.len());
         let mut locations = Vec::with_capacity(passed.len());
-        for Version { subject, replaced, .. } in passed {
+        for Version {
+            subject, replaced, ..
+        } in passed
+        {
             let kept = versions_of(&subject)?;
             // Later versions only matter if they count for the kept ones.
-            let end = if kept == 0 { replaced.revision.next() } else { Revision::MAX };
+            let end = if kept == 0 {
+                replaced.revision.next()
+            } else {
+                Revision::MAX
+            };
             let through = (subject.clone(), replaced.revision);
             sweep.all_but_last(
                 &(subject.clone(), Revision(0)),
@@ -197,27 +242,54 @@ impl History {
     /// Lets the limits pass over all records again, because they have changed.
     pub(crate) fn restart_limits(&mut self) {
         self.head.passed = Replaced::default();
-        self.recent = Amount { records: self.in_order.len(), bytes: self.bytes };
+        self.recent = Amount {
+            records: self.in_order.len(),
+            bytes: self.bytes,
+        };
     }
 
     /// The former versions of a key from a revision on, the oldest first.
-    pub(crate) fn versions(&self, subject: &Subject, from: Revision) -> impl Iterator<Item = Result<Replaced, FileError>> + use<'_> {
-        versions_of(subject.clone(), self.by_subject.up_from(Included((subject.clone(), from))))
+    pub(crate) fn versions(
+        &self,
+        subject: &Subject,
+        from: Revision,
+    ) -> impl Iterator<Item = Result<Replaced, FileError>> + use<'_> {
+        versions_of(
+            subject.clone(),
+            self.by_subject.up_from(Included((subject.clone(), from))),
+        )
     }
 
     /// The last former version of a key up to a revision.
-    pub(crate) fn version_at(&self, subject: &Subject, at: Revision) -> Result<Option<Replaced>, FileError> {
-        versions_of(subject.clone(), self.by_subject.down_from(Included((subject.clone(), at)))).next().transpose()
+    pub(crate) fn version_at(
+        &self,
+        subject: &Subject,
+        at: Revision,
+    ) -> Result<Option<Replaced>, FileError> {
+        versions_of(
+            subject.clone(),
+            self.by_subject.down_from(Included((subject.clone(), at))),
+        )
+        .next()
+        .transpose()
     }
 
     /// The first key from a position on that has former versions, with the oldest one.
-    pub(crate) fn first_key(&self, from: Bound<&Subject>) -> Result<Option<(Subject, Revision)>, FileError> {
+    pub(crate) fn first_key(
+        &self,
+        from: Bound<&Subject>,
+    ) -> Result<Option<(Subject, Revision)>, FileError> {
         let from = match from {
             Included(subject) => Included((subject.clone(), Revision(0))),
             Excluded(subject) => Excluded((subject.clone(), Revision(u64::MAX))),
             Unbounded => Unbounded,
         };
-        Ok(self.by_subject.up_from(from).next().transpose()?.map(|(key, _)| key))
+        Ok(self
+            .by_subject
+            .up_from(from)
+            .next()
+            .transpose()?
+            .map(|(key, _)| key))
     }
 }
 
@@ -226,5 +298,9 @@ fn versions_of(
     subject: Subject,
     entries: impl Iterator<Item = Result<((Subject, Revision), Revision), FileError>>,
 ) -> impl Iterator<Item = Result<Replaced, FileError>> {
-    entries.map_while(move |entry| entry.map(|((found, revision), by)| (found == subject).then_some(Replaced { by, revision })).transpose())
+    entries.map_while(move |entry| {
+        entry
+            .map(|((found, revision), by)| (found == subject).then_some(Replaced { by, revision }))
+            .transpose()
+    })
 }

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Stream;
 use super::stored::Newest;
-use crate::model::{Attributes, Entry, PROTECTED, Record, Revision, SessionId, Subject, SubjectError};
+use crate::model::{
+    Attributes, Entry, PROTECTED, Record, Revision, SessionId, Subject, SubjectError,
+};
 use crate::request::error::unless_lost;
 use crate::storage::ReadError;
 
@@ -34,13 +36,24 @@ pub(crate) struct KeyState {
 
 impl KeyState {
     /// Notes a new record, and the holders of its key before and after it.
-    pub(super) fn note(&mut self, record: &Record, (former, holder): (Option<SessionId>, Option<SessionId>)) {
+    pub(super) fn note(
+        &mut self,
+        record: &Record,
+        (former, holder): (Option<SessionId>, Option<SessionId>),
+    ) {
         if former != holder {
             former.and_then(|former| self.held.remove(&(former, record.subject.clone())));
-            self.held.extend(holder.map(|holder| (holder, record.subject.clone())));
+            self.held
+                .extend(holder.map(|holder| (holder, record.subject.clone())));
         }
-        let Some(path) = record.subject.as_str().strip_prefix(PROTECTED) else { return };
-        match (self.protected.binary_search_by(|known| known.as_str().cmp(path)), record.is_deletion) {
+        let Some(path) = record.subject.as_str().strip_prefix(PROTECTED) else {
+            return;
+        };
+        match (
+            self.protected
+                .binary_search_by(|known| known.as_str().cmp(path)),
+            record.is_deletion,
+        ) {
             (Ok(at), true) => drop(Arc::make_mut(&mut self.protected).remove(at)),
             (Err(at), false) => Arc::make_mut(&mut self.protected).insert(at, path.to_owned()),
             _ => return,
@@ -52,13 +65,20 @@ impl KeyState {
 impl Stream {
     /// A table uses the rules of the feature from now on.
     pub(crate) fn begin_key_state(&mut self) {
-        self.keys = self.config.is_table.then(|| KeyState { forgotten: self.removed_through, ..KeyState::default() });
+        self.keys = self.config.is_table.then(|| KeyState {
+            forgotten: self.removed_through,
+            ..KeyState::default()
+        });
     }
 
     /// Without the feature, a table refuses the keys that protect paths, as earlier versions do.
     pub(super) fn check_feature(&self, text: &str) -> Result<(), SubjectError> {
         let is_refused = self.config.is_table && self.keys.is_none() && text.contains(PROTECTED);
-        if is_refused { Err(SubjectError::EmptyToken { separator: '/' }) } else { Ok(()) }
+        if is_refused {
+            Err(SubjectError::EmptyToken { separator: '/' })
+        } else {
+            Ok(())
+        }
     }
 
     /// The paths that need a grant of their own. `None` without the feature, and in a log.
@@ -71,16 +91,26 @@ impl Stream {
     }
 
     pub(crate) fn held_by(&self, session: SessionId) -> impl Iterator<Item = &Subject> {
-        let from_first = self.keys.iter().flat_map(move |keys| keys.held.range((session, Subject::prefix(""))..));
+        let from_first = self
+            .keys
+            .iter()
+            .flat_map(move |keys| keys.held.range((session, Subject::prefix(""))..));
         from_first.map_while(move |(holder, key)| (*holder == session).then_some(key))
     }
 
     pub(crate) fn is_delayed(&self, key: &Subject, now: Timestamp) -> bool {
-        self.keys.as_ref().and_then(|keys| keys.delays.get(key)).is_some_and(|until| now.0 < *until)
+        self.keys
+            .as_ref()
+            .and_then(|keys| keys.delays.get(key))
+            .is_some_and(|until| now.0 < *until)
     }
 
     /// Adds records that are checked already, with their attributes.
-    pub(crate) fn commit(&mut self, records: Vec<(Record, Attributes)>, now: Timestamp) -> Result<(), ReadError> {
+    pub(crate) fn commit(
+        &mut self,
+        records: Vec<(Record, Attributes)>,
+        now: Timestamp,
+    ) -> Result<(), ReadError> {
         let written = records.len();
         for (record, attributes) in records {
             self.append(record, Some(attributes))?;
@@ -93,7 +123,14 @@ impl Stream {
         if let Some(stored) = unless_lost(self.stored(key))?.flatten() {
             return Ok(Some(self.entry(stored, true)?));
         }
-        let Some(Newest { revision, attributes, .. }) = self.indexed(key)? else { return Ok(None) };
+        let Some(Newest {
+            revision,
+            attributes,
+            ..
+        }) = self.indexed(key)?
+        else {
+            return Ok(None);
+        };
         let expires = self.lifetimes.end_of(revision)?;
         let record = Record {
             revision,
@@ -104,7 +141,10 @@ impl Stream {
             expires,
             is_deletion: false,
         };
-        Ok(Some(Entry { record: Arc::new(record), attributes: attributes.at(revision) }))
+        Ok(Some(Entry {
+            record: Arc::new(record),
+            attributes: attributes.at(revision),
+        }))
     }
 
     /// Releases or deletes the keys of a session that has ended.
@@ -116,10 +156,20 @@ impl Stream {
         now: Timestamp,
     ) -> Result<(), ReadError> {
         for subject in self.held_by(session).cloned().collect::<Vec<_>>() {
-            let released = if is_deletion { None } else { self.held_entry(&subject)? };
-            if let Some(KeyState { delays, delays_end, .. }) = self.keys.as_mut().filter(|_| delay_ms > 0) {
+            let released = if is_deletion {
+                None
+            } else {
+                self.held_entry(&subject)?
+            };
+            if let Some(KeyState {
+                delays, delays_end, ..
+            }) = self.keys.as_mut().filter(|_| delay_ms > 0)
+            {
                 if delays.len().is_multiple_of(256) {
-                    *delays = std::mem::take(delays).into_iter().filter(|(_, until)| now.0 < *until).collect();
+                    *delays = std::mem::take(delays)
+                        .into_iter()
+                        .filter(|(_, until)| now.0 < *until)
+                        .collect();
                 }
                 *delays_end = now.0.saturating_add(delay_ms).max(*delays_end);
                 delays.insert(subject.clone(), now.0.saturating_add(delay_ms));
@@ -127,8 +177,19 @@ impl Stream {
             match released {
                 Some(Entry { record, attributes }) => {
                     *last = last.next();
-                    let record = Record { revision: *last, author: Arc::from(""), time: now, ..Arc::unwrap_or_clone(record) };
-                    self.append(record, Some(Attributes { holder: None, ..attributes }))?;
+                    let record = Record {
+                        revision: *last,
+                        author: Arc::from(""),
+                        time: now,
+                        ..Arc::unwrap_or_clone(record)
+                    };
+                    self.append(
+                        record,
+                        Some(Attributes {
+                            holder: None,
+                            ..attributes
+                        }),
+                    )?;
                 }
                 None => self.delete(subject, Arc::from(""), last, now)?,
             }
@@ -139,9 +200,15 @@ impl Stream {
 
     /// Moves the ends of all lock delays.
     pub(super) fn postpone_delays(&mut self, pause_ms: u64) {
-        if let Some(KeyState { delays, delays_end, .. }) = &mut self.keys {
+        if let Some(KeyState {
+            delays, delays_end, ..
+        }) = &mut self.keys
+        {
             *delays_end = delays_end.saturating_add(pause_ms);
-            *delays = std::mem::take(delays).into_iter().map(|(key, until)| (key, until.saturating_add(pause_ms))).collect();
+            *delays = std::mem::take(delays)
+                .into_iter()
+                .map(|(key, until)| (key, until.saturating_add(pause_ms)))
+                .collect();
         }
     }
 

@@ -38,20 +38,38 @@ impl Lifetimes {
     }
 
     /// The records that have ended, the first one first.
-    pub(super) fn ended(&self, now: Timestamp) -> impl Iterator<Item = Result<Revision, FileError>> {
+    pub(super) fn ended(
+        &self,
+        now: Timestamp,
+    ) -> impl Iterator<Item = Result<Revision, FileError>> {
         let all = self.by_end.up_from(Unbounded);
-        all.map_while(move |entry| entry.map(|((end, revision), _)| (self.time(end) <= now).then_some(revision)).transpose())
+        all.map_while(move |entry| {
+            entry
+                .map(|((end, revision), _)| (self.time(end) <= now).then_some(revision))
+                .transpose()
+        })
     }
 
     /// The lifetimes of the records after a revision, in their order.
-    pub(super) fn after(&self, revision: Revision) -> impl Iterator<Item = Result<(Revision, Timestamp), FileError>> {
-        self.ends.up_from(Excluded(revision)).map(|entry| entry.map(|(revision, end)| (revision, self.time(end))))
+    pub(super) fn after(
+        &self,
+        revision: Revision,
+    ) -> impl Iterator<Item = Result<(Revision, Timestamp), FileError>> {
+        self.ends
+            .up_from(Excluded(revision))
+            .map(|entry| entry.map(|(revision, end)| (revision, self.time(end))))
     }
 
     /// The lifetimes that one of the two maps can still read. Most come twice.
     pub(super) fn readable(&self) -> impl Iterator<Item = (Revision, Timestamp)> {
-        let from_other = self.by_end.readable().map(|((end, revision), _)| (revision, end));
-        self.ends.readable().chain(from_other).map(|(revision, end)| (revision, self.time(end)))
+        let from_other = self
+            .by_end
+            .readable()
+            .map(|((end, revision), _)| (revision, end));
+        self.ends
+            .readable()
+            .chain(from_other)
+            .map(|(revision, end)| (revision, self.time(end)))
     }
 
     pub(super) fn set(&mut self, revision: Revision, time: Timestamp) -> Result<(), FileError> {
@@ -65,7 +83,9 @@ impl Lifetimes {
 
     /// Returns the end that the record had.
     pub(super) fn remove(&mut self, revision: Revision) -> Result<Option<Timestamp>, FileError> {
-        let Some(end) = self.ends.remove(&revision)? else { return Ok(None) };
+        let Some(end) = self.ends.remove(&revision)? else {
+            return Ok(None);
+        };
         self.by_end.remove(&(end, revision))?;
         Ok(Some(self.time(end)))
     }

@@ -36,12 +36,27 @@ pub(crate) struct LocalState {
 impl Stream {
     pub(crate) fn maps(&self) -> [&dyn AnyMap; MAPS] {
         let ([in_order, by_subject], [ends, by_end]) = (self.history.maps(), self.lifetimes.maps());
-        [&self.records.map, &self.newest, in_order, by_subject, ends, by_end]
+        [
+            &self.records.map,
+            &self.newest,
+            in_order,
+            by_subject,
+            ends,
+            by_end,
+        ]
     }
 
     pub(crate) fn maps_mut(&mut self) -> [&mut dyn AnyMap; MAPS] {
-        let ([in_order, by_subject], [ends, by_end]) = (self.history.maps_mut(), self.lifetimes.maps_mut());
-        [&mut self.records.map, &mut self.newest, in_order, by_subject, ends, by_end]
+        let ([in_order, by_subject], [ends, by_end]) =
+            (self.history.maps_mut(), self.lifetimes.maps_mut());
+        [
+            &mut self.records.map,
+            &mut self.newest,
+            in_order,
+            by_subject,
+            ends,
+            by_end,
+        ]
     }
 
     pub(crate) fn manifest(&self) -> StreamManifest {
@@ -58,24 +73,61 @@ impl Stream {
 
     /// Fills a stream without records. `None` if the manifest is malformed.
     pub(crate) fn restore(&mut self, manifest: StreamManifest) -> Option<()> {
-        let StreamManifest { bytes, next_ordinal, oldest_time, paused_ms, history_bytes, recent_history, maps } = manifest;
-        (self.bytes, self.next_ordinal, self.oldest_time, self.lifetimes.paused_ms) = (bytes, next_ordinal, oldest_time, paused_ms);
+        let StreamManifest {
+            bytes,
+            next_ordinal,
+            oldest_time,
+            paused_ms,
+            history_bytes,
+            recent_history,
+            maps,
+        } = manifest;
+        (
+            self.bytes,
+            self.next_ordinal,
+            self.oldest_time,
+            self.lifetimes.paused_ms,
+        ) = (bytes, next_ordinal, oldest_time, paused_ms);
         (self.history.bytes, self.history.recent) = (history_bytes, recent_history);
-        self.maps_mut().into_iter().zip(maps).try_for_each(|(map, head)| map.restore(head))
+        self.maps_mut()
+            .into_iter()
+            .zip(maps)
+            .try_for_each(|(map, head)| map.restore(head))
     }
 
     pub(crate) fn local_state(&self) -> LocalState {
-        let Missing { revisions, count, sources } = &self.records.missing;
+        let Missing {
+            revisions,
+            count,
+            sources,
+        } = &self.records.missing;
         let damaged_files = sources.iter().map(Part::head).collect();
-        LocalState { missing_revisions: revisions.clone(), missing_count: *count, damaged_files, erased: self.erased }
+        LocalState {
+            missing_revisions: revisions.clone(),
+            missing_count: *count,
+            damaged_files,
+            erased: self.erased,
+        }
     }
 
     /// `None` if the state is malformed.
     pub(crate) fn restore_local_state(&mut self, state: LocalState) -> Option<()> {
-        let sources = state.damaged_files.into_iter().map(Part::from_head).collect::<Option<_>>()?;
-        self.records.missing = Missing { revisions: state.missing_revisions, count: state.missing_count, sources };
+        let sources = state
+            .damaged_files
+            .into_iter()
+            .map(Part::from_head)
+            .collect::<Option<_>>()?;
+        self.records.missing = Missing {
+            revisions: state.missing_revisions,
+            count: state.missing_count,
+            sources,
+        };
         self.erased = state.erased;
-        self.records.map.len().checked_add(state.missing_count).map(drop)
+        self.records
+            .map
+            .len()
+            .checked_add(state.missing_count)
+            .map(drop)
     }
 
     /// The number of entries in each map, with the missing records. Damage and its repair change none of them.
@@ -87,13 +139,23 @@ impl Stream {
 
     /// Whether the sizes of the maps fit each other.
     pub(crate) fn has_consistent_counts(&self) -> bool {
-        let [_, subjects, history, history_by_subject, ends, by_end] = self.maps().map(AnyMap::entries);
+        let [_, subjects, history, history_by_subject, ends, by_end] =
+            self.maps().map(AnyMap::entries);
         let has_all_records = match self.config.is_table {
             true => self.records.len() == subjects + history,
             false => self.records.len() >= subjects && history == 0,
         };
-        let Amount { records: recent, bytes: recent_bytes } = self.history.recent;
-        let has_valid_sums = recent <= history && recent_bytes <= self.history.bytes && self.history.bytes <= self.bytes;
-        has_all_records && has_valid_sums && history == history_by_subject && ends == by_end && ends <= subjects
+        let Amount {
+            records: recent,
+            bytes: recent_bytes,
+        } = self.history.recent;
+        let has_valid_sums = recent <= history
+            && recent_bytes <= self.history.bytes
+            && self.history.bytes <= self.bytes;
+        has_all_records
+            && has_valid_sums
+            && history == history_by_subject
+            && ends == by_end
+            && ends <= subjects
     }
 }

@@ -38,7 +38,9 @@ impl DerefMut for StreamMap {
 impl StreamMap {
     /// The stream that a request names.
     pub(crate) fn find(&self, name: &StreamName) -> Result<&Stream, Refusal> {
-        self.get(name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })
+        self.get(name).ok_or_else(|| Refusal::NoSuchStream {
+            stream: name.clone(),
+        })
     }
 
     pub(crate) fn names(&self) -> Vec<StreamName> {
@@ -47,13 +49,21 @@ impl StreamMap {
 
     /// The state of all streams, in the order of their names.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = StreamStatus> {
-        self.iter().filter(|(name, _)| ![SESSIONS_TABLE, PIECES_TABLE].contains(&name.as_str())).map(|(name, stream)| stream.status(name))
+        self.iter()
+            .filter(|(name, _)| ![SESSIONS_TABLE, PIECES_TABLE].contains(&name.as_str()))
+            .map(|(name, stream)| stream.status(name))
     }
 
     /// The keys of a stream on which a request has a right.
-    pub(crate) fn rights<'a>(&'a self, access: &'a Access<'a>, right: Right, stream: &'a StreamName) -> Result<KeyRights<'a>, AccessError> {
+    pub(crate) fn rights<'a>(
+        &'a self,
+        access: &'a Access<'a>,
+        right: Right,
+        stream: &'a StreamName,
+    ) -> Result<KeyRights<'a>, AccessError> {
         // No grant opens the pieces of others. Only a salvage may name their table.
-        if stream.as_str() == PIECES_TABLE && !(right == Right::Admin && self.contains_key(stream)) {
+        if stream.as_str() == PIECES_TABLE && !(right == Right::Admin && self.contains_key(stream))
+        {
             return Err(access.refusal(Right::Admin, "*", None));
         }
         let protected = match self.get(stream) {
@@ -73,13 +83,26 @@ impl StreamMap {
         key: &str,
     ) -> Result<KeyRights<'a>, AccessError> {
         self.rights(access, right, stream).map_err(|error| {
-            let path = self.get(stream).and_then(Stream::protected).and_then(|paths| guard(paths, key));
-            if path.is_some() { access.refusal(right, stream.as_str(), path_to_grant(path, key)) } else { error }
+            let path = self
+                .get(stream)
+                .and_then(Stream::protected)
+                .and_then(|paths| guard(paths, key));
+            if path.is_some() {
+                access.refusal(right, stream.as_str(), path_to_grant(path, key))
+            } else {
+                error
+            }
         })
     }
 
     pub(crate) fn maps(&self) -> impl Iterator<Item = ((&StreamName, usize), &dyn AnyMap)> {
-        self.iter().flat_map(|(name, stream)| stream.maps().into_iter().enumerate().map(move |(place, map)| ((name, place), map)))
+        self.iter().flat_map(|(name, stream)| {
+            stream
+                .maps()
+                .into_iter()
+                .enumerate()
+                .map(move |(place, map)| ((name, place), map))
+        })
     }
 
     pub(crate) fn map_mut(&mut self, (stream, place): &MapName) -> Option<&mut dyn AnyMap> {
@@ -107,7 +130,10 @@ impl StreamMap {
 
     /// See [`StreamMap::kept_file_ids`].
     pub(crate) fn kept_parts(&self) -> impl Iterator<Item = &Part> {
-        self.parts().chain(self.values().flat_map(|stream| &stream.records.missing.sources))
+        self.parts().chain(
+            self.values()
+                .flat_map(|stream| &stream.records.missing.sources),
+        )
     }
 
     /// Takes the handles of the files that the streams name.
@@ -124,10 +150,18 @@ impl StreamMap {
     }
 
     /// Replaces the files that have removed records, for a backup. Returns all files.
-    pub(crate) fn leave_out_removed(&mut self, sizes: Sizes) -> Result<Vec<Arc<dyn File>>, ReadError> {
+    pub(crate) fn leave_out_removed(
+        &mut self,
+        sizes: Sizes,
+    ) -> Result<Vec<Arc<dyn File>>, ReadError> {
         for name in self.names() {
             let stream = &mut self[&name];
-            if !stream.records.missing.revisions.is_subset(&stream.records.lost) {
+            if !stream
+                .records
+                .missing
+                .revisions
+                .is_subset(&stream.records.lost)
+            {
                 return Err(ReadError::Missing);
             }
             stream.records.missing.sources.clear();
@@ -154,12 +188,15 @@ impl StreamMap {
     }
 
     pub(crate) fn has_unreadable_records(&self) -> bool {
-        self.values().any(|stream| stream.records.missing.count > 0 || !stream.records.lost.is_empty())
+        self.values()
+            .any(|stream| stream.records.missing.count > 0 || !stream.records.lost.is_empty())
     }
 
     /// The streams with records that no voter can read.
     pub(crate) fn losses(&self) -> impl Iterator<Item = Loss> {
-        let streams = self.iter().filter(|(_, stream)| !stream.records.lost.is_empty());
+        let streams = self
+            .iter()
+            .filter(|(_, stream)| !stream.records.lost.is_empty());
         streams.map(|(name, stream)| Loss {
             stream: name.clone(),
             revisions: stream.records.lost.clone(),

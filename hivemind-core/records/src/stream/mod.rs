@@ -36,8 +36,8 @@ use self::stored::{Newest, StoredRecord};
 use crate::model::clock_jumps::ClockJumps;
 use crate::model::effect_hash::EffectHash;
 use crate::model::{
-    Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
-    StreamName, StreamStatus, Subject, SubjectFilter,
+    Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record,
+    Revision, RevisionSet, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use crate::request::Refusal;
 use crate::request::error::{Fault, unless_lost};
@@ -153,8 +153,17 @@ impl Stream {
 
     /// The size of the history that may give way to other records. A table without any limit never loses a record.
     pub(super) fn history_bytes(&self) -> u64 {
-        let StreamConfig { max_age_ms, max_records, max_bytes, .. } = self.config;
-        max_age_ms.or(max_records).or(max_bytes).filter(|_| self.records.lost.is_empty()).map_or(0, |_| self.history.bytes)
+        let StreamConfig {
+            max_age_ms,
+            max_records,
+            max_bytes,
+            ..
+        } = self.config;
+        max_age_ms
+            .or(max_records)
+            .or(max_bytes)
+            .filter(|_| self.records.lost.is_empty())
+            .map_or(0, |_| self.history.bytes)
     }
 
     /// The size of all records without [`Stream::history_bytes`].
@@ -164,11 +173,20 @@ impl Stream {
 
     /// The number of former versions of each key that stay beyond the limits. Limits that a user has set must hold.
     pub(super) fn versions(&self) -> u32 {
-        self.versions.unwrap_or(if self.is_upgraded && self.config == StreamConfig::table() { DEFAULT_VERSIONS } else { 0 })
+        self.versions.unwrap_or(
+            if self.is_upgraded && self.config == StreamConfig::table() {
+                DEFAULT_VERSIONS
+            } else {
+                0
+            },
+        )
     }
 
     pub(super) fn require_table(&self, what: &str) -> Result<(), Refusal> {
-        self.config.is_table.then_some(()).ok_or_else(|| Refusal::NotATable { what: what.into() })
+        self.config
+            .is_table
+            .then_some(())
+            .ok_or_else(|| Refusal::NotATable { what: what.into() })
     }
 
     /// The whole record, with the present end of its lifetime.
@@ -193,9 +211,17 @@ impl Stream {
         key: &Subject,
         revision: Revision,
     ) -> impl Iterator<Item = Result<StoredRecord, ReadError>> + use<'_> {
-        let newest = self.newest_revision(key).map(|newest| newest.filter(|newest| *newest > revision));
-        let former = self.history.versions(key, revision.next()).map(|version| Ok(version?.revision));
-        former.chain(newest.transpose()).map(|revision| self.records.get(revision?)).filter_map(Result::transpose)
+        let newest = self
+            .newest_revision(key)
+            .map(|newest| newest.filter(|newest| *newest > revision));
+        let former = self
+            .history
+            .versions(key, revision.next())
+            .map(|version| Ok(version?.revision));
+        former
+            .chain(newest.transpose())
+            .map(|revision| self.records.get(revision?))
+            .filter_map(Result::transpose)
     }
 
     /// The records that were written after a time, the newest first, as far as they can be read. Their bodies may be missing.
@@ -221,28 +247,47 @@ impl Stream {
         self.newest.get(key)
     }
 
-    pub(super) fn newest_from(&self, start: Bound<Subject>) -> impl Iterator<Item = Result<(Subject, Revision), FileError>> + use<'_> {
-        self.newest.up_from(start).map(|entry| entry.map(|(subject, newest)| (subject, newest.revision)))
+    pub(super) fn newest_from(
+        &self,
+        start: Bound<Subject>,
+    ) -> impl Iterator<Item = Result<(Subject, Revision), FileError>> + use<'_> {
+        self.newest
+            .up_from(start)
+            .map(|entry| entry.map(|(subject, newest)| (subject, newest.revision)))
     }
 
     /// The last subject that is sorted before this one.
     pub(super) fn subject_before(&self, subject: Subject) -> Result<Option<Subject>, FileError> {
-        Ok(self.newest.down_from(Bound::Excluded(subject)).next().transpose()?.map(|(found, _)| found))
+        Ok(self
+            .newest
+            .down_from(Bound::Excluded(subject))
+            .next()
+            .transpose()?
+            .map(|(found, _)| found))
     }
 
     /// `None` if the key does not exist, or has no lifetime.
     pub(super) fn end_of_lifetime(&self, key: &Subject) -> Result<Option<Timestamp>, FileError> {
-        self.newest_revision(key)?.map_or(Ok(None), |revision| self.lifetimes.end_of(revision))
+        self.newest_revision(key)?
+            .map_or(Ok(None), |revision| self.lifetimes.end_of(revision))
     }
 
     /// The newest record of one subject.
     pub(super) fn stored(&self, subject: &Subject) -> Result<Option<StoredRecord>, ReadError> {
-        self.newest_revision(subject)?.map_or(Ok(None), |revision| self.records.get(revision))
+        self.newest_revision(subject)?
+            .map_or(Ok(None), |revision| self.records.get(revision))
     }
 
     pub(super) fn entry(&self, stored: StoredRecord, with_value: bool) -> Result<Entry, FileError> {
         let attributes = stored.attributes.at(stored.head.revision);
-        let record = if with_value { self.load(stored)? } else { Arc::new(Record { body: Bytes::new(), ..Record::clone(&stored.head) }) };
+        let record = if with_value {
+            self.load(stored)?
+        } else {
+            Arc::new(Record {
+                body: Bytes::new(),
+                ..Record::clone(&stored.head)
+            })
+        };
         Ok(Entry { record, attributes })
     }
 
@@ -253,7 +298,11 @@ impl Stream {
         after: Option<&Subject>,
     ) -> impl Iterator<Item = Result<(Subject, Revision), FileError>> {
         let all = self.newest_from(start_after(&Subject::prefix(prefix), after));
-        all.take_while(move |entry| entry.as_ref().map_or(true, |(subject, _)| subject.as_str().starts_with(prefix)))
+        all.take_while(move |entry| {
+            entry
+                .as_ref()
+                .map_or(true, |(subject, _)| subject.as_str().starts_with(prefix))
+        })
     }
 
     /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may be a deletion. For a key that was created
@@ -269,8 +318,14 @@ impl Stream {
         let mut keys = self.newest_from(start);
         let mut existing = keys.next().transpose()?;
         let mut next = move || {
-            let first = existing.iter().chain(&former).min().filter(|(key, _)| key.as_str().starts_with(prefix));
-            let Some((key, any)) = first.cloned() else { return Ok(None) };
+            let first = existing
+                .iter()
+                .chain(&former)
+                .min()
+                .filter(|(key, _)| key.as_str().starts_with(prefix));
+            let Some((key, any)) = first.cloned() else {
+                return Ok(None);
+            };
             let mut revision = None;
             if let Some((_, newest)) = existing.take_if(|(found, _)| *found == key) {
                 existing = keys.next().transpose()?;
@@ -279,7 +334,10 @@ impl Stream {
             if former.as_ref().is_some_and(|(found, _)| *found == key) {
                 former = self.history.first_key(Bound::Excluded(&key))?;
                 if revision.is_none() {
-                    revision = self.history.version_at(&key, at)?.map(|version| version.revision);
+                    revision = self
+                        .history
+                        .version_at(&key, at)?
+                        .map(|version| version.revision);
                 }
             }
             Ok(Some((key, revision.unwrap_or(any))))
@@ -298,16 +356,37 @@ impl Stream {
         if records.as_ref().is_empty() {
             return Err(Refusal::Empty.into());
         }
-        records.as_ref().iter().try_for_each(|record| self.check(record))?;
+        records
+            .as_ref()
+            .iter()
+            .try_for_each(|record| self.check(record))?;
         let mut written = 0;
-        for NewRecord { subject, body, expected: _, lifetime_ms, is_deletion } in records {
+        for NewRecord {
+            subject,
+            body,
+            expected: _,
+            lifetime_ms,
+            is_deletion,
+        } in records
+        {
             if is_deletion && self.newest_revision(&subject)?.is_none() {
                 continue;
             }
             last.0 += 1;
             written += 1;
             let expires = lifetime_ms.map(|lifetime| Timestamp(now.0.saturating_add(lifetime)));
-            self.append(Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires, is_deletion }, None)?;
+            self.append(
+                Record {
+                    revision: *last,
+                    subject,
+                    body,
+                    author: Arc::clone(author),
+                    time: now,
+                    expires,
+                    is_deletion,
+                },
+                None,
+            )?;
         }
         self.sweep_after_write(written as usize, now)?;
         Ok(written)
@@ -321,37 +400,81 @@ impl Stream {
         last: &mut Revision,
         now: Timestamp,
     ) -> Result<(), Fault> {
-        events.iter().try_for_each(|event| self.check(&event.to_record()))?;
+        events
+            .iter()
+            .try_for_each(|event| self.check(&event.to_record()))?;
         let count = events.len();
-        for QueuedEvent { subject, body, time } in events {
+        for QueuedEvent {
+            subject,
+            body,
+            time,
+        } in events
+        {
             *last = last.next();
-            let record =
-                Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires: None, is_deletion: false };
+            let record = Record {
+                revision: *last,
+                subject,
+                body,
+                author: Arc::clone(author),
+                time: now,
+                expires: None,
+                is_deletion: false,
+            };
             // The clock of the host may be ahead.
-            self.append(record, Some(Attributes { flags: time.min(now).0, ..Attributes::default() }))?;
+            self.append(
+                record,
+                Some(Attributes {
+                    flags: time.min(now).0,
+                    ..Attributes::default()
+                }),
+            )?;
         }
         self.sweep_after_write(count, now)?;
         Ok(())
     }
 
     pub(super) fn check(&self, record: &NewRecord) -> Result<(), Fault> {
-        let NewRecord { subject, body, expected, lifetime_ms, is_deletion } = record;
+        let NewRecord {
+            subject,
+            body,
+            expected,
+            lifetime_ms,
+            is_deletion,
+        } = record;
         self.check_length(subject.as_str())?;
         self.check_feature(subject.as_str())
             .and_then(|()| subject.check(self.config.separator()))
             .map_err(|reason| Refusal::subject(subject, reason))?;
         if body.len() > MAX_BODY_BYTES {
-            return Err(Refusal::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 }.into());
+            return Err(Refusal::BodyTooLarge {
+                bytes: body.len() as u64,
+                limit: MAX_BODY_BYTES as u64,
+            }
+            .into());
         }
         if *is_deletion && (lifetime_ms.is_some() || !body.is_empty()) {
             return Err(Refusal::InvalidDeletion.into());
         }
         if *is_deletion || lifetime_ms.is_some() {
-            self.require_table(if *is_deletion { "deletions" } else { "records with a lifetime" })?;
+            self.require_table(if *is_deletion {
+                "deletions"
+            } else {
+                "records with a lifetime"
+            })?;
         }
-        let Some(expected) = *expected else { return Ok(()) };
+        let Some(expected) = *expected else {
+            return Ok(());
+        };
         let found = self.newest_revision(subject)?.unwrap_or_default();
-        if found.matches(expected) { Ok(()) } else { Err(Refusal::Conflict { subject: subject.clone(), found }.into()) }
+        if found.matches(expected) {
+            Ok(())
+        } else {
+            Err(Refusal::Conflict {
+                subject: subject.clone(),
+                found,
+            }
+            .into())
+        }
     }
 
     /// Adds a new record. Without attributes, it keeps those of its key.
@@ -362,24 +485,66 @@ impl Stream {
     }
 
     /// Deletes a key that exists, because it has ended.
-    fn delete(&mut self, subject: Subject, author: Arc<str>, last: &mut Revision, now: Timestamp) -> Result<(), ReadError> {
+    fn delete(
+        &mut self,
+        subject: Subject,
+        author: Arc<str>,
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<(), ReadError> {
         // Earlier versions let a mark have a lifetime or a session. It loses these instead, so its path stays protected.
         let is_deletion = !(self.is_paced && subject.as_str().starts_with(PROTECTED));
         *last = last.next();
-        let record = Record { revision: *last, subject, body: Bytes::new(), author, time: now, expires: None, is_deletion };
+        let record = Record {
+            revision: *last,
+            subject,
+            body: Bytes::new(),
+            author,
+            time: now,
+            expires: None,
+            is_deletion,
+        };
         self.append(record, Some(Attributes::default()))
     }
 
     /// Enters a record in the index of subjects and in the history. Returns the former entry of its subject.
-    fn index(&mut self, subject: &Subject, entry: Newest, is_deletion: bool) -> Result<Option<Newest>, ReadError> {
-        let former = if is_deletion { self.newest.remove(subject)? } else { self.newest.insert(subject.clone(), entry)? };
+    fn index(
+        &mut self,
+        subject: &Subject,
+        entry: Newest,
+        is_deletion: bool,
+    ) -> Result<Option<Newest>, ReadError> {
+        let former = if is_deletion {
+            self.newest.remove(subject)?
+        } else {
+            self.newest.insert(subject.clone(), entry)?
+        };
         self.add_to_history(subject, former, entry, is_deletion)?;
         Ok(former)
     }
 
-    fn add_to_history(&mut self, subject: &Subject, former: Option<Newest>, entry: Newest, is_deletion: bool) -> Result<(), ReadError> {
-        for version in [former.filter(|_| self.config.is_table), is_deletion.then_some(entry)].into_iter().flatten() {
-            self.history.add(Replaced { by: entry.revision, revision: version.revision }, subject, self.size_of(version)?);
+    fn add_to_history(
+        &mut self,
+        subject: &Subject,
+        former: Option<Newest>,
+        entry: Newest,
+        is_deletion: bool,
+    ) -> Result<(), ReadError> {
+        for version in [
+            former.filter(|_| self.config.is_table),
+            is_deletion.then_some(entry),
+        ]
+        .into_iter()
+        .flatten()
+        {
+            self.history.add(
+                Replaced {
+                    by: entry.revision,
+                    revision: version.revision,
+                },
+                subject,
+                self.size_of(version)?,
+            );
         }
         Ok(())
     }
@@ -396,24 +561,43 @@ impl Stream {
 
     /// Whether a lost record had this body and no lifetime, according to the indexes.
     pub(super) fn had_body(&self, entry: Newest, body: &[u8]) -> Result<bool, FileError> {
-        Ok(entry.checksum == Some(crc32fast::hash(body)) && self.lifetimes.end_of(entry.revision)?.is_none())
+        Ok(entry.checksum == Some(crc32fast::hash(body))
+            && self.lifetimes.end_of(entry.revision)?.is_none())
     }
 
     /// See [`Record::size`].
     pub(super) fn size_of(&self, entry: Newest) -> Result<u64, ReadError> {
         match entry.size {
             Some(size) => Ok(size.into()),
-            None => Ok(unless_lost(self.records.get(entry.revision))?.flatten().map_or(0, |record| record.size())),
+            None => Ok(unless_lost(self.records.get(entry.revision))?
+                .flatten()
+                .map_or(0, |record| record.size())),
         }
     }
 
     /// Adds a record with the next revision to all indexes.
-    pub(super) fn insert(&mut self, record: Record, given: Option<Attributes>) -> Result<(), ReadError> {
-        let Record { revision, is_deletion, expires, .. } = record;
+    pub(super) fn insert(
+        &mut self,
+        record: Record,
+        given: Option<Attributes>,
+    ) -> Result<(), ReadError> {
+        let Record {
+            revision,
+            is_deletion,
+            expires,
+            ..
+        } = record;
         let size = record.size();
         let mut attributes = given.filter(|_| !is_deletion).unwrap_or_default();
-        let checksum = self.has_checksum(revision).then(|| crc32fast::hash(&record.body));
-        let newest = |attributes| Newest { revision, size: size.try_into().ok(), attributes, checksum };
+        let checksum = self
+            .has_checksum(revision)
+            .then(|| crc32fast::hash(&record.body));
+        let newest = |attributes| Newest {
+            revision,
+            size: size.try_into().ok(),
+            attributes,
+            checksum,
+        };
         let keeps_attributes = self.keys.is_some() && given.is_none();
         let former = match is_deletion {
             true => self.newest.remove(&record.subject)?,
@@ -426,7 +610,13 @@ impl Stream {
         };
         self.add_to_history(&record.subject, former, newest(attributes), is_deletion)?;
         if let Some(keys) = &mut self.keys {
-            keys.note(&record, (former.and_then(|former| former.attributes.holder), attributes.holder));
+            keys.note(
+                &record,
+                (
+                    former.and_then(|former| former.attributes.holder),
+                    attributes.holder,
+                ),
+            );
         }
         if let Some(former) = former.filter(|_| self.config.is_table)
             && let Some(end) = self.lifetimes.remove(former.revision)?
@@ -439,7 +629,10 @@ impl Stream {
         self.bytes += size;
         self.last = self.last.max(revision);
         effects::hash_of(&record, attributes).add_to(&mut self.written_effects);
-        self.records.map.add(revision, StoredRecord::new(self.next_ordinal, self.chunk.add(record), attributes));
+        self.records.map.add(
+            revision,
+            StoredRecord::new(self.next_ordinal, self.chunk.add(record), attributes),
+        );
         self.next_ordinal += 1;
         Ok(())
     }
@@ -450,40 +643,74 @@ impl Stream {
         if self.config.max_records == Some(0) && self.versions() == 0 {
             return Ok(());
         }
-        if let Some(former) = unless_lost(self.records.get(revision))?.flatten().filter(|former| former.head.expires != Some(end)) {
-            self.records.map.insert(revision, StoredRecord::new(former.ordinal, former.clone().load(Some(end))?, former.attributes))?;
+        if let Some(former) = unless_lost(self.records.get(revision))?
+            .flatten()
+            .filter(|former| former.head.expires != Some(end))
+        {
+            self.records.map.insert(
+                revision,
+                StoredRecord::new(
+                    former.ordinal,
+                    former.clone().load(Some(end))?,
+                    former.attributes,
+                ),
+            )?;
         }
         Ok(())
     }
 
     /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether it was added.
     pub(super) fn add_to_copy(&mut self, record: &Arc<Record>) -> bool {
-        if self.newest.in_memory().get(&record.subject).is_some_and(|newest| newest.revision >= record.revision) {
+        if self
+            .newest
+            .in_memory()
+            .get(&record.subject)
+            .is_some_and(|newest| newest.revision >= record.revision)
+        {
             return false;
         }
         // The records of a copy arrive in any order.
         self.restart_limits();
-        self.insert(Record::clone(record), Some(Attributes::default())).expect("a copy has no files");
-        self.sweep_after_write(1, record.time).expect("a copy has no files");
+        self.insert(Record::clone(record), Some(Attributes::default()))
+            .expect("a copy has no files");
+        self.sweep_after_write(1, record.time)
+            .expect("a copy has no files");
         true
     }
 
     /// Gives a record a new lifetime.
-    pub(super) fn renew(&mut self, subject: &Subject, revision: Revision, lifetime_ms: u64, now: Timestamp) -> Result<(), Fault> {
+    pub(super) fn renew(
+        &mut self,
+        subject: &Subject,
+        revision: Revision,
+        lifetime_ms: u64,
+        now: Timestamp,
+    ) -> Result<(), Fault> {
         self.require_table("records with a lifetime")?;
         let found = self.newest_revision(subject)?.unwrap_or_default();
         if found != revision || found == Revision(0) {
-            return Err(Refusal::Conflict { subject: subject.clone(), found }.into());
+            return Err(Refusal::Conflict {
+                subject: subject.clone(),
+                found,
+            }
+            .into());
         }
         let end = Timestamp(now.0.saturating_add(lifetime_ms));
         self.lifetimes.set(revision, end)?;
-        EffectHash::new(revision.0).number(end.0).add_to(&mut self.written_effects);
+        EffectHash::new(revision.0)
+            .number(end.0)
+            .add_to(&mut self.written_effects);
         Ok(())
     }
 
     /// The first end of a lifetime, or of a timeout of a consumer.
     pub(super) fn next_due(&self) -> Result<Option<Timestamp>, FileError> {
-        Ok(self.consumers.values().filter_map(Consumer::next_due).chain(self.lifetimes.first_end()?).min())
+        Ok(self
+            .consumers
+            .values()
+            .filter_map(Consumer::next_due)
+            .chain(self.lifetimes.first_end()?)
+            .min())
     }
 
     /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.
@@ -508,7 +735,11 @@ impl Stream {
 
     /// Without the feature, a stream refuses long subjects and filters, as earlier versions do.
     fn check_length(&self, text: &str) -> Result<(), Refusal> {
-        if self.is_paced { Ok(()) } else { check_short(text, self.config.separator()) }
+        if self.is_paced {
+            Ok(())
+        } else {
+            check_short(text, self.config.separator())
+        }
     }
 
     pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), Refusal> {
@@ -520,5 +751,8 @@ impl Stream {
 
 /// Where a search for the subjects from `first` on continues.
 fn start_after(first: &Subject, after: Option<&Subject>) -> Bound<Subject> {
-    after.filter(|after| *after >= first).map_or(Bound::Included(first), Bound::Excluded).cloned()
+    after
+        .filter(|after| *after >= first)
+        .map_or(Bound::Included(first), Bound::Excluded)
+        .cloned()
 }

@@ -68,7 +68,9 @@ impl Pending {
         let hash = match &self.state {
             PendingState::Waiting => hash,
             PendingState::Delayed { until } => hash.number(until.0),
-            PendingState::Delivered { reader, until } => hash.number(until.0).bytes(reader.as_bytes()),
+            PendingState::Delivered { reader, until } => {
+                hash.number(until.0).bytes(reader.as_bytes())
+            }
         };
         hash.finish()
     }
@@ -119,7 +121,9 @@ impl PendingRecords {
 
     /// All records, the oldest first.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Revision, &Pending)> {
-        self.records.iter().map(|(revision, pending)| (*revision, pending))
+        self.records
+            .iter()
+            .map(|(revision, pending)| (*revision, pending))
     }
 
     /// The ends of all timeouts and delays, the earliest first.
@@ -129,7 +133,13 @@ impl PendingRecords {
 
     /// Adds, replaces or removes a record.
     pub(crate) fn set(&mut self, revision: Revision, new: Option<Pending>) {
-        let Some(subject) = new.as_ref().or_else(|| self.get(revision)).map(|pending| pending.subject.clone()) else { return };
+        let Some(subject) = new
+            .as_ref()
+            .or_else(|| self.get(revision))
+            .map(|pending| pending.subject.clone())
+        else {
+            return;
+        };
         if let Some(first) = self.first_ready(&subject) {
             self.ready.remove(&first);
         }
@@ -140,14 +150,16 @@ impl PendingRecords {
             if let Some(due) = old.due_at() {
                 self.by_time.remove(&(due, revision));
             }
-            self.by_subject.remove(&(subject.clone(), old.stage(), revision));
+            self.by_subject
+                .remove(&(subject.clone(), old.stage(), revision));
         }
         if let Some(new) = new {
             self.delivered += usize::from(new.is_delivered());
             self.bytes += record_size(&subject);
             self.hash ^= new.hash(revision);
             self.by_time.extend(new.due_at().map(|due| (due, revision)));
-            self.by_subject.insert((subject.clone(), new.stage(), revision));
+            self.by_subject
+                .insert((subject.clone(), new.stage(), revision));
             self.records.insert(revision, new);
         }
         self.ready.extend(self.first_ready(&subject));
@@ -155,19 +167,25 @@ impl PendingRecords {
 
     /// Changes a record, if it is pending.
     pub(crate) fn change(&mut self, revision: Revision, change: impl FnOnce(&mut Pending)) {
-        let Some(mut pending) = self.get(revision).cloned() else { return };
+        let Some(mut pending) = self.get(revision).cloned() else {
+            return;
+        };
         change(&mut pending);
         self.set(revision, Some(pending));
     }
 
     /// Whether a new record of the subject has to wait for an earlier one that a reader has, or that is delayed.
     pub(crate) fn is_blocked(&self, subject: &Subject) -> bool {
-        [Stage::Delivered, Stage::Delayed].into_iter().any(|stage| self.first(subject, stage, Revision(0)).is_some())
+        [Stage::Delivered, Stage::Delayed]
+            .into_iter()
+            .any(|stage| self.first(subject, stage, Revision(0)).is_some())
     }
 
     /// The first record of each subject that can be delivered now, in order.
     pub(crate) fn first_of_subjects(&self) -> impl Iterator<Item = (Revision, &Pending)> {
-        self.ready.iter().filter_map(|revision| Some((*revision, self.get(*revision)?)))
+        self.ready
+            .iter()
+            .filter_map(|revision| Some((*revision, self.get(*revision)?)))
     }
 
     /// The records that can be delivered now, in order.
@@ -185,19 +203,24 @@ impl PendingRecords {
 
     /// The first record of a subject in a stage, from a revision on.
     fn first(&self, subject: &Subject, stage: Stage, from: Revision) -> Option<Revision> {
-        let (found, found_stage, revision) = self.by_subject.get_next(&(subject.clone(), stage, from))?;
+        let (found, found_stage, revision) =
+            self.by_subject.get_next(&(subject.clone(), stage, from))?;
         (found == subject && *found_stage == stage).then_some(*revision)
     }
 
     /// The first waiting record of a subject from a revision on, unless an earlier one is delayed.
     fn next_waiting(&self, subject: &Subject, from: Revision) -> Option<Revision> {
         let waiting = self.first(subject, Stage::Waiting, from)?;
-        self.first(subject, Stage::Delayed, Revision(0)).is_none_or(|delayed| waiting < delayed).then_some(waiting)
+        self.first(subject, Stage::Delayed, Revision(0))
+            .is_none_or(|delayed| waiting < delayed)
+            .then_some(waiting)
     }
 
     fn first_ready(&self, subject: &Subject) -> Option<Revision> {
         // All records but the waiting ones have a time.
-        if self.records.len() == self.by_time.len() || self.first(subject, Stage::Delivered, Revision(0)).is_some() {
+        if self.records.len() == self.by_time.len()
+            || self.first(subject, Stage::Delivered, Revision(0)).is_some()
+        {
             return None;
         }
         self.next_waiting(subject, Revision(0))
@@ -212,8 +235,11 @@ impl Serialize for PendingRecords {
 
 impl<'de> Deserialize<'de> for PendingRecords {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (records, mut indexed): (OrdMap<Revision, Pending>, _) = (imbl_serde::map::deserialize(deserializer)?, Self::default());
-        records.into_iter().for_each(|(revision, pending)| indexed.set(revision, Some(pending)));
+        let (records, mut indexed): (OrdMap<Revision, Pending>, _) =
+            (imbl_serde::map::deserialize(deserializer)?, Self::default());
+        records
+            .into_iter()
+            .for_each(|(revision, pending)| indexed.set(revision, Some(pending)));
         Ok(indexed)
     }
 }
@@ -226,7 +252,11 @@ mod tests {
 
     /// The rule as released versions apply it: the deliverable records, and the blocked subjects.
     fn by_full_search(records: &PendingRecords) -> (Vec<Revision>, BTreeSet<Subject>) {
-        let mut blocked: BTreeSet<_> = records.iter().filter(|(_, one)| one.is_delivered()).map(|(_, one)| one.subject.clone()).collect();
+        let mut blocked: BTreeSet<_> = records
+            .iter()
+            .filter(|(_, one)| one.is_delivered())
+            .map(|(_, one)| one.subject.clone())
+            .collect();
         let mut deliverable = Vec::new();
         for (revision, pending) in records.iter() {
             if pending.state != PendingState::Waiting {

@@ -18,7 +18,11 @@ pub(crate) enum SharedRecord {
 
 impl SharedRecord {
     pub(crate) fn alone(&self) -> Option<&Arc<Record>> {
-        if let SharedRecord::Alone(record) = self { Some(record) } else { None }
+        if let SharedRecord::Alone(record) = self {
+            Some(record)
+        } else {
+            None
+        }
     }
 
     pub(crate) fn into_arc(self) -> Arc<Record> {
@@ -41,7 +45,9 @@ impl Deref for SharedRecord {
     fn deref(&self) -> &Record {
         match self {
             SharedRecord::Alone(record) => record,
-            SharedRecord::InChunk(chunk, place) => chunk[*place].get().expect("its place was filled"),
+            SharedRecord::InChunk(chunk, place) => {
+                chunk[*place].get().expect("its place was filled")
+            }
         }
     }
 }
@@ -55,13 +61,21 @@ pub(crate) struct RecordChunk {
 
 impl RecordChunk {
     pub(crate) fn new(records: usize) -> Self {
-        RecordChunk { places: std::iter::repeat_n(OnceLock::new(), records.min(MAX_RECORDS)).collect(), used: 0 }
+        RecordChunk {
+            places: std::iter::repeat_n(OnceLock::new(), records.min(MAX_RECORDS)).collect(),
+            used: 0,
+        }
     }
 
     /// Without room, the record gets an allocation of its own.
     pub(crate) fn add(&mut self, record: Record) -> SharedRecord {
-        let Some(place) = self.places.get(self.used) else { return Arc::new(record).into() };
-        assert!(place.set(record).is_ok(), "a stream is not cloned during a batch");
+        let Some(place) = self.places.get(self.used) else {
+            return Arc::new(record).into();
+        };
+        assert!(
+            place.set(record).is_ok(),
+            "a stream is not cloned during a batch"
+        );
         self.used += 1;
         SharedRecord::InChunk(Arc::clone(&self.places), self.used - 1)
     }

@@ -27,8 +27,13 @@ impl Missing {
 
     /// No missing record has one of these revisions any more.
     pub(crate) fn rule_out(&mut self, revisions: &RevisionSet) {
-        self.revisions = if self.count == 0 { RevisionSet::default() } else { self.revisions.without(revisions) };
-        self.sources.retain(|source| self.revisions.overlaps(revisions_of(source)));
+        self.revisions = if self.count == 0 {
+            RevisionSet::default()
+        } else {
+            self.revisions.without(revisions)
+        };
+        self.sources
+            .retain(|source| self.revisions.overlaps(revisions_of(source)));
     }
 }
 
@@ -66,10 +71,21 @@ impl Records {
     }
 
     pub(crate) fn check(&self, revision: Revision) -> Result<(), ReadError> {
-        if let Some(range) = self.lost.range_from(revision).filter(|range| range.contains(&revision)) {
-            return Err(ReadError::Lost { first: *range.start(), last: *range.end() });
+        if let Some(range) = self
+            .lost
+            .range_from(revision)
+            .filter(|range| range.contains(&revision))
+        {
+            return Err(ReadError::Lost {
+                first: *range.start(),
+                last: *range.end(),
+            });
         }
-        if self.missing.revisions.contains(revision) || self.distrusted.contains(revision) { Err(ReadError::Missing) } else { Ok(()) }
+        if self.missing.revisions.contains(revision) || self.distrusted.contains(revision) {
+            Err(ReadError::Missing)
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn get(&self, revision: Revision) -> Result<Option<StoredRecord>, ReadError> {
@@ -78,16 +94,34 @@ impl Records {
     }
 
     /// The records after a revision, in order. The caller must stop at the first error.
-    pub(crate) fn after(&self, revision: Revision) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
-        let end = self.unreadable().filter_map(|set| set.first_from(revision.next())).min();
-        let records = self.map.up_from(Excluded(revision)).map(|entry| Ok(entry?.1));
+    pub(crate) fn after(
+        &self,
+        revision: Revision,
+    ) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
+        let end = self
+            .unreadable()
+            .filter_map(|set| set.first_from(revision.next()))
+            .min();
+        let records = self
+            .map
+            .up_from(Excluded(revision))
+            .map(|entry| Ok(entry?.1));
         self.until(records, end, |found, end| found >= end)
     }
 
     /// Like [`Records::after`], for the records up to a revision, the newest first.
-    pub(crate) fn down_from(&self, revision: Revision) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
-        let end = self.unreadable().filter_map(|set| set.last_through(revision)).max();
-        let records = self.map.down_from(Included(revision)).map(|entry| Ok(entry?.1));
+    pub(crate) fn down_from(
+        &self,
+        revision: Revision,
+    ) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
+        let end = self
+            .unreadable()
+            .filter_map(|set| set.last_through(revision))
+            .max();
+        let records = self
+            .map
+            .down_from(Included(revision))
+            .map(|entry| Ok(entry?.1));
         self.until(records, end, |found, end| found <= end)
     }
 
@@ -98,18 +132,26 @@ impl Records {
         unreadable: Option<Revision>,
         has_reached: fn(Revision, Revision) -> bool,
     ) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
-        let is_beyond = move |record: &StoredRecord| unreadable.is_some_and(|end| has_reached(record.head.revision, end));
+        let is_beyond = move |record: &StoredRecord| {
+            unreadable.is_some_and(|end| has_reached(record.head.revision, end))
+        };
         let error = unreadable.and_then(|revision| self.check(revision).err());
-        records.take_while(move |record| !record.as_ref().is_ok_and(is_beyond)).chain(error.map(Err))
+        records
+            .take_while(move |record| !record.as_ref().is_ok_and(is_beyond))
+            .chain(error.map(Err))
     }
 
     /// Removes records, each with its [size](crate::Record::size). Fast if they are sorted.
-    pub(crate) fn remove_all(&mut self, records: impl Iterator<Item = (Revision, u64)>) -> Result<(), ReadError> {
+    pub(crate) fn remove_all(
+        &mut self,
+        records: impl Iterator<Item = (Revision, u64)>,
+    ) -> Result<(), ReadError> {
         let mut sweep = self.map.sweep();
         let mut locations = Vec::new();
         for (revision, size) in records {
             self.check(revision)?;
-            locations.extend(sweep.locate_sized(revision, size.saturating_sub(SAVED_IN_FILE) as u32)?);
+            locations
+                .extend(sweep.locate_sized(revision, size.saturating_sub(SAVED_IN_FILE) as u32)?);
         }
         self.map.remove_at(locations);
         Ok(())
@@ -117,7 +159,10 @@ impl Records {
 
     /// Removes the records that this node has among some revisions.
     pub(crate) fn remove_present(&mut self, revisions: &RevisionSet) -> Result<(), ReadError> {
-        let ranges: Vec<_> = revisions.ranges().map(|range| (*range.start(), range.end().next())).collect();
+        let ranges: Vec<_> = revisions
+            .ranges()
+            .map(|range| (*range.start(), range.end().next()))
+            .collect();
         Ok(self.map.remove_ranges(&ranges)?)
     }
 }

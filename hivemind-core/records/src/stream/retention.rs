@@ -40,7 +40,9 @@ const MAX_SLACK: u64 = 2;
 impl StreamConfig {
     /// Whether an amount exceeds the limits by more than a fraction of them.
     fn is_exceeded_by(&self, amount: Amount, fraction: u64) -> bool {
-        let exceeds = |value: u64, limit: Option<u64>| limit.is_some_and(|limit| value > limit.saturating_add(limit / fraction));
+        let exceeds = |value: u64, limit: Option<u64>| {
+            limit.is_some_and(|limit| value > limit.saturating_add(limit / fraction))
+        };
         exceeds(amount.records, self.max_records) || exceeds(amount.bytes, self.max_bytes)
     }
 
@@ -50,9 +52,11 @@ impl StreamConfig {
 
     /// About how many records of an amount are beyond the limits.
     fn excess_of(&self, amount: Amount) -> u64 {
-        let beyond = |value: u64, limit: Option<u64>| limit.map_or(0, |limit| value.saturating_sub(limit));
+        let beyond =
+            |value: u64, limit: Option<u64>| limit.map_or(0, |limit| value.saturating_sub(limit));
         let average_bytes = (amount.bytes / amount.records.max(1)).max(1);
-        beyond(amount.records, self.max_records).max(beyond(amount.bytes, self.max_bytes) / average_bytes)
+        beyond(amount.records, self.max_records)
+            .max(beyond(amount.bytes, self.max_bytes) / average_bytes)
     }
 }
 
@@ -82,35 +86,62 @@ impl Stream {
 
     fn step(&self) -> usize {
         let factor = self.versions().div_ceil(VERSIONS_OF_FULL_STEP).max(1);
-        if self.is_paced { (STEP / factor as usize).max(SMALL as usize) } else { UNPACED_STEP }
+        if self.is_paced {
+            (STEP / factor as usize).max(SMALL as usize)
+        } else {
+            UNPACED_STEP
+        }
     }
 
     /// What counts for the limits.
     fn limited(&self) -> Amount {
-        if self.config.is_table { self.history.recent } else { Amount { records: self.records.len(), bytes: self.bytes } }
+        if self.config.is_table {
+            self.history.recent
+        } else {
+            Amount {
+                records: self.records.len(),
+                bytes: self.bytes,
+            }
+        }
     }
 
     fn is_too_old(&self, since: Timestamp, now: Timestamp) -> bool {
-        let limit = self.config.max_age_ms.and_then(|age| self.clock_jumps.time_with_age(age, now));
+        let limit = self
+            .config
+            .max_age_ms
+            .and_then(|age| self.clock_jumps.time_with_age(age, now));
         limit.is_some_and(|limit| since <= limit)
     }
 
     /// Whether the limit of age would remove further records if the clock had made only these jumps.
     pub(crate) fn would_shrink_with(&self, jumps: &ClockJumps, now: Timestamp) -> bool {
-        let Some(age) = self.config.max_age_ms else { return false };
+        let Some(age) = self.config.max_age_ms else {
+            return false;
+        };
         if jumps.time_with_age(age, now) <= self.clock_jumps.time_with_age(age, now) {
             return false;
         }
         // A table keeps some versions beyond its limits, so only a sweep shows whether it would remove any.
-        let max = if self.config.is_table { SMALL as usize } else { 1 };
-        let mut trial = Stream { clock_jumps: jumps.clone(), ..self.clone() };
-        trial.sweep(max, now).is_ok_and(|passed| passed == max || trial.records.len() < self.records.len())
+        let max = if self.config.is_table {
+            SMALL as usize
+        } else {
+            1
+        };
+        let mut trial = Stream {
+            clock_jumps: jumps.clone(),
+            ..self.clone()
+        };
+        trial
+            .sweep(max, now)
+            .is_ok_and(|passed| passed == max || trial.records.len() < self.records.len())
     }
 
     /// Whether the limits may be exceeded. It reads nothing. They rest while the stream waits for its salvage.
     fn may_exceed_limits(&self, now: Timestamp) -> bool {
         let amount = self.limited();
-        amount.records > 0 && self.records.lost.is_empty() && (self.config.is_exceeded(amount) || self.is_too_old(self.oldest_time, now))
+        amount.records > 0
+            && self.records.lost.is_empty()
+            && (self.config.is_exceeded(amount) || self.is_too_old(self.oldest_time, now))
     }
 
     fn exceeds_limits(&self, now: Timestamp) -> Result<bool, ReadError> {
@@ -131,9 +162,13 @@ impl Stream {
     /// Whether the leader should propose a step now. While it cannot read the oldest record, it waits for the repair.
     pub(crate) fn wants_sweep(&self, now: Timestamp) -> bool {
         let amount = self.limited();
-        let can_wait = self.is_paced && self.config.is_table && amount.records > SMALL && !self.config.is_exceeded_by(amount, SLACK);
+        let can_wait = self.is_paced
+            && self.config.is_table
+            && amount.records > SMALL
+            && !self.config.is_exceeded_by(amount, SLACK);
         let waited_ms = now.0.saturating_sub(self.swept_at.0);
-        let has_short_step = (SHORT_STEP..=waited_ms.saturating_mul(MAX_RATE_OF_SHORT_STEPS)).contains(&self.config.excess_of(amount));
+        let has_short_step = (SHORT_STEP..=waited_ms.saturating_mul(MAX_RATE_OF_SHORT_STEPS))
+            .contains(&self.config.excess_of(amount));
         let is_waiting = can_wait && waited_ms < SWEEP_INTERVAL_MS && !has_short_step;
         !is_waiting && self.exceeds_limits(now) == Ok(true)
     }
@@ -144,7 +179,11 @@ impl Stream {
     }
 
     /// Does the share of a write of this many records.
-    pub(super) fn sweep_after_write(&mut self, written: usize, now: Timestamp) -> Result<(), ReadError> {
+    pub(super) fn sweep_after_write(
+        &mut self,
+        written: usize,
+        now: Timestamp,
+    ) -> Result<(), ReadError> {
         let amount = self.limited();
         // A deletion adds two records to a history.
         let added = 2 * written;
@@ -163,7 +202,11 @@ impl Stream {
         if !self.may_exceed_limits(now) {
             return Ok(0);
         }
-        let passed = if self.config.is_table { self.sweep_history(max, now)? } else { self.sweep_log(max, now)? };
+        let passed = if self.config.is_table {
+            self.sweep_history(max, now)?
+        } else {
+            self.sweep_log(max, now)?
+        };
         if passed < max {
             self.swept_at = now;
         }
@@ -180,11 +223,21 @@ impl Stream {
                 break;
             }
             amount = amount.without(record.size());
-            unwanted.push((record.head.subject.clone(), record.head.revision, record.size()));
+            unwanted.push((
+                record.head.subject.clone(),
+                record.head.revision,
+                record.size(),
+            ));
         }
-        let Some(&(_, last, _)) = unwanted.last() else { return Ok(0) };
+        let Some(&(_, last, _)) = unwanted.last() else {
+            return Ok(0);
+        };
         let count = unwanted.len();
-        self.records.remove_all(unwanted.iter().map(|(_, revision, size)| (*revision, *size)))?;
+        self.records.remove_all(
+            unwanted
+                .iter()
+                .map(|(_, revision, size)| (*revision, *size)),
+        )?;
         self.bytes = amount.bytes;
         self.removed_through = self.removed_through.max(last);
         unwanted.sort_unstable();
@@ -192,7 +245,12 @@ impl Stream {
         let mut subjects = self.newest.sweep();
         let mut locations = Vec::new();
         for (subject, ..) in &unwanted {
-            locations.extend(subjects.get(subject)?.filter(|(newest, _)| newest.revision <= last).map(|(_, location)| location));
+            locations.extend(
+                subjects
+                    .get(subject)?
+                    .filter(|(newest, _)| newest.revision <= last)
+                    .map(|(_, location)| location),
+            );
         }
         self.newest.remove_at(locations);
         Ok(count)
@@ -210,7 +268,9 @@ impl Stream {
                     break;
                 }
                 self.records.check(version.replaced.by)?;
-                let Some((replacement, _)) = records.get(&version.replaced.by)? else { break };
+                let Some((replacement, _)) = records.get(&version.replaced.by)? else {
+                    break;
+                };
                 self.oldest_time = replacement.head.time;
                 if !self.is_too_old(self.oldest_time, now) {
                     break;
@@ -222,7 +282,13 @@ impl Stream {
         let count = passed.len();
         let versions = self.versions();
         let mut keys = self.newest.sweep();
-        let removed = self.history.pass(passed, |key| Ok(if versions > 0 && keys.get(key)?.is_some() { versions } else { 0 }))?;
+        let removed = self.history.pass(passed, |key| {
+            Ok(if versions > 0 && keys.get(key)?.is_some() {
+                versions
+            } else {
+                0
+            })
+        })?;
         self.remove_versions(&removed)?;
         Ok(count)
     }
@@ -236,7 +302,10 @@ impl Stream {
                 keys.forgotten = keys.forgotten.max(replaced.revision);
             }
         }
-        let mut revisions: Vec<_> = removed.iter().map(|version| (version.replaced.revision, version.size)).collect();
+        let mut revisions: Vec<_> = removed
+            .iter()
+            .map(|version| (version.replaced.revision, version.size))
+            .collect();
         revisions.sort_unstable();
         self.records.remove_all(revisions.into_iter())
     }
@@ -257,7 +326,13 @@ impl Stream {
     }
 
     /// Deletes a key, and removes its oldest values. Returns their number. The last deletion stays for watchers.
-    pub(crate) fn purge(&mut self, key: &Subject, author: Arc<str>, last: &mut Revision, now: Timestamp) -> Result<u32, Fault> {
+    pub(crate) fn purge(
+        &mut self,
+        key: &Subject,
+        author: Arc<str>,
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<u32, Fault> {
         self.require_table("keys")?;
         if self.newest_revision(key)?.is_some() {
             self.delete(key.clone(), author, last, now)?;
@@ -266,20 +341,41 @@ impl Stream {
         if !self.records.lost.is_empty() {
             return Ok(1);
         }
-        let mut unwanted = self.history.versions(key, Revision(0)).take(STEP).collect::<Result<Vec<_>, _>>()?;
+        let mut unwanted = self
+            .history
+            .versions(key, Revision(0))
+            .take(STEP)
+            .collect::<Result<Vec<_>, _>>()?;
         unwanted.pop();
         let removed = self.history.remove(unwanted)?;
         self.remove_versions(&removed)?;
         self.purges += 1;
-        Ok(removed.iter().filter(|version| !version.replaced.is_deletion()).count() as u32)
+        Ok(removed
+            .iter()
+            .filter(|version| !version.replaced.is_deletion())
+            .count() as u32)
     }
 
     /// Deletes subjects whose lifetime has ended, and removes old records. `swept` counts the records of this step in all streams. Returns
     /// the names of the consumers with overdue records.
-    pub(crate) fn expire(&mut self, last: &mut Revision, swept: &mut usize, now: Timestamp) -> Result<Vec<StreamName>, ReadError> {
-        let max_ended = if self.is_paced { ENDED_PER_STEP } else { UNPACED_STEP };
+    pub(crate) fn expire(
+        &mut self,
+        last: &mut Revision,
+        swept: &mut usize,
+        now: Timestamp,
+    ) -> Result<Vec<StreamName>, ReadError> {
+        let max_ended = if self.is_paced {
+            ENDED_PER_STEP
+        } else {
+            UNPACED_STEP
+        };
         let mut lost_keys: Option<BTreeMap<_, _>> = None;
-        for revision in self.lifetimes.ended(now).take(max_ended).collect::<Result<Vec<_>, _>>()? {
+        for revision in self
+            .lifetimes
+            .ended(now)
+            .take(max_ended)
+            .collect::<Result<Vec<_>, _>>()?
+        {
             let subject = match unless_lost(self.records.get(revision))? {
                 Some(record) => record.map(|record| record.head.subject.clone()),
                 None => {
@@ -287,11 +383,23 @@ impl Stream {
                     lost_keys.insert(keys).remove(&revision)
                 }
             };
-            self.delete(subject.expect("only the newest records have lifetimes"), Arc::from(""), last, now)?;
+            self.delete(
+                subject.expect("only the newest records have lifetimes"),
+                Arc::from(""),
+                last,
+                now,
+            )?;
         }
-        let max = if self.is_paced { self.step().min(STEP.saturating_sub(*swept)) } else { UNPACED_STEP };
+        let max = if self.is_paced {
+            self.step().min(STEP.saturating_sub(*swept))
+        } else {
+            UNPACED_STEP
+        };
         *swept += self.sweep(max, now)?;
-        let overdue = self.consumers.iter().filter(|(_, consumer)| consumer.next_due().is_some_and(|due| due <= now));
+        let overdue = self
+            .consumers
+            .iter()
+            .filter(|(_, consumer)| consumer.next_due().is_some_and(|due| due <= now));
         Ok(overdue.map(|(name, _)| name.clone()).collect())
     }
 }

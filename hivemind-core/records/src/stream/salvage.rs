@@ -17,28 +17,50 @@ use crate::storage::{FileError, ReadError};
 impl Stream {
     /// The subjects whose newest record is lost, by its revision. It reads the whole index.
     pub(super) fn lost_keys(&self) -> Result<BTreeMap<Revision, Subject>, FileError> {
-        let all = self.newest_from(Unbounded).map(|entry| entry.map(|(subject, revision)| (revision, subject)));
-        all.filter(|entry| entry.as_ref().map_or(true, |(revision, _)| self.records.lost.contains(*revision))).collect()
+        let all = self
+            .newest_from(Unbounded)
+            .map(|entry| entry.map(|(subject, revision)| (revision, subject)));
+        all.filter(|entry| {
+            entry
+                .as_ref()
+                .map_or(true, |(revision, _)| self.records.lost.contains(*revision))
+        })
+        .collect()
     }
 
     /// Takes those records of a backup that are lost. Returns their number.
     pub(crate) fn restore_lost(&mut self, entries: Vec<Entry>) -> Result<u32, ReadError> {
         let mut wanted = Vec::new();
-        for Entry { record, attributes } in entries.into_iter().filter(|entry| self.records.lost.contains(entry.record.revision)) {
-            let belongs_here = if self.config.is_table { self.is_indexed(&record)? } else { self.has_kept(&record)? };
+        for Entry { record, attributes } in entries
+            .into_iter()
+            .filter(|entry| self.records.lost.contains(entry.record.revision))
+        {
+            let belongs_here = if self.config.is_table {
+                self.is_indexed(&record)?
+            } else {
+                self.has_kept(&record)?
+            };
             if belongs_here {
                 wanted.push((record, attributes));
             }
         }
         let count = wanted.len() as u32;
-        self.records.lost = self.records.lost.without(&wanted.iter().map(|(record, _)| record.revision).collect());
+        self.records.lost = self
+            .records
+            .lost
+            .without(&wanted.iter().map(|(record, _)| record.revision).collect());
         self.refill(wanted);
         Ok(count)
     }
 
     /// Continues without the lost records. It reads the indexes of a table, or all records of a log. With a `placeholder`, each key whose value
     /// is lost stays, and gets that one.
-    pub(crate) fn give_up_lost(&mut self, placeholder: Option<Bytes>, last: &mut Revision, now: Timestamp) -> Result<(), ReadError> {
+    pub(crate) fn give_up_lost(
+        &mut self,
+        placeholder: Option<Bytes>,
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<(), ReadError> {
         // Only the number of all missing records is known, so the others must come first.
         if !self.records.missing.revisions.is_subset(&self.records.lost) {
             return Err(ReadError::Missing);
@@ -53,11 +75,19 @@ impl Stream {
         // The last version of each key that must go. The versions of a key have no hole, so no reader falls back to an older one.
         let mut cuts = BTreeMap::new();
         for (revision, key) in keys {
-            let entry = self.newest.get(&key)?.expect("the index has listed the key");
-            let is_lock = entry.attributes.holder.is_some() || self.lifetimes.end_of(revision)?.is_some();
+            let entry = self
+                .newest
+                .get(&key)?
+                .expect("the index has listed the key");
+            let is_lock =
+                entry.attributes.holder.is_some() || self.lifetimes.end_of(revision)?.is_some();
             // Without the key, another program could take a lock that is in use, or read protected keys.
             if is_lock || key.as_str().starts_with(PROTECTED) || placeholder.is_some() {
-                self.keep_without_value(key.clone(), entry, placeholder.clone().unwrap_or_default())?;
+                self.keep_without_value(
+                    key.clone(),
+                    entry,
+                    placeholder.clone().unwrap_or_default(),
+                )?;
             } else {
                 self.delete(key.clone(), Arc::from(""), last, now)?;
             }
@@ -81,24 +111,64 @@ impl Stream {
     }
 
     /// Gives a lost record another body. Its revision, holder and lifetime stay.
-    fn keep_without_value(&mut self, subject: Subject, entry: Newest, body: Bytes) -> Result<(), ReadError> {
+    fn keep_without_value(
+        &mut self,
+        subject: Subject,
+        entry: Newest,
+        body: Bytes,
+    ) -> Result<(), ReadError> {
         let revision = entry.revision;
         // The times of the records must not go back.
-        let time = self.records.map.down_from(Excluded(revision)).next().transpose()?.map_or(Timestamp(0), |(_, before)| before.head.time);
+        let time = self
+            .records
+            .map
+            .down_from(Excluded(revision))
+            .next()
+            .transpose()?
+            .map_or(Timestamp(0), |(_, before)| before.head.time);
         let expires = self.lifetimes.end_of(revision)?;
-        let record = Record { revision, subject, body, author: Arc::from(""), time, expires, is_deletion: false };
+        let record = Record {
+            revision,
+            subject,
+            body,
+            author: Arc::from(""),
+            time,
+            expires,
+            is_deletion: false,
+        };
         self.bytes = self.bytes + record.size() - self.size_of(entry)?;
-        let checksum = self.has_checksum(revision).then(|| crc32fast::hash(&record.body));
-        self.newest.insert(record.subject.clone(), Newest { size: record.size().try_into().ok(), checksum, ..entry })?;
-        self.records.map.add(revision, StoredRecord::new(self.ordinal_of_missing(revision), Arc::new(record), entry.attributes));
+        let checksum = self
+            .has_checksum(revision)
+            .then(|| crc32fast::hash(&record.body));
+        self.newest.insert(
+            record.subject.clone(),
+            Newest {
+                size: record.size().try_into().ok(),
+                checksum,
+                ..entry
+            },
+        )?;
+        self.records.map.add(
+            revision,
+            StoredRecord::new(
+                self.ordinal_of_missing(revision),
+                Arc::new(record),
+                entry.attributes,
+            ),
+        );
         self.removed_through = self.removed_through.max(revision);
         self.history.forget_before(self.last);
         Ok(())
     }
 
     /// The sizes of the lost records are unknown, so it counts the others.
-    fn give_up_in_log(&mut self, lost: &RevisionSet, subjects: impl Iterator<Item = Subject>) -> Result<(), ReadError> {
-        let mut newest: BTreeMap<Subject, Option<Newest>> = subjects.map(|subject| (subject, None)).collect();
+    fn give_up_in_log(
+        &mut self,
+        lost: &RevisionSet,
+        subjects: impl Iterator<Item = Subject>,
+    ) -> Result<(), ReadError> {
+        let mut newest: BTreeMap<Subject, Option<Newest>> =
+            subjects.map(|subject| (subject, None)).collect();
         self.bytes = 0;
         for record in self.records.after(Revision(0)) {
             let record = record?;
@@ -118,7 +188,9 @@ impl Stream {
                 None => self.newest.remove(&subject)?,
             };
         }
-        self.gaps = self.gaps.within(self.removed_through.next()..=Revision::MAX);
+        self.gaps = self
+            .gaps
+            .within(self.removed_through.next()..=Revision::MAX);
         self.gaps.add(lost);
         Ok(())
     }

@@ -25,13 +25,27 @@ pub(crate) struct StoredRecord {
 }
 
 impl StoredRecord {
-    pub(crate) fn new(ordinal: u64, record: impl Into<SharedRecord>, attributes: Attributes) -> Self {
-        StoredRecord { ordinal, head: record.into(), attributes, body: None }
+    pub(crate) fn new(
+        ordinal: u64,
+        record: impl Into<SharedRecord>,
+        attributes: Attributes,
+    ) -> Self {
+        StoredRecord {
+            ordinal,
+            head: record.into(),
+            attributes,
+            body: None,
+        }
     }
 
     /// See [`Record::size`].
     pub(crate) fn size(&self) -> u64 {
-        record_size(&self.head.subject, self.body.as_ref().map_or(self.head.body.len(), |body| body.len()))
+        record_size(
+            &self.head.subject,
+            self.body
+                .as_ref()
+                .map_or(self.head.body.len(), |body| body.len()),
+        )
     }
 
     /// The whole record, with this end if it is set.
@@ -60,18 +74,46 @@ impl Value for StoredRecord {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         assert!(self.body.is_none(), "a record in memory has its body");
         // The fields in their order, which `read` decodes as a record.
-        let Record { revision, subject, body, author, time, expires, is_deletion } = &*self.head;
-        codec::encode_into(&(self.ordinal, revision, subject, Bytes::new(), author, time, expires, is_deletion), bytes);
+        let Record {
+            revision,
+            subject,
+            body,
+            author,
+            time,
+            expires,
+            is_deletion,
+        } = &*self.head;
+        codec::encode_into(
+            &(
+                self.ordinal,
+                revision,
+                subject,
+                Bytes::new(),
+                author,
+                time,
+                expires,
+                is_deletion,
+            ),
+            bytes,
+        );
         write_attributes(self.attributes, bytes);
         body
     }
 
     fn read(bytes: &[u8], body: Body) -> Option<Self> {
-        let ((ordinal, record), read) = codec::decode_prefix::<(u64, Record), MAX_VALUE_BYTES>(bytes).ok()?;
+        let ((ordinal, record), read) =
+            codec::decode_prefix::<(u64, Record), MAX_VALUE_BYTES>(bytes).ok()?;
         let attributes = read_attributes(&bytes[read..])?;
         Some(match body {
-            Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record }), attributes),
-            Body::Elsewhere(body) => StoredRecord { ordinal, head: Arc::new(record).into(), attributes, body: Some(Arc::new(body)) },
+            Body::Here(body) => {
+                StoredRecord::new(ordinal, Arc::new(Record { body, ..record }), attributes)
+            }
+            Body::Elsewhere(body) => StoredRecord {
+                ordinal,
+                head: Arc::new(record).into(),
+                attributes,
+                body: Some(Arc::new(body)),
+            },
         })
     }
 
@@ -88,7 +130,11 @@ fn write_attributes(attributes: Attributes, bytes: &mut Vec<u8>) {
 }
 
 fn read_attributes(bytes: &[u8]) -> Option<Attributes> {
-    if bytes.is_empty() { Some(Attributes::default()) } else { codec::decode::<_, MAX_VALUE_BYTES>(bytes).ok() }
+    if bytes.is_empty() {
+        Some(Attributes::default())
+    } else {
+        codec::decode::<_, MAX_VALUE_BYTES>(bytes).ok()
+    }
 }
 
 /// The newest record of a subject.
@@ -109,7 +155,9 @@ impl Value for Newest {
 
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(&self.revision, bytes);
-        self.size.iter().for_each(|size| codec::encode_into(size, bytes));
+        self.size
+            .iter()
+            .for_each(|size| codec::encode_into(size, bytes));
         match self.checksum {
             Some(checksum) => codec::encode_into(&(self.attributes, checksum.to_le_bytes()), bytes),
             None => write_attributes(self.attributes, bytes),
@@ -119,15 +167,32 @@ impl Value for Newest {
 
     fn read(bytes: &[u8], _: Body) -> Option<Self> {
         let (revision, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(bytes).ok()?;
-        let (size, more) =
-            (read < bytes.len()).then(|| codec::decode_prefix::<_, MAX_VALUE_BYTES>(&bytes[read..])).transpose().ok()?.unzip();
+        let (size, more) = (read < bytes.len())
+            .then(|| codec::decode_prefix::<_, MAX_VALUE_BYTES>(&bytes[read..]))
+            .transpose()
+            .ok()?
+            .unzip();
         let rest = &bytes[read + more.unwrap_or(0)..];
         if rest.is_empty() {
-            return Some(Newest { revision, size, attributes: Attributes::default(), checksum: None });
+            return Some(Newest {
+                revision,
+                size,
+                attributes: Attributes::default(),
+                checksum: None,
+            });
         }
         let (attributes, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(rest).ok()?;
-        let checksum = if read < rest.len() { Some(u32::from_le_bytes(rest[read..].try_into().ok()?)) } else { None };
-        Some(Newest { revision, size, attributes, checksum })
+        let checksum = if read < rest.len() {
+            Some(u32::from_le_bytes(rest[read..].try_into().ok()?))
+        } else {
+            None
+        };
+        Some(Newest {
+            revision,
+            size,
+            attributes,
+            checksum,
+        })
     }
 
     fn memory(&self) -> u64 {
@@ -136,7 +201,9 @@ impl Value for Newest {
 }
 
 /// A value without a body, which is stored in the wire encoding.
-pub(crate) trait EncodedValue: serde::Serialize + serde::de::DeserializeOwned + Clone + Send + Sync + 'static {
+pub(crate) trait EncodedValue:
+    serde::Serialize + serde::de::DeserializeOwned + Clone + Send + Sync + 'static
+{
     /// See [`Value::memory`].
     fn heap_bytes(&self) -> u64 {
         0

@@ -20,11 +20,20 @@ struct Expected {
 
 impl Expected {
     fn new(revision: Revision, subject: &Subject, body_checksum: u32) -> Self {
-        Expected { revision, subject_checksum: crc32fast::hash(subject.as_str().as_bytes()), body_checksum }
+        Expected {
+            revision,
+            subject_checksum: crc32fast::hash(subject.as_str().as_bytes()),
+            body_checksum,
+        }
     }
 
     fn matches(&self, record: &Record) -> bool {
-        *self == Expected::new(record.revision, &record.subject, crc32fast::hash(&record.body))
+        *self
+            == Expected::new(
+                record.revision,
+                &record.subject,
+                crc32fast::hash(&record.body),
+            )
     }
 }
 
@@ -34,7 +43,9 @@ impl Stream {
         if !self.has_checksum(record.head.revision) {
             return None;
         }
-        let Newest { revision, checksum, .. } = self.indexed(&record.head.subject).ok()??;
+        let Newest {
+            revision, checksum, ..
+        } = self.indexed(&record.head.subject).ok()??;
         if revision != record.head.revision {
             return None;
         }
@@ -66,12 +77,17 @@ impl Stream {
         expected.sort_unstable();
         let mut is_matched = vec![false; expected.len()];
         self.records.map.for_each_by_file(|revision, record| {
-            if let Ok(place) = expected.binary_search_by_key(&revision, |expected| expected.revision) {
+            if let Ok(place) =
+                expected.binary_search_by_key(&revision, |expected| expected.revision)
+            {
                 is_matched[place] = expected[place].matches(&*record.load(None)?);
             }
             Ok(())
         })?;
-        let unmatched = expected.iter().zip(is_matched).filter(|(_, is_matched)| !is_matched);
+        let unmatched = expected
+            .iter()
+            .zip(is_matched)
+            .filter(|(_, is_matched)| !is_matched);
         Ok(unmatched.map(|(expected, _)| expected.revision).collect())
     }
 

@@ -9,18 +9,41 @@ use crate::later::{RequestKey, Sender};
 use crate::request::Operation;
 
 fn any_command() -> impl Strategy<Value = RegionCommand> {
-    let stream = || prop::sample::select(vec!["kv", "kv", "log", "log", "log", "missing", RUNS_STREAM]).prop_map(name);
+    let stream = || {
+        prop::sample::select(vec![
+            "kv",
+            "kv",
+            "log",
+            "log",
+            "log",
+            "missing",
+            RUNS_STREAM,
+        ])
+        .prop_map(name)
+    };
     let subject = prop::sample::select(vec!["a", "a/b", "a.b", "a//b"]);
     let rarely = |range| prop::option::weighted(0.2, range);
-    let record = (subject, 0..3_usize, rarely(0..9_u64), rarely(1..9), prop::bool::weighted(0.2)).prop_map(
-        |(subject, bytes, expected, lifetime_ms, is_deletion)| NewRecord {
-            expected: expected.map(Revision),
-            lifetime_ms,
-            is_deletion,
-            ..NewRecord::new(Subject::new(subject).unwrap(), vec![7; bytes].into())
-        },
+    let record = (
+        subject,
+        0..3_usize,
+        rarely(0..9_u64),
+        rarely(1..9),
+        prop::bool::weighted(0.2),
+    )
+        .prop_map(
+            |(subject, bytes, expected, lifetime_ms, is_deletion)| NewRecord {
+                expected: expected.map(Revision),
+                lifetime_ms,
+                is_deletion,
+                ..NewRecord::new(Subject::new(subject).unwrap(), vec![7; bytes].into())
+            },
+        );
+    let write = (
+        stream(),
+        prop::collection::vec(record, 0..3),
+        prop::sample::select(vec!["one", "other"]),
+        rarely(0..3),
     );
-    let write = (stream(), prop::collection::vec(record, 0..3), prop::sample::select(vec!["one", "other"]), rarely(0..3));
     prop_oneof![
         10 => write.prop_map(|(stream, records, author, batch)| {
             RegionCommand::Write { stream, records, author: author.into(), batch: batch.map(u128::from) }
@@ -33,7 +56,12 @@ fn any_command() -> impl Strategy<Value = RegionCommand> {
 
 fn as_step(key: u8, command: Bytes) -> Bytes {
     let step = RequestKey::new(Sender::Anyone, &[&[key]]).first_step(0);
-    later::encode(&LaterCommand::Once { step, answer: None, command }).into()
+    later::encode(&LaterCommand::Once {
+        step,
+        answer: None,
+        command,
+    })
+    .into()
 }
 
 fn any_encoded() -> impl Strategy<Value = Bytes> {
@@ -45,10 +73,19 @@ fn any_encoded() -> impl Strategy<Value = Bytes> {
 
 #[test]
 fn a_write_in_a_step_borrows_its_body() {
-    let write = RegionCommand::Write { stream: name("kv"), records: vec![record("a", "body")], author: "test".into(), batch: None };
+    let write = RegionCommand::Write {
+        stream: name("kv"),
+        records: vec![record("a", "body")],
+        author: "test".into(),
+        batch: None,
+    };
     let command = as_step(0, codec::encode(&write).into());
-    let Some(Operation::Once { operation, .. }) = request::wire::borrow_operation(&command) else { panic!("not a step") };
-    assert!(matches!(*operation, Operation::Write { records, .. } if command.as_ptr_range().contains(&records[0].body.as_ptr())));
+    let Some(Operation::Once { operation, .. }) = request::wire::borrow_operation(&command) else {
+        panic!("not a step")
+    };
+    assert!(
+        matches!(*operation, Operation::Write { records, .. } if command.as_ptr_range().contains(&records[0].body.as_ptr()))
+    );
 }
 
 proptest! {

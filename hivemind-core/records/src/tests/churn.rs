@@ -10,19 +10,37 @@ const STEPS_PER_CYCLE: u32 = 256;
 
 impl TestRegion {
     fn churn(&mut self, step: u32) {
-        let [key, lock, lease, stream] = ["key", "lock", "lease", "stream"].map(|kind| format!("{kind}-{step:04}"));
+        let [key, lock, lease, stream] =
+            ["key", "lock", "lease", "stream"].map(|kind| format!("{kind}-{step:04}"));
         self.put("kv", &key, "value");
-        self.write("kv", vec![NewRecord::deletion(subject(&key)), NewRecord { lifetime_ms: Some(1_000), ..record(&lease, "") }]);
+        self.write(
+            "kv",
+            vec![
+                NewRecord::deletion(subject(&key)),
+                NewRecord {
+                    lifetime_ms: Some(1_000),
+                    ..record(&lease, "")
+                },
+            ],
+        );
         self.put("log", &key, "event");
 
         let id = SessionId(u128::from(step).to_le_bytes());
-        let session = Session { lifetime_ms: Some(1_000), lock_delay_ms: 1_000, deletes_keys: true, ..Session::default() };
+        let session = Session {
+            lifetime_ms: Some(1_000),
+            lock_delay_ms: 1_000,
+            deletes_keys: true,
+            ..Session::default()
+        };
         self.session(SessionCommand::Create(id, session, None));
-        self.transact(&[(&lock, Step::Acquire(Value::default(), id))]).unwrap();
+        self.transact(&[(&lock, Step::Acquire(Value::default(), id))])
+            .unwrap();
 
         self.create_log(&stream, StreamConfig::log(None));
         self.put(&stream, "a", "event");
-        self.apply(RegionCommand::DeleteStream { stream: name(&stream) });
+        self.apply(RegionCommand::DeleteStream {
+            stream: name(&stream),
+        });
         self.wait(STEP_MS);
         self.settle();
     }
@@ -31,7 +49,13 @@ impl TestRegion {
 #[test]
 fn the_state_and_the_files_level_off_while_keys_sessions_locks_and_streams_come_and_go() {
     let mut test = TestRegion::with_files();
-    test.create_log("log", StreamConfig { max_records: Some(10), ..StreamConfig::log(None) });
+    test.create_log(
+        "log",
+        StreamConfig {
+            max_records: Some(10),
+            ..StreamConfig::log(None)
+        },
+    );
     let [first, second] = [0, STEPS_PER_CYCLE].map(|start| {
         let mut sum = 0;
         for step in start..start + STEPS_PER_CYCLE {
@@ -42,5 +66,8 @@ fn the_state_and_the_files_level_off_while_keys_sessions_locks_and_streams_come_
         }
         sum
     });
-    assert!(second < first + first / 10, "{first} bytes, and then {second}");
+    assert!(
+        second < first + first / 10,
+        "{first} bytes, and then {second}"
+    );
 }

@@ -7,14 +7,22 @@ impl TestRegion {
     /// The log `week` keeps three records for seven days. Its only record is a day old.
     fn with_record_of_yesterday() -> Self {
         let mut test = TestRegion::upgraded();
-        test.create_log("week", StreamConfig { max_age_ms: Some(7 * DAY), max_records: Some(3), ..StreamConfig::log(None) });
+        test.create_log(
+            "week",
+            StreamConfig {
+                max_age_ms: Some(7 * DAY),
+                max_records: Some(3),
+                ..StreamConfig::log(None)
+            },
+        );
         test.put("week", "old", "");
         test.wait(DAY);
         test
     }
 
     fn apply_and_expire(&mut self, operation: &Operation) {
-        self.region.apply(&wire::encode_operation(operation), Timestamp(self.now));
+        self.region
+            .apply(&wire::encode_operation(operation), Timestamp(self.now));
         self.wait(0);
     }
 
@@ -25,7 +33,10 @@ impl TestRegion {
     }
 
     fn confirm_date(&mut self, date: u64, steady_since: u64) {
-        let known = KnownDate { date: Timestamp(date), steady_since: Timestamp(steady_since) };
+        let known = KnownDate {
+            date: Timestamp(date),
+            steady_since: Timestamp(steady_since),
+        };
         self.apply_and_expire(&Operation::ConfirmDate { known });
     }
 
@@ -107,7 +118,10 @@ fn after_the_clock_is_set_back_only_the_time_up_to_its_date_counts() {
         test.jump(30 * DAY);
         assert_eq!(test.waiting_at(date), None);
         test.confirm_date(date, 0);
-        assert!(!Ages(&test.region).would_change(KnownDate::certain(Timestamp(date + 5_000)), Timestamp(test.now)));
+        assert!(!Ages(&test.region).would_change(
+            KnownDate::certain(Timestamp(date + 5_000)),
+            Timestamp(test.now)
+        ));
         test.wait((6 - days_off) * DAY - 1);
         assert_eq!(test.week(), ["old="]);
         test.wait(1);
@@ -127,9 +141,18 @@ fn steps_of_a_day_count_and_no_number_of_larger_ones_does() {
 
 #[test]
 fn the_encoding_of_operations_about_the_clock_is_as_released() {
-    let known = KnownDate { date: Timestamp(9), steady_since: Timestamp(7) };
+    let known = KnownDate {
+        date: Timestamp(9),
+        steady_since: Timestamp(7),
+    };
     hivemind_types::testing::Format::new("clock-operations", 1_u8)
-        .with_bytes("jump", wire::encode_operation(&Operation::NoteClockJump { from: Timestamp(7) }))
-        .with_bytes("confirmation", wire::encode_operation(&Operation::ConfirmDate { known }))
+        .with_bytes(
+            "jump",
+            wire::encode_operation(&Operation::NoteClockJump { from: Timestamp(7) }),
+        )
+        .with_bytes(
+            "confirmation",
+            wire::encode_operation(&Operation::ConfirmDate { known }),
+        )
         .assert_unchanged();
 }

@@ -17,7 +17,12 @@ fn rules_with(grant: &str) -> AccessRules {
 }
 
 fn write_of(table: &str, key: &str) -> Operation {
-    Operation::Write { stream: name(table), records: vec![record(key, "")].into(), author: "web1".into(), batch: None }
+    Operation::Write {
+        stream: name(table),
+        records: vec![record(key, "")].into(),
+        author: "web1".into(),
+        batch: None,
+    }
 }
 
 #[test]
@@ -35,13 +40,35 @@ fn only_grants_on_paths_reach_a_closed_table_and_none_gains_a_key() {
     ] {
         let rules = rules_with(grant);
         let access = rules.access(id(1), None).unwrap();
-        let rights = test.region.data.streams.rights(&access, Right::Write, &table).unwrap();
-        assert_eq!(["shop/a", "later", "∅/a", "db/a"].map(|key| rights.check(key).is_ok()), expected, "{grant}");
-        assert_eq!(rights.check_list("").is_ok(), expected.contains(&true), "{grant}");
+        let rights = test
+            .region
+            .data
+            .streams
+            .rights(&access, Right::Write, &table)
+            .unwrap();
+        assert_eq!(
+            ["shop/a", "later", "∅/a", "db/a"].map(|key| rights.check(key).is_ok()),
+            expected,
+            "{grant}"
+        );
+        assert_eq!(
+            rights.check_list("").is_ok(),
+            expected.contains(&true),
+            "{grant}"
+        );
         assert!(rights.check_list(later::PROTECTED).is_ok(), "{grant}");
-        assert!([ALL_KEYS, "db", "shop/a"].iter().all(|path| rights.check(&mark_of(path)).is_err()), "{grant}");
+        assert!(
+            [ALL_KEYS, "db", "shop/a"]
+                .iter()
+                .all(|path| rights.check(&mark_of(path)).is_err()),
+            "{grant}"
+        );
     }
-    assert!(write_of("kv", &mark_of(ALL_KEYS)).features().contains(&V0_1_3));
+    assert!(
+        write_of("kv", &mark_of(ALL_KEYS))
+            .features()
+            .contains(&V0_1_3)
+    );
 }
 
 #[test]
@@ -49,13 +76,22 @@ fn an_exception_opens_no_protected_path_and_no_host_can_add_one() {
     let mut test = TestRegion::upgraded();
     let rules = rules_with("admin */*");
     let access = rules.access(id(1), None).unwrap();
-    let may_write = |test: &TestRegion, key: &str| check_stream_access(&test.region.data.streams, &write_of("kv", key), &access).is_ok();
+    let may_write = |test: &TestRegion, key: &str| {
+        check_stream_access(&test.region.data.streams, &write_of("kv", key), &access).is_ok()
+    };
     let exceptions = ["public", "db"].map(|path| mark_of(&format!("{EXCEPTION}{path}")));
     assert!(!may_write(&test, &exceptions[0]));
-    for mark in ["db", "public/secret", ALL_KEYS].map(mark_of).iter().chain(&exceptions) {
+    for mark in ["db", "public/secret", ALL_KEYS]
+        .map(mark_of)
+        .iter()
+        .chain(&exceptions)
+    {
         test.put("kv", mark, "");
     }
-    assert_eq!(["public/a", "public/secret/a", "publicity", "db/a"].map(|key| may_write(&test, key)), [true, false, false, false]);
+    assert_eq!(
+        ["public/a", "public/secret/a", "publicity", "db/a"].map(|key| may_write(&test, key)),
+        [true, false, false, false]
+    );
 }
 
 #[test]
@@ -63,8 +99,14 @@ fn a_grant_on_a_path_creates_the_registry_but_chooses_no_limit() {
     let test = TestRegion::upgraded();
     let rules = rules_with("write global/registry/srv/web");
     let access = rules.access(id(1), None).unwrap();
-    let is_allowed = |operation: Operation| check_stream_access(&test.region.data.streams, &operation, &access).is_ok();
-    let configure = |config, is_new| Operation::ConfigureStream { stream: name("registry"), config, is_new };
+    let is_allowed = |operation: Operation| {
+        check_stream_access(&test.region.data.streams, &operation, &access).is_ok()
+    };
+    let configure = |config, is_new| Operation::ConfigureStream {
+        stream: name("registry"),
+        config,
+        is_new,
+    };
     assert!(is_allowed(configure(StreamConfig::table(), true)));
     assert!(is_allowed(write_of("registry", "srv/web/a")));
     assert!(!is_allowed(configure(StreamConfig::table(), false)));

@@ -7,7 +7,12 @@ use crate::state::streams::MAX_CONSUMER_BYTES;
 
 impl TestRegion {
     fn create_consumer(&mut self, config: ConsumerConfig) {
-        let command = RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("billing"), config, start: None };
+        let command = RegionCommand::ConfigureConsumer {
+            stream: name("log"),
+            consumer: name("billing"),
+            config,
+            start: None,
+        };
         assert_eq!(self.apply(command), RegionResult::Done);
     }
 
@@ -16,25 +21,53 @@ impl TestRegion {
         self.fetch_as("r", settled, max)
     }
 
-    fn fetch_as(&mut self, reader: &str, settled: &[(u64, Settlement)], max: u16) -> Vec<(u64, u32)> {
-        let settled = settled.iter().map(|&(revision, settlement)| (Revision(revision), settlement)).collect();
-        let command = RegionCommand::Fetch { stream: name("log"), consumer: name("billing"), reader: reader.into(), settled, max };
+    fn fetch_as(
+        &mut self,
+        reader: &str,
+        settled: &[(u64, Settlement)],
+        max: u16,
+    ) -> Vec<(u64, u32)> {
+        let settled = settled
+            .iter()
+            .map(|&(revision, settlement)| (Revision(revision), settlement))
+            .collect();
+        let command = RegionCommand::Fetch {
+            stream: name("log"),
+            consumer: name("billing"),
+            reader: reader.into(),
+            settled,
+            max,
+        };
         match self.apply(command) {
-            RegionResult::Fetched { deliveries, .. } => deliveries.iter().map(|found| (found.revision.0, found.attempt)).collect(),
+            RegionResult::Fetched { deliveries, .. } => deliveries
+                .iter()
+                .map(|found| (found.revision.0, found.attempt))
+                .collect(),
             result => panic!("{result:?}"),
         }
     }
 
     fn has_records(&self) -> bool {
-        let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
+        let query = RegionQuery::ConsumerReady {
+            stream: name("log"),
+            consumer: name("billing"),
+            scan: ConsumerScan::default(),
+        };
         let may_wait = self.ask(query.clone(), true).is_none();
-        let Some(RegionAnswer::Ready { has_records, .. }) = self.ask(query, false) else { panic!("no answer") };
+        let Some(RegionAnswer::Ready { has_records, .. }) = self.ask(query, false) else {
+            panic!("no answer")
+        };
         assert_eq!(has_records, !may_wait);
         has_records
     }
 
     fn status(&self) -> ConsumerStatus {
-        match self.ask(RegionQuery::Consumers { stream: name("log") }, false) {
+        match self.ask(
+            RegionQuery::Consumers {
+                stream: name("log"),
+            },
+            false,
+        ) {
             Some(RegionAnswer::Consumers(mut consumers)) => consumers.remove(0),
             answer => panic!("{answer:?}"),
         }
@@ -52,7 +85,9 @@ fn region_with(records: &[&str], config: ConsumerConfig) -> TestRegion {
     region
 }
 
-const FAILED: Settlement = Settlement::Failed { retry_after_ms: 1_000 };
+const FAILED: Settlement = Settlement::Failed {
+    retry_after_ms: 1_000,
+};
 
 #[test]
 fn each_record_goes_to_one_reader_and_subjects_stay_in_order() {
@@ -65,7 +100,10 @@ fn each_record_goes_to_one_reader_and_subjects_stay_in_order() {
     region.reload();
     assert_eq!(region.status().floor, Revision(0));
     assert_eq!(region.fetch(&[(1, Settlement::Done)], 10), [(3, 1)]);
-    assert_eq!(region.fetch(&[(3, Settlement::Done), (4, Settlement::Done)], 10), []);
+    assert_eq!(
+        region.fetch(&[(3, Settlement::Done), (4, Settlement::Done)], 10),
+        []
+    );
     assert_eq!(region.status().floor, Revision(4));
     region.put("log", "a", "x");
     assert!(region.has_records());
@@ -76,29 +114,47 @@ fn one_delivery_may_contain_several_records_of_a_subject() {
     let mut region = region_with(&["a", "a", "a"], ConsumerConfig::default());
     assert_eq!(region.fetch(&[], 2), [(1, 1), (2, 1)]);
     // The first one failed, so the reader did not start the second one.
-    assert_eq!(region.fetch(&[(1, FAILED), (2, Settlement::Returned)], 10), [], "all of them wait for the first one");
+    assert_eq!(
+        region.fetch(&[(1, FAILED), (2, Settlement::Returned)], 10),
+        [],
+        "all of them wait for the first one"
+    );
     region.wait(1_000);
     assert_eq!(region.fetch(&[], 10), [(1, 2), (2, 1), (3, 1)]);
 }
 
 #[test]
 fn a_record_that_no_reader_settles_is_delivered_again_and_listed_after_the_last_attempt() {
-    let mut region = region_with(&["a", "b"], ConsumerConfig { max_attempts: 2, ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &["a", "b"],
+        ConsumerConfig {
+            max_attempts: 2,
+            ..ConsumerConfig::default()
+        },
+    );
     assert_eq!(region.fetch(&[], 1), [(1, 1)]);
     region.wait(30_000);
     assert_eq!(region.fetch(&[], 1), [(1, 2)]);
     assert_eq!(region.fetch(&[(1, FAILED)], 1), [(2, 1)]);
     let status = region.status();
     assert_eq!((status.floor, status.failed), (Revision(1), 1));
-    let query = RegionQuery::FailedRecords { stream: name("log"), consumer: name("billing") };
-    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else { panic!("no answer") };
+    let query = RegionQuery::FailedRecords {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else {
+        panic!("no answer")
+    };
     assert_eq!((failed[0].revision, failed[0].attempts), (Revision(1), 2));
     region.reload();
     assert_eq!(region.status(), status);
     assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
     // An operator lets it be delivered again.
     assert_eq!(region.fetch(&[(1, Settlement::Returned)], 10), [(1, 1)]);
-    assert_eq!(region.fetch(&[(1, Settlement::Done), (2, Settlement::Done)], 10), []);
+    assert_eq!(
+        region.fetch(&[(1, Settlement::Done), (2, Settlement::Done)], 10),
+        []
+    );
     assert!(region.region.problems("global", u64::MAX).is_empty());
 }
 
@@ -108,18 +164,37 @@ fn a_reader_that_is_too_late_does_not_settle_the_record_for_the_next_one() {
     assert_eq!(region.fetch_as("slow", &[], 1), [(1, 1)]);
     region.wait(30_000);
     assert_eq!(region.fetch_as("next", &[], 1), [(1, 2)]);
-    for settlement in [Settlement::Done, Settlement::Returned, Settlement::Failed { retry_after_ms: 0 }] {
-        assert_eq!(region.fetch_as("slow", &[(1, settlement)], 1), [], "the other reader works on record 1");
+    for settlement in [
+        Settlement::Done,
+        Settlement::Returned,
+        Settlement::Failed { retry_after_ms: 0 },
+    ] {
+        assert_eq!(
+            region.fetch_as("slow", &[(1, settlement)], 1),
+            [],
+            "the other reader works on record 1"
+        );
     }
-    assert_eq!(region.fetch_as("next", &[(1, Settlement::Done)], 1), [(2, 1)]);
+    assert_eq!(
+        region.fetch_as("next", &[(1, Settlement::Done)], 1),
+        [(2, 1)]
+    );
     region.wait(30_000);
-    assert_eq!(region.fetch_as("next", &[(2, Settlement::Done)], 1), [], "nobody else has it, so it is settled");
+    assert_eq!(
+        region.fetch_as("next", &[(2, Settlement::Done)], 1),
+        [],
+        "nobody else has it, so it is settled"
+    );
     assert_eq!(region.status().floor, Revision(2));
 }
 
 #[test]
 fn the_filter_and_the_limit_of_pending_records_are_respected() {
-    let config = ConsumerConfig { filter: select("eu.>"), max_pending: 2, ..ConsumerConfig::default() };
+    let config = ConsumerConfig {
+        filter: select("eu.>"),
+        max_pending: 2,
+        ..ConsumerConfig::default()
+    };
     let mut region = region_with(&["eu.a", "us.a", "eu.b", "eu.c"], config);
     assert_eq!(region.fetch(&[], 10), [(1, 1), (3, 1)]);
     assert!(!region.has_records());
@@ -128,7 +203,13 @@ fn the_filter_and_the_limit_of_pending_records_are_respected() {
 
 #[test]
 fn a_failing_subject_does_not_stop_the_others() {
-    let mut region = region_with(&["a", "a", "a", "b", "c"], ConsumerConfig { max_pending: 2, ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &["a", "a", "a", "b", "c"],
+        ConsumerConfig {
+            max_pending: 2,
+            ..ConsumerConfig::default()
+        },
+    );
     assert_eq!(region.fetch(&[], 1), [(1, 1)]);
     assert_eq!(region.fetch(&[(1, FAILED)], 10), [(4, 1), (5, 1)]);
 }
@@ -137,14 +218,31 @@ fn a_failing_subject_does_not_stop_the_others() {
 fn a_consumer_counts_the_gaps_that_the_limits_of_the_stream_caused() {
     let mut region = region_with(&["a", "b"], ConsumerConfig::default());
     assert_eq!(region.fetch(&[], 1), [(1, 1)]);
-    let config = StreamConfig { max_records: Some(1), ..StreamConfig::log(None) };
-    region.apply(RegionCommand::ConfigureStream { stream: name("log"), config, is_new: false });
+    let config = StreamConfig {
+        max_records: Some(1),
+        ..StreamConfig::log(None)
+    };
+    region.apply(RegionCommand::ConfigureStream {
+        stream: name("log"),
+        config,
+        is_new: false,
+    });
     region.put("log", "c", "x");
     assert_eq!(region.fetch(&[], 10), [(3, 1)]);
     assert_eq!(region.status().gaps, 1);
-    assert_eq!(region.status().floor, Revision(0), "a reader works on record 1, although it is removed");
-    assert_eq!(region.fetch(&[(1, Settlement::Done), (3, Settlement::Done)], 10), []);
-    assert_eq!((region.status().gaps, region.status().floor), (1, Revision(3)));
+    assert_eq!(
+        region.status().floor,
+        Revision(0),
+        "a reader works on record 1, although it is removed"
+    );
+    assert_eq!(
+        region.fetch(&[(1, Settlement::Done), (3, Settlement::Done)], 10),
+        []
+    );
+    assert_eq!(
+        (region.status().gaps, region.status().floor),
+        (1, Revision(3))
+    );
 }
 
 #[test]
@@ -153,20 +251,51 @@ fn a_consumer_can_start_again() {
     assert_eq!(region.fetch(&[], 10), [(1, 1), (2, 1)]);
     let start = Some(ReadStart::After(Revision(1)));
     let config = ConsumerConfig::default();
-    region.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("billing"), config, start });
+    region.apply(RegionCommand::ConfigureConsumer {
+        stream: name("log"),
+        consumer: name("billing"),
+        config,
+        start,
+    });
     assert_eq!(region.fetch(&[], 10), [(2, 1)]);
-    assert_eq!(region.apply(RegionCommand::DeleteConsumer { stream: name("log"), consumer: name("billing") }), RegionResult::Done);
-    let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
-    assert!(matches!(region.ask(query, true), Some(RegionAnswer::Refused(RegionError::NoSuchConsumer { .. }))));
+    assert_eq!(
+        region.apply(RegionCommand::DeleteConsumer {
+            stream: name("log"),
+            consumer: name("billing")
+        }),
+        RegionResult::Done
+    );
+    let query = RegionQuery::ConsumerReady {
+        stream: name("log"),
+        consumer: name("billing"),
+        scan: ConsumerScan::default(),
+    };
+    assert!(matches!(
+        region.ask(query, true),
+        Some(RegionAnswer::Refused(RegionError::NoSuchConsumer { .. }))
+    ));
 }
 
 #[test]
 fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed() {
-    let mut region = region_with(&["us.a", "us.b"], ConsumerConfig { filter: select("eu.>"), ..ConsumerConfig::default() });
-    let search = |region: &TestRegion, scan| match region
-        .ask(RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan }, false)
-    {
-        Some(RegionAnswer::Ready { has_records, scan, .. }) => (has_records, scan),
+    let mut region = region_with(
+        &["us.a", "us.b"],
+        ConsumerConfig {
+            filter: select("eu.>"),
+            ..ConsumerConfig::default()
+        },
+    );
+    let search = |region: &TestRegion, scan| match region.ask(
+        RegionQuery::ConsumerReady {
+            stream: name("log"),
+            consumer: name("billing"),
+            scan,
+        },
+        false,
+    ) {
+        Some(RegionAnswer::Ready {
+            has_records, scan, ..
+        }) => (has_records, scan),
         answer => panic!("{answer:?}"),
     };
     let (has_records, scan) = search(&region, ConsumerScan::default());
@@ -178,19 +307,42 @@ fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed()
     let (has_records, scan) = search(&region, scan);
     assert!(!has_records);
     // With another filter, records match that the search has passed.
-    region.create_consumer(ConsumerConfig { filter: select("us.>"), ..ConsumerConfig::default() });
+    region.create_consumer(ConsumerConfig {
+        filter: select("us.>"),
+        ..ConsumerConfig::default()
+    });
     let start = Some(ReadStart::After(Revision(0)));
-    let config = ConsumerConfig { filter: select("us.>"), ..ConsumerConfig::default() };
-    region.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("billing"), config, start });
+    let config = ConsumerConfig {
+        filter: select("us.>"),
+        ..ConsumerConfig::default()
+    };
+    region.apply(RegionCommand::ConfigureConsumer {
+        stream: name("log"),
+        consumer: name("billing"),
+        config,
+        start,
+    });
     assert!(search(&region, scan).0);
 }
 
 #[test]
 fn the_next_record_is_announced_only_if_all_earlier_ones_are_settled() {
-    let mut region = region_with(&["us.a"], ConsumerConfig { filter: select("eu.>"), ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &["us.a"],
+        ConsumerConfig {
+            filter: select("eu.>"),
+            ..ConsumerConfig::default()
+        },
+    );
     let next = |region: &TestRegion| {
-        let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
-        let Some(RegionAnswer::Ready { next, .. }) = region.ask(query, false) else { panic!("no answer") };
+        let query = RegionQuery::ConsumerReady {
+            stream: name("log"),
+            consumer: name("billing"),
+            scan: ConsumerScan::default(),
+        };
+        let Some(RegionAnswer::Ready { next, .. }) = region.ask(query, false) else {
+            panic!("no answer")
+        };
         next
     };
     assert_eq!(next(&region), None);
@@ -210,18 +362,33 @@ fn the_next_record_is_announced_only_if_all_earlier_ones_are_settled() {
 #[test]
 fn only_readers_get_the_secret_of_a_consumer() {
     let secret = Some(ReaderSecret::from("whsec_x"));
-    let mut region = region_with(&[], ConsumerConfig { secret: secret.clone(), ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &[],
+        ConsumerConfig {
+            secret: secret.clone(),
+            ..ConsumerConfig::default()
+        },
+    );
     region.reload();
     assert_eq!(region.status().config.secret, None);
-    let query = RegionQuery::ReaderSecret { stream: name("log"), consumer: name("billing") };
-    assert_eq!(region.ask(query, false), Some(RegionAnswer::ReaderSecret(secret.clone())));
+    let query = RegionQuery::ReaderSecret {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    assert_eq!(
+        region.ask(query, false),
+        Some(RegionAnswer::ReaderSecret(secret.clone()))
+    );
     assert_eq!(format!("{secret:?}"), "Some(ReaderSecret)");
 }
 
 #[test]
 fn a_reader_that_waits_learns_of_removed_records() {
     let mut region = TestRegion::new();
-    region.create_log("log", StreamConfig::log(Some(std::time::Duration::from_secs(1))));
+    region.create_log(
+        "log",
+        StreamConfig::log(Some(std::time::Duration::from_secs(1))),
+    );
     region.create_consumer(ConsumerConfig::default());
     region.put("log", "a", "x");
     region.wait(2_000);
@@ -238,27 +405,60 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
         region.write("log", vec![record(&long, ""); 1_000]);
     }
     let (stream, config) = (name("log"), ConsumerConfig::default());
-    let configure = |consumer| RegionCommand::ConfigureConsumer { stream: stream.clone(), consumer, config: config.clone(), start: None };
-    let stuck: Vec<StreamName> = (0..10).map(|number| name(&format!("stuck{number}"))).collect();
+    let configure = |consumer| RegionCommand::ConfigureConsumer {
+        stream: stream.clone(),
+        consumer,
+        config: config.clone(),
+        start: None,
+    };
+    let stuck: Vec<StreamName> = (0..10)
+        .map(|number| name(&format!("stuck{number}")))
+        .collect();
     for consumer in &stuck {
-        assert_eq!(region.apply(configure(consumer.clone())), RegionResult::Done);
+        assert_eq!(
+            region.apply(configure(consumer.clone())),
+            RegionResult::Done
+        );
     }
     for consumer in stuck.iter().flat_map(|consumer| [consumer; 2]) {
-        region.apply(RegionCommand::Fetch { stream: name("log"), consumer: consumer.clone(), reader: "r".into(), settled: vec![], max: 1 });
+        region.apply(RegionCommand::Fetch {
+            stream: name("log"),
+            consumer: consumer.clone(),
+            reader: "r".into(),
+            settled: vec![],
+            max: 1,
+        });
     }
-    assert!((MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&consumer_bytes(&region.region)));
+    assert!(
+        (MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&consumer_bytes(&region.region))
+    );
     assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
-    assert!(matches!(region.apply(configure(name("new"))), RegionResult::Refused(RegionError::TooMany { .. })));
+    assert!(matches!(
+        region.apply(configure(name("new"))),
+        RegionResult::Refused(RegionError::TooMany { .. })
+    ));
     assert_eq!(region.fetch(&[], 2), [(1, 1), (2, 1)]);
     region.reload();
 }
 
 #[test]
 fn new_settings_without_a_secret_keep_the_secret() {
-    let mut region = region_with(&[], ConsumerConfig { secret: Some("s".into()), ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &[],
+        ConsumerConfig {
+            secret: Some("s".into()),
+            ..ConsumerConfig::default()
+        },
+    );
     region.create_consumer(ConsumerConfig::default());
-    let query = RegionQuery::ReaderSecret { stream: name("log"), consumer: name("billing") };
-    assert_eq!(region.ask(query, false), Some(RegionAnswer::ReaderSecret(Some("s".into()))));
+    let query = RegionQuery::ReaderSecret {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    assert_eq!(
+        region.ask(query, false),
+        Some(RegionAnswer::ReaderSecret(Some("s".into())))
+    );
 }
 
 #[test]
@@ -266,35 +466,67 @@ fn a_record_that_ends_its_readers_fails_alone() {
     for (max_attempts, poison) in [(10, 1), (10, 7), (2, 10), (3, 5)] {
         let subjects: Vec<String> = (1..=30).map(|number| format!("s{number}")).collect();
         let subjects: Vec<&str> = subjects.iter().map(String::as_str).collect();
-        let mut region = region_with(&subjects, ConsumerConfig { max_attempts, ..ConsumerConfig::default() });
+        let mut region = region_with(
+            &subjects,
+            ConsumerConfig {
+                max_attempts,
+                ..ConsumerConfig::default()
+            },
+        );
         region.do_upkeep(u64::MAX);
         let mut done = Vec::new();
         for _ in 0..60 {
             let got = region.fetch(&std::mem::take(&mut done), 10);
             if got.iter().all(|(revision, _)| *revision != poison) {
-                done = got.iter().map(|(revision, _)| (*revision, Settlement::Done)).collect();
+                done = got
+                    .iter()
+                    .map(|(revision, _)| (*revision, Settlement::Done))
+                    .collect();
             }
             region.wait(if done.is_empty() { 30_000 } else { 0 });
         }
         let status = region.status();
-        assert_eq!((status.floor, status.failed), (Revision(30), 1), "{max_attempts} attempts, record {poison}");
+        assert_eq!(
+            (status.floor, status.failed),
+            (Revision(30), 1),
+            "{max_attempts} attempts, record {poison}"
+        );
     }
 }
 
 #[test]
 fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
-    let mut region = region_with(&["us.a"], ConsumerConfig { filter: select("eu.> *.urgent"), ..ConsumerConfig::default() });
-    let config = StreamConfig { max_records: Some(3), ..StreamConfig::log(None) };
-    region.apply(RegionCommand::ConfigureStream { stream: name("log"), config, is_new: false });
+    let mut region = region_with(
+        &["us.a"],
+        ConsumerConfig {
+            filter: select("eu.> *.urgent"),
+            ..ConsumerConfig::default()
+        },
+    );
+    let config = StreamConfig {
+        max_records: Some(3),
+        ..StreamConfig::log(None)
+    };
+    region.apply(RegionCommand::ConfigureStream {
+        stream: name("log"),
+        config,
+        is_new: false,
+    });
     region.do_upkeep(u64::MAX);
-    assert!(region.has_records(), "a consumer from before the upgrade needs one fetch");
+    assert!(
+        region.has_records(),
+        "a consumer from before the upgrade needs one fetch"
+    );
     let (mut done, flood) = (Vec::new(), vec![record("us.a", ""); 10]);
     for wanted in ["eu.a", "us.urgent", "eu.b"] {
         assert_eq!(region.fetch(&done, 1), []);
         region.write("log", flood.clone());
         region.reload();
         let status = region.status();
-        assert_eq!((status.floor, status.lag, status.gaps, region.has_records()), (region.region.revision(), 0, 0, false));
+        assert_eq!(
+            (status.floor, status.lag, status.gaps, region.has_records()),
+            (region.region.revision(), 0, 0, false)
+        );
         let revision = region.put("log", wanted, "").0;
         region.put("log", "us.a", "");
         assert_eq!(region.fetch(&[], 1), [(revision, 1)]);
@@ -302,7 +534,11 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
         done = vec![(revision, Settlement::Done)];
     }
     region.write("log", [vec![record("eu.c", "")], flood].concat());
-    assert_eq!((region.fetch(&done, 1), region.status().gaps), (vec![], 1), "this one is missed");
+    assert_eq!(
+        (region.fetch(&done, 1), region.status().gaps),
+        (vec![], 1),
+        "this one is missed"
+    );
 }
 
 #[test]
@@ -310,12 +546,19 @@ fn only_the_reader_of_a_record_can_start_its_timeout_again() {
     let mut region = TestRegion::upgraded();
     region.create_log("log", StreamConfig::log(None));
     let [first, second] = ["a", "b"].map(|about| region.put("log", about, "x"));
-    region.create_consumer(ConsumerConfig { ack_timeout_ms: 1_000, ..ConsumerConfig::default() });
+    region.create_consumer(ConsumerConfig {
+        ack_timeout_ms: 1_000,
+        ..ConsumerConfig::default()
+    });
     assert_eq!(region.fetch(&[], 2).len(), 2);
     region.wait(600);
     for (reader, revision) in [("r", first), ("other", second)] {
-        let extend =
-            LaterCommand::Extend { stream: name("log"), consumer: name("billing"), reader: reader.into(), revisions: vec![revision] };
+        let extend = LaterCommand::Extend {
+            stream: name("log"),
+            consumer: name("billing"),
+            reader: reader.into(),
+            revisions: vec![revision],
+        };
         assert_eq!(region.apply_later(&extend), RegionResult::Done);
     }
     region.reload();
@@ -328,19 +571,45 @@ fn only_the_reader_of_a_record_can_start_its_timeout_again() {
 #[test]
 fn readers_wake_when_the_limits_remove_the_failed_record_that_others_wait_for() {
     let mut region = TestRegion::upgraded();
-    region.create_log("log", StreamConfig { max_records: Some(2), ..StreamConfig::log(None) });
+    region.create_log(
+        "log",
+        StreamConfig {
+            max_records: Some(2),
+            ..StreamConfig::log(None)
+        },
+    );
     let [failed, next] = ["a", "a"].map(|about| region.put("log", about, "x"));
-    region.create_consumer(ConsumerConfig { filter: select("a"), ..ConsumerConfig::default() });
-    assert_eq!((region.fetch(&[], 1), region.fetch(&[(failed.0, FAILED)], 0)), (vec![(failed.0, 1)], Vec::new()));
+    region.create_consumer(ConsumerConfig {
+        filter: select("a"),
+        ..ConsumerConfig::default()
+    });
+    assert_eq!(
+        (region.fetch(&[], 1), region.fetch(&[(failed.0, FAILED)], 0)),
+        (vec![(failed.0, 1)], Vec::new())
+    );
     region.region.take_changes();
     region.put("log", "other", "x");
-    assert!(region.region.take_changes().contains(&RegionTopic::Consumer(name("log"), name("billing"))));
+    assert!(
+        region
+            .region
+            .take_changes()
+            .contains(&RegionTopic::Consumer(name("log"), name("billing")))
+    );
     assert_eq!(region.fetch(&[], 1), [(next.0, 1)]);
 }
 
 fn fetch_with_records(settled: &[u64]) -> Vec<u8> {
-    let settled = settled.iter().map(|&revision| (Revision(revision), Settlement::Done)).collect();
-    let fetch = RegionCommand::Fetch { stream: name("log"), consumer: name("billing"), reader: "r".into(), settled, max: 256 };
+    let settled = settled
+        .iter()
+        .map(|&revision| (Revision(revision), Settlement::Done))
+        .collect();
+    let fetch = RegionCommand::Fetch {
+        stream: name("log"),
+        consumer: name("billing"),
+        reader: "r".into(),
+        settled,
+        max: 256,
+    };
     later::encode(&LaterCommand::WithRecords(fetch))
 }
 
@@ -348,9 +617,10 @@ impl TestRegion {
     /// The revisions of the deliveries, and those of the records, in a result as a voter sends it.
     fn sent(&self, result: &[u8]) -> (Vec<u64>, Vec<u64>) {
         match later::decode_result(&self.region.complete_result(result).unwrap()) {
-            Some((RegionResult::Fetched { deliveries, .. }, records)) => {
-                (deliveries.iter().map(|found| found.revision.0).collect(), records.iter().map(|record| record.revision.0).collect())
-            }
+            Some((RegionResult::Fetched { deliveries, .. }, records)) => (
+                deliveries.iter().map(|found| found.revision.0).collect(),
+                records.iter().map(|record| record.revision.0).collect(),
+            ),
             result => panic!("{result:?}"),
         }
     }
@@ -363,32 +633,65 @@ fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_resu
     for _ in 0..5 {
         test.put("log", "a", &"x".repeat(400 << 10));
     }
-    let result = test.region.apply(&fetch_with_records(&[]), Timestamp(test.now));
+    let result = test
+        .region
+        .apply(&fetch_with_records(&[]), Timestamp(test.now));
     assert!(result.len() < 100, "{} bytes", result.len());
     assert_eq!(test.sent(&result), (vec![1, 2, 3], vec![1, 2, 3]));
     // Now all five wait for another attempt.
     let returned = [1, 2, 3, 4, 5].map(|revision| (revision, Settlement::Returned));
-    assert_eq!(test.fetch(&returned[..3], 10).len(), 5, "the released command has no such limit");
+    assert_eq!(
+        test.fetch(&returned[..3], 10).len(),
+        5,
+        "the released command has no such limit"
+    );
     test.fetch(&returned, 0);
-    let result = test.region.apply(&fetch_with_records(&[]), Timestamp(test.now));
+    let result = test
+        .region
+        .apply(&fetch_with_records(&[]), Timestamp(test.now));
     assert_eq!(test.sent(&result), (vec![1, 2, 3], vec![1, 2, 3]));
-    let result = test.region.apply(&fetch_with_records(&[1, 2, 3]), Timestamp(test.now));
+    let result = test
+        .region
+        .apply(&fetch_with_records(&[1, 2, 3]), Timestamp(test.now));
     assert_eq!(test.sent(&result), (vec![4, 5], vec![4, 5]));
 
-    let config = StreamConfig { max_records: Some(1), ..StreamConfig::log(None) };
-    test.apply(RegionCommand::ConfigureStream { stream: name("log"), config, is_new: false });
-    assert_eq!(test.sent(&result), (vec![4, 5], vec![5]), "a repeated proposal gets the records that still exist");
+    let config = StreamConfig {
+        max_records: Some(1),
+        ..StreamConfig::log(None)
+    };
+    test.apply(RegionCommand::ConfigureStream {
+        stream: name("log"),
+        config,
+        is_new: false,
+    });
+    assert_eq!(
+        test.sent(&result),
+        (vec![4, 5], vec![5]),
+        "a repeated proposal gets the records that still exist"
+    );
 }
 
 #[test]
 fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
     let mut test = region_with(&["a"], ConsumerConfig::default());
-    let check = |test: &TestRegion, command: &[u8]| test.region.check(command, u64::MAX, &Access::FULL);
-    assert_eq!(check(&test, &fetch_with_records(&[])), Err(GroupOutcome::Invalid));
+    let check =
+        |test: &TestRegion, command: &[u8]| test.region.check(command, u64::MAX, &Access::FULL);
+    assert_eq!(
+        check(&test, &fetch_with_records(&[])),
+        Err(GroupOutcome::Invalid)
+    );
     test.do_upkeep(u64::MAX);
     assert_eq!(check(&test, &fetch_with_records(&[])), Ok(()));
-    for other in [RegionCommand::DeleteStream { stream: name("log") }, RegionCommand::Expire] {
-        assert_eq!(check(&test, &later::encode(&LaterCommand::WithRecords(other))), Err(GroupOutcome::Invalid));
+    for other in [
+        RegionCommand::DeleteStream {
+            stream: name("log"),
+        },
+        RegionCommand::Expire,
+    ] {
+        assert_eq!(
+            check(&test, &later::encode(&LaterCommand::WithRecords(other))),
+            Err(GroupOutcome::Invalid)
+        );
     }
 }
 
@@ -396,46 +699,89 @@ fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
 fn a_recovery_converts_the_revisions_in_a_fetch_with_records() {
     let mut test = region_with(&["a"], ConsumerConfig::default());
     test.region.begin_generation(1);
-    assert_eq!(test.region.in_new_generation(fetch_with_records(&[1, 2]).into()), fetch_with_records(&[1, 2 + GENERATION_STEP]));
+    assert_eq!(
+        test.region
+            .in_new_generation(fetch_with_records(&[1, 2]).into()),
+        fetch_with_records(&[1, 2 + GENERATION_STEP])
+    );
 }
 
 #[test]
 fn failed_records_are_listed_in_their_order() {
-    let mut region = region_with(&["a", "b", "c"], ConsumerConfig { max_attempts: 1, ..ConsumerConfig::default() });
+    let mut region = region_with(
+        &["a", "b", "c"],
+        ConsumerConfig {
+            max_attempts: 1,
+            ..ConsumerConfig::default()
+        },
+    );
     while !region.fetch(&[], 3).is_empty() {}
     region.fetch(&[(2, FAILED), (3, FAILED), (1, FAILED)], 0);
-    let query = RegionQuery::FailedRecords { stream: name("log"), consumer: name("billing") };
-    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else { panic!("no answer") };
-    assert_eq!(failed.iter().map(|record| record.revision.0).collect::<Vec<_>>(), [1, 2, 3]);
+    let query = RegionQuery::FailedRecords {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else {
+        panic!("no answer")
+    };
+    assert_eq!(
+        failed
+            .iter()
+            .map(|record| record.revision.0)
+            .collect::<Vec<_>>(),
+        [1, 2, 3]
+    );
 }
 
 #[test]
 fn a_consumer_that_has_missed_nothing_has_no_gap() {
     let region = region_with(&["a"], ConsumerConfig::default());
-    let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
-    assert!(matches!(region.ask(query, false), Some(RegionAnswer::Ready { had_gap: false, .. })));
+    let query = RegionQuery::ConsumerReady {
+        stream: name("log"),
+        consumer: name("billing"),
+        scan: ConsumerScan::default(),
+    };
+    assert!(matches!(
+        region.ask(query, false),
+        Some(RegionAnswer::Ready { had_gap: false, .. })
+    ));
 }
 
 fn creation_at_the_end() -> Vec<u8> {
     let config = ConsumerConfig::default();
     let start = Some(ReadStart::Newest);
-    wire::encode_operation(&Operation::CreateConsumer { stream: name("log"), consumer: name("billing"), config, start })
+    wire::encode_operation(&Operation::CreateConsumer {
+        stream: name("log"),
+        consumer: name("billing"),
+        config,
+        start,
+    })
 }
 
 #[test]
 fn a_second_creation_does_not_move_a_consumer() {
     let mut test = TestRegion::upgraded();
-    test.apply(RegionCommand::ConfigureStream { stream: name("log"), config: StreamConfig::log(None), is_new: false });
+    test.apply(RegionCommand::ConfigureStream {
+        stream: name("log"),
+        config: StreamConfig::log(None),
+        is_new: false,
+    });
     test.write("log", vec![record("before", "1")]);
-    let first = test.region.apply(&creation_at_the_end(), Timestamp(test.now));
+    let first = test
+        .region
+        .apply(&creation_at_the_end(), Timestamp(test.now));
     test.write("log", vec![record("between", "2")]);
     let between = test.region.revision();
-    let second = test.region.apply(&creation_at_the_end(), Timestamp(test.now));
+    let second = test
+        .region
+        .apply(&creation_at_the_end(), Timestamp(test.now));
     assert_ne!(first, second, "only the first reply says that it is new");
     assert_eq!(test.fetch(&[], 10), [(between.0, 1)]);
 }
 
 #[test]
 fn the_encoding_of_the_creation_of_a_consumer_is_as_released() {
-    hivemind_types::testing::Format::new("consumer-creation", 1_u8).with_bytes("creation", creation_at_the_end()).assert_unchanged();
+    hivemind_types::testing::Format::new("consumer-creation", 1_u8)
+        .with_bytes("creation", creation_at_the_end())
+        .assert_unchanged();
 }

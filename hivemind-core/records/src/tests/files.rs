@@ -49,9 +49,21 @@ fn the_manifest_of_a_large_region_is_small_and_has_few_files() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..2_000);
     let (whole, manifest) = (test.encoded(), test.manifest());
-    assert!(manifest.len() * 20 < whole.len(), "{} of {} bytes", manifest.len(), whole.len());
-    assert!(test.region.file_ids().len() < 50, "{} files", test.region.file_ids().len());
-    assert_eq!(files_of_snapshot(&manifest).unwrap(), test.region.file_ids());
+    assert!(
+        manifest.len() * 20 < whole.len(),
+        "{} of {} bytes",
+        manifest.len(),
+        whole.len()
+    );
+    assert!(
+        test.region.file_ids().len() < 50,
+        "{} files",
+        test.region.file_ids().len()
+    );
+    assert_eq!(
+        files_of_snapshot(&manifest).unwrap(),
+        test.region.file_ids()
+    );
     test.restart();
     assert!(test.encoded() == whole);
 }
@@ -59,7 +71,13 @@ fn the_manifest_of_a_large_region_is_small_and_has_few_files() {
 #[test]
 fn a_small_log_keeps_the_files_of_its_flushes() {
     let mut test = TestRegion::with_files();
-    test.create_log("log", StreamConfig { max_records: Some(100), ..StreamConfig::log(None) });
+    test.create_log(
+        "log",
+        StreamConfig {
+            max_records: Some(100),
+            ..StreamConfig::log(None)
+        },
+    );
     let (body, mut written) = ("x".repeat(200), std::collections::BTreeSet::new());
     for _ in 0..500 {
         test.put("log", "a", &body);
@@ -67,18 +85,33 @@ fn a_small_log_keeps_the_files_of_its_flushes() {
         written.extend(test.region.file_ids());
     }
     let largest = written.iter().map(|file| file.bytes).max().unwrap();
-    assert!(largest < 2 * Sizes::TINY.memory_bytes, "a file of {largest} bytes is from a merge");
+    assert!(
+        largest < 2 * Sizes::TINY.memory_bytes,
+        "a file of {largest} bytes is from a merge"
+    );
 }
 
 #[test]
 fn retention_and_deletions_free_the_files() {
     let mut test = TestRegion::with_files();
-    test.create_log("log", StreamConfig { max_records: Some(100), ..StreamConfig::log(None) });
+    test.create_log(
+        "log",
+        StreamConfig {
+            max_records: Some(100),
+            ..StreamConfig::log(None)
+        },
+    );
     test.append("log", 0..100);
     let full = test.files.bytes();
     test.append("log", 100..1_000);
-    assert!(test.files.bytes() < 3 * full, "{} bytes for {full}", test.files.bytes());
-    test.apply(RegionCommand::DeleteStream { stream: name("log") });
+    assert!(
+        test.files.bytes() < 3 * full,
+        "{} bytes for {full}",
+        test.files.bytes()
+    );
+    test.apply(RegionCommand::DeleteStream {
+        stream: name("log"),
+    });
     test.settle();
     assert_eq!(test.files.bytes(), 0);
 
@@ -86,11 +119,18 @@ fn retention_and_deletions_free_the_files() {
     let full = test.files.bytes();
     test.write(
         "kv",
-        (0..400).filter(|number| number % 10 != 0).map(|number| NewRecord::deletion(subject(&format!("s{number}")))).collect(),
+        (0..400)
+            .filter(|number| number % 10 != 0)
+            .map(|number| NewRecord::deletion(subject(&format!("s{number}"))))
+            .collect(),
     );
     test.wait(3_600_000);
     test.settle();
-    assert!(test.files.bytes() * 4 < full, "{} of {full} bytes", test.files.bytes());
+    assert!(
+        test.files.bytes() * 4 < full,
+        "{} of {full} bytes",
+        test.files.bytes()
+    );
     assert_eq!(test.newest("kv", ">").len(), 40);
 }
 
@@ -102,8 +142,18 @@ fn a_clone_keeps_the_records_that_the_region_has_removed() {
     let (clone, whole) = (test.region.clone(), test.encoded());
     test.wait(1_000);
     test.settle();
-    assert_eq!(test.read("log", ">", ReadStart::After(Revision(1))), (Vec::new(), true));
-    assert!(TestRegion { region: clone, ..TestRegion::new() }.encoded() == whole);
+    assert_eq!(
+        test.read("log", ">", ReadStart::After(Revision(1))),
+        (Vec::new(), true)
+    );
+    assert!(
+        TestRegion {
+            region: clone,
+            ..TestRegion::new()
+        }
+        .encoded()
+            == whole
+    );
 }
 
 #[test]
@@ -111,12 +161,18 @@ fn records_stay_in_memory_while_the_disk_is_full() {
     let mut test = TestRegion::with_files();
     test.files.set_capacity(Some(0));
     test.append("kv", 0..50);
-    assert_eq!(test.region.failure(), Some(&FileError::Failed("the disk is full".into())));
+    assert_eq!(
+        test.region.failure(),
+        Some(&FileError::Failed("the disk is full".into()))
+    );
     assert_eq!((test.newest("kv", ">").len(), test.files.bytes()), (50, 0));
     test.files.set_capacity(None);
     test.now += 2_000;
     test.settle();
-    assert_eq!((test.region.failure(), test.newest("kv", ">").len()), (None, 50));
+    assert_eq!(
+        (test.region.failure(), test.newest("kv", ">").len()),
+        (None, 50)
+    );
     assert!(test.files.bytes() > 5_000);
 }
 
@@ -138,7 +194,10 @@ fn the_limit_follows_the_free_space() {
     assert_eq!(test.region.limit(u64::MAX), 256 << 20);
     test.use_files();
     test.files.set_capacity(Some(10 << 30));
-    assert_eq!((test.region.limit(u64::MAX), test.region.limit(5_000)), (10 << 30, 5_000));
+    assert_eq!(
+        (test.region.limit(u64::MAX), test.region.limit(5_000)),
+        (10 << 30, 5_000)
+    );
     test.files.set_capacity(Some(0));
     assert_eq!(test.region.limit(u64::MAX), 256 << 20);
 }
@@ -160,7 +219,13 @@ fn a_region_that_is_not_upgraded_writes_no_file() {
 fn no_flipped_bit_gives_a_wrong_answer() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..30);
-    let query = RegionQuery::Newest { stream: name("kv"), filter: select(">"), prefix: String::new(), after: None, limit: 100 };
+    let query = RegionQuery::Newest {
+        stream: name("kv"),
+        filter: select(">"),
+        prefix: String::new(),
+        after: None,
+        limit: 100,
+    };
     let keys = test.ask(query.clone(), false);
     for id in test.region.file_ids() {
         for offset in (0..id.bytes).step_by(7) {
@@ -177,12 +242,24 @@ fn no_flipped_bit_gives_a_wrong_answer() {
 
 #[test]
 fn damage_is_found_without_a_reader_and_stays_a_problem() {
-    let faults: [fn(&MemoryFiles, &FileId); 3] =
-        [MemoryFiles::lose, |files, id| files.damage(id, 5), |files, id| files.set_unreadable(id, true)];
-    for (fault, restarts) in faults.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
+    let faults: [fn(&MemoryFiles, &FileId); 3] = [
+        MemoryFiles::lose,
+        |files, id| files.damage(id, 5),
+        |files, id| files.set_unreadable(id, true),
+    ];
+    for (fault, restarts) in faults
+        .into_iter()
+        .flat_map(|fault| [(fault, false), (fault, true)])
+    {
         let mut test = TestRegion::with_files();
         test.append("kv", 0..100);
-        let newest = test.region.data.streams[&name("kv")].records.map.parts().last().unwrap().id();
+        let newest = test.region.data.streams[&name("kv")]
+            .records
+            .map
+            .parts()
+            .last()
+            .unwrap()
+            .id();
         fault(&test.files, &newest);
         for step in 0..24 * 60 {
             test.now += 60_000;
@@ -191,7 +268,11 @@ fn damage_is_found_without_a_reader_and_stays_a_problem() {
                 test.restart();
             }
         }
-        assert!(test.region.damage("global").is_some_and(|damage| damage.missing_records > 0 && damage.problem.is_some()));
+        assert!(
+            test.region
+                .damage("global")
+                .is_some_and(|damage| damage.missing_records > 0 && damage.problem.is_some())
+        );
     }
 }
 
@@ -201,7 +282,12 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
     test.create_log("log", StreamConfig::log(None));
     test.append("log", 0..300);
     let start = Some(ReadStart::After(Revision(100)));
-    test.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("c"), config: ConsumerConfig::default(), start });
+    test.apply(RegionCommand::ConfigureConsumer {
+        stream: name("log"),
+        consumer: name("c"),
+        config: ConsumerConfig::default(),
+        start,
+    });
     test.put("kv", "other", "x");
     test.append("log", 300..310);
     assert_eq!(test.region.consumers(&name("log"))[0].lag, 210);
@@ -209,23 +295,43 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
-    check_encoding(Format::new("region-manifest", 6_u8), |name| name != feature::RECORDS_3);
-    check_encoding(Format::new("paced-region-manifest", crate::state::snapshot::PACED_MANIFEST_VERSION), |_| true);
+    check_encoding(Format::new("region-manifest", 6_u8), |name| {
+        name != feature::RECORDS_3
+    });
+    check_encoding(
+        Format::new(
+            "paced-region-manifest",
+            crate::state::snapshot::PACED_MANIFEST_VERSION,
+        ),
+        |_| true,
+    );
 }
 
 fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
-    let mut test = TestRegion { layout: Layout::Plain, ..TestRegion::new() };
+    let mut test = TestRegion {
+        layout: Layout::Plain,
+        ..TestRegion::new()
+    };
     while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
         test.region.apply(&command, Timestamp(test.now));
     }
     test.use_files();
     for number in 0..12 {
-        test.write("kv", vec![NewRecord { lifetime_ms: Some(5_000), ..record(["a", "b", "c"][number % 3], &"x".repeat(number * 4)) }]);
+        test.write(
+            "kv",
+            vec![NewRecord {
+                lifetime_ms: Some(5_000),
+                ..record(["a", "b", "c"][number % 3], &"x".repeat(number * 4))
+            }],
+        );
     }
     test.settle();
     let file = test.files.all().remove(0);
     let format = format.with::<stream::StreamManifest>("Stream");
-    format.with_bytes("manifest", test.manifest()).with_bytes("file", file.read(0, file.id().bytes as usize).unwrap()).assert_unchanged();
+    format
+        .with_bytes("manifest", test.manifest())
+        .with_bytes("file", file.read(0, file.id().bytes as usize).unwrap())
+        .assert_unchanged();
 }
 
 #[derive(Clone, Debug)]
@@ -302,7 +408,11 @@ proptest! {
 }
 
 /// Writes a map to one file, with or without filters, and opens it as a map with another type of values.
-fn reopened(mut map: Map<Subject, Revision>, has_filters: bool, files: &MemoryFiles) -> Map<Subject, Newest> {
+fn reopened(
+    mut map: Map<Subject, Revision>,
+    has_filters: bool,
+    files: &MemoryFiles,
+) -> Map<Subject, Newest> {
     let part = map.begin_flush(Layout::Plain)(files).unwrap();
     map.finish_flush(Some(&part));
     map.finish_merge(&Merge::run(vec![part], has_filters, Layout::Plain, files).unwrap());
@@ -315,7 +425,9 @@ fn reopened(mut map: Map<Subject, Revision>, has_filters: bool, files: &MemoryFi
 #[test]
 fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
     for has_filters in [false, true] {
-        let (files, mut map, key) = (MemoryFiles::default(), Map::default(), |number: u64| subject(&format!("k{number}")));
+        let (files, mut map, key) = (MemoryFiles::default(), Map::default(), |number: u64| {
+            subject(&format!("k{number}"))
+        });
         (0..200).for_each(|number| map.add(key(2 * number), Revision(2 * number)));
         let map = reopened(map, has_filters, &files);
         for number in 0..400 {
@@ -331,8 +443,13 @@ fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
         }
         // Now each read of the file fails.
         files.lose(&map.parts()[0].id());
-        let reads = (0..200).filter(|number| map.get(&key(2 * number + 1)).is_err()).count();
-        assert!(if has_filters { reads < 20 } else { reads > 190 }, "{reads} reads");
+        let reads = (0..200)
+            .filter(|number| map.get(&key(2 * number + 1)).is_err())
+            .count();
+        assert!(
+            if has_filters { reads < 20 } else { reads > 190 },
+            "{reads} reads"
+        );
     }
 }
 

@@ -5,7 +5,14 @@ use super::*;
 fn registry() -> TestRegion {
     let mut test = TestRegion::upgraded();
     test.create_log(REGISTRY, StreamConfig::table());
-    for key in ["app/dm", "srv/Web_UI/a", "srv/db/a", "srv/db/leader", "srv/db/web-hooks/a", "srv/jobs/import/leader"] {
+    for key in [
+        "app/dm",
+        "srv/Web_UI/a",
+        "srv/db/a",
+        "srv/db/leader",
+        "srv/db/web-hooks/a",
+        "srv/jobs/import/leader",
+    ] {
         test.put(REGISTRY, key, "1");
     }
     test
@@ -17,10 +24,17 @@ fn a_reader_of_instances_gets_other_keys_only_if_it_names_them() {
     for (filter, expected) in [
         ("srv/*/*//*", &["srv/Web_UI/a=1", "srv/db/a=1"][..]),
         ("srv/*/*//web-ui-admin,dbx", &["srv/Web_UI/a=1"]),
-        ("srv/*/*// app/* srv/db/leader", &["app/dm=1", "srv/db/leader=1"]),
+        (
+            "srv/*/*// app/* srv/db/leader",
+            &["app/dm=1", "srv/db/leader=1"],
+        ),
     ] {
         assert_eq!(test.newest(REGISTRY, filter), expected, "{filter}");
-        assert_eq!(test.read(REGISTRY, filter, ReadStart::Oldest).0, expected, "{filter}");
+        assert_eq!(
+            test.read(REGISTRY, filter, ReadStart::Oldest).0,
+            expected,
+            "{filter}"
+        );
     }
 }
 
@@ -28,7 +42,13 @@ fn a_reader_of_instances_gets_other_keys_only_if_it_names_them() {
 fn a_lock_does_not_end_the_wait_of_a_reader_of_instances() {
     let mut test = registry();
     let from = ReadStart::After(test.put(REGISTRY, "srv/db/b", "1"));
-    let query = RegionQuery::Records { stream: name(REGISTRY), filter: select("srv/*/*//*"), from, limit: 9, wait: true };
+    let query = RegionQuery::Records {
+        stream: name(REGISTRY),
+        filter: select("srv/*/*//*"),
+        from,
+        limit: 9,
+        wait: true,
+    };
     test.put(REGISTRY, "srv/report/leader", "1");
     assert!(test.ask(query.clone(), true).is_none());
     test.put(REGISTRY, "srv/report/a", "1");
@@ -47,7 +67,10 @@ fn a_reader_of_the_instances_of_a_host_sees_them_end_and_move_away() {
     for key in ["srv/radar/ends", "srv/radar/moves", "srv/radar/other"] {
         test.write(REGISTRY, vec![NewRecord::deletion(subject(key))]);
     }
-    assert_eq!(test.read(REGISTRY, "srv/*/*//@ship1", from).0, ["srv/radar/moves=ship2:81", "srv/radar/ends deleted"]);
+    assert_eq!(
+        test.read(REGISTRY, "srv/*/*//@ship1", from).0,
+        ["srv/radar/moves=ship2:81", "srv/radar/ends deleted"]
+    );
 }
 
 #[test]
@@ -58,5 +81,8 @@ fn a_ship_hears_nothing_of_the_private_instances_of_another_one() {
     for key in ["srv/pump/a", "srv/pump/b", "srv/db/a"] {
         test.write(REGISTRY, vec![NewRecord::deletion(subject(key))]);
     }
-    assert_eq!(test.read(REGISTRY, "srv/*/*//*,!aurora", from).0, ["srv/pump/a deleted", "srv/db/a deleted"]);
+    assert_eq!(
+        test.read(REGISTRY, "srv/*/*//*,!aurora", from).0,
+        ["srv/pump/a deleted", "srv/db/a deleted"]
+    );
 }

@@ -24,7 +24,11 @@ fn line_of(waiters: &[u64]) -> Line<u64> {
 }
 
 fn called(line: &mut Line<u64>, openings: &[Revision], now: Time) -> Vec<u64> {
-    line.advance(openings, now).into_iter().filter(|(_, turn)| turn.has_come).map(|(waiter, _)| waiter).collect()
+    line.advance(openings, now)
+        .into_iter()
+        .filter(|(_, turn)| turn.has_come)
+        .map(|(waiter, _)| waiter)
+        .collect()
 }
 
 #[test]
@@ -80,11 +84,32 @@ fn waiters_that_never_return_leave_nothing_behind() {
 
 #[test]
 fn the_encoding_of_queries_about_lines_is_as_released() {
-    let wanted = Wanted::Records { stream: name("log"), consumer: name("billing") };
-    let wait = wire::encode_query(&Query::AwaitTurn { wanted: wanted.clone(), waiter: 7, ticket: Some(Ticket(9)), wait: true });
+    let wanted = Wanted::Records {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    let wait = wire::encode_query(&Query::AwaitTurn {
+        wanted: wanted.clone(),
+        waiter: 7,
+        ticket: Some(Ticket(9)),
+        wait: true,
+    });
     let leave = wire::encode_query(&Query::LeaveLine { wanted, waiter: 7 });
-    let check = wire::encode_query(&Query::IsFetchUseful { stream: name("log"), consumer: name("billing"), step: None });
-    assert_eq!([&wait, &leave, &check].map(|query| wire::is_about_line(query)), [true, true, false]);
-    let format = Format::new("lines", 1_u8).with::<Wanted>("Wanted").with::<Turn>("Turn");
-    format.with_bytes("wait", wait).with_bytes("leave", leave).with_bytes("check", check).assert_unchanged();
+    let check = wire::encode_query(&Query::IsFetchUseful {
+        stream: name("log"),
+        consumer: name("billing"),
+        step: None,
+    });
+    assert_eq!(
+        [&wait, &leave, &check].map(|query| wire::is_about_line(query)),
+        [true, true, false]
+    );
+    let format = Format::new("lines", 1_u8)
+        .with::<Wanted>("Wanted")
+        .with::<Turn>("Turn");
+    format
+        .with_bytes("wait", wait)
+        .with_bytes("leave", leave)
+        .with_bytes("check", check)
+        .assert_unchanged();
 }

@@ -5,7 +5,12 @@ use crate::later::{LaterAnswer, LaterQuery, Step, Transaction, Value};
 
 /// Keys of 4 KiB: with one part, with 2,048 parts, and with the longest stored forms of spaces and of slashes.
 fn longest_keys() -> [String; 4] {
-    ["k".repeat(4_096), "a/".repeat(2_047) + "aa", "␠".repeat(4_096), ["∅"; 4_097].join("/")]
+    [
+        "k".repeat(4_096),
+        "a/".repeat(2_047) + "aa",
+        "␠".repeat(4_096),
+        ["∅"; 4_097].join("/"),
+    ]
 }
 
 fn needs_feature(error: &RegionError) -> bool {
@@ -15,9 +20,18 @@ fn needs_feature(error: &RegionError) -> bool {
 #[test]
 fn a_key_can_have_4_kib_as_its_user_writes_it() {
     for key in longest_keys() {
-        assert!(Subject::key(&key).is_ok() && Subject::key(&format!("{}{key}", later::PROTECTED)).is_ok());
-        assert_eq!(Subject::key(&format!("{key}/")), Err(SubjectError::Length { length: 4_097 }));
-        assert_eq!(SubjectFilter::new(&format!("{key}/")), Err(SubjectError::Length { length: 4_097 }));
+        assert!(
+            Subject::key(&key).is_ok()
+                && Subject::key(&format!("{}{key}", later::PROTECTED)).is_ok()
+        );
+        assert_eq!(
+            Subject::key(&format!("{key}/")),
+            Err(SubjectError::Length { length: 4_097 })
+        );
+        assert_eq!(
+            SubjectFilter::new(&format!("{key}/")),
+            Err(SubjectError::Length { length: 4_097 })
+        );
     }
 }
 
@@ -37,7 +51,10 @@ fn long_keys_survive_files_restarts_and_whole_snapshots() {
     assert!(!test.region.file_ids().is_empty());
     test.restart();
     assert!(test.newest("kv", ">") == expected);
-    assert!(keys.iter().all(|key| test.newest("kv", key) == [format!("{key}=second")]));
+    assert!(
+        keys.iter()
+            .all(|key| test.newest("kv", key) == [format!("{key}=second")])
+    );
     test.reload();
     assert!(test.newest("kv", ">") == expected);
 }
@@ -45,13 +62,19 @@ fn long_keys_survive_files_restarts_and_whole_snapshots() {
 #[test]
 fn without_the_feature_no_command_stores_a_long_subject() {
     let mut test = TestRegion::new();
-    while let Some(command) = test.region.upkeep_command(u64::MAX, &|name| name != feature::RECORDS_3) {
+    while let Some(command) = test
+        .region
+        .upkeep_command(u64::MAX, &|name| name != feature::RECORDS_3)
+    {
         test.region.apply(&command, Timestamp(test.now));
     }
     test.put("kv", &"k".repeat(512), "fits");
     test.put("kv", &["a"; 32].join("/"), "fits");
     for key in ["k".repeat(513), ["a"; 33].join("/")] {
-        let config = ConsumerConfig { filter: select(&key), ..ConsumerConfig::default() };
+        let config = ConsumerConfig {
+            filter: select(&key),
+            ..ConsumerConfig::default()
+        };
         let steps = vec![(key.clone(), Step::Set(Value::default(), None))];
         let commands = [
             codec::encode(&RegionCommand::Write {
@@ -60,19 +83,36 @@ fn without_the_feature_no_command_stores_a_long_subject() {
                 author: "test".into(),
                 batch: None,
             }),
-            codec::encode(&RegionCommand::ConfigureConsumer { stream: name("kv"), consumer: name("c"), config, start: None }),
-            later::encode(&LaterCommand::Transact(Transaction { table: name("kv"), steps, returns_keys: false }, "test".into())),
+            codec::encode(&RegionCommand::ConfigureConsumer {
+                stream: name("kv"),
+                consumer: name("c"),
+                config,
+                start: None,
+            }),
+            later::encode(&LaterCommand::Transact(
+                Transaction {
+                    table: name("kv"),
+                    steps,
+                    returns_keys: false,
+                },
+                "test".into(),
+            )),
         ];
         for (number, command) in commands.iter().enumerate() {
             // A transaction has its keys as plain texts, which every version decodes.
             let is_undecodable = key.len() > 512 && number < 2;
-            assert_eq!(test.region.check(command, u64::MAX, &Access::FULL).is_err(), is_undecodable);
-            let refusal = later::refusal_of_long_subject(command).unwrap_or_else(|| {
-                match later::decode_result(&test.region.apply(command, Timestamp(test.now))) {
-                    Some((RegionResult::Refused(error), _)) => error,
-                    result => panic!("{result:?}"),
-                }
-            });
+            assert_eq!(
+                test.region.check(command, u64::MAX, &Access::FULL).is_err(),
+                is_undecodable
+            );
+            let refusal =
+                later::refusal_of_long_subject(command).unwrap_or_else(
+                    || match later::decode_result(&test.region.apply(command, Timestamp(test.now)))
+                    {
+                        Some((RegionResult::Refused(error), _)) => error,
+                        result => panic!("{result:?}"),
+                    },
+                );
             assert!(needs_feature(&refusal), "{refusal}");
         }
     }
@@ -91,8 +131,21 @@ fn a_write_of_a_deep_key_wakes_the_readers_of_each_folder_with_few_topics() {
     assert!(changed.len() < 50, "{} topics", changed.len());
     let folders = [0, 1, 39, 40, 41, 2_047].map(|depth| "a/".repeat(depth) + ">");
     for filter in folders.iter().chain([&key]) {
-        let query = RegionQuery::Records { stream: name("kv"), filter: select(filter), from: ReadStart::Oldest, limit: 1, wait: true };
-        assert!(test.region.topics(&query).iter().any(|topic| changed.contains(topic)), "{} bytes", filter.len());
+        let query = RegionQuery::Records {
+            stream: name("kv"),
+            filter: select(filter),
+            from: ReadStart::Oldest,
+            limit: 1,
+            wait: true,
+        };
+        assert!(
+            test.region
+                .topics(&query)
+                .iter()
+                .any(|topic| changed.contains(topic)),
+            "{} bytes",
+            filter.len()
+        );
     }
 }
 
@@ -102,8 +155,15 @@ fn a_page_of_a_folder_with_long_names_fits_in_an_answer() {
     for number in 0..300 {
         test.put("kv", &format!("{number:04096}"), "");
     }
-    let query = LaterQuery::Folder { stream: name("kv"), prefix: String::new(), after: String::new(), limit: 1_000 };
-    let LaterAnswer::Folder(page) = test.ask_later(query) else { panic!("no folder") };
+    let query = LaterQuery::Folder {
+        stream: name("kv"),
+        prefix: String::new(),
+        after: String::new(),
+        limit: 1_000,
+    };
+    let LaterAnswer::Folder(page) = test.ask_later(query) else {
+        panic!("no folder")
+    };
     assert_eq!(page.names.len(), 256);
     assert!(page.next.as_ref() == page.names.last());
 }
@@ -113,11 +173,21 @@ fn each_map_counts_its_long_keys_for_the_limit_of_memory() {
     let mut test = TestRegion::with_files();
     for key in longest_keys() {
         for _ in 0..3 {
-            test.write("kv", vec![NewRecord { lifetime_ms: Some(60_000), ..record(&key, "") }]);
+            test.write(
+                "kv",
+                vec![NewRecord {
+                    lifetime_ms: Some(60_000),
+                    ..record(&key, "")
+                }],
+            );
         }
     }
     for ((_, place), map) in test.region.data.streams.maps() {
         let in_manifest = codec::encode(&map.head()).len() as u64;
-        assert!(in_manifest <= map.memory(), "the map {place} has {in_manifest} bytes, and counts {}", map.memory());
+        assert!(
+            in_manifest <= map.memory(),
+            "the map {place} has {in_manifest} bytes, and counts {}",
+            map.memory()
+        );
     }
 }

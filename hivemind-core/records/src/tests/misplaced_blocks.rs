@@ -22,17 +22,29 @@ struct Sample {
 
 impl Sample {
     fn new(layout: Layout, stream: &'static str, letter: &str) -> Self {
-        let mut test = TestRegion { layout, ..TestRegion::upgraded() };
+        let mut test = TestRegion {
+            layout,
+            ..TestRegion::upgraded()
+        };
         test.use_files();
         test.create_log("log", StreamConfig::log(None));
-        let new = |number| record(&format!("k{number:02}"), &format!("{letter}{number:03}").repeat(BODY_BYTES / 4));
+        let new = |number| {
+            record(
+                &format!("k{number:02}"),
+                &format!("{letter}{number:03}").repeat(BODY_BYTES / 4),
+            )
+        };
         let mut records: Vec<_> = (0..RECORDS).map(new).collect();
         if letter != "a" {
             records.reverse();
         }
         test.write(stream, records);
         test.settle();
-        Sample { written: test.encoded(), test, stream }
+        Sample {
+            written: test.encoded(),
+            test,
+            stream,
+        }
     }
 
     fn part(&self, map: usize) -> Part {
@@ -45,14 +57,32 @@ impl Sample {
 
     /// The first body with its trailer, and the second one.
     fn first_pieces(&self) -> [Bytes; 2] {
-        let length = BODY_BYTES + if self.test.layout == Layout::Bound { 12 } else { 4 };
-        [self.content(0).slice(..length), self.content(0).slice(length..2 * length)]
+        let length = BODY_BYTES
+            + if self.test.layout == Layout::Bound {
+                12
+            } else {
+                4
+            };
+        [
+            self.content(0).slice(..length),
+            self.content(0).slice(length..2 * length),
+        ]
     }
 
     /// A voter that has just started, with a copy of the files.
     fn started(&self) -> TestRegion {
-        let TestRegion { region, files, layout, .. } = &self.test;
-        let mut copy = TestRegion { region: region.clone(), files: files.copy(), layout: *layout, ..TestRegion::new() };
+        let TestRegion {
+            region,
+            files,
+            layout,
+            ..
+        } = &self.test;
+        let mut copy = TestRegion {
+            region: region.clone(),
+            files: files.copy(),
+            layout: *layout,
+            ..TestRegion::new()
+        };
         copy.restart();
         copy
     }
@@ -61,15 +91,24 @@ impl Sample {
     fn served_by(&self, voter: &TestRegion) -> usize {
         let read = |test: &TestRegion, number: usize| {
             let stream = &test.region.data.streams[&name(self.stream)];
-            let stored = stream.stored(&subject(&format!("k{number:02}"))).ok()?.expect("the key exists");
+            let stored = stream
+                .stored(&subject(&format!("k{number:02}")))
+                .ok()?
+                .expect("the key exists");
             stream.load(stored).ok()
         };
-        let served = (0..RECORDS).filter_map(|number| Some((read(voter, number)?, read(&self.test, number)?)));
-        served.inspect(|(found, written)| assert_eq!(found, written)).count()
+        let served = (0..RECORDS)
+            .filter_map(|number| Some((read(voter, number)?, read(&self.test, number)?)));
+        served
+            .inspect(|(found, written)| assert_eq!(found, written))
+            .count()
     }
 
     fn missing_on(&self, voter: &TestRegion) -> u64 {
-        voter.region.data.streams[&name(self.stream)].records.missing.count
+        voter.region.data.streams[&name(self.stream)]
+            .records
+            .missing
+            .count
     }
 
     /// Each is a file, and the bytes that replace its start.
@@ -77,7 +116,13 @@ impl Sample {
         let other = Sample::new(self.test.layout, self.stream, "b");
         let [foreign, _] = other.first_pieces();
         let [_, misplaced] = self.first_pieces();
-        let of_records = [misplaced, foreign, other.content(0).slice(..70), vec![0; 70].into(), other.content(0)];
+        let of_records = [
+            misplaced,
+            foreign,
+            other.content(0).slice(..70),
+            vec![0; 70].into(),
+            other.content(0),
+        ];
         let mut faults = Vec::from(of_records.map(|bytes| (self.part(0).id(), bytes)));
         faults.push((self.part(1).id(), other.content(1)));
         faults
@@ -85,13 +130,19 @@ impl Sample {
 }
 
 fn samples() -> impl Iterator<Item = Sample> {
-    LAYOUTS.into_iter().flat_map(|layout| ["kv", "log"].map(|stream| Sample::new(layout, stream, "a")))
+    LAYOUTS
+        .into_iter()
+        .flat_map(|layout| ["kv", "log"].map(|stream| Sample::new(layout, stream, "a")))
 }
 
 #[test]
 fn a_wrong_block_is_never_served_and_another_voter_replaces_it() {
     for mut sample in samples() {
-        for ((id, bytes), is_running) in sample.faults().iter().flat_map(|fault| [(fault, false), (fault, true)]) {
+        for ((id, bytes), is_running) in sample
+            .faults()
+            .iter()
+            .flat_map(|fault| [(fault, false), (fault, true)])
+        {
             let mut voter = sample.started();
             if is_running {
                 voter.settle();
@@ -147,11 +198,21 @@ fn no_merge_or_backup_copies_a_wrong_block() {
     for layout in LAYOUTS {
         let mut sample = Sample::new(layout, "kv", "a");
         // With removed entries, a backup encodes the files again.
-        sample.test.apply_later(&LaterCommand::Purge { stream: name("kv"), key: subject("k20"), author: "test".into() });
+        sample.test.apply_later(&LaterCommand::Purge {
+            stream: name("kv"),
+            key: subject("k20"),
+            author: "test".into(),
+        });
         for (id, bytes) in sample.faults() {
             let mut voter = sample.started();
             voter.files.overwrite(&id, 0, &bytes);
-            let part = voter.region.data.streams.parts().find(|part| part.id() == id).unwrap();
+            let part = voter
+                .region
+                .data
+                .streams
+                .parts()
+                .find(|part| part.id() == id)
+                .unwrap();
             assert!(Merge::run(vec![part.clone()], false, Layout::Bound, &voter.files).is_err());
             voter.restart();
             assert!(voter.region.prepare_backup().is_err());
@@ -162,12 +223,20 @@ fn no_merge_or_backup_copies_a_wrong_block() {
 #[test]
 fn the_check_of_a_backup_names_the_value_that_an_earlier_release_has_copied_wrongly() {
     let sample = Sample::new(Layout::Plain, "kv", "a");
-    assert_eq!(keys_with_wrong_values(&sample.test.restored_backup().region), Ok(Vec::new()));
+    assert_eq!(
+        keys_with_wrong_values(&sample.test.restored_backup().region),
+        Ok(Vec::new())
+    );
     let mut voter = sample.started();
-    voter.files.overwrite(&sample.part(0).id(), 0, &sample.first_pieces()[1]);
+    voter
+        .files
+        .overwrite(&sample.part(0).id(), 0, &sample.first_pieces()[1]);
     assume_intact_files(&voter.region);
     voter.repair_from(&mut []);
-    assert_eq!(keys_with_wrong_values(&voter.restored_backup().region), Ok(vec![(name("kv"), subject("k00"))]));
+    assert_eq!(
+        keys_with_wrong_values(&voter.restored_backup().region),
+        Ok(vec![(name("kv"), subject("k00"))])
+    );
 }
 
 #[test]
@@ -181,22 +250,33 @@ fn two_wrong_bytes_cost_at_most_the_leaves_that_they_touch_and_in_the_top_block_
             voter.files.damage(&id, id.bytes - distance + 1);
             voter.verify();
             voter.region.mend_alone();
-            let max_lost = if distance < 120 { 0 } else { 2 * RECORDS_PER_LEAF as usize };
-            assert!(sample.served_by(&voter) >= RECORDS - max_lost, "{layout:?}, {distance} bytes before the end");
+            let max_lost = if distance < 120 {
+                0
+            } else {
+                2 * RECORDS_PER_LEAF as usize
+            };
+            assert!(
+                sample.served_by(&voter) >= RECORDS - max_lost,
+                "{layout:?}, {distance} bytes before the end"
+            );
         }
     }
 }
 
 #[test]
 fn a_file_whose_end_is_zeroed_or_cut_keeps_the_records_before_it() {
-    for (layout, is_cut) in LAYOUTS.into_iter().flat_map(|layout| [(layout, false), (layout, true)]) {
+    for (layout, is_cut) in LAYOUTS
+        .into_iter()
+        .flat_map(|layout| [(layout, false), (layout, true)])
+    {
         let sample = Sample::new(layout, "log", "a");
         let mut bytes = sample.content(0).to_vec();
         let end = bytes.windows(4).position(|found| found == b"a033").unwrap();
         bytes[end..].fill(0);
         let mut voter = sample.started();
         let mut file = voter.files.create().unwrap();
-        file.append(if is_cut { &bytes[..end] } else { &bytes }).unwrap();
+        file.append(if is_cut { &bytes[..end] } else { &bytes })
+            .unwrap();
         file.finish(sample.part(0).id()).unwrap();
         voter.repair_from(&mut []);
         assert_eq!(sample.served_by(&voter), 33);
@@ -205,7 +285,9 @@ fn a_file_whose_end_is_zeroed_or_cut_keeps_the_records_before_it() {
 
 #[test]
 fn plain_files_get_the_bound_layout_only_with_the_feature() {
-    let Sample { mut test, written, .. } = Sample::new(Layout::Plain, "kv", "a");
+    let Sample {
+        mut test, written, ..
+    } = Sample::new(Layout::Plain, "kv", "a");
     for layout in LAYOUTS {
         test.layout = layout;
         test.restart();
@@ -214,9 +296,18 @@ fn plain_files_get_the_bound_layout_only_with_the_feature() {
             test.settle();
         }
         assert_eq!(test.region.take_outdated(), layout == Layout::Bound);
-        assert_eq!(test.manifest()[0] == file_identities::VERSION, layout == Layout::Bound);
+        assert_eq!(
+            test.manifest()[0] == file_identities::VERSION,
+            layout == Layout::Bound
+        );
         test.restart();
-        assert!(test.region.data.streams.parts().all(|part| part.layout() == layout));
+        assert!(
+            test.region
+                .data
+                .streams
+                .parts()
+                .all(|part| part.layout() == layout)
+        );
         assert!(test.encoded() == written);
     }
 }
@@ -224,6 +315,10 @@ fn plain_files_get_the_bound_layout_only_with_the_feature() {
 #[test]
 fn the_encoding_of_bound_files_is_as_released() {
     let sample = Sample::new(Layout::Bound, "kv", "a");
-    let format = Format::new("bound-region-manifest", file_identities::VERSION).with::<FileIdentities>("Identities");
-    format.with_bytes("manifest", sample.test.manifest()).with_bytes("file", sample.content(0)).assert_unchanged();
+    let format = Format::new("bound-region-manifest", file_identities::VERSION)
+        .with::<FileIdentities>("Identities");
+    format
+        .with_bytes("manifest", sample.test.manifest())
+        .with_bytes("file", sample.content(0))
+        .assert_unchanged();
 }

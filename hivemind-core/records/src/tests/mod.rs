@@ -44,9 +44,14 @@ use crate::store::FileBacked;
 use crate::stream::Stream;
 
 impl RegionState {
-    fn decoded_answer(&self, query: &mut RegionQuery, may_wait: bool) -> Result<Option<RegionAnswer>, store::ReadError> {
+    fn decoded_answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+    ) -> Result<Option<RegionAnswer>, store::ReadError> {
         let answer = self.try_answer(query, may_wait, &Access::FULL)?;
-        Ok(answer.map(|answer| codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")))
+        Ok(answer
+            .map(|answer| codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")))
     }
 }
 
@@ -61,7 +66,12 @@ struct TestRegion {
 
 impl TestRegion {
     fn new() -> Self {
-        TestRegion { region: RegionState::new(), now: 1_000_000, files: MemoryFiles::default(), layout: Layout::Bound }
+        TestRegion {
+            region: RegionState::new(),
+            now: 1_000_000,
+            files: MemoryFiles::default(),
+            layout: Layout::Bound,
+        }
     }
 
     /// A region in a cluster that has all features.
@@ -72,7 +82,8 @@ impl TestRegion {
     }
 
     fn use_files(&mut self) {
-        self.region.open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
+        self.region
+            .open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
         self.region.allow_repairs();
         if self.layout == Layout::Bound {
             internal::allow_bound_files(&mut self.region);
@@ -80,7 +91,8 @@ impl TestRegion {
     }
 
     fn tend(&mut self) {
-        self.region.tend(hivemind_types::time::Time::ZERO + std::time::Duration::from_millis(self.now));
+        self.region
+            .tend(hivemind_types::time::Time::ZERO + std::time::Duration::from_millis(self.now));
     }
 
     /// Continues from a snapshot that names the files. The jobs that have not run are lost.
@@ -102,11 +114,19 @@ impl TestRegion {
     }
 
     fn keep_versions(&mut self, stream: &str, versions: u32) -> RegionResult {
-        self.apply_later(&LaterCommand::KeepVersions { stream: name(stream), versions })
+        self.apply_later(&LaterCommand::KeepVersions {
+            stream: name(stream),
+            versions,
+        })
     }
 
     fn apply_later(&mut self, command: &LaterCommand) -> RegionResult {
-        codec::decode::<RegionResult, 4096>(&self.region.apply(&later::encode(command), Timestamp(self.now))).expect("results decode")
+        codec::decode::<RegionResult, 4096>(
+            &self
+                .region
+                .apply(&later::encode(command), Timestamp(self.now)),
+        )
+        .expect("results decode")
     }
 
     /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not reach back that far.
@@ -114,9 +134,21 @@ impl TestRegion {
         let mut found: Vec<Arc<Record>> = Vec::new();
         loop {
             let after = found.last().map(|record| record.subject.clone());
-            let query = RegionQuery::Newest { stream: name(DEFAULT_TABLE), filter: select(">"), prefix: String::new(), after, limit: 2 };
+            let query = RegionQuery::Newest {
+                stream: name(DEFAULT_TABLE),
+                filter: select(">"),
+                prefix: String::new(),
+                after,
+                limit: 2,
+            };
             let answer = self.ask_later(later::LaterQuery::At { revision, query });
-            let later::LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) = answer else {
+            let later::LaterAnswer::Answer(RegionAnswer::Records {
+                records,
+                through,
+                has_gap,
+                has_more,
+            }) = answer
+            else {
                 panic!("{answer:?}")
             };
             assert_eq!(through, revision);
@@ -128,16 +160,25 @@ impl TestRegion {
     }
 
     fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        match self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL) {
-            Err(GroupOutcome::Denied { result }) => return codec::decode::<RegionResult, 4096>(&result).expect("results decode"),
+        match self
+            .region
+            .check(&codec::encode(&command), u64::MAX, &Access::FULL)
+        {
+            Err(GroupOutcome::Denied { result }) => {
+                return codec::decode::<RegionResult, 4096>(&result).expect("results decode");
+            }
             checked => {
                 assert!(
-                    checked.is_ok() || request::Operation::from(command.clone()).needed_right() == request::NeededRight::Leader,
+                    checked.is_ok()
+                        || request::Operation::from(command.clone()).needed_right()
+                            == request::NeededRight::Leader,
                     "{checked:?}"
                 )
             }
         }
-        let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
+        let result = self
+            .region
+            .apply(&codec::encode(&command), Timestamp(self.now));
         self.region.data.streams.debug_assert_invariants();
         codec::decode::<RegionResult, 4096>(&result).expect("results decode")
     }
@@ -148,12 +189,21 @@ impl TestRegion {
         if let Some(command) = self.region.due_command(Timestamp(self.now)) {
             self.region.apply(&command, Timestamp(self.now));
         }
-        assert_eq!(self.region.due_command(Timestamp(self.now)), None, "everything that was due is done");
+        assert_eq!(
+            self.region.due_command(Timestamp(self.now)),
+            None,
+            "everything that was due is done"
+        );
     }
 
     fn write(&mut self, stream: &str, records: Vec<NewRecord>) -> RegionResult {
         let author = Arc::from("test");
-        self.apply(RegionCommand::Write { stream: name(stream), records, author, batch: None })
+        self.apply(RegionCommand::Write {
+            stream: name(stream),
+            records,
+            author,
+            batch: None,
+        })
     }
 
     /// Writes one record. Returns its revision.
@@ -165,7 +215,14 @@ impl TestRegion {
     }
 
     fn create_log(&mut self, stream: &str, config: StreamConfig) {
-        assert_eq!(self.apply(RegionCommand::ConfigureStream { stream: name(stream), config, is_new: true }), RegionResult::Done);
+        assert_eq!(
+            self.apply(RegionCommand::ConfigureStream {
+                stream: name(stream),
+                config,
+                is_new: true
+            }),
+            RegionResult::Done
+        );
     }
 
     fn ask(&self, mut query: RegionQuery, may_wait: bool) -> Option<RegionAnswer> {
@@ -173,24 +230,43 @@ impl TestRegion {
     }
 
     fn ask_later(&self, query: later::LaterQuery) -> later::LaterAnswer {
-        let answer = self.region.answer_later(&later::encode(&query), &Access::FULL).expect("queries decode");
+        let answer = self
+            .region
+            .answer_later(&later::encode(&query), &Access::FULL)
+            .expect("queries decode");
         codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")
     }
 
     /// The records after a position as `subject=body`, and whether there is a gap.
     fn read(&self, stream: &str, filter: &str, from: ReadStart) -> (Vec<String>, bool) {
-        let query = RegionQuery::Records { stream: name(stream), filter: select(filter), from, limit: 1000, wait: false };
+        let query = RegionQuery::Records {
+            stream: name(stream),
+            filter: select(filter),
+            from,
+            limit: 1000,
+            wait: false,
+        };
         match self.ask(query, false) {
-            Some(RegionAnswer::Records { records, has_gap, .. }) => (records.iter().map(|record| text(record)).collect(), has_gap),
+            Some(RegionAnswer::Records {
+                records, has_gap, ..
+            }) => (records.iter().map(|record| text(record)).collect(), has_gap),
             answer => panic!("{answer:?}"),
         }
     }
 
     /// The newest records.
     fn newest(&self, stream: &str, filter: &str) -> Vec<String> {
-        let query = RegionQuery::Newest { stream: name(stream), filter: select(filter), prefix: String::new(), after: None, limit: 1000 };
+        let query = RegionQuery::Newest {
+            stream: name(stream),
+            filter: select(filter),
+            prefix: String::new(),
+            after: None,
+            limit: 1000,
+        };
         match self.ask(query, false) {
-            Some(RegionAnswer::Records { records, .. }) => records.iter().map(|record| text(record)).collect(),
+            Some(RegionAnswer::Records { records, .. }) => {
+                records.iter().map(|record| text(record)).collect()
+            }
             answer => panic!("{answer:?}"),
         }
     }
@@ -209,14 +285,25 @@ impl TestRegion {
         let (mut progress, mut again) = (Default::default(), Vec::new());
         assert!(region.encode_part(&mut progress, usize::MAX, &mut again));
         assert!(bytes == again, "a decoded region is the same");
-        assert_eq!((region.bytes(), consumer_bytes(&region)), (self.region.bytes(), consumer_bytes(&self.region)));
-        assert_eq!(internal::ContentDigest::of(&region), internal::ContentDigest::of(&self.region));
+        assert_eq!(
+            (region.bytes(), consumer_bytes(&region)),
+            (self.region.bytes(), consumer_bytes(&self.region))
+        );
+        assert_eq!(
+            internal::ContentDigest::of(&region),
+            internal::ContentDigest::of(&self.region)
+        );
         self.region = region;
     }
 }
 
 fn consumer_bytes(region: &RegionState) -> u64 {
-    region.data.streams.values().map(Stream::consumer_bytes).sum()
+    region
+        .data
+        .streams
+        .values()
+        .map(Stream::consumer_bytes)
+        .sum()
 }
 
 fn name(text: &str) -> StreamName {
@@ -238,6 +325,10 @@ fn record(about: &str, body: &str) -> NewRecord {
 fn text(record: &Record) -> String {
     match record.is_deletion {
         true => format!("{} deleted", record.subject),
-        false => format!("{}={}", record.subject, String::from_utf8_lossy(&record.body)),
+        false => format!(
+            "{}={}",
+            record.subject,
+            String::from_utf8_lossy(&record.body)
+        ),
     }
 }

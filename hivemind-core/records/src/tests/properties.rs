@@ -139,7 +139,13 @@ struct Readers {
 impl RegionState {
     /// The records that a new reader of the consumer gets.
     fn apply_fetch(mut self) -> Vec<Delivery> {
-        let fetch = RegionCommand::Fetch { stream: name(LOG), consumer: name(CONSUMER), reader: "new".into(), settled: Vec::new(), max: 1 };
+        let fetch = RegionCommand::Fetch {
+            stream: name(LOG),
+            consumer: name(CONSUMER),
+            reader: "new".into(),
+            settled: Vec::new(),
+            max: 1,
+        };
         let Some((RegionResult::Fetched { deliveries, .. }, _)) =
             later::decode_result(&self.apply(&codec::encode(&fetch), self.data.last_time))
         else {
@@ -166,9 +172,21 @@ impl Comparison {
     fn new(filter: &str) -> Self {
         let (reloaded, plain, filter) = (TestRegion::new(), TestRegion::new(), select(filter));
         let (table, states, wanted, readers) = Default::default();
-        let mut comparison = Comparison { reloaded, plain, table, states, filter, wanted, readers };
+        let mut comparison = Comparison {
+            reloaded,
+            plain,
+            table,
+            states,
+            filter,
+            wanted,
+            readers,
+        };
         comparison.reloaded.use_files();
-        comparison.apply(RegionCommand::ConfigureStream { stream: name(LOG), config: StreamConfig::log(None), is_new: true });
+        comparison.apply(RegionCommand::ConfigureStream {
+            stream: name(LOG),
+            config: StreamConfig::log(None),
+            is_new: true,
+        });
         comparison.configure_consumer(None);
         comparison
     }
@@ -180,9 +198,22 @@ impl Comparison {
     }
 
     fn configure_consumer(&mut self, start: Option<ReadStart>) {
-        let config = ConsumerConfig { ack_timeout_ms: ACK_TIMEOUT, max_attempts: 3, max_pending: MAX_PENDING, ..ConsumerConfig::default() };
-        let config = ConsumerConfig { filter: self.filter.clone(), ..config };
-        self.apply(RegionCommand::ConfigureConsumer { stream: name(LOG), consumer: name(CONSUMER), config, start });
+        let config = ConsumerConfig {
+            ack_timeout_ms: ACK_TIMEOUT,
+            max_attempts: 3,
+            max_pending: MAX_PENDING,
+            ..ConsumerConfig::default()
+        };
+        let config = ConsumerConfig {
+            filter: self.filter.clone(),
+            ..config
+        };
+        self.apply(RegionCommand::ConfigureConsumer {
+            stream: name(LOG),
+            consumer: name(CONSUMER),
+            config,
+            start,
+        });
     }
 
     /// The queries that must wait now, with their topics.
@@ -194,11 +225,30 @@ impl Comparison {
             limit: 1,
             wait: true,
         };
-        let consumer = RegionQuery::ConsumerReady { stream: name(LOG), consumer: name(CONSUMER), scan: ConsumerScan::default() };
-        let mut queries =
-            vec![records(TABLE, "a"), records(TABLE, "b eu"), records(TABLE, ">"), records(LOG, "*"), records(LOG, "us"), consumer];
-        queries.retain_mut(|query| self.plain.region.decoded_answer(query, true).unwrap().is_none());
-        queries.into_iter().map(|query| (query.clone(), self.plain.region.topics(&query))).collect()
+        let consumer = RegionQuery::ConsumerReady {
+            stream: name(LOG),
+            consumer: name(CONSUMER),
+            scan: ConsumerScan::default(),
+        };
+        let mut queries = vec![
+            records(TABLE, "a"),
+            records(TABLE, "b eu"),
+            records(TABLE, ">"),
+            records(LOG, "*"),
+            records(LOG, "us"),
+            consumer,
+        ];
+        queries.retain_mut(|query| {
+            self.plain
+                .region
+                .decoded_answer(query, true)
+                .unwrap()
+                .is_none()
+        });
+        queries
+            .into_iter()
+            .map(|query| (query.clone(), self.plain.region.topics(&query)))
+            .collect()
     }
 
     fn run(&mut self, step: Step) {
@@ -208,12 +258,20 @@ impl Comparison {
         self.reloaded.tend();
         self.reloaded.files.remove_unused();
         let changes = self.plain.region.take_changes();
-        for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
+        for (mut query, _) in waiting
+            .into_iter()
+            .filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic)))
+        {
             match self.plain.region.decoded_answer(&mut query, true).unwrap() {
                 None => {}
                 // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
-                Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.is_empty() => {}
-                Some(RegionAnswer::Ready { .. }) if self.plain.region.clone().apply_fetch().is_empty() => {}
+                Some(RegionAnswer::Records {
+                    records,
+                    has_gap: true,
+                    ..
+                }) if records.is_empty() => {}
+                Some(RegionAnswer::Ready { .. })
+                    if self.plain.region.clone().apply_fetch().is_empty() => {}
                 Some(answer) => panic!("{query:?} would wait, but has the answer {answer:?}"),
             }
         }
@@ -224,31 +282,86 @@ impl Comparison {
 
     fn apply_step(&mut self, step: Step) {
         match step {
-            Step::Change { subject, change, expected } => self.change(SUBJECTS[subject], change, expected),
+            Step::Change {
+                subject,
+                change,
+                expected,
+            } => self.change(SUBJECTS[subject], change, expected),
             Step::Append { subjects } => {
-                let records: Vec<_> = subjects.iter().map(|&subject| record(SUBJECTS[subject], "x")).collect();
-                let write = RegionCommand::Write { stream: name(LOG), records: records.clone(), author: "test".into(), batch: None };
+                let records: Vec<_> = subjects
+                    .iter()
+                    .map(|&subject| record(SUBJECTS[subject], "x"))
+                    .collect();
+                let write = RegionCommand::Write {
+                    stream: name(LOG),
+                    records: records.clone(),
+                    author: "test".into(),
+                    batch: None,
+                };
                 if let RegionResult::Written { first, .. } = self.apply(write) {
-                    let wanted = records.iter().zip(first.0..).filter(|(record, _)| self.filter.matches(&record.subject, '.'));
-                    self.wanted.extend(wanted.map(|(_, revision)| Revision(revision)));
+                    let wanted = records
+                        .iter()
+                        .zip(first.0..)
+                        .filter(|(record, _)| self.filter.matches(&record.subject, '.'));
+                    self.wanted
+                        .extend(wanted.map(|(_, revision)| Revision(revision)));
                 }
             }
-            Step::Renew { subject, lifetime_ms } => {
+            Step::Renew {
+                subject,
+                lifetime_ms,
+            } => {
                 let (about, revision) = (SUBJECTS[subject], self.newest(SUBJECTS[subject]));
-                self.apply(RegionCommand::Renew { stream: name(TABLE), subject: super::subject(about), revision, lifetime_ms });
+                self.apply(RegionCommand::Renew {
+                    stream: name(TABLE),
+                    subject: super::subject(about),
+                    revision,
+                    lifetime_ms,
+                });
             }
-            Step::Limit { of_table, max_records, max_bytes, max_age_ms } => {
+            Step::Limit {
+                of_table,
+                max_records,
+                max_bytes,
+                max_age_ms,
+            } => {
                 let stream = name(if of_table { TABLE } else { LOG });
-                let config = StreamConfig { is_table: of_table, max_age_ms, max_records, max_bytes };
-                self.apply(RegionCommand::ConfigureStream { stream, config, is_new: false });
+                let config = StreamConfig {
+                    is_table: of_table,
+                    max_age_ms,
+                    max_records,
+                    max_bytes,
+                };
+                self.apply(RegionCommand::ConfigureStream {
+                    stream,
+                    config,
+                    is_new: false,
+                });
             }
-            Step::Fetch { reader, settled, max } => self.fetch(reader, &settled, max),
+            Step::Fetch {
+                reader,
+                settled,
+                max,
+            } => self.fetch(reader, &settled, max),
             Step::Seek { back } => {
                 let start = Revision(self.plain.region.revision().0.saturating_sub(back));
                 self.configure_consumer(Some(ReadStart::After(start)));
-                self.readers = Readers { start, ..Readers::default() };
-                self.wanted
-                    .retain(|revision| self.plain.region.data.streams.find(&name(LOG)).unwrap().records.get(*revision).unwrap().is_some());
+                self.readers = Readers {
+                    start,
+                    ..Readers::default()
+                };
+                self.wanted.retain(|revision| {
+                    self.plain
+                        .region
+                        .data
+                        .streams
+                        .find(&name(LOG))
+                        .unwrap()
+                        .records
+                        .get(*revision)
+                        .unwrap()
+                        .is_some()
+                });
             }
             Step::Wait { ms } => {
                 self.plain.wait(ms);
@@ -260,11 +373,17 @@ impl Comparison {
                 self.reloaded.use_files();
             }
             Step::Restart => self.reloaded.restart(),
-            Step::EndJob { place } => self.reloaded.files.run_job(place % self.reloaded.files.jobs().max(1)),
-            Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded].into_iter().for_each(|test| test.do_upkeep(max_bytes)),
+            Step::EndJob { place } => self
+                .reloaded
+                .files
+                .run_job(place % self.reloaded.files.jobs().max(1)),
+            Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded]
+                .into_iter()
+                .for_each(|test| test.do_upkeep(max_bytes)),
             Step::KeepVersions { versions } => {
-                let upgraded =
-                    [&mut self.plain, &mut self.reloaded].into_iter().filter(|test| test.region.data.streams.rules() > Rules::First);
+                let upgraded = [&mut self.plain, &mut self.reloaded]
+                    .into_iter()
+                    .filter(|test| test.region.data.streams.rules() > Rules::First);
                 upgraded.for_each(|test| _ = test.keep_versions(TABLE, versions));
             }
         }
@@ -283,14 +402,25 @@ impl Comparison {
         let is_expected = expected.is_none_or(|expected| expected == self.newest(about));
         let new = match change {
             Change::Put => record(about, "value"),
-            Change::PutWithLifetime => NewRecord { lifetime_ms: Some(1_500), ..record(about, "value") },
+            Change::PutWithLifetime => NewRecord {
+                lifetime_ms: Some(1_500),
+                ..record(about, "value")
+            },
             Change::Delete => NewRecord::deletion(subject(about)),
         };
         let records = vec![NewRecord { expected, ..new }];
-        match self.apply(RegionCommand::Write { stream: name(TABLE), records, author: "test".into(), batch: None }) {
+        match self.apply(RegionCommand::Write {
+            stream: name(TABLE),
+            records,
+            author: "test".into(),
+            batch: None,
+        }) {
             RegionResult::Written { first, written } => {
                 assert!(is_expected);
-                assert_eq!(written == 0, matches!(change, Change::Delete) && self.newest(about) == Revision(0));
+                assert_eq!(
+                    written == 0,
+                    matches!(change, Change::Delete) && self.newest(about) == Revision(0)
+                );
                 match change {
                     Change::Put | Change::PutWithLifetime => drop(self.table.insert(about, first)),
                     Change::Delete => drop(self.table.remove(about)),
@@ -310,7 +440,11 @@ impl Comparison {
         let before = newest(&self.plain);
         (self.plain.now, self.reloaded.now) = (self.plain.now + ms, self.reloaded.now + ms);
         self.apply(RegionCommand::BeginTerm);
-        self.readers.held.iter_mut().flat_map(BTreeMap::values_mut).for_each(|(_, until)| *until += ms);
+        self.readers
+            .held
+            .iter_mut()
+            .flat_map(BTreeMap::values_mut)
+            .for_each(|(_, until)| *until += ms);
         self.plain.wait(0);
         self.reloaded.wait(0);
         assert_eq!(newest(&self.plain), before);
@@ -318,21 +452,57 @@ impl Comparison {
 
     /// Lifetimes end only when time passes, and the table has the newest record of each subject.
     fn check_table(&mut self) {
-        let query = RegionQuery::Newest { stream: name(TABLE), filter: select(">"), prefix: String::new(), after: None, limit: 100 };
+        let query = RegionQuery::Newest {
+            stream: name(TABLE),
+            filter: select(">"),
+            prefix: String::new(),
+            after: None,
+            limit: 100,
+        };
         let answer = self.plain.ask(query.clone(), false);
         assert_eq!(self.reloaded.ask(query, false), answer);
-        let Some(RegionAnswer::Records { records, .. }) = answer else { panic!("{answer:?}") };
+        let Some(RegionAnswer::Records { records, .. }) = answer else {
+            panic!("{answer:?}")
+        };
         let now = Timestamp(self.plain.now);
-        assert!(records.iter().all(|found| found.expires.is_none_or(|end| end > now) && !found.is_deletion));
-        let found: BTreeMap<&str, Revision> = records.iter().map(|found| (found.subject.as_str(), found.revision)).collect();
-        assert!(found.iter().all(|(about, revision)| self.newest(about) == *revision));
+        assert!(
+            records
+                .iter()
+                .all(|found| found.expires.is_none_or(|end| end > now) && !found.is_deletion)
+        );
+        let found: BTreeMap<&str, Revision> = records
+            .iter()
+            .map(|found| (found.subject.as_str(), found.revision))
+            .collect();
+        assert!(
+            found
+                .iter()
+                .all(|(about, revision)| self.newest(about) == *revision)
+        );
         self.table.retain(|about, _| found.contains_key(about));
-        self.states.insert(self.plain.region.revision(), self.table.values().copied().collect());
+        self.states.insert(
+            self.plain.region.revision(),
+            self.table.values().copied().collect(),
+        );
         for (revision, state) in self.states.iter().rev().step_by(5) {
             let found = self.plain.keys_at(*revision);
-            assert!(self.plain.region.data.streams.rules() == Rules::First || self.reloaded.keys_at(*revision) == found);
-            let found = found.map(|records| records.iter().map(|found| found.revision).collect::<Vec<_>>());
-            assert!(found.as_ref().map_or(*revision < self.plain.region.revision(), |found| found == state), "{revision}: {found:?}");
+            assert!(
+                self.plain.region.data.streams.rules() == Rules::First
+                    || self.reloaded.keys_at(*revision) == found
+            );
+            let found = found.map(|records| {
+                records
+                    .iter()
+                    .map(|found| found.revision)
+                    .collect::<Vec<_>>()
+            });
+            assert!(
+                found
+                    .as_ref()
+                    .map_or(*revision < self.plain.region.revision(), |found| found
+                        == state),
+                "{revision}: {found:?}"
+            );
         }
         assert!(self.plain.encoded() == self.reloaded.encoded());
     }
@@ -341,10 +511,28 @@ impl Comparison {
         let region = &self.plain.region;
         assert_eq!(region.revision(), self.reloaded.region.revision());
         for (name, stream) in region.data.streams.iter() {
-            let status = |region: &RegionState| region.decoded_answer(&mut RegionQuery::Consumers { stream: name.clone() }, false).unwrap();
+            let status = |region: &RegionState| {
+                region
+                    .decoded_answer(
+                        &mut RegionQuery::Consumers {
+                            stream: name.clone(),
+                        },
+                        false,
+                    )
+                    .unwrap()
+            };
             assert_eq!(status(region), status(&self.reloaded.region));
-            let all = RegionQuery::Records { stream: name.clone(), filter: select(">"), from: ReadStart::Oldest, limit: 1000, wait: false };
-            let Some(RegionAnswer::Records { records, through, .. }) = region.decoded_answer(&mut all.clone(), false).unwrap() else {
+            let all = RegionQuery::Records {
+                stream: name.clone(),
+                filter: select(">"),
+                from: ReadStart::Oldest,
+                limit: 1000,
+                wait: false,
+            };
+            let Some(RegionAnswer::Records {
+                records, through, ..
+            }) = region.decoded_answer(&mut all.clone(), false).unwrap()
+            else {
                 panic!("no answer")
             };
             assert_eq!(through, region.revision());
@@ -358,42 +546,78 @@ impl Comparison {
             let removable: Vec<_> = if stream.config.is_table {
                 // Each key may keep its last versions beyond the limits.
                 let newer = |found: &Record| {
-                    records.iter().filter(|other| other.subject == found.subject && other.revision > found.revision).count()
+                    records
+                        .iter()
+                        .filter(|other| {
+                            other.subject == found.subject && other.revision > found.revision
+                        })
+                        .count()
                 };
-                let is_kept =
-                    |found: &Record| self.table.contains_key(found.subject.as_str()) && newer(found) <= stream.versions() as usize;
+                let is_kept = |found: &Record| {
+                    self.table.contains_key(found.subject.as_str())
+                        && newer(found) <= stream.versions() as usize
+                };
                 let is_deleted = |found: &Record| !self.table.contains_key(found.subject.as_str());
                 let is_passed = |found: &Record| {
-                    stream.history.recent_entries().next().is_none_or(|oldest| found.revision < oldest.unwrap().replaced.revision)
+                    stream
+                        .history
+                        .recent_entries()
+                        .next()
+                        .is_none_or(|oldest| found.revision < oldest.unwrap().replaced.revision)
                 };
                 records
                     .iter()
-                    .filter(|found| !is_kept(found) && !(stream.versions() > 0 && (is_deleted(found) || is_passed(found))))
+                    .filter(|found| {
+                        !is_kept(found)
+                            && !(stream.versions() > 0 && (is_deleted(found) || is_passed(found)))
+                    })
                     .collect()
             } else {
                 records.iter().collect()
             };
-            assert!(stream.config.max_records.is_none_or(|limit| removable.len() as u64 <= limit));
-            assert!(stream.config.max_bytes.is_none_or(|limit| removable.iter().map(|found| found.size()).sum::<u64>() <= limit));
+            assert!(
+                stream
+                    .config
+                    .max_records
+                    .is_none_or(|limit| removable.len() as u64 <= limit)
+            );
+            assert!(stream.config.max_bytes.is_none_or(|limit| {
+                removable.iter().map(|found| found.size()).sum::<u64>() <= limit
+            }));
             if !stream.config.is_table {
                 let is_young = |found: &Record, age: u64| found.time.0 + age > self.plain.now;
-                assert!(stream.config.max_age_ms.is_none_or(|age| records.iter().all(|found| is_young(found, age))));
+                assert!(
+                    stream
+                        .config
+                        .max_age_ms
+                        .is_none_or(|age| records.iter().all(|found| is_young(found, age)))
+                );
             }
         }
     }
 
     fn fetch(&mut self, reader: usize, settled: &[Settlement], max: u16) {
         let held: Vec<Revision> = self.readers.held[reader].keys().copied().collect();
-        let settled: Vec<(Revision, Settlement)> = held.into_iter().zip(settled.iter().copied()).collect();
+        let settled: Vec<(Revision, Settlement)> =
+            held.into_iter().zip(settled.iter().copied()).collect();
         for (revision, settlement) in &settled {
             self.readers.held[reader].remove(revision);
             if *settlement == Settlement::Done {
                 self.readers.done.insert(*revision);
             }
         }
-        let (stream, consumer, reader_name) = (name(LOG), name(CONSUMER), Arc::from(READERS[reader]));
-        let result = self.apply(RegionCommand::Fetch { stream, consumer, reader: reader_name, settled, max });
-        let RegionResult::Fetched { deliveries, .. } = result else { panic!("{result:?}") };
+        let (stream, consumer, reader_name) =
+            (name(LOG), name(CONSUMER), Arc::from(READERS[reader]));
+        let result = self.apply(RegionCommand::Fetch {
+            stream,
+            consumer,
+            reader: reader_name,
+            settled,
+            max,
+        });
+        let RegionResult::Fetched { deliveries, .. } = result else {
+            panic!("{result:?}")
+        };
         assert!(deliveries.len() <= usize::from(max));
         assert!(deliveries.is_sorted_by(|one, next| one.revision < next.revision));
         let now = self.plain.now;
@@ -413,9 +637,21 @@ impl Comparison {
                 .head
                 .subject
                 .clone();
-            for (other, held) in self.readers.held.iter().enumerate().filter(|(other, _)| *other != reader) {
-                let is_held = held.iter().any(|(_, (subject, until))| *subject == about && *until > now);
-                assert!(!is_held, "{} got {revision} about {about}, but {} has a record about it", READERS[reader], READERS[other]);
+            for (other, held) in self
+                .readers
+                .held
+                .iter()
+                .enumerate()
+                .filter(|(other, _)| *other != reader)
+            {
+                let is_held = held
+                    .iter()
+                    .any(|(_, (subject, until))| *subject == about && *until > now);
+                assert!(
+                    !is_held,
+                    "{} got {revision} about {about}, but {} has a record about it",
+                    READERS[reader], READERS[other]
+                );
             }
             self.readers.held[reader].insert(revision, (about, now + ACK_TIMEOUT));
         }
@@ -423,21 +659,47 @@ impl Comparison {
 
     /// A consumer does not pass a record that is neither processed nor failed, unless the limits of the stream removed it, and it reports a gap.
     fn check_consumer(&mut self) {
-        let Some(RegionAnswer::Consumers(consumers)) = self.plain.ask(RegionQuery::Consumers { stream: name(LOG) }, false) else {
+        let Some(RegionAnswer::Consumers(consumers)) = self
+            .plain
+            .ask(RegionQuery::Consumers { stream: name(LOG) }, false)
+        else {
             panic!("no answer")
         };
         let ConsumerStatus { floor, gaps, .. } = &consumers[0];
-        let failed = self.plain.ask(RegionQuery::FailedRecords { stream: name(LOG), consumer: name(CONSUMER) }, false);
-        let Some(RegionAnswer::FailedRecords(failed)) = failed else { panic!("{failed:?}") };
+        let failed = self.plain.ask(
+            RegionQuery::FailedRecords {
+                stream: name(LOG),
+                consumer: name(CONSUMER),
+            },
+            false,
+        );
+        let Some(RegionAnswer::FailedRecords(failed)) = failed else {
+            panic!("{failed:?}")
+        };
         let held = self.readers.held.iter().flat_map(BTreeMap::values);
         let held = held.filter(|(_, until)| *until > self.plain.now).count();
         assert!(held <= MAX_PENDING as usize, "readers have {held} records");
-        self.readers.failed.extend(failed.iter().map(|found| found.revision));
+        self.readers
+            .failed
+            .extend(failed.iter().map(|found| found.revision));
         let stream = self.plain.region.data.streams.find(&name(LOG)).unwrap();
-        let is_settled = |revision: &Revision| self.readers.done.contains(revision) || self.readers.failed.contains(revision);
-        let passed = self.wanted.iter().copied().filter(|revision| *revision > self.readers.start && revision <= floor);
-        let passed = passed.filter(|revision| *gaps == 0 || stream.records.get(*revision).unwrap().is_some());
-        assert_eq!(passed.filter(|revision| !is_settled(revision)).collect::<Vec<_>>(), [], "the floor is {floor}");
+        let is_settled = |revision: &Revision| {
+            self.readers.done.contains(revision) || self.readers.failed.contains(revision)
+        };
+        let passed = self
+            .wanted
+            .iter()
+            .copied()
+            .filter(|revision| *revision > self.readers.start && revision <= floor);
+        let passed = passed
+            .filter(|revision| *gaps == 0 || stream.records.get(*revision).unwrap().is_some());
+        assert_eq!(
+            passed
+                .filter(|revision| !is_settled(revision))
+                .collect::<Vec<_>>(),
+            [],
+            "the floor is {floor}"
+        );
     }
 }
 

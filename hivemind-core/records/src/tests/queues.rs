@@ -36,17 +36,40 @@ fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snap
     let now = Timestamp(31 * DAY_MS);
     let log = StreamName::new("log").unwrap();
     let mut region = RegionState::new();
-    for command in [LaterCommand::Upgrade, LaterCommand::BeginSessions, LaterCommand::BeginPacing] {
+    for command in [
+        LaterCommand::Upgrade,
+        LaterCommand::BeginSessions,
+        LaterCommand::BeginPacing,
+    ] {
         region.apply(&later::encode(&command), now);
     }
-    region.data.streams.configure(log.clone(), StreamConfig::events(), true, now).unwrap();
+    region
+        .data
+        .streams
+        .configure(log.clone(), StreamConfig::events(), true, now)
+        .unwrap();
     let batch = |ids: Range<u128>, needs_previous| QueuedBatch {
         needs_previous,
-        events: ids.clone().map(|_| QueuedEvent::new(Subject::new("a").unwrap(), Bytes::new(), Timestamp(DAY_MS))).collect(),
-        ..QueuedBatch::new(NodeName::new("ship1").unwrap(), log.clone(), "ship1".into(), ids.start)
+        events: ids
+            .clone()
+            .map(|_| QueuedEvent::new(Subject::new("a").unwrap(), Bytes::new(), Timestamp(DAY_MS)))
+            .collect(),
+        ..QueuedBatch::new(
+            NodeName::new("ship1").unwrap(),
+            log.clone(),
+            "ship1".into(),
+            ids.start,
+        )
     };
-    assert_eq!(queued_writes::apply(&mut region.data, batch(12..14, true), now).unwrap(), 0, "it has overtaken the first batch");
-    assert_eq!(queued_writes::apply(&mut region.data, batch(10..12, false), now).unwrap(), 2);
+    assert_eq!(
+        queued_writes::apply(&mut region.data, batch(12..14, true), now).unwrap(),
+        0,
+        "it has overtaken the first batch"
+    );
+    assert_eq!(
+        queued_writes::apply(&mut region.data, batch(10..12, false), now).unwrap(),
+        2
+    );
 
     for credential in [1, 2, 1] {
         region.apply(&report_of(credential), now);
@@ -55,9 +78,31 @@ fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snap
     let mut snapshot = Vec::new();
     assert!(region.encode_part(&mut None, usize::MAX, &mut snapshot));
     let mut region = RegionState::decode(&snapshot).unwrap();
-    assert!(region.data.queues.credentials().into_values().eq([vec![CredentialId(2), CredentialId(1)]]));
-    assert_eq!(queued_writes::apply(&mut region.data, batch(11..14, true), now).unwrap(), 3);
-    assert_eq!(queued_writes::apply(&mut region.data, batch(10..10, false), now).unwrap(), 4);
-    let records = region.data.streams.find(&log).unwrap().exact((1..=9).map(crate::Revision)).unwrap();
-    assert_eq!(records.iter().map(|record| record.time).collect::<Vec<_>>(), [Timestamp(DAY_MS); 4]);
+    assert!(
+        region
+            .data
+            .queues
+            .credentials()
+            .into_values()
+            .eq([vec![CredentialId(2), CredentialId(1)]])
+    );
+    assert_eq!(
+        queued_writes::apply(&mut region.data, batch(11..14, true), now).unwrap(),
+        3
+    );
+    assert_eq!(
+        queued_writes::apply(&mut region.data, batch(10..10, false), now).unwrap(),
+        4
+    );
+    let records = region
+        .data
+        .streams
+        .find(&log)
+        .unwrap()
+        .exact((1..=9).map(crate::Revision))
+        .unwrap();
+    assert_eq!(
+        records.iter().map(|record| record.time).collect::<Vec<_>>(),
+        [Timestamp(DAY_MS); 4]
+    );
 }

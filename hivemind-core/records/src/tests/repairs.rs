@@ -9,7 +9,9 @@ use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Time;
 
 use super::*;
-use crate::internal::{ContentDigest, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof};
+use crate::internal::{
+    ContentDigest, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof,
+};
 use crate::repair::{Answer, CatchUp, CatchUpStep, Plan, Question, Repair, Situation};
 use crate::storage::{FileId, FileReader, Part};
 
@@ -22,8 +24,17 @@ impl TestRegion {
 
     /// Reads all files, as a backup does.
     pub(super) fn verify(&self) -> bool {
-        let is_intact = |id: &FileId| self.files.get(id).is_some_and(|file| FileReader::new(file).verify().is_ok());
-        self.region.file_ids().iter().filter(|id| !is_intact(id)).count() == 0
+        let is_intact = |id: &FileId| {
+            self.files
+                .get(id)
+                .is_some_and(|file| FileReader::new(file).verify().is_ok())
+        };
+        self.region
+            .file_ids()
+            .iter()
+            .filter(|id| !is_intact(id))
+            .count()
+            == 0
     }
 
     /// The files of the maps at these places in all streams.
@@ -47,9 +58,16 @@ impl TestRegion {
             self.now += 250;
             self.settle();
             let now = self.time();
-            while let Some((to, question)) = repair.poll(&mut self.region, &ids, Situation::new(1, false, now)) {
+            while let Some((to, question)) =
+                repair.poll(&mut self.region, &ids, Situation::new(1, false, now))
+            {
                 let (other, position) = &mut others[to.as_u64() as usize - 1];
-                repair.take(&mut self.region, other.region.answer_voter(&question).unwrap(), *position, now);
+                repair.take(
+                    &mut self.region,
+                    other.region.answer_voter(&question).unwrap(),
+                    *position,
+                    now,
+                );
                 other.settle();
             }
         }
@@ -57,7 +75,12 @@ impl TestRegion {
     }
 
     /// Runs a catch-up for at most this many questions. Returns whether it is done.
-    fn catch_up(&mut self, catch_up: &mut CatchUp, leader: &mut TestRegion, mut questions: u64) -> bool {
+    fn catch_up(
+        &mut self,
+        catch_up: &mut CatchUp,
+        leader: &mut TestRegion,
+        mut questions: u64,
+    ) -> bool {
         let mut source = SnapshotSource::new(leader.region.clone());
         for _ in 0..10_000 {
             match catch_up.poll(self.time()) {
@@ -87,17 +110,37 @@ impl TestRegion {
     }
 
     fn begin_catch_up(&self, leader: &TestRegion) -> CatchUp {
-        assert_eq!(Plan::new(&self.region, &leader.offer(), true), Plan::Records);
-        CatchUp::new(&self.region, leader.offer(), &(Arc::new(self.files.clone()) as _))
+        assert_eq!(
+            Plan::new(&self.region, &leader.offer(), true),
+            Plan::Records
+        );
+        CatchUp::new(
+            &self.region,
+            leader.offer(),
+            &(Arc::new(self.files.clone()) as _),
+        )
     }
 }
 
 pub(super) fn voters<const N: usize>() -> [TestRegion; N] {
     std::array::from_fn(|_| {
         let mut test = TestRegion::with_files();
-        test.create_log("log", StreamConfig { max_records: Some(40), ..StreamConfig::log(None) });
-        let config = StreamConfig { max_records: Some(30), ..StreamConfig::table() };
-        test.apply(RegionCommand::ConfigureStream { stream: name("kv"), config, is_new: false });
+        test.create_log(
+            "log",
+            StreamConfig {
+                max_records: Some(40),
+                ..StreamConfig::log(None)
+            },
+        );
+        let config = StreamConfig {
+            max_records: Some(30),
+            ..StreamConfig::table()
+        };
+        test.apply(RegionCommand::ConfigureStream {
+            stream: name("kv"),
+            config,
+            is_new: false,
+        });
         test.keep_versions("kv", 1);
         test
     })
@@ -108,7 +151,10 @@ pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng)
     let start = voters.iter().map(|voter| voter.now).max().unwrap();
     for now in (start..).step_by(10).take(commands as usize) {
         let key = format!("k{}", rng.below(40));
-        let new = record(&key, &format!("{now:0width$}", width = rng.below(50) as usize));
+        let new = record(
+            &key,
+            &format!("{now:0width$}", width = rng.below(50) as usize),
+        );
         let lifetime_ms = rng.below(6_000);
         let kind = rng.below(12);
         for voter in &mut *voters {
@@ -116,12 +162,26 @@ pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng)
             match kind {
                 0..3 => voter.write("log", vec![new.clone()]),
                 3..6 => voter.write("kv", vec![new.clone()]),
-                6..8 => voter.write("kv", vec![NewRecord { lifetime_ms: Some(lifetime_ms), ..new.clone() }]),
+                6..8 => voter.write(
+                    "kv",
+                    vec![NewRecord {
+                        lifetime_ms: Some(lifetime_ms),
+                        ..new.clone()
+                    }],
+                ),
                 8 => voter.write("kv", vec![NewRecord::deletion(subject(&key))]),
                 9 => voter.apply(RegionCommand::Expire),
                 _ => {
-                    let revision = voter.region.data.streams[&name("kv")].newest_revision(&subject(&key)).unwrap().unwrap_or_default();
-                    voter.apply(RegionCommand::Renew { stream: name("kv"), subject: subject(&key), revision, lifetime_ms })
+                    let revision = voter.region.data.streams[&name("kv")]
+                        .newest_revision(&subject(&key))
+                        .unwrap()
+                        .unwrap_or_default();
+                    voter.apply(RegionCommand::Renew {
+                        stream: name("kv"),
+                        subject: subject(&key),
+                        revision,
+                        lifetime_ms,
+                    })
                 }
             };
             if rng.below(8) == 0 {
@@ -136,7 +196,10 @@ fn assert_same(one: &mut TestRegion, other: &mut TestRegion, rng: &mut Rng) {
     assert_eq!(one.region.damage("global"), None);
     assert!(one.verify());
     one.restart();
-    assert_eq!(ContentDigest::of(&one.region), ContentDigest::of(&other.region));
+    assert_eq!(
+        ContentDigest::of(&one.region),
+        ContentDigest::of(&other.region)
+    );
     assert!(one.encoded() == other.encoded());
     work(&mut [one, other], 80, rng);
     assert!(one.encoded() == other.encoded());
@@ -146,7 +209,11 @@ fn assert_same(one: &mut TestRegion, other: &mut TestRegion, rng: &mut Rng) {
 
 fn damage(test: &mut TestRegion, files: &[FileId], rng: &mut Rng) {
     for id in files {
-        if rng.below(4) == 0 { test.files.lose(id) } else { test.files.damage(id, rng.next()) }
+        if rng.below(4) == 0 {
+            test.files.lose(id)
+        } else {
+            test.files.damage(id, rng.next())
+        }
     }
     test.restart();
 }
@@ -182,11 +249,17 @@ fn a_voter_that_is_behind_brings_no_removed_record_back() {
         let [mut damaged, mut behind, mut intact] = voters();
         work(&mut [&mut damaged, &mut behind, &mut intact], 150, &mut rng);
         work(&mut [&mut damaged, &mut intact], 50, &mut rng);
-        damaged.files_of(0..1).iter().for_each(|id| damaged.files.lose(id));
+        damaged
+            .files_of(0..1)
+            .iter()
+            .for_each(|id| damaged.files.lose(id));
         damaged.restart();
         damaged.repair_from(&mut [(&mut behind, 0), (&mut intact, 1)]);
         for stream in ["kv", "log"] {
-            assert_eq!(damaged.read(stream, ">", ReadStart::Oldest), intact.read(stream, ">", ReadStart::Oldest));
+            assert_eq!(
+                damaged.read(stream, ">", ReadStart::Oldest),
+                intact.read(stream, ">", ReadStart::Oldest)
+            );
         }
     }
 }
@@ -197,11 +270,15 @@ fn records_return_when_their_file_can_be_read_again() {
     let [mut damaged, mut intact] = voters();
     work(&mut [&mut damaged, &mut intact], 200, &mut rng);
     let files = damaged.files_of(0..6);
-    files.iter().for_each(|id| damaged.files.set_unreadable(id, true));
+    files
+        .iter()
+        .for_each(|id| damaged.files.set_unreadable(id, true));
     damaged.repair_from(&mut []);
     assert!(damaged.region.damage("global").unwrap().missing_records > 50);
     damaged.restart();
-    files.iter().for_each(|id| damaged.files.set_unreadable(id, false));
+    files
+        .iter()
+        .for_each(|id| damaged.files.set_unreadable(id, false));
     damaged.repair_from(&mut []);
     assert_same(&mut damaged, &mut intact, &mut rng);
 }
@@ -210,14 +287,25 @@ fn records_return_when_their_file_can_be_read_again() {
 fn one_wrong_bit_costs_at_most_the_records_of_one_block() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..20);
-    let id = test.files_of(0..1).into_iter().max_by_key(|id| id.bytes).unwrap();
+    let id = test
+        .files_of(0..1)
+        .into_iter()
+        .max_by_key(|id| id.bytes)
+        .unwrap();
     for offset in (0..id.bytes).step_by(5) {
-        let mut copy = TestRegion { region: test.region.clone(), files: test.files.copy(), ..TestRegion::new() };
+        let mut copy = TestRegion {
+            region: test.region.clone(),
+            files: test.files.copy(),
+            ..TestRegion::new()
+        };
         copy.files.damage(&id, offset);
         copy.restart();
         copy.verify();
         copy.region.mend_alone();
-        assert!(copy.verify() && copy.region.losses().all(|loss| loss.records <= 3), "at {offset}");
+        assert!(
+            copy.verify() && copy.region.losses().all(|loss| loss.records <= 3),
+            "at {offset}"
+        );
     }
 }
 
@@ -232,7 +320,14 @@ fn a_voter_catches_up_although_it_is_damaged_and_interrupted() {
         let files = rng.sample(&behind.files_of(0..6), seed as usize % 4 * 3);
         damage(&mut behind, &files, &mut rng);
         let mut catch_up = behind.begin_catch_up(&leader);
-        set_proof(&mut catch_up, if seed % 3 == 0 { Proof::Records } else { Proof::Digests });
+        set_proof(
+            &mut catch_up,
+            if seed % 3 == 0 {
+                Proof::Records
+            } else {
+                Proof::Digests
+            },
+        );
         if !behind.catch_up(&mut catch_up, &mut leader, rng.below(12)) {
             work(&mut [&mut leader], 30, &mut rng);
             catch_up.aim_at(leader.offer());
@@ -261,7 +356,10 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     obsolete.iter().for_each(|id| behind.files.lose(id));
     behind.files.set_capacity(None);
     assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
-    assert_eq!(catch_up.progress().0, leader.region.data.streams[&name("log")].bytes());
+    assert_eq!(
+        catch_up.progress().0,
+        leader.region.data.streams[&name("log")].bytes()
+    );
     assert_same(&mut behind, &mut leader, &mut Rng::new(1));
 }
 
@@ -302,7 +400,12 @@ fn catching_up_fetches_only_the_range_of_a_wrong_record_and_nothing_for_a_wrong_
         let mut catch_up = wrong.begin_catch_up(&leader);
         set_proof(&mut catch_up, Proof::Digests);
         assert!(wrong.catch_up(&mut catch_up, &mut leader, u64::MAX));
-        let size = leader.region.data.streams[&name("kv")].records.get(Revision(7)).unwrap().unwrap().size();
+        let size = leader.region.data.streams[&name("kv")]
+            .records
+            .get(Revision(7))
+            .unwrap()
+            .unwrap()
+            .size();
         assert_eq!(catch_up.progress().0, if is_in_record { size } else { 0 });
         assert_eq!(has_dropped_records(&catch_up), is_in_record);
         assert_same(&mut wrong, &mut leader, &mut Rng::new(1));
@@ -310,9 +413,18 @@ fn catching_up_fetches_only_the_range_of_a_wrong_record_and_nothing_for_a_wrong_
 }
 
 /// Mostly the right answer, and otherwise one to an earlier question.
-fn confused_answer(voter: &mut TestRegion, question: &Question, earlier: &mut Vec<Answer>, rng: &mut Rng) -> Answer {
+fn confused_answer(
+    voter: &mut TestRegion,
+    question: &Question,
+    earlier: &mut Vec<Answer>,
+    rng: &mut Rng,
+) -> Answer {
     earlier.push(voter.region.answer_voter(question).unwrap());
-    let place = if rng.below(3) == 0 { rng.below(earlier.len() as u64) as usize } else { earlier.len() - 1 };
+    let place = if rng.below(3) == 0 {
+        rng.below(earlier.len() as u64) as usize
+    } else {
+        earlier.len() - 1
+    };
     earlier[place].clone()
 }
 
@@ -331,7 +443,11 @@ fn answers_to_other_questions_break_no_invariant() {
     for _ in 0..3 * SEEDS {
         let mut region = damaged.region.clone();
         let mut repair = Repair::default();
-        while let Some((_, question)) = repair.poll(&mut region, &others, Situation::new(1, false, damaged.time())) {
+        while let Some((_, question)) = repair.poll(
+            &mut region,
+            &others,
+            Situation::new(1, false, damaged.time()),
+        ) {
             let answer = confused_answer(&mut leader, &question, &mut earlier, &mut rng);
             repair.take(&mut region, answer, rng.below(3), damaged.time());
         }
@@ -340,7 +456,12 @@ fn answers_to_other_questions_break_no_invariant() {
         let mut catch_up = damaged.begin_catch_up(&leader);
         for _ in 0..200 {
             match catch_up.poll(damaged.time()) {
-                CatchUpStep::Ask(question) => catch_up.take(confused_answer(&mut leader, &question, &mut earlier, &mut rng)),
+                CatchUpStep::Ask(question) => catch_up.take(confused_answer(
+                    &mut leader,
+                    &question,
+                    &mut earlier,
+                    &mut rng,
+                )),
                 CatchUpStep::Wait => {
                     damaged.files.run_job(0);
                 }
@@ -361,7 +482,16 @@ fn answers_to_other_questions_break_no_invariant() {
 #[test]
 fn no_changed_block_or_manifest_makes_the_store_panic() {
     let mut rng = Rng::new(7);
-    let mut input = || (0..4 + 3 * rng.below(3)).map(|_| rng.next() as u8).collect::<Vec<u8>>();
-    let accepted = (0..600).filter(|_| crate::fuzzing::check_changed_bytes(&input())).count();
-    assert!((60..540).contains(&accepted), "both outcomes must be common, but {accepted} were accepted");
+    let mut input = || {
+        (0..4 + 3 * rng.below(3))
+            .map(|_| rng.next() as u8)
+            .collect::<Vec<u8>>()
+    };
+    let accepted = (0..600)
+        .filter(|_| crate::fuzzing::check_changed_bytes(&input()))
+        .count();
+    assert!(
+        (60..540).contains(&accepted),
+        "both outcomes must be common, but {accepted} were accepted"
+    );
 }

@@ -7,12 +7,18 @@ const SECRET: &str = "the former password";
 
 impl TestRegion {
     pub(super) fn restored_backup(&self) -> TestRegion {
-        let mut restored = TestRegion { region: self.region.clone(), now: self.now, ..TestRegion::new() };
+        let mut restored = TestRegion {
+            region: self.region.clone(),
+            now: self.now,
+            ..TestRegion::new()
+        };
         for file in restored.region.prepare_backup().unwrap() {
             let mut reader = FileReader::new(file);
             let mut writer = FileWriter::new(&restored.files).unwrap();
             while writer.bytes() < reader.id().bytes {
-                writer.append(&reader.chunk_at(writer.bytes(), 100).unwrap()).unwrap();
+                writer
+                    .append(&reader.chunk_at(writer.bytes(), 100).unwrap())
+                    .unwrap();
             }
             writer.finish(Some(reader.id())).unwrap();
         }
@@ -21,13 +27,31 @@ impl TestRegion {
     }
 
     fn has_on_disk(&self, text: &str) -> bool {
-        let mut contents = self.files.all().into_iter().map(|file| self.files.content(&file.id()).unwrap()).chain([self.manifest().into()]);
-        contents.any(|content| content.windows(text.len()).any(|found| found == text.as_bytes()))
+        let mut contents = self
+            .files
+            .all()
+            .into_iter()
+            .map(|file| self.files.content(&file.id()).unwrap())
+            .chain([self.manifest().into()]);
+        contents.any(|content| {
+            content
+                .windows(text.len())
+                .any(|found| found == text.as_bytes())
+        })
     }
 
     fn limit_history(&mut self, max_records: Option<u64>) {
-        let config = StreamConfig { is_table: true, max_records, max_age_ms: None, max_bytes: None };
-        self.apply(RegionCommand::ConfigureStream { stream: name("kv"), config, is_new: false });
+        let config = StreamConfig {
+            is_table: true,
+            max_records,
+            max_age_ms: None,
+            max_bytes: None,
+        };
+        self.apply(RegionCommand::ConfigureStream {
+            stream: name("kv"),
+            config,
+            is_new: false,
+        });
     }
 
     fn records_in_table(&self) -> u64 {
@@ -35,7 +59,12 @@ impl TestRegion {
     }
 
     fn put_batch(&mut self) {
-        self.write("kv", (0..500).map(|key| record(&format!("k{key}"), "x")).collect());
+        self.write(
+            "kv",
+            (0..500)
+                .map(|key| record(&format!("k{key}"), "x"))
+                .collect(),
+        );
     }
 }
 
@@ -75,13 +104,23 @@ fn a_purge_erases_all_values_at_once_even_after_a_restart() {
     test.put("kv", "password", SECRET);
     test.append("kv", 60..80);
     test.put("kv", "password", SECRET);
-    let purge = LaterCommand::Purge { stream: name("kv"), key: subject("password"), author: "test".into() };
-    assert!(matches!(test.apply_later(&purge), RegionResult::Written { written: 2, .. }));
+    let purge = LaterCommand::Purge {
+        stream: name("kv"),
+        key: subject("password"),
+        author: "test".into(),
+    };
+    assert!(matches!(
+        test.apply_later(&purge),
+        RegionResult::Written { written: 2, .. }
+    ));
     assert_eq!(test.apply_later(&purge), RegionResult::Done);
     test.restart();
     test.settle();
     assert!(!test.has_on_disk(SECRET) && test.region.take_outdated());
-    assert_eq!(test.read("kv", "password", ReadStart::Oldest).0, ["password deleted"]);
+    assert_eq!(
+        test.read("kv", "password", ReadStart::Oldest).0,
+        ["password deleted"]
+    );
 }
 
 #[test]
@@ -91,13 +130,23 @@ fn deleting_a_third_frees_a_short_disk() {
     test.append("kv", 0..300);
     let full = test.files.bytes();
     test.files.set_capacity(Some(full + 20_000));
-    test.write("kv", (0..300).step_by(3).map(|number| NewRecord::deletion(subject(&format!("s{number}")))).collect());
+    test.write(
+        "kv",
+        (0..300)
+            .step_by(3)
+            .map(|number| NewRecord::deletion(subject(&format!("s{number}"))))
+            .collect(),
+    );
     // The disk has no room for all new files at once.
     for _ in 0..3 {
         test.now += 2_000;
         test.settle();
     }
-    assert!(test.files.bytes() < full * 3 / 4, "{} of {full} bytes", test.files.bytes());
+    assert!(
+        test.files.bytes() < full * 3 / 4,
+        "{} of {full} bytes",
+        test.files.bytes()
+    );
 }
 
 #[test]
@@ -115,11 +164,18 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
 
     test.put("kv", "k1", "x");
     test.wait(999);
-    assert_eq!(test.records_in_table(), 2_501, "a small excess waits for more");
+    assert_eq!(
+        test.records_in_table(),
+        2_501,
+        "a small excess waits for more"
+    );
     test.wait(1);
     assert_eq!(test.records_in_table(), 2_500);
     (0..10).for_each(|_| test.put_batch());
-    assert!(test.records_in_table() <= 3_500, "writes help if the leader's steps do not keep up");
+    assert!(
+        test.records_in_table() <= 3_500,
+        "writes help if the leader's steps do not keep up"
+    );
 }
 
 #[test]
@@ -130,7 +186,12 @@ fn a_history_is_swept_in_short_steps_unless_the_writes_are_very_fast() {
     test.wait(1_000);
     assert_eq!(test.records_in_table(), 2_500);
 
-    test.write("kv", (0..100).map(|key| record(&format!("k{key}"), "y")).collect());
+    test.write(
+        "kv",
+        (0..100)
+            .map(|key| record(&format!("k{key}"), "y"))
+            .collect(),
+    );
     test.wait(5);
     assert_eq!(test.records_in_table(), 2_600);
     test.wait(45);

@@ -8,23 +8,43 @@ fn step(key: u32) -> RequestStep {
 }
 
 fn once(step: RequestStep, command: Vec<u8>) -> Vec<u8> {
-    later::encode(&LaterCommand::Once { step, answer: None, command: command.into() })
+    later::encode(&LaterCommand::Once {
+        step,
+        answer: None,
+        command: command.into(),
+    })
 }
 
 fn append() -> Vec<u8> {
-    codec::encode(&RegionCommand::Write { stream: name("log"), records: vec![record("a", "")], author: "test".into(), batch: None })
+    codec::encode(&RegionCommand::Write {
+        stream: name("log"),
+        records: vec![record("a", "")],
+        author: "test".into(),
+        batch: None,
+    })
 }
 
 impl TestRegion {
     fn is_repeated(&mut self, step: RequestStep) -> bool {
-        later::first_result(&self.region.apply(&once(step, append()), Timestamp(self.now))).is_some()
+        later::first_result(
+            &self
+                .region
+                .apply(&once(step, append()), Timestamp(self.now)),
+        )
+        .is_some()
     }
 
     /// The values in the result of a transaction, as a voter would send it now.
     fn values_in(&self, result: &[u8]) -> Vec<String> {
         let whole = self.region.complete_result(result).unwrap();
-        let (_, outcome) = later::decode_outcome(later::first_result(&whole).unwrap_or(&whole)).unwrap();
-        outcome.returned.iter().flat_map(|returned| &returned.entry).map(|entry| text(&entry.record)).collect()
+        let (_, outcome) =
+            later::decode_outcome(later::first_result(&whole).unwrap_or(&whole)).unwrap();
+        outcome
+            .returned
+            .iter()
+            .flat_map(|returned| &returned.entry)
+            .map(|entry| text(&entry.record))
+            .collect()
     }
 }
 
@@ -40,7 +60,10 @@ fn a_receipt_lasts_a_minute_with_a_leader_however_many_follow() {
     test.reload();
     assert!(test.is_repeated(step(0)));
     test.wait(20_000);
-    assert!(!test.is_repeated(step(0)) && test.is_repeated(step(32_999)), "the last ones stay longer");
+    assert!(
+        !test.is_repeated(step(0)) && test.is_repeated(step(32_999)),
+        "the last ones stay longer"
+    );
 }
 
 #[test]
@@ -51,20 +74,47 @@ fn only_a_later_attempt_of_the_same_request_replaces_a_refusal() {
     assert!(test.is_repeated(step(1)) && test.newest("log", ">").is_empty());
     let mut second = step(1);
     second.advance(true);
-    assert!(!test.is_repeated(second.clone()) && test.is_repeated(second) && test.is_repeated(step(1)));
+    assert!(
+        !test.is_repeated(second.clone()) && test.is_repeated(second) && test.is_repeated(step(1))
+    );
     assert_eq!(test.read("log", ">", ReadStart::Oldest).0, ["a="]);
-    assert_eq!(test.region.check(&once(step(2), once(step(3), append())), u64::MAX, &Access::FULL), Err(GroupOutcome::Invalid));
+    assert_eq!(
+        test.region.check(
+            &once(step(2), once(step(3), append())),
+            u64::MAX,
+            &Access::FULL
+        ),
+        Err(GroupOutcome::Invalid)
+    );
 }
 
 #[test]
 fn a_transaction_returns_the_values_that_its_table_has_dropped_but_no_backup_has_them() {
     let mut test = TestRegion::upgraded();
-    test.create_log("jobs", StreamConfig { max_records: Some(0), ..StreamConfig::table() });
+    test.create_log(
+        "jobs",
+        StreamConfig {
+            max_records: Some(0),
+            ..StreamConfig::table()
+        },
+    );
     test.put("jobs", "a", "secret");
-    let steps = vec![(String::new(), Step::List), (String::new(), Step::DeleteAll)];
-    let take = later::encode(&LaterCommand::Transact(Transaction { table: name("jobs"), steps, returns_keys: true }, "test".into()));
+    let steps = vec![
+        (String::new(), Step::List),
+        (String::new(), Step::DeleteAll),
+    ];
+    let take = later::encode(&LaterCommand::Transact(
+        Transaction {
+            table: name("jobs"),
+            steps,
+            returns_keys: true,
+        },
+        "test".into(),
+    ));
     for _ in 0..2 {
-        let result = test.region.apply(&once(step(1), take.clone()), Timestamp(test.now));
+        let result = test
+            .region
+            .apply(&once(step(1), take.clone()), Timestamp(test.now));
         test.put("jobs", "b", "later");
         test.reload();
         assert_eq!(test.values_in(&result), ["a=secret"]);
@@ -72,13 +122,22 @@ fn a_transaction_returns_the_values_that_its_table_has_dropped_but_no_backup_has
 
     let erasures: [fn(&mut TestRegion); 3] = [
         |test| drop(test.region.prepare_backup().unwrap()),
-        |test| drop(test.apply_later(&LaterCommand::Purge { stream: name("jobs"), key: subject("a"), author: "test".into() })),
+        |test| {
+            drop(test.apply_later(&LaterCommand::Purge {
+                stream: name("jobs"),
+                key: subject("a"),
+                author: "test".into(),
+            }))
+        },
         |test| test.wait(610_000),
     ];
     let has_secret = |test: &TestRegion| test.encoded().windows(6).any(|bytes| bytes == b"secret");
     assert!(has_secret(&test));
     for erase in erasures {
-        let mut copy = TestRegion { region: test.region.clone(), ..TestRegion::new() };
+        let mut copy = TestRegion {
+            region: test.region.clone(),
+            ..TestRegion::new()
+        };
         erase(&mut copy);
         assert!(!has_secret(&copy));
     }

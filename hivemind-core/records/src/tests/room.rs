@@ -7,8 +7,16 @@ const LIMIT: u64 = 1 << 20;
 /// Writes a record of about 1 KiB, as the leader of a region with [`LIMIT`]. Returns whether there was room.
 fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
     let records = vec![record(about, &"x".repeat(890))];
-    let command = RegionCommand::Write { stream: name(stream), records, author: "test".into(), batch: None };
-    let has_room = test.region.check(&codec::encode(&command), LIMIT, &Access::FULL).is_ok();
+    let command = RegionCommand::Write {
+        stream: name(stream),
+        records,
+        author: "test".into(),
+        batch: None,
+    };
+    let has_room = test
+        .region
+        .check(&codec::encode(&command), LIMIT, &Access::FULL)
+        .is_ok();
     if has_room {
         assert!(matches!(test.apply(command), RegionResult::Written { .. }));
     }
@@ -17,7 +25,9 @@ fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
 }
 
 fn fill(test: &mut TestRegion, stream: &str) -> usize {
-    (0..10_000).take_while(|number| try_put(test, stream, &format!("k{number:05}"))).count()
+    (0..10_000)
+        .take_while(|number| try_put(test, stream, &format!("k{number:05}")))
+        .count()
 }
 
 #[test]
@@ -27,12 +37,32 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
         let stream = format!("log{number}");
         test.create_log(&stream, StreamConfig::log(None));
         assert_eq!(fill(&mut test, &stream), records);
-        assert_eq!(test.region.data.streams.find(&name(&stream)).unwrap().status(&name(&stream)).records, records as u64);
+        assert_eq!(
+            test.region
+                .data
+                .streams
+                .find(&name(&stream))
+                .unwrap()
+                .status(&name(&stream))
+                .records,
+            records as u64
+        );
     }
     assert!(try_put(&mut test, "kv", "lock") && !try_put(&mut test, "log0", "a"));
-    let consumer = RegionCommand::ConfigureConsumer { stream: name("log0"), consumer: name("c"), config: Default::default(), start: None };
-    assert_eq!(test.region.check(&codec::encode(&consumer), LIMIT, &Access::FULL), Ok(()));
-    assert!(test.region.problems("global", LIMIT)[0].contains("large streams: log0, log1, log2, log3;"));
+    let consumer = RegionCommand::ConfigureConsumer {
+        stream: name("log0"),
+        consumer: name("c"),
+        config: Default::default(),
+        start: None,
+    };
+    assert_eq!(
+        test.region
+            .check(&codec::encode(&consumer), LIMIT, &Access::FULL),
+        Ok(())
+    );
+    assert!(
+        test.region.problems("global", LIMIT)[0].contains("large streams: log0, log1, log2, log3;")
+    );
 }
 
 #[test]
@@ -47,20 +77,46 @@ fn a_deletion_frees_room_at_once() {
 fn the_history_gives_way_to_new_records_but_watchers_keep_some() {
     let mut test = TestRegion::upgraded();
     assert!((0..3_000).all(|_| try_put(&mut test, "kv", "k00000")));
-    assert!((LIMIT * 9 / 10..=LIMIT).contains(&test.region.bytes()) && test.region.problems("global", LIMIT).is_empty());
+    assert!(
+        (LIMIT * 9 / 10..=LIMIT).contains(&test.region.bytes())
+            && test.region.problems("global", LIMIT).is_empty()
+    );
     test.create_log("log", StreamConfig::log(None));
     assert_eq!(fill(&mut test, "log"), 1_023);
-    assert_eq!(test.region.data.streams.find(&name("kv")).unwrap().history_bytes(), LIMIT / 8);
+    assert_eq!(
+        test.region
+            .data
+            .streams
+            .find(&name("kv"))
+            .unwrap()
+            .history_bytes(),
+        LIMIT / 8
+    );
     test.reload();
 }
 
 #[test]
 fn a_record_above_the_size_limit_of_its_log_is_refused() {
     let mut test = TestRegion::new();
-    test.create_log("log", StreamConfig { max_bytes: Some(1_000), ..StreamConfig::log(None) });
+    test.create_log(
+        "log",
+        StreamConfig {
+            max_bytes: Some(1_000),
+            ..StreamConfig::log(None)
+        },
+    );
     test.put("log", "a", "small");
-    let refused = test.write("log", vec![record("b", "small"), record("c", &"x".repeat(872))]);
-    assert_eq!(refused, RegionResult::Refused(RegionError::BodyTooLarge { bytes: 872, limit: 871 }));
+    let refused = test.write(
+        "log",
+        vec![record("b", "small"), record("c", &"x".repeat(872))],
+    );
+    assert_eq!(
+        refused,
+        RegionResult::Refused(RegionError::BodyTooLarge {
+            bytes: 872,
+            limit: 871
+        })
+    );
     assert_eq!(test.newest("log", ">"), ["a=small"]);
     test.put("log", "c", &"x".repeat(871));
     assert_eq!(test.newest("log", ">").len(), 1);
@@ -69,9 +125,18 @@ fn a_record_above_the_size_limit_of_its_log_is_refused() {
 #[test]
 fn a_table_without_limits_keeps_its_history_in_a_full_region() {
     let mut test = TestRegion::upgraded();
-    test.create_log("ledger", StreamConfig { is_table: true, ..StreamConfig::log(None) });
+    test.create_log(
+        "ledger",
+        StreamConfig {
+            is_table: true,
+            ..StreamConfig::log(None)
+        },
+    );
     (0..100).for_each(|number| _ = test.put("ledger", "a", &number.to_string()));
     test.do_upkeep(1_000);
-    test.region.apply(&later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }), Timestamp(test.now));
+    test.region.apply(
+        &later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }),
+        Timestamp(test.now),
+    );
     assert_eq!(test.read("ledger", ">", ReadStart::Oldest).0.len(), 100);
 }

@@ -6,11 +6,16 @@ use serde::de::DeserializeOwned;
 use super::*;
 use crate::later::{LaterAnswer, LaterQuery, Outcome, SessionId, Step, Transaction};
 use crate::request::released::later::ResultWithRecords;
-use crate::request::{LostRecords, Prohibition, Query, Refusal, Reply, Request as _, released, wire};
+use crate::request::{
+    LostRecords, Prohibition, Query, Refusal, Reply, Request as _, released, wire,
+};
 
 /// Values with all variants.
 fn samples<T: DeserializeOwned>() -> impl Iterator<Item = T> {
-    Sampler::new(&[]).samples::<T>().into_iter().map(|(_, value)| value)
+    Sampler::new(&[])
+        .samples::<T>()
+        .into_iter()
+        .map(|(_, value)| value)
 }
 
 #[test]
@@ -22,7 +27,9 @@ fn each_released_command_keeps_its_bytes() {
         assert_eq!(released::first_command(&operation), Some(command));
     }
 
-    let fetch = samples::<RegionCommand>().find(|command| matches!(command, RegionCommand::Fetch { .. })).unwrap();
+    let fetch = samples::<RegionCommand>()
+        .find(|command| matches!(command, RegionCommand::Fetch { .. }))
+        .unwrap();
     for mut command in samples::<LaterCommand>() {
         match &mut command {
             LaterCommand::WithRecords(inner) => *inner = fetch.clone(),
@@ -47,26 +54,37 @@ fn each_released_query_keeps_its_bytes() {
 
 #[test]
 fn each_released_reply_keeps_its_bytes() {
-    let fetched = samples::<ResultWithRecords>().filter(|found| matches!(found.result, RegionResult::Fetched { .. }));
+    let fetched = samples::<ResultWithRecords>()
+        .filter(|found| matches!(found.result, RegionResult::Fetched { .. }));
     let results = samples::<RegionResult>()
         .map(|result| codec::encode(&result))
         .chain(fetched.map(|found| later::encode(&found)))
         .chain(samples::<Outcome>().map(|outcome| codec::encode(&(202_u8, "kv", outcome))));
     for bytes in results {
-        assert_eq!(wire::encode_result(wire::decode_result(&bytes).unwrap()), bytes);
+        assert_eq!(
+            wire::encode_result(wire::decode_result(&bytes).unwrap()),
+            bytes
+        );
     }
 
     let first = samples::<RegionAnswer>().map(|answer| (Query::Streams {}, codec::encode(&answer)));
     let later = samples::<LaterAnswer>().map(|answer| (Query::Losses {}, codec::encode(&answer)));
     for (query, bytes) in first.chain(later) {
-        assert_eq!(wire::encode_answer(&query, wire::decode_answer(&query, &bytes).unwrap()), bytes);
+        assert_eq!(
+            wire::encode_answer(&query, wire::decode_answer(&query, &bytes).unwrap()),
+            bytes
+        );
     }
 }
 
 /// Checks that a refusal travels as an invalid subject with these texts. Returns it as its receiver sees it.
 fn send_disguised(refusal: Refusal, text: &str, reason: &str) -> Refusal {
     let bytes = wire::encode_result(Err(refusal));
-    assert_eq!(bytes, codec::encode(&(3_u8, 5_u8, text, reason)), "{reason}");
+    assert_eq!(
+        bytes,
+        codec::encode(&(3_u8, 5_u8, text, reason)),
+        "{reason}"
+    );
     let received = wire::decode_result(&bytes).unwrap().unwrap_err();
     assert_eq!(received.to_string(), format!("{text}: {reason}"));
     received
@@ -76,7 +94,10 @@ fn send_disguised(refusal: Refusal, text: &str, reason: &str) -> Refusal {
 fn lost_records_keep_the_bytes_of_their_disguise() {
     let cases = [
         (
-            LostRecords::Needed { first: Revision(3), last: Revision(7) },
+            LostRecords::Needed {
+                first: Revision(3),
+                last: Revision(7),
+            },
             "no voter can read the records with the revisions 3 to 7; `hivemind problems` says how to salvage them",
         ),
         (
@@ -84,45 +105,98 @@ fn lost_records_keep_the_bytes_of_their_disguise() {
             "not every voter has answered whether it has the lost records of kv, so a salvage must wait; start the voters that are down, or \
              remove them with `hivemind member delete NAME`",
         ),
-        (LostRecords::Changed { stream: name("kv") }, "the lost records of kv have changed; look at them again before the salvage"),
+        (
+            LostRecords::Changed { stream: name("kv") },
+            "the lost records of kv have changed; look at them again before the salvage",
+        ),
     ];
     for (lost, reason) in cases {
-        assert!(matches!(send_disguised(lost.into(), "damaged records", reason), Refusal::LostRecords(_)), "{reason}");
+        assert!(
+            matches!(
+                send_disguised(lost.into(), "damaged records", reason),
+                Refusal::LostRecords(_)
+            ),
+            "{reason}"
+        );
     }
 }
 
 #[test]
 fn prohibitions_keep_the_bytes_of_their_disguise() {
     let session = SessionId([1; 16]);
-    let other_owner = format!("the session {session} belongs to the credential web; use that one, or create a session of your own");
+    let other_owner = format!(
+        "the session {session} belongs to the credential web; use that one, or create a session of your own"
+    );
     let cases = [
-        (Prohibition::OpeningImport, "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later"),
         (
-            Prohibition::EndOfPathProtection { path: "salvage".into() },
+            Prohibition::OpeningImport,
+            "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later",
+        ),
+        (
+            Prohibition::EndOfPathProtection {
+                path: "salvage".into(),
+            },
             "only `hivemind kv protect salvage --off` ends the protection of a path",
         ),
-        (Prohibition::EndOfLogProtection, "only a credential with the right admin on a log ends its protection"),
         (
-            Prohibition::ProtectedLog { region: "eu".into(), log: name("audit") },
+            Prohibition::EndOfLogProtection,
+            "only a credential with the right admin on a log ends its protection",
+        ),
+        (
+            Prohibition::ProtectedLog {
+                region: "eu".into(),
+                log: name("audit"),
+            },
             "the log audit is protected; use a credential with the grant `read eu/audit`",
         ),
-        (Prohibition::OtherAuthor { author: "ann".into() }, "only the right admin allows a write in the name of ann"),
-        (Prohibition::OtherOwner { session, owner: "web".into() }, &other_owner),
+        (
+            Prohibition::OtherAuthor {
+                author: "ann".into(),
+            },
+            "only the right admin allows a write in the name of ann",
+        ),
+        (
+            Prohibition::OtherOwner {
+                session,
+                owner: "web".into(),
+            },
+            &other_owner,
+        ),
     ];
     for (rule, reason) in cases {
-        assert!(matches!(send_disguised(rule.into(), "not permitted", reason), Refusal::Forbidden(_)), "{reason}");
+        assert!(
+            matches!(
+                send_disguised(rule.into(), "not permitted", reason),
+                Refusal::Forbidden(_)
+            ),
+            "{reason}"
+        );
     }
 }
 
 #[test]
 fn no_invalid_key_passes_for_lost_records_or_a_denial() {
     let test = TestRegion::upgraded();
-    for key in ["damaged records", "not permitted", "damaged records: salvage", "salvage//salvage"] {
-        let read = Transaction { table: name("kv"), steps: vec![(key.into(), Step::Get)], returns_keys: true };
-        let LaterAnswer::Answer(RegionAnswer::Refused(error)) = test.ask_later(LaterQuery::Transact(read)) else {
+    for key in [
+        "damaged records",
+        "not permitted",
+        "damaged records: salvage",
+        "salvage//salvage",
+    ] {
+        let read = Transaction {
+            table: name("kv"),
+            steps: vec![(key.into(), Step::Get)],
+            returns_keys: true,
+        };
+        let LaterAnswer::Answer(RegionAnswer::Refused(error)) =
+            test.ask_later(LaterQuery::Transact(read))
+        else {
             panic!("{key} is valid")
         };
-        assert!(!error.is_about_lost_records() && !error.is_denial(), "{error:?}");
+        assert!(
+            !error.is_about_lost_records() && !error.is_denial(),
+            "{error:?}"
+        );
         assert!(matches!(error.into(), Refusal::InvalidSubject { .. }));
     }
 }
@@ -132,8 +206,15 @@ fn only_a_newer_refusal_travels_as_itself() {
     for refusal in samples::<Refusal>() {
         let is_newer = matches!(refusal, Refusal::RunFile(_) | Refusal::Newer(_));
         let own_bytes = codec::encode(&(221_u8, &refusal));
-        assert_eq!(wire::encode_result(Err(refusal.clone())) == own_bytes, is_newer, "{refusal:?}");
-        assert_eq!(wire::decode_result(&own_bytes), is_newer.then_some(Err(refusal)));
+        assert_eq!(
+            wire::encode_result(Err(refusal.clone())) == own_bytes,
+            is_newer,
+            "{refusal:?}"
+        );
+        assert_eq!(
+            wire::decode_result(&own_bytes),
+            is_newer.then_some(Err(refusal))
+        );
     }
 }
 
@@ -156,18 +237,32 @@ mod newer {
 
 #[test]
 fn a_newer_request_needs_only_its_declaration_to_travel() {
-    let operation = newer::Operation::from(newer::Truncate { stream: name("a"), keep: 9 });
-    assert_eq!((operation.features(), operation.retry()), (&["next"][..], request::OperationRetry::Idempotent));
-    assert!(matches!(operation.needed_right(), request::NeededRight::On(stream, _) if *stream == name("a")));
+    let operation = newer::Operation::from(newer::Truncate {
+        stream: name("a"),
+        keep: 9,
+    });
+    assert_eq!(
+        (operation.features(), operation.retry()),
+        (&["next"][..], request::OperationRetry::Idempotent)
+    );
+    assert!(
+        matches!(operation.needed_right(), request::NeededRight::On(stream, _) if *stream == name("a"))
+    );
 
     let bytes = operation.encode_numbered(220).unwrap();
     assert_eq!(bytes, [220, 7, 1, b'a', 9]);
     assert_ne!(wire::kind_of(&bytes), wire::kind_of(&[220, 8]));
-    assert_eq!(newer::Operation::decode_numbered(7, &bytes[2..]), Some(operation));
+    assert_eq!(
+        newer::Operation::decode_numbered(7, &bytes[2..]),
+        Some(operation)
+    );
     assert_eq!(newer::Operation::decode_numbered(8, &bytes[2..]), None);
     assert_eq!(newer::Operation::decode_numbered(7, &bytes[2..4]), None);
 
     let result = wire::encode_result(Ok(Reply::to::<newer::Truncate>(&(4, true))));
     assert_eq!(result, [220, 4, 1]);
-    assert_eq!(newer::Truncate::typed_reply(wire::decode_result(&result).unwrap().unwrap()), Some((4, true)));
+    assert_eq!(
+        newer::Truncate::typed_reply(wire::decode_result(&result).unwrap().unwrap()),
+        Some((4, true))
+    );
 }

@@ -24,32 +24,83 @@ fn subscriber() -> (Configs, TestContext, ClusterState) {
 #[test]
 fn messages_with_invalid_lists_are_dropped() {
     let (mut configs, mut context, cluster_state) = subscriber();
-    let held = CompactConfigVersion { member: id(2), former: None, seq: Seq(1), hash: 7 };
-    let versions = |leaves, count| ConfigsMessage::Versions { leaves, held: vec![held; count], complete: true, rest: false };
-    let leaves = |bucket, width_log2, at| LeafSelection { bucket, width_log2, at };
-    let hashes = |bucket, count| LeafHashes { bucket, hashes: vec![1; count] };
+    let held = CompactConfigVersion {
+        member: id(2),
+        former: None,
+        seq: Seq(1),
+        hash: 7,
+    };
+    let versions = |leaves, count| ConfigsMessage::Versions {
+        leaves,
+        held: vec![held; count],
+        complete: true,
+        rest: false,
+    };
+    let leaves = |bucket, width_log2, at| LeafSelection {
+        bucket,
+        width_log2,
+        at,
+    };
+    let hashes = |bucket, count| LeafHashes {
+        bucket,
+        hashes: vec![1; count],
+    };
     let invalid = [
-        ConfigsMessage::Compare { index: Index(0), buckets: vec![0; 65] },
-        ConfigsMessage::Fetch { nodes: vec![id(2); 2_049] },
+        ConfigsMessage::Compare {
+            index: Index(0),
+            buckets: vec![0; 65],
+        },
+        ConfigsMessage::Fetch {
+            nodes: vec![id(2); 2_049],
+        },
         versions(vec![], 40_000),
         versions(vec![leaves(64, 0, vec![0])], 0),
         versions(vec![leaves(3, 9, vec![0])], 0),
         versions(vec![leaves(3, 1, vec![0, 1, 0])], 0),
         versions(vec![leaves(3, 0, vec![0]), leaves(3, 0, vec![0])], 0),
-        ConfigsMessage::LeafHashes { buckets: vec![hashes(64, 1)], rest: false },
-        ConfigsMessage::LeafHashes { buckets: vec![hashes(3, 3)], rest: false },
-        ConfigsMessage::LeafHashes { buckets: vec![hashes(3, 0)], rest: false },
-        ConfigsMessage::LeafHashes { buckets: vec![hashes(3, 512)], rest: false },
-        ConfigsMessage::LeafHashes { buckets: vec![hashes(3, 1), hashes(3, 1)], rest: false },
+        ConfigsMessage::LeafHashes {
+            buckets: vec![hashes(64, 1)],
+            rest: false,
+        },
+        ConfigsMessage::LeafHashes {
+            buckets: vec![hashes(3, 3)],
+            rest: false,
+        },
+        ConfigsMessage::LeafHashes {
+            buckets: vec![hashes(3, 0)],
+            rest: false,
+        },
+        ConfigsMessage::LeafHashes {
+            buckets: vec![hashes(3, 512)],
+            rest: false,
+        },
+        ConfigsMessage::LeafHashes {
+            buckets: vec![hashes(3, 1), hashes(3, 1)],
+            rest: false,
+        },
     ];
     for message in invalid {
         context.sent();
         context.out.reports.clear();
         let what = format!("{message:?}");
-        configs.handle_message(id(6), message, &cluster_context(&cluster_state), &mut context.ctx());
+        configs.handle_message(
+            id(6),
+            message,
+            &cluster_context(&cluster_state),
+            &mut context.ctx(),
+        );
         assert!(context.sent().is_empty(), "{what}");
         let reported = context.out.reports.pop_front();
-        assert!(matches!(reported, Some(Report::Dropped { reason: DropReason::Invalid(_), .. })), "{what}: {reported:?}");
+        assert!(
+            matches!(
+                reported,
+                Some(Report::Dropped {
+                    reason: DropReason::Invalid(_),
+                    ..
+                })
+            ),
+            "{what}: {reported:?}"
+        );
     }
 }
 
@@ -58,43 +109,113 @@ fn the_subscriber_with_the_later_position_answers() {
     let (mut configs, mut context, cluster_state) = subscriber();
     let own = cluster_state.position().index;
     configs.anti_entropy.forget(id(6));
-    let compare = |index| ConfigsMessage::Compare { index, buckets: vec![9; 64] };
-    configs.handle_message(id(6), compare(own.next()), &cluster_context(&cluster_state), &mut context.ctx());
+    let compare = |index| ConfigsMessage::Compare {
+        index,
+        buckets: vec![9; 64],
+    };
+    configs.handle_message(
+        id(6),
+        compare(own.next()),
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
     let sent = context.sent();
-    let [out] = &sent[..] else { panic!("one message: {sent:?}") };
-    assert_eq!(out.message, Message::Configs(ConfigsMessage::Compare { index: own, buckets: vec![] }), "the peer is ahead");
+    let [out] = &sent[..] else {
+        panic!("one message: {sent:?}")
+    };
+    assert_eq!(
+        out.message,
+        Message::Configs(ConfigsMessage::Compare {
+            index: own,
+            buckets: vec![]
+        }),
+        "the peer is ahead"
+    );
     configs.anti_entropy.forget(id(6));
-    configs.handle_message(id(6), compare(own), &cluster_context(&cluster_state), &mut context.ctx());
-    assert!(matches!(&context.sent()[..], [out] if matches!(out.message, Message::Configs(ConfigsMessage::Versions { .. }))));
+    configs.handle_message(
+        id(6),
+        compare(own),
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
+    assert!(
+        matches!(&context.sent()[..], [out] if matches!(out.message, Message::Configs(ConfigsMessage::Versions { .. })))
+    );
 }
 
 #[test]
 fn a_source_with_false_claims_does_not_keep_a_new_config_from_being_fetched_elsewhere() {
     let (mut configs, mut context, cluster_state) = subscriber();
-    assert!(configs.insert(config(1, 1, b"x"), None, &cluster_context(&cluster_state), &mut context.ctx()).is_ok());
+    assert!(
+        configs
+            .insert(
+                config(1, 1, b"x"),
+                None,
+                &cluster_context(&cluster_state),
+                &mut context.ctx()
+            )
+            .is_ok()
+    );
     let news = config(1, 2, b"y");
-    let claim = |seq| ConfigsMessage::Stored { member: id(1), version: Some(config(1, seq, b"z").config.config.version()) };
+    let claim = |seq| ConfigsMessage::Stored {
+        member: id(1),
+        version: Some(config(1, seq, b"z").config.config.version()),
+    };
     let fetched_from = |context: &mut TestContext| {
-        let fetches = context.sent().into_iter().filter(|out| matches!(out.message, Message::Configs(ConfigsMessage::Fetch { .. })));
+        let fetches = context
+            .sent()
+            .into_iter()
+            .filter(|out| matches!(out.message, Message::Configs(ConfigsMessage::Fetch { .. })));
         fetches.map(|out| out.to).collect::<Vec<_>>()
     };
     context.sent();
-    configs.handle_message(id(3), claim(u64::MAX), &cluster_context(&cluster_state), &mut context.ctx());
-    assert_eq!(fetched_from(&mut context), [Recipient::Node(id(3))]);
-    context.now.time = context.now.time + context.settings.configs.offer_retry * 5;
-    configs.handle_compare_timer(configs.compare_round, &cluster_context(&cluster_state), &mut context.ctx());
-    context.sent();
-    configs.handle_message(id(3), claim(u64::MAX), &cluster_context(&cluster_state), &mut context.ctx());
-    let stored = ConfigsMessage::Stored { member: id(1), version: Some(news.config.config.version()) };
-    configs.handle_message(id(6), stored, &cluster_context(&cluster_state), &mut context.ctx());
-    assert_eq!(fetched_from(&mut context), [Recipient::Node(id(3)), Recipient::Node(id(6))]);
     configs.handle_message(
-        id(6),
-        ConfigsMessage::Batch { configs: vec![news], missing: vec![] },
+        id(3),
+        claim(u64::MAX),
         &cluster_context(&cluster_state),
         &mut context.ctx(),
     );
-    assert_eq!(configs.by_member().get(&id(1)).map(|held| held.config.seq), Some(Seq(2)));
+    assert_eq!(fetched_from(&mut context), [Recipient::Node(id(3))]);
+    context.now.time = context.now.time + context.settings.configs.offer_retry * 5;
+    configs.handle_compare_timer(
+        configs.compare_round,
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
+    context.sent();
+    configs.handle_message(
+        id(3),
+        claim(u64::MAX),
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
+    let stored = ConfigsMessage::Stored {
+        member: id(1),
+        version: Some(news.config.config.version()),
+    };
+    configs.handle_message(
+        id(6),
+        stored,
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
+    assert_eq!(
+        fetched_from(&mut context),
+        [Recipient::Node(id(3)), Recipient::Node(id(6))]
+    );
+    configs.handle_message(
+        id(6),
+        ConfigsMessage::Batch {
+            configs: vec![news],
+            missing: vec![],
+        },
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
+    assert_eq!(
+        configs.by_member().get(&id(1)).map(|held| held.config.seq),
+        Some(Seq(2))
+    );
 }
 
 #[test]
@@ -102,18 +223,41 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
     let (mut configs, mut context, cluster_state) = subscriber();
     configs.anti_entropy.forget(id(6));
     for host in 1..=4 {
-        assert!(configs.insert(config(host, 1, b"x"), None, &cluster_context(&cluster_state), &mut context.ctx()).is_ok());
+        assert!(
+            configs
+                .insert(
+                    config(host, 1, b"x"),
+                    None,
+                    &cluster_context(&cluster_state),
+                    &mut context.ctx()
+                )
+                .is_ok()
+        );
     }
     context.sent();
     // At index 1 there were only the members 1 and 2.
-    let compare = ConfigsMessage::Compare { index: Index(1), buckets: vec![] };
-    configs.handle_message(id(6), compare, &cluster_context(&cluster_state), &mut context.ctx());
+    let compare = ConfigsMessage::Compare {
+        index: Index(1),
+        buckets: vec![],
+    };
+    configs.handle_message(
+        id(6),
+        compare,
+        &cluster_context(&cluster_state),
+        &mut context.ctx(),
+    );
     let answer = context.sent();
-    let [Message::Configs(ConfigsMessage::Versions { held, .. })] = &answer.iter().map(|out| out.message.clone()).collect::<Vec<_>>()[..]
+    let [Message::Configs(ConfigsMessage::Versions { held, .. })] = &answer
+        .iter()
+        .map(|out| out.message.clone())
+        .collect::<Vec<_>>()[..]
     else {
         panic!("the answer lists versions: {answer:?}")
     };
-    assert_eq!(held.iter().map(|held| held.member).collect::<Vec<_>>(), [id(1), id(2)]);
+    assert_eq!(
+        held.iter().map(|held| held.member).collect::<Vec<_>>(),
+        [id(1), id(2)]
+    );
 }
 
 #[test]
@@ -127,30 +271,70 @@ fn a_subscriber_answers_one_peer_at_a_time() {
     let index = cluster_state.position().index;
     let mut answers = Vec::new();
     for peer in 7..=12 {
-        let compare = ConfigsMessage::Compare { index, buckets: (0..64).collect() };
-        configs.handle_message(id(peer), compare, &cluster_context(&cluster_state), &mut context.ctx());
-        let Some(Message::Configs(answer)) = context.sent().pop().map(|out| out.message) else { panic!("it answers") };
+        let compare = ConfigsMessage::Compare {
+            index,
+            buckets: (0..64).collect(),
+        };
+        configs.handle_message(
+            id(peer),
+            compare,
+            &cluster_context(&cluster_state),
+            &mut context.ctx(),
+        );
+        let Some(Message::Configs(answer)) = context.sent().pop().map(|out| out.message) else {
+            panic!("it answers")
+        };
         answers.push(answer);
-        let held = CompactConfigVersion { member: id(2), former: None, seq: Seq(1), hash: 7 };
-        let versions = ConfigsMessage::Versions { leaves: vec![], held: vec![held], complete: true, rest: false };
-        configs.handle_message(id(peer), versions, &cluster_context(&cluster_state), &mut context.ctx());
+        let held = CompactConfigVersion {
+            member: id(2),
+            former: None,
+            seq: Seq(1),
+            hash: 7,
+        };
+        let versions = ConfigsMessage::Versions {
+            leaves: vec![],
+            held: vec![held],
+            complete: true,
+            rest: false,
+        };
+        configs.handle_message(
+            id(peer),
+            versions,
+            &cluster_context(&cluster_state),
+            &mut context.ctx(),
+        );
         context.sent();
     }
-    let busy = answers.iter().filter(|answer| **answer == ConfigsMessage::Busy).count();
-    assert!(matches!(answers[0], ConfigsMessage::Versions { .. }) && busy == 5, "{answers:?}");
+    let busy = answers
+        .iter()
+        .filter(|answer| **answer == ConfigsMessage::Busy)
+        .count();
+    assert!(
+        matches!(answers[0], ConfigsMessage::Versions { .. }) && busy == 5,
+        "{answers:?}"
+    );
 }
 
 /// The version (seq and hash) that a store holds of each host.
 type Held = std::collections::BTreeMap<u64, (u64, u8)>;
 
 fn version(counter: u64, (seq, hash): (u64, u8)) -> ConfigVersion {
-    ConfigVersion { node: id(counter), seq: Seq(seq), hash: Digest256([hash; 32]) }
+    ConfigVersion {
+        node: id(counter),
+        seq: Seq(seq),
+        hash: Digest256([hash; 32]),
+    }
 }
 
 fn tree(held: &Held) -> HashTree {
     let mut tree = HashTree::default();
     for counter in 0..4_000 {
-        tree.add_host(id(counter), held.get(&counter).map(|&held| version(counter, held)).as_ref());
+        tree.add_host(
+            id(counter),
+            held.get(&counter)
+                .map(|&held| version(counter, held))
+                .as_ref(),
+        );
     }
     tree
 }
@@ -173,7 +357,9 @@ fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
             assert_eq!(one, other, "equal hashes mean equal stores");
             return (copied, bytes);
         }
-        let leaves = client.differing_leaves(&differing).expect("the hashes are valid");
+        let leaves = client
+            .differing_leaves(&differing)
+            .expect("the hashes are valid");
         let (left, right) = (client.versions(&leaves), server.versions(&leaves));
         bytes += codec::encode(&leaves).len() + codec::encode(&left).len();
         let before = copied;
@@ -187,7 +373,13 @@ fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
             }
             if at_client != at_server {
                 copied += 1;
-                bytes += codec::encode(&CompactConfigVersion { member: id(counter), former: None, seq: Seq(9), hash: u64::MAX }).len();
+                bytes += codec::encode(&CompactConfigVersion {
+                    member: id(counter),
+                    former: None,
+                    seq: Seq(9),
+                    hash: u64::MAX,
+                })
+                .len();
             }
         }
         assert!(copied > before, "each round makes progress");

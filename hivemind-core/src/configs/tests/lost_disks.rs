@@ -9,7 +9,8 @@ use crate::context::Report;
 const SECOND: Duration = Duration::from_secs(1);
 
 fn has_jumped(net: &Network, counter: u64) -> bool {
-    net.reports(id(counter)).any(|report| *report == Report::SeqJumped)
+    net.reports(id(counter))
+        .any(|report| *report == Report::SeqJumped)
 }
 
 #[test]
@@ -44,7 +45,10 @@ fn a_host_that_is_cut_off_after_a_rollback_raises_its_seq_when_it_returns() {
     net.run(SECOND);
     net.publish(7, b"after");
     net.run(SECOND * 3);
-    assert!(net.held_seq(7, 7) < Some(Seq(301)), "it does not know of the later versions yet");
+    assert!(
+        net.held_seq(7, 7) < Some(Seq(301)),
+        "it does not know of the later versions yet"
+    );
     net.cut.clear();
     net.run(SECOND * 3);
     assert!(net.held_seq(7, 7) > Some(Seq(301)));
@@ -75,8 +79,15 @@ fn of_two_copies_of_a_host_the_one_that_sees_a_config_of_the_other_publishes_abo
     let (own, reserved) = net.disk(7);
     // The copy has published under the seq that the original uses next.
     let seq = Seq(own.as_ref().map_or(0, |own| own.config.seq.0) + 1);
-    let config = crate::wire::host_config::HostConfig { node: id(7), seq, sections: vec![super::network::section(b"of the copy")] };
-    let entry = HeldConfig { member: id(7), config: SignedConfig::new(config, &FakeKeys::of(7)) };
+    let config = crate::wire::host_config::HostConfig {
+        node: id(7),
+        seq,
+        sections: vec![super::network::section(b"of the copy")],
+    };
+    let entry = HeldConfig {
+        member: id(7),
+        config: SignedConfig::new(config, &FakeKeys::of(7)),
+    };
     net.with(id(21), |node, ctx| {
         let (configs, cluster) = node.parts();
         assert!(configs.insert(entry, None, &cluster, ctx).is_ok());
@@ -93,8 +104,11 @@ fn of_two_copies_of_a_host_the_one_that_sees_a_config_of_the_other_publishes_abo
 fn a_replica_that_lost_its_cache_fetches_the_configs_again() {
     let mut net = Network::settled(30, 30);
     let neighborhood = net.cluster_state.neighborhood_of(id(9)).expect("a member");
-    let replica = super::super::placement::replica_order(&net.cluster_state, neighborhood, id(9))[0];
-    let counter = (1..=30).find(|&counter| id(counter) == replica).expect("a member");
+    let replica =
+        super::super::placement::replica_order(&net.cluster_state, neighborhood, id(9))[0];
+    let counter = (1..=30)
+        .find(|&counter| id(counter) == replica)
+        .expect("a member");
     assert!(net.held_seq(counter, 9).is_some());
     let (own, reserved) = net.disk(counter);
     net.start_with(counter, own, reserved);

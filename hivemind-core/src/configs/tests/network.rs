@@ -31,7 +31,13 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn parts(&mut self) -> (&mut Configs, ClusterContext<'_>) {
-        (&mut self.configs, ClusterContext { state: &self.cluster_state, unreachable: &self.unreachable })
+        (
+            &mut self.configs,
+            ClusterContext {
+                state: &self.cluster_state,
+                unreachable: &self.unreachable,
+            },
+        )
     }
 }
 
@@ -39,7 +45,9 @@ impl Subsystem for Node {
     type Output = Output;
 
     fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
-        let Message::Configs(message) = message else { panic!("only messages about configs are sent") };
+        let Message::Configs(message) = message else {
+            panic!("only messages about configs are sent")
+        };
         if self.cluster_state.member(sender.from).is_some() {
             self.copies += match &message {
                 ConfigsMessage::Offer { .. } => 1,
@@ -66,8 +74,14 @@ impl Subsystem for Node {
 
     fn handle_output(&mut self, output: Output, _: &mut Context<'_>) -> Option<u64> {
         match output {
-            Output::Persist { version, reserve, write } => {
-                let Write::OwnConfig(own_config) = write else { panic!("only the node's own config is persisted") };
+            Output::Persist {
+                version,
+                reserve,
+                write,
+            } => {
+                let Write::OwnConfig(own_config) = write else {
+                    panic!("only the node's own config is persisted")
+                };
                 self.own_config = own_config;
                 self.reserved_seq = reserve.unwrap_or(self.reserved_seq);
                 return Some(version.0);
@@ -92,7 +106,10 @@ impl Subsystem for Node {
 }
 
 pub(super) fn section(body: &[u8]) -> Section {
-    Section { kind: kind("host"), body: bytes::Bytes::copy_from_slice(body) }
+    Section {
+        kind: kind("host"),
+        body: bytes::Bytes::copy_from_slice(body),
+    }
 }
 
 impl Network {
@@ -112,7 +129,9 @@ impl Network {
         }
         net.run(Duration::from_secs(8));
         net.sent_bytes.clear();
-        net.ids().into_iter().for_each(|node| net.node_mut(node).copies = 0);
+        net.ids()
+            .into_iter()
+            .for_each(|node| net.node_mut(node).copies = 0);
         net
     }
 
@@ -122,10 +141,18 @@ impl Network {
     }
 
     /// Starts or restarts a member with an empty cache and this config on its disk.
-    pub(super) fn start_with(&mut self, counter: u64, own_config: Option<SignedConfig>, reserved_seq: Seq) {
+    pub(super) fn start_with(
+        &mut self,
+        counter: u64,
+        own_config: Option<SignedConfig>,
+        reserved_seq: Seq,
+    ) {
         let node = Node {
             configs: Configs::new(own_config.clone(), reserved_seq, 64),
-            cluster_state: self.cluster_state.state_for(id(counter)).expect("it is a member"),
+            cluster_state: self
+                .cluster_state
+                .state_for(id(counter))
+                .expect("it is a member"),
             unreachable: OrdSet::new(),
             is_complete: false,
             copies: 0,
@@ -146,7 +173,9 @@ impl Network {
 
     pub(super) fn publish(&mut self, counter: u64, body: &[u8]) {
         let body = [body, b" of ", &[b'a' + (counter % 26) as u8; 90]].concat();
-        self.with(id(counter), |node, ctx| node.configs.publish(&[section(&body)], ctx));
+        self.with(id(counter), |node, ctx| {
+            node.configs.publish(&[section(&body)], ctx)
+        });
     }
 
     /// All running nodes apply an event at once.
@@ -163,23 +192,35 @@ impl Network {
     pub(super) fn leave(&mut self, counter: u64) {
         self.stop_node(id(counter));
         let listed = self.cluster_state.replacements_in_lists(id(counter), None);
-        let left = Event::Left { node: id(counter), reason: LeaveReason::Requested, listed };
+        let left = Event::Left {
+            node: id(counter),
+            reason: LeaveReason::Requested,
+            listed,
+        };
         apply(&mut self.cluster_state, &left);
         self.distribute(&left);
     }
 
     pub(super) fn join(&mut self, counter: u64, is_subscriber: bool) {
-        join(&mut self.cluster_state, counter, is_subscriber).iter().for_each(|event| self.distribute(event));
+        join(&mut self.cluster_state, counter, is_subscriber)
+            .iter()
+            .for_each(|event| self.distribute(event));
         self.start(counter);
     }
 
     /// Stops nodes. All their neighbors notice it.
     pub(super) fn fail(&mut self, counters: &[u64]) {
-        counters.iter().for_each(|&counter| self.stop_node(id(counter)));
+        counters
+            .iter()
+            .for_each(|&counter| self.stop_node(id(counter)));
         for node in self.ids() {
             for failed in counters.iter().map(|&counter| id(counter)) {
                 self.with(node, |node, ctx| {
-                    let neighborhood = node.cluster_state.neighborhood_of(ctx.node).expect("it is a member").1;
+                    let neighborhood = node
+                        .cluster_state
+                        .neighborhood_of(ctx.node)
+                        .expect("it is a member")
+                        .1;
                     if neighborhood.members.contains(&failed) {
                         node.unreachable.insert(failed);
                         let (configs, cluster) = node.parts();
@@ -191,15 +232,33 @@ impl Network {
     }
 
     pub(super) fn seqs(&self, counter: u64) -> BTreeMap<NodeId, Seq> {
-        self.node(id(counter)).configs.by_member().iter().map(|(member, held)| (*member, held.config.seq)).collect()
+        self.node(id(counter))
+            .configs
+            .by_member()
+            .iter()
+            .map(|(member, held)| (*member, held.config.seq))
+            .collect()
     }
 
     pub(super) fn held_seq(&self, at: u64, host: u64) -> Option<Seq> {
-        self.node(id(at)).configs.by_member().get(&id(host)).map(|held| held.config.seq)
+        self.node(id(at))
+            .configs
+            .by_member()
+            .get(&id(host))
+            .map(|held| held.config.seq)
     }
 
     pub(super) fn encoded_size(&self, host: u64) -> usize {
-        let held = self.node(id(host)).configs.by_member().get(&id(host)).expect("a host has its own config");
-        codec::encode(&HeldConfig { member: id(host), config: SignedConfig::clone(held) }).len()
+        let held = self
+            .node(id(host))
+            .configs
+            .by_member()
+            .get(&id(host))
+            .expect("a host has its own config");
+        codec::encode(&HeldConfig {
+            member: id(host),
+            config: SignedConfig::clone(held),
+        })
+        .len()
     }
 }

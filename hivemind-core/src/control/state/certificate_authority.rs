@@ -13,7 +13,11 @@ use crate::wire::event::Event;
 
 /// Announces the next CA. The proposing voter has verified the certificates; the replicated state
 /// does not interpret them.
-pub(super) fn announce(cluster_state: &ClusterState, present: &CertificateBytes, next: &NextCa) -> Decision {
+pub(super) fn announce(
+    cluster_state: &ClusterState,
+    present: &CertificateBytes,
+    next: &NextCa,
+) -> Decision {
     let trust = cluster_state.trusted_cas();
     if trust.next() == Some(next) {
         return Ok(None);
@@ -25,12 +29,22 @@ pub(super) fn announce(cluster_state: &ClusterState, present: &CertificateBytes,
         return Err(ControlRefusal::Outdated);
     }
     if next.certificate == *present {
-        return Err(ControlRefusal::Invalid { reason: "the next certificate authority equals the current one; create a new one".into() });
+        return Err(ControlRefusal::Invalid {
+            reason: "the next certificate authority equals the current one; create a new one"
+                .into(),
+        });
     }
-    Ok(Some(Event::CaChanged(CaChange::Announced { present: present.clone(), next: next.clone() })))
+    Ok(Some(Event::CaChanged(CaChange::Announced {
+        present: present.clone(),
+        next: next.clone(),
+    })))
 }
 
-pub(super) fn report_key(cluster_state: &ClusterState, node: NodeId, authority: Digest256) -> Decision {
+pub(super) fn report_key(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    authority: Digest256,
+) -> Decision {
     let trust = cluster_state.trusted_cas();
     if !cluster_state.raft_members().contains_key(&node) {
         return Err(ControlRefusal::NotVoting { node });
@@ -39,15 +53,25 @@ pub(super) fn report_key(cluster_state: &ClusterState, node: NodeId, authority: 
         return Ok(None);
     }
     let next = trust.next().map(|next| &next.certificate);
-    let is_known = trust.present().is_none_or(|present| present.digest() == authority);
+    let is_known = trust
+        .present()
+        .is_none_or(|present| present.digest() == authority);
     if !is_known && next.is_none_or(|next| next.digest() != authority) {
         return Err(ControlRefusal::Outdated);
     }
-    Ok(Some(Event::CaChanged(CaChange::KeyHeld { node, authority })))
+    Ok(Some(Event::CaChanged(CaChange::KeyHeld {
+        node,
+        authority,
+    })))
 }
 
 /// Stops trusting the former CA, which was replaced at `changed_at`.
-pub(super) fn retire(cluster_state: &ClusterState, early: bool, changed_at: Timestamp, now: Timestamp) -> Decision {
+pub(super) fn retire(
+    cluster_state: &ClusterState,
+    early: bool,
+    changed_at: Timestamp,
+    now: Timestamp,
+) -> Decision {
     if cluster_state.trusted_cas().former().is_none() {
         return Err(ControlRefusal::NoFormerCa);
     }

@@ -12,15 +12,32 @@ impl ReplicatedState {
         if let Some(node) = self.cluster_state.first_restarting() {
             return Err(ControlRefusal::Restarting { node });
         }
-        let Some(step) = self.log_time.0.checked_sub(to.0) else { return Ok(None) };
+        let Some(step) = self.log_time.0.checked_sub(to.0) else {
+            return Ok(None);
+        };
         let moved = |time: Timestamp| Timestamp(time.0.saturating_sub(step));
         self.admission.remove_expired_tokens(self.log_time);
-        for (id, mut token) in self.admission.tokens.clone().into_iter().filter(|(_, token)| token.created > to) {
+        for (id, mut token) in self
+            .admission
+            .tokens
+            .clone()
+            .into_iter()
+            .filter(|(_, token)| token.created > to)
+        {
             (token.created, token.expires) = (moved(token.created), moved(token.expires));
             self.admission.tokens.insert(id, token);
         }
-        for (key, enrolled) in self.admission.enrolled_keys.entries().clone().iter().filter(|(_, enrolled)| enrolled.last_seen > to) {
-            self.admission.enrolled_keys.set_last_seen(key, moved(enrolled.last_seen));
+        for (key, enrolled) in self
+            .admission
+            .enrolled_keys
+            .entries()
+            .clone()
+            .iter()
+            .filter(|(_, enrolled)| enrolled.last_seen > to)
+        {
+            self.admission
+                .enrolled_keys
+                .set_last_seen(key, moved(enrolled.last_seen));
         }
         if self.ca_changed_at > to {
             self.ca_changed_at = moved(self.ca_changed_at);

@@ -12,10 +12,14 @@ pub(super) fn advance_epoch(cluster_state: &ClusterState, floor: Index) -> Decis
     }
     let last = cluster_state.position().index;
     if floor > last.next() {
-        return Err(ControlRefusal::Invalid { reason: format!("the floor {floor} is above the last event {last}") });
+        return Err(ControlRefusal::Invalid {
+            reason: format!("the floor {floor} is above the last event {last}"),
+        });
     }
     match cluster_state.epoch().number.checked_add(1) {
         Some(number) => Ok(Some(Event::EpochAdvanced { number, floor })),
-        None => Err(ControlRefusal::Invalid { reason: "the epoch number has reached its maximum".into() }),
+        None => Err(ControlRefusal::Invalid {
+            reason: "the epoch number has reached its maximum".into(),
+        }),
     }
 }

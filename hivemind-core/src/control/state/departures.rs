@@ -19,8 +19,15 @@ const FIRST_JOIN_TIME: Duration = Duration::from_secs(15);
 
 impl AdmissionState {
     /// Whether a new host may take the name of `owner`: both have the same ephemeral token, and the sessions of the owner have ended.
-    pub(super) fn may_take_over(&self, owner: &PublicKey, request: &Enrollment, cluster_state: &ClusterState, now: Timestamp) -> bool {
-        self.released_host(owner, cluster_state, now).is_some_and(|enrolled| enrolled.token == Some(request.token))
+    pub(super) fn may_take_over(
+        &self,
+        owner: &PublicKey,
+        request: &Enrollment,
+        cluster_state: &ClusterState,
+        now: Timestamp,
+    ) -> bool {
+        self.released_host(owner, cluster_state, now)
+            .is_some_and(|enrolled| enrolled.token == Some(request.token))
     }
 
     /// The enrollment of an ephemeral host that is neither a member nor about to join, and has no sessions or bound entries any more.
@@ -31,12 +38,22 @@ impl AdmissionState {
         now: Timestamp,
     ) -> Option<&EnrollmentInfo> {
         let enrolled = self.enrolled_keys.get(key)?;
-        let is_starting = enrolled.first_joined.is_none() && now < Period::new(enrolled.last_seen, FIRST_JOIN_TIME).end;
-        (self.ephemeral.absences.contains_key(key) && !is_starting && !cluster_state.holds_ties_of(&enrolled.name)).then_some(enrolled)
+        let is_starting = enrolled.first_joined.is_none()
+            && now < Period::new(enrolled.last_seen, FIRST_JOIN_TIME).end;
+        (self.ephemeral.absences.contains_key(key)
+            && !is_starting
+            && !cluster_state.holds_ties_of(&enrolled.name))
+        .then_some(enrolled)
     }
 
     /// Has no effect if the host has returned since the absence with this number began.
-    pub(super) fn forget_absent(&mut self, key: PublicKey, absence: u64, cluster_state: &ClusterState, now: Timestamp) -> Option<Event> {
+    pub(super) fn forget_absent(
+        &mut self,
+        key: PublicKey,
+        absence: u64,
+        cluster_state: &ClusterState,
+        now: Timestamp,
+    ) -> Option<Event> {
         if self.ephemeral.absences.get(&key) != Some(&absence) {
             return None;
         }
@@ -47,10 +64,13 @@ impl AdmissionState {
 
     /// Call this before the enrollment of a gone host ends. Its runs then end too, or the next host with its name would take them.
     pub(super) fn record_departure(&mut self, key: &PublicKey, cluster_state: &ClusterState) {
-        let Some(enrolled) = self.enrolled_keys.get(key) else { return };
+        let Some(enrolled) = self.enrolled_keys.get(key) else {
+            return;
+        };
         let is_ephemeral = self.ephemeral.has_host(key);
         // Older voters mark only the names of ephemeral hosts. The operation that removes a mark needs `hosts-2`.
-        if is_ephemeral || (cluster_state.has_feature(V0_1_3) && cluster_state.has_feature(HOSTS_2)) {
+        if is_ephemeral || (cluster_state.has_feature(V0_1_3) && cluster_state.has_feature(HOSTS_2))
+        {
             self.ephemeral.vacate(enrolled.name.clone());
         }
         if !is_ephemeral {
@@ -60,7 +80,12 @@ impl AdmissionState {
             && self.tokens.contains_key(&token)
             && cluster_state.has_feature(V0_1_3)
         {
-            self.gone_hosts.insert(enrolled.name.clone(), token, *key, cluster_state.position().index);
+            self.gone_hosts.insert(
+                enrolled.name.clone(),
+                token,
+                *key,
+                cluster_state.position().index,
+            );
         }
         if self.policy() == AdmissionPolicy::Open && self.ephemeral.former_keys.get(key).is_none() {
             self.ephemeral.former_keys.insert(*key, ());
@@ -71,7 +96,8 @@ impl AdmissionState {
     /// The name of a gone host that can still be evicted. The event of its eviction must not end the sessions of a successor.
     pub(super) fn name_of_gone_host(&self, key: &PublicKey) -> Option<&NodeName> {
         let name = self.gone_hosts.name_of(key)?;
-        (self.enrolled_keys.owner(name).is_none() && !self.revoked_keys.contains(key)).then_some(name)
+        (self.enrolled_keys.owner(name).is_none() && !self.revoked_keys.contains(key))
+            .then_some(name)
     }
 
     /// Takes a key out of the ephemeral hosts, and gives its use back to its token.
@@ -80,7 +106,10 @@ impl AdmissionState {
             return;
         }
         self.ephemeral.absences.remove(key);
-        let id = self.enrolled_keys.get(key).and_then(|enrolled| enrolled.token);
+        let id = self
+            .enrolled_keys
+            .get(key)
+            .and_then(|enrolled| enrolled.token);
         if let Some(token) = id.and_then(|id| self.tokens.get_mut(&id)) {
             token.uses = token.uses.saturating_add(1);
         }
@@ -89,7 +118,12 @@ impl AdmissionState {
     /// Whether the ephemeral hosts are enrolled, and each is either a member or absent.
     pub(super) fn has_valid_ephemeral_hosts(&self, cluster_state: &ClusterState) -> bool {
         let hosts = &self.ephemeral.hosts;
-        let absent = hosts.keys().filter(|key| cluster_state.member_by_key(key).is_none());
-        absent.eq(self.ephemeral.absences.keys()) && hosts.keys().all(|key| self.enrolled_keys.get(key).is_some())
+        let absent = hosts
+            .keys()
+            .filter(|key| cluster_state.member_by_key(key).is_none());
+        absent.eq(self.ephemeral.absences.keys())
+            && hosts
+                .keys()
+                .all(|key| self.enrolled_keys.get(key).is_some())
     }
 }

@@ -10,7 +10,10 @@ use crate::wire::access::EnrollmentInfo;
 
 /// The enrolled keys, each with a unique name. Clones share memory.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(try_from = "Vec<(PublicKey, EnrollmentInfo)>", into = "Vec<(PublicKey, EnrollmentInfo)>")]
+#[serde(
+    try_from = "Vec<(PublicKey, EnrollmentInfo)>",
+    into = "Vec<(PublicKey, EnrollmentInfo)>"
+)]
 pub(crate) struct EnrolledKeys {
     keys: OrdMap<PublicKey, EnrollmentInfo>,
     names: OrdMap<NodeName, PublicKey>,
@@ -49,7 +52,9 @@ impl EnrolledKeys {
 
     /// The key joins with the event `index`. Returns the index of its first join.
     pub(crate) fn set_joined(&mut self, key: &PublicKey, index: Index) -> Index {
-        self.keys.get_mut(key).map_or(index, |enrolled| *enrolled.first_joined.get_or_insert(index))
+        self.keys.get_mut(key).map_or(index, |enrolled| {
+            *enrolled.first_joined.get_or_insert(index)
+        })
     }
 
     /// The membership of a key ended at this time.
@@ -71,9 +76,16 @@ impl TryFrom<Vec<(PublicKey, EnrollmentInfo)>> for EnrolledKeys {
 
     fn try_from(listed: Vec<(PublicKey, EnrollmentInfo)>) -> Result<Self, DuplicateEnrollment> {
         let count = listed.len();
-        let names: OrdMap<_, _> = listed.iter().map(|(key, enrolled)| (enrolled.name.clone(), *key)).collect();
+        let names: OrdMap<_, _> = listed
+            .iter()
+            .map(|(key, enrolled)| (enrolled.name.clone(), *key))
+            .collect();
         let keys: OrdMap<_, _> = listed.into_iter().collect();
-        if [keys.len(), names.len()] == [count; 2] { Ok(EnrolledKeys { keys, names }) } else { Err(DuplicateEnrollment) }
+        if [keys.len(), names.len()] == [count; 2] {
+            Ok(EnrolledKeys { keys, names })
+        } else {
+            Err(DuplicateEnrollment)
+        }
     }
 }
 

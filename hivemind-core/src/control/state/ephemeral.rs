@@ -55,7 +55,10 @@ impl EphemeralHosts {
     }
 
     pub(super) fn confirm_runs_ended(&mut self, through: u64) -> Decision {
-        self.vacated_names = std::mem::take(&mut self.vacated_names).into_iter().filter(|(_, departure)| *departure > through).collect();
+        self.vacated_names = std::mem::take(&mut self.vacated_names)
+            .into_iter()
+            .filter(|(_, departure)| *departure > through)
+            .collect();
         Ok(None)
     }
 
@@ -74,6 +77,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_ephemeral_hosts_is_as_released() {
-        hivemind_types::testing::Format::new("ephemeral-hosts", 1_u8).with::<EphemeralHosts>("EphemeralHosts").assert_unchanged();
+        hivemind_types::testing::Format::new("ephemeral-hosts", 1_u8)
+            .with::<EphemeralHosts>("EphemeralHosts")
+            .assert_unchanged();
     }
 }

@@ -16,32 +16,57 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
         return Ok(None);
     }
     if cluster_state.features().len() >= MAX_FEATURES {
-        return Err(ControlRefusal::Invalid { reason: format!("{MAX_FEATURES} features are already enabled, which is the maximum") });
+        return Err(ControlRefusal::Invalid {
+            reason: format!("{MAX_FEATURES} features are already enabled, which is the maximum"),
+        });
     }
-    let lacking =
-        cluster_state.members().values().filter(|member| !member.features.contains(feature) && !cluster_state.is_dormant(member.node));
-    let members: Vec<NodeName> = lacking.map(|member| member.name.clone()).take(MAX_LACKING).collect();
+    let lacking = cluster_state.members().values().filter(|member| {
+        !member.features.contains(feature) && !cluster_state.is_dormant(member.node)
+    });
+    let members: Vec<NodeName> = lacking
+        .map(|member| member.name.clone())
+        .take(MAX_LACKING)
+        .collect();
     if members.is_empty() {
-        Ok(Some(Event::FeatureEnabled { feature: feature.clone() }))
+        Ok(Some(Event::FeatureEnabled {
+            feature: feature.clone(),
+        }))
     } else {
-        Err(ControlRefusal::FeatureUnsupported { feature: feature.clone(), members })
+        Err(ControlRefusal::FeatureUnsupported {
+            feature: feature.clone(),
+            members,
+        })
     }
 }
 
 /// Refuses a node that does not support all enabled features.
-pub(super) fn require_enabled(cluster_state: &ClusterState, features: &BTreeSet<FeatureName>) -> Result<(), ControlRefusal> {
+pub(super) fn require_enabled(
+    cluster_state: &ClusterState,
+    features: &BTreeSet<FeatureName>,
+) -> Result<(), ControlRefusal> {
     validate_features(features)?;
     let lacking: Vec<FeatureName> = cluster_state.lacking(features).take(MAX_LACKING).collect();
-    if lacking.is_empty() { Ok(()) } else { Err(ControlRefusal::MissingFeatures { features: lacking }) }
+    if lacking.is_empty() {
+        Ok(())
+    } else {
+        Err(ControlRefusal::MissingFeatures { features: lacking })
+    }
 }
 
 /// Checks the number of features that a node supports.
 ///
 /// # Errors
 /// [`ControlRefusal::Invalid`]. The node is at fault.
-pub(in crate::control) fn validate_features(features: &BTreeSet<FeatureName>) -> Result<(), ControlRefusal> {
+pub(in crate::control) fn validate_features(
+    features: &BTreeSet<FeatureName>,
+) -> Result<(), ControlRefusal> {
     if features.len() > MAX_FEATURES {
-        return Err(ControlRefusal::Invalid { reason: format!("the node supports {} features, more than {MAX_FEATURES}", features.len()) });
+        return Err(ControlRefusal::Invalid {
+            reason: format!(
+                "the node supports {} features, more than {MAX_FEATURES}",
+                features.len()
+            ),
+        });
     }
     Ok(())
 }

@@ -32,24 +32,40 @@ impl FixedSites {
     }
 
     /// The features with which a host joins. They declare its fixed site, whichever it has asked for.
-    pub(super) fn at_join(&self, key: &PublicKey, mut features: BTreeSet<FeatureName>) -> BTreeSet<FeatureName> {
+    pub(super) fn at_join(
+        &self,
+        key: &PublicKey,
+        mut features: BTreeSet<FeatureName>,
+    ) -> BTreeSet<FeatureName> {
         if let Some(site) = self.hosts.get(key) {
-            let is_behind_nat = Location::declared_in(&features).is_some_and(|location| location.is_behind_nat);
-            Location::declare(Some(&Location::new(site.clone(), is_behind_nat)), &mut features);
+            let is_behind_nat =
+                Location::declared_in(&features).is_some_and(|location| location.is_behind_nat);
+            Location::declare(
+                Some(&Location::new(site.clone(), is_behind_nat)),
+                &mut features,
+            );
         }
         features
     }
 
     /// Refuses the new features of a member if they move it to another site than its fixed one.
-    pub(in crate::control) fn check_update(&self, member: &MemberInfo, features: &BTreeSet<FeatureName>) -> Result<(), ControlRefusal> {
-        let Some(fixed) = self.hosts.get(&member.key) else { return Ok(()) };
+    pub(in crate::control) fn check_update(
+        &self,
+        member: &MemberInfo,
+        features: &BTreeSet<FeatureName>,
+    ) -> Result<(), ControlRefusal> {
+        let Some(fixed) = self.hosts.get(&member.key) else {
+            return Ok(());
+        };
         let location = Location::declared_in(features);
         let wanted = location.as_ref().map(|location| location.site.as_str());
         // After an operator has fixed another site, the member stays where it is until its settings change.
         if wanted == Some(fixed.as_str()) || wanted == member.site() {
             Ok(())
         } else {
-            Err(ControlRefusal::SiteIsFixed { site: fixed.clone() })
+            Err(ControlRefusal::SiteIsFixed {
+                site: fixed.clone(),
+            })
         }
     }
 }
@@ -58,6 +74,8 @@ impl FixedSites {
 mod tests {
     #[test]
     fn the_encoding_of_fixed_sites_is_as_released() {
-        hivemind_types::testing::Format::new("fixed-sites", 1_u8).with::<super::FixedSites>("FixedSites").assert_unchanged();
+        hivemind_types::testing::Format::new("fixed-sites", 1_u8)
+            .with::<super::FixedSites>("FixedSites")
+            .assert_unchanged();
     }
 }

@@ -18,7 +18,9 @@ struct GoneHost {
 
 /// The last host of each name and join token, while that token exists. Empty without the feature `v0-1-3`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct GoneHosts(#[serde(with = "imbl_serde::map")] OrdMap<(NodeName, PublicKey), GoneHost>);
+pub(crate) struct GoneHosts(
+    #[serde(with = "imbl_serde::map")] OrdMap<(NodeName, PublicKey), GoneHost>,
+);
 
 impl GoneHosts {
     pub(super) fn is_empty(&self) -> bool {
@@ -27,18 +29,35 @@ impl GoneHosts {
 
     /// The keys of the hosts with this name, by their join tokens.
     pub(crate) fn named(&self, wanted: &NodeName) -> OrdMap<PublicKey, PublicKey> {
-        self.0.iter().filter(|((name, _), _)| name == wanted).map(|((_, token), host)| (*token, host.key)).collect()
+        self.0
+            .iter()
+            .filter(|((name, _), _)| name == wanted)
+            .map(|((_, token), host)| (*token, host.key))
+            .collect()
     }
 
     pub(super) fn name_of(&self, key: &PublicKey) -> Option<&NodeName> {
-        self.0.iter().find(|(_, host)| host.key == *key).map(|((name, _), _)| name)
+        self.0
+            .iter()
+            .find(|(_, host)| host.key == *key)
+            .map(|((name, _), _)| name)
     }
 
-    pub(super) fn insert(&mut self, name: NodeName, token: PublicKey, key: PublicKey, since: Index) {
+    pub(super) fn insert(
+        &mut self,
+        name: NodeName,
+        token: PublicKey,
+        key: PublicKey,
+        since: Index,
+    ) {
         let id = (name, token);
         if self.0.len() >= MAX_HOSTS
             && !self.0.contains_key(&id)
-            && let Some(oldest) = self.0.iter().min_by_key(|(_, host)| host.since).map(|(id, _)| id.clone())
+            && let Some(oldest) = self
+                .0
+                .iter()
+                .min_by_key(|(_, host)| host.since)
+                .map(|(id, _)| id.clone())
         {
             self.0.remove(&oldest);
         }
@@ -46,7 +65,10 @@ impl GoneHosts {
     }
 
     pub(super) fn retain_tokens(&mut self, exists: impl Fn(&PublicKey) -> bool) {
-        self.0 = std::mem::take(&mut self.0).into_iter().filter(|((_, token), _)| exists(token)).collect();
+        self.0 = std::mem::take(&mut self.0)
+            .into_iter()
+            .filter(|((_, token), _)| exists(token))
+            .collect();
     }
 }
 
@@ -54,6 +76,8 @@ impl GoneHosts {
 mod tests {
     #[test]
     fn the_encoding_of_gone_hosts_is_as_released() {
-        hivemind_types::testing::Format::new("gone-hosts", 1_u8).with::<super::GoneHosts>("GoneHosts").assert_unchanged();
+        hivemind_types::testing::Format::new("gone-hosts", 1_u8)
+            .with::<super::GoneHosts>("GoneHosts")
+            .assert_unchanged();
     }
 }

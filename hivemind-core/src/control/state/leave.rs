@@ -27,7 +27,12 @@ const MAX_REMOVAL_MS: u64 = 60_000;
 pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), ControlRefusal> {
     match reason {
         LeaveReason::Failed { reporters } if reporters.len() > MAX_REPORTERS => {
-            Err(ControlRefusal::Invalid { reason: format!("the reason names {} reporters, more than {MAX_REPORTERS}", reporters.len()) })
+            Err(ControlRefusal::Invalid {
+                reason: format!(
+                    "the reason names {} reporters, more than {MAX_REPORTERS}",
+                    reporters.len()
+                ),
+            })
         }
         LeaveReason::Failed { .. } | LeaveReason::Requested | LeaveReason::Evicted => Ok(()),
     }
@@ -36,7 +41,9 @@ pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Co
 /// Whether a failure leaves a member [dormant](ClusterState::is_dormant). Only the voters can assign a new id, and its site may be cut off
 /// when it returns. Ephemeral hosts, and voters that a recovery has given up, are not expected back.
 pub(super) fn keeps_id(node: NodeId, state: &ClusterState, admission: &AdmissionState) -> bool {
-    let Some(member) = state.member(node) else { return false };
+    let Some(member) = state.member(node) else {
+        return false;
+    };
     let is_expected_back = !admission.ephemeral.has_host(&member.key) && !state.is_lost_voter(node);
     state.has_feature(V0_1_3) && site_of(member, state).is_some() && is_expected_back
 }
@@ -51,20 +58,37 @@ impl ReplicatedState {
         if self.cluster_state.has_failed(node) && !self.cluster_state.is_cut_off(node) {
             return Ok(None);
         }
-        self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
+        self.admission
+            .enrolled_keys
+            .set_last_seen(&key, self.stopped_at(node, &key));
         Ok(Some(DecidedEvent {
             event: Event::RestartOverdue { node },
-            detail: Some(EventDetail::Dormant { reporters: reporters.to_vec() }),
+            detail: Some(EventDetail::Dormant {
+                reporters: reporters.to_vec(),
+            }),
         }))
     }
 
     /// Ends the membership of the chosen dormant members. They stay known as hosts that are down.
-    pub(super) fn remove_dormant(&mut self, is_chosen: impl Fn(&MemberInfo) -> bool) -> Vec<LogEvent> {
-        let chosen: Vec<NodeId> = self.dormant().filter(|member| is_chosen(member)).map(|member| member.node).collect();
+    pub(super) fn remove_dormant(
+        &mut self,
+        is_chosen: impl Fn(&MemberInfo) -> bool,
+    ) -> Vec<LogEvent> {
+        let chosen: Vec<NodeId> = self
+            .dormant()
+            .filter(|member| is_chosen(member))
+            .map(|member| member.node)
+            .collect();
         let mut logged = Vec::new();
         for node in chosen {
             let listed = self.cluster_state.replacements_in_lists(node, None);
-            logged.extend(self.commit(Event::Left { node, reason: LeaveReason::Failed { reporters: Vec::new() }, listed }));
+            logged.extend(self.commit(Event::Left {
+                node,
+                reason: LeaveReason::Failed {
+                    reporters: Vec::new(),
+                },
+                listed,
+            }));
         }
         logged
     }
@@ -74,14 +98,26 @@ impl ReplicatedState {
         if self.dormant().count() <= MAX_DORMANT {
             return Vec::new();
         }
-        let down_since = |node: &NodeId| self.cluster_state.absent_by_id().get(node).map(|host| host.since);
-        let oldest = self.dormant().map(|member| member.node).min_by_key(down_since);
+        let down_since = |node: &NodeId| {
+            self.cluster_state
+                .absent_by_id()
+                .get(node)
+                .map(|host| host.since)
+        };
+        let oldest = self
+            .dormant()
+            .map(|member| member.node)
+            .min_by_key(down_since);
         self.remove_dormant(|member| Some(member.node) == oldest)
     }
 
     fn dormant(&self) -> impl Iterator<Item = &MemberInfo> {
         let state = &self.cluster_state;
-        state.failed().filter(|node| state.is_dormant(*node)).filter_map(|node| state.member(node)).map(|member| &**member)
+        state
+            .failed()
+            .filter(|node| state.is_dormant(*node))
+            .filter_map(|node| state.member(node))
+            .map(|member| &**member)
     }
 
     pub(super) fn leave(&mut self, node: NodeId, reason: &LeaveReason) -> Decision {
@@ -100,7 +136,9 @@ impl ReplicatedState {
                 if self.cluster_state.is_restarting(node, self.log_time) {
                     return Err(ControlRefusal::Restarting { node });
                 }
-                self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
+                self.admission
+                    .enrolled_keys
+                    .set_last_seen(&key, self.stopped_at(node, &key));
                 self.admission.ephemeral.begin_absence(key);
             }
             LeaveReason::Requested => {
@@ -112,18 +150,27 @@ impl ReplicatedState {
                 self.voters.forget(&key);
             }
         }
-        Ok(Some(Event::Left { node, reason: reason.clone(), listed: self.cluster_state.replacements_in_lists(node, None) }))
+        Ok(Some(Event::Left {
+            node,
+            reason: reason.clone(),
+            listed: self.cluster_state.replacements_in_lists(node, None),
+        }))
     }
 
     /// Forgets a host that was removed as failed, and is not enrolled. It may join again, as if it had left.
     fn forget_absent_host(&mut self, node: NodeId) -> Option<Event> {
         let host = self.cluster_state.host(node)?;
-        if self.cluster_state.is_member(node) || self.admission.enrolled_keys.get(&host.key).is_some() {
+        if self.cluster_state.is_member(node)
+            || self.admission.enrolled_keys.get(&host.key).is_some()
+        {
             return None;
         }
         self.admission.forget_key(&host.key, &self.cluster_state);
         self.voters.forget(&host.key);
-        Some(Event::AbsentHostEvicted { key: host.key, name: host.name.clone() })
+        Some(Event::AbsentHostEvicted {
+            key: host.key,
+            name: host.name.clone(),
+        })
     }
 
     /// When a failed member stopped: now, or when it announced a restart from which it did not return, or before the last recovery if it did
@@ -132,7 +179,11 @@ impl ReplicatedState {
         let has_failed = self.cluster_state.has_failed(node);
         let mut failed_at = None;
         // The recovery has stored when these were last seen.
-        let before_recovery = self.admission.enrolled_keys.get(key).map(|enrolled| enrolled.last_seen);
+        let before_recovery = self
+            .admission
+            .enrolled_keys
+            .get(key)
+            .map(|enrolled| enrolled.last_seen);
         if self.cluster_state.is_lost_voter(node) {
             return before_recovery.unwrap_or(self.log_time);
         }
@@ -142,10 +193,13 @@ impl ReplicatedState {
                 Ok(Event::Restarting { node: of, .. }) if of == node => return logged.time(),
                 Ok(Event::Restarted { node: of }) if of == node => break,
                 // A voter that failed long ago, and could not leave.
-                Ok(Event::RestartOverdue { node: of }) if of == node && has_failed => failed_at = Some(logged.time()),
+                Ok(Event::RestartOverdue { node: of }) if of == node && has_failed => {
+                    failed_at = Some(logged.time())
+                }
                 // The member returned late, and failed again.
                 Ok(Event::RestartOverdue { node: of })
-                    if of == node && self.log_time.0.saturating_sub(logged.time().0) > MAX_REMOVAL_MS =>
+                    if of == node
+                        && self.log_time.0.saturating_sub(logged.time().0) > MAX_REMOVAL_MS =>
                 {
                     break;
                 }
@@ -155,6 +209,8 @@ impl ReplicatedState {
         }
         // The event `Restarting` of a member that did not follow is older than the log.
         let did_not_follow = is_overdue && self.cluster_state.recovery().is_some();
-        failed_at.or(before_recovery.filter(|_| did_not_follow)).unwrap_or(self.log_time)
+        failed_at
+            .or(before_recovery.filter(|_| did_not_follow))
+            .unwrap_or(self.log_time)
     }
 }

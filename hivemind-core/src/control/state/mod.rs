@@ -75,7 +75,10 @@ struct DecidedEvent {
 impl DecidedEvent {
     /// The event with which an ephemeral host is gone.
     fn departure(event: Event) -> Self {
-        DecidedEvent { event, detail: Some(EventDetail::EphemeralHostGone) }
+        DecidedEvent {
+            event,
+            detail: Some(EventDetail::EphemeralHostGone),
+        }
     }
 }
 
@@ -116,97 +119,223 @@ impl ReplicatedState {
     }
 
     /// Checks a command and determines its event.
-    #[deny(clippy::wildcard_enum_match_arm, reason = "the compiler does not check an open enum of another crate")]
+    #[deny(
+        clippy::wildcard_enum_match_arm,
+        reason = "the compiler does not check an open enum of another crate"
+    )]
     fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> DetailedDecision {
         regions::check_released_role_limit(&self.cluster_state, command)?;
-        let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
+        let ReplicatedState {
+            cluster_state,
+            admission,
+            voters,
+            log_time,
+            ca_changed_at,
+            ..
+        } = self;
         let now = *log_time;
-        let is_ephemeral = |node: &NodeId| cluster_state.member(*node).is_some_and(|member| admission.ephemeral.has_host(&member.key));
+        let is_ephemeral = |node: &NodeId| {
+            cluster_state
+                .member(*node)
+                .is_some_and(|member| admission.ephemeral.has_host(&member.key))
+        };
         let decision = match command {
             ControlOperation::Join(join) => self.join(join, keys),
-            ControlOperation::Leave { node, reason: reason @ LeaveReason::Requested } if is_ephemeral(node) => {
+            ControlOperation::Leave {
+                node,
+                reason: reason @ LeaveReason::Requested,
+            } if is_ephemeral(node) => {
                 return Ok(self.leave(*node, reason)?.map(DecidedEvent::departure));
             }
-            ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters } }
-                if leave::keeps_id(*node, cluster_state, admission) =>
-            {
+            ControlOperation::Leave {
+                node,
+                reason: LeaveReason::Failed { reporters },
+            } if leave::keeps_id(*node, cluster_state, admission) => {
                 return self.make_dormant(*node, reporters);
             }
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),
-            ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
-            ControlOperation::FinishRestart { node } => return member_updates::finish_restart(cluster_state, *node),
-            ControlOperation::ExpireRestart { node } => return member_updates::expire_restart(cluster_state, *node, now),
-            ControlOperation::UpdateAddresses { node, seq, addresses } => {
-                member_updates::update_addresses(cluster_state, *node, *seq, addresses)
+            ControlOperation::AnnounceRestart { node, grace } => {
+                member_updates::announce_restart(cluster_state, *node, *grace, now)
             }
-            ControlOperation::AdvanceEpoch { floor } => compaction::advance_epoch(cluster_state, *floor),
-            ControlOperation::CreateToken { id, label, permissions, ttl, uses } => {
-                admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after: None }, now)
+            ControlOperation::FinishRestart { node } => {
+                return member_updates::finish_restart(cluster_state, *node);
             }
-            ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
+            ControlOperation::ExpireRestart { node } => {
+                return member_updates::expire_restart(cluster_state, *node, now);
+            }
+            ControlOperation::UpdateAddresses {
+                node,
+                seq,
+                addresses,
+            } => member_updates::update_addresses(cluster_state, *node, *seq, addresses),
+            ControlOperation::AdvanceEpoch { floor } => {
+                compaction::advance_epoch(cluster_state, *floor)
+            }
+            ControlOperation::CreateToken {
+                id,
+                label,
+                permissions,
+                ttl,
+                uses,
+            } => admission.create_token(
+                NewToken {
+                    id: *id,
+                    label,
+                    permissions,
+                    ttl: *ttl,
+                    uses: *uses,
+                    forget_after: None,
+                },
+                now,
+            ),
+            ControlOperation::CreateEphemeralToken {
+                id,
+                label,
+                permissions,
+                ttl,
+                uses,
+                forget_after,
+            } => {
                 cluster_state.require_feature(Some(HOSTS_2))?;
                 cluster_state.require_feature(permissions.grants.required_feature())?;
                 let forget_after = Some(*forget_after);
-                admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after }, now)
+                admission.create_token(
+                    NewToken {
+                        id: *id,
+                        label,
+                        permissions,
+                        ttl: *ttl,
+                        uses: *uses,
+                        forget_after,
+                    },
+                    now,
+                )
             }
             ControlOperation::ForgetHost { key, absence } => {
-                return Ok(admission.forget_absent(*key, *absence, cluster_state, now).map(DecidedEvent::departure));
+                return Ok(admission
+                    .forget_absent(*key, *absence, cluster_state, now)
+                    .map(DecidedEvent::departure));
             }
-            ControlOperation::ConfirmRunsEnded { through } => admission.ephemeral.confirm_runs_ended(*through),
-            ControlOperation::MarkCutOff { node } => return member_updates::mark_cut_off(cluster_state, *node),
+            ControlOperation::ConfirmRunsEnded { through } => {
+                admission.ephemeral.confirm_runs_ended(*through)
+            }
+            ControlOperation::MarkCutOff { node } => {
+                return member_updates::mark_cut_off(cluster_state, *node);
+            }
             ControlOperation::RevokeToken { id } => admission.revoke_token(*id, now),
             ControlOperation::Enroll(enrollment) => {
-                return Ok(admission.enroll(enrollment, cluster_state, now, keys)?.map(DecidedEvent::departure));
+                return Ok(admission
+                    .enroll(enrollment, cluster_state, now, keys)?
+                    .map(DecidedEvent::departure));
             }
-            ControlOperation::RevokeEnrollment { key } => admission.revoke_enrollment(*key, cluster_state),
-            ControlOperation::CreateCredential { id, credential } => credentials::create(cluster_state, *id, credential),
+            ControlOperation::RevokeEnrollment { key } => {
+                admission.revoke_enrollment(*key, cluster_state)
+            }
+            ControlOperation::CreateCredential { id, credential } => {
+                credentials::create(cluster_state, *id, credential)
+            }
             ControlOperation::RevokeCredential { id } => credentials::revoke(cluster_state, *id),
-            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring } => {
-                return credentials::issue(cluster_state, *id, credential, *ttl, *is_for_monitoring, now);
+            ControlOperation::IssueCredential {
+                id,
+                credential,
+                ttl,
+                is_for_monitoring,
+            } => {
+                return credentials::issue(
+                    cluster_state,
+                    *id,
+                    credential,
+                    *ttl,
+                    *is_for_monitoring,
+                    now,
+                );
             }
-            ControlOperation::IssueUniqueCredential { id, credential, ttl, is_for_monitoring } => {
+            ControlOperation::IssueUniqueCredential {
+                id,
+                credential,
+                ttl,
+                is_for_monitoring,
+            } => {
                 cluster_state.require_feature(command.required_feature())?;
                 credentials::require_free_label(cluster_state, *id, &credential.label)?;
-                return credentials::issue(cluster_state, *id, credential, *ttl, *is_for_monitoring, now);
+                return credentials::issue(
+                    cluster_state,
+                    *id,
+                    credential,
+                    *ttl,
+                    *is_for_monitoring,
+                    now,
+                );
             }
-            ControlOperation::RenewCredential { id, ttl } => return credentials::renew(cluster_state, *id, *ttl, now),
+            ControlOperation::RenewCredential { id, ttl } => {
+                return credentials::renew(cluster_state, *id, *ttl, now);
+            }
             ControlOperation::RotateCredential { id, hash, overlap } => {
                 return credentials::rotate(cluster_state, *id, *hash, *overlap, now);
             }
-            ControlOperation::ExpireCredential { id } => return credentials::expire(cluster_state, *id, now),
+            ControlOperation::ExpireCredential { id } => {
+                return credentials::expire(cluster_state, *id, now);
+            }
             ControlOperation::SetTiming { timing } => return timing::set(cluster_state, *timing),
-            ControlOperation::ReleaseTies { node, down_since } => return Ok(timing::release_ties(cluster_state, *node, *down_since)),
-            ControlOperation::ReportReboot { node, reboot } => return timing::report_reboot(cluster_state, *node, *reboot),
+            ControlOperation::ReleaseTies { node, down_since } => {
+                return Ok(timing::release_ties(cluster_state, *node, *down_since));
+            }
+            ControlOperation::ReportReboot { node, reboot } => {
+                return timing::report_reboot(cluster_state, *node, *reboot);
+            }
             ControlOperation::EnableFeature { feature } => features::enable(cluster_state, feature),
-            ControlOperation::UpdateMember { node, roles, voter_eligible, features } => {
-                self.update_member(*node, roles, *voter_eligible, features)
+            ControlOperation::UpdateMember {
+                node,
+                roles,
+                voter_eligible,
+                features,
+            } => self.update_member(*node, roles, *voter_eligible, features),
+            ControlOperation::SetPermissions { key, permissions } => {
+                admission.set_permissions(*key, permissions, cluster_state)
             }
-            ControlOperation::SetPermissions { key, permissions } => admission.set_permissions(*key, permissions, cluster_state),
-            ControlOperation::SetDrained { key, is_drained, reason } => {
-                admission.set_drained(*key, *is_drained, reason.as_ref(), cluster_state)
-            }
+            ControlOperation::SetDrained {
+                key,
+                is_drained,
+                reason,
+            } => admission.set_drained(*key, *is_drained, reason.as_ref(), cluster_state),
             ControlOperation::AddVoter { node } => {
                 refuse_votes(is_ephemeral(node), [])?;
                 voters.add(*node, cluster_state)
             }
             ControlOperation::RemoveVoter { node } => voters.remove(*node, cluster_state),
-            ControlOperation::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
-            ControlOperation::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
-            ControlOperation::RetireCa { early } => certificate_authority::retire(cluster_state, *early, *ca_changed_at, now),
-            ControlOperation::SwitchGrants { are_on } => {
-                Ok((cluster_state.are_grants_on() != *are_on).then_some(Event::GrantsSwitched { are_on: *are_on }))
+            ControlOperation::AnnounceCa { present, next } => {
+                certificate_authority::announce(cluster_state, present, next)
             }
+            ControlOperation::ReportCaKey { node, authority } => {
+                certificate_authority::report_key(cluster_state, *node, *authority)
+            }
+            ControlOperation::RetireCa { early } => {
+                certificate_authority::retire(cluster_state, *early, *ca_changed_at, now)
+            }
+            ControlOperation::SwitchGrants { are_on } => Ok((cluster_state.are_grants_on()
+                != *are_on)
+                .then_some(Event::GrantsSwitched { are_on: *are_on })),
             ControlOperation::SetClockBack { to } => self.set_clock_back(*to),
             ControlOperation::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
-            ControlOperation::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
-            ControlOperation::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
-            ControlOperation::CreateRegion { name, voters } => regions::create(cluster_state, name, *voters),
+            ControlOperation::ReplaceRecoveryKey { key } => {
+                Ok(Some(Event::RecoveryKeyReplaced { key: *key }))
+            }
+            ControlOperation::ChangeCredential { id, right, grants } => {
+                credentials::change(cluster_state, *id, *right, grants)
+            }
+            ControlOperation::CreateRegion { name, voters } => {
+                regions::create(cluster_state, name, *voters)
+            }
             ControlOperation::CreateStateMachine { name, voters } => {
                 cluster_state.require_feature(command.required_feature())?;
                 regions::create_with(cluster_state, name, *voters, regions::Content::StateMachine)
             }
-            ControlOperation::DeclareStateMachines { node, names } => return state_machines::declare(cluster_state, *node, names),
-            ControlOperation::AdoptStateMachine { node, name, voters } => return state_machines::adopt(cluster_state, *node, name, voters),
+            ControlOperation::DeclareStateMachines { node, names } => {
+                return state_machines::declare(cluster_state, *node, names);
+            }
+            ControlOperation::AdoptStateMachine { node, name, voters } => {
+                return state_machines::adopt(cluster_state, *node, name, voters);
+            }
             ControlOperation::ResizeRegion { name, voters } => {
                 cluster_state.require_feature(command.required_feature())?;
                 regions::resize(cluster_state, name, *voters)
@@ -216,19 +345,48 @@ impl ReplicatedState {
                 refuse_votes(voters.iter().any(is_ephemeral), [])?;
                 regions::set_voters(cluster_state, *group, voters)
             }
-            ControlOperation::ConfirmRegionVoters { node, group, voters } => regions::confirm_voters(cluster_state, *node, *group, voters),
-            ControlOperation::RecoverRegion { node, group } => regions::recover(cluster_state, *node, *group),
-            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
-                cluster_state.require_feature(command.required_feature())?;
-                regions::adopt(cluster_state, *node, (name.clone(), *size), *group, voters.clone())
+            ControlOperation::ConfirmRegionVoters {
+                node,
+                group,
+                voters,
+            } => regions::confirm_voters(cluster_state, *node, *group, voters),
+            ControlOperation::RecoverRegion { node, group } => {
+                regions::recover(cluster_state, *node, *group)
             }
-            ControlOperation::ContinueRegion { node, name, size, replaces } => {
+            ControlOperation::AdoptRegion {
+                node,
+                name,
+                size,
+                group,
+                voters,
+            } => {
+                cluster_state.require_feature(command.required_feature())?;
+                regions::adopt(
+                    cluster_state,
+                    *node,
+                    (name.clone(), *size),
+                    *group,
+                    voters.clone(),
+                )
+            }
+            ControlOperation::ContinueRegion {
+                node,
+                name,
+                size,
+                replaces,
+            } => {
                 cluster_state.require_feature(command.required_feature())?;
                 regions::continue_with_copy(cluster_state, *node, (name.clone(), *size), *replaces)
             }
-            ControlOperation::SetLeaderSite { region, site } => return regions::set_leader_site(cluster_state, region, site.as_ref()),
-            ControlOperation::DeclareDatacenter { node, datacenter } => return datacenters::declare(cluster_state, *node, datacenter),
-            ControlOperation::SetTimeAway { site, time } => return timing::set_time_away(cluster_state, site, *time),
+            ControlOperation::SetLeaderSite { region, site } => {
+                return regions::set_leader_site(cluster_state, region, site.as_ref());
+            }
+            ControlOperation::DeclareDatacenter { node, datacenter } => {
+                return datacenters::declare(cluster_state, *node, datacenter);
+            }
+            ControlOperation::SetTimeAway { site, time } => {
+                return timing::set_time_away(cluster_state, site, *time);
+            }
             ControlOperation::FixTokenSite { id, site } => {
                 cluster_state.require_feature(command.required_feature())?;
                 admission.fix_token_site(*id, site)
@@ -237,35 +395,60 @@ impl ReplicatedState {
                 cluster_state.require_feature(command.required_feature())?;
                 admission.fix_host_site(*key, site.as_ref(), cluster_state)
             }
-            ControlOperation::HoldFeature { feature } => {
-                credentials::create(cluster_state, feature_hold::id(feature), &feature_hold::credential(feature))
+            ControlOperation::HoldFeature { feature } => credentials::create(
+                cluster_state,
+                feature_hold::id(feature),
+                &feature_hold::credential(feature),
+            ),
+            ControlOperation::ReleaseFeature { feature } => {
+                credentials::revoke(cluster_state, feature_hold::id(feature))
             }
-            ControlOperation::ReleaseFeature { feature } => credentials::revoke(cluster_state, feature_hold::id(feature)),
-            ControlOperation::TransferLeadership { .. } => {
-                Err(ControlRefusal::Invalid { reason: "a leadership transfer is not applied from the log".into() })
-            }
+            ControlOperation::TransferLeadership { .. } => Err(ControlRefusal::Invalid {
+                reason: "a leadership transfer is not applied from the log".into(),
+            }),
             _ => unreachable!("each operation has an arm"),
         };
-        Ok(decision?.map(|event| DecidedEvent { event, detail: None }))
+        Ok(decision?.map(|event| DecidedEvent {
+            event,
+            detail: None,
+        }))
     }
 
     /// Appends the event of a command, preceded by a split or followed by a merge where necessary.
     pub(crate) fn commit(&mut self, event: Event) -> Vec<LogEvent> {
-        self.commit_decided(DecidedEvent { event, detail: None })
+        self.commit_decided(DecidedEvent {
+            event,
+            detail: None,
+        })
     }
 
     fn commit_decided(&mut self, decided: DecidedEvent) -> Vec<LogEvent> {
         let DecidedEvent { event, detail } = decided;
         let mut logged = Vec::new();
         let event = match event {
-            Event::Joined { mut member, supersedes, listed, neighborhood: _ } => {
+            Event::Joined {
+                mut member,
+                supersedes,
+                listed,
+                neighborhood: _,
+            } => {
                 let neighborhood = self.make_room_for(&member, &mut logged);
                 member.joined = self.cluster_state.position().index.next();
-                member.first_joined = self.admission.enrolled_keys.set_joined(&member.key, member.joined);
+                member.first_joined = self
+                    .admission
+                    .enrolled_keys
+                    .set_joined(&member.key, member.joined);
                 self.admission.ephemeral.absences.remove(&member.key);
-                Event::Joined { member, supersedes, listed, neighborhood }
+                Event::Joined {
+                    member,
+                    supersedes,
+                    listed,
+                    neighborhood,
+                }
             }
-            Event::MemberUpdated { member, listed } if self.changes_site(&member) => return self.move_to_site(member, listed),
+            Event::MemberUpdated { member, listed } if self.changes_site(&member) => {
+                return self.move_to_site(member, listed);
+            }
             Event::FeatureEnabled { feature } => {
                 logged.extend(self.remove_dormant(|member| !member.features.contains(&feature)));
                 Event::FeatureEnabled { feature }
@@ -277,7 +460,10 @@ impl ReplicatedState {
             logged.extend(self.limit_dormant());
         }
         if event.ended().is_some() {
-            logged.extend(neighborhoods::merge_if_small(&self.cluster_state).map(|merge| self.append_event(&merge)));
+            logged.extend(
+                neighborhoods::merge_if_small(&self.cluster_state)
+                    .map(|merge| self.append_event(&merge)),
+            );
         }
         logged
     }
@@ -288,9 +474,16 @@ impl ReplicatedState {
     }
 
     fn append_with_detail(&mut self, event: &Event, detail: Option<&EventDetail>) -> LogEvent {
-        let logged = LogEvent::with_detail(self.cluster_state.position().index.next(), self.log_time, event, detail);
+        let logged = LogEvent::with_detail(
+            self.cluster_state.position().index.next(),
+            self.log_time,
+            event,
+            detail,
+        );
         let had_former_ca = self.cluster_state.trusted_cas().former().is_some();
-        self.cluster_state.apply(&logged).expect("the event was derived from this state");
+        self.cluster_state
+            .apply(&logged)
+            .expect("the event was derived from this state");
         if !had_former_ca && self.cluster_state.trusted_cas().former().is_some() {
             self.ca_changed_at = self.log_time;
         }

@@ -23,63 +23,110 @@ fn by_site(state: &ClusterState) -> BTreeMap<Option<&str>, Vec<(usize, Neighborh
     let has_sites = state.has_feature(SITES);
     let mut sites: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (&id, neighborhood) in state.neighborhoods() {
-        let site = state.site_of_neighborhood(neighborhood).filter(|_| has_sites);
-        sites.entry(site).or_default().push((neighborhood.members.len(), id));
+        let site = state
+            .site_of_neighborhood(neighborhood)
+            .filter(|_| has_sites);
+        sites
+            .entry(site)
+            .or_default()
+            .push((neighborhood.members.len(), id));
     }
     sites.values_mut().for_each(|sizes| sizes.sort_unstable());
     sites
 }
 
 fn unused_id(state: &ClusterState) -> Option<NeighborhoodId> {
-    (0..).map(NeighborhoodId).find(|id| !state.neighborhoods().contains_key(id))
+    (0..)
+        .map(NeighborhoodId)
+        .find(|id| !state.neighborhoods().contains_key(id))
 }
 
 /// The neighborhood for the next member of a site: its smallest one, or else an empty one.
 pub(super) fn next_in(site: Option<&str>, state: &ClusterState) -> Option<NeighborhoodId> {
     let sites = by_site(state);
     let empty = || sites.get(&None)?.first().filter(|(size, _)| *size == 0);
-    sites.get(&site).and_then(|sizes| sizes.first()).or_else(empty).map(|(_, id)| *id)
+    sites
+        .get(&site)
+        .and_then(|sizes| sizes.first())
+        .or_else(empty)
+        .map(|(_, id)| *id)
 }
 
 /// Creates a neighborhood if a site has none. Splits its largest one in half if all are full.
 pub(super) fn make_room_in(site: Option<&str>, state: &ClusterState) -> Option<Event> {
     let Some(next) = next_in(site, state) else {
-        return Some(Event::Split { from: state.next_neighborhood(), into: unused_id(state)?, moved: Vec::new() });
+        return Some(Event::Split {
+            from: state.next_neighborhood(),
+            into: unused_id(state)?,
+            moved: Vec::new(),
+        });
     };
     if state.neighborhoods()[&next].members.len() < usize::from(state.limits().max_members) {
         return None;
     }
-    let (_, from) = by_site(state).remove(&site)?.into_iter().max_by_key(|(size, id)| (*size, Reverse(*id)))?;
+    let (_, from) = by_site(state)
+        .remove(&site)?
+        .into_iter()
+        .max_by_key(|(size, id)| (*size, Reverse(*id)))?;
     let fullest = &state.neighborhoods()[&from];
     let mut ranked: Vec<NodeId> = fullest.members.iter().copied().collect();
     ranked.sort_by_cached_key(|node| split_order(*node, from, fullest));
     let mut moved = ranked.split_off(ranked.len().div_ceil(2));
     moved.sort_unstable();
-    Some(Event::Split { from, into: unused_id(state)?, moved })
+    Some(Event::Split {
+        from,
+        into: unused_id(state)?,
+        moved,
+    })
 }
 
 /// Gives a member a neighborhood of its own, unless it has one.
 pub(super) fn separate(node: NodeId, state: &ClusterState) -> Option<Event> {
-    let (from, _) = state.neighborhood_of(node).filter(|(_, home)| home.members.len() > 1)?;
-    Some(Event::Split { from, into: unused_id(state)?, moved: vec![node] })
+    let (from, _) = state
+        .neighborhood_of(node)
+        .filter(|(_, home)| home.members.len() > 1)?;
+    Some(Event::Split {
+        from,
+        into: unused_id(state)?,
+        moved: vec![node],
+    })
 }
 
 /// Merges the smallest neighborhood of a site with the next one, if it is too small and the result is not too large.
 pub(super) fn merge_if_small(state: &ClusterState) -> Option<Event> {
     let limits = state.limits();
     by_site(state).values().find_map(|sizes| {
-        let [(smallest, from), (next, into), ..] = sizes[..] else { return None };
-        (smallest < usize::from(limits.min_members) && smallest + next <= limits.merged()).then(|| merge(from, into, state))
+        let [(smallest, from), (next, into), ..] = sizes[..] else {
+            return None;
+        };
+        (smallest < usize::from(limits.min_members) && smallest + next <= limits.merged())
+            .then(|| merge(from, into, state))
     })
 }
 
 pub(super) fn merge(from: NeighborhoodId, into: NeighborhoodId, state: &ClusterState) -> Event {
-    let all = state.neighborhoods()[&from].members.clone().union(state.neighborhoods()[&into].members.clone());
-    let members = all.iter().filter_map(|node| state.member(*node)).map(|member| member.as_ref().clone());
-    Event::Merged { from, into, members: members.collect() }
+    let all = state.neighborhoods()[&from]
+        .members
+        .clone()
+        .union(state.neighborhoods()[&into].members.clone());
+    let members = all
+        .iter()
+        .filter_map(|node| state.member(*node))
+        .map(|member| member.as_ref().clone());
+    Event::Merged {
+        from,
+        into,
+        members: members.collect(),
+    }
 }
 
 /// A pseudorandom order for a split, so that members that joined together do not all stay together.
 fn split_order(node: NodeId, number: NeighborhoodId, neighborhood: &Neighborhood) -> [u8; 32] {
-    keys::hash(&[b"hivemind split 1\0", &node.as_u64().to_be_bytes(), &number.0.to_be_bytes(), &neighborhood.created.0.to_be_bytes()]).0
+    keys::hash(&[
+        b"hivemind split 1\0",
+        &node.as_u64().to_be_bytes(),
+        &number.0.to_be_bytes(),
+        &neighborhood.created.0.to_be_bytes(),
+    ])
+    .0
 }

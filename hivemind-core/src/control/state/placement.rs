@@ -11,7 +11,11 @@ const MAX_INTRODUCED: usize = 256;
 
 impl ReplicatedState {
     /// Returns a neighborhood with room for a member. Adds the event that creates it to `logged`, if there is none.
-    pub(super) fn make_room_for(&mut self, member: &MemberInfo, logged: &mut Vec<LogEvent>) -> NeighborhoodId {
+    pub(super) fn make_room_for(
+        &mut self,
+        member: &MemberInfo,
+        logged: &mut Vec<LogEvent>,
+    ) -> NeighborhoodId {
         let site = neighborhoods::site_of(member, &self.cluster_state);
         if let Some(split) = neighborhoods::make_room_in(site, &self.cluster_state) {
             logged.push(self.append_event(&split));
@@ -20,22 +24,33 @@ impl ReplicatedState {
     }
 
     pub(super) fn changes_site(&self, updated: &MemberInfo) -> bool {
-        self.cluster_state.has_feature(SITES) && self.cluster_state.site_of(updated.node) != updated.site()
+        self.cluster_state.has_feature(SITES)
+            && self.cluster_state.site_of(updated.node) != updated.site()
     }
 
     /// Updates a member that changes its site. It keeps its id, and so its votes and sessions. It is alone in between, so that no
     /// neighborhood ever has two sites.
-    pub(super) fn move_to_site(&mut self, member: MemberInfo, mut listed: Vec<MemberInfo>) -> Vec<LogEvent> {
+    pub(super) fn move_to_site(
+        &mut self,
+        member: MemberInfo,
+        mut listed: Vec<MemberInfo>,
+    ) -> Vec<LogEvent> {
         let node = member.node;
         let mut logged = Vec::new();
         let into = self.make_room_for(&member, &mut logged);
         if let Some(split) = neighborhoods::separate(node, &self.cluster_state) {
             logged.push(self.append_event(&split));
         }
-        let subscribers = self.cluster_state.subscribers_in(member.site()).take(MAX_INTRODUCED);
+        let subscribers = self
+            .cluster_state
+            .subscribers_in(member.site())
+            .take(MAX_INTRODUCED);
         listed.extend(subscribers.map(|subscriber| MemberInfo::clone(subscriber)));
         logged.push(self.append_event(&Event::MemberUpdated { member, listed }));
-        let (from, _) = self.cluster_state.neighborhood_of(node).expect("each member has a neighborhood");
+        let (from, _) = self
+            .cluster_state
+            .neighborhood_of(node)
+            .expect("each member has a neighborhood");
         if from != into {
             logged.push(self.append_event(&neighborhoods::merge(from, into, &self.cluster_state)));
         }

@@ -13,16 +13,31 @@ impl ReplicatedState {
         if !cluster_state.is_full() {
             return None;
         }
-        let newest = cluster_state.members().values().max_by_key(|member| member.node.counter())?;
+        let newest = cluster_state
+            .members()
+            .values()
+            .max_by_key(|member| member.node.counter())?;
         let mut admission = AdmissionState::new(AdmissionPolicy::Enrolled, newest);
         for member in cluster_state.members().values() {
             let roles = member.roles.iter().map(RolePermissions::from).collect();
-            let permissions = NodePermissions { roles, voter: member.voter_eligible, grants: member.grants.clone() };
+            let permissions = NodePermissions {
+                roles,
+                voter: member.voter_eligible,
+                grants: member.grants.clone(),
+            };
             let first_joined = Some(member.first_joined);
-            let enrollment = EnrollmentInfo { name: member.name.clone(), permissions, token: None, first_joined, last_seen: log_time };
+            let enrollment = EnrollmentInfo {
+                name: member.name.clone(),
+                permissions,
+                token: None,
+                first_joined,
+                last_seen: log_time,
+            };
             admission.enrolled_keys.insert(member.key, enrollment);
             if member.is_drained {
-                admission.drained_keys.insert(member.key, member.drain_reason.clone());
+                admission
+                    .drained_keys
+                    .insert(member.key, member.drain_reason.clone());
             }
         }
         Some(ReplicatedState {

@@ -36,21 +36,48 @@ impl ReplicatedState {
         if let Some(member) = self.cluster_state.member_by_key(&voter.key) {
             return Err(ControlRefusal::StillMember { node: member.node });
         }
-        let former = self.cluster_state.member_by_name(&voter.name).map(|member| (member.node, member.key));
-        if let Some(key) = self.admission.enrolled_keys.owner(&voter.name).or(former.map(|(_, key)| key)) {
+        let former = self
+            .cluster_state
+            .member_by_name(&voter.name)
+            .map(|member| (member.node, member.key));
+        if let Some(key) = self
+            .admission
+            .enrolled_keys
+            .owner(&voter.name)
+            .or(former.map(|(_, key)| key))
+        {
             self.admission.revoke_key(key, &self.cluster_state)?;
             self.voters.forget(&key);
         }
         let (name, permissions) = (voter.name.clone(), NodePermissions::default());
-        let enrollment = EnrollmentInfo { name, permissions, token: None, first_joined: None, last_seen: now.max(self.log_time) };
+        let enrollment = EnrollmentInfo {
+            name,
+            permissions,
+            token: None,
+            first_joined: None,
+            last_seen: now.max(self.log_time),
+        };
         self.admission.enrolled_keys.insert(voter.key, enrollment);
         let supersedes = former.map(|(node, _)| node);
-        let listed = supersedes.map(|old| self.cluster_state.replacements_in_lists(old, None)).unwrap_or_default();
+        let listed = supersedes
+            .map(|old| self.cluster_state.replacements_in_lists(old, None))
+            .unwrap_or_default();
         // Members that joined after the backup have ids of the former generation.
         let node = self.join_grants.next_id(recovery.recovery.epoch.generation);
-        let member = MemberInfo { node, address_seq: 0, ..voter };
-        self.commit(Event::Joined { member, neighborhood: NeighborhoodId(0), supersedes, listed });
-        copied.iter().for_each(|region| self.append_copy_of_region(*region, node));
+        let member = MemberInfo {
+            node,
+            address_seq: 0,
+            ..voter
+        };
+        self.commit(Event::Joined {
+            member,
+            neighborhood: NeighborhoodId(0),
+            supersedes,
+            listed,
+        });
+        copied
+            .iter()
+            .for_each(|region| self.append_copy_of_region(*region, node));
         let (seen, now) = (self.log_time, now.max(self.log_time));
         let mut state = self.continue_alone(node, &BTreeSet::new(), now, recovery, (seen, seen));
         if let Some((former, next)) = new_ca {
@@ -62,10 +89,16 @@ impl ReplicatedState {
     /// Replaces the CA, as a rotation does in several steps. The only voter, `node`, has the key of the next one.
     fn replace_ca(&mut self, node: NodeId, former: CertificateBytes, next: NextCa) {
         let cas = self.cluster_state.trusted_cas();
-        let (is_rotating, present) = (cas.former().is_some(), cas.current().cloned().unwrap_or(former));
+        let (is_rotating, present) = (
+            cas.former().is_some(),
+            cas.current().cloned().unwrap_or(former),
+        );
         let authority = next.certificate.digest();
         let retired = is_rotating.then_some(CaChange::Retired);
-        for change in retired.into_iter().chain([CaChange::Announced { present, next }, CaChange::KeyHeld { node, authority }]) {
+        for change in retired.into_iter().chain([
+            CaChange::Announced { present, next },
+            CaChange::KeyHeld { node, authority },
+        ]) {
             self.append_event(&Event::CaChanged(change));
         }
     }
@@ -83,27 +116,65 @@ impl ReplicatedState {
         self.voters.joint_change = None;
         let follow_ms = u64::try_from(FOLLOW_TIME.as_millis()).unwrap_or(u64::MAX);
         let until = Timestamp(now.0.saturating_add(follow_ms));
-        let info = |state: &ReplicatedState, node| state.cluster_state.member(node).map(|member| MemberInfo::clone(member));
+        let info = |state: &ReplicatedState, node| {
+            state
+                .cluster_state
+                .member(node)
+                .map(|member| MemberInfo::clone(member))
+        };
         if let Some(member) = info(&self, node) {
             self.voters.forget(&member.key);
             if !self.cluster_state.is_voter(node) {
-                self.append_event(&Event::VotingStatusChanged { member, status: VotingStatus::Voter });
+                self.append_event(&Event::VotingStatusChanged {
+                    member,
+                    status: VotingStatus::Voter,
+                });
             }
         }
-        let lost: Vec<NodeId> = self.cluster_state.raft_members().keys().copied().filter(|other| *other != node).collect();
+        let lost: Vec<NodeId> = self
+            .cluster_state
+            .raft_members()
+            .keys()
+            .copied()
+            .filter(|other| *other != node)
+            .collect();
         for other in &lost {
             if let Some(member) = info(&self, *other) {
-                self.append_event(&Event::VotingStatusChanged { member, status: VotingStatus::None });
+                self.append_event(&Event::VotingStatusChanged {
+                    member,
+                    status: VotingStatus::None,
+                });
             }
         }
-        for member in self.cluster_state.members().values().filter(|member| member.node != node) {
-            let seen = if lost.contains(&member.node) { seen.0 } else { seen.1 };
-            self.admission.enrolled_keys.set_last_seen(&member.key, seen);
+        for member in self
+            .cluster_state
+            .members()
+            .values()
+            .filter(|member| member.node != node)
+        {
+            let seen = if lost.contains(&member.node) {
+                seen.0
+            } else {
+                seen.1
+            };
+            self.admission
+                .enrolled_keys
+                .set_last_seen(&member.key, seen);
         }
         // The lost voters count as failed soon. If they return, they join again.
-        let is_other =
-            |other: &NodeId| *other != node && !lost.contains(other) && !absent.contains(other) && !self.cluster_state.is_dormant(*other);
-        let others: Vec<NodeId> = self.cluster_state.members().keys().copied().filter(is_other).collect();
+        let is_other = |other: &NodeId| {
+            *other != node
+                && !lost.contains(other)
+                && !absent.contains(other)
+                && !self.cluster_state.is_dormant(*other)
+        };
+        let others: Vec<NodeId> = self
+            .cluster_state
+            .members()
+            .keys()
+            .copied()
+            .filter(is_other)
+            .collect();
         for node in others {
             self.append_event(&Event::Restarting { node, until });
         }

@@ -22,7 +22,11 @@ use crate::wire::feature::V0_1_3;
 
 impl ReplicatedState {
     /// See [`StateMachine::apply`]. This state has no files, so it cannot fail.
-    pub(crate) fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, ControlOutcome) {
+    pub(crate) fn apply(
+        &mut self,
+        proposal: &Proposal<ControlOperation>,
+        keys: &dyn Keys,
+    ) -> (Vec<LogEvent>, ControlOutcome) {
         if self.apply_converted(proposal, keys) {
             return (Vec::new(), ControlOutcome::OutcomeUnknown);
         }
@@ -33,8 +37,15 @@ impl ReplicatedState {
         let tokens_before = self.admission.tokens.clone();
         let (events, outcome) = match self.decide(&proposal.command, keys) {
             Ok(decided) => {
-                let events = decided.map(|decided| self.commit_decided(decided)).unwrap_or_default();
-                (events, ControlOutcome::Committed { position: self.cluster_state.position() })
+                let events = decided
+                    .map(|decided| self.commit_decided(decided))
+                    .unwrap_or_default();
+                (
+                    events,
+                    ControlOutcome::Committed {
+                        position: self.cluster_state.position(),
+                    },
+                )
             }
             Err(refusal) => (Vec::new(), ControlOutcome::Refused(refusal)),
         };
@@ -58,11 +69,19 @@ impl StateMachine for ReplicatedState {
     const MAX_SNAPSHOT_BYTES: usize = snapshot_format::MAX_BYTES;
     const HAS_LARGE_STATE: bool = false;
 
-    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> Result<(Vec<LogEvent>, ControlOutcome), ReadError> {
+    fn apply(
+        &mut self,
+        proposal: &Proposal<ControlOperation>,
+        keys: &dyn Keys,
+    ) -> Result<(Vec<LogEvent>, ControlOutcome), ReadError> {
         Ok(ReplicatedState::apply(self, proposal, keys))
     }
 
-    fn known_outcome(&self, id: ProposalId, _command: Option<&ControlOperation>) -> Option<ControlOutcome> {
+    fn known_outcome(
+        &self,
+        id: ProposalId,
+        _command: Option<&ControlOperation>,
+    ) -> Option<ControlOutcome> {
         self.recent_outcomes.get(&id).cloned()
     }
 
@@ -70,7 +89,12 @@ impl StateMachine for ReplicatedState {
     fn effects(&self) -> Option<u64> {
         let admission = &self.admission;
         let mut hash = EffectHash::new(self.log_time.0);
-        for count in [admission.tokens.len(), admission.enrolled_keys.len(), admission.revoked_keys.len(), admission.drained_keys.len()] {
+        for count in [
+            admission.tokens.len(),
+            admission.enrolled_keys.len(),
+            admission.revoked_keys.len(),
+            admission.drained_keys.len(),
+        ] {
             hash = hash.number(count as u64);
         }
         let mut sum = self.cluster_state.position().chain.prefix();
@@ -80,7 +104,10 @@ impl StateMachine for ReplicatedState {
 
     /// The text of a refusal depends on the version that has applied its command.
     fn compared_part(&self) -> Self {
-        ReplicatedState { recent_outcomes: BoundedMap::default(), ..self.clone() }
+        ReplicatedState {
+            recent_outcomes: BoundedMap::default(),
+            ..self.clone()
+        }
     }
 
     fn log_time(&self) -> Timestamp {
@@ -100,10 +127,15 @@ impl StateMachine for ReplicatedState {
     }
 
     fn may_belong_to(&self, node: NodeId) -> bool {
-        self.join_grants.includes(node, self.cluster_state.epoch().generation)
+        self.join_grants
+            .includes(node, self.cluster_state.epoch().generation)
     }
 
-    fn change_configuration(&mut self, changes: &[VotingChange], time: Timestamp) -> Option<Vec<LogEvent>> {
+    fn change_configuration(
+        &mut self,
+        changes: &[VotingChange],
+        time: Timestamp,
+    ) -> Option<Vec<LogEvent>> {
         self.log_time = self.log_time.max(time);
         let events = self.voters.apply_changes(changes, &self.cluster_state)?;
         Some(self.append_events(&events))
@@ -122,14 +154,21 @@ impl StateMachine for ReplicatedState {
         snapshot_format::decode(bytes)
     }
 
-    fn wrap(_group: GroupId, channel: Channel, message: GroupMessage<ControlOperation, ControlOutcome>) -> (Channel, NodeMessage) {
+    fn wrap(
+        _group: GroupId,
+        channel: Channel,
+        message: GroupMessage<ControlOperation, ControlOutcome>,
+    ) -> (Channel, NodeMessage) {
         (channel, NodeMessage::Control(message))
     }
 }
 
 impl ReplicatedState {
     fn append_events(&mut self, events: &[Event]) -> Vec<LogEvent> {
-        let logged = events.iter().map(|event| self.append_event(event)).collect();
+        let logged = events
+            .iter()
+            .map(|event| self.append_event(event))
+            .collect();
         self.keep_normal_form(logged)
     }
 }
@@ -140,7 +179,9 @@ impl From<NotApplied> for ControlOutcome {
             NotApplied::NoLeader => ControlOutcome::Refused(ControlRefusal::Degraded),
             NotApplied::Busy => ControlOutcome::Refused(ControlRefusal::Busy),
             NotApplied::TooLarge { bytes, limit } => {
-                ControlOutcome::Refused(ControlRefusal::Invalid { reason: format!("the command has {bytes} bytes, more than {limit}") })
+                ControlOutcome::Refused(ControlRefusal::Invalid {
+                    reason: format!("the command has {bytes} bytes, more than {limit}"),
+                })
             }
             NotApplied::Unknown => ControlOutcome::OutcomeUnknown,
         }

@@ -22,7 +22,14 @@ pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
     if state.cluster_state.has_feature(feature::V0_1_3) {
         return NEWEST_VERSION;
     }
-    if [feature::CREDENTIALS_2, feature::TIMING, feature::HOSTS_2, feature::SITES].iter().any(|name| state.cluster_state.has_feature(name))
+    if [
+        feature::CREDENTIALS_2,
+        feature::TIMING,
+        feature::HOSTS_2,
+        feature::SITES,
+    ]
+    .iter()
+    .any(|name| state.cluster_state.has_feature(name))
     {
         EXTENDED_VERSION
     } else {
@@ -31,13 +38,24 @@ pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
-    let (&version, body) = bytes.split_first().ok_or(SnapshotError::Version { found: None, expected: NEWEST_VERSION })?;
+    let (&version, body) = bytes.split_first().ok_or(SnapshotError::Version {
+        found: None,
+        expected: NEWEST_VERSION,
+    })?;
     if !(VERSION..=NEWEST_VERSION).contains(&version) {
-        return Err(SnapshotError::Version { found: Some(version), expected: NEWEST_VERSION });
+        return Err(SnapshotError::Version {
+            found: Some(version),
+            expected: NEWEST_VERSION,
+        });
     }
     let state = decode_body(body).map_err(SnapshotError::Malformed)?;
-    if !state.admission.has_valid_ephemeral_hosts(&state.cluster_state) {
-        return Err(SnapshotError::Inconsistent("its ephemeral hosts do not match its members and enrolled keys"));
+    if !state
+        .admission
+        .has_valid_ephemeral_hosts(&state.cluster_state)
+    {
+        return Err(SnapshotError::Inconsistent(
+            "its ephemeral hosts do not match its members and enrolled keys",
+        ));
     }
     if state.cluster_state.neighborhoods().is_empty() {
         return Err(SnapshotError::Inconsistent("it has no neighborhood"));
@@ -45,31 +63,53 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     if !state.cluster_state.is_full() {
         return Err(SnapshotError::Inconsistent("it is only a slice"));
     }
-    if state.cluster_state.raft_members().keys().any(|node| state.cluster_state.member(*node).is_none()) {
+    if state
+        .cluster_state
+        .raft_members()
+        .keys()
+        .any(|node| state.cluster_state.member(*node).is_none())
+    {
         return Err(SnapshotError::Inconsistent("a voter is not a member"));
     }
     let generation = state.cluster_state.epoch().generation;
-    if state.cluster_state.members().keys().any(|node| node.generation() == generation && !state.join_grants.includes(*node, generation)) {
-        return Err(SnapshotError::Inconsistent("a node id is above the last assigned one"));
+    if state.cluster_state.members().keys().any(|node| {
+        node.generation() == generation && !state.join_grants.includes(*node, generation)
+    }) {
+        return Err(SnapshotError::Inconsistent(
+            "a node id is above the last assigned one",
+        ));
     }
-    if state.admission.tokens.len() > MAX_TOKENS || state.admission.enrolled_keys.len() > state.cluster_state.max_enrolled() {
-        return Err(SnapshotError::Inconsistent("it has too many join tokens or enrolled keys"));
+    if state.admission.tokens.len() > MAX_TOKENS
+        || state.admission.enrolled_keys.len() > state.cluster_state.max_enrolled()
+    {
+        return Err(SnapshotError::Inconsistent(
+            "it has too many join tokens or enrolled keys",
+        ));
     }
     if state.voters.overrides.len() > MAX_OVERRIDES {
-        return Err(SnapshotError::Inconsistent("it has too many voter overrides"));
+        return Err(SnapshotError::Inconsistent(
+            "it has too many voter overrides",
+        ));
     }
     if !state.voters.is_valid(&state.cluster_state) {
-        return Err(SnapshotError::Inconsistent("its joint configuration does not match its voters"));
+        return Err(SnapshotError::Inconsistent(
+            "its joint configuration does not match its voters",
+        ));
     }
     if !state.tail.is_valid(state.cluster_state.position().index) {
-        return Err(SnapshotError::Inconsistent("its events are not consecutive"));
+        return Err(SnapshotError::Inconsistent(
+            "its events are not consecutive",
+        ));
     }
     Ok(state)
 }
 
 fn decode_body(body: &[u8]) -> Result<ReplicatedState, WireError> {
     if body.len() > MAX_BYTES {
-        return Err(WireError::TooLarge { length: body.len(), limit: MAX_BYTES });
+        return Err(WireError::TooLarge {
+            length: body.len(),
+            limit: MAX_BYTES,
+        });
     }
     let (mut state, length) = codec::decode_prefix::<ReplicatedState, MAX_BYTES>(body)?;
     let mut rest = &body[length..];

@@ -38,11 +38,23 @@ pub(crate) struct StateEncoder {
 
 impl StateEncoder {
     pub(crate) fn new(state: ReplicatedState) -> StateEncoder {
-        StateEncoder { state, stage: Some(Stage::Version) }
+        StateEncoder {
+            state,
+            stage: Some(Stage::Version),
+        }
     }
 
     fn encode(&self, stage: Stage, budget: usize, bytes: &mut Vec<u8>) -> Option<Stage> {
-        let ReplicatedState { cluster_state, join_grants, admission, log_time, recent_outcomes, voters, ca_changed_at, tail } = &self.state;
+        let ReplicatedState {
+            cluster_state,
+            join_grants,
+            admission,
+            log_time,
+            recent_outcomes,
+            voters,
+            ca_changed_at,
+            tail,
+        } = &self.state;
         match stage {
             Stage::Version => {
                 bytes.push(version_of(&self.state));
@@ -57,7 +69,9 @@ impl StateEncoder {
                 Some(Stage::Grants(0))
             }
             Stage::Grants(from) => {
-                if let Some(next) = put_items_from(from, budget, bytes, |position| join_grants.granted.at(position)) {
+                if let Some(next) = put_items_from(from, budget, bytes, |position| {
+                    join_grants.granted.at(position)
+                }) {
                     return Some(Stage::Grants(next));
                 }
                 put(&admission.policy(), bytes);
@@ -65,15 +79,24 @@ impl StateEncoder {
                 Some(Stage::Tokens(None))
             }
             Stage::Tokens(after) => {
-                if let Some(last) = put_entries(&admission.tokens, after, budget, bytes, |entry, bytes| put(&entry, bytes)) {
+                if let Some(last) =
+                    put_entries(&admission.tokens, after, budget, bytes, |entry, bytes| {
+                        put(&entry, bytes)
+                    })
+                {
                     return Some(Stage::Tokens(Some(last)));
                 }
                 put(&(admission.enrolled_keys.len() as u64), bytes);
                 Some(Stage::EnrolledKeys(None))
             }
             Stage::EnrolledKeys(after) => {
-                if let Some(last) = put_entries(admission.enrolled_keys.entries(), after, budget, bytes, |entry, bytes| put(&entry, bytes))
-                {
+                if let Some(last) = put_entries(
+                    admission.enrolled_keys.entries(),
+                    after,
+                    budget,
+                    bytes,
+                    |entry, bytes| put(&entry, bytes),
+                ) {
                     return Some(Stage::EnrolledKeys(Some(last)));
                 }
                 put(&(admission.revoked_keys.len() as u64), bytes);
@@ -87,7 +110,13 @@ impl StateEncoder {
                 Some(Stage::DrainedKeys(None))
             }
             Stage::DrainedKeys(after) => {
-                if let Some(last) = put_entries(&admission.drained_keys, after, budget, bytes, |entry, bytes| put(&entry, bytes)) {
+                if let Some(last) = put_entries(
+                    &admission.drained_keys,
+                    after,
+                    budget,
+                    bytes,
+                    |entry, bytes| put(&entry, bytes),
+                ) {
                     return Some(Stage::DrainedKeys(Some(last)));
                 }
                 put(log_time, bytes);
@@ -95,7 +124,9 @@ impl StateEncoder {
                 Some(Stage::Outcomes(0))
             }
             Stage::Outcomes(from) => {
-                if let Some(next) = put_items_from(from, budget, bytes, |position| recent_outcomes.at(position)) {
+                if let Some(next) =
+                    put_items_from(from, budget, bytes, |position| recent_outcomes.at(position))
+                {
                     return Some(Stage::Outcomes(next));
                 }
                 put(&voters.joint_change, bytes);
@@ -103,7 +134,11 @@ impl StateEncoder {
                 Some(Stage::VoterOverrides(None))
             }
             Stage::VoterOverrides(after) => {
-                if let Some(last) = put_entries(&voters.overrides, after, budget, bytes, |entry, bytes| put(&entry, bytes)) {
+                if let Some(last) =
+                    put_entries(&voters.overrides, after, budget, bytes, |entry, bytes| {
+                        put(&entry, bytes)
+                    })
+                {
                     return Some(Stage::VoterOverrides(Some(last)));
                 }
                 put(ca_changed_at, bytes);
@@ -111,12 +146,15 @@ impl StateEncoder {
                 Some(Stage::Events(0))
             }
             Stage::Events(from) => {
-                if let Some(next) = put_items_from(from, budget, bytes, |position| tail.at(position)) {
+                if let Some(next) =
+                    put_items_from(from, budget, bytes, |position| tail.at(position))
+                {
                     return Some(Stage::Events(next));
                 }
                 put(&tail.bytes(), bytes);
                 // Each of the last parts needs those before it.
-                let has_past = !admission.gone_hosts.is_empty() || !admission.ended_tokens.is_empty();
+                let has_past =
+                    !admission.gone_hosts.is_empty() || !admission.ended_tokens.is_empty();
                 let has_fixed_sites = has_past || admission.fixed_sites != FixedSites::default();
                 if has_fixed_sites || admission.ephemeral != EphemeralHosts::default() {
                     put(&admission.ephemeral, bytes);
@@ -153,7 +191,12 @@ fn put<T: Serialize + ?Sized>(value: &T, into: &mut Vec<u8>) {
 }
 
 /// Encodes the keys after `after` until about `budget` bytes are written. Returns the last one if there are more.
-fn put_keys(keys: &OrdSet<PublicKey>, after: Option<PublicKey>, budget: usize, into: &mut Vec<u8>) -> Option<PublicKey> {
+fn put_keys(
+    keys: &OrdSet<PublicKey>,
+    after: Option<PublicKey>,
+    budget: usize,
+    into: &mut Vec<u8>,
+) -> Option<PublicKey> {
     let full = into.len().saturating_add(budget);
     let begin = after.map_or(Bound::Unbounded, Bound::Excluded);
     for key in keys.range((begin, Bound::Unbounded)) {
@@ -167,7 +210,12 @@ fn put_keys(keys: &OrdSet<PublicKey>, after: Option<PublicKey>, budget: usize, i
 
 /// Encodes items from a position on until about `budget` bytes are written. Returns the next position
 /// if there are more.
-fn put_items_from<T: Serialize>(from: usize, budget: usize, into: &mut Vec<u8>, at: impl Fn(usize) -> Option<T>) -> Option<usize> {
+fn put_items_from<T: Serialize>(
+    from: usize,
+    budget: usize,
+    into: &mut Vec<u8>,
+    at: impl Fn(usize) -> Option<T>,
+) -> Option<usize> {
     let full = into.len().saturating_add(budget);
     for position in from.. {
         put(&at(position)?, into);

@@ -12,31 +12,57 @@ use crate::wire::feature::V0_1_3;
 use crate::wire::region::{MAX_STATE_MACHINES, RegionInfo, RegionName};
 
 /// Checks the size of a declaration without regard to the state.
-pub(in crate::control) fn validate_declaration(names: &BTreeSet<RegionName>) -> Result<(), ControlRefusal> {
+pub(in crate::control) fn validate_declaration(
+    names: &BTreeSet<RegionName>,
+) -> Result<(), ControlRefusal> {
     if names.len() > MAX_STATE_MACHINES {
-        return Err(ControlRefusal::Invalid { reason: format!("the node has more than {MAX_STATE_MACHINES} state machines") });
+        return Err(ControlRefusal::Invalid {
+            reason: format!("the node has more than {MAX_STATE_MACHINES} state machines"),
+        });
     }
     Ok(())
 }
 
-pub(super) fn declare(cluster_state: &ClusterState, node: NodeId, names: &BTreeSet<RegionName>) -> DetailedDecision {
+pub(super) fn declare(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    names: &BTreeSet<RegionName>,
+) -> DetailedDecision {
     cluster_state.require_feature(Some(V0_1_3))?;
     validate_declaration(names)?;
     let member = cluster_state.require_member(node)?.clone();
-    let Some(names) = cluster_state.new_declaration(node, names.clone()) else { return take_over_held_copy(cluster_state, node) };
-    let event = Event::MemberUpdated { member, listed: Vec::new() };
-    Ok(Some(DecidedEvent { event, detail: Some(EventDetail::StateMachinesDeclared(names)) }))
+    let Some(names) = cluster_state.new_declaration(node, names.clone()) else {
+        return take_over_held_copy(cluster_state, node);
+    };
+    let event = Event::MemberUpdated {
+        member,
+        listed: Vec::new(),
+    };
+    Ok(Some(DecidedEvent {
+        event,
+        detail: Some(EventDetail::StateMachinesDeclared(names)),
+    }))
 }
 
 /// The first host that asks gets a held copy. The planner could choose one of the lost hosts, whose failure may not be known yet.
 fn take_over_held_copy(cluster_state: &ClusterState, node: NodeId) -> DetailedDecision {
-    let Some(group) = cluster_state.held_state_machine_for(node) else { return Ok(None) };
+    let Some(group) = cluster_state.held_state_machine_for(node) else {
+        return Ok(None);
+    };
     let event = regions::set_voters(cluster_state, group, &BTreeSet::from([node]))?;
-    Ok(event.map(|event| DecidedEvent { event, detail: None }))
+    Ok(event.map(|event| DecidedEvent {
+        event,
+        detail: None,
+    }))
 }
 
 /// Makes a region of a state machine that has had the voters of the control plane.
-pub(super) fn adopt(cluster_state: &ClusterState, node: NodeId, name: &RegionName, reported: &BTreeSet<NodeId>) -> DetailedDecision {
+pub(super) fn adopt(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    name: &RegionName,
+    reported: &BTreeSet<NodeId>,
+) -> DetailedDecision {
     cluster_state.require_feature(Some(V0_1_3))?;
     // Any other host would get a region by its own word.
     if !cluster_state.is_voter(node) {
@@ -49,13 +75,20 @@ pub(super) fn adopt(cluster_state: &ClusterState, node: NodeId, name: &RegionNam
     // The largest odd number that its voters fill.
     let size = u8::try_from((reported.len() - 1) | 1).map_err(|_| ControlRefusal::RegionSize)?;
     let region = RegionInfo {
-        voters: reported.iter().copied().filter(|voter| cluster_state.is_member(*voter)).collect(),
+        voters: reported
+            .iter()
+            .copied()
+            .filter(|voter| cluster_state.is_member(*voter))
+            .collect(),
         reported: reported.clone(),
         has_started: true,
         ..regions::new_region(cluster_state, group, name.clone(), size)?
     };
     let event = regions::change(cluster_state, group, region)?;
-    Ok(event.map(|event| DecidedEvent { event, detail: Some(EventDetail::StateMachineAdopted) }))
+    Ok(event.map(|event| DecidedEvent {
+        event,
+        detail: Some(EventDetail::StateMachineAdopted),
+    }))
 }
 
 impl ReplicatedState {
@@ -65,20 +98,37 @@ impl ReplicatedState {
     pub(super) fn continue_state_machines(&mut self, node: NodeId, lost: &[NodeId]) {
         for (group, region) in self.cluster_state.regions().clone() {
             // A copy that has stopped can be far behind, so the recovery does not name it.
-            let is_usable = self.cluster_state.recovery().is_some_and(|signed| signed.recovery.kept_until.contains_key(&group));
-            let has_copy = is_usable && (region.reported.contains(&node) || region.leaving.contains(&node));
-            let has_other_host = region.members().any(|member| member != node && !lost.contains(&member));
-            let works_alone = region.reported.iter().chain(&region.voters).all(|voter| *voter == node);
+            let is_usable = self
+                .cluster_state
+                .recovery()
+                .is_some_and(|signed| signed.recovery.kept_until.contains_key(&group));
+            let has_copy =
+                is_usable && (region.reported.contains(&node) || region.leaving.contains(&node));
+            let has_other_host = region
+                .members()
+                .any(|member| member != node && !lost.contains(&member));
+            let works_alone = region
+                .reported
+                .iter()
+                .chain(&region.voters)
+                .all(|voter| *voter == node);
             let source = match region.reported.is_empty() {
                 // The lost voters may have chosen a first voter for a held copy, and no group may begin twice.
-                true => region.leaving.get(&node).or(region.leaving.first()).copied(),
+                true => region
+                    .leaving
+                    .get(&node)
+                    .or(region.leaving.first())
+                    .copied(),
                 false => (has_copy && !has_other_host && !works_alone).then_some(node),
             };
             if let Some(source) = source
                 && group.is_state_machine()
             {
                 let continued = self.go_back_to_copy(group, source);
-                debug_assert!(continued.is_ok(), "a new generation has ids for all regions");
+                debug_assert!(
+                    continued.is_ok(),
+                    "a new generation has ids for all regions"
+                );
             }
         }
     }

@@ -62,9 +62,18 @@ impl StoredEvents {
 
     /// Whether the events are consecutive, end at `last`, and have the stated size. Used to validate decoded data.
     pub(super) fn is_valid(&self, last: Index) -> bool {
-        let consecutive = self.events.iter().zip(self.events.iter().skip(1)).all(|(one, next)| next.index == one.index.next());
+        let consecutive = self
+            .events
+            .iter()
+            .zip(self.events.iter().skip(1))
+            .all(|(one, next)| next.index == one.index.next());
         let ends_well = self.events.back().is_none_or(|event| event.index == last);
-        let counted = self.events.iter().map(|event| event.payload.len()).sum::<usize>() == self.bytes;
+        let counted = self
+            .events
+            .iter()
+            .map(|event| event.payload.len())
+            .sum::<usize>()
+            == self.bytes;
         consecutive && ends_well && counted
     }
 }

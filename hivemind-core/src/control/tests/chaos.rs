@@ -45,7 +45,11 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
                 stats.crashes += 1;
             }
             1 => {
-                let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
+                let others: Vec<NodeId> = nodes
+                    .iter()
+                    .copied()
+                    .filter(|other| *other != node)
+                    .collect();
                 net.partition(&[node], &others);
                 stats.splits += 1;
             }
@@ -57,9 +61,10 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
                 .collect::<Vec<_>>()
                 .into_iter()
                 .for_each(|node| net.restart(node)),
-            _ if net.node(node).control.is_some() => {
-                proposed.push((net.propose(node, signed(request(&format!("c{round}"), round))), round))
-            }
+            _ if net.node(node).control.is_some() => proposed.push((
+                net.propose(node, signed(request(&format!("c{round}"), round))),
+                round,
+            )),
             _ => {}
         }
         net.run(rng.duration_below(Duration::from_millis(250)));
@@ -73,16 +78,28 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
             net.restart(*node);
         }
     }
-    net.until(Duration::from_secs(15), "there is a leader and all nodes agree", |net| {
-        let leads = net.leader().is_some_and(|leader| net.control(leader).group.is_established());
-        let one = net.control(V1).cluster_state();
-        leads && nodes.iter().all(|node| net.control(*node).cluster_state() == one && net.control(*node).leader() == net.leader())
-    });
+    net.until(
+        Duration::from_secs(15),
+        "there is a leader and all nodes agree",
+        |net| {
+            let leads = net
+                .leader()
+                .is_some_and(|leader| net.control(leader).group.is_established());
+            let one = net.control(V1).cluster_state();
+            leads
+                && nodes.iter().all(|node| {
+                    net.control(*node).cluster_state() == one
+                        && net.control(*node).leader() == net.leader()
+                })
+        },
+    );
     net.run(Duration::from_secs(6));
     collect(&net, &mut proposed, &mut acknowledged, &mut stats);
     for nonce in &acknowledged {
         assert!(
-            net.cluster_state(V1).member_by_key(&key_of(&format!("c{nonce}"))).is_some(),
+            net.cluster_state(V1)
+                .member_by_key(&key_of(&format!("c{nonce}")))
+                .is_some(),
             "seed {seed}: c{nonce} was acknowledged but is missing"
         );
     }
@@ -90,7 +107,12 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
     (net, stats)
 }
 
-fn collect(net: &Network, proposed: &mut Vec<(ProposalId, u64)>, acknowledged: &mut Vec<u64>, stats: &mut ChaosStats) {
+fn collect(
+    net: &Network,
+    proposed: &mut Vec<(ProposalId, u64)>,
+    acknowledged: &mut Vec<u64>,
+    stats: &mut ChaosStats,
+) {
     proposed.retain(|(id, nonce)| match net.outcome(*id) {
         None => true,
         Some(Outcome::Committed { .. }) => {
@@ -128,11 +150,17 @@ fn acknowledged_commands_survive_faults() {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "only the thread differs between the runs")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "only the thread differs between the runs"
+)]
 fn a_seed_determines_the_whole_run() {
     // raft-rs draws numbers from a generator that is different in each thread. They must not affect the run.
     let trace = |seed| hash(&[chaos(seed, 3).0.lines().join("\n").as_bytes()]);
-    let traces: Vec<_> = (0..3).map(|_| std::thread::spawn(move || trace(77))).map(|run| run.join().unwrap()).collect();
+    let traces: Vec<_> = (0..3)
+        .map(|_| std::thread::spawn(move || trace(77)))
+        .map(|run| run.join().unwrap())
+        .collect();
     assert!(traces.iter().all(|trace| *trace == traces[0]), "{traces:?}");
     assert_ne!(trace(78), traces[0]);
 }

@@ -25,7 +25,9 @@ fn the_only_voter_becomes_the_leader_immediately() {
     assert!(took <= Duration::from_millis(5), "{took:?}");
     net.crash(V1);
     net.restart(V1);
-    let took = net.until(LONG, "v1 is the leader again", |net| net.control(V1).group.is_established());
+    let took = net.until(LONG, "v1 is the leader again", |net| {
+        net.control(V1).group.is_established()
+    });
     assert!(took <= Duration::from_millis(5), "{took:?}");
 }
 
@@ -34,8 +36,10 @@ fn a_crashed_leader_is_replaced_in_about_a_second() {
     for seed in seeds(40) {
         let mut net = Network::of_voters(seed, 3);
         net.crash(V1);
-        let took = net
-            .until(LONG, "another node is the leader", |net| net.leader().is_some_and(|leader| net.control(leader).group.is_established()));
+        let took = net.until(LONG, "another node is the leader", |net| {
+            net.leader()
+                .is_some_and(|leader| net.control(leader).group.is_established())
+        });
         assert!(took <= Duration::from_millis(1500), "seed {seed}: {took:?}");
     }
 }
@@ -44,8 +48,15 @@ fn a_crashed_leader_is_replaced_in_about_a_second() {
 fn a_follower_forwards_a_proposal_and_returns_its_outcome() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V3, signed(request("a", 5)));
-    assert!(matches!(outcome, Outcome::Committed { position } if position.index == net.cluster_state(V3).position().index));
-    assert!(net.control(V3).granted_node(super::network::key_of("a"), 5).is_some(), "the proposing voter has applied it");
+    assert!(
+        matches!(outcome, Outcome::Committed { position } if position.index == net.cluster_state(V3).position().index)
+    );
+    assert!(
+        net.control(V3)
+            .granted_node(super::network::key_of("a"), 5)
+            .is_some(),
+        "the proposing voter has applied it"
+    );
 }
 
 #[test]
@@ -54,14 +65,22 @@ fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
     settings.control.voters = 1;
     let mut net = Network::of(1, 2, settings);
     let id = net.id(V2);
-    let proposal = crate::wire::command::Proposal { id, time: crate::time::Timestamp(0), command: signed(request("a", 5)) };
+    let proposal = crate::wire::command::Proposal {
+        id,
+        time: crate::time::Timestamp(0),
+        command: signed(request("a", 5)),
+    };
     net.deliver(V2, V1, message::ControlMessage::Forward(proposal.clone()));
     net.run(Duration::from_millis(50));
     assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));
     let events = net.node(V1).events.len();
     net.deliver(V2, V1, message::ControlMessage::Forward(proposal));
     net.run(Duration::from_millis(50));
-    assert_eq!(net.node(V1).events.len(), events, "a duplicate has no effect");
+    assert_eq!(
+        net.node(V1).events.len(),
+        events,
+        "a duplicate has no effect"
+    );
 }
 
 #[test]
@@ -70,7 +89,11 @@ fn a_proposal_in_the_name_of_another_member_is_dropped() {
     settings.control.voters = 1;
     let mut net = Network::of(1, 3, settings);
     let id = net.id(V3);
-    let proposal = crate::wire::command::Proposal { id, time: crate::time::Timestamp(0), command: signed(request("a", 5)) };
+    let proposal = crate::wire::command::Proposal {
+        id,
+        time: crate::time::Timestamp(0),
+        command: signed(request("a", 5)),
+    };
     net.deliver(V2, V1, message::ControlMessage::Forward(proposal));
     net.run(Duration::from_millis(50));
     assert_eq!((net.outcome(id), net.dropped_frames(V1)), (None, 1));
@@ -82,7 +105,10 @@ fn without_a_leader_a_proposal_is_refused() {
     net.crash(V1);
     net.crash(V2);
     net.run(Duration::from_secs(3));
-    assert_eq!(net.propose_and_wait(V3, signed(request("a", 5))), Outcome::Refused(Refusal::Degraded));
+    assert_eq!(
+        net.propose_and_wait(V3, signed(request("a", 5))),
+        Outcome::Refused(Refusal::Degraded)
+    );
 }
 
 #[test]
@@ -92,14 +118,20 @@ fn a_leader_that_loses_its_quorum_reports_an_unknown_outcome() {
     let id = net.propose(V1, signed(request("a", 5)));
     net.until(LONG, "an outcome", |net| net.outcome(id).is_some());
     assert_eq!(net.outcome(id), Some(&Outcome::OutcomeUnknown));
-    net.until(LONG, "the others have a leader", |net| net.leader().is_some());
+    net.until(LONG, "the others have a leader", |net| {
+        net.leader().is_some()
+    });
     net.propose_and_wait(V2, signed(request("b", 6)));
     net.cut.clear();
     net.run(Duration::from_secs(2));
     let cluster_state = net.cluster_state(V1);
     assert!(
-        cluster_state.member_by_key(&super::network::key_of("a")).is_none()
-            && cluster_state.member_by_key(&super::network::key_of("b")).is_some()
+        cluster_state
+            .member_by_key(&super::network::key_of("a"))
+            .is_none()
+            && cluster_state
+                .member_by_key(&super::network::key_of("b"))
+                .is_some()
     );
 }
 
@@ -120,9 +152,12 @@ fn more_proposals_than_the_limit_are_refused_as_busy() {
     settings.raft.max_proposals = 4;
     settings.control.voters = 1;
     let mut net = Network::of(1, 1, settings);
-    let ids: Vec<_> = (0..6).map(|nonce| net.propose(V1, signed(request(&format!("a{nonce}"), nonce)))).collect();
+    let ids: Vec<_> = (0..6)
+        .map(|nonce| net.propose(V1, signed(request(&format!("a{nonce}"), nonce))))
+        .collect();
     net.run(Duration::from_millis(100));
-    let busy = |id: &&crate::ids::ProposalId| net.outcome(**id) == Some(&Outcome::Refused(Refusal::Busy));
+    let busy =
+        |id: &&crate::ids::ProposalId| net.outcome(**id) == Some(&Outcome::Refused(Refusal::Busy));
     assert_eq!(ids.iter().filter(busy).count(), 2);
     assert_eq!(net.cluster_state(V1).members().len(), 5);
 }
@@ -144,11 +179,15 @@ fn a_repeated_proposal_is_applied_once() {
 fn a_read_sees_all_previously_acknowledged_commands() {
     let mut net = Network::of_voters(1, 3);
     for (voter, nonce) in [(V1, 1), (V2, 2), (V3, 3)] {
-        let Outcome::Committed { position } = net.propose_and_wait(V2, signed(request(&format!("a{nonce}"), nonce))) else {
+        let Outcome::Committed { position } =
+            net.propose_and_wait(V2, signed(request(&format!("a{nonce}"), nonce)))
+        else {
             panic!("not committed")
         };
         let read = net.read(voter);
-        net.until(LONG, "an answer", |net| net.node(voter).reads.contains_key(&read));
+        net.until(LONG, "an answer", |net| {
+            net.node(voter).reads.contains_key(&read)
+        });
         assert!(net.node(voter).reads[&read].unwrap() >= position.index);
     }
 }
@@ -159,10 +198,23 @@ fn a_read_waits_for_entries_without_events_too() {
     let index = net.cluster_state(V3).position().index;
     let state = net.control(V3).group.applied_index();
     let read = net.read(V3);
-    net.deliver(V1, V3, message::ControlMessage::ReadIndexResponse { id: read, index: Some(index), raft_index: state + 1 });
-    assert!(!net.node(V3).reads.contains_key(&read), "an entry without an event may be missing");
+    net.deliver(
+        V1,
+        V3,
+        message::ControlMessage::ReadIndexResponse {
+            id: read,
+            index: Some(index),
+            raft_index: state + 1,
+        },
+    );
+    assert!(
+        !net.node(V3).reads.contains_key(&read),
+        "an entry without an event may be missing"
+    );
     net.propose_and_wait(V1, signed(request("a", 5)));
-    net.until(LONG, "an answer", |net| net.node(V3).reads.contains_key(&read));
+    net.until(LONG, "an answer", |net| {
+        net.node(V3).reads.contains_key(&read)
+    });
     assert!(net.control(V3).group.applied_index() > state);
 }
 
@@ -171,10 +223,16 @@ fn a_former_leader_answers_no_read() {
     let mut net = Network::of_voters(1, 3);
     net.partition(&[V1], &[V2, V3]);
     let read = net.read(V1);
-    net.until(LONG, "the others have a leader", |net| net.leader().is_some_and(|leader| leader != V1));
+    net.until(LONG, "the others have a leader", |net| {
+        net.leader().is_some_and(|leader| leader != V1)
+    });
     net.propose_and_wait(V2, signed(request("a", 5)));
     net.run(Duration::from_secs(6));
-    assert_eq!(net.node(V1).reads.get(&read), Some(&None), "the read timed out without an index");
+    assert_eq!(
+        net.node(V1).reads.get(&read),
+        Some(&None),
+        "the read timed out without an index"
+    );
 }
 
 #[test]
@@ -182,7 +240,9 @@ fn a_read_is_repeated_after_a_change_of_the_leader() {
     let mut net = Network::of_voters(1, 3);
     net.crash(V1);
     let read = net.read(V3);
-    net.until(LONG, "an answer", |net| net.node(V3).reads.contains_key(&read));
+    net.until(LONG, "an answer", |net| {
+        net.node(V3).reads.contains_key(&read)
+    });
     assert!(net.node(V3).reads[&read].is_some_and(|index| index >= Index(6)));
 }
 
@@ -191,13 +251,16 @@ fn a_voter_without_a_leader_is_degraded_after_a_delay() {
     let mut net = Network::of_voters(1, 3);
     net.crash(V1);
     net.crash(V2);
-    let degraded = |net: &Network, node: NodeId| net.control(node).is_cut_off(net.now, &net.settings.control);
+    let degraded =
+        |net: &Network, node: NodeId| net.control(node).is_cut_off(net.now, &net.settings.control);
     net.run(Duration::from_secs(1));
     assert!(!degraded(&net, V3));
     net.run(Duration::from_secs(4));
     assert!(degraded(&net, V3));
     net.restart(V2);
-    net.until(LONG, "v2 and v3 are no longer degraded", |net| !degraded(net, V3) && !degraded(net, V2));
+    net.until(LONG, "v2 and v3 are no longer degraded", |net| {
+        !degraded(net, V3) && !degraded(net, V2)
+    });
 }
 
 #[test]
@@ -227,9 +290,20 @@ fn a_disconnected_voter_does_not_disturb_the_others() {
 #[test]
 fn a_leader_that_applies_its_own_removal_steps_down() {
     let mut net = Network::of_voters(1, 3);
-    let removal = [VotingChange { node: V1, status: VotingStatus::None }];
-    assert!(net.with(V1, |node, ctx| node.control.as_mut().unwrap().group.change_voters(&removal, ctx)));
-    net.until(LONG, "v1 has applied its removal", |net| net.node(V1).removed);
+    let removal = [VotingChange {
+        node: V1,
+        status: VotingStatus::None,
+    }];
+    assert!(net.with(V1, |node, ctx| {
+        node.control
+            .as_mut()
+            .unwrap()
+            .group
+            .change_voters(&removal, ctx)
+    }));
+    net.until(LONG, "v1 has applied its removal", |net| {
+        net.node(V1).removed
+    });
     assert!(!net.control(V1).is_leader());
     net.until(LONG, "another voter leads", |net| net.leader().is_some());
 }
@@ -239,7 +313,12 @@ fn early_and_duplicate_timers_have_no_effect() {
     let mut net = Network::of_voters(1, 3);
     for _ in 0..100 {
         for (node, timer) in [
-            (V3, Timer::RaftTick { group: GroupId::CONTROL }),
+            (
+                V3,
+                Timer::RaftTick {
+                    group: GroupId::CONTROL,
+                },
+            ),
             (V1, Timer::LeaderHeartbeat),
             (V1, Timer::Housekeeping),
             (V1, Timer::PendingRequests),

@@ -36,20 +36,34 @@ fn a_member_that_enough_reporters_and_the_leader_miss_is_removed() {
     net.run(Duration::from_millis(500));
     assert!(!is_member(&net, H6));
     let last = net.node(V1).events.last().unwrap().event().unwrap();
-    assert_eq!(last, Event::Left { node: H6, reason: LeaveReason::Failed { reporters: vec![V1, V2, V4] }, listed: vec![] });
+    assert_eq!(
+        last,
+        Event::Left {
+            node: H6,
+            reason: LeaveReason::Failed {
+                reporters: vec![V1, V2, V4]
+            },
+            listed: vec![]
+        }
+    );
 }
 
 #[test]
 fn a_member_that_the_leader_hears_is_not_removed() {
     let mut net = six();
     for _ in 0..20 {
-        [V1, V2, V3, V4, H5].into_iter().for_each(|reporter| net.report_failed(V1, reporter, H6));
+        [V1, V2, V3, V4, H5]
+            .into_iter()
+            .for_each(|reporter| net.report_failed(V1, reporter, H6));
         net.record_contact(V1, H6);
         net.run(Duration::from_millis(200));
     }
     assert!(is_member(&net, H6), "the leader still receives its frames");
     report_repeatedly(&mut net, &[V2, V3, V4, H5], &[H6], 10);
-    assert!(is_member(&net, H6), "the leader's own probes have not failed yet");
+    assert!(
+        is_member(&net, H6),
+        "the leader's own probes have not failed yet"
+    );
     report_repeatedly(&mut net, &[V1, V2, V3, V4, H5], &[H6], 2);
     assert!(!is_member(&net, H6), "the leader's own probes failed too");
 }
@@ -59,7 +73,9 @@ fn the_leaders_suspicion_is_enough_only_for_a_silent_member() {
     let is_member_after_suspicion = |sends_frames: bool| {
         let mut net = six();
         for _ in 0..10 {
-            [V2, V3, V4].into_iter().for_each(|reporter| net.report_failed(V1, reporter, H6));
+            [V2, V3, V4]
+                .into_iter()
+                .for_each(|reporter| net.report_failed(V1, reporter, H6));
             net.report_suspected(V1, V1, H6);
             if sends_frames {
                 net.record_frame(V1, H6);
@@ -83,7 +99,9 @@ fn the_leader_probes_a_member_as_soon_as_it_is_suspected() {
     assert_eq!(net.node(V1).probes, [H6]);
     assert_eq!(net.node(V2).probes, [], "other voters do not probe it yet");
     for _ in 0..10 {
-        [V1, V2, V3, V4, H5].into_iter().for_each(|reporter| net.report_suspected(V1, reporter, H6));
+        [V1, V2, V3, V4, H5]
+            .into_iter()
+            .for_each(|reporter| net.report_suspected(V1, reporter, H6));
         net.run(Duration::from_millis(200));
     }
     assert!(is_member(&net, H6), "suspicions do not remove a member");
@@ -106,7 +124,10 @@ fn a_reporter_can_withdraw_its_report() {
 #[test]
 fn a_report_with_too_many_members_is_dropped() {
     let mut net = six();
-    let report = FailureReport { failed: vec![H6; MAX_REPORTED_MEMBERS], suspected: vec![H6] };
+    let report = FailureReport {
+        failed: vec![H6; MAX_REPORTED_MEMBERS],
+        suspected: vec![H6],
+    };
     net.send_failure_report(V1, V4, &report);
     assert_eq!(net.dropped_frames(V1), 1);
 }
@@ -115,10 +136,15 @@ fn a_report_with_too_many_members_is_dropped() {
 fn an_overloaded_leader_removes_no_members() {
     let mut net = six();
     for _ in 0..20 {
-        net.with(V1, |_, ctx| ctx.timers.note_delay(Duration::from_secs(1), ctx.now.time));
+        net.with(V1, |_, ctx| {
+            ctx.timers.note_delay(Duration::from_secs(1), ctx.now.time)
+        });
         report_repeatedly(&mut net, &[V1, V2, V3, V4], &[H6], 1);
     }
-    assert!(is_member(&net, H6), "the answer may still be queued at the leader");
+    assert!(
+        is_member(&net, H6),
+        "the answer may still be queued at the leader"
+    );
     report_repeatedly(&mut net, &[V1, V2, V3, V4], &[H6], 5);
     assert!(!is_member(&net, H6));
 }
@@ -131,10 +157,17 @@ fn members_after_mass_alarm(speaking: usize) -> usize {
     let mut net = Network::of(1, 24, settings);
     let accused: Vec<NodeId> = (5..=24).map(|number| NodeId::new(1, number)).collect();
     for _ in 0..20 {
-        let name = |nodes: &[NodeId]| FailureReport { failed: nodes.to_vec(), suspected: Vec::new() };
-        [V2, V3, V4].into_iter().for_each(|reporter| net.send_failure_report(V1, reporter, &name(&accused)));
+        let name = |nodes: &[NodeId]| FailureReport {
+            failed: nodes.to_vec(),
+            suspected: Vec::new(),
+        };
+        [V2, V3, V4]
+            .into_iter()
+            .for_each(|reporter| net.send_failure_report(V1, reporter, &name(&accused)));
         net.send_failure_report(V1, V1, &name(&accused[speaking..]));
-        accused[..speaking].iter().for_each(|node| net.record_contact(V1, *node));
+        accused[..speaking]
+            .iter()
+            .for_each(|node| net.record_contact(V1, *node));
         net.run(Duration::from_millis(200));
     }
     net.cluster_state(V1).members().len()
@@ -207,7 +240,10 @@ fn a_leader_that_hears_no_host_removes_nobody() {
     }
     assert_eq!(net.cluster_state(V1).members().len(), 3);
     for round in 0..50 {
-        assert!(round > 30 || is_member(&net, V2), "it gets time to connect again");
+        assert!(
+            round > 30 || is_member(&net, V2),
+            "it gets time to connect again"
+        );
         net.report_failed(V1, V1, V2);
         net.report_failed(V1, V3, V2);
         net.run(Duration::from_millis(200));
@@ -229,7 +265,13 @@ fn two_members_that_miss_each_other_both_stay() {
 #[test]
 fn a_restarting_member_is_removed_only_after_its_grace_period() {
     let mut net = six();
-    net.propose_and_wait(V1, Command::AnnounceRestart { node: H6, grace: Duration::from_secs(5) });
+    net.propose_and_wait(
+        V1,
+        Command::AnnounceRestart {
+            node: H6,
+            grace: Duration::from_secs(5),
+        },
+    );
     let report = |net: &mut Network| {
         for reporter in [V1, V2, V3] {
             net.report_failed(V1, reporter, H6);
@@ -250,7 +292,13 @@ fn a_restarting_member_is_removed_only_after_its_grace_period() {
 fn a_wrong_wall_clock_does_not_prolong_a_restart() {
     let mut net = six();
     net.wall_clock.0 += 3_600_000;
-    net.propose_and_wait(V1, Command::AnnounceRestart { node: H6, grace: Duration::from_secs(5) });
+    net.propose_and_wait(
+        V1,
+        Command::AnnounceRestart {
+            node: H6,
+            grace: Duration::from_secs(5),
+        },
+    );
     net.wall_clock.0 -= 3_600_000;
     for _ in 0..15 {
         for reporter in [V1, V2, V3] {
@@ -319,11 +367,23 @@ fn old_events_are_compacted() {
     settings.control.compact_after_events = 8;
     let mut net = Network::of(1, 1, settings);
     for seq in 1..=30 {
-        net.propose_and_wait(V1, Command::UpdateAddresses { node: V1, seq, addresses: Vec::new() });
+        net.propose_and_wait(
+            V1,
+            Command::UpdateAddresses {
+                node: V1,
+                seq,
+                addresses: Vec::new(),
+            },
+        );
     }
-    net.until(LONG, "the floor rises", |net| net.cluster_state(V1).floor().0 > 20);
+    net.until(LONG, "the floor rises", |net| {
+        net.cluster_state(V1).floor().0 > 20
+    });
     assert!(net.cluster_state(V1).epoch().number > 2);
-    assert_eq!(net.control(V1).tail().first().unwrap().index, net.cluster_state(V1).floor());
+    assert_eq!(
+        net.control(V1).tail().first().unwrap().index,
+        net.cluster_state(V1).floor()
+    );
 }
 
 /// A cluster of `count` members in neighborhoods of at most four.
@@ -338,19 +398,38 @@ fn many(voters: usize, count: u64) -> Network {
 /// The members of each neighborhood without a voter.
 fn hoods_without_voters(net: &Network) -> Vec<Vec<NodeId>> {
     let cluster_state = net.cluster_state(V1);
-    let neighborhoods = cluster_state.neighborhoods().values().map(|neighborhood| neighborhood.members.iter().copied().collect::<Vec<_>>());
-    neighborhoods.filter(|neighborhood| neighborhood.iter().all(|node| !cluster_state.is_voter(*node))).collect()
+    let neighborhoods = cluster_state
+        .neighborhoods()
+        .values()
+        .map(|neighborhood| neighborhood.members.iter().copied().collect::<Vec<_>>());
+    neighborhoods
+        .filter(|neighborhood| {
+            neighborhood
+                .iter()
+                .all(|node| !cluster_state.is_voter(*node))
+        })
+        .collect()
 }
 
 /// Sends failure reports to the leader every 200 ms.
 fn report_repeatedly(net: &mut Network, reporters: &[NodeId], suspects: &[NodeId], rounds: u32) {
     for _ in 0..rounds {
         // Others are alive.
-        let mut hosts = net.cluster_state(V1).members().keys().copied().filter(|node| !net.cluster_state(V1).is_voter(*node));
+        let mut hosts = net
+            .cluster_state(V1)
+            .members()
+            .keys()
+            .copied()
+            .filter(|node| !net.cluster_state(V1).is_voter(*node));
         let speaking = hosts.rfind(|host| !suspects.contains(host));
-        speaking.iter().for_each(|host| net.record_contact(V1, *host));
+        speaking
+            .iter()
+            .for_each(|host| net.record_contact(V1, *host));
         for suspect in suspects {
-            reporters.iter().filter(|reporter| *reporter != suspect).for_each(|reporter| net.report_failed(V1, *reporter, *suspect));
+            reporters
+                .iter()
+                .filter(|reporter| *reporter != suspect)
+                .for_each(|reporter| net.report_failed(V1, *reporter, *suspect));
         }
         net.run(Duration::from_millis(200));
     }
@@ -363,8 +442,16 @@ fn only_reports_from_neighbors_and_voters_count() {
     let suspect = neighborhoods[0][0];
     let strangers: Vec<NodeId> = neighborhoods[1].iter().copied().chain([V1]).collect();
     report_repeatedly(&mut net, &strangers, &[suspect], 20);
-    assert!(is_member(&net, suspect), "only the leader among them probes it");
-    let neighbors: Vec<NodeId> = neighborhoods[0].iter().copied().filter(|node| *node != suspect).chain([V1]).collect();
+    assert!(
+        is_member(&net, suspect),
+        "only the leader among them probes it"
+    );
+    let neighbors: Vec<NodeId> = neighborhoods[0]
+        .iter()
+        .copied()
+        .filter(|node| *node != suspect)
+        .chain([V1])
+        .collect();
     report_repeatedly(&mut net, &neighbors, &[suspect], 4);
     assert_eq!(is_member(&net, suspect), neighbors.len() < 3);
     report_repeatedly(&mut net, &[V1, V2, V3], &[suspect], 4);
@@ -380,11 +467,18 @@ fn voters_probe_a_member_with_too_few_reports() {
     report_repeatedly(&mut net, &[neighborhood[1]], &[neighborhood[0]], 6);
     for voter in [V1, V2, V3] {
         assert!(net.node(voter).probes.contains(&neighborhood[0]), "{voter}");
-        assert!(net.node(voter).probes.len() <= 2, "probe requests are rate limited");
+        assert!(
+            net.node(voter).probes.len() <= 2,
+            "probe requests are rate limited"
+        );
     }
     let stranger = neighborhood[2];
-    let request = MembershipMessage::ProbeRequest { suspect: neighborhood[0] };
-    net.with(V2, |node, ctx| node.receive_membership(stranger, request, ctx));
+    let request = MembershipMessage::ProbeRequest {
+        suspect: neighborhood[0],
+    };
+    net.with(V2, |node, ctx| {
+        node.receive_membership(stranger, request, ctx)
+    });
     assert_eq!(net.dropped_frames(V2), 1, "only a voter may request probes");
 }
 
@@ -393,7 +487,10 @@ fn three_voters_can_remove_a_whole_neighborhood() {
     let mut net = many(3, 24);
     let neighborhood = hoods_without_voters(&net)[0].clone();
     report_repeatedly(&mut net, &[V1, V2], &neighborhood, 15);
-    assert!(neighborhood.iter().all(|node| is_member(&net, *node)), "two of three possible reporters are not enough");
+    assert!(
+        neighborhood.iter().all(|node| is_member(&net, *node)),
+        "two of three possible reporters are not enough"
+    );
     report_repeatedly(&mut net, &[V1, V2, V3], &neighborhood, 3);
     assert!(neighborhood.iter().all(|node| !is_member(&net, *node)));
 }
@@ -403,7 +500,10 @@ fn the_only_voter_removes_a_neighborhood_after_a_longer_time() {
     let mut net = many(1, 24);
     let neighborhoods = hoods_without_voters(&net);
     report_repeatedly(&mut net, &[V1], &neighborhoods[0], 8);
-    assert!(neighborhoods[0].iter().all(|node| is_member(&net, *node)), "the reports have not lasted long enough");
+    assert!(
+        neighborhoods[0].iter().all(|node| is_member(&net, *node)),
+        "the reports have not lasted long enough"
+    );
     report_repeatedly(&mut net, &[V1], &neighborhoods[0], 6);
     assert!(neighborhoods[0].iter().all(|node| !is_member(&net, *node)));
 }
@@ -411,7 +511,13 @@ fn the_only_voter_removes_a_neighborhood_after_a_longer_time() {
 #[test]
 fn an_isolated_voter_removes_no_members() {
     let mut net = many(1, 24);
-    let all: Vec<NodeId> = net.cluster_state(V1).members().keys().copied().filter(|node| *node != V1).collect();
+    let all: Vec<NodeId> = net
+        .cluster_state(V1)
+        .members()
+        .keys()
+        .copied()
+        .filter(|node| *node != V1)
+        .collect();
     report_repeatedly(&mut net, &[V1], &all, 60);
     assert_eq!(net.cluster_state(V1).members().len(), 24);
 }
@@ -420,9 +526,16 @@ fn an_isolated_voter_removes_no_members() {
 fn a_single_report_from_a_neighbor_is_not_credible() {
     let mut net = Network::of(1, 6, settings(3));
     net.report_failed(V1, V4, H6);
-    let suspects =
-        |net: &Network| net.control(V1).leader.failure_reports.suspects(net.control(V1).group.state().expect("a voter has a state"));
-    assert!(suspects(&net).is_empty(), "a malicious member could prevent {H6} from becoming a voter");
+    let suspects = |net: &Network| {
+        net.control(V1)
+            .leader
+            .failure_reports
+            .suspects(net.control(V1).group.state().expect("a voter has a state"))
+    };
+    assert!(
+        suspects(&net).is_empty(),
+        "a malicious member could prevent {H6} from becoming a voter"
+    );
     net.report_failed(V1, H5, H6);
     assert!(suspects(&net).contains(&H6));
 }
@@ -432,7 +545,13 @@ fn a_single_report_from_a_voter_is_credible() {
     let mut net = Network::of(1, 6, settings(3));
     net.report_failed(V1, V2, H6);
     let control = net.control(V1);
-    assert!(control.leader.failure_reports.suspects(control.group.state().expect("a voter has a state")).contains(&H6));
+    assert!(
+        control
+            .leader
+            .failure_reports
+            .suspects(control.group.state().expect("a voter has a state"))
+            .contains(&H6)
+    );
 }
 
 #[test]
@@ -441,7 +560,11 @@ fn refused_removals_do_not_count_toward_the_limit() {
     let mut reports = FailureReports::default();
     for counter in 0..=settings.max_leaves as u64 {
         assert!(reports.may_propose(V4, &settings));
-        let id = ProposalId { node: V1, boot: BootNonce::new(1, 1), counter };
+        let id = ProposalId {
+            node: V1,
+            boot: BootNonce::new(1, 1),
+            counter,
+        };
         reports.propose(V4, id, Time::ZERO);
         reports.proposal_decided(id, &Outcome::Refused(Refusal::Busy).into());
     }
@@ -453,10 +576,17 @@ fn a_member_that_is_silent_to_the_leader_is_removed_during_a_false_alarm() {
     let mut net = Network::of(1, 24, settings(3));
     let accused: Vec<NodeId> = (5..=24).map(|number| NodeId::new(1, number)).collect();
     for _ in 0..60 {
-        let report = |nodes: &[NodeId]| FailureReport { failed: nodes.to_vec(), suspected: Vec::new() };
-        [V2, V3, V4].into_iter().for_each(|reporter| net.send_failure_report(V1, reporter, &report(&accused)));
+        let report = |nodes: &[NodeId]| FailureReport {
+            failed: nodes.to_vec(),
+            suspected: Vec::new(),
+        };
+        [V2, V3, V4]
+            .into_iter()
+            .for_each(|reporter| net.send_failure_report(V1, reporter, &report(&accused)));
         net.send_failure_report(V1, V1, &report(&accused[..1]));
-        accused[1..].iter().for_each(|node| net.record_contact(V1, *node));
+        accused[1..]
+            .iter()
+            .for_each(|node| net.record_contact(V1, *node));
         net.run(Duration::from_millis(200));
     }
     assert!(!is_member(&net, accused[0]));
@@ -468,7 +598,9 @@ fn a_leader_that_is_always_late_transfers_leadership() {
     let mut net = six();
     for _ in 0..80 {
         if net.leader() == Some(V1) {
-            net.with(V1, |_, ctx| ctx.timers.note_delay(Duration::from_secs(1), ctx.now.time));
+            net.with(V1, |_, ctx| {
+                ctx.timers.note_delay(Duration::from_secs(1), ctx.now.time)
+            });
         }
         net.run(Duration::from_millis(200));
     }

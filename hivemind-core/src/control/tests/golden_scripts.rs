@@ -21,7 +21,12 @@ pub(super) fn describe_message(message: &message::ControlMessage) -> String {
         message::ControlMessage::Raft(_) => {
             let raft = raft(message).expect("a valid Raft message");
             let mut text = format!("{:?} term {}", raft.get_msg_type(), raft.term);
-            for (name, value) in [("index", raft.index), ("log-term", raft.log_term), ("commit", raft.commit), ("hint", raft.reject_hint)] {
+            for (name, value) in [
+                ("index", raft.index),
+                ("log-term", raft.log_term),
+                ("commit", raft.commit),
+                ("hint", raft.reject_hint),
+            ] {
                 if value > 0 {
                     text += &format!(" {name} {value}");
                 }
@@ -42,11 +47,22 @@ pub(super) fn describe_message(message: &message::ControlMessage) -> String {
             text
         }
         message::ControlMessage::Forward(proposal) => format!("forward #{}", proposal.id.counter),
-        message::ControlMessage::Outcome { id, outcome } => format!("outcome of {}#{}: {}", id.node, id.counter, describe_outcome(outcome)),
+        message::ControlMessage::Outcome { id, outcome } => format!(
+            "outcome of {}#{}: {}",
+            id.node,
+            id.counter,
+            describe_outcome(outcome)
+        ),
         message::ControlMessage::ReadIndex { id } => format!("read-index #{}", id.counter),
-        message::ControlMessage::ReadIndexResponse { id, index, raft_index: _ } => format!("read {}#{} at {index:?}", id.node, id.counter),
+        message::ControlMessage::ReadIndexResponse {
+            id,
+            index,
+            raft_index: _,
+        } => format!("read {}#{} at {index:?}", id.node, id.counter),
         message::ControlMessage::SnapshotChunk(part) => {
-            let metadata = raft(message).map(|head| head.get_snapshot().get_metadata().clone()).unwrap_or_default();
+            let metadata = raft(message)
+                .map(|head| head.get_snapshot().get_metadata().clone())
+                .unwrap_or_default();
             format!(
                 "snapshot chunk {}@{}: {}..{} of {}",
                 metadata.index,
@@ -56,16 +72,26 @@ pub(super) fn describe_message(message: &message::ControlMessage) -> String {
                 part.total
             )
         }
-        message::ControlMessage::SnapshotChunkRequest(want) => format!("requests snapshot chunk at {}", want.offset),
-        message::ControlMessage::Query { .. } | message::ControlMessage::Answer { .. } => "query".into(),
-        message::ControlMessage::NotInGroup { raft_index } => format!("not in group at {raft_index}"),
+        message::ControlMessage::SnapshotChunkRequest(want) => {
+            format!("requests snapshot chunk at {}", want.offset)
+        }
+        message::ControlMessage::Query { .. } | message::ControlMessage::Answer { .. } => {
+            "query".into()
+        }
+        message::ControlMessage::NotInGroup { raft_index } => {
+            format!("not in group at {raft_index}")
+        }
     }
 }
 
 pub(super) fn describe_membership_message(message: &message::MembershipMessage) -> String {
     match message {
-        message::MembershipMessage::ProbeRequest { suspect } => format!("requests a probe of {suspect}"),
-        message::MembershipMessage::NotFollowing { nodes } => format!("reports lagging nodes {nodes:?}"),
+        message::MembershipMessage::ProbeRequest { suspect } => {
+            format!("requests a probe of {suspect}")
+        }
+        message::MembershipMessage::NotFollowing { nodes } => {
+            format!("reports lagging nodes {nodes:?}")
+        }
         other => unreachable!("the control plane does not send this: {other:?}"),
     }
 }
@@ -81,20 +107,47 @@ fn describe_outcome(outcome: &Outcome) -> String {
 pub(super) fn describe_output(output: &ControlOutput) -> String {
     match output {
         ControlOutput::Persist { number, writes } => {
-            format!("persists {number}: {}", writes.iter().map(describe_write).collect::<Vec<_>>().join(", "))
+            format!(
+                "persists {number}: {}",
+                writes
+                    .iter()
+                    .map(describe_write)
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            )
         }
         ControlOutput::Committed { events } => {
-            let events: Vec<String> =
-                events.iter().map(|logged| format!("{} {}", logged.index, describe_event(&logged.event().unwrap()))).collect();
+            let events: Vec<String> = events
+                .iter()
+                .map(|logged| {
+                    format!(
+                        "{} {}",
+                        logged.index,
+                        describe_event(&logged.event().unwrap())
+                    )
+                })
+                .collect();
             format!("commits {}", events.join("; "))
         }
-        ControlOutput::SnapshotInstalled { cluster_state, tail } => {
-            format!("installs {} with {} events", cluster_state.position(), tail.len())
+        ControlOutput::SnapshotInstalled {
+            cluster_state,
+            tail,
+        } => {
+            format!(
+                "installs {} with {} events",
+                cluster_state.position(),
+                tail.len()
+            )
         }
-        ControlOutput::Outcome { id, outcome } => format!("#{}: {}", id.counter, describe_outcome(outcome)),
+        ControlOutput::Outcome { id, outcome } => {
+            format!("#{}: {}", id.counter, describe_outcome(outcome))
+        }
         ControlOutput::ReadIndex { id, index } => format!("#{} readable at {index:?}", id.counter),
         ControlOutput::LeaderHeartbeat(leader_heartbeat) => {
-            format!("leader heartbeat {}/{}", leader_heartbeat.term, leader_heartbeat.count)
+            format!(
+                "leader heartbeat {}/{}",
+                leader_heartbeat.term, leader_heartbeat.count
+            )
         }
         ControlOutput::LeaderChanged { leader, term } => match leader {
             Some(leader) => format!("sees leader {leader} in term {term}"),
@@ -111,18 +164,31 @@ fn describe_event(event: &Event) -> String {
     match event {
         Event::Joined { member, .. } => format!("joined {}", member.node),
         Event::Left { node, .. } => format!("left {node}"),
-        Event::VotingStatusChanged { member, status } => format!("voting-status {} {status:?}", member.node),
+        Event::VotingStatusChanged { member, status } => {
+            format!("voting-status {} {status:?}", member.node)
+        }
         other => format!("{other:?}"),
     }
 }
 
 fn describe_write(write: &Write) -> String {
-    let Write::Raft { write, .. } = write else { return "a write of another subsystem".into() };
+    let Write::Raft { write, .. } = write else {
+        return "a write of another subsystem".into();
+    };
     match write {
-        RaftWrite::Append { hard_state, entries } => {
-            let state = if hard_state.is_some() { "state" } else { "no state" };
+        RaftWrite::Append {
+            hard_state,
+            entries,
+        } => {
+            let state = if hard_state.is_some() {
+                "state"
+            } else {
+                "no state"
+            };
             match (entries.first(), entries.last()) {
-                (Some(first), Some(last)) => format!("{state} entries {}..{}", first.index, last.index),
+                (Some(first), Some(last)) => {
+                    format!("{state} entries {}..{}", first.index, last.index)
+                }
                 _ => state.into(),
             }
         }
@@ -133,7 +199,12 @@ fn describe_write(write: &Write) -> String {
 }
 
 fn node(text: &str) -> NodeId {
-    NodeId::new(1, text.trim_start_matches('v').parse().expect("a node is written v1, v2, …"))
+    NodeId::new(
+        1,
+        text.trim_start_matches('v')
+            .parse()
+            .expect("a node is written v1, v2, …"),
+    )
 }
 
 struct Script {
@@ -142,7 +213,9 @@ struct Script {
 
 impl Script {
     fn net(&mut self) -> &mut Network {
-        self.net.as_mut().expect("a script starts with `voters` or `bootstrap`")
+        self.net
+            .as_mut()
+            .expect("a script starts with `voters` or `bootstrap`")
     }
 
     fn execute(&mut self, command: &str) -> String {
@@ -158,17 +231,26 @@ impl Script {
                 self.net = Some(Network::with_settings(1, settings));
             }
             ["voters", voters, "of", count, "quietly"] => {
-                self.net = Some(Network::of(1, count.parse().unwrap(), super::with_late_reports(voters.parse().unwrap())));
+                self.net = Some(Network::of(
+                    1,
+                    count.parse().unwrap(),
+                    super::with_late_reports(voters.parse().unwrap()),
+                ));
                 self.net().log = Some(Vec::new());
             }
             ["report-failed", name] => {
                 let net = self.net();
                 let (suspect, leader) = (node(name), net.leader().expect("there is a leader"));
-                let reporters = net.ids().into_iter().filter(|reporter| *reporter != suspect);
+                let reporters = net
+                    .ids()
+                    .into_iter()
+                    .filter(|reporter| *reporter != suspect);
                 reporters.for_each(|reporter| net.report_failed(leader, reporter, suspect));
             }
             ["report-failed", name, "until", "joint"] => until_joint(self.net(), node(name)),
-            ["snapshot-entries", count] => self.net().settings.raft.snapshot_entries = count.parse().unwrap(),
+            ["snapshot-entries", count] => {
+                self.net().settings.raft.snapshot_entries = count.parse().unwrap()
+            }
             ["run", ms] => self.net().run(Duration::from_millis(ms.parse().unwrap())),
             ["join", name] => {
                 let nonce = self.net().nonce();
@@ -177,7 +259,13 @@ impl Script {
                 self.net().add_node(NodeId::new(1, number));
             }
             ["leave", name, "through", voter] => {
-                self.net().propose(node(voter), Command::Leave { node: node(name), reason: LeaveReason::Requested });
+                self.net().propose(
+                    node(voter),
+                    Command::Leave {
+                        node: node(name),
+                        reason: LeaveReason::Requested,
+                    },
+                );
             }
             ["crash", name] => self.net().crash(node(name)),
             ["restart", name] => self.net().restart(node(name)),
@@ -199,7 +287,9 @@ impl Script {
 
 #[expect(clippy::disallowed_methods, reason = "tests update scripts on request")]
 fn run(name: &str) {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/control").join(name);
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+        .join("testdata/control")
+        .join(name);
     let expected = std::fs::read_to_string(&path).expect("the script");
     let mut script = Script { net: None };
     let mut found = String::new();
@@ -217,7 +307,10 @@ fn run(name: &str) {
     if std::env::var("REWRITE").is_ok_and(|value| value == "1") {
         std::fs::write(&path, &found).expect("the script is writable");
     } else {
-        assert_eq!(found, expected, "{name} differs; run with REWRITE=1 and review the difference");
+        assert_eq!(
+            found, expected,
+            "{name} differs; run with REWRITE=1 and review the difference"
+        );
     }
 }
 
@@ -264,9 +357,20 @@ fn script_snapshot() {
 #[test]
 fn every_script_has_a_test() {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/control");
-    let mut names: Vec<String> =
-        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<String> = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
-    let run = ["demotion.txt", "election.txt", "join.txt", "joint.txt", "prevote.txt", "replacement.txt", "snapshot.txt", "transfer.txt"];
+    let run = [
+        "demotion.txt",
+        "election.txt",
+        "join.txt",
+        "joint.txt",
+        "prevote.txt",
+        "replacement.txt",
+        "snapshot.txt",
+        "transfer.txt",
+    ];
     assert_eq!(names, run);
 }

@@ -11,10 +11,14 @@ use crate::message::{ControlMessage, Message};
 /// The first answer of a follower to the heartbeat of a read.
 fn confirmation(net: &Network, follower: NodeId) -> ControlMessage {
     let is_confirmation = |message: &ControlMessage| {
-        raft(message).is_some_and(|raft| raft.get_msg_type() == MessageType::MsgHeartbeatResponse && !raft.context.is_empty())
+        raft(message).is_some_and(|raft| {
+            raft.get_msg_type() == MessageType::MsgHeartbeatResponse && !raft.context.is_empty()
+        })
     };
     let found = net.sent().find_map(|(from, _, message)| match message {
-        Message::Control(message) if from == follower && is_confirmation(message) => Some(message.clone()),
+        Message::Control(message) if from == follower && is_confirmation(message) => {
+            Some(message.clone())
+        }
         _ => None,
     });
     found.expect("the follower has answered")
@@ -32,7 +36,9 @@ fn a_late_confirmation_of_a_repeated_read_does_not_confirm_a_later_read() {
     let (first, second) = (confirmation(&net, V2), confirmation(&net, V3));
     // The leader pauses, and another one commits an event.
     net.pause(V1, Duration::from_secs(60));
-    net.until(Duration::from_secs(10), "another voter leads", |net| net.leader().is_some_and(|leader| leader != V1));
+    net.until(Duration::from_secs(10), "another voter leads", |net| {
+        net.leader().is_some_and(|leader| leader != V1)
+    });
     net.join("v4");
     assert!(net.control(V1).is_leader(), "it knows nothing of that");
 
@@ -40,5 +46,9 @@ fn a_late_confirmation_of_a_repeated_read_does_not_confirm_a_later_read() {
     net.deliver(V2, V1, first);
     net.deliver(V2, V1, repeated);
     net.deliver(V3, V1, second);
-    assert_eq!(net.node(V1).reads.get(&later), None, "no voter has confirmed the leader since the read began");
+    assert_eq!(
+        net.node(V1).reads.get(&later),
+        None,
+        "no voter has confirmed the leader since the read began"
+    );
 }

@@ -7,7 +7,9 @@ use crate::ids::NodeId;
 use crate::wire::command::{Command, Outcome, Refusal};
 
 fn lead(target: NodeId) -> Command {
-    Command::TransferLeadership { target: Some(target) }
+    Command::TransferLeadership {
+        target: Some(target),
+    }
 }
 
 fn of(count: u64) -> Network {
@@ -50,15 +52,39 @@ fn without_a_target_a_reachable_voter_becomes_the_leader() {
 fn an_unsuitable_target_is_refused() {
     let mut net = of(4);
     let unknown = NodeId::new(1, 99);
-    assert_eq!(net.propose_and_wait(V2, lead(V1)), Outcome::Refused(Refusal::AlreadyLeader { node: V1 }));
-    assert_eq!(net.propose_and_wait(V2, lead(V4)), Outcome::Refused(Refusal::NotVoting { node: V4 }));
-    assert_eq!(net.propose_and_wait(V2, lead(unknown)), Outcome::Refused(Refusal::NotAMember { node: unknown }));
-    net.propose_and_wait(V1, Command::AnnounceRestart { node: V2, grace: Duration::from_secs(30) });
-    assert_eq!(net.propose_and_wait(V1, lead(V2)), Outcome::Refused(Refusal::Restarting { node: V2 }));
+    assert_eq!(
+        net.propose_and_wait(V2, lead(V1)),
+        Outcome::Refused(Refusal::AlreadyLeader { node: V1 })
+    );
+    assert_eq!(
+        net.propose_and_wait(V2, lead(V4)),
+        Outcome::Refused(Refusal::NotVoting { node: V4 })
+    );
+    assert_eq!(
+        net.propose_and_wait(V2, lead(unknown)),
+        Outcome::Refused(Refusal::NotAMember { node: unknown })
+    );
+    net.propose_and_wait(
+        V1,
+        Command::AnnounceRestart {
+            node: V2,
+            grace: Duration::from_secs(30),
+        },
+    );
+    assert_eq!(
+        net.propose_and_wait(V1, lead(V2)),
+        Outcome::Refused(Refusal::Restarting { node: V2 })
+    );
     net.crash(V3);
     net.run(Duration::from_secs(5));
-    assert_eq!(net.propose_and_wait(V1, lead(V3)), Outcome::Refused(Refusal::NotCaughtUp { node: V3 }));
-    assert_eq!(net.propose_and_wait(V1, Command::TransferLeadership { target: None }), Outcome::Refused(Refusal::NoTransferTarget));
+    assert_eq!(
+        net.propose_and_wait(V1, lead(V3)),
+        Outcome::Refused(Refusal::NotCaughtUp { node: V3 })
+    );
+    assert_eq!(
+        net.propose_and_wait(V1, Command::TransferLeadership { target: None }),
+        Outcome::Refused(Refusal::NoTransferTarget)
+    );
     assert_eq!(net.leader(), Some(V1));
 }
 
@@ -66,9 +92,18 @@ fn an_unsuitable_target_is_refused() {
 fn a_transfer_to_a_crashed_voter_fails() {
     let mut net = of(3);
     net.crash(V3);
-    assert_eq!(net.propose_and_wait(V2, lead(V3)), Outcome::Refused(Refusal::TransferFailed { node: V3 }));
+    assert_eq!(
+        net.propose_and_wait(V2, lead(V3)),
+        Outcome::Refused(Refusal::TransferFailed { node: V3 })
+    );
     assert_eq!(net.leader(), Some(V1));
-    let outcome = net.propose_and_wait(V1, Command::AnnounceRestart { node: V3, grace: Duration::from_secs(9) });
+    let outcome = net.propose_and_wait(
+        V1,
+        Command::AnnounceRestart {
+            node: V3,
+            grace: Duration::from_secs(9),
+        },
+    );
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
@@ -76,7 +111,10 @@ fn a_transfer_to_a_crashed_voter_fails() {
 fn the_only_voter_has_no_transfer_target() {
     let mut net = Network::new(1);
     net.run(Duration::from_secs(1));
-    assert_eq!(net.propose_and_wait(V1, Command::TransferLeadership { target: None }), Outcome::Refused(Refusal::NoTransferTarget));
+    assert_eq!(
+        net.propose_and_wait(V1, Command::TransferLeadership { target: None }),
+        Outcome::Refused(Refusal::NoTransferTarget)
+    );
 }
 
 #[test]

@@ -32,16 +32,35 @@ fn log() -> RecoveredRaftLog {
 }
 
 fn entry(index: u64, term: u64) -> RaftEntry {
-    let entry = Entry { index, term, ..Entry::default() };
-    RaftEntry { index, term, bytes: entry.write_to_bytes().unwrap().into() }
+    let entry = Entry {
+        index,
+        term,
+        ..Entry::default()
+    };
+    RaftEntry {
+        index,
+        term,
+        bytes: entry.write_to_bytes().unwrap().into(),
+    }
 }
 
 fn hard_state(term: u64, commit: u64) -> Option<Bytes> {
-    Some(HardState { term, commit, ..HardState::default() }.write_to_bytes().unwrap().into())
+    Some(
+        HardState {
+            term,
+            commit,
+            ..HardState::default()
+        }
+        .write_to_bytes()
+        .unwrap()
+        .into(),
+    )
 }
 
 fn error(log: &RecoveredRaftLog) -> RecoverError {
-    recover(V2, log).map(|_| ()).expect_err("the log is damaged")
+    recover(V2, log)
+        .map(|_| ())
+        .expect_err("the log is damaged")
 }
 
 #[test]
@@ -49,7 +68,10 @@ fn acknowledged_commands_survive_a_restart_of_all_voters() {
     for seed in seeds(10) {
         let mut net = Network::of_voters(seed, 3);
         for nonce in 1..=5 {
-            assert!(matches!(net.propose_and_wait(V1, signed(request(&format!("a{nonce}"), nonce))), Outcome::Committed { .. }));
+            assert!(matches!(
+                net.propose_and_wait(V1, signed(request(&format!("a{nonce}"), nonce))),
+                Outcome::Committed { .. }
+            ));
         }
         for voter in [V1, V2, V3] {
             net.crash(voter);
@@ -57,11 +79,18 @@ fn acknowledged_commands_survive_a_restart_of_all_voters() {
         for voter in [V1, V2, V3] {
             net.restart(voter);
         }
-        net.until(LONG, "a leader", |net| net.leader().is_some_and(|leader| net.control(leader).group.is_established()));
+        net.until(LONG, "a leader", |net| {
+            net.leader()
+                .is_some_and(|leader| net.control(leader).group.is_established())
+        });
         net.run(Duration::from_millis(300));
         for voter in [V1, V2, V3] {
             for nonce in 1..=5 {
-                assert!(net.cluster_state(voter).member_by_key(&key_of(&format!("a{nonce}"))).is_some());
+                assert!(
+                    net.cluster_state(voter)
+                        .member_by_key(&key_of(&format!("a{nonce}")))
+                        .is_some()
+                );
             }
         }
     }
@@ -75,9 +104,14 @@ fn a_proposal_is_not_applied_again_after_a_restart() {
     let members = net.cluster_state(V1).members().len();
     net.crash(V1);
     net.restart(V1);
-    net.until(LONG, "a leader", |net| net.leader().is_some_and(|leader| net.control(leader).group.is_established()));
+    net.until(LONG, "a leader", |net| {
+        net.leader()
+            .is_some_and(|leader| net.control(leader).group.is_established())
+    });
     net.node_mut(V1).outcomes.clear();
-    net.until(LONG, "v1 knows the leader", |net| net.control(V1).leader().is_some());
+    net.until(LONG, "v1 knows the leader", |net| {
+        net.control(V1).leader().is_some()
+    });
     net.propose_as(id, signed(request("a", 5)));
     net.run(Duration::from_millis(300));
     assert_eq!(net.cluster_state(V1).members().len(), members);
@@ -97,11 +131,15 @@ fn a_crash_between_the_writes_of_a_snapshot_is_harmless() {
         net.log = Some(Vec::new());
         net.cut.clear();
         net.until(LONG, "v3 writes a snapshot", |net| {
-            net.lines().last().is_some_and(|line| line.contains("1.3 persists") && line.contains("snapshot"))
+            net.lines()
+                .last()
+                .is_some_and(|line| line.contains("1.3 persists") && line.contains("snapshot"))
         });
         net.crash_after(V3, done);
         net.restart(V3);
-        net.until(LONG, "v3 follows", |net| net.cluster_state(V3) == net.cluster_state(V1));
+        net.until(LONG, "v3 follows", |net| {
+            net.cluster_state(V3) == net.cluster_state(V1)
+        });
     }
 }
 
@@ -112,15 +150,35 @@ fn acknowledgements_and_votes_wait_for_the_disk() {
     net.log = Some(Vec::new());
     let id = net.propose(V1, signed(request("a", 5)));
     net.run(Duration::from_millis(295));
-    assert!(!net.lines().iter().any(|line| line.contains("MsgAppendResponse")), "{}", net.last_lines());
+    assert!(
+        !net.lines()
+            .iter()
+            .any(|line| line.contains("MsgAppendResponse")),
+        "{}",
+        net.last_lines()
+    );
     net.until(LONG, "an outcome", |net| net.outcome(id).is_some());
     net.crash(V1);
     net.log = Some(Vec::new());
-    net.until(LONG, "a node requests votes", |net| net.lines().iter().any(|line| line.contains("MsgRequestVote ")));
+    net.until(LONG, "a node requests votes", |net| {
+        net.lines()
+            .iter()
+            .any(|line| line.contains("MsgRequestVote "))
+    });
     net.log = Some(Vec::new());
     net.run(Duration::from_millis(295));
-    assert!(!net.lines().iter().any(|line| line.contains("MsgRequestVoteResponse")), "{}", net.last_lines());
-    net.until(LONG, "a node votes", |net| net.lines().iter().any(|line| line.contains("MsgRequestVoteResponse")));
+    assert!(
+        !net.lines()
+            .iter()
+            .any(|line| line.contains("MsgRequestVoteResponse")),
+        "{}",
+        net.last_lines()
+    );
+    net.until(LONG, "a node votes", |net| {
+        net.lines()
+            .iter()
+            .any(|line| line.contains("MsgRequestVoteResponse"))
+    });
 }
 
 #[test]
@@ -130,7 +188,10 @@ fn the_only_voter_sends_nothing_before_its_term_is_durable() {
     let mut net = Network::of(1, 2, settings);
     net.settings.control.voters = 2;
     net.until(LONG, "v2 is a learner and follows", |net| {
-        net.node(V2).control.as_ref().is_some_and(|control| control.cluster_state().is_some())
+        net.node(V2)
+            .control
+            .as_ref()
+            .is_some_and(|control| control.cluster_state().is_some())
     });
     net.settings.control.voters = 1;
     net.crash(V1);
@@ -139,7 +200,11 @@ fn the_only_voter_sends_nothing_before_its_term_is_durable() {
     net.log = Some(Vec::new());
     net.run(Duration::from_millis(399));
     assert!(net.control(V1).is_leader());
-    assert!(!net.lines().iter().any(|line| line.contains("1.1 -> ")), "{}", net.last_lines());
+    assert!(
+        !net.lines().iter().any(|line| line.contains("1.1 -> ")),
+        "{}",
+        net.last_lines()
+    );
 }
 
 #[test]
@@ -147,7 +212,10 @@ fn a_voter_without_its_log_does_not_vote() {
     let mut net = Network::of_voters(1, 3);
     // Only v1 and v3 have the new entry. Then v3 loses its disk, and v1 is down.
     net.partition(&[V2], &[V1, V3]);
-    assert!(matches!(net.propose_and_wait(V1, signed(request("a", 5))), Outcome::Committed { .. }));
+    assert!(matches!(
+        net.propose_and_wait(V1, signed(request("a", 5))),
+        Outcome::Committed { .. }
+    ));
     net.crash(V3);
     net.crash(V1);
     net.wipe(V3);
@@ -158,28 +226,52 @@ fn a_voter_without_its_log_does_not_vote() {
     net.restart(V1);
     net.until(LONG, "all voters have the entry", |net| {
         [V1, V2, V3].iter().all(|voter| {
-            net.control(*voter).cluster_state().is_some_and(|cluster_state| cluster_state.member_by_key(&key_of("a")).is_some())
+            net.control(*voter)
+                .cluster_state()
+                .is_some_and(|cluster_state| cluster_state.member_by_key(&key_of("a")).is_some())
         })
     });
 }
 
 #[test]
 fn a_learner_without_a_snapshot_starts_empty() {
-    let control = recover(V2, &RecoveredRaftLog { hard_state: hard_state(3, 0), ..RecoveredRaftLog::default() }).unwrap();
+    let control = recover(
+        V2,
+        &RecoveredRaftLog {
+            hard_state: hard_state(3, 0),
+            ..RecoveredRaftLog::default()
+        },
+    )
+    .unwrap();
     assert!(control.cluster_state().is_none() && control.term() == 3);
 }
 
 #[test]
 fn a_valid_log_is_recovered_with_all_commits() {
     let found = log();
-    assert!(recover(V2, &found).unwrap().cluster_state().unwrap().position().index.0 >= 6);
+    assert!(
+        recover(V2, &found)
+            .unwrap()
+            .cluster_state()
+            .unwrap()
+            .position()
+            .index
+            .0
+            >= 6
+    );
 }
 
 #[test]
 fn a_log_without_its_snapshot_is_damage() {
-    let found = RecoveredRaftLog { snapshot: None, ..log() };
+    let found = RecoveredRaftLog {
+        snapshot: None,
+        ..log()
+    };
     assert_eq!(error(&found), RecoverError::NoSnapshot);
-    let committed = RecoveredRaftLog { hard_state: hard_state(3, 4), ..RecoveredRaftLog::default() };
+    let committed = RecoveredRaftLog {
+        hard_state: hard_state(3, 4),
+        ..RecoveredRaftLog::default()
+    };
     assert_eq!(error(&committed), RecoverError::NoSnapshot);
 }
 
@@ -188,11 +280,23 @@ fn missing_entries_are_damage() {
     let mut found = log();
     assert!(found.entries.len() > 2, "there are entries to remove");
     let removed = found.entries.remove(found.entries.len() - 2);
-    assert_eq!(error(&found), RecoverError::Gap { last: removed.index - 1, found: removed.index + 1 });
+    assert_eq!(
+        error(&found),
+        RecoverError::Gap {
+            last: removed.index - 1,
+            found: removed.index + 1
+        }
+    );
     let mut found = log();
     let snapshot = found.snapshot.as_ref().unwrap().index;
     found.entries = vec![entry(snapshot + 2, 9)];
-    assert_eq!(error(&found), RecoverError::Gap { last: snapshot, found: snapshot + 2 });
+    assert_eq!(
+        error(&found),
+        RecoverError::Gap {
+            last: snapshot,
+            found: snapshot + 2
+        }
+    );
 }
 
 #[test]
@@ -209,10 +313,22 @@ fn an_impossible_term_is_damage() {
     let mut found = log();
     let next = found.entries.last().unwrap().index + 1;
     found.entries.push(entry(next, 1));
-    assert_eq!(error(&found), RecoverError::Term { index: next, term: 1 });
+    assert_eq!(
+        error(&found),
+        RecoverError::Term {
+            index: next,
+            term: 1
+        }
+    );
     let mut found = log();
     found.entries.push(entry(next, 99));
-    assert_eq!(error(&found), RecoverError::Term { index: next, term: 99 });
+    assert_eq!(
+        error(&found),
+        RecoverError::Term {
+            index: next,
+            term: 99
+        }
+    );
 }
 
 #[test]
@@ -248,5 +364,8 @@ fn a_flipped_bit_anywhere_never_panics() {
 #[test]
 fn the_log_of_another_node_is_refused() {
     let stranger = NodeId::new(1, 99);
-    assert_eq!(recover(stranger, &log()).map(|_| ()).unwrap_err(), RecoverError::Foreign { node: stranger });
+    assert_eq!(
+        recover(stranger, &log()).map(|_| ()).unwrap_err(),
+        RecoverError::Foreign { node: stranger }
+    );
 }

@@ -72,19 +72,39 @@ impl Node {
                 control.record_frame(from, false, ctx);
                 control.handle_message(from, message, ctx);
             }
-            (None, ControlMessage::Outcome { id, outcome }) => drop(self.outcomes.insert(id, outcome)),
-            (None, ControlMessage::ReadIndexResponse { id, index, raft_index: _ }) => drop(self.reads.insert(id, index)),
+            (None, ControlMessage::Outcome { id, outcome }) => {
+                drop(self.outcomes.insert(id, outcome))
+            }
+            (
+                None,
+                ControlMessage::ReadIndexResponse {
+                    id,
+                    index,
+                    raft_index: _,
+                },
+            ) => drop(self.reads.insert(id, index)),
             (None, _) => {}
         }
     }
 }
 
 impl Node {
-    pub(super) fn receive_membership(&mut self, from: NodeId, message: MembershipMessage, ctx: &mut Context<'_>) {
-        let Some(control) = &mut self.control else { return };
+    pub(super) fn receive_membership(
+        &mut self,
+        from: NodeId,
+        message: MembershipMessage,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(control) = &mut self.control else {
+            return;
+        };
         match message {
-            MembershipMessage::ProbeRequest { suspect } => control.handle_probe_request(from, suspect, ctx),
-            MembershipMessage::NotFollowing { nodes } => control.handle_not_following(from, nodes, ctx),
+            MembershipMessage::ProbeRequest { suspect } => {
+                control.handle_probe_request(from, suspect, ctx)
+            }
+            MembershipMessage::NotFollowing { nodes } => {
+                control.handle_not_following(from, nodes, ctx)
+            }
             other => panic!("the control plane does not send this: {other:?}"),
         }
     }
@@ -102,12 +122,21 @@ impl Subsystem for Node {
     }
 
     fn handle_timer(&mut self, timer: Timer, ctx: &mut Context<'_>) {
-        self.control.iter_mut().for_each(|control| control.handle_timer(timer, ctx));
+        self.control
+            .iter_mut()
+            .for_each(|control| control.handle_timer(timer, ctx));
     }
 
     fn handle_persisted(&mut self, number: u64, ctx: &mut Context<'_>) {
-        self.writing.pop_front().expect("a write is pending").iter().for_each(|write| self.disk.write(write));
-        self.control.as_mut().expect("it has not crashed").handle_persisted(number, ctx);
+        self.writing
+            .pop_front()
+            .expect("a write is pending")
+            .iter()
+            .for_each(|write| self.disk.write(write));
+        self.control
+            .as_mut()
+            .expect("it has not crashed")
+            .handle_persisted(number, ctx);
     }
 
     fn poll_output(&mut self) -> Option<ControlOutput> {
@@ -123,19 +152,31 @@ impl Subsystem for Node {
             }
             ControlOutput::Committed { events } => {
                 for event in events {
-                    let expected = self.events.last().map_or(event.index, |last| last.index.next());
+                    let expected = self
+                        .events
+                        .last()
+                        .map_or(event.index, |last| last.index.next());
                     assert_eq!(event.index, expected, "{node}: events without a gap");
                     self.events.push(event);
                 }
             }
-            ControlOutput::SnapshotInstalled { cluster_state, tail } => {
+            ControlOutput::SnapshotInstalled {
+                cluster_state,
+                tail,
+            } => {
                 let position = cluster_state.position().index;
-                assert!(self.events.last().is_none_or(|last| last.index <= position), "{node}: the position went back");
+                assert!(
+                    self.events.last().is_none_or(|last| last.index <= position),
+                    "{node}: the position went back"
+                );
                 self.events = tail;
             }
             ControlOutput::Outcome { id, outcome } => {
                 let earlier = self.outcomes.insert(id, outcome.clone());
-                assert!(earlier.is_none(), "{node}: one outcome for {id:?}, not {earlier:?} and {outcome:?}");
+                assert!(
+                    earlier.is_none(),
+                    "{node}: one outcome for {id:?}, not {earlier:?} and {outcome:?}"
+                );
             }
             ControlOutput::ReadIndex { id, index } => {
                 let earlier = self.reads.insert(id, index);
@@ -162,8 +203,15 @@ impl Network {
     /// Creates the control planes of new learners, as the machine does when the node's view says that it is one.
     fn create_learners(&mut self) {
         let Some(leader) = self.leader() else { return };
-        let is_new = |node: &NodeId| self.ids().contains(node) && self.node(*node).control.is_none();
-        let new: Vec<NodeId> = self.cluster_state(leader).raft_members().keys().copied().filter(is_new).collect();
+        let is_new =
+            |node: &NodeId| self.ids().contains(node) && self.node(*node).control.is_none();
+        let new: Vec<NodeId> = self
+            .cluster_state(leader)
+            .raft_members()
+            .keys()
+            .copied()
+            .filter(is_new)
+            .collect();
         for id in new {
             let view = self.cluster_state(leader).clone();
             self.with(id, |node, ctx| {
@@ -183,15 +231,34 @@ impl Network {
         let mut leaders: BTreeMap<u64, NodeId> = BTreeMap::new();
         let mut known: BTreeMap<Index, &LogEvent> = BTreeMap::new();
         for (id, node) in self.nodes() {
-            let Some(control) = &node.control else { continue };
+            let Some(control) = &node.control else {
+                continue;
+            };
             if control.is_leader() {
-                assert_eq!(*leaders.entry(control.term()).or_insert(id), id, "two leaders in term {}", control.term());
+                assert_eq!(
+                    *leaders.entry(control.term()).or_insert(id),
+                    id,
+                    "two leaders in term {}",
+                    control.term()
+                );
             }
-            if let Some((state, conf_state)) = control.group.state().zip(control.group.installed_conf_state()) {
-                assert!(state.configuration().matches(&conf_state), "{id}: {conf_state:?}");
+            if let Some((state, conf_state)) = control
+                .group
+                .state()
+                .zip(control.group.installed_conf_state())
+            {
+                assert!(
+                    state.configuration().matches(&conf_state),
+                    "{id}: {conf_state:?}"
+                );
             }
             for event in node.events.iter().rev().take(8) {
-                assert_eq!(*known.entry(event.index).or_insert(event), event, "{id} disagrees about {}", event.index);
+                assert_eq!(
+                    *known.entry(event.index).or_insert(event),
+                    event,
+                    "{id} disagrees about {}",
+                    event.index
+                );
             }
         }
     }
@@ -207,8 +274,23 @@ impl Network {
         net.settings = settings;
         net.latency = (Duration::from_millis(1), Duration::from_millis(1));
         net.log = Some(Vec::new());
-        net.start_node(V1, Node { seed, nonces: 100, ..Node::default() });
-        net.with(V1, |node, ctx| node.control = Some(ControlPlane::bootstrap(ClusterId(7), 9, first_member(), seed, ctx)));
+        net.start_node(
+            V1,
+            Node {
+                seed,
+                nonces: 100,
+                ..Node::default()
+            },
+        );
+        net.with(V1, |node, ctx| {
+            node.control = Some(ControlPlane::bootstrap(
+                ClusterId(7),
+                9,
+                first_member(),
+                seed,
+                ctx,
+            ))
+        });
         net
     }
 
@@ -221,19 +303,31 @@ impl Network {
 
     /// A cluster with `count` members from v1 on, and as many voters as configured.
     pub(super) fn of(seed: u64, count: u64, settings: Settings) -> Network {
-        let voters = settings.control.voters_among(usize::try_from(count).unwrap());
+        let voters = settings
+            .control
+            .voters_among(usize::try_from(count).unwrap());
         let mut net = Network::with_settings(seed, settings);
         for number in 2..=count {
             net.join(&format!("v{number}"));
         }
-        net.until(Duration::from_secs(10), "the configured number of members are voters", |net| net.voters(V1).len() == voters);
+        net.until(
+            Duration::from_secs(10),
+            "the configured number of members are voters",
+            |net| net.voters(V1).len() == voters,
+        );
         net.run(Duration::from_millis(300));
         net
     }
 
     pub(super) fn add_node(&mut self, node: NodeId) {
         let seed = self.node(V1).seed;
-        self.start_node(node, Node { seed, ..Node::default() });
+        self.start_node(
+            node,
+            Node {
+                seed,
+                ..Node::default()
+            },
+        );
     }
 
     /// Handles up to `count` messages, writes or timers.
@@ -244,9 +338,18 @@ impl Network {
     }
 
     /// Runs until a condition holds, and returns the elapsed time. Panics if that takes longer than `limit`.
-    pub(super) fn until(&mut self, limit: Duration, what: &str, holds: impl Fn(&Network) -> bool) -> Duration {
+    pub(super) fn until(
+        &mut self,
+        limit: Duration,
+        what: &str,
+        holds: impl Fn(&Network) -> bool,
+    ) -> Duration {
         let begin = self.now;
-        assert!(self.run_until(limit, holds), "not within {limit:?}: {what}\n{}", self.last_lines());
+        assert!(
+            self.run_until(limit, holds),
+            "not within {limit:?}: {what}\n{}",
+            self.last_lines()
+        );
         self.now.since(begin)
     }
 
@@ -256,11 +359,20 @@ impl Network {
         let lines = log.map(|(time, node, action)| {
             let what = match action {
                 Action::Output(output) => describe_output(output),
-                Action::Send(to, Message::Control(message)) => format!("-> {to} {}", describe_message(message)),
-                Action::Send(to, Message::Membership(message)) => format!("-> {to} {}", describe_membership_message(message)),
-                Action::Send(_, other) => unreachable!("the control plane does not send this: {other:?}"),
+                Action::Send(to, Message::Control(message)) => {
+                    format!("-> {to} {}", describe_message(message))
+                }
+                Action::Send(to, Message::Membership(message)) => {
+                    format!("-> {to} {}", describe_membership_message(message))
+                }
+                Action::Send(_, other) => {
+                    unreachable!("the control plane does not send this: {other:?}")
+                }
             };
-            format!("{:>7.1}ms {node} {what}", time.since_origin().as_micros() as f64 / 1000.0)
+            format!(
+                "{:>7.1}ms {node} {what}",
+                time.since_origin().as_micros() as f64 / 1000.0
+            )
         });
         lines.collect()
     }

@@ -24,7 +24,11 @@ const LONG: Duration = Duration::from_secs(20);
 #[test]
 fn the_chunks_together_equal_the_complete_encoding() {
     let state = complex_state();
-    let whole = [&[snapshot_format::version_of(&state)][..], &codec::encode(&state)].concat();
+    let whole = [
+        &[snapshot_format::version_of(&state)][..],
+        &codec::encode(&state),
+    ]
+    .concat();
     for budget in [1, 7, 100, 1000, usize::MAX] {
         let mut snapshot_builder = SnapshotBuilder::new(state.clone(), 5);
         let mut slices = 1;
@@ -41,8 +45,13 @@ fn the_chunks_together_equal_the_complete_encoding() {
 }
 
 fn large_request(number: u64) -> JoinRequest {
-    let kinds =
-        |list: usize| (0..MAX_ROLES).map(|kind| SectionKind::new(&format!("{number:08}-{list}-a-long-kind-{kind:02}")).unwrap()).collect();
+    let kinds = |list: usize| {
+        (0..MAX_ROLES)
+            .map(|kind| {
+                SectionKind::new(&format!("{number:08}-{list}-a-long-kind-{kind:02}")).unwrap()
+            })
+            .collect()
+    };
     let role = |role: usize| RoleSpec {
         name: SectionKind::new(&format!("role-{role}")).unwrap(),
         requires: kinds(role),
@@ -50,7 +59,11 @@ fn large_request(number: u64) -> JoinRequest {
         publishes: kinds(role),
         subscribes: Vec::new(),
     };
-    JoinRequest { roles: (0..MAX_ROLES).map(role).collect(), voter_eligible: false, ..request(&format!("f{number}"), number) }
+    JoinRequest {
+        roles: (0..MAX_ROLES).map(role).collect(),
+        voter_eligible: false,
+        ..request(&format!("f{number}"), number)
+    }
 }
 
 /// A voter and another eligible member, with a state that exceeds one frame.
@@ -63,7 +76,12 @@ fn network_with_large_state() -> Network {
         net.propose(V1, signed(large_request(number)));
         net.run(Duration::from_millis(5));
     }
-    assert!(encode_snapshot(net.control(V1).group.state().unwrap().clone(), 1).data.len() > STREAM_LIMIT);
+    assert!(
+        encode_snapshot(net.control(V1).group.state().unwrap().clone(), 1)
+            .data
+            .len()
+            > STREAM_LIMIT
+    );
     net.log = Some(Vec::new());
     net.propose(V1, Command::AddVoter { node: V2 });
     net
@@ -85,19 +103,33 @@ fn chunk_counts(net: &Network) -> BTreeMap<u64, u32> {
 fn a_snapshot_larger_than_a_frame_is_sent_in_chunks() {
     let mut net = network_with_large_state();
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2]);
-    net.until(LONG, "v2 has the complete state", |net| net.cluster_state(V2) == net.cluster_state(V1));
+    net.until(LONG, "v2 has the complete state", |net| {
+        net.cluster_state(V2) == net.cluster_state(V1)
+    });
     let chunk_counts = chunk_counts(&net);
-    assert!(chunk_counts.len() > STREAM_LIMIT / MAX_CHUNK && chunk_counts.values().all(|times| *times == 1), "{chunk_counts:?}");
+    assert!(
+        chunk_counts.len() > STREAM_LIMIT / MAX_CHUNK
+            && chunk_counts.values().all(|times| *times == 1),
+        "{chunk_counts:?}"
+    );
 }
 
 #[test]
 fn a_voter_commits_commands_while_it_encodes_a_snapshot() {
     let mut net = network_with_large_state();
-    net.until(LONG, "a snapshot is being encoded", |net| net.control(V1).group.is_encoding_snapshot());
+    net.until(LONG, "a snapshot is being encoded", |net| {
+        net.control(V1).group.is_encoding_snapshot()
+    });
     let mut decided = 0;
     while net.control(V1).group.is_encoding_snapshot() {
         let begin = net.now;
-        net.propose_and_wait(V1, Command::AnnounceRestart { node: V1, grace: Duration::from_secs(1) });
+        net.propose_and_wait(
+            V1,
+            Command::AnnounceRestart {
+                node: V1,
+                grace: Duration::from_secs(1),
+            },
+        );
         assert!(net.now.since(begin) < Duration::from_millis(50));
         decided += 1;
     }
@@ -109,37 +141,63 @@ fn a_voter_commits_commands_while_it_encodes_a_snapshot() {
 fn a_transfer_survives_lost_and_duplicate_chunks() {
     let mut net = network_with_large_state();
     (net.loss_ppm, net.duplicate_ppm) = (100_000, 100_000);
-    net.until(Duration::from_secs(60), "v2 votes", |net| net.voters(V1) == [V1, V2]);
+    net.until(Duration::from_secs(60), "v2 votes", |net| {
+        net.voters(V1) == [V1, V2]
+    });
     (net.loss_ppm, net.duplicate_ppm) = (0, 0);
-    net.until(LONG, "v2 has the complete state", |net| net.cluster_state(V2) == net.cluster_state(V1));
+    net.until(LONG, "v2 has the complete state", |net| {
+        net.cluster_state(V2) == net.cluster_state(V1)
+    });
 }
 
 #[test]
 fn an_interrupted_transfer_continues_where_it_stopped() {
     let mut net = network_with_large_state();
     let half = (STREAM_LIMIT / 2) as u64;
-    net.until(LONG, "half of the snapshot has arrived", |net| chunk_counts(net).keys().any(|offset| *offset > half));
+    net.until(LONG, "half of the snapshot has arrived", |net| {
+        chunk_counts(net).keys().any(|offset| *offset > half)
+    });
     net.partition(&[V1], &[V2]);
     net.run(Duration::from_secs(5));
     net.log = Some(Vec::new());
     net.cut.clear();
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2]);
-    let again: Vec<u64> = chunk_counts(&net).keys().copied().filter(|offset| *offset > 0 && *offset <= half).collect();
-    assert_eq!(again, Vec::<u64>::new(), "only the first chunk is sent again");
+    let again: Vec<u64> = chunk_counts(&net)
+        .keys()
+        .copied()
+        .filter(|offset| *offset > 0 && *offset <= half)
+        .collect();
+    assert_eq!(
+        again,
+        Vec::<u64>::new(),
+        "only the first chunk is sent again"
+    );
 }
 
 #[test]
 fn the_log_keeps_the_entries_after_a_snapshot_that_is_being_sent() {
     let mut net = network_with_large_state();
     net.settings.raft.snapshot_entries = 16;
-    net.until(LONG, "the transfer has started", |net| chunk_counts(net).len() > 2);
+    net.until(LONG, "the transfer has started", |net| {
+        chunk_counts(net).len() > 2
+    });
     net.cut.insert((V2, V1));
     for _ in 0..40 {
-        net.propose_and_wait(V1, Command::AnnounceRestart { node: V1, grace: Duration::from_secs(1) });
+        net.propose_and_wait(
+            V1,
+            Command::AnnounceRestart {
+                node: V1,
+                grace: Duration::from_secs(1),
+            },
+        );
     }
     net.cut.clear();
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2]);
-    assert_eq!(chunk_counts(&net).get(&(3 * MAX_CHUNK as u64)), Some(&1), "one snapshot was sufficient");
+    assert_eq!(
+        chunk_counts(&net).get(&(3 * MAX_CHUNK as u64)),
+        Some(&1),
+        "one snapshot was sufficient"
+    );
 }
 
 #[test]
@@ -151,10 +209,19 @@ fn voters_create_snapshots_at_different_times() {
         net.propose(V1, signed(request(&format!("m{nonce}"), nonce)));
         net.run(Duration::from_millis(10));
     }
-    let snapshots: Vec<Vec<u64>> = [V1, V2, V3].iter().map(|node| net.node(*node).disk.snapshots.clone()).collect();
-    assert!(snapshots.iter().all(|snapshots| snapshots.len() > 2), "{snapshots:?}");
+    let snapshots: Vec<Vec<u64>> = [V1, V2, V3]
+        .iter()
+        .map(|node| net.node(*node).disk.snapshots.clone())
+        .collect();
+    assert!(
+        snapshots.iter().all(|snapshots| snapshots.len() > 2),
+        "{snapshots:?}"
+    );
     for index in snapshots[0].iter().filter(|index| **index > 20) {
-        assert!(!snapshots[1].contains(index) && !snapshots[2].contains(index), "{snapshots:?}");
+        assert!(
+            !snapshots[1].contains(index) && !snapshots[2].contains(index),
+            "{snapshots:?}"
+        );
     }
 }
 
@@ -165,13 +232,24 @@ fn offer(
     change: impl FnOnce(&mut raft::eraftpb::Message, &mut SnapshotChunk),
 ) -> message::ControlMessage {
     let snapshot = encode_snapshot(net.control(V1).group.state().unwrap().clone(), 500);
-    let mut head = raft::eraftpb::Message { from: from.as_u64(), to: to.as_u64(), term: net.control(V1).term(), ..Default::default() };
+    let mut head = raft::eraftpb::Message {
+        from: from.as_u64(),
+        to: to.as_u64(),
+        term: net.control(V1).term(),
+        ..Default::default()
+    };
     head.set_msg_type(raft::eraftpb::MessageType::MsgSnapshot);
     let metadata = head.mut_snapshot().mut_metadata();
     (metadata.index, metadata.term) = (snapshot.index, 2);
     metadata.set_conf_state(snapshot.configuration.conf_state());
     let total = snapshot.data.len() as u64;
-    let mut chunk = SnapshotChunk { head: Bytes::new(), digest: snapshot.digest, total, offset: 0, bytes: snapshot.data.into() };
+    let mut chunk = SnapshotChunk {
+        head: Bytes::new(),
+        digest: snapshot.digest,
+        total,
+        offset: 0,
+        bytes: snapshot.data.into(),
+    };
     change(&mut head, &mut chunk);
     if chunk.head.is_empty() {
         chunk.head = protobuf::Message::write_to_bytes(&head).unwrap().into();
@@ -189,13 +267,31 @@ fn invalid_chunks_are_dropped() {
         offer(&net, V1, V2, |_, chunk| chunk.total = u64::MAX),
         offer(&net, V1, V2, |_, chunk| chunk.total -= 1),
         offer(&net, V1, V2, |_, chunk| chunk.bytes = Bytes::new()),
-        offer(&net, V1, V2, |_, chunk| chunk.head = Bytes::from_static(b"\xff\xff\xff")),
+        offer(&net, V1, V2, |_, chunk| {
+            chunk.head = Bytes::from_static(b"\xff\xff\xff")
+        }),
         offer(&net, V1, V2, |head, _| head.term = u64::MAX),
         offer(&net, V1, V2, |head, _| head.to = V3.as_u64()),
-        offer(&net, V1, V2, |head, _| head.mut_snapshot().mut_metadata().index = 0),
-        offer(&net, V1, V2, |head, _| head.mut_snapshot().mut_metadata().set_conf_state(Default::default())),
-        offer(&net, V1, V2, |head, _| head.mut_snapshot().mut_metadata().mut_conf_state().voters.pop().into_iter().for_each(drop)),
-        offer(&net, V1, V2, |head, _| head.set_msg_type(raft::eraftpb::MessageType::MsgAppend)),
+        offer(&net, V1, V2, |head, _| {
+            head.mut_snapshot().mut_metadata().index = 0
+        }),
+        offer(&net, V1, V2, |head, _| {
+            head.mut_snapshot()
+                .mut_metadata()
+                .set_conf_state(Default::default())
+        }),
+        offer(&net, V1, V2, |head, _| {
+            head.mut_snapshot()
+                .mut_metadata()
+                .mut_conf_state()
+                .voters
+                .pop()
+                .into_iter()
+                .for_each(drop)
+        }),
+        offer(&net, V1, V2, |head, _| {
+            head.set_msg_type(raft::eraftpb::MessageType::MsgAppend)
+        }),
     ];
     let cluster_state = net.cluster_state(V2).clone();
     let count = wrong.len();
@@ -204,17 +300,34 @@ fn invalid_chunks_are_dropped() {
     }
     assert_eq!(net.dropped_frames(V2), count);
     net.deliver(member, V2, offer(&net, member, V2, |_, _| ()));
-    net.deliver(member, V1, message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest { digest: Digest256([7; 32]), offset: 0 }));
-    assert_eq!((net.dropped_frames(V2), net.dropped_frames(V1)), (count + 1, 1), "messages from other nodes are dropped");
+    net.deliver(
+        member,
+        V1,
+        message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest {
+            digest: Digest256([7; 32]),
+            offset: 0,
+        }),
+    );
+    assert_eq!(
+        (net.dropped_frames(V2), net.dropped_frames(V1)),
+        (count + 1, 1),
+        "messages from other nodes are dropped"
+    );
     let behind = offer(&net, V1, V2, |_, chunk| chunk.offset = 9);
     net.deliver(V1, V2, behind);
     net.deliver(
         V2,
         V1,
-        message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest { digest: Digest256([7; 32]), offset: u64::MAX }),
+        message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest {
+            digest: Digest256([7; 32]),
+            offset: u64::MAX,
+        }),
     );
     net.run(Duration::from_secs(30));
-    assert_eq!((net.leader(), net.cluster_state(V2)), (Some(V1), &cluster_state));
+    assert_eq!(
+        (net.leader(), net.cluster_state(V2)),
+        (Some(V1), &cluster_state)
+    );
 }
 
 #[test]
@@ -226,7 +339,10 @@ fn a_voter_stops_at_a_snapshot_of_a_newer_version() {
         chunk.digest = crate::keys::hash(&[&chunk.bytes]);
     });
     net.deliver(V1, V2, newer);
-    assert_eq!(net.node(V2).unknown_data, Some(UnknownData::Snapshot { version }));
+    assert_eq!(
+        net.node(V2).unknown_data,
+        Some(UnknownData::Snapshot { version })
+    );
     assert_eq!(net.dropped_frames(V2), 0, "the leader is not at fault");
 }
 
@@ -234,7 +350,9 @@ fn a_voter_stops_at_a_snapshot_of_a_newer_version() {
 fn a_crash_during_a_snapshot_keeps_the_previous_one() {
     let mut net = network_with_large_state();
     let before = net.node(V1).disk.snapshots.clone();
-    net.until(LONG, "a snapshot is being encoded", |net| net.control(V1).group.is_encoding_snapshot());
+    net.until(LONG, "a snapshot is being encoded", |net| {
+        net.control(V1).group.is_encoding_snapshot()
+    });
     net.crash(V1);
     assert_eq!(net.node(V1).disk.snapshots, before);
     net.restart(V1);
@@ -249,7 +367,14 @@ fn with_history(snapshot_entries: u64, compact_after_events: u64) -> (Network, u
     settings.control.compact_after_events = compact_after_events;
     let mut net = Network::of(1, 1, settings);
     for seq in 1..=40 {
-        net.propose_and_wait(V1, Command::UpdateAddresses { node: V1, seq, addresses: Vec::new() });
+        net.propose_and_wait(
+            V1,
+            Command::UpdateAddresses {
+                node: V1,
+                seq,
+                addresses: Vec::new(),
+            },
+        );
     }
     net.run(Duration::from_secs(1));
     let entries = net.node(V1).disk.log.clone().entries.len();
@@ -261,7 +386,14 @@ fn compacting_the_raft_log_keeps_the_events() {
     let (net, entries) = with_history(4, 1000);
     let cluster_state = net.cluster_state(V1);
     assert!(entries < 10, "{entries}");
-    assert_eq!((cluster_state.floor().0, cluster_state.epoch().number, net.control(V1).tail().len()), (1, 1, 40));
+    assert_eq!(
+        (
+            cluster_state.floor().0,
+            cluster_state.epoch().number,
+            net.control(V1).tail().len()
+        ),
+        (1, 1, 40)
+    );
 }
 
 #[test]

@@ -11,7 +11,10 @@ use crate::wire::event::{LeaveReason, VotingStatus};
 const LONG: Duration = Duration::from_secs(10);
 
 fn leave(node: NodeId) -> Command {
-    Command::Leave { node, reason: LeaveReason::Requested }
+    Command::Leave {
+        node,
+        reason: LeaveReason::Requested,
+    }
 }
 
 #[test]
@@ -55,7 +58,10 @@ fn a_leaving_leader_transfers_leadership_first() {
 fn the_last_voter_cannot_leave() {
     let mut net = Network::of(1, 1, settings(1));
     let begin = net.now;
-    assert_eq!(net.propose_and_wait(V1, leave(V1)), Outcome::Refused(Refusal::StillVoter { node: V1 }));
+    assert_eq!(
+        net.propose_and_wait(V1, leave(V1)),
+        Outcome::Refused(Refusal::StillVoter { node: V1 })
+    );
     assert!(net.now.since(begin) < Duration::from_millis(100));
 }
 
@@ -65,7 +71,9 @@ fn the_last_voter_can_leave_if_a_replacement_exists() {
     let outcome = net.propose_and_wait(V1, leave(V1));
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     net.until(LONG, "v2 is the leader", |net| net.leader() == Some(V2));
-    net.until(LONG, "v1 is no longer a member", |net| net.cluster_state(V2).member(V1).is_none());
+    net.until(LONG, "v1 is no longer a member", |net| {
+        net.cluster_state(V2).member(V1).is_none()
+    });
     assert_eq!(net.voters(V2), [V2]);
 }
 
@@ -75,7 +83,10 @@ fn a_leave_that_would_lose_the_quorum_is_refused() {
     net.crash(V3);
     net.run(Duration::from_secs(2));
     // Without v2, only one of the two remaining voters would be reachable.
-    assert_eq!(net.propose_and_wait(V1, leave(V2)), Outcome::Refused(Refusal::StillVoter { node: V2 }));
+    assert_eq!(
+        net.propose_and_wait(V1, leave(V2)),
+        Outcome::Refused(Refusal::StillVoter { node: V2 })
+    );
     assert_eq!(net.voters(V1).len(), 3);
 }
 
@@ -84,18 +95,32 @@ fn a_voter_that_lost_its_disk_joins_under_a_new_id() {
     let mut net = Network::of_voters(1, 3);
     net.crash(V3);
     let again = net.join("v3");
-    net.until(LONG, "v3 is a voter under its new id", |net| net.voters(V1) == [V1, V2, again]);
+    net.until(LONG, "v3 is a voter under its new id", |net| {
+        net.voters(V1) == [V1, V2, again]
+    });
     let cluster_state = net.cluster_state(V1);
     assert!(cluster_state.member(V3).is_none());
-    assert_eq!(cluster_state.member_by_key(&key_of("v3")).unwrap().node, again);
+    assert_eq!(
+        cluster_state.member_by_key(&key_of("v3")).unwrap().node,
+        again
+    );
 }
 
 #[test]
 fn an_evicted_voter_is_demoted_and_its_key_is_revoked() {
     let mut net = Network::of_voters(1, 3);
-    net.propose_and_wait(V1, Command::Leave { node: V3, reason: LeaveReason::Evicted });
+    net.propose_and_wait(
+        V1,
+        Command::Leave {
+            node: V3,
+            reason: LeaveReason::Evicted,
+        },
+    );
     let nonce = net.nonce();
-    assert_eq!(net.propose_and_wait(V1, signed(request("v3", nonce))), Outcome::Refused(Refusal::Revoked));
+    assert_eq!(
+        net.propose_and_wait(V1, signed(request("v3", nonce))),
+        Outcome::Refused(Refusal::Revoked)
+    );
 }
 
 #[test]
@@ -106,9 +131,14 @@ fn a_disconnected_voter_learns_of_its_demotion_from_its_view() {
     net.until(LONG, "v3 is demoted", |net| net.voters(V1) == [V1]);
     net.cut.clear();
     net.run(Duration::from_secs(2));
-    assert!(!net.node(V3).removed, "it receives no messages from the group");
+    assert!(
+        !net.node(V3).removed,
+        "it receives no messages from the group"
+    );
     let cluster_state = net.cluster_state(V1).clone();
-    net.with(V3, |host, _| host.control.as_mut().unwrap().handle_view(&cluster_state));
+    net.with(V3, |host, _| {
+        host.control.as_mut().unwrap().handle_view(&cluster_state)
+    });
     assert!(net.node(V3).removed);
 }
 
@@ -121,14 +151,22 @@ fn entries_from_before_its_demotion_do_not_make_a_node_a_voter_again() {
 
     // The same cluster before that. The view of v3 is ahead of its log.
     let mut net = Network::of_voters(1, 3);
-    net.with(V3, |host, _| host.control.as_mut().unwrap().handle_view(later.cluster_state(V1)));
+    net.with(V3, |host, _| {
+        host.control
+            .as_mut()
+            .unwrap()
+            .handle_view(later.cluster_state(V1))
+    });
     assert!(!net.control(V3).is_voter_or_learner());
     let index = |net: &Network, node| net.cluster_state(node).position().index;
     let before = index(&net, V3);
     net.join("h1");
     net.until(LONG, "v3 applies an entry", |net| index(net, V3) > before);
     assert!(index(&net, V3) < index(&later, V1));
-    assert!(!net.control(V3).is_voter_or_learner(), "only newer entries can add it");
+    assert!(
+        !net.control(V3).is_voter_or_learner(),
+        "only newer entries can add it"
+    );
 }
 
 #[test]
@@ -141,11 +179,14 @@ fn a_demoted_voter_keeps_its_log_and_can_be_added_again() {
     net.restart(V3);
     net.settings.control.voters = 3;
     net.until(LONG, "v3 votes again", |net| net.voters(V1) == [V1, V2, V3]);
-    net.until(LONG, "v3 has the same state", |net| net.control(V3).cluster_state() == net.control(V1).cluster_state());
+    net.until(LONG, "v3 has the same state", |net| {
+        net.control(V3).cluster_state() == net.control(V1).cluster_state()
+    });
     net.run(Duration::from_millis(100));
     net.crash(V1);
     net.until(LONG, "there is a leader with the vote of v3", |net| {
-        net.leader().is_some_and(|leader| net.control(leader).group.is_established())
+        net.leader()
+            .is_some_and(|leader| net.control(leader).group.is_established())
     });
 }
 
@@ -156,10 +197,14 @@ fn a_demoted_voter_can_be_added_again_without_knowing_of_its_demotion() {
     net.settings.control.voters = 1;
     net.until(LONG, "v3 is demoted", |net| net.voters(V1) == [V1]);
     net.settings.control.voters = 3;
-    net.until(LONG, "v3 is a learner", |net| net.cluster_state(V1).raft_members().contains_key(&V3));
+    net.until(LONG, "v3 is a learner", |net| {
+        net.cluster_state(V1).raft_members().contains_key(&V3)
+    });
     net.cut.clear();
     net.until(LONG, "v3 votes again", |net| net.voters(V1) == [V1, V2, V3]);
-    net.until(LONG, "v3 has the same state", |net| net.control(V3).cluster_state() == net.control(V1).cluster_state());
+    net.until(LONG, "v3 has the same state", |net| {
+        net.control(V3).cluster_state() == net.control(V1).cluster_state()
+    });
 }
 
 /// The commit index is only written together with the next entry. If a node crashes before that, it still has the old
@@ -175,7 +220,9 @@ fn a_demoted_voter_votes_for_a_node_that_forgot_the_demotion() {
     net.crash(V1);
     net.run(Duration::from_secs(5));
     net.restart(V1);
-    net.until(LONG, "v1 becomes the leader with the vote of v2", |net| net.leader() == Some(V1) && net.control(V1).group.is_established());
+    net.until(LONG, "v1 becomes the leader with the vote of v2", |net| {
+        net.leader() == Some(V1) && net.control(V1).group.is_established()
+    });
     net.until(LONG, "v2 is demoted again", |net| net.voters(V1) == [V1]);
 }
 
@@ -183,7 +230,9 @@ fn a_demoted_voter_votes_for_a_node_that_forgot_the_demotion() {
 fn surplus_voters_are_demoted_one_by_one() {
     let mut net = Network::of_voters(1, 5);
     net.settings.control.voters = 3;
-    net.until(LONG, "three voters remain", |net| net.voters(V1) == [V1, V2, V3]);
+    net.until(LONG, "three voters remain", |net| {
+        net.voters(V1) == [V1, V2, V3]
+    });
     net.run(Duration::from_secs(2));
     assert_eq!(net.voters(V1), [V1, V2, V3]);
 }
@@ -200,9 +249,15 @@ fn a_new_learner_gets_a_snapshot_that_contains_it() {
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2, V3]);
     net.run(Duration::from_millis(200));
     assert_eq!(net.cluster_state(V2), net.cluster_state(V1));
-    assert_eq!(net.cluster_state(V2).raft_members().get(&V2), Some(&VotingStatus::Voter));
+    assert_eq!(
+        net.cluster_state(V2).raft_members().get(&V2),
+        Some(&VotingStatus::Voter)
+    );
     let tail = net.control(V2).tail();
-    assert_eq!(tail.last().unwrap().index, net.cluster_state(V2).position().index);
+    assert_eq!(
+        tail.last().unwrap().index,
+        net.cluster_state(V2).position().index
+    );
 }
 
 #[test]
@@ -210,7 +265,9 @@ fn a_lost_snapshot_is_sent_again() {
     let mut net = Network::of(1, 3, settings(1));
     net.partition(&[V1], &[V2]);
     net.settings.control.voters = 3;
-    net.until(LONG, "v2 is a learner", |net| net.cluster_state(V1).raft_members().contains_key(&V2));
+    net.until(LONG, "v2 is a learner", |net| {
+        net.cluster_state(V1).raft_members().contains_key(&V2)
+    });
     net.run(Duration::from_secs(3));
     net.cut.clear();
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2, V3]);

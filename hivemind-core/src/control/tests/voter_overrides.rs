@@ -20,7 +20,10 @@ fn commit(net: &mut Network, by: NodeId, command: Command) {
 }
 
 fn until_vote(net: &mut Network, voters: &[NodeId]) {
-    net.until(LONG, "the voters are as expected", |net| net.leader().is_some_and(|leader| net.voters(leader) == voters));
+    net.until(LONG, "the voters are as expected", |net| {
+        net.leader()
+            .is_some_and(|leader| net.voters(leader) == voters)
+    });
 }
 
 #[test]
@@ -29,7 +32,9 @@ fn a_removed_voter_is_replaced_and_stays_removed() {
     commit(&mut net, V2, Command::RemoveVoter { node: V3 });
     until_vote(&mut net, &[V1, V2, V4]);
     net.crash(V1);
-    net.until(LONG, "another node is the leader", |net| net.leader().is_some());
+    net.until(LONG, "another node is the leader", |net| {
+        net.leader().is_some()
+    });
     for _ in 0..170 {
         for reporter in [V2, V3, V4] {
             let leader = net.leader().unwrap();
@@ -38,7 +43,11 @@ fn a_removed_voter_is_replaced_and_stays_removed() {
         net.run(Duration::from_millis(200));
     }
     let leader = net.leader().unwrap();
-    assert_eq!(net.voters(leader), [V1, V2, V4], "v3 does not replace the failed voter");
+    assert_eq!(
+        net.voters(leader),
+        [V1, V2, V4],
+        "v3 does not replace the failed voter"
+    );
 }
 
 #[test]
@@ -48,7 +57,10 @@ fn a_removed_voter_can_be_added_again() {
     until_vote(&mut net, &[V1, V2]);
     net.run(LONG);
     assert_eq!(net.voters(V1), [V1, V2]);
-    assert_eq!(net.propose_and_wait(V1, Command::RemoveVoter { node: V3 }), Outcome::Refused(Refusal::NotVoting { node: V3 }));
+    assert_eq!(
+        net.propose_and_wait(V1, Command::RemoveVoter { node: V3 }),
+        Outcome::Refused(Refusal::NotVoting { node: V3 })
+    );
     commit(&mut net, V1, Command::AddVoter { node: V3 });
     until_vote(&mut net, &[V1, V2, V3]);
 }
@@ -79,7 +91,10 @@ fn the_last_voter_cannot_be_removed() {
     let mut net = of(3);
     commit(&mut net, V1, Command::RemoveVoter { node: V3 });
     commit(&mut net, V1, Command::RemoveVoter { node: V2 });
-    assert_eq!(net.propose_and_wait(V1, Command::RemoveVoter { node: V1 }), Outcome::Refused(Refusal::LastVoter { node: V1 }));
+    assert_eq!(
+        net.propose_and_wait(V1, Command::RemoveVoter { node: V1 }),
+        Outcome::Refused(Refusal::LastVoter { node: V1 })
+    );
     until_vote(&mut net, &[V1]);
     commit(&mut net, V1, Command::AddVoter { node: V2 });
     until_vote(&mut net, &[V1, V2]);
@@ -91,13 +106,28 @@ fn the_last_voter_cannot_be_removed() {
 fn unsuitable_members_are_refused() {
     let mut net = of(3);
     let nonce = net.nonce();
-    let host = net.join_with(crate::wire::member_info::JoinRequest { voter_eligible: false, ..request("h1", nonce) });
+    let host = net.join_with(crate::wire::member_info::JoinRequest {
+        voter_eligible: false,
+        ..request("h1", nonce)
+    });
     let unknown = NodeId::new(1, 99);
-    for command in [Command::AddVoter { node: unknown }, Command::RemoveVoter { node: unknown }] {
-        assert_eq!(net.propose_and_wait(V1, command), Outcome::Refused(Refusal::NotAMember { node: unknown }));
+    for command in [
+        Command::AddVoter { node: unknown },
+        Command::RemoveVoter { node: unknown },
+    ] {
+        assert_eq!(
+            net.propose_and_wait(V1, command),
+            Outcome::Refused(Refusal::NotAMember { node: unknown })
+        );
     }
-    assert_eq!(net.propose_and_wait(V1, Command::AddVoter { node: host }), Outcome::Refused(Refusal::NotEligible { node: host }));
-    assert_eq!(net.propose_and_wait(V1, Command::RemoveVoter { node: host }), Outcome::Refused(Refusal::NotVoting { node: host }));
+    assert_eq!(
+        net.propose_and_wait(V1, Command::AddVoter { node: host }),
+        Outcome::Refused(Refusal::NotEligible { node: host })
+    );
+    assert_eq!(
+        net.propose_and_wait(V1, Command::RemoveVoter { node: host }),
+        Outcome::Refused(Refusal::NotVoting { node: host })
+    );
     assert_eq!(net.voters(V1), [V1, V2, V3]);
 }
 

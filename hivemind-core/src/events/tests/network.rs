@@ -17,7 +17,10 @@ use crate::wire::event::{Event, LogEvent};
 
 /// The interval at which a node pings a neighbor.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-const PING_TIMER: Timer = Timer::Swim { instance: 0, slot: 0 };
+const PING_TIMER: Timer = Timer::Swim {
+    instance: 0,
+    slot: 0,
+};
 const REMOTE_PEERS: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,16 +49,22 @@ impl Subsystem for Node {
     type Output = EventLogOutput;
 
     fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
-        self.log.on_peer_position(sender.from, sender.index, sender.chain, ctx);
+        self.log
+            .on_peer_position(sender.from, sender.index, sender.chain, ctx);
         match message {
             Message::Membership(MembershipMessage::Ping { token }) => {
-                ctx.send(sender.from, Channel::Datagram, Message::Membership(MembershipMessage::Pong { token }));
+                ctx.send(
+                    sender.from,
+                    Channel::Datagram,
+                    Message::Membership(MembershipMessage::Pong { token }),
+                );
             }
             Message::Events(message) => {
                 if let EventsMessage::Push(batch) | EventsMessage::PullResponse(batch) = &message {
                     self.received_events += batch.events.len();
                 }
-                self.log.handle_message(sender.from, message, &self.peers, ctx);
+                self.log
+                    .handle_message(sender.from, message, &self.peers, ctx);
             }
             _ => {}
         }
@@ -67,7 +76,11 @@ impl Subsystem for Node {
         }
         ctx.set_timer(PING_INTERVAL, PING_TIMER);
         if let Some(to) = ctx.rng.sample(&self.peers.neighbors, 1).pop() {
-            ctx.send(to, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.send(
+                to,
+                Channel::Datagram,
+                Message::Membership(MembershipMessage::Ping { token: 0 }),
+            );
         }
     }
 
@@ -77,32 +90,51 @@ impl Subsystem for Node {
 
     fn handle_output(&mut self, output: EventLogOutput, ctx: &mut Context<'_>) -> Option<u64> {
         match output {
-            EventLogOutput::Applied { position, .. } => drop(self.applied_at.insert(position.index, ctx.now.time)),
-            EventLogOutput::MissingEvents | EventLogOutput::DamagedState => panic!("{} must resync", ctx.node),
-            EventLogOutput::UnknownEvent { index } => panic!("{} does not know event {index}", ctx.node),
+            EventLogOutput::Applied { position, .. } => {
+                drop(self.applied_at.insert(position.index, ctx.now.time))
+            }
+            EventLogOutput::MissingEvents | EventLogOutput::DamagedState => {
+                panic!("{} must resync", ctx.node)
+            }
+            EventLogOutput::UnknownEvent { index } => {
+                panic!("{} does not know event {index}", ctx.node)
+            }
         }
         None
     }
 
     fn filter_outgoing(&mut self, _: NodeId, frame: &mut Frame, _: &mut Rng) -> bool {
         let position = self.log.position();
-        (frame.header.index, frame.header.chain) = (position.index, Header::chain_prefix(&position));
-        self.pulls += usize::from(matches!(frame.message, Message::Events(EventsMessage::Pull { .. })));
+        (frame.header.index, frame.header.chain) =
+            (position.index, Header::chain_prefix(&position));
+        self.pulls += usize::from(matches!(
+            frame.message,
+            Message::Events(EventsMessage::Pull { .. })
+        ));
         if self.misbehavior == Some(Misbehavior::ClaimsNewerEvents) {
             frame.header.index = Index(u64::MAX);
         }
-        if let Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) = &mut frame.message {
+        if let Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) =
+            &mut frame.message
+        {
             match self.misbehavior {
                 Some(Misbehavior::ClaimsNewerEvents) => {
                     batch.events.truncate(1);
-                    batch.events.iter_mut().for_each(|logged| logged.index = Index(1));
-                    frame.message = Message::Events(EventsMessage::PullResponse(std::mem::take(batch)));
-                }
-                Some(Misbehavior::AltersEvents) => {
                     batch
                         .events
                         .iter_mut()
-                        .for_each(|logged| *logged = LogEvent::new(logged.index, Default::default(), &Event::Restarted { node: id(1) }));
+                        .for_each(|logged| logged.index = Index(1));
+                    frame.message =
+                        Message::Events(EventsMessage::PullResponse(std::mem::take(batch)));
+                }
+                Some(Misbehavior::AltersEvents) => {
+                    batch.events.iter_mut().for_each(|logged| {
+                        *logged = LogEvent::new(
+                            logged.index,
+                            Default::default(),
+                            &Event::Restarted { node: id(1) },
+                        )
+                    });
                 }
                 Some(Misbehavior::Silent) | None => {}
             }
@@ -117,15 +149,39 @@ impl Network {
         let mut net = TestNetwork::of_cluster(cluster(count, count), seed);
         let all: Vec<NodeId> = net.cluster_state.member_ids().iter().collect();
         for &id in &all {
-            let (_, neighborhood) = net.cluster_state.neighborhood_of(id).expect("every member has a neighborhood");
+            let (_, neighborhood) = net
+                .cluster_state
+                .neighborhood_of(id)
+                .expect("every member has a neighborhood");
             let others = net.rng.sample(&all, REMOTE_PEERS + 48).into_iter();
             let peers = GossipPeers {
-                neighbors: neighborhood.members.iter().copied().filter(|other| *other != id).collect(),
-                remote: others.filter(|other| !neighborhood.members.contains(other)).take(REMOTE_PEERS).collect(),
+                neighbors: neighborhood
+                    .members
+                    .iter()
+                    .copied()
+                    .filter(|other| *other != id)
+                    .collect(),
+                remote: others
+                    .filter(|other| !neighborhood.members.contains(other))
+                    .take(REMOTE_PEERS)
+                    .collect(),
                 ..GossipPeers::default()
             };
-            let log = EventLog::new(net.cluster_state.state_for(id).expect("it is a member"), 64 << 10);
-            net.start_node(id, Node { log, peers, misbehavior: None, received_events: 0, pulls: 0, applied_at: BTreeMap::new() });
+            let log = EventLog::new(
+                net.cluster_state.state_for(id).expect("it is a member"),
+                64 << 10,
+            );
+            net.start_node(
+                id,
+                Node {
+                    log,
+                    peers,
+                    misbehavior: None,
+                    received_events: 0,
+                    pulls: 0,
+                    applied_at: BTreeMap::new(),
+                },
+            );
             let first_ping = net.rng.duration_below(PING_INTERVAL);
             net.with(id, |_, ctx| ctx.set_timer(first_ping, PING_TIMER));
         }
@@ -136,15 +192,25 @@ impl Network {
     pub(super) fn commit(&mut self) {
         self.with(id(1), |leader, ctx| {
             let number = leader.applied_at.len() as u64;
-            let event = Event::Restarting { node: id(1 + number % 7), until: Timestamp(number) };
-            let logged = LogEvent::new(leader.log.position().index.next(), Default::default(), &event);
+            let event = Event::Restarting {
+                node: id(1 + number % 7),
+                until: Timestamp(number),
+            };
+            let logged = LogEvent::new(
+                leader.log.position().index.next(),
+                Default::default(),
+                &event,
+            );
             leader.log.commit(vec![logged], true, &leader.peers, ctx);
         });
     }
 
     /// The running nodes that are not malicious.
     pub(super) fn honest(&self) -> impl Iterator<Item = &Node> {
-        self.ids().into_iter().map(|id| self.node(id)).filter(|node| node.misbehavior.is_none())
+        self.ids()
+            .into_iter()
+            .map(|id| self.node(id))
+            .filter(|node| node.misbehavior.is_none())
     }
 
     /// How often an honest node receives each event, in hundredths.
@@ -158,7 +224,11 @@ impl Network {
     pub(super) fn applied_within(&self, ppm: usize) -> Option<Duration> {
         let mut delays: Vec<Option<Duration>> = Vec::new();
         for (index, committed_at) in &self.node(id(1)).applied_at {
-            delays.extend(self.honest().map(|node| node.applied_at.get(index).map(|applied_at| applied_at.since(*committed_at))));
+            delays.extend(self.honest().map(|node| {
+                node.applied_at
+                    .get(index)
+                    .map(|applied_at| applied_at.since(*committed_at))
+            }));
         }
         delays.sort_by_key(|delay| delay.unwrap_or(Duration::MAX));
         delays[(delays.len() * ppm / 1_000_000).saturating_sub(1)]
@@ -166,7 +236,11 @@ impl Network {
 
     /// Random nodes, but not the leader.
     pub(super) fn sample(&mut self, count: usize) -> Vec<NodeId> {
-        let all: Vec<NodeId> = self.ids().into_iter().filter(|&node| node != id(1)).collect();
+        let all: Vec<NodeId> = self
+            .ids()
+            .into_iter()
+            .filter(|&node| node != id(1))
+            .collect();
         self.rng.sample(&all, count)
     }
 }

@@ -36,8 +36,16 @@ fn commit_single_events(count: u64) -> Network {
 fn a_single_event_reaches_all_nodes_within_seconds_in_at_most_four_copies() {
     for (count, bound) in [(1_000, SECOND), (5_000, SECOND * 3 / 2)] {
         let network = commit_single_events(count);
-        assert!(network.applied_within(990_000) < Some(SECOND / 2), "99 % of {count}");
-        assert!(network.applied_within(1_000_000).is_some_and(|all| all < bound), "all of {count}");
+        assert!(
+            network.applied_within(990_000) < Some(SECOND / 2),
+            "99 % of {count}"
+        );
+        assert!(
+            network
+                .applied_within(1_000_000)
+                .is_some_and(|all| all < bound),
+            "all of {count}"
+        );
         assert!(network.copies() <= 400, "{count}");
     }
 }
@@ -46,7 +54,10 @@ fn a_single_event_reaches_all_nodes_within_seconds_in_at_most_four_copies() {
 fn the_traffic_of_the_leader_does_not_grow_with_the_cluster() {
     let leader = |count| commit_single_events(count).sent_bytes[&id(1)];
     let (small, large) = (leader(200), leader(3_000));
-    assert!(small.abs_diff(large) * 5 <= small, "{small} B among 200, {large} B among 3,000");
+    assert!(
+        small.abs_diff(large) * 5 <= small,
+        "{small} B among 200, {large} B among 3,000"
+    );
 }
 
 #[test]
@@ -60,7 +71,11 @@ fn latency_and_packet_loss_do_not_cause_many_copies() {
     }
     print("latency and loss", &network);
     assert!(network.copies() <= 400);
-    assert!(network.applied_within(1_000_000).is_some_and(|all| all < 3 * SECOND));
+    assert!(
+        network
+            .applied_within(1_000_000)
+            .is_some_and(|all| all < 3 * SECOND)
+    );
 }
 
 #[test]
@@ -72,7 +87,11 @@ fn in_a_burst_each_node_receives_each_event_about_once() {
     }
     network.run(2 * SECOND);
     print("burst", &network);
-    assert!(network.applied_within(1_000_000).is_some_and(|all| all < SECOND));
+    assert!(
+        network
+            .applied_within(1_000_000)
+            .is_some_and(|all| all < SECOND)
+    );
     assert!(network.copies() <= 150);
 }
 
@@ -91,7 +110,11 @@ fn an_event_reaches_the_others_after_half_of_the_nodes_failed() {
 
 #[test]
 fn malicious_nodes_neither_stop_events_nor_cause_many_pulls() {
-    for misbehavior in [Misbehavior::ClaimsNewerEvents, Misbehavior::AltersEvents, Misbehavior::Silent] {
+    for misbehavior in [
+        Misbehavior::ClaimsNewerEvents,
+        Misbehavior::AltersEvents,
+        Misbehavior::Silent,
+    ] {
         let mut network = Network::new(400, 11);
         for node in network.sample(40) {
             network.node_mut(node).misbehavior = Some(misbehavior);
@@ -103,8 +126,16 @@ fn malicious_nodes_neither_stop_events_nor_cause_many_pulls() {
             network.run(3 * SECOND);
         }
         print(&format!("{misbehavior:?}"), &network);
-        assert!(network.applied_within(1_000_000).is_some_and(|all| all < 2 * SECOND), "{misbehavior:?}");
+        assert!(
+            network
+                .applied_within(1_000_000)
+                .is_some_and(|all| all < 2 * SECOND),
+            "{misbehavior:?}"
+        );
         let per_node = pulls / network.honest().count();
-        assert!(per_node < 40, "{misbehavior:?}: {per_node} pulls per node in twenty seconds without events");
+        assert!(
+            per_node < 40,
+            "{misbehavior:?}: {per_node} pulls per node in twenty seconds without events"
+        );
     }
 }

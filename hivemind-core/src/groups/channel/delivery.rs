@@ -94,8 +94,11 @@ impl Delivery {
     }
 
     pub(super) fn deadline(&self, ctx: &Context<'_>) -> Time {
-        let round_trip = self.voter.map_or(Duration::ZERO, |voter| ctx.link(voter).round_trip);
-        (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4 + self.slack).min(self.started_at + MAX_REQUEST_TIME)
+        let round_trip = self
+            .voter
+            .map_or(Duration::ZERO, |voter| ctx.link(voter).round_trip);
+        (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4 + self.slack)
+            .min(self.started_at + MAX_REQUEST_TIME)
     }
 
     /// Whether the deadline has passed. A pause of this node says nothing about the voters, so the request gets one more chance.
@@ -139,13 +142,18 @@ impl Delivery {
 
     /// Call this when the request is due. Voters of released versions know no inquiries.
     pub(super) fn next_step(&mut self, can_inquire: bool, ctx: &Context<'_>) -> Step {
-        debug_assert!(self.due_at <= ctx.now.time, "an early step would count an answer as missing");
+        debug_assert!(
+            self.due_at <= ctx.now.time,
+            "an early step would count an answer as missing"
+        );
         if !self.is_sent {
             return Step::Send;
         }
         let voter = self.voter.expect("a sent request has a voter");
         let now = ctx.now.time;
-        self.due_at = now + response_time(voter, ctx) + (self.progress_at.since(self.started_at) / 4).min(MAX_INQUIRY_PAUSE);
+        self.due_at = now
+            + response_time(voter, ctx)
+            + (self.progress_at.since(self.started_at) / 4).min(MAX_INQUIRY_PAUSE);
         let is_link_busy = ctx.link(voter).is_busy(now);
         if ctx.settings.has_bug(InjectedBug::BodySentAgain) {
             return Step::Send;
@@ -155,13 +163,24 @@ impl Delivery {
             return Step::Wait;
         }
         self.unanswered += 1;
-        let tolerated = if is_link_busy { INQUIRIES_ON_BUSY_LINK } else { 1 };
-        if can_inquire && self.unanswered <= tolerated { Step::Inquire(voter) } else { Step::Silent(voter) }
+        let tolerated = if is_link_busy {
+            INQUIRIES_ON_BUSY_LINK
+        } else {
+            1
+        };
+        if can_inquire && self.unanswered <= tolerated {
+            Step::Inquire(voter)
+        } else {
+            Step::Silent(voter)
+        }
     }
 
     /// Handles a response of the voter to which the body was sent.
     pub(super) fn on_status(&mut self, status: Status, lane: Lane, ctx: &Context<'_>) -> Finding {
-        debug_assert!(self.is_sent, "only the voter that owes the response can report a loss");
+        debug_assert!(
+            self.is_sent,
+            "only the voter that owes the response can report a loss"
+        );
         if let Status::Working { idle } = status {
             self.is_behind_bulk = false;
             self.on_progress(ctx.now.time - idle);

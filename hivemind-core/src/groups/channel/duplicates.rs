@@ -36,7 +36,11 @@ struct Sender {
 
 impl Sender {
     fn bytes(&self) -> usize {
-        self.open.iter().filter_map(|(_, outcomes)| outcomes.as_ref()).map(|outcomes| outcomes.results.len()).sum()
+        self.open
+            .iter()
+            .filter_map(|(_, outcomes)| outcomes.as_ref())
+            .map(|outcomes| outcomes.results.len())
+            .sum()
     }
 }
 
@@ -56,12 +60,19 @@ impl DuplicateFilter {
     /// Whether the counters match the batches. A filter from a snapshot must pass this before its use.
     pub(crate) fn is_consistent(&self) -> bool {
         let bytes: usize = self.senders.values().map(Sender::bytes).sum();
-        let has_valid_numbers = |sender: &Sender| sender.open.iter().all(|(number, _)| *number <= sender.last);
+        let has_valid_numbers =
+            |sender: &Sender| sender.open.iter().all(|(number, _)| *number <= sender.last);
         self.bytes == bytes && self.senders.values().all(has_valid_numbers)
     }
 
     pub(crate) fn find(&self, sender: SenderId, number: u64) -> Seen<'_> {
-        let Some(sender) = self.senders.get(&sender).filter(|sender| number <= sender.last) else { return Seen::Never };
+        let Some(sender) = self
+            .senders
+            .get(&sender)
+            .filter(|sender| number <= sender.last)
+        else {
+            return Seen::Never;
+        };
         match sender.open.iter().find(|(open, _)| *open == number) {
             Some((_, Some(outcomes))) => Seen::Applied(outcomes),
             Some((_, None)) => Seen::Never,
@@ -70,17 +81,29 @@ impl DuplicateFilter {
     }
 
     pub(crate) fn insert(&mut self, head: &Head, number: u64, outcomes: Outcomes) {
-        debug_assert_eq!(self.find(head.sender, number), Seen::Never, "a batch is applied once");
+        debug_assert_eq!(
+            self.find(head.sender, number),
+            Seen::Never,
+            "a batch is applied once"
+        );
         let sender = self.senders.entry(head.sender).or_default();
         self.bytes -= sender.bytes();
-        sender.open.retain(|(open, _)| *open > number || (*open < number && head.open.contains(open)));
-        let overtaken = head.open.iter().filter(|open| sender.last < **open && **open < number);
+        sender
+            .open
+            .retain(|(open, _)| *open > number || (*open < number && head.open.contains(open)));
+        let overtaken = head
+            .open
+            .iter()
+            .filter(|open| sender.last < **open && **open < number);
         sender.open.extend(overtaken.map(|open| (*open, None)));
         sender.last = sender.last.max(number);
         sender.used_at = outcomes.position;
         sender.open.push((number, Some(outcomes)));
         self.bytes += sender.bytes();
-        debug_assert!(matches!(self.find(head.sender, number), Seen::Applied(_)), "a repetition gets the same outcomes");
+        debug_assert!(
+            matches!(self.find(head.sender, number), Seen::Applied(_)),
+            "a repetition gets the same outcomes"
+        );
         if self.bytes > MAX_BYTES || self.senders.len() > MAX_SENDERS {
             self.shrink();
             debug_assert!(self.is_consistent(), "the counters match the batches");
@@ -89,7 +112,11 @@ impl DuplicateFilter {
 
     /// Frees a quarter of each limit, so that sorting is rare.
     fn shrink(&mut self) {
-        let mut by_age: Vec<(Index, SenderId)> = self.senders.iter().map(|(id, sender)| (sender.used_at, *id)).collect();
+        let mut by_age: Vec<(Index, SenderId)> = self
+            .senders
+            .iter()
+            .map(|(id, sender)| (sender.used_at, *id))
+            .collect();
         by_age.sort_unstable();
         for (_, id) in by_age {
             let are_too_many = self.senders.len() > MAX_SENDERS / 4 * 3;
@@ -100,7 +127,9 @@ impl DuplicateFilter {
             if are_too_many {
                 self.senders.remove(&id);
             } else {
-                self.senders[&id].open.retain(|(_, outcomes)| outcomes.is_none());
+                self.senders[&id]
+                    .open
+                    .retain(|(_, outcomes)| outcomes.is_none());
             }
         }
     }

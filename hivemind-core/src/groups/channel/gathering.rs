@@ -75,11 +75,16 @@ impl Gathering {
         self.sent_at = now;
         self.batches_since_answer = self.batches_since_answer.saturating_add(1);
         self.calls_since_answer = self.calls_since_answer.saturating_add(calls);
-        let Some(crowd) = self.crowd.take() else { return };
+        let Some(crowd) = self.crowd.take() else {
+            return;
+        };
         let is_in_step = calls >= CROWD && crowd.returning.max(crowd.unexpected) <= calls / CROWD;
         let failures = if is_in_step { 0 } else { crowd.failures + 1 };
         if failures < ATTEMPTS {
-            self.crowd = Some(Crowd { failures, ..Crowd::default() });
+            self.crowd = Some(Crowd {
+                failures,
+                ..Crowd::default()
+            });
         } else {
             self.next_trial = now + TRIAL_PAUSE;
         }
@@ -95,7 +100,8 @@ impl Gathering {
         self.calls_since_answer = 0;
         if let Some(crowd) = &mut self.crowd {
             crowd.returning += 1;
-            crowd.returned_by = now + (RETURN_TIME_PER_CALLER * crowd.returning).clamp(RETURN_TIME, ANSWER_TIME);
+            crowd.returned_by =
+                now + (RETURN_TIME_PER_CALLER * crowd.returning).clamp(RETURN_TIME, ANSWER_TIME);
         }
     }
 
@@ -109,7 +115,11 @@ impl Gathering {
                 for_callers.max(for_answers).unwrap_or_default()
             }
             // The batches grow with the load: each is as large as the earlier ones together.
-            None if self.batches_since_answer < EARLY_BATCHES && self.waiting >= self.calls_since_answer => Time::ZERO,
+            None if self.batches_since_answer < EARLY_BATCHES
+                && self.waiting >= self.calls_since_answer =>
+            {
+                Time::ZERO
+            }
             None => answered_by,
         };
         end.min(first_call + MAX_WAIT)
@@ -165,7 +175,11 @@ mod tests {
 
     #[test]
     fn the_wait_of_a_crowd_grows_with_its_size() {
-        for (callers, wait) in [(CROWD, RETURN_TIME), (50, RETURN_TIME * 3), (1_000, ANSWER_TIME)] {
+        for (callers, wait) in [
+            (CROWD, RETURN_TIME),
+            (50, RETURN_TIME * 3),
+            (1_000, ANSWER_TIME),
+        ] {
             let mut gathering = in_step(callers);
             answer(&mut gathering);
             gathering.on_call();

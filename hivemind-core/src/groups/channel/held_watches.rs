@@ -36,14 +36,37 @@ pub(super) fn next_wait(query: &GroupRequest, answer: &[u8]) -> Option<GroupRequ
     let mut next = wire::decode_query(&query.body)?;
     match (wire::decode_answer(&next, answer)?, &mut next) {
         (
-            Ok(Reply::Page(Page { records, through, has_gap: false, has_more: false })),
-            Query::Records { from: ReadStart::After(position), wait: true, .. },
+            Ok(Reply::Page(Page {
+                records,
+                through,
+                has_gap: false,
+                has_more: false,
+            })),
+            Query::Records {
+                from: ReadStart::After(position),
+                wait: true,
+                ..
+            },
         ) if records.is_empty() => *position = through,
-        (Err(Refusal::NoSuchStream { .. }), Query::Records { from: ReadStart::Newest, wait: true, .. }) => {}
-        (Ok(Reply::Ready(readiness)), Query::ConsumerReady { scan, .. }) if !readiness.has_records => *scan = readiness.scan,
+        (
+            Err(Refusal::NoSuchStream { .. }),
+            Query::Records {
+                from: ReadStart::Newest,
+                wait: true,
+                ..
+            },
+        ) => {}
+        (Ok(Reply::Ready(readiness)), Query::ConsumerReady { scan, .. })
+            if !readiness.has_records =>
+        {
+            *scan = readiness.scan
+        }
         _ => return None,
     }
-    Some(GroupRequest { body: wire::encode_query(&next).into(), credential: query.credential.clone() })
+    Some(GroupRequest {
+        body: wire::encode_query(&next).into(),
+        credential: query.credential.clone(),
+    })
 }
 
 struct HeldWatch {
@@ -65,7 +88,14 @@ impl HeldWatches {
     pub(crate) fn hold(&mut self, id: ProposalId, query: GroupRequest, now: Time) -> bool {
         let has_room = self.held.len() + self.unconfirmed.len() < MAX_WATCHES;
         if has_room {
-            self.held.insert(id, HeldWatch { query, started_at: now, asked_at: now });
+            self.held.insert(
+                id,
+                HeldWatch {
+                    query,
+                    started_at: now,
+                    asked_at: now,
+                },
+            );
         }
         has_room
     }
@@ -75,12 +105,19 @@ impl HeldWatches {
     }
 
     /// Returns the next query for the replica. `None`: the ship gets this answer.
-    pub(crate) fn on_answer(&mut self, id: ProposalId, answer: Option<&[u8]>, ctx: &mut Context<'_>) -> Option<GroupRequest> {
+    pub(crate) fn on_answer(
+        &mut self,
+        id: ProposalId,
+        answer: Option<&[u8]>,
+        ctx: &mut Context<'_>,
+    ) -> Option<GroupRequest> {
         let now = ctx.now.time;
         let watch = self.held.get_mut(&id)?;
         // To repeat a query that has not waited would be a busy loop.
-        let may_repeat = now.since(watch.asked_at) >= QUERY_WAIT / 2 && now.since(watch.started_at) < WATCH_TIME;
-        if may_repeat && let Some(next) = answer.and_then(|answer| next_wait(&watch.query, answer)) {
+        let may_repeat =
+            now.since(watch.asked_at) >= QUERY_WAIT / 2 && now.since(watch.started_at) < WATCH_TIME;
+        if may_repeat && let Some(next) = answer.and_then(|answer| next_wait(&watch.query, answer))
+        {
             watch.query = next.clone();
             watch.asked_at = now;
             return Some(next);
@@ -97,8 +134,14 @@ impl HeldWatches {
     }
 
     pub(crate) fn send_reminders(&mut self, group: GroupId, ctx: &mut Context<'_>) {
-        debug_assert!(self.held.len() + self.unconfirmed.len() <= MAX_WATCHES, "both states share the limit");
-        debug_assert!(self.unconfirmed.is_empty() || self.next_round.is_set(), "a timer ends each unconfirmed watch");
+        debug_assert!(
+            self.held.len() + self.unconfirmed.len() <= MAX_WATCHES,
+            "both states share the limit"
+        );
+        debug_assert!(
+            self.unconfirmed.is_empty() || self.next_round.is_set(),
+            "a timer ends each unconfirmed watch"
+        );
         if !self.next_round.take_due(ctx.now.time) {
             return;
         }
@@ -106,7 +149,11 @@ impl HeldWatches {
             // The first round may come just after the answer.
             if *rounds > 0 {
                 let statuses = vec![(id.counter, Status::Missing)];
-                Response::QueryStatuses { statuses, lane: Lane::BehindBulk }.send(group, *id, id.node, ctx);
+                Response::QueryStatuses {
+                    statuses,
+                    lane: Lane::BehindBulk,
+                }
+                .send(group, *id, id.node, ctx);
             }
             *rounds += 1;
         }

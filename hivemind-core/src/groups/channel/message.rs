@@ -35,7 +35,16 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
             Lane::Fast => Channel::for_size(1 + codec::size(&self)),
             Lane::BehindBulk => Channel::Bulk,
         };
-        (channel, self.envelope(group, ProposalId { counter: 0, ..asker }))
+        (
+            channel,
+            self.envelope(
+                group,
+                ProposalId {
+                    counter: 0,
+                    ..asker
+                },
+            ),
+        )
     }
 
     fn send(self, group: GroupId, asker: ProposalId, to: NodeId, ctx: &mut Context<'_>) {
@@ -52,25 +61,47 @@ impl Request {
             return None;
         }
         let commands = Bytes::from(lz4_flex::block::compress(&batch.commands));
-        (commands.len() < bytes / 8 * 7).then(|| Request::Compressed { number, batch: Batch { commands, form: batch.form.clone() }, bytes })
+        (commands.len() < bytes / 8 * 7).then(|| Request::Compressed {
+            number,
+            batch: Batch {
+                commands,
+                form: batch.form.clone(),
+            },
+            bytes,
+        })
     }
 
     /// `None` if it is malformed.
     fn decompressed(self) -> Option<Request> {
-        let Request::Compressed { number, batch, bytes } = self else { return Some(self) };
+        let Request::Compressed {
+            number,
+            batch,
+            bytes,
+        } = self
+        else {
+            return Some(self);
+        };
         if bytes > MAX_COMMAND_BYTES + ITEM_OVERHEAD {
             return None;
         }
         let mut commands = vec![0; bytes];
         let written = lz4_flex::block::decompress_into(&batch.commands, &mut commands).ok()?;
-        (written == bytes).then(|| Request::Batch { number, batch: Batch { commands: commands.into(), ..batch } })
+        (written == bytes).then(|| Request::Batch {
+            number,
+            batch: Batch {
+                commands: commands.into(),
+                ..batch
+            },
+        })
     }
 }
 
 impl ChannelMessage for Request {
     fn lane(&self) -> Lane {
         match self {
-            Request::AboutBatch(BatchInquiry { lane, .. }) | Request::AboutQueries { lane, .. } => *lane,
+            Request::AboutBatch(BatchInquiry { lane, .. }) | Request::AboutQueries { lane, .. } => {
+                *lane
+            }
             Request::Batch { .. }
             | Request::Compressed { .. }
             | Request::Queries(_)
@@ -81,7 +112,11 @@ impl ChannelMessage for Request {
     }
 
     fn envelope(self, group: GroupId, asker: ProposalId) -> NodeMessage {
-        NodeMessage::Request { group, asker, request: self }
+        NodeMessage::Request {
+            group,
+            asker,
+            request: self,
+        }
     }
 }
 
@@ -89,17 +124,27 @@ impl ChannelMessage for Response {
     fn lane(&self) -> Lane {
         match self {
             Response::BatchStatus { lane, .. } | Response::QueryStatuses { lane, .. } => *lane,
-            Response::Outcomes { .. } | Response::Answers { .. } | Response::Leader(_) => Lane::Fast,
+            Response::Outcomes { .. } | Response::Answers { .. } | Response::Leader(_) => {
+                Lane::Fast
+            }
         }
     }
 
     fn envelope(self, group: GroupId, asker: ProposalId) -> NodeMessage {
-        NodeMessage::Response { group, asker, response: self }
+        NodeMessage::Response {
+            group,
+            asker,
+            response: self,
+        }
     }
 }
 
 /// Removes the first items, until they have `limit` bytes. Returns them with their size.
-pub(super) fn take_frame<T>(items: &mut Vec<T>, limit: usize, size: impl Fn(&T) -> usize) -> (Vec<T>, usize) {
+pub(super) fn take_frame<T>(
+    items: &mut Vec<T>,
+    limit: usize,
+    size: impl Fn(&T) -> usize,
+) -> (Vec<T>, usize) {
     let mut bytes = 0;
     let last = items.iter().position(|item| {
         bytes += size(item);
@@ -119,25 +164,57 @@ pub(crate) fn is_about_line(group: GroupId, query: &Query) -> bool {
 
 /// The id of a request of this node.
 pub(super) fn own_id(counter: u64, ctx: &Context<'_>) -> ProposalId {
-    ProposalId { node: ctx.node, boot: ctx.boot, counter }
+    ProposalId {
+        node: ctx.node,
+        boot: ctx.boot,
+        counter,
+    }
 }
 
 /// Addresses a message of a replica. Those about a single command need no feature, and take the usual channel.
-pub(crate) fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (Channel, NodeMessage) {
+pub(crate) fn wrap(
+    group: GroupId,
+    channel: Channel,
+    message: BatchMessage,
+) -> (Channel, NodeMessage) {
     match message {
-        GroupMessage::Forward(Proposal { id, command: batch @ Batch { form: Form::Many(_), .. }, .. }) => {
-            Request::Batch { number: id.counter, batch }.into_message(group, id)
+        GroupMessage::Forward(Proposal {
+            id,
+            command:
+                batch @ Batch {
+                    form: Form::Many(_),
+                    ..
+                },
+            ..
+        }) => Request::Batch {
+            number: id.counter,
+            batch,
         }
-        GroupMessage::Outcome { id, outcome: BatchOutcome::Each(outcomes) } => {
-            Response::Outcomes { number: id.counter, outcomes }.into_message(group, id)
+        .into_message(group, id),
+        GroupMessage::Outcome {
+            id,
+            outcome: BatchOutcome::Each(outcomes),
+        } => Response::Outcomes {
+            number: id.counter,
+            outcomes,
         }
+        .into_message(group, id),
         message => {
-            let command = |batch: Batch| GroupRequest { credential: batch.credential(0).cloned(), body: batch.commands };
+            let command = |batch: Batch| GroupRequest {
+                credential: batch.credential(0).cloned(),
+                body: batch.commands,
+            };
             let outcome = |outcome| match outcome {
                 BatchOutcome::Whole(outcome) => outcome,
                 BatchOutcome::Each(_) => unreachable!("matched above"),
             };
-            (channel, NodeMessage::Group { group, message: message.map(command, outcome) })
+            (
+                channel,
+                NodeMessage::Group {
+                    group,
+                    message: message.map(command, outcome),
+                },
+            )
         }
     }
 }
@@ -162,7 +239,12 @@ impl Incoming {
     pub(crate) fn is_open_to_members(&self) -> bool {
         match self {
             Incoming::Replica(message) => {
-                matches!(message, GroupMessage::Forward(_) | GroupMessage::ReadIndex { .. } | GroupMessage::Query { .. })
+                matches!(
+                    message,
+                    GroupMessage::Forward(_)
+                        | GroupMessage::ReadIndex { .. }
+                        | GroupMessage::Query { .. }
+                )
             }
             Incoming::Peer(_) | Incoming::Request(..) => true,
             Incoming::Interest(_) | Incoming::Response(..) => false,
@@ -178,19 +260,39 @@ impl Incoming {
         match self {
             Incoming::Request(id, request) => match request.decompressed().ok_or(MALFORMED)? {
                 Request::Batch { batch, .. } if !batch.is_valid() => Err(MALFORMED),
-                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => Err(MALFORMED),
-                Request::Batch { number: counter, batch } => {
+                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => {
+                    Err(MALFORMED)
+                }
+                Request::Batch {
+                    number: counter,
+                    batch,
+                } => {
                     // The leader sets the time.
-                    let proposal = Proposal { id: ProposalId { counter, ..id }, time: Timestamp(0), command: batch };
+                    let proposal = Proposal {
+                        id: ProposalId { counter, ..id },
+                        time: Timestamp(0),
+                        command: batch,
+                    };
                     Ok(Incoming::Replica(GroupMessage::Forward(proposal)))
                 }
                 request => Ok(Incoming::Request(id, request)),
             },
-            Incoming::Response(id, Response::Outcomes { number: counter, outcomes }) => {
+            Incoming::Response(
+                id,
+                Response::Outcomes {
+                    number: counter,
+                    outcomes,
+                },
+            ) => {
                 let id = ProposalId { counter, ..id };
-                Ok(Incoming::Replica(GroupMessage::Outcome { id, outcome: BatchOutcome::Each(outcomes) }))
+                Ok(Incoming::Replica(GroupMessage::Outcome {
+                    id,
+                    outcome: BatchOutcome::Each(outcomes),
+                }))
             }
-            Incoming::Interest(Interest::Keys(keys)) if keys.len() > Interest::MAX_KEYS => Err(MALFORMED),
+            Incoming::Interest(Interest::Keys(keys)) if keys.len() > Interest::MAX_KEYS => {
+                Err(MALFORMED)
+            }
             other => Ok(other),
         }
     }
@@ -201,7 +303,10 @@ impl From<NotApplied> for BatchOutcome {
         BatchOutcome::Whole(match reason {
             NotApplied::NoLeader => GroupOutcome::NoLeader,
             NotApplied::Busy => GroupOutcome::Busy,
-            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge { bytes: bytes as u64, limit: limit as u64 },
+            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge {
+                bytes: bytes as u64,
+                limit: limit as u64,
+            },
             NotApplied::Unknown => GroupOutcome::Unknown,
         })
     }

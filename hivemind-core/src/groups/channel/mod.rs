@@ -21,8 +21,12 @@ mod voter_choice;
 mod watches;
 mod writes;
 
-pub(super) use crate::node_message::batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes};
-pub(super) use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response, Status};
+pub(super) use crate::node_message::batch::{
+    Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes,
+};
+pub(super) use crate::node_message::channel::{
+    BatchInquiry, Lane, Query, Request, Response, Status,
+};
 pub(super) use crate::node_message::items::{Item, ItemWriter};
 pub(super) use delivery::MAX_REQUEST_TIME;
 pub(super) use duplicates::{DuplicateFilter, Seen};

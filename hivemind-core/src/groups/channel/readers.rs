@@ -118,12 +118,21 @@ pub(crate) struct Readers {
 }
 
 fn reader_of(query: ProposalId) -> ReaderId {
-    ProposalId { counter: 0, ..query }
+    ProposalId {
+        counter: 0,
+        ..query
+    }
 }
 
 impl Readers {
     /// Opens new queries, and leaves only these in the list. Those above the limit hear that they must wait, and come again.
-    pub(crate) fn open(&mut self, group: GroupId, id: ReaderId, queries: &mut Vec<(u64, Query)>, ctx: &mut Context<'_>) {
+    pub(crate) fn open(
+        &mut self,
+        group: GroupId,
+        id: ReaderId,
+        queries: &mut Vec<(u64, Query)>,
+        ctx: &mut Context<'_>,
+    ) {
         let reader = self.readers.entry(id).or_default();
         reader.heard_at = ctx.now.time;
         let mut statuses = Vec::new();
@@ -132,17 +141,34 @@ impl Readers {
                 return false;
             }
             if self.query_bytes >= MAX_QUERY_BYTES || reader.query_bytes >= MAX_QUERY_BYTES / 2 {
-                statuses.push((*number, Status::Working { idle: Duration::ZERO }));
+                statuses.push((
+                    *number,
+                    Status::Working {
+                        idle: Duration::ZERO,
+                    },
+                ));
                 return false;
             }
             let bytes = QUERY_OVERHEAD + codec::size(query);
             self.query_bytes += bytes;
             reader.query_bytes += bytes;
-            reader.open.insert(*number, OpenQuery { request: query.request.clone(), bytes, since: ctx.now.time, needed_room: None });
+            reader.open.insert(
+                *number,
+                OpenQuery {
+                    request: query.request.clone(),
+                    bytes,
+                    since: ctx.now.time,
+                    needed_room: None,
+                },
+            );
             true
         });
         if !statuses.is_empty() {
-            Response::QueryStatuses { statuses, lane: Lane::Fast }.send(group, id, id.node, ctx);
+            Response::QueryStatuses {
+                statuses,
+                lane: Lane::Fast,
+            }
+            .send(group, id, id.node, ctx);
         }
     }
 
@@ -157,11 +183,20 @@ impl Readers {
     ///
     /// # Errors
     /// The answer, if the query has not come through the channel.
-    pub(crate) fn answer(&mut self, query: ProposalId, answer: Option<Bytes>, now: Time) -> Result<(), Option<Bytes>> {
+    pub(crate) fn answer(
+        &mut self,
+        query: ProposalId,
+        answer: Option<Bytes>,
+        now: Time,
+    ) -> Result<(), Option<Bytes>> {
         self.answered_at = now;
         let id = reader_of(query);
-        let Some(reader) = self.readers.get_mut(&id) else { return Err(answer) };
-        let Some(mut open) = reader.open.remove(&query.counter) else { return Err(answer) };
+        let Some(reader) = self.readers.get_mut(&id) else {
+            return Err(answer);
+        };
+        let Some(mut open) = reader.open.remove(&query.counter) else {
+            return Err(answer);
+        };
         let bytes = size_of_answer(answer.as_ref());
         let is_large = bytes > LARGE_BYTES;
         if let Some(reserved) = open.needed_room {
@@ -191,12 +226,23 @@ impl Readers {
     /// Sends the answers, in few frames.
     pub(crate) fn flush(&mut self, group: GroupId, ctx: &mut Context<'_>) {
         while let Some(id) = self.with_answers.pop_first() {
-            let Some(reader) = self.readers.get_mut(&id) else { continue };
+            let Some(reader) = self.readers.get_mut(&id) else {
+                continue;
+            };
             let mut small = std::mem::take(&mut reader.answers);
-            let large = small.extract_if(.., |(_, answer)| size_of_answer(answer.as_ref()) > LARGE_BYTES).collect();
-            for (mut answers, frame_bytes) in [(small, BULK_BYTES - 2 * LARGE_BYTES), (large, LARGE_FRAME_BYTES)] {
+            let large = small
+                .extract_if(.., |(_, answer)| {
+                    size_of_answer(answer.as_ref()) > LARGE_BYTES
+                })
+                .collect();
+            for (mut answers, frame_bytes) in [
+                (small, BULK_BYTES - 2 * LARGE_BYTES),
+                (large, LARGE_FRAME_BYTES),
+            ] {
                 while !answers.is_empty() {
-                    let (answers, bytes) = take_frame(&mut answers, frame_bytes, |(_, answer)| size_of_answer(answer.as_ref()));
+                    let (answers, bytes) = take_frame(&mut answers, frame_bytes, |(_, answer)| {
+                        size_of_answer(answer.as_ref())
+                    });
                     let receipt = reader.on_sent(bytes, ctx.now.time);
                     self.used_room = self.used_room + receipt.unwrap_or(0) - bytes;
                     self.has_new_room |= receipt.is_none();
@@ -207,7 +253,9 @@ impl Readers {
     }
 
     pub(crate) fn on_receipt(&mut self, id: ReaderId, bytes: usize, now: Time) {
-        let Some(reader) = self.readers.get_mut(&id) else { return };
+        let Some(reader) = self.readers.get_mut(&id) else {
+            return;
+        };
         let bytes = bytes.min(reader.unconfirmed);
         reader.unconfirmed -= bytes;
         reader.progress_at = now;
@@ -223,13 +271,22 @@ impl Readers {
         }
         let mut served = Vec::new();
         self.turns.retain(|id| {
-            let Some(reader) = self.readers.get_mut(id) else { return false };
+            let Some(reader) = self.readers.get_mut(id) else {
+                return false;
+            };
             let count = due.len();
             for is_large in [false, true] {
                 while reader.has_room(is_large, self.used_room)
                     && let Some(counter) = reader.parked[usize::from(is_large)].pop_front()
                 {
-                    let Some(OpenQuery { request, needed_room: Some(bytes), .. }) = reader.open.get(&counter) else { continue };
+                    let Some(OpenQuery {
+                        request,
+                        needed_room: Some(bytes),
+                        ..
+                    }) = reader.open.get(&counter)
+                    else {
+                        continue;
+                    };
                     reader.reserved += bytes;
                     self.used_room += bytes;
                     due.push((ProposalId { counter, ..*id }, request.clone()));
@@ -251,15 +308,31 @@ impl Readers {
     }
 
     /// The response to an inquiry. `cut_off` is the time since the last message of a leader.
-    pub(crate) fn statuses(&mut self, id: ReaderId, numbers: Vec<u64>, cut_off: Duration, now: Time) -> Vec<(u64, Status)> {
+    pub(crate) fn statuses(
+        &mut self,
+        id: ReaderId,
+        numbers: Vec<u64>,
+        cut_off: Duration,
+        now: Time,
+    ) -> Vec<(u64, Status)> {
         let reader = self.readers.entry(id).or_default();
         reader.heard_at = now;
         let status = |number| match reader.open.get(&number) {
             None => Status::Missing,
-            Some(OpenQuery { needed_room: Some(_), .. }) => Status::Working { idle: Duration::ZERO },
-            Some(open) => Status::Working { idle: now.since(open.since.max(self.answered_at)).max(cut_off) },
+            Some(OpenQuery {
+                needed_room: Some(_),
+                ..
+            }) => Status::Working {
+                idle: Duration::ZERO,
+            },
+            Some(open) => Status::Working {
+                idle: now.since(open.since.max(self.answered_at)).max(cut_off),
+            },
         };
-        numbers.into_iter().map(|number| (number, status(number))).collect()
+        numbers
+            .into_iter()
+            .map(|number| (number, status(number)))
+            .collect()
     }
 
     /// Frees the room of lost answers, and forgets readers that are gone.
@@ -280,7 +353,8 @@ impl Readers {
             if now.since(progress_at) >= LOSS_TIMEOUT + link.round_trip * 4 {
                 reader.unconfirmed = 0;
             }
-            now.since(reader.heard_at) < READER_TIMEOUT && !(reader.open.is_empty() && reader.used_room() == 0)
+            now.since(reader.heard_at) < READER_TIMEOUT
+                && !(reader.open.is_empty() && reader.used_room() == 0)
         });
         self.used_room = self.readers.values().map(Reader::used_room).sum();
         self.query_bytes = self.readers.values().map(|reader| reader.query_bytes).sum();
@@ -289,16 +363,35 @@ impl Readers {
     fn check_invariants(&self) {
         for (id, reader) in &self.readers {
             let query_bytes: usize = reader.open.values().map(|open| open.bytes).sum();
-            let unsent: usize = reader.answers.iter().map(|(_, answer)| size_of_answer(answer.as_ref())).sum();
-            assert_eq!(reader.query_bytes, query_bytes, "a reader counts its open queries");
+            let unsent: usize = reader
+                .answers
+                .iter()
+                .map(|(_, answer)| size_of_answer(answer.as_ref()))
+                .sum();
+            assert_eq!(
+                reader.query_bytes, query_bytes,
+                "a reader counts its open queries"
+            );
             assert_eq!(reader.unsent, unsent, "a reader counts its unsent answers");
-            assert!(reader.answers.is_empty() || self.with_answers.contains(id), "each answer is sent");
-            assert!(reader.parked.iter().all(VecDeque::is_empty) || self.turns.contains(id), "each parked query gets a turn");
+            assert!(
+                reader.answers.is_empty() || self.with_answers.contains(id),
+                "each answer is sent"
+            );
+            assert!(
+                reader.parked.iter().all(VecDeque::is_empty) || self.turns.contains(id),
+                "each parked query gets a turn"
+            );
         }
         let used_room: usize = self.readers.values().map(Reader::used_room).sum();
         let query_bytes: usize = self.readers.values().map(|reader| reader.query_bytes).sum();
-        assert_eq!(self.used_room, used_room, "all used room belongs to a reader");
-        assert_eq!(self.query_bytes, query_bytes, "all open queries belong to a reader");
+        assert_eq!(
+            self.used_room, used_room,
+            "all used room belongs to a reader"
+        );
+        assert_eq!(
+            self.query_bytes, query_bytes,
+            "all open queries belong to a reader"
+        );
     }
 }
 

@@ -77,7 +77,13 @@ pub(crate) struct Reads {
 
 impl Reads {
     /// The answer follows once. `failed` is a voter that could not answer.
-    pub(crate) fn ask(&mut self, request: RequestId, query: Query, failed: Option<NodeId>, now: Time) {
+    pub(crate) fn ask(
+        &mut self,
+        request: RequestId,
+        query: Query,
+        failed: Option<NodeId>,
+        now: Time,
+    ) {
         if query.is_linearizable || !self.watches.join(request, &query.request, now) {
             self.open_query(request, query, failed, now);
         }
@@ -91,16 +97,35 @@ impl Reads {
         delivery.voter = failed;
         self.last_number += 1;
         self.first_new.get_or_insert((self.last_number, now));
-        self.open.insert(self.last_number, OpenQuery { request, query, delivery });
+        self.open.insert(
+            self.last_number,
+            OpenQuery {
+                request,
+                query,
+                delivery,
+            },
+        );
     }
 
     fn route_watch_outputs(&mut self, now: Time) {
         while let Some(output) = self.watches.outputs.pop_front() {
             match output {
-                WatchOutput::Answer { request, answer } => self.outputs.push_back(ReadOutput::Answer { request, answer }),
-                WatchOutput::Ask { request, query, failed } => {
-                    self.open_query(request, Query { request: query, is_linearizable: false }, failed, now)
-                }
+                WatchOutput::Answer { request, answer } => self
+                    .outputs
+                    .push_back(ReadOutput::Answer { request, answer }),
+                WatchOutput::Ask {
+                    request,
+                    query,
+                    failed,
+                } => self.open_query(
+                    request,
+                    Query {
+                        request: query,
+                        is_linearizable: false,
+                    },
+                    failed,
+                    now,
+                ),
             }
         }
     }
@@ -123,8 +148,12 @@ impl Reads {
         self.route_watch_outputs(now);
         self.gathering_end.take_due(now);
         if self.next_check.take_due(now) {
-            for (_, OpenQuery { request, query, .. }) in self.open.extract_if(.., |_, open| open.delivery.is_over(ctx)) {
-                self.outputs.push_back(ReadOutput::Expired { request, query });
+            for (_, OpenQuery { request, query, .. }) in self
+                .open
+                .extract_if(.., |_, open| open.delivery.is_over(ctx))
+            {
+                self.outputs
+                    .push_back(ReadOutput::Expired { request, query });
             }
             self.tend_from(0, voters, ctx);
         } else if let Some((first, since)) = self.first_new {
@@ -144,15 +173,20 @@ impl Reads {
         if std::mem::replace(&mut self.lines_at, leader) == leader || leader.is_none() {
             return;
         }
-        for open in self.open.values_mut().filter(|open| is_about_line(voters.group, &open.query) && open.delivery.voter != leader) {
+        for open in self.open.values_mut().filter(|open| {
+            is_about_line(voters.group, &open.query) && open.delivery.voter != leader
+        }) {
             open.delivery = Delivery::new(ctx.now.time);
             // A timer must lie in the future.
-            self.next_check.set(ctx.now.time + Duration::from_micros(1), ctx);
+            self.next_check
+                .set(ctx.now.time + Duration::from_micros(1), ctx);
         }
     }
 
     fn check_invariants(&self) {
-        let Some((last, _)) = self.open.last_key_value() else { return };
+        let Some((last, _)) = self.open.last_key_value() else {
+            return;
+        };
         assert!(*last <= self.last_number, "the next number is unused");
         match self.first_new {
             Some(_) => assert!(self.gathering_end.is_set(), "a timer sends the new queries"),
@@ -167,9 +201,19 @@ impl Reads {
         let mut outgoing: BTreeMap<NodeId, Outgoing> = BTreeMap::new();
         // New queries of one kind go to the same voter.
         let mut chosen = [None; 2];
-        for (&number, OpenQuery { query, delivery, .. }) in self.open.range_mut(first..) {
+        for (
+            &number,
+            OpenQuery {
+                query, delivery, ..
+            },
+        ) in self.open.range_mut(first..)
+        {
             let can_inquire = voters.have_channel && delivery.voter != Some(ctx.node);
-            let step = if delivery.due_at <= now { delivery.next_step(can_inquire, ctx) } else { Step::Wait };
+            let step = if delivery.due_at <= now {
+                delivery.next_step(can_inquire, ctx)
+            } else {
+                Step::Wait
+            };
             if let Step::Silent(voter) = step {
                 voters.choice.on_silence(voter, now);
             }
@@ -181,22 +225,42 @@ impl Reads {
                 Step::Send | Step::Silent(_) => {
                     let voter = match delivery.voter {
                         Some(failed) => voters.after(failed, ctx.node),
-                        None if self.lines_at.is_some() && is_about_line(voters.group, query) => self.lines_at,
-                        None => {
-                            *chosen[usize::from(query.is_linearizable)].get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx))
+                        None if self.lines_at.is_some() && is_about_line(voters.group, query) => {
+                            self.lines_at
                         }
+                        None => *chosen[usize::from(query.is_linearizable)]
+                            .get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx)),
                     };
                     if let Some(voter) = voter {
                         // An early inquiry is cheap, but watchers would cause one for each query.
-                        let inquires_soon = query.is_linearizable && voters.have_channel && voter != ctx.node;
-                        delivery.on_sent(voter, if inquires_soon { Duration::ZERO } else { QUERY_WAIT }, ctx);
-                        outgoing.entry(voter).or_default().queries.push((number, query.clone()));
+                        let inquires_soon =
+                            query.is_linearizable && voters.have_channel && voter != ctx.node;
+                        delivery.on_sent(
+                            voter,
+                            if inquires_soon {
+                                Duration::ZERO
+                            } else {
+                                QUERY_WAIT
+                            },
+                            ctx,
+                        );
+                        outgoing
+                            .entry(voter)
+                            .or_default()
+                            .queries
+                            .push((number, query.clone()));
                     } else {
                         delivery.postpone(now);
                     }
                 }
             }
-            self.next_check.set(delivery.due_at.min(delivery.deadline(ctx)).max(now + CHECK_INTERVAL), ctx);
+            self.next_check.set(
+                delivery
+                    .due_at
+                    .min(delivery.deadline(ctx))
+                    .max(now + CHECK_INTERVAL),
+                ctx,
+            );
         }
         for (voter, Outgoing { queries, inquiries }) in outgoing {
             self.send(queries, voter, voters, ctx);
@@ -204,14 +268,42 @@ impl Reads {
         }
     }
 
-    fn send(&mut self, mut queries: Vec<(u64, Query)>, voter: NodeId, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    fn send(
+        &mut self,
+        mut queries: Vec<(u64, Query)>,
+        voter: NodeId,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if voter == ctx.node {
-            return self.outputs.extend(queries.into_iter().map(|(number, query)| ReadOutput::Ask(own_id(number, ctx), query)));
+            return self.outputs.extend(
+                queries
+                    .into_iter()
+                    .map(|(number, query)| ReadOutput::Ask(own_id(number, ctx), query)),
+            );
         }
         if !voters.have_channel {
-            for (number, Query { request, is_linearizable }) in queries {
-                let message = GroupMessage::Query { id: own_id(number, ctx), query: request, is_linearizable };
-                ctx.transmit(voter, Channel::Ordered, NodeMessage::Group { group: voters.group, message });
+            for (
+                number,
+                Query {
+                    request,
+                    is_linearizable,
+                },
+            ) in queries
+            {
+                let message = GroupMessage::Query {
+                    id: own_id(number, ctx),
+                    query: request,
+                    is_linearizable,
+                };
+                ctx.transmit(
+                    voter,
+                    Channel::Ordered,
+                    NodeMessage::Group {
+                        group: voters.group,
+                        message,
+                    },
+                );
             }
             return;
         }
@@ -225,12 +317,23 @@ impl Reads {
     }
 
     /// Handles the answer to a query of this process. `None`: the voter cannot answer now.
-    pub(crate) fn on_answer(&mut self, from: NodeId, number: u64, answer: Option<Bytes>, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+    pub(crate) fn on_answer(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        answer: Option<Bytes>,
+        voters: &mut Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         if !self.open.contains_key(&number) {
             return self.watches.on_answer(from, number, answer, voters, ctx);
         }
         let Some(answer) = answer else {
-            if let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) {
+            if let Some(open) = self
+                .open
+                .get_mut(&number)
+                .filter(|open| open.delivery.is_at(from))
+            {
                 voters.choice.on_refusal(from);
                 open.delivery.postpone(ctx.now.time);
                 self.next_check.set(open.delivery.due_at, ctx);
@@ -239,17 +342,23 @@ impl Reads {
         };
         // A turn in the line that a waiter has left would overtake those at the leader.
         self.follow_lines(voters, ctx);
-        if self.open.get(&number).is_some_and(|open| is_about_line(voters.group, &open.query) && open.delivery.voter != Some(from)) {
+        if self.open.get(&number).is_some_and(|open| {
+            is_about_line(voters.group, &open.query) && open.delivery.voter != Some(from)
+        }) {
             return;
         }
-        let Some(OpenQuery { request, query, .. }) = self.open.remove(&number) else { return };
+        let Some(OpenQuery { request, query, .. }) = self.open.remove(&number) else {
+            return;
+        };
         if query.is_linearizable {
             voters.choice.reader = Some(from);
             self.gathering.on_answer(ctx.now.time);
         } else {
-            self.watches.prepare(&query.request, &answer, from, voters, ctx);
+            self.watches
+                .prepare(&query.request, &answer, from, voters, ctx);
         }
-        self.outputs.push_back(ReadOutput::Answer { request, answer });
+        self.outputs
+            .push_back(ReadOutput::Answer { request, answer });
     }
 
     pub(crate) fn on_statuses(
@@ -263,7 +372,13 @@ impl Reads {
         let mut outgoing = Outgoing::default();
         for (number, status) in statuses {
             self.watches.on_status(from, number, status, ctx);
-            let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) else { continue };
+            let Some(open) = self
+                .open
+                .get_mut(&number)
+                .filter(|open| open.delivery.is_at(from))
+            else {
+                continue;
+            };
             match open.delivery.on_status(status, lane, ctx) {
                 Finding::Nothing => {}
                 Finding::Unclear => outgoing.inquiries.push(number),
@@ -282,13 +397,18 @@ impl Reads {
         self.watches.abandon(|_| true);
         self.route_watch_outputs(now);
         for OpenQuery { request, query, .. } in std::mem::take(&mut self.open).into_values() {
-            self.outputs.push_back(ReadOutput::Expired { request, query });
+            self.outputs
+                .push_back(ReadOutput::Expired { request, query });
         }
     }
 }
 
 fn inquire(numbers: &[u64], lane: Lane, voter: NodeId, voters: &Voters<'_>, ctx: &mut Context<'_>) {
     for numbers in numbers.chunks(MAX_INQUIRED) {
-        Request::AboutQueries { numbers: numbers.to_vec(), lane }.send(voters.group, own_id(0, ctx), voter, ctx);
+        Request::AboutQueries {
+            numbers: numbers.to_vec(),
+            lane,
+        }
+        .send(voters.group, own_id(0, ctx), voter, ctx);
     }
 }

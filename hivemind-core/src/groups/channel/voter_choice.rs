@@ -61,13 +61,19 @@ pub(crate) struct Voters<'a> {
 
 impl Voters<'_> {
     pub(super) fn others(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
-        self.members.keys().copied().filter(move |voter| *voter != own)
+        self.members
+            .keys()
+            .copied()
+            .filter(move |voter| *voter != own)
     }
 
     /// The voter whose turn comes after this one, which has failed.
     pub(super) fn after(&self, failed: NodeId, own: NodeId) -> Option<NodeId> {
         let candidates = || self.others(own).chain(self.can_decide.then_some(own));
-        candidates().filter(|voter| *voter > failed).min().or_else(|| candidates().min())
+        candidates()
+            .filter(|voter| *voter > failed)
+            .min()
+            .or_else(|| candidates().min())
     }
 
     /// Whether requests wait until the ship has a home voter again. Otherwise, a link that returns would first carry a handshake with
@@ -84,18 +90,28 @@ impl Voters<'_> {
     }
 
     fn avoided(&self, now: Time) -> Option<NodeId> {
-        self.choice.silent.filter(|(_, since)| now.since(*since) < AVOIDANCE).map(|(voter, _)| voter)
+        self.choice
+            .silent
+            .filter(|(_, since)| now.since(*since) < AVOIDANCE)
+            .map(|(voter, _)| voter)
     }
 
     /// On a ship, any other voter ashore costs a new connection.
     fn home_voter(&self, ctx: &Context<'_>) -> Option<NodeId> {
-        self.if_member(ctx.timers.links.cheapest_voter(), ctx.node).filter(|voter| Some(*voter) != self.avoided(ctx.now.time))
+        self.if_member(ctx.timers.links.cheapest_voter(), ctx.node)
+            .filter(|voter| Some(*voter) != self.avoided(ctx.now.time))
     }
 
     fn any(&self, ctx: &mut Context<'_>) -> Option<NodeId> {
         let avoided = self.avoided(ctx.now.time);
-        let candidates: Vec<NodeId> = self.others(ctx.node).filter(|voter| Some(*voter) != avoided).collect();
-        ctx.rng.sample(&candidates, 1).pop().or_else(|| self.others(ctx.node).next())
+        let candidates: Vec<NodeId> = self
+            .others(ctx.node)
+            .filter(|voter| Some(*voter) != avoided)
+            .collect();
+        ctx.rng
+            .sample(&candidates, 1)
+            .pop()
+            .or_else(|| self.others(ctx.node).next())
     }
 
     fn if_member(&self, hint: Option<NodeId>, own: NodeId) -> Option<NodeId> {
@@ -103,7 +119,11 @@ impl Voters<'_> {
     }
 
     /// `failed` is the voter of the last attempt.
-    pub(super) fn for_batch(&self, failed: Option<NodeId>, ctx: &mut Context<'_>) -> Option<NodeId> {
+    pub(super) fn for_batch(
+        &self,
+        failed: Option<NodeId>,
+        ctx: &mut Context<'_>,
+    ) -> Option<NodeId> {
         if self.can_decide {
             // During an election, the own replica refuses at once. Then the batch is certainly not in a log.
             return self.leader.or(Some(ctx.node));
@@ -121,7 +141,11 @@ impl Voters<'_> {
 
     /// The leader, in whose lines the waiters of all nodes meet. `None` if it is unknown or silent: then any voter will do.
     pub(super) fn for_lines(&self, ctx: &Context<'_>) -> Option<NodeId> {
-        let leader = if self.can_decide { self.leader } else { self.if_member(self.choice.lines_at, ctx.node) };
+        let leader = if self.can_decide {
+            self.leader
+        } else {
+            self.if_member(self.choice.lines_at, ctx.node)
+        };
         leader.filter(|leader| Some(*leader) != self.avoided(ctx.now.time))
     }
 
@@ -130,7 +154,12 @@ impl Voters<'_> {
         if self.can_decide {
             return Some(ctx.node);
         }
-        let hint = self.choice.leader.or(self.choice.reader.filter(|_| is_linearizable));
-        self.home_voter(ctx).or_else(|| self.if_member(hint, ctx.node)).or_else(|| self.any(ctx))
+        let hint = self
+            .choice
+            .leader
+            .or(self.choice.reader.filter(|_| is_linearizable));
+        self.home_voter(ctx)
+            .or_else(|| self.if_member(hint, ctx.node))
+            .or_else(|| self.any(ctx))
     }
 }

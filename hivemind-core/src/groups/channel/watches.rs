@@ -71,7 +71,13 @@ impl Watch {
     }
 
     fn release_readers(self, failed: Option<NodeId>) -> impl Iterator<Item = WatchOutput> {
-        self.readers.into_iter().map(move |(request, _)| WatchOutput::Ask { request, query: self.query.clone(), failed })
+        self.readers
+            .into_iter()
+            .map(move |(request, _)| WatchOutput::Ask {
+                request,
+                query: self.query.clone(),
+                failed,
+            })
     }
 }
 
@@ -101,26 +107,47 @@ pub(super) struct Watches {
 
 impl Watches {
     /// Prepares a watch for the query that will follow an idle answer.
-    pub(super) fn prepare(&mut self, query: &GroupRequest, answer: &Bytes, from: NodeId, voters: &Voters<'_>, ctx: &Context<'_>) {
-        let Some(home_voter) = ctx.timers.links.home_voter else { return };
-        let voter = if voters.members.contains_key(&home_voter) { home_voter } else { from };
+    pub(super) fn prepare(
+        &mut self,
+        query: &GroupRequest,
+        answer: &Bytes,
+        from: NodeId,
+        voters: &Voters<'_>,
+        ctx: &Context<'_>,
+    ) {
+        let Some(home_voter) = ctx.timers.links.home_voter else {
+            return;
+        };
+        let voter = if voters.members.contains_key(&home_voter) {
+            home_voter
+        } else {
+            from
+        };
         // Aboard, bytes cost nothing, and short waits notice a failed voter sooner.
         let is_ashore = voter == home_voter || !ctx.link(voter).round_trip.is_zero();
-        if !is_ashore || !voters.have_channel || voters.has_replica || self.watches.len() >= MAX_WATCHES {
+        if !is_ashore
+            || !voters.have_channel
+            || voters.has_replica
+            || self.watches.len() >= MAX_WATCHES
+        {
             return;
         }
-        let Some(query) = next_wait(query, answer) else { return };
-        self.watches.entry(codec::encode(&query)).or_insert_with(|| Watch {
-            query,
-            idle_answer: answer.clone(),
-            voter,
-            node: ctx.node,
-            home_voter,
-            number: None,
-            overdue_at: ctx.now.time + QUERY_WAIT,
-            readers: VecDeque::new(),
-            used_at: ctx.now.time,
-        });
+        let Some(query) = next_wait(query, answer) else {
+            return;
+        };
+        self.watches
+            .entry(codec::encode(&query))
+            .or_insert_with(|| Watch {
+                query,
+                idle_answer: answer.clone(),
+                voter,
+                node: ctx.node,
+                home_voter,
+                number: None,
+                overdue_at: ctx.now.time + QUERY_WAIT,
+                readers: VecDeque::new(),
+                used_at: ctx.now.time,
+            });
         self.has_news = true;
     }
 
@@ -129,7 +156,9 @@ impl Watches {
         if self.watches.is_empty() {
             return false;
         }
-        let Some(watch) = self.watches.get_mut(&codec::encode(query)) else { return false };
+        let Some(watch) = self.watches.get_mut(&codec::encode(query)) else {
+            return false;
+        };
         watch.readers.push_back((request, now + QUERY_WAIT));
         watch.used_at = now;
         self.has_news |= watch.number.is_none();
@@ -137,13 +166,21 @@ impl Watches {
     }
 
     /// Starts and ends watches, and gives the idle answers that are due. `last_number` belongs to the last query.
-    pub(super) fn poll(&mut self, last_number: &mut u64, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn poll(
+        &mut self,
+        last_number: &mut u64,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let now = ctx.now.time;
         let is_due = self.next_check.take_due(now);
         if !std::mem::take(&mut self.has_news) && !is_due {
             return;
         }
-        let ended: Vec<_> = self.watches.extract_if(.., |_, watch| watch.is_over(voters, ctx)).collect();
+        let ended: Vec<_> = self
+            .watches
+            .extract_if(.., |_, watch| watch.is_over(voters, ctx))
+            .collect();
         for (_, watch) in ended {
             watch.tell_end(voters, ctx);
             self.outputs.extend(watch.release_readers(None));
@@ -156,12 +193,23 @@ impl Watches {
                 *last_number += 1;
                 watch.number = Some(*last_number);
                 watch.expect_response_after(Duration::ZERO, ctx);
-                Request::Watch { number: *last_number, query: watch.query.clone() }.send(voters.group, own_id(0, ctx), watch.voter, ctx);
+                Request::Watch {
+                    number: *last_number,
+                    query: watch.query.clone(),
+                }
+                .send(voters.group, own_id(0, ctx), watch.voter, ctx);
             }
-            while let Some((request, _)) = watch.readers.pop_front_if(|(_, due_at)| *due_at <= now) {
-                self.outputs.push_back(WatchOutput::Answer { request, answer: watch.idle_answer.clone() });
+            while let Some((request, _)) = watch.readers.pop_front_if(|(_, due_at)| *due_at <= now)
+            {
+                self.outputs.push_back(WatchOutput::Answer {
+                    request,
+                    answer: watch.idle_answer.clone(),
+                });
             }
-            let due_at = watch.readers.front().map_or(now + QUERY_WAIT, |(_, due_at)| *due_at);
+            let due_at = watch
+                .readers
+                .front()
+                .map_or(now + QUERY_WAIT, |(_, due_at)| *due_at);
             self.next_check.set(due_at.max(now + CHECK_INTERVAL), ctx);
         }
         if cfg!(debug_assertions) {
@@ -170,39 +218,98 @@ impl Watches {
     }
 
     fn check_invariants(&self) {
-        assert!(self.watches.len() <= MAX_WATCHES, "one inquiry can name all watches");
-        assert!(self.watches.is_empty() || self.next_check.is_set(), "a timer ends each watch");
+        assert!(
+            self.watches.len() <= MAX_WATCHES,
+            "one inquiry can name all watches"
+        );
+        assert!(
+            self.watches.is_empty() || self.next_check.is_set(),
+            "a timer ends each watch"
+        );
         for watch in self.watches.values() {
-            assert!(watch.readers.is_empty() || watch.number.is_some(), "readers wait only while a voter watches for them");
-            assert!(watch.readers.iter().is_sorted_by_key(|(_, due_at)| due_at), "the first reader is due first");
+            assert!(
+                watch.readers.is_empty() || watch.number.is_some(),
+                "readers wait only while a voter watches for them"
+            );
+            assert!(
+                watch.readers.iter().is_sorted_by_key(|(_, due_at)| due_at),
+                "the first reader is due first"
+            );
         }
     }
 
     fn inquire(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
         self.inquired_at = ctx.now.time;
         let mut by_voter: BTreeMap<NodeId, Vec<u64>> = BTreeMap::new();
-        for watch in self.watches.values().filter(|watch| watch.voter != watch.home_voter && watch.number.is_some()) {
-            by_voter.entry(watch.voter).or_default().extend(watch.number);
+        for watch in self
+            .watches
+            .values()
+            .filter(|watch| watch.voter != watch.home_voter && watch.number.is_some())
+        {
+            by_voter
+                .entry(watch.voter)
+                .or_default()
+                .extend(watch.number);
         }
         for (voter, numbers) in by_voter {
-            Request::AboutQueries { numbers, lane: Lane::BehindBulk }.send(voters.group, own_id(0, ctx), voter, ctx);
+            Request::AboutQueries {
+                numbers,
+                lane: Lane::BehindBulk,
+            }
+            .send(voters.group, own_id(0, ctx), voter, ctx);
         }
     }
 
     /// `None`: the voter cannot answer now.
-    pub(super) fn on_answer(&mut self, from: NodeId, number: u64, answer: Option<Bytes>, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-        let answered = self.watches.extract_if(.., |_, watch| watch.voter == from && watch.number == Some(number)).next();
+    pub(super) fn on_answer(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        answer: Option<Bytes>,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let answered = self
+            .watches
+            .extract_if(.., |_, watch| {
+                watch.voter == from && watch.number == Some(number)
+            })
+            .next();
         let Some((_, watch)) = answered else { return };
         watch.tell_end(voters, ctx);
-        let Some(answer) = answer else { return self.outputs.extend(watch.release_readers(Some(from))) };
+        let Some(answer) = answer else {
+            return self.outputs.extend(watch.release_readers(Some(from)));
+        };
         self.prepare(&watch.query, &answer, from, voters, ctx);
-        self.outputs.extend(watch.readers.into_iter().map(|(request, _)| WatchOutput::Answer { request, answer: answer.clone() }));
+        self.outputs.extend(
+            watch
+                .readers
+                .into_iter()
+                .map(|(request, _)| WatchOutput::Answer {
+                    request,
+                    answer: answer.clone(),
+                }),
+        );
     }
 
-    pub(super) fn on_status(&mut self, from: NodeId, number: u64, status: Status, ctx: &Context<'_>) {
-        let Some(watch) = self.watches.values_mut().find(|watch| watch.voter == from && watch.number == Some(number)) else { return };
+    pub(super) fn on_status(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        status: Status,
+        ctx: &Context<'_>,
+    ) {
+        let Some(watch) = self
+            .watches
+            .values_mut()
+            .find(|watch| watch.voter == from && watch.number == Some(number))
+        else {
+            return;
+        };
         match status {
-            Status::Working { .. } if from == watch.home_voter => watch.expect_response_after(WATCH_TIME, ctx),
+            Status::Working { .. } if from == watch.home_voter => {
+                watch.expect_response_after(WATCH_TIME, ctx)
+            }
             Status::Working { .. } => watch.expect_response_after(INQUIRY_INTERVAL, ctx),
             Status::Applied | Status::Missing => {
                 watch.overdue_at = ctx.now.time;

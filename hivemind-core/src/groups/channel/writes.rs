@@ -21,7 +21,10 @@ use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::keys::{self, Purpose};
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
-use crate::node_message::batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, MAX_COMMANDS, MAX_OPEN_BATCHES, Outcomes, SenderId};
+use crate::node_message::batch::{
+    Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, MAX_COMMANDS, MAX_OPEN_BATCHES, Outcomes,
+    SenderId,
+};
 use crate::node_message::channel::{BatchInquiry, Lane, Request, Status};
 use crate::node_message::items::{ITEM_OVERHEAD, ItemWriter};
 use crate::raft::client::NextCheck;
@@ -116,20 +119,33 @@ impl Writes {
         self.calls += 1;
         let bytes = command.body.len();
         if bytes > MAX_COMMAND_BYTES {
-            return self.finish(call, GroupOutcome::TooLarge { bytes: bytes as u64, limit: MAX_COMMAND_BYTES as u64 });
+            return self.finish(
+                call,
+                GroupOutcome::TooLarge {
+                    bytes: bytes as u64,
+                    limit: MAX_COMMAND_BYTES as u64,
+                },
+            );
         }
         if self.calls > ctx.settings.raft.max_proposals {
             return self.finish(call, GroupOutcome::Busy);
         }
         let queue = &mut self.queues[usize::from(bytes > LARGE_BYTES)];
-        queue.calls.push_back(WaitingCall { call, command, since: ctx.now.time });
+        queue.calls.push_back(WaitingCall {
+            call,
+            command,
+            since: ctx.now.time,
+        });
         queue.gathering.on_call();
         self.has_news = true;
     }
 
     fn finish(&mut self, call: Call, outcome: GroupOutcome) {
         self.calls -= 1;
-        self.outputs.push_back(WriteOutput::Outcome { request: call.request, outcome });
+        self.outputs.push_back(WriteOutput::Outcome {
+            request: call.request,
+            outcome,
+        });
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<WriteOutput> {
@@ -159,17 +175,33 @@ impl Writes {
         for (class, queue) in self.queues.iter().enumerate() {
             let batches = self.open.values().filter(|open| open.class == class);
             let bytes: usize = batches.clone().map(|open| open.batch.commands.len()).sum();
-            assert_eq!(queue.open_batches, batches.count(), "a queue counts its open batches");
-            assert_eq!(queue.open_bytes, bytes, "a queue counts the bytes of its open batches");
+            assert_eq!(
+                queue.open_batches,
+                batches.count(),
+                "a queue counts its open batches"
+            );
+            assert_eq!(
+                queue.open_bytes, bytes,
+                "a queue counts the bytes of its open batches"
+            );
             calls += queue.calls.len();
         }
         for (number, open) in &self.open {
             assert!(*number <= self.last_number, "the next number is unused");
-            assert!(open.decided < open.calls.len(), "a batch closes with its last outcome");
+            assert!(
+                open.decided < open.calls.len(),
+                "a batch closes with its last outcome"
+            );
             calls += open.calls[open.decided..].iter().flatten().count();
         }
-        assert_eq!(self.calls, calls, "each call without an outcome is in a queue, or undecided in a batch");
-        assert!(calls == 0 || self.next_check.is_set(), "a timer ends each call");
+        assert_eq!(
+            self.calls, calls,
+            "each call without an outcome is in a queue, or undecided in a batch"
+        );
+        assert!(
+            calls == 0 || self.next_check.is_set(),
+            "a timer ends each call"
+        );
     }
 
     fn drain_queue(&mut self, class: usize, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
@@ -178,15 +210,28 @@ impl Writes {
             let queue = &mut self.queues[class];
             let progress_at = since.max(self.progress_at);
             let of_batches = self.open.values().map(|open| open.delivery.deadline(ctx));
-            let stalls_at = of_batches.fold(progress_at + ctx.settings.raft.proposal_timeout, Time::max);
+            let stalls_at =
+                of_batches.fold(progress_at + ctx.settings.raft.proposal_timeout, Time::max);
             let deadline = stalls_at.min(since + MAX_WAITING_TIME);
-            let has_room = queue.open_bytes < MAX_OPEN_BYTES && (!voters.have_channel || queue.open_batches < MAX_OPEN_BATCHES / 2);
+            let has_room = queue.open_bytes < MAX_OPEN_BYTES
+                && (!voters.have_channel || queue.open_batches < MAX_OPEN_BATCHES / 2);
             let is_complete = !voters.have_channel || queue.calls.len() >= MAX_COMMANDS;
-            let gathered_at = if is_complete { now } else { queue.gathering.end(since) };
+            let gathered_at = if is_complete {
+                now
+            } else {
+                queue.gathering.end(since)
+            };
             if deadline <= now {
                 let call = queue.calls.pop_front().expect("there is a first call").call;
                 let has_leader = stalls_at > now || voters.choice.leader.is_some();
-                self.finish(call, if has_leader { GroupOutcome::Busy } else { GroupOutcome::NoLeader });
+                self.finish(
+                    call,
+                    if has_leader {
+                        GroupOutcome::Busy
+                    } else {
+                        GroupOutcome::NoLeader
+                    },
+                );
             } else if !has_room {
                 return self.next_check.set(deadline, ctx);
             } else if gathered_at > now {
@@ -201,7 +246,10 @@ impl Writes {
     }
 
     fn insert(&mut self, open: OpenBatch) -> u64 {
-        debug_assert!(!open.may_be_appended && open.decided == 0, "with a new number, an appended batch would be applied twice");
+        debug_assert!(
+            !open.may_be_appended && open.decided == 0,
+            "with a new number, an appended batch would be applied twice"
+        );
         self.last_number += 1;
         self.open.insert(self.last_number, open);
         self.last_number
@@ -222,15 +270,30 @@ impl Writes {
         queue.open_batches += 1;
         queue.open_bytes += batch.commands.len();
         let delivery = Delivery::new(ctx.now.time);
-        OpenBatch { batch, node: ctx.node, class, calls, decided: 0, delivery, may_be_appended: false, was_busy: false }
+        OpenBatch {
+            batch,
+            node: ctx.node,
+            class,
+            calls,
+            decided: 0,
+            delivery,
+            may_be_appended: false,
+            was_busy: false,
+        }
     }
 
     /// Does what is due for a batch.
     fn tend(&mut self, number: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         self.expire(number, ctx);
-        let Some(open) = self.open.get_mut(&number) else { return };
+        let Some(open) = self.open.get_mut(&number) else {
+            return;
+        };
         let can_inquire = matches!(open.batch.form, Form::Many(_));
-        let step = if open.delivery.due_at <= ctx.now.time { open.delivery.next_step(can_inquire, ctx) } else { Step::Wait };
+        let step = if open.delivery.due_at <= ctx.now.time {
+            open.delivery.next_step(can_inquire, ctx)
+        } else {
+            Step::Wait
+        };
         self.progress_at = self.progress_at.max(open.delivery.progress_at);
         let last_voter = open.delivery.voter;
         if let Step::Silent(voter) = step {
@@ -240,11 +303,18 @@ impl Writes {
         match step {
             Step::Wait => {}
             Step::Send => self.send(number, voters.for_batch(last_voter, ctx), voters, ctx),
-            Step::Inquire(voter) => self.inquire(number, voter, Question::Status(Lane::Fast), voters, ctx),
-            Step::Silent(voter) if !can_inquire => self.send(number, voters.after(voter, ctx.node), voters, ctx),
+            Step::Inquire(voter) => {
+                self.inquire(number, voter, Question::Status(Lane::Fast), voters, ctx)
+            }
+            Step::Silent(voter) if !can_inquire => {
+                self.send(number, voters.after(voter, ctx.node), voters, ctx)
+            }
             // Any voter that reaches the leader can tell.
             Step::Silent(_) => {
-                for voter in voters.others(ctx.node).chain(voters.has_replica.then_some(ctx.node)) {
+                for voter in voters
+                    .others(ctx.node)
+                    .chain(voters.has_replica.then_some(ctx.node))
+                {
                     self.inquire(number, voter, Question::Status(Lane::Fast), voters, ctx);
                 }
             }
@@ -260,11 +330,16 @@ impl Writes {
             return self.next_check.set(deadline, ctx);
         }
         let outcome = open.outcome_without_answer();
-        let is_awaited = open.calls.iter().flatten().any(|call| call.is_patient) && ctx.now.time < deadline + PATIENCE;
+        let is_awaited = open.calls.iter().flatten().any(|call| call.is_patient)
+            && ctx.now.time < deadline + PATIENCE;
         if outcome != GroupOutcome::Unknown || !is_awaited {
             return self.close(number, &outcome);
         }
-        let impatient: Vec<Call> = open.calls.iter_mut().filter_map(|call| call.take_if(|call| !call.is_patient)).collect();
+        let impatient: Vec<Call> = open
+            .calls
+            .iter_mut()
+            .filter_map(|call| call.take_if(|call| !call.is_patient))
+            .collect();
         for call in impatient {
             self.finish(call, GroupOutcome::Unknown);
         }
@@ -282,14 +357,26 @@ impl Writes {
         }
     }
 
-    fn send(&mut self, number: u64, voter: Option<NodeId>, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    fn send(
+        &mut self,
+        number: u64,
+        voter: Option<NodeId>,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let mut batch = self.open[&number].batch.clone();
         let mut id = own_id(number, ctx);
         let mut patience = Duration::ZERO;
         if let Form::Many(head) = &mut batch.form {
-            let earlier = self.open.range(..number).filter(|(_, open)| matches!(open.batch.form, Form::Many(_)));
+            let earlier = self
+                .open
+                .range(..number)
+                .filter(|(_, open)| matches!(open.batch.form, Form::Many(_)));
             head.open = earlier.map(|(number, _)| *number).collect();
-            debug_assert!(batch.is_valid(), "the voters accept each batch of a correct node");
+            debug_assert!(
+                batch.is_valid(),
+                "the voters accept each batch of a correct node"
+            );
         } else {
             id.node = self.open[&number].node;
             patience = Duration::from_millis((batch.commands.len() / BYTES_PER_MILLISECOND) as u64);
@@ -300,9 +387,15 @@ impl Writes {
         if id.node != ctx.node || id.node.is_none() || voters.await_uplink(ctx) {
             return open.delivery.postpone(ctx.now.time);
         }
-        let Some(voter) = voter else { return open.delivery.postpone(ctx.now.time) };
+        let Some(voter) = voter else {
+            return open.delivery.postpone(ctx.now.time);
+        };
         open.delivery.on_sent(voter, patience, ctx);
-        let proposal = Proposal { id, time: ctx.now.wall, command: batch };
+        let proposal = Proposal {
+            id,
+            time: ctx.now.wall,
+            command: batch,
+        };
         if voter == ctx.node {
             self.outputs.push_back(WriteOutput::Propose(proposal));
         } else if ctx.link(voter).round_trip >= FAR_AWAY
@@ -310,31 +403,65 @@ impl Writes {
         {
             compressed.send(voters.group, id, voter, ctx);
         } else {
-            let (channel, message) = wrap(voters.group, Channel::Ordered, GroupMessage::Forward(proposal));
+            let (channel, message) = wrap(
+                voters.group,
+                Channel::Ordered,
+                GroupMessage::Forward(proposal),
+            );
             ctx.transmit(voter, channel, message);
         }
     }
 
-    fn inquire(&mut self, number: u64, voter: NodeId, question: Question, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    fn inquire(
+        &mut self,
+        number: u64,
+        voter: NodeId,
+        question: Question,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let open = self.open.get_mut(&number).expect("the batch is open");
-        let Form::Many(Head { sender, .. }) = open.batch.form else { return };
+        let Form::Many(Head { sender, .. }) = open.batch.form else {
+            return;
+        };
         let inquiry = match question {
-            Question::Status(lane) => BatchInquiry { number, sender, lane, outcomes_from: None },
+            Question::Status(lane) => BatchInquiry {
+                number,
+                sender,
+                lane,
+                outcomes_from: None,
+            },
             Question::Outcomes => {
                 open.delivery.on_sent(voter, Duration::ZERO, ctx);
-                BatchInquiry { number, sender, lane: Lane::Fast, outcomes_from: Some(open.decided) }
+                BatchInquiry {
+                    number,
+                    sender,
+                    lane: Lane::Fast,
+                    outcomes_from: Some(open.decided),
+                }
             }
         };
         if voter == ctx.node {
-            self.outputs.push_back(WriteOutput::Inquire(own_id(number, ctx), inquiry));
+            self.outputs
+                .push_back(WriteOutput::Inquire(own_id(number, ctx), inquiry));
         } else {
             Request::AboutBatch(inquiry).send(voters.group, own_id(number, ctx), voter, ctx);
         }
     }
 
     /// Handles what the leader knows of a batch. The response has come through the voter `from`.
-    pub(crate) fn on_status(&mut self, from: NodeId, number: u64, status: Status, lane: Lane, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-        let Some(OpenBatch { delivery, .. }) = self.open.get_mut(&number) else { return };
+    pub(crate) fn on_status(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        status: Status,
+        lane: Lane,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(OpenBatch { delivery, .. }) = self.open.get_mut(&number) else {
+            return;
+        };
         let finding = match status {
             status if delivery.is_at(from) => delivery.on_status(status, lane, ctx),
             Status::Working { idle } => {
@@ -347,24 +474,44 @@ impl Writes {
         self.progress_at = self.progress_at.max(delivery.progress_at);
         match finding {
             Finding::Nothing => {}
-            Finding::Unclear => self.inquire(number, from, Question::Status(Lane::BehindBulk), voters, ctx),
-            Finding::Lost if status == Status::Applied => self.inquire(number, from, Question::Outcomes, voters, ctx),
+            Finding::Unclear => self.inquire(
+                number,
+                from,
+                Question::Status(Lane::BehindBulk),
+                voters,
+                ctx,
+            ),
+            Finding::Lost if status == Status::Applied => {
+                self.inquire(number, from, Question::Outcomes, voters, ctx)
+            }
             Finding::Lost => self.send(number, Some(from), voters, ctx),
         }
     }
 
     /// Handles the outcome of a batch of this process. Temporary refusals are retried.
-    pub(crate) fn on_outcome(&mut self, from: NodeId, number: u64, outcome: BatchOutcome, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
-        let Some(open) = self.open.get_mut(&number) else { return };
+    pub(crate) fn on_outcome(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        outcome: BatchOutcome,
+        voters: &mut Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(open) = self.open.get_mut(&number) else {
+            return;
+        };
         let now = ctx.now.time;
         match outcome {
-            BatchOutcome::Whole(refusal @ (GroupOutcome::NoLeader | GroupOutcome::Busy | GroupOutcome::Unknown)) => {
+            BatchOutcome::Whole(
+                refusal @ (GroupOutcome::NoLeader | GroupOutcome::Busy | GroupOutcome::Unknown),
+            ) => {
                 open.may_be_appended |= refusal == GroupOutcome::Unknown || open.decided > 0;
                 open.was_busy = refusal == GroupOutcome::Busy;
                 open.delivery.postpone(now);
                 if open.was_busy {
                     // The pauses double, to relieve the leader.
-                    open.delivery.due_at = open.delivery.due_at + now.since(open.delivery.progress_at);
+                    open.delivery.due_at =
+                        open.delivery.due_at + now.since(open.delivery.progress_at);
                 } else {
                     voters.choice.on_refusal(from);
                 }
@@ -386,7 +533,14 @@ impl Writes {
         self.progress_at = now;
     }
 
-    fn take_outcomes(&mut self, from: NodeId, number: u64, mut outcomes: Outcomes, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    fn take_outcomes(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        mut outcomes: Outcomes,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let open = self.open.get_mut(&number).expect("the batch is open");
         // After a repetition, the outcomes begin with the first one again.
         let is_awaited = outcomes.first == open.decided || outcomes.first == 0;
@@ -399,7 +553,10 @@ impl Writes {
             if let Some(Call { request, .. }) = call.take() {
                 self.calls -= 1;
                 self.queues[open.class].gathering.on_answer(ctx.now.time);
-                self.outputs.push_back(WriteOutput::Outcome { request, outcome: final_outcome(outcome, open.may_be_appended) });
+                self.outputs.push_back(WriteOutput::Outcome {
+                    request,
+                    outcome: final_outcome(outcome, open.may_be_appended),
+                });
             }
         }
         if open.decided == open.calls.len() {
@@ -421,7 +578,10 @@ impl Writes {
         while let Some((number, open)) = self.open.first_key_value() {
             self.close(*number, &open.outcome_without_answer());
         }
-        for waiting in std::mem::take(&mut self.queues).into_iter().flat_map(|queue| queue.calls) {
+        for waiting in std::mem::take(&mut self.queues)
+            .into_iter()
+            .flat_map(|queue| queue.calls)
+        {
             self.finish(waiting.call, GroupOutcome::NoLeader);
         }
         assert_eq!(self.calls, 0, "each call is in a queue or in a batch");
@@ -449,34 +609,63 @@ impl OpenBatch {
 
 /// A refusal applies to the last attempt only. An earlier one may be in the log.
 fn final_outcome(outcome: GroupOutcome, may_be_appended: bool) -> GroupOutcome {
-    let is_refusal = !matches!(outcome, GroupOutcome::Applied { .. } | GroupOutcome::TooLarge { .. });
-    if is_refusal && may_be_appended { GroupOutcome::Unknown } else { outcome }
+    let is_refusal = !matches!(
+        outcome,
+        GroupOutcome::Applied { .. } | GroupOutcome::TooLarge { .. }
+    );
+    if is_refusal && may_be_appended {
+        GroupOutcome::Unknown
+    } else {
+        outcome
+    }
 }
 
 /// Other members could predict the random generator, but not a signature. That never leaves this function.
 fn new_sender(ctx: &mut Context<'_>) -> SenderId {
-    let signature = ctx.keys.sign(&Purpose::Join.digest(&codec::encode(&(ctx.boot, ctx.rng.next()))));
+    let signature = ctx
+        .keys
+        .sign(&Purpose::Join.digest(&codec::encode(&(ctx.boot, ctx.rng.next()))));
     let digest = keys::hash(&[&signature.0]);
-    SenderId(u128::from_le_bytes(*digest.0.first_chunk().expect("a digest has 32 bytes")))
+    SenderId(u128::from_le_bytes(
+        *digest.0.first_chunk().expect("a digest has 32 bytes"),
+    ))
 }
 
 /// Takes the commands for one batch from the queue, at least one.
-fn join_commands(sender: SenderId, waiting: &mut VecDeque<WaitingCall>, calls: &mut Vec<Option<Call>>) -> Batch {
+fn join_commands(
+    sender: SenderId,
+    waiting: &mut VecDeque<WaitingCall>,
+    calls: &mut Vec<Option<Call>>,
+) -> Batch {
     let size = |waiting: &WaitingCall| ITEM_OVERHEAD + waiting.command.body.len();
-    let mut commands = ItemWriter::with_capacity(waiting.iter().map(size).sum::<usize>().min(MAX_BATCH_BYTES));
-    let mut head = Head { sender, open: Vec::new(), credentials: Vec::new() };
+    let mut commands =
+        ItemWriter::with_capacity(waiting.iter().map(size).sum::<usize>().min(MAX_BATCH_BYTES));
+    let mut head = Head {
+        sender,
+        open: Vec::new(),
+        credentials: Vec::new(),
+    };
     let mut credential_bytes = 0;
     while calls.len() < MAX_COMMANDS
-        && let Some(next) =
-            waiting.pop_front_if(|next| calls.is_empty() || commands.bytes() + credential_bytes + size(next) <= MAX_BATCH_BYTES)
+        && let Some(next) = waiting.pop_front_if(|next| {
+            calls.is_empty() || commands.bytes() + credential_bytes + size(next) <= MAX_BATCH_BYTES
+        })
     {
         let GroupRequest { body, credential } = next.command;
-        if credential.as_ref() != head.credentials.last().and_then(|(_, current)| current.as_ref()) {
+        if credential.as_ref()
+            != head
+                .credentials
+                .last()
+                .and_then(|(_, current)| current.as_ref())
+        {
             credential_bytes += codec::size(&credential);
             head.credentials.push((calls.len(), credential));
         }
         commands.push_body(&body);
         calls.push(Some(next.call));
     }
-    Batch { commands: commands.finish(), form: Form::Many(head) }
+    Batch {
+        commands: commands.finish(),
+        form: Form::Many(head),
+    }
 }

@@ -83,20 +83,42 @@ impl ChangeWaits {
     /// Keeps a query if it is a wait. Returns whether it is.
     pub(super) fn add(&mut self, asker: Asker, query: &GroupRequest, now: Time) -> bool {
         let content = codec::decode::<Bytes, MAX_BYTES>(&query.body).ok();
-        let Some(seen) = content.and_then(|content| without_prefix(&content)) else { return false };
-        self.new.push(Wait { asker, query: query.clone(), seen, deadline: now + QUERY_WAIT });
+        let Some(seen) = content.and_then(|content| without_prefix(&content)) else {
+            return false;
+        };
+        self.new.push(Wait {
+            asker,
+            query: query.clone(),
+            seen,
+            deadline: now + QUERY_WAIT,
+        });
         true
     }
 
     /// Answers those for which `mark` is new, or whose time is over.
-    pub(super) fn answer(&mut self, mark: StateMark, rules: &AccessRules, outputs: &mut Outputs, ctx: &Context<'_>) {
+    pub(super) fn answer(
+        &mut self,
+        mark: StateMark,
+        rules: &AccessRules,
+        outputs: &mut Outputs,
+        ctx: &Context<'_>,
+    ) {
         let mut answer = |Wait { asker, query, .. }: Wait| {
             let access = rules.access(sender_of(asker, ctx.node), query.credential.as_ref());
-            let answer =
-                access.map(|access| if access.check(Right::Read, GRANTED_STREAM).is_ok() { with_prefix(&mark) } else { Bytes::new() });
+            let answer = access.map(|access| {
+                if access.check(Right::Read, GRANTED_STREAM).is_ok() {
+                    with_prefix(&mark)
+                } else {
+                    Bytes::new()
+                }
+            });
             outputs.push_back(ReplicaOutput::Answer { asker, answer });
         };
-        let earlier = if self.mark == Some(mark) { VecDeque::new() } else { std::mem::take(&mut self.waiting) };
+        let earlier = if self.mark == Some(mark) {
+            VecDeque::new()
+        } else {
+            std::mem::take(&mut self.waiting)
+        };
         self.mark = Some(mark);
         for wait in earlier.into_iter().chain(self.new.drain(..)) {
             if wait.seen < Some(mark) {
@@ -105,12 +127,18 @@ impl ChangeWaits {
                 self.waiting.push_back(wait);
             }
         }
-        while let Some(wait) = self.waiting.pop_front_if(|wait| wait.deadline <= ctx.now.time) {
+        while let Some(wait) = self
+            .waiting
+            .pop_front_if(|wait| wait.deadline <= ctx.now.time)
+        {
             answer(wait);
         }
     }
 
     pub(super) fn drain(&mut self) -> impl Iterator<Item = (Asker, GroupRequest)> {
-        self.waiting.drain(..).chain(self.new.drain(..)).map(|wait| (wait.asker, wait.query))
+        self.waiting
+            .drain(..)
+            .chain(self.new.drain(..))
+            .map(|wait| (wait.asker, wait.query))
     }
 }

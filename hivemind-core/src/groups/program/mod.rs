@@ -54,9 +54,18 @@ pub(super) struct ProgramRunner {
 
 impl ProgramRunner {
     /// Takes a query. Its answer follows once.
-    pub(super) fn ask(&mut self, asker: Asker, query: GroupRequest, outputs: &mut Outputs, now: Time) {
+    pub(super) fn ask(
+        &mut self,
+        asker: Asker,
+        query: GroupRequest,
+        outputs: &mut Outputs,
+        now: Time,
+    ) {
         if self.queries.len() + self.waits.len() >= MAX_WAITING {
-            outputs.push_back(ReplicaOutput::Answer { asker, answer: None });
+            outputs.push_back(ReplicaOutput::Answer {
+                asker,
+                answer: None,
+            });
         } else if !self.waits.add(asker, &query, now) {
             self.queries.push_back((asker, query));
         }
@@ -75,7 +84,10 @@ impl ProgramRunner {
                 self.job = None;
                 if let Some(mut batch) = self.batch.take() {
                     batch.close(&mut self.queries, outputs);
-                    debug_assert!(batch.give_up().next().is_none(), "a job answers each query that it has begun");
+                    debug_assert!(
+                        batch.give_up().next().is_none(),
+                        "a job answers each query that it has begun"
+                    );
                 }
             }
             // The job keeps its turn, so that nothing uses the state until the replica has stopped.
@@ -107,13 +119,21 @@ impl ProgramRunner {
         if group.stays_behind() {
             self.pass_queries_on(outputs);
         } else if let Some(state) = group.state() {
-            let mark = StateMark { position: state.position(), time: state.log_time(), effects: state.effects() };
+            let mark = StateMark {
+                position: state.position(),
+                time: state.log_time(),
+                effects: state.effects(),
+            };
             self.waits.answer(mark, rules, outputs, ctx);
         }
         if self.job.is_some() {
             return true;
         }
-        let preparation = group.offered_state().into_iter().chain(group.state()).find_map(|state| state.data.preparation());
+        let preparation = group
+            .offered_state()
+            .into_iter()
+            .chain(group.state())
+            .find_map(|state| state.data.preparation());
         let (job, result) = if let Some(preparation) = preparation {
             JobResult::start(ctx.now.time, move |_| preparation())
         } else if let Some(state) = group.state()
@@ -121,7 +141,12 @@ impl ProgramRunner {
             // With the data, the commands have just had their turn.
             && (may_use_data || !group.has_waiting_commands())
         {
-            let (batch, work) = QueryBatch::take(&mut self.queries, state.data.clone(), rules.clone(), ctx.node);
+            let (batch, work) = QueryBatch::take(
+                &mut self.queries,
+                state.data.clone(),
+                rules.clone(),
+                ctx.node,
+            );
             self.batch = Some(batch);
             JobResult::start(ctx.now.time, move |_| {
                 work();
@@ -136,21 +161,39 @@ impl ProgramRunner {
     }
 
     /// Ends the turn of the queries, and lets another voter lead if the job hangs.
-    pub(super) fn tick<D: ReplicatedData>(&mut self, group: &mut Group<D>, outputs: &mut Outputs, ctx: &mut Context<'_>) {
+    pub(super) fn tick<D: ReplicatedData>(
+        &mut self,
+        group: &mut Group<D>,
+        outputs: &mut Outputs,
+        ctx: &mut Context<'_>,
+    ) {
         self.ticked_at = Some(ctx.now.time);
         // If a replay has changed results, the former program can still get them back from the log.
-        group.keep_short_log(group.state().is_some_and(|state| state.contradicts(ctx.node)));
+        group.keep_short_log(
+            group
+                .state()
+                .is_some_and(|state| state.contradicts(ctx.node)),
+        );
         let job_time = self.job_time(ctx.now.time);
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);
             // Earlier, its sender would take the query to the next voter, and make that hang too.
             if job_time >= MAX_REQUEST_TIME {
-                outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer { asker, answer: None }));
+                outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer {
+                    asker,
+                    answer: None,
+                }));
             }
         }
         if job_time >= MAX_JOB_TIME && group.is_leader() && !group.is_transferring_leadership() {
-            let voters = group.state().map(|state| state.configuration().incoming).unwrap_or_default();
-            let others: Vec<NodeId> = (&voters & &group.reachable_nodes(ctx)).into_iter().filter(|node| *node != ctx.node).collect();
+            let voters = group
+                .state()
+                .map(|state| state.configuration().incoming)
+                .unwrap_or_default();
+            let others: Vec<NodeId> = (&voters & &group.reachable_nodes(ctx))
+                .into_iter()
+                .filter(|node| *node != ctx.node)
+                .collect();
             if let Some(successor) = ctx.rng.sample(&others, 1).pop() {
                 group.transfer_leadership(successor);
             }
@@ -158,12 +201,21 @@ impl ProgramRunner {
     }
 
     /// What an operator must know about the code or the size of the state machine `name`.
-    pub(super) fn problem<D: ReplicatedData>(&self, group: &Group<D>, name: &str, now: Time) -> Option<String> {
+    pub(super) fn problem<D: ReplicatedData>(
+        &self,
+        group: &Group<D>,
+        name: &str,
+        now: Time,
+    ) -> Option<String> {
         let title = format!("{} {name}", D::KIND);
         if self.job_time(now) < MAX_JOB_TIME {
             return group.snapshot_problem(&title, now);
         }
-        let call = if self.batch.is_some() { "`query`" } else { "`clone` or `restore`" };
+        let call = if self.batch.is_some() {
+            "`query`"
+        } else {
+            "`clone` or `restore`"
+        };
         Some(format!(
             "{title} applies no command on this host, because its {call} has run for more than {} s; if that does not end, correct the \
              program, and restart it",
@@ -175,26 +227,40 @@ impl ProgramRunner {
     pub(super) fn stop(mut self, outputs: &mut Outputs) {
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);
-            outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer { asker, answer: None }));
+            outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer {
+                asker,
+                answer: None,
+            }));
         }
         self.pass_queries_on(outputs);
     }
 
     /// Whether a job has had the state since before the last tick. Encoding the state would wait for it, perhaps for ever.
     pub(super) fn is_in_long_job(&self) -> bool {
-        self.ticked_at.is_some_and(|tick| !self.job_time(tick).is_zero())
+        self.ticked_at
+            .is_some_and(|tick| !self.job_time(tick).is_zero())
     }
 
     fn job_time(&self, now: Time) -> Duration {
-        self.job.as_ref().map_or(Duration::ZERO, |job| now.since(job.started_at))
+        self.job
+            .as_ref()
+            .map_or(Duration::ZERO, |job| now.since(job.started_at))
     }
 
     /// Leaves the queries that have not begun to the other voters.
     fn pass_queries_on(&mut self, outputs: &mut Outputs) {
-        outputs.extend(self.queries.drain(..).chain(self.waits.drain()).map(|(asker, query)| match asker {
-            Asker::Driver(request) => ReplicaOutput::Unanswered { request, query },
-            Asker::Node(_) => ReplicaOutput::Answer { asker, answer: None },
-        }));
+        outputs.extend(
+            self.queries
+                .drain(..)
+                .chain(self.waits.drain())
+                .map(|(asker, query)| match asker {
+                    Asker::Driver(request) => ReplicaOutput::Unanswered { request, query },
+                    Asker::Node(_) => ReplicaOutput::Answer {
+                        asker,
+                        answer: None,
+                    },
+                }),
+        );
     }
 }
 
@@ -204,5 +270,9 @@ fn is_prepared<D: ReplicatedData>(state: &ReplicatedState<D>) -> bool {
 
 /// The node whose rights a query has.
 fn sender_of(asker: Asker, own: NodeId) -> NodeId {
-    if let Asker::Node(id) = asker { id.node } else { own }
+    if let Asker::Node(id) = asker {
+        id.node
+    } else {
+        own
+    }
 }

@@ -44,15 +44,30 @@ impl QueryBatch {
         own: NodeId,
     ) -> (Self, Job) {
         let count = queries.len().min(MAX_QUERIES);
-        let items: Arc<[Item]> = queries.drain(..count).map(|(asker, query)| Item { asker, query, answer: OnceLock::new() }).collect();
+        let items: Arc<[Item]> = queries
+            .drain(..count)
+            .map(|(asker, query)| Item {
+                asker,
+                query,
+                answer: OnceLock::new(),
+            })
+            .collect();
         // The first one belongs to the job, however late that starts.
         let untaken = Arc::new(AtomicUsize::new(1));
-        let batch = QueryBatch { items: Arc::clone(&items), untaken: Arc::clone(&untaken), open: 0..count };
+        let batch = QueryBatch {
+            items: Arc::clone(&items),
+            untaken: Arc::clone(&untaken),
+            open: 0..count,
+        };
         let work = move || {
             let mut place = 0;
             let mut bytes = 0;
             while let Some(item) = items.get(place) {
-                bytes += item.answer.get_or_init(|| answer(&data, item, &rules, own)).as_ref().map_or(0, Bytes::len);
+                bytes += item
+                    .answer
+                    .get_or_init(|| answer(&data, item, &rules, own))
+                    .as_ref()
+                    .map_or(0, Bytes::len);
                 if bytes >= ANSWER_BUDGET {
                     break;
                 }
@@ -63,15 +78,27 @@ impl QueryBatch {
     }
 
     /// Lets the job end after its current query, and returns the later ones to the queue. Passes on the answers so far.
-    pub(super) fn close(&mut self, queries: &mut VecDeque<(Asker, GroupRequest)>, outputs: &mut Outputs) {
-        let taken = self.untaken.swap(self.items.len(), Ordering::Relaxed).min(self.open.end);
+    pub(super) fn close(
+        &mut self,
+        queries: &mut VecDeque<(Asker, GroupRequest)>,
+        outputs: &mut Outputs,
+    ) {
+        let taken = self
+            .untaken
+            .swap(self.items.len(), Ordering::Relaxed)
+            .min(self.open.end);
         for item in self.items[taken..self.open.end].iter().rev() {
             queries.push_front((item.asker, item.query.clone()));
         }
         self.open.end = taken;
         for item in &self.items[self.open.clone()] {
-            let Some(answer) = item.answer.get() else { break };
-            outputs.push_back(ReplicaOutput::Answer { asker: item.asker, answer: answer.clone() });
+            let Some(answer) = item.answer.get() else {
+                break;
+            };
+            outputs.push_back(ReplicaOutput::Answer {
+                asker: item.asker,
+                answer: answer.clone(),
+            });
             self.open.start += 1;
         }
     }
@@ -83,7 +110,12 @@ impl QueryBatch {
     }
 }
 
-fn answer<D: ReplicatedData>(data: &D, item: &Item, rules: &AccessRules, own: NodeId) -> Option<Bytes> {
+fn answer<D: ReplicatedData>(
+    data: &D,
+    item: &Item,
+    rules: &AccessRules,
+    own: NodeId,
+) -> Option<Bytes> {
     // A member that joined just now asks again.
     let access = rules.access(sender_of(item.asker, own), item.query.credential.as_ref())?;
     let answer = match codec::decode::<D::Query, MAX_QUERY_BYTES>(&item.query.body) {

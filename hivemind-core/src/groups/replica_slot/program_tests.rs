@@ -84,14 +84,32 @@ fn group(voter: &mut Voter<Program>) -> &mut RaftGroup<ReplicatedState<Program>>
 }
 
 fn propose((leader, test): &mut Voter<Program>, counter: u64, command: &[u8]) {
-    let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
-    let proposal = Proposal { id, time: test.now.wall, command: command.to_vec().into() };
-    leader.group.as_mut().expect("the replica runs").append_with_next_write(proposal, test.now.time + MAX_JOB_TIME);
+    let id = ProposalId {
+        node: test.node,
+        boot: test.ctx().boot,
+        counter,
+    };
+    let proposal = Proposal {
+        id,
+        time: test.now.wall,
+        command: command.to_vec().into(),
+    };
+    leader
+        .group
+        .as_mut()
+        .expect("the replica runs")
+        .append_with_next_write(proposal, test.now.time + MAX_JOB_TIME);
 }
 
 fn ask_twice((replica, test): &mut Voter<Program>) {
     for number in [1, 2] {
-        replica.handle(ReplicaInput::Query { asker: Asker::Driver(RequestId(number)), query: Vec::new().into() }, &mut test.ctx());
+        replica.handle(
+            ReplicaInput::Query {
+                asker: Asker::Driver(RequestId(number)),
+                query: Vec::new().into(),
+            },
+            &mut test.ctx(),
+        );
     }
 }
 
@@ -107,7 +125,15 @@ fn a_voter_commits_during_a_slow_query_and_applies_before_the_next_one() {
         let first = Seen::during(MOMENT, &mut voters);
         propose(&mut voters[0], 1, b"new");
         let meanwhile = Seen::during(Duration::from_secs(10), &mut voters);
-        assert_eq!((meanwhile.elections, meanwhile.answers, meanwhile.passed_on, meanwhile.jobs.len()), (0, 0, 0, 0));
+        assert_eq!(
+            (
+                meanwhile.elections,
+                meanwhile.answers,
+                meanwhile.passed_on,
+                meanwhile.jobs.len()
+            ),
+            (0, 0, 0, 0)
+        );
         assert_eq!(last_command(&voters[busy]), b"");
         assert_eq!(last_command(&voters[1 - busy]), b"new");
 
@@ -144,12 +170,18 @@ fn commands_go_on_while_a_snapshot_is_slow_and_after_it_has_failed() {
         Seen::during(MOMENT, &mut voters).finish_only_job();
         assert!(Seen::during(MOMENT, &mut voters).jobs.is_empty());
         assert!(voters[0].0.status().copy_problem.is_some());
-        assert!(!group(&mut voters[0]).has_nothing_to_replay(), "the log stays");
+        assert!(
+            !group(&mut voters[0]).has_nothing_to_replay(),
+            "the log stays"
+        );
 
         propose(&mut voters[0], 2, b"small");
         let retry = Seen::during(Duration::from_secs(15), &mut voters);
         propose(&mut voters[0], 3, b"later");
-        assert_eq!(retry.elections + Seen::during(MOMENT, &mut voters).elections, 0);
+        assert_eq!(
+            retry.elections + Seen::during(MOMENT, &mut voters).elections,
+            0
+        );
         assert_eq!(last_command(&voters[0]), b"later");
         retry.finish_only_job();
         Seen::during(MOMENT, &mut voters);

@@ -17,14 +17,23 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
     let mut others = Vec::new();
     for (replica, test) in voters.iter_mut() {
         test.now.time = test.now.time + test.settings.raft.tick;
-        replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new(), name: String::new() }, &mut test.ctx());
+        replica.handle(
+            ReplicaInput::Tick {
+                raft_members: OrdMap::new(),
+                spare: BTreeSet::new(),
+                name: String::new(),
+            },
+            &mut test.ctx(),
+        );
     }
     for turn in 0..40 {
         let (replica, test) = &mut voters[turn % voters.len()];
         replica.process(true, &mut test.ctx());
         for output in replica.take_outputs() {
             match output {
-                ReplicaOutput::Persist { number, .. } => replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx()),
+                ReplicaOutput::Persist { number, .. } => {
+                    replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx())
+                }
                 ReplicaOutput::Job(job) if !D::RUNS_PROGRAM => job(&|_| ()),
                 output => others.push(output),
             }
@@ -48,9 +57,16 @@ fn leader_and_follower() -> [Voter; 2] {
 
 /// A leader and its follower.
 pub(super) fn voters_of<D: ReplicatedData>(data: &D) -> [Voter<D>; 2] {
-    let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), data.clone()), TestContext::new(number)));
+    let mut voters = [1, 2].map(|number| {
+        (
+            ReplicaSlot::new(GroupId(1), data.clone()),
+            TestContext::new(number),
+        )
+    });
     let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
-    voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
+    voters
+        .iter_mut()
+        .for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
     for _ in 0..50 {
         tick(&mut voters);
     }
@@ -62,12 +78,28 @@ pub(super) fn voters_of<D: ReplicatedData>(data: &D) -> [Voter<D>; 2] {
 fn proposals_that_arrive_together_share_one_message() {
     let [(mut leader, mut test), _] = leader_and_follower();
     for counter in 1..=20 {
-        let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
-        let proposal = Proposal { id, time: test.now.wall, command: vec![0; 100].into() };
-        leader.group.as_mut().unwrap().append_with_next_write(proposal, test.now.time + Duration::from_secs(1));
+        let id = ProposalId {
+            node: test.node,
+            boot: test.ctx().boot,
+            counter,
+        };
+        let proposal = Proposal {
+            id,
+            time: test.now.wall,
+            command: vec![0; 100].into(),
+        };
+        leader
+            .group
+            .as_mut()
+            .unwrap()
+            .append_with_next_write(proposal, test.now.time + Duration::from_secs(1));
     }
     leader.process(true, &mut test.ctx());
-    let sizes: Vec<usize> = test.sent().iter().map(|sent| crate::wire::codec::encode(&sent.message).len()).collect();
+    let sizes: Vec<usize> = test
+        .sent()
+        .iter()
+        .map(|sent| crate::wire::codec::encode(&sent.message).len())
+        .collect();
     assert!(matches!(sizes[..], [size] if size > 2_000), "{sizes:?}");
 }
 
@@ -75,7 +107,13 @@ fn proposals_that_arrive_together_share_one_message() {
 fn a_voter_believes_a_notice_of_its_removal_only_if_it_is_behind() {
     let [(_, leader), (mut follower, mut test)] = leader_and_follower();
     for (raft_index, stays) in [(1, true), (1_000, false)] {
-        follower.handle(ReplicaInput::Message { from: leader.node, message: GroupMessage::NotInGroup { raft_index } }, &mut test.ctx());
+        follower.handle(
+            ReplicaInput::Message {
+                from: leader.node,
+                message: GroupMessage::NotInGroup { raft_index },
+            },
+            &mut test.ctx(),
+        );
         assert_eq!(follower.status().is_voter_or_learner, stays);
     }
 }
@@ -100,13 +138,24 @@ fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards
     let [(leader, test), (_, follower)] = &mut voters;
     let before = leader.status().position.unwrap();
 
-    leader.group.as_mut().unwrap().transfer_leadership(follower.node);
+    leader
+        .group
+        .as_mut()
+        .unwrap()
+        .transfer_leadership(follower.node);
     test.now.wall = Timestamp(test.now.wall.0 + 3_600_000);
     leader.process(true, &mut test.ctx());
-    assert!(leader.take_outputs().is_empty(), "the owner would process again, without end");
+    assert!(
+        leader.take_outputs().is_empty(),
+        "the owner would process again, without end"
+    );
 
     let _lost_transfer = test.sent();
-    leader.group.as_mut().unwrap().transfer_leadership(test.node);
+    leader
+        .group
+        .as_mut()
+        .unwrap()
+        .transfer_leadership(test.node);
     tick(&mut voters);
     assert_eq!(voters[0].0.status().position, Some(before.next()));
 }
@@ -117,7 +166,13 @@ fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
     let (follower, test) = &mut voters[1];
     follower.group.as_mut().unwrap().request_snapshot();
     follower.process(true, &mut test.ctx());
-    let job = follower.take_outputs().into_iter().find_map(|output| if let ReplicaOutput::Job(job) = output { Some(job) } else { None });
+    let job = follower.take_outputs().into_iter().find_map(|output| {
+        if let ReplicaOutput::Job(job) = output {
+            Some(job)
+        } else {
+            None
+        }
+    });
     let mut has_problem_after = |minutes| {
         for (_, test) in &mut voters {
             test.now.time = test.now.time + Duration::from_mins(minutes);

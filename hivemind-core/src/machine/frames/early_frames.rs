@@ -33,18 +33,36 @@ pub(crate) struct EarlyFrames(VecDeque<EarlyFrame>);
 
 impl EarlyFrames {
     /// Keeps a small request. Drops everything else, because the sender repeats it anyway.
-    pub(crate) fn keep(&mut self, peer: PublicKey, source: SocketAddr, frame: NodeFrame, now: Time) {
+    pub(crate) fn keep(
+        &mut self,
+        peer: PublicKey,
+        source: SocketAddr,
+        frame: NodeFrame,
+        now: Time,
+    ) {
         match &frame.message {
-            NodeMessage::Configs(ConfigsMessage::Compare { buckets, .. }) if buckets.len() > HASH_TREE_BUCKETS => {}
+            NodeMessage::Configs(ConfigsMessage::Compare { buckets, .. })
+                if buckets.len() > HASH_TREE_BUCKETS => {}
             NodeMessage::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::SeqRequest)
             | NodeMessage::Events(EventsMessage::Pull { .. })
-            | NodeMessage::Control(ControlGroupMessage::ReadIndex { .. }) => self.add(EarlyFrame { peer, source, frame, received_at: now }),
+            | NodeMessage::Control(ControlGroupMessage::ReadIndex { .. }) => self.add(EarlyFrame {
+                peer,
+                source,
+                frame,
+                received_at: now,
+            }),
             _ => {}
         }
     }
 
     fn add(&mut self, frame: EarlyFrame) {
-        if self.0.iter().filter(|other| other.peer == frame.peer).count() >= MAX_FRAMES_PER_KEY {
+        if self
+            .0
+            .iter()
+            .filter(|other| other.peer == frame.peer)
+            .count()
+            >= MAX_FRAMES_PER_KEY
+        {
             return;
         }
         if self.0.len() == MAX_FRAMES {
@@ -55,9 +73,14 @@ impl EarlyFrames {
 
     /// Removes the frames of a member whose join event was applied, and returns those that are not too old.
     pub(crate) fn take(&mut self, key: &PublicKey, now: Time) -> Vec<EarlyFrame> {
-        let (taken, others): (VecDeque<_>, _) = std::mem::take(&mut self.0).into_iter().partition(|frame| frame.peer == *key);
+        let (taken, others): (VecDeque<_>, _) = std::mem::take(&mut self.0)
+            .into_iter()
+            .partition(|frame| frame.peer == *key);
         self.0 = others;
-        taken.into_iter().filter(|frame| now.since(frame.received_at) <= MAX_AGE).collect()
+        taken
+            .into_iter()
+            .filter(|frame| now.since(frame.received_at) <= MAX_AGE)
+            .collect()
     }
 }
 
@@ -70,7 +93,11 @@ mod tests {
     fn frame_of(key: u8) -> EarlyFrame {
         let header = Header {
             cluster: None,
-            epoch: Epoch { generation: 0, number: 0, tag: 0 },
+            epoch: Epoch {
+                generation: 0,
+                number: 0,
+                tag: 0,
+            },
             from: NodeId::NONE,
             boot: BootNonce(0),
             index: Index(1),
@@ -78,22 +105,34 @@ mod tests {
             leader_heartbeat: LeaderHeartbeat::default(),
             clock: 0,
         };
-        let frame = NodeFrame { header, message: NodeMessage::Configs(ConfigsMessage::SeqRequest) };
-        EarlyFrame { peer: PublicKey([key; 32]), source: SocketAddr::from(([127, 0, 0, 1], 1)), frame, received_at: Time::ZERO }
+        let frame = NodeFrame {
+            header,
+            message: NodeMessage::Configs(ConfigsMessage::SeqRequest),
+        };
+        EarlyFrame {
+            peer: PublicKey([key; 32]),
+            source: SocketAddr::from(([127, 0, 0, 1], 1)),
+            frame,
+            received_at: Time::ZERO,
+        }
     }
 
     #[test]
     fn the_number_of_frames_per_key_is_limited() {
         let mut frames = EarlyFrames::default();
         (0..10).for_each(|_| frames.add(frame_of(1)));
-        assert_eq!(frames.take(&PublicKey([1; 32]), Time::ZERO).len(), MAX_FRAMES_PER_KEY);
+        assert_eq!(
+            frames.take(&PublicKey([1; 32]), Time::ZERO).len(),
+            MAX_FRAMES_PER_KEY
+        );
         assert!(frames.take(&PublicKey([1; 32]), Time::ZERO).is_empty());
     }
 
     #[test]
     fn above_the_limit_the_oldest_frame_is_dropped() {
         let mut frames = EarlyFrames::default();
-        (0..=u8::try_from(MAX_FRAMES).expect("the limit is small")).for_each(|key| frames.add(frame_of(key)));
+        (0..=u8::try_from(MAX_FRAMES).expect("the limit is small"))
+            .for_each(|key| frames.add(frame_of(key)));
         assert_eq!(frames.0.len(), MAX_FRAMES);
         assert!(frames.take(&PublicKey([0; 32]), Time::ZERO).is_empty());
         assert_eq!(frames.take(&PublicKey([1; 32]), Time::ZERO).len(), 1);

@@ -72,24 +72,49 @@ impl MemberProcesses {
         duplicate_after: Duration,
         now: Time,
     ) -> ProcessCheck {
-        let process = Process { boot, address, first_frame_at: now, last_frame_at: now };
-        let known = self.members.entry(node).or_insert(Processes { first: process, second: None, second_is_copy: false });
+        let process = Process {
+            boot,
+            address,
+            first_frame_at: now,
+            last_frame_at: now,
+        };
+        let known = self.members.entry(node).or_insert(Processes {
+            first: process,
+            second: None,
+            second_is_copy: false,
+        });
         known.check(process, is_voter, duplicate_after)
     }
 
     /// Handles a request to join in the place of a member. If the joiner is a copy, returns the address of the original.
-    pub(super) fn check_joiner(&mut self, node: NodeId, boot: BootNonce, duplicate_after: Duration, now: Time) -> Option<SocketAddr> {
-        let known = self.joiners.get(&node).copied().filter(|joiner| joiner.boot == boot);
-        let joiner = known.unwrap_or(Joiner { boot, first_request_at: now });
+    pub(super) fn check_joiner(
+        &mut self,
+        node: NodeId,
+        boot: BootNonce,
+        duplicate_after: Duration,
+        now: Time,
+    ) -> Option<SocketAddr> {
+        let known = self
+            .joiners
+            .get(&node)
+            .copied()
+            .filter(|joiner| joiner.boot == boot);
+        let joiner = known.unwrap_or(Joiner {
+            boot,
+            first_request_at: now,
+        });
         self.joiners.insert(node, joiner);
         // The joiner can do no harm meanwhile, so late frames get twice the usual time.
-        let original = self.rivals(node).find(|rival| rival.last_frame_at > joiner.first_request_at + duplicate_after * 2)?;
+        let original = self
+            .rivals(node)
+            .find(|rival| rival.last_frame_at > joiner.first_request_at + duplicate_after * 2)?;
         Some(original.address)
     }
 
     /// Whether a process other than the joiner has just used the id of a member.
     pub(super) fn is_in_use(&self, node: NodeId, duplicate_after: Duration, now: Time) -> bool {
-        self.rivals(node).any(|rival| now.since(rival.last_frame_at) < duplicate_after)
+        self.rivals(node)
+            .any(|rival| now.since(rival.last_frame_at) < duplicate_after)
     }
 
     /// The processes of a member that were there before its joiner.
@@ -97,8 +122,13 @@ impl MemberProcesses {
         let joiner = self.joiners.get(&node).map(|joiner| joiner.boot);
         let known = self.members.get(&node);
         let first = known.map(|known| &known.first);
-        let second = known.filter(|known| !known.second_is_copy).and_then(|known| known.second.as_deref());
-        first.into_iter().chain(second).take_while(move |process| Some(process.boot) != joiner)
+        let second = known
+            .filter(|known| !known.second_is_copy)
+            .and_then(|known| known.second.as_deref());
+        first
+            .into_iter()
+            .chain(second)
+            .take_while(move |process| Some(process.boot) != joiner)
     }
 
     pub(super) fn remove(&mut self, node: NodeId) {
@@ -108,42 +138,86 @@ impl MemberProcesses {
 }
 
 impl Processes {
-    fn check(&mut self, process: Process, is_voter: bool, duplicate_after: Duration) -> ProcessCheck {
+    fn check(
+        &mut self,
+        process: Process,
+        is_voter: bool,
+        duplicate_after: Duration,
+    ) -> ProcessCheck {
         let now = process.last_frame_at;
         let long = duplicate_after * UNCERTAINTY_FACTOR;
         if process.boot == self.first.boot {
-            self.first = Process { first_frame_at: self.first.first_frame_at, ..process };
-            let Some(second) = &self.second else { return ProcessCheck::Current };
-            let is_first_certain = second.first_frame_at.since(self.first.first_frame_at) >= duplicate_after;
-            self.second_is_copy |= now.since(second.first_frame_at) > if is_first_certain { duplicate_after } else { long };
+            self.first = Process {
+                first_frame_at: self.first.first_frame_at,
+                ..process
+            };
+            let Some(second) = &self.second else {
+                return ProcessCheck::Current;
+            };
+            let is_first_certain =
+                second.first_frame_at.since(self.first.first_frame_at) >= duplicate_after;
+            self.second_is_copy |= now.since(second.first_frame_at)
+                > if is_first_certain {
+                    duplicate_after
+                } else {
+                    long
+                };
             return self.current_or_outdated(process.boot);
         }
         let current = self.current();
         match self.second.as_deref_mut() {
             Some(second) if second.boot == process.boot => {
-                *second = Process { first_frame_at: second.first_frame_at, ..process };
+                *second = Process {
+                    first_frame_at: second.first_frame_at,
+                    ..process
+                };
                 if self.second_is_copy {
-                    return ProcessCheck::Copy { original: self.first.address };
+                    return ProcessCheck::Copy {
+                        original: self.first.address,
+                    };
                 }
-                let is_first_gone = now.since(self.first.last_frame_at.max(second.first_frame_at)) > long;
+                let is_first_gone =
+                    now.since(self.first.last_frame_at.max(second.first_frame_at)) > long;
                 if is_first_gone && (second.boot > self.first.boot || !is_voter) {
-                    *self = Processes { first: *second, second: None, second_is_copy: false };
+                    *self = Processes {
+                        first: *second,
+                        second: None,
+                        second_is_copy: false,
+                    };
                 }
             }
             // A frame from before the last restart. Long after it, the frame comes from an older copy of the data folder.
-            Some(second) if process.boot < current.boot && now.since(second.first_frame_at) <= long => return ProcessCheck::Outdated,
-            Some(_) | None => *self = Processes { first: current, second: Some(Box::new(process)), second_is_copy: false },
+            Some(second)
+                if process.boot < current.boot && now.since(second.first_frame_at) <= long =>
+            {
+                return ProcessCheck::Outdated;
+            }
+            Some(_) | None => {
+                *self = Processes {
+                    first: current,
+                    second: Some(Box::new(process)),
+                    second_is_copy: false,
+                }
+            }
         }
         self.current_or_outdated(process.boot)
     }
 
     /// The process whose frames count.
     fn current(&self) -> Process {
-        self.second.as_deref().copied().filter(|second| !self.second_is_copy && second.boot > self.first.boot).unwrap_or(self.first)
+        self.second
+            .as_deref()
+            .copied()
+            .filter(|second| !self.second_is_copy && second.boot > self.first.boot)
+            .unwrap_or(self.first)
     }
 
     fn current_or_outdated(&self, boot: BootNonce) -> ProcessCheck {
-        if self.current().boot == boot { ProcessCheck::Current } else { ProcessCheck::Outdated }
+        if self.current().boot == boot {
+            ProcessCheck::Current
+        } else {
+            ProcessCheck::Outdated
+        }
     }
 }
 
@@ -157,7 +231,13 @@ mod tests {
     /// Passes a frame from the start with this number, whose process has an address of its own.
     fn frame(processes: &mut MemberProcesses, start: u32, millis: u64) -> ProcessCheck {
         let at = Time::from_origin(Duration::from_millis(millis));
-        processes.check((NODE, false), BootNonce::new(start, 0), address(start), DUPLICATE_AFTER, at)
+        processes.check(
+            (NODE, false),
+            BootNonce::new(start, 0),
+            address(start),
+            DUPLICATE_AFTER,
+            at,
+        )
     }
 
     fn address(start: u32) -> SocketAddr {
@@ -169,8 +249,15 @@ mod tests {
         let mut processes = MemberProcesses::default();
         assert_eq!(frame(&mut processes, 1, 0), ProcessCheck::Current);
         for (start, restarted_at) in [(2, 60_000), (3, 60_100), (4, 60_200)] {
-            assert_eq!(frame(&mut processes, start, restarted_at), ProcessCheck::Current);
-            assert_eq!(frame(&mut processes, start - 1, restarted_at + 10), ProcessCheck::Outdated, "a late frame");
+            assert_eq!(
+                frame(&mut processes, start, restarted_at),
+                ProcessCheck::Current
+            );
+            assert_eq!(
+                frame(&mut processes, start - 1, restarted_at + 10),
+                ProcessCheck::Outdated,
+                "a late frame"
+            );
         }
         assert_eq!(frame(&mut processes, 4, 90_000), ProcessCheck::Current);
     }
@@ -182,9 +269,22 @@ mod tests {
             frame(&mut processes, 5, 0);
             frame(&mut processes, copied, 60_000);
             frame(&mut processes, 5, 61_000);
-            assert_eq!(frame(&mut processes, 5, 63_100), ProcessCheck::Current, "the original keeps the id");
-            assert_eq!(frame(&mut processes, copied, 63_200), ProcessCheck::Copy { original: address(5) });
-            assert_eq!(frame(&mut processes, 7, 70_000), ProcessCheck::Current, "the original restarts");
+            assert_eq!(
+                frame(&mut processes, 5, 63_100),
+                ProcessCheck::Current,
+                "the original keeps the id"
+            );
+            assert_eq!(
+                frame(&mut processes, copied, 63_200),
+                ProcessCheck::Copy {
+                    original: address(5)
+                }
+            );
+            assert_eq!(
+                frame(&mut processes, 7, 70_000),
+                ProcessCheck::Current,
+                "the original restarts"
+            );
             assert_eq!(frame(&mut processes, 7, 80_000), ProcessCheck::Current);
         }
     }
@@ -193,7 +293,11 @@ mod tests {
     fn an_older_copy_of_a_process_that_is_gone_is_accepted() {
         let mut processes = MemberProcesses::default();
         frame(&mut processes, 5, 0);
-        assert_eq!(frame(&mut processes, 4, 60_000), ProcessCheck::Outdated, "the later start may still run");
+        assert_eq!(
+            frame(&mut processes, 4, 60_000),
+            ProcessCheck::Outdated,
+            "the later start may still run"
+        );
         assert_eq!(frame(&mut processes, 4, 75_100), ProcessCheck::Current);
     }
 
@@ -202,8 +306,16 @@ mod tests {
         let mut processes = MemberProcesses::default();
         frame(&mut processes, 5, 0);
         frame(&mut processes, 6, 60_000);
-        assert_eq!(frame(&mut processes, 4, 61_000), ProcessCheck::Outdated, "it may be a late frame");
-        assert_eq!(frame(&mut processes, 4, 76_000), ProcessCheck::Outdated, "the later start may still run");
+        assert_eq!(
+            frame(&mut processes, 4, 61_000),
+            ProcessCheck::Outdated,
+            "it may be a late frame"
+        );
+        assert_eq!(
+            frame(&mut processes, 4, 76_000),
+            ProcessCheck::Outdated,
+            "the later start may still run"
+        );
         assert_eq!(frame(&mut processes, 4, 91_100), ProcessCheck::Current);
     }
 
@@ -212,11 +324,25 @@ mod tests {
         let mut processes = MemberProcesses::default();
         let mut frame = |start, seconds| {
             let at = Time::from_origin(Duration::from_secs(seconds));
-            processes.check((NODE, true), BootNonce::new(start, 0), address(start), DUPLICATE_AFTER, at)
+            processes.check(
+                (NODE, true),
+                BootNonce::new(start, 0),
+                address(start),
+                DUPLICATE_AFTER,
+                at,
+            )
         };
         frame(5, 0);
-        assert!([60, 70, 80, 200].into_iter().all(|seconds| frame(4, seconds) == ProcessCheck::Outdated));
-        assert_eq!(frame(6, 300), ProcessCheck::Current, "a restart from the latest data");
+        assert!(
+            [60, 70, 80, 200]
+                .into_iter()
+                .all(|seconds| frame(4, seconds) == ProcessCheck::Outdated)
+        );
+        assert_eq!(
+            frame(6, 300),
+            ProcessCheck::Current,
+            "a restart from the latest data"
+        );
     }
 
     #[test]
@@ -225,10 +351,19 @@ mod tests {
         for (joiner, must_wait) in [(5, false), (6, true)] {
             let mut processes = MemberProcesses::default();
             frame(&mut processes, 5, 60_000);
-            assert_eq!(processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(61)), None);
-            assert_eq!(processes.is_in_use(NODE, DUPLICATE_AFTER, at(61)), must_wait);
+            assert_eq!(
+                processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(61)),
+                None
+            );
+            assert_eq!(
+                processes.is_in_use(NODE, DUPLICATE_AFTER, at(61)),
+                must_wait
+            );
             assert!(!processes.is_in_use(NODE, DUPLICATE_AFTER, at(63)));
-            assert_eq!(processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(90)), None);
+            assert_eq!(
+                processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(90)),
+                None
+            );
         }
     }
 
@@ -239,6 +374,10 @@ mod tests {
         frame(&mut processes, 5, 100);
         assert_eq!(frame(&mut processes, 6, 4_000), ProcessCheck::Current);
         assert_eq!(frame(&mut processes, 5, 4_100), ProcessCheck::Outdated);
-        assert_eq!(frame(&mut processes, 5, 19_200), ProcessCheck::Current, "the copy has stopped");
+        assert_eq!(
+            frame(&mut processes, 5, 19_200),
+            ProcessCheck::Current,
+            "the copy has stopped"
+        );
     }
 }

@@ -27,7 +27,13 @@ impl OutOfScopePeers {
     ///
     /// # Errors
     /// The reason why the frame must be dropped.
-    pub(super) fn check(&mut self, peer: PublicKey, node: NodeId, message: &NodeMessage, has_other_id: bool) -> Result<(), DropReason> {
+    pub(super) fn check(
+        &mut self,
+        peer: PublicKey,
+        node: NodeId,
+        message: &NodeMessage,
+        has_other_id: bool,
+    ) -> Result<(), DropReason> {
         if !needs_no_trust(message) {
             return Err(DropReason::OutOfScope);
         }
@@ -40,7 +46,11 @@ impl OutOfScopePeers {
     /// Remembers that `node` has this key. Returns false if the key already belongs to another id, since rate limits
     /// apply per id.
     fn add(&mut self, node: NodeId, key: PublicKey) -> bool {
-        if self.keys.iter().any(|(other, known)| *known == key && *other != node) {
+        if self
+            .keys
+            .iter()
+            .any(|(other, known)| *known == key && *other != node)
+        {
             return false;
         }
         if self.keys.insert(node, key).is_none() {

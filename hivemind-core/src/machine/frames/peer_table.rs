@@ -78,18 +78,29 @@ impl PeerTable {
                 return Ok(Sender::Unknown);
             }
             let has_other_id = cluster_state.member_by_key(&peer).is_some();
-            self.out_of_scope.check(peer, header.from, message, has_other_id)?;
+            self.out_of_scope
+                .check(peer, header.from, message, has_other_id)?;
             return Ok(Sender::OutOfScope);
         };
         if member.key != peer {
             // While this node follows a new generation, its cluster state is that of the former one, in which another node may have this id.
             let is_same_history = header.epoch.history() == cluster_state.epoch().history();
-            return if is_same_history { Err(DropReason::KeyMismatch) } else { Ok(Sender::Unknown) };
+            return if is_same_history {
+                Err(DropReason::KeyMismatch)
+            } else {
+                Ok(Sender::Unknown)
+            };
         }
         if header.from == ctx.node {
             return Ok(Sender::ThisNode);
         }
-        self.check_process(peer, source, header, cluster_state.is_voter(header.from), ctx)?;
+        self.check_process(
+            peer,
+            source,
+            header,
+            cluster_state.is_voter(header.from),
+            ctx,
+        )?;
         if member.addresses.contains(&source) {
             self.sources.remove(&header.from);
         } else {
@@ -107,11 +118,21 @@ impl PeerTable {
         is_voter: bool,
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        match self.processes.check((header.from, is_voter), header.boot, source, ctx.settings.duplicate_after, ctx.now.time) {
+        match self.processes.check(
+            (header.from, is_voter),
+            header.boot,
+            source,
+            ctx.settings.duplicate_after,
+            ctx.now.time,
+        ) {
             ProcessCheck::Current => return Ok(()),
             ProcessCheck::Outdated => {}
             ProcessCheck::Copy { original } => {
-                let copy = RefusedCopy { original, copy: source, last_frame_at: ctx.now.time };
+                let copy = RefusedCopy {
+                    original,
+                    copy: source,
+                    last_frame_at: ctx.now.time,
+                };
                 self.refuse(header.from, peer, header, copy, ctx);
             }
         }
@@ -130,24 +151,59 @@ impl PeerTable {
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        let Some(member) = cluster_state.member_by_key(&peer) else { return Ok(()) };
-        let Some(original) = self.processes.check_joiner(member.node, header.boot, ctx.settings.duplicate_after, ctx.now.time) else {
+        let Some(member) = cluster_state.member_by_key(&peer) else {
             return Ok(());
         };
-        let copy = RefusedCopy { original, copy: source, last_frame_at: ctx.now.time };
+        let Some(original) = self.processes.check_joiner(
+            member.node,
+            header.boot,
+            ctx.settings.duplicate_after,
+            ctx.now.time,
+        ) else {
+            return Ok(());
+        };
+        let copy = RefusedCopy {
+            original,
+            copy: source,
+            last_frame_at: ctx.now.time,
+        };
         self.refuse(member.node, peer, header, copy, ctx);
         Err(DropReason::StaleBoot)
     }
 
     /// Whether a join would end the membership of a process that may still run.
-    pub(crate) fn would_oust(&self, request: &JoinRequest, cluster_state: &ClusterState, ctx: &Context<'_>) -> bool {
-        let replaced = cluster_state.member_by_key(&request.key).map(|member| member.node).filter(|node| request.previous == Some(*node));
-        replaced.is_some_and(|node| node == ctx.node || self.processes.is_in_use(node, ctx.settings.duplicate_after, ctx.now.time))
+    pub(crate) fn would_oust(
+        &self,
+        request: &JoinRequest,
+        cluster_state: &ClusterState,
+        ctx: &Context<'_>,
+    ) -> bool {
+        let replaced = cluster_state
+            .member_by_key(&request.key)
+            .map(|member| member.node)
+            .filter(|node| request.previous == Some(*node));
+        replaced.is_some_and(|node| {
+            node == ctx.node
+                || self
+                    .processes
+                    .is_in_use(node, ctx.settings.duplicate_after, ctx.now.time)
+        })
     }
 
     /// Reports a copy of the member `node`, and tells it to stop.
-    fn refuse(&mut self, node: NodeId, peer: PublicKey, header: &Header, copy: RefusedCopy, ctx: &mut Context<'_>) {
-        ctx.report(Report::DuplicateNode { node, original: copy.original, copy: copy.copy });
+    fn refuse(
+        &mut self,
+        node: NodeId,
+        peer: PublicKey,
+        header: &Header,
+        copy: RefusedCopy,
+        ctx: &mut Context<'_>,
+    ) {
+        ctx.report(Report::DuplicateNode {
+            node,
+            original: copy.original,
+            copy: copy.copy,
+        });
         self.copies.retain(|_, known| known.is_recent(ctx.now.time));
         self.copies.insert(peer, copy);
         admission::notify_copy(header.from, header.boot, peer, ctx);
@@ -161,7 +217,9 @@ impl PeerTable {
 
     /// The refused copies with the keys of their members, for some time after the last frame of the copy.
     pub(crate) fn copies(&self, now: Time) -> impl Iterator<Item = (&PublicKey, &RefusedCopy)> {
-        self.copies.iter().filter(move |(_, copy)| copy.is_recent(now))
+        self.copies
+            .iter()
+            .filter(move |(_, copy)| copy.is_recent(now))
     }
 
     /// The address from which the last frame of a member came, if the member does not advertise it.
@@ -181,10 +239,20 @@ impl PeerTable {
             // Only the side that opened a QUIC connection can change its address, so a member behind NAT opens all of its connections.
             // Outside its site, other machines may have its private addresses.
             if member.is_behind_nat() && !cluster_state.can_connect(own, node) {
-                return Some(Destination { key: Some(member.key), addresses: Vec::new() });
+                return Some(Destination {
+                    key: Some(member.key),
+                    addresses: Vec::new(),
+                });
             }
-            let addresses = self.other_source(node).into_iter().chain(member.addresses.iter().copied()).collect();
-            return Some(Destination { key: Some(member.key), addresses });
+            let addresses = self
+                .other_source(node)
+                .into_iter()
+                .chain(member.addresses.iter().copied())
+                .collect();
+            return Some(Destination {
+                key: Some(member.key),
+                addresses,
+            });
         }
         if !cluster_state.is_member(node) {
             return None;
@@ -192,7 +260,13 @@ impl PeerTable {
         // A key that the peer proved in a connection takes precedence over what other nodes say.
         let hint = membership.peer_hint(node);
         let key = self.out_of_scope.key(node).or(hint.map(|hint| hint.key))?;
-        let addresses = hint.filter(|hint| hint.key == key).map(|hint| hint.addresses.clone()).unwrap_or_default();
-        Some(Destination { key: Some(key), addresses })
+        let addresses = hint
+            .filter(|hint| hint.key == key)
+            .map(|hint| hint.addresses.clone())
+            .unwrap_or_default();
+        Some(Destination {
+            key: Some(key),
+            addresses,
+        })
     }
 }

@@ -5,7 +5,9 @@ use crate::frame::{Channel, DATAGRAM_LIMIT, Header};
 use crate::ids::Epoch;
 use crate::links::LARGE_BODY;
 use crate::machine::{Destination, Effect, Machine, Phase};
-use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, ProblemsMessage, RunsMessage};
+use crate::message::{
+    AdmissionMessage, ConfigsMessage, EventsMessage, ProblemsMessage, RunsMessage,
+};
 use crate::node_message::symptoms::SymptomsMessage;
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::transmit::Transmit;
@@ -16,19 +18,37 @@ impl Machine {
             return;
         }
         let header = self.header();
-        for Transmit { to, channel, message } in messages {
+        for Transmit {
+            to,
+            channel,
+            message,
+        } in messages
+        {
             if self.is_withheld(&to, &message) || self.is_needless_search(&to) {
                 continue;
             }
             let to = match to {
-                Recipient::Key(key) => Some(Destination { key: Some(key), addresses: Vec::new() }),
-                Recipient::Peer { key, address } => Some(Destination { key: Some(key), addresses: vec![address] }),
-                Recipient::Address(address) => Some(Destination { key: None, addresses: vec![address] }),
+                Recipient::Key(key) => Some(Destination {
+                    key: Some(key),
+                    addresses: Vec::new(),
+                }),
+                Recipient::Peer { key, address } => Some(Destination {
+                    key: Some(key),
+                    addresses: vec![address],
+                }),
+                Recipient::Address(address) => Some(Destination {
+                    key: None,
+                    addresses: vec![address],
+                }),
                 Recipient::Node(node) => {
-                    let to = self
-                        .event_log
-                        .as_ref()
-                        .and_then(|log| self.peers.destination(header.from, node, log.cluster_state(), &self.membership));
+                    let to = self.event_log.as_ref().and_then(|log| {
+                        self.peers.destination(
+                            header.from,
+                            node,
+                            log.cluster_state(),
+                            &self.membership,
+                        )
+                    });
                     // The link may have been measured before the peer had this id.
                     if let Some(key) = to.as_ref().and_then(|to| to.key) {
                         self.timers.links.identify(node, key);
@@ -50,9 +70,20 @@ impl Machine {
 
     /// The header of all frames that this node sends now.
     fn header(&self) -> Header {
-        let position = self.event_log.as_ref().filter(|_| self.phase != Phase::Joining).map(|log| log.position());
-        let no_epoch = Epoch { generation: 0, number: 0, tag: 0 };
-        let epoch = self.identity.as_ref().map_or(no_epoch, |identity| identity.epoch);
+        let position = self
+            .event_log
+            .as_ref()
+            .filter(|_| self.phase != Phase::Joining)
+            .map(|log| log.position());
+        let no_epoch = Epoch {
+            generation: 0,
+            number: 0,
+            tag: 0,
+        };
+        let epoch = self
+            .identity
+            .as_ref()
+            .map_or(no_epoch, |identity| identity.epoch);
         // A node that follows a new generation still has the state of the former one.
         let position = position.filter(|position| position.epoch.history() == epoch.history());
         Header {
@@ -72,8 +103,9 @@ impl Machine {
 fn may_be_overtaken(message: &NodeMessage) -> bool {
     matches!(
         message,
-        NodeMessage::Admission(AdmissionMessage::SnapshotChunk { .. } | AdmissionMessage::Granted { .. })
-            | NodeMessage::Events(EventsMessage::PullResponse(_))
+        NodeMessage::Admission(
+            AdmissionMessage::SnapshotChunk { .. } | AdmissionMessage::Granted { .. }
+        ) | NodeMessage::Events(EventsMessage::PullResponse(_))
             | NodeMessage::Configs(ConfigsMessage::Offer { .. })
             | NodeMessage::Problems(ProblemsMessage::Response(_))
             | NodeMessage::Symptoms(SymptomsMessage::Response(_))

@@ -28,7 +28,11 @@ struct Reading {
 impl Reading {
     /// What that clock shows now.
     fn advanced_to(self, now: Time) -> Timestamp {
-        Timestamp(self.wall.0.saturating_add(u64::try_from(now.since(self.at).as_millis()).unwrap_or(u64::MAX)))
+        Timestamp(
+            self.wall
+                .0
+                .saturating_add(u64::try_from(now.since(self.at).as_millis()).unwrap_or(u64::MAX)),
+        )
     }
 }
 
@@ -60,7 +64,10 @@ pub fn common_time(machine: &Machine, now: Now) -> Option<Timestamp> {
 impl ClockMonitor {
     /// A member sent a frame with this time, in seconds.
     pub(crate) fn on_frame(&mut self, node: NodeId, clock: u32, now: Time) {
-        let reading = Reading { wall: Timestamp(u64::from(clock) * 1000), at: now };
+        let reading = Reading {
+            wall: Timestamp(u64::from(clock) * 1000),
+            at: now,
+        };
         if let Some(known) = self.readings.get_mut(&node) {
             *known = reading;
         } else if self.readings.len() < MAX_PEERS {
@@ -71,27 +78,42 @@ impl ClockMonitor {
 
     /// Forgets old readings, and determines the median.
     pub(crate) fn update(&mut self, now: Time) {
-        self.readings.retain(|_, reading| now.since(reading.at) < LIFETIME);
+        self.readings
+            .retain(|_, reading| now.since(reading.at) < LIFETIME);
         let mut clocks: Vec<Timestamp> = self.clocks(now).collect();
         clocks.sort_unstable();
-        self.median = clocks.get(clocks.len() / 2).map(|&wall| Reading { wall, at: now });
+        self.median = clocks
+            .get(clocks.len() / 2)
+            .map(|&wall| Reading { wall, at: now });
     }
 
     fn clocks(&self, now: Time) -> impl Iterator<Item = Timestamp> {
-        self.readings.values().map(move |reading| reading.advanced_to(now))
+        self.readings
+            .values()
+            .map(move |reading| reading.advanced_to(now))
     }
 
     /// The time for the logs of Raft groups: this node's time, unless most other members are far behind it. A log clock follows a wall clock
     /// that is ahead, so one wrong leader would otherwise end join tokens, and put its time into all later events and records.
     pub(crate) fn limit(&self, now: Now) -> Now {
         let others = self.median.map(|median| median.advanced_to(now.time));
-        Now { wall: others.filter(|others| now.wall.0.saturating_sub(others.0) > TOLERANCE_MS).unwrap_or(now.wall), ..now }
+        Now {
+            wall: others
+                .filter(|others| now.wall.0.saturating_sub(others.0) > TOLERANCE_MS)
+                .unwrap_or(now.wall),
+            ..now
+        }
     }
 
     /// The other members whose clocks agree with this node's clock.
     pub(crate) fn agreeing(&self, now: Now) -> impl Iterator<Item = NodeId> {
-        let agrees = move |reading: &Reading| reading.advanced_to(now.time).0.abs_diff(now.wall.0) <= TOLERANCE_MS;
-        self.readings.iter().filter(move |(_, reading)| agrees(reading)).map(|(node, _)| *node)
+        let agrees = move |reading: &Reading| {
+            reading.advanced_to(now.time).0.abs_diff(now.wall.0) <= TOLERANCE_MS
+        };
+        self.readings
+            .iter()
+            .filter(move |(_, reading)| agrees(reading))
+            .map(|(node, _)| *node)
     }
 
     /// The number of other members whose clocks do not agree with this node's clock.
@@ -107,8 +129,15 @@ impl ClockMonitor {
 
     /// Describes the problem if most other members have another time.
     pub(crate) fn problem(&self, now: Now) -> Option<String> {
-        let others = self.median.filter(|_| self.disagreeing(now) * 2 > self.readings.len())?.advanced_to(now.time);
-        let direction = if now.wall > others { "ahead of" } else { "behind" };
+        let others = self
+            .median
+            .filter(|_| self.disagreeing(now) * 2 > self.readings.len())?
+            .advanced_to(now.time);
+        let direction = if now.wall > others {
+            "ahead of"
+        } else {
+            "behind"
+        };
         Some(format!(
             "the clock of this host is more than a minute {direction} those of most other members; set the clock that is wrong, and check its NTP service"
         ))

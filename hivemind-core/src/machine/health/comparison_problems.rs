@@ -12,13 +12,23 @@ use crate::ids::NodeId;
 use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, Verdict};
 use crate::problem::ProblemKind;
 
-pub(super) fn comparison_problems(own: NodeId, control: Option<&ControlPlane>, groups: &Groups, state: &ClusterState) -> Vec<Symptom> {
-    let about = |subject, message: String| Symptom::new(ProblemKind::Storage, "comparison", message).about(subject);
+pub(super) fn comparison_problems(
+    own: NodeId,
+    control: Option<&ControlPlane>,
+    groups: &Groups,
+    state: &ClusterState,
+) -> Vec<Symptom> {
+    let about = |subject, message: String| {
+        Symptom::new(ProblemKind::Storage, "comparison", message).about(subject)
+    };
     let mut problems = Vec::new();
     if let Some(control) = control
         && let Some(status) = control.comparison_status()
     {
-        problems.extend(of_group(None, &status, control.is_leader(), state).map(|message| about(ProblemSubject::Cluster, message)));
+        problems.extend(
+            of_group(None, &status, control.is_leader(), state)
+                .map(|message| about(ProblemSubject::Cluster, message)),
+        );
     }
     for (group, name, status) in groups.overview().comparisons() {
         let is_leader = groups.overview().leader(group) == Some(own);
@@ -26,14 +36,25 @@ pub(super) fn comparison_problems(own: NodeId, control: Option<&ControlPlane>, g
             Some(_) => of_state_machine(name, own, status, is_leader, state),
             None => of_group(Some(name), status, is_leader, state),
         };
-        problems.extend(message.map(|message| about(ProblemSubject::Region(name.to_owned()), message)));
+        problems
+            .extend(message.map(|message| about(ProblemSubject::Region(name.to_owned()), message)));
     }
     problems
 }
 
 /// `region` is `None` for the control plane.
-fn of_group(region: Option<&str>, status: &ComparisonStatus, is_leader: bool, state: &ClusterState) -> Option<String> {
-    let title = || region.map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+fn of_group(
+    region: Option<&str>,
+    status: &ComparisonStatus,
+    is_leader: bool,
+    state: &ClusterState,
+) -> Option<String> {
+    let title = || {
+        region.map_or_else(
+            || "the control plane".to_owned(),
+            |name| format!("the region {name}"),
+        )
+    };
     if let Some(panic) = &status.failure {
         return Some(of_panic(&title(), panic));
     }
@@ -48,7 +69,11 @@ fn of_group(region: Option<&str>, status: &ComparisonStatus, is_leader: bool, st
     if !is_leader {
         return None;
     }
-    if let Some(problem) = status.last.as_ref().and_then(|verdict| of_verdict(region, verdict, state)) {
+    if let Some(problem) = status
+        .last
+        .as_ref()
+        .and_then(|verdict| of_verdict(region, verdict, state))
+    {
         return Some(problem);
     }
     if status.drifting.is_empty() {
@@ -63,11 +88,19 @@ fn of_group(region: Option<&str>, status: &ComparisonStatus, is_leader: bool, st
 }
 
 fn of_panic(title: &str, panic: &str) -> String {
-    format!("this host no longer compares its copy of {title}, which is a bug; report it, and restart the daemon: {panic}")
+    format!(
+        "this host no longer compares its copy of {title}, which is a bug; report it, and restart the daemon: {panic}"
+    )
 }
 
 /// A drift is not reported, because the verdict follows at once, and names the hosts.
-fn of_state_machine(name: &str, own: NodeId, status: &ComparisonStatus, is_leader: bool, state: &ClusterState) -> Option<String> {
+fn of_state_machine(
+    name: &str,
+    own: NodeId,
+    status: &ComparisonStatus,
+    is_leader: bool,
+    state: &ClusterState,
+) -> Option<String> {
     if let Some(panic) = &status.failure {
         return Some(of_panic(&format!("the state machine {name}"), panic));
     }
@@ -75,7 +108,11 @@ fn of_state_machine(name: &str, own: NodeId, status: &ComparisonStatus, is_leade
         && let Some(verdict) = &status.last
         && !verdict.differing.is_empty()
     {
-        let others = if verdict.agreeing.is_empty() { "each other".to_owned() } else { names(&verdict.agreeing, state) };
+        let others = if verdict.agreeing.is_empty() {
+            "each other".to_owned()
+        } else {
+            names(&verdict.agreeing, state)
+        };
         return Some(format!(
             "the state machine {name} has applied commands on {} differently from {others}, so answers can depend on the voter. A rule or a \
              field has changed without a version, or `apply` is not deterministic. Correct the program, and then choose a copy: \
@@ -112,5 +149,9 @@ fn of_verdict(region: Option<&str>, verdict: &Verdict, state: &ClusterState) -> 
 }
 
 fn names(nodes: &BTreeSet<NodeId>, state: &ClusterState) -> String {
-    nodes.iter().map(|node| name_of(state, *node)).collect::<Vec<_>>().join(" and ")
+    nodes
+        .iter()
+        .map(|node| name_of(state, *node))
+        .collect::<Vec<_>>()
+        .join(" and ")
 }

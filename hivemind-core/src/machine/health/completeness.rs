@@ -62,7 +62,10 @@ impl Completeness {
             Some(wait) if !self.is_missing(Source::Configs) => wait.since,
             Some(_) | None => now,
         };
-        self.wait = Some(Wait { since, progress_at: now });
+        self.wait = Some(Wait {
+            since,
+            progress_at: now,
+        });
         self.overdue.retain(|source| *source != Source::Configs);
         self.set(Source::Configs, configs);
     }
@@ -103,12 +106,17 @@ impl Completeness {
     /// Ends the wait if that is due, and the node `has_answers`. Returns the time of a timer that the caller must set.
     pub(crate) fn update(&mut self, is_online: bool, has_answers: bool, now: Time) -> Option<Time> {
         let wait = self.wait?;
-        let awaited = self.pending.iter().filter(|(source, _)| !self.overdue.contains(source));
+        let awaited = self
+            .pending
+            .iter()
+            .filter(|(source, _)| !self.overdue.contains(source));
         let end = match awaited.map(|(_, state)| *state).min() {
             None | Some(SourceState::Current) => now,
             Some(SourceState::Stored) if is_online => wait.since + STORED_PATIENCE,
             Some(SourceState::Stored) => wait.since + OFFLINE_PATIENCE,
-            Some(SourceState::Missing) => (wait.progress_at + MISSING_PATIENCE).min(wait.since + LONGEST_WAIT),
+            Some(SourceState::Missing) => {
+                (wait.progress_at + MISSING_PATIENCE).min(wait.since + LONGEST_WAIT)
+            }
         };
         if now < end {
             if self.wakes_at.is_some_and(|at| now < at && at <= end) {
@@ -118,7 +126,12 @@ impl Completeness {
             return self.wakes_at;
         }
         if has_answers {
-            self.overdue = self.pending.keys().copied().filter(|source| self.is_missing(*source)).collect();
+            self.overdue = self
+                .pending
+                .keys()
+                .copied()
+                .filter(|source| self.is_missing(*source))
+                .collect();
             self.wait = None;
         }
         None
@@ -126,16 +139,24 @@ impl Completeness {
 
     /// Describes what the node has not got in time.
     pub(crate) fn problems(&self, now: Time) -> Vec<String> {
-        if self.is_missing(Source::Configs) && self.wait.is_some_and(|wait| now.since(wait.progress_at) > MISSING_PATIENCE) {
+        if self.is_missing(Source::Configs)
+            && self
+                .wait
+                .is_some_and(|wait| now.since(wait.progress_at) > MISSING_PATIENCE)
+        {
             return vec!["the roles of this host give no answers, because it has no data of other hosts; run `hivemind doctor`".to_owned()];
         }
         let describe = |source: &Source| {
             let what = match source {
-                Source::Members | Source::Configs | Source::SiteOrder | Source::Ports => "the services of some hosts",
+                Source::Members | Source::Configs | Source::SiteOrder | Source::Ports => {
+                    "the services of some hosts"
+                }
                 Source::OwnConfig | Source::OwnServices => "its own services",
                 Source::Registry => "the services in the registry",
             };
-            format!("this host answers without {what}, which it could not get since its start; run `hivemind doctor`")
+            format!(
+                "this host answers without {what}, which it could not get since its start; run `hivemind doctor`"
+            )
         };
         self.overdue.iter().map(describe).collect()
     }

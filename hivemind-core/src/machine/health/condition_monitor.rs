@@ -27,9 +27,20 @@ pub(crate) struct ConditionMonitor {
 
 impl ConditionMonitor {
     pub(crate) fn new(incomplete: bool) -> Self {
-        let condition = Condition { stale: true, incomplete, degraded: false };
+        let condition = Condition {
+            stale: true,
+            incomplete,
+            degraded: false,
+        };
         let leader_heartbeat = LeaderHeartbeatTracker::default();
-        ConditionMonitor { condition, leader_heartbeat, is_from_disk: false, is_offline: false, catches_up_to: None, round: 0 }
+        ConditionMonitor {
+            condition,
+            leader_heartbeat,
+            is_from_disk: false,
+            is_offline: false,
+            catches_up_to: None,
+            round: 0,
+        }
     }
 
     pub(crate) fn condition(&self) -> Condition {
@@ -79,25 +90,42 @@ impl ConditionMonitor {
         now: Time,
     ) -> bool {
         let degraded = match control.filter(|control| control.is_voter_or_learner()) {
-            Some(control) => control.is_cut_off(now, settings) && !self.hears_other_voter(settings, now),
+            Some(control) => {
+                control.is_cut_off(now, settings) && !self.hears_other_voter(settings, now)
+            }
             None => {
                 self.leader_heartbeat.expire(settings.degraded_after, now);
                 self.is_offline || self.leader_heartbeat.silence(now) > settings.degraded_after
             }
         };
         let is_member = phase == Phase::Member;
-        let stale = !is_member || self.catches_up_to.is_some() || self.is_from_disk && self.last_heartbeat_at().is_none();
-        let condition = Condition { degraded: degraded && is_member, stale, incomplete };
+        let stale = !is_member
+            || self.catches_up_to.is_some()
+            || self.is_from_disk && self.last_heartbeat_at().is_none();
+        let condition = Condition {
+            degraded: degraded && is_member,
+            stale,
+            incomplete,
+        };
         std::mem::replace(&mut self.condition, condition) != condition
     }
 
     /// Whether heartbeats of a leader still arrive through another voter. The link between this voter and the leader may be cut.
     pub(crate) fn hears_other_voter(&self, settings: &ControlSettings, now: Time) -> bool {
-        self.last_heartbeat_at().is_some_and(|last| now.since(last) < settings.voter_degraded_after)
+        self.last_heartbeat_at()
+            .is_some_and(|last| now.since(last) < settings.voter_degraded_after)
     }
 
     /// Handles a received heartbeat. Returns whether the condition must be updated. `interval` is the leader's.
-    pub(crate) fn on_heartbeat(&mut self, heartbeat: LeaderHeartbeat, source: HeartbeatSource, interval: Duration, now: Time) -> bool {
-        self.leader_heartbeat.update(heartbeat, source, interval, now) && (self.condition.degraded || self.condition.stale)
+    pub(crate) fn on_heartbeat(
+        &mut self,
+        heartbeat: LeaderHeartbeat,
+        source: HeartbeatSource,
+        interval: Duration,
+        now: Time,
+    ) -> bool {
+        self.leader_heartbeat
+            .update(heartbeat, source, interval, now)
+            && (self.condition.degraded || self.condition.stale)
     }
 }

@@ -66,8 +66,15 @@ impl LeaderHeartbeatTracker {
     }
 
     /// Handles a received heartbeat. Returns whether it shows that the leader is alive. `interval` is the leader's.
-    pub(crate) fn update(&mut self, received: LeaderHeartbeat, source: HeartbeatSource, interval: Duration, now: Time) -> bool {
-        let is_new_from_voter = source == HeartbeatSource::Voter && received > self.highest_from_voter;
+    pub(crate) fn update(
+        &mut self,
+        received: LeaderHeartbeat,
+        source: HeartbeatSource,
+        interval: Duration,
+        now: Time,
+    ) -> bool {
+        let is_new_from_voter =
+            source == HeartbeatSource::Voter && received > self.highest_from_voter;
         if is_new_from_voter {
             self.highest_from_voter = received;
         }
@@ -123,8 +130,18 @@ mod tests {
     }
 
     /// Passes a heartbeat that another node forwarded.
-    fn forwarded(tracker: &mut LeaderHeartbeatTracker, term: u64, count: u64, intervals: u32) -> bool {
-        tracker.update(heartbeat(term, count), HeartbeatSource::Other, INTERVAL, at(intervals))
+    fn forwarded(
+        tracker: &mut LeaderHeartbeatTracker,
+        term: u64,
+        count: u64,
+        intervals: u32,
+    ) -> bool {
+        tracker.update(
+            heartbeat(term, count),
+            HeartbeatSource::Other,
+            INTERVAL,
+            at(intervals),
+        )
     }
 
     #[test]
@@ -151,15 +168,35 @@ mod tests {
     fn a_forged_heartbeat_hides_the_real_one_only_until_it_expires() {
         let mut tracker = LeaderHeartbeatTracker::default();
         forwarded(&mut tracker, 3, 10, 1);
-        assert!(forwarded(&mut tracker, u64::MAX, u64::MAX, 2), "a forged value cannot be recognized yet");
+        assert!(
+            forwarded(&mut tracker, u64::MAX, u64::MAX, 2),
+            "a forged value cannot be recognized yet"
+        );
         assert!(!forwarded(&mut tracker, 3, 11, 3));
         tracker.expire(INTERVAL * 16, at(18));
-        assert_eq!(tracker.current(), heartbeat(u64::MAX, u64::MAX), "the timeout has not passed");
+        assert_eq!(
+            tracker.current(),
+            heartbeat(u64::MAX, u64::MAX),
+            "the timeout has not passed"
+        );
         tracker.expire(INTERVAL * 16, at(19));
-        assert_eq!(tracker.current(), LeaderHeartbeat::default(), "an expired value is not forwarded");
-        assert!(!forwarded(&mut tracker, u64::MAX, u64::MAX, 19), "an expired value is not accepted again");
-        let accepted: Vec<bool> = (0..6).map(|step| forwarded(&mut tracker, 3, 27 + u64::from(step), 20 + step)).collect();
-        assert_eq!(accepted, [false, false, false, true, true, true], "lower values count after four increases");
+        assert_eq!(
+            tracker.current(),
+            LeaderHeartbeat::default(),
+            "an expired value is not forwarded"
+        );
+        assert!(
+            !forwarded(&mut tracker, u64::MAX, u64::MAX, 19),
+            "an expired value is not accepted again"
+        );
+        let accepted: Vec<bool> = (0..6)
+            .map(|step| forwarded(&mut tracker, 3, 27 + u64::from(step), 20 + step))
+            .collect();
+        assert_eq!(
+            accepted,
+            [false, false, false, true, true, true],
+            "lower values count after four increases"
+        );
     }
 
     #[test]
@@ -178,7 +215,10 @@ mod tests {
         let mut tracker = LeaderHeartbeatTracker::default();
         forwarded(&mut tracker, 9, 9, 1);
         assert!(tracker.update(heartbeat(3, 10), HeartbeatSource::Voter, INTERVAL, at(2)));
-        assert!(!tracker.update(heartbeat(3, 10), HeartbeatSource::Voter, INTERVAL, at(3)), "only once");
+        assert!(
+            !tracker.update(heartbeat(3, 10), HeartbeatSource::Voter, INTERVAL, at(3)),
+            "only once"
+        );
         assert_eq!(tracker.silence(at(3)), INTERVAL);
     }
 }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_types::internal::{
-    MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, Symptom, SymptomReport, problem_tolerance,
+    MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, Symptom,
+    SymptomReport, problem_tolerance,
 };
 
 use super::site_problems::ShipLink;
@@ -48,14 +49,24 @@ fn is_reported(kind: ProblemKind) -> bool {
 }
 
 /// Sorts items so that their groups take turns: the first item of each group, then the second ones, and so on.
-fn in_turns<T, G: Ord + Clone>(items: impl Iterator<Item = T>, group_of: impl Fn(&T) -> G) -> Vec<T> {
+fn in_turns<T, G: Ord + Clone>(
+    items: impl Iterator<Item = T>,
+    group_of: impl Fn(&T) -> G,
+) -> Vec<T> {
     let mut counts: BTreeMap<G, usize> = BTreeMap::new();
     let with_turn = |item: T| {
         let group = group_of(&item);
-        let turn = *counts.entry(group.clone()).and_modify(|count| *count += 1).or_default();
+        let turn = *counts
+            .entry(group.clone())
+            .and_modify(|count| *count += 1)
+            .or_default();
         ((turn, group), item)
     };
-    items.map(with_turn).collect::<BTreeMap<_, _>>().into_values().collect()
+    items
+        .map(with_turn)
+        .collect::<BTreeMap<_, _>>()
+        .into_values()
+        .collect()
 }
 
 /// Short lists omit notices first, and then what may be only an effect.
@@ -64,24 +75,45 @@ fn rank(symptom: &Symptom) -> (bool, bool) {
 }
 
 /// Counts the problems for which a list has no room, without the notices. `place` says where they are listed.
-fn count_of<'a>(omitted: impl Iterator<Item = &'a LastingSymptom>, place: &str) -> Option<LastingSymptom> {
+fn count_of<'a>(
+    omitted: impl Iterator<Item = &'a LastingSymptom>,
+    place: &str,
+) -> Option<LastingSymptom> {
     let omitted: Vec<&LastingSymptom> = omitted.filter(|one| !one.symptom.is_notice()).collect();
-    let oldest = omitted.iter().min_by_key(|one| (one.since, one.symptom.kind))?;
+    let oldest = omitted
+        .iter()
+        .min_by_key(|one| (one.since, one.symptom.kind))?;
     let count = omitted.len();
-    let message = format!("{count} more problems do not fit into this list; solve the others first, or run `hivemind problems` {place}");
+    let message = format!(
+        "{count} more problems do not fit into this list; solve the others first, or run `hivemind problems` {place}"
+    );
     let severity = omitted.iter().map(|one| one.symptom.severity).max()?;
-    let mut symptom = Symptom::new(oldest.symptom.kind, MORE_PROBLEMS, message).with_severity(severity);
-    if omitted.iter().all(|one| !one.symptom.explanations.is_empty()) {
-        let explanations: BTreeSet<&ProblemSubject> = omitted.iter().flat_map(|one| &one.symptom.explanations).collect();
+    let mut symptom =
+        Symptom::new(oldest.symptom.kind, MORE_PROBLEMS, message).with_severity(severity);
+    if omitted
+        .iter()
+        .all(|one| !one.symptom.explanations.is_empty())
+    {
+        let explanations: BTreeSet<&ProblemSubject> = omitted
+            .iter()
+            .flat_map(|one| &one.symptom.explanations)
+            .collect();
         symptom = symptom.explained_by(explanations.into_iter().cloned());
     }
-    Some(LastingSymptom { since: oldest.since, symptom })
+    Some(LastingSymptom {
+        since: oldest.since,
+        symptom,
+    })
 }
 
 /// What a voter accepts of the report of another member.
 pub(super) fn limit_report(symptoms: Vec<LastingSymptom>) -> Vec<LastingSymptom> {
     let mut accepted = Vec::new();
-    for mut one in symptoms.into_iter().filter(|one| is_reported(one.symptom.kind)).take(MAX_PROBLEMS) {
+    for mut one in symptoms
+        .into_iter()
+        .filter(|one| is_reported(one.symptom.kind))
+        .take(MAX_PROBLEMS)
+    {
         one.symptom.explanations.truncate(MAX_EXPLANATIONS);
         one.symptom.explanations.shrink_to_fit();
         accepted.push(one);
@@ -106,14 +138,20 @@ struct Onset {
 
 impl Onset {
     fn new(found_at: Time, since: Timestamp) -> Self {
-        Onset { found_at, since, excused_until: found_at }
+        Onset {
+            found_at,
+            since,
+            excused_until: found_at,
+        }
     }
 
     fn follow_link(&mut self, link: ShipLink, now: Time) {
         let last_explained = if link.is_down { now } else { self.found_at };
         self.excused_until = self.excused_until.max(last_explained + LINK_CHANGE_TIME);
         // The effects can begin before the voters mark the ship, and must not be overdue before it is.
-        self.excused_until = self.excused_until.min(self.found_at + link.time_away + LINK_CHANGE_TIME);
+        self.excused_until = self
+            .excused_until
+            .min(self.found_at + link.time_away + LINK_CHANGE_TIME);
     }
 }
 
@@ -165,7 +203,11 @@ impl ProblemMonitor {
     }
 
     /// Forgets the nodes that are not members any more. Returns the others if it is time to ping them again.
-    pub(crate) fn due_pings(&mut self, is_member: impl Fn(NodeId) -> bool, now: Time) -> Vec<NodeId> {
+    pub(crate) fn due_pings(
+        &mut self,
+        is_member: impl Fn(NodeId) -> bool,
+        now: Time,
+    ) -> Vec<NodeId> {
         self.unanswered.retain(|node, _| is_member(*node));
         if self.unanswered.is_empty() || now.since(self.pinged_at) < PING_INTERVAL {
             return Vec::new();
@@ -176,7 +218,10 @@ impl ProblemMonitor {
 
     /// The members that have not answered several pings.
     pub(crate) fn without_answer(&self, now: Time) -> impl Iterator<Item = NodeId> {
-        let unanswered = self.unanswered.iter().filter(move |(_, since)| now.since(**since) >= MIN_SILENCE);
+        let unanswered = self
+            .unanswered
+            .iter()
+            .filter(move |(_, since)| now.since(**since) >= MIN_SILENCE);
         unanswered.map(|(&node, _)| node)
     }
 
@@ -192,12 +237,17 @@ impl ProblemMonitor {
 
     /// A problem that began at a known time, perhaps before the last start of this node.
     pub(crate) fn restore(&mut self, symptom: &Symptom, since: Timestamp, now: Time) {
-        self.present.entry(local_id(symptom)).or_insert(Onset::new(now, since));
+        self.present
+            .entry(local_id(symptom))
+            .or_insert(Onset::new(now, since));
     }
 
     /// The host on which the cluster was recovered, if this needs an operator.
     pub(crate) fn unconfirmed_recovery(&self, now: Time) -> Option<&str> {
-        self.unconfirmed_recovery.as_ref().filter(|(last, _)| now.since(*last) < UNCONFIRMED_LIFETIME).map(|(_, host)| host.as_str())
+        self.unconfirmed_recovery
+            .as_ref()
+            .filter(|(last, _)| now.since(*last) < UNCONFIRMED_LIFETIME)
+            .map(|(_, host)| host.as_str())
     }
 
     /// The current problems of this node, for its status.
@@ -207,8 +257,15 @@ impl ProblemMonitor {
 
     /// The current problems of this node, at most `limit`. If there are more, the last one counts the others.
     pub(crate) fn own_up_to(&self, limit: usize) -> Vec<LastingSymptom> {
-        let needs_count = self.lasting.get(limit).is_some_and(|one| !one.symptom.is_notice());
-        let (listed, omitted) = self.lasting.split_at(if needs_count { limit - 1 } else { self.lasting.len().min(limit) });
+        let needs_count = self
+            .lasting
+            .get(limit)
+            .is_some_and(|one| !one.symptom.is_notice());
+        let (listed, omitted) = self.lasting.split_at(if needs_count {
+            limit - 1
+        } else {
+            self.lasting.len().min(limit)
+        });
         let mut listed = listed.to_vec();
         listed.sort_by(|one, other| one.symptom.cmp(&other.symptom));
         listed.extend(count_of(omitted.iter(), "on this host"));
@@ -217,13 +274,24 @@ impl ProblemMonitor {
 
     /// Updates the problems of this node with everything that is wrong now, the most important symptoms of each kind first. Returns a report
     /// for each problem that began, ended or got a new text.
-    pub(super) fn update(&mut self, found: Vec<Symptom>, link_of: impl Fn(&Symptom) -> Option<ShipLink>, now: Now) -> Vec<Report> {
+    pub(super) fn update(
+        &mut self,
+        found: Vec<Symptom>,
+        link_of: impl Fn(&Symptom) -> Option<ShipLink>,
+        now: Now,
+    ) -> Vec<Report> {
         let before = std::mem::take(&mut self.present);
         let mut texts = BTreeSet::new();
         let mut lasting = Vec::new();
-        for mut symptom in found.into_iter().filter(|symptom| texts.insert(symptom.finding())) {
+        for mut symptom in found
+            .into_iter()
+            .filter(|symptom| texts.insert(symptom.finding()))
+        {
             let id = local_id(&symptom);
-            let mut onset = before.get(&id).copied().unwrap_or(Onset::new(now.time, now.wall));
+            let mut onset = before
+                .get(&id)
+                .copied()
+                .unwrap_or(Onset::new(now.time, now.wall));
             if let Some(link) = link_of(&symptom) {
                 onset.follow_link(link, now.time);
             }
@@ -231,7 +299,10 @@ impl ProblemMonitor {
                 symptom.severity = ProblemSeverity::Notice;
             }
             if now.time.since(onset.found_at) >= problem_tolerance(symptom.kind) {
-                lasting.push(LastingSymptom { since: onset.since, symptom });
+                lasting.push(LastingSymptom {
+                    since: onset.since,
+                    symptom,
+                });
             }
             self.present.insert(id, onset);
         }
@@ -245,23 +316,54 @@ impl ProblemMonitor {
 
     /// What the log should say. It warns, so it gets no notices.
     fn changes_since(&self, former: &[LastingSymptom]) -> Vec<Report> {
-        let texts =
-            |symptoms: &[LastingSymptom]| -> BTreeSet<Finding> { as_problems(symptoms).into_iter().map(|one| one.finding).collect() };
-        let gone: Vec<LastingSymptom> = former.iter().filter(|one| !self.present.contains_key(&local_id(&one.symptom))).cloned().collect();
-        let ended = texts(&gone).into_iter().map(|finding| Report::Problem { finding, is_over: true });
+        let texts = |symptoms: &[LastingSymptom]| -> BTreeSet<Finding> {
+            as_problems(symptoms)
+                .into_iter()
+                .map(|one| one.finding)
+                .collect()
+        };
+        let gone: Vec<LastingSymptom> = former
+            .iter()
+            .filter(|one| !self.present.contains_key(&local_id(&one.symptom)))
+            .cloned()
+            .collect();
+        let ended = texts(&gone).into_iter().map(|finding| Report::Problem {
+            finding,
+            is_over: true,
+        });
         let known = texts(former);
-        let began = texts(&self.lasting).into_iter().filter(|finding| !known.contains(finding));
-        ended.chain(began.map(|finding| Report::Problem { finding, is_over: false })).collect()
+        let began = texts(&self.lasting)
+            .into_iter()
+            .filter(|finding| !known.contains(finding));
+        ended
+            .chain(began.map(|finding| Report::Problem {
+                finding,
+                is_over: false,
+            }))
+            .collect()
     }
 
     /// The problems to send to the voters, if a report is due. In a large cluster, an empty one is not repeated: old ones expire anyway.
     pub(crate) fn report(&mut self, is_large: bool, now: Time) -> Option<Vec<LastingSymptom>> {
-        let current: Vec<LastingSymptom> = self.own.iter().filter(|one| is_reported(one.symptom.kind)).cloned().collect();
+        let current: Vec<LastingSymptom> = self
+            .own
+            .iter()
+            .filter(|one| is_reported(one.symptom.kind))
+            .cloned()
+            .collect();
         let (changed_at, is_due) = match self.sent_at {
             Some((changed_at, sent_at)) if current == self.sent => {
                 let is_recent = now.since(changed_at) <= CHANGE_REPORT_TIME;
-                let interval = if is_recent { CHANGE_REPORT_INTERVAL } else { REPORT_INTERVAL };
-                (changed_at, ((is_recent && !is_large) || !current.is_empty()) && now.since(sent_at) >= interval)
+                let interval = if is_recent {
+                    CHANGE_REPORT_INTERVAL
+                } else {
+                    REPORT_INTERVAL
+                };
+                (
+                    changed_at,
+                    ((is_recent && !is_large) || !current.is_empty())
+                        && now.since(sent_at) >= interval,
+                )
             }
             // After a restart, this replaces the problems from before.
             Some(_) | None => (now, true),
@@ -283,7 +385,9 @@ impl ProblemMonitor {
 
     /// Whether all members have repeated their problems since this voter started.
     pub(crate) fn is_complete(&self, now: Time) -> bool {
-        self.restarted_at.is_none_or(|started_at| now.since(started_at) > REPORT_INTERVAL + CHANGE_REPORT_INTERVAL)
+        self.restarted_at.is_none_or(|started_at| {
+            now.since(started_at) > REPORT_INTERVAL + CHANGE_REPORT_INTERVAL
+        })
     }
 
     /// Whether this voter knows problems of a member.
@@ -292,8 +396,14 @@ impl ProblemMonitor {
     }
 
     /// Stores the problems of a member on a voter. Returns whether there was room.
-    pub(crate) fn on_report(&mut self, member: NodeId, problems: Vec<LastingSymptom>, now: Time) -> bool {
-        self.reported.retain(|_, (_, reported_at)| now.since(*reported_at) < REPORT_LIFETIME);
+    pub(crate) fn on_report(
+        &mut self,
+        member: NodeId,
+        problems: Vec<LastingSymptom>,
+        now: Time,
+    ) -> bool {
+        self.reported
+            .retain(|_, (_, reported_at)| now.since(*reported_at) < REPORT_LIFETIME);
         if problems.is_empty() {
             self.reported.remove(&member);
         } else if self.reported.len() < MAX_MEMBERS || self.reported.contains_key(&member) {
@@ -305,10 +415,20 @@ impl ProblemMonitor {
     }
 
     /// The current reports of other members. Of a member that has failed since, only those about itself can still be trusted.
-    fn current_reports<'a>(&'a self, state: &'a ClusterState, now: Time) -> impl Iterator<Item = (NodeId, &'a LastingSymptom)> {
-        let current = self.reported.iter().filter(move |(_, (_, at))| now.since(*at) < REPORT_LIFETIME);
-        let reports = current.flat_map(|(node, (problems, _))| problems.iter().map(|problem| (*node, problem)));
-        reports.filter(|(node, problem)| !state.has_failed(*node) || problem.symptom.is_about_reporter())
+    fn current_reports<'a>(
+        &'a self,
+        state: &'a ClusterState,
+        now: Time,
+    ) -> impl Iterator<Item = (NodeId, &'a LastingSymptom)> {
+        let current = self
+            .reported
+            .iter()
+            .filter(move |(_, (_, at))| now.since(*at) < REPORT_LIFETIME);
+        let reports = current
+            .flat_map(|(node, (problems, _))| problems.iter().map(|problem| (*node, problem)));
+        reports.filter(|(node, problem)| {
+            !state.has_failed(*node) || problem.symptom.is_about_reporter()
+        })
     }
 
     /// The hosts of ships that a neighbor reports as unreachable.
@@ -318,7 +438,9 @@ impl ProblemMonitor {
             if symptom.kind == ProblemKind::Unreachable
                 && state.is_aboard(reporter)
                 && let [ProblemSubject::Host(name)] = &symptom.explanations[..]
-                && let Some(host) = NodeName::new(name).ok().and_then(|name| state.member_by_name(&name))
+                && let Some(host) = NodeName::new(name)
+                    .ok()
+                    .and_then(|name| state.member_by_name(&name))
                 && host.site() == state.site_of(reporter)
             {
                 missed.insert(host.node);
@@ -328,20 +450,42 @@ impl ProblemMonitor {
     }
 
     /// The problems of the whole cluster, as this voter knows them, the oldest first. `own_limit` limits those of the voter itself.
-    pub(crate) fn of_cluster(&self, own: NodeId, own_limit: usize, state: &ClusterState, now: Time) -> Vec<SymptomReport> {
+    pub(crate) fn of_cluster(
+        &self,
+        own: NodeId,
+        own_limit: usize,
+        state: &ClusterState,
+        now: Time,
+    ) -> Vec<SymptomReport> {
         let own_problems = self.own_up_to(own_limit);
-        let reported = self.current_reports(state, now).filter(|(node, _)| *node != own);
-        let all = own_problems.iter().map(|problem| (own, problem)).chain(reported);
-        let named = all.filter_map(|(node, problem)| Some((&state.member(node)?.name, problem.clone())));
+        let reported = self
+            .current_reports(state, now)
+            .filter(|(node, _)| *node != own);
+        let all = own_problems
+            .iter()
+            .map(|problem| (own, problem))
+            .chain(reported);
+        let named =
+            all.filter_map(|(node, problem)| Some((&state.member(node)?.name, problem.clone())));
         let mut problems = in_turns(named, |(member, _)| *member);
         if problems.len() > MAX_LISTED {
             problems.sort_by_key(|(_, one)| rank(&one.symptom));
             let omitted = problems.split_off(MAX_LISTED - 1);
-            let count = count_of(omitted.iter().map(|(_, one)| one), "on the hosts that have them");
+            let count = count_of(
+                omitted.iter().map(|(_, one)| one),
+                "on the hosts that have them",
+            );
             problems.extend(state.member(own).map(|voter| &voter.name).zip(count));
         }
         problems.sort_by_key(|(member, one)| (one.since, *member));
-        problems.into_iter().map(|(member, one)| SymptomReport { member: member.clone(), since: one.since, symptom: one.symptom }).collect()
+        problems
+            .into_iter()
+            .map(|(member, one)| SymptomReport {
+                member: member.clone(),
+                since: one.since,
+                symptom: one.symptom,
+            })
+            .collect()
     }
 
     /// A request of the driver waits for the answer of a voter.
@@ -351,14 +495,25 @@ impl ProblemMonitor {
 
     /// A voter has answered. Returns the requests that waited for that.
     pub(crate) fn take_waiting(&mut self) -> Vec<RequestId> {
-        std::mem::take(&mut self.waiting).into_iter().map(|(request, _)| request).collect()
+        std::mem::take(&mut self.waiting)
+            .into_iter()
+            .map(|(request, _)| request)
+            .collect()
     }
 
     /// The requests that no voter has answered in time.
     pub(crate) fn take_expired(&mut self, links: &Links, now: Time) -> Vec<RequestId> {
         // An operator waits, and the node's own problems are better than no answer.
-        let deadline = |since: Time| links.to_any().overdue_at(since, ANSWER_TIMEOUT).min(since + MAX_ANSWER_TIMEOUT);
-        self.waiting.extract_if(.., |(_, since)| deadline(*since) <= now).map(|(request, _)| request).collect()
+        let deadline = |since: Time| {
+            links
+                .to_any()
+                .overdue_at(since, ANSWER_TIMEOUT)
+                .min(since + MAX_ANSWER_TIMEOUT)
+        };
+        self.waiting
+            .extract_if(.., |(_, since)| deadline(*since) <= now)
+            .map(|(request, _)| request)
+            .collect()
     }
 }
 
@@ -370,9 +525,18 @@ mod tests {
     fn a_problem_stays_when_it_gets_worse() {
         let mut monitor = ProblemMonitor::default();
         for (seconds, message) in [(1, "only 2"), (20, "only 2"), (21, "only 1")] {
-            let now = Now { time: Time::from_origin(Duration::from_secs(seconds)), wall: Timestamp(seconds) };
-            monitor.update(vec![Symptom::new(ProblemKind::FewVoters, "few-voters", message)], |_| None, now);
+            let now = Now {
+                time: Time::from_origin(Duration::from_secs(seconds)),
+                wall: Timestamp(seconds),
+            };
+            monitor.update(
+                vec![Symptom::new(ProblemKind::FewVoters, "few-voters", message)],
+                |_| None,
+                now,
+            );
         }
-        assert!(matches!(&monitor.own()[..], [Problem { since: Timestamp(1), finding }] if finding.message == "only 1"));
+        assert!(
+            matches!(&monitor.own()[..], [Problem { since: Timestamp(1), finding }] if finding.message == "only 1")
+        );
     }
 }

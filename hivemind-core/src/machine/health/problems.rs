@@ -28,7 +28,11 @@ const MAX_UNREACHABLE: usize = 8;
 impl Machine {
     /// Replaces what the driver finds wrong.
     pub(crate) fn set_driver_symptoms(&mut self, symptoms: Vec<Symptom>) {
-        self.groups.set_disk_full(symptoms.iter().any(|symptom| symptom.kind == ProblemKind::DiskFull));
+        self.groups.set_disk_full(
+            symptoms
+                .iter()
+                .any(|symptom| symptom.kind == ProblemKind::DiskFull),
+        );
         self.problems.driver_symptoms = symptoms;
         self.check_problems();
     }
@@ -36,26 +40,43 @@ impl Machine {
     /// Checks what is wrong now, and tells the voters if that changed.
     pub(crate) fn check_problems(&mut self) {
         self.clocks.update(self.now.time);
-        let without_answer: BTreeSet<NodeId> = self.problems.without_answer(self.now.time).collect();
+        let without_answer: BTreeSet<NodeId> =
+            self.problems.without_answer(self.now.time).collect();
         let mut findings = self.findings(&without_answer);
         if let Some(notice) = self.recovery_notice().cloned() {
-            let symptom = Symptom::new(notice.finding.kind, "recovered", notice.finding.message).about(ProblemSubject::Cluster);
+            let symptom = Symptom::new(notice.finding.kind, "recovered", notice.finding.message)
+                .about(ProblemSubject::Cluster);
             self.problems.restore(&symptom, notice.since, self.now.time);
             findings.push(symptom);
         }
         let own = self.node();
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let is_degraded = self.condition_monitor.condition().degraded;
-        let reports = self.problems.update(findings, |symptom| ShipLink::explaining(symptom, own, state?, is_degraded), self.now);
+        let reports = self.problems.update(
+            findings,
+            |symptom| ShipLink::explaining(symptom, own, state?, is_degraded),
+            self.now,
+        );
         self.out.reports.extend(reports);
         self.expire_problem_requests();
-        let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
+        let Some(log) = self
+            .event_log
+            .as_ref()
+            .filter(|_| self.phase == Phase::Member)
+        else {
+            return;
+        };
         let state = log.cluster_state();
         // A member that is cut off has a problem of its own, and returns by itself.
-        for node in
-            self.problems.due_pings(|node| state.is_member(node) && !state.is_cut_off(node) && !state.is_dormant(node), self.now.time)
-        {
-            context!(self).transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
+        for node in self.problems.due_pings(
+            |node| state.is_member(node) && !state.is_cut_off(node) && !state.is_dormant(node),
+            self.now.time,
+        ) {
+            context!(self).transmit(
+                node,
+                Channel::Datagram,
+                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
+            );
         }
         self.report_problems();
     }
@@ -72,7 +93,11 @@ impl Machine {
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let is_degraded = self.condition_monitor.condition().degraded;
         if is_degraded {
-            found.push(site_problems::no_quorum(self.node(), state, self.no_quorum_problem()));
+            found.push(site_problems::no_quorum(
+                self.node(),
+                state,
+                self.no_quorum_problem(),
+            ));
             found.extend(self.admission.refusal_finding());
         }
         if self.phase != Phase::Member {
@@ -88,24 +113,57 @@ impl Machine {
             };
             found.push(Symptom::new(ProblemKind::NotAMember, "membership", message));
         }
-        found.extend(named(ProblemKind::Storage, "lost-copies", self.copies.lost_copy_problem(&self.host_view())));
-        found.extend(named(ProblemKind::Storage, "damaged-logs", self.damaged_log_problems()));
+        found.extend(named(
+            ProblemKind::Storage,
+            "lost-copies",
+            self.copies.lost_copy_problem(&self.host_view()),
+        ));
+        found.extend(named(
+            ProblemKind::Storage,
+            "damaged-logs",
+            self.damaged_log_problems(),
+        ));
         found.extend(self.groups.overview().copy_problems());
-        found.extend(named(ProblemKind::Storage, "damaged-set-aside-copy", self.copies.damaged_file_problem()));
-        found.extend(named(ProblemKind::Storage, "region-log", self.groups.failures().log_problem()));
+        found.extend(named(
+            ProblemKind::Storage,
+            "damaged-set-aside-copy",
+            self.copies.damaged_file_problem(),
+        ));
+        found.extend(named(
+            ProblemKind::Storage,
+            "region-log",
+            self.groups.failures().log_problem(),
+        ));
         found.extend(
-            named(ProblemKind::Clock, "date", self.groups.overview().date_problems()).map(|one| one.about(ProblemSubject::Cluster)),
+            named(
+                ProblemKind::Clock,
+                "date",
+                self.groups.overview().date_problems(),
+            )
+            .map(|one| one.about(ProblemSubject::Cluster)),
         );
-        found.extend(named(ProblemKind::Clock, "clock", self.clocks.problem(self.now)));
+        found.extend(named(
+            ProblemKind::Clock,
+            "clock",
+            self.clocks.problem(self.now),
+        ));
         // A node that is not a subscriber yet has a problem with its membership or admission.
         if self.subscribed_state().is_some() {
-            let incomplete = named(ProblemKind::Role, "incomplete-data", self.completeness.problems(self.now.time));
+            let incomplete = named(
+                ProblemKind::Role,
+                "incomplete-data",
+                self.completeness.problems(self.now.time),
+            );
             found.extend(incomplete.map(|symptom| symptom.explained_by([ProblemSubject::Cluster])));
         }
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {
                 let message = format!("the role {} failed, which is a bug: {panic}", role.name);
-                found.push(Symptom::new(ProblemKind::Role, &format!("{}-bug", role.name), message));
+                found.push(Symptom::new(
+                    ProblemKind::Role,
+                    &format!("{}-bug", role.name),
+                    message,
+                ));
             }
         }
         if let Some(host) = self.problems.unconfirmed_recovery(self.now.time) {
@@ -114,29 +172,71 @@ impl Machine {
                  prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
                  tests a backup, stop that test"
             );
-            found.push(Symptom::new(ProblemKind::UnconfirmedRecovery, "unconfirmed-recovery", message).about(ProblemSubject::Cluster));
+            found.push(
+                Symptom::new(
+                    ProblemKind::UnconfirmedRecovery,
+                    "unconfirmed-recovery",
+                    message,
+                )
+                .about(ProblemSubject::Cluster),
+            );
         }
         let mut left_out = self.copies.unlisted_groups(&self.host_view());
         // Without a majority of the voters, no region has a leader either. But a stopped copy decides where the operator can recover.
         if is_degraded {
-            left_out.extend(self.groups.overview().statuses().filter(|status| status.error.is_none()).map(|status| status.group));
+            left_out.extend(
+                self.groups
+                    .overview()
+                    .statuses()
+                    .filter(|status| status.error.is_none())
+                    .map(|status| status.group),
+            );
         }
-        found.extend(self.groups.failures().problems(&left_out, &self.settings, self.now.time));
-        found.extend(named(ProblemKind::Region, "unused-copies", self.copies.copy_problems(&self.host_view())));
+        found.extend(
+            self.groups
+                .failures()
+                .problems(&left_out, &self.settings, self.now.time),
+        );
+        found.extend(named(
+            ProblemKind::Region,
+            "unused-copies",
+            self.copies.copy_problems(&self.host_view()),
+        ));
         if let Some(state) = state {
             found.extend(self.voter_problems(state));
-            found.extend(comparison_problems(self.node(), self.control.as_deref(), &self.groups, state));
+            found.extend(comparison_problems(
+                self.node(),
+                self.control.as_deref(),
+                &self.groups,
+                state,
+            ));
             if self.phase == Phase::Member && !is_degraded {
                 found.extend(state_machine_problems(self.node(), &self.groups, state));
             }
-            if let Some(leader) = self.control.as_deref().filter(|control| control.is_leader()) {
+            if let Some(leader) = self
+                .control
+                .as_deref()
+                .filter(|control| control.is_leader())
+            {
                 let missed_aboard = self.problems.missed_aboard(state, self.now.time);
-                found.extend(SilentHostList::new(state, leader, &missed_aboard, self.now).symptoms_of_leader());
+                found.extend(
+                    SilentHostList::new(state, leader, &missed_aboard, self.now)
+                        .symptoms_of_leader(),
+                );
                 found.extend(region_problems(state, leader.lost_regions()));
             }
-            found.extend(named(ProblemKind::Settings, "site", site_problems::disabled_feature(&self.settings, state)));
+            found.extend(named(
+                ProblemKind::Settings,
+                "site",
+                site_problems::disabled_feature(&self.settings, state),
+            ));
             found.extend(
-                named(ProblemKind::Settings, "features", self.delayed_features(state)).map(|one| one.about(ProblemSubject::Cluster)),
+                named(
+                    ProblemKind::Settings,
+                    "features",
+                    self.delayed_features(state),
+                )
+                .map(|one| one.about(ProblemSubject::Cluster)),
             );
             found.extend(self.member_problems(state, without_answer));
             found.extend(self.refused_ships.findings(state));
@@ -154,7 +254,11 @@ impl Machine {
                  `hivemind recover`. If none has its data, see `hivemind restore --help`"
             );
         }
-        if let Some(message) = self.event_log.as_ref().and_then(|log| site_problems::without_leader(self.node(), log.cluster_state())) {
+        if let Some(message) = self
+            .event_log
+            .as_ref()
+            .and_then(|log| site_problems::without_leader(self.node(), log.cluster_state()))
+        {
             return message;
         }
         let message = if self.reaches_nobody() {
@@ -172,26 +276,53 @@ impl Machine {
     fn sole_recovered_voter(&self) -> Option<(&NodeName, u16)> {
         let state = self.event_log.as_ref()?.cluster_state();
         let recovery = &state.recovery()?.recovery;
-        let voter = state.member_by_key(&recovery.voter).filter(|voter| voter.node != self.node())?;
-        state.voters().eq([voter.node]).then_some((&voter.name, recovery.epoch.generation))
+        let voter = state
+            .member_by_key(&recovery.voter)
+            .filter(|voter| voter.node != self.node())?;
+        state
+            .voters()
+            .eq([voter.node])
+            .then_some((&voter.name, recovery.epoch.generation))
     }
 
     /// Problems of the voters, on voters and learners.
     fn voter_problems(&self, state: &ClusterState) -> Vec<Symptom> {
-        let Some(control) = self.control.as_ref().filter(|control| control.is_voter_or_learner()) else { return Vec::new() };
+        let Some(control) = self
+            .control
+            .as_ref()
+            .filter(|control| control.is_voter_or_learner())
+        else {
+            return Vec::new();
+        };
         let describe = |problem: VoterProblem| match problem {
             VoterProblem::NotFollowing { node } => {
-                let symptom = Symptom::new(ProblemKind::VoterNotFollowing, "not-following", problem.describe(&name_of(state, node)));
-                symptom.about(host_subject(state, node)).explained_by([host_subject(state, node)])
+                let symptom = Symptom::new(
+                    ProblemKind::VoterNotFollowing,
+                    "not-following",
+                    problem.describe(&name_of(state, node)),
+                );
+                symptom
+                    .about(host_subject(state, node))
+                    .explained_by([host_subject(state, node)])
             }
-            VoterProblem::DiskHangs => Symptom::new(ProblemKind::DiskHangs, "disk-hangs", problem.describe("")),
+            VoterProblem::DiskHangs => {
+                Symptom::new(ProblemKind::DiskHangs, "disk-hangs", problem.describe(""))
+            }
         };
-        let mut problems: Vec<_> = control.problems(self.now.time, &self.settings.control).into_iter().map(describe).collect();
+        let mut problems: Vec<_> = control
+            .problems(self.now.time, &self.settings.control)
+            .into_iter()
+            .map(describe)
+            .collect();
         let (voters, wanted) = (state.voters().count(), self.settings.control.voters);
         let tolerated = voters.saturating_sub(1) / 2;
         let of_count = |kind, name: &str, message: String| {
-            let former_voters = down_hosts(state, |host| host.voter_eligible && !state.is_voter(host.node));
-            Symptom::new(kind, name, message).about(ProblemSubject::Cluster).explained_by(former_voters)
+            let former_voters = down_hosts(state, |host| {
+                host.voter_eligible && !state.is_voter(host.node)
+            });
+            Symptom::new(kind, name, message)
+                .about(ProblemSubject::Cluster)
+                .explained_by(former_voters)
         };
         if voters < wanted && state.member_ids().len() > 1 {
             let consequence = match tolerated {
@@ -199,17 +330,23 @@ impl Machine {
                 _ => format!("The cluster survives the failure of {tolerated}"),
             };
             let overrides = control.voter_overrides().unwrap_or_default();
-            let excluded = overrides.iter().find(|(_, decision)| *decision == VoterOverride::Never);
+            let excluded = overrides
+                .iter()
+                .find(|(_, decision)| *decision == VoterOverride::Never);
             let advice = match excluded {
                 Some((node, _)) => format!("Run `hivemind voters add {}`, which an operator removed", name_of(state, *node)),
                 None => "Join another host with `--voter`. Or run `hivemind member set NAME --voter`, set `voter = true` in the settings of that host, \
                          and restart it"
                     .to_owned(),
             };
-            let message = format!("only {voters} of {wanted} voters are there. {consequence}. {advice}");
+            let message =
+                format!("only {voters} of {wanted} voters are there. {consequence}. {advice}");
             problems.push(of_count(ProblemKind::FewVoters, "few-voters", message));
         } else if voters > 0 && voters.is_multiple_of(2) {
-            let message = format!("{voters} voters survive the failure of {tolerated}, the same as {}; add or remove a voter", voters - 1);
+            let message = format!(
+                "{voters} voters survive the failure of {tolerated}, the same as {}; add or remove a voter",
+                voters - 1
+            );
             problems.push(of_count(ProblemKind::EvenVoters, "even-voters", message));
         }
         problems
@@ -217,12 +354,22 @@ impl Machine {
 
     /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only voters and subscribers.
     pub(crate) fn must_reach(&self, node: NodeId) -> bool {
-        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
-        let is_subscriber = |node| state.member(node).is_some_and(|member| member.is_subscriber());
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
+            return false;
+        };
+        let is_subscriber = |node| {
+            state
+                .member(node)
+                .is_some_and(|member| member.is_subscriber())
+        };
         if state.is_aboard(self.node()) {
             // The home voter is enough, unless it takes no configs. Without one, the link is the problem.
-            let is_needed_ashore =
-                self.sites.home_voter().is_some_and(|home| !is_subscriber(home)) && is_subscriber(node) && !state.is_voter(node);
+            let is_needed_ashore = self
+                .sites
+                .home_voter()
+                .is_some_and(|home| !is_subscriber(home))
+                && is_subscriber(node)
+                && !state.is_voter(node);
             return is_needed_ashore || state.site_of(node) == state.site_of(self.node());
         }
         !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber(node)
@@ -230,22 +377,49 @@ impl Machine {
 
     /// Whether all other members are unreachable. Then the fault may be on this host.
     fn reaches_nobody(&self) -> bool {
-        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
+            return false;
+        };
         let unreachable = self.membership.unreachable();
-        let is_probed = |node: NodeId| state.is_voter(node) || !(state.is_behind_nat(self.node()) || state.is_behind_nat(node));
-        let mut others = state.members().keys().filter(|node| **node != self.node() && is_probed(**node)).peekable();
+        let is_probed = |node: NodeId| {
+            state.is_voter(node) || !(state.is_behind_nat(self.node()) || state.is_behind_nat(node))
+        };
+        let mut others = state
+            .members()
+            .keys()
+            .filter(|node| **node != self.node() && is_probed(**node))
+            .peekable();
         others.peek().is_some() && others.all(|node| unreachable.contains(node))
     }
 
     /// Problems between this node and the other members.
-    fn member_problems(&self, state: &ClusterState, without_answer: &BTreeSet<NodeId>) -> Vec<Symptom> {
-        let unreachable: BTreeSet<NodeId> = self.membership.unreachable().iter().chain(without_answer).copied().collect();
+    fn member_problems(
+        &self,
+        state: &ClusterState,
+        without_answer: &BTreeSet<NodeId>,
+    ) -> Vec<Symptom> {
+        let unreachable: BTreeSet<NodeId> = self
+            .membership
+            .unreachable()
+            .iter()
+            .chain(without_answer)
+            .copied()
+            .collect();
         let unreachable = unreachable.into_iter();
-        let is_restarting = |node: NodeId| state.restarting_until(node).is_some() && !state.is_awaited(node);
-        let unreachable = unreachable.filter(|node| state.is_member(*node) && !state.is_dormant(*node) && !is_restarting(*node));
+        let is_restarting =
+            |node: NodeId| state.restarting_until(node).is_some() && !state.is_awaited(node);
+        let unreachable = unreachable.filter(|node| {
+            state.is_member(*node) && !state.is_dormant(*node) && !is_restarting(*node)
+        });
         let describe = |node: NodeId| {
-            let address = state.member(node).and_then(|member| member.addresses.first()).map_or_else(String::new, |at| format!(" at {at}"));
-            let mut message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));
+            let address = state
+                .member(node)
+                .and_then(|member| member.addresses.first())
+                .map_or_else(String::new, |at| format!(" at {at}"));
+            let mut message = format!(
+                "cannot reach {}{address}; check its daemon, its network and the firewalls",
+                name_of(state, node)
+            );
             if !state.can_connect(self.node(), node) {
                 message += ". It is behind NAT, so it must connect to this host";
             } else if let Some(source) = self.peers.other_source(node).map(|source| source.ip()) {
@@ -268,7 +442,9 @@ impl Machine {
             );
             Some(Symptom::new(ProblemKind::CopiedIdentity, "copied-identity", message).about(ProblemSubject::Host(name.to_string())))
         }));
-        let Some(member) = state.member(self.node()) else { return problems };
+        let Some(member) = state.member(self.node()) else {
+            return problems;
+        };
         problems.extend(state.missing_roles(member).map(|(missing, role)| {
             let message = format!("no member has the role {missing}, which the role {role} requires; add a host with it");
             let subject = ProblemSubject::Role(missing.to_string());
@@ -276,21 +452,38 @@ impl Machine {
         }));
         // Configs travel whole, so a subscriber of any kind of the role can pass them on.
         let has_no_source = |kind| state.listed_subscribers(kind).next().is_none();
-        let mut subscribing = member.roles.iter().filter(|role| member.is_behind_nat() && !role.subscribes.is_empty());
-        if let Some(role) = subscribing.find(|role| role.subscribes.iter().all(has_no_source)).map(|role| &role.name) {
+        let mut subscribing = member
+            .roles
+            .iter()
+            .filter(|role| member.is_behind_nat() && !role.subscribes.is_empty());
+        if let Some(role) = subscribing
+            .find(|role| role.subscribes.iter().all(has_no_source))
+            .map(|role| &role.name)
+        {
             let message = format!(
                 "the role {role} gets no configs, because this host is behind NAT; add the role {role} or observer to a host that is not behind NAT"
             );
-            problems.push(Symptom::new(ProblemKind::MissingRole, "no-configs", message).about(ProblemSubject::Role(role.to_string())));
+            problems.push(
+                Symptom::new(ProblemKind::MissingRole, "no-configs", message)
+                    .about(ProblemSubject::Role(role.to_string())),
+            );
         }
         let reduced = self.copies.profile_during_repair(&self.host_view());
-        let refused = self.admission.problem(reduced.as_ref().unwrap_or(&self.profile), member);
+        let refused = self
+            .admission
+            .problem(reduced.as_ref().unwrap_or(&self.profile), member);
         problems.extend(named(ProblemKind::NotAdmitted, "not-admitted", refused));
         problems
     }
 }
 
 /// Messages that describe one problem of this host.
-fn named(kind: ProblemKind, name: &'static str, messages: impl IntoIterator<Item = String>) -> impl Iterator<Item = Symptom> {
-    messages.into_iter().map(move |message| Symptom::new(kind, name, message))
+fn named(
+    kind: ProblemKind,
+    name: &'static str,
+    messages: impl IntoIterator<Item = String>,
+) -> impl Iterator<Item = Symptom> {
+    messages
+        .into_iter()
+        .map(move |message| Symptom::new(kind, name, message))
 }

@@ -22,8 +22,14 @@ pub(super) fn no_quorum(own: NodeId, state: Option<&ClusterState>, message: Stri
         && let Some(ship) = state.site_of(own)
     {
         // With a time away, this severity shows only when the ship is overdue.
-        let severity = if state.time_away(ship).is_some() { ProblemSeverity::Critical } else { ProblemSeverity::Warning };
-        return cut_off(ProblemKind::NoQuorum, ship, message).with_severity(severity).explained_by([ProblemSubject::Cluster]);
+        let severity = if state.time_away(ship).is_some() {
+            ProblemSeverity::Critical
+        } else {
+            ProblemSeverity::Warning
+        };
+        return cut_off(ProblemKind::NoQuorum, ship, message)
+            .with_severity(severity)
+            .explained_by([ProblemSubject::Cluster]);
     }
     Symptom::new(ProblemKind::NoQuorum, "quorum", message).about(ProblemSubject::Cluster)
 }
@@ -37,10 +43,21 @@ pub(super) struct ShipLink {
 
 impl ShipLink {
     /// The link whose loss would explain a symptom of the member `own`. `None` if a voyage cannot explain all of it.
-    pub(super) fn explaining(symptom: &Symptom, own: NodeId, state: &ClusterState, is_degraded: bool) -> Option<ShipLink> {
+    pub(super) fn explaining(
+        symptom: &Symptom,
+        own: NodeId,
+        state: &ClusterState,
+        is_degraded: bool,
+    ) -> Option<ShipLink> {
         let of_ship = |node: NodeId, is_down: bool| {
-            let ship = state.member(node).filter(|member| member.is_aboard())?.site()?;
-            Some(ShipLink { time_away: state.time_away(ship)?, is_down })
+            let ship = state
+                .member(node)
+                .filter(|member| member.is_aboard())?
+                .site()?;
+            Some(ShipLink {
+                time_away: state.time_away(ship)?,
+                is_down,
+            })
         };
         let towards = |subject: &ProblemSubject| {
             let name = match subject {
@@ -62,13 +79,19 @@ impl ShipLink {
             of_ship(other, state.is_cut_off(other))
         };
         let links: Option<Vec<ShipLink>> = symptom.explanations.iter().map(towards).collect();
-        links?.into_iter().min_by_key(|link| (link.is_down, link.time_away))
+        links?
+            .into_iter()
+            .min_by_key(|link| (link.is_down, link.time_away))
     }
 }
 
 /// What a member with a site should check if it hears no leader.
 pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String> {
-    let site = state.site_of(own).filter(|site| state.voters().any(|voter| state.site_of(voter) != Some(site)))?;
+    let site = state.site_of(own).filter(|site| {
+        state
+            .voters()
+            .any(|voter| state.site_of(voter) != Some(site))
+    })?;
     Some(format!(
         "the site {site} reaches no majority of the voters, so it works by itself: no host can join or leave, and no records of the region global \
          can be written. Check its link first, because the other sites may work without it. If the voters are lost for good, see \
@@ -78,6 +101,11 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
 
 /// The setting `site` has no effect yet.
 pub(super) fn disabled_feature(settings: &Settings, state: &ClusterState) -> Option<String> {
-    let site = settings.location().filter(|_| !state.has_feature(SITES))?.site;
-    Some(format!("this host is not in the site {site} yet, because the feature sites is not enabled; see `hivemind features`"))
+    let site = settings
+        .location()
+        .filter(|_| !state.has_feature(SITES))?
+        .site;
+    Some(format!(
+        "this host is not in the site {site} yet, because the feature sites is not enabled; see `hivemind features`"
+    ))
 }

@@ -10,13 +10,27 @@ use crate::problem::ProblemKind;
 use crate::wire::feature::V0_1_3;
 use crate::wire::region::RegionName;
 
-pub(super) fn state_machine_problems(own: NodeId, groups: &Groups, state: &ClusterState) -> Vec<Symptom> {
+pub(super) fn state_machine_problems(
+    own: NodeId,
+    groups: &Groups,
+    state: &ClusterState,
+) -> Vec<Symptom> {
     let mut problems = Vec::new();
-    for name in groups.programs().iter().filter(|name| !state.is_state_machine(name)) {
+    for name in groups
+        .programs()
+        .iter()
+        .filter(|name| !state.is_state_machine(name))
+    {
         if groups.is_unused(GroupId::of_state_machine(name.as_str())) {
-            problems.extend(missing_state_machine(own, name, state).map(|message| of_region(name, "missing", message)));
+            problems.extend(
+                missing_state_machine(own, name, state)
+                    .map(|message| of_region(name, "missing", message)),
+            );
         } else {
-            problems.extend(voter_without_copy(own, name, groups, state).map(|message| of_region(name, "voter-without-copy", message)));
+            problems.extend(
+                voter_without_copy(own, name, groups, state)
+                    .map(|message| of_region(name, "voter-without-copy", message)),
+            );
         }
     }
     for (&group, region) in state.regions() {
@@ -26,7 +40,11 @@ pub(super) fn state_machine_problems(own: NodeId, groups: &Groups, state: &Clust
                 "this host has a vote in the state machine {name}, but runs without its program, so it counts as down there. Its copy stays \
                  on disk; start the program with this data folder, or on another host"
             );
-            problems.push(Symptom::new(ProblemKind::Region, &format!("no-program/{name}"), message));
+            problems.push(Symptom::new(
+                ProblemKind::Region,
+                &format!("no-program/{name}"),
+                message,
+            ));
         }
     }
     problems
@@ -56,13 +74,20 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
 }
 
 /// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader reports a voter without it.
-fn voter_without_copy(own: NodeId, name: &RegionName, groups: &Groups, state: &ClusterState) -> Option<String> {
+fn voter_without_copy(
+    own: NodeId,
+    name: &RegionName,
+    groups: &Groups,
+    state: &ClusterState,
+) -> Option<String> {
     let fixed = GroupId::of_state_machine(name.as_str());
     if groups.overview().leader(fixed) != Some(own) {
         return None;
     }
     let configuration = groups.overview().configuration(fixed)?;
-    let voter = state.voters().find(|voter| !configuration.incoming.contains(voter) && !state.has_failed(*voter))?;
+    let voter = state
+        .voters()
+        .find(|voter| !configuration.incoming.contains(voter) && !state.has_failed(*voter))?;
     Some(format!(
         "the voter {} has no copy of the state machine {name}; run its program there. With the feature {V0_1_3}, other hosts can hold it",
         name_of(state, voter)

@@ -20,7 +20,10 @@ use crate::wire::codec;
 
 /// The date in the cache is at most this old, in milliseconds. Without it, each restart of an idle region would look like a jump.
 const SAVE_INTERVAL_MS: u64 = MAX_CLOCK_STEP_MS / 4;
-const _: () = assert!(SAVE_INTERVAL_MS < MAX_CLOCK_STEP_MS, "the age of the saved date alone is not a jump");
+const _: () = assert!(
+    SAVE_INTERVAL_MS < MAX_CLOCK_STEP_MS,
+    "the age of the saved date alone is not a jump"
+);
 /// The time between two questions to one member.
 const QUESTION_INTERVAL: Duration = Duration::from_mins(5);
 
@@ -40,17 +43,34 @@ impl SteadyClock {
     pub(crate) fn restore(cache: &[(Bytes, Bytes)], now: Now) -> Self {
         let entry = cache.iter().find(|(key, _)| *key == STEADY_CLOCK_KEY);
         let saved = entry.and_then(|(_, value)| codec::decode::<KnownDate, 64>(value).ok());
-        let KnownDate { date, steady_since } = saved.unwrap_or(KnownDate { date: now.wall, steady_since: now.wall });
+        let KnownDate { date, steady_since } = saved.unwrap_or(KnownDate {
+            date: now.wall,
+            steady_since: now.wall,
+        });
         // No monotonic clock has measured the time since the stop, so all of it counts as one step.
-        let mut clock = SteadyClock { since: steady_since, last: Now { wall: date, ..now }, saved: date, asked: BTreeMap::new() };
+        let mut clock = SteadyClock {
+            since: steady_since,
+            last: Now { wall: date, ..now },
+            saved: date,
+            asked: BTreeMap::new(),
+        };
         clock.observe(now);
         clock
     }
 
     /// Call this for each input.
     pub(crate) fn observe(&mut self, now: Now) {
-        let elapsed_ms = now.time.since(self.last.time).as_secs().saturating_mul(1000);
-        if now.wall.0.abs_diff(self.last.wall.0.saturating_add(elapsed_ms)) > MAX_CLOCK_STEP_MS {
+        let elapsed_ms = now
+            .time
+            .since(self.last.time)
+            .as_secs()
+            .saturating_mul(1000);
+        if now
+            .wall
+            .0
+            .abs_diff(self.last.wall.0.saturating_add(elapsed_ms))
+            > MAX_CLOCK_STEP_MS
+        {
             self.since = now.wall;
             // Their answers were compared with the former date, so they may be asked again at once.
             self.asked.clear();
@@ -59,31 +79,51 @@ impl SteadyClock {
     }
 
     pub(crate) fn date(&self) -> KnownDate {
-        KnownDate { date: self.last.wall, steady_since: self.since }
+        KnownDate {
+            date: self.last.wall,
+            steady_since: self.since,
+        }
     }
 
     pub(crate) fn save_if_due(&mut self, out: &mut Outbox) {
         if self.last.wall.0.abs_diff(self.saved.0) >= SAVE_INTERVAL_MS {
             self.saved = self.last.wall;
-            out.writes.push(Write::Cache(vec![(STEADY_CLOCK_KEY, Some(codec::encode(&self.date()).into()))]));
+            out.writes.push(Write::Cache(vec![(
+                STEADY_CLOCK_KEY,
+                Some(codec::encode(&self.date()).into()),
+            )]));
         }
     }
 
     /// Asks members since when their clocks have been steady.
     pub(crate) fn ask(&mut self, members: impl Iterator<Item = NodeId>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        self.asked.retain(|_, asked| now.since(*asked) < QUESTION_INTERVAL);
+        self.asked
+            .retain(|_, asked| now.since(*asked) < QUESTION_INTERVAL);
         for member in members {
             self.asked.entry(member).or_insert_with(|| {
-                ctx.transmit(member, Channel::Ordered, NodeMessage::Clock(ClockMessage::DateWanted));
+                ctx.transmit(
+                    member,
+                    Channel::Ordered,
+                    NodeMessage::Clock(ClockMessage::DateWanted),
+                );
                 now
             });
         }
     }
 
-    pub(crate) fn handle_message(&mut self, from: NodeId, message: ClockMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_message(
+        &mut self,
+        from: NodeId,
+        message: ClockMessage,
+        ctx: &mut Context<'_>,
+    ) {
         match message {
-            ClockMessage::DateWanted => ctx.transmit(from, Channel::Ordered, NodeMessage::Clock(ClockMessage::Date(self.date()))),
+            ClockMessage::DateWanted => ctx.transmit(
+                from,
+                Channel::Ordered,
+                NodeMessage::Clock(ClockMessage::Date(self.date())),
+            ),
             ClockMessage::Date(other) => {
                 let agrees = other.date.0.abs_diff(self.last.wall.0) <= TOLERANCE_MS;
                 // A confirmed date deletes records, so only the members that this node has chosen may confirm it.
@@ -102,6 +142,9 @@ mod tests {
     #[test]
     fn the_encoding_of_steady_clocks_is_as_released() {
         let format = hivemind_types::testing::Format::new("steady-clock", 1_u8);
-        format.with::<KnownDate>("Date").with_bytes("key", STEADY_CLOCK_KEY).assert_unchanged();
+        format
+            .with::<KnownDate>("Date")
+            .with_bytes("key", STEADY_CLOCK_KEY)
+            .assert_unchanged();
     }
 }

@@ -16,6 +16,12 @@ pub struct AppliedState {
 
 /// The state that belongs to [`Machine::group_data`]. It waits for the worker too, so it can be ahead of [`Machine::groups`].
 pub fn applied_state(machine: &Machine, group: GroupId) -> Option<AppliedState> {
-    let (position, configuration) = machine.groups.contents().position_and_configuration(group)?;
-    Some(AppliedState { position, voters: &configuration.incoming | &configuration.outgoing })
+    let (position, configuration) = machine
+        .groups
+        .contents()
+        .position_and_configuration(group)?;
+    Some(AppliedState {
+        position,
+        voters: &configuration.incoming | &configuration.outgoing,
+    })
 }

@@ -153,7 +153,9 @@ pub enum RecoveryError {
     #[error("this is not the recovery key of the cluster")]
     WrongKey,
     /// The statement does not fit the state of this node.
-    #[error("the recovery belongs to another cluster, to an earlier generation, or to an earlier state; start again")]
+    #[error(
+        "the recovery belongs to another cluster, to an earlier generation, or to an earlier state; start again"
+    )]
     Outdated,
     /// The node would leave a cluster that works.
     #[error(
@@ -167,7 +169,9 @@ pub enum RecoveryError {
     )]
     GlobalHasStopped,
     /// The same for a state machine that has the voters of the cluster.
-    #[error("a state machine has stopped on this host, and its data would be lost; repair what `hivemind problems` shows, and try again")]
+    #[error(
+        "a state machine has stopped on this host, and its data would be lost; repair what `hivemind problems` shows, and try again"
+    )]
     StateMachineHasStopped,
     /// The cluster would continue with a copy that has differed from those of the other voters.
     #[error(
@@ -181,7 +185,9 @@ pub enum RecoveryError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublishError {
     /// No role of this node publishes sections of this kind.
-    #[error("no role of this node publishes sections of kind {kind}; add the kind to a role's `publishes`")]
+    #[error(
+        "no role of this node publishes sections of kind {kind}; add the kind to a role's `publishes`"
+    )]
     NotDeclared {
         /// The kind of the section.
         kind: SectionKind,
@@ -209,7 +215,9 @@ pub enum HaltReason {
     #[error("the disk failed: {0}; no acknowledged data is lost")]
     Storage(String),
     /// The Raft log on disk is inconsistent.
-    #[error("{0}; while a majority of voters is healthy, move this node's data folder aside, and let it join again")]
+    #[error(
+        "{0}; while a majority of voters is healthy, move this node's data folder aside, and let it join again"
+    )]
     RaftLog(String),
     /// The node must be upgraded. It continues from its disk afterwards.
     #[error(

@@ -28,7 +28,15 @@ impl Queries<'_> {
     /// The join tokens. `None` unless this node is a voter.
     pub fn tokens(&self) -> Option<Vec<TokenInfo>> {
         let tokens = self.control?.tokens()?;
-        Some(tokens.iter().map(|(&id, token)| TokenInfo { id, token: token.clone() }).collect())
+        Some(
+            tokens
+                .iter()
+                .map(|(&id, token)| TokenInfo {
+                    id,
+                    token: token.clone(),
+                })
+                .collect(),
+        )
     }
 
     /// All hosts that are admitted, members or not, by key. `None` unless this node is a voter.
@@ -69,13 +77,23 @@ impl Queries<'_> {
 
     /// The name for which a key is enrolled or a member, as far as this node knows.
     pub fn admitted_name(&self, key: &PublicKey) -> Option<NodeName> {
-        let enrolled = self.control.and_then(|control| control.enrollment(key)).map(|enrolled| enrolled.name.clone());
-        enrolled.or_else(|| self.event_log?.cluster_state().member_by_key(key).map(|member| member.name.clone()))
+        let enrolled = self
+            .control
+            .and_then(|control| control.enrollment(key))
+            .map(|enrolled| enrolled.name.clone());
+        enrolled.or_else(|| {
+            self.event_log?
+                .cluster_state()
+                .member_by_key(key)
+                .map(|member| member.name.clone())
+        })
     }
 
     /// The addresses of the member with this key, as far as this node knows.
     pub fn addresses_of(&self, key: &PublicKey) -> Vec<SocketAddr> {
-        self.member_with(key).map(|member| member.addresses.clone()).unwrap_or_default()
+        self.member_with(key)
+            .map(|member| member.addresses.clone())
+            .unwrap_or_default()
     }
 
     /// The member with this key, as far as this node knows.
@@ -87,8 +105,13 @@ impl Queries<'_> {
     /// The addresses of the voters, as far as this node knows, without the member with this key.
     pub fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
         let state = self.event_log.map(|log| log.cluster_state());
-        let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
-        voters.filter(|voter| voter.key != *key).filter_map(|voter| voter.addresses.first().copied()).collect()
+        let voters = state
+            .iter()
+            .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
+        voters
+            .filter(|voter| voter.key != *key)
+            .filter_map(|voter| voter.addresses.first().copied())
+            .collect()
     }
 
     /// The address of the voter that began the generation which this node follows. The view may not contain that voter yet.
@@ -99,9 +122,18 @@ impl Queries<'_> {
     /// The recent events that this node keeps, oldest first.
     pub fn history(&self) -> Vec<LogEvent> {
         let applied = self.control.map(ControlPlane::tail).unwrap_or_default();
-        let recent: Vec<LogEvent> = self.event_log.into_iter().flat_map(EventLog::recent_events).collect();
+        let recent: Vec<LogEvent> = self
+            .event_log
+            .into_iter()
+            .flat_map(EventLog::recent_events)
+            .collect();
         // The control plane of a voter that just restarted may be behind the event log.
-        let is_current = applied.last().map(|last| last.index) >= self.event_log.map(|log| log.position().index);
-        if is_current && applied.len() > recent.len() { applied } else { recent }
+        let is_current =
+            applied.last().map(|last| last.index) >= self.event_log.map(|log| log.position().index);
+        if is_current && applied.len() > recent.len() {
+            applied
+        } else {
+            recent
+        }
     }
 }

@@ -33,32 +33,63 @@ impl Machine {
 
     /// The [format number](crate::storage::stored_format) that the next writes of this node need.
     pub fn stored_format(&self) -> u32 {
-        let states = [self.event_log.as_ref().map(EventLog::cluster_state), self.control.as_deref().and_then(ControlPlane::cluster_state)];
-        states.into_iter().flatten().map(crate::storage::stored_format).max().unwrap_or(1)
+        let states = [
+            self.event_log.as_ref().map(EventLog::cluster_state),
+            self.control
+                .as_deref()
+                .and_then(ControlPlane::cluster_state),
+        ];
+        states
+            .into_iter()
+            .flatten()
+            .map(crate::storage::stored_format)
+            .max()
+            .unwrap_or(1)
     }
 
     /// On a voter or learner, follows which hosts support the features. The leader enables each due feature, if it `may_propose`.
     pub(crate) fn roll_out_features(&mut self, may_propose: bool) {
-        let Some((control, state)) = self.control.as_ref().and_then(|control| Some((control, control.state()?))) else { return };
+        let Some((control, state)) = self
+            .control
+            .as_ref()
+            .and_then(|control| Some((control, control.state()?)))
+        else {
+            return;
+        };
         self.feature_rollout.update(state, &mut context!(self));
-        let due = (may_propose && control.is_current_leader()).then(|| self.feature_rollout.due(state).next().cloned());
+        let due = (may_propose && control.is_current_leader())
+            .then(|| self.feature_rollout.due(state).next().cloned());
         if let Some(feature) = due.flatten() {
-            self.propose(ControlOperation::EnableFeature { feature }, ProposalOrigin::Node);
+            self.propose(
+                ControlOperation::EnableFeature { feature },
+                ProposalOrigin::Node,
+            );
         }
     }
 
     /// The features that wait for hosts or for the operator. One voter reports each: the leader, or the first voter that knows the
     /// feature if the leader does not.
     pub(crate) fn delayed_features(&self, state: &ClusterState) -> Vec<String> {
-        let Some(control) = &self.control else { return Vec::new() };
+        let Some(control) = &self.control else {
+            return Vec::new();
+        };
         let describe = |feature: &FeatureName| {
-            let knows_it = |node: &NodeId| state.member(*node).is_some_and(|member| member.features.contains(feature));
+            let knows_it = |node: &NodeId| {
+                state
+                    .member(*node)
+                    .is_some_and(|member| member.features.contains(feature))
+            };
             let reporter = control.leader()?;
-            let reporter = [reporter].into_iter().chain(state.voters().filter(|voter| !state.has_failed(*voter))).find(knows_it)?;
+            let reporter = [reporter]
+                .into_iter()
+                .chain(state.voters().filter(|voter| !state.has_failed(*voter)))
+                .find(knows_it)?;
             if reporter != self.node() || state.is_held(feature) {
                 return None;
             }
-            let FeatureProgress { lacking, remaining, .. } = self.feature_rollout.progress(feature, control.state()?)?;
+            let FeatureProgress {
+                lacking, remaining, ..
+            } = self.feature_rollout.progress(feature, control.state()?)?;
             // Before the end of the day, this advice would close the way back too early.
             if remaining == Some(Duration::ZERO) && needs_operator(feature, state) {
                 return Some(format!(
@@ -67,12 +98,21 @@ impl Machine {
                 ));
             }
             let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
-            let more = if lacking.len() > MAX_NAMED { " and more hosts (see `hivemind features list`)" } else { "" };
+            let more = if lacking.len() > MAX_NAMED {
+                " and more hosts (see `hivemind features list`)"
+            } else {
+                ""
+            };
             Some(format!(
                 "the feature {feature} waits for {named}{more}; upgrade each of these hosts and start it. If one is gone for good, run \
                  `hivemind member delete NAME`. To do without the feature for now, run `hivemind features hold {feature}`"
             ))
         };
-        self.settings.features.iter().filter(|feature| !state.features().contains(*feature)).filter_map(describe).collect()
+        self.settings
+            .features
+            .iter()
+            .filter(|feature| !state.features().contains(*feature))
+            .filter_map(describe)
+            .collect()
     }
 }

@@ -15,29 +15,49 @@ impl Machine {
     pub(crate) fn comes_from_old_version(&self) -> bool {
         self.has_only_control_log()
             && self.control.as_ref().is_some_and(|control| {
-                control.founders().is_some() && control.cluster_state().is_some_and(|state| state.recovery().is_none())
+                control.founders().is_some()
+                    && control
+                        .cluster_state()
+                        .is_some_and(|state| state.recovery().is_none())
             })
     }
 
     fn has_only_control_log(&self) -> bool {
-        let is_installed = |group: &GroupId| *group != GroupId::CONTROL && !group.is_created_region();
-        let logs = self.identity.iter().flat_map(|identity| &identity.raft_groups);
+        let is_installed =
+            |group: &GroupId| *group != GroupId::CONTROL && !group.is_created_region();
+        let logs = self
+            .identity
+            .iter()
+            .flat_map(|identity| &identity.raft_groups);
         !logs.chain(self.copies.waiting_groups()).any(is_installed)
     }
 
     /// Starts the installed groups when the founders are known.
     pub(crate) fn start_missing_groups(&mut self, is_proposal_pending: bool) {
         let node = self.node();
-        let Some(control) = self.control.as_ref().filter(|control| control.is_voter_or_learner()) else { return };
+        let Some(control) = self
+            .control
+            .as_ref()
+            .filter(|control| control.is_voter_or_learner())
+        else {
+            return;
+        };
         // The founders may be lost before they have started. The voter that continues the cluster then is their only founder.
-        let is_alone = control.cluster_state().is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));
+        let is_alone = control
+            .cluster_state()
+            .is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));
         if !(self.awaits_founders || is_alone) || !self.has_only_control_log() {
             return;
         }
         let founders = match control.founders() {
             Some(Founders::Undecided) if is_proposal_pending => return,
             // Any command decides. This one has no other effect.
-            Some(Founders::Undecided) => return self.propose(ControlOperation::FinishRestart { node }, ProposalOrigin::Node),
+            Some(Founders::Undecided) => {
+                return self.propose(
+                    ControlOperation::FinishRestart { node },
+                    ProposalOrigin::Node,
+                );
+            }
             Some(Founders::Decided(_)) if is_alone => [node].into(),
             Some(Founders::Decided(founders)) => founders,
             None if is_alone => return,
@@ -45,12 +65,30 @@ impl Machine {
         };
         self.awaits_founders = false;
         // After a recovery, a group without data runs as a learner.
-        let is_missing = |group: &GroupId| !group.is_created_region() && self.groups.overview().is_started(*group) == is_alone;
-        let statuses = self.groups.overview().statuses().filter(|status| status.applied.is_none() && status.error.is_none());
-        let missing: Vec<GroupId> = statuses.map(|status| status.group).filter(is_missing).collect();
+        let is_missing = |group: &GroupId| {
+            !group.is_created_region() && self.groups.overview().is_started(*group) == is_alone
+        };
+        let statuses = self
+            .groups
+            .overview()
+            .statuses()
+            .filter(|status| status.applied.is_none() && status.error.is_none());
+        let missing: Vec<GroupId> = statuses
+            .map(|status| status.group)
+            .filter(is_missing)
+            .collect();
         for group in missing {
-            let part = RegionPart { founders: founders.contains(&node).then(|| founders.clone()), log: None };
-            self.groups.regions_mut().start(group, (node, false), part, self.raft_seed, &mut context!(self));
+            let part = RegionPart {
+                founders: founders.contains(&node).then(|| founders.clone()),
+                log: None,
+            };
+            self.groups.regions_mut().start(
+                group,
+                (node, false),
+                part,
+                self.raft_seed,
+                &mut context!(self),
+            );
         }
     }
 }

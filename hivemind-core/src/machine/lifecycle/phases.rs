@@ -34,31 +34,55 @@ use crate::wire::feature::{self, MAX_LACKING};
 
 impl Machine {
     /// Handles the answer to a request to join, to resume or to resync.
-    pub(crate) fn handle_admission_answer(&mut self, peer: PublicKey, header: &Header, answer: NodeMessage) {
-        let output = self.admission.handle_answer(peer, header, answer, &own_membership!(self), &mut context!(self));
+    pub(crate) fn handle_admission_answer(
+        &mut self,
+        peer: PublicKey,
+        header: &Header,
+        answer: NodeMessage,
+    ) {
+        let output = self.admission.handle_answer(
+            peer,
+            header,
+            answer,
+            &own_membership!(self),
+            &mut context!(self),
+        );
         match output {
             None => {}
-            Some(AdmissionOutput::StoreGrant { node, snapshot }) => self.store_grant(node, snapshot),
+            Some(AdmissionOutput::StoreGrant { node, snapshot }) => {
+                self.store_grant(node, snapshot)
+            }
             Some(AdmissionOutput::Resume) => {
                 self.condition_monitor.catches_up_to = Some(header.index);
                 self.check_caught_up(header.index);
                 self.become_member();
             }
             Some(AdmissionOutput::Resync) => self.start_resync(),
-            Some(AdmissionOutput::Install(snapshot)) if self.can_skip_to(&snapshot.cluster_state) => self.skip_to(*snapshot),
+            Some(AdmissionOutput::Install(snapshot))
+                if self.can_skip_to(&snapshot.cluster_state) =>
+            {
+                self.skip_to(*snapshot)
+            }
             Some(AdmissionOutput::Install(snapshot)) => {
                 self.install_snapshot(*snapshot);
                 self.become_member();
             }
             Some(AdmissionOutput::Left) => self.halt_as_left(),
             Some(AdmissionOutput::Rejoin) => self.rejoin(),
-            Some(AdmissionOutput::Refused(refusal)) => self.halt(HaltReason::Refused(refusal.into())),
-            Some(AdmissionOutput::DuplicateId { node }) => self.halt(HaltReason::DuplicateIdentity { node }),
+            Some(AdmissionOutput::Refused(refusal)) => {
+                self.halt(HaltReason::Refused(refusal.into()))
+            }
+            Some(AdmissionOutput::DuplicateId { node }) => {
+                self.halt(HaltReason::DuplicateIdentity { node })
+            }
         }
     }
 
     fn store_grant(&mut self, node: NodeId, snapshot: Box<ClusterSnapshot>) {
-        let (cluster, epoch) = (snapshot.cluster_state.cluster(), snapshot.cluster_state.epoch());
+        let (cluster, epoch) = (
+            snapshot.cluster_state.cluster(),
+            snapshot.cluster_state.epoch(),
+        );
         // This includes seqs that were reserved before the node had an identity on disk.
         let reserved_seq = self.configs.reserved_seq();
         let (name, boot) = (self.profile.name.clone(), self.boot);
@@ -100,7 +124,10 @@ impl Machine {
         self.phase = Phase::Resuming;
         self.install_snapshot(snapshot);
         if let Some(log) = &self.event_log {
-            self.configs.handle_new_cluster_state(&cluster_context(log, &self.membership), &mut context!(self));
+            self.configs.handle_new_cluster_state(
+                &cluster_context(log, &self.membership),
+                &mut context!(self),
+            );
         }
         self.become_member();
     }
@@ -115,11 +142,19 @@ impl Machine {
 
     pub(crate) fn replace_cluster_state(&mut self, cluster_state: ClusterState) {
         let settings = &self.settings.events;
-        let limit = if cluster_state.is_voter(self.node()) { settings.voter_tail_bytes } else { settings.tail_bytes };
+        let limit = if cluster_state.is_voter(self.node()) {
+            settings.voter_tail_bytes
+        } else {
+            settings.tail_bytes
+        };
         match &mut self.event_log {
             Some(log) => {
                 cluster_state_cache::remove_events(log.cluster_state(), &mut self.out);
-                self.configs.keep_configs_of_rejoined(log.cluster_state(), &cluster_state, &mut context!(self));
+                self.configs.keep_configs_of_rejoined(
+                    log.cluster_state(),
+                    &cluster_state,
+                    &mut context!(self),
+                );
                 log.replace(cluster_state, &context!(self));
             }
             None => self.event_log = Some(EventLog::new(cluster_state, limit)),
@@ -134,9 +169,21 @@ impl Machine {
 
     /// Writes the cluster's recovery key to the identity, if it was replaced.
     pub(crate) fn store_recovery_key(&mut self) {
-        let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
-        if key.is_some() && self.identity.as_ref().is_some_and(|identity| identity.recovery_key != key) {
-            self.write_identity(|identity| identity.recovery_key = key, Vec::new(), AfterWrite::Nothing);
+        let key = self
+            .event_log
+            .as_ref()
+            .and_then(|log| log.cluster_state().recovery_key());
+        if key.is_some()
+            && self
+                .identity
+                .as_ref()
+                .is_some_and(|identity| identity.recovery_key != key)
+        {
+            self.write_identity(
+                |identity| identity.recovery_key = key,
+                Vec::new(),
+                AfterWrite::Nothing,
+            );
         }
     }
 
@@ -144,11 +191,17 @@ impl Machine {
     pub(crate) fn update_raft_members(&mut self) {
         let Some(log) = &self.event_log else { return };
         // A recovery can go back to a state without times.
-        self.settings.membership.clone_from(&self.own_settings.membership);
+        self.settings
+            .membership
+            .clone_from(&self.own_settings.membership);
         self.settings.control.replace_after = self.own_settings.control.replace_after;
         // A ship gets the leader heartbeat only with its keepalives.
         let is_aboard = log.cluster_state().is_aboard(self.node());
-        let delay = if is_aboard { ship_keepalive_interval(&self.settings) } else { Duration::ZERO };
+        let delay = if is_aboard {
+            ship_keepalive_interval(&self.settings)
+        } else {
+            Duration::ZERO
+        };
         self.settings.control.degraded_after = self.own_settings.control.degraded_after + delay;
         if let Some(timing) = log.cluster_state().timing() {
             timing.apply_to(&mut self.settings);
@@ -168,13 +221,25 @@ impl Machine {
         if self.halt_if_features_missing() {
             return;
         }
-        if let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Resyncing) {
+        if let Some(log) = self
+            .event_log
+            .as_mut()
+            .filter(|_| self.phase == Phase::Resyncing)
+        {
             log.forget_timers();
         }
         self.enter_phase(Phase::Member);
         self.admission.finish_request();
-        if self.identity.as_ref().is_some_and(|identity| identity.recovered_by.is_some()) {
-            self.write_identity(|identity| identity.recovered_by = None, Vec::new(), AfterWrite::Nothing);
+        if self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| identity.recovered_by.is_some())
+        {
+            self.write_identity(
+                |identity| identity.recovered_by = None,
+                Vec::new(),
+                AfterWrite::Nothing,
+            );
         }
         let round = self.condition_monitor.start_membership(self.now.time);
         self.membership.reset();
@@ -187,11 +252,17 @@ impl Machine {
             && log.cluster_state().has_feature(feature::SITES)
             && self.sites.home_voter().is_none()
         {
-            self.timers.links.first_voter = voters_for_ship(log.cluster_state(), self.node()).first().copied();
+            self.timers.links.first_voter = voters_for_ship(log.cluster_state(), self.node())
+                .first()
+                .copied();
         }
-        self.configs.start_membership(&cluster_context(log, &self.membership), &mut context!(self));
+        self.configs
+            .start_membership(&cluster_context(log, &self.membership), &mut context!(self));
         self.views.changed.merge(ViewChanges::everything());
-        for command in self.admission.announce_return(&own_membership!(self), &context!(self)) {
+        for command in self
+            .admission
+            .announce_return(&own_membership!(self), &context!(self))
+        {
             self.propose(command, ProposalOrigin::Node);
         }
         self.announce_settings();
@@ -204,7 +275,12 @@ impl Machine {
         self.update_view();
         self.notify_roles(None, RoleEvent::Member);
         // The node may have missed the event that made it a learner or voter, because a snapshot or a crash came between.
-        let status = self.event_log.as_ref().and_then(|log| log.cluster_state().raft_members().get(&self.node()).copied());
+        let status = self.event_log.as_ref().and_then(|log| {
+            log.cluster_state()
+                .raft_members()
+                .get(&self.node())
+                .copied()
+        });
         if let Some(status) = status {
             self.on_own_voting_status(status);
         }
@@ -214,17 +290,26 @@ impl Machine {
 
     pub(crate) fn answer_granted_joins(&mut self) {
         if let Some(log) = &mut self.event_log {
-            self.admission.answer_granted_joins(log, &mut context!(self));
+            self.admission
+                .answer_granted_joins(log, &mut context!(self));
         }
     }
 
     /// Stops the node if it lacks an enabled feature, for example after a downgrade. Returns whether it stopped.
     pub(crate) fn halt_if_features_missing(&mut self) -> bool {
-        let Some(log) = &self.event_log else { return false };
-        let features: Vec<_> = log.cluster_state().lacking(&self.settings.features).take(MAX_LACKING).collect();
+        let Some(log) = &self.event_log else {
+            return false;
+        };
+        let features: Vec<_> = log
+            .cluster_state()
+            .lacking(&self.settings.features)
+            .take(MAX_LACKING)
+            .collect();
         let is_missing = !features.is_empty();
         if is_missing {
-            self.halt(HaltReason::Refused(ControlRefusal::MissingFeatures { features }.into()));
+            self.halt(HaltReason::Refused(
+                ControlRefusal::MissingFeatures { features }.into(),
+            ));
         }
         is_missing
     }
@@ -233,17 +318,32 @@ impl Machine {
     pub(crate) fn update_neighborhood(&mut self) {
         let Some(log) = &self.event_log else { return };
         let cluster_state = log.cluster_state();
-        let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else { return };
+        let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else {
+            return;
+        };
         let own = self.node();
-        let behind_nat: BTreeSet<NodeId> =
-            neighborhood.members.iter().copied().filter(|&node| !cluster_state.can_connect(own, node)).collect();
-        let is_swim_peer = |peer: &NodeId| *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own);
-        let peers: Vec<NodeId> = neighborhood.members.iter().copied().filter(is_swim_peer).collect();
+        let behind_nat: BTreeSet<NodeId> = neighborhood
+            .members
+            .iter()
+            .copied()
+            .filter(|&node| !cluster_state.can_connect(own, node))
+            .collect();
+        let is_swim_peer = |peer: &NodeId| {
+            *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own)
+        };
+        let peers: Vec<NodeId> = neighborhood
+            .members
+            .iter()
+            .copied()
+            .filter(is_swim_peer)
+            .collect();
         let created = neighborhood.created;
         self.membership.set_voters(cluster_state.voters().collect());
         self.membership.set_behind_nat(behind_nat);
-        self.membership.enter_neighborhood(id, created, &peers, &mut context!(self));
-        self.membership.connect_from_behind_nat(cluster_state, &mut context!(self));
+        self.membership
+            .enter_neighborhood(id, created, &peers, &mut context!(self));
+        self.membership
+            .connect_from_behind_nat(cluster_state, &mut context!(self));
     }
 
     /// Requests a new snapshot, because events that this node lacks were compacted or its cluster state is damaged.
@@ -251,8 +351,13 @@ impl Machine {
     /// A voter needs one too, since other voters drop its Raft messages until then. It continues to vote meanwhile: the
     /// nodes that can help may need its vote.
     pub(crate) fn start_resync(&mut self) {
-        if self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
-            self.admission.request_snapshot_as_member(&own_membership!(self), &mut context!(self));
+        if self
+            .control
+            .as_deref()
+            .is_some_and(ControlPlane::is_voter_or_learner)
+        {
+            self.admission
+                .request_snapshot_as_member(&own_membership!(self), &mut context!(self));
             return;
         }
         self.enter_phase(Phase::Resyncing);
@@ -262,8 +367,13 @@ impl Machine {
     /// So a node with a site continues to work meanwhile.
     pub(crate) fn start_resync_for(&mut self, peer: NodeId) {
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
-        if self.phase == Phase::Member && state.is_some_and(|state| state.site_of(self.node()).is_some() && !state.is_voter(peer)) {
-            return self.admission.request_snapshot_as_member(&own_membership!(self), &mut context!(self));
+        if self.phase == Phase::Member
+            && state
+                .is_some_and(|state| state.site_of(self.node()).is_some() && !state.is_voter(peer))
+        {
+            return self
+                .admission
+                .request_snapshot_as_member(&own_membership!(self), &mut context!(self));
         }
         self.start_resync();
     }
@@ -273,14 +383,17 @@ impl Machine {
     pub(crate) fn on_own_voting_status(&mut self, status: VotingStatus) {
         match status {
             VotingStatus::Learner | VotingStatus::Voter
-                if self.control.is_none() && !self.copies.has_lost_control_log(&self.host_view()) =>
+                if self.control.is_none()
+                    && !self.copies.has_lost_control_log(&self.host_view()) =>
             {
                 // After a crash, the disk may still contain the log of an earlier time as a voter.
                 let drop_logs = self.copies.drop_raft_logs(true);
                 self.out.writes.push(drop_logs);
                 let node = self.node();
                 let change = |identity: &mut Identity| {
-                    identity.raft_groups.retain(|group| group.is_created_region());
+                    identity
+                        .raft_groups
+                        .retain(|group| group.is_created_region());
                     identity.raft_groups.insert(GroupId::CONTROL);
                 };
                 self.write_identity(change, Vec::new(), AfterWrite::BecomeLearner { node });
@@ -295,10 +408,16 @@ impl Machine {
             return;
         }
         if self.control.is_none() {
-            self.control = Some(Box::new(ControlPlane::new_learner(node, self.raft_seed, &mut context!(self))));
+            self.control = Some(Box::new(ControlPlane::new_learner(
+                node,
+                self.raft_seed,
+                &mut context!(self),
+            )));
             self.update_raft_members();
         }
-        self.groups.installed_mut().start_learners(node, self.raft_seed, &mut context!(self));
+        self.groups
+            .installed_mut()
+            .start_learners(node, self.raft_seed, &mut context!(self));
         if let Some(log) = &mut self.event_log {
             log.set_tail_limit(self.settings.events.voter_tail_bytes);
         }
@@ -327,7 +446,11 @@ impl Machine {
 
     /// Whether the node took part in any Raft group under its id.
     fn has_voted(&self) -> bool {
-        self.control.is_some() || self.identity.as_ref().is_some_and(|identity| !identity.raft_groups.is_empty())
+        self.control.is_some()
+            || self
+                .identity
+                .as_ref()
+                .is_some_and(|identity| !identity.raft_groups.is_empty())
     }
 
     /// Requests to join again under the same name and key, for example after the node was removed as failed.
@@ -342,8 +465,12 @@ impl Machine {
         // Removes the id together with the Raft log, so that the node never votes again under that id.
         // After a failed write, a log may exist that the identity does not list.
         let has_voted = self.has_voted() || self.awaits_group_logs();
-        let has_global = self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&GLOBAL));
-        let is_global_set_aside = has_global && !self.groups.failures().has_stopped_with_log(GLOBAL);
+        let has_global = self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| identity.raft_groups.contains(&GLOBAL));
+        let is_global_set_aside =
+            has_global && !self.groups.failures().has_stopped_with_log(GLOBAL);
         self.groups.stop();
         self.copies.forget_log_failures();
         self.control = None;
@@ -369,11 +496,14 @@ impl Machine {
     pub(crate) fn enter_phase(&mut self, phase: Phase) {
         if self.phase != phase {
             self.phase = phase;
-            self.out.reports.push_back(Report::Phase(format!("{phase:?}")));
+            self.out
+                .reports
+                .push_back(Report::Phase(format!("{phase:?}")));
             self.update_condition();
         }
         if phase != Phase::Member {
-            self.admission.start_request(&own_membership!(self), &mut context!(self));
+            self.admission
+                .start_request(&own_membership!(self), &mut context!(self));
         }
     }
 
@@ -381,15 +511,29 @@ impl Machine {
     pub(crate) fn update_condition(&mut self) {
         let settings = &self.settings.control;
         let incomplete = !self.completeness.is_complete();
-        self.views.changed.condition |=
-            self.condition_monitor.update(self.phase, incomplete, self.control.as_deref(), settings, self.now.time);
+        self.views.changed.condition |= self.condition_monitor.update(
+            self.phase,
+            incomplete,
+            self.control.as_deref(),
+            settings,
+            self.now.time,
+        );
     }
 
     /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a
     /// false position from making it stale for ever.
     pub(crate) fn check_caught_up(&mut self, peer: Index) {
-        let has_events = |last: &mut Index| self.event_log.as_ref().is_some_and(|log| log.position().index >= peer.min(*last));
-        if self.condition_monitor.catches_up_to.take_if(has_events).is_some() {
+        let has_events = |last: &mut Index| {
+            self.event_log
+                .as_ref()
+                .is_some_and(|log| log.position().index >= peer.min(*last))
+        };
+        if self
+            .condition_monitor
+            .catches_up_to
+            .take_if(has_events)
+            .is_some()
+        {
             self.update_condition();
         }
     }
@@ -397,7 +541,10 @@ impl Machine {
     /// Tells the cluster if the roles, the vote or the features of this node have changed.
     fn announce_settings(&mut self) {
         let reduced = self.copies.profile_during_repair(&self.host_view());
-        let own = OwnMembership { profile: reduced.as_ref().unwrap_or(&self.profile), ..own_membership!(self) };
+        let own = OwnMembership {
+            profile: reduced.as_ref().unwrap_or(&self.profile),
+            ..own_membership!(self)
+        };
         if let Some(command) = self.admission.announce_settings(&own, &context!(self)) {
             self.propose(command, ProposalOrigin::Node);
         }
@@ -406,22 +553,41 @@ impl Machine {
     /// Tells the cluster which state machines this node can run, if that has changed or if one of them waits for a host.
     fn declare_state_machines(&mut self) {
         let node = self.node();
-        let state = self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.has_feature(feature::V0_1_3));
+        let state = self
+            .event_log
+            .as_ref()
+            .map(EventLog::cluster_state)
+            .filter(|state| state.has_feature(feature::V0_1_3));
         let Some(state) = state else { return };
         let changed = state.new_declaration(node, self.groups.programs());
         if changed.is_some() || state.held_state_machine_for(node).is_some() {
             let names = changed.unwrap_or_else(|| self.groups.programs());
-            self.propose(ControlOperation::DeclareStateMachines { node, names }, ProposalOrigin::Node);
+            self.propose(
+                ControlOperation::DeclareStateMachines { node, names },
+                ProposalOrigin::Node,
+            );
         }
     }
 
     /// As the leader, sets the log clock back if it is ahead of the wall clocks of most members.
     fn correct_log_clock(&mut self) {
-        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return };
-        let Some(state) = control.cluster_state() else { return };
+        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else {
+            return;
+        };
+        let Some(state) = control.cluster_state() else {
+            return;
+        };
         let is_ahead = control.log_time(self.now).0.saturating_sub(self.now.wall.0) > TOLERANCE_MS;
-        if is_ahead && state.first_restarting().is_none() && self.clocks.is_confirmed(self.now, state.member_ids().len() == 1) {
-            self.propose(ControlOperation::SetClockBack { to: self.now.wall }, ProposalOrigin::Node);
+        if is_ahead
+            && state.first_restarting().is_none()
+            && self
+                .clocks
+                .is_confirmed(self.now, state.member_ids().len() == 1)
+        {
+            self.propose(
+                ControlOperation::SetClockBack { to: self.now.wall },
+                ProposalOrigin::Node,
+            );
         }
     }
 
@@ -431,9 +597,13 @@ impl Machine {
         self.steady_clock.save_if_due(ctx.out);
         let own = self.steady_clock.date();
         // The context has an earlier time if most members contradict this clock.
-        self.groups.handle_date(KnownDate { date: ctx.now.wall, ..own });
+        self.groups.handle_date(KnownDate {
+            date: ctx.now.wall,
+            ..own
+        });
         if self.groups.overview().date_problems().next().is_some() {
-            self.steady_clock.ask(self.clocks.agreeing(self.now), &mut ctx);
+            self.steady_clock
+                .ask(self.clocks.agreeing(self.now), &mut ctx);
         }
     }
 
@@ -443,7 +613,8 @@ impl Machine {
         if !self.condition_monitor.is_current(round) {
             return;
         }
-        self.admission.handle_check_timer(&own_membership!(self), &mut context!(self));
+        self.admission
+            .handle_check_timer(&own_membership!(self), &mut context!(self));
         if self.phase == Phase::Member {
             if !self.has_own_proposal() {
                 for command in self.copies.due_reports(&self.host_view()) {
@@ -453,7 +624,10 @@ impl Machine {
             self.with_copies(RegionCopies::continue_moves);
             self.with_copies(RegionCopies::review_copies);
             let is_pending = self.has_own_proposal();
-            for command in self.admission.repeat_return(is_pending, &own_membership!(self), &context!(self)) {
+            for command in
+                self.admission
+                    .repeat_return(is_pending, &own_membership!(self), &context!(self))
+            {
                 self.propose(command, ProposalOrigin::Node);
             }
             self.announce_settings();
@@ -468,19 +642,40 @@ impl Machine {
         }
         self.with_copies(RegionCopies::finish_copy_repair);
         self.continue_after_lost_entries();
-        let delay = self.timers.align(self.settings.control.leader_heartbeat_interval, self.settings.raft.tick, self.now.time);
-        self.timers.set(self.now.time + delay, Timer::CheckCondition { round });
+        let delay = self.timers.align(
+            self.settings.control.leader_heartbeat_interval,
+            self.settings.raft.tick,
+            self.now.time,
+        );
+        self.timers
+            .set(self.now.time + delay, Timer::CheckCondition { round });
     }
 
     /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if `from` is `None`.
     pub(crate) fn on_leader_heartbeat(&mut self, heartbeat: LeaderHeartbeat, from: Option<NodeId>) {
-        let is_voter = |node| self.event_log.as_ref().is_some_and(|log| log.cluster_state().is_voter(node));
-        let source = if from.is_none_or(is_voter) { HeartbeatSource::Voter } else { HeartbeatSource::Other };
-        if source == HeartbeatSource::Other && self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
+        let is_voter = |node| {
+            self.event_log
+                .as_ref()
+                .is_some_and(|log| log.cluster_state().is_voter(node))
+        };
+        let source = if from.is_none_or(is_voter) {
+            HeartbeatSource::Voter
+        } else {
+            HeartbeatSource::Other
+        };
+        if source == HeartbeatSource::Other
+            && self
+                .control
+                .as_deref()
+                .is_some_and(ControlPlane::is_voter_or_learner)
+        {
             return;
         }
         let interval = self.settings.control.leader_heartbeat_interval;
-        if self.condition_monitor.on_heartbeat(heartbeat, source, interval, self.now.time) {
+        if self
+            .condition_monitor
+            .on_heartbeat(heartbeat, source, interval, self.now.time)
+        {
             self.update_condition();
         }
     }

@@ -12,7 +12,9 @@ use crate::ids::{BootNonce, Epoch, GroupId, NodeId, Seq};
 use crate::keys::Keys;
 use crate::machine::ClusterBootstrap;
 use crate::regions::Region;
-use crate::storage::{CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key};
+use crate::storage::{
+    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key,
+};
 use crate::wire::codec;
 use crate::wire::event::Checkpoint;
 use crate::wire::host_config::{HeldConfig, SignedConfig};
@@ -38,13 +40,31 @@ impl PrebuiltCluster {
         voters: u64,
         keys: &dyn Keys,
     ) -> Self {
-        let epoch = Epoch { generation: 1, number: 1, tag: bootstrap.tag };
-        let prebuilt = control::PrebuiltState::new(bootstrap.cluster, epoch, limits, first, others, voters);
+        let epoch = Epoch {
+            generation: 1,
+            number: 1,
+            tag: bootstrap.tag,
+        };
+        let prebuilt =
+            control::PrebuiltState::new(bootstrap.cluster, epoch, limits, first, others, voters);
         let cluster_state = prebuilt.cluster_state().clone();
         let (position, voter) = (cluster_state.position(), NodeId::new(1, 1));
-        let digest = Checkpoint::digest(bootstrap.cluster, epoch, position.index, &position.chain, voter);
+        let digest = Checkpoint::digest(
+            bootstrap.cluster,
+            epoch,
+            position.index,
+            &position.chain,
+            voter,
+        );
         let signature = keys.sign(&digest);
-        let checkpoint = Checkpoint { cluster: bootstrap.cluster, epoch, index: position.index, chain: position.chain, voter, signature };
+        let checkpoint = Checkpoint {
+            cluster: bootstrap.cluster,
+            epoch,
+            index: position.index,
+            chain: position.chain,
+            voter,
+            signature,
+        };
         PrebuiltCluster {
             raft_log: prebuilt.log(),
             checkpoint: codec::encode(&checkpoint).into(),
@@ -60,22 +80,40 @@ impl PrebuiltCluster {
 
     /// The log of the region `global` on the disk of the first voter. The other voters get it from there.
     pub fn region_log() -> RecoveredRaftLog {
-        Region::global().restored_log(NodeId::new(1, 1), None, 1).expect("there is no snapshot to decode")
+        Region::global()
+            .restored_log(NodeId::new(1, 1), None, 1)
+            .expect("there is no snapshot to decode")
     }
 
     /// The data folder of `node`, with its `own` config and the cached `configs` of others ([`cached_config`]). `None`
     /// if it is not a member.
-    pub fn disk_of(&self, node: NodeId, own: Option<SignedConfig>, configs: &[(Bytes, Bytes)]) -> Option<RecoveredState> {
+    pub fn disk_of(
+        &self,
+        node: NodeId,
+        own: Option<SignedConfig>,
+        configs: &[(Bytes, Bytes)],
+    ) -> Option<RecoveredState> {
         let name = self.cluster_state.member(node)?.name.clone();
         let state = self.cluster_state.state_for(node)?;
-        let cluster_state = if state.is_full() { self.full_state.clone() } else { Bytes::copy_from_slice(&codec::encode(&state)) };
+        let cluster_state = if state.is_full() {
+            self.full_state.clone()
+        } else {
+            Bytes::copy_from_slice(&codec::encode(&state))
+        };
         let reserved_seq = own.as_ref().map_or(Seq(0), |own| own.config.seq);
-        let raft_logs: BTreeMap<GroupId, RecoveredRaftLog> =
-            self.cluster_state.is_voter(node).then(|| (GroupId::CONTROL, self.raft_log.clone())).into_iter().collect();
+        let raft_logs: BTreeMap<GroupId, RecoveredRaftLog> = self
+            .cluster_state
+            .is_voter(node)
+            .then(|| (GroupId::CONTROL, self.raft_log.clone()))
+            .into_iter()
+            .collect();
         let raft_groups = raft_logs.keys().copied().collect();
         let (cluster, epoch) = (self.cluster_state.cluster(), self.cluster_state.epoch());
         let recovery_key = self.cluster_state.recovery_key();
-        let mut cache = vec![(CLUSTER_STATE_KEY, cluster_state), (CHECKPOINT_KEY, self.checkpoint.clone())];
+        let mut cache = vec![
+            (CLUSTER_STATE_KEY, cluster_state),
+            (CHECKPOINT_KEY, self.checkpoint.clone()),
+        ];
         cache.extend_from_slice(configs);
         Some(RecoveredState {
             identity: Some(Identity {
@@ -99,12 +137,17 @@ impl PrebuiltCluster {
 
 /// The cache entry in which a subscriber or neighbor keeps a config.
 pub fn cached_config(held: &HeldConfig) -> (Bytes, Bytes) {
-    (config_key(held.member), Bytes::copy_from_slice(&codec::encode(held)))
+    (
+        config_key(held.member),
+        Bytes::copy_from_slice(&codec::encode(held)),
+    )
 }
 
 impl crate::machine::Machine {
     /// Saves memory in a process with many machines: see [`ClusterState::share_memory_with`].
     pub fn share_memory_with(&mut self, other: &ClusterState) {
-        self.event_log.iter_mut().for_each(|log| log.share_memory_with(other));
+        self.event_log
+            .iter_mut()
+            .for_each(|log| log.share_memory_with(other));
     }
 }

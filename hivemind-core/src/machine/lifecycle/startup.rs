@@ -81,7 +81,9 @@ pub struct ClusterBootstrap {
 #[non_exhaustive]
 pub enum StartError {
     /// The data folder belongs to a node with another name.
-    #[error("the data folder belongs to the node {found}, not {expected}; choose another folder or the old name")]
+    #[error(
+        "the data folder belongs to the node {found}, not {expected}; choose another folder or the old name"
+    )]
     OtherName {
         /// The name in the data folder.
         found: NodeName,
@@ -89,7 +91,9 @@ pub enum StartError {
         expected: NodeName,
     },
     /// There is no data, no seed, and no request to bootstrap a cluster.
-    #[error("there is no data to start from and no seed to join through; give the address of a member")]
+    #[error(
+        "there is no data to start from and no seed to join through; give the address of a member"
+    )]
     NoSeeds,
     /// The node is behind NAT, but would vote, or take part in a region without a site.
     #[error(
@@ -122,27 +126,53 @@ impl Machine {
             keys,
             seed,
         } = startup;
-        let RecoveredState { identity, raft_logs, own_config, cache } = recovered;
-        if let Some(found) = identity.as_ref().map(|identity| identity.name.clone()).filter(|found| *found != name) {
-            return Err(StartError::OtherName { found, expected: name });
+        let RecoveredState {
+            identity,
+            raft_logs,
+            own_config,
+            cache,
+        } = recovered;
+        if let Some(found) = identity
+            .as_ref()
+            .map(|identity| identity.name.clone())
+            .filter(|found| *found != name)
+        {
+            return Err(StartError::OtherName {
+                found,
+                expected: name,
+            });
         }
         if identity.is_none() && bootstrap.is_none() && seeds.is_empty() && !awaits_seeds {
             return Err(StartError::NoSeeds);
         }
         let mut rng = Rng::new(seed);
-        let last_boot = identity.as_ref().map_or(0, |identity| identity.boot.count());
+        let last_boot = identity
+            .as_ref()
+            .map_or(0, |identity| identity.boot.count());
         let boot = BootNonce::new(last_boot.saturating_add(1), rng.next() as u32);
-        let reserved = identity.as_ref().map_or(Seq(0), |identity| identity.reserved_seq);
-        let is_in_region = roles.iter().any(|role| RegionName::of_role(&role.spec().name).is_some());
-        let is_aboard = settings.location().is_some_and(|location| location.is_behind_nat);
+        let reserved = identity
+            .as_ref()
+            .map_or(Seq(0), |identity| identity.reserved_seq);
+        let is_in_region = roles
+            .iter()
+            .any(|role| RegionName::of_role(&role.spec().name).is_some());
+        let is_aboard = settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat);
         let is_behind_nat = is_aboard || addresses.is_empty();
-        if is_behind_nat && (voter_eligible || bootstrap.is_some() || (is_in_region && !is_aboard)) {
+        if is_behind_nat && (voter_eligible || bootstrap.is_some() || (is_in_region && !is_aboard))
+        {
             return Err(StartError::VoterBehindNat);
         }
         let is_subscriber = roles.iter().any(|role| !role.spec().subscribes.is_empty());
         let roles = InstalledRoles::new(roles);
         let mut machine = Machine {
-            profile: NodeProfile { name, addresses, roles: roles.specs(), voter_eligible },
+            profile: NodeProfile {
+                name,
+                addresses,
+                roles: roles.specs(),
+                voter_eligible,
+            },
             configs: Configs::new(own_config, reserved, settings.configs.early_configs),
             own_settings: settings.clone(),
             settings,
@@ -189,40 +219,69 @@ impl Machine {
             received_backup: None,
         };
         if let Some(identity) = &machine.identity {
-            machine.groups.set_differing_ends(machine.copies.differing_ends(identity.epoch.generation));
+            machine
+                .groups
+                .set_differing_ends(machine.copies.differing_ends(identity.epoch.generation));
         }
         machine.write_start(bootstrap, &cache)?;
         machine.await_sources();
-        publish_requests::remove_undeclared(&machine.profile.roles, &mut machine.configs, &mut context!(machine));
+        publish_requests::remove_undeclared(
+            &machine.profile.roles,
+            &mut machine.configs,
+            &mut context!(machine),
+        );
         machine.process_outputs();
         Ok(machine)
     }
 
     /// Writes this start to disk. The node sends nothing before that is durable.
-    fn write_start(&mut self, bootstrap: Option<ClusterBootstrap>, cache: &[(Bytes, Bytes)]) -> Result<(), StartError> {
-        let bootstrap_is_unfinished = self.identity.as_ref().is_some_and(|identity| !identity.was_voter());
+    fn write_start(
+        &mut self,
+        bootstrap: Option<ClusterBootstrap>,
+        cache: &[(Bytes, Bytes)],
+    ) -> Result<(), StartError> {
+        let bootstrap_is_unfinished = self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| !identity.was_voter());
         match (&self.identity, bootstrap) {
             (None, Some(bootstrap)) => self.bootstrap_cluster(bootstrap),
             (Some(identity), Some(_)) if bootstrap_is_unfinished && identity.node == FIRST => {
-                let unfinished = ClusterBootstrap { cluster: identity.cluster, tag: identity.epoch.tag };
+                let unfinished = ClusterBootstrap {
+                    cluster: identity.cluster,
+                    tag: identity.epoch.tag,
+                };
                 // New logs replace those of the first attempt, which must not be taken for the copies of this node.
                 drop(self.copies.take_installed_logs(&self.groups));
                 self.bootstrap_cluster(unfinished);
             }
             (Some(identity), _) => {
-                self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
+                self.event_log = cluster_state_cache::restore(
+                    cache,
+                    identity,
+                    &mut self.configs,
+                    &mut context!(self),
+                );
                 self.operator_changes = OperatorChanges::restore(cache);
                 self.feature_rollout = FeatureRollout::restore(cache);
-                self.completeness.was_registry_empty = cache.iter().any(|(key, _)| *key == EMPTY_REGISTRY_KEY);
+                self.completeness.was_registry_empty =
+                    cache.iter().any(|(key, _)| *key == EMPTY_REGISTRY_KEY);
                 if let Some(&voter) = identity.recovered_by.as_deref() {
                     self.admission.follow_generation(voter);
                 }
                 self.with_copies(|copies, host| copies.remember_region_labels(&host.view()));
                 self.abandon_lost_identity();
                 let boot = self.boot;
-                self.write_identity(|identity| identity.boot = boot, Vec::new(), AfterWrite::Start);
+                self.write_identity(
+                    |identity| identity.boot = boot,
+                    Vec::new(),
+                    AfterWrite::Start,
+                );
             }
-            (None, None) => self.effects.store(vec![Write::ClearCache], AfterWrite::Start, &mut self.out),
+            (None, None) => {
+                self.effects
+                    .store(vec![Write::ClearCache], AfterWrite::Start, &mut self.out)
+            }
         }
         Ok(())
     }
@@ -230,9 +289,16 @@ impl Machine {
     /// Gives up the id of a voter whose logs are all missing, and joins again. The voter may have voted or acknowledged entries that it no
     /// longer knows, so it must never act under that id again. A sole voter keeps its id: no other could admit it, and its files may return.
     fn abandon_lost_identity(&mut self) {
-        let is_sole_voter = |node| self.event_log.as_ref().is_some_and(|log| log.cluster_state().voters().eq([node]));
+        let is_sole_voter = |node| {
+            self.event_log
+                .as_ref()
+                .is_some_and(|log| log.cluster_state().voters().eq([node]))
+        };
         if self.copies.waiting_groups().next().is_some()
-            || self.identity.as_ref().is_none_or(|identity| !identity.was_voter() || is_sole_voter(identity.node))
+            || self
+                .identity
+                .as_ref()
+                .is_none_or(|identity| !identity.was_voter() || is_sole_voter(identity.node))
         {
             return;
         }
@@ -240,14 +306,20 @@ impl Machine {
             self.admission.set_previous(identity.node);
             identity.node = NodeId::NONE;
             identity.raft_groups.clear();
-            self.out.reports.push_back(Report::Phase("the Raft data of this voter is missing; it joins again under a new id".into()));
+            self.out.reports.push_back(Report::Phase(
+                "the Raft data of this voter is missing; it joins again under a new id".into(),
+            ));
         }
     }
 
     /// Creates the first snapshot of a new cluster, with this node as its only voter. The identity names the node a
     /// voter only after the snapshot, so that an interrupted bootstrap is repeated at the next start.
     fn bootstrap_cluster(&mut self, bootstrap: ClusterBootstrap) {
-        let epoch = Epoch { generation: 1, number: 1, tag: bootstrap.tag };
+        let epoch = Epoch {
+            generation: 1,
+            number: 1,
+            tag: bootstrap.tag,
+        };
         let mut identity = Identity {
             cluster: bootstrap.cluster,
             epoch,
@@ -270,7 +342,13 @@ impl Machine {
             first_joined: Default::default(),
             roles: self.profile.roles.clone(),
             voter_eligible: self.profile.voter_eligible,
-            features: declared_features(&self.settings, self.settings.features.iter().any(|feature| feature.as_str() == SITES)),
+            features: declared_features(
+                &self.settings,
+                self.settings
+                    .features
+                    .iter()
+                    .any(|feature| feature.as_str() == SITES),
+            ),
             is_drained: false,
             drain_reason: None,
             grants: Grants::everything(),
@@ -288,19 +366,50 @@ impl Machine {
         identity.raft_groups.insert(GroupId::CONTROL);
         self.identity = Some(identity.clone());
         while let Some(output) = control.next_output() {
-            if let ControlPlaneOutput::Persist { number, writes: mut snapshot } = output {
+            if let ControlPlaneOutput::Persist {
+                number,
+                writes: mut snapshot,
+            } = output
+            {
                 writes.append(&mut snapshot);
-                self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
+                self.effects.store(
+                    std::mem::take(&mut writes),
+                    AfterWrite::Control {
+                        number,
+                        node: FIRST,
+                    },
+                    &mut self.out,
+                );
             }
         }
         // The state machines that are regions start when the node is a member.
-        let regions = control.cluster_state().into_iter().flat_map(|state| state.regions().values());
-        let later: BTreeSet<GroupId> = regions.map(|region| GroupId::of_state_machine(region.name.as_str())).collect();
-        self.groups.installed_mut().bootstrap(FIRST, &later, self.raft_seed, &mut context!(self));
+        let regions = control
+            .cluster_state()
+            .into_iter()
+            .flat_map(|state| state.regions().values());
+        let later: BTreeSet<GroupId> = regions
+            .map(|region| GroupId::of_state_machine(region.name.as_str()))
+            .collect();
+        self.groups
+            .installed_mut()
+            .bootstrap(FIRST, &later, self.raft_seed, &mut context!(self));
         while let Some(output) = self.groups.poll_output() {
-            if let GroupsOutput::Persist { group, number, writes } = output {
+            if let GroupsOutput::Persist {
+                group,
+                number,
+                writes,
+            } = output
+            {
                 identity.raft_groups.insert(group);
-                self.effects.store(writes, AfterWrite::Group { group, number, node: FIRST }, &mut self.out);
+                self.effects.store(
+                    writes,
+                    AfterWrite::Group {
+                        group,
+                        number,
+                        node: FIRST,
+                    },
+                    &mut self.out,
+                );
             }
         }
         self.identity = Some(identity.clone());
@@ -311,23 +420,42 @@ impl Machine {
 
     /// This start is durable. The node may send frames from now on.
     pub(crate) fn on_start_stored(&mut self) {
-        if let Some(cluster_state) = self.control.as_ref().and_then(|control| control.cluster_state().cloned()) {
+        if let Some(cluster_state) = self
+            .control
+            .as_ref()
+            .and_then(|control| control.cluster_state().cloned())
+        {
             self.admission.confirm_membership();
             self.replace_cluster_state(cluster_state);
             self.become_member();
             return;
         }
-        let was_voter = self.identity.as_ref().is_some_and(|identity| identity.was_voter() && !identity.node.is_none());
-        let raft_log = self.copies.take_control_log().filter(|log| was_voter && self.can_use_control_log(log));
+        let was_voter = self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| identity.was_voter() && !identity.node.is_none());
+        let raft_log = self
+            .copies
+            .take_control_log()
+            .filter(|log| was_voter && self.can_use_control_log(log));
         if was_voter && raft_log.is_none() {
             self.with_copies(|copies, host| copies.on_control_log_lost(&host.view()));
             self.recover_installed_groups();
         }
-        if raft_log.is_some_and(|raft_log| self.recover_voter(&raft_log)) || self.phase == Phase::Stopped {
+        if raft_log.is_some_and(|raft_log| self.recover_voter(&raft_log))
+            || self.phase == Phase::Stopped
+        {
             return;
         }
-        let was_member = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
-        self.enter_phase(if was_member { Phase::Resuming } else { Phase::Joining });
+        let was_member = self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| !identity.node.is_none());
+        self.enter_phase(if was_member {
+            Phase::Resuming
+        } else {
+            Phase::Joining
+        });
         self.views.changed.merge(ViewChanges::everything());
     }
 
@@ -349,21 +477,38 @@ impl Machine {
     /// Continues the groups that have the voters of the control plane. The regions continue when the node has its cluster state.
     pub(crate) fn recover_installed_groups(&mut self) {
         let logs = self.copies.take_installed_logs(&self.groups);
-        let former = self.identity.as_ref().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
-        let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
-        self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));
+        let former = self
+            .identity
+            .as_ref()
+            .map(|identity| identity.raft_groups.clone())
+            .unwrap_or_default();
+        let node = self
+            .identity
+            .as_ref()
+            .map_or(NodeId::NONE, |identity| identity.node);
+        self.groups.installed_mut().recover(
+            node,
+            &logs,
+            &former,
+            self.raft_seed,
+            &mut context!(self),
+        );
     }
 
     /// Starts the control plane from its log. Returns false if the log is damaged; then the node stops.
     pub(crate) fn start_control_plane(&mut self, raft_log: &RecoveredRaftLog) -> bool {
-        let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
-        let control = match ControlPlane::recover(node, raft_log, self.raft_seed, &mut context!(self)) {
-            Ok(control) => control,
-            Err(error) => {
-                self.halt(error.into());
-                return false;
-            }
-        };
+        let node = self
+            .identity
+            .as_ref()
+            .map_or(NodeId::NONE, |identity| identity.node);
+        let control =
+            match ControlPlane::recover(node, raft_log, self.raft_seed, &mut context!(self)) {
+                Ok(control) => control,
+                Err(error) => {
+                    self.halt(error.into());
+                    return false;
+                }
+            };
         self.control = Some(Box::new(control));
         // The event log may be ahead of the Raft log: the leader does not send further entries to a voter that
         // it has removed.
@@ -373,8 +518,13 @@ impl Machine {
 
     /// Continues with the state of the control plane. Returns false if it has none yet.
     pub(crate) fn resume_as_voter(&mut self) -> bool {
-        let recovered = self.control.as_ref().and_then(|control| Some((control.cluster_state()?.clone(), control.tail())));
-        let Some((cluster_state, tail)) = recovered else { return false };
+        let recovered = self
+            .control
+            .as_ref()
+            .and_then(|control| Some((control.cluster_state()?.clone(), control.tail())));
+        let Some((cluster_state, tail)) = recovered else {
+            return false;
+        };
         self.on_snapshot_installed(cluster_state, tail);
         // Process these events before the first view, which already includes them.
         while let Some(output) = self.event_log.as_mut().and_then(EventLog::poll_output) {
@@ -382,10 +532,13 @@ impl Machine {
         }
         if self.phase == Phase::Starting {
             let state = self.event_log.as_ref().map(EventLog::cluster_state);
-            self.condition_monitor.is_from_disk = state.is_some_and(|state| state.member_ids().len() > 1);
-            self.problems.restarted_at = Some(self.now.time).filter(|_| self.condition_monitor.is_from_disk);
+            self.condition_monitor.is_from_disk =
+                state.is_some_and(|state| state.member_ids().len() > 1);
+            self.problems.restarted_at =
+                Some(self.now.time).filter(|_| self.condition_monitor.is_from_disk);
             self.become_member();
-            self.admission.request_resume(&own_membership!(self), &mut context!(self));
+            self.admission
+                .request_resume(&own_membership!(self), &mut context!(self));
         }
         true
     }

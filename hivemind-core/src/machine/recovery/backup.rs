@@ -26,7 +26,10 @@ use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
 use crate::copies::region_backup::{RegionBackup, SavedRegion};
 use crate::copies::{RestoredCopies, copy_of_backup};
-use crate::groups::{InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
+use crate::groups::{
+    InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data,
+    snapshot_time,
+};
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
@@ -55,10 +58,14 @@ pub struct Backup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BackupError {
     /// The node is not a voter.
-    #[error("this node has no copy of the cluster's replicated state; create the backup on a voter")]
+    #[error(
+        "this node has no copy of the cluster's replicated state; create the backup on a voter"
+    )]
     NotAVoter,
     /// A Raft group has stopped on this voter, or has not received its data yet.
-    #[error("this voter has no current data of the Raft group {0}; create the backup on another voter")]
+    #[error(
+        "this voter has no current data of the Raft group {0}; create the backup on another voter"
+    )]
     GroupUnavailable(GroupId),
 }
 
@@ -96,7 +103,9 @@ impl BackupSource {
     /// # Panics
     /// If a file of records is damaged.
     pub fn encode(mut self) -> Backup {
-        self.groups.values_mut().for_each(|encoder| encoder.include_files());
+        self.groups
+            .values_mut()
+            .for_each(|encoder| encoder.include_files());
         self.encode_snapshots()
     }
 
@@ -108,16 +117,28 @@ impl BackupSource {
     pub fn try_encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
         let mut files = BTreeMap::new();
         for encoder in self.groups.values_mut() {
-            files.extend(encoder.prepare_backup()?.into_iter().map(|file| (file.id(), file)));
+            files.extend(
+                encoder
+                    .prepare_backup()?
+                    .into_iter()
+                    .map(|file| (file.id(), file)),
+            );
         }
         Ok((self.encode_snapshots(), files.into_values().collect()))
     }
 
     /// Like [`BackupSource::try_encode_with_files`], with the files as they are on this node.
-    #[deprecated(since = "0.1.2", note = "its files contain removed records; use `try_encode_with_files`")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "its files contain removed records; use `try_encode_with_files`"
+    )]
     pub fn encode_with_files(mut self) -> (Backup, Vec<Arc<dyn File>>) {
         let backup = self.encode_snapshots();
-        let files = backup.files().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect();
+        let files = backup
+            .files()
+            .iter()
+            .filter_map(|id| self.files.as_ref()?.get(id))
+            .collect();
         (backup, files)
     }
 
@@ -147,8 +168,14 @@ impl BackupSource {
 }
 
 impl Machine {
-    fn backup_source(&self, groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>) -> BackupSource {
-        BackupSource { groups, files: self.copies.files().cloned() }
+    fn backup_source(
+        &self,
+        groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
+    ) -> BackupSource {
+        BackupSource {
+            groups,
+            files: self.copies.files().cloned(),
+        }
     }
 
     /// The data of all Raft groups. For a current backup, make a linearizable read of each group first.
@@ -156,8 +183,13 @@ impl Machine {
     /// # Errors
     /// [`BackupError`].
     pub fn backup(&self) -> Result<BackupSource, BackupError> {
-        let control = self.control.as_deref().filter(|control| control.is_voter_or_learner());
-        let control = control.and_then(ControlPlane::encoder).ok_or(BackupError::NotAVoter)?;
+        let control = self
+            .control
+            .as_deref()
+            .filter(|control| control.is_voter_or_learner());
+        let control = control
+            .and_then(ControlPlane::encoder)
+            .ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
         for (group, encoder) in self.groups.contents().encoders() {
             // A program can install a state machine that the cluster lacks, or that has become a region.
@@ -181,21 +213,39 @@ impl Machine {
     /// The data of one region. It is empty if this node has no copy.
     pub fn region_backup(&self, region: GroupId) -> BackupSource {
         let is_offered = region.is_created_region() || region.is_state_machine();
-        let encoders = self.groups.contents().encoders().filter(|(group, _)| *group == region && is_offered);
-        self.backup_source(encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect())
+        let encoders = self
+            .groups
+            .contents()
+            .encoders()
+            .filter(|(group, _)| *group == region && is_offered);
+        self.backup_source(
+            encoders
+                .filter_map(|(group, encoder)| Some((group, encoder?)))
+                .collect(),
+        )
     }
 }
 
 /// The data of a state machine that waits on this node for its program. No leader can confirm it.
 pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
-    let copy: Box<dyn SnapshotEncoder + Send> = Box::new(machine.copies.held_copies(&machine.host_view()).remove(&group)?);
+    let copy: Box<dyn SnapshotEncoder + Send> = Box::new(
+        machine
+            .copies
+            .held_copies(&machine.host_view())
+            .remove(&group)?,
+    );
     Some(machine.backup_source(BTreeMap::from([(group, copy)])))
 }
 
 /// All that the replica of a region has, without a majority. That includes the last entries of its log, which may have been acknowledged.
 pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
     // An outvoted copy may have wrong records.
-    if machine.region_copies().copies.iter().any(|copy| copy.group == group && copy.is_replica && copy.differs) {
+    if machine
+        .region_copies()
+        .copies
+        .iter()
+        .any(|copy| copy.group == group && copy.is_replica && copy.differs)
+    {
         return None;
     }
     let (_, copy) = machine.groups.contents().freeze(group, &*machine.keys)?;
@@ -206,9 +256,17 @@ pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSou
 impl RegionBackup {
     /// `None` for the backup of a cluster.
     pub fn only_region_of(backup: &Backup) -> Option<Self> {
-        let encoded = backup.snapshots.get(&GroupId::CONTROL)?.strip_prefix(ONE_REGION)?;
-        let region = codec::decode::<SavedRegion, 1024>(encoded).ok().filter(|region| region.group.is_created_region())?;
-        Some(RegionBackup { snapshot: backup.snapshots.get(&region.group)?.clone(), region })
+        let encoded = backup
+            .snapshots
+            .get(&GroupId::CONTROL)?
+            .strip_prefix(ONE_REGION)?;
+        let region = codec::decode::<SavedRegion, 1024>(encoded)
+            .ok()
+            .filter(|region| region.group.is_created_region())?;
+        Some(RegionBackup {
+            snapshot: backup.snapshots.get(&region.group)?.clone(),
+            region,
+        })
     }
 
     /// The created region with this name, in a backup of that region or of the cluster.
@@ -219,13 +277,21 @@ impl RegionBackup {
         let decoded = backup.clone().decode().ok()?;
         let (group, _) = decoded.cluster_state().region(name)?;
         let region = SavedRegion::new(decoded.cluster_state(), group, true)?;
-        Some(RegionBackup { region, snapshot: backup.snapshots.get(&group)?.clone() })
+        Some(RegionBackup {
+            region,
+            snapshot: backup.snapshots.get(&group)?.clone(),
+        })
     }
 
     /// A backup that has only this region.
     pub fn into_backup(self) -> Backup {
         let description = Bytes::from([ONE_REGION, &codec::encode(&self.region)[..]].concat());
-        Backup { snapshots: BTreeMap::from([(GroupId::CONTROL, description), (self.region.group, self.snapshot)]) }
+        Backup {
+            snapshots: BTreeMap::from([
+                (GroupId::CONTROL, description),
+                (self.region.group, self.snapshot),
+            ]),
+        }
     }
 }
 
@@ -244,19 +310,29 @@ impl SavedStateMachine {
     /// # Errors
     /// The data is damaged, or of a newer version.
     pub fn decode(snapshot: &[u8]) -> Result<Self, SnapshotError> {
-        OpaqueCopy::of_backup(snapshot).map(|copy| SavedStateMachine { position: copy.position(), time: copy.time() })
+        OpaqueCopy::of_backup(snapshot).map(|copy| SavedStateMachine {
+            position: copy.position(),
+            time: copy.time(),
+        })
     }
 }
 
 /// The time of the last command that a backup has of a group.
 fn saved_until(group: GroupId, snapshot: &[u8]) -> Option<Timestamp> {
-    if group.is_state_machine() { OpaqueCopy::of_backup(snapshot).ok().map(|copy| copy.time()) } else { snapshot_time(snapshot) }
+    if group.is_state_machine() {
+        OpaqueCopy::of_backup(snapshot).ok().map(|copy| copy.time())
+    } else {
+        snapshot_time(snapshot)
+    }
 }
 
 impl Backup {
     /// The files of records that the snapshots name. The node that restores the backup must have them.
     pub fn files(&self) -> BTreeSet<FileId> {
-        self.snapshots.iter().flat_map(|(group, snapshot)| files_of_snapshot(*group, snapshot).unwrap_or_default()).collect()
+        self.snapshots
+            .iter()
+            .flat_map(|(group, snapshot)| files_of_snapshot(*group, snapshot).unwrap_or_default())
+            .collect()
     }
 
     /// Adds the data of a region that another node has encoded with [`Machine::region_backup`].
@@ -284,8 +360,15 @@ impl Backup {
     /// [`RestoreError::Snapshot`].
     pub fn decode(mut self) -> Result<DecodedBackup, RestoreError> {
         let snapshot = self.snapshots.remove(&GroupId::CONTROL).unwrap_or_default();
-        let state = ReplicatedState::decode(&snapshot).map_err(|error| RestoreError::Snapshot { group: GroupId::CONTROL, error })?;
-        Ok(DecodedBackup { state, snapshots: self.snapshots, going_back: BTreeSet::new() })
+        let state = ReplicatedState::decode(&snapshot).map_err(|error| RestoreError::Snapshot {
+            group: GroupId::CONTROL,
+            error,
+        })?;
+        Ok(DecodedBackup {
+            state,
+            snapshots: self.snapshots,
+            going_back: BTreeSet::new(),
+        })
     }
 }
 
@@ -301,14 +384,22 @@ pub struct DecodedBackup {
 impl DecodedBackup {
     /// Whether the backup has the records of a region that an operator created.
     pub fn has_region(&self, name: &RegionName) -> bool {
-        self.state.cluster_state.region(name).is_some_and(|(group, _)| self.snapshots.contains_key(&group))
+        self.state
+            .cluster_state
+            .region(name)
+            .is_some_and(|(group, _)| self.snapshots.contains_key(&group))
     }
 
     /// Lets a region continue with its copy in the backup. Its voters set their copies aside. Does nothing unless the backup
     /// [has the region](Self::has_region).
     pub fn go_back(&mut self, name: &RegionName) {
-        let group = self.state.cluster_state.region(name).map(|(group, _)| group);
-        self.going_back.extend(group.filter(|group| self.snapshots.contains_key(group)));
+        let group = self
+            .state
+            .cluster_state
+            .region(name)
+            .map(|(group, _)| group);
+        self.going_back
+            .extend(group.filter(|group| self.snapshots.contains_key(group)));
     }
 
     /// The state of the cluster at the time of the backup.
@@ -318,22 +409,50 @@ impl DecodedBackup {
 
     /// Replaces the recovery key, because the members know a newer one than the backup.
     pub fn set_recovery_key(&mut self, key: PublicKey) {
-        self.state.cluster_state = self.state.cluster_state.clone().with_recovery_key(Some(key));
+        self.state.cluster_state = self
+            .state
+            .cluster_state
+            .clone()
+            .with_recovery_key(Some(key));
     }
 
     /// What an operator signs so that the node with the key `voter` continues the cluster from this backup. `last_generation` is the latest
     /// generation that any member knows. `number` decides between two restored voters: members follow the one with the higher number. `None`
     /// if there cannot be another generation.
-    pub fn plan(&self, last_generation: u16, number: u32, voter: PublicKey, addresses: Vec<SocketAddr>) -> Option<Recovery> {
+    pub fn plan(
+        &self,
+        last_generation: u16,
+        number: u32,
+        voter: PublicKey,
+        addresses: Vec<SocketAddr>,
+    ) -> Option<Recovery> {
         let state = &self.state.cluster_state;
         let position = state.position();
-        let generation = last_generation.max(position.epoch.generation).checked_add(1)?;
+        let generation = last_generation
+            .max(position.epoch.generation)
+            .checked_add(1)?;
         let epoch = Epoch::of_recovery(generation, number, &voter);
         let voters = state.voters().filter_map(|voter| state.member(voter));
-        let lost_voters = voters.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
-        let times = self.snapshots.iter().filter_map(|(&group, snapshot)| Some((group, saved_until(group, snapshot)?)));
-        let kept_until = times.chain([(GroupId::CONTROL, self.state.log_time)]).collect();
-        Some(Recovery { cluster: state.cluster(), epoch, last: position.index, kept_until, voter, addresses, lost_voters, new_ca: None })
+        let lost_voters = voters
+            .filter_map(|member| Some((member.key, *member.addresses.first()?)))
+            .collect();
+        let times = self
+            .snapshots
+            .iter()
+            .filter_map(|(&group, snapshot)| Some((group, saved_until(group, snapshot)?)));
+        let kept_until = times
+            .chain([(GroupId::CONTROL, self.state.log_time)])
+            .collect();
+        Some(Recovery {
+            cluster: state.cluster(),
+            epoch,
+            last: position.index,
+            kept_until,
+            voter,
+            addresses,
+            lost_voters,
+            new_ca: None,
+        })
     }
 
     /// The writes that turn an empty disk into that of the only voter of a new generation. The voters of regions are not lost with those of the control plane,
@@ -355,24 +474,42 @@ impl DecodedBackup {
         keys: &dyn Keys,
     ) -> Result<Vec<Write>, RestoreError> {
         // The state machine of a program is restored without its code, and never starts empty.
-        let groups: Vec<&InstalledGroup> = groups.iter().filter(|group| !group.is_program()).collect();
+        let groups: Vec<&InstalledGroup> =
+            groups.iter().filter(|group| !group.is_program()).collect();
         let installed: BTreeSet<GroupId> = groups.iter().map(|group| group.id()).collect();
         let regions = self.state.cluster_state.regions().clone();
         // A region may have been deleted during the backup.
-        if let Some(unknown) =
-            self.snapshots.keys().find(|group| !installed.contains(group) && !group.is_created_region() && !group.is_state_machine())
-        {
+        if let Some(unknown) = self.snapshots.keys().find(|group| {
+            !installed.contains(group) && !group.is_created_region() && !group.is_state_machine()
+        }) {
             return Err(RestoreError::UnknownGroup(*unknown));
         }
         let recovery_key = self.state.cluster_state.recovery_key();
-        if recovery.signature.is_some() && !recovery_key.is_some_and(|key| recovery.is_signed_by(&key, keys)) {
+        if recovery.signature.is_some()
+            && !recovery_key.is_some_and(|key| recovery.is_signed_by(&key, keys))
+        {
             return Err(RestoreError::WrongKey);
         }
-        let (cluster, epoch, name) = (recovery.recovery.cluster, recovery.recovery.epoch, voter.name.clone());
-        let steps = epoch.generation.saturating_sub(self.state.cluster_state.epoch().generation).max(1);
-        let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
+        let (cluster, epoch, name) = (
+            recovery.recovery.cluster,
+            recovery.recovery.epoch,
+            voter.name.clone(),
+        );
+        let steps = epoch
+            .generation
+            .saturating_sub(self.state.cluster_state.epoch().generation)
+            .max(1);
+        let copied: Vec<GroupId> = self
+            .snapshots
+            .keys()
+            .copied()
+            .filter(|group| regions.contains_key(group))
+            .collect();
         let refused = |refusal| RestoreError::Refused(Refusal::from(refusal));
-        let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(refused)?;
+        let (node, mut state) = self
+            .state
+            .restore(voter, now, recovery, (new_ca, &copied))
+            .map_err(refused)?;
         for group in self.going_back {
             // A state machine may have gone back together with the cluster.
             if state.cluster_state.regions().contains_key(&group) {
@@ -385,21 +522,36 @@ impl DecodedBackup {
         let mut copies = Vec::new();
         for (&group, snapshot) in &self.snapshots {
             if group.is_fixed_group() && !installed.contains(&group) {
-                let copy = OpaqueCopy::of_backup(snapshot).map_err(|error| RestoreError::Snapshot { group, error })?;
+                let copy = OpaqueCopy::of_backup(snapshot)
+                    .map_err(|error| RestoreError::Snapshot { group, error })?;
                 logs.insert(group, copy.into_log(node));
             }
-            let Some(region) = regions.get(&group) else { continue };
+            let Some(region) = regions.get(&group) else {
+                continue;
+            };
             // The copy names the group that it will start. So it is deleted when that works, also after a stop in between.
             let group = match restored.region(&region.name) {
                 Some((next, continued)) if continued.has_member(node) => next,
                 Some(_) | None => group,
             };
-            let write = set_aside.add(group, region, snapshot, epoch, keys).map_err(|error| RestoreError::Snapshot { group, error })?;
+            let write = set_aside
+                .add(group, region, snapshot, epoch, keys)
+                .map_err(|error| RestoreError::Snapshot { group, error })?;
             copies.push(write);
         }
         for group in groups {
-            let log = group.restored_log(node, self.snapshots.get(&group.id()).map(|snapshot| &**snapshot), steps);
-            logs.insert(group.id(), log.map_err(|error| RestoreError::Snapshot { group: group.id(), error })?);
+            let log = group.restored_log(
+                node,
+                self.snapshots.get(&group.id()).map(|snapshot| &**snapshot),
+                steps,
+            );
+            logs.insert(
+                group.id(),
+                log.map_err(|error| RestoreError::Snapshot {
+                    group: group.id(),
+                    error,
+                })?,
+            );
         }
         let boot = BootNonce::default();
         let joined = Identity {
@@ -414,8 +566,16 @@ impl DecodedBackup {
             recovery_notice: Some(notice_of_voter(epoch, now)),
             recovered_by: None,
         };
-        let complete = Identity { raft_groups: logs.keys().copied().collect(), ..joined.clone() };
+        let complete = Identity {
+            raft_groups: logs.keys().copied().collect(),
+            ..joined.clone()
+        };
         let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
-        Ok([Write::Identity(joined)].into_iter().chain(log_writes).chain(copies).chain([Write::Identity(complete)]).collect())
+        Ok([Write::Identity(joined)]
+            .into_iter()
+            .chain(log_writes)
+            .chain(copies)
+            .chain([Write::Identity(complete)])
+            .collect())
     }
 }

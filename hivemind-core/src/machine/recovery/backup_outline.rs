@@ -34,8 +34,18 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
         return None;
     }
     // An outline cannot name lost records. The tool would replace the last backup that has them.
-    let has_losses = |group: &GroupId| backup.region(*group).is_none_or(|region| region.losses().next().is_some());
-    if state.has_feature(RECORDS_3) && backup.snapshots.keys().filter(|group| group.has_records()).any(has_losses) {
+    let has_losses = |group: &GroupId| {
+        backup
+            .region(*group)
+            .is_none_or(|region| region.losses().next().is_some())
+    };
+    if state.has_feature(RECORDS_3)
+        && backup
+            .snapshots
+            .keys()
+            .filter(|group| group.has_records())
+            .any(has_losses)
+    {
         return None;
     }
 
@@ -43,11 +53,20 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
     for (group, region) in state.regions() {
         let may_have_data = region.has_started || region.recovered_from.is_some();
         if may_have_data && !backup.snapshots.contains_key(group) {
-            unsaved.push((*group, RegionInfo { has_started: true, ..region.clone() }));
+            unsaved.push((
+                *group,
+                RegionInfo {
+                    has_started: true,
+                    ..region.clone()
+                },
+            ));
         }
     }
     let mut control = vec![CONTROL_FORMAT];
-    codec::encode_into(&ReplicatedState::rebuilt(cluster_outline(state, unsaved)?, Timestamp(0))?, &mut control);
+    codec::encode_into(
+        &ReplicatedState::rebuilt(cluster_outline(state, unsaved)?, Timestamp(0))?,
+        &mut control,
+    );
 
     // After an interrupted download, the tool keeps only the files that a snapshot names.
     let mut files = empty_snapshot();
@@ -56,7 +75,9 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
 
     // The further group keeps the outline from being restored if the cluster has no region but `global`.
     let groups = backup.snapshots.keys().copied().chain([GroupId(u32::MAX)]);
-    let mut outline: BTreeMap<GroupId, Bytes> = groups.map(|group| (group, Bytes::from_static(NEWER_SNAPSHOT))).collect();
+    let mut outline: BTreeMap<GroupId, Bytes> = groups
+        .map(|group| (group, Bytes::from_static(NEWER_SNAPSHOT)))
+        .collect();
     outline.insert(GroupId::CONTROL, control.into());
     outline.insert(GLOBAL, files.into());
     Some(outline)

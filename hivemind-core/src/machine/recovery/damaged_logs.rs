@@ -14,7 +14,12 @@ impl Machine {
     /// The groups still have all their data in memory. So new snapshots replace the damaged files.
     pub(crate) fn on_logs_checked(&mut self, damaged: &BTreeSet<GroupId>) {
         // A lost copy has a problem of its own.
-        let lost = self.groups.failures().lost(Duration::ZERO, self.now.time).map(|(group, _)| group).collect();
+        let lost = self
+            .groups
+            .failures()
+            .lost(Duration::ZERO, self.now.time)
+            .map(|(group, _)| group)
+            .collect();
         self.problems.has_damaged_logs = !damaged.is_subset(&lost);
         for &group in damaged {
             if group != GroupId::CONTROL {
@@ -27,22 +32,38 @@ impl Machine {
 
     /// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter needs a new id from the others.
     pub(crate) fn can_use_control_log(&self, log: &RecoveredRaftLog) -> bool {
-        let Some(identity) = &self.identity else { return false };
-        let is_sole_voter = self.event_log.as_ref().is_some_and(|events| events.cluster_state().voters().eq([identity.node]));
+        let Some(identity) = &self.identity else {
+            return false;
+        };
+        let is_sole_voter = self
+            .event_log
+            .as_ref()
+            .is_some_and(|events| events.cluster_state().voters().eq([identity.node]));
         is_sole_voter || !LogLoss::of_log(log).is_some_and(LogLoss::is_unbounded)
     }
 
     /// Recovers a cluster whose only member has lost entries of the control plane. Other members would have applied the lost events, and
     /// follow a new generation only with the consent of an operator.
     pub(crate) fn continue_after_lost_entries(&mut self) {
-        let Some(loss) = self.control.as_ref().and_then(|control| control.loss()) else { return };
-        let is_only_member = self.event_log.as_ref().is_some_and(|log| log.cluster_state().member_ids().len() == 1);
+        let Some(loss) = self.control.as_ref().and_then(|control| control.loss()) else {
+            return;
+        };
+        let is_only_member = self
+            .event_log
+            .as_ref()
+            .is_some_and(|log| log.cluster_state().member_ids().len() == 1);
         // A recovery would replace a lost region with an empty one.
         if !is_only_member || loss.has_voter_change() || self.groups.failures().has_failed() {
             return;
         }
         if let Ok(recovery) = self.recovery_plan(0, 0) {
-            let _repeated_at_next_check = self.begin_generation(None, SignedRecovery { recovery, signature: None });
+            let _repeated_at_next_check = self.begin_generation(
+                None,
+                SignedRecovery {
+                    recovery,
+                    signature: None,
+                },
+            );
         }
     }
 
@@ -51,7 +72,10 @@ impl Machine {
         if self.phase == Phase::Joining {
             return;
         }
-        let report = Report::Phase("the other voters have lost changes that this voter has; it joins again under a new id".into());
+        let report = Report::Phase(
+            "the other voters have lost changes that this voter has; it joins again under a new id"
+                .into(),
+        );
         self.out.reports.push_back(report);
         let control = self.control_copy();
         self.with_copies(|copies, host| copies.keep_all_as_differing(control, host));
@@ -68,7 +92,11 @@ impl Machine {
                     .to_owned(),
             );
         }
-        if self.control.as_ref().is_some_and(|control| control.loss().is_some()) {
+        if self
+            .control
+            .as_ref()
+            .is_some_and(|control| control.loss().is_some())
+        {
             problems.push(LogLoss::problem("the control plane", "hivemind recover"));
         }
         problems

@@ -17,7 +17,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::operator_changes::OperatorChange;
-use super::recovery_notice::{is_caused_by_person, notice_of_follower, notice_of_voter, voter_name};
+use super::recovery_notice::{
+    is_caused_by_person, notice_of_follower, notice_of_voter, voter_name,
+};
 use crate::context::{DropReason, Report};
 use crate::control::ControlPlane;
 use crate::control_outcome::ControlOutcome;
@@ -40,36 +42,79 @@ const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
     /// What an operator signs so that this node continues the cluster alone.
-    pub(crate) fn recovery_plan(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
+    pub(crate) fn recovery_plan(
+        &mut self,
+        last_generation: u16,
+        number: u32,
+    ) -> Result<Recovery, RecoveryError> {
         let lacks_only_global = self.lacks_only_global();
-        let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else { return Err(RecoveryError::NotAVoter) };
-        let (cluster, generation) = (identity.cluster, identity.epoch.generation.max(last_generation));
+        let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else {
+            return Err(RecoveryError::NotAVoter);
+        };
+        let (cluster, generation) = (
+            identity.cluster,
+            identity.epoch.generation.max(last_generation),
+        );
         let ctx = context!(self);
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         // A former voter still has data, but newer changes are missing in it.
         if !state.is_some_and(|state| state.raft_members().contains_key(&identity.node)) {
             return Err(RecoveryError::NotAVoter);
         }
-        let (last, time) = control.last_recoverable_event(&ctx).ok_or(RecoveryError::NotAVoter)?;
-        let has_majority = control.hears_majority(&ctx) || self.condition_monitor.hears_other_voter(&ctx.settings.control, ctx.now.time);
+        let (last, time) = control
+            .last_recoverable_event(&ctx)
+            .ok_or(RecoveryError::NotAVoter)?;
+        let has_majority = control.hears_majority(&ctx)
+            || self
+                .condition_monitor
+                .hears_other_voter(&ctx.settings.control, ctx.now.time);
         if has_majority && !lacks_only_global {
             return Err(RecoveryError::HasMajority);
         }
-        let epoch = Epoch::of_recovery(generation.checked_add(1).ok_or(RecoveryError::Outdated)?, number, &self.keys.public());
-        let kept_until = self.groups.contents().recoverable_times(&ctx).chain([(GroupId::CONTROL, time)]).collect();
+        let epoch = Epoch::of_recovery(
+            generation.checked_add(1).ok_or(RecoveryError::Outdated)?,
+            number,
+            &self.keys.public(),
+        );
+        let kept_until = self
+            .groups
+            .contents()
+            .recoverable_times(&ctx)
+            .chain([(GroupId::CONTROL, time)])
+            .collect();
         let (voter, addresses) = (self.keys.public(), self.profile.addresses.clone());
-        let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
+        let voters = state
+            .iter()
+            .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
         let others = voters.filter(|member| member.key != voter);
-        let lost_voters = others.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
-        Ok(Recovery { cluster, epoch, last, kept_until, voter, addresses, lost_voters, new_ca: None })
+        let lost_voters = others
+            .filter_map(|member| Some((member.key, *member.addresses.first()?)))
+            .collect();
+        Ok(Recovery {
+            cluster,
+            epoch,
+            last,
+            kept_until,
+            voter,
+            addresses,
+            lost_voters,
+            new_ca: None,
+        })
     }
 
     /// Whether the control plane works, but this voter's copy of the region `global` has had no leader for long. Other voters may have lost
     /// theirs. Only a recovery of the cluster continues the region then.
     pub fn lacks_only_global(&self) -> bool {
         let (settings, now) = (&self.settings.control, self.now.time);
-        let has_leader = self.control.as_ref().is_some_and(|control| control.leader().is_some() && !control.is_cut_off(now, settings));
-        has_leader && self.groups.overview().time_without_leader(GLOBAL, now).is_some_and(|time| time >= settings.degraded_after)
+        let has_leader = self.control.as_ref().is_some_and(|control| {
+            control.leader().is_some() && !control.is_cut_off(now, settings)
+        });
+        has_leader
+            && self
+                .groups
+                .overview()
+                .time_without_leader(GLOBAL, now)
+                .is_some_and(|time| time >= settings.degraded_after)
     }
 
     /// Whether this node would leave a working cluster if it followed a recovery. A driver asks this before it passes the statement of an
@@ -79,25 +124,37 @@ impl Machine {
             return false;
         }
         // After its start, a node is not degraded for some seconds, even without any leader.
-        let knows_leader = self.control.as_ref().is_some_and(|control| control.leader().is_some());
-        let has_heard_leader = knows_leader || self.condition_monitor.last_leader_contact().is_some();
-        let hears_leader = has_heard_leader && self.phase == Phase::Member && !self.condition_monitor.condition().degraded;
+        let knows_leader = self
+            .control
+            .as_ref()
+            .is_some_and(|control| control.leader().is_some());
+        let has_heard_leader =
+            knows_leader || self.condition_monitor.last_leader_contact().is_some();
+        let hears_leader = has_heard_leader
+            && self.phase == Phase::Member
+            && !self.condition_monitor.condition().degraded;
         // The control plane keeps its leader if only `global` has lost its majority, and that needs a recovery too.
-        let mut lost = self.groups.failures().lost(self.settings.control.degraded_after, self.now.time);
-        let lacks_global = self.lacks_only_global() || lost.any(|(group, has_leader)| group == GLOBAL && !has_leader);
+        let mut lost = self
+            .groups
+            .failures()
+            .lost(self.settings.control.degraded_after, self.now.time);
+        let lacks_global = self.lacks_only_global()
+            || lost.any(|(group, has_leader)| group == GLOBAL && !has_leader);
         hears_leader && !lacks_global
     }
 
     fn is_next_generation(&self, recovery: &Recovery) -> bool {
-        self.identity
-            .as_ref()
-            .is_some_and(|identity| recovery.cluster == identity.cluster && recovery.epoch.history() > identity.epoch.history())
+        self.identity.as_ref().is_some_and(|identity| {
+            recovery.cluster == identity.cluster
+                && recovery.epoch.history() > identity.epoch.history()
+        })
     }
 
     /// Begins a new generation on this voter, or follows the generation of another voter because the operator of this node says so.
     pub(crate) fn recover(&mut self, request: RequestId, signed: SignedRecovery) {
         let is_known = self.identity.as_ref().is_some_and(|identity| {
-            identity.cluster == signed.recovery.cluster && identity.epoch.history() == signed.recovery.epoch.history()
+            identity.cluster == signed.recovery.cluster
+                && identity.epoch.history() == signed.recovery.epoch.history()
         });
         if is_known {
             return self.effects.reply(request, Reply::Recovered(Ok(())));
@@ -105,7 +162,8 @@ impl Machine {
         let started = if signed.recovery.voter == self.keys.public() {
             self.begin_generation(Some(request), signed)
         } else {
-            self.follow_generation(&signed.recovery).map(|()| self.effects.reply(request, Reply::Recovered(Ok(()))))
+            self.follow_generation(&signed.recovery)
+                .map(|()| self.effects.reply(request, Reply::Recovered(Ok(()))))
         };
         if let Err(error) = started {
             self.effects.reply(request, Reply::Recovered(Err(error)));
@@ -113,37 +171,79 @@ impl Machine {
     }
 
     /// `request` is `None` if no operator has asked for it.
-    pub(super) fn begin_generation(&mut self, request: Option<RequestId>, signed: SignedRecovery) -> Result<(), RecoveryError> {
+    pub(super) fn begin_generation(
+        &mut self,
+        request: Option<RequestId>,
+        signed: SignedRecovery,
+    ) -> Result<(), RecoveryError> {
         let epoch = signed.recovery.epoch;
-        if self.recovery_plan(epoch.generation.saturating_sub(1), epoch.recovery_number())? != signed.recovery {
+        if self.recovery_plan(epoch.generation.saturating_sub(1), epoch.recovery_number())?
+            != signed.recovery
+        {
             return Err(RecoveryError::Outdated);
         }
-        let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
-        if signed.signature.is_some() && !key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys)) {
+        let key = self
+            .event_log
+            .as_ref()
+            .and_then(|log| log.cluster_state().recovery_key());
+        if signed.signature.is_some()
+            && !key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys))
+        {
             return Err(RecoveryError::WrongKey);
         }
         // The new generation would lack the records of `global`.
-        if self.groups.contents().entry_panic(GLOBAL, &*self.keys).is_some() {
+        if self
+            .groups
+            .contents()
+            .entry_panic(GLOBAL, &*self.keys)
+            .is_some()
+        {
             return Err(RecoveryError::GlobalHasStopped);
         }
-        if self.groups.contents().stopped_fixed_group(&*self.keys).is_some() {
+        if self
+            .groups
+            .contents()
+            .stopped_fixed_group(&*self.keys)
+            .is_some()
+        {
             return Err(RecoveryError::StateMachineHasStopped);
         }
         let control = self.control.as_ref().ok_or(RecoveryError::NotAVoter)?;
-        let log = control.log_as_sole_voter(signed, &self.absent_members(), &context!(self)).ok_or(RecoveryError::NotAVoter)?;
+        let log = control
+            .log_as_sole_voter(signed, &self.absent_members(), &context!(self))
+            .ok_or(RecoveryError::NotAVoter)?;
         // From now on, this node must not write to the log of the former generation.
         self.control = None;
-        self.effects.store(log.writes(GroupId::CONTROL), AfterWrite::GenerationBegun { log: Box::new(log), request }, &mut self.out);
+        self.effects.store(
+            log.writes(GroupId::CONTROL),
+            AfterWrite::GenerationBegun {
+                log: Box::new(log),
+                request,
+            },
+            &mut self.out,
+        );
         Ok(())
     }
 
     /// The members that do not answer this node. Empty if most do not, because the fault may be on this side.
     fn absent_members(&self) -> BTreeSet<NodeId> {
-        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return BTreeSet::new() };
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
+            return BTreeSet::new();
+        };
         let is_lost = |node: &NodeId| state.is_voter(*node);
-        let absent: BTreeSet<NodeId> = self.membership.unreachable().iter().copied().filter(|node| !is_lost(node)).collect();
+        let absent: BTreeSet<NodeId> = self
+            .membership
+            .unreachable()
+            .iter()
+            .copied()
+            .filter(|node| !is_lost(node))
+            .collect();
         let others = state.members().keys().filter(|node| !is_lost(node)).count();
-        if absent.len() * 2 < others { absent } else { BTreeSet::new() }
+        if absent.len() * 2 < others {
+            absent
+        } else {
+            BTreeSet::new()
+        }
     }
 
     /// The new log of the control plane is durable. The node is the only voter from now on.
@@ -163,28 +263,56 @@ impl Machine {
     /// If the control plane of this voter has begun a new generation, the other Raft groups continue with this voter alone too. The
     /// identity is written last, so that this is repeated after a crash in between.
     pub(crate) fn continue_groups_alone(&mut self) {
-        let Some(epoch) = self.control.as_deref().and_then(ControlPlane::cluster_state).map(|state| state.epoch()) else { return };
-        if self.identity.as_ref().is_none_or(|identity| identity.epoch.generation >= epoch.generation) {
+        let Some(epoch) = self
+            .control
+            .as_deref()
+            .and_then(ControlPlane::cluster_state)
+            .map(|state| state.epoch())
+        else {
+            return;
+        };
+        if self
+            .identity
+            .as_ref()
+            .is_none_or(|identity| identity.epoch.generation >= epoch.generation)
+        {
             return;
         }
         self.with_copies(|copies, host| copies.set_shared_logs_aside(host));
-        let Some(identity) = &mut self.identity else { return };
+        let Some(identity) = &mut self.identity else {
+            return;
+        };
         let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
         identity.recovery_notice = Some(notice_of_voter(epoch, self.now.wall));
-        let logs = self.groups.installed_mut().logs_as_sole_voter(epoch.generation, steps, &context!(self));
+        let logs = self.groups.installed_mut().logs_as_sole_voter(
+            epoch.generation,
+            steps,
+            &context!(self),
+        );
         self.groups.installed_mut().stop();
-        let mut writes: Vec<Write> = logs.iter().flat_map(|(&group, log)| log.writes(group)).collect();
+        let mut writes: Vec<Write> = logs
+            .iter()
+            .flat_map(|(&group, log)| log.writes(group))
+            .collect();
         if let Some(identity) = &mut self.identity {
             // The log of a state machine may wait for its program.
-            let waits = |group: &GroupId| group.is_fixed_group() && self.copies.waiting_groups().any(|waiting| waiting == group);
-            identity.raft_groups.retain(|group| group.is_created_region() || waits(group));
-            identity.raft_groups.extend(logs.keys().copied().chain([GroupId::CONTROL]));
+            let waits = |group: &GroupId| {
+                group.is_fixed_group()
+                    && self.copies.waiting_groups().any(|waiting| waiting == group)
+            };
+            identity
+                .raft_groups
+                .retain(|group| group.is_created_region() || waits(group));
+            identity
+                .raft_groups
+                .extend(logs.keys().copied().chain([GroupId::CONTROL]));
             writes.push(Write::Identity(identity.clone()));
         }
         // No replica has the data during the write. If the node follows another recovery meanwhile, it sets these logs aside.
         self.copies.keep_logs(logs);
-        self.effects.store(writes, AfterWrite::GroupsContinueAlone, &mut self.out);
+        self.effects
+            .store(writes, AfterWrite::GroupsContinueAlone, &mut self.out);
     }
 
     /// The new logs of the other Raft groups are durable.
@@ -192,7 +320,13 @@ impl Machine {
         let logs = self.copies.take_installed_logs(&self.groups);
         let former = logs.keys().copied().collect();
         let node = self.node();
-        self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));
+        self.groups.installed_mut().recover(
+            node,
+            &logs,
+            &former,
+            self.raft_seed,
+            &mut context!(self),
+        );
         self.update_raft_members();
     }
 
@@ -200,15 +334,24 @@ impl Machine {
     ///
     /// # Errors
     /// [`DropReason::OtherCluster`].
-    pub(crate) fn handle_new_generation(&mut self, peer: PublicKey, signed: SignedRecovery) -> Result<(), DropReason> {
-        let Some(identity) = &self.identity else { return Ok(()) };
+    pub(crate) fn handle_new_generation(
+        &mut self,
+        peer: PublicKey,
+        signed: SignedRecovery,
+    ) -> Result<(), DropReason> {
+        let Some(identity) = &self.identity else {
+            return Ok(());
+        };
         if signed.recovery.cluster != identity.cluster {
             return Err(DropReason::OtherCluster);
         }
         if signed.recovery.epoch.history() <= identity.epoch.history() {
             return Ok(());
         }
-        let known = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
+        let known = self
+            .event_log
+            .as_ref()
+            .and_then(|log| log.cluster_state().recovery_key());
         let key = known.or(identity.recovery_key);
         if key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys)) {
             // If this node cannot follow now, the other nodes repeat their notice.
@@ -216,7 +359,9 @@ impl Machine {
         } else {
             let host = self.recovered_host(&signed.recovery);
             self.problems.on_unconfirmed_recovery(host, self.now.time);
-            self.out.reports.push_back(Report::UnconfirmedRecovery { peer });
+            self.out
+                .reports
+                .push_back(Report::UnconfirmedRecovery { peer });
         }
         Ok(())
     }
@@ -245,11 +390,19 @@ impl Machine {
         self.control = None;
         self.effects.cancel_raft_starts();
         self.copies.on_new_generation();
-        let (epoch, voter) = (recovery.epoch, RecoveredVoter { key: recovery.voter, address: recovery.addresses.first().copied() });
+        let (epoch, voter) = (
+            recovery.epoch,
+            RecoveredVoter {
+                key: recovery.voter,
+                address: recovery.addresses.first().copied(),
+            },
+        );
         let change = |identity: &mut Identity| {
             identity.recovered_by = Some(Box::new(voter));
             identity.epoch = epoch;
-            identity.raft_groups.retain(|group| group.is_created_region());
+            identity
+                .raft_groups
+                .retain(|group| group.is_created_region());
             identity.recovery_notice = notice;
         };
         // Votes and entries of the former generation mean nothing in the new one, except in regions, which have voters of their own.
@@ -262,25 +415,43 @@ impl Machine {
         // Ids may belong to other nodes now.
         self.peers = PeerTable::default();
         self.admission.follow_generation(voter);
-        let has_id = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
-        self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
+        let has_id = self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| !identity.node.is_none());
+        self.enter_phase(if has_id {
+            Phase::Resyncing
+        } else {
+            Phase::Joining
+        });
         Ok(())
     }
 
     /// Lets a host of a ship go back to its former generation if its link has failed before the new state arrived. Its site must work
     /// meanwhile. It follows again at the next notice.
     pub(crate) fn postpone_recovery_if_cut_off(&mut self) {
-        let Some((identity, log)) = self.identity.as_ref().zip(self.event_log.as_ref()) else { return };
-        if can_postpone_recovery(identity, log.cluster_state()) && self.admission.is_unanswered(self.phase, &context!(self)) {
+        let Some((identity, log)) = self.identity.as_ref().zip(self.event_log.as_ref()) else {
+            return;
+        };
+        if can_postpone_recovery(identity, log.cluster_state())
+            && self.admission.is_unanswered(self.phase, &context!(self))
+        {
             let epoch = log.cluster_state().epoch();
-            self.write_identity(|identity| identity.epoch = epoch, Vec::new(), AfterWrite::Nothing);
+            self.write_identity(
+                |identity| identity.epoch = epoch,
+                Vec::new(),
+                AfterWrite::Nothing,
+            );
         }
     }
 
     /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member
     /// of the new one. It continues as that member, and would stop when its join arrives, as if a copy had joined.
     fn end_forwarded_joins(&mut self) {
-        for proposal in self.requests.take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. })) {
+        for proposal in self
+            .requests
+            .take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. }))
+        {
             self.deliver_outcome(proposal.tag.origin, ControlOutcome::OutcomeUnknown);
         }
     }
@@ -288,13 +459,24 @@ impl Machine {
     /// Remembers an event that was just applied, if an operator caused it. Joins would displace all others in a large cluster, and a host
     /// whose join is discarded says so itself.
     pub(crate) fn remember_operator_change(&mut self, index: Index, event: &Event) {
-        if !(is_caused_by_person(event) || self.follows_voter_override(event)) || matches!(event, Event::Joined { .. }) {
+        if !(is_caused_by_person(event) || self.follows_voter_override(event))
+            || matches!(event, Event::Joined { .. })
+        {
             return;
         }
         // The view is not updated yet, so it still has a member that left.
         let before = self.views.current().map(|view| &view.cluster_state);
         let states = [before, self.event_log.as_ref().map(EventLog::cluster_state)];
-        let name_of = |node| host_name(states.iter().flatten().find_map(|state| state.member(node)).map(|member| &member.name), node);
+        let name_of = |node| {
+            host_name(
+                states
+                    .iter()
+                    .flatten()
+                    .find_map(|state| state.member(node))
+                    .map(|member| &member.name),
+                node,
+            )
+        };
         let change = OperatorChange::new(index, event, before, &name_of);
         self.operator_changes.add(change, &mut self.out);
     }
@@ -302,25 +484,45 @@ impl Machine {
     /// Whether an event adds or removes a voter as an operator has decided. Only voters know these decisions.
     fn follows_voter_override(&self, event: &Event) -> bool {
         let decision = match event {
-            Event::VotingStatusChanged { member, status: VotingStatus::Voter } => (member.node, VoterOverride::Always),
-            Event::VotingStatusChanged { member, status: VotingStatus::None } => (member.node, VoterOverride::Never),
+            Event::VotingStatusChanged {
+                member,
+                status: VotingStatus::Voter,
+            } => (member.node, VoterOverride::Always),
+            Event::VotingStatusChanged {
+                member,
+                status: VotingStatus::None,
+            } => (member.node, VoterOverride::Never),
             _ => return false,
         };
-        self.control.as_deref().and_then(ControlPlane::voter_overrides).is_some_and(|overrides| overrides.contains(&decision))
+        self.control
+            .as_deref()
+            .and_then(ControlPlane::voter_overrides)
+            .is_some_and(|overrides| overrides.contains(&decision))
     }
 
     /// Describes everything that this node knows and the new generation does not contain, and what operators should know about it.
     fn discard_changes(&mut self, recovery: &Recovery) -> (Vec<String>, Option<Problem>) {
         // The indices of a generation begin far above those of the former one. So this includes everything that a voter did which was
         // recovered too.
-        let mut changes = self.operator_changes.take_after(recovery.last, &mut self.out);
+        let mut changes = self
+            .operator_changes
+            .take_after(recovery.last, &mut self.out);
         let names = self.names_of_members();
-        for logged in self.event_log.iter().flat_map(EventLog::recent_events).filter(|logged| logged.index > recovery.last) {
+        for logged in self
+            .event_log
+            .iter()
+            .flat_map(EventLog::recent_events)
+            .filter(|logged| logged.index > recovery.last)
+        {
             // Nobody has to repeat what the cluster did by itself.
             if let Some(event) = logged.event().ok().filter(is_caused_by_person)
                 && !logged.is_ephemeral_departure()
             {
-                let describe = || OperatorChange::new(logged.index, &event, None, &|node| host_name(names.get(&node), node));
+                let describe = || {
+                    OperatorChange::new(logged.index, &event, None, &|node| {
+                        host_name(names.get(&node), node)
+                    })
+                };
                 changes.entry(logged.index).or_insert_with(describe);
             }
         }
@@ -328,39 +530,74 @@ impl Machine {
         let mut changes: Vec<OperatorChange> = changes.into_values().collect();
         changes.sort_by_key(|change| !change.is_revocation);
         let mut discarded: Vec<String> = changes.into_iter().map(|change| change.text).collect();
-        let time = recovery.kept_until.get(&GroupId::CONTROL).copied().unwrap_or_default();
-        let tokens = self.control.iter().flat_map(|control| control.tokens_after(time));
+        let time = recovery
+            .kept_until
+            .get(&GroupId::CONTROL)
+            .copied()
+            .unwrap_or_default();
+        let tokens = self
+            .control
+            .iter()
+            .flat_map(|control| control.tokens_after(time));
         discarded.extend(tokens.map(|label| format!("the join token `{label}` was created")));
-        discarded.extend(self.groups.contents().changes_after(&recovery.kept_until, MAX_DISCARDED, &*self.keys));
-        let notice = notice_of_follower(&self.recovered_host(recovery), recovery.epoch, &discarded, self.now.wall);
+        discarded.extend(self.groups.contents().changes_after(
+            &recovery.kept_until,
+            MAX_DISCARDED,
+            &*self.keys,
+        ));
+        let notice = notice_of_follower(
+            &self.recovered_host(recovery),
+            recovery.epoch,
+            &discarded,
+            self.now.wall,
+        );
         (discarded, notice)
     }
 
     /// The host that continues the cluster.
     fn recovered_host(&self, recovery: &Recovery) -> String {
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let name = state.and_then(|state| state.member_by_key(&recovery.voter)).map(|member| &member.name);
+        let name = state
+            .and_then(|state| state.member_by_key(&recovery.voter))
+            .map(|member| &member.name);
         voter_name(name, recovery.addresses.first())
     }
 
     /// The names of the members that this node knows, and of those that left recently.
     fn names_of_members(&self) -> BTreeMap<NodeId, NodeName> {
-        let events = self.event_log.iter().flat_map(EventLog::recent_events).filter_map(|logged| logged.event().ok());
+        let events = self
+            .event_log
+            .iter()
+            .flat_map(EventLog::recent_events)
+            .filter_map(|logged| logged.event().ok());
         let joined = events.filter_map(|event| match event {
-            Event::Joined { member, .. } | Event::VotingStatusChanged { member, .. } | Event::MemberUpdated { member, .. } => {
-                Some((member.node, member.name))
-            }
+            Event::Joined { member, .. }
+            | Event::VotingStatusChanged { member, .. }
+            | Event::MemberUpdated { member, .. } => Some((member.node, member.name)),
             _ => None,
         });
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let members = state.into_iter().flat_map(|state| state.members().values().map(|member| (member.node, member.name.clone())));
+        let members = state.into_iter().flat_map(|state| {
+            state
+                .members()
+                .values()
+                .map(|member| (member.node, member.name.clone()))
+        });
         joined.chain(members).collect()
     }
 
     /// An operator knows what the last recovery discarded.
     pub(crate) fn end_recovery_notice(&mut self) {
-        if self.identity.as_ref().is_some_and(|identity| identity.recovery_notice.is_some()) {
-            self.write_identity(|identity| identity.recovery_notice = None, Vec::new(), AfterWrite::Nothing);
+        if self
+            .identity
+            .as_ref()
+            .is_some_and(|identity| identity.recovery_notice.is_some())
+        {
+            self.write_identity(
+                |identity| identity.recovery_notice = None,
+                Vec::new(),
+                AfterWrite::Nothing,
+            );
         }
     }
 }

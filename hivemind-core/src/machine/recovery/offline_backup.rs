@@ -40,17 +40,31 @@ pub struct OfflineChoice {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum OfflineError {
-    #[error("no readable state of the cluster was found; add the data folder of a voter with --data-dir")]
+    #[error(
+        "no readable state of the cluster was found; add the data folder of a voter with --data-dir"
+    )]
     NoControlPlane,
-    #[error("cannot apply the entry {index} of {name}: {fault}; to save all that came before it, pass `--stop-before {name}:{index}`")]
-    Entry { name: String, index: u64, fault: EntryFault },
-    #[error("the snapshot of {name} includes the entries up to {snapshot}; name a later entry, or use an earlier backup")]
+    #[error(
+        "cannot apply the entry {index} of {name}: {fault}; to save all that came before it, pass `--stop-before {name}:{index}`"
+    )]
+    Entry {
+        name: String,
+        index: u64,
+        fault: EntryFault,
+    },
+    #[error(
+        "the snapshot of {name} includes the entries up to {snapshot}; name a later entry, or use an earlier backup"
+    )]
     BeforeSnapshot { name: String, snapshot: u64 },
     #[error("no copy of a region {0} was found; correct --stop-before")]
     UnknownRegion(String),
-    #[error("no copy {0} of the cluster or its regions was found; without --copy, this command lists the copies")]
+    #[error(
+        "no copy {0} of the cluster or its regions was found; without --copy, this command lists the copies"
+    )]
     UnknownCopy(String),
-    #[error("no readable copy of the region {0} was found; pass the data folder of one of its voters with --data-dir")]
+    #[error(
+        "no readable copy of the region {0} was found; pass the data folder of one of its voters with --data-dir"
+    )]
     NoRegion(RegionName),
 }
 
@@ -99,18 +113,38 @@ impl OfflineBackup {
             }
         }
         missing.dedup();
-        let unused = copies.iter().rev().map(|copy| (copy.id.clone(), copy.place.clone())).collect();
-        let backup = Backup { snapshots: BTreeMap::new() };
-        OfflineBackup { backup, files: Vec::new(), saved: Vec::new(), missing, unused, choice, copies, cached: None }
+        let unused = copies
+            .iter()
+            .rev()
+            .map(|copy| (copy.id.clone(), copy.place.clone()))
+            .collect();
+        let backup = Backup {
+            snapshots: BTreeMap::new(),
+        };
+        OfflineBackup {
+            backup,
+            files: Vec::new(),
+            saved: Vec::new(),
+            missing,
+            unused,
+            choice,
+            copies,
+            cached: None,
+        }
     }
 
     /// Offers the cache of a folder, in case the log of the control plane is damaged.
     pub fn add_cache(&mut self, place: String, cache: &[(Bytes, Bytes)]) {
-        let Some(mut cluster_state) = cached_cluster_state(cache) else { return };
+        let Some(mut cluster_state) = cached_cluster_state(cache) else {
+            return;
+        };
         let events = cluster_state_cache::apply_events(cache, &mut cluster_state);
         let time = events.last().map(|event| event.time()).unwrap_or_default();
         if let Some(state) = ReplicatedState::rebuilt(cluster_state, time)
-            && self.cached.as_ref().is_none_or(|(known, _)| known.position() < state.position())
+            && self
+                .cached
+                .as_ref()
+                .is_none_or(|(known, _)| known.position() < state.position())
         {
             self.cached = Some((state, place));
         }
@@ -120,18 +154,30 @@ impl OfflineBackup {
     ///
     /// # Errors
     /// [`OfflineError`].
-    pub fn assemble(&mut self, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
+    pub fn assemble(
+        &mut self,
+        files: &Arc<dyn Files>,
+        keys: &dyn Keys,
+    ) -> Result<ClusterState, OfflineError> {
         let state = self.add_control_plane(files, keys)?;
         self.add_group(GLOBAL, RegionName::GLOBAL, files, keys)?;
         for (group, region) in state.regions() {
             self.add_group(*group, region.name.as_str(), files, keys)?;
         }
-        while let Some(fixed) = self.copies.iter().map(|copy| copy.group).find(|group| group.is_fixed_group()) {
+        while let Some(fixed) = self
+            .copies
+            .iter()
+            .map(|copy| copy.group)
+            .find(|group| group.is_fixed_group())
+        {
             self.add_group(fixed, &self.name_of_fixed_group(fixed), files, keys)?;
         }
         for copy in &self.copies {
             if self.unused.remove(&copy.id).is_some() {
-                self.missing.push(format!("the backup lacks {}: the cluster does not have its region", copy.place));
+                self.missing.push(format!(
+                    "the backup lacks {}: the cluster does not have its region",
+                    copy.place
+                ));
             }
         }
         self.check_choice()?;
@@ -142,7 +188,12 @@ impl OfflineBackup {
     ///
     /// # Errors
     /// [`OfflineError`].
-    pub fn assemble_region(&mut self, name: &RegionName, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
+    pub fn assemble_region(
+        &mut self,
+        name: &RegionName,
+        files: &Arc<dyn Files>,
+        keys: &dyn Keys,
+    ) -> Result<ClusterState, OfflineError> {
         let no_region = || OfflineError::NoRegion(name.clone());
         // The state of the cluster only tells the group of the region, so its gaps do not matter.
         let known_gaps = self.missing.len();
@@ -163,27 +214,47 @@ impl OfflineBackup {
     }
 
     fn check_choice(&self) -> Result<(), OfflineError> {
-        if let Some(name) = self.choice.stop_before.keys().find(|name| self.saved.iter().all(|group| group.name != **name)) {
+        if let Some(name) = self
+            .choice
+            .stop_before
+            .keys()
+            .find(|name| self.saved.iter().all(|group| group.name != **name))
+        {
             return Err(OfflineError::UnknownRegion(name.clone()));
         }
         match &self.choice.copy {
-            Some(id) if self.saved.iter().all(|group| group.copy != *id) => Err(OfflineError::UnknownCopy(id.clone())),
+            Some(id) if self.saved.iter().all(|group| group.copy != *id) => {
+                Err(OfflineError::UnknownCopy(id.clone()))
+            }
             _ => Ok(()),
         }
     }
 
-    fn add_control_plane(&mut self, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
+    fn add_control_plane(
+        &mut self,
+        files: &Arc<dyn Files>,
+        keys: &dyn Keys,
+    ) -> Result<ClusterState, OfflineError> {
         // The folder of a plain host has only a cache.
         if self.copies.is_empty() {
             return Err(OfflineError::NoControlPlane);
         }
         let known_gaps = self.missing.len();
         self.add_group(GroupId::CONTROL, CONTROL_PLANE_NAME, files, keys)?;
-        let logged = self.backup.snapshots.get(&GroupId::CONTROL).and_then(|snapshot| ReplicatedState::decode(snapshot).ok());
+        let logged = self
+            .backup
+            .snapshots
+            .get(&GroupId::CONTROL)
+            .and_then(|snapshot| ReplicatedState::decode(snapshot).ok());
         let is_damaged = logged.is_none() || self.missing.len() > known_gaps;
         let may_use_cache = is_damaged && !self.choice.stop_before.contains_key(CONTROL_PLANE_NAME);
         match self.cached.take() {
-            Some((cached, place)) if may_use_cache && logged.as_ref().is_none_or(|logged| logged.position() < cached.position()) => {
+            Some((cached, place))
+                if may_use_cache
+                    && logged
+                        .as_ref()
+                        .is_none_or(|logged| logged.position() < cached.position()) =>
+            {
                 self.missing.truncate(known_gaps);
                 Ok(self.use_cached(cached, &place))
             }
@@ -196,7 +267,9 @@ impl OfflineBackup {
         let cluster_state = cached.cluster_state.clone();
         let mut snapshot = Vec::new();
         let _complete = cached.encoder().encode_next(usize::MAX, &mut snapshot);
-        self.backup.snapshots.insert(GroupId::CONTROL, snapshot.into());
+        self.backup
+            .snapshots
+            .insert(GroupId::CONTROL, snapshot.into());
         self.saved.clear();
         self.missing.push(format!(
             "the log of the control plane is damaged or missing, so the state of the cluster comes from {place}. It lacks the join tokens, \
@@ -207,8 +280,14 @@ impl OfflineBackup {
 
     /// The log of a state machine that is not a region has only the hash of its name.
     fn name_of_fixed_group(&self, fixed: GroupId) -> String {
-        let chosen = self.choice.stop_before.keys().find(|name| GroupId::of_state_machine(name) == fixed);
-        chosen.cloned().unwrap_or_else(|| format!("state-machine-{fixed}"))
+        let chosen = self
+            .choice
+            .stop_before
+            .keys()
+            .find(|name| GroupId::of_state_machine(name) == fixed);
+        chosen
+            .cloned()
+            .unwrap_or_else(|| format!("state-machine-{fixed}"))
     }
 
     /// Takes the copies of a group out of the list, the best one first. A region has another group after each recovery.
@@ -216,7 +295,9 @@ impl OfflineBackup {
         let belongs = |copy: &mut StoredCopy| {
             let has_name = match &copy.region {
                 Some(region) if !copy.group.is_fixed_group() => region.as_str() == name,
-                Some(_) | None => copy.group == group || copy.group == GroupId::of_state_machine(name),
+                Some(_) | None => {
+                    copy.group == group || copy.group == GroupId::of_state_machine(name)
+                }
             };
             has_name && copy.group.is_state_machine() == group.is_state_machine()
         };
@@ -233,33 +314,62 @@ impl OfflineBackup {
         copies
     }
 
-    fn add_group(&mut self, group: GroupId, name: &str, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<(), OfflineError> {
+    fn add_group(
+        &mut self,
+        group: GroupId,
+        name: &str,
+        files: &Arc<dyn Files>,
+        keys: &dyn Keys,
+    ) -> Result<(), OfflineError> {
         let copies = self.take_copies(group, name);
-        let Some(newest) = copies.first() else { return Ok(()) };
+        let Some(newest) = copies.first() else {
+            return Ok(());
+        };
         let end = newest.replay.end();
         let last_entry = self.last_entry(name, end.index);
         // An older snapshot of the same log can reach further back.
-        let equals = copies.iter().filter(|copy| copy.id == newest.id && copy.replay.end() == end && copy.differs == newest.differs);
-        let Some((copy, result)) = least_damaged(equals.filter(|copy| copy.replay.range().contains(&last_entry)), last_entry, files, keys)
-        else {
-            return Err(OfflineError::BeforeSnapshot { name: name.to_owned(), snapshot: *newest.replay.range().start() });
+        let equals = copies.iter().filter(|copy| {
+            copy.id == newest.id && copy.replay.end() == end && copy.differs == newest.differs
+        });
+        let Some((copy, result)) = least_damaged(
+            equals.filter(|copy| copy.replay.range().contains(&last_entry)),
+            last_entry,
+            files,
+            keys,
+        ) else {
+            return Err(OfflineError::BeforeSnapshot {
+                name: name.to_owned(),
+                snapshot: *newest.replay.range().start(),
+            });
         };
         self.unused.remove(&copy.id);
         let replayed = match result {
             Ok(replayed) => replayed,
-            Err(ReplayError::Entry { index, fault }) => return Err(OfflineError::Entry { name: name.to_owned(), index, fault }),
+            Err(ReplayError::Entry { index, fault }) => {
+                return Err(OfflineError::Entry {
+                    name: name.to_owned(),
+                    index,
+                    fault,
+                });
+            }
             Err(ReplayError::Unreadable(error)) => {
-                self.missing.push(format!("the backup lacks {name}: {error}"));
+                self.missing
+                    .push(format!("the backup lacks {name}: {error}"));
                 return Ok(());
             }
         };
 
         if let Some(loss) = &copy.loss {
-            self.missing.push(format!("the log of {name} is damaged, so the backup lacks {loss}"));
+            self.missing.push(format!(
+                "the log of {name} is damaged, so the backup lacks {loss}"
+            ));
         }
         // A mended copy has a snapshot after the entry at which it was set aside.
-        if copies.iter().any(|other| other.differs && other.group == copy.group && other.replay.end().index >= *copy.replay.range().start())
-        {
+        if copies.iter().any(|other| {
+            other.differs
+                && other.group == copy.group
+                && other.replay.end().index >= *copy.replay.range().start()
+        }) {
             self.missing.push(format!("the copy of {name} may differ from those of the majority; prefer the folder of another voter"));
         }
         if copy.group < group {
@@ -282,10 +392,14 @@ impl OfflineBackup {
 
     /// The last entry to apply of a log that has the entries up to `end`. Notes what that leaves out.
     fn last_entry(&mut self, name: &str, end: u64) -> u64 {
-        let Some(&stop) = self.choice.stop_before.get(name) else { return end };
+        let Some(&stop) = self.choice.stop_before.get(name) else {
+            return end;
+        };
         let wanted = stop.saturating_sub(1);
         if wanted < end {
-            self.missing.push(format!("the backup lacks the entries {stop} to {end} of {name}, as requested"));
+            self.missing.push(format!(
+                "the backup lacks the entries {stop} to {end} of {name}, as requested"
+            ));
         } else if wanted > end {
             self.missing.push(format!("the backup lacks the entries {} to {wanted} of {name}; add the folder of another voter", end + 1));
         }
@@ -300,7 +414,11 @@ fn least_damaged<'a>(
     files: &Arc<dyn Files>,
     keys: &dyn Keys,
 ) -> Option<(&'a StoredCopy, Result<Replayed, ReplayError>)> {
-    let damage = |result: &Result<Replayed, ReplayError>| result.as_ref().map_or(u64::MAX, |replayed| replayed.lost_records);
+    let damage = |result: &Result<Replayed, ReplayError>| {
+        result
+            .as_ref()
+            .map_or(u64::MAX, |replayed| replayed.lost_records)
+    };
     let mut tried = Vec::new();
     for copy in copies {
         let result = copy.replay.run(last_entry, files, keys);

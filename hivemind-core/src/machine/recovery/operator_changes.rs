@@ -31,11 +31,18 @@ pub(crate) struct OperatorChange {
 
 impl OperatorChange {
     /// Describes an event. `before` is an earlier state of the cluster, with the labels of revoked credentials.
-    pub(crate) fn new(index: Index, event: &Event, before: Option<&ClusterState>, name_of: &dyn Fn(NodeId) -> String) -> Self {
+    pub(crate) fn new(
+        index: Index,
+        event: &Event,
+        before: Option<&ClusterState>,
+        name_of: &dyn Fn(NodeId) -> String,
+    ) -> Self {
         let credential = match event {
-            Event::CredentialsChanged(CredentialChange::Revoked { id } | CredentialChange::Changed { id, .. }) => {
-                before.and_then(|state| state.credentials().get(id)).map(|credential| (id, &credential.label))
-            }
+            Event::CredentialsChanged(
+                CredentialChange::Revoked { id } | CredentialChange::Changed { id, .. },
+            ) => before
+                .and_then(|state| state.credentials().get(id))
+                .map(|credential| (id, &credential.label)),
             _ => None,
         };
         let mut text = match event {
@@ -49,13 +56,24 @@ impl OperatorChange {
         }
         let is_revocation = matches!(
             event,
-            Event::Left { reason: LeaveReason::Evicted, .. }
-                | Event::AbsentHostEvicted { .. }
+            Event::Left {
+                reason: LeaveReason::Evicted,
+                ..
+            } | Event::AbsentHostEvicted { .. }
                 | Event::GrantsChanged { .. }
-                | Event::CredentialsChanged(CredentialChange::Revoked { .. } | CredentialChange::Changed { .. })
-                | Event::AdmissionChanged(AdmissionChange::TokenRevoked { .. } | AdmissionChange::PermissionsChanged { .. })
+                | Event::CredentialsChanged(
+                    CredentialChange::Revoked { .. } | CredentialChange::Changed { .. }
+                )
+                | Event::AdmissionChanged(
+                    AdmissionChange::TokenRevoked { .. }
+                        | AdmissionChange::PermissionsChanged { .. }
+                )
         );
-        OperatorChange { index, text, is_revocation }
+        OperatorChange {
+            index,
+            text,
+            is_revocation,
+        }
     }
 }
 
@@ -68,25 +86,43 @@ impl OperatorChanges {
     pub(crate) fn restore(cache: &[(Bytes, Bytes)]) -> Self {
         let kind = operator_change_key(0)[0];
         let stored = cache.iter().filter(|(key, _)| key.first() == Some(&kind));
-        let changes = stored.filter_map(|(_, value)| codec::decode::<OperatorChange, MAX_CACHE_ENTRY>(value).ok());
+        let changes = stored
+            .filter_map(|(_, value)| codec::decode::<OperatorChange, MAX_CACHE_ENTRY>(value).ok());
         OperatorChanges(changes.map(|change| (change.index, change)).collect())
     }
 
     /// Adds a change, and forgets the oldest one if there are too many.
     pub(crate) fn add(&mut self, change: OperatorChange, out: &mut Outbox) {
-        let mut entries = vec![(operator_change_key(change.index.0), Some(codec::encode(&change).into()))];
+        let mut entries = vec![(
+            operator_change_key(change.index.0),
+            Some(codec::encode(&change).into()),
+        )];
         self.0.insert(change.index, change);
         if self.0.len() > MAX_CHANGES {
-            entries.extend(self.0.pop_first().map(|(index, _)| (operator_change_key(index.0), None)));
+            entries.extend(
+                self.0
+                    .pop_first()
+                    .map(|(index, _)| (operator_change_key(index.0), None)),
+            );
         }
         out.writes.push(Write::Cache(entries));
     }
 
     /// Removes and returns the changes after the event `last`.
-    pub(crate) fn take_after(&mut self, last: Index, out: &mut Outbox) -> BTreeMap<Index, OperatorChange> {
-        let later: BTreeMap<Index, OperatorChange> = self.0.extract_if(.., |index, _| *index > last).collect();
+    pub(crate) fn take_after(
+        &mut self,
+        last: Index,
+        out: &mut Outbox,
+    ) -> BTreeMap<Index, OperatorChange> {
+        let later: BTreeMap<Index, OperatorChange> =
+            self.0.extract_if(.., |index, _| *index > last).collect();
         if !later.is_empty() {
-            out.writes.push(Write::Cache(later.keys().map(|index| (operator_change_key(index.0), None)).collect()));
+            out.writes.push(Write::Cache(
+                later
+                    .keys()
+                    .map(|index| (operator_change_key(index.0), None))
+                    .collect(),
+            ));
         }
         later
     }
@@ -98,6 +134,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_operator_changes_is_as_released() {
-        hivemind_types::testing::Format::new("operator-changes", 1_u8).with::<OperatorChange>("OperatorChange").assert_unchanged();
+        hivemind_types::testing::Format::new("operator-changes", 1_u8)
+            .with::<OperatorChange>("OperatorChange")
+            .assert_unchanged();
     }
 }

@@ -21,11 +21,22 @@ pub(crate) fn notice_of_voter(epoch: Epoch, since: Timestamp) -> Problem {
          them report them as problems of this kind. {LIFETIME_TEXT}",
         epoch.generation
     );
-    Problem { since, finding: Finding { kind: ProblemKind::Recovered, message } }
+    Problem {
+        since,
+        finding: Finding {
+            kind: ProblemKind::Recovered,
+            message,
+        },
+    }
 }
 
 /// The notice on a node that followed `voter` and discarded these changes. `None` if there are none.
-pub(crate) fn notice_of_follower(voter: &str, epoch: Epoch, discarded: &[String], since: Timestamp) -> Option<Problem> {
+pub(crate) fn notice_of_follower(
+    voter: &str,
+    epoch: Epoch,
+    discarded: &[String],
+    since: Timestamp,
+) -> Option<Problem> {
     if discarded.is_empty() {
         return None;
     }
@@ -34,7 +45,11 @@ pub(crate) fn notice_of_follower(voter: &str, epoch: Epoch, discarded: &[String]
         length += change.len() + 2;
         length <= MAX_LIST
     };
-    let listed: Vec<&str> = discarded.iter().take_while(fits).map(String::as_str).collect();
+    let listed: Vec<&str> = discarded
+        .iter()
+        .take_while(fits)
+        .map(String::as_str)
+        .collect();
     let others = match discarded.len() - listed.len() {
         0 => String::new(),
         others => format!("; and {others} more, which are in the log of this host"),
@@ -45,7 +60,13 @@ pub(crate) fn notice_of_follower(voter: &str, epoch: Epoch, discarded: &[String]
         epoch.generation,
         listed.join("; ")
     );
-    Some(Problem { since, finding: Finding { kind: ProblemKind::Recovered, message } })
+    Some(Problem {
+        since,
+        finding: Finding {
+            kind: ProblemKind::Recovered,
+            message,
+        },
+    })
 }
 
 /// Whether a notice is still shown.
@@ -59,8 +80,13 @@ pub(crate) fn is_caused_by_person(event: &Event) -> bool {
         // A member that failed joins again by itself.
         Event::Joined { member, .. } => member.first_joined == member.joined,
         // The cluster chooses the voters of a region.
-        Event::RegionChanged { region, .. } => region.voters.is_empty() || region.is_just_recovered(),
-        Event::Left { reason: LeaveReason::Requested | LeaveReason::Evicted, .. }
+        Event::RegionChanged { region, .. } => {
+            region.voters.is_empty() || region.is_just_recovered()
+        }
+        Event::Left {
+            reason: LeaveReason::Requested | LeaveReason::Evicted,
+            ..
+        }
         | Event::CredentialsChanged(_)
         | Event::FeatureEnabled { .. }
         | Event::AbsentHostEvicted { .. }
@@ -71,7 +97,10 @@ pub(crate) fn is_caused_by_person(event: &Event) -> bool {
         | Event::RegionDeleted { .. }
         | Event::CaChanged(CaChange::Announced { .. } | CaChange::Retired)
         | Event::RecoveryKeyReplaced { .. } => true,
-        Event::Left { reason: LeaveReason::Failed { .. }, .. }
+        Event::Left {
+            reason: LeaveReason::Failed { .. },
+            ..
+        }
         | Event::Split { .. }
         | Event::Merged { .. }
         | Event::VotingStatusChanged { .. }
@@ -87,7 +116,10 @@ pub(crate) fn is_caused_by_person(event: &Event) -> bool {
 }
 
 /// The name of a voter in messages.
-pub(crate) fn voter_name(name: Option<&NodeName>, address: Option<&std::net::SocketAddr>) -> String {
+pub(crate) fn voter_name(
+    name: Option<&NodeName>,
+    address: Option<&std::net::SocketAddr>,
+) -> String {
     match (name, address) {
         (Some(name), _) => name.to_string(),
         (None, Some(address)) => format!("the host at {}", address.ip()),
@@ -102,12 +134,24 @@ mod tests {
 
     #[test]
     fn a_notice_has_room_for_its_end_whatever_was_discarded() {
-        let epoch = Epoch { generation: u16::MAX, number: 1, tag: 1 };
+        let epoch = Epoch {
+            generation: u16::MAX,
+            number: 1,
+            tag: 1,
+        };
         let name = "n".repeat(63);
         for count in [1, 10, 10_000] {
-            let discarded: Vec<String> = (0..count).map(|number| format!("orders/{number} in kv was written")).collect();
-            let message = notice_of_follower(&name, epoch, &discarded, Timestamp(1)).expect("a notice").finding.message;
-            assert!(message.len() <= MAX_MESSAGE && message.ends_with(LIFETIME_TEXT), "{message}");
+            let discarded: Vec<String> = (0..count)
+                .map(|number| format!("orders/{number} in kv was written"))
+                .collect();
+            let message = notice_of_follower(&name, epoch, &discarded, Timestamp(1))
+                .expect("a notice")
+                .finding
+                .message;
+            assert!(
+                message.len() <= MAX_MESSAGE && message.ends_with(LIFETIME_TEXT),
+                "{message}"
+            );
         }
         assert_eq!(notice_of_follower(&name, epoch, &[], Timestamp(1)), None);
     }

@@ -8,7 +8,12 @@ use crate::{control, regions};
 /// If a newer version created this snapshot of the control plane or of a region: the number of its format, and the highest number that this
 /// build reads. The beginning of a snapshot suffices.
 pub fn newer_snapshot_format(group: GroupId, snapshot: &[u8]) -> Option<(u8, u8)> {
-    let newer = |bytes: &[u8], supported: u8| bytes.first().filter(|found| **found > supported).map(|found| (*found, supported));
+    let newer = |bytes: &[u8], supported: u8| {
+        bytes
+            .first()
+            .filter(|found| **found > supported)
+            .map(|found| (*found, supported))
+    };
     if group == GroupId::CONTROL {
         return newer(snapshot, control::SNAPSHOT_VERSION);
     }

@@ -40,7 +40,10 @@ impl Machine {
     pub(crate) fn is_degraded_for(&self, group: GroupId) -> bool {
         let group = self.groups.current(group);
         let has_same_voters = || match self.event_log.as_ref().map(EventLog::cluster_state) {
-            Some(state) if group.is_state_machine() => state.regions().get(&group).is_none_or(|region| state.voters().eq(region.members())),
+            Some(state) if group.is_state_machine() => state
+                .regions()
+                .get(&group)
+                .is_none_or(|region| state.voters().eq(region.members())),
             _ => !group.is_created_region(),
         };
         let hears_leader = || {
@@ -54,19 +57,24 @@ impl Machine {
 
     /// Whether a proposal of the machine itself waits for its outcome.
     pub(crate) fn has_own_proposal(&self) -> bool {
-        self.requests.tags().any(|tag| tag.origin == ProposalOrigin::Node)
+        self.requests
+            .tags()
+            .any(|tag| tag.origin == ProposalOrigin::Node)
     }
 
     /// Sends a command to the leader.
     pub(crate) fn propose(&mut self, command: ControlOperation, origin: ProposalOrigin) {
         // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.
-        let is_hopeless = matches!(origin, ProposalOrigin::Driver(_)) && self.condition_monitor.condition().degraded;
+        let is_hopeless = matches!(origin, ProposalOrigin::Driver(_))
+            && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
             self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Degraded));
             return;
         }
         let cluster_state = self.event_log.as_ref().map(EventLog::cluster_state);
-        if let Some(Err(refusal)) = cluster_state.map(|state| state.require_feature(command.required_feature())) {
+        if let Some(Err(refusal)) =
+            cluster_state.map(|state| state.require_feature(command.required_feature()))
+        {
             self.deliver_outcome(origin, ControlOutcome::Refused(refusal.into()));
             return;
         }
@@ -76,13 +84,20 @@ impl Machine {
             return;
         }
         let own = self.node();
-        let ends_membership =
-            matches!(&command, ControlOperation::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
-        let announces_restart = matches!(&command, ControlOperation::AnnounceRestart { node, .. } if *node == own);
+        let ends_membership = matches!(&command, ControlOperation::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
+        let announces_restart =
+            matches!(&command, ControlOperation::AnnounceRestart { node, .. } if *node == own);
         // A transfer of leadership is not in the log, so a second attempt could cause a second transfer.
         let is_repeatable = !matches!(command, ControlOperation::TransferLeadership { .. });
-        let tag = ProposalTag { origin, ends_membership };
-        if self.requests.propose(command, tag, is_repeatable, &mut context!(self)).is_err() {
+        let tag = ProposalTag {
+            origin,
+            ends_membership,
+        };
+        if self
+            .requests
+            .propose(command, tag, is_repeatable, &mut context!(self))
+            .is_err()
+        {
             self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Busy));
             return;
         }
@@ -100,28 +115,58 @@ impl Machine {
     pub(crate) fn send_requests(&mut self) {
         loop {
             let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
-            let own_voter = self.control.as_deref().filter(|control| control.is_voter_or_learner());
+            let own_voter = self
+                .control
+                .as_deref()
+                .filter(|control| control.is_voter_or_learner());
             let (log, unreachable) = (self.event_log.as_ref(), self.membership.unreachable());
             let voters = |is_unanswered| {
-                let voters: Vec<NodeId> = log?.cluster_state().voters().filter(|voter| *voter != own).collect();
-                if own_voter.is_some_and(|control| voters.is_empty() || !(is_unanswered || control.is_cut_off(now, settings))) {
+                let voters: Vec<NodeId> = log?
+                    .cluster_state()
+                    .voters()
+                    .filter(|voter| *voter != own)
+                    .collect();
+                if own_voter.is_some_and(|control| {
+                    voters.is_empty() || !(is_unanswered || control.is_cut_off(now, settings))
+                }) {
                     return None;
                 }
-                let reachable: Vec<NodeId> = voters.iter().copied().filter(|voter| !unreachable.contains(voter)).collect();
-                Some(if reachable.is_empty() { voters } else { reachable })
+                let reachable: Vec<NodeId> = voters
+                    .iter()
+                    .copied()
+                    .filter(|voter| !unreachable.contains(voter))
+                    .collect();
+                Some(if reachable.is_empty() {
+                    voters
+                } else {
+                    reachable
+                })
             };
-            let Some((target, request)) = self.requests.next_request(voters, &mut context!(self)) else { return };
+            let Some((target, request)) = self.requests.next_request(voters, &mut context!(self))
+            else {
+                return;
+            };
             match (target, request, &mut self.control) {
                 (RequestTarget::OwnVoter, DueRequest::Propose(proposal), Some(control)) => {
                     control.propose_operation(proposal, &mut context!(self))
                 }
-                (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => control.read_index(id, &mut context!(self)),
+                (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => {
+                    control.read_index(id, &mut context!(self))
+                }
                 (RequestTarget::OwnVoter, _, None) => {}
                 (RequestTarget::Voter(voter), DueRequest::Propose(proposal), _) => {
-                    context!(self).transmit(voter, Channel::Ordered, NodeMessage::Control(GroupMessage::Forward(proposal)));
+                    context!(self).transmit(
+                        voter,
+                        Channel::Ordered,
+                        NodeMessage::Control(GroupMessage::Forward(proposal)),
+                    );
                 }
                 (RequestTarget::Voter(voter), DueRequest::Read(id), _) => {
-                    context!(self).transmit(voter, Channel::Ordered, NodeMessage::Control(ControlGroupMessage::ReadIndex { id }));
+                    context!(self).transmit(
+                        voter,
+                        Channel::Ordered,
+                        NodeMessage::Control(ControlGroupMessage::ReadIndex { id }),
+                    );
                 }
             }
         }
@@ -131,26 +176,54 @@ impl Machine {
     pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: ControlOutcome) {
         let is_degraded = self.condition_monitor.condition().degraded;
         // A candidate may have become a learner without knowing it yet. Another attempt may then be in the log.
-        let own = self.event_log.as_ref().and_then(|log| log.cluster_state().member(id.node));
+        let own = self
+            .event_log
+            .as_ref()
+            .and_then(|log| log.cluster_state().member(id.node));
         let is_candidate = self.profile.voter_eligible || own.is_some_and(|own| own.voter_eligible);
         let status = |attempts: &Attempts| match &outcome {
             ControlOutcome::Committed { .. } => ProposalStatus::Final,
             ControlOutcome::OutcomeUnknown => ProposalStatus::Unknown,
-            ControlOutcome::Refused(ControlRefusal::Degraded) if !is_degraded => ProposalStatus::Retry,
-            ControlOutcome::Refused(ControlRefusal::NotAVoter) if !attempts.sent_as_voter && !is_candidate => ProposalStatus::Final,
+            ControlOutcome::Refused(ControlRefusal::Degraded) if !is_degraded => {
+                ProposalStatus::Retry
+            }
+            ControlOutcome::Refused(ControlRefusal::NotAVoter)
+                if !attempts.sent_as_voter && !is_candidate =>
+            {
+                ProposalStatus::Final
+            }
             // The refusal applies to this attempt only. An earlier one may be in the log.
-            ControlOutcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => ProposalStatus::Retry,
+            ControlOutcome::Refused(refusal)
+                if attempts.may_be_appended && refusal.is_temporary() =>
+            {
+                ProposalStatus::Retry
+            }
             ControlOutcome::Refused(_) => ProposalStatus::Final,
         };
-        let Some(pending) = self.requests.on_outcome(id, status, &mut context!(self)) else { return };
+        let Some(pending) = self.requests.on_outcome(id, status, &mut context!(self)) else {
+            return;
+        };
         let ends_membership = pending.tag.ends_membership;
         let has_left = ends_membership && matches!(outcome, ControlOutcome::Committed { .. });
         if ends_membership && matches!(outcome, ControlOutcome::Refused(_)) {
             self.admission.on_leave_refused();
         }
         if let Some(log) = &self.event_log {
-            let label_of = |token: &PublicKey| self.control.as_ref()?.state()?.admission.label_of_token(token).cloned();
-            self.refused_joins.on_outcome(&pending.proposal.command, &outcome, label_of, log.cluster_state(), self.now.time);
+            let label_of = |token: &PublicKey| {
+                self.control
+                    .as_ref()?
+                    .state()?
+                    .admission
+                    .label_of_token(token)
+                    .cloned()
+            };
+            self.refused_joins.on_outcome(
+                &pending.proposal.command,
+                &outcome,
+                label_of,
+                log.cluster_state(),
+                self.now.time,
+            );
         }
         self.deliver_outcome(pending.tag.origin, outcome);
         if has_left {
@@ -161,16 +234,29 @@ impl Machine {
     /// Passes the outcome of a proposal to its origin.
     pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: ControlOutcome) {
         match origin {
-            ProposalOrigin::Driver(request) => self.effects.reply(request, Reply::Proposed(outcome.into())),
-            ProposalOrigin::Role { role, request } => {
-                self.notify_roles(Some(role), RoleEvent::Outcome { request, outcome: &outcome.into() })
+            ProposalOrigin::Driver(request) => {
+                self.effects.reply(request, Reply::Proposed(outcome.into()))
             }
+            ProposalOrigin::Role { role, request } => self.notify_roles(
+                Some(role),
+                RoleEvent::Outcome {
+                    request,
+                    outcome: &outcome.into(),
+                },
+            ),
             ProposalOrigin::Joiner { peer, nonce } => {
-                self.admission.on_join_outcome(peer, nonce, outcome, self.event_log.as_mut(), &mut context!(self));
+                self.admission.on_join_outcome(
+                    peer,
+                    nonce,
+                    outcome,
+                    self.event_log.as_mut(),
+                    &mut context!(self),
+                );
             }
             ProposalOrigin::Node => {
                 if let ControlOutcome::Refused(refusal) = outcome {
-                    self.admission.on_announcement_refused(refusal, self.now.time);
+                    self.admission
+                        .on_announcement_refused(refusal, self.now.time);
                 }
             }
         }
@@ -180,7 +266,10 @@ impl Machine {
     /// cannot tell now.
     pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>) {
         let must_give_up = self.condition_monitor.condition().degraded;
-        if let Some(request) = self.requests.on_read_index(id, index, must_give_up, &mut context!(self)) {
+        if let Some(request) =
+            self.requests
+                .on_read_index(id, index, must_give_up, &mut context!(self))
+        {
             self.effects.reply(request, Reply::NotReadable);
         }
     }
@@ -193,7 +282,11 @@ impl Machine {
             if pending.tag.ends_membership && !may_be_appended {
                 self.admission.on_leave_refused();
             }
-            let outcome = if may_be_appended { ControlOutcome::OutcomeUnknown } else { ControlOutcome::Refused(ControlRefusal::Degraded) };
+            let outcome = if may_be_appended {
+                ControlOutcome::OutcomeUnknown
+            } else {
+                ControlOutcome::Refused(ControlRefusal::Degraded)
+            };
             self.deliver_outcome(pending.tag.origin, outcome);
         }
         for request in reads {

@@ -19,21 +19,30 @@ pub(crate) struct PublishRequests {
 
 impl PublishRequests {
     /// Returns the reply to a request, unless the request must wait.
-    pub(crate) fn reply_to(&mut self, request: RequestId, outcome: Result<PublishOutcome, PublishError>) -> Option<Reply> {
+    pub(crate) fn reply_to(
+        &mut self,
+        request: RequestId,
+        outcome: Result<PublishOutcome, PublishError>,
+    ) -> Option<Reply> {
         match outcome {
             Ok(PublishOutcome::Storing(seq)) => {
                 self.waiting.push((seq, request));
                 None
             }
             Ok(PublishOutcome::Unchanged(seq)) => Some(Reply::Published { seq }),
-            Ok(PublishOutcome::TooLarge { size, limit }) => Some(Reply::NotPublished(PublishError::TooLarge { size, limit })),
+            Ok(PublishOutcome::TooLarge { size, limit }) => {
+                Some(Reply::NotPublished(PublishError::TooLarge { size, limit }))
+            }
             Err(error) => Some(Reply::NotPublished(error)),
         }
     }
 
     /// Removes the requests that waited for the config with this seq or an earlier one.
     pub(crate) fn take_stored(&mut self, seq: Seq) -> Vec<RequestId> {
-        self.waiting.extract_if(.., |(waiting, _)| *waiting <= seq).map(|(_, request)| request).collect()
+        self.waiting
+            .extract_if(.., |(waiting, _)| *waiting <= seq)
+            .map(|(_, request)| request)
+            .collect()
     }
 }
 
@@ -54,7 +63,12 @@ pub(crate) fn publish(
 /// Removes sections from this node's own config that an earlier start published, but that no role publishes now.
 pub(crate) fn remove_undeclared(roles: &[RoleSpec], configs: &mut Configs, ctx: &mut Context<'_>) {
     let undeclared = configs.own_kinds().filter(|kind| !is_declared(kind, roles));
-    let removals: Vec<Section> = undeclared.map(|kind| Section { kind: kind.clone(), body: Bytes::new() }).collect();
+    let removals: Vec<Section> = undeclared
+        .map(|kind| Section {
+            kind: kind.clone(),
+            body: Bytes::new(),
+        })
+        .collect();
     if !removals.is_empty() {
         let _the_config_shrinks = configs.publish(&removals, ctx);
     }
@@ -67,10 +81,17 @@ fn is_declared(kind: &SectionKind, roles: &[RoleSpec]) -> bool {
 fn check_sections(sections: &[Section], roles: &[RoleSpec]) -> Result<(), PublishError> {
     for (index, section) in sections.iter().enumerate() {
         if !is_declared(&section.kind, roles) {
-            return Err(PublishError::NotDeclared { kind: section.kind.clone() });
+            return Err(PublishError::NotDeclared {
+                kind: section.kind.clone(),
+            });
         }
-        if sections[..index].iter().any(|other| other.kind == section.kind) {
-            return Err(PublishError::DuplicateKind { kind: section.kind.clone() });
+        if sections[..index]
+            .iter()
+            .any(|other| other.kind == section.kind)
+        {
+            return Err(PublishError::DuplicateKind {
+                kind: section.kind.clone(),
+            });
         }
     }
     Ok(())

@@ -50,18 +50,39 @@ impl VoterConfirmations {
         effects: &mut EffectQueue,
         ctx: &mut Context<'_>,
     ) {
-        let control = state.iter().flat_map(|state| state.raft_members().keys().copied());
-        let in_regions = state.iter().flat_map(|state| state.regions().values().flat_map(RegionInfo::members));
-        let missing: BTreeSet<NodeId> =
-            control.chain(in_regions).chain(groups.overview().statuses().flat_map(|group| group.voters)).collect();
-        let round_trip = missing.iter().map(|node| ctx.timers.links.get(*node).round_trip).max().unwrap_or_default();
-        self.pending.push(PendingConfirmation { request, index, missing, deadline: ctx.now.time + TIMEOUT + round_trip });
+        let control = state
+            .iter()
+            .flat_map(|state| state.raft_members().keys().copied());
+        let in_regions = state
+            .iter()
+            .flat_map(|state| state.regions().values().flat_map(RegionInfo::members));
+        let missing: BTreeSet<NodeId> = control
+            .chain(in_regions)
+            .chain(groups.overview().statuses().flat_map(|group| group.voters))
+            .collect();
+        let round_trip = missing
+            .iter()
+            .map(|node| ctx.timers.links.get(*node).round_trip)
+            .max()
+            .unwrap_or_default();
+        self.pending.push(PendingConfirmation {
+            request,
+            index,
+            missing,
+            deadline: ctx.now.time + TIMEOUT + round_trip,
+        });
         self.answer_confirmed(state, effects, ctx);
         self.ping_unconfirmed(ctx);
     }
 
     /// A member has applied the events up to an index, as the header of its frame says.
-    pub(crate) fn on_frame(&mut self, header: &Header, state: Option<&ClusterState>, effects: &mut EffectQueue, ctx: &Context<'_>) {
+    pub(crate) fn on_frame(
+        &mut self,
+        header: &Header,
+        state: Option<&ClusterState>,
+        effects: &mut EffectQueue,
+        ctx: &Context<'_>,
+    ) {
         if !self.pending.is_empty() {
             self.on_applied(header.from, header.index);
             self.answer_confirmed(state, effects, ctx);
@@ -69,7 +90,12 @@ impl VoterConfirmations {
     }
 
     /// Answers the requests that are complete or too old.
-    fn answer_confirmed(&mut self, state: Option<&ClusterState>, effects: &mut EffectQueue, ctx: &Context<'_>) {
+    fn answer_confirmed(
+        &mut self,
+        state: Option<&ClusterState>,
+        effects: &mut EffectQueue,
+        ctx: &Context<'_>,
+    ) {
         let now = ctx.now.time;
         let own = ctx.node;
         if let Some(state) = state {
@@ -79,9 +105,19 @@ impl VoterConfirmations {
                 pending.missing.retain(|node| state.is_member(*node));
             }
         }
-        let is_finished = |pending: &mut PendingConfirmation| pending.missing.is_empty() || pending.deadline <= now;
-        for PendingConfirmation { request, missing, .. } in self.pending.extract_if(.., is_finished) {
-            effects.reply(request, Reply::ConfirmedAtVoters { missing: missing.into_iter().collect() });
+        let is_finished = |pending: &mut PendingConfirmation| {
+            pending.missing.is_empty() || pending.deadline <= now
+        };
+        for PendingConfirmation {
+            request, missing, ..
+        } in self.pending.extract_if(.., is_finished)
+        {
+            effects.reply(
+                request,
+                Reply::ConfirmedAtVoters {
+                    missing: missing.into_iter().collect(),
+                },
+            );
         }
     }
 
@@ -89,9 +125,18 @@ impl VoterConfirmations {
     /// behind.
     fn ping_unconfirmed(&mut self, ctx: &mut Context<'_>) {
         let own = ctx.node;
-        let missing: BTreeSet<NodeId> = self.pending.iter().flat_map(|pending| &pending.missing).copied().collect();
+        let missing: BTreeSet<NodeId> = self
+            .pending
+            .iter()
+            .flat_map(|pending| &pending.missing)
+            .copied()
+            .collect();
         for &node in missing.iter().filter(|node| **node != own) {
-            ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(
+                node,
+                Channel::Datagram,
+                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
+            );
         }
         if !missing.is_empty() {
             self.next_ping = ctx.now.time + PING_INTERVAL;
@@ -99,7 +144,12 @@ impl VoterConfirmations {
         }
     }
 
-    pub(crate) fn handle_timer(&mut self, state: Option<&ClusterState>, effects: &mut EffectQueue, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_timer(
+        &mut self,
+        state: Option<&ClusterState>,
+        effects: &mut EffectQueue,
+        ctx: &mut Context<'_>,
+    ) {
         self.answer_confirmed(state, effects, ctx);
         if self.next_ping <= ctx.now.time {
             self.ping_unconfirmed(ctx);
@@ -107,7 +157,11 @@ impl VoterConfirmations {
     }
 
     fn on_applied(&mut self, node: NodeId, applied: Index) {
-        for pending in self.pending.iter_mut().filter(|pending| pending.index <= applied) {
+        for pending in self
+            .pending
+            .iter_mut()
+            .filter(|pending| pending.index <= applied)
+        {
             pending.missing.remove(&node);
         }
     }

@@ -70,7 +70,12 @@ impl Survey {
     }
 
     /// Call this before the reads are sent, so that the report of a damaged copy arrives before their answers.
-    fn ask_for_reports(&mut self, id: SurveyId, state: Option<&ClusterState>, ctx: &mut Context<'_>) {
+    fn ask_for_reports(
+        &mut self,
+        id: SurveyId,
+        state: Option<&ClusterState>,
+        ctx: &mut Context<'_>,
+    ) {
         let Some(state) = state else { return };
         if state.has_feature(feature::V0_1_3) {
             for &(group, node) in &self.pending {
@@ -80,10 +85,16 @@ impl Survey {
         if !state.has_feature(feature::RECORDS_3) {
             return;
         }
-        self.pending_reports = self.pending.iter().copied().filter(|(group, _)| *group != GroupId::CONTROL).collect();
+        self.pending_reports = self
+            .pending
+            .iter()
+            .copied()
+            .filter(|(group, _)| *group != GroupId::CONTROL)
+            .collect();
         if self.groups.contains_key(&GLOBAL) {
             // A new voter fetches this region while it is still a learner.
-            self.pending_reports.extend(state.raft_members().keys().map(|node| (GLOBAL, *node)));
+            self.pending_reports
+                .extend(state.raft_members().keys().map(|node| (GLOBAL, *node)));
         }
         for &(group, node) in &self.pending_reports {
             PeerMessage::ReportWanted { survey: id.0 }.send(group, node, ctx);
@@ -96,18 +107,43 @@ impl Surveys {
     pub(crate) fn start(&mut self, view: &SurveyView<'_>, ctx: &mut Context<'_>) -> SurveyId {
         self.last += 1;
         let id = SurveyId(self.last);
-        let mut survey = Survey { groups: view.groups_without_answers(ctx.node), ..Survey::default() };
+        let mut survey = Survey {
+            groups: view.groups_without_answers(ctx.node),
+            ..Survey::default()
+        };
         if view.phase == Phase::Member {
-            survey.pending =
-                survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
+            survey.pending = survey
+                .groups
+                .iter()
+                .flat_map(|(&group, health)| {
+                    health.hosts().into_iter().map(move |node| (group, node))
+                })
+                .collect();
             survey.ask_for_reports(id, view.state, ctx);
         }
-        for (group, voter) in survey.pending.clone().into_iter().filter(|(group, _)| *group != GroupId::CONTROL) {
+        for (group, voter) in survey
+            .pending
+            .clone()
+            .into_iter()
+            .filter(|(group, _)| *group != GroupId::CONTROL)
+        {
             // Without a leader, only the first read shows whether the voter has a copy.
             for is_linearizable in [false, true] {
-                let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: survey.next_counter(id, is_linearizable) };
-                let message = GroupMessage::Query { id, query: probe(group).into(), is_linearizable };
-                ctx.transmit(voter, Channel::Ordered, NodeMessage::Group { group, message });
+                let id = ProposalId {
+                    node: ctx.node,
+                    boot: ctx.boot,
+                    counter: survey.next_counter(id, is_linearizable),
+                };
+                let message = GroupMessage::Query {
+                    id,
+                    query: probe(group).into(),
+                    is_linearizable,
+                };
+                ctx.transmit(
+                    voter,
+                    Channel::Ordered,
+                    NodeMessage::Group { group, message },
+                );
             }
         }
         self.running.insert(id, survey);
@@ -119,14 +155,29 @@ impl Surveys {
     }
 
     /// Continues a survey. `None` if too many others have begun since.
-    pub(crate) fn poll(&mut self, id: SurveyId, view: &SurveyView<'_>, ctx: &mut Context<'_>) -> Option<SurveyResult> {
+    pub(crate) fn poll(
+        &mut self,
+        id: SurveyId,
+        view: &SurveyView<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Option<SurveyResult> {
         self.ask_control_plane_voters(id, view, ctx);
         let survey = self.running.get(&id)?;
-        let is_down = |node: NodeId| view.state.is_some_and(|state| is_down(node, state, view.unreachable));
-        let has_answered = |node: &NodeId| survey.groups.values().any(|health| health.copies.contains_key(node));
+        let is_down = |node: NodeId| {
+            view.state
+                .is_some_and(|state| is_down(node, state, view.unreachable))
+        };
+        let has_answered = |node: &NodeId| {
+            survey
+                .groups
+                .values()
+                .any(|health| health.copies.contains_key(node))
+        };
         let mut groups = view.groups_without_answers(ctx.node);
         for (group, health) in &mut groups {
-            let Some(asked) = survey.groups.get(group) else { continue };
+            let Some(asked) = survey.groups.get(group) else {
+                continue;
+            };
             health.voter_sets.extend(asked.voter_sets.iter().cloned());
             health.copies.clone_from(&asked.copies);
             if *group == GroupId::CONTROL {
@@ -136,24 +187,49 @@ impl Surveys {
                     health.copies.entry(node).or_insert(CopyState::Behind);
                 }
             }
-            health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
+            health.has_leader = health
+                .copies
+                .values()
+                .any(|copy| *copy == CopyState::Current);
             health.reports.clone_from(&asked.reports);
             health.comparisons.clone_from(&asked.comparisons);
             health.leader = asked.leader;
             for (node, copy) in &mut health.copies {
-                if asked.reports.get(node).is_some_and(|report| report.is_impaired()) {
+                if asked
+                    .reports
+                    .get(node)
+                    .is_some_and(|report| report.is_impaired())
+                {
                     *copy = CopyState::Behind;
                 }
             }
-            health.copies.retain(|node, copy| *copy == CopyState::Missing || !is_down(*node));
+            health
+                .copies
+                .retain(|node, copy| *copy == CopyState::Missing || !is_down(*node));
         }
-        let is_awaited = |(group, node): &(GroupId, NodeId)| !is_down(*node) && (*group, *node) != (GroupId::CONTROL, ctx.node);
-        Some(SurveyResult { groups, is_complete: !survey.pending.union(&survey.pending_reports).any(is_awaited) })
+        let is_awaited = |(group, node): &(GroupId, NodeId)| {
+            !is_down(*node) && (*group, *node) != (GroupId::CONTROL, ctx.node)
+        };
+        Some(SurveyResult {
+            groups,
+            is_complete: !survey
+                .pending
+                .union(&survey.pending_reports)
+                .any(is_awaited),
+        })
     }
 
     /// Answers the question for a report, or records a report. Returns whether the message is one of these.
-    pub(crate) fn handle_report_message(&mut self, from: NodeId, message: &NodeMessage, groups: &Groups, ctx: &mut Context<'_>) -> bool {
-        let NodeMessage::Peer { group, message, .. } = message else { return false };
+    pub(crate) fn handle_report_message(
+        &mut self,
+        from: NodeId,
+        message: &NodeMessage,
+        groups: &Groups,
+        ctx: &mut Context<'_>,
+    ) -> bool {
+        let NodeMessage::Peer { group, message, .. } = message else {
+            return false;
+        };
         match message.decode_if_short() {
             Some(PeerMessage::Leading { survey }) => {
                 if let Some(survey) = self.running.get_mut(&SurveyId(survey))
@@ -184,7 +260,13 @@ impl Surveys {
     }
 
     /// Records what a voter knows about the comparison of a group's copies.
-    pub(crate) fn record_comparison(&mut self, survey: u64, group: GroupId, from: NodeId, status: ComparisonStatus) {
+    pub(crate) fn record_comparison(
+        &mut self,
+        survey: u64,
+        group: GroupId,
+        from: NodeId,
+        status: ComparisonStatus,
+    ) {
         if let Some(survey) = self.running.get_mut(&SurveyId(survey))
             && let Some(health) = survey.groups.get_mut(&group)
             && health.hosts().contains(&from)
@@ -195,27 +277,77 @@ impl Surveys {
 
     /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read
     /// of this node, so that each round may only confirm one.
-    fn ask_control_plane_voters(&mut self, id: SurveyId, view: &SurveyView<'_>, ctx: &mut Context<'_>) {
+    fn ask_control_plane_voters(
+        &mut self,
+        id: SurveyId,
+        view: &SurveyView<'_>,
+        ctx: &mut Context<'_>,
+    ) {
         let own = ctx.node;
-        let Some(survey) = self.running.get_mut(&id).filter(|_| view.phase == Phase::Member) else { return };
-        for (_, voter) in survey.pending.clone().into_iter().filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own) {
-            let id = ProposalId { node: own, boot: ctx.boot, counter: survey.next_counter(id, true) };
-            ctx.transmit(voter, Channel::Ordered, NodeMessage::Control(ControlGroupMessage::ReadIndex { id }));
+        let Some(survey) = self
+            .running
+            .get_mut(&id)
+            .filter(|_| view.phase == Phase::Member)
+        else {
+            return;
+        };
+        for (_, voter) in survey
+            .pending
+            .clone()
+            .into_iter()
+            .filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own)
+        {
+            let id = ProposalId {
+                node: own,
+                boot: ctx.boot,
+                counter: survey.next_counter(id, true),
+            };
+            ctx.transmit(
+                voter,
+                Channel::Ordered,
+                NodeMessage::Control(ControlGroupMessage::ReadIndex { id }),
+            );
         }
     }
 
     /// Records a message if it answers a read of a survey. Returns whether it does.
-    pub(crate) fn handle_answer(&mut self, from: NodeId, message: &NodeMessage, ctx: &Context<'_>) -> bool {
+    pub(crate) fn handle_answer(
+        &mut self,
+        from: NodeId,
+        message: &NodeMessage,
+        ctx: &Context<'_>,
+    ) -> bool {
         let (id, group, is_positive) = match message {
-            NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { id, index, .. }) => (id, GroupId::CONTROL, index.is_some()),
-            NodeMessage::Group { group, message: GroupMessage::Answer { id, answer } } => (id, *group, answer.is_some()),
+            NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { id, index, .. }) => {
+                (id, GroupId::CONTROL, index.is_some())
+            }
+            NodeMessage::Group {
+                group,
+                message: GroupMessage::Answer { id, answer },
+            } => (id, *group, answer.is_some()),
             _ => return false,
         };
-        let Some(number) = id.counter.checked_sub(FIRST_COUNTER).filter(|_| id.node == ctx.node) else { return false };
-        let Some(survey) = self.running.get_mut(&SurveyId(number >> READ_BITS)).filter(|_| id.boot == ctx.boot) else {
+        let Some(number) = id
+            .counter
+            .checked_sub(FIRST_COUNTER)
+            .filter(|_| id.node == ctx.node)
+        else {
+            return false;
+        };
+        let Some(survey) = self
+            .running
+            .get_mut(&SurveyId(number >> READ_BITS))
+            .filter(|_| id.boot == ctx.boot)
+        else {
             return true;
         };
-        let Some(health) = survey.groups.get_mut(&group).filter(|health| health.hosts().contains(&from)) else { return true };
+        let Some(health) = survey
+            .groups
+            .get_mut(&group)
+            .filter(|health| health.hosts().contains(&from))
+        else {
+            return true;
+        };
         let is_linearizable = number % 2 == 1;
         let copy = match (is_linearizable, is_positive) {
             (true, true) => CopyState::Current,
@@ -239,7 +371,8 @@ impl Machine {
     }
 
     pub(crate) fn continue_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
-        self.surveys.poll(id, &survey_view!(self), &mut context!(self))
+        self.surveys
+            .poll(id, &survey_view!(self), &mut context!(self))
     }
 }
 
@@ -260,52 +393,108 @@ impl SurveyView<'_> {
         let settings = &ctx.settings.control;
         let now = ctx.now.time;
         let Some(control) = self.control.filter(|control| control.is_voter_or_learner()) else {
-            health.copies.extend(health.hosts().contains(&own).then_some((own, CopyState::Missing)));
+            health.copies.extend(
+                health
+                    .hosts()
+                    .contains(&own)
+                    .then_some((own, CopyState::Missing)),
+            );
             return;
         };
         let is_current = if control.is_leader() {
             // Followers do not forward the reads of their leader. Their refusals show that they run.
-            let is_following = |node: &NodeId| *node == own || (health.copies.contains_key(node) && control.has_caught_up(*node));
-            let following: BTreeSet<NodeId> = health.hosts().into_iter().filter(is_following).collect();
-            let has_quorum = control.configuration().is_some_and(|configuration| configuration.has_quorum(&following));
-            health.copies.extend(following.into_iter().filter(|_| has_quorum).map(|node| (node, CopyState::Current)));
+            let is_following = |node: &NodeId| {
+                *node == own || (health.copies.contains_key(node) && control.has_caught_up(*node))
+            };
+            let following: BTreeSet<NodeId> =
+                health.hosts().into_iter().filter(is_following).collect();
+            let has_quorum = control
+                .configuration()
+                .is_some_and(|configuration| configuration.has_quorum(&following));
+            health.copies.extend(
+                following
+                    .into_iter()
+                    .filter(|_| has_quorum)
+                    .map(|node| (node, CopyState::Current)),
+            );
             has_quorum
         } else {
-            !control.is_cut_off(now, settings) && health.copies.values().any(|copy| *copy == CopyState::Current)
+            !control.is_cut_off(now, settings)
+                && health
+                    .copies
+                    .values()
+                    .any(|copy| *copy == CopyState::Current)
         };
-        health.copies.insert(own, if is_current { CopyState::Current } else { CopyState::Behind });
+        health.copies.insert(
+            own,
+            if is_current {
+                CopyState::Current
+            } else {
+                CopyState::Behind
+            },
+        );
         for problem in control.problems(now, settings) {
             let node = match problem {
                 VoterProblem::NotFollowing { node } => node,
                 VoterProblem::DiskHangs => own,
             };
-            health.copies.entry(node).and_modify(|copy| *copy = CopyState::Behind);
+            health
+                .copies
+                .entry(node)
+                .and_modify(|copy| *copy = CopyState::Behind);
         }
     }
 
     /// All groups with their voters, as this node knows them now. The regions on other ships cannot be asked.
     fn groups_without_answers(&self, own: NodeId) -> BTreeMap<GroupId, GroupHealth> {
-        let Some(state) = self.state else { return BTreeMap::new() };
-        let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
-        let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
+        let Some(state) = self.state else {
+            return BTreeMap::new();
+        };
+        let control = self
+            .control
+            .filter(|control| control.is_voter_or_learner())
+            .and_then(ControlPlane::configuration);
+        let mut groups =
+            BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
         for group in self.groups.overview().statuses().map(|status| status.group) {
             // Until the feature `v0-1-3` is on, a state machine has the voters of the cluster, and only its program knows it.
-            let is_unlisted = group.is_state_machine() && !group.is_created_region() && !self.groups.is_missing(group);
+            let is_unlisted = group.is_state_machine()
+                && !group.is_created_region()
+                && !self.groups.is_missing(group);
             if group == GLOBAL || is_unlisted {
-                groups.insert(group, with_voters_of_cluster(state, self.groups.overview().configuration(group)));
+                groups.insert(
+                    group,
+                    with_voters_of_cluster(state, self.groups.overview().configuration(group)),
+                );
             }
         }
-        for (&group, region) in state.regions().iter().filter(|(_, region)| state.reaches_region(own, region)) {
+        for (&group, region) in state
+            .regions()
+            .iter()
+            .filter(|(_, region)| state.reaches_region(own, region))
+        {
             let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);
-            groups.insert(group, GroupHealth { leaving: region.leaving.clone(), is_settled: region.is_settled(), ..health });
+            groups.insert(
+                group,
+                GroupHealth {
+                    leaving: region.leaving.clone(),
+                    is_settled: region.is_settled(),
+                    ..health
+                },
+            );
         }
         groups
     }
 }
 
 /// A group that should have the voters of the cluster. Only a node with a copy knows its `configuration`.
-fn with_voters_of_cluster(state: &ClusterState, configuration: Option<Configuration>) -> GroupHealth {
+fn with_voters_of_cluster(
+    state: &ClusterState,
+    configuration: Option<Configuration>,
+) -> GroupHealth {
     let is_exact = configuration.is_some();
-    let sets = configuration.into_iter().flat_map(|configuration| [configuration.incoming, configuration.outgoing]);
+    let sets = configuration
+        .into_iter()
+        .flat_map(|configuration| [configuration.incoming, configuration.outgoing]);
     GroupHealth::new(sets.chain([state.voters().collect()]), is_exact)
 }

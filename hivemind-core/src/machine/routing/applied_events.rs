@@ -15,23 +15,34 @@ impl Machine {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
         }
         // The departures of a fleet would displace the revocations that an operator must repeat after a recovery.
-        let is_departure = matches!(event, Event::Left { .. } | Event::AbsentHostEvicted { .. }) && logged.is_ephemeral_departure();
+        let is_departure = matches!(event, Event::Left { .. } | Event::AbsentHostEvicted { .. })
+            && logged.is_ephemeral_departure();
         if !is_departure {
             self.remember_operator_change(position.index, &event);
         }
         match &event {
-            Event::Joined { member, supersedes, listed, .. } => {
+            Event::Joined {
+                member,
+                supersedes,
+                listed,
+                ..
+            } => {
                 if let Some(old) = supersedes {
                     self.on_member_left(*old);
                 }
-                self.views.changed.members.extend(listed.iter().map(|member| member.node));
+                self.views
+                    .changed
+                    .members
+                    .extend(listed.iter().map(|member| member.node));
                 self.admission.on_joined(&member.key, member.node);
                 self.record_site_contact(member.node);
                 self.views.changed.members.insert(member.node);
                 // Look the neighborhood up, because a later event that is already applied may have split it.
                 let is_neighbor = self.event_log.as_ref().is_some_and(|log| {
                     let neighborhood = log.cluster_state().neighborhood_of(own);
-                    neighborhood.is_some_and(|(_, neighborhood)| neighborhood.members.contains(&member.node))
+                    neighborhood.is_some_and(|(_, neighborhood)| {
+                        neighborhood.members.contains(&member.node)
+                    })
                 });
                 if member.node != own && is_neighbor {
                     self.update_neighborhood();
@@ -39,22 +50,42 @@ impl Machine {
             }
             Event::Left { node, listed, .. } => {
                 self.on_member_left(*node);
-                self.views.changed.members.extend(listed.iter().map(|member| member.node));
+                self.views
+                    .changed
+                    .members
+                    .extend(listed.iter().map(|member| member.node));
             }
-            Event::Split { from, into, moved } => self.on_neighborhoods_changed([*from, *into], moved.iter().copied()),
-            Event::Merged { from, into, members } => {
-                self.on_neighborhoods_changed([*from, *into], members.iter().map(|member| member.node));
+            Event::Split { from, into, moved } => {
+                self.on_neighborhoods_changed([*from, *into], moved.iter().copied())
+            }
+            Event::Merged {
+                from,
+                into,
+                members,
+            } => {
+                self.on_neighborhoods_changed(
+                    [*from, *into],
+                    members.iter().map(|member| member.node),
+                );
             }
             Event::VotingStatusChanged { member, status: _ } => {
                 self.views.changed.members.insert(member.node);
                 self.problems.repeat_report();
             }
             Event::MemberUpdated { member, listed } => {
-                self.views.changed.members.extend([member].into_iter().chain(listed).map(|member| member.node));
+                self.views
+                    .changed
+                    .members
+                    .extend([member].into_iter().chain(listed).map(|member| member.node));
                 self.record_site_contact(member.node);
                 self.on_reach_changed(member.node);
                 // With its site, the members that this node knows may have changed, and which of them are near.
-                if member.node == own && self.views.current().is_some_and(|view| view.site() != member.site()) {
+                if member.node == own
+                    && self
+                        .views
+                        .current()
+                        .is_some_and(|view| view.site() != member.site())
+                {
                     self.views.changed.everything = true;
                 }
             }
@@ -69,7 +100,9 @@ impl Machine {
                     self.record_site_contact(*node);
                 }
             }
-            Event::Restarting { node, .. } | Event::DrainChanged { node, .. } | Event::GrantsChanged { node, .. } => {
+            Event::Restarting { node, .. }
+            | Event::DrainChanged { node, .. }
+            | Event::GrantsChanged { node, .. } => {
                 self.views.changed.members.insert(*node);
             }
             Event::EpochAdvanced { number, .. } => {
@@ -78,11 +111,22 @@ impl Machine {
                 }
             }
             Event::RecoveryKeyReplaced { .. } => self.store_recovery_key(),
-            Event::RegionChanged { group, region, members } => {
-                self.views.changed.members.extend(members.iter().map(|member| member.node));
+            Event::RegionChanged {
+                group,
+                region,
+                members,
+            } => {
+                self.views
+                    .changed
+                    .members
+                    .extend(members.iter().map(|member| member.node));
                 self.copies.on_region_changed(*group, region);
             }
-            Event::RegionDeleted { group, name, members } => {
+            Event::RegionDeleted {
+                group,
+                name,
+                members,
+            } => {
                 self.views.changed.members.extend(members.iter().copied());
                 self.copies.on_region_deleted(*group, name);
             }
@@ -95,16 +139,35 @@ impl Machine {
             | Event::AdmissionChanged(_) => {}
         }
         if let Some(log) = &self.event_log {
-            self.membership.set_voters(log.cluster_state().voters().collect());
-            self.membership.connect_from_behind_nat(log.cluster_state(), &mut context!(self));
-            self.sites.handle_event(position.index, &event, is_departure, log.cluster_state(), own);
-            self.configs.handle_event(&event, &cluster_context(log, &self.membership), &mut context!(self));
+            self.membership
+                .set_voters(log.cluster_state().voters().collect());
+            self.membership
+                .connect_from_behind_nat(log.cluster_state(), &mut context!(self));
+            self.sites.handle_event(
+                position.index,
+                &event,
+                is_departure,
+                log.cluster_state(),
+                own,
+            );
+            self.configs.handle_event(
+                &event,
+                &cluster_context(log, &self.membership),
+                &mut context!(self),
+            );
         }
         self.update_raft_members();
         self.views.changed.position = true;
-        self.notify_roles(None, RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)));
+        self.notify_roles(
+            None,
+            RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)),
+        );
         let event = Arc::new(event);
-        self.effects.push(Effect::Applied { position, logged, event: Arc::clone(&event) });
+        self.effects.push(Effect::Applied {
+            position,
+            logged,
+            event: Arc::clone(&event),
+        });
         self.on_own_membership_event(own, &event);
         self.answer_granted_joins();
         if let Event::Joined { member, .. } = &*event {
@@ -118,19 +181,36 @@ impl Machine {
 
     /// Neighborhoods were split or merged. If this node is in one of them, it has new neighbors and knows other
     /// members. `moved` are the members that the event names.
-    fn on_neighborhoods_changed(&mut self, changed: [NeighborhoodId; 2], moved: impl Iterator<Item = NodeId>) {
-        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else { return };
+    fn on_neighborhoods_changed(
+        &mut self,
+        changed: [NeighborhoodId; 2],
+        moved: impl Iterator<Item = NodeId>,
+    ) {
+        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else {
+            return;
+        };
         let own = cluster_state.neighborhood_of(self.node());
         if let Some((_, neighborhood)) = own.filter(|(id, _)| changed.contains(id)) {
-            self.views.changed.members.extend(neighborhood.members.iter().copied().chain(moved));
+            self.views
+                .changed
+                .members
+                .extend(neighborhood.members.iter().copied().chain(moved));
             self.update_neighborhood();
         }
     }
 
     /// A member may have moved behind NAT, or back, or has told its addresses on a ship.
     fn on_reach_changed(&mut self, node: NodeId) {
-        let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
-        if self.membership.behind_nat().contains(&node) == log.cluster_state().can_connect(self.node(), node) {
+        let Some(log) = self
+            .event_log
+            .as_ref()
+            .filter(|_| self.phase == Phase::Member)
+        else {
+            return;
+        };
+        if self.membership.behind_nat().contains(&node)
+            == log.cluster_state().can_connect(self.node(), node)
+        {
             self.update_neighborhood();
         }
     }
@@ -147,17 +227,24 @@ impl Machine {
     /// Reacts to an event about this node itself.
     fn on_own_membership_event(&mut self, own: NodeId, event: &Event) {
         match event {
-            Event::VotingStatusChanged { member, status } if member.node == own => self.on_own_voting_status(*status),
+            Event::VotingStatusChanged { member, status } if member.node == own => {
+                self.on_own_voting_status(*status)
+            }
             // If the membership ended on request before this start, someone started the node again. It joins again; the
             // control plane may refuse that.
-            Event::Left { node, reason: LeaveReason::Requested | LeaveReason::Evicted, .. }
-                if *node == own && self.admission.is_membership_confirmed() =>
-            {
+            Event::Left {
+                node,
+                reason: LeaveReason::Requested | LeaveReason::Evicted,
+                ..
+            } if *node == own && self.admission.is_membership_confirmed() => {
                 self.halt_as_left();
             }
             Event::Left { node, .. } if *node == own => self.rejoin(),
             // Another process with the same key and name has joined, so this node runs from a copy of the same data.
-            Event::Joined { supersedes: Some(old), .. } if *old == own && self.phase == Phase::Member => {
+            Event::Joined {
+                supersedes: Some(old),
+                ..
+            } if *old == own && self.phase == Phase::Member => {
                 self.halt(HaltReason::DuplicateIdentity { node: own });
             }
             // A new subscriber or host of a region needs to know all members.
@@ -167,7 +254,9 @@ impl Machine {
                     self.start_resync();
                 }
             }
-            Event::RegionChanged { group, region, .. } if group.is_state_machine() && region.has_member(own) => {
+            Event::RegionChanged { group, region, .. }
+                if group.is_state_machine() && region.has_member(own) =>
+            {
                 let state = self.event_log.as_ref().map(|log| log.cluster_state());
                 if state.is_some_and(|state| !state.is_sufficient_for(own)) {
                     self.start_resync();
@@ -176,7 +265,10 @@ impl Machine {
             // If a process on a copy of the data folder changed the addresses, it has probably published a config too.
             Event::AddressesChanged { node, .. } if *node == own && self.phase == Phase::Member => {
                 if let Some(log) = &self.event_log {
-                    self.configs.request_own_version(&cluster_context(log, &self.membership), &mut context!(self));
+                    self.configs.request_own_version(
+                        &cluster_context(log, &self.membership),
+                        &mut context!(self),
+                    );
                 }
             }
             Event::FeatureEnabled { .. } => {

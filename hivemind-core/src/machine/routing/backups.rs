@@ -10,14 +10,28 @@ use crate::wire::feature::V0_1_3;
 
 impl Machine {
     pub(crate) fn send_backup(&mut self, message: BackupMessage) {
-        let Some(view) = self.views.current().filter(|view| view.cluster_state.has_feature(V0_1_3)) else { return };
-        let home_voter = view.home_voter_of(message.transfer.host).filter(|voter| *voter != view.node);
+        let Some(view) = self
+            .views
+            .current()
+            .filter(|view| view.cluster_state.has_feature(V0_1_3))
+        else {
+            return;
+        };
+        let home_voter = view
+            .home_voter_of(message.transfer.host)
+            .filter(|voter| *voter != view.node);
         self.transmit_backup(home_voter.unwrap_or(message.recipient()), message);
     }
 
     /// Only a voter of the cluster gets a backup, because it may read all records anyway. A host answers only for itself.
-    pub(super) fn dispatch_backup(&mut self, from: NodeId, message: BackupMessage) -> Result<(), DropReason> {
-        let Some(state) = self.event_log.as_ref().map(|log| log.cluster_state()) else { return Ok(()) };
+    pub(super) fn dispatch_backup(
+        &mut self,
+        from: NodeId,
+        message: BackupMessage,
+    ) -> Result<(), DropReason> {
+        let Some(state) = self.event_log.as_ref().map(|log| log.cluster_state()) else {
+            return Ok(());
+        };
         let BackupTransfer { voter, host, .. } = message.transfer;
         let may_send = state.is_voter(from) || (from == host && !message.is_request());
         if !may_send || !state.is_voter(voter) {
@@ -33,7 +47,11 @@ impl Machine {
 
     /// All answers take one channel, so an empty piece never overtakes a large one.
     fn transmit_backup(&mut self, to: NodeId, message: BackupMessage) {
-        let channel = if message.is_request() { Channel::Ordered } else { Channel::Bulk };
+        let channel = if message.is_request() {
+            Channel::Ordered
+        } else {
+            Channel::Bulk
+        };
         context!(self).transmit(to, channel, NodeMessage::Backup(message));
     }
 }

@@ -7,7 +7,9 @@ use crate::context::DropReason;
 use crate::events::EventLog;
 use crate::ids::{GroupId, NodeId};
 use crate::machine::Machine;
-use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice};
+use crate::node_message::comparison::{
+    ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice,
+};
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 use crate::wire::recovery::Recovery;
@@ -32,17 +34,34 @@ pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
     }
     let has_lost_vote = |group: GroupId| {
         let last = comparison(machine, group).and_then(|status| status.last);
-        last.is_some_and(|verdict| verdict.finding == ComparisonFinding::Outvoted && verdict.differing.contains(&machine.node()))
+        last.is_some_and(|verdict| {
+            verdict.finding == ComparisonFinding::Outvoted
+                && verdict.differing.contains(&machine.node())
+        })
     };
     // Records are mended, so their last verdict may be outdated. The other groups set nothing aside, so only their verdicts tell.
-    let mut unmended = recovery.kept_until.keys().copied().filter(|group| !group.has_records());
-    unmended.any(has_lost_vote) || machine.region_copies().copies.iter().any(|copy| copy.group == GLOBAL && copy.is_replica && copy.differs)
+    let mut unmended = recovery
+        .kept_until
+        .keys()
+        .copied()
+        .filter(|group| !group.has_records());
+    unmended.any(has_lost_vote)
+        || machine
+            .region_copies()
+            .copies
+            .iter()
+            .any(|copy| copy.group == GLOBAL && copy.is_replica && copy.differs)
 }
 
 /// The members that may have a copy of a group.
 fn hosts_of(group: GroupId, state: &ClusterState) -> BTreeSet<NodeId> {
     if group.is_created_region() {
-        state.regions().get(&group).into_iter().flat_map(|region| region.members()).collect()
+        state
+            .regions()
+            .get(&group)
+            .into_iter()
+            .flat_map(|region| region.members())
+            .collect()
     } else {
         state.raft_members().keys().copied().collect()
     }
@@ -52,7 +71,9 @@ impl Machine {
     /// See [`MachineInput::CompareCopies`](crate::machine::MachineInput::CompareCopies).
     pub(crate) fn request_comparison(&mut self, group: GroupId, trusted: Option<CopyChoice>) {
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let Some(state) = state.filter(|state| state.has_feature(feature::V0_1_3)) else { return };
+        let Some(state) = state.filter(|state| state.has_feature(feature::V0_1_3)) else {
+            return;
+        };
         for host in hosts_of(group, state) {
             ComparisonMessage::Request { trusted }.send(group, host, &mut context!(self));
         }
@@ -63,10 +84,17 @@ impl Machine {
         state.is_some_and(|state| state.is_voter(node) || hosts_of(group, state).contains(&node))
     }
 
-    pub(super) fn dispatch_comparison(&mut self, from: NodeId, group: GroupId, message: ComparisonMessage) -> Result<(), DropReason> {
+    pub(super) fn dispatch_comparison(
+        &mut self,
+        from: NodeId,
+        group: GroupId,
+        message: ComparisonMessage,
+    ) -> Result<(), DropReason> {
         if let ComparisonMessage::Request { .. } = message {
             if !self.may_request_comparison(from, group) {
-                return Err(DropReason::Invalid("a request to compare copies from a node that is not a voter"));
+                return Err(DropReason::Invalid(
+                    "a request to compare copies from a node that is not a voter",
+                ));
             }
             self.requested_verifications += 1;
         }
@@ -74,12 +102,19 @@ impl Machine {
             // The machine answers, because the worker of a replica may be busy.
             ComparisonMessage::StatusWanted { survey } => {
                 if let Some(mut status) = comparison(self, group) {
-                    status.is_checking |= self.finished_verifications < self.requested_verifications;
+                    status.is_checking |=
+                        self.finished_verifications < self.requested_verifications;
                     status.is_damaged |= self.problems.has_damaged_logs;
-                    ComparisonMessage::Status { survey, status: Box::new(status) }.send(group, from, &mut context!(self));
+                    ComparisonMessage::Status {
+                        survey,
+                        status: Box::new(status),
+                    }
+                    .send(group, from, &mut context!(self));
                 }
             }
-            ComparisonMessage::Status { survey, status } => self.surveys.record_comparison(survey, group, from, *status),
+            ComparisonMessage::Status { survey, status } => {
+                self.surveys.record_comparison(survey, group, from, *status)
+            }
             message if group == GroupId::CONTROL => {
                 if let Some(control) = &mut self.control {
                     control.handle_comparison(from, message, &mut context!(self));

@@ -6,7 +6,10 @@ use std::sync::Arc;
 use hivemind_records::store::Files;
 
 use crate::copies::region_backup::RegionBackup;
-use crate::copies::{ControlCopy, ControlPart, HostAccess, HostCopies, HostView, Output, RegionCopies, RegionRecoveryError};
+use crate::copies::{
+    ControlCopy, ControlPart, HostAccess, HostCopies, HostView, Output, RegionCopies,
+    RegionRecoveryError,
+};
 use crate::groups::{CopyProgress, RegionCopy, RepairCounts};
 use crate::ids::{GroupId, WriteId};
 use crate::machine::effect_queue::AfterWrite;
@@ -32,7 +35,8 @@ impl Machine {
 
     /// The bytes of a region that this node has fetched, and about all that it needs, while it gets the state of the leader.
     pub fn region_transfer(&self, group: GroupId) -> Option<(u64, u64)> {
-        self.copy_progress(group).and_then(|progress| Some((progress.fetched_bytes, progress.expected_bytes?)))
+        self.copy_progress(group)
+            .and_then(|progress| Some((progress.fetched_bytes, progress.expected_bytes?)))
     }
 
     /// How far this node is with the transfer or repair of a region. `None` if there is neither.
@@ -70,7 +74,9 @@ impl Machine {
             identity: self.identity.as_ref(),
             groups: &self.groups,
             unreachable: self.membership.unreachable(),
-            hears_other_voter: self.condition_monitor.hears_other_voter(&self.settings.control, self.now.time),
+            hears_other_voter: self
+                .condition_monitor
+                .hears_other_voter(&self.settings.control, self.now.time),
             node: self.node(),
             now: self.now.time,
             settings: &self.settings,
@@ -79,23 +85,38 @@ impl Machine {
     }
 
     /// Calls the copies, and routes their outputs at once. So their writes precede the next ones of the caller, which may drop a log.
-    pub(crate) fn with_copies<T>(&mut self, call: impl FnOnce(&mut RegionCopies, &mut HostAccess<'_>) -> T) -> T {
+    pub(crate) fn with_copies<T>(
+        &mut self,
+        call: impl FnOnce(&mut RegionCopies, &mut HostAccess<'_>) -> T,
+    ) -> T {
         let mut host = HostAccess {
             ctx: context!(self),
             own: own_membership!(self),
             identity: self.identity.as_mut(),
             groups: &mut self.groups,
             unreachable: self.membership.unreachable(),
-            hears_other_voter: self.condition_monitor.hears_other_voter(&self.settings.control, self.now.time),
+            hears_other_voter: self
+                .condition_monitor
+                .hears_other_voter(&self.settings.control, self.now.time),
             raft_seed: self.raft_seed,
         };
         let result = call(&mut self.copies, &mut host);
         while let Some(output) = self.copies.poll_output() {
             match output {
-                Output::Persist(write) => self.effects.store(vec![write], AfterWrite::Nothing, &mut self.out),
+                Output::Persist(write) => {
+                    self.effects
+                        .store(vec![write], AfterWrite::Nothing, &mut self.out)
+                }
                 Output::PersistLater(write) => self.out.writes.push(write),
-                Output::ReplaceLog { writes, replacement } => {
-                    self.effects.store(writes, AfterWrite::RegionLogReplaced(replacement), &mut self.out);
+                Output::ReplaceLog {
+                    writes,
+                    replacement,
+                } => {
+                    self.effects.store(
+                        writes,
+                        AfterWrite::RegionLogReplaced(replacement),
+                        &mut self.out,
+                    );
                 }
                 Output::Rejoin => self.rejoin(),
                 Output::AwaitFounders => self.awaits_founders = true,
@@ -107,7 +128,10 @@ impl Machine {
     /// `None` if this node has no state of the control plane.
     pub(crate) fn control_copy(&self) -> Option<ControlCopy> {
         let control = self.control.as_deref()?;
-        Some(ControlCopy { encoder: control.encoder()?, cluster_state: control.cluster_state()?.clone() })
+        Some(ControlCopy {
+            encoder: control.encoder()?,
+            cluster_state: control.cluster_state()?.clone(),
+        })
     }
 
     /// Chooses the copy of this node with which a region continues, and returns the operation to propose.
@@ -118,17 +142,28 @@ impl Machine {
         others: &[HostCopies],
     ) -> Result<ControlOperation, RegionRecoveryError> {
         let is_disk_full = self.is_disk_full();
-        self.with_copies(|copies, host| copies.choose_region_copy(name, selected, others, is_disk_full, &host.view()))
+        self.with_copies(|copies, host| {
+            copies.choose_region_copy(name, selected, others, is_disk_full, &host.view())
+        })
     }
 
     /// The same, with a backup as the copy.
-    pub(crate) fn choose_backup(&mut self, backup: &RegionBackup, others: &[HostCopies]) -> Result<ControlOperation, RegionRecoveryError> {
+    pub(crate) fn choose_backup(
+        &mut self,
+        backup: &RegionBackup,
+        others: &[HostCopies],
+    ) -> Result<ControlOperation, RegionRecoveryError> {
         let is_disk_full = self.is_disk_full();
-        self.with_copies(|copies, host| copies.choose_backup(backup, others, is_disk_full, &host.view()))
+        self.with_copies(|copies, host| {
+            copies.choose_backup(backup, others, is_disk_full, &host.view())
+        })
     }
 
     fn is_disk_full(&self) -> bool {
-        self.problems.driver_symptoms.iter().any(|symptom| symptom.kind == ProblemKind::DiskFull)
+        self.problems
+            .driver_symptoms
+            .iter()
+            .any(|symptom| symptom.kind == ProblemKind::DiskFull)
     }
 
     /// Deletes a copy, unless the cluster uses it. Returns whether it did.
@@ -144,9 +179,13 @@ impl Machine {
     pub(crate) fn on_group_store_failed(&mut self, write_id: WriteId, error: String) {
         match self.effects.finish_write(write_id) {
             _ if self.effects.precedes_drop_of_logs(write_id) => {}
-            Some(AfterWrite::Group { group, .. }) => self.with_copies(|copies, host| copies.on_log_write_failed(group, error, host)),
+            Some(AfterWrite::Group { group, .. }) => {
+                self.with_copies(|copies, host| copies.on_log_write_failed(group, error, host))
+            }
             Some(AfterWrite::RegionLogReplaced(replacement)) => {
-                self.with_copies(|copies, host| copies.on_replacement_failed(replacement, error, host));
+                self.with_copies(|copies, host| {
+                    copies.on_replacement_failed(replacement, error, host)
+                });
             }
             Some(_) | None => return self.halt(HaltReason::Storage(error)),
         }
@@ -155,7 +194,11 @@ impl Machine {
     }
 
     /// The driver has read the logs again, after the write `after`.
-    pub(crate) fn on_group_logs_reopened(&mut self, after: WriteId, logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>) {
+    pub(crate) fn on_group_logs_reopened(
+        &mut self,
+        after: WriteId,
+        logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
+    ) {
         // The failure of a later write could arrive when its group runs again.
         if !self.awaits_group_logs() || self.effects.may_change_group_logs_after(after) {
             return;
@@ -180,7 +223,10 @@ impl Machine {
             return;
         }
         match effect {
-            Some(Effect::Store { write_id, writes }) => self.copies.on_store(*write_id, writes, &self.settings, self.now.time),
+            Some(Effect::Store { write_id, writes }) => {
+                self.copies
+                    .on_store(*write_id, writes, &self.settings, self.now.time)
+            }
             Some(_) => {}
             None => self.copies.maintain_files(&self.groups, self.now.time),
         }

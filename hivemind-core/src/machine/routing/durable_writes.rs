@@ -11,7 +11,11 @@ use crate::storage::{Identity, Write};
 impl Machine {
     pub(crate) fn on_stored(&mut self, write_id: WriteId) {
         self.copies.on_stored(write_id);
-        let has_id = |node| self.identity.as_ref().is_some_and(|identity| identity.node == node);
+        let has_id = |node| {
+            self.identity
+                .as_ref()
+                .is_some_and(|identity| identity.node == node)
+        };
         match self.effects.finish_write(write_id) {
             None | Some(AfterWrite::Nothing) => {}
             Some(AfterWrite::Start) => self.on_start_stored(),
@@ -20,7 +24,11 @@ impl Machine {
                     control.handle_persisted(number, &mut context!(self));
                 }
             }
-            Some(AfterWrite::Group { group, number, node }) => {
+            Some(AfterWrite::Group {
+                group,
+                number,
+                node,
+            }) => {
                 if has_id(node) {
                     self.copies.on_log_written(group);
                     self.groups.handle_persisted(group, number);
@@ -29,8 +37,15 @@ impl Machine {
             Some(AfterWrite::OwnConfig(seq)) => {
                 let is_latest = self.configs.handle_persisted(seq);
                 // If the node is not a member now, the config is offered when it becomes one.
-                if let Some(log) = self.event_log.as_ref().filter(|_| is_latest && self.phase == Phase::Member) {
-                    self.configs.activate_own_config(&cluster_context(log, &self.membership), &mut context!(self));
+                if let Some(log) = self
+                    .event_log
+                    .as_ref()
+                    .filter(|_| is_latest && self.phase == Phase::Member)
+                {
+                    self.configs.activate_own_config(
+                        &cluster_context(log, &self.membership),
+                        &mut context!(self),
+                    );
                 }
                 for request in self.publish_requests.take_stored(seq) {
                     self.effects.reply(request, Reply::Published { seq });
@@ -38,14 +53,23 @@ impl Machine {
             }
             Some(AfterWrite::JoinGranted(snapshot)) => self.complete_join(*snapshot),
             Some(AfterWrite::BecomeLearner { node }) => self.become_learner(node),
-            Some(AfterWrite::GenerationBegun { log, request }) => self.complete_recovery(&log, request),
+            Some(AfterWrite::GenerationBegun { log, request }) => {
+                self.complete_recovery(&log, request)
+            }
             Some(AfterWrite::GroupsContinueAlone) => self.start_groups(),
-            Some(AfterWrite::RegionLogReplaced(replacement)) => self.with_copies(|copies, host| copies.on_log_replaced(replacement, host)),
+            Some(AfterWrite::RegionLogReplaced(replacement)) => {
+                self.with_copies(|copies, host| copies.on_log_replaced(replacement, host))
+            }
         }
     }
 
     /// Changes the identity and writes it, followed by `more`.
-    pub(crate) fn write_identity(&mut self, change: impl FnOnce(&mut Identity), more: Vec<Write>, then: AfterWrite) {
+    pub(crate) fn write_identity(
+        &mut self,
+        change: impl FnOnce(&mut Identity),
+        more: Vec<Write>,
+        then: AfterWrite,
+    ) {
         let Some(identity) = &mut self.identity else {
             debug_assert!(false, "the node has no identity yet");
             return;

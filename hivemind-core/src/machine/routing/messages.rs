@@ -16,9 +16,17 @@ impl Machine {
     ///
     /// # Errors
     /// The reason why the message was dropped.
-    pub(crate) fn dispatch(&mut self, from: NodeId, message: NodeMessage) -> Result<(), DropReason> {
+    pub(crate) fn dispatch(
+        &mut self,
+        from: NodeId,
+        message: NodeMessage,
+    ) -> Result<(), DropReason> {
         let mut ctx = context!(self);
-        if self.surveys.handle_answer(from, &message, &ctx) || self.surveys.handle_report_message(from, &message, &self.groups, &mut ctx) {
+        if self.surveys.handle_answer(from, &message, &ctx)
+            || self
+                .surveys
+                .handle_report_message(from, &message, &self.groups, &mut ctx)
+        {
             return Ok(());
         }
         match message {
@@ -38,8 +46,15 @@ impl Machine {
                 }
             }
             NodeMessage::Membership(message) => {
-                let Some(log) = &self.event_log else { return Ok(()) };
-                return self.membership.handle_message(from, message, log.cluster_state(), &mut context!(self));
+                let Some(log) = &self.event_log else {
+                    return Ok(());
+                };
+                return self.membership.handle_message(
+                    from,
+                    message,
+                    log.cluster_state(),
+                    &mut context!(self),
+                );
             }
             NodeMessage::Control(message) => return self.dispatch_control(from, message),
             NodeMessage::Events(message) => {
@@ -49,39 +64,77 @@ impl Machine {
                 }
             }
             NodeMessage::Configs(message) => {
-                let Some(log) = &self.event_log else { return Ok(()) };
-                self.configs.handle_message(from, message, &cluster_context(log, &self.membership), &mut context!(self));
+                let Some(log) = &self.event_log else {
+                    return Ok(());
+                };
+                self.configs.handle_message(
+                    from,
+                    message,
+                    &cluster_context(log, &self.membership),
+                    &mut context!(self),
+                );
             }
-            NodeMessage::Group { group, message } => return self.dispatch_to_group(from, group, message.into()),
-            NodeMessage::Peer { group, message, .. } => return self.dispatch_to_group(from, group, Incoming::Peer(message)),
-            NodeMessage::Request { group, asker, request } => {
+            NodeMessage::Group { group, message } => {
+                return self.dispatch_to_group(from, group, message.into());
+            }
+            NodeMessage::Peer { group, message, .. } => {
+                return self.dispatch_to_group(from, group, Incoming::Peer(message));
+            }
+            NodeMessage::Request {
+                group,
+                asker,
+                request,
+            } => {
                 return self.dispatch_to_group(from, group, Incoming::Request(asker, request));
             }
-            NodeMessage::Response { group, asker, response } => {
+            NodeMessage::Response {
+                group,
+                asker,
+                response,
+            } => {
                 return self.dispatch_to_group(from, group, Incoming::Response(asker, response));
             }
-            NodeMessage::Interest { group, interest } => return self.dispatch_to_group(from, group, Incoming::Interest(interest)),
-            NodeMessage::Comparison { group, message } => return self.dispatch_comparison(from, group, message),
+            NodeMessage::Interest { group, interest } => {
+                return self.dispatch_to_group(from, group, Incoming::Interest(interest));
+            }
+            NodeMessage::Comparison { group, message } => {
+                return self.dispatch_comparison(from, group, message);
+            }
             NodeMessage::Backup(message) => return self.dispatch_backup(from, message),
-            NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
-            NodeMessage::Handover { group, message } => self.with_copies(|copies, host| copies.handle_handover(from, group, message, host)),
+            NodeMessage::Clock(message) => {
+                self.steady_clock
+                    .handle_message(from, message, &mut context!(self))
+            }
+            NodeMessage::Handover { group, message } => {
+                self.with_copies(|copies, host| copies.handle_handover(from, group, message, host))
+            }
             NodeMessage::Ship(message) => return self.handle_ship_message(from, message),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
-            NodeMessage::Problems(message) => return self.handle_symptoms_message(from, message.into()),
+            NodeMessage::Problems(message) => {
+                return self.handle_symptoms_message(from, message.into());
+            }
             NodeMessage::Symptoms(message) => return self.handle_symptoms_message(from, message),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
-            NodeMessage::Admission(_) => debug_assert!(false, "admission messages are handled before"),
+            NodeMessage::Admission(_) => {
+                debug_assert!(false, "admission messages are handled before")
+            }
         }
         Ok(())
     }
 
-    fn dispatch_to_group(&mut self, from: NodeId, group: GroupId, message: Incoming) -> Result<(), DropReason> {
+    fn dispatch_to_group(
+        &mut self,
+        from: NodeId,
+        group: GroupId,
+        message: Incoming,
+    ) -> Result<(), DropReason> {
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
         if let Incoming::Peer(message) = &message
             && let Some(PeerMessage::LeaderWanted { target }) = message.decode_if_short()
             && let Some(state) = state
         {
-            self.groups.handle_leader_request(from, group, target, state);
+            self.groups
+                .handle_leader_request(from, group, target, state);
             return Ok(());
         }
         let region = state.and_then(|state| state.regions().get(&group));
@@ -90,10 +143,16 @@ impl Machine {
             Some(region) => state.is_some_and(|state| state.takes_part(from, &region.name)),
             None => member.voter_eligible,
         });
-        self.groups.handle_message((from, may_vote), group, message, &mut context!(self)).map_err(DropReason::Invalid)
+        self.groups
+            .handle_message((from, may_vote), group, message, &mut context!(self))
+            .map_err(DropReason::Invalid)
     }
 
-    fn dispatch_control(&mut self, from: NodeId, message: ControlGroupMessage) -> Result<(), DropReason> {
+    fn dispatch_control(
+        &mut self,
+        from: NodeId,
+        message: ControlGroupMessage,
+    ) -> Result<(), DropReason> {
         // The member that has taken the request may not hear the running process. It repeats the proposal.
         if let ControlGroupMessage::Forward(proposal) = &message
             && let ControlOperation::Join(join) = &proposal.command
@@ -101,21 +160,43 @@ impl Machine {
         {
             return Ok(());
         }
-        let is_from_voter = self.event_log.as_ref().is_some_and(|log| log.cluster_state().raft_members().contains_key(&from));
+        let is_from_voter = self
+            .event_log
+            .as_ref()
+            .is_some_and(|log| log.cluster_state().raft_members().contains_key(&from));
         if let Some((id, could_decide)) = could_decide(&message).filter(|_| is_from_voter) {
             self.requests.note_response(from, id, could_decide);
         }
-        let is_response = matches!(message, ControlGroupMessage::Outcome { .. } | ControlGroupMessage::ReadIndexResponse { .. });
+        let is_response = matches!(
+            message,
+            ControlGroupMessage::Outcome { .. } | ControlGroupMessage::ReadIndexResponse { .. }
+        );
         // The control plane of a voter or learner checks this itself, because it knows the current voters of the group.
-        if is_response && !is_from_voter && !self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
-            return Err(DropReason::Invalid("a response of the control plane from a node that is not a voter"));
+        if is_response
+            && !is_from_voter
+            && !self
+                .control
+                .as_deref()
+                .is_some_and(ControlPlane::is_voter_or_learner)
+        {
+            return Err(DropReason::Invalid(
+                "a response of the control plane from a node that is not a voter",
+            ));
         }
         // A voter that does not reach the leader asks others, like a node that is no voter.
         let (own, is_voter) = (self.node(), self.control.is_some());
-        let is_for_client = |id: ProposalId| !is_voter || (is_from_voter && id.node == own && self.requests.has_asked_others(id));
+        let is_for_client = |id: ProposalId| {
+            !is_voter || (is_from_voter && id.node == own && self.requests.has_asked_others(id))
+        };
         match message {
-            ControlGroupMessage::Outcome { id, outcome } if is_for_client(id) => self.on_outcome(id, outcome),
-            ControlGroupMessage::ReadIndexResponse { id, index, raft_index: _ } if is_for_client(id) => self.on_read_index(id, index),
+            ControlGroupMessage::Outcome { id, outcome } if is_for_client(id) => {
+                self.on_outcome(id, outcome)
+            }
+            ControlGroupMessage::ReadIndexResponse {
+                id,
+                index,
+                raft_index: _,
+            } if is_for_client(id) => self.on_read_index(id, index),
             message => {
                 if let Some(control) = &mut self.control {
                     control.handle_group_message(from, message, &mut context!(self));
@@ -132,10 +213,17 @@ fn could_decide(message: &ControlGroupMessage) -> Option<(ProposalId, bool)> {
     match message {
         ControlGroupMessage::Outcome {
             id,
-            outcome: ControlOutcome::Refused(ControlRefusal::Degraded | ControlRefusal::Busy) | ControlOutcome::OutcomeUnknown,
+            outcome:
+                ControlOutcome::Refused(ControlRefusal::Degraded | ControlRefusal::Busy)
+                | ControlOutcome::OutcomeUnknown,
         }
-        | ControlGroupMessage::ReadIndexResponse { id, index: None, .. } => Some((*id, false)),
-        ControlGroupMessage::Outcome { id, outcome: ControlOutcome::Committed { .. } | ControlOutcome::Refused(_) } => Some((*id, true)),
+        | ControlGroupMessage::ReadIndexResponse {
+            id, index: None, ..
+        } => Some((*id, false)),
+        ControlGroupMessage::Outcome {
+            id,
+            outcome: ControlOutcome::Committed { .. } | ControlOutcome::Refused(_),
+        } => Some((*id, true)),
         _ => None,
     }
 }

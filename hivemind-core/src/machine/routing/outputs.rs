@@ -13,7 +13,9 @@ use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::interface::source::{Source, SourceState};
-use crate::machine::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
+use crate::machine::{
+    Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache,
+};
 use crate::membership::{Membership, Output as MembershipOutput};
 use crate::message::GroupOutcome;
 use crate::storage::Write;
@@ -37,7 +39,9 @@ impl Machine {
         self.update_view();
         self.observe_runs();
         if let Some(view) = self.views.current() {
-            self.groups.regions_mut().watch_site(view, &self.settings, self.now);
+            self.groups
+                .regions_mut()
+                .watch_site(view, &self.settings, self.now);
         }
         // A role that panicked is retried, even if the view does not change.
         if let Some(retry_at) = self.roles.next_retry(self.now.time) {
@@ -63,7 +67,11 @@ impl Machine {
     /// Routes one output of each subsystem. Returns false if there was none.
     fn process_next_outputs(&mut self, outgoing: &mut Vec<Transmit>) -> bool {
         let mut progress = false;
-        if let Some(output) = self.control.as_mut().and_then(|control| control.next_output()) {
+        if let Some(output) = self
+            .control
+            .as_mut()
+            .and_then(|control| control.next_output())
+        {
             self.route_control_output(output);
             progress = true;
         }
@@ -91,9 +99,15 @@ impl Machine {
             match message.to {
                 Recipient::Node(node) if node == self.node() => {
                     let handled = self.dispatch(node, message.message);
-                    debug_assert!(handled.is_ok(), "a message of this node to itself was dropped: {handled:?}");
+                    debug_assert!(
+                        handled.is_ok(),
+                        "a message of this node to itself was dropped: {handled:?}"
+                    );
                 }
-                Recipient::Node(_) | Recipient::Key(_) | Recipient::Address(_) | Recipient::Peer { .. } => outgoing.push(message),
+                Recipient::Node(_)
+                | Recipient::Key(_)
+                | Recipient::Address(_)
+                | Recipient::Peer { .. } => outgoing.push(message),
             }
         }
         progress || self.sync_hosts_of_missed_events()
@@ -101,19 +115,41 @@ impl Machine {
 
     /// Creates a new view if anything changed, and schedules an update of the roles.
     pub(crate) fn update_view(&mut self) {
-        let Some(log) = self.event_log.as_ref().filter(|_| !self.views.changed.is_empty()) else { return };
-        let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
+        let Some(log) = self
+            .event_log
+            .as_ref()
+            .filter(|_| !self.views.changed.is_empty())
+        else {
+            return;
+        };
+        let node = self
+            .identity
+            .as_ref()
+            .map_or(NodeId::NONE, |identity| identity.node);
         let cluster = cluster_context(log, &self.membership);
-        let (view, changed) = self.views.build(node, &cluster, &self.configs, self.condition_monitor.condition(), &self.settings);
+        let (view, changed) = self.views.build(
+            node,
+            &cluster,
+            &self.configs,
+            self.condition_monitor.condition(),
+            &self.settings,
+        );
         if self.roles.add_changes(changed.clone()) {
-            self.timers.set(self.now.time + self.settings.role_update_delay, Timer::Roles);
+            self.timers.set(
+                self.now.time + self.settings.role_update_delay,
+                Timer::Roles,
+            );
         }
         self.effects.push(Effect::View { view, changed });
     }
 
     fn route_groups_output(&mut self, output: GroupsOutput) {
         match output {
-            GroupsOutput::Persist { group, number, mut writes } => {
+            GroupsOutput::Persist {
+                group,
+                number,
+                mut writes,
+            } => {
                 // If the log is lost later, the node knows from its identity that it must not vote again. The log is written
                 // first, so that a crash does not look like a lost log.
                 if let Some(identity) = &mut self.identity
@@ -123,17 +159,29 @@ impl Machine {
                     self.copies.on_first_log_write(group);
                 }
                 let node = self.node();
-                self.effects.store(writes, AfterWrite::Group { group, number, node }, &mut self.out);
+                self.effects.store(
+                    writes,
+                    AfterWrite::Group {
+                        group,
+                        number,
+                        node,
+                    },
+                    &mut self.out,
+                );
                 if self.settings.has_bug(InjectedBug::EarlyAcknowledgment) {
                     self.groups.handle_persisted(group, number);
                 }
             }
             GroupsOutput::Invalid { from, rule } => {
-                let peer = self
-                    .event_log
-                    .as_ref()
-                    .and_then(|log| self.peers.destination(self.node(), from, log.cluster_state(), &self.membership)?.key);
-                self.out.reports.extend(peer.map(|peer| Report::Dropped { peer, reason: DropReason::Invalid(rule) }));
+                let peer = self.event_log.as_ref().and_then(|log| {
+                    self.peers
+                        .destination(self.node(), from, log.cluster_state(), &self.membership)?
+                        .key
+                });
+                self.out.reports.extend(peer.map(|peer| Report::Dropped {
+                    peer,
+                    reason: DropReason::Invalid(rule),
+                }));
             }
             GroupsOutput::Differs { group, end, data } => {
                 let control = self.control_copy();
@@ -142,17 +190,33 @@ impl Machine {
                     copies.stop_if_it_keeps_differing(group, host);
                 });
             }
-            GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),
+            GroupsOutput::ObsoleteFiles { group, files } => {
+                self.copies.discard_files(group, &files)
+            }
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
             GroupsOutput::OtherHistory => self.abandon_other_history(),
-            GroupsOutput::Outcome { request: DISPATCHER_REQUEST, outcome } => {
+            GroupsOutput::Outcome {
+                request: DISPATCHER_REQUEST,
+                outcome,
+            } => {
                 let is_committed = matches!(outcome, GroupOutcome::Applied { .. });
-                self.runs.dispatcher.handle_outcome(is_committed, &mut context!(self));
+                self.runs
+                    .dispatcher
+                    .handle_outcome(is_committed, &mut context!(self));
             }
-            GroupsOutput::Outcome { request, outcome } => self.effects.reply(request, Reply::GroupOutcome(outcome)),
-            GroupsOutput::Read { request, is_confirmed } => self.effects.reply(request, Reply::GroupRead { is_confirmed }),
+            GroupsOutput::Outcome { request, outcome } => {
+                self.effects.reply(request, Reply::GroupOutcome(outcome))
+            }
+            GroupsOutput::Read {
+                request,
+                is_confirmed,
+            } => self
+                .effects
+                .reply(request, Reply::GroupRead { is_confirmed }),
             GroupsOutput::Answer { request, answer } => match asked_group(request) {
-                Some(group) => self.with_copies(|copies, host| copies.on_group_confirmation(group, answer.is_some(), &host.view())),
+                Some(group) => self.with_copies(|copies, host| {
+                    copies.on_group_confirmation(group, answer.is_some(), &host.view())
+                }),
                 None => self.effects.reply(request, Reply::GroupAnswer(answer)),
             },
         }
@@ -162,20 +226,31 @@ impl Machine {
         match output {
             ControlPlaneOutput::Persist { number, writes } => {
                 let node = self.node();
-                self.effects.store(writes, AfterWrite::Control { number, node }, &mut self.out);
-                if let Some(control) = self.control.as_mut().filter(|_| self.settings.has_bug(InjectedBug::EarlyAcknowledgment)) {
+                self.effects
+                    .store(writes, AfterWrite::Control { number, node }, &mut self.out);
+                if let Some(control) = self
+                    .control
+                    .as_mut()
+                    .filter(|_| self.settings.has_bug(InjectedBug::EarlyAcknowledgment))
+                {
                     control.handle_persisted(number, &mut context!(self));
                 }
             }
             ControlPlaneOutput::Committed { events } => {
-                let is_leader = self.control.as_ref().is_some_and(|control| control.is_leader());
+                let is_leader = self
+                    .control
+                    .as_ref()
+                    .is_some_and(|control| control.is_leader());
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
                 if let Some(log) = &mut self.event_log {
                     log.commit(events, is_leader, &peers, &mut context!(self));
                 }
                 self.adopt_full_cluster_state();
             }
-            ControlPlaneOutput::SnapshotInstalled { cluster_state, tail } => self.on_snapshot_installed(*cluster_state, tail),
+            ControlPlaneOutput::SnapshotInstalled {
+                cluster_state,
+                tail,
+            } => self.on_snapshot_installed(*cluster_state, tail),
             ControlPlaneOutput::Outcome { id, outcome } => self.on_outcome(id, outcome),
             ControlPlaneOutput::ReadIndex { id, index } => self.on_read_index(id, index),
             ControlPlaneOutput::LeaderHeartbeat(heartbeat) => {
@@ -192,7 +267,8 @@ impl Machine {
             }
             ControlPlaneOutput::Probe { suspect } => {
                 if let Some(log) = &self.event_log {
-                    self.membership.probe(suspect, log.cluster_state(), &mut context!(self));
+                    self.membership
+                        .probe(suspect, log.cluster_state(), &mut context!(self));
                 }
             }
             // The control plane keeps its log, because it must remember its vote.
@@ -205,13 +281,19 @@ impl Machine {
 
     /// The control plane installed a snapshot. Updates the event log if the snapshot is newer. `tail` contains the last
     /// events up to its position.
-    pub(crate) fn on_snapshot_installed(&mut self, cluster_state: ClusterState, tail: Vec<LogEvent>) {
+    pub(crate) fn on_snapshot_installed(
+        &mut self,
+        cluster_state: ClusterState,
+        tail: Vec<LogEvent>,
+    ) {
         let known = self.event_log.as_ref().map(|log| log.position().index);
         if known.is_some_and(|known| known >= cluster_state.position().index) {
             return;
         }
         let known = known.unwrap_or_default();
-        let is_contiguous = tail.first().is_some_and(|first| first.index <= known.next());
+        let is_contiguous = tail
+            .first()
+            .is_some_and(|first| first.index <= known.next());
         let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
         match &mut self.event_log {
             Some(log) if is_contiguous => {
@@ -223,7 +305,10 @@ impl Machine {
                 self.membership.reset();
                 self.update_neighborhood();
                 let Some(log) = &self.event_log else { return };
-                self.configs.handle_new_cluster_state(&cluster_context(log, &self.membership), &mut context!(self));
+                self.configs.handle_new_cluster_state(
+                    &cluster_context(log, &self.membership),
+                    &mut context!(self),
+                );
                 // The new position may include joins that wait for an answer.
                 self.answer_granted_joins();
             }
@@ -233,7 +318,10 @@ impl Machine {
     /// Replaces the partial cluster state of a new voter or learner by the full one of its control plane, once both
     /// have the same position.
     fn adopt_full_cluster_state(&mut self) {
-        let full = self.control.as_ref().and_then(|control| control.cluster_state());
+        let full = self
+            .control
+            .as_ref()
+            .and_then(|control| control.cluster_state());
         if let Some((log, full)) = self.event_log.as_mut().zip(full)
             && !log.cluster_state().is_full()
             && log.adopt_full_state(full)
@@ -247,9 +335,20 @@ impl Machine {
         match output {
             EventLogOutput::Applied { position, .. }
                 if self.settings.has_bug(InjectedBug::SkippedEvent)
-                    && self.event_log.as_ref().is_some_and(|log| log.position() != position) => {}
-            EventLogOutput::Applied { position, logged, event } => self.on_event_applied(position, logged, event),
-            EventLogOutput::UnknownEvent { index } => self.halt(HaltReason::UnknownData(UnknownData::Event { index: index.0 })),
+                    && self
+                        .event_log
+                        .as_ref()
+                        .is_some_and(|log| log.position() != position) => {}
+            EventLogOutput::Applied {
+                position,
+                logged,
+                event,
+            } => self.on_event_applied(position, logged, event),
+            EventLogOutput::UnknownEvent { index } => {
+                self.halt(HaltReason::UnknownData(UnknownData::Event {
+                    index: index.0,
+                }))
+            }
             EventLogOutput::MissingEvents | EventLogOutput::DamagedState => self.start_resync(),
         }
     }
@@ -258,10 +357,23 @@ impl Machine {
         match output {
             MembershipOutput::Reachability { node, reachable } => {
                 self.views.changed.reachability.insert(node);
-                let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
-                self.configs.handle_reachability(node, reachable, &cluster_context(log, &self.membership), &mut context!(self));
+                let Some(log) = self
+                    .event_log
+                    .as_ref()
+                    .filter(|_| self.phase == Phase::Member)
+                else {
+                    return;
+                };
+                self.configs.handle_reachability(
+                    node,
+                    reachable,
+                    &cluster_context(log, &self.membership),
+                    &mut context!(self),
+                );
             }
-            MembershipOutput::PingUnanswered(node) => self.problems.on_unanswered_ping(node, self.now.time),
+            MembershipOutput::PingUnanswered(node) => {
+                self.problems.on_unanswered_ping(node, self.now.time)
+            }
             // This node is a voter, so its failure report is also for itself.
             MembershipOutput::FailureReport(report) => {
                 let own = self.node();
@@ -277,29 +389,55 @@ impl Machine {
             ConfigsOutput::ConfigChanged { member } => {
                 self.views.changed.configs.insert(member);
             }
-            ConfigsOutput::InitialSync { complete: true } => self.completeness.set(Source::Configs, SourceState::Current),
+            ConfigsOutput::InitialSync { complete: true } => {
+                self.completeness.set(Source::Configs, SourceState::Current)
+            }
             ConfigsOutput::InitialSync { complete: false } => {
                 self.await_sources();
                 self.update_condition();
             }
-            ConfigsOutput::Persist { version, reserve, write } => match reserve.filter(|_| self.identity.is_some()) {
+            ConfigsOutput::Persist {
+                version,
+                reserve,
+                write,
+            } => match reserve.filter(|_| self.identity.is_some()) {
                 Some(reserved) => {
-                    self.write_identity(|identity| identity.reserved_seq = reserved, vec![write], AfterWrite::OwnConfig(version));
+                    self.write_identity(
+                        |identity| identity.reserved_seq = reserved,
+                        vec![write],
+                        AfterWrite::OwnConfig(version),
+                    );
                 }
-                None => self.effects.store(vec![write], AfterWrite::OwnConfig(version), &mut self.out),
+                None => {
+                    self.effects
+                        .store(vec![write], AfterWrite::OwnConfig(version), &mut self.out)
+                }
             },
         }
     }
 }
 
 /// The peers to which this node passes events.
-pub(crate) fn gossip_peers(log: Option<&EventLog>, membership: &Membership, own: NodeId) -> GossipPeers {
+pub(crate) fn gossip_peers(
+    log: Option<&EventLog>,
+    membership: &Membership,
+    own: NodeId,
+) -> GossipPeers {
     let neighborhood = log.and_then(|log| log.cluster_state().neighborhood_of(own));
-    let neighbors = neighborhood.into_iter().flat_map(|(_, neighborhood)| &neighborhood.members).copied();
+    let neighbors = neighborhood
+        .into_iter()
+        .flat_map(|(_, neighborhood)| &neighborhood.members)
+        .copied();
     let behind_nat = membership.behind_nat();
     GossipPeers {
-        neighbors: neighbors.filter(|&node| node != own && !behind_nat.contains(&node)).collect(),
-        behind_nat: behind_nat.iter().copied().filter(|_| !behind_nat.contains(&own)).collect(),
+        neighbors: neighbors
+            .filter(|&node| node != own && !behind_nat.contains(&node))
+            .collect(),
+        behind_nat: behind_nat
+            .iter()
+            .copied()
+            .filter(|_| !behind_nat.contains(&own))
+            .collect(),
         remote: membership.sampled_peers().map(|peer| peer.node).collect(),
         unreachable: membership.unreachable().clone(),
     }

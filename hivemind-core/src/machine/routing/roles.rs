@@ -10,28 +10,49 @@ use crate::role::RoleEvent;
 impl Machine {
     pub(crate) fn update_roles(&mut self) {
         self.update_view();
-        let Some(view) = self.views.current() else { return };
+        let Some(view) = self.views.current() else {
+            return;
+        };
         for state in self.roles.update(view, self.now.time) {
             self.withheld_states.insert(state.role, state.desired);
         }
         // No role can apply half of the data: its outer half keeps the last state until the view is complete.
-        let may_apply = |role: usize| !view.condition.incomplete || self.profile.roles[role].subscribes.is_empty();
-        for (role, desired) in self.withheld_states.extract_if(.., |role, _| may_apply(*role)) {
+        let may_apply = |role: usize| {
+            !view.condition.incomplete || self.profile.roles[role].subscribes.is_empty()
+        };
+        for (role, desired) in self
+            .withheld_states
+            .extract_if(.., |role, _| may_apply(*role))
+        {
             self.effects.push(Effect::Desired { role, desired });
         }
     }
 
     /// Notifies all roles, or only the one with this index.
     pub(crate) fn notify_roles(&mut self, role: Option<usize>, event: RoleEvent<'_>) {
-        let Some(view) = self.views.current().cloned() else { return };
+        let Some(view) = self.views.current().cloned() else {
+            return;
+        };
         let requests = match role {
-            Some(role) => vec![(role, self.roles.handle_event_for(role, event, &view, self.now.time))],
+            Some(role) => vec![(
+                role,
+                self.roles
+                    .handle_event_for(role, event, &view, self.now.time),
+            )],
             None => self.roles.handle_event(event, &view, self.now.time),
         };
         for (role, requests) in requests {
             if !requests.publish.is_empty() {
-                let outcome = publish(&requests.publish, &self.profile.roles, &mut self.configs, &mut context!(self));
-                if !matches!(outcome, Ok(PublishOutcome::Storing(_) | PublishOutcome::Unchanged(_))) {
+                let outcome = publish(
+                    &requests.publish,
+                    &self.profile.roles,
+                    &mut self.configs,
+                    &mut context!(self),
+                );
+                if !matches!(
+                    outcome,
+                    Ok(PublishOutcome::Storing(_) | PublishOutcome::Unchanged(_))
+                ) {
                     context!(self)
                         .report(Report::Limit("a role tried to publish an undeclared kind of section, or a config that is too large"));
                 }

@@ -22,18 +22,40 @@ pub(crate) const DISPATCHER_REQUEST: RequestId = RequestId(u64::MAX);
 /// The [`VoterView`] of a [`Machine`], if it is a voter with a current copy of the region.
 macro_rules! voter_view {
     ($machine:expr) => {{
-        let is_current = $machine.control.is_some() && $machine.phase == Phase::Member && !$machine.condition_monitor.condition().stale;
-        let cluster_state = $machine.event_log.as_ref().filter(|_| is_current).map(|log| log.cluster_state());
-        cluster_state.filter(|state| state.is_full()).and_then(|cluster_state| {
-            let (runs, leader) = $machine.groups.overview().runs(GLOBAL).zip($machine.groups.overview().leader(GLOBAL))?;
-            let vacated = $machine
-                .control
-                .as_ref()?
-                .state()
-                .map(|state| VacatedNames { names: &state.admission.ephemeral.vacated_names, index: state.cluster_state.position().index });
-            let node_view = $machine.views.current()?;
-            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), node_view, leader, vacated })
-        })
+        let is_current = $machine.control.is_some()
+            && $machine.phase == Phase::Member
+            && !$machine.condition_monitor.condition().stale;
+        let cluster_state = $machine
+            .event_log
+            .as_ref()
+            .filter(|_| is_current)
+            .map(|log| log.cluster_state());
+        cluster_state
+            .filter(|state| state.is_full())
+            .and_then(|cluster_state| {
+                let (runs, leader) = $machine
+                    .groups
+                    .overview()
+                    .runs(GLOBAL)
+                    .zip($machine.groups.overview().leader(GLOBAL))?;
+                let vacated = $machine
+                    .control
+                    .as_ref()?
+                    .state()
+                    .map(|state| VacatedNames {
+                        names: &state.admission.ephemeral.vacated_names,
+                        index: state.cluster_state.position().index,
+                    });
+                let node_view = $machine.views.current()?;
+                Some(VoterView {
+                    runs,
+                    cluster_state,
+                    unreachable: $machine.membership.unreachable(),
+                    node_view,
+                    leader,
+                    vacated,
+                })
+            })
     }};
 }
 
@@ -47,31 +69,78 @@ impl Machine {
     }
 
     pub(crate) fn dispatch_runs(&mut self) {
-        let Some(view) = voter_view!(self) else { return self.runs.dispatcher.pause() };
+        let Some(view) = voter_view!(self) else {
+            return self.runs.dispatcher.pause();
+        };
         if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
-            let call = Call { request: DISPATCHER_REQUEST, is_patient: false };
-            self.groups.propose(call, GLOBAL, wire::encode_operation(&Operation::Runs { command }).into(), &context!(self));
+            let call = Call {
+                request: DISPATCHER_REQUEST,
+                is_patient: false,
+            };
+            self.groups.propose(
+                call,
+                GLOBAL,
+                wire::encode_operation(&Operation::Runs { command }).into(),
+                &context!(self),
+            );
         }
         if let Some(through) = self.runs.dispatcher.take_settled_departure() {
-            self.propose(ControlOperation::ConfirmRunsEnded { through }, ProposalOrigin::Node);
+            self.propose(
+                ControlOperation::ConfirmRunsEnded { through },
+                ProposalOrigin::Node,
+            );
         }
     }
 
     /// Asks this node if it can answer, otherwise another voter.
-    pub(crate) fn ask_about_runs(&mut self, request: RequestId, question: RunQuestion, credential: Option<PresentedSecret>) {
+    pub(crate) fn ask_about_runs(
+        &mut self,
+        request: RequestId,
+        question: RunQuestion,
+        credential: Option<PresentedSecret>,
+    ) {
         let own = self.node();
-        let state = self.event_log.as_ref().filter(|_| self.phase == Phase::Member).map(|log| log.cluster_state());
-        let is_usable = |voter: &NodeId| *voter != own && state.is_some_and(|state| !state.restarting().contains_key(voter));
-        let others: Vec<NodeId> = state.iter().flat_map(|state| state.voters()).filter(is_usable).collect();
-        let home_voter = self.views.current().and_then(|view| view.home_voter_of(own));
-        match voter_view!(self).map(|_| own).or(home_voter).or_else(|| self.rng.sample(&others, 1).pop()) {
-            Some(voter) => self.runs.questions.ask(request, voter, question, credential, &mut context!(self)),
-            None => self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer))),
+        let state = self
+            .event_log
+            .as_ref()
+            .filter(|_| self.phase == Phase::Member)
+            .map(|log| log.cluster_state());
+        let is_usable = |voter: &NodeId| {
+            *voter != own && state.is_some_and(|state| !state.restarting().contains_key(voter))
+        };
+        let others: Vec<NodeId> = state
+            .iter()
+            .flat_map(|state| state.voters())
+            .filter(is_usable)
+            .collect();
+        let home_voter = self
+            .views
+            .current()
+            .and_then(|view| view.home_voter_of(own));
+        match voter_view!(self)
+            .map(|_| own)
+            .or(home_voter)
+            .or_else(|| self.rng.sample(&others, 1).pop())
+        {
+            Some(voter) => {
+                self.runs
+                    .questions
+                    .ask(request, voter, question, credential, &mut context!(self))
+            }
+            None => self.effects.reply(
+                request,
+                Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)),
+            ),
         }
     }
 
     fn finish_question(&mut self, number: u64, response: RunResponse) {
-        if let Some(asker) = self.runs.questions.first_asker(number).filter(|asker| *asker != self.node()) {
+        if let Some(asker) = self
+            .runs
+            .questions
+            .first_asker(number)
+            .filter(|asker| *asker != self.node())
+        {
             return send_response(asker, (asker, number), response, &mut context!(self));
         }
         for request in self.runs.questions.finish(number) {
@@ -81,47 +150,109 @@ impl Machine {
 
     pub(crate) fn expire_question(&mut self, number: u64) {
         for request in self.runs.questions.expire(number, &mut context!(self)) {
-            self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)));
+            self.effects.reply(
+                request,
+                Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)),
+            );
         }
     }
 
     /// # Errors
     /// The reason why the message was dropped.
-    pub(crate) fn handle_runs_message(&mut self, from: NodeId, message: RunsMessage) -> Result<(), DropReason> {
-        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else { return Ok(()) };
+    pub(crate) fn handle_runs_message(
+        &mut self,
+        from: NodeId,
+        message: RunsMessage,
+    ) -> Result<(), DropReason> {
+        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else {
+            return Ok(());
+        };
         let own = self.node();
         let is_from_voter = from == own || cluster_state.raft_members().contains_key(&from);
         match message {
-            RunsMessage::Steps { voter, id, run, steps } => {
-                let order = self.runs.relay.handle_steps((from, voter), (id, run), steps, cluster_state, &mut context!(self));
+            RunsMessage::Steps {
+                voter,
+                id,
+                run,
+                steps,
+            } => {
+                let order = self.runs.relay.handle_steps(
+                    (from, voter),
+                    (id, run),
+                    steps,
+                    cluster_state,
+                    &mut context!(self),
+                );
                 if let Some(order) = order.map_err(DropReason::Invalid)? {
                     self.effects.push(Effect::Order(order));
                 }
             }
             RunsMessage::Reports { voter, reports } if voter == own => {
                 if let Some(view) = voter_view!(self) {
-                    self.runs.dispatcher.handle_reports(from, reports, view, &mut context!(self));
+                    self.runs
+                        .dispatcher
+                        .handle_reports(from, reports, view, &mut context!(self));
                 }
             }
             RunsMessage::Reports { voter, reports } if cluster_state.is_voter(voter) => {
-                self.runs.relay.collect((from, voter), reports, &mut context!(self));
+                self.runs
+                    .relay
+                    .collect((from, voter), reports, &mut context!(self));
             }
-            RunsMessage::Question { number, question, credential } => {
+            RunsMessage::Question {
+                number,
+                question,
+                credential,
+            } => {
                 let mut rules = AccessRules::of(cluster_state).for_region(RegionName::GLOBAL);
                 rules.set_time(self.now.wall);
-                if let Some((view, access)) = voter_view!(self).zip(rules.access(from, credential.as_ref())) {
-                    let enrolled = || self.control.iter().filter_map(|control| control.enrolled_keys()).flatten().collect();
-                    let detour = answer_question((from, number), question, &access, (view, enrolled), &mut context!(self));
+                if let Some((view, access)) =
+                    voter_view!(self).zip(rules.access(from, credential.as_ref()))
+                {
+                    let enrolled = || {
+                        self.control
+                            .iter()
+                            .filter_map(|control| control.enrolled_keys())
+                            .flatten()
+                            .collect()
+                    };
+                    let detour = answer_question(
+                        (from, number),
+                        question,
+                        &access,
+                        (view, enrolled),
+                        &mut context!(self),
+                    );
                     if let Some(detour) = detour {
-                        self.runs.questions.pass_on(detour, credential, &mut context!(self));
+                        self.runs
+                            .questions
+                            .pass_on(detour, credential, &mut context!(self));
                     }
                 }
             }
-            RunsMessage::ReadOutput { asker, number, nonce, offset } if is_from_voter => {
-                self.effects.push(Effect::ReadOutput(OutputRequest { nonce, offset, voter: from, asker, number }));
+            RunsMessage::ReadOutput {
+                asker,
+                number,
+                nonce,
+                offset,
+            } if is_from_voter => {
+                self.effects.push(Effect::ReadOutput(OutputRequest {
+                    nonce,
+                    offset,
+                    voter: from,
+                    asker,
+                    number,
+                }));
             }
-            RunsMessage::Response { asker, number, response } => {
-                let is_output = matches!(response, RunResponse::Output(_) | RunResponse::Failed(QuestionError::NoOutput));
+            RunsMessage::Response {
+                asker,
+                number,
+                response,
+            } => {
+                let is_output = matches!(
+                    response,
+                    RunResponse::Output(_) | RunResponse::Failed(QuestionError::NoOutput)
+                );
                 let is_for_voter = is_output && self.control.is_some();
                 if asker == own && (is_from_voter || is_for_voter) {
                     self.finish_question(number, response);

@@ -22,21 +22,38 @@ pub fn set_used_parts(machine: &mut Machine, rule: UsedPart, services: Option<BT
 }
 
 impl Machine {
-    pub(super) fn handle_ship_message(&mut self, from: NodeId, message: ShipMessage) -> Result<(), DropReason> {
-        let Some(log) = &self.event_log else { return Ok(()) };
+    pub(super) fn handle_ship_message(
+        &mut self,
+        from: NodeId,
+        message: ShipMessage,
+    ) -> Result<(), DropReason> {
+        let Some(log) = &self.event_log else {
+            return Ok(());
+        };
         let cluster = cluster_context(log, &self.membership);
         match message {
             ShipMessage::Uses { index, members } => self.sites.handle_uses(from, index, members),
-            ShipMessage::Follow(follow) => self.configs.handle_follow(from, follow, cluster.state, &mut context!(self))?,
-            ShipMessage::Differences(answer) => self.configs.handle_differences(from, answer, &cluster, &mut context!(self)),
-            ShipMessage::Following(interest) => self.configs.handle_following(from, &interest, cluster.state, &context!(self)),
+            ShipMessage::Follow(follow) => {
+                self.configs
+                    .handle_follow(from, follow, cluster.state, &mut context!(self))?
+            }
+            ShipMessage::Differences(answer) => {
+                self.configs
+                    .handle_differences(from, answer, &cluster, &mut context!(self))
+            }
+            ShipMessage::Following(interest) => {
+                self.configs
+                    .handle_following(from, &interest, cluster.state, &context!(self))
+            }
         }
         Ok(())
     }
 
     pub(super) fn update_ship_use(&mut self) {
         let own = self.node();
-        let Some((log, view)) = self.event_log.as_mut().zip(self.views.current()) else { return };
+        let Some((log, view)) = self.event_log.as_mut().zip(self.views.current()) else {
+            return;
+        };
         let state = log.cluster_state();
         if !state.is_aboard(own) {
             return log.set_pace(EventPace::AtOnce);
@@ -45,7 +62,11 @@ impl Machine {
         let mut members = None;
         if self.configs.is_limited(own, state) {
             self.configs.set_wanted_hosts(wanted_hosts(view));
-            members = Some(used_members(view, self.configs.ship_source()).into_iter().collect());
+            members = Some(
+                used_members(view, self.configs.ship_source())
+                    .into_iter()
+                    .collect(),
+            );
         }
         if state.has_feature(V0_1_3) {
             if members.is_some() {
@@ -62,24 +83,37 @@ impl Machine {
 
     /// Whether a snapshot only replaces deferred events, and changes nothing about this node.
     pub(crate) fn can_skip_to(&self, new: &ClusterState) -> bool {
-        let Some(log) = self.event_log.as_ref().filter(|log| log.skips_events()) else { return false };
+        let Some(log) = self.event_log.as_ref().filter(|log| log.skips_events()) else {
+            return false;
+        };
         let has_features = new.lacking(&self.settings.features).next().is_none();
-        self.phase == Phase::Member && has_features && new.member(self.node()) == log.cluster_state().member(self.node())
+        self.phase == Phase::Member
+            && has_features
+            && new.member(self.node()) == log.cluster_state().member(self.node())
     }
 
     /// Installs such a snapshot. Unlike after a resync, the node keeps what it knows about failures aboard, and goes on answering.
     pub(crate) fn skip_to(&mut self, snapshot: ClusterSnapshot) {
-        let known = self.event_log.iter().flat_map(|log| log.cluster_state().members().keys());
-        let gone: Vec<NodeId> = known.copied().filter(|node| !snapshot.cluster_state.is_member(*node)).collect();
+        let known = self
+            .event_log
+            .iter()
+            .flat_map(|log| log.cluster_state().members().keys());
+        let gone: Vec<NodeId> = known
+            .copied()
+            .filter(|node| !snapshot.cluster_state.is_member(*node))
+            .collect();
         for node in gone {
             self.on_member_left(node);
         }
         self.admission.finish_request();
         self.replace_cluster_state(snapshot.cluster_state);
         self.update_neighborhood();
-        let Some(log) = &mut self.event_log else { return };
+        let Some(log) = &mut self.event_log else {
+            return;
+        };
         log.add_checkpoint(snapshot.checkpoint);
-        self.configs.handle_skipped_events(&cluster_context(log, &self.membership), &mut context!(self));
+        self.configs
+            .handle_skipped_events(&cluster_context(log, &self.membership), &mut context!(self));
     }
 }
 
@@ -87,9 +121,20 @@ impl Machine {
 /// joined again and is still shown with a config of its former id.
 fn wanted_hosts(view: &View) -> BTreeSet<NodeId> {
     let shown = view.configs.iter().chain(view.last_configs());
-    let rejoined = shown.filter(|(node, signed)| signed.config.node != **node).map(|(node, _)| node);
-    let is_remote = |node: &NodeId| view.cluster_state.host(*node).is_some_and(|host| host.site() != view.site());
-    view.registered.keys().chain(rejoined).copied().filter(is_remote).collect()
+    let rejoined = shown
+        .filter(|(node, signed)| signed.config.node != **node)
+        .map(|(node, _)| node);
+    let is_remote = |node: &NodeId| {
+        view.cluster_state
+            .host(*node)
+            .is_some_and(|host| host.site() != view.site())
+    };
+    view.registered
+        .keys()
+        .chain(rejoined)
+        .copied()
+        .filter(is_remote)
+        .collect()
 }
 
 /// The members that are in the answers of a limited ship, or to which it sends.
@@ -98,7 +143,18 @@ fn used_members(view: &View, source: Option<NodeId>) -> BTreeSet<NodeId> {
     let mut used = wanted_hosts(view);
     used.extend(view.configs.keys().chain(view.last_configs().keys()));
     used.extend(state.voters().chain(source));
-    used.extend(state.regions().values().flat_map(|region| &region.voters).filter(|voter| !state.is_aboard(**voter)));
-    used.extend(state.hosts().filter(|host| host.site() == view.site()).map(|host| host.node));
+    used.extend(
+        state
+            .regions()
+            .values()
+            .flat_map(|region| &region.voters)
+            .filter(|voter| !state.is_aboard(**voter)),
+    );
+    used.extend(
+        state
+            .hosts()
+            .filter(|host| host.site() == view.site())
+            .map(|host| host.node),
+    );
     used
 }

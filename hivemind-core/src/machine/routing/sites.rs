@@ -18,14 +18,23 @@ impl Machine {
             is_degraded,
         };
         let verdicts = |ctx: &Context<'_>| self.membership.verdicts(ctx);
-        let marks = self.sites.tick(leader, verdicts, log.cluster_state(), &mut context!(self));
-        self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
+        let marks = self
+            .sites
+            .tick(leader, verdicts, log.cluster_state(), &mut context!(self));
+        self.views
+            .set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
         self.views.has_site_order = self.sites.has_site_order();
-        self.views.set_home_voters(self.sites.home_voters(self.node()));
-        self.refused_joins.forget_old(log.cluster_state(), self.now.time);
-        self.refused_ships.forget_old(self.node(), log.cluster_state(), self.now.time);
+        self.views
+            .set_home_voters(self.sites.home_voters(self.node()));
+        self.refused_joins
+            .forget_old(log.cluster_state(), self.now.time);
+        self.refused_ships
+            .forget_old(self.node(), log.cluster_state(), self.now.time);
         self.views.set_revived(self.sites.revived());
-        self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
+        self.views.set_overdue_restarts(sites::overdue_restarts(
+            log.cluster_state(),
+            &context!(self),
+        ));
         self.adopt_reach();
         self.update_ship_use();
         for mark in marks {
@@ -33,10 +42,22 @@ impl Machine {
         }
     }
 
-    pub(super) fn handle_site_message(&mut self, from: NodeId, message: SiteMessage) -> Result<(), DropReason> {
-        let Some(log) = &self.event_log else { return Ok(()) };
+    pub(super) fn handle_site_message(
+        &mut self,
+        from: NodeId,
+        message: SiteMessage,
+    ) -> Result<(), DropReason> {
+        let Some(log) = &self.event_log else {
+            return Ok(());
+        };
         let verdicts = |ctx: &Context<'_>| self.membership.verdicts(ctx);
-        self.sites.handle_message(from, message, verdicts, log.cluster_state(), &mut context!(self))?;
+        self.sites.handle_message(
+            from,
+            message,
+            verdicts,
+            log.cluster_state(),
+            &mut context!(self),
+        )?;
         self.adopt_reach();
         Ok(())
     }
@@ -47,7 +68,10 @@ impl Machine {
         self.membership.set_hidden(self.sites.hidden());
         self.timers.links.home_voter = self.sites.home_voter();
         self.timers.links.is_uplink_down = self.sites.is_uplink_down();
-        if self.sites.home_voter().is_some() || self.sites.is_uplink_down() || !log.cluster_state().is_aboard(self.node()) {
+        if self.sites.home_voter().is_some()
+            || self.sites.is_uplink_down()
+            || !log.cluster_state().is_aboard(self.node())
+        {
             self.timers.links.first_voter = None;
         }
         let is_offline = self.sites.is_offline(log.cluster_state());
@@ -60,7 +84,8 @@ impl Machine {
     pub(crate) fn record_site_contact(&mut self, node: NodeId) {
         if let Some(log) = &self.event_log {
             self.refused_ships.on_contact(node, log.cluster_state());
-            self.sites.record_contact(node, log.cluster_state(), &context!(self));
+            self.sites
+                .record_contact(node, log.cluster_state(), &context!(self));
         }
     }
 }

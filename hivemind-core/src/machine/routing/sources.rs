@@ -12,10 +12,19 @@ use crate::timers::Timer;
 impl Machine {
     /// Makes the view of a subscriber incomplete until it has its sources.
     pub(crate) fn await_sources(&mut self) {
-        if self.profile.roles.iter().all(|role| role.subscribes.is_empty()) {
+        if self
+            .profile
+            .roles
+            .iter()
+            .all(|role| role.subscribes.is_empty())
+        {
             return;
         }
-        let configs = if self.has_config_of_each_host() { SourceState::Stored } else { SourceState::Missing };
+        let configs = if self.has_config_of_each_host() {
+            SourceState::Stored
+        } else {
+            SourceState::Missing
+        };
         self.completeness.begin_wait(configs, self.now.time);
     }
 
@@ -24,7 +33,10 @@ impl Machine {
         if source == Source::Registry && state != SourceState::Missing {
             let is_empty = !self.views.has_registered();
             if std::mem::replace(&mut self.completeness.was_registry_empty, is_empty) != is_empty {
-                self.out.writes.push(Write::Cache(vec![(EMPTY_REGISTRY_KEY, is_empty.then(Bytes::new))]));
+                self.out.writes.push(Write::Cache(vec![(
+                    EMPTY_REGISTRY_KEY,
+                    is_empty.then(Bytes::new),
+                )]));
             }
         }
         self.completeness.set(source, state);
@@ -35,16 +47,32 @@ impl Machine {
 
     /// Fetches the configs once more if hosts have joined while this node was stopped. Returns whether it does.
     pub(crate) fn sync_hosts_of_missed_events(&mut self) -> bool {
-        if self.completeness.is_complete() || self.condition_monitor.condition().stale || self.phase != Phase::Member {
+        if self.completeness.is_complete()
+            || self.condition_monitor.condition().stale
+            || self.phase != Phase::Member
+        {
             return false;
         }
-        let Some(log) = &self.event_log else { return false };
-        let Some(known) = self.completeness.synced_from.take_if(|known| *known < log.position().index) else { return false };
-        let has_new_hosts = log.cluster_state().members().values().any(|member| member.joined > known);
+        let Some(log) = &self.event_log else {
+            return false;
+        };
+        let Some(known) = self
+            .completeness
+            .synced_from
+            .take_if(|known| *known < log.position().index)
+        else {
+            return false;
+        };
+        let has_new_hosts = log
+            .cluster_state()
+            .members()
+            .values()
+            .any(|member| member.joined > known);
         if !has_new_hosts || self.has_config_of_each_host() {
             return false;
         }
-        self.configs.start_membership(&cluster_context(log, &self.membership), &mut context!(self));
+        self.configs
+            .start_membership(&cluster_context(log, &self.membership), &mut context!(self));
         true
     }
 
@@ -53,25 +81,43 @@ impl Machine {
         if self.completeness.is_complete() || self.phase == Phase::Starting {
             return false;
         }
-        let Some(state) = self.subscribed_state() else { return false };
+        let Some(state) = self.subscribed_state() else {
+            return false;
+        };
         let own = self.node();
         let now = self.now.time;
         // Until the end of its restart is committed, the node would leave out its own instances.
-        let lacks_events = self.condition_monitor.condition().stale || state.restarting().contains_key(&own);
-        let stored_if = |is_old| if is_old { SourceState::Stored } else { SourceState::Current };
+        let lacks_events =
+            self.condition_monitor.condition().stale || state.restarting().contains_key(&own);
+        let stored_if = |is_old| {
+            if is_old {
+                SourceState::Stored
+            } else {
+                SourceState::Current
+            }
+        };
         let configs = self.configs.by_member();
-        let is_unpublished = configs.get(&own).map(|signed| signed.config.seq).unwrap_or_default() < self.configs.own_seq();
-        self.completeness.set(Source::Members, stored_if(lacks_events));
-        self.completeness.set(Source::OwnConfig, stored_if(is_unpublished));
-        self.completeness.set(Source::SiteOrder, stored_if(!self.views.has_site_order));
+        let is_unpublished = configs
+            .get(&own)
+            .map(|signed| signed.config.seq)
+            .unwrap_or_default()
+            < self.configs.own_seq();
+        self.completeness
+            .set(Source::Members, stored_if(lacks_events));
+        self.completeness
+            .set(Source::OwnConfig, stored_if(is_unpublished));
+        self.completeness
+            .set(Source::SiteOrder, stored_if(!self.views.has_site_order));
         self.completeness.record_config_count(configs.len(), now);
         if self.may_have_new_ports() {
             self.completeness.set(Source::Ports, SourceState::Stored);
         }
 
         // A node is only in these phases because a member has answered.
-        let is_online = self.condition_monitor.last_leader_contact().is_some() || matches!(self.phase, Phase::Joining | Phase::Resyncing);
-        let has_answers = !self.completeness.is_missing(Source::Configs) || configs.keys().any(|host| *host != own);
+        let is_online = self.condition_monitor.last_leader_contact().is_some()
+            || matches!(self.phase, Phase::Joining | Phase::Resyncing);
+        let has_answers = !self.completeness.is_missing(Source::Configs)
+            || configs.keys().any(|host| *host != own);
         if let Some(at) = self.completeness.update(is_online, has_answers, now) {
             self.timers.set(at, Timer::Roles);
         }
@@ -85,27 +131,42 @@ impl Machine {
     /// The cluster state, unless it shows that this node does not get all configs. A new role may not be admitted yet.
     pub(crate) fn subscribed_state(&self) -> Option<&ClusterState> {
         let state = self.event_log.as_ref()?.cluster_state();
-        let is_subscriber = state.member_by_name(&self.profile.name).is_none_or(|own| own.is_subscriber());
+        let is_subscriber = state
+            .member_by_name(&self.profile.name)
+            .is_none_or(|own| own.is_subscriber());
         (is_subscriber && state.is_full()).then_some(state)
     }
 
     /// Whether the next view can have instances on silent hosts that the driver has not seen.
     fn may_have_new_ports(&self) -> bool {
         let changed = &self.views.changed;
-        let Some(view) = self.views.current().filter(|view| PortTrials::of(view).is_some()) else { return false };
-        PortTrials::unheard_hosts(view).any(|host| changed.everything || changed.configs.contains(&host))
+        let Some(view) = self
+            .views
+            .current()
+            .filter(|view| PortTrials::of(view).is_some())
+        else {
+            return false;
+        };
+        PortTrials::unheard_hosts(view)
+            .any(|host| changed.everything || changed.configs.contains(&host))
     }
 
     /// A cache can lack configs, for example after a crash during the first synchronization.
     fn has_config_of_each_host(&self) -> bool {
-        let Some(state) = self.subscribed_state() else { return false };
+        let Some(state) = self.subscribed_state() else {
+            return false;
+        };
         let kinds = || self.profile.roles.iter().flat_map(|role| &role.subscribes);
-        let others = state.members().values().filter(|member| member.name != self.profile.name);
+        let others = state
+            .members()
+            .values()
+            .filter(|member| member.name != self.profile.name);
         let mut publishers = others.filter(|member| kinds().any(|kind| member.publishes(kind)));
         // A limited ship never gets the configs of the hosts that it does not use.
         let is_limited = self.configs.is_limited(self.node(), state);
         publishers.all(|member| {
-            self.configs.by_member().contains_key(&member.node) || (is_limited && member.site() != state.site_of(self.node()))
+            self.configs.by_member().contains_key(&member.node)
+                || (is_limited && member.site() != state.site_of(self.node()))
         })
     }
 }

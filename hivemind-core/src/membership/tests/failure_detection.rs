@@ -10,7 +10,10 @@ use crate::membership::Output;
 use crate::test_network::Action;
 
 fn percentile(sorted: &[Duration], percent: usize) -> Duration {
-    sorted[(sorted.len() * percent).div_ceil(100).clamp(1, sorted.len()) - 1]
+    sorted[(sorted.len() * percent)
+        .div_ceil(100)
+        .clamp(1, sorted.len())
+        - 1]
 }
 
 #[test]
@@ -25,14 +28,27 @@ fn three_members_report_a_crash_in_time() {
             let victim = id(1 + seed % 48);
             let crashed = net.now;
             net.stop_node(victim);
-            assert!(net.run_until(secs(30), |net| net.confirmed_failures().contains(&victim)), "seed {seed}");
-            assert_eq!(net.confirmed_failures().len(), 1, "seed {seed}: a live node was reported");
+            assert!(
+                net.run_until(secs(30), |net| net.confirmed_failures().contains(&victim)),
+                "seed {seed}"
+            );
+            assert_eq!(
+                net.confirmed_failures().len(),
+                1,
+                "seed {seed}: a live node was reported"
+            );
             net.now.since(crashed)
         })
         .collect();
     times.sort_unstable();
-    let (median, p99, max) = (percentile(&times, 50), percentile(&times, 99), percentile(&times, 100));
-    println!("crash at 48 nodes, 1 % loss, {seeds} seeds: three reports after {median:?} (median), {p99:?} (p99), {max:?} (maximum)");
+    let (median, p99, max) = (
+        percentile(&times, 50),
+        percentile(&times, 99),
+        percentile(&times, 100),
+    );
+    println!(
+        "crash at 48 nodes, 1 % loss, {seeds} seeds: three reports after {median:?} (median), {p99:?} (p99), {max:?} (maximum)"
+    );
     assert!(median < secs(5) && p99 < secs(8), "{median:?} {p99:?}");
 }
 
@@ -43,7 +59,12 @@ fn three_members_never_report_a_live_one() {
     net.loss_ppm = 10_000;
     for _ in 0..minutes {
         net.run(secs(60));
-        assert!(net.confirmed_failures().is_empty(), "{:?} by {:?}", net.confirmed_failures(), net.now);
+        assert!(
+            net.confirmed_failures().is_empty(),
+            "{:?} by {:?}",
+            net.confirmed_failures(),
+            net.now
+        );
     }
     println!(
         "{minutes} virtual minutes of 48 nodes, 1 % loss: {} failed direct probes, none by three nodes",
@@ -57,9 +78,14 @@ fn three_members_never_report_a_live_one() {
 }
 
 /// The extent of a test. `SWIM_MINUTES=600` or `SWIM_SEEDS=2000` make it large.
-#[expect(clippy::disallowed_methods, reason = "the extent of a test is not an input of the core")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the extent of a test is not an input of the core"
+)]
 fn from_env(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().map_or(default, |text| text.parse().expect("a number"))
+    std::env::var(name)
+        .ok()
+        .map_or(default, |text| text.parse().expect("a number"))
 }
 
 #[test]
@@ -75,13 +101,22 @@ fn a_node_that_pauses_causes_no_reports_about_others() {
             net.run(secs(8));
             pauses += 1;
         }
-        assert!(net.confirmed_failures().iter().all(|node| *node == paused), "seed {seed}: {:?}", net.confirmed_failures());
+        assert!(
+            net.confirmed_failures().iter().all(|node| *node == paused),
+            "seed {seed}: {:?}",
+            net.confirmed_failures()
+        );
         net.run(secs(5));
         failures += net.sum(|node| node.direct_failures);
-        let all_reachable = net.ids().into_iter().all(|at| net.node(at).membership.unreachable().is_empty());
+        let all_reachable = net
+            .ids()
+            .into_iter()
+            .all(|at| net.node(at).membership.unreachable().is_empty());
         assert!(all_reachable, "seed {seed}: a member is still unreachable");
     }
-    println!("a node paused {pauses} times for 2 to 7 s: {failures} failed direct probes, of it and by it");
+    println!(
+        "a node paused {pauses} times for 2 to 7 s: {failures} failed direct probes, of it and by it"
+    );
     assert_eq!(pauses, 20 * share(4));
 }
 
@@ -94,7 +129,11 @@ fn a_node_with_too_little_cpu_time_causes_no_reports_about_others() {
         net.pause(paused, ms(1_600));
         net.run(ms(1_620));
     }
-    assert!(net.confirmed_failures().iter().all(|node| *node == paused), "{:?}", net.confirmed_failures());
+    assert!(
+        net.confirmed_failures().iter().all(|node| *node == paused),
+        "{:?}",
+        net.confirmed_failures()
+    );
     println!(
         "20 ms of CPU time every 1.6 s: {} failed direct probes, {} new identities",
         net.sum(|node| node.direct_failures),
@@ -111,9 +150,16 @@ fn a_node_that_receives_nothing_causes_no_confirmed_failure_of_others() {
         net.cut.insert((other, deaf));
     }
     net.run(secs(60));
-    assert!(net.node(deaf).membership.unreachable().len() > 40, "it reaches no other member");
+    assert!(
+        net.node(deaf).membership.unreachable().len() > 40,
+        "it reaches no other member"
+    );
     // It answers no pings, so the reports about it are right.
-    assert!(net.confirmed_failures().iter().all(|node| *node == deaf), "{:?}", net.confirmed_failures());
+    assert!(
+        net.confirmed_failures().iter().all(|node| *node == deaf),
+        "{:?}",
+        net.confirmed_failures()
+    );
     net.cut.clear();
     net.run(secs(3));
     assert!(net.node(deaf).membership.unreachable().is_empty());
@@ -129,7 +175,10 @@ fn without_direct_probes_a_node_that_receives_nothing_causes_false_reports() {
         net.cut.insert((other, deaf));
     }
     net.run(secs(20));
-    assert!(net.confirmed_failures().iter().any(|node| *node != deaf), "this shows that the tests above would find a missing direct probe");
+    assert!(
+        net.confirmed_failures().iter().any(|node| *node != deaf),
+        "this shows that the tests above would find a missing direct probe"
+    );
 }
 
 #[test]
@@ -138,8 +187,16 @@ fn a_single_broken_link_leaves_both_ends_reachable() {
     net.run(secs(5));
     net.partition(&[id(3)], &[id(4)]);
     net.run(secs(120));
-    assert!(net.confirmed_failures().is_empty(), "{:?}", net.confirmed_failures());
-    assert!(net.ids().into_iter().all(|at| net.node(at).membership.unreachable().is_empty()));
+    assert!(
+        net.confirmed_failures().is_empty(),
+        "{:?}",
+        net.confirmed_failures()
+    );
+    assert!(
+        net.ids()
+            .into_iter()
+            .all(|at| net.node(at).membership.unreachable().is_empty())
+    );
 }
 
 #[test]
@@ -153,11 +210,20 @@ fn a_restarted_node_is_probed_again_at_once() {
         // Either all members consider it unreachable, or none has noticed the stop.
         net.run(if seed % 2 == 0 { secs(15) } else { ms(300) });
         net.start(node);
-        let back = |net: &Network| net.ids().into_iter().all(|at| at == node || net.node(at).membership.swim_status(node).0);
+        let back = |net: &Network| {
+            net.ids()
+                .into_iter()
+                .all(|at| at == node || net.node(at).membership.swim_status(node).0)
+        };
         assert!(net.run_until(secs(3), back), "seed {seed}");
         net.run(secs(20));
         assert!(back(&net), "seed {seed}: SWIM lost it again");
-        assert!(net.ids().into_iter().all(|at| net.node(at).membership.unreachable().is_empty()), "seed {seed}");
+        assert!(
+            net.ids()
+                .into_iter()
+                .all(|at| net.node(at).membership.unreachable().is_empty()),
+            "seed {seed}"
+        );
     }
 }
 
@@ -180,7 +246,8 @@ fn two_nodes_find_each_other_after_a_partition() {
 fn a_neighborhood_recovers_from_a_partition() {
     let mut net = Network::new(48, 14);
     net.run(secs(5));
-    let (left, right): (Vec<NodeId>, Vec<NodeId>) = net.ids().into_iter().partition(|node| node.counter() <= 24);
+    let (left, right): (Vec<NodeId>, Vec<NodeId>) =
+        net.ids().into_iter().partition(|node| node.counter() <= 24);
     net.partition(&left, &right);
     net.run(secs(60));
     assert_eq!(net.node(id(1)).membership.unreachable().len(), 24);
@@ -188,7 +255,11 @@ fn a_neighborhood_recovers_from_a_partition() {
     let healed = |net: &Network| {
         net.ids().into_iter().all(|at| {
             let membership = &net.node(at).membership;
-            membership.unreachable().is_empty() && net.ids().into_iter().all(|of| of == at || membership.swim_status(of).0)
+            membership.unreachable().is_empty()
+                && net
+                    .ids()
+                    .into_iter()
+                    .all(|of| of == at || membership.swim_status(of).0)
         })
     };
     assert!(net.run_until(secs(10), healed));
@@ -209,10 +280,16 @@ fn late_gossip_does_not_bring_back_a_member_that_left() {
     net.start(left);
     net.run(secs(10));
     for node in 1..=6 {
-        assert!(!net.node(id(node)).membership.swim_status(left).1, "{node} still knows it");
+        assert!(
+            !net.node(id(node)).membership.swim_status(left).1,
+            "{node} still knows it"
+        );
         assert!(!net.is_unreachable(id(node), left));
     }
-    assert!(net.node(id(7)).membership.swim_status(left).0, "node 7 has not applied the leave");
+    assert!(
+        net.node(id(7)).membership.swim_status(left).0,
+        "node 7 has not applied the leave"
+    );
 }
 
 #[test]
@@ -242,7 +319,10 @@ fn a_node_that_left_sends_nothing() {
     }
     let before = net.frames;
     net.run(secs(120));
-    assert_eq!(net.frames, before, "a timer of the ended instance had an effect");
+    assert_eq!(
+        net.frames, before,
+        "a timer of the ended instance had an effect"
+    );
     assert_eq!(net.with(id(1), |_, ctx| ctx.timers.next_due()), None);
 }
 
@@ -254,10 +334,20 @@ fn entering_the_same_neighborhood_again_only_updates_its_members() {
     net.run(secs(6));
     assert!(net.is_unreachable(id(1), id(4)));
     let before = net.frames;
-    net.with(id(1), |node, ctx| node.membership.enter_neighborhood(NEIGHBORHOOD, CREATED, &[id(1), id(2), id(3), id(5), id(6)], ctx));
+    net.with(id(1), |node, ctx| {
+        node.membership.enter_neighborhood(
+            NEIGHBORHOOD,
+            CREATED,
+            &[id(1), id(2), id(3), id(5), id(6)],
+            ctx,
+        )
+    });
     assert_eq!(net.frames, before, "it announced itself again");
     let is_known = |node| net.node(id(1)).membership.swim_status(id(node)).1;
-    assert_eq!([2, 3, 4, 5, 6].map(is_known), [true, true, false, true, true]);
+    assert_eq!(
+        [2, 3, 4, 5, 6].map(is_known),
+        [true, true, false, true, true]
+    );
     assert!(!net.is_unreachable(id(1), id(4)));
 }
 
@@ -268,10 +358,19 @@ fn entering_another_neighborhood_forgets_former_neighbors() {
     net.stop_node(id(4));
     net.run(secs(6));
     net.log = Some(Vec::new());
-    net.with(id(5), |node, ctx| node.membership.enter_neighborhood(NeighborhoodId(1), Index(77), &[id(5), id(2)], ctx));
+    net.with(id(5), |node, ctx| {
+        node.membership
+            .enter_neighborhood(NeighborhoodId(1), Index(77), &[id(5), id(2)], ctx)
+    });
     let log = net.log.take().expect("it was set above");
-    let recovery = Action::Output(Output::Reachability { node: id(4), reachable: true });
-    assert!(log.iter().any(|(_, _, action)| *action == recovery), "{log:?}");
+    let recovery = Action::Output(Output::Reachability {
+        node: id(4),
+        reachable: true,
+    });
+    assert!(
+        log.iter().any(|(_, _, action)| *action == recovery),
+        "{log:?}"
+    );
     assert!(!net.is_unreachable(id(5), id(4)));
 }
 
@@ -284,6 +383,9 @@ fn a_pause_of_two_seconds_is_no_failure_even_with_a_cut_link() {
         net.pause(id(8), secs(2) - ms(seed % 2 * 700));
         net.run(secs(6));
         assert!(net.confirmed_failures().is_empty(), "seed {seed}");
-        assert!(seed % 2 == 0 || !net.is_unreachable(id(7), id(8)), "seed {seed}: a refuted suspicion ends the direct probe");
+        assert!(
+            seed % 2 == 0 || !net.is_unreachable(id(7), id(8)),
+            "seed {seed}: a refuted suspicion ends the direct probe"
+        );
     }
 }

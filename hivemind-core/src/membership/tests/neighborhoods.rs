@@ -15,9 +15,18 @@ pub(super) fn cluster_state_with(count: u64, size: u64) -> ClusterState {
     (2..=size).for_each(|counter| join(&mut cluster_state, counter));
     for number in 1..count {
         let newcomers = number * size + 1..=(number + 1) * size;
-        newcomers.clone().for_each(|counter| join(&mut cluster_state, counter));
+        newcomers
+            .clone()
+            .for_each(|counter| join(&mut cluster_state, counter));
         let moved = newcomers.map(id).collect();
-        apply(&mut cluster_state, &Event::Split { from: NeighborhoodId(0), into: NeighborhoodId(number as u32), moved });
+        apply(
+            &mut cluster_state,
+            &Event::Split {
+                from: NeighborhoodId(0),
+                into: NeighborhoodId(number as u32),
+                moved,
+            },
+        );
     }
     (1..count.min(3)).for_each(|number| apply(&mut cluster_state, &voter(number * size + 1)));
     cluster_state

@@ -55,7 +55,12 @@ impl Node {
         for &suspect in &report.failed {
             let reporters = self.reports.entry(suspect).or_default();
             reporters.insert(reporter, now);
-            if reporters.values().filter(|&&at| now.since(at) < window).count() >= REQUIRED_REPORTERS {
+            if reporters
+                .values()
+                .filter(|&&at| now.since(at) < window)
+                .count()
+                >= REQUIRED_REPORTERS
+            {
                 self.confirmed_failures.insert(suspect);
             }
         }
@@ -71,16 +76,27 @@ impl Subsystem for Node {
             return;
         }
         *latest = sender.boot;
-        let Message::Membership(message) = message else { panic!("membership only sends its own messages") };
+        let Message::Membership(message) = message else {
+            panic!("membership only sends its own messages")
+        };
         if let MembershipMessage::FailureReport(report) = &message {
             self.handle_report(sender.from, report, ctx);
         }
-        self.membership.record_frame(sender.from, matches!(message, MembershipMessage::Pong { .. }), ctx);
-        self.dropped_frames += u64::from(self.membership.handle_message(sender.from, message, &self.cluster_state, ctx).is_err());
+        self.membership.record_frame(
+            sender.from,
+            matches!(message, MembershipMessage::Pong { .. }),
+            ctx,
+        );
+        self.dropped_frames += u64::from(
+            self.membership
+                .handle_message(sender.from, message, &self.cluster_state, ctx)
+                .is_err(),
+        );
     }
 
     fn handle_timer(&mut self, timer: Timer, ctx: &mut Context<'_>) {
-        self.membership.handle_timer(timer, &self.cluster_state, ctx);
+        self.membership
+            .handle_timer(timer, &self.cluster_state, ctx);
     }
 
     fn poll_output(&mut self) -> Option<Output> {
@@ -119,7 +135,11 @@ impl Network {
     /// All members of `cluster_state`.
     pub(super) fn started(cluster_state: ClusterState, seed: u64) -> Self {
         let mut net = TestNetwork::of_cluster(cluster_state, seed);
-        net.cluster_state.member_ids().clone().iter().for_each(|node| net.start(node));
+        net.cluster_state
+            .member_ids()
+            .clone()
+            .iter()
+            .for_each(|node| net.start(node));
         net
     }
 
@@ -147,15 +167,23 @@ impl Network {
     /// Replaces the cluster state that a node knows, and its neighborhood.
     pub(super) fn update_state(&mut self, node: NodeId, cluster_state: ClusterState) {
         let (number, neighborhood) = cluster_state.neighborhood_of(node).expect("it is a member");
-        let (created, peers): (Index, Vec<NodeId>) = (neighborhood.created, neighborhood.members.iter().copied().collect());
+        let (created, peers): (Index, Vec<NodeId>) = (
+            neighborhood.created,
+            neighborhood.members.iter().copied().collect(),
+        );
         self.with(node, |node, ctx| {
-            node.membership.enter_neighborhood(number, created, &peers, ctx);
+            node.membership
+                .enter_neighborhood(number, created, &peers, ctx);
             node.cluster_state = cluster_state;
         });
     }
 
     /// Applies an event on all running nodes.
-    pub(super) fn apply(&mut self, event: &Event, change: impl Fn(&mut Membership, &mut Context<'_>)) {
+    pub(super) fn apply(
+        &mut self,
+        event: &Event,
+        change: impl Fn(&mut Membership, &mut Context<'_>),
+    ) {
         apply(&mut self.cluster_state, event);
         for id in self.ids() {
             self.with(id, |node, ctx| {
@@ -167,7 +195,9 @@ impl Network {
 
     /// The members that enough others reported as failed to one voter.
     pub(super) fn confirmed_failures(&self) -> BTreeSet<NodeId> {
-        self.nodes().flat_map(|(_, node)| node.confirmed_failures.iter().copied()).collect()
+        self.nodes()
+            .flat_map(|(_, node)| node.confirmed_failures.iter().copied())
+            .collect()
     }
 
     pub(super) fn is_unreachable(&self, at: NodeId, node: NodeId) -> bool {

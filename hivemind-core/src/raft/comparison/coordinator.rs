@@ -56,13 +56,22 @@ impl Coordinator {
     }
 
     pub(super) fn on_drift(&mut self, voter: NodeId, through: u64, now: Time) {
-        self.drifts.insert(voter, Drift { through, found_at: now });
+        self.drifts.insert(
+            voter,
+            Drift {
+                through,
+                found_at: now,
+            },
+        );
         self.cover(through);
     }
 
     /// Makes sure that a round sees the effects of the entries up to this one.
     pub(super) fn cover(&mut self, index: u64) {
-        let latest = self.round.as_ref().map_or(self.judged_index(), |round| round.evidence.index);
+        let latest = self
+            .round
+            .as_ref()
+            .map_or(self.judged_index(), |round| round.evidence.index);
         self.is_wanted |= latest < index;
     }
 
@@ -84,7 +93,10 @@ impl Coordinator {
     fn verdict_for(&self, voter: NodeId) -> Option<ComparisonMessage> {
         let last = self.last.as_ref()?;
         let difference = last.participants.get(&voter)?.clone().map(Box::new);
-        Some(ComparisonMessage::Verdict { verdict: Arc::clone(&last.verdict), difference })
+        Some(ComparisonMessage::Verdict {
+            verdict: Arc::clone(&last.verdict),
+            difference,
+        })
     }
 
     pub(super) fn is_round_due(&self, now: Time) -> bool {
@@ -92,10 +104,23 @@ impl Coordinator {
     }
 
     /// The leader has appended a marker with this index. See [`Evidence::unseen`].
-    pub(super) fn begin_round(&mut self, index: u64, voters: BTreeSet<NodeId>, unseen: BTreeSet<NodeId>, now: Now) {
+    pub(super) fn begin_round(
+        &mut self,
+        index: u64,
+        voters: BTreeSet<NodeId>,
+        unseen: BTreeSet<NodeId>,
+        now: Now,
+    ) {
         debug_assert!(index > self.judged_index(), "the indexes of rounds rise");
         let trusted = self.trusted.take().map(|choice| choice.voter);
-        let evidence = Evidence { index, time: now.wall, voters, digests: BTreeMap::new(), trusted, unseen };
+        let evidence = Evidence {
+            index,
+            time: now.wall,
+            voters,
+            digests: BTreeMap::new(),
+            trusted,
+            unseen,
+        };
         self.round = Some(Round::new(evidence, now.time));
         self.is_wanted = false;
         self.is_requested = false;
@@ -103,21 +128,39 @@ impl Coordinator {
 
     /// The running round, if it has this index.
     pub(super) fn round_mut(&mut self, index: u64) -> Option<&mut Round> {
-        self.round.as_mut().filter(|round| round.evidence.index == index)
+        self.round
+            .as_mut()
+            .filter(|round| round.evidence.index == index)
     }
 
     /// Continues the round. Returns its verdict when it ends.
-    pub(super) fn tick(&mut self, runs_program: bool, now: Time, out: &mut Outbox) -> Option<Arc<Verdict>> {
+    pub(super) fn tick(
+        &mut self,
+        runs_program: bool,
+        now: Time,
+        out: &mut Outbox,
+    ) -> Option<Arc<Verdict>> {
         let judged = self.judged_index();
-        self.drifts.retain(|_, drift| drift.through > judged || now.since(drift.found_at) < MIN_DRIFT_TIME);
+        self.drifts.retain(|_, drift| {
+            drift.through > judged || now.since(drift.found_at) < MIN_DRIFT_TIME
+        });
 
         let round = self.round.as_mut()?;
         for voter in round.tick(now) {
-            out.push((voter, ComparisonMessage::DigestWanted { index: round.evidence.index }));
+            out.push((
+                voter,
+                ComparisonMessage::DigestWanted {
+                    index: round.evidence.index,
+                },
+            ));
         }
 
         let round = self.round.take_if(|round| round.is_complete())?;
-        let judgment = if runs_program { round.evidence.judge_program() } else { round.evidence.judge() };
+        let judgment = if runs_program {
+            round.evidence.judge_program()
+        } else {
+            round.evidence.judge()
+        };
         if runs_program && round.evidence.chosen().is_some() {
             self.has_accepted_choice = true;
             // The next round ends the problem, so it must not wait for long.
@@ -133,9 +176,17 @@ impl Coordinator {
     }
 
     fn begin_pause(&mut self, verdict: &Verdict, duration: Duration, now: Time) {
-        let is_same = |last: &Judgment| last.verdict.differing == verdict.differing && last.verdict.unchecked == verdict.unchecked;
-        let is_repeated_fault = verdict.finding != ComparisonFinding::Equal && self.last.as_ref().is_some_and(is_same);
-        self.doublings = if is_repeated_fault { MAX_DOUBLINGS.min(self.doublings + 1) } else { 0 };
+        let is_same = |last: &Judgment| {
+            last.verdict.differing == verdict.differing
+                && last.verdict.unchecked == verdict.unchecked
+        };
+        let is_repeated_fault =
+            verdict.finding != ComparisonFinding::Equal && self.last.as_ref().is_some_and(is_same);
+        self.doublings = if is_repeated_fault {
+            MAX_DOUBLINGS.min(self.doublings + 1)
+        } else {
+            0
+        };
         self.pause_until = now + duration.max(MIN_PAUSE) * (1 << self.doublings);
     }
 

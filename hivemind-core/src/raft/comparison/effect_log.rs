@@ -42,7 +42,11 @@ impl EffectLog {
     pub(super) fn push(&mut self, index: u64, effects: u64) {
         debug_assert!(index > 0, "a Raft log begins at index 1");
         if self.sums.is_empty() || index != self.last() + 1 {
-            *self = EffectLog { first: index - 1, sums: VecDeque::from([0]), ..EffectLog::default() };
+            *self = EffectLog {
+                first: index - 1,
+                sums: VecDeque::from([0]),
+                ..EffectLog::default()
+            };
         }
         let mut sum = self.sums.back().copied().unwrap_or_default();
         // A sum ignores the order, so the index is part of each term.
@@ -67,7 +71,12 @@ impl EffectLog {
     fn span(&self, after: u64, through: u64) -> Option<EffectSpan> {
         // Voters begin their sums at different entries, so only differences can be compared.
         let sum = self.sum_at(through)?.wrapping_sub(self.sum_at(after)?);
-        Some(EffectSpan { version: EffectHash::VERSION, after, through, sum })
+        Some(EffectSpan {
+            version: EffectHash::VERSION,
+            after,
+            through,
+            sum,
+        })
     }
 
     /// The next span that the leader has not seen.
@@ -79,7 +88,10 @@ impl EffectLog {
         if self.offered <= after {
             return None;
         }
-        debug_assert!(self.offered <= self.last(), "only applied entries are offered");
+        debug_assert!(
+            self.offered <= self.last(),
+            "only applied entries are offered"
+        );
         self.span(after, self.offered)
     }
 
@@ -95,10 +107,14 @@ impl EffectLog {
         match self.span(span.after, span.through) {
             Some(own) if own == span => SpanCheck::Equal,
             Some(_) => SpanCheck::Different,
-            None if span.after < self.first => SpanCheck::Forgotten { through: self.first },
+            None if span.after < self.first => SpanCheck::Forgotten {
+                through: self.first,
+            },
             None if span.through > applied => SpanCheck::Ahead,
             // A snapshot has taken this node past these entries.
-            None => SpanCheck::Forgotten { through: span.through },
+            None => SpanCheck::Forgotten {
+                through: span.through,
+            },
         }
     }
 }
@@ -126,22 +142,41 @@ mod tests {
         let leader = log_of(2..=10);
         assert_eq!(follower.unchecked(), Some(span));
         assert_eq!(leader.check(span, 10), SpanCheck::Different);
-        assert_eq!(leader.check(EffectSpan { version: 0, ..span }, 10), SpanCheck::OtherVersion);
+        assert_eq!(
+            leader.check(EffectSpan { version: 0, ..span }, 10),
+            SpanCheck::OtherVersion
+        );
 
         follower.on_checked(9);
-        assert_eq!(leader.check(follower.unchecked().unwrap(), 10), SpanCheck::Equal);
+        assert_eq!(
+            leader.check(follower.unchecked().unwrap(), 10),
+            SpanCheck::Equal
+        );
         follower.on_checked(10);
         assert_eq!(follower.unchecked(), None);
     }
 
     #[test]
     fn a_restart_a_snapshot_and_a_return_to_a_checkpoint_make_no_difference() {
-        for mut interrupted in [log_of(6..10), log_of([2, 3, 6, 7, 8, 9]), log_of((2..8).chain(6..10))] {
+        for mut interrupted in [
+            log_of(6..10),
+            log_of([2, 3, 6, 7, 8, 9]),
+            log_of((2..8).chain(6..10)),
+        ] {
             let mut whole = log_of(2..10);
-            assert_eq!(whole.check(interrupted.unchecked().unwrap(), 9), SpanCheck::Equal);
-            assert_eq!(interrupted.check(whole.unchecked().unwrap(), 9), SpanCheck::Forgotten { through: 5 });
+            assert_eq!(
+                whole.check(interrupted.unchecked().unwrap(), 9),
+                SpanCheck::Equal
+            );
+            assert_eq!(
+                interrupted.check(whole.unchecked().unwrap(), 9),
+                SpanCheck::Forgotten { through: 5 }
+            );
             whole.on_checked(5);
-            assert_eq!(interrupted.check(whole.unchecked().unwrap(), 9), SpanCheck::Equal);
+            assert_eq!(
+                interrupted.check(whole.unchecked().unwrap(), 9),
+                SpanCheck::Equal
+            );
         }
     }
 
@@ -149,7 +184,13 @@ mod tests {
     fn a_full_log_forgets_its_oldest_entries() {
         let last = MAX_ENTRIES as u64 + 10;
         let full = log_of(2..=last);
-        assert_eq!(full.check(log_of(2..5).unchecked().unwrap(), last), SpanCheck::Forgotten { through: 11 });
-        assert_eq!(full.check(log_of(12..20).unchecked().unwrap(), last), SpanCheck::Equal);
+        assert_eq!(
+            full.check(log_of(2..5).unchecked().unwrap(), last),
+            SpanCheck::Forgotten { through: 11 }
+        );
+        assert_eq!(
+            full.check(log_of(12..20).unchecked().unwrap(), last),
+            SpanCheck::Equal
+        );
     }
 }

@@ -63,41 +63,71 @@ pub(super) struct Judgment {
 
 impl Evidence {
     pub(super) fn judge(&self) -> Judgment {
-        self.judge_by(self.digests.values().find(|digest| self.is_reference(digest)).or(self.chosen()))
+        self.judge_by(
+            self.digests
+                .values()
+                .find(|digest| self.is_reference(digest))
+                .or(self.chosen()),
+        )
     }
 
     /// Half way through an upgrade, the majority can have the wrong results. So only an operator decides about the state of a program.
     pub(super) fn judge_program(&self) -> Judgment {
         match self.chosen() {
             Some(chosen) => self.judge_by(Some(chosen)),
-            None => Judgment { participants: self.digests.keys().map(|node| (*node, None)).collect(), ..self.judge() },
+            None => Judgment {
+                participants: self.digests.keys().map(|node| (*node, None)).collect(),
+                ..self.judge()
+            },
         }
     }
 
     /// The digest of the operator's choice, if that is valid.
     pub(super) fn chosen(&self) -> Option<&Arc<CopyDigest>> {
         let digest = self.digests.get(&self.trusted?)?;
-        self.differences_from(digest).keys().all(|voter| !self.unseen.contains(voter)).then_some(digest)
+        self.differences_from(digest)
+            .keys()
+            .all(|voter| !self.unseen.contains(voter))
+            .then_some(digest)
     }
 
     fn judge_by(&self, reference: Option<&Arc<CopyDigest>>) -> Judgment {
         let disputed = self.voters_with(|digest| !self.differences_from(digest).is_empty());
-        let mut outvoted = reference.map(|reference| self.differences_from(reference)).unwrap_or_default();
+        let mut outvoted = reference
+            .map(|reference| self.differences_from(reference))
+            .unwrap_or_default();
 
         let verdict = match reference {
             Some(reference) if !outvoted.is_empty() => {
-                let agreeing = self.voters_with(|digest| digest == &**reference || is_source(digest, reference, &outvoted));
-                self.verdict(ComparisonFinding::Outvoted, agreeing, outvoted.keys().copied().collect())
+                let agreeing = self.voters_with(|digest| {
+                    digest == &**reference || is_source(digest, reference, &outvoted)
+                });
+                self.verdict(
+                    ComparisonFinding::Outvoted,
+                    agreeing,
+                    outvoted.keys().copied().collect(),
+                )
             }
             _ if disputed.is_empty() => self.verdict_without_difference(),
             _ => self.verdict(ComparisonFinding::Undecided, BTreeSet::new(), disputed),
         };
-        let participants = self.digests.keys().map(|node| (*node, outvoted.remove(node))).collect();
-        Judgment { verdict: Arc::new(verdict), participants }
+        let participants = self
+            .digests
+            .keys()
+            .map(|node| (*node, outvoted.remove(node)))
+            .collect();
+        Judgment {
+            verdict: Arc::new(verdict),
+            participants,
+        }
     }
 
     fn voters_with(&self, matches: impl Fn(&CopyDigest) -> bool) -> BTreeSet<NodeId> {
-        self.digests.iter().filter(|(_, digest)| matches(digest)).map(|(node, _)| *node).collect()
+        self.digests
+            .iter()
+            .filter(|(_, digest)| matches(digest))
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     fn differences_from(&self, reference: &CopyDigest) -> BTreeMap<NodeId, Difference> {
@@ -111,7 +141,12 @@ impl Evidence {
     }
 
     fn is_reference(&self, candidate: &CopyDigest) -> bool {
-        let has_majority = |difference| self.voters_with(|digest| digest.agrees_on(candidate, difference)).len() * 2 > self.voters.len();
+        let has_majority = |difference| {
+            self.voters_with(|digest| digest.agrees_on(candidate, difference))
+                .len()
+                * 2
+                > self.voters.len()
+        };
         let differences = self.differences_from(candidate);
         // A copy that cannot read the disputed range differs from none, and proves nothing.
         !differences.is_empty() && differences.values().all(has_majority)
@@ -119,7 +154,8 @@ impl Evidence {
 
     fn verdict_without_difference(&self) -> Verdict {
         let complete = self.digests.values().filter(|digest| digest.is_complete());
-        let equal_sets = complete.map(|one| self.voters_with(|other| matches!(one.compare(other), Agreement::Equal)));
+        let equal_sets = complete
+            .map(|one| self.voters_with(|other| matches!(one.compare(other), Agreement::Equal)));
         let agreeing = equal_sets.max_by_key(BTreeSet::len).unwrap_or_default();
         let finding = match agreeing.len() {
             count if count < self.voters.len() => ComparisonFinding::Incomplete,
@@ -129,27 +165,52 @@ impl Evidence {
         self.verdict(finding, agreeing, BTreeSet::new())
     }
 
-    fn verdict(&self, finding: ComparisonFinding, agreeing: BTreeSet<NodeId>, differing: BTreeSet<NodeId>) -> Verdict {
-        debug_assert!(agreeing.is_disjoint(&differing), "no copy is both right and wrong");
+    fn verdict(
+        &self,
+        finding: ComparisonFinding,
+        agreeing: BTreeSet<NodeId>,
+        differing: BTreeSet<NodeId>,
+    ) -> Verdict {
+        debug_assert!(
+            agreeing.is_disjoint(&differing),
+            "no copy is both right and wrong"
+        );
         let unchecked = &(&self.voters - &agreeing) - &differing;
         let parts = self.describe_difference(&differing).unwrap_or_default();
         let trusted = self.chosen().and(self.trusted);
-        Verdict { index: self.index, time: self.time, finding, agreeing, differing, unchecked, trusted, parts }
+        Verdict {
+            index: self.index,
+            time: self.time,
+            finding,
+            agreeing,
+            differing,
+            unchecked,
+            trusted,
+            parts,
+        }
     }
 
     /// Where the records of the first of these voters differ from another copy.
     fn describe_difference(&self, differing: &BTreeSet<NodeId>) -> Option<String> {
         let first = self.digests.get(differing.first()?)?.records.as_ref()?;
-        self.digests.values().find_map(|other| match first.compare(other.records.as_ref()?) {
-            Agreement::Different(difference) => Some(difference.to_string()),
-            Agreement::Equal | Agreement::Unknown => None,
-        })
+        self.digests
+            .values()
+            .find_map(|other| match first.compare(other.records.as_ref()?) {
+                Agreement::Different(difference) => Some(difference.to_string()),
+                Agreement::Equal | Agreement::Unknown => None,
+            })
     }
 }
 
 /// Whether the outvoted voters can take all that they need from this copy.
-fn is_source(digest: &CopyDigest, reference: &CopyDigest, outvoted: &BTreeMap<NodeId, Difference>) -> bool {
-    outvoted.values().all(|difference| digest.agrees_on(reference, difference))
+fn is_source(
+    digest: &CopyDigest,
+    reference: &CopyDigest,
+    outvoted: &BTreeMap<NodeId, Difference>,
+) -> bool {
+    outvoted
+        .values()
+        .all(|difference| digest.agrees_on(reference, difference))
 }
 
 #[cfg(test)]
@@ -161,20 +222,40 @@ mod tests {
     /// `u`. Returns the finding, and the places of the voters that must replace their copies.
     fn judge(copies: &str, trusted: Option<u64>) -> (ComparisonFinding, Vec<u64>) {
         let trusted = trusted.map(NodeId::from_u64);
-        let mut evidence =
-            Evidence { index: 9, time: Timestamp(1), voters: BTreeSet::new(), digests: BTreeMap::new(), trusted, unseen: BTreeSet::new() };
+        let mut evidence = Evidence {
+            index: 9,
+            time: Timestamp(1),
+            voters: BTreeSet::new(),
+            digests: BTreeMap::new(),
+            trusted,
+            unseen: BTreeSet::new(),
+        };
         for (node, letter) in (1..).map(NodeId::from_u64).zip(copies.bytes()) {
             evidence.voters.insert(node);
             if letter == b'u' {
                 evidence.unseen.insert(node);
             }
             if letter != b'-' {
-                let digest = CopyDigest { version: letter.is_ascii_uppercase().into(), rest: letter.into(), records: None };
+                let digest = CopyDigest {
+                    version: letter.is_ascii_uppercase().into(),
+                    rest: letter.into(),
+                    records: None,
+                };
                 evidence.digests.insert(node, Arc::new(digest));
             }
         }
-        let Judgment { verdict, participants } = evidence.judge();
-        (verdict.finding, participants.iter().filter(|(_, difference)| difference.is_some()).map(|(node, _)| node.as_u64()).collect())
+        let Judgment {
+            verdict,
+            participants,
+        } = evidence.judge();
+        (
+            verdict.finding,
+            participants
+                .iter()
+                .filter(|(_, difference)| difference.is_some())
+                .map(|(node, _)| node.as_u64())
+                .collect(),
+        )
     }
 
     #[test]
@@ -189,9 +270,14 @@ mod tests {
 
     #[test]
     fn a_missing_digest_or_another_version_is_neither_equal_nor_different() {
-        for (copies, finding) in
-            [("aaa", Equal), ("a", Alone), ("aa-", Incomplete), ("aaX", Incomplete), ("a--", Incomplete), ("-", Incomplete)]
-        {
+        for (copies, finding) in [
+            ("aaa", Equal),
+            ("a", Alone),
+            ("aa-", Incomplete),
+            ("aaX", Incomplete),
+            ("a--", Incomplete),
+            ("-", Incomplete),
+        ] {
             assert_eq!(judge(copies, None), (finding, vec![]), "{copies}");
         }
     }

@@ -43,7 +43,9 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::NodeMessage;
-use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice, EffectSpan, Verdict};
+use crate::node_message::comparison::{
+    ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice, EffectSpan, Verdict,
+};
 use crate::time::{Time, Timestamp};
 
 /// How often a voter sends the leader its new effects, and its wish for a verdict. Without these, it sends nothing.
@@ -102,7 +104,11 @@ impl<S: StateMachine> Comparison<S> {
         if verdict.finding == ComparisonFinding::Equal {
             self.equal_at = Some(verdict.time);
         }
-        if self.last.as_ref().is_none_or(|(last, _)| !last.is_like(&verdict)) {
+        if self
+            .last
+            .as_ref()
+            .is_none_or(|(last, _)| !last.is_like(&verdict))
+        {
             self.changed_at = verdict.index;
             self.coordinator.drop_choice_before(verdict.index);
         }
@@ -111,13 +117,21 @@ impl<S: StateMachine> Comparison<S> {
 
     /// Whether the last verdict is a day old, or is about other voters.
     fn is_outdated(&self, voters: &BTreeSet<NodeId>, now: Time) -> bool {
-        let Some((verdict, arrived_at)) = &self.last else { return false };
+        let Some((verdict, arrived_at)) = &self.last else {
+            return false;
+        };
         let judged = &(&verdict.agreeing | &verdict.differing) | &verdict.unchecked;
         judged != *voters || (voters.len() > 1 && now.since(*arrived_at) >= ROUND_INTERVAL)
     }
 
     /// As the leader, compares the effects of a follower with the own ones. Returns the answer.
-    fn check_effects(&mut self, from: NodeId, span: EffectSpan, applied: u64, now: Time) -> Option<ComparisonMessage> {
+    fn check_effects(
+        &mut self,
+        from: NodeId,
+        span: EffectSpan,
+        applied: u64,
+        now: Time,
+    ) -> Option<ComparisonMessage> {
         match self.effects.check(span, applied) {
             // A later leader need not see these effects again.
             SpanCheck::Equal => self.effects.on_checked(span.through),
@@ -129,7 +143,9 @@ impl<S: StateMachine> Comparison<S> {
                 return Some(ComparisonMessage::EffectsChecked { through });
             }
         }
-        Some(ComparisonMessage::EffectsChecked { through: span.through })
+        Some(ComparisonMessage::EffectsChecked {
+            through: span.through,
+        })
     }
 }
 
@@ -137,14 +153,29 @@ impl<S: StateMachine> Comparison<S> {
 impl<S: StateMachine> RaftGroup<S> {
     /// See [`StateMachine::effects`]. `None` while this node does not compare.
     pub(super) fn effects(&self) -> Option<u64> {
-        if self.has_digests && self.comparison.failure.is_none() { self.state.as_ref()?.effects() } else { None }
+        if self.has_digests && self.comparison.failure.is_none() {
+            self.state.as_ref()?.effects()
+        } else {
+            None
+        }
     }
 
     /// An entry was applied. `before` is what [`Self::effects`] returned just before.
-    pub(super) fn note_effects(&mut self, index: u64, entry: &EntryContent, before: Option<u64>, now: Time) {
-        let Some((before, after)) = before.zip(self.effects()) else { return };
+    pub(super) fn note_effects(
+        &mut self,
+        index: u64,
+        entry: &EntryContent,
+        before: Option<u64>,
+        now: Time,
+    ) {
+        let Some((before, after)) = before.zip(self.effects()) else {
+            return;
+        };
         self.guard_comparison(now, |group| {
-            group.comparison.effects.push(index, after.wrapping_sub(before));
+            group
+                .comparison
+                .effects
+                .push(index, after.wrapping_sub(before));
             if let (EntryContent::ComparisonMarker, Some(state)) = (entry, &group.state) {
                 group.comparison.participant.on_marker(index, state, now);
             }
@@ -160,25 +191,56 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Handles a message. The caller has checked that the sender of a [`ComparisonMessage::Request`] may send it.
-    pub(crate) fn handle_comparison(&mut self, from: NodeId, mut message: ComparisonMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_comparison(
+        &mut self,
+        from: NodeId,
+        mut message: ComparisonMessage,
+        ctx: &mut Context<'_>,
+    ) {
         match &mut message {
-            ComparisonMessage::Effects(_) if ctx.settings.has_bug(InjectedBug::EffectsIgnored) => return,
-            ComparisonMessage::Effects(span) if ctx.settings.has_bug(InjectedBug::OtherEffectsCompared) => span.after += 1,
-            ComparisonMessage::Verdict { difference, .. } if ctx.settings.has_bug(InjectedBug::VerdictIgnored) => *difference = None,
+            ComparisonMessage::Effects(_) if ctx.settings.has_bug(InjectedBug::EffectsIgnored) => {
+                return;
+            }
+            ComparisonMessage::Effects(span)
+                if ctx.settings.has_bug(InjectedBug::OtherEffectsCompared) =>
+            {
+                span.after += 1
+            }
+            ComparisonMessage::Verdict { difference, .. }
+                if ctx.settings.has_bug(InjectedBug::VerdictIgnored) =>
+            {
+                *difference = None
+            }
             _ => {}
         }
         if self.is_in_group(from) || matches!(message, ComparisonMessage::Request { .. }) {
-            self.compare(ctx, |group, out, ctx| group.receive_comparison(from, message, out, ctx.now.time));
+            self.compare(ctx, |group, out, ctx| {
+                group.receive_comparison(from, message, out, ctx.now.time)
+            });
         }
     }
 
     /// `None` if the group is not compared, or if this node has no part in it.
     pub(crate) fn comparison_status(&self) -> Option<ComparisonStatus> {
-        let Comparison { participant, coordinator, last, equal_at, was_sound, failure, .. } = &self.comparison;
-        if !self.is_voter_or_learner() || (!was_sound && self.effects().is_none() && failure.is_none()) {
+        let Comparison {
+            participant,
+            coordinator,
+            last,
+            equal_at,
+            was_sound,
+            failure,
+            ..
+        } = &self.comparison;
+        if !self.is_voter_or_learner()
+            || (!was_sound && self.effects().is_none() && failure.is_none())
+        {
             return None;
         }
-        let is_damaged = if *was_sound { self.is_stalled() || self.has_diverged() } else { self.is_copy_impaired() };
+        let is_damaged = if *was_sound {
+            self.is_stalled() || self.has_diverged()
+        } else {
+            self.is_copy_impaired()
+        };
         Some(ComparisonStatus {
             applied: self.applied_index(),
             is_pending: coordinator.is_pending(),
@@ -190,7 +252,12 @@ impl<S: StateMachine> RaftGroup<S> {
             has_diverged: self.has_diverged(),
             is_unreadable: participant.is_unreadable(),
             // A stalled copy may never finish its check.
-            is_checking: !is_damaged && self.state.as_ref().and_then(S::region).is_some_and(is_checking_files),
+            is_checking: !is_damaged
+                && self
+                    .state
+                    .as_ref()
+                    .and_then(S::region)
+                    .is_some_and(is_checking_files),
             is_damaged,
             version: None,
             has_rewritten: false,
@@ -208,13 +275,22 @@ impl<S: StateMachine> RaftGroup<S> {
 impl<S: StateMachine> RaftGroup<S> {
     fn guard_comparison(&mut self, now: Time, step: impl FnOnce(&mut Self)) {
         if let Err(panic) = catch_panic(|| step(self)) {
-            self.comparison = Comparison { failure: Some(panic), ..Comparison::new(self.last_index(), now) };
+            self.comparison = Comparison {
+                failure: Some(panic),
+                ..Comparison::new(self.last_index(), now)
+            };
         }
     }
 
     /// Runs a step, and delivers its messages. The leader gets its own ones like those of a follower.
-    fn compare(&mut self, ctx: &mut Context<'_>, step: impl FnOnce(&mut Self, &mut Outbox, &Context<'_>)) {
-        if self.effects().is_none() || (S::RUNS_PROGRAM && ctx.settings.has_bug(InjectedBug::ResultsNotCompared)) {
+    fn compare(
+        &mut self,
+        ctx: &mut Context<'_>,
+        step: impl FnOnce(&mut Self, &mut Outbox, &Context<'_>),
+    ) {
+        if self.effects().is_none()
+            || (S::RUNS_PROGRAM && ctx.settings.has_bug(InjectedBug::ResultsNotCompared))
+        {
             return;
         }
         let led_term = self.is_leader().then(|| self.term());
@@ -236,13 +312,21 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn voters(&self) -> BTreeSet<NodeId> {
-        self.state.as_ref().map(|state| state.configuration().incoming).unwrap_or_default()
+        self.state
+            .as_ref()
+            .map(|state| state.configuration().incoming)
+            .unwrap_or_default()
     }
 
     /// Whether the copy is known to need another voter. Records that all voters have lost do not count.
     fn is_copy_impaired(&self) -> bool {
-        let damage = self.state.as_ref().and_then(|state| state.region()?.damage(""));
-        self.is_stalled() || self.has_diverged() || damage.is_some_and(|damage| damage.problem.is_some())
+        let damage = self
+            .state
+            .as_ref()
+            .and_then(|state| state.region()?.damage(""));
+        self.is_stalled()
+            || self.has_diverged()
+            || damage.is_some_and(|damage| damage.problem.is_some())
     }
 
     fn coordinate(&mut self, out: &mut Outbox, ctx: &Context<'_>) {
@@ -252,10 +336,23 @@ impl<S: StateMachine> RaftGroup<S> {
             && let Some(index) = self.raft.propose_marker()
         {
             let voters = self.voters();
-            let unseen = self.comparison.last.as_ref().map(|(last, _)| &(&voters - &last.agreeing) - &last.differing);
-            self.comparison.coordinator.begin_round(index, voters, unseen.unwrap_or_default(), ctx.now);
+            let unseen = self
+                .comparison
+                .last
+                .as_ref()
+                .map(|(last, _)| &(&voters - &last.agreeing) - &last.differing);
+            self.comparison.coordinator.begin_round(
+                index,
+                voters,
+                unseen.unwrap_or_default(),
+                ctx.now,
+            );
         }
-        if let Some(verdict) = self.comparison.coordinator.tick(S::RUNS_PROGRAM, ctx.now.time, out) {
+        if let Some(verdict) = self
+            .comparison
+            .coordinator
+            .tick(S::RUNS_PROGRAM, ctx.now.time, out)
+        {
             self.comparison.remember(verdict, ctx.now.time);
         }
     }
@@ -280,7 +377,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
         let comparison = &mut self.comparison;
         if leader == self.node {
-            comparison.coordinator.is_wanted |= !comparison.coordinator.is_pending() && comparison.is_outdated(&voters, now);
+            comparison.coordinator.is_wanted |=
+                !comparison.coordinator.is_pending() && comparison.is_outdated(&voters, now);
         } else if let Some(span) = comparison.effects.unchecked() {
             out.push((leader, ComparisonMessage::Effects(span)));
         }
@@ -292,21 +390,40 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn receive_comparison(&mut self, from: NodeId, message: ComparisonMessage, out: &mut Outbox, now: Time) {
+    fn receive_comparison(
+        &mut self,
+        from: NodeId,
+        message: ComparisonMessage,
+        out: &mut Outbox,
+        now: Time,
+    ) {
         let is_from_leader = self.leader() == Some(from);
         let applied = self.applied_index();
         match message {
             ComparisonMessage::Effects(span) if self.is_leader() && !self.has_diverged() => {
-                out.extend(self.comparison.check_effects(from, span, applied, now).map(|answer| (from, answer)));
+                out.extend(
+                    self.comparison
+                        .check_effects(from, span, applied, now)
+                        .map(|answer| (from, answer)),
+                );
             }
-            ComparisonMessage::EffectsChecked { through } if is_from_leader => self.comparison.effects.on_checked(through),
-            ComparisonMessage::VerdictWanted { index } if self.is_leader() => {
-                self.comparison.coordinator.on_verdict_wanted(from, index, out)
+            ComparisonMessage::EffectsChecked { through } if is_from_leader => {
+                self.comparison.effects.on_checked(through)
             }
+            ComparisonMessage::VerdictWanted { index } if self.is_leader() => self
+                .comparison
+                .coordinator
+                .on_verdict_wanted(from, index, out),
             ComparisonMessage::DigestWanted { index } if is_from_leader => {
                 let answer = match self.is_copy_impaired() {
-                    true => ComparisonMessage::Digest { index, digest: None },
-                    false => self.comparison.participant.answer(from, index, applied, now),
+                    true => ComparisonMessage::Digest {
+                        index,
+                        digest: None,
+                    },
+                    false => self
+                        .comparison
+                        .participant
+                        .answer(from, index, applied, now),
                 };
                 out.push((from, answer));
             }
@@ -320,20 +437,36 @@ impl<S: StateMachine> RaftGroup<S> {
                     round.on_digest(from, digest);
                 }
             }
-            ComparisonMessage::Verdict { verdict, difference } => self.take_verdict(from, verdict, difference.as_deref(), now),
+            ComparisonMessage::Verdict {
+                verdict,
+                difference,
+            } => self.take_verdict(from, verdict, difference.as_deref(), now),
             ComparisonMessage::Request { trusted } => self.take_request(trusted),
             // The leader has changed. The machine itself handles surveys.
             _ => {}
         }
     }
 
-    fn take_verdict(&mut self, from: NodeId, verdict: Arc<Verdict>, difference: Option<&Difference>, now: Time) {
-        if !self.comparison.participant.accept_verdict(from, verdict.index) {
+    fn take_verdict(
+        &mut self,
+        from: NodeId,
+        verdict: Arc<Verdict>,
+        difference: Option<&Difference>,
+        now: Time,
+    ) {
+        if !self
+            .comparison
+            .participant
+            .accept_verdict(from, verdict.index)
+        {
             return;
         }
         // A difference in the control plane is only reported.
         if let Some(difference) = difference
-            && self.state.as_ref().is_some_and(|state| S::RUNS_PROGRAM || state.region().is_some())
+            && self
+                .state
+                .as_ref()
+                .is_some_and(|state| S::RUNS_PROGRAM || state.region().is_some())
         {
             self.distrust(verdict.index, difference, verdict.agreeing.clone());
         }
@@ -357,7 +490,14 @@ impl<S: StateMachine> RaftGroup<S> {
 
 impl ComparisonMessage {
     pub(crate) fn send(self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
-        ctx.transmit(to, Channel::Ordered, NodeMessage::Comparison { group, message: self });
+        ctx.transmit(
+            to,
+            Channel::Ordered,
+            NodeMessage::Comparison {
+                group,
+                message: self,
+            },
+        );
     }
 }
 
@@ -373,9 +513,25 @@ mod tests {
     #[test]
     fn a_panic_in_the_comparison_is_reported_and_the_group_continues() {
         let mut test = TestContext::new(1);
-        let epoch = Epoch { generation: 1, number: 1, tag: 9 };
-        let state = ReplicatedState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), Default::default(), member(1, true, 0));
-        let mut group = RaftGroup::bootstrap((GroupId::CONTROL, None), test.node, state, 1, &mut test.ctx());
+        let epoch = Epoch {
+            generation: 1,
+            number: 1,
+            tag: 9,
+        };
+        let state = ReplicatedState::bootstrap(
+            ClusterId(7),
+            epoch,
+            NeighborhoodLimits::default(),
+            Default::default(),
+            member(1, true, 0),
+        );
+        let mut group = RaftGroup::bootstrap(
+            (GroupId::CONTROL, None),
+            test.node,
+            state,
+            1,
+            &mut test.ctx(),
+        );
         group.has_digests = true;
         let before = group.applied_index();
 
@@ -387,6 +543,9 @@ mod tests {
             }
         }
         assert!(group.applied_index() > before);
-        assert_eq!(group.comparison_status().unwrap().failure.as_deref(), Some("a bug"));
+        assert_eq!(
+            group.comparison_status().unwrap().failure.as_deref(),
+            Some("a bug")
+        );
     }
 }

@@ -32,9 +32,27 @@ pub(super) struct Round {
 
 impl Round {
     pub(super) fn new(evidence: Evidence, now: Time) -> Self {
-        let awaited =
-            evidence.voters.iter().map(|voter| (*voter, Awaited { heard_at: now, advanced_at: now, done: 0, total: 0 })).collect();
-        Round { evidence, began_at: now, awaited, next_question: now }
+        let awaited = evidence
+            .voters
+            .iter()
+            .map(|voter| {
+                (
+                    *voter,
+                    Awaited {
+                        heard_at: now,
+                        advanced_at: now,
+                        done: 0,
+                        total: 0,
+                    },
+                )
+            })
+            .collect();
+        Round {
+            evidence,
+            began_at: now,
+            awaited,
+            next_question: now,
+        }
     }
 
     /// Returns the voters to ask now.
@@ -44,15 +62,29 @@ impl Round {
         }
         // If this node was paused, the others had no question to answer.
         let last_question = self.next_question - QUESTION_INTERVAL;
-        self.awaited.retain(|_, voter| last_question.since(voter.heard_at) < MAX_SILENCE && now.since(voter.advanced_at) < MAX_STANDSTILL);
+        self.awaited.retain(|_, voter| {
+            last_question.since(voter.heard_at) < MAX_SILENCE
+                && now.since(voter.advanced_at) < MAX_STANDSTILL
+        });
         self.next_question = now + QUESTION_INTERVAL;
         self.awaited.keys().copied().collect()
     }
 
     pub(super) fn on_progress(&mut self, from: NodeId, done: u64, total: u64, now: Time) {
-        let Some(voter) = self.awaited.get_mut(&from) else { return };
-        let advanced_at = if done == voter.done { voter.advanced_at } else { now };
-        *voter = Awaited { heard_at: now, advanced_at, done, total };
+        let Some(voter) = self.awaited.get_mut(&from) else {
+            return;
+        };
+        let advanced_at = if done == voter.done {
+            voter.advanced_at
+        } else {
+            now
+        };
+        *voter = Awaited {
+            heard_at: now,
+            advanced_at,
+            done,
+            total,
+        };
     }
 
     pub(super) fn on_digest(&mut self, from: NodeId, digest: Option<Arc<CopyDigest>>) {
@@ -69,7 +101,10 @@ impl Round {
 
     /// How far the slowest voter is.
     pub(super) fn percent(&self) -> u8 {
-        let percents = self.awaited.values().map(|voter| voter.done.saturating_mul(100) / voter.total.max(1));
+        let percents = self
+            .awaited
+            .values()
+            .map(|voter| voter.done.saturating_mul(100) / voter.total.max(1));
         percents.fold(100, u64::min) as u8
     }
 }

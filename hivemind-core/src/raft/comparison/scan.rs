@@ -34,25 +34,48 @@ impl<S: StateMachine> Scan<S> {
     pub(super) fn new(state: &S) -> Self {
         match state.region() {
             Some(region) => {
-                let rest = keys::hash(&[&codec::encode(&(state.position(), state.log_time()))]).prefix();
-                Scan::Region { rest, digester: Box::new(Digester::new(region)) }
+                let rest =
+                    keys::hash(&[&codec::encode(&(state.position(), state.log_time()))]).prefix();
+                Scan::Region {
+                    rest,
+                    digester: Box::new(Digester::new(region)),
+                }
             }
             // Its snapshots may differ in their order, and a clone may take seconds.
             None if S::RUNS_PROGRAM => {
-                let rest = keys::hash(&[&codec::encode(&(state.position(), state.effects()))]).prefix();
-                Scan::Done(Arc::new(CopyDigest { version: VERSION, rest, records: None }))
+                let rest =
+                    keys::hash(&[&codec::encode(&(state.position(), state.effects()))]).prefix();
+                Scan::Done(Arc::new(CopyDigest {
+                    version: VERSION,
+                    rest,
+                    records: None,
+                }))
             }
-            None => Scan::Encoding { encoder: Box::new(state.compared_part().encoder()), hasher: Hasher::default(), bytes: 0 },
+            None => Scan::Encoding {
+                encoder: Box::new(state.compared_part().encoder()),
+                hasher: Hasher::default(),
+                bytes: 0,
+            },
         }
     }
 
     pub(super) fn step(&mut self) {
         let digest = match self {
             Scan::Region { rest, digester } => {
-                let Some(records) = digester.poll() else { return };
-                CopyDigest { version: VERSION, rest: *rest, records: Some(records.clone()) }
+                let Some(records) = digester.poll() else {
+                    return;
+                };
+                CopyDigest {
+                    version: VERSION,
+                    rest: *rest,
+                    records: Some(records.clone()),
+                }
             }
-            Scan::Encoding { encoder, hasher, bytes } => {
+            Scan::Encoding {
+                encoder,
+                hasher,
+                bytes,
+            } => {
                 let mut chunk = Vec::new();
                 let is_complete = encoder.encode_next(STEP_BYTES, &mut chunk);
                 hasher.update(&chunk);
@@ -60,7 +83,11 @@ impl<S: StateMachine> Scan<S> {
                 if !is_complete {
                     return;
                 }
-                CopyDigest { version: VERSION, rest: std::mem::take(hasher).digest().prefix(), records: None }
+                CopyDigest {
+                    version: VERSION,
+                    rest: std::mem::take(hasher).digest().prefix(),
+                    records: None,
+                }
             }
             Scan::Done(_) => return,
         };
@@ -68,7 +95,11 @@ impl<S: StateMachine> Scan<S> {
     }
 
     pub(super) fn digest(&self) -> Option<&Arc<CopyDigest>> {
-        if let Scan::Done(digest) = self { Some(digest) } else { None }
+        if let Scan::Done(digest) = self {
+            Some(digest)
+        } else {
+            None
+        }
     }
 
     /// How much is done, and an estimate of the total.

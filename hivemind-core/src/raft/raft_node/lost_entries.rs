@@ -24,7 +24,10 @@ impl<S: StateMachine> RaftNode<S> {
     pub(super) fn endangers_lost_entries(&self, message: &Message) -> bool {
         let Some(loss) = self.loss else { return false };
         if is_vote_request(message) {
-            return !loss.is_covered_by(EntryId { term: message.log_term, index: message.index });
+            return !loss.is_covered_by(EntryId {
+                term: message.log_term,
+                index: message.index,
+            });
         }
         message.get_msg_type() == MessageType::MsgTimeoutNow
     }
@@ -32,13 +35,19 @@ impl<S: StateMachine> RaftNode<S> {
     /// Of two voters, each has all committed entries, and each election needs both. So one whole log protects them, and only a voter with a
     /// whole log asks for votes. Without this rule, the two could wait for ever for entries that were never committed.
     pub(super) fn end_loss_if_partner_is_whole(&mut self, message: &Message) {
-        if !is_vote_request(message) || self.loss.is_none_or(|loss| loss.voter_change != VoterChange::Absent) {
+        if !is_vote_request(message)
+            || self
+                .loss
+                .is_none_or(|loss| loss.voter_change != VoterChange::Absent)
+        {
             return;
         }
         let mut unapplied = self.raft.store().entries_above(self.applied_index).iter();
         let knows_voters = unapplied.all(|entry| entry.get_entry_type() == EntryType::EntryNormal);
         let group = self.conf_state();
-        let is_partner = group.voters.len() == 2 && group.voters_outgoing.is_empty() && group.voters.contains(&message.from);
+        let is_partner = group.voters.len() == 2
+            && group.voters_outgoing.is_empty()
+            && group.voters.contains(&message.from);
         if knows_voters && is_partner {
             self.loss = None;
         }
@@ -46,7 +55,10 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Call this with new entries of a leader. Returns whether the hard state must be written with them, because the evidence has ended.
     pub(super) fn end_loss_if_refilled(&mut self) -> bool {
-        let last = EntryId { term: self.last_term(), index: self.last_index() };
+        let last = EntryId {
+            term: self.last_term(),
+            index: self.last_index(),
+        };
         self.loss.take_if(|loss| loss.is_covered_by(last)).is_some()
     }
 
@@ -73,9 +85,18 @@ impl<S: StateMachine> RaftNode<S> {
             Ok(0) | Err(_) => entry.term > log.commit_info().1,
             Ok(own) => entry.term != own,
         };
-        let previous = EntryId { term: message.log_term, index: message.index };
-        let entries = message.entries.iter().map(|entry| EntryId { term: entry.term, index: entry.index });
-        std::iter::once(previous).chain(entries).take_while(|entry| entry.index <= log.committed).any(differs)
+        let previous = EntryId {
+            term: message.log_term,
+            index: message.index,
+        };
+        let entries = message.entries.iter().map(|entry| EntryId {
+            term: entry.term,
+            index: entry.index,
+        });
+        std::iter::once(previous)
+            .chain(entries)
+            .take_while(|entry| entry.index <= log.committed)
+            .any(differs)
     }
 
     /// Whether this node has committed an entry of the current leader. Only that proves that both have the same history.
@@ -99,5 +120,8 @@ impl<S: StateMachine> RaftNode<S> {
 }
 
 fn is_vote_request(message: &Message) -> bool {
-    matches!(message.get_msg_type(), MessageType::MsgRequestVote | MessageType::MsgRequestPreVote)
+    matches!(
+        message.get_msg_type(),
+        MessageType::MsgRequestVote | MessageType::MsgRequestPreVote
+    )
 }

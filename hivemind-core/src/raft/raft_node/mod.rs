@@ -153,15 +153,32 @@ pub(super) struct RaftNode<S> {
 }
 
 impl<S: StateMachine> RaftNode<S> {
-    pub(super) fn new(group: GroupId, id: NodeId, mut log: RaftLog, seed: u64, settings: &Settings) -> Self {
+    pub(super) fn new(
+        group: GroupId,
+        id: NodeId,
+        mut log: RaftLog,
+        seed: u64,
+        settings: &Settings,
+    ) -> Self {
         let applied_index = log.snapshot_index();
-        let loss = if settings.has_bug(InjectedBug::LostEntriesIgnored) { None } else { LogLoss::of(log.hard_state()) };
-        let HardState { term, vote, commit, .. } = *log.hard_state();
-        let written = HardState { term, vote, commit, ..HardState::default() };
+        let loss = if settings.has_bug(InjectedBug::LostEntriesIgnored) {
+            None
+        } else {
+            LogLoss::of(log.hard_state())
+        };
+        let HardState {
+            term, vote, commit, ..
+        } = *log.hard_state();
+        let written = HardState {
+            term,
+            vote,
+            commit,
+            ..HardState::default()
+        };
         log.set_hard_state(written.clone());
         let config = config::config(id, settings, applied_index);
-        let raft =
-            RawNode::new(&config, log, &Logger::root(Discard, o!())).expect("the configuration is valid, and a recovered log was checked");
+        let raft = RawNode::new(&config, log, &Logger::root(Discard, o!()))
+            .expect("the configuration is valid, and a recovered log was checked");
         let last_role = (raft.raft.state, raft.raft.leader_id, raft.raft.term);
         RaftNode {
             id,
@@ -191,13 +208,28 @@ impl<S: StateMachine> RaftNode<S> {
 
     pub(super) fn check_invariants(&self) {
         self.raft.store().check_invariants();
-        assert!(self.applied_index <= self.commit_index(), "only committed entries are applied");
-        assert!(self.durable_term <= self.written.term, "a term is written before it is durable");
+        assert!(
+            self.applied_index <= self.commit_index(),
+            "only committed entries are applied"
+        );
+        assert!(
+            self.durable_term <= self.written.term,
+            "a term is written before it is durable"
+        );
         assert!(self.written.term <= self.term(), "the term never falls");
-        assert!(self.loss.is_none() || self.raft.raft.state == StateRole::Follower, "a node that lacks entries only follows");
+        assert!(
+            self.loss.is_none() || self.raft.raft.state == StateRole::Follower,
+            "a node that lacks entries only follows"
+        );
         if self.pending_writes.is_empty() {
-            assert_eq!(self.durable_term, self.written.term, "a new term has a pending write until it is durable");
-            assert!(self.snapshot_index() <= self.applied_index, "a durable snapshot is installed");
+            assert_eq!(
+                self.durable_term, self.written.term,
+                "a new term has a pending write until it is durable"
+            );
+            assert!(
+                self.snapshot_index() <= self.applied_index,
+                "a durable snapshot is installed"
+            );
         }
     }
 
@@ -249,23 +281,38 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// The entries that are not applied, in order.
     pub(super) fn unapplied_entries(&self) -> impl Iterator<Item = EntryContent> {
-        self.raft.store().entries_above(self.applied_index).iter().map(|entry| log_entry::decode(entry.clone()).1)
+        self.raft
+            .store()
+            .entries_above(self.applied_index)
+            .iter()
+            .map(|entry| log_entry::decode(entry.clone()).1)
     }
 
     /// Whether an unapplied entry makes a node a voter or learner.
     pub(super) fn is_added_by_log(&self, node: NodeId) -> bool {
-        let adds = |change: &VotingChange| change.node == node && change.status != VotingStatus::None;
+        let adds =
+            |change: &VotingChange| change.node == node && change.status != VotingStatus::None;
         let entries = self.raft.store().entries_above(self.applied_index).iter();
-        entries.filter(|entry| entry.get_entry_type() != EntryType::EntryNormal).any(|entry| match log_entry::decode(entry.clone()).1 {
-            EntryContent::ConfigurationChange(changes, _) => changes.iter().any(adds),
-            _ => false,
-        })
+        entries
+            .filter(|entry| entry.get_entry_type() != EntryType::EntryNormal)
+            .any(|entry| match log_entry::decode(entry.clone()).1 {
+                EntryContent::ConfigurationChange(changes, _) => changes.iter().any(adds),
+                _ => false,
+            })
     }
 
     /// Whether a follower has almost all entries that are not deferred. Always false if it has not acknowledged any.
     pub(super) fn has_caught_up(&self, node: NodeId) -> bool {
-        let last = self.last_index().saturating_sub(self.rounds.deferred_entries(node));
-        self.raft.raft.prs().get(node.as_u64()).is_some_and(|progress| progress.matched > 0 && progress.matched + CAUGHT_UP_LAG >= last)
+        let last = self
+            .last_index()
+            .saturating_sub(self.rounds.deferred_entries(node));
+        self.raft
+            .raft
+            .prs()
+            .get(node.as_u64())
+            .is_some_and(|progress| {
+                progress.matched > 0 && progress.matched + CAUGHT_UP_LAG >= last
+            })
     }
 
     pub(super) fn last_term(&self) -> u64 {
@@ -278,7 +325,11 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// The last entry that a follower has acknowledged.
     pub(super) fn matched(&self, node: NodeId) -> u64 {
-        self.raft.raft.prs().get(node.as_u64()).map_or(0, |progress| progress.matched)
+        self.raft
+            .raft
+            .prs()
+            .get(node.as_u64())
+            .map_or(0, |progress| progress.matched)
     }
 
     /// Whether a leadership transfer is in progress.
@@ -288,7 +339,10 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// The start of the oldest pending write of entries or a snapshot.
     pub(super) fn oldest_log_write(&self) -> Option<Time> {
-        self.pending_writes.iter().find(|write| write.has_log_entries).map(|write| write.since)
+        self.pending_writes
+            .iter()
+            .find(|write| write.has_log_entries)
+            .map(|write| write.since)
     }
 
     /// The approximate size of the encoded state: the last snapshot plus the entries after it, in bytes.
@@ -302,11 +356,21 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Whether a follower answered an append or heartbeat message within the last election timeout.
     pub(super) fn has_answered(&self, node: NodeId) -> bool {
-        self.raft.raft.prs().get(node.as_u64()).is_some_and(|progress| progress.recent_active)
+        self.raft
+            .raft
+            .prs()
+            .get(node.as_u64())
+            .is_some_and(|progress| progress.recent_active)
     }
 
     pub(super) fn progress(&self, node: NodeId) -> Progress {
-        Progress { matched: self.matched(node), received: self.outgoing_snapshots.get(&node).map_or(0, |sender| sender.requested_offset) }
+        Progress {
+            matched: self.matched(node),
+            received: self
+                .outgoing_snapshots
+                .get(&node)
+                .map_or(0, |sender| sender.requested_offset),
+        }
     }
 
     pub(super) fn has_pending_writes(&self) -> bool {
@@ -314,7 +378,9 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     fn is_writing_log(&self) -> bool {
-        self.pending_writes.iter().any(|write| write.has_log_entries)
+        self.pending_writes
+            .iter()
+            .any(|write| write.has_log_entries)
     }
 
     pub(super) fn conf_state(&self) -> raft::eraftpb::ConfState {
@@ -323,7 +389,11 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Whether no snapshot from the leader is being written. raft-rs adopts its configuration before the state does.
     pub(super) fn is_installed(&self) -> bool {
-        self.raft.snap().is_none() && self.pending_writes.iter().all(|write| write.snapshot.is_none())
+        self.raft.snap().is_none()
+            && self
+                .pending_writes
+                .iter()
+                .all(|write| write.snapshot.is_none())
     }
 
     /// Advances raft-rs' clock by one tick.
@@ -348,7 +418,11 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     fn track_role(&mut self) {
-        let now = (self.raft.raft.state, self.raft.raft.leader_id, self.raft.raft.term);
+        let now = (
+            self.raft.raft.state,
+            self.raft.raft.leader_id,
+            self.raft.raft.term,
+        );
         if now != self.last_role {
             self.last_role = now;
             self.role_changes += 1;
@@ -380,7 +454,8 @@ impl<S: StateMachine> RaftNode<S> {
         if let Some(read) = self.as_read_message(&message)? {
             return Ok(StepResult::Read(read));
         }
-        if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
+        if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index)
+        {
             return Ok(StepResult::EntriesForgotten);
         }
         if self.contradicts_commit(&message) {
@@ -390,32 +465,51 @@ impl<S: StateMachine> RaftNode<S> {
         if self.endangers_lost_entries(&message) {
             return Ok(StepResult::Ignored);
         }
-        let last_sent = (message.get_msg_type() == MessageType::MsgAppend).then(|| message.index + message.entries.len() as u64);
-        let is_notice = last_sent == Some(message.index) && message.context == rounds::COMMIT_NOTICE;
+        let last_sent = (message.get_msg_type() == MessageType::MsgAppend)
+            .then(|| message.index + message.entries.len() as u64);
+        let is_notice =
+            last_sent == Some(message.index) && message.context == rounds::COMMIT_NOTICE;
         let term = message.term;
         let earlier_messages = self.raft.raft.msgs.len();
         self.note_candidate(&message);
         let age = self.age_in_ticks(&message);
-        let stepped =
-            flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
+        let stepped = flow_control::intercept(&mut self.raft.raft, message)
+            .and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
         self.raft.raft.election_elapsed = age.max(self.raft.raft.election_elapsed);
         if let Some(last_sent) = last_sent {
             self.limit_acknowledgement(last_sent);
         }
         // The leader must still hear of a gap, or of a later term.
         if is_notice && self.raft.raft.msgs.len() > earlier_messages {
-            self.raft.raft.msgs.pop_if(|response| !response.reject && response.term == term);
+            self.raft
+                .raft
+                .msgs
+                .pop_if(|response| !response.reject && response.term == term);
         }
         self.track_role();
-        Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
+        Ok(if stepped.is_ok() {
+            StepResult::Handled
+        } else {
+            StepResult::Ignored
+        })
     }
 
     /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did. They count as one message in the limit of
     /// unacknowledged messages to a follower.
-    pub(super) fn propose(&mut self, proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>) -> bool {
-        let entry =
-            |(id, data): (ProposalId, Vec<u8>)| Entry { context: codec::encode_exact(&id).into(), data: data.into(), ..Entry::default() };
-        let mut message = Message { from: self.id.as_u64(), entries: proposals.map(entry).collect(), ..Message::default() };
+    pub(super) fn propose(
+        &mut self,
+        proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>,
+    ) -> bool {
+        let entry = |(id, data): (ProposalId, Vec<u8>)| Entry {
+            context: codec::encode_exact(&id).into(),
+            data: data.into(),
+            ..Entry::default()
+        };
+        let mut message = Message {
+            from: self.id.as_u64(),
+            entries: proposals.map(entry).collect(),
+            ..Message::default()
+        };
         message.set_msg_type(MessageType::MsgPropose);
         if message.entries.is_empty() {
             return true;
@@ -441,14 +535,20 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     /// See [`Rounds::release`].
-    pub(super) fn release_deferred(&mut self, is_selected: impl Fn(NodeId) -> bool, now: Time) -> Vec<RaftMessage> {
+    pub(super) fn release_deferred(
+        &mut self,
+        is_selected: impl Fn(NodeId) -> bool,
+        now: Time,
+    ) -> Vec<RaftMessage> {
         let messages = self.rounds.release(&self.raft.raft, is_selected, now);
         self.take_raft_messages(messages, now)
     }
 
     /// Appends an encoded proposal that is applied before the entry with this index.
     pub(super) fn propose_early(&mut self, before: u64, proposal: Vec<u8>) {
-        let _refused_during_transfer = self.raft.propose(log_entry::early_context(before), proposal);
+        let _refused_during_transfer = self
+            .raft
+            .propose(log_entry::early_context(before), proposal);
     }
 
     pub(super) fn early_entries(&self) -> &[EarlyEntry] {
@@ -456,7 +556,10 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     pub(super) fn forget_early_entry(&mut self, index: u64) {
-        self.raft.mut_store().early.retain(|early| early.index != index);
+        self.raft
+            .mut_store()
+            .early
+            .retain(|early| early.index != index);
     }
 
     /// Appends an entry without effect.
@@ -466,13 +569,24 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs accepts none now.
     pub(super) fn propose_marker(&mut self) -> Option<u64> {
-        self.raft.propose(log_entry::COMPARISON_CONTEXT.to_vec(), Vec::new()).ok()?;
+        self.raft
+            .propose(log_entry::COMPARISON_CONTEXT.to_vec(), Vec::new())
+            .ok()?;
         Some(self.raft.raft.raft_log.last_index())
     }
 
     /// Appends a configuration change. Returns false if raft-rs accepts none now.
-    pub(super) fn propose_change(&mut self, changes: &[VotingChange], time: crate::time::Timestamp) -> bool {
-        self.raft.propose_conf_change(time.0.to_be_bytes().to_vec(), log_entry::to_conf_change(changes)).is_ok()
+    pub(super) fn propose_change(
+        &mut self,
+        changes: &[VotingChange],
+        time: crate::time::Timestamp,
+    ) -> bool {
+        self.raft
+            .propose_conf_change(
+                time.0.to_be_bytes().to_vec(),
+                log_entry::to_conf_change(changes),
+            )
+            .is_ok()
     }
 
     /// Applies a committed configuration change. An empty change leaves the joint configuration. `is_removed` says
@@ -491,7 +605,9 @@ impl<S: StateMachine> RaftNode<S> {
     /// node that crashed before its removal was durable, and it refuses to vote while it knows a leader.
     pub(super) fn forget_leader(&mut self) {
         if self.raft.raft.leader_id != raft::INVALID_ID && !self.is_leader() {
-            self.raft.raft.become_follower(self.raft.raft.term, raft::INVALID_ID);
+            self.raft
+                .raft
+                .become_follower(self.raft.raft.term, raft::INVALID_ID);
             self.track_role();
         }
     }
@@ -499,7 +615,9 @@ impl<S: StateMachine> RaftNode<S> {
     /// Gives up leadership. The other voters elect a new leader after an election timeout.
     pub(super) fn step_down(&mut self) {
         if self.is_leader() {
-            self.raft.raft.become_follower(self.raft.raft.term, raft::INVALID_ID);
+            self.raft
+                .raft
+                .become_follower(self.raft.raft.term, raft::INVALID_ID);
             self.track_role();
         }
     }
@@ -515,7 +633,8 @@ impl<S: StateMachine> RaftNode<S> {
         }
         self.raft.report_unreachable(node.as_u64());
         if self.outgoing_snapshots.remove(&node).is_some() {
-            self.raft.report_snapshot(node.as_u64(), SnapshotStatus::Failure);
+            self.raft
+                .report_snapshot(node.as_u64(), SnapshotStatus::Failure);
         }
     }
 
@@ -535,7 +654,11 @@ impl<S: StateMachine> RaftNode<S> {
         }
         let mut ready = self.raft.ready();
         let mut work = Ready {
-            committed: ready.take_committed_entries().into_iter().map(log_entry::decode).collect(),
+            committed: ready
+                .take_committed_entries()
+                .into_iter()
+                .map(log_entry::decode)
+                .collect(),
             has_snapshot: !ready.snapshot().is_empty(),
             ..Ready::default()
         };
@@ -550,15 +673,20 @@ impl<S: StateMachine> RaftNode<S> {
             immediate = self.rounds.dispatch(&self.raft.raft, immediate, now);
         }
         // These only prove that this node is alive. On slow disks, the leader would otherwise lose its quorum.
-        let heartbeat_responses = delayed
-            .extract_if(.., |message| message.get_msg_type() == MessageType::MsgHeartbeatResponse && message.term <= self.durable_term);
+        let heartbeat_responses = delayed.extract_if(.., |message| {
+            message.get_msg_type() == MessageType::MsgHeartbeatResponse
+                && message.term <= self.durable_term
+        });
         immediate.extend(heartbeat_responses);
         let number = ready.number();
         let has_log_entries = !ready.entries().is_empty() || !ready.snapshot().is_empty();
         let (writes, snapshot) = self.writes_for(&mut ready);
         self.raft.advance_append_async(ready);
         if !writes.is_empty() {
-            work.persist = Some((self.add_pending_write(Some(number), delayed, snapshot, has_log_entries, now), writes));
+            work.persist = Some((
+                self.add_pending_write(Some(number), delayed, snapshot, has_log_entries, now),
+                writes,
+            ));
         } else if let Some(last) = self.pending_writes.back_mut() {
             last.ready = Some(number);
             last.messages.append(&mut delayed);
@@ -575,11 +703,16 @@ impl<S: StateMachine> RaftNode<S> {
         let mut writes = Vec::new();
         let snapshot = Some(ready.snapshot().clone()).filter(|snapshot| !snapshot.is_empty());
         let entries = ready.take_entries();
-        let hard_state = ready.hs().cloned().unwrap_or_else(|| self.raft.store().hard_state().clone());
+        let hard_state = ready
+            .hs()
+            .cloned()
+            .unwrap_or_else(|| self.raft.store().hard_state().clone());
         let store = self.raft.mut_store();
         if let Some(snapshot) = &snapshot {
             writes.push(raft_log::snapshot_write(snapshot));
-            writes.push(RaftWrite::Compact { below: snapshot.get_metadata().index + 1 });
+            writes.push(RaftWrite::Compact {
+                below: snapshot.get_metadata().index + 1,
+            });
             store.install(snapshot.clone());
         }
         store.append(&entries);
@@ -608,7 +741,10 @@ impl<S: StateMachine> RaftNode<S> {
             return None;
         }
         self.written = hard_state.clone();
-        Some((self.persist(now), vec![raft_log::log_write(Some(&self.hard_state_for_disk()), &[])]))
+        Some((
+            self.persist(now),
+            vec![raft_log::log_write(Some(&self.hard_state_for_disk()), &[])],
+        ))
     }
 
     /// Registers writes that do not come from raft-rs, and returns their number.
@@ -627,14 +763,28 @@ impl<S: StateMachine> RaftNode<S> {
         let number = self.next_number;
         self.next_number += 1;
         let term = self.written.term;
-        self.pending_writes.push_back(PendingWrite { number, ready, messages, snapshot, has_log_entries, since, term });
+        self.pending_writes.push_back(PendingWrite {
+            number,
+            ready,
+            messages,
+            snapshot,
+            has_log_entries,
+            since,
+            term,
+        });
         number
     }
 
     /// Completes the work that waited for the writes up to `number`, which are now durable.
     pub(super) fn on_persisted(&mut self, number: u64, now: Time) -> PersistedWrites<S> {
-        let mut persisted = PersistedWrites { messages: Vec::new(), installed: None };
-        while let Some(done) = self.pending_writes.pop_front_if(|write| write.number <= number) {
+        let mut persisted = PersistedWrites {
+            messages: Vec::new(),
+            installed: None,
+        };
+        while let Some(done) = self
+            .pending_writes
+            .pop_front_if(|write| write.number <= number)
+        {
             self.durable_term = self.durable_term.max(done.term);
             if done.has_log_entries || done.ready.is_some() {
                 self.write_latency = now.since(done.since).max(self.write_latency * 7 / 8);
@@ -644,12 +794,20 @@ impl<S: StateMachine> RaftNode<S> {
             }
             if let Some(snapshot) = done.snapshot {
                 let index = snapshot.get_metadata().index;
-                let received_state = self.received_state.take().filter(|(at, _)| *at == index).map(|(_, state)| state);
-                let state = received_state
-                    .unwrap_or_else(|| message_validation::decode_state(&snapshot).expect("the snapshot was validated when it arrived"));
+                let received_state = self
+                    .received_state
+                    .take()
+                    .filter(|(at, _)| *at == index)
+                    .map(|(_, state)| state);
+                let state = received_state.unwrap_or_else(|| {
+                    message_validation::decode_state(&snapshot)
+                        .expect("the snapshot was validated when it arrived")
+                });
                 persisted.installed = Some((state, index));
             }
-            persisted.messages.extend(self.take_raft_messages(done.messages, now));
+            persisted
+                .messages
+                .extend(self.take_raft_messages(done.messages, now));
         }
         persisted
     }
@@ -658,8 +816,14 @@ impl<S: StateMachine> RaftNode<S> {
         let mut outgoing = Vec::with_capacity(messages.len());
         for message in messages {
             // A pre-vote names a term that has not begun, and promises nothing.
-            let is_pre_vote = matches!(message.get_msg_type(), MessageType::MsgRequestPreVote | MessageType::MsgRequestPreVoteResponse);
-            debug_assert!(is_pre_vote || message.term <= self.durable_term, "a message waits until its term is durable");
+            let is_pre_vote = matches!(
+                message.get_msg_type(),
+                MessageType::MsgRequestPreVote | MessageType::MsgRequestPreVoteResponse
+            );
+            debug_assert!(
+                is_pre_vote || message.term <= self.durable_term,
+                "a message waits until its term is durable"
+            );
             let to = NodeId::from_u64(message.to);
             let content = if message.get_msg_type() == MessageType::MsgSnapshot {
                 RaftMessageBody::SnapshotChunk(self.start_snapshot_transfer(to, message, now))

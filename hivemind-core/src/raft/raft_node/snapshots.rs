@@ -11,7 +11,9 @@ use crate::error::UnknownData;
 use crate::ids::{Digest256, NodeId};
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};
 use crate::raft::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
-use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, encode_snapshot, message_validation, raft_log};
+use crate::raft::{
+    EncodedSnapshot, SnapshotError, StateMachine, encode_snapshot, message_validation, raft_log,
+};
 use crate::storage::{RaftWrite, RecoveredRaftLog};
 use crate::time::Time;
 
@@ -42,12 +44,17 @@ impl<S: StateMachine> Offer<S> {
 
     /// A request behind the end of the snapshot. It tells the sender that the transfer goes on, and gets no answer.
     pub(in crate::raft) fn reminder(&self) -> SnapshotChunkRequest {
-        SnapshotChunkRequest { digest: self.digest, offset: self.message.get_snapshot().data.len() as u64 }
+        SnapshotChunkRequest {
+            digest: self.digest,
+            offset: self.message.get_snapshot().data.len() as u64,
+        }
     }
 
     /// Call this after the state has got the files of this node.
     pub(in crate::raft) fn encode_again(&mut self) {
-        self.message.mut_snapshot().data = encode_snapshot(self.state.clone(), self.index()).data.into();
+        self.message.mut_snapshot().data = encode_snapshot(self.state.clone(), self.index())
+            .data
+            .into();
     }
 }
 
@@ -74,7 +81,10 @@ impl From<&'static str> for ChunkError {
 
 impl From<SnapshotError> for ChunkError {
     fn from(error: SnapshotError) -> Self {
-        error.unknown_data().map_or(ChunkError::Invalid("a snapshot with an invalid state"), ChunkError::Unknown)
+        error.unknown_data().map_or(
+            ChunkError::Invalid("a snapshot with an invalid state"),
+            ChunkError::Unknown,
+        )
     }
 }
 
@@ -88,10 +98,14 @@ impl<S: StateMachine> RaftNode<S> {
         let mut log = RecoveredRaftLog::default();
         if let Some(state) = state {
             let term = store.term_of(self.applied_index)?;
-            let snapshot = raft_log::snapshot_of(encode_snapshot(state.clone(), self.applied_index), term);
+            let snapshot =
+                raft_log::snapshot_of(encode_snapshot(state.clone(), self.applied_index), term);
             log.apply(raft_log::snapshot_write(&snapshot));
         }
-        log.apply(raft_log::log_write(Some(&self.hard_state_for_disk()), store.entries_above(self.applied_index)));
+        log.apply(raft_log::log_write(
+            Some(&self.hard_state_for_disk()),
+            store.entries_above(self.applied_index),
+        ));
         Some(log)
     }
 
@@ -99,7 +113,12 @@ impl<S: StateMachine> RaftNode<S> {
     ///
     /// # Errors
     /// [`ChunkError`] if the chunk is invalid, or the complete snapshot has an unknown format.
-    pub(in crate::raft) fn receive_chunk(&mut self, from: NodeId, chunk: &SnapshotChunk, now: Time) -> Result<Received<S>, ChunkError> {
+    pub(in crate::raft) fn receive_chunk(
+        &mut self,
+        from: NodeId,
+        chunk: &SnapshotChunk,
+        now: Time,
+    ) -> Result<Received<S>, ChunkError> {
         if chunk.offset == 0 {
             let head = message_validation::read_head(from, &chunk.head, self.id)?;
             if head.term < self.term() {
@@ -109,19 +128,39 @@ impl<S: StateMachine> RaftNode<S> {
                 .ok()
                 .filter(|total| *total <= S::MAX_SNAPSHOT_BYTES)
                 .ok_or("a snapshot above the size limit")?;
-            match self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) {
+            match self
+                .incoming_snapshot
+                .as_mut()
+                .filter(|receiver| receiver.is_of(chunk))
+            {
                 Some(receiver) => receiver.resume(from, chunk.head.clone()),
-                None => self.incoming_snapshot = Some(SnapshotReceiver::begin(from, chunk, total, now)),
+                None => {
+                    self.incoming_snapshot = Some(SnapshotReceiver::begin(from, chunk, total, now))
+                }
             }
         }
-        let Some(receiver) = self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) else { return Ok(Received::Nothing) };
+        let Some(receiver) = self
+            .incoming_snapshot
+            .as_mut()
+            .filter(|receiver| receiver.is_of(chunk))
+        else {
+            return Ok(Received::Nothing);
+        };
         match receiver.add_chunk(chunk, now) {
             Ok(ChunkResult::Duplicate) => Ok(Received::Nothing),
             Ok(ChunkResult::Incomplete(request)) => Ok(Received::Request(request)),
             Ok(ChunkResult::Complete(head, data)) => {
                 self.incoming_snapshot = None;
-                let (message, state) = message_validation::complete_snapshot(message_validation::read_head(from, &head, self.id)?, data)?;
-                Ok(Received::Complete(Box::new(Offer { from, digest: chunk.digest, state, message })))
+                let (message, state) = message_validation::complete_snapshot(
+                    message_validation::read_head(from, &head, self.id)?,
+                    data,
+                )?;
+                Ok(Received::Complete(Box::new(Offer {
+                    from,
+                    digest: chunk.digest,
+                    state,
+                    message,
+                })))
             }
             Err(reason) => {
                 self.incoming_snapshot = None;
@@ -134,7 +173,11 @@ impl<S: StateMachine> RaftNode<S> {
     pub(in crate::raft) fn step_snapshot(&mut self, Offer { message, state, .. }: Offer<S>) {
         let index = snapshot_index_of(&message);
         let _refused_if_late = self.raft.step(message);
-        if self.raft.snap().is_some_and(|accepted| accepted.get_metadata().index == index) {
+        if self
+            .raft
+            .snap()
+            .is_some_and(|accepted| accepted.get_metadata().index == index)
+        {
             self.received_state = Some((index, state));
         }
         self.track_role();
@@ -156,11 +199,26 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Starts to send a snapshot that is later than an index, although the follower has the entries. Returns its first chunk. `None`: it is being
     /// sent, or must be created first.
-    pub(in crate::raft) fn offer_snapshot(&mut self, to: NodeId, after: u64, now: Time) -> Option<SnapshotChunk> {
-        if self.applied_index <= after || self.outgoing_snapshots.get(&to).is_some_and(|sender| !sender.is_late(now)) {
+    pub(in crate::raft) fn offer_snapshot(
+        &mut self,
+        to: NodeId,
+        after: u64,
+        now: Time,
+    ) -> Option<SnapshotChunk> {
+        if self.applied_index <= after
+            || self
+                .outgoing_snapshots
+                .get(&to)
+                .is_some_and(|sender| !sender.is_late(now))
+        {
             return None;
         }
-        let mut message = Message { from: self.id.as_u64(), to: to.as_u64(), term: self.term(), ..Message::default() };
+        let mut message = Message {
+            from: self.id.as_u64(),
+            to: to.as_u64(),
+            term: self.term(),
+            ..Message::default()
+        };
         message.set_msg_type(MessageType::MsgSnapshot);
         message.set_snapshot(self.raft.store().snapshot(after + 1, to.as_u64()).ok()?);
         let first = self.start_snapshot_transfer(to, message, now);
@@ -171,7 +229,8 @@ impl<S: StateMachine> RaftNode<S> {
     /// A former leader must not keep the files of its snapshots.
     pub(in crate::raft) fn end_abandoned_transfers(&mut self, now: Time) {
         if !self.is_leader() {
-            self.outgoing_snapshots.retain(|_, sender| !sender.is_late(now));
+            self.outgoing_snapshots
+                .retain(|_, sender| !sender.is_late(now));
         }
     }
 
@@ -206,7 +265,10 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     /// Repeats the request for a chunk that did not arrive in time.
-    pub(in crate::raft) fn retry_chunk_request(&mut self, now: Time) -> Option<(NodeId, SnapshotChunkRequest)> {
+    pub(in crate::raft) fn retry_chunk_request(
+        &mut self,
+        now: Time,
+    ) -> Option<(NodeId, SnapshotChunkRequest)> {
         let receiver = self.incoming_snapshot.as_mut()?;
         let request = receiver.retry(now);
         if request.is_err() {
@@ -218,10 +280,19 @@ impl<S: StateMachine> RaftNode<S> {
     /// Restarts the transfer of snapshots whose recipients stopped requesting chunks.
     pub(in crate::raft) fn retry_snapshots(&mut self, now: Time) {
         let progress = self.raft.raft.prs();
-        let waits = |node: NodeId| progress.get(node.as_u64()).is_some_and(|one| one.state == ProgressState::Snapshot);
-        self.outgoing_snapshots.retain(|node, sender| sender.is_wanted || waits(*node));
-        let overdue: Vec<NodeId> =
-            self.outgoing_snapshots.iter().filter(|(_, sender)| sender.is_late(now)).map(|(&node, _)| node).collect();
+        let waits = |node: NodeId| {
+            progress
+                .get(node.as_u64())
+                .is_some_and(|one| one.state == ProgressState::Snapshot)
+        };
+        self.outgoing_snapshots
+            .retain(|node, sender| sender.is_wanted || waits(*node));
+        let overdue: Vec<NodeId> = self
+            .outgoing_snapshots
+            .iter()
+            .filter(|(_, sender)| sender.is_late(now))
+            .map(|(&node, _)| node)
+            .collect();
         for node in overdue {
             self.report_unreachable(node);
         }
@@ -229,7 +300,11 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// The term of the last applied entry, unless the snapshot covers that.
     pub(in crate::raft) fn term_of_next_snapshot(&self) -> Option<u64> {
-        if self.applied_index > self.snapshot_index() { self.raft.store().term_of(self.applied_index) } else { None }
+        if self.applied_index > self.snapshot_index() {
+            self.raft.store().term_of(self.applied_index)
+        } else {
+            None
+        }
     }
 
     /// Whether a follower needs a newer snapshot than the existing one. Resets the flag.
@@ -258,8 +333,18 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a follower lacks. All stay on disk.
     pub(in crate::raft) fn release_entries(&mut self, through: u64) {
-        let replicated = self.raft.raft.prs().iter().map(|(_, progress)| progress.matched).min().filter(|_| self.is_leader());
-        self.raft.mut_store().release_entries(through.min(replicated.unwrap_or(through)), SPARE_ENTRY_BYTES);
+        let replicated = self
+            .raft
+            .raft
+            .prs()
+            .iter()
+            .map(|(_, progress)| progress.matched)
+            .min()
+            .filter(|_| self.is_leader());
+        self.raft.mut_store().release_entries(
+            through.min(replicated.unwrap_or(through)),
+            SPARE_ENTRY_BYTES,
+        );
     }
 
     /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an older snapshot is
@@ -271,27 +356,58 @@ impl<S: StateMachine> RaftNode<S> {
         max_kept: u64,
         now: Time,
     ) -> (u64, Vec<RaftWrite>) {
-        debug_assert!(snapshot.index > self.snapshot_index(), "a snapshot replaces only an older one");
-        debug_assert!(snapshot.index <= self.applied_index, "a snapshot covers only applied entries");
-        let earliest = self.outgoing_snapshots.values().map(|sender| sender.index).min().unwrap_or(snapshot.index);
-        let kept_bytes = if earliest < snapshot.index { MAX_KEPT_BYTES_WHILE_SENDING } else { MAX_KEPT_BYTES };
-        let kept = kept.max(snapshot.index.saturating_sub(earliest)).min(max_kept);
+        debug_assert!(
+            snapshot.index > self.snapshot_index(),
+            "a snapshot replaces only an older one"
+        );
+        debug_assert!(
+            snapshot.index <= self.applied_index,
+            "a snapshot covers only applied entries"
+        );
+        let earliest = self
+            .outgoing_snapshots
+            .values()
+            .map(|sender| sender.index)
+            .min()
+            .unwrap_or(snapshot.index);
+        let kept_bytes = if earliest < snapshot.index {
+            MAX_KEPT_BYTES_WHILE_SENDING
+        } else {
+            MAX_KEPT_BYTES
+        };
+        let kept = kept
+            .max(snapshot.index.saturating_sub(earliest))
+            .min(max_kept);
         let writes = self.raft.mut_store().compact(snapshot, kept, kept_bytes);
         (self.persist(now), writes)
     }
 
     /// See [`RaftLog::write_snapshot_again`](crate::raft::raft_log::RaftLog::write_snapshot_again).
     pub(in crate::raft) fn store_snapshot_again(&mut self, now: Time) -> (u64, Vec<RaftWrite>) {
-        (self.persist(now), self.raft.mut_store().write_snapshot_again())
+        (
+            self.persist(now),
+            self.raft.mut_store().write_snapshot_again(),
+        )
     }
 
     /// Starts to send a snapshot. Returns its first chunk.
-    pub(super) fn start_snapshot_transfer(&mut self, to: NodeId, mut message: Message, now: Time) -> SnapshotChunk {
+    pub(super) fn start_snapshot_transfer(
+        &mut self,
+        to: NodeId,
+        mut message: Message,
+        now: Time,
+    ) -> SnapshotChunk {
         let digest = self.raft.store().digest_of(message.get_snapshot());
         let index = snapshot_index_of(&message);
         let data = std::mem::take(&mut message.mut_snapshot().data);
-        let mut sender = SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
-        sender.files = self.snapshot_files.iter().cloned().map(FileReader::new).collect();
+        let mut sender =
+            SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
+        sender.files = self
+            .snapshot_files
+            .iter()
+            .cloned()
+            .map(FileReader::new)
+            .collect();
         let first = sender.chunk(0).expect("a snapshot is never empty");
         self.outgoing_snapshots.insert(to, sender);
         first

@@ -31,12 +31,26 @@ fn if_a_quorum_lost_its_disks_no_id_is_assigned_again() {
     net.start("h3", NodeKind::Host, &["v1", "c1"]);
     net.publish("h1", 20, "published without a quorum");
     net.run(seconds(60));
-    assert_eq!(net.memberships, before, "without a quorum, no node can join");
+    assert_eq!(
+        net.memberships, before,
+        "without a quorum, no node can join"
+    );
     for name in ["v2", "v3", "h3"] {
-        assert_eq!(net.phase(name), Some(Phase::Joining), "{name} needs an operator");
+        assert_eq!(
+            net.phase(name),
+            Some(Phase::Joining),
+            "{name} needs an operator"
+        );
     }
-    assert!(net.machine("v1").status().condition.degraded && net.machine("c1").status().condition.degraded);
-    assert_eq!(net.config_text("c2", "h1").as_deref(), Some("published without a quorum"), "configs need no quorum");
+    assert!(
+        net.machine("v1").status().condition.degraded
+            && net.machine("c1").status().condition.degraded
+    );
+    assert_eq!(
+        net.config_text("c2", "h1").as_deref(),
+        Some("published without a quorum"),
+        "configs need no quorum"
+    );
 }
 
 #[test]
@@ -49,12 +63,19 @@ fn voters_that_lose_their_raft_data_one_after_another_get_new_ids() {
         net.restart(name);
         net.run(seconds(30));
         assert_eq!(net.phase(name), Some(Phase::Member), "{name}");
-        assert!(net.node(name) > former, "{name}: {} after {former}", net.node(name));
+        assert!(
+            net.node(name) > former,
+            "{name}: {} after {former}",
+            net.node(name)
+        );
     }
     net.start("h3", NodeKind::Host, &["v1"]);
     net.run(seconds(3));
     let latest = net.node("h3");
-    assert!(net.memberships.keys().all(|node| *node <= latest), "the counter never went back");
+    assert!(
+        net.memberships.keys().all(|node| *node <= latest),
+        "the counter never went back"
+    );
 }
 
 #[test]
@@ -74,7 +95,14 @@ fn the_counter_of_ids_survives_snapshots_new_voters_and_restarts() {
         let node = net.node(&name);
         assert!(node > last, "{node} after {last}");
         last = node;
-        net.propose("v1", 100 + round, Command::Leave { node, reason: LeaveReason::Requested });
+        net.propose(
+            "v1",
+            100 + round,
+            Command::Leave {
+                node,
+                reason: LeaveReason::Requested,
+            },
+        );
         net.run(seconds(1));
         match round {
             // A voter misses so much of the log that it needs a snapshot.
@@ -102,13 +130,20 @@ fn the_counter_of_ids_survives_snapshots_new_voters_and_restarts() {
             _ => {}
         }
     }
-    let latest = net.memberships.keys().max().copied().expect("there were joins");
+    let latest = net
+        .memberships
+        .keys()
+        .max()
+        .copied()
+        .expect("there were joins");
     assert!(latest >= last, "{latest}");
 }
 
 /// The addresses of a member, according to a voter.
 fn addresses(net: &Network, node: NodeId) -> Option<Vec<SocketAddr>> {
-    net.machine("v1").view().and_then(|view| Some(view.member(node)?.addresses.clone()))
+    net.machine("v1")
+        .view()
+        .and_then(|view| Some(view.member(node)?.addresses.clone()))
 }
 
 #[test]
@@ -120,15 +155,40 @@ fn a_copy_of_a_running_node_halts_and_the_original_keeps_its_id_address_and_conf
     net.start_copy("h1-copy", NodeKind::Host, "h1", disk);
     net.publish("h1-copy", 10, "from the copy");
     net.run(seconds(30));
-    assert_eq!(net.nodes["h1-copy"].halted, Some(HaltReason::DuplicateIdentity { node }));
-    assert_eq!((net.phase("h1"), net.node("h1")), (Some(Phase::Member), node));
-    assert_eq!((addresses(&net, node), net.config_text("c1", "h1").as_deref()), (before, Some("one of h1")));
-    net.handle("v1", Input::ListProblems { request: RequestId(11) });
-    let Reply::Problems { problems, .. } = &net.nodes["v1"].replies[&RequestId(11)] else { panic!("not a list of problems") };
-    let copy = problems.iter().find(|one| one.problem.finding.kind == ProblemKind::CopiedIdentity).expect("operators must see the copy");
+    assert_eq!(
+        net.nodes["h1-copy"].halted,
+        Some(HaltReason::DuplicateIdentity { node })
+    );
+    assert_eq!(
+        (net.phase("h1"), net.node("h1")),
+        (Some(Phase::Member), node)
+    );
+    assert_eq!(
+        (
+            addresses(&net, node),
+            net.config_text("c1", "h1").as_deref()
+        ),
+        (before, Some("one of h1"))
+    );
+    net.handle(
+        "v1",
+        Input::ListProblems {
+            request: RequestId(11),
+        },
+    );
+    let Reply::Problems { problems, .. } = &net.nodes["v1"].replies[&RequestId(11)] else {
+        panic!("not a list of problems")
+    };
+    let copy = problems
+        .iter()
+        .find(|one| one.problem.finding.kind == ProblemKind::CopiedIdentity)
+        .expect("operators must see the copy");
     for name in ["h1", "h1-copy"] {
         let address = net.nodes[name].address.ip().to_string();
-        assert!(copy.problem.finding.message.contains(&address), "{address}: {copy:?}");
+        assert!(
+            copy.problem.finding.message.contains(&address),
+            "{address}: {copy:?}"
+        );
     }
 }
 
@@ -140,9 +200,15 @@ fn a_copy_of_a_running_voter_halts_and_the_original_follows_again() {
     let before = addresses(&net, node);
     net.start_copy("v2-copy", NodeKind::Voter, "v2", disk);
     net.run(seconds(30));
-    assert_eq!(net.nodes["v2-copy"].halted, Some(HaltReason::DuplicateIdentity { node }));
+    assert_eq!(
+        net.nodes["v2-copy"].halted,
+        Some(HaltReason::DuplicateIdentity { node })
+    );
     let status = net.machine("v2").status();
-    assert!(status.phase == Phase::Member && status.leader.is_some() && !status.condition.degraded, "{status:?}");
+    assert!(
+        status.phase == Phase::Member && status.leader.is_some() && !status.condition.degraded,
+        "{status:?}"
+    );
     assert_eq!(addresses(&net, status.node), before);
 }
 
@@ -162,9 +228,24 @@ fn a_stale_copy_does_not_oust_a_running_leader_or_follower() {
         let copy = format!("{name}-copy");
         net.start_copy(&copy, NodeKind::Voter, name, stale);
         net.run(seconds(20));
-        assert_eq!((net.phase(name), &net.nodes[name].halted), (Some(Phase::Member), &None), "{name}");
-        assert!(matches!(net.nodes[&copy].halted, Some(HaltReason::DuplicateIdentity { .. })), "{name}");
-        assert!(net.machine("v3").view().is_some_and(|view| view.cluster_state.is_voter(net.node(name))), "{name}");
+        assert_eq!(
+            (net.phase(name), &net.nodes[name].halted),
+            (Some(Phase::Member), &None),
+            "{name}"
+        );
+        assert!(
+            matches!(
+                net.nodes[&copy].halted,
+                Some(HaltReason::DuplicateIdentity { .. })
+            ),
+            "{name}"
+        );
+        assert!(
+            net.machine("v3")
+                .view()
+                .is_some_and(|view| view.cluster_state.is_voter(net.node(name))),
+            "{name}"
+        );
     }
 }
 
@@ -178,8 +259,15 @@ fn a_copy_of_a_node_that_is_gone_takes_its_place() {
     assert_eq!(net.phase("h1-copy"), Some(Phase::Member));
     net.restart("h1");
     net.run(seconds(30));
-    assert_eq!(net.phase("h1-copy"), Some(Phase::Member), "the running node keeps the id");
-    assert!(matches!(net.nodes["h1"].halted, Some(HaltReason::DuplicateIdentity { .. })));
+    assert_eq!(
+        net.phase("h1-copy"),
+        Some(Phase::Member),
+        "the running node keeps the id"
+    );
+    assert!(matches!(
+        net.nodes["h1"].halted,
+        Some(HaltReason::DuplicateIdentity { .. })
+    ));
 }
 
 #[test]
@@ -197,6 +285,13 @@ fn a_copy_without_a_cache_and_with_an_older_boot_halts() {
     net.run(seconds(10));
     net.start_copy("h1-copy", NodeKind::Host, "h1", copy);
     net.run(seconds(20));
-    assert_eq!(net.nodes["h1-copy"].halted, Some(HaltReason::DuplicateIdentity { node }));
-    assert_eq!(net.phase("h1"), Some(Phase::Member), "the original continues");
+    assert_eq!(
+        net.nodes["h1-copy"].halted,
+        Some(HaltReason::DuplicateIdentity { node })
+    );
+    assert_eq!(
+        net.phase("h1"),
+        Some(Phase::Member),
+        "the original continues"
+    );
 }

@@ -27,14 +27,25 @@ fn cluster() -> Network {
         ("h2", NodeKind::Host),
     ];
     for (name, kind) in others {
-        let seeds: Vec<&str> = VOTERS.into_iter().filter(|seed| net.nodes.contains_key(*seed)).collect();
+        let seeds: Vec<&str> = VOTERS
+            .into_iter()
+            .filter(|seed| net.nodes.contains_key(*seed))
+            .collect();
         net.start(name, kind, &seeds);
         net.run(Duration::from_secs(1));
     }
     net.publish("h1", 1, "one of h1");
     net.publish("h2", 2, "one of h2");
     net.run(Duration::from_secs(4));
-    assert!(net.nodes.keys().all(|name| net.phase(name) == Some(Phase::Member)));
-    assert!(["c1", "c2"].iter().all(|subscriber| net.config_text(subscriber, "h1").as_deref() == Some("one of h1")));
+    assert!(
+        net.nodes
+            .keys()
+            .all(|name| net.phase(name) == Some(Phase::Member))
+    );
+    assert!(
+        ["c1", "c2"]
+            .iter()
+            .all(|subscriber| net.config_text(subscriber, "h1").as_deref() == Some("one of h1"))
+    );
     net
 }

@@ -22,24 +22,41 @@ const BROKEN_S: u64 = 60;
 const MAX_ELECTIONS: u64 = 2;
 
 fn highest_term(net: &Network) -> u64 {
-    VOTERS.iter().map(|voter| net.machine(voter).status().term).max().expect("there are voters")
+    VOTERS
+        .iter()
+        .map(|voter| net.machine(voter).status().term)
+        .max()
+        .expect("there are voters")
 }
 
 /// The leader that most voters follow.
 fn leader(net: &Network) -> Option<NodeId> {
-    let known: Vec<Option<NodeId>> = VOTERS.iter().map(|voter| net.machine(voter).status().leader).collect();
-    known.iter().copied().flatten().find(|leader| known.iter().filter(|one| **one == Some(*leader)).count() >= 2)
+    let known: Vec<Option<NodeId>> = VOTERS
+        .iter()
+        .map(|voter| net.machine(voter).status().leader)
+        .collect();
+    known
+        .iter()
+        .copied()
+        .flatten()
+        .find(|leader| known.iter().filter(|one| **one == Some(*leader)).count() >= 2)
 }
 
 fn name_of(net: &Network, node: NodeId) -> &'static str {
-    VOTERS.into_iter().find(|voter| net.node(voter) == node).expect("the leader is a voter")
+    VOTERS
+        .into_iter()
+        .find(|voter| net.node(voter) == node)
+        .expect("the leader is a voter")
 }
 
 /// Cuts links in one direction for a minute, and checks that the cluster continues to commit proposals.
 fn works_with_cut_links(cut: impl Fn(&str, [&str; 2]) -> Vec<(String, String)>) {
     let mut net = cluster();
     let leading = name_of(&net, leader(&net).expect("there is a leader"));
-    let others: Vec<&str> = VOTERS.into_iter().filter(|voter| *voter != leading).collect();
+    let others: Vec<&str> = VOTERS
+        .into_iter()
+        .filter(|voter| *voter != leading)
+        .collect();
     let links = cut(leading, [others[0], others[1]]);
     let before = highest_term(&net);
     for (from, to) in &links {
@@ -52,21 +69,41 @@ fn works_with_cut_links(cut: impl Fn(&str, [&str; 2]) -> Vec<(String, String)>) 
         let grace = std::time::Duration::from_millis(1);
         net.propose("h1", request, Command::AnnounceRestart { node, grace });
         net.run(seconds(1));
-        assert!(leader(&net).is_some(), "{links:?}: after {second} s there is no leader");
+        assert!(
+            leader(&net).is_some(),
+            "{links:?}: after {second} s there is no leader"
+        );
     }
     net.run(seconds(6));
-    let is_committed = |request: &u64| matches!(net.outcome("h1", *request), Some(Outcome::Committed { .. }));
+    let is_committed =
+        |request: &u64| matches!(net.outcome("h1", *request), Some(Outcome::Committed { .. }));
     let committed = (100..100 + BROKEN_S).filter(is_committed).count();
-    assert!(committed as u64 >= BROKEN_S - MAX_LOST, "{links:?}: only {committed} of {BROKEN_S} proposals were committed");
+    assert!(
+        committed as u64 >= BROKEN_S - MAX_LOST,
+        "{links:?}: only {committed} of {BROKEN_S} proposals were committed"
+    );
     let elections = highest_term(&net) - before;
-    assert!(elections <= MAX_ELECTIONS, "{links:?}: {elections} elections");
+    assert!(
+        elections <= MAX_ELECTIONS,
+        "{links:?}: {elections} elections"
+    );
     for (from, to) in &links {
         net.cut_link(from, to, false);
     }
     net.run(seconds(20));
-    assert!(highest_term(&net) - before <= 2 * MAX_ELECTIONS, "{links:?}: a returning voter deposes the leader");
-    let positions: Vec<_> = net.nodes.keys().map(|name| net.machine(name).status().position).collect();
-    assert!(positions.iter().all(|position| *position == positions[0]), "{links:?}: {positions:?}");
+    assert!(
+        highest_term(&net) - before <= 2 * MAX_ELECTIONS,
+        "{links:?}: a returning voter deposes the leader"
+    );
+    let positions: Vec<_> = net
+        .nodes
+        .keys()
+        .map(|name| net.machine(name).status().position)
+        .collect();
+    assert!(
+        positions.iter().all(|position| *position == positions[0]),
+        "{links:?}: {positions:?}"
+    );
 }
 
 fn link(from: &str, to: &str) -> (String, String) {
@@ -117,11 +154,28 @@ fn a_group_of_five_keeps_its_leader_if_two_voters_do_not_hear_it() {
     }
     net.run(seconds(5));
     let before = net.machine("v1").status().term;
-    let leader = net.machine("v2").status().leader.expect("there is a leader");
-    let leading = ["v1", "v2", "v3", "v4", "v5"].into_iter().find(|name| net.node(name) == leader).expect("the leader is a voter");
-    let deaf: Vec<&str> = ["v1", "v2", "v3", "v4", "v5"].into_iter().filter(|name| *name != leading).take(2).collect();
+    let leader = net
+        .machine("v2")
+        .status()
+        .leader
+        .expect("there is a leader");
+    let leading = ["v1", "v2", "v3", "v4", "v5"]
+        .into_iter()
+        .find(|name| net.node(name) == leader)
+        .expect("the leader is a voter");
+    let deaf: Vec<&str> = ["v1", "v2", "v3", "v4", "v5"]
+        .into_iter()
+        .filter(|name| *name != leading)
+        .take(2)
+        .collect();
     deaf.iter().for_each(|to| net.cut_link(leading, to, true));
     net.run(seconds(60));
-    let terms: Vec<u64> = ["v1", "v2", "v3", "v4", "v5"].iter().map(|name| net.machine(name).status().term).collect();
-    assert!(terms.iter().all(|term| *term <= before + 1), "{before} before, {terms:?} after");
+    let terms: Vec<u64> = ["v1", "v2", "v3", "v4", "v5"]
+        .iter()
+        .map(|name| net.machine(name).status().term)
+        .collect();
+    assert!(
+        terms.iter().all(|term| *term <= before + 1),
+        "{before} before, {terms:?} after"
+    );
 }

@@ -30,7 +30,11 @@ fn with_panicking_role() -> Network {
 }
 
 fn role_status(net: &Network, role: usize) -> RoleStatus {
-    net.machine("f1").roles().nth(role).map(|(_, status)| status.clone()).expect("it has two roles")
+    net.machine("f1")
+        .roles()
+        .nth(role)
+        .map(|(_, status)| status.clone())
+        .expect("it has two roles")
 }
 
 fn name(text: &str) -> NodeName {
@@ -44,22 +48,44 @@ fn a_role_that_panics_affects_neither_other_roles_nor_other_nodes() {
     net.publish("h1", 10, POISON);
     net.run(seconds(2));
     let status = role_status(&net, PANICKING);
-    assert_eq!(status.failing.as_deref(), Some("h1"), "the status has the message of the panic");
-    assert_eq!(net.nodes["f1"].desired_versions[&PANICKING], before, "the last desired state stays");
+    assert_eq!(
+        status.failing.as_deref(),
+        Some("h1"),
+        "the status has the message of the panic"
+    );
+    assert_eq!(
+        net.nodes["f1"].desired_versions[&PANICKING], before,
+        "the last desired state stays"
+    );
 
     net.publish("h2", 11, "two of h2");
     net.run(seconds(2));
     assert_eq!(net.phase("f1"), Some(Phase::Member));
     assert_eq!(role_status(&net, STURDY), RoleStatus::default());
     let seen = net.nodes["f1"].desired_versions[&STURDY][&name("h2")];
-    assert_eq!(seen, net.machine("h2").status().own_seq, "the other role sees the new config");
-    assert_eq!(net.config_text("c1", "h2").as_deref(), Some("two of h2"), "other nodes see the new config");
+    assert_eq!(
+        seen,
+        net.machine("h2").status().own_seq,
+        "the other role sees the new config"
+    );
+    assert_eq!(
+        net.config_text("c1", "h2").as_deref(),
+        Some("two of h2"),
+        "other nodes see the new config"
+    );
 
     net.publish("h1", 12, "harmless");
     net.run(seconds(31));
-    assert_eq!(role_status(&net, PANICKING).failing, None, "it recovers when the config is replaced");
+    assert_eq!(
+        role_status(&net, PANICKING).failing,
+        None,
+        "it recovers when the config is replaced"
+    );
     let desired_versions = net.nodes["f1"].desired_versions.clone();
-    assert_eq!(desired_versions[&PANICKING], desired_versions[&STURDY], "it has the changes that it missed");
+    assert_eq!(
+        desired_versions[&PANICKING], desired_versions[&STURDY],
+        "it has the changes that it missed"
+    );
 }
 
 #[test]
@@ -68,7 +94,11 @@ fn the_backoff_of_a_panicking_role_grows_however_often_configs_change() {
     net.publish("h1", 10, POISON);
     net.run(seconds(1));
     let panics = |net: &Network| role_status(net, PANICKING).panics;
-    assert!((2..=5).contains(&panics(&net)), "{} panics in the first second", panics(&net));
+    assert!(
+        (2..=5).contains(&panics(&net)),
+        "{} panics in the first second",
+        panics(&net)
+    );
     // 20 changes a second for a minute.
     let before = panics(&net);
     for round in 0..1200 {
@@ -76,8 +106,15 @@ fn the_backoff_of_a_panicking_role_grows_however_often_configs_change() {
         net.run(Duration::from_millis(50));
     }
     let more = panics(&net) - before;
-    assert!((4..=9).contains(&more), "{more} more in a minute, with a backoff of at most 30 s");
-    assert_eq!(net.config_text("f1", "h2").as_deref(), Some("1199 of h2"), "the node has the latest config");
+    assert!(
+        (4..=9).contains(&more),
+        "{more} more in a minute, with a backoff of at most 30 s"
+    );
+    assert_eq!(
+        net.config_text("f1", "h2").as_deref(),
+        Some("1199 of h2"),
+        "the node has the latest config"
+    );
 }
 
 #[test]
@@ -99,6 +136,10 @@ fn a_node_starts_although_its_cache_has_a_config_at_which_a_role_panics() {
     net.restart("f1");
     net.run(seconds(5));
     assert_eq!(net.phase("f1"), Some(Phase::Member));
-    assert_eq!(net.config_text("f1", "h1").as_deref(), Some(POISON), "it holds the config like any other");
+    assert_eq!(
+        net.config_text("f1", "h1").as_deref(),
+        Some(POISON),
+        "it holds the config like any other"
+    );
     assert_eq!(net.nodes["f1"].desired_versions[&STURDY].len(), 2);
 }

@@ -21,8 +21,13 @@ fn sent_configs(net: &mut Network, action: impl FnOnce(&mut Network)) -> Vec<Cap
     action(net);
     let captured = net.captured.take().expect("it was set above");
     let has_config = |captured: &CapturedFrame| {
-        let Some(Frame { message, .. }) = captured.released() else { return false };
-        matches!(message, Message::Configs(ConfigsMessage::Offer { .. } | ConfigsMessage::Batch { .. }))
+        let Some(Frame { message, .. }) = captured.released() else {
+            return false;
+        };
+        matches!(
+            message,
+            Message::Configs(ConfigsMessage::Offer { .. } | ConfigsMessage::Batch { .. })
+        )
     };
     captured.into_iter().filter(has_config).collect()
 }
@@ -40,17 +45,30 @@ fn a_delayed_plan_never_overwrites_a_newer_one() {
     net.publish("h1", 11, "newer plan");
     net.run(seconds(1));
     net.isolate("c2", false);
-    net.run_checked(seconds(10), |net| assert_eq!(net.config_text("c1", "h1").as_deref(), Some("newer plan")));
+    net.run_checked(seconds(10), |net| {
+        assert_eq!(net.config_text("c1", "h1").as_deref(), Some("newer plan"))
+    });
     assert_eq!(net.config_text("c2", "h1").as_deref(), Some("newer plan"));
     // Now the old plan arrives at all nodes, twice.
     for late in delayed.iter().chain(&delayed) {
         for to in ["c1", "c2", "h2"] {
-            net.replay(&CapturedFrame { to: to.into(), ..late.clone() });
-            assert_ne!(net.config_text(to, "h1").as_deref(), Some("old plan"), "{to}");
+            net.replay(&CapturedFrame {
+                to: to.into(),
+                ..late.clone()
+            });
+            assert_ne!(
+                net.config_text(to, "h1").as_deref(),
+                Some("old plan"),
+                "{to}"
+            );
         }
     }
     net.run_checked(seconds(10), |net| {
-        assert!(["c1", "c2"].iter().all(|subscriber| net.config_text(subscriber, "h1").as_deref() == Some("newer plan")));
+        assert!(
+            ["c1", "c2"].iter().all(
+                |subscriber| net.config_text(subscriber, "h1").as_deref() == Some("newer plan")
+            )
+        );
     });
 }
 
@@ -75,15 +93,31 @@ fn the_end_of_a_former_membership_does_not_delete_the_current_plan() {
     assert_ne!(net.node("h1"), former);
     let removal = net.captured.take().expect("it was set above");
     // All frames since then arrive once more, and also the old plan of the former membership.
-    for late in removal.iter().chain(&delayed).filter(|late| late.to.starts_with('c')) {
+    for late in removal
+        .iter()
+        .chain(&delayed)
+        .filter(|late| late.to.starts_with('c'))
+    {
         net.replay(late);
         let view = net.machine(&late.to).view().expect("a member has a view");
-        assert!(view.config_of(&host).is_some_and(|config| config.config.node != former), "{} lost the newer plan", late.to);
+        assert!(
+            view.config_of(&host)
+                .is_some_and(|config| config.config.node != former),
+            "{} lost the newer plan",
+            late.to
+        );
     }
     net.run_checked(seconds(10), |net| {
-        assert!(["c1", "c2"].iter().all(|subscriber| net.config_text(subscriber, "h1").as_deref() == Some("newer plan")));
+        assert!(
+            ["c1", "c2"].iter().all(
+                |subscriber| net.config_text(subscriber, "h1").as_deref() == Some("newer plan")
+            )
+        );
     });
-    assert!(net.machine("c1").view().expect("a member").configs.len() == 2, "the config of the former membership is gone");
+    assert!(
+        net.machine("c1").view().expect("a member").configs.len() == 2,
+        "the config of the former membership is gone"
+    );
 }
 
 #[test]
@@ -103,6 +137,10 @@ fn a_host_that_was_restored_from_a_backup_publishes_above_its_former_versions() 
     net.run(seconds(10));
     assert!(net.machine("h1").status().own_seq > newest);
     for subscriber in ["c1", "c2"] {
-        assert_eq!(net.config_text(subscriber, "h1").as_deref(), Some("after the backup"), "{subscriber}");
+        assert_eq!(
+            net.config_text(subscriber, "h1").as_deref(),
+            Some("after the backup"),
+            "{subscriber}"
+        );
     }
 }

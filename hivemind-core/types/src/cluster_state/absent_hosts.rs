@@ -49,8 +49,14 @@ impl AbsentHosts {
 
     /// A voter is marked first and removed later. It is down since the first of these events.
     fn mark_down(&mut self, member: &Arc<MemberInfo>, time: Timestamp) {
-        let since = self.by_id.get(&member.node).map_or(time, |known| known.since);
-        self.insert(AbsentHost { member: Arc::clone(member), since });
+        let since = self
+            .by_id
+            .get(&member.node)
+            .map_or(time, |known| known.since);
+        self.insert(AbsentHost {
+            member: Arc::clone(member),
+            since,
+        });
     }
 
     fn remove(&mut self, node: Option<NodeId>) {
@@ -104,18 +110,22 @@ impl ClusterState {
 
     /// The member with this id, or the host that had it and is down.
     pub fn host(&self, node: NodeId) -> Option<&Arc<MemberInfo>> {
-        self.member(node).or_else(|| Some(&self.absent.by_id.get(&node)?.member))
+        self.member(node)
+            .or_else(|| Some(&self.absent.by_id.get(&node)?.member))
     }
 
     /// The member with this name, or the host that has it and is down.
     pub fn host_by_name(&self, name: &NodeName) -> Option<&Arc<MemberInfo>> {
-        self.member_by_name(name).or_else(|| Some(&self.absent.by_name.get(name)?.member))
+        self.member_by_name(name)
+            .or_else(|| Some(&self.absent.by_name.get(name)?.member))
     }
 
     /// The members in scope, and then the other hosts that are down.
     pub fn hosts(&self) -> impl Iterator<Item = &Arc<MemberInfo>> {
         let absent = self.absent.by_id.values().map(|host| &host.member);
-        self.members.values().chain(absent.filter(|host| !self.is_member(host.node)))
+        self.members
+            .values()
+            .chain(absent.filter(|host| !self.is_member(host.node)))
     }
 
     /// Follows an event. Call this before the event changes the members.
@@ -124,16 +134,33 @@ impl ClusterState {
             return;
         }
         match event {
-            Event::RestartOverdue { node } if !self.stays_when_down(*node) && !self.is_cut_off(*node) => self.absent.remove(Some(*node)),
-            Event::Left { node, reason: LeaveReason::Failed { .. }, .. } | Event::RestartOverdue { node } => {
+            Event::RestartOverdue { node }
+                if !self.stays_when_down(*node) && !self.is_cut_off(*node) =>
+            {
+                self.absent.remove(Some(*node))
+            }
+            Event::Left {
+                node,
+                reason: LeaveReason::Failed { .. },
+                ..
+            }
+            | Event::RestartOverdue { node } => {
                 if let Some(member) = self.members.get(node) {
                     self.absent.mark_down(member, time);
                 }
             }
-            Event::Left { node, .. } | Event::Restarted { node } | Event::Restarting { node, .. } => self.absent.remove(Some(*node)),
+            Event::Left { node, .. }
+            | Event::Restarted { node }
+            | Event::Restarting { node, .. } => self.absent.remove(Some(*node)),
             Event::Joined { member, .. } => self.absent.remove_like(member),
-            Event::AbsentHostEvicted { key, .. } => self.absent.remove(self.absent.ids.get(key).copied()),
-            Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained, reason }) => {
+            Event::AbsentHostEvicted { key, .. } => {
+                self.absent.remove(self.absent.ids.get(key).copied())
+            }
+            Event::AdmissionChanged(AdmissionChange::DrainChanged {
+                name,
+                is_drained,
+                reason,
+            }) => {
                 if let Some(mut host) = self.absent.by_name.get(name).cloned() {
                     let member = Arc::make_mut(&mut host.member);
                     member.is_drained = *is_drained;
@@ -154,25 +181,45 @@ mod tests {
     use crate::wire::{codec, feature};
 
     fn member(counter: u64, name: &str) -> MemberInfo {
-        MemberInfo { features: feature::known(), ..named_member(counter, name) }
+        MemberInfo {
+            features: feature::known(),
+            ..named_member(counter, name)
+        }
     }
 
     fn with_failed_db() -> ClusterState {
         let mut state = view_of([member(1, "eu1"), member(2, "db")]).cluster_state;
-        apply(&mut state, &Event::Left { node: id(2), reason: LeaveReason::Failed { reporters: vec![id(1)] }, listed: Vec::new() });
+        apply(
+            &mut state,
+            &Event::Left {
+                node: id(2),
+                reason: LeaveReason::Failed {
+                    reporters: vec![id(1)],
+                },
+                listed: Vec::new(),
+            },
+        );
         assert_eq!(state.host(id(2)).unwrap().name.as_str(), "db");
         state
     }
 
     #[test]
     fn the_encoding_of_absent_hosts_is_as_released() {
-        crate::testing::Format::new("absent-hosts", 1_u8).with::<AbsentHost>("AbsentHost").assert_unchanged();
+        crate::testing::Format::new("absent-hosts", 1_u8)
+            .with::<AbsentHost>("AbsentHost")
+            .assert_unchanged();
     }
 
     #[test]
     fn a_host_is_down_until_its_name_or_key_returns_or_it_is_evicted() {
         let db = member(2, "db");
-        for next in [member(3, "db"), MemberInfo { key: db.key, ..member(3, "renamed") }] {
+        for next in [
+            member(3, "db"),
+            MemberInfo {
+                key: db.key,
+                ..member(3, "renamed")
+            },
+        ] {
             let mut state = with_failed_db();
             add(&mut state, next);
             assert_eq!(state.absent, AbsentHosts::default());
@@ -180,7 +227,13 @@ mod tests {
         let mut state = with_failed_db();
         add(&mut state, member(3, "other"));
         assert_eq!(state.hosts().count(), 3);
-        apply(&mut state, &Event::AbsentHostEvicted { key: db.key, name: db.name });
+        apply(
+            &mut state,
+            &Event::AbsentHostEvicted {
+                key: db.key,
+                name: db.name,
+            },
+        );
         assert_eq!(state.absent, AbsentHosts::default());
     }
 
@@ -202,7 +255,10 @@ mod tests {
             cursor = state.encode_chunk(at, 1, &mut chunks);
         }
         assert_eq!(chunks, codec::encode(&state));
-        assert_eq!(codec::decode::<ClusterState, 65_536>(&chunks).unwrap(), state);
+        assert_eq!(
+            codec::decode::<ClusterState, 65_536>(&chunks).unwrap(),
+            state
+        );
         assert!(state.slice_for(id(1)).unwrap().absent_hosts().is_empty());
     }
 }

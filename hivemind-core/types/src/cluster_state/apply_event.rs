@@ -10,7 +10,9 @@ use super::{ClusterState, MAX_LISTED_MEMBERS, MemberList, Neighborhood, Scope};
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES, V0_1_3};
+use crate::wire::feature::{
+    CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES, V0_1_3,
+};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionInfo;
 
@@ -47,41 +49,78 @@ impl ClusterState {
     pub fn apply(&mut self, logged: &LogEvent) -> Result<Event, ApplyEventError> {
         let expected = self.position.index.next();
         if logged.index != expected {
-            return Err(ApplyEventError::Gap { expected, found: logged.index });
+            return Err(ApplyEventError::Gap {
+                expected,
+                found: logged.index,
+            });
         }
-        let (event, detail) = logged.event_and_detail().map_err(|_| ApplyEventError::Unknown { index: logged.index })?;
+        let (event, detail) = logged
+            .event_and_detail()
+            .map_err(|_| ApplyEventError::Unknown {
+                index: logged.index,
+            })?;
         let mut next = self.clone();
-        next.apply_to_state(&event, detail, logged.time()).ok_or(ApplyEventError::Contradiction { index: logged.index })?;
+        next.apply_to_state(&event, detail, logged.time()).ok_or(
+            ApplyEventError::Contradiction {
+                index: logged.index,
+            },
+        )?;
         next.position.chain = logged.chain_after(&self.position.chain);
         next.position.index = logged.index;
         *self = next;
         Ok(event)
     }
 
-    fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>, time: Timestamp) -> Option<()> {
+    fn apply_to_state(
+        &mut self,
+        event: &Event,
+        detail: Option<EventDetail>,
+        time: Timestamp,
+    ) -> Option<()> {
         if let (Event::RestartOverdue { node }, Some(EventDetail::CutOff)) = (event, &detail) {
             return self.member_cut_off(*node, event, time);
         }
-        if let (Event::FeatureEnabled { .. }, Some(EventDetail::LeaderSiteChanged { region, site })) = (event, &detail) {
+        if let (
+            Event::FeatureEnabled { .. },
+            Some(EventDetail::LeaderSiteChanged { region, site }),
+        ) = (event, &detail)
+        {
             return self.leader_site_changed(region, site.as_ref());
         }
         // Without the feature, the encoded state would lose these details.
         match (event, &detail) {
-            (Event::MemberUpdated { member, .. }, Some(EventDetail::StateMachinesDeclared(names))) if self.has_feature(V0_1_3) => {
+            (
+                Event::MemberUpdated { member, .. },
+                Some(EventDetail::StateMachinesDeclared(names)),
+            ) if self.has_feature(V0_1_3) => {
                 return self.state_machines_declared(member.node, names);
             }
-            (Event::MemberUpdated { member, .. }, Some(EventDetail::DatacenterDeclared(datacenter))) if self.has_feature(V0_1_3) => {
+            (
+                Event::MemberUpdated { member, .. },
+                Some(EventDetail::DatacenterDeclared(datacenter)),
+            ) if self.has_feature(V0_1_3) => {
                 self.datacenter_declared(member.key, datacenter);
                 return Some(());
             }
-            (Event::FeatureEnabled { .. }, Some(EventDetail::TimeAwayChanged { site, time })) if self.has_feature(V0_1_3) => {
+            (Event::FeatureEnabled { .. }, Some(EventDetail::TimeAwayChanged { site, time }))
+                if self.has_feature(V0_1_3) =>
+            {
                 self.time_away_changed(site, *time);
                 return Some(());
             }
-            (Event::RestartOverdue { node }, Some(EventDetail::Dormant { .. })) if self.has_feature(V0_1_3) => {
+            (Event::RestartOverdue { node }, Some(EventDetail::Dormant { .. }))
+                if self.has_feature(V0_1_3) =>
+            {
                 return self.member_failed_in_site(*node, event, time);
             }
-            (Event::RegionChanged { group, region, members }, Some(EventDetail::StateMachineAdopted)) if self.has_feature(V0_1_3) => {
+            (
+                Event::RegionChanged {
+                    group,
+                    region,
+                    members,
+                },
+                Some(EventDetail::StateMachineAdopted),
+            ) if self.has_feature(V0_1_3) => {
                 self.begin_to_follow(*group, region);
                 return self.region_changed(*group, region, members);
             }
@@ -89,7 +128,10 @@ impl ClusterState {
         }
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
-            && !matches!(detail, EventDetail::EphemeralHostGone | EventDetail::Returned { .. })
+            && !matches!(
+                detail,
+                EventDetail::EphemeralHostGone | EventDetail::Returned { .. }
+            )
         {
             return self.apply_timing_detail(event, detail);
         }
@@ -99,11 +141,26 @@ impl ClusterState {
             self.update_absent_hosts(event, time);
         }
         match event {
-            Event::Joined { member, neighborhood, supersedes, listed } => self.member_joined(member, *neighborhood, *supersedes, listed),
-            Event::Left { node, reason: _, listed } => self.member_left(*node, listed),
+            Event::Joined {
+                member,
+                neighborhood,
+                supersedes,
+                listed,
+            } => self.member_joined(member, *neighborhood, *supersedes, listed),
+            Event::Left {
+                node,
+                reason: _,
+                listed,
+            } => self.member_left(*node, listed),
             Event::Split { from, into, moved } => self.neighborhood_split(*from, *into, moved),
-            Event::Merged { from, into, members } => self.neighborhoods_merged(*from, *into, members),
-            Event::VotingStatusChanged { member, status } => self.voting_status_changed(member, *status),
+            Event::Merged {
+                from,
+                into,
+                members,
+            } => self.neighborhoods_merged(*from, *into, members),
+            Event::VotingStatusChanged { member, status } => {
+                self.voting_status_changed(member, *status)
+            }
             Event::Restarting { node, until } => {
                 self.restarting.insert(*node, *until);
                 self.is_member(*node).then_some(())
@@ -112,27 +169,45 @@ impl ClusterState {
                 self.restarting.insert(*node, super::FAILED);
                 Some(())
             }
-            Event::Restarted { node } | Event::RestartOverdue { node } => self.restarting.remove(node).map(|_| ()),
-            Event::AddressesChanged { node, seq, addresses } => self.change_member(*node, |member| {
+            Event::Restarted { node } | Event::RestartOverdue { node } => {
+                self.restarting.remove(node).map(|_| ())
+            }
+            Event::AddressesChanged {
+                node,
+                seq,
+                addresses,
+            } => self.change_member(*node, |member| {
                 member.addresses = addresses.clone();
                 member.address_seq = *seq;
             }),
             Event::EpochAdvanced { number, floor } => {
-                let rises = *number > self.position.epoch.number && *floor > self.floor && *floor <= self.position.index.next();
+                let rises = *number > self.position.epoch.number
+                    && *floor > self.floor
+                    && *floor <= self.position.index.next();
                 self.position.epoch.number = *number;
                 self.floor = *floor;
                 rises.then_some(())
             }
             // Without the feature, the encoded state would lose the detail.
-            Event::CredentialsChanged(_) if detail.is_some() && !self.has_feature(CREDENTIALS_2) => None,
+            Event::CredentialsChanged(_)
+                if detail.is_some() && !self.has_feature(CREDENTIALS_2) =>
+            {
+                None
+            }
             Event::CredentialsChanged(change) => self.credentials.apply(change, detail),
             Event::FeatureEnabled { feature } => self.feature_enabled(feature),
             Event::MemberUpdated { member, listed } => self.member_updated(member, listed),
-            Event::DrainChanged { node, is_drained, reason } => self.change_member(*node, |member| {
+            Event::DrainChanged {
+                node,
+                is_drained,
+                reason,
+            } => self.change_member(*node, |member| {
                 member.is_drained = *is_drained;
                 member.drain_reason.clone_from(reason);
             }),
-            Event::GrantsChanged { node, grants } => self.change_member(*node, |member| member.grants = grants.clone()),
+            Event::GrantsChanged { node, grants } => {
+                self.change_member(*node, |member| member.grants = grants.clone())
+            }
             Event::GrantsSwitched { are_on } => {
                 self.are_grants_on = *are_on;
                 Some(())
@@ -142,14 +217,26 @@ impl ClusterState {
                 self.recovery_key = Some(*key);
                 Some(())
             }
-            Event::AbsentHostEvicted { .. } | Event::AdmissionChanged(_) | Event::RecoveryAcknowledged => Some(()),
-            Event::RegionChanged { group, region, members } => self.region_changed(*group, region, members),
-            Event::RegionDeleted { group, name, members: _ } => {
+            Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
+            | Event::RecoveryAcknowledged => Some(()),
+            Event::RegionChanged {
+                group,
+                region,
+                members,
+            } => self.region_changed(*group, region, members),
+            Event::RegionDeleted {
+                group,
+                name,
+                members: _,
+            } => {
                 let region = self.regions.remove(group)?;
                 self.remember_deleted_region(name);
                 self.leader_sites.by_region.remove(&region.name);
                 self.state_machines.following.remove(&region.name);
-                region.members().for_each(|node| self.remove_if_out_of_scope(node));
+                region
+                    .members()
+                    .for_each(|node| self.remove_if_out_of_scope(node));
                 Some(())
             }
         }
@@ -162,7 +249,12 @@ impl ClusterState {
         self.is_member(node).then_some(())
     }
 
-    fn member_failed_in_site(&mut self, node: NodeId, event: &Event, time: Timestamp) -> Option<()> {
+    fn member_failed_in_site(
+        &mut self,
+        node: NodeId,
+        event: &Event,
+        time: Timestamp,
+    ) -> Option<()> {
         // A member that was cut off has been down since then.
         if !self.is_cut_off(node) {
             self.member_cut_off(node, event, time)?;
@@ -182,7 +274,10 @@ impl ClusterState {
             self.member_left(old, listed)?;
         }
         let taken = self.names.contains_key(&member.name) || self.keys.contains_key(&member.key);
-        if taken || self.lacking(&member.features).next().is_some() || !self.member_ids.insert(member.node) {
+        if taken
+            || self.lacking(&member.features).next().is_some()
+            || !self.member_ids.insert(member.node)
+        {
             return None;
         }
         if let Some(neighborhood) = self.neighborhoods.get_mut(&neighborhood) {
@@ -192,7 +287,11 @@ impl ClusterState {
         }
         self.set_home([&member.node], neighborhood);
         self.add_to_lists(member);
-        if self.is_in_scope(member.node) || self.is_local_subscriber(member) { self.insert_member(member.clone()) } else { Some(()) }
+        if self.is_in_scope(member.node) || self.is_local_subscriber(member) {
+            self.insert_member(member.clone())
+        } else {
+            Some(())
+        }
     }
 
     fn member_left(&mut self, node: NodeId, listed: &[MemberInfo]) -> Option<()> {
@@ -226,7 +325,8 @@ impl ClusterState {
     }
 
     fn member_updated(&mut self, member: &MemberInfo, listed: &[MemberInfo]) -> Option<()> {
-        let is_possible = self.lacking(&member.features).next().is_none() && member.features.len() <= MAX_FEATURES;
+        let is_possible = self.lacking(&member.features).next().is_none()
+            && member.features.len() <= MAX_FEATURES;
         (is_possible && self.is_member(member.node)).then_some(())?;
         let lists: BTreeSet<MemberList> = MemberList::of(member).collect();
         self.remove_from_lists(member.node, |list| !lists.contains(list));
@@ -237,12 +337,20 @@ impl ClusterState {
         }
         // If the member has changed its site, `listed` has the subscribers of the new one. Only the slices of that site keep them.
         if !self.is_full() {
-            self.members.clone().keys().for_each(|node| self.remove_if_out_of_scope(*node));
+            self.members
+                .clone()
+                .keys()
+                .for_each(|node| self.remove_if_out_of_scope(*node));
         }
         Some(())
     }
 
-    fn neighborhood_split(&mut self, from: NeighborhoodId, into: NeighborhoodId, moved: &[NodeId]) -> Option<()> {
+    fn neighborhood_split(
+        &mut self,
+        from: NeighborhoodId,
+        into: NeighborhoodId,
+        moved: &[NodeId],
+    ) -> Option<()> {
         self.neighborhood_count = self.neighborhood_count.checked_add(1)?;
         let created = self.position.index.next();
         if self.neighborhoods.contains_key(&into) {
@@ -250,13 +358,24 @@ impl ClusterState {
         }
         if moved.is_empty() && self.has_feature(SITES) {
             if self.is_full() {
-                self.neighborhoods.insert(into, Neighborhood { created, members: OrdSet::new() });
+                self.neighborhoods.insert(
+                    into,
+                    Neighborhood {
+                        created,
+                        members: OrdSet::new(),
+                    },
+                );
             }
             return Some(());
         }
-        let Some(old) = self.neighborhoods.remove(&from) else { return (!self.is_full()).then_some(()) };
+        let Some(old) = self.neighborhoods.remove(&from) else {
+            return (!self.is_full()).then_some(());
+        };
         let moved: OrdSet<NodeId> = moved.iter().copied().collect();
-        if moved.is_empty() || moved.len() >= old.members.len() || !moved.iter().all(|node| old.members.contains(node)) {
+        if moved.is_empty()
+            || moved.len() >= old.members.len()
+            || !moved.iter().all(|node| old.members.contains(node))
+        {
             return None;
         }
         let stayed = old.members.clone().relative_complement(moved.clone());
@@ -264,14 +383,22 @@ impl ClusterState {
         let halves = [(from, stayed), (into, moved)];
         for (number, members) in halves {
             if self.is_neighborhood_in_scope(&members) {
-                self.neighborhoods.insert(number, Neighborhood { created, members });
+                self.neighborhoods
+                    .insert(number, Neighborhood { created, members });
             }
         }
-        old.members.iter().for_each(|&node| self.remove_if_out_of_scope(node));
+        old.members
+            .iter()
+            .for_each(|&node| self.remove_if_out_of_scope(node));
         Some(())
     }
 
-    fn neighborhoods_merged(&mut self, from: NeighborhoodId, into: NeighborhoodId, members: &[MemberInfo]) -> Option<()> {
+    fn neighborhoods_merged(
+        &mut self,
+        from: NeighborhoodId,
+        into: NeighborhoodId,
+        members: &[MemberInfo],
+    ) -> Option<()> {
         self.neighborhood_count = self.neighborhood_count.checked_sub(1)?;
         let gone = self.neighborhoods.remove(&from);
         let grown = self.neighborhoods.remove(&into);
@@ -282,13 +409,25 @@ impl ClusterState {
             (true | false, _) => return None,
         }
         let all: OrdSet<NodeId> = members.iter().map(|member| member.node).collect();
-        let before = gone.into_iter().chain(grown).flat_map(|neighborhood| neighborhood.members).all(|node| all.contains(&node));
+        let before = gone
+            .into_iter()
+            .chain(grown)
+            .flat_map(|neighborhood| neighborhood.members)
+            .all(|node| all.contains(&node));
         if !before || !all.iter().all(|&node| self.is_member(node)) {
             return None;
         }
         self.set_home(&all, into);
-        self.neighborhoods.insert(into, Neighborhood { created: self.position.index.next(), members: all });
-        members.iter().try_for_each(|member| self.insert_member(member.clone()))
+        self.neighborhoods.insert(
+            into,
+            Neighborhood {
+                created: self.position.index.next(),
+                members: all,
+            },
+        );
+        members
+            .iter()
+            .try_for_each(|member| self.insert_member(member.clone()))
     }
 
     fn voting_status_changed(&mut self, member: &MemberInfo, status: VotingStatus) -> Option<()> {
@@ -308,28 +447,52 @@ impl ClusterState {
         Some(())
     }
 
-    fn region_changed(&mut self, group: GroupId, region: &RegionInfo, members: &[MemberInfo]) -> Option<()> {
-        members.iter().try_for_each(|member| self.insert_member(member.clone()))?;
-        let former = self.regions.remove(&region.recovered_from.filter(|former| self.regions.contains_key(former)).unwrap_or(group));
+    fn region_changed(
+        &mut self,
+        group: GroupId,
+        region: &RegionInfo,
+        members: &[MemberInfo],
+    ) -> Option<()> {
+        members
+            .iter()
+            .try_for_each(|member| self.insert_member(member.clone()))?;
+        let former = self.regions.remove(
+            &region
+                .recovered_from
+                .filter(|former| self.regions.contains_key(former))
+                .unwrap_or(group),
+        );
         // A recovered cluster takes over groups of earlier generations.
-        let is_adopted = group.generation() < self.epoch().generation && self.has_feature(REGION_COPIES);
+        let is_adopted =
+            group.generation() < self.epoch().generation && self.has_feature(REGION_COPIES);
         let is_new = group > self.last_region || is_adopted;
         let is_unique = self.region(&region.name).is_none() && self.has_room_for(group);
-        let are_known = region.members().all(|node| self.members.contains_key(&node) && self.is_member(node));
+        let are_known = region
+            .members()
+            .all(|node| self.members.contains_key(&node) && self.is_member(node));
         if !region.is_valid() || !is_unique || !are_known || (!is_new && former.is_none()) {
             return None;
         }
         self.last_region = self.last_region.max(group);
         self.regions.insert(group, region.clone());
-        former.iter().flat_map(RegionInfo::members).chain(members.iter().map(|member| member.node)).for_each(|node| {
-            self.remove_if_out_of_scope(node);
-        });
+        former
+            .iter()
+            .flat_map(RegionInfo::members)
+            .chain(members.iter().map(|member| member.node))
+            .for_each(|node| {
+                self.remove_if_out_of_scope(node);
+            });
         Some(())
     }
 
     /// A member left the cluster, so it is not a voter of any region either.
     fn leave_regions(&mut self, node: NodeId) {
-        let groups: Vec<GroupId> = self.regions.iter().filter(|(_, region)| region.has_member(node)).map(|(&group, _)| group).collect();
+        let groups: Vec<GroupId> = self
+            .regions
+            .iter()
+            .filter(|(_, region)| region.has_member(node))
+            .map(|(&group, _)| group)
+            .collect();
         for group in groups {
             if let Some(region) = self.regions.get_mut(&group) {
                 region.voters.remove(&node);
@@ -339,8 +502,12 @@ impl ClusterState {
     }
 
     fn feature_enabled(&mut self, feature: &FeatureName) -> Option<()> {
-        let supported = self.members.values().all(|member| member.features.contains(feature));
-        let is_new = self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
+        let supported = self
+            .members
+            .values()
+            .all(|member| member.features.contains(feature));
+        let is_new =
+            self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
         if feature.as_str() == REGION_COPIES {
             self.begin_to_remember_deletions();
         }
@@ -349,14 +516,17 @@ impl ClusterState {
 
     /// Changes the details of a member, if it is in scope.
     fn change_member(&mut self, node: NodeId, change: impl FnOnce(&mut MemberInfo)) -> Option<()> {
-        let Some(member) = self.members.get_mut(&node) else { return self.is_member(node).then_some(()) };
+        let Some(member) = self.members.get_mut(&node) else {
+            return self.is_member(node).then_some(());
+        };
         change(Arc::make_mut(member));
         Some(())
     }
 
     fn set_home<'a>(&mut self, nodes: impl IntoIterator<Item = &'a NodeId>, home: NeighborhoodId) {
         if self.is_full() {
-            self.homes.extend(nodes.into_iter().map(|node| (*node, home)));
+            self.homes
+                .extend(nodes.into_iter().map(|node| (*node, home)));
         }
     }
 
@@ -371,7 +541,12 @@ impl ClusterState {
     pub(super) fn add_to_lists(&mut self, member: &MemberInfo) {
         for list in MemberList::of(member) {
             let has_list = self.listed.contains_key(&list) || self.has_room_for_list(&list);
-            if has_list && self.listed.get(&list).is_none_or(|listed| listed.len() < MAX_LISTED_MEMBERS) {
+            if has_list
+                && self
+                    .listed
+                    .get(&list)
+                    .is_none_or(|listed| listed.len() < MAX_LISTED_MEMBERS)
+            {
                 self.listed.entry(list).or_default().insert(member.node);
             }
         }
@@ -379,7 +554,10 @@ impl ClusterState {
 
     /// Removes a member from those of its lists for which `is_left` is true.
     fn remove_from_lists(&mut self, node: NodeId, is_left: impl Fn(&MemberList) -> bool) {
-        let lists = self.listed.iter().filter(|(list, listed)| listed.contains(&node) && is_left(list));
+        let lists = self
+            .listed
+            .iter()
+            .filter(|(list, listed)| listed.contains(&node) && is_left(list));
         let lists: Vec<MemberList> = lists.map(|(list, _)| list.clone()).collect();
         for list in lists {
             if let Some(listed) = self.listed.get_mut(&list) {

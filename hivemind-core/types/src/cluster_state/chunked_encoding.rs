@@ -35,16 +35,32 @@ pub enum ClusterStateCursor {
 impl ClusterState {
     /// Encodes about `budget` bytes from the cursor on and appends them to `into`. Returns the next cursor, or `None`
     /// at the end.
-    pub fn encode_chunk(&self, at: ClusterStateCursor, budget: usize, into: &mut Vec<u8>) -> Option<ClusterStateCursor> {
+    pub fn encode_chunk(
+        &self,
+        at: ClusterStateCursor,
+        budget: usize,
+        into: &mut Vec<u8>,
+    ) -> Option<ClusterStateCursor> {
         match at {
             ClusterStateCursor::Head => {
-                let head = (self.cluster, self.limits, self.scope, self.position, self.floor, &self.member_ids);
+                let head = (
+                    self.cluster,
+                    self.limits,
+                    self.scope,
+                    self.position,
+                    self.floor,
+                    &self.member_ids,
+                );
                 put(&head, into);
                 put_length(self.members.len(), into);
                 Some(ClusterStateCursor::Members(None))
             }
             ClusterStateCursor::Members(after) => {
-                if let Some(last) = put_entries(&self.members, after, budget, into, |(_, member), into| put(member, into)) {
+                if let Some(last) =
+                    put_entries(&self.members, after, budget, into, |(_, member), into| {
+                        put(member, into)
+                    })
+                {
                     return Some(ClusterStateCursor::Members(Some(last)));
                 }
                 put(&self.neighborhood_count, into);
@@ -52,7 +68,11 @@ impl ClusterState {
                 Some(ClusterStateCursor::Neighborhoods(None))
             }
             ClusterStateCursor::Neighborhoods(after) => {
-                if let Some(last) = put_entries(&self.neighborhoods, after, budget, into, |entry, into| put(&entry, into)) {
+                if let Some(last) =
+                    put_entries(&self.neighborhoods, after, budget, into, |entry, into| {
+                        put(&entry, into)
+                    })
+                {
                     return Some(ClusterStateCursor::Neighborhoods(Some(last)));
                 }
                 put(&self.raft_members.iter().collect::<Vec<_>>(), into);
@@ -60,12 +80,19 @@ impl ClusterState {
                 Some(ClusterStateCursor::Restarting(None))
             }
             ClusterStateCursor::Restarting(after) => {
-                let last = put_entries(&self.restarting, after, budget, into, |entry, into| put(&entry, into));
-                Some(last.map_or(ClusterStateCursor::Listed, |last| ClusterStateCursor::Restarting(Some(last))))
+                let last = put_entries(&self.restarting, after, budget, into, |entry, into| {
+                    put(&entry, into)
+                });
+                Some(last.map_or(ClusterStateCursor::Listed, |last| {
+                    ClusterStateCursor::Restarting(Some(last))
+                }))
             }
             ClusterStateCursor::Listed => {
-                let listed: Vec<(_, Vec<NodeId>)> =
-                    self.listed.iter().map(|(list, listed)| (list, listed.iter().copied().collect())).collect();
+                let listed: Vec<(_, Vec<NodeId>)> = self
+                    .listed
+                    .iter()
+                    .map(|(list, listed)| (list, listed.iter().copied().collect()))
+                    .collect();
                 put(&listed, into);
                 put(&self.features.iter().collect::<Vec<_>>(), into);
                 put(&self.trust, into);
@@ -79,7 +106,13 @@ impl ClusterState {
                 Some(ClusterStateCursor::Credentials(None))
             }
             ClusterStateCursor::Credentials(after) => {
-                let last = put_entries(&self.credentials.active, after, budget, into, |entry, into| put(&entry, into));
+                let last = put_entries(
+                    &self.credentials.active,
+                    after,
+                    budget,
+                    into,
+                    |entry, into| put(&entry, into),
+                );
                 if last.is_none() && self.has_feature(CREDENTIALS_2) {
                     put(&self.credentials.additions, into);
                 }
@@ -93,7 +126,10 @@ impl ClusterState {
                     put(&self.leader_sites, into);
                 }
                 if last.is_none() && self.has_feature(V0_1_3) {
-                    put(&(&self.state_machines, &self.times_away, &self.datacenters), into);
+                    put(
+                        &(&self.state_machines, &self.times_away, &self.datacenters),
+                        into,
+                    );
                 }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }

@@ -81,31 +81,75 @@ impl CredentialTable {
 
     /// The credential with this id.
     pub fn get(&self, id: CredentialId) -> Option<KnownCredential<'_>> {
-        let credential = self.active.get(&id).or_else(|| self.additions.expired.get(&id))?;
-        let terms = self.additions.terms.get(&id).unwrap_or(CredentialTerms::UNLIMITED);
-        Some(KnownCredential { id, credential, terms, is_active: self.is_active(id) })
+        let credential = self
+            .active
+            .get(&id)
+            .or_else(|| self.additions.expired.get(&id))?;
+        let terms = self
+            .additions
+            .terms
+            .get(&id)
+            .unwrap_or(CredentialTerms::UNLIMITED);
+        Some(KnownCredential {
+            id,
+            credential,
+            terms,
+            is_active: self.is_active(id),
+        })
     }
 
     /// The active credentials, and then the expired ones.
     pub fn iter(&self) -> impl Iterator<Item = KnownCredential<'_>> {
-        self.active.keys().chain(self.additions.expired.keys()).filter_map(|id| self.get(*id))
+        self.active
+            .keys()
+            .chain(self.additions.expired.keys())
+            .filter_map(|id| self.get(*id))
     }
 
     /// The credential that has or had the secret with this hash, and whether the secret works at this time.
-    pub fn find(&self, hash: &Digest256, now: Timestamp) -> Option<(KnownCredential<'_>, SecretStatus)> {
-        let current = self.active.iter().chain(&self.additions.expired).find(|(_, credential)| credential.hash == *hash);
+    pub fn find(
+        &self,
+        hash: &Digest256,
+        now: Timestamp,
+    ) -> Option<(KnownCredential<'_>, SecretStatus)> {
+        let current = self
+            .active
+            .iter()
+            .chain(&self.additions.expired)
+            .find(|(_, credential)| credential.hash == *hash);
         let (id, status) = match current {
             Some((id, _)) => (*id, SecretStatus::Current),
             None => self.find_former(hash, now)?,
         };
         let known = self.get(id)?;
-        Some((known, if known.has_expired(now) { SecretStatus::Expired } else { status }))
+        Some((
+            known,
+            if known.has_expired(now) {
+                SecretStatus::Expired
+            } else {
+                status
+            },
+        ))
     }
 
-    fn find_former(&self, hash: &Digest256, now: Timestamp) -> Option<(CredentialId, SecretStatus)> {
+    fn find_former(
+        &self,
+        hash: &Digest256,
+        now: Timestamp,
+    ) -> Option<(CredentialId, SecretStatus)> {
         self.additions.terms.iter().find_map(|(id, terms)| {
-            let former = terms.former_secrets.iter().find(|former| former.hash == *hash)?;
-            Some((*id, if former.is_valid(now) { SecretStatus::Overlapping } else { SecretStatus::Replaced }))
+            let former = terms
+                .former_secrets
+                .iter()
+                .find(|former| former.hash == *hash)?;
+            Some((
+                *id,
+                if former.is_valid(now) {
+                    SecretStatus::Overlapping
+                } else {
+                    SecretStatus::Replaced
+                },
+            ))
         })
     }
 
@@ -120,24 +164,35 @@ impl CredentialTable {
     #[doc(hidden)]
     pub fn find_rotated(&self, hash: &Digest256, now: Timestamp) -> Option<CredentialId> {
         let (known, status) = self.find(hash, now)?;
-        let delivers = status == SecretStatus::Replaced && known.terms.was_replaced_with_overlap(hash) && !known.terms.is_for_monitoring;
+        let delivers = status == SecretStatus::Replaced
+            && known.terms.was_replaced_with_overlap(hash)
+            && !known.terms.is_for_monitoring;
         delivers.then_some(known.id)
     }
 
     /// A credential with an end that has come, and that the log does not have yet.
     pub fn first_with_due_end(&self, now: Timestamp) -> Option<CredentialId> {
-        let (id, _) = self.additions.terms.iter().find(|(id, terms)| terms.has_due_end(now) && self.is_active(**id))?;
+        let (id, _) = self
+            .additions
+            .terms
+            .iter()
+            .find(|(id, terms)| terms.has_due_end(now) && self.is_active(**id))?;
         Some(*id)
     }
 
     /// Applies an event. `None`: it contradicts the table.
-    pub(super) fn apply(&mut self, change: &CredentialChange, detail: Option<EventDetail>) -> Option<()> {
+    pub(super) fn apply(
+        &mut self,
+        change: &CredentialChange,
+        detail: Option<EventDetail>,
+    ) -> Option<()> {
         let id = match change {
             CredentialChange::Created { id, credential } => {
                 // The event of a renewal creates an expired credential again.
                 self.additions.expired.remove(id);
                 self.additions.terms.remove(id);
-                let is_taken = self.is_active(*id) || self.find(&credential.hash, Timestamp::default()).is_some();
+                let is_taken = self.is_active(*id)
+                    || self.find(&credential.hash, Timestamp::default()).is_some();
                 if is_taken || self.active.len() >= MAX_CREDENTIALS {
                     return None;
                 }
@@ -150,7 +205,9 @@ impl CredentialTable {
                 credential.grants = grants.clone();
                 *id
             }
-            CredentialChange::Revoked { id } if detail == Some(EventDetail::CredentialExpired) => return self.expire(*id),
+            CredentialChange::Revoked { id } if detail == Some(EventDetail::CredentialExpired) => {
+                return self.expire(*id);
+            }
             CredentialChange::Revoked { id } => return self.forget(*id),
         };
         if let Some(EventDetail::CredentialTerms { hash, terms }) = detail {
@@ -163,7 +220,8 @@ impl CredentialTable {
     fn expire(&mut self, id: CredentialId) -> Option<()> {
         if self.additions.expired.len() >= MAX_EXPIRED {
             let expired = self.iter().filter(|known| !known.is_active);
-            let oldest = expired.min_by_key(|known| known.terms.lifetime.map(|lifetime| lifetime.end))?;
+            let oldest =
+                expired.min_by_key(|known| known.terms.lifetime.map(|lifetime| lifetime.end))?;
             self.forget(oldest.id)?;
         }
         let credential = self.active.remove(&id)?;
@@ -173,7 +231,10 @@ impl CredentialTable {
 
     fn forget(&mut self, id: CredentialId) -> Option<()> {
         self.additions.terms.remove(&id);
-        self.active.remove(&id).or_else(|| self.additions.expired.remove(&id)).map(drop)
+        self.active
+            .remove(&id)
+            .or_else(|| self.additions.expired.remove(&id))
+            .map(drop)
     }
 
     /// Whether decoded additions are within their limits, and fit the active credentials.
@@ -181,7 +242,9 @@ impl CredentialTable {
         let CredentialAdditions { expired, terms } = &self.additions;
         expired.len() <= MAX_EXPIRED
             && expired.keys().all(|id| !self.is_active(*id))
-            && terms.iter().all(|(id, terms)| self.get(*id).is_some() && terms.former_secrets.len() <= MAX_KEPT_SECRETS)
+            && terms.iter().all(|(id, terms)| {
+                self.get(*id).is_some() && terms.former_secrets.len() <= MAX_KEPT_SECRETS
+            })
     }
 }
 
@@ -195,12 +258,21 @@ mod tests {
         format
             .with::<CredentialAdditions>("Additions")
             .with::<EventDetail>("EventDetail")
-            .with_added_variant("EventDetail::StateMachinesDeclared", crate::wire::feature::V0_1_3)
-            .with_added_variant("EventDetail::StateMachineAdopted", crate::wire::feature::V0_1_3)
+            .with_added_variant(
+                "EventDetail::StateMachinesDeclared",
+                crate::wire::feature::V0_1_3,
+            )
+            .with_added_variant(
+                "EventDetail::StateMachineAdopted",
+                crate::wire::feature::V0_1_3,
+            )
             .with_added_variant("EventDetail::Dormant", crate::wire::feature::V0_1_3)
             .with_added_variant("EventDetail::Returned", crate::wire::feature::V0_1_3)
             .with_added_variant("EventDetail::TimeAwayChanged", crate::wire::feature::V0_1_3)
-            .with_added_variant("EventDetail::DatacenterDeclared", crate::wire::feature::V0_1_3)
+            .with_added_variant(
+                "EventDetail::DatacenterDeclared",
+                crate::wire::feature::V0_1_3,
+            )
             .assert_unchanged();
     }
 }

@@ -27,13 +27,20 @@ impl ClusterState {
     /// The last declaration of the host with this key.
     #[doc(hidden)]
     pub fn declared_datacenter(&self, key: &PublicKey) -> Option<&HostDatacenter> {
-        self.datacenters.by_key.get(key).map(|declaration| &declaration.datacenter)
+        self.datacenters
+            .by_key
+            .get(key)
+            .map(|declaration| &declaration.datacenter)
     }
 
     /// A host whose first join is later than this has joined a cluster with declarations. `None` if there are none.
     #[doc(hidden)]
     pub fn datacenters_since(&self) -> Option<Index> {
-        self.datacenters.by_key.values().map(|declaration| declaration.newest_host).min()
+        self.datacenters
+            .by_key
+            .values()
+            .map(|declaration| declaration.newest_host)
+            .min()
     }
 
     /// A cheap test that no host has declared a datacenter since `other` was cloned.
@@ -47,12 +54,26 @@ impl ClusterState {
             return;
         }
         let mut declared = std::mem::take(&mut self.datacenters.by_key);
-        let newest_host = self.hosts().map(|host| host.first_joined).max().unwrap_or_default();
-        declared.insert(key, Declaration { datacenter: datacenter.clone(), newest_host });
+        let newest_host = self
+            .hosts()
+            .map(|host| host.first_joined)
+            .max()
+            .unwrap_or_default();
+        declared.insert(
+            key,
+            Declaration {
+                datacenter: datacenter.clone(),
+                newest_host,
+            },
+        );
         // This bounds the map in one place, whichever way the hosts leave.
         if declared.len() > 2 * (self.members.len() + self.absent_by_id().len()) {
-            declared =
-                declared.into_iter().filter(|(key, _)| self.member_by_key(key).is_some() || self.absent_by_key(key).is_some()).collect();
+            declared = declared
+                .into_iter()
+                .filter(|(key, _)| {
+                    self.member_by_key(key).is_some() || self.absent_by_key(key).is_some()
+                })
+                .collect();
         }
         self.datacenters.by_key = declared;
     }
@@ -68,20 +89,41 @@ mod tests {
 
     #[test]
     fn the_encoding_of_datacenters_is_as_released() {
-        crate::testing::Format::new("datacenters", 1_u8).with::<HostDatacenters>("HostDatacenters").assert_unchanged();
+        crate::testing::Format::new("datacenters", 1_u8)
+            .with::<HostDatacenters>("HostDatacenters")
+            .assert_unchanged();
     }
 
     #[test]
     fn a_declaration_outlasts_a_failure_and_a_snapshot_but_is_not_in_a_slice() {
-        let member = |counter, name| MemberInfo { features: feature::known(), ..named_member(counter, name) };
+        let member = |counter, name| MemberInfo {
+            features: feature::known(),
+            ..named_member(counter, name)
+        };
         let mut state = view_of([member(1, "eu1")]).cluster_state;
         add(&mut state, member(2, "db"));
         let mut slice = state.slice_for(id(2)).unwrap();
         declare_datacenter(&mut state, id(2), "dc2");
         declare_datacenter(&mut slice, id(2), "dc2");
         assert_eq!(state.slice_for(id(2)), Some(slice));
-        apply(&mut state, &Event::Left { node: id(2), reason: LeaveReason::Failed { reporters: vec![id(1)] }, listed: Vec::new() });
+        apply(
+            &mut state,
+            &Event::Left {
+                node: id(2),
+                reason: LeaveReason::Failed {
+                    reporters: vec![id(1)],
+                },
+                listed: Vec::new(),
+            },
+        );
         let restored = codec::decode::<ClusterState, { 1 << 20 }>(&codec::encode(&state)).unwrap();
-        assert_eq!(restored.declared_datacenter(&member(2, "db").key).unwrap().name.as_str(), "dc2");
+        assert_eq!(
+            restored
+                .declared_datacenter(&member(2, "db").key)
+                .unwrap()
+                .name
+                .as_str(),
+            "dc2"
+        );
     }
 }

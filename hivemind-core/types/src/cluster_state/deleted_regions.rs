@@ -26,7 +26,8 @@ impl DeletedRegions {
     /// Takes the deleted regions out of the encoded list of all regions. `None` if there are too many.
     pub(super) fn extract(encoded: &mut Vec<(GroupId, RegionInfo)>) -> Option<DeletedRegions> {
         let deleted = encoded.extract_if(.., |(_, region)| region.size == DELETED_SIZE);
-        let deleted: OrdMap<RegionName, GroupId> = deleted.map(|(last, region)| (region.name, last)).collect();
+        let deleted: OrdMap<RegionName, GroupId> =
+            deleted.map(|(last, region)| (region.name, last)).collect();
         (deleted.len() <= MAX_NAMES).then_some(DeletedRegions(deleted))
     }
 }
@@ -44,7 +45,11 @@ impl ClusterState {
             recovered_from: None,
             follows_deletion: false,
         };
-        let deleted = self.deleted_regions.0.iter().map(|(name, last)| (*last, deleted(name)));
+        let deleted = self
+            .deleted_regions
+            .0
+            .iter()
+            .map(|(name, last)| (*last, deleted(name)));
         self.regions.clone().into_iter().chain(deleted).collect()
     }
 
@@ -55,7 +60,11 @@ impl ClusterState {
         let deleted = &mut self.deleted_regions.0;
         deleted.insert(name.clone(), self.last_region);
         if deleted.len() >= MAX_NAMES
-            && let Some((oldest, last)) = deleted.clone().into_iter().filter(|(name, _)| !name.is_global()).min_by_key(|(_, last)| *last)
+            && let Some((oldest, last)) = deleted
+                .clone()
+                .into_iter()
+                .filter(|(name, _)| !name.is_global())
+                .min_by_key(|(_, last)| *last)
         {
             deleted.remove(&oldest);
             self.forget_deletions_through(last);
@@ -76,7 +85,12 @@ impl ClusterState {
 
     /// Whether an operator may have deleted the region that had this name and Raft group, at a time of which the state has no record.
     pub fn may_be_deleted_region(&self, name: &RegionName, group: GroupId) -> bool {
-        self.region(name).is_none() && self.deleted_regions.0.get(&global()).is_some_and(|last| group <= *last)
+        self.region(name).is_none()
+            && self
+                .deleted_regions
+                .0
+                .get(&global())
+                .is_some_and(|last| group <= *last)
     }
 
     /// Whether an operator has certainly deleted the region that had this name and Raft group.
@@ -86,8 +100,15 @@ impl ClusterState {
         }
         // Within one generation, a group ends only if its region is deleted or recovered.
         let has_ended = group.generation() == self.epoch().generation && group <= self.last_region;
-        let is_not_recovered = self.region(name).is_none_or(|(_, region)| region.recovered_from.is_none());
-        (has_ended && is_not_recovered) || self.deleted_regions.0.get(name).is_some_and(|last| group <= *last)
+        let is_not_recovered = self
+            .region(name)
+            .is_none_or(|(_, region)| region.recovered_from.is_none());
+        (has_ended && is_not_recovered)
+            || self
+                .deleted_regions
+                .0
+                .get(name)
+                .is_some_and(|last| group <= *last)
     }
 }
 

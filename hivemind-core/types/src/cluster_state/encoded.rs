@@ -27,13 +27,16 @@ use super::region_sites::LeaderSites;
 use super::state_machines::StateMachines;
 use super::times_away::TimesAway;
 use super::{
-    ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
+    ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood,
+    NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
 use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, PublicKey};
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING, V0_1_3};
+use crate::wire::feature::{
+    CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING, V0_1_3,
+};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -82,7 +85,9 @@ pub(super) enum InvalidStateError {
     Features,
     #[error("a region is invalid or has the name of another one, or there are too many")]
     Regions,
-    #[error("the certificate authorities are inconsistent, or a node that is not a voter holds a key")]
+    #[error(
+        "the certificate authorities are inconsistent, or a node that is not a voter holds a key"
+    )]
     TrustedCas,
     #[error("the position or floor is impossible")]
     Position,
@@ -94,7 +99,10 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES, V0_1_3].into_iter().filter(|feature| self.has_feature(feature)).count();
+        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES, V0_1_3]
+            .into_iter()
+            .filter(|feature| self.has_feature(feature))
+            .count();
         if additions == 0 {
             return encoded.serialize(serializer);
         }
@@ -113,7 +121,11 @@ impl Serialize for ClusterState {
             parts.serialize_element(&self.leader_sites)?;
         }
         if self.has_feature(V0_1_3) {
-            parts.serialize_element(&(&self.state_machines, &self.times_away, &self.datacenters))?;
+            parts.serialize_element(&(
+                &self.state_machines,
+                &self.times_away,
+                &self.datacenters,
+            ))?;
         }
         parts.end()
     }
@@ -123,7 +135,14 @@ impl<'de> Deserialize<'de> for ClusterState {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_struct(
             "EncodedClusterState",
-            &["state", "credential_additions", "timing", "absent_hosts", "leader_sites", "state_machines"],
+            &[
+                "state",
+                "credential_additions",
+                "timing",
+                "absent_hosts",
+                "leader_sites",
+                "state_machines",
+            ],
             StateVisitor,
         )
     }
@@ -140,24 +159,36 @@ impl<'de> Visitor<'de> for StateVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut parts: A) -> Result<ClusterState, A::Error> {
-        let encoded: EncodedClusterState = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(0, &self))?;
+        let encoded: EncodedClusterState = parts
+            .next_element()?
+            .ok_or_else(|| A::Error::invalid_length(0, &self))?;
         let mut state = ClusterState::try_from(encoded).map_err(A::Error::custom)?;
         if state.has_feature(CREDENTIALS_2) {
-            state.credentials.additions = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(1, &self))?;
+            state.credentials.additions = parts
+                .next_element()?
+                .ok_or_else(|| A::Error::invalid_length(1, &self))?;
         }
         if state.has_feature(TIMING) {
-            let (timing, ties) = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(2, &self))?;
+            let (timing, ties) = parts
+                .next_element()?
+                .ok_or_else(|| A::Error::invalid_length(2, &self))?;
             state.timing = timing;
             state.ties = ties;
         }
         if state.has_feature(HOSTS_2) {
-            state.absent = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(3, &self))?;
+            state.absent = parts
+                .next_element()?
+                .ok_or_else(|| A::Error::invalid_length(3, &self))?;
         }
         if state.has_feature(SITES) {
-            state.leader_sites = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(4, &self))?;
+            state.leader_sites = parts
+                .next_element()?
+                .ok_or_else(|| A::Error::invalid_length(4, &self))?;
         }
         if state.has_feature(V0_1_3) {
-            let (state_machines, times_away, datacenters) = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(5, &self))?;
+            let (state_machines, times_away, datacenters) = parts
+                .next_element()?
+                .ok_or_else(|| A::Error::invalid_length(5, &self))?;
             state.state_machines = state_machines;
             state.times_away = times_away;
             state.datacenters = datacenters;
@@ -196,7 +227,11 @@ impl From<ClusterState> for EncodedClusterState {
             neighborhoods: cluster_state.neighborhoods,
             raft_members: cluster_state.raft_members,
             restarting: cluster_state.restarting,
-            listed: cluster_state.listed.into_iter().map(|(list, listed)| (list, listed.into_iter().collect())).collect(),
+            listed: cluster_state
+                .listed
+                .into_iter()
+                .map(|(list, listed)| (list, listed.into_iter().collect()))
+                .collect(),
             features: cluster_state.features.into_iter().collect(),
             trust: cluster_state.trust,
             recovery_key: cluster_state.recovery_key,
@@ -219,19 +254,36 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             return Err(InvalidStateError::Position);
         }
         let count = encoded.members.len();
-        let members: OrdMap<NodeId, Arc<MemberInfo>> = encoded.members.iter().map(|member| (member.node, Arc::clone(member))).collect();
-        let names: OrdMap<_, _> = members.values().map(|member| (member.name.clone(), member.node)).collect();
-        let keys: OrdMap<_, _> = members.values().map(|member| (member.key, member.node)).collect();
+        let members: OrdMap<NodeId, Arc<MemberInfo>> = encoded
+            .members
+            .iter()
+            .map(|member| (member.node, Arc::clone(member)))
+            .collect();
+        let names: OrdMap<_, _> = members
+            .values()
+            .map(|member| (member.name.clone(), member.node))
+            .collect();
+        let keys: OrdMap<_, _> = members
+            .values()
+            .map(|member| (member.key, member.node))
+            .collect();
         if [members.len(), names.len(), keys.len()] != [count; 3] {
             return Err(InvalidStateError::DuplicateMember);
         }
-        let lists_fit =
-            encoded.listed.len() <= MAX_MEMBER_LISTS && encoded.listed.iter().all(|(_, listed)| listed.len() <= MAX_LISTED_MEMBERS);
+        let lists_fit = encoded.listed.len() <= MAX_MEMBER_LISTS
+            && encoded
+                .listed
+                .iter()
+                .all(|(_, listed)| listed.len() <= MAX_LISTED_MEMBERS);
         if !encoded.limits.is_valid() || !lists_fit {
             return Err(InvalidStateError::Limits);
         }
         let count = encoded.credentials.len();
-        let hashes: BTreeSet<_> = encoded.credentials.iter().map(|(_, credential)| credential.hash).collect();
+        let hashes: BTreeSet<_> = encoded
+            .credentials
+            .iter()
+            .map(|(_, credential)| credential.hash)
+            .collect();
         let credentials: OrdMap<_, _> = encoded.credentials.into_iter().collect();
         if count > MAX_CREDENTIALS || [credentials.len(), hashes.len()] != [count; 2] {
             return Err(InvalidStateError::Credentials);
@@ -240,13 +292,25 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if encoded.features.len() > MAX_FEATURES || members.values().any(lacks) {
             return Err(InvalidStateError::Features);
         }
-        let deleted_regions = DeletedRegions::extract(&mut encoded.regions).ok_or(InvalidStateError::Regions)?;
+        let deleted_regions =
+            DeletedRegions::extract(&mut encoded.regions).ok_or(InvalidStateError::Regions)?;
         let count = encoded.regions.len();
-        let region_names: BTreeSet<_> = encoded.regions.iter().map(|(_, region)| region.name.clone()).collect();
-        let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
+        let region_names: BTreeSet<_> = encoded
+            .regions
+            .iter()
+            .map(|(_, region)| region.name.clone())
+            .collect();
+        let is_valid = |(group, region): &(GroupId, RegionInfo)| {
+            region.is_valid() && *group <= encoded.last_region
+        };
         let are_valid = encoded.regions.iter().all(is_valid);
-        let state_machines = encoded.regions.iter().filter(|(group, _)| group.is_state_machine()).count();
-        let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_CLUSTER_REGIONS;
+        let state_machines = encoded
+            .regions
+            .iter()
+            .filter(|(group, _)| group.is_state_machine())
+            .count();
+        let are_too_many =
+            state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_CLUSTER_REGIONS;
         let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
         if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
             return Err(InvalidStateError::Regions);
@@ -254,8 +318,13 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if !encoded.trust.is_valid(&encoded.raft_members) {
             return Err(InvalidStateError::TrustedCas);
         }
-        let all_neighborhoods = encoded.neighborhoods.iter().filter(|_| encoded.scope == Scope::All);
-        let homes = all_neighborhoods.flat_map(|(id, neighborhood)| neighborhood.members.iter().map(|node| (*node, *id))).collect();
+        let all_neighborhoods = encoded
+            .neighborhoods
+            .iter()
+            .filter(|_| encoded.scope == Scope::All);
+        let homes = all_neighborhoods
+            .flat_map(|(id, neighborhood)| neighborhood.members.iter().map(|node| (*node, *id)))
+            .collect();
         let cluster_state = ClusterState {
             cluster: encoded.cluster,
             limits: encoded.limits,
@@ -263,7 +332,11 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             position: encoded.position,
             floor: encoded.floor,
             member_ids: encoded.member_ids,
-            eligible: members.values().filter(|member| member.voter_eligible).map(|member| member.node).collect(),
+            eligible: members
+                .values()
+                .filter(|member| member.voter_eligible)
+                .map(|member| member.node)
+                .collect(),
             members,
             names,
             keys,
@@ -271,9 +344,16 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             homes,
             neighborhood_count: encoded.neighborhood_count,
             raft_members: encoded.raft_members,
-            listed: encoded.listed.into_iter().map(|(list, listed)| (list, OrdSet::from_iter(listed))).collect(),
+            listed: encoded
+                .listed
+                .into_iter()
+                .map(|(list, listed)| (list, OrdSet::from_iter(listed)))
+                .collect(),
             restarting: encoded.restarting,
-            credentials: CredentialTable { active: credentials, additions: CredentialAdditions::default() },
+            credentials: CredentialTable {
+                active: credentials,
+                additions: CredentialAdditions::default(),
+            },
             features: encoded.features.into_iter().collect(),
             trust: encoded.trust,
             recovery_key: encoded.recovery_key,
@@ -292,7 +372,11 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             datacenters: HostDatacenters::default(),
             local: LocalKnowledge::default(),
         };
-        if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
+        if cluster_state.is_consistent() {
+            Ok(cluster_state)
+        } else {
+            Err(InvalidStateError::Inconsistent)
+        }
     }
 }
 
@@ -300,20 +384,33 @@ impl ClusterState {
     /// Whether members, neighborhoods, voters and lists are consistent: every mentioned node is a member in exactly one
     /// neighborhood, and the state contains the details of exactly the members in scope.
     fn is_consistent(&self) -> bool {
-        let assigned = || self.neighborhoods.values().flat_map(|neighborhood| neighborhood.members.iter().copied());
+        let assigned = || {
+            self.neighborhoods
+                .values()
+                .flat_map(|neighborhood| neighborhood.members.iter().copied())
+        };
         let assigned_count = assigned().count();
         let all: OrdSet<NodeId> = assigned().collect();
         let in_regions = self.regions.values().flat_map(RegionInfo::members);
-        let mentioned = assigned().chain(self.raft_members.keys().copied()).chain(self.listed.values().flatten().copied());
+        let mentioned = assigned()
+            .chain(self.raft_members.keys().copied())
+            .chain(self.listed.values().flatten().copied());
         let mut mentioned = mentioned.chain(in_regions);
-        let known = mentioned.all(|node| self.members.contains_key(&node)) && self.restarting.keys().all(|&node| self.is_member(node));
-        let all_in_scope = self.members.keys().all(|&node| self.is_member(node) && self.is_in_scope(node));
+        let known = mentioned.all(|node| self.members.contains_key(&node))
+            && self.restarting.keys().all(|&node| self.is_member(node));
+        let all_in_scope = self
+            .members
+            .keys()
+            .all(|&node| self.is_member(node) && self.is_in_scope(node));
         let complete = match self.scope {
             Scope::All => {
                 let count = self.member_ids.len();
-                [assigned_count, self.members.len()] == [count; 2] && self.neighborhoods.len() == self.neighborhood_count as usize
+                [assigned_count, self.members.len()] == [count; 2]
+                    && self.neighborhoods.len() == self.neighborhood_count as usize
             }
-            Scope::Slice(of) => self.neighborhoods.len() == 1 && all.contains(&of) && self.neighborhood_count > 0,
+            Scope::Slice(of) => {
+                self.neighborhoods.len() == 1 && all.contains(&of) && self.neighborhood_count > 0
+            }
         };
         assigned_count == all.len() && assigned_count > 0 && known && all_in_scope && complete
     }

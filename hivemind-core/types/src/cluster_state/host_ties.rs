@@ -43,7 +43,12 @@ struct Host {
 
 impl HostTies {
     fn entry(&mut self, member: &MemberInfo) -> &mut Host {
-        let new = || Host { key: member.key, former_ids: Vec::new(), released: Index(0), last_reboot: None };
+        let new = || Host {
+            key: member.key,
+            former_ids: Vec::new(),
+            released: Index(0),
+            last_reboot: None,
+        };
         self.hosts.entry(member.name.clone()).or_insert_with(new)
     }
 
@@ -72,14 +77,21 @@ impl HostTies {
     }
 
     fn forget(&mut self, name: &NodeName) {
-        for id in self.hosts.remove(name).into_iter().flat_map(|host| host.former_ids) {
+        for id in self
+            .hosts
+            .remove(name)
+            .into_iter()
+            .flat_map(|host| host.former_ids)
+        {
             self.names.remove(&id);
             self.down.remove(&id);
         }
     }
 
     fn on_joined(&mut self, member: &MemberInfo) {
-        let Some(host) = self.hosts.get(&member.name) else { return };
+        let Some(host) = self.hosts.get(&member.name) else {
+            return;
+        };
         if host.key != member.key {
             self.forget(&member.name);
         } else if let Some(last) = host.former_ids.last() {
@@ -97,7 +109,8 @@ impl ClusterState {
     /// Whether a member keeps its id if it fails, because a Raft group knows it by that id. It is then [marked](ClusterState::has_failed).
     pub fn stays_when_down(&self, node: NodeId) -> bool {
         let is_in_region = || self.regions.values().any(|region| region.has_member(node));
-        self.raft_members.contains_key(&node) || (self.has_feature(TIMING) && is_in_region() && !self.is_lost_voter(node))
+        self.raft_members.contains_key(&node)
+            || (self.has_feature(TIMING) && is_in_region() && !self.is_lost_voter(node))
     }
 
     /// The last ids of the hosts that are down, and still have their sessions and bound entries. Each has the index of the event since which it is
@@ -108,24 +121,41 @@ impl ClusterState {
 
     /// Whether something lasts that was tied to a member at the index `since`. Only for a complete state that has reached this index.
     pub fn holds_tie(&self, node: NodeId, since: Index) -> bool {
-        let name = self.member(node).map(|member| &member.name).or_else(|| self.ties.names.get(&node));
-        name.is_some_and(|name| self.holds_ties_of(name) && self.ties.hosts.get(name).is_none_or(|host| host.released <= since))
+        let name = self
+            .member(node)
+            .map(|member| &member.name)
+            .or_else(|| self.ties.names.get(&node));
+        name.is_some_and(|name| {
+            self.holds_ties_of(name)
+                && self
+                    .ties
+                    .hosts
+                    .get(name)
+                    .is_none_or(|host| host.released <= since)
+        })
     }
 
     /// The host of a tie to a member, under its last id. Only for a complete state.
     pub fn tied_host(&self, node: NodeId) -> Option<&MemberInfo> {
-        self.member(node).or_else(|| self.host_by_name(self.ties.names.get(&node)?)).map(|host| &**host)
+        self.member(node)
+            .or_else(|| self.host_by_name(self.ties.names.get(&node)?))
+            .map(|host| &**host)
     }
 
     /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as long as the host is only cut off.
     pub fn holds_local_ties_of(&self, name: &NodeName) -> bool {
-        self.holds_ties_of(name) || self.member_by_name(name).is_some_and(|member| self.may_run_in_its_site(member.node))
+        self.holds_ties_of(name)
+            || self
+                .member_by_name(name)
+                .is_some_and(|member| self.may_run_in_its_site(member.node))
     }
 
     /// Whether a host runs, or has not been down for long. Only for a complete state.
     pub fn holds_ties_of(&self, name: &NodeName) -> bool {
         match self.member_by_name(name) {
-            Some(member) => !self.has_failed(member.node) || self.ties.down.contains_key(&member.node),
+            Some(member) => {
+                !self.has_failed(member.node) || self.ties.down.contains_key(&member.node)
+            }
             None => self.ties.hosts.contains_key(name),
         }
     }
@@ -137,7 +167,9 @@ impl ClusterState {
 
     /// Whether the ties of any host may have ended since an earlier state.
     pub fn may_have_ended_ties(&self, earlier: &ClusterState) -> bool {
-        !self.members.ptr_eq(&earlier.members) || self.ties != earlier.ties || !self.failed().eq(earlier.failed())
+        !self.members.ptr_eq(&earlier.members)
+            || self.ties != earlier.ties
+            || !self.failed().eq(earlier.failed())
     }
 
     /// Follows an event. Call this before the event changes the members.
@@ -147,8 +179,15 @@ impl ClusterState {
         }
         let index = self.position.index.next();
         if let Some(member) = event.ended().and_then(|node| self.members.get(&node)) {
-            let has_left = matches!(event, Event::Left { reason: LeaveReason::Requested | LeaveReason::Evicted, .. });
-            let is_renamed = matches!(event, Event::Joined { member: new, .. } if new.name != member.name);
+            let has_left = matches!(
+                event,
+                Event::Left {
+                    reason: LeaveReason::Requested | LeaveReason::Evicted,
+                    ..
+                }
+            );
+            let is_renamed =
+                matches!(event, Event::Joined { member: new, .. } if new.name != member.name);
             if has_left || is_renamed || !self.holds_local_ties_of(&member.name) {
                 self.ties.forget(&member.name);
                 self.ties.down.remove(&member.node);
@@ -159,8 +198,12 @@ impl ClusterState {
         }
         match event {
             Event::Joined { member, .. } => self.ties.on_joined(member),
-            Event::AbsentHostEvicted { name, .. } if self.member_by_name(name).is_none() => self.ties.forget(name),
-            Event::RestartOverdue { node } if self.stays_when_down(*node) || self.is_cut_off(*node) => {
+            Event::AbsentHostEvicted { name, .. } if self.member_by_name(name).is_none() => {
+                self.ties.forget(name)
+            }
+            Event::RestartOverdue { node }
+                if self.stays_when_down(*node) || self.is_cut_off(*node) =>
+            {
                 self.ties.down.insert(*node, index);
             }
             Event::Restarted { node } | Event::Restarting { node, .. } => {
@@ -171,7 +214,11 @@ impl ClusterState {
     }
 
     /// Applies a detail of the feature `timing`, in place of its event. `None`: it contradicts the state.
-    pub(super) fn apply_timing_detail(&mut self, event: &Event, detail: &EventDetail) -> Option<()> {
+    pub(super) fn apply_timing_detail(
+        &mut self,
+        event: &Event,
+        detail: &EventDetail,
+    ) -> Option<()> {
         // Without the feature, the encoded state would lose the detail.
         if !self.has_feature(TIMING) {
             return None;
@@ -208,6 +255,9 @@ mod tests {
 
     #[test]
     fn the_encoding_of_host_ties_is_as_released() {
-        crate::testing::Format::new("host-ties", 1_u8).with::<HostTies>("HostTies").with::<Timing>("Timing").assert_unchanged();
+        crate::testing::Format::new("host-ties", 1_u8)
+            .with::<HostTies>("HostTies")
+            .with::<Timing>("Timing")
+            .assert_unchanged();
     }
 }

@@ -48,7 +48,10 @@ use self::region_sites::LeaderSites;
 use self::state_machines::StateMachines;
 use self::times_away::TimesAway;
 pub use self::trusted_cas::TrustedCas;
-use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
+use crate::ids::{
+    ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position,
+    PublicKey, SectionKind,
+};
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId};
 use crate::wire::command::Refusal;
@@ -90,9 +93,18 @@ impl MemberList {
     /// The lists that `member` belongs to.
     fn of(member: &MemberInfo) -> impl Iterator<Item = MemberList> + '_ {
         let subscribers = |role: &RoleSpec| {
-            role.subscribes.iter().filter(|_| !member.is_behind_nat()).cloned().map(MemberList::Subscribers).collect::<Vec<_>>()
+            role.subscribes
+                .iter()
+                .filter(|_| !member.is_behind_nat())
+                .cloned()
+                .map(MemberList::Subscribers)
+                .collect::<Vec<_>>()
         };
-        member.roles.iter().flat_map(move |role| subscribers(role).into_iter().chain([MemberList::Role(role.name.clone())]))
+        member.roles.iter().flat_map(move |role| {
+            subscribers(role)
+                .into_iter()
+                .chain([MemberList::Role(role.name.clone())])
+        })
     }
 }
 
@@ -127,13 +139,18 @@ impl NeighborhoodLimits {
     }
 
     fn is_valid(self) -> bool {
-        (4..=Self::MAX).contains(&self.max_members) && self.min_members >= 1 && self.min_members <= self.max_members / 4
+        (4..=Self::MAX).contains(&self.max_members)
+            && self.min_members >= 1
+            && self.min_members <= self.max_members / 4
     }
 }
 
 impl Default for NeighborhoodLimits {
     fn default() -> Self {
-        NeighborhoodLimits { max_members: Self::MAX, min_members: 12 }
+        NeighborhoodLimits {
+            max_members: Self::MAX,
+            min_members: 12,
+        }
     }
 }
 
@@ -214,28 +231,50 @@ pub struct ClusterState {
 impl ClusterState {
     /// The state of a new cluster, whose first member is its only voter. All features of this build are enabled, if the first
     /// member supports them.
-    pub fn bootstrap(cluster: ClusterId, epoch: Epoch, limits: NeighborhoodLimits, first: MemberInfo) -> Self {
+    pub fn bootstrap(
+        cluster: ClusterId,
+        epoch: Epoch,
+        limits: NeighborhoodLimits,
+        first: MemberInfo,
+    ) -> Self {
         let node = first.node;
-        let limits = if limits.is_valid() { limits } else { NeighborhoodLimits::default() };
+        let limits = if limits.is_valid() {
+            limits
+        } else {
+            NeighborhoodLimits::default()
+        };
         let mut cluster_state = ClusterState {
             cluster,
             limits,
             scope: Scope::All,
-            position: Position { epoch, index: Index(0), chain: chain_genesis(cluster, epoch.generation, epoch.tag) },
+            position: Position {
+                epoch,
+                index: Index(0),
+                chain: chain_genesis(cluster, epoch.generation, epoch.tag),
+            },
             floor: Index(1),
             member_ids: [node].into_iter().collect(),
             names: OrdMap::new(),
             keys: OrdMap::new(),
             eligible: OrdSet::new(),
             members: OrdMap::new(),
-            neighborhoods: OrdMap::unit(NeighborhoodId(0), Neighborhood { created: Index(0), members: OrdSet::unit(node) }),
+            neighborhoods: OrdMap::unit(
+                NeighborhoodId(0),
+                Neighborhood {
+                    created: Index(0),
+                    members: OrdSet::unit(node),
+                },
+            ),
             homes: OrdMap::unit(node, NeighborhoodId(0)),
             neighborhood_count: 1,
             raft_members: OrdMap::unit(node, VotingStatus::Voter),
             listed: OrdMap::new(),
             restarting: OrdMap::new(),
             credentials: CredentialTable::default(),
-            features: feature::known().into_iter().filter(|feature| first.features.contains(feature)).collect(),
+            features: feature::known()
+                .into_iter()
+                .filter(|feature| first.features.contains(feature))
+                .collect(),
             trust: TrustedCas::default(),
             recovery_key: None,
             recovery: None,
@@ -254,21 +293,35 @@ impl ClusterState {
             local: LocalKnowledge::default(),
         };
         cluster_state.add_to_lists(&first);
-        cluster_state.insert_member(first).expect("a new cluster has no other names and keys");
+        cluster_state
+            .insert_member(first)
+            .expect("a new cluster has no other names and keys");
         cluster_state
     }
 
     /// Sets the public half of the recovery key of a new cluster.
     pub fn with_recovery_key(self, recovery_key: Option<PublicKey>) -> ClusterState {
-        ClusterState { recovery_key, ..self }
+        ClusterState {
+            recovery_key,
+            ..self
+        }
     }
 
     /// Begins a new generation after the last event. The other members count as restarting until `follow_until`.
     pub fn begin_generation(&mut self, recovery: SignedRecovery, follow_until: Timestamp) {
         let epoch = recovery.recovery.epoch;
-        let generations = u64::from(epoch.generation.saturating_sub(self.position.epoch.generation).max(1));
+        let generations = u64::from(
+            epoch
+                .generation
+                .saturating_sub(self.position.epoch.generation)
+                .max(1),
+        );
         let index = Index(self.position.index.0 + GENERATION_STEP * generations);
-        self.position = Position { epoch, index, chain: chain_genesis(self.cluster, epoch.generation, epoch.tag) };
+        self.position = Position {
+            epoch,
+            index,
+            chain: chain_genesis(self.cluster, epoch.generation, epoch.tag),
+        };
         self.floor = index.next();
         // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
         // A state machine stays if a host holds its copy. The control plane gives it a new id.
@@ -276,8 +329,13 @@ impl ClusterState {
             !region.reported.is_empty() || (group.is_state_machine() && !region.leaving.is_empty())
         };
         self.regions = self.regions.clone().into_iter().filter(stays).collect();
-        self.state_machines.following =
-            self.state_machines.following.clone().into_iter().filter(|(name, _)| self.is_state_machine(name)).collect();
+        self.state_machines.following = self
+            .state_machines
+            .following
+            .clone()
+            .into_iter()
+            .filter(|(name, _)| self.is_state_machine(name))
+            .collect();
         self.last_region = GroupId::before_regions(epoch.generation);
         self.recovery = Some(recovery);
         self.follow_until = Some(follow_until);
@@ -292,7 +350,10 @@ impl ClusterState {
     pub fn forget_history(&mut self, chain: Digest256) {
         self.position.chain = chain;
         self.listed.clear();
-        self.members.clone().values().for_each(|member| self.add_to_lists(member));
+        self.members
+            .clone()
+            .values()
+            .for_each(|member| self.add_to_lists(member));
     }
 
     /// The public half of the recovery key. `None` if the cluster has none.
@@ -362,7 +423,8 @@ impl ClusterState {
 
     /// Whether a member is in scope, and [behind NAT](MemberInfo::is_behind_nat).
     pub fn is_behind_nat(&self, node: NodeId) -> bool {
-        self.member(node).is_some_and(|member| member.is_behind_nat())
+        self.member(node)
+            .is_some_and(|member| member.is_behind_nat())
     }
 
     /// The member with this id. Only for a complete state.
@@ -370,7 +432,9 @@ impl ClusterState {
     /// # Errors
     /// [`Refusal::NotAMember`].
     pub fn require_member(&self, node: NodeId) -> Result<&MemberInfo, Refusal> {
-        self.member(node).map(AsRef::as_ref).ok_or(Refusal::NotAMember { node })
+        self.member(node)
+            .map(AsRef::as_ref)
+            .ok_or(Refusal::NotAMember { node })
     }
 
     /// The member with this name, if it is in scope.
@@ -410,14 +474,26 @@ impl ClusterState {
 
     /// The neighborhood of a member. A slice only knows it for the node's own neighbors.
     pub fn neighborhood_of(&self, node: NodeId) -> Option<(NeighborhoodId, &Neighborhood)> {
-        let id = if self.is_full() { *self.homes.get(&node)? } else { self.neighborhoods.get_min()?.0 };
-        Some((id, self.neighborhoods.get(&id).filter(|neighborhood| neighborhood.members.contains(&node))?))
+        let id = if self.is_full() {
+            *self.homes.get(&node)?
+        } else {
+            self.neighborhoods.get_min()?.0
+        };
+        Some((
+            id,
+            self.neighborhoods
+                .get(&id)
+                .filter(|neighborhood| neighborhood.members.contains(&node))?,
+        ))
     }
 
     /// The neighborhood for the next new member: the smallest one. If several have the same size, the one
     /// with the lowest id.
     pub fn next_neighborhood(&self) -> NeighborhoodId {
-        let least = self.neighborhoods.iter().min_by_key(|(id, neighborhood)| (neighborhood.members.len(), **id));
+        let least = self
+            .neighborhoods
+            .iter()
+            .min_by_key(|(id, neighborhood)| (neighborhood.members.len(), **id));
         *least.expect("there is always at least one neighborhood").0
     }
 
@@ -428,7 +504,10 @@ impl ClusterState {
 
     /// The voters, by id. During a joint configuration change, these are the old and the new ones.
     pub fn voters(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.raft_members().iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| *node)
+        self.raft_members()
+            .iter()
+            .filter(|(_, status)| **status == VotingStatus::Voter)
+            .map(|(node, _)| *node)
     }
 
     /// Whether `node` is a voter.
@@ -438,33 +517,56 @@ impl ClusterState {
 
     /// The learners, by id.
     pub fn learners(&self) -> impl Iterator<Item = NodeId> {
-        self.raft_members.iter().filter(|(_, status)| **status == VotingStatus::Learner).map(|(&node, _)| node)
+        self.raft_members
+            .iter()
+            .filter(|(_, status)| **status == VotingStatus::Learner)
+            .map(|(&node, _)| node)
     }
 
     /// Members that subscribe to a section kind, at most [`MAX_LISTED_MEMBERS`]. Their details are in every scope.
     pub fn listed_subscribers(&self, kind: &SectionKind) -> impl Iterator<Item = NodeId> + '_ {
-        self.listed.get(&MemberList::Subscribers(kind.clone())).into_iter().flatten().copied()
+        self.listed
+            .get(&MemberList::Subscribers(kind.clone()))
+            .into_iter()
+            .flatten()
+            .copied()
     }
 
     /// Members that perform a role, at most [`MAX_LISTED_MEMBERS`]. Their details are in every scope.
     pub fn performers(&self, role: &SectionKind) -> impl Iterator<Item = &Arc<MemberInfo>> {
-        let listed = self.listed.get(&MemberList::Role(role.clone())).into_iter().flatten();
+        let listed = self
+            .listed
+            .get(&MemberList::Role(role.clone()))
+            .into_iter()
+            .flatten();
         listed.filter_map(|node| self.members.get(node))
     }
 
     /// The roles that a member's roles require and that no member performs. Each is paired with the role that requires it.
-    pub fn missing_roles<'a>(&'a self, member: &'a MemberInfo) -> impl Iterator<Item = (&'a SectionKind, &'a SectionKind)> {
-        let required = member.roles.iter().flat_map(|role| role.requires.iter().map(|required| (required, &role.name)));
+    pub fn missing_roles<'a>(
+        &'a self,
+        member: &'a MemberInfo,
+    ) -> impl Iterator<Item = (&'a SectionKind, &'a SectionKind)> {
+        let required = member
+            .roles
+            .iter()
+            .flat_map(|role| role.requires.iter().map(|required| (required, &role.name)));
         // A full table of lists says nothing about a role without a list.
         required.filter(|(required, _)| {
-            self.has_room_for_list(&MemberList::Role(SectionKind::clone(required))) && self.performers(required).next().is_none()
+            self.has_room_for_list(&MemberList::Role(SectionKind::clone(required)))
+                && self.performers(required).next().is_none()
         })
     }
 
     /// Each region has a role. These get only half of the lists, or hosts would not find the subscribers that join a large fleet.
     fn has_room_for_list(&self, list: &MemberList) -> bool {
-        let is_of_region = matches!(list, MemberList::Role(role) if RegionName::of_role(role).is_some());
-        let limit = if is_of_region && self.has_feature(feature::V0_1_3) { MAX_MEMBER_LISTS / 2 } else { MAX_MEMBER_LISTS };
+        let is_of_region =
+            matches!(list, MemberList::Role(role) if RegionName::of_role(role).is_some());
+        let limit = if is_of_region && self.has_feature(feature::V0_1_3) {
+            MAX_MEMBER_LISTS / 2
+        } else {
+            MAX_MEMBER_LISTS
+        };
         self.listed.len() < limit
     }
 
@@ -487,7 +589,10 @@ impl ClusterState {
 
     /// The region with this name, and its Raft group. `None` for [`RegionName::GLOBAL`], which has no entry.
     pub fn region(&self, name: &RegionName) -> Option<(GroupId, &RegionInfo)> {
-        self.regions.iter().find(|(_, region)| region.name == *name).map(|(&group, region)| (group, region))
+        self.regions
+            .iter()
+            .find(|(_, region)| region.name == *name)
+            .map(|(&group, region)| (group, region))
     }
 
     /// The Raft group for the next region. `None` if too many were created.
@@ -507,7 +612,9 @@ impl ClusterState {
 
     /// Whether a member may bring a copy of a region into the cluster: it takes part in the region, or is a voter of the cluster.
     pub fn may_have_region(&self, node: NodeId, name: &RegionName) -> bool {
-        self.raft_members.contains_key(&node) || self.has_role(node, name) || (self.has_installed(node, name) && self.may_hold(node, name))
+        self.raft_members.contains_key(&node)
+            || self.has_role(node, name)
+            || (self.has_installed(node, name) && self.may_hold(node, name))
     }
 
     /// Whether [`ControlOperation::RecoverRegion`] accepts a member. A recovery of the cluster may have
@@ -518,14 +625,27 @@ impl ClusterState {
 
     /// Whether a member may report a running Raft group that a recovery of the cluster has forgotten. It may replace only an earlier group.
     pub fn may_adopt_region(&self, node: NodeId, name: &RegionName, group: GroupId) -> bool {
-        let is_earlier = group.is_created_region() && group.slot_number().is_none() && group.generation() < self.epoch().generation;
-        let has_ended = self.is_deleted_region(name, group) || self.may_be_deleted_region(name, group);
+        let is_earlier = group.is_created_region()
+            && group.slot_number().is_none()
+            && group.generation() < self.epoch().generation;
+        let has_ended =
+            self.is_deleted_region(name, group) || self.may_be_deleted_region(name, group);
         let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !has_ended;
-        let is_unused = self.regions.get(&group).is_none_or(|region| region.name == *name);
-        let has_same_content = self.region(name).is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
+        let is_unused = self
+            .regions
+            .get(&group)
+            .is_none_or(|region| region.name == *name);
+        let has_same_content = self
+            .region(name)
+            .is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
         // Version 0.1.2 would take a state machine for records.
         let is_understood = !group.is_state_machine() || self.has_feature(feature::V0_1_3);
-        is_earlier && is_latest && is_unused && has_same_content && is_understood && self.may_have_region(node, name)
+        is_earlier
+            && is_latest
+            && is_unused
+            && has_same_content
+            && is_understood
+            && self.may_have_region(node, name)
     }
 
     /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).
@@ -542,7 +662,9 @@ impl ClusterState {
     /// The credential whose secret has this SHA-256 hash. It knows only the ends that the log has: to authorize a request, use
     /// [`CredentialTable::find_valid`].
     pub fn credential_of(&self, hash: &Digest256) -> Option<(CredentialId, &Credential)> {
-        self.credentials.find_valid(hash, Timestamp::default()).map(|known| (known.id, known.credential))
+        self.credentials
+            .find_valid(hash, Timestamp::default())
+            .map(|known| (known.id, known.credential))
     }
 
     /// Whether grants limit the access to records. If not, every member and every credential may do everything with them.
@@ -568,8 +690,12 @@ impl ClusterState {
     /// Refuses to enable a feature that is held back, and to hold back one that is enabled.
     pub fn hold_conflict(&self, operation: &ControlOperation) -> Option<Refusal> {
         let reason = match operation {
-            ControlOperation::EnableFeature { feature } if self.is_held(feature) && !self.features.contains(feature) => {
-                format!("the feature {feature} is held back; first run `hivemind features release {feature}`")
+            ControlOperation::EnableFeature { feature }
+                if self.is_held(feature) && !self.features.contains(feature) =>
+            {
+                format!(
+                    "the feature {feature} is held back; first run `hivemind features release {feature}`"
+                )
             }
             ControlOperation::HoldFeature { feature } if self.features.contains(feature) => {
                 format!("the feature {feature} is enabled, which cannot be undone")
@@ -586,7 +712,12 @@ impl ClusterState {
 
     /// The number of hosts that the cluster can admit.
     pub fn max_enrolled(&self) -> usize {
-        crate::wire::access::MAX_ENROLLED * if self.has_feature(feature::MANY_HOSTS) { 2 } else { 1 }
+        crate::wire::access::MAX_ENROLLED
+            * if self.has_feature(feature::MANY_HOSTS) {
+                2
+            } else {
+                1
+            }
     }
 
     /// Refuses a command if its feature is not enabled, because other members may not know the command.
@@ -594,15 +725,24 @@ impl ClusterState {
     /// # Errors
     /// [`Refusal::FeatureDisabled`].
     pub fn require_feature(&self, name: Option<&'static str>) -> Result<(), Refusal> {
-        match name.and_then(|name| FeatureName::new(name).ok()).filter(|feature| !self.features.contains(feature)) {
+        match name
+            .and_then(|name| FeatureName::new(name).ok())
+            .filter(|feature| !self.features.contains(feature))
+        {
             Some(feature) => Err(Refusal::FeatureDisabled { feature }),
             None => Ok(()),
         }
     }
 
     /// The enabled features that are not in `supported`.
-    pub fn lacking<'a>(&'a self, supported: &'a BTreeSet<FeatureName>) -> impl Iterator<Item = FeatureName> + 'a {
-        self.features.iter().filter(|feature| !supported.contains(*feature)).cloned()
+    pub fn lacking<'a>(
+        &'a self,
+        supported: &'a BTreeSet<FeatureName>,
+    ) -> impl Iterator<Item = FeatureName> + 'a {
+        self.features
+            .iter()
+            .filter(|feature| !supported.contains(*feature))
+            .cloned()
     }
 
     /// Whether a member announced a restart that is not overdue at a time of the log clock.
@@ -612,7 +752,10 @@ impl ClusterState {
 
     /// Any member that announced a restart, and has not returned.
     pub fn first_restarting(&self) -> Option<NodeId> {
-        self.restarting.iter().find(|(_, until)| **until > CUT_OFF).map(|(&node, _)| node)
+        self.restarting
+            .iter()
+            .find(|(_, until)| **until > CUT_OFF)
+            .map(|(&node, _)| node)
     }
 
     /// Whether a member has not followed the current generation yet. It counts as restarting, although it announced no restart.
@@ -624,24 +767,38 @@ impl ClusterState {
     pub fn is_lost_voter(&self, node: NodeId) -> bool {
         let recovery = self.recovery.as_ref().map(|signed| &signed.recovery);
         let lost = |recovery: &Recovery, member: &MemberInfo| {
-            member.joined <= recovery.last && recovery.lost_voters.iter().any(|(key, _)| *key == member.key)
+            member.joined <= recovery.last
+                && recovery
+                    .lost_voters
+                    .iter()
+                    .any(|(key, _)| *key == member.key)
         };
-        recovery.zip(self.member(node)).is_some_and(|(recovery, member)| lost(recovery, member))
+        recovery
+            .zip(self.member(node))
+            .is_some_and(|(recovery, member)| lost(recovery, member))
     }
 
     /// The latest time at which a member returns from its announced restart, in every scope.
     pub fn restarting_until(&self, node: NodeId) -> Option<Timestamp> {
-        self.restarting.get(&node).copied().filter(|until| *until > CUT_OFF)
+        self.restarting
+            .get(&node)
+            .copied()
+            .filter(|until| *until > CUT_OFF)
     }
 
     /// Whether a voter or learner of any Raft group has failed, and stays a member until it is replaced. Also true for a member that
     /// [is cut off](ClusterState::is_cut_off). In every scope.
     pub fn has_failed(&self, node: NodeId) -> bool {
-        self.restarting.get(&node).is_some_and(|until| *until <= CUT_OFF)
+        self.restarting
+            .get(&node)
+            .is_some_and(|until| *until <= CUT_OFF)
     }
 
     /// The members for which [`ClusterState::has_failed`] is true.
     pub fn failed(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.restarting.iter().filter(|(_, until)| **until <= CUT_OFF).map(|(&node, _)| node)
+        self.restarting
+            .iter()
+            .filter(|(_, until)| **until <= CUT_OFF)
+            .map(|(&node, _)| node)
     }
 }

@@ -35,10 +35,17 @@ impl TryFrom<Blocks> for NodeIdSet {
     type Error = &'static str;
 
     fn try_from(Blocks(blocks): Blocks) -> Result<Self, Self::Error> {
-        if blocks.iter().any(|(&at, block)| *block == Block::default() || at > u64::MAX >> BLOCK_BITS) {
+        if blocks
+            .iter()
+            .any(|(&at, block)| *block == Block::default() || at > u64::MAX >> BLOCK_BITS)
+        {
             return Err("an empty block, or a block of impossible ids");
         }
-        let count = blocks.values().flatten().map(|word| word.count_ones() as usize).sum();
+        let count = blocks
+            .values()
+            .flatten()
+            .map(|word| word.count_ones() as usize)
+            .sum();
         Ok(NodeIdSet { blocks, count })
     }
 }
@@ -57,7 +64,9 @@ impl NodeIdSet {
     /// Whether the set contains `node`.
     pub fn contains(&self, node: NodeId) -> bool {
         let (at, word, bit) = bit_position(node);
-        self.blocks.get(&at).is_some_and(|block| block[word] & bit != 0)
+        self.blocks
+            .get(&at)
+            .is_some_and(|block| block[word] & bit != 0)
     }
 
     /// The greatest id in the set.
@@ -72,9 +81,16 @@ impl NodeIdSet {
     pub fn iter(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.blocks.iter().flat_map(|(&at, block)| {
             let bits = |(word, bits): (usize, u64)| {
-                (0..WORD_BITS).filter(move |bit| bits >> bit & 1 == 1).map(move |bit| word as u64 * WORD_BITS + bit)
+                (0..WORD_BITS)
+                    .filter(move |bit| bits >> bit & 1 == 1)
+                    .map(move |bit| word as u64 * WORD_BITS + bit)
             };
-            block.iter().copied().enumerate().flat_map(bits).map(move |low| NodeId::from_u64(at << BLOCK_BITS | low))
+            block
+                .iter()
+                .copied()
+                .enumerate()
+                .flat_map(bits)
+                .map(move |low| NodeId::from_u64(at << BLOCK_BITS | low))
         })
     }
 
@@ -91,7 +107,13 @@ impl NodeIdSet {
     /// Removes an id. Returns whether it was in the set.
     pub(super) fn remove(&mut self, node: NodeId) -> bool {
         let (at, word, bit) = bit_position(node);
-        let Some(block) = self.blocks.get_mut(&at).filter(|block| block[word] & bit != 0) else { return false };
+        let Some(block) = self
+            .blocks
+            .get_mut(&at)
+            .filter(|block| block[word] & bit != 0)
+        else {
+            return false;
+        };
         block[word] &= !bit;
         if *block == Block::default() {
             self.blocks.remove(&at);
@@ -114,7 +136,11 @@ impl FromIterator<NodeId> for NodeIdSet {
 /// The block of an id, the word in this block, and the bit in this word.
 fn bit_position(node: NodeId) -> (u64, usize, u64) {
     let low = node.as_u64() & ((1 << BLOCK_BITS) - 1);
-    (node.as_u64() >> BLOCK_BITS, (low / WORD_BITS) as usize, 1 << (low % WORD_BITS))
+    (
+        node.as_u64() >> BLOCK_BITS,
+        (low / WORD_BITS) as usize,
+        1 << (low % WORD_BITS),
+    )
 }
 
 #[cfg(test)]
@@ -142,13 +168,20 @@ mod tests {
         assert!(set.iter().eq(plain.iter().copied()));
         assert_eq!(set.last(), plain.last().copied());
         assert!(!set.contains(NodeId::NONE));
-        assert_eq!(codec::decode::<NodeIdSet, 65_536>(&codec::encode(&set)), Ok(set));
+        assert_eq!(
+            codec::decode::<NodeIdSet, 65_536>(&codec::encode(&set)),
+            Ok(set)
+        );
     }
 
     #[test]
     fn five_thousand_members_take_less_than_a_kilobyte() {
         let set: NodeIdSet = (1..=5_000).map(id).collect();
-        assert!(codec::encode(&set).len() < 1_024, "{} bytes", codec::encode(&set).len());
+        assert!(
+            codec::encode(&set).len() < 1_024,
+            "{} bytes",
+            codec::encode(&set).len()
+        );
     }
 
     #[test]

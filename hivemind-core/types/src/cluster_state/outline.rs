@@ -12,13 +12,28 @@ impl ClusterState {
     /// Only the id of the cluster, these regions, and the sites of their hosts. It is for encoding: no node can run with it.
     pub(crate) fn outline(&self, regions: Vec<(GroupId, RegionInfo)>) -> Option<ClusterState> {
         let voter = self.voters().next()?;
-        let hosts: BTreeSet<NodeId> = regions.iter().flat_map(|(_, region)| region.members()).chain([voter]).collect();
-        let mut outline = ClusterState::bootstrap(self.cluster, self.epoch(), self.limits, self.outline_of_member(voter)?);
+        let hosts: BTreeSet<NodeId> = regions
+            .iter()
+            .flat_map(|(_, region)| region.members())
+            .chain([voter])
+            .collect();
+        let mut outline = ClusterState::bootstrap(
+            self.cluster,
+            self.epoch(),
+            self.limits,
+            self.outline_of_member(voter)?,
+        );
         for &host in &hosts {
             outline.insert_member(self.outline_of_member(host)?)?;
         }
         outline.member_ids = hosts.iter().copied().collect();
-        outline.neighborhoods.insert(NeighborhoodId(0), Neighborhood { created: Index(0), members: hosts.into_iter().collect() });
+        outline.neighborhoods.insert(
+            NeighborhoodId(0),
+            Neighborhood {
+                created: Index(0),
+                members: hosts.into_iter().collect(),
+            },
+        );
         outline.features.clear();
         outline.regions = regions.into_iter().collect();
         outline.last_region = GroupId(u32::MAX);
@@ -28,6 +43,10 @@ impl ClusterState {
     /// Roles and grants can have forms that version 0.1.2 refuses.
     fn outline_of_member(&self, node: NodeId) -> Option<MemberInfo> {
         let member = MemberInfo::clone(self.members.get(&node)?);
-        Some(MemberInfo { roles: Vec::new(), grants: Grants::default(), ..member })
+        Some(MemberInfo {
+            roles: Vec::new(),
+            grants: Grants::default(),
+            ..member
+        })
     }
 }

@@ -19,15 +19,27 @@ impl ClusterState {
     }
 
     /// The subscribers of a named site. Each member of that site has their details, so that it reaches them without the other sites.
-    pub fn subscribers_in<'a>(&'a self, site: Option<&'a str>) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
-        let members = site.filter(|_| self.has_feature(SITES)).into_iter().flat_map(|_| self.members.values());
+    pub fn subscribers_in<'a>(
+        &'a self,
+        site: Option<&'a str>,
+    ) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
+        let members = site
+            .filter(|_| self.has_feature(SITES))
+            .into_iter()
+            .flat_map(|_| self.members.values());
         members.filter(move |member| member.is_subscriber() && member.site() == site)
     }
 
     /// Whether this slice has a member among its [`ClusterState::subscribers_in`].
     pub(super) fn is_local_subscriber(&self, member: &MemberInfo) -> bool {
-        let Scope::Slice(owner) = self.scope else { return false };
-        member.is_subscriber() && member.site().is_some_and(|site| self.site_of(owner) == Some(site)) && self.has_feature(SITES)
+        let Scope::Slice(owner) = self.scope else {
+            return false;
+        };
+        member.is_subscriber()
+            && member
+                .site()
+                .is_some_and(|site| self.site_of(owner) == Some(site))
+            && self.has_feature(SITES)
     }
 
     /// Whether a member is in scope, and [on a ship](crate::wire::member_info::MemberInfo::is_aboard).
@@ -36,16 +48,29 @@ impl ClusterState {
     }
 
     /// The neighborhoods without `own`, unless they are empty, cut off, or on a ship.
-    pub fn other_neighborhoods_ashore(&self, own: NodeId) -> impl Iterator<Item = (NeighborhoodId, &Neighborhood)> {
-        let is_ashore = |node: &NodeId| !self.is_aboard(*node) && !self.is_cut_off(*node) && !self.is_dormant(*node);
-        let all = self.neighborhoods.iter().map(|(id, neighborhood)| (*id, neighborhood));
-        all.filter(move |(_, neighborhood)| !neighborhood.members.contains(&own) && neighborhood.members.iter().any(is_ashore))
+    pub fn other_neighborhoods_ashore(
+        &self,
+        own: NodeId,
+    ) -> impl Iterator<Item = (NeighborhoodId, &Neighborhood)> {
+        let is_ashore = |node: &NodeId| {
+            !self.is_aboard(*node) && !self.is_cut_off(*node) && !self.is_dormant(*node)
+        };
+        let all = self
+            .neighborhoods
+            .iter()
+            .map(|(id, neighborhood)| (*id, neighborhood));
+        all.filter(move |(_, neighborhood)| {
+            !neighborhood.members.contains(&own) && neighborhood.members.iter().any(is_ashore)
+        })
     }
 
     /// Whether the member `from` can open a connection to the member `to`. True if `to` is out of scope.
     pub fn can_connect(&self, from: NodeId, to: NodeId) -> bool {
-        let Some(to) = self.member(to).filter(|to| to.is_behind_nat()) else { return true };
-        self.member(from).is_some_and(|from| to.accepts_connections_from(from))
+        let Some(to) = self.member(to).filter(|to| to.is_behind_nat()) else {
+            return true;
+        };
+        self.member(from)
+            .is_some_and(|from| to.accepts_connections_from(from))
     }
 
     /// Whether the voters have lost contact with a member, but no host of its site has reported it as failed. In every scope.
@@ -58,7 +83,9 @@ impl ClusterState {
     /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a ship. There it may be repaired weeks
     /// before it can lift the mark. In a view, this also holds for a failed member of a cut-off site that answers again.
     pub fn may_run_in_its_site(&self, node: NodeId) -> bool {
-        self.is_cut_off(node) || (self.has_failed(node) && (self.is_aboard(node) || self.local.revived.contains(&node)))
+        self.is_cut_off(node)
+            || (self.has_failed(node)
+                && (self.is_aboard(node) || self.local.revived.contains(&node)))
     }
 
     /// Whether a member has failed, and keeps its id only because it has a site. So it can return while that site is cut off.
@@ -78,7 +105,10 @@ impl ClusterState {
 
     /// Like [`ClusterState::has_failed`], but false if the member [may run](Self::may_run_in_its_site) in the site of `observer`.
     pub fn has_failed_for(&self, node: NodeId, observer: NodeId) -> bool {
-        let is_in_same_site = || self.site_of(node).is_some_and(|site| self.site_of(observer) == Some(site));
+        let is_in_same_site = || {
+            self.site_of(node)
+                .is_some_and(|site| self.site_of(observer) == Some(site))
+        };
         self.has_failed(node) && !(self.may_run_in_its_site(node) && is_in_same_site())
     }
 }

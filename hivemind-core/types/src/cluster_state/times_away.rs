@@ -50,10 +50,18 @@ impl ClusterState {
         }
         let reason = if time > Duration::from_secs(MAX_DAYS * 86_400) {
             format!("a time away can be at most {MAX_DAYS}d")
-        } else if let Some(host) = self.hosts().find(|host| host.site() == Some(site.as_str()) && !host.is_aboard()) {
-            format!("only a ship can have a time away, and the host {} of the site {site} is not behind NAT", host.name)
+        } else if let Some(host) = self
+            .hosts()
+            .find(|host| host.site() == Some(site.as_str()) && !host.is_aboard())
+        {
+            format!(
+                "only a ship can have a time away, and the host {} of the site {site} is not behind NAT",
+                host.name
+            )
         } else if self.times_away().len() >= MAX_SHIPS && !self.times_away().contains_key(site) {
-            format!("at most {MAX_SHIPS} ships can have a time away; set those of former ships to 0s")
+            format!(
+                "at most {MAX_SHIPS} ships can have a time away; set those of former ships to 0s"
+            )
         } else {
             return Ok(());
         };
@@ -73,6 +81,8 @@ impl ClusterState {
 mod tests {
     #[test]
     fn the_encoding_of_times_away_is_as_released() {
-        crate::testing::Format::new("times-away", 1_u8).with::<super::TimesAway>("TimesAway").assert_unchanged();
+        crate::testing::Format::new("times-away", 1_u8)
+            .with::<super::TimesAway>("TimesAway")
+            .assert_unchanged();
     }
 }

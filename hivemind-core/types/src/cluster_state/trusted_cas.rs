@@ -38,7 +38,8 @@ impl TrustedCas {
     /// The certificate of the CA that issues certificates, if any event contained it. For the first CA, this is only the
     /// announcement of the next one.
     pub fn present(&self) -> Option<&CertificateBytes> {
-        self.current().or(self.next.as_ref().map(|announced| &announced.present))
+        self.current()
+            .or(self.next.as_ref().map(|announced| &announced.present))
     }
 
     /// A certificate for the current CA's key, signed by the former CA.
@@ -65,17 +66,27 @@ impl TrustedCas {
     /// CA has both keys.
     fn can_issue(&self, held: &Digest256) -> bool {
         let is = |one: &CertificateBytes| one.digest() == *held;
-        self.current.is_none() || self.current().is_some_and(is) || self.next().is_some_and(|next| is(&next.certificate))
+        self.current.is_none()
+            || self.current().is_some_and(is)
+            || self.next().is_some_and(|next| is(&next.certificate))
     }
 
     /// Whether the CAs differ from each other, and all key holders are voters or learners.
     pub(super) fn is_valid(&self, voters: &OrdMap<NodeId, VotingStatus>) -> bool {
-        let follows = self.current.is_some() == self.cross_certificate.is_some() && (self.former.is_none() || self.current.is_some());
+        let follows = self.current.is_some() == self.cross_certificate.is_some()
+            && (self.former.is_none() || self.current.is_some());
         let apart = self.former.is_none() || (self.former != self.current && self.next.is_none());
         let fits = |announced: &Announced| {
-            announced.next.certificate != announced.present && self.current.as_ref().is_none_or(|current| *current == announced.present)
+            announced.next.certificate != announced.present
+                && self
+                    .current
+                    .as_ref()
+                    .is_none_or(|current| *current == announced.present)
         };
-        let held = self.key_holders.keys().all(|node| voters.contains_key(node));
+        let held = self
+            .key_holders
+            .keys()
+            .all(|node| voters.contains_key(node));
         follows && apart && self.next.as_ref().is_none_or(fits) && held
     }
 }
@@ -94,8 +105,18 @@ impl ClusterState {
     /// Whether only this voter or learner reported to hold the key of the current CA. The key could be lost with it.
     /// Returns false if no voter reports keys, which is the case if a program manages the CA.
     pub fn is_last_ca_key_holder(&self, node: NodeId) -> bool {
-        let keeps = |node: &NodeId| self.trust.key_holders.get(node).is_some_and(|held| self.trust.can_issue(held));
-        keeps(&node) && !self.trust.key_holders.keys().any(|other| *other != node && keeps(other))
+        let keeps = |node: &NodeId| {
+            self.trust
+                .key_holders
+                .get(node)
+                .is_some_and(|held| self.trust.can_issue(held))
+        };
+        keeps(&node)
+            && !self
+                .trust
+                .key_holders
+                .keys()
+                .any(|other| *other != node && keeps(other))
     }
 
     fn majority_holds(&self, counts: impl Fn(&Digest256) -> bool) -> bool {
@@ -107,9 +128,16 @@ impl ClusterState {
         match change {
             CaChange::Announced { present, next } => {
                 let trust = &mut self.trust;
-                let fits = trust.former.is_none() && trust.current.as_ref().is_none_or(|current| current == present);
+                let fits = trust.former.is_none()
+                    && trust
+                        .current
+                        .as_ref()
+                        .is_none_or(|current| current == present);
                 (fits && next.certificate != *present).then_some(())?;
-                trust.next = Some(Announced { present: present.clone(), next: next.clone() });
+                trust.next = Some(Announced {
+                    present: present.clone(),
+                    next: next.clone(),
+                });
             }
             CaChange::KeyHeld { node, authority } => {
                 self.raft_members.contains_key(node).then_some(())?;
@@ -132,7 +160,9 @@ impl ClusterState {
     /// Makes the announced CA current if a majority of the voters hold its key. Then the key cannot be
     /// lost with one voter.
     pub(super) fn activate_next_ca(&mut self) {
-        let Some(Announced { present, next }) = self.trust.next.clone() else { return };
+        let Some(Announced { present, next }) = self.trust.next.clone() else {
+            return;
+        };
         let wanted = next.certificate.digest();
         if self.majority_holds(|held| *held == wanted) {
             let trust = &mut self.trust;

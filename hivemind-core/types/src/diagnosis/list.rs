@@ -37,13 +37,23 @@ impl SymptomReport {
         if self.symptom.is_notice() {
             return None;
         }
-        Some(MemberProblem { member: self.member.clone(), problem: Problem { since: self.since, finding: self.symptom.finding() } })
+        Some(MemberProblem {
+            member: self.member.clone(),
+            problem: Problem {
+                since: self.since,
+                finding: self.symptom.finding(),
+            },
+        })
     }
 }
 
 impl From<MemberProblem> for SymptomReport {
     fn from(MemberProblem { member, problem }: MemberProblem) -> Self {
-        SymptomReport { member, since: problem.since, symptom: problem.finding.into() }
+        SymptomReport {
+            member,
+            since: problem.since,
+            symptom: problem.finding.into(),
+        }
     }
 }
 
@@ -84,7 +94,9 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// This diagnosis, and the further ones with its id.
     pub fn descriptions(&self) -> impl Iterator<Item = &Diagnosis> {
-        [self].into_iter().chain(self.effects.iter().filter(|effect| effect.id == self.id))
+        [self]
+            .into_iter()
+            .chain(self.effects.iter().filter(|effect| effect.id == self.id))
     }
 }
 
@@ -102,7 +114,10 @@ pub struct ProblemList {
 impl ProblemList {
     /// The reports in the released shape.
     pub fn member_problems(&self) -> Vec<MemberProblem> {
-        self.reports.iter().filter_map(SymptomReport::member_problem).collect()
+        self.reports
+            .iter()
+            .filter_map(SymptomReport::member_problem)
+            .collect()
     }
 
     /// One diagnosis for each cause, the oldest first. Each message of the reports is in one of them.
@@ -110,19 +125,41 @@ impl ProblemList {
         let outages = OutageIndex::new(&self.outages);
         let mut by_cause: BTreeMap<String, Vec<Diagnosis>> = BTreeMap::new();
         for (id, reports) in self.reports_by_id() {
-            let cause = outages.cause_of(&id, &reports).map_or_else(|| id.clone(), |outage| outage.report.id());
-            by_cause.entry(cause).or_default().extend(by_message(&id, &reports));
+            let cause = outages
+                .cause_of(&id, &reports)
+                .map_or_else(|| id.clone(), |outage| outage.report.id());
+            by_cause
+                .entry(cause)
+                .or_default()
+                .extend(by_message(&id, &reports));
         }
         let mut causes = Vec::new();
         for (id, mut parts) in by_cause {
-            let own = parts.iter().position(|part| part.id == id).expect("each outage is among the reports");
+            let own = parts
+                .iter()
+                .position(|part| part.id == id)
+                .expect("each outage is among the reports");
             let mut cause = parts.remove(own);
-            let is_recent_outage = outages.by_id.get(&id).is_some_and(|outage| !outage.is_lasting);
-            if is_recent_outage && parts.is_empty() && self.reports.iter().all(|report| report.symptom.message != cause.message) {
+            let is_recent_outage = outages
+                .by_id
+                .get(&id)
+                .is_some_and(|outage| !outage.is_lasting);
+            if is_recent_outage
+                && parts.is_empty()
+                && self
+                    .reports
+                    .iter()
+                    .all(|report| report.symptom.message != cause.message)
+            {
                 continue;
             }
-            parts.sort_by_key(|effect| (effect.id.ends_with(MORE_PROBLEMS), Reverse(effect.severity)));
-            cause.severity = parts.iter().map(|effect| effect.severity).fold(cause.severity, Ord::max);
+            parts.sort_by_key(|effect| {
+                (effect.id.ends_with(MORE_PROBLEMS), Reverse(effect.severity))
+            });
+            cause.severity = parts
+                .iter()
+                .map(|effect| effect.severity)
+                .fold(cause.severity, Ord::max);
             cause.effects = parts;
             causes.push(cause);
         }
@@ -133,7 +170,10 @@ impl ProblemList {
     /// Whether this list shows that a problem has ended. It can also be missing because its reporter is silent.
     pub fn is_over(&self, id: &str, subject: &ProblemSubject) -> bool {
         let is_host = matches!(subject, ProblemSubject::Host(_));
-        let hides_it = |outage: &Outage| outage.lost.contains(&ProblemSubject::Cluster) || (is_host && outage.lost.contains(subject));
+        let hides_it = |outage: &Outage| {
+            outage.lost.contains(&ProblemSubject::Cluster)
+                || (is_host && outage.lost.contains(subject))
+        };
         if !self.is_complete || self.outages.iter().any(hides_it) {
             return false;
         }
@@ -147,23 +187,35 @@ impl ProblemList {
 
     /// Whether all members that reported a problem are down or cut off. Then its end is unknown, whatever [`is_over`](Self::is_over) says.
     pub fn has_lost_reporters(&self, problem: &Diagnosis) -> bool {
-        problem.descriptions().flat_map(|one| &one.reported_by).all(|member| {
-            let host = ProblemSubject::Host(member.to_string());
-            self.outages.iter().any(|outage| outage.lost.contains(&host))
-        })
+        problem
+            .descriptions()
+            .flat_map(|one| &one.reported_by)
+            .all(|member| {
+                let host = ProblemSubject::Host(member.to_string());
+                self.outages
+                    .iter()
+                    .any(|outage| outage.lost.contains(&host))
+            })
     }
 
     fn all_reports(&self) -> impl Iterator<Item = &SymptomReport> {
-        self.outages.iter().map(|outage| &outage.report).chain(&self.reports)
+        self.outages
+            .iter()
+            .map(|outage| &outage.report)
+            .chain(&self.reports)
     }
 
     /// The report that describes a problem best comes first: the outage, or else the most severe one.
     fn reports_by_id(&self) -> BTreeMap<String, Vec<&SymptomReport>> {
         // Before the feature `v0-1-3`, other members send only texts. This node may know the same problem by its name.
-        let named: BTreeMap<&str, &SymptomReport> =
-            self.all_reports().filter(|report| report.symptom.has_name()).map(|report| (report.symptom.message.as_str(), report)).collect();
+        let named: BTreeMap<&str, &SymptomReport> = self
+            .all_reports()
+            .filter(|report| report.symptom.has_name())
+            .map(|report| (report.symptom.message.as_str(), report))
+            .collect();
         let mut reports: Vec<&SymptomReport> = self.all_reports().collect();
-        reports[self.outages.len()..].sort_by_key(|report| (!report.symptom.has_name(), Reverse(report.symptom.severity)));
+        reports[self.outages.len()..]
+            .sort_by_key(|report| (!report.symptom.has_name(), Reverse(report.symptom.severity)));
         let mut by_id: BTreeMap<String, Vec<&SymptomReport>> = BTreeMap::new();
         for report in reports {
             let id = match named.get(report.symptom.message.as_str()) {
@@ -179,8 +231,16 @@ impl ProblemList {
 /// Merges the reports of one problem that have the same message.
 fn by_message(id: &str, reports: &[&SymptomReport]) -> Vec<Diagnosis> {
     let mut merged: Vec<Diagnosis> = Vec::new();
-    for SymptomReport { member, since, symptom } in reports.iter().copied() {
-        match merged.iter_mut().find(|known| known.message == symptom.message) {
+    for SymptomReport {
+        member,
+        since,
+        symptom,
+    } in reports.iter().copied()
+    {
+        match merged
+            .iter_mut()
+            .find(|known| known.message == symptom.message)
+        {
             Some(known) => {
                 known.since = known.since.min(*since);
                 if let Err(place) = known.reported_by.binary_search(member) {
@@ -212,8 +272,14 @@ impl<'a> OutageIndex<'a> {
         let mut ranked: Vec<&Outage> = outages.iter().collect();
         ranked.sort_by_key(|outage| Self::rank(outage));
         OutageIndex {
-            by_id: outages.iter().map(|outage| (outage.report.id(), outage)).collect(),
-            by_lost: ranked.into_iter().flat_map(|outage| outage.lost.iter().map(move |subject| (subject, outage))).collect(),
+            by_id: outages
+                .iter()
+                .map(|outage| (outage.report.id(), outage))
+                .collect(),
+            by_lost: ranked
+                .into_iter()
+                .flat_map(|outage| outage.lost.iter().map(move |subject| (subject, outage)))
+                .collect(),
         }
     }
 
@@ -229,10 +295,15 @@ impl<'a> OutageIndex<'a> {
         }
         // The explanation of a warning must not hide a critical report that has none.
         let severity = reports.iter().map(|report| report.symptom.severity).max()?;
-        let explained =
-            reports.iter().filter(|report| report.symptom.severity == severity).find_map(|report| self.explanation(&report.symptom));
+        let explained = reports
+            .iter()
+            .filter(|report| report.symptom.severity == severity)
+            .find_map(|report| self.explanation(&report.symptom));
         // The last reports of a silent host stay for a while, and may be out of date.
-        let reporters: Vec<ProblemSubject> = reports.iter().map(|report| ProblemSubject::Host(report.member.to_string())).collect();
+        let reporters: Vec<ProblemSubject> = reports
+            .iter()
+            .map(|report| ProblemSubject::Host(report.member.to_string()))
+            .collect();
         let cause = self.whole(explained.or_else(|| self.outage_of_all(&reporters))?);
         // A voyage must neither hide a real fault, nor become an alarm by it.
         let is_separate = cause.report.symptom.is_notice() && severity != ProblemSeverity::Notice;
@@ -244,17 +315,26 @@ impl<'a> OutageIndex<'a> {
             return None;
         }
         // Without a quorum, no host is marked as down.
-        self.outage_of_all(&symptom.explanations).or_else(|| self.by_lost.get(&ProblemSubject::Cluster).copied())
+        self.outage_of_all(&symptom.explanations)
+            .or_else(|| self.by_lost.get(&ProblemSubject::Cluster).copied())
     }
 
     fn outage_of_all(&self, subjects: &[ProblemSubject]) -> Option<&'a Outage> {
-        let outages: Option<Vec<&Outage>> = subjects.iter().map(|subject| self.by_lost.get(subject).copied()).collect();
+        let outages: Option<Vec<&Outage>> = subjects
+            .iter()
+            .map(|subject| self.by_lost.get(subject).copied())
+            .collect();
         outages?.into_iter().max_by_key(|outage| Self::rank(outage))
     }
 
     /// There is only one level, so a list from another node cannot cause a loop.
     fn whole(&self, outage: &'a Outage) -> &'a Outage {
-        let larger = outage.part_of.as_ref().and_then(|id| self.by_id.get(id).copied());
-        larger.filter(|larger| larger.part_of.is_none()).unwrap_or(outage)
+        let larger = outage
+            .part_of
+            .as_ref()
+            .and_then(|id| self.by_id.get(id).copied());
+        larger
+            .filter(|larger| larger.part_of.is_none())
+            .unwrap_or(outage)
     }
 }

@@ -30,7 +30,11 @@ pub enum ProblemSeverity {
 
 impl ProblemSeverity {
     /// All severities, the lowest first.
-    pub const ALL: [ProblemSeverity; 3] = [ProblemSeverity::Notice, ProblemSeverity::Warning, ProblemSeverity::Critical];
+    pub const ALL: [ProblemSeverity; 3] = [
+        ProblemSeverity::Notice,
+        ProblemSeverity::Warning,
+        ProblemSeverity::Critical,
+    ];
 
     /// The name in the API and in metrics.
     pub fn name(self) -> &'static str {
@@ -57,7 +61,9 @@ impl FromStr for ProblemSeverity {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|severity| severity.name() == text);
+        let found = Self::ALL
+            .into_iter()
+            .find(|severity| severity.name() == text);
         found.ok_or_else(|| format!("{text:?} is not a severity; use notice, warning or critical"))
     }
 }
@@ -137,11 +143,22 @@ pub struct Symptom {
 impl Symptom {
     /// A symptom of the reporting host, with the usual severity of its kind. `name` tells it from the others of its subject.
     pub fn new(kind: ProblemKind, name: &str, message: impl Into<String>) -> Self {
-        let mut short: String = name.chars().take(MAX_NAME).map(|c| if c.is_ascii_graphic() { c } else { '-' }).collect();
+        let mut short: String = name
+            .chars()
+            .take(MAX_NAME)
+            .map(|c| if c.is_ascii_graphic() { c } else { '-' })
+            .collect();
         if name.len() > MAX_NAME || !name.is_ascii() {
             short = format!("{short}-{}", short_hash(name));
         }
-        Symptom { kind, message: message.into(), severity: ProblemSeverity::of(kind), explanations: Vec::new(), subject: None, name: short }
+        Symptom {
+            kind,
+            message: message.into(),
+            severity: ProblemSeverity::of(kind),
+            explanations: Vec::new(),
+            subject: None,
+            name: short,
+        }
     }
 
     /// A symptom that its text identifies, as in the interfaces and messages of version 0.1.2.
@@ -152,7 +169,10 @@ impl Symptom {
     /// Sets the subject.
     #[must_use]
     pub fn about(self, subject: ProblemSubject) -> Self {
-        Symptom { subject: Some(subject), ..self }
+        Symptom {
+            subject: Some(subject),
+            ..self
+        }
     }
 
     /// Sets the severity.
@@ -164,12 +184,17 @@ impl Symptom {
     /// Sets [`explanations`](Self::explanations). Only the first [`MAX_EXPLANATIONS`] count.
     #[must_use]
     pub fn explained_by(self, subjects: impl IntoIterator<Item = ProblemSubject>) -> Self {
-        Symptom { explanations: subjects.into_iter().take(MAX_EXPLANATIONS).collect(), ..self }
+        Symptom {
+            explanations: subjects.into_iter().take(MAX_EXPLANATIONS).collect(),
+            ..self
+        }
     }
 
     /// The subject, if the host `reporter` has found the symptom.
     pub fn subject(&self, reporter: &str) -> ProblemSubject {
-        self.subject.clone().unwrap_or_else(|| ProblemSubject::Host(reporter.to_owned()))
+        self.subject
+            .clone()
+            .unwrap_or_else(|| ProblemSubject::Host(reporter.to_owned()))
     }
 
     /// Whether the subject is the host that has found the symptom.
@@ -183,7 +208,11 @@ impl Symptom {
             return format!("{}/{}", self.subject(reporter), self.name);
         }
         // The reporter must get the same id as the nodes that have decoded the text.
-        format!("{}/{}", self.kind.name(), short_hash(&codec::printable_prefix(&self.message, codec::MAX_MESSAGE)))
+        format!(
+            "{}/{}",
+            self.kind.name(),
+            short_hash(&codec::printable_prefix(&self.message, codec::MAX_MESSAGE))
+        )
     }
 
     /// Whether it is a notice. The lists and metrics of version 0.1.2 omit those, because programs take each entry for a fault.
@@ -193,7 +222,10 @@ impl Symptom {
 
     /// Its kind and its message.
     pub fn finding(&self) -> Finding {
-        Finding { kind: self.kind, message: self.message.clone() }
+        Finding {
+            kind: self.kind,
+            message: self.message.clone(),
+        }
     }
 
     pub(super) fn has_name(&self) -> bool {
@@ -208,7 +240,10 @@ impl From<Finding> for Symptom {
 }
 
 fn short_hash(text: &str) -> String {
-    format!("{:016x}", Digest256(Sha256::digest(text.as_bytes()).into()).prefix())
+    format!(
+        "{:016x}",
+        Digest256(Sha256::digest(text.as_bytes()).into()).prefix()
+    )
 }
 
 #[cfg(test)]
@@ -218,10 +253,16 @@ mod tests {
     #[test]
     fn a_node_that_decodes_a_symptom_gets_the_id_of_its_reporter() {
         let long = "ä\n".repeat(codec::MAX_MESSAGE);
-        for symptom in [Symptom::new(ProblemKind::Role, &long, "x"), Symptom::of_text(ProblemKind::Role, long.clone())] {
+        for symptom in [
+            Symptom::new(ProblemKind::Role, &long, "x"),
+            Symptom::of_text(ProblemKind::Role, long.clone()),
+        ] {
             let decoded = codec::decode::<Symptom, 65_536>(&codec::encode(&symptom)).unwrap();
             assert_eq!(decoded.id("h"), symptom.id("h"));
         }
-        assert_ne!(Symptom::new(ProblemKind::Role, "ä", "x").id("h"), Symptom::new(ProblemKind::Role, "ö", "x").id("h"));
+        assert_ne!(
+            Symptom::new(ProblemKind::Role, "ä", "x").id("h"),
+            Symptom::new(ProblemKind::Role, "ö", "x").id("h")
+        );
     }
 }

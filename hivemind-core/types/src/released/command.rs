@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::cluster_state::ClusterState;
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
-use crate::wire::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
+use crate::wire::access::{
+    Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment,
+};
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::command::{AllowedProposers, Refusal};
 use crate::wire::control_operation::ControlOperation;

@@ -20,17 +20,29 @@ pub fn id(feature: &FeatureName) -> CredentialId {
 
 /// The credential as which the cluster state stores the hold on a feature.
 pub fn credential(feature: &FeatureName) -> Credential {
-    let label = Label::new(&format!("{LABEL_PREFIX}{feature}")).expect("the name of a feature is short and printable");
+    let label = Label::new(&format!("{LABEL_PREFIX}{feature}"))
+        .expect("the name of a feature is short and printable");
     // The name takes the place of the hash, so no known secret matches.
     let mut hash = Digest256::default();
-    hash.0.iter_mut().zip(feature.as_str().bytes()).for_each(|(byte, of_name)| *byte = of_name);
-    Credential { label, hash, right: None, grants: Grants::default() }
+    hash.0
+        .iter_mut()
+        .zip(feature.as_str().bytes())
+        .for_each(|(byte, of_name)| *byte = of_name);
+    Credential {
+        label,
+        hash,
+        right: None,
+        grants: Grants::default(),
+    }
 }
 
 /// The command that holds a feature back. The same command again changes nothing. The leader refuses it if the feature is enabled.
 #[deprecated(since = "0.1.2", note = "use `ControlOperation::HoldFeature`")]
 pub fn hold(feature: &FeatureName) -> Command {
-    Command::CreateCredential { id: id(feature), credential: credential(feature) }
+    Command::CreateCredential {
+        id: id(feature),
+        credential: credential(feature),
+    }
 }
 
 /// The command that releases a hold. Without a hold, it is refused with
@@ -60,6 +72,9 @@ mod tests {
 
     #[test]
     fn the_id_of_a_stored_hold_never_changes() {
-        assert_eq!(id(&FeatureName::new("region-copies").unwrap()).to_string(), "0adad7ab8df9f0f0");
+        assert_eq!(
+            id(&FeatureName::new("region-copies").unwrap()).to_string(),
+            "0adad7ab8df9f0f0"
+        );
     }
 }

@@ -42,8 +42,30 @@ pub enum LaterCommand {
 impl From<LaterCommand> for ControlOperation {
     fn from(later: LaterCommand) -> Self {
         match later {
-            LaterCommand::AdoptRegion { node, name, size, group, voters } => Self::AdoptRegion { node, name, size, group, voters },
-            LaterCommand::ContinueRegion { node, name, size, replaces } => Self::ContinueRegion { node, name, size, replaces },
+            LaterCommand::AdoptRegion {
+                node,
+                name,
+                size,
+                group,
+                voters,
+            } => Self::AdoptRegion {
+                node,
+                name,
+                size,
+                group,
+                voters,
+            },
+            LaterCommand::ContinueRegion {
+                node,
+                name,
+                size,
+                replaces,
+            } => Self::ContinueRegion {
+                node,
+                name,
+                size,
+                replaces,
+            },
         }
     }
 }
@@ -52,19 +74,38 @@ impl Command {
     /// The command that carries a later one.
     #[deprecated(since = "0.1.2", note = "propose a `ControlOperation`")]
     pub fn carrying(later: &LaterCommand) -> Command {
-        Command::try_from(ControlOperation::from(later.clone())).expect("a later command has a few bytes")
+        Command::try_from(ControlOperation::from(later.clone()))
+            .expect("a later command has a few bytes")
     }
 
     /// The later command that this one carries. `None` if it is an ordinary one.
     #[deprecated(since = "0.1.2", note = "use `ControlOperation::from`")]
     pub fn later(&self) -> Option<LaterCommand> {
         match ControlOperation::from(self.clone()) {
-            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
-                Some(LaterCommand::AdoptRegion { node, name, size, group, voters })
-            }
-            ControlOperation::ContinueRegion { node, name, size, replaces } => {
-                Some(LaterCommand::ContinueRegion { node, name, size, replaces })
-            }
+            ControlOperation::AdoptRegion {
+                node,
+                name,
+                size,
+                group,
+                voters,
+            } => Some(LaterCommand::AdoptRegion {
+                node,
+                name,
+                size,
+                group,
+                voters,
+            }),
+            ControlOperation::ContinueRegion {
+                node,
+                name,
+                size,
+                replaces,
+            } => Some(LaterCommand::ContinueRegion {
+                node,
+                name,
+                size,
+                replaces,
+            }),
             _ => None,
         }
     }

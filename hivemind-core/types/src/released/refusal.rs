@@ -60,7 +60,9 @@ pub enum Refusal {
         node: NodeId,
     },
     /// The member is a voter or learner. It leaves the Raft group first.
-    #[error("{node} is still a voter; try again in a moment, or, if it is the only voter, let another member become a voter first")]
+    #[error(
+        "{node} is still a voter; try again in a moment, or, if it is the only voter, let another member become a voter first"
+    )]
     StillVoter {
         /// The member that was named.
         node: NodeId,
@@ -77,7 +79,9 @@ pub enum Refusal {
     )]
     NotEnrolled,
     /// The key is enrolled with another name.
-    #[error("this node's key is enrolled as {name}; use that name, or enroll again with a join token")]
+    #[error(
+        "this node's key is enrolled as {name}; use that name, or enroll again with a join token"
+    )]
     EnrolledAs {
         /// The name with which the key is enrolled.
         name: NodeName,
@@ -92,7 +96,9 @@ pub enum Refusal {
     #[error("this node may not become a voter; use a join token that permits voters")]
     VoterNotAdmitted,
     /// The join token never existed, was revoked, or expired and was deleted.
-    #[error("unknown join token: it was revoked, has expired, or belongs to another cluster; ask for a new one")]
+    #[error(
+        "unknown join token: it was revoked, has expired, or belongs to another cluster; ask for a new one"
+    )]
     NoSuchToken,
     /// The lifetime of the join token is over.
     #[error("the join token has expired; ask for a new one")]
@@ -101,7 +107,9 @@ pub enum Refusal {
     #[error("the join token has no uses left; ask for a new one")]
     TokenUsedUp,
     /// The signature of the token or of the node is wrong, or the request was made for another cluster or connection.
-    #[error("the enrollment is not correctly signed for this cluster; enroll again with the complete join token")]
+    #[error(
+        "the enrollment is not correctly signed for this cluster; enroll again with the complete join token"
+    )]
     BadProof,
     /// No credential has this id.
     #[error("the credential {id} does not exist")]
@@ -120,7 +128,9 @@ pub enum Refusal {
     #[error("a newer version is already in force")]
     Outdated,
     /// The control plane has no leader with a quorum. The command was not proposed.
-    #[error("the control plane has no quorum; try again when a majority of the voters runs. If it is lost, see `hivemind recover --help`")]
+    #[error(
+        "the control plane has no quorum; try again when a majority of the voters runs. If it is lost, see `hivemind recover --help`"
+    )]
     Degraded,
     /// Too many proposals are pending. The command was not proposed.
     #[error("the control plane is busy; try again")]
@@ -146,7 +156,9 @@ pub enum Refusal {
         features: Vec<FeatureName>,
     },
     /// The command needs a feature that is not enabled. Some members may not know the command.
-    #[error("the feature {feature} is not enabled; upgrade all members, then run `hivemind features enable {feature}`")]
+    #[error(
+        "the feature {feature} is not enabled; upgrade all members, then run `hivemind features enable {feature}`"
+    )]
     FeatureDisabled {
         /// The feature to enable first.
         feature: FeatureName,
@@ -179,13 +191,17 @@ pub enum Refusal {
         node: NodeId,
     },
     /// The target of a leadership transfer is unreachable or lacks recent log entries.
-    #[error("{node} does not answer the leader, or has not caught up with the log; check it and try again, or name another voter")]
+    #[error(
+        "{node} does not answer the leader, or has not caught up with the log; check it and try again, or name another voter"
+    )]
     NotCaughtUp {
         /// The target that was named.
         node: NodeId,
     },
     /// The former CA is still trusted, and at most two CAs may be trusted at a time.
-    #[error("the former certificate authority is still trusted; retire it first with `hivemind ca retire`")]
+    #[error(
+        "the former certificate authority is still trusted; retire it first with `hivemind ca retire`"
+    )]
     FormerCaTrusted,
     /// Only one CA is trusted.
     #[error("there is no former certificate authority to retire")]
@@ -197,7 +213,9 @@ pub enum Refusal {
         left: Duration,
     },
     /// No other voter can become the leader.
-    #[error("no other voter is reachable and has caught up with the log; check `hivemind voters list`")]
+    #[error(
+        "no other voter is reachable and has caught up with the log; check `hivemind voters list`"
+    )]
     NoTransferTarget,
     /// The target did not become the leader in time. The old leader continues.
     #[error("{node} did not take over leadership in time; try again, or name another voter")]
@@ -206,7 +224,9 @@ pub enum Refusal {
         node: NodeId,
     },
     /// The join token or the enrollment does not permit a role to publish or subscribe to a section kind.
-    #[error("the role {role} may not publish or subscribe to the section kind {kind}; use a join token that permits it")]
+    #[error(
+        "the role {role} may not publish or subscribe to the section kind {kind}; use a join token that permits it"
+    )]
     KindNotAdmitted {
         /// The name of the role.
         role: SectionKind,
@@ -244,19 +264,30 @@ const FIXED_SITE_REASON: &str = "this host is admitted only for the site ";
 impl Refusal {
     /// The refusal of any other site, for a host whose site is fixed.
     pub fn site_is_fixed(site: &SiteName) -> Refusal {
-        Refusal::Invalid { reason: format!("{FIXED_SITE_REASON}{site}") }
+        Refusal::Invalid {
+            reason: format!("{FIXED_SITE_REASON}{site}"),
+        }
     }
 
     /// The site, if this refusal comes from [`Refusal::site_is_fixed`].
     pub fn fixed_site(&self) -> Option<SiteName> {
-        let Refusal::Invalid { reason } = self else { return None };
+        let Refusal::Invalid { reason } = self else {
+            return None;
+        };
         SiteName::new(reason.strip_prefix(FIXED_SITE_REASON)?).ok()
     }
 
     /// Whether the refusal describes a temporary condition of the leader. The leader then did not look into the log,
     /// which may contain an earlier copy of the proposal.
     pub fn is_temporary(&self) -> bool {
-        matches!(self, Refusal::Degraded | Refusal::Busy | Refusal::StillVoter { .. } | Refusal::NotAVoter | Refusal::Full { .. })
+        matches!(
+            self,
+            Refusal::Degraded
+                | Refusal::Busy
+                | Refusal::StillVoter { .. }
+                | Refusal::NotAVoter
+                | Refusal::Full { .. }
+        )
     }
 }
 
@@ -266,12 +297,18 @@ fn describe_missing_role(role: &SectionKind) -> String {
             "this host was not admitted for the region {region}; remove it from `regions` in its settings, or run `hivemind member set NAME \
              --regions {region}` on a voter. For a new host, use a token of `hivemind token create --regions {region}`"
         ),
-        None => format!("the role {role} is not permitted; omit it, or use a join token that permits it"),
+        None => format!(
+            "the role {role} is not permitted; omit it, or use a join token that permits it"
+        ),
     }
 }
 
 fn named(members: &[NodeName]) -> String {
-    let more = if members.len() < MAX_LACKING { "" } else { " and maybe more" };
+    let more = if members.len() < MAX_LACKING {
+        ""
+    } else {
+        " and maybe more"
+    };
     format!("{}{more}", feature::listed(members))
 }
 
@@ -281,12 +318,29 @@ mod tests {
 
     #[test]
     fn text_from_another_node_contains_only_printable_characters() {
-        let said = |refusal: Refusal| codec::decode::<Refusal, 100_000>(&codec::encode(&refusal)).unwrap().to_string();
-        let reason = format!("\n2026-12-17 ERROR forged\u{1b}[2J\u{202e}{}", "x".repeat(50_000));
+        let said = |refusal: Refusal| {
+            codec::decode::<Refusal, 100_000>(&codec::encode(&refusal))
+                .unwrap()
+                .to_string()
+        };
+        let reason = format!(
+            "\n2026-12-17 ERROR forged\u{1b}[2J\u{202e}{}",
+            "x".repeat(50_000)
+        );
         let text = said(Refusal::Invalid { reason });
-        assert!(text.chars().all(|c| matches!(c, ' '..='~')) && text.len() < 2 * codec::MAX_TEXT, "{text}");
+        assert!(
+            text.chars().all(|c| matches!(c, ' '..='~')) && text.len() < 2 * codec::MAX_TEXT,
+            "{text}"
+        );
         assert!(text.contains("?2026-12-17 ERROR forged?[2J?xxx"), "{text}");
         let members = vec![NodeName::new("web1").unwrap(); 5_000];
-        assert!(said(Refusal::FeatureUnsupported { feature: FeatureName::new("x").unwrap(), members }).len() < 300);
+        assert!(
+            said(Refusal::FeatureUnsupported {
+                feature: FeatureName::new("x").unwrap(),
+                members
+            })
+            .len()
+                < 300
+        );
     }
 }

@@ -46,12 +46,21 @@ impl Serialize for RunSpec {
             (FILE, self.file.as_ref().map(format_file)),
             (KEEP_OUTPUT, self.keeps_output.then(String::new)),
         ];
-        let mut environment: Vec<_> = later_fields.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect();
+        let mut environment: Vec<_> = later_fields
+            .into_iter()
+            .filter_map(|(name, text)| Some((name.to_owned(), text?)))
+            .collect();
         if environment.is_empty() {
             return Layout::serialize(self, to);
         }
         environment.extend_from_slice(&self.environment);
-        Layout::serialize(&RunSpec { environment, ..self.clone() }, to)
+        Layout::serialize(
+            &RunSpec {
+                environment,
+                ..self.clone()
+            },
+            to,
+        )
     }
 }
 
@@ -60,13 +69,20 @@ impl<'de> Deserialize<'de> for RunSpec {
         let mut spec = Layout::deserialize(from)?;
         spec.rollout = take_field(&mut spec.environment, ROLLOUT, parse_rollout);
         spec.file = take_field(&mut spec.environment, FILE, parse_file);
-        spec.keeps_output = take_field(&mut spec.environment, KEEP_OUTPUT, |text| text.is_empty().then_some(())).is_some();
+        spec.keeps_output = take_field(&mut spec.environment, KEEP_OUTPUT, |text| {
+            text.is_empty().then_some(())
+        })
+        .is_some();
         Ok(spec)
     }
 }
 
 /// Removes the first entry if it has this name. An entry that this version cannot read stays an invalid variable.
-fn take_field<T>(environment: &mut Vec<(String, String)>, name: &str, parse: fn(&str) -> Option<T>) -> Option<T> {
+fn take_field<T>(
+    environment: &mut Vec<(String, String)>,
+    name: &str,
+    parse: fn(&str) -> Option<T>,
+) -> Option<T> {
     let (_, text) = environment.first().filter(|(first, _)| first == name)?;
     let field = parse(text)?;
     environment.remove(0);
@@ -74,7 +90,13 @@ fn take_field<T>(environment: &mut Vec<(String, String)>, name: &str, parse: fn(
 }
 
 fn format_file(file: &RunFile) -> String {
-    format!("{:x} {} {} {}", file.upload(), file.bytes(), file.hash(), file.name())
+    format!(
+        "{:x} {} {} {}",
+        file.upload(),
+        file.bytes(),
+        file.hash(),
+        file.name()
+    )
 }
 
 fn parse_file(text: &str) -> Option<RunFile> {
@@ -90,8 +112,17 @@ fn parse_file(text: &str) -> Option<RunFile> {
 }
 
 fn format_rollout(rollout: &Rollout) -> String {
-    let Rollout { service, drain_time_ms, drain_timeout_ms, healthy_timeout_ms, min_healthy_ms, allows_outage } = rollout;
-    format!("{drain_time_ms} {drain_timeout_ms} {healthy_timeout_ms} {min_healthy_ms} {allows_outage} {service}")
+    let Rollout {
+        service,
+        drain_time_ms,
+        drain_timeout_ms,
+        healthy_timeout_ms,
+        min_healthy_ms,
+        allows_outage,
+    } = rollout;
+    format!(
+        "{drain_time_ms} {drain_timeout_ms} {healthy_timeout_ms} {min_healthy_ms} {allows_outage} {service}"
+    )
 }
 
 fn parse_rollout(text: &str) -> Option<Rollout> {
@@ -118,29 +149,50 @@ mod tests {
         let spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
         let bytes = codec::encode(&spec);
         assert_eq!(codec::decode::<RunSpec, 1024>(&bytes).unwrap(), spec);
-        let environment = vec![(ROLLOUT.to_owned(), "10000 30000 60000 2000 false web".to_owned())];
-        let as_released = RunSpec { rollout: None, environment, ..spec };
+        let environment = vec![(
+            ROLLOUT.to_owned(),
+            "10000 30000 60000 2000 false web".to_owned(),
+        )];
+        let as_released = RunSpec {
+            rollout: None,
+            environment,
+            ..spec
+        };
         assert_eq!(codec::encode(&as_released), bytes);
         assert_eq!(as_released.check(), Err(RunSpecError::Environment));
-        Format::new("rollout", 1_u8).with_bytes("spec", bytes).assert_unchanged();
+        Format::new("rollout", 1_u8)
+            .with_bytes("spec", bytes)
+            .assert_unchanged();
     }
 
     #[test]
     fn the_encoding_of_a_file_has_its_hash_and_fits_the_other_options() {
         let mut spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
-        spec.file = Some(RunFile::new(7, "a b.deb", RunFile::MAX_BYTES, Digest256([0xa1; 32])).unwrap());
+        spec.file =
+            Some(RunFile::new(7, "a b.deb", RunFile::MAX_BYTES, Digest256([0xa1; 32])).unwrap());
         spec.keeps_output = true;
         spec.environment.push(("A".to_owned(), "1".to_owned()));
         let bytes = codec::encode(&spec);
         assert_eq!(codec::decode::<RunSpec, 4096>(&bytes).unwrap(), spec);
-        Format::new("run-file", 1_u8).with_bytes("spec", bytes).assert_unchanged();
+        Format::new("run-file", 1_u8)
+            .with_bytes("spec", bytes)
+            .assert_unchanged();
     }
 
     #[test]
     fn a_file_that_is_too_large_or_names_a_path_makes_the_command_invalid() {
-        for (bytes, name) in [(RunFile::MAX_BYTES + 1, "a"), (1, "../a"), (1, ".."), (1, ""), (1, "a\u{1b}")] {
+        for (bytes, name) in [
+            (RunFile::MAX_BYTES + 1, "a"),
+            (1, "../a"),
+            (1, ".."),
+            (1, ""),
+            (1, "a\u{1b}"),
+        ] {
             let mut spec = RunSpec::program(["true"]);
-            spec.environment.push((FILE.to_owned(), format!("7 {bytes} {} {name}", Digest256::default())));
+            spec.environment.push((
+                FILE.to_owned(),
+                format!("7 {bytes} {} {name}", Digest256::default()),
+            ));
             let received = codec::decode::<RunSpec, 4096>(&codec::encode(&spec)).unwrap();
             assert_eq!(received.check(), Err(RunSpecError::Environment), "{name}");
         }

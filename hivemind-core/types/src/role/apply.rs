@@ -83,7 +83,14 @@ pub struct ProblemReporter(Arc<dyn Fn(Vec<Symptom>) + Send + Sync>);
 impl ProblemReporter {
     /// Creates a reporter that calls `report`.
     pub fn new(report: impl Fn(Vec<String>) + Send + Sync + 'static) -> Self {
-        ProblemReporter::of_symptoms(move |symptoms| report(symptoms.into_iter().map(|symptom| symptom.message).collect()))
+        ProblemReporter::of_symptoms(move |symptoms| {
+            report(
+                symptoms
+                    .into_iter()
+                    .map(|symptom| symptom.message)
+                    .collect(),
+            )
+        })
     }
 
     /// Like [`ProblemReporter::new`], but `report` also gets the ids and severities.
@@ -94,12 +101,22 @@ impl ProblemReporter {
 
     /// Replaces the problems of the role. Each text says what is wrong and what to do, and stays the same while the problem lasts.
     pub fn set(&self, problems: Vec<String>) {
-        self.report(problems.into_iter().map(|message| Symptom::of_text(ProblemKind::Role, message)).collect());
+        self.report(
+            problems
+                .into_iter()
+                .map(|message| Symptom::of_text(ProblemKind::Role, message))
+                .collect(),
+        );
     }
 
     /// Like [`ProblemReporter::set`], but all texts describe the one problem `name` of this host, so they may change.
     pub fn set_named(&self, name: &str, texts: impl IntoIterator<Item = String>) {
-        self.report(texts.into_iter().map(|message| Symptom::new(ProblemKind::Role, name, message)).collect());
+        self.report(
+            texts
+                .into_iter()
+                .map(|message| Symptom::new(ProblemKind::Role, name, message))
+                .collect(),
+        );
     }
 
     /// Replaces the problems of the role.
@@ -238,7 +255,10 @@ pub(super) struct TypedApply<D, A> {
 
 impl<D, A> TypedApply<D, A> {
     pub(super) fn new(apply: A) -> Self {
-        TypedApply { apply, desired: PhantomData }
+        TypedApply {
+            apply,
+            desired: PhantomData,
+        }
     }
 }
 
@@ -248,7 +268,9 @@ impl<D: Send + Sync + 'static, A: Apply<D>> AnyApply for TypedApply<D, A> {
     }
 
     fn apply(&mut self, desired: AnyDesiredState) -> BoxFuture<'_, Result<(), BoxError>> {
-        let desired = desired.downcast::<D>().expect("a role and its `Apply` are installed with the same type");
+        let desired = desired
+            .downcast::<D>()
+            .expect("a role and its `Apply` are installed with the same type");
         Box::pin(async move { Ok(self.apply.apply(desired).await?) })
     }
 

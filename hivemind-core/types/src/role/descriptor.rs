@@ -23,7 +23,9 @@ impl RoleDescriptor {
 
     /// The role with this name in a list.
     pub fn find<'a>(roles: &'a [RoleDescriptor], name: &str) -> Option<&'a RoleDescriptor> {
-        roles.iter().find(|role| (role.spec)().name.as_str() == name)
+        roles
+            .iter()
+            .find(|role| (role.spec)().name.as_str() == name)
     }
 }
 
@@ -44,17 +46,39 @@ impl GivenSetting {
     /// # Errors
     /// A message that says what is expected.
     pub fn parse(roles: &[RoleDescriptor], text: &str) -> Result<Self, String> {
-        let parts = text.split_once('=').and_then(|(path, value)| Some((path.split_once('.')?, value)));
+        let parts = text
+            .split_once('=')
+            .and_then(|(path, value)| Some((path.split_once('.')?, value)));
         let ((role, name), value) = parts.ok_or("write ROLE.SETTING=VALUE")?;
-        let list = |names: Vec<String>| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+        let list = |names: Vec<String>| {
+            if names.is_empty() {
+                "none".to_owned()
+            } else {
+                names.join(", ")
+            }
+        };
         let Some(descriptor) = RoleDescriptor::find(roles, role) else {
-            return Err(format!("there is no role `{role}`; the roles are {}", list(roles.iter().map(RoleDescriptor::name).collect())));
+            return Err(format!(
+                "there is no role `{role}`; the roles are {}",
+                list(roles.iter().map(RoleDescriptor::name).collect())
+            ));
         };
         let settings = (descriptor.settings)();
         let Some(setting) = settings.iter().find(|setting| setting.name == name) else {
-            let known = list(settings.iter().map(|setting| setting.name.to_owned()).collect());
-            return Err(format!("the role `{role}` has no setting `{name}`; its settings are {known}"));
+            let known = list(
+                settings
+                    .iter()
+                    .map(|setting| setting.name.to_owned())
+                    .collect(),
+            );
+            return Err(format!(
+                "the role `{role}` has no setting `{name}`; its settings are {known}"
+            ));
         };
-        Ok(GivenSetting { role: role.to_owned(), name: setting.name, value: SettingValue::parse(value, setting.default.as_ref()) })
+        Ok(GivenSetting {
+            role: role.to_owned(),
+            name: setting.name,
+            value: SettingValue::parse(value, setting.default.as_ref()),
+        })
     }
 }

@@ -24,7 +24,12 @@ impl InstalledRole {
     pub fn new<R: Role>(role: R) -> Self {
         let spec = role.spec();
         let host_labels = role.host_labels();
-        InstalledRole { spec, host_labels, inner: Box::new(TypedRole { role, last: None }), apply: None }
+        InstalledRole {
+            spec,
+            host_labels,
+            inner: Box::new(TypedRole { role, last: None }),
+            apply: None,
+        }
     }
 
     /// Takes the outer half, which the driver runs. `None` if the role has none.
@@ -43,11 +48,20 @@ impl InstalledRole {
     }
 
     /// Computes the desired state. Returns `None` if it equals the last one.
-    pub(super) fn update(&mut self, view: &View, changed: &ViewChanges) -> Result<Option<AnyDesiredState>, RolePanic> {
+    pub(super) fn update(
+        &mut self,
+        view: &View,
+        changed: &ViewChanges,
+    ) -> Result<Option<AnyDesiredState>, RolePanic> {
         catch_panic(|| self.inner.update(view, changed)).map_err(RolePanic)
     }
 
-    pub(super) fn handle_event(&mut self, event: RoleEvent<'_>, view: &View, requests: &mut RoleRequests) -> Result<(), RolePanic> {
+    pub(super) fn handle_event(
+        &mut self,
+        event: RoleEvent<'_>,
+        view: &View,
+        requests: &mut RoleRequests,
+    ) -> Result<(), RolePanic> {
         catch_panic(|| self.inner.handle_event(event, view, requests)).map_err(RolePanic)
     }
 }
@@ -62,7 +76,10 @@ impl<R: Role> From<R> for InstalledRole {
 /// Both halves of a role.
 impl<R: Role, A: Apply<R::Desired>> From<(R, A)> for InstalledRole {
     fn from((role, apply): (R, A)) -> Self {
-        InstalledRole { apply: Some(Box::new(TypedApply::<R::Desired, A>::new(apply))), ..InstalledRole::new(role) }
+        InstalledRole {
+            apply: Some(Box::new(TypedApply::<R::Desired, A>::new(apply))),
+            ..InstalledRole::new(role)
+        }
     }
 }
 

@@ -50,7 +50,9 @@ impl RoleSlot {
         if self.is_paused(now) {
             return;
         }
-        let pause = self.paused.map_or(FIRST_PAUSE, |(last, _)| (last * 2).min(MAX_PAUSE));
+        let pause = self
+            .paused
+            .map_or(FIRST_PAUSE, |(last, _)| (last * 2).min(MAX_PAUSE));
         self.paused = Some((pause, now + pause));
     }
 
@@ -73,18 +75,35 @@ pub struct InstalledRoles {
 impl InstalledRoles {
     /// Installs roles, in this order.
     pub fn new(roles: Vec<InstalledRole>) -> Self {
-        let installed = roles.into_iter().map(|role| RoleSlot { role, status: RoleStatus::default(), paused: None }).collect();
-        InstalledRoles { installed, pending: ViewChanges::everything(), update_is_scheduled: false, retry_at: None }
+        let installed = roles
+            .into_iter()
+            .map(|role| RoleSlot {
+                role,
+                status: RoleStatus::default(),
+                paused: None,
+            })
+            .collect();
+        InstalledRoles {
+            installed,
+            pending: ViewChanges::everything(),
+            update_is_scheduled: false,
+            retry_at: None,
+        }
     }
 
     /// The properties of the roles that the cluster knows.
     pub fn specs(&self) -> Vec<RoleSpec> {
-        self.installed.iter().map(|slot| slot.role.spec().clone()).collect()
+        self.installed
+            .iter()
+            .map(|slot| slot.role.spec().clone())
+            .collect()
     }
 
     /// The status of each role.
     pub fn statuses(&self) -> impl Iterator<Item = (&RoleSpec, &RoleStatus)> {
-        self.installed.iter().map(|slot| (slot.role.spec(), &slot.status))
+        self.installed
+            .iter()
+            .map(|slot| (slot.role.spec(), &slot.status))
     }
 
     /// Adds changes of the view to the next update. Returns true if the caller must schedule that update.
@@ -106,7 +125,11 @@ impl InstalledRoles {
                 continue;
             }
             let everything = ViewChanges::everything();
-            let changed = if slot.paused.is_some() { &everything } else { &changed };
+            let changed = if slot.paused.is_some() {
+                &everything
+            } else {
+                &changed
+            };
             if changed.is_empty() {
                 continue;
             }
@@ -114,7 +137,10 @@ impl InstalledRoles {
                 Ok(desired) => {
                     slot.status.failing = None;
                     slot.paused = None;
-                    states.extend(desired.map(|desired| DesiredState { role: index, desired }));
+                    states.extend(desired.map(|desired| DesiredState {
+                        role: index,
+                        desired,
+                    }));
                 }
                 Err(panic) => slot.record_panic(panic, now),
             }
@@ -125,18 +151,38 @@ impl InstalledRoles {
     /// When the first pause ends, if the caller must schedule a retry for then: a call of [`InstalledRoles::update`],
     /// even if the view did not change.
     pub fn next_retry(&mut self, now: Time) -> Option<Time> {
-        let retry_at = self.installed.iter().filter_map(|slot| slot.paused).map(|(_, until)| until).min()?;
-        let must_schedule = self.retry_at.is_none_or(|scheduled| scheduled <= now || retry_at < scheduled);
+        let retry_at = self
+            .installed
+            .iter()
+            .filter_map(|slot| slot.paused)
+            .map(|(_, until)| until)
+            .min()?;
+        let must_schedule = self
+            .retry_at
+            .is_none_or(|scheduled| scheduled <= now || retry_at < scheduled);
         must_schedule.then(|| *self.retry_at.insert(retry_at))
     }
 
     /// Passes an event to all roles. Returns what each one asks for.
-    pub fn handle_event(&mut self, event: RoleEvent<'_>, view: &View, now: Time) -> Vec<(usize, RoleRequests)> {
-        (0..self.installed.len()).map(|role| (role, self.handle_event_for(role, event, view, now))).collect()
+    pub fn handle_event(
+        &mut self,
+        event: RoleEvent<'_>,
+        view: &View,
+        now: Time,
+    ) -> Vec<(usize, RoleRequests)> {
+        (0..self.installed.len())
+            .map(|role| (role, self.handle_event_for(role, event, view, now)))
+            .collect()
     }
 
     /// Passes an event to one role. Returns what it asks for.
-    pub fn handle_event_for(&mut self, role: usize, event: RoleEvent<'_>, view: &View, now: Time) -> RoleRequests {
+    pub fn handle_event_for(
+        &mut self,
+        role: usize,
+        event: RoleEvent<'_>,
+        view: &View,
+        now: Time,
+    ) -> RoleRequests {
         let mut requests = RoleRequests::default();
         let slot = &mut self.installed[role];
         if let Err(panic) = slot.role.handle_event(event, view, &mut requests) {
@@ -154,7 +200,10 @@ mod tests {
     #[test]
     fn the_first_change_schedules_an_update_and_later_ones_do_not() {
         let mut roles = InstalledRoles::new(Vec::new());
-        let change = || ViewChanges { condition: true, ..ViewChanges::default() };
+        let change = || ViewChanges {
+            condition: true,
+            ..ViewChanges::default()
+        };
         assert!(roles.add_changes(change()));
         assert!(!roles.add_changes(change()));
     }

@@ -14,8 +14,8 @@ use std::any::Any;
 use std::sync::Arc;
 
 pub use apply::{
-    AnyApply, Apply, BoxError, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, PublishSectionsError, Publisher, RoleContext,
-    RoleHandle,
+    AnyApply, Apply, BoxError, Check, CheckStatus, Metric, MetricsReader, ProblemReporter,
+    PublishSectionsError, Publisher, RoleContext, RoleHandle,
 };
 pub use descriptor::{GivenSetting, RoleDescriptor};
 pub use installed_role::InstalledRole;

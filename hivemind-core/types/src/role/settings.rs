@@ -26,12 +26,20 @@ pub struct Setting {
 impl Setting {
     /// A setting with a default.
     pub fn new(name: &'static str, default: impl Into<SettingValue>, help: &'static str) -> Self {
-        Setting { name, default: Some(default.into()), help }
+        Setting {
+            name,
+            default: Some(default.into()),
+            help,
+        }
     }
 
     /// A setting without a default.
     pub fn without_default(name: &'static str, help: &'static str) -> Self {
-        Setting { name, default: None, help }
+        Setting {
+            name,
+            default: None,
+            help,
+        }
     }
 }
 
@@ -80,11 +88,19 @@ impl SettingValue {
     pub fn parse(text: &str, default: Option<&SettingValue>) -> Self {
         let single = unquoted(text);
         let parsed = match default {
-            Some(SettingValue::Boolean(_)) => single.to_ascii_lowercase().parse().ok().map(SettingValue::Boolean),
+            Some(SettingValue::Boolean(_)) => single
+                .to_ascii_lowercase()
+                .parse()
+                .ok()
+                .map(SettingValue::Boolean),
             Some(SettingValue::Integer(_)) => single.parse().ok().map(SettingValue::Integer),
             Some(SettingValue::List(_)) => Some(match list_entries(text) {
-                Some(entries) => SettingValue::List(entries.into_iter().map(SettingValue::from).collect()),
-                None => SettingValue::Unsupported("a text that lacks a bracket, a quote or a comma"),
+                Some(entries) => {
+                    SettingValue::List(entries.into_iter().map(SettingValue::from).collect())
+                }
+                None => {
+                    SettingValue::Unsupported("a text that lacks a bracket, a quote or a comma")
+                }
             }),
             Some(SettingValue::Text(_) | SettingValue::Unsupported(_)) | None => None,
         };
@@ -99,7 +115,10 @@ impl SettingValue {
     pub fn text(&self, example: &str) -> Result<&str, String> {
         match self {
             SettingValue::Text(text) => Ok(text),
-            other => Err(format!("expected a string, found {}; write it in quotes: {example}", other.type_name())),
+            other => Err(format!(
+                "expected a string, found {}; write it in quotes: {example}",
+                other.type_name()
+            )),
         }
     }
 
@@ -121,7 +140,10 @@ impl SettingValue {
     pub fn boolean(&self) -> Result<bool, String> {
         match self {
             SettingValue::Boolean(value) => Ok(*value),
-            other => Err(format!("expected true or false, found {}", other.type_name())),
+            other => Err(format!(
+                "expected true or false, found {}",
+                other.type_name()
+            )),
         }
     }
 
@@ -130,9 +152,21 @@ impl SettingValue {
     /// # Errors
     /// The value has another type, or is out of range.
     pub fn integer(&self, range: RangeInclusive<u32>) -> Result<u32, String> {
-        let number = if let SettingValue::Integer(number) = self { u32::try_from(*number).ok() } else { None };
-        let out_of_range = || format!("expected a whole number from {} to {}, without quotes", range.start(), range.end());
-        number.filter(|number| range.contains(number)).ok_or_else(out_of_range)
+        let number = if let SettingValue::Integer(number) = self {
+            u32::try_from(*number).ok()
+        } else {
+            None
+        };
+        let out_of_range = || {
+            format!(
+                "expected a whole number from {} to {}, without quotes",
+                range.start(),
+                range.end()
+            )
+        };
+        number
+            .filter(|number| range.contains(number))
+            .ok_or_else(out_of_range)
     }
 
     /// The value as a duration within `range`, such as `"5 s"`.
@@ -145,8 +179,13 @@ impl SettingValue {
         if range.contains(&duration) {
             return Ok(duration);
         }
-        let (min, max) = (duration_text::format(*range.start()), duration_text::format(*range.end()));
-        Err(format!("`{text}` is out of range; write a duration from {min} to {max}"))
+        let (min, max) = (
+            duration_text::format(*range.start()),
+            duration_text::format(*range.end()),
+        );
+        Err(format!(
+            "`{text}` is out of range; write a duration from {min} to {max}"
+        ))
     }
 
     /// The value as a size of at most `max` bytes, such as `"64M"`. A number without quotes counts in `unit` bytes.
@@ -155,14 +194,21 @@ impl SettingValue {
     /// The value has another type, is malformed, or too large.
     pub fn size(&self, unit: u64, max: u64) -> Result<u64, String> {
         let bytes = match self {
-            SettingValue::Integer(number) => u64::try_from(*number).ok().and_then(|number| number.checked_mul(unit)),
+            SettingValue::Integer(number) => u64::try_from(*number)
+                .ok()
+                .and_then(|number| number.checked_mul(unit)),
             // Without a unit, it could be meant as bytes or as `unit`.
             SettingValue::Text(text) if text.contains(char::is_alphabetic) => {
                 Some(size_text::parse(text).map_err(|error| error.to_string())?)
             }
             _ => None,
         };
-        bytes.filter(|bytes| *bytes <= max).ok_or_else(|| format!("expected a size of at most {}, such as \"64M\"", size_text::format(max)))
+        bytes.filter(|bytes| *bytes <= max).ok_or_else(|| {
+            format!(
+                "expected a size of at most {}, such as \"64M\"",
+                size_text::format(max)
+            )
+        })
     }
 
     /// The value as a list of strings.
@@ -171,9 +217,18 @@ impl SettingValue {
     /// The value or an entry has another type.
     pub fn texts(&self) -> Result<Vec<String>, String> {
         let SettingValue::List(values) = self else {
-            return Err(format!("expected a list, found {}; write it in brackets: [\"…\", \"…\"]", self.type_name()));
+            return Err(format!(
+                "expected a list, found {}; write it in brackets: [\"…\", \"…\"]",
+                self.type_name()
+            ));
         };
-        let text = |value: &SettingValue| if let SettingValue::Text(text) = value { Some(text.clone()) } else { None };
+        let text = |value: &SettingValue| {
+            if let SettingValue::Text(text) = value {
+                Some(text.clone())
+            } else {
+                None
+            }
+        };
         let texts: Option<Vec<String>> = values.iter().map(text).collect();
         texts.ok_or_else(|| "expected a list of strings; write each entry in quotes".to_owned())
     }
@@ -191,7 +246,10 @@ impl SettingValue {
     /// # Errors
     /// The value or an entry has another type, or is not an address.
     pub fn addresses(&self, default_port: u16) -> Result<Vec<SocketAddr>, String> {
-        self.texts()?.iter().map(|text| parse_address(text, default_port)).collect()
+        self.texts()?
+            .iter()
+            .map(|text| parse_address(text, default_port))
+            .collect()
     }
 
     fn type_name(&self) -> &'static str {
@@ -214,7 +272,9 @@ impl std::fmt::Display for SettingValue {
                 for character in text.chars() {
                     match character {
                         '"' | '\\' => write!(f, "\\{character}")?,
-                        control if control.is_control() => write!(f, "\\u{:04x}", u32::from(control))?,
+                        control if control.is_control() => {
+                            write!(f, "\\u{:04x}", u32::from(control))?
+                        }
                         other => f.write_char(other)?,
                     }
                 }
@@ -239,10 +299,21 @@ impl std::fmt::Display for SettingValue {
 /// # Errors
 /// A message with examples of valid addresses.
 pub fn parse_address(text: &str, default_port: u16) -> Result<SocketAddr, String> {
-    let without_port = || text.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>().map(|ip| SocketAddr::new(ip, default_port));
+    let without_port = || {
+        text.trim_start_matches('[')
+            .trim_end_matches(']')
+            .parse::<IpAddr>()
+            .map(|ip| SocketAddr::new(ip, default_port))
+    };
     let shown: String = text.chars().take(64).collect();
-    let error = |_| format!("`{shown}` is not an IP address; examples: 192.0.2.1, 192.0.2.1:{default_port}, [2001:db8::1]:{default_port}");
-    text.parse::<SocketAddr>().or_else(|_| without_port()).map_err(error)
+    let error = |_| {
+        format!(
+            "`{shown}` is not an IP address; examples: 192.0.2.1, 192.0.2.1:{default_port}, [2001:db8::1]:{default_port}"
+        )
+    };
+    text.parse::<SocketAddr>()
+        .or_else(|_| without_port())
+        .map_err(error)
 }
 
 /// Why a role cannot use its settings.
@@ -258,7 +329,10 @@ pub struct SettingError {
 impl SettingError {
     /// Says what is wrong with a setting.
     pub fn new(name: &'static str, problem: impl ToString) -> Self {
-        SettingError { name, problem: problem.to_string() }
+        SettingError {
+            name,
+            problem: problem.to_string(),
+        }
     }
 }
 
@@ -271,7 +345,12 @@ pub struct RoleSettings {
 impl RoleSettings {
     /// The defaults of `settings`.
     pub fn defaults(settings: &[Setting]) -> Self {
-        RoleSettings { values: settings.iter().filter_map(|setting| Some((setting.name, setting.default.clone()?))).collect() }
+        RoleSettings {
+            values: settings
+                .iter()
+                .filter_map(|setting| Some((setting.name, setting.default.clone()?)))
+                .collect(),
+        }
     }
 
     /// Replaces a value.
@@ -283,8 +362,15 @@ impl RoleSettings {
     ///
     /// # Errors
     /// The setting is missing and has no default, or `read` refuses the value.
-    pub fn get<'a, T>(&'a self, name: &'static str, read: impl FnOnce(&'a SettingValue) -> Result<T, String>) -> Result<T, SettingError> {
-        let value = self.values.get(name).ok_or_else(|| SettingError::new(name, "this setting is required"))?;
+    pub fn get<'a, T>(
+        &'a self,
+        name: &'static str,
+        read: impl FnOnce(&'a SettingValue) -> Result<T, String>,
+    ) -> Result<T, SettingError> {
+        let value = self
+            .values
+            .get(name)
+            .ok_or_else(|| SettingError::new(name, "this setting is required"))?;
         read(value).map_err(|problem| SettingError::new(name, problem))
     }
 
@@ -310,16 +396,23 @@ mod tests {
 
     #[test]
     fn a_value_is_written_as_toml() {
-        assert_eq!(SettingValue::from("a\"b\\c\n\u{e4}").to_string(), "\"a\\\"b\\\\c\\u000a\u{e4}\"");
+        assert_eq!(
+            SettingValue::from("a\"b\\c\n\u{e4}").to_string(),
+            "\"a\\\"b\\\\c\\u000a\u{e4}\""
+        );
         assert_eq!(SettingValue::from(["a", "b"]).to_string(), r#"["a", "b"]"#);
     }
 
     #[test]
     fn a_setting_without_value_or_default_is_required() {
-        let mut settings = RoleSettings::defaults(&[Setting::new("a", 1, ""), Setting::without_default("b", "")]);
+        let mut settings =
+            RoleSettings::defaults(&[Setting::new("a", 1, ""), Setting::without_default("b", "")]);
         assert_eq!(settings.get("a", |value| value.integer(0..=9)), Ok(1));
         assert_eq!(settings.get("b", SettingValue::path).unwrap_err().name, "b");
         settings.set("b", "/x".into());
-        assert_eq!(settings.get("b", SettingValue::path), Ok(PathBuf::from("/x")));
+        assert_eq!(
+            settings.get("b", SettingValue::path),
+            Ok(PathBuf::from("/x"))
+        );
     }
 }

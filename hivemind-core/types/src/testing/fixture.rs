@@ -1,7 +1,9 @@
 //! Fake keys, and the `ClusterState` of small clusters.
 
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
-use crate::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind};
+use crate::ids::{
+    ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind,
+};
 use crate::keys::{Keys, Signature, hash};
 use crate::view::View;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
@@ -49,13 +51,27 @@ pub fn kind(name: &str) -> SectionKind {
 
 pub fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
     let kinds = |names: &[&str]| names.iter().map(|name| kind(name)).collect();
-    RoleSpec { name: kind(name), requires: vec![], bootstraps_from: vec![], publishes: kinds(publishes), subscribes: kinds(subscribes) }
+    RoleSpec {
+        name: kind(name),
+        requires: vec![],
+        bootstraps_from: vec![],
+        publishes: kinds(publishes),
+        subscribes: kinds(subscribes),
+    }
 }
 
 /// A member. If it `is_subscriber`, it subscribes to the configs of hosts; otherwise it publishes its own.
 pub fn member(counter: u64, is_subscriber: bool, joined: u64) -> MemberInfo {
-    let role = if is_subscriber { role("dns_processor", &[], &["host"]) } else { role("host", &["host"], &[]) };
-    MemberInfo { roles: vec![role], joined: Index(joined), ..named_member(counter, &format!("m{counter}")) }
+    let role = if is_subscriber {
+        role("dns_processor", &[], &["host"])
+    } else {
+        role("host", &["host"], &[])
+    };
+    MemberInfo {
+        roles: vec![role],
+        joined: Index(joined),
+        ..named_member(counter, &format!("m{counter}"))
+    }
 }
 
 /// A member without roles and addresses, which may vote. It joins with the event `counter - 1`.
@@ -79,7 +95,10 @@ pub fn named_member(counter: u64, name: &str) -> MemberInfo {
 
 /// The same member in a site.
 pub fn in_site(mut member: MemberInfo, site: &str, is_behind_nat: bool) -> MemberInfo {
-    let location = Location::new(SiteName::new(site).expect("the sites in tests are valid"), is_behind_nat);
+    let location = Location::new(
+        SiteName::new(site).expect("the sites in tests are valid"),
+        is_behind_nat,
+    );
     Location::declare(Some(&location), &mut member.features);
     member.voter_eligible &= !is_behind_nat;
     member
@@ -88,7 +107,12 @@ pub fn in_site(mut member: MemberInfo, site: &str, is_behind_nat: bool) -> Membe
 /// Marks a member as cut off with the next event.
 pub fn cut_off(cluster_state: &mut ClusterState, node: NodeId) {
     let index = cluster_state.position().index.next();
-    let logged = LogEvent::with_detail(index, Default::default(), &Event::RestartOverdue { node }, Some(&EventDetail::CutOff));
+    let logged = LogEvent::with_detail(
+        index,
+        Default::default(),
+        &Event::RestartOverdue { node },
+        Some(&EventDetail::CutOff),
+    );
     cluster_state.apply(&logged).expect("the node is a member");
 }
 
@@ -97,31 +121,74 @@ pub fn declare_datacenter(cluster_state: &mut ClusterState, node: NodeId, name: 
     let member = MemberInfo::clone(cluster_state.member(node).expect("the node is a member"));
     let region = RegionName::new(RegionName::GLOBAL).expect("a valid name");
     let detail = HostDatacenter::new(name, region).map(EventDetail::DatacenterDeclared);
-    let event = Event::MemberUpdated { member, listed: Vec::new() };
-    let logged = LogEvent::with_detail(cluster_state.position().index.next(), Default::default(), &event, detail.as_ref());
-    cluster_state.apply(&logged).expect("the cluster has the feature");
+    let event = Event::MemberUpdated {
+        member,
+        listed: Vec::new(),
+    };
+    let logged = LogEvent::with_detail(
+        cluster_state.position().index.next(),
+        Default::default(),
+        &event,
+        detail.as_ref(),
+    );
+    cluster_state
+        .apply(&logged)
+        .expect("the cluster has the feature");
 }
 
 /// The view of the first member, after the others have joined.
 pub fn view_of(members: impl IntoIterator<Item = MemberInfo>) -> View {
     let mut members = members.into_iter();
     let first = members.next().expect("a cluster has a member");
-    let (node, epoch) = (first.node, Epoch { generation: 1, number: 1, tag: 9 });
-    let mut cluster_state = ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), first);
+    let (node, epoch) = (
+        first.node,
+        Epoch {
+            generation: 1,
+            number: 1,
+            tag: 9,
+        },
+    );
+    let mut cluster_state =
+        ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), first);
     members.for_each(|member| add(&mut cluster_state, member));
     let (configs, registered, unreachable) = Default::default();
-    View { node, cluster_state, configs, registered, unreachable, condition: Default::default() }
+    View {
+        node,
+        cluster_state,
+        configs,
+        registered,
+        unreachable,
+        condition: Default::default(),
+    }
 }
 
 /// Lets a member join with the next event.
 pub fn add(cluster_state: &mut ClusterState, member: MemberInfo) {
-    let (neighborhood, member) =
-        (cluster_state.next_neighborhood(), MemberInfo { joined: cluster_state.position().index.next(), ..member });
-    apply(cluster_state, &Event::Joined { member, neighborhood, supersedes: None, listed: vec![] });
+    let (neighborhood, member) = (
+        cluster_state.next_neighborhood(),
+        MemberInfo {
+            joined: cluster_state.position().index.next(),
+            ..member
+        },
+    );
+    apply(
+        cluster_state,
+        &Event::Joined {
+            member,
+            neighborhood,
+            supersedes: None,
+            listed: vec![],
+        },
+    );
 }
 
 pub fn joined(counter: u64, is_subscriber: bool, index: u64) -> Event {
-    Event::Joined { member: member(counter, is_subscriber, index), neighborhood: NeighborhoodId(0), supersedes: None, listed: vec![] }
+    Event::Joined {
+        member: member(counter, is_subscriber, index),
+        neighborhood: NeighborhoodId(0),
+        supersedes: None,
+        listed: vec![],
+    }
 }
 
 /// The state of a new cluster. Member 1 is its only voter.
@@ -132,7 +199,9 @@ pub fn bootstrap() -> ClusterState {
 /// Applies the next event.
 pub fn apply(cluster_state: &mut ClusterState, event: &Event) {
     let index = cluster_state.position().index.next();
-    cluster_state.apply(&LogEvent::new(index, Default::default(), event)).expect("the events of a test are valid");
+    cluster_state
+        .apply(&LogEvent::new(index, Default::default(), event))
+        .expect("the events of a test are valid");
 }
 
 /// Adds a member. If its neighborhood is full, half of the neighbors move to a new one first. Returns the events.
@@ -141,12 +210,29 @@ pub fn join(cluster_state: &mut ClusterState, counter: u64, is_subscriber: bool)
     let from = cluster_state.next_neighborhood();
     let neighbors = &cluster_state.neighborhoods()[&from].members;
     if neighbors.len() >= usize::from(cluster_state.limits().max_members) {
-        let moved = neighbors.iter().copied().skip(neighbors.len() / 2).collect();
-        events.push(Event::Split { from, into: NeighborhoodId(cluster_state.neighborhood_count()), moved });
+        let moved = neighbors
+            .iter()
+            .copied()
+            .skip(neighbors.len() / 2)
+            .collect();
+        events.push(Event::Split {
+            from,
+            into: NeighborhoodId(cluster_state.neighborhood_count()),
+            moved,
+        });
         apply(cluster_state, &events[0]);
     }
-    let member = member(counter, is_subscriber, cluster_state.position().index.next().0);
-    events.push(Event::Joined { member, neighborhood: cluster_state.next_neighborhood(), supersedes: None, listed: vec![] });
+    let member = member(
+        counter,
+        is_subscriber,
+        cluster_state.position().index.next().0,
+    );
+    events.push(Event::Joined {
+        member,
+        neighborhood: cluster_state.next_neighborhood(),
+        supersedes: None,
+        listed: vec![],
+    });
     apply(cluster_state, &events[events.len() - 1]);
     events
 }
@@ -159,5 +245,8 @@ pub fn cluster(hosts: u64, count: u64) -> ClusterState {
 }
 
 pub fn voter(counter: u64) -> Event {
-    Event::VotingStatusChanged { member: member(counter, false, 0), status: VotingStatus::Voter }
+    Event::VotingStatusChanged {
+        member: member(counter, false, 0),
+        status: VotingStatus::Voter,
+    }
 }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::value::{Error, StrDeserializer};
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess, VariantAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess,
+    SeqAccess, VariantAccess, Visitor,
 };
 
 use crate::wire::codec::decode_seed;
@@ -30,7 +31,15 @@ pub struct Sampler<'de> {
 impl<'de> Sampler<'de> {
     pub fn new(cluster_state: &'de [u8]) -> Self {
         let (finished, layouts) = Default::default();
-        Sampler { cluster_state, finished, variants: Vec::new(), is_unfinished: false, field: "", types: Vec::new(), layouts }
+        Sampler {
+            cluster_state,
+            finished,
+            variants: Vec::new(),
+            is_unfinished: false,
+            field: "",
+            types: Vec::new(),
+            layouts,
+        }
     }
 
     /// The fields of each struct and variant in the samples so far, with their types.
@@ -39,7 +48,11 @@ impl<'de> Sampler<'de> {
     }
 
     /// Creates a value that contains others. `describe` gets their types, and returns the type of the value.
-    fn nested<T>(&mut self, create: impl FnOnce(&mut Self) -> T, describe: impl FnOnce(&mut Self, Vec<String>) -> String) -> T {
+    fn nested<T>(
+        &mut self,
+        create: impl FnOnce(&mut Self) -> T,
+        describe: impl FnOnce(&mut Self, Vec<String>) -> String,
+    ) -> T {
         let outer = std::mem::take(&mut self.types);
         let value = create(self);
         let inner = std::mem::replace(&mut self.types, outer);
@@ -55,8 +68,13 @@ impl<'de> Sampler<'de> {
         loop {
             (self.is_unfinished, self.field) = (false, "");
             self.variants.clear();
-            let value =
-                T::deserialize(&mut *self).unwrap_or_else(|error| panic!("{} {:?}: {error}", std::any::type_name::<T>(), self.variants));
+            let value = T::deserialize(&mut *self).unwrap_or_else(|error| {
+                panic!(
+                    "{} {:?}: {error}",
+                    std::any::type_name::<T>(),
+                    self.variants
+                )
+            });
             samples.push((self.variants.join("."), value));
             if !self.is_unfinished {
                 return samples;
@@ -65,7 +83,9 @@ impl<'de> Sampler<'de> {
     }
 
     fn number(&self) -> u64 {
-        self.field.bytes().fold(1, |sum, byte| (sum * 31 + u64::from(byte)) % 250)
+        self.field
+            .bytes()
+            .fold(1, |sum, byte| (sum * 31 + u64::from(byte)) % 250)
     }
 }
 
@@ -80,7 +100,11 @@ macro_rules! numbers {
 }
 
 fn describe_fields(names: &[&str], types: &[String]) -> String {
-    let fields: Vec<String> = names.iter().zip(types).map(|(name, kind)| format!("{name}: {kind}")).collect();
+    let fields: Vec<String> = names
+        .iter()
+        .zip(types)
+        .map(|(name, kind)| format!("{name}: {kind}"))
+        .collect();
     format!("{{ {} }}", fields.join(", "))
 }
 
@@ -115,7 +139,10 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.nested(|sampler| visitor.visit_some(sampler), |_, types| format!("Option<{}>", types.concat()))
+        self.nested(
+            |sampler| visitor.visit_some(sampler),
+            |_, types| format!("Option<{}>", types.concat()),
+        )
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -123,27 +150,51 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         visitor.visit_unit()
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         visitor.visit_newtype_struct(self)
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.nested(|sampler| visitor.visit_seq(Elements { sampler, count: 1 }), |_, types| format!("[{}]", types.concat()))
+        self.nested(
+            |sampler| visitor.visit_seq(Elements { sampler, count: 1 }),
+            |_, types| format!("[{}]", types.concat()),
+        )
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.nested(|sampler| visitor.visit_map(Elements { sampler, count: 1 }), |_, types| format!("[({})]", types.join(", ")))
+        self.nested(
+            |sampler| visitor.visit_map(Elements { sampler, count: 1 }),
+            |_, types| format!("[({})]", types.join(", ")),
+        )
     }
 
-    fn deserialize_tuple<V: Visitor<'de>>(self, count: usize, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_tuple<V: Visitor<'de>>(
+        self,
+        count: usize,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         let describe = |_: &mut Sampler<'de>, types: Vec<String>| match &types[..] {
-            [first, _, _, ..] if types.iter().all(|other| other == first) => format!("[{first}; {count}]"),
+            [first, _, _, ..] if types.iter().all(|other| other == first) => {
+                format!("[{first}; {count}]")
+            }
             _ => format!("({})", types.join(", ")),
         };
-        self.nested(|sampler| visitor.visit_seq(Elements { sampler, count }), describe)
+        self.nested(
+            |sampler| visitor.visit_seq(Elements { sampler, count }),
+            describe,
+        )
     }
 
-    fn deserialize_tuple_struct<V: Visitor<'de>>(self, _: &'static str, count: usize, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_tuple_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        count: usize,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         self.deserialize_tuple(count, visitor)
     }
 
@@ -155,13 +206,31 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     ) -> Result<V::Value, Error> {
         if name == "EncodedClusterState" && !self.cluster_state.is_empty() {
             self.types.push(name.into());
-            return decode_seed(Struct { name, fields, visitor }, self.cluster_state).map_err(serde::de::Error::custom);
+            return decode_seed(
+                Struct {
+                    name,
+                    fields,
+                    visitor,
+                },
+                self.cluster_state,
+            )
+            .map_err(serde::de::Error::custom);
         }
         let describe = |sampler: &mut Sampler<'de>, types: Vec<String>| {
-            sampler.layouts.insert(format!("{name} {}", describe_fields(fields, &types)));
+            sampler
+                .layouts
+                .insert(format!("{name} {}", describe_fields(fields, &types)));
             name.to_owned()
         };
-        self.nested(|sampler| visitor.visit_seq(Fields { sampler, fields: fields.iter() }), describe)
+        self.nested(
+            |sampler| {
+                visitor.visit_seq(Fields {
+                    sampler,
+                    fields: fields.iter(),
+                })
+            },
+            describe,
+        )
     }
 
     /// Chooses the first unfinished variant, or else the first one.
@@ -174,24 +243,47 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         // With its type parameters.
         let (short_name, name) = (name, std::any::type_name::<V::Value>());
         let finished = self.finished.entry(name).or_default();
-        let unfinished = variants.iter().copied().find(|variant| !finished.contains(variant));
+        let unfinished = variants
+            .iter()
+            .copied()
+            .find(|variant| !finished.contains(variant));
         self.variants.extend(unfinished);
         let was_unfinished = std::mem::take(&mut self.is_unfinished);
-        let variant = unfinished.or(variants.first().copied()).ok_or_else(|| serde::de::Error::custom("an enum without variants"))?;
+        let variant = unfinished
+            .or(variants.first().copied())
+            .ok_or_else(|| serde::de::Error::custom("an enum without variants"))?;
         let describe = |sampler: &mut Sampler<'de>, types: Vec<String>| {
-            let number = variants.iter().take_while(|other| **other != variant).count();
-            sampler.layouts.insert(format!("{short_name}::{variant} = {number} {}", types.concat()).trim_end().to_owned());
+            let number = variants
+                .iter()
+                .take_while(|other| **other != variant)
+                .count();
+            sampler.layouts.insert(
+                format!("{short_name}::{variant} = {number} {}", types.concat())
+                    .trim_end()
+                    .to_owned(),
+            );
             short_name.to_owned()
         };
-        let value = self.nested(|sampler| visitor.visit_enum(Variant { sampler, variant }), describe)?;
+        let value = self.nested(
+            |sampler| visitor.visit_enum(Variant { sampler, variant }),
+            describe,
+        )?;
         if !self.is_unfinished {
             self.finished.entry(name).or_default().insert(variant);
         }
-        self.is_unfinished |= was_unfinished || self.finished.get(name).is_some_and(|finished| finished.len() < variants.len());
+        self.is_unfinished |= was_unfinished
+            || self
+                .finished
+                .get(name)
+                .is_some_and(|finished| finished.len() < variants.len());
         Ok(value)
     }
 
-    fn deserialize_unit_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_unit_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         self.deserialize_unit(visitor)
     }
 
@@ -226,8 +318,13 @@ struct Elements<'a, 'de> {
 impl<'de> SeqAccess<'de> for Elements<'_, 'de> {
     type Error = Error;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
-        let Some(rest) = self.count.checked_sub(1) else { return Ok(None) };
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, Error> {
+        let Some(rest) = self.count.checked_sub(1) else {
+            return Ok(None);
+        };
         self.count = rest;
         let field = self.sampler.field;
         let element = seed.deserialize(&mut *self.sampler).map(Some);
@@ -243,7 +340,10 @@ impl<'de> SeqAccess<'de> for Elements<'_, 'de> {
 impl<'de> MapAccess<'de> for Elements<'_, 'de> {
     type Error = Error;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, Error> {
         self.next_element_seed(seed)
     }
 
@@ -260,8 +360,13 @@ struct Fields<'a, 'de> {
 impl<'de> SeqAccess<'de> for Fields<'_, 'de> {
     type Error = Error;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
-        let Some(field) = self.fields.next() else { return Ok(None) };
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, Error> {
+        let Some(field) = self.fields.next() else {
+            return Ok(None);
+        };
         self.sampler.field = field;
         seed.deserialize(&mut *self.sampler).map(Some)
     }
@@ -297,8 +402,19 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         self.sampler.deserialize_tuple(count, visitor)
     }
 
-    fn struct_variant<V: Visitor<'de>>(self, fields: &'static [&'static str], visitor: V) -> Result<V::Value, Error> {
-        self.sampler
-            .nested(|sampler| visitor.visit_seq(Fields { sampler, fields: fields.iter() }), |_, types| describe_fields(fields, &types))
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.sampler.nested(
+            |sampler| {
+                visitor.visit_seq(Fields {
+                    sampler,
+                    fields: fields.iter(),
+                })
+            },
+            |_, types| describe_fields(fields, &types),
+        )
     }
 }

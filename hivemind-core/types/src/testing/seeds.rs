@@ -11,5 +11,9 @@ pub fn seeds(all: u64) -> Range<u64> {
 
 /// The part of a sum over all seeds that belongs to the seeds of this run.
 pub fn share(sum: u64) -> u64 {
-    if std::env::var_os("LONG_TESTS").is_some() { sum } else { sum.div_ceil(3) }
+    if std::env::var_os("LONG_TESTS").is_some() {
+        sum
+    } else {
+        sum.div_ceil(3)
+    }
 }

@@ -48,14 +48,22 @@ pub struct RolePermissions {
 impl RolePermissions {
     /// Permits a role to publish and subscribe to any kind.
     pub fn unrestricted(name: SectionKind) -> Self {
-        RolePermissions { name, publishes: None, subscribes: None }
+        RolePermissions {
+            name,
+            publishes: None,
+            subscribes: None,
+        }
     }
 }
 
 impl From<&RoleSpec> for RolePermissions {
     /// Permits exactly the kinds that the role publishes and subscribes to.
     fn from(spec: &RoleSpec) -> Self {
-        RolePermissions { name: spec.name.clone(), publishes: Some(spec.publishes.clone()), subscribes: Some(spec.subscribes.clone()) }
+        RolePermissions {
+            name: spec.name.clone(),
+            publishes: Some(spec.publishes.clone()),
+            subscribes: Some(spec.subscribes.clone()),
+        }
     }
 }
 
@@ -73,13 +81,22 @@ pub struct NodePermissions {
 impl NodePermissions {
     /// What the node may do with the records of regions.
     pub fn effective_grants(&self) -> Grants {
-        if self.voter { Grants::everything() } else { self.grants.clone() }
+        if self.voter {
+            Grants::everything()
+        } else {
+            self.grants.clone()
+        }
     }
 
     /// Whether no list exceeds its limit.
     pub fn is_within_limits(&self) -> bool {
-        let lists = self.roles.iter().flat_map(|role| [&role.publishes, &role.subscribes]).flatten();
-        fit_one_host(self.roles.iter().map(|role| &role.name)) && lists.into_iter().all(|list| list.len() <= MAX_ROLES)
+        let lists = self
+            .roles
+            .iter()
+            .flat_map(|role| [&role.publishes, &role.subscribes])
+            .flatten();
+        fit_one_host(self.roles.iter().map(|role| &role.name))
+            && lists.into_iter().all(|list| list.len() <= MAX_ROLES)
     }
 }
 
@@ -152,7 +169,11 @@ impl SignedEnrollment {
     /// Signs a request with the private keys of the token and of the node.
     pub fn new(enrollment: Enrollment, token: &dyn Keys, node: &dyn Keys) -> Self {
         let digest = Purpose::Enrollment.digest(&codec::encode(&enrollment));
-        SignedEnrollment { by_token: token.sign(&digest), by_node: node.sign(&digest), enrollment }
+        SignedEnrollment {
+            by_token: token.sign(&digest),
+            by_node: node.sign(&digest),
+            enrollment,
+        }
     }
 
     /// Whether both signatures are valid.
@@ -182,7 +203,11 @@ pub struct EnrollmentInfo {
 impl EnrollmentInfo {
     /// What the node may do with the records of regions.
     pub fn effective_grants(&self) -> Grants {
-        if self.token.is_some() { self.permissions.effective_grants() } else { Grants::everything() }
+        if self.token.is_some() {
+            self.permissions.effective_grants()
+        } else {
+            Grants::everything()
+        }
     }
 }
 

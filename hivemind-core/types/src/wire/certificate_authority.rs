@@ -23,7 +23,10 @@ pub struct CertificateBytes(Arc<[u8]>);
 
 /// A certificate is empty or too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("a CA certificate must have 1 to {} bytes, not {length}", CertificateBytes::MAX)]
+#[error(
+    "a CA certificate must have 1 to {} bytes, not {length}",
+    CertificateBytes::MAX
+)]
 pub struct CertificateLengthError {
     /// The length of the certificate in bytes.
     pub length: usize,
@@ -115,10 +118,22 @@ mod tests {
     #[test]
     fn decoding_enforces_the_length_of_a_certificate() {
         let long = vec![0_u8; CertificateBytes::MAX + 1];
-        assert_eq!(CertificateBytes::new(&long), Err(CertificateLengthError { length: 2049 }));
-        assert_eq!(CertificateBytes::new(&[]), Err(CertificateLengthError { length: 0 }));
-        assert_eq!(codec::decode::<CertificateBytes, 10_000>(&codec::encode(&long)), Err(WireError::Malformed));
+        assert_eq!(
+            CertificateBytes::new(&long),
+            Err(CertificateLengthError { length: 2049 })
+        );
+        assert_eq!(
+            CertificateBytes::new(&[]),
+            Err(CertificateLengthError { length: 0 })
+        );
+        assert_eq!(
+            codec::decode::<CertificateBytes, 10_000>(&codec::encode(&long)),
+            Err(WireError::Malformed)
+        );
         let whole = CertificateBytes::new(&long[1..]).unwrap();
-        assert_eq!(codec::decode::<CertificateBytes, 10_000>(&codec::encode(&whole)), Ok(whole));
+        assert_eq!(
+            codec::decode::<CertificateBytes, 10_000>(&codec::encode(&whole)),
+            Ok(whole)
+        );
     }
 }

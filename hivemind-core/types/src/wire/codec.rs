@@ -84,7 +84,10 @@ impl Writer for Appender<'_> {
 /// [`WireError`] if the input is too large, malformed, or longer than the value.
 pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T, WireError> {
     if bytes.len() > LIMIT {
-        return Err(WireError::TooLarge { length: bytes.len(), limit: LIMIT });
+        return Err(WireError::TooLarge {
+            length: bytes.len(),
+            limit: LIMIT,
+        });
     }
     let (value, read) = decode_with_limit(bytes, LIMIT)?;
     match bytes.len() - read {
@@ -97,15 +100,22 @@ pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the seed rejects them.
-pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(seed: S, bytes: &'de [u8]) -> Result<S::Value, WireError> {
-    bincode::serde::seed_decode_from_slice(seed, bytes, config::<ENCODE_LIMIT>()).map(|(value, _)| value).map_err(|_| WireError::Malformed)
+pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(
+    seed: S,
+    bytes: &'de [u8],
+) -> Result<S::Value, WireError> {
+    bincode::serde::seed_decode_from_slice(seed, bytes, config::<ENCODE_LIMIT>())
+        .map(|(value, _)| value)
+        .map_err(|_| WireError::Malformed)
 }
 
 /// Decodes a value of at most `LIMIT` bytes at the start of `bytes`. Also returns its length in bytes.
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the input is not such a value.
-pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<(T, usize), WireError> {
+pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(
+    bytes: &[u8],
+) -> Result<(T, usize), WireError> {
     decode_with_limit(bytes, LIMIT)
 }
 
@@ -113,7 +123,9 @@ pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> R
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the input does not start with such a value.
-pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(bytes: &mut &'de [u8]) -> Result<T, WireError> {
+pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(
+    bytes: &mut &'de [u8],
+) -> Result<T, WireError> {
     let (value, read) = decode_with_limit(bytes, LIMIT)?;
     *bytes = &bytes[read..];
     Ok(value)
@@ -123,9 +135,14 @@ pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(bytes: &mut &'de [u8])
 ///
 /// bincode makes its limit a part of the decoder's type, so each `Deserialize` would be compiled again for each limit. Instead, all callers
 /// share the decoder with the highest limit, and it starts with all but `limit` bytes used up.
-fn decode_with_limit<'de, T: Deserialize<'de>>(bytes: &'de [u8], limit: usize) -> Result<(T, usize), WireError> {
+fn decode_with_limit<'de, T: Deserialize<'de>>(
+    bytes: &'de [u8],
+    limit: usize,
+) -> Result<(T, usize), WireError> {
     let mut decoder = DecoderImpl::new(Unread(bytes), config::<{ usize::MAX }>(), ());
-    decoder.claim_bytes_read(usize::MAX - limit).expect("a new decoder has its whole limit");
+    decoder
+        .claim_bytes_read(usize::MAX - limit)
+        .expect("a new decoder has its whole limit");
     match BorrowCompat::borrow_decode(&mut decoder) {
         Ok(BorrowCompat(value)) => Ok((value, bytes.len() - decoder.reader().0.len())),
         Err(_) => Err(WireError::Malformed),
@@ -139,7 +156,9 @@ impl<'de> BorrowReader<'de> for Unread<'de> {
     #[inline]
     fn take_bytes(&mut self, length: usize) -> Result<&'de [u8], DecodeError> {
         let Some((taken, rest)) = self.0.split_at_checked(length) else {
-            return Err(DecodeError::UnexpectedEnd { additional: length - self.0.len() });
+            return Err(DecodeError::UnexpectedEnd {
+                additional: length - self.0.len(),
+            });
         };
         self.0 = rest;
         Ok(taken)
@@ -187,7 +206,10 @@ fn printable_text<'de, D: Deserializer<'de>>(from: D, limit: usize) -> Result<St
 
 /// What another node decodes of a free text.
 pub(crate) fn printable_prefix(text: &str, limit: usize) -> String {
-    text.chars().take(limit).map(|c| if matches!(c, ' '..='~') { c } else { '?' }).collect()
+    text.chars()
+        .take(limit)
+        .map(|c| if matches!(c, ' '..='~') { c } else { '?' })
+        .collect()
 }
 
 #[cfg(test)]
@@ -198,8 +220,13 @@ mod tests {
 
     /// Returns whether the input was accepted.
     fn compare_with_bincode<const LIMIT: usize>(bytes: &[u8]) -> bool {
-        let expected = bincode::serde::decode_from_slice::<Sample, _>(bytes, config::<LIMIT>()).ok();
-        assert_eq!(decode_prefix::<Sample, LIMIT>(bytes).ok(), expected, "{bytes:?}");
+        let expected =
+            bincode::serde::decode_from_slice::<Sample, _>(bytes, config::<LIMIT>()).ok();
+        assert_eq!(
+            decode_prefix::<Sample, LIMIT>(bytes).ok(),
+            expected,
+            "{bytes:?}"
+        );
         expected.is_some()
     }
 
@@ -207,7 +234,12 @@ mod tests {
     fn the_shared_decoder_accepts_the_same_input_as_bincode_with_that_limit() {
         let mut accepted = 0;
         for length in 0..40 {
-            let sample: Sample = (1 << length, "x".repeat(length), vec![7, 70_000], Some("value".into()));
+            let sample: Sample = (
+                1 << length,
+                "x".repeat(length),
+                vec![7, 70_000],
+                Some("value".into()),
+            );
             let bytes = encode(&sample);
             accepted += usize::from(compare_with_bincode::<64>(&bytes));
             for position in 0..bytes.len() {
@@ -218,6 +250,9 @@ mod tests {
                 compare_with_bincode::<64>(&damaged);
             }
         }
-        assert!((1..40).contains(&accepted), "the samples must cross the limit");
+        assert!(
+            (1..40).contains(&accepted),
+            "the samples must cross the limit"
+        );
     }
 }

@@ -64,7 +64,11 @@ pub fn check_token(permissions: &NodePermissions, ttl: Duration, uses: u32) -> R
         return invalid("a join token needs at least 1 use".into());
     }
     if ttl.is_zero() || ttl > MAX_TOKEN_TTL {
-        return invalid(format!("a join token cannot live for {} s; choose 1 s to {} s", ttl.as_secs(), MAX_TOKEN_TTL.as_secs()));
+        return invalid(format!(
+            "a join token cannot live for {} s; choose 1 s to {} s",
+            ttl.as_secs(),
+            MAX_TOKEN_TTL.as_secs()
+        ));
     }
     if !permissions.is_within_limits() {
         return invalid(format!(

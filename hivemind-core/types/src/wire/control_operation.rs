@@ -454,28 +454,43 @@ impl ControlOperation {
     /// a feature: the cluster can only enable it when all members know the operation. `None`: every release knows the operation.
     pub fn required_feature(&self) -> Option<&'static str> {
         match self {
-            Self::CreateToken { permissions, .. } | Self::SetPermissions { permissions, .. } => permissions.grants.required_feature(),
-            Self::CreateCredential { credential: Credential { grants, .. }, .. } | Self::ChangeCredential { grants, .. } => {
-                grants.required_feature()
+            Self::CreateToken { permissions, .. } | Self::SetPermissions { permissions, .. } => {
+                permissions.grants.required_feature()
             }
+            Self::CreateCredential {
+                credential: Credential { grants, .. },
+                ..
+            }
+            | Self::ChangeCredential { grants, .. } => grants.required_feature(),
             // Version 0.1.2 knows these operations, but could not decode their grants.
-            Self::CreateEphemeralToken { permissions: NodePermissions { grants, .. }, .. }
-            | Self::IssueCredential { credential: Credential { grants, .. }, .. }
-                if grants.required_feature() == Some(feature::V0_1_3) =>
-            {
-                Some(feature::V0_1_3)
+            Self::CreateEphemeralToken {
+                permissions: NodePermissions { grants, .. },
+                ..
             }
-            Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
-            Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
+            | Self::IssueCredential {
+                credential: Credential { grants, .. },
+                ..
+            } if grants.required_feature() == Some(feature::V0_1_3) => Some(feature::V0_1_3),
+            Self::CreateEphemeralToken { .. }
+            | Self::ForgetHost { .. }
+            | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
+            Self::CreateStateMachine { .. }
+            | Self::DeclareStateMachines { .. }
+            | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
             Self::IssueUniqueCredential { .. } | Self::ResizeRegion { .. } => Some(feature::V0_1_3),
             Self::SetTimeAway { .. } | Self::DeclareDatacenter { .. } => Some(feature::V0_1_3),
             Self::MarkCutOff { .. } => Some(feature::SITES),
-            Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => Some(feature::SITES),
-            Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
-            Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => Some(feature::TIMING),
-            Self::IssueCredential { .. } | Self::RenewCredential { .. } | Self::RotateCredential { .. } | Self::ExpireCredential { .. } => {
-                Some(feature::CREDENTIALS_2)
+            Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => {
+                Some(feature::SITES)
             }
+            Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
+            Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => {
+                Some(feature::TIMING)
+            }
+            Self::IssueCredential { .. }
+            | Self::RenewCredential { .. }
+            | Self::RotateCredential { .. }
+            | Self::ExpireCredential { .. } => Some(feature::CREDENTIALS_2),
             Self::Join(_)
             | Self::Leave { .. }
             | Self::AnnounceRestart { .. }
@@ -601,7 +616,9 @@ impl ControlOperation {
             | Self::CreateStateMachine { .. }
             | Self::DeclareStateMachines { .. }
             | Self::DeclareDatacenter { .. }
-            | Self::SetDrained { is_drained: true, .. } => true,
+            | Self::SetDrained {
+                is_drained: true, ..
+            } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }
             | Self::FinishRestart { .. }
@@ -611,7 +628,9 @@ impl ControlOperation {
             | Self::RevokeEnrollment { .. }
             | Self::RevokeCredential { .. }
             | Self::EnableFeature { .. }
-            | Self::SetDrained { is_drained: false, .. }
+            | Self::SetDrained {
+                is_drained: false, ..
+            }
             | Self::AddVoter { .. }
             | Self::RemoveVoter { .. }
             | Self::TransferLeadership { .. }

@@ -32,7 +32,10 @@ impl Period {
     /// The period with this start and length.
     pub fn new(start: Timestamp, length: Duration) -> Self {
         let length = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
-        Period { start, end: Timestamp(start.0.saturating_add(length)) }
+        Period {
+            start,
+            end: Timestamp(start.0.saturating_add(length)),
+        }
     }
 
     /// The time from its start to its end.
@@ -56,7 +59,11 @@ pub struct FormerSecret {
 impl FormerSecret {
     /// A secret that works during `overlap`.
     pub fn new(hash: Digest256, overlap: Period) -> Self {
-        FormerSecret { hash, overlap, has_ended: false }
+        FormerSecret {
+            hash,
+            overlap,
+            has_ended: false,
+        }
     }
 
     /// Whether its overlap lasts at this time.
@@ -79,8 +86,11 @@ pub struct CredentialTerms {
 
 impl CredentialTerms {
     /// The terms without limits.
-    pub(crate) const UNLIMITED: &CredentialTerms =
-        &CredentialTerms { lifetime: None, former_secrets: Vec::new(), is_for_monitoring: false };
+    pub(crate) const UNLIMITED: &CredentialTerms = &CredentialTerms {
+        lifetime: None,
+        former_secrets: Vec::new(),
+        is_for_monitoring: false,
+    };
 
     /// Whether the lifetime is over at this time.
     pub fn has_expired(&self, now: Timestamp) -> bool {
@@ -89,12 +99,20 @@ impl CredentialTerms {
 
     /// Whether this is a former secret, and each rotation since had an overlap. One without it is the answer to a theft.
     pub(crate) fn was_replaced_with_overlap(&self, hash: &Digest256) -> bool {
-        let mut ordinary = self.former_secrets.iter().rev().take_while(|former| !former.overlap.length().is_zero());
+        let mut ordinary = self
+            .former_secrets
+            .iter()
+            .rev()
+            .take_while(|former| !former.overlap.length().is_zero());
         ordinary.any(|former| former.hash == *hash)
     }
 
     /// Whether the lifetime is over, or an overlap whose end the log does not have yet.
     pub fn has_due_end(&self, now: Timestamp) -> bool {
-        self.has_expired(now) || self.former_secrets.iter().any(|former| !former.has_ended && !former.is_valid(now))
+        self.has_expired(now)
+            || self
+                .former_secrets
+                .iter()
+                .any(|former| !former.has_ended && !former.is_valid(now))
     }
 }

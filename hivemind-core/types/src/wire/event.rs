@@ -18,7 +18,9 @@ use super::region::{RegionInfo, RegionName};
 use super::site::{HostDatacenter, SiteName};
 use super::timing::{Reboot, Timing};
 use crate::error::WireError;
-use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey};
+use crate::ids::{
+    ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey,
+};
 use crate::keys::{self, Purpose, Signature};
 use crate::time::Timestamp;
 
@@ -296,7 +298,12 @@ impl LogEvent {
     }
 
     /// Encodes an event and its detail for an index.
-    pub fn with_detail(index: Index, time: Timestamp, event: &Event, detail: Option<&EventDetail>) -> Self {
+    pub fn with_detail(
+        index: Index,
+        time: Timestamp,
+        event: &Event,
+        detail: Option<&EventDetail>,
+    ) -> Self {
         let mut payload = time.0.to_be_bytes().to_vec();
         codec::encode_into(event, &mut payload);
         if let Some(detail) = detail {
@@ -304,7 +311,10 @@ impl LogEvent {
         }
         // Nodes keep thousands of events.
         payload.shrink_to_fit();
-        LogEvent { index, payload: payload.into() }
+        LogEvent {
+            index,
+            payload: payload.into(),
+        }
     }
 
     /// Decodes the event.
@@ -320,9 +330,15 @@ impl LogEvent {
     /// # Errors
     /// As for [`LogEvent::event`].
     pub fn event_and_detail(&self) -> Result<(Event, Option<EventDetail>), WireError> {
-        let (_, bytes) = self.payload.split_first_chunk::<TIME_LEN>().ok_or(WireError::Malformed)?;
+        let (_, bytes) = self
+            .payload
+            .split_first_chunk::<TIME_LEN>()
+            .ok_or(WireError::Malformed)?;
         if bytes.len() > EVENT_LIMIT {
-            return Err(WireError::TooLarge { length: bytes.len(), limit: EVENT_LIMIT });
+            return Err(WireError::TooLarge {
+                length: bytes.len(),
+                limit: EVENT_LIMIT,
+            });
         }
         let (event, length) = codec::decode_prefix::<Event, EVENT_LIMIT>(bytes)?;
         let detail = match (&event, &bytes[length..]) {
@@ -345,17 +361,29 @@ impl LogEvent {
 
     /// Whether the event has the detail [`EventDetail::EphemeralHostGone`].
     pub fn is_ephemeral_departure(&self) -> bool {
-        matches!(self.event_and_detail(), Ok((_, Some(EventDetail::EphemeralHostGone))))
+        matches!(
+            self.event_and_detail(),
+            Ok((_, Some(EventDetail::EphemeralHostGone)))
+        )
     }
 
     /// When the event was committed, by the log clock.
     pub fn time(&self) -> Timestamp {
-        self.payload.first_chunk().map_or(Timestamp::default(), |time| Timestamp(u64::from_be_bytes(*time)))
+        self.payload
+            .first_chunk()
+            .map_or(Timestamp::default(), |time| {
+                Timestamp(u64::from_be_bytes(*time))
+            })
     }
 
     /// The chain hash after this event, given the hash before it.
     pub fn chain_after(&self, before: &Digest256) -> Digest256 {
-        keys::hash(&[b"hivemind event 1\0", &before.0, &self.index.0.to_be_bytes(), &self.payload])
+        keys::hash(&[
+            b"hivemind event 1\0",
+            &before.0,
+            &self.index.0.to_be_bytes(),
+            &self.payload,
+        ])
     }
 
     /// A dormant host is not among the members of a view. So for roles and programs, it leaves and joins like any other host that fails.
@@ -364,11 +392,24 @@ impl LogEvent {
     pub fn change_of_view(&self) -> Option<Event> {
         match self.event_and_detail().ok()? {
             (Event::RestartOverdue { node }, Some(EventDetail::Dormant { reporters })) => {
-                Some(Event::Left { node, reason: LeaveReason::Failed { reporters }, listed: Vec::new() })
+                Some(Event::Left {
+                    node,
+                    reason: LeaveReason::Failed { reporters },
+                    listed: Vec::new(),
+                })
             }
-            (_, Some(EventDetail::Returned { member, neighborhood })) => {
-                Some(Event::Joined { member: *member, neighborhood, supersedes: None, listed: Vec::new() })
-            }
+            (
+                _,
+                Some(EventDetail::Returned {
+                    member,
+                    neighborhood,
+                }),
+            ) => Some(Event::Joined {
+                member: *member,
+                neighborhood,
+                supersedes: None,
+                listed: Vec::new(),
+            }),
             _ => None,
         }
     }
@@ -376,7 +417,12 @@ impl LogEvent {
 
 /// The chain hash before the first event.
 pub fn chain_genesis(cluster: ClusterId, generation: u16, tag: u64) -> Digest256 {
-    keys::hash(&[b"hivemind chain 1\0", &cluster.0.to_be_bytes(), &generation.to_be_bytes(), &tag.to_be_bytes()])
+    keys::hash(&[
+        b"hivemind chain 1\0",
+        &cluster.0.to_be_bytes(),
+        &generation.to_be_bytes(),
+        &tag.to_be_bytes(),
+    ])
 }
 
 /// A voter's signed statement that the event log has a certain chain hash at an index.
@@ -398,12 +444,24 @@ pub struct Checkpoint {
 
 impl Checkpoint {
     /// The hash that a voter signs for these values.
-    pub fn digest(cluster: ClusterId, epoch: Epoch, index: Index, chain: &Digest256, voter: NodeId) -> Digest256 {
+    pub fn digest(
+        cluster: ClusterId,
+        epoch: Epoch,
+        index: Index,
+        chain: &Digest256,
+        voter: NodeId,
+    ) -> Digest256 {
         Purpose::Checkpoint.digest(&codec::encode(&(cluster, epoch, index, chain, voter)))
     }
 
     /// The hash that the signature covers.
     pub fn signed_digest(&self) -> Digest256 {
-        Checkpoint::digest(self.cluster, self.epoch, self.index, &self.chain, self.voter)
+        Checkpoint::digest(
+            self.cluster,
+            self.epoch,
+            self.index,
+            &self.chain,
+            self.voter,
+        )
     }
 }

@@ -72,21 +72,51 @@ pub const MANY_HOSTS: &str = "many-hosts";
 pub const V0_1_3: &str = "v0-1-3";
 
 /// The features up to version 0.1.2. The length is a part of the type, so this list cannot grow.
-#[deprecated(since = "0.1.3", note = "it lacks the features of later versions; use `ALL`")]
+#[deprecated(
+    since = "0.1.3",
+    note = "it lacks the features of later versions; use `ALL`"
+)]
 pub const KNOWN: [(&str, &str); 10] = *ALL.first_chunk().expect("no feature is ever removed");
 
 /// The names of the optional features of this build, each with a description for people. New ones are added at the end.
 pub const ALL: &[(&str, &str)] = &[
-    (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
-    (HOSTS_2, "hosts that are down stay listed with their services; ephemeral hosts"),
+    (
+        CREDENTIALS_2,
+        "credentials with a lifetime, their rotation, and credentials for monitoring",
+    ),
+    (
+        HOSTS_2,
+        "hosts that are down stay listed with their services; ephemeral hosts",
+    ),
     (MANY_HOSTS, "more than 65,536 hosts"),
-    (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
-    (RECORDS_3, "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged"),
-    (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
-    (SERVICES_2, "all options for all registered services, and 1,024 services on a host"),
-    (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
-    (SITES, "sites and ships; DNS servers and proxies find failed hosts without a quorum"),
-    (TIMING, "sessions, bound entries and votes in regions outlast a short failure; a reboot ends sessions; the times can be set"),
+    (
+        RECORDS_2,
+        "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want",
+    ),
+    (
+        RECORDS_3,
+        "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged",
+    ),
+    (
+        REGION_COPIES,
+        "regions continue from set-aside copies, and through recoveries of the cluster",
+    ),
+    (
+        SERVICES_2,
+        "all options for all registered services, and 1,024 services on a host",
+    ),
+    (
+        SESSIONS,
+        "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs",
+    ),
+    (
+        SITES,
+        "sites and ships; DNS servers and proxies find failed hosts without a quorum",
+    ),
+    (
+        TIMING,
+        "sessions, bound entries and votes in regions outlast a short failure; a reboot ends sessions; the times can be set",
+    ),
     (V0_1_3, "all that version 0.1.2 cannot read"),
 ];
 
@@ -141,10 +171,17 @@ impl FeatureProgress {
 
 /// The names of all features in [`ALL`].
 pub fn known() -> BTreeSet<FeatureName> {
-    ALL.iter().map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name")).collect()
+    ALL.iter()
+        .map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name"))
+        .collect()
 }
 
 /// Joins at most [`MAX_LACKING`] names with commas. Lists from other nodes may be longer.
 pub fn listed<T: fmt::Display>(names: &[T]) -> String {
-    names.iter().take(MAX_LACKING).map(ToString::to_string).collect::<Vec<_>>().join(", ")
+    names
+        .iter()
+        .take(MAX_LACKING)
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join(", ")
 }

@@ -126,19 +126,29 @@ impl Pattern {
 
     /// Any form without a [prefix](Self::prefix).
     fn decode(text: &str) -> Option<Self> {
-        let is_part = |part: &str| (1..=64).contains(&part.len()) && part.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '*' | '>'));
+        let is_part = |part: &str| {
+            (1..=64).contains(&part.len())
+                && part
+                    .chars()
+                    .all(|c| c.is_ascii_graphic() && !matches!(c, '*' | '>'))
+        };
         match text.split_once('/') {
             Some((table, path)) if path.split('/').count() <= 8 && text.split('/').all(is_part) => {
                 Pattern::new(table).map(|_| Pattern(text.into()))
             }
             _ if text == Self::REGISTER => Some(Pattern(text.into())),
-            _ => Pattern::new(text.strip_prefix(Self::APPEND).unwrap_or(text)).map(|_| Pattern(text.into())),
+            _ => Pattern::new(text.strip_prefix(Self::APPEND).unwrap_or(text))
+                .map(|_| Pattern(text.into())),
         }
     }
 
     fn new(text: &str) -> Option<Self> {
-        let is_name = || text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
-        let is_valid = text == Self::ALL || ((1..=Self::MAX_LEN).contains(&text.len()) && is_name());
+        let is_name = || {
+            text.bytes()
+                .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'))
+        };
+        let is_valid =
+            text == Self::ALL || ((1..=Self::MAX_LEN).contains(&text.len()) && is_name());
         is_valid.then(|| Pattern(text.into()))
     }
 
@@ -151,7 +161,9 @@ impl TryFrom<String> for Pattern {
     type Error = GrantError;
 
     fn try_from(text: String) -> Result<Self, GrantError> {
-        Pattern::records(&text).or_else(|| Pattern::services(&text)).ok_or(GrantError { text })
+        Pattern::records(&text)
+            .or_else(|| Pattern::services(&text))
+            .ok_or(GrantError { text })
     }
 }
 
@@ -191,7 +203,11 @@ impl<'a> AppendScope<'a> {
 impl Grant {
     /// A right on one stream.
     pub fn new(right: Right, region: &str, stream: &str) -> Self {
-        Grant { region: Pattern(region.into()), stream: Pattern(stream.into()), right }
+        Grant {
+            region: Pattern(region.into()),
+            stream: Pattern(stream.into()),
+            right,
+        }
     }
 
     /// A right on all streams of all regions.
@@ -202,7 +218,10 @@ impl Grant {
     /// The same grant with no more than this right.
     #[must_use]
     pub fn at_most(&self, right: Right) -> Self {
-        Grant { right: self.right.min(right), ..self.clone() }
+        Grant {
+            right: self.right.min(right),
+            ..self.clone()
+        }
     }
 
     /// Whether it is about a path in a table.
@@ -216,8 +235,12 @@ impl Grant {
 
     /// Whether it permits the registration of a service with this label by its prefix.
     fn has_prefix_of(&self, label: &str) -> bool {
-        let Some(prefix) = self.stream.prefix() else { return false };
-        self.registers() && (&*self.stream.0 == Pattern::ALL_SERVICES || label.starts_with(&prefix.replace('_', "-")))
+        let Some(prefix) = self.stream.prefix() else {
+            return false;
+        };
+        self.registers()
+            && (&*self.stream.0 == Pattern::ALL_SERVICES
+                || label.starts_with(&prefix.replace('_', "-")))
     }
 
     /// Whether it has the form `append …`.
@@ -227,8 +250,16 @@ impl Grant {
 
     fn append_scope(&self) -> Option<AppendScope<'_>> {
         let region = self.region.0.strip_prefix(Pattern::APPEND)?;
-        let (log, prefix) = self.stream.0.split_once('/').unwrap_or((&*self.stream.0, ""));
-        Some(AppendScope { region, log, prefix })
+        let (log, prefix) = self
+            .stream
+            .0
+            .split_once('/')
+            .unwrap_or((&*self.stream.0, ""));
+        Some(AppendScope {
+            region,
+            log,
+            prefix,
+        })
     }
 
     /// `scope` is a log, and perhaps a slash and the first tokens of subjects.
@@ -238,7 +269,11 @@ impl Grant {
             Some((log, prefix)) => Pattern::decode(&format!("{log}/{}", prefix.replace('.', "/")))?,
             None => Pattern::new(scope)?,
         };
-        Some(Grant::new(Right::Write, &format!("{}{}", Pattern::APPEND, region.0), &stream.0))
+        Some(Grant::new(
+            Right::Write,
+            &format!("{}{}", Pattern::APPEND, region.0),
+            &stream.0,
+        ))
     }
 
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
@@ -247,17 +282,21 @@ impl Grant {
 
     fn includes(&self, other: &Grant) -> bool {
         if let Some(wanted) = other.append_scope() {
-            return self.allows(Right::Write, wanted.region, wanted.log) || self.append_scope().is_some_and(|own| own.includes(wanted));
+            return self.allows(Right::Write, wanted.region, wanted.log)
+                || self.append_scope().is_some_and(|own| own.includes(wanted));
         }
         let wanted = &*other.stream.0;
         let has_scope = if other.registers() {
             let is_for_all = [Pattern::ALL, Pattern::ALL_SERVICES].contains(&wanted);
-            self.registers() && (self.stream.matches(wanted) || (!is_for_all && self.has_prefix_of(wanted)))
+            self.registers()
+                && (self.stream.matches(wanted) || (!is_for_all && self.has_prefix_of(wanted)))
         } else {
             let folder = self.stream.0.trim_end_matches("/*");
             // Each path below `srv` can have a lock.
-            let is_parent =
-                &*self.stream.0 != Pattern::ALL_INSTANCES && wanted.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'));
+            let is_parent = &*self.stream.0 != Pattern::ALL_INSTANCES
+                && wanted
+                    .strip_prefix(folder)
+                    .is_some_and(|rest| rest.starts_with('/'));
             self.region.matches(&other.region.0) && (is_parent || self.stream.matches(wanted))
         };
         self.right >= other.right && has_scope
@@ -271,17 +310,26 @@ impl FromStr for Grant {
         let parsed = || {
             let (right, scope) = text.split_once(' ')?;
             if right == "register" {
-                return Pattern::services(scope).map(|_| Grant::new(Right::Write, Pattern::REGISTER, scope));
+                return Pattern::services(scope)
+                    .map(|_| Grant::new(Right::Write, Pattern::REGISTER, scope));
             }
-            let (region, stream) = scope.split_once('/').filter(|(_, stream)| !stream.starts_with(':'))?;
+            let (region, stream) = scope
+                .split_once('/')
+                .filter(|(_, stream)| !stream.starts_with(':'))?;
             let region = Pattern::new(region)?;
             if right == "append" {
                 return Grant::parse_append(&region, stream);
             }
             let right = Right::ALL.into_iter().find(|known| known.name() == right)?;
-            Some(Grant { region, stream: Pattern::records(stream)?, right })
+            Some(Grant {
+                region,
+                stream: Pattern::records(stream)?,
+                right,
+            })
         };
-        parsed().ok_or_else(|| GrantError { text: text.chars().take(2 * Pattern::MAX_LEN).collect() })
+        parsed().ok_or_else(|| GrantError {
+            text: text.chars().take(2 * Pattern::MAX_LEN).collect(),
+        })
     }
 }
 
@@ -290,9 +338,18 @@ impl fmt::Display for Grant {
         if self.registers() {
             return write!(f, "register {}", self.stream.0);
         }
-        if let Some(AppendScope { region, log, prefix }) = self.append_scope() {
+        if let Some(AppendScope {
+            region,
+            log,
+            prefix,
+        }) = self.append_scope()
+        {
             let slash = if prefix.is_empty() { "" } else { "/" };
-            return write!(f, "append {region}/{log}{slash}{}", prefix.replace('/', "."));
+            return write!(
+                f,
+                "append {region}/{log}{slash}{}",
+                prefix.replace('/', ".")
+            );
         }
         write!(f, "{} {}/{}", self.right, self.region.0, self.stream.0)
     }
@@ -329,7 +386,13 @@ impl Grants {
         let mut grants: Vec<Grant> = grants.into_iter().collect();
         grants.sort_unstable();
         grants.dedup();
-        if grants.len() > Self::MAX { Err(TooManyGrants { count: grants.len() }) } else { Ok(Grants(grants.into())) }
+        if grants.len() > Self::MAX {
+            Err(TooManyGrants {
+                count: grants.len(),
+            })
+        } else {
+            Ok(Grants(grants.into()))
+        }
     }
 
     /// All rights on everything.
@@ -353,59 +416,84 @@ impl Grants {
     }
 
     /// The paths in a table on which a grant includes this right. `*` stands for all keys.
-    pub fn paths<'a>(&'a self, right: Right, region: &str, table: &str) -> impl Iterator<Item = &'a str> {
-        self.in_region(right, region).filter_map(move |grant| grant.stream.0.strip_prefix(table)?.strip_prefix('/'))
+    pub fn paths<'a>(
+        &'a self,
+        right: Right,
+        region: &str,
+        table: &str,
+    ) -> impl Iterator<Item = &'a str> {
+        self.in_region(right, region)
+            .filter_map(move |grant| grant.stream.0.strip_prefix(table)?.strip_prefix('/'))
     }
 
     /// The grants that include this right on anything in a region.
     pub fn in_region<'a>(&'a self, right: Right, region: &str) -> impl Iterator<Item = &'a Grant> {
-        self.iter().filter(move |grant| grant.right >= right && grant.region.matches(region))
+        self.iter()
+            .filter(move |grant| grant.right >= right && grant.region.matches(region))
     }
 
     /// Whether a grant names this service, or is `register *`. `*` asks for the whole host.
     pub fn allow_registration(&self, service: &str) -> bool {
-        self.iter().any(|grant| grant.registers() && grant.stream.prefix().is_none() && grant.stream.matches(service))
+        self.iter().any(|grant| {
+            grant.registers() && grant.stream.prefix().is_none() && grant.stream.matches(service)
+        })
     }
 
     /// Whether any grant permits the registration of a service, which has this name as it was written, and this label in DNS.
     pub fn allow_service(&self, name: &str, label: &str) -> bool {
         // A prefix counts only for the label: the name `web-` is the service `web`.
         let has_prefix = self.iter().any(|grant| grant.has_prefix_of(label));
-        has_prefix || self.allow_registration(label) || self.allow_registration(&name.to_ascii_lowercase())
+        has_prefix
+            || self.allow_registration(label)
+            || self.allow_registration(&name.to_ascii_lowercase())
     }
 
     fn append_scopes(&self) -> impl Iterator<Item = AppendScope<'_>> {
         // `at_most` can take the right away.
-        self.iter().filter(|grant| grant.right >= Right::Write).filter_map(Grant::append_scope)
+        self.iter()
+            .filter(|grant| grant.right >= Right::Write)
+            .filter_map(Grant::append_scope)
     }
 
     /// Whether a grant of the form `append …` is about this log, and no other one permits writing to it.
     pub fn only_append_to(&self, region: &str, log: &str) -> bool {
-        self.append_scopes().any(|scope| scope.has_log(region, log)) && !self.allow(Right::Write, region, log)
+        self.append_scopes().any(|scope| scope.has_log(region, log))
+            && !self.allow(Right::Write, region, log)
     }
 
     /// Whether a grant of the form `append …` permits a record with this subject.
     pub fn allow_append(&self, region: &str, log: &str, subject: &str) -> bool {
-        self.append_scopes().any(|scope| scope.has_log(region, log) && scope.has_subject(subject.split('.')))
+        self.append_scopes()
+            .any(|scope| scope.has_log(region, log) && scope.has_subject(subject.split('.')))
     }
 
     /// Whether a grant is about this stream by its name, and not through `*`.
     pub fn name_stream(&self, region: &str, stream: &str) -> bool {
-        self.in_region(Right::Read, region).any(|grant| &*grant.stream.0 == stream)
+        self.in_region(Right::Read, region)
+            .any(|grant| &*grant.stream.0 == stream)
     }
 
     /// Whether these grants allow all that the others do, if nothing is protected.
     pub fn include(&self, others: &Grants) -> bool {
-        others.iter().all(|other| self.iter().any(|grant| grant.includes(other)))
+        others
+            .iter()
+            .all(|other| self.iter().any(|grant| grant.includes(other)))
     }
 
     /// The feature without which a member could not decode these grants.
     pub fn required_feature(&self) -> Option<&'static str> {
-        if self.iter().any(|grant| grant.only_appends() || grant.stream.prefix().is_some()) {
+        if self
+            .iter()
+            .any(|grant| grant.only_appends() || grant.stream.prefix().is_some())
+        {
             return Some(super::feature::V0_1_3);
         }
         self.iter()
-            .any(|grant| Pattern::new(&grant.region.0).and(Pattern::new(&grant.stream.0)).is_none())
+            .any(|grant| {
+                Pattern::new(&grant.region.0)
+                    .and(Pattern::new(&grant.stream.0))
+                    .is_none()
+            })
             .then_some(super::feature::SESSIONS)
     }
 
@@ -435,22 +523,35 @@ mod tests {
     use crate::wire::codec;
 
     fn grants(texts: &[&str]) -> Grants {
-        Grants::new(texts.iter().map(|text| text.parse().expect("a valid grant"))).expect("few grants")
+        Grants::new(
+            texts
+                .iter()
+                .map(|text| text.parse().expect("a valid grant")),
+        )
+        .expect("few grants")
     }
 
     #[test]
     fn each_right_includes_the_previous_ones() {
         assert!(Right::Read < Right::Write && Right::Write < Right::Admin);
         let grants = grants(&["write global/orders"]);
-        assert!(grants.allow(Right::Read, "global", "orders") && grants.allow(Right::Write, "global", "orders"));
+        assert!(
+            grants.allow(Right::Read, "global", "orders")
+                && grants.allow(Right::Write, "global", "orders")
+        );
         assert!(!grants.allow(Right::Admin, "global", "orders"));
     }
 
     #[test]
     fn a_grant_is_about_one_stream_unless_it_has_a_wildcard() {
         let some = grants(&["write global/orders", "read eu/*", "read */kv"]);
-        assert!(!some.allow(Right::Read, "global", "orders2") && !some.allow(Right::Read, "us", "orders"));
-        assert!(some.allow(Right::Read, "eu", "orders") && !some.allow(Right::Write, "eu", "orders"));
+        assert!(
+            !some.allow(Right::Read, "global", "orders2")
+                && !some.allow(Right::Read, "us", "orders")
+        );
+        assert!(
+            some.allow(Right::Read, "eu", "orders") && !some.allow(Right::Write, "eu", "orders")
+        );
         assert!(some.allow(Right::Read, "us", "kv"));
         assert!(!Grants::default().allow(Right::Read, "global", "kv"));
         assert!(Grants::on_everything(Right::Admin).allow(Right::Admin, "us", "orders"));
@@ -459,34 +560,77 @@ mod tests {
     #[test]
     fn a_grant_to_append_covers_whole_tokens_and_gives_no_other_right() {
         let ship = grants(&["append */engine/aurora"]);
-        assert_eq!(grants(&["append eu/a", "append eu/a/b.c"]).names(), ["append eu/a", "append eu/a/b.c"]);
-        assert_eq!(codec::decode::<Grants, 100>(&codec::encode(&ship)).unwrap(), ship);
-        let subjects = ["aurora", "aurora.speed", "aurora2.speed", "aurora/x", "x.aurora"];
-        assert_eq!(subjects.map(|subject| ship.allow_append("eu", "engine", subject)), [true, true, false, false, false]);
+        assert_eq!(
+            grants(&["append eu/a", "append eu/a/b.c"]).names(),
+            ["append eu/a", "append eu/a/b.c"]
+        );
+        assert_eq!(
+            codec::decode::<Grants, 100>(&codec::encode(&ship)).unwrap(),
+            ship
+        );
+        let subjects = [
+            "aurora",
+            "aurora.speed",
+            "aurora2.speed",
+            "aurora/x",
+            "x.aurora",
+        ];
+        assert_eq!(
+            subjects.map(|subject| ship.allow_append("eu", "engine", subject)),
+            [true, true, false, false, false]
+        );
         assert!(!ship.allow_append("eu", "engine2", "aurora"));
-        assert_eq!(grants(&["append */*"]).in_region(Right::Read, "eu").count(), 0);
+        assert_eq!(
+            grants(&["append */*"]).in_region(Right::Read, "eu").count(),
+            0
+        );
 
         for wider in ["write */engine", "append */*", "append */engine"] {
-            assert!(grants(&[wider]).include(&ship) && !ship.include(&grants(&[wider])), "{wider}");
+            assert!(
+                grants(&[wider]).include(&ship) && !ship.include(&grants(&[wider])),
+                "{wider}"
+            );
         }
-        for other in ["read */*", "write eu/*", "write */engine/aurora", "append */engine/aurora.speed", "register *"] {
+        for other in [
+            "read */*",
+            "write eu/*",
+            "write */engine/aurora",
+            "append */engine/aurora.speed",
+            "register *",
+        ] {
             assert!(!grants(&[other]).include(&ship), "{other}");
         }
     }
 
     #[test]
     fn a_final_wildcard_needs_the_feature_and_gives_nothing_of_a_host() {
-        for text in ["read eu/kv/*", "write global/registry/srv/*", "register web_*", "register service/*"] {
+        for text in [
+            "read eu/kv/*",
+            "write global/registry/srv/*",
+            "register web_*",
+            "register service/*",
+        ] {
             let one = grants(&[text]);
-            assert_eq!(codec::decode::<Grants, 100>(&codec::encode(&one)).unwrap().names(), [text]);
+            assert_eq!(
+                codec::decode::<Grants, 100>(&codec::encode(&one))
+                    .unwrap()
+                    .names(),
+                [text]
+            );
             assert_eq!(one.required_feature(), Some(crate::wire::feature::V0_1_3));
-            assert!(!one.allow_registration("*") && !one.include(&grants(&["register *"])), "{text}");
+            assert!(
+                !one.allow_registration("*") && !one.include(&grants(&["register *"])),
+                "{text}"
+            );
         }
         let web = grants(&["register web-*"]);
         let all = grants(&["register service/*"]);
         assert!(web.allow_service("Web_1", "web-1") && all.allow_service("db", "db"));
         assert!(!web.allow_service("web-", "web") && !web.allow_service("web-*", "web"));
-        assert!(all.include(&web) && !grants(&["register service", "register s*", "admin */*"]).include(&all));
+        assert!(
+            all.include(&web)
+                && !grants(&["register service", "register s*", "admin */*"]).include(&all)
+        );
         assert!(!grants(&["write eu/service/*"]).allow_service("db", "db"));
     }
 
@@ -523,15 +667,30 @@ mod tests {
         ] {
             assert!(text.parse::<Grant>().is_err(), "{text:?}");
         }
-        assert!(format!("read global/{}", "a".repeat(65)).parse::<Grant>().is_err());
-        assert_eq!("read */*".parse::<Grant>().map(|grant| grant.to_string()).as_deref(), Ok("read */*"));
+        assert!(
+            format!("read global/{}", "a".repeat(65))
+                .parse::<Grant>()
+                .is_err()
+        );
+        assert_eq!(
+            "read */*"
+                .parse::<Grant>()
+                .map(|grant| grant.to_string())
+                .as_deref(),
+            Ok("read */*")
+        );
     }
 
     #[test]
     fn the_number_of_grants_is_limited() {
-        let many = |count| (0..count).map(|number| Grant::new(Right::Read, "global", &format!("s{number}")));
+        let many = |count| {
+            (0..count).map(|number| Grant::new(Right::Read, "global", &format!("s{number}")))
+        };
         assert!(Grants::new(many(Grants::MAX)).is_ok());
-        assert_eq!(Grants::new(many(Grants::MAX + 1)), Err(TooManyGrants { count: 65 }));
+        assert_eq!(
+            Grants::new(many(Grants::MAX + 1)),
+            Err(TooManyGrants { count: 65 })
+        );
         assert_eq!(grants(&["read */*", "read */*"]).iter().count(), 1);
     }
 }

@@ -35,13 +35,23 @@ pub struct HostConfig {
 impl HostConfig {
     /// The version of this config.
     pub fn version(&self) -> ConfigVersion {
-        ConfigVersion { node: self.node, seq: self.seq, hash: self.content_hash() }
+        ConfigVersion {
+            node: self.node,
+            seq: self.seq,
+            hash: self.content_hash(),
+        }
     }
 
     /// Whether the sections are ordered, unique and within their limits.
     pub fn is_within_limits(&self) -> bool {
-        let ordered = self.sections.windows(2).all(|pair| pair[0].kind < pair[1].kind);
-        let small = self.sections.iter().all(|section| section.body.len() <= codec::SECTION_LIMIT);
+        let ordered = self
+            .sections
+            .windows(2)
+            .all(|pair| pair[0].kind < pair[1].kind);
+        let small = self
+            .sections
+            .iter()
+            .all(|section| section.body.len() <= codec::SECTION_LIMIT);
         let total: usize = self.sections.iter().map(|section| section.body.len()).sum();
         ordered && small && total <= CONFIG_LIMIT && self.sections.len() <= MAX_SECTIONS
     }
@@ -122,7 +132,12 @@ impl CompactConfigVersion {
     /// The compact form of a version that is in force for `member`.
     pub fn of(member: NodeId, version: &ConfigVersion) -> Self {
         let former = (version.node != member).then_some(version.node);
-        CompactConfigVersion { member, former, seq: version.seq, hash: version.hash.prefix() }
+        CompactConfigVersion {
+            member,
+            former,
+            seq: version.seq,
+            hash: version.hash.prefix(),
+        }
     }
 
     /// A key that orders the versions of one member. The greatest is in force.

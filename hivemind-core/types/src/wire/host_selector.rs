@@ -47,7 +47,9 @@ pub struct MethodDescription {
 impl HostDescription {
     /// The rest of the first label with this start, such as [`VERSION_LABEL`].
     pub fn label_value(&self, start: &str) -> Option<&str> {
-        self.labels.iter().find_map(|label| label.strip_prefix(start))
+        self.labels
+            .iter()
+            .find_map(|label| label.strip_prefix(start))
     }
 
     /// Whether it is at most [`MAX_DESCRIPTION_BYTES`] long.
@@ -90,14 +92,19 @@ pub enum SelectorError {
     #[error("no host matches all conditions together; `hivemind runs hosts` lists the hosts")]
     NoMatch,
     /// There are too many conditions, or one is too long.
-    #[error("select hosts with at most {MAX_CONDITIONS} patterns, roles, services and labels, of at most 128 characters each")]
+    #[error(
+        "select hosts with at most {MAX_CONDITIONS} patterns, roles, services and labels, of at most 128 characters each"
+    )]
     TooLarge,
 }
 
 impl HostSelector {
     /// Selects hosts by names or patterns.
     pub fn named<S: Into<String>>(names: impl IntoIterator<Item = S>) -> Self {
-        HostSelector { names: names.into_iter().map(Into::into).collect(), ..HostSelector::default() }
+        HostSelector {
+            names: names.into_iter().map(Into::into).collect(),
+            ..HostSelector::default()
+        }
     }
 
     /// Whether [`HostSelector::names`] allows this name.
@@ -109,41 +116,106 @@ impl HostSelector {
     ///
     /// # Errors
     /// [`SelectorError`]. The result is never empty.
-    pub fn select(&self, hosts: &BTreeMap<NodeName, &HostDescription>) -> Result<Vec<NodeName>, SelectorError> {
-        let (patterns, exact): (BTreeSet<&str>, BTreeSet<&str>) =
-            self.names.iter().map(String::as_str).partition(|name| name.contains(['*', '?']));
-        let mut all = self.names.iter().chain(&self.roles).chain(&self.services).chain(&self.labels);
-        if all.any(|text| text.len() > 128) || patterns.len() + self.roles.len() + self.services.len() + self.labels.len() > MAX_CONDITIONS
+    pub fn select(
+        &self,
+        hosts: &BTreeMap<NodeName, &HostDescription>,
+    ) -> Result<Vec<NodeName>, SelectorError> {
+        let (patterns, exact): (BTreeSet<&str>, BTreeSet<&str>) = self
+            .names
+            .iter()
+            .map(String::as_str)
+            .partition(|name| name.contains(['*', '?']));
+        let mut all = self
+            .names
+            .iter()
+            .chain(&self.roles)
+            .chain(&self.services)
+            .chain(&self.labels);
+        if all.any(|text| text.len() > 128)
+            || patterns.len() + self.roles.len() + self.services.len() + self.labels.len()
+                > MAX_CONDITIONS
         {
             return Err(SelectorError::TooLarge);
         }
-        if let Some(name) = self.names.iter().find(|name| name.contains(char::is_uppercase)) {
+        if let Some(name) = self
+            .names
+            .iter()
+            .find(|name| name.contains(char::is_uppercase))
+        {
             return Err(SelectorError::UpperCase { name: name.clone() });
         }
         let require = |kind: &str, value: &str, is_found: bool| match is_found {
             true => Ok(()),
-            false => Err(SelectorError::Unknown { kind: kind.into(), value: value.into() }),
+            false => Err(SelectorError::Unknown {
+                kind: kind.into(),
+                value: value.into(),
+            }),
         };
-        exact.iter().try_for_each(|name| require("name", name, NodeName::new(name).is_ok_and(|name| hosts.contains_key(&name))))?;
-        patterns.iter().try_for_each(|pattern| require("name", pattern, hosts.keys().any(|name| matches(pattern, name.as_str()))))?;
-        self.roles.iter().try_for_each(|role| require("role", role, hosts.values().any(|host| host.roles.contains(role))))?;
-        self.services.iter().try_for_each(|name| require("service", name, hosts.values().any(|host| host.services.contains(name))))?;
+        exact.iter().try_for_each(|name| {
+            require(
+                "name",
+                name,
+                NodeName::new(name).is_ok_and(|name| hosts.contains_key(&name)),
+            )
+        })?;
+        patterns.iter().try_for_each(|pattern| {
+            require(
+                "name",
+                pattern,
+                hosts.keys().any(|name| matches(pattern, name.as_str())),
+            )
+        })?;
+        self.roles.iter().try_for_each(|role| {
+            require(
+                "role",
+                role,
+                hosts.values().any(|host| host.roles.contains(role)),
+            )
+        })?;
+        self.services.iter().try_for_each(|name| {
+            require(
+                "service",
+                name,
+                hosts.values().any(|host| host.services.contains(name)),
+            )
+        })?;
         for label in &self.labels {
-            let (kind, value) = label.strip_prefix(SITE_LABEL).map_or(("label", label.as_str()), |site| ("site", site));
-            require(kind, value, hosts.values().any(|host| host.labels.contains(label)))?;
+            let (kind, value) = label
+                .strip_prefix(SITE_LABEL)
+                .map_or(("label", label.as_str()), |site| ("site", site));
+            require(
+                kind,
+                value,
+                hosts.values().any(|host| host.labels.contains(label)),
+            )?;
         }
-        let (sites, labels): (Vec<String>, Vec<String>) = self.labels.iter().cloned().partition(|label| label.starts_with(SITE_LABEL));
-        let has_one = |wanted: &[String], found: &BTreeSet<String>| wanted.is_empty() || wanted.iter().any(|one| found.contains(one));
+        let (sites, labels): (Vec<String>, Vec<String>) = self
+            .labels
+            .iter()
+            .cloned()
+            .partition(|label| label.starts_with(SITE_LABEL));
+        let has_one = |wanted: &[String], found: &BTreeSet<String>| {
+            wanted.is_empty() || wanted.iter().any(|one| found.contains(one))
+        };
         let is_selected = |name: &str, host: &HostDescription| {
-            (self.names.is_empty() || exact.contains(name) || patterns.iter().any(|pattern| matches(pattern, name)))
+            (self.names.is_empty()
+                || exact.contains(name)
+                || patterns.iter().any(|pattern| matches(pattern, name)))
                 && has_one(&self.roles, &host.roles)
                 && has_one(&self.services, &host.services)
                 && has_one(&sites, &host.labels)
                 && labels.iter().all(|label| host.labels.contains(label))
         };
-        let selected: Vec<NodeName> =
-            hosts.iter().filter(|(name, host)| is_selected(name.as_str(), host)).map(|(name, _)| name.clone()).collect();
-        if selected.is_empty() { Err(SelectorError::NoMatch) } else { Ok(selected) }
+        let selected: Vec<NodeName> = hosts
+            .iter()
+            .filter(|(name, host)| is_selected(name.as_str(), host))
+            .map(|(name, _)| name.clone())
+            .collect();
+        if selected.is_empty() {
+            Err(SelectorError::NoMatch)
+        } else {
+            Ok(selected)
+        }
     }
 }
 
@@ -155,9 +227,15 @@ fn matches(pattern: &str, name: &str) -> bool {
     let mut star = None;
     while in_name < name.len() {
         match (pattern.get(in_pattern), star) {
-            (Some(b'*'), _) => (in_pattern, star) = (in_pattern + 1, Some((in_pattern + 1, in_name))),
-            (Some(&next), _) if next == b'?' || next == name[in_name] => (in_pattern, in_name) = (in_pattern + 1, in_name + 1),
-            (_, Some((after, end))) => (in_pattern, in_name, star) = (after, end + 1, Some((after, end + 1))),
+            (Some(b'*'), _) => {
+                (in_pattern, star) = (in_pattern + 1, Some((in_pattern + 1, in_name)))
+            }
+            (Some(&next), _) if next == b'?' || next == name[in_name] => {
+                (in_pattern, in_name) = (in_pattern + 1, in_name + 1)
+            }
+            (_, Some((after, end))) => {
+                (in_pattern, in_name, star) = (after, end + 1, Some((after, end + 1)))
+            }
             (_, None) => return false,
         }
     }
@@ -170,9 +248,13 @@ mod tests {
 
     #[test]
     fn a_pattern_matches_whole_names() {
-        for (pattern, name, expected) in
-            [("web*", "web", true), ("*b1", "webb1", true), ("w?b*1", "web-11", true), ("web?", "web", false), ("eb*", "web", false)]
-        {
+        for (pattern, name, expected) in [
+            ("web*", "web", true),
+            ("*b1", "webb1", true),
+            ("w?b*1", "web-11", true),
+            ("web?", "web", false),
+            ("eb*", "web", false),
+        ] {
             assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
         }
     }
@@ -180,23 +262,61 @@ mod tests {
     #[test]
     fn conditions_narrow_the_selection_and_each_must_match_a_host() {
         let set = |text: &str| text.split_whitespace().map(str::to_owned).collect();
-        let host = |roles, labels| HostDescription { roles: set(roles), labels: set(labels), ..HostDescription::default() };
-        let described =
-            [("db1", host("host", "eu")), ("web1", host("host nginx", "eu new @site=a")), ("web2", host("nginx", "us @site=b"))];
-        let hosts = described.iter().map(|(name, host)| (NodeName::new(name).unwrap(), host)).collect();
+        let host = |roles, labels| HostDescription {
+            roles: set(roles),
+            labels: set(labels),
+            ..HostDescription::default()
+        };
+        let described = [
+            ("db1", host("host", "eu")),
+            ("web1", host("host nginx", "eu new @site=a")),
+            ("web2", host("nginx", "us @site=b")),
+        ];
+        let hosts = described
+            .iter()
+            .map(|(name, host)| (NodeName::new(name).unwrap(), host))
+            .collect();
         let select = |names: &str, roles: &str, labels: &str| {
             let list = |text: &str| text.split_whitespace().map(str::to_owned).collect();
-            let selector = HostSelector { names: list(names), roles: list(roles), services: Vec::new(), labels: list(labels) };
-            selector.select(&hosts).map(|names| names.iter().map(NodeName::as_str).collect::<Vec<_>>().join(" "))
+            let selector = HostSelector {
+                names: list(names),
+                roles: list(roles),
+                services: Vec::new(),
+                labels: list(labels),
+            };
+            selector.select(&hosts).map(|names| {
+                names
+                    .iter()
+                    .map(NodeName::as_str)
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            })
         };
         assert_eq!(select("", "", "").unwrap(), "db1 web1 web2");
         assert_eq!(select("db1 *2", "", "").unwrap(), "db1 web2");
         assert_eq!(select("", "nginx", "eu").unwrap(), "web1");
         assert_eq!(select("", "", "@site=a @site=b").unwrap(), "web1 web2");
         assert_eq!(select("", "", "@site=a @site=b us").unwrap(), "web2");
-        assert_eq!(select("", "", "@site=a @site=c"), Err(SelectorError::Unknown { kind: "site".into(), value: "c".into() }));
+        assert_eq!(
+            select("", "", "@site=a @site=c"),
+            Err(SelectorError::Unknown {
+                kind: "site".into(),
+                value: "c".into()
+            })
+        );
         assert_eq!(select("", "", "eu us"), Err(SelectorError::NoMatch));
-        assert_eq!(select("web1 wbe2", "", ""), Err(SelectorError::Unknown { kind: "name".into(), value: "wbe2".into() }));
-        assert_eq!(select("Web1", "", ""), Err(SelectorError::UpperCase { name: "Web1".into() }));
+        assert_eq!(
+            select("web1 wbe2", "", ""),
+            Err(SelectorError::Unknown {
+                kind: "name".into(),
+                value: "wbe2".into()
+            })
+        );
+        assert_eq!(
+            select("Web1", "", ""),
+            Err(SelectorError::UpperCase {
+                name: "Web1".into()
+            })
+        );
     }
 }

@@ -120,13 +120,19 @@ mod tests {
             set: [9_u64, 8].into_iter().collect(),
             list: Vector::from(vec![7, 3]),
         };
-        assert_eq!(codec::decode::<Collections, 1024>(&codec::encode(&collections)), Ok(collections));
+        assert_eq!(
+            codec::decode::<Collections, 1024>(&codec::encode(&collections)),
+            Ok(collections)
+        );
     }
 
     #[test]
     fn a_false_length_does_not_allocate_memory() {
         // The largest length that bincode can encode, without any entries.
         let bytes = [&[253_u8][..], &u64::MAX.to_le_bytes()].concat();
-        assert_eq!(codec::decode::<Collections, 1024>(&bytes), Err(WireError::Malformed));
+        assert_eq!(
+            codec::decode::<Collections, 1024>(&bytes),
+            Err(WireError::Malformed)
+        );
     }
 }

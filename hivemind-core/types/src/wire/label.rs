@@ -87,10 +87,25 @@ mod tests {
 
     #[test]
     fn decoding_enforces_the_limits_of_a_label() {
-        assert_eq!(Label::new("").unwrap_err(), LabelError::Length { length: 0 });
-        assert_eq!(Label::new(&"ä".repeat(65)).unwrap_err(), LabelError::Length { length: 65 });
-        assert_eq!(Label::new("a\u{1b}[2J").unwrap_err(), LabelError::Control { found: '\u{1b}' });
-        assert_eq!(Label::new("Rack 7, für Anna").unwrap().as_str(), "Rack 7, für Anna");
-        assert_eq!(codec::decode::<Label, 100>(&codec::encode("two\nlines")), Err(WireError::Malformed));
+        assert_eq!(
+            Label::new("").unwrap_err(),
+            LabelError::Length { length: 0 }
+        );
+        assert_eq!(
+            Label::new(&"ä".repeat(65)).unwrap_err(),
+            LabelError::Length { length: 65 }
+        );
+        assert_eq!(
+            Label::new("a\u{1b}[2J").unwrap_err(),
+            LabelError::Control { found: '\u{1b}' }
+        );
+        assert_eq!(
+            Label::new("Rack 7, für Anna").unwrap().as_str(),
+            "Rack 7, für Anna"
+        );
+        assert_eq!(
+            codec::decode::<Label, 100>(&codec::encode("two\nlines")),
+            Err(WireError::Malformed)
+        );
     }
 }

@@ -43,19 +43,31 @@ impl RoleSpec {
     /// The name is not valid: it must consist of `a-z`, `0-9`, `-` and `_`.
     pub fn new(name: &str) -> Self {
         let name = role_name(name);
-        RoleSpec { name, requires: Vec::new(), bootstraps_from: Vec::new(), publishes: Vec::new(), subscribes: Vec::new() }
+        RoleSpec {
+            name,
+            requires: Vec::new(),
+            bootstraps_from: Vec::new(),
+            publishes: Vec::new(),
+            subscribes: Vec::new(),
+        }
     }
 
     /// Sets [`publishes`](Self::publishes).
     #[must_use]
     pub fn publishing(self, kinds: impl IntoIterator<Item = SectionKind>) -> Self {
-        RoleSpec { publishes: kinds.into_iter().collect(), ..self }
+        RoleSpec {
+            publishes: kinds.into_iter().collect(),
+            ..self
+        }
     }
 
     /// Sets [`subscribes`](Self::subscribes).
     #[must_use]
     pub fn subscribing(self, kinds: impl IntoIterator<Item = SectionKind>) -> Self {
-        RoleSpec { subscribes: kinds.into_iter().collect(), ..self }
+        RoleSpec {
+            subscribes: kinds.into_iter().collect(),
+            ..self
+        }
     }
 
     /// Sets [`requires`](Self::requires).
@@ -64,7 +76,10 @@ impl RoleSpec {
     /// A name is not valid.
     #[must_use]
     pub fn requiring(self, roles: &[&str]) -> Self {
-        RoleSpec { requires: roles.iter().copied().map(role_name).collect(), ..self }
+        RoleSpec {
+            requires: roles.iter().copied().map(role_name).collect(),
+            ..self
+        }
     }
 
     /// Sets [`bootstraps_from`](Self::bootstraps_from).
@@ -73,7 +88,10 @@ impl RoleSpec {
     /// A name is not valid.
     #[must_use]
     pub fn bootstrapping_from(self, roles: &[&str]) -> Self {
-        RoleSpec { bootstraps_from: roles.iter().copied().map(role_name).collect(), ..self }
+        RoleSpec {
+            bootstraps_from: roles.iter().copied().map(role_name).collect(),
+            ..self
+        }
     }
 }
 
@@ -120,7 +138,8 @@ impl MemberInfo {
     ///
     /// It cannot vote in the cluster, and opens its connections itself. Do not let it pass messages on to other sites.
     pub fn is_behind_nat(&self) -> bool {
-        (self.addresses.is_empty() || Location::declares_nat(&self.features)) && !self.voter_eligible
+        (self.addresses.is_empty() || Location::declares_nat(&self.features))
+            && !self.voter_eligible
     }
 
     /// The name of its site. The members without one form a site of their own.
@@ -140,7 +159,10 @@ impl MemberInfo {
 
     /// Whether it subscribes to a kind that `publisher` publishes.
     pub fn subscribes_to(&self, publisher: &MemberInfo) -> bool {
-        self.roles.iter().flat_map(|role| &role.subscribes).any(|kind| publisher.publishes(kind))
+        self.roles
+            .iter()
+            .flat_map(|role| &role.subscribes)
+            .any(|kind| publisher.publishes(kind))
     }
 
     /// Whether it publishes sections of this kind.
@@ -160,7 +182,11 @@ impl MemberInfo {
 
     /// Whether it needs the details of all members: as a subscriber, or because it takes part in a region and checks the grants of requests.
     pub fn needs_all_members(&self) -> bool {
-        self.is_subscriber() || self.roles.iter().any(|role| RegionName::of_role(&role.name).is_some())
+        self.is_subscriber()
+            || self
+                .roles
+                .iter()
+                .any(|role| RegionName::of_role(&role.name).is_some())
     }
 
     /// Whether it performs the role with this name.
@@ -171,7 +197,8 @@ impl MemberInfo {
 
 /// Whether neither the regions among these roles nor the others exceed [`MAX_ROLES`].
 pub(crate) fn fit_one_host<'a>(roles: impl Iterator<Item = &'a SectionKind>) -> bool {
-    let (regions, others): (Vec<_>, Vec<_>) = roles.partition(|role| RegionName::of_role(role).is_some());
+    let (regions, others): (Vec<_>, Vec<_>) =
+        roles.partition(|role| RegionName::of_role(role).is_some());
     regions.len() <= MAX_ROLES && others.len() <= MAX_ROLES
 }
 

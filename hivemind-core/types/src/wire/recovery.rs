@@ -47,12 +47,17 @@ impl SignedRecovery {
     /// Signs a statement with the recovery key.
     pub fn sign(recovery: Recovery, recovery_key: &dyn Keys) -> SignedRecovery {
         let signature = Some(recovery_key.sign(&digest(&recovery)));
-        SignedRecovery { recovery, signature }
+        SignedRecovery {
+            recovery,
+            signature,
+        }
     }
 
     /// Whether the private half of `key` signed the statement.
     pub fn is_signed_by(&self, key: &PublicKey, keys: &dyn Keys) -> bool {
-        self.signature.as_ref().is_some_and(|signature| keys.verify(key, &digest(&self.recovery), signature))
+        self.signature
+            .as_ref()
+            .is_some_and(|signature| keys.verify(key, &digest(&self.recovery), signature))
     }
 }
 

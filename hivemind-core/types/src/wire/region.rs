@@ -26,7 +26,10 @@ const ROLE_PREFIX: &str = "region-";
 
 /// A text is not a valid [`RegionName`]. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("the name of a region has 1 to {} characters of a-z, 0-9, '-' and '_'", RegionName::MAX_LEN)]
+#[error(
+    "the name of a region has 1 to {} characters of a-z, 0-9, '-' and '_'",
+    RegionName::MAX_LEN
+)]
 pub struct RegionNameError;
 
 /// The name of a region: 1 to 24 characters of `a-z`, `0-9`, `-` and `_`.
@@ -45,7 +48,9 @@ impl RegionName {
     /// # Errors
     /// [`RegionNameError`].
     pub fn new(name: &str) -> Result<Self, RegionNameError> {
-        let name = SectionKind::new(name).ok().filter(|name| name.as_str().len() <= Self::MAX_LEN);
+        let name = SectionKind::new(name)
+            .ok()
+            .filter(|name| name.as_str().len() <= Self::MAX_LEN);
         name.map(RegionName).ok_or(RegionNameError)
     }
 
@@ -141,6 +146,9 @@ mod tests {
         assert_eq!(RegionName::of_role(&name.role()), Some(name));
         assert!(RegionName::new(&"a".repeat(RegionName::MAX_LEN + 1)).is_err());
         assert!(RegionName::new("EU").is_err() && RegionName::new("").is_err());
-        assert_eq!(RegionName::of_role(&SectionKind::new("host").unwrap()), None);
+        assert_eq!(
+            RegionName::of_role(&SectionKind::new("host").unwrap()),
+            None
+        );
     }
 }

@@ -37,7 +37,14 @@ impl Rollout {
 
     /// The sum of its times, in milliseconds.
     pub fn total_ms(&self) -> u64 {
-        [self.drain_time_ms, self.drain_timeout_ms, self.healthy_timeout_ms, self.min_healthy_ms].into_iter().fold(0, u64::saturating_add)
+        [
+            self.drain_time_ms,
+            self.drain_timeout_ms,
+            self.healthy_timeout_ms,
+            self.min_healthy_ms,
+        ]
+        .into_iter()
+        .fold(0, u64::saturating_add)
     }
 }
 

@@ -58,7 +58,12 @@ impl FromStr for RunId {
     type Err = RunIdError;
 
     fn from_str(text: &str) -> Result<Self, RunIdError> {
-        let number = |text: &str| text.parse::<u32>().ok().filter(|_| !text.starts_with('+')).map(u64::from);
+        let number = |text: &str| {
+            text.parse::<u32>()
+                .ok()
+                .filter(|_| !text.starts_with('+'))
+                .map(u64::from)
+        };
         let parse = |(high, low)| Some(RunId((number(high)?.checked_sub(1)? << 32) | number(low)?));
         text.split_once('.').and_then(parse).ok_or(RunIdError)
     }
@@ -110,7 +115,9 @@ pub struct RunSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum RunSpecError {
     /// The arguments and the environment are too large.
-    #[error("the command has {bytes} bytes; the limit is {MAX_REQUEST_BYTES}; send large data with --file")]
+    #[error(
+        "the command has {bytes} bytes; the limit is {MAX_REQUEST_BYTES}; send large data with --file"
+    )]
     TooLarge {
         /// The size in bytes.
         bytes: u64,
@@ -122,10 +129,14 @@ pub enum RunSpecError {
     #[error("name the program to run after `--`: hivemind run --on web1 -- uptime")]
     NoProgram,
     /// Another method than [`SHELL_COMMAND`] has options that would change how its program works.
-    #[error("only the method {SHELL_COMMAND} takes a user, a folder, environment variables, or limits for memory, files and processes")]
+    #[error(
+        "only the method {SHELL_COMMAND} takes a user, a folder, environment variables, or limits for memory, files and processes"
+    )]
     NotAShellCommand,
     /// The folder is not absolute, or the name of a variable is invalid.
-    #[error("the folder must be an absolute path, and the name of a variable has letters, digits and '_', and does not start with a digit")]
+    #[error(
+        "the folder must be an absolute path, and the name of a variable has letters, digits and '_', and does not start with a digit"
+    )]
     Environment,
     /// A time is 0 or too long.
     #[error("the timeout and the expiry must be between 1 ms and 30 days")]
@@ -137,7 +148,10 @@ pub enum RunSpecError {
 
 impl RunSpec {
     /// A command for a method, with the defaults for everything else.
-    pub fn new<S: Into<String>>(method: MethodName, arguments: impl IntoIterator<Item = S>) -> Self {
+    pub fn new<S: Into<String>>(
+        method: MethodName,
+        arguments: impl IntoIterator<Item = S>,
+    ) -> Self {
         RunSpec {
             method,
             domain: MethodName::new(DEFAULT_DOMAIN).expect("a valid name"),
@@ -162,13 +176,22 @@ impl RunSpec {
 
     /// A program with its arguments.
     pub fn program<S: Into<String>>(command: impl IntoIterator<Item = S>) -> Self {
-        RunSpec::new(MethodName::new(SHELL_COMMAND).expect("a valid name"), command)
+        RunSpec::new(
+            MethodName::new(SHELL_COMMAND).expect("a valid name"),
+            command,
+        )
     }
 
     /// The same command as a rollout: on one host after the other, until the first failure, and with an expiry of one day.
     #[must_use]
     pub fn with_rollout(self, rollout: Rollout) -> Self {
-        RunSpec { rollout: Some(rollout), at_once: 1, stop_after: 1, expires_ms: ROLLOUT_EXPIRY_MS, ..self }
+        RunSpec {
+            rollout: Some(rollout),
+            at_once: 1,
+            stop_after: 1,
+            expires_ms: ROLLOUT_EXPIRY_MS,
+            ..self
+        }
     }
 
     /// The subject of the command for one target.
@@ -186,28 +209,57 @@ impl RunSpec {
     /// # Errors
     /// The first rule that it breaks.
     pub fn check(&self) -> Result<(), RunSpecError> {
-        let variables = self.environment.iter().flat_map(|(name, value)| [name, value]);
-        let mut texts = self.arguments.iter().chain(&self.user).chain(&self.folder).chain(variables);
+        let variables = self
+            .environment
+            .iter()
+            .flat_map(|(name, value)| [name, value]);
+        let mut texts = self
+            .arguments
+            .iter()
+            .chain(&self.user)
+            .chain(&self.folder)
+            .chain(variables);
         let is_shell_command = self.method.as_str() == SHELL_COMMAND;
         let is_duration = |ms: u64| ms > 0 && Duration::from_millis(ms) <= MAX_DURATION;
-        let has_invalid_times = |rollout: &Rollout| !is_duration(rollout.healthy_timeout_ms) || !is_duration(rollout.total_ms());
-        let has_limits = self.max_memory.or(self.max_file_size).or(self.max_processes).is_some();
-        let is_variable =
-            |name: &str| name.starts_with(|c: char| !c.is_ascii_digit()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        let has_invalid_times = |rollout: &Rollout| {
+            !is_duration(rollout.healthy_timeout_ms) || !is_duration(rollout.total_ms())
+        };
+        let has_limits = self
+            .max_memory
+            .or(self.max_file_size)
+            .or(self.max_processes)
+            .is_some();
+        let is_variable = |name: &str| {
+            name.starts_with(|c: char| !c.is_ascii_digit())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        };
         let bytes = self.size();
         if bytes > MAX_REQUEST_BYTES {
-            Err(RunSpecError::TooLarge { bytes: bytes as u64 })
+            Err(RunSpecError::TooLarge {
+                bytes: bytes as u64,
+            })
         } else if texts.any(|text| text.contains('\0')) {
             Err(RunSpecError::Nul)
         } else if is_shell_command && self.arguments.first().is_none_or(String::is_empty) {
             Err(RunSpecError::NoProgram)
-        } else if !is_shell_command && (self.user.is_some() || self.folder.is_some() || !self.environment.is_empty() || has_limits) {
+        } else if !is_shell_command
+            && (self.user.is_some()
+                || self.folder.is_some()
+                || !self.environment.is_empty()
+                || has_limits)
+        {
             Err(RunSpecError::NotAShellCommand)
-        } else if self.folder.as_ref().is_some_and(|folder| !folder.starts_with('/'))
+        } else if self
+            .folder
+            .as_ref()
+            .is_some_and(|folder| !folder.starts_with('/'))
             || self.environment.iter().any(|(name, _)| !is_variable(name))
         {
             Err(RunSpecError::Environment)
-        } else if !is_duration(self.timeout_ms) || !is_duration(self.expires_ms) || self.rollout.as_ref().is_some_and(has_invalid_times) {
+        } else if !is_duration(self.timeout_ms)
+            || !is_duration(self.expires_ms)
+            || self.rollout.as_ref().is_some_and(has_invalid_times)
+        {
             Err(RunSpecError::Duration)
         } else if self.max_output > MAX_OUTPUT_BYTES {
             Err(RunSpecError::Output)
@@ -240,7 +292,11 @@ impl RunRequest {
 
     /// Signs the request with the sender's signing key.
     pub fn sign(self, key: &dyn Keys) -> SignedRun {
-        SignedRun { signature: key.sign(&self.digest()), signer: key.public(), request: self }
+        SignedRun {
+            signature: key.sign(&self.digest()),
+            signer: key.public(),
+            request: self,
+        }
     }
 
     /// The hash that an operator signs.
@@ -342,7 +398,11 @@ impl End {
 
     /// The exit status, if there is one.
     pub fn exit_status(self) -> Option<i32> {
-        if let End::Done(status) = self { Some(status) } else { None }
+        if let End::Done(status) = self {
+            Some(status)
+        } else {
+            None
+        }
     }
 }
 
@@ -362,7 +422,11 @@ impl TargetResult {
     pub fn new(end: End, reason: impl Into<String>) -> Self {
         let mut reason = reason.into();
         reason.truncate(reason.floor_char_boundary(MAX_REASON_BYTES));
-        TargetResult { end, reason, output: None }
+        TargetResult {
+            end,
+            reason,
+            output: None,
+        }
     }
 }
 
@@ -399,8 +463,15 @@ impl Progress {
 
     /// Whether no part is larger than its limit.
     pub fn is_within_limits(&self) -> bool {
-        let (Progress::Reached(TargetState::Ended(result)) | Progress::Declined(result)) = self else { return true };
-        result.reason.len() <= MAX_REASON_BYTES && result.output.as_ref().is_none_or(|output| output.excerpt.len() <= MAX_EXCERPT_BYTES)
+        let (Progress::Reached(TargetState::Ended(result)) | Progress::Declined(result)) = self
+        else {
+            return true;
+        };
+        result.reason.len() <= MAX_REASON_BYTES
+            && result
+                .output
+                .as_ref()
+                .is_none_or(|output| output.excerpt.len() <= MAX_EXCERPT_BYTES)
     }
 }
 
@@ -437,18 +508,68 @@ mod tests {
         let cases = [
             (RunSpec::program(["echo", "a\0"]), RunSpecError::Nul),
             (RunSpec::program([""; 0]), RunSpecError::NoProgram),
-            (RunSpec { max_file_size: Some(3), method: method.clone(), ..valid.clone() }, RunSpecError::NotAShellCommand),
-            (RunSpec { user: Some("root".into()), method, ..valid.clone() }, RunSpecError::NotAShellCommand),
-            (RunSpec { folder: Some("tmp".into()), ..valid.clone() }, RunSpecError::Environment),
-            (RunSpec { environment: vec![("A=".into(), String::new())], ..valid.clone() }, RunSpecError::Environment),
-            (RunSpec { expires_ms: u64::MAX, ..valid.clone() }, RunSpecError::Duration),
-            (valid.clone().with_rollout(Rollout { drain_time_ms: u64::MAX, ..Rollout::new("web") }), RunSpecError::Duration),
-            (RunSpec { max_output: u64::MAX, ..valid }, RunSpecError::Output),
+            (
+                RunSpec {
+                    max_file_size: Some(3),
+                    method: method.clone(),
+                    ..valid.clone()
+                },
+                RunSpecError::NotAShellCommand,
+            ),
+            (
+                RunSpec {
+                    user: Some("root".into()),
+                    method,
+                    ..valid.clone()
+                },
+                RunSpecError::NotAShellCommand,
+            ),
+            (
+                RunSpec {
+                    folder: Some("tmp".into()),
+                    ..valid.clone()
+                },
+                RunSpecError::Environment,
+            ),
+            (
+                RunSpec {
+                    environment: vec![("A=".into(), String::new())],
+                    ..valid.clone()
+                },
+                RunSpecError::Environment,
+            ),
+            (
+                RunSpec {
+                    expires_ms: u64::MAX,
+                    ..valid.clone()
+                },
+                RunSpecError::Duration,
+            ),
+            (
+                valid.clone().with_rollout(Rollout {
+                    drain_time_ms: u64::MAX,
+                    ..Rollout::new("web")
+                }),
+                RunSpecError::Duration,
+            ),
+            (
+                RunSpec {
+                    max_output: u64::MAX,
+                    ..valid
+                },
+                RunSpecError::Output,
+            ),
         ];
         for (spec, error) in cases {
             assert_eq!(spec.check(), Err(error));
         }
-        assert!(matches!(RunSpec::program(vec!["x"; 30_000]).check(), Err(RunSpecError::TooLarge { .. })));
-        assert!(matches!(RunSpec::program(["x".repeat(1 << 20)]).check(), Err(RunSpecError::TooLarge { .. })));
+        assert!(matches!(
+            RunSpec::program(vec!["x"; 30_000]).check(),
+            Err(RunSpecError::TooLarge { .. })
+        ));
+        assert!(matches!(
+            RunSpec::program(["x".repeat(1 << 20)]).check(),
+            Err(RunSpecError::TooLarge { .. })
+        ));
     }
 }

@@ -21,10 +21,14 @@ pub struct RunFile {
 #[non_exhaustive]
 pub enum RunFileError {
     /// The file exceeds [`RunFile::MAX_BYTES`].
-    #[error("it is too large: it has {0} bytes, and the limit is 256 MiB; compress it, or split it")]
+    #[error(
+        "it is too large: it has {0} bytes, and the limit is 256 MiB; compress it, or split it"
+    )]
     TooLarge(u64),
     /// The name is a path, or cannot be printed.
-    #[error("its name must be 1 to {MAX_NAME_BYTES} bytes of UTF-8, without '/' and control characters; rename it")]
+    #[error(
+        "its name must be 1 to {MAX_NAME_BYTES} bytes of UTF-8, without '/' and control characters; rename it"
+    )]
     Name,
 }
 
@@ -36,7 +40,12 @@ impl RunFile {
     ///
     /// # Errors
     /// [`RunFileError`].
-    pub fn new(upload: u128, name: &str, bytes: u64, hash: Digest256) -> Result<Self, RunFileError> {
+    pub fn new(
+        upload: u128,
+        name: &str,
+        bytes: u64,
+        hash: Digest256,
+    ) -> Result<Self, RunFileError> {
         if bytes > Self::MAX_BYTES {
             return Err(RunFileError::TooLarge(bytes));
         }
@@ -45,7 +54,12 @@ impl RunFile {
         if is_path || name.len() > MAX_NAME_BYTES || name.contains(char::is_control) {
             return Err(RunFileError::Name);
         }
-        Ok(RunFile { upload, name: name.to_owned(), bytes, hash })
+        Ok(RunFile {
+            upload,
+            name: name.to_owned(),
+            bytes,
+            hash,
+        })
     }
 
     /// The random number under which the voters keep the content.

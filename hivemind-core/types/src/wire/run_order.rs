@@ -140,7 +140,9 @@ pub struct OutputChunk {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum QuestionError {
     /// No voter, or not the target, answered in time.
-    #[error("no answer in time; `hivemind status` shows whether the voters answer, and `hivemind members` whether the host does")]
+    #[error(
+        "no answer in time; `hivemind status` shows whether the voters answer, and `hivemind members` whether the host does"
+    )]
     NoAnswer,
     /// The sender lacks a grant. The text says which.
     #[error("{0}")]
@@ -149,12 +151,18 @@ pub enum QuestionError {
     #[error(transparent)]
     Selector(SelectorError),
     /// The run does not exist, or does not have this target.
-    #[error("the run does not exist, or the host is not one of its targets; `hivemind runs` lists the runs")]
+    #[error(
+        "the run does not exist, or the host is not one of its targets; `hivemind runs` lists the runs"
+    )]
     NoSuchTarget,
     /// The target is not a member now.
-    #[error("the output is on {0}, which is not running or not reachable; try again when it is back")]
+    #[error(
+        "the output is on {0}, which is not running or not reachable; try again when it is back"
+    )]
     Absent(NodeName),
     /// The target does not have the output.
-    #[error("the host has no output of this run: the command has not started there, or newer output has replaced it")]
+    #[error(
+        "the host has no output of this run: the command has not started there, or newer output has replaced it"
+    )]
     NoOutput,
 }

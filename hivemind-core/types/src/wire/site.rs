@@ -15,7 +15,10 @@ pub struct SiteName(SmolStr);
 
 /// A text is not a valid [`SiteName`]. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("{text:?} is not the name of a site; use 1 to {} of a-z, 0-9 and '-', without '-' at either end", SiteName::MAX_LEN)]
+#[error(
+    "{text:?} is not the name of a site; use 1 to {} of a-z, 0-9 and '-', without '-' at either end",
+    SiteName::MAX_LEN
+)]
 pub struct SiteNameError {
     text: String,
 }
@@ -31,7 +34,9 @@ impl SiteName {
     pub fn new(text: &str) -> Result<Self, SiteNameError> {
         let is_label = NodeName::new(text).is_ok_and(|name| name.as_str() == text);
         if !is_label || text.len() > Self::MAX_LEN {
-            return Err(SiteNameError { text: text.chars().take(2 * Self::MAX_LEN).collect() });
+            return Err(SiteNameError {
+                text: text.chars().take(2 * Self::MAX_LEN).collect(),
+            });
         }
         Ok(SiteName(text.into()))
     }
@@ -66,7 +71,10 @@ pub struct Location {
 impl Location {
     /// The location with these fields.
     pub fn new(site: SiteName, is_behind_nat: bool) -> Self {
-        Location { site, is_behind_nat }
+        Location {
+            site,
+            is_behind_nat,
+        }
     }
 }
 
@@ -84,8 +92,17 @@ pub struct HostDatacenter {
 impl HostDatacenter {
     /// The setting takes any text. This shortens it, and replaces other characters with hyphens. `None` if it is empty.
     pub fn new(name: &str, region: RegionName) -> Option<Self> {
-        let valid = |letter: char| if letter.is_ascii_alphanumeric() || letter == '_' { letter.to_ascii_lowercase() } else { '-' };
+        let valid = |letter: char| {
+            if letter.is_ascii_alphanumeric() || letter == '_' {
+                letter.to_ascii_lowercase()
+            } else {
+                '-'
+            }
+        };
         let name: String = name.chars().map(valid).take(SectionKind::MAX_LEN).collect();
-        Some(HostDatacenter { name: SectionKind::new(&name).ok()?, region })
+        Some(HostDatacenter {
+            name: SectionKind::new(&name).ok()?,
+            region,
+        })
     }
 }

@@ -38,21 +38,35 @@ impl TargetTree {
         names.dedup();
         let mut levels: Vec<Vec<Digest256>> = vec![names.iter().map(leaf).collect()];
         while let Some(level) = levels.last().filter(|level| level.len() > 1) {
-            levels.push(level.chunks(2).map(|two| two.get(1).map_or(two[0], |other| pair(&two[0], other))).collect());
+            levels.push(
+                level
+                    .chunks(2)
+                    .map(|two| two.get(1).map_or(two[0], |other| pair(&two[0], other)))
+                    .collect(),
+            );
         }
         TargetTree { names, levels }
     }
 
     /// The hash that stands for all names.
     pub fn root(&self) -> Digest256 {
-        self.levels.last().and_then(|level| level.first()).copied().unwrap_or_default()
+        self.levels
+            .last()
+            .and_then(|level| level.first())
+            .copied()
+            .unwrap_or_default()
     }
 
     /// The proof for a name. `None` if it is not in the tree.
     pub fn proof(&self, name: &NodeName) -> Option<TargetProof> {
         let position = self.names.binary_search(name).ok()?;
         Some(TargetProof(
-            self.levels.iter().enumerate().filter_map(|(height, level)| level.get((position >> height) ^ 1)).copied().collect(),
+            self.levels
+                .iter()
+                .enumerate()
+                .filter_map(|(height, level)| level.get((position >> height) ^ 1))
+                .copied()
+                .collect(),
         ))
     }
 }
@@ -60,7 +74,10 @@ impl TargetTree {
 impl TargetProof {
     /// Whether the tree with this root contains the name.
     pub fn proves(&self, name: &NodeName, root: &Digest256) -> bool {
-        self.0.iter().fold(leaf(name), |below, partner| pair(&below, partner)) == *root
+        self.0
+            .iter()
+            .fold(leaf(name), |below, partner| pair(&below, partner))
+            == *root
     }
 }
 
@@ -72,13 +89,22 @@ mod tests {
     fn a_proof_is_valid_only_for_its_name_and_tree() {
         let name = |number: usize| NodeName::new(&format!("host{number}")).unwrap();
         for size in 1..20 {
-            let (tree, larger) = (TargetTree::new((0..size).map(name)), TargetTree::new((0..=size).map(name)));
-            assert_eq!(tree.root(), TargetTree::new((0..size).rev().map(name)).root());
+            let (tree, larger) = (
+                TargetTree::new((0..size).map(name)),
+                TargetTree::new((0..=size).map(name)),
+            );
+            assert_eq!(
+                tree.root(),
+                TargetTree::new((0..size).rev().map(name)).root()
+            );
             assert_eq!(tree.proof(&name(size)), None);
             for target in (0..size).map(name) {
                 let proof = tree.proof(&target).unwrap();
                 assert!(proof.proves(&target, &tree.root()));
-                assert!(!proof.proves(&name(size), &tree.root()) && !proof.proves(&target, &larger.root()));
+                assert!(
+                    !proof.proves(&name(size), &tree.root())
+                        && !proof.proves(&target, &larger.root())
+                );
             }
         }
     }

@@ -35,7 +35,11 @@ pub struct TimingError {
 impl Timing {
     /// These times, which [`Timing::check`] may refuse.
     pub fn new(down_after: Duration, release_after: Duration, replace_after: Duration) -> Self {
-        Timing { down_after, release_after, replace_after }
+        Timing {
+            down_after,
+            release_after,
+            replace_after,
+        }
     }
 
     /// Checks the ranges and the order of the times.
@@ -47,13 +51,24 @@ impl Timing {
         let release = format(self.release_after);
         let replace = format(self.replace_after);
         let reason = if !(MIN_DOWN_AFTER..=MAX_DOWN_AFTER).contains(&self.down_after) {
-            format!("down-after is {down}; choose a time from {} to {}", format(MIN_DOWN_AFTER), format(MAX_DOWN_AFTER))
+            format!(
+                "down-after is {down}; choose a time from {} to {}",
+                format(MIN_DOWN_AFTER),
+                format(MAX_DOWN_AFTER)
+            )
         } else if self.release_after <= self.down_after {
-            format!("sessions cannot end before their host is down; make release-after ({release}) longer than down-after ({down})")
+            format!(
+                "sessions cannot end before their host is down; make release-after ({release}) longer than down-after ({down})"
+            )
         } else if self.replace_after < self.release_after {
-            format!("votes cannot move before sessions end; make replace-after ({replace}) at least as long as release-after ({release})")
+            format!(
+                "votes cannot move before sessions end; make replace-after ({replace}) at least as long as release-after ({release})"
+            )
         } else if self.replace_after > MAX_REPLACE_AFTER {
-            format!("replace-after is {replace}; choose at most {}", format(MAX_REPLACE_AFTER))
+            format!(
+                "replace-after is {replace}; choose at most {}",
+                format(MAX_REPLACE_AFTER)
+            )
         } else {
             return Ok(());
         };
@@ -62,7 +77,9 @@ impl Timing {
 
     /// How long a host must have been down, so that its silence has certainly exceeded `limit`.
     pub fn time_down(&self, limit: Duration) -> Duration {
-        limit.saturating_add(RETURN_TIME).saturating_sub(self.down_after)
+        limit
+            .saturating_add(RETURN_TIME)
+            .saturating_sub(self.down_after)
     }
 }
 

@@ -49,7 +49,10 @@ pub struct DrainMemberBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Why, for other operators. 1 to 64 characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }

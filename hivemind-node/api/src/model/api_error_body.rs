@@ -34,7 +34,9 @@ impl ApiErrorBody {
     /// The problem type. `None` for [`LOST_RECORDS`], or if a later version sent it.
     pub fn error_kind(&self) -> Option<ApiErrorKind> {
         let name = self.kind.strip_prefix(PROBLEM_PREFIX)?;
-        ApiErrorKind::ALL.into_iter().find(|kind| kind.name() == name)
+        ApiErrorKind::ALL
+            .into_iter()
+            .find(|kind| kind.name() == name)
     }
 
     /// Whether the request needs records that no voter can read. It can succeed after their salvage.

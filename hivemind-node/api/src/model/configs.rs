@@ -167,14 +167,26 @@ impl ServiceInstance {
     }
 
     fn state_reason(&self) -> String {
-        let why = if self.output.is_empty() { String::new() } else { format!(" ({})", self.output) };
+        let why = if self.output.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", self.output)
+        };
         match self.status {
-            ServiceStatus::Maintenance => format!("the host is drained{why}; to end that, run `hivemind resume {}`", self.host),
+            ServiceStatus::Maintenance => format!(
+                "the host is drained{why}; to end that, run `hivemind resume {}`",
+                self.host
+            ),
             ServiceStatus::Draining => {
-                format!("the service is drained{why}; to end that, run `hivemind service resume {}` on the host", self.name)
+                format!(
+                    "the service is drained{why}; to end that, run `hivemind service resume {}` on the host",
+                    self.name
+                )
             }
             ServiceStatus::Failing => format!("its health check fails: {}", self.output),
-            ServiceStatus::Unknown => format!("its host is down; see `hivemind history {}`", self.host),
+            ServiceStatus::Unknown => {
+                format!("its host is down; see `hivemind history {}`", self.host)
+            }
             ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
                 "its node restarts, and another instance is up".to_owned()
             }
@@ -186,8 +198,12 @@ impl ServiceInstance {
         match (self.status, self.state) {
             _ if !self.served => None,
             (ServiceStatus::Failing, _) => Some("the health checks of all instances fail"),
-            (_, MemberState::Restarting) => Some("no other instance is up: its node has stopped, or restarts"),
-            (_, MemberState::Unreachable) => Some("no other instance is up: its host is unreachable"),
+            (_, MemberState::Restarting) => {
+                Some("no other instance is up: its node has stopped, or restarts")
+            }
+            (_, MemberState::Unreachable) => {
+                Some("no other instance is up: its host is unreachable")
+            }
             (_, MemberState::Reachable | MemberState::Unknown) => None,
         }
     }
@@ -273,18 +289,32 @@ impl From<InstanceDetail> for ListedInstance {
 impl ListedInstance {
     /// The name of the service as it was written.
     pub fn written_name(&self) -> &str {
-        self.written_name.as_ref().unwrap_or(&self.detail.instance.name)
+        self.written_name
+            .as_ref()
+            .unwrap_or(&self.detail.instance.name)
     }
 
     /// All tags, as they were written.
     pub fn all_tags(&self) -> &[String] {
-        self.detail.identity.as_ref().map_or(&self.detail.instance.tags, |identity| &identity.all_tags)
+        self.detail
+            .identity
+            .as_ref()
+            .map_or(&self.detail.instance.tags, |identity| &identity.all_tags)
     }
 
     /// Its host name, or its IP addresses with commas between them.
     pub fn shown_addresses(&self) -> String {
-        let addresses = self.detail.instance.addresses.iter().chain(&self.withheld_addresses).map(ToString::to_string);
-        addresses.chain(self.host_name.clone()).collect::<Vec<_>>().join(",")
+        let addresses = self
+            .detail
+            .instance
+            .addresses
+            .iter()
+            .chain(&self.withheld_addresses)
+            .map(ToString::to_string);
+        addresses
+            .chain(self.host_name.clone())
+            .collect::<Vec<_>>()
+            .join(",")
     }
 
     /// Why proxies do not get the instance, or get it although it may not work.
@@ -292,10 +322,17 @@ impl ListedInstance {
         let instance = &self.detail.instance;
         let is_withheld = instance.addresses.is_empty() && !self.withheld_addresses.is_empty();
         match &self.host_name {
-            Some(name) if self.only_in_dns => Some(format!("its address is the name {name}, which only DNS gives to clients")),
+            Some(name) if self.only_in_dns => Some(format!(
+                "its address is the name {name}, which only DNS gives to clients"
+            )),
             Some(_) => Some(self.state_reason()),
-            None if is_withheld && instance.status == ServiceStatus::Unknown => Some(instance.state_reason()),
-            None if is_withheld => Some(format!("its address is private, and is served only in the site {}", self.site.as_deref()?)),
+            None if is_withheld && instance.status == ServiceStatus::Unknown => {
+                Some(instance.state_reason())
+            }
+            None if is_withheld => Some(format!(
+                "its address is private, and is served only in the site {}",
+                self.site.as_deref()?
+            )),
             None if instance.served => self.doubt().map(str::to_owned),
             None if instance.addresses.is_empty() => instance.left_out(),
             None => Some(self.state_reason()),
@@ -322,7 +359,9 @@ impl ListedInstance {
                 Some("its port is open, while its node has stopped, or restarts")
             }
             _ if self.kept => Some("its port is open, while its daemon is silent"),
-            _ if self.awaits_check => Some("no other instance is healthy: it waits for the first result of its health check"),
+            _ if self.awaits_check => Some(
+                "no other instance is healthy: it waits for the first result of its health check",
+            ),
             None if self.flapping => Some("too few other instances are healthy: it flaps"),
             doubt => doubt,
         }

@@ -100,7 +100,10 @@ pub struct FormerSecretEnd {
 impl FormerSecretEnd {
     /// An end with these fields.
     pub fn new(expires_ms: u64, last_use: Option<CredentialUse>) -> Self {
-        FormerSecretEnd { expires_ms, last_use }
+        FormerSecretEnd {
+            expires_ms,
+            last_use,
+        }
     }
 }
 
@@ -130,7 +133,10 @@ impl<T> WithDetail<T> {
 #[serde(deny_unknown_fields)]
 pub struct CredentialOptions {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     pub label: String,
     /// What the credential allows, except for records. Default: nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -143,12 +149,19 @@ pub struct CredentialOptions {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub monitoring: bool,
     /// Its lifetime in seconds. Default: it does not expire.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>"
+    )]
     #[schemars(range(min = 1, max = MAX_SECONDS))]
     pub ttl_s: Option<u64>,
     /// A secret that programs have already, such as a token of Consul. The cluster stores only its hash. Default: a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<String>", regex(pattern = "^[A-Za-z0-9._~+/=-]{1,256}$"))]
+    #[schemars(
+        with = "Option<String>",
+        regex(pattern = "^[A-Za-z0-9._~+/=-]{1,256}$")
+    )]
     pub secret: Option<AdoptedSecret>,
 }
 
@@ -218,7 +231,11 @@ pub struct LifetimeBody {
 #[serde(deny_unknown_fields)]
 pub struct RotationBody {
     /// How long the former secrets still work, in seconds. Default: one day.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<0, MAX_SECONDS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<0, MAX_SECONDS, _, _>"
+    )]
     #[schemars(range(max = MAX_SECONDS))]
     pub overlap_s: Option<u64>,
 }

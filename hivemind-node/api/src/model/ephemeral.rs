@@ -18,7 +18,10 @@ const MAX_SECONDS: u64 = MAX_FORGET_AFTER.as_secs();
 #[serde(deny_unknown_fields)]
 pub struct TokenOptions {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     pub label: String,
     /// The roles that admitted nodes may have: at most 16, without duplicates.
     #[serde(default)]
@@ -51,7 +54,11 @@ pub struct TokenOptions {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ephemeral: bool,
     /// With `ephemeral`: a host that has been down for this many seconds is forgotten. Default: 300.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>"
+    )]
     #[schemars(range(min = 1, max = MAX_SECONDS))]
     pub forget_after_s: Option<u64>,
     /// The site of all hosts that it admits. Default: their settings decide.
@@ -62,8 +69,29 @@ pub struct TokenOptions {
 
 impl From<TokenBody> for TokenOptions {
     fn from(body: TokenBody) -> Self {
-        let TokenBody { label, roles, publishes, subscribes, voter, grants, ttl_s, uses } = body;
-        TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral: false, forget_after_s: None, site: None }
+        let TokenBody {
+            label,
+            roles,
+            publishes,
+            subscribes,
+            voter,
+            grants,
+            ttl_s,
+            uses,
+        } = body;
+        TokenOptions {
+            label,
+            roles,
+            publishes,
+            subscribes,
+            voter,
+            grants,
+            ttl_s,
+            uses,
+            ephemeral: false,
+            forget_after_s: None,
+            site: None,
+        }
     }
 }
 
@@ -89,7 +117,12 @@ pub struct MaybeEphemeral<T> {
 impl<T> MaybeEphemeral<T> {
     /// An item that is ephemeral if it has the time `forget_after`.
     pub fn new(item: T, forget_after: Option<Duration>) -> Self {
-        MaybeEphemeral { item, ephemeral: forget_after.is_some(), forget_after_s: forget_after.map(|time| time.as_secs()), site: None }
+        MaybeEphemeral {
+            item,
+            ephemeral: forget_after.is_some(),
+            forget_after_s: forget_after.map(|time| time.as_secs()),
+            site: None,
+        }
     }
 
     /// The same item with a fixed site.
@@ -130,6 +163,10 @@ pub struct AdmittedHostDetails {
 impl AdmittedHostDetails {
     /// A page with these fields.
     pub fn new(hosts: Vec<MaybeEphemeral<AdmittedHost>>, next: Option<String>) -> Self {
-        AdmittedHostDetails { hosts, complete: true, next }
+        AdmittedHostDetails {
+            hosts,
+            complete: true,
+            next,
+        }
     }
 }

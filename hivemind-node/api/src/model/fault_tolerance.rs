@@ -123,7 +123,13 @@ pub struct WithProgress<T> {
 impl<T> WithProgress<T> {
     /// Adds the progress and the placements to a report.
     pub fn new(report: T, progress: Vec<CopyProgress>, placements: Vec<Placement>) -> Self {
-        WithProgress { report, progress, placements, comparisons: Vec::new(), state_machines: Vec::new() }
+        WithProgress {
+            report,
+            progress,
+            placements,
+            comparisons: Vec::new(),
+            state_machines: Vec::new(),
+        }
     }
 }
 
@@ -151,6 +157,14 @@ pub struct CopyProgress {
 impl CopyProgress {
     /// A copy with nothing fetched and nothing missing.
     pub fn new(region: String, member: MemberRef) -> Self {
-        CopyProgress { region, member, fetched_bytes: 0, expected_bytes: None, damaged_files: 0, missing_records: 0, needs_salvage: false }
+        CopyProgress {
+            region,
+            member,
+            fetched_bytes: 0,
+            expected_bytes: None,
+            damaged_files: 0,
+            missing_records: 0,
+            needs_salvage: false,
+        }
     }
 }

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::integer::{integer, integer_in, optional_integer};
 use super::service_schema::{
-    UNUSABLE_ADDRESS, address_pattern, in_any_case, kinds_of_checks, kinds_of_lists, listed_check_pattern, program,
+    UNUSABLE_ADDRESS, address_pattern, in_any_case, kinds_of_checks, kinds_of_lists,
+    listed_check_pattern, program,
 };
 
 /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
@@ -27,7 +28,11 @@ pub struct ServiceBody {
     pub tags: Vec<String>,
     /// The share of requests relative to the other instances, 1 to 256.
     #[schemars(range(min = 1, max = 256))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub weight: Option<u16>,
     /// What clients get if the checks of all instances fail: `all` or `empty`.
     #[schemars(regex(pattern = "^(all|empty)$"))]
@@ -38,23 +43,43 @@ pub struct ServiceBody {
     pub check: Option<ServiceCheck>,
     /// The service reports itself, at least once in this time in seconds.
     #[schemars(range(min = 1, max = 86_400))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_ttl: Option<u32>,
     /// The time between two checks in seconds.
     #[schemars(range(min = 1, max = 3_600))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_interval: Option<u32>,
     /// The longest time for an answer in seconds.
     #[schemars(range(min = 1, max = 60))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_timeout: Option<u32>,
     /// The number of failures in a row after which the service is failing.
     #[schemars(range(min = 1, max = 100))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_failures: Option<u32>,
     /// The number of successes in a row after which the service is no longer failing.
     #[schemars(range(min = 1, max = 100))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_successes: Option<u32>,
     /// A text that the answer must contain. At most 1,024 bytes.
     #[schemars(length(max = 1_024))]
@@ -95,7 +120,11 @@ pub struct ServiceRegistration {
     pub check_follow_redirects: Option<bool>,
     /// Several checks, instead of `check` or `check_ttl`. Each is a path, a URL, or the longest time between two reports in seconds: `30s`.
     #[schemars(inner(regex(pattern = listed_check_pattern())))]
-    #[serde(default, deserialize_with = "listed_checks", skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "listed_checks",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     pub checks: Vec<String>,
     /// An IP address or a host name. Default: the addresses of the host.
     #[schemars(length(max = 253), regex(pattern = address_pattern()), extend("not" = { "type": "string", "pattern": UNUSABLE_ADDRESS }))]
@@ -107,12 +136,21 @@ pub struct ServiceRegistration {
 }
 
 /// The parser of host files knows more ways to write a time than this API promises.
-fn listed_checks<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+fn listed_checks<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<String>, D::Error> {
     let checks = Vec::<String>::deserialize(deserializer)?;
-    let is_time =
-        |text: &str| text.strip_suffix('s').is_some_and(|digits| !digits.starts_with(['0', '+']) && digits.parse::<u32>().is_ok());
-    if checks.iter().any(|text| !text.contains("://") && !text.starts_with('/') && !is_time(text)) {
-        return Err(serde::de::Error::custom("a check is a path, a URL, or a time such as `30s`"));
+    let is_time = |text: &str| {
+        text.strip_suffix('s')
+            .is_some_and(|digits| !digits.starts_with(['0', '+']) && digits.parse::<u32>().is_ok())
+    };
+    if checks
+        .iter()
+        .any(|text| !text.contains("://") && !text.starts_with('/') && !is_time(text))
+    {
+        return Err(serde::de::Error::custom(
+            "a check is a path, a URL, or a time such as `30s`",
+        ));
     }
     Ok(checks)
 }
@@ -169,15 +207,27 @@ pub struct InstanceRegistration {
     pub when_all_fail: Option<String>,
     /// The longest time for an answer in seconds.
     #[schemars(range(min = 1, max = 60))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_timeout: Option<u32>,
     /// The number of failures in a row after which the service is failing.
     #[schemars(range(min = 1, max = 100))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_failures: Option<u32>,
     /// The number of successes in a row after which the service is no longer failing.
     #[schemars(range(min = 1, max = 100))]
-    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "optional_integer",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub check_successes: Option<u32>,
     /// A text that the answer must contain. At most 1,024 bytes.
     #[schemars(length(max = 1_024))]
@@ -235,7 +285,10 @@ impl From<&Health> for ReportBody {
             HealthStatus::Warning => ReportedStatus::Warning,
             HealthStatus::Failing => ReportedStatus::Failing,
         };
-        ReportBody { status, output: health.output.clone() }
+        ReportBody {
+            status,
+            output: health.output.clone(),
+        }
     }
 }
 
@@ -244,7 +297,10 @@ impl From<&Health> for ReportBody {
 #[serde(deny_unknown_fields)]
 pub struct DrainBody {
     /// Why, for other operators. 1 to 64 characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -292,6 +348,11 @@ pub struct ServiceChangeResult {
 impl ServiceChangeResult {
     /// The result with these fields.
     pub fn new(result: HostServicesResult, warning: Option<String>) -> Self {
-        ServiceChangeResult { result, warning, incomplete: false, health: BTreeMap::new() }
+        ServiceChangeResult {
+            result,
+            warning,
+            incomplete: false,
+            health: BTreeMap::new(),
+        }
     }
 }

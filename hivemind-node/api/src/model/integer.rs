@@ -44,7 +44,11 @@ fn with_plain_integers(mut json: &[u8]) -> Vec<u8> {
 /// The length of the string or number at the beginning of `json`, or 1 for anything else.
 fn token_length(json: &[u8]) -> usize {
     if !json.starts_with(b"\"") {
-        return json.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E')).count().max(1);
+        return json
+            .iter()
+            .take_while(|byte| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E'))
+            .count()
+            .max(1);
     }
     let mut length = 1;
     while let Some(byte) = json.get(length) {
@@ -77,22 +81,32 @@ impl<T: FromStr> Visitor<'_> for IntegerVisitor<T> {
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<T, E> {
-        number.to_string().parse().map_err(|_| E::invalid_value(Unexpected::Unsigned(number), &self))
+        number
+            .to_string()
+            .parse()
+            .map_err(|_| E::invalid_value(Unexpected::Unsigned(number), &self))
     }
 
     /// An integral float prints without a decimal point, so it parses as an integer.
     fn visit_f64<E: Error>(self, number: f64) -> Result<T, E> {
-        number.to_string().parse().map_err(|_| E::invalid_value(Unexpected::Float(number), &self))
+        number
+            .to_string()
+            .parse()
+            .map_err(|_| E::invalid_value(Unexpected::Float(number), &self))
     }
 }
 
 /// Reads an integer that may be written with a fraction of zero or an exponent.
-pub(super) fn integer<'de, T: FromStr, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+pub(super) fn integer<'de, T: FromStr, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
     deserializer.deserialize_any(IntegerVisitor(PhantomData))
 }
 
 /// Like [`integer`], for an optional field.
-pub(super) fn optional_integer<'de, T: FromStr, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+pub(super) fn optional_integer<'de, T: FromStr, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
     Ok(Option::<Integer<T>>::deserialize(deserializer)?.map(|Integer(number)| number))
 }
 
@@ -100,25 +114,48 @@ pub(super) fn optional_integer<'de, T: FromStr, D: Deserializer<'de>>(deserializ
 pub(super) const MAX_LIST: usize = 1_000;
 
 /// Like [`optional_integer`], but only accepts integers from `MIN` to `MAX`.
-pub(super) fn integer_in<'de, const MIN: u64, const MAX: u64, T: TryFrom<u64>, D: Deserializer<'de>>(
+pub(super) fn integer_in<
+    'de,
+    const MIN: u64,
+    const MAX: u64,
+    T: TryFrom<u64>,
+    D: Deserializer<'de>,
+>(
     deserializer: D,
 ) -> Result<Option<T>, D::Error> {
-    optional_integer::<u64, D>(deserializer)?.map(|number| in_range::<MIN, MAX, T, D::Error>(number)).transpose()
+    optional_integer::<u64, D>(deserializer)?
+        .map(|number| in_range::<MIN, MAX, T, D::Error>(number))
+        .transpose()
 }
 
 /// Like [`integer_in`], for a list.
-pub(super) fn integers_in<'de, const MIN: u64, const MAX: u64, T: TryFrom<u64>, D: Deserializer<'de>>(
+pub(super) fn integers_in<
+    'de,
+    const MIN: u64,
+    const MAX: u64,
+    T: TryFrom<u64>,
+    D: Deserializer<'de>,
+>(
     deserializer: D,
 ) -> Result<Vec<T>, D::Error> {
     let numbers = Vec::<Integer<u64>>::deserialize(deserializer)?;
     if numbers.len() > MAX_LIST {
-        return Err(D::Error::custom(format_args!("a list has more than {MAX_LIST} numbers")));
+        return Err(D::Error::custom(format_args!(
+            "a list has more than {MAX_LIST} numbers"
+        )));
     }
-    numbers.into_iter().map(|Integer(number)| in_range::<MIN, MAX, T, D::Error>(number)).collect()
+    numbers
+        .into_iter()
+        .map(|Integer(number)| in_range::<MIN, MAX, T, D::Error>(number))
+        .collect()
 }
 
-fn in_range<const MIN: u64, const MAX: u64, T: TryFrom<u64>, E: Error>(number: u64) -> Result<T, E> {
-    let checked = Some(number).filter(|number| (MIN..=MAX).contains(number)).and_then(|number| T::try_from(number).ok());
+fn in_range<const MIN: u64, const MAX: u64, T: TryFrom<u64>, E: Error>(
+    number: u64,
+) -> Result<T, E> {
+    let checked = Some(number)
+        .filter(|number| (MIN..=MAX).contains(number))
+        .and_then(|number| T::try_from(number).ok());
     checked.ok_or_else(|| E::custom(format_args!("{number} is not between {MIN} and {MAX}")))
 }
 
@@ -143,20 +180,48 @@ mod tests {
 
     #[test]
     fn a_field_without_an_attribute_accepts_whole_floats_and_nothing_else_changes() {
-        let json = br#"{"text": "1.0 \" 2.0 \\", "numbers": [1771.0, 1e5, -0.0, 9007199254740993]}"#;
-        let expected = Body { text: r#"1.0 " 2.0 \"#.to_owned(), numbers: vec![1771, 100_000, 0, 9_007_199_254_740_993] };
+        let json =
+            br#"{"text": "1.0 \" 2.0 \\", "numbers": [1771.0, 1e5, -0.0, 9007199254740993]}"#;
+        let expected = Body {
+            text: r#"1.0 " 2.0 \"#.to_owned(),
+            numbers: vec![1771, 100_000, 0, 9_007_199_254_740_993],
+        };
         assert_eq!(decode_body::<Body>(json).unwrap(), expected);
-        for rest in ["1.5]}", "-1.0]}", "1e20]}", "01.0]}", "1.]}", r#""1"]}"#, r#"1], "numbers": []}"#, r#"1], "text": "\"#] {
-            assert!(decode_body::<Body>(format!(r#"{{"numbers": [1.0, {rest}"#).as_bytes()).is_err(), "{rest}");
+        for rest in [
+            "1.5]}",
+            "-1.0]}",
+            "1e20]}",
+            "01.0]}",
+            "1.]}",
+            r#""1"]}"#,
+            r#"1], "numbers": []}"#,
+            r#"1], "text": "\"#,
+        ] {
+            assert!(
+                decode_body::<Body>(format!(r#"{{"numbers": [1.0, {rest}"#).as_bytes()).is_err(),
+                "{rest}"
+            );
         }
     }
 
     #[test]
     fn integers_are_accepted_in_every_notation() {
-        let read = |json: &str| integer::<u32, _>(&mut serde_json::Deserializer::from_str(json)).ok();
-        assert_eq!(["7", "7.0", "7e0", "4294967295"].map(read), [Some(7), Some(7), Some(7), Some(u32::MAX)]);
-        let read_in_range = |json: &str| integer_in::<1, 10, u8, _>(&mut serde_json::Deserializer::from_str(json)).ok();
-        assert_eq!(["1.0", "10", "null", "0", "11"].map(read_in_range), [Some(Some(1)), Some(Some(10)), Some(None), None, None]);
-        assert_eq!(["7.5", "-1", "4294967296", "1e300", "\"7\"", "null"].map(read), [None; 6]);
+        let read =
+            |json: &str| integer::<u32, _>(&mut serde_json::Deserializer::from_str(json)).ok();
+        assert_eq!(
+            ["7", "7.0", "7e0", "4294967295"].map(read),
+            [Some(7), Some(7), Some(7), Some(u32::MAX)]
+        );
+        let read_in_range = |json: &str| {
+            integer_in::<1, 10, u8, _>(&mut serde_json::Deserializer::from_str(json)).ok()
+        };
+        assert_eq!(
+            ["1.0", "10", "null", "0", "11"].map(read_in_range),
+            [Some(Some(1)), Some(Some(10)), Some(None), None, None]
+        );
+        assert_eq!(
+            ["7.5", "-1", "4294967296", "1e300", "\"7\"", "null"].map(read),
+            [None; 6]
+        );
     }
 }

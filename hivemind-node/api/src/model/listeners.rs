@@ -21,7 +21,18 @@ pub struct Listeners {
 }
 
 /// A proxy that may still send requests to drained instances: its nginx has not loaded a change, or runs without its daemon.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    schemars::JsonSchema,
+)]
 #[non_exhaustive]
 pub struct OutdatedProxy {
     /// The name of the host.
@@ -34,7 +45,9 @@ pub struct OutdatedProxy {
 impl OutdatedProxy {
     /// Whether it may lack changes of this service.
     pub fn affects(&self, service: &str) -> bool {
-        self.services.as_ref().is_none_or(|services| services.iter().any(|name| name == service))
+        self.services
+            .as_ref()
+            .is_none_or(|services| services.iter().any(|name| name == service))
     }
 }
 

@@ -26,7 +26,12 @@ pub struct Located<T> {
 impl<T> Located<T> {
     /// The item with these fields.
     pub fn new(item: T, site: Option<&str>, cut_off: bool) -> Self {
-        Located { item, site: site.map(str::to_owned), cut_off, labels: BTreeMap::new() }
+        Located {
+            item,
+            site: site.map(str::to_owned),
+            cut_off,
+            labels: BTreeMap::new(),
+        }
     }
 
     /// The same with the labels of the host.

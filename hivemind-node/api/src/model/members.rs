@@ -59,7 +59,9 @@ pub struct Member {
 }
 
 /// A member's state as one node sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberState {
     /// It answers, or no failure is known.
@@ -132,7 +134,9 @@ pub struct DownHosts {
 
 impl FromIterator<DownHost> for DownHosts {
     fn from_iter<I: IntoIterator<Item = DownHost>>(hosts: I) -> Self {
-        DownHosts { failed: hosts.into_iter().collect() }
+        DownHosts {
+            failed: hosts.into_iter().collect(),
+        }
     }
 }
 

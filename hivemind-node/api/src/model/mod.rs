@@ -48,70 +48,93 @@ mod tokens;
 
 pub use access::OwnAccess;
 pub use actions::{
-    Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken, LeaderTransferResult, PermissionsBody,
-    PermissionsResult, TransferBody,
+    Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken,
+    LeaderTransferResult, PermissionsBody, PermissionsResult, TransferBody,
 };
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
-pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult, WithLockedOut};
+pub use ca::{
+    CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
+    WithLockedOut,
+};
 pub use comparison::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
 pub use configs::{
-    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, ListedInstance, Registration, SectionContent,
-    SectionSummary, ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity,
+    ListedInstance, Registration, SectionContent, SectionSummary, ServiceInstance, ServicePage,
+    ServiceStatus, Services, SyncCompleted,
 };
 pub use credentials::{
-    AdoptedSecret, CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RightsChange,
-    RotationBody, WithDetail,
+    AdoptedSecret, CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse,
+    FormerSecretEnd, LifetimeBody, RightsChange, RotationBody, WithDetail,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use date::ConfirmedDate;
 pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{
-    CanStop, CopyProgress, GroupReports, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport, WithProgress,
+    CanStop, CopyProgress, GroupReports, RegionReport, RegionReports, VoterCopy, VoterCopyState,
+    VoterGroup, VoterReport, WithProgress,
 };
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{
-    DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus, ServiceBody, ServiceChangeResult,
-    ServiceCheck, ServiceRegistration,
+    DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus,
+    ServiceBody, ServiceChangeResult, ServiceCheck, ServiceRegistration,
 };
 pub use http_routes::{ProxyRoute, ProxyRoutes};
 pub use listeners::{HostListeners, Listeners, OutdatedProxy};
 pub use located::Located;
-pub use member_history::{HistoryEntry, HistoryEntryKind, HistoryOf, LocatedHistory, MemberHistory};
+pub use member_history::{
+    HistoryEntry, HistoryEntryKind, HistoryOf, LocatedHistory, MemberHistory,
+};
 pub use members::{
-    DownHost, DownHosts, FailedHost, FailedHosts, LocatedMembers, Member, MemberPage, MemberRef, MemberState, Members, Neighborhood,
-    Neighborhoods, Voter, VoterOverride, Voters, VotingStatus,
+    DownHost, DownHosts, FailedHost, FailedHosts, LocatedMembers, Member, MemberPage, MemberRef,
+    MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus,
 };
 pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
-pub use problems::{DiagnosedProblems, IdentifiedProblem, MemberProblem, Problem, ProblemCause, ProblemEffect, Problems};
+pub use problems::{
+    DiagnosedProblems, IdentifiedProblem, MemberProblem, Problem, ProblemCause, ProblemEffect,
+    Problems,
+};
 pub use prometheus::PrometheusTargets;
 pub use protection::{LeftOut, LogProtection, Permitted};
-pub use queue::{DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent};
+pub use queue::{
+    DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent,
+};
 pub use records::{
-    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
-    KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
+    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody,
+    FailedRecord, FetchBody, Fetched, KeptVersions, KeyNames, KeyPage, NewRecord, Record,
+    RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
 };
-pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult};
+pub use recovery::{
+    RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult,
+};
 pub use region_copies::{
-    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan,
+    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan,
+    RegionRecoveryBody, WholeRecoveryPlan,
 };
-pub use regions::{Region, RegionBody, RegionHost, RegionOptions, RegionSize, Regions, StateMachineReport};
+pub use regions::{
+    Region, RegionBody, RegionHost, RegionOptions, RegionSize, Regions, StateMachineReport,
+};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
-    CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns, HostMethod, PossibleTarget,
-    PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,
-    SelectorBody, SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
+    CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns,
+    HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput,
+    RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets, SelectorBody,
+    SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
 };
 pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
-pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};
+pub use sessions::{
+    Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody,
+    TransactionBody,
+};
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, StatusReport, TableCopy};
 pub use stuck_template::StuckTemplate;
 pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use times_away::{ChangedTimeAway, TimeAway, TimeAwayList};
 pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
 pub use tokens::{
-    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, DryRunResult, NewCredential,
-    NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,
+    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights,
+    Credentials, DryRunResult, NewCredential, NewToken, RevokeResult, Right, RoleSectionKinds,
+    Token, TokenBody, Tokens,
 };

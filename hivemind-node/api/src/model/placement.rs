@@ -44,7 +44,11 @@ pub struct SiteVoters {
 impl SiteVoters {
     /// The entry with these fields.
     pub fn new(site: Option<String>, voters: Vec<MemberRef>, needed: bool) -> Self {
-        SiteVoters { site, voters, needed }
+        SiteVoters {
+            site,
+            voters,
+            needed,
+        }
     }
 }
 
@@ -82,6 +86,10 @@ pub struct SiteResult {
 impl SiteResult {
     /// The result with these fields.
     pub fn new(site: Option<String>, outcome: ActionOutcome, position: String) -> Self {
-        SiteResult { site, outcome, position }
+        SiteResult {
+            site,
+            outcome,
+            position,
+        }
     }
 }

@@ -80,24 +80,44 @@ impl From<&ProblemList> for DiagnosedProblems {
         let mut by_report = BTreeMap::new();
         for cause in &causes {
             for part in [cause].into_iter().chain(&cause.effects) {
-                by_report.extend(part.reported_by.iter().map(|member| ((member, &part.message), (cause, part))));
+                by_report.extend(
+                    part.reported_by
+                        .iter()
+                        .map(|member| ((member, &part.message), (cause, part))),
+                );
             }
         }
         let mut problems = Vec::new();
-        for report in list.reports.iter().filter(|report| !report.symptom.is_notice()) {
+        for report in list
+            .reports
+            .iter()
+            .filter(|report| !report.symptom.is_notice())
+        {
             let symptom = &report.symptom;
             let (cause, part) = by_report[&(&report.member, &symptom.message)];
             let kind = symptom.kind.name().to_owned();
-            let problem = Problem { kind, message: symptom.message.clone(), since_ms: report.since.0, since: rfc3339(report.since) };
+            let problem = Problem {
+                kind,
+                message: symptom.message.clone(),
+                since_ms: report.since.0,
+                since: rfc3339(report.since),
+            };
             problems.push(IdentifiedProblem {
-                report: MemberProblem { member: report.member.to_string(), problem },
+                report: MemberProblem {
+                    member: report.member.to_string(),
+                    problem,
+                },
                 id: part.id.clone(),
                 subject: part.subject.to_string(),
                 severity: symptom.severity.name().to_owned(),
                 cause: cause.id.clone(),
             });
         }
-        DiagnosedProblems { problems, complete: list.is_complete, causes: Some(causes.into_iter().map(ProblemCause::from).collect()) }
+        DiagnosedProblems {
+            problems,
+            complete: list.is_complete,
+            causes: Some(causes.into_iter().map(ProblemCause::from).collect()),
+        }
     }
 }
 
@@ -154,8 +174,23 @@ pub struct ProblemEffect {
 impl From<Diagnosis> for ProblemCause {
     fn from(diagnosis: Diagnosis) -> Self {
         let effect = |effect: Diagnosis| {
-            let ProblemCause { id, kind, subject, severity, message, reported_by, .. } = effect.into();
-            ProblemEffect { id, kind, subject, severity, message, reported_by }
+            let ProblemCause {
+                id,
+                kind,
+                subject,
+                severity,
+                message,
+                reported_by,
+                ..
+            } = effect.into();
+            ProblemEffect {
+                id,
+                kind,
+                subject,
+                severity,
+                message,
+                reported_by,
+            }
         };
         ProblemCause {
             id: diagnosis.id,
@@ -165,7 +200,11 @@ impl From<Diagnosis> for ProblemCause {
             message: diagnosis.message,
             since_ms: diagnosis.since.0,
             since: rfc3339(diagnosis.since),
-            reported_by: diagnosis.reported_by.iter().map(ToString::to_string).collect(),
+            reported_by: diagnosis
+                .reported_by
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
             effects: diagnosis.effects.into_iter().map(effect).collect(),
         }
     }

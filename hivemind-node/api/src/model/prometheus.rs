@@ -16,7 +16,13 @@ pub struct PrometheusTargets {
 impl PrometheusTargets {
     /// One target with its labels.
     pub fn new<const N: usize>(address: String, labels: [(&str, String); N]) -> Self {
-        let labels = labels.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-        PrometheusTargets { targets: vec![address], labels }
+        let labels = labels
+            .into_iter()
+            .map(|(name, value)| (name.to_owned(), value))
+            .collect();
+        PrometheusTargets {
+            targets: vec![address],
+            labels,
+        }
     }
 }

@@ -39,7 +39,13 @@ pub struct HostQueue {
 impl HostQueue {
     /// The length with these fields.
     pub fn new(host: String, waiting: u64, set_aside: u64, time_ms: u64) -> Self {
-        HostQueue { host, waiting, set_aside, time_ms, credentials: Vec::new() }
+        HostQueue {
+            host,
+            waiting,
+            set_aside,
+            time_ms,
+            credentials: Vec::new(),
+        }
     }
 }
 
@@ -75,8 +81,18 @@ pub struct OwnQueue {
 
 impl OwnQueue {
     /// The page with these fields.
-    pub fn new(waiting: u64, set_aside: u64, events: Vec<SetAsideEvent>, next: Option<u64>) -> Self {
-        OwnQueue { waiting, set_aside, events, next }
+    pub fn new(
+        waiting: u64,
+        set_aside: u64,
+        events: Vec<SetAsideEvent>,
+        next: Option<u64>,
+    ) -> Self {
+        OwnQueue {
+            waiting,
+            set_aside,
+            events,
+            next,
+        }
     }
 }
 
@@ -114,7 +130,11 @@ pub struct SetAsideEvent {
 impl SetAsideEvent {
     /// An event of which nothing else is known.
     pub fn new(region: String, reason: String) -> Self {
-        SetAsideEvent { region, reason, ..SetAsideEvent::default() }
+        SetAsideEvent {
+            region,
+            reason,
+            ..SetAsideEvent::default()
+        }
     }
 }
 

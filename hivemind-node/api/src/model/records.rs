@@ -48,7 +48,9 @@ pub struct KeyPage {
 }
 
 /// Keys that were deleted together.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[non_exhaustive]
 pub struct DeletedKeys {
     /// Their number.
@@ -96,7 +98,10 @@ fn one() -> u32 {
     1
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+#[allow(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
 fn is_one(count: &u32) -> bool {
     *count == 1
 }
@@ -129,7 +134,10 @@ pub struct RecordBatch {
 #[serde(deny_unknown_fields)]
 pub struct NewRecord {
     /// What the record is about. In a table, the key.
-    #[schemars(length(min = 1, max = 4_096), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
+    #[schemars(
+        length(min = 1, max = 4_096),
+        regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+    )]
     pub subject: String,
     /// The content as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -139,11 +147,19 @@ pub struct NewRecord {
     pub base64: Option<String>,
     /// The revision that the newest record of the subject must have. 0: there must be none.
     #[schemars(range(max = MAX_INTEGER))]
-    #[serde(default, deserialize_with = "integer_in::<0, MAX_INTEGER, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<0, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub expected: Option<u64>,
     /// Delete the key after this time in seconds. Only in tables.
     #[schemars(range(min = 1, max = MAX_SECONDS))]
-    #[serde(default, deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub ttl_s: Option<u64>,
     /// Delete the key. Only in tables.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -151,7 +167,9 @@ pub struct NewRecord {
 }
 
 /// The settings of a stream. Limits that are missing do not apply; a table then has the default ones.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(deny_unknown_fields)]
 pub struct StreamBody {
     /// Whether the stream is a table: it keeps the newest record of each subject, and the limits apply only to older ones. Cannot be changed.
@@ -159,15 +177,27 @@ pub struct StreamBody {
     pub table: bool,
     /// The maximum age of records in seconds. Default for tables: one hour.
     #[schemars(range(min = 1, max = MAX_SECONDS))]
-    #[serde(default, deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub keep_s: Option<u64>,
     /// The maximum number of records.
     #[schemars(range(min = 1, max = MAX_INTEGER))]
-    #[serde(default, deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub max_records: Option<u64>,
     /// The maximum size of the records in bytes. Default for tables: 32 MiB.
     #[schemars(range(min = 1, max = MAX_INTEGER))]
-    #[serde(default, deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub max_bytes: Option<u64>,
 }
 
@@ -211,20 +241,35 @@ pub struct Streams {
 #[serde(deny_unknown_fields)]
 pub struct ConsumerBody {
     /// The subjects that it reads, such as `eu.>`. Default: all.
-    #[schemars(length(min = 1, max = 4_096), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
+    #[schemars(
+        length(min = 1, max = 4_096),
+        regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+    )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
     /// A record that was not settled after this time in seconds is delivered again. Default: 30.
     #[schemars(range(min = 1, max = 86_400))]
-    #[serde(default, deserialize_with = "integer_in::<1, 86_400, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, 86_400, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub ack_timeout_s: Option<u32>,
     /// After this many attempts, a record moves to the list of failed ones. 0: no limit. Default: 10.
     #[schemars(range(max = 1_000_000))]
-    #[serde(default, deserialize_with = "integer_in::<0, 1_000_000, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<0, 1_000_000, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub max_attempts: Option<u32>,
     /// The maximum number of records that are delivered but not settled. Default: 1000.
     #[schemars(range(min = 1, max = 10_000))]
-    #[serde(default, deserialize_with = "integer_in::<1, 10_000, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<1, 10_000, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub max_pending: Option<u32>,
     /// Where to start or continue: `start`, `new`, after this revision, at an age such as `10min`, or at a time in RFC 3339. Default: an
     /// existing consumer keeps its position, and a new one starts with the oldest record.
@@ -294,23 +339,43 @@ pub struct FailedRecord {
 pub struct FetchBody {
     /// The revisions of records that are processed.
     #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
-    #[serde(default, deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>", skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     pub done: Vec<u64>,
     /// The revisions of records that could not be processed. They are delivered again after `retry_after_s`.
     #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
-    #[serde(default, deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>", skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     pub failed: Vec<u64>,
     /// The revisions of records that the reader did not start to process. They are delivered again, and this does not count as an attempt.
     #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
-    #[serde(default, deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>", skip_serializing_if = "Vec::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
+        skip_serializing_if = "Vec::is_empty"
+    )]
     pub returned: Vec<u64>,
     /// The delay for failed records in seconds. Default: 0.
     #[schemars(range(max = 3_600))]
-    #[serde(default, deserialize_with = "integer_in::<0, 3_600, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<0, 3_600, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub retry_after_s: Option<u32>,
     /// The maximum number of new records. 0 only settles the others. Default: 1.
     #[schemars(range(max = 256))]
-    #[serde(default, deserialize_with = "integer_in::<0, 256, _, _>", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "integer_in::<0, 256, _, _>",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub max: Option<u16>,
     /// Any text that differs between the readers of a consumer, and is the same in all requests of one reader. Without it, readers with the same
     /// credential can settle each other's records.
@@ -348,7 +413,9 @@ pub struct RetriedRecords {
 impl RetriedRecords {
     /// The records with these revisions.
     pub fn new(revisions: impl IntoIterator<Item = u64>) -> Self {
-        RetriedRecords { revisions: revisions.into_iter().collect() }
+        RetriedRecords {
+            revisions: revisions.into_iter().collect(),
+        }
     }
 }
 

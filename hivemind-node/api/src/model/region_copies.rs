@@ -34,7 +34,10 @@ pub struct RegionCopy {
 
 /// [`RegionCopies`], with all that is known about each copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "RegionCopies", description = "The copies of regions in the cluster.")]
+#[schemars(
+    rename = "RegionCopies",
+    description = "The copies of regions in the cluster."
+)]
 #[non_exhaustive]
 pub struct RegionCopyReports {
     /// The copies, sorted by region. Of each region, the newest comes first.
@@ -60,7 +63,11 @@ pub struct RegionCopyReport {
 
 impl From<RegionCopy> for RegionCopyReport {
     fn from(copy: RegionCopy) -> Self {
-        RegionCopyReport { copy, outvoted: false, state_machine: false }
+        RegionCopyReport {
+            copy,
+            outvoted: false,
+            state_machine: false,
+        }
     }
 }
 

@@ -52,7 +52,9 @@ fn endpoints_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     let name = r"[^\s\x00-\x1f\x7f-\x9f@:/?#\[]+";
     let host = format!(r"([^/?#]*@)?({name}|\[[0-9A-Fa-f:.]+\])");
     // Some databases have URLs with several servers.
-    let url = format!(r"[^/]*://(/.*|({host}({port})?|([^/?#]*@)?{name}{port}(,{name}{port})+)([/?#].*)?)");
+    let url = format!(
+        r"[^/]*://(/.*|({host}({port})?|([^/?#]*@)?{name}{port}(,{name}{port})+)([/?#].*)?)"
+    );
     let pattern = format!("^({url}|{host}{port})$");
     schemars::json_schema!({ "type": "object", "additionalProperties": { "type": "string", "pattern": pattern } })
 }
@@ -91,7 +93,11 @@ pub struct LeaseBody {
     #[schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))]
     pub name: String,
     /// To renew a lease: its token.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional_integer")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "optional_integer"
+    )]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_u64))]
     pub token: Option<u64>,
 }

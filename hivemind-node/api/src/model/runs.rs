@@ -83,7 +83,12 @@ pub struct DescribedHost {
 
 impl From<PossibleTarget> for DescribedHost {
     fn from(target: PossibleTarget) -> Self {
-        DescribedHost { target, version: None, dns_zone: None, last_contact_ms: None }
+        DescribedHost {
+            target,
+            version: None,
+            dns_zone: None,
+            last_contact_ms: None,
+        }
     }
 }
 
@@ -220,7 +225,12 @@ pub struct DescribedRun {
 
 impl From<Run> for DescribedRun {
     fn from(run: Run) -> Self {
-        DescribedRun { run, rollout: None, file: None, keeps_output: false }
+        DescribedRun {
+            run,
+            rollout: None,
+            file: None,
+            keeps_output: false,
+        }
     }
 }
 
@@ -259,7 +269,14 @@ pub struct DescribedRunDetail {
 
 impl From<DescribedRun> for DescribedRunDetail {
     fn from(run: DescribedRun) -> Self {
-        DescribedRunDetail { run, targets: Vec::new(), unreachable: None, next: 0, more: false, received: BTreeMap::new() }
+        DescribedRunDetail {
+            run,
+            targets: Vec::new(),
+            unreachable: None,
+            next: 0,
+            more: false,
+            received: BTreeMap::new(),
+        }
     }
 }
 
@@ -366,7 +383,11 @@ pub struct UploadPiece {
 impl UploadPiece {
     /// A piece with these fields.
     pub fn new(size: u64, offset: u64, base64: String) -> Self {
-        UploadPiece { size, offset, base64 }
+        UploadPiece {
+            size,
+            offset,
+            base64,
+        }
     }
 }
 

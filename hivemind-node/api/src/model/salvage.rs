@@ -28,15 +28,25 @@ pub struct StreamLoss {
 
 impl From<Loss> for StreamLoss {
     fn from(loss: Loss) -> Self {
-        let ranges = loss.revisions.ranges().map(|range| RevisionRange { first: range.start().0, last: range.end().0 });
-        StreamLoss { stream: loss.stream.to_string(), records: loss.records, revisions: ranges.collect() }
+        let ranges = loss.revisions.ranges().map(|range| RevisionRange {
+            first: range.start().0,
+            last: range.end().0,
+        });
+        StreamLoss {
+            stream: loss.stream.to_string(),
+            records: loss.records,
+            revisions: ranges.collect(),
+        }
     }
 }
 
 impl StreamLoss {
     /// The revisions as a set.
     pub fn revision_set(&self) -> RevisionSet {
-        self.revisions.iter().map(|range| Revision(range.first)..=Revision(range.last)).collect()
+        self.revisions
+            .iter()
+            .map(|range| Revision(range.first)..=Revision(range.last))
+            .collect()
     }
 }
 

@@ -2,30 +2,63 @@
 
 use serde_json::{Value, json};
 
-const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+const PORT: &str =
+    ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 
-const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
-const HTTP: &[&str] = &["check_body", "check_method", "check_request_body", "check_follow_redirects", "check_headers", "check_verify"];
+const TIMING: &[&str] = &[
+    "check_interval",
+    "check_timeout",
+    "check_failures",
+    "check_successes",
+];
+const HTTP: &[&str] = &[
+    "check_body",
+    "check_method",
+    "check_request_body",
+    "check_follow_redirects",
+    "check_headers",
+    "check_verify",
+];
 /// The options of HTTP that a gRPC check cannot have.
 const ONLY_HTTP: &[&str] = HTTP.split_at(4).0;
 /// The name of a gRPC service, with its slash.
 const GRPC_SERVICE: &str = r#"(/[!"$->@-~]*)?"#;
 
 /// The unspecified, multicast, broadcast and IPv4-mapped addresses.
-pub(super) const UNUSABLE_ADDRESS: &str = r"^([0:.]*$|2(2[4-9]|3[0-9])[0-9.]*$|255\.255\.255\.255$|[Ff]{2}[0-9A-Fa-f]{2}:|[0:]+[Ff]{4}:)";
+pub(super) const UNUSABLE_ADDRESS: &str =
+    r"^([0:.]*$|2(2[4-9]|3[0-9])[0-9.]*$|255\.255\.255\.255$|[Ff]{2}[0-9A-Fa-f]{2}:|[0:]+[Ff]{4}:)";
 
 /// A pattern for one of these words. JSON Schema has no flag that ignores the case.
 pub(super) fn in_any_case(words: &str) -> String {
-    let letters = words.chars().map(|char| if char == '|' { char.into() } else { format!("[{char}{}]", char.to_ascii_lowercase()) });
+    let letters = words.chars().map(|char| {
+        if char == '|' {
+            char.into()
+        } else {
+            format!("[{char}{}]", char.to_ascii_lowercase())
+        }
+    });
     format!("^({})$", letters.collect::<String>())
 }
 
 fn ipv6_pattern() -> String {
     // `::` stands for at least one of the eight groups.
-    let groups =
-        |most: usize| if most == 0 { String::new() } else { format!("([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{0,{}}})?", most - 1) };
-    let shortened: Vec<_> = (0..8).map(|before| format!("{}::{}", groups(before), groups(7 - before))).collect();
-    format!("([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{7}}|{})", shortened.join("|"))
+    let groups = |most: usize| {
+        if most == 0 {
+            String::new()
+        } else {
+            format!(
+                "([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{0,{}}})?",
+                most - 1
+            )
+        }
+    };
+    let shortened: Vec<_> = (0..8)
+        .map(|before| format!("{}::{}", groups(before), groups(7 - before)))
+        .collect();
+    format!(
+        "([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{7}}|{})",
+        shortened.join("|")
+    )
 }
 
 fn host_pattern() -> String {
@@ -35,7 +68,10 @@ fn host_pattern() -> String {
 pub(super) fn address_pattern() -> String {
     let byte = "(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])";
     let rest_of_label = "([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?";
-    format!(r"^(([A-Za-z0-9_]{rest_of_label}\.)*[A-Za-z]{rest_of_label}\.?|{byte}(\.{byte}){{3}}|{})$", ipv6_pattern())
+    format!(
+        r"^(([A-Za-z0-9_]{rest_of_label}\.)*[A-Za-z]{rest_of_label}\.?|{byte}(\.{byte}){{3}}|{})$",
+        ipv6_pattern()
+    )
 }
 
 pub(super) fn listed_check_pattern() -> String {
@@ -78,7 +114,8 @@ fn without(mut schema: Value, fields: &[&str]) -> Value {
 fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 6] {
     // The answer to HEAD has no body.
     let with_body = |mut schema: Value| {
-        schema["properties"]["check_method"] = json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });
+        schema["properties"]["check_method"] =
+            json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });
         schema
     };
     [
@@ -86,7 +123,10 @@ fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 6] {
         without(having(url("https")), &["check_body"]),
         with_body(without(having(url("http")), &["check_verify"])),
         with_body(having(url("https"))),
-        without(having(grpc_url("grpc")), &[ONLY_HTTP, &["check_verify"]].concat()),
+        without(
+            having(grpc_url("grpc")),
+            &[ONLY_HTTP, &["check_verify"]].concat(),
+        ),
         without(having(grpc_url("grpcs")), ONLY_HTTP),
     ]
 }
@@ -97,7 +137,10 @@ fn lists_with_http() -> [Value; 6] {
 
 /// The options that a service with the list `checks` can have.
 pub(super) fn kinds_of_lists() -> Value {
-    [without(json!({}), HTTP)].into_iter().chain(lists_with_http()).collect()
+    [without(json!({}), HTTP)]
+        .into_iter()
+        .chain(lists_with_http())
+        .collect()
 }
 
 /// A schema for each kind of check, which excludes the fields of other kinds.
@@ -106,10 +149,17 @@ pub(super) fn kinds_of_checks() -> Value {
     let mut kinds = vec![
         without(json!({}), &[&["check", "checks"], TIMING, HTTP].concat()),
         without(only(program()), HTTP),
-        without(only(json!({ "type": "string", "pattern": format!("^tcp://{}{PORT}$", host_pattern()) })), HTTP),
+        without(
+            only(
+                json!({ "type": "string", "pattern": format!("^tcp://{}{PORT}$", host_pattern()) }),
+            ),
+            HTTP,
+        ),
     ];
     kinds.extend(http_kinds(only));
-    let lists = [without(with("checks", json!({ "minItems": 1 })), HTTP)].into_iter().chain(lists_with_http());
+    let lists = [without(with("checks", json!({ "minItems": 1 })), HTTP)]
+        .into_iter()
+        .chain(lists_with_http());
     kinds.extend(lists.map(|list| without(list, &["check", "check_ttl"])));
     kinds.into()
 }

@@ -78,7 +78,11 @@ pub struct StepBody {
 
 /// The new value of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(untagged, deny_unknown_fields, expecting = "a value must be a text, or an object with the field base64")]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "a value must be a text, or an object with the field base64"
+)]
 pub enum Content {
     /// A text, which is stored as UTF-8.
     Text(String),

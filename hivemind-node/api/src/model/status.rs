@@ -93,7 +93,9 @@ pub struct Certificate {
 }
 
 /// Problems that make a node's data incomplete or old. All are false in normal operation.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 pub struct Condition {
     /// The voters have no quorum: no node can join or leave. Everything else works.
     pub degraded: bool,
@@ -170,6 +172,9 @@ pub struct StatusReport {
 
 impl From<Located<Status>> for StatusReport {
     fn from(status: Located<Status>) -> Self {
-        StatusReport { status, state_machines: Vec::new() }
+        StatusReport {
+            status,
+            state_machines: Vec::new(),
+        }
     }
 }

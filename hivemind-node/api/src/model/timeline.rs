@@ -66,5 +66,7 @@ pub struct TimelineEntry {
 
 impl TimelineEntry {
     /// The values of [`TimelineEntry::kind`].
-    pub const KINDS: &[&str] = &["member", "election", "health", "drain", "key", "registry", "run", "problem", "cluster"];
+    pub const KINDS: &[&str] = &[
+        "member", "election", "health", "drain", "key", "registry", "run", "problem", "cluster",
+    ];
 }

@@ -57,6 +57,11 @@ pub struct ChangedTimeAway {
 impl ChangedTimeAway {
     /// The result with these fields.
     pub fn new(changed: bool, hosts: u64, outcome: ActionOutcome, position: String) -> Self {
-        ChangedTimeAway { changed, hosts, outcome, position }
+        ChangedTimeAway {
+            changed,
+            hosts,
+            outcome,
+            position,
+        }
     }
 }

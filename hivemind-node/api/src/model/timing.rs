@@ -38,27 +38,45 @@ fn milliseconds(time: Duration) -> u64 {
 }
 
 /// New times of the cluster, in milliseconds. A missing one stays as it is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct TimingBody {
     /// The time until a silent host is down: from 1.5 s to 5 min.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<0, MAX_MS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<0, MAX_MS, _, _>"
+    )]
     #[schemars(range(max = MAX_MS))]
     pub down_after_ms: Option<u64>,
     /// The time until its sessions and bound entries end: more than `down_after_ms`.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<0, MAX_MS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<0, MAX_MS, _, _>"
+    )]
     #[schemars(range(max = MAX_MS))]
     pub release_after_ms: Option<u64>,
     /// The time until its votes move: at least `release_after_ms`.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<0, MAX_MS, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<0, MAX_MS, _, _>"
+    )]
     #[schemars(range(max = MAX_MS))]
     pub replace_after_ms: Option<u64>,
 }
 
 impl TimingBody {
     /// A request for these times.
-    pub fn new(down_after: Option<Duration>, release_after: Option<Duration>, replace_after: Option<Duration>) -> Self {
+    pub fn new(
+        down_after: Option<Duration>,
+        release_after: Option<Duration>,
+        replace_after: Option<Duration>,
+    ) -> Self {
         TimingBody {
             down_after_ms: down_after.map(milliseconds),
             release_after_ms: release_after.map(milliseconds),
@@ -69,9 +87,12 @@ impl TimingBody {
     /// The times after this change.
     pub fn applied_to(&self, current: Timing) -> Timing {
         Timing::new(
-            self.down_after_ms.map_or(current.down_after, Duration::from_millis),
-            self.release_after_ms.map_or(current.release_after, Duration::from_millis),
-            self.replace_after_ms.map_or(current.replace_after, Duration::from_millis),
+            self.down_after_ms
+                .map_or(current.down_after, Duration::from_millis),
+            self.release_after_ms
+                .map_or(current.release_after, Duration::from_millis),
+            self.replace_after_ms
+                .map_or(current.replace_after, Duration::from_millis),
         )
     }
 }
@@ -92,6 +113,10 @@ pub struct ChangedTiming {
 impl ChangedTiming {
     /// The result with these fields.
     pub fn new(timing: Timing, outcome: ActionOutcome, position: String) -> Self {
-        ChangedTiming { timing: timing.into(), outcome, position }
+        ChangedTiming {
+            timing: timing.into(),
+            outcome,
+            position,
+        }
     }
 }

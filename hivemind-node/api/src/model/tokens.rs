@@ -91,7 +91,10 @@ pub struct AdmittedHost {
 #[serde(deny_unknown_fields)]
 pub struct TokenBody {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     pub label: String,
     /// The roles that admitted nodes may have: at most 16, without duplicates.
     #[serde(default)]
@@ -170,7 +173,10 @@ pub enum Right {
 #[serde(deny_unknown_fields)]
 pub struct CredentialBody {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    #[schemars(
+        length(min = 1, max = 64),
+        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    )]
     pub label: String,
     /// What the credential allows, except for records. Default: nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -246,12 +252,16 @@ pub struct RevokeResult {
 
 impl fmt::Debug for NewToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NewToken").field("id", &self.id).finish_non_exhaustive()
+        f.debug_struct("NewToken")
+            .field("id", &self.id)
+            .finish_non_exhaustive()
     }
 }
 
 impl fmt::Debug for NewCredential {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NewCredential").field("id", &self.id).finish_non_exhaustive()
+        f.debug_struct("NewCredential")
+            .field("id", &self.id)
+            .finish_non_exhaustive()
     }
 }

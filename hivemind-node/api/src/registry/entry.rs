@@ -74,7 +74,9 @@ pub enum EntryError {
     #[error("the field `{MEMBER}` is reserved")]
     ReservedField,
     /// The client has sent an endpoint from a list, which lacks the password.
-    #[error("the endpoint `{name}` has `{HIDDEN}` in place of its user and password; read the host itself, not the list of its service")]
+    #[error(
+        "the endpoint `{name}` has `{HIDDEN}` in place of its user and password; read the host itself, not the list of its service"
+    )]
     HiddenPassword {
         /// The name of the endpoint.
         name: String,
@@ -89,7 +91,9 @@ pub enum EntryError {
         name: String,
     },
     /// The host cannot be bound to a member, because the client is on another machine.
-    #[error("`{BOUND}` needs a request from the machine of a member; register the host through hivemind on its own machine")]
+    #[error(
+        "`{BOUND}` needs a request from the machine of a member; register the host through hivemind on its own machine"
+    )]
     NoMember,
 }
 
@@ -100,10 +104,16 @@ impl Entry {
     /// [`EntryError::NotJson`], [`EntryError::NotAnObject`] and [`EntryError::ReservedField`].
     pub fn parse(text: &[u8]) -> Result<Self, EntryError> {
         let fields = JsonObject::parse(text).map_err(|error| match error {
-            JsonObjectError::NotJson(error) => EntryError::NotJson { reason: error.to_string() },
+            JsonObjectError::NotJson(error) => EntryError::NotJson {
+                reason: error.to_string(),
+            },
             JsonObjectError::NotAnObject => EntryError::NotAnObject,
         })?;
-        if fields.contains(MEMBER) { Err(EntryError::ReservedField) } else { Ok(Entry { fields }) }
+        if fields.contains(MEMBER) {
+            Err(EntryError::ReservedField)
+        } else {
+            Ok(Entry { fields })
+        }
     }
 
     /// The object of a record. `None` if the record was not written as an entry.
@@ -122,9 +132,17 @@ impl Entry {
     /// [`EntryError::Missing`] and [`EntryError::WrongType`].
     pub fn name(&self) -> Result<String, EntryError> {
         if !self.fields.contains("name") {
-            return Err(EntryError::Missing { field: "name", example: r#"{"name": "dm"}"# });
+            return Err(EntryError::Missing {
+                field: "name",
+                example: r#"{"name": "dm"}"#,
+            });
         }
-        self.fields.get_str("name").ok_or_else(|| EntryError::WrongType { field: "name".to_owned(), expected: "a string" })
+        self.fields
+            .get_str("name")
+            .ok_or_else(|| EntryError::WrongType {
+                field: "name".to_owned(),
+                expected: "a string",
+            })
     }
 
     /// Checks the fields that an entry at this path needs. `member` is the node through which a client on the same machine registers a host.
@@ -133,9 +151,18 @@ impl Entry {
     /// [`EntryError`] names the field.
     pub fn check(&self, path: &EntryPath, member: Option<&NodeName>) -> Result<(), EntryError> {
         self.check_fields(path)?;
-        let EntryPath::Host { .. } = path else { return Ok(()) };
-        if self.fields.get(BOUND).is_some_and(|value| !value.is_boolean()) {
-            return Err(EntryError::WrongType { field: BOUND.to_owned(), expected: "true or false" });
+        let EntryPath::Host { .. } = path else {
+            return Ok(());
+        };
+        if self
+            .fields
+            .get(BOUND)
+            .is_some_and(|value| !value.is_boolean())
+        {
+            return Err(EntryError::WrongType {
+                field: BOUND.to_owned(),
+                expected: "true or false",
+            });
         }
         if self.is_bound() && member.is_none() {
             return Err(EntryError::NoMember);
@@ -143,13 +170,20 @@ impl Entry {
         for (name, url) in self.endpoints() {
             if !Endpoint::is_valid(&url) {
                 let expected = "a URL such as http://host1:5432/, or an address with a port such as host1:5432";
-                return Err(EntryError::WrongType { field: format!("endpoints.{name}"), expected });
+                return Err(EntryError::WrongType {
+                    field: format!("endpoints.{name}"),
+                    expected,
+                });
             }
-            let lacks_parameter = url.contains(&format!("={HIDDEN}")) && hide_password_parameter(&url.replace(HIDDEN, "x")) == url;
-            if lacks_parameter || (url.contains(&format!("{HIDDEN}@")) && hide_password(&url) == url) {
+            let lacks_parameter = url.contains(&format!("={HIDDEN}"))
+                && hide_password_parameter(&url.replace(HIDDEN, "x")) == url;
+            if lacks_parameter
+                || (url.contains(&format!("{HIDDEN}@")) && hide_password(&url) == url)
+            {
                 return Err(EntryError::HiddenPassword { name });
             }
-            if member.is_none() && Endpoint::parse(&url).is_some_and(|endpoint| endpoint.is_local()) {
+            if member.is_none() && Endpoint::parse(&url).is_some_and(|endpoint| endpoint.is_local())
+            {
                 return Err(EntryError::UnreachableEndpoint { name });
             }
         }
@@ -160,20 +194,38 @@ impl Entry {
     pub fn check_fields(&self, path: &EntryPath) -> Result<(), EntryError> {
         let (needed, example) = match path {
             EntryPath::Application(_) => ("config", r#"{"name": "dm", "config": {}}"#),
-            EntryPath::Host { .. } => ("endpoints", r#"{"name": "host1", "endpoints": {"http": "http://host1:5432/"}}"#),
+            EntryPath::Host { .. } => (
+                "endpoints",
+                r#"{"name": "host1", "endpoints": {"http": "http://host1:5432/"}}"#,
+            ),
         };
         if !self.fields.contains("name") {
-            return Err(EntryError::Missing { field: "name", example });
+            return Err(EntryError::Missing {
+                field: "name",
+                example,
+            });
         }
         let (found, expected) = (self.name()?, path.name().as_str());
         if found != expected {
-            return Err(EntryError::OtherName { found, expected: expected.to_owned() });
+            return Err(EntryError::OtherName {
+                found,
+                expected: expected.to_owned(),
+            });
         }
-        let value = self.fields.get(needed).ok_or(EntryError::Missing { field: needed, example })?;
-        let EntryPath::Host { .. } = path else { return Ok(()) };
+        let value = self.fields.get(needed).ok_or(EntryError::Missing {
+            field: needed,
+            example,
+        })?;
+        let EntryPath::Host { .. } = path else {
+            return Ok(());
+        };
         let wrong_type = |field: String, expected| EntryError::WrongType { field, expected };
-        let endpoints =
-            value.as_object().ok_or_else(|| wrong_type(needed.to_owned(), "an object such as {\"http\": \"http://host1:5432/\"}"))?;
+        let endpoints = value.as_object().ok_or_else(|| {
+            wrong_type(
+                needed.to_owned(),
+                "an object such as {\"http\": \"http://host1:5432/\"}",
+            )
+        })?;
         for (name, endpoint) in endpoints {
             if !endpoint.is_string() {
                 return Err(wrong_type(format!("{needed}.{name}"), "a string"));
@@ -210,8 +262,13 @@ impl Entry {
 
     /// The endpoints of a host, by their names.
     pub fn endpoints(&self) -> BTreeMap<String, String> {
-        let Some(Value::Object(endpoints)) = self.fields.get("endpoints") else { return BTreeMap::new() };
-        endpoints.into_iter().filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned()))).collect()
+        let Some(Value::Object(endpoints)) = self.fields.get("endpoints") else {
+            return BTreeMap::new();
+        };
+        endpoints
+            .into_iter()
+            .filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned())))
+            .collect()
     }
 
     /// The value of a field, if it has this type. Clients can give their entries any fields.
@@ -258,23 +315,40 @@ impl Entry {
 
     /// Whether the host depends on the machine where it is registered: it is bound, or has an endpoint on `localhost`.
     pub fn is_local(&self) -> bool {
-        self.is_bound() || self.endpoints().values().filter_map(|url| Endpoint::parse(url)).any(|endpoint| endpoint.is_local())
+        self.is_bound()
+            || self
+                .endpoints()
+                .values()
+                .filter_map(|url| Endpoint::parse(url))
+                .any(|endpoint| endpoint.is_local())
     }
 
     /// Prepares the endpoints of a host for a list. `local_host` replaces `localhost`.
     pub fn prepare_for_list(&mut self, local_host: Option<&str>, shows_passwords: bool) {
         let listed = |url: &str| {
-            let url = if shows_passwords { url.to_owned() } else { hide_password_parameter(&hide_password(url)) };
-            local_host.and_then(|host| super::endpoint::with_local_host(&url, host)).unwrap_or(url)
+            let url = if shows_passwords {
+                url.to_owned()
+            } else {
+                hide_password_parameter(&hide_password(url))
+            };
+            local_host
+                .and_then(|host| super::endpoint::with_local_host(&url, host))
+                .unwrap_or(url)
         };
-        let endpoints = self.endpoints().into_iter().map(|(name, url)| (name, listed(&url).into()));
-        self.fields.insert("endpoints", endpoints.collect::<serde_json::Map<_, _>>());
+        let endpoints = self
+            .endpoints()
+            .into_iter()
+            .map(|(name, url)| (name, listed(&url).into()));
+        self.fields
+            .insert("endpoints", endpoints.collect::<serde_json::Map<_, _>>());
     }
 
     /// The member through which a host was registered. Endpoints on `localhost` stand for its addresses. `None` if the client was on another
     /// machine.
     pub fn member(&self) -> Option<NodeName> {
-        self.fields.get_str(MEMBER).and_then(|name| NodeName::new(&name).ok())
+        self.fields
+            .get_str(MEMBER)
+            .and_then(|name| NodeName::new(&name).ok())
     }
 
     /// The object as clients get it. `updated_at` is the time of the record. `is_master` tells whether a host leads its service.
@@ -301,7 +375,10 @@ mod tests {
     use crate::registry::EntryName;
 
     fn host() -> EntryPath {
-        EntryPath::Host { service: EntryName::new("dm").unwrap(), host: EntryName::new("host1").unwrap() }
+        EntryPath::Host {
+            service: EntryName::new("dm").unwrap(),
+            host: EntryName::new("host1").unwrap(),
+        }
     }
 
     fn check(path: &EntryPath, member: Option<&NodeName>, text: &str) -> Result<(), EntryError> {
@@ -310,41 +387,126 @@ mod tests {
 
     #[test]
     fn an_entry_needs_its_name_and_its_content() {
-        let (app, member) = (EntryPath::Application(EntryName::new("dm").unwrap()), NodeName::new("web1").unwrap());
+        let (app, member) = (
+            EntryPath::Application(EntryName::new("dm").unwrap()),
+            NodeName::new("web1").unwrap(),
+        );
         assert_eq!(check(&app, None, r#"{"name":"dm","config":null}"#), Ok(()));
-        assert!(matches!(check(&app, None, "{"), Err(EntryError::NotJson { .. })));
+        assert!(matches!(
+            check(&app, None, "{"),
+            Err(EntryError::NotJson { .. })
+        ));
         assert_eq!(check(&app, None, "[]"), Err(EntryError::NotAnObject));
-        assert!(matches!(check(&app, None, "{}"), Err(EntryError::Missing { field: "name", .. })));
-        assert!(matches!(check(&app, None, r#"{"name":"dm"}"#), Err(EntryError::Missing { field: "config", .. })));
-        assert!(matches!(check(&app, None, r#"{"name":1,"config":{}}"#), Err(EntryError::WrongType { .. })));
-        assert!(matches!(check(&app, None, r#"{"name":"md","config":{}}"#), Err(EntryError::OtherName { .. })));
-        assert_eq!(check(&app, None, r#"{"name":"dm","config":{},"@member":"x"}"#), Err(EntryError::ReservedField));
+        assert!(matches!(
+            check(&app, None, "{}"),
+            Err(EntryError::Missing { field: "name", .. })
+        ));
+        assert!(matches!(
+            check(&app, None, r#"{"name":"dm"}"#),
+            Err(EntryError::Missing {
+                field: "config",
+                ..
+            })
+        ));
+        assert!(matches!(
+            check(&app, None, r#"{"name":1,"config":{}}"#),
+            Err(EntryError::WrongType { .. })
+        ));
+        assert!(matches!(
+            check(&app, None, r#"{"name":"md","config":{}}"#),
+            Err(EntryError::OtherName { .. })
+        ));
+        assert_eq!(
+            check(&app, None, r#"{"name":"dm","config":{},"@member":"x"}"#),
+            Err(EntryError::ReservedField)
+        );
 
-        let check_host = |endpoints: &str, member| check(&host(), member, &format!(r#"{{"name":"host1","endpoints":{endpoints}}}"#));
-        assert_eq!(check_host(r#"{"http":"http://localhost:5432/"}"#, Some(&member)), Ok(()));
-        assert!(matches!(check_host(r#"{"http":"http://localhost:5432/"}"#, None), Err(EntryError::UnreachableEndpoint { .. })));
+        let check_host = |endpoints: &str, member| {
+            check(
+                &host(),
+                member,
+                &format!(r#"{{"name":"host1","endpoints":{endpoints}}}"#),
+            )
+        };
+        assert_eq!(
+            check_host(r#"{"http":"http://localhost:5432/"}"#, Some(&member)),
+            Ok(())
+        );
+        assert!(matches!(
+            check_host(r#"{"http":"http://localhost:5432/"}"#, None),
+            Err(EntryError::UnreachableEndpoint { .. })
+        ));
         assert_eq!(check_host(r#"{"http":"http://web1:5432/"}"#, None), Ok(()));
-        assert_eq!(check_host(r#"{"a":"unix:///run/a.sock","b":"db1:5432","c":"redis://u:p@db1"}"#, None), Ok(()));
+        assert_eq!(
+            check_host(
+                r#"{"a":"unix:///run/a.sock","b":"db1:5432","c":"redis://u:p@db1"}"#,
+                None
+            ),
+            Ok(())
+        );
         for invalid in ["junk", "", "http://", "http://web1:99999/"] {
-            assert!(matches!(check_host(&format!(r#"{{"a":"{invalid}"}}"#), None), Err(EntryError::WrongType { .. })), "{invalid}");
+            assert!(
+                matches!(
+                    check_host(&format!(r#"{{"a":"{invalid}"}}"#), None),
+                    Err(EntryError::WrongType { .. })
+                ),
+                "{invalid}"
+            );
         }
-        assert!(matches!(check_host(r#"{"a":"redis://***@db1"}"#, None), Err(EntryError::HiddenPassword { .. })));
-        assert!(matches!(check_host(r#"{"a":"redis://db1?password=***"}"#, None), Err(EntryError::HiddenPassword { .. })));
-        assert_eq!(check_host(r#"{},"bound_to_member":true"#, None), Err(EntryError::NoMember));
-        assert!(matches!(check_host(r#"{},"bound_to_member":1"#, Some(&member)), Err(EntryError::WrongType { .. })));
-        assert!(matches!(check_host("[]", None), Err(EntryError::WrongType { .. })));
-        assert!(matches!(check_host(r#"{"http":5432}"#, None), Err(EntryError::WrongType { .. })));
+        assert!(matches!(
+            check_host(r#"{"a":"redis://***@db1"}"#, None),
+            Err(EntryError::HiddenPassword { .. })
+        ));
+        assert!(matches!(
+            check_host(r#"{"a":"redis://db1?password=***"}"#, None),
+            Err(EntryError::HiddenPassword { .. })
+        ));
+        assert_eq!(
+            check_host(r#"{},"bound_to_member":true"#, None),
+            Err(EntryError::NoMember)
+        );
+        assert!(matches!(
+            check_host(r#"{},"bound_to_member":1"#, Some(&member)),
+            Err(EntryError::WrongType { .. })
+        ));
+        assert!(matches!(
+            check_host("[]", None),
+            Err(EntryError::WrongType { .. })
+        ));
+        assert!(matches!(
+            check_host(r#"{"http":5432}"#, None),
+            Err(EntryError::WrongType { .. })
+        ));
     }
 
     #[test]
     fn unknown_fields_are_kept_and_computed_ones_are_not() {
         let member = NodeName::new("web1").unwrap();
         let sent = r#"{"name":"host1","endpoints":{"http":"http://a/"},"weight":0.1,"x":[null],"master":true,"updated_at":"1970"}"#;
-        let body = Entry::parse(sent.as_bytes()).unwrap().into_body(Some(&member));
-        let stored = Entry { fields: JsonObject::parse(&body).unwrap() };
-        assert_eq!((stored.member(), stored.endpoints()), (Some(member), BTreeMap::from([("http".to_owned(), "http://a/".to_owned())])));
-        let answer = stored.clone().into_answer(Some("now".to_owned()), false).to_string();
-        assert_eq!(answer, r#"{"endpoints":{"http":"http://a/"},"name":"host1","updated_at":"now","weight":0.1,"x":[null]}"#);
-        assert_eq!(stored.into_answer(None, true).get("master"), Some(true.into()));
+        let body = Entry::parse(sent.as_bytes())
+            .unwrap()
+            .into_body(Some(&member));
+        let stored = Entry {
+            fields: JsonObject::parse(&body).unwrap(),
+        };
+        assert_eq!(
+            (stored.member(), stored.endpoints()),
+            (
+                Some(member),
+                BTreeMap::from([("http".to_owned(), "http://a/".to_owned())])
+            )
+        );
+        let answer = stored
+            .clone()
+            .into_answer(Some("now".to_owned()), false)
+            .to_string();
+        assert_eq!(
+            answer,
+            r#"{"endpoints":{"http":"http://a/"},"name":"host1","updated_at":"now","weight":0.1,"x":[null]}"#
+        );
+        assert_eq!(
+            stored.into_answer(None, true).get("master"),
+            Some(true.into())
+        );
     }
 }

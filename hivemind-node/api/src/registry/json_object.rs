@@ -35,9 +35,14 @@ impl JsonObject {
     /// # Errors
     /// `JsonObjectError`.
     pub fn parse(text: &[u8]) -> Result<Self, JsonObjectError> {
-        let Value::Object(_) = serde_json::from_slice(text)? else { return Err(JsonObjectError::NotAnObject) };
+        let Value::Object(_) = serde_json::from_slice(text)? else {
+            return Err(JsonObjectError::NotAnObject);
+        };
         let fields: BTreeMap<String, Box<RawValue>> = serde_json::from_slice(text)?;
-        let fields = fields.into_iter().map(|(name, json)| (name, without_whitespace(json.get()))).collect();
+        let fields = fields
+            .into_iter()
+            .map(|(name, json)| (name, without_whitespace(json.get())))
+            .collect();
         Ok(JsonObject { fields })
     }
 
@@ -63,7 +68,8 @@ impl JsonObject {
 
     /// Sets a field.
     pub fn insert(&mut self, field: &str, value: impl Into<Value>) {
-        self.fields.insert(field.to_owned(), value.into().to_string());
+        self.fields
+            .insert(field.to_owned(), value.into().to_string());
     }
 
     /// Inserts a field with this JSON.
@@ -72,7 +78,10 @@ impl JsonObject {
     /// If it is not valid.
     pub fn insert_json(&mut self, field: &str, json: &[u8]) -> serde_json::Result<()> {
         let _: Value = serde_json::from_slice(json)?;
-        self.fields.insert(field.to_owned(), without_whitespace(&String::from_utf8_lossy(json)));
+        self.fields.insert(
+            field.to_owned(),
+            without_whitespace(&String::from_utf8_lossy(json)),
+        );
         Ok(())
     }
 
@@ -91,10 +100,19 @@ impl fmt::Display for JsonObject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut text = "{".to_owned();
         for (number, (name, json)) in self.fields.iter().enumerate() {
-            write!(text, "{}{}:{json}", if number == 0 { "" } else { "," }, Value::from(name.as_str()))?;
+            write!(
+                text,
+                "{}{}:{json}",
+                if number == 0 { "" } else { "," },
+                Value::from(name.as_str())
+            )?;
         }
         text.push('}');
-        if f.alternate() { f.write_str(&indented(&text)) } else { f.write_str(&text) }
+        if f.alternate() {
+            f.write_str(&indented(&text))
+        } else {
+            f.write_str(&text)
+        }
     }
 }
 
@@ -110,7 +128,11 @@ fn is_end(token: &str) -> bool {
 fn for_each_token<'a>(json: &'a str, mut token: impl FnMut(&'a str)) {
     let mut rest = json.trim_ascii_start();
     while let Some(first) = rest.chars().next() {
-        let end = if first == '"' { string_length(rest) } else { first.len_utf8() };
+        let end = if first == '"' {
+            string_length(rest)
+        } else {
+            first.len_utf8()
+        };
         token(&rest[..end]);
         rest = rest[end..].trim_ascii_start();
     }
@@ -118,8 +140,19 @@ fn for_each_token<'a>(json: &'a str, mut token: impl FnMut(&'a str)) {
 
 /// The length of the string with which `json` begins, including its quotes.
 fn string_length(json: &str) -> usize {
-    let is_end = |quote: &usize| json[..*quote].bytes().rev().take_while(|byte| *byte == b'\\').count().is_multiple_of(2);
-    json.match_indices('"').skip(1).map(|(quote, _)| quote).find(is_end).map_or(json.len(), |quote| quote + 1)
+    let is_end = |quote: &usize| {
+        json[..*quote]
+            .bytes()
+            .rev()
+            .take_while(|byte| *byte == b'\\')
+            .count()
+            .is_multiple_of(2)
+    };
+    json.match_indices('"')
+        .skip(1)
+        .map(|(quote, _)| quote)
+        .find(is_end)
+        .map_or(json.len(), |quote| quote + 1)
 }
 
 fn without_whitespace(json: &str) -> String {
@@ -131,7 +164,10 @@ fn without_whitespace(json: &str) -> String {
 /// Formats valid JSON like `{:#}` of a [`Value`], but leaves the numbers and the order of the fields as they are. If the result would be too long,
 /// it is on one line.
 pub fn indented(json: &str) -> String {
-    let limit = json.len().saturating_mul(MAX_INDENTED_GROWTH).max(MAX_INDENTED_BYTES);
+    let limit = json
+        .len()
+        .saturating_mul(MAX_INDENTED_GROWTH)
+        .max(MAX_INDENTED_BYTES);
     let (mut text, mut depth, mut is_empty) = (String::with_capacity(json.len()), 0_usize, false);
     let new_line = |text: &mut String, depth: usize| {
         text.push('\n');
@@ -154,7 +190,11 @@ pub fn indented(json: &str) -> String {
             _ => {}
         }
     });
-    if text.len() > limit { without_whitespace(json) } else { text }
+    if text.len() > limit {
+        without_whitespace(json)
+    } else {
+        text
+    }
 }
 
 #[cfg(test)]
@@ -180,7 +220,14 @@ mod tests {
 
     #[test]
     fn indentation_of_nested_values_does_not_fill_the_memory() {
-        let nested = |depth: usize, items: usize| format!("{}{}0{}", "[".repeat(depth), "0,".repeat(items), "]".repeat(depth));
+        let nested = |depth: usize, items: usize| {
+            format!(
+                "{}{}0{}",
+                "[".repeat(depth),
+                "0,".repeat(items),
+                "]".repeat(depth)
+            )
+        };
         let (small, large) = (nested(100, 10), nested(100, 100_000));
         assert!(indented(&small).lines().count() > 200);
         assert_eq!(indented(&large), large);
@@ -190,19 +237,37 @@ mod tests {
     fn values_stay_as_they_were_sent() {
         let sent = r#" { "n" : 123456789012345678901234567890.10, "b" : { "z" : 1e0, "a" : [ 9007199254740993 , "x  y" ] }, "n":0.10 } "#;
         let mut object = JsonObject::parse(sent.as_bytes()).unwrap();
-        assert_eq!(object.to_string(), r#"{"b":{"z":1e0,"a":[9007199254740993,"x  y"]},"n":0.10}"#);
+        assert_eq!(
+            object.to_string(),
+            r#"{"b":{"z":1e0,"a":[9007199254740993,"x  y"]},"n":0.10}"#
+        );
         for same in ["{}", r#"{"a":{},"b":[],"c":"}:,","d":[{"e":":"},","]}"#] {
-            assert_eq!(JsonObject::parse(same.as_bytes()).unwrap().to_string(), same);
+            assert_eq!(
+                JsonObject::parse(same.as_bytes()).unwrap().to_string(),
+                same
+            );
         }
         object.insert("n", 7);
-        assert_eq!((object.get("n"), object.get_str("n")), (Some(7.into()), None));
+        assert_eq!(
+            (object.get("n"), object.get_str("n")),
+            (Some(7.into()), None)
+        );
     }
 
     #[test]
     fn texts_that_other_programs_cannot_read_are_refused() {
         for text in ["{", r#"{"a":1e999}"#, r#"{"a":"\ud800"}"#, "", "{} {}"] {
-            assert!(matches!(JsonObject::parse(text.as_bytes()), Err(JsonObjectError::NotJson(_))), "{text}");
+            assert!(
+                matches!(
+                    JsonObject::parse(text.as_bytes()),
+                    Err(JsonObjectError::NotJson(_))
+                ),
+                "{text}"
+            );
         }
-        assert!(matches!(JsonObject::parse(b"[]"), Err(JsonObjectError::NotAnObject)));
+        assert!(matches!(
+            JsonObject::parse(b"[]"),
+            Err(JsonObjectError::NotAnObject)
+        ));
     }
 }

@@ -54,10 +54,14 @@ pub enum OutsideServiceError {
     #[error("the service has no name; give it one")]
     ServiceName,
     /// Clients could not connect to this address.
-    #[error("{0:?} is neither the IP address of a machine nor a host name; give an address at which clients reach it")]
+    #[error(
+        "{0:?} is neither the IP address of a machine nor a host name; give an address at which clients reach it"
+    )]
     Address(String),
     /// The entry would have this many bytes.
-    #[error("the service and its node have {0} bytes, and the maximum is {MAX_BYTES}; shorten their tags, metadata or checks")]
+    #[error(
+        "the service and its node have {0} bytes, and the maximum is {MAX_BYTES}; shorten their tags, metadata or checks"
+    )]
     TooLarge(usize),
 }
 
@@ -112,10 +116,17 @@ impl OutsideService {
         self.check()?;
         let path = self.path();
         let mut fields = json!({ "name": path.name().as_str(), "endpoints": {} });
-        let mut details = Details { node: self.node.clone(), service: None };
+        let mut details = Details {
+            node: self.node.clone(),
+            service: None,
+        };
         if let Some(service) = &self.service {
             let has_address = !service.address.is_empty();
-            let address = if has_address { &service.address } else { &self.node.address };
+            let address = if has_address {
+                &service.address
+            } else {
+                &self.node.address
+            };
             fields["endpoints"][ENDPOINT] = endpoint_url(address, service.port).into();
             fields["tags"] = json!(service.tags);
             fields["meta"] = json!(service.meta);
@@ -143,17 +154,30 @@ impl OutsideService {
     /// A program has written such an entry itself, and it is not valid. The text says why.
     pub fn from_entry(path: &EntryPath, entry: &Entry) -> Result<Option<Self>, String> {
         // Clients can give their entries any fields. One of another type means something else.
-        let has_node = entry.field::<Value>(FIELD).is_some_and(|field| field["node"]["name"].is_string());
+        let has_node = entry
+            .field::<Value>(FIELD)
+            .is_some_and(|field| field["node"]["name"].is_string());
         if !has_node {
             return Ok(None);
         }
-        let details: Details = entry.field(FIELD).ok_or_else(|| format!("its field `{FIELD}` is not valid"))?;
-        let service = details.service.map(|service| service.into_instance(&details.node, entry)).transpose()?;
-        let outside = OutsideService { node: details.node, service };
+        let details: Details = entry
+            .field(FIELD)
+            .ok_or_else(|| format!("its field `{FIELD}` is not valid"))?;
+        let service = details
+            .service
+            .map(|service| service.into_instance(&details.node, entry))
+            .transpose()?;
+        let outside = OutsideService {
+            node: details.node,
+            service,
+        };
         outside.check().map_err(|error| error.to_string())?;
         // Otherwise a grant for one service would be enough to add instances to any other.
         if outside.path() != *path {
-            return Err(format!("its field `{FIELD}` belongs to /{}", outside.path()));
+            return Err(format!(
+                "its field `{FIELD}` belongs to /{}",
+                outside.path()
+            ));
         }
         Ok(Some(outside))
     }
@@ -164,12 +188,22 @@ impl OutsideService {
         let id = self.id().unwrap_or_default();
         // Labels are for people. Different names can have the same label, so a hash tells them apart.
         let digest = hash(&[self.node.identity().as_bytes(), b"\0", id.as_bytes()]);
-        let suffix: String = digest.0[..6].iter().map(|byte| format!("{byte:02x}")).collect();
-        let host = EntryName::new(&format!("{}.{suffix}", names::label(&node))).expect("a label and a hash are a valid name");
-        let label = self.service.as_ref().map_or_else(|| NO_SERVICE.to_owned(), ServiceEntry::label);
+        let suffix: String = digest.0[..6]
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
+        let host = EntryName::new(&format!("{}.{suffix}", names::label(&node)))
+            .expect("a label and a hash are a valid name");
+        let label = self
+            .service
+            .as_ref()
+            .map_or_else(|| NO_SERVICE.to_owned(), ServiceEntry::label);
         // The registry reserves a few words.
         let service = EntryName::new(&label).or_else(|_| EntryName::new(&format!("{label}_")));
-        EntryPath::Host { service: service.expect("a label is a valid name"), host }
+        EntryPath::Host {
+            service: service.expect("a label is a valid name"),
+            host,
+        }
     }
 
     fn check(&self) -> Result<(), OutsideServiceError> {
@@ -188,9 +222,13 @@ impl OutsideService {
 
 impl ServiceDetails {
     fn into_instance(self, node: &OutsideNode, entry: &Entry) -> Result<ServiceEntry, String> {
-        let endpoint = entry.endpoints().get(ENDPOINT).and_then(|url| Endpoint::parse(url));
+        let endpoint = entry
+            .endpoints()
+            .get(ENDPOINT)
+            .and_then(|url| Endpoint::parse(url));
         let endpoint = endpoint.ok_or_else(|| format!("it lacks the endpoint `{ENDPOINT}`"))?;
-        let mut service = OutsideService::instance(&self.id, &self.name, endpoint.port.unwrap_or(0));
+        let mut service =
+            OutsideService::instance(&self.id, &self.name, endpoint.port.unwrap_or(0));
         if self.has_address || endpoint.host != node.address {
             service.address = endpoint.host;
         }
@@ -210,11 +248,23 @@ fn check_address(address: &str) -> Result<(), OutsideServiceError> {
         Ok(address) => invalid_address_reason(address).is_none(),
         Err(_) => probe.host_name().is_some(),
     };
-    if is_valid { Ok(()) } else { Err(OutsideServiceError::Address(address.to_owned())) }
+    if is_valid {
+        Ok(())
+    } else {
+        Err(OutsideServiceError::Address(address.to_owned()))
+    }
 }
 
 /// Port 0 means that the service has none.
 fn endpoint_url(address: &str, port: u16) -> String {
-    let host = if address.parse::<Ipv6Addr>().is_ok() { format!("[{address}]") } else { address.to_owned() };
-    if port == 0 { format!("tcp://{host}") } else { format!("tcp://{host}:{port}") }
+    let host = if address.parse::<Ipv6Addr>().is_ok() {
+        format!("[{address}]")
+    } else {
+        address.to_owned()
+    };
+    if port == 0 {
+        format!("tcp://{host}")
+    } else {
+        format!("tcp://{host}:{port}")
+    }
 }

@@ -48,24 +48,31 @@ impl EntryName {
         if name.is_empty() || name.len() > Self::MAX_LEN {
             return Err(EntryNameError::Length { length: name.len() });
         }
-        if let Some(found) = name.chars().find(|c| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '-' | '_')) {
+        if let Some(found) = name
+            .chars()
+            .find(|c| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '-' | '_'))
+        {
             return Err(EntryNameError::Character { found });
         }
         if RESERVED.contains(&name) || name.bytes().all(|byte| byte == b'.') {
-            return Err(EntryNameError::Reserved { name: name.to_owned() });
+            return Err(EntryNameError::Reserved {
+                name: name.to_owned(),
+            });
         }
         Ok(EntryName(name.into()))
     }
 
     /// The key of the lease of the service or lock with this name.
     pub fn lease_key(&self) -> Subject {
-        Subject::new(&format!("srv/{self}/leader")).expect("names have only valid characters, and are short enough")
+        Subject::new(&format!("srv/{self}/leader"))
+            .expect("names have only valid characters, and are short enough")
     }
 
     /// The key that marks a service that has had both a lease and a host. A grant for the lease covers it, and neither lists nor web-hooks
     /// select it.
     pub fn lease_mark_key(&self) -> Subject {
-        Subject::new(&format!("{}/used", self.lease_key())).expect("names have only valid characters, and are short enough")
+        Subject::new(&format!("{}/used", self.lease_key()))
+            .expect("names have only valid characters, and are short enough")
     }
 
     /// The name as text.
@@ -104,16 +111,24 @@ impl EntryPath {
 
     /// The key in the table.
     pub fn subject(&self) -> Subject {
-        Subject::new(&self.to_string()).expect("names have only valid characters, and two of them are short enough")
+        Subject::new(&self.to_string())
+            .expect("names have only valid characters, and two of them are short enough")
     }
 
     /// The path of a record. `None` if the record is not an entry, for example because it is a web-hook.
     pub fn of(subject: &Subject) -> Option<Self> {
         let mut parts = subject.as_str().split('/');
-        let (tree, first, second) = (parts.next()?, EntryName::new(parts.next()?).ok()?, parts.next());
+        let (tree, first, second) = (
+            parts.next()?,
+            EntryName::new(parts.next()?).ok()?,
+            parts.next(),
+        );
         match (tree, second, parts.next()) {
             ("app", None, None) => Some(EntryPath::Application(first)),
-            ("srv", Some(host), None) => Some(EntryPath::Host { service: first, host: EntryName::new(host).ok()? }),
+            ("srv", Some(host), None) => Some(EntryPath::Host {
+                service: first,
+                host: EntryName::new(host).ok()?,
+            }),
             _ => None,
         }
     }
@@ -137,22 +152,55 @@ mod tests {
         for name in ["dm", "host1", "Web_1.eu.example.com", "0", "a..b"] {
             assert_eq!(EntryName::new(name).unwrap().as_str(), name);
         }
-        assert_eq!(EntryName::new("").unwrap_err(), EntryNameError::Length { length: 0 });
-        assert_eq!(EntryName::new(&"a".repeat(129)).unwrap_err(), EntryNameError::Length { length: 129 });
-        assert_eq!(EntryName::new("a/b").unwrap_err(), EntryNameError::Character { found: '/' });
-        assert_eq!(EntryName::new("ö").unwrap_err(), EntryNameError::Character { found: 'ö' });
+        assert_eq!(
+            EntryName::new("").unwrap_err(),
+            EntryNameError::Length { length: 0 }
+        );
+        assert_eq!(
+            EntryName::new(&"a".repeat(129)).unwrap_err(),
+            EntryNameError::Length { length: 129 }
+        );
+        assert_eq!(
+            EntryName::new("a/b").unwrap_err(),
+            EntryNameError::Character { found: '/' }
+        );
+        assert_eq!(
+            EntryName::new("ö").unwrap_err(),
+            EntryNameError::Character { found: 'ö' }
+        );
         for reserved in ["leader", "web-hooks", ".", ".."] {
-            assert!(matches!(EntryName::new(reserved), Err(EntryNameError::Reserved { .. })), "{reserved}");
+            assert!(
+                matches!(
+                    EntryName::new(reserved),
+                    Err(EntryNameError::Reserved { .. })
+                ),
+                "{reserved}"
+            );
         }
     }
 
     #[test]
     fn a_key_is_the_url_path_of_the_entry() {
         let path = |text: &str| EntryPath::of(&Subject::new(text).unwrap());
-        let host = EntryPath::Host { service: EntryName::new("dm").unwrap(), host: EntryName::new("host1").unwrap() };
-        assert_eq!((path("srv/dm/host1"), host.subject().as_str()), (Some(host.clone()), "srv/dm/host1"));
+        let host = EntryPath::Host {
+            service: EntryName::new("dm").unwrap(),
+            host: EntryName::new("host1").unwrap(),
+        };
+        assert_eq!(
+            (path("srv/dm/host1"), host.subject().as_str()),
+            (Some(host.clone()), "srv/dm/host1")
+        );
         assert_eq!(path("app/dm").unwrap().subject().as_str(), "app/dm");
-        for other in ["app", "app/dm/web-hooks/1", "srv/dm", "srv/dm/leader", "srv/dm/web-hooks/1", "srv/dm/host1/x", "x/dm", "app//"] {
+        for other in [
+            "app",
+            "app/dm/web-hooks/1",
+            "srv/dm",
+            "srv/dm/leader",
+            "srv/dm/web-hooks/1",
+            "srv/dm/host1/x",
+            "x/dm",
+            "app//",
+        ] {
             assert_eq!(path(other), None, "{other}");
         }
     }

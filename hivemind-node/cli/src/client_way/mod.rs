@@ -32,8 +32,13 @@ pub(crate) async fn follow(
     if routes.is_empty()
         && let Some(target) = &question.alias
     {
-        let reason = "the name is an alias; to try the rest of the way, explain this target".to_owned();
-        of_instances.push(step::Step::new(Stage::Instance, target, (Outcome::NotTried, reason)));
+        let reason =
+            "the name is an alias; to try the rest of the way, explain this target".to_owned();
+        of_instances.push(step::Step::new(
+            Stage::Instance,
+            target,
+            (Outcome::NotTried, reason),
+        ));
     }
     Way::new([of_name, of_proxies, of_instances].concat())
 }

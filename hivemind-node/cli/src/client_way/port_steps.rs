@@ -37,7 +37,11 @@ pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers)
     let mut trials = Trials::new(Stage::Proxy);
     let paths: BTreeSet<&String> = routes.iter().map(|route| &route.path).collect();
     if paths.len() > MAX_PATHS {
-        trials.note("-", Outcome::NotTried, format!("{} more paths", paths.len() - MAX_PATHS));
+        trials.note(
+            "-",
+            Outcome::NotTried,
+            format!("{} more paths", paths.len() - MAX_PATHS),
+        );
     }
     for proxy in servers.to_try(PROXY_ROLE, "proxy", &mut trials) {
         let http = match servers.address_of(&proxy.host, &proxy.http) {
@@ -49,8 +53,16 @@ pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers)
         };
         let https = servers.address_of(&proxy.host, &proxy.https).ok();
         for &path in paths.iter().take(MAX_PATHS) {
-            let is_served = routes.iter().any(|route| route.path == *path && route.is_served);
-            let request = ProxyRequest { name: name.to_owned(), path: path.clone(), is_served, http, https };
+            let is_served = routes
+                .iter()
+                .any(|route| route.path == *path && route.is_served);
+            let request = ProxyRequest {
+                name: name.to_owned(),
+                path: path.clone(),
+                is_served,
+                http,
+                https,
+            };
             trials.start(format!("{}, {http}", proxy.host), request.judge());
         }
     }
@@ -71,7 +83,9 @@ impl ProxyRequest {
         let mut what = format!("HEAD {}", self.path);
         let mut answer = self.send(self.http, None).await;
         if let Some(https) = self.https
-            && answer.as_ref().is_ok_and(|answer| self.demands_https(answer))
+            && answer
+                .as_ref()
+                .is_ok_and(|answer| self.demands_https(answer))
         {
             what += &format!(" over HTTPS at {https}");
             answer = self.send(https, Some(&self.name)).await;
@@ -83,48 +97,85 @@ impl ProxyRequest {
         let text = format!("{what} answers {status}");
         match status.as_u16() {
             _ if !self.is_served => (Outcome::Fail, format!("{text}; its route is left out")),
-            502 | 504 => (Outcome::Fail, format!("{text}; the proxy gets no answer from an instance")),
+            502 | 504 => (
+                Outcome::Fail,
+                format!("{text}; the proxy gets no answer from an instance"),
+            ),
             500 | 503 => (Outcome::Fail, text),
-            404 => (Outcome::Warn, format!("{text}; the application has no such page, or this proxy lacks the route")),
+            404 => (
+                Outcome::Warn,
+                format!("{text}; the application has no such page, or this proxy lacks the route"),
+            ),
             // An application can also refuse the method, or ask for a password.
             _ => (Outcome::Ok, text),
         }
     }
 
     fn demands_https(&self, answer: &Answer) -> bool {
-        let location = answer.headers.get(header::LOCATION).and_then(|location| Url::parse(location.to_str().ok()?));
+        let location = answer
+            .headers
+            .get(header::LOCATION)
+            .and_then(|location| Url::parse(location.to_str().ok()?));
         location.is_some_and(|url| url.scheme() == Some("https") && url.host() == self.name)
     }
 
     async fn send(&self, address: SocketAddr, tls_host: Option<&str>) -> Result<Answer, String> {
         let exchange = async {
-            let stream = TcpStream::connect(address).await.map_err(|error| format!("cannot connect: {error}; check that nginx runs"))?;
-            let request = request(Method::HEAD, &self.name, &self.path).body(String::new()).map_err(|error| error.to_string())?;
-            let mut connection = HttpSender::default().open(stream, tls_host).await.map_err(|error| error.to_string())?;
-            connection.send(request).await.map_err(|error| error.to_string())
+            let stream = TcpStream::connect(address)
+                .await
+                .map_err(|error| format!("cannot connect: {error}; check that nginx runs"))?;
+            let request = request(Method::HEAD, &self.name, &self.path)
+                .body(String::new())
+                .map_err(|error| error.to_string())?;
+            let mut connection = HttpSender::default()
+                .open(stream, tls_host)
+                .await
+                .map_err(|error| error.to_string())?;
+            connection
+                .send(request)
+                .await
+                .map_err(|error| error.to_string())
         };
-        timeout(TIMEOUT, exchange).await.unwrap_or_else(|_| Err(no_answer()))
+        timeout(TIMEOUT, exchange)
+            .await
+            .unwrap_or_else(|_| Err(no_answer()))
     }
 }
 
 /// `instances` are those that clients get.
-pub(super) async fn try_instances(instances: &[&ListedInstance], routes: &[Route], servers: &Servers) -> Vec<Step> {
+pub(super) async fn try_instances(
+    instances: &[&ListedInstance],
+    routes: &[Route],
+    servers: &Servers,
+) -> Vec<Step> {
     let mut trials = Trials::new(Stage::Instance);
     if instances.len() > MAX_INSTANCES {
-        trials.note("-", Outcome::NotTried, format!("{} more instances", instances.len() - MAX_INSTANCES));
+        trials.note(
+            "-",
+            Outcome::NotTried,
+            format!("{} more instances", instances.len() - MAX_INSTANCES),
+        );
     }
     for listed in instances.iter().take(MAX_INSTANCES) {
         let instance = &listed.detail.instance;
         let host = &instance.host;
         if instance.port == 0 || instance.addresses.is_empty() {
-            trials.note(host, Outcome::NotTried, "the cluster publishes no IP address with a port for it");
+            trials.note(
+                host,
+                Outcome::NotTried,
+                "the cluster publishes no IP address with a port for it",
+            );
             continue;
         }
         for ip in &instance.addresses {
             let address = SocketAddr::new(*ip, instance.port);
             let target = format!("{host}, {address}");
             if ip.is_loopback() && !servers.is_here(host) {
-                trials.note(&target, Outcome::NotTried, format!("only its own machine reaches this address; run this on {host}"));
+                trials.note(
+                    &target,
+                    Outcome::NotTried,
+                    format!("only its own machine reaches this address; run this on {host}"),
+                );
             } else {
                 trials.start(target, try_port(address, !routes.is_empty()));
             }
@@ -139,18 +190,32 @@ async fn try_port(address: SocketAddr, needs_tcp: bool) -> Observation {
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {
             // A service does not say which protocol it has.
             if !needs_tcp && try_udp(address).await.is_ok() {
-                return (Outcome::Warn, "refuses TCP connections, but not UDP; that is right if it serves only UDP".to_owned());
+                return (
+                    Outcome::Warn,
+                    "refuses TCP connections, but not UDP; that is right if it serves only UDP"
+                        .to_owned(),
+                );
             }
             (Outcome::Fail, "refuses TCP connections; check that the program runs, and listens not only on loopback".to_owned())
         }
         Ok(Err(error)) => (Outcome::Fail, format!("cannot connect: {error}")),
-        Err(_) => (Outcome::Fail, format!("{}; check the firewalls between this machine and that one", no_answer())),
+        Err(_) => (
+            Outcome::Fail,
+            format!(
+                "{}; check the firewalls between this machine and that one",
+                no_answer()
+            ),
+        ),
     }
 }
 
 /// Sends an empty packet. A closed port causes an error, and an open one usually does not answer.
 async fn try_udp(address: SocketAddr) -> io::Result<()> {
-    let any = if address.is_ipv4() { IpAddr::V4(Ipv4Addr::UNSPECIFIED) } else { IpAddr::V6(Ipv6Addr::UNSPECIFIED) };
+    let any = if address.is_ipv4() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED)
+    } else {
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED)
+    };
     let socket = UdpSocket::bind((any, 0)).await?;
     socket.connect(address).await?;
     socket.send(&[]).await?;

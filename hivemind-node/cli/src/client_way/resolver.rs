@@ -28,9 +28,9 @@ impl Resolver {
         match std::env::var(VARIABLE).unwrap_or_default().as_str() {
             "" => Ok(Resolver::System),
             "off" => Ok(Resolver::Off),
-            text => {
-                parse_address(text, PORT).map(Resolver::At).map_err(|error| CliError::Usage(format!("{VARIABLE}: {error}; or write `off`")))
-            }
+            text => parse_address(text, PORT)
+                .map(Resolver::At)
+                .map_err(|error| CliError::Usage(format!("{VARIABLE}: {error}; or write `off`"))),
         }
     }
 
@@ -47,7 +47,9 @@ impl Resolver {
         match self {
             Resolver::System if rtype == Rtype::A => Some(look_up(name.to_owned()).await),
             // The C library looks up only addresses. For other types, programs read resolv.conf themselves.
-            Resolver::System => Some(dns_query::ask((first_name_server(), PORT).into(), name, rtype).await),
+            Resolver::System => {
+                Some(dns_query::ask((first_name_server(), PORT).into(), name, rtype).await)
+            }
             Resolver::At(address) => Some(dns_query::ask(address, name, rtype).await),
             Resolver::Off => None,
         }
@@ -59,14 +61,26 @@ async fn look_up(name: String) -> Result<Records, String> {
     let (sender, found) = oneshot::channel();
     // Not supervised: a lookup cannot be cancelled, and the runtime would wait for a thread of its own before the program ends.
     std::thread::spawn(move || drop(sender.send((name, 0).to_socket_addrs())));
-    let Ok(Ok(found)) = timeout(TIMEOUT, found).await else { return Err(no_answer()) };
-    let addresses: BTreeSet<IpAddr> = found.map_err(|error| error.to_string())?.map(|address| address.ip()).collect();
+    let Ok(Ok(found)) = timeout(TIMEOUT, found).await else {
+        return Err(no_answer());
+    };
+    let addresses: BTreeSet<IpAddr> = found
+        .map_err(|error| error.to_string())?
+        .map(|address| address.ip())
+        .collect();
     Ok(Records::of_addresses(addresses))
 }
 
 /// Without an entry, the C library asks this machine.
 fn first_name_server() -> IpAddr {
-    let text = hivemind_atomic_file::read_text(std::path::Path::new("/etc/resolv.conf")).unwrap_or_default();
-    let named = text.lines().find_map(|line| line.strip_prefix("nameserver")?.split_whitespace().next()?.parse().ok());
+    let text = hivemind_atomic_file::read_text(std::path::Path::new("/etc/resolv.conf"))
+        .unwrap_or_default();
+    let named = text.lines().find_map(|line| {
+        line.strip_prefix("nameserver")?
+            .split_whitespace()
+            .next()?
+            .parse()
+            .ok()
+    });
     named.unwrap_or(IpAddr::from([127, 0, 0, 1]))
 }

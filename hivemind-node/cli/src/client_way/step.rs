@@ -57,8 +57,17 @@ pub(super) struct Step {
 }
 
 impl Step {
-    pub(super) fn new(step: Stage, target: impl Into<String>, (status, message): Observation) -> Self {
-        Step { step, target: target.into(), status, message }
+    pub(super) fn new(
+        step: Stage,
+        target: impl Into<String>,
+        (status, message): Observation,
+    ) -> Self {
+        Step {
+            step,
+            target: target.into(),
+            status,
+            message,
+        }
     }
 }
 
@@ -70,23 +79,40 @@ pub(super) struct Trials {
 
 impl Trials {
     pub(super) fn new(stage: Stage) -> Self {
-        Trials { stage, running: JoinSet::new() }
+        Trials {
+            stage,
+            running: JoinSet::new(),
+        }
     }
 
-    pub(super) fn start(&mut self, target: String, trial: impl Future<Output = Observation> + Send + 'static) {
+    pub(super) fn start(
+        &mut self,
+        target: String,
+        trial: impl Future<Output = Observation> + Send + 'static,
+    ) {
         let stage = self.stage;
         // Not supervised: `finish` waits for it.
-        self.running.spawn(async move { Step::new(stage, target, trial.await) });
+        self.running
+            .spawn(async move { Step::new(stage, target, trial.await) });
     }
 
     /// Adds a step whose result needs no connection.
     pub(super) fn note(&mut self, target: &str, outcome: Outcome, message: impl Into<String>) {
-        self.start(target.to_owned(), std::future::ready((outcome, message.into())));
+        self.start(
+            target.to_owned(),
+            std::future::ready((outcome, message.into())),
+        );
     }
 
     pub(super) async fn finish(self) -> Vec<Step> {
         let mut steps = self.running.join_all().await;
-        steps.sort_by_cached_key(|step| (step.status == Outcome::NotTried, step.target.clone(), step.message.clone()));
+        steps.sort_by_cached_key(|step| {
+            (
+                step.status == Outcome::NotTried,
+                step.target.clone(),
+                step.message.clone(),
+            )
+        });
         steps
     }
 }
@@ -100,13 +126,23 @@ pub(crate) struct Way {
 
 impl Way {
     pub(super) fn new(steps: Vec<Step>) -> Self {
-        let first_failure = steps.iter().find(|step| step.status == Outcome::Fail).map(|step| step.step);
-        Way { steps, first_failure }
+        let first_failure = steps
+            .iter()
+            .find(|step| step.status == Outcome::Fail)
+            .map(|step| step.step);
+        Way {
+            steps,
+            first_failure,
+        }
     }
 
     /// The best outcome of a stage. `None` if the way does not have it.
     pub(crate) fn outcome_of(&self, stage: Stage) -> Option<Outcome> {
-        self.steps.iter().filter(|step| step.step == stage).map(|step| step.status).min()
+        self.steps
+            .iter()
+            .filter(|step| step.step == stage)
+            .map(|step| step.status)
+            .min()
     }
 
     pub(crate) fn to_text(&self) -> String {
@@ -120,16 +156,32 @@ impl Way {
                 Outcome::Fail => "FAIL",
                 Outcome::NotTried => "not tried",
             };
-            vec![step.step.name().to_owned(), step.target.clone(), format!("{status}: {}", step.message)]
+            vec![
+                step.step.name().to_owned(),
+                step.target.clone(),
+                format!("{status}: {}", step.message),
+            ]
         };
         let rows: Vec<_> = self.steps.iter().map(row).collect();
-        format!("\n{}\n{}\n", table(&["STEP", "TARGET", "RESULT"], rows), self.verdict())
+        format!(
+            "\n{}\n{}\n",
+            table(&["STEP", "TARGET", "RESULT"], rows),
+            self.verdict()
+        )
     }
 
     fn verdict(&self) -> String {
         let Some(first) = self.first_failure else {
-            let is_complete = self.steps.iter().all(|step| step.status != Outcome::NotTried);
-            return if is_complete { "no step fails" } else { "no step fails, but not all were tried" }.to_owned();
+            let is_complete = self
+                .steps
+                .iter()
+                .all(|step| step.status != Outcome::NotTried);
+            return if is_complete {
+                "no step fails"
+            } else {
+                "no step fails, but not all were tried"
+            }
+            .to_owned();
         };
         // A resolver and a proxy only pass on what they get.
         let behind = match first {
@@ -138,7 +190,11 @@ impl Way {
             Stage::Dns | Stage::Instance => None,
         };
         match behind.filter(|stage| self.outcome_of(*stage) == Some(Outcome::Fail)) {
-            Some(cause) => format!("the first step that fails: {}. It depends on the step {}, so begin there", first.name(), cause.name()),
+            Some(cause) => format!(
+                "the first step that fails: {}. It depends on the step {}, so begin there",
+                first.name(),
+                cause.name()
+            ),
             None => format!("the first step that fails: {}", first.name()),
         }
     }

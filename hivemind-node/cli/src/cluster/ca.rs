@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult, WithLockedOut};
+use hivemind_api::model::{
+    CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
+    WithLockedOut,
+};
 use hivemind_api::text_table::table;
 use hivemind_core::printable::printable_lines;
 use hivemind_pki::certificate_pem;
@@ -51,13 +54,25 @@ pub enum CaSubcommand {
 }
 
 /// Prints the CA certificates that the node of this machine trusts. Without one, asks another node.
-pub(crate) async fn print_certificates(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn print_certificates(
+    server: &ServerArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let text: String = match server.settings() {
         Err(error) if !error.is_missing() => return Err(CliError::Usage(error.to_string())),
-        Ok(settings) if lite::named().is_none() => node_ca_certificates(&settings)?.iter().map(certificate_pem).collect(),
+        Ok(settings) if lite::named().is_none() => node_ca_certificates(&settings)?
+            .iter()
+            .map(certificate_pem)
+            .collect(),
         _ => {
             let status = fetch(&ApiClient::new(server, printer)?.with_exact_texts()).await?;
-            printable_lines(&[status.current].into_iter().chain(status.former).map(|ca| ca.certificate).collect::<String>())
+            printable_lines(
+                &[status.current]
+                    .into_iter()
+                    .chain(status.former)
+                    .map(|ca| ca.certificate)
+                    .collect::<String>(),
+            )
         }
     };
     printer.text(&text)
@@ -66,18 +81,31 @@ pub(crate) async fn print_certificates(server: &ServerArgs, printer: &Printer) -
 pub(crate) async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let ca_status = fetch(client).await?;
     printer.data(&ca_status, |ca_status| {
-        let row = |state: &str, certificate: &CaCertificate| vec![state.to_owned(), certificate.fingerprint.clone()];
+        let row = |state: &str, certificate: &CaCertificate| {
+            vec![state.to_owned(), certificate.fingerprint.clone()]
+        };
         let mut rows = vec![row("active", &ca_status.current)];
         rows.extend(ca_status.next.as_ref().map(|next| row("next", next)));
-        rows.extend(ca_status.former.as_ref().map(|former| row("former", former)));
+        rows.extend(
+            ca_status
+                .former
+                .as_ref()
+                .map(|former| row("former", former)),
+        );
         table(&["STATE", "FINGERPRINT"], rows)
     })?;
     if !ca_status.issued_own_certificate {
-        printer.note("this node still uses a certificate of the former CA; it will get a new one soon");
+        printer.note(
+            "this node still uses a certificate of the former CA; it will get a new one soon",
+        );
     }
     if ca_status.next.is_some() {
         let holders: Vec<_> = ca_status.key_holders.iter().map(member_name).collect();
-        let holders = if holders.is_empty() { "none".to_owned() } else { holders.join(", ") };
+        let holders = if holders.is_empty() {
+            "none".to_owned()
+        } else {
+            holders.join(", ")
+        };
         printer.note(&format!("the next CA becomes active when a majority of the voters have its key; so far: {holders}"));
     }
     Ok(())
@@ -104,14 +132,30 @@ async fn change<T: DeserializeOwned + Send>(
     Ok(result.item)
 }
 
-pub(crate) async fn rotate(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
-    let result: RotateAuthorityResult = change(client, "/api/v1/ca/rotate", &serde_json::json!({}), yes, printer).await?;
+pub(crate) async fn rotate(
+    client: &ApiClient,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let result: RotateAuthorityResult = change(
+        client,
+        "/api/v1/ca/rotate",
+        &serde_json::json!({}),
+        yes,
+        printer,
+    )
+    .await?;
     let progress = printer.progress("waiting for the voters to copy the new CA key".to_owned());
     let deadline = Instant::now() + ACTIVATION_TIMEOUT;
     let mut is_active = Ok(false);
     let mut last_answer = Instant::now();
-    while !matches!(is_active, Ok(true)) && Instant::now() < deadline && last_answer.elapsed() < MAX_SILENCE {
-        is_active = fetch(client).await.map(|ca_status| Some(ca_status.current.fingerprint) == result.fingerprint);
+    while !matches!(is_active, Ok(true))
+        && Instant::now() < deadline
+        && last_answer.elapsed() < MAX_SILENCE
+    {
+        is_active = fetch(client)
+            .await
+            .map(|ca_status| Some(ca_status.current.fingerprint) == result.fingerprint);
         if is_active.is_ok() {
             last_answer = Instant::now();
         }
@@ -121,7 +165,9 @@ pub(crate) async fn rotate(client: &ApiClient, yes: bool, printer: &Printer) -> 
     }
     drop(progress);
     if let Some(reason) = is_active.as_ref().err().and_then(CliError::message) {
-        printer.note(&format!("{reason}; check the new CA with `hivemind ca show`"));
+        printer.note(&format!(
+            "{reason}; check the new CA with `hivemind ca show`"
+        ));
     }
     printer.result(&result, |result| {
         let state = match is_active {
@@ -129,7 +175,10 @@ pub(crate) async fn rotate(client: &ApiClient, yes: bool, printer: &Printer) -> 
             Ok(false) => "is not active yet: a majority of the voters must have its key",
             Err(_) => "exists, but this command could not find out whether it is active",
         };
-        format!("the new CA {} {state}\n", result.fingerprint.as_deref().unwrap_or_default())
+        format!(
+            "the new CA {} {state}\n",
+            result.fingerprint.as_deref().unwrap_or_default()
+        )
     })?;
     printer.note(
         "all nodes get new certificates soon. Export the CA certificate again for other programs (`hivemind ca`), and create new join tokens. Then \
@@ -138,9 +187,23 @@ pub(crate) async fn rotate(client: &ApiClient, yes: bool, printer: &Printer) -> 
     Ok(())
 }
 
-pub(crate) async fn retire(client: &ApiClient, now: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
-    let result: RetireAuthorityResult = change(client, "/api/v1/ca/retire", &RetireBody { now }, yes, printer).await?;
-    printer.result(&result, |_| "the former CA is not trusted any more\n".to_owned())
+pub(crate) async fn retire(
+    client: &ApiClient,
+    now: bool,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let result: RetireAuthorityResult = change(
+        client,
+        "/api/v1/ca/retire",
+        &RetireBody { now },
+        yes,
+        printer,
+    )
+    .await?;
+    printer.result(&result, |_| {
+        "the former CA is not trusted any more\n".to_owned()
+    })
 }
 
 async fn fetch(client: &ApiClient) -> Result<CaStatus, CliError> {

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::model::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison, StateMachineReport};
+use hivemind_api::model::{
+    CompareBody, ComparisonReport, ComparisonResult, CopyComparison, StateMachineReport,
+};
 use hivemind_api::rfc3339;
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
@@ -54,23 +56,40 @@ struct Comparisons {
 
 impl Comparisons {
     async fn fetch(client: &ApiClient, body: &CompareBody) -> Result<Self, CliError> {
-        let path = body.region.as_ref().map_or_else(|| "/api/v1/voters".to_owned(), |name| format!("/api/v1/regions/{name}"));
+        let path = body.region.as_ref().map_or_else(
+            || "/api/v1/voters".to_owned(),
+            |name| format!("/api/v1/regions/{name}"),
+        );
         client.get(&path).await
     }
 
     fn of(&self, body: &CompareBody) -> CopyComparison {
-        self.comparisons.iter().find(|comparison| comparison.region == body.region).cloned().unwrap_or_default()
+        self.comparisons
+            .iter()
+            .find(|comparison| comparison.region == body.region)
+            .cloned()
+            .unwrap_or_default()
     }
 
     fn disputed(&self) -> Vec<String> {
-        let is_open = |last: &ComparisonReport| !last.differing.is_empty() && last.trusted.is_none();
-        let is_disputed = |group: &&CopyComparison| !group.rewritten.is_empty() || group.last.as_ref().is_some_and(is_open);
-        self.comparisons.iter().filter(is_disputed).map(|group| title_of(group.region.as_deref(), &self.state_machines)).collect()
+        let is_open =
+            |last: &ComparisonReport| !last.differing.is_empty() && last.trusted.is_none();
+        let is_disputed = |group: &&CopyComparison| {
+            !group.rewritten.is_empty() || group.last.as_ref().is_some_and(is_open)
+        };
+        self.comparisons
+            .iter()
+            .filter(is_disputed)
+            .map(|group| title_of(group.region.as_deref(), &self.state_machines))
+            .collect()
     }
 }
 
 /// The titles of the groups that have a wrong copy on some voter. With a region, it asks only about that one.
-pub(crate) async fn disputed_groups(client: &ApiClient, region: Option<&RegionName>) -> Result<Vec<String>, CliError> {
+pub(crate) async fn disputed_groups(
+    client: &ApiClient,
+    region: Option<&RegionName>,
+) -> Result<Vec<String>, CliError> {
     let mut body = CompareBody::default();
     body.region = region.map(ToString::to_string);
     Ok(Comparisons::fetch(client, &body).await?.disputed())
@@ -87,12 +106,22 @@ struct Compared<'a> {
 
 impl<'a> Compared<'a> {
     fn new(name: Option<&'a str>, machines: &[StateMachineReport]) -> Self {
-        let is_state_machine = machines.iter().any(|machine| Some(machine.name.as_str()) == name);
-        Compared { name, title: title_of(name, machines), is_state_machine }
+        let is_state_machine = machines
+            .iter()
+            .any(|machine| Some(machine.name.as_str()) == name);
+        Compared {
+            name,
+            title: title_of(name, machines),
+            is_state_machine,
+        }
     }
 }
 
-pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn verify(
+    client: &ApiClient,
+    args: &VerifyArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let mut body = CompareBody::default();
     body.region = (!args.control_plane).then(|| args.name.to_string());
     body.trust = args.trust.as_ref().map(ToString::to_string);
@@ -101,18 +130,27 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
     if let Some(host) = &body.trust {
         let last = known.of(&body).last;
         body.seen = Some(last.as_ref().map_or(0, |last| last.index));
-        let found = last.map(|last| describe_finding(&group, &last)).unwrap_or_default();
-        let effect = format!("{found}the voters whose copies differ from that of {host} set them aside, and take its data");
+        let found = last
+            .map(|last| describe_finding(&group, &last))
+            .unwrap_or_default();
+        let effect = format!(
+            "{found}the voters whose copies differ from that of {host} set them aside, and take its data"
+        );
         confirm_at_terminal(args.yes, &effect, printer)?;
     }
 
     let before: CopyComparison = client.post(COMPARE_PATH, &body).await?;
     let mut report = match wait_for_report(client, &body, &before).await {
-        Err(error) if body.trust.is_some() => return Err(error.after("the copy may have been chosen: see `hivemind problems`")),
+        Err(error) if body.trust.is_some() => {
+            return Err(error.after("the copy may have been chosen: see `hivemind problems`"));
+        }
         result => result?,
     };
     // Any other result is a failure whatever the checks find.
-    if matches!(report.result, ComparisonResult::Equal | ComparisonResult::Alone) {
+    if matches!(
+        report.result,
+        ComparisonResult::Equal | ComparisonResult::Alone
+    ) {
         let checked = wait_for_checks(client, &body).await?;
         keep_intact(&mut report, &checked.intact);
         // A choice accepts these results, although the voters may not have applied that yet.
@@ -123,13 +161,28 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
     printer.data(&report, |report| describe_report(&group, report))?;
     // A region also follows a majority that happens to agree with the operator.
     let is_followed = !group.is_state_machine || report.trusted == body.trust;
-    outcome(&report, if is_followed { body.trust.as_ref() } else { None })
+    outcome(
+        &report,
+        if is_followed {
+            body.trust.as_ref()
+        } else {
+            None
+        },
+    )
 }
 
 /// Waits until no voter checks its files and logs.
-async fn wait_for_checks(client: &ApiClient, body: &CompareBody) -> Result<CopyComparison, CliError> {
+async fn wait_for_checks(
+    client: &ApiClient,
+    body: &CompareBody,
+) -> Result<CopyComparison, CliError> {
     let (hosts, shown) = watch::channel(String::new());
-    let _line = ProgressLine::changing(move || format!("checking files and logs (Ctrl-C is safe): {}", *shown.borrow()));
+    let _line = ProgressLine::changing(move || {
+        format!(
+            "checking files and logs (Ctrl-C is safe): {}",
+            *shown.borrow()
+        )
+    });
     loop {
         let comparison = Comparisons::fetch(client, body).await?.of(body);
         if comparison.checking.is_empty() {
@@ -142,23 +195,46 @@ async fn wait_for_checks(client: &ApiClient, body: &CompareBody) -> Result<CopyC
 
 /// Withdraws the confirmation of the voters that have found damage, or have failed during their checks.
 fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
-    report.unchecked.extend(report.agreeing.extract_if(.., |host| !intact.contains(host)));
+    report.unchecked.extend(
+        report
+            .agreeing
+            .extract_if(.., |host| !intact.contains(host)),
+    );
     if !report.unchecked.is_empty() {
         report.result = ComparisonResult::Incomplete;
     }
 }
 
 /// Whether a comparison has found the same again, without the choice. It has begun before the choice arrived, or under a new leader.
-fn has_missed_choice(report: &ComparisonReport, body: &CompareBody, before: &CopyComparison) -> bool {
+fn has_missed_choice(
+    report: &ComparisonReport,
+    body: &CompareBody,
+    before: &CopyComparison,
+) -> bool {
     report.trusted.is_none()
-        && body.trust.as_ref().is_some_and(|host| !report.unchecked.contains(host))
-        && before.last.as_ref().is_some_and(|seen| seen.result == report.result && seen.differing == report.differing)
+        && body
+            .trust
+            .as_ref()
+            .is_some_and(|host| !report.unchecked.contains(host))
+        && before
+            .last
+            .as_ref()
+            .is_some_and(|seen| seen.result == report.result && seen.differing == report.differing)
 }
 
 /// Waits for a comparison that has begun after the request.
-async fn wait_for_report(client: &ApiClient, body: &CompareBody, before: &CopyComparison) -> Result<ComparisonReport, CliError> {
+async fn wait_for_report(
+    client: &ApiClient,
+    body: &CompareBody,
+    before: &CopyComparison,
+) -> Result<ComparisonReport, CliError> {
     let (percent, shown) = watch::channel(0);
-    let _line = ProgressLine::changing(move || format!("comparing the copies (Ctrl-C is safe): {} %", *shown.borrow()));
+    let _line = ProgressLine::changing(move || {
+        format!(
+            "comparing the copies (Ctrl-C is safe): {} %",
+            *shown.borrow()
+        )
+    });
     let mut pending_at = Instant::now();
     let mut running_at = Instant::now();
     while running_at.elapsed() < PATIENCE {
@@ -181,7 +257,10 @@ async fn wait_for_report(client: &ApiClient, body: &CompareBody, before: &CopyCo
             pending_at = Instant::now();
         }
     }
-    Err(CliError::NoAnswer("no leader has begun the comparison; check `hivemind voters` and `hivemind problems`".to_owned()))
+    Err(CliError::NoAnswer(
+        "no leader has begun the comparison; check `hivemind voters` and `hivemind problems`"
+            .to_owned(),
+    ))
 }
 
 fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), CliError> {
@@ -207,11 +286,19 @@ fn describe_finding(compared: &Compared<'_>, report: &ComparisonReport) -> Strin
     let agreeing = report.agreeing.join(", ");
     let differing = report.differing.join(", ");
     let mut text = match report.result {
-        ComparisonResult::Equal if compared.is_state_machine => format!("the commands of {group} had the same results on {agreeing}\n"),
+        ComparisonResult::Equal if compared.is_state_machine => {
+            format!("the commands of {group} had the same results on {agreeing}\n")
+        }
         ComparisonResult::Equal => format!("the copies of {group} on {agreeing} are equal\n"),
-        ComparisonResult::Alone => format!("{agreeing} has the only copy of {group}, and can read it\n"),
-        ComparisonResult::Outvoted => format!("{group} differs on {differing} from the copy on {agreeing}\n"),
-        ComparisonResult::Undecided => format!("the copies of {group} on {differing} differ, and no majority agrees\n"),
+        ComparisonResult::Alone => {
+            format!("{agreeing} has the only copy of {group}, and can read it\n")
+        }
+        ComparisonResult::Outvoted => {
+            format!("{group} differs on {differing} from the copy on {agreeing}\n")
+        }
+        ComparisonResult::Undecided => {
+            format!("the copies of {group} on {differing} differ, and no majority agrees\n")
+        }
         _ => format!("the comparison of {group} is incomplete, and has found no difference\n"),
     };
     if !report.parts.is_empty() {
@@ -229,22 +316,40 @@ fn describe_report(group: &Compared<'_>, report: &ComparisonReport) -> String {
     match group.name {
         _ if report.differing.is_empty() => text,
         Some(name) if group.is_state_machine && report.trusted.is_none() => {
-            format!("{text}correct the program, and then choose a copy: `hivemind region verify {name} --trust HOST`\n")
+            format!(
+                "{text}correct the program, and then choose a copy: `hivemind region verify {name} --trust HOST`\n"
+            )
         }
-        Some(_) if report.result == ComparisonResult::Outvoted => text + "each differing copy is set aside and replaced automatically\n",
+        Some(_) if report.result == ComparisonResult::Outvoted => {
+            text + "each differing copy is set aside and replaced automatically\n"
+        }
         _ => text + "`hivemind problems` says what to do\n",
     }
 }
 
 /// The lines for `hivemind region show`.
-pub(crate) fn describe_comparison(comparison: &CopyComparison, machines: &[StateMachineReport]) -> String {
+pub(crate) fn describe_comparison(
+    comparison: &CopyComparison,
+    machines: &[StateMachineReport],
+) -> String {
     let group = Compared::new(comparison.region.as_deref(), machines);
-    let compared = if group.is_state_machine { "results" } else { "copies" };
+    let compared = if group.is_state_machine {
+        "results"
+    } else {
+        "copies"
+    };
     let mut text = match comparison.equal_at_ms {
-        Some(time) => format!("its {compared} were last found equal at {}\n", rfc3339(Timestamp(time))),
+        Some(time) => format!(
+            "its {compared} were last found equal at {}\n",
+            rfc3339(Timestamp(time))
+        ),
         None => format!("its {compared} have not been found equal since its voters started\n"),
     };
-    if let Some(report) = comparison.last.as_ref().filter(|report| report.result != ComparisonResult::Equal) {
+    if let Some(report) = comparison
+        .last
+        .as_ref()
+        .filter(|report| report.result != ComparisonResult::Equal)
+    {
         text += &describe_report(&group, report);
     }
     if !comparison.rewritten.is_empty() {
@@ -275,7 +380,10 @@ mod tests {
         keep_intact(&mut report, &["eu1".to_owned(), "eu2".to_owned()]);
         assert_eq!(report.result, Equal);
         keep_intact(&mut report, &["eu1".to_owned()]);
-        assert_eq!((report.result, report.unchecked), (Incomplete, vec!["eu2".to_owned()]));
+        assert_eq!(
+            (report.result, report.unchecked),
+            (Incomplete, vec!["eu2".to_owned()])
+        );
     }
 
     #[test]
@@ -284,9 +392,21 @@ mod tests {
         body.trust = Some("eu1".to_owned());
         let mut before = CopyComparison::default();
         before.last = Some(report_of(Undecided, "", "eu1 eu2"));
-        assert!(has_missed_choice(&report_of(Undecided, "", "eu1 eu2"), &body, &before));
-        assert!(!has_missed_choice(&report_of(Undecided, "", "eu1 eu2 eu3"), &body, &before));
-        assert!(!has_missed_choice(&report_of(Outvoted, "eu1", "eu2"), &body, &before));
+        assert!(has_missed_choice(
+            &report_of(Undecided, "", "eu1 eu2"),
+            &body,
+            &before
+        ));
+        assert!(!has_missed_choice(
+            &report_of(Undecided, "", "eu1 eu2 eu3"),
+            &body,
+            &before
+        ));
+        assert!(!has_missed_choice(
+            &report_of(Outvoted, "eu1", "eu2"),
+            &body,
+            &before
+        ));
     }
 
     #[test]
@@ -295,7 +415,12 @@ mod tests {
             let mut group = CopyComparison::default();
             group.last = Some(last.clone());
             group.rewritten.extend(rewritten.map(str::to_owned));
-            !Comparisons { comparisons: vec![group], state_machines: Vec::new() }.disputed().is_empty()
+            !Comparisons {
+                comparisons: vec![group],
+                state_machines: Vec::new(),
+            }
+            .disputed()
+            .is_empty()
         };
         let equal = report_of(Equal, "eu1 eu2", "");
         assert!(!is_disputed(&equal, None));
@@ -312,9 +437,17 @@ mod tests {
             let mut report = ComparisonReport::default();
             report.result = result;
             report.agreeing = vec!["eu1".to_owned()];
-            outcome(&report, trusted.map(str::to_owned).as_ref()).err().map_or(0, |error| error.exit_status())
+            outcome(&report, trusted.map(str::to_owned).as_ref())
+                .err()
+                .map_or(0, |error| error.exit_status())
         };
-        assert_eq!([Equal, Alone, Incomplete, Outvoted, Undecided].map(|result| status(result, None)), [0, 0, 3, 1, 1]);
-        assert_eq!(["eu1", "eu2"].map(|host| status(Outvoted, Some(host))), [0, 1]);
+        assert_eq!(
+            [Equal, Alone, Incomplete, Outvoted, Undecided].map(|result| status(result, None)),
+            [0, 0, 3, 1, 1]
+        );
+        assert_eq!(
+            ["eu1", "eu2"].map(|host| status(Outvoted, Some(host))),
+            [0, 1]
+        );
     }
 }

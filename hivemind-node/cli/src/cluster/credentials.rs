@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialRights, LifetimeBody, NewCredential,
-    RevokeResult, Right, RotationBody, WithDetail,
+    ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions,
+    CredentialRights, LifetimeBody, NewCredential, RevokeResult, Right, RotationBody, WithDetail,
 };
 use hivemind_client::ApiRequest;
 use hivemind_core::duration_text;
@@ -36,7 +36,9 @@ pub enum CredentialSubcommand {
     )]
     Create(CreateArgs),
     /// Change what a credential allows, or its lifetime. Takes effect at once
-    #[command(after_help = "Example:\n  hivemind credential set shop --grant 'write global/invoices'")]
+    #[command(
+        after_help = "Example:\n  hivemind credential set shop --grant 'write global/invoices'"
+    )]
     Set {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
@@ -50,7 +52,9 @@ pub enum CredentialSubcommand {
         ttl: Option<Lifetime>,
     },
     /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins again
-    #[command(after_help = "Example:\n  hivemind credential rotate shop --overlap 2h > credential.new")]
+    #[command(
+        after_help = "Example:\n  hivemind credential rotate shop --overlap 2h > credential.new"
+    )]
     Rotate {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
@@ -68,7 +72,10 @@ pub enum CredentialSubcommand {
         id: String,
     },
     /// Revoke a credential
-    #[command(alias = "revoke", after_help = "Example:\n  hivemind credential delete 3f2a91")]
+    #[command(
+        alias = "revoke",
+        after_help = "Example:\n  hivemind credential delete 3f2a91"
+    )]
     Delete {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
@@ -100,7 +107,12 @@ pub struct CreateArgs {
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
     /// With --ensure: write a new secret to this file instead of printing it. An interrupted run does not lose it
-    #[arg(long, value_name = "FILE", requires = "ensure", conflicts_with = "secret_file")]
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "ensure",
+        conflicts_with = "secret_file"
+    )]
     save_secret: Option<PathBuf>,
     #[command(flatten)]
     ensure: EnsureArgs,
@@ -121,10 +133,19 @@ pub struct GrantChanges {
     pub removed: Vec<Grant>,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &CredentialSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &CredentialSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         CredentialSubcommand::Create(args) => create(client, args, printer).await,
-        CredentialSubcommand::Set { id, right, grants, ttl } => set(client, id, *right, grants, *ttl, printer).await,
+        CredentialSubcommand::Set {
+            id,
+            right,
+            grants,
+            ttl,
+        } => set(client, id, *right, grants, *ttl, printer).await,
         CredentialSubcommand::Rotate { id, overlap } => rotate(client, id, *overlap, printer).await,
         CredentialSubcommand::List => {
             let all: CredentialDetails = client.get("/api/v1/credentials").await?;
@@ -134,7 +155,9 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &CredentialSubcommand, p
         CredentialSubcommand::Show { id } => {
             let all = latest(client).await?;
             note_missing_uses(&all, printer);
-            printer.data(&find(all, id, Purpose::Show)?, |found| credential_table(std::slice::from_ref(found)))
+            printer.data(&find(all, id, Purpose::Show)?, |found| {
+                credential_table(std::slice::from_ref(found))
+            })
         }
         CredentialSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
@@ -148,9 +171,17 @@ fn note_missing_uses(all: &CredentialDetails, printer: &Printer) {
 
 async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
     let grants: Vec<String> = args.grants.iter().map(ToString::to_string).collect();
-    let default_label = args.right.map(right_name).or(grants.first().map(String::as_str)).unwrap_or("monitoring");
+    let default_label = args
+        .right
+        .map(right_name)
+        .or(grants.first().map(String::as_str))
+        .unwrap_or("monitoring");
     let mut body = CredentialOptions::default();
-    body.label = args.label.as_ref().map_or(default_label, Label::as_str).to_owned();
+    body.label = args
+        .label
+        .as_ref()
+        .map_or(default_label, Label::as_str)
+        .to_owned();
     body.right = args.right;
     body.grants = (args.no_grants || !grants.is_empty()).then_some(grants);
     body.monitoring = args.monitoring;
@@ -163,7 +194,10 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
     print_secret(&new, printer)?;
     // The credential exists by now, so a failed read must not fail the command.
     let namesakes = with_label(client, &body.label).await.unwrap_or_default();
-    if let Some(other) = namesakes.iter().find(|other| !other.expired && other.credential.id != new.result.id) {
+    if let Some(other) = namesakes
+        .iter()
+        .find(|other| !other.expired && other.credential.id != new.result.id)
+    {
         let Credential { id, label, .. } = &other.credential;
         printer
             .note(&format!("warning: the credential {id} already has the label {label}, and stays valid. --ensure creates no second one"));
@@ -173,7 +207,9 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
 
 /// The credentials with a label. Expired ones count only if no other has it.
 async fn with_label(client: &ApiClient, label: &str) -> Result<Vec<CredentialDetail>, CliError> {
-    let mut found = latest(&client.clone().with_exact_texts()).await?.credentials;
+    let mut found = latest(&client.clone().with_exact_texts())
+        .await?
+        .credentials;
     found.retain(|detail| detail.credential.label == label);
     if found.iter().any(|detail| !detail.expired) {
         found.retain(|detail| !detail.expired);
@@ -181,28 +217,50 @@ async fn with_label(client: &ApiClient, label: &str) -> Result<Vec<CredentialDet
     Ok(found)
 }
 
-async fn ensure(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions, printer: &Printer) -> Result<(), CliError> {
+async fn ensure(
+    client: &ApiClient,
+    args: &CreateArgs,
+    body: &CredentialOptions,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if args.label.is_none() {
-        return Err(CliError::Usage("--ensure finds a credential by its label; pass one".to_owned()));
+        return Err(CliError::Usage(
+            "--ensure finds a credential by its label; pass one".to_owned(),
+        ));
     }
     let file = match &args.save_secret {
         Some(path) if is_standard_output(path) => {
-            return Err(CliError::Usage("--save-secret needs a file; omit it to print a new secret".to_owned()));
+            return Err(CliError::Usage(
+                "--save-secret needs a file; omit it to print a new secret".to_owned(),
+            ));
         }
         Some(path) if !args.ensure.dry_run => Some(SecretFile::lock(path)?),
         _ => None,
     };
     // The shell empties the file before this program starts, so only a refusal of the first run comes in time.
-    let prints_secret = args.save_secret.is_none() && args.secret_file.is_none() && !args.ensure.dry_run && !printer.json;
-    if prints_secret && is_output_overwritten().unwrap_or(false) && with_label(client, &body.label).await?.is_empty() {
+    let prints_secret = args.save_secret.is_none()
+        && args.secret_file.is_none()
+        && !args.ensure.dry_run
+        && !printer.json;
+    if prints_secret
+        && is_output_overwritten().unwrap_or(false)
+        && with_label(client, &body.label).await?.is_empty()
+    {
         return Err(CliError::Usage("a second run with `>` would empty the file, and lose the secret; use --save-secret FILE".to_owned()));
     }
-    let mut report = args.ensure.apply(client, printer, async || plan(client, args, body, file.as_ref()).await).await?;
+    let mut report = args
+        .ensure
+        .apply(client, printer, async || {
+            plan(client, args, body, file.as_ref()).await
+        })
+        .await?;
     if args.save_secret.is_some() || args.secret_file.is_some() {
         if let Some(file) = &file
             && report.secret.is_some()
         {
-            file.confirm().map_err(|error| error.after("the credential was created; run the command again"))?;
+            file.confirm().map_err(|error| {
+                error.after("the credential was created; run the command again")
+            })?;
         }
         report.secret = None;
         return report.print(printer);
@@ -222,7 +280,12 @@ async fn ensure(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions,
     }
 }
 
-async fn plan(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions, file: Option<&SecretFile>) -> Result<Plan, CliError> {
+async fn plan(
+    client: &ApiClient,
+    args: &CreateArgs,
+    body: &CredentialOptions,
+    file: Option<&SecretFile>,
+) -> Result<Plan, CliError> {
     let label = &body.label;
     let mut plan = Plan::new("credential", label);
     match &with_label(client, label).await?[..] {
@@ -264,8 +327,14 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
     if !file.is_file() {
         return Ok(None);
     }
-    let Ok(secret) = read_secret(file) else { return Ok(None) };
-    let owner = latest(client).await?.credentials.into_iter().find(|found| !found.expired && has_secret(found, &secret) == Some(true));
+    let Ok(secret) = read_secret(file) else {
+        return Ok(None);
+    };
+    let owner = latest(client)
+        .await?
+        .credentials
+        .into_iter()
+        .find(|found| !found.expired && has_secret(found, &secret) == Some(true));
     Ok(owner.map(|found| found.credential.label))
 }
 
@@ -273,42 +342,90 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
 fn lowered_grants(found: &Credential, wanted: Right) -> Option<Vec<String>> {
     let on_everything = |right| vec![format!("{} */*", right_name(right))];
     let present = found.right?;
-    let is_lower = matches!((present, wanted), (Right::Admin, Right::Write | Right::Read) | (Right::Write, Right::Read));
+    let is_lower = matches!(
+        (present, wanted),
+        (Right::Admin, Right::Write | Right::Read) | (Right::Write, Right::Read)
+    );
     (is_lower && found.grants == on_everything(present)).then(|| on_everything(wanted))
 }
 
-fn plan_changes(plan: &mut Plan, found: &CredentialDetail, body: &CredentialOptions, ttl: Option<Lifetime>) -> Result<(), CliError> {
-    let Credential { id, label, right, grants } = &found.credential;
+fn plan_changes(
+    plan: &mut Plan,
+    found: &CredentialDetail,
+    body: &CredentialOptions,
+    ttl: Option<Lifetime>,
+) -> Result<(), CliError> {
+    let Credential {
+        id,
+        label,
+        right,
+        grants,
+    } = &found.credential;
     // A script that revives secrets would defeat their lifetimes.
     if found.expired {
-        return Err(plan.refusal(&format!("it has expired. Delete it, or run `hivemind credential rotate {id}`")));
+        return Err(plan.refusal(&format!(
+            "it has expired. Delete it, or run `hivemind credential rotate {id}`"
+        )));
     }
-    if body.secret.as_ref().is_some_and(|secret| has_secret(found, secret) == Some(false)) {
-        return Err(plan.refusal("it has another secret than the file. Delete it first, or choose another label"));
+    if body
+        .secret
+        .as_ref()
+        .is_some_and(|secret| has_secret(found, secret) == Some(false))
+    {
+        return Err(plan.refusal(
+            "it has another secret than the file. Delete it first, or choose another label",
+        ));
     }
-    plan.compare("right", *right, body.right, |right| right_name(*right).to_owned());
-    let wanted_grants = body.grants.clone().or_else(|| lowered_grants(&found.credential, body.right?));
+    plan.compare("right", *right, body.right, |right| {
+        right_name(*right).to_owned()
+    });
+    let wanted_grants = body
+        .grants
+        .clone()
+        .or_else(|| lowered_grants(&found.credential, body.right?));
     plan.compare_lists("grants", grants, wanted_grants.as_deref());
-    let changes_kind = if found.monitoring { plan.has_changes() } else { body.monitoring };
+    let changes_kind = if found.monitoring {
+        plan.has_changes()
+    } else {
+        body.monitoring
+    };
     if changes_kind {
-        return Err(plan.refusal("--monitoring cannot be added or removed. Delete it first, or choose another label"));
+        return Err(plan.refusal(
+            "--monitoring cannot be added or removed. Delete it first, or choose another label",
+        ));
     }
     if plan.has_changes() {
         if wanted_grants.is_none() && !grants.is_empty() {
-            plan.warn(format!("warning: {label} still has {}; --grant or --no-grants changes that", describe(None, grants)));
+            plan.warn(format!(
+                "warning: {label} still has {}; --grant or --no-grants changes that",
+                describe(None, grants)
+            ));
         }
         if body.right.is_none() && *right == Some(Right::Admin) {
             plan.warn(format!("warning: {label} still has the right admin, so it can give itself any grant; --right changes that"));
         }
-        plan.post(format!("/api/v1/credentials/{id}/permissions"), &CredentialRights { right: body.right, grants: wanted_grants });
+        plan.post(
+            format!("/api/v1/credentials/{id}/permissions"),
+            &CredentialRights {
+                right: body.right,
+                grants: wanted_grants,
+            },
+        );
     }
     // Version 0.1.2 does not tell the length of a lifetime.
     let is_comparable = found.ttl_s.is_some() || found.expires_ms.is_none() || body.ttl_s.is_none();
     if !is_comparable || (body.secret.is_some() && found.fingerprint.is_none()) {
         plan.warn(format!("warning: the node is too old to compare the lifetime and the secret of {label}; upgrade it"));
     }
-    let lifetime = found.ttl_s.or(found.expires_ms.map(|end| end.saturating_sub(wall_time().0) / 1000));
-    let show = |ttl: &Option<u64>| ttl.map_or_else(|| "never".to_owned(), |seconds| duration_text::format(Duration::from_secs(seconds)));
+    let lifetime = found.ttl_s.or(found
+        .expires_ms
+        .map(|end| end.saturating_sub(wall_time().0) / 1000));
+    let show = |ttl: &Option<u64>| {
+        ttl.map_or_else(
+            || "never".to_owned(),
+            |seconds| duration_text::format(Duration::from_secs(seconds)),
+        )
+    };
     if is_comparable && plan.compare("ttl", Some(lifetime), ttl.map(|ttl| ttl.0), show) {
         let mut renewal = LifetimeBody::default();
         renewal.ttl_s = body.ttl_s;
@@ -317,11 +434,23 @@ fn plan_changes(plan: &mut Plan, found: &CredentialDetail, body: &CredentialOpti
     Ok(())
 }
 
-async fn rotate(client: &ApiClient, id_prefix: &str, overlap_s: u64, printer: &Printer) -> Result<(), CliError> {
-    let id = find(latest(client).await?, id_prefix, Purpose::Change)?.credential.id;
+async fn rotate(
+    client: &ApiClient,
+    id_prefix: &str,
+    overlap_s: u64,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let id = find(latest(client).await?, id_prefix, Purpose::Change)?
+        .credential
+        .id;
     let mut body = RotationBody::default();
     body.overlap_s = Some(overlap_s);
-    print_secret(&client.post(&format!("/api/v1/credentials/{id}/rotate"), &body).await?, printer)
+    print_secret(
+        &client
+            .post(&format!("/api/v1/credentials/{id}/rotate"), &body)
+            .await?,
+        printer,
+    )
 }
 
 /// Standard output gets only the secret.
@@ -336,24 +465,42 @@ fn print_secret(new: &WithDetail<NewCredential>, printer: &Printer) -> Result<()
 /// A node with an older version sends no detail.
 fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
     if let Some(detail) = detail {
-        in_plain_words(detail).iter().for_each(|line| printer.note(line));
+        in_plain_words(detail)
+            .iter()
+            .for_each(|line| printer.note(line));
     }
 }
 
 async fn latest(client: &ApiClient) -> Result<CredentialDetails, CliError> {
-    client.get("/api/v1/credentials?consistency=linearizable").await
+    client
+        .get("/api/v1/credentials?consistency=linearizable")
+        .await
 }
 
 /// Finds a credential by its label or the beginning of its id.
-fn find(all: CredentialDetails, id_prefix: &str, purpose: Purpose) -> Result<CredentialDetail, CliError> {
+fn find(
+    all: CredentialDetails,
+    id_prefix: &str,
+    purpose: Purpose,
+) -> Result<CredentialDetail, CliError> {
     let mut credentials = all.credentials;
     // Expired credentials must not make the label of their successor ambiguous.
-    if credentials.iter().any(|detail| !detail.expired && detail.credential.label == id_prefix) {
+    if credentials
+        .iter()
+        .any(|detail| !detail.expired && detail.credential.label == id_prefix)
+    {
         credentials.retain(|detail| !detail.expired);
     }
-    let ids = credentials.iter().map(|detail| (detail.credential.id.clone(), detail.credential.label.clone()));
+    let ids = credentials.iter().map(|detail| {
+        (
+            detail.credential.id.clone(),
+            detail.credential.label.clone(),
+        )
+    });
     let (id, _) = find_by_prefix(ids, id_prefix, "credential", purpose)?;
-    let found = credentials.into_iter().find(|detail| detail.credential.id == id);
+    let found = credentials
+        .into_iter()
+        .find(|detail| detail.credential.id == id);
     found.ok_or_else(|| CliError::Refused(format!("no credential has the id {id}")))
 }
 
@@ -367,19 +514,34 @@ async fn set(
     printer: &Printer,
 ) -> Result<(), CliError> {
     if right.is_none() && changes.is_empty() && ttl.is_none() {
-        return Err(CliError::Usage("nothing to change: pass --grant, --revoke, --right or --ttl".to_owned()));
+        return Err(CliError::Usage(
+            "nothing to change: pass --grant, --revoke, --right or --ttl".to_owned(),
+        ));
     }
-    let Credential { id, label, grants, .. } = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
+    let Credential {
+        id, label, grants, ..
+    } = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
     let changed: WithDetail<ChangedCredential> = if let Some(ttl) = ttl {
         let mut body = LifetimeBody::default();
         body.ttl_s = ttl.0;
-        client.post(&format!("/api/v1/credentials/{id}/lifetime"), &body).await?
+        client
+            .post(&format!("/api/v1/credentials/{id}/lifetime"), &body)
+            .await?
     } else {
-        let body = CredentialRights { right, grants: changes.apply(&grants, &label)? };
-        client.post(&format!("/api/v1/credentials/{id}/permissions"), &body).await?
+        let body = CredentialRights {
+            right,
+            grants: changes.apply(&grants, &label)?,
+        };
+        client
+            .post(&format!("/api/v1/credentials/{id}/permissions"), &body)
+            .await?
     };
     let Credential { right, grants, .. } = &changed.result.credential;
-    let news = if ttl.is_some() { "a new lifetime".to_owned() } else { describe(right.map(right_name), grants) };
+    let news = if ttl.is_some() {
+        "a new lifetime".to_owned()
+    } else {
+        describe(right.map(right_name), grants)
+    };
     printer.result(&changed, |_| format!("{label} now has {news}\n"))?;
     note_abilities(changed.detail.as_ref(), printer);
     note_unconfirmed(&changed.result.unconfirmed, printer);
@@ -389,14 +551,30 @@ async fn set(
 /// A right and grants, for people.
 pub(crate) fn describe(right: Option<&str>, grants: &[String]) -> String {
     let right = right.map(|right| format!("the right {right}"));
-    let grants = if grants.is_empty() { "no grants on records".to_owned() } else { format!("the grants {}", grants.join(", ")) };
-    right.into_iter().chain([grants]).collect::<Vec<_>>().join(", and ")
+    let grants = if grants.is_empty() {
+        "no grants on records".to_owned()
+    } else {
+        format!("the grants {}", grants.join(", "))
+    };
+    right
+        .into_iter()
+        .chain([grants])
+        .collect::<Vec<_>>()
+        .join(", and ")
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
-    let Credential { id, label, .. } = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
-    let result: RevokeResult = client.post(&format!("/api/v1/credentials/{id}/revoke"), &serde_json::json!({})).await?;
-    printer.result(&result, |result| format!("revoked credential {} ({label})\n", result.id))?;
+    let Credential { id, label, .. } =
+        find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
+    let result: RevokeResult = client
+        .post(
+            &format!("/api/v1/credentials/{id}/revoke"),
+            &serde_json::json!({}),
+        )
+        .await?;
+    printer.result(&result, |result| {
+        format!("revoked credential {} ({label})\n", result.id)
+    })?;
     super::leftovers::note(client, &id, &label, printer).await;
     note_unconfirmed(&result.unconfirmed, printer);
     Ok(())
@@ -404,7 +582,9 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
 
 /// Names the voters that may still decide by former rights.
 pub(crate) fn note_unconfirmed(voters: &[String], printer: &Printer) {
-    unconfirmed_note(voters).iter().for_each(|note| printer.note(note));
+    unconfirmed_note(voters)
+        .iter()
+        .for_each(|note| printer.note(note));
 }
 
 impl GrantChanges {
@@ -413,11 +593,20 @@ impl GrantChanges {
     }
 
     /// The grants of `holder` after the changes. `None` if there are no changes.
-    pub(crate) fn apply(&self, known: &[String], holder: &str) -> Result<Option<Vec<String>>, CliError> {
+    pub(crate) fn apply(
+        &self,
+        known: &[String],
+        holder: &str,
+    ) -> Result<Option<Vec<String>>, CliError> {
         let mut grants = known.to_vec();
         for removed in self.removed.iter().map(ToString::to_string) {
             let position = grants.iter().position(|grant| *grant == removed);
-            let missing = || CliError::Refused(format!("{holder} does not have `{removed}`; it has {}", describe(None, known)));
+            let missing = || {
+                CliError::Refused(format!(
+                    "{holder} does not have `{removed}`; it has {}",
+                    describe(None, known)
+                ))
+            };
             grants.remove(position.ok_or_else(missing)?);
         }
         grants.extend(self.added.iter().map(ToString::to_string));

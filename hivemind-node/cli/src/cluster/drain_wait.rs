@@ -18,19 +18,35 @@ const ATTEMPTS: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Waits until clients have noticed the drain of these services, or says how long that takes. `None` stands for any service.
-pub(crate) async fn wait_for_clients(client: &ApiClient, wait: bool, services: Option<&[&str]>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn wait_for_clients(
+    client: &ApiClient,
+    wait: bool,
+    services: Option<&[&str]>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if !wait {
         let seconds = DRAIN_TIME.as_secs();
         printer.note(&format!("clients may send new requests for up to {seconds} s; with --wait, the command waits for that"));
         return Ok(());
     }
     sleep(DRAIN_TIME).await;
-    confirm(client, services, printer).await.map_err(|error| error.after("the drain is saved, but clients may still send requests"))
+    confirm(client, services, printer)
+        .await
+        .map_err(|error| error.after("the drain is saved, but clients may still send requests"))
 }
 
-async fn confirm(client: &ApiClient, services: Option<&[&str]>, printer: &Printer) -> Result<(), CliError> {
-    let is_affected =
-        |proxy: &&OutdatedProxy| services.is_none_or(|services| services.iter().any(|name| proxy.affects(&names::label(name))));
+async fn confirm(
+    client: &ApiClient,
+    services: Option<&[&str]>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let is_affected = |proxy: &&OutdatedProxy| {
+        services.is_none_or(|services| {
+            services
+                .iter()
+                .any(|name| proxy.affects(&names::label(name)))
+        })
+    };
     let mut attempts = 0;
     loop {
         let listeners: Listeners = match client.get("/api/v1/listeners").await {
@@ -38,7 +54,8 @@ async fn confirm(client: &ApiClient, services: Option<&[&str]>, printer: &Printe
             Err(CliError::Refused(_) | CliError::Denied(_)) => return Ok(()),
             answer => answer?,
         };
-        let Some(OutdatedProxy { host, .. }) = listeners.outdated_proxies.iter().find(is_affected) else {
+        let Some(OutdatedProxy { host, .. }) = listeners.outdated_proxies.iter().find(is_affected)
+        else {
             // Such a server is usually dead, which must not hold up the work on other hosts.
             if !listeners.silent_dns_servers.is_empty() {
                 let hosts = listeners.silent_dns_servers.join(", ");
@@ -47,11 +64,17 @@ async fn confirm(client: &ApiClient, services: Option<&[&str]>, printer: &Printe
                      instances; see `hivemind problems`"
                 ));
             }
-            return if listeners.hosts.is_empty() { require_voters(client).await } else { Ok(()) };
+            return if listeners.hosts.is_empty() {
+                require_voters(client).await
+            } else {
+                Ok(())
+            };
         };
         attempts += 1;
         if attempts == ATTEMPTS {
-            return Err(CliError::NoAnswer(format!("nginx on {host} has not loaded the drain; see `hivemind problems`")));
+            return Err(CliError::NoAnswer(format!(
+                "nginx on {host} has not loaded the drain; see `hivemind problems`"
+            )));
         }
         sleep(PAUSE).await;
     }
@@ -59,8 +82,13 @@ async fn confirm(client: &ApiClient, services: Option<&[&str]>, printer: &Printe
 
 /// No DNS server or proxy has answered. The cluster may have none, or this host is cut off.
 async fn require_voters(client: &ApiClient) -> Result<(), CliError> {
-    match client.get::<Value>("/api/v1/members?consistency=linearizable").await {
+    match client
+        .get::<Value>("/api/v1/members?consistency=linearizable")
+        .await
+    {
         Ok(_) => Ok(()),
-        Err(_) => Err(CliError::NoAnswer("this host reaches no proxy, no DNS server and no quorum; check its network".to_owned())),
+        Err(_) => Err(CliError::NoAnswer(
+            "this host reaches no proxy, no DNS server and no quorum; check its network".to_owned(),
+        )),
     }
 }

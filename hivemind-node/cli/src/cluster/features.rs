@@ -16,8 +16,7 @@ use crate::terminal::printer::Printer;
 
 const FEATURES: &str = "/api/v1/features";
 /// The only reason for which the cluster leaves a feature to the operator.
-const SEPARATE_CATALOGS: &str =
-    "sites that differ in roles.consul_api.datacenter get separate catalogs; `hivemind consul status` shows the names";
+const SEPARATE_CATALOGS: &str = "sites that differ in roles.consul_api.datacenter get separate catalogs; `hivemind consul status` shows the names";
 
 /// Subcommands of `hivemind features`.
 #[derive(Clone, Debug, Subcommand)]
@@ -29,7 +28,9 @@ pub enum FeaturesSubcommand {
     ///
     /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
     /// version.
-    #[command(after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME")]
+    #[command(
+        after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME"
+    )]
     Enable {
         #[command(flatten)]
         choice: FeatureChoice,
@@ -40,10 +41,14 @@ pub enum FeaturesSubcommand {
     /// Keep the cluster from enabling features, so that hosts can still go back to an older version
     ///
     /// Run it when the first host has the new version. A hold does not cover the features of later versions.
-    #[command(after_help = "Example:\n  hivemind features hold --all\n  hivemind features hold NAME")]
+    #[command(
+        after_help = "Example:\n  hivemind features hold --all\n  hivemind features hold NAME"
+    )]
     Hold(FeatureChoice),
     /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables it at once
-    #[command(after_help = "Example:\n  hivemind features release --all\n  hivemind features release NAME")]
+    #[command(
+        after_help = "Example:\n  hivemind features release --all\n  hivemind features release NAME"
+    )]
     Release(FeatureChoice),
 }
 
@@ -78,24 +83,41 @@ impl Action {
     fn describe(self, result: &FeatureResult) -> String {
         let name = &result.feature;
         match self {
-            Action::Enable => format!("enabled {name}; new members, and hosts that are stopped now, must support it\n"),
-            Action::Hold => format!("{name} is held back until you run `hivemind features release {name}`\n"),
-            Action::Release => format!("{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"),
+            Action::Enable => format!(
+                "enabled {name}; new members, and hosts that are stopped now, must support it\n"
+            ),
+            Action::Hold => {
+                format!("{name} is held back until you run `hivemind features release {name}`\n")
+            }
+            Action::Release => format!(
+                "{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"
+            ),
         }
     }
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &FeaturesSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &FeaturesSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         FeaturesSubcommand::List => list(client, printer).await,
         FeaturesSubcommand::Enable { choice, yes } => enable(client, choice, *yes, printer).await,
         FeaturesSubcommand::Hold(choice) => change(client, Action::Hold, choice, printer).await,
-        FeaturesSubcommand::Release(choice) => change(client, Action::Release, choice, printer).await,
+        FeaturesSubcommand::Release(choice) => {
+            change(client, Action::Release, choice, printer).await
+        }
     }
 }
 
 /// Names all absent hosts, because each may have gone back to an older version since it last named its features.
-async fn enable(client: &ApiClient, choice: &FeatureChoice, yes: bool, printer: &Printer) -> Result<(), CliError> {
+async fn enable(
+    client: &ApiClient,
+    choice: &FeatureChoice,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
     let asks_first = lock_out::asks_first(yes);
     if asks_first && let Some(pending) = would_enable(client, choice).await? {
@@ -120,14 +142,31 @@ fn needs_operator(state: &FeatureState) -> bool {
 }
 
 /// The features that the command would enable, if any.
-async fn would_enable(client: &ApiClient, choice: &FeatureChoice) -> Result<Option<Vec<FeatureState>>, CliError> {
+async fn would_enable(
+    client: &ApiClient,
+    choice: &FeatureChoice,
+) -> Result<Option<Vec<FeatureState>>, CliError> {
     let mut pending = client.get::<FeatureStates>(FEATURES).await?.features;
-    pending.retain(|state| !state.feature.enabled && choice.name.as_ref().is_none_or(|name| name.as_str() == state.feature.name));
-    let is_possible = !pending.is_empty() && pending.iter().all(|state| !state.held && state.feature.unsupported_by.is_empty());
+    pending.retain(|state| {
+        !state.feature.enabled
+            && choice
+                .name
+                .as_ref()
+                .is_none_or(|name| name.as_str() == state.feature.name)
+    });
+    let is_possible = !pending.is_empty()
+        && pending
+            .iter()
+            .all(|state| !state.held && state.feature.unsupported_by.is_empty());
     Ok(is_possible.then_some(pending))
 }
 
-async fn change(client: &ApiClient, action: Action, choice: &FeatureChoice, printer: &Printer) -> Result<(), CliError> {
+async fn change(
+    client: &ApiClient,
+    action: Action,
+    choice: &FeatureChoice,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match &choice.name {
         Some(name) => change_one(client, action, name.as_str(), printer).await,
         None => change_all(client, action, printer).await,
@@ -136,43 +175,92 @@ async fn change(client: &ApiClient, action: Action, choice: &FeatureChoice, prin
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let features: FeatureStates = client.get(FEATURES).await?;
-    printer
-        .data(&features, |features| table(&["FEATURE", "STATE", "NOT SUPPORTED BY", "DESCRIPTION"], features.features.iter().map(row)))?;
+    printer.data(&features, |features| {
+        table(
+            &["FEATURE", "STATE", "NOT SUPPORTED BY", "DESCRIPTION"],
+            features.features.iter().map(row),
+        )
+    })?;
     if features.features.is_empty() {
         printer.note("this version has no optional features");
     }
-    for state in features.features.iter().filter(|state| !state.feature.enabled) {
-        let FeatureState { feature, held, delayed_by, due_in_s } = state;
+    for state in features
+        .features
+        .iter()
+        .filter(|state| !state.feature.enabled)
+    {
+        let FeatureState {
+            feature,
+            held,
+            delayed_by,
+            due_in_s,
+        } = state;
         let name = &feature.name;
         if let Some(minutes) = due_in_s.map(|seconds| seconds.div_ceil(60)) {
-            let condition = if *held { "if the hold is released, " } else { "" };
-            printer.note(&format!("{condition}the cluster enables {name} in {} h {} min", minutes / 60, minutes % 60));
+            let condition = if *held {
+                "if the hold is released, "
+            } else {
+                ""
+            };
+            printer.note(&format!(
+                "{condition}the cluster enables {name} in {} h {} min",
+                minutes / 60,
+                minutes % 60
+            ));
         } else if needs_operator(state) {
-            printer.note(&format!("{name} waits for `hivemind features enable {name}`, because {SEPARATE_CATALOGS}"));
+            printer.note(&format!(
+                "{name} waits for `hivemind features enable {name}`, because {SEPARATE_CATALOGS}"
+            ));
         } else if delayed_by.is_none() {
-            printer.note(&format!("more hosts may lack {name}; ask a voter that supports it"));
+            printer.note(&format!(
+                "more hosts may lack {name}; ask a voter that supports it"
+            ));
         }
     }
     Ok(())
 }
 
-fn row(FeatureState { feature, held, delayed_by, .. }: &FeatureState) -> Vec<String> {
+fn row(
+    FeatureState {
+        feature,
+        held,
+        delayed_by,
+        ..
+    }: &FeatureState,
+) -> Vec<String> {
     let lacking = delayed_by.as_ref().unwrap_or(&feature.unsupported_by);
-    let lacking = if lacking.is_empty() { "-".to_owned() } else { lacking.join(",") };
+    let lacking = if lacking.is_empty() {
+        "-".to_owned()
+    } else {
+        lacking.join(",")
+    };
     let state = match (feature.enabled, held) {
         (true, _) => "enabled",
         (false, true) => "held",
         (false, false) => "disabled",
     };
-    vec![feature.name.clone(), state.to_owned(), lacking, feature.summary.clone().unwrap_or_default()]
+    vec![
+        feature.name.clone(),
+        state.to_owned(),
+        lacking,
+        feature.summary.clone().unwrap_or_default(),
+    ]
 }
 
-async fn change_one(client: &ApiClient, action: Action, name: &str, printer: &Printer) -> Result<(), CliError> {
+async fn change_one(
+    client: &ApiClient,
+    action: Action,
+    name: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let result = post(client, &action.path(name)).await?;
     // The hold is committed, so a failure of this read must not fail the command.
     if action == Action::Hold
         && let Ok(listed) = client.get::<FeatureStates>(FEATURES).await
-        && listed.features.iter().any(|state| !state.feature.enabled && !state.held && state.feature.name != name)
+        && listed
+            .features
+            .iter()
+            .any(|state| !state.feature.enabled && !state.held && state.feature.name != name)
     {
         printer.note("warning: other pending features are not held; to keep the way back open, run `hivemind features hold --all`");
     }
@@ -182,7 +270,11 @@ async fn change_one(client: &ApiClient, action: Action, name: &str, printer: &Pr
 /// Sends one request for each feature, because the voters can still have an older version.
 async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Result<(), CliError> {
     let listed: FeatureStates = client.get(FEATURES).await?;
-    let pending: Vec<&FeatureState> = listed.features.iter().filter(|state| !state.feature.enabled).collect();
+    let pending: Vec<&FeatureState> = listed
+        .features
+        .iter()
+        .filter(|state| !state.feature.enabled)
+        .collect();
     match action {
         Action::Enable => check_enabling(client, &pending).await?,
         Action::Hold => check_holding(&listed)?,
@@ -194,30 +286,49 @@ async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Re
         match post(client, &action.path(&state.feature.name)).await {
             Ok(result) => results.push(result),
             Err(error) if results.is_empty() => return Err(error),
-            Err(error) => return Err(error.after("some features were changed before this error; the command can be repeated")),
+            Err(error) => {
+                return Err(error.after(
+                    "some features were changed before this error; the command can be repeated",
+                ));
+            }
         }
     }
     if results.is_empty() {
         printer.note("all features are enabled already");
     }
-    printer.result(&json!({ "features": results }), |_| results.iter().map(|result| action.describe(result)).collect())
+    printer.result(&json!({ "features": results }), |_| {
+        results
+            .iter()
+            .map(|result| action.describe(result))
+            .collect()
+    })
 }
 
 /// Enabling cannot be undone, so it begins only if the cluster would accept each feature.
 async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result<(), CliError> {
     if let Some(held) = pending.iter().find(|state| state.held) {
         let name = &held.feature.name;
-        return Err(CliError::Refused(format!("the feature {name} is held back; first run `hivemind features release --all`")));
+        return Err(CliError::Refused(format!(
+            "the feature {name} is held back; first run `hivemind features release --all`"
+        )));
     }
     for state in pending {
-        post(client, &format!("{}?dry_run=true", Action::Enable.path(&state.feature.name))).await?;
+        post(
+            client,
+            &format!("{}?dry_run=true", Action::Enable.path(&state.feature.name)),
+        )
+        .await?;
     }
     Ok(())
 }
 
 /// An operator takes success to mean that the hosts can go back. So this refuses a hold that comes too early or too late.
 fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
-    let names: BTreeSet<&str> = listed.features.iter().map(|state| state.feature.name.as_str()).collect();
+    let names: BTreeSet<&str> = listed
+        .features
+        .iter()
+        .map(|state| state.feature.name.as_str())
+        .collect();
     if let Some((unknown, _)) = feature::ALL.iter().find(|(name, _)| !names.contains(name)) {
         return Err(CliError::Refused(format!(
             "this node does not know the feature {unknown} yet, so nothing was held; start the new version on one host, and run the \

@@ -23,7 +23,11 @@ pub enum GrantsSubcommand {
     On(EnsureArgs),
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &GrantsSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &GrantsSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         GrantsSubcommand::Show => show(client, printer).await,
         GrantsSubcommand::Off(ensure) => switch(client, false, *ensure, printer).await,
@@ -33,23 +37,39 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &GrantsSubcommand, print
 
 async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let setting: GrantsSetting = client.get("/api/v1/grants").await?;
-    printer.data(&setting, |setting| format!("{}\n", describe(setting.enabled)))
+    printer.data(&setting, |setting| {
+        format!("{}\n", describe(setting.enabled))
+    })
 }
 
 async fn plan(client: &ApiClient, enabled: bool) -> Result<Plan, CliError> {
     let mut plan = Plan::new("setting", "grants");
     let found: Option<GrantsSetting> = client.find_latest("/api/v1/grants").await?;
-    if plan.compare("enabled", found.map(|found| found.enabled), Some(enabled), ToString::to_string) {
+    if plan.compare(
+        "enabled",
+        found.map(|found| found.enabled),
+        Some(enabled),
+        ToString::to_string,
+    ) {
         plan.post("/api/v1/grants".to_owned(), &GrantsSetting { enabled });
     }
     Ok(plan)
 }
 
-async fn switch(client: &ApiClient, enabled: bool, ensure: EnsureArgs, printer: &Printer) -> Result<(), CliError> {
+async fn switch(
+    client: &ApiClient,
+    enabled: bool,
+    ensure: EnsureArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if ensure.is_on {
-        return ensure.run(client, printer, async || plan(client, enabled).await).await;
+        return ensure
+            .run(client, printer, async || plan(client, enabled).await)
+            .await;
     }
-    let result: SwitchedGrants = client.post("/api/v1/grants", &GrantsSetting { enabled }).await?;
+    let result: SwitchedGrants = client
+        .post("/api/v1/grants", &GrantsSetting { enabled })
+        .await?;
     printer.result(&result, |result| format!("{}\n", describe(result.enabled)))?;
     note_unconfirmed(&result.unconfirmed, printer);
     Ok(())

@@ -6,7 +6,9 @@ use hivemind_api::model::StateMachineReport;
 pub(crate) fn title_of(name: Option<&str>, machines: &[StateMachineReport]) -> String {
     match name {
         None => "the control plane".to_owned(),
-        Some(name) if machines.iter().any(|machine| machine.name == name) => format!("the state machine {name}"),
+        Some(name) if machines.iter().any(|machine| machine.name == name) => {
+            format!("the state machine {name}")
+        }
         Some(name) => format!("the region {name}"),
     }
 }

@@ -1,7 +1,8 @@
 //! `hivemind history`: what happened to a member.
 
 use hivemind_api::model::{
-    Event, HistoryEntry, HistoryEntryKind, LeaveReason, Located, LocatedHistory, MemberProblem, MemberState, VotingStatus,
+    Event, HistoryEntry, HistoryEntryKind, LeaveReason, Located, LocatedHistory, MemberProblem,
+    MemberState, VotingStatus,
 };
 use hivemind_core::ids::NodeId;
 
@@ -13,17 +14,41 @@ use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
-pub(crate) async fn history(client: &ApiClient, name: &str, printer: &Printer) -> Result<(), CliError> {
-    if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'.') {
-        return Err(CliError::Usage(format!("{name:?} is not a member name or id; `hivemind members` lists both")));
+pub(crate) async fn history(
+    client: &ApiClient,
+    name: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if name.is_empty()
+        || !name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'.')
+    {
+        return Err(CliError::Usage(format!(
+            "{name:?} is not a member name or id; `hivemind members` lists both"
+        )));
     }
-    let history: LocatedHistory = client.get(&format!("/api/v1/members/{name}/history")).await?;
+    let history: LocatedHistory = client
+        .get(&format!("/api/v1/members/{name}/history"))
+        .await?;
     printer.data(&history, |history| {
-        let lines = history.entries.iter().map(|entry| format_entry(entry) + "\n");
-        let problems = history.problems.iter().map(|MemberProblem { member, problem }| {
-            format!("{:<20} {:<10}  problem, reported by {member}: {}\n", problem.since, "", problem.message)
-        });
-        lines.chain([format_current_state(history) + "\n"]).chain(problems).collect()
+        let lines = history
+            .entries
+            .iter()
+            .map(|entry| format_entry(entry) + "\n");
+        let problems = history
+            .problems
+            .iter()
+            .map(|MemberProblem { member, problem }| {
+                format!(
+                    "{:<20} {:<10}  problem, reported by {member}: {}\n",
+                    problem.since, "", problem.message
+                )
+            });
+        lines
+            .chain([format_current_state(history) + "\n"])
+            .chain(problems)
+            .collect()
     })?;
     print_notes(&history, printer);
     Ok(())
@@ -39,7 +64,10 @@ fn print_notes(history: &LocatedHistory, printer: &Printer) {
         history.observed_by,
         format_time(Some(history.observed_since_ms))
     ));
-    let is_unreachable = history.member.as_ref().is_some_and(|member| member.item.state == MemberState::Unreachable);
+    let is_unreachable = history
+        .member
+        .as_ref()
+        .is_some_and(|member| member.item.state == MemberState::Unreachable);
     match &history.leader {
         _ if history.is_leader || !is_unreachable => {}
         Some(leader) => {
@@ -50,7 +78,13 @@ fn print_notes(history: &LocatedHistory, printer: &Printer) {
 }
 
 fn format_current_state(history: &LocatedHistory) -> String {
-    let Some(Located { item: member, site, cut_off, .. }) = &history.member else {
+    let Some(Located {
+        item: member,
+        site,
+        cut_off,
+        ..
+    }) = &history.member
+    else {
         return format!("{:<20} {:<10}  {} is not a member", "now", "", history.name);
     };
     let state = match member.state {
@@ -58,11 +92,22 @@ fn format_current_state(history: &LocatedHistory) -> String {
         MemberState::Unreachable if *cut_off => "cut off".to_owned(),
         MemberState::Unreachable => "unreachable".to_owned(),
         MemberState::Unknown => "not known yet whether it is reachable".to_owned(),
-        MemberState::Restarting => format!("restarting, expected back by {}", format_time(member.restarting_until_ms)),
+        MemberState::Restarting => format!(
+            "restarting, expected back by {}",
+            format_time(member.restarting_until_ms)
+        ),
     };
     let grants = describe(None, &member.grants);
-    let reason = member.drain_reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-    let drained = if member.drained { format!(", and drained{reason}: clients do not get its services") } else { String::new() };
+    let reason = member
+        .drain_reason
+        .as_ref()
+        .map(|reason| format!(" ({reason})"))
+        .unwrap_or_default();
+    let drained = if member.drained {
+        format!(", and drained{reason}: clients do not get its services")
+    } else {
+        String::new()
+    };
     format!(
         "{:<20} {:<10}  {} is member {}{}: {state}{drained}; it has {grants}",
         "now",
@@ -74,62 +119,153 @@ fn format_current_state(history: &LocatedHistory) -> String {
 }
 
 fn site_note(site: Option<&str>) -> String {
-    site.map(|site| format!(" (site {site})")).unwrap_or_default()
+    site.map(|site| format!(" (site {site})"))
+        .unwrap_or_default()
 }
 
 fn format_entry(entry: &Located<HistoryEntry>) -> String {
     let (position, text) = match &entry.item.kind {
-        HistoryEntryKind::Committed { position, .. } if entry.cut_off => (position.clone(), "is cut off from the voters".to_owned()),
-        HistoryEntryKind::Committed { position, event: Event::Restarted { .. } } if entry.site.is_some() => {
-            (position.clone(), "is back after a restart or a lost link".to_owned())
+        HistoryEntryKind::Committed { position, .. } if entry.cut_off => {
+            (position.clone(), "is cut off from the voters".to_owned())
         }
+        HistoryEntryKind::Committed {
+            position,
+            event: Event::Restarted { .. },
+        } if entry.site.is_some() => (
+            position.clone(),
+            "is back after a restart or a lost link".to_owned(),
+        ),
         HistoryEntryKind::Committed { position, event } => (position.clone(), format_event(event)),
-        HistoryEntryKind::Unreachable => (String::new(), "this node lost contact with it".to_owned()),
-        HistoryEntryKind::Reachable => (String::new(), "this node no longer counts it as unreachable".to_owned()),
-        HistoryEntryKind::FailureReported { reporter } => (String::new(), format!("{} reported it as unreachable", member_name(reporter))),
+        HistoryEntryKind::Unreachable => {
+            (String::new(), "this node lost contact with it".to_owned())
+        }
+        HistoryEntryKind::Reachable => (
+            String::new(),
+            "this node no longer counts it as unreachable".to_owned(),
+        ),
+        HistoryEntryKind::FailureReported { reporter } => (
+            String::new(),
+            format!("{} reported it as unreachable", member_name(reporter)),
+        ),
     };
-    format!("{:<20} {position:<10}  {text}{}", format_time(entry.item.at_ms), site_note(entry.site.as_deref()))
+    format!(
+        "{:<20} {position:<10}  {text}{}",
+        format_time(entry.item.at_ms),
+        site_note(entry.site.as_deref())
+    )
 }
 
 fn format_event(event: &Event) -> String {
     match event {
-        Event::Joined { member, roles, neighborhood, replaces } => {
-            let named =
-                |prefix: &str, names: String| if names.is_empty() { names } else { format!(" {prefix} {}", names.replace(',', ", ")) };
+        Event::Joined {
+            member,
+            roles,
+            neighborhood,
+            replaces,
+        } => {
+            let named = |prefix: &str, names: String| {
+                if names.is_empty() {
+                    names
+                } else {
+                    format!(" {prefix} {}", names.replace(',', ", "))
+                }
+            };
             let roles = named("as", roles_in(roles)) + &named("in the region", regions_in(roles));
-            let replaced = replaces.as_ref().map(|old| format!(", replacing {}", old.id)).unwrap_or_default();
-            format!("joined{roles}: member {}, neighborhood {neighborhood}{replaced}", member.id)
+            let replaced = replaces
+                .as_ref()
+                .map(|old| format!(", replacing {}", old.id))
+                .unwrap_or_default();
+            format!(
+                "joined{roles}: member {}, neighborhood {neighborhood}{replaced}",
+                member.id
+            )
         }
-        Event::Left { member, reason: LeaveReason::Failed, reporters } => {
+        Event::Left {
+            member,
+            reason: LeaveReason::Failed,
+            reporters,
+        } => {
             let reporters: Vec<String> = reporters.iter().map(member_name).collect();
-            format!("removed as failed: member {}, reported by {}", member.id, reporters.join(", "))
+            format!(
+                "removed as failed: member {}, reported by {}",
+                member.id,
+                reporters.join(", ")
+            )
         }
-        Event::Left { member, reason: LeaveReason::Requested, .. } => format!("left on request: member {}", member.id),
-        Event::Left { member, reason: LeaveReason::Evicted, .. } if member.id == NodeId::NONE.to_string() => {
+        Event::Left {
+            member,
+            reason: LeaveReason::Requested,
+            ..
+        } => format!("left on request: member {}", member.id),
+        Event::Left {
+            member,
+            reason: LeaveReason::Evicted,
+            ..
+        } if member.id == NodeId::NONE.to_string() => {
             "evicted while it was not a member".to_owned()
         }
-        Event::Left { member, reason: LeaveReason::Evicted, .. } => format!("evicted: member {}", member.id),
-        Event::VotingStatusChanged { voting_status: VotingStatus::None, .. } => "is no longer a voter or learner".to_owned(),
-        Event::VotingStatusChanged { voting_status: VotingStatus::Learner, .. } => "became a learner".to_owned(),
-        Event::VotingStatusChanged { voting_status: VotingStatus::Voter, .. } => "became a voter".to_owned(),
-        Event::Restarting { until_ms, .. } => format!("announced a restart, expected back by {}", format_time(Some(*until_ms))),
+        Event::Left {
+            member,
+            reason: LeaveReason::Evicted,
+            ..
+        } => format!("evicted: member {}", member.id),
+        Event::VotingStatusChanged {
+            voting_status: VotingStatus::None,
+            ..
+        } => "is no longer a voter or learner".to_owned(),
+        Event::VotingStatusChanged {
+            voting_status: VotingStatus::Learner,
+            ..
+        } => "became a learner".to_owned(),
+        Event::VotingStatusChanged {
+            voting_status: VotingStatus::Voter,
+            ..
+        } => "became a voter".to_owned(),
+        Event::Restarting { until_ms, .. } => format!(
+            "announced a restart, expected back by {}",
+            format_time(Some(*until_ms))
+        ),
         Event::Restarted { .. } => "completed its restart".to_owned(),
-        Event::RestartOverdue { .. } => "does not answer, or did not come back from its restart in time".to_owned(),
+        Event::RestartOverdue { .. } => {
+            "does not answer, or did not come back from its restart in time".to_owned()
+        }
         Event::AddressesChanged { addresses, .. } => {
             let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
             format!("changed its addresses to {}", addresses.join(", "))
         }
-        Event::MemberUpdated { roles, voter_eligible, features, .. } => {
+        Event::MemberUpdated {
+            roles,
+            voter_eligible,
+            features,
+            ..
+        } => {
             let list = |name: &str, values: &[String]| {
-                if values.is_empty() { format!("no {name}") } else { format!("{name} {}", values.join(", ")) }
+                if values.is_empty() {
+                    format!("no {name}")
+                } else {
+                    format!("{name} {}", values.join(", "))
+                }
             };
-            let vote = if *voter_eligible { "may vote" } else { "may not vote" };
-            format!("now has {}, {vote}, {}", describe_roles(roles), list("optional features", features))
+            let vote = if *voter_eligible {
+                "may vote"
+            } else {
+                "may not vote"
+            };
+            format!(
+                "now has {}, {vote}, {}",
+                describe_roles(roles),
+                list("optional features", features)
+            )
         }
-        Event::GrantsChanged { grants, .. } => format!("its rights were changed: it has {}", describe(None, grants)),
+        Event::GrantsChanged { grants, .. } => {
+            format!("its rights were changed: it has {}", describe(None, grants))
+        }
         Event::PermissionsChanged { .. } => "an operator changed what it may do".to_owned(),
         Event::Drained { reason, .. } => {
-            let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+            let reason = reason
+                .as_ref()
+                .map(|reason| format!(" ({reason})"))
+                .unwrap_or_default();
             format!("was drained{reason}: clients do not get its services")
         }
         Event::Resumed { .. } => "was resumed: clients get its services again".to_owned(),
@@ -146,14 +282,37 @@ mod tests {
 
     #[test]
     fn an_entry_has_its_time_its_position_and_the_reporters_of_a_failure() {
-        let member = |id: &str, name: &str| MemberRef { id: id.to_owned(), name: Some(name.to_owned()) };
+        let member = |id: &str, name: &str| MemberRef {
+            id: id.to_owned(),
+            name: Some(name.to_owned()),
+        };
         let reporters = vec![member("1.1", "eu1"), member("1.3", "eu3")];
-        let event = Event::Left { member: member("1.7", "web1"), reason: LeaveReason::Failed, reporters };
-        let entry =
-            HistoryEntry { at_ms: Some(1_795_259_806_123), kind: HistoryEntryKind::Committed { position: "1.1-41".to_owned(), event } };
+        let event = Event::Left {
+            member: member("1.7", "web1"),
+            reason: LeaveReason::Failed,
+            reporters,
+        };
+        let entry = HistoryEntry {
+            at_ms: Some(1_795_259_806_123),
+            kind: HistoryEntryKind::Committed {
+                position: "1.1-41".to_owned(),
+                event,
+            },
+        };
         let line = format_entry(&Located::new(entry, None, false));
-        assert!(line.starts_with("2026-11-21T11:16:46Z 1.1-41      removed") && line.ends_with("eu1, eu3"), "{line}");
-        let without_time = HistoryEntry { at_ms: None, kind: HistoryEntryKind::Reachable };
-        assert_eq!(format_entry(&Located::new(without_time, None, false)).find("this"), line.find("removed"), "the texts are aligned");
+        assert!(
+            line.starts_with("2026-11-21T11:16:46Z 1.1-41      removed")
+                && line.ends_with("eu1, eu3"),
+            "{line}"
+        );
+        let without_time = HistoryEntry {
+            at_ms: None,
+            kind: HistoryEntryKind::Reachable,
+        };
+        assert_eq!(
+            format_entry(&Located::new(without_time, None, false)).find("this"),
+            line.find("removed"),
+            "the texts are aligned"
+        );
     }
 }

@@ -24,7 +24,14 @@ impl HostVersions {
             return Self::default();
         }
         let reason = match timeout(TIMEOUT, fetch_described(client)).await {
-            Ok(Ok(all)) => return Self(all.hosts.into_iter().filter_map(|host| Some((host.target.name, host.version?))).collect()),
+            Ok(Ok(all)) => {
+                return Self(
+                    all.hosts
+                        .into_iter()
+                        .filter_map(|host| Some((host.target.name, host.version?)))
+                        .collect(),
+                );
+            }
             // The refusal advises to add the grant. One column is not a reason to show all commands to a client.
             Ok(Err(CliError::Denied(_))) => "they need the grant `read global/runs`".to_owned(),
             Ok(Err(CliError::Refused(reason))) => reason,
@@ -36,6 +43,9 @@ impl HostVersions {
 
     /// The text for the table.
     pub(super) fn of(&self, host: &str) -> String {
-        self.0.get(host).map_or("unknown", String::as_str).to_owned()
+        self.0
+            .get(host)
+            .map_or("unknown", String::as_str)
+            .to_owned()
     }
 }

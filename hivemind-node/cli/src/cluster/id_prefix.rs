@@ -34,14 +34,24 @@ pub(crate) fn find_by_prefix(
                 "no {kind} has the label {prefix:?}, and an id needs at least {MIN_ID_LENGTH} characters; list them with `hivemind {kind} list`"
             )));
         }
-        matches.extend(others.into_iter().filter(|(id, _)| !prefix.is_empty() && id.starts_with(prefix)));
+        matches.extend(
+            others
+                .into_iter()
+                .filter(|(id, _)| !prefix.is_empty() && id.starts_with(prefix)),
+        );
     }
     match (matches.pop(), matches.len()) {
         (Some(only), 0) => Ok(only),
-        (None, _) => Err(CliError::Refused(format!("no {kind} has the id or label {prefix:?}; list them with `hivemind {kind} list`"))),
+        (None, _) => Err(CliError::Refused(format!(
+            "no {kind} has the id or label {prefix:?}; list them with `hivemind {kind} list`"
+        ))),
         (Some(last), others) => {
-            let shown: Vec<String> =
-                matches.iter().chain([&last]).take(5).map(|(id, label)| format!("{} ({label})", short_id(id))).collect();
+            let shown: Vec<String> = matches
+                .iter()
+                .chain([&last])
+                .take(5)
+                .map(|(id, label)| format!("{} ({label})", short_id(id)))
+                .collect();
             let more = if others >= 5 { ", …" } else { "" };
             let count = others + 1;
             Err(CliError::Refused(format!(
@@ -59,12 +69,20 @@ mod tests {
     #[test]
     fn a_change_takes_an_exact_label_first_and_no_short_id() {
         let find = |prefix| {
-            let items = [("db0112", "one"), ("cafe34", "ca"), ("aa0056", "cafe")].map(|(id, label)| (id.to_owned(), label.to_owned()));
-            find_by_prefix(items.into_iter(), prefix, "token", Purpose::Change).ok().map(|(id, _)| id)
+            let items = [("db0112", "one"), ("cafe34", "ca"), ("aa0056", "cafe")]
+                .map(|(id, label)| (id.to_owned(), label.to_owned()));
+            find_by_prefix(items.into_iter(), prefix, "token", Purpose::Change)
+                .ok()
+                .map(|(id, _)| id)
         };
-        for (text, id) in
-            [("cafe", Some("aa0056")), ("ca", Some("cafe34")), ("db01", Some("db0112")), ("db0", None), ("db", None), ("", None)]
-        {
+        for (text, id) in [
+            ("cafe", Some("aa0056")),
+            ("ca", Some("cafe34")),
+            ("db01", Some("db0112")),
+            ("db0", None),
+            ("db", None),
+            ("", None),
+        ] {
             assert_eq!(find(text).as_deref(), id, "{text}");
         }
     }
@@ -73,15 +91,32 @@ mod tests {
     fn a_prefix_must_match_exactly_one_id() {
         let find = |prefix| {
             let items = [("3f2a", "one"), ("3f9b", "two"), ("aa00", "three")];
-            find_by_prefix(items.map(|(id, label)| (id.to_owned(), label.to_owned())).into_iter(), prefix, "token", Purpose::Show)
+            find_by_prefix(
+                items
+                    .map(|(id, label)| (id.to_owned(), label.to_owned()))
+                    .into_iter(),
+                prefix,
+                "token",
+                Purpose::Show,
+            )
         };
         assert_eq!(find("aa").unwrap().1, "three");
         assert_eq!(find("3f2a").unwrap().1, "one");
         assert_eq!(find("two").unwrap().0, "3f9b");
-        let message = find("3f").unwrap_err().message().unwrap_or_default().to_owned();
-        assert!(message.contains("3f2a (one), 3f9b (two)"), "the error lists the candidates: {message}");
+        let message = find("3f")
+            .unwrap_err()
+            .message()
+            .unwrap_or_default()
+            .to_owned();
+        assert!(
+            message.contains("3f2a (one), 3f9b (two)"),
+            "the error lists the candidates: {message}"
+        );
         for no_match in ["", "b"] {
-            assert!(matches!(find(no_match), Err(CliError::Refused(_))), "{no_match:?}");
+            assert!(
+                matches!(find(no_match), Err(CliError::Refused(_))),
+                "{no_match:?}"
+            );
         }
     }
 }

@@ -15,7 +15,9 @@ use crate::terminal::printer::Printer;
 #[derive(Clone, Debug, Subcommand)]
 pub enum LeaderSubcommand {
     /// Transfer leadership to another voter
-    #[command(after_help = "Example:\n  hivemind leader transfer eu2\n  hivemind leader transfer --region eu")]
+    #[command(
+        after_help = "Example:\n  hivemind leader transfer eu2\n  hivemind leader transfer --region eu"
+    )]
     Transfer {
         /// New leader. Default: a voter that is up to date
         #[arg(value_parser = NodeName::new)]
@@ -39,29 +41,58 @@ pub enum LeaderSubcommand {
     },
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &LeaderSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &LeaderSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
-        LeaderSubcommand::Transfer { name, region } => transfer(client, name.as_ref(), region.as_ref(), printer).await,
-        LeaderSubcommand::Prefer { site, region, any_site } => prefer(client, site.as_ref().filter(|_| !any_site), region, printer).await,
+        LeaderSubcommand::Transfer { name, region } => {
+            transfer(client, name.as_ref(), region.as_ref(), printer).await
+        }
+        LeaderSubcommand::Prefer {
+            site,
+            region,
+            any_site,
+        } => prefer(client, site.as_ref().filter(|_| !any_site), region, printer).await,
     }
 }
 
-async fn transfer(client: &ApiClient, name: Option<&NodeName>, region: Option<&RegionName>, printer: &Printer) -> Result<(), CliError> {
-    let body = TransferBody { target: name.map(ToString::to_string) };
-    let path = region.map_or_else(|| "/api/v1/leader/transfer".to_owned(), |region| format!("/api/v1/regions/{region}/leader/transfer"));
+async fn transfer(
+    client: &ApiClient,
+    name: Option<&NodeName>,
+    region: Option<&RegionName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = TransferBody {
+        target: name.map(ToString::to_string),
+    };
+    let path = region.map_or_else(
+        || "/api/v1/leader/transfer".to_owned(),
+        |region| format!("/api/v1/regions/{region}/leader/transfer"),
+    );
     let progress = printer.progress("waiting for the new leader".to_owned());
     let result: LeaderTransferResult = client.post(&path, &body).await?;
     drop(progress);
-    let of_region = region.map(|region| format!(" of the region {region}")).unwrap_or_default();
+    let of_region = region
+        .map(|region| format!(" of the region {region}"))
+        .unwrap_or_default();
     printer.result(&result, |result| match &result.leader {
         Some(leader) => format!("{} is the leader{of_region}\n", member_name(leader)),
         None => "transferred leadership; `hivemind voters list` shows the new leader\n".to_owned(),
     })
 }
 
-async fn prefer(client: &ApiClient, site: Option<&SiteName>, region: &RegionName, printer: &Printer) -> Result<(), CliError> {
+async fn prefer(
+    client: &ApiClient,
+    site: Option<&SiteName>,
+    region: &RegionName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let body = SiteBody::new(site.map(ToString::to_string));
-    let result: SiteResult = client.post(&format!("/api/v1/regions/{region}/leader/site"), &body).await?;
+    let result: SiteResult = client
+        .post(&format!("/api/v1/regions/{region}/leader/site"), &body)
+        .await?;
     printer.result(&result, |result| match &result.site {
         Some(site) => {
             format!("the region {region} prefers the site {site}; `hivemind region show {region}` shows when its leader is there\n")

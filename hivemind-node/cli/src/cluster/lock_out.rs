@@ -19,7 +19,11 @@ pub(crate) fn warn(effect: &str, hosts: &BTreeSet<String>, printer: &Printer) {
         return;
     }
     let named: Vec<&str> = hosts.iter().take(MAX_NAMED).map(String::as_str).collect();
-    let more = if hosts.len() > named.len() { format!(" and {} more", hosts.len() - named.len()) } else { String::new() };
+    let more = if hosts.len() > named.len() {
+        format!(" and {} more", hosts.len() - named.len())
+    } else {
+        String::new()
+    };
     printer.note(&format!("warning: {effect}: {}{more}", named.join(", ")));
 }
 
@@ -29,32 +33,62 @@ pub(crate) fn asks_first(yes: bool) -> bool {
 }
 
 /// Like [`warn`], and then asks for confirmation.
-pub(crate) fn ask(effect: &str, hosts: &BTreeSet<String>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) fn ask(
+    effect: &str,
+    hosts: &BTreeSet<String>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     warn(effect, hosts, printer);
     confirm(hosts.is_empty(), printer)
 }
 
 /// Like [`warn`], for a command that must go on if the hosts are unknown.
-pub(crate) fn warn_if_known(effect: &str, hosts: Result<BTreeSet<String>, CliError>, printer: &Printer) {
+pub(crate) fn warn_if_known(
+    effect: &str,
+    hosts: Result<BTreeSet<String>, CliError>,
+    printer: &Printer,
+) {
     match hosts {
         Ok(hosts) => warn(effect, &hosts, printer),
-        Err(_) => printer.note("warning: cannot find out which hosts this locks out; see `hivemind members --all`"),
+        Err(_) => printer.note(
+            "warning: cannot find out which hosts this locks out; see `hivemind members --all`",
+        ),
     }
 }
 
 /// The hosts that restart, are cut off, are down, or have never run.
 pub(crate) async fn absent_hosts(client: &ApiClient) -> Result<BTreeSet<String>, CliError> {
     let listed: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
-    let silent =
-        listed.members.into_iter().filter(|member| matches!(member.item.state, MemberState::Unreachable | MemberState::Restarting));
-    let failed = fetch_failed(client).await?.into_iter().map(|host| host.failure.name);
+    let silent = listed.members.into_iter().filter(|member| {
+        matches!(
+            member.item.state,
+            MemberState::Unreachable | MemberState::Restarting
+        )
+    });
+    let failed = fetch_failed(client)
+        .await?
+        .into_iter()
+        .map(|host| host.failure.name);
     let admitted: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted").await?;
-    let others = admitted.hosts.into_iter().filter(|host| !host.item.member).map(|host| host.item.name);
-    Ok(silent.map(|member| member.item.name).chain(failed).chain(others).collect())
+    let others = admitted
+        .hosts
+        .into_iter()
+        .filter(|host| !host.item.member)
+        .map(|host| host.item.name);
+    Ok(silent
+        .map(|member| member.item.name)
+        .chain(failed)
+        .chain(others)
+        .collect())
 }
 
 /// The members that are on ships.
 pub(crate) async fn hosts_aboard(client: &ApiClient) -> Result<BTreeSet<String>, CliError> {
     let listed: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
-    Ok(listed.members.into_iter().filter(|member| member.item.behind_nat && member.site.is_some()).map(|member| member.item.name).collect())
+    Ok(listed
+        .members
+        .into_iter()
+        .filter(|member| member.item.behind_nat && member.site.is_some())
+        .map(|member| member.item.name)
+        .collect())
 }

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, HostQueues, Located,
-    LocatedMembers, MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus,
-    Services, SiteBody, SiteResult, Status, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody,
+    EvictedToken, HostQueues, Located, LocatedMembers, MaybeEphemeral, Member, MemberRef,
+    MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services,
+    SiteBody, SiteResult, Status, VotingStatus,
 };
 use hivemind_client::routes;
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -20,7 +21,9 @@ use super::credentials::{GrantChanges, describe, note_unconfirmed};
 use super::drain_wait::wait_for_clients;
 use super::host_versions::HostVersions;
 use super::id_prefix::short_id;
-use super::role_list::{EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions};
+use super::role_list::{
+    EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
+};
 use super::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
@@ -95,7 +98,11 @@ pub struct SetArgs {
 
 impl SetArgs {
     fn regions(&self) -> Option<&[RegionName]> {
-        if self.no_regions { Some(&[]) } else { self.regions.as_deref() }
+        if self.no_regions {
+            Some(&[])
+        } else {
+            self.regions.as_deref()
+        }
     }
 }
 
@@ -113,16 +120,33 @@ pub struct ListArgs {
     pub site: Option<SiteName>,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &MemberSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         MemberSubcommand::List(args) => list(client, args, printer).await,
         MemberSubcommand::Show { name } => show(client, name, printer).await,
         MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
-        MemberSubcommand::Set(args) if args.ensure.is_on => args.ensure.run(client, printer, async || plan(client, args).await).await,
+        MemberSubcommand::Set(args) if args.ensure.is_on => {
+            args.ensure
+                .run(client, printer, async || plan(client, args).await)
+                .await
+        }
         MemberSubcommand::Set(args) => {
-            let SetArgs { name, roles, voter, site, any_site, grants, .. } = args;
+            let SetArgs {
+                name,
+                roles,
+                voter,
+                site,
+                any_site,
+                grants,
+                ..
+            } = args;
             let regions = args.regions();
-            let changes_permissions = roles.is_some() || regions.is_some() || voter.is_some() || !grants.is_empty();
+            let changes_permissions =
+                roles.is_some() || regions.is_some() || voter.is_some() || !grants.is_empty();
             match (changes_permissions, site.is_some() || *any_site) {
                 (true, false) => set(client, name, (roles.as_deref(), regions), *voter, grants, printer).await,
                 (false, true) => set_site(client, name, site.as_ref(), printer).await,
@@ -175,12 +199,28 @@ struct Hosts {
     failed: Option<Vec<DownHost>>,
 }
 
-const HEADERS: [&str; 12] =
-    ["NAME", "ID", "STATE", SITE, "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN", EPHEMERAL];
+const HEADERS: [&str; 12] = [
+    "NAME",
+    "ID",
+    "STATE",
+    SITE,
+    "VOTING STATUS",
+    "ROLES",
+    REGIONS,
+    "GRANTS",
+    "ADDRESSES",
+    "VERSION",
+    "LAST SEEN",
+    EPHEMERAL,
+];
 
 fn member_row(located: &Located<Member>, printer: &Printer) -> Vec<String> {
     let member = &located.item;
-    let state = if located.cut_off { printer.cut_off_state() } else { printer.state(member.state) };
+    let state = if located.cut_off {
+        printer.cut_off_state()
+    } else {
+        printer.state(member.state)
+    };
     let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
     vec![
         member.name.clone(),
@@ -191,7 +231,13 @@ fn member_row(located: &Located<Member>, printer: &Printer) -> Vec<String> {
         roles_in(&member.roles),
         regions_in(&member.roles),
         member.grants.join(", "),
-        if member.behind_nat { format!("{} behind NAT", addresses.join(",")).trim_start().to_owned() } else { addresses.join(",") },
+        if member.behind_nat {
+            format!("{} behind NAT", addresses.join(","))
+                .trim_start()
+                .to_owned()
+        } else {
+            addresses.join(",")
+        },
     ]
 }
 
@@ -212,11 +258,20 @@ fn other_row(name: &str, state: String, roles: &[String]) -> Vec<String> {
 
 /// The row of a host that has failed. `admitted` is its row in the list of all hosts.
 fn failed_row(host: &DownHost, admitted: Option<Vec<String>>, printer: &Printer) -> Vec<String> {
-    let last = host.member.as_ref().map(|member| member_row(member, printer));
-    let mut row = last.or(admitted).unwrap_or_else(|| other_row(&host.failure.name, String::new(), &[]));
+    let last = host
+        .member
+        .as_ref()
+        .map(|member| member_row(member, printer));
+    let mut row = last
+        .or(admitted)
+        .unwrap_or_else(|| other_row(&host.failure.name, String::new(), &[]));
     row[1] = "-".to_owned();
     row[2] = printer.failed_state(&format_time(Some(host.failure.failed_ms)));
-    row[2].extend(host.member.as_ref().map(|member| drained(member.item.drained, member.item.drain_reason.as_deref())));
+    row[2].extend(
+        host.member
+            .as_ref()
+            .map(|member| drained(member.item.drained, member.item.drain_reason.as_deref())),
+    );
     row
 }
 
@@ -226,57 +281,117 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
         row.push(version);
         table_with_regions(&HEADERS[..10], vec![row])
     };
-    let error = match client.get::<Located<Member>>(&format!("/api/v1/members/{name}")).await {
+    let error = match client
+        .get::<Located<Member>>(&format!("/api/v1/members/{name}"))
+        .await
+    {
         Ok(member) => return printer.data(&member, |member| table(member_row(member, printer))),
         Err(error) => error,
     };
     // Scripts take the exit status to mean that the host is a member, so this stays an error.
     if matches!(error, CliError::Refused(_))
         && !printer.json
-        && let Some(host) = fetch_failed(client).await?.iter().find(|host| host.failure.name == name.as_str())
+        && let Some(host) = fetch_failed(client)
+            .await?
+            .iter()
+            .find(|host| host.failure.name == name.as_str())
     {
         printer.data(host, |host| table(failed_row(host, None, printer)))?;
     }
     Err(error)
 }
 
-pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn list(
+    client: &ApiClient,
+    args: &ListArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let mut members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
     let shows_failed = args.failed || !printer.json;
-    let mut failed = if shows_failed || args.site.is_some() { fetch_failed(client).await? } else { Vec::new() };
-    let mut admitted = if args.all { Some(fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    let mut failed = if shows_failed || args.site.is_some() {
+        fetch_failed(client).await?
+    } else {
+        Vec::new()
+    };
+    let mut admitted = if args.all {
+        Some(
+            fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted")
+                .await?
+                .hosts,
+        )
+    } else {
+        None
+    };
     if let Some(site) = &args.site {
         let names = names_in(site, &members, &failed)?;
-        members.members.retain(|member| names.contains(&member.item.name));
+        members
+            .members
+            .retain(|member| names.contains(&member.item.name));
         failed.retain(|host| names.contains(&host.failure.name));
         if let Some(admitted) = &mut admitted {
             admitted.retain(|host| names.contains(&host.item.name));
         }
     }
     let failed = shows_failed.then_some(failed);
-    let ephemeral = admitted.as_ref().map(|hosts| hosts.iter().filter(|host| host.ephemeral).cloned().collect());
-    let admitted: Option<Vec<AdmittedHost>> = admitted.map(|hosts| hosts.into_iter().map(|host| host.item).collect());
-    let last_seen: BTreeMap<String, u64> = admitted.iter().flatten().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
-    let hosts = Hosts { members, absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()), ephemeral, failed };
+    let ephemeral = admitted.as_ref().map(|hosts| {
+        hosts
+            .iter()
+            .filter(|host| host.ephemeral)
+            .cloned()
+            .collect()
+    });
+    let admitted: Option<Vec<AdmittedHost>> =
+        admitted.map(|hosts| hosts.into_iter().map(|host| host.item).collect());
+    let last_seen: BTreeMap<String, u64> = admitted
+        .iter()
+        .flatten()
+        .map(|host| (host.name.clone(), host.last_seen_ms))
+        .collect();
+    let hosts = Hosts {
+        members,
+        absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()),
+        ephemeral,
+        failed,
+    };
     let versions = HostVersions::fetch(client, printer).await;
     printer.data(&hosts, |hosts| {
         let mut rows = BTreeMap::new();
-        rows.extend(hosts.absent.iter().flatten().map(|host| (&host.name, other_row(&host.name, "absent".to_owned(), &host.roles))));
+        rows.extend(hosts.absent.iter().flatten().map(|host| {
+            (
+                &host.name,
+                other_row(&host.name, "absent".to_owned(), &host.roles),
+            )
+        }));
         for host in hosts.failed.iter().flatten() {
             let admitted = rows.remove(&host.failure.name);
             rows.insert(&host.failure.name, failed_row(host, admitted, printer));
         }
-        rows.extend(hosts.members.members.iter().map(|member| (&member.item.name, member_row(member, printer))));
+        rows.extend(
+            hosts
+                .members
+                .members
+                .iter()
+                .map(|member| (&member.item.name, member_row(member, printer))),
+        );
         for (name, row) in &mut rows {
             row.push(versions.of(name));
         }
         if !args.all {
             return table_with_regions(&HEADERS[..10], rows.into_values().collect());
         }
-        let reachable = hosts.members.members.iter().map(|member| &member.item).filter(|member| member.state == MemberState::Reachable);
+        let reachable = hosts
+            .members
+            .members
+            .iter()
+            .map(|member| &member.item)
+            .filter(|member| member.state == MemberState::Reachable);
         let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
-        let ephemeral: BTreeMap<&String, String> =
-            hosts.ephemeral.iter().flatten().map(|host| (&host.item.name, ephemeral_cell(host))).collect();
+        let ephemeral: BTreeMap<&String, String> = hosts
+            .ephemeral
+            .iter()
+            .flatten()
+            .map(|host| (&host.item.name, ephemeral_cell(host)))
+            .collect();
         let with_time = |(name, row): (&String, Vec<String>)| {
             let time = match last_seen.get(name) {
                 _ if reachable.contains(name) => "now".to_owned(),
@@ -284,7 +399,11 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
                 // Without join tokens, the cluster does not remember it.
                 None => "unknown".to_owned(),
             };
-            [row, vec![time, ephemeral.get(name).cloned().unwrap_or_default()]].concat()
+            [
+                row,
+                vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
+            ]
+            .concat()
         };
         table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
     })?;
@@ -295,12 +414,27 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
 }
 
 /// The names of the hosts of a site, which must have some.
-fn names_in(site: &SiteName, members: &LocatedMembers, failed: &[DownHost]) -> Result<BTreeSet<String>, CliError> {
-    let hosts = members.members.iter().chain(failed.iter().filter_map(|host| host.member.as_ref()));
-    if let Some(others) = UnknownSite::among(site.as_str(), hosts.clone().filter_map(|host| host.site.as_deref())) {
-        return Err(CliError::Refused(format!("no host of the site {site} is known; {others}")));
+fn names_in(
+    site: &SiteName,
+    members: &LocatedMembers,
+    failed: &[DownHost],
+) -> Result<BTreeSet<String>, CliError> {
+    let hosts = members
+        .members
+        .iter()
+        .chain(failed.iter().filter_map(|host| host.member.as_ref()));
+    if let Some(others) = UnknownSite::among(
+        site.as_str(),
+        hosts.clone().filter_map(|host| host.site.as_deref()),
+    ) {
+        return Err(CliError::Refused(format!(
+            "no host of the site {site} is known; {others}"
+        )));
     }
-    Ok(hosts.filter(|host| host.site.as_deref() == Some(site.as_str())).map(|host| host.item.name.clone()).collect())
+    Ok(hosts
+        .filter(|host| host.site.as_deref() == Some(site.as_str()))
+        .map(|host| host.item.name.clone())
+        .collect())
 }
 
 /// The name in the arguments, or that of the node which receives the request.
@@ -320,64 +454,131 @@ pub(crate) async fn drain(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
-    let body = DrainMemberBody { id: None, reason: reason.map(ToString::to_string) };
-    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/drain"), &body).await?;
+    let body = DrainMemberBody {
+        id: None,
+        reason: reason.map(ToString::to_string),
+    };
+    let result: ActionResult = client
+        .post(&format!("/api/v1/members/{name}/drain"), &body)
+        .await?;
     let services: Services = fetch_all(client, "/api/v1/services").await?;
     for service in services_without_others(&services.services, &name) {
-        printer.note(&format!("no other host runs the service `{service}`, so clients get no answer for it until then"));
+        printer.note(&format!(
+            "no other host runs the service `{service}`, so clients get no answer for it until then"
+        ));
     }
-    let drained: Vec<&str> =
-        services.services.iter().filter(|instance| instance.host == name).map(|instance| instance.name.as_str()).collect();
+    let drained: Vec<&str> = services
+        .services
+        .iter()
+        .filter(|instance| instance.host == name)
+        .map(|instance| instance.name.as_str())
+        .collect();
     wait_for_clients(client, wait, Some(drained.as_slice()), printer).await?;
-    printer.result(&result, |_| format!("{name} is drained: clients do not get its services until `hivemind resume {name}`\n"))
+    printer.result(&result, |_| {
+        format!(
+            "{name} is drained: clients do not get its services until `hivemind resume {name}`\n"
+        )
+    })
 }
 
 /// The services of a host that no other host runs.
 fn services_without_others<'a>(instances: &'a [ServiceInstance], host: &str) -> BTreeSet<&'a str> {
-    let is_drained = |instance: &ServiceInstance| matches!(instance.status, ServiceStatus::Draining | ServiceStatus::Maintenance);
-    let others: BTreeSet<&str> =
-        instances.iter().filter(|instance| instance.host != host && !is_drained(instance)).map(|instance| instance.name.as_str()).collect();
-    let own = instances.iter().filter(|instance| instance.host == host).map(|instance| instance.name.as_str());
+    let is_drained = |instance: &ServiceInstance| {
+        matches!(
+            instance.status,
+            ServiceStatus::Draining | ServiceStatus::Maintenance
+        )
+    };
+    let others: BTreeSet<&str> = instances
+        .iter()
+        .filter(|instance| instance.host != host && !is_drained(instance))
+        .map(|instance| instance.name.as_str())
+        .collect();
+    let own = instances
+        .iter()
+        .filter(|instance| instance.host == host)
+        .map(|instance| instance.name.as_str());
     own.filter(|service| !others.contains(service)).collect()
 }
 
 /// Sends clients to the services of a drained host again.
-pub(crate) async fn resume(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn resume(
+    client: &ApiClient,
+    name: Option<&NodeName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
-    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/resume"), &ActionBody::default()).await?;
-    printer.result(&result, |_| format!("{name} is resumed: clients get its services again, unless their health checks fail\n"))
+    let result: ActionResult = client
+        .post(
+            &format!("/api/v1/members/{name}/resume"),
+            &ActionBody::default(),
+        )
+        .await?;
+    printer.result(&result, |_| {
+        format!(
+            "{name} is resumed: clients get its services again, unless their health checks fail\n"
+        )
+    })
 }
 
 async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
     let name = &args.name;
     if !args.grants.removed.is_empty() {
-        return Err(CliError::Usage("with --ensure, the given grants replace all others; omit --revoke".to_owned()));
+        return Err(CliError::Usage(
+            "with --ensure, the given grants replace all others; omit --revoke".to_owned(),
+        ));
     }
     let mut plan = Plan::new("member", name);
-    let admitted: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted?consistency=linearizable").await?;
-    let Some(host) = admitted.hosts.into_iter().find(|host| host.item.name == name.as_str()) else {
+    let admitted: AdmittedHostDetails =
+        fetch_all(client, "/api/v1/admitted?consistency=linearizable").await?;
+    let Some(host) = admitted
+        .hosts
+        .into_iter()
+        .find(|host| host.item.name == name.as_str())
+    else {
         return Err(plan.refusal("it has not joined. `hivemind members --all` lists all hosts"));
     };
-    let given: Option<Vec<String>> = args.roles.as_ref().map(|roles| roles.iter().map(ToString::to_string).collect());
-    let mut warnings = unknown_role_warnings(client, given.as_deref().unwrap_or_default(), "set the roles again").await?;
+    let given: Option<Vec<String>> = args
+        .roles
+        .as_ref()
+        .map(|roles| roles.iter().map(ToString::to_string).collect());
+    let mut warnings = unknown_role_warnings(
+        client,
+        given.as_deref().unwrap_or_default(),
+        "set the roles again",
+    )
+    .await?;
     let roles = merge_roles(host.item.roles.clone(), given, args.regions());
     let grants: Vec<String> = args.grants.added.iter().map(ToString::to_string).collect();
     let grants = (args.no_grants || !grants.is_empty()).then_some(grants);
 
     // The same roles again would lift the limits that a join token has set for them.
     let has_other_roles = plan.compare_lists("roles", &host.item.roles, Some(&roles));
-    plan.compare("voter", Some(host.item.voter), args.voter, ToString::to_string);
+    plan.compare(
+        "voter",
+        Some(host.item.voter),
+        args.voter,
+        ToString::to_string,
+    );
     plan.compare_lists("grants", &host.item.grants, grants.as_deref());
     if plan.has_changes() {
         if host.item.token.is_none() {
-            return Err(plan.refusal("it created the cluster and may do everything. Change its settings instead"));
+            return Err(plan.refusal(
+                "it created the cluster and may do everything. Change its settings instead",
+            ));
         }
-        let body = PermissionsBody { roles: has_other_roles.then_some(roles), voter: args.voter, grants };
+        let body = PermissionsBody {
+            roles: has_other_roles.then_some(roles),
+            voter: args.voter,
+            grants,
+        };
         plan.post(format!("/api/v1/members/{name}/permissions"), &body);
     }
     let site = args.site.as_ref().map(ToString::to_string);
     let wanted = (site.is_some() || args.any_site).then_some(site.as_deref());
-    if plan.compare("site", Some(host.site.as_deref()), wanted, |site| site.unwrap_or("any").to_owned()) {
+    if plan.compare("site", Some(host.site.as_deref()), wanted, |site| {
+        site.unwrap_or("any").to_owned()
+    }) {
         warnings.extend(new_site_warning(client, args.site.as_ref(), "set the site again").await?);
         plan.post(format!("/api/v1/members/{name}/site"), &SiteBody::new(site));
     }
@@ -398,20 +599,41 @@ async fn set(
         None
     } else {
         let hosts: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted").await?;
-        hosts.hosts.into_iter().map(|host| host.item).find(|host| host.name == name.as_str())
+        hosts
+            .hosts
+            .into_iter()
+            .map(|host| host.item)
+            .find(|host| host.name == name.as_str())
     };
     let grants = if changes.is_empty() {
         None
     } else {
-        changes.apply(&host.as_ref().map(|host| host.grants.clone()).unwrap_or_default(), name.as_str())?
+        changes.apply(
+            &host
+                .as_ref()
+                .map(|host| host.grants.clone())
+                .unwrap_or_default(),
+            name.as_str(),
+        )?
     };
     let given = roles.map(|roles| roles.iter().map(ToString::to_string).collect::<Vec<_>>());
-    let warnings = unknown_role_warnings(client, given.as_deref().unwrap_or_default(), "set the roles again").await?;
+    let warnings = unknown_role_warnings(
+        client,
+        given.as_deref().unwrap_or_default(),
+        "set the roles again",
+    )
+    .await?;
     let known = host.map(|host| host.roles).unwrap_or_default();
     let roles = (given.is_some() || regions.is_some()).then(|| merge_roles(known, given, regions));
     let has_new_roles = roles.is_some();
-    let body = PermissionsBody { roles, voter, grants };
-    let result: PermissionsResult = client.post(&format!("/api/v1/members/{name}/permissions"), &body).await?;
+    let body = PermissionsBody {
+        roles,
+        voter,
+        grants,
+    };
+    let result: PermissionsResult = client
+        .post(&format!("/api/v1/members/{name}/permissions"), &body)
+        .await?;
     printer.result(&result, |result| {
         let roles = describe_roles(&result.roles);
         let rest = match result.voter {
@@ -431,53 +653,92 @@ async fn set(
     Ok(())
 }
 
-async fn set_site(client: &ApiClient, name: &NodeName, site: Option<&SiteName>, printer: &Printer) -> Result<(), CliError> {
+async fn set_site(
+    client: &ApiClient,
+    name: &NodeName,
+    site: Option<&SiteName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let warning = new_site_warning(client, site, "set the site again").await?;
-    let result: SiteResult = client.post(&format!("/api/v1/members/{name}/site"), &SiteBody::new(site.map(ToString::to_string))).await?;
+    let result: SiteResult = client
+        .post(
+            &format!("/api/v1/members/{name}/site"),
+            &SiteBody::new(site.map(ToString::to_string)),
+        )
+        .await?;
     printer.result(&result, |result| match &result.site {
         Some(site) => format!("{name} is admitted only for the site {site}\n"),
         None => format!("{name} may be in any site\n"),
     })?;
     if let Some(site) = site {
-        printer.note(&format!("unless it has that setting, set `site = \"{site}\"` on {name}, and restart its daemon"));
+        printer.note(&format!(
+            "unless it has that setting, set `site = \"{site}\"` on {name}, and restart its daemon"
+        ));
     }
     warning.iter().for_each(|warning| printer.note(warning));
     Ok(())
 }
 
 /// The list of roles for the API, which contains the regions too. What is not given stays as it is in `known`.
-fn merge_roles(known: Vec<String>, given: Option<Vec<String>>, regions: Option<&[RegionName]>) -> Vec<String> {
-    let split = |list: Vec<String>| -> (Vec<String>, Vec<String>) { list.into_iter().partition(|role| region_of(role).is_none()) };
+fn merge_roles(
+    known: Vec<String>,
+    given: Option<Vec<String>>,
+    regions: Option<&[RegionName]>,
+) -> Vec<String> {
+    let split = |list: Vec<String>| -> (Vec<String>, Vec<String>) {
+        list.into_iter().partition(|role| region_of(role).is_none())
+    };
     let (known_roles, known_regions) = split(known);
     let (roles, given_regions) = given.map_or((known_roles, Vec::new()), split);
     let regions = match regions {
-        Some(regions) => regions.iter().map(|region| region.role().to_string()).collect(),
+        Some(regions) => regions
+            .iter()
+            .map(|region| region.role().to_string())
+            .collect(),
         None if given_regions.is_empty() => known_regions,
         None => given_regions,
     };
     [roles, regions].concat()
 }
 
-pub(crate) async fn leave(client: &ApiClient, name: Option<&NodeName>, yes: bool, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn leave(
+    client: &ApiClient,
+    name: Option<&NodeName>,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
     confirm_at_terminal(
         yes,
-        &format!("{name} leaves the cluster. To return, it needs a new join token and an empty data folder"),
+        &format!(
+            "{name} leaves the cluster. To return, it needs a new join token and an empty data folder"
+        ),
         printer,
     )?;
     let progress = printer.progress(format!("removing {name}"));
-    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/leave"), &ActionBody::default()).await?;
+    let result: ActionResult = client
+        .post(
+            &format!("/api/v1/members/{name}/leave"),
+            &ActionBody::default(),
+        )
+        .await?;
     drop(progress);
-    printer.result(&result, |result| format!("{} has left the cluster\n", member_name(&result.member)))
+    printer.result(&result, |result| {
+        format!("{} has left the cluster\n", member_name(&result.member))
+    })
 }
 
 /// Names the credentials that a thief finds in the queue of a host.
 async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Printer) {
-    let found: Result<HostQueues, CliError> = client.get(&routes::queues().with("host", name)).await;
+    let found: Result<HostQueues, CliError> =
+        client.get(&routes::queues().with("host", name)).await;
     let queues = match found {
         Ok(found) => found.queues,
         Err(error) => {
-            printer.note(&format!("the credentials in the queue of {name} are unknown: {}", error.message().unwrap_or_default()));
+            printer.note(&format!(
+                "the credentials in the queue of {name} are unknown: {}",
+                error.message().unwrap_or_default()
+            ));
             Vec::new()
         }
     };
@@ -489,26 +750,70 @@ async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Prin
     }
 }
 
-pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
-    let token = if keep_token { "" } else { ", and so is the join token that admitted it" };
-    confirm_at_terminal(yes, &format!("{name} is removed from the cluster. Its key is revoked for good{token}"), printer)?;
-    let result: ActionResult =
-        client.post(&format!("/api/v1/members/{name}/evict"), &ActionBody { keep_token, ..ActionBody::default() }).await?;
-    printer.result(&result, |result| format!("evicted {} and revoked its key\n", member_name(&result.member)))?;
+pub(crate) async fn evict(
+    client: &ApiClient,
+    name: &NodeName,
+    keep_token: bool,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let token = if keep_token {
+        ""
+    } else {
+        ", and so is the join token that admitted it"
+    };
+    confirm_at_terminal(
+        yes,
+        &format!("{name} is removed from the cluster. Its key is revoked for good{token}"),
+        printer,
+    )?;
+    let result: ActionResult = client
+        .post(
+            &format!("/api/v1/members/{name}/evict"),
+            &ActionBody {
+                keep_token,
+                ..ActionBody::default()
+            },
+        )
+        .await?;
+    printer.result(&result, |result| {
+        format!(
+            "evicted {} and revoked its key\n",
+            member_name(&result.member)
+        )
+    })?;
     note_queued_secrets(client, name, printer).await;
     if !keep_token {
         printer.note(&format!("if {name} was stolen, replace all credentials of its programs; without a link, it could not report them"));
     }
-    let Some(EvictedToken { id, usable, other_hosts }) = &result.token else { return Ok(()) };
+    let Some(EvictedToken {
+        id,
+        usable,
+        other_hosts,
+    }) = &result.token
+    else {
+        return Ok(());
+    };
     let id = short_id(id);
     if *usable {
-        let advice = if keep_token { String::new() } else { format!("; to revoke it, run `hivemind token delete {id}`") };
-        printer.note(&format!("the join token {id}, which admitted {name}, can still be used{advice}"));
+        let advice = if keep_token {
+            String::new()
+        } else {
+            format!("; to revoke it, run `hivemind token delete {id}`")
+        };
+        printer.note(&format!(
+            "the join token {id}, which admitted {name}, can still be used{advice}"
+        ));
     } else {
-        printer.note(&format!("the join token {id}, which admitted {name}, cannot be used any more"));
+        printer.note(&format!(
+            "the join token {id}, which admitted {name}, cannot be used any more"
+        ));
     }
     if !other_hosts.is_empty() {
-        printer.note(&format!("the same token admitted {}; check them if {name} was stolen", other_hosts.join(", ")));
+        printer.note(&format!(
+            "the same token admitted {}; check them if {name} was stolen",
+            other_hosts.join(", ")
+        ));
     }
     Ok(())
 }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{DiagnosedProblems, IdentifiedProblem, MemberHistory, ProblemCause, Services, Status};
+use hivemind_api::model::{
+    DiagnosedProblems, IdentifiedProblem, MemberHistory, ProblemCause, Services, Status,
+};
 use hivemind_api::text_table::table;
 
 use crate::connection::client::ApiClient;
@@ -12,7 +14,12 @@ use crate::terminal::printer::Printer;
 /// The number of effects, and of reporters, that a problem shows without `--all`.
 const MAX_SHOWN: usize = 5;
 
-pub(crate) async fn problems(client: &ApiClient, check: bool, all: bool, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn problems(
+    client: &ApiClient,
+    check: bool,
+    all: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let problems: DiagnosedProblems = client.get("/api/v1/problems").await?;
     printer.data(&problems, |problems| format_problems(problems, all))?;
     if !problems.complete {
@@ -29,7 +36,11 @@ pub(crate) async fn problems(client: &ApiClient, check: bool, all: bool, printer
 
 /// A lost service is a problem only on a member that knows the services.
 async fn require_known_services(client: &ApiClient) -> Result<(), CliError> {
-    if client.get::<Services>("/api/v1/services?limit=1").await?.complete {
+    if client
+        .get::<Services>("/api/v1/services?limit=1")
+        .await?
+        .complete
+    {
         return Ok(());
     }
     let message = "cannot tell whether a service is lost, because no running member knows all services; give the voters the role observer";
@@ -37,7 +48,12 @@ async fn require_known_services(client: &ApiClient) -> Result<(), CliError> {
 }
 
 fn has_fault(problems: &DiagnosedProblems) -> bool {
-    !problems.problems.is_empty() || problems.causes.iter().flatten().any(|cause| !cause.is_notice())
+    !problems.problems.is_empty()
+        || problems
+            .causes
+            .iter()
+            .flatten()
+            .any(|cause| !cause.is_notice())
 }
 
 /// An empty list is good news only if it is complete.
@@ -46,36 +62,58 @@ fn verdict(problems: &DiagnosedProblems) -> Result<(), CliError> {
         return Err(CliError::AlreadyReported);
     }
     if !problems.complete {
-        return Err(CliError::NoAnswer("cannot tell whether the cluster has problems".to_owned()));
+        return Err(CliError::NoAnswer(
+            "cannot tell whether the cluster has problems".to_owned(),
+        ));
     }
     Ok(())
 }
 
 /// What other members report about the node with this status.
-pub(crate) async fn reported_by_others(client: &ApiClient, status: &Status) -> Result<Vec<String>, CliError> {
+pub(crate) async fn reported_by_others(
+    client: &ApiClient,
+    status: &Status,
+) -> Result<Vec<String>, CliError> {
     // Without a voter, the answer would be late and empty.
     if status.condition.degraded || status.condition.stale {
         return Ok(Vec::new());
     }
-    let history: MemberHistory = match client.get(&format!("/api/v1/members/{}/history", status.name)).await {
+    let history: MemberHistory = match client
+        .get(&format!("/api/v1/members/{}/history", status.name))
+        .await
+    {
         // The cluster does not know this node.
         Err(CliError::Refused(_)) => return Ok(Vec::new()),
         history => history?,
     };
-    let problems = history.problems.into_iter().filter(|reported| reported.member != status.name);
-    let by_message: BTreeMap<String, String> = problems.map(|reported| (reported.problem.message, reported.member)).collect();
-    Ok(by_message.into_iter().map(|(message, member)| format!("{member} reports: {message}")).collect())
+    let problems = history
+        .problems
+        .into_iter()
+        .filter(|reported| reported.member != status.name);
+    let by_message: BTreeMap<String, String> = problems
+        .map(|reported| (reported.problem.message, reported.member))
+        .collect();
+    Ok(by_message
+        .into_iter()
+        .map(|(message, member)| format!("{member} reports: {message}"))
+        .collect())
 }
 
 fn format_problems(problems: &DiagnosedProblems, all: bool) -> String {
     let rows: Vec<Vec<String>> = match &problems.causes {
-        Some(causes) => causes.iter().flat_map(|cause| rows_of(cause, all)).collect(),
+        Some(causes) => causes
+            .iter()
+            .flat_map(|cause| rows_of(cause, all))
+            .collect(),
         None => problems.problems.iter().map(row_of_older_node).collect(),
     };
     if rows.is_empty() {
         return String::new();
     }
-    table(&["SINCE", "REPORTED BY", "KIND", "SEVERITY", "ID", "PROBLEM"], rows)
+    table(
+        &["SINCE", "REPORTED BY", "KIND", "SEVERITY", "ID", "PROBLEM"],
+        rows,
+    )
 }
 
 fn row(cells: [&str; 6]) -> Vec<String> {
@@ -84,28 +122,65 @@ fn row(cells: [&str; 6]) -> Vec<String> {
 
 /// Only the row of the cause has a time and a severity.
 fn rows_of(cause: &ProblemCause, all: bool) -> Vec<Vec<String>> {
-    let mut rows = vec![row([&cause.since, &reporters(&cause.reported_by, all), &cause.kind, &cause.severity, &cause.id, &cause.message])];
-    let (further_messages, mut effects): (Vec<_>, Vec<_>) = cause.effects.iter().partition(|effect| effect.id == cause.id);
-    let omitted = if all { 0 } else { effects.len().saturating_sub(MAX_SHOWN) };
+    let mut rows = vec![row([
+        &cause.since,
+        &reporters(&cause.reported_by, all),
+        &cause.kind,
+        &cause.severity,
+        &cause.id,
+        &cause.message,
+    ])];
+    let (further_messages, mut effects): (Vec<_>, Vec<_>) = cause
+        .effects
+        .iter()
+        .partition(|effect| effect.id == cause.id);
+    let omitted = if all {
+        0
+    } else {
+        effects.len().saturating_sub(MAX_SHOWN)
+    };
     effects.truncate(effects.len() - omitted);
     for effect in further_messages.into_iter().chain(effects) {
-        rows.push(row(["", &reporters(&effect.reported_by, all), &effect.kind, "", "", &format!("- {}", effect.message)]));
+        rows.push(row([
+            "",
+            &reporters(&effect.reported_by, all),
+            &effect.kind,
+            "",
+            "",
+            &format!("- {}", effect.message),
+        ]));
     }
     if omitted > 0 {
-        rows.push(row(["", "", "", "", "", &format!("- and {omitted} more: `hivemind problems --all`")]));
+        rows.push(row([
+            "",
+            "",
+            "",
+            "",
+            "",
+            &format!("- and {omitted} more: `hivemind problems --all`"),
+        ]));
     }
     rows
 }
 
 fn reporters(names: &[String], all: bool) -> String {
     match names.split_at_checked(MAX_SHOWN) {
-        Some((shown, others)) if !all && !others.is_empty() => format!("{},+{}", shown.join(","), others.len()),
+        Some((shown, others)) if !all && !others.is_empty() => {
+            format!("{},+{}", shown.join(","), others.len())
+        }
         _ => names.join(","),
     }
 }
 
 fn row_of_older_node(IdentifiedProblem { report, .. }: &IdentifiedProblem) -> Vec<String> {
-    row([&report.problem.since, &report.member, &report.problem.kind, "-", "-", &report.problem.message])
+    row([
+        &report.problem.since,
+        &report.member,
+        &report.problem.kind,
+        "-",
+        "-",
+        &report.problem.message,
+    ])
 }
 
 #[cfg(test)]
@@ -117,25 +192,55 @@ mod tests {
 
     use super::*;
 
-    fn list(reports: &[(&str, &str)], severity: ProblemSeverity, is_complete: bool) -> DiagnosedProblems {
+    fn list(
+        reports: &[(&str, &str)],
+        severity: ProblemSeverity,
+        is_complete: bool,
+    ) -> DiagnosedProblems {
         let report = |&(member, message): &(&str, &str)| {
-            let symptom = Symptom::of_text(ProblemKind::Role, message.to_owned()).with_severity(severity);
-            SymptomReport { member: NodeName::new(member).unwrap(), since: Timestamp(0), symptom }
+            let symptom =
+                Symptom::of_text(ProblemKind::Role, message.to_owned()).with_severity(severity);
+            SymptomReport {
+                member: NodeName::new(member).unwrap(),
+                since: Timestamp(0),
+                symptom,
+            }
         };
-        DiagnosedProblems::from(&ProblemList { reports: reports.iter().map(report).collect(), outages: Vec::new(), is_complete })
+        DiagnosedProblems::from(&ProblemList {
+            reports: reports.iter().map(report).collect(),
+            outages: Vec::new(),
+            is_complete,
+        })
     }
 
     #[test]
     fn a_check_passes_only_with_a_complete_list_that_has_at_most_notices() {
-        let status = |severity, is_complete| verdict(&list(&[("web1", "x")], severity, is_complete)).map_err(|error| error.exit_status());
-        assert_eq!(ProblemSeverity::ALL.map(|severity| status(severity, true)), [Ok(()), Err(1), Err(1)]);
+        let status = |severity, is_complete| {
+            verdict(&list(&[("web1", "x")], severity, is_complete))
+                .map_err(|error| error.exit_status())
+        };
+        assert_eq!(
+            ProblemSeverity::ALL.map(|severity| status(severity, true)),
+            [Ok(()), Err(1), Err(1)]
+        );
         assert_eq!(status(ProblemSeverity::Notice, false), Err(3));
     }
 
     #[test]
     fn a_problem_that_several_members_report_has_one_row() {
-        let text = format_problems(&list(&[("dns1", "x"), ("web1", "y"), ("dns2", "x")], ProblemSeverity::Warning, true), false);
-        let mut reporters: Vec<&str> = text.lines().skip(1).map(|line| line.split_whitespace().nth(1).unwrap()).collect();
+        let text = format_problems(
+            &list(
+                &[("dns1", "x"), ("web1", "y"), ("dns2", "x")],
+                ProblemSeverity::Warning,
+                true,
+            ),
+            false,
+        );
+        let mut reporters: Vec<&str> = text
+            .lines()
+            .skip(1)
+            .map(|line| line.split_whitespace().nth(1).unwrap())
+            .collect();
         reporters.sort_unstable();
         assert_eq!(reporters, ["dns1,dns2", "web1"]);
     }

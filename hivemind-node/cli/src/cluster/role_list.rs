@@ -19,12 +19,19 @@ pub(crate) fn region_of(role: &str) -> Option<String> {
 
 /// The roles that are not regions, separated by commas.
 pub(crate) fn roles_in(list: &[String]) -> String {
-    list.iter().map(String::as_str).filter(|role| region_of(role).is_none()).collect::<Vec<_>>().join(",")
+    list.iter()
+        .map(String::as_str)
+        .filter(|role| region_of(role).is_none())
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// The names of the regions, separated by commas.
 pub(crate) fn regions_in(list: &[String]) -> String {
-    list.iter().filter_map(|role| region_of(role)).collect::<Vec<_>>().join(",")
+    list.iter()
+        .filter_map(|role| region_of(role))
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// The roles and regions for a sentence, such as "the roles host, nginx and the region eu".
@@ -34,15 +41,26 @@ pub(crate) fn describe_roles(list: &[String]) -> String {
         false => format!("the {kind} {names}"),
     };
     let (roles, regions) = (roles_in(list), regions_in(list));
-    let roles = if roles.is_empty() { "no roles".to_owned() } else { named("role", roles) };
-    if regions.is_empty() { roles } else { format!("{roles} and {}", named("region", regions)) }
+    let roles = if roles.is_empty() {
+        "no roles".to_owned()
+    } else {
+        named("role", roles)
+    };
+    if regions.is_empty() {
+        roles
+    } else {
+        format!("{roles} and {}", named("region", regions))
+    }
 }
 
 /// A table without its columns [`REGIONS`], [`SITE`] and [`EPHEMERAL`] if they are empty, as in most clusters.
 pub(crate) fn table_with_regions(headers: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut headers = headers.to_vec();
     for optional in [REGIONS, SITE, EPHEMERAL] {
-        if let Some(column) = headers.iter().position(|header| *header == optional).filter(|at| rows.iter().all(|row| row[*at].is_empty()))
+        if let Some(column) = headers
+            .iter()
+            .position(|header| *header == optional)
+            .filter(|at| rows.iter().all(|row| row[*at].is_empty()))
         {
             headers.remove(column);
             rows.iter_mut().for_each(|row| drop(row.remove(column)));

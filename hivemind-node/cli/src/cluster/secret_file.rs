@@ -15,21 +15,30 @@ use hivemind_runtime::CredentialSecret;
 use crate::error::CliError;
 
 pub(super) fn read_secret(file: &Path) -> Result<AdoptedSecret, CliError> {
-    let unusable = |reason: String| CliError::Usage(format!("cannot use the secret in {}: {reason}", file.display()));
+    let unusable = |reason: String| {
+        CliError::Usage(format!(
+            "cannot use the secret in {}: {reason}",
+            file.display()
+        ))
+    };
     let text = atomic_file::read_text(file).map_err(|error| unusable(error.to_string()))?;
     AdoptedSecret::try_from(text.trim().to_owned()).map_err(|reason| unusable(reason.to_owned()))
 }
 
 /// Whether this is the present secret of a credential. `None` if the node is too old to tell.
 pub(super) fn has_secret(detail: &CredentialDetail, secret: &AdoptedSecret) -> Option<bool> {
-    let fingerprint = CredentialSecret::fingerprint(&detail.credential.id, &CredentialSecret::hash_of(secret.as_str()));
+    let fingerprint = CredentialSecret::fingerprint(
+        &detail.credential.id,
+        &CredentialSecret::hash_of(secret.as_str()),
+    );
     Some(*detail.fingerprint.as_ref()? == fingerprint)
 }
 
 /// Whether standard output looks like `> FILE`. A log is appended to or also has the errors, and a file that captures output has no name.
 pub(super) fn is_output_overwritten() -> io::Result<bool> {
     let output = fs::metadata("/dev/stdout")?;
-    let has_errors = fs::metadata("/dev/stderr").is_ok_and(|errors| errors.dev() == output.dev() && errors.ino() == output.ino());
+    let has_errors = fs::metadata("/dev/stderr")
+        .is_ok_and(|errors| errors.dev() == output.dev() && errors.ino() == output.ino());
     let appends = rustix::fs::fcntl_getfl(io::stdout())?.contains(rustix::fs::OFlags::APPEND);
     Ok(output.is_file() && output.len() == 0 && output.nlink() > 0 && !appends && !has_errors)
 }
@@ -51,7 +60,11 @@ impl SecretFile {
             }
             let folder = File::open(path.parent().unwrap_or(&path))?;
             folder.lock()?;
-            Ok(SecretFile { proposal: atomic_file::hidden_neighbor(&path, "proposed"), path, _locked_folder: folder })
+            Ok(SecretFile {
+                proposal: atomic_file::hidden_neighbor(&path, "proposed"),
+                path,
+                _locked_folder: folder,
+            })
         };
         lock().map_err(|error| unwritable(path, &error))
     }
@@ -59,17 +72,26 @@ impl SecretFile {
     /// The secret for a new credential. The request of an interrupted run may still arrive, so its secret stays the same.
     pub(super) fn propose(&self) -> Result<AdoptedSecret, CliError> {
         // In a shared folder, another user could have put a secret there.
-        let is_own = |found: fs::Metadata| found.is_file() && found.uid() == rustix::process::geteuid().as_raw();
+        let is_own = |found: fs::Metadata| {
+            found.is_file() && found.uid() == rustix::process::geteuid().as_raw()
+        };
         if !fs::symlink_metadata(&self.proposal).is_ok_and(is_own) {
-            let line = format!("{}\n", CredentialSecret::generate().map_err(CliError::refused)?.line());
-            atomic_file::replace(&self.proposal, line.as_bytes()).map_err(|error| unwritable(&self.path, &error))?;
+            let line = format!(
+                "{}\n",
+                CredentialSecret::generate()
+                    .map_err(CliError::refused)?
+                    .line()
+            );
+            atomic_file::replace(&self.proposal, line.as_bytes())
+                .map_err(|error| unwritable(&self.path, &error))?;
         }
         read_secret(&self.proposal)
     }
 
     /// Call this when a credential has the proposed secret.
     pub(super) fn confirm(&self) -> Result<(), CliError> {
-        let moved = fs::rename(&self.proposal, &self.path).and_then(|()| atomic_file::sync_parent(&self.path));
+        let moved = fs::rename(&self.proposal, &self.path)
+            .and_then(|()| atomic_file::sync_parent(&self.path));
         moved.map_err(|error| unwritable(&self.path, &error))
     }
 
@@ -79,12 +101,20 @@ impl SecretFile {
             match has_secret(existing, &read_secret(&self.proposal)?) {
                 Some(true) => self.confirm()?,
                 // A run on another machine was faster.
-                Some(false) => atomic_file::remove(&self.proposal).map_err(|error| unwritable(&self.path, &error))?,
-                None => return Ok(Some(format!("the node is too old to tell whether {} has the secret", self.proposal.display()))),
+                Some(false) => atomic_file::remove(&self.proposal)
+                    .map_err(|error| unwritable(&self.path, &error))?,
+                None => {
+                    return Ok(Some(format!(
+                        "the node is too old to tell whether {} has the secret",
+                        self.proposal.display()
+                    )));
+                }
             }
         }
         Ok(match read_secret(&self.path) {
-            Ok(secret) if has_secret(existing, &secret) == Some(false) => Some(format!("{} has another secret", self.path.display())),
+            Ok(secret) if has_secret(existing, &secret) == Some(false) => {
+                Some(format!("{} has another secret", self.path.display()))
+            }
             Ok(_) => None,
             Err(error) => error.message().map(str::to_owned),
         })
@@ -92,5 +122,8 @@ impl SecretFile {
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> CliError {
-    CliError::Usage(format!("cannot save a secret in {}: {error}; choose a file in a folder that you can write to", path.display()))
+    CliError::Usage(format!(
+        "cannot save a secret in {}: {error}; choose a file in a folder that you can write to",
+        path.display()
+    ))
 }

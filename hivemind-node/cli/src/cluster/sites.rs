@@ -33,20 +33,41 @@ pub enum SiteSubcommand {
     },
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &SiteSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &SiteSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         SiteSubcommand::List => {
             let list: TimeAwayList = client.get(PATH).await?;
-            printer.data(&list, |list| table(&["SITE", "AWAY"], list.away_s.iter().map(|(site, time)| vec![site.clone(), text_of(*time)])))
+            printer.data(&list, |list| {
+                table(
+                    &["SITE", "AWAY"],
+                    list.away_s
+                        .iter()
+                        .map(|(site, time)| vec![site.clone(), text_of(*time)]),
+                )
+            })
         }
         SiteSubcommand::Set { site, away } => {
             let seconds = whole_seconds(*away);
-            let result: ChangedTimeAway = client.post(PATH, &TimeAway::new(site.to_string(), seconds)).await?;
+            let result: ChangedTimeAway = client
+                .post(PATH, &TimeAway::new(site.to_string(), seconds))
+                .await?;
             if result.hosts == 0 && seconds > 0 {
                 printer.note(&format!("no host is in the site {site} yet; `hivemind members` shows the names of the sites"));
             }
-            let change = if result.changed { "changed" } else { "unchanged" };
-            let time = if seconds == 0 { "has no time away".to_owned() } else { format!("may be away for {}", text_of(seconds)) };
+            let change = if result.changed {
+                "changed"
+            } else {
+                "unchanged"
+            };
+            let time = if seconds == 0 {
+                "has no time away".to_owned()
+            } else {
+                format!("may be away for {}", text_of(seconds))
+            };
             printer.result(&result, |_| format!("{change} site {site}: it {time}\n"))
         }
     }

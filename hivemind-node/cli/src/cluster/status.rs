@@ -21,53 +21,127 @@ struct NodeReport {
 
 pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let status: StatusReport = client.get("/api/v1/status").await?;
-    let reported_by_others = problems::reported_by_others(client, &status.status.item).await.unwrap_or_else(|error| {
-        printer.note(&format!("cannot tell what other members report about this node: {}", error.message().unwrap_or_default()));
-        Vec::new()
-    });
-    printer.data(&NodeReport { status, reported_by_others }, |NodeReport { status, reported_by_others: others }| {
-        let StatusReport { status, state_machines, .. } = status;
-        let link = if status.cut_off { ", cut off from a majority of the voters" } else { "" };
-        let site = status.site.as_ref().map(|site| ("site", format!("{site}{link}")));
-        let status = &status.item;
-        let phase = serde_json::to_value(status.phase).ok().and_then(|phase| phase.as_str().map(str::to_owned)).unwrap_or_default();
-        let lines = [
-            ("name", status.name.clone()),
-            ("member", status.id.clone().unwrap_or_else(|| "none".to_owned())),
-            ("cluster", status.cluster_id.clone().unwrap_or_else(|| "unknown".to_owned())),
-            ("phase", phase),
-            ("condition", format_condition(status)),
-            ("voting status", voting_status_name(status.voting_status).to_owned()),
-            ("leader", format_leader(status)),
-            (
-                "last contact",
-                status.leader_last_contact_ms.map_or_else(|| "none since the start".to_owned(), |time| format!("{time} ms ago")),
-            ),
-            ("position", status.position.clone().unwrap_or_default()),
-            ("members", status.members.to_string()),
-            ("configs", status.configs.to_string()),
-            ("roles", format_roles(status, |role| region_of(role).is_none().then(|| role.to_owned()))),
-            ("certificate", status.certificate.as_ref().map(format_certificate).unwrap_or_default()),
-            ("version", status.version.clone()),
-        ];
-        let regions = format_roles(status, |role| region_of(role).filter(|name| !state_machines.contains(name)));
-        let regions = Some(("regions", regions)).filter(|(_, regions)| !regions.is_empty());
-        let copies = status.table_copies.iter().map(|copy| {
-            let state =
-                copy.stale_since.as_ref().map_or_else(|| "up to date".to_owned(), |time| format!("stale: no voter answers since {time}"));
-            ("copy", format!("table {} of the region {}, {state}", copy.table, copy.region))
+    let reported_by_others = problems::reported_by_others(client, &status.status.item)
+        .await
+        .unwrap_or_else(|error| {
+            printer.note(&format!(
+                "cannot tell what other members report about this node: {}",
+                error.message().unwrap_or_default()
+            ));
+            Vec::new()
         });
-        let problems = status.problems.iter().map(|problem| &problem.message).chain(others).map(|message| ("problem", message.clone()));
-        lines
-            .into_iter()
-            .chain(site)
-            .chain(regions)
-            .chain(state_machines.iter().map(|name| ("state machine", name.clone())))
-            .chain(copies)
-            .chain(problems)
-            .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")
-            .collect()
-    })
+    printer.data(
+        &NodeReport {
+            status,
+            reported_by_others,
+        },
+        |NodeReport {
+             status,
+             reported_by_others: others,
+         }| {
+            let StatusReport {
+                status,
+                state_machines,
+                ..
+            } = status;
+            let link = if status.cut_off {
+                ", cut off from a majority of the voters"
+            } else {
+                ""
+            };
+            let site = status
+                .site
+                .as_ref()
+                .map(|site| ("site", format!("{site}{link}")));
+            let status = &status.item;
+            let phase = serde_json::to_value(status.phase)
+                .ok()
+                .and_then(|phase| phase.as_str().map(str::to_owned))
+                .unwrap_or_default();
+            let lines = [
+                ("name", status.name.clone()),
+                (
+                    "member",
+                    status.id.clone().unwrap_or_else(|| "none".to_owned()),
+                ),
+                (
+                    "cluster",
+                    status
+                        .cluster_id
+                        .clone()
+                        .unwrap_or_else(|| "unknown".to_owned()),
+                ),
+                ("phase", phase),
+                ("condition", format_condition(status)),
+                (
+                    "voting status",
+                    voting_status_name(status.voting_status).to_owned(),
+                ),
+                ("leader", format_leader(status)),
+                (
+                    "last contact",
+                    status.leader_last_contact_ms.map_or_else(
+                        || "none since the start".to_owned(),
+                        |time| format!("{time} ms ago"),
+                    ),
+                ),
+                ("position", status.position.clone().unwrap_or_default()),
+                ("members", status.members.to_string()),
+                ("configs", status.configs.to_string()),
+                (
+                    "roles",
+                    format_roles(status, |role| {
+                        region_of(role).is_none().then(|| role.to_owned())
+                    }),
+                ),
+                (
+                    "certificate",
+                    status
+                        .certificate
+                        .as_ref()
+                        .map(format_certificate)
+                        .unwrap_or_default(),
+                ),
+                ("version", status.version.clone()),
+            ];
+            let regions = format_roles(status, |role| {
+                region_of(role).filter(|name| !state_machines.contains(name))
+            });
+            let regions = Some(("regions", regions)).filter(|(_, regions)| !regions.is_empty());
+            let copies = status.table_copies.iter().map(|copy| {
+                let state = copy.stale_since.as_ref().map_or_else(
+                    || "up to date".to_owned(),
+                    |time| format!("stale: no voter answers since {time}"),
+                );
+                (
+                    "copy",
+                    format!(
+                        "table {} of the region {}, {state}",
+                        copy.table, copy.region
+                    ),
+                )
+            });
+            let problems = status
+                .problems
+                .iter()
+                .map(|problem| &problem.message)
+                .chain(others)
+                .map(|message| ("problem", message.clone()));
+            lines
+                .into_iter()
+                .chain(site)
+                .chain(regions)
+                .chain(
+                    state_machines
+                        .iter()
+                        .map(|name| ("state machine", name.clone())),
+                )
+                .chain(copies)
+                .chain(problems)
+                .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")
+                .collect()
+        },
+    )
 }
 
 /// Only voters know which member is the leader.
@@ -86,24 +160,57 @@ fn format_leader(status: &Status) -> String {
 
 /// The roles for which `name_of` returns a name.
 fn format_roles(status: &Status, name_of: impl Fn(&str) -> Option<String>) -> String {
-    let format = |role: &Role| name_of(&role.name).map(|name| if role.admitted { name } else { format!("{name} (not admitted)") });
-    status.roles.iter().filter_map(format).collect::<Vec<_>>().join(",")
+    let format = |role: &Role| {
+        name_of(&role.name).map(|name| {
+            if role.admitted {
+                name
+            } else {
+                format!("{name} (not admitted)")
+            }
+        })
+    };
+    status
+        .roles
+        .iter()
+        .filter_map(format)
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 fn format_condition(status: &Status) -> String {
     let condition = &status.condition;
     let problems = [
         (condition.degraded, "degraded: the voters have no quorum"),
-        (condition.stale, "stale: this node has no recent data from the cluster"),
-        (condition.incomplete, "incomplete: not all members and configs are loaded yet"),
+        (
+            condition.stale,
+            "stale: this node has no recent data from the cluster",
+        ),
+        (
+            condition.incomplete,
+            "incomplete: not all members and configs are loaded yet",
+        ),
     ];
-    let problems: Vec<&str> = problems.iter().filter(|(is_present, _)| *is_present).map(|(_, text)| *text).collect();
+    let problems: Vec<&str> = problems
+        .iter()
+        .filter(|(is_present, _)| *is_present)
+        .map(|(_, text)| *text)
+        .collect();
     match status.leader_last_contact_ms {
         _ if !problems.is_empty() => problems.join("; "),
         _ if status.drained => {
-            let reason = status.drain_reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-            let others = if status.problems.is_empty() { "" } else { "; see also the problems below" };
-            format!("drained{reason}: clients do not get the services of this host; to end that, run `hivemind resume`{others}")
+            let reason = status
+                .drain_reason
+                .as_ref()
+                .map(|reason| format!(" ({reason})"))
+                .unwrap_or_default();
+            let others = if status.problems.is_empty() {
+                ""
+            } else {
+                "; see also the problems below"
+            };
+            format!(
+                "drained{reason}: clients do not get the services of this host; to end that, run `hivemind resume`{others}"
+            )
         }
         Some(_) if !status.problems.is_empty() => "see the problems below".to_owned(),
         Some(_) => "ok".to_owned(),
@@ -112,6 +219,10 @@ fn format_condition(status: &Status) -> String {
 }
 
 fn format_certificate(certificate: &Certificate) -> String {
-    let overdue = if certificate.renewal_overdue { "; the renewal is overdue, see the daemon's log" } else { "" };
+    let overdue = if certificate.renewal_overdue {
+        "; the renewal is overdue, see the daemon's log"
+    } else {
+        ""
+    };
     format!("valid until {}{overdue}", certificate.expires)
 }

@@ -47,21 +47,55 @@ pub struct TimelineArgs {
     follow: bool,
 }
 
-pub(crate) async fn timeline(client: &ApiClient, args: &TimelineArgs, printer: &Printer) -> Result<(), CliError> {
-    let TimelineArgs { host, service, key, kind, since, until, lines, .. } = args;
+pub(crate) async fn timeline(
+    client: &ApiClient,
+    args: &TimelineArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let TimelineArgs {
+        host,
+        service,
+        key,
+        kind,
+        since,
+        until,
+        lines,
+        ..
+    } = args;
     note_utc("--since", since.as_deref(), printer);
     note_utc("--until", until.as_deref(), printer);
-    let filters = [("host", host), ("service", service), ("prefix", key), ("kind", kind), ("since", since), ("until", until)];
-    let query: String = filters.iter().filter_map(|(name, value)| Some(format!("&{name}={}", percent_encoded(value.as_ref()?)))).collect();
+    let filters = [
+        ("host", host),
+        ("service", service),
+        ("prefix", key),
+        ("kind", kind),
+        ("since", since),
+        ("until", until),
+    ];
+    let query: String = filters
+        .iter()
+        .filter_map(|(name, value)| Some(format!("&{name}={}", percent_encoded(value.as_ref()?))))
+        .collect();
     let path = format!("/api/v1/timeline?limit={PAGE}{query}");
-    let Timeline { mut entries, mut next, missing, .. } = client.get(&path).await?;
+    let Timeline {
+        mut entries,
+        mut next,
+        missing,
+        ..
+    } = client.get(&path).await?;
     while let Some(after) = next.as_ref().filter(|_| entries.len() < *lines) {
-        let page: Timeline = client.get(&format!("{path}&after={}", percent_encoded(after))).await?;
+        let page: Timeline = client
+            .get(&format!("{path}&after={}", percent_encoded(after)))
+            .await?;
         entries.extend(page.entries);
         next = page.next;
     }
     missing.iter().for_each(|missing| printer.note(missing));
-    entries.iter().take(*lines).rev().try_for_each(|entry| printer.data(entry, line))?;
+    entries
+        .iter()
+        .take(*lines)
+        .rev()
+        .try_for_each(|entry| printer.data(entry, line))?;
     if !args.follow {
         if entries.is_empty() {
             printer.note("no entry matches. Names must be exact, and times are in UTC; --since 30d looks further back");
@@ -81,16 +115,37 @@ pub(crate) async fn timeline(client: &ApiClient, args: &TimelineArgs, printer: &
         if event.name == "gap" {
             printer.note("too many keys change to print them all; select some with --key");
         }
-        entries.iter().rev().filter(|entry| known.insert(entry.id.clone())).try_for_each(|entry| printer.data(entry, line))?;
+        entries
+            .iter()
+            .rev()
+            .filter(|entry| known.insert(entry.id.clone()))
+            .try_for_each(|entry| printer.data(entry, line))?;
         while known.len() > 2 * PAGE {
             known.pop_first();
         }
         Ok(ControlFlow::Continue(()))
     };
-    follow(client, printer, None, async |_| client.stream(&path, None).await, print).await
+    follow(
+        client,
+        printer,
+        None,
+        async |_| client.stream(&path, None).await,
+        print,
+    )
+    .await
 }
 
 fn line(entry: &TimelineEntry) -> String {
-    let author = entry.author.as_ref().map(|author| format!(" (by {author})")).unwrap_or_default();
-    format!("{} {} {:<8} {}{author}\n", format_time(Some(entry.time_ms)), if entry.failure { '!' } else { ' ' }, entry.kind, entry.text)
+    let author = entry
+        .author
+        .as_ref()
+        .map(|author| format!(" (by {author})"))
+        .unwrap_or_default();
+    format!(
+        "{} {} {:<8} {}{author}\n",
+        format_time(Some(entry.time_ms)),
+        if entry.failure { '!' } else { ' ' },
+        entry.kind,
+        entry.text
+    )
 }

@@ -26,7 +26,11 @@ pub struct TimingArgs {
     replace_after: Option<Duration>,
 }
 
-pub(crate) async fn run(client: &ApiClient, args: &TimingArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    args: &TimingArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let body = TimingBody::new(args.down_after, args.release_after, args.replace_after);
     if body == TimingBody::default() {
         let timing: ClusterTiming = client.get(PATH).await?;
@@ -38,9 +42,27 @@ pub(crate) async fn run(client: &ApiClient, args: &TimingArgs, printer: &Printer
 
 fn describe(timing: &ClusterTiming) -> String {
     let rows = [
-        ("down-after", timing.down_after_ms, "a silent host leaves all answers"),
-        ("release-after", timing.release_after_ms, "its sessions and bound entries end"),
-        ("replace-after", timing.replace_after_ms, "its votes move, if another host can take them"),
+        (
+            "down-after",
+            timing.down_after_ms,
+            "a silent host leaves all answers",
+        ),
+        (
+            "release-after",
+            timing.release_after_ms,
+            "its sessions and bound entries end",
+        ),
+        (
+            "replace-after",
+            timing.replace_after_ms,
+            "its votes move, if another host can take them",
+        ),
     ];
-    rows.map(|(name, time, effect)| format!("{name:<14} {:<8} {effect}\n", format_duration(Duration::from_millis(time)))).concat()
+    rows.map(|(name, time, effect)| {
+        format!(
+            "{name:<14} {:<8} {effect}\n",
+            format_duration(Duration::from_millis(time))
+        )
+    })
+    .concat()
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    LocatedMembers, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, TokenDetails, TokenOptions,
+    LocatedMembers, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody,
+    TokenDetails, TokenOptions,
 };
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
@@ -22,7 +23,9 @@ use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{Purpose, find_by_prefix, short_id};
-use super::role_list::{EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions};
+use super::role_list::{
+    EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions,
+};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_members};
 use crate::error::CliError;
@@ -49,7 +52,10 @@ pub enum TokenSubcommand {
         id: String,
     },
     /// Revoke a join token
-    #[command(alias = "revoke", after_help = "Example:\n  hivemind token delete 3f2a91")]
+    #[command(
+        alias = "revoke",
+        after_help = "Example:\n  hivemind token delete 3f2a91"
+    )]
     Delete {
         /// Label or id of the token, or at least 4 characters of the id
         id: String,
@@ -97,13 +103,21 @@ pub struct TokenArgs {
     pub label: Label,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &TokenSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &TokenSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         TokenSubcommand::Create(args) => create(client, args, printer).await,
-        TokenSubcommand::List => printer.data(&client.get::<TokenDetails>("/api/v1/tokens").await?, |tokens| token_table(&tokens.tokens)),
-        TokenSubcommand::Show { id } => {
-            printer.data(&find(client, id, Purpose::Show).await?, |token| token_table(std::slice::from_ref(token)))
-        }
+        TokenSubcommand::List => printer.data(
+            &client.get::<TokenDetails>("/api/v1/tokens").await?,
+            |tokens| token_table(&tokens.tokens),
+        ),
+        TokenSubcommand::Show { id } => printer
+            .data(&find(client, id, Purpose::Show).await?, |token| {
+                token_table(std::slice::from_ref(token))
+            }),
         TokenSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
 }
@@ -111,31 +125,50 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &TokenSubcommand, printe
 async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Result<(), CliError> {
     let mut roles: Vec<String> = args.roles.iter().map(ToString::to_string).collect();
     let regions = || args.regions.iter().map(|region| region.role().to_string());
-    let is_builtin = |role: &String| RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some();
-    let join_command =
-        roles.iter().all(is_builtin).then(|| join_command(&roles.iter().cloned().chain(regions()).collect::<Vec<_>>(), args.voter));
+    let is_builtin =
+        |role: &String| RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some();
+    let join_command = roles.iter().all(is_builtin).then(|| {
+        join_command(
+            &roles.iter().cloned().chain(regions()).collect::<Vec<_>>(),
+            args.voter,
+        )
+    });
     if roles.is_empty() {
-        roles = if args.voter { vec![VOTER_ROLE.to_owned()] } else { DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec() };
+        roles = if args.voter {
+            vec![VOTER_ROLE.to_owned()]
+        } else {
+            DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec()
+        };
     }
     roles.extend(regions());
-    if let Some(duplicate) = roles.iter().enumerate().find_map(|(index, role)| roles[..index].contains(role).then_some(role)) {
-        return Err(CliError::Usage(format!("--roles: `{duplicate}` is given twice")));
+    if let Some(duplicate) = roles
+        .iter()
+        .enumerate()
+        .find_map(|(index, role)| roles[..index].contains(role).then_some(role))
+    {
+        return Err(CliError::Usage(format!(
+            "--roles: `{duplicate}` is given twice"
+        )));
     }
     if (args.publishes.is_some() || args.subscribes.is_some()) && roles.iter().all(is_builtin) {
-        let message =
-            "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
+        let message = "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
         return Err(CliError::Usage(message.to_owned()));
     }
     let mut warnings = unknown_role_warnings(client, &roles, "create another token").await?;
     warnings.extend(new_site_warning(client, args.site.as_ref(), "create another token").await?);
-    let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
+    let kinds = |kinds: &Option<Vec<SectionKind>>| {
+        kinds
+            .as_ref()
+            .map(|kinds| kinds.iter().map(ToString::to_string).collect())
+    };
     let mut body = TokenOptions::from(TokenBody {
         label: args.label.to_string(),
         roles,
         publishes: kinds(&args.publishes),
         subscribes: kinds(&args.subscribes),
         voter: args.voter,
-        grants: Some(args.grants.iter().map(ToString::to_string).collect()).filter(|grants: &Vec<_>| !grants.is_empty()),
+        grants: Some(args.grants.iter().map(ToString::to_string).collect())
+            .filter(|grants: &Vec<_>| !grants.is_empty()),
         ttl_s: whole_seconds(args.ttl),
         uses: args.uses,
     });
@@ -144,12 +177,21 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
     body.forget_after_s = args.forget_after.map(whole_seconds);
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;
     printer.secret(&token, |token| format!("{}\n", token.token))?;
-    let nodes = if args.uses == 1 { "one node".to_owned() } else { format!("{} nodes", args.uses) };
+    let nodes = if args.uses == 1 {
+        "one node".to_owned()
+    } else {
+        format!("{} nodes", args.uses)
+    };
     let at_a_time = if args.ephemeral { " at a time" } else { "" };
-    printer.note(&format!("the token admits {nodes}{at_a_time} within {}; it cannot be shown again", format_duration(args.ttl)));
+    printer.note(&format!(
+        "the token admits {nodes}{at_a_time} within {}; it cannot be shown again",
+        format_duration(args.ttl)
+    ));
     if args.ephemeral {
         let time = format_duration(args.forget_after.unwrap_or(DEFAULT_FORGET_AFTER));
-        printer.note(&format!("its hosts leave when they shut down, and are forgotten after {time} down"));
+        printer.note(&format!(
+            "its hosts leave when they shut down, and are forgotten after {time} down"
+        ));
         printer.note("put it into /etc/hivemind/join-token on each host, and keep it there: a host needs a valid token at each boot");
     } else if let Some(command) = join_command {
         printer.note(&format!("on the new host: {command}"));
@@ -171,9 +213,15 @@ async fn duplicate_warning(client: &ApiClient, label: &str, new_id: &str) -> Opt
     }
     let TokenDetails { tokens, .. } = client.get("/api/v1/tokens").await.ok()?;
     let now = wall_time().0;
-    let mut usable = tokens.iter().map(|token| &token.item).filter(|token| token.uses_left > 0 && token.expires_ms > now);
+    let mut usable = tokens
+        .iter()
+        .map(|token| &token.item)
+        .filter(|token| token.uses_left > 0 && token.expires_ms > now);
     let other = usable.find(|token| token.label == label && token.id != new_id)?;
-    Some(format!("warning: the token {} already has the label {label}, and stays valid", short_id(&other.id)))
+    Some(format!(
+        "warning: the token {} already has the label {label}, and stays valid",
+        short_id(&other.id)
+    ))
 }
 
 /// The command that joins a host with these roles, or with the default roles if there are none. `TOKEN` stands for the token.
@@ -183,7 +231,11 @@ pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
         command += " --voter";
     }
     let regions: Vec<String> = roles.iter().filter_map(|role| region_of(role)).collect();
-    let roles: Vec<&str> = roles.iter().filter(|role| region_of(role).is_none()).map(String::as_str).collect();
+    let roles: Vec<&str> = roles
+        .iter()
+        .filter(|role| region_of(role).is_none())
+        .map(String::as_str)
+        .collect();
     if !roles.is_empty() && (voter || roles != [HOST_ROLE]) {
         command += &format!(" --roles {}", roles.join(","));
     }
@@ -198,41 +250,80 @@ pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
 }
 
 /// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors, or roles of a new program.
-pub(crate) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], advice: &str) -> Result<Vec<String>, CliError> {
+pub(crate) async fn unknown_role_warnings(
+    client: &ApiClient,
+    roles: &[String],
+    advice: &str,
+) -> Result<Vec<String>, CliError> {
     let builtin: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
     if roles.iter().all(|role| builtin.contains(role)) {
         return Ok(Vec::new());
     }
     let members = fetch_members(client).await?;
-    let member_roles = members.members.iter().flat_map(|member| member.roles.iter().map(String::as_str));
-    let known: BTreeSet<&str> = builtin.iter().map(String::as_str).chain(member_roles).filter(|role| region_of(role).is_none()).collect();
-    let unknown = roles.iter().filter(|role| !known.contains(role.as_str()) && region_of(role).is_none());
+    let member_roles = members
+        .members
+        .iter()
+        .flat_map(|member| member.roles.iter().map(String::as_str));
+    let known: BTreeSet<&str> = builtin
+        .iter()
+        .map(String::as_str)
+        .chain(member_roles)
+        .filter(|role| region_of(role).is_none())
+        .collect();
+    let unknown = roles
+        .iter()
+        .filter(|role| !known.contains(role.as_str()) && region_of(role).is_none());
     let warnings = unknown.map(|role| {
         let hint = match closest_match(role, known.iter().copied()) {
             Some(nearest) => format!("did you mean `{nearest}`?"),
-            None => format!("known roles: {}.", known.iter().copied().collect::<Vec<_>>().join(", ")),
+            None => format!(
+                "known roles: {}.",
+                known.iter().copied().collect::<Vec<_>>().join(", ")
+            ),
         };
-        format!("warning: no member has the role `{role}`; {hint} If this is a typing error, {advice}")
+        format!(
+            "warning: no member has the role `{role}`; {hint} If this is a typing error, {advice}"
+        )
     });
     Ok(warnings.collect())
 }
 
 /// A warning if no member is in a site. It may be a typing error, or a new site.
-pub(super) async fn new_site_warning(client: &ApiClient, site: Option<&SiteName>, advice: &str) -> Result<Option<String>, CliError> {
+pub(super) async fn new_site_warning(
+    client: &ApiClient,
+    site: Option<&SiteName>,
+    advice: &str,
+) -> Result<Option<String>, CliError> {
     let Some(site) = site else { return Ok(None) };
     let members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
-    let known: BTreeSet<&str> = members.members.iter().filter_map(|member| member.site.as_deref()).collect();
+    let known: BTreeSet<&str> = members
+        .members
+        .iter()
+        .filter_map(|member| member.site.as_deref())
+        .collect();
     if known.contains(site.as_str()) {
         return Ok(None);
     }
-    let hint = closest_match(site.as_str(), known.iter().copied())
-        .map_or_else(|| ".".to_owned(), |nearest| format!("; did you mean `{nearest}`?"));
-    Ok(Some(format!("warning: no member is in the site `{site}` yet{hint} If this is a typing error, {advice}")))
+    let hint = closest_match(site.as_str(), known.iter().copied()).map_or_else(
+        || ".".to_owned(),
+        |nearest| format!("; did you mean `{nearest}`?"),
+    );
+    Ok(Some(format!(
+        "warning: no member is in the site `{site}` yet{hint} If this is a typing error, {advice}"
+    )))
 }
 
 /// The cell in the column [`EPHEMERAL`]. It is empty for a lasting token or host.
 pub(super) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
-    detail.forget_after_s.map(|seconds| format!("forget after {}", format_duration(Duration::from_secs(seconds)))).unwrap_or_default()
+    detail
+        .forget_after_s
+        .map(|seconds| {
+            format!(
+                "forget after {}",
+                format_duration(Duration::from_secs(seconds))
+            )
+        })
+        .unwrap_or_default()
 }
 
 fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
@@ -246,7 +337,10 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             _ => format!("{minutes_left} min"),
         };
         let voter = if token.voter { "yes" } else { "no" };
-        let (roles, subscribes) = (roles_in(&token.roles), subscribed_kinds(&token.section_kinds));
+        let (roles, subscribes) = (
+            roles_in(&token.roles),
+            subscribed_kinds(&token.section_kinds),
+        );
         vec![
             short_id(&token.id),
             token.label.clone(),
@@ -255,7 +349,11 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             detail.site.clone().unwrap_or_default(),
             subscribes,
             voter.to_owned(),
-            if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
+            if token.voter {
+                "admin */*".to_owned()
+            } else {
+                token.grants.join(", ")
+            },
             token.uses_left.to_string(),
             token.expires.clone(),
             time_left,
@@ -264,42 +362,93 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
     };
     let rows: Vec<_> = tokens.iter().map(row).collect();
     table_with_regions(
-        &["ID", "LABEL", "ROLES", REGIONS, SITE, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT", EPHEMERAL],
+        &[
+            "ID",
+            "LABEL",
+            "ROLES",
+            REGIONS,
+            SITE,
+            "SUBSCRIBES",
+            "VOTER",
+            "GRANTS",
+            "USES LEFT",
+            "EXPIRES",
+            "TIME LEFT",
+            EPHEMERAL,
+        ],
         rows,
     )
 }
 
 /// The section kinds that any of the roles may subscribe to.
 fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
-    let lists: Option<Vec<&Vec<String>>> = roles.iter().map(|role| role.subscribes.as_ref()).collect();
+    let lists: Option<Vec<&Vec<String>>> =
+        roles.iter().map(|role| role.subscribes.as_ref()).collect();
     match lists {
-        Some(lists) => lists.into_iter().flatten().map(String::as_str).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(","),
+        Some(lists) => lists
+            .into_iter()
+            .flatten()
+            .map(String::as_str)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect::<Vec<_>>()
+            .join(","),
         None => "any".to_owned(),
     }
 }
 
 /// Finds a token by its label or the beginning of its id.
-async fn find(client: &ApiClient, id_prefix: &str, purpose: Purpose) -> Result<MaybeEphemeral<Token>, CliError> {
-    let TokenDetails { tokens, .. } = client.get("/api/v1/tokens?consistency=linearizable").await?;
-    let (id, _) =
-        find_by_prefix(tokens.iter().map(|token| (token.item.id.clone(), token.item.label.clone())), id_prefix, "token", purpose)?;
-    tokens.into_iter().find(|token| token.item.id == id).ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
+async fn find(
+    client: &ApiClient,
+    id_prefix: &str,
+    purpose: Purpose,
+) -> Result<MaybeEphemeral<Token>, CliError> {
+    let TokenDetails { tokens, .. } = client
+        .get("/api/v1/tokens?consistency=linearizable")
+        .await?;
+    let (id, _) = find_by_prefix(
+        tokens
+            .iter()
+            .map(|token| (token.item.id.clone(), token.item.label.clone())),
+        id_prefix,
+        "token",
+        purpose,
+    )?;
+    tokens
+        .into_iter()
+        .find(|token| token.item.id == id)
+        .ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
     let Token { id, label, .. } = find(client, id_prefix, Purpose::Change).await?.item;
-    let result: RevokeResult = client.post(&format!("/api/v1/tokens/{id}/revoke"), &serde_json::json!({})).await?;
-    printer.result(&result, |result| format!("revoked token {} ({label})\n", short_id(&result.id)))
+    let result: RevokeResult = client
+        .post(
+            &format!("/api/v1/tokens/{id}/revoke"),
+            &serde_json::json!({}),
+        )
+        .await?;
+    printer.result(&result, |result| {
+        format!("revoked token {} ({label})\n", short_id(&result.id))
+    })
 }
 
 fn parse_token_ttl(text: &str) -> Result<Duration, String> {
     let ttl = parse_duration(text).map_err(|error| error.to_string())?;
-    if (Duration::from_secs(1)..=MAX_TOKEN_TTL).contains(&ttl) { Ok(ttl) } else { Err("choose a time from 1s to 366d".to_owned()) }
+    if (Duration::from_secs(1)..=MAX_TOKEN_TTL).contains(&ttl) {
+        Ok(ttl)
+    } else {
+        Err("choose a time from 1s to 366d".to_owned())
+    }
 }
 
 fn parse_forget_after(text: &str) -> Result<Duration, String> {
     let time = parse_duration(text).map_err(|error| error.to_string())?;
-    if (MIN_FORGET_AFTER..=MAX_FORGET_AFTER).contains(&time) { Ok(time) } else { Err("choose a time from 1s to 30d".to_owned()) }
+    if (MIN_FORGET_AFTER..=MAX_FORGET_AFTER).contains(&time) {
+        Ok(time)
+    } else {
+        Err("choose a time from 1s to 30d".to_owned())
+    }
 }
 
 #[cfg(test)]
@@ -312,20 +461,39 @@ mod tests {
     #[test]
     fn the_printed_join_command_requests_what_the_token_admits() {
         let all: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
-        for (chosen, voter) in (0..1_usize << all.len()).flat_map(|chosen| [(chosen, false), (chosen, true)]) {
-            let roles: Vec<String> = (0..all.len()).filter(|index| (chosen >> index) & 1 == 1).map(|index| all[index].clone()).collect();
+        for (chosen, voter) in
+            (0..1_usize << all.len()).flat_map(|chosen| [(chosen, false), (chosen, true)])
+        {
+            let roles: Vec<String> = (0..all.len())
+                .filter(|index| (chosen >> index) & 1 == 1)
+                .map(|index| all[index].clone())
+                .collect();
             let command = join_command(&roles, voter);
             let words = command.strip_prefix("hivemind join").unwrap().split(' ');
-            let matches = JoinArgs::augment_args(clap::Command::new("join")).try_get_matches_from(words).unwrap();
+            let matches = JoinArgs::augment_args(clap::Command::new("join"))
+                .try_get_matches_from(words)
+                .unwrap();
             let args = JoinArgs::from_arg_matches(&matches).unwrap();
             let requested = args.node.roles;
             assert_eq!(args.voter, voter, "{command}");
-            let has_address = args.node.settings.iter().any(|setting| setting.path.ends_with(".listen"));
-            assert_eq!(has_address, roles.iter().any(|role| role == DNS_ROLE), "a DNS server for others needs an address: {command}");
-            let is_default = requested.is_empty() && !voter && (roles.is_empty() || roles == [HOST_ROLE]);
+            let has_address = args
+                .node
+                .settings
+                .iter()
+                .any(|setting| setting.path.ends_with(".listen"));
+            assert_eq!(
+                has_address,
+                roles.iter().any(|role| role == DNS_ROLE),
+                "a DNS server for others needs an address: {command}"
+            );
+            let is_default =
+                requested.is_empty() && !voter && (roles.is_empty() || roles == [HOST_ROLE]);
             assert!(requested == roles || is_default, "{command}");
         }
         let roles = ["host", "region-eu", "region-us"].map(str::to_owned);
-        assert_eq!(join_command(&roles, false), "hivemind join TOKEN --regions eu,us");
+        assert_eq!(
+            join_command(&roles, false),
+            "hivemind join TOKEN --regions eu,us"
+        );
     }
 }

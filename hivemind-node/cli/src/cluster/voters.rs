@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter, VoterCopyState, VoterGroup, VoterOverride,
-    VoterReport, VotingStatus, WithProgress,
+    ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter,
+    VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus, WithProgress,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
@@ -47,45 +47,89 @@ pub enum VotersSubcommand {
 
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let report: WithProgress<VoterReport> = client.get("/api/v1/voters").await?;
-    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, placements, state_machines, .. }| {
-        let row = |voter: &Voter| {
-            let is_leader = voters.leader.as_ref().is_some_and(|leader| leader.id == voter.member.id);
-            let voter_override = match voter.voter_override {
-                None => "",
-                Some(VoterOverride::Always) => "added",
-                Some(VoterOverride::Never) => "removed",
+    printer.data(
+        &report,
+        |WithProgress {
+             report:
+                 VoterReport {
+                     list: voters,
+                     groups,
+                 },
+             progress,
+             placements,
+             state_machines,
+             ..
+         }| {
+            let row = |voter: &Voter| {
+                let is_leader = voters
+                    .leader
+                    .as_ref()
+                    .is_some_and(|leader| leader.id == voter.member.id);
+                let voter_override = match voter.voter_override {
+                    None => "",
+                    Some(VoterOverride::Always) => "added",
+                    Some(VoterOverride::Never) => "removed",
+                };
+                vec![
+                    member_name(&voter.member),
+                    voter.member.id.clone(),
+                    site_of(&voter.member, placements),
+                    voting_status_name(voter.voting_status).to_owned(),
+                    printer.state(voter.state),
+                    if is_leader { "yes" } else { "" }.to_owned(),
+                    voter_override.to_owned(),
+                ]
             };
-            vec![
-                member_name(&voter.member),
-                voter.member.id.clone(),
-                site_of(&voter.member, placements),
-                voting_status_name(voter.voting_status).to_owned(),
-                printer.state(voter.state),
-                if is_leader { "yes" } else { "" }.to_owned(),
-                voter_override.to_owned(),
-            ]
-        };
-        let rows: Vec<_> = voters.voters.iter().map(row).collect();
-        let groups = describe_groups(groups, placements, state_machines);
-        table_with_regions(&["NAME", "ID", SITE, "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows)
-            + "\n"
-            + &groups
-            + &describe_progress(progress, state_machines)
-    })
+            let rows: Vec<_> = voters.voters.iter().map(row).collect();
+            let groups = describe_groups(groups, placements, state_machines);
+            table_with_regions(
+                &[
+                    "NAME",
+                    "ID",
+                    SITE,
+                    "VOTING STATUS",
+                    "STATE",
+                    "LEADER",
+                    "OVERRIDE",
+                ],
+                rows,
+            ) + "\n"
+                + &groups
+                + &describe_progress(progress, state_machines)
+        },
+    )
 }
 
 /// The site of a voter. Empty for other members.
 fn site_of(member: &MemberRef, placements: &[Placement]) -> String {
     let mut sites = placements.iter().flat_map(|placement| &placement.sites);
-    sites.find(|site| site.voters.contains(member)).and_then(|site| site.site.clone()).unwrap_or_default()
+    sites
+        .find(|site| site.voters.contains(member))
+        .and_then(|site| site.site.clone())
+        .unwrap_or_default()
 }
 
 /// A line for each group, for its leader, and for the version of each state machine.
-pub(crate) fn describe_groups(groups: &[VoterGroup], placements: &[Placement], machines: &[StateMachineReport]) -> String {
-    let placement_of = |group: &VoterGroup| placements.iter().find(|placement| placement.region == group.region);
-    let lines = groups.iter().map(|group| describe_group(group, placement_of(group), machines));
-    let leaders = placements.iter().filter_map(|placement| describe_leader(placement, machines));
-    lines.chain(leaders).chain(machines.iter().filter_map(describe_state_machine)).collect()
+pub(crate) fn describe_groups(
+    groups: &[VoterGroup],
+    placements: &[Placement],
+    machines: &[StateMachineReport],
+) -> String {
+    let placement_of = |group: &VoterGroup| {
+        placements
+            .iter()
+            .find(|placement| placement.region == group.region)
+    };
+    let lines = groups
+        .iter()
+        .map(|group| describe_group(group, placement_of(group), machines));
+    let leaders = placements
+        .iter()
+        .filter_map(|placement| describe_leader(placement, machines));
+    lines
+        .chain(leaders)
+        .chain(machines.iter().filter_map(describe_state_machine))
+        .collect()
 }
 
 fn describe_state_machine(machine: &StateMachineReport) -> Option<String> {
@@ -96,9 +140,16 @@ fn describe_state_machine(machine: &StateMachineReport) -> Option<String> {
             machine.stored_on.join(", ")
         ));
     }
-    let mut line = format!("the state machine {} has version {}", machine.name, machine.version?);
+    let mut line = format!(
+        "the state machine {} has version {}",
+        machine.name, machine.version?
+    );
     if !machine.held_back_by.is_empty() {
-        line += &format!("; version {} waits for a newer program on {}", machine.newest_version?, machine.held_back_by.join(", "));
+        line += &format!(
+            "; version {} waits for a newer program on {}",
+            machine.newest_version?,
+            machine.held_back_by.join(", ")
+        );
     }
     Some(line + "\n")
 }
@@ -107,11 +158,16 @@ fn describe_leader(placement: &Placement, machines: &[StateMachineReport]) -> Op
     let title = title_of(placement.region.as_deref(), machines);
     let region = placement.region.as_ref()?;
     if let Some(ship) = &placement.ship {
-        return Some(format!("{title} is on the ship {ship}; for its state, run `hivemind region show {region}` there\n"));
+        return Some(format!(
+            "{title} is on the ship {ship}; for its state, run `hivemind region show {region}` there\n"
+        ));
     }
     let leader = placement.leader.as_ref().map(member_name);
     Some(match &placement.leader_site {
-        Some(site) => format!("{} leads {title}, which prefers the site {site}\n", leader.as_deref().unwrap_or("no voter")),
+        Some(site) => format!(
+            "{} leads {title}, which prefers the site {site}\n",
+            leader.as_deref().unwrap_or("no voter")
+        ),
         None => format!("{} leads {title}\n", leader?),
     })
 }
@@ -119,7 +175,9 @@ fn describe_leader(placement: &Placement, machines: &[StateMachineReport]) -> Op
 /// Says which site's loss would stop a group.
 fn describe_site_loss(placement: &Placement) -> String {
     let needed = placement.sites.iter().filter(|site| site.needed);
-    let names: Vec<&str> = needed.map(|site| site.site.as_deref().unwrap_or("the hosts without a site")).collect();
+    let names: Vec<&str> = needed
+        .map(|site| site.site.as_deref().unwrap_or("the hosts without a site"))
+        .collect();
     if names.is_empty() {
         ", or the loss of any one site".to_owned()
     } else {
@@ -128,7 +186,11 @@ fn describe_site_loss(placement: &Placement) -> String {
 }
 
 /// A line that says which failures a group survives, and which voters do not count.
-fn describe_group(group: &VoterGroup, placement: Option<&Placement>, machines: &[StateMachineReport]) -> String {
+fn describe_group(
+    group: &VoterGroup,
+    placement: Option<&Placement>,
+    machines: &[StateMachineReport],
+) -> String {
     let mut line = title_of(group.region.as_deref(), machines);
     line += &match group.tolerated_failures {
         _ if group.copies.is_empty() => " has not started".to_owned(),
@@ -136,7 +198,9 @@ fn describe_group(group: &VoterGroup, placement: Option<&Placement>, machines: &
         1 => " survives 1 more failure".to_owned(),
         failures => format!(" survives {failures} more failures"),
     };
-    if let Some(placement) = placement.filter(|placement| group.has_quorum && !placement.sites.is_empty()) {
+    if let Some(placement) =
+        placement.filter(|placement| group.has_quorum && !placement.sites.is_empty())
+    {
         line += &describe_site_loss(placement);
     }
     if group.changing && !group.copies.is_empty() {
@@ -155,29 +219,68 @@ fn describe_group(group: &VoterGroup, placement: Option<&Placement>, machines: &
     line + "\n"
 }
 
-pub(crate) async fn can_stop(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
-    let answer: CanStop = client.get(&format!("/api/v1/voters/{name}/can-stop")).await?;
+pub(crate) async fn can_stop(
+    client: &ApiClient,
+    name: &NodeName,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let answer: CanStop = client
+        .get(&format!("/api/v1/voters/{name}/can-stop"))
+        .await?;
     printer.data(&answer, |answer| match answer.can_stop {
         true => format!("{name} can stop\n"),
-        false => format!("{name} must not stop now:\n  {}\n", answer.reasons.join("\n  ")),
+        false => format!(
+            "{name} must not stop now:\n  {}\n",
+            answer.reasons.join("\n  ")
+        ),
     })?;
-    if answer.can_stop { Ok(()) } else { Err(CliError::AlreadyReported) }
+    if answer.can_stop {
+        Ok(())
+    } else {
+        Err(CliError::AlreadyReported)
+    }
 }
 
-pub(crate) async fn add(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn add(
+    client: &ApiClient,
+    name: &NodeName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let progress = printer.progress(format!("waiting for {name} to catch up with the log"));
-    let result: ActionResult = client.post(&format!("/api/v1/voters/{name}/add"), &ActionBody::default()).await?;
+    let result: ActionResult = client
+        .post(
+            &format!("/api/v1/voters/{name}/add"),
+            &ActionBody::default(),
+        )
+        .await?;
     drop(progress);
-    printer.result(&result, |result| format!("{} is a voter as of position {}\n", member_name(&result.member), result.position))?;
+    printer.result(&result, |result| {
+        format!(
+            "{} is a voter as of position {}\n",
+            member_name(&result.member),
+            result.position
+        )
+    })?;
     print_fault_tolerance(client, printer).await;
     Ok(())
 }
 
-pub(crate) async fn remove(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn remove(
+    client: &ApiClient,
+    name: &NodeName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let progress = printer.progress(format!("removing {name} from the voters"));
-    let result: ActionResult = client.post(&format!("/api/v1/voters/{name}/remove"), &ActionBody::default()).await?;
+    let result: ActionResult = client
+        .post(
+            &format!("/api/v1/voters/{name}/remove"),
+            &ActionBody::default(),
+        )
+        .await?;
     drop(progress);
-    printer.result(&result, |result| format!("{} is no longer a voter\n", member_name(&result.member)))?;
+    printer.result(&result, |result| {
+        format!("{} is no longer a voter\n", member_name(&result.member))
+    })?;
     print_fault_tolerance(client, printer).await;
     Ok(())
 }
@@ -185,22 +288,51 @@ pub(crate) async fn remove(client: &ApiClient, name: &NodeName, printer: &Printe
 /// Prints how many voters may fail. An error is only a note, because the change was already made.
 async fn print_fault_tolerance(client: &ApiClient, printer: &Printer) {
     let until = Instant::now() + CHANGE_TIMEOUT;
-    let follows_cluster = |group: &VoterGroup| group.region.as_deref().is_none_or(|name| name == RegionName::GLOBAL);
+    let follows_cluster = |group: &VoterGroup| {
+        group
+            .region
+            .as_deref()
+            .is_none_or(|name| name == RegionName::GLOBAL)
+    };
     let report = loop {
         match client.get::<VoterReport>("/api/v1/voters").await {
-            Ok(report) if Instant::now() < until && report.groups.iter().any(|group| follows_cluster(group) && group.changing) => {
+            Ok(report)
+                if Instant::now() < until
+                    && report
+                        .groups
+                        .iter()
+                        .any(|group| follows_cluster(group) && group.changing) =>
+            {
                 sleep(CHANGE_INTERVAL).await;
             }
             Ok(report) => break report,
             Err(error) => {
                 let reason = error.message().unwrap_or_default();
-                return printer.note(&format!("{reason}; list the voters with `hivemind voters list`"));
+                return printer.note(&format!(
+                    "{reason}; list the voters with `hivemind voters list`"
+                ));
             }
         }
     };
-    let count = report.list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count();
-    let tolerated = report.groups.iter().filter(|group| follows_cluster(group)).map(|group| group.tolerated_failures).min();
+    let count = report
+        .list
+        .voters
+        .iter()
+        .filter(|voter| voter.voting_status == VotingStatus::Voter)
+        .count();
+    let tolerated = report
+        .groups
+        .iter()
+        .filter(|group| follows_cluster(group))
+        .map(|group| group.tolerated_failures)
+        .min();
     let tolerated = tolerated.unwrap_or(count.saturating_sub(1) as u64 / 2);
-    let hint = if count.is_multiple_of(2) { "; add one more voter to tolerate one more failure" } else { "" };
-    printer.note(&format!("voters: {count}, tolerated failures: {tolerated}{hint}"));
+    let hint = if count.is_multiple_of(2) {
+        "; add one more voter to tolerate one more failure"
+    } else {
+        ""
+    };
+    printer.note(&format!(
+        "voters: {count}, tolerated failures: {tolerated}{hint}"
+    ));
 }

@@ -23,25 +23,58 @@ const LAUNCHER: [&str; 3] = [
 /// The command that runs a script with these arguments.
 pub(super) fn of_script(file: &Path, arguments: &[String]) -> Result<Vec<String>, CliError> {
     let text = read_file(file)?.replace("\r\n", "\n");
-    let first_line = text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or("/bin/sh").trim();
-    let (interpreter, option) = first_line.split_once([' ', '\t']).unwrap_or((first_line, ""));
+    let first_line = text
+        .lines()
+        .next()
+        .and_then(|line| line.strip_prefix("#!"))
+        .unwrap_or("/bin/sh")
+        .trim();
+    let (interpreter, option) = first_line
+        .split_once([' ', '\t'])
+        .unwrap_or((first_line, ""));
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let own = LAUNCHER.into_iter().chain([&name, text.as_str(), interpreter, option.trim()]);
-    Ok(own.map(str::to_owned).chain(arguments.iter().cloned()).collect())
+    let own = LAUNCHER
+        .into_iter()
+        .chain([&name, text.as_str(), interpreter, option.trim()]);
+    Ok(own
+        .map(str::to_owned)
+        .chain(arguments.iter().cloned())
+        .collect())
 }
 
 /// The name and the arguments of the script, if a command runs one.
 fn script_of(command: &[String]) -> Option<(&String, &[String])> {
-    let (launcher, [name, _text, _interpreter, _option, arguments @ ..]) = command.split_at_checked(LAUNCHER.len())? else { return None };
+    let (launcher, [name, _text, _interpreter, _option, arguments @ ..]) =
+        command.split_at_checked(LAUNCHER.len())?
+    else {
+        return None;
+    };
     (launcher == LAUNCHER).then_some((name, arguments))
 }
 
 /// The command as it was typed.
 pub(super) fn command_text(method: &str, arguments: &[String]) -> String {
-    let as_typed = |(name, arguments): (&String, &[String])| [&["--script".to_owned(), name.clone()], arguments].concat();
+    let as_typed = |(name, arguments): (&String, &[String])| {
+        [&["--script".to_owned(), name.clone()], arguments].concat()
+    };
     let arguments = script_of(arguments).map_or_else(|| arguments.to_vec(), as_typed);
-    let is_plain = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./=:,+@%".contains(c));
-    let words = arguments.iter().map(|word| if is_plain(word) { word.clone() } else { format!("'{}'", word.replace('\'', r"'\''")) });
+    let is_plain = |word: &str| {
+        !word.is_empty()
+            && word
+                .chars()
+                .all(|c| c.is_alphanumeric() || "-_./=:,+@%".contains(c))
+    };
+    let words = arguments.iter().map(|word| {
+        if is_plain(word) {
+            word.clone()
+        } else {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        }
+    });
     let method = (method != SHELL_COMMAND).then(|| format!("({method})"));
-    method.into_iter().chain(words).collect::<Vec<_>>().join(" ")
+    method
+        .into_iter()
+        .chain(words)
+        .collect::<Vec<_>>()
+        .join(" ")
 }

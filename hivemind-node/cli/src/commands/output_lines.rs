@@ -17,12 +17,24 @@ impl OutputLines {
 
     /// Adds a piece, and returns the lines that it completes, each after `prefix`. At most `room` bytes wait for the end of their line.
     pub(super) fn add(&mut self, piece: &[u8], room: usize, prefix: &str) -> String {
-        let (complete, rest) = piece.split_at(piece.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
+        let (complete, rest) = piece.split_at(
+            piece
+                .iter()
+                .rposition(|byte| *byte == b'\n')
+                .map_or(0, |last| last + 1),
+        );
         self.0.extend(complete);
-        let mut lines = if complete.is_empty() { String::new() } else { self.take(prefix) };
+        let mut lines = if complete.is_empty() {
+            String::new()
+        } else {
+            self.take(prefix)
+        };
         self.0.extend(rest);
         if self.0.len() > room {
-            lines += &format!("{prefix}{}{CONTINUED}\n", printable_bytes(&std::mem::take(&mut self.0)));
+            lines += &format!(
+                "{prefix}{}{CONTINUED}\n",
+                printable_bytes(&std::mem::take(&mut self.0))
+            );
         }
         lines
     }
@@ -30,10 +42,16 @@ impl OutputLines {
     /// The lines of all that waits.
     pub(super) fn take(&mut self, prefix: &str) -> String {
         let line = |line: &[u8]| {
-            let text = line.strip_suffix(b"\r\n").or_else(|| line.strip_suffix(b"\n")).unwrap_or(line);
+            let text = line
+                .strip_suffix(b"\r\n")
+                .or_else(|| line.strip_suffix(b"\n"))
+                .unwrap_or(line);
             format!("{prefix}{}\n", printable_bytes(text))
         };
-        std::mem::take(&mut self.0).split_inclusive(|byte| *byte == b'\n').map(line).collect()
+        std::mem::take(&mut self.0)
+            .split_inclusive(|byte| *byte == b'\n')
+            .map(line)
+            .collect()
     }
 }
 
@@ -45,7 +63,10 @@ mod tests {
     fn a_line_is_printed_whole_or_says_that_it_is_not() {
         let mut lines = OutputLines::default();
         assert_eq!(lines.add(b"a\tb\r\n\ncaf\xc3", 4, "> "), "> a\tb\n> \n");
-        assert_eq!(lines.add(b"\xa9 \xff\x1b\nlong", 4, "> "), "> café \\xff\\u{1b}\n");
+        assert_eq!(
+            lines.add(b"\xa9 \xff\x1b\nlong", 4, "> "),
+            "> café \\xff\\u{1b}\n"
+        );
         assert_eq!(lines.add(b"er", 4, "> "), format!("> longer{CONTINUED}\n"));
         assert_eq!(lines.add(b"end", 4, "> ") + &lines.take("> "), "> end\n");
     }

@@ -44,27 +44,78 @@ pub struct RetryArgs {
     pub key: SigningKeyArgs,
 }
 
-pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer) -> Result<(), CliError> {
-    let (key, state) = (signing_key::load(&args.key)?, RunState::load(&client, &args.id).await?);
+pub(crate) async fn retry(
+    client: ApiClient,
+    args: &RetryArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let (key, state) = (
+        signing_key::load(&args.key)?,
+        RunState::load(&client, &args.id).await?,
+    );
     let id = &state.run().id;
-    let (SignedRun { mut request, signer, .. }, mut hosts) = verified(&client, &state).await?;
-    let open: Vec<&str> = state.targets.values().filter(|target| !has_ended(target)).map(|target| target.host.as_str()).collect();
+    let (
+        SignedRun {
+            mut request,
+            signer,
+            ..
+        },
+        mut hosts,
+    ) = verified(&client, &state).await?;
+    let open: Vec<&str> = state
+        .targets
+        .values()
+        .filter(|target| !has_ended(target))
+        .map(|target| target.host.as_str())
+        .collect();
     if !open.is_empty() {
-        printer.note(&format!("run {id} has not ended on {}; these are left out", name_list(open.iter().copied())));
+        printer.note(&format!(
+            "run {id} has not ended on {}; these are left out",
+            name_list(open.iter().copied())
+        ));
     }
-    hosts.retain(|host| state.targets.get(host.as_str()).is_some_and(|target| has_ended(target) && target.exit_status != Some(0)));
+    hosts.retain(|host| {
+        state
+            .targets
+            .get(host.as_str())
+            .is_some_and(|target| has_ended(target) && target.exit_status != Some(0))
+    });
     if hosts.is_empty() {
         printer.note(&format!("no host of run {id} has failed; nothing was run"));
-        return if open.is_empty() { Ok(()) } else { Err(CliError::AlreadyReported) };
+        return if open.is_empty() {
+            Ok(())
+        } else {
+            Err(CliError::AlreadyReported)
+        };
     }
-    let upload = match (&request.spec.file, run_file::open(args.file.as_deref()).await?) {
-        (Some(file), None) => return Err(CliError::Usage(format!("a retry needs the file {} again; pass it with --file", file.name()))),
-        (None, Some(_)) => return Err(CliError::Usage(format!("run {id} has no file; leave out --file"))),
+    let upload = match (
+        &request.spec.file,
+        run_file::open(args.file.as_deref()).await?,
+    ) {
+        (Some(file), None) => {
+            return Err(CliError::Usage(format!(
+                "a retry needs the file {} again; pass it with --file",
+                file.name()
+            )));
+        }
+        (None, Some(_)) => {
+            return Err(CliError::Usage(format!(
+                "run {id} has no file; leave out --file"
+            )));
+        }
         (_, upload) => upload,
     };
     let command = command_text(request.spec.method.as_str(), &request.spec.arguments);
-    printer.note(&format!("this runs again on {}: {command}", name_list(hosts.iter().map(NodeName::as_str))));
-    let variables = request.spec.environment.iter().map(|(name, _)| name.as_str()).collect();
+    printer.note(&format!(
+        "this runs again on {}: {command}",
+        name_list(hosts.iter().map(NodeName::as_str))
+    ));
+    let variables = request
+        .spec
+        .environment
+        .iter()
+        .map(|(name, _)| name.as_str())
+        .collect();
     let options: [(_, Vec<&str>); 3] = [
         ("--user", Vec::from_iter(request.spec.user.as_deref())),
         ("--folder", Vec::from_iter(chosen_folder(&request.spec))),
@@ -74,34 +125,66 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
         printer.note(&format!("  with {option} {}", values.join(", ")));
     }
     if let Some(rollout) = &request.spec.rollout {
-        let outage = if rollout.allows_outage { " --allow-outage" } else { "" };
+        let outage = if rollout.allows_outage {
+            " --allow-outage"
+        } else {
+            ""
+        };
         printer.note(&format!("  with --rollout {}{outage}", rollout.service));
     }
     let is_own = signer.to_string() == key.public();
     if !is_own {
-        printer.note(&format!("another key has signed this command, with its variables, input and options: {signer}"));
+        printer.note(&format!(
+            "another key has signed this command, with its variables, input and options: {signer}"
+        ));
     }
     confirm(args.yes || (is_own && !io::stdin().is_terminal()), printer)?;
     if let Some((upload, former)) = upload.zip(request.spec.file.as_mut()) {
         let sent = run_file::send(&client, upload, printer).await?;
         if sent.hash() != former.hash() {
             run_file::discard(&client, sent.upload()).await;
-            return Err(CliError::Refused(format!("the file was changed since run {id}, so nothing was run; start a new run for it")));
+            return Err(CliError::Refused(format!(
+                "the file was changed since run {id}, so nothing was run; start a new run for it"
+            )));
         }
         *former = sent;
     }
-    send(client, &key.sign(request.spec, &hosts, request.cluster, wall_time()), &hosts, &args.follow, printer).await
+    send(
+        client,
+        &key.sign(request.spec, &hosts, request.cluster, wall_time()),
+        &hosts,
+        &args.follow,
+        printer,
+    )
+    .await
 }
 
 /// The signed run and its hosts. The node must not get a signature for another command, or for other hosts.
-async fn verified(client: &ApiClient, state: &RunState) -> Result<(SignedRun, Vec<NodeName>), CliError> {
-    let answer: SignedRequest = client.get(&format!("/api/v1/runs/{}/request", state.run().id)).await?;
-    let run = STANDARD.decode(answer.signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
-    let hosts: Option<Vec<NodeName>> = state.targets.keys().map(|name| NodeName::new(name).ok()).collect();
+async fn verified(
+    client: &ApiClient,
+    state: &RunState,
+) -> Result<(SignedRun, Vec<NodeName>), CliError> {
+    let answer: SignedRequest = client
+        .get(&format!("/api/v1/runs/{}/request", state.run().id))
+        .await?;
+    let run = STANDARD
+        .decode(answer.signed)
+        .ok()
+        .and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
+    let hosts: Option<Vec<NodeName>> = state
+        .targets
+        .keys()
+        .map(|name| NodeName::new(name).ok())
+        .collect();
     // Any key can verify.
     let is_valid = |(run, hosts): &(SignedRun, Vec<NodeName>)| {
-        run.has_valid_signature(&Ed25519Keys::from_seed(&[0; 32])) && TargetTree::new(hosts.iter().cloned()).root() == run.request.targets
+        run.has_valid_signature(&Ed25519Keys::from_seed(&[0; 32]))
+            && TargetTree::new(hosts.iter().cloned()).root() == run.request.targets
     };
-    let forged = || CliError::Refused(format!("{client} answered with a run that does not match its signature; do not trust this node"));
+    let forged = || {
+        CliError::Refused(format!(
+            "{client} answered with a run that does not match its signature; do not trust this node"
+        ))
+    };
     run.zip(hosts).filter(is_valid).ok_or_else(forged)
 }

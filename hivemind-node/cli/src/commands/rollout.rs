@@ -43,9 +43,15 @@ impl RolloutArgs {
     pub(super) fn to_rollout(&self) -> Option<Rollout> {
         let mut rollout = Rollout::new(self.rollout.as_ref()?);
         rollout.drain_time_ms = self.drain_time.map_or(rollout.drain_time_ms, milliseconds);
-        rollout.drain_timeout_ms = self.drain_timeout.map_or(rollout.drain_timeout_ms, milliseconds);
-        rollout.healthy_timeout_ms = self.healthy_timeout.map_or(rollout.healthy_timeout_ms, milliseconds);
-        rollout.min_healthy_ms = self.min_healthy.map_or(rollout.min_healthy_ms, milliseconds);
+        rollout.drain_timeout_ms = self
+            .drain_timeout
+            .map_or(rollout.drain_timeout_ms, milliseconds);
+        rollout.healthy_timeout_ms = self
+            .healthy_timeout
+            .map_or(rollout.healthy_timeout_ms, milliseconds);
+        rollout.min_healthy_ms = self
+            .min_healthy
+            .map_or(rollout.min_healthy_ms, milliseconds);
         rollout.allows_outage = self.allow_outage;
         Some(rollout)
     }
@@ -63,7 +69,11 @@ pub(super) struct Instances(Vec<ListedInstance>);
 
 impl Instances {
     /// Also names the instances that the rollout skips.
-    pub(super) async fn fetch(client: &ApiClient, service: &str, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) async fn fetch(
+        client: &ApiClient,
+        service: &str,
+        printer: &Printer,
+    ) -> Result<Self, CliError> {
         let mut instances = match fetch_services_with_down(client).await {
             Ok(page) => page.services,
             // The grant for runs is enough for a rollout.
@@ -74,28 +84,51 @@ impl Instances {
             Err(error) => return Err(error),
         };
         instances.retain(|listed| listed.detail.instance.name == service);
-        if let Some(skipped) = list(instances.iter().filter(|listed| is_only_in_registry(listed))) {
-            printer.note(&format!("skipping the instances of the registry: {skipped}"));
+        if let Some(skipped) = list(
+            instances
+                .iter()
+                .filter(|listed| is_only_in_registry(listed)),
+        ) {
+            printer.note(&format!(
+                "skipping the instances of the registry: {skipped}"
+            ));
         }
         Ok(Instances(instances))
     }
 
     /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at once. `targets` is sorted.
-    pub(super) fn check(&self, targets: &[String], at_once: u32, allows_outage: bool) -> Result<(), CliError> {
-        let is_target = |listed: &ListedInstance| targets.binary_search(&listed.detail.instance.host).is_ok();
-        if let Some(unchecked) =
-            list(self.0.iter().filter(|listed| is_target(listed) && !is_only_in_registry(listed) && !has_check(listed)))
-        {
+    pub(super) fn check(
+        &self,
+        targets: &[String],
+        at_once: u32,
+        allows_outage: bool,
+    ) -> Result<(), CliError> {
+        let is_target =
+            |listed: &ListedInstance| targets.binary_search(&listed.detail.instance.host).is_ok();
+        if let Some(unchecked) = list(self.0.iter().filter(|listed| {
+            is_target(listed) && !is_only_in_registry(listed) && !has_check(listed)
+        })) {
             return Err(CliError::Refused(format!(
                 "a rollout needs a health check to tell whether a release works, and there is none for {unchecked}; add `check` to the service"
             )));
         }
         let is_healthy = |listed: &&ListedInstance| {
-            matches!(listed.detail.instance.status, ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked)
+            matches!(
+                listed.detail.instance.status,
+                ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
+            )
         };
-        let hosts: BTreeSet<&String> = self.0.iter().filter(is_healthy).map(|listed| &listed.detail.instance.host).collect();
+        let hosts: BTreeSet<&String> = self
+            .0
+            .iter()
+            .filter(is_healthy)
+            .map(|listed| &listed.detail.instance.host)
+            .collect();
         // Hosts that start together would each count on the others. A single one notices that it is the last.
-        if !allows_outage && (2..=at_once as usize).contains(&hosts.len()) && self.0.iter().filter(is_healthy).all(is_target) {
+        if !allows_outage
+            && (2..=at_once as usize).contains(&hosts.len())
+            && self.0.iter().filter(is_healthy).all(is_target)
+        {
             let count = hosts.len();
             return Err(CliError::Refused(format!(
                 "this would drain all {count} healthy hosts together; lower --at-once, or pass --allow-outage"
@@ -106,7 +139,11 @@ impl Instances {
 }
 
 fn has_check(listed: &ListedInstance) -> bool {
-    listed.detail.identity.as_ref().is_some_and(|identity| !identity.checks.is_empty())
+    listed
+        .detail
+        .identity
+        .as_ref()
+        .is_some_and(|identity| !identity.checks.is_empty())
 }
 
 /// A host can publish an instance of the registry too. On a member, only that gives it a check.
@@ -119,9 +156,20 @@ fn is_only_in_registry(listed: &ListedInstance) -> bool {
 fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> Option<String> {
     let describe = |listed: &ListedInstance| {
         let instance = &listed.detail.instance;
-        let entry = instance.registered.as_ref().map(|registration| format!(" (/{})", registration.entry)).unwrap_or_default();
-        format!("{}:{} on {}{entry}", instance.name, instance.port, instance.host)
+        let entry = instance
+            .registered
+            .as_ref()
+            .map(|registration| format!(" (/{})", registration.entry))
+            .unwrap_or_default();
+        format!(
+            "{}:{} on {}{entry}",
+            instance.name, instance.port, instance.host
+        )
     };
     let texts: Vec<String> = instances.map(describe).collect();
-    if texts.is_empty() { None } else { Some(name_list(texts.iter().map(String::as_str))) }
+    if texts.is_empty() {
+        None
+    } else {
+        Some(name_list(texts.iter().map(String::as_str)))
+    }
 }

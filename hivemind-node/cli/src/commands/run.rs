@@ -38,19 +38,44 @@ const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 #[derive(Clone, Debug, Args)]
 pub struct RunArgs {
     /// Hosts by name. `*` stands for any text, and `?` for one character
-    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
     pub on: Vec<String>,
     /// Only hosts with one of these roles
-    #[arg(long, value_name = "ROLE", value_delimiter = ',', help_heading = "Targets")]
+    #[arg(
+        long,
+        value_name = "ROLE",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
     pub role: Vec<String>,
     /// Only hosts that publish one of these services
-    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
     pub service: Vec<String>,
     /// Only hosts in one of these sites
-    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
     pub site: Vec<String>,
     /// Only hosts with all these labels
-    #[arg(long, value_name = "LABEL", value_delimiter = ',', help_heading = "Targets")]
+    #[arg(
+        long,
+        value_name = "LABEL",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
     pub label: Vec<String>,
     /// Do not ask if all hosts match. Without other conditions: all hosts
     #[arg(long, help_heading = "Targets")]
@@ -89,7 +114,12 @@ pub struct RunArgs {
     #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
     pub domain: MethodName,
     /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else sh. Other members can read it
-    #[arg(long, value_name = "FILE", conflicts_with = "method", help_heading = "Command")]
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with = "method",
+        help_heading = "Command"
+    )]
     pub script: Option<PathBuf>,
     /// Send this file of this machine, up to 256 MiB. The command finds it at $HIVEMIND_FILE
     #[arg(long, value_name = "PATH", help_heading = "Command")]
@@ -137,39 +167,72 @@ pub struct FollowArgs {
     pub wait: bool,
 }
 
-pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: ApiClient,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if args.dry_run {
         let selected = select(&client, args, printer).await?;
-        return printer.data(&selected, |selected| selected.targets.iter().map(|host| format!("{host}\n")).collect());
+        return printer.data(&selected, |selected| {
+            selected
+                .targets
+                .iter()
+                .map(|host| format!("{host}\n"))
+                .collect()
+        });
     }
     let mut spec = spec_of(args);
     if let Some(file) = &args.script {
         spec.arguments = command_line::of_script(file, &args.command)?;
     }
     if let Some(bytes) = args.max_memory.filter(|bytes| *bytes < MIN_USEFUL_MEMORY) {
-        printer.note(&format!("warning: hardly any program starts with --max-memory of {}; add a unit: 512M", size_text::format(bytes)));
+        printer.note(&format!(
+            "warning: hardly any program starts with --max-memory of {}; add a unit: 512M",
+            size_text::format(bytes)
+        ));
     }
-    let check = |spec: &RunSpec| spec.check().map_err(|error| CliError::Usage(error.to_string()));
+    let check = |spec: &RunSpec| {
+        spec.check()
+            .map_err(|error| CliError::Usage(error.to_string()))
+    };
     check(&spec)?;
     let key = signing_key::load(&args.key)?;
     if args.stdin {
         if args.method.as_str() != SHELL_COMMAND {
-            return Err(CliError::Usage(format!("only the method {SHELL_COMMAND} takes --stdin; pass the data as arguments")));
+            return Err(CliError::Usage(format!(
+                "only the method {SHELL_COMMAND} takes --stdin; pass the data as arguments"
+            )));
         }
         add_input(&mut spec, &run_input::read(printer)?);
         check(&spec)?;
     }
     let upload = run_file::open(args.file.as_deref()).await?;
     if upload.is_some() || args.keep_output {
-        require_feature(&client, if upload.is_some() { "--file" } else { "--keep-output" }).await?;
+        require_feature(
+            &client,
+            if upload.is_some() {
+                "--file"
+            } else {
+                "--keep-output"
+            },
+        )
+        .await?;
     }
-    let SelectedTargets { cluster, targets, admitted } = select(&client, args, printer).await?;
+    let SelectedTargets {
+        cluster,
+        targets,
+        admitted,
+    } = select(&client, args, printer).await?;
     let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
     // A small cluster runs its service on all hosts. With its default limits, a rollout stops at the first that fails.
-    let is_careful = args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
+    let is_careful =
+        args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
     if targets.len() == admitted as usize && !is_named && !is_careful && !args.all {
         if !io::stdin().is_terminal() {
-            return Err(CliError::Usage(format!("all {admitted} hosts of the cluster match; pass --all if you mean that")));
+            return Err(CliError::Usage(format!(
+                "all {admitted} hosts of the cluster match; pass --all if you mean that"
+            )));
         }
         printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
         confirm(false, printer)?;
@@ -177,16 +240,38 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
     let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
     // The node must not get a signature for other hosts than the operator has named.
     let selector = HostSelector::named(&args.on);
-    let names: Option<Vec<NodeName>> = targets.iter().map(|name| NodeName::new(name).ok().filter(|_| selector.allows_name(name))).collect();
+    let names: Option<Vec<NodeName>> = targets
+        .iter()
+        .map(|name| {
+            NodeName::new(name)
+                .ok()
+                .filter(|_| selector.allows_name(name))
+        })
+        .collect();
     let (names, cluster) = names
         .zip(u64::from_str_radix(&cluster, 16).ok())
-        .ok_or_else(|| CliError::Refused(format!("{client} answered with hosts that do not match --on; do not trust this node")))?;
-    spec.at_once = args.at_once.map_or(spec.at_once, |share| share.of(names.len()));
-    spec.stop_after = args.stop_after.map_or(spec.stop_after, |share| share.of(names.len()));
+        .ok_or_else(|| {
+            CliError::Refused(format!(
+                "{client} answered with hosts that do not match --on; do not trust this node"
+            ))
+        })?;
+    spec.at_once = args
+        .at_once
+        .map_or(spec.at_once, |share| share.of(names.len()));
+    spec.stop_after = args
+        .stop_after
+        .map_or(spec.stop_after, |share| share.of(names.len()));
     if let Some(upload) = upload {
         spec.file = Some(run_file::send(&client, upload, printer).await?);
     }
-    let result = send(client, &key.sign(spec, &names, ClusterId(cluster), wall_time()), &names, &args.follow, printer).await;
+    let result = send(
+        client,
+        &key.sign(spec, &names, ClusterId(cluster), wall_time()),
+        &names,
+        &args.follow,
+        printer,
+    )
+    .await;
     // A slow program may have filled the pipe meanwhile.
     if !is_input_settled {
         run_input::warn_if_waiting(printer);
@@ -202,7 +287,10 @@ pub(super) async fn send(
     args: &FollowArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let body = RunBody { signed: STANDARD.encode(codec::encode(run)), targets: hosts.iter().map(ToString::to_string).collect() };
+    let body = RunBody {
+        signed: STANDARD.encode(codec::encode(run)),
+        targets: hosts.iter().map(ToString::to_string).collect(),
+    };
     let sent = client.post_repeatable("/api/v1/runs", &body).await;
     if let (Err(_), Some(file)) = (&sent, &run.request.spec.file) {
         run_file::discard(&client, file.upload()).await;
@@ -211,25 +299,50 @@ pub(super) async fn send(
     if args.detach {
         return printer.result(&run, |run| format!("{}\n", run.id));
     }
-    printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
+    printer.note(&format!(
+        "run {} on {}",
+        run.id,
+        name_list(body.targets.iter().map(String::as_str))
+    ));
     follow_run(client, &run.id, args.wait, printer).await
 }
 
-async fn select(client: &ApiClient, args: &RunArgs, printer: &Printer) -> Result<SelectedTargets, CliError> {
-    let services = args.service.iter().chain(&args.rollout.rollout).cloned().collect();
+async fn select(
+    client: &ApiClient,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<SelectedTargets, CliError> {
+    let services = args
+        .service
+        .iter()
+        .chain(&args.rollout.rollout)
+        .cloned()
+        .collect();
     let sites = args.site.iter().map(|site| format!("{SITE_LABEL}{site}"));
     let labels = args.label.iter().cloned().chain(sites).collect();
-    let body = SelectorBody { names: args.on.clone(), roles: args.role.clone(), services, labels };
+    let body = SelectorBody {
+        names: args.on.clone(),
+        roles: args.role.clone(),
+        services,
+        labels,
+    };
     if body == SelectorBody::default() && !args.all {
-        return Err(CliError::Usage("select hosts with --on, --site, --role, --service or --label, or pass --all".to_owned()));
+        return Err(CliError::Usage(
+            "select hosts with --on, --site, --role, --service or --label, or pass --all"
+                .to_owned(),
+        ));
     }
     let selection = client.query("/api/v1/targets/select", &body);
-    let Some(service) = &args.rollout.rollout else { return selection.await };
+    let Some(service) = &args.rollout.rollout else {
+        return selection.await;
+    };
     require_feature(client, "a rollout").await?;
     // The skipped instances come first, because they can be the reason why no host matches.
     let instances = Instances::fetch(client, service, printer).await?;
     let selected: SelectedTargets = selection.await?;
-    let at_once = args.at_once.map_or(1, |share| share.of(selected.targets.len()));
+    let at_once = args
+        .at_once
+        .map_or(1, |share| share.of(selected.targets.len()));
     instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
     Ok(selected)
 }
@@ -239,22 +352,33 @@ fn spec_of(args: &RunArgs) -> RunSpec {
     if let Some(rollout) = args.rollout.to_rollout() {
         spec = spec.with_rollout(rollout);
     }
-    (spec.domain, spec.user, spec.folder, spec.environment) =
-        (args.domain.clone(), args.user.clone(), args.folder.clone(), args.env.clone());
-    (spec.max_output, spec.max_memory, spec.max_file_size) = (args.max_output, args.max_memory, args.max_file_size);
+    (spec.domain, spec.user, spec.folder, spec.environment) = (
+        args.domain.clone(),
+        args.user.clone(),
+        args.folder.clone(),
+        args.env.clone(),
+    );
+    (spec.max_output, spec.max_memory, spec.max_file_size) =
+        (args.max_output, args.max_memory, args.max_file_size);
     spec.max_processes = args.max_processes;
     spec.timeout_ms = milliseconds(args.timeout);
     spec.retries = args.retry;
     spec.keeps_output = args.keep_output;
     let takes_long = args.at_once.is_some() || args.file.is_some();
-    spec.expires_ms = args.expires.or(takes_long.then_some(LONG_EXPIRY)).map_or(spec.expires_ms, milliseconds);
+    spec.expires_ms = args
+        .expires
+        .or(takes_long.then_some(LONG_EXPIRY))
+        .map_or(spec.expires_ms, milliseconds);
     spec
 }
 
 fn parse_method_name(text: &str) -> Result<MethodName, String> {
-    MethodName::new(text).map_err(|_| "write 1 to 32 characters of a-z, 0-9, '-' and '_'".to_owned())
+    MethodName::new(text)
+        .map_err(|_| "write 1 to 32 characters of a-z, 0-9, '-' and '_'".to_owned())
 }
 
 fn parse_variable(text: &str) -> Result<(String, String), String> {
-    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or_else(|| "write NAME=VALUE".to_owned())
+    text.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or_else(|| "write NAME=VALUE".to_owned())
 }

@@ -25,21 +25,34 @@ const DISCARD_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn open(path: Option<&Path>) -> Result<Option<Upload>, CliError> {
     let Some(path) = path else { return Ok(None) };
-    Upload::open(path).await.map(Some).map_err(|error| CliError::Usage(error.to_string()))
+    Upload::open(path)
+        .await
+        .map(Some)
+        .map_err(|error| CliError::Usage(error.to_string()))
 }
 
 /// After a failure or a signal, the voters keep nothing.
-pub(super) async fn send(client: &ApiClient, upload: Upload, printer: &Printer) -> Result<RunFile, CliError> {
+pub(super) async fn send(
+    client: &ApiClient,
+    upload: Upload,
+    printer: &Printer,
+) -> Result<RunFile, CliError> {
     let id = upload.id();
     let start = Instant::now();
     let last_interval = &AtomicU64::new(0);
     let put = |piece: Piece| async move {
         let interval = start.elapsed().as_secs() / PROGRESS_INTERVAL.as_secs();
         if last_interval.swap(interval, Ordering::Relaxed) < interval {
-            printer.note(&format!("the voters have {}", progress_text(piece.offset, piece.size)));
+            printer.note(&format!(
+                "the voters have {}",
+                progress_text(piece.offset, piece.size)
+            ));
         }
         let body = UploadPiece::new(piece.size, piece.offset, STANDARD.encode(&piece.bytes));
-        client.post::<UploadProgress>(&format!("/api/v1/uploads/{id:032x}"), &body).await.map(|progress| progress.received)
+        client
+            .post::<UploadProgress>(&format!("/api/v1/uploads/{id:032x}"), &body)
+            .await
+            .map(|progress| progress.received)
     };
     let mut signals = StopSignals::all()?;
     let error = tokio::select! {
@@ -57,10 +70,18 @@ pub(super) async fn send(client: &ApiClient, upload: Upload, printer: &Printer) 
 
 pub(super) async fn discard(client: &ApiClient, upload: u128) {
     // If this fails, the upload expires.
-    let _ = timeout(DISCARD_TIMEOUT, client.write_once::<UploadProgress>(routes::upload(upload).delete())).await;
+    let _ = timeout(
+        DISCARD_TIMEOUT,
+        client.write_once::<UploadProgress>(routes::upload(upload).delete()),
+    )
+    .await;
 }
 
 pub(super) fn progress_text(bytes: u64, size: u64) -> String {
     let percent = bytes.saturating_mul(100).checked_div(size).unwrap_or(100);
-    format!("{percent}% of the file ({} of {})", size_text::format(bytes), size_text::format(size))
+    format!(
+        "{percent}% of the file ({} of {})",
+        size_text::format(bytes),
+        size_text::format(size)
+    )
 }

@@ -54,15 +54,25 @@ pub(crate) struct RunState {
     version: u64,
 }
 
-fn values<S: serde::Serializer>(targets: &BTreeMap<String, RunTarget>, to: S) -> Result<S::Ok, S::Error> {
+fn values<S: serde::Serializer>(
+    targets: &BTreeMap<String, RunTarget>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
     to.collect_seq(targets.values())
 }
 
 impl RunState {
     pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
-        let first: DescribedRunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
-        let mut state =
-            RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, received: BTreeMap::new(), version: 0 };
+        let first: DescribedRunDetail = client
+            .get(&format!("/api/v1/runs/{}", percent_encoded(id)))
+            .await?;
+        let mut state = RunState {
+            described: first.run.clone(),
+            targets: BTreeMap::new(),
+            unreachable: None,
+            received: BTreeMap::new(),
+            version: 0,
+        };
         if state.add(first) {
             state.update(client, Duration::ZERO).await?;
         }
@@ -78,16 +88,32 @@ impl RunState {
         self.described = detail.run;
         self.version = detail.next;
         self.received = detail.received;
-        self.unreachable = detail.unreachable.map(BTreeSet::from_iter).or(self.unreachable.take());
-        self.targets.extend(detail.targets.into_iter().map(|target| (target.host.clone(), target)));
+        self.unreachable = detail
+            .unreachable
+            .map(BTreeSet::from_iter)
+            .or(self.unreachable.take());
+        self.targets.extend(
+            detail
+                .targets
+                .into_iter()
+                .map(|target| (target.host.clone(), target)),
+        );
         detail.more
     }
 
     /// Reads the changes, and waits for one up to this time. Goes on while the node restarts.
-    pub(crate) async fn update(&mut self, client: &ApiClient, wait: Duration) -> Result<(), CliError> {
+    pub(crate) async fn update(
+        &mut self,
+        client: &ApiClient,
+        wait: Duration,
+    ) -> Result<(), CliError> {
         loop {
             let id = &self.run().id;
-            let path = format!("/api/v1/runs/{id}?after={}&wait={}ms", self.version, wait.as_millis());
+            let path = format!(
+                "/api/v1/runs/{id}?after={}&wait={}ms",
+                self.version,
+                wait.as_millis()
+            );
             match NODE_RETRIES.run(|| client.get(&path)).await {
                 Err(CliError::NoAnswer(error)) => {
                     return Err(CliError::ResultUnknown(format!(
@@ -105,14 +131,17 @@ impl RunState {
     }
 
     pub(crate) fn is_unreachable(&self, host: &str) -> bool {
-        self.unreachable.as_ref().is_some_and(|hosts| hosts.contains(host))
+        self.unreachable
+            .as_ref()
+            .is_some_and(|hosts| hosts.contains(host))
     }
 
     /// How much of the file a waiting target has.
     pub(crate) fn file_progress(&self, target: &RunTarget) -> Option<String> {
         let size = self.described.file.as_ref()?.bytes;
         let received = self.received.get(&target.host).copied().unwrap_or(0);
-        (target.state == RunTargetState::Waiting).then(|| format!("has {}", progress_text(received, size)))
+        (target.state == RunTargetState::Waiting)
+            .then(|| format!("has {}", progress_text(received, size)))
     }
 
     /// Whether the voters should have the end of a target's output.
@@ -123,7 +152,12 @@ impl RunState {
     /// Whether hosts that are not reachable have all places of `--at-once`.
     fn is_stalled(&self) -> bool {
         let is_active = |host: &&String| {
-            self.targets.get(*host).is_some_and(|target| matches!(target.state, RunTargetState::Taken | RunTargetState::Running))
+            self.targets.get(*host).is_some_and(|target| {
+                matches!(
+                    target.state,
+                    RunTargetState::Taken | RunTargetState::Running
+                )
+            })
         };
         let absent = self.unreachable.iter().flatten().filter(is_active).count();
         self.run().at_once > 0 && absent >= self.run().at_once as usize
@@ -131,18 +165,28 @@ impl RunState {
 }
 
 pub(crate) fn has_ended(target: &RunTarget) -> bool {
-    !matches!(target.state, RunTargetState::Waiting | RunTargetState::Taken | RunTargetState::Running)
+    !matches!(
+        target.state,
+        RunTargetState::Waiting | RunTargetState::Taken | RunTargetState::Running
+    )
 }
 
 /// The state of a target with its exit status.
 pub(crate) fn state_text(target: &RunTarget) -> String {
     let name = format!("{:?}", target.state).to_lowercase();
-    target.exit_status.map_or_else(|| name.clone(), |status| format!("{name}, exit status {status}"))
+    target.exit_status.map_or_else(
+        || name.clone(),
+        |status| format!("{name}, exit status {status}"),
+    )
 }
 
 /// The first names, and the number of the others.
 pub(crate) fn name_list<'a>(names: impl ExactSizeIterator<Item = &'a str>) -> String {
-    let others = names.len().checked_sub(MAX_NAMES).filter(|others| *others > 0).map(|others| format!(" and {others} more"));
+    let others = names
+        .len()
+        .checked_sub(MAX_NAMES)
+        .filter(|others| *others > 0)
+        .map(|others| format!(" and {others} more"));
     names.take(MAX_NAMES).collect::<Vec<_>>().join(", ") + &others.unwrap_or_default()
 }
 
@@ -173,8 +217,15 @@ struct Follower<'a> {
 }
 
 /// Returns when all hosts have ended, or if the rest depends on unreachable ones and `waits_for_all` is not set. Fails unless all ended with 0.
-pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool, printer: &Printer) -> Result<(), CliError> {
-    let goes_on = format!("the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it");
+pub(crate) async fn follow_run(
+    client: ApiClient,
+    id: &str,
+    waits_for_all: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let goes_on = format!(
+        "the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it"
+    );
     let (mut signals, unread) = (StopSignals::all()?, Notify::new());
     let is_unread = async {
         unread.notified().await;
@@ -182,9 +233,20 @@ pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool,
     };
     let follow = async {
         let state = RunState::load(&client, id).await?;
-        let open = state.targets.keys().map(|host| (host.clone(), HostOutput::default())).collect();
+        let open = state
+            .targets
+            .keys()
+            .map(|host| (host.clone(), HostOutput::default()))
+            .collect();
         let width = state.targets.keys().map(String::len).max().unwrap_or(0);
-        let mut follower = Follower { client: Arc::new(client), printer, state, open, width, unread: &unread };
+        let mut follower = Follower {
+            client: Arc::new(client),
+            printer,
+            state,
+            open,
+            width,
+            unread: &unread,
+        };
         follower.follow(waits_for_all).await?;
         follower.summarize()
     };
@@ -203,14 +265,23 @@ pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool,
 
 impl Follower<'_> {
     async fn follow(&mut self, waits_for_all: bool) -> Result<(), CliError> {
-        let blockers: BTreeSet<&str> = self.state.targets.values().filter_map(|target| target.waits_for.as_deref()).collect();
+        let blockers: BTreeSet<&str> = self
+            .state
+            .targets
+            .values()
+            .filter_map(|target| target.waits_for.as_deref())
+            .collect();
         if !blockers.is_empty() {
             let runs = name_list(blockers.into_iter());
             let rule = match self.state.described.rollout {
-                Some(_) => "a service has one rollout at a time, and a host one command of each --domain",
+                Some(_) => {
+                    "a service has one rollout at a time, and a host one command of each --domain"
+                }
                 None => "commands with another --domain do not",
             };
-            self.printer.note(&format!("on some hosts, this command waits for the end of run {runs}; {rule}"));
+            self.printer.note(&format!(
+                "on some hosts, this command waits for the end of run {runs}; {rule}"
+            ));
         }
         let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
         let mut last_progress = Instant::now();
@@ -224,15 +295,35 @@ impl Follower<'_> {
             if self.open.is_empty() {
                 return Ok(());
             }
-            if has_read || (self.open.keys().any(|host| !self.state.is_unreachable(host)) && !self.state.is_stalled()) {
+            if has_read
+                || (self
+                    .open
+                    .keys()
+                    .any(|host| !self.state.is_unreachable(host))
+                    && !self.state.is_stalled())
+            {
                 last_activity = Instant::now();
             } else if !waits_for_all && last_activity.elapsed() >= ABSENCE_TIMEOUT {
                 return Ok(());
             }
             if self.state.run().succeeded + self.state.run().failed == self.state.run().targets {
-                sleep(if has_read { Duration::ZERO } else { POLL_INTERVAL / 5 }).await;
+                sleep(if has_read {
+                    Duration::ZERO
+                } else {
+                    POLL_INTERVAL / 5
+                })
+                .await;
             } else if !has_read || last_update.elapsed() >= POLL_INTERVAL {
-                self.state.update(&self.client, if has_read { Duration::ZERO } else { POLL_INTERVAL }).await?;
+                self.state
+                    .update(
+                        &self.client,
+                        if has_read {
+                            Duration::ZERO
+                        } else {
+                            POLL_INTERVAL
+                        },
+                    )
+                    .await?;
                 last_update = Instant::now();
             }
         }
@@ -242,14 +333,17 @@ impl Follower<'_> {
     fn note_progress(&mut self) {
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for (host, output) in &mut self.open {
-            let Some(text) = self.state.file_progress(&self.state.targets[host]) else { continue };
+            let Some(text) = self.state.file_progress(&self.state.targets[host]) else {
+                continue;
+            };
             if output.progress.as_ref() != Some(&text) {
                 output.progress = Some(text.clone());
                 groups.entry(text).or_default().push(host);
             }
         }
         for (text, hosts) in groups {
-            self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter())));
+            self.printer
+                .note(&format!("{}: {text}", name_list(hosts.into_iter())));
         }
     }
 
@@ -260,14 +354,28 @@ impl Follower<'_> {
             let target = &self.state.targets[*host];
             let is_due = output.next_read.is_none_or(|next| next <= now);
             match &target.output {
-                Some(summary) => output.position.offset < summary.bytes && (is_due || output.failures == 0),
-                None => target.state == RunTargetState::Running && is_due && !self.state.is_unreachable(host),
+                Some(summary) => {
+                    output.position.offset < summary.bytes && (is_due || output.failures == 0)
+                }
+                None => {
+                    target.state == RunTargetState::Running
+                        && is_due
+                        && !self.state.is_unreachable(host)
+                }
             }
         };
-        let mut wanted: Vec<(&String, &HostOutput)> =
-            self.open.iter().filter(|(_, output)| output.error.is_none()).filter(is_wanted).collect();
-        wanted.sort_by_key(|(host, output)| (!has_ended(&self.state.targets[*host]), output.next_read));
-        let mut has_more = wanted.get(MAX_READS).is_some_and(|(host, _)| has_ended(&self.state.targets[*host]));
+        let mut wanted: Vec<(&String, &HostOutput)> = self
+            .open
+            .iter()
+            .filter(|(_, output)| output.error.is_none())
+            .filter(is_wanted)
+            .collect();
+        wanted.sort_by_key(|(host, output)| {
+            (!has_ended(&self.state.targets[*host]), output.next_read)
+        });
+        let mut has_more = wanted
+            .get(MAX_READS)
+            .is_some_and(|(host, _)| has_ended(&self.state.targets[*host]));
         let mut reads = JoinSet::new();
         for (host, output) in wanted.into_iter().take(MAX_READS) {
             let client = Arc::clone(&self.client);
@@ -275,17 +383,33 @@ impl Follower<'_> {
             let host = host.clone();
             let offset = output.position.offset;
             let is_kept = self.state.is_output_kept(&self.state.targets[&host]);
-            reads.spawn(async move { (read_output(&client, &id, &host, offset, is_kept).await, host) });
+            reads.spawn(async move {
+                (
+                    read_output(&client, &id, &host, offset, is_kept).await,
+                    host,
+                )
+            });
         }
         let mut reads = reads.join_all().await;
         reads.sort_by(|one, other| one.1.cmp(&other.1));
         for (read, host) in reads {
-            let (prefix, others) = (self.prefix(&host), self.open.iter().filter(|(other, _)| **other != host));
-            let room = MAX_WAITING_BYTES.saturating_sub(others.map(|(_, output)| output.lines.len()).sum());
-            let (is_final, Some(output)) = (has_ended(&self.state.targets[&host]), self.open.get_mut(&host)) else { continue };
+            let (prefix, others) = (
+                self.prefix(&host),
+                self.open.iter().filter(|(other, _)| **other != host),
+            );
+            let room = MAX_WAITING_BYTES
+                .saturating_sub(others.map(|(_, output)| output.lines.len()).sum());
+            let (is_final, Some(output)) = (
+                has_ended(&self.state.targets[&host]),
+                self.open.get_mut(&host),
+            ) else {
+                continue;
+            };
             output.next_read = Some(Instant::now() + POLL_INTERVAL);
             match read {
-                Ok(part) if part.bytes.is_empty() && is_final => output.error = Some("the host has only a part of it".to_owned()),
+                Ok(part) if part.bytes.is_empty() && is_final => {
+                    output.error = Some("the host has only a part of it".to_owned())
+                }
                 Ok(part) => {
                     output.position.advance(&part, &host, self.printer);
                     output.failures = 0;
@@ -296,8 +420,12 @@ impl Follower<'_> {
                     let lines = output.lines.add(&part.bytes, room, &prefix);
                     self.print(&lines)?;
                 }
-                Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => output.failures += 1,
-                Err(error) if is_final => output.error = Some(error.message().unwrap_or_default().to_owned()),
+                Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => {
+                    output.failures += 1
+                }
+                Err(error) if is_final => {
+                    output.error = Some(error.message().unwrap_or_default().to_owned())
+                }
                 // The host may return.
                 Err(_) => {}
             }
@@ -320,16 +448,22 @@ impl Follower<'_> {
     fn print_ends(&mut self) -> Result<(), CliError> {
         let is_finished = |host: &String, output: &mut HostOutput| {
             let target = &self.state.targets[host];
-            let is_read = target.output.as_ref().is_none_or(|summary| output.position.offset >= summary.bytes);
+            let is_read = target
+                .output
+                .as_ref()
+                .is_none_or(|summary| output.position.offset >= summary.bytes);
             has_ended(target) && (is_read || output.error.is_some() || self.printer.json)
         };
         let finished: Vec<(String, HostOutput)> = self.open.extract_if(.., is_finished).collect();
         for (host, mut output) in finished.into_iter().filter(|_| !self.printer.json) {
             self.print(&output.lines.take(&self.prefix(&host)))?;
             if let Some(error) = output.error {
-                self.printer.note(&format!("{host}: cannot read all output: {error}"));
+                self.printer
+                    .note(&format!("{host}: cannot read all output: {error}"));
             } else if output.position.differs_from(&self.state.targets[&host]) {
-                self.printer.note(&format!("{host}: the output above does not have the hash that the host has reported"));
+                self.printer.note(&format!(
+                    "{host}: the output above does not have the hash that the host has reported"
+                ));
             }
         }
         Ok(())
@@ -337,50 +471,99 @@ impl Follower<'_> {
 
     /// A host on which a rollout fails gives the next step itself. After a cancellation or a crash, it cannot.
     fn note_unfinished_turns(&self) {
-        let Some(service) = &self.state.described.rollout else { return };
+        let Some(service) = &self.state.described.rollout else {
+            return;
+        };
         let is_unfinished = |target: &&RunTarget| match target.state {
             RunTargetState::Running | RunTargetState::Interrupted => true,
             RunTargetState::Cancelled => target.output.is_some(),
             _ => false,
         };
-        let hosts: Vec<&str> = self.state.targets.values().filter(is_unfinished).map(|target| target.host.as_str()).collect();
+        let hosts: Vec<&str> = self
+            .state
+            .targets
+            .values()
+            .filter(is_unfinished)
+            .map(|target| target.host.as_str())
+            .collect();
         if !hosts.is_empty() {
             let hosts = name_list(hosts.into_iter());
-            self.printer.note(&format!("{service} may stay drained on {hosts}; the next rollout starts there"));
+            self.printer.note(&format!(
+                "{service} may stay drained on {hosts}; the next rollout starts there"
+            ));
         }
     }
 
     fn summarize(&self) -> Result<(), CliError> {
-        let Run { id, targets, succeeded, failed, .. } = self.state.run();
+        let Run {
+            id,
+            targets,
+            succeeded,
+            failed,
+            ..
+        } = self.state.run();
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for target in self.state.targets.values().filter(|target| target.exit_status != Some(0) || target.reason.is_some()) {
-            let obstacle = if self.state.is_unreachable(&target.host) { "not reachable" } else { "--at-once has no free place" };
-            let detail = if has_ended(target) { target.reason.as_deref() } else { Some(obstacle) };
-            let text = state_text(target) + &detail.map(|detail| format!(": {detail}")).unwrap_or_default();
+        for target in self
+            .state
+            .targets
+            .values()
+            .filter(|target| target.exit_status != Some(0) || target.reason.is_some())
+        {
+            let obstacle = if self.state.is_unreachable(&target.host) {
+                "not reachable"
+            } else {
+                "--at-once has no free place"
+            };
+            let detail = if has_ended(target) {
+                target.reason.as_deref()
+            } else {
+                Some(obstacle)
+            };
+            let text = state_text(target)
+                + &detail
+                    .map(|detail| format!(": {detail}"))
+                    .unwrap_or_default();
             groups.entry(text).or_default().push(&target.host);
         }
         if self.printer.json {
             self.printer.result(&self.state, |_| String::new())?;
         } else {
-            groups.into_iter().for_each(|(text, hosts)| self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter()))));
+            groups.into_iter().for_each(|(text, hosts)| {
+                self.printer
+                    .note(&format!("{}: {text}", name_list(hosts.into_iter())))
+            });
             self.note_unfinished_turns();
-            self.printer.note(&format!("run {id}: {succeeded} of {targets} {} succeeded", if *targets == 1 { "host" } else { "hosts" }));
+            self.printer.note(&format!(
+                "run {id}: {succeeded} of {targets} {} succeeded",
+                if *targets == 1 { "host" } else { "hosts" }
+            ));
         }
         match (targets - succeeded - failed, failed) {
             (0, 0) => Ok(()),
             (0, _) => Err(CliError::AlreadyReported),
             (open, _) => {
-                let cancel = if self.state.run().active > 0 { "cancel --force" } else { "cancel" };
+                let cancel = if self.state.run().active > 0 {
+                    "cancel --force"
+                } else {
+                    "cancel"
+                };
                 let is_waiting = self.state.run().active < open;
                 let until = if is_waiting {
-                    format!(", which can start it until {}", format_time(Some(self.state.run().expires_ms)))
+                    format!(
+                        ", which can start it until {}",
+                        format_time(Some(self.state.run().expires_ms))
+                    )
                 } else {
                     String::new()
                 };
                 let message = format!(
                     "the run stays open for {open} of its hosts{until}: `hivemind runs show {id}` shows their state, and `hivemind runs {cancel} {id}` ends it"
                 );
-                Err(if *failed > 0 { CliError::Refused(message) } else { CliError::ResultUnknown(message) })
+                Err(if *failed > 0 {
+                    CliError::Refused(message)
+                } else {
+                    CliError::ResultUnknown(message)
+                })
             }
         }
     }

@@ -22,7 +22,9 @@ pub(crate) fn read(printer: &Printer) -> Result<Vec<u8>, CliError> {
         printer.note("type the input of the command, and end it with Ctrl-D");
     }
     let mut input = Vec::new();
-    let read = io::stdin().take(MAX_INPUT_BYTES as u64 + 1).read_to_end(&mut input);
+    let read = io::stdin()
+        .take(MAX_INPUT_BYTES as u64 + 1)
+        .read_to_end(&mut input);
     read.map_err(|error| CliError::Usage(format!("cannot read the standard input: {error}")))?;
     if input.len() > MAX_INPUT_BYTES {
         return Err(CliError::Usage(format!(
@@ -35,7 +37,8 @@ pub(crate) fn read(printer: &Printer) -> Result<Vec<u8>, CliError> {
 
 /// Warns if input waits. Returns whether it has.
 pub(crate) fn warn_if_waiting(printer: &Printer) -> bool {
-    let is_waiting = !io::stdin().is_terminal() && rustix::io::ioctl_fionread(io::stdin()).is_ok_and(|bytes| bytes > 0);
+    let is_waiting = !io::stdin().is_terminal()
+        && rustix::io::ioctl_fionread(io::stdin()).is_ok_and(|bytes| bytes > 0);
     if is_waiting {
         printer.note(WARNING);
     }
@@ -45,7 +48,9 @@ pub(crate) fn warn_if_waiting(printer: &Printer) -> bool {
 /// Warns of input that the command does not get. On a terminal, asks first if the input was meant for this tool.
 /// Returns whether it has printed the warning.
 pub(crate) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
-    let Some(terminal) = terminal().filter(|_| is_meant_for_this_tool()) else { return Ok(warn_if_waiting(printer)) };
+    let Some(terminal) = terminal().filter(|_| is_meant_for_this_tool()) else {
+        return Ok(warn_if_waiting(printer));
+    };
     printer.note(WARNING);
     printer.note("type `yes` to run the command without input:");
     let mut answer = String::new();
@@ -58,17 +63,23 @@ pub(crate) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
 /// The terminal that shows the messages, unless this process is in its background.
 fn terminal() -> Option<File> {
     let terminal = File::from(io::stderr().as_fd().try_clone_to_owned().ok()?);
-    (terminal.is_terminal() && !tcgetpgrp(&terminal).is_ok_and(|foreground| foreground != getpgrp())).then_some(terminal)
+    (terminal.is_terminal()
+        && !tcgetpgrp(&terminal).is_ok_and(|foreground| foreground != getpgrp()))
+    .then_some(terminal)
 }
 
 /// Whether the input is a file that no program has begun to read, or a pipe that no script shares with this tool.
 fn is_meant_for_this_tool() -> bool {
-    let Ok(input) = fs::metadata("/dev/stdin") else { return false };
+    let Ok(input) = fs::metadata("/dev/stdin") else {
+        return false;
+    };
     if input.is_file() {
         return input.len() > 0 && rustix::fs::tell(io::stdin()) == Ok(0);
     }
-    let has_same_input =
-        |process: u32| fs::metadata(format!("/proc/{process}/fd/0")).is_ok_and(|its| (its.dev(), its.ino()) == (input.dev(), input.ino()));
+    let has_same_input = |process: u32| {
+        fs::metadata(format!("/proc/{process}/fd/0"))
+            .is_ok_and(|its| (its.dev(), its.ino()) == (input.dev(), input.ino()))
+    };
     input.file_type().is_fifo() && caller().is_some_and(|caller| !has_same_input(caller))
 }
 
@@ -77,9 +88,17 @@ fn caller() -> Option<u32> {
     let own = fs::read("/proc/self/cmdline").ok()?;
     let arguments = &own[own.iter().position(|byte| *byte == 0)?..];
     let mut process = std::os::unix::process::parent_id();
-    while fs::read(format!("/proc/{process}/cmdline")).ok()?.ends_with(arguments) {
+    while fs::read(format!("/proc/{process}/cmdline"))
+        .ok()?
+        .ends_with(arguments)
+    {
         let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-        process = status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()?;
+        process = status
+            .lines()
+            .find_map(|line| line.strip_prefix("PPid:"))?
+            .trim()
+            .parse()
+            .ok()?;
     }
     Some(process)
 }

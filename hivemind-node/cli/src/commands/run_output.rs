@@ -19,8 +19,19 @@ pub(super) struct OutputPart {
 }
 
 /// Reads from an offset. If the host cannot answer and the end of its output `is_kept`, the part begins later.
-pub(super) async fn read_output(client: &ApiClient, id: &str, host: &str, mut offset: u64, is_kept: bool) -> Result<OutputPart, CliError> {
-    let path = |offset: u64| format!("/api/v1/runs/{id}/output/{}?after={offset}", percent_encoded(host));
+pub(super) async fn read_output(
+    client: &ApiClient,
+    id: &str,
+    host: &str,
+    mut offset: u64,
+    is_kept: bool,
+) -> Result<OutputPart, CliError> {
+    let path = |offset: u64| {
+        format!(
+            "/api/v1/runs/{id}/output/{}?after={offset}",
+            percent_encoded(host)
+        )
+    };
     let output: RunOutput = match client.get(&path(offset)).await {
         Err(CliError::NoAnswer(_) | CliError::Refused(_)) if is_kept => {
             let end: RunOutput = client.get(&path(MAX_OUTPUT_BYTES)).await?;
@@ -29,9 +40,15 @@ pub(super) async fn read_output(client: &ApiClient, id: &str, host: &str, mut of
         }
         output => output?,
     };
-    let bytes = STANDARD.decode(output.base64).map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?;
+    let bytes = STANDARD
+        .decode(output.base64)
+        .map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?;
     let has_more = !bytes.is_empty() && offset + (bytes.len() as u64) < output.total;
-    Ok(OutputPart { offset, bytes, has_more })
+    Ok(OutputPart {
+        offset,
+        bytes,
+        has_more,
+    })
 }
 
 /// How far the output of a host was read.
@@ -56,6 +73,10 @@ impl ReadPosition {
 
     /// Whether the result of the target describes other output than was read. Its hash says nothing about a part.
     pub(super) fn differs_from(&self, target: &RunTarget) -> bool {
-        !self.has_gap && target.output.as_ref().is_some_and(|output| self.hasher.clone().digest().to_string() != output.sha256)
+        !self.has_gap
+            && target
+                .output
+                .as_ref()
+                .is_some_and(|output| self.hasher.clone().digest().to_string() != output.sha256)
     }
 }

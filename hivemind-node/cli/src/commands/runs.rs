@@ -3,7 +3,10 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState};
+use hivemind_api::model::{
+    CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, Run, RunRef, RunTarget,
+    RunTargetState,
+};
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
@@ -13,7 +16,9 @@ use hivemind_core::time::Timestamp;
 use super::command_line::command_text;
 use super::output_lines::OutputLines;
 use super::retry::{RetryArgs, retry};
-use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, RunState, follow_run, has_ended, state_text};
+use super::run_follower::{
+    MAX_WAITING_BYTES, POLL_INTERVAL, RunState, follow_run, has_ended, state_text,
+};
 use super::run_output::{ReadPosition, read_output};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
@@ -84,13 +89,24 @@ pub enum RunsSubcommand {
     },
 }
 
-pub(crate) async fn runs(client: ApiClient, args: &RunsArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn runs(
+    client: ApiClient,
+    args: &RunsArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match &args.subcommand {
         None => list(&client, &args.list, printer).await,
         Some(RunsSubcommand::List(args)) => list(&client, args, printer).await,
-        Some(RunsSubcommand::Show { id }) => printer.data(&RunState::load(&client, id).await?, describe),
-        Some(RunsSubcommand::Logs { id, host: None }) => follow_run(client, id, false, printer).await,
-        Some(RunsSubcommand::Logs { id, host: Some(host) }) => logs(&client, id, host, printer).await,
+        Some(RunsSubcommand::Show { id }) => {
+            printer.data(&RunState::load(&client, id).await?, describe)
+        }
+        Some(RunsSubcommand::Logs { id, host: None }) => {
+            follow_run(client, id, false, printer).await
+        }
+        Some(RunsSubcommand::Logs {
+            id,
+            host: Some(host),
+        }) => logs(&client, id, host, printer).await,
         Some(RunsSubcommand::Cancel { id, force }) => cancel(&client, id, *force, printer).await,
         Some(RunsSubcommand::Retry(args)) => retry(client, args, printer).await,
         Some(RunsSubcommand::Hosts { host }) => hosts(&client, host.as_deref(), printer).await,
@@ -99,8 +115,18 @@ pub(crate) async fn runs(client: ApiClient, args: &RunsArgs, printer: &Printer) 
 
 fn counts(run: &Run) -> String {
     let waiting = run.targets - run.succeeded - run.failed - run.active;
-    let counts = [(run.succeeded, "succeeded"), (run.failed, "without success"), (run.active, "running"), (waiting, "waiting")];
-    counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
+    let counts = [
+        (run.succeeded, "succeeded"),
+        (run.failed, "without success"),
+        (run.active, "running"),
+        (waiting, "waiting"),
+    ];
+    counts
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, name)| format!("{count} {name}"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
@@ -108,13 +134,20 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
     all.next = Some(0);
     while let Some(after) = all.next.filter(|_| all.runs.len() < args.last) {
         let limit = (args.last - all.runs.len()).min(1000);
-        let page: DescribedRuns =
-            client.get(&format!("/api/v1/runs?filter={}&after={after}&limit={limit}", percent_encoded(&args.filter))).await?;
+        let page: DescribedRuns = client
+            .get(&format!(
+                "/api/v1/runs?filter={}&after={after}&limit={limit}",
+                percent_encoded(&args.filter)
+            ))
+            .await?;
         all.runs.extend(page.runs);
         all.next = page.next;
     }
     let row = |DescribedRun { run, rollout, .. }: &DescribedRun| {
-        let rollout = rollout.as_ref().map(|service| format!("[rollout of {service}] ")).unwrap_or_default();
+        let rollout = rollout
+            .as_ref()
+            .map(|service| format!("[rollout of {service}] "))
+            .unwrap_or_default();
         vec![
             run.id.clone(),
             rfc3339(Timestamp(run.time_ms)),
@@ -123,7 +156,12 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
             shortened(&(rollout + &command_text(&run.method, &run.arguments))),
         ]
     };
-    printer.data(&all, |all| table(&["ID", "SENT", "BY", "HOSTS", "COMMAND"], all.runs.iter().rev().map(row)))
+    printer.data(&all, |all| {
+        table(
+            &["ID", "SENT", "BY", "HOSTS", "COMMAND"],
+            all.runs.iter().rev().map(row),
+        )
+    })
 }
 
 fn describe(state: &RunState) -> String {
@@ -135,30 +173,93 @@ fn describe(state: &RunState) -> String {
         ("rollout", state.described.rollout.clone()),
         (
             "file",
-            state.described.file.as_ref().map(|file| format!("{}, {}, SHA-256 {}", file.name, size_text::format(file.bytes), file.sha256)),
+            state.described.file.as_ref().map(|file| {
+                format!(
+                    "{}, {}, SHA-256 {}",
+                    file.name,
+                    size_text::format(file.bytes),
+                    file.sha256
+                )
+            }),
         ),
-        ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
+        (
+            "subject",
+            Some(format!("HOST.command.{}.{}", run.method, run.domain)),
+        ),
         ("user", run.user.clone()),
         ("folder", run.folder.clone()),
-        ("env", Some(run.variables.join(", ")).filter(|names| !names.is_empty())),
-        ("sent", Some(format!("{} by {}", rfc3339(Timestamp(run.time_ms)), run.author))),
+        (
+            "env",
+            Some(run.variables.join(", ")).filter(|names| !names.is_empty()),
+        ),
+        (
+            "sent",
+            Some(format!(
+                "{} by {}",
+                rfc3339(Timestamp(run.time_ms)),
+                run.author
+            )),
+        ),
         ("key", Some(run.key.clone())),
-        ("expires", is_waiting.then(|| rfc3339(Timestamp(run.expires_ms)))),
+        (
+            "expires",
+            is_waiting.then(|| rfc3339(Timestamp(run.expires_ms))),
+        ),
         ("stopped", run.cancelled.clone()),
         ("hosts", Some(counts(run))),
     ];
-    let facts: String = facts.into_iter().filter_map(|(name, value)| Some(format!("{name:8} {}\n", value?))).collect();
+    let facts: String = facts
+        .into_iter()
+        .filter_map(|(name, value)| Some(format!("{name:8} {}\n", value?)))
+        .collect();
     let row = |target: &RunTarget| {
-        let reachable = state.unreachable.as_ref().map_or("unknown", |_| if state.is_unreachable(&target.host) { "no" } else { "yes" });
-        let excerpt =
-            target.output.as_ref().map(|output| output.excerpt.trim_end_matches(r"\n").to_owned()).filter(|text| !text.is_empty());
-        let blocker = target.waits_for.as_ref().map(|id| format!("must end run {id} first"));
-        let detail: Vec<String> = [blocker, state.file_progress(target), target.reason.clone(), excerpt].into_iter().flatten().collect();
-        let output = target.output.as_ref().map(|output| format!("{} B", output.bytes)).unwrap_or_default();
-        vec![target.host.clone(), state_text(target), rfc3339(Timestamp(target.since_ms)), reachable.to_owned(), output, detail.join("; ")]
+        let reachable = state.unreachable.as_ref().map_or("unknown", |_| {
+            if state.is_unreachable(&target.host) {
+                "no"
+            } else {
+                "yes"
+            }
+        });
+        let excerpt = target
+            .output
+            .as_ref()
+            .map(|output| output.excerpt.trim_end_matches(r"\n").to_owned())
+            .filter(|text| !text.is_empty());
+        let blocker = target
+            .waits_for
+            .as_ref()
+            .map(|id| format!("must end run {id} first"));
+        let detail: Vec<String> = [
+            blocker,
+            state.file_progress(target),
+            target.reason.clone(),
+            excerpt,
+        ]
+        .into_iter()
+        .flatten()
+        .collect();
+        let output = target
+            .output
+            .as_ref()
+            .map(|output| format!("{} B", output.bytes))
+            .unwrap_or_default();
+        vec![
+            target.host.clone(),
+            state_text(target),
+            rfc3339(Timestamp(target.since_ms)),
+            reachable.to_owned(),
+            output,
+            detail.join("; "),
+        ]
     };
     let rows: Vec<_> = state.targets.values().map(row).collect();
-    format!("{facts}\n{}", table(&["HOST", "STATE", "SINCE", "REACHABLE", "OUTPUT", "DETAIL"], rows))
+    format!(
+        "{facts}\n{}",
+        table(
+            &["HOST", "STATE", "SINCE", "REACHABLE", "OUTPUT", "DETAIL"],
+            rows
+        )
+    )
 }
 
 /// Prints the exact output of one host, until its command has ended.
@@ -166,24 +267,48 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
     let (mut state, mut position) = (RunState::load(client, id).await?, ReadPosition::default());
     let (mut lines, is_terminal) = (OutputLines::default(), io::stdout().is_terminal());
     loop {
-        let unknown = || CliError::Refused(format!("{host} is not a target of the run; `hivemind runs show {id}` lists them"));
+        let unknown = || {
+            CliError::Refused(format!(
+                "{host} is not a target of the run; `hivemind runs show {id}` lists them"
+            ))
+        };
         let target = state.targets.get(host).ok_or_else(unknown)?;
-        let has_started = target.output.is_some() || matches!(target.state, RunTargetState::Running | RunTargetState::Interrupted);
+        let has_started = target.output.is_some()
+            || matches!(
+                target.state,
+                RunTargetState::Running | RunTargetState::Interrupted
+            );
         if !has_started && (has_ended(target) || state.is_unreachable(host)) {
-            return Err(CliError::Refused(format!("the command has not started on {host}; its state is {}", state_text(target))));
+            return Err(CliError::Refused(format!(
+                "the command has not started on {host}; its state is {}",
+                state_text(target)
+            )));
         }
         let mut has_more = has_started;
         while has_more {
-            let part = read_output(client, &state.run().id, host, position.offset, state.is_output_kept(target)).await?;
+            let part = read_output(
+                client,
+                &state.run().id,
+                host,
+                position.offset,
+                state.is_output_kept(target),
+            )
+            .await?;
             position.advance(&part, host, printer);
             has_more = part.has_more;
-            if is_terminal { printer.text(&lines.add(&part.bytes, MAX_WAITING_BYTES, ""))? } else { printer.content(&part.bytes)? }
+            if is_terminal {
+                printer.text(&lines.add(&part.bytes, MAX_WAITING_BYTES, ""))?
+            } else {
+                printer.content(&part.bytes)?
+            }
         }
         if has_ended(target) {
             printer.text(&lines.take(""))?;
         }
         if position.differs_from(target) {
-            return Err(CliError::Refused(format!("this output does not have the hash that {host} has reported; it may be incomplete")));
+            return Err(CliError::Refused(format!(
+                "this output does not have the hash that {host} has reported; it may be incomplete"
+            )));
         }
         if has_ended(target) {
             return Ok(());
@@ -195,8 +320,18 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
     }
 }
 
-async fn cancel(client: &ApiClient, id: &str, force: bool, printer: &Printer) -> Result<(), CliError> {
-    let run: RunRef = client.post(&format!("/api/v1/runs/{}/cancel", percent_encoded(id)), &CancelBody { force }).await?;
+async fn cancel(
+    client: &ApiClient,
+    id: &str,
+    force: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let run: RunRef = client
+        .post(
+            &format!("/api/v1/runs/{}/cancel", percent_encoded(id)),
+            &CancelBody { force },
+        )
+        .await?;
     let state = RunState::load(client, &run.id).await.ok();
     printer.result(&run, |RunRef { id }| match state.as_ref().map(|state| (&state.run().cancelled, state.run().active)) {
         Some((None, _)) => format!("run {id} had ended already\n"),
@@ -209,7 +344,11 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
     let all = fetch_described(client).await?;
     let Some(name) = only else {
         let row = |host: &PossibleTarget| {
-            let methods: Vec<&str> = host.methods.iter().map(|method| method.name.as_str()).collect();
+            let methods: Vec<&str> = host
+                .methods
+                .iter()
+                .map(|method| method.name.as_str())
+                .collect();
             let reachable = if host.reachable { "yes" } else { "no" }.to_owned();
             vec![
                 host.name.clone(),
@@ -221,11 +360,43 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
                 methods.join(","),
             ]
         };
-        let headers = ["HOST", "REACHABLE", "ROLES", REGIONS, "SERVICES", "LABELS", "METHODS"];
-        return printer.data(&all, |all| table_with_regions(&headers, all.hosts.iter().map(|host| row(&host.target)).collect()));
+        let headers = [
+            "HOST",
+            "REACHABLE",
+            "ROLES",
+            REGIONS,
+            "SERVICES",
+            "LABELS",
+            "METHODS",
+        ];
+        return printer.data(&all, |all| {
+            table_with_regions(
+                &headers,
+                all.hosts.iter().map(|host| row(&host.target)).collect(),
+            )
+        });
     };
-    let unknown = || CliError::Refused(format!("no host `{name}` was admitted; `hivemind runs hosts` lists all"));
-    let row = |method: &HostMethod| vec![method.name.clone(), method.summary.clone(), method.keys.join(",")];
-    let host = all.hosts.iter().find(|host| host.target.name == name).ok_or_else(unknown)?;
-    printer.data(host, |host| table(&["METHOD", "SUMMARY", "KEYS"], host.target.methods.iter().map(row)))
+    let unknown = || {
+        CliError::Refused(format!(
+            "no host `{name}` was admitted; `hivemind runs hosts` lists all"
+        ))
+    };
+    let row = |method: &HostMethod| {
+        vec![
+            method.name.clone(),
+            method.summary.clone(),
+            method.keys.join(","),
+        ]
+    };
+    let host = all
+        .hosts
+        .iter()
+        .find(|host| host.target.name == name)
+        .ok_or_else(unknown)?;
+    printer.data(host, |host| {
+        table(
+            &["METHOD", "SUMMARY", "KEYS"],
+            host.target.methods.iter().map(row),
+        )
+    })
 }

@@ -17,7 +17,11 @@ use crate::error::CliError;
 #[derive(Clone, Debug, Args)]
 pub struct ServeCommandsArgs {
     /// File with the table `commands`, and `name` if that is not the host name of the machine. No other user may be able to change it
-    #[arg(long, value_name = "FILE", default_value = "/etc/hivemind-commands.toml")]
+    #[arg(
+        long,
+        value_name = "FILE",
+        default_value = "/etc/hivemind-commands.toml"
+    )]
     pub settings: PathBuf,
     /// Folder for the journal and the output
     #[arg(long, value_name = "DIR", default_value = "/var/lib/hivemind-commands")]
@@ -28,25 +32,45 @@ pub struct ServeCommandsArgs {
 }
 
 pub(crate) async fn serve_commands(args: &ServeCommandsArgs) -> Result<(), CliError> {
-    let advice =
-        |error| CliError::Usage(format!("cannot listen: {error}; start hivemind-commands.socket, or pass a free path with --socket"));
+    let advice = |error| {
+        CliError::Usage(format!(
+            "cannot listen: {error}; start hivemind-commands.socket, or pass a free path with --socket"
+        ))
+    };
     let listener = listen(args).map_err(advice)?;
-    tracing_subscriber::fmt().with_writer(io::stderr).with_ansi(false).without_time().init();
+    tracing_subscriber::fmt()
+        .with_writer(io::stderr)
+        .with_ansi(false)
+        .without_time()
+        .init();
     let path = std::path::absolute(&args.settings).map_err(advice)?;
     // The file is read for each command, so a key that is removed from it ends at once.
     let settings = Box::new(move || {
         let protected = check_protected(&path).map_err(|error| error.to_string());
-        let loaded = protected.and_then(|()| load_command_settings(&path).map_err(|error| error.to_string()));
+        let loaded = protected
+            .and_then(|()| load_command_settings(&path).map_err(|error| error.to_string()));
         loaded.map_err(|error| format!("this host runs no commands: {error}"))
     });
-    let served = runs::serve(listener, args.data_dir.clone(), settings, args.socket.is_none()).await;
-    served.map_err(|error| CliError::Refused(format!("cannot accept the connection of the daemon: {error}")))
+    let served = runs::serve(
+        listener,
+        args.data_dir.clone(),
+        settings,
+        args.socket.is_none(),
+    )
+    .await;
+    served.map_err(|error| {
+        CliError::Refused(format!(
+            "cannot accept the connection of the daemon: {error}"
+        ))
+    })
 }
 
 fn listen(args: &ServeCommandsArgs) -> io::Result<tokio::net::UnixListener> {
     let listener = match &args.socket {
         Some(path) => {
-            let is_socket = path.symlink_metadata().is_ok_and(|metadata| metadata.file_type().is_socket());
+            let is_socket = path
+                .symlink_metadata()
+                .is_ok_and(|metadata| metadata.file_type().is_socket());
             if is_socket && std::os::unix::net::UnixStream::connect(path).is_err() {
                 std::fs::remove_file(path)?;
             }

@@ -19,7 +19,10 @@ impl CredentialFile {
 
     /// The secret that the file has now. The last one stays while the file is missing or empty, because a program may be replacing it.
     pub(super) fn secret(&self) -> String {
-        let mut last = self.last_secret.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self
+            .last_secret
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         // A pipe can be read only once.
         if self.path.is_file()
             && let Ok(secret) = read_secret(&self.path)
@@ -32,8 +35,18 @@ impl CredentialFile {
 }
 
 fn read_secret(file: &Path) -> Result<String, CliError> {
-    let text = hivemind_atomic_file::read_text(file)
-        .map_err(|error| CliError::Usage(format!("cannot read the credential file {}: {error}", file.display())))?;
+    let text = hivemind_atomic_file::read_text(file).map_err(|error| {
+        CliError::Usage(format!(
+            "cannot read the credential file {}: {error}",
+            file.display()
+        ))
+    })?;
     // `hivemind init` prints the recovery key on a second line.
-    Ok(text.trim().lines().next().unwrap_or_default().trim().to_owned())
+    Ok(text
+        .trim()
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .trim()
+        .to_owned())
 }

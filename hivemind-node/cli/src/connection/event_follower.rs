@@ -27,7 +27,11 @@ pub(crate) struct Reconnection<'a> {
 
 impl<'a> Reconnection<'a> {
     pub(crate) fn new(printer: &'a Printer, delays: Backoff) -> Self {
-        Reconnection { printer, delays, is_reported: false }
+        Reconnection {
+            printer,
+            delays,
+            is_reported: false,
+        }
     }
 
     /// Ends the outage.
@@ -69,19 +73,35 @@ pub(crate) async fn until_answered<T>(
         }
         result
     };
-    RetryPolicy::UNTIL_ANSWERED.with_delays(delays).run(attempt).await
+    RetryPolicy::UNTIL_ANSWERED
+        .with_delays(delays)
+        .run(attempt)
+        .await
 }
 
 /// Waits until the node can answer for records. It may start at the same time as this command.
 pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
     // A refusal is an answer too. The command may not need the right for this request.
-    let _ = until_answered(printer, RECONNECT_DELAYS, async || client.get::<IgnoredAny>("/api/v1/streams?consistency=local").await).await;
+    let _ = until_answered(printer, RECONNECT_DELAYS, async || {
+        client
+            .get::<IgnoredAny>("/api/v1/streams?consistency=local")
+            .await
+    })
+    .await;
 }
 
 /// Opens a stream of keys. If no voter answers, the node may have a copy of the table.
-pub(crate) async fn stream_keys(client: &ApiClient, path: &str, after: Option<&str>) -> Result<EventSource, CliError> {
+pub(crate) async fn stream_keys(
+    client: &ApiClient,
+    path: &str,
+    after: Option<&str>,
+) -> Result<EventSource, CliError> {
     match client.stream_if_online(path, after).await {
-        Err(CliError::NoAnswer(_)) => client.stream(&with_parameter(path, "consistency=local"), after).await,
+        Err(CliError::NoAnswer(_)) => {
+            client
+                .stream(&with_parameter(path, "consistency=local"), after)
+                .await
+        }
         opened => opened,
     }
 }
@@ -123,7 +143,9 @@ pub(crate) async fn follow(
                 after = Some(event.id);
                 reconnection.connected();
             }
-            reconnection.wait(&format!("{client}: connection lost")).await;
+            reconnection
+                .wait(&format!("{client}: connection lost"))
+                .await;
         }
     };
     tokio::select! {

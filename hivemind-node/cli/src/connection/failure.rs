@@ -9,7 +9,11 @@ use super::server_address::explain;
 use crate::error::CliError;
 
 /// The error of a request to this node. `changed_path` is the path of the request, or `None` if it only reads.
-pub(super) fn describe(error: SendError, node: &ServerAddress, changed_path: Option<&str>) -> CliError {
+pub(super) fn describe(
+    error: SendError,
+    node: &ServerAddress,
+    changed_path: Option<&str>,
+) -> CliError {
     let verdict = error.verdict();
     let reason = match error {
         SendError::Problem(problem) => {
@@ -17,16 +21,22 @@ pub(super) fn describe(error: SendError, node: &ServerAddress, changed_path: Opt
             let detail = Printable(&problem.detail).to_string();
             return ApiErrorBody { detail, ..*problem }.into();
         }
-        SendError::Exchange(ExchangeError::Invalid(error)) => return CliError::Usage(error.to_string()),
+        SendError::Exchange(ExchangeError::Invalid(error)) => {
+            return CliError::Usage(error.to_string());
+        }
         SendError::Exchange(ExchangeError::Connect(error)) => return explain(node, &error),
         SendError::Exchange(error) => error.to_string(),
-        SendError::Unreadable { status, reason } if status.is_success() => format!("invalid response: {reason}"),
-        SendError::Foreign(status) | SendError::Unreadable { status, .. } => format!("not a response of a hivemind node: status {status}"),
+        SendError::Unreadable { status, reason } if status.is_success() => {
+            format!("invalid response: {reason}")
+        }
+        SendError::Foreign(status) | SendError::Unreadable { status, .. } => {
+            format!("not a response of a hivemind node: status {status}")
+        }
     };
     match changed_path.map(check_command) {
-        Some(command) if verdict == Verdict::Unknown => {
-            CliError::ResultUnknown(format!("{node}: {reason}; the change may have been made: check with `{command}` before you retry"))
-        }
+        Some(command) if verdict == Verdict::Unknown => CliError::ResultUnknown(format!(
+            "{node}: {reason}; the change may have been made: check with `{command}` before you retry"
+        )),
         _ => CliError::NoAnswer(format!("{node}: {reason}")),
     }
 }
@@ -45,7 +55,9 @@ fn check_command(path: &str) -> &'static str {
     if path.starts_with("/api/v1/host/settings") {
         return "hivemind problems";
     }
-    let resource = path.strip_prefix("/api/v1/").and_then(|rest| rest.split('/').next());
+    let resource = path
+        .strip_prefix("/api/v1/")
+        .and_then(|rest| rest.split('/').next());
     match resource.unwrap_or_default() {
         "tokens" => "hivemind token list",
         "credentials" => "hivemind credential list",

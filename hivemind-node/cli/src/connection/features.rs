@@ -13,8 +13,13 @@ pub(crate) async fn require_feature(client: &ApiClient, what: &str) -> Result<()
         Err(CliError::Denied(_)) => return Ok(()),
         listed => listed?.features,
     };
-    if features.iter().any(|feature| feature.name == V0_1_3 && feature.enabled) {
+    if features
+        .iter()
+        .any(|feature| feature.name == V0_1_3 && feature.enabled)
+    {
         return Ok(());
     }
-    Err(CliError::Refused(format!("{what} needs the feature {V0_1_3}; upgrade all hosts, and see `hivemind features list`")))
+    Err(CliError::Refused(format!(
+        "{what} needs the feature {V0_1_3}; upgrade all hosts, and see `hivemind features list`"
+    )))
 }

@@ -7,14 +7,19 @@ use serde_json::Value;
 /// Parses JSON, and stores the result. Code that takes this instead of a type parameter is compiled only once.
 type Parser<'a> = &'a mut (dyn FnMut(&[u8]) -> serde_json::Result<()> + Send);
 
-fn store_in<T: DeserializeOwned + Send>(value: &mut Option<T>) -> impl FnMut(&[u8]) -> serde_json::Result<()> + Send {
+fn store_in<T: DeserializeOwned + Send>(
+    value: &mut Option<T>,
+) -> impl FnMut(&[u8]) -> serde_json::Result<()> + Send {
     move |json| {
         *value = Some(serde_json::from_slice(json)?);
         Ok(())
     }
 }
 
-pub(super) fn parse<T: DeserializeOwned + Send>(json: &[u8], keeps_controls: bool) -> Result<T, String> {
+pub(super) fn parse<T: DeserializeOwned + Send>(
+    json: &[u8],
+    keeps_controls: bool,
+) -> Result<T, String> {
     let mut value = None;
     parse_with(json, keeps_controls, &mut store_in(&mut value))?;
     Ok(value.expect("the parser has succeeded"))
@@ -29,7 +34,11 @@ fn parse_with(json: &[u8], keeps_controls: bool, parser: Parser<'_>) -> Result<(
     let mut value = serde_json::from_slice(json).map_err(|error| error.to_string())?;
     escape_controls(&mut value);
     // A position in the escaped text would mislead.
-    let without_position = |error: serde_json::Error| error.to_string().replace(&format!(" at line 1 column {}", error.column()), "");
+    let without_position = |error: serde_json::Error| {
+        error
+            .to_string()
+            .replace(&format!(" at line 1 column {}", error.column()), "")
+    };
     parser(value.to_string().as_bytes()).map_err(without_position)
 }
 
@@ -39,7 +48,10 @@ fn escape_controls(value: &mut Value) {
         Value::Array(values) => values.iter_mut().for_each(escape_controls),
         Value::Object(fields) => {
             if fields.keys().any(|name| name.contains(is_control)) {
-                *fields = std::mem::take(fields).into_iter().map(|(name, value)| (Printable(&name).to_string(), value)).collect();
+                *fields = std::mem::take(fields)
+                    .into_iter()
+                    .map(|(name, value)| (Printable(&name).to_string(), value))
+                    .collect();
             }
             fields.values_mut().for_each(escape_controls);
         }

@@ -18,7 +18,10 @@ static IN_USE: OnceLock<PathBuf> = OnceLock::new();
 
 /// The folder that contains the folders of this user's lites. It may not exist.
 pub fn user_folder() -> PathBuf {
-    match std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|folder| is_private(folder)) {
+    match std::env::var_os("XDG_RUNTIME_DIR")
+        .map(PathBuf::from)
+        .filter(|folder| is_private(folder))
+    {
         Some(runtime) => runtime.join("hivemind"),
         None => std::env::temp_dir().join(format!("hivemind-{}", geteuid().as_raw())),
     }
@@ -26,7 +29,9 @@ pub fn user_folder() -> PathBuf {
 
 /// Whether only this user can open a folder. Otherwise, another user could pose as a lite there.
 pub fn is_private(folder: &Path) -> bool {
-    fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir() && found.uid() == geteuid().as_raw() && found.mode() & 0o077 == 0)
+    fs::symlink_metadata(folder).is_ok_and(|found| {
+        found.is_dir() && found.uid() == geteuid().as_raw() && found.mode() & 0o077 == 0
+    })
 }
 
 /// The lite that the environment names.
@@ -39,10 +44,16 @@ pub(crate) fn named() -> Option<&'static Path> {
 pub(crate) fn running() -> Option<(&'static Path, String)> {
     let started = |folder: PathBuf| {
         let lock = File::open(folder.join(LOCK_FILE)).ok()?;
-        matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)).then_some((lock.metadata().ok()?.modified().ok()?, folder))
+        matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock))
+            .then_some((lock.metadata().ok()?.modified().ok()?, folder))
     };
     let folders = fs::read_dir(Some(user_folder()).filter(|folder| is_private(folder))?).ok()?;
-    let (_, folder) = folders.flatten().map(|entry| entry.path()).filter(|folder| is_private(folder)).filter_map(started).max()?;
+    let (_, folder) = folders
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(|folder| is_private(folder))
+        .filter_map(started)
+        .max()?;
     let process = fs::read_to_string(folder.join(LOCK_FILE)).unwrap_or_default();
     Some((IN_USE.get_or_init(|| folder), process.trim().to_owned()))
 }

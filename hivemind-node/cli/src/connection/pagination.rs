@@ -1,8 +1,8 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, LocatedMembers, Members,
-    ServicePage, Services, SessionList,
+    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage,
+    ListedInstance, LocatedMembers, Members, ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -52,7 +52,14 @@ paged!(
 pub(crate) async fn fetch_all<T: Paged>(client: &ApiClient, path: &str) -> Result<T, CliError> {
     let mut list: T = client.get(path).await?;
     while let Some(after) = list.take_next() {
-        list.append(client.get(&with_parameter(path, &format!("after={}", percent_encoded(&after)))).await?);
+        list.append(
+            client
+                .get(&with_parameter(
+                    path,
+                    &format!("after={}", percent_encoded(&after)),
+                ))
+                .await?,
+        );
     }
     Ok(list)
 }
@@ -66,7 +73,11 @@ pub(crate) async fn fetch_members(client: &ApiClient) -> Result<Members, CliErro
 pub(crate) async fn fetch_described(client: &ApiClient) -> Result<DescribedHosts, CliError> {
     let mut all = DescribedHosts::default();
     loop {
-        let after = all.hosts.last().map(|last| format!("?after={}", percent_encoded(&last.target.name))).unwrap_or_default();
+        let after = all
+            .hosts
+            .last()
+            .map(|last| format!("?after={}", percent_encoded(&last.target.name)))
+            .unwrap_or_default();
         let page: DescribedHosts = client.get(&format!("/api/v1/targets{after}")).await?;
         if page.hosts.is_empty() {
             return Ok(all);
@@ -84,7 +95,9 @@ pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<DownHost>, Cl
 }
 
 /// Fetches all instances, with those of the hosts that are down. Older nodes do not know these.
-pub(crate) async fn fetch_services_with_down(client: &ApiClient) -> Result<ServiceDetails, CliError> {
+pub(crate) async fn fetch_services_with_down(
+    client: &ApiClient,
+) -> Result<ServiceDetails, CliError> {
     match fetch_all(client, "/api/v1/services?down=true").await {
         Err(CliError::Refused(_)) => fetch_all(client, "/api/v1/services").await,
         services => services,

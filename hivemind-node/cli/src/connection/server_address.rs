@@ -6,7 +6,9 @@ use clap::Args;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_client::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 use hivemind_core::ids::NodeName;
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings, SOCKET_FILE, SettingsFileError};
+use hivemind_daemon::settings_file::{
+    DEFAULT_CONFIG, EffectiveSettings, NodeSettings, SOCKET_FILE, SettingsFileError,
+};
 use rustls::pki_types::CertificateDer;
 
 use super::lite;
@@ -43,17 +45,24 @@ impl ServerArgs {
     }
 
     fn url(&self) -> Option<String> {
-        self.endpoint.clone().or_else(|| std::env::var("HIVEMIND_ADDR").ok())
+        self.endpoint
+            .clone()
+            .or_else(|| std::env::var("HIVEMIND_ADDR").ok())
     }
 
     /// The lite that the environment names, unless the arguments name another node.
     fn named_lite(&self) -> Option<&'static Path> {
-        (self.endpoint.is_none() && self.config == Path::new(DEFAULT_CONFIG)).then(lite::named).flatten()
+        (self.endpoint.is_none() && self.config == Path::new(DEFAULT_CONFIG))
+            .then(lite::named)
+            .flatten()
     }
 
     /// Whether commands without an endpoint go to a lite.
     pub(crate) fn uses_lite(&self) -> bool {
-        let has_no_daemon = || self.config == Path::new(DEFAULT_CONFIG) && self.settings().is_err_and(|error| error.is_missing());
+        let has_no_daemon = || {
+            self.config == Path::new(DEFAULT_CONFIG)
+                && self.settings().is_err_and(|error| error.is_missing())
+        };
         self.named_lite().is_some() || (has_no_daemon() && lite::running().is_some())
     }
 
@@ -65,7 +74,10 @@ impl ServerArgs {
 
 /// Takes the address from the arguments, the environment or the settings, in this order. Without any, it is that of a running lite, or the
 /// default HTTP port on this machine.
-pub(crate) fn find_address(args: &ServerArgs, printer: &Printer) -> Result<ServerAddress, CliError> {
+pub(crate) fn find_address(
+    args: &ServerArgs,
+    printer: &Printer,
+) -> Result<ServerAddress, CliError> {
     if let Some(folder) = args.named_lite() {
         return Ok(ServerAddress::Socket(folder.join(SOCKET_FILE)));
     }
@@ -74,7 +86,9 @@ pub(crate) fn find_address(args: &ServerArgs, printer: &Printer) -> Result<Serve
     }
     match args.settings() {
         Ok(settings) => Ok(ServerAddress::Socket(settings.http.socket)),
-        Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => Err(CliError::Usage(error.to_string())),
+        Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => {
+            Err(CliError::Usage(error.to_string()))
+        }
         Err(error) if error.is_missing() => Ok(match lite::running() {
             Some((folder, process)) => {
                 printer.note(&format!("this machine has no daemon, so this goes to your hivemind-lite, process {process}"));
@@ -94,7 +108,10 @@ pub(crate) fn find_address(args: &ServerArgs, printer: &Printer) -> Result<Serve
 fn address_of_url(url: &str, args: &ServerArgs) -> Result<ServerAddress, CliError> {
     let url = NodeUrl::parse(url)?;
     if url.is_tls {
-        return Ok(url.tls(&load_ca_certificates(args)?, args.node.as_ref().map(|node| node.as_str()))?);
+        return Ok(url.tls(
+            &load_ca_certificates(args)?,
+            args.node.as_ref().map(|node| node.as_str()),
+        )?);
     }
     Ok(url.plain(false)?)
 }
@@ -102,7 +119,9 @@ fn address_of_url(url: &str, args: &ServerArgs) -> Result<ServerAddress, CliErro
 impl From<AddressError> for CliError {
     fn from(error: AddressError) -> Self {
         match error {
-            AddressError::UnusableCa { .. } => CliError::Usage(format!("{error}; choose another with --ca-file")),
+            AddressError::UnusableCa { .. } => {
+                CliError::Usage(format!("{error}; choose another with --ca-file"))
+            }
             _ => CliError::Usage(error.to_string()),
         }
     }
@@ -111,8 +130,12 @@ impl From<AddressError> for CliError {
 /// Says why there is no connection, and what to do.
 pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
     let advice = match (error, address) {
-        (ConnectError::Refused(_), _) if lite::in_use().is_some() => "voter1 answers the tool in hivemind-lite; type `start voter1` there",
-        (ConnectError::Refused(error), ServerAddress::Socket(_)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+        (ConnectError::Refused(_), _) if lite::in_use().is_some() => {
+            "voter1 answers the tool in hivemind-lite; type `start voter1` there"
+        }
+        (ConnectError::Refused(error), ServerAddress::Socket(_))
+            if error.kind() == std::io::ErrorKind::PermissionDenied =>
+        {
             "only root, the daemon's user and the group of the socket may use it; try again with sudo"
         }
         (ConnectError::Refused(_), ServerAddress::Socket(_) | ServerAddress::Http(_)) => {
@@ -121,19 +144,26 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
         (ConnectError::Refused(_), ServerAddress::Https(..)) => {
             "check on that machine that the daemon is running, and `http.listen` in its settings"
         }
-        (ConnectError::UntrustedServer(_), _) => "connect to the node's Unix socket (without --endpoint) or use https",
+        (ConnectError::UntrustedServer(_), _) => {
+            "connect to the node's Unix socket (without --endpoint) or use https"
+        }
         (ConnectError::Tls(error), _) => tls_advice(error),
     };
     CliError::NoAnswer(match error {
         ConnectError::Refused(error) => format!("cannot connect to {address}: {error}; {advice}"),
-        ConnectError::UntrustedServer(reason) => format!("did not send the credential to {address}: {reason}; {advice}"),
+        ConnectError::UntrustedServer(reason) => {
+            format!("did not send the credential to {address}: {reason}; {advice}")
+        }
         ConnectError::Tls(_) => format!("{address}: {error}; {advice}"),
     })
 }
 
 /// Loads the CA certificates from the file in the arguments or the environment, or from the data folder, in this order.
 fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>>, CliError> {
-    let file = args.ca_file.clone().or_else(|| std::env::var_os("HIVEMIND_CA_FILE").map(PathBuf::from));
+    let file = args
+        .ca_file
+        .clone()
+        .or_else(|| std::env::var_os("HIVEMIND_CA_FILE").map(PathBuf::from));
     match (file, args.settings()) {
         (Some(file), _) => Ok(read_ca_certificates(&file)?),
         (None, Ok(settings)) => node_ca_certificates(&settings),
@@ -145,14 +175,20 @@ fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>
 }
 
 /// The CA certificates that a node of this machine trusts.
-pub(crate) fn node_ca_certificates(settings: &NodeSettings) -> Result<Vec<CertificateDer<'static>>, CliError> {
-    Ok(read_ca_certificates(&settings.data_dir.join(CERTIFICATE_FILE))?)
+pub(crate) fn node_ca_certificates(
+    settings: &NodeSettings,
+) -> Result<Vec<CertificateDer<'static>>, CliError> {
+    Ok(read_ca_certificates(
+        &settings.data_dir.join(CERTIFICATE_FILE),
+    )?)
 }
 
 /// What to do after a failed TLS handshake.
 fn tls_advice(error: &std::io::Error) -> &'static str {
     use rustls::CertificateError;
-    let tls_error = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    let tls_error = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match tls_error {
         Some(rustls::Error::InvalidCertificate(CertificateError::NotValidForName)) => {
             "the certificate is for another node, or lacks this address; use the node's name in the URL, or pass it with --node"
@@ -160,7 +196,9 @@ fn tls_advice(error: &std::io::Error) -> &'static str {
         Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
             "the node belongs to another cluster; check the URL and --ca-file"
         }
-        Some(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { .. } | CertificateError::NotValidYetContext { .. })) => {
+        Some(rustls::Error::InvalidCertificate(
+            CertificateError::ExpiredContext { .. } | CertificateError::NotValidYetContext { .. },
+        )) => {
             "the certificate is not valid at this time; check the clock of this machine, and the log of the node"
         }
         Some(_) | None => "check that hivemind-node serves https at this address",

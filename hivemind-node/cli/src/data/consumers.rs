@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, Record, RecordPage, RetriedRecords, Stream, Streams};
+use hivemind_api::model::{
+    Consumer, ConsumerBody, ConsumerDetail, Consumers, Record, RecordPage, RetriedRecords, Stream,
+    Streams,
+};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
@@ -22,7 +25,10 @@ use crate::time_options::note_utc;
 #[derive(Clone, Debug, Subcommand)]
 pub enum ConsumerSubcommand {
     /// Create a consumer, or change its settings
-    #[command(visible_alias = "set", after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
+    #[command(
+        visible_alias = "set",
+        after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'"
+    )]
     Create(ConsumerArgs),
     /// List the consumers of all streams, or of one
     #[command(after_help = "Example:\n  hivemind consumer list orders")]
@@ -94,21 +100,44 @@ pub struct ConsumerArgs {
     ensure: EnsureArgs,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &ConsumerSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &ConsumerSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         ConsumerSubcommand::Create(args) => create(client, args, printer).await,
         ConsumerSubcommand::List { stream } => list(client, stream.as_ref(), printer).await,
-        ConsumerSubcommand::Show { stream, consumer } => show(client, stream, consumer, printer).await,
-        ConsumerSubcommand::Retry { stream, consumer, revisions } => retry(client, stream, consumer, revisions, printer).await,
-        ConsumerSubcommand::Delete { stream, consumer } => delete(client, stream, consumer, printer).await,
+        ConsumerSubcommand::Show { stream, consumer } => {
+            show(client, stream, consumer, printer).await
+        }
+        ConsumerSubcommand::Retry {
+            stream,
+            consumer,
+            revisions,
+        } => retry(client, stream, consumer, revisions, printer).await,
+        ConsumerSubcommand::Delete { stream, consumer } => {
+            delete(client, stream, consumer, printer).await
+        }
     }
 }
 
-const HEADERS: [&str; 8] = ["STREAM", "CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION"];
+const HEADERS: [&str; 8] = [
+    "STREAM", "CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION",
+];
 
 fn row(consumer: &Consumer) -> Vec<String> {
-    let numbers = [consumer.lag, consumer.pending, consumer.failed, consumer.gaps, consumer.revision];
-    [consumer.name.clone(), consumer.filter.clone()].into_iter().chain(numbers.map(|number| number.to_string())).collect()
+    let numbers = [
+        consumer.lag,
+        consumer.pending,
+        consumer.failed,
+        consumer.gaps,
+        consumer.revision,
+    ];
+    [consumer.name.clone(), consumer.filter.clone()]
+        .into_iter()
+        .chain(numbers.map(|number| number.to_string()))
+        .collect()
 }
 
 /// A table of the consumers of one stream.
@@ -124,7 +153,11 @@ struct Listed {
     consumer: Consumer,
 }
 
-async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) -> Result<(), CliError> {
+async fn list(
+    client: &ApiClient,
+    only: Option<&StreamName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let streams: Vec<String> = match only {
         Some(stream) => vec![stream.to_string()],
         None => client
@@ -139,32 +172,59 @@ async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) 
     let mut listed = Vec::new();
     for stream in streams {
         let Consumers { consumers, .. } = client.get(&routes::consumers(&stream)).await?;
-        listed.extend(consumers.into_iter().map(|consumer| Listed { stream: stream.clone(), consumer }));
+        listed.extend(consumers.into_iter().map(|consumer| Listed {
+            stream: stream.clone(),
+            consumer,
+        }));
     }
-    let with_stream = |listed: &Listed| [vec![listed.stream.clone()], row(&listed.consumer)].concat();
-    printer.data(&json!({ "consumers": listed }), |_| table(&HEADERS, listed.iter().map(with_stream)))
+    let with_stream =
+        |listed: &Listed| [vec![listed.stream.clone()], row(&listed.consumer)].concat();
+    printer.data(&json!({ "consumers": listed }), |_| {
+        table(&HEADERS, listed.iter().map(with_stream))
+    })
 }
 
-async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> Result<(), CliError> {
+async fn create(
+    client: &ApiClient,
+    args: &ConsumerArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     note_utc("--from", args.from.as_deref(), printer);
     let body = ConsumerBody {
         filter: args.filter.clone(),
-        ack_timeout_s: args.ack_timeout.map(|timeout| u32::try_from(whole_seconds(timeout)).unwrap_or(u32::MAX)),
+        ack_timeout_s: args
+            .ack_timeout
+            .map(|timeout| u32::try_from(whole_seconds(timeout)).unwrap_or(u32::MAX)),
         max_attempts: args.max_attempts,
         max_pending: args.max_pending,
         from: args.from.clone(),
     };
     if args.ensure.is_on {
-        return args.ensure.run(client, printer, async || plan(client, args, &body).await).await;
+        return args
+            .ensure
+            .run(client, printer, async || plan(client, args, &body).await)
+            .await;
     }
     let route = routes::consumer(&args.stream, &args.consumer);
     let may_move = args.from.is_some() || args.filter.is_some();
-    let before: Option<ConsumerDetail> = if may_move { client.find_latest(&route).await? } else { None };
+    let before: Option<ConsumerDetail> = if may_move {
+        client.find_latest(&route).await?
+    } else {
+        None
+    };
     let created: ConsumerDetail = client.write_once(route.put().json(&body)).await?;
-    printer.result(&created, |created| consumer_table(std::slice::from_ref(&created.consumer)))?;
-    if let Some(ConsumerDetail { consumer: before, .. }) = before {
-        let warning =
-            if args.from.is_some() { move_warning(&before, &created.consumer) } else { filter_warning(&before, &created.consumer.filter) };
+    printer.result(&created, |created| {
+        consumer_table(std::slice::from_ref(&created.consumer))
+    })?;
+    if let Some(ConsumerDetail {
+        consumer: before, ..
+    }) = before
+    {
+        let warning = if args.from.is_some() {
+            move_warning(&before, &created.consumer)
+        } else {
+            filter_warning(&before, &created.consumer.filter)
+        };
         warning.iter().for_each(|warning| printer.note(warning));
     }
     Ok(())
@@ -175,21 +235,40 @@ fn move_warning(before: &Consumer, after: &Consumer) -> Option<String> {
     let open = before.lag + before.pending;
     let mut effects = Vec::new();
     if after.revision > before.revision && open > after.lag {
-        effects.push(format!("skips {} (--from {} goes back)", counted(open - after.lag, "unprocessed record"), before.revision));
+        effects.push(format!(
+            "skips {} (--from {} goes back)",
+            counted(open - after.lag, "unprocessed record"),
+            before.revision
+        ));
     } else if after.lag > before.lag {
-        effects.push(format!("delivers up to {} again", counted(after.lag - before.lag, "record")));
+        effects.push(format!(
+            "delivers up to {} again",
+            counted(after.lag - before.lag, "record")
+        ));
     }
     if before.failed > 0 {
-        effects.push(format!("forgets {}", counted(before.failed, "failed record")));
+        effects.push(format!(
+            "forgets {}",
+            counted(before.failed, "failed record")
+        ));
     }
     if effects.is_empty() {
         return None;
     }
-    Some(format!("warning: {} already existed, and now {}. With --ensure, it keeps its position", before.name, effects.join(", and ")))
+    Some(format!(
+        "warning: {} already existed, and now {}. With --ensure, it keeps its position",
+        before.name,
+        effects.join(", and ")
+    ))
 }
 
 fn filter_warning(before: &Consumer, filter: &str) -> Option<String> {
-    let Consumer { name, lag, revision, .. } = before;
+    let Consumer {
+        name,
+        lag,
+        revision,
+        ..
+    } = before;
     (*lag > 0 && before.filter != filter).then(|| {
         format!(
             "warning: {name} has {} after revision {revision}, and skips those outside its new filter",
@@ -198,42 +277,102 @@ fn filter_warning(before: &Consumer, filter: &str) -> Option<String> {
     })
 }
 
-async fn plan(client: &ApiClient, args: &ConsumerArgs, body: &ConsumerBody) -> Result<Plan, CliError> {
-    let mut plan = Plan::new("consumer", format!("{}/{}", client.full_name(args.stream.as_str()), args.consumer));
-    let filter =
-        args.filter.as_deref().map(SubjectFilter::new).transpose().map_err(|error| CliError::Usage(format!("--filter: {error}")))?;
+async fn plan(
+    client: &ApiClient,
+    args: &ConsumerArgs,
+    body: &ConsumerBody,
+) -> Result<Plan, CliError> {
+    let mut plan = Plan::new(
+        "consumer",
+        format!(
+            "{}/{}",
+            client.full_name(args.stream.as_str()),
+            args.consumer
+        ),
+    );
+    let filter = args
+        .filter
+        .as_deref()
+        .map(SubjectFilter::new)
+        .transpose()
+        .map_err(|error| CliError::Usage(format!("--filter: {error}")))?;
     let route = routes::consumer(&args.stream, &args.consumer);
-    let Some(ConsumerDetail { consumer: found, .. }) = client.find_latest(&route).await? else {
+    let Some(ConsumerDetail {
+        consumer: found, ..
+    }) = client.find_latest(&route).await?
+    else {
         plan.create(route.put().json(body));
         return Ok(plan);
     };
     if let Some(filter) = &filter
-        && plan.compare("filter", Some(found.filter.as_str()), Some(filter.as_str()), |filter| format!("'{filter}'"))
+        && plan.compare(
+            "filter",
+            Some(found.filter.as_str()),
+            Some(filter.as_str()),
+            |filter| format!("'{filter}'"),
+        )
         && may_skip_records(client, &args.stream, &found, filter).await?
     {
-        plan.deletes(format!("--filter can skip some of its {}", counted(found.lag, "unprocessed record")));
+        plan.deletes(format!(
+            "--filter can skip some of its {}",
+            counted(found.lag, "unprocessed record")
+        ));
     }
-    plan.compare("ack-timeout", Some(found.ack_timeout_s), body.ack_timeout_s.map(u64::from), |seconds| format!("{seconds}s"));
-    plan.compare("max-attempts", Some(found.max_attempts), body.max_attempts, ToString::to_string);
-    plan.compare("max-pending", Some(found.max_pending), body.max_pending, ToString::to_string);
+    plan.compare(
+        "ack-timeout",
+        Some(found.ack_timeout_s),
+        body.ack_timeout_s.map(u64::from),
+        |seconds| format!("{seconds}s"),
+    );
+    plan.compare(
+        "max-attempts",
+        Some(found.max_attempts),
+        body.max_attempts,
+        ToString::to_string,
+    );
+    plan.compare(
+        "max-pending",
+        Some(found.max_pending),
+        body.max_pending,
+        ToString::to_string,
+    );
     if plan.has_changes() {
-        plan.send(route.put().json(&ConsumerBody { from: None, ..body.clone() }));
+        plan.send(route.put().json(&ConsumerBody {
+            from: None,
+            ..body.clone()
+        }));
     }
     Ok(plan)
 }
 
 /// Whether a new filter leaves out a record that waits for the consumer. Also true if they are too many to read, or protected.
-async fn may_skip_records(client: &ApiClient, stream: &StreamName, consumer: &Consumer, filter: &SubjectFilter) -> Result<bool, CliError> {
+async fn may_skip_records(
+    client: &ApiClient,
+    stream: &StreamName,
+    consumer: &Consumer,
+    filter: &SubjectFilter,
+) -> Result<bool, CliError> {
     const MAX_PAGES: usize = 20;
     if consumer.lag == 0 {
         return Ok(false);
     }
-    let separator = if client.get::<Stream>(&routes::stream(stream)).await?.table { '/' } else { '.' };
-    let is_wanted = |record: &Record| Subject::new(&record.subject).is_ok_and(|subject| filter.matches(&subject, separator));
-    let waiting = routes::records(stream).with("filter", &consumer.filter).with("limit", 1_000);
+    let separator = if client.get::<Stream>(&routes::stream(stream)).await?.table {
+        '/'
+    } else {
+        '.'
+    };
+    let is_wanted = |record: &Record| {
+        Subject::new(&record.subject).is_ok_and(|subject| filter.matches(&subject, separator))
+    };
+    let waiting = routes::records(stream)
+        .with("filter", &consumer.filter)
+        .with("limit", 1_000);
     let mut after = consumer.revision;
     for _ in 0..MAX_PAGES {
-        let page: RecordPage = match client.get_current_records(&waiting.clone().with("from", after)).await {
+        let page: RecordPage = match client
+            .get_current_records(&waiting.clone().with("from", after))
+            .await
+        {
             Err(CliError::Denied(_)) => return Ok(true),
             page => page?,
         };
@@ -248,18 +387,31 @@ async fn may_skip_records(client: &ApiClient, stream: &StreamName, consumer: &Co
     Ok(true)
 }
 
-async fn show(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
+async fn show(
+    client: &ApiClient,
+    stream: &StreamName,
+    consumer: &StreamName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let detail: ConsumerDetail = client.get(&routes::consumer(stream, consumer)).await?;
     printer.data(&detail, |detail| {
         let consumer = consumer_table(std::slice::from_ref(&detail.consumer));
         let failed = detail.failed_records.iter().map(|failed| {
-            vec![format_time(Some(failed.time_ms)), failed.revision.to_string(), failed.subject.clone(), failed.attempts.to_string()]
+            vec![
+                format_time(Some(failed.time_ms)),
+                failed.revision.to_string(),
+                failed.subject.clone(),
+                failed.attempts.to_string(),
+            ]
         });
         let failed: Vec<_> = failed.collect();
         if failed.is_empty() {
             consumer
         } else {
-            format!("{consumer}\n{}", table(&["FAILED AT", "REVISION", "SUBJECT", "ATTEMPTS"], failed))
+            format!(
+                "{consumer}\n{}",
+                table(&["FAILED AT", "REVISION", "SUBJECT", "ATTEMPTS"], failed)
+            )
         }
     })
 }
@@ -272,15 +424,34 @@ async fn retry(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let wanted: Vec<Revision> = revisions.iter().copied().map(Revision).collect();
-    let retried = client.library()?.retry_failed(stream.as_str(), consumer.as_str(), &wanted).await?;
-    printer.result(&RetriedRecords::new(retried.iter().map(|revision| revision.0)), |_| match retried.len() {
-        0 => format!("{consumer} has no failed records\n"),
-        1 => format!("{consumer} gets 1 record again\n"),
-        count => format!("{consumer} gets {count} records again\n"),
-    })
+    let retried = client
+        .library()?
+        .retry_failed(stream.as_str(), consumer.as_str(), &wanted)
+        .await?;
+    printer.result(
+        &RetriedRecords::new(retried.iter().map(|revision| revision.0)),
+        |_| match retried.len() {
+            0 => format!("{consumer} has no failed records\n"),
+            1 => format!("{consumer} gets 1 record again\n"),
+            count => format!("{consumer} gets {count} records again\n"),
+        },
+    )
 }
 
-async fn delete(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
-    let deleted: ConsumerDetail = client.write_once(routes::consumer(stream, consumer).delete().json(&ConsumerBody::default())).await?;
-    printer.result(&deleted, |deleted| format!("deleted the consumer {}\n", deleted.consumer.name))
+async fn delete(
+    client: &ApiClient,
+    stream: &StreamName,
+    consumer: &StreamName,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let deleted: ConsumerDetail = client
+        .write_once(
+            routes::consumer(stream, consumer)
+                .delete()
+                .json(&ConsumerBody::default()),
+        )
+        .await?;
+    printer.result(&deleted, |deleted| {
+        format!("deleted the consumer {}\n", deleted.consumer.name)
+    })
 }

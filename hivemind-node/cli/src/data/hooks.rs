@@ -43,9 +43,9 @@ impl FromStr for Resource {
         let text = text.trim_start_matches('/');
         match text.split_once('/') {
             None if text == web_hooks::WebHook::PROBLEMS => Ok(Resource(text.to_owned())),
-            Some((tree @ ("app" | "srv"), name)) => {
-                EntryName::new(name).map(|name| Resource(format!("{tree}/{name}"))).map_err(|error| error.to_string())
-            }
+            Some((tree @ ("app" | "srv"), name)) => EntryName::new(name)
+                .map(|name| Resource(format!("{tree}/{name}")))
+                .map_err(|error| error.to_string()),
             _ => Err("write problems, app/NAME or srv/NAME".to_owned()),
         }
     }
@@ -154,7 +154,11 @@ struct ListedHook {
 }
 
 fn listed(record: &Record) -> Option<ListedHook> {
-    let mut hook = web_hooks::WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision))?;
+    let mut hook = web_hooks::WebHook::from_parts(
+        &record.subject,
+        record.text.as_deref()?.as_bytes(),
+        Revision(record.revision),
+    )?;
     // The record of an earlier version shows it.
     hook.hide_query(&mut web_hooks::HookSecrets::default());
     let fields = hook.answer();
@@ -165,40 +169,85 @@ fn listed(record: &Record) -> Option<ListedHook> {
         endpoint: fields.get_str("endpoint")?,
         host: hook.origin().member.as_ref().map(ToString::to_string),
         parked: fields.get_str("parked"),
-        severity: if hook.is_for_problems() { fields.get_str("severity") } else { None },
-        delay_seconds: if hook.is_for_problems() { fields.get("delay_seconds").and_then(|delay| delay.as_u64()) } else { None },
+        severity: if hook.is_for_problems() {
+            fields.get_str("severity")
+        } else {
+            None
+        },
+        delay_seconds: if hook.is_for_problems() {
+            fields.get("delay_seconds").and_then(|delay| delay.as_u64())
+        } else {
+            None
+        },
     })
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &HookSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &HookSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         HookSubcommand::List { resource } => {
             let hooks = list(client, resource.as_ref()).await?;
             printer.data(&json!({ "hooks": hooks }), |_| hook_table(&hooks))
         }
         HookSubcommand::Show { resource, id } => {
-            let hook = list(client, Some(resource)).await?.into_iter().find(|hook| hook.id == *id);
-            let unknown = || CliError::Refused(format!("/{resource} has no web-hook {id}; `hivemind hook list` shows the ids"));
-            printer.data(&hook.ok_or_else(unknown)?, |hook| hook_table(std::slice::from_ref(hook)))
+            let hook = list(client, Some(resource))
+                .await?
+                .into_iter()
+                .find(|hook| hook.id == *id);
+            let unknown = || {
+                CliError::Refused(format!(
+                    "/{resource} has no web-hook {id}; `hivemind hook list` shows the ids"
+                ))
+            };
+            printer.data(&hook.ok_or_else(unknown)?, |hook| {
+                hook_table(std::slice::from_ref(hook))
+            })
         }
         HookSubcommand::Add(args) => add(client, args, printer).await,
-        HookSubcommand::Test { resource, id } => test(client, &Resource(resource.clone()), id.as_deref(), printer).await,
+        HookSubcommand::Test { resource, id } => {
+            test(client, &Resource(resource.clone()), id.as_deref(), printer).await
+        }
         HookSubcommand::Delete { resource, id } => {
-            let deleted: Written = client.write(routes::web_hook(resource, id).delete()).await?;
-            printer.result(&deleted, |_| format!("deleted the web-hook {id} of /{resource}\n"))
+            let deleted: Written = client
+                .write(routes::web_hook(resource, id).delete())
+                .await?;
+            printer.result(&deleted, |_| {
+                format!("deleted the web-hook {id} of /{resource}\n")
+            })
         }
         HookSubcommand::Resume { resource, id } => {
-            let hook = client.get_content(&routes::web_hook(resource, id), "application/json").await?;
-            let hook: WebHook = client.write(routes::web_hook(resource, id).put().content("application/json", hook.into())).await?;
-            printer.result(&hook, |hook| format!("resumed the web-hook {} of /{resource}\n", hook.name))
+            let hook = client
+                .get_content(&routes::web_hook(resource, id), "application/json")
+                .await?;
+            let hook: WebHook = client
+                .write(
+                    routes::web_hook(resource, id)
+                        .put()
+                        .content("application/json", hook.into()),
+                )
+                .await?;
+            printer.result(&hook, |hook| {
+                format!("resumed the web-hook {} of /{resource}\n", hook.name)
+            })
         }
     }
 }
 
-async fn list(client: &ApiClient, resource: Option<&Resource>) -> Result<Vec<ListedHook>, CliError> {
+async fn list(
+    client: &ApiClient,
+    resource: Option<&Resource>,
+) -> Result<Vec<ListedHook>, CliError> {
     let filter = web_hooks::WebHook::all(resource.map(|resource| resource.0.as_str()));
     let path = routes::keys(hivemind_api::registry::TABLE).with("filter", filter.as_str());
-    Ok(fetch_all::<KeyPage>(client, &path).await?.records.iter().filter_map(listed).collect())
+    Ok(fetch_all::<KeyPage>(client, &path)
+        .await?
+        .records
+        .iter()
+        .filter_map(listed)
+        .collect())
 }
 
 fn hook_table(hooks: &[ListedHook]) -> String {
@@ -206,13 +255,35 @@ fn hook_table(hooks: &[ListedHook]) -> String {
         let host = hook.host.clone().unwrap_or_else(|| "-".to_owned());
         let state = match (&hook.parked, hook.severity.as_ref().zip(hook.delay_seconds)) {
             (Some(reason), _) => format!("parked: {reason}"),
-            (None, Some((severity, delay))) => format!("active: from {severity}, after {}", format_duration(Duration::from_secs(delay))),
+            (None, Some((severity, delay))) => format!(
+                "active: from {severity}, after {}",
+                format_duration(Duration::from_secs(delay))
+            ),
             (None, None) => "active".to_owned(),
         };
         // The fields are from the value of a record, which any client may have written.
-        [&hook.resource, &hook.id, &hook.name, &hook.endpoint, &host, &state].map(|text| Printable(text).to_string()).to_vec()
+        [
+            &hook.resource,
+            &hook.id,
+            &hook.name,
+            &hook.endpoint,
+            &host,
+            &state,
+        ]
+        .map(|text| Printable(text).to_string())
+        .to_vec()
     };
-    table(&["RESOURCE", "ID", "NAME", "ENDPOINT", "REGISTERED AT", "STATE"], hooks.iter().map(row))
+    table(
+        &[
+            "RESOURCE",
+            "ID",
+            "NAME",
+            "ENDPOINT",
+            "REGISTERED AT",
+            "STATE",
+        ],
+        hooks.iter().map(row),
+    )
 }
 
 impl HookAddArgs {
@@ -227,19 +298,43 @@ impl HookAddArgs {
         let name = match &self.url {
             Some(_) => self.name_or_url.clone(),
             // The node explains what is wrong with a URL.
-            None if resource.is_problems() => Url::parse(url).map_or_else(|| resource.to_string(), |url| url.host().to_owned()),
-            None => return Err(CliError::Usage(format!("a web-hook of {resource} needs a name, and then its URL"))),
+            None if resource.is_problems() => {
+                Url::parse(url).map_or_else(|| resource.to_string(), |url| url.host().to_owned())
+            }
+            None => {
+                return Err(CliError::Usage(format!(
+                    "a web-hook of {resource} needs a name, and then its URL"
+                )));
+            }
         };
         let mut others = serde_json::Map::new();
-        others.extend(self.severity.as_ref().map(|severity| ("severity".to_owned(), json!(severity))));
-        others.extend(self.delay.map(|delay| ("delay_seconds".to_owned(), json!(delay.as_secs()))));
+        others.extend(
+            self.severity
+                .as_ref()
+                .map(|severity| ("severity".to_owned(), json!(severity))),
+        );
+        others.extend(
+            self.delay
+                .map(|delay| ("delay_seconds".to_owned(), json!(delay.as_secs()))),
+        );
         if !others.is_empty() && !resource.is_problems() {
             return Err(CliError::Usage(format!(
                 "--severity and --delay are only for problems; a web-hook of {resource} reports each change"
             )));
         }
-        let secret = self.secret_file.as_deref().map(read_file).transpose()?.map(|text| text.trim().to_owned());
-        Ok(WebHook { name, endpoint: url.to_owned(), secret, parked: None, others })
+        let secret = self
+            .secret_file
+            .as_deref()
+            .map(read_file)
+            .transpose()?
+            .map(|text| text.trim().to_owned());
+        Ok(WebHook {
+            name,
+            endpoint: url.to_owned(),
+            secret,
+            parked: None,
+            others,
+        })
     }
 
     /// Says what the new hook does not report.
@@ -250,7 +345,9 @@ impl HookAddArgs {
                  run `hivemind hook create problems URL`",
             );
         }
-        if self.resource.is_problems() && Endpoint::parse(self.url()).is_some_and(|endpoint| endpoint.is_local()) {
+        if self.resource.is_problems()
+            && Endpoint::parse(self.url()).is_some_and(|endpoint| endpoint.is_local())
+        {
             printer.note(
                 "only this node reaches a loopback address, so its own failure is not reported. Prefer an address that all voters reach",
             );
@@ -262,21 +359,33 @@ async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Resul
     let resource = &args.resource;
     let wanted = args.to_hook()?;
     if args.ensure.is_on {
-        let report = args.ensure.apply(client, printer, async || plan(client, args, &wanted).await).await?;
+        let report = args
+            .ensure
+            .apply(client, printer, async || plan(client, args, &wanted).await)
+            .await?;
         if report.changed {
             args.note_limits(printer);
         }
         return report.print(printer);
     }
-    let hook: WebHook = client.write(routes::web_hooks(resource).post().json(&wanted)).await?;
+    let hook: WebHook = client
+        .write(routes::web_hooks(resource).post().json(&wanted))
+        .await?;
     let occasion = match resource.is_problems() {
         true => "when problems begin and end; try it with `hivemind hook test problems`".to_owned(),
         false => format!("after each change of /{resource}"),
     };
-    printer.result(&hook, |hook| format!("{} gets a request {occasion}\n", ShownUrl::new(&hook.endpoint)))?;
+    printer.result(&hook, |hook| {
+        format!(
+            "{} gets a request {occasion}\n",
+            ShownUrl::new(&hook.endpoint)
+        )
+    })?;
     args.note_limits(printer);
     // The hook exists by now, so a failed read must not fail the command.
-    let namesakes = with_name(client, resource, &wanted.name).await.unwrap_or_default();
+    let namesakes = with_name(client, resource, &wanted.name)
+        .await
+        .unwrap_or_default();
     if namesakes.len() > 1 {
         printer.note(&duplicate_warning(&wanted.name));
     }
@@ -284,15 +393,27 @@ async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Resul
 }
 
 fn duplicate_warning(name: &str) -> String {
-    format!("warning: another web-hook already has the name {}, and also gets requests; `hivemind hook list` shows both", Printable(name))
+    format!(
+        "warning: another web-hook already has the name {}, and also gets requests; `hivemind hook list` shows both",
+        Printable(name)
+    )
 }
 
 /// The hooks with this name, by their ids. A hook that calls `localhost` on another host belongs to another program.
-async fn with_name(client: &ApiClient, resource: &Resource, name: &str) -> Result<BTreeMap<String, WebHook>, CliError> {
-    let found: Option<BTreeMap<String, WebHook>> = client.clone().with_exact_texts().find_latest(&routes::web_hooks(resource)).await?;
+async fn with_name(
+    client: &ApiClient,
+    resource: &Resource,
+    name: &str,
+) -> Result<BTreeMap<String, WebHook>, CliError> {
+    let found: Option<BTreeMap<String, WebHook>> = client
+        .clone()
+        .with_exact_texts()
+        .find_latest(&routes::web_hooks(resource))
+        .await?;
     let mut hooks = found.unwrap_or_default();
     hooks.retain(|_, hook| hook.name == name);
-    let is_local = |endpoint: &str| Endpoint::parse(endpoint).is_some_and(|endpoint| endpoint.is_local());
+    let is_local =
+        |endpoint: &str| Endpoint::parse(endpoint).is_some_and(|endpoint| endpoint.is_local());
     if hooks.values().any(|hook| is_local(&hook.endpoint)) {
         let own = client.get::<Status>(&routes::status()).await?.name;
         for hook in list(client, Some(resource)).await? {
@@ -313,7 +434,9 @@ async fn plan(client: &ApiClient, args: &HookAddArgs, wanted: &WebHook) -> Resul
     // Two channels of one chat have the same default name. So only a name that the user gave lets the URL change.
     if found.is_none() && args.url.is_some() {
         if namesakes.len() > 1 {
-            return Err(plan.refusal("several have this name. Delete all but one: `hivemind hook list` shows them"));
+            return Err(plan.refusal(
+                "several have this name. Delete all but one: `hivemind hook list` shows them",
+            ));
         }
         found = namesakes.first_key_value();
     }
@@ -326,18 +449,33 @@ async fn plan(client: &ApiClient, args: &HookAddArgs, wanted: &WebHook) -> Resul
     };
 
     // Any part of a URL after its host can be a secret.
-    let host_of = |endpoint: &str| Url::parse(endpoint).map(|url| url.host().to_owned()).unwrap_or_default();
+    let host_of = |endpoint: &str| {
+        Url::parse(endpoint)
+            .map(|url| url.host().to_owned())
+            .unwrap_or_default()
+    };
     if found.endpoint != endpoint {
-        plan.change("url", &format!("old at {}", host_of(&found.endpoint)), &format!("new at {}", host_of(&endpoint)));
+        plan.change(
+            "url",
+            &format!("old at {}", host_of(&found.endpoint)),
+            &format!("new at {}", host_of(&endpoint)),
+        );
     }
-    let mut changed = WebHook { others: found.others.clone(), ..wanted.clone() };
+    let mut changed = WebHook {
+        others: found.others.clone(),
+        ..wanted.clone()
+    };
     for (field, value) in &wanted.others {
-        plan.compare(field, found.others.get(field), Some(value), |value| value.to_string().replace('"', ""));
+        plan.compare(field, found.others.get(field), Some(value), |value| {
+            value.to_string().replace('"', "")
+        });
         changed.others.insert(field.clone(), value.clone());
     }
     let route = routes::web_hook(resource, id);
     if wanted.secret.is_some() || endpoint != wanted.endpoint {
-        let tried: WebHook = client.read(route.clone().with("dry_run", true).put().json(&changed)).await?;
+        let tried: WebHook = client
+            .read(route.clone().with("dry_run", true).put().json(&changed))
+            .await?;
         if tried.others.get(web_hooks::WebHook::NEW_SECRETS) == Some(&json!(true)) {
             plan.change("secret", "old", "new");
         }
@@ -354,24 +492,45 @@ async fn plan(client: &ApiClient, args: &HookAddArgs, wanted: &WebHook) -> Resul
 }
 
 /// One receiver that fails does not keep the test from the others.
-async fn test(client: &ApiClient, resource: &Resource, id: Option<&str>, printer: &Printer) -> Result<(), CliError> {
+async fn test(
+    client: &ApiClient,
+    resource: &Resource,
+    id: Option<&str>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let ids = match id {
         Some(id) => vec![id.to_owned()],
-        None => client.get_records::<BTreeMap<String, WebHook>>(&routes::web_hooks(resource)).await?.into_keys().collect(),
+        None => client
+            .get_records::<BTreeMap<String, WebHook>>(&routes::web_hooks(resource))
+            .await?
+            .into_keys()
+            .collect(),
     };
     if ids.is_empty() {
-        return Err(CliError::refused("no web-hook reports problems; run `hivemind hook create problems URL`"));
+        return Err(CliError::refused(
+            "no web-hook reports problems; run `hivemind hook create problems URL`",
+        ));
     }
     let mut accepted: Vec<WebHook> = Vec::new();
     let mut failures = Vec::new();
     for id in ids {
-        match client.write_once(routes::web_hook(resource, id).for_subject("test").post()).await {
+        match client
+            .write_once(routes::web_hook(resource, id).for_subject("test").post())
+            .await
+        {
             Ok(hook) => accepted.push(hook),
             Err(CliError::Refused(reason)) => failures.push(reason),
             Err(error) => return Err(error),
         }
     }
-    let lines: Vec<String> = accepted.iter().map(|hook| format!("{} has accepted the test\n", ShownUrl::new(&hook.endpoint))).collect();
+    let lines: Vec<String> = accepted
+        .iter()
+        .map(|hook| format!("{} has accepted the test\n", ShownUrl::new(&hook.endpoint)))
+        .collect();
     printer.result(&json!({ "accepted": accepted }), |_| lines.concat())?;
-    if failures.is_empty() { Ok(()) } else { Err(CliError::Refused(failures.join("\n"))) }
+    if failures.is_empty() {
+        Ok(())
+    } else {
+        Err(CliError::Refused(failures.join("\n")))
+    }
 }

@@ -66,11 +66,18 @@ pub struct LockArgs {
 /// A clock that also runs while the machine sleeps.
 fn now() -> Time {
     let time = clock_gettime(ClockId::Boottime);
-    Time::from_origin(Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default()))
+    Time::from_origin(Duration::new(
+        time.tv_sec.unsigned_abs(),
+        u32::try_from(time.tv_nsec).unwrap_or_default(),
+    ))
 }
 
 /// Runs the command. Its exit status becomes the one of `hivemind`.
-pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn lock(
+    client: ApiClient,
+    args: &LockArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let deadline = args.wait.map(|wait| now() + wait);
     // Without --wait, the commands of a timer would pile up while the daemon is off.
     if let Some(wait) = args.wait.filter(|wait| !wait.is_zero()) {
@@ -80,7 +87,11 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
         Some(holder) => Some(holder.to_string()),
         None => name_of_node(&client).await?,
     };
-    let mut request = client.with_region(args.region.as_ref()).library()?.lock(args.name.as_str()).ttl(args.ttl);
+    let mut request = client
+        .with_region(args.region.as_ref())
+        .library()?
+        .lock(args.name.as_str())
+        .ttl(args.ttl);
     if let Some(holder) = holder {
         request = request.holder(&holder);
     }
@@ -103,14 +114,21 @@ async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
 }
 
 /// Without a deadline, it waits only if the first attempt finds another holder.
-async fn acquire(request: &LockRequest, deadline: Option<Time>, printer: &Printer) -> Result<Lock, ClientError> {
+async fn acquire(
+    request: &LockRequest,
+    deadline: Option<Time>,
+    printer: &Printer,
+) -> Result<Lock, ClientError> {
     let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(now()));
     let error = match request.clone().wait(Duration::ZERO).await {
         Err(error) if !remaining().is_zero() => error,
         result => return result,
     };
     if let ClientError::LockHeld { name, holder, .. } = &error {
-        printer.note(&format!("waiting for the lock {name}, which {} has", Printable(holder)));
+        printer.note(&format!(
+            "waiting for the lock {name}, which {} has",
+            Printable(holder)
+        ));
     } else if !error.is_temporary() || deadline.is_none() {
         return Err(error);
     }
@@ -120,12 +138,16 @@ async fn acquire(request: &LockRequest, deadline: Option<Time>, printer: &Printe
 /// Runs the command, and stops it if the lock is lost.
 async fn run(lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
     let mut signals = StopSignals::all()?;
-    process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
+    process_tree::adopt_orphans()
+        .map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
     let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
     let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
     deadlines.send(lock);
     let mut command = locked_command(Some(&deadlines), &args.command).map_err(cannot_start)?;
-    let mut child = command.env(TOKEN_VARIABLE, lock.token().to_string()).spawn().map_err(cannot_start)?;
+    let mut child = command
+        .env(TOKEN_VARIABLE, lock.token().to_string())
+        .spawn()
+        .map_err(cannot_start)?;
     let supervisor = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
     let loss = loop {
         tokio::select! {
@@ -149,7 +171,10 @@ async fn run(lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
     spawn_blocking(move || write_stderr(&format!("{reason}; stopping the command")));
     // A shell would leave the programs behind that it runs.
     process_tree::stop_all(lock.remaining()).await;
-    Err(CliError::Refused(format!("lost the lock {} before the command had ended", args.name)))
+    Err(CliError::Refused(format!(
+        "lost the lock {} before the command had ended",
+        args.name
+    )))
 }
 
 /// Tells [`supervise`] when the lease ends.
@@ -179,10 +204,16 @@ impl DeadlinePipe {
 async fn end_of_lease(mut deadlines: pipe::Receiver) {
     let (mut deadline, mut bytes) = (None, [0; 8]);
     loop {
-        let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| deadline.since(now()).min(CLOCK_INTERVAL));
+        let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| {
+            deadline.since(now()).min(CLOCK_INTERVAL)
+        });
         // A pipe does not split such small writes.
         match timeout(pause, deadlines.read(&mut bytes)).await {
-            Ok(Ok(8)) => deadline = Some(Time::from_origin(Duration::from_millis(u64::from_be_bytes(bytes)))),
+            Ok(Ok(8)) => {
+                deadline = Some(Time::from_origin(Duration::from_millis(
+                    u64::from_be_bytes(bytes),
+                )))
+            }
             Err(_) if deadline.is_none_or(|deadline| now() < deadline) => {}
             Ok(_) | Err(_) => return,
         }
@@ -191,20 +222,32 @@ async fn end_of_lease(mut deadlines: pipe::Receiver) {
 
 /// The exit status of the command, as a shell reports it.
 fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
-    let status = status.map_err(|error| CliError::Refused(format!("cannot wait for the command: {error}")))?;
-    let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal)).and_then(|code| u8::try_from(code).ok());
+    let status = status
+        .map_err(|error| CliError::Refused(format!("cannot wait for the command: {error}")))?;
+    let code = status
+        .code()
+        .or_else(|| status.signal().map(|signal| 128 + signal))
+        .and_then(|code| u8::try_from(code).ok());
     match code {
         Some(0) => Ok(()),
-        code => Err(CliError::Command { status: code.unwrap_or(1) }),
+        code => Err(CliError::Command {
+            status: code.unwrap_or(1),
+        }),
     }
 }
 
 /// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or else the command itself.
 fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
     let mut own = Command::new(std::env::current_exe()?);
-    let deadlines = deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
+    let deadlines =
+        deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
     // The name selects the tool in a program that is also the daemon or lite.
-    own.arg0("hivemind").arg("run-locked").args(deadlines).arg(std::process::id().to_string()).arg("--").args(command);
+    own.arg0("hivemind")
+        .arg("run-locked")
+        .args(deadlines)
+        .arg(std::process::id().to_string())
+        .arg("--")
+        .args(command);
     own.kill_on_drop(true);
     Ok(own)
 }
@@ -213,21 +256,33 @@ fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io:
 fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
     set_parent_process_death_signal(Some(signal)).map_err(CliError::refused)?;
     // It may have ended before.
-    if parent_id() == parent { Ok(()) } else { Err(CliError::AlreadyReported) }
+    if parent_id() == parent {
+        Ok(())
+    } else {
+        Err(CliError::AlreadyReported)
+    }
 }
 
 /// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for any reason, even by SIGKILL, this kills all
 /// processes of the command, because another machine can have the lock soon after. It also kills them when the lease ends while
 /// `hivemind lock` is suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
-pub(crate) async fn supervise(parent: u32, deadlines: u32, command: &[OsString]) -> Result<(), CliError> {
+pub(crate) async fn supervise(
+    parent: u32,
+    deadlines: u32,
+    command: &[OsString],
+) -> Result<(), CliError> {
     let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
     let mut signals = StopSignals::all()?;
     let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
     process_tree::adopt_orphans().map_err(cannot_start)?;
     follow_parent(parent, Signal::TERM)?;
-    let deadlines = pipe::OpenOptions::new().open_receiver(format!("/proc/{parent}/fd/{deadlines}")).map_err(cannot_start)?;
+    let deadlines = pipe::OpenOptions::new()
+        .open_receiver(format!("/proc/{parent}/fd/{deadlines}"))
+        .map_err(cannot_start)?;
     let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
-    let mut child = locked_command(None, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
+    let mut child = locked_command(None, command)
+        .and_then(|mut command| command.spawn())
+        .map_err(cannot_start)?;
     // The command stays in the job of the terminal. Signals to that job must not suspend or end this process. A new process group in the same
     // session is not enough: when the command ends, the kernel could see a newly orphaned job, and send SIGHUP to it.
     setsid().map_err(|error| cannot_start(error.into()))?;
@@ -264,7 +319,12 @@ pub(crate) async fn supervise(parent: u32, deadlines: u32, command: &[OsString])
 /// Becomes the command. The kernel kills it when its parent ends, even if somebody kills all processes of this program.
 pub(crate) fn become_command(parent: u32, command: &[OsString]) -> Result<(), CliError> {
     follow_parent(parent, Signal::KILL)?;
-    let [program, arguments @ ..] = command else { return Err(CliError::Usage("the command is missing".to_owned())) };
+    let [program, arguments @ ..] = command else {
+        return Err(CliError::Usage("the command is missing".to_owned()));
+    };
     let error = std::process::Command::new(program).args(arguments).exec();
-    Err(CliError::Refused(format!("cannot run {}: {error}", program.display())))
+    Err(CliError::Refused(format!(
+        "cannot run {}: {error}",
+        program.display()
+    )))
 }

@@ -67,7 +67,10 @@ struct Entry {
 
 impl Entry {
     fn of(record: Record) -> Entry {
-        let (member, domain) = record.subject.split_once(&format!(".{METHOD}.")).unwrap_or_default();
+        let (member, domain) = record
+            .subject
+            .split_once(&format!(".{METHOD}."))
+            .unwrap_or_default();
         let text = record.text.or(record.base64).unwrap_or_default();
         // Any program can write a record.
         let message = serde_json::from_str(&text).unwrap_or_else(|_| SyslogMessage {
@@ -75,7 +78,12 @@ impl Entry {
             message: text,
             ..SyslogMessage::default()
         });
-        Entry { member: member.to_owned(), domain: domain.to_owned(), revision: record.revision, message }
+        Entry {
+            member: member.to_owned(),
+            domain: domain.to_owned(),
+            revision: record.revision,
+            message,
+        }
     }
 
     fn host(&self) -> &str {
@@ -89,37 +97,80 @@ impl Entry {
     /// The structured data, as it was sent, and the text.
     fn content(&self) -> Vec<u8> {
         let (data, text) = (self.message.structured_data(), self.message.exact_text());
-        [data.as_bytes(), if data.is_empty() || text.is_empty() { b"" } else { b" " }, &text].concat()
+        [
+            data.as_bytes(),
+            if data.is_empty() || text.is_empty() {
+                b""
+            } else {
+                b" "
+            },
+            &text,
+        ]
+        .concat()
     }
 
     fn is_selected(&self, args: &LogsArgs) -> bool {
         let is_named = |names: &[String], name: &str| {
-            HostSelector::named(names.iter().map(|name| name.to_lowercase())).allows_name(&name.to_lowercase())
+            HostSelector::named(names.iter().map(|name| name.to_lowercase()))
+                .allows_name(&name.to_lowercase())
         };
         let contains = |part: &String| {
             let text = String::from_utf8_lossy(&self.content()).into_owned();
-            if part.contains(char::is_uppercase) { text.contains(part) } else { text.to_lowercase().contains(part) }
+            if part.contains(char::is_uppercase) {
+                text.contains(part)
+            } else {
+                text.to_lowercase().contains(part)
+            }
         };
         (is_named(&args.host, &self.member) || is_named(&args.host, self.host()))
             && is_named(&args.program, self.program())
-            && args.level.is_none_or(|level| SEVERITIES[..=level].contains(&self.message.severity.as_str()))
+            && args
+                .level
+                .is_none_or(|level| SEVERITIES[..=level].contains(&self.message.severity.as_str()))
             && args.grep.as_ref().is_none_or(contains)
     }
 
     /// Further lines of a message are indented, so that they cannot pass for another message.
     fn text(&self) -> String {
-        let SyslogMessage { time, severity, pid, .. } = &self.message;
-        let time = time.split_once('.').map_or_else(|| time.clone(), |(seconds, _)| format!("{seconds}Z"));
-        let pid = pid.as_ref().map(|pid| format!("[{pid}]")).unwrap_or_default();
-        let head = Printable(format_args!("{time} {severity:7} {} {}{pid}:", self.host(), self.program())).to_string();
-        let lines: Vec<String> = self.content().split(|byte| *byte == b'\n').map(printable_bytes).collect();
+        let SyslogMessage {
+            time,
+            severity,
+            pid,
+            ..
+        } = &self.message;
+        let time = time
+            .split_once('.')
+            .map_or_else(|| time.clone(), |(seconds, _)| format!("{seconds}Z"));
+        let pid = pid
+            .as_ref()
+            .map(|pid| format!("[{pid}]"))
+            .unwrap_or_default();
+        let head = Printable(format_args!(
+            "{time} {severity:7} {} {}{pid}:",
+            self.host(),
+            self.program()
+        ))
+        .to_string();
+        let lines: Vec<String> = self
+            .content()
+            .split(|byte| *byte == b'\n')
+            .map(printable_bytes)
+            .collect();
         format!("{head} {}\n", lines.join("\n    "))
     }
 }
 
-pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn logs(
+    client: &ApiClient,
+    args: &LogsArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     note_utc("--since", args.since.as_deref(), printer);
-    let log = Log { client, args, printer };
+    let log = Log {
+        client,
+        args,
+        printer,
+    };
     let print = async {
         if args.follow {
             wait_for_node(client, printer).await;
@@ -130,7 +181,11 @@ pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer)
         } else {
             printer.note("no host has sent a message yet; the setting `syslog.listen` lets a host receive them");
         }
-        if args.follow { log.follow(position).await } else { Ok(()) }
+        if args.follow {
+            log.follow(position).await
+        } else {
+            Ok(())
+        }
     };
     tokio::select! {
         result = print => result,
@@ -146,24 +201,43 @@ struct Log<'a> {
 
 impl Log<'_> {
     /// Reads the selected messages of one page, and advances `position`. Also returns whether the stream has more.
-    async fn page(&self, position: &mut String, wait: &str) -> Result<(Vec<Entry>, bool), CliError> {
-        let path = routes::records(EVENTS).with("filter", format!("*.{METHOD}.>")).with("from", &position).with("wait", wait);
+    async fn page(
+        &self,
+        position: &mut String,
+        wait: &str,
+    ) -> Result<(Vec<Entry>, bool), CliError> {
+        let path = routes::records(EVENTS)
+            .with("filter", format!("*.{METHOD}.>"))
+            .with("from", &position)
+            .with("wait", wait);
         let page: RecordPage = self.client.get_exact_records(&path).await?;
         if page.gap.is_some() {
             self.printer
                 .note(&format!("the limits of the stream have removed earlier messages; `hivemind stream show {EVENTS}` shows them"));
         }
         *position = page.next.to_string();
-        Ok((page.records.into_iter().map(Entry::of).filter(|entry| entry.is_selected(self.args)).collect(), page.more))
+        Ok((
+            page.records
+                .into_iter()
+                .map(Entry::of)
+                .filter(|entry| entry.is_selected(self.args))
+                .collect(),
+            page.more,
+        ))
     }
 
     fn print(&self, entries: impl IntoIterator<Item = Entry>) -> Result<(), CliError> {
-        entries.into_iter().try_for_each(|entry| self.printer.data(&entry, Entry::text))
+        entries
+            .into_iter()
+            .try_for_each(|entry| self.printer.data(&entry, Entry::text))
     }
 
     /// Returns the position after the messages.
     async fn print_former(&self) -> Result<String, CliError> {
-        let lines = self.args.lines.or((self.args.follow && self.args.since.is_none()).then_some(FOLLOW_LINES));
+        let lines = self
+            .args
+            .lines
+            .or((self.args.follow && self.args.since.is_none()).then_some(FOLLOW_LINES));
         let starts = match (&self.args.since, lines) {
             (Some(since), _) => vec![since.as_str()],
             (None, Some(_)) => SEARCH_STARTS.to_vec(),
@@ -196,7 +270,13 @@ impl Log<'_> {
                 let (entries, _) = self.page(&mut next, "10s").await?;
                 Ok((entries, next))
             };
-            match until_answered(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY), next_page).await {
+            match until_answered(
+                self.printer,
+                Backoff::new(RETRY_DELAY, RETRY_DELAY),
+                next_page,
+            )
+            .await
+            {
                 Ok((entries, next)) => {
                     position = next;
                     self.print(entries)?;
@@ -204,7 +284,9 @@ impl Log<'_> {
                 Err(error) => match self.client.exists(&routes::stream(EVENTS)).await {
                     Ok(false) => sleep(RETRY_DELAY).await,
                     // The first message has just arrived.
-                    Ok(true) if position == "start" => self.print(self.page(&mut position, "0s").await?.0)?,
+                    Ok(true) if position == "start" => {
+                        self.print(self.page(&mut position, "0s").await?.0)?
+                    }
                     _ => return Err(error),
                 },
             }
@@ -222,6 +304,9 @@ fn parse_level(text: &str) -> Result<usize, String> {
         "warn" => "warning",
         name => name,
     };
-    let level = SEVERITIES.iter().position(|known| *known == name).or_else(|| name.parse().ok().filter(|level| *level < SEVERITIES.len()));
+    let level = SEVERITIES
+        .iter()
+        .position(|known| *known == name)
+        .or_else(|| name.parse().ok().filter(|level| *level < SEVERITIES.len()));
     level.ok_or_else(|| format!("write one of {}", SEVERITIES.join(", ")))
 }

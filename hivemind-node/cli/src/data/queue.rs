@@ -33,7 +33,10 @@ pub enum QueueSubcommand {
         adopt: bool,
     },
     /// Delete the events that this host has set aside
-    #[command(alias = "delete", after_help = "Example:\n  hivemind queue drop --stream orders")]
+    #[command(
+        alias = "delete",
+        after_help = "Example:\n  hivemind queue drop --stream orders"
+    )]
     Drop {
         /// The events to delete.
         #[command(flatten)]
@@ -60,7 +63,11 @@ impl EventSelection {
     }
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &QueueSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &QueueSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         QueueSubcommand::List => list(client, printer).await,
         QueueSubcommand::Show => show(client, printer).await,
@@ -68,15 +75,23 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &QueueSubcommand, printe
             let mut body = selection.to_body();
             body["adopt"] = (*adopt).into();
             let retried: EventCount = client.post(&routes::retry_set_aside(), &body).await?;
-            printer.result(&retried, |retried| format!("queued {} again\n", events_text(retried.count)))
+            printer.result(&retried, |retried| {
+                format!("queued {} again\n", events_text(retried.count))
+            })
         }
         QueueSubcommand::Drop { selection, yes } => {
             if !yes {
-                printer.note("this deletes the selected events that are set aside; only this host has them");
+                printer.note(
+                    "this deletes the selected events that are set aside; only this host has them",
+                );
             }
             confirm(*yes, printer)?;
-            let dropped: EventCount = client.post(&routes::drop_set_aside(), &selection.to_body()).await?;
-            printer.result(&dropped, |dropped| format!("dropped {}\n", events_text(dropped.count)))
+            let dropped: EventCount = client
+                .post(&routes::drop_set_aside(), &selection.to_body())
+                .await?;
+            printer.result(&dropped, |dropped| {
+                format!("dropped {}\n", events_text(dropped.count))
+            })
         }
     }
 }
@@ -88,12 +103,34 @@ pub(super) fn events_text(count: u64) -> String {
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let all: HostQueues = client.get(&routes::queues()).await?;
     let row = |queue: &HostQueue| {
-        vec![queue.host.clone(), queue.waiting.to_string(), queue.set_aside.to_string(), format_time(Some(queue.time_ms))]
+        vec![
+            queue.host.clone(),
+            queue.waiting.to_string(),
+            queue.set_aside.to_string(),
+            format_time(Some(queue.time_ms)),
+        ]
     };
-    printer.data(&all, |all| table(&["HOST", "WAITING", "SET ASIDE", "LAST HEARD"], all.queues.iter().map(row)))?;
-    for queue in all.queues.iter().filter(|queue| !queue.credentials.is_empty()) {
-        let labels: Vec<&str> = queue.credentials.iter().map(|credential| credential.label.as_str()).collect();
-        printer.note(&format!("the queue of {} may hold the secrets of these credentials: {}", queue.host, labels.join(", ")));
+    printer.data(&all, |all| {
+        table(
+            &["HOST", "WAITING", "SET ASIDE", "LAST HEARD"],
+            all.queues.iter().map(row),
+        )
+    })?;
+    for queue in all
+        .queues
+        .iter()
+        .filter(|queue| !queue.credentials.is_empty())
+    {
+        let labels: Vec<&str> = queue
+            .credentials
+            .iter()
+            .map(|credential| credential.label.as_str())
+            .collect();
+        printer.note(&format!(
+            "the queue of {} may hold the secrets of these credentials: {}",
+            queue.host,
+            labels.join(", ")
+        ));
     }
     Ok(())
 }
@@ -101,27 +138,53 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let mut queue: OwnQueue = client.get(&routes::own_queue()).await?;
     while let Some(after) = queue.next {
-        let page: OwnQueue = client.get(&routes::own_queue().with("after", after)).await?;
+        let page: OwnQueue = client
+            .get(&routes::own_queue().with("after", after))
+            .await?;
         queue.events.extend(page.events);
         queue.next = page.next;
     }
     printer.data(&queue, |queue| {
-        let groups = queue.events.chunk_by(|one, next| one.region == next.region && one.reason == next.reason);
-        format!("{} waiting, {} set aside\n{}", queue.waiting, queue.set_aside, groups.map(group_text).collect::<String>())
+        let groups = queue
+            .events
+            .chunk_by(|one, next| one.region == next.region && one.reason == next.reason);
+        format!(
+            "{} waiting, {} set aside\n{}",
+            queue.waiting,
+            queue.set_aside,
+            groups.map(group_text).collect::<String>()
+        )
     })
 }
 
 /// Events with the same region and reason.
 fn group_text(events: &[SetAsideEvent]) -> String {
-    let SetAsideEvent { region, reason, id, .. } = &events[0];
-    let heading = format!("\n{} for the region {region}: {reason}\n", events_text(events.len() as u64));
+    let SetAsideEvent {
+        region, reason, id, ..
+    } = &events[0];
+    let heading = format!(
+        "\n{} for the region {region}: {reason}\n",
+        events_text(events.len() as u64)
+    );
     if id.is_none() {
         return heading;
     }
     let row = |event: &SetAsideEvent| {
         let [id, stream, subject, author] =
-            [&event.id, &event.stream, &event.subject, &event.author].map(|text| text.clone().unwrap_or_default());
-        vec![id, format_time(event.time_ms), stream, subject, author, shortened(event.text.as_deref().unwrap_or("(binary)"))]
+            [&event.id, &event.stream, &event.subject, &event.author]
+                .map(|text| text.clone().unwrap_or_default());
+        vec![
+            id,
+            format_time(event.time_ms),
+            stream,
+            subject,
+            author,
+            shortened(event.text.as_deref().unwrap_or("(binary)")),
+        ]
     };
-    heading + &table(&["ID", "QUEUED", "STREAM", "SUBJECT", "AUTHOR", "CONTENT"], events.iter().map(row))
+    heading
+        + &table(
+            &["ID", "QUEUED", "STREAM", "SUBJECT", "AUTHOR", "CONTENT"],
+            events.iter().map(row),
+        )
 }

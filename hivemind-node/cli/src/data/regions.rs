@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{GroupReports, Region, RegionBody, RegionHost, RegionOptions, RegionReport, RegionSize, Streams, WithProgress};
+use hivemind_api::model::{
+    GroupReports, Region, RegionBody, RegionHost, RegionOptions, RegionReport, RegionSize, Streams,
+    WithProgress,
+};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
@@ -36,7 +39,9 @@ const READY_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug, Subcommand)]
 pub enum RegionSubcommand {
     /// Create a region. Hosts take part in it if `regions` in their settings has its name
-    #[command(after_help = "Example:\n  hivemind region create eu\n  hivemind region create ledger --state-machine")]
+    #[command(
+        after_help = "Example:\n  hivemind region create eu\n  hivemind region create ledger --state-machine"
+    )]
     Create {
         /// Name: a-z, 0-9, - and _
         #[arg(value_parser = RegionName::new)]
@@ -61,7 +66,9 @@ pub enum RegionSubcommand {
         name: RegionName,
     },
     /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not be compared
-    #[command(after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane")]
+    #[command(
+        after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane"
+    )]
     Verify(VerifyArgs),
     /// Delete a region or state machine with all its data
     #[command(after_help = "Example:\n  hivemind region delete eu")]
@@ -91,19 +98,32 @@ pub enum RegionSubcommand {
         yes: bool,
     },
     /// Continue a region with a copy of this host or a backup, after the majority of its voters was lost for good
-    #[command(after_help = "Example:\n  hivemind region recover eu\n  hivemind region recover eu --from eu.backup")]
+    #[command(
+        after_help = "Example:\n  hivemind region recover eu\n  hivemind region recover eu --from eu.backup"
+    )]
     Recover(RecoverArgs),
     /// List the records that no voter can read. Take them from a backup, or give them up
-    #[command(after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup")]
+    #[command(
+        after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup"
+    )]
     Salvage(SalvageArgs),
     /// Confirm the date after a jump of the clock, so that old records are removed again
     #[command(after_help = "Example:\n  hivemind region confirm-date global")]
     ConfirmDate(ConfirmDateArgs),
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &RegionSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
-        RegionSubcommand::Create { name, voters, state_machine, ensure } => {
+        RegionSubcommand::Create {
+            name,
+            voters,
+            state_machine,
+            ensure,
+        } => {
             let mut options = RegionOptions::default();
             options.voters = *voters;
             options.state_machine = *state_machine;
@@ -120,26 +140,56 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
         RegionSubcommand::Recover(args) => region_copies::recover(client, args, printer).await,
         RegionSubcommand::ConfirmDate(args) => confirm_date::run(client, args, printer).await,
         RegionSubcommand::Salvage(args) => salvage::run(client, args, printer).await,
-        RegionSubcommand::Copies { name } => region_copies::list(client, name.as_ref(), printer).await,
-        RegionSubcommand::DeleteCopy { id, yes } => region_copies::delete(client, id, *yes, printer).await,
+        RegionSubcommand::Copies { name } => {
+            region_copies::list(client, name.as_ref(), printer).await
+        }
+        RegionSubcommand::DeleteCopy { id, yes } => {
+            region_copies::delete(client, id, *yes, printer).await
+        }
     }
 }
 
 /// The names of the voters, or of the other hosts that take part.
 fn names(region: &Region, is_voter: bool) -> String {
-    let names: Vec<String> = region.hosts.iter().filter(|host| host.voter == is_voter).map(|host| member_name(&host.member)).collect();
-    if names.is_empty() { "-".to_owned() } else { names.join(", ") }
+    let names: Vec<String> = region
+        .hosts
+        .iter()
+        .filter(|host| host.voter == is_voter)
+        .map(|host| member_name(&host.member))
+        .collect();
+    if names.is_empty() {
+        "-".to_owned()
+    } else {
+        names.join(", ")
+    }
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let list: GroupReports = client.get(&routes::regions()).await?;
     printer.data(&list, |list| {
         let table_of = |kind: &str, reports: &[RegionReport]| {
-            let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
-            table(&[kind, "SIZE", "VOTERS", "OTHER HOSTS"], reports.iter().map(|report| row(&report.region)))
+            let row = |region: &Region| {
+                vec![
+                    region.name.clone(),
+                    region.size.to_string(),
+                    names(region, true),
+                    names(region, false),
+                ]
+            };
+            table(
+                &[kind, "SIZE", "VOTERS", "OTHER HOSTS"],
+                reports.iter().map(|report| row(&report.region)),
+            )
         };
         let regions = table_of("REGION", &list.regions);
-        if list.state_machines.is_empty() { regions } else { format!("{regions}\n{}", table_of("STATE MACHINE", &list.state_machines)) }
+        if list.state_machines.is_empty() {
+            regions
+        } else {
+            format!(
+                "{regions}\n{}",
+                table_of("STATE MACHINE", &list.state_machines)
+            )
+        }
     })
 }
 
@@ -147,17 +197,41 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
     let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
     printer.data(
         &found,
-        |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, state_machines, .. }| {
+        |WithProgress {
+             report: RegionReport { region, group },
+             progress,
+             placements,
+             comparisons,
+             state_machines,
+             ..
+         }| {
             let row = |host: &RegionHost| {
                 let voter = if host.voter { "yes" } else { "no" };
-                vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
+                vec![
+                    member_name(&host.member),
+                    voter.to_owned(),
+                    printer.state(host.state),
+                ]
             };
             let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
-            let mut group = format!("\n{}", describe_groups(group.as_slice(), placements, state_machines));
-            if has_several_copies || comparisons.iter().any(|comparison| !comparison.rewritten.is_empty()) {
-                group.extend(comparisons.iter().map(|comparison| describe_comparison(comparison, state_machines)));
+            let mut group = format!(
+                "\n{}",
+                describe_groups(group.as_slice(), placements, state_machines)
+            );
+            if has_several_copies
+                || comparisons
+                    .iter()
+                    .any(|comparison| !comparison.rewritten.is_empty())
+            {
+                group.extend(
+                    comparisons
+                        .iter()
+                        .map(|comparison| describe_comparison(comparison, state_machines)),
+                );
             }
-            table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress, state_machines)
+            table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row))
+                + &group
+                + &describe_progress(progress, state_machines)
         },
     )?;
     note_missing_hosts(&found, printer);
@@ -171,36 +245,63 @@ async fn ensure_region(
     ensure: EnsureArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    ensure.run(client, printer, async || plan(client, name, options).await).await?;
+    ensure
+        .run(client, printer, async || plan(client, name, options).await)
+        .await?;
     // The next line of a script uses the region, also if another run has just created it.
     if !ensure.dry_run && !name.is_global() {
-        note_missing_hosts(&wait_for_voters(client, name, START_TIMEOUT, printer).await?, printer);
+        note_missing_hosts(
+            &wait_for_voters(client, name, START_TIMEOUT, printer).await?,
+            printer,
+        );
     }
     Ok(())
 }
 
-async fn plan(client: &ApiClient, name: &RegionName, options: &RegionOptions) -> Result<Plan, CliError> {
+async fn plan(
+    client: &ApiClient,
+    name: &RegionName,
+    options: &RegionOptions,
+) -> Result<Plan, CliError> {
     let mut plan = Plan::new("region", name);
-    let Some(found) = client.find_latest::<WithProgress<RegionReport>>(&routes::region(name)).await? else {
+    let Some(found) = client
+        .find_latest::<WithProgress<RegionReport>>(&routes::region(name))
+        .await?
+    else {
         plan.create(routes::region(name).put().json(options));
         return Ok(plan);
     };
     if options.state_machine && found.state_machines.is_empty() {
-        return Err(plan.refusal("it keeps records, and cannot become a state machine. Choose another name"));
+        return Err(plan
+            .refusal("it keeps records, and cannot become a state machine. Choose another name"));
     }
     let region = found.report.region;
-    let Some(voters) = options.voters else { return Ok(plan) };
+    let Some(voters) = options.voters else {
+        return Ok(plan);
+    };
     let wanted = u64::from(voters);
-    if plan.compare("voters", Some(region.size), Some(wanted), ToString::to_string) {
+    if plan.compare(
+        "voters",
+        Some(region.size),
+        Some(wanted),
+        ToString::to_string,
+    ) {
         if name.is_global() {
             return Err(plan.refusal("it has the voters of the cluster. Omit --voters"));
         }
         require_feature(client, "another number of voters").await?;
         let copies = region.hosts.iter().filter(|host| host.voter).count() as u64;
         if wanted < copies {
-            plan.deletes(format!("--voters deletes {} of its {copies} copies", copies - wanted));
+            plan.deletes(format!(
+                "--voters deletes {} of its {copies} copies",
+                copies - wanted
+            ));
         }
-        plan.send(routes::region_size(name).post().json(&RegionSize::new(voters)));
+        plan.send(
+            routes::region_size(name)
+                .post()
+                .json(&RegionSize::new(voters)),
+        );
     }
     Ok(plan)
 }
@@ -215,21 +316,37 @@ async fn wait_for_voters(
     let _progress = printer.progress(format!("waiting for the voters of {name}"));
     let began = Instant::now();
     let route = routes::region(name).with("consistency", "linearizable");
-    let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
+    let is_complete = |region: &Region| {
+        region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size
+    };
     loop {
         sleep(READY_INTERVAL).await;
-        let found: WithProgress<RegionReport> = client.get(&route).await.map_err(|error| error.after(&format!("{name} was created")))?;
+        let found: WithProgress<RegionReport> = client
+            .get(&route)
+            .await
+            .map_err(|error| error.after(&format!("{name} was created")))?;
         let region = &found.report.region;
         let is_starting = !region.ready && region.hosts.len() as u64 >= region.size;
-        let timeout = if is_starting { start_timeout } else { READY_TIMEOUT };
+        let timeout = if is_starting {
+            start_timeout
+        } else {
+            READY_TIMEOUT
+        };
         if is_complete(region) || began.elapsed() >= timeout {
             return Ok(found);
         }
     }
 }
 
-async fn create(client: &ApiClient, name: &RegionName, options: &RegionOptions, printer: &Printer) -> Result<(), CliError> {
-    client.write_once::<Region>(routes::region(name).put().json(options)).await?;
+async fn create(
+    client: &ApiClient,
+    name: &RegionName,
+    options: &RegionOptions,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    client
+        .write_once::<Region>(routes::region(name).put().json(options))
+        .await?;
     let found = wait_for_voters(client, name, READY_TIMEOUT, printer).await?;
     let title = title_of(Some(name.as_str()), &found.state_machines);
     printer.result(&found.report.region, |region| match region.ready {
@@ -242,21 +359,48 @@ async fn create(client: &ApiClient, name: &RegionName, options: &RegionOptions, 
 
 /// Says what to do if too few hosts take part in a region or state machine.
 fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
-    let Region { name, size, ready, hosts } = &found.report.region;
+    let Region {
+        name,
+        size,
+        ready,
+        hosts,
+    } = &found.report.region;
     if hosts.len() as u64 >= *size {
         return;
     }
     let (kind, advice) = match found.state_machines.is_empty() {
-        true => ("region", format!("set `regions = [\"{name}\"]` in node.toml, and restart it")),
-        false => {
-            ("state machine", format!("run its program with the region {name}, and a token from `hivemind token create --regions {name}`"))
-        }
+        true => (
+            "region",
+            format!("set `regions = [\"{name}\"]` in node.toml, and restart it"),
+        ),
+        false => (
+            "state machine",
+            format!(
+                "run its program with the region {name}, and a token from `hivemind token create --regions {name}`"
+            ),
+        ),
     };
     // After a recovery or restore, it has data before it is ready, and one host is enough.
-    let has_voters = found.report.group.as_ref().is_some_and(|group| !group.copies.is_empty());
-    let is_new = !ready && !has_voters && found.state_machines.iter().all(|machine| machine.stored_on.is_empty());
-    let first = if is_new { format!("the {kind} starts when enough hosts take part in it. ") } else { String::new() };
-    printer.note(&format!("{first}{} of {size} hosts take part. On another one, {advice}", hosts.len()));
+    let has_voters = found
+        .report
+        .group
+        .as_ref()
+        .is_some_and(|group| !group.copies.is_empty());
+    let is_new = !ready
+        && !has_voters
+        && found
+            .state_machines
+            .iter()
+            .all(|machine| machine.stored_on.is_empty());
+    let first = if is_new {
+        format!("the {kind} starts when enough hosts take part in it. ")
+    } else {
+        String::new()
+    };
+    printer.note(&format!(
+        "{first}{} of {size} hosts take part. On another one, {advice}",
+        hosts.len()
+    ));
     if is_new {
         printer.note(&format!("if it will never have so many hosts, delete the {kind}, and create it again with --voters 1"));
     }
@@ -265,25 +409,50 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
 /// The kind and the name of a region or state machine. The request that follows reports any error.
 async fn fetch_title(client: &ApiClient, name: &RegionName) -> String {
     let found: Option<WithProgress<RegionReport>> = client.get(&routes::region(name)).await.ok();
-    title_of(Some(name.as_str()), &found.map(|found| found.state_machines).unwrap_or_default())
+    title_of(
+        Some(name.as_str()),
+        &found.map(|found| found.state_machines).unwrap_or_default(),
+    )
 }
 
-async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+async fn delete(
+    client: &ApiClient,
+    name: &RegionName,
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let title = fetch_title(client, name).await;
     if !is_confirmed {
         // A region without a majority does not answer, but can be deleted. A state machine has no streams.
-        let streams: Option<Streams> = client.get(&routes::streams().in_region(name.as_str())).await.ok();
-        let records = streams.map(|streams| format!("{} records", streams.streams.iter().map(|stream| stream.records).sum::<u64>()));
+        let streams: Option<Streams> = client
+            .get(&routes::streams().in_region(name.as_str()))
+            .await
+            .ok();
+        let records = streams.map(|streams| {
+            format!(
+                "{} records",
+                streams
+                    .streams
+                    .iter()
+                    .map(|stream| stream.records)
+                    .sum::<u64>()
+            )
+        });
         printer.note(&format!(
             "this deletes {title} with {}, and its copies that are set aside",
             records.as_deref().unwrap_or("all its data")
         ));
     }
     confirm(is_confirmed, printer)?;
-    let deleted: Region = client.write_once(routes::region(name).delete().json(&RegionBody::default())).await?;
+    let deleted: Region = client
+        .write_once(routes::region(name).delete().json(&RegionBody::default()))
+        .await?;
     printer.result(&deleted, |_| format!("deleted {title}\n"))
 }
 
 fn parse_region_size(text: &str) -> Result<u8, String> {
-    text.parse().ok().filter(|size| is_valid_size(*size)).ok_or_else(|| "choose 1, 3, 5 or 7".to_owned())
+    text.parse()
+        .ok()
+        .filter(|size| is_valid_size(*size))
+        .ok_or_else(|| "choose 1, 3, 5 or 7".to_owned())
 }

@@ -7,7 +7,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Application, Located, Record, RegisteredHost, RegisteredService, Status, Written};
+use hivemind_api::model::{
+    Application, Located, Record, RegisteredHost, RegisteredService, Status, Written,
+};
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
@@ -26,7 +28,11 @@ use crate::terminal::printer::{Printer, shortened};
 #[derive(Clone, Debug, Subcommand)]
 pub enum AppSubcommand {
     /// Print the configuration of an application. With --json also its other fields. Exit status 1 if it does not exist
-    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind app show dm")]
+    #[command(
+        name = "show",
+        visible_alias = "get",
+        after_help = "Example:\n  hivemind app show dm"
+    )]
     Get {
         /// Application
         #[arg(value_parser = EntryName::new)]
@@ -65,7 +71,11 @@ pub enum AppSubcommand {
 #[derive(Clone, Debug, Subcommand)]
 pub enum SrvSubcommand {
     /// Print what a host has registered, as JSON. Exit status 1 if it does not exist
-    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind srv show dm host1")]
+    #[command(
+        name = "show",
+        visible_alias = "get",
+        after_help = "Example:\n  hivemind srv show dm host1"
+    )]
     Get {
         /// Service
         #[arg(value_parser = EntryName::new)]
@@ -153,7 +163,11 @@ pub struct SrvArgs {
     weight: Option<u16>,
 }
 
-pub(crate) async fn app(client: &ApiClient, subcommand: &AppSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn app(
+    client: &ApiClient,
+    subcommand: &AppSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         AppSubcommand::Get { name } => get_application(client, name, printer).await,
         AppSubcommand::Put(args) => put_application(client, args, None, printer).await,
@@ -164,14 +178,20 @@ pub(crate) async fn app(client: &ApiClient, subcommand: &AppSubcommand, printer:
     }
 }
 
-pub(crate) async fn srv(client: &ApiClient, subcommand: &SrvSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn srv(
+    client: &ApiClient,
+    subcommand: &SrvSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         SrvSubcommand::Get { service, host } => get_host(client, service, host, printer).await,
         SrvSubcommand::Put(args) => put_host(client, args, None, printer).await,
         SrvSubcommand::Create(args) => put_host(client, args, Some(0), printer).await,
         SrvSubcommand::Edit { service, host } => edit_host(client, service, host, printer).await,
         SrvSubcommand::List { service } => list_hosts(client, service.as_ref(), printer).await,
-        SrvSubcommand::Delete { service, host } => delete_host(client, service, host.as_ref(), printer).await,
+        SrvSubcommand::Delete { service, host } => {
+            delete_host(client, service, host.as_ref(), printer).await
+        }
     }
 }
 
@@ -189,42 +209,75 @@ impl Edited {
     async fn read(client: &ApiClient, path: EntryPath) -> Result<Self, CliError> {
         let found = client.find_content(&routes::registry_entry(&path)).await?;
         let revision = found.as_ref().map_or(0, |found| found.revision);
-        let fields = found.map(|found| parse(client, &found.value)).transpose()?.unwrap_or_default();
-        Ok(Edited { path, fields, revision, ttl: None })
+        let fields = found
+            .map(|found| parse(client, &found.value))
+            .transpose()?
+            .unwrap_or_default();
+        Ok(Edited {
+            path,
+            fields,
+            revision,
+            ttl: None,
+        })
     }
 
     /// Sets a field to a JSON text.
     fn set(&mut self, field: &str, json: &[u8]) -> Result<(), CliError> {
         let set = self.fields.insert_json(field, json);
-        set.map_err(|error| CliError::Usage(format!("the value of `{field}` is not JSON: {error}; write a text as '\"text\"'")))
+        set.map_err(|error| {
+            CliError::Usage(format!(
+                "the value of `{field}` is not JSON: {error}; write a text as '\"text\"'"
+            ))
+        })
     }
 
     /// With `expected`, only if the entry still has this revision.
     async fn write(mut self, client: &ApiClient, expected: Option<u64>) -> Result<Value, CliError> {
         self.fields.insert("name", self.path.name().as_str());
-        let request = routes::registry_entry(&self.path).with_ttl(self.ttl).put().if_revision(expected);
-        client.write(request.content("application/json", self.fields.to_string().into())).await
+        let request = routes::registry_entry(&self.path)
+            .with_ttl(self.ttl)
+            .put()
+            .if_revision(expected);
+        client
+            .write(request.content("application/json", self.fields.to_string().into()))
+            .await
     }
 
     /// Lets the user change a field in an editor, and writes the entry, unless it has changed meanwhile. Returns `None` if nothing was changed.
-    async fn edit(mut self, field: &str, client: &ApiClient, printer: &Printer) -> Result<Option<Value>, CliError> {
+    async fn edit(
+        mut self,
+        field: &str,
+        client: &ApiClient,
+        printer: &Printer,
+    ) -> Result<Option<Value>, CliError> {
         let (before, revision) = (self.fields.clone(), self.revision);
-        let file = EditedFile::create(&format!("{}\n", indented(self.fields.get_json(field).unwrap_or("{}"))))?;
+        let file = EditedFile::create(&format!(
+            "{}\n",
+            indented(self.fields.get_json(field).unwrap_or("{}"))
+        ))?;
         let text = file.edit()?;
         if let Err(error) = self.fields.insert_json(field, text.as_bytes()) {
-            return Err(CliError::Refused(file.keep(&format!("the text is not JSON: {error}"))));
+            return Err(CliError::Refused(
+                file.keep(&format!("the text is not JSON: {error}")),
+            ));
         }
         if self.fields == before {
             printer.note("nothing was changed");
             return file.remove().map(|()| None);
         }
-        let written = self.write(client, Some(revision)).await.map_err(|error| match error {
-            CliError::Refused(reason) => CliError::Refused(file.keep(&reason)),
-            CliError::Denied(reason) => CliError::Denied(file.keep(&reason)),
-            CliError::NoAnswer(reason) => CliError::NoAnswer(file.keep(&reason)),
-            CliError::ResultUnknown(reason) => CliError::ResultUnknown(format!("{reason}; your text is in {}", file.0.display())),
-            error => error,
-        })?;
+        let written = self
+            .write(client, Some(revision))
+            .await
+            .map_err(|error| match error {
+                CliError::Refused(reason) => CliError::Refused(file.keep(&reason)),
+                CliError::Denied(reason) => CliError::Denied(file.keep(&reason)),
+                CliError::NoAnswer(reason) => CliError::NoAnswer(file.keep(&reason)),
+                CliError::ResultUnknown(reason) => CliError::ResultUnknown(format!(
+                    "{reason}; your text is in {}",
+                    file.0.display()
+                )),
+                error => error,
+            })?;
         file.remove()?;
         Ok(Some(written))
     }
@@ -232,7 +285,8 @@ impl Edited {
 
 /// Parses an object without changing its texts: JSON escapes control characters itself.
 fn parse(client: &ApiClient, json: &[u8]) -> Result<JsonObject, CliError> {
-    JsonObject::parse(json).map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))
+    JsonObject::parse(json)
+        .map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))
 }
 
 async fn delete(client: &ApiClient, path: &str, printer: &Printer) -> Result<(), CliError> {
@@ -242,33 +296,68 @@ async fn delete(client: &ApiClient, path: &str, printer: &Printer) -> Result<(),
 
 /// Prints JSON that others may have written.
 fn print_json(json: &str, printer: &Printer) -> Result<(), CliError> {
-    let text = if printer.json { format!("{json}\n") } else { format!("{}\n", indented(json)) };
+    let text = if printer.json {
+        format!("{json}\n")
+    } else {
+        format!("{}\n", indented(json))
+    };
     printer.content(text.as_bytes())
 }
 
 async fn get_object(client: &ApiClient, path: &EntryPath) -> Result<JsonObject, CliError> {
-    parse(client, &client.get_content(&routes::registry_entry(path), "application/json").await?)
+    parse(
+        client,
+        &client
+            .get_content(&routes::registry_entry(path), "application/json")
+            .await?,
+    )
 }
 
-async fn get_application(client: &ApiClient, name: &EntryName, printer: &Printer) -> Result<(), CliError> {
+async fn get_application(
+    client: &ApiClient,
+    name: &EntryName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let application = get_object(client, &EntryPath::Application(name.clone())).await?;
-    let config = application.get_json("config").filter(|_| !printer.json).map(str::to_owned);
+    let config = application
+        .get_json("config")
+        .filter(|_| !printer.json)
+        .map(str::to_owned);
     print_json(&config.unwrap_or_else(|| application.to_string()), printer)
 }
 
-async fn put_application(client: &ApiClient, args: &AppArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
-    let AppArgs { name, value: config } = args;
-    let config = if config == "-" { read_content()? } else { config.as_bytes().to_vec() };
-    let config = text_file::decode(&config).map_err(|error| CliError::Usage(format!("cannot read the configuration: {error}")))?;
+async fn put_application(
+    client: &ApiClient,
+    args: &AppArgs,
+    expected: Option<u64>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let AppArgs {
+        name,
+        value: config,
+    } = args;
+    let config = if config == "-" {
+        read_content()?
+    } else {
+        config.as_bytes().to_vec()
+    };
+    let config = text_file::decode(&config)
+        .map_err(|error| CliError::Usage(format!("cannot read the configuration: {error}")))?;
     let mut application = Edited::read(client, EntryPath::Application(name.clone())).await?;
     application.set("config", config.as_bytes())?;
     let written = application.write(client, expected).await?;
     printer.result(&written, |_| format!("set the configuration of {name}\n"))
 }
 
-async fn edit_application(client: &ApiClient, name: &EntryName, printer: &Printer) -> Result<(), CliError> {
+async fn edit_application(
+    client: &ApiClient,
+    name: &EntryName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let application = Edited::read(client, EntryPath::Application(name.clone())).await?;
-    let Some(written) = application.edit("config", client, printer).await? else { return Ok(()) };
+    let Some(written) = application.edit("config", client, printer).await? else {
+        return Ok(());
+    };
     printer.result(&written, |_| format!("set the configuration of {name}\n"))
 }
 
@@ -277,8 +366,17 @@ struct EditedFile(PathBuf);
 
 impl EditedFile {
     fn create(text: &str) -> Result<Self, CliError> {
-        let error = |error| CliError::Refused(format!("cannot write {}: {error}", std::env::temp_dir().display()));
-        let mut file = tempfile::Builder::new().prefix("hivemind-").suffix(".json").tempfile().map_err(error)?;
+        let error = |error| {
+            CliError::Refused(format!(
+                "cannot write {}: {error}",
+                std::env::temp_dir().display()
+            ))
+        };
+        let mut file = tempfile::Builder::new()
+            .prefix("hivemind-")
+            .suffix(".json")
+            .tempfile()
+            .map_err(error)?;
         file.write_all(text.as_bytes()).map_err(error)?;
         file.disable_cleanup(true);
         Ok(EditedFile(file.path().to_owned()))
@@ -286,24 +384,45 @@ impl EditedFile {
 
     /// Runs the user's editor, and returns the text.
     fn edit(&self) -> Result<String, CliError> {
-        let editor = ["VISUAL", "EDITOR"].iter().find_map(|name| std::env::var(name).ok().filter(|editor| !editor.is_empty()));
+        let editor = ["VISUAL", "EDITOR"]
+            .iter()
+            .find_map(|name| std::env::var(name).ok().filter(|editor| !editor.is_empty()));
         let editor = editor.unwrap_or_else(|| "editor".to_owned());
-        let status = Command::new("sh").arg("-c").arg(format!("{editor} \"$0\"")).arg(&self.0).status();
+        let status = Command::new("sh")
+            .arg("-c")
+            .arg(format!("{editor} \"$0\""))
+            .arg(&self.0)
+            .status();
         match status {
             Ok(status) if status.success() => {}
-            Ok(_) => return Err(CliError::Refused(self.keep(&format!("the editor `{editor}` failed")))),
-            Err(error) => return Err(CliError::Refused(self.keep(&format!("cannot run the editor: {error}")))),
+            Ok(_) => {
+                return Err(CliError::Refused(
+                    self.keep(&format!("the editor `{editor}` failed")),
+                ));
+            }
+            Err(error) => {
+                return Err(CliError::Refused(
+                    self.keep(&format!("cannot run the editor: {error}")),
+                ));
+            }
         }
-        hivemind_atomic_file::read_text(&self.0).map_err(|error| CliError::Refused(self.keep(&format!("cannot read the text: {error}"))))
+        hivemind_atomic_file::read_text(&self.0).map_err(|error| {
+            CliError::Refused(self.keep(&format!("cannot read the text: {error}")))
+        })
     }
 
     /// The reason for a failure, and where the user finds the text.
     fn keep(&self, reason: &str) -> String {
-        format!("{reason}; nothing was changed, and your text is in {}", self.0.display())
+        format!(
+            "{reason}; nothing was changed, and your text is in {}",
+            self.0.display()
+        )
     }
 
     fn remove(&self) -> Result<(), CliError> {
-        std::fs::remove_file(&self.0).map_err(|error| CliError::Refused(format!("cannot remove {}: {error}", self.0.display())))
+        std::fs::remove_file(&self.0).map_err(|error| {
+            CliError::Refused(format!("cannot remove {}: {error}", self.0.display()))
+        })
     }
 }
 
@@ -312,35 +431,74 @@ async fn list_applications(client: &ApiClient, printer: &Printer) -> Result<(), 
     printer.data(&applications, |applications| {
         let row = |application: &Application| {
             let config = shortened(&application.config.to_string());
-            vec![application.name.clone(), changed_at(application.updated_at.as_deref()), config]
+            vec![
+                application.name.clone(),
+                changed_at(application.updated_at.as_deref()),
+                config,
+            ]
         };
-        table(&["APPLICATION", "CHANGED", "CONFIG"], applications.values().map(row))
+        table(
+            &["APPLICATION", "CHANGED", "CONFIG"],
+            applications.values().map(row),
+        )
     })
 }
 
 /// The time without the fraction of the second.
 fn changed_at(time: Option<&str>) -> String {
-    time.and_then(|time| time.split('.').next()).unwrap_or("-").to_owned()
+    time.and_then(|time| time.split('.').next())
+        .unwrap_or("-")
+        .to_owned()
 }
 
-async fn delete_application(client: &ApiClient, name: &EntryName, printer: &Printer) -> Result<(), CliError> {
-    delete(client, &EntryPath::Application(name.clone()).to_string(), printer).await
+async fn delete_application(
+    client: &ApiClient,
+    name: &EntryName,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    delete(
+        client,
+        &EntryPath::Application(name.clone()).to_string(),
+        printer,
+    )
+    .await
 }
 
 fn host_path(service: &EntryName, host: &EntryName) -> EntryPath {
-    EntryPath::Host { service: service.clone(), host: host.clone() }
+    EntryPath::Host {
+        service: service.clone(),
+        host: host.clone(),
+    }
 }
 
-async fn get_host(client: &ApiClient, service: &EntryName, host: &EntryName, printer: &Printer) -> Result<(), CliError> {
-    print_json(&get_object(client, &host_path(service, host)).await?.to_string(), printer)
+async fn get_host(
+    client: &ApiClient,
+    service: &EntryName,
+    host: &EntryName,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    print_json(
+        &get_object(client, &host_path(service, host))
+            .await?
+            .to_string(),
+        printer,
+    )
 }
 
-async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, printer: &Printer) -> Result<(), CliError> {
+async fn edit_host(
+    client: &ApiClient,
+    service: &EntryName,
+    host: &EntryName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let mut edited = Edited::read(client, host_path(service, host)).await?;
     if edited.revision > 0 {
         let record: Record = client.get(&routes::key(TABLE, &edited.path)).await?;
         let entry = Entry::from_body(record.text.unwrap_or_default().as_bytes());
-        let member = entry.filter(Entry::is_local).and_then(|entry| entry.member()).map(|member| member.to_string());
+        let member = entry
+            .filter(Entry::is_local)
+            .and_then(|entry| entry.member())
+            .map(|member| member.to_string());
         let status: Status = client.get(&routes::status()).await?;
         if let Some(member) = member.filter(|member| *member != status.name) {
             return Err(CliError::Refused(format!(
@@ -348,30 +506,65 @@ async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, pr
             )));
         }
         // The edited entry ends when the former one would have ended.
-        let rest = |end: u64| Duration::from_millis(end.saturating_sub(wall_time().0)).max(Duration::from_secs(1));
+        let rest = |end: u64| {
+            Duration::from_millis(end.saturating_sub(wall_time().0)).max(Duration::from_secs(1))
+        };
         edited.ttl = record.expires_ms.map(rest);
     }
-    let Some(written) = edited.edit("endpoints", client, printer).await? else { return Ok(()) };
-    printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
+    let Some(written) = edited.edit("endpoints", client, printer).await? else {
+        return Ok(());
+    };
+    printer.result(&written, |_| {
+        format!("registered {host} for the service {service}\n")
+    })
 }
 
-async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
-    let SrvArgs { service, host, endpoints, ttl, bind, tags, meta, weight } = args;
+async fn put_host(
+    client: &ApiClient,
+    args: &SrvArgs,
+    expected: Option<u64>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let SrvArgs {
+        service,
+        host,
+        endpoints,
+        ttl,
+        bind,
+        tags,
+        meta,
+        weight,
+    } = args;
     let path = host_path(service, host);
     let mut edited = match Edited::read(client, path.clone()).await {
         // In a site that is cut off, the host can announce the instance although it has no copy of the registry.
-        Err(CliError::NoAnswer(_)) if ttl.is_some() && expected.is_none() && has_site(client).await => {
-            Edited { path, fields: JsonObject::default(), revision: 0, ttl: None }
+        Err(CliError::NoAnswer(_))
+            if ttl.is_some() && expected.is_none() && has_site(client).await =>
+        {
+            Edited {
+                path,
+                fields: JsonObject::default(),
+                revision: 0,
+                ttl: None,
+            }
         }
         read => read?,
     };
-    edited.fields.insert("endpoints", endpoints.iter().map(|(name, url)| (name.clone(), url.as_str().into())).collect::<Map<_, _>>());
+    edited.fields.insert(
+        "endpoints",
+        endpoints
+            .iter()
+            .map(|(name, url)| (name.clone(), url.as_str().into()))
+            .collect::<Map<_, _>>(),
+    );
     edited.ttl = *ttl;
     if !tags.is_empty() {
         edited.fields.insert("tags", tags.clone());
     }
     if !meta.is_empty() {
-        edited.fields.insert("meta", serde_json::Value::from_iter(meta.iter().cloned()));
+        edited
+            .fields
+            .insert("meta", serde_json::Value::from_iter(meta.iter().cloned()));
     }
     if let Some(weight) = weight {
         edited.fields.insert("weight", *weight);
@@ -380,40 +573,72 @@ async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, pri
         edited.fields.insert(BOUND, true);
     }
     let written = edited.write(client, expected).await?;
-    printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
+    printer.result(&written, |_| {
+        format!("registered {host} for the service {service}\n")
+    })
 }
 
 async fn has_site(client: &ApiClient) -> bool {
-    client.get::<Located<Status>>(&routes::status()).await.is_ok_and(|status| status.site.is_some())
+    client
+        .get::<Located<Status>>(&routes::status())
+        .await
+        .is_ok_and(|status| status.site.is_some())
 }
 
-async fn list_hosts(client: &ApiClient, service: Option<&EntryName>, printer: &Printer) -> Result<(), CliError> {
+async fn list_hosts(
+    client: &ApiClient,
+    service: Option<&EntryName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let Some(service) = service else {
-        let services: BTreeMap<String, RegisteredService> = client.get(&routes::registered_services()).await?;
+        let services: BTreeMap<String, RegisteredService> =
+            client.get(&routes::registered_services()).await?;
         if services.is_empty() {
             point_to_services("NAME", printer);
         }
         return printer.data(&services, |services| {
-            table(&["SERVICE", "HOSTS"], services.iter().map(|(name, service)| vec![name.clone(), service.hosts.join(", ")]))
+            table(
+                &["SERVICE", "HOSTS"],
+                services
+                    .iter()
+                    .map(|(name, service)| vec![name.clone(), service.hosts.join(", ")]),
+            )
         });
     };
-    let hosts: BTreeMap<String, RegisteredHost> = client.get(&routes::registered_service(service)).await?;
+    let hosts: BTreeMap<String, RegisteredHost> =
+        client.get(&routes::registered_service(service)).await?;
     if hosts.is_empty() {
         point_to_services(service.as_str(), printer);
     }
     printer.data(&hosts, |hosts| {
         // If several hosts say that they lead, the newest entry counts.
-        let newest = hosts.values().filter(|host| host.master).map(|host| &host.updated_at).max();
+        let newest = hosts
+            .values()
+            .filter(|host| host.master)
+            .map(|host| &host.updated_at)
+            .max();
         let row = |host: &RegisteredHost| {
-            let endpoints: Vec<String> = host.endpoints.iter().map(|(name, url)| format!("{name}={url}")).collect();
+            let endpoints: Vec<String> = host
+                .endpoints
+                .iter()
+                .map(|(name, url)| format!("{name}={url}"))
+                .collect();
             let leads = match host.master {
                 true if Some(&host.updated_at) == newest => "yes",
                 true => "outdated",
                 false => "",
             };
-            vec![host.name.clone(), endpoints.join(" "), leads.to_owned(), changed_at(host.updated_at.as_deref())]
+            vec![
+                host.name.clone(),
+                endpoints.join(" "),
+                leads.to_owned(),
+                changed_at(host.updated_at.as_deref()),
+            ]
         };
-        table(&["HOST", "ENDPOINTS", "LEADS", "CHANGED"], hosts.values().map(row))
+        table(
+            &["HOST", "ENDPOINTS", "LEADS", "CHANGED"],
+            hosts.values().map(row),
+        )
     })
 }
 
@@ -424,14 +649,24 @@ fn point_to_services(name: &str, printer: &Printer) {
     }
 }
 
-async fn delete_host(client: &ApiClient, service: &EntryName, host: Option<&EntryName>, printer: &Printer) -> Result<(), CliError> {
-    let path = host.map_or_else(|| format!("srv/{service}"), |host| host_path(service, host).to_string());
+async fn delete_host(
+    client: &ApiClient,
+    service: &EntryName,
+    host: Option<&EntryName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let path = host.map_or_else(
+        || format!("srv/{service}"),
+        |host| host_path(service, host).to_string(),
+    );
     delete(client, &path, printer).await
 }
 
 fn parse_endpoint(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
-        Some((name, url)) if !name.is_empty() && !name.contains("://") && !url.is_empty() => Ok((name.to_owned(), url.to_owned())),
+        Some((name, url)) if !name.is_empty() && !name.contains("://") && !url.is_empty() => {
+            Ok((name.to_owned(), url.to_owned()))
+        }
         _ => Err("write a name and a URL, such as http=http://localhost:5432/".to_owned()),
     }
 }

@@ -59,30 +59,90 @@ pub enum SessionSubcommand {
 }
 
 fn session_table(sessions: &[SessionInfo]) -> String {
-    let time = |ms: Option<u64>| ms.filter(|ms| *ms > 0).map(|ms| format_duration(Duration::from_millis(ms))).unwrap_or_default();
-    let row = |SessionInfo { id, author, ttl_ms, settings }: SessionInfo| {
-        let end = if settings.delete_keys { "delete" } else { "release" }.to_owned();
-        vec![id, settings.name, settings.host.unwrap_or_default(), time(ttl_ms), time(Some(settings.lock_delay_ms)), end, author]
+    let time = |ms: Option<u64>| {
+        ms.filter(|ms| *ms > 0)
+            .map(|ms| format_duration(Duration::from_millis(ms)))
+            .unwrap_or_default()
     };
-    table(&["ID", "NAME", "HOST", "TTL", "LOCK DELAY", "AT END", "AUTHOR"], sessions.iter().cloned().map(row))
+    let row = |SessionInfo {
+                   id,
+                   author,
+                   ttl_ms,
+                   settings,
+               }: SessionInfo| {
+        let end = if settings.delete_keys {
+            "delete"
+        } else {
+            "release"
+        }
+        .to_owned();
+        vec![
+            id,
+            settings.name,
+            settings.host.unwrap_or_default(),
+            time(ttl_ms),
+            time(Some(settings.lock_delay_ms)),
+            end,
+            author,
+        ]
+    };
+    table(
+        &[
+            "ID",
+            "NAME",
+            "HOST",
+            "TTL",
+            "LOCK DELAY",
+            "AT END",
+            "AUTHOR",
+        ],
+        sessions.iter().cloned().map(row),
+    )
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &SessionSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &SessionSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let send = |request| client.write_once::<SessionInfo>(request);
     match subcommand.clone() {
-        SessionSubcommand::List => {
-            printer.data(&fetch_all::<SessionList>(client, &routes::sessions()).await?, |list| session_table(&list.sessions))
-        }
-        SessionSubcommand::Show { id } => {
-            printer.data(&client.get(&routes::session(id)).await?, |one| session_table(std::slice::from_ref(one)))
-        }
-        SessionSubcommand::Create { name, ttl, host, lock_delay, delete_keys } => {
-            let lock_delay_ms = lock_delay.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
-            let body = SessionBody { name, host, lock_delay_ms, delete_keys };
+        SessionSubcommand::List => printer.data(
+            &fetch_all::<SessionList>(client, &routes::sessions()).await?,
+            |list| session_table(&list.sessions),
+        ),
+        SessionSubcommand::Show { id } => printer
+            .data(&client.get(&routes::session(id)).await?, |one| {
+                session_table(std::slice::from_ref(one))
+            }),
+        SessionSubcommand::Create {
+            name,
+            ttl,
+            host,
+            lock_delay,
+            delete_keys,
+        } => {
+            let lock_delay_ms = lock_delay
+                .unwrap_or_default()
+                .as_millis()
+                .try_into()
+                .unwrap_or(u64::MAX);
+            let body = SessionBody {
+                name,
+                host,
+                lock_delay_ms,
+                delete_keys,
+            };
             let created = send(routes::sessions().with_ttl(ttl).post().json(&body)).await?;
             printer.data(&created, |created| format!("{}\n", created.id))
         }
-        SessionSubcommand::Renew { id } => printer.result(&send(routes::renew_session(id).post()).await?, |_| format!("renewed {id}\n")),
-        SessionSubcommand::Delete { id } => printer.result(&send(routes::session(id).delete()).await?, |_| format!("ended {id}\n")),
+        SessionSubcommand::Renew { id } => printer
+            .result(&send(routes::renew_session(id).post()).await?, |_| {
+                format!("renewed {id}\n")
+            }),
+        SessionSubcommand::Delete { id } => printer
+            .result(&send(routes::session(id).delete()).await?, |_| {
+                format!("ended {id}\n")
+            }),
     }
 }

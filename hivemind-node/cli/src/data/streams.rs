@@ -4,7 +4,8 @@ use std::cell::Cell;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    Consumers, EventCount, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written,
+    Consumers, EventCount, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody,
+    Streams, Written,
 };
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
@@ -117,37 +118,94 @@ Example:
     Watch(StreamWatchArgs),
 }
 
-pub(crate) async fn run(client: ApiClient, subcommand: &StreamSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: ApiClient,
+    subcommand: &StreamSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
-        StreamSubcommand::Create { name, table, limits, ensure } if ensure.is_on => {
-            ensure.run(&client, printer, async || limits.plan(&client, name, *table).await).await
+        StreamSubcommand::Create {
+            name,
+            table,
+            limits,
+            ensure,
+        } if ensure.is_on => {
+            ensure
+                .run(&client, printer, async || {
+                    limits.plan(&client, name, *table).await
+                })
+                .await
         }
-        StreamSubcommand::Create { name, table, limits, .. } => create(&client, name, limits, *table, printer).await,
-        StreamSubcommand::Set { name, limits, yes } => set(&client, name, limits, *yes, printer).await,
+        StreamSubcommand::Create {
+            name,
+            table,
+            limits,
+            ..
+        } => create(&client, name, limits, *table, printer).await,
+        StreamSubcommand::Set { name, limits, yes } => {
+            set(&client, name, limits, *yes, printer).await
+        }
         StreamSubcommand::List => list(&client, printer).await,
         StreamSubcommand::Show { name } => show(&client, name, printer).await,
         StreamSubcommand::Delete { name, yes } => delete(&client, name, *yes, printer).await,
         StreamSubcommand::Protect { name, off, ensure } if ensure.is_on => {
-            ensure.run(&client, printer, async || plan_protection(&client, name, !off).await).await
+            ensure
+                .run(&client, printer, async || {
+                    plan_protection(&client, name, !off).await
+                })
+                .await
         }
         StreamSubcommand::Protect { name, off, .. } => protect(&client, name, !off, printer).await,
-        StreamSubcommand::Append { stream, subject, queue: false } => append(&client, stream, subject, printer).await,
-        StreamSubcommand::Append { stream, subject, queue: true } => queue(&client, stream, subject, printer).await,
+        StreamSubcommand::Append {
+            stream,
+            subject,
+            queue: false,
+        } => append(&client, stream, subject, printer).await,
+        StreamSubcommand::Append {
+            stream,
+            subject,
+            queue: true,
+        } => queue(&client, stream, subject, printer).await,
         StreamSubcommand::Watch(args) => stream_watch::watch(client, args, printer).await,
     }
 }
 
-async fn create(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_table: bool, printer: &Printer) -> Result<(), CliError> {
+async fn create(
+    client: &ApiClient,
+    name: &StreamName,
+    limits: &StreamLimits,
+    is_table: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let body = limits.for_new_stream(is_table)?;
-    let created: Stream = client.write_once(routes::stream(name).put().json(&body).if_revision(Some(0))).await?;
-    limits.set_versions(client, name).await.inspect_err(|_| printer.note(&format!("{name} was created, but without --versions")))?;
+    let created: Stream = client
+        .write_once(routes::stream(name).put().json(&body).if_revision(Some(0)))
+        .await?;
+    limits
+        .set_versions(client, name)
+        .await
+        .inspect_err(|_| printer.note(&format!("{name} was created, but without --versions")))?;
     let retention = retention(client, &created, printer).await;
-    printer.result(&created, |stream| format!("created {}, which {retention}\n", stream.name))
+    printer.result(&created, |stream| {
+        format!("created {}, which {retention}\n", stream.name)
+    })
 }
 
-async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+async fn set(
+    client: &ApiClient,
+    name: &StreamName,
+    limits: &StreamLimits,
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let stream: Stream = client.get(&routes::stream(name)).await?;
-    let Stream { table, keep_s, max_records, max_bytes, .. } = stream;
+    let Stream {
+        table,
+        keep_s,
+        max_records,
+        max_bytes,
+        ..
+    } = stream;
     let versions = kept_versions(client, &stream).await?;
     if !is_confirmed
         && is_at_terminal()
@@ -157,29 +215,68 @@ async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_co
         confirm(false, printer)?;
     }
     // A table would lose its default number of versions with its default limits, even if these are raised.
-    let limits = StreamLimits { versions: limits.versions.or(versions), ..limits.clone() };
+    let limits = StreamLimits {
+        versions: limits.versions.or(versions),
+        ..limits.clone()
+    };
     limits.set_versions(client, name).await?;
-    let body = limits.apply_to(StreamBody { table, keep_s, max_records, max_bytes });
-    let changed: Stream = client.write_once(routes::stream(name).put().json(&body)).await?;
+    let body = limits.apply_to(StreamBody {
+        table,
+        keep_s,
+        max_records,
+        max_bytes,
+    });
+    let changed: Stream = client
+        .write_once(routes::stream(name).put().json(&body))
+        .await?;
     let retention = retention(client, &changed, printer).await;
-    printer.result(&changed, |stream| format!("{} now {retention}\n", stream.name))
+    printer.result(&changed, |stream| {
+        format!("{} now {retention}\n", stream.name)
+    })
 }
 
-async fn protect(client: &ApiClient, name: &StreamName, is_protected: bool, printer: &Printer) -> Result<(), CliError> {
-    let request = routes::protection(name).put().json(&LogProtection::new(is_protected));
+async fn protect(
+    client: &ApiClient,
+    name: &StreamName,
+    is_protected: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let request = routes::protection(name)
+        .put()
+        .json(&LogProtection::new(is_protected));
     printer.result(&client.write::<LogProtection>(request).await?, |_| match is_protected {
         true => format!("protected {name}; its readers now need a credential with a grant such as 'read */{name}'\n"),
         false => format!("ended the protection of {name}\n"),
     })
 }
 
-async fn plan_protection(client: &ApiClient, name: &StreamName, is_protected: bool) -> Result<Plan, CliError> {
+async fn plan_protection(
+    client: &ApiClient,
+    name: &StreamName,
+    is_protected: bool,
+) -> Result<Plan, CliError> {
     let mut plan = Plan::new("stream", client.full_name(name.as_str()));
     // In the dry run of a script, the log may not exist yet.
-    let exists = client.find_latest::<Stream>(&routes::stream(name)).await?.is_some();
-    let found = if exists { Some(client.get::<LogProtection>(&routes::protection(name)).await?.protected) } else { None };
+    let exists = client
+        .find_latest::<Stream>(&routes::stream(name))
+        .await?
+        .is_some();
+    let found = if exists {
+        Some(
+            client
+                .get::<LogProtection>(&routes::protection(name))
+                .await?
+                .protected,
+        )
+    } else {
+        None
+    };
     if plan.compare("protected", found, Some(is_protected), ToString::to_string) {
-        plan.send(routes::protection(name).put().json(&LogProtection::new(is_protected)));
+        plan.send(
+            routes::protection(name)
+                .put()
+                .json(&LogProtection::new(is_protected)),
+        );
     }
     Ok(plan)
 }
@@ -189,7 +286,10 @@ async fn kept_versions(client: &ApiClient, stream: &Stream) -> Result<Option<u32
     if !stream.table {
         return Ok(None);
     }
-    match client.get::<KeptVersions>(&routes::versions(stream.name.as_str())).await {
+    match client
+        .get::<KeptVersions>(&routes::versions(stream.name.as_str()))
+        .await
+    {
         Ok(kept) => Ok((kept.versions > 0).then_some(kept.versions)),
         // Older clusters have no versions.
         Err(CliError::Refused(_)) => Ok(None),
@@ -201,21 +301,38 @@ async fn kept_versions(client: &ApiClient, stream: &Stream) -> Result<Option<u32
 async fn retention(client: &ApiClient, stream: &Stream, printer: &Printer) -> String {
     // The command has done its work, so this is only a note.
     let kept = kept_versions(client, stream).await.unwrap_or_else(|error| {
-        printer.note(&format!("cannot tell how many versions {} keeps: {}", stream.name, error.message().unwrap_or_default()));
+        printer.note(&format!(
+            "cannot tell how many versions {} keeps: {}",
+            stream.name,
+            error.message().unwrap_or_default()
+        ));
         None
     });
     let versions = kept.map(|versions| format!(", and always the last {versions} of each key"));
     let limits = [
-        stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
-        stream.max_records.map(|records| format!("at most {records}")),
-        stream.max_bytes.map(|bytes| format!("at most {}", size_text::format(bytes))),
+        stream.keep_s.map(|seconds| {
+            format!(
+                "for {}",
+                format_duration(std::time::Duration::from_secs(seconds))
+            )
+        }),
+        stream
+            .max_records
+            .map(|records| format!("at most {records}")),
+        stream
+            .max_bytes
+            .map(|bytes| format!("at most {}", size_text::format(bytes))),
     ];
     let limits: Vec<String> = limits.into_iter().flatten().collect();
     match (stream.table, limits.is_empty()) {
         (false, true) => "keeps all records until you set a limit, or delete it".to_owned(),
         (false, false) => format!("keeps records {}", limits.join(", ")),
         (true, true) => "keeps all keys, and all former values".to_owned(),
-        (true, false) => format!("keeps all keys, and former values {}{}", limits.join(", "), versions.unwrap_or_default()),
+        (true, false) => format!(
+            "keeps all keys, and former values {}{}",
+            limits.join(", "),
+            versions.unwrap_or_default()
+        ),
     }
 }
 
@@ -224,11 +341,29 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     printer.data(&streams, |streams| {
         let row = |stream: &Stream| {
             let kind = if stream.table { "table" } else { "log" };
-            let numbers = [stream.records, stream.revision, stream.consumers].map(|number| number.to_string());
+            let numbers = [stream.records, stream.revision, stream.consumers]
+                .map(|number| number.to_string());
             let [records, revision, consumers] = numbers;
-            vec![stream.name.clone(), kind.to_owned(), records, size_text::format(stream.bytes), revision, consumers]
+            vec![
+                stream.name.clone(),
+                kind.to_owned(),
+                records,
+                size_text::format(stream.bytes),
+                revision,
+                consumers,
+            ]
         };
-        table(&["NAME", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], streams.streams.iter().map(row))
+        table(
+            &[
+                "NAME",
+                "KIND",
+                "RECORDS",
+                "SIZE",
+                "LAST REVISION",
+                "CONSUMERS",
+            ],
+            streams.streams.iter().map(row),
+        )
     })
 }
 
@@ -241,41 +376,88 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
         Err(CliError::Refused(_)) => false,
         found => found?.protected,
     };
-    let protection = if is_protected { "is protected, and " } else { "" };
-    printer.data(&json!({ "stream": stream, "consumers": consumers.consumers, "protected": is_protected }), |_| {
-        let Stream { name, records, subjects, bytes, revision, .. } = &stream;
-        let summary = format!(
-            "{name} {protection}{retention}\n{} of {}, {}\nlast revision {revision}\n",
-            counted(*records, "record"),
-            counted(*subjects, "subject"),
-            size_text::format(*bytes)
-        );
-        if consumers.consumers.is_empty() { summary } else { format!("{summary}\n{}", consumer_table(&consumers.consumers)) }
-    })
+    let protection = if is_protected {
+        "is protected, and "
+    } else {
+        ""
+    };
+    printer.data(
+        &json!({ "stream": stream, "consumers": consumers.consumers, "protected": is_protected }),
+        |_| {
+            let Stream {
+                name,
+                records,
+                subjects,
+                bytes,
+                revision,
+                ..
+            } = &stream;
+            let summary = format!(
+                "{name} {protection}{retention}\n{} of {}, {}\nlast revision {revision}\n",
+                counted(*records, "record"),
+                counted(*subjects, "subject"),
+                size_text::format(*bytes)
+            );
+            if consumers.consumers.is_empty() {
+                summary
+            } else {
+                format!("{summary}\n{}", consumer_table(&consumers.consumers))
+            }
+        },
+    )
 }
 
-async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+async fn delete(
+    client: &ApiClient,
+    name: &StreamName,
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if !is_confirmed {
         let stream: Stream = client.get(&routes::stream(name)).await?;
-        printer.note(&format!("this deletes {name} with its records ({}) and consumers ({})", stream.records, stream.consumers));
+        printer.note(&format!(
+            "this deletes {name} with its records ({}) and consumers ({})",
+            stream.records, stream.consumers
+        ));
     }
     confirm(is_confirmed, printer)?;
     let deleted: Stream = client.write_once(routes::stream(name).delete()).await?;
-    printer.result(&deleted, |stream| format!("deleted {} with {} records\n", stream.name, stream.records))
-}
-
-/// Writes each line of standard input as a record.
-async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
-    let records = routes::records(stream);
-    let write = async |lines: &[Vec<u8>]| client.write::<Written>(request_for(&records, subject, lines)).await.map_err(mention_queue);
-    let (count, last) = send_input("written", subject, write).await?;
-    printer.result(&json!({ "count": count, "revision": last.revision }), |_| {
-        format!("wrote {count} {} to {stream}, revision {}\n", if count == 1 { "record" } else { "records" }, last.revision)
+    printer.result(&deleted, |stream| {
+        format!("deleted {} with {} records\n", stream.name, stream.records)
     })
 }
 
+/// Writes each line of standard input as a record.
+async fn append(
+    client: &ApiClient,
+    stream: &StreamName,
+    subject: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let records = routes::records(stream);
+    let write = async |lines: &[Vec<u8>]| {
+        client
+            .write::<Written>(request_for(&records, subject, lines))
+            .await
+            .map_err(mention_queue)
+    };
+    let (count, last) = send_input("written", subject, write).await?;
+    printer.result(
+        &json!({ "count": count, "revision": last.revision }),
+        |_| {
+            format!(
+                "wrote {count} {} to {stream}, revision {}\n",
+                if count == 1 { "record" } else { "records" },
+                last.revision
+            )
+        },
+    )
+}
+
 fn mention_queue(error: CliError) -> CliError {
-    let with_advice = |message| format!("{message}; with --queue, the node keeps records while the region does not answer");
+    let with_advice = |message| {
+        format!("{message}; with --queue, the node keeps records while the region does not answer")
+    };
     match error {
         CliError::NoAnswer(message) => CliError::NoAnswer(with_advice(message)),
         CliError::ResultUnknown(message) => CliError::ResultUnknown(with_advice(message)),
@@ -284,29 +466,53 @@ fn mention_queue(error: CliError) -> CliError {
 }
 
 /// Queues each line of standard input as an event.
-async fn queue(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
+async fn queue(
+    client: &ApiClient,
+    stream: &StreamName,
+    subject: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let path = routes::queue(stream);
     let has_answered = Cell::new(false);
     let write = async |lines: &[Vec<u8>]| {
-        client.write_across_restart::<EventCount>(request_for(&path, subject, lines), has_answered.replace(true)).await
+        client
+            .write_across_restart::<EventCount>(
+                request_for(&path, subject, lines),
+                has_answered.replace(true),
+            )
+            .await
     };
     let (count, _) = send_input("queued", subject, write).await?;
-    printer.result(&EventCount::new(count as u64), |_| format!("queued {} for {stream}\n", events_text(count as u64)))
+    printer.result(&EventCount::new(count as u64), |_| {
+        format!("queued {} for {stream}\n", events_text(count as u64))
+    })
 }
 
 /// Sends standard input in batches. Returns the number of lines, and the last response.
-async fn send_input<T>(verb: &str, subject: &str, send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>) -> Result<(usize, T), CliError> {
+async fn send_input<T>(
+    verb: &str,
+    subject: &str,
+    send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>,
+) -> Result<(usize, T), CliError> {
     let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
     let mut count = 0;
     let mut last = None;
     let max_lines = MAX_LINES.min(SUBJECT_BYTES / subject.len().max(1));
     loop {
         let explain = move |error: CliError| {
-            if count > 0 { error.after(&format!("the first {count} lines were {verb} before this error")) } else { error }
+            if count > 0 {
+                error.after(&format!(
+                    "the first {count} lines were {verb} before this error"
+                ))
+            } else {
+                error
+            }
         };
         let lines = input.next_batch(max_lines).await.map_err(explain)?;
         if lines.is_empty() {
-            return last.map(|last| (count, last)).ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
+            return last
+                .map(|last| (count, last))
+                .ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
         }
         last = Some(send(&lines).await.map_err(explain)?);
         count += lines.len();
@@ -315,16 +521,27 @@ async fn send_input<T>(verb: &str, subject: &str, send: impl AsyncFn(&[Vec<u8>])
 
 fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
     match lines {
-        [line] => records.clone().for_subject(subject).post().content("application/octet-stream", line.clone()),
+        [line] => records
+            .clone()
+            .for_subject(subject)
+            .post()
+            .content("application/octet-stream", line.clone()),
         _ => {
             let record = |line: &Vec<u8>| {
                 let (text, base64) = match std::str::from_utf8(line) {
                     Ok(text) => (Some(text.to_owned()), None),
                     Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
                 };
-                NewRecord { subject: subject.to_owned(), text, base64, ..NewRecord::default() }
+                NewRecord {
+                    subject: subject.to_owned(),
+                    text,
+                    base64,
+                    ..NewRecord::default()
+                }
             };
-            records.clone().post().json(&RecordBatch { records: lines.iter().map(record).collect() })
+            records.clone().post().json(&RecordBatch {
+                records: lines.iter().map(record).collect(),
+            })
         }
     }
 }
@@ -348,7 +565,10 @@ impl LineReader {
 
     async fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
         let mut line = Vec::new();
-        let read = (&mut self.0).take(MAX_BODY_BYTES as u64 + 1).read_until(b'\n', &mut line).await;
+        let read = (&mut self.0)
+            .take(MAX_BODY_BYTES as u64 + 1)
+            .read_until(b'\n', &mut line)
+            .await;
         read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
         if line.is_empty() {
             return Ok(None);
@@ -357,7 +577,10 @@ impl LineReader {
             line.pop();
         }
         if line.len() > MAX_BODY_BYTES {
-            return Err(CliError::Refused(format!("a line is larger than {} KiB", MAX_BODY_BYTES >> 10)));
+            return Err(CliError::Refused(format!(
+                "a line is larger than {} KiB",
+                MAX_BODY_BYTES >> 10
+            )));
         }
         Ok(Some(line))
     }

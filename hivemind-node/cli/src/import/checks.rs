@@ -12,7 +12,15 @@ use super::toml_table::TomlTable;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The kinds of checks that hivemind does not have.
-const OTHER_KINDS: [&str; 7] = ["docker_container_id", "alias_service", "alias_node", "udp", "h2ping", "os_service", "tcp_use_tls"];
+const OTHER_KINDS: [&str; 7] = [
+    "docker_container_id",
+    "alias_service",
+    "alias_node",
+    "udp",
+    "h2ping",
+    "os_service",
+    "tcp_use_tls",
+];
 
 pub(super) struct Check {
     pub(super) id: String,
@@ -31,7 +39,11 @@ pub(super) struct Check {
 
 impl Check {
     /// A check in the definition of a service. The error is about a field of the wrong type.
-    pub(super) fn of_service(fields: Fields, instance: &str, default_id: String) -> Result<Self, String> {
+    pub(super) fn of_service(
+        fields: Fields,
+        instance: &str,
+        default_id: String,
+    ) -> Result<Self, String> {
         let mut check = Check::translate(fields, Some(default_id))?;
         check.instance = Some(instance.to_owned());
         Ok(check)
@@ -44,7 +56,11 @@ impl Check {
 
     fn translate(mut fields: Fields, default_id: Option<String>) -> Result<Self, String> {
         let name = fields.text("name")?;
-        let id = fields.text("id")?.or(fields.text("check_id")?).or(default_id).or(name.clone());
+        let id = fields
+            .text("id")?
+            .or(fields.text("check_id")?)
+            .or(default_id)
+            .or(name.clone());
         let mut check = Check {
             id: id.ok_or("a check has neither an id nor a name")?,
             instance: fields.text("service_id")?,
@@ -59,7 +75,9 @@ impl Check {
             check.table.text("name", &name);
         }
         if let Some(kind) = OTHER_KINDS.into_iter().find(|kind| fields.has(kind)) {
-            check.obstacle = Some(format!("hivemind has no checks with `{kind}`; replace it by a program, HTTP, TCP or gRPC"));
+            check.obstacle = Some(format!(
+                "hivemind has no checks with `{kind}`; replace it by a program, HTTP, TCP or gRPC"
+            ));
             return Ok(check);
         }
         // A host file needs no token.
@@ -75,16 +93,30 @@ impl Check {
 
     /// Returns Consul's default for the timeout. `None` if the check runs nothing.
     fn add_probe(&mut self, fields: &mut Fields) -> Result<Option<Duration>, String> {
-        let with_host = |address: String| if address.starts_with(':') { format!("localhost{address}") } else { address };
+        let with_host = |address: String| {
+            if address.starts_with(':') {
+                format!("localhost{address}")
+            } else {
+                address
+            }
+        };
         if let Some(url) = fields.text("http")? {
             self.table.text("check", &url);
             self.add_http_options(fields)?;
             self.add_request_options(fields, url.starts_with("https"))?;
         } else if let Some(address) = fields.text("tcp")? {
-            self.table.text("check", &format!("tcp://{}", with_host(address)));
+            self.table
+                .text("check", &format!("tcp://{}", with_host(address)));
         } else if let Some(target) = fields.text("grpc")? {
             let has_tls = fields.flag("grpc_use_tls")?;
-            self.table.text("check", &format!("{}://{}", if has_tls { "grpcs" } else { "grpc" }, with_host(target)));
+            self.table.text(
+                "check",
+                &format!(
+                    "{}://{}",
+                    if has_tls { "grpcs" } else { "grpc" },
+                    with_host(target)
+                ),
+            );
             self.add_request_options(fields, has_tls)?;
         } else {
             return Ok(self.add_program(fields)?.then_some(30 * SECOND));
@@ -110,12 +142,23 @@ impl Check {
     fn add_request_options(&mut self, fields: &mut Fields, has_tls: bool) -> Result<(), String> {
         let mut headers = fields.map::<Vec<String>>("header", "a list of texts")?;
         if let Some(name) = fields.text("tls_server_name")?.filter(|_| has_tls) {
-            self.differences.push("The name in the certificate is the header Host, because both are one setting here".to_owned());
-            if !headers.keys().any(|header| header.eq_ignore_ascii_case("host")) {
+            self.differences.push(
+                "The name in the certificate is the header Host, because both are one setting here"
+                    .to_owned(),
+            );
+            if !headers
+                .keys()
+                .any(|header| header.eq_ignore_ascii_case("host"))
+            {
                 headers.insert("Host".to_owned(), vec![name]);
             }
         }
-        self.table.pairs("check_headers", headers.into_iter().map(|(name, values)| (name, values.join(", "))));
+        self.table.pairs(
+            "check_headers",
+            headers
+                .into_iter()
+                .map(|(name, values)| (name, values.join(", "))),
+        );
         if fields.flag("tls_skip_verify")? && has_tls {
             self.table.plain("check_verify", false);
         }
@@ -125,10 +168,16 @@ impl Check {
     /// Returns whether the check has one.
     fn add_program(&mut self, fields: &mut Fields) -> Result<bool, String> {
         let mut command = [fields.texts("args")?, fields.texts("script_args")?].concat();
-        let Some(program) = command.first_mut() else { return Ok(false) };
+        let Some(program) = command.first_mut() else {
+            return Ok(false);
+        };
         match find_program(program) {
             Some(path) => *program = path,
-            None => self.obstacle = Some(format!("its program {program} is not in PATH; write its absolute path")),
+            None => {
+                self.obstacle = Some(format!(
+                    "its program {program} is not in PATH; write its absolute path"
+                ))
+            }
         }
         self.table.texts("check", &command);
         self.remark = Some("Its program runs as the user of the daemon, in its sandbox, without the variables of the agent".to_owned());
@@ -136,12 +185,24 @@ impl Check {
     }
 
     fn add_timing(&mut self, fields: &mut Fields, default_timeout: Duration) -> Result<(), String> {
-        let interval = fields.duration("interval")?.ok_or_else(|| format!("the check {} has no `interval`", self.id))?;
+        let interval = fields
+            .duration("interval")?
+            .ok_or_else(|| format!("the check {} has no `interval`", self.id))?;
         self.add_time("check_interval", interval, SECOND..=Duration::from_hours(1));
-        self.add_time("check_timeout", fields.duration("timeout")?.unwrap_or(default_timeout), SECOND..=Duration::from_mins(1));
+        self.add_time(
+            "check_timeout",
+            fields.duration("timeout")?.unwrap_or(default_timeout),
+            SECOND..=Duration::from_mins(1),
+        );
         // The defaults of Consul.
-        self.table.plain("check_failures", fields.number("failures_before_critical")?.max(1));
-        self.table.plain("check_successes", fields.number("success_before_passing")?.max(1));
+        self.table.plain(
+            "check_failures",
+            fields.number("failures_before_critical")?.max(1),
+        );
+        self.table.plain(
+            "check_successes",
+            fields.number("success_before_passing")?.max(1),
+        );
         Ok(())
     }
 
@@ -152,15 +213,24 @@ impl Check {
         };
         self.has_ttl = true;
         self.add_time("check_ttl", ttl, SECOND..=Duration::from_hours(24));
-        let start = if first_status.is_some_and(|status| status != "critical") { ", whatever its `status` says" } else { "" };
-        self.remark = Some(format!("It fails until its program reports here, with the same id{start}"));
+        let start = if first_status.is_some_and(|status| status != "critical") {
+            ", whatever its `status` says"
+        } else {
+            ""
+        };
+        self.remark = Some(format!(
+            "It fails until its program reports here, with the same id{start}"
+        ));
         Ok(())
     }
 
     fn add_time(&mut self, key: &str, time: Duration, range: RangeInclusive<Duration>) {
         let allowed = time.clamp(*range.start(), *range.end());
         if allowed != time {
-            self.differences.push(format!("Its `{key}` is {}, which is the limit", duration_text::format(allowed)));
+            self.differences.push(format!(
+                "Its `{key}` is {}, which is the limit",
+                duration_text::format(allowed)
+            ));
         }
         self.table.text(key, &duration_text::format(allowed));
     }
@@ -177,8 +247,13 @@ fn find_program(name: &str) -> Option<String> {
     if name.contains('/') {
         return name.starts_with('/').then(|| name.to_owned());
     }
-    let is_program = |path: &Path| path.metadata().is_ok_and(|found| found.is_file() && found.permissions().mode() & 0o111 != 0);
+    let is_program = |path: &Path| {
+        path.metadata()
+            .is_ok_and(|found| found.is_file() && found.permissions().mode() & 0o111 != 0)
+    };
     let folders = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| path.is_absolute() && is_program(path));
+    let found = std::env::split_paths(&folders)
+        .map(|folder| folder.join(name))
+        .find(|path| path.is_absolute() && is_program(path));
     found?.into_os_string().into_string().ok()
 }

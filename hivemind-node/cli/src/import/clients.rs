@@ -73,7 +73,11 @@ impl std::fmt::Display for Request {
 }
 
 fn parse_grants(texts: &[String]) -> Result<Grants, CliError> {
-    let grants = texts.iter().map(|text| text.parse()).collect::<Result<Vec<Grant>, _>>().map_err(CliError::refused)?;
+    let grants = texts
+        .iter()
+        .map(|text| text.parse())
+        .collect::<Result<Vec<Grant>, _>>()
+        .map_err(CliError::refused)?;
     Grants::new(grants).map_err(CliError::refused)
 }
 
@@ -92,14 +96,37 @@ pub(super) async fn verify(
         protected: if setting.enabled { protected } else { &nothing },
         groups: verify_endpoints(endpoints, plan),
     };
-    let grants = if setting.enabled { parse_grants(&cluster.own_grants)? } else { Grants::everything() };
-    comparison.add("no token", site.acl.without_token(), &Client { has_credential: false, right: None, grants }, plan);
-    for token in site.acl.tokens.iter().filter(|token| token.expires.is_none_or(|end| end > wall_time())) {
+    let grants = if setting.enabled {
+        parse_grants(&cluster.own_grants)?
+    } else {
+        Grants::everything()
+    };
+    comparison.add(
+        "no token",
+        site.acl.without_token(),
+        &Client {
+            has_credential: false,
+            right: None,
+            grants,
+        },
+        plan,
+    );
+    for token in site
+        .acl
+        .tokens
+        .iter()
+        .filter(|token| token.expires.is_none_or(|end| end > wall_time()))
+    {
         // The plan has a line for a token whose rules are unknown.
         let Ok(rules) = &token.rules else { continue };
         match present(token, cluster).await? {
             Some(client) => comparison.add(&label(token), rules, &client, plan),
-            None => plan.add(Kind::Client, label(token), Verdict::Differs, "hivemind refuses its secret"),
+            None => plan.add(
+                Kind::Client,
+                label(token),
+                Verdict::Differs,
+                "hivemind refuses its secret",
+            ),
         }
     }
     Ok(())
@@ -110,20 +137,39 @@ async fn present(token: &Token, cluster: &Cluster) -> Result<Option<Client>, Cli
     if !token.secret.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Ok(None);
     }
-    match cluster.client.get_with_secret::<OwnAccess>("/api/v1/access", &token.secret).await {
-        Ok(access) => Ok(Some(Client { has_credential: true, right: access.right, grants: parse_grants(&access.grants)? })),
+    match cluster
+        .client
+        .get_with_secret::<OwnAccess>("/api/v1/access", &token.secret)
+        .await
+    {
+        Ok(access) => Ok(Some(Client {
+            has_credential: true,
+            right: access.right,
+            grants: parse_grants(&access.grants)?,
+        })),
         Err(CliError::Denied(_)) => Ok(None),
         Err(error) => Err(error),
     }
 }
 
 /// Returns [`Comparison::groups`].
-fn verify_endpoints(endpoints: &Endpoints<'_>, plan: &mut Plan) -> BTreeMap<Option<Right>, Vec<String>> {
+fn verify_endpoints(
+    endpoints: &Endpoints<'_>,
+    plan: &mut Plan,
+) -> BTreeMap<Option<Right>, Vec<String>> {
     let mut groups: BTreeMap<Option<Right>, Vec<String>> = BTreeMap::new();
     for endpoint in &endpoints.all {
         match endpoints.admission(*endpoint) {
-            Ok(anonymous) => groups.entry(anonymous.right()).or_default().push(endpoint.to_string()),
-            Err(reason) => plan.add(Kind::Client, endpoint.to_string(), Verdict::Differs, format!("all requests fail, because {reason}")),
+            Ok(anonymous) => groups
+                .entry(anonymous.right())
+                .or_default()
+                .push(endpoint.to_string()),
+            Err(reason) => plan.add(
+                Kind::Client,
+                endpoint.to_string(),
+                Verdict::Differs,
+                format!("all requests fail, because {reason}"),
+            ),
         }
     }
     // The operator may give up the addresses of the agent. Its clients then need their rights at those of this host.
@@ -133,9 +179,19 @@ fn verify_endpoints(endpoints: &Endpoints<'_>, plan: &mut Plan) -> BTreeMap<Opti
     for name in &endpoints.names {
         let subject = format!("the name {name}");
         if endpoints.admits_name(name) {
-            plan.add(Kind::Client, subject, Verdict::Same, "it works like its address");
+            plan.add(
+                Kind::Client,
+                subject,
+                Verdict::Same,
+                "it works like its address",
+            );
         } else {
-            plan.add(Kind::Client, subject, Verdict::Differs, "all requests fail, because http.allowed_hosts lacks it");
+            plan.add(
+                Kind::Client,
+                subject,
+                Verdict::Differs,
+                "all requests fail, because http.allowed_hosts lacks it",
+            );
         }
     }
     groups
@@ -149,9 +205,14 @@ impl Comparison<'_> {
             let mut lost = Vec::new();
             let mut gained = Vec::new();
             for request in &requests {
-                match (self.consul_allows(rules, request), self.hivemind_allows(client, *anonymous, request)) {
+                match (
+                    self.consul_allows(rules, request),
+                    self.hivemind_allows(client, *anonymous, request),
+                ) {
                     (true, false) => lost.push(request.to_string()),
-                    (false, true) if Self::is_gain(client, *anonymous, request) => gained.push(request.to_string()),
+                    (false, true) if Self::is_gain(client, *anonymous, request) => {
+                        gained.push(request.to_string())
+                    }
                     _ => {}
                 }
             }
@@ -160,9 +221,19 @@ impl Comparison<'_> {
                 plan.add(Kind::Client, subject, Verdict::Same, place);
                 continue;
             }
-            let sentences = [Some(place), only("Consul", &lost), only("hivemind", &gained)];
+            let sentences = [
+                Some(place),
+                only("Consul", &lost),
+                only("hivemind", &gained),
+            ];
             let detail = Vec::from_iter(sentences.into_iter().flatten()).join(". ");
-            plan.add_about(&format!("{subject} {lost:?} {gained:?}"), Kind::Client, subject, Verdict::Differs, detail);
+            plan.add_about(
+                &format!("{subject} {lost:?} {gained:?}"),
+                Kind::Client,
+                subject,
+                Verdict::Differs,
+                detail,
+            );
         }
     }
 
@@ -172,38 +243,79 @@ impl Comparison<'_> {
             // These open nothing beyond the keys and services, which have requests of their own.
             Request::CreateSession | Request::DescribeAgent | Request::ListOwnServices => false,
             // The line for requests without a token reports that once.
-            Request::Discover(_) | Request::ListNodes => !client.has_credential || anonymous.is_none(),
+            Request::Discover(_) | Request::ListNodes => {
+                !client.has_credential || anonymous.is_none()
+            }
             _ => true,
         }
     }
 
     /// Requests that together meet each rule, each grant and each protected path. All others get the answer of one of these.
     fn requests(&self, rules: &Rules, client: &Client) -> Vec<Request> {
-        let mut keys: BTreeSet<String> = rules.keys.samples().filter(|key| !key.is_empty()).collect();
-        let paths = self.protected.iter().map(String::as_str).chain(client.grants.paths(Right::Read, self.region, KEY_TABLE));
-        for path in paths.filter(|path| *path != ALL_KEYS).map(|path| path.trim_start_matches(EXCEPTION)) {
+        let mut keys: BTreeSet<String> =
+            rules.keys.samples().filter(|key| !key.is_empty()).collect();
+        let paths = self
+            .protected
+            .iter()
+            .map(String::as_str)
+            .chain(client.grants.paths(Right::Read, self.region, KEY_TABLE));
+        for path in paths
+            .filter(|path| *path != ALL_KEYS)
+            .map(|path| path.trim_start_matches(EXCEPTION))
+        {
             keys.insert(any_with_prefix(&format!("{path}/")));
             if self.site.keys.contains_key(path) {
                 keys.insert(path.to_owned());
             }
         }
-        let mut services: BTreeSet<String> = rules.services.exact.keys().filter(|name| !name.is_empty()).cloned().collect();
+        let mut services: BTreeSet<String> = rules
+            .services
+            .exact
+            .keys()
+            .filter(|name| !name.is_empty())
+            .cloned()
+            .collect();
         let labels: BTreeSet<String> = services.iter().map(|name| names::label(name)).collect();
-        services.extend(rules.services.prefixes.keys().map(String::as_str).chain([""]).map(any_with_prefix));
+        services.extend(
+            rules
+                .services
+                .prefixes
+                .keys()
+                .map(String::as_str)
+                .chain([""])
+                .map(any_with_prefix),
+        );
         for grant in client.grants.names() {
-            let name = grant.strip_prefix("register ").or_else(|| grant.strip_prefix("write global/registry/srv/"));
+            let name = grant
+                .strip_prefix("register ")
+                .or_else(|| grant.strip_prefix("write global/registry/srv/"));
             // The grant for a rule can spell its name differently.
-            if let Some(name) = name.filter(|name| !name.contains('/') && (name.ends_with('*') || !labels.contains(&names::label(name)))) {
+            if let Some(name) = name.filter(|name| {
+                !name.contains('/')
+                    && (name.ends_with('*') || !labels.contains(&names::label(name)))
+            }) {
                 services.insert(name.replace('*', "\0"));
             }
         }
-        let mut requests =
-            vec![Request::ListNodes, Request::DescribeAgent, Request::ListOwnServices, Request::CreateSession, Request::DrainHost];
+        let mut requests = vec![
+            Request::ListNodes,
+            Request::DescribeAgent,
+            Request::ListOwnServices,
+            Request::CreateSession,
+            Request::DrainHost,
+        ];
         for key in keys {
-            requests.extend([Request::Key(Access::Read, key.clone()), Request::Key(Access::Write, key)]);
+            requests.extend([
+                Request::Key(Access::Read, key.clone()),
+                Request::Key(Access::Write, key),
+            ]);
         }
         for name in services {
-            requests.extend([Request::Discover(name.clone()), Request::Register(name.clone()), Request::RegisterOutside(name)]);
+            requests.extend([
+                Request::Discover(name.clone()),
+                Request::Register(name.clone()),
+                Request::RegisterOutside(name),
+            ]);
         }
         requests
     }
@@ -214,22 +326,41 @@ impl Comparison<'_> {
             Request::Key(access, key) => rules.keys.access(key) >= *access,
             Request::Register(name) => rules.services.access(name) == Access::Write,
             Request::RegisterOutside(name) => {
-                let outside = self.site.nodes.iter().filter(|node| !node.has_agent()).map(|node| node.name.clone());
+                let outside = self
+                    .site
+                    .nodes
+                    .iter()
+                    .filter(|node| !node.has_agent())
+                    .map(|node| node.name.clone());
                 let mut nodes = outside.chain([any_with_prefix("")]);
-                rules.services.access(name) == Access::Write && nodes.any(|node| rules.nodes.access(&node) == Access::Write)
+                rules.services.access(name) == Access::Write
+                    && nodes.any(|node| rules.nodes.access(&node) == Access::Write)
             }
-            Request::Discover(name) => rules.services.access(name).min(rules.nodes.highest()) >= Access::Read,
+            Request::Discover(name) => {
+                rules.services.access(name).min(rules.nodes.highest()) >= Access::Read
+            }
             Request::ListNodes => rules.nodes.highest() >= Access::Read,
             Request::DescribeAgent => rules.agents.access(node) >= Access::Read,
             Request::ListOwnServices => rules.services.highest() >= Access::Read,
             // A session is of no use without a key to hold.
-            Request::CreateSession => rules.sessions.access(node).min(rules.keys.highest()) == Access::Write,
+            Request::CreateSession => {
+                rules.sessions.access(node).min(rules.keys.highest()) == Access::Write
+            }
             Request::DrainHost => rules.nodes.access(node) == Access::Write,
         }
     }
 
-    fn hivemind_allows(&self, client: &Client, anonymous: Option<Right>, request: &Request) -> bool {
-        let Client { has_credential, right, grants } = client;
+    fn hivemind_allows(
+        &self,
+        client: &Client,
+        anonymous: Option<Right>,
+        request: &Request,
+    ) -> bool {
+        let Client {
+            has_credential,
+            right,
+            grants,
+        } = client;
         let needed = match request {
             Request::Key(Access::Read, _)
             | Request::Discover(_)
@@ -246,11 +377,16 @@ impl Comparison<'_> {
         let reads_all = right.is_some() || anonymous.is_some();
         let has_grant = |wanted: &str| grants.names().iter().any(|grant| grant == wanted);
         match request {
-            Request::Key(access, key) => key_access(grants, *has_credential, self.region, self.protected, key) >= *access,
+            Request::Key(access, key) => {
+                key_access(grants, *has_credential, self.region, self.protected, key) >= *access
+            }
             Request::Register(name) => registers_all || may_register(grants, &example(name)),
             Request::RegisterOutside(name) => {
-                let on_service = format!("write global/registry/srv/{}", names::label(&example(name)));
-                let includes = |grant: String| parse_grants(&[grant]).is_ok_and(|needed| grants.include(&needed));
+                let on_service =
+                    format!("write global/registry/srv/{}", names::label(&example(name)));
+                let includes = |grant: String| {
+                    parse_grants(&[grant]).is_ok_and(|needed| grants.include(&needed))
+                };
                 includes(on_service) || includes(ALL_OUTSIDE_SERVICES.to_owned())
             }
             Request::Discover(_) | Request::ListNodes => reads_all,
@@ -268,6 +404,10 @@ fn only(system: &str, requests: &[String]) -> Option<String> {
         return None;
     }
     let (shown, others) = requests.split_at(requests.len().min(MAX_EXAMPLES));
-    let rest = if others.is_empty() { String::new() } else { format!(", and {} more", others.len()) };
+    let rest = if others.is_empty() {
+        String::new()
+    } else {
+        format!(", and {} more", others.len())
+    };
     Some(format!("Only {system} lets it {}{rest}", shown.join(", ")))
 }

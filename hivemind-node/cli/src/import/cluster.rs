@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use data_encoding::BASE64;
 use hivemind_api::model::{
-    ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Located, Member, Permitted, Status, StepBody, TransactionBody,
-    VotingStatus,
+    ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Located, Member,
+    Permitted, Status, StepBody, TransactionBody, VotingStatus,
 };
 use hivemind_client::later::PROTECTED;
 use hivemind_client::routes;
@@ -27,7 +27,8 @@ use crate::terminal::printer::Printer;
 
 pub(super) const CONSUL_ROLE: &str = "consul_api";
 pub(super) const KEY_TABLE: &str = "kv";
-pub(super) const CREDENTIAL_ADVICE: &str = "pass --credential-file with a credential that has the right admin";
+pub(super) const CREDENTIAL_ADVICE: &str =
+    "pass --credential-file with a credential that has the right admin";
 
 pub(super) struct Cluster {
     pub(super) client: ApiClient,
@@ -62,18 +63,26 @@ pub(super) struct Entries {
 }
 
 impl Cluster {
-    pub(super) async fn read(server: &ServerArgs, site: &Site, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) async fn read(
+        server: &ServerArgs,
+        site: &Site,
+        printer: &Printer,
+    ) -> Result<Self, CliError> {
         let new_client = || ApiClient::new(server, printer).map(ApiClient::with_exact_texts);
         let client = new_client()?;
         let located: Located<Status> = client.get(&routes::status()).await?;
         let status = located.item;
         let settings = match server.settings() {
             Err(error) if !error.is_missing() && !server.is_remote() => return Err(error.into()),
-            settings => settings.ok().filter(|settings| settings.name.as_str() == status.name),
+            settings => settings
+                .ok()
+                .filter(|settings| settings.name.as_str() == status.name),
         };
         let services = fetch_services_with_down(&client).await?;
         if !services.complete {
-            return Err(CliError::NoAnswer(format!("{client} does not know all services yet; see `hivemind status`; nothing was changed")));
+            return Err(CliError::NoAnswer(format!(
+                "{client} does not know all services yet; see `hivemind status`; nothing was changed"
+            )));
         }
         let mut cluster = Cluster {
             client,
@@ -86,7 +95,9 @@ impl Cluster {
             instances: services.services,
             own_grants: Vec::new(),
         };
-        if let Some(region) = cluster.setting(CONSUL_ROLE, "region", |value| RegionName::new(value.text("")?).map_err(|_| String::new())) {
+        if let Some(region) = cluster.setting(CONSUL_ROLE, "region", |value| {
+            RegionName::new(value.text("")?).map_err(|_| String::new())
+        }) {
             cluster.region = region.as_str().to_owned();
             cluster.key_client = cluster.key_client.with_region(Some(&region));
         }
@@ -95,8 +106,18 @@ impl Cluster {
     }
 
     /// A setting of a role. `None` if this host does not have the role.
-    pub(super) fn setting<T>(&self, role: &str, name: &'static str, read: impl FnOnce(&SettingValue) -> Result<T, String>) -> Option<T> {
-        self.settings.as_ref()?.roles.get(role)?.get(name, read).ok()
+    pub(super) fn setting<T>(
+        &self,
+        role: &str,
+        name: &'static str,
+        read: impl FnOnce(&SettingValue) -> Result<T, String>,
+    ) -> Option<T> {
+        self.settings
+            .as_ref()?
+            .roles
+            .get(role)?
+            .get(name, read)
+            .ok()
     }
 
     /// The name of a host is one DNS label. So `web1.example.org` is `web1-example-org` or `web1`. Two datacenters can have nodes of the
@@ -107,20 +128,48 @@ impl Cluster {
         if site.is_federated() {
             for member in members.iter().filter(|member| !member.behind_nat) {
                 for address in &member.addresses {
-                    by_address.entry(address.ip().to_string()).or_default().insert(member.name.clone());
+                    by_address
+                        .entry(address.ip().to_string())
+                        .or_default()
+                        .insert(member.name.clone());
                 }
             }
         }
-        let members: BTreeMap<String, Member> = members.into_iter().map(|member| (member.name.clone(), member)).collect();
-        self.own_grants = members.get(&self.name).map(|own| own.grants.clone()).unwrap_or_default();
+        let members: BTreeMap<String, Member> = members
+            .into_iter()
+            .map(|member| (member.name.clone(), member))
+            .collect();
+        self.own_grants = members
+            .get(&self.name)
+            .map(|own| own.grants.clone())
+            .unwrap_or_default();
         for node in site.nodes.iter().filter(|node| node.has_agent()) {
-            let by_name = names::hosts_of_node(&node.name).map(String::from).find(|name| members.contains_key(name));
-            let at_address = by_address.get(&node.address).filter(|names| names.len() == 1).and_then(BTreeSet::first).cloned();
-            let name = if node.name == site.agent.node_name { Some(self.name.clone()) } else { at_address.or(by_name) };
+            let by_name = names::hosts_of_node(&node.name)
+                .map(String::from)
+                .find(|name| members.contains_key(name));
+            let at_address = by_address
+                .get(&node.address)
+                .filter(|names| names.len() == 1)
+                .and_then(BTreeSet::first)
+                .cloned();
+            let name = if node.name == site.agent.node_name {
+                Some(self.name.clone())
+            } else {
+                at_address.or(by_name)
+            };
             if let Some(name) = name {
                 let addresses = self.addresses_of(&name).await?;
-                let is_voter = members.get(&name).is_some_and(|member| member.voting_status == VotingStatus::Voter);
-                self.hosts.insert(node.name.clone(), Host { name, is_voter, addresses });
+                let is_voter = members
+                    .get(&name)
+                    .is_some_and(|member| member.voting_status == VotingStatus::Voter);
+                self.hosts.insert(
+                    node.name.clone(),
+                    Host {
+                        name,
+                        is_voter,
+                        addresses,
+                    },
+                );
             }
         }
         Ok(())
@@ -133,46 +182,88 @@ impl Cluster {
             return Ok(Vec::new());
         }
         let config: ConfigDetail = self.client.get(&path).await?;
-        let section = config.contents.into_iter().find(|section| section.kind == "host").and_then(|section| section.json);
-        Ok(section.and_then(|json| serde_json::from_value(json["addresses"].clone()).ok()).unwrap_or_default())
+        let section = config
+            .contents
+            .into_iter()
+            .find(|section| section.kind == "host")
+            .and_then(|section| section.json);
+        Ok(section
+            .and_then(|json| serde_json::from_value(json["addresses"].clone()).ok())
+            .unwrap_or_default())
     }
 
     /// The instances here by the host and the id, or by their entry in the registry with an empty host.
     pub(super) fn instances_by_origin(&self) -> BTreeMap<(String, String), &ListedInstance> {
-        let origin = |listed: &ListedInstance| match (&listed.detail.instance.registered, &listed.detail.identity) {
+        let origin = |listed: &ListedInstance| match (
+            &listed.detail.instance.registered,
+            &listed.detail.identity,
+        ) {
             (Some(registration), _) => (String::new(), registration.entry.clone()),
             (None, Some(identity)) => (listed.detail.instance.host.clone(), identity.id.clone()),
-            (None, None) => (listed.detail.instance.host.clone(), format!("{}:{}", listed.written_name(), listed.detail.instance.port)),
+            (None, None) => (
+                listed.detail.instance.host.clone(),
+                format!("{}:{}", listed.written_name(), listed.detail.instance.port),
+            ),
         };
-        self.instances.iter().map(|listed| (origin(listed), listed)).collect()
+        self.instances
+            .iter()
+            .map(|listed| (origin(listed), listed))
+            .collect()
     }
 
     /// The paths that are protected now. A client without any grant on the table sees none, and reaches no key either.
     pub(super) async fn protected_paths(&self) -> Result<BTreeSet<String>, CliError> {
-        let marks = match fetch_all::<KeyPage>(&self.key_client, &routes::keys(KEY_TABLE).with("prefix", PROTECTED)).await {
+        let marks = match fetch_all::<KeyPage>(
+            &self.key_client,
+            &routes::keys(KEY_TABLE).with("prefix", PROTECTED),
+        )
+        .await
+        {
             Err(CliError::Denied(_)) => Vec::new(),
             page => page?.records,
         };
-        Ok(marks.iter().filter_map(|mark| marked_path(&mark.subject)).map(str::to_owned).collect())
+        Ok(marks
+            .iter()
+            .filter_map(|mark| marked_path(&mark.subject))
+            .map(str::to_owned)
+            .collect())
     }
 
     /// Whether the DNS server of this host has a zone. `None` if it has no DNS server.
     pub(super) fn serves_zone(&self, zone: &str) -> Option<bool> {
         let zones = self.setting(DNS_ROLE, "zones", SettingValue::texts)?;
-        Some(zones.iter().any(|own| own.trim_end_matches('.').eq_ignore_ascii_case(zone)))
+        Some(
+            zones
+                .iter()
+                .any(|own| own.trim_end_matches('.').eq_ignore_ascii_case(zone)),
+        )
     }
 
     /// Whether the grants of this host allow all that these do, also within protected paths.
     pub(super) fn has_grants(&self, grants: &[String]) -> bool {
-        let own: Vec<Grant> = self.own_grants.iter().filter_map(|grant| grant.parse().ok()).collect();
-        let Ok(own) = Grants::new(own) else { return false };
-        let is_included = |grant: Grant| !grant.has_path() && Grants::new([grant]).is_ok_and(|needed| own.include(&needed));
-        grants.iter().all(|grant| self.own_grants.contains(grant) || grant.parse().is_ok_and(is_included))
+        let own: Vec<Grant> = self
+            .own_grants
+            .iter()
+            .filter_map(|grant| grant.parse().ok())
+            .collect();
+        let Ok(own) = Grants::new(own) else {
+            return false;
+        };
+        let is_included = |grant: Grant| {
+            !grant.has_path() && Grants::new([grant]).is_ok_and(|needed| own.include(&needed))
+        };
+        grants
+            .iter()
+            .all(|grant| self.own_grants.contains(grant) || grant.parse().is_ok_and(is_included))
     }
 }
 
 /// Reads all keys with a prefix from the voters. Fails if any is closed to the client, because that would look like a deletion.
-pub(super) async fn read_entries(client: &ApiClient, table: &str, prefix: &str) -> Result<Entries, CliError> {
+pub(super) async fn read_entries(
+    client: &ApiClient,
+    table: &str,
+    prefix: &str,
+) -> Result<Entries, CliError> {
     let first_page = routes::entries(table).with("prefix", prefix);
     let mut entries = Entries::default();
     let mut next = Some(first_page.clone());
@@ -191,17 +282,40 @@ pub(super) async fn read_entries(client: &ApiClient, table: &str, prefix: &str) 
                 entries.by_key.insert(entry.record.subject.clone(), entry);
             }
         }
-        next = page.answer.next.map(|after| first_page.clone().with("after", after));
+        next = page
+            .answer
+            .next
+            .map(|after| first_page.clone().with("after", after));
     }
     Ok(entries)
 }
 
 /// With `revision`, the step fails if the key has changed since it was read.
 pub(super) fn set_step(key: String, value: &[u8], flags: u64, revision: Option<u64>) -> StepBody {
-    let value = Some(Content::Bytes { base64: BASE64.encode(value) });
-    StepBody { action: "set".to_owned(), key, value, flags: Some(flags), revision, ..StepBody::default() }
+    let value = Some(Content::Bytes {
+        base64: BASE64.encode(value),
+    });
+    StepBody {
+        action: "set".to_owned(),
+        key,
+        value,
+        flags: Some(flags),
+        revision,
+        ..StepBody::default()
+    }
 }
 
-pub(super) async fn transact(client: &ApiClient, table: &str, steps: Vec<StepBody>) -> Result<(), CliError> {
-    client.write::<KeyEntries>(routes::transactions(table).post().json(&TransactionBody { steps })).await.map(drop)
+pub(super) async fn transact(
+    client: &ApiClient,
+    table: &str,
+    steps: Vec<StepBody>,
+) -> Result<(), CliError> {
+    client
+        .write::<KeyEntries>(
+            routes::transactions(table)
+                .post()
+                .json(&TransactionBody { steps }),
+        )
+        .await
+        .map(drop)
 }

@@ -42,8 +42,11 @@ impl Datacenters {
         }
         for (key, entry) in cluster::read_entries(client, TABLE, FOLDER).await?.by_key {
             let record = serde_json::from_str(entry.record.text.as_deref().unwrap_or_default());
-            let record = record.map_err(|error| ledger::damaged(&format!("the key {key} of the table {TABLE}"), error))?;
-            all.0.insert(key.trim_start_matches(FOLDER).to_owned(), record);
+            let record = record.map_err(|error| {
+                ledger::damaged(&format!("the key {key} of the table {TABLE}"), error)
+            })?;
+            all.0
+                .insert(key.trim_start_matches(FOLDER).to_owned(), record);
         }
         Ok(all)
     }
@@ -54,8 +57,13 @@ impl Datacenters {
 
     /// The name of a datacenter for which `is_meant` holds, apart from the agent's own.
     fn find_other(&self, site: &Site, is_meant: impl Fn(&Datacenter) -> bool) -> Option<&str> {
-        let mut others = self.0.iter().filter(|(name, _)| **name != site.agent.datacenter);
-        others.find(|(_, other)| is_meant(other)).map(|(name, _)| name.as_str())
+        let mut others = self
+            .0
+            .iter()
+            .filter(|(name, _)| **name != site.agent.datacenter);
+        others
+            .find(|(_, other)| is_meant(other))
+            .map(|(name, _)| name.as_str())
     }
 
     /// Why the keys must not go to the region of this host. Version 0.1.2 has left no record, so the ledger counts too.
@@ -65,26 +73,56 @@ impl Datacenters {
             return None;
         }
         let region = &cluster.region;
-        let other = self.find_other(site, |other| other.region == *region).or_else(|| ledger.other_source(&format!("key/{region}/")))?;
-        Some(format!("the region {region} has the keys of the datacenter {other}, and the import never merges two; {}", own_region(site)))
+        let other = self
+            .find_other(site, |other| other.region == *region)
+            .or_else(|| ledger.other_source(&format!("key/{region}/")))?;
+        Some(format!(
+            "the region {region} has the keys of the datacenter {other}, and the import never merges two; {}",
+            own_region(site)
+        ))
     }
 
     pub(super) fn plan(&self, site: &Site, cluster: &Cluster, plan: &mut Plan) {
         let name = &site.agent.datacenter;
-        let here = cluster.setting(CONSUL_ROLE, "datacenter", |value: &SettingValue| value.text("").map(str::to_owned));
-        plan.compare(format!("datacenter {name}"), here.as_ref() == Some(name), assignment("roles.consul_api.datacenter", name));
+        let here = cluster.setting(CONSUL_ROLE, "datacenter", |value: &SettingValue| {
+            value.text("").map(str::to_owned)
+        });
+        plan.compare(
+            format!("datacenter {name}"),
+            here.as_ref() == Some(name),
+            assignment("roles.consul_api.datacenter", name),
+        );
         self.plan_region(site, cluster, plan);
-        let shares_site = self.find_other(site, |other| other.site == cluster.site).is_some();
+        let shares_site = self
+            .find_other(site, |other| other.site == cluster.site)
+            .is_some();
         if shares_site || (cluster.site.is_none() && site.is_federated()) {
-            let advice =
-                format!("each datacenter needs a site of its own, or their services merge; {}", assignment("site", &names::label(name)));
-            plan.add(Kind::Setting, "the site of this host", Verdict::Differs, advice);
+            let advice = format!(
+                "each datacenter needs a site of its own, or their services merge; {}",
+                assignment("site", &names::label(name))
+            );
+            plan.add(
+                Kind::Setting,
+                "the site of this host",
+                Verdict::Differs,
+                advice,
+            );
         }
         for other in &site.other_datacenters {
             let subject = format!("datacenter {other}");
             match self.get(other) {
-                Some(imported) => plan.add(Kind::Other, subject, Verdict::Same, format!("its keys are in the region {}", imported.region)),
-                None => plan.add(Kind::Other, subject, Verdict::CannotMove, "programs lose it unless it moves too; run the import there"),
+                Some(imported) => plan.add(
+                    Kind::Other,
+                    subject,
+                    Verdict::Same,
+                    format!("its keys are in the region {}", imported.region),
+                ),
+                None => plan.add(
+                    Kind::Other,
+                    subject,
+                    Verdict::CannotMove,
+                    "programs lose it unless it moves too; run the import there",
+                ),
             }
         }
     }
@@ -92,39 +130,96 @@ impl Datacenters {
     fn plan_region(&self, site: &Site, cluster: &Cluster, plan: &mut Plan) {
         let region = &cluster.region;
         let subject = format!("keys and locks in the region {region}");
-        if let Some(own) = self.get(&site.agent.datacenter).filter(|own| own.region != *region) {
+        if let Some(own) = self
+            .get(&site.agent.datacenter)
+            .filter(|own| own.region != *region)
+        {
             let advice = assignment("roles.consul_api.region", &own.region);
-            plan.add(Kind::Setting, subject, Verdict::Differs, format!("this datacenter was imported to another one; {advice}"));
+            plan.add(
+                Kind::Setting,
+                subject,
+                Verdict::Differs,
+                format!("this datacenter was imported to another one; {advice}"),
+            );
         } else if let Some(other) = self.find_other(site, |other| other.region == *region) {
-            plan.add(Kind::Setting, subject, Verdict::Differs, format!("the datacenter {other} uses it too; {}", own_region(site)));
+            plan.add(
+                Kind::Setting,
+                subject,
+                Verdict::Differs,
+                format!("the datacenter {other} uses it too; {}", own_region(site)),
+            );
         } else if site.is_federated() && region == RegionName::GLOBAL {
-            plan.remark(Kind::Setting, subject, Verdict::Differs, format!("only one datacenter can use it; {}", own_region(site)));
+            plan.remark(
+                Kind::Setting,
+                subject,
+                Verdict::Differs,
+                format!("only one datacenter can use it; {}", own_region(site)),
+            );
         } else {
-            plan.add(Kind::Setting, subject, Verdict::Same, "the setting roles.consul_api.region chooses it");
+            plan.add(
+                Kind::Setting,
+                subject,
+                Verdict::Same,
+                "the setting roles.consul_api.region chooses it",
+            );
         }
     }
 
     /// Writes the record of the agent's datacenter, if it has changed.
-    pub(super) async fn apply(&self, site: &Site, cluster: &Cluster, ledger: &mut Ledger) -> Result<(), CliError> {
+    pub(super) async fn apply(
+        &self,
+        site: &Site,
+        cluster: &Cluster,
+        ledger: &mut Ledger,
+    ) -> Result<(), CliError> {
         let name = &site.agent.datacenter;
-        let record = Datacenter { region: cluster.region.clone(), site: cluster.site.clone(), anonymous: site.acl.anonymous.clone() };
+        let record = Datacenter {
+            region: cluster.region.clone(),
+            site: cluster.site.clone(),
+            anonymous: site.acl.anonymous.clone(),
+        };
         let text = ledger::json(&record);
-        if self.get(name).is_some_and(|known| ledger::json(known) == text) {
+        if self
+            .get(name)
+            .is_some_and(|known| ledger::json(known) == text)
+        {
             return Ok(());
         }
         ledger.create_table(&cluster.client).await?;
-        cluster::transact(&cluster.client, TABLE, vec![cluster::set_step(format!("{FOLDER}{name}"), text.as_bytes(), 0, None)]).await
+        cluster::transact(
+            &cluster.client,
+            TABLE,
+            vec![cluster::set_step(
+                format!("{FOLDER}{name}"),
+                text.as_bytes(),
+                0,
+                None,
+            )],
+        )
+        .await
     }
 }
 
 /// Gives the nodes their datacenter, if Consul has several and the cluster can keep them apart.
-pub(super) async fn assign_nodes(site: &mut Site, cluster: &Cluster, plan: &mut Plan) -> Result<(), CliError> {
+pub(super) async fn assign_nodes(
+    site: &mut Site,
+    cluster: &Cluster,
+    plan: &mut Plan,
+) -> Result<(), CliError> {
     if !site.is_federated() {
         return Ok(());
     }
     match require_feature(&cluster.client, "keeping datacenters apart").await {
-        Ok(()) => site.nodes.iter_mut().for_each(|node| node.datacenter.clone_from(&site.agent.datacenter)),
-        Err(CliError::Refused(reason)) => plan.add(Kind::Setting, "several datacenters", Verdict::Differs, reason),
+        Ok(()) => site
+            .nodes
+            .iter_mut()
+            .for_each(|node| node.datacenter.clone_from(&site.agent.datacenter)),
+        Err(CliError::Refused(reason)) => plan.add(
+            Kind::Setting,
+            "several datacenters",
+            Verdict::Differs,
+            reason,
+        ),
         Err(error) => return Err(error),
     }
     Ok(())
@@ -132,5 +227,8 @@ pub(super) async fn assign_nodes(site: &mut Site, cluster: &Cluster, plan: &mut 
 
 fn own_region(site: &Site) -> String {
     let name = names::label(&site.agent.datacenter);
-    format!("run `hivemind region create {name}`, and on each host of this datacenter {}", assignment("roles.consul_api.region", &name))
+    format!(
+        "run `hivemind region create {name}`, and on each host of this datacenter {}",
+        assignment("roles.consul_api.region", &name)
+    )
 }

@@ -27,11 +27,31 @@ const HIDDEN: &str = "The ACLs of Consul hide it from DNS, and hivemind answers 
 
 /// What differs for all names, and the kinds of names that are not listed.
 const GENERAL: [(&str, Verdict, &str); 5] = [
-    ("the time to live", Verdict::Differs, "resolvers may keep an answer for 5 s"),
-    ("the targets of SRV records", Verdict::Differs, "they can have other names; this plan compares their addresses"),
-    ("addresses at the names _SERVICE._TAG", Verdict::Differs, "these names have only SRV records"),
-    ("reverse names", Verdict::Differs, "they lead to HOST.node.hive, and the address of a service has none"),
-    ("names below query and connect", Verdict::CannotMove, "use the names below service"),
+    (
+        "the time to live",
+        Verdict::Differs,
+        "resolvers may keep an answer for 5 s",
+    ),
+    (
+        "the targets of SRV records",
+        Verdict::Differs,
+        "they can have other names; this plan compares their addresses",
+    ),
+    (
+        "addresses at the names _SERVICE._TAG",
+        Verdict::Differs,
+        "these names have only SRV records",
+    ),
+    (
+        "reverse names",
+        Verdict::Differs,
+        "they lead to HOST.node.hive, and the address of a service has none",
+    ),
+    (
+        "names below query and connect",
+        Verdict::CannotMove,
+        "use the names below service",
+    ),
 ];
 
 /// What hivemind will answer for a name, in each zone.
@@ -57,7 +77,13 @@ struct Served {
 
 impl Forecast {
     fn new(types: &'static [Rtype]) -> Self {
-        Forecast { types, answer: Answer::new(), reasons: Vec::new(), is_expected: true, losses: Vec::new() }
+        Forecast {
+            types,
+            answer: Answer::new(),
+            reasons: Vec::new(),
+            is_expected: true,
+            losses: Vec::new(),
+        }
     }
 
     fn add_reason(&mut self, reason: String, is_expected: bool) {
@@ -89,24 +115,39 @@ impl Forecast {
             plan.add(Kind::Dns, name, Verdict::Same, answer_text(here));
             return;
         }
-        let answers = format!("Consul answers {}, and hivemind {}", answer_text(of_consul), answer_text(here));
+        let answers = format!(
+            "Consul answers {}, and hivemind {}",
+            answer_text(of_consul),
+            answer_text(here)
+        );
         // A missing instance does not explain a further one, which may be the primary of another datacenter.
         if self.reasons.is_empty() || (self.losses.is_empty() && !here.is_subset(of_consul)) {
             plan.add_about(&answers, Kind::Dns, name, Verdict::Differs, &answers);
             return;
         }
-        let verdict = if self.is_expected { Verdict::CannotMove } else { Verdict::Differs };
-        self.add_line(name, verdict, format!("{answers}. {}", self.reasons.join(". ")), plan);
+        let verdict = if self.is_expected {
+            Verdict::CannotMove
+        } else {
+            Verdict::Differs
+        };
+        self.add_line(
+            name,
+            verdict,
+            format!("{answers}. {}", self.reasons.join(". ")),
+            plan,
+        );
     }
 
     fn add_target(&mut self, target: &str) {
         let address = target.parse::<IpAddr>().map(|address| address.to_string());
-        self.answer.insert(address.unwrap_or_else(|_| dns_client::alias(target)));
+        self.answer
+            .insert(address.unwrap_or_else(|_| dns_client::alias(target)));
     }
 
     fn add_instance(&mut self, instance: &Served) {
         for target in &instance.targets {
-            self.answer.insert(dns_client::service(target, instance.port, instance.weight));
+            self.answer
+                .insert(dns_client::service(target, instance.port, instance.weight));
             if self.types == OF_SERVICE {
                 self.add_target(target);
             }
@@ -126,22 +167,40 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
         if gap.is_none() {
             here.remove(&origin);
             served.extend(after_import(node, instance, cluster));
-        } else if here.get(&origin).is_some_and(|listed| is_served(listed) || node.status_of(instance) == HealthStatus::Failing) {
+        } else if here.get(&origin).is_some_and(|listed| {
+            is_served(listed) || node.status_of(instance) == HealthStatus::Failing
+        }) {
             gap = None;
         }
         let names_here = ServiceNames::new(&instance.name, &instance.tags);
         for (name, types) in names_in_consul(instance) {
             for full_name in full_names(&name) {
                 let forecast = all.entry(full_name).or_insert_with(|| Forecast::new(types));
-                if rules.services.access(&instance.name).min(rules.nodes.access(&node.name)) == Access::Deny {
+                if rules
+                    .services
+                    .access(&instance.name)
+                    .min(rules.nodes.access(&node.name))
+                    == Access::Deny
+                {
                     forecast.add_loss(HIDDEN.to_owned(), true);
-                } else if instance.is_server() && !cluster.hosts.get(&node.name).is_some_and(|host| host.is_voter) {
+                } else if instance.is_server()
+                    && !cluster
+                        .hosts
+                        .get(&node.name)
+                        .is_some_and(|host| host.is_voter)
+                {
                     let loss = "It leads to the voters in this datacenter, and not to these servers; its clients need a voter with the role consul_api";
                     forecast.add_loss(loss.to_owned(), true);
                 } else if let Some(gap) = gap {
-                    forecast.add_reason(format!("{} on {}: {}", instance.id, node.name, gap.reason), gap.is_expected);
+                    forecast.add_reason(
+                        format!("{} on {}: {}", instance.id, node.name, gap.reason),
+                        gap.is_expected,
+                    );
                 } else if !names_here.iter().any(|known| *known == name) {
-                    forecast.add_loss(format!("DNS has this service as {}", names::label(&instance.name)), true);
+                    forecast.add_loss(
+                        format!("DNS has this service as {}", names::label(&instance.name)),
+                        true,
+                    );
                 }
             }
         }
@@ -151,7 +210,11 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
         let own: BTreeSet<&String> = cluster.hosts.values().map(|host| &host.name).collect();
         here.retain(|(host, _), _| own.contains(host));
     }
-    served.extend(here.into_values().filter(|listed| is_served(listed)).map(as_it_is));
+    served.extend(
+        here.into_values()
+            .filter(|listed| is_served(listed))
+            .map(as_it_is),
+    );
     for instance in &served {
         for name in instance.names.iter().flat_map(|name| full_names(name)) {
             if let Some(forecast) = all.get_mut(&name) {
@@ -160,14 +223,24 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
         }
     }
     for forecast in all.values_mut() {
-        let addresses = forecast.answer.iter().filter(|record| !record.starts_with("SRV"));
-        if addresses.count() > 1 && forecast.answer.iter().any(|record| record.starts_with("CNAME")) {
+        let addresses = forecast
+            .answer
+            .iter()
+            .filter(|record| !record.starts_with("SRV"));
+        if addresses.count() > 1
+            && forecast
+                .answer
+                .iter()
+                .any(|record| record.starts_with("CNAME"))
+        {
             forecast
                 .add_loss("Some instances have only a host name; hivemind prefers IP addresses, and Consul takes turns".to_owned(), true);
         }
     }
     for node in &site.nodes {
-        let Some(name) = names::dns_part(&node.name) else { continue };
+        let Some(name) = names::dns_part(&node.name) else {
+            continue;
+        };
         let mut forecast = of_node(node, cluster, gaps);
         if rules.nodes.access(&node.name) == Access::Deny {
             forecast.add_loss(HIDDEN.to_owned(), true);
@@ -179,12 +252,17 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
 
 /// The names of an instance below `service`, with their types.
 fn names_in_consul(instance: &Instance) -> Vec<(String, &'static [Rtype])> {
-    let Some(name) = names::dns_part(&instance.name) else { return Vec::new() };
+    let Some(name) = names::dns_part(&instance.name) else {
+        return Vec::new();
+    };
     // The SRV records of servers have the port for their peers, which no client uses.
     if instance.is_server() {
         return vec![(name, OF_NODE)];
     }
-    let mut all = vec![(name.clone(), OF_SERVICE), (format!("_{name}._tcp"), OF_RFC_2782)];
+    let mut all = vec![
+        (name.clone(), OF_SERVICE),
+        (format!("_{name}._tcp"), OF_RFC_2782),
+    ];
     for tag in instance.tags.iter().filter_map(|tag| names::dns_part(tag)) {
         all.push((format!("{tag}.{name}"), OF_SERVICE));
         if !tag.contains('.') {
@@ -208,8 +286,18 @@ fn is_served(listed: &ListedInstance) -> bool {
 
 fn as_it_is(listed: &ListedInstance) -> Served {
     let instance = &listed.detail.instance;
-    let targets = instance.addresses.iter().map(ToString::to_string).chain(listed.host_name.clone()).collect();
-    Served { names: ServiceNames::new(listed.written_name(), listed.all_tags()), targets, port: instance.port, weight: instance.weight }
+    let targets = instance
+        .addresses
+        .iter()
+        .map(ToString::to_string)
+        .chain(listed.host_name.clone())
+        .collect();
+    Served {
+        names: ServiceNames::new(listed.written_name(), listed.all_tags()),
+        targets,
+        port: instance.port,
+        weight: instance.weight,
+    }
 }
 
 /// `None` if it fails, as it does in Consul.
@@ -220,41 +308,76 @@ fn after_import(node: &Node, instance: &Instance, cluster: &Cluster) -> Option<S
         HealthStatus::Warning if node.has_agent() => 1,
         HealthStatus::Warning => instance.weights.warning,
     };
-    let is_host = |name: &str| instance.address.split('.').next().is_some_and(|first| first.is_empty() || first.eq_ignore_ascii_case(name));
+    let is_host = |name: &str| {
+        instance
+            .address
+            .split('.')
+            .next()
+            .is_some_and(|first| first.is_empty() || first.eq_ignore_ascii_case(name))
+    };
     let targets = match cluster.hosts.get(&node.name) {
-        Some(host) if is_host(&host.name) => host.addresses.iter().map(ToString::to_string).collect(),
+        Some(host) if is_host(&host.name) => {
+            host.addresses.iter().map(ToString::to_string).collect()
+        }
         _ if instance.address.is_empty() => vec![node.address.clone()],
         _ => vec![instance.address.clone()],
     };
     let names = ServiceNames::new(&instance.name, &instance.tags);
-    Some(Served { names, targets, port: instance.port, weight: weight.clamp(1, MAX_WEIGHT) })
+    Some(Served {
+        names,
+        targets,
+        port: instance.port,
+        weight: weight.clamp(1, MAX_WEIGHT),
+    })
 }
 
 fn of_node(node: &Node, cluster: &Cluster, gaps: &Gaps) -> Forecast {
     let mut forecast = Forecast::new(OF_NODE);
     match cluster.hosts.get(&node.name) {
         _ if !node.has_agent() => match gaps.of_outside_node(node) {
-            Some(gap) => forecast.add_reason(format!("{}: {}", node.name, gap.reason), gap.is_expected),
+            Some(gap) => {
+                forecast.add_reason(format!("{}: {}", node.name, gap.reason), gap.is_expected)
+            }
             None => forecast.add_target(&node.address),
         },
         Some(host) if names::hosts_of_node(&node.name).any(|name| name.as_str() == host.name) => {
-            forecast.answer.extend(host.addresses.iter().map(ToString::to_string));
+            forecast
+                .answer
+                .extend(host.addresses.iter().map(ToString::to_string));
         }
         Some(host) => forecast.add_loss(format!("Its host has the name {} here", host.name), true),
-        None => forecast.add_loss(format!("No member has the name {}; join its host with it, with hyphens for dots", node.name), false),
+        None => forecast.add_loss(
+            format!(
+                "No member has the name {}; join its host with it, with hyphens for dots",
+                node.name
+            ),
+            false,
+        ),
     }
     forecast
 }
 
 /// Each name in each zone.
-pub(super) fn in_zones<'a>(forecasts: &'a BTreeMap<String, Forecast>, agent: &Agent) -> Vec<(String, String, &'a Forecast)> {
+pub(super) fn in_zones<'a>(
+    forecasts: &'a BTreeMap<String, Forecast>,
+    agent: &Agent,
+) -> Vec<(String, String, &'a Forecast)> {
     let zones = agent.zones();
-    let all =
-        forecasts.iter().flat_map(|(name, forecast)| zones.iter().map(move |zone| (format!("{name}.{zone}"), zone.clone(), forecast)));
+    let all = forecasts.iter().flat_map(|(name, forecast)| {
+        zones
+            .iter()
+            .map(move |zone| (format!("{name}.{zone}"), zone.clone(), forecast))
+    });
     all.filter(|(name, _, _)| name.len() <= 253).collect()
 }
 
-pub(super) async fn plan(site: &Site, cluster: &Cluster, gaps: &Gaps, consul: &mut DnsClient, plan: &mut Plan) -> Result<(), CliError> {
+pub(super) async fn plan(
+    site: &Site,
+    cluster: &Cluster,
+    gaps: &Gaps,
+    consul: &mut DnsClient,
+    plan: &mut Plan,
+) -> Result<(), CliError> {
     let forecasts = forecasts(site, cluster, gaps);
     for (name, zone, forecast) in in_zones(&forecasts, &site.agent) {
         let mut reasons = forecast.reasons.clone();
@@ -265,9 +388,17 @@ pub(super) async fn plan(site: &Site, cluster: &Cluster, gaps: &Gaps, consul: &m
         }
         let present = consul.ask(&name, forecast.types).await?;
         if reasons.is_empty() && present != forecast.answer {
-            reasons.push(format!("Consul answers {}, and hivemind will answer {}", answer_text(&present), answer_text(&forecast.answer)));
+            reasons.push(format!(
+                "Consul answers {}, and hivemind will answer {}",
+                answer_text(&present),
+                answer_text(&forecast.answer)
+            ));
         }
-        let verdict = if reasons.is_empty() { Verdict::Same } else { Verdict::Differs };
+        let verdict = if reasons.is_empty() {
+            Verdict::Same
+        } else {
+            Verdict::Differs
+        };
         forecast.add_line(name, verdict, reasons.join(". "), plan);
     }
     Ok(())
@@ -278,7 +409,17 @@ pub(super) fn plan_general(site: &Site, plan: &mut Plan) {
     for (subject, verdict, detail) in GENERAL {
         plan.remark(Kind::Dns, subject, verdict, detail);
     }
-    if site.nodes.iter().flat_map(|node| node.meta.keys()).any(|name| !name.starts_with("consul-")) {
-        plan.add(Kind::Dns, "TXT records of nodes", Verdict::CannotMove, "read the metadata from /v1/catalog/node/NODE");
+    if site
+        .nodes
+        .iter()
+        .flat_map(|node| node.meta.keys())
+        .any(|name| !name.starts_with("consul-"))
+    {
+        plan.add(
+            Kind::Dns,
+            "TXT records of nodes",
+            Verdict::CannotMove,
+            "read the metadata from /v1/catalog/node/NODE",
+        );
     }
 }

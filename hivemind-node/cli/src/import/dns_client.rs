@@ -25,11 +25,18 @@ pub(super) fn alias(target: &str) -> String {
 
 /// How an answer has an SRV record. The target is an address if the server knows it, and otherwise a name.
 pub(super) fn service(target: &str, port: u16, weight: u16) -> String {
-    format!("SRV {} port {port} weight {weight}", target.trim_end_matches('.').to_lowercase())
+    format!(
+        "SRV {} port {port} weight {weight}",
+        target.trim_end_matches('.').to_lowercase()
+    )
 }
 
 pub(super) fn answer_text(answer: &Answer) -> String {
-    if answer.is_empty() { "nothing".to_owned() } else { Vec::from_iter(answer.iter().map(String::as_str)).join(", ") }
+    if answer.is_empty() {
+        "nothing".to_owned()
+    } else {
+        Vec::from_iter(answer.iter().map(String::as_str)).join(", ")
+    }
 }
 
 pub(super) struct DnsClient {
@@ -46,12 +53,20 @@ type Record = (String, Data);
 enum Data {
     Address(String),
     Alias(String),
-    Service { target: String, port: u16, weight: u16 },
+    Service {
+        target: String,
+        port: u16,
+        weight: u16,
+    },
 }
 
 impl DnsClient {
     pub(super) fn new(address: String, option: &'static str) -> Self {
-        DnsClient { address, option, connection: None }
+        DnsClient {
+            address,
+            option,
+            connection: None,
+        }
     }
 
     pub(super) async fn ask(&mut self, name: &str, types: &[Rtype]) -> Result<Answer, CliError> {
@@ -68,8 +83,16 @@ impl DnsClient {
                 match data {
                     Data::Address(address) => answer.extend([address.clone()]),
                     Data::Alias(target) => answer.extend([alias(target)]),
-                    Data::Service { target, port, weight } => {
-                        answer.extend(resolve(target, &additional).into_iter().map(|target| service(target, *port, *weight)));
+                    Data::Service {
+                        target,
+                        port,
+                        weight,
+                    } => {
+                        answer.extend(
+                            resolve(target, &additional)
+                                .into_iter()
+                                .map(|target| service(target, *port, *weight)),
+                        );
                     }
                 }
             }
@@ -78,7 +101,11 @@ impl DnsClient {
     }
 
     /// The sections with the answer and with additional records.
-    async fn query(&mut self, name: &str, rtype: Rtype) -> Result<(Vec<Record>, Vec<Record>), Box<dyn Error>> {
+    async fn query(
+        &mut self,
+        name: &str,
+        rtype: Rtype,
+    ) -> Result<(Vec<Record>, Vec<Record>), Box<dyn Error>> {
         let mut question = MessageBuilder::new_vec().question();
         question.push((Name::vec_from_str(name)?, rtype))?;
         let question = question.finish();
@@ -92,14 +119,21 @@ impl DnsClient {
             return Err("it answers SERVFAIL".into());
         }
         let mut sections = [Vec::new(), Vec::new()];
-        for (section, records) in [message.answer()?, message.additional()?].into_iter().zip(&mut sections) {
+        for (section, records) in [message.answer()?, message.additional()?]
+            .into_iter()
+            .zip(&mut sections)
+        {
             for record in section.limit_to::<AllRecordData<_, _>>() {
                 let record = record?;
                 let data = match record.data() {
                     AllRecordData::A(data) => Data::Address(data.addr().to_string()),
                     AllRecordData::Aaaa(data) => Data::Address(data.addr().to_string()),
                     AllRecordData::Cname(data) => Data::Alias(text(data.cname())),
-                    AllRecordData::Srv(data) => Data::Service { target: text(data.target()), port: data.port(), weight: data.weight() },
+                    AllRecordData::Srv(data) => Data::Service {
+                        target: text(data.target()),
+                        port: data.port(),
+                        weight: data.weight(),
+                    },
                     _ => continue,
                 };
                 records.push((text(record.owner()), data));
@@ -114,7 +148,9 @@ impl DnsClient {
             None => hivemind_net::connect_to(&self.address).await?,
         };
         let length = u16::try_from(question.len()).expect("a name has at most 255 bytes");
-        stream.write_all(&[&length.to_be_bytes(), question].concat()).await?;
+        stream
+            .write_all(&[&length.to_be_bytes(), question].concat())
+            .await?;
         let mut response = vec![0; stream.read_u16().await?.into()];
         stream.read_exact(&mut response).await?;
         self.connection = Some(stream);
@@ -135,5 +171,9 @@ fn resolve<'a>(target: &'a str, additional: &'a [Record]) -> Vec<&'a str> {
             Data::Service { .. } => None,
         })
         .collect();
-    if found.is_empty() { vec![target] } else { found }
+    if found.is_empty() {
+        vec![target]
+    } else {
+        found
+    }
 }

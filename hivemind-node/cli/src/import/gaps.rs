@@ -26,40 +26,76 @@ impl Gaps {
         let mut gaps = Gaps::default();
         for (node, instance) in site.instances().filter(|(node, _)| node.has_agent()) {
             if instance.is_server() {
-                gaps.add_expected(&node.name, &instance.id, "the voters take the place of Consul's servers");
+                gaps.add_expected(
+                    &node.name,
+                    &instance.id,
+                    "the voters take the place of Consul's servers",
+                );
                 continue;
             }
             let Some(host) = cluster.hosts.get(&node.name) else {
-                gaps.add(&node.name, &instance.id, "no member has the name of its node");
+                gaps.add(
+                    &node.name,
+                    &instance.id,
+                    "no member has the name of its node",
+                );
                 continue;
             };
             if node.name != site.agent.node_name {
                 if instance.is_of_nomad() {
                     gaps.add_expected(&node.name, &instance.id, UNTIL_REGISTRATION);
-                } else if node.has_ttl_check(instance) && here.contains_key(&(host.name.clone(), instance.id.clone())) {
+                } else if node.has_ttl_check(instance)
+                    && here.contains_key(&(host.name.clone(), instance.id.clone()))
+                {
                     gaps.add_expected(&node.name, &instance.id, UNTIL_REPORT);
                 } else {
-                    gaps.add(&node.name, &instance.id, "it moves with the import on that host, or the plan there says why not");
+                    gaps.add(
+                        &node.name,
+                        &instance.id,
+                        "it moves with the import on that host, or the plan there says why not",
+                    );
                 }
             } else if !site.own_instances.contains_key(&instance.id) {
-                gaps.add_expected(&node.name, &instance.id, "only the catalog has it, and its agent is about to remove it");
+                gaps.add_expected(
+                    &node.name,
+                    &instance.id,
+                    "only the catalog has it, and its agent is about to remove it",
+                );
             }
         }
         gaps
     }
 
     pub(super) fn add(&mut self, node: &str, id: &str, reason: &str) {
-        self.0.insert((node.to_owned(), id.to_owned()), Gap { reason: reason.to_owned(), is_expected: false });
+        self.0.insert(
+            (node.to_owned(), id.to_owned()),
+            Gap {
+                reason: reason.to_owned(),
+                is_expected: false,
+            },
+        );
     }
 
     pub(super) fn add_expected(&mut self, node: &str, id: &str, reason: &str) {
-        self.0.insert((node.to_owned(), id.to_owned()), Gap { reason: reason.to_owned(), is_expected: true });
+        self.0.insert(
+            (node.to_owned(), id.to_owned()),
+            Gap {
+                reason: reason.to_owned(),
+                is_expected: true,
+            },
+        );
     }
 
     /// A node without an agent exists here as long as one of its entries does. Without any instance, it has one with the empty id.
     pub(super) fn of_outside_node(&self, node: &Node) -> Option<&Gap> {
-        let Some(first) = node.instances.first() else { return self.0.get(&(node.name.clone(), String::new())) };
-        self.get(node, first).filter(|_| node.instances.iter().all(|instance| self.get(node, instance).is_some()))
+        let Some(first) = node.instances.first() else {
+            return self.0.get(&(node.name.clone(), String::new()));
+        };
+        self.get(node, first).filter(|_| {
+            node.instances
+                .iter()
+                .all(|instance| self.get(node, instance).is_some())
+        })
     }
 
     /// `None` if the import makes the instance as it is in Consul.

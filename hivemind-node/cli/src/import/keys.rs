@@ -83,7 +83,11 @@ fn version(flags: u64, is_held: bool, value: &[u8]) -> Version {
 
 /// A key that a session holds here is in use, and counts as changed.
 fn version_here(entry: &KeyEntry) -> Result<Version, CliError> {
-    Ok(version(entry.attributes.flags, entry.attributes.session.is_some(), &content_of(&entry.record)?))
+    Ok(version(
+        entry.attributes.flags,
+        entry.attributes.session.is_some(),
+        &content_of(&entry.record)?,
+    ))
 }
 
 /// Why a key cannot move, and what to do.
@@ -92,7 +96,10 @@ fn obstacle(name: &str, key: &Key, anonymous: &NameRules) -> Option<String> {
     if let Err(error) = Subject::key(&stored) {
         return Some(format!("{error}; rename it in Consul"));
     }
-    let reason = if unescape(&stored) != name || name.contains(char::REPLACEMENT_CHARACTER) || name.starts_with(PROTECTED) {
+    let reason = if unescape(&stored) != name
+        || name.contains(char::REPLACEMENT_CHARACTER)
+        || name.starts_with(PROTECTED)
+    {
         "its name is not UTF-8, or has a meaning in hivemind; rename it in Consul"
     } else if key.value.len() > MAX_BODY_BYTES {
         "its value is larger than 512 KiB; store it elsewhere"
@@ -115,18 +122,55 @@ pub(super) async fn state(
     let sessions = read_sessions(consul).await?;
     let imported = Datacenters::read(client).await?;
     let open = Rules::with_default(Access::Write);
-    let anonymous = &imported.get(datacenter).map_or(&open, |imported| &imported.anonymous).keys;
+    let anonymous = &imported
+        .get(datacenter)
+        .map_or(&open, |imported| &imported.anonymous)
+        .keys;
     let mut ledger = Ledger::of_cluster(client, datacenter).await?;
     let mut here = cluster::read_entries(key_client, KEY_TABLE, "").await?;
-    let source = Source { keys: &in_consul, sessions: &sessions, anonymous };
-    let keys = Keys::compare(&source, key_client, region, &here, Winner::Hivemind, &mut ledger).await?;
+    let source = Source {
+        keys: &in_consul,
+        sessions: &sessions,
+        anonymous,
+    };
+    let keys = Keys::compare(
+        &source,
+        key_client,
+        region,
+        &here,
+        Winner::Hivemind,
+        &mut ledger,
+    )
+    .await?;
     let mut differences = Vec::new();
-    for key in keys.all.iter().filter(|key| key.decision.step != Step::Equal) {
-        differences.push(Difference { name: unescape(&key.stored), here: here.by_key.remove(&key.stored), step: key.decision.step });
+    for key in keys
+        .all
+        .iter()
+        .filter(|key| key.decision.step != Step::Equal)
+    {
+        differences.push(Difference {
+            name: unescape(&key.stored),
+            here: here.by_key.remove(&key.stored),
+            step: key.decision.step,
+        });
     }
-    let held = in_consul.iter().filter(|(_, key)| key.session.is_some()).map(|(name, _)| name.clone()).collect();
-    let left_out = keys.left_out.iter().map(|(name, _)| (*name).to_owned()).collect();
-    Ok(KeyState { held, differences, left_out, in_consul, ledger })
+    let held = in_consul
+        .iter()
+        .filter(|(_, key)| key.session.is_some())
+        .map(|(name, _)| name.clone())
+        .collect();
+    let left_out = keys
+        .left_out
+        .iter()
+        .map(|(name, _)| (*name).to_owned())
+        .collect();
+    Ok(KeyState {
+        held,
+        differences,
+        left_out,
+        in_consul,
+        ledger,
+    })
 }
 
 impl<'a> Keys<'a> {
@@ -138,13 +182,27 @@ impl<'a> Keys<'a> {
         winner: Winner,
         ledger: &mut Ledger,
     ) -> Result<Self, CliError> {
-        let deleting = source.sessions.iter().filter(|session| session.behavior == "delete");
+        let deleting = source
+            .sessions
+            .iter()
+            .filter(|session| session.behavior == "delete");
         let deleting: BTreeSet<&str> = deleting.map(|session| session.id.as_str()).collect();
-        let mut keys = Keys { revision: here.revision, ..Keys::default() };
-        let mut wanted: BTreeMap<String, Option<&Key>> = here.by_key.keys().map(|stored| (stored.clone(), None)).collect();
+        let mut keys = Keys {
+            revision: here.revision,
+            ..Keys::default()
+        };
+        let mut wanted: BTreeMap<String, Option<&Key>> = here
+            .by_key
+            .keys()
+            .map(|stored| (stored.clone(), None))
+            .collect();
         for (name, key) in source.keys {
             let stored = escape(name);
-            if key.session.as_deref().is_some_and(|session| deleting.contains(session)) {
+            if key
+                .session
+                .as_deref()
+                .is_some_and(|session| deleting.contains(session))
+            {
                 keys.ending.push(name);
             } else if let Some(obstacle) = obstacle(name, key, source.anonymous) {
                 keys.left_out.push((name, obstacle));
@@ -157,28 +215,48 @@ impl<'a> Keys<'a> {
                 wanted.remove(&stored);
             }
         }
-        let folders: BTreeSet<String> = wanted.iter().filter(|(_, key)| key.is_some()).map(|(stored, _)| first_folder(stored)).collect();
+        let folders: BTreeSet<String> = wanted
+            .iter()
+            .filter(|(_, key)| key.is_some())
+            .map(|(stored, _)| first_folder(stored))
+            .collect();
         for (stored, in_consul) in wanted {
             let name = format!("key/{region}/{}", short_hash(&[stored.as_bytes()]));
             let entry = here.by_key.get(&stored);
             if entry.is_none() {
-                ledger.settle_by_history(&name, key_client, KEY_TABLE, &stored).await?;
+                ledger
+                    .settle_by_history(&name, key_client, KEY_TABLE, &stored)
+                    .await?;
             }
-            let wanted = in_consul.map(|key| version(key.flags, false, &key.value)).unwrap_or_default();
-            let mut decision = ledger.decide(name, wanted, entry.map(version_here).transpose()?.unwrap_or_default());
+            let wanted = in_consul
+                .map(|key| version(key.flags, false, &key.value))
+                .unwrap_or_default();
+            let mut decision = ledger.decide(
+                name,
+                wanted,
+                entry.map(version_here).transpose()?.unwrap_or_default(),
+            );
             // A Consul without any key has more likely lost its data than deleted each one.
             if source.keys.is_empty() {
                 decision.step = Step::Ignore;
             }
             // In a folder of Consul, a new key is from a trial. A program such as Vault must not find it among its older keys.
-            let is_of_consul = decision.step != Step::Ignore || (stored.contains('/') && folders.contains(&first_folder(&stored)));
+            let is_of_consul = decision.step != Step::Ignore
+                || (stored.contains('/') && folders.contains(&first_folder(&stored)));
             let is_held = entry.is_some_and(|entry| entry.attributes.session.is_some());
             let first_step = decision.step;
             if winner == Winner::Consul && is_of_consul && !is_held {
                 ledger.overrule(&mut decision);
             }
             let revision = entry.map_or(0, |entry| entry.record.revision);
-            keys.all.push(Compared { stored, in_consul, revision, is_of_consul, is_overruled: decision.step != first_step, decision });
+            keys.all.push(Compared {
+                stored,
+                in_consul,
+                revision,
+                is_of_consul,
+                is_overruled: decision.step != first_step,
+                decision,
+            });
         }
         Ok(keys)
     }
@@ -189,20 +267,38 @@ impl<'a> Keys<'a> {
         for key in &self.all {
             let action = match key.decision.step {
                 _ if key.is_overruled => {
-                    let action =
-                        if key.in_consul.is_some() { "to replace by the value of Consul" } else { "to delete, because Consul lacks it" };
-                    plan.add(Kind::Key, unescape(&key.stored), Verdict::Same, format!("it was changed here; {action}"));
+                    let action = if key.in_consul.is_some() {
+                        "to replace by the value of Consul"
+                    } else {
+                        "to delete, because Consul lacks it"
+                    };
+                    plan.add(
+                        Kind::Key,
+                        unescape(&key.stored),
+                        Verdict::Same,
+                        format!("it was changed here; {action}"),
+                    );
                     continue;
                 }
                 Step::Equal => "equal",
                 Step::Create => "to copy",
                 Step::Replace => "to update",
                 Step::Delete => {
-                    plan.add(Kind::Key, unescape(&key.stored), Verdict::Same, "to delete, because Consul no longer has it");
+                    plan.add(
+                        Kind::Key,
+                        unescape(&key.stored),
+                        Verdict::Same,
+                        "to delete, because Consul no longer has it",
+                    );
                     continue;
                 }
                 Step::Keep(reason) => {
-                    key.add_difference(&format!("{reason}; --prefer-consul undoes that, unless a session holds it"), plan);
+                    key.add_difference(
+                        &format!(
+                            "{reason}; --prefer-consul undoes that, unless a session holds it"
+                        ),
+                        plan,
+                    );
                     continue;
                 }
                 Step::Ignore if key.is_of_consul => {
@@ -211,14 +307,21 @@ impl<'a> Keys<'a> {
                 }
                 Step::Ignore => continue,
             };
-            *folders.entry(first_folder(&key.stored)).or_default().entry(action).or_default() += 1;
+            *folders
+                .entry(first_folder(&key.stored))
+                .or_default()
+                .entry(action)
+                .or_default() += 1;
             if key.in_consul.is_some_and(|key| key.session.is_some()) {
                 let detail = "a session holds it in Consul, and its copy is free; stop its program before the switch";
                 plan.remark(Kind::Key, unescape(&key.stored), Verdict::Differs, detail);
             }
         }
         for (folder, counts) in folders {
-            let counts: Vec<String> = counts.into_iter().map(|(action, count)| format!("{} {action}", counted(count, "key"))).collect();
+            let counts: Vec<String> = counts
+                .into_iter()
+                .map(|(action, count)| format!("{} {action}", counted(count, "key")))
+                .collect();
             plan.add(Kind::Key, folder, Verdict::Same, counts.join(", "));
         }
         self.add_left_out(plan);
@@ -256,18 +359,36 @@ impl<'a> Keys<'a> {
     }
 
     /// Each write fails if its key has changed here since it was read.
-    pub(super) async fn apply(&self, cluster: &Cluster, ledger: &mut Ledger) -> Result<(), CliError> {
-        let mut waiting = self.all.iter().filter(|key| key.decision.step.writes()).peekable();
+    pub(super) async fn apply(
+        &self,
+        cluster: &Cluster,
+        ledger: &mut Ledger,
+    ) -> Result<(), CliError> {
+        let mut waiting = self
+            .all
+            .iter()
+            .filter(|key| key.decision.step.writes())
+            .peekable();
         while let Some(first) = waiting.next() {
             let mut bytes = first.bytes();
             let mut batch = vec![first];
-            while let Some(key) = waiting.next_if(|key| batch.len() < MAX_STEPS && bytes + key.bytes() <= BATCH_BYTES) {
+            while let Some(key) =
+                waiting.next_if(|key| batch.len() < MAX_STEPS && bytes + key.bytes() <= BATCH_BYTES)
+            {
                 bytes += key.bytes();
                 batch.push(key);
             }
-            batch.iter().for_each(|key| ledger.announce(&key.decision, self.revision));
+            batch
+                .iter()
+                .for_each(|key| ledger.announce(&key.decision, self.revision));
             ledger.save(&cluster.client).await?;
-            if let Err(error) = cluster::transact(&cluster.key_client, KEY_TABLE, batch.iter().map(|key| key.step()).collect()).await {
+            if let Err(error) = cluster::transact(
+                &cluster.key_client,
+                KEY_TABLE,
+                batch.iter().map(|key| key.step()).collect(),
+            )
+            .await
+            {
                 return Err(conflict(cluster, &batch, &error).await.unwrap_or(error));
             }
             batch.iter().for_each(|key| ledger.confirm(&key.decision));
@@ -277,10 +398,23 @@ impl<'a> Keys<'a> {
 }
 
 /// The error for a refused batch, if one of its keys has changed here since it was read.
-async fn conflict(cluster: &Cluster, batch: &[&Compared<'_>], error: &CliError) -> Option<CliError> {
-    let CliError::Refused(_) = error else { return None };
-    let here = cluster::read_entries(&cluster.key_client, KEY_TABLE, "").await.ok()?;
-    let changed = batch.iter().find(|key| here.by_key.get(&key.stored).map_or(0, |entry| entry.record.revision) != key.revision)?;
+async fn conflict(
+    cluster: &Cluster,
+    batch: &[&Compared<'_>],
+    error: &CliError,
+) -> Option<CliError> {
+    let CliError::Refused(_) = error else {
+        return None;
+    };
+    let here = cluster::read_entries(&cluster.key_client, KEY_TABLE, "")
+        .await
+        .ok()?;
+    let changed = batch.iter().find(|key| {
+        here.by_key
+            .get(&key.stored)
+            .map_or(0, |entry| entry.record.revision)
+            != key.revision
+    })?;
     Some(CliError::Refused(format!(
         "a program or the import on another host has just changed the key {}; run only one import at a time",
         Printable(unescape(&changed.stored))
@@ -290,8 +424,18 @@ async fn conflict(cluster: &Cluster, batch: &[&Compared<'_>], error: &CliError) 
 impl Compared<'_> {
     /// A later change in Consul needs a new decision. The id has no hash of the value, from which a reader could guess it.
     fn add_difference(&self, detail: &str, plan: &mut Plan) {
-        let cause = format!("key {} {:?}", self.stored, self.in_consul.map(|key| key.modify_index));
-        plan.add_about(&cause, Kind::Key, unescape(&self.stored), Verdict::Differs, detail);
+        let cause = format!(
+            "key {} {:?}",
+            self.stored,
+            self.in_consul.map(|key| key.modify_index)
+        );
+        plan.add_about(
+            &cause,
+            Kind::Key,
+            unescape(&self.stored),
+            Verdict::Differs,
+            detail,
+        );
     }
 
     fn bytes(&self) -> usize {
@@ -302,11 +446,19 @@ impl Compared<'_> {
         let revision = Some(self.revision);
         match self.in_consul {
             Some(key) => cluster::set_step(self.stored.clone(), &key.value, key.flags, revision),
-            None => StepBody { action: "delete".to_owned(), key: self.stored.clone(), revision, ..StepBody::default() },
+            None => StepBody {
+                action: "delete".to_owned(),
+                key: self.stored.clone(),
+                revision,
+                ..StepBody::default()
+            },
         }
     }
 }
 
 fn first_folder(stored: &str) -> String {
-    stored.split_once('/').map_or_else(|| "outside of folders".to_owned(), |(folder, _)| format!("{}/", unescape(folder)))
+    stored.split_once('/').map_or_else(
+        || "outside of folders".to_owned(),
+        |(folder, _)| format!("{}/", unescape(folder)),
+    )
 }

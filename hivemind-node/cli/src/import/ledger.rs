@@ -115,22 +115,47 @@ impl Ledger {
     /// The ledger that all hosts share.
     pub(super) async fn of_cluster(client: &ApiClient, datacenter: &str) -> Result<Self, CliError> {
         let exists = client.exists(&routes::stream(TABLE)).await?;
-        let entries = if exists { cluster::read_entries(client, TABLE, "").await? } else { Entries::default() };
+        let entries = if exists {
+            cluster::read_entries(client, TABLE, "").await?
+        } else {
+            Entries::default()
+        };
         let mut notes = BTreeMap::new();
         for (key, entry) in &entries.by_key {
-            let Some(name) = key.strip_prefix(FOLDER).and_then(|rest| rest.strip_prefix('/')) else { continue };
+            let Some(name) = key
+                .strip_prefix(FOLDER)
+                .and_then(|rest| rest.strip_prefix('/'))
+            else {
+                continue;
+            };
             let note = serde_json::from_str(entry.record.text.as_deref().unwrap_or_default());
-            notes.insert(name.to_owned(), note.map_err(|error| damaged(&format!("the key {key} of the table {TABLE}"), error))?);
+            notes.insert(
+                name.to_owned(),
+                note.map_err(|error| {
+                    damaged(&format!("the key {key} of the table {TABLE}"), error)
+                })?,
+            );
         }
-        let store = Store::Table { exists, is_protected: entries.protected.contains(FOLDER) };
-        Ok(Ledger { datacenter: datacenter.to_owned(), store, notes, unsaved: BTreeSet::new() })
+        let store = Store::Table {
+            exists,
+            is_protected: entries.protected.contains(FOLDER),
+        };
+        Ok(Ledger {
+            datacenter: datacenter.to_owned(),
+            store,
+            notes,
+            unsaved: BTreeSet::new(),
+        })
     }
 
     /// The ledger of one host.
     pub(super) fn in_file(file: PathBuf, datacenter: &str) -> Result<Self, CliError> {
         let place = file.display().to_string();
         let content = hivemind_atomic_file::read(&file).map_err(|error| damaged(&place, error))?;
-        let notes = content.map(|json| serde_json::from_slice(&json)).transpose().map_err(|error| damaged(&place, error))?;
+        let notes = content
+            .map(|json| serde_json::from_slice(&json))
+            .transpose()
+            .map_err(|error| damaged(&place, error))?;
         Ok(Ledger {
             datacenter: datacenter.to_owned(),
             store: Store::File(file),
@@ -148,7 +173,14 @@ impl Ledger {
         let note = self.notes.get(&name);
         let is_ours = note.is_some_and(|note| note.source == self.datacenter);
         let is_untouched = match note {
-            Some(note) => is_ours && (note.left == present || note.announced.as_ref().is_some_and(|write| write.version == present)),
+            Some(note) => {
+                is_ours
+                    && (note.left == present
+                        || note
+                            .announced
+                            .as_ref()
+                            .is_some_and(|write| write.version == present))
+            }
             None => present.is_absent(),
         };
         let step = match (wanted.is_absent(), present.is_absent()) {
@@ -158,13 +190,22 @@ impl Ledger {
             (false, false) if is_untouched => Step::Replace,
             (true, _) if is_untouched => Step::Delete,
             (_, true) => Step::Keep("it was deleted here after an import, and stays deleted"),
-            (true, _) => Step::Keep("Consul no longer has it, but it was changed here, so it stays"),
+            (true, _) => {
+                Step::Keep("Consul no longer has it, but it was changed here, so it stays")
+            }
             _ if is_ours => Step::Keep("it was changed here after an import, and stays as it is"),
             _ => Step::Keep("it exists here with another content, which stays"),
         };
         // What was deleted here must stay deleted, even if Consul lacks it for a while.
-        let is_settled = step == Step::Equal && (is_untouched || !present.is_absent()) && (is_ours || note.is_none());
-        let decision = Decision { name, wanted, present, step };
+        let is_settled = step == Step::Equal
+            && (is_untouched || !present.is_absent())
+            && (is_ours || note.is_none());
+        let decision = Decision {
+            name,
+            wanted,
+            present,
+            step,
+        };
         if is_settled {
             self.confirm(&decision);
         }
@@ -173,25 +214,49 @@ impl Ledger {
 
     /// Whether an interrupted import has announced to create this. If it is missing, only a history tells whether it was deleted since.
     pub(super) fn has_open_creation(&self, name: &str) -> bool {
-        self.notes.get(name).is_some_and(|note| note.left.is_absent() && note.announced.is_some())
+        self.notes
+            .get(name)
+            .is_some_and(|note| note.left.is_absent() && note.announced.is_some())
     }
 
     /// Notes that the announced write has happened.
     pub(super) fn confirm_announced(&mut self, name: &str) {
-        if let Some(Announcement { version, .. }) = self.notes.get(name).and_then(|note| note.announced.clone()) {
+        if let Some(Announcement { version, .. }) =
+            self.notes.get(name).and_then(|note| note.announced.clone())
+        {
             self.set(name, version, None);
         }
     }
 
     /// For a missing key: confirms its open creation if the history of its table has any record of it since then.
-    pub(super) async fn settle_by_history(&mut self, name: &str, client: &ApiClient, table: &str, key: &str) -> Result<(), CliError> {
-        let announced = self.notes.get(name).and_then(|note| note.announced.as_ref());
-        let Some(mut after) = announced.filter(|_| self.has_open_creation(name)).map(|write| write.after) else { return Ok(()) };
+    pub(super) async fn settle_by_history(
+        &mut self,
+        name: &str,
+        client: &ApiClient,
+        table: &str,
+        key: &str,
+    ) -> Result<(), CliError> {
+        let announced = self
+            .notes
+            .get(name)
+            .and_then(|note| note.announced.as_ref());
+        let Some(mut after) = announced
+            .filter(|_| self.has_open_creation(name))
+            .map(|write| write.after)
+        else {
+            return Ok(());
+        };
         if !client.exists(&routes::stream(table)).await? {
             return Ok(());
         }
         loop {
-            let page: RecordPage = client.get(&routes::records(table).with("filter", key).with("from", after)).await?;
+            let page: RecordPage = client
+                .get(
+                    &routes::records(table)
+                        .with("filter", key)
+                        .with("from", after),
+                )
+                .await?;
             if !page.records.is_empty() {
                 self.confirm_announced(name);
                 return Ok(());
@@ -205,7 +270,14 @@ impl Ledger {
 
     /// Call [`save`](Self::save) between this and the write. `after` is the revision of the table, if the thing is in one.
     pub(super) fn announce(&mut self, decision: &Decision, after: u64) {
-        self.set(&decision.name, decision.present.clone(), Some(Announcement { version: decision.wanted.clone(), after }));
+        self.set(
+            &decision.name,
+            decision.present.clone(),
+            Some(Announcement {
+                version: decision.wanted.clone(),
+                after,
+            }),
+        );
     }
 
     pub(super) fn confirm(&mut self, decision: &Decision) {
@@ -214,17 +286,24 @@ impl Ledger {
 
     /// Whether an import of this datacenter has written a thing.
     pub(super) fn has_written(&self, name: &str) -> bool {
-        self.notes.get(name).is_some_and(|note| note.source == self.datacenter && !note.left.is_absent())
+        self.notes
+            .get(name)
+            .is_some_and(|note| note.source == self.datacenter && !note.left.is_absent())
     }
 
     /// Whether the import of another datacenter has written a thing, or is about to.
     pub(super) fn is_of_other_datacenter(&self, name: &str) -> bool {
-        self.notes.get(name).is_some_and(|note| note.source != self.datacenter && (!note.left.is_absent() || note.announced.is_some()))
+        self.notes.get(name).is_some_and(|note| {
+            note.source != self.datacenter && (!note.left.is_absent() || note.announced.is_some())
+        })
     }
 
     /// Another datacenter that has imported a thing whose name has this start.
     pub(super) fn other_source(&self, prefix: &str) -> Option<&str> {
-        let (_, note) = self.notes.iter().find(|(name, _)| name.starts_with(prefix) && self.is_of_other_datacenter(name))?;
+        let (_, note) = self
+            .notes
+            .iter()
+            .find(|(name, _)| name.starts_with(prefix) && self.is_of_other_datacenter(name))?;
         Some(&note.source)
     }
 
@@ -241,7 +320,11 @@ impl Ledger {
     }
 
     fn set(&mut self, name: &str, left: Version, announced: Option<Announcement>) {
-        let note = Note { source: self.datacenter.clone(), left, announced };
+        let note = Note {
+            source: self.datacenter.clone(),
+            left,
+            announced,
+        };
         if self.notes.get(name) != Some(&note) {
             self.notes.insert(name.to_owned(), note);
             self.unsaved.insert(name.to_owned());
@@ -251,16 +334,37 @@ impl Ledger {
     /// Closes the notes to hosts. A hash would let them guess a short protected value.
     pub(super) async fn protect(&mut self, client: &ApiClient) -> Result<(), CliError> {
         self.create_table(client).await?;
-        if let Store::Table { is_protected: is_protected @ false, .. } = &mut self.store {
-            cluster::transact(client, TABLE, vec![cluster::set_step(format!("{PROTECTED}{FOLDER}"), &[], 0, None)]).await?;
+        if let Store::Table {
+            is_protected: is_protected @ false,
+            ..
+        } = &mut self.store
+        {
+            cluster::transact(
+                client,
+                TABLE,
+                vec![cluster::set_step(
+                    format!("{PROTECTED}{FOLDER}"),
+                    &[],
+                    0,
+                    None,
+                )],
+            )
+            .await?;
             *is_protected = true;
         }
         Ok(())
     }
 
     pub(super) async fn create_table(&mut self, client: &ApiClient) -> Result<(), CliError> {
-        if let Store::Table { exists: exists @ false, .. } = &mut self.store {
-            let request = routes::stream(TABLE).put().json(&StreamBody { table: true, ..StreamBody::default() });
+        if let Store::Table {
+            exists: exists @ false,
+            ..
+        } = &mut self.store
+        {
+            let request = routes::stream(TABLE).put().json(&StreamBody {
+                table: true,
+                ..StreamBody::default()
+            });
             client.write_once::<Stream>(request).await?;
             *exists = true;
         }
@@ -275,7 +379,12 @@ impl Ledger {
         let unsaved = Vec::from_iter(std::mem::take(&mut self.unsaved));
         if let Store::File(file) = &self.store {
             let saved = hivemind_atomic_file::replace(file, json(&self.notes).as_bytes());
-            return saved.map_err(|error| CliError::Refused(format!("cannot write {}: {error}; run this as root", file.display())));
+            return saved.map_err(|error| {
+                CliError::Refused(format!(
+                    "cannot write {}: {error}; run this as root",
+                    file.display()
+                ))
+            });
         }
         self.create_table(client).await?;
         for names in unsaved.chunks(BATCH) {
@@ -284,7 +393,9 @@ impl Ledger {
                 text: Some(json(&self.notes[name])),
                 ..NewRecord::default()
             };
-            let request = routes::records(TABLE).post().json(&RecordBatch { records: names.iter().map(record).collect() });
+            let request = routes::records(TABLE).post().json(&RecordBatch {
+                records: names.iter().map(record).collect(),
+            });
             client.write::<Written>(request).await?;
         }
         Ok(())
@@ -296,7 +407,9 @@ pub(super) fn json(notes: &impl Serialize) -> String {
 }
 
 pub(super) fn damaged(place: &str, error: impl std::fmt::Display) -> CliError {
-    CliError::Refused(format!("cannot read {place}, which tells what earlier imports have written: {error}; nothing was changed"))
+    CliError::Refused(format!(
+        "cannot read {place}, which tells what earlier imports have written: {error}; nothing was changed"
+    ))
 }
 
 #[cfg(test)]
@@ -308,7 +421,9 @@ mod tests {
     }
 
     fn step(ledger: &mut Ledger, wanted: &str, present: &str) -> Step {
-        ledger.decide("a".to_owned(), version(wanted), version(present)).step
+        ledger
+            .decide("a".to_owned(), version(wanted), version(present))
+            .step
     }
 
     /// A ledger after the import of `1`, and the announcement of `2`.
@@ -327,7 +442,10 @@ mod tests {
             assert_eq!(step(&mut interrupted(), "", present), Step::Delete);
         }
         for (wanted, present) in [("3", "own"), ("3", ""), ("", "own")] {
-            assert!(matches!(step(&mut interrupted(), wanted, present), Step::Keep(_)), "{wanted} {present}");
+            assert!(
+                matches!(step(&mut interrupted(), wanted, present), Step::Keep(_)),
+                "{wanted} {present}"
+            );
         }
     }
 
@@ -340,7 +458,10 @@ mod tests {
 
     #[test]
     fn another_datacenter_neither_deletes_nor_replaces() {
-        let mut ledger = Ledger { datacenter: "dc2".to_owned(), ..interrupted() };
+        let mut ledger = Ledger {
+            datacenter: "dc2".to_owned(),
+            ..interrupted()
+        };
         assert_eq!(step(&mut ledger, "", "1"), Step::Ignore);
         assert!(matches!(step(&mut ledger, "3", "1"), Step::Keep(_)));
     }

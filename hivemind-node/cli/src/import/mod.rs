@@ -117,13 +117,26 @@ struct Import<'a> {
     gaps: Gaps,
 }
 
-pub(crate) async fn run(server: &ServerArgs, subcommand: &ImportSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    server: &ServerArgs,
+    subcommand: &ImportSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let ImportSubcommand::Consul(args) = subcommand;
-    let default_paths = Vec::from_iter(Some(PathBuf::from(DEFAULT_FOLDER)).filter(|folder| folder.exists()));
-    let files = AgentFiles::read(if args.paths.is_empty() { &default_paths } else { &args.paths })?;
+    let default_paths =
+        Vec::from_iter(Some(PathBuf::from(DEFAULT_FOLDER)).filter(|folder| folder.exists()));
+    let files = AgentFiles::read(if args.paths.is_empty() {
+        &default_paths
+    } else {
+        &args.paths
+    })?;
     let services = Services::translate(&files)?;
     let consul = Consul::new(&args.connection)?;
-    let mut site = if args.host_only { Site::read_agent(&consul, &files).await? } else { Site::read(&consul).await? };
+    let mut site = if args.host_only {
+        Site::read_agent(&consul, &files).await?
+    } else {
+        Site::read(&consul).await?
+    };
     let cluster = Cluster::read(server, &site, printer).await?;
     if args.prefer_consul && switch::has_switched(&cluster.client, cluster.site.as_deref()).await? {
         return Err(CliError::refused(
@@ -140,17 +153,36 @@ pub(crate) async fn run(server: &ServerArgs, subcommand: &ImportSubcommand, prin
     datacenters.plan(&site, &cluster, &mut plan);
     let mut import = Import::new(&site, &cluster)?;
     if !args.host_only {
-        let winner = if args.prefer_consul { Winner::Consul } else { Winner::Hivemind };
-        import.shared = Some(SharedData::plan(&site, &cluster, &datacenters, winner, &mut import.gaps, &mut plan).await?);
+        let winner = if args.prefer_consul {
+            Winner::Consul
+        } else {
+            Winner::Hivemind
+        };
+        import.shared = Some(
+            SharedData::plan(
+                &site,
+                &cluster,
+                &datacenters,
+                winner,
+                &mut import.gaps,
+                &mut plan,
+            )
+            .await?,
+        );
         unsupported::plan(&consul, &site, &mut plan).await?;
         dns::plan_general(&site, &mut plan);
     }
     import.plan_host(&files, &services, &mut plan).await?;
-    let consul_dns = args.consul_dns.map(|address| address.to_string()).or_else(|| dns_of_agent(&site, &consul));
+    let consul_dns = args
+        .consul_dns
+        .map(|address| address.to_string())
+        .or_else(|| dns_of_agent(&site, &consul));
     let consul_dns = consul_dns.map(|address| DnsClient::new(address, "--consul-dns"));
     if args.verify {
         plan.keep_only_decisions();
-        import.verify(consul_dns, args.dns, &mut plan, printer).await?;
+        import
+            .verify(consul_dns, args.dns, &mut plan, printer)
+            .await?;
     } else {
         import.forecast(consul_dns, &mut plan).await?;
     }
@@ -165,7 +197,10 @@ pub(crate) async fn run(server: &ServerArgs, subcommand: &ImportSubcommand, prin
     }
     if !args.apply {
         printer.data(&plan, Plan::text)?;
-        printer.note(&format!("{}; nothing was changed; to do this, add --apply", plan.summary()));
+        printer.note(&format!(
+            "{}; nothing was changed; to do this, add --apply",
+            plan.summary()
+        ));
         return Ok(());
     }
     if let Some(shared) = &import.shared {
@@ -180,7 +215,10 @@ pub(crate) async fn run(server: &ServerArgs, subcommand: &ImportSubcommand, prin
         }
     }
     printer.result(&plan, Plan::text)?;
-    printer.note(&format!("{}; this plan is applied; to compare both systems, use --verify", plan.summary()));
+    printer.note(&format!(
+        "{}; this plan is applied; to compare both systems, use --verify",
+        plan.summary()
+    ));
     Ok(())
 }
 
@@ -190,12 +228,19 @@ fn report_comparison(plan: &Plan, printer: &Printer) -> Result<(), CliError> {
         printer.note(&plan.summary());
         return Ok(());
     }
-    printer.note(&format!("{}; remove the cause of each, or pass its id with --accept", plan.summary()));
+    printer.note(&format!(
+        "{}; remove the cause of each, or pass its id with --accept",
+        plan.summary()
+    ));
     Err(CliError::AlreadyReported)
 }
 
 /// Takes the rules of the anonymous token from the record that the import of the shared data has left. Host files do not depend on them.
-async fn learn_from_shared_data(site: &mut Site, cluster: &Cluster, plan: &mut Plan) -> Result<Datacenters, CliError> {
+async fn learn_from_shared_data(
+    site: &mut Site,
+    cluster: &Cluster,
+    plan: &mut Plan,
+) -> Result<Datacenters, CliError> {
     let subject = "the shared data";
     let datacenters = match Datacenters::read(&cluster.client).await {
         Err(CliError::Denied(reason)) => {
@@ -205,7 +250,11 @@ async fn learn_from_shared_data(site: &mut Site, cluster: &Cluster, plan: &mut P
         datacenters => datacenters?,
     };
     let own = datacenters.get(&site.agent.datacenter);
-    plan.compare(subject, own.is_some(), "import it first, on one host and without --host-only; the advice here depends on it");
+    plan.compare(
+        subject,
+        own.is_some(),
+        "import it first, on one host and without --host-only; the advice here depends on it",
+    );
     if let Some(own) = own {
         site.acl.anonymous = own.anonymous.clone();
     }
@@ -215,15 +264,22 @@ async fn learn_from_shared_data(site: &mut Site, cluster: &Cluster, plan: &mut P
 /// `HOST:PORT`. A loopback address means the agent's machine.
 fn dns_of_agent(site: &Site, consul: &Consul) -> Option<String> {
     let address = tcp_addresses(&site.agent.dns_addresses).next()?;
-    let is_remote = consul.host != "localhost" && !consul.host.starts_with("127.") && consul.host != "[::1]";
+    let is_remote =
+        consul.host != "localhost" && !consul.host.starts_with("127.") && consul.host != "[::1]";
     let needs_host = address.ip().is_unspecified() || (address.ip().is_loopback() && is_remote);
-    Some(if needs_host { format!("{}:{}", consul.host, address.port()) } else { address.to_string() })
+    Some(if needs_host {
+        format!("{}:{}", consul.host, address.port())
+    } else {
+        address.to_string()
+    })
 }
 
 /// On the port of the agent, Consul would answer for both systems.
 fn dns_of_host(site: &Site, cluster: &Cluster) -> Option<SocketAddr> {
     let listen = cluster.setting(DNS_ROLE, "listen", |value| value.addresses(53))?;
-    let mut address = listen.into_iter().find(|own| tcp_addresses(&site.agent.dns_addresses).all(|agent| agent.port() != own.port()))?;
+    let mut address = listen.into_iter().find(|own| {
+        tcp_addresses(&site.agent.dns_addresses).all(|agent| agent.port() != own.port())
+    })?;
     if address.ip().is_unspecified() {
         address.set_ip(Ipv4Addr::LOCALHOST.into());
     }
@@ -243,26 +299,49 @@ impl<'a> Import<'a> {
     }
 
     /// The settings and services of this host.
-    async fn plan_host(&mut self, files: &AgentFiles, services: &Services, plan: &mut Plan) -> Result<(), CliError> {
+    async fn plan_host(
+        &mut self,
+        files: &AgentFiles,
+        services: &Services,
+        plan: &mut Plan,
+    ) -> Result<(), CliError> {
         let protected = match &self.shared {
             Some(shared) => shared.protected().clone(),
             None => self.cluster.protected_paths().await?,
         };
         let scope = Scope::new(self.site, self.cluster, &protected);
-        settings::plan(self.site, self.cluster, self.endpoints.as_ref(), &scope, files, plan);
+        settings::plan(
+            self.site,
+            self.cluster,
+            self.endpoints.as_ref(),
+            &scope,
+            files,
+            plan,
+        );
         settings::plan_restart(self.cluster, plan).await?;
         services.plan(self.site, self.host_files.as_mut(), &mut self.gaps, plan)
     }
 
     /// The keys and DNS answers after the import. A name can have the instances of any host, so it counts as shared.
-    async fn forecast(&self, consul_dns: Option<DnsClient>, plan: &mut Plan) -> Result<(), CliError> {
-        let Some(shared) = &self.shared else { return Ok(()) };
+    async fn forecast(
+        &self,
+        consul_dns: Option<DnsClient>,
+        plan: &mut Plan,
+    ) -> Result<(), CliError> {
+        let Some(shared) = &self.shared else {
+            return Ok(());
+        };
         shared.keys.plan(plan);
         match consul_dns {
-            Some(mut consul_dns) => dns::plan(self.site, self.cluster, &self.gaps, &mut consul_dns, plan).await?,
-            None => {
-                plan.remark(Kind::Dns, "all names", Verdict::Differs, "this agent has no DNS server to compare with; pass --consul-dns")
+            Some(mut consul_dns) => {
+                dns::plan(self.site, self.cluster, &self.gaps, &mut consul_dns, plan).await?
             }
+            None => plan.remark(
+                Kind::Dns,
+                "all names",
+                Verdict::Differs,
+                "this agent has no DNS server to compare with; pass --consul-dns",
+            ),
         }
         Ok(())
     }
@@ -275,7 +354,11 @@ impl<'a> Import<'a> {
         if let Some(files) = self.host_files {
             files.apply(self.cluster).await?;
         }
-        if refusals.is_empty() { Ok(()) } else { Err(CliError::Refused(refusals.join("\n"))) }
+        if refusals.is_empty() {
+            Ok(())
+        } else {
+            Err(CliError::Refused(refusals.join("\n")))
+        }
     }
 
     async fn verify(
@@ -285,20 +368,40 @@ impl<'a> Import<'a> {
         plan: &mut Plan,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        let Import { site, cluster, gaps, .. } = self;
+        let Import {
+            site,
+            cluster,
+            gaps,
+            ..
+        } = self;
         let mut pending = Vec::from_iter(self.host_files.iter().flat_map(HostFiles::pending));
         if let Some(shared) = &self.shared {
             pending.extend(shared.pending());
         }
         if !pending.is_empty() {
             let detail = "it has tokens or services to write; run it with --apply";
-            plan.add_about(&format!("{pending:?}"), Kind::Other, "the plan", Verdict::Differs, detail);
+            plan.add_about(
+                &format!("{pending:?}"),
+                Kind::Other,
+                "the plan",
+                Verdict::Differs,
+                detail,
+            );
         }
         if let Some(endpoints) = &self.endpoints {
-            clients::verify(site, cluster, endpoints, &cluster.protected_paths().await?, plan).await?;
+            clients::verify(
+                site,
+                cluster,
+                endpoints,
+                &cluster.protected_paths().await?,
+                plan,
+            )
+            .await?;
         }
         verify::health(site, cluster, gaps, plan);
-        let Some(shared) = &self.shared else { return Ok(()) };
+        let Some(shared) = &self.shared else {
+            return Ok(());
+        };
         shared.keys.verify(plan);
         match (consul_dns, own_dns.or_else(|| dns_of_host(site, cluster))) {
             (Some(mut consul_dns), Some(own_dns)) => {

@@ -38,15 +38,28 @@ fn convert(node: &Node, instance: Option<&Instance>) -> OutsideService {
     outside.meta.clone_from(&node.meta);
     outside.tagged_addresses.clone_from(&node.tagged_addresses);
     outside.checks = checks_of(node, "");
-    OutsideService::new(outside, instance.map(|instance| convert_instance(node, instance)))
+    OutsideService::new(
+        outside,
+        instance.map(|instance| convert_instance(node, instance)),
+    )
 }
 
 /// The key of an instance of Consul in [`Cluster::instances_by_origin`].
 pub(super) fn origin_of(node: &Node, instance: &Instance, cluster: &Cluster) -> (String, String) {
     if !node.has_agent() {
-        return (String::new(), convert(node, Some(instance)).path().to_string());
+        return (
+            String::new(),
+            convert(node, Some(instance)).path().to_string(),
+        );
     }
-    (cluster.hosts.get(&node.name).map_or(&node.name, |host| &host.name).clone(), instance.id.clone())
+    (
+        cluster
+            .hosts
+            .get(&node.name)
+            .map_or(&node.name, |host| &host.name)
+            .clone(),
+        instance.id.clone(),
+    )
 }
 
 fn convert_instance(node: &Node, instance: &Instance) -> ServiceEntry {
@@ -59,23 +72,42 @@ fn convert_instance(node: &Node, instance: &Instance) -> ServiceEntry {
     entry.when_all_fail = WhenAllFail::Empty;
     entry.checks = checks_of(node, &instance.id);
     // Only the role `consul_api` reads these.
-    entry.extra.insert("Passing".to_owned(), entry.weight.into());
-    entry.extra.insert("Warning".to_owned(), instance.weights.warning.into());
+    entry
+        .extra
+        .insert("Passing".to_owned(), entry.weight.into());
+    entry
+        .extra
+        .insert("Warning".to_owned(), instance.weights.warning.into());
     for (tag, tagged) in &instance.tagged_addresses {
-        entry.extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] = json!([tagged.address, tagged.port]);
+        entry.extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] =
+            json!([tagged.address, tagged.port]);
     }
     if instance.enable_tag_override {
-        entry.extra.insert("EnableTagOverride".to_owned(), true.into());
+        entry
+            .extra
+            .insert("EnableTagOverride".to_owned(), true.into());
     }
     entry
 }
 
 fn checks_of(node: &Node, instance: &str) -> BTreeMap<String, CheckState> {
     let mut states = BTreeMap::new();
-    for check in node.checks.iter().filter(|check| check.instance == instance) {
-        let health = Health { status: check.status(), output: short_line(&check.output) };
-        let state =
-            CheckState { name: check.name.clone(), notes: check.notes.clone(), instance: instance.to_owned(), kind: String::new(), health };
+    for check in node
+        .checks
+        .iter()
+        .filter(|check| check.instance == instance)
+    {
+        let health = Health {
+            status: check.status(),
+            output: short_line(&check.output),
+        };
+        let state = CheckState {
+            name: check.name.clone(),
+            notes: check.notes.clone(),
+            instance: instance.to_owned(),
+            kind: String::new(),
+            health,
+        };
         states.insert(check.id.clone(), state);
     }
     states
@@ -101,17 +133,35 @@ impl OutsideServices {
         plan: &mut Plan,
     ) -> Result<Self, CliError> {
         let has_table = client.exists(&routes::stream(TABLE)).await?;
-        let here = if has_table { cluster::read_entries(client, TABLE, "srv/").await? } else { Entries::default() };
-        let mut all = OutsideServices { here, winner, writes: Vec::new() };
-        let mut former: Vec<String> =
-            ledger.names().iter().filter_map(|name| name.strip_prefix(LEDGER_FOLDER)).map(str::to_owned).collect();
+        let here = if has_table {
+            cluster::read_entries(client, TABLE, "srv/").await?
+        } else {
+            Entries::default()
+        };
+        let mut all = OutsideServices {
+            here,
+            winner,
+            writes: Vec::new(),
+        };
+        let mut former: Vec<String> = ledger
+            .names()
+            .iter()
+            .filter_map(|name| name.strip_prefix(LEDGER_FOLDER))
+            .map(str::to_owned)
+            .collect();
         for node in site.nodes.iter().filter(|node| !node.has_agent()) {
-            for instance in node.instances.iter().map(Some).chain(node.instances.is_empty().then_some(None)) {
+            for instance in node
+                .instances
+                .iter()
+                .map(Some)
+                .chain(node.instances.is_empty().then_some(None))
+            {
                 let outside = convert(node, instance);
                 let path = outside.path().to_string();
                 former.retain(|other| *other != path);
                 let id = outside.id().unwrap_or_default();
-                let subject = instance.map_or_else(|| node.name.clone(), |_| format!("{id} on {}", node.name));
+                let subject = instance
+                    .map_or_else(|| node.name.clone(), |_| format!("{id} on {}", node.name));
                 let body = match body_of(&outside, instance) {
                     Ok(body) => body,
                     Err(obstacle) => {
@@ -121,31 +171,55 @@ impl OutsideServices {
                     }
                 };
                 if !all.here.by_key.contains_key(&path) {
-                    ledger.settle_by_history(&format!("{LEDGER_FOLDER}{path}"), client, TABLE, &path).await?;
+                    ledger
+                        .settle_by_history(&format!("{LEDGER_FOLDER}{path}"), client, TABLE, &path)
+                        .await?;
                 }
                 let action = match all.decide(&path, Some(body), ledger) {
                     Step::Keep(reason) => {
                         gaps.add(&node.name, id, "its entry was changed or deleted here");
-                        plan.add(Kind::OutsideService, subject, Verdict::Differs, format!("/{path}: {reason}"));
+                        plan.add(
+                            Kind::OutsideService,
+                            subject,
+                            Verdict::Differs,
+                            format!("/{path}: {reason}"),
+                        );
                         continue;
                     }
                     Step::Create => "to write to",
                     Step::Replace => "to update in",
                     _ => "in",
                 };
-                let has_checks = node.checks.iter().any(|check| check.instance.is_empty() || check.instance == id);
+                let has_checks = node
+                    .checks
+                    .iter()
+                    .any(|check| check.instance.is_empty() || check.instance == id);
                 if has_checks {
-                    let detail = format!("{action} /{path}. Nothing runs its checks: their status stays until a program writes another");
+                    let detail = format!(
+                        "{action} /{path}. Nothing runs its checks: their status stays until a program writes another"
+                    );
                     plan.remark(Kind::OutsideService, subject, Verdict::Differs, detail);
                 } else {
-                    plan.add(Kind::OutsideService, subject, Verdict::Same, format!("{action} /{path}"));
+                    plan.add(
+                        Kind::OutsideService,
+                        subject,
+                        Verdict::Same,
+                        format!("{action} /{path}"),
+                    );
                 }
             }
         }
         for path in former {
             match all.decide(&path, None, ledger) {
-                Step::Delete => plan.add(Kind::OutsideService, path, Verdict::Same, "to delete, because Consul no longer has it"),
-                Step::Keep(reason) => plan.add(Kind::OutsideService, path, Verdict::Differs, reason),
+                Step::Delete => plan.add(
+                    Kind::OutsideService,
+                    path,
+                    Verdict::Same,
+                    "to delete, because Consul no longer has it",
+                ),
+                Step::Keep(reason) => {
+                    plan.add(Kind::OutsideService, path, Verdict::Differs, reason)
+                }
                 _ => {}
             }
         }
@@ -153,9 +227,17 @@ impl OutsideServices {
     }
 
     fn decide(&mut self, path: &str, body: Option<Vec<u8>>, ledger: &mut Ledger) -> Step {
-        let present = self.here.by_key.get(path).map(|entry| version(entry.record.text.as_deref().unwrap_or_default().as_bytes()));
+        let present = self
+            .here
+            .by_key
+            .get(path)
+            .map(|entry| version(entry.record.text.as_deref().unwrap_or_default().as_bytes()));
         let wanted = body.as_deref().map(version);
-        let mut decision = ledger.decide(format!("{LEDGER_FOLDER}{path}"), wanted.unwrap_or_default(), present.unwrap_or_default());
+        let mut decision = ledger.decide(
+            format!("{LEDGER_FOLDER}{path}"),
+            wanted.unwrap_or_default(),
+            present.unwrap_or_default(),
+        );
         if self.winner == Winner::Consul {
             ledger.overrule(&mut decision);
         }
@@ -171,16 +253,28 @@ impl OutsideServices {
         self.writes.iter().map(|(_, _, decision)| decision)
     }
 
-    pub(super) async fn apply(self, client: &ApiClient, ledger: &mut Ledger) -> Result<(), CliError> {
+    pub(super) async fn apply(
+        self,
+        client: &ApiClient,
+        ledger: &mut Ledger,
+    ) -> Result<(), CliError> {
         for (path, body, decision) in self.writes {
             ledger.announce(&decision, self.here.revision);
             ledger.save(client).await?;
             let request = match body {
-                Some(body) => routes::registry_entry(&path).put().content("application/json", body),
+                Some(body) => routes::registry_entry(&path)
+                    .put()
+                    .content("application/json", body),
                 None => routes::registry_entry(&path).delete(),
             };
-            let revision = self.here.by_key.get(&path).map_or(0, |entry| entry.record.revision);
-            client.write::<IgnoredAny>(request.if_revision(Some(revision))).await?;
+            let revision = self
+                .here
+                .by_key
+                .get(&path)
+                .map_or(0, |entry| entry.record.revision);
+            client
+                .write::<IgnoredAny>(request.if_revision(Some(revision)))
+                .await?;
             ledger.confirm(&decision);
         }
         ledger.save(client).await

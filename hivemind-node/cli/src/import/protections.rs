@@ -28,7 +28,11 @@ pub(super) struct Protections {
 }
 
 fn ledger_name(cluster: &Cluster, path: &str) -> String {
-    format!("protection/{}/{}", cluster.region, short_hash(&[path.as_bytes()]))
+    format!(
+        "protection/{}/{}",
+        cluster.region,
+        short_hash(&[path.as_bytes()])
+    )
 }
 
 impl Protections {
@@ -40,36 +44,79 @@ impl Protections {
         ledger: &mut Ledger,
         plan: &mut Plan,
     ) -> Result<Self, CliError> {
-        let tokens: Vec<_> = site.acl.tokens.iter().filter_map(|token| token.rules.as_ref().ok()).map(|rules| &rules.keys).collect();
+        let tokens: Vec<_> = site
+            .acl
+            .tokens
+            .iter()
+            .filter_map(|token| token.rules.as_ref().ok())
+            .map(|rules| &rules.keys)
+            .collect();
         let anonymous = &site.acl.anonymous.keys;
         let keys = site.keys.keys().map(String::as_str).collect();
         let wanted = paths_to_protect(anonymous, &tokens, &keys);
-        let mut protections = Protections { paths: here.protected.clone(), new: Vec::new(), exceptions: Vec::new(), obstacle: None };
+        let mut protections = Protections {
+            paths: here.protected.clone(),
+            new: Vec::new(),
+            exceptions: Vec::new(),
+            obstacle: None,
+        };
         let mark = Version::of(&[]);
         for path in &wanted {
-            let present = if here.protected.contains(path) { mark.clone() } else { Version::default() };
+            let present = if here.protected.contains(path) {
+                mark.clone()
+            } else {
+                Version::default()
+            };
             let decision = ledger.decide(ledger_name(cluster, path), mark.clone(), present);
-            let subject = if path == ALL_KEYS { "all keys" } else { path.as_str() };
+            let subject = if path == ALL_KEYS {
+                "all keys"
+            } else {
+                path.as_str()
+            };
             match decision.step {
                 Step::Create => {
                     let closed = own_keys_in(path, site, here);
-                    plan.add_moved(Kind::Protection, subject, "to protect before its keys are copied".to_owned(), closed.as_slice());
+                    plan.add_moved(
+                        Kind::Protection,
+                        subject,
+                        "to protect before its keys are copied".to_owned(),
+                        closed.as_slice(),
+                    );
                     protections.paths.insert(path.clone());
                     protections.new.push((path.clone(), decision));
                 }
                 Step::Equal => plan.add(Kind::Protection, subject, Verdict::Same, "protected"),
-                _ => plan.add(Kind::Protection, subject, Verdict::Differs, "its protection was ended here, so all hosts can read its keys"),
+                _ => plan.add(
+                    Kind::Protection,
+                    subject,
+                    Verdict::Differs,
+                    "its protection was ended here, so all hosts can read its keys",
+                ),
             }
         }
-        protections.plan_exceptions(&exceptions(anonymous, &wanted, &keys), cluster, ledger, plan);
+        protections.plan_exceptions(
+            &exceptions(anonymous, &wanted, &keys),
+            cluster,
+            ledger,
+            plan,
+        );
         let is_open_later = |prefix: &&str| {
-            anonymous.access(&any_with_prefix(prefix)) == Access::Deny && guard(&wanted, &any_with_prefix(prefix)).is_none()
+            anonymous.access(&any_with_prefix(prefix)) == Access::Deny
+                && guard(&wanted, &any_with_prefix(prefix)).is_none()
         };
-        let prefixes: BTreeSet<&str> = anonymous.prefixes.keys().map(String::as_str).chain([""]).collect();
+        let prefixes: BTreeSet<&str> = anonymous
+            .prefixes
+            .keys()
+            .map(String::as_str)
+            .chain([""])
+            .collect();
         for prefix in prefixes.into_iter().filter(is_open_later) {
-            let detail =
-                "outside the protected paths, all hosts can read them; protect a new folder first, with `hivemind kv protect PATH`";
-            let subject = if prefix.is_empty() { "later keys".to_owned() } else { format!("later keys that start with {prefix:?}") };
+            let detail = "outside the protected paths, all hosts can read them; protect a new folder first, with `hivemind kv protect PATH`";
+            let subject = if prefix.is_empty() {
+                "later keys".to_owned()
+            } else {
+                format!("later keys that start with {prefix:?}")
+            };
             plan.add(Kind::Protection, subject, Verdict::Differs, detail);
         }
         if !wanted.is_empty() {
@@ -81,21 +128,54 @@ impl Protections {
         Ok(protections)
     }
 
-    fn plan_exceptions(&mut self, wanted: &BTreeSet<String>, cluster: &Cluster, ledger: &mut Ledger, plan: &mut Plan) {
+    fn plan_exceptions(
+        &mut self,
+        wanted: &BTreeSet<String>,
+        cluster: &Cluster,
+        ledger: &mut Ledger,
+        plan: &mut Plan,
+    ) {
         for marked in wanted | &self.paths {
-            let Some(path) = marked.strip_prefix(EXCEPTION) else { continue };
-            let version_in = |paths: &BTreeSet<String>| if paths.contains(&marked) { Version::of(&[]) } else { Version::default() };
-            let decision = ledger.decide(ledger_name(cluster, &marked), version_in(wanted), version_in(&self.paths));
+            let Some(path) = marked.strip_prefix(EXCEPTION) else {
+                continue;
+            };
+            let version_in = |paths: &BTreeSet<String>| {
+                if paths.contains(&marked) {
+                    Version::of(&[])
+                } else {
+                    Version::default()
+                }
+            };
+            let decision = ledger.decide(
+                ledger_name(cluster, &marked),
+                version_in(wanted),
+                version_in(&self.paths),
+            );
             match decision.step {
                 Step::Create | Step::Equal => {
-                    plan.add(Kind::Protection, path, Verdict::Same, "open to hosts, because it needs no token");
+                    plan.add(
+                        Kind::Protection,
+                        path,
+                        Verdict::Same,
+                        "open to hosts, because it needs no token",
+                    );
                     self.paths.insert(marked.clone());
                 }
                 Step::Delete => {
-                    plan.add(Kind::Protection, path, Verdict::Same, "to close, because its rule has changed");
+                    plan.add(
+                        Kind::Protection,
+                        path,
+                        Verdict::Same,
+                        "to close, because its rule has changed",
+                    );
                     self.paths.remove(&marked);
                 }
-                _ => plan.add(Kind::Protection, path, Verdict::Differs, "an exception for it was added or ended here, and that stays"),
+                _ => plan.add(
+                    Kind::Protection,
+                    path,
+                    Verdict::Differs,
+                    "an exception for it was added or ended here, and that stays",
+                ),
             }
             if decision.step.writes() {
                 self.exceptions.push((marked, decision));
@@ -106,18 +186,27 @@ impl Protections {
     /// Fails if keys that Consul closes could not be copied safely.
     pub(super) fn check(&self) -> Result<(), CliError> {
         match &self.obstacle {
-            Some(obstacle) => Err(CliError::Refused(format!("{obstacle}; nothing was changed"))),
+            Some(obstacle) => Err(CliError::Refused(format!(
+                "{obstacle}; nothing was changed"
+            ))),
             None => Ok(()),
         }
     }
 
-    pub(super) async fn apply(&self, cluster: &Cluster, ledger: &mut Ledger) -> Result<(), CliError> {
+    pub(super) async fn apply(
+        &self,
+        cluster: &Cluster,
+        ledger: &mut Ledger,
+    ) -> Result<(), CliError> {
         if !self.paths.is_empty() {
             ledger.protect(&cluster.client).await?;
         }
         // These need no announcement: the next import confirms a mark that it finds.
         for batch in self.new.chunks(MAX_STEPS) {
-            let steps = batch.iter().map(|(path, _)| cluster::set_step(mark_of(path), &[], 0, None)).collect();
+            let steps = batch
+                .iter()
+                .map(|(path, _)| cluster::set_step(mark_of(path), &[], 0, None))
+                .collect();
             cluster::transact(&cluster.key_client, KEY_TABLE, steps).await?;
             for (_, decision) in batch {
                 ledger.confirm(decision);
@@ -126,7 +215,11 @@ impl Protections {
         // These follow the protected paths within them.
         for (path, decision) in &self.exceptions {
             let step = match decision.step {
-                Step::Delete => StepBody { action: "delete".to_owned(), key: mark_of(path), ..StepBody::default() },
+                Step::Delete => StepBody {
+                    action: "delete".to_owned(),
+                    key: mark_of(path),
+                    ..StepBody::default()
+                },
                 _ => cluster::set_step(mark_of(path), &[], 0, None),
             };
             cluster::transact(&cluster.key_client, KEY_TABLE, vec![step]).await?;
@@ -139,8 +232,12 @@ impl Protections {
 /// A warning if a new protection also closes keys that are not from Consul.
 fn own_keys_in(path: &str, site: &Site, here: &Entries) -> Option<String> {
     let is_open = |key: &str| guard(&here.protected, key).is_none();
-    let key = here.by_key.keys().find(|key| is_in_path(key, path) && is_open(key) && !site.keys.contains_key(&unescape(key)))?;
-    Some(format!("That also closes keys that only hivemind has, such as {key:?}; give their programs a grant on their paths"))
+    let key = here.by_key.keys().find(|key| {
+        is_in_path(key, path) && is_open(key) && !site.keys.contains_key(&unescape(key))
+    })?;
+    Some(format!(
+        "That also closes keys that only hivemind has, such as {key:?}; give their programs a grant on their paths"
+    ))
 }
 
 async fn obstacle(cluster: &Cluster, paths: &BTreeSet<String>) -> Result<Option<String>, CliError> {
@@ -152,7 +249,11 @@ async fn obstacle(cluster: &Cluster, paths: &BTreeSet<String>) -> Result<Option<
     }
     let grants: GrantsSetting = cluster.client.get("/api/v1/grants").await?;
     if !grants.enabled {
-        return Ok(Some("grants are off, so no protection would hold; first run `hivemind grants on`".to_owned()));
+        return Ok(Some(
+            "grants are off, so no protection would hold; first run `hivemind grants on`"
+                .to_owned(),
+        ));
     }
-    Ok((!cluster.client.has_credential()).then(|| format!("a host cannot write protected keys; {CREDENTIAL_ADVICE}")))
+    Ok((!cluster.client.has_credential())
+        .then(|| format!("a host cannot write protected keys; {CREDENTIAL_ADVICE}")))
 }

@@ -51,20 +51,29 @@ struct OtherChecks<'a> {
 
 /// The first check in a map of [`OtherChecks`] that counts for an instance.
 fn check_for<'a>(checks: &BTreeMap<&str, &'a str>, instance: &str) -> Option<&'a str> {
-    checks.get(instance).into_iter().chain(checks.get("")).copied().min()
+    checks
+        .get(instance)
+        .into_iter()
+        .chain(checks.get(""))
+        .copied()
+        .min()
 }
 
 impl Services {
     pub(super) fn translate(files: &AgentFiles) -> Result<Self, CliError> {
         let mut all = Services::default();
         for Definition { file, fields } in files.services.iter().cloned() {
-            all.add_service(fields).map_err(|reason| invalid(&file, &reason))?;
+            all.add_service(fields)
+                .map_err(|reason| invalid(&file, &reason))?;
         }
         for Definition { file, fields } in files.checks.iter().cloned() {
             all.add_check(Check::of_file(fields).map_err(|reason| invalid(&file, &reason))?);
         }
         for (position, check) in &all.checks {
-            all.positions_by_instance.entry(check.instance.clone()).or_default().push(*position);
+            all.positions_by_instance
+                .entry(check.instance.clone())
+                .or_default()
+                .push(*position);
         }
         Ok(all)
     }
@@ -76,12 +85,18 @@ impl Services {
         checks.retain(|check| !check.clone().rest().is_empty());
         let is_numbered = checks.len() > 1;
         for (number, check) in (1..).zip(checks) {
-            let default_id = if is_numbered { format!("service:{id}:{number}") } else { format!("service:{id}") };
+            let default_id = if is_numbered {
+                format!("service:{id}:{number}")
+            } else {
+                format!("service:{id}")
+            };
             self.add_check(Check::of_service(check, &id, default_id)?);
         }
         let mut service = Service::translate(id.clone(), &name, fields)?;
         if self.by_id.contains_key(&id) {
-            service.differences.push("It has several definitions, and the last one counts".to_owned());
+            service
+                .differences
+                .push("It has several definitions, and the last one counts".to_owned());
         }
         self.by_id.insert(id, service);
         Ok(())
@@ -92,21 +107,30 @@ impl Services {
         let position = self.checks.last_key_value().map_or(0, |(last, _)| last + 1);
         if let Some(earlier) = self.positions.insert(check.id.clone(), position) {
             self.checks.remove(&earlier);
-            check.differences.push("It has several definitions, and the last one counts".to_owned());
+            check
+                .differences
+                .push("It has several definitions, and the last one counts".to_owned());
         }
         self.checks.insert(position, check);
     }
 
     fn checks_of(&self, id: &str) -> impl Iterator<Item = &Check> {
-        let lists = [None, Some(id.to_owned())].map(|instance| self.positions_by_instance.get(&instance));
+        let lists =
+            [None, Some(id.to_owned())].map(|instance| self.positions_by_instance.get(&instance));
         let positions: BTreeSet<&usize> = lists.into_iter().flatten().flatten().collect();
         positions.into_iter().map(|position| &self.checks[position])
     }
 
     /// Why a service gets no file. Without one of its checks, it would be in DNS while it is dead.
     fn obstacle(&self, service: &Service, others: &OtherChecks<'_>) -> Option<String> {
-        if let Some(check) = self.checks_of(&service.id).find(|check| check.obstacle.is_some()) {
-            return Some(format!("its check {} cannot move; replace that, and run the import again", check.id));
+        if let Some(check) = self
+            .checks_of(&service.id)
+            .find(|check| check.obstacle.is_some())
+        {
+            return Some(format!(
+                "its check {} cannot move; replace that, and run the import again",
+                check.id
+            ));
         }
         if let Some(check) = check_for(&others.failing, &service.id) {
             return Some(format!(
@@ -118,7 +142,11 @@ impl Services {
 
     fn other_checks<'a>(&self, site: &'a Site) -> OtherChecks<'a> {
         let mut others = OtherChecks::default();
-        for check in site.own_checks.values().filter(|check| !self.has_check(&check.id)) {
+        for check in site
+            .own_checks
+            .values()
+            .filter(|check| !self.has_check(&check.id))
+        {
             if check.status() == HealthStatus::Failing {
                 others.failing.entry(&check.instance).or_insert(&check.id);
             }
@@ -143,18 +171,37 @@ impl Services {
     }
 
     /// Decides what happens to each host file. `files` is `None` if this machine has no folder for them.
-    pub(super) fn plan(&self, site: &Site, mut files: Option<&mut HostFiles>, gaps: &mut Gaps, plan: &mut Plan) -> Result<(), CliError> {
+    pub(super) fn plan(
+        &self,
+        site: &Site,
+        mut files: Option<&mut HostFiles>,
+        gaps: &mut Gaps,
+        plan: &mut Plan,
+    ) -> Result<(), CliError> {
         let others = self.other_checks(site);
         let mut obstacles = BTreeMap::new();
         let mut texts = BTreeMap::new();
         for (id, service) in &self.by_id {
             // An earlier import may have written the file with that check, so the file stays.
             if let Some(check) = check_for(&others.unread, id) {
-                gaps.add(&site.agent.node_name, id, "the import has not read all its checks");
-                plan.add(Kind::Service, id, Verdict::CannotMove, format!("it needs the check {check}, and {IN_OTHER_FILE}"));
+                gaps.add(
+                    &site.agent.node_name,
+                    id,
+                    "the import has not read all its checks",
+                );
+                plan.add(
+                    Kind::Service,
+                    id,
+                    Verdict::CannotMove,
+                    format!("it needs the check {check}, and {IN_OTHER_FILE}"),
+                );
                 continue;
             }
-            let no_folder = || files.is_none().then(|| "run the import on the host of the agent, which needs the role host".to_owned());
+            let no_folder = || {
+                files.is_none().then(|| {
+                    "run the import on the host of the agent, which needs the role host".to_owned()
+                })
+            };
             match self.obstacle(service, &others).or_else(no_folder) {
                 Some(obstacle) => drop(obstacles.insert(id.clone(), obstacle)),
                 None => drop(texts.insert(id.clone(), self.file_text(service))),
@@ -166,15 +213,29 @@ impl Services {
             // A file from an earlier import would lack a check, and keep a dead service in DNS.
             for (id, obstacle) in &mut obstacles {
                 match files.withdraw(id)? {
-                    Step::Delete => *obstacle += &format!(". Until then, {} is deleted", files.name_of(id)),
-                    Step::Keep(_) => *obstacle += &format!(". {} was changed here, and still publishes it", files.name_of(id)),
+                    Step::Delete => {
+                        *obstacle += &format!(". Until then, {} is deleted", files.name_of(id))
+                    }
+                    Step::Keep(_) => {
+                        *obstacle += &format!(
+                            ". {} was changed here, and still publishes it",
+                            files.name_of(id)
+                        )
+                    }
                     _ => {}
                 }
             }
             obstacles.extend(files.remove_invalid(&mut texts)?);
             for (id, text) in texts {
                 let step = files.decide(&id, text)?;
-                self.plan_service(&self.by_id[&id], step, &files.name_of(&id), site, gaps, plan);
+                self.plan_service(
+                    &self.by_id[&id],
+                    step,
+                    &files.name_of(&id),
+                    site,
+                    gaps,
+                    plan,
+                );
                 moved.insert(id);
             }
         }
@@ -187,12 +248,29 @@ impl Services {
         Ok(())
     }
 
-    fn plan_service(&self, service: &Service, step: Step, file: &str, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
+    fn plan_service(
+        &self,
+        service: &Service,
+        step: Step,
+        file: &str,
+        site: &Site,
+        gaps: &mut Gaps,
+        plan: &mut Plan,
+    ) {
         let node = &site.agent.node_name;
         let action = match step {
             Step::Keep(reason) => {
-                gaps.add(node, &service.id, "its host file was changed or deleted here");
-                plan.add(Kind::Service, &service.id, Verdict::Differs, format!("{file}: {reason}"));
+                gaps.add(
+                    node,
+                    &service.id,
+                    "its host file was changed or deleted here",
+                );
+                plan.add(
+                    Kind::Service,
+                    &service.id,
+                    Verdict::Differs,
+                    format!("{file}: {reason}"),
+                );
                 return;
             }
             Step::Create => format!("to write to {file}"),
@@ -215,22 +293,34 @@ impl Services {
             let action = match (&check.obstacle, &check.instance) {
                 (Some(obstacle), _) => Err(obstacle.clone()),
                 (None, Some(id)) if moved.contains(id) => Ok(format!("in the file of {id}")),
-                (None, Some(id)) => Err(format!("its service {id} gets no host file; register the check with that service")),
-                (None, None) if moved.is_empty() => Err("it has no service to count for; add it to the host file of one".to_owned()),
+                (None, Some(id)) => Err(format!(
+                    "its service {id} gets no host file; register the check with that service"
+                )),
+                (None, None) if moved.is_empty() => {
+                    Err("it has no service to count for; add it to the host file of one".to_owned())
+                }
                 (None, None) => {
-                    differences.push("It does not count for services that programs register".to_owned());
+                    differences
+                        .push("It does not count for services that programs register".to_owned());
                     Ok("in the file of each service".to_owned())
                 }
             };
             match (action, &check.remark) {
                 (Ok(action), Some(remark)) if differences.is_empty() => {
-                    plan.remark(Kind::Check, &check.id, Verdict::Differs, format!("{action}. {remark}"));
+                    plan.remark(
+                        Kind::Check,
+                        &check.id,
+                        Verdict::Differs,
+                        format!("{action}. {remark}"),
+                    );
                 }
                 (Ok(action), remark) => {
                     differences.extend(remark.clone());
                     plan.add_moved(Kind::Check, &check.id, action, &differences);
                 }
-                (Err(obstacle), _) => plan.add(Kind::Check, &check.id, Verdict::CannotMove, obstacle),
+                (Err(obstacle), _) => {
+                    plan.add(Kind::Check, &check.id, Verdict::CannotMove, obstacle)
+                }
             }
         }
     }
@@ -239,10 +329,18 @@ impl Services {
     /// from registering its service again.
     fn plan_registered(&self, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
         let again = "it was registered through the API; after the switch, restart its program or repeat the registration";
-        for (id, instance) in site.own_instances.iter().filter(|(id, _)| !self.by_id.contains_key(*id)) {
+        for (id, instance) in site
+            .own_instances
+            .iter()
+            .filter(|(id, _)| !self.by_id.contains_key(*id))
+        {
             let is_in_other_file = instance.kind.is_empty() && site.agent.has_in_files(id);
             if is_in_other_file {
-                gaps.add(&site.agent.node_name, id, "the import has not read its file");
+                gaps.add(
+                    &site.agent.node_name,
+                    id,
+                    "the import has not read its file",
+                );
                 plan.add(Kind::Service, id, Verdict::CannotMove, IN_OTHER_FILE);
                 continue;
             }
@@ -253,14 +351,29 @@ impl Services {
             }
             gaps.add_expected(&site.agent.node_name, id, UNTIL_REGISTRATION);
             if instance.is_of_nomad() {
-                plan.remark(Kind::Service, id, Verdict::CannotMove, "Nomad registers it again after the switch");
+                plan.remark(
+                    Kind::Service,
+                    id,
+                    Verdict::CannotMove,
+                    "Nomad registers it again after the switch",
+                );
             } else {
-                plan.add_about(&format!("registered {}", instance.name), Kind::Service, id, Verdict::CannotMove, again);
+                plan.add_about(
+                    &format!("registered {}", instance.name),
+                    Kind::Service,
+                    id,
+                    Verdict::CannotMove,
+                    again,
+                );
             }
         }
         for (id, check) in site.own_checks.iter().filter(|(id, _)| !self.has_check(id)) {
             let registered = "it is in none of these files; register it again after the switch";
-            let detail = if site.agent.has_check_in_files(id) { IN_OTHER_FILE } else { registered };
+            let detail = if site.agent.has_check_in_files(id) {
+                IN_OTHER_FILE
+            } else {
+                registered
+            };
             if check.instance.is_empty() || self.by_id.contains_key(&check.instance) {
                 plan.add(Kind::Check, id, Verdict::CannotMove, detail);
             } else {
@@ -273,7 +386,12 @@ impl Services {
 
 impl Service {
     fn translate(id: String, name: &str, mut fields: Fields) -> Result<Self, String> {
-        let mut service = Service { id, table: TomlTable::default(), differences: Vec::new(), obstacle: None };
+        let mut service = Service {
+            id,
+            table: TomlTable::default(),
+            differences: Vec::new(),
+            obstacle: None,
+        };
         service.table.text("name", name);
         service.table.text("id", &service.id);
         let port = fields.number("port")?;
@@ -289,7 +407,9 @@ impl Service {
             service.table.text("address", &address);
         }
         service.add_tags(name, fields.texts("tags")?);
-        service.table.pairs("meta", fields.map::<String>("meta", "a text")?);
+        service
+            .table
+            .pairs("meta", fields.map::<String>("meta", "a text")?);
         service.add_weights(fields.block("weights")?)?;
         // Consul never answers with an instance that fails.
         service.table.text("when_all_fail", "empty");
@@ -304,11 +424,15 @@ impl Service {
         let mut seen = BTreeSet::new();
         tags.retain(|tag| !tag.is_empty() && seen.insert(tag.clone()));
         if tags.len() < count {
-            self.differences.push("It loses its empty and repeated tags".to_owned());
+            self.differences
+                .push("It loses its empty and repeated tags".to_owned());
         }
-        let changes_case = |tag: &String| names::plain_label(tag).is_some_and(|label| label != *tag);
+        let changes_case =
+            |tag: &String| names::plain_label(tag).is_some_and(|label| label != *tag);
         if name != name.to_ascii_lowercase() || tags.iter().any(changes_case) {
-            self.differences.push("Lists have its name, and tags that are DNS labels, in lower case".to_owned());
+            self.differences.push(
+                "Lists have its name, and tags that are DNS labels, in lower case".to_owned(),
+            );
         }
         self.table.texts("tags", &tags);
     }
@@ -319,10 +443,12 @@ impl Service {
             self.table.plain("weight", passing.min(MAX_WEIGHT.into()));
         }
         if passing > MAX_WEIGHT.into() {
-            self.differences.push(format!("Its weight is {MAX_WEIGHT}, which is the limit"));
+            self.differences
+                .push(format!("Its weight is {MAX_WEIGHT}, which is the limit"));
         }
         if weights.number("warning")? > 1 {
-            self.differences.push("Its weight for warnings is 1".to_owned());
+            self.differences
+                .push("Its weight for warnings is 1".to_owned());
         }
         self.differences.extend(without_effect(weights));
         Ok(())

@@ -35,12 +35,36 @@ const KNOWN: [(&str, Verdict, &str); 8] = [
         Verdict::Differs,
         "hivemind encrypts with certificates of its own; clients that use HTTPS need the output of `hivemind ca`",
     ),
-    ("bind_addr advertise_ client_addr addresses ports unix_sockets", Verdict::Differs, "the addresses of hivemind are in its node.toml"),
-    ("enable_script_checks enable_local_script_checks", Verdict::Differs, "only host files can have checks that run programs"),
-    ("log_ enable_syslog syslog_facility telemetry", Verdict::Differs, "hivemind has its own log, and its own metrics at /metrics"),
-    ("ui ui_", Verdict::Differs, "`hivemind ui` opens the console"),
-    ("recursor recursors", Verdict::CannotMove, "hivemind answers only for its zones; let a resolver forward these to it"),
-    ("connect config_entries enable_central_service_config", Verdict::CannotMove, "hivemind has no service mesh"),
+    (
+        "bind_addr advertise_ client_addr addresses ports unix_sockets",
+        Verdict::Differs,
+        "the addresses of hivemind are in its node.toml",
+    ),
+    (
+        "enable_script_checks enable_local_script_checks",
+        Verdict::Differs,
+        "only host files can have checks that run programs",
+    ),
+    (
+        "log_ enable_syslog syslog_facility telemetry",
+        Verdict::Differs,
+        "hivemind has its own log, and its own metrics at /metrics",
+    ),
+    (
+        "ui ui_",
+        Verdict::Differs,
+        "`hivemind ui` opens the console",
+    ),
+    (
+        "recursor recursors",
+        Verdict::CannotMove,
+        "hivemind answers only for its zones; let a resolver forward these to it",
+    ),
+    (
+        "connect config_entries enable_central_service_config",
+        Verdict::CannotMove,
+        "hivemind has no service mesh",
+    ),
 ];
 
 const DEFAULT_TOKEN: &str = "requests without a token have the grants of their host; give the token to the programs that rely on it";
@@ -56,13 +80,26 @@ pub(super) fn plan(
     let agent = &site.agent;
     let anonymous = plan_anonymous(site, cluster, scope, plan);
     if let Some(endpoints) = endpoints {
-        let is_on_standby = cluster.setting(CONSUL_ROLE, "standby", SettingValue::boolean) == Some(true);
+        let is_on_standby =
+            cluster.setting(CONSUL_ROLE, "standby", SettingValue::boolean) == Some(true);
         let warning = "without it, this host takes the port whenever the agent restarts, and two programs can hold one lock";
-        plan.compare("standby", is_on_standby, format!("{warning}; {}", assignment("roles.consul_api.standby", &true)));
+        plan.compare(
+            "standby",
+            is_on_standby,
+            format!(
+                "{warning}; {}",
+                assignment("roles.consul_api.standby", &true)
+            ),
+        );
         endpoints.plan(agent, anonymous, plan);
     } else {
         let advice = "run the import on the host of the agent, which needs the role consul_api, with roles.consul_api.standby = true";
-        plan.add(Kind::Setting, "the clients of the agent", Verdict::CannotMove, advice);
+        plan.add(
+            Kind::Setting,
+            "the clients of the agent",
+            Verdict::CannotMove,
+            advice,
+        );
     }
     endpoints::plan_dns(agent, cluster, plan);
     plan_zones(agent, cluster, plan);
@@ -73,7 +110,12 @@ pub(super) fn plan(
         plan.add(Kind::Setting, "the running agent", Verdict::Differs, detail);
     }
     if files.settings.is_empty() {
-        plan.add(Kind::Setting, "the files of the agent", Verdict::CannotMove, "none was read; pass its folder, such as /etc/consul.d");
+        plan.add(
+            Kind::Setting,
+            "the files of the agent",
+            Verdict::CannotMove,
+            "none was read; pass its folder, such as /etc/consul.d",
+        );
     }
     for Definition { file, fields } in &files.settings {
         let file = file.file_name().unwrap_or_default().to_string_lossy();
@@ -83,7 +125,12 @@ pub(super) fn plan(
     }
     for file in &files.skipped {
         let detail = "not read; as in Consul, only the files *.json and *.hcl of a folder count";
-        plan.add(Kind::Setting, file.display().to_string(), Verdict::Same, detail);
+        plan.add(
+            Kind::Setting,
+            file.display().to_string(),
+            Verdict::Same,
+            detail,
+        );
     }
 }
 
@@ -93,13 +140,29 @@ pub(super) async fn plan_restart(cluster: &Cluster, plan: &mut Plan) -> Result<(
         return Ok(());
     }
     let subject = "the running daemon";
-    match cluster.client.query::<Reloaded>("/api/v1/host/settings/reload?dry_run=true", &json!({})).await {
+    match cluster
+        .client
+        .query::<Reloaded>("/api/v1/host/settings/reload?dry_run=true", &json!({}))
+        .await
+    {
         Ok(Reloaded { changes }) => {
             let names = Vec::from_iter(changes.into_iter().map(|change| change.setting));
-            plan.compare(subject, names.is_empty(), format!("it has other values than its files for {}; restart it", names.join(", ")));
+            plan.compare(
+                subject,
+                names.is_empty(),
+                format!(
+                    "it has other values than its files for {}; restart it",
+                    names.join(", ")
+                ),
+            );
         }
         Err(CliError::Refused(reason) | CliError::Denied(reason)) => {
-            plan.add(Kind::Setting, subject, Verdict::Differs, format!("it may have other settings than its files: {reason}"));
+            plan.add(
+                Kind::Setting,
+                subject,
+                Verdict::Differs,
+                format!("it may have other settings than its files: {reason}"),
+            );
         }
         Err(error) => return Err(error),
     }
@@ -108,31 +171,62 @@ pub(super) async fn plan_restart(cluster: &Cluster, plan: &mut Plan) -> Result<(
 
 fn plan_node(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
     let subject = format!("node name {}", agent.node_name);
-    let detail = format!("this host is {} here, so programs get that name from their agent", cluster.name);
-    if agent.node_name != cluster.name && names::hosts_of_node(&agent.node_name).any(|name| name.as_str() == cluster.name) {
+    let detail = format!(
+        "this host is {} here, so programs get that name from their agent",
+        cluster.name
+    );
+    if agent.node_name != cluster.name
+        && names::hosts_of_node(&agent.node_name).any(|name| name.as_str() == cluster.name)
+    {
         // Requests and DNS queries with the old name still find the host.
         plan.remark(Kind::Setting, subject, Verdict::Differs, detail);
     } else {
         plan.compare(subject, agent.node_name == cluster.name, detail);
     }
-    for (name, value) in agent.node_meta.iter().filter(|(name, _)| !name.starts_with("consul-")) {
-        let pair = if value.is_empty() { name.clone() } else { format!("{name}={value}") };
-        let has_label = cluster.settings.as_ref().is_some_and(|settings| settings.commands.labels.contains(&pair));
-        plan.compare(format!("node metadata {pair}"), has_label, "add it to the setting `labels`");
+    for (name, value) in agent
+        .node_meta
+        .iter()
+        .filter(|(name, _)| !name.starts_with("consul-"))
+    {
+        let pair = if value.is_empty() {
+            name.clone()
+        } else {
+            format!("{name}={value}")
+        };
+        let has_label = cluster
+            .settings
+            .as_ref()
+            .is_some_and(|settings| settings.commands.labels.contains(&pair));
+        plan.compare(
+            format!("node metadata {pair}"),
+            has_label,
+            "add it to the setting `labels`",
+        );
     }
 }
 
 fn plan_zones(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
-    let mut wanted = cluster.setting(DNS_ROLE, "zones", SettingValue::texts).unwrap_or_default();
-    wanted.extend(agent.zones().iter().filter(|zone| cluster.serves_zone(zone) == Some(false)).map(|zone| format!("{zone}.")));
+    let mut wanted = cluster
+        .setting(DNS_ROLE, "zones", SettingValue::texts)
+        .unwrap_or_default();
+    wanted.extend(
+        agent
+            .zones()
+            .iter()
+            .filter(|zone| cluster.serves_zone(zone) == Some(false))
+            .map(|zone| format!("{zone}.")),
+    );
     let advice = assignment("roles.dns_processor.zones", &wanted);
     for zone in agent.zones() {
         let subject = format!("zone {zone}");
         match cluster.serves_zone(&zone) {
             Some(true) => plan.add(Kind::Setting, subject, Verdict::Same, ""),
-            Some(false) => plan.add_about(&advice, Kind::Setting, subject, Verdict::Differs, &advice),
+            Some(false) => {
+                plan.add_about(&advice, Kind::Setting, subject, Verdict::Differs, &advice)
+            }
             None => {
-                let detail = format!("each DNS server needs \"{zone}.\" in roles.dns_processor.zones");
+                let detail =
+                    format!("each DNS server needs \"{zone}.\" in roles.dns_processor.zones");
                 plan.remark(Kind::Setting, subject, Verdict::Differs, detail);
             }
         }
@@ -140,11 +234,21 @@ fn plan_zones(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
 }
 
 /// Returns what requests without a token need, with its name in the settings.
-fn plan_anonymous(site: &Site, cluster: &Cluster, scope: &Scope<'_>, plan: &mut Plan) -> (&'static str, Anonymous) {
+fn plan_anonymous(
+    site: &Site,
+    cluster: &Cluster,
+    scope: &Scope<'_>,
+    plan: &mut Plan,
+) -> (&'static str, Anonymous) {
     let closed = Rules::with_default(Access::Deny);
     let mut rules = &site.acl.anonymous;
     if let Some(token) = site.acl.default_token() {
-        plan.add(Kind::Setting, "the default token of the agent", Verdict::CannotMove, format!("it is {}; {DEFAULT_TOKEN}", label(token)));
+        plan.add(
+            Kind::Setting,
+            "the default token of the agent",
+            Verdict::CannotMove,
+            format!("it is {}; {DEFAULT_TOKEN}", label(token)),
+        );
         // The anonymous token does not count on this agent, and must not open what its default token closes.
         if !token.rules.as_ref().is_ok_and(|own| own.includes(rules)) {
             rules = &closed;
@@ -152,47 +256,83 @@ fn plan_anonymous(site: &Site, cluster: &Cluster, scope: &Scope<'_>, plan: &mut 
     }
     let highest = rules.keys.highest().max(rules.services.highest());
     // The setting opens all services, and all keys that are not protected.
-    let by_default = rules.keys.access(&any_with_prefix("")).min(rules.services.lowest());
+    let by_default = rules
+        .keys
+        .access(&any_with_prefix(""))
+        .min(rules.services.lowest());
     let (name, wanted) = match highest {
         Access::Deny => ("none", Anonymous::None),
         Access::Write if by_default == Access::Write => ("write", Anonymous::Write),
         Access::Read | Access::Write => ("read", Anonymous::Read),
     };
     let mut differences = Vec::new();
-    if cluster.settings.as_ref().is_none_or(|settings| settings.http.anonymous != wanted) {
+    if cluster
+        .settings
+        .as_ref()
+        .is_none_or(|settings| settings.http.anonymous != wanted)
+    {
         differences.push(format!("Set http.anonymous = \"{name}\""));
     }
     if highest > Access::Deny && rules.services.lowest().min(rules.nodes.lowest()) == Access::Deny {
-        differences.push("That shows them all services and nodes, of which Consul hides some".to_owned());
+        differences
+            .push("That shows them all services and nodes, of which Consul hides some".to_owned());
     }
     if highest == Access::Write && wanted != Anonymous::Write {
         differences.push("They cannot write, because the setting would allow too much; give their programs a credential".to_owned());
     }
-    let Rights { mut grants, losses, .. } = scope.rights(rules);
+    let Rights {
+        mut grants, losses, ..
+    } = scope.rights(rules);
     differences.extend(losses);
     if wanted == Anonymous::Write && rules.nodes.lowest() == Access::Write {
         // For `catalog/register`.
         grants.push("write global/registry".to_owned());
     }
-    grants.retain(|grant| !grant.starts_with("write global/registry/") && !cluster.has_grants(&[scope.on_table_if_open(grant)]));
-    grants.retain(|grant| !grant.starts_with("register") && !cluster.has_grants(std::slice::from_ref(grant)));
+    grants.retain(|grant| {
+        !grant.starts_with("write global/registry/")
+            && !cluster.has_grants(&[scope.on_table_if_open(grant)])
+    });
+    grants.retain(|grant| {
+        !grant.starts_with("register") && !cluster.has_grants(std::slice::from_ref(grant))
+    });
     if !grants.is_empty() {
-        let options = Vec::from_iter(grants.iter().map(|grant| format!("'{grant}'"))).join(" --grant ");
+        let options =
+            Vec::from_iter(grants.iter().map(|grant| format!("'{grant}'"))).join(" --grant ");
         differences
             .push(format!("They have the grants of their host; run on a voter: hivemind member set {} --grant {options}", cluster.name));
     }
-    if wanted == Anonymous::Write && rules.keys.samples().any(|key| rules.keys.access(&key) == Access::Read) {
+    if wanted == Anonymous::Write
+        && rules
+            .keys
+            .samples()
+            .any(|key| rules.keys.access(&key) == Access::Read)
+    {
         differences.push("A voter has all grants, so there they also write the keys that Consul lets them only read".to_owned());
     }
-    let subject = if site.acl.is_enabled { "the anonymous token" } else { "requests without a token" };
-    plan.add_moved(Kind::Token, subject, format!("the setting http.anonymous = \"{name}\" takes its place"), &differences);
+    let subject = if site.acl.is_enabled {
+        "the anonymous token"
+    } else {
+        "requests without a token"
+    };
+    plan.add_moved(
+        Kind::Token,
+        subject,
+        format!("the setting http.anonymous = \"{name}\" takes its place"),
+        &differences,
+    );
     if !site.acl.is_enabled {
-        let ignores = cluster.setting(CONSUL_ROLE, "ignore_unknown_tokens", SettingValue::boolean) == Some(true);
+        let ignores = cluster.setting(CONSUL_ROLE, "ignore_unknown_tokens", SettingValue::boolean)
+            == Some(true);
         let advice = "Consul has no ACLs, and ignores them; if a program sends one, set roles.consul_api.ignore_unknown_tokens = true";
         plan.compare("unknown tokens", ignores, advice);
     }
     if site.agent.has_list_policy {
-        plan.add(Kind::Setting, "enable_key_list_policy", Verdict::Differs, "a credential can list all keys that it can read");
+        plan.add(
+            Kind::Setting,
+            "enable_key_list_policy",
+            Verdict::Differs,
+            "a credential can list all keys that it can read",
+        );
     }
     (name, wanted)
 }
@@ -211,12 +351,24 @@ fn plan_setting(name: &str, value: Value, file: &str, plan: &mut Plan) {
     let blocks = Fields::all_in(value).unwrap_or_default();
     match name.to_lowercase().as_str() {
         name if COMPARED.split(' ').any(|compared| compared == name) => {}
-        "acl" => add(name, Verdict::Same, "its tokens are among those below, and the rest is about running Consul itself"),
+        "acl" => add(
+            name,
+            Verdict::Same,
+            "its tokens are among those below, and the rest is about running Consul itself",
+        ),
         "watches" => {
             for mut watch in blocks {
-                let parts = ["type", "key", "prefix", "service", "name"].map(|name| watch.text(name).ok().flatten());
-                let subject = format!("the watch for {}", Vec::from_iter(parts.into_iter().flatten()).join(" "));
-                add(&subject, Verdict::CannotMove, "run its handler with `hivemind watch`, or with `consul watch` as a service");
+                let parts = ["type", "key", "prefix", "service", "name"]
+                    .map(|name| watch.text(name).ok().flatten());
+                let subject = format!(
+                    "the watch for {}",
+                    Vec::from_iter(parts.into_iter().flatten()).join(" ")
+                );
+                add(
+                    &subject,
+                    Verdict::CannotMove,
+                    "run its handler with `hivemind watch`, or with `consul watch` as a service",
+                );
             }
         }
         "dns_config" => {
@@ -226,10 +378,18 @@ fn plan_setting(name: &str, value: Value, file: &str, plan: &mut Plan) {
             }
         }
         lower => {
-            let is_meant = |known: &str| known == lower || (known.ends_with('_') && lower.starts_with(known));
-            match KNOWN.iter().find(|(names, _, _)| names.split(' ').any(is_meant)) {
+            let is_meant =
+                |known: &str| known == lower || (known.ends_with('_') && lower.starts_with(known));
+            match KNOWN
+                .iter()
+                .find(|(names, _, _)| names.split(' ').any(is_meant))
+            {
                 Some((_, verdict, detail)) => add(name, *verdict, detail),
-                None => add(name, Verdict::CannotMove, "the import does not know it; check whether a program relies on it"),
+                None => add(
+                    name,
+                    Verdict::CannotMove,
+                    "the import does not know it; check whether a program relies on it",
+                ),
             }
         }
     }

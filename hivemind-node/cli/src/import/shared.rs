@@ -42,13 +42,33 @@ impl<'a> SharedData<'a> {
             plan.add(Kind::Key, "all keys", Verdict::CannotMove, merger);
             Keys::default()
         } else {
-            let source = Source { keys: &site.keys, sessions: &site.sessions, anonymous: &site.acl.anonymous.keys };
-            Keys::compare(&source, &cluster.key_client, &cluster.region, &here, winner, &mut ledger).await?
+            let source = Source {
+                keys: &site.keys,
+                sessions: &site.sessions,
+                anonymous: &site.acl.anonymous.keys,
+            };
+            Keys::compare(
+                &source,
+                &cluster.key_client,
+                &cluster.region,
+                &here,
+                winner,
+                &mut ledger,
+            )
+            .await?
         };
         let scope = Scope::new(site, cluster, &protections.paths);
         let tokens = Tokens::plan(site, &scope, &cluster.client, &mut ledger, plan).await?;
-        let outside = OutsideServices::plan(site, &cluster.client, winner, &mut ledger, gaps, plan).await?;
-        Ok(SharedData { ledger, protections, keys, tokens, outside, merger })
+        let outside =
+            OutsideServices::plan(site, &cluster.client, winner, &mut ledger, gaps, plan).await?;
+        Ok(SharedData {
+            ledger,
+            protections,
+            keys,
+            tokens,
+            outside,
+            merger,
+        })
     }
 
     /// The protected paths after the import.
@@ -71,12 +91,19 @@ impl<'a> SharedData<'a> {
 
     /// Keys and grants are safe only with the protections. A narrower grant comes before the keys that it no longer covers. Returns the
     /// reason for each token that the cluster has refused.
-    pub(super) async fn apply(mut self, site: &Site, cluster: &Cluster, datacenters: &Datacenters) -> Result<Vec<String>, CliError> {
+    pub(super) async fn apply(
+        mut self,
+        site: &Site,
+        cluster: &Cluster,
+        datacenters: &Datacenters,
+    ) -> Result<Vec<String>, CliError> {
         datacenters.apply(site, cluster, &mut self.ledger).await?;
         self.protections.apply(cluster, &mut self.ledger).await?;
         let refusals = self.tokens.apply(&cluster.client, &mut self.ledger).await?;
         self.keys.apply(cluster, &mut self.ledger).await?;
-        self.outside.apply(&cluster.client, &mut self.ledger).await?;
+        self.outside
+            .apply(&cluster.client, &mut self.ledger)
+            .await?;
         Ok(refusals)
     }
 }

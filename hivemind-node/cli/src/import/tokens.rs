@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_api::model::{AdoptedSecret, Credential, CredentialDetails, CredentialOptions, Event, EventPage, Right, RightsChange};
+use hivemind_api::model::{
+    AdoptedSecret, Credential, CredentialDetails, CredentialOptions, Event, EventPage, Right,
+    RightsChange,
+};
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT, ANONYMOUS_TOKEN_LABEL};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{Label, MAX_CREDENTIALS};
@@ -54,17 +57,35 @@ pub(super) struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn new(site: &'a Site, cluster: &'a Cluster, protected: &'a BTreeSet<String>) -> Self {
+    pub(super) fn new(
+        site: &'a Site,
+        cluster: &'a Cluster,
+        protected: &'a BTreeSet<String>,
+    ) -> Self {
         let keys = site.keys.keys().map(String::as_str).collect();
-        let services = site.instances().map(|(_, instance)| instance.name.as_str()).collect();
+        let services = site
+            .instances()
+            .map(|(_, instance)| instance.name.as_str())
+            .collect();
         let outside_nodes = site.nodes.iter().filter(|node| !node.has_agent()).collect();
-        Scope { region: &cluster.region, protected, keys, services, outside_nodes, is_federated: site.is_federated() }
+        Scope {
+            region: &cluster.region,
+            protected,
+            keys,
+            services,
+            outside_nodes,
+            is_federated: site.is_federated(),
+        }
     }
 
     /// The widest rights that are within the rules.
     pub(super) fn rights(&self, rules: &Rules) -> Rights {
         if rules.is_management() {
-            return Rights { right: Some(Right::Admin), grants: Grants::everything().names(), ..Rights::default() };
+            return Rights {
+                right: Some(Right::Admin),
+                grants: Grants::everything().names(),
+                ..Rights::default()
+            };
         }
         self.rights_without_admin(rules)
     }
@@ -73,10 +94,16 @@ impl<'a> Scope<'a> {
     fn local_rights(&self, rules: &Rules) -> Rights {
         let mut rights = self.rights_without_admin(rules);
         if rules.is_management() {
-            rights.losses.push("It does not get the right admin, which would include the other datacenters".to_owned());
+            rights.losses.push(
+                "It does not get the right admin, which would include the other datacenters"
+                    .to_owned(),
+            );
         }
         if rights.right.is_some() || rules.services.highest() == Access::Write {
-            rights.service_losses.push("It is local in Consul, but its rights for services count in all datacenters".to_owned());
+            rights.service_losses.push(
+                "It is local in Consul, but its rights for services count in all datacenters"
+                    .to_owned(),
+            );
         }
         rights
     }
@@ -105,7 +132,10 @@ impl<'a> Scope<'a> {
             ));
         }
         if !rules.others.is_empty() {
-            rights.losses.push(format!("Its rules for {} have no equivalent", Vec::from_iter(rules.others.clone()).join(", ")));
+            rights.losses.push(format!(
+                "Its rules for {} have no equivalent",
+                Vec::from_iter(rules.others.clone()).join(", ")
+            ));
         }
         rights
     }
@@ -114,7 +144,9 @@ impl<'a> Scope<'a> {
     pub(super) fn on_table_if_open(&self, grant: &str) -> String {
         let table = format!(" {}/{KEY_TABLE}", self.region);
         match grant.split_once(&format!("{table}/")) {
-            Some((right, path)) if is_open_to_hosts(self.protected, path) => format!("{right}{table}"),
+            Some((right, path)) if is_open_to_hosts(self.protected, path) => {
+                format!("{right}{table}")
+            }
             Some(_) | None => grant.to_owned(),
         }
     }
@@ -125,20 +157,45 @@ impl<'a> Scope<'a> {
             rights.grants.push(ALL_OUTSIDE_SERVICES.to_owned());
             return;
         }
-        let nodes = self.outside_nodes.iter().filter(|node| rules.nodes.access(&node.name) == Access::Write);
-        let mut known: Vec<&String> = nodes.flat_map(|node| &node.instances).map(|instance| &instance.name).collect();
-        let has_later_nodes = rules.nodes.prefixes.values().any(|access| *access == Access::Write);
+        let nodes = self
+            .outside_nodes
+            .iter()
+            .filter(|node| rules.nodes.access(&node.name) == Access::Write);
+        let mut known: Vec<&String> = nodes
+            .flat_map(|node| &node.instances)
+            .map(|instance| &instance.name)
+            .collect();
+        let has_later_nodes = rules
+            .nodes
+            .prefixes
+            .values()
+            .any(|access| *access == Access::Write);
         if known.is_empty() && !has_later_nodes {
             return;
         }
         known.extend(rules.services.exact.keys());
-        let allowed = known.into_iter().filter(|name| rules.services.access(name) == Access::Write);
+        let allowed = known
+            .into_iter()
+            .filter(|name| rules.services.access(name) == Access::Write);
         let mut labels: BTreeSet<String> = allowed.map(|name| names::label(name)).collect();
-        for closed in self.services.iter().filter(|name| rules.services.access(name) < Access::Write) {
+        for closed in self
+            .services
+            .iter()
+            .filter(|name| rules.services.access(name) < Access::Write)
+        {
             labels.remove(&names::label(closed));
         }
-        rights.grants.extend(labels.iter().map(|label| format!("write global/registry/srv/{label}")));
-        if rules.services.prefixes.values().any(|access| *access == Access::Write) {
+        rights.grants.extend(
+            labels
+                .iter()
+                .map(|label| format!("write global/registry/srv/{label}")),
+        );
+        if rules
+            .services
+            .prefixes
+            .values()
+            .any(|access| *access == Access::Write)
+        {
             rights.losses.push("To register a further outside service, it needs the grant `write global/registry/srv/NAME`".to_owned());
         }
     }
@@ -149,15 +206,32 @@ impl<'a> Scope<'a> {
             rights.grants.push("register *".to_owned());
             return;
         }
-        let known: BTreeSet<&str> = self.services.iter().copied().chain(services.exact.keys().map(String::as_str)).collect();
-        let (allowed, closed): (Vec<&str>, Vec<&str>) = known.into_iter().partition(|name| services.access(name) == Access::Write);
+        let known: BTreeSet<&str> = self
+            .services
+            .iter()
+            .copied()
+            .chain(services.exact.keys().map(String::as_str))
+            .collect();
+        let (allowed, closed): (Vec<&str>, Vec<&str>) = known
+            .into_iter()
+            .partition(|name| services.access(name) == Access::Write);
         // A grant is about all names with the same label.
         let closed: BTreeSet<String> = closed.into_iter().map(names::label).collect();
         let prefixes = whole_prefixes(services, &closed, &mut rights.service_losses);
-        let on_prefix = |prefix: &String| if prefix.is_empty() { "register service/*".to_owned() } else { format!("register {prefix}*") };
+        let on_prefix = |prefix: &String| {
+            if prefix.is_empty() {
+                "register service/*".to_owned()
+            } else {
+                format!("register {prefix}*")
+            }
+        };
         rights.grants.extend(prefixes.iter().map(on_prefix));
         let mut grants = BTreeSet::new();
-        for name in allowed.into_iter().filter(|name| !prefixes.iter().any(|prefix| names::label(name).starts_with(prefix))) {
+        for name in allowed.into_iter().filter(|name| {
+            !prefixes
+                .iter()
+                .any(|prefix| names::label(name).starts_with(prefix))
+        }) {
             let as_written = format!("register {}", name.to_lowercase());
             if closed.contains(&names::label(name)) {
                 rights
@@ -185,19 +259,38 @@ pub(super) fn may_register(grants: &Grants, name: &str) -> bool {
 
 /// The text with which the labels of the names with a prefix start.
 fn label_prefix(prefix: &str) -> String {
-    prefix.to_ascii_lowercase().replace(|char: char| !char.is_ascii_alphanumeric(), "-")
+    prefix
+        .to_ascii_lowercase()
+        .replace(|char: char| !char.is_ascii_alphanumeric(), "-")
 }
 
 /// The shortest prefixes of labels for which the rules allow writing all services. `closed` has the labels of single exceptions.
-fn whole_prefixes(services: &NameRules, closed: &BTreeSet<String>, losses: &mut Vec<String>) -> Vec<String> {
-    let written: BTreeSet<&str> = services.prefixes.keys().map(String::as_str).chain([""]).collect();
-    let (allowed, limited): (Vec<&str>, Vec<&str>) =
-        written.into_iter().partition(|prefix| services.access(&any_with_prefix(prefix)) == Access::Write);
-    let exceptions: Vec<String> = limited.into_iter().map(label_prefix).chain(closed.iter().cloned()).collect();
+fn whole_prefixes(
+    services: &NameRules,
+    closed: &BTreeSet<String>,
+    losses: &mut Vec<String>,
+) -> Vec<String> {
+    let written: BTreeSet<&str> = services
+        .prefixes
+        .keys()
+        .map(String::as_str)
+        .chain([""])
+        .collect();
+    let (allowed, limited): (Vec<&str>, Vec<&str>) = written
+        .into_iter()
+        .partition(|prefix| services.access(&any_with_prefix(prefix)) == Access::Write);
+    let exceptions: Vec<String> = limited
+        .into_iter()
+        .map(label_prefix)
+        .chain(closed.iter().cloned())
+        .collect();
     let mut whole: Vec<String> = Vec::new();
     for prefix in allowed {
         let start = label_prefix(prefix);
-        let reason = if exceptions.iter().any(|exception| exception.starts_with(&start)) {
+        let reason = if exceptions
+            .iter()
+            .any(|exception| exception.starts_with(&start))
+        {
             "a grant cannot leave out those for which the policy allows less"
         } else if format!("register {start}*").parse::<Grant>().is_err() {
             "a prefix in a grant has up to 64 characters, and starts with a letter or digit"
@@ -213,11 +306,18 @@ fn whole_prefixes(services: &NameRules, closed: &BTreeSet<String>, losses: &mut 
 }
 
 /// The rights of the cluster by their names in [`parts`], the highest one first.
-const RIGHTS: [(&str, Right); 3] = [("the right admin", Right::Admin), ("the right write", Right::Write), ("the right read", Right::Read)];
+const RIGHTS: [(&str, Right); 3] = [
+    ("the right admin", Right::Admin),
+    ("the right write", Right::Write),
+    ("the right read", Right::Read),
+];
 
 /// A right and grants as one set, to which several datacenters can add.
 fn parts(right: Option<Right>, grants: &[String]) -> BTreeSet<String> {
-    let right = RIGHTS.into_iter().filter(|(_, known)| Some(*known) == right).map(|(name, _)| name.to_owned());
+    let right = RIGHTS
+        .into_iter()
+        .filter(|(_, known)| Some(*known) == right)
+        .map(|(name, _)| name.to_owned());
     grants.iter().cloned().chain(right).collect()
 }
 
@@ -236,13 +336,23 @@ fn change_to(mut parts: BTreeSet<String>) -> RightsChange {
 
 /// The name in the ledger of a part that a further datacenter has added to a credential.
 fn part_name(credential: &Credential, part: &str) -> String {
-    format!("token-part/{}/{}", credential.id, short_hash(&[part.as_bytes()]))
+    format!(
+        "token-part/{}/{}",
+        credential.id,
+        short_hash(&[part.as_bytes()])
+    )
 }
 
 /// The parts of a credential that only other datacenters want.
-fn added_by_others(credential: &Credential, wanted: &BTreeSet<String>, ledger: &Ledger) -> BTreeSet<String> {
+fn added_by_others(
+    credential: &Credential,
+    wanted: &BTreeSet<String>,
+    ledger: &Ledger,
+) -> BTreeSet<String> {
     let mut added = parts(credential.right, &credential.grants);
-    added.retain(|part| !wanted.contains(part) && ledger.is_of_other_datacenter(&part_name(credential, part)));
+    added.retain(|part| {
+        !wanted.contains(part) && ledger.is_of_other_datacenter(&part_name(credential, part))
+    });
     added
 }
 
@@ -260,32 +370,63 @@ impl Rights {
         }
         let reads_agent = rules.agents.highest() >= Access::Read;
         let registers = rules.services.highest() == Access::Write;
-        for grant in [reads_agent.then_some(AGENT_SELF_GRANT), registers.then_some(AGENT_SERVICES_GRANT)].into_iter().flatten() {
+        for grant in [
+            reads_agent.then_some(AGENT_SELF_GRANT),
+            registers.then_some(AGENT_SERVICES_GRANT),
+        ]
+        .into_iter()
+        .flatten()
+        {
             if self.grants.len() < Grants::MAX {
                 self.grants.push(grant.to_owned());
             } else {
-                self.service_losses.push(format!("It lacks `{grant}`, because a credential has at most {} grants", Grants::MAX));
+                self.service_losses.push(format!(
+                    "It lacks `{grant}`, because a credential has at most {} grants",
+                    Grants::MAX
+                ));
             }
         }
         self
     }
 
     fn text(&self) -> String {
-        let right = self.right.map(|right| if right == Right::Admin { "the right admin" } else { "the right read" });
-        let all: Vec<&str> = right.into_iter().chain(self.grants.iter().map(String::as_str)).collect();
-        if all.is_empty() { "no rights".to_owned() } else { all.join(", ") }
+        let right = self.right.map(|right| {
+            if right == Right::Admin {
+                "the right admin"
+            } else {
+                "the right read"
+            }
+        });
+        let all: Vec<&str> = right
+            .into_iter()
+            .chain(self.grants.iter().map(String::as_str))
+            .collect();
+        if all.is_empty() {
+            "no rights".to_owned()
+        } else {
+            all.join(", ")
+        }
     }
 }
 
 fn version(right: Option<Right>, grants: &[String]) -> Version {
-    Version::of(&[json!([right, BTreeSet::from_iter(grants)]).to_string().as_bytes()])
+    Version::of(&[json!([right, BTreeSet::from_iter(grants)])
+        .to_string()
+        .as_bytes()])
 }
 
 /// A label cannot change, so the accessor at its end finds the credential again.
 pub(super) fn label(token: &Token) -> String {
     let room = Label::MAX_LEN.saturating_sub(token.accessor.len() + 1);
-    let description: String = token.description.replace(char::is_control, " ").chars().take(room).collect();
-    format!("{} {}", description.trim(), token.accessor).trim().to_owned()
+    let description: String = token
+        .description
+        .replace(char::is_control, " ")
+        .chars()
+        .take(room)
+        .collect();
+    format!("{} {}", description.trim(), token.accessor)
+        .trim()
+        .to_owned()
 }
 
 fn accessor_in(label: &str) -> &str {
@@ -317,23 +458,44 @@ impl Tokens {
         if !site.acl.is_enabled {
             return Ok(tokens);
         }
-        let listed: CredentialDetails = client.get(&format!("{PATH}?consistency=linearizable")).await?;
-        let mut room = MAX_CREDENTIALS.saturating_sub(listed.credentials.iter().filter(|detail| !detail.expired).count());
-        let mut here: BTreeMap<&str, &Credential> =
-            listed.credentials.iter().map(|detail| (accessor_in(&detail.credential.label), &detail.credential)).collect();
+        let listed: CredentialDetails = client
+            .get(&format!("{PATH}?consistency=linearizable"))
+            .await?;
+        let mut room = MAX_CREDENTIALS.saturating_sub(
+            listed
+                .credentials
+                .iter()
+                .filter(|detail| !detail.expired)
+                .count(),
+        );
+        let mut here: BTreeMap<&str, &Credential> = listed
+            .credentials
+            .iter()
+            .map(|detail| (accessor_in(&detail.credential.label), &detail.credential))
+            .collect();
         settle_by_events(client, ledger, &here).await?;
-        if tokens.plan_open_routes(here.remove(accessor_in(ANONYMOUS_TOKEN_LABEL)).is_some(), ledger, plan) {
+        if tokens.plan_open_routes(
+            here.remove(accessor_in(ANONYMOUS_TOKEN_LABEL)).is_some(),
+            ledger,
+            plan,
+        ) {
             room = room.saturating_sub(1);
         }
         for token in &site.acl.tokens {
             let present = here.remove(token.accessor.as_str());
             let adoption = if present.is_none() && room == 0 {
-                Err(format!("a cluster has at most {MAX_CREDENTIALS} credentials; delete the tokens that you do not need"))
+                Err(format!(
+                    "a cluster has at most {MAX_CREDENTIALS} credentials; delete the tokens that you do not need"
+                ))
             } else {
                 adoption(token, scope)
             };
             match adoption {
-                Ok((secret, rights)) => room -= usize::from(tokens.plan_token(token, secret, &rights, present, ledger, plan)),
+                Ok((secret, rights)) => {
+                    room -= usize::from(
+                        tokens.plan_token(token, secret, &rights, present, ledger, plan),
+                    )
+                }
                 Err(obstacle) => {
                     plan.add(Kind::Token, label(token), Verdict::CannotMove, obstacle);
                     here.extend(present.map(|credential| (token.accessor.as_str(), credential)));
@@ -341,14 +503,30 @@ impl Tokens {
             }
         }
         for (accessor, credential) in here {
-            let present = version_without(credential, &added_by_others(credential, &BTreeSet::new(), ledger));
-            let decision = ledger.decide(format!("{LEDGER_FOLDER}{accessor}"), Version::default(), present);
+            let present = version_without(
+                credential,
+                &added_by_others(credential, &BTreeSet::new(), ledger),
+            );
+            let decision = ledger.decide(
+                format!("{LEDGER_FOLDER}{accessor}"),
+                Version::default(),
+                present,
+            );
             match decision.step {
                 Step::Delete => {
-                    plan.add(Kind::Token, &credential.label, Verdict::Same, "to revoke, because its token is gone or cannot move any more");
-                    tokens.writes.push((Write::Revoke(credential.id.clone()), vec![decision]));
+                    plan.add(
+                        Kind::Token,
+                        &credential.label,
+                        Verdict::Same,
+                        "to revoke, because its token is gone or cannot move any more",
+                    );
+                    tokens
+                        .writes
+                        .push((Write::Revoke(credential.id.clone()), vec![decision]));
                 }
-                Step::Keep(reason) => plan.add(Kind::Token, &credential.label, Verdict::Differs, reason),
+                Step::Keep(reason) => {
+                    plan.add(Kind::Token, &credential.label, Verdict::Differs, reason)
+                }
                 _ => {}
             }
         }
@@ -359,20 +537,41 @@ impl Tokens {
     fn plan_open_routes(&mut self, is_present: bool, ledger: &mut Ledger, plan: &mut Plan) -> bool {
         let subject = "status/leader and status/peers";
         let wanted = version(None, &[]);
-        let present = if is_present { wanted.clone() } else { Version::default() };
-        let decision = ledger.decide(format!("{LEDGER_FOLDER}{}", accessor_in(ANONYMOUS_TOKEN_LABEL)), wanted, present);
+        let present = if is_present {
+            wanted.clone()
+        } else {
+            Version::default()
+        };
+        let decision = ledger.decide(
+            format!("{LEDGER_FOLDER}{}", accessor_in(ANONYMOUS_TOKEN_LABEL)),
+            wanted,
+            present,
+        );
         match decision.step {
             Step::Create => {
-                plan.add(Kind::Token, subject, Verdict::Same, "to open to requests without a token");
+                plan.add(
+                    Kind::Token,
+                    subject,
+                    Verdict::Same,
+                    "to open to requests without a token",
+                );
                 let mut options = CredentialOptions::default();
                 ANONYMOUS_TOKEN_LABEL.clone_into(&mut options.label);
                 options.grants = Some(Vec::new());
-                self.writes.push((Write::Create(options, None), vec![decision]));
+                self.writes
+                    .push((Write::Create(options, None), vec![decision]));
                 return true;
             }
-            Step::Equal => plan.add(Kind::Token, subject, Verdict::Same, "open to requests without a token"),
+            Step::Equal => plan.add(
+                Kind::Token,
+                subject,
+                Verdict::Same,
+                "open to requests without a token",
+            ),
             _ => {
-                let detail = format!("they need the right read, because the credential `{ANONYMOUS_TOKEN_LABEL}` was revoked here");
+                let detail = format!(
+                    "they need the right read, because the credential `{ANONYMOUS_TOKEN_LABEL}` was revoked here"
+                );
                 plan.add(Kind::Token, subject, Verdict::Differs, detail);
             }
         }
@@ -380,7 +579,13 @@ impl Tokens {
     }
 
     /// A token can be valid in several datacenters. The first import owns its credential, and each other one only the parts that it adds.
-    fn plan_parts(&mut self, credential: &Credential, rights: &Rights, ledger: &mut Ledger, plan: &mut Plan) {
+    fn plan_parts(
+        &mut self,
+        credential: &Credential,
+        rights: &Rights,
+        ledger: &mut Ledger,
+        plan: &mut Plan,
+    ) {
         let wanted = parts(rights.right, &rights.grants);
         let present = parts(credential.right, &credential.grants);
         let mut differences = [&rights.losses[..], &rights.service_losses].concat();
@@ -388,14 +593,26 @@ impl Tokens {
         let mut decisions = Vec::new();
         for part in wanted.union(&present) {
             let name = part_name(credential, part);
-            if present.contains(part) && !ledger.has_written(&name) && !ledger.has_open_creation(&name) {
+            if present.contains(part)
+                && !ledger.has_written(&name)
+                && !ledger.has_open_creation(&name)
+            {
                 continue;
             }
-            let version_in = |parts: &BTreeSet<String>| if parts.contains(part) { Version::of(&[]) } else { Version::default() };
+            let version_in = |parts: &BTreeSet<String>| {
+                if parts.contains(part) {
+                    Version::of(&[])
+                } else {
+                    Version::default()
+                }
+            };
             let decision = ledger.decide(name, version_in(&wanted), version_in(&present));
             match decision.step {
                 Step::Create if next.len() >= Grants::MAX => {
-                    differences.push(format!("It lacks `{part}`, because a credential has at most {} grants", Grants::MAX));
+                    differences.push(format!(
+                        "It lacks `{part}`, because a credential has at most {} grants",
+                        Grants::MAX
+                    ));
                 }
                 Step::Create => {
                     next.insert(part.clone());
@@ -409,11 +626,21 @@ impl Tokens {
                 _ => {}
             }
         }
-        let action = if decisions.is_empty() { "has" } else { "is to get" };
-        let detail = format!("adopted with another datacenter; for this one, it {action} {}", rights.text());
+        let action = if decisions.is_empty() {
+            "has"
+        } else {
+            "is to get"
+        };
+        let detail = format!(
+            "adopted with another datacenter; for this one, it {action} {}",
+            rights.text()
+        );
         plan.add_moved(Kind::Token, &credential.label, detail, &differences);
         if !decisions.is_empty() {
-            self.writes.push((Write::Change(credential.id.clone(), change_to(next)), decisions));
+            self.writes.push((
+                Write::Change(credential.id.clone(), change_to(next)),
+                decisions,
+            ));
         }
     }
 
@@ -435,22 +662,39 @@ impl Tokens {
             return false;
         }
         let wanted = parts(rights.right, &rights.grants);
-        let added = present.map(|credential| added_by_others(credential, &wanted, ledger)).unwrap_or_default();
-        let version_here = present.map(|credential| version_without(credential, &added)).unwrap_or_default();
+        let added = present
+            .map(|credential| added_by_others(credential, &wanted, ledger))
+            .unwrap_or_default();
+        let version_here = present
+            .map(|credential| version_without(credential, &added))
+            .unwrap_or_default();
         let decision = ledger.decide(name, version(rights.right, &rights.grants), version_here);
         let mut differences = [&rights.losses[..], &rights.service_losses].concat();
         let (action, write) = match (decision.step, present) {
             (Step::Keep(_), None) => {
-                plan.add(Kind::Token, label(token), Verdict::Differs, "it was revoked here after an import, and stays revoked");
+                plan.add(
+                    Kind::Token,
+                    label(token),
+                    Verdict::Differs,
+                    "it was revoked here after an import, and stays revoked",
+                );
                 return false;
             }
             (Step::Keep(reason), Some(_)) => {
-                plan.add(Kind::Token, label(token), Verdict::Differs, format!("{reason}; its policies allow {}", rights.text()));
+                plan.add(
+                    Kind::Token,
+                    label(token),
+                    Verdict::Differs,
+                    format!("{reason}; its policies allow {}", rights.text()),
+                );
                 return false;
             }
             (Step::Replace, Some(credential)) => {
                 let change = change_to(&wanted | &added);
-                ("to change to", Some(Write::Change(credential.id.clone(), change)))
+                (
+                    "to change to",
+                    Some(Write::Change(credential.id.clone(), change)),
+                )
             }
             (Step::Create, _) => {
                 let mut options = CredentialOptions::default();
@@ -465,10 +709,19 @@ impl Tokens {
         if token.secret.len() < MIN_SAFE_SECRET {
             differences.push("Each host gets the hash of its secret, which is short enough to guess; rotate it soon".to_owned());
         }
-        let until = token.expires.map(|end| format!(", until {}", format_time(Some(end.0)))).unwrap_or_default();
-        plan.add_moved(Kind::Token, label(token), format!("{action} {}{until}", rights.text()), &differences);
+        let until = token
+            .expires
+            .map(|end| format!(", until {}", format_time(Some(end.0))))
+            .unwrap_or_default();
+        plan.add_moved(
+            Kind::Token,
+            label(token),
+            format!("{action} {}{until}", rights.text()),
+            &differences,
+        );
         let is_new = decision.step == Step::Create;
-        self.writes.extend(write.map(|write| (write, vec![decision])));
+        self.writes
+            .extend(write.map(|write| (write, vec![decision])));
         is_new
     }
 
@@ -478,7 +731,11 @@ impl Tokens {
     }
 
     /// Returns the reason for each token that the cluster has refused. One of these must not stop the whole move.
-    pub(super) async fn apply(self, client: &ApiClient, ledger: &mut Ledger) -> Result<Vec<String>, CliError> {
+    pub(super) async fn apply(
+        self,
+        client: &ApiClient,
+        ledger: &mut Ledger,
+    ) -> Result<Vec<String>, CliError> {
         let mut refusals = Vec::new();
         for (write, decisions) in self.writes {
             for decision in &decisions {
@@ -487,17 +744,29 @@ impl Tokens {
             ledger.save(client).await?;
             let _: IgnoredAny = match write {
                 Write::Create(mut options, end) => {
-                    options.ttl_s = end.map(|end| seconds_until(end).clamp(1, MAX_LIFETIME.as_secs()));
+                    options.ttl_s =
+                        end.map(|end| seconds_until(end).clamp(1, MAX_LIFETIME.as_secs()));
                     match client.post(PATH, &options).await {
                         Err(CliError::Refused(reason) | CliError::Denied(reason)) => {
-                            refusals.push(format!("cannot adopt the token {}: {reason}", options.label));
+                            refusals.push(format!(
+                                "cannot adopt the token {}: {reason}",
+                                options.label
+                            ));
                             continue;
                         }
                         result => result?,
                     }
                 }
-                Write::Change(id, rights) => client.post(&format!("{PATH}/{id}/permissions"), &rights).await?,
-                Write::Revoke(id) => client.post(&format!("{PATH}/{id}/revoke"), &json!({})).await?,
+                Write::Change(id, rights) => {
+                    client
+                        .post(&format!("{PATH}/{id}/permissions"), &rights)
+                        .await?
+                }
+                Write::Revoke(id) => {
+                    client
+                        .post(&format!("{PATH}/{id}/revoke"), &json!({}))
+                        .await?
+                }
             };
             for decision in &decisions {
                 ledger.confirm(decision);
@@ -514,19 +783,37 @@ fn seconds_until(end: Timestamp) -> u64 {
 
 /// The secret and the rights of the credential for a token, or why there can be none.
 fn adoption(token: &Token, scope: &Scope<'_>) -> Result<(AdoptedSecret, Rights), String> {
-    let replacement = |reason: &str| format!("{reason}; give its program a new one from `hivemind credential create`");
+    let replacement = |reason: &str| {
+        format!("{reason}; give its program a new one from `hivemind credential create`")
+    };
     if token.expires.is_some_and(|end| seconds_until(end) == 0) {
         return Err(replacement("it has expired"));
     }
     let rules = token.rules.as_ref().map_err(|reason| replacement(reason))?;
-    let rights = if token.is_local && scope.is_federated { scope.local_rights(rules) } else { scope.rights(rules) };
-    Ok((AdoptedSecret::try_from(token.secret.clone()).map_err(replacement)?, rights.with_agent_routes(rules)))
+    let rights = if token.is_local && scope.is_federated {
+        scope.local_rights(rules)
+    } else {
+        scope.rights(rules)
+    };
+    Ok((
+        AdoptedSecret::try_from(token.secret.clone()).map_err(replacement)?,
+        rights.with_agent_routes(rules),
+    ))
 }
 
 /// An import can end between the creation of a credential and its confirmation. If it is missing now, the events tell whether it was revoked.
-async fn settle_by_events(client: &ApiClient, ledger: &mut Ledger, here: &BTreeMap<&str, &Credential>) -> Result<(), CliError> {
+async fn settle_by_events(
+    client: &ApiClient,
+    ledger: &mut Ledger,
+    here: &BTreeMap<&str, &Credential>,
+) -> Result<(), CliError> {
     let mut open = ledger.names();
-    open.retain(|name| ledger.has_open_creation(name) && name.strip_prefix(LEDGER_FOLDER).is_some_and(|id| !here.contains_key(id)));
+    open.retain(|name| {
+        ledger.has_open_creation(name)
+            && name
+                .strip_prefix(LEDGER_FOLDER)
+                .is_some_and(|id| !here.contains_key(id))
+    });
     let mut next = (!open.is_empty()).then(|| "/api/v1/events".to_owned());
     while let Some(path) = next {
         let page: EventPage = client.get(&path).await?;
@@ -538,7 +825,10 @@ async fn settle_by_events(client: &ApiClient, ledger: &mut Ledger, here: &BTreeM
                 }
             }
         }
-        next = page.next.filter(|_| page.more).map(|after| format!("/api/v1/events?after={after}"));
+        next = page
+            .next
+            .filter(|_| page.more)
+            .map(|after| format!("/api/v1/events?after={after}"));
     }
     Ok(())
 }
@@ -550,12 +840,21 @@ mod tests {
     fn rights_of(policy: &[(&str, &str, &str)]) -> Rights {
         let mut rules = Rules::with_default(Access::Deny);
         for (kind, name, access) in policy {
-            rules.add_policy(&format!("{kind} {name:?} {{ policy = {access:?} }}"), false).unwrap();
+            rules
+                .add_policy(&format!("{kind} {name:?} {{ policy = {access:?} }}"), false)
+                .unwrap();
         }
         let protected = BTreeSet::new();
         let services = BTreeSet::from(["db", "web-1", "web-pay"]);
-        Scope { region: "global", protected: &protected, keys: BTreeSet::new(), services, outside_nodes: Vec::new(), is_federated: false }
-            .rights(&rules)
+        Scope {
+            region: "global",
+            protected: &protected,
+            keys: BTreeSet::new(),
+            services,
+            outside_nodes: Vec::new(),
+            is_federated: false,
+        }
+        .rights(&rules)
     }
 
     #[test]
@@ -574,16 +873,31 @@ mod tests {
         assert_eq!(scope.rights(&rules).right, Some(Right::Admin));
         let local = scope.local_rights(&rules);
         assert_eq!(local.right, Some(Right::Read));
-        assert_eq!(local.grants, ["write west/kv", "register *", ALL_OUTSIDE_SERVICES]);
+        assert_eq!(
+            local.grants,
+            ["write west/kv", "register *", ALL_OUTSIDE_SERVICES]
+        );
     }
 
     #[test]
     fn a_prefix_of_services_is_one_grant_unless_it_has_an_exception() {
         let web = ("service_prefix", "web-", "write");
-        assert_eq!(rights_of(&[web, ("service_prefix", "", "write")]).grants, ["register service/*"]);
-        assert_eq!(rights_of(&[web, ("service_prefix", "", "read")]).grants, ["register web-*"]);
-        assert_eq!(rights_of(&[("service", "w*", "write")]).grants, ["register w"]);
-        for exception in [("service", "web-pay", "read"), ("service_prefix", "web-p", "deny")] {
+        assert_eq!(
+            rights_of(&[web, ("service_prefix", "", "write")]).grants,
+            ["register service/*"]
+        );
+        assert_eq!(
+            rights_of(&[web, ("service_prefix", "", "read")]).grants,
+            ["register web-*"]
+        );
+        assert_eq!(
+            rights_of(&[("service", "w*", "write")]).grants,
+            ["register w"]
+        );
+        for exception in [
+            ("service", "web-pay", "read"),
+            ("service_prefix", "web-p", "deny"),
+        ] {
             let rights = rights_of(&[web, exception]);
             assert_eq!(rights.grants, ["register web-1"]);
             assert_eq!(rights.service_losses.len(), 1);

@@ -10,7 +10,9 @@ pub(super) struct TomlTable {
 
 /// TOML has the escapes of JSON, and needs one more.
 fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string().replace('\u{7f}', "\\u007f")
+    serde_json::Value::from(text)
+        .to_string()
+        .replace('\u{7f}', "\\u007f")
 }
 
 impl TomlTable {
@@ -26,13 +28,22 @@ impl TomlTable {
     /// Leaves out an empty list.
     pub(super) fn texts(&mut self, key: &str, texts: &[String]) {
         if !texts.is_empty() {
-            self.plain(key, format!("[{}]", Vec::from_iter(texts.iter().map(|text| quoted(text))).join(", ")));
+            self.plain(
+                key,
+                format!(
+                    "[{}]",
+                    Vec::from_iter(texts.iter().map(|text| quoted(text))).join(", ")
+                ),
+            );
         }
     }
 
     /// Leaves out an empty table.
     pub(super) fn pairs(&mut self, key: &str, pairs: impl IntoIterator<Item = (String, String)>) {
-        let pairs: Vec<String> = pairs.into_iter().map(|(name, value)| format!("{} = {}", quoted(&name), quoted(&value))).collect();
+        let pairs: Vec<String> = pairs
+            .into_iter()
+            .map(|(name, value)| format!("{} = {}", quoted(&name), quoted(&value)))
+            .collect();
         if !pairs.is_empty() {
             self.plain(key, format!("{{ {} }}", pairs.join(", ")));
         }

@@ -24,16 +24,29 @@ pub(super) fn health(site: &Site, cluster: &Cluster, gaps: &Gaps, plan: &mut Pla
         let subject = format!("{} on {}", instance.id, node.name);
         let listed = here.get(&origin_of(node, instance, cluster));
         let Some(difference) = difference(node, instance, listed.copied()) else {
-            plan.add(Kind::Health, subject, Verdict::Same, status_name(node.status_of(instance)));
+            plan.add(
+                Kind::Health,
+                subject,
+                Verdict::Same,
+                status_name(node.status_of(instance)),
+            );
             continue;
         };
         // A gap explains only why an instance is not served.
         let is_served = listed.is_some_and(|listed| status_of(listed) != HealthStatus::Failing);
         match gaps.get(node, instance) {
-            Some(gap) if gap.is_expected && !is_served => plan.remark(Kind::Health, subject, Verdict::CannotMove, &gap.reason),
+            Some(gap) if gap.is_expected && !is_served => {
+                plan.remark(Kind::Health, subject, Verdict::CannotMove, &gap.reason)
+            }
             Some(gap) if listed.is_none() => {
                 let detail = format!("{difference}: {}", gap.reason);
-                plan.add_about(&format!("{}: {detail}", instance.name), Kind::Health, subject, Verdict::Differs, detail);
+                plan.add_about(
+                    &format!("{}: {detail}", instance.name),
+                    Kind::Health,
+                    subject,
+                    Verdict::Differs,
+                    detail,
+                );
             }
             _ => plan.add(Kind::Health, subject, Verdict::Differs, difference),
         }
@@ -52,20 +65,40 @@ fn status_of(listed: &ListedInstance) -> HealthStatus {
     match listed.detail.instance.status {
         ServiceStatus::Passing | ServiceStatus::Unchecked => HealthStatus::Passing,
         ServiceStatus::Warning => HealthStatus::Warning,
-        ServiceStatus::Failing | ServiceStatus::Draining | ServiceStatus::Maintenance | ServiceStatus::Unknown => HealthStatus::Failing,
+        ServiceStatus::Failing
+        | ServiceStatus::Draining
+        | ServiceStatus::Maintenance
+        | ServiceStatus::Unknown => HealthStatus::Failing,
     }
 }
 
 fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>) -> Option<String> {
-    let Some(listed) = listed else { return Some("only Consul has it".to_owned()) };
+    let Some(listed) = listed else {
+        return Some("only Consul has it".to_owned());
+    };
     let here = &listed.detail.instance;
     let status = node.status_of(instance);
     if status != status_of(listed) {
-        let output = if here.output.is_empty() { String::new() } else { format!(": {}", here.output) };
-        return Some(format!("it is {} in Consul, and {} here{output}", status_name(status), here.status.name()));
+        let output = if here.output.is_empty() {
+            String::new()
+        } else {
+            format!(": {}", here.output)
+        };
+        return Some(format!(
+            "it is {} in Consul, and {} here{output}",
+            status_name(status),
+            here.status.name()
+        ));
     }
-    let tags = |tags: &[String]| BTreeSet::from_iter(tags.iter().filter(|tag| !tag.is_empty()).map(|tag| tag.to_lowercase()));
-    (instance.port != here.port || tags(&instance.tags) != tags(listed.all_tags())).then(|| "its port or its tags differ".to_owned())
+    let tags = |tags: &[String]| {
+        BTreeSet::from_iter(
+            tags.iter()
+                .filter(|tag| !tag.is_empty())
+                .map(|tag| tag.to_lowercase()),
+        )
+    };
+    (instance.port != here.port || tags(&instance.tags) != tags(listed.all_tags()))
+        .then(|| "its port or its tags differ".to_owned())
 }
 
 pub(super) async fn dns(

@@ -18,7 +18,10 @@ use serde::de::IgnoredAny;
 use super::backup_download::{Source, print_backup};
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
-use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, report_unconfirmed, verify, warn_of_losses};
+use super::backup_summary::{
+    VerifyArgs, missing_regions, regions, report_regions_on_ships, report_unconfirmed, verify,
+    warn_of_losses,
+};
 use super::offline_backup::{OfflineArgs, OfflineSource};
 use super::partial_backup::PartialBackup;
 use crate::cluster::comparison::disputed_groups;
@@ -78,14 +81,27 @@ struct CreateArgs {
 
 impl CreateArgs {
     fn source(&self, server: &ServerArgs, printer: &Printer) -> Result<Source, CliError> {
-        let passphrase = self.with_ca_key.then(|| read_passphrase(self.passphrase_file.as_deref(), true, printer));
-        let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: self.copy.clone(), saved_files: Vec::new() };
+        let passphrase = self
+            .with_ca_key
+            .then(|| read_passphrase(self.passphrase_file.as_deref(), true, printer));
+        let options = BackupOptions {
+            ca_passphrase: passphrase.transpose()?,
+            copy: self.copy.clone(),
+            saved_files: Vec::new(),
+        };
         if self.offline.is_given() {
-            return Ok(Source::Folders(Box::new(OfflineSource::read(&self.offline, options, self.region.as_ref(), printer)?)));
+            return Ok(Source::Folders(Box::new(OfflineSource::read(
+                &self.offline,
+                options,
+                self.region.as_ref(),
+                printer,
+            )?)));
         }
         let client = Box::new(ApiClient::new(server, printer)?);
         match &self.region {
-            Some(_) if self.copy.is_some() => Err(CliError::Usage("--copy with --region needs --data-dir".to_owned())),
+            Some(_) if self.copy.is_some() => Err(CliError::Usage(
+                "--copy with --region needs --data-dir".to_owned(),
+            )),
             Some(name) => Ok(Source::Region(client, name.clone())),
             None => Ok(Source::Node(client, options)),
         }
@@ -93,7 +109,10 @@ impl CreateArgs {
 
     /// What the backup has, for messages.
     fn subject(&self) -> String {
-        self.region.as_ref().map_or_else(|| "the state of the cluster".to_owned(), |name| format!("the region {name}"))
+        self.region.as_ref().map_or_else(
+            || "the state of the cluster".to_owned(),
+            |name| format!("the region {name}"),
+        )
     }
 }
 
@@ -119,9 +138,18 @@ impl Findings {
                 warnings.extend_from_slice(&folders.warnings);
             }
             let has_losses = report_losses(backup, [(region.group, region.name.as_str())], printer);
-            return Ok(Findings { cluster: region.cluster, has_losses, regions_on_ships: Vec::new(), missing: Vec::new(), warnings });
+            return Ok(Findings {
+                cluster: region.cluster,
+                has_losses,
+                regions_on_ships: Vec::new(),
+                missing: Vec::new(),
+                warnings,
+            });
         }
-        let decoded = backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("the new backup is unusable: {error}")))?;
+        let decoded = backup
+            .clone()
+            .decode()
+            .map_err(|error| CliError::NoAnswer(format!("the new backup is unusable: {error}")))?;
         let state = decoded.cluster_state();
         let mut missing = missing_regions(backup, state);
         let mut warnings = Vec::new();
@@ -162,18 +190,28 @@ struct SavedBackup {
     warnings: Vec<String>,
 }
 
-pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    server: &ServerArgs,
+    args: &BackupArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match &args.subcommand {
         None => create(server, &args.create, printer).await,
-        Some(BackupSubcommand::Verify(verified)) if args.create == CreateArgs::default() => verify(verified, printer),
-        Some(BackupSubcommand::Verify(_)) => {
-            Err(CliError::Usage("the arguments before `verify` are for a new backup; run `hivemind backup verify FILE`".to_owned()))
+        Some(BackupSubcommand::Verify(verified)) if args.create == CreateArgs::default() => {
+            verify(verified, printer)
         }
+        Some(BackupSubcommand::Verify(_)) => Err(CliError::Usage(
+            "the arguments before `verify` are for a new backup; run `hivemind backup verify FILE`"
+                .to_owned(),
+        )),
     }
 }
 
 async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
-    let path = args.file.as_deref().expect("the parser requires a file or a subcommand");
+    let path = args
+        .file
+        .as_deref()
+        .expect("the parser requires a file or a subcommand");
     if is_standard_output(path) {
         return print(server, args, printer).await;
     }
@@ -198,19 +236,31 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
         Some(encryptor) => partial.download_encrypted(&mut source, encryptor).await?,
         None => partial.download(&mut source, printer).await?,
     };
-    let Findings { cluster, has_losses, regions_on_ships, missing, mut warnings } = Findings::report(&backup, &source, printer)?;
+    let Findings {
+        cluster,
+        has_losses,
+        regions_on_ships,
+        missing,
+        mut warnings,
+    } = Findings::report(&backup, &source, printer)?;
     if !missing.is_empty() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
         partial.save_as(&incomplete)?;
-        return Err(lacks_regions(&source, &missing, &incomplete.display().to_string()));
+        return Err(lacks_regions(
+            &source,
+            &missing,
+            &incomplete.display().to_string(),
+        ));
     }
     if args.force || args.keep.is_some() {
         warnings.extend(report_disputes(&source, printer).await);
     }
     // Each region has a series of its own, so that its backups displace no others.
     let series = path.with_added_extension(args.region.as_ref().map_or("", RegionName::as_str));
-    let in_series = args.keep.map(|_| path_in_series(&series, cluster, backup.created));
+    let in_series = args
+        .keep
+        .map(|_| path_in_series(&series, cluster, backup.created));
     let path = in_series.as_deref().unwrap_or(path);
     if in_series.is_some() {
         partial.verify()?;
@@ -230,12 +280,19 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
         regions_on_ships,
         warnings,
     };
-    printer.result(&saved, |saved| format!("saved {} to {}\n", args.subject(), saved.file))?;
+    printer.result(&saved, |saved| {
+        format!("saved {} to {}\n", args.subject(), saved.file)
+    })?;
     note_safekeeping(args, saved.has_ca_key, encrypted, printer);
     match args.keep {
-        Some(_) if has_losses => printer.note("all older backups stay until the salvage, because only they have the lost records"),
-        Some(_) if !saved.warnings.is_empty() => printer.note("all older backups stay, because this one may lack some of their writes"),
-        Some(keep) => delete_older(path, keep, printer).map_err(|error| error.after("the new backup is complete"))?,
+        Some(_) if has_losses => printer.note(
+            "all older backups stay until the salvage, because only they have the lost records",
+        ),
+        Some(_) if !saved.warnings.is_empty() => {
+            printer.note("all older backups stay, because this one may lack some of their writes")
+        }
+        Some(keep) => delete_older(path, keep, printer)
+            .map_err(|error| error.after("the new backup is complete"))?,
         None => {}
     }
     Ok(())
@@ -244,10 +301,15 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
 /// Writes the backup to standard output, which then has nothing else.
 async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
     if args.keep.is_some() || printer.json {
-        return Err(CliError::Usage("--keep and --json need a file; pass its name in place of standard output".to_owned()));
+        return Err(CliError::Usage(
+            "--keep and --json need a file; pass its name in place of standard output".to_owned(),
+        ));
     }
     if io::stdout().is_terminal() {
-        return Err(CliError::Usage("a backup is not text; pass a file, or send standard output to a file or a program".to_owned()));
+        return Err(CliError::Usage(
+            "a backup is not text; pass a file, or send standard output to a file or a program"
+                .to_owned(),
+        ));
     }
     let encryptor = args.encryption.encryptor(printer)?;
     let encrypted = encryptor.is_some();
@@ -288,8 +350,14 @@ async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
     };
     let warning = match disputed {
         Ok(groups) if groups.is_empty() => return None,
-        Ok(groups) => format!("the copies of {} differ, and this backup may have a wrong one; see `hivemind problems`", groups.join(", ")),
-        Err(error) => format!("cannot tell whether the copies of the voters are equal: {}", error.message().unwrap_or_default()),
+        Ok(groups) => format!(
+            "the copies of {} differ, and this backup may have a wrong one; see `hivemind problems`",
+            groups.join(", ")
+        ),
+        Err(error) => format!(
+            "cannot tell whether the copies of the voters are equal: {}",
+            error.message().unwrap_or_default()
+        ),
     };
     printer.note(&format!("warning: {warning}"));
     Some(warning)
@@ -300,34 +368,57 @@ async fn confirm_saved(source: &Source, printer: &Printer) {
     if let Source::Node(client, BackupOptions { copy: None, .. }) = source
         && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
     {
-        printer.note(&format!("the backup is complete, but the metrics may not show it: {}", error.message().unwrap_or_default()));
+        printer.note(&format!(
+            "the backup is complete, but the metrics may not show it: {}",
+            error.message().unwrap_or_default()
+        ));
     }
 }
 
 fn note_safekeeping(args: &CreateArgs, has_ca_key: bool, is_encrypted: bool, printer: &Printer) {
     if let Some(name) = &args.region {
-        return printer.note(&format!("if the region is lost, `hivemind region recover {name} --from BACKUP` continues it"));
+        return printer.note(&format!(
+            "if the region is lost, `hivemind region recover {name} --from BACKUP` continues it"
+        ));
     }
-    let ca_key = if has_ca_key { "the passphrase and " } else { "" };
-    let age_key = if is_encrypted { "the secret that decrypts the file, and " } else { "" };
+    let ca_key = if has_ca_key {
+        "the passphrase and "
+    } else {
+        ""
+    };
+    let age_key = if is_encrypted {
+        "the secret that decrypts the file, and "
+    } else {
+        ""
+    };
     printer.note(&format!(
         "it contains keys, streams and state machines. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
     ));
 }
 
 fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError> {
-    for path in surplus(new, keep).map_err(|error| CliError::Refused(format!("cannot list the older backups: {error}")))? {
-        std::fs::remove_file(&path).map_err(|error| CliError::Refused(format!("cannot delete {}: {error}", path.display())))?;
+    for path in surplus(new, keep)
+        .map_err(|error| CliError::Refused(format!("cannot list the older backups: {error}")))?
+    {
+        std::fs::remove_file(&path).map_err(|error| {
+            CliError::Refused(format!("cannot delete {}: {error}", path.display()))
+        })?;
         printer.note(&format!("deleted {}", path.display()));
     }
     Ok(())
 }
 
 /// Names the records that a backup lacks because no voter can read them. Returns whether there are any.
-fn report_losses<'a>(backup: &Backup, regions: impl IntoIterator<Item = (GroupId, &'a str)>, printer: &Printer) -> bool {
+fn report_losses<'a>(
+    backup: &Backup,
+    regions: impl IntoIterator<Item = (GroupId, &'a str)>,
+    printer: &Printer,
+) -> bool {
     let mut has_losses = false;
     for (group, name) in regions {
-        let Some(region) = backup.region(group) else { continue };
+        let Some(region) = backup.region(group) else {
+            continue;
+        };
         warn_of_losses(&region, name, printer);
         has_losses |= region.losses().next().is_some();
     }
@@ -338,8 +429,13 @@ fn report_losses<'a>(backup: &Backup, regions: impl IntoIterator<Item = (GroupId
 fn keep_former(path: &Path, printer: &Printer) -> Result<(), CliError> {
     let kept = path.with_added_extension("before-loss");
     if path.is_file() && !kept.exists() {
-        std::fs::rename(path, &kept).map_err(|error| CliError::Refused(format!("cannot create {}: {error}", kept.display())))?;
-        printer.note(&format!("the former backup is now {}; delete it after the repair", kept.display()));
+        std::fs::rename(path, &kept).map_err(|error| {
+            CliError::Refused(format!("cannot create {}: {error}", kept.display()))
+        })?;
+        printer.note(&format!(
+            "the former backup is now {}; delete it after the repair",
+            kept.display()
+        ));
     }
     Ok(())
 }
@@ -347,10 +443,16 @@ fn keep_former(path: &Path, printer: &Printer) -> Result<(), CliError> {
 fn check_missing(path: &Path, force: bool) -> Result<(), CliError> {
     // The new file would replace a device or a pipe.
     if std::fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
-        return Err(CliError::Refused(format!("{} is not a regular file; pass `-`, and send standard output there", path.display())));
+        return Err(CliError::Refused(format!(
+            "{} is not a regular file; pass `-`, and send standard output there",
+            path.display()
+        )));
     }
     if force || std::fs::symlink_metadata(path).is_err() {
         return Ok(());
     }
-    Err(CliError::Refused(format!("{} exists; choose another file, or pass --force to replace it", path.display())))
+    Err(CliError::Refused(format!(
+        "{} exists; choose another file, or pass --force to replace it",
+        path.display()
+    )))
 }

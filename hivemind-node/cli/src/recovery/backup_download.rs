@@ -38,14 +38,32 @@ pub(super) struct Download<'a> {
 
 impl Download<'_> {
     /// Passes what is missing to `write`, and returns the head of the backup.
-    pub(super) async fn run(self, source: &mut Source, write: impl FnMut(&[u8]) -> Result<(), CliError>) -> Result<BackupFile, CliError> {
+    pub(super) async fn run(
+        self,
+        source: &mut Source,
+        write: impl FnMut(&[u8]) -> Result<(), CliError>,
+    ) -> Result<BackupFile, CliError> {
         match source {
-            Source::Node(client, options) => self.receive(client, "/api/v1/backup", options.clone(), write).await,
+            Source::Node(client, options) => {
+                self.receive(client, "/api/v1/backup", options.clone(), write)
+                    .await
+            }
             Source::Region(client, name) => {
-                let head = self.receive(client, &format!("/api/v1/regions/{name}/backup"), BackupOptions::default(), write).await?;
+                let head = self
+                    .receive(
+                        client,
+                        &format!("/api/v1/regions/{name}/backup"),
+                        BackupOptions::default(),
+                        write,
+                    )
+                    .await?;
                 // The voter passes on whatever the host sends.
-                if RegionBackup::only_region_of(&head.backup).is_none_or(|sent| sent.region.name != *name) {
-                    return Err(CliError::NoAnswer(format!("{client} sent something else than a backup of the region {name}")));
+                if RegionBackup::only_region_of(&head.backup)
+                    .is_none_or(|sent| sent.region.name != *name)
+                {
+                    return Err(CliError::NoAnswer(format!(
+                        "{client} sent something else than a backup of the region {name}"
+                    )));
                 }
                 Ok(head)
             }
@@ -53,8 +71,16 @@ impl Download<'_> {
         }
     }
 
-    async fn copy(self, stream: &mut BackupStream, mut write: impl FnMut(&[u8]) -> Result<(), CliError>) -> Result<BackupFile, CliError> {
-        let failed = |error: &dyn Display| CliError::Refused(format!("cannot complete the backup: {error}; run this command again"));
+    async fn copy(
+        self,
+        stream: &mut BackupStream,
+        mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
+    ) -> Result<BackupFile, CliError> {
+        let failed = |error: &dyn Display| {
+            CliError::Refused(format!(
+                "cannot complete the backup: {error}; run this command again"
+            ))
+        };
         let _progress = ProgressLine::changing(|| "saving the records".to_owned());
         let mut next = Some(std::mem::take(&mut stream.head));
         while let Some(chunk) = next {
@@ -72,16 +98,42 @@ impl Download<'_> {
         options: BackupOptions,
         mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
-        let Download { scanner, can_continue } = self;
-        let saved_files = scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
-        let mut response = client.download(path, &BackupOptions { saved_files, ..options }).await?;
-        let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
+        let Download {
+            scanner,
+            can_continue,
+        } = self;
+        let saved_files = scanner
+            .files()
+            .keys()
+            .take(MAX_SAVED_FILES)
+            .map(ToString::to_string)
+            .collect();
+        let mut response = client
+            .download(
+                path,
+                &BackupOptions {
+                    saved_files,
+                    ..options
+                },
+            )
+            .await?;
+        let total = response
+            .headers
+            .get("content-length")
+            .and_then(|length| length.to_str().ok()?.parse::<u64>().ok())
+            .unwrap_or_default();
         let received = Arc::new(AtomicU64::new(0));
         let shown = Arc::clone(&received);
         let _progress = ProgressLine::changing(move || {
-            format!("saved {} of {}", size_text::format(shown.load(Ordering::Relaxed)), size_text::format(total))
+            format!(
+                "saved {} of {}",
+                size_text::format(shown.load(Ordering::Relaxed)),
+                size_text::format(total)
+            )
         });
-        let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
+        let unusable = |error: BackupFileError| {
+            CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"))
+        };
         let purpose = if can_continue { " to continue it" } else { "" };
         let interrupted = |error: String| {
             CliError::NoAnswer(format!(
@@ -99,14 +151,30 @@ impl Download<'_> {
 }
 
 /// Writes a backup to standard output, without a file on this machine.
-pub(super) async fn print_backup(source: &mut Source, encryptor: Option<Encryptor>) -> Result<BackupFile, CliError> {
-    let unwritable = |error: io::Error| CliError::Refused(format!("cannot write to standard output: {error}; the backup is incomplete"));
-    let download = Download { scanner: &mut BackupScanner::default(), can_continue: false };
+pub(super) async fn print_backup(
+    source: &mut Source,
+    encryptor: Option<Encryptor>,
+) -> Result<BackupFile, CliError> {
+    let unwritable = |error: io::Error| {
+        CliError::Refused(format!(
+            "cannot write to standard output: {error}; the backup is incomplete"
+        ))
+    };
+    let download = Download {
+        scanner: &mut BackupScanner::default(),
+        can_continue: false,
+    };
     let Some(encryptor) = encryptor else {
-        return download.run(source, |chunk| WholeOutput.write_all(chunk).map_err(unwritable)).await;
+        return download
+            .run(source, |chunk| {
+                WholeOutput.write_all(chunk).map_err(unwritable)
+            })
+            .await;
     };
     let mut output = encryptor.wrap_output(WholeOutput).map_err(unwritable)?;
-    let head = download.run(source, |chunk| output.write_all(chunk).map_err(unwritable)).await?;
+    let head = download
+        .run(source, |chunk| output.write_all(chunk).map_err(unwritable))
+        .await?;
     output.finish().map_err(unwritable)?;
     Ok(head)
 }

@@ -24,7 +24,8 @@ const MAX_WORK_FACTOR: u8 = 22;
 const MAX_IDENTITY_BYTES: u64 = 1 << 20;
 
 /// A cut within a chunk looks like any other damage.
-pub(super) const DAMAGED: &str = "it is damaged or incomplete; copy it again, or use another backup";
+pub(super) const DAMAGED: &str =
+    "it is damaged or incomplete; copy it again, or use another backup";
 
 /// The content of a file, which may be decrypted while it is read.
 pub(super) trait Content: Read + Seek + Send {}
@@ -80,7 +81,9 @@ impl EncryptionArgs {
         if recipients.is_empty() {
             return Ok(None);
         }
-        Encryptor::with_recipients(recipients.iter().map(AsRef::as_ref)).map(Some).map_err(CliError::refused)
+        Encryptor::with_recipients(recipients.iter().map(AsRef::as_ref))
+            .map(Some)
+            .map_err(CliError::refused)
     }
 }
 
@@ -108,13 +111,18 @@ impl DecryptionArgs {
             return self.open_with_passphrase(decryptor, path, printer);
         }
         if self.identity_files.is_empty() {
-            return Err(CliError::Usage(format!("{} is encrypted; pass the file with its secret key as --identity-file", path.display())));
+            return Err(CliError::Usage(format!(
+                "{} is encrypted; pass the file with its secret key as --identity-file",
+                path.display()
+            )));
         }
         let mut identities = Vec::new();
         for file in &self.identity_files {
             identities.extend(self.read_identities(file, printer)?);
         }
-        let content = decryptor.decrypt(identities.iter().map(AsRef::as_ref)).map_err(|error| undecryptable(path, &error))?;
+        let content = decryptor
+            .decrypt(identities.iter().map(AsRef::as_ref))
+            .map_err(|error| undecryptable(path, &error))?;
         Ok(Box::new(content))
     }
 
@@ -127,19 +135,34 @@ impl DecryptionArgs {
         let shown = path.display();
         let passphrase = match &self.age_passphrase_file {
             Some(file) => read_passphrase(Some(file), false, printer)?,
-            None => ask(&format!("enter the passphrase of {shown}:"), true, printer)?
-                .ok_or_else(|| CliError::Usage(format!("{shown} is encrypted with a passphrase; pass it with --age-passphrase-file")))?,
+            None => ask(&format!("enter the passphrase of {shown}:"), true, printer)?.ok_or_else(
+                || {
+                    CliError::Usage(format!(
+                        "{shown} is encrypted with a passphrase; pass it with --age-passphrase-file"
+                    ))
+                },
+            )?,
         };
         let mut identity = scrypt::Identity::new(passphrase.into());
         identity.set_max_work_factor(MAX_WORK_FACTOR);
-        let content = decryptor.decrypt(std::iter::once(&identity as &dyn Identity)).map_err(|error| undecryptable(path, &error))?;
+        let content = decryptor
+            .decrypt(std::iter::once(&identity as &dyn Identity))
+            .map_err(|error| undecryptable(path, &error))?;
         Ok(Box::new(content))
     }
 
     /// Reads the file only once, because it may be a pipe from a password manager.
-    fn read_identities(&self, path: &Path, printer: &Printer) -> Result<Vec<Box<dyn Identity>>, CliError> {
-        let unreadable = |error: &dyn std::fmt::Display| CliError::Usage(format!("cannot read {}: {error}", path.display()));
-        let mut bytes = File::open(path).and_then(read_small).map_err(|error| unreadable(&error))?;
+    fn read_identities(
+        &self,
+        path: &Path,
+        printer: &Printer,
+    ) -> Result<Vec<Box<dyn Identity>>, CliError> {
+        let unreadable = |error: &dyn std::fmt::Display| {
+            CliError::Usage(format!("cannot read {}: {error}", path.display()))
+        };
+        let mut bytes = File::open(path)
+            .and_then(read_small)
+            .map_err(|error| unreadable(&error))?;
         // An editor may also have saved the armor of an encrypted key.
         if let Ok(text) = text_file::decode(&bytes)
             && text.trim().as_bytes().starts_with(ARMOR_MAGIC)
@@ -149,9 +172,12 @@ impl DecryptionArgs {
         if is_encrypted(&bytes) {
             let decryptor = read_header(Cursor::new(bytes), path)?;
             if !decryptor.is_scrypt() {
-                return Err(unreadable(&"it is encrypted for another key; --identity-file needs the file that `age-keygen` has written"));
+                return Err(unreadable(
+                    &"it is encrypted for another key; --identity-file needs the file that `age-keygen` has written",
+                ));
             }
-            bytes = read_small(self.open_with_passphrase(decryptor, path, printer)?).map_err(|error| unreadable(&error))?;
+            bytes = read_small(self.open_with_passphrase(decryptor, path, printer)?)
+                .map_err(|error| unreadable(&error))?;
         }
         let text = text_file::decode(&bytes).map_err(|error| unreadable(&error))?;
         parse_keys(&text, path, parse_identity)
@@ -164,36 +190,61 @@ fn read_small(file: impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn read_header(mut file: impl BufRead + Content + 'static, path: &Path) -> Result<Decryptor<Box<dyn Content>>, CliError> {
+fn read_header(
+    mut file: impl BufRead + Content + 'static,
+    path: &Path,
+) -> Result<Decryptor<Box<dyn Content>>, CliError> {
     let is_armored = file.fill_buf().is_ok_and(is_armored);
-    let binary: Box<dyn Content> = if is_armored { Box::new(ArmoredReader::new(file)) } else { Box::new(file) };
+    let binary: Box<dyn Content> = if is_armored {
+        Box::new(ArmoredReader::new(file))
+    } else {
+        Box::new(file)
+    };
     Decryptor::new(binary).map_err(|error| undecryptable(path, &error))
 }
 
 /// The messages of the library do not say what to do.
 fn undecryptable(path: &Path, error: &DecryptError) -> CliError {
     let reason = match error {
-        DecryptError::NoMatchingKeys => "it is not encrypted for this key, or its beginning is damaged; pass another --identity-file",
-        DecryptError::DecryptionFailed => "the passphrase is wrong, or the beginning of the file is damaged",
-        DecryptError::ExcessiveWork { .. } => "its passphrase needs more than 4 GiB of memory, or its beginning is damaged",
-        DecryptError::UnknownFormat => "it has a newer version of the age format, or its beginning is damaged",
+        DecryptError::NoMatchingKeys => {
+            "it is not encrypted for this key, or its beginning is damaged; pass another --identity-file"
+        }
+        DecryptError::DecryptionFailed => {
+            "the passphrase is wrong, or the beginning of the file is damaged"
+        }
+        DecryptError::ExcessiveWork { .. } => {
+            "its passphrase needs more than 4 GiB of memory, or its beginning is damaged"
+        }
+        DecryptError::UnknownFormat => {
+            "it has a newer version of the age format, or its beginning is damaged"
+        }
         _ => DAMAGED,
     };
     CliError::Refused(format!("cannot use {}: {reason}", path.display()))
 }
 
 /// Parses each line that is neither empty nor a comment. `parse` also gets the place of the line, for its error.
-fn parse_keys<T>(text: &str, path: &Path, parse: fn(&str, &str) -> Result<T, CliError>) -> Result<Vec<T>, CliError> {
+fn parse_keys<T>(
+    text: &str,
+    path: &Path,
+    parse: fn(&str, &str) -> Result<T, CliError>,
+) -> Result<Vec<T>, CliError> {
     let mut keys = Vec::new();
     for (index, line) in text.lines().map(str::trim).enumerate() {
         // `age-keygen` prints the second form on the terminal, from where people copy it with the key.
         if !line.is_empty() && !line.starts_with('#') && !line.starts_with("Public key:") {
-            keys.push(parse(line, &format!("line {} of {}", index + 1, path.display()))?);
+            keys.push(parse(
+                line,
+                &format!("line {} of {}", index + 1, path.display()),
+            )?);
         }
     }
     // An empty list of recipients must not turn the encryption off.
     if keys.is_empty() {
-        return Err(CliError::Usage(format!("{} has no key; write each key on a line of its own", path.display())));
+        return Err(CliError::Usage(format!(
+            "{} has no key; write each key on a line of its own",
+            path.display()
+        )));
     }
     Ok(keys)
 }
@@ -212,5 +263,7 @@ fn parse_identity(key: &str, place: &str) -> Result<Box<dyn Identity>, CliError>
 
 /// Does not repeat the key, because it may be a secret one.
 fn invalid_key(place: &str, expected: &str) -> CliError {
-    CliError::Usage(format!("{place} is not {expected}. SSH keys, post-quantum keys and plugins need the program `age`"))
+    CliError::Usage(format!(
+        "{place} is not {expected}. SSH keys, post-quantum keys and plugins need the program `age`"
+    ))
 }

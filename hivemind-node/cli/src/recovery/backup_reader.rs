@@ -31,28 +31,62 @@ pub(super) struct CheckedBackup {
 }
 
 /// Reads and checks the whole backup. An encrypted one is decrypted only in memory.
-pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer) -> Result<CheckedBackup, CliError> {
+pub(super) fn read_backup(
+    path: &Path,
+    keys: &DecryptionArgs,
+    printer: &Printer,
+) -> Result<CheckedBackup, CliError> {
     let unreadable = |error: io::Error| match error.kind() {
-        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::WriteZero => unusable(path, DAMAGED),
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::WriteZero => {
+            unusable(path, DAMAGED)
+        }
         _ => CliError::Usage(format!("cannot read {}: {error}", path.display())),
     };
     let mut file = BufReader::new(open(path).map_err(unreadable)?);
     let is_pipe = file.stream_position().is_err();
     let is_armored = is_armored(file.fill_buf().map_err(unreadable)?);
     let is_encrypted = is_encrypted(file.fill_buf().map_err(unreadable)?);
-    let mut content = if is_encrypted { keys.decrypt(file, path, printer)? } else { Box::new(file) };
+    let mut content = if is_encrypted {
+        keys.decrypt(file, path, printer)?
+    } else {
+        Box::new(file)
+    };
     let _progress = printer.progress(format!("checking {}", path.display()));
     let mut scanner = BackupScanner::default();
     let scanned = scan(&mut *content, &mut scanner).map_err(unreadable)?;
-    let head = scanned.and_then(|()| scanner.finish()).map_err(|error| unusable(path, error))?;
-    if head.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some()) {
+    let head = scanned
+        .and_then(|()| scanner.finish())
+        .map_err(|error| unusable(path, error))?;
+    if head
+        .backup
+        .snapshots
+        .iter()
+        .any(|(group, state)| newer_snapshot_format(*group, state).is_some())
+    {
         return Err(unusable(path, BackupFileError::Newer));
     }
-    let mut offsets: Vec<_> = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
+    let mut offsets: Vec<_> = head
+        .backup
+        .files()
+        .into_iter()
+        .filter_map(|id| Some((id, *scanner.files().get(&id)?)))
+        .collect();
     offsets.sort_by_key(|(_, offset)| *offset);
-    let records =
-        Records { reader: Mutex::new(Reader { content, position: None }), offsets, is_pipe, is_armored, last_file: Mutex::default() };
-    Ok(CheckedBackup { head, records, is_encrypted })
+    let records = Records {
+        reader: Mutex::new(Reader {
+            content,
+            position: None,
+        }),
+        offsets,
+        is_pipe,
+        is_armored,
+        last_file: Mutex::default(),
+    };
+    Ok(CheckedBackup {
+        head,
+        records,
+        is_encrypted,
+    })
 }
 
 /// Opens a file, or standard input for `-`. A backup is read more than once, so a pipe is copied to a private file without a name.
@@ -61,15 +95,24 @@ fn open(path: &Path) -> io::Result<std::fs::File> {
         return std::fs::File::open(path);
     }
     if io::stdin().is_terminal() {
-        return Err(io::Error::other("standard input is a terminal; send the backup there, or write ./- for a file with that name"));
+        return Err(io::Error::other(
+            "standard input is a terminal; send the backup there, or write ./- for a file with that name",
+        ));
     }
     let mut input = std::fs::File::from(io::stdin().as_fd().try_clone_to_owned()?);
     if input.metadata()?.is_file() {
         return Ok(input);
     }
-    let copy = tempfile::tempfile().and_then(|mut copy| io::copy(&mut input, &mut copy).and_then(|_| copy.rewind()).map(|()| copy));
+    let copy = tempfile::tempfile().and_then(|mut copy| {
+        io::copy(&mut input, &mut copy)
+            .and_then(|_| copy.rewind())
+            .map(|()| copy)
+    });
     copy.map_err(|error| {
-        io::Error::other(format!("cannot copy it to {}: {error}; set TMPDIR to another folder", std::env::temp_dir().display()))
+        io::Error::other(format!(
+            "cannot copy it to {}: {error}; set TMPDIR to another folder",
+            std::env::temp_dir().display()
+        ))
     })
 }
 
@@ -78,7 +121,10 @@ pub(super) fn unusable(path: &Path, reason: impl Display) -> CliError {
 }
 
 /// Passes a file to a scanner, up to its end or the first fault.
-pub(super) fn scan(file: &mut dyn Content, scanner: &mut BackupScanner) -> io::Result<Result<(), BackupFileError>> {
+pub(super) fn scan(
+    file: &mut dyn Content,
+    scanner: &mut BackupScanner,
+) -> io::Result<Result<(), BackupFileError>> {
     let mut buffer = vec![0; CHUNK_BYTES];
     let mut checked_until = 0;
     loop {
@@ -102,12 +148,22 @@ pub(super) fn scan(file: &mut dyn Content, scanner: &mut BackupScanner) -> io::R
 /// Checks the head at these offsets, and returns to the current one.
 fn check_head(file: &mut dyn Content, head: Range<u64>) -> io::Result<Result<(), BackupFileError>> {
     // A pipe can be read only once.
-    let Ok(position) = file.stream_position() else { return Ok(Ok(())) };
+    let Ok(position) = file.stream_position() else {
+        return Ok(Ok(()));
+    };
     file.seek(SeekFrom::Start(head.start))?;
     let mut part = (&mut *file).take(head.end - head.start);
     let is_intact = has_right_checksum(&mut part);
-    if part.limit() > 0 && is_intact.as_ref().err().is_none_or(|error| error.kind() == io::ErrorKind::UnexpectedEof) {
-        return Ok(Err(BackupFileError::Incomplete { found: head.end - part.limit(), expected: head.end }));
+    if part.limit() > 0
+        && is_intact
+            .as_ref()
+            .err()
+            .is_none_or(|error| error.kind() == io::ErrorKind::UnexpectedEof)
+    {
+        return Ok(Err(BackupFileError::Incomplete {
+            found: head.end - part.limit(),
+            expected: head.end,
+        }));
     }
     if !is_intact? {
         return Ok(Err(BackupFileError::Damaged));
@@ -137,8 +193,14 @@ struct Reader {
 impl Records {
     pub(super) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         let mut reader = self.reader.lock().expect("no read panics");
-        match reader.position.take().and_then(|position| offset.checked_sub(position)) {
-            Some(gap) if self.is_armored || gap <= CHUNK_BYTES as u64 => io::copy(&mut reader.content.by_ref().take(gap), &mut io::sink())?,
+        match reader
+            .position
+            .take()
+            .and_then(|position| offset.checked_sub(position))
+        {
+            Some(gap) if self.is_armored || gap <= CHUNK_BYTES as u64 => {
+                io::copy(&mut reader.content.by_ref().take(gap), &mut io::sink())?
+            }
             _ => reader.content.seek(SeekFrom::Start(offset))?,
         };
         reader.content.read_exact(buffer)?;
@@ -149,7 +211,16 @@ impl Records {
     /// The files for a region. They can only be read.
     pub(super) fn into_files(self) -> Arc<dyn Files> {
         let backup = Arc::new(self);
-        let files = backup.offsets.iter().map(|&(id, start)| (id, Arc::new(FileInBackup { backup: Arc::clone(&backup), id, start }) as _));
+        let files = backup.offsets.iter().map(|&(id, start)| {
+            (
+                id,
+                Arc::new(FileInBackup {
+                    backup: Arc::clone(&backup),
+                    id,
+                    start,
+                }) as _,
+            )
+        });
         Arc::new(FilesInBackup(files.collect()))
     }
 }
@@ -222,7 +293,9 @@ impl File for FileInBackup {
 impl FileInBackup {
     fn read_in_place(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
-        self.backup.read_at(&mut bytes, self.start + offset).map_err(|error| FileError::Failed(error.to_string()))?;
+        self.backup
+            .read_at(&mut bytes, self.start + offset)
+            .map_err(|error| FileError::Failed(error.to_string()))?;
         Ok(bytes.into())
     }
 }

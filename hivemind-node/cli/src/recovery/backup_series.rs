@@ -25,12 +25,19 @@ pub(super) fn path_in_series(base: &Path, cluster: ClusterId, created: Timestamp
 
 /// The files to delete, so that `keep` backups of the series remain. `new` always does, even if the clock was set back.
 pub(super) fn surplus(new: &Path, keep: u16) -> io::Result<Vec<PathBuf>> {
-    let folder = new.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    let folder = new
+        .parent()
+        .filter(|folder| *folder != Path::new(""))
+        .unwrap_or(Path::new("."));
     let mut others = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let path = new.with_file_name(entry.file_name());
-        if path != new && path.file_stem() == new.file_stem() && ends_with_time(&path) && is_backup(&entry) {
+        if path != new
+            && path.file_stem() == new.file_stem()
+            && ends_with_time(&path)
+            && is_backup(&entry)
+        {
             others.push(path);
         }
     }
@@ -41,13 +48,17 @@ pub(super) fn surplus(new: &Path, keep: u16) -> io::Result<Vec<PathBuf>> {
 
 fn ends_with_time(path: &Path) -> bool {
     let time = path.extension().unwrap_or_default().as_encoded_bytes();
-    time.iter().map(|byte| if byte.is_ascii_digit() { &b'0' } else { byte }).eq(TIME_PATTERN)
+    time.iter()
+        .map(|byte| if byte.is_ascii_digit() { &b'0' } else { byte })
+        .eq(TIME_PATTERN)
 }
 
 fn is_backup(entry: &DirEntry) -> bool {
     if !entry.file_type().is_ok_and(|kind| kind.is_file()) {
         return false;
     }
-    let beginning = File::open(entry.path()).and_then(|file| beginning_of(&file)).unwrap_or_default();
+    let beginning = File::open(entry.path())
+        .and_then(|file| beginning_of(&file))
+        .unwrap_or_default();
     is_encrypted(&beginning) || stated_size(FileKind::Backup, &beginning).is_some()
 }

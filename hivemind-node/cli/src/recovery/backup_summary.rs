@@ -93,32 +93,67 @@ impl Origin {
     pub(super) fn of(backup: &Backup, path: &Path) -> Result<Self, CliError> {
         if let Some(RegionBackup { region, .. }) = RegionBackup::only_region_of(backup) {
             let names = BTreeMap::from([(region.group, region.name.to_string())]);
-            return Ok(Origin { cluster: region.cluster, generation: region.generation, names, state: None });
+            return Ok(Origin {
+                cluster: region.cluster,
+                generation: region.generation,
+                names,
+                state: None,
+            });
         }
-        let state = backup.clone().decode().map_err(|error| unusable(path, error))?.cluster_state().clone();
+        let state = backup
+            .clone()
+            .decode()
+            .map_err(|error| unusable(path, error))?
+            .cluster_state()
+            .clone();
         let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
-        names.extend(state.regions().iter().map(|(group, region)| (*group, region.name.to_string())));
-        Ok(Origin { cluster: state.cluster(), generation: state.epoch().generation, names, state: Some(state) })
+        names.extend(
+            state
+                .regions()
+                .iter()
+                .map(|(group, region)| (*group, region.name.to_string())),
+        );
+        Ok(Origin {
+            cluster: state.cluster(),
+            generation: state.epoch().generation,
+            names,
+            state: Some(state),
+        })
     }
 }
 
 pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
     let path = &args.file;
-    let CheckedBackup { head, records, is_encrypted } = read_backup(path, &args.keys, printer)?;
+    let CheckedBackup {
+        head,
+        records,
+        is_encrypted,
+    } = read_backup(path, &args.keys, printer)?;
     let can_read_values = !records.is_pipe || records.offsets.is_empty();
     if !can_read_values {
         printer.note("the values are not compared with their indexes, because a pipe can be read only once; pass a file or `-` for that");
     }
     let files = records.into_files();
-    let Origin { cluster, generation, names, state } = Origin::of(&head.backup, path)?;
+    let Origin {
+        cluster,
+        generation,
+        names,
+        state,
+    } = Origin::of(&head.backup, path)?;
     let only = RegionBackup::only_region_of(&head.backup);
     if let Some(only) = &only {
         report_unconfirmed(&only.region, printer);
     }
     let mut streams = Vec::new();
-    for (&group, name) in names.iter().filter(|(group, _)| group.has_records() && head.backup.snapshots.contains_key(group)) {
+    for (&group, name) in names
+        .iter()
+        .filter(|(group, _)| group.has_records() && head.backup.snapshots.contains_key(group))
+    {
         let Some(region) = head.backup.region(group) else {
-            return Err(unusable(path, format!("the records of the region {name} cannot be decoded; use another backup")));
+            return Err(unusable(
+                path,
+                format!("the records of the region {name} cannot be decoded; use another backup"),
+            ));
         };
         warn_of_losses(&region, name, printer);
         streams.extend(streams_of(&region, name));
@@ -133,14 +168,22 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         generation,
         created: rfc3339(head.created),
         voter: head.voter.to_string(),
-        members: state.as_ref().map_or(0, |state| state.members().len() as u64),
+        members: state
+            .as_ref()
+            .map_or(0, |state| state.members().len() as u64),
         region: only.map(|only| only.region.name.to_string()),
         has_ca_key: head.ca_key.is_some(),
         encrypted: is_encrypted,
         streams,
         state_machines: state_machines_of(&head.backup, &names, path)?,
-        missing_regions: state.as_ref().map(|state| missing_regions(&head.backup, state)).unwrap_or_default(),
-        regions_on_ships: state.as_ref().map(|state| report_regions_on_ships(&head.backup, state, printer)).unwrap_or_default(),
+        missing_regions: state
+            .as_ref()
+            .map(|state| missing_regions(&head.backup, state))
+            .unwrap_or_default(),
+        regions_on_ships: state
+            .as_ref()
+            .map(|state| report_regions_on_ships(&head.backup, state, printer))
+            .unwrap_or_default(),
     };
     printer.data(&summary, describe)?;
     if summary.missing_regions.is_empty() {
@@ -154,14 +197,22 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
 }
 
 /// Finds the values that were wrong on the voter already.
-fn check_values(mut region: RegionState, name: &str, files: &Arc<dyn Files>, path: &Path) -> Result<(), CliError> {
+fn check_values(
+    mut region: RegionState,
+    name: &str,
+    files: &Arc<dyn Files>,
+    path: &Path,
+) -> Result<(), CliError> {
     region.open(files);
     assume_intact_files(&region);
     let wrong = keys_with_wrong_values(&region).map_err(|error| unusable(path, error))?;
     if wrong.is_empty() {
         return Ok(());
     }
-    let rows = wrong.iter().take(MAX_LISTED_KEYS).map(|(table, key)| vec![table.to_string(), key.to_string()]);
+    let rows = wrong
+        .iter()
+        .take(MAX_LISTED_KEYS)
+        .map(|(table, key)| vec![table.to_string(), key.to_string()]);
     Err(CliError::Refused(format!(
         "{} has {} in the region {name}, from a fault of the voter's disk. Create a backup on another voter, or write these keys \
          again:\n{}",
@@ -171,10 +222,23 @@ fn check_values(mut region: RegionState, name: &str, files: &Arc<dyn Files>, pat
     )))
 }
 
-fn state_machines_of(backup: &Backup, names: &BTreeMap<GroupId, String>, path: &Path) -> Result<Vec<StateMachineSummary>, CliError> {
+fn state_machines_of(
+    backup: &Backup,
+    names: &BTreeMap<GroupId, String>,
+    path: &Path,
+) -> Result<Vec<StateMachineSummary>, CliError> {
     let mut summaries = Vec::new();
-    for (group, snapshot) in backup.snapshots.iter().filter(|(group, _)| group.is_state_machine()) {
-        let undecodable = |error| unusable(path, format!("a state machine cannot be decoded: {error}; use another backup"));
+    for (group, snapshot) in backup
+        .snapshots
+        .iter()
+        .filter(|(group, _)| group.is_state_machine())
+    {
+        let undecodable = |error| {
+            unusable(
+                path,
+                format!("a state machine cannot be decoded: {error}; use another backup"),
+            )
+        };
         let saved = SavedStateMachine::decode(snapshot).map_err(undecodable)?;
         summaries.push(StateMachineSummary {
             name: names.get(group).cloned(),
@@ -188,26 +252,39 @@ fn state_machines_of(backup: &Backup, names: &BTreeMap<GroupId, String>, path: &
 
 /// The Raft group and the name of each region of records.
 pub(super) fn regions(state: &ClusterState) -> impl Iterator<Item = (GroupId, &str)> {
-    let created = state.record_regions().map(|(group, region)| (*group, region.name.as_str()));
+    let created = state
+        .record_regions()
+        .map(|(group, region)| (*group, region.name.as_str()));
     std::iter::once((GLOBAL, RegionName::GLOBAL)).chain(created)
 }
 
 /// The regions that may have data, and are not in a backup.
-fn unsaved_regions<'a>(backup: &'a Backup, state: &'a ClusterState) -> impl Iterator<Item = &'a RegionInfo> {
+fn unsaved_regions<'a>(
+    backup: &'a Backup,
+    state: &'a ClusterState,
+) -> impl Iterator<Item = &'a RegionInfo> {
     let may_have_data = |region: &RegionInfo| region.has_started || region.recovered_from.is_some();
-    let unsaved = state.regions().iter().filter(move |(group, region)| may_have_data(region) && !backup.snapshots.contains_key(group));
+    let unsaved = state.regions().iter().filter(move |(group, region)| {
+        may_have_data(region) && !backup.snapshots.contains_key(group)
+    });
     unsaved.map(|(_, region)| region)
 }
 
 /// The regions that a backup should have, and lacks.
 pub(super) fn missing_regions(backup: &Backup, state: &ClusterState) -> Vec<String> {
-    let missing = unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_none());
+    let missing =
+        unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_none());
     missing.map(|region| region.name.to_string()).collect()
 }
 
 /// Names the regions that a backup of the cluster leaves out, because they are on ships. Returns them.
-pub(super) fn report_regions_on_ships(backup: &Backup, state: &ClusterState, printer: &Printer) -> Vec<String> {
-    let on_ships = unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_some());
+pub(super) fn report_regions_on_ships(
+    backup: &Backup,
+    state: &ClusterState,
+    printer: &Printer,
+) -> Vec<String> {
+    let on_ships =
+        unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_some());
     let names: Vec<String> = on_ships.map(|region| region.name.to_string()).collect();
     if !names.is_empty() {
         printer.note(&format!(
@@ -224,8 +301,10 @@ pub(super) fn report_unconfirmed(region: &SavedRegion, printer: &Printer) -> Opt
     if region.is_confirmed {
         return None;
     }
-    let warning =
-        format!("no majority of the region {} has confirmed this copy, so it lacks any writes that only other hosts have", region.name);
+    let warning = format!(
+        "no majority of the region {} has confirmed this copy, so it lacks any writes that only other hosts have",
+        region.name
+    );
     printer.note(&format!("warning: {warning}"));
     Some(warning)
 }
@@ -251,15 +330,36 @@ fn streams_of(region: &RegionState, name: &str) -> impl Iterator<Item = StreamSu
         bytes: stream.bytes,
         revision: stream.last.0,
         consumers: stream.consumers,
-        lost_records: region.losses().find(|loss| loss.stream == stream.name).map_or(0, |loss| loss.records),
+        lost_records: region
+            .losses()
+            .find(|loss| loss.stream == stream.name)
+            .map_or(0, |loss| loss.records),
     })
 }
 
 fn describe(summary: &BackupSummary) -> String {
-    let BackupSummary { file, cluster, generation, created, voter, .. } = summary;
-    let encrypted = if summary.encrypted { "encrypted" } else { "not encrypted" };
-    let ca_key = if summary.has_ca_key { "with" } else { "without" };
-    let content = summary.region.as_ref().map_or_else(|| counted(summary.members, "member"), |name| format!("only the region {name}"));
+    let BackupSummary {
+        file,
+        cluster,
+        generation,
+        created,
+        voter,
+        ..
+    } = summary;
+    let encrypted = if summary.encrypted {
+        "encrypted"
+    } else {
+        "not encrypted"
+    };
+    let ca_key = if summary.has_ca_key {
+        "with"
+    } else {
+        "without"
+    };
+    let content = summary.region.as_ref().map_or_else(
+        || counted(summary.members, "member"),
+        |name| format!("only the region {name}"),
+    );
     let row = |stream: &StreamSummary| {
         vec![
             stream.region.clone(),
@@ -271,7 +371,18 @@ fn describe(summary: &BackupSummary) -> String {
             stream.consumers.to_string(),
         ]
     };
-    let streams = table(&["REGION", "STREAM", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], summary.streams.iter().map(row));
+    let streams = table(
+        &[
+            "REGION",
+            "STREAM",
+            "KIND",
+            "RECORDS",
+            "SIZE",
+            "LAST REVISION",
+            "CONSUMERS",
+        ],
+        summary.streams.iter().map(row),
+    );
     let state_machines = describe_state_machines(&summary.state_machines);
     format!(
         "{file} is intact, and {encrypted}\n\
@@ -285,8 +396,22 @@ fn describe_state_machines(all: &[StateMachineSummary]) -> String {
         return String::new();
     }
     let row = |saved: &StateMachineSummary| {
-        let name = saved.name.clone().unwrap_or_else(|| "(name not saved)".to_owned());
-        vec![name, size_text::format(saved.bytes), saved.position.to_string(), saved.last_command.clone()]
+        let name = saved
+            .name
+            .clone()
+            .unwrap_or_else(|| "(name not saved)".to_owned());
+        vec![
+            name,
+            size_text::format(saved.bytes),
+            saved.position.to_string(),
+            saved.last_command.clone(),
+        ]
     };
-    format!("\n{}", table(&["STATE MACHINE", "SIZE", "POSITION", "LAST COMMAND"], all.iter().map(row)))
+    format!(
+        "\n{}",
+        table(
+            &["STATE MACHINE", "SIZE", "POSITION", "LAST COMMAND"],
+            all.iter().map(row)
+        )
+    )
 }

@@ -28,10 +28,20 @@ struct Confirmations {
     regions: Vec<ConfirmedDate>,
 }
 
-pub(crate) async fn run(client: &ApiClient, args: &ConfirmDateArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    args: &ConfirmDateArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let names = match &args.name {
         Some(name) => vec![name.to_string()],
-        None => client.get::<RegionReports>(&routes::regions()).await?.regions.into_iter().map(|report| report.region.name).collect(),
+        None => client
+            .get::<RegionReports>(&routes::regions())
+            .await?
+            .regions
+            .into_iter()
+            .map(|report| report.region.name)
+            .collect(),
     };
     if !args.yes {
         printer.note(&format!(
@@ -45,22 +55,43 @@ pub(crate) async fn run(client: &ApiClient, args: &ConfirmDateArgs, printer: &Pr
     let mut regions = Vec::new();
     let mut failure = None;
     for name in &names {
-        match client.post::<ConfirmedDate>(&format!("/api/v1/date/confirm?region={name}"), &serde_json::json!({})).await {
+        match client
+            .post::<ConfirmedDate>(
+                &format!("/api/v1/date/confirm?region={name}"),
+                &serde_json::json!({}),
+            )
+            .await
+        {
             Ok(confirmed) => regions.push(confirmed),
             Err(error) => failure = Some(error),
         }
     }
     match failure {
-        None => printer.result(&Confirmations { regions }, |done| done.regions.iter().map(describe).collect()),
+        None => printer.result(&Confirmations { regions }, |done| {
+            done.regions.iter().map(describe).collect()
+        }),
         Some(error) if regions.is_empty() => Err(error),
         Some(error) => {
-            let done: Vec<&str> = regions.iter().map(|confirmed| confirmed.region.as_str()).collect();
-            Err(error.after(&format!("the date is confirmed only in {}", done.join(", "))))
+            let done: Vec<&str> = regions
+                .iter()
+                .map(|confirmed| confirmed.region.as_str())
+                .collect();
+            Err(error.after(&format!(
+                "the date is confirmed only in {}",
+                done.join(", ")
+            )))
         }
     }
 }
 
-fn describe(ConfirmedDate { region, date, changed, .. }: &ConfirmedDate) -> String {
+fn describe(
+    ConfirmedDate {
+        region,
+        date,
+        changed,
+        ..
+    }: &ConfirmedDate,
+) -> String {
     match changed {
         true => format!("the region {region} now counts the age of its records up to {date}\n"),
         false => format!("the region {region} did not wait for the date {date}\n"),

@@ -13,7 +13,9 @@ use hivemind_core::internal::{CONTROL_PLANE_NAME, OfflineBackup, OfflineChoice, 
 use hivemind_core::wire::region::RegionName;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_runtime::backup::{BackupFile, BackupStream, SealedText};
-use hivemind_runtime::internal::{MIN_PASSPHRASE, backup_stream, sealed_ca_key, stored_trusted_cas};
+use hivemind_runtime::internal::{
+    MIN_PASSPHRASE, backup_stream, sealed_ca_key, stored_trusted_cas,
+};
 use hivemind_storage::internal::StoppedFolder;
 use hivemind_storage::read_cache;
 use tempfile::TempDir;
@@ -34,7 +36,10 @@ pub(super) struct OfflineArgs {
 
 fn parse_stop(text: &str) -> Result<(String, u64), &'static str> {
     let is_name = |name| name == CONTROL_PLANE_NAME || RegionName::new(name).is_ok();
-    match text.split_once(':').map(|(name, entry)| (name, entry.parse())) {
+    match text
+        .split_once(':')
+        .map(|(name, entry)| (name, entry.parse()))
+    {
         Some((name, Ok(entry))) if is_name(name) => Ok((name.to_owned(), entry)),
         _ => Err("expected a region and the number of an entry, such as global:57"),
     }
@@ -47,17 +52,34 @@ impl OfflineArgs {
 
     /// Refuses a new file within one of the folders.
     pub(super) fn check_target(&self, file: &Path) -> Result<(), CliError> {
-        let Some(parent) = std::path::absolute(file).ok().and_then(|file| file.parent()?.canonicalize().ok()) else { return Ok(()) };
-        match self.data_dir.iter().find(|folder| folder.canonicalize().is_ok_and(|folder| parent.starts_with(folder))) {
-            Some(folder) => Err(CliError::Usage(format!("{} must stay as it is; choose a file outside of it", folder.display()))),
+        let Some(parent) = std::path::absolute(file)
+            .ok()
+            .and_then(|file| file.parent()?.canonicalize().ok())
+        else {
+            return Ok(());
+        };
+        match self.data_dir.iter().find(|folder| {
+            folder
+                .canonicalize()
+                .is_ok_and(|folder| parent.starts_with(folder))
+        }) {
+            Some(folder) => Err(CliError::Usage(format!(
+                "{} must stay as it is; choose a file outside of it",
+                folder.display()
+            ))),
             None => Ok(()),
         }
     }
 
     fn choice(&self, copy: Option<String>) -> Result<OfflineChoice, CliError> {
-        let choice = OfflineChoice { stop_before: self.stop_before.iter().cloned().collect(), copy };
+        let choice = OfflineChoice {
+            stop_before: self.stop_before.iter().cloned().collect(),
+            copy,
+        };
         if choice.stop_before.len() < self.stop_before.len() {
-            return Err(CliError::Usage("--stop-before names a region twice; pass only its earlier entry".to_owned()));
+            return Err(CliError::Usage(
+                "--stop-before names a region twice; pass only its earlier entry".to_owned(),
+            ));
         }
         Ok(choice)
     }
@@ -84,15 +106,32 @@ impl OfflineSource {
         let choice = args.choice(options.copy)?;
         let progress = printer.progress("reading the data folder".to_owned());
         let folders = Folders::read(&args.data_dir)?;
-        let ca_key = options.ca_passphrase.map(|passphrase| folders.ca_key(&passphrase)).transpose()?;
-        let logs: Vec<_> = folders.all.iter().flat_map(|folder| folder.logs.clone()).collect();
-        let files = folders.all.iter().flat_map(|folder| folder.record_files.clone());
+        let ca_key = options
+            .ca_passphrase
+            .map(|passphrase| folders.ca_key(&passphrase))
+            .transpose()?;
+        let logs: Vec<_> = folders
+            .all
+            .iter()
+            .flat_map(|folder| folder.logs.clone())
+            .collect();
+        let files = folders
+            .all
+            .iter()
+            .flat_map(|folder| folder.record_files.clone());
         let files = Arc::new(OfflineFiles::new(files, std::env::temp_dir())?);
         // Applying an entry only verifies signatures, so any key will do.
         let keys = Ed25519Keys::generate().map_err(CliError::refused)?;
         let mut offline = OfflineBackup::new(&logs, choice);
-        for path in folders.all.iter().flat_map(|folder| ["cache", "cache.spare"].map(|name| folder.path.join(name))) {
-            offline.add_cache(path.display().to_string(), &read_cache(&path).unwrap_or_default());
+        for path in folders
+            .all
+            .iter()
+            .flat_map(|folder| ["cache", "cache.spare"].map(|name| folder.path.join(name)))
+        {
+            offline.add_cache(
+                path.display().to_string(),
+                &read_cache(&path).unwrap_or_default(),
+            );
         }
         let assembled = match region {
             Some(name) => offline.assemble_region(name, &(Arc::clone(&files) as _), &keys),
@@ -102,24 +141,50 @@ impl OfflineSource {
         files.check_replacements()?;
 
         // They can also explain an error.
-        let warnings: Vec<String> = folders.all.iter().flat_map(|folder| &folder.damage).chain(&offline.missing).cloned().collect();
+        let warnings: Vec<String> = folders
+            .all
+            .iter()
+            .flat_map(|folder| &folder.damage)
+            .chain(&offline.missing)
+            .cloned()
+            .collect();
         for warning in &warnings {
             printer.note(&format!("warning: {warning}"));
         }
         let cluster = assembled.map_err(CliError::refused)?;
         note_sources(&offline, printer);
-        let head = BackupFile { ca_key, ..folders.head(&offline, &cluster)? };
+        let head = BackupFile {
+            ca_key,
+            ..folders.head(&offline, &cluster)?
+        };
         let stream = backup_stream(&head, &cluster, offline.files);
-        Ok(OfflineSource { stream, warnings, needs_global: folders.converted.is_empty(), _locked: folders })
+        Ok(OfflineSource {
+            stream,
+            warnings,
+            needs_global: folders.converted.is_empty(),
+            _locked: folders,
+        })
     }
 }
 
 fn note_sources(offline: &OfflineBackup, printer: &Printer) {
-    for SavedGroup { name, place, last_entry, time, .. } in &offline.saved {
-        printer.note(&format!("{name}: up to entry {last_entry} of {}, from {place}", rfc3339(*time)));
+    for SavedGroup {
+        name,
+        place,
+        last_entry,
+        time,
+        ..
+    } in &offline.saved
+    {
+        printer.note(&format!(
+            "{name}: up to entry {last_entry} of {}, from {place}",
+            rfc3339(*time)
+        ));
     }
     for (id, place) in &offline.unused {
-        printer.note(&format!("the backup does not use the copy in {place}; `--copy {id}` selects it"));
+        printer.note(&format!(
+            "the backup does not use the copy in {place}; `--copy {id}` selects it"
+        ));
     }
     printer.note("other voters may have later entries. To include these, add their data folders with --data-dir");
 }
@@ -138,15 +203,27 @@ impl Folders {
         for path in paths {
             let mut folder = StoppedFolder::lock(path).map_err(CliError::refused)?;
             if folder.needs_conversion() {
-                let copy = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir();
-                let copy = copy.map_err(|error| CliError::Refused(format!("{error}; set TMPDIR to a folder with room")))?;
-                folder.convert_into(copy.path()).map_err(CliError::refused)?;
+                let copy = tempfile::Builder::new()
+                    .permissions(Permissions::from_mode(0o700))
+                    .tempdir();
+                let copy = copy.map_err(|error| {
+                    CliError::Refused(format!("{error}; set TMPDIR to a folder with room"))
+                })?;
+                folder
+                    .convert_into(copy.path())
+                    .map_err(CliError::refused)?;
                 folders.converted.push(copy);
             }
             folder.read().map_err(CliError::refused)?;
             let cluster = folders.all.iter().find_map(|earlier| earlier.cluster);
-            if cluster.zip(folder.cluster).is_some_and(|(earlier, own)| earlier != own) {
-                return Err(CliError::Refused(format!("{} belongs to another cluster than the first folder; omit it", path.display())));
+            if cluster
+                .zip(folder.cluster)
+                .is_some_and(|(earlier, own)| earlier != own)
+            {
+                return Err(CliError::Refused(format!(
+                    "{} belongs to another cluster than the first folder; omit it",
+                    path.display()
+                )));
             }
             folders.all.push(folder);
         }
@@ -155,21 +232,49 @@ impl Folders {
 
     fn ca_key(&self, passphrase: &str) -> Result<SealedText, CliError> {
         if passphrase.chars().count() < MIN_PASSPHRASE {
-            return Err(CliError::Usage(format!("the passphrase must have at least {MIN_PASSPHRASE} characters")));
+            return Err(CliError::Usage(format!(
+                "the passphrase must have at least {MIN_PASSPHRASE} characters"
+            )));
         }
-        let sealed = self.all.iter().find_map(|folder| sealed_ca_key(&folder.path, passphrase));
-        sealed.ok_or_else(|| CliError::refused("no readable key of the CA was found; omit --with-ca-key"))?.map_err(CliError::refused)
+        let sealed = self
+            .all
+            .iter()
+            .find_map(|folder| sealed_ca_key(&folder.path, passphrase));
+        sealed
+            .ok_or_else(|| {
+                CliError::refused("no readable key of the CA was found; omit --with-ca-key")
+            })?
+            .map_err(CliError::refused)
     }
 
     /// The head of the backup, without the key of the CA.
-    fn head(&self, offline: &OfflineBackup, cluster: &ClusterState) -> Result<BackupFile, CliError> {
-        let lacks =
-            |what| CliError::Refused(format!("no readable {what} was found; add the data folder of any other host with --data-dir"));
+    fn head(
+        &self,
+        offline: &OfflineBackup,
+        cluster: &ClusterState,
+    ) -> Result<BackupFile, CliError> {
+        let lacks = |what| {
+            CliError::Refused(format!(
+                "no readable {what} was found; add the data folder of any other host with --data-dir"
+            ))
+        };
         let first_voter = || Some(cluster.member(cluster.voters().next()?)?.name.clone());
-        let voter = self.all.iter().find_map(|folder| folder.name.clone()).or_else(first_voter);
-        let trusted_cas = self.all.iter().find_map(|folder| stored_trusted_cas(&folder.path));
+        let voter = self
+            .all
+            .iter()
+            .find_map(|folder| folder.name.clone())
+            .or_else(first_voter);
+        let trusted_cas = self
+            .all
+            .iter()
+            .find_map(|folder| stored_trusted_cas(&folder.path));
         Ok(BackupFile {
-            created: offline.saved.iter().map(|group| group.time).max().unwrap_or_default(),
+            created: offline
+                .saved
+                .iter()
+                .map(|group| group.time)
+                .max()
+                .unwrap_or_default(),
             voter: voter.ok_or_else(|| lacks("identity"))?,
             trusted_cas: trusted_cas.ok_or_else(|| lacks("certificate of the CA"))?,
             ca_key: None,

@@ -34,24 +34,44 @@ impl Scratch {
 
 impl OfflineFiles {
     /// Of a file in several places, it takes the first one that is intact.
-    pub(super) fn new(found: impl Iterator<Item = (FileId, PathBuf)>, scratch: PathBuf) -> Result<Self, CliError> {
-        let is_intact = |file: &Arc<OfflineFile>| FileReader::new(Arc::clone(file) as _).verify().is_ok();
+    pub(super) fn new(
+        found: impl Iterator<Item = (FileId, PathBuf)>,
+        scratch: PathBuf,
+    ) -> Result<Self, CliError> {
+        let is_intact =
+            |file: &Arc<OfflineFile>| FileReader::new(Arc::clone(file) as _).verify().is_ok();
         let mut files = BTreeMap::new();
         for (id, path) in found {
-            if fs::File::open(&path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
-                return Err(CliError::Refused(format!("this user may not read {}; run this as root", path.display())));
+            if fs::File::open(&path)
+                .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+            {
+                return Err(CliError::Refused(format!(
+                    "this user may not read {}; run this as root",
+                    path.display()
+                )));
             }
             let file = OfflineFile::new(id, Content::Stored(path));
-            if files.get(&id).is_none_or(|known| !is_intact(known) && is_intact(&file)) {
+            if files
+                .get(&id)
+                .is_none_or(|known| !is_intact(known) && is_intact(&file))
+            {
                 files.insert(id, file);
             }
         }
-        Ok(OfflineFiles { files, scratch: Arc::new(Scratch { folder: scratch, failure: OnceLock::new() }) })
+        Ok(OfflineFiles {
+            files,
+            scratch: Arc::new(Scratch {
+                folder: scratch,
+                failure: OnceLock::new(),
+            }),
+        })
     }
 
     /// Fails if a replacement could not be written. Its records must not pass for lost ones.
     pub(super) fn check_replacements(&self) -> Result<(), CliError> {
-        let Some(error) = self.scratch.failure.get() else { return Ok(()) };
+        let Some(error) = self.scratch.failure.get() else {
+            return Ok(());
+        };
         Err(CliError::Refused(format!(
             "cannot repair a damaged file in {}: {error}; set TMPDIR to a folder with room",
             self.scratch.folder.display()
@@ -65,12 +85,19 @@ impl Files for OfflineFiles {
     }
 
     fn all(&self) -> Vec<Arc<dyn File>> {
-        self.files.values().map(|file| Arc::clone(file) as _).collect()
+        self.files
+            .values()
+            .map(|file| Arc::clone(file) as _)
+            .collect()
     }
 
     fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
-        let file = tempfile::tempfile_in(&self.scratch.folder).map_err(|error| self.scratch.fail(&error))?;
-        Ok(Box::new(Replacement { file, scratch: Arc::clone(&self.scratch) }))
+        let file = tempfile::tempfile_in(&self.scratch.folder)
+            .map_err(|error| self.scratch.fail(&error))?;
+        Ok(Box::new(Replacement {
+            file,
+            scratch: Arc::clone(&self.scratch),
+        }))
     }
 
     fn remove_unused(&self) {}
@@ -85,7 +112,11 @@ impl Files for OfflineFiles {
     }
 
     fn damaged(&self) -> Vec<FileId> {
-        self.files.values().filter(|file| file.is_damaged.load(Ordering::Relaxed)).map(|file| file.id).collect()
+        self.files
+            .values()
+            .filter(|file| file.is_damaged.load(Ordering::Relaxed))
+            .map(|file| file.id)
+            .collect()
     }
 
     fn sizes(&self) -> Sizes {
@@ -109,7 +140,11 @@ enum Content {
 
 impl OfflineFile {
     fn new(id: FileId, content: Content) -> Arc<Self> {
-        Arc::new(OfflineFile { id, content, is_damaged: AtomicBool::new(false) })
+        Arc::new(OfflineFile {
+            id,
+            content,
+            is_damaged: AtomicBool::new(false),
+        })
     }
 }
 
@@ -121,11 +156,14 @@ impl File for OfflineFile {
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
         let read = match &self.content {
-            Content::Stored(path) => fs::File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset)),
+            Content::Stored(path) => {
+                fs::File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset))
+            }
             Content::Temporary(file) => file.read_exact_at(&mut bytes, offset),
         };
         // A running node would wait for a disk that reports errors. This command saves the rest.
-        read.map(|()| bytes.into()).map_err(|_| FileError::Damaged(self.id))
+        read.map(|()| bytes.into())
+            .map_err(|_| FileError::Damaged(self.id))
     }
 
     fn mark_damaged(&self) {
@@ -144,7 +182,9 @@ struct Replacement {
 
 impl NewFile for Replacement {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
-        self.file.write_all(bytes).map_err(|error| self.scratch.fail(&error))
+        self.file
+            .write_all(bytes)
+            .map_err(|error| self.scratch.fail(&error))
     }
 
     fn finish(self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {

@@ -57,34 +57,56 @@ pub(super) fn beginning_of(mut file: &File) -> io::Result<Vec<u8>> {
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> CliError {
-    CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display()))
+    CliError::Refused(format!(
+        "cannot write {}: {error}; choose another file",
+        path.display()
+    ))
 }
 
 /// Creates a file. An existing file must be private, because another user may have prepared it.
 fn open_private(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
-    options.read(true).write(true).mode(0o600).custom_flags(rustix::fs::OFlags::NOFOLLOW.bits() as i32);
+    options
+        .read(true)
+        .write(true)
+        .mode(0o600)
+        .custom_flags(rustix::fs::OFlags::NOFOLLOW.bits() as i32);
     let file = match options.clone().create_new(true).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => options.open(path)?,
         created => return created,
     };
     let found = file.metadata()?;
-    let is_private = found.is_file() && found.uid() == rustix::process::geteuid().as_raw() && found.mode() & 0o077 == 0;
-    is_private.then_some(file).ok_or_else(|| io::Error::other(format!("{} exists, and is not a private file of this user", path.display())))
+    let is_private = found.is_file()
+        && found.uid() == rustix::process::geteuid().as_raw()
+        && found.mode() & 0o077 == 0;
+    is_private.then_some(file).ok_or_else(|| {
+        io::Error::other(format!(
+            "{} exists, and is not a private file of this user",
+            path.display()
+        ))
+    })
 }
 
 impl PartialBackup {
     /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier attempt.
     pub(super) fn open(target: &Path) -> Result<Self, CliError> {
-        let (path, mut scanner) = (target.with_added_extension("partial"), BackupScanner::default());
+        let (path, mut scanner) = (
+            target.with_added_extension("partial"),
+            BackupScanner::default(),
+        );
         let mut open = || {
             let mut file = open_private(&path)?;
             // Some network file systems have no locks.
             if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
                 return Err(io::Error::other("another command writes it"));
             }
-            if !is_encrypted(&beginning_of(&file)?) && scan(&mut file, &mut scanner)? == Err(BackupFileError::OtherFile) {
-                return Err(io::Error::other(format!("{} exists, and is not a part of a backup", path.display())));
+            if !is_encrypted(&beginning_of(&file)?)
+                && scan(&mut file, &mut scanner)? == Err(BackupFileError::OtherFile)
+            {
+                return Err(io::Error::other(format!(
+                    "{} exists, and is not a part of a backup",
+                    path.display()
+                )));
             }
             if scanner.files().is_empty() {
                 scanner = BackupScanner::default();
@@ -93,53 +115,105 @@ impl PartialBackup {
             file.seek(SeekFrom::End(0)).map(|_| file)
         };
         let file = open().map_err(|error| unwritable(target, &error))?;
-        Ok(PartialBackup { path, file, scanner, is_encrypted: false, written: None, is_saved: false })
+        Ok(PartialBackup {
+            path,
+            file,
+            scanner,
+            is_encrypted: false,
+            written: None,
+            is_saved: false,
+        })
     }
 
     /// Appends what is missing, and checks it.
-    pub(super) async fn download(&mut self, source: &mut Source, printer: &Printer) -> Result<BackupFile, CliError> {
+    pub(super) async fn download(
+        &mut self,
+        source: &mut Source,
+        printer: &Printer,
+    ) -> Result<BackupFile, CliError> {
         // Only a node leaves out what an earlier attempt has saved.
         if matches!(source, Source::Folders(_)) {
             self.clear()?;
         }
         if !self.scanner.files().is_empty() {
-            printer.note(&format!("continuing after the {} MiB in {}", self.scanner.rewind() >> 20, self.path.display()));
+            printer.note(&format!(
+                "continuing after the {} MiB in {}",
+                self.scanner.rewind() >> 20,
+                self.path.display()
+            ));
         }
-        let mut output = self.file.try_clone().map_err(|error| unwritable(&self.path, &error))?;
+        let mut output = self
+            .file
+            .try_clone()
+            .map_err(|error| unwritable(&self.path, &error))?;
         let head = self.receive(source, &mut output).await?;
         // The parts of an earlier attempt can have records that were removed since.
         if self.scanner.head_place().start > 0 {
-            keep_only(&self.file, self.scanner.head_place(), &self.scanner.file_places(&head))
-                .map_err(|error| unwritable(&self.path, &error))?;
+            keep_only(
+                &self.file,
+                self.scanner.head_place(),
+                &self.scanner.file_places(&head),
+            )
+            .map_err(|error| unwritable(&self.path, &error))?;
         }
         Ok(head)
     }
 
     /// Replaces the parts of an earlier attempt with a whole encrypted backup, and checks it.
-    pub(super) async fn download_encrypted(&mut self, source: &mut Source, encryptor: Encryptor) -> Result<BackupFile, CliError> {
+    pub(super) async fn download_encrypted(
+        &mut self,
+        source: &mut Source,
+        encryptor: Encryptor,
+    ) -> Result<BackupFile, CliError> {
         self.is_encrypted = true;
         self.clear()?;
-        let begin = || encryptor.wrap_output(HashingWriter { output: self.file.try_clone()?, hasher: Hasher::default() });
+        let begin = || {
+            encryptor.wrap_output(HashingWriter {
+                output: self.file.try_clone()?,
+                hasher: Hasher::default(),
+            })
+        };
         let mut output = begin().map_err(|error| unwritable(&self.path, &error))?;
         let head = self.receive(source, &mut output).await?;
-        let finished = output.finish().map_err(|error| unwritable(&self.path, &error))?;
+        let finished = output
+            .finish()
+            .map_err(|error| unwritable(&self.path, &error))?;
         self.written = Some(finished.hasher.digest());
         Ok(head)
     }
 
     fn clear(&mut self) -> Result<(), CliError> {
         self.scanner = BackupScanner::default();
-        self.file.set_len(0).and_then(|()| self.file.rewind()).map_err(|error| unwritable(&self.path, &error))
+        self.file
+            .set_len(0)
+            .and_then(|()| self.file.rewind())
+            .map_err(|error| unwritable(&self.path, &error))
     }
 
-    async fn receive(&mut self, source: &mut Source, output: &mut impl Write) -> Result<BackupFile, CliError> {
-        let download = Download { scanner: &mut self.scanner, can_continue: !self.is_encrypted };
-        download.run(source, |chunk| output.write_all(chunk).map_err(|error| unwritable(&self.path, &error))).await
+    async fn receive(
+        &mut self,
+        source: &mut Source,
+        output: &mut impl Write,
+    ) -> Result<BackupFile, CliError> {
+        let download = Download {
+            scanner: &mut self.scanner,
+            can_continue: !self.is_encrypted,
+        };
+        download
+            .run(source, |chunk| {
+                output
+                    .write_all(chunk)
+                    .map_err(|error| unwritable(&self.path, &error))
+            })
+            .await
     }
 
     /// Reads the complete file from the disk again, and checks each byte.
     pub(super) fn verify(&mut self) -> Result<(), CliError> {
-        if self.is_intact().map_err(|error| unwritable(&self.path, &error))? {
+        if self
+            .is_intact()
+            .map_err(|error| unwritable(&self.path, &error))?
+        {
             return Ok(());
         }
         Err(CliError::Refused(format!(
@@ -154,7 +228,10 @@ impl PartialBackup {
         let _ignored = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
         self.file.rewind()?;
         if let Some(written) = self.written {
-            let mut read = HashingWriter { output: io::sink(), hasher: Hasher::default() };
+            let mut read = HashingWriter {
+                output: io::sink(),
+                hasher: Hasher::default(),
+            };
             io::copy(&mut self.file, &mut read)?;
             return Ok(read.hasher.digest() == written);
         }
@@ -164,10 +241,18 @@ impl PartialBackup {
 
     /// Gives the complete file its name, and returns its size.
     pub(super) fn save_as(mut self, path: &Path) -> Result<u64, CliError> {
-        let saved = self.file.sync_all().and_then(|()| std::fs::rename(&self.path, path));
+        let saved = self
+            .file
+            .sync_all()
+            .and_then(|()| std::fs::rename(&self.path, path));
         self.is_saved = saved.is_ok();
-        saved.and_then(|()| atomic_file::sync_parent(path)).map_err(|error| unwritable(path, &error))?;
-        self.file.metadata().map(|found| found.len()).map_err(|error| unwritable(path, &error))
+        saved
+            .and_then(|()| atomic_file::sync_parent(path))
+            .map_err(|error| unwritable(path, &error))?;
+        self.file
+            .metadata()
+            .map(|found| found.len())
+            .map_err(|error| unwritable(path, &error))
     }
 }
 
@@ -191,7 +276,11 @@ fn keep_only(file: &File, head: Range<u64>, parts: &[Range<u64>]) -> io::Result<
     for part in parts {
         for from in part.clone().step_by(CHUNK_BYTES) {
             let length = (part.end - from).min(CHUNK_BYTES as u64);
-            moves.push(Move { from, to: end, length: length as usize });
+            moves.push(Move {
+                from,
+                to: end,
+                length: length as usize,
+            });
             end += length;
         }
     }
@@ -227,8 +316,11 @@ mod tests {
             let mut file = tempfile::tempfile().unwrap();
             file.write_all_at(&content, 0).unwrap();
             keep_only(&file, head.clone(), &parts).unwrap();
-            let expected: Vec<&[u8]> =
-                [&head].into_iter().chain(&parts).map(|part| &content[part.start as usize..part.end as usize]).collect();
+            let expected: Vec<&[u8]> = [&head]
+                .into_iter()
+                .chain(&parts)
+                .map(|part| &content[part.start as usize..part.end as usize])
+                .collect();
             let mut found = Vec::new();
             file.read_to_end(&mut found).unwrap();
             assert!(found == expected.concat(), "a head of {head_bytes} bytes");

@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan};
+use hivemind_api::model::{
+    MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult,
+    WholeRecoveryPlan,
+};
 use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
 use serde::Serialize;
@@ -20,7 +23,8 @@ use crate::terminal::printer::Printer;
 const PATH: &str = "/api/v1/recovery";
 const NO_COPY_OF_GLOBAL: &str = "this host has no copy of the region global, so its keys, streams and registry would be empty. Start a former voter, \
     or continue with a backup: see `hivemind restore --help`. To continue without these records, pass --empty-global";
-pub(super) const SHIPS_WITHOUT_KEY: &str = "without the recovery key, these hosts of ships are locked out until a command runs on each";
+pub(super) const SHIPS_WITHOUT_KEY: &str =
+    "without the recovery key, these hosts of ships are locked out until a command runs on each";
 
 /// Arguments of `hivemind recover`.
 #[derive(Clone, Debug, Args)]
@@ -51,26 +55,54 @@ pub struct RecoverArgs {
     pub acknowledge: bool,
 }
 
-pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn recover(
+    client: &ApiClient,
+    args: &RecoverArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if let Some(statement) = &args.follow {
         let mut options = RecoveryOptions::default();
         options.statement = statement.to_string();
         options.force = args.force;
         let result: RecoveryResult = client.post(PATH, &options).await?;
-        return printer.result(&result, |result| format!("this node follows generation {} of the cluster\n", result.generation));
+        return printer.result(&result, |result| {
+            format!(
+                "this node follows generation {} of the cluster\n",
+                result.generation
+            )
+        });
     }
     if args.acknowledge {
-        let result: RecoveryKeyResult = client.post(&format!("{PATH}/acknowledge"), &serde_json::json!({})).await?;
-        return printer.result(&result, |_| "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned());
+        let result: RecoveryKeyResult = client
+            .post(&format!("{PATH}/acknowledge"), &serde_json::json!({}))
+            .await?;
+        return printer.result(&result, |_| {
+            "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned()
+        });
     }
-    let WholeRecoveryPlan { cluster: plan, regions } = client.get(PATH).await?;
-    let statement: RecoveryStatement = plan.statement.parse().map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
+    let WholeRecoveryPlan {
+        cluster: plan,
+        regions,
+    } = client.get(PATH).await?;
+    let statement: RecoveryStatement = plan
+        .statement
+        .parse()
+        .map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
     if !statement.0.recovery.kept_until.contains_key(&GLOBAL) && !args.empty_global {
         return Err(CliError::Refused(NO_COPY_OF_GLOBAL.to_owned()));
     }
-    let names = |voters: &[MemberRef]| voters.iter().map(member_name).collect::<Vec<_>>().join(", ");
+    let names = |voters: &[MemberRef]| {
+        voters
+            .iter()
+            .map(member_name)
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
     if !plan.running_voters.is_empty() {
-        printer.note(&format!("{} still runs, and will follow this host", names(&plan.running_voters)));
+        printer.note(&format!(
+            "{} still runs, and will follow this host",
+            names(&plan.running_voters)
+        ));
     }
     if !plan.lost_voters.is_empty() {
         printer.note(&format!(
@@ -84,11 +116,23 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
         plan.position,
         describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
     ));
-    if statement.0.recovery.kept_until.keys().any(|group| group.is_state_machine()) {
-        printer.note("Each state machine that this plan does not name continues with the copy of this host.");
+    if statement
+        .0
+        .recovery
+        .kept_until
+        .keys()
+        .any(|group| group.is_state_machine())
+    {
+        printer.note(
+            "Each state machine that this plan does not name continues with the copy of this host.",
+        );
     }
     if args.without_key {
-        lock_out::warn_if_known(SHIPS_WITHOUT_KEY, lock_out::hosts_aboard(client).await, printer);
+        lock_out::warn_if_known(
+            SHIPS_WITHOUT_KEY,
+            lock_out::hosts_aboard(client).await,
+            printer,
+        );
     }
     confirm(args.yes, printer)?;
     let key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
@@ -100,7 +144,12 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
     options.statement = statement.to_string();
     options.force = args.outvoted_copy;
     let result: RecoveryResult = client.post(PATH, &options).await?;
-    printer.result(&result, |result| format!("this node is the only voter of generation {} of the cluster\n", result.generation))?;
+    printer.result(&result, |result| {
+        format!(
+            "this node is the only voter of generation {} of the cluster\n",
+            result.generation
+        )
+    })?;
     let others = match key {
         Some(_) => {
             "the other members follow within a minute; see `hivemind members`. Other voters are chosen automatically, if hosts are eligible. \
@@ -110,7 +159,9 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
             "the other members do not follow by themselves; run this on each of them while its daemon runs. If lost voters return, start one at a time, and run it there at once:"
         }
     };
-    printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
+    printer.note(&format!(
+        "{others}\n  hivemind recover --follow {statement}"
+    ));
     Ok(())
 }
 
@@ -120,15 +171,31 @@ struct NewRecoveryKey {
     recovery_key: String,
 }
 
-pub(crate) async fn replace_key(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
-    let effect = "until these absent hosts have returned, a recovery with the new key locks them out";
+pub(crate) async fn replace_key(
+    client: &ApiClient,
+    yes: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let effect =
+        "until these absent hosts have returned, a recovery with the new key locks them out";
     lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     // The name of the command suggests that it only shows the key.
-    confirm_at_terminal(yes, "this creates a new recovery key. Your stored key is then not valid any more", printer)?;
+    confirm_at_terminal(
+        yes,
+        "this creates a new recovery key. Your stored key is then not valid any more",
+        printer,
+    )?;
     let key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = HEXLOWER.encode(&key.public().0);
-    let _replaced: RecoveryKeyResult = client.post("/api/v1/recovery/key", &RecoveryKeyBody { public_key }).await?;
-    printer.secret(&NewRecoveryKey { recovery_key: key.line() }, |output| format!("{}\n", output.recovery_key))?;
+    let _replaced: RecoveryKeyResult = client
+        .post("/api/v1/recovery/key", &RecoveryKeyBody { public_key })
+        .await?;
+    printer.secret(
+        &NewRecoveryKey {
+            recovery_key: key.line(),
+        },
+        |output| format!("{}\n", output.recovery_key),
+    )?;
     printer.note(
         "store this key now, because it is shown only once. The former one is not valid any more. Keep it on no host of the cluster.\n\
              Create a new backup now: if no host runs any more, the restore of an older one needs the former key, and makes it valid again",

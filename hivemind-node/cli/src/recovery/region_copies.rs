@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use hivemind_api::model::{Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody};
+use hivemind_api::model::{
+    Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody,
+};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
@@ -21,12 +23,25 @@ use crate::value_parsers::parse_copy_id;
 
 const PATH: &str = "/api/v1/copies";
 
-pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn list(
+    client: &ApiClient,
+    name: Option<&RegionName>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let mut found: RegionCopyReports = client.get(PATH).await?;
-    found.copies.retain(|report| name.is_none_or(|name| report.copy.region.as_deref() == Some(name.as_str())));
+    found.copies.retain(|report| {
+        name.is_none_or(|name| report.copy.region.as_deref() == Some(name.as_str()))
+    });
     printer.data(&found, |found| {
         let row = |report: &RegionCopyReport| {
-            let RegionCopy { id, region, host, set_aside, revision, time } = report.copy.clone();
+            let RegionCopy {
+                id,
+                region,
+                host,
+                set_aside,
+                revision,
+                time,
+            } = report.copy.clone();
             let mut state = if set_aside { "set aside" } else { "in use" }.to_owned();
             if report.outvoted {
                 state += ", outvoted";
@@ -35,15 +50,30 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
             if report.state_machine {
                 region += " (state machine)";
             }
-            vec![region, host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
+            vec![
+                region,
+                host,
+                state,
+                revision.map_or("-".into(), |revision| revision.to_string()),
+                time,
+                id,
+            ]
         };
-        table(&["REGION", "HOST", "STATE", "REVISION", "LAST ACTIVE", "ID"], found.copies.iter().map(row))
+        table(
+            &["REGION", "HOST", "STATE", "REVISION", "LAST ACTIVE", "ID"],
+            found.copies.iter().map(row),
+        )
     })?;
     if !found.silent_hosts.is_empty() {
-        printer.note(&format!("no answer from {}, which may have further copies", found.silent_hosts.join(", ")));
+        printer.note(&format!(
+            "no answer from {}, which may have further copies",
+            found.silent_hosts.join(", ")
+        ));
     }
     let is_set_aside = |is_global| {
-        found.copies.iter().any(|RegionCopyReport { copy, .. }| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")))
+        found.copies.iter().any(|RegionCopyReport { copy, .. }| {
+            copy.set_aside && is_global == (copy.region.as_deref() == Some("global"))
+        })
     };
     let uses = [
         is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
@@ -56,13 +86,24 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
     Ok(())
 }
 
-pub(crate) async fn delete(client: &ApiClient, id: &str, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn delete(
+    client: &ApiClient,
+    id: &str,
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if !is_confirmed {
-        printer.note(&format!("this deletes the copy {id} on this host, which may have records that no other host has"));
+        printer.note(&format!(
+            "this deletes the copy {id} on this host, which may have records that no other host has"
+        ));
     }
     confirm(is_confirmed, printer)?;
-    let deleted: RegionCopy = client.write_once(ApiRequest::new(Method::DELETE, format!("{PATH}/{id}"))).await?;
-    printer.result(&deleted, |copy| format!("deleted the copy {} on {}\n", copy.id, copy.host))
+    let deleted: RegionCopy = client
+        .write_once(ApiRequest::new(Method::DELETE, format!("{PATH}/{id}")))
+        .await?;
+    printer.result(&deleted, |copy| {
+        format!("deleted the copy {} on {}\n", copy.id, copy.host)
+    })
 }
 
 /// Arguments of `hivemind region recover`.
@@ -84,9 +125,17 @@ pub struct RecoverArgs {
     yes: bool,
 }
 
-pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn recover(
+    client: &ApiClient,
+    args: &RecoverArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let name = &args.name;
-    let upload = args.from.as_deref().map(|path| RegionUpload::read(path, name, &args.keys, printer)).transpose()?;
+    let upload = args
+        .from
+        .as_deref()
+        .map(|path| RegionUpload::read(path, name, &args.keys, printer))
+        .transpose()?;
     if !args.yes && upload.is_none() {
         printer.note(&format!(
             "{name} continues with a copy of this host, without the changes that only other hosts have. These set their copies aside"
@@ -95,7 +144,16 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
     confirm(args.yes, printer)?;
     let region: Region = match upload {
         Some(upload) => upload.restore(client).await?,
-        None => client.post(&format!("/api/v1/regions/{name}/recover"), &RegionRecoveryBody { copy: args.copy.clone() }).await?,
+        None => {
+            client
+                .post(
+                    &format!("/api/v1/regions/{name}/recover"),
+                    &RegionRecoveryBody {
+                        copy: args.copy.clone(),
+                    },
+                )
+                .await?
+        }
     };
     printer.result(&region, |region| {
         if region.hosts.iter().all(|host| !host.voter) {
@@ -109,19 +167,31 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
 }
 
 /// What becomes of each region, for the plan of `recover` and `restore`. `without_copy` says what to do with a region that no host has.
-pub(crate) fn describe_plans(plans: &[RegionPlan], without_copy: impl Fn(&str) -> String) -> String {
+pub(crate) fn describe_plans(
+    plans: &[RegionPlan],
+    without_copy: impl Fn(&str) -> String,
+) -> String {
     let describe = |plan: &RegionPlan| {
         let name = plan.name.as_deref();
-        let title = name.map_or("A region that was created after the backup".to_owned(), |name| format!("The region {name}"));
+        let title = name.map_or(
+            "A region that was created after the backup".to_owned(),
+            |name| format!("The region {name}"),
+        );
         let name = name.unwrap_or("NAME");
         match &plan.newest_copy {
             Some(_) if !plan.continues_on.is_empty() => {
-                format!("\n{title} continues on {}, with all its records.", plan.continues_on.join(", "))
+                format!(
+                    "\n{title} continues on {}, with all its records.",
+                    plan.continues_on.join(", ")
+                )
             }
             Some(RegionCopy { host, time, .. }) => format!(
                 "\n{title} cannot continue by itself. {host} has its newest copy, of {time}: afterwards, run `hivemind region recover {name}` there."
             ),
-            None => format!("\n{title} is on no host that answers: {}.", without_copy(name)),
+            None => format!(
+                "\n{title} is on no host that answers: {}.",
+                without_copy(name)
+            ),
         }
     };
     plans.iter().map(describe).collect()

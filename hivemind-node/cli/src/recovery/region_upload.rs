@@ -31,20 +31,39 @@ pub(super) struct RegionUpload<'a> {
 
 impl<'a> RegionUpload<'a> {
     /// Reads the backup, and tells the user what the region would lose.
-    pub(super) fn read(path: &'a Path, name: &'a RegionName, keys: &DecryptionArgs, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) fn read(
+        path: &'a Path,
+        name: &'a RegionName,
+        keys: &DecryptionArgs,
+        printer: &Printer,
+    ) -> Result<Self, CliError> {
         if name.is_global() {
-            return Err(CliError::refused("the region global goes back only with the whole cluster; see `hivemind restore --help`"));
+            return Err(CliError::refused(
+                "the region global goes back only with the whole cluster; see `hivemind restore --help`",
+            ));
         }
         let CheckedBackup { head, records, .. } = read_backup(path, keys, printer)?;
         let Some(found) = RegionBackup::find(&head.backup, name) else {
-            return Err(unusable(path, format!("it does not have the region {name}; use another backup")));
+            return Err(unusable(
+                path,
+                format!("it does not have the region {name}; use another backup"),
+            ));
         };
         report_unconfirmed(&found.region, printer);
         printer.note(&format!(
             "{name} continues on this host as it was at {}. If its former hosts return, they set their copies aside, with all later changes",
             rfc3339(head.created)
         ));
-        Ok(RegionUpload { path, name, head: BackupFile { backup: found.into_backup(), ca_key: None, ..head }, records })
+        Ok(RegionUpload {
+            path,
+            name,
+            head: BackupFile {
+                backup: found.into_backup(),
+                ca_key: None,
+                ..head
+            },
+            records,
+        })
     }
 
     /// Sends the files of records and the head, and lets the region continue with them.
@@ -57,19 +76,39 @@ impl<'a> RegionUpload<'a> {
             }
             for offset in (0..id.bytes).step_by(PIECE_BYTES) {
                 let mut piece = vec![0; PIECE_BYTES.min((id.bytes - offset) as usize)];
-                self.records.read_at(&mut piece, start + offset).map_err(|error| unusable(self.path, error))?;
+                self.records
+                    .read_at(&mut piece, start + offset)
+                    .map_err(|error| unusable(self.path, error))?;
                 send(client, &route, id.bytes, offset, &piece).await?;
             }
         }
         let head = head_for_upload(&self.head);
         for (number, piece) in head.chunks(PIECE_BYTES).enumerate() {
-            send(client, &route, head.len() as u64, (number * PIECE_BYTES) as u64, piece).await?;
+            send(
+                client,
+                &route,
+                head.len() as u64,
+                (number * PIECE_BYTES) as u64,
+                piece,
+            )
+            .await?;
         }
-        client.post(&format!("/api/v1/regions/{}/restore", self.name), &json!({})).await
+        client
+            .post(
+                &format!("/api/v1/regions/{}/restore", self.name),
+                &json!({}),
+            )
+            .await
     }
 }
 
 /// A piece changes nothing in the cluster, so its failure leaves no doubt.
-async fn send(client: &ApiClient, route: &str, size: u64, offset: u64, piece: &[u8]) -> Result<IgnoredAny, CliError> {
+async fn send(
+    client: &ApiClient,
+    route: &str,
+    size: u64,
+    offset: u64,
+    piece: &[u8],
+) -> Result<IgnoredAny, CliError> {
     client.query(route, &json!({ "size": size, "offset": offset, "base64": data_encoding::BASE64.encode(piece) })).await
 }

@@ -17,7 +17,9 @@ use hivemind_daemon::ROLES;
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::backup::{BackupFile, RestoredVoter};
-use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
+use hivemind_runtime::enroll::{
+    ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies,
+};
 use hivemind_runtime::internal::find_working_member;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use hivemind_services::region_copies::region_plans;
@@ -68,7 +70,12 @@ pub struct RestoreArgs {
     pub new_ca: bool,
     /// The latest generation of the cluster, or any higher number. Only needed if the cluster was recovered or restored after this backup,
     /// and none of the hosts that followed answers
-    #[arg(long, value_name = "NUMBER", default_value_t = 0, hide_default_value = true)]
+    #[arg(
+        long,
+        value_name = "NUMBER",
+        default_value_t = 0,
+        hide_default_value = true
+    )]
     pub last_generation: u16,
     /// Address of a running host that has moved since this backup. The command asks it for the current recovery key and generation;
     /// repeatable
@@ -111,33 +118,79 @@ struct RestoredCluster {
     rejoin: Vec<Rejoin>,
 }
 
-pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn restore(
+    server: &ServerArgs,
+    args: &RestoreArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     check_clock_is_set()?;
     let CheckedBackup { head, records, .. } = read_backup(&args.file, &args.keys, printer)?;
-    let BackupFile { created, voter, trusted_cas, ca_key, backup } = head;
+    let BackupFile {
+        created,
+        voter,
+        trusted_cas,
+        ca_key,
+        backup,
+    } = head;
     if let Some(name) = RegionBackup::only_region_of(&backup).map(|only| only.region.name) {
-        return Err(unusable(&args.file, format!("it has only one region; run `hivemind region recover {name} --from BACKUP`")));
+        return Err(unusable(
+            &args.file,
+            format!("it has only one region; run `hivemind region recover {name} --from BACKUP`"),
+        ));
     }
-    let has_state_machine = backup.snapshots.keys().any(|group| group.is_state_machine());
+    let has_state_machine = backup
+        .snapshots
+        .keys()
+        .any(|group| group.is_state_machine());
     let runs = stopped_runs(&backup);
-    let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
+    let mut backup = backup
+        .decode()
+        .map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
-    let in_backup = state.members().values().filter(|member| !member.is_aboard()).filter_map(|member| member.addresses.first().copied());
-    let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
+    let in_backup = state
+        .members()
+        .values()
+        .filter(|member| !member.is_aboard())
+        .filter_map(|member| member.addresses.first().copied());
+    let members: Vec<SocketAddr> = args
+        .running_hosts
+        .iter()
+        .copied()
+        .chain(in_backup)
+        .collect();
     let mut options = NewNodeOptions::sole_voter(args.name.as_ref(), &members);
     take_over_roles(&mut options, &state, &voter, server);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    if let Some(name) = args.reset_regions.iter().find(|name| !backup.has_region(name)) {
-        return Err(CliError::Usage(format!("the backup has no records of a region {name} that you created; correct --reset-region")));
+    if let Some(name) = args
+        .reset_regions
+        .iter()
+        .find(|name| !backup.has_region(name))
+    {
+        return Err(CliError::Usage(format!(
+            "the backup has no records of a region {name} that you created; correct --reset-region"
+        )));
     }
-    let has_lost_hosts = |name: &RegionName| args.all_hosts_lost || is_recovered_with_cluster(&state, name);
-    let is_reset = |name: &RegionName| args.reset_regions.contains(name) || (has_lost_hosts(name) && backup.has_region(name));
-    let reset: Vec<RegionName> = state.regions().values().map(|region| region.name.clone()).filter(is_reset).collect();
+    let has_lost_hosts =
+        |name: &RegionName| args.all_hosts_lost || is_recovered_with_cluster(&state, name);
+    let is_reset = |name: &RegionName| {
+        args.reset_regions.contains(name) || (has_lost_hosts(name) && backup.has_region(name))
+    };
+    let reset: Vec<RegionName> = state
+        .regions()
+        .values()
+        .map(|region| region.name.clone())
+        .filter(is_reset)
+        .collect();
     reset.iter().for_each(|name| backup.go_back(name));
-    let (latest, regions) =
-        tokio::join!(ask_running_members(&state, &trusted_cas, args, printer), region_plan(&backup, &trusted_cas, args, &reset));
+    let (latest, regions) = tokio::join!(
+        ask_running_members(&state, &trusted_cas, args, printer),
+        region_plan(&backup, &trusted_cas, args, &reset)
+    );
     let (latest, regions) = (latest?, regions?);
-    let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);
+    let last_generation = latest
+        .as_ref()
+        .map_or(0, |latest| latest.generation)
+        .max(args.last_generation);
     printer.note(&format!(
         "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
          must join again, and those that were evicted later are admitted again. Later revocations of credentials, tokens and grants \
@@ -163,8 +216,12 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     confirm(args.yes, printer)?;
     let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     if let Some(key) = &recovery_key {
-        let was_replaced = latest.as_ref().is_some_and(|latest| latest.recovery_key != state.recovery_key());
-        let accepted = latest.as_ref().map_or(state.recovery_key(), |latest| latest.recovery_key);
+        let was_replaced = latest
+            .as_ref()
+            .is_some_and(|latest| latest.recovery_key != state.recovery_key());
+        let accepted = latest
+            .as_ref()
+            .map_or(state.recovery_key(), |latest| latest.recovery_key);
         if accepted != Some(key.public()) {
             let message = if was_replaced {
                 "the recovery key was replaced after this backup, and the running hosts accept only the new one; pass that one"
@@ -177,14 +234,28 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         backup.set_recovery_key(key.public());
     }
     // Hosts trust a new CA if the recovery key signed it.
-    let is_trusted = |ca: &CertificateAuthority| latest.as_ref().is_none_or(|latest| latest.trusted_cas.contains(&ca.digest()));
+    let is_trusted = |ca: &CertificateAuthority| {
+        latest
+            .as_ref()
+            .is_none_or(|latest| latest.trusted_cas.contains(&ca.digest()))
+    };
     let ca = match ca_key.filter(|_| !args.new_ca) {
         Some(ca_key) => {
             let passphrase = read_passphrase(args.passphrase_file.as_deref(), false, printer)?;
             // Released versions took a byte order mark as a part of the passphrase.
-            let pem = ca_key.open(&passphrase).or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
-            let pem = pem.ok_or_else(|| CliError::Refused("this is not the passphrase of the CA key in the backup".to_owned()))?;
-            Some(CertificateAuthority::from_pem_with_key(&pem).map_err(|error| unusable(&args.file, error))?).filter(is_trusted)
+            let pem = ca_key
+                .open(&passphrase)
+                .or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
+            let pem = pem.ok_or_else(|| {
+                CliError::Refused(
+                    "this is not the passphrase of the CA key in the backup".to_owned(),
+                )
+            })?;
+            Some(
+                CertificateAuthority::from_pem_with_key(&pem)
+                    .map_err(|error| unusable(&args.file, error))?,
+            )
+            .filter(is_trusted)
         }
         None => None,
     };
@@ -192,13 +263,34 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
     }
     let settings = new_node.settings();
-    let signing_key = if args.makes_hosts_follow() { recovery_key.as_ref() } else { None };
-    let create = async || create_data_folder(settings, (backup, records, &trusted_cas), ca, last_generation, signing_key, printer);
+    let signing_key = if args.makes_hosts_follow() {
+        recovery_key.as_ref()
+    } else {
+        None
+    };
+    let create = async || {
+        create_data_folder(
+            settings,
+            (backup, records, &trusted_cas),
+            ca,
+            last_generation,
+            signing_key,
+            printer,
+        )
+    };
     let (statement, setup) = new_node.run_as_daemon_user(create).await?;
-    let replace = async || if args.all_hosts_lost { replace_hosts(settings, printer).await } else { Ok(Vec::new()) };
+    let replace = async || {
+        if args.all_hosts_lost {
+            replace_hosts(settings, printer).await
+        } else {
+            Ok(Vec::new())
+        }
+    };
     let rejoin = new_node.run_as_daemon_user(replace).await?;
     new_node.write_settings().await?;
-    new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
+    new_node
+        .run_as_daemon_user(async || setup.finish().map_err(CliError::refused))
+        .await?;
     let restored = RestoredCluster {
         cluster: state.cluster().to_string(),
         generation: statement.0.recovery.epoch.generation.into(),
@@ -207,9 +299,17 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         rejoin,
     };
     printer.result(&restored, |restored| {
-        let commands =
-            restored.rejoin.iter().flat_map(|rejoin| rejoin.hosts.iter().map(|host| format!("{} --name {host}\n", rejoin.command)));
-        format!("this node is the only voter of generation {} of the cluster\n{}", restored.generation, commands.collect::<String>())
+        let commands = restored.rejoin.iter().flat_map(|rejoin| {
+            rejoin
+                .hosts
+                .iter()
+                .map(|host| format!("{} --name {host}\n", rejoin.command))
+        });
+        format!(
+            "this node is the only voter of generation {} of the cluster\n{}",
+            restored.generation,
+            commands.collect::<String>()
+        )
     })?;
     if has_state_machine {
         printer.note(
@@ -230,13 +330,19 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
              daemon here, then run this on each other member:"
         }
     };
-    printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
+    printer.note(&format!(
+        "{others}\n  hivemind recover --follow {statement}"
+    ));
     new_node.start(args.node.foreground, printer).await
 }
 
 /// Nothing ashore can ask a ship whether it runs, or tell it a new address.
 fn warn_of_ships(state: &ClusterState, args: &RestoreArgs, printer: &Printer) {
-    let aboard = state.members().values().filter(|member| member.is_aboard()).map(|member| member.name.to_string());
+    let aboard = state
+        .members()
+        .values()
+        .filter(|member| member.is_aboard())
+        .map(|member| member.name.to_string());
     let effect = if args.all_hosts_lost {
         "these hosts of ships may only be away, and are evicted too"
     } else if args.without_key {
@@ -249,20 +355,56 @@ fn warn_of_ships(state: &ClusterState, args: &RestoreArgs, printer: &Printer) {
 }
 
 /// By default, the new voter does what the host that it replaces has done, or else the voter that has created the backup.
-fn take_over_roles(options: &mut NewNodeOptions<'_>, state: &ClusterState, creator: &NodeName, server: &ServerArgs) {
-    let of_machine = || Some(EffectiveSettings::of(&SettingsSources::read_optional(&server.config).ok()?).ok()?.settings.name);
-    let replaced = options.name.cloned().or_else(of_machine).and_then(|name| state.member_by_name(&name));
-    let roles = replaced.or_else(|| state.member_by_name(creator)).into_iter().flat_map(|member| &member.roles);
-    options.default_roles.extend(roles.map(|role| role.name.to_string()).filter(|role| RoleDescriptor::find(ROLES, role).is_some()));
+fn take_over_roles(
+    options: &mut NewNodeOptions<'_>,
+    state: &ClusterState,
+    creator: &NodeName,
+    server: &ServerArgs,
+) {
+    let of_machine = || {
+        Some(
+            EffectiveSettings::of(&SettingsSources::read_optional(&server.config).ok()?)
+                .ok()?
+                .settings
+                .name,
+        )
+    };
+    let replaced = options
+        .name
+        .cloned()
+        .or_else(of_machine)
+        .and_then(|name| state.member_by_name(&name));
+    let roles = replaced
+        .or_else(|| state.member_by_name(creator))
+        .into_iter()
+        .flat_map(|member| &member.roles);
+    options.default_roles.extend(
+        roles
+            .map(|role| role.name.to_string())
+            .filter(|role| RoleDescriptor::find(ROLES, role).is_some()),
+    );
     options.default_site = replaced.and_then(|member| member.site()).map(str::to_owned);
-    options.default_regions.extend(replaced.iter().flat_map(|member| &member.roles).filter_map(|role| RegionName::of_role(&role.name)));
+    options.default_regions.extend(
+        replaced
+            .iter()
+            .flat_map(|member| &member.roles)
+            .filter_map(|role| RegionName::of_role(&role.name)),
+    );
 }
 
 /// The line of the plan that names the open runs. Empty if the backup has none.
 fn stopped_runs(backup: &Backup) -> String {
-    let Some(global) = backup.region(GLOBAL) else { return String::new() };
-    let ids: Vec<String> = global.runs().open_runs().map(|run| run.summary().id.to_string()).collect();
-    let Some(first) = ids.first() else { return String::new() };
+    let Some(global) = backup.region(GLOBAL) else {
+        return String::new();
+    };
+    let ids: Vec<String> = global
+        .runs()
+        .open_runs()
+        .map(|run| run.summary().id.to_string())
+        .collect();
+    let Some(first) = ids.first() else {
+        return String::new();
+    };
     format!(
         "\nThese open runs start on no further host: {}. `hivemind runs retry {first}` sends one again, to the hosts that have answered.",
         ids.join(", ")
@@ -271,9 +413,22 @@ fn stopped_runs(backup: &Backup) -> String {
 
 /// The number of members, and the names of the first ones.
 fn member_names(state: &ClusterState) -> String {
-    let names: Vec<&str> = state.members().values().map(|member| member.name.as_str()).take(MAX_NAMES).collect();
-    let others = if state.members().len() > names.len() { " and others" } else { "" };
-    format!("{} members: {}{others}", state.members().len(), names.join(", "))
+    let names: Vec<&str> = state
+        .members()
+        .values()
+        .map(|member| member.name.as_str())
+        .take(MAX_NAMES)
+        .collect();
+    let others = if state.members().len() > names.len() {
+        " and others"
+    } else {
+        ""
+    };
+    format!(
+        "{} members: {}{others}",
+        state.members().len(),
+        names.join(", ")
+    )
 }
 
 /// Asks members in the backup whether the cluster works. Returns the answer of the one with the newest data.
@@ -284,20 +439,41 @@ async fn ask_running_members(
     printer: &Printer,
 ) -> Result<Option<ClusterStatus>, CliError> {
     let voters = state.voters().filter_map(|voter| state.member(voter));
-    let ashore = || state.members().values().filter(|member| !member.is_aboard());
+    let ashore = || {
+        state
+            .members()
+            .values()
+            .filter(|member| !member.is_aboard())
+    };
     let others = ashore().step_by(ashore().count() / MAX_ASKED + 1);
-    let members = voters.chain(others).filter_map(|member| member.addresses.first().copied());
-    let _progress = printer.progress("asking the members in the backup whether the cluster works".to_owned());
+    let members = voters
+        .chain(others)
+        .filter_map(|member| member.addresses.first().copied());
+    let _progress =
+        printer.progress("asking the members in the backup whether the cluster works".to_owned());
     let members: BTreeSet<SocketAddr> = members.chain(args.running_hosts.iter().copied()).collect();
     let count = members.len();
     // After rotations or an earlier restore, the hosts have a CA that the backup does not know. They must not count as lost.
-    let endangered = if args.makes_hosts_follow() { members.clone() } else { BTreeSet::new() };
-    let (answers, with_any_ca) = tokio::try_join!(ask_members(cas, members), find_working_member(state.cluster(), endangered))?;
+    let endangered = if args.makes_hosts_follow() {
+        members.clone()
+    } else {
+        BTreeSet::new()
+    };
+    let (answers, with_any_ca) = tokio::try_join!(
+        ask_members(cas, members),
+        find_working_member(state.cluster(), endangered)
+    )?;
     let name_of = |address: &SocketAddr| {
-        let member = state.members().values().find(|member| member.addresses.contains(address));
+        let member = state
+            .members()
+            .values()
+            .find(|member| member.addresses.contains(address));
         member.map_or("a member", |member| member.name.as_str())
     };
-    let working = answers.iter().find(|(_, status)| status.has_leader).map(|(address, _)| address);
+    let working = answers
+        .iter()
+        .find(|(_, status)| status.has_leader)
+        .map(|(address, _)| address);
     if let Some(address) = working.or(with_any_ca.as_ref()) {
         return Err(CliError::Refused(format!(
             "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind member delete NAME` and `hivemind join`. If you have just \
@@ -305,14 +481,21 @@ async fn ask_running_members(
             name_of(address)
         )));
     }
-    if let Some(silent) = args.running_hosts.iter().find(|host| answers.iter().all(|(address, _)| address != *host)) {
+    if let Some(silent) = args
+        .running_hosts
+        .iter()
+        .find(|host| answers.iter().all(|(address, _)| address != *host))
+    {
         return Err(CliError::Refused(format!(
             "no host of this cluster answers at {silent}; correct --running-host, or omit it if the host is off"
         )));
     }
-    let newest = |answers: &[(SocketAddr, ClusterStatus)], is_counted: fn(&ClusterStatus) -> bool| {
+    let newest = |answers: &[(SocketAddr, ClusterStatus)],
+                  is_counted: fn(&ClusterStatus) -> bool| {
         let counted = answers.iter().filter(|(_, status)| is_counted(status));
-        counted.max_by_key(|(_, status)| (status.generation, status.progress)).cloned()
+        counted
+            .max_by_key(|(_, status)| (status.generation, status.progress))
+            .cloned()
     };
     if let Some((address, _)) = newest(&answers, |status| status.is_voter) {
         return Err(CliError::Refused(format!(
@@ -322,7 +505,10 @@ async fn ask_running_members(
         )));
     }
     if let Some((address, _)) = answers.first().filter(|_| args.all_hosts_lost) {
-        return Err(CliError::Refused(format!("{} at {address} still runs; omit --all-hosts-lost, or stop it", name_of(address))));
+        return Err(CliError::Refused(format!(
+            "{} at {address} still runs; omit --all-hosts-lost, or stop it",
+            name_of(address)
+        )));
     }
     if answers.len() < count && args.last_generation == 0 && !args.all_hosts_lost {
         printer.note(&format!(
@@ -342,22 +528,46 @@ async fn region_plan(
     reset: &[RegionName],
 ) -> Result<String, CliError> {
     let state = backup.cluster_state();
-    let addresses = likely_hosts_of_copies(state).into_iter().filter_map(|member| member.addresses.first().copied());
-    let hosts = ask_for_copies(Err(cas), addresses.chain(args.running_hosts.iter().copied()), state).await?;
+    let addresses = likely_hosts_of_copies(state)
+        .into_iter()
+        .filter_map(|member| member.addresses.first().copied());
+    let hosts = ask_for_copies(
+        Err(cas),
+        addresses.chain(args.running_hosts.iter().copied()),
+        state,
+    )
+    .await?;
     let mut plans = region_plans(state, &hosts);
-    plans.retain(|plan| reset.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
+    plans.retain(|plan| {
+        reset
+            .iter()
+            .all(|name| plan.name.as_deref() != Some(name.as_str()))
+    });
     let goes_back = |name: &RegionName| match state.is_state_machine(name) {
-        true => format!("\nThe state machine {name} goes back to its state in the backup. Its hosts set their copies aside."),
-        false => format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside."),
+        true => format!(
+            "\nThe state machine {name} goes back to its state in the backup. Its hosts set their copies aside."
+        ),
+        false => format!(
+            "\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside."
+        ),
     };
-    let without_copy = |name: &str| match RegionName::new(name).is_ok_and(|name| backup.has_region(&name)) {
+    let without_copy = |name: &str| match RegionName::new(name)
+        .is_ok_and(|name| backup.has_region(&name))
+    {
         true => format!(
             "it continues when a majority of its voters runs. If they are lost, run `hivemind region recover {name}` here afterwards, which uses \
              its records in the backup"
         ),
-        false => "it continues when a majority of its voters runs. The backup does not have its records".to_owned(),
+        false => {
+            "it continues when a majority of its voters runs. The backup does not have its records"
+                .to_owned()
+        }
     };
-    Ok(reset.iter().map(goes_back).chain([describe_plans(&plans, without_copy)]).collect())
+    Ok(reset
+        .iter()
+        .map(goes_back)
+        .chain([describe_plans(&plans, without_copy)])
+        .collect())
 }
 
 /// Creates the data folder of the new voter.
@@ -371,14 +581,22 @@ fn create_data_folder(
 ) -> Result<(RecoveryStatement, DataFolderSetup), CliError> {
     let data_dir = &settings.data_dir;
     let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
-        let message = format!("{} contains the data of a node or other files; pass an empty folder with --data-dir", data_dir.display());
+        let message = format!(
+            "{} contains the data of a node or other files; pass an empty folder with --data-dir",
+            data_dir.display()
+        );
         return Err(CliError::Refused(message));
     };
     if setup.removed_leftovers() {
-        printer.note(&format!("deleted the data of an interrupted setup from {}", data_dir.display()));
+        printer.note(&format!(
+            "deleted the data of an interrupted setup from {}",
+            data_dir.display()
+        ));
     }
     let addresses = advertised_addresses(settings.addresses.clone(), settings.listen, &[]);
-    let addresses = addresses.ok_or_else(|| CliError::Usage("cannot determine the address of this host; pass --address".to_owned()))?;
+    let addresses = addresses.ok_or_else(|| {
+        CliError::Usage("cannot determine the address of this host; pass --address".to_owned())
+    })?;
     let voter = RestoredVoter {
         name: settings.name.clone(),
         addresses: addresses.with_port(settings.listen.port()),
@@ -387,6 +605,12 @@ fn create_data_folder(
         files: records.offsets.clone(),
         read_at: |buffer: &mut [u8], offset| records.read_at(buffer, offset),
     };
-    let created = voter.create_data_folder(data_dir, backup, trusted_cas, (last_generation, wall_time()), recovery_key);
+    let created = voter.create_data_folder(
+        data_dir,
+        backup,
+        trusted_cas,
+        (last_generation, wall_time()),
+        recovery_key,
+    );
     Ok((created.map_err(CliError::refused)?, setup))
 }

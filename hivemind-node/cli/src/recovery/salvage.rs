@@ -55,8 +55,17 @@ pub struct SalvageArgs {
     yes: bool,
 }
 
-pub(crate) async fn run(client: &ApiClient, args: &SalvageArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut salvage = Salvage { client, args, printer, count: 0 };
+pub(crate) async fn run(
+    client: &ApiClient,
+    args: &SalvageArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let mut salvage = Salvage {
+        client,
+        args,
+        printer,
+        count: 0,
+    };
     let losses = salvage.losses().await?;
     if args.from.is_none() && !args.give_up {
         return salvage.list(&losses);
@@ -68,9 +77,15 @@ pub(crate) async fn run(client: &ApiClient, args: &SalvageArgs, printer: &Printe
         Some(path) => salvage.restore(path, &losses).await,
         None => salvage.give_up(&losses).await,
     };
-    let done = format!("{} {}", if args.give_up { "gave up" } else { "restored" }, counted(salvage.count, "record"));
+    let done = format!(
+        "{} {}",
+        if args.give_up { "gave up" } else { "restored" },
+        counted(salvage.count, "record")
+    );
     match result {
-        Ok(()) => printer.result(&Salvaged::new(salvage.count), |_| format!("{done} of the region {}\n", args.name)),
+        Ok(()) => printer.result(&Salvaged::new(salvage.count), |_| {
+            format!("{done} of the region {}\n", args.name)
+        }),
         Err(error) if salvage.count > 0 => Err(error.after(&format!("this command {done}"))),
         Err(error) => Err(error),
     }
@@ -87,13 +102,26 @@ struct Salvage<'a> {
 impl Salvage<'_> {
     /// The losses of the selected streams.
     async fn losses(&self) -> Result<Losses, CliError> {
-        let mut losses: Losses = self.client.get(&format!("/api/v1/losses?region={}", self.args.name)).await?;
-        losses.streams.retain(|loss| self.args.stream.as_ref().is_none_or(|stream| stream.as_str() == loss.stream));
+        let mut losses: Losses = self
+            .client
+            .get(&format!("/api/v1/losses?region={}", self.args.name))
+            .await?;
+        losses.streams.retain(|loss| {
+            self.args
+                .stream
+                .as_ref()
+                .is_none_or(|stream| stream.as_str() == loss.stream)
+        });
         Ok(losses)
     }
 
     fn nothing_lost(&self) -> String {
-        let stream = self.args.stream.as_ref().map(|stream| format!("the stream {stream} in ")).unwrap_or_default();
+        let stream = self
+            .args
+            .stream
+            .as_ref()
+            .map(|stream| format!("the stream {stream} in "))
+            .unwrap_or_default();
         format!(
             "no records of {stream}the region {} count as lost. Damaged ones do once every voter has answered or is evicted; \
              `hivemind problems` shows them",
@@ -106,22 +134,47 @@ impl Salvage<'_> {
             return self.printer.data(losses, |_| self.nothing_lost() + "\n");
         }
         self.printer.data(losses, loss_table)?;
-        let stream = self.args.stream.as_ref().map(|stream| format!(" --stream {stream}")).unwrap_or_default();
+        let stream = self
+            .args
+            .stream
+            .as_ref()
+            .map(|stream| format!(" --stream {stream}"))
+            .unwrap_or_default();
         let selected = format!("{}{stream}", self.args.name);
-        let restore = format!("\n  hivemind region salvage {selected} --from BACKUP  # takes them from a backup");
-        let give_up = format!("\n  hivemind region salvage {selected} --give-up      # continues without them");
-        self.printer.note(&format!("no voter can read these records:{restore}{give_up}"));
+        let restore = format!(
+            "\n  hivemind region salvage {selected} --from BACKUP  # takes them from a backup"
+        );
+        let give_up = format!(
+            "\n  hivemind region salvage {selected} --give-up      # continues without them"
+        );
+        self.printer.note(&format!(
+            "no voter can read these records:{restore}{give_up}"
+        ));
         Ok(())
     }
 
-    async fn send(&mut self, stream: &str, action: &str, body: &impl Serialize) -> Result<(), CliError> {
-        let salvaged: Salvaged = self.client.post(&format!("/api/v1/losses/{stream}/{action}?region={}", self.args.name), body).await?;
+    async fn send(
+        &mut self,
+        stream: &str,
+        action: &str,
+        body: &impl Serialize,
+    ) -> Result<(), CliError> {
+        let salvaged: Salvaged = self
+            .client
+            .post(
+                &format!("/api/v1/losses/{stream}/{action}?region={}", self.args.name),
+                body,
+            )
+            .await?;
         self.count += salvaged.count;
         Ok(())
     }
 
     async fn give_up(&mut self, losses: &Losses) -> Result<(), CliError> {
-        self.printer.note(&format!("no voter can read these records:\n{}{CONSEQUENCES}", loss_table(losses)));
+        self.printer.note(&format!(
+            "no voter can read these records:\n{}{CONSEQUENCES}",
+            loss_table(losses)
+        ));
         confirm(self.args.yes, self.printer)?;
         for loss in &losses.streams {
             let mut body = GiveUpBody::default();
@@ -134,12 +187,16 @@ impl Salvage<'_> {
     async fn restore(&mut self, path: &Path, losses: &Losses) -> Result<(), CliError> {
         let checked = read_backup(path, &self.args.keys, self.printer)?;
         let backup = open_region(checked, path, &losses.cluster_id, &self.args.name)?;
-        let progress = self.printer.progress(format!("taking the records from {}", path.display()));
+        let progress = self
+            .printer
+            .progress(format!("taking the records from {}", path.display()));
         for loss in &losses.streams {
             let stream = StreamName::new(&loss.stream).map_err(CliError::refused)?;
             let mut wanted = loss.revision_set();
             while !wanted.is_empty() {
-                let entries = backup.entries_for_salvage(&stream, &mut wanted).map_err(|error| unusable(path, error))?;
+                let entries = backup
+                    .entries_for_salvage(&stream, &mut wanted)
+                    .map_err(|error| unusable(path, error))?;
                 for body in bodies(&entries) {
                     self.send(&loss.stream, "restore", &body).await?;
                 }
@@ -151,8 +208,14 @@ impl Salvage<'_> {
             return Ok(());
         }
         self.list(&left)?;
-        let lacking = counted(left.streams.iter().map(|loss| loss.records).sum(), "lost record");
-        Err(CliError::Refused(format!("{} lacks {lacking}; use a backup from between the write and the damage", path.display())))
+        let lacking = counted(
+            left.streams.iter().map(|loss| loss.records).sum(),
+            "lost record",
+        );
+        Err(CliError::Refused(format!(
+            "{} lacks {lacking}; use a backup from between the write and the damage",
+            path.display()
+        )))
     }
 
     /// A stream that has all records again stays in the list for a moment, because the ranges can have other revisions too.
@@ -169,21 +232,42 @@ impl Salvage<'_> {
 }
 
 fn loss_table(losses: &Losses) -> String {
-    let row = |loss: &StreamLoss| vec![loss.stream.clone(), loss.records.to_string(), loss.revision_set().to_string()];
-    table(&["STREAM", "LOST RECORDS", "REVISIONS"], losses.streams.iter().map(row))
+    let row = |loss: &StreamLoss| {
+        vec![
+            loss.stream.clone(),
+            loss.records.to_string(),
+            loss.revision_set().to_string(),
+        ]
+    };
+    table(
+        &["STREAM", "LOST RECORDS", "REVISIONS"],
+        losses.streams.iter().map(row),
+    )
 }
 
 /// The records that a backup has of a region.
-fn open_region(backup: CheckedBackup, path: &Path, cluster_id: &str, name: &RegionName) -> Result<RegionState, CliError> {
+fn open_region(
+    backup: CheckedBackup,
+    path: &Path,
+    cluster_id: &str,
+    name: &RegionName,
+) -> Result<RegionState, CliError> {
     let CheckedBackup { head, records, .. } = backup;
     let origin = Origin::of(&head.backup, path)?;
     if origin.cluster.to_string() != cluster_id {
         return Err(unusable(path, "it is a backup of another cluster"));
     }
     // A recovery gives a region another group, so only the name identifies it. A deleted region of this name had lower revisions.
-    let group = origin.names.iter().find(|(_, saved)| saved.as_str() == name.as_str()).map(|(group, _)| *group);
+    let group = origin
+        .names
+        .iter()
+        .find(|(_, saved)| saved.as_str() == name.as_str())
+        .map(|(group, _)| *group);
     let Some(mut region) = group.and_then(|group| head.backup.region(group)) else {
-        return Err(unusable(path, format!("it does not have the region {name}; use another backup")));
+        return Err(unusable(
+            path,
+            format!("it does not have the region {name}; use another backup"),
+        ));
     };
     region.open(&records.into_files());
     Ok(region)
@@ -196,7 +280,10 @@ fn bodies(entries: &[Entry]) -> Vec<SalvageBody> {
     }
     let encoded = codec::encode(entries);
     if encoded.len() > MAX_PAGE_BYTES && entries.len() > 1 {
-        return entries.chunks(entries.len().div_ceil(2)).flat_map(bodies).collect();
+        return entries
+            .chunks(entries.len().div_ceil(2))
+            .flat_map(bodies)
+            .collect();
     }
     let mut body = SalvageBody::default();
     body.entries = data_encoding::BASE64.encode(&encoded);

@@ -12,18 +12,28 @@ use crate::error::CliError;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// `path` is the route `check` of the service.
-pub(super) async fn wait_until_healthy(client: &ApiClient, path: &str, seconds: u32) -> Result<(), CliError> {
+pub(super) async fn wait_until_healthy(
+    client: &ApiClient,
+    path: &str,
+    seconds: u32,
+) -> Result<(), CliError> {
     let start = Instant::now();
     let _: ServiceChangeResult = client.post(path, &json!({})).await?;
     loop {
-        let found: ServiceChangeResult = client.query(&format!("{path}?dry_run=true"), &json!({})).await?;
+        let found: ServiceChangeResult = client
+            .query(&format!("{path}?dry_run=true"), &json!({}))
+            .await?;
         if found.health.is_empty() {
             return Err(CliError::Refused(format!(
                 "{} was not resumed, because it has no health check to wait for; add one, or leave out --wait",
                 found.result.services.join(", ")
             )));
         }
-        let failures: Vec<String> = found.health.iter().filter_map(|(id, health)| failure(id, health)).collect();
+        let failures: Vec<String> = found
+            .health
+            .iter()
+            .filter_map(|(id, health)| failure(id, health))
+            .collect();
         if failures.is_empty() {
             return Ok(());
         }

@@ -1,14 +1,18 @@
 //! `hivemind configs` and `hivemind services`: what hosts publish.
 
 use clap::Args;
-use hivemind_api::model::{Config, ConfigDetail, Configs, DownHost, ListedInstance, Registration, SectionContent};
+use hivemind_api::model::{
+    Config, ConfigDetail, Configs, DownHost, ListedInstance, Registration, SectionContent,
+};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::names;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_services_with_down};
+use crate::connection::pagination::{
+    ServiceDetails, fetch_all, fetch_failed, fetch_services_with_down,
+};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
@@ -17,17 +21,33 @@ pub(crate) async fn list_configs(client: &ApiClient, printer: &Printer) -> Resul
     let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
     printer.data(&configs, |configs| {
         let row = |config: &Config| {
-            let sections: Vec<String> = config.sections.iter().map(|section| format!("{} ({} B)", section.kind, section.bytes)).collect();
-            vec![config.host.clone(), config.member_id.clone(), config.seq.to_string(), sections.join(", ")]
+            let sections: Vec<String> = config
+                .sections
+                .iter()
+                .map(|section| format!("{} ({} B)", section.kind, section.bytes))
+                .collect();
+            vec![
+                config.host.clone(),
+                config.member_id.clone(),
+                config.seq.to_string(),
+                sections.join(", "),
+            ]
         };
-        table(&["HOST", "ID", "VERSION", "SECTIONS"], configs.configs.iter().map(row))
+        table(
+            &["HOST", "ID", "VERSION", "SECTIONS"],
+            configs.configs.iter().map(row),
+        )
     })?;
     note_if_incomplete(printer, configs.complete, "configs");
     Ok(())
 }
 
 /// Shows the sections of one host.
-pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn show_config(
+    client: &ApiClient,
+    host: &NodeName,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let path = format!("/api/v1/configs/{host}");
     let config: ConfigDetail = match client.get(&path).await {
         Err(error @ CliError::Refused(_)) if !printer.json => {
@@ -43,8 +63,13 @@ pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &P
     };
     printer.data(&config, |config| {
         let section = |SectionContent { kind, json, base64 }: &SectionContent| {
-            let json = json.as_ref().and_then(|json| serde_json::to_string_pretty(json).ok());
-            format!("{kind}: {}\n", json.or_else(|| base64.clone()).unwrap_or_default())
+            let json = json
+                .as_ref()
+                .and_then(|json| serde_json::to_string_pretty(json).ok());
+            format!(
+                "{kind}: {}\n",
+                json.or_else(|| base64.clone()).unwrap_or_default()
+            )
         };
         config.contents.iter().map(section).collect()
     })
@@ -73,77 +98,146 @@ struct ServiceList {
     down: Option<Vec<ListedInstance>>,
 }
 
-pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn list_services(
+    client: &ApiClient,
+    args: &ServicesArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let shows_failures = args.failed || !printer.json;
-    let mut services = if shows_failures { fetch_services_with_down(client).await? } else { fetch_all(client, "/api/v1/services").await? };
-    let is_lost = |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.detail.instance.served;
-    services.total -= services.total.min(services.services.iter().filter(|listed| is_lost(listed)).count() as u64);
+    let mut services = if shows_failures {
+        fetch_services_with_down(client).await?
+    } else {
+        fetch_all(client, "/api/v1/services").await?
+    };
+    let is_lost =
+        |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.detail.instance.served;
+    services.total -= services.total.min(
+        services
+            .services
+            .iter()
+            .filter(|listed| is_lost(listed))
+            .count() as u64,
+    );
     if let Some(name) = &args.name {
-        services.services.retain(|listed| names::selects(name, listed.written_name()));
+        services
+            .services
+            .retain(|listed| names::selects(name, listed.written_name()));
         services.former.retain_mut(|host| {
-            host.services.retain(|service| names::is_same_service(name, service));
+            host.services
+                .retain(|service| names::is_same_service(name, service));
             !host.services.is_empty()
         });
         if services.services.is_empty() && services.former.is_empty() && services.complete {
-            return Err(CliError::Refused(format!("no host publishes the service `{name}`; `hivemind services` lists all")));
+            return Err(CliError::Refused(format!(
+                "no host publishes the service `{name}`; `hivemind services` lists all"
+            )));
         }
     }
     let failed = match (shows_failures, services.former.is_empty()) {
         (true, false) => Some(fetch_failed(client).await?),
         (is_wanted, _) => is_wanted.then(Vec::new),
     };
-    let down = shows_failures.then(|| services.services.extract_if(.., |listed| is_lost(listed)).collect());
-    let list = ServiceList { services, failed, down };
-    printer.data(&list, |ServiceList { services, failed, down }| {
-        let instances = || services.services.iter().chain(down.iter().flatten());
-        let has_registered = instances().any(|listed| origin(listed).is_some());
-        let has_sites = instances().any(|listed| listed.site.is_some());
-        let mut headers = vec!["SERVICE", "HOST", "HOST STATE", "ADDRESSES", "PORT", "TAGS", "STATUS", "SERVED"];
-        headers.extend(has_sites.then_some("SITE"));
-        headers.extend(has_registered.then_some("REGISTERED"));
-        let row = |listed: &ListedInstance| {
-            let service = &listed.detail.instance;
-            let port = service.port.to_string();
-            let separator = if service.output.is_empty() { "" } else { ": " };
-            let status = format!("{}{separator}{}", service.status.name(), service.output);
-            let registered = has_registered.then(|| origin(listed).unwrap_or_default());
-            let served = match service.served {
-                true => "yes",
-                false if listed.only_in_dns => "in DNS",
-                false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => "not here",
-                false if listed.awaits_check => "no, awaits check",
-                false if listed.flapping => "no, flaps",
-                false => "no",
-            };
-            let tags: Vec<String> = listed.all_tags().iter().filter_map(|tag| names::dns_part(tag)).collect();
-            let state = match listed.down_since_ms {
-                Some(since) => printer.failed_state(&format_time(Some(since))),
-                None => printer.state(service.state),
-            };
-            let columns = [
-                service.name.clone(),
-                service.host.clone(),
-                state,
-                listed.shown_addresses(),
-                port,
-                tags.join(","),
-                status,
-                served.to_owned(),
+    let down = shows_failures.then(|| {
+        services
+            .services
+            .extract_if(.., |listed| is_lost(listed))
+            .collect()
+    });
+    let list = ServiceList {
+        services,
+        failed,
+        down,
+    };
+    printer.data(
+        &list,
+        |ServiceList {
+             services,
+             failed,
+             down,
+         }| {
+            let instances = || services.services.iter().chain(down.iter().flatten());
+            let has_registered = instances().any(|listed| origin(listed).is_some());
+            let has_sites = instances().any(|listed| listed.site.is_some());
+            let mut headers = vec![
+                "SERVICE",
+                "HOST",
+                "HOST STATE",
+                "ADDRESSES",
+                "PORT",
+                "TAGS",
+                "STATUS",
+                "SERVED",
             ];
-            let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
-            columns.into_iter().chain(site).chain(registered).collect()
-        };
-        let mut rows: Vec<Vec<String>> = instances().map(row).collect();
-        // Without the feature `hosts-2`, only the names of the services are known.
-        for DownHost { failure: failed, .. } in failed.iter().flatten().filter(|host| host.member.is_none()) {
-            let Some(host) = services.former.iter().find(|host| host.host == failed.name) else { continue };
-            let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
-            let row = |service: &String| [service, &host.host, &state, "", "", "", "unknown", "no", "", ""].map(str::to_owned);
-            rows.extend(host.services.iter().map(|service| row(service)[..headers.len()].to_vec()));
-        }
-        rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
-        table(&headers, rows)
-    })?;
+            headers.extend(has_sites.then_some("SITE"));
+            headers.extend(has_registered.then_some("REGISTERED"));
+            let row = |listed: &ListedInstance| {
+                let service = &listed.detail.instance;
+                let port = service.port.to_string();
+                let separator = if service.output.is_empty() { "" } else { ": " };
+                let status = format!("{}{separator}{}", service.status.name(), service.output);
+                let registered = has_registered.then(|| origin(listed).unwrap_or_default());
+                let served = match service.served {
+                    true => "yes",
+                    false if listed.only_in_dns => "in DNS",
+                    false
+                        if service.addresses.is_empty()
+                            && !listed.withheld_addresses.is_empty() =>
+                    {
+                        "not here"
+                    }
+                    false if listed.awaits_check => "no, awaits check",
+                    false if listed.flapping => "no, flaps",
+                    false => "no",
+                };
+                let tags: Vec<String> = listed
+                    .all_tags()
+                    .iter()
+                    .filter_map(|tag| names::dns_part(tag))
+                    .collect();
+                let state = match listed.down_since_ms {
+                    Some(since) => printer.failed_state(&format_time(Some(since))),
+                    None => printer.state(service.state),
+                };
+                let columns = [
+                    service.name.clone(),
+                    service.host.clone(),
+                    state,
+                    listed.shown_addresses(),
+                    port,
+                    tags.join(","),
+                    status,
+                    served.to_owned(),
+                ];
+                let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
+                columns.into_iter().chain(site).chain(registered).collect()
+            };
+            let mut rows: Vec<Vec<String>> = instances().map(row).collect();
+            // Without the feature `hosts-2`, only the names of the services are known.
+            for DownHost {
+                failure: failed, ..
+            } in failed.iter().flatten().filter(|host| host.member.is_none())
+            {
+                let Some(host) = services.former.iter().find(|host| host.host == failed.name)
+                else {
+                    continue;
+                };
+                let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
+                let row = |service: &String| {
+                    [
+                        service, &host.host, &state, "", "", "", "unknown", "no", "", "",
+                    ]
+                    .map(str::to_owned)
+                };
+                rows.extend(
+                    host.services
+                        .iter()
+                        .map(|service| row(service)[..headers.len()].to_vec()),
+                );
+            }
+            rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
+            table(&headers, rows)
+        },
+    )?;
     note_if_incomplete(printer, list.services.complete, "services");
     Ok(())
 }

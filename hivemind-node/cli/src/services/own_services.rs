@@ -45,7 +45,11 @@ Example:
     )]
     Add(Box<ServiceArgs>),
     /// Remove a registered service of this host
-    #[command(name = "delete", alias = "remove", after_help = "Example:\n  hivemind service delete web")]
+    #[command(
+        name = "delete",
+        alias = "remove",
+        after_help = "Example:\n  hivemind service delete web"
+    )]
     Remove {
         /// Its name or id.
         #[command(flatten)]
@@ -65,7 +69,9 @@ Example:
         reason: Option<Label>,
     },
     /// Send clients to a drained service again, as soon as it has passed a new health check
-    #[command(after_help = "Example:\n  hivemind service resume web\n  hivemind service resume web --wait")]
+    #[command(
+        after_help = "Example:\n  hivemind service resume web\n  hivemind service resume web --wait"
+    )]
     Resume {
         /// Its name or id.
         #[command(flatten)]
@@ -78,7 +84,9 @@ Example:
         timeout: u32,
     },
     /// Report the health of a service that has a `check_ttl`
-    #[command(after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\"")]
+    #[command(
+        after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\""
+    )]
     Report {
         /// Its name or id.
         #[command(flatten)]
@@ -108,7 +116,10 @@ impl ServiceChoice {
         let segment = |text: &str| percent_encoded(text).replace('/', "%2F");
         match &self.id {
             Some(id) => format!("{INSTANCES}/{}/{action}", segment(id)),
-            None => format!("{PATH}/{}/{action}", segment(&self.to_string()).replace("%3A", ":")),
+            None => format!(
+                "{PATH}/{}/{action}",
+                segment(&self.to_string()).replace("%3A", ":")
+            ),
         }
     }
 }
@@ -187,31 +198,72 @@ pub struct ServiceArgs {
     pub program: Vec<String>,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: &ServiceSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         ServiceSubcommand::List(args) => list_services(client, args, printer).await,
-        ServiceSubcommand::Show { name } => list_services(client, &ServicesArgs { name: Some(name.clone()), failed: false }, printer).await,
+        ServiceSubcommand::Show { name } => {
+            list_services(
+                client,
+                &ServicesArgs {
+                    name: Some(name.clone()),
+                    failed: false,
+                },
+                printer,
+            )
+            .await
+        }
         ServiceSubcommand::Add(args) => add(client, args, printer).await,
         ServiceSubcommand::Remove { service } => remove(client, service, printer).await,
-        ServiceSubcommand::Drain { service, wait, reason } => drain(client, service, reason.as_ref(), *wait, printer).await,
-        ServiceSubcommand::Resume { service, wait: false, .. } => resume(client, service, printer).await,
-        ServiceSubcommand::Resume { service, wait: true, timeout } => resume_when_healthy(client, service, *timeout, printer).await,
-        ServiceSubcommand::Report { service, status, output } => report(client, service, *status, output, printer).await,
+        ServiceSubcommand::Drain {
+            service,
+            wait,
+            reason,
+        } => drain(client, service, reason.as_ref(), *wait, printer).await,
+        ServiceSubcommand::Resume {
+            service,
+            wait: false,
+            ..
+        } => resume(client, service, printer).await,
+        ServiceSubcommand::Resume {
+            service,
+            wait: true,
+            timeout,
+        } => resume_when_healthy(client, service, *timeout, printer).await,
+        ServiceSubcommand::Report {
+            service,
+            status,
+            output,
+        } => report(client, service, *status, output, printer).await,
     }
 }
 
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
     let path = match &args.id {
-        Some(id) => ServiceChoice { service: None, id: Some(id.clone()) }.path("register"),
+        Some(id) => ServiceChoice {
+            service: None,
+            id: Some(id.clone()),
+        }
+        .path("register"),
         None => PATH.to_owned(),
     };
     let result: ServiceChangeResult = client.post(&path, &keys(args)).await?;
-    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
+    printer.result(&result, |result| {
+        format!(
+            "registered {}; it stays until `hivemind service delete`\n",
+            names(result)
+        )
+    })
 }
 
 /// The options as the keys of a host file.
 fn keys(args: &ServiceArgs) -> Value {
-    let table = |pairs: &[(String, String)]| (!pairs.is_empty()).then(|| Value::from_iter(pairs.iter().cloned()));
+    let table = |pairs: &[(String, String)]| {
+        (!pairs.is_empty()).then(|| Value::from_iter(pairs.iter().cloned()))
+    };
     let mut keys = json!({
         "name": args.name,
         "port": args.port,
@@ -231,7 +283,12 @@ fn keys(args: &ServiceArgs) -> Value {
         "check_follow_redirects": args.check_follow_redirects.then_some(true),
         "check_verify": args.check_any_certificate.then_some(false),
     });
-    let checks: Vec<String> = args.check.iter().cloned().chain(args.check_ttl.map(|seconds| format!("{seconds}s"))).collect();
+    let checks: Vec<String> = args
+        .check
+        .iter()
+        .cloned()
+        .chain(args.check_ttl.map(|seconds| format!("{seconds}s")))
+        .collect();
     if !args.program.is_empty() {
         keys["check"] = json!(args.program);
     } else if args.id.is_some() || checks.len() > 1 {
@@ -241,23 +298,46 @@ fn keys(args: &ServiceArgs) -> Value {
         keys["check_ttl"] = json!(args.check_ttl);
     }
     // An older node refuses a key that it does not know, even without a value.
-    keys.as_object_mut().expect("it is an object").retain(|_, value| !value.is_null());
+    keys.as_object_mut()
+        .expect("it is an object")
+        .retain(|_, value| !value.is_null());
     keys
 }
 
-async fn remove(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
+async fn remove(
+    client: &ApiClient,
+    service: &ServiceChoice,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let result = change(client, service, "remove").await?;
     print_warning(&result, printer);
     printer.result(&result, |result| format!("removed {}\n", names(result)))
 }
 
-async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Label>, wait: bool, printer: &Printer) -> Result<(), CliError> {
-    let body = DrainBody { reason: reason.map(ToString::to_string) };
+async fn drain(
+    client: &ApiClient,
+    service: &ServiceChoice,
+    reason: Option<&Label>,
+    wait: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = DrainBody {
+        reason: reason.map(ToString::to_string),
+    };
     let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
     print_warning(&result, printer);
     // An id does not show its service.
-    let label = service.service.as_ref().map(|selector| [selector.name.as_str()]);
-    wait_for_clients(client, wait, label.as_ref().map(|label| &label[..]), printer).await?;
+    let label = service
+        .service
+        .as_ref()
+        .map(|selector| [selector.name.as_str()]);
+    wait_for_clients(
+        client,
+        wait,
+        label.as_ref().map(|label| &label[..]),
+        printer,
+    )
+    .await?;
     // A script stops the service next.
     if wait && result.incomplete {
         return Err(CliError::ResultUnknown(format!(
@@ -265,19 +345,42 @@ async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Labe
             names(&result)
         )));
     }
-    printer
-        .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
+    printer.result(&result, |result| {
+        format!(
+            "drained {}: clients do not get it until `hivemind service resume {service}`\n",
+            names(result)
+        )
+    })
 }
 
-async fn resume(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
+async fn resume(
+    client: &ApiClient,
+    service: &ServiceChoice,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let result = change(client, service, "resume").await?;
-    printer.result(&result, |result| format!("resumed {}: clients get it again, unless its health check fails\n", names(result)))
+    printer.result(&result, |result| {
+        format!(
+            "resumed {}: clients get it again, unless its health check fails\n",
+            names(result)
+        )
+    })
 }
 
-async fn resume_when_healthy(client: &ApiClient, service: &ServiceChoice, seconds: u32, printer: &Printer) -> Result<(), CliError> {
+async fn resume_when_healthy(
+    client: &ApiClient,
+    service: &ServiceChoice,
+    seconds: u32,
+    printer: &Printer,
+) -> Result<(), CliError> {
     wait_until_healthy(client, &service.path("check"), seconds).await?;
     let result = change(client, service, "resume?checked=true").await?;
-    printer.result(&result, |result| format!("resumed {}: it has passed its health check\n", names(result)))
+    printer.result(&result, |result| {
+        format!(
+            "resumed {}: it has passed its health check\n",
+            names(result)
+        )
+    })
 }
 
 async fn report(
@@ -287,12 +390,19 @@ async fn report(
     output: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let body = ReportBody { status, output: output.to_owned() };
+    let body = ReportBody {
+        status,
+        output: output.to_owned(),
+    };
     let result: ServiceChangeResult = client.post(&service.path("report"), &body).await?;
     printer.result(&result, |result| format!("reported {}\n", names(result)))
 }
 
-async fn change(client: &ApiClient, service: &ServiceChoice, action: &str) -> Result<ServiceChangeResult, CliError> {
+async fn change(
+    client: &ApiClient,
+    service: &ServiceChoice,
+    action: &str,
+) -> Result<ServiceChangeResult, CliError> {
     client.post(&service.path(action), &json!({})).await
 }
 
@@ -317,7 +427,9 @@ fn parse_address(text: &str) -> Result<String, String> {
 }
 
 fn parse_header(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once(':').ok_or("write a name, a colon and a value: 'Host: www.example.org'")?;
+    let (name, value) = text
+        .split_once(':')
+        .ok_or("write a name, a colon and a value: 'Host: www.example.org'")?;
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 

@@ -10,8 +10,8 @@ use clap::Args;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_daemon::roles::{
-    HOST_ROLE, HostFileRules, REGISTERED_SERVICES_FILE, check as check_separate_hosts, check_merged, file_rules, foreign_address,
-    host_settings,
+    HOST_ROLE, HostFileRules, REGISTERED_SERVICES_FILE, check as check_separate_hosts,
+    check_merged, file_rules, foreign_address, host_settings,
 };
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_runtime::advertised_addresses;
@@ -51,13 +51,30 @@ struct CheckReport {
     warnings: Vec<String>,
 }
 
-pub(crate) fn check(server: &ServerArgs, args: &CheckArgs, printer: &Printer) -> Result<(), CliError> {
-    let OwnHost { name: host, rules, folder, registered_services, addresses } = host_and_rules(server, args)?;
+pub(crate) fn check(
+    server: &ServerArgs,
+    args: &CheckArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let OwnHost {
+        name: host,
+        rules,
+        folder,
+        registered_services,
+        addresses,
+    } = host_and_rules(server, args)?;
     let is_checked = |folder: &PathBuf| args.files.is_empty() || args.files.contains(folder);
     let folder_of_service = folder.clone().filter(is_checked);
-    let mut files = if args.files.is_empty() { folder.into_iter().collect() } else { args.files.clone() };
+    let mut files = if args.files.is_empty() {
+        folder.into_iter().collect()
+    } else {
+        args.files.clone()
+    };
     if files.is_empty() {
-        return Err(CliError::Usage("pass the host files to check: this machine has no settings file with [roles.host]".to_owned()));
+        return Err(CliError::Usage(
+            "pass the host files to check: this machine has no settings file with [roles.host]"
+                .to_owned(),
+        ));
     }
     let mut warnings = Vec::new();
     if let Some(path) = registered_services {
@@ -75,15 +92,30 @@ pub(crate) fn check(server: &ServerArgs, args: &CheckArgs, printer: &Printer) ->
         None => check_separate_hosts(&files, &rules),
     };
     let errors = result.errors.iter().map(ToString::to_string).collect();
-    let foreign = result.host.as_ref().zip(addresses).and_then(|(host, addresses)| foreign_address(host, &addresses));
+    let foreign = result
+        .host
+        .as_ref()
+        .zip(addresses)
+        .and_then(|(host, addresses)| foreign_address(host, &addresses));
     warnings.extend(foreign);
     if let Some((name, folder)) = host.as_ref().zip(folder_of_service)
         && result.is_clean()
     {
         warnings.extend(errors_of_service(server, folder, name, &rules));
     }
-    let report = CheckReport { files: result.files, host: host.map(String::from), errors, warnings };
-    printer.data(&report, |report| report.errors.iter().map(|error| format!("{error}\n")).collect())?;
+    let report = CheckReport {
+        files: result.files,
+        host: host.map(String::from),
+        errors,
+        warnings,
+    };
+    printer.data(&report, |report| {
+        report
+            .errors
+            .iter()
+            .map(|error| format!("{error}\n"))
+            .collect()
+    })?;
     let interpretation = match &report.host {
         Some(name) => format!("of the host {name}"),
         None => "as one host each".to_owned(),
@@ -93,22 +125,44 @@ pub(crate) fn check(server: &ServerArgs, args: &CheckArgs, printer: &Printer) ->
         counted(report.files as u64, "file"),
         counted(report.errors.len() as u64, "error")
     ));
-    report.warnings.iter().for_each(|warning| printer.note(&format!("warning: {warning}")));
-    if result.is_clean() { Ok(()) } else { Err(CliError::AlreadyReported) }
+    report
+        .warnings
+        .iter()
+        .for_each(|warning| printer.note(&format!("warning: {warning}")));
+    if result.is_clean() {
+        Ok(())
+    } else {
+        Err(CliError::AlreadyReported)
+    }
 }
 
 /// The errors that the installed daemon finds. Root also reads files that the daemon cannot read, for example after `umask 077`.
-fn errors_of_service(server: &ServerArgs, folder: PathBuf, name: &NodeName, rules: &HostFileRules) -> Vec<String> {
-    let Ok(settings) = server.settings() else { return Vec::new() };
+fn errors_of_service(
+    server: &ServerArgs,
+    folder: PathBuf,
+    name: &NodeName,
+    rules: &HostFileRules,
+) -> Vec<String> {
+    let Ok(settings) = server.settings() else {
+        return Vec::new();
+    };
     // Without a daemon that runs as that user, its rights do not matter.
-    if !settings.data_dir.metadata().is_ok_and(|data| data.uid() != 0) {
+    if !settings
+        .data_dir
+        .metadata()
+        .is_ok_and(|data| data.uid() != 0)
+    {
         return Vec::new();
     }
-    let Some(service) = InstalledService::detect(&server.config, &settings.data_dir) else { return Vec::new() };
+    let Some(service) = InstalledService::detect(&server.config, &settings.data_dir) else {
+        return Vec::new();
+    };
     let folders = [folder];
     let errors = service.run_as_user(async || {
         let result = check_merged(&folders, name, rules);
-        Ok(Vec::from_iter(result.errors.iter().map(|error| format!("as the user of the daemon: {error}"))))
+        Ok(Vec::from_iter(result.errors.iter().map(|error| {
+            format!("as the user of the daemon: {error}")
+        })))
     });
     errors.unwrap_or_else(|error| Vec::from_iter(error.message().map(str::to_owned)))
 }
@@ -127,27 +181,45 @@ struct OwnHost {
 }
 
 fn host_and_rules(server: &ServerArgs, args: &CheckArgs) -> Result<OwnHost, CliError> {
-    let settings = if args.each || args.host.is_some() { None } else { load_host_settings(server)? };
+    let settings = if args.each || args.host.is_some() {
+        None
+    } else {
+        load_host_settings(server)?
+    };
     let name = settings.as_ref().map(|settings| settings.name.clone());
     let advertised = settings.as_ref().and_then(|settings| {
         let configured = settings.addresses.clone();
         advertised_addresses(configured, settings.listen, &settings.seeds)
             .map(|advertised| advertised.with_port(0).iter().map(SocketAddr::ip).collect())
     });
-    let registered_services = settings.as_ref().map(|settings| settings.data_dir.join(REGISTERED_SERVICES_FILE));
+    let registered_services = settings
+        .as_ref()
+        .map(|settings| settings.data_dir.join(REGISTERED_SERVICES_FILE));
     let configured = settings.and_then(|mut settings| settings.roles.remove(HOST_ROLE));
-    let folder = configured.as_ref().and_then(|settings| settings.get("folder", SettingValue::path).ok());
+    let folder = configured
+        .as_ref()
+        .and_then(|settings| settings.get("folder", SettingValue::path).ok());
     let configured = configured.filter(|_| args.zones.is_empty());
     let rules = file_rules(&configured.unwrap_or_else(|| host_settings(&args.zones)));
     let rules = rules.map_err(|error| CliError::Usage(format!("--zone: {}", error.problem)))?;
-    Ok(OwnHost { name: args.host.clone().or(name), rules, folder, registered_services, addresses: advertised })
+    Ok(OwnHost {
+        name: args.host.clone().or(name),
+        rules,
+        folder,
+        registered_services,
+        addresses: advertised,
+    })
 }
 
 /// The settings of this machine, if its node has the role `host`.
 fn load_host_settings(server: &ServerArgs) -> Result<Option<NodeSettings>, CliError> {
     match server.settings() {
-        Ok(settings) => Ok(Some(settings).filter(|settings| settings.roles.contains_key(HOST_ROLE))),
+        Ok(settings) => {
+            Ok(Some(settings).filter(|settings| settings.roles.contains_key(HOST_ROLE)))
+        }
         Err(error) if error.is_missing() => Ok(None),
-        Err(error) => Err(CliError::Usage(format!("{error}\nto ignore the settings file, pass --host NAME or --each"))),
+        Err(error) => Err(CliError::Usage(format!(
+            "{error}\nto ignore the settings file, pass --host NAME or --each"
+        ))),
     }
 }

@@ -53,28 +53,39 @@ struct NewCluster {
 }
 
 /// Creates a cluster that admits only hosts with a join token.
-pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn init(
+    server: &ServerArgs,
+    args: &InitArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     check_clock_is_set()?;
     let options = NewNodeOptions::sole_voter(args.name.as_ref(), &[]);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let recovery_key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = recovery_key.public();
-    let (cluster, credential, setup) =
-        new_node.run_as_daemon_user(async || create_cluster(&new_node, public_key, args.hold_features, printer).await).await?;
+    let (cluster, credential, setup) = new_node
+        .run_as_daemon_user(async || {
+            create_cluster(&new_node, public_key, args.hold_features, printer).await
+        })
+        .await?;
     let output = NewCluster {
         cluster: cluster.to_string(),
         credential_id: credential.id.to_string(),
         credential: credential.secret.line().to_owned(),
         recovery_key: recovery_key.line(),
     };
-    printer.secret(&output, |output| format!("{}\n{}\n", output.credential, output.recovery_key))?;
+    printer.secret(&output, |output| {
+        format!("{}\n{}\n", output.credential, output.recovery_key)
+    })?;
     printer.note(&format!(
         "created cluster {cluster}. Store these two lines now, because they are shown only once:\n\
          - `hmc1-…` is the admin password for the HTTP API\n\
          - `hmr1-…` is the recovery key. `hivemind recover` needs it if the majority of the voters is ever lost. Keep it on no host of the cluster"
     ));
     new_node.write_settings().await?;
-    new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
+    new_node
+        .run_as_daemon_user(async || setup.finish().map_err(CliError::refused))
+        .await?;
     new_node.start(args.node.foreground, printer).await
 }
 
@@ -106,13 +117,22 @@ async fn create_cluster(
     settings.control.admission = AdmissionPolicy::Enrolled;
     settings.control.recovery_key = Some(recovery_key);
     // A cluster starts with the features of its first node. The daemon announces the others later.
-    let held = if holds_features { std::mem::take(&mut settings.features) } else { BTreeSet::new() };
+    let held = if holds_features {
+        std::mem::take(&mut settings.features)
+    } else {
+        BTreeSet::new()
+    };
     let site = new_node.site().filter(|_| !holds_features).cloned();
-    let builder = hivemind_daemon::node_builder(new_node.settings()).site(site).new_cluster(ca).settings(settings);
+    let builder = hivemind_daemon::node_builder(new_node.settings())
+        .site(site)
+        .new_cluster(ca)
+        .settings(settings);
     let node = builder.start().await.map_err(CliError::refused)?;
     let prepare = async {
         let credential = create_first_credential(node.handle()).await?;
-        hold_features(node.handle(), &held).await.map(|()| credential)
+        hold_features(node.handle(), &held)
+            .await
+            .map(|()| credential)
     };
     let credential = prepare.await;
     node.stop().await;
@@ -121,11 +141,18 @@ async fn create_cluster(
 
 /// Waits until the only voter is the leader.
 pub(crate) async fn wait_until_leader(handle: &NodeHandle) -> Result<(), CliError> {
-    let elected = handle.wait_for_status(|status| status.machine.phase == Phase::Member && status.machine.leader.is_some());
+    let elected = handle.wait_for_status(|status| {
+        status.machine.phase == Phase::Member && status.machine.leader.is_some()
+    });
     match timeout(ELECTION_TIMEOUT, elected).await {
         Ok(Some(_)) => Ok(()),
-        Ok(None) => Err(CliError::Refused(format!("the node stopped: {}", handle.stopped().await))),
-        Err(_) => Err(CliError::Refused(format!("the first voter did not become leader within {ELECTION_TIMEOUT:?}; try again"))),
+        Ok(None) => Err(CliError::Refused(format!(
+            "the node stopped: {}",
+            handle.stopped().await
+        ))),
+        Err(_) => Err(CliError::Refused(format!(
+            "the first voter did not become leader within {ELECTION_TIMEOUT:?}; try again"
+        ))),
     }
 }
 
@@ -133,14 +160,32 @@ pub(crate) async fn wait_until_leader(handle: &NodeHandle) -> Result<(), CliErro
 async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, CliError> {
     wait_until_leader(handle).await?;
     let label = Label::new("first admin").map_err(CliError::refused)?;
-    handle.create_credential(label, Some(Right::Admin), Grants::on_everything(Right::Admin)).await.map_err(CliError::refused)
+    handle
+        .create_credential(
+            label,
+            Some(Right::Admin),
+            Grants::on_everything(Right::Admin),
+        )
+        .await
+        .map_err(CliError::refused)
 }
 
-async fn hold_features(handle: &NodeHandle, features: &BTreeSet<FeatureName>) -> Result<(), CliError> {
+async fn hold_features(
+    handle: &NodeHandle,
+    features: &BTreeSet<FeatureName>,
+) -> Result<(), CliError> {
     for feature in features {
-        if !matches!(handle.propose_operation(ControlOperation::HoldFeature { feature: feature.clone() }).await, Outcome::Committed { .. })
-        {
-            return Err(CliError::Refused(format!("the first voter did not store the hold on the feature {feature}; try again")));
+        if !matches!(
+            handle
+                .propose_operation(ControlOperation::HoldFeature {
+                    feature: feature.clone()
+                })
+                .await,
+            Outcome::Committed { .. }
+        ) {
+            return Err(CliError::Refused(format!(
+                "the first voter did not store the hold on the feature {feature}; try again"
+            )));
         }
     }
     Ok(())
@@ -148,6 +193,8 @@ async fn hold_features(handle: &NodeHandle, features: &BTreeSet<FeatureName>) ->
 
 fn random() -> Result<u64, CliError> {
     let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| CliError::Refused("the operating system provides no random numbers".to_owned()))?;
+    SystemRandom::new().fill(&mut bytes).map_err(|_| {
+        CliError::Refused("the operating system provides no random numbers".to_owned())
+    })?;
     Ok(u64::from_be_bytes(bytes))
 }

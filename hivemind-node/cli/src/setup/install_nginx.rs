@@ -27,7 +27,11 @@ pub struct InstallNginxArgs {
 pub(crate) async fn install_nginx(args: &InstallNginxArgs) -> Result<(), CliError> {
     let default_template = || Some(PathBuf::from(TEMPLATE)).filter(|path| path.exists());
     let template = args.template.clone().or_else(default_template);
-    let files = NginxFiles { certificates: args.certificates.clone(), template, ..NginxFiles::default() };
+    let files = NginxFiles {
+        certificates: args.certificates.clone(),
+        template,
+        ..NginxFiles::default()
+    };
     let served = serve_nginx_requests(&args.data_dir, Path::new(NGINX_RESPONSE_FILE), &files).await;
     served.map_err(CliError::refused)
 }

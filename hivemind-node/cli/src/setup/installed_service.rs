@@ -11,7 +11,8 @@ use hivemind_daemon::settings_file::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_S
 use rustix::fs::OFlags;
 use rustix::process::{Gid, Uid};
 use rustix::thread::{
-    CapabilitySet, CapabilitySets, capabilities, set_capabilities, set_thread_groups, set_thread_res_gid, set_thread_res_uid,
+    CapabilitySet, CapabilitySets, capabilities, set_capabilities, set_thread_groups,
+    set_thread_res_gid, set_thread_res_uid,
 };
 
 use crate::error::CliError;
@@ -22,7 +23,12 @@ const USER: &str = "hivemind";
 /// The systemd unit of the daemon.
 pub(crate) const UNIT: &str = "hivemind.service";
 /// The folders where packages and administrators install units.
-const UNIT_FOLDERS: [&str; 4] = ["/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system", "/etc/systemd/system"];
+const UNIT_FOLDERS: [&str; 4] = [
+    "/usr/local/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/lib/systemd/system",
+    "/etc/systemd/system",
+];
 /// This folder exists if systemd is running.
 const SYSTEMD_RUNTIME_FOLDER: &str = "/run/systemd/system";
 
@@ -41,18 +47,28 @@ pub(crate) struct InstalledService {
 impl InstalledService {
     /// Returns the service if it will run the new node: root creates it, both paths are the default ones, and the user exists.
     pub(crate) fn detect(config: &Path, data_dir: &Path) -> Option<Self> {
-        let has_default_paths = config == Path::new(DEFAULT_CONFIG) && data_dir == Path::new(DEFAULT_DATA_DIR);
+        let has_default_paths =
+            config == Path::new(DEFAULT_CONFIG) && data_dir == Path::new(DEFAULT_DATA_DIR);
         if !has_default_paths || !rustix::process::geteuid().is_root() {
             return None;
         }
-        let has_unit =
-            Path::new(SYSTEMD_RUNTIME_FOLDER).exists() && UNIT_FOLDERS.iter().any(|folder| Path::new(folder).join(UNIT).exists());
+        let has_unit = Path::new(SYSTEMD_RUNTIME_FOLDER).exists()
+            && UNIT_FOLDERS
+                .iter()
+                .any(|folder| Path::new(folder).join(UNIT).exists());
         if has_unit && daemon_user_and_group().is_none() {
             // An archive has no script that could create the user. If this fails, the tool says how to start the daemon.
-            let _ = Command::new("systemd-sysusers").arg("hivemind.conf").stdin(Stdio::null()).output();
+            let _ = Command::new("systemd-sysusers")
+                .arg("hivemind.conf")
+                .stdin(Stdio::null())
+                .output();
         }
         let (user, group) = daemon_user_and_group()?;
-        Some(InstalledService { user, group, has_unit })
+        Some(InstalledService {
+            user,
+            group,
+            has_unit,
+        })
     }
 
     /// The Unix socket that the group `hivemind` can open, if systemd creates the folder for it.
@@ -62,17 +78,27 @@ impl InstalledService {
 
     /// Runs `work` with the privileges of the service's user, on new threads. As root, writing into a folder of that user would follow
     /// symbolic links that the user created.
-    pub(crate) fn run_as_user<T: Send>(&self, work: impl AsyncFnOnce() -> Result<T, CliError> + Send) -> Result<T, CliError> {
-        let failed = |error: io::Error| CliError::Refused(format!("cannot switch to the user {USER}: {error}"));
+    pub(crate) fn run_as_user<T: Send>(
+        &self,
+        work: impl AsyncFnOnce() -> Result<T, CliError> + Send,
+    ) -> Result<T, CliError> {
+        let failed = |error: io::Error| {
+            CliError::Refused(format!("cannot switch to the user {USER}: {error}"))
+        };
         let work = || {
             self.drop_privileges().map_err(failed)?;
             // New threads inherit the privileges of this thread.
-            let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
+            let runtime = tokio::runtime::Builder::new_multi_thread()
+                .worker_threads(2)
+                .enable_all()
+                .build()
+                .map_err(failed)?;
             let result = runtime.block_on(work());
             runtime.shutdown_background();
             result
         };
-        thread::scope(|scope| scope.spawn(work).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        thread::scope(|scope| scope.spawn(work).join())
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
     /// Gives this thread the privileges of the unit: those of the user, and the capability to bind ports below 1024.
@@ -82,7 +108,13 @@ impl InstalledService {
         set_thread_res_gid(None::<Gid>, Some(group), None::<Gid>)?;
         set_thread_res_uid(None::<Uid>, Some(user), None::<Uid>)?;
         let current = capabilities(None)?;
-        set_capabilities(None, CapabilitySets { effective: current.permitted & CapabilitySet::NET_BIND_SERVICE, ..current })?;
+        set_capabilities(
+            None,
+            CapabilitySets {
+                effective: current.permitted & CapabilitySet::NET_BIND_SERVICE,
+                ..current
+            },
+        )?;
         Ok(())
     }
 
@@ -94,15 +126,27 @@ impl InstalledService {
             Err(error) => return Err(error),
         }
         let only_a_folder = (OFlags::DIRECTORY | OFlags::NOFOLLOW).bits().cast_signed();
-        self.change_owner(&OpenOptions::new().read(true).custom_flags(only_a_folder).open(path)?)
+        self.change_owner(
+            &OpenOptions::new()
+                .read(true)
+                .custom_flags(only_a_folder)
+                .open(path)?,
+        )
     }
 
     /// Gives the data folder to the service's user if it is empty and belongs to root, as a new file system does.
     pub(crate) fn take_new_volume(&self) -> Result<(), CliError> {
-        let failed = |error| CliError::Refused(format!("cannot give {DEFAULT_DATA_DIR} to the user {USER}: {error}; change its owner"));
+        let failed = |error| {
+            CliError::Refused(format!(
+                "cannot give {DEFAULT_DATA_DIR} to the user {USER}: {error}; change its owner"
+            ))
+        };
         // Root may have no access to a network file system. The service's user reports what it cannot use.
-        let Ok(folder) = File::open(DEFAULT_DATA_DIR) else { return Ok(()) };
-        let is_empty = hivemind_storage::content_names(Path::new(DEFAULT_DATA_DIR)).is_ok_and(|names| names.is_empty());
+        let Ok(folder) = File::open(DEFAULT_DATA_DIR) else {
+            return Ok(());
+        };
+        let is_empty = hivemind_storage::content_names(Path::new(DEFAULT_DATA_DIR))
+            .is_ok_and(|names| names.is_empty());
         if is_empty && folder.metadata().map_err(failed)?.uid() == 0 {
             self.change_owner(&folder).map_err(failed)?;
         }
@@ -120,10 +164,15 @@ impl InstalledService {
             printer.note(&format!("start the daemon: {START_COMMAND}"));
             return Ok(false);
         }
-        let output = Command::new("systemctl").args(["enable", "--now", "--no-block", UNIT]).stdin(Stdio::null()).output();
+        let output = Command::new("systemctl")
+            .args(["enable", "--now", "--no-block", UNIT])
+            .stdin(Stdio::null())
+            .output();
         match output {
             Ok(output) if output.status.success() => {
-                printer.note(&format!("started {UNIT}; see `systemctl status {UNIT}` and `journalctl -u {UNIT}`"));
+                printer.note(&format!(
+                    "started {UNIT}; see `systemctl status {UNIT}` and `journalctl -u {UNIT}`"
+                ));
                 Ok(true)
             }
             Ok(output) => Err(start_error(String::from_utf8_lossy(&output.stderr).trim())),
@@ -133,5 +182,7 @@ impl InstalledService {
 }
 
 fn start_error(reason: &str) -> CliError {
-    CliError::Refused(format!("created the node, but cannot start it: {reason}; try `systemctl enable --now {UNIT}`"))
+    CliError::Refused(format!(
+        "created the node, but cannot start it: {reason}; try `systemctl enable --now {UNIT}`"
+    ))
 }

@@ -50,7 +50,11 @@ pub struct JoinArgs {
 }
 
 /// Enrolls this host with a join token. Writes its settings file, unless there is one.
-pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn join(
+    server: &ServerArgs,
+    args: &JoinArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let token = read_token(args)?;
     let sources = read_sources(&server.config, args)?;
     let node_args = with_site_of_token(&args.node, &token, &sources);
@@ -62,7 +66,11 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         name: args.name.as_ref(),
         voter: args.voter,
         behind_nat: args.behind_nat,
-        default_roles: if args.voter { Vec::new() } else { vec![HOST_ROLE.to_owned()] },
+        default_roles: if args.voter {
+            Vec::new()
+        } else {
+            vec![HOST_ROLE.to_owned()]
+        },
         default_regions: Vec::new(),
         default_site: None,
         may_observe: true,
@@ -70,19 +78,29 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         members: &contacts.peers,
     };
     let mut new_node = NewNode::prepare(&server.config, &node_args, &options, printer)?;
-    contacts.token.check_site(new_node.site()).map_err(|error| CliError::Usage(error.to_string()))?;
+    contacts
+        .token
+        .check_site(new_node.site())
+        .map_err(|error| CliError::Usage(error.to_string()))?;
     let mut answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     if new_node.observes_by_default && answer.as_ref().is_err_and(lacks_voter_role) {
-        printer.note(&format!("the token does not allow the role {VOTER_ROLE}, so this voter joins without it"));
+        printer.note(&format!(
+            "the token does not allow the role {VOTER_ROLE}, so this voter joins without it"
+        ));
         options.may_observe = false;
         new_node = NewNode::prepare(&server.config, &node_args, &options, printer)?;
         answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     }
     answer.map_err(|error| match &args.token_file {
-        Some(file) if needs_other_token(&error) => CliError::Refused(format!("{}: {}", file.display(), Printable(&error))),
+        Some(file) if needs_other_token(&error) => {
+            CliError::Refused(format!("{}: {}", file.display(), Printable(&error)))
+        }
         _ => error.into(),
     })?;
-    printer.note(&format!("the cluster admitted {}; it becomes a member when the daemon starts", new_node.settings().name));
+    printer.note(&format!(
+        "the cluster admitted {}; it becomes a member when the daemon starts",
+        new_node.settings().name
+    ));
     new_node.write_settings().await?;
     new_node.start(args.node.foreground, printer).await
 }
@@ -117,10 +135,15 @@ fn read_sources(config: &Path, args: &JoinArgs) -> Result<SettingsSources, CliEr
 }
 
 /// Adds the site that the token fixes, unless the host has one.
-fn with_site_of_token(args: &NewNodeArgs, token: &JoinToken, sources: &SettingsSources) -> NewNodeArgs {
+fn with_site_of_token(
+    args: &NewNodeArgs,
+    token: &JoinToken,
+    sources: &SettingsSources,
+) -> NewNodeArgs {
     let mut args = args.clone();
     // A new option would replace those of an earlier join. Such a host finds the site in its data folder.
-    let has_joined_before = || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
+    let has_joined_before =
+        || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
     if args.site.is_none() && sources.origin_of("site").is_none() {
         args.site = token.site().filter(|_| !has_joined_before()).cloned();
     }
@@ -128,12 +151,24 @@ fn with_site_of_token(args: &NewNodeArgs, token: &JoinToken, sources: &SettingsS
 }
 
 /// Prepares the data folder, and returns the result of the enrollment.
-async fn ask_for_admission(new_node: &NewNode, token: &JoinToken, printer: &Printer) -> Result<Result<(), EnrollError>, CliError> {
-    let NodeSettings { name, data_dir, behind_nat, .. } = new_node.settings();
+async fn ask_for_admission(
+    new_node: &NewNode,
+    token: &JoinToken,
+    printer: &Printer,
+) -> Result<Result<(), EnrollError>, CliError> {
+    let NodeSettings {
+        name,
+        data_dir,
+        behind_nat,
+        ..
+    } = new_node.settings();
     let is_aboard = *behind_nat && (new_node.site().is_some() || token.site().is_some());
     let ask = async || {
         if DataFolderSetup::discard_unfinished(data_dir).map_err(CliError::refused)? {
-            printer.note(&format!("deleted the data of an interrupted `hivemind init` from {}", data_dir.display()));
+            printer.note(&format!(
+                "deleted the data of an interrupted `hivemind init` from {}",
+                data_dir.display()
+            ));
         }
         check_data_folder(data_dir, name, is_aboard)?;
         Ok(enroll_host(new_node.settings(), token, printer).await)
@@ -142,11 +177,29 @@ async fn ask_for_admission(new_node: &NewNode, token: &JoinToken, printer: &Prin
 }
 
 /// Enrolls the host, and prints messages while no voter answers.
-async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Printer) -> Result<(), EnrollError> {
-    let NodeSettings { name, data_dir, voter, seeds, .. } = settings;
+async fn enroll_host(
+    settings: &NodeSettings,
+    token: &JoinToken,
+    printer: &Printer,
+) -> Result<(), EnrollError> {
+    let NodeSettings {
+        name,
+        data_dir,
+        voter,
+        seeds,
+        ..
+    } = settings;
     let roles = settings.role_specs();
-    let other_seeds = seeds.iter().filter(|seed| seed.address().is_none_or(|address| !token.addresses().contains(&address)));
-    let addresses: Vec<String> = token.addresses().iter().map(ToString::to_string).chain(other_seeds.map(ToString::to_string)).collect();
+    let other_seeds = seeds.iter().filter(|seed| {
+        seed.address()
+            .is_none_or(|address| !token.addresses().contains(&address))
+    });
+    let addresses: Vec<String> = token
+        .addresses()
+        .iter()
+        .map(ToString::to_string)
+        .chain(other_seeds.map(ToString::to_string))
+        .collect();
     let addresses = addresses.join(", ");
     printer.note(&format!("asking {addresses} to admit {name}"));
     let _progress = printer.progress(format!("waiting for a voter to admit {name}"));
@@ -155,7 +208,10 @@ async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Print
     loop {
         match timeout(MESSAGE_INTERVAL, &mut enrolled).await {
             Ok(result) => return result.map(drop),
-            Err(_) => printer.note(&format!("no answer from {addresses} after {} s; still trying", start.elapsed().as_secs())),
+            Err(_) => printer.note(&format!(
+                "no answer from {addresses} after {} s; still trying",
+                start.elapsed().as_secs()
+            )),
         }
     }
 }
@@ -165,11 +221,18 @@ async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Print
 /// A host of a ship may always do so, because its data folder does not show that the shore refuses it.
 fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Result<(), CliError> {
     // It may have been removed with events that only this folder has.
-    let has_queue = data_dir.join(outbox::FOLDER).join(outbox::QUEUE_FOLDER).exists();
+    let has_queue = data_dir
+        .join(outbox::FOLDER)
+        .join(outbox::QUEUE_FOLDER)
+        .exists();
     match hivemind_storage::read_identity(data_dir).map_err(CliError::refused)? {
         Some((Some(identity), _))
             if identity.name == *name
-                && (is_aboard || has_queue || !has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
+                && (is_aboard
+                    || has_queue
+                    || !has_certificate(data_dir)
+                    || is_ephemeral(data_dir)
+                    || may_be_forgotten(&identity)) =>
         {
             Ok(())
         }
@@ -189,7 +252,11 @@ fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Resul
 
 /// Whether a host has followed a recovery, or has data that it must not lose if a restored cluster does not know it.
 fn may_be_forgotten(identity: &Identity) -> bool {
-    identity.epoch.generation > 1 || identity.raft_groups.iter().any(|group| group.is_created_region())
+    identity.epoch.generation > 1
+        || identity
+            .raft_groups
+            .iter()
+            .any(|group| group.is_created_region())
 }
 
 /// Reads the join token from a file, standard input or the arguments.
@@ -197,7 +264,10 @@ fn read_token(args: &JoinArgs) -> Result<JoinToken, CliError> {
     let path = match (&args.token_file, args.token.as_deref()) {
         (Some(path), _) => path.as_path(),
         (None, Some("-")) => Path::new("/dev/stdin"),
-        (None, argument) => return JoinToken::parse(argument.unwrap_or_default()).map_err(|error| CliError::Usage(error.to_string())),
+        (None, argument) => {
+            return JoinToken::parse(argument.unwrap_or_default())
+                .map_err(|error| CliError::Usage(error.to_string()));
+        }
     };
     JoinToken::read(path).map_err(|error| CliError::Usage(error.to_string()))
 }

@@ -11,7 +11,9 @@ use hivemind_api::model::{Phase, Status, VotingStatus};
 use hivemind_core::role::{CheckStatus, SettingValue};
 use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::roles::{VOTER_ROLE, is_own_address};
-use hivemind_daemon::settings_file::{AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
+use hivemind_daemon::settings_file::{
+    AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template,
+};
 use tokio::time::{sleep, timeout};
 
 use super::installed_service::InstalledService;
@@ -42,9 +44,17 @@ pub(crate) struct NewNode {
 impl NewNode {
     /// Combines the options with the settings files. For a new `node.toml`, creates the folders that the roles read, such as the folder of host
     /// files.
-    pub(crate) fn prepare(config: &Path, args: &NewNodeArgs, options: &NewNodeOptions<'_>, printer: &Printer) -> Result<Self, CliError> {
+    pub(crate) fn prepare(
+        config: &Path,
+        args: &NewNodeArgs,
+        options: &NewNodeOptions<'_>,
+        printer: &Printer,
+    ) -> Result<Self, CliError> {
         let config = absolute(config)?;
-        let mut draft = Draft { sources: SettingsSources::read_optional(&config)?, added: Vec::new() };
+        let mut draft = Draft {
+            sources: SettingsSources::read_optional(&config)?,
+            added: Vec::new(),
+        };
         let is_new = !draft.sources.has_config();
         draft.sources.peers = options.members.to_vec();
         let has_named_roles = !args.roles.is_empty() || !draft.sources.roles().is_empty();
@@ -60,17 +70,35 @@ impl NewNode {
         let given = EffectiveSettings::of(&draft.sources)?.complete()?;
         let settings = &given.settings;
         hivemind_storage::refuse_newer_data(&settings.data_dir).map_err(CliError::refused)?;
-        repeated.iter().try_for_each(|option| draft.check_agreement(&given, option))?;
-        let service = if args.foreground { None } else { InstalledService::detect(&config, &settings.data_dir) };
-        let has_default_roles = args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
+        repeated
+            .iter()
+            .try_for_each(|option| draft.check_agreement(&given, option))?;
+        let service = if args.foreground {
+            None
+        } else {
+            InstalledService::detect(&config, &settings.data_dir)
+        };
+        let has_default_roles =
+            args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
         // A host that joins again without options keeps its former ones.
         let gets_defaults = is_new || !draft.added.is_empty() || !given.is_kept();
-        let has_kept_roles = settings.roles.keys().any(|role| role != VOTER_ROLE && !draft.sources.roles().contains(role));
-        let observes_by_default = gets_defaults && options.may_observe && settings.voter && !has_named_roles && !has_kept_roles;
+        let has_kept_roles = settings
+            .roles
+            .keys()
+            .any(|role| role != VOTER_ROLE && !draft.sources.roles().contains(role));
+        let observes_by_default = gets_defaults
+            && options.may_observe
+            && settings.voter
+            && !has_named_roles
+            && !has_kept_roles;
         if observes_by_default {
             draft.add(Assignment::role(VOTER_ROLE));
         }
-        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path).filter(|_| gets_defaults) {
+        if let Some(socket) = service
+            .as_ref()
+            .and_then(InstalledService::socket_path)
+            .filter(|_| gets_defaults)
+        {
             draft.add(Assignment::new("http.socket", socket));
         }
         if is_new {
@@ -81,11 +109,21 @@ impl NewNode {
         draft.added.retain(|added| !added.is_default());
         if !is_new {
             // Root may have created /etc/hivemind for the file, so that the service's user cannot add a folder there.
-            for folder in role_folders(&effective.settings).iter().filter(|folder| folder.parent() == config.parent()) {
+            for folder in role_folders(&effective.settings)
+                .iter()
+                .filter(|folder| folder.parent() == config.parent())
+            {
                 create_folder(folder, 0o755, service.as_ref())?;
             }
             printer.note(&format!("using the settings in {}", config.display()));
-            return Ok(NewNode { effective, config, text: None, kept: draft.added, service, observes_by_default });
+            return Ok(NewNode {
+                effective,
+                config,
+                text: None,
+                kept: draft.added,
+                service,
+                observes_by_default,
+            });
         }
         for folder in role_folders(&effective.settings) {
             create_folder(&folder, 0o755, service.as_ref())?;
@@ -93,11 +131,33 @@ impl NewNode {
         // A role that the user has not chosen must not prevent a restore.
         check_roles(&effective.settings, !has_default_roles, printer)?;
         if draft.sources.keeps_options_in_data_dir() {
-            return Ok(NewNode { effective, config, text: None, kept: draft.added, service, observes_by_default });
+            return Ok(NewNode {
+                effective,
+                config,
+                text: None,
+                kept: draft.added,
+                service,
+                observes_by_default,
+            });
         }
-        let value = |added: Assignment| (added.path, added.value.map(|value| value.to_string()).unwrap_or_default());
+        let value = |added: Assignment| {
+            (
+                added.path,
+                added
+                    .value
+                    .map(|value| value.to_string())
+                    .unwrap_or_default(),
+            )
+        };
         let text = settings_template(&Vec::from_iter(draft.added.into_iter().map(value)));
-        Ok(NewNode { effective, config, text: Some(text), kept: Vec::new(), service, observes_by_default })
+        Ok(NewNode {
+            effective,
+            config,
+            text: Some(text),
+            kept: Vec::new(),
+            service,
+            observes_by_default,
+        })
     }
 
     pub(crate) fn settings(&self) -> &NodeSettings {
@@ -109,7 +169,10 @@ impl NewNode {
     }
 
     /// Runs `work`, which creates the node's data, as the user that will run the daemon.
-    pub(crate) async fn run_as_daemon_user<T: Send>(&self, work: impl AsyncFnOnce() -> Result<T, CliError> + Send) -> Result<T, CliError> {
+    pub(crate) async fn run_as_daemon_user<T: Send>(
+        &self,
+        work: impl AsyncFnOnce() -> Result<T, CliError> + Send,
+    ) -> Result<T, CliError> {
         let work = async || {
             if self.text.is_none() {
                 self.check_existing_file()?;
@@ -119,7 +182,9 @@ impl NewNode {
             }
             work().await
         };
-        let Some(service) = &self.service else { return work().await };
+        let Some(service) = &self.service else {
+            return work().await;
+        };
         create_folder(&self.settings().data_dir, 0o700, Some(service))?;
         service.take_new_volume()?;
         service.run_as_user(work)
@@ -149,16 +214,28 @@ impl NewNode {
         if let Err(error) = File::open(&self.config)
             && error.kind() != ErrorKind::NotFound
         {
-            let message = format!("the daemon's user cannot read {}: {error}; change its permissions", self.config.display());
+            let message = format!(
+                "the daemon's user cannot read {}: {error}; change its permissions",
+                self.config.display()
+            );
             return Err(CliError::Refused(message));
         }
-        role_folders(self.settings()).iter().try_for_each(|folder| create_folder(folder, 0o755, None))
+        role_folders(self.settings())
+            .iter()
+            .try_for_each(|folder| create_folder(folder, 0o755, None))
     }
 
     /// Stores the name, the addresses and the options in the data folder. Writes the settings file, if there is none.
     pub(crate) async fn write_settings(&self) -> Result<(), CliError> {
-        self.run_as_daemon_user(async || self.effective.keep_with_options(&self.kept).map_err(CliError::Refused)).await?;
-        let Some(text) = &self.text else { return Ok(()) };
+        self.run_as_daemon_user(async || {
+            self.effective
+                .keep_with_options(&self.kept)
+                .map_err(CliError::Refused)
+        })
+        .await?;
+        let Some(text) = &self.text else {
+            return Ok(());
+        };
         let path = &self.config;
         let failed = |error: std::io::Error| {
             CliError::Refused(format!(
@@ -166,12 +243,24 @@ impl NewNode {
                 path.display()
             ))
         };
-        create_folder(path.parent().unwrap_or(Path::new("/")), 0o755, self.service.as_ref())?;
+        create_folder(
+            path.parent().unwrap_or(Path::new("/")),
+            0o755,
+            self.service.as_ref(),
+        )?;
         let write = |mut file: File| {
-            self.service.as_ref().map_or(Ok(()), |service| service.change_owner(&file))?;
-            file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
+            self.service
+                .as_ref()
+                .map_or(Ok(()), |service| service.change_owner(&file))?;
+            file.write_all(text.as_bytes())
+                .and_then(|()| file.sync_all())
         };
-        match OpenOptions::new().write(true).create_new(true).open(path).and_then(write) {
+        match OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .open(path)
+            .and_then(write)
+        {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => Err(failed(error)),
             Err(error) => {
                 // An incomplete file would make the next attempt fail.
@@ -190,7 +279,11 @@ impl NewNode {
         }
         match &self.service {
             Some(service) => {
-                if service.start(printer)? && timeout(START_TIMEOUT, self.wait_for_daemon()).await.is_err() {
+                if service.start(printer)?
+                    && timeout(START_TIMEOUT, self.wait_for_daemon())
+                        .await
+                        .is_err()
+                {
                     printer.note("the daemon is not ready yet; `hivemind doctor` says why");
                 } else if self.site().is_some()
                     && let Some(check) = check_site(self.settings()).await
@@ -200,7 +293,10 @@ impl NewNode {
                 Ok(())
             }
             None => {
-                printer.note(&format!("start the daemon: hivemind-node --config {}", self.config.display()));
+                printer.note(&format!(
+                    "start the daemon: hivemind-node --config {}",
+                    self.config.display()
+                ));
                 Ok(())
             }
         }
@@ -209,8 +305,10 @@ impl NewNode {
     /// Waits until the daemon is a member, and knows a leader if it votes.
     async fn wait_for_daemon(&self) {
         let client = ApiClient::for_socket(&self.settings().http.socket);
-        let is_ready =
-            |status: Status| status.phase == Phase::Member && (status.leader.is_some() || status.voting_status != VotingStatus::Voter);
+        let is_ready = |status: Status| {
+            status.phase == Phase::Member
+                && (status.leader.is_some() || status.voting_status != VotingStatus::Voter)
+        };
         while !client.get("/api/v1/status").await.is_ok_and(is_ready) {
             sleep(Duration::from_millis(100)).await;
         }
@@ -230,8 +328,16 @@ fn describe_addresses(settings: &NodeSettings, args: &NewNodeArgs, printer: &Pri
 }
 
 /// Refuses settings with which the daemon would not start, for example a DNS address of another machine.
-fn check_roles(settings: &NodeSettings, may_refuse: bool, printer: &Printer) -> Result<(), CliError> {
-    let checks = settings.create_roles().into_iter().filter_map(|mut role| role.take_apply()).flat_map(|apply| apply.check(false));
+fn check_roles(
+    settings: &NodeSettings,
+    may_refuse: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let checks = settings
+        .create_roles()
+        .into_iter()
+        .filter_map(|mut role| role.take_apply())
+        .flat_map(|apply| apply.check(false));
     let mut failed = Vec::new();
     for check in checks {
         match check.status {
@@ -240,26 +346,44 @@ fn check_roles(settings: &NodeSettings, may_refuse: bool, printer: &Printer) -> 
             CheckStatus::Warn | CheckStatus::Fail => printer.note(&check.message),
         }
     }
-    if failed.is_empty() { Ok(()) } else { Err(CliError::Refused(failed.join("\n"))) }
+    if failed.is_empty() {
+        Ok(())
+    } else {
+        Err(CliError::Refused(failed.join("\n")))
+    }
 }
 
 /// The folders that the roles read. Without them, the daemon does not start.
 fn role_folders(settings: &NodeSettings) -> Vec<PathBuf> {
-    settings.roles.values().filter_map(|role| role.get("folder", SettingValue::path).ok()).collect()
+    settings
+        .roles
+        .values()
+        .filter_map(|role| role.get("folder", SettingValue::path).ok())
+        .collect()
 }
 
 /// Creates a missing folder. If there is an installed service, the folder belongs to its user.
-fn create_folder(path: &Path, mode: u32, service: Option<&InstalledService>) -> Result<(), CliError> {
+fn create_folder(
+    path: &Path,
+    mode: u32,
+    service: Option<&InstalledService>,
+) -> Result<(), CliError> {
     let created = match service {
         // Only the last component may be inside a folder of the service's user, and symbolic links there are not followed.
-        Some(service) => {
-            path.parent().map_or(Ok(()), |parent| service.create_folder(parent, 0o755)).and_then(|()| service.create_folder(path, mode))
-        }
+        Some(service) => path
+            .parent()
+            .map_or(Ok(()), |parent| service.create_folder(parent, 0o755))
+            .and_then(|()| service.create_folder(path, mode)),
         None => fs::create_dir_all(path),
     };
     created.map_err(|error| {
-        let needs_root = error.kind() == ErrorKind::PermissionDenied && !rustix::process::getuid().is_root();
-        let advice = if needs_root { "; try again with sudo, or choose folders of your own with --config and --data-dir" } else { "" };
+        let needs_root =
+            error.kind() == ErrorKind::PermissionDenied && !rustix::process::getuid().is_root();
+        let advice = if needs_root {
+            "; try again with sudo, or choose folders of your own with --config and --data-dir"
+        } else {
+            ""
+        };
         CliError::Refused(format!("cannot create {}: {error}{advice}", path.display()))
     })
 }

@@ -13,7 +13,8 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::roles::{DNS_PORT, DNS_ROLE, FIRST_NODE_ROLE};
 use hivemind_daemon::settings_file::{
-    AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings, NodeSettings, SettingsSources, parse_address,
+    AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings,
+    NodeSettings, SettingsSources, parse_address,
 };
 use hivemind_net::accepts_remote_clients;
 
@@ -104,26 +105,48 @@ impl Draft {
     }
 
     /// Adds the options. Returns the options whose settings are already in a file or a variable.
-    pub(super) fn add_given(&mut self, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<Vec<Assignment>, CliError> {
+    pub(super) fn add_given(
+        &mut self,
+        args: &NewNodeArgs,
+        options: &NewNodeOptions<'_>,
+    ) -> Result<Vec<Assignment>, CliError> {
         let data_dir = args.data_dir.as_deref().map(absolute).transpose()?;
         let flags = [
-            options.name.map(|name| Assignment::new("name", name.as_str())),
+            options
+                .name
+                .map(|name| Assignment::new("name", name.as_str())),
             data_dir.map(|folder| Assignment::new("data_dir", &*folder.to_string_lossy())),
-            args.listen.map(|address| Assignment::new("listen", &*address.to_string())),
-            Some(Assignment::list("addresses", &args.addresses)).filter(|_| !args.addresses.is_empty()),
+            args.listen
+                .map(|address| Assignment::new("listen", &*address.to_string())),
+            Some(Assignment::list("addresses", &args.addresses))
+                .filter(|_| !args.addresses.is_empty()),
             Some(Assignment::new("voter", true)).filter(|_| options.voter),
-            args.site.as_ref().map(|site| Assignment::new("site", site.as_str())),
+            args.site
+                .as_ref()
+                .map(|site| Assignment::new("site", site.as_str())),
             Some(Assignment::new("behind_nat", true)).filter(|_| options.behind_nat),
             Some(Assignment::list("regions", &args.regions)).filter(|_| !args.regions.is_empty()),
-            args.http_listen.map(|address| Assignment::new("http.listen", &*address.to_string())),
+            args.http_listen
+                .map(|address| Assignment::new("http.listen", &*address.to_string())),
         ];
         // Of two values for --set, the last one counts.
-        let is_last = |(at, set): &(usize, &Assignment)| args.settings[at + 1..].iter().all(|later| later.path != set.path);
-        let sets = args.settings.iter().enumerate().filter(is_last).map(|(_, set)| set.clone());
+        let is_last = |(at, set): &(usize, &Assignment)| {
+            args.settings[at + 1..]
+                .iter()
+                .all(|later| later.path != set.path)
+        };
+        let sets = args
+            .settings
+            .iter()
+            .enumerate()
+            .filter(is_last)
+            .map(|(_, set)| set.clone());
         let mut repeated = Vec::new();
         for option in flags.into_iter().flatten().chain(sets) {
             // The data folder cannot keep its own path.
-            match self.sources.origin_of(&option.path).is_some() || (option.path == "data_dir" && self.sources.has_config()) {
+            match self.sources.origin_of(&option.path).is_some()
+                || (option.path == "data_dir" && self.sources.has_config())
+            {
                 true => repeated.push(option),
                 false => self.add(option),
             }
@@ -135,47 +158,93 @@ impl Draft {
         Ok(repeated)
     }
 
-    pub(super) fn add_roles(&mut self, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<(), CliError> {
+    pub(super) fn add_roles(
+        &mut self,
+        args: &NewNodeArgs,
+        options: &NewNodeOptions<'_>,
+    ) -> Result<(), CliError> {
         let in_files = self.sources.roles();
-        let uses_defaults = args.roles.is_empty() && in_files.is_empty() && !self.sources.has_config();
-        let roles = if uses_defaults { &options.default_roles } else { &args.roles };
-        roles.iter().for_each(|role| self.add(Assignment::role(role)));
-        let lacks_role =
-            |set: &&Assignment| set.role_name().is_some_and(|role| !in_files.contains(role) && !roles.iter().any(|one| one == role));
+        let uses_defaults =
+            args.roles.is_empty() && in_files.is_empty() && !self.sources.has_config();
+        let roles = if uses_defaults {
+            &options.default_roles
+        } else {
+            &args.roles
+        };
+        roles
+            .iter()
+            .for_each(|role| self.add(Assignment::role(role)));
+        let lacks_role = |set: &&Assignment| {
+            set.role_name().is_some_and(|role| {
+                !in_files.contains(role) && !roles.iter().any(|one| one == role)
+            })
+        };
         match args.settings.iter().find(lacks_role) {
-            Some(set) => Err(CliError::Usage(format!("--set {}: add the role to --roles", set.path.trim_start_matches("roles.")))),
+            Some(set) => Err(CliError::Usage(format!(
+                "--set {}: add the role to --roles",
+                set.path.trim_start_matches("roles.")
+            ))),
             None => Ok(()),
         }
     }
 
     /// Refuses an option that would change what the files say.
-    pub(super) fn check_agreement(&self, given: &EffectiveSettings, option: &Assignment) -> Result<(), CliError> {
+    pub(super) fn check_agreement(
+        &self,
+        given: &EffectiveSettings,
+        option: &Assignment,
+    ) -> Result<(), CliError> {
         let mut changed = self.sources.clone();
         changed.set(option.clone());
-        if EffectiveSettings::of(&changed).is_ok_and(|changed| changed.settings == given.settings && changed.site == given.site) {
+        if EffectiveSettings::of(&changed)
+            .is_ok_and(|changed| changed.settings == given.settings && changed.site == given.site)
+        {
             return Ok(());
         }
-        let origin = self.sources.origin_of(&option.path).unwrap_or_else(|| self.sources.config().display().to_string());
-        Err(CliError::Usage(format!("this command needs `{option}`, but {origin} has another value; change that, or omit the option")))
+        let origin = self
+            .sources
+            .origin_of(&option.path)
+            .unwrap_or_else(|| self.sources.config().display().to_string());
+        Err(CliError::Usage(format!(
+            "this command needs `{option}`, but {origin} has another value; change that, or omit the option"
+        )))
     }
 
     /// Adds what a new settings file needs besides the options.
     pub(super) fn complete_new_file(&mut self, settings: &NodeSettings, has_default_roles: bool) {
-        let path = |setting: &str, path: PathBuf| Assignment::new(setting, &*path.to_string_lossy());
+        let path =
+            |setting: &str, path: PathBuf| Assignment::new(setting, &*path.to_string_lossy());
         // Only a restored host has this role by default. It replaces a server for others.
         if has_default_roles && settings.roles.contains_key(DNS_ROLE) {
             let ip = settings.addresses.first().unwrap_or(&settings.listen).ip();
-            self.add(Assignment::list(&format!("roles.{DNS_ROLE}.listen"), [SocketAddr::new(ip, DNS_PORT)]));
+            self.add(Assignment::list(
+                &format!("roles.{DNS_ROLE}.listen"),
+                [SocketAddr::new(ip, DNS_PORT)],
+            ));
         }
-        for role in ROLES.iter().filter(|role| settings.roles.contains_key(&role.name())) {
+        for role in ROLES
+            .iter()
+            .filter(|role| settings.roles.contains_key(&role.name()))
+        {
             for setting in (role.settings)() {
                 // Default paths are in the default folders. This node may use others.
-                let default = if let Some(SettingValue::Text(text)) = &setting.default { Path::new(text) } else { continue };
-                let beside_config = default.strip_prefix(DEFAULT_CONFIG_DIR).map(|file| self.sources.config().with_file_name(file));
-                if let Ok(moved) =
-                    beside_config.or_else(|_| default.strip_prefix(DEFAULT_DATA_DIR).map(|file| settings.data_dir.join(file)))
-                {
-                    self.add(path(&format!("roles.{}.{}", role.name(), setting.name), moved));
+                let default = if let Some(SettingValue::Text(text)) = &setting.default {
+                    Path::new(text)
+                } else {
+                    continue;
+                };
+                let beside_config = default
+                    .strip_prefix(DEFAULT_CONFIG_DIR)
+                    .map(|file| self.sources.config().with_file_name(file));
+                if let Ok(moved) = beside_config.or_else(|_| {
+                    default
+                        .strip_prefix(DEFAULT_DATA_DIR)
+                        .map(|file| settings.data_dir.join(file))
+                }) {
+                    self.add(path(
+                        &format!("roles.{}.{}", role.name(), setting.name),
+                        moved,
+                    ));
                 }
             }
         }
@@ -183,7 +252,8 @@ impl Draft {
 }
 
 pub(super) fn absolute(path: &Path) -> Result<PathBuf, CliError> {
-    std::path::absolute(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
+    std::path::absolute(path)
+        .map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
 }
 
 fn parse_http_address(text: &str) -> Result<SocketAddr, String> {
@@ -191,5 +261,9 @@ fn parse_http_address(text: &str) -> Result<SocketAddr, String> {
 }
 
 fn role_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(ROLES.iter().map(|role| PossibleValue::new(role.name()).help(role.summary)))
+    PossibleValuesParser::new(
+        ROLES
+            .iter()
+            .map(|role| PossibleValue::new(role.name()).help(role.summary)),
+    )
 }

@@ -13,9 +13,17 @@ use crate::terminal::printer::Printer;
 const PATH: &str = "/api/v1/host/settings";
 
 /// Asks the daemon, because it may have other environment variables than the tool. Without a daemon, reads the files.
-pub(crate) async fn show(server: &ServerArgs, only: Option<&str>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn show(
+    server: &ServerArgs,
+    only: Option<&str>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let own = EffectiveSettings::load(&server.config);
-    for warning in own.iter().filter(|_| !server.is_remote()).flat_map(EffectiveSettings::warnings) {
+    for warning in own
+        .iter()
+        .filter(|_| !server.is_remote())
+        .flat_map(EffectiveSettings::warnings)
+    {
         printer.note(&warning);
     }
     let is_remote = server.is_remote() || own.as_ref().is_err_and(|error| error.is_missing());
@@ -29,30 +37,64 @@ pub(crate) async fn show(server: &ServerArgs, only: Option<&str>, printer: &Prin
         }),
     };
     if let Some(only) = only {
-        all.settings.retain(|found| found.setting == only || found.setting.starts_with(&format!("{only}.")));
+        all.settings.retain(|found| {
+            found.setting == only || found.setting.starts_with(&format!("{only}."))
+        });
         if all.settings.is_empty() {
-            return Err(CliError::Refused(format!("`{only}` is not a setting of this host; `hivemind config` lists all")));
+            return Err(CliError::Refused(format!(
+                "`{only}` is not a setting of this host; `hivemind config` lists all"
+            )));
         }
     }
-    let row = |found: &DaemonSetting| [&found.setting, &found.value, &found.origin].map(|cell| Printable(cell).to_string()).to_vec();
-    printer.data(&all, |all| table(&["SETTING", "VALUE", "ORIGIN"], all.settings.iter().map(row)))
+    let row = |found: &DaemonSetting| {
+        [&found.setting, &found.value, &found.origin]
+            .map(|cell| Printable(cell).to_string())
+            .to_vec()
+    };
+    printer.data(&all, |all| {
+        table(
+            &["SETTING", "VALUE", "ORIGIN"],
+            all.settings.iter().map(row),
+        )
+    })
 }
 
-pub(crate) async fn reload(client: &ApiClient, is_dry_run: bool, printer: &Printer) -> Result<(), CliError> {
-    let path = format!("{PATH}/reload{}", if is_dry_run { "?dry_run=true" } else { "" });
+pub(crate) async fn reload(
+    client: &ApiClient,
+    is_dry_run: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let path = format!(
+        "{PATH}/reload{}",
+        if is_dry_run { "?dry_run=true" } else { "" }
+    );
     let reloaded: Reloaded = client.post(&path, &serde_json::json!({})).await?;
     let row = |change: &SettingChange| {
         let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
         let applied = if is_dry_run { "at a reload" } else { "now" };
-        let applied = if change.needs_restart { "after a restart" } else { applied };
-        vec![change.setting.clone(), value(&change.old), value(&change.new), applied.to_owned()]
+        let applied = if change.needs_restart {
+            "after a restart"
+        } else {
+            applied
+        };
+        vec![
+            change.setting.clone(),
+            value(&change.old),
+            value(&change.new),
+            applied.to_owned(),
+        ]
     };
     printer.result(&reloaded, |reloaded| match reloaded.changes.is_empty() {
         true => "no setting has changed\n".to_owned(),
-        false => table(&["SETTING", "OLD", "NEW", "IN USE"], reloaded.changes.iter().map(row)),
+        false => table(
+            &["SETTING", "OLD", "NEW", "IN USE"],
+            reloaded.changes.iter().map(row),
+        ),
     })?;
     if reloaded.changes.iter().any(|change| change.needs_restart) {
-        printer.note("to use all of them, restart the daemon, for example with `systemctl restart hivemind`");
+        printer.note(
+            "to use all of them, restart the daemon, for example with `systemctl restart hivemind`",
+        );
     }
     Ok(())
 }

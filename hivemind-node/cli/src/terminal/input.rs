@@ -22,7 +22,11 @@ pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliEr
 }
 
 /// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always run the command without a question.
-pub(crate) fn confirm_at_terminal(is_confirmed: bool, effect: &str, printer: &Printer) -> Result<(), CliError> {
+pub(crate) fn confirm_at_terminal(
+    is_confirmed: bool,
+    effect: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if is_confirmed || !is_at_terminal() {
         return Ok(());
     }
@@ -36,36 +40,64 @@ pub(crate) fn is_at_terminal() -> bool {
 }
 
 /// Reads the recovery key from a file, or asks for it. `None` if the user continues without it.
-pub(crate) fn read_recovery_key(file: Option<&Path>, without_key: bool, printer: &Printer) -> Result<Option<RecoveryKey>, CliError> {
+pub(crate) fn read_recovery_key(
+    file: Option<&Path>,
+    without_key: bool,
+    printer: &Printer,
+) -> Result<Option<RecoveryKey>, CliError> {
     if without_key {
         return Ok(None);
     }
     let text = match file {
         Some(file) => read_file(file)?,
-        None => ask("enter the recovery key, which `hivemind init` printed:", true, printer)?
-            .ok_or_else(|| CliError::Usage("pass the recovery key with --key-file; if you have lost it, pass --without-key".to_owned()))?,
+        None => ask(
+            "enter the recovery key, which `hivemind init` printed:",
+            true,
+            printer,
+        )?
+        .ok_or_else(|| {
+            CliError::Usage(
+                "pass the recovery key with --key-file; if you have lost it, pass --without-key"
+                    .to_owned(),
+            )
+        })?,
     };
-    text.parse().map(Some).map_err(|error| CliError::Usage(format!("{error}")))
+    text.parse()
+        .map(Some)
+        .map_err(|error| CliError::Usage(format!("{error}")))
 }
 
 /// Reads a passphrase from the first line of a file, or asks for it, twice if it is new.
-pub(crate) fn read_passphrase(file: Option<&Path>, is_new: bool, printer: &Printer) -> Result<String, CliError> {
+pub(crate) fn read_passphrase(
+    file: Option<&Path>,
+    is_new: bool,
+    printer: &Printer,
+) -> Result<String, CliError> {
     if let Some(file) = file {
-        return Ok(read_file(file)?.lines().next().unwrap_or_default().to_owned());
+        return Ok(read_file(file)?
+            .lines()
+            .next()
+            .unwrap_or_default()
+            .to_owned());
     }
     let enter = |question| {
         let passphrase = ask(question, true, printer)?;
-        passphrase.ok_or_else(|| CliError::Usage("pass the passphrase of the CA key with --passphrase-file".to_owned()))
+        passphrase.ok_or_else(|| {
+            CliError::Usage("pass the passphrase of the CA key with --passphrase-file".to_owned())
+        })
     };
     let passphrase = enter("enter the passphrase for the CA key:")?;
     if is_new && enter("enter it again:")? != passphrase {
-        return Err(CliError::Usage("the two passphrases differ; try again".to_owned()));
+        return Err(CliError::Usage(
+            "the two passphrases differ; try again".to_owned(),
+        ));
     }
     Ok(passphrase)
 }
 
 pub(crate) fn read_file(file: &Path) -> Result<String, CliError> {
-    hivemind_atomic_file::read_text(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))
+    hivemind_atomic_file::read_text(file)
+        .map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))
 }
 
 /// The terminal does not show what the user types until this is dropped.
@@ -91,13 +123,20 @@ impl Drop for HiddenInput {
 }
 
 /// Asks the user for a line. `None` if nobody can answer.
-pub(crate) fn ask(question: &str, is_secret: bool, printer: &Printer) -> Result<Option<String>, CliError> {
+pub(crate) fn ask(
+    question: &str,
+    is_secret: bool,
+    printer: &Printer,
+) -> Result<Option<String>, CliError> {
     if !io::stdin().is_terminal() {
         return Ok(None);
     }
     printer.note(question);
     let _hidden = is_secret.then(HiddenInput::begin);
     let mut line = String::new();
-    io::stdin().lock().read_line(&mut line).map_err(|error| CliError::Usage(format!("cannot read from the terminal: {error}")))?;
+    io::stdin()
+        .lock()
+        .read_line(&mut line)
+        .map_err(|error| CliError::Usage(format!("cannot read from the terminal: {error}")))?;
     Ok(Some(line.trim().to_owned()))
 }

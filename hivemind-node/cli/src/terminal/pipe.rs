@@ -12,15 +12,34 @@ use crate::stop_signals;
 /// A pipe that is ready takes this many bytes without blocking.
 const PIECE_BYTES: usize = 4096;
 /// The time between two looks for a signal while the output is full.
-const FULL_PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 200_000_000 };
+const FULL_PAUSE: Timespec = Timespec {
+    tv_sec: 0,
+    tv_nsec: 200_000_000,
+};
 /// How often, and how long, to wait for a quick reader. Timers of the runtime take a millisecond at least.
-const QUICK_READER: (usize, Timespec) = (10, Timespec { tv_sec: 0, tv_nsec: 20_000 });
+const QUICK_READER: (usize, Timespec) = (
+    10,
+    Timespec {
+        tv_sec: 0,
+        tv_nsec: 20_000,
+    },
+);
 
 /// Returns `false` if the reader is gone, or if it does not read and this process should end.
 pub(super) fn write_all(out: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<bool> {
     // A terminal that is ready can still block. Opened again, it has flags of its own.
     let flags = OFlags::WRONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-    let terminal = out.is_terminal().then(|| open(format!("/proc/self/fd/{}", out.as_raw_fd()), flags, Mode::empty()).ok()).flatten();
+    let terminal = out
+        .is_terminal()
+        .then(|| {
+            open(
+                format!("/proc/self/fd/{}", out.as_raw_fd()),
+                flags,
+                Mode::empty(),
+            )
+            .ok()
+        })
+        .flatten();
     let out = terminal.as_ref().map_or(out, AsFd::as_fd);
     while !bytes.is_empty() {
         let written = match poll(&mut [PollFd::new(&out, PollFlags::OUT)], Some(&FULL_PAUSE)) {
@@ -47,5 +66,6 @@ pub(super) fn has_unread(out: BorrowedFd<'_>) -> bool {
         }
         is_unread
     };
-    fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::Fifo) && (0..QUICK_READER.0).all(is_unread)
+    fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::Fifo)
+        && (0..QUICK_READER.0).all(is_unread)
 }

@@ -29,23 +29,46 @@ impl Printer {
     }
 
     /// Prints data that was read: as JSON, or as formatted by `to_text`.
-    pub(crate) fn data<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
+    pub(crate) fn data<T: Serialize>(
+        &self,
+        data: &T,
+        to_text: impl FnOnce(&T) -> String,
+    ) -> Result<(), CliError> {
         self.text(&self.format(data, to_text)?)
     }
 
     /// Prints the result of a change. If this fails, the error says that the change was made.
-    pub(crate) fn result<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
+    pub(crate) fn result<T: Serialize>(
+        &self,
+        data: &T,
+        to_text: impl FnOnce(&T) -> String,
+    ) -> Result<(), CliError> {
         write_after_change(&self.format(data, to_text)?, "the change was made").map(drop)
     }
 
     /// Prints a new secret. If this fails, the error says to revoke the secret, because it cannot be shown again.
-    pub(crate) fn secret<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
-        write_after_change(&self.format(data, to_text)?, "the secret was created, but cannot be shown again: revoke it, and create another")
-            .map(drop)
+    pub(crate) fn secret<T: Serialize>(
+        &self,
+        data: &T,
+        to_text: impl FnOnce(&T) -> String,
+    ) -> Result<(), CliError> {
+        write_after_change(
+            &self.format(data, to_text)?,
+            "the secret was created, but cannot be shown again: revoke it, and create another",
+        )
+        .map(drop)
     }
 
-    fn format<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<String, CliError> {
-        if self.json { json_line(serde_json::to_string(data)) } else { Ok(to_text(data)) }
+    fn format<T: Serialize>(
+        &self,
+        data: &T,
+        to_text: impl FnOnce(&T) -> String,
+    ) -> Result<String, CliError> {
+        if self.json {
+            json_line(serde_json::to_string(data))
+        } else {
+            Ok(to_text(data))
+        }
     }
 
     /// Prints text that was read.
@@ -64,14 +87,23 @@ impl Printer {
     }
 
     /// Like [`data`](Self::data). Returns `false` if the reader of standard output is gone.
-    pub(crate) fn line<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<bool, CliError> {
+    pub(crate) fn line<T: Serialize>(
+        &self,
+        data: &T,
+        to_text: impl FnOnce(&T) -> String,
+    ) -> Result<bool, CliError> {
         write_read_data(self.format(data, to_text)?)
     }
 
     /// Prints the content of a record: exactly, unless standard output is a terminal.
     pub(crate) fn content(&self, content: &[u8]) -> Result<(), CliError> {
         if io::stdout().is_terminal() {
-            return self.text(&(printable_lines(&String::from_utf8_lossy(content)).trim_end().to_owned() + "\n"));
+            return self.text(
+                &(printable_lines(&String::from_utf8_lossy(content))
+                    .trim_end()
+                    .to_owned()
+                    + "\n"),
+            );
         }
         write_read_data(content).map(drop)
     }
@@ -79,7 +111,10 @@ impl Printer {
     /// Waits until the reader of standard output is gone. Never returns if standard output is a file.
     pub(crate) async fn closed(&self) {
         // A duplicate shares the blocking mode with the original. The unchecked constructor leaves it as it is.
-        let out = io::stdout().as_fd().try_clone_to_owned().and_then(Sender::from_owned_fd_unchecked);
+        let out = io::stdout()
+            .as_fd()
+            .try_clone_to_owned()
+            .and_then(Sender::from_owned_fd_unchecked);
         let Ok(out) = out else { return pending().await };
         if out.ready(Interest::ERROR).await.is_err() {
             pending().await
@@ -130,7 +165,11 @@ impl Printer {
     }
 
     fn colored(&self, text: &str, color: &str) -> String {
-        if self.has_color { format!("\u{1b}[{color}m{text}\u{1b}[0m") } else { text.to_owned() }
+        if self.has_color {
+            format!("\u{1b}[{color}m{text}\u{1b}[0m")
+        } else {
+            text.to_owned()
+        }
     }
 }
 
@@ -138,7 +177,10 @@ impl Printer {
 fn shows_colors() -> bool {
     static SHOWS_COLORS: OnceLock<bool> = OnceLock::new();
     // According to no-color.org, an empty variable has no effect.
-    *SHOWS_COLORS.get_or_init(|| io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()))
+    *SHOWS_COLORS.get_or_init(|| {
+        io::stdout().is_terminal()
+            && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+    })
 }
 
 /// Standard output, for data that is useless unless it is complete. A reader that is gone is an error.
@@ -146,7 +188,11 @@ pub(crate) struct WholeOutput;
 
 impl io::Write for WholeOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if write_stdout(bytes)? { Ok(bytes.len()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+        if write_stdout(bytes)? {
+            Ok(bytes.len())
+        } else {
+            Err(io::ErrorKind::BrokenPipe.into())
+        }
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -163,7 +209,11 @@ pub(crate) fn write_stderr(text: &str) {
 
 /// One line of another program. Tabs stay, and so do colors on a terminal. Other control characters, and bytes that are not UTF-8, are escaped.
 pub(crate) fn printable_bytes(line: &[u8]) -> String {
-    if shows_colors() { with_colors(line) } else { escaped(line) }
+    if shows_colors() {
+        with_colors(line)
+    } else {
+        escaped(line)
+    }
 }
 
 /// Such as `1 record` or `2 records`.
@@ -176,9 +226,15 @@ fn with_colors(line: &[u8]) -> String {
     let mut parts = line.split(|byte| *byte == 0x1b);
     let (mut text, mut reset) = (escaped(parts.next().unwrap_or_default()), "");
     for part in parts {
-        let length = part.iter().skip(1).take_while(|byte| byte.is_ascii_digit() || **byte == b';').count();
+        let length = part
+            .iter()
+            .skip(1)
+            .take_while(|byte| byte.is_ascii_digit() || **byte == b';')
+            .count();
         match (part.first(), part.get(length + 1)) {
-            (Some(b'['), Some(b'm')) => (text, reset) = (text + "\u{1b}" + &escaped(part), "\u{1b}[0m"),
+            (Some(b'['), Some(b'm')) => {
+                (text, reset) = (text + "\u{1b}" + &escaped(part), "\u{1b}[0m")
+            }
             // grep erases the rest of the line after each color, which changes nothing.
             (Some(b'['), Some(b'K')) if length == 0 => text += &escaped(&part[2..]),
             _ => text += &(escaped(&[0x1b]) + &escaped(part)),
@@ -189,7 +245,11 @@ fn with_colors(line: &[u8]) -> String {
 
 fn escaped(line: &[u8]) -> String {
     let chunk = |chunk: std::str::Utf8Chunk<'_>| {
-        let parts: Vec<String> = chunk.valid().split('\t').map(|part| Printable(part).to_string()).collect();
+        let parts: Vec<String> = chunk
+            .valid()
+            .split('\t')
+            .map(|part| Printable(part).to_string())
+            .collect();
         format!("{}{}", parts.join("\t"), chunk.invalid().escape_ascii())
     };
     line.utf8_chunks().map(chunk).collect()
@@ -198,7 +258,9 @@ fn escaped(line: &[u8]) -> String {
 /// The beginning of a text that may be too long for a table.
 pub(crate) fn shortened(text: &str) -> String {
     const MAX_CHARACTERS: usize = 60;
-    text.char_indices().nth(MAX_CHARACTERS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    text.char_indices()
+        .nth(MAX_CHARACTERS)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// The output of `--json` for encoded data.
@@ -209,7 +271,9 @@ fn json_line(json: serde_json::Result<String>) -> Result<String, CliError> {
 
 /// A part of the output in JSON.
 pub(crate) fn json_text(data: &impl Serialize) -> Result<String, CliError> {
-    serde_json::to_string(data).map(escape_controls).map_err(CliError::refused)
+    serde_json::to_string(data)
+        .map(escape_controls)
+        .map_err(CliError::refused)
 }
 
 /// Escapes control characters in JSON. `serde_json` escapes only those in ASCII.
@@ -217,17 +281,33 @@ fn escape_controls(json: String) -> String {
     if !json.contains(is_control) {
         return json;
     }
-    json.chars().map(|c| if is_control(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }).collect()
+    json.chars()
+        .map(|c| {
+            if is_control(c) {
+                format!("\\u{:04x}", u32::from(c))
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
 }
 
 /// Writes to standard output after a change. If this fails, the error names the `consequence`.
 fn write_after_change(text: &str, consequence: &str) -> Result<bool, CliError> {
-    write_stdout(text).map_err(|error| CliError::ResultUnknown(format!("cannot write to standard output: {error}; {consequence}")))
+    write_stdout(text).map_err(|error| {
+        CliError::ResultUnknown(format!(
+            "cannot write to standard output: {error}; {consequence}"
+        ))
+    })
 }
 
 /// Writes data that was read to standard output. Returns `false` if nobody reads it.
 fn write_read_data(text: impl AsRef<[u8]>) -> Result<bool, CliError> {
-    write_stdout(text).map_err(|error| CliError::Refused(format!("cannot write to standard output: {error}; nothing was changed")))
+    write_stdout(text).map_err(|error| {
+        CliError::Refused(format!(
+            "cannot write to standard output: {error}; nothing was changed"
+        ))
+    })
 }
 
 /// Writes to standard output. A closed pipe is not an error: its reader has finished, and the result is `false`.
@@ -241,8 +321,14 @@ mod tests {
 
     #[test]
     fn the_colors_of_another_program_stay_in_their_line_and_other_sequences_stay_text() {
-        assert_eq!(with_colors(b"a \x1b[1;31m\x1b[Kred\r"), "a \u{1b}[1;31mred\\r\u{1b}[0m");
-        assert_eq!(with_colors(b"\x1b[2J\x1b]0;title\x07\x1b"), escaped(b"\x1b[2J\x1b]0;title\x07\x1b"));
+        assert_eq!(
+            with_colors(b"a \x1b[1;31m\x1b[Kred\r"),
+            "a \u{1b}[1;31mred\\r\u{1b}[0m"
+        );
+        assert_eq!(
+            with_colors(b"\x1b[2J\x1b]0;title\x07\x1b"),
+            escaped(b"\x1b[2J\x1b]0;title\x07\x1b")
+        );
     }
 
     #[test]

@@ -26,9 +26,18 @@ impl Link for Arc<dyn NodeAccess> {
     ) -> BoxFuture<'a, Result<Reply, ClientError>> {
         Box::pin(async move {
             let Some(mut command) = released::first_command(operation) else {
-                return client.node()?.send_operation(client, operation, is_patient).await;
+                return client
+                    .node()?
+                    .send_operation(client, operation, is_patient)
+                    .await;
             };
-            if matches!(operation, Operation::Fetch { with_records: true, .. }) {
+            if matches!(
+                operation,
+                Operation::Fetch {
+                    with_records: true,
+                    ..
+                }
+            ) {
                 let (result, records) = self.fetch(client, &command).await?;
                 return Ok(released::from_result(result, records)?);
             }
@@ -52,20 +61,29 @@ impl Link for Arc<dyn NodeAccess> {
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
         Box::pin(async move {
             if let Query::RevisionBefore { stream, time } = query {
-                let revision = self.revision_before(client, stream, *time, consistency).await?;
+                let revision = self
+                    .revision_before(client, stream, *time, consistency)
+                    .await?;
                 return Ok(Reply::Revision(revision).into());
             }
             let Some(first) = released::first_query(query.clone()) else {
                 return client.node()?.send_query(client, query, consistency).await;
             };
             let (answer, stale_since) = self.answer(client, &first, consistency).await?;
-            Ok(DatedReply { reply: released::from_answer(answer)?, stale_since })
+            Ok(DatedReply {
+                reply: released::from_answer(answer)?,
+                stale_since,
+            })
         })
     }
 }
 
 /// Repeats a write with the id of a batch while its outcome is unknown.
-async fn write_until_decided(node: &dyn NodeAccess, client: &RegionClient, write: &RegionCommand) -> Result<RegionResult, ClientError> {
+async fn write_until_decided(
+    node: &dyn NodeAccess,
+    client: &RegionClient,
+    write: &RegionCommand,
+) -> Result<RegionResult, ClientError> {
     let mut attempts = Attempts::new(WRITE_REPETITION);
     loop {
         let error = match node.change_patiently(client, write).await {
@@ -91,10 +109,18 @@ impl Link for &dyn ApiNode {
             require_features(*self, operation.features())?;
             for _ in 0..FEATURE_PAUSES {
                 let command = wire::encode_operation(operation);
-                let proposal = if is_patient { self.propose_patiently(client, command) } else { self.propose_encoded(client, command) };
+                let proposal = if is_patient {
+                    self.propose_patiently(client, command)
+                } else {
+                    self.propose_encoded(client, command)
+                };
                 match proposal.await {
                     Err(ClientError::Unsupported) => sleep(FEATURE_PAUSE).await,
-                    result => return Ok(wire::decode_result(&result?).ok_or(ClientError::OutcomeUnknown)??),
+                    result => {
+                        return Ok(
+                            wire::decode_result(&result?).ok_or(ClientError::OutcomeUnknown)??
+                        );
+                    }
                 }
             }
             Err(ClientError::Unsupported)

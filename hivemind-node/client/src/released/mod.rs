@@ -18,7 +18,8 @@ impl RegionClient {
     pub async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
         let (client, link) = self.sender();
         let found = send_operation(client, link, command.clone().into(), false).await?;
-        let (result, _) = released::to_result(Ok(found.reply)).ok_or(ClientError::OutcomeUnknown)?;
+        let (result, _) =
+            released::to_result(Ok(found.reply)).ok_or(ClientError::OutcomeUnknown)?;
         Ok(result)
     }
 
@@ -26,7 +27,11 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn ask(&self, query: &RegionQuery, consistency: Consistency) -> Result<RegionAnswer, ClientError> {
+    pub async fn ask(
+        &self,
+        query: &RegionQuery,
+        consistency: Consistency,
+    ) -> Result<RegionAnswer, ClientError> {
         let (client, link) = self.sender();
         let found = send_query(client, link, query.clone().into(), consistency).await?;
         released::to_answer(Ok(found.reply)).ok_or(ClientError::Unsupported)
@@ -36,7 +41,11 @@ impl RegionClient {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn records(&self, query: &RegionQuery, consistency: Consistency) -> Result<Records, ClientError> {
+    pub async fn records(
+        &self,
+        query: &RegionQuery,
+        consistency: Consistency,
+    ) -> Result<Records, ClientError> {
         self.page(&query.clone().into(), consistency).await
     }
 }
@@ -51,6 +60,7 @@ impl KeyPages {
 impl WatchCursor {
     /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a while for the first one.
     pub fn query(&self, limit: u32, may_wait: bool) -> RegionQuery {
-        released::first_query(self.next_query(limit, may_wait)).expect("the first release could follow keys")
+        released::first_query(self.next_query(limit, may_wait))
+            .expect("the first release could follow keys")
     }
 }

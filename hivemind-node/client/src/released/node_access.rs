@@ -3,7 +3,9 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use hivemind_records::{NewRecord, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName};
+use hivemind_records::{
+    NewRecord, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName,
+};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 
@@ -19,7 +21,11 @@ pub type Changed = (RegionResult, Vec<Arc<Record>>);
 /// A node that sends the requests of clients to the voters of a region.
 pub trait NodeAccess: Debug + Send + Sync {
     /// Proposes a command once.
-    fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
+    fn change<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
 
     /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied at most once.
     fn change_patiently<'a>(
@@ -36,7 +42,11 @@ pub trait NodeAccess: Debug + Send + Sync {
     }
 
     /// Proposes a [`RegionCommand::Fetch`] once, and asks for its records. Before the feature `records-2`, the result has none.
-    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>>;
+    fn fetch<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<Changed, ClientError>>;
 
     /// The answer of the node's copy of the table, or of the voters.
     fn answer<'a>(

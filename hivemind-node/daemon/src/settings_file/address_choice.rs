@@ -31,20 +31,34 @@ impl AddressChoice {
             AddressChoice::Network(network, prefix) => contains((*network, *prefix), own.ip),
             AddressChoice::Interface(name) => own.interface == *name,
         };
-        own.iter().filter(matches).min_by_key(|own| own.rank()).map(|own| own.ip).ok_or_else(|| {
-            let shown: Vec<String> = own.iter().take(8).map(|own| format!("{} on {}", own.ip, own.interface)).collect();
-            format!(
-                "this machine has no address in `{self}`; it has {}",
-                if shown.is_empty() { "none".to_owned() } else { shown.join(", ") }
-            )
-        })
+        own.iter()
+            .filter(matches)
+            .min_by_key(|own| own.rank())
+            .map(|own| own.ip)
+            .ok_or_else(|| {
+                let shown: Vec<String> = own
+                    .iter()
+                    .take(8)
+                    .map(|own| format!("{} on {}", own.ip, own.interface))
+                    .collect();
+                format!(
+                    "this machine has no address in `{self}`; it has {}",
+                    if shown.is_empty() {
+                        "none".to_owned()
+                    } else {
+                        shown.join(", ")
+                    }
+                )
+            })
     }
 }
 
 fn contains((network, prefix): (IpAddr, u8), ip: IpAddr) -> bool {
     let common = match (network, ip) {
         (IpAddr::V4(network), IpAddr::V4(ip)) => (network.to_bits() ^ ip.to_bits()).leading_zeros(),
-        (IpAddr::V6(network), IpAddr::V6(ip)) => (Ipv6Addr::to_bits(network) ^ ip.to_bits()).leading_zeros(),
+        (IpAddr::V6(network), IpAddr::V6(ip)) => {
+            (Ipv6Addr::to_bits(network) ^ ip.to_bits()).leading_zeros()
+        }
         _ => return false,
     };
     common >= u32::from(prefix)
@@ -53,8 +67,10 @@ fn contains((network, prefix): (IpAddr, u8), ip: IpAddr) -> bool {
 /// Whether a text looks like `eth1`, `br-lan` or `bond0.20`, and not like a DNS name.
 fn is_interface(text: &str) -> bool {
     let (name, vlan) = text.split_once('.').unwrap_or((text, "0"));
-    let is_name =
-        name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     text.len() <= MAX_INTERFACE && is_name && vlan.parse::<u16>().is_ok()
 }
 
@@ -62,11 +78,17 @@ impl FromStr for AddressChoice {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let network = text.split_once('/').and_then(|(ip, prefix)| Some((ip.parse::<IpAddr>().ok()?, prefix.parse::<u8>().ok()?)));
+        let network = text.split_once('/').and_then(|(ip, prefix)| {
+            Some((ip.parse::<IpAddr>().ok()?, prefix.parse::<u8>().ok()?))
+        });
         match network {
-            Some((ip, prefix)) if prefix <= if ip.is_ipv4() { 32 } else { 128 } => Ok(AddressChoice::Network(ip, prefix)),
+            Some((ip, prefix)) if prefix <= if ip.is_ipv4() { 32 } else { 128 } => {
+                Ok(AddressChoice::Network(ip, prefix))
+            }
             _ if is_interface(text) => Ok(AddressChoice::Interface(text.to_owned())),
-            _ => parse_address(text, DEFAULT_PORT).map(AddressChoice::Fixed).map_err(|error| format!("{error}, 10.0.0.0/8, eth1")),
+            _ => parse_address(text, DEFAULT_PORT)
+                .map(AddressChoice::Fixed)
+                .map_err(|error| format!("{error}, 10.0.0.0/8, eth1")),
         }
     }
 }
@@ -89,14 +111,24 @@ mod tests {
 
     #[test]
     fn an_address_is_chosen_by_its_network_or_interface() {
-        let own = [("lo", "10.0.0.100"), ("eth1", "fd00::7"), ("eth1", "10.1.0.7"), ("bond0.20", "10.2.0.7")];
+        let own = [
+            ("lo", "10.0.0.100"),
+            ("eth1", "fd00::7"),
+            ("eth1", "10.1.0.7"),
+            ("bond0.20", "10.2.0.7"),
+        ];
         let own = own.map(|(name, ip)| OwnAddress {
             ip: ip.parse().unwrap(),
             interface: name.to_owned(),
             is_on_loopback: name == "lo",
             state: AddressState::Stable,
         });
-        let find = |text: &str| text.parse::<AddressChoice>().unwrap().find_among(&own).map(|ip| ip.to_string());
+        let find = |text: &str| {
+            text.parse::<AddressChoice>()
+                .unwrap()
+                .find_among(&own)
+                .map(|ip| ip.to_string())
+        };
         for (text, expected) in [
             ("10.0.0.0/8", "10.1.0.7"),
             ("10.0.0.0/24", "10.0.0.100"),
@@ -108,9 +140,19 @@ mod tests {
             assert_eq!(find(text).as_deref(), Ok(expected), "{text}");
         }
         for text in ["eth9", "192.168.0.0/16"] {
-            assert!(find(text).unwrap_err().contains("10.1.0.7 on eth1"), "{text}");
+            assert!(
+                find(text).unwrap_err().contains("10.1.0.7 on eth1"),
+                "{text}"
+            );
         }
-        for text in ["10.0.0.0/33", "10.0.0/8", "example.org", "", "eth 1", "10.0.0"] {
+        for text in [
+            "10.0.0.0/33",
+            "10.0.0/8",
+            "example.org",
+            "",
+            "eth 1",
+            "10.0.0",
+        ] {
             assert!(text.parse::<AddressChoice>().is_err(), "{text}");
         }
     }

@@ -46,8 +46,15 @@ impl AddressSearch {
         if self.choices.is_empty() {
             let stored = stored_address(found, ROUTE);
             let ip = self.find_by_route(found, own)?;
-            let origin = if stored == Some(ip) { found.origin() } else { "the routes of this machine".to_owned() };
-            return Ok(FoundAddresses { addresses: vec![SocketAddr::new(ip, self.listen.port())], origins: vec![origin] });
+            let origin = if stored == Some(ip) {
+                found.origin()
+            } else {
+                "the routes of this machine".to_owned()
+            };
+            return Ok(FoundAddresses {
+                addresses: vec![SocketAddr::new(ip, self.listen.port())],
+                origins: vec![origin],
+            });
         }
         let mut result = FoundAddresses::default();
         let mut last_problem = String::new();
@@ -58,30 +65,61 @@ impl AddressSearch {
             }
             let key = key_of(choice);
             let stored = stored_address(found, &key);
-            let fresh = listed.as_ref().map_err(String::clone).and_then(|own| choice.find_among(own));
+            let fresh = listed
+                .as_ref()
+                .map_err(String::clone)
+                .and_then(|own| choice.find_among(own));
             match choose(stored, fresh, own) {
                 Ok(ip) => {
                     found.set(&key, ip.to_string());
-                    result.addresses.push(SocketAddr::new(ip, self.listen.port()));
-                    result.origins.push(if stored == Some(ip) { found.origin() } else { "the interfaces of this machine".to_owned() });
+                    result
+                        .addresses
+                        .push(SocketAddr::new(ip, self.listen.port()));
+                    result.origins.push(if stored == Some(ip) {
+                        found.origin()
+                    } else {
+                        "the interfaces of this machine".to_owned()
+                    });
                 }
                 // The entry has worked before, so it is not a typing error. The host continues in its other networks.
                 Err(problem) if stored.is_some() => last_problem = problem,
                 Err(problem) => return Err(problem),
             }
         }
-        if result.addresses.is_empty() { Err(last_problem) } else { Ok(result) }
+        if result.addresses.is_empty() {
+            Err(last_problem)
+        } else {
+            Ok(result)
+        }
     }
 
     /// The addresses that were found before, whether or not the machine has them now. `None` if an entry has never worked.
     pub(super) fn last_result(&self, found: &Found) -> Option<FoundAddresses> {
-        let stored = |key: &str| Some(SocketAddr::new(stored_address(found, key)?, self.listen.port()));
-        let address_for = |choice: &AddressChoice| {
-            if let AddressChoice::Fixed(address) = choice { Some(*address) } else { stored(&key_of(choice)) }
+        let stored = |key: &str| {
+            Some(SocketAddr::new(
+                stored_address(found, key)?,
+                self.listen.port(),
+            ))
         };
-        let addresses =
-            if self.choices.is_empty() { vec![stored(ROUTE)?] } else { self.choices.iter().map(address_for).collect::<Option<_>>()? };
-        Some(FoundAddresses { addresses, origins: vec![found.origin()] })
+        let address_for = |choice: &AddressChoice| {
+            if let AddressChoice::Fixed(address) = choice {
+                Some(*address)
+            } else {
+                stored(&key_of(choice))
+            }
+        };
+        let addresses = if self.choices.is_empty() {
+            vec![stored(ROUTE)?]
+        } else {
+            self.choices
+                .iter()
+                .map(address_for)
+                .collect::<Option<_>>()?
+        };
+        Some(FoundAddresses {
+            addresses,
+            origins: vec![found.origin()],
+        })
     }
 
     fn can_listen_at(&self, ip: IpAddr) -> bool {
@@ -91,16 +129,23 @@ impl AddressSearch {
     fn find_by_route(&self, found: &mut Found, own: &[OwnAddress]) -> Result<IpAddr, String> {
         let stored = stored_address(found, ROUTE);
         let interface = found.get(INTERFACE);
-        let is_on_interface = |own: &&OwnAddress| interface.is_none_or(|name| own.interface == name);
+        let is_on_interface =
+            |own: &&OwnAddress| interface.is_none_or(|name| own.interface == name);
         let routed = self.route_source(stored);
-        let routed_as_before = routed.filter(|ip| own.iter().filter(is_on_interface).any(|own| own.ip == *ip));
+        let routed_as_before =
+            routed.filter(|ip| own.iter().filter(is_on_interface).any(|own| own.ip == *ip));
         // The peers may have moved too, so that the routes to their old addresses mean nothing.
         let successors = own.iter().filter(|own| {
-            interface == Some(&own.interface) && !own.is_on_loopback && stored.is_some_and(|stored| stored.is_ipv4() == own.ip.is_ipv4())
+            interface == Some(&own.interface)
+                && !own.is_on_loopback
+                && stored.is_some_and(|stored| stored.is_ipv4() == own.ip.is_ipv4())
         });
         let successor = successors.min_by_key(|own| own.rank());
         let fresh = routed_as_before.or(successor.map(|own| own.ip)).or(routed);
-        let no_route = || "this machine has no route to the cluster; set `addresses`, or pass --address".to_owned();
+        let no_route = || {
+            "this machine has no route to the cluster; set `addresses`, or pass --address"
+                .to_owned()
+        };
         let ip = choose(stored, fresh.ok_or_else(no_route), own)?;
         // An address on another interface is not stored, so the host returns to an interface that was only late.
         if let Some(own) = own.iter().filter(is_on_interface).find(|own| own.ip == ip) {
@@ -122,7 +167,8 @@ impl AddressSearch {
         peers.retain(|peer| self.can_listen_at(peer.ip()));
         let ip = own_address(peers.iter().copied())?;
         // At a boot, IPv6 is often ready before IPv4.
-        let has_family_of_peers = peers.is_empty() || peers.iter().any(|peer| peer.is_ipv4() == ip.is_ipv4());
+        let has_family_of_peers =
+            peers.is_empty() || peers.iter().any(|peer| peer.is_ipv4() == ip.is_ipv4());
         (has_family_of_peers && self.can_listen_at(ip) && !is_link_local(ip)).then_some(ip)
     }
 }
@@ -137,9 +183,24 @@ fn stored_address(found: &Found, key: &str) -> Option<IpAddr> {
 }
 
 /// Decides between the stored address and the choice of a new host.
-fn choose(stored: Option<IpAddr>, fresh: Result<IpAddr, String>, own: &[OwnAddress]) -> Result<IpAddr, String> {
-    let Some(stored) = stored.filter(|ip| is_local_address(*ip)) else { return fresh };
-    let rank = |ip: IpAddr| own.iter().filter(|own| own.ip == ip).map(OwnAddress::rank).min();
-    let is_better = |fresh: &IpAddr| rank(*fresh).zip(rank(stored)).is_some_and(|(fresh, stored)| fresh < stored);
+fn choose(
+    stored: Option<IpAddr>,
+    fresh: Result<IpAddr, String>,
+    own: &[OwnAddress],
+) -> Result<IpAddr, String> {
+    let Some(stored) = stored.filter(|ip| is_local_address(*ip)) else {
+        return fresh;
+    };
+    let rank = |ip: IpAddr| {
+        own.iter()
+            .filter(|own| own.ip == ip)
+            .map(OwnAddress::rank)
+            .min()
+    };
+    let is_better = |fresh: &IpAddr| {
+        rank(*fresh)
+            .zip(rank(stored))
+            .is_some_and(|(fresh, stored)| fresh < stored)
+    };
     Ok(fresh.ok().filter(is_better).unwrap_or(stored))
 }

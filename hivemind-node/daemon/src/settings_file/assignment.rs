@@ -24,17 +24,31 @@ pub struct Assignment {
 impl Assignment {
     /// Sets the setting with this path.
     pub fn new(path: &str, value: impl Into<SettingValue>) -> Self {
-        Assignment { path: path.to_owned(), value: Some(value.into()) }
+        Assignment {
+            path: path.to_owned(),
+            value: Some(value.into()),
+        }
     }
 
     /// Sets a list of texts.
     pub fn list(path: &str, values: impl IntoIterator<Item = impl ToString>) -> Self {
-        Assignment::new(path, SettingValue::List(values.into_iter().map(|value| SettingValue::Text(value.to_string())).collect()))
+        Assignment::new(
+            path,
+            SettingValue::List(
+                values
+                    .into_iter()
+                    .map(|value| SettingValue::Text(value.to_string()))
+                    .collect(),
+            ),
+        )
     }
 
     /// Enables a role.
     pub fn role(name: &str) -> Self {
-        Assignment { path: format!("roles.{name}"), value: None }
+        Assignment {
+            path: format!("roles.{name}"),
+            value: None,
+        }
     }
 
     /// The role that this enables, or whose setting it is.
@@ -48,12 +62,16 @@ impl Assignment {
     }
 
     fn parse(path: &str, text: &str) -> Self {
-        Assignment::new(path, SettingValue::parse(text, schema::default(&schema::tables(), path).as_ref()))
+        Assignment::new(
+            path,
+            SettingValue::parse(text, schema::default(&schema::tables(), path).as_ref()),
+        )
     }
 
     /// Reads an environment variable that begins with [`VARIABLE_PREFIX`]. `HIVEMIND_SET_ROLES` lists roles.
     pub(super) fn of_variable(name: &str, text: &str) -> Result<Vec<Self>, String> {
-        let variable_of = |path: &str| format!("{VARIABLE_PREFIX}{}", path.replace('.', "_").to_uppercase());
+        let variable_of =
+            |path: &str| format!("{VARIABLE_PREFIX}{}", path.replace('.', "_").to_uppercase());
         if name == variable_of("roles") {
             let role = |name: &str| match RoleDescriptor::find(ROLES, name) {
                 Some(_) => Ok(Assignment::role(name)),
@@ -63,12 +81,18 @@ impl Assignment {
                 )),
             };
             let names = SettingValue::parse(text, Some(&SettingValue::List(Vec::new()))).texts()?;
-            return names.iter().map(|name| role(&name.to_ascii_lowercase())).collect();
+            return names
+                .iter()
+                .map(|name| role(&name.to_ascii_lowercase()))
+                .collect();
         }
         let paths = schema::paths();
         match paths.iter().find(|path| variable_of(path) == name) {
             Some(path) => Ok(vec![Assignment::parse(path, text)]),
-            None => Err(unknown(name, &Vec::from_iter(paths.iter().map(|path| variable_of(path))))),
+            None => Err(unknown(
+                name,
+                &Vec::from_iter(paths.iter().map(|path| variable_of(path))),
+            )),
         }
     }
 }
@@ -85,12 +109,24 @@ impl FromStr for Assignment {
 
     /// Parses `SETTING=VALUE`. The setting of a role needs no `roles.` before it.
     fn from_str(text: &str) -> Result<Self, String> {
-        let (name, value) = text.split_once('=').ok_or("write SETTING=VALUE, for example labels=edge,rack=a7")?;
+        let (name, value) = text
+            .split_once('=')
+            .ok_or("write SETTING=VALUE, for example labels=edge,rack=a7")?;
         let name = name.trim();
         let paths = schema::paths();
-        match paths.iter().find(|path| *path == name || path.strip_prefix("roles.") == Some(name)) {
+        match paths
+            .iter()
+            .find(|path| *path == name || path.strip_prefix("roles.") == Some(name))
+        {
             Some(path) => Ok(Assignment::parse(path, value)),
-            None => Err(unknown(name, &Vec::from_iter(paths.iter().map(|path| path.trim_start_matches("roles.").to_owned())))),
+            None => Err(unknown(
+                name,
+                &Vec::from_iter(
+                    paths
+                        .iter()
+                        .map(|path| path.trim_start_matches("roles.").to_owned()),
+                ),
+            )),
         }
     }
 }

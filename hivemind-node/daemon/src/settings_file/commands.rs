@@ -31,17 +31,33 @@ pub struct CommandsTable {
 impl CommandsTable {
     pub(super) fn read(document: &mut SettingsDocument) -> Option<Self> {
         // The text is not repeated: it may be a secret key, pasted by mistake.
-        let rule = |(text, number): (&String, usize)| text.parse().map_err(|error| format!("entry {number}: {error}"));
-        let allow = document.get("commands.allow", |value| value.texts()?.iter().zip(1..).map(rule).collect());
-        let (methods, service) =
-            (document.get("commands.methods", SettingValue::path), document.get("commands.service", SettingValue::path));
+        let rule = |(text, number): (&String, usize)| {
+            text.parse()
+                .map_err(|error| format!("entry {number}: {error}"))
+        };
+        let allow = document.get("commands.allow", |value| {
+            value.texts()?.iter().zip(1..).map(rule).collect()
+        });
+        let (methods, service) = (
+            document.get("commands.methods", SettingValue::path),
+            document.get("commands.service", SettingValue::path),
+        );
         let labels = document.get("labels", read_labels);
-        Some(CommandsTable { allow: allow?, methods: methods?, service: service?, labels: labels? })
+        Some(CommandsTable {
+            allow: allow?,
+            methods: methods?,
+            service: service?,
+            labels: labels?,
+        })
     }
 
     pub(crate) fn to_commands(&self) -> Commands {
         let mut commands = Commands::default().methods_in(&self.methods);
-        (commands.allow, commands.labels, commands.service) = (self.allow.clone(), self.labels.clone(), Some(self.service.clone()));
+        (commands.allow, commands.labels, commands.service) = (
+            self.allow.clone(),
+            self.labels.clone(),
+            Some(self.service.clone()),
+        );
         commands
     }
 }
@@ -49,10 +65,15 @@ impl CommandsTable {
 fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
     let labels = value.texts()?;
     let is_valid = |label: &String| {
-        (1..=MAX_LABELS).contains(&label.len()) && label.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:".contains(c))
+        (1..=MAX_LABELS).contains(&label.len())
+            && label
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_./=:".contains(c))
     };
     match labels.iter().find(|label| !is_valid(label)) {
-        Some(invalid) => Err(format!("`{invalid}` is not a label; write 1 to {MAX_LABELS} letters, digits and characters of -_./=:")),
+        Some(invalid) => Err(format!(
+            "`{invalid}` is not a label; write 1 to {MAX_LABELS} letters, digits and characters of -_./=:"
+        )),
         None if labels.len() > MAX_LABELS => Err(format!("a host has at most {MAX_LABELS} labels")),
         None => Ok(labels),
     }
@@ -62,13 +83,22 @@ fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
 ///
 /// The default name is the host name. It never comes from the daemon, which could then ask for the commands of another host.
 pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
-    let text = read_text(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
+    let text = read_text(path).map_err(|source| SettingsFileError::Unreadable {
+        path: path.to_owned(),
+        source,
+    })?;
     let mut document = SettingsDocument::new(path);
     document.add_file(path, &text);
     let name = if document.origin_of("name").is_some() {
-        document.get("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()))
+        document.get("name", |value| {
+            NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string())
+        })
     } else {
-        host_name().map_err(|problem| document.reject("name", &format!("{problem}; write the name of this host"))).ok()
+        host_name()
+            .map_err(|problem| {
+                document.reject("name", &format!("{problem}; write the name of this host"))
+            })
+            .ok()
     };
     let commands = CommandsTable::read(&mut document).map(|table| table.to_commands());
     document.finish(name.zip(commands))

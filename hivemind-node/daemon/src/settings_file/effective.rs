@@ -17,7 +17,9 @@ use super::assignment::Assignment;
 use super::error::SettingsFileError;
 use super::found::Found;
 use super::metrics_address::MetricsAddress;
-use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings, read_site};
+use super::node_settings::{
+    NodeSettings, read_address_choices, read_seeds, read_settings, read_site,
+};
 use super::offline::OfflineSettings;
 use super::schema::TOKEN_FILE;
 use super::sources::{KEPT_FILE, SettingsSources};
@@ -65,22 +67,46 @@ impl EffectiveSettings {
         let mut found = Found::load(&data_dir);
         let missing_name = find_name(&mut document, &mut found).err();
         let search = address_search(&document, &sources.peers, &data_dir);
-        let missing_address = search.as_ref().and_then(|search| find_addresses(&mut document, &mut found, search).err());
+        let missing_address = search
+            .as_ref()
+            .and_then(|search| find_addresses(&mut document, &mut found, search).err());
         let missing = missing_name.or(missing_address);
-        let default_path = |path: &str, value: PathBuf| (Path::new("default"), Assignment::new(path, &*value.to_string_lossy()));
+        let default_path = |path: &str, value: PathBuf| {
+            (
+                Path::new("default"),
+                Assignment::new(path, &*value.to_string_lossy()),
+            )
+        };
         let beside = sources.config().with_file_name(TOKEN_FILE);
-        for (origin, default) in [default_path("token_file", beside), default_path("http.socket", sources.default_socket(&data_dir))] {
+        for (origin, default) in [
+            default_path("token_file", beside),
+            default_path("http.socket", sources.default_socket(&data_dir)),
+        ] {
             if document.origin_of(&default.path).is_none() {
                 document.set(origin, &default);
             }
         }
-        let (token_file, values) = (document.get("token_file", SettingValue::path), document.values());
-        let (certificate, key) = (document.get("http.certificate", SettingValue::path), document.get("http.key", SettingValue::path));
+        let (token_file, values) = (
+            document.get("token_file", SettingValue::path),
+            document.values(),
+        );
+        let (certificate, key) = (
+            document.get("http.certificate", SettingValue::path),
+            document.get("http.key", SettingValue::path),
+        );
         if key.is_some() && certificate.is_none() {
-            document.reject("http.key", "it needs `http.certificate`; set both, or neither");
+            document.reject(
+                "http.key",
+                "it needs `http.certificate`; set both, or neither",
+            );
         }
-        let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
-        let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
+        let certificate = certificate.map(|certificate| CertificateFiles {
+            key: key.unwrap_or_else(|| certificate.clone()),
+            certificate,
+        });
+        let metrics_listen = document
+            .get("http.metrics_listen", MetricsAddress::read_list)
+            .unwrap_or_default();
         let site = document.peek("site", read_site).flatten();
         let offline = OfflineSettings::read(&mut document);
         let has_max_rate = document.origin_of("http.max_rate").is_some();
@@ -134,7 +160,12 @@ impl EffectiveSettings {
     /// # Errors
     /// A message for the user.
     pub fn keep_found(&self) -> Result<(), String> {
-        self.found.keep().map_err(|error| format!("cannot write to {}: {error}", self.settings.data_dir.display()))
+        self.found.keep().map_err(|error| {
+            format!(
+                "cannot write to {}: {error}",
+                self.settings.data_dir.display()
+            )
+        })
     }
 
     /// Like [`keep_found`](Self::keep_found), and also stores the options with which the host has joined.
@@ -148,12 +179,22 @@ impl EffectiveSettings {
             return Ok(());
         }
         // The settings of a role enable it. The others have no header, so they come first.
-        let is_implied = |role: &&Assignment| options.iter().any(|option| option.value.is_some() && option.role_name() == role.role_name());
-        let (settings, roles): (Vec<_>, Vec<_>) = options.iter().partition(|option| option.value.is_some());
-        let lines = settings.into_iter().chain(roles.into_iter().filter(|role| !is_implied(role)));
+        let is_implied = |role: &&Assignment| {
+            options
+                .iter()
+                .any(|option| option.value.is_some() && option.role_name() == role.role_name())
+        };
+        let (settings, roles): (Vec<_>, Vec<_>) =
+            options.iter().partition(|option| option.value.is_some());
+        let lines = settings
+            .into_iter()
+            .chain(roles.into_iter().filter(|role| !is_implied(role)));
         let lines: String = lines.map(|line| format!("{line}\n")).collect();
-        let text = format!("# The options with which this host has joined. Settings in other files replace them.\n{lines}");
-        hivemind_atomic_file::replace(&path, text.as_bytes()).map_err(|error| format!("cannot write {}: {error}", path.display()))
+        let text = format!(
+            "# The options with which this host has joined. Settings in other files replace them.\n{lines}"
+        );
+        hivemind_atomic_file::replace(&path, text.as_bytes())
+            .map_err(|error| format!("cannot write {}: {error}", path.display()))
     }
 
     /// Whether [`keep_with_options`](Self::keep_with_options) was ever called.
@@ -176,7 +217,9 @@ impl NodeSettings {
     pub fn socket_path(path: &Path) -> PathBuf {
         let sources = SettingsSources::read_readable(path).0;
         let (document, data_dir) = sources.document();
-        document.peek("http.socket", SettingValue::path).unwrap_or_else(|| sources.default_socket(&data_dir))
+        document
+            .peek("http.socket", SettingValue::path)
+            .unwrap_or_else(|| sources.default_socket(&data_dir))
     }
 }
 
@@ -185,29 +228,60 @@ fn find_name(document: &mut SettingsDocument, found: &mut Found) -> Result<(), S
     if document.origin_of("name").is_some() {
         return Ok(());
     }
-    let name = found.name().map_err(|problem| document.error_about("name", problem));
-    let (text, origin) = name.as_ref().map_or(("unknown", "not found"), |(name, origin)| (NodeName::as_str(name), origin));
+    let name = found
+        .name()
+        .map_err(|problem| document.error_about("name", problem));
+    let (text, origin) = name
+        .as_ref()
+        .map_or(("unknown", "not found"), |(name, origin)| {
+            (NodeName::as_str(name), origin)
+        });
     document.set(Path::new(origin), &Assignment::new("name", text));
     name.map(drop)
 }
 
 /// What the host must look for. `None` if the settings name all addresses, or are invalid: `read_settings` reports that.
-fn address_search(document: &SettingsDocument, peers: &[SocketAddr], data_dir: &Path) -> Option<AddressSearch> {
-    let listen = document.peek("listen", |value| value.address(hivemind_runtime::DEFAULT_PORT))?;
+fn address_search(
+    document: &SettingsDocument,
+    peers: &[SocketAddr],
+    data_dir: &Path,
+) -> Option<AddressSearch> {
+    let listen = document.peek("listen", |value| {
+        value.address(hivemind_runtime::DEFAULT_PORT)
+    })?;
     let choices = document.peek("addresses", read_address_choices)?;
     let is_open = choices.is_empty() && listen.ip().is_unspecified();
-    if !is_open && choices.iter().all(|choice| matches!(choice, AddressChoice::Fixed(_))) {
+    if !is_open
+        && choices
+            .iter()
+            .all(|choice| matches!(choice, AddressChoice::Fixed(_)))
+    {
         return None;
     }
     let seeds = document.peek("seeds", read_seeds).unwrap_or_default();
-    let peers = seeds.iter().filter_map(Seed::address).chain(peers.iter().copied()).chain(first_voter_addresses(data_dir)).collect();
-    Some(AddressSearch { listen, choices, peers })
+    let peers = seeds
+        .iter()
+        .filter_map(Seed::address)
+        .chain(peers.iter().copied())
+        .chain(first_voter_addresses(data_dir))
+        .collect();
+    Some(AddressSearch {
+        listen,
+        choices,
+        peers,
+    })
 }
 
 /// Replaces networks and interfaces by addresses. A missing address gets a placeholder.
-fn find_addresses(document: &mut SettingsDocument, found: &mut Found, search: &AddressSearch) -> Result<(), SettingsFileError> {
+fn find_addresses(
+    document: &mut SettingsDocument,
+    found: &mut Found,
+    search: &AddressSearch,
+) -> Result<(), SettingsFileError> {
     let is_behind_nat = document.peek("behind_nat", SettingValue::boolean) == Some(true);
-    let has_regions = document.peek("regions", SettingValue::texts).is_some_and(|regions| !regions.is_empty());
+    let has_regions = document
+        .peek("regions", SettingValue::texts)
+        .is_some_and(|regions| !regions.is_empty());
     let mut result = search.run(found);
     // A host of a ship keeps its address while its network is down. It cannot tell the others of a change before the link returns.
     if is_behind_nat && document.peek("site", read_site).flatten().is_some() {
@@ -215,17 +289,27 @@ fn find_addresses(document: &mut SettingsDocument, found: &mut Found, search: &A
     }
     match result {
         Ok(result) => {
-            let mut origins = Vec::from_iter(document.origin_of("addresses").filter(|_| !search.choices.is_empty()));
+            let mut origins = Vec::from_iter(
+                document
+                    .origin_of("addresses")
+                    .filter(|_| !search.choices.is_empty()),
+            );
             origins.extend(result.origins);
             origins.dedup();
-            document.set(Path::new(&origins.join(" and ")), &Assignment::list("addresses", result.addresses));
+            document.set(
+                Path::new(&origins.join(" and ")),
+                &Assignment::list("addresses", result.addresses),
+            );
             Ok(())
         }
         // A host behind NAT must start even if its network is down.
         Err(_) if search.choices.is_empty() && is_behind_nat && !has_regions => Ok(()),
         Err(problem) => {
             let error = document.error_about("addresses", problem);
-            document.set(Path::new("not found"), &Assignment::list("addresses", [search.listen]));
+            document.set(
+                Path::new("not found"),
+                &Assignment::list("addresses", [search.listen]),
+            );
             Err(error)
         }
     }

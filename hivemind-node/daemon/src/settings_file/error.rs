@@ -63,20 +63,35 @@ pub enum SettingsFileError {
 impl SettingsFileError {
     /// An error of a whole file, or of a variable.
     pub(super) fn about(path: &Path, problem: String) -> Self {
-        SettingsFileError::Invalid { path: path.to_owned(), problems: vec![InvalidSetting { line: 0, key: String::new(), problem }] }
+        SettingsFileError::Invalid {
+            path: path.to_owned(),
+            problems: vec![InvalidSetting {
+                line: 0,
+                key: String::new(),
+                problem,
+            }],
+        }
     }
 
     /// Whether the settings file does not exist.
     pub fn is_missing(&self) -> bool {
         match self {
-            SettingsFileError::Unreadable { source, .. } => source.kind() == io::ErrorKind::NotFound,
+            SettingsFileError::Unreadable { source, .. } => {
+                source.kind() == io::ErrorKind::NotFound
+            }
             SettingsFileError::Invalid { .. } => false,
         }
     }
 }
 
 fn lines(path: &Path, problems: &[InvalidSetting]) -> String {
-    let line = |problem: &InvalidSetting| format!("{}:{}{problem}", path.display(), if problem.line > 0 { "" } else { " " });
+    let line = |problem: &InvalidSetting| {
+        format!(
+            "{}:{}{problem}",
+            path.display(),
+            if problem.line > 0 { "" } else { " " }
+        )
+    };
     let lines: Vec<String> = problems.iter().map(line).collect();
     lines.join("\n")
 }

@@ -26,14 +26,19 @@ impl Found {
         let lines = text.lines().filter_map(|line| line.trim().rsplit_once(' '));
         Found {
             data_dir: data_dir.to_owned(),
-            stored: lines.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+            stored: lines
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .collect(),
             new: BTreeMap::new(),
         }
     }
 
     /// The newest value for a key.
     pub(super) fn get(&self, key: &str) -> Option<&str> {
-        self.new.get(key).or(self.stored.get(key)).map(String::as_str)
+        self.new
+            .get(key)
+            .or(self.stored.get(key))
+            .map(String::as_str)
     }
 
     /// Notes a value for [`keep`](Self::keep).
@@ -53,8 +58,17 @@ impl Found {
         if let Some(name) = self.get(NAME).and_then(|text| NodeName::new(text).ok()) {
             return Ok((name, self.origin()));
         }
-        let of_member = || Some(hivemind_storage::read_identity(&self.data_dir).ok()??.0?.name);
-        let name = of_member().map_or_else(host_name, Ok).map_err(|problem| format!("{problem}; change the host name, or pass --name"))?;
+        let of_member = || {
+            Some(
+                hivemind_storage::read_identity(&self.data_dir)
+                    .ok()??
+                    .0?
+                    .name,
+            )
+        };
+        let name = of_member()
+            .map_or_else(host_name, Ok)
+            .map_err(|problem| format!("{problem}; change the host name, or pass --name"))?;
         self.set(NAME, name.to_string());
         Ok((name, "this machine".to_owned()))
     }
@@ -65,7 +79,10 @@ impl Found {
             return Ok(());
         }
         let all: BTreeMap<_, _> = self.stored.iter().chain(&self.new).collect();
-        let text: String = all.into_iter().map(|(key, value)| format!("{key} {value}\n")).collect();
+        let text: String = all
+            .into_iter()
+            .map(|(key, value)| format!("{key} {value}\n"))
+            .collect();
         hivemind_atomic_file::replace(&self.data_dir.join(FILE), text.as_bytes())
     }
 }
@@ -73,9 +90,15 @@ impl Found {
 /// The first label of the machine's host name.
 pub(super) fn host_name() -> Result<NodeName, String> {
     let text = hivemind_net::internal::host_name();
-    let label = text.trim().split('.').next().unwrap_or_default().to_ascii_lowercase();
+    let label = text
+        .trim()
+        .split('.')
+        .next()
+        .unwrap_or_default()
+        .to_ascii_lowercase();
     if label == "localhost" {
         return Err("this machine has no name of its own".to_owned());
     }
-    NodeName::new(&label).map_err(|error| format!("the host name {label:?} is not a valid node name ({error})"))
+    NodeName::new(&label)
+        .map_err(|error| format!("the host name {label:?} is not a valid node name ({error})"))
 }

@@ -34,16 +34,27 @@ pub(super) fn own_addresses() -> Result<Vec<OwnAddress>, String> {
 /// # Errors
 /// The system does not list them.
 pub fn lasting_addresses() -> Result<Vec<IpAddr>, String> {
-    let stable = all_addresses()?.into_iter().filter(|own| own.state == AddressState::Stable);
-    Ok(stable.map(|own| own.ip).filter(|ip| ip.is_ipv4() || !is_link_local(*ip)).collect())
+    let stable = all_addresses()?
+        .into_iter()
+        .filter(|own| own.state == AddressState::Stable);
+    Ok(stable
+        .map(|own| own.ip)
+        .filter(|ip| ip.is_ipv4() || !is_link_local(*ip))
+        .collect())
 }
 
 fn all_addresses() -> Result<Vec<OwnAddress>, String> {
     let ipv6_table = Ipv6Table::read();
     let mut own = Vec::new();
-    for entry in getifaddrs().map_err(|error| format!("cannot list the addresses of this machine: {error}"))? {
-        let Some(address) = entry.address else { continue };
-        let v4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip().into()));
+    for entry in getifaddrs()
+        .map_err(|error| format!("cannot list the addresses of this machine: {error}"))?
+    {
+        let Some(address) = entry.address else {
+            continue;
+        };
+        let v4 = address
+            .as_sockaddr_in()
+            .map(|v4| IpAddr::V4(v4.ip().into()));
         let v6 = address.as_sockaddr_in6().map(|v6| IpAddr::V6(v6.ip()));
         if let Some(ip) = v4.or(v6) {
             own.push(OwnAddress {

@@ -19,9 +19,19 @@ pub(crate) struct MetricsAddress {
 impl MetricsAddress {
     pub(super) fn read_list(value: &SettingValue) -> Result<Vec<Self>, String> {
         let invalid = |text| {
-            format!("`{text}` is not an address, network or interface with an optional port; examples: 0.0.0.0:6554, 10.0.0.0/8, eth1:9100")
+            format!(
+                "`{text}` is not an address, network or interface with an optional port; examples: 0.0.0.0:6554, 10.0.0.0/8, eth1:9100"
+            )
         };
-        value.texts()?.into_iter().map(|text| Self::parse(&text).filter(|address| address.port != 0).ok_or_else(|| invalid(text))).collect()
+        value
+            .texts()?
+            .into_iter()
+            .map(|text| {
+                Self::parse(&text)
+                    .filter(|address| address.port != 0)
+                    .ok_or_else(|| invalid(text))
+            })
+            .collect()
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -30,14 +40,26 @@ impl MetricsAddress {
             return Self::parse(&text.replacen("localhost", "127.0.0.1", 1));
         }
         if let Ok(address) = parse_address(text, DEFAULT_METRICS_PORT) {
-            return Some(MetricsAddress { choice: AddressChoice::Fixed(address), port: address.port() });
+            return Some(MetricsAddress {
+                choice: AddressChoice::Fixed(address),
+                port: address.port(),
+            });
         }
         if let Ok(choice) = text.parse() {
-            return Some(MetricsAddress { choice, port: DEFAULT_METRICS_PORT });
+            return Some(MetricsAddress {
+                choice,
+                port: DEFAULT_METRICS_PORT,
+            });
         }
         let (place, port) = text.rsplit_once(':')?;
-        let choice = place.parse().ok().filter(|choice| !matches!(choice, AddressChoice::Fixed(_)))?;
-        Some(MetricsAddress { choice, port: port.parse().ok()? })
+        let choice = place
+            .parse()
+            .ok()
+            .filter(|choice| !matches!(choice, AddressChoice::Fixed(_)))?;
+        Some(MetricsAddress {
+            choice,
+            port: port.parse().ok()?,
+        })
     }
 }
 
@@ -45,7 +67,10 @@ impl LateAddress for MetricsAddress {
     fn find(&self) -> Result<SocketAddr, String> {
         match &self.choice {
             AddressChoice::Fixed(address) => Ok(*address),
-            choice => Ok(SocketAddr::new(choice.find_among(&own_addresses()?)?, self.port)),
+            choice => Ok(SocketAddr::new(
+                choice.find_among(&own_addresses()?)?,
+                self.port,
+            )),
         }
     }
 }

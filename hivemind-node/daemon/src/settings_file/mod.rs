@@ -24,7 +24,9 @@ pub use assignment::{Assignment, VARIABLE_PREFIX};
 pub use commands::{CommandsTable, load_command_settings};
 pub use effective::EffectiveSettings;
 pub use error::{InvalidSetting, SettingsFileError};
-pub use hivemind_core::duration_text::{DurationError, format as format_duration, parse as parse_duration};
+pub use hivemind_core::duration_text::{
+    DurationError, format as format_duration, parse as parse_duration,
+};
 pub use hivemind_core::role::parse_address;
 pub use hivemind_services::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
 pub(crate) use metrics_address::MetricsAddress;

@@ -28,7 +28,8 @@ use crate::roles::{ROLES, specs};
 pub const SOCKET_FILE: &str = "hivemind.sock";
 
 /// The limits of the time after which a web-hook is parked.
-const PARK_WEB_HOOKS_AFTER: RangeInclusive<Duration> = Duration::from_mins(1)..=Duration::from_hours(30 * 24);
+const PARK_WEB_HOOKS_AFTER: RangeInclusive<Duration> =
+    Duration::from_mins(1)..=Duration::from_hours(30 * 24);
 /// The largest setting `min_free_space`, in bytes.
 const MAX_MIN_FREE_SPACE: u64 = 1 << 40;
 
@@ -119,9 +120,17 @@ pub enum LogFormat {
     Json,
 }
 
-const ANONYMOUS: &[(&str, Anonymous)] = &[("none", Anonymous::None), ("read", Anonymous::Read), ("write", Anonymous::Write)];
-const LEVELS: &[(&str, LogLevel)] =
-    &[("error", LogLevel::Error), ("warn", LogLevel::Warn), ("info", LogLevel::Info), ("debug", LogLevel::Debug)];
+const ANONYMOUS: &[(&str, Anonymous)] = &[
+    ("none", Anonymous::None),
+    ("read", Anonymous::Read),
+    ("write", Anonymous::Write),
+];
+const LEVELS: &[(&str, LogLevel)] = &[
+    ("error", LogLevel::Error),
+    ("warn", LogLevel::Warn),
+    ("info", LogLevel::Info),
+    ("debug", LogLevel::Debug),
+];
 const FORMATS: &[(&str, LogFormat)] = &[("text", LogFormat::Text), ("json", LogFormat::Json)];
 
 impl NodeSettings {
@@ -133,15 +142,27 @@ impl NodeSettings {
         let mut document = SettingsDocument::new(Path::new("node.toml"));
         document.add_file(Path::new("node.toml"), text);
         let settings = read_settings(&mut document);
-        document
-            .finish(settings)
-            .map_err(|error| if let SettingsFileError::Invalid { problems, .. } = error { problems } else { Vec::new() })
+        document.finish(settings).map_err(|error| {
+            if let SettingsFileError::Invalid { problems, .. } = error {
+                problems
+            } else {
+                Vec::new()
+            }
+        })
     }
 
     /// The names, section kinds and dependencies of the node's roles, with those for its regions.
     pub fn role_specs(&self) -> Vec<RoleSpec> {
-        let specs = specs().into_iter().filter(|spec| self.roles.contains_key(spec.name.as_str()));
-        specs.chain(self.regions.iter().map(|region| RoleSpec::new(region.role().as_str()))).collect()
+        let specs = specs()
+            .into_iter()
+            .filter(|spec| self.roles.contains_key(spec.name.as_str()));
+        specs
+            .chain(
+                self.regions
+                    .iter()
+                    .map(|region| RoleSpec::new(region.role().as_str())),
+            )
+            .collect()
     }
 
     /// Creates the node's roles.
@@ -164,23 +185,39 @@ impl NodeSettings {
             ("[syslog]", self.syslog != new.syslog),
             ("log.format", self.log.format != new.log.format),
         ];
-        let changed = changes.into_iter().filter(|(_, is_changed)| *is_changed).map(|(key, _)| key.to_owned());
-        let roles = ROLES.iter().map(RoleDescriptor::name).filter(|name| self.roles.get(name) != new.roles.get(name));
-        changed.chain(roles.map(|name| format!("[roles.{name}]"))).collect()
+        let changed = changes
+            .into_iter()
+            .filter(|(_, is_changed)| *is_changed)
+            .map(|(key, _)| key.to_owned());
+        let roles = ROLES
+            .iter()
+            .map(RoleDescriptor::name)
+            .filter(|name| self.roles.get(name) != new.roles.get(name));
+        changed
+            .chain(roles.map(|name| format!("[roles.{name}]")))
+            .collect()
     }
 }
 
 /// Reads all settings. Returns `None` if one is missing or invalid; `document` has the errors.
 pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
-    let name = document.required("name", |value| NodeName::new(value.text("\"eu1\"")?).map_err(|error| error.to_string()));
-    let data_dir = document.get("data_dir", SettingValue::path).unwrap_or_else(|| DEFAULT_DATA_DIR.into());
+    let name = document.required("name", |value| {
+        NodeName::new(value.text("\"eu1\"")?).map_err(|error| error.to_string())
+    });
+    let data_dir = document
+        .get("data_dir", SettingValue::path)
+        .unwrap_or_else(|| DEFAULT_DATA_DIR.into());
     let listen = document.get("listen", |value| value.address(DEFAULT_PORT));
     let addresses = document.get("addresses", read_addresses);
     let seeds = document.get("seeds", read_seeds);
     let voter = document.get("voter", SettingValue::boolean);
     let regions = document.get("regions", read_regions);
-    let restart_grace = document.get("restart_grace", |value| value.duration(Duration::ZERO..=MAX_RESTART_GRACE));
-    let min_free_space = document.get("min_free_space", |value| value.size(1 << 20, MAX_MIN_FREE_SPACE));
+    let restart_grace = document.get("restart_grace", |value| {
+        value.duration(Duration::ZERO..=MAX_RESTART_GRACE)
+    });
+    let min_free_space = document.get("min_free_space", |value| {
+        value.size(1 << 20, MAX_MIN_FREE_SPACE)
+    });
     let site = document.get("site", read_site);
     let behind_nat = document.get("behind_nat", SettingValue::boolean);
     if behind_nat == Some(true) {
@@ -204,17 +241,29 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
     let anonymous = document.one_of("http.anonymous", ANONYMOUS);
     let plaintext = document.get("http.plaintext", |value| value.addresses(DEFAULT_HTTP_PORT));
     let is_taken = |address: &SocketAddr| address.port() != 0 && http_listen == Some(*address);
-    if let Some(invalid) = plaintext.iter().flatten().find(|address| address.ip().is_unspecified() || is_taken(address)) {
+    if let Some(invalid) = plaintext
+        .iter()
+        .flatten()
+        .find(|address| address.ip().is_unspecified() || is_taken(address))
+    {
         let problem = match invalid.ip().is_unspecified() {
-            true => format!("{invalid} stands for all addresses; name those of trusted networks: [\"172.17.0.1\"]"),
+            true => format!(
+                "{invalid} stands for all addresses; name those of trusted networks: [\"172.17.0.1\"]"
+            ),
             false => format!("`http.listen` uses {invalid} already; choose another port"),
         };
         document.reject("http.plaintext", &problem);
     }
     let plaintext_anonymous = document.one_of("http.plaintext_anonymous", ANONYMOUS);
     let allowed_hosts = document.get("http.allowed_hosts", SettingValue::texts);
-    if let Some(invalid) = allowed_hosts.iter().flatten().find(|host| !is_host_name(host)) {
-        let problem = format!("`{invalid}` is not a host name; write names without ports: [\"node1.example\"]");
+    if let Some(invalid) = allowed_hosts
+        .iter()
+        .flatten()
+        .find(|host| !is_host_name(host))
+    {
+        let problem = format!(
+            "`{invalid}` is not a host name; write names without ports: [\"node1.example\"]"
+        );
         document.reject("http.allowed_hosts", &problem);
     }
     let http = HttpTable {
@@ -224,17 +273,29 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
         plaintext_anonymous: plaintext_anonymous?,
         allowed_hosts: allowed_hosts?,
         max_rate: document.get("http.max_rate", |value| value.integer(1..=1_000_000))?,
-        park_web_hooks_after: document.get("http.park_web_hooks_after", |value| value.duration(PARK_WEB_HOOKS_AFTER))?,
-        socket: document.get("http.socket", SettingValue::path).unwrap_or_else(|| data_dir.join(SOCKET_FILE)),
+        park_web_hooks_after: document.get("http.park_web_hooks_after", |value| {
+            value.duration(PARK_WEB_HOOKS_AFTER)
+        })?,
+        socket: document
+            .get("http.socket", SettingValue::path)
+            .unwrap_or_else(|| data_dir.join(SOCKET_FILE)),
     };
     let syslog = SyslogTable {
-        listen: document.get("syslog.listen", |value| parse_list(&value.texts()?, SyslogSource::keys))?,
+        listen: document.get("syslog.listen", |value| {
+            parse_list(&value.texts()?, SyslogSource::keys)
+        })?,
         max_rate: document.get("syslog.max_rate", |value| value.integer(0..=1_000_000))?,
-        forward: document
-            .get("syslog.forward", |value| parse_list(&value.texts()?, |server: &SyslogServer| vec![server.as_str().to_owned()]))?,
+        forward: document.get("syslog.forward", |value| {
+            parse_list(&value.texts()?, |server: &SyslogServer| {
+                vec![server.as_str().to_owned()]
+            })
+        })?,
     };
     let commands = CommandsTable::read(document)?;
-    let log = LogTable { level: document.one_of("log.level", LEVELS)?, format: document.one_of("log.format", FORMATS)? };
+    let log = LogTable {
+        level: document.one_of("log.level", LEVELS)?,
+        format: document.one_of("log.format", FORMATS)?,
+    };
     let roles = document.roles();
     Some(NodeSettings {
         name: name?,
@@ -269,18 +330,28 @@ fn read_addresses(value: &SettingValue) -> Result<Vec<SocketAddr>, String> {
 pub(super) fn read_site(value: &SettingValue) -> Result<Option<SiteName>, String> {
     match value.text("\"oslo\"")? {
         "" => Ok(None),
-        text => SiteName::new(text).map(Some).map_err(|error| error.to_string()),
+        text => SiteName::new(text)
+            .map(Some)
+            .map_err(|error| error.to_string()),
     }
 }
 
 /// A list of names of regions.
 fn read_regions(value: &SettingValue) -> Result<Vec<RegionName>, String> {
-    let regions: Vec<RegionName> =
-        value.texts()?.iter().map(|text| RegionName::new(text)).collect::<Result<_, _>>().map_err(|error| error.to_string())?;
+    let regions: Vec<RegionName> = value
+        .texts()?
+        .iter()
+        .map(|text| RegionName::new(text))
+        .collect::<Result<_, _>>()
+        .map_err(|error| error.to_string())?;
     if regions.iter().any(RegionName::is_global) {
         return Err("every voter takes part in the region global; set `voter = true`".to_owned());
     }
-    match regions.iter().enumerate().find(|(index, region)| regions[..*index].contains(region)) {
+    match regions
+        .iter()
+        .enumerate()
+        .find(|(index, region)| regions[..*index].contains(region))
+    {
         Some((_, twice)) => Err(format!("`{twice}` is listed twice")),
         None => Ok(regions),
     }
@@ -288,9 +359,16 @@ fn read_regions(value: &SettingValue) -> Result<Vec<RegionName>, String> {
 
 /// A list of IP addresses or DNS names with optional ports.
 pub(super) fn read_seeds(value: &SettingValue) -> Result<Vec<Seed>, String> {
-    value.texts()?.iter().map(|text| text.parse().map_err(|error: SeedError| error.to_string())).collect()
+    value
+        .texts()?
+        .iter()
+        .map(|text| text.parse().map_err(|error: SeedError| error.to_string()))
+        .collect()
 }
 
 fn is_host_name(text: &str) -> bool {
-    text.len() <= 253 && text.parse::<Authority>().is_ok_and(|authority| authority.host() == text && authority.as_str() == text)
+    text.len() <= 253
+        && text
+            .parse::<Authority>()
+            .is_ok_and(|authority| authority.host() == text && authority.as_str() == text)
 }

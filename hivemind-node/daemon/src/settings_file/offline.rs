@@ -21,14 +21,21 @@ pub(crate) struct OfflineSettings {
 impl OfflineSettings {
     /// `document` gets the errors.
     pub(super) fn read(document: &mut SettingsDocument) -> Self {
-        let max_queue_bytes = document.get("max_queue_size", |value| value.size(1 << 20, MAX_QUEUE_BYTES));
-        let copy_prefixes = document.get("copy_prefixes", |value| CopyPrefixes::new(value.texts()?).map_err(|error| error.to_string()));
+        let max_queue_bytes = document.get("max_queue_size", |value| {
+            value.size(1 << 20, MAX_QUEUE_BYTES)
+        });
+        let copy_prefixes = document.get("copy_prefixes", |value| {
+            CopyPrefixes::new(value.texts()?).map_err(|error| error.to_string())
+        });
         let remote_services = document.get("remote_services", service_names);
-        let keeps_silent_instances = document.get("keep_silent_instances", SettingValue::boolean).unwrap_or(true);
+        let keeps_silent_instances = document
+            .get("keep_silent_instances", SettingValue::boolean)
+            .unwrap_or(true);
         OfflineSettings {
             max_queue_bytes: max_queue_bytes.unwrap_or_default(),
             copy_prefixes: copy_prefixes.unwrap_or_default(),
-            remote_services: remote_services.unwrap_or_else(|| vec![RemoteServices::ALL.to_owned()]),
+            remote_services: remote_services
+                .unwrap_or_else(|| vec![RemoteServices::ALL.to_owned()]),
             keeps_silent_instances,
         }
     }
@@ -46,16 +53,28 @@ impl OfflineSettings {
         let size = (self.max_queue_bytes != new.max_queue_bytes).then_some("max_queue_size");
         let prefixes = (self.copy_prefixes != new.copy_prefixes).then_some("copy_prefixes");
         let services = (self.remote_services != new.remote_services).then_some("remote_services");
-        let keeps = (self.keeps_silent_instances != new.keeps_silent_instances).then_some("keep_silent_instances");
-        size.into_iter().chain(prefixes).chain(services).chain(keeps).map(str::to_owned)
+        let keeps = (self.keeps_silent_instances != new.keeps_silent_instances)
+            .then_some("keep_silent_instances");
+        size.into_iter()
+            .chain(prefixes)
+            .chain(services)
+            .chain(keeps)
+            .map(str::to_owned)
     }
 }
 
 fn service_names(value: &SettingValue) -> Result<Vec<String>, String> {
-    let parse = |name: &str| match name {
+    let parse = |name: &str| {
+        match name {
         RemoteServices::ALL => Ok(name.to_owned()),
         _ => names::parse_name(name)
             .map_err(|error| format!("{name:?} is not the name of a service: {error}; write whole names, or \"*\" for all")),
+    }
     };
-    value.texts()?.iter().map(String::as_str).map(parse).collect()
+    value
+        .texts()?
+        .iter()
+        .map(String::as_str)
+        .map(parse)
+        .collect()
 }

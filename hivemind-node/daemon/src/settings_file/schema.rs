@@ -26,13 +26,21 @@ pub(super) struct Table {
 impl Table {
     /// The path of a setting: `http.listen`.
     pub(super) fn path_of(&self, setting: &str) -> String {
-        if self.path.is_empty() { setting.to_owned() } else { format!("{}.{setting}", self.path) }
+        if self.path.is_empty() {
+            setting.to_owned()
+        } else {
+            format!("{}.{setting}", self.path)
+        }
     }
 }
 
 /// All tables, in the order of the file.
 pub(super) fn tables() -> Vec<Table> {
-    let table = |path: &str, settings| Table { path: path.to_owned(), role: None, settings };
+    let table = |path: &str, settings| Table {
+        path: path.to_owned(),
+        role: None,
+        settings,
+    };
     let role = |role: &hivemind_core::role::RoleDescriptor| Table {
         path: format!("roles.{}", role.name()),
         role: Some(role.summary),
@@ -52,8 +60,16 @@ fn node_settings() -> Vec<Setting> {
             "name",
             "Name of this node and its host: one DNS label. It cannot change while the node is a member. Default: the host name of the machine when it joins.",
         ),
-        Setting::new("data_dir", DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
-        Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
+        Setting::new(
+            "data_dir",
+            DEFAULT_DATA_DIR,
+            "Data folder. It contains the node's private key: protect every copy.",
+        ),
+        Setting::new(
+            "listen",
+            "[::]:6550",
+            "UDP address for connections from other nodes.",
+        ),
         Setting::new(
             "addresses",
             [],
@@ -69,13 +85,21 @@ fn node_settings() -> Vec<Setting> {
             false,
             "Whether nodes outside its `site` cannot connect to this node. It then opens these connections itself, needs no `addresses`, and cannot be a `voter`.",
         ),
-        Setting::new("voter", false, "Whether this node may become a voter. The cluster keeps three voters."),
+        Setting::new(
+            "voter",
+            false,
+            "Whether this node may become a voter. The cluster keeps three voters.",
+        ),
         Setting::new(
             "regions",
             [],
             "Regions in which this node takes part, for example [\"eu\"]. It may become a voter of each, and then keeps its records.",
         ),
-        Setting::new("labels", [], "Labels by which `hivemind run` can select this host: [\"edge\", \"rack=a7\"]. A reload applies them."),
+        Setting::new(
+            "labels",
+            [],
+            "Labels by which `hivemind run` can select this host: [\"edge\", \"rack=a7\"]. A reload applies them.",
+        ),
         Setting::new(
             "seeds",
             [],
@@ -135,7 +159,11 @@ fn http_settings() -> Vec<Setting> {
             [],
             "Further addresses with plain HTTP, for containers or a trusted network: [\"172.17.0.1\"]. Others can read the traffic. Default port: 6553.",
         ),
-        Setting::new("plaintext_anonymous", "read", "Access without a credential at the addresses in `plaintext`: none, read or write."),
+        Setting::new(
+            "plaintext_anonymous",
+            "read",
+            "Access without a credential at the addresses in `plaintext`: none, read or write.",
+        ),
         Setting::new(
             "metrics_listen",
             [],
@@ -160,7 +188,10 @@ fn http_settings() -> Vec<Setting> {
             "certificate",
             "File with your own certificate and its chain in PEM, for browsers. With it, `listen` is HTTPS on any address. A renewed file is used within seconds.",
         ),
-        Setting::without_default("key", "File with the private key of that certificate. Default: the same file."),
+        Setting::without_default(
+            "key",
+            "File with the private key of that certificate. Default: the same file.",
+        ),
         Setting::without_default(
             "socket",
             "Unix socket for the `hivemind` tool, with full access for the daemon's user and group. Default: hivemind.sock in data_dir, which only the user can open.",
@@ -195,7 +226,11 @@ fn command_settings() -> Vec<Setting> {
             [],
             "The commands that the daemon runs as its own user, as METHOD=KEY with the public key that `hivemind signing-key` prints: [\"shellcommand=3f9c…\"]. A reload applies it.",
         ),
-        Setting::new("methods", "/usr/local/lib/hivemind/methods", "Folder whose executables are methods with their names."),
+        Setting::new(
+            "methods",
+            "/usr/local/lib/hivemind/methods",
+            "Folder whose executables are methods with their names.",
+        ),
         Setting::new(
             "service",
             "/run/hivemind-commands.sock",
@@ -206,33 +241,66 @@ fn command_settings() -> Vec<Setting> {
 
 fn log_settings() -> Vec<Setting> {
     vec![
-        Setting::new("level", "info", "Log level: error, warn, info or debug. A reload applies it."),
-        Setting::new("format", "text", "Log format on standard error: text or json."),
+        Setting::new(
+            "level",
+            "info",
+            "Log level: error, warn, info or debug. A reload applies it.",
+        ),
+        Setting::new(
+            "format",
+            "text",
+            "Log format on standard error: text or json.",
+        ),
     ]
 }
 
 /// The paths of all settings.
 pub(super) fn paths() -> Vec<String> {
-    tables().iter().flat_map(|table| table.settings.iter().map(|setting| table.path_of(setting.name))).collect()
+    tables()
+        .iter()
+        .flat_map(|table| {
+            table
+                .settings
+                .iter()
+                .map(|setting| table.path_of(setting.name))
+        })
+        .collect()
 }
 
 /// Whether `path` is a table, or contains one.
 pub(super) fn is_table(tables: &[Table], path: &str) -> bool {
-    tables.iter().any(|table| table.path.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.')))
+    tables.iter().any(|table| {
+        table
+            .path
+            .strip_prefix(path)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    })
 }
 
 /// The default of the setting with this path.
 pub(super) fn default(tables: &[Table], path: &str) -> Option<SettingValue> {
     let (table, name) = path.rsplit_once('.').unwrap_or(("", path));
     let settings = &tables.iter().find(|known| known.path == table)?.settings;
-    settings.iter().find(|setting| setting.name == name)?.default.clone()
+    settings
+        .iter()
+        .find(|setting| setting.name == name)?
+        .default
+        .clone()
 }
 
 /// The names of the settings and tables directly below the table `parent`.
 pub(super) fn names_in<'a>(tables: &'a [Table], parent: &str) -> Vec<&'a str> {
-    let settings = tables.iter().filter(|table| table.path == parent).flat_map(|table| &table.settings).map(|setting| setting.name);
+    let settings = tables
+        .iter()
+        .filter(|table| table.path == parent)
+        .flat_map(|table| &table.settings)
+        .map(|setting| setting.name);
     let below = tables.iter().filter_map(|table| {
-        let rest = if parent.is_empty() { table.path.as_str() } else { table.path.strip_prefix(parent)?.strip_prefix('.')? };
+        let rest = if parent.is_empty() {
+            table.path.as_str()
+        } else {
+            table.path.strip_prefix(parent)?.strip_prefix('.')?
+        };
         rest.split('.').next().filter(|name| !name.is_empty())
     });
     let mut names: Vec<&str> = settings.chain(below).collect();

@@ -26,7 +26,16 @@ pub(super) const KEPT_FILE: &str = "settings.toml";
 /// The folder with further settings files, beside `node.toml`.
 const FOLDER: &str = "conf.d";
 /// The ends of the names of files in that folder that look like settings, but are not read.
-const MISTAKEN_ENDINGS: [&str; 8] = [".toml.txt", ".tml", ".conf", ".ini", ".json", ".hcl", ".yaml", ".yml"];
+const MISTAKEN_ENDINGS: [&str; 8] = [
+    ".toml.txt",
+    ".tml",
+    ".conf",
+    ".ini",
+    ".json",
+    ".hcl",
+    ".yaml",
+    ".yml",
+];
 /// The container image sets this variable, because only its data folder is in a volume.
 const VOLUME_VARIABLE: &str = "HIVEMIND_OPTIONS_IN_DATA_DIR";
 /// The origin of options.
@@ -54,9 +63,17 @@ impl SettingsSources {
     /// A file cannot be read, or a variable is unknown.
     pub fn read(config: &Path) -> Result<Self, SettingsFileError> {
         let sources = SettingsSources::read_optional(config)?;
-        let has_options = sources.keeps_options_in_data_dir() && Path::new(DEFAULT_DATA_DIR).join(KEPT_FILE).exists();
-        if sources.files.is_empty() && sources.overrides.is_empty() && !has_options && !config.with_file_name(TOKEN_FILE).exists() {
-            return Err(SettingsFileError::Unreadable { path: config.to_owned(), source: rustix::io::Errno::NOENT.into() });
+        let has_options = sources.keeps_options_in_data_dir()
+            && Path::new(DEFAULT_DATA_DIR).join(KEPT_FILE).exists();
+        if sources.files.is_empty()
+            && sources.overrides.is_empty()
+            && !has_options
+            && !config.with_file_name(TOKEN_FILE).exists()
+        {
+            return Err(SettingsFileError::Unreadable {
+                path: config.to_owned(),
+                source: rustix::io::Errno::NOENT.into(),
+            });
         }
         Ok(sources)
     }
@@ -76,41 +93,92 @@ impl SettingsSources {
         match read_text(config) {
             Ok(text) => files.push((config.to_owned(), text)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(source) => errors.push(SettingsFileError::Unreadable { path: config.to_owned(), source }),
+            Err(source) => errors.push(SettingsFileError::Unreadable {
+                path: config.to_owned(),
+                source,
+            }),
         }
-        let further = files_in(&config.with_file_name(FOLDER)).map_err(|error| errors.push(error)).unwrap_or_default();
-        let mistaken_files = further.iter().filter(|path| is_mistaken(path)).cloned().collect();
+        let further = files_in(&config.with_file_name(FOLDER))
+            .map_err(|error| errors.push(error))
+            .unwrap_or_default();
+        let mistaken_files = further
+            .iter()
+            .filter(|path| is_mistaken(path))
+            .cloned()
+            .collect();
         for path in further.into_iter().filter(|path| is_toml_file(path)) {
             match read_text(&path) {
                 Ok(text) => files.push((path, text)),
                 Err(error) => errors.push(unreadable(&path, &error)),
             }
         }
-        let variables: BTreeSet<_> = std::env::vars_os().filter_map(|(name, text)| Some((name.into_string().ok()?, text))).collect();
+        let variables: BTreeSet<_> = std::env::vars_os()
+            .filter_map(|(name, text)| Some((name.into_string().ok()?, text)))
+            .collect();
         let mut empty_variables = BTreeSet::new();
-        for (name, text) in variables.iter().filter(|(name, _)| name.starts_with(VARIABLE_PREFIX)) {
+        for (name, text) in variables
+            .iter()
+            .filter(|(name, _)| name.starts_with(VARIABLE_PREFIX))
+        {
             if text.as_encoded_bytes().trim_ascii().is_empty() {
                 empty_variables.insert(name.clone());
             }
-            match text.to_str().ok_or_else(|| "it is not UTF-8".to_owned()).and_then(|text| Assignment::of_variable(name, text)) {
-                Ok(assignments) => overrides.extend(assignments.into_iter().map(|assignment| (name.clone(), assignment))),
+            match text
+                .to_str()
+                .ok_or_else(|| "it is not UTF-8".to_owned())
+                .and_then(|text| Assignment::of_variable(name, text))
+            {
+                Ok(assignments) => overrides.extend(
+                    assignments
+                        .into_iter()
+                        .map(|assignment| (name.clone(), assignment)),
+                ),
                 Err(problem) => errors.push(SettingsFileError::about(Path::new(name), problem)),
             }
         }
-        (SettingsSources { config: config.to_owned(), files, overrides, mistaken_files, empty_variables, peers: Vec::new() }, errors)
+        (
+            SettingsSources {
+                config: config.to_owned(),
+                files,
+                overrides,
+                mistaken_files,
+                empty_variables,
+                peers: Vec::new(),
+            },
+            errors,
+        )
     }
 
     /// What is valid, but probably a mistake, and what to do about it.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let ignored =
-            |path: &PathBuf| format!("{} is not read, because its name does not end with .toml; rename or remove it", path.display());
+        let ignored = |path: &PathBuf| {
+            format!(
+                "{} is not read, because its name does not end with .toml; rename or remove it",
+                path.display()
+            )
+        };
         let mut warnings: Vec<String> = self.mistaken_files.iter().map(ignored).collect();
         // A shell or a container file passes an empty text for a variable of its own that is not set.
-        let of_files = SettingsSources { overrides: Vec::new(), ..self.clone() }.document().0;
-        for (variable, Assignment { path, value }) in self.overrides.iter().filter(|(origin, _)| self.empty_variables.contains(origin)) {
-            let Some(replaced) = of_files.peek(path, |value| Ok(value.clone())) else { continue };
+        let of_files = SettingsSources {
+            overrides: Vec::new(),
+            ..self.clone()
+        }
+        .document()
+        .0;
+        for (variable, Assignment { path, value }) in self
+            .overrides
+            .iter()
+            .filter(|(origin, _)| self.empty_variables.contains(origin))
+        {
+            let Some(replaced) = of_files.peek(path, |value| Ok(value.clone())) else {
+                continue;
+            };
             if value.as_ref() != Some(&replaced) {
-                let empty = if matches!(replaced, SettingValue::List(_)) { "[]" } else { "\"\"" };
+                let empty = if matches!(replaced, SettingValue::List(_)) {
+                    "[]"
+                } else {
+                    "\"\""
+                };
                 warnings.push(format!(
                     "{variable} is empty, and so `{path}` is empty in place of {replaced}; remove the variable, or set it to {empty} if that is intended"
                 ));
@@ -126,7 +194,9 @@ impl SettingsSources {
 
     /// Whether `node.toml` exists.
     pub fn has_config(&self) -> bool {
-        self.files.first().is_some_and(|(path, _)| *path == self.config)
+        self.files
+            .first()
+            .is_some_and(|(path, _)| *path == self.config)
     }
 
     /// Whether `node.toml` exists, and is more than the empty template that the daemon writes after a join.
@@ -143,14 +213,21 @@ impl SettingsSources {
 
     /// The setting `seeds`. Empty if it is invalid.
     pub fn seeds(&self) -> Vec<Seed> {
-        self.document().0.peek("seeds", read_seeds).unwrap_or_default()
+        self.document()
+            .0
+            .peek("seeds", read_seeds)
+            .unwrap_or_default()
     }
 
     /// The socket of the daemon if no readable source names one.
     pub(super) fn default_socket(&self, data_dir: &Path) -> PathBuf {
         // The data folder may name the socket of the service, but the group `hivemind` cannot read it there.
-        let is_closed = fs::File::open(data_dir.join(KEPT_FILE)).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
-        if is_closed && self.config == Path::new(DEFAULT_CONFIG) && Path::new(SERVICE_SOCKET).exists() {
+        let is_closed = fs::File::open(data_dir.join(KEPT_FILE))
+            .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+        if is_closed
+            && self.config == Path::new(DEFAULT_CONFIG)
+            && Path::new(SERVICE_SOCKET).exists()
+        {
             return SERVICE_SOCKET.into();
         }
         data_dir.join(SOCKET_FILE)
@@ -174,19 +251,30 @@ impl SettingsSources {
     /// All but the file in the data folder.
     fn given(&self) -> SettingsDocument {
         let mut document = SettingsDocument::new(&self.config);
-        self.files.iter().for_each(|(path, text)| document.add_file(path, text));
-        self.overrides.iter().for_each(|(origin, assignment)| document.set(Path::new(origin), assignment));
+        self.files
+            .iter()
+            .for_each(|(path, text)| document.add_file(path, text));
+        self.overrides
+            .iter()
+            .for_each(|(origin, assignment)| document.set(Path::new(origin), assignment));
         document
     }
 
     /// All settings, and the data folder.
     pub(super) fn document(&self) -> (SettingsDocument, PathBuf) {
         let mut document = self.given();
-        let data_dir = document.peek("data_dir", SettingValue::path).unwrap_or_else(|| DEFAULT_DATA_DIR.into());
+        let data_dir = document
+            .peek("data_dir", SettingValue::path)
+            .unwrap_or_else(|| DEFAULT_DATA_DIR.into());
         let kept = data_dir.join(KEPT_FILE);
         match read_text(&kept) {
             Ok(text) => document.add_defaults(&kept, &text),
-            Err(error) if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::FileTooLarge) => {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::InvalidData | io::ErrorKind::FileTooLarge
+                ) =>
+            {
                 document.reject_file(&kept, &error)
             }
             // Other users cannot open the folder. The daemon reports that itself.
@@ -197,7 +285,10 @@ impl SettingsSources {
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> SettingsFileError {
-    SettingsFileError::about(path, format!("cannot read it: {error}; repair or remove it"))
+    SettingsFileError::about(
+        path,
+        format!("cannot read it: {error}; repair or remove it"),
+    )
 }
 
 /// The files in a folder, by name.
@@ -210,6 +301,10 @@ fn files_in(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
 }
 
 fn is_mistaken(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let name = path
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .to_ascii_lowercase();
     !name.starts_with('.') && MISTAKEN_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }

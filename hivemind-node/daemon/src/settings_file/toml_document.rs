@@ -23,7 +23,11 @@ struct Origin(PathBuf, usize);
 
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.1 == 0 { write!(f, "{}", self.0.display()) } else { write!(f, "{}:{}", self.0.display(), self.1) }
+        if self.1 == 0 {
+            write!(f, "{}", self.0.display())
+        } else {
+            write!(f, "{}:{}", self.0.display(), self.1)
+        }
     }
 }
 
@@ -44,7 +48,14 @@ pub(super) struct SettingsDocument {
 impl SettingsDocument {
     pub(super) fn new(main: &Path) -> Self {
         let (schema, main) = (schema::tables().into(), main.to_owned());
-        SettingsDocument { schema, main, values: BTreeMap::new(), tables: BTreeMap::new(), problems: Vec::new(), syntax_error: None }
+        SettingsDocument {
+            schema,
+            main,
+            values: BTreeMap::new(),
+            tables: BTreeMap::new(),
+            problems: Vec::new(),
+            syntax_error: None,
+        }
     }
 
     /// Adds as much as possible of a file, and records unknown settings and those that another line has set differently.
@@ -52,15 +63,26 @@ impl SettingsDocument {
     /// Unlike in TOML, a table may appear twice, so that a block from the manual can be pasted at the end of a file.
     pub(super) fn add_file(&mut self, path: &Path, text: &str) {
         let is_toml = DeTable::parse(text).is_ok();
-        let starts = text.match_indices("\n[").map(|(at, _)| at + 1).filter(|_| !is_toml);
+        let starts = text
+            .match_indices("\n[")
+            .map(|(at, _)| at + 1)
+            .filter(|_| !is_toml);
         let bounds: Vec<usize> = [0].into_iter().chain(starts).chain([text.len()]).collect();
         for (start, end) in bounds.iter().zip(&bounds[1..]) {
-            let origin_of = |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);
+            let origin_of =
+                |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);
             let (content, errors) = DeTable::parse_recoverable(&text[*start..*end]);
             let offset_of = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
             if let Some(error) = errors.iter().min_by_key(|error| offset_of(error)) {
-                let problem = format!("invalid TOML: {}", syntax_message(text, start + offset_of(error), error.message()));
-                let invalid = InvalidSetting { line: origin_of(offset_of(error)).1, key: String::new(), problem };
+                let problem = format!(
+                    "invalid TOML: {}",
+                    syntax_message(text, start + offset_of(error), error.message())
+                );
+                let invalid = InvalidSetting {
+                    line: origin_of(offset_of(error)).1,
+                    key: String::new(),
+                    problem,
+                };
                 self.syntax_error.get_or_insert((path.to_owned(), invalid));
             }
             let mut content = content.into_inner();
@@ -75,8 +97,12 @@ impl SettingsDocument {
     pub(super) fn add_defaults(&mut self, path: &Path, text: &str) {
         let mut file = SettingsDocument::new(path);
         file.add_file(path, text);
-        file.values.into_iter().for_each(|(path, value)| _ = self.values.entry(path).or_insert(value));
-        file.tables.into_iter().for_each(|(path, origin)| _ = self.tables.entry(path).or_insert(origin));
+        file.values
+            .into_iter()
+            .for_each(|(path, value)| _ = self.values.entry(path).or_insert(value));
+        file.tables
+            .into_iter()
+            .for_each(|(path, origin)| _ = self.tables.entry(path).or_insert(origin));
         self.problems.append(&mut file.problems);
         self.syntax_error = self.syntax_error.take().or(file.syntax_error);
     }
@@ -85,12 +111,24 @@ impl SettingsDocument {
     pub(super) fn set(&mut self, source: &Path, assignment: &Assignment) {
         let origin = Origin(source.to_owned(), 0);
         if let Some(role) = assignment.role_name() {
-            self.tables.entry(format!("roles.{role}")).or_insert_with(|| origin.clone());
+            self.tables
+                .entry(format!("roles.{role}"))
+                .or_insert_with(|| origin.clone());
         }
-        self.values.extend(assignment.value.clone().map(|value| (assignment.path.clone(), (origin, value))));
+        self.values.extend(
+            assignment
+                .value
+                .clone()
+                .map(|value| (assignment.path.clone(), (origin, value))),
+        );
     }
 
-    fn add_table(&mut self, table: &str, content: &DeTable<'_>, origin_of: &impl Fn(usize) -> Origin) {
+    fn add_table(
+        &mut self,
+        table: &str,
+        content: &DeTable<'_>,
+        origin_of: &impl Fn(usize) -> Origin,
+    ) {
         let tables = Rc::clone(&self.schema);
         let known = schema::names_in(&tables, table);
         for entry in entries(content, &known) {
@@ -101,7 +139,11 @@ impl SettingsDocument {
                     None if known.is_empty() => "this table has no settings".to_owned(),
                     None => format!("expected one of {}", known.join(", ")),
                 };
-                self.add_problem(origin, path.chars().take(64).collect(), format!("unknown setting; {hint}"));
+                self.add_problem(
+                    origin,
+                    path.chars().take(64).collect(),
+                    format!("unknown setting; {hint}"),
+                );
                 continue;
             }
             let is_table = schema::is_table(&self.schema, &path);
@@ -110,7 +152,11 @@ impl SettingsDocument {
                     self.tables.entry(path.clone()).or_insert(origin);
                     self.add_table(&path, inner, origin_of);
                 }
-                _ if is_table => self.add_problem(origin, path.clone(), format!("this is a table; write [{path}] above its settings")),
+                _ if is_table => self.add_problem(
+                    origin,
+                    path.clone(),
+                    format!("this is a table; write [{path}] above its settings"),
+                ),
                 value => self.add_value(path, origin, to_setting_value(value)),
             }
         }
@@ -120,36 +166,65 @@ impl SettingsDocument {
         match self.values.get(&path) {
             None => drop(self.values.insert(path, (origin, value))),
             Some((_, first)) if *first == value => {}
-            Some((other, _)) => self.add_problem(origin, path, format!("{other} has another value; remove one of the two")),
+            Some((other, _)) => self.add_problem(
+                origin,
+                path,
+                format!("{other} has another value; remove one of the two"),
+            ),
         }
     }
 
     fn add_problem(&mut self, Origin(file, line): Origin, key: String, problem: String) {
         if self.problems.len() < MAX_PROBLEMS {
-            self.problems.push((file, InvalidSetting { line, key, problem }));
+            self.problems
+                .push((file, InvalidSetting { line, key, problem }));
         }
     }
 
     /// Where a setting is, or else its table.
     fn place_of(&self, path: &str) -> Option<Origin> {
-        let table = path.rsplit_once('.').and_then(|(table, _)| self.tables.get(table));
-        self.values.get(path).map(|(origin, _)| origin).or(table).cloned()
+        let table = path
+            .rsplit_once('.')
+            .and_then(|(table, _)| self.tables.get(table));
+        self.values
+            .get(path)
+            .map(|(origin, _)| origin)
+            .or(table)
+            .cloned()
     }
 
     /// Records that a setting is invalid.
     pub(super) fn reject(&mut self, path: &str, problem: &str) {
-        self.add_problem(self.place_of(path).unwrap_or_else(|| Origin(self.main.clone(), 1)), path.to_owned(), problem.to_owned());
+        self.add_problem(
+            self.place_of(path)
+                .unwrap_or_else(|| Origin(self.main.clone(), 1)),
+            path.to_owned(),
+            problem.to_owned(),
+        );
     }
 
     /// Records that a file cannot be read.
     pub(super) fn reject_file(&mut self, file: &Path, error: &dyn fmt::Display) {
-        self.add_problem(Origin(file.to_owned(), 0), String::new(), format!("cannot read it: {error}; repair or remove it"));
+        self.add_problem(
+            Origin(file.to_owned(), 0),
+            String::new(),
+            format!("cannot read it: {error}; repair or remove it"),
+        );
     }
 
     /// An error about a setting, without recording it.
     pub(super) fn error_about(&self, path: &str, problem: String) -> SettingsFileError {
-        let Origin(file, line) = self.place_of(path).unwrap_or_else(|| Origin(self.main.clone(), 0));
-        SettingsFileError::Invalid { path: file, problems: vec![InvalidSetting { line, key: path.to_owned(), problem }] }
+        let Origin(file, line) = self
+            .place_of(path)
+            .unwrap_or_else(|| Origin(self.main.clone(), 0));
+        SettingsFileError::Invalid {
+            path: file,
+            problems: vec![InvalidSetting {
+                line,
+                key: path.to_owned(),
+                problem,
+            }],
+        }
     }
 
     /// Returns the settings, or the recorded errors of the first file that has any.
@@ -159,47 +234,91 @@ impl SettingsDocument {
             (None, Some(settings)) => return Ok(settings),
             (first, _) => first.map_or(self.main, |(file, _)| file.clone()),
         };
-        let mut problems: Vec<_> = problems.into_iter().filter(|(file, _)| *file == path).map(|(_, problem)| problem).collect();
+        let mut problems: Vec<_> = problems
+            .into_iter()
+            .filter(|(file, _)| *file == path)
+            .map(|(_, problem)| problem)
+            .collect();
         problems.sort_by_key(|problem| problem.line);
         Err(SettingsFileError::Invalid { path, problems })
     }
 
     /// Where a setting or table comes from. `None` if nothing sets it.
     pub(super) fn origin_of(&self, path: &str) -> Option<String> {
-        self.values.get(path).map(|(origin, _)| origin).or(self.tables.get(path)).map(ToString::to_string)
+        self.values
+            .get(path)
+            .map(|(origin, _)| origin)
+            .or(self.tables.get(path))
+            .map(ToString::to_string)
     }
 
     /// All settings that have a value or a default, and the enabled roles.
     pub(super) fn values(&self) -> Vec<DaemonSetting> {
         let row = |setting: String, value: String| {
-            let origin = self.origin_of(&setting).unwrap_or_else(|| "default".to_owned());
-            DaemonSetting { setting, value, origin }
+            let origin = self
+                .origin_of(&setting)
+                .unwrap_or_else(|| "default".to_owned());
+            DaemonSetting {
+                setting,
+                value,
+                origin,
+            }
         };
         let mut rows = Vec::new();
-        for table in self.schema.iter().filter(|table| table.role.is_none() || self.tables.contains_key(&table.path)) {
+        for table in self
+            .schema
+            .iter()
+            .filter(|table| table.role.is_none() || self.tables.contains_key(&table.path))
+        {
             rows.extend(table.role.map(|_| row(table.path.clone(), "{}".to_owned())));
-            let paths = table.settings.iter().map(|setting| table.path_of(setting.name));
-            rows.extend(paths.filter_map(|path| self.peek(&path, |value| Ok(row(path.clone(), value.to_string())))));
+            let paths = table
+                .settings
+                .iter()
+                .map(|setting| table.path_of(setting.name));
+            rows.extend(paths.filter_map(|path| {
+                self.peek(&path, |value| Ok(row(path.clone(), value.to_string())))
+            }));
         }
         rows
     }
 
     /// Like [`get`](Self::get), but records no error.
-    pub(super) fn peek<T>(&self, path: &str, read: impl FnOnce(&SettingValue) -> Result<T, String>) -> Option<T> {
-        read(&self.values.get(path).map(|(_, value)| value.clone()).or_else(|| schema::default(&self.schema, path))?).ok()
+    pub(super) fn peek<T>(
+        &self,
+        path: &str,
+        read: impl FnOnce(&SettingValue) -> Result<T, String>,
+    ) -> Option<T> {
+        read(
+            &self
+                .values
+                .get(path)
+                .map(|(_, value)| value.clone())
+                .or_else(|| schema::default(&self.schema, path))?,
+        )
+        .ok()
     }
 
     /// Reads a setting, or its default, with one of the methods of [`SettingValue`]. `None` without an error if there is neither.
-    pub(super) fn get<T>(&mut self, path: &str, read: impl FnOnce(&SettingValue) -> Result<T, String>) -> Option<T> {
+    pub(super) fn get<T>(
+        &mut self,
+        path: &str,
+        read: impl FnOnce(&SettingValue) -> Result<T, String>,
+    ) -> Option<T> {
         let value = match self.values.get(path) {
             Some((_, value)) => value.clone(),
             None => schema::default(&self.schema, path)?,
         };
-        read(&value).map_err(|problem| self.reject(path, &problem)).ok()
+        read(&value)
+            .map_err(|problem| self.reject(path, &problem))
+            .ok()
     }
 
     /// Reads a setting that must be in the file.
-    pub(super) fn required<T>(&mut self, path: &str, read: impl FnOnce(&SettingValue) -> Result<T, String>) -> Option<T> {
+    pub(super) fn required<T>(
+        &mut self,
+        path: &str,
+        read: impl FnOnce(&SettingValue) -> Result<T, String>,
+    ) -> Option<T> {
         if !self.values.contains_key(path) {
             self.reject(path, "this setting is required");
             return None;
@@ -210,12 +329,21 @@ impl SettingsDocument {
     /// The value that belongs to one of the given words, in any letter case.
     pub(super) fn one_of<T: Copy>(&mut self, path: &str, choices: &[(&str, T)]) -> Option<T> {
         self.get(path, |value| {
-            let text = value.text(&format!("{:?}", choices.first().map_or("", |(word, _)| word)))?;
-            let chosen = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text.trim())).map(|(_, value)| *value);
+            let text = value.text(&format!(
+                "{:?}",
+                choices.first().map_or("", |(word, _)| word)
+            ))?;
+            let chosen = choices
+                .iter()
+                .find(|(word, _)| word.eq_ignore_ascii_case(text.trim()))
+                .map(|(_, value)| *value);
             chosen.ok_or_else(|| {
                 let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
                 let shown: String = text.chars().take(32).collect();
-                format!("`{shown}` is not valid; expected one of {}", words.join(", "))
+                format!(
+                    "`{shown}` is not valid; expected one of {}",
+                    words.join(", ")
+                )
             })
         })
     }
@@ -231,11 +359,16 @@ impl SettingsDocument {
             let known = (role.settings)();
             let mut settings = RoleSettings::defaults(&known);
             for setting in known {
-                if let Some((_, value)) = self.values.get(&format!("roles.{name}.{}", setting.name)) {
+                if let Some((_, value)) = self.values.get(&format!("roles.{name}.{}", setting.name))
+                {
                     settings.set(setting.name, value.clone());
                 }
             }
-            if let Err(SettingError { name: setting, problem }) = (role.create)(&settings) {
+            if let Err(SettingError {
+                name: setting,
+                problem,
+            }) = (role.create)(&settings)
+            {
                 self.reject(&format!("roles.{name}.{setting}"), &problem);
             }
             enabled.insert(name, settings);
@@ -248,9 +381,16 @@ fn to_setting_value(value: &DeValue<'_>) -> SettingValue {
     match value {
         DeValue::String(text) => SettingValue::Text(text.to_string()),
         DeValue::Boolean(value) => SettingValue::Boolean(*value),
-        DeValue::Array(values) => SettingValue::List(values.iter().map(|value| to_setting_value(value.get_ref())).collect()),
-        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
-            .map_or(SettingValue::Unsupported("a number of more than 63 bits"), SettingValue::Integer),
+        DeValue::Array(values) => SettingValue::List(
+            values
+                .iter()
+                .map(|value| to_setting_value(value.get_ref()))
+                .collect(),
+        ),
+        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix()).map_or(
+            SettingValue::Unsupported("a number of more than 63 bits"),
+            SettingValue::Integer,
+        ),
         DeValue::Float(_) => SettingValue::Unsupported("a number with a fraction"),
         DeValue::Datetime(_) => SettingValue::Unsupported("a date"),
         DeValue::Table(_) => SettingValue::Unsupported("a table"),

@@ -62,7 +62,9 @@ struct Header {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BackupFileError {
     /// The file is shorter or longer than its header says.
-    #[error("it is incomplete: it has {found} bytes instead of {expected}; copy it again, or use another backup")]
+    #[error(
+        "it is incomplete: it has {found} bytes instead of {expected}; copy it again, or use another backup"
+    )]
     Incomplete {
         /// The size of the file in bytes.
         found: u64,
@@ -83,7 +85,9 @@ pub enum BackupFileError {
 impl From<FileFormatError> for BackupFileError {
     fn from(error: FileFormatError) -> Self {
         match error {
-            FileFormatError::Length { found, expected } => BackupFileError::Incomplete { found, expected },
+            FileFormatError::Length { found, expected } => {
+                BackupFileError::Incomplete { found, expected }
+            }
             FileFormatError::Magic => BackupFileError::OtherFile,
             FileFormatError::Version(_) => BackupFileError::Newer,
             FileFormatError::Checksum | FileFormatError::Content => BackupFileError::Damaged,
@@ -99,20 +103,40 @@ impl BackupFile {
         let header = codec::encode(&Header {
             created: self.created,
             voter: self.voter.clone(),
-            trusted_cas: self.trusted_cas.iter().map(|certificate| certificate.to_vec()).collect(),
+            trusted_cas: self
+                .trusted_cas
+                .iter()
+                .map(|certificate| certificate.to_vec())
+                .collect(),
             ca_key: self.ca_key.clone(),
-            snapshots: snapshots().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
+            snapshots: snapshots()
+                .map(|(group, snapshot)| (*group, snapshot.len() as u64))
+                .collect(),
         });
-        let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots().map(|(_, snapshot)| &**snapshot)).collect();
-        let without_files = if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup };
-        encode_file(if self.backup.files().is_empty() { without_files } else { FileKind::BackupWithFiles }, &parts)
+        let parts: Vec<&[u8]> = std::iter::once(&header[..])
+            .chain(snapshots().map(|(_, snapshot)| &**snapshot))
+            .collect();
+        let without_files = if has_enabled_feature {
+            FileKind::BackupWithFeatures
+        } else {
+            FileKind::Backup
+        };
+        encode_file(
+            if self.backup.files().is_empty() {
+                without_files
+            } else {
+                FileKind::BackupWithFiles
+            },
+            &parts,
+        )
     }
 
     /// # Errors
     /// [`BackupFileError`].
     pub fn decode(file: &[u8]) -> Result<Self, BackupFileError> {
         let body = decode_file(FileKind::BackupWithFiles, file)?;
-        let (header, length) = codec::decode_prefix::<Header, MAX_HEADER>(body).map_err(|_| BackupFileError::Damaged)?;
+        let (header, length) = codec::decode_prefix::<Header, MAX_HEADER>(body)
+            .map_err(|_| BackupFileError::Damaged)?;
         let mut rest = &body[length..];
         let mut snapshots = std::collections::BTreeMap::new();
         for (group, length) in header.snapshots {
@@ -121,14 +145,20 @@ impl BackupFile {
                 break;
             }
             let length = usize::try_from(length).map_err(|_| BackupFileError::Damaged)?;
-            let (snapshot, next) = rest.split_at_checked(length).ok_or(BackupFileError::Damaged)?;
+            let (snapshot, next) = rest
+                .split_at_checked(length)
+                .ok_or(BackupFileError::Damaged)?;
             snapshots.insert(group, Bytes::copy_from_slice(snapshot));
             rest = next;
         }
         Ok(BackupFile {
             created: header.created,
             voter: header.voter,
-            trusted_cas: header.trusted_cas.into_iter().map(CertificateDer::from).collect(),
+            trusted_cas: header
+                .trusted_cas
+                .into_iter()
+                .map(CertificateDer::from)
+                .collect(),
             ca_key: header.ca_key,
             backup: Backup { snapshots },
         })
@@ -142,11 +172,19 @@ mod tests {
     #[test]
     fn the_encoding_of_backups_is_as_released() {
         let encoded = file().encode(false);
-        hivemind_types::testing::Format::new("backup", encoded[8]).with::<Header>("Header").with_bytes("file", encoded).assert_unchanged();
+        hivemind_types::testing::Format::new("backup", encoded[8])
+            .with::<Header>("Header")
+            .with_bytes("file", encoded)
+            .assert_unchanged();
     }
 
     fn file() -> BackupFile {
-        let snapshots = [(GroupId(0), Bytes::from_static(b"control plane")), (GroupId(3), Bytes::new())].into_iter().collect();
+        let snapshots = [
+            (GroupId(0), Bytes::from_static(b"control plane")),
+            (GroupId(3), Bytes::new()),
+        ]
+        .into_iter()
+        .collect();
         BackupFile {
             created: Timestamp(1_800_000_000_000),
             voter: NodeName::new("eu1").unwrap(),
@@ -160,28 +198,53 @@ mod tests {
     fn only_a_backup_with_an_enabled_feature_is_too_new_for_the_first_version() {
         let (without, with) = (file().encode(false), file().encode(true));
         assert!(decode_file(FileKind::Backup, &without).is_ok());
-        assert_eq!(decode_file(FileKind::Backup, &with), Err(FileFormatError::Version(2)));
+        assert_eq!(
+            decode_file(FileKind::Backup, &with),
+            Err(FileFormatError::Version(2))
+        );
         assert_eq!(BackupFile::decode(&with).unwrap().backup, file().backup);
     }
 
     #[test]
     fn a_download_continues_after_each_byte_and_any_damage_is_found() {
-        let id = hivemind_core::storage::FileId { digest: hivemind_core::keys::hash(&[b"records"]), bytes: 7 };
-        let (head, part) = (file().encode(true), [&scanner::file_prefix(id)[..], b"records"].concat());
+        let id = hivemind_core::storage::FileId {
+            digest: hivemind_core::keys::hash(&[b"records"]),
+            bytes: 7,
+        };
+        let (head, part) = (
+            file().encode(true),
+            [&scanner::file_prefix(id)[..], b"records"].concat(),
+        );
         let whole = [&head[..], &part].concat();
-        let scan = |scanner: &mut BackupScanner, bytes: &[u8]| bytes.chunks(5).try_for_each(|piece| scanner.add(piece));
+        let scan = |scanner: &mut BackupScanner, bytes: &[u8]| {
+            bytes.chunks(5).try_for_each(|piece| scanner.add(piece))
+        };
         for length in 0..=whole.len() {
             let mut scanner = BackupScanner::default();
             scan(&mut scanner, &whole[..length]).unwrap();
             let intact = scanner.rewind();
-            assert_eq!(intact, [whole.len(), head.len(), 0].into_iter().find(|end| *end <= length).unwrap() as u64);
+            assert_eq!(
+                intact,
+                [whole.len(), head.len(), 0]
+                    .into_iter()
+                    .find(|end| *end <= length)
+                    .unwrap() as u64
+            );
             scan(&mut scanner, &whole).unwrap();
-            assert_eq!((scanner.finish().unwrap().backup, scanner.files()[&id]), (file().backup, intact + whole.len() as u64 - 7));
+            assert_eq!(
+                (scanner.finish().unwrap().backup, scanner.files()[&id]),
+                (file().backup, intact + whole.len() as u64 - 7)
+            );
         }
         for index in 0..whole.len() {
             let (mut damaged, mut scanner) = (whole.clone(), BackupScanner::default());
             damaged[index] ^= 1;
-            assert!(scan(&mut scanner, &damaged).and_then(|()| scanner.finish()).is_err(), "byte {index}");
+            assert!(
+                scan(&mut scanner, &damaged)
+                    .and_then(|()| scanner.finish())
+                    .is_err(),
+                "byte {index}"
+            );
         }
     }
 
@@ -189,16 +252,31 @@ mod tests {
     fn a_file_decodes_unchanged_and_any_damage_is_found() {
         let encoded = file().encode(false);
         let decoded = BackupFile::decode(&encoded).unwrap();
-        assert_eq!((decoded.backup, decoded.trusted_cas), (file().backup, file().trusted_cas));
-        assert_eq!((decoded.created, decoded.voter), (file().created, file().voter));
+        assert_eq!(
+            (decoded.backup, decoded.trusted_cas),
+            (file().backup, file().trusted_cas)
+        );
+        assert_eq!(
+            (decoded.created, decoded.voter),
+            (file().created, file().voter)
+        );
         for length in 0..encoded.len() {
-            assert!(matches!(BackupFile::decode(&encoded[..length]), Err(BackupFileError::Incomplete { .. })), "{length} bytes");
+            assert!(
+                matches!(
+                    BackupFile::decode(&encoded[..length]),
+                    Err(BackupFileError::Incomplete { .. })
+                ),
+                "{length} bytes"
+            );
         }
         for index in 0..encoded.len() {
             let mut damaged = encoded.clone();
             damaged[index] ^= 1;
             assert!(BackupFile::decode(&damaged).is_err(), "byte {index}");
         }
-        assert!(matches!(BackupFile::decode(&[b'x'; 200]), Err(BackupFileError::OtherFile)));
+        assert!(matches!(
+            BackupFile::decode(&[b'x'; 200]),
+            Err(BackupFileError::OtherFile)
+        ));
     }
 }

@@ -22,19 +22,36 @@ fn stored_ca(folder: &Path) -> Option<CertificateAuthority> {
 
 /// The CAs that the node of a data folder has trusted. `None` if no certificate of one can be read.
 pub fn stored_trusted_cas(folder: &Path) -> Option<Vec<CertificateDer<'static>>> {
-    let certificates = CertificateDer::pem_file_iter(folder.join(CERTIFICATE_FILE)).into_iter().flatten().map_while(Result::ok);
+    let certificates = CertificateDer::pem_file_iter(folder.join(CERTIFICATE_FILE))
+        .into_iter()
+        .flatten()
+        .map_while(Result::ok);
     let roots: Vec<_> = certificates.filter(is_self_signed).collect();
-    if roots.is_empty() { Some(vec![stored_ca(folder)?.certificate().clone()]) } else { Some(roots) }
+    if roots.is_empty() {
+        Some(vec![stored_ca(folder)?.certificate().clone()])
+    } else {
+        Some(roots)
+    }
 }
 
 /// The key of the CA in a data folder, encrypted with a passphrase. `None` if it cannot be read.
 pub fn sealed_ca_key(folder: &Path, passphrase: &str) -> Option<Result<SealedText, KeyError>> {
-    Some(SealedText::seal(&stored_ca(folder)?.to_pem_with_key(), passphrase))
+    Some(SealedText::seal(
+        &stored_ca(folder)?.to_pem_with_key(),
+        passphrase,
+    ))
 }
 
 /// The bytes of a backup of this cluster, with the files that it names.
-pub fn backup_stream(head: &BackupFile, cluster: &ClusterState, files: Vec<Arc<dyn File>>) -> BackupStream {
+pub fn backup_stream(
+    head: &BackupFile,
+    cluster: &ClusterState,
+    files: Vec<Arc<dyn File>>,
+) -> BackupStream {
     let distinct: BTreeMap<_, _> = files.into_iter().map(|file| (file.id(), file)).collect();
     let has_enabled_feature = stored_format(cluster) > 1;
-    BackupStream::new(head.encode(has_enabled_feature).into(), distinct.into_values().map(FileSource::Own).collect())
+    BackupStream::new(
+        head.encode(has_enabled_feature).into(),
+        distinct.into_values().map(FileSource::Own).collect(),
+    )
 }

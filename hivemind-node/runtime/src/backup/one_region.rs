@@ -29,15 +29,23 @@ const MAX_SAVED_FILES: usize = 256;
 #[derive(Debug, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum RegionBackupError {
-    #[error("this host has no readable copy of the region; run this on a voter of the region or of the cluster")]
+    #[error(
+        "this host has no readable copy of the region; run this on a voter of the region or of the cluster"
+    )]
     NoOwnCopy,
-    #[error("a voter fetches a single region only with the feature {V0_1_3}; enable it, or run this on a voter of the region")]
+    #[error(
+        "a voter fetches a single region only with the feature {V0_1_3}; enable it, or run this on a voter of the region"
+    )]
     NoFeature,
-    #[error("no voter of the region answers; try again when `hivemind members` shows one as reachable, or run this on one of them")]
+    #[error(
+        "no voter of the region answers; try again when `hivemind members` shows one as reachable, or run this on one of them"
+    )]
     NoAnswer,
     #[error("no voter of the region has a readable copy; see `hivemind problems`")]
     NoCopy,
-    #[error("the backup has not arrived completely, or another one was sent meanwhile; nothing was changed. Send it again")]
+    #[error(
+        "the backup has not arrived completely, or another one was sent meanwhile; nothing was changed. Send it again"
+    )]
     IncompleteUpload,
     #[error("{0}; nothing was changed. Check the disk of this host")]
     Disk(#[from] FileError),
@@ -58,7 +66,10 @@ pub async fn start_region_backup(
     mut saved: Vec<String>,
 ) -> Result<BackupStream, RegionBackupError> {
     let state = &view.cluster_state;
-    let region = state.regions().get(&group).ok_or(RegionBackupError::NoCopy)?;
+    let region = state
+        .regions()
+        .get(&group)
+        .ok_or(RegionBackupError::NoCopy)?;
     if let Some(stream) = own_backup(node, group, &saved).await {
         return Ok(stream);
     }
@@ -73,13 +84,34 @@ pub async fn start_region_backup(
         return Err(RegionBackupError::NoAnswer);
     }
     // A new voter may still lack records.
-    hosts.sort_by_key(|host| (state.has_failed(*host), !view.is_reachable(*host), !region.reported.contains(host)));
+    hosts.sort_by_key(|host| {
+        (
+            state.has_failed(*host),
+            !view.is_reachable(*host),
+            !region.reported.contains(host),
+        )
+    });
     saved.truncate(MAX_SAVED_FILES);
-    let number = u64::from_le_bytes(generate::<[u8; 8]>(&SystemRandom::new()).expect("Linux has random numbers").expose());
+    let number = u64::from_le_bytes(
+        generate::<[u8; 8]>(&SystemRandom::new())
+            .expect("Linux has random numbers")
+            .expose(),
+    );
     let mut silent_attempts = 0;
     while silent_attempts < MAX_SILENT_ATTEMPTS {
         let host = *hosts.first().ok_or(RegionBackupError::NoCopy)?;
-        match RegionFetch::open(node, BackupTransfer { voter: view.node, host, number }, group, saved.clone()).await {
+        match RegionFetch::open(
+            node,
+            BackupTransfer {
+                voter: view.node,
+                host,
+                number,
+            },
+            group,
+            saved.clone(),
+        )
+        .await
+        {
             Ok(fetch) => return Ok(BackupStream::fetched(fetch)),
             Err(FetchError::Failed) => hosts.retain(|other| *other != host),
             Err(FetchError::Silent) => {
@@ -100,10 +132,20 @@ pub fn head_for_upload(head: &BackupFile) -> Vec<u8> {
 ///
 /// # Errors
 /// [`RegionBackupError`].
-pub async fn add_to_upload(node: &NodeHandle, region: RegionName, piece: Piece) -> Result<(), RegionBackupError> {
+pub async fn add_to_upload(
+    node: &NodeHandle,
+    region: RegionName,
+    piece: Piece,
+) -> Result<(), RegionBackupError> {
     let uploads = node.backup_uploads.clone();
-    let is_added = spawn_blocking(move || uploads.add(region, &piece)).await.map_err(|_| ReadError::Stopped)??;
-    if is_added { Ok(()) } else { Err(RegionBackupError::IncompleteUpload) }
+    let is_added = spawn_blocking(move || uploads.add(region, &piece))
+        .await
+        .map_err(|_| ReadError::Stopped)??;
+    if is_added {
+        Ok(())
+    } else {
+        Err(RegionBackupError::IncompleteUpload)
+    }
 }
 
 /// Ends an upload. Returns the operation with which the region continues from it on this node.
@@ -118,9 +160,19 @@ pub async fn plan_region_restore(
     // These handles keep the files until the machine has a copy that names them.
     let parts = node.backup_uploads.take(name);
     let read = parts.clone();
-    let backup = spawn_blocking(move || uploaded_backup(&read)).await.map_err(|_| ReadError::Stopped)?;
-    let backup = backup.filter(|backup| backup.region.name == *name).ok_or(RegionBackupError::IncompleteUpload)?;
-    match node.answer_to(MachineInput::PlanRegionRestore { backup: Box::new(backup), others }).await? {
+    let backup = spawn_blocking(move || uploaded_backup(&read))
+        .await
+        .map_err(|_| ReadError::Stopped)?;
+    let backup = backup
+        .filter(|backup| backup.region.name == *name)
+        .ok_or(RegionBackupError::IncompleteUpload)?;
+    match node
+        .answer_to(MachineInput::PlanRegionRestore {
+            backup: Box::new(backup),
+            others,
+        })
+        .await?
+    {
         InputAnswer::RegionRecoveryPlan(plan) => Ok(plan?),
         other => unreachable!("the answer to another input: {other:?}"),
     }
@@ -129,7 +181,16 @@ pub async fn plan_region_restore(
 /// `None` unless the head has its checksum, and each file that it names is there.
 fn uploaded_backup(parts: &[Arc<dyn File>]) -> Option<RegionBackup> {
     let (head, files) = parts.split_last()?;
-    let backup = BackupFile::decode(&head.read(0, head.id().bytes as usize).ok()?).ok()?.backup;
-    let is_complete = backup.files().iter().all(|id| files.iter().any(|file| file.id() == *id));
-    if is_complete { RegionBackup::only_region_of(&backup) } else { None }
+    let backup = BackupFile::decode(&head.read(0, head.id().bytes as usize).ok()?)
+        .ok()?
+        .backup;
+    let is_complete = backup
+        .files()
+        .iter()
+        .all(|id| files.iter().any(|file| file.id() == *id));
+    if is_complete {
+        RegionBackup::only_region_of(&backup)
+    } else {
+        None
+    }
 }

@@ -39,11 +39,25 @@ pub(super) struct RegionFetch {
 
 impl RegionFetch {
     /// Lets a host prepare the backup, and waits for that.
-    pub(super) async fn open(node: &NodeHandle, transfer: BackupTransfer, group: GroupId, saved: Vec<String>) -> Result<Self, FetchError> {
+    pub(super) async fn open(
+        node: &NodeHandle,
+        transfer: BackupTransfer,
+        group: GroupId,
+        saved: Vec<String>,
+    ) -> Result<Self, FetchError> {
         let messages = node.backup_messages.subscribe();
-        let mut fetch = RegionFetch { node: node.clone(), transfer, messages, piece_size: PieceSize::default(), received: 0, size: 0 };
+        let mut fetch = RegionFetch {
+            node: node.clone(),
+            transfer,
+            messages,
+            piece_size: PieceSize::default(),
+            received: 0,
+            size: 0,
+        };
         fetch.send(BackupStep::Open { group, saved }).await;
-        timeout(ANSWER_TIME, fetch.answer()).await.map_err(|_| FetchError::Silent)?;
+        timeout(ANSWER_TIME, fetch.answer())
+            .await
+            .map_err(|_| FetchError::Silent)?;
         fetch.size = fetch.wait_for_host().await?.size;
         Ok(fetch)
     }
@@ -59,11 +73,18 @@ impl RegionFetch {
             return Ok(None);
         }
         let Ok(Ok(bytes)) = timeout(MAX_SILENCE, self.fetch_piece()).await else {
-            return Err(FileError::Failed("the host of the region has lost its link, has restarted, or cannot read its copy".to_owned()));
+            return Err(FileError::Failed(
+                "the host of the region has lost its link, has restarted, or cannot read its copy"
+                    .to_owned(),
+            ));
         };
         self.received += bytes.len() as u64;
         if self.received == self.size {
-            self.send(BackupStep::Wanted { offset: self.size, max: 0 }).await;
+            self.send(BackupStep::Wanted {
+                offset: self.size,
+                max: 0,
+            })
+            .await;
         }
         Ok(Some(bytes))
     }
@@ -73,7 +94,8 @@ impl RegionFetch {
             let start = Instant::now();
             let piece = match self.ask(self.piece_size.bytes()).await {
                 Ok(piece) => {
-                    self.piece_size.confirmed(piece.bytes.len() as u64, start.elapsed());
+                    self.piece_size
+                        .confirmed(piece.bytes.len() as u64, start.elapsed());
                     piece
                 }
                 Err(FetchError::Silent) => {
@@ -93,7 +115,8 @@ impl RegionFetch {
         let start = Instant::now();
         loop {
             match self.ask(0).await {
-                Err(FetchError::Silent) if start.elapsed() < MAX_SILENCE && self.node.is_running() => {}
+                Err(FetchError::Silent)
+                    if start.elapsed() < MAX_SILENCE && self.node.is_running() => {}
                 answer => return answer,
             }
         }
@@ -105,18 +128,29 @@ impl RegionFetch {
         let piece = async {
             loop {
                 match self.answer().await {
-                    BackupStep::Piece(piece) if piece.offset == offset && (max == 0 || !piece.bytes.is_empty()) => return Ok(piece),
+                    BackupStep::Piece(piece)
+                        if piece.offset == offset && (max == 0 || !piece.bytes.is_empty()) =>
+                    {
+                        return Ok(piece);
+                    }
                     BackupStep::Failed => return Err(FetchError::Failed),
                     // It answers an earlier request.
                     _ => {}
                 }
             }
         };
-        timeout(ANSWER_TIME, piece).await.unwrap_or(Err(FetchError::Silent))
+        timeout(ANSWER_TIME, piece)
+            .await
+            .unwrap_or(Err(FetchError::Silent))
     }
 
     async fn send(&self, step: BackupStep) {
-        self.node.send_input(MachineInput::SendBackup(BackupMessage { transfer: self.transfer, step })).await;
+        self.node
+            .send_input(MachineInput::SendBackup(BackupMessage {
+                transfer: self.transfer,
+                step,
+            }))
+            .await;
     }
 
     async fn answer(&mut self) -> BackupStep {

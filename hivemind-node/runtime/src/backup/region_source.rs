@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf as _, Bytes};
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup};
+use hivemind_core::internal::{
+    BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup,
+};
 use hivemind_core::machine::MachineInput;
 use hivemind_records::internal::Piece;
 use tokio::task::spawn_blocking;
@@ -19,14 +21,24 @@ use crate::handle::NodeHandle;
 const MAX_TRANSFERS: usize = 4;
 
 /// The backup of this node's copy, without the files whose hashes are in `saved`. `None` if it has no readable copy.
-pub(super) async fn own_backup(node: &NodeHandle, group: GroupId, saved: &[String]) -> Option<BackupStream> {
+pub(super) async fn own_backup(
+    node: &NodeHandle,
+    group: GroupId,
+    saved: &[String],
+) -> Option<BackupStream> {
     let confirmed = node.region_backup(group).await;
     let is_confirmed = confirmed.is_some();
     let (snapshot, mut files) = match confirmed {
         Some(confirmed) => confirmed,
         None => {
-            let source = node.query(move |machine| unconfirmed_backup(machine, group)).await.ok()??;
-            let (mut backup, files) = spawn_blocking(|| source.try_encode_with_files()).await.ok()?.ok()?;
+            let source = node
+                .query(move |machine| unconfirmed_backup(machine, group))
+                .await
+                .ok()??;
+            let (mut backup, files) = spawn_blocking(|| source.try_encode_with_files())
+                .await
+                .ok()?
+                .ok()?;
             (backup.snapshots.remove(&group)?, files)
         }
     };
@@ -37,9 +49,15 @@ pub(super) async fn own_backup(node: &NodeHandle, group: GroupId, saved: &[Strin
         voter: node.status().machine.name,
         trusted_cas: Vec::new(),
         ca_key: None,
-        backup: RegionBackup { region: SavedRegion::new(&view.cluster_state, group, is_confirmed)?, snapshot }.into_backup(),
+        backup: RegionBackup {
+            region: SavedRegion::new(&view.cluster_state, group, is_confirmed)?,
+            snapshot,
+        }
+        .into_backup(),
     };
-    spawn_blocking(move || backup_stream(&head, &view.cluster_state, files)).await.ok()
+    spawn_blocking(move || backup_stream(&head, &view.cluster_state, files))
+        .await
+        .ok()
 }
 
 /// A backup that a voter fetches.
@@ -56,14 +74,26 @@ struct Outgoing {
 impl Outgoing {
     fn new(mut stream: BackupStream) -> Self {
         let head = std::mem::take(&mut stream.head);
-        Outgoing { size: head.len() as u64 + stream.file_bytes(), stream, confirmed: 0, unconfirmed: head, used_at: Instant::now() }
+        Outgoing {
+            size: head.len() as u64 + stream.file_bytes(),
+            stream,
+            confirmed: 0,
+            unconfirmed: head,
+            used_at: Instant::now(),
+        }
     }
 
     /// `None` at the end, if a file cannot be read, or if the offset skips bytes.
     async fn piece(&mut self, offset: u64, max: u64) -> Option<Piece> {
         self.used_at = Instant::now();
         // A request through a former home voter can arrive late.
-        let Some(arrived) = offset.checked_sub(self.confirmed) else { return Some(Piece { size: self.size, offset, bytes: Bytes::new() }) };
+        let Some(arrived) = offset.checked_sub(self.confirmed) else {
+            return Some(Piece {
+                size: self.size,
+                offset,
+                bytes: Bytes::new(),
+            });
+        };
         if arrived > self.unconfirmed.len() as u64 {
             return None;
         }
@@ -71,10 +101,19 @@ impl Outgoing {
         self.confirmed = offset;
         if self.unconfirmed.is_empty() {
             let chunk = self.stream.next_chunk().await;
-            self.unconfirmed = chunk.inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}")).ok()??;
+            self.unconfirmed = chunk
+                .inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}"))
+                .ok()??;
         }
-        let length = self.unconfirmed.len().min(max.min(Piece::MAX_BYTES) as usize);
-        Some(Piece { size: self.size, offset, bytes: self.unconfirmed.slice(..length) })
+        let length = self
+            .unconfirmed
+            .len()
+            .min(max.min(Piece::MAX_BYTES) as usize);
+        Some(Piece {
+            size: self.size,
+            offset,
+            bytes: self.unconfirmed.slice(..length),
+        })
     }
 }
 
@@ -98,7 +137,11 @@ pub(crate) async fn serve_voters(node: &NodeHandle) {
     }
 }
 
-async fn answer(node: &NodeHandle, transfers: &mut BTreeMap<BackupTransfer, Outgoing>, message: BackupMessage) {
+async fn answer(
+    node: &NodeHandle,
+    transfers: &mut BTreeMap<BackupTransfer, Outgoing>,
+    message: BackupMessage,
+) {
     let BackupMessage { transfer, step } = message;
     let send = |step| node.send_input(MachineInput::SendBackup(BackupMessage { transfer, step }));
     match step {
@@ -107,9 +150,13 @@ async fn answer(node: &NodeHandle, transfers: &mut BTreeMap<BackupTransfer, Outg
             if transfers.contains_key(&transfer) {
                 return;
             }
-            let Some(stream) = own_backup(node, group, &saved).await else { return };
+            let Some(stream) = own_backup(node, group, &saved).await else {
+                return;
+            };
             if transfers.len() >= MAX_TRANSFERS
-                && let Some((&idle, _)) = transfers.iter().min_by_key(|(_, outgoing)| outgoing.used_at)
+                && let Some((&idle, _)) = transfers
+                    .iter()
+                    .min_by_key(|(_, outgoing)| outgoing.used_at)
             {
                 transfers.remove(&idle);
             }
@@ -136,9 +183,26 @@ mod tests {
 
     #[tokio::test]
     async fn a_piece_is_sent_again_until_the_voter_asks_for_the_next_one() {
-        let mut outgoing = Outgoing::new(BackupStream::new(Bytes::from_static(b"abcdef"), VecDeque::new()));
-        for (offset, max, expected) in [(0, 0, ""), (0, 4, "abcd"), (0, 2, "ab"), (4, 9, "ef"), (0, 4, ""), (4, 1, "e")] {
-            assert_eq!(outgoing.piece(offset, max).await, Some(Piece { size: 6, offset, bytes: expected.into() }));
+        let mut outgoing = Outgoing::new(BackupStream::new(
+            Bytes::from_static(b"abcdef"),
+            VecDeque::new(),
+        ));
+        for (offset, max, expected) in [
+            (0, 0, ""),
+            (0, 4, "abcd"),
+            (0, 2, "ab"),
+            (4, 9, "ef"),
+            (0, 4, ""),
+            (4, 1, "e"),
+        ] {
+            assert_eq!(
+                outgoing.piece(offset, max).await,
+                Some(Piece {
+                    size: 6,
+                    offset,
+                    bytes: expected.into()
+                })
+            );
         }
         assert_eq!(outgoing.piece(7, 1).await, None);
         assert_eq!(outgoing.piece(6, 0).await, None);

@@ -14,7 +14,9 @@ use hivemind_core::regions::Region;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{FileError, FileId, FileReader, FileWriter, Files};
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::certificate_authority::{CertificateBytes, CertificateLengthError, NextCa};
+use hivemind_core::wire::certificate_authority::{
+    CertificateBytes, CertificateLengthError, NextCa,
+};
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::{MemberInfo, RoleSpec};
 use hivemind_core::wire::recovery::SignedRecovery;
@@ -83,7 +85,10 @@ pub enum RestoredVoterError {
 
 impl NewVoter {
     /// See [`RestoredVoter::create_data_folder`].
-    #[deprecated(since = "0.1.2", note = "it cannot read an encrypted backup; use `RestoredVoter`")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "it cannot read an encrypted backup; use `RestoredVoter`"
+    )]
     pub fn create_data_folder(
         self,
         folder: &Path,
@@ -92,10 +97,29 @@ impl NewVoter {
         generation_and_time: (u16, Timestamp),
         recovery_key: Option<&RecoveryKey>,
     ) -> Result<RecoveryStatement, RestoredVoterError> {
-        let NewVoter { name, addresses, roles, ca, records: (file, files) } = self;
+        let NewVoter {
+            name,
+            addresses,
+            roles,
+            ca,
+            records: (file, files),
+        } = self;
         let read_at = |buffer: &mut [u8], offset| file.read_exact_at(buffer, offset);
-        let voter = RestoredVoter { name, addresses, roles, ca, files, read_at };
-        voter.create_data_folder(folder, backup, trusted_cas, generation_and_time, recovery_key)
+        let voter = RestoredVoter {
+            name,
+            addresses,
+            roles,
+            ca,
+            files,
+            read_at,
+        };
+        voter.create_data_folder(
+            folder,
+            backup,
+            trusted_cas,
+            generation_and_time,
+            recovery_key,
+        )
     }
 }
 
@@ -115,7 +139,12 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
         let keys = Arc::new(Ed25519Keys::generate()?);
         // Seconds, so that members follow the later one of two restored voters.
         let number = (now.0 / 1000) as u32;
-        let recovery = backup.plan(last_generation, number, keys.public(), self.addresses.clone());
+        let recovery = backup.plan(
+            last_generation,
+            number,
+            keys.public(),
+            self.addresses.clone(),
+        );
         let mut recovery = recovery.ok_or(RestoredVoterError::TooManyGenerations)?;
         let (ca, is_new_ca) = match self.ca {
             Some(ca) => (ca, false),
@@ -125,9 +154,16 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
             Some(key) => ca.cross_signed_by_recovery_key(&key.keys())?,
             None => ca,
         };
-        let new_ca = trusted_cas.first().filter(|_| is_new_ca).map(|former| replacement(former, &ca)).transpose()?;
+        let new_ca = trusted_cas
+            .first()
+            .filter(|_| is_new_ca)
+            .map(|former| replacement(former, &ca))
+            .transpose()?;
         recovery.new_ca = new_ca.as_ref().map(|(_, next)| next.certificate.clone());
-        let statement = RecoveryStatement(SignedRecovery { recovery, signature: None });
+        let statement = RecoveryStatement(SignedRecovery {
+            recovery,
+            signature: None,
+        });
         let statement = recovery_key.map_or(statement.clone(), |key| key.sign(statement));
         let voter = MemberInfo {
             node: NodeId::NONE,
@@ -145,7 +181,14 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
             joined: Index(0),
         };
         let format = hivemind_core::storage::stored_format(backup.cluster_state());
-        let writes = backup.restore(voter, statement.0.clone(), new_ca, &[Region::global()], now, &*keys)?;
+        let writes = backup.restore(
+            voter,
+            statement.0.clone(),
+            new_ca,
+            &[Region::global()],
+            now,
+            &*keys,
+        )?;
         let new_key = || keys.pkcs8().to_vec();
         let (mut storage, ..) = Storage::open(folder, &new_key)?;
         storage.needed_format().store(format, Ordering::Release);
@@ -155,20 +198,38 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
         }
         storage.write(&writes)?;
         let issued = ca.issue(keys.clone(), &self.name)?;
-        let roots = trusted_cas.iter().filter(|root| *root != ca.certificate()).cloned();
-        let roots = std::iter::once(ca.certificate().clone()).chain(roots).collect();
-        save_certificate(folder, &NodeIdentity::from_parts(keys, issued.chain().to_vec(), roots))?;
+        let roots = trusted_cas
+            .iter()
+            .filter(|root| *root != ca.certificate())
+            .cloned();
+        let roots = std::iter::once(ca.certificate().clone())
+            .chain(roots)
+            .collect();
+        save_certificate(
+            folder,
+            &NodeIdentity::from_parts(keys, issued.chain().to_vec(), roots),
+        )?;
         CaKeyStore::open(Some(&folder.to_owned()))?.set_current(Arc::new(ca))?;
         Ok(statement)
     }
 }
 
 /// Copies a file of records from its offset in the backup.
-fn copy_records(read_at: impl Fn(&mut [u8], u64) -> io::Result<()>, offset: u64, id: FileId, files: &dyn Files) -> Result<(), FileError> {
+fn copy_records(
+    read_at: impl Fn(&mut [u8], u64) -> io::Result<()>,
+    offset: u64,
+    id: FileId,
+    files: &dyn Files,
+) -> Result<(), FileError> {
     let (mut writer, mut buffer) = (FileWriter::new(files)?, vec![0; FileReader::CHUNK_BYTES]);
     while writer.bytes() < id.bytes {
-        let chunk = &mut buffer[..(id.bytes - writer.bytes()).min(FileReader::CHUNK_BYTES as u64) as usize];
-        let unreadable = |error| FileError::Failed(format!("the backup: {error}. It must be a file, not a pipe"));
+        let chunk =
+            &mut buffer[..(id.bytes - writer.bytes()).min(FileReader::CHUNK_BYTES as u64) as usize];
+        let unreadable = |error| {
+            FileError::Failed(format!(
+                "the backup: {error}. It must be a file, not a pipe"
+            ))
+        };
         read_at(chunk, offset + writer.bytes()).map_err(unreadable)?;
         writer.append(chunk)?;
     }
@@ -177,7 +238,17 @@ fn copy_records(read_at: impl Fn(&mut [u8], u64) -> io::Result<()>, offset: u64,
 
 /// The former CA, and the new one that replaces it. Without a recovery key, nothing vouches for the new one, so its own certificate takes
 /// the place of the cross certificate.
-fn replacement(former: &CertificateDer<'static>, new: &CertificateAuthority) -> Result<(CertificateBytes, NextCa), CertificateLengthError> {
-    let cross_certificate = CertificateBytes::new(new.cross_certificate().unwrap_or(new.certificate()))?;
-    Ok((CertificateBytes::new(former)?, NextCa { certificate: CertificateBytes::new(new.certificate())?, cross_certificate }))
+fn replacement(
+    former: &CertificateDer<'static>,
+    new: &CertificateAuthority,
+) -> Result<(CertificateBytes, NextCa), CertificateLengthError> {
+    let cross_certificate =
+        CertificateBytes::new(new.cross_certificate().unwrap_or(new.certificate()))?;
+    Ok((
+        CertificateBytes::new(former)?,
+        NextCa {
+            certificate: CertificateBytes::new(new.certificate())?,
+            cross_certificate,
+        },
+    ))
 }

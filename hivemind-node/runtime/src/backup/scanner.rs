@@ -30,7 +30,10 @@ pub(crate) fn file_prefix(id: FileId) -> Vec<u8> {
 
 fn parse_file_prefix(bytes: &[u8]) -> Option<FileId> {
     let (digest, length) = bytes.strip_prefix(FILE_MAGIC)?.split_first_chunk()?;
-    Some(FileId { digest: Digest256(*digest), bytes: u64::from_le_bytes(*length.first_chunk()?) })
+    Some(FileId {
+        digest: Digest256(*digest),
+        bytes: u64::from_le_bytes(*length.first_chunk()?),
+    })
 }
 
 /// Gets the bytes of a backup in their order.
@@ -56,7 +59,13 @@ impl BackupScanner {
     pub fn add(&mut self, mut bytes: &[u8]) -> Result<(), BackupFileError> {
         while !bytes.is_empty() {
             let missing = self.part_size()? - self.part_read();
-            let piece = bytes.split_off(..bytes.len().min(usize::try_from(missing).unwrap_or(usize::MAX))).unwrap_or_default();
+            let piece = bytes
+                .split_off(
+                    ..bytes
+                        .len()
+                        .min(usize::try_from(missing).unwrap_or(usize::MAX)),
+                )
+                .unwrap_or_default();
             match &mut self.file {
                 Some((_, hasher, read)) => {
                     hasher.update(piece);
@@ -64,7 +73,9 @@ impl BackupScanner {
                 }
                 None => {
                     self.buffer.extend_from_slice(piece);
-                    self.file = parse_file_prefix(&self.buffer).filter(|_| self.head.is_some()).map(|id| (id, Hasher::default(), 0));
+                    self.file = parse_file_prefix(&self.buffer)
+                        .filter(|_| self.head.is_some())
+                        .map(|id| (id, Hasher::default(), 0));
                 }
             }
             if self.part_size()? == self.part_read() {
@@ -83,7 +94,9 @@ impl BackupScanner {
         match &self.file {
             Some((id, ..)) => Ok(id.bytes.saturating_add(FILE_PREFIX_BYTES as u64)),
             None if self.buffer.len() < FILE_PREFIX_BYTES => Ok(FILE_PREFIX_BYTES as u64),
-            None if self.head.is_some() => stated_size(FileKind::Backup, &self.buffer).ok_or(BackupFileError::Damaged),
+            None if self.head.is_some() => {
+                stated_size(FileKind::Backup, &self.buffer).ok_or(BackupFileError::Damaged)
+            }
             None => stated_size(FileKind::Backup, &self.buffer).ok_or(BackupFileError::OtherFile),
         }
     }
@@ -92,8 +105,11 @@ impl BackupScanner {
         let size = self.part_read();
         match self.file.take() {
             Some((id, hasher, _)) => {
-                (hasher.digest() == id.digest).then_some(()).ok_or(BackupFileError::Damaged)?;
-                self.files.insert(id, self.intact + FILE_PREFIX_BYTES as u64);
+                (hasher.digest() == id.digest)
+                    .then_some(())
+                    .ok_or(BackupFileError::Damaged)?;
+                self.files
+                    .insert(id, self.intact + FILE_PREFIX_BYTES as u64);
             }
             None => {
                 self.head = Some(BackupFile::decode(&self.buffer)?);
@@ -128,7 +144,11 @@ impl BackupScanner {
 
     /// The offsets of the parts with the files that a head names, in their order.
     pub fn file_places(&self, head: &BackupFile) -> Vec<Range<u64>> {
-        let place = |id: &FileId| self.files.get(id).map(|content| content - FILE_PREFIX_BYTES as u64..content + id.bytes);
+        let place = |id: &FileId| {
+            self.files
+                .get(id)
+                .map(|content| content - FILE_PREFIX_BYTES as u64..content + id.bytes)
+        };
         let mut places: Vec<_> = head.backup.files().iter().filter_map(place).collect();
         places.sort_by_key(|place| place.start);
         places
@@ -139,11 +159,27 @@ impl BackupScanner {
     /// # Errors
     /// [`BackupFileError::Incomplete`].
     pub fn finish(&mut self) -> Result<BackupFile, BackupFileError> {
-        let (found, current) = (self.intact + self.part_read(), self.file.as_ref().map(|(id, ..)| *id));
-        let named = self.head.iter().flat_map(|head| head.backup.files()).filter(|id| !self.files.contains_key(id) && Some(*id) != current);
+        let (found, current) = (
+            self.intact + self.part_read(),
+            self.file.as_ref().map(|(id, ..)| *id),
+        );
+        let named = self
+            .head
+            .iter()
+            .flat_map(|head| head.backup.files())
+            .filter(|id| !self.files.contains_key(id) && Some(*id) != current);
         let missing: u64 = named.map(|id| id.bytes + FILE_PREFIX_BYTES as u64).sum();
         let is_between_parts = self.buffer.is_empty() && self.head.is_some();
-        let expected = self.intact.saturating_add(if is_between_parts { 0 } else { self.part_size()? }).saturating_add(missing);
-        self.head.take_if(|_| found == expected).ok_or(BackupFileError::Incomplete { found, expected })
+        let expected = self
+            .intact
+            .saturating_add(if is_between_parts {
+                0
+            } else {
+                self.part_size()?
+            })
+            .saturating_add(missing);
+        self.head
+            .take_if(|_| found == expected)
+            .ok_or(BackupFileError::Incomplete { found, expected })
     }
 }

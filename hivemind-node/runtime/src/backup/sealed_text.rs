@@ -35,18 +35,31 @@ impl SealedText {
     /// [`KeyError::NoRandomness`].
     pub(crate) fn seal(text: &str, passphrase: &str) -> Result<Self, KeyError> {
         let mut salt = [0; 32];
-        SystemRandom::new().fill(&mut salt).map_err(|_| KeyError::NoRandomness)?;
+        SystemRandom::new()
+            .fill(&mut salt)
+            .map_err(|_| KeyError::NoRandomness)?;
         let mut ciphertext = text.as_bytes().to_vec();
-        let sealed = derive_key(passphrase, &salt, ITERATIONS).seal_in_place_append_tag(nonce(), Aad::from(PURPOSE), &mut ciphertext);
+        let sealed = derive_key(passphrase, &salt, ITERATIONS).seal_in_place_append_tag(
+            nonce(),
+            Aad::from(PURPOSE),
+            &mut ciphertext,
+        );
         sealed.expect("the text is short");
-        Ok(SealedText { salt, iterations: ITERATIONS.get(), ciphertext })
+        Ok(SealedText {
+            salt,
+            iterations: ITERATIONS.get(),
+            ciphertext,
+        })
     }
 
     /// Decrypts the text. `None` if the passphrase is wrong.
     pub fn open(&self, passphrase: &str) -> Option<String> {
-        let iterations = NonZeroU32::new(self.iterations).filter(|iterations| iterations.get() <= MAX_ITERATIONS)?;
+        let iterations = NonZeroU32::new(self.iterations)
+            .filter(|iterations| iterations.get() <= MAX_ITERATIONS)?;
         let mut text = self.ciphertext.clone();
-        let text = derive_key(passphrase, &self.salt, iterations).open_in_place(nonce(), Aad::from(PURPOSE), &mut text).ok()?;
+        let text = derive_key(passphrase, &self.salt, iterations)
+            .open_in_place(nonce(), Aad::from(PURPOSE), &mut text)
+            .ok()?;
         String::from_utf8(text.to_vec()).ok()
     }
 }
@@ -59,7 +72,13 @@ impl fmt::Debug for SealedText {
 
 fn derive_key(passphrase: &str, salt: &[u8], iterations: NonZeroU32) -> LessSafeKey {
     let mut key = [0; 32];
-    pbkdf2::derive(PBKDF2_HMAC_SHA256, iterations, salt, passphrase.as_bytes(), &mut key);
+    pbkdf2::derive(
+        PBKDF2_HMAC_SHA256,
+        iterations,
+        salt,
+        passphrase.as_bytes(),
+        &mut key,
+    );
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).expect("AES-256 keys have 32 bytes"))
 }
 
@@ -77,9 +96,23 @@ mod tests {
         let sealed = SealedText::seal("secret", "correct horse").unwrap();
         assert_eq!(sealed.open("correct horse").as_deref(), Some("secret"));
         assert_eq!(sealed.open("correct horse "), None);
-        let damaged = SealedText { ciphertext: vec![0; sealed.ciphertext.len()], ..sealed.clone() };
+        let damaged = SealedText {
+            ciphertext: vec![0; sealed.ciphertext.len()],
+            ..sealed.clone()
+        };
         assert_eq!(damaged.open("correct horse"), None);
-        assert_eq!(SealedText { iterations: 0, ..sealed.clone() }.open("correct horse"), None);
-        assert_ne!(sealed, SealedText::seal("secret", "correct horse").unwrap(), "each one has its own salt");
+        assert_eq!(
+            SealedText {
+                iterations: 0,
+                ..sealed.clone()
+            }
+            .open("correct horse"),
+            None
+        );
+        assert_ne!(
+            sealed,
+            SealedText::seal("secret", "correct horse").unwrap(),
+            "each one has its own salt"
+        );
     }
 }

@@ -33,9 +33,13 @@ enum Reading {
 }
 
 /// Reads the next chunk of a file on another thread. `None` at its end.
-async fn read_chunk(mut reader: Box<FileReader>) -> Result<Option<(Bytes, Box<FileReader>)>, FileError> {
-    let read = tokio::task::spawn_blocking(move || Ok(reader.next_chunk()?.map(|chunk| (chunk, reader))));
-    read.await.unwrap_or_else(|error| Err(FileError::Failed(error.to_string())))
+async fn read_chunk(
+    mut reader: Box<FileReader>,
+) -> Result<Option<(Bytes, Box<FileReader>)>, FileError> {
+    let read =
+        tokio::task::spawn_blocking(move || Ok(reader.next_chunk()?.map(|chunk| (chunk, reader))));
+    read.await
+        .unwrap_or_else(|error| Err(FileError::Failed(error.to_string())))
 }
 
 /// A backup. Its files stay on their voters until it is dropped.
@@ -48,11 +52,19 @@ pub struct BackupStream {
 
 impl BackupStream {
     pub(crate) fn new(head: Bytes, files: VecDeque<FileSource>) -> Self {
-        BackupStream { head, files, reading: None }
+        BackupStream {
+            head,
+            files,
+            reading: None,
+        }
     }
 
     pub(super) fn fetched(fetch: RegionFetch) -> Self {
-        BackupStream { head: Bytes::new(), files: VecDeque::new(), reading: Some(Reading::Fetched(Box::new(fetch))) }
+        BackupStream {
+            head: Bytes::new(),
+            files: VecDeque::new(),
+            reading: Some(Reading::Fetched(Box::new(fetch))),
+        }
     }
 
     /// The size of what follows the head, before the first chunk.
@@ -60,7 +72,10 @@ impl BackupStream {
         if let Some(Reading::Fetched(fetch)) = &self.reading {
             return fetch.size();
         }
-        self.files.iter().map(|file| file.id().bytes + FILE_PREFIX_BYTES as u64).sum()
+        self.files
+            .iter()
+            .map(|file| file.id().bytes + FILE_PREFIX_BYTES as u64)
+            .sum()
     }
 
     /// The next bytes after the head. `None` at the end.
@@ -69,16 +84,30 @@ impl BackupStream {
     /// [`FileError`]: a file is damaged, or its voter does not send it.
     pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, FileError> {
         let next = match self.reading.take() {
-            Some(Reading::Own(reader)) => read_chunk(reader).await?.map(|(chunk, reader)| (chunk, Reading::Own(reader))),
-            Some(Reading::Remote(mut file)) => file.next_chunk().await?.map(|chunk| (chunk, Reading::Remote(file))),
-            Some(Reading::Fetched(mut fetch)) => fetch.next_piece().await?.map(|piece| (piece, Reading::Fetched(fetch))),
+            Some(Reading::Own(reader)) => read_chunk(reader)
+                .await?
+                .map(|(chunk, reader)| (chunk, Reading::Own(reader))),
+            Some(Reading::Remote(mut file)) => file
+                .next_chunk()
+                .await?
+                .map(|chunk| (chunk, Reading::Remote(file))),
+            Some(Reading::Fetched(mut fetch)) => fetch
+                .next_piece()
+                .await?
+                .map(|piece| (piece, Reading::Fetched(fetch))),
             None => None,
         };
         let (chunk, reading) = match next {
             Some(next) => next,
             None => match self.files.pop_front() {
-                Some(FileSource::Own(file)) => (file_prefix(file.id()).into(), Reading::Own(Box::new(FileReader::new(file)))),
-                Some(FileSource::Remote(region, id)) => (file_prefix(id).into(), Reading::Remote(region.file(id).await?)),
+                Some(FileSource::Own(file)) => (
+                    file_prefix(file.id()).into(),
+                    Reading::Own(Box::new(FileReader::new(file))),
+                ),
+                Some(FileSource::Remote(region, id)) => (
+                    file_prefix(id).into(),
+                    Reading::Remote(region.file(id).await?),
+                ),
                 None => return Ok(None),
             },
         };

@@ -18,7 +18,9 @@ impl Alarm {
 
     /// Waits until a time. `None`: for ever. Cancel safe.
     pub(super) async fn wait(&mut self, due: Option<Instant>) {
-        let Some(due) = due else { return std::future::pending().await };
+        let Some(due) = due else {
+            return std::future::pending().await;
+        };
         let sleep = self.0.get_or_insert_with(|| Box::pin(sleep_until(due)));
         if sleep.deadline() < due {
             sleep.as_mut().await;
@@ -44,7 +46,11 @@ mod tests {
         for (cancelled, awaited) in [(5, 9), (9, 5), (5, 5)] {
             let start = Instant::now();
             let after = |seconds| start + Duration::from_secs(seconds);
-            assert!(timeout(Duration::from_secs(1), alarm.wait(Some(after(cancelled)))).await.is_err());
+            assert!(
+                timeout(Duration::from_secs(1), alarm.wait(Some(after(cancelled))))
+                    .await
+                    .is_err()
+            );
             alarm.wait(Some(after(awaited))).await;
             assert_eq!(Instant::now(), after(awaited));
         }

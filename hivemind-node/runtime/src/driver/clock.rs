@@ -13,15 +13,23 @@ pub(crate) struct Clock {
 
 impl Clock {
     pub(crate) fn starting_now() -> Self {
-        Clock { origin: Instant::now() }
+        Clock {
+            origin: Instant::now(),
+        }
     }
 
     /// The current time of both clocks. A wall clock before 1970 reads as 1970.
     #[expect(clippy::disallowed_methods, reason = "this is the driver's clock")]
     pub(crate) fn now(&self) -> Now {
-        let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let wall = u64::try_from(wall.as_millis()).expect("u64 milliseconds last for 584 million years");
-        Now { time: Time::from_origin(self.origin.elapsed()), wall: Timestamp(wall) }
+        let wall = SystemTime::now()
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default();
+        let wall =
+            u64::try_from(wall.as_millis()).expect("u64 milliseconds last for 584 million years");
+        Now {
+            time: Time::from_origin(self.origin.elapsed()),
+            wall: Timestamp(wall),
+        }
     }
 
     /// Converts the state machine's time to the runtime's.

@@ -56,13 +56,19 @@ enum Step {
 type WriteFn = Box<dyn FnMut(&[Write]) -> Result<Written, String> + Send>;
 
 /// Measures each call of `write` that waits for the disk. The cache does not.
-fn timed<T>(measurements: Arc<Measurements>, mut write: impl FnMut(&[Write]) -> T) -> impl FnMut(&[Write]) -> T {
+fn timed<T>(
+    measurements: Arc<Measurements>,
+    mut write: impl FnMut(&[Write]) -> T,
+) -> impl FnMut(&[Write]) -> T {
     move |writes| {
         let start = Instant::now();
         let result = write(writes);
         if writes.iter().any(Write::is_of_group) {
             measurements.syncs.regions.record(start.elapsed());
-        } else if !writes.iter().all(|write| matches!(write, Write::Cache(_) | Write::ClearCache)) {
+        } else if !writes
+            .iter()
+            .all(|write| matches!(write, Write::Cache(_) | Write::ClearCache))
+        {
             measurements.syncs.control.record(start.elapsed());
         }
         result
@@ -100,7 +106,10 @@ pub(super) struct DiskWriter {
     format: u32,
     results: mpsc::Receiver<Result<MachineInput, DiskThreadPanic>>,
     /// What a further thread needs, while the first one runs.
-    shared: (mpsc::WeakSender<Result<MachineInput, DiskThreadPanic>>, Weak<oneshot::Sender<()>>),
+    shared: (
+        mpsc::WeakSender<Result<MachineInput, DiskThreadPanic>>,
+        Weak<oneshot::Sender<()>>,
+    ),
     abandoned: Arc<AtomicBool>,
     /// Writes without a result, oldest first, and when they were queued.
     in_flight: VecDeque<(WriteId, Instant)>,
@@ -114,14 +123,26 @@ pub(super) struct DiskWriter {
 }
 
 impl DiskWriter {
-    pub(super) fn start(mut storage: Storage, measurements: &Arc<Measurements>, tasks: &TaskTracker) -> Self {
+    pub(super) fn start(
+        mut storage: Storage,
+        measurements: &Arc<Measurements>,
+        tasks: &TaskTracker,
+    ) -> Self {
         let logs = storage.group_logs();
         let needed_format = storage.needed_format();
         let groups = logs.map_or(GroupsThread::Absent, |logs| {
-            GroupsThread::Unstarted(boxed(timed(Arc::clone(measurements), move |writes| logs.write(writes))))
+            GroupsThread::Unstarted(boxed(timed(Arc::clone(measurements), move |writes| {
+                logs.write(writes)
+            })))
         });
-        let write = timed(Arc::clone(measurements), move |writes| storage.write(writes));
-        DiskWriter { groups, needed_format, ..DiskWriter::with_write_fn(write, tasks) }
+        let write = timed(Arc::clone(measurements), move |writes| {
+            storage.write(writes)
+        });
+        DiskWriter {
+            groups,
+            needed_format,
+            ..DiskWriter::with_write_fn(write, tasks)
+        }
     }
 
     /// Like [`DiskWriter::start`], with one thread and another write function.
@@ -135,7 +156,8 @@ impl DiskWriter {
         let (detach, detached) = oneshot::channel();
         let running = Arc::new(running);
         let shared = (results_in.downgrade(), Arc::downgrade(&running));
-        let steps = DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running).steps;
+        let steps =
+            DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running).steps;
         // Not supervised: if the thread ends, the driver stops the node.
         tasks.spawn(async move {
             let hangs = async {
@@ -175,25 +197,48 @@ impl DiskWriter {
     }
 
     /// Queues a batch. Waits while the queue is full, up to the timeout.
-    pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>, budget: &mut ErrandBudget) {
+    pub(super) async fn write(
+        &mut self,
+        write_id: WriteId,
+        writes: Vec<Write>,
+        budget: &mut ErrandBudget,
+    ) {
         let is_alone = self.is_idle() && !self.is_reopening && self.last_shared == Lane::Groups;
         self.in_flight.push_back((write_id, Instant::now()));
         let needed = self.needed_format.load(Ordering::Acquire);
         let raises_format = needed > self.format;
         self.format = self.format.max(needed);
-        let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) { Lane::Both } else { Lane::of(&writes) };
+        let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) {
+            Lane::Both
+        } else {
+            Lane::of(&writes)
+        };
         self.last_write = write_id;
-        let only_appends = writes.iter().all(|write| matches!(write, Write::Raft { write: RaftWrite::Append { .. }, .. }));
+        let only_appends = writes.iter().all(|write| {
+            matches!(
+                write,
+                Write::Raft {
+                    write: RaftWrite::Append { .. },
+                    ..
+                }
+            )
+        });
         let batch = Batch { write_id, writes };
         if is_alone
             && only_appends
-            && let (Lane::Groups, GroupsThread::Started(thread), Some(errands)) = (lane, &self.groups, &self.errands)
+            && let (Lane::Groups, GroupsThread::Started(thread), Some(errands)) =
+                (lane, &self.groups, &self.errands)
             && let Some(disk) = thread.disk.upgrade()
             && budget.take(&disk.write_time)
         {
             let (done, wait) = oneshot::channel();
             self.last_errand = Some(wait);
-            return errands.add(Box::new(LoneBatch { batch, disk, thread: thread.steps.clone(), done }));
+            return errands.add(Box::new(LoneBatch {
+                batch,
+                disk,
+                thread: thread.steps.clone(),
+                done,
+            }));
         }
         self.send_in_order(lane, Step::Write(batch)).await;
     }
@@ -201,7 +246,14 @@ impl DiskWriter {
     /// Opens the logs again after all queued writes to them. The result is a [`MachineInput::GroupLogsReopened`].
     pub(super) async fn reopen(&mut self, logs: GroupLogs) {
         self.is_reopening = true;
-        self.send_in_order(Lane::Groups, Step::Reopen { logs, after: self.last_write }).await;
+        self.send_in_order(
+            Lane::Groups,
+            Step::Reopen {
+                logs,
+                after: self.last_write,
+            },
+        )
+        .await;
     }
 
     /// Whether each batch has had its result.
@@ -224,7 +276,9 @@ impl DiskWriter {
 
     /// Makes sure that no later step passes the last errand, or runs after its failure.
     async fn follow_errand(&mut self) {
-        let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else { return };
+        let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else {
+            return;
+        };
         // It is empty until the errand has succeeded or is handed over. In the second case, both batches can share a sync.
         if done.is_empty() {
             errands.hand_over_waiting();
@@ -241,10 +295,19 @@ impl DiskWriter {
             if let (GroupsThread::Unstarted(write), Some(results), Some(running)) =
                 (unstarted, self.shared.0.upgrade(), self.shared.1.upgrade())
             {
-                self.groups = GroupsThread::Started(DiskThread::start(write, results, Arc::clone(&self.abandoned), running));
+                self.groups = GroupsThread::Started(DiskThread::start(
+                    write,
+                    results,
+                    Arc::clone(&self.abandoned),
+                    running,
+                ));
             }
         }
-        let steps = if let (Lane::Groups, GroupsThread::Started(thread)) = (lane, &self.groups) { &thread.steps } else { &self.steps };
+        let steps = if let (Lane::Groups, GroupsThread::Started(thread)) = (lane, &self.groups) {
+            &thread.steps
+        } else {
+            &self.steps
+        };
         if !self.lost_batch
             && let Err(mpsc::error::TrySendError::Full(step)) = steps.try_send(step)
         {
@@ -255,7 +318,9 @@ impl DiskWriter {
     /// Waits for the next result. Cancel safe.
     pub(super) async fn next_result(&mut self) -> Result<MachineInput, DiskThreadPanic> {
         let result = loop {
-            let Some((write_id, until)) = self.oldest_deadline() else { break self.results.recv().await };
+            let Some((write_id, until)) = self.oldest_deadline() else {
+                break self.results.recv().await;
+            };
             if self.lost_batch {
                 return Ok(self.give_up(write_id));
             }
@@ -275,7 +340,11 @@ impl DiskWriter {
             | MachineInput::GroupStoreFailed { write_id, .. },
         )) = &result
         {
-            if self.in_flight.front().is_some_and(|(oldest, _)| oldest == write_id) {
+            if self
+                .in_flight
+                .front()
+                .is_some_and(|(oldest, _)| oldest == write_id)
+            {
                 self.timed_out_at = None;
             }
             self.in_flight.retain(|(waiting, _)| waiting != write_id);
@@ -290,7 +359,11 @@ impl DiskWriter {
     /// The oldest write in flight and its deadline.
     fn oldest_deadline(&self) -> Option<(WriteId, Instant)> {
         let &(write_id, since) = self.in_flight.front()?;
-        Some((write_id, self.timed_out_at.map_or(since + WRITE_TIMEOUT, |found| found + SECOND_TIMEOUT)))
+        Some((
+            write_id,
+            self.timed_out_at
+                .map_or(since + WRITE_TIMEOUT, |found| found + SECOND_TIMEOUT),
+        ))
     }
 
     fn give_up(&mut self, write_id: WriteId) -> MachineInput {
@@ -298,7 +371,10 @@ impl DiskWriter {
             // An error means that the thread has just ended.
             let _ = detach.send(());
         }
-        let error = format!("a write has not finished for {} s; check for a full, failing or detached disk", WRITE_TIMEOUT.as_secs());
+        let error = format!(
+            "a write has not finished for {} s; check for a full, failing or detached disk",
+            WRITE_TIMEOUT.as_secs()
+        );
         MachineInput::StoreFailed { write_id, error }
     }
 
@@ -308,7 +384,9 @@ impl DiskWriter {
     }
 }
 
-fn boxed<E: Display>(mut write: impl FnMut(&[Write]) -> Result<Written, E> + Send + 'static) -> WriteFn {
+fn boxed<E: Display>(
+    mut write: impl FnMut(&[Write]) -> Result<Written, E> + Send + 'static,
+) -> WriteFn {
     Box::new(move |writes| write(writes).map_err(|error| error.to_string()))
 }
 
@@ -323,7 +401,9 @@ struct LoneBatch {
 
 impl Errand for LoneBatch {
     fn run(self: Box<Self>) {
-        let LoneBatch { batch, disk, done, .. } = *self;
+        let LoneBatch {
+            batch, disk, done, ..
+        } = *self;
         disk.report_panic(|| {
             if disk.write(&mut vec![batch]) {
                 let _ = done.send(());
@@ -353,8 +433,17 @@ impl DiskThread {
         running: Arc<oneshot::Sender<()>>,
     ) -> Self {
         let (steps, mut queue) = mpsc::channel(QUEUE_CAPACITY);
-        let disk = Arc::new(Disk { write: Mutex::new(write), write_time: UsualTime::default(), results, abandoned, _running: running });
-        let thread = DiskThread { steps, disk: Arc::downgrade(&disk) };
+        let disk = Arc::new(Disk {
+            write: Mutex::new(write),
+            write_time: UsualTime::default(),
+            results,
+            abandoned,
+            _running: running,
+        });
+        let thread = DiskThread {
+            steps,
+            disk: Arc::downgrade(&disk),
+        };
         tokio::task::spawn_blocking(move || {
             disk.report_panic(|| disk.write_all(&mut queue));
             // Its steps may have the data folder open, so they must go before the disk.
@@ -377,7 +466,10 @@ struct Disk {
 impl Disk {
     fn report_panic(&self, work: impl FnOnce()) {
         if let Err(payload) = catch_unwind(AssertUnwindSafe(work)) {
-            self.send(Err(DiskThreadPanic(format!("the disk thread: {}", panic_text(payload.as_ref())))));
+            self.send(Err(DiskThreadPanic(format!(
+                "the disk thread: {}",
+                panic_text(payload.as_ref())
+            ))));
         }
     }
 
@@ -390,7 +482,11 @@ impl Disk {
                     true
                 }
                 Step::Reopen { logs, after } => {
-                    self.write(&mut group) && self.send(Ok(MachineInput::GroupLogsReopened { after, logs: logs.reopen() }))
+                    self.write(&mut group)
+                        && self.send(Ok(MachineInput::GroupLogsReopened {
+                            after,
+                            logs: logs.reopen(),
+                        }))
                 }
                 Step::Signal(signal) => self.write(&mut group) && signal.send(()).is_ok(),
                 Step::Wait(signal) => self.write(&mut group) && signal.blocking_recv().is_ok(),
@@ -412,15 +508,19 @@ impl Disk {
             write_ids.push((batch.write_id, batch.writes.iter().any(Write::is_of_group)));
             writes.extend(batch.writes);
         }
-        let written = self.write_time.measure(|| self.write.lock().expect("nothing is written after a panic")(&writes));
+        let written = self
+            .write_time
+            .measure(|| self.write.lock().expect("nothing is written after a panic")(&writes));
         match written {
-            Ok(Written { groups_error }) => write_ids.into_iter().all(|(write_id, has_group_writes)| {
-                let error = groups_error.clone().filter(|_| has_group_writes);
-                self.send(Ok(match error {
-                    Some(error) => MachineInput::GroupStoreFailed { write_id, error },
-                    None => MachineInput::Stored { write_id },
-                }))
-            }),
+            Ok(Written { groups_error }) => {
+                write_ids.into_iter().all(|(write_id, has_group_writes)| {
+                    let error = groups_error.clone().filter(|_| has_group_writes);
+                    self.send(Ok(match error {
+                        Some(error) => MachineInput::GroupStoreFailed { write_id, error },
+                        None => MachineInput::Stored { write_id },
+                    }))
+                })
+            }
             Err(error) => {
                 let (write_id, _) = *write_ids.first().expect("a group is never empty");
                 self.send(Ok(MachineInput::StoreFailed { write_id, error }));
@@ -451,7 +551,11 @@ mod tests {
     fn identity() -> Identity {
         Identity {
             cluster: ClusterId(1),
-            epoch: Epoch { generation: 1, number: 0, tag: 1 },
+            epoch: Epoch {
+                generation: 1,
+                number: 0,
+                tag: 1,
+            },
             node: NodeId::new(1, 1),
             name: NodeName::new("a").unwrap(),
             raft_groups: Default::default(),
@@ -469,12 +573,24 @@ mod tests {
         let tasks = TaskTracker::new();
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
         let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
-        disk.write(WriteId(0), vec![Write::Identity(identity())], &mut ErrandBudget::default()).await;
+        disk.write(
+            WriteId(0),
+            vec![Write::Identity(identity())],
+            &mut ErrandBudget::default(),
+        )
+        .await;
         for number in 1..200 {
-            disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])], &mut ErrandBudget::default()).await;
+            disk.write(
+                WriteId(number),
+                vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])],
+                &mut ErrandBudget::default(),
+            )
+            .await;
         }
         for number in 0..200 {
-            assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)));
+            assert!(
+                matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number))
+            );
         }
         drop(disk);
         tasks.wait_until_empty().await;
@@ -491,11 +607,20 @@ mod tests {
         // Storage refuses Raft writes before the node has an identity.
         disk.write(
             WriteId(7),
-            vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }],
+            vec![Write::Raft {
+                group: GroupId::CONTROL,
+                write: RaftWrite::Compact { below: 3 },
+            }],
             &mut ErrandBudget::default(),
         )
         .await;
-        assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(7), .. })));
+        assert!(matches!(
+            disk.next_result().await,
+            Ok(MachineInput::StoreFailed {
+                write_id: WriteId(7),
+                ..
+            })
+        ));
         tasks.wait_until_empty().await;
     }
 
@@ -514,8 +639,10 @@ mod tests {
     async fn a_write_to_a_hanging_disk_times_out_and_the_thread_is_not_awaited() {
         let tasks = TaskTracker::new();
         let (mut disk, release) = hanging_disk(&tasks);
-        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default()).await;
-        disk.write(WriteId(2), Vec::new(), &mut ErrandBudget::default()).await;
+        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default())
+            .await;
+        disk.write(WriteId(2), Vec::new(), &mut ErrandBudget::default())
+            .await;
         let time = async {
             for time in [WRITE_TIMEOUT, SECOND_TIMEOUT] {
                 tokio::time::advance(time).await;
@@ -523,7 +650,13 @@ mod tests {
             }
         };
         let (result, ()) = tokio::join!(disk.next_result(), time);
-        assert!(matches!(result, Ok(MachineInput::StoreFailed { write_id: WriteId(1), .. })));
+        assert!(matches!(
+            result,
+            Ok(MachineInput::StoreFailed {
+                write_id: WriteId(1),
+                ..
+            })
+        ));
         tasks.wait_until_empty().await;
         drop(release);
     }
@@ -531,18 +664,40 @@ mod tests {
     #[tokio::test]
     async fn only_the_control_plane_passes_a_slow_write_of_a_region() {
         let (tasks, (release, held)) = (TaskTracker::new(), std::sync::mpsc::sync_channel::<()>(0));
-        let slow = boxed(move |_| Ok::<_, String>(held.recv().map(|()| Written::default()).unwrap_or_default()));
+        let slow = boxed(move |_| {
+            Ok::<_, String>(held.recv().map(|()| Written::default()).unwrap_or_default())
+        });
         let fast = DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
-        let mut disk = DiskWriter { groups: GroupsThread::Unstarted(slow), ..fast };
-        let log = |group| Write::Raft { group, write: RaftWrite::Compact { below: 1 } };
-        let writes = [log(GroupId(1)), log(GroupId::CONTROL), Write::Identity(identity()), log(GroupId(1))];
+        let mut disk = DiskWriter {
+            groups: GroupsThread::Unstarted(slow),
+            ..fast
+        };
+        let log = |group| Write::Raft {
+            group,
+            write: RaftWrite::Compact { below: 1 },
+        };
+        let writes = [
+            log(GroupId(1)),
+            log(GroupId::CONTROL),
+            Write::Identity(identity()),
+            log(GroupId(1)),
+        ];
         for (number, write) in (1..).zip(writes) {
-            disk.write(WriteId(number), vec![write], &mut ErrandBudget::default()).await;
+            disk.write(WriteId(number), vec![write], &mut ErrandBudget::default())
+                .await;
         }
-        assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
+        assert!(matches!(
+            disk.next_result().await,
+            Ok(MachineInput::Stored {
+                write_id: WriteId(2)
+            })
+        ));
         drop(release);
         for number in [1, 3, 4] {
-            assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)), "{number}");
+            assert!(
+                matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)),
+                "{number}"
+            );
         }
     }
 
@@ -554,21 +709,40 @@ mod tests {
             let (results, held) = std::sync::mpsc::sync_channel(2);
             let (begun, mut is_errand) = mpsc::channel(3);
             let groups = GroupsThread::Unstarted(Box::new(move |_| {
-                begun.try_send(std::thread::current().name() == Some("protocol")).unwrap();
+                begun
+                    .try_send(std::thread::current().name() == Some("protocol"))
+                    .unwrap();
                 held.recv().unwrap()
             }));
-            let control = DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
-            let mut disk = DiskWriter { groups, ..control }.with_errands(Some(Arc::clone(&runtime.errands)));
+            let control =
+                DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
+            let mut disk =
+                DiskWriter { groups, ..control }.with_errands(Some(Arc::clone(&runtime.errands)));
             let append = async |disk: &mut DiskWriter, number: u64| {
                 let mut budget = ErrandBudget::default();
                 budget.renew(1, Instant::now());
-                let write = RaftWrite::Append { hard_state: None, entries: Vec::new() };
-                disk.write(WriteId(number), vec![Write::Raft { group: GroupId(1), write }], &mut budget).await;
+                let write = RaftWrite::Append {
+                    hard_state: None,
+                    entries: Vec::new(),
+                };
+                disk.write(
+                    WriteId(number),
+                    vec![Write::Raft {
+                        group: GroupId(1),
+                        write,
+                    }],
+                    &mut budget,
+                )
+                .await;
             };
             results.send(Ok(Written::default())).unwrap();
             append(&mut disk, 1).await;
             disk.next_result().await.unwrap();
-            assert_eq!(is_errand.recv().await, Some(false), "the first batch starts the thread");
+            assert_eq!(
+                is_errand.recv().await,
+                Some(false),
+                "the first batch starts the thread"
+            );
 
             append(&mut disk, 2).await;
             assert_eq!(is_errand.recv().await, Some(true));
@@ -576,12 +750,20 @@ mod tests {
             if succeeds {
                 for number in [2, 3] {
                     results.send(Ok(Written::default())).unwrap();
-                    assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)));
+                    assert!(
+                        matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number))
+                    );
                 }
                 assert_eq!(is_errand.recv().await, Some(false));
             } else {
                 results.send(Err("injected".to_owned())).unwrap();
-                assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(2), .. })));
+                assert!(matches!(
+                    disk.next_result().await,
+                    Ok(MachineInput::StoreFailed {
+                        write_id: WriteId(2),
+                        ..
+                    })
+                ));
                 assert_eq!(is_errand.recv().await, None);
             }
         }
@@ -590,25 +772,54 @@ mod tests {
     #[tokio::test]
     async fn a_panic_of_the_disk_thread_is_reported() {
         let tasks = TaskTracker::new();
-        let mut disk = DiskWriter::with_write_fn(|_: &[Write]| -> Result<Written, String> { panic!("injected panic") }, &tasks);
-        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default()).await;
-        assert!(matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic"));
+        let mut disk = DiskWriter::with_write_fn(
+            |_: &[Write]| -> Result<Written, String> { panic!("injected panic") },
+            &tasks,
+        );
+        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default())
+            .await;
+        assert!(
+            matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic")
+        );
         tasks.wait_until_empty().await;
     }
 
     #[tokio::test]
     async fn an_error_of_other_raft_groups_is_reported_only_for_their_batches() {
         let tasks = TaskTracker::new();
-        let write = |_: &[Write]| Ok::<_, String>(Written { groups_error: Some("injected".into()) });
+        let write = |_: &[Write]| {
+            Ok::<_, String>(Written {
+                groups_error: Some("injected".into()),
+            })
+        };
         let mut disk = DiskWriter::with_write_fn(write, &tasks);
         disk.write(
             WriteId(1),
-            vec![Write::Raft { group: GroupId(1), write: RaftWrite::Compact { below: 1 } }],
+            vec![Write::Raft {
+                group: GroupId(1),
+                write: RaftWrite::Compact { below: 1 },
+            }],
             &mut ErrandBudget::default(),
         )
         .await;
-        disk.write(WriteId(2), vec![Write::ClearCache], &mut ErrandBudget::default()).await;
-        assert!(matches!(disk.next_result().await, Ok(MachineInput::GroupStoreFailed { write_id: WriteId(1), .. })));
-        assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
+        disk.write(
+            WriteId(2),
+            vec![Write::ClearCache],
+            &mut ErrandBudget::default(),
+        )
+        .await;
+        assert!(matches!(
+            disk.next_result().await,
+            Ok(MachineInput::GroupStoreFailed {
+                write_id: WriteId(1),
+                ..
+            })
+        ));
+        assert!(matches!(
+            disk.next_result().await,
+            Ok(MachineInput::Stored {
+                write_id: WriteId(2)
+            })
+        ));
     }
 }

@@ -33,7 +33,8 @@ impl UsualTime {
     }
 
     fn add(&self, sample: Duration) {
-        let sum = self.nanoseconds.load(Ordering::Relaxed) * (SAMPLES - 1) + sample.min(MAX_SAMPLE).as_nanos() as u64;
+        let sum = self.nanoseconds.load(Ordering::Relaxed) * (SAMPLES - 1)
+            + sample.min(MAX_SAMPLE).as_nanos() as u64;
         self.nanoseconds.store(sum / SAMPLES, Ordering::Relaxed);
     }
 
@@ -55,14 +56,17 @@ impl ErrandBudget {
     pub(super) fn renew(&mut self, inputs: usize, now: Instant) {
         for _ in 0..inputs {
             let last = self.last_input.replace(now);
-            self.between_inputs.add(last.map_or(MAX_SAMPLE, |last| now - last));
+            self.between_inputs
+                .add(last.map_or(MAX_SAMPLE, |last| now - last));
         }
         self.left = (self.between_inputs.get() * MAX_DELAYED_INPUTS).clamp(MIN_BUDGET, MAX_BUDGET);
     }
 
     /// Takes the time for some work. Returns false if too little is left.
     pub(super) fn take(&mut self, work: &UsualTime) -> bool {
-        let Some(left) = self.left.checked_sub(work.get()) else { return false };
+        let Some(left) = self.left.checked_sub(work.get()) else {
+            return false;
+        };
         self.left = left;
         true
     }
@@ -74,7 +78,13 @@ mod tests {
 
     #[test]
     fn a_step_has_fewer_errands_the_longer_they_take_and_the_busier_the_node_is() {
-        for (inputs_per_ms, work_us, expected) in [(1, 90, 11), (1, 600, 1), (1, 1_500, 0), (50, 90, 2), (50, 600, 0)] {
+        for (inputs_per_ms, work_us, expected) in [
+            (1, 90, 11),
+            (1, 600, 1),
+            (1, 1_500, 0),
+            (50, 90, 2),
+            (50, 600, 0),
+        ] {
             let mut budget = ErrandBudget::default();
             let work = UsualTime::default();
             let start = Instant::now();
@@ -83,7 +93,10 @@ mod tests {
                 work.add(Duration::from_micros(work_us));
             }
             let errands = (0..100).take_while(|_| budget.take(&work)).count();
-            assert_eq!(errands, expected, "{inputs_per_ms} inputs per ms, work of {work_us} µs");
+            assert_eq!(
+                errands, expected,
+                "{inputs_per_ms} inputs per ms, work of {work_us} µs"
+            );
         }
     }
 }

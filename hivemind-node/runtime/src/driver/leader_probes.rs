@@ -26,7 +26,8 @@ impl LeaderProbes {
             if !probed.contains(&peer) {
                 let addresses = leader.addresses.clone();
                 // Not supervised: without a result, the election timeout decides.
-                self.running.spawn(async move { are_all_closed(&addresses).await.then_some(peer) });
+                self.running
+                    .spawn(async move { are_all_closed(&addresses).await.then_some(peer) });
             }
         }
     }
@@ -61,11 +62,15 @@ mod tests {
     #[tokio::test]
     async fn a_program_that_does_not_answer_has_no_closed_port() {
         let sockets = [(); 2].map(|()| UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap());
-        let [silent, closed] = sockets.each_ref().map(|socket| socket.local_addr().unwrap());
+        let [silent, closed] = sockets
+            .each_ref()
+            .map(|socket| socket.local_addr().unwrap());
         // This closes the port for all other senders, and no other test can take it.
         sockets[1].connect(silent).unwrap();
         let refusal = async { while !are_all_closed(&[closed]).await {} };
-        tokio::time::timeout(std::time::Duration::from_secs(30), refusal).await.unwrap();
+        tokio::time::timeout(std::time::Duration::from_secs(30), refusal)
+            .await
+            .unwrap();
         assert!(!are_all_closed(&[closed, silent]).await);
         assert!(!are_all_closed(&[]).await);
     }

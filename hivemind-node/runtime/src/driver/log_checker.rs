@@ -27,23 +27,34 @@ pub(super) struct LogChecker {
 
 impl LogChecker {
     pub(super) fn new(checks: Vec<LogCheck>) -> Self {
-        LogChecker { checks, running: None, due: Instant::now() + INTERVAL, delays: None, requests: 0 }
+        LogChecker {
+            checks,
+            running: None,
+            due: Instant::now() + INTERVAL,
+            delays: None,
+            requests: 0,
+        }
     }
 
     /// Starts a check if one is due. A node with a log has frequent timers, so this needs none.
     pub(super) fn review(&mut self, requests: u64) {
-        let is_newly_suspect = self.delays.is_none() && self.checks.iter().any(LogCheck::is_suspect);
+        let is_newly_suspect =
+            self.delays.is_none() && self.checks.iter().any(LogCheck::is_suspect);
         let is_due = is_newly_suspect || requests != self.requests || Instant::now() >= self.due;
         if is_due && self.running.is_none() {
             self.requests = requests;
             let checks = self.checks.clone();
-            self.running = Some(spawn_blocking(move || checks.iter().flat_map(LogCheck::damaged_groups).collect()));
+            self.running = Some(spawn_blocking(move || {
+                checks.iter().flat_map(LogCheck::damaged_groups).collect()
+            }));
         }
     }
 
     /// Waits for the result of the running check, or for ever. Cancel safe.
     pub(super) async fn next_result(&mut self) -> MachineInput {
-        let Some(running) = &mut self.running else { return std::future::pending().await };
+        let Some(running) = &mut self.running else {
+            return std::future::pending().await;
+        };
         let damaged = running.await.unwrap_or_default();
         self.running = None;
         if damaged.is_empty() {
@@ -52,7 +63,10 @@ impl LogChecker {
         } else {
             self.due = Instant::now() + self.delays.get_or_insert(DELAYS_AFTER_DAMAGE).next_delay();
         }
-        MachineInput::LogsChecked { damaged, requests: self.requests }
+        MachineInput::LogsChecked {
+            damaged,
+            requests: self.requests,
+        }
     }
 }
 
@@ -62,7 +76,11 @@ mod tests {
 
     async fn runs_check(checker: &mut LogChecker, requests: u64) -> bool {
         checker.review(requests);
-        checker.running.is_some() && matches!(checker.next_result().await, MachineInput::LogsChecked { .. })
+        checker.running.is_some()
+            && matches!(
+                checker.next_result().await,
+                MachineInput::LogsChecked { .. }
+            )
     }
 
     #[tokio::test(start_paused = true)]

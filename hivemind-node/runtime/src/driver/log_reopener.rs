@@ -29,7 +29,13 @@ pub(super) struct LogReopener {
 
 impl LogReopener {
     pub(super) fn new(logs: GroupLogs) -> Self {
-        LogReopener { logs, state: State::Working { since: Instant::now() }, delays: DELAYS }
+        LogReopener {
+            logs,
+            state: State::Working {
+                since: Instant::now(),
+            },
+            delays: DELAYS,
+        }
     }
 
     /// The latest time for the next [`LogReopener::review`].
@@ -60,7 +66,11 @@ impl LogReopener {
                 self.state = State::Opening;
                 disk.reopen(self.logs.clone()).await;
             }
-            (State::Waiting { .. }, false) => self.state = State::Working { since: Instant::now() },
+            (State::Waiting { .. }, false) => {
+                self.state = State::Working {
+                    since: Instant::now(),
+                }
+            }
             _ => {}
         }
     }
@@ -71,13 +81,17 @@ impl LogReopener {
         machine.handle_input(result, now);
         if was_awaited && !machine.awaits_group_logs() {
             self.logs.resume();
-            self.state = State::Working { since: Instant::now() };
+            self.state = State::Working {
+                since: Instant::now(),
+            };
         } else {
             self.wait();
         }
     }
 
     fn wait(&mut self) {
-        self.state = State::Waiting { until: Instant::now() + self.delays.next_delay() };
+        self.state = State::Waiting {
+            until: Instant::now() + self.delays.next_delay(),
+        };
     }
 }

@@ -27,8 +27,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
-use hivemind_core::internal::{Source, SourceState, is_ready_to_stop, requested_verifications, unsaved_state_machines};
-use hivemind_core::machine::{Effect, HaltReason, InputAnswer, Machine, MachineInput, StartError, Startup};
+use hivemind_core::internal::{
+    Source, SourceState, is_ready_to_stop, requested_verifications, unsaved_state_machines,
+};
+use hivemind_core::machine::{
+    Effect, HaltReason, InputAnswer, Machine, MachineInput, StartError, Startup,
+};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::storage::Files;
 use hivemind_core::wire::host_config::Section;
@@ -114,14 +118,24 @@ pub(crate) enum DriverError {
 
 impl Driver {
     /// Creates the state machine. It does nothing before [`Driver::start`]. Without `errands`, all work goes to its own thread.
-    pub(crate) fn new(startup: Startup, storage: Storage, errands: Option<Arc<Errands>>) -> Result<Self, DriverError> {
+    pub(crate) fn new(
+        startup: Startup,
+        storage: Storage,
+        errands: Option<Arc<Errands>>,
+    ) -> Result<Self, DriverError> {
         let clock = Clock::starting_now();
         let node = startup.name.clone();
-        let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
-        let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
+        let created = catch_unwind(AssertUnwindSafe(|| {
+            Machine::new(startup, clock.now()).map(Box::new)
+        }));
+        let mut machine = created
+            .map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
         let record_files = storage.files_for_machine();
         machine.use_record_files(Arc::clone(&record_files));
-        let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref(), errands.clone()));
+        let workers = Arc::new(WorkerThreads::new(
+            storage.group_logs().as_ref(),
+            errands.clone(),
+        ));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
@@ -142,7 +156,11 @@ impl Driver {
 
     /// Call this on each node, because a node ashore needs the same rule as the ships that follow it.
     pub(crate) fn set_remote_services(&mut self, services: &RemoteServices) {
-        hivemind_core::internal::set_used_parts(&mut self.machine, used_part, services.labels().cloned());
+        hivemind_core::internal::set_used_parts(
+            &mut self.machine,
+            used_part,
+            services.labels().cloned(),
+        );
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -183,7 +201,10 @@ impl Driver {
 
     /// Keeps the view incomplete until a task reports this source.
     pub(crate) fn await_source(&mut self, source: Source, state: SourceState) {
-        self.machine.handle_input(MachineInput::SourceChanged { source, state }, self.clock.now());
+        self.machine.handle_input(
+            MachineInput::SourceChanged { source, state },
+            self.clock.now(),
+        );
     }
 
     /// The clock by which [`DriverStatus`] gives times.
@@ -204,11 +225,21 @@ impl Driver {
     }
 
     /// Spawns the driver's task.
-    pub(crate) fn start(self, inputs: DriverInputs, outputs: DriverOutputs, transport: Transport, tasks: &TaskTracker) {
+    pub(crate) fn start(
+        self,
+        inputs: DriverInputs,
+        outputs: DriverOutputs,
+        transport: Transport,
+        tasks: &TaskTracker,
+    ) {
         let measurements = self.measurements();
-        let start_disk = |storage, tasks: &TaskTracker| DiskWriter::start(storage, &measurements, tasks);
+        let start_disk =
+            |storage, tasks: &TaskTracker| DiskWriter::start(storage, &measurements, tasks);
         // Not supervised: the machine cannot continue after a panic, so the task stops the node.
-        tasks.spawn(self.into_task(start_disk, inputs, outputs, transport, tasks).run());
+        tasks.spawn(
+            self.into_task(start_disk, inputs, outputs, transport, tasks)
+                .run(),
+        );
     }
 
     fn into_task(
@@ -306,7 +337,9 @@ enum Wakeup {
 
 impl DriverTask {
     async fn run(mut self) {
-        let reason = catch_panic(self.run_until_stop()).await.unwrap_or_else(StopReason::Panicked);
+        let reason = catch_panic(self.run_until_stop())
+            .await
+            .unwrap_or_else(StopReason::Panicked);
         self.shut_down(reason).await;
     }
 
@@ -318,7 +351,10 @@ impl DriverTask {
             match result {
                 Ok(()) if self.is_stop_due() => {
                     for name in unsaved_state_machines(&self.machine) {
-                        tracing::warn!(name, "a state machine has not stored its state; the next start replays its log");
+                        tracing::warn!(
+                            name,
+                            "a state machine has not stored its state; the next start replays its log"
+                        );
                     }
                     return StopReason::Requested;
                 }
@@ -330,8 +366,14 @@ impl DriverTask {
 
     /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure that this is asked often.
     fn is_stop_due(&self) -> bool {
-        let Some(since) = self.stopping_since else { return false };
-        let limit = if unsaved_state_machines(&self.machine).is_empty() { MAX_FLUSH_TIME } else { MAX_STOP_TIME };
+        let Some(since) = self.stopping_since else {
+            return false;
+        };
+        let limit = if unsaved_state_machines(&self.machine).is_empty() {
+            MAX_FLUSH_TIME
+        } else {
+            MAX_STOP_TIME
+        };
         is_ready_to_stop(&self.machine) || since.elapsed() >= limit
     }
 
@@ -341,7 +383,10 @@ impl DriverTask {
         self.pending.read_clock();
         let first = match wakeup {
             Wakeup::Input(result @ MachineInput::GroupLogsReopened { .. }) => {
-                self.reopener.as_mut().expect("it has started the attempt").finish(result, &mut self.machine, self.clock.now());
+                self.reopener
+                    .as_mut()
+                    .expect("it has started the attempt")
+                    .finish(result, &mut self.machine, self.clock.now());
                 None
             }
             Wakeup::Input(input) => Some(AcceptedRequest::Input(input)),
@@ -354,16 +399,21 @@ impl DriverTask {
             }
             Wakeup::Worker => None,
             Wakeup::Links(reports) => {
-                self.batch.extend(reports.into_iter().map(AcceptedRequest::Input));
+                self.batch
+                    .extend(reports.into_iter().map(AcceptedRequest::Input));
                 return self.step().await;
             }
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
                 let unsent = std::mem::take(&mut self.unsent).into_iter();
-                self.batch.extend(unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })));
+                self.batch.extend(
+                    unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })),
+                );
                 return self.step().await;
             }
-            Wakeup::Shutdown(ShutdownMode::Graceful) if is_ready_to_stop(&self.machine) => return Err(StopReason::Requested),
+            Wakeup::Shutdown(ShutdownMode::Graceful) if is_ready_to_stop(&self.machine) => {
+                return Err(StopReason::Requested);
+            }
             Wakeup::Shutdown(ShutdownMode::Graceful) => {
                 self.stopping_since = Some(Instant::now());
                 Some(AcceptedRequest::Input(MachineInput::PrepareStop))
@@ -391,19 +441,28 @@ impl DriverTask {
     /// must not count as missing. Later frames are not read first, so they cannot delay the timers.
     async fn fire_timers(&mut self) -> Result<(), StopReason> {
         for _ in 0..self.inputs.incoming.waiting() {
-            let Some(received) = self.inputs.incoming.try_recv_timed() else { break };
+            let Some(received) = self.inputs.incoming.try_recv_timed() else {
+                break;
+            };
             self.batch.push(AcceptedRequest::Input(input_of(received)));
             if self.batch.len() >= MAX_BATCH {
                 self.step().await?;
             }
         }
-        self.batch.push(AcceptedRequest::Input(MachineInput::Timeout));
+        self.batch
+            .push(AcceptedRequest::Input(MachineInput::Timeout));
         self.step().await
     }
 
     async fn next_wakeup(&mut self) -> Wakeup {
-        let due = self.machine.poll_timeout().map(|time| self.clock.instant(time));
-        let due = due.into_iter().chain(self.reopener.as_ref().and_then(LogReopener::due)).min();
+        let due = self
+            .machine
+            .poll_timeout()
+            .map(|time| self.clock.instant(time));
+        let due = due
+            .into_iter()
+            .chain(self.reopener.as_ref().and_then(LogReopener::due))
+            .min();
         let has_room = self.pending.has_room();
         let is_unsent = !self.unsent.is_empty();
         tokio::select! {
@@ -427,15 +486,27 @@ impl DriverTask {
     /// Passes the batch to the state machine, and performs all effects.
     async fn step(&mut self) -> Result<(), StopReason> {
         if !self.former_addresses.is_empty()
-            && self.batch.iter().any(|input| matches!(input, AcceptedRequest::Input(MachineInput::Received { .. })))
+            && self
+                .batch
+                .iter()
+                .any(|input| matches!(input, AcceptedRequest::Input(MachineInput::Received { .. })))
         {
             let addresses = std::mem::take(&mut self.former_addresses);
-            if self.transport.find_other_instance(&addresses).await.is_some() {
-                return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
+            if self
+                .transport
+                .find_other_instance(&addresses)
+                .await
+                .is_some()
+            {
+                return Err(HaltReason::DuplicateIdentity {
+                    node: self.machine.status().node,
+                }
+                .into());
             }
         }
         let mut now = self.clock.now();
-        self.errand_budget.renew(self.batch.len(), self.clock.instant(now.time));
+        self.errand_budget
+            .renew(self.batch.len(), self.clock.instant(now.time));
         self.machine.handle_input(MachineInput::TasksFinished, now);
         for connected in self.transport.take_new_peers() {
             self.machine.handle_input(connected, now);
@@ -443,9 +514,18 @@ impl DriverTask {
         if let Some(section) = self.route_ages.completed_section(&self.machine, now) {
             let (response, _unread) = oneshot::channel();
             // First, so that it replaces no newer routes.
-            self.batch.insert(0, self.pending.accept(Request::Publish { sections: vec![section], response }));
+            self.batch.insert(
+                0,
+                self.pending.accept(Request::Publish {
+                    sections: vec![section],
+                    response,
+                }),
+            );
         }
-        let has_timeout = matches!(self.batch.last(), Some(AcceptedRequest::Input(MachineInput::Timeout)));
+        let has_timeout = matches!(
+            self.batch.last(),
+            Some(AcceptedRequest::Input(MachineInput::Timeout))
+        );
         for mut request in self.batch.drain(..) {
             if !request.is_only_queued() {
                 now = self.clock.now();
@@ -455,18 +535,26 @@ impl DriverTask {
             }
             match request {
                 AcceptedRequest::Input(input) => {
-                    if let Some(InputAnswer::Backup(message)) = self.machine.handle_input(input, now) {
+                    if let Some(InputAnswer::Backup(message)) =
+                        self.machine.handle_input(input, now)
+                    {
                         let _unread = self.outputs.backup_messages.send(message);
                     }
                 }
-                AcceptedRequest::Ask { input, response } => drop(response.send(self.machine.handle_input(input, now))),
+                AcceptedRequest::Ask { input, response } => {
+                    drop(response.send(self.machine.handle_input(input, now)))
+                }
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
             }
         }
         let mut effects = std::mem::take(&mut self.effects);
         effects.extend(std::iter::from_fn(|| self.machine.poll_effect()));
-        if effects.iter().any(|effect| matches!(effect, Effect::Store { .. })) {
-            self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
+        if effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Store { .. }))
+        {
+            self.needed_format
+                .fetch_max(self.machine.stored_format(), Ordering::Release);
         }
         self.pending.read_clock();
         // Before the writes, so that no answer waits for the sync of a later entry.
@@ -481,7 +569,8 @@ impl DriverTask {
         // Timers fire often enough, so no request has to wait for this.
         if has_timeout || self.machine.awaits_group_logs() {
             self.leader_probes.review(&self.machine);
-            self.log_checker.review(requested_verifications(&self.machine));
+            self.log_checker
+                .review(requested_verifications(&self.machine));
             if let Some(reopener) = &mut self.reopener {
                 reopener.review(&mut self.machine, &mut self.disk).await;
             }
@@ -491,10 +580,16 @@ impl DriverTask {
 
     async fn perform(&mut self, effect: Effect) -> Result<(), StopReason> {
         match effect {
-            Effect::Store { write_id, writes } => self.disk.write(write_id, writes, &mut self.errand_budget).await,
+            Effect::Store { write_id, writes } => {
+                self.disk
+                    .write(write_id, writes, &mut self.errand_budget)
+                    .await
+            }
             Effect::Send { to, channel, bytes } => {
                 let outcome = self.transport.send(&to, channel, bytes);
-                if let (SendOutcome::NotSent, Channel::Datagram, Some(peer)) = (outcome, channel, to.key) {
+                if let (SendOutcome::NotSent, Channel::Datagram, Some(peer)) =
+                    (outcome, channel, to.key)
+                {
                     self.unsent.insert(peer);
                 }
             }
@@ -503,20 +598,34 @@ impl DriverTask {
                 self.pending.answer(request, reply);
             }
             Effect::View { view, changed: _ } => {
-                self.outputs.events.skip_to(view.cluster_state.position().index);
+                self.outputs
+                    .events
+                    .skip_to(view.cluster_state.position().index);
                 self.outputs.view.send_replace(Some(view));
                 self.send_desired();
             }
-            Effect::Applied { position, logged, event } => {
+            Effect::Applied {
+                position,
+                logged,
+                event,
+            } => {
                 let event = logged.change_of_view().map_or(event, Arc::new);
-                self.outputs.events.send(AppliedEvent { position, logged, event });
+                self.outputs.events.send(AppliedEvent {
+                    position,
+                    logged,
+                    event,
+                });
             }
             Effect::Desired { role, desired } => {
                 self.withheld.insert(role, desired);
                 self.send_desired();
             }
             Effect::Order(order) => drop(self.outputs.executor.try_send(ToExecutor::Order(order))),
-            Effect::ReadOutput(request) => drop(self.outputs.executor.try_send(ToExecutor::ReadOutput(request))),
+            Effect::ReadOutput(request) => drop(
+                self.outputs
+                    .executor
+                    .try_send(ToExecutor::ReadOutput(request)),
+            ),
             Effect::Report(report) => {
                 self.log.log(&report, Instant::now());
                 self.outputs.reports.send(Arc::new(report));
@@ -533,10 +642,14 @@ impl DriverTask {
             return;
         }
         let view = self.outputs.view.borrow().clone();
-        let member = view.as_ref().and_then(|view| view.cluster_state.member(view.node));
+        let member = view
+            .as_ref()
+            .and_then(|view| view.cluster_state.member(view.node));
         self.withheld.retain(|role, desired| {
             let name = self.machine.roles().nth(*role).map(|(spec, _)| &spec.name);
-            if member.is_some_and(|member| member.roles.iter().all(|joined| Some(&joined.name) != name)) {
+            if member
+                .is_some_and(|member| member.roles.iter().all(|joined| Some(&joined.name) != name))
+            {
                 return true;
             }
             if let Some(sender) = self.outputs.desired.get(*role).and_then(Option::as_ref) {
@@ -570,9 +683,18 @@ impl DriverTask {
 
 fn input_of((incoming, arrived): (TransportEvent, Instant)) -> MachineInput {
     match incoming {
-        TransportEvent::Frame { peer, source, channel, bytes } => {
-            MachineInput::Received { peer, source, channel, bytes, queued_for: arrived.elapsed() }
-        }
+        TransportEvent::Frame {
+            peer,
+            source,
+            channel,
+            bytes,
+        } => MachineInput::Received {
+            peer,
+            source,
+            channel,
+            bytes,
+            queued_for: arrived.elapsed(),
+        },
         TransportEvent::Disconnected { peer } => MachineInput::Disconnected { peer },
         TransportEvent::DialUnanswered { peer } => MachineInput::DialUnanswered { peer },
     }

@@ -74,8 +74,15 @@ pub(crate) struct DriverStatus {
 
 impl DriverStatus {
     pub(crate) fn of(machine: &Machine) -> Self {
-        let roles = machine.roles().map(|(spec, status)| (spec.clone(), status.clone())).collect();
-        DriverStatus { machine: machine.status(), roles, last_leader_heartbeat: machine.last_leader_heartbeat() }
+        let roles = machine
+            .roles()
+            .map(|(spec, status)| (spec.clone(), status.clone()))
+            .collect();
+        DriverStatus {
+            machine: machine.status(),
+            roles,
+            last_leader_heartbeat: machine.last_leader_heartbeat(),
+        }
     }
 }
 
@@ -90,7 +97,10 @@ pub(crate) struct AppliedEvents {
 
 impl AppliedEvents {
     pub(crate) fn new() -> Self {
-        AppliedEvents { feed: FeedSender::new(), last: None }
+        AppliedEvents {
+            feed: FeedSender::new(),
+            last: None,
+        }
     }
 
     pub(crate) fn subscriber(&self) -> FeedSubscriber<AppliedEvent> {
@@ -106,7 +116,11 @@ impl AppliedEvents {
 
     /// Notes that the cluster state now includes all events up to `index`.
     pub(super) fn skip_to(&mut self, index: Index) {
-        if let Some(skipped) = self.last.and_then(|last| index.0.checked_sub(last.0)).filter(|skipped| *skipped > 0) {
+        if let Some(skipped) = self
+            .last
+            .and_then(|last| index.0.checked_sub(last.0))
+            .filter(|skipped| *skipped > 0)
+        {
             self.feed.skip(skipped);
         }
         self.last = self.last.max(Some(index));
@@ -131,7 +145,10 @@ impl DriverOutputs {
     /// Publishes the current status. Wakes subscribers only if more than the time of the last contact has changed.
     pub(crate) fn publish_status(&self, machine: &Machine) {
         self.status.send_if_modified(|last| {
-            let differs = last.machine != machine.status() || machine.roles().ne(last.roles.iter().map(|(spec, status)| (spec, status)));
+            let differs = last.machine != machine.status()
+                || machine
+                    .roles()
+                    .ne(last.roles.iter().map(|(spec, status)| (spec, status)));
             if differs {
                 *last = DriverStatus::of(machine);
             }
@@ -158,7 +175,9 @@ pub enum StopReason {
     #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
     Panicked(String),
     /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.
-    #[error("the node cannot accept connections of other nodes any more, because {0}; start it again")]
+    #[error(
+        "the node cannot accept connections of other nodes any more, because {0}; start it again"
+    )]
     TransportFailed(String),
 }
 
@@ -170,9 +189,23 @@ mod tests {
     use crate::feed::FeedItem;
 
     fn applied(index: u64) -> AppliedEvent {
-        let event = Event::Restarted { node: NodeId::new(1, 1) };
-        let position = Position { epoch: Epoch { generation: 1, number: 1, tag: 1 }, index: Index(index), chain: Digest256::default() };
-        AppliedEvent { position, logged: LogEvent::new(Index(index), Default::default(), &event), event: Arc::new(event) }
+        let event = Event::Restarted {
+            node: NodeId::new(1, 1),
+        };
+        let position = Position {
+            epoch: Epoch {
+                generation: 1,
+                number: 1,
+                tag: 1,
+            },
+            index: Index(index),
+            chain: Digest256::default(),
+        };
+        AppliedEvent {
+            position,
+            logged: LogEvent::new(Index(index), Default::default(), &event),
+            event: Arc::new(event),
+        }
     }
 
     #[tokio::test]
@@ -187,7 +220,11 @@ mod tests {
         events.send(applied(18));
         drop(events);
         let item = |index| Some(FeedItem::New(applied(index)));
-        assert_eq!(feed.next().await, item(11), "events before the first view are not reported");
+        assert_eq!(
+            feed.next().await,
+            item(11),
+            "events before the first view are not reported"
+        );
         assert_eq!(feed.next().await, Some(FeedItem::Missed(3)));
         assert_eq!(feed.next().await, item(15));
         assert_eq!(feed.next().await, Some(FeedItem::Missed(2)));

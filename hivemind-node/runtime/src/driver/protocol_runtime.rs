@@ -16,7 +16,10 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
+use rustix::time::{
+    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+    timerfd_settime,
+};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 
@@ -45,16 +48,26 @@ impl ProtocolRuntime {
     /// The system refuses a thread or a file descriptor.
     pub fn start() -> io::Result<Self> {
         let timer = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC)?;
-        let errands = Arc::new(Errands { state: Mutex::default(), added: Notify::new(), returned: Notify::new(), timer });
+        let errands = Arc::new(Errands {
+            state: Mutex::default(),
+            added: Notify::new(),
+            returned: Notify::new(),
+            timer,
+        });
         let own = Arc::clone(&errands);
         let (started, result) = sync_channel(1);
         // Not supervised: the runtime catches the panics of its tasks, and errands catch their own.
-        std::thread::Builder::new().name("protocol".into()).spawn(move || {
-            if let Err(error) = run_threads(&own, &started) {
-                let _ = started.send(Err(error));
-            }
-        })?;
-        Ok(ProtocolRuntime { handle: result.recv().map_err(io::Error::other)??, errands })
+        std::thread::Builder::new()
+            .name("protocol".into())
+            .spawn(move || {
+                if let Err(error) = run_threads(&own, &started) {
+                    let _ = started.send(Err(error));
+                }
+            })?;
+        Ok(ProtocolRuntime {
+            handle: result.recv().map_err(io::Error::other)??,
+            errands,
+        })
     }
 }
 
@@ -66,10 +79,15 @@ impl Drop for ProtocolRuntime {
 }
 
 fn run_threads(errands: &Errands, started: &SyncSender<io::Result<Handle>>) -> io::Result<()> {
-    let runtime = Builder::new_current_thread().thread_name("disk").enable_all().build()?;
+    let runtime = Builder::new_current_thread()
+        .thread_name("disk")
+        .enable_all()
+        .build()?;
     let result = std::thread::scope(|scope| -> io::Result<()> {
         // Not supervised: it only runs the same runtime.
-        std::thread::Builder::new().name("standby".into()).spawn_scoped(scope, || errands.stand_by(&runtime))?;
+        std::thread::Builder::new()
+            .name("standby".into())
+            .spawn_scoped(scope, || errands.stand_by(&runtime))?;
         let _ = started.send(Ok(runtime.handle().clone()));
         errands.serve(&runtime);
         Ok(())
@@ -169,8 +187,12 @@ impl Errands {
 
     /// Zero cancels the timer.
     fn set_timer(&self, delay: Duration) {
-        let once = Itimerspec { it_interval: Timespec::default(), it_value: delay.try_into().expect("the delay is short") };
-        timerfd_settime(&self.timer, TimerfdTimerFlags::empty(), &once).expect("the timer and its time are valid");
+        let once = Itimerspec {
+            it_interval: Timespec::default(),
+            it_value: delay.try_into().expect("the delay is short"),
+        };
+        timerfd_settime(&self.timer, TimerfdTimerFlags::empty(), &once)
+            .expect("the timer and its time are valid");
     }
 }
 
@@ -190,7 +212,9 @@ mod tests {
 
     impl Errand for Blocking {
         fn run(self: Box<Self>) {
-            self.events.send(format!("errand on {}", thread_name())).unwrap();
+            self.events
+                .send(format!("errand on {}", thread_name()))
+                .unwrap();
             let _ = self.held.recv();
         }
 
@@ -209,9 +233,20 @@ mod tests {
         let (events, seen) = sync_channel(4);
         let blocking = || {
             let (release, held) = sync_channel(0);
-            (release, Box::new(Blocking { events: events.clone(), held }))
+            (
+                release,
+                Box::new(Blocking {
+                    events: events.clone(),
+                    held,
+                }),
+            )
         };
-        let running_thread = async || tokio::time::timeout(TIMEOUT, runtime.handle.spawn(async { thread_name() })).await.unwrap().unwrap();
+        let running_thread = async || {
+            tokio::time::timeout(TIMEOUT, runtime.handle.spawn(async { thread_name() }))
+                .await
+                .unwrap()
+                .unwrap()
+        };
         for _ in 0..3 {
             let (release, hanging) = blocking();
             let (_, behind) = blocking();
@@ -238,6 +273,12 @@ mod tests {
         let runtime = ProtocolRuntime::start().unwrap();
         let task = runtime.handle.spawn(std::future::pending::<()>());
         drop(runtime);
-        assert!(tokio::time::timeout(TIMEOUT, task).await.unwrap().unwrap_err().is_cancelled());
+        assert!(
+            tokio::time::timeout(TIMEOUT, task)
+                .await
+                .unwrap()
+                .unwrap_err()
+                .is_cancelled()
+        );
     }
 }

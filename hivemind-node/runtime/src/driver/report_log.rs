@@ -24,13 +24,20 @@ struct KindState {
 
 impl ReportLog {
     pub(super) fn new(node: NodeName) -> Self {
-        ReportLog { node, kinds: BTreeMap::new() }
+        ReportLog {
+            node,
+            kinds: BTreeMap::new(),
+        }
     }
 
     /// Logs a report, or counts it as left out.
     pub(super) fn log(&mut self, report: &Report, now: Instant) {
         // A node has few problems at a time, and each one is different.
-        let left_out = if matches!(report, Report::Problem { .. }) { Some(0) } else { self.admit(kind(report), now) };
+        let left_out = if matches!(report, Report::Problem { .. }) {
+            Some(0)
+        } else {
+            self.admit(kind(report), now)
+        };
         if let Some(left_out) = left_out {
             write(&self.node, report, left_out);
         }
@@ -39,7 +46,13 @@ impl ReportLog {
     /// Returns how many reports of this kind were left out since the last logged one, or `None` if this one is left out too.
     fn admit(&mut self, kind: &str, now: Instant) -> Option<u64> {
         let Some(state) = self.kinds.get_mut(kind) else {
-            self.kinds.insert(kind.into(), KindState { last_logged: now, left_out: 0 });
+            self.kinds.insert(
+                kind.into(),
+                KindState {
+                    last_logged: now,
+                    left_out: 0,
+                },
+            );
             return Some(0);
         };
         if now.duration_since(state.last_logged) < INTERVAL {
@@ -73,7 +86,9 @@ fn kind(report: &Report) -> &str {
 
 fn write(node: &NodeName, report: &Report, left_out: u64) {
     match report {
-        Report::Dropped { peer, reason } => tracing::debug!(%node, %peer, ?reason, left_out, "dropped a frame from the network"),
+        Report::Dropped { peer, reason } => {
+            tracing::debug!(%node, %peer, ?reason, left_out, "dropped a frame from the network")
+        }
         Report::Phase(phase) => tracing::info!(%node, left_out, "{phase}"),
         Report::ConflictingConfig { node: host } => {
             tracing::warn!(%node, %host, left_out, "two different configs have the same version; the one with the larger hash is used");
@@ -81,11 +96,17 @@ fn write(node: &NodeName, report: &Report, left_out: u64) {
         Report::SeqJumped => {
             tracing::warn!(%node, left_out, "another node has a newer version of this node's own config; publishing it again with a higher version")
         }
-        Report::Fork { with } => tracing::error!(%node, %with, left_out, "two nodes have different events at the same position"),
+        Report::Fork { with } => {
+            tracing::error!(%node, %with, left_out, "two nodes have different events at the same position")
+        }
         Report::FailureReported { suspect, reporter } => {
             tracing::info!(%node, %suspect, %reporter, left_out, "a member reports that it cannot reach another")
         }
-        Report::DuplicateNode { node: duplicate, original, copy } => {
+        Report::DuplicateNode {
+            node: duplicate,
+            original,
+            copy,
+        } => {
             tracing::error!(%node, %duplicate, %original, %copy, left_out, "two processes run with the same identity because a data folder was copied; the copy is refused");
         }
         Report::UntrustedClusterState { peer } => {
@@ -94,7 +115,11 @@ fn write(node: &NodeName, report: &Report, left_out: u64) {
         Report::NotFollowing { node: follower } => {
             tracing::warn!(%node, %follower, left_out, "a voter or learner does not answer Raft messages or does not catch up");
         }
-        Report::NewGeneration { generation, discarded, new_ca: _ } => {
+        Report::NewGeneration {
+            generation,
+            discarded,
+            new_ca: _,
+        } => {
             tracing::warn!(%node, generation, discarded = discarded.len(), "the cluster was recovered; this node follows the new generation");
             // The number of lines is limited.
             for changes in discarded.chunks(20) {
@@ -104,10 +129,18 @@ fn write(node: &NodeName, report: &Report, left_out: u64) {
         Report::UnconfirmedRecovery { peer } => {
             tracing::error!(%node, %peer, left_out, "another node says that the cluster was recovered, but the recovery key did not sign that");
         }
-        Report::Problem { finding, is_over: false } => tracing::warn!(%node, "problem: {}", finding.message),
-        Report::Problem { finding, is_over: true } => tracing::info!(%node, "the problem is over: {}", finding.message),
+        Report::Problem {
+            finding,
+            is_over: false,
+        } => tracing::warn!(%node, "problem: {}", finding.message),
+        Report::Problem {
+            finding,
+            is_over: true,
+        } => tracing::info!(%node, "the problem is over: {}", finding.message),
         Report::Limit(what) => tracing::warn!(%node, left_out, "limit reached: {what}"),
-        Report::CacheDamaged(what) => tracing::warn!(%node, left_out, "a cache entry is damaged and will be rebuilt: {what}"),
+        Report::CacheDamaged(what) => {
+            tracing::warn!(%node, left_out, "a cache entry is damaged and will be rebuilt: {what}")
+        }
     }
 }
 

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
-use hivemind_core::machine::{InputAnswer, Machine, MachineInput, PublishError, RecoveryError, Reply};
+use hivemind_core::machine::{
+    InputAnswer, Machine, MachineInput, PublishError, RecoveryError, Reply,
+};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::MemberProblem;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
@@ -93,15 +95,26 @@ pub(crate) enum Request {
 /// Reads state of the state machine without changing it.
 pub(crate) enum MachineQuery {
     /// `None` if this node is not a voter.
-    Tokens { response: oneshot::Sender<Option<Vec<TokenInfo>>> },
+    Tokens {
+        response: oneshot::Sender<Option<Vec<TokenInfo>>>,
+    },
     /// All enrolled keys. `None` if this node is not a voter.
-    Admitted { response: oneshot::Sender<Option<Vec<EnrolledKey>>> },
+    Admitted {
+        response: oneshot::Sender<Option<Vec<EnrolledKey>>>,
+    },
     /// `None` if this node is not a voter.
-    VoterOverrides { response: oneshot::Sender<Option<Vec<(NodeId, VoterOverride)>>> },
+    VoterOverrides {
+        response: oneshot::Sender<Option<Vec<(NodeId, VoterOverride)>>>,
+    },
     /// The last events that the node keeps.
-    History { response: oneshot::Sender<Vec<LogEvent>> },
+    History {
+        response: oneshot::Sender<Vec<LogEvent>>,
+    },
     /// The name under which a key was admitted.
-    AdmittedName { key: PublicKey, response: oneshot::Sender<Option<NodeName>> },
+    AdmittedName {
+        key: PublicKey,
+        response: oneshot::Sender<Option<NodeName>>,
+    },
     /// Any other question.
     Call(Box<dyn FnOnce(&Machine) + Send>),
     /// The one exception, for released programs that call `NodeHandle::change`.
@@ -118,10 +131,16 @@ impl MachineQuery {
     pub(super) fn answer(self, machine: &mut Machine) {
         match self {
             MachineQuery::Tokens { response } => drop(response.send(machine.queries().tokens())),
-            MachineQuery::Admitted { response } => drop(response.send(machine.queries().enrolled_keys())),
-            MachineQuery::VoterOverrides { response } => drop(response.send(machine.queries().voter_overrides())),
+            MachineQuery::Admitted { response } => {
+                drop(response.send(machine.queries().enrolled_keys()))
+            }
+            MachineQuery::VoterOverrides { response } => {
+                drop(response.send(machine.queries().voter_overrides()))
+            }
             MachineQuery::History { response } => drop(response.send(machine.queries().history())),
-            MachineQuery::AdmittedName { key, response } => drop(response.send(machine.queries().admitted_name(&key))),
+            MachineQuery::AdmittedName { key, response } => {
+                drop(response.send(machine.queries().admitted_name(&key)))
+            }
             MachineQuery::Call(call) => call(machine),
             MachineQuery::ReleasedChange(change) => change(machine),
         }
@@ -134,7 +153,10 @@ pub(super) enum AcceptedRequest {
     /// The state machine gets this input and replies later.
     Input(MachineInput),
     /// The state machine gets this input and answers at once.
-    Ask { input: MachineInput, response: oneshot::Sender<Option<InputAnswer>> },
+    Ask {
+        input: MachineInput,
+        response: oneshot::Sender<Option<InputAnswer>>,
+    },
     /// The driver answers it at once.
     Query(MachineQuery),
 }
@@ -143,7 +165,12 @@ impl AcceptedRequest {
     /// Whether the machine only adds it to a batch. Reading the clocks would take longer than that.
     pub(super) fn is_only_queued(&self) -> bool {
         use MachineInput::{ProposePatiently, ProposeToGroup, QueryGroup};
-        matches!(self, AcceptedRequest::Input(ProposeToGroup { .. } | ProposePatiently { .. } | QueryGroup { .. }))
+        matches!(
+            self,
+            AcceptedRequest::Input(
+                ProposeToGroup { .. } | ProposePatiently { .. } | QueryGroup { .. }
+            )
+        )
     }
 }
 
@@ -174,7 +201,13 @@ pub(super) struct PendingRequests {
 
 impl PendingRequests {
     pub(super) fn new(measurements: Arc<Measurements>) -> Self {
-        PendingRequests { next: 0, senders: FxHashMap::default(), local_queries: FxHashSet::default(), now: Instant::now(), measurements }
+        PendingRequests {
+            next: 0,
+            senders: FxHashMap::default(),
+            local_queries: FxHashSet::default(),
+            now: Instant::now(),
+            measurements,
+        }
     }
 
     /// Sets the time of the following requests and replies. A whole batch shares it, because the clock costs more than a request.
@@ -183,7 +216,8 @@ impl PendingRequests {
     }
 
     pub(super) fn has_room(&self) -> bool {
-        self.senders.len() - self.local_queries.len() < MAX_PENDING && self.local_queries.len() < MAX_LOCAL_QUERIES
+        self.senders.len() - self.local_queries.len() < MAX_PENDING
+            && self.local_queries.len() < MAX_LOCAL_QUERIES
     }
 
     /// Gives a request an id and keeps the channel for its response.
@@ -191,32 +225,108 @@ impl PendingRequests {
         let id = RequestId(self.next);
         self.next += 1;
         let (input, sender) = match request {
-            Request::Publish { sections, response } => (MachineInput::Publish { request: id, sections }, ResponseSender::Publish(response)),
-            Request::Propose { operation, response } => {
-                (MachineInput::Propose { request: id, operation: *operation }, ResponseSender::Propose(response))
-            }
-            Request::Read { response } => (MachineInput::Read { request: id }, ResponseSender::Read(response)),
-            Request::ProposeToGroup { group, command, is_patient: true, response } => {
-                (MachineInput::ProposePatiently { request: id, group, command }, ResponseSender::ProposeToGroup(response))
-            }
-            Request::ProposeToGroup { group, command, is_patient: false, response } => {
-                (MachineInput::ProposeToGroup { request: id, group, command }, ResponseSender::ProposeToGroup(response))
-            }
-            Request::ReadGroup { group, response } => (MachineInput::ReadGroup { request: id, group }, ResponseSender::ReadGroup(response)),
-            Request::QueryGroup { group, query, is_linearizable, response } => {
+            Request::Publish { sections, response } => (
+                MachineInput::Publish {
+                    request: id,
+                    sections,
+                },
+                ResponseSender::Publish(response),
+            ),
+            Request::Propose {
+                operation,
+                response,
+            } => (
+                MachineInput::Propose {
+                    request: id,
+                    operation: *operation,
+                },
+                ResponseSender::Propose(response),
+            ),
+            Request::Read { response } => (
+                MachineInput::Read { request: id },
+                ResponseSender::Read(response),
+            ),
+            Request::ProposeToGroup {
+                group,
+                command,
+                is_patient: true,
+                response,
+            } => (
+                MachineInput::ProposePatiently {
+                    request: id,
+                    group,
+                    command,
+                },
+                ResponseSender::ProposeToGroup(response),
+            ),
+            Request::ProposeToGroup {
+                group,
+                command,
+                is_patient: false,
+                response,
+            } => (
+                MachineInput::ProposeToGroup {
+                    request: id,
+                    group,
+                    command,
+                },
+                ResponseSender::ProposeToGroup(response),
+            ),
+            Request::ReadGroup { group, response } => (
+                MachineInput::ReadGroup { request: id, group },
+                ResponseSender::ReadGroup(response),
+            ),
+            Request::QueryGroup {
+                group,
+                query,
+                is_linearizable,
+                response,
+            } => {
                 self.local_queries.extend((!is_linearizable).then_some(id));
-                (MachineInput::QueryGroup { request: id, group, query, is_linearizable }, ResponseSender::QueryGroup(response))
+                (
+                    MachineInput::QueryGroup {
+                        request: id,
+                        group,
+                        query,
+                        is_linearizable,
+                    },
+                    ResponseSender::QueryGroup(response),
+                )
             }
-            Request::ConfirmAtVoters { index, response } => {
-                (MachineInput::ConfirmAtVoters { request: id, index }, ResponseSender::ConfirmAtVoters(response))
-            }
-            Request::Recover { recovery, response } => (MachineInput::Recover { request: id, recovery }, ResponseSender::Recover(response)),
-            Request::ListProblems { response } => (MachineInput::ListProblems { request: id }, ResponseSender::ListProblems(response)),
-            Request::AskAboutRuns { question, credential, response } => {
-                (MachineInput::AskAboutRuns { request: id, question, credential }, ResponseSender::Runs(response))
-            }
+            Request::ConfirmAtVoters { index, response } => (
+                MachineInput::ConfirmAtVoters { request: id, index },
+                ResponseSender::ConfirmAtVoters(response),
+            ),
+            Request::Recover { recovery, response } => (
+                MachineInput::Recover {
+                    request: id,
+                    recovery,
+                },
+                ResponseSender::Recover(response),
+            ),
+            Request::ListProblems { response } => (
+                MachineInput::ListProblems { request: id },
+                ResponseSender::ListProblems(response),
+            ),
+            Request::AskAboutRuns {
+                question,
+                credential,
+                response,
+            } => (
+                MachineInput::AskAboutRuns {
+                    request: id,
+                    question,
+                    credential,
+                },
+                ResponseSender::Runs(response),
+            ),
             Request::Input(input) => return AcceptedRequest::Input(*input),
-            Request::Ask { input, response } => return AcceptedRequest::Ask { input: *input, response },
+            Request::Ask { input, response } => {
+                return AcceptedRequest::Ask {
+                    input: *input,
+                    response,
+                };
+            }
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
         self.senders.insert(id, (sender, self.now));
@@ -231,22 +341,54 @@ impl PendingRequests {
             return;
         };
         match sender {
-            ResponseSender::Propose(_) => self.measurements.commits.control.record(self.now - accepted),
-            ResponseSender::ProposeToGroup(_) => self.measurements.commits.regions.record(self.now - accepted),
+            ResponseSender::Propose(_) => self
+                .measurements
+                .commits
+                .control
+                .record(self.now - accepted),
+            ResponseSender::ProposeToGroup(_) => self
+                .measurements
+                .commits
+                .regions
+                .record(self.now - accepted),
             _ => {}
         }
         match (sender, reply) {
-            (ResponseSender::Publish(response), Reply::Published { seq }) => drop(response.send(Ok(seq))),
-            (ResponseSender::Publish(response), Reply::NotPublished(error)) => drop(response.send(Err(error))),
-            (ResponseSender::Propose(response), Reply::Proposed(outcome)) => drop(response.send(outcome)),
-            (ResponseSender::Read(response), Reply::Readable { position }) => drop(response.send(Some(position))),
+            (ResponseSender::Publish(response), Reply::Published { seq }) => {
+                drop(response.send(Ok(seq)))
+            }
+            (ResponseSender::Publish(response), Reply::NotPublished(error)) => {
+                drop(response.send(Err(error)))
+            }
+            (ResponseSender::Propose(response), Reply::Proposed(outcome)) => {
+                drop(response.send(outcome))
+            }
+            (ResponseSender::Read(response), Reply::Readable { position }) => {
+                drop(response.send(Some(position)))
+            }
             (ResponseSender::Read(response), Reply::NotReadable) => drop(response.send(None)),
-            (ResponseSender::ProposeToGroup(response), Reply::GroupOutcome(outcome)) => drop(response.send(outcome)),
-            (ResponseSender::ReadGroup(response), Reply::GroupRead { is_confirmed }) => drop(response.send(is_confirmed)),
-            (ResponseSender::QueryGroup(response), Reply::GroupAnswer(answer)) => drop(response.send(answer)),
-            (ResponseSender::ConfirmAtVoters(response), Reply::ConfirmedAtVoters { missing }) => drop(response.send(missing)),
-            (ResponseSender::Recover(response), Reply::Recovered(result)) => drop(response.send(result)),
-            (ResponseSender::ListProblems(response), Reply::Problems { problems, is_complete }) => {
+            (ResponseSender::ProposeToGroup(response), Reply::GroupOutcome(outcome)) => {
+                drop(response.send(outcome))
+            }
+            (ResponseSender::ReadGroup(response), Reply::GroupRead { is_confirmed }) => {
+                drop(response.send(is_confirmed))
+            }
+            (ResponseSender::QueryGroup(response), Reply::GroupAnswer(answer)) => {
+                drop(response.send(answer))
+            }
+            (ResponseSender::ConfirmAtVoters(response), Reply::ConfirmedAtVoters { missing }) => {
+                drop(response.send(missing))
+            }
+            (ResponseSender::Recover(response), Reply::Recovered(result)) => {
+                drop(response.send(result))
+            }
+            (
+                ResponseSender::ListProblems(response),
+                Reply::Problems {
+                    problems,
+                    is_complete,
+                },
+            ) => {
                 drop(response.send((problems, is_complete)));
             }
             (ResponseSender::Runs(response), Reply::Runs(answer)) => drop(response.send(answer)),
@@ -265,12 +407,17 @@ mod tests {
     fn a_reply_reaches_its_caller_and_a_closed_channel_is_ignored() {
         let mut pending = PendingRequests::new(Arc::default());
         let (response, mut caller) = oneshot::channel();
-        let AcceptedRequest::Input(MachineInput::Read { request }) = pending.accept(Request::Read { response }) else {
+        let AcceptedRequest::Input(MachineInput::Read { request }) =
+            pending.accept(Request::Read { response })
+        else {
             panic!("not a read")
         };
         let (response, closed) = oneshot::channel();
         let AcceptedRequest::Input(MachineInput::Propose { request: other, .. }) =
-            pending.accept(Request::Propose { operation: Box::new(ControlOperation::FinishRestart { node: NodeId::NONE }), response })
+            pending.accept(Request::Propose {
+                operation: Box::new(ControlOperation::FinishRestart { node: NodeId::NONE }),
+                response,
+            })
         else {
             panic!("not a proposal")
         };

@@ -16,7 +16,12 @@ pub(super) struct RouteAges {
 
 impl Default for RouteAges {
     fn default() -> Self {
-        RouteAges { written: Moment { index: Moment::UNKNOWN, time: Moment::UNKNOWN } }
+        RouteAges {
+            written: Moment {
+                index: Moment::UNKNOWN,
+                time: Moment::UNKNOWN,
+            },
+        }
     }
 }
 
@@ -24,8 +29,14 @@ impl RouteAges {
     /// Adds the history to sections that the machine publishes next.
     pub(super) fn add_history(&mut self, sections: &mut [Section], machine: &Machine, now: Now) {
         let kind = HttpSection::kind();
-        let others: usize = sections.iter().filter(|section| section.kind != kind).map(|section| section.body.len()).sum();
-        let Some(section) = sections.iter_mut().find(|section| section.kind == kind) else { return };
+        let others: usize = sections
+            .iter()
+            .filter(|section| section.kind != kind)
+            .map(|section| section.body.len())
+            .sum();
+        let Some(section) = sections.iter_mut().find(|section| section.kind == kind) else {
+            return;
+        };
         self.written = moment(machine, now);
         let last = machine.own_section(&kind).unwrap_or_default();
         let limit = SECTION_LIMIT.min(CONFIG_LIMIT.saturating_sub(others));
@@ -49,15 +60,22 @@ impl RouteAges {
         if last == body {
             return None;
         }
-        Some(Section { kind: HttpSection::kind(), body: body.into() })
+        Some(Section {
+            kind: HttpSection::kind(),
+            body: body.into(),
+        })
     }
 }
 
 fn moment(machine: &Machine, now: Now) -> Moment {
     // With an old index, a new route would rank before the recent routes of other hosts.
-    let current = machine.view().filter(|view| !view.condition.stale && !view.condition.degraded);
+    let current = machine
+        .view()
+        .filter(|view| !view.condition.stale && !view.condition.degraded);
     Moment {
-        index: current.map_or(Moment::UNKNOWN, |view| view.cluster_state.position().index.0),
+        index: current.map_or(Moment::UNKNOWN, |view| {
+            view.cluster_state.position().index.0
+        }),
         time: common_time(machine, now).map_or(Moment::UNKNOWN, |time| time.0),
     }
 }

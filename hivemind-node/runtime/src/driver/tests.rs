@@ -67,11 +67,24 @@ fn prepare() -> (Fixture, DriverTask) {
     let name = NodeName::new("voter1").unwrap();
     let own = Ed25519Keys::generate().unwrap();
     let authority = CertificateAuthority::new(cluster).unwrap();
-    let identity = authority.issue(Arc::new(Ed25519Keys::from_pkcs8(own.pkcs8()).unwrap()), &name).unwrap();
-    let keys = Arc::new(PanickingKeys { keys: own, armed: AtomicBool::new(false) });
+    let identity = authority
+        .issue(
+            Arc::new(Ed25519Keys::from_pkcs8(own.pkcs8()).unwrap()),
+            &name,
+        )
+        .unwrap();
+    let keys = Arc::new(PanickingKeys {
+        keys: own,
+        armed: AtomicBool::new(false),
+    });
     let new_key = || identity.keys().pkcs8().to_vec();
     let (storage, recovered, _) = Storage::in_memory(&new_key);
-    let (transport, incoming) = Transport::bind("127.0.0.1:0".parse().unwrap(), &identity, TransportSettings::default()).unwrap();
+    let (transport, incoming) = Transport::bind(
+        "127.0.0.1:0".parse().unwrap(),
+        &identity,
+        TransportSettings::default(),
+    )
+    .unwrap();
     let startup = Startup {
         name,
         addresses: vec![transport.local_addr()],
@@ -114,48 +127,113 @@ fn prepare() -> (Fixture, DriverTask) {
     };
     let task = driver.into_task(
         disk,
-        DriverInputs { incoming, requests: requests_out, problems: ProblemBoard::default().subscribe(), shutdown },
+        DriverInputs {
+            incoming,
+            requests: requests_out,
+            problems: ProblemBoard::default().subscribe(),
+            shutdown,
+        },
         outputs,
         transport.clone(),
         &tasks,
     );
-    (Fixture { keys, disk_armed, status, stopped, requests, transport, tasks, authority, _shutdown: shutdown_in }, task)
+    (
+        Fixture {
+            keys,
+            disk_armed,
+            status,
+            stopped,
+            requests,
+            transport,
+            tasks,
+            authority,
+            _shutdown: shutdown_in,
+        },
+        task,
+    )
 }
 
 /// Waits until the node leads, arms a panic and proposes a command. Returns the stop reason after all tasks have ended.
-async fn stop_reason_after_panic(mut fixture: Fixture, arm: impl FnOnce(&Fixture)) -> Option<StopReason> {
-    let leads = fixture.status.wait_for(|status| status.machine.phase == Phase::Member && status.machine.leader.is_some());
-    let node = tokio::time::timeout(TIMEOUT, leads).await.unwrap().unwrap().machine.node;
+async fn stop_reason_after_panic(
+    mut fixture: Fixture,
+    arm: impl FnOnce(&Fixture),
+) -> Option<StopReason> {
+    let leads = fixture.status.wait_for(|status| {
+        status.machine.phase == Phase::Member && status.machine.leader.is_some()
+    });
+    let node = tokio::time::timeout(TIMEOUT, leads)
+        .await
+        .unwrap()
+        .unwrap()
+        .machine
+        .node;
     arm(&fixture);
     let (response, received) = oneshot::channel();
-    let operation = ControlOperation::AnnounceRestart { node, grace: Duration::from_secs(1) };
-    fixture.requests.send(Request::Propose { operation: Box::new(operation), response }).await.unwrap();
+    let operation = ControlOperation::AnnounceRestart {
+        node,
+        grace: Duration::from_secs(1),
+    };
+    fixture
+        .requests
+        .send(Request::Propose {
+            operation: Box::new(operation),
+            response,
+        })
+        .await
+        .unwrap();
     let stopped = fixture.stopped.wait_for(Option::is_some);
-    let reason = tokio::time::timeout(TIMEOUT, stopped).await.unwrap().unwrap().clone();
+    let reason = tokio::time::timeout(TIMEOUT, stopped)
+        .await
+        .unwrap()
+        .unwrap()
+        .clone();
     assert!(received.await.is_err());
-    tokio::time::timeout(TIMEOUT, fixture.tasks.wait_until_empty()).await.unwrap();
+    tokio::time::timeout(TIMEOUT, fixture.tasks.wait_until_empty())
+        .await
+        .unwrap();
     assert!(std::net::UdpSocket::bind(fixture.transport.local_addr()).is_ok());
     reason
 }
 
 #[tokio::test]
 async fn a_panic_of_the_state_machine_stops_the_node_and_is_reported() {
-    let reason = stop_reason_after_panic(start(), |fixture| fixture.keys.armed.store(true, Ordering::Relaxed)).await;
-    assert_eq!(reason, Some(StopReason::Panicked("injected panic".to_owned())));
+    let reason = stop_reason_after_panic(start(), |fixture| {
+        fixture.keys.armed.store(true, Ordering::Relaxed)
+    })
+    .await;
+    assert_eq!(
+        reason,
+        Some(StopReason::Panicked("injected panic".to_owned()))
+    );
 }
 
 #[tokio::test]
 async fn a_panic_of_the_disk_thread_stops_the_node_and_is_reported() {
-    let reason = stop_reason_after_panic(start(), |fixture| fixture.disk_armed.store(true, Ordering::Relaxed)).await;
-    assert_eq!(reason, Some(StopReason::Panicked("the disk thread: injected panic".to_owned())));
+    let reason = stop_reason_after_panic(start(), |fixture| {
+        fixture.disk_armed.store(true, Ordering::Relaxed)
+    })
+    .await;
+    assert_eq!(
+        reason,
+        Some(StopReason::Panicked(
+            "the disk thread: injected panic".to_owned()
+        ))
+    );
 }
 
 #[tokio::test]
 async fn a_transport_that_ends_stops_the_node_and_is_reported() {
     let mut fixture = start();
     fixture.transport.abort().await;
-    let stopped = tokio::time::timeout(TIMEOUT, fixture.stopped.wait_for(Option::is_some)).await.unwrap().unwrap().clone();
-    assert!(matches!(stopped, Some(StopReason::TransportFailed(_))), "{stopped:?}");
+    let stopped = tokio::time::timeout(TIMEOUT, fixture.stopped.wait_for(Option::is_some))
+        .await
+        .unwrap()
+        .unwrap()
+        .clone();
+    assert!(
+        matches!(stopped, Some(StopReason::TransportFailed(_))),
+        "{stopped:?}"
+    );
 }
 
 /// Runs the driver until `reached` holds.
@@ -165,7 +243,9 @@ async fn drive_until(task: &mut DriverTask, reached: impl Fn(&DriverTask) -> boo
             task.process_inputs().await.unwrap();
         }
     };
-    tokio::time::timeout(TIMEOUT, driving).await.expect("the condition holds in time");
+    tokio::time::timeout(TIMEOUT, driving)
+        .await
+        .expect("the condition holds in time");
 }
 
 #[tokio::test]
@@ -173,15 +253,36 @@ async fn frames_that_have_arrived_are_handled_before_timers() {
     const FRAMES: usize = 2 * MAX_BATCH;
     let (fixture, mut task) = prepare();
     task.step().await.unwrap();
-    drive_until(&mut task, |task| task.machine.status().phase == Phase::Member).await;
+    drive_until(&mut task, |task| {
+        task.machine.status().phase == Phase::Member
+    })
+    .await;
     // The driver does not run, as on a busy computer, while frames arrive and its timers become due.
-    let peer = fixture.authority.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("peer").unwrap()).unwrap();
-    let (peer, _incoming) = Transport::bind("127.0.0.1:0".parse().unwrap(), &peer, TransportSettings::default()).unwrap();
-    let to = Destination { key: Some(fixture.transport.public()), addresses: vec![fixture.transport.local_addr()] };
+    let peer = fixture
+        .authority
+        .issue(
+            Arc::new(Ed25519Keys::generate().unwrap()),
+            &NodeName::new("peer").unwrap(),
+        )
+        .unwrap();
+    let (peer, _incoming) = Transport::bind(
+        "127.0.0.1:0".parse().unwrap(),
+        &peer,
+        TransportSettings::default(),
+    )
+    .unwrap();
+    let to = Destination {
+        key: Some(fixture.transport.public()),
+        addresses: vec![fixture.transport.local_addr()],
+    };
     let paused = async {
         while task.inputs.incoming.waiting() < FRAMES {
             if peer.stats().sent.ordered.frames < FRAMES as u64 {
-                peer.send(&to, Channel::Ordered, Bytes::from_static(b"an invalid frame"));
+                peer.send(
+                    &to,
+                    Channel::Ordered,
+                    Bytes::from_static(b"an invalid frame"),
+                );
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
@@ -189,7 +290,14 @@ async fn frames_that_have_arrived_are_handled_before_timers() {
         tokio::time::sleep_until(due).await;
     };
     tokio::time::timeout(TIMEOUT, paused).await.unwrap();
-    let (before, unread) = (task.machine.status().dropped_frames, task.inputs.incoming.waiting());
+    let (before, unread) = (
+        task.machine.status().dropped_frames,
+        task.inputs.incoming.waiting(),
+    );
     task.fire_timers().await.unwrap();
-    assert_eq!(task.machine.status().dropped_frames - before, unread as u64, "all of them are handled with the first timer");
+    assert_eq!(
+        task.machine.status().dropped_frames - before,
+        unread as u64,
+        "all of them are handled with the first timer"
+    );
 }

@@ -45,7 +45,11 @@ struct WorkerThread {
 impl WorkerThread {
     fn take_next(&mut self) -> Option<Box<StartedTask>> {
         let task = self.next.take()?;
-        Some(Box::new(StartedTask { task, thread: self.tasks.clone(), outlet: Arc::clone(&self.outlet) }))
+        Some(Box::new(StartedTask {
+            task,
+            thread: self.tasks.clone(),
+            outlet: Arc::clone(&self.outlet),
+        }))
     }
 
     fn dispatch(&mut self) {
@@ -94,7 +98,11 @@ impl Outlet {
 
 impl WorkerThreads {
     pub(super) fn new(logs: Option<&GroupLogs>, errands: Option<Arc<Errands>>) -> Self {
-        WorkerThreads { snapshot_writer: logs.map(SnapshotWriter::new), errands, ..WorkerThreads::default() }
+        WorkerThreads {
+            snapshot_writer: logs.map(SnapshotWriter::new),
+            errands,
+            ..WorkerThreads::default()
+        }
     }
 
     fn threads(&self) -> MutexGuard<'_, BTreeMap<GroupId, WorkerThread>> {
@@ -104,22 +112,34 @@ impl WorkerThreads {
     fn start_thread(&self, group: GroupId) -> WorkerThread {
         let ((tasks, queue), (sender, results)) = (sync_channel(1), sync_channel(1));
         let any_finished = Arc::clone(&self.any_finished);
-        let outlet =
-            Arc::new(Outlet { results: sender, has_finished: AtomicBool::new(false), any_finished, task_time: UsualTime::default() });
+        let outlet = Arc::new(Outlet {
+            results: sender,
+            has_finished: AtomicBool::new(false),
+            any_finished,
+            task_time: UsualTime::default(),
+        });
         let own = Arc::clone(&outlet);
         let builder = std::thread::Builder::new().name(format!("group-{group}"));
         // Not supervised: a task catches the panics of its replica.
-        if let Err(error) = builder.spawn(move || queue.into_iter().for_each(|task| own.run(task))) {
+        if let Err(error) = builder.spawn(move || queue.into_iter().for_each(|task| own.run(task)))
+        {
             tracing::warn!(%group, %error, "cannot start a thread for a region; its work delays the detection of failures");
         }
-        WorkerThread { tasks, next: None, results, outlet, idle_since: None }
+        WorkerThread {
+            tasks,
+            next: None,
+            results,
+            outlet,
+            idle_since: None,
+        }
     }
 
     /// Makes errands of the started tasks that fit into the budget. The code of a program always runs on its own thread.
     pub(super) fn add_errands(&self, budget: &mut ErrandBudget) {
         let Some(errands) = &self.errands else { return };
         for (group, thread) in self.threads().iter_mut() {
-            if thread.next.is_some() && group.has_records() && budget.take(&thread.outlet.task_time) {
+            if thread.next.is_some() && group.has_records() && budget.take(&thread.outlet.task_time)
+            {
                 errands.add(thread.take_next().expect("it has a task"));
             }
         }
@@ -140,21 +160,31 @@ impl Workers for WorkerThreads {
     fn start(&self, task: Box<Task>) {
         let (mut threads, group) = (self.threads(), task.group());
         if !threads.contains_key(&group) {
-            threads.retain(|_, thread| thread.idle_since.is_none_or(|since| since.elapsed() < IDLE_TIME));
+            threads.retain(|_, thread| {
+                thread
+                    .idle_since
+                    .is_none_or(|since| since.elapsed() < IDLE_TIME)
+            });
         }
-        let thread = threads.entry(group).or_insert_with(|| self.start_thread(group));
+        let thread = threads
+            .entry(group)
+            .or_insert_with(|| self.start_thread(group));
         thread.idle_since = None;
         thread.outlet.has_finished.store(false, Ordering::Release);
         thread.next = Some(task);
     }
 
     fn has_finished(&self, group: GroupId) -> bool {
-        self.threads().get(&group).is_none_or(|thread| thread.outlet.has_finished.load(Ordering::Acquire))
+        self.threads()
+            .get(&group)
+            .is_none_or(|thread| thread.outlet.has_finished.load(Ordering::Acquire))
     }
 
     fn take(&self, group: GroupId) -> Box<Task> {
         let mut threads = self.threads();
-        let thread = threads.get_mut(&group).expect("the machine has started a task");
+        let thread = threads
+            .get_mut(&group)
+            .expect("the machine has started a task");
         thread.dispatch();
         // No errand begins while the driver waits here.
         if let Some(errands) = &self.errands
@@ -173,7 +203,11 @@ impl Workers for WorkerThreads {
             job();
             any_finished.notify_one();
         });
-        let started = self.job_threads.lock().unwrap_or_else(PoisonError::into_inner).start(job);
+        let started = self
+            .job_threads
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .start(job);
         // Like a task without a thread.
         if let Err(unsent) = started {
             (unsent.0)();

@@ -52,8 +52,14 @@ impl CaKeySync {
     }
 
     async fn sync(&self) {
-        while let Some(view) = self.handle.wait_for_view(|view| self.next_step(view).is_some()).await {
-            let Some(step) = self.next_step(&view) else { continue };
+        while let Some(view) = self
+            .handle
+            .wait_for_view(|view| self.next_step(view).is_some())
+            .await
+        {
+            let Some(step) = self.next_step(&view) else {
+                continue;
+            };
             if let Err(error) = self.run_step(step, &view).await {
                 tracing::warn!(node = %self.name, "cannot synchronize the CA key: {error}");
                 tokio::time::sleep(RETRY_DELAY).await;
@@ -65,9 +71,12 @@ impl CaKeySync {
         let (cluster_state, trusted_cas) = (&view.cluster_state, view.cluster_state.trusted_cas());
         let stored = self.ca_keys.current().map(|ca| ca.digest());
         if !cluster_state.raft_members().contains_key(&view.node) {
-            return (stored.is_some() && cluster_state.majority_holds_ca_key()).then_some(SyncStep::DeleteKeys);
+            return (stored.is_some() && cluster_state.majority_holds_ca_key())
+                .then_some(SyncStep::DeleteKeys);
         }
-        let report_step = |ca| (trusted_cas.ca_key_held_by(view.node) != Some(ca)).then_some(SyncStep::ReportKey(ca));
+        let report_step = |ca| {
+            (trusted_cas.ca_key_held_by(view.node) != Some(ca)).then_some(SyncStep::ReportKey(ca))
+        };
         // Keep the key of a trusted CA rather than replace it with the key of a CA that this node does not trust.
         let roots = self.handle.identity().roots().to_vec();
         let current = trusted_cas
@@ -75,12 +84,18 @@ impl CaKeySync {
             .filter(|current| is_trusted(current, trusted_cas.cross_certificate(), &roots))
             .map(|current| current.digest());
         match current.filter(|current| stored != Some(*current)) {
-            Some(current) if self.ca_keys.find(current).is_some() => return Some(SyncStep::SwitchToNext),
+            Some(current) if self.ca_keys.find(current).is_some() => {
+                return Some(SyncStep::SwitchToNext);
+            }
             Some(current) => return Some(SyncStep::Fetch(Some(current))),
-            None if stored.is_none() && trusted_cas.current().is_none() => return Some(SyncStep::Fetch(None)),
+            None if stored.is_none() && trusted_cas.current().is_none() => {
+                return Some(SyncStep::Fetch(None));
+            }
             None => {}
         }
-        let next = trusted_cas.next().filter(|next| is_trusted(&next.certificate, Some(&next.cross_certificate), &roots));
+        let next = trusted_cas
+            .next()
+            .filter(|next| is_trusted(&next.certificate, Some(&next.cross_certificate), &roots));
         match next.map(|next| next.certificate.digest()) {
             Some(next) if self.ca_keys.find(next).is_none() => Some(SyncStep::FetchNext(next)),
             Some(next) => report_step(next),
@@ -107,7 +122,8 @@ impl CaKeySync {
             }
             SyncStep::FetchNext(digest) => {
                 let fetched = self.fetch(view, Some(digest)).await?;
-                self.change_store(move |ca_keys| ca_keys.set_next(fetched)).await?;
+                self.change_store(move |ca_keys| ca_keys.set_next(fetched))
+                    .await?;
             }
             SyncStep::SwitchToNext => {
                 self.change_store(CaKeyStore::switch_to_next).await?;
@@ -127,16 +143,26 @@ impl CaKeySync {
         change: impl FnOnce(&CaKeyStore) -> Result<(), CertificateFileError> + Send + 'static,
     ) -> Result<(), CertificateFileError> {
         let ca_keys = self.ca_keys.clone();
-        tokio::task::spawn_blocking(move || change(&ca_keys)).await.expect("the task neither panics nor is aborted")
+        tokio::task::spawn_blocking(move || change(&ca_keys))
+            .await
+            .expect("the task neither panics nor is aborted")
     }
 
     /// Proposes the report and waits until the cluster state shows it.
     async fn report_key(&self, view: &View, ca: Digest256) {
         let node = view.node;
         let is_reported = |view: &View| {
-            view.cluster_state.trusted_cas().ca_key_held_by(node) == Some(ca) || !view.cluster_state.raft_members().contains_key(&node)
+            view.cluster_state.trusted_cas().ca_key_held_by(node) == Some(ca)
+                || !view.cluster_state.raft_members().contains_key(&node)
         };
-        if let Outcome::Committed { .. } = self.handle.propose_operation(ControlOperation::ReportCaKey { node, authority: ca }).await {
+        if let Outcome::Committed { .. } = self
+            .handle
+            .propose_operation(ControlOperation::ReportCaKey {
+                node,
+                authority: ca,
+            })
+            .await
+        {
             // After a timeout the report is repeated, which is harmless.
             let _ = timeout(RETRY_DELAY, self.handle.wait_for_view(is_reported)).await;
         } else {
@@ -144,10 +170,18 @@ impl CaKeySync {
         }
     }
 
-    async fn fetch(&self, view: &View, digest: Option<Digest256>) -> Result<Arc<CertificateAuthority>, EnrollError> {
+    async fn fetch(
+        &self,
+        view: &View,
+        digest: Option<Digest256>,
+    ) -> Result<Arc<CertificateAuthority>, EnrollError> {
         let client = EnrollmentClient::member(&self.handle.identity())?;
         // Former voters still have the key until the other voters have it.
-        let eligible = view.cluster_state.members().values().filter(|member| member.voter_eligible && member.node != view.node);
+        let eligible = view
+            .cluster_state
+            .members()
+            .values()
+            .filter(|member| member.voter_eligible && member.node != view.node);
         let mut addresses = voter_addresses(view);
         addresses.extend(
             eligible
@@ -156,17 +190,28 @@ impl CaKeySync {
                 .collect::<Vec<_>>(),
         );
         addresses.truncate(MAX_VOTERS);
-        let (response, _) = client.request(&addresses, |_| EnrollmentRequest::CaKey { ca: digest }, REQUEST_TIMEOUT).await?;
+        let (response, _) = client
+            .request(
+                &addresses,
+                |_| EnrollmentRequest::CaKey { ca: digest },
+                REQUEST_TIMEOUT,
+            )
+            .await?;
         let pem = match response {
             EnrollmentResponse::CaKey { pem } => pem,
             EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
             _ => return Err(EnrollError::UnexpectedResponse),
         };
-        let ca = CertificateAuthority::from_pem_with_key(&pem).map_err(|_| EnrollError::UnexpectedResponse)?;
+        let ca = CertificateAuthority::from_pem_with_key(&pem)
+            .map_err(|_| EnrollError::UnexpectedResponse)?;
         let is_expected = match digest {
             Some(digest) => ca.digest() == digest,
             None => self.handle.identity().roots().contains(ca.certificate()),
         };
-        if is_expected { Ok(Arc::new(ca)) } else { Err(EnrollError::UnexpectedResponse) }
+        if is_expected {
+            Ok(Arc::new(ca))
+        } else {
+            Err(EnrollError::UnexpectedResponse)
+        }
     }
 }

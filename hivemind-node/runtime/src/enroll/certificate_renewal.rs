@@ -14,7 +14,10 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
 use hivemind_core::wire::feature::V0_1_3;
-use hivemind_pki::{CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity, has_authority_key_id};
+use hivemind_pki::{
+    CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity,
+    has_authority_key_id,
+};
 use hivemind_supervisor::Backoff;
 use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
@@ -31,7 +34,8 @@ use crate::feed::FeedItem;
 use crate::handle::NodeHandle;
 use crate::seeds::{Seed, resolve_all};
 
-const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);
+const RETRIES: Backoff =
+    Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
 /// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens of kilobytes.
 const REFUSED_DELAY: Duration = Duration::from_mins(15);
@@ -95,10 +99,17 @@ impl RenewalSchedule {
     /// is renewed immediately.
     fn new(validity: Option<Validity>, now: Instant, wall: SystemTime) -> Self {
         let remaining = match validity {
-            Some(validity) if wall >= validity.from => validity.renewal_time().duration_since(wall).unwrap_or_default(),
+            Some(validity) if wall >= validity.from => validity
+                .renewal_time()
+                .duration_since(wall)
+                .unwrap_or_default(),
             Some(_) | None => Duration::ZERO,
         };
-        RenewalSchedule { due_at: now + remaining, retries: RETRIES, last_clocks: (now, wall) }
+        RenewalSchedule {
+            due_at: now + remaining,
+            retries: RETRIES,
+            last_clocks: (now, wall),
+        }
     }
 
     fn time_until_check(&self, now: Instant) -> Duration {
@@ -108,7 +119,9 @@ impl RenewalSchedule {
     fn is_due(&mut self, now: Instant, wall: SystemTime) -> bool {
         let (then, wall_then) = self.last_clocks;
         let expected = wall_then + now.duration_since(then);
-        let difference = wall.duration_since(expected).unwrap_or_else(|behind| behind.duration());
+        let difference = wall
+            .duration_since(expected)
+            .unwrap_or_else(|behind| behind.duration());
         if difference >= MIN_CLOCK_JUMP {
             (self.due_at, self.last_clocks) = (now, (now, wall));
         }
@@ -116,8 +129,14 @@ impl RenewalSchedule {
     }
 
     fn renewed(&mut self, validity: Option<Validity>, now: Instant, wall: SystemTime) {
-        let life = validity.map(|validity| validity.lifetime()).unwrap_or_default();
-        *self = RenewalSchedule { due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL), retries: RETRIES, last_clocks: (now, wall) };
+        let life = validity
+            .map(|validity| validity.lifetime())
+            .unwrap_or_default();
+        *self = RenewalSchedule {
+            due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL),
+            retries: RETRIES,
+            last_clocks: (now, wall),
+        };
     }
 
     fn failed(&mut self, now: Instant) {
@@ -138,7 +157,12 @@ struct MissedRotationDetector {
 
 impl Default for MissedRotationDetector {
     fn default() -> Self {
-        MissedRotationDetector { refused: 0, refused_at: None, next_report: None, intervals: Backoff::new(CHECK_INTERVAL, MAX_RETRY_DELAY) }
+        MissedRotationDetector {
+            refused: 0,
+            refused_at: None,
+            next_report: None,
+            intervals: Backoff::new(CHECK_INTERVAL, MAX_RETRY_DELAY),
+        }
     }
 }
 
@@ -154,8 +178,14 @@ impl MissedRotationDetector {
             self.refused_at = Some(now);
         }
         // The leader was heard after the refusal.
-        self.refused_at.take_if(|refused_at| now.duration_since(*refused_at) >= silence);
-        if silence < MIN_SILENCE || self.refused_at.is_none() || self.next_report.is_some_and(|next_report| now < next_report) {
+        self.refused_at
+            .take_if(|refused_at| now.duration_since(*refused_at) >= silence);
+        if silence < MIN_SILENCE
+            || self.refused_at.is_none()
+            || self
+                .next_report
+                .is_some_and(|next_report| now < next_report)
+        {
             return false;
         }
         self.refused_at = None;
@@ -166,7 +196,10 @@ impl MissedRotationDetector {
 
 /// The trusted CAs and the recovery key.
 fn cas_of(view: &View) -> (TrustedCas, Option<PublicKey>) {
-    (view.cluster_state.trusted_cas().clone(), view.cluster_state.recovery_key())
+    (
+        view.cluster_state.trusted_cas().clone(),
+        view.cluster_state.recovery_key(),
+    )
 }
 
 pub(crate) struct CertificateRenewal {
@@ -195,7 +228,8 @@ impl CertificateRenewal {
     #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
     async fn renew_when_due(&mut self) {
         let started = Instant::now();
-        let mut schedule = RenewalSchedule::new(self.identity.validity(), Instant::now(), SystemTime::now());
+        let mut schedule =
+            RenewalSchedule::new(self.identity.validity(), Instant::now(), SystemTime::now());
         // The addresses of the last request, and the number of retries until the certificate contains them.
         let (mut requested_addresses, mut address_retries) = (Vec::new(), 0);
         let mut known_cas = (TrustedCas::default(), None);
@@ -236,12 +270,25 @@ impl CertificateRenewal {
                 && self.can_upgrade_certificate(&view)
             {
                 may_upgrade = false;
-                schedule.due_at = schedule.due_at.min(Instant::now() + self.renewal_delay(&view));
+                schedule.due_at = schedule
+                    .due_at
+                    .min(Instant::now() + self.renewal_delay(&view));
             }
-            let refused = self.transport.stats().refused.get(&ConnectionRefusal::OtherCa).copied().unwrap_or_default();
-            let missed_rotation = missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
-            let problem = self.handle.view().and_then(|view| failed_handshakes.problem(refused, &view, Instant::now()));
-            self.handle.set_problems_of("handshakes", ProblemKind::Certificate, problem);
+            let refused = self
+                .transport
+                .stats()
+                .refused
+                .get(&ConnectionRefusal::OtherCa)
+                .copied()
+                .unwrap_or_default();
+            let missed_rotation =
+                missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
+            let problem = self
+                .handle
+                .view()
+                .and_then(|view| failed_handshakes.problem(refused, &view, Instant::now()));
+            self.handle
+                .set_problems_of("handshakes", ProblemKind::Certificate, problem);
             if awaits_link && self.has_quorum() {
                 awaits_link = false;
                 schedule.due_at = Instant::now();
@@ -268,18 +315,41 @@ impl CertificateRenewal {
                 }
                 Err(error) => {
                     tracing::warn!(node = %self.name, "cannot renew the certificate: {error}");
-                    awaits_link = !self.has_quorum() && self.handle.view().is_some_and(|view| view.cluster_state.is_aboard(view.node));
-                    let distrusted = if awaits_link { distrusted_server(&error) } else { None };
+                    awaits_link = !self.has_quorum()
+                        && self
+                            .handle
+                            .view()
+                            .is_some_and(|view| view.cluster_state.is_aboard(view.node));
+                    let distrusted = if awaits_link {
+                        distrusted_server(&error)
+                    } else {
+                        None
+                    };
                     if distrusted.is_some() || matches!(error, EnrollError::Refused(_)) {
                         paused_until = Instant::now() + REFUSED_DELAY;
                     }
                     if let Some(address) = distrusted {
                         distrust::report(&self.identity, address).await;
-                        self.handle.report_symptoms("renewal", vec![Symptom::new(ProblemKind::Certificate, "distrust", DISTRUST_PROBLEM)]);
-                    } else if self.identity.validity().is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now())) {
+                        self.handle.report_symptoms(
+                            "renewal",
+                            vec![Symptom::new(
+                                ProblemKind::Certificate,
+                                "distrust",
+                                DISTRUST_PROBLEM,
+                            )],
+                        );
+                    } else if self
+                        .identity
+                        .validity()
+                        .is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now()))
+                    {
                         let message = format!("cannot renew the certificate of this host: {error}");
-                        let symptom = Symptom::new(ProblemKind::Certificate, "certificate", message);
-                        self.handle.report_symptoms("renewal", vec![symptom.explained_by([ProblemSubject::Cluster])]);
+                        let symptom =
+                            Symptom::new(ProblemKind::Certificate, "certificate", message);
+                        self.handle.report_symptoms(
+                            "renewal",
+                            vec![symptom.explained_by([ProblemSubject::Cluster])],
+                        );
                     }
                     schedule.failed(Instant::now());
                     if awaits_link && !missed_rotation && paused_until <= Instant::now() {
@@ -292,7 +362,9 @@ impl CertificateRenewal {
 
     /// Time since the last contact to the leader, or since the start.
     fn time_without_leader(&self, started: Instant) -> Duration {
-        self.handle.time_since_leader_contact().unwrap_or_else(|| started.elapsed())
+        self.handle
+            .time_since_leader_contact()
+            .unwrap_or_else(|| started.elapsed())
     }
 
     fn missing_addresses(&self) -> Option<Vec<IpAddr>> {
@@ -301,11 +373,17 @@ impl CertificateRenewal {
 
     /// Waits until the certificate lacks an address, and the node's addresses differ from those of the last request. Returns `None` once
     /// the node has stopped.
-    async fn wait_for_missing_addresses(&self, requested_addresses: &[IpAddr]) -> Option<Vec<IpAddr>> {
+    async fn wait_for_missing_addresses(
+        &self,
+        requested_addresses: &[IpAddr],
+    ) -> Option<Vec<IpAddr>> {
         let certificate = self.identity.chain().first()?;
         let view = self
             .handle
-            .wait_for_view(|view| missing_addresses(view, certificate).is_some_and(|addresses| addresses != requested_addresses))
+            .wait_for_view(|view| {
+                missing_addresses(view, certificate)
+                    .is_some_and(|addresses| addresses != requested_addresses)
+            })
             .await?;
         missing_addresses(&view, certificate)
     }
@@ -335,32 +413,63 @@ impl CertificateRenewal {
     }
 
     fn set_roots(&mut self, roots: Vec<CertificateDer<'static>>) {
-        let identity = NodeIdentity::from_parts(self.identity.keys().clone(), self.identity.chain().to_vec(), roots);
+        let identity = NodeIdentity::from_parts(
+            self.identity.keys().clone(),
+            self.identity.chain().to_vec(),
+            roots,
+        );
         match self.apply_identity(identity) {
-            Ok(()) => tracing::info!(node = %self.name, "the trusted CAs have changed to {}", self.trusted_fingerprints()),
-            Err(error) => tracing::warn!(node = %self.name, "cannot save the changed list of trusted CAs: {error}"),
+            Ok(()) => {
+                tracing::info!(node = %self.name, "the trusted CAs have changed to {}", self.trusted_fingerprints())
+            }
+            Err(error) => {
+                tracing::warn!(node = %self.name, "cannot save the changed list of trusted CAs: {error}")
+            }
         }
     }
 
     fn trusted_fingerprints(&self) -> String {
-        let fingerprints = self.identity.roots().iter().filter_map(|root| Fingerprint::of_certificate(root));
-        fingerprints.map(|fingerprint| fingerprint.to_string()).collect::<Vec<_>>().join(", ")
+        let fingerprints = self
+            .identity
+            .roots()
+            .iter()
+            .filter_map(|root| Fingerprint::of_certificate(root));
+        fingerprints
+            .map(|fingerprint| fingerprint.to_string())
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     /// Returns whether a newer CA than the one that issued this node's certificate is the current one.
     fn is_superseded(&self) -> bool {
-        let current = self.handle.view().and_then(|view| view.cluster_state.trusted_cas().current().map(ca_certificate));
-        current.is_some_and(|current| self.identity.roots().contains(&current) && !is_issued_by(&self.identity, &current))
+        let current = self.handle.view().and_then(|view| {
+            view.cluster_state
+                .trusted_cas()
+                .current()
+                .map(ca_certificate)
+        });
+        current.is_some_and(|current| {
+            self.identity.roots().contains(&current) && !is_issued_by(&self.identity, &current)
+        })
     }
 
     /// Returns whether strict clients refuse this node's certificate, and would accept a renewed one.
     fn can_upgrade_certificate(&self, view: &View) -> bool {
-        if self.identity.chain().first().is_none_or(has_authority_key_id) {
+        if self
+            .identity
+            .chain()
+            .first()
+            .is_none_or(has_authority_key_id)
+        {
             return false;
         }
         // Any voter may answer the request. Older nodes accept the new certificate, so the feature need not be enabled.
-        let is_upgraded = |voter| view.member(voter).is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3));
-        self.ca_keys.current().is_some() || (self.has_quorum() && view.cluster_state.voters().all(is_upgraded))
+        let is_upgraded = |voter| {
+            view.member(voter)
+                .is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3))
+        };
+        self.ca_keys.current().is_some()
+            || (self.has_quorum() && view.cluster_state.voters().all(is_upgraded))
     }
 
     /// Returns a random delay before an early renewal, so that the members do not all send requests at once. Voters with the
@@ -368,24 +477,44 @@ impl CertificateRenewal {
     fn renewal_delay(&mut self, view: &View) -> Duration {
         let has_ca_key = self.ca_keys.current().is_some();
         let members = u32::try_from(view.cluster_state.member_ids().len()).unwrap_or(u32::MAX);
-        let lifetime = self.identity.validity().map(|validity| validity.lifetime()).unwrap_or_default();
-        if has_ca_key { Duration::ZERO } else { self.rng.duration_below((RENEWAL_SPREAD_PER_MEMBER * members).min(lifetime / 4)) }
+        let lifetime = self
+            .identity
+            .validity()
+            .map(|validity| validity.lifetime())
+            .unwrap_or_default();
+        if has_ca_key {
+            Duration::ZERO
+        } else {
+            self.rng
+                .duration_below((RENEWAL_SPREAD_PER_MEMBER * members).min(lifetime / 4))
+        }
     }
 
     /// Renews the certificate. With `from_other_voter`, does not use this node's own CA key, because the peers do not trust that CA. If the
     /// clock may be wrong, asks another voter too.
     async fn renew(&mut self, from_other_voter: bool) -> Result<(), EnrollError> {
-        let is_trusted = |ca: &Arc<_>| !from_other_voter && self.identity.roots().contains(CertificateAuthority::certificate(ca));
+        let is_trusted = |ca: &Arc<_>| {
+            !from_other_voter
+                && self
+                    .identity
+                    .roots()
+                    .contains(CertificateAuthority::certificate(ca))
+        };
         let own_ca = self.ca_keys.current().filter(is_trusted);
         let validity = self.identity.validity();
         let renewed = match own_ca {
             None => self.ask_voters().await?,
-            Some(_) if is_clock_behind(validity) => self.ask_voters().await.map_err(|_| EnrollError::ClockBehind)?,
+            Some(_) if is_clock_behind(validity) => self
+                .ask_voters()
+                .await
+                .map_err(|_| EnrollError::ClockBehind)?,
             Some(ca) if is_clock_ahead(validity) => {
                 let had_quorum = self.has_quorum();
                 match self.ask_voters().await {
                     // A majority runs, and has the same doubt. So the cluster really was off for that long.
-                    Err(EnrollError::NoDecision(_)) if had_quorum && self.has_quorum() => self.issue(&ca)?,
+                    Err(EnrollError::NoDecision(_)) if had_quorum && self.has_quorum() => {
+                        self.issue(&ca)?
+                    }
                     renewed => renewed?,
                 }
             }
@@ -397,24 +526,49 @@ impl CertificateRenewal {
     }
 
     fn has_quorum(&self) -> bool {
-        self.handle.view().is_some_and(|view| !view.condition.degraded && !view.condition.stale)
+        self.handle
+            .view()
+            .is_some_and(|view| !view.condition.degraded && !view.condition.stale)
     }
 
     fn issue(&self, ca: &CertificateAuthority) -> Result<NodeIdentity, EnrollError> {
         let certificate = self.identity.chain().first();
-        let addresses =
-            self.handle.view().map(|view| certificate_addresses(&view, &self.identity.public(), certificate)).unwrap_or_default();
-        let issued = ca.issue_for_addresses(self.identity.keys().clone(), &self.name, &addresses)?;
-        Ok(NodeIdentity::from_parts(issued.keys().clone(), issued.chain().to_vec(), self.identity.roots().to_vec()))
+        let addresses = self
+            .handle
+            .view()
+            .map(|view| certificate_addresses(&view, &self.identity.public(), certificate))
+            .unwrap_or_default();
+        let issued =
+            ca.issue_for_addresses(self.identity.keys().clone(), &self.name, &addresses)?;
+        Ok(NodeIdentity::from_parts(
+            issued.keys().clone(),
+            issued.chain().to_vec(),
+            self.identity.roots().to_vec(),
+        ))
     }
 
     async fn ask_voters(&self) -> Result<NodeIdentity, EnrollError> {
-        let mut addresses = self.handle.view().map(|view| voter_addresses(&view)).unwrap_or_default();
+        let mut addresses = self
+            .handle
+            .view()
+            .map(|view| voter_addresses(&view))
+            .unwrap_or_default();
         if self.handle.status().machine.phase == Phase::Resyncing {
-            let recovered = self.handle.query(|machine| machine.queries().recovered_voter()).await.ok().flatten();
+            let recovered = self
+                .handle
+                .query(|machine| machine.queries().recovered_voter())
+                .await
+                .ok()
+                .flatten();
             addresses.splice(..0, recovered);
         }
-        addresses.extend(resolve_all(&self.seeds).await.into_iter().filter(|seed| !addresses.contains(seed)).collect::<Vec<_>>());
+        addresses.extend(
+            resolve_all(&self.seeds)
+                .await
+                .into_iter()
+                .filter(|seed| !addresses.contains(seed))
+                .collect::<Vec<_>>(),
+        );
         renew_certificate(&self.identity, &self.name, &addresses).await
     }
 
@@ -443,7 +597,10 @@ mod tests {
     }
 
     fn now() -> (Instant, SystemTime) {
-        (Instant::now(), SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000))
+        (
+            Instant::now(),
+            SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000),
+        )
     }
 
     #[tokio::test]
@@ -453,11 +610,13 @@ mod tests {
         assert!(!schedule.is_due(start + 11 * HOUR, wall + 11 * HOUR));
         assert!(schedule.is_due(start + 12 * HOUR, wall + 12 * HOUR));
         assert!(
-            RenewalSchedule::new(issued(wall), start, wall + 13 * HOUR).is_due(start, wall + 13 * HOUR),
+            RenewalSchedule::new(issued(wall), start, wall + 13 * HOUR)
+                .is_due(start, wall + 13 * HOUR),
             "loaded after the renewal time"
         );
         assert!(
-            RenewalSchedule::new(issued(wall), start, SystemTime::UNIX_EPOCH).is_due(start, SystemTime::UNIX_EPOCH),
+            RenewalSchedule::new(issued(wall), start, SystemTime::UNIX_EPOCH)
+                .is_due(start, SystemTime::UNIX_EPOCH),
             "with a clock that shows 1970"
         );
         assert!(RenewalSchedule::new(None, start, wall).is_due(start, wall));
@@ -470,8 +629,14 @@ mod tests {
         let mut schedule = RenewalSchedule::new(issued(wall), start, wrong_wall);
         assert!(schedule.is_due(start, wrong_wall));
         schedule.renewed(issued(wall), start, wrong_wall);
-        assert!(!schedule.is_due(start + 11 * HOUR, wrong_wall + 11 * HOUR), "a wrong clock does not cause another renewal");
-        assert!(schedule.is_due(start + 11 * HOUR, wall + 11 * HOUR), "the clock was set");
+        assert!(
+            !schedule.is_due(start + 11 * HOUR, wrong_wall + 11 * HOUR),
+            "a wrong clock does not cause another renewal"
+        );
+        assert!(
+            schedule.is_due(start + 11 * HOUR, wall + 11 * HOUR),
+            "the clock was set"
+        );
         schedule.renewed(issued(wall), start + 11 * HOUR, wall + 11 * HOUR);
         assert!(!schedule.is_due(start + 12 * HOUR, wall + 12 * HOUR));
     }
@@ -481,27 +646,50 @@ mod tests {
         let (_, wall) = now();
         let issued_ahead = issued(wall + 100 * HOUR).unwrap();
         assert!(!is_far_behind(issued_ahead, wall));
-        assert!(is_far_behind(issued_ahead, SystemTime::UNIX_EPOCH + HOUR), "a machine without a battery");
-        assert!(MAX_CLOCK_CORRECTION + CERTIFICATE_LIFETIME < CERTIFICATE_GRACE, "others accept what a clock issues that is behind");
+        assert!(
+            is_far_behind(issued_ahead, SystemTime::UNIX_EPOCH + HOUR),
+            "a machine without a battery"
+        );
+        assert!(
+            MAX_CLOCK_CORRECTION + CERTIFICATE_LIFETIME < CERTIFICATE_GRACE,
+            "others accept what a clock issues that is behind"
+        );
     }
 
     #[tokio::test]
     async fn a_missed_rotation_is_reported_with_growing_intervals() {
         let (start, _) = now();
         let mut missed_rotation = MissedRotationDetector::default();
-        assert!(!missed_rotation.check(3, Duration::ZERO, start), "the node has contact to the leader");
+        assert!(
+            !missed_rotation.check(3, Duration::ZERO, start),
+            "the node has contact to the leader"
+        );
         assert!(!missed_rotation.check(3, HOUR, start), "no new refusal");
         assert!(missed_rotation.check(4, HOUR, start));
-        assert!(!missed_rotation.check(5, HOUR, start + CHECK_INTERVAL / 2), "too soon after the last report");
-        let reports =
-            (1..=720).filter(|number| missed_rotation.check(5 + number, HOUR, start + CHECK_INTERVAL * u32::try_from(*number).unwrap()));
+        assert!(
+            !missed_rotation.check(5, HOUR, start + CHECK_INTERVAL / 2),
+            "too soon after the last report"
+        );
+        let reports = (1..=720).filter(|number| {
+            missed_rotation.check(
+                5 + number,
+                HOUR,
+                start + CHECK_INTERVAL * u32::try_from(*number).unwrap(),
+            )
+        });
         assert_eq!(reports.count(), 11, "reports in an hour");
         missed_rotation.check(1_000, Duration::ZERO, start + HOUR);
-        assert!(missed_rotation.check(1_001, HOUR, start + HOUR), "contact to the leader resets the interval");
+        assert!(
+            missed_rotation.check(1_001, HOUR, start + HOUR),
+            "contact to the leader resets the interval"
+        );
 
         let restart = start + 2 * HOUR;
         assert!(!missed_rotation.check(1_002, MIN_SILENCE / 2, restart + MIN_SILENCE / 2));
-        assert!(missed_rotation.check(1_002, MIN_SILENCE, restart + MIN_SILENCE), "an early refusal counts later");
+        assert!(
+            missed_rotation.check(1_002, MIN_SILENCE, restart + MIN_SILENCE),
+            "an early refusal counts later"
+        );
     }
 
     #[tokio::test]
@@ -511,7 +699,10 @@ mod tests {
         for _ in 0..20 {
             schedule.failed(start);
         }
-        assert!(schedule.due_at >= start + MAX_RETRY_DELAY && schedule.due_at <= start + 2 * MAX_RETRY_DELAY);
+        assert!(
+            schedule.due_at >= start + MAX_RETRY_DELAY
+                && schedule.due_at <= start + 2 * MAX_RETRY_DELAY
+        );
         assert_eq!(schedule.time_until_check(start), CHECK_INTERVAL);
     }
 }

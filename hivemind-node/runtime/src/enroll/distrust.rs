@@ -33,14 +33,19 @@ pub(super) fn digest(channel: &Digest256) -> Digest256 {
 pub(super) fn distrusted_server(error: &EnrollError) -> Option<SocketAddr> {
     match error {
         EnrollError::OtherCa { address } => Some(*address),
-        EnrollError::NoDecision(results) => results.iter().find(|(_, why)| *why == OTHER_CLUSTER).map(|(address, _)| *address),
+        EnrollError::NoDecision(results) => results
+            .iter()
+            .find(|(_, why)| *why == OTHER_CLUSTER)
+            .map(|(address, _)| *address),
         _ => None,
     }
 }
 
 /// Tells a server that this node does not trust its CA. If that fails, the next attempt to renew repeats it.
 pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
-    let Ok(client) = EnrollmentClient::anonymous(ExpectedCa::Any) else { return };
+    let Ok(client) = EnrollmentClient::anonymous(ExpectedCa::Any) else {
+        return;
+    };
     let request = |server: &VerifiedServer| EnrollmentRequest::Distrust {
         key: identity.public(),
         signature: identity.keys().sign(&digest(&server.channel)),
@@ -59,17 +64,28 @@ pub(super) struct FailedHandshakes {
 impl FailedHandshakes {
     /// `count` is the total number of handshakes that have failed because of a CA.
     pub(super) fn problem(&mut self, count: u64, view: &View, now: Instant) -> Option<String> {
-        self.series.take_if(|(_, last)| now.duration_since(*last) > MAX_PAUSE);
+        self.series
+            .take_if(|(_, last)| now.duration_since(*last) > MAX_PAUSE);
         if count > std::mem::replace(&mut self.count, count) {
             self.series = Some((self.series.map_or(now, |(first, _)| first), now));
         }
         let (first, last) = self.series?;
         let state = &view.cluster_state;
-        if last.duration_since(first) < RENEWAL_TIME || !state.is_voter(view.node) || state.trusted_cas().current().is_none() {
+        if last.duration_since(first) < RENEWAL_TIME
+            || !state.is_voter(view.node)
+            || state.trusted_cas().current().is_none()
+        {
             return None;
         }
-        let away = view.members().filter(|member| member.is_aboard() && state.has_failed(member.node));
-        let old = away.filter(|member| member.features.iter().all(|feature| feature.as_str() != V0_1_3));
+        let away = view
+            .members()
+            .filter(|member| member.is_aboard() && state.has_failed(member.node));
+        let old = away.filter(|member| {
+            member
+                .features
+                .iter()
+                .all(|feature| feature.as_str() != V0_1_3)
+        });
         let ships: BTreeSet<&str> = old.filter_map(|member| member.site()).collect();
         if ships.is_empty() {
             return None;

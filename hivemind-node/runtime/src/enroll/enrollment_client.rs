@@ -8,8 +8,14 @@ use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
 use hivemind_core::view::View;
-use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, Validity, ca_cluster};
-use hivemind_transport::{ENROLL_ALPN, IdentityError, extended_timeout, has_small_mtu, is_other_ca_error, peer_public_key, round_trip};
+use hivemind_pki::{
+    Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, Validity,
+    ca_cluster,
+};
+use hivemind_transport::{
+    ENROLL_ALPN, IdentityError, extended_timeout, has_small_mtu, is_other_ca_error,
+    peer_public_key, round_trip,
+};
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
 use rustls::CertificateError;
@@ -19,7 +25,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixT
 use tokio::time::{Instant, timeout};
 
 use super::error::EnrollError;
-use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
+use super::protocol::{
+    EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message,
+    send_message,
+};
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -59,11 +68,19 @@ impl ExpectedCa {
         match self {
             // Search from the end, because a cross certificate with the same key may come before the CA certificate.
             ExpectedCa::Fingerprint(expected) => {
-                let ca = intermediates.iter().rev().find(|root| Fingerprint::of_certificate(root) == Some(*expected))?;
+                let ca = intermediates
+                    .iter()
+                    .rev()
+                    .find(|root| Fingerprint::of_certificate(root) == Some(*expected))?;
                 Some(vec![ca.clone().into_owned()])
             }
             ExpectedCa::Roots(roots) => Some(roots.clone()),
-            ExpectedCa::Any => Some(intermediates.iter().map(|root| root.clone().into_owned()).collect()),
+            ExpectedCa::Any => Some(
+                intermediates
+                    .iter()
+                    .map(|root| root.clone().into_owned())
+                    .collect(),
+            ),
         }
     }
 }
@@ -98,7 +115,10 @@ impl EnrollmentClient {
             return EnrollmentClient::anonymous(expected_ca);
         }
         let anonymous_config = Some(client_config(&expected_ca, None, identity.validity())?);
-        Ok(EnrollmentClient { anonymous_config, ..EnrollmentClient::member(identity)? })
+        Ok(EnrollmentClient {
+            anonymous_config,
+            ..EnrollmentClient::member(identity)?
+        })
     }
 
     /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen a moment after each other.
@@ -126,10 +146,22 @@ impl EnrollmentClient {
     }
 
     fn new(expected_ca: ExpectedCa, identity: Option<&NodeIdentity>) -> Result<Self, EnrollError> {
-        let config = client_config(&expected_ca, identity, identity.and_then(NodeIdentity::validity))?;
+        let config = client_config(
+            &expected_ca,
+            identity,
+            identity.and_then(NodeIdentity::validity),
+        )?;
         let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());
-        let endpoint = dual.or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into())).map_err(EnrollError::Socket)?;
-        Ok(EnrollmentClient { expected_ca, config, anonymous_config: None, endpoint, round_trip: Duration::ZERO })
+        let endpoint = dual
+            .or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into()))
+            .map_err(EnrollError::Socket)?;
+        Ok(EnrollmentClient {
+            expected_ca,
+            config,
+            anonymous_config: None,
+            endpoint,
+            round_trip: Duration::ZERO,
+        })
     }
 
     /// Sends the request to one server after the other, and to the voters that they redirect to. Repeats this until a server decides the
@@ -151,16 +183,22 @@ impl EnrollmentClient {
                 match self.request_from(address, patience, &create_request).await {
                     Ok((EnrollmentResponse::Redirect { voters }, _)) => {
                         results.insert(address, "issues no certificates");
-                        let new_voters = voters.into_iter().filter(|voter| servers.len() < MAX_VOTERS && servers.insert(*voter));
+                        let new_voters = voters
+                            .into_iter()
+                            .filter(|voter| servers.len() < MAX_VOTERS && servers.insert(*voter));
                         pending.extend(new_voters.collect::<Vec<_>>());
                     }
-                    Ok((EnrollmentResponse::RetryLater, _)) => drop(results.insert(address, "cannot decide now")),
+                    Ok((EnrollmentResponse::RetryLater, _)) => {
+                        drop(results.insert(address, "cannot decide now"))
+                    }
                     Ok(decision) => return Ok(decision),
                     Err(ExchangeError::OtherCa) => {
                         other_cluster.get_or_insert(address);
                         results.insert(address, OTHER_CLUSTER);
                     }
-                    Err(ExchangeError::CertificateRejected) => drop(results.insert(address, "rejects the certificate of this node")),
+                    Err(ExchangeError::CertificateRejected) => {
+                        drop(results.insert(address, "rejects the certificate of this node"))
+                    }
                     Err(ExchangeError::NoResponse(why)) => drop(results.insert(address, why)),
                 }
                 if Instant::now() >= deadline {
@@ -168,7 +206,8 @@ impl EnrollmentClient {
                 }
             }
             // If all servers belong to another cluster, a retry does not help.
-            let are_all_foreign = !results.is_empty() && results.values().all(|why| *why == OTHER_CLUSTER);
+            let are_all_foreign =
+                !results.is_empty() && results.values().all(|why| *why == OTHER_CLUSTER);
             if let Some(address) = other_cluster.filter(|_| are_all_foreign) {
                 return Err(EnrollError::OtherCa { address });
             }
@@ -181,8 +220,14 @@ impl EnrollmentClient {
                 return Err(EnrollError::NoDecision(results.into_iter().collect()));
             }
             // If no server answers, the link of this host may be slow.
-            let longest = if results.values().all(|why| *why == SILENT) { CONNECT_TIMEOUT * 2 } else { patience };
-            patience = deadline.duration_since(Instant::now()).clamp(CONNECT_TIMEOUT, longest);
+            let longest = if results.values().all(|why| *why == SILENT) {
+                CONNECT_TIMEOUT * 2
+            } else {
+                patience
+            };
+            patience = deadline
+                .duration_since(Instant::now())
+                .clamp(CONNECT_TIMEOUT, longest);
             tokio::time::sleep(RETRY_DELAY).await;
             pending.extend(servers.iter().copied());
         }
@@ -207,9 +252,17 @@ impl EnrollmentClient {
             result = &mut from_first => (result, true),
             result = &mut from_second => (result, false),
         };
-        let Err(earlier) = earlier else { return earlier };
-        let later = if has_first_ended { from_second.await } else { from_first.await };
-        let Err(EnrollError::NoDecision(mut results)) = later else { return later };
+        let Err(earlier) = earlier else {
+            return earlier;
+        };
+        let later = if has_first_ended {
+            from_second.await
+        } else {
+            from_first.await
+        };
+        let Err(EnrollError::NoDecision(mut results)) = later else {
+            return later;
+        };
         match earlier {
             EnrollError::NoDecision(more) => results.extend(more),
             EnrollError::OtherCa { address } => results.push((address, OTHER_CLUSTER)),
@@ -224,7 +277,10 @@ impl EnrollmentClient {
     ///
     /// # Errors
     /// A description of the failure that continues "the address …".
-    pub(super) async fn check_reachable(&self, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
+    pub(super) async fn check_reachable(
+        &self,
+        address: SocketAddr,
+    ) -> Result<Option<PublicKey>, &'static str> {
         match self.connect(&self.config, address, CONNECT_TIMEOUT).await {
             Ok(connection) => {
                 let key = peer_public_key(&connection);
@@ -238,23 +294,42 @@ impl EnrollmentClient {
     }
 
     /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
-    pub(super) async fn ask(&self, address: SocketAddr, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
-        self.request_from(address, CONNECT_TIMEOUT, |_| request.clone()).await.ok().map(|(response, _)| response)
+    pub(super) async fn ask(
+        &self,
+        address: SocketAddr,
+        request: &EnrollmentRequest,
+    ) -> Option<EnrollmentResponse> {
+        self.request_from(address, CONNECT_TIMEOUT, |_| request.clone())
+            .await
+            .ok()
+            .map(|(response, _)| response)
     }
 
     /// Whether a server says that it belongs to this cluster, and hears a leader.
     pub(super) async fn hears_leader(&self, address: SocketAddr, cluster: ClusterId) -> bool {
-        let answer = self.request_from(address, CONNECT_TIMEOUT, |_| EnrollmentRequest::Status).await;
+        let answer = self
+            .request_from(address, CONNECT_TIMEOUT, |_| EnrollmentRequest::Status)
+            .await;
         matches!(answer, Ok((EnrollmentResponse::Status(status), server)) if server.cluster == cluster && status.has_leader)
     }
 
     /// Sends a request to one server, and ignores the result.
-    pub(super) async fn tell(&self, address: SocketAddr, create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest) {
-        let _result = self.request_from(address, CONNECT_TIMEOUT, create_request).await;
+    pub(super) async fn tell(
+        &self,
+        address: SocketAddr,
+        create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
+    ) {
+        let _result = self
+            .request_from(address, CONNECT_TIMEOUT, create_request)
+            .await;
     }
 
     /// Connects to the member with this key. `None` if it does not answer.
-    pub(super) async fn connect_to_member(&self, address: SocketAddr, key: PublicKey) -> Option<Connection> {
+    pub(super) async fn connect_to_member(
+        &self,
+        address: SocketAddr,
+        key: PublicKey,
+    ) -> Option<Connection> {
         self.connect(&self.config, address, CONNECT_TIMEOUT + self.round_trip)
             .await
             .ok()
@@ -270,16 +345,32 @@ impl EnrollmentClient {
     }
 
     /// Waits up to `patience` for the first answer. The time that this takes sets the limit for the rest of the handshake.
-    async fn connect(&self, config: &ClientConfig, address: SocketAddr, patience: Duration) -> Result<Connection, ExchangeError> {
-        let connecting = self.endpoint.connect_with(config.clone(), address, "hivemind");
-        let mut connecting = connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
+    async fn connect(
+        &self,
+        config: &ClientConfig,
+        address: SocketAddr,
+        patience: Duration,
+    ) -> Result<Connection, ExchangeError> {
+        let connecting = self
+            .endpoint
+            .connect_with(config.clone(), address, "hivemind");
+        let mut connecting =
+            connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
         let started = Instant::now();
-        let connected = match timeout(patience, connecting.handshake_data()).await.map(|answer| answer.map(drop)) {
+        let connected = match timeout(patience, connecting.handshake_data())
+            .await
+            .map(|answer| answer.map(drop))
+        {
             Ok(Ok(())) => Ok(connecting),
             Ok(Err(error)) => Err(error),
             Err(_elapsed) => return Err(ExchangeError::NoResponse(SILENT)),
         };
-        match timeout(extended_timeout(CONNECT_TIMEOUT, started.elapsed()), async { connected?.await }).await {
+        match timeout(
+            extended_timeout(CONNECT_TIMEOUT, started.elapsed()),
+            async { connected?.await },
+        )
+        .await
+        {
             Err(_elapsed) => Err(ExchangeError::NoResponse(SILENT)),
             Ok(Err(error)) if is_other_ca_error(&error) => Err(ExchangeError::OtherCa),
             Ok(Err(_)) => Err(ExchangeError::NoResponse("refuses the connection")),
@@ -293,10 +384,13 @@ impl EnrollmentClient {
         patience: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
-        let result = self.request_with(&self.config, address, patience, &create_request).await;
+        let result = self
+            .request_with(&self.config, address, patience, &create_request)
+            .await;
         match &self.anonymous_config {
             Some(anonymous_config) if matches!(result, Err(ExchangeError::CertificateRejected)) => {
-                self.request_with(anonymous_config, address, patience, &create_request).await
+                self.request_with(anonymous_config, address, patience, &create_request)
+                    .await
             }
             Some(_) | None => result,
         }
@@ -313,22 +407,41 @@ impl EnrollmentClient {
         let result = match self.verified_server(&connection, address) {
             Some(server) => {
                 let limit = extended_timeout(RESPONSE_TIMEOUT, round_trip(&connection));
-                let response = timeout(limit, exchange(&connection, &create_request(&server))).await;
+                let response =
+                    timeout(limit, exchange(&connection, &create_request(&server))).await;
                 response.ok().flatten().map(|response| (response, server))
             }
             None => None,
         };
         // The server checks the client certificate only after the client's handshake is complete.
-        let is_refused = connection.close_reason().is_some_and(|error| is_handshake_error(&error));
+        let is_refused = connection
+            .close_reason()
+            .is_some_and(|error| is_handshake_error(&error));
         connection.close(VarInt::from_u32(0), b"");
-        result.ok_or(if is_refused { ExchangeError::CertificateRejected } else { ExchangeError::NoResponse("did not decide in time") })
+        result.ok_or(if is_refused {
+            ExchangeError::CertificateRejected
+        } else {
+            ExchangeError::NoResponse("did not decide in time")
+        })
     }
 
     /// Returns the identity of the server, which the TLS verifier has accepted.
-    fn verified_server(&self, connection: &Connection, address: SocketAddr) -> Option<VerifiedServer> {
-        let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
+    fn verified_server(
+        &self,
+        connection: &Connection,
+        address: SocketAddr,
+    ) -> Option<VerifiedServer> {
+        let chain = connection
+            .peer_identity()?
+            .downcast::<Vec<CertificateDer<'static>>>()
+            .ok()?;
         let roots = self.expected_ca.roots(chain.get(1..)?)?;
-        Some(VerifiedServer { address, cluster: roots.first().and_then(ca_cluster)?, roots, channel: channel_binding(connection)? })
+        Some(VerifiedServer {
+            address,
+            cluster: roots.first().and_then(ca_cluster)?,
+            roots,
+            channel: channel_binding(connection)?,
+        })
     }
 }
 
@@ -339,7 +452,14 @@ fn client_config(
 ) -> Result<ClientConfig, EnrollError> {
     let provider = Arc::new(default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = TlsVerifier::new(ClusterVerifier { expected_ca: expected_ca.clone(), own_validity, algorithms }, algorithms);
+    let verifier = TlsVerifier::new(
+        ClusterVerifier {
+            expected_ca: expected_ca.clone(),
+            own_validity,
+            algorithms,
+        },
+        algorithms,
+    );
     let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(IdentityError::from)?
@@ -348,12 +468,17 @@ fn client_config(
     let mut tls = match identity {
         None => builder.with_no_client_auth(),
         Some(identity) => {
-            let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(identity.keys().pkcs8().to_vec()));
-            builder.with_client_auth_cert(identity.chain().to_vec(), key).map_err(IdentityError::from)?
+            let key =
+                PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(identity.keys().pkcs8().to_vec()));
+            builder
+                .with_client_auth_cert(identity.chain().to_vec(), key)
+                .map_err(IdentityError::from)?
         }
     };
     tls.alpn_protocols = vec![ENROLL_ALPN.to_vec()];
-    Ok(ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).map_err(IdentityError::from)?)))
+    Ok(ClientConfig::new(Arc::new(
+        QuicClientConfig::try_from(tls).map_err(IdentityError::from)?,
+    )))
 }
 
 /// Returns whether the server closed the connection with a TLS alert.
@@ -361,7 +486,10 @@ fn is_handshake_error(error: &ConnectionError) -> bool {
     matches!(error, ConnectionError::ConnectionClosed(close) if (0x100..0x200).contains(&u64::from(close.error_code)))
 }
 
-async fn exchange(connection: &Connection, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
+async fn exchange(
+    connection: &Connection,
+    request: &EnrollmentRequest,
+) -> Option<EnrollmentResponse> {
     let (mut send, mut receive) = connection.open_bi().await.ok()?;
     send_message(&mut send, request).await.ok()?;
     receive_message(&mut receive).await.ok()
@@ -392,13 +520,22 @@ impl ServerCertificateCheck for ClusterVerifier {
         let unknown = || rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
         let roots = self.expected_ca.roots(intermediates).ok_or_else(unknown)?;
         let now = self.own_validity.map_or(now, |own| own.time_for_peers(now));
-        PeerVerifier::new(&roots, self.algorithms).ok_or_else(unknown)?.check_server(certificate, intermediates, now)
+        PeerVerifier::new(&roots, self.algorithms)
+            .ok_or_else(unknown)?
+            .check_server(certificate, intermediates, now)
     }
 }
 
 /// One address of each other voter. On a ship, the home voter comes first.
 pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
-    let mut others: Vec<_> = view.cluster_state.voters().filter(|node| *node != view.node).collect();
+    let mut others: Vec<_> = view
+        .cluster_state
+        .voters()
+        .filter(|node| *node != view.node)
+        .collect();
     others.sort_by_key(|node| Some(*node) != view.home_voter_of(view.node));
-    others.into_iter().filter_map(|node| view.member(node)?.addresses.first().copied()).collect()
+    others
+        .into_iter()
+        .filter_map(|node| view.member(node)?.addresses.first().copied())
+        .collect()
 }

@@ -48,15 +48,26 @@ struct Count {
 impl Default for EnrollmentLimiter {
     fn default() -> Self {
         let pool = || FairSlotPool::new(MAX_CONCURRENT_CONNECTIONS, MAX_CONCURRENT_PER_SOURCE);
-        EnrollmentLimiter { others: pool(), members: pool(), counts: Arc::default() }
+        EnrollmentLimiter {
+            others: pool(),
+            members: pool(),
+            counts: Arc::default(),
+        }
     }
 }
 
 impl EnrollmentLimiter {
     /// Returns a permit if the source is within its limits. Never waits.
-    pub(super) fn try_acquire(&self, source: EnrollmentSource, now: Instant) -> Option<EnrollmentPermit> {
+    pub(super) fn try_acquire(
+        &self,
+        source: EnrollmentSource,
+        now: Instant,
+    ) -> Option<EnrollmentPermit> {
         let (pool, source) = match source {
-            EnrollmentSource::Network(address) => (&self.others, EnrollmentSource::Network(source_network(address))),
+            EnrollmentSource::Network(address) => (
+                &self.others,
+                EnrollmentSource::Network(source_network(address)),
+            ),
             EnrollmentSource::Member(_) => (&self.members, source),
         };
         let permit = pool.try_acquire(source)?;
@@ -67,12 +78,21 @@ impl EnrollmentLimiter {
     fn count(&self, source: EnrollmentSource, now: Instant) -> bool {
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         if counts.len() >= MAX_SOURCES && !counts.contains_key(&source) {
-            let oldest = counts.iter().min_by_key(|(_, count)| count.since).map(|(source, _)| *source);
+            let oldest = counts
+                .iter()
+                .min_by_key(|(_, count)| count.since)
+                .map(|(source, _)| *source);
             oldest.and_then(|oldest| counts.remove(&oldest));
         }
-        let count = counts.entry(source).or_insert(Count { since: now, connections: 0 });
+        let count = counts.entry(source).or_insert(Count {
+            since: now,
+            connections: 0,
+        });
         if now.saturating_duration_since(count.since) >= WINDOW {
-            *count = Count { since: now, connections: 0 };
+            *count = Count {
+                since: now,
+                connections: 0,
+            };
         }
         let is_within = count.connections < MAX_CONNECTIONS_PER_WINDOW;
         count.connections += u32::from(is_within);
@@ -106,23 +126,40 @@ mod tests {
     #[tokio::test]
     async fn the_addresses_of_one_ipv6_network_share_a_limit() {
         let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
-        let mut permits: Vec<_> = (1..=9).filter_map(|number| limiter.try_acquire(network(&format!("2001:db8::{number}")), now)).collect();
+        let mut permits: Vec<_> = (1..=9)
+            .filter_map(|number| limiter.try_acquire(network(&format!("2001:db8::{number}")), now))
+            .collect();
         assert_eq!(permits.len(), MAX_CONCURRENT_PER_SOURCE);
-        assert!(limiter.try_acquire(network("2001:db8:0:1::1"), now).is_some(), "another network");
+        assert!(
+            limiter
+                .try_acquire(network("2001:db8:0:1::1"), now)
+                .is_some(),
+            "another network"
+        );
         permits.pop();
-        assert!(limiter.try_acquire(network("2001:db8::1"), now).is_some(), "a closed connection makes room");
+        assert!(
+            limiter.try_acquire(network("2001:db8::1"), now).is_some(),
+            "a closed connection makes room"
+        );
     }
 
     #[tokio::test]
     async fn other_clients_never_block_members_and_refused_connections_are_not_counted() {
         let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
-        let others: Vec<_> = (0..100).filter_map(|number| limiter.try_acquire(numbered(number), now)).collect();
+        let others: Vec<_> = (0..100)
+            .filter_map(|number| limiter.try_acquire(numbered(number), now))
+            .collect();
         assert_eq!(others.len(), MAX_CONCURRENT_CONNECTIONS);
-        let members: Vec<_> =
-            (0..100).filter_map(|number| limiter.try_acquire(EnrollmentSource::Member(PublicKey([number; 32])), now)).collect();
+        let members: Vec<_> = (0..100)
+            .filter_map(|number| {
+                limiter.try_acquire(EnrollmentSource::Member(PublicKey([number; 32])), now)
+            })
+            .collect();
         assert_eq!(members.len(), MAX_CONCURRENT_CONNECTIONS);
         let late = numbered(99);
-        assert!((0..2 * MAX_CONNECTIONS_PER_WINDOW).all(|_| limiter.try_acquire(late, now).is_none()));
+        assert!(
+            (0..2 * MAX_CONNECTIONS_PER_WINDOW).all(|_| limiter.try_acquire(late, now).is_none())
+        );
         drop((others, members));
         assert!(limiter.try_acquire(late, now).is_some());
     }
@@ -130,7 +167,9 @@ mod tests {
     #[tokio::test]
     async fn the_number_of_counted_sources_is_bounded() {
         let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
-        assert!((0..2 * MAX_SOURCES).all(|number| limiter.try_acquire(numbered(number), now).is_some()));
+        assert!(
+            (0..2 * MAX_SOURCES).all(|number| limiter.try_acquire(numbered(number), now).is_some())
+        );
         assert_eq!(limiter.counts.lock().unwrap().len(), MAX_SOURCES);
     }
 }

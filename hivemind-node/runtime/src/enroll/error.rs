@@ -17,7 +17,9 @@ pub enum EnrollError {
     #[error("the cluster refused this node: {0}")]
     Refused(Refusal),
     /// The server at this address belongs to another cluster.
-    #[error("{address} does not belong to this cluster; check the address and the clocks of both machines, or create a new join token")]
+    #[error(
+        "{address} does not belong to this cluster; check the address and the clocks of both machines, or create a new join token"
+    )]
     OtherCa {
         /// Address of the server.
         address: SocketAddr,
@@ -26,7 +28,9 @@ pub enum EnrollError {
     #[error("no voter answered the request: {}; check that these addresses are reachable by UDP and that a majority of voters is running, then try again", list_results(.0))]
     NoDecision(Vec<(SocketAddr, &'static str)>),
     /// The response does not contain the requested certificate.
-    #[error("the response has no certificate for this node's key and name; the server may run another version")]
+    #[error(
+        "the response has no certificate for this node's key and name; the server may run another version"
+    )]
     UnexpectedResponse,
     /// The node's key could not be generated, or is damaged.
     #[error("cannot use the node's key: {0}")]
@@ -47,11 +51,20 @@ pub enum EnrollError {
     #[error("cannot open a UDP socket: {0}")]
     Socket(std::io::Error),
     /// This voter's clock is behind the issue of its own certificate, so it must not issue new ones.
-    #[error("this machine's clock is behind the issue of its own certificate; set the clock, so that new certificates get valid dates")]
+    #[error(
+        "this machine's clock is behind the issue of its own certificate; set the clock, so that new certificates get valid dates"
+    )]
     ClockBehind,
 }
 
 fn list_results(results: &[(SocketAddr, &'static str)]) -> String {
-    let results: Vec<String> = results.iter().map(|(address, result)| format!("{address} {result}")).collect();
-    if results.is_empty() { "there was no address to contact".to_owned() } else { results.join(", ") }
+    let results: Vec<String> = results
+        .iter()
+        .map(|(address, result)| format!("{address} {result}"))
+        .collect();
+    if results.is_empty() {
+        "there was no address to contact".to_owned()
+    } else {
+        results.join(", ")
+    }
 }

@@ -42,13 +42,25 @@ pub(crate) struct FilePeers {
 impl FilePeers {
     /// Returns the first answer that is not [`Share::Nothing`]. A host ashore has no peers.
     pub(crate) async fn ask(&mut self, node: &NodeHandle, file: &LocalFile, offset: u64) -> Share {
-        let Some(view) = node.view().filter(|view| view.cluster_state.is_aboard(view.node)) else { return Share::Nothing };
+        let Some(view) = node
+            .view()
+            .filter(|view| view.cluster_state.is_aboard(view.node))
+        else {
+            return Share::Nothing;
+        };
         let mut peers: Vec<&MemberInfo> = view.members().collect();
-        peers.retain(|peer| peer.site() == view.site() && peer.node != view.node && view.is_reachable(peer.node));
+        peers.retain(|peer| {
+            peer.site() == view.site() && peer.node != view.node && view.is_reachable(peer.node)
+        });
         peers.sort_by_key(|peer| Some(peer.key) != self.source);
-        let request = EnrollmentRequest::RunFile(PieceRequest { nonce: file.nonce(), proof: file.offer.proof.clone(), offset });
+        let request = EnrollmentRequest::RunFile(PieceRequest {
+            nonce: file.nonce(),
+            proof: file.offer.proof.clone(),
+            offset,
+        });
         for peer in peers {
-            if let Ok(Some(share)) = timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await
+            if let Ok(Some(share)) =
+                timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await
                 && share != Share::Nothing
             {
                 self.source = Some(peer.key);
@@ -58,7 +70,12 @@ impl FilePeers {
         Share::Nothing
     }
 
-    async fn ask_one(&mut self, node: &NodeHandle, peer: &MemberInfo, request: &EnrollmentRequest) -> Option<Share> {
+    async fn ask_one(
+        &mut self,
+        node: &NodeHandle,
+        peer: &MemberInfo,
+        request: &EnrollmentRequest,
+    ) -> Option<Share> {
         // Only a connection that answers is put back.
         let connection = match self.connections.remove(&peer.key) {
             Some(connection) if connection.close_reason().is_none() => connection,
@@ -93,7 +110,11 @@ pub(super) async fn share_files(
     loop {
         let asker = node.view()?.cluster_state.member_by_key(&key)?.name.clone();
         let share = match node.run_files.get(request.nonce) {
-            Some(file) if request.proof.proves(&asker, &file.offer.run.request.targets) => {
+            Some(file)
+                if request
+                    .proof
+                    .proves(&asker, &file.offer.run.request.targets) =>
+            {
                 // In the other order, the last piece could arrive and end the turn between the two reads.
                 let has_turn = file.has_turn.load(Ordering::SeqCst);
                 match file.read(request.offset).await {
@@ -104,11 +125,19 @@ pub(super) async fn share_files(
             }
             _ => Share::Nothing,
         };
-        timeout(PIECE_TIMEOUT, send_message(&mut send, &share)).await.ok()?.ok()?;
+        timeout(PIECE_TIMEOUT, send_message(&mut send, &share))
+            .await
+            .ok()?
+            .ok()?;
 
         let (next_send, mut receive) = connection.accept_bi().await.ok()?;
-        let next: EnrollmentRequest = timeout(PIECE_TIMEOUT, receive_message(&mut receive)).await.ok()?.ok()?;
-        let EnrollmentRequest::RunFile(next) = next else { return None };
+        let next: EnrollmentRequest = timeout(PIECE_TIMEOUT, receive_message(&mut receive))
+            .await
+            .ok()?
+            .ok()?;
+        let EnrollmentRequest::RunFile(next) = next else {
+            return None;
+        };
         request = next;
         send = next_send;
     }
@@ -120,6 +149,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_shares_is_as_released() {
-        hivemind_types::testing::Format::new("file-share", 1_u8).with::<Share>("Share").assert_unchanged();
+        hivemind_types::testing::Format::new("file-share", 1_u8)
+            .with::<Share>("Share")
+            .assert_unchanged();
     }
 }

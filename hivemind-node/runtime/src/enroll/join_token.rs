@@ -101,7 +101,9 @@ pub enum TokenError {
 
 /// The settings of a new host contradict its join token. The token was not used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("the join token is for the site {fixed}, but this host has the site {own}; omit or correct its site, or use a token for {own}")]
+#[error(
+    "the join token is for the site {fixed}, but this host has the site {own}; omit or correct its site, or use a token for {own}"
+)]
 pub struct OtherSiteError {
     fixed: SiteName,
     own: SiteName,
@@ -128,15 +130,34 @@ impl JoinToken {
     ///
     /// # Errors
     /// [`KeyError::NoRandomness`].
-    pub fn generate(ca_fingerprint: Fingerprint, addresses: &[SocketAddr]) -> Result<Self, KeyError> {
+    pub fn generate(
+        ca_fingerprint: Fingerprint,
+        addresses: &[SocketAddr],
+    ) -> Result<Self, KeyError> {
         let mut seed = [0; 32];
-        SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
-        let addresses = addresses.iter().copied().take(MAX_TOKEN_ADDRESSES).collect();
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: false, site: None })
+        SystemRandom::new()
+            .fill(&mut seed)
+            .map_err(|_| KeyError::NoRandomness)?;
+        let addresses = addresses
+            .iter()
+            .copied()
+            .take(MAX_TOKEN_ADDRESSES)
+            .collect();
+        Ok(JoinToken {
+            ca_fingerprint,
+            seed,
+            addresses,
+            other_members: Vec::new(),
+            is_ephemeral: false,
+            site: None,
+        })
     }
 
     pub(crate) fn into_ephemeral(self) -> Self {
-        JoinToken { is_ephemeral: true, ..self }
+        JoinToken {
+            is_ephemeral: true,
+            ..self
+        }
     }
 
     /// Returns whether the hosts that join with this token are ephemeral.
@@ -145,7 +166,10 @@ impl JoinToken {
     }
 
     pub(crate) fn with_site(self, site: SiteName) -> Self {
-        JoinToken { site: Some(site), ..self }
+        JoinToken {
+            site: Some(site),
+            ..self
+        }
     }
 
     /// Returns the site of the hosts that join with this token, if it fixes one.
@@ -159,7 +183,10 @@ impl JoinToken {
     /// [`OtherSiteError`].
     pub fn check_site(&self, own: Option<&SiteName>) -> Result<(), OtherSiteError> {
         match self.site().zip(own) {
-            Some((fixed, own)) if fixed != own => Err(OtherSiteError { fixed: fixed.clone(), own: own.clone() }),
+            Some((fixed, own)) if fixed != own => Err(OtherSiteError {
+                fixed: fixed.clone(),
+                own: own.clone(),
+            }),
             _ => Ok(()),
         }
     }
@@ -177,7 +204,10 @@ impl JoinToken {
     /// Lets an enrollment also ask these members, so that the token works after its voters have moved. They are not part of its text.
     #[must_use]
     pub fn with_seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
-        self.other_members = seeds.into_iter().filter(|seed| !self.addresses.contains(seed)).collect();
+        self.other_members = seeds
+            .into_iter()
+            .filter(|seed| !self.addresses.contains(seed))
+            .collect();
         self
     }
 
@@ -228,8 +258,14 @@ impl JoinToken {
     /// # Errors
     /// [`TokenFileError`].
     pub fn read(path: &Path) -> Result<Self, TokenFileError> {
-        let text = hivemind_atomic_file::read_text(path).map_err(|source| TokenFileError::Io { path: path.to_owned(), source })?;
-        JoinToken::parse(&text).map_err(|source| TokenFileError::Invalid { path: path.to_owned(), source })
+        let text = hivemind_atomic_file::read_text(path).map_err(|source| TokenFileError::Io {
+            path: path.to_owned(),
+            source,
+        })?;
+        JoinToken::parse(&text).map_err(|source| TokenFileError::Invalid {
+            path: path.to_owned(),
+            source,
+        })
     }
 
     /// Parses a token. Ignores whitespace around it.
@@ -245,7 +281,9 @@ impl JoinToken {
         if line.len() > MAX_LINE_LENGTH {
             return Err(TokenError::TooLong);
         }
-        let bytes = BASE64URL_NOPAD.decode(encoded.as_bytes()).map_err(|_| TokenError::Encoding)?;
+        let bytes = BASE64URL_NOPAD
+            .decode(encoded.as_bytes())
+            .map_err(|_| TokenError::Encoding)?;
         match bytes.first() {
             _ if bytes.len() < MIN_LENGTH => return Err(TokenError::Truncated),
             Some(&(VERSION..=SITE_VERSION)) => {}
@@ -266,16 +304,29 @@ impl JoinToken {
             addresses.push(SocketAddr::new(ip, u16::from_be_bytes(remaining.take()?)));
         }
         let has_site = bytes[0] == SITE_VERSION;
-        let is_ephemeral = if has_site { remaining.take::<1>()? == [1] } else { bytes[0] == EPHEMERAL_VERSION };
+        let is_ephemeral = if has_site {
+            remaining.take::<1>()? == [1]
+        } else {
+            bytes[0] == EPHEMERAL_VERSION
+        };
         let site = has_site.then(|| remaining.take_site()).transpose()?;
         let checksum = u32::from_be_bytes(remaining.take()?);
-        if !remaining.0.is_empty() || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH]) {
+        if !remaining.0.is_empty()
+            || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH])
+        {
             return Err(TokenError::Checksum);
         }
         if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
             return Err(TokenError::Addresses);
         }
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral, site })
+        Ok(JoinToken {
+            ca_fingerprint,
+            seed,
+            addresses,
+            other_members: Vec::new(),
+            is_ephemeral,
+            site,
+        })
     }
 }
 
@@ -299,7 +350,10 @@ impl Remaining<'_> {
 
     fn take_site(&mut self) -> Result<SiteName, TokenError> {
         let [length] = self.take()?;
-        let (name, remaining) = self.0.split_at_checked(length.into()).ok_or(TokenError::Truncated)?;
+        let (name, remaining) = self
+            .0
+            .split_at_checked(length.into())
+            .ok_or(TokenError::Truncated)?;
         self.0 = remaining;
         SiteName::new(&String::from_utf8_lossy(name)).map_err(|_| TokenError::Checksum)
     }
@@ -311,7 +365,10 @@ mod tests {
 
     #[test]
     fn the_encoding_of_join_tokens_is_as_released() {
-        let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
+        let addresses = vec![
+            "192.0.2.1:6550".parse().unwrap(),
+            "[fd00::1]:6551".parse().unwrap(),
+        ];
         let token = JoinToken {
             ca_fingerprint: Fingerprint([1; 32]),
             seed: [2; 32],
@@ -330,16 +387,28 @@ mod tests {
     fn the_encoding_of_join_tokens_with_a_site_is_as_released() {
         let addresses = vec!["[2001:db8::1]:6551".parse().unwrap(); MAX_TOKEN_ADDRESSES];
         let site = SiteName::new(&"x".repeat(SiteName::MAX_LEN)).unwrap();
-        let line = JoinToken { seed: [2; 32], addresses, ..token() }.into_ephemeral().with_site(site.clone()).line();
+        let line = JoinToken {
+            seed: [2; 32],
+            addresses,
+            ..token()
+        }
+        .into_ephemeral()
+        .with_site(site.clone())
+        .line();
         let parsed = JoinToken::parse(&line).unwrap();
         assert!(parsed.is_ephemeral());
         assert_eq!(parsed.site(), Some(&site));
         assert!((0..line.len()).all(|length| JoinToken::parse(&line[..length]).is_err()));
-        hivemind_types::testing::Format::new("join-token-with-site", SITE_VERSION).with_bytes("line", line).assert_unchanged();
+        hivemind_types::testing::Format::new("join-token-with-site", SITE_VERSION)
+            .with_bytes("line", line)
+            .assert_unchanged();
     }
 
     fn token() -> JoinToken {
-        let addresses = ["10.0.0.1:6550".parse().unwrap(), "[2001:db8::1]:6551".parse().unwrap()];
+        let addresses = [
+            "10.0.0.1:6550".parse().unwrap(),
+            "[2001:db8::1]:6551".parse().unwrap(),
+        ];
         JoinToken::generate(Fingerprint([7; 32]), &addresses).unwrap()
     }
 
@@ -347,21 +416,34 @@ mod tests {
     fn an_encoded_token_is_parsed_unchanged() {
         let token = token();
         let again = JoinToken::parse(&format!("  {}\n", token.line())).unwrap();
-        assert_eq!((again.ca_fingerprint(), again.addresses(), again.id()), (token.ca_fingerprint(), token.addresses(), token.id()));
+        assert_eq!(
+            (again.ca_fingerprint(), again.addresses(), again.id()),
+            (token.ca_fingerprint(), token.addresses(), token.id())
+        );
         let many = vec!["[2001:db8::1]:6551".parse().unwrap(); 9];
         let long = JoinToken::generate(Fingerprint([7; 32]), &many).unwrap();
         assert!(long.line().len() <= MAX_LINE_LENGTH);
-        assert_eq!(JoinToken::parse(&long.line()).unwrap().addresses().len(), MAX_TOKEN_ADDRESSES);
+        assert_eq!(
+            JoinToken::parse(&long.line()).unwrap().addresses().len(),
+            MAX_TOKEN_ADDRESSES
+        );
     }
 
     #[test]
     fn truncated_and_changed_tokens_are_rejected() {
         let line = token().line();
         for length in 0..line.len() {
-            assert!(JoinToken::parse(&line[..length]).is_err(), "cut at {length}");
+            assert!(
+                JoinToken::parse(&line[..length]).is_err(),
+                "cut at {length}"
+            );
         }
         for at in PREFIX.len()..line.len() {
-            let other = if line.as_bytes()[at] == b'A' { "B" } else { "A" };
+            let other = if line.as_bytes()[at] == b'A' {
+                "B"
+            } else {
+                "A"
+            };
             let altered = format!("{}{other}{}", &line[..at], &line[at + 1..]);
             assert!(JoinToken::parse(&altered).is_err(), "altered at {at}");
         }
@@ -370,23 +452,50 @@ mod tests {
     #[test]
     fn each_kind_of_invalid_token_has_its_own_error() {
         let line = token().line();
-        assert_eq!(JoinToken::parse("hm2-AAAA").unwrap_err(), TokenError::Prefix);
+        assert_eq!(
+            JoinToken::parse("hm2-AAAA").unwrap_err(),
+            TokenError::Prefix
+        );
         assert_eq!(JoinToken::parse("hm1-").unwrap_err(), TokenError::Truncated);
-        assert_eq!(JoinToken::parse("hm1-%%%%").unwrap_err(), TokenError::Encoding);
-        assert_eq!(JoinToken::parse(&line[..40]).unwrap_err(), TokenError::Truncated);
-        assert_eq!(JoinToken::parse(&line.repeat(3)).unwrap_err(), TokenError::TooLong);
-        assert_eq!(JoinToken::parse(&format!("hm1-{}", BASE64URL_NOPAD.encode(&[9; 80]))).unwrap_err(), TokenError::Version { found: 9 });
-        let none = JoinToken { addresses: Vec::new(), ..token() };
-        assert_eq!(JoinToken::parse(&none.line()).unwrap_err(), TokenError::Addresses);
+        assert_eq!(
+            JoinToken::parse("hm1-%%%%").unwrap_err(),
+            TokenError::Encoding
+        );
+        assert_eq!(
+            JoinToken::parse(&line[..40]).unwrap_err(),
+            TokenError::Truncated
+        );
+        assert_eq!(
+            JoinToken::parse(&line.repeat(3)).unwrap_err(),
+            TokenError::TooLong
+        );
+        assert_eq!(
+            JoinToken::parse(&format!("hm1-{}", BASE64URL_NOPAD.encode(&[9; 80]))).unwrap_err(),
+            TokenError::Version { found: 9 }
+        );
+        let none = JoinToken {
+            addresses: Vec::new(),
+            ..token()
+        };
+        assert_eq!(
+            JoinToken::parse(&none.line()).unwrap_err(),
+            TokenError::Addresses
+        );
     }
 
     #[test]
     fn the_debug_output_does_not_show_the_secret() {
         let token = token();
         let debug_output = format!("{token:?}");
-        let secret: String = token.seed.iter().map(|byte| format!("{byte:02x}")).collect();
+        let secret: String = token
+            .seed
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
         assert!(
-            !debug_output.contains(&secret) && !debug_output.contains("seed") && !debug_output.contains(&token.line()[60..80]),
+            !debug_output.contains(&secret)
+                && !debug_output.contains("seed")
+                && !debug_output.contains(&token.line()[60..80]),
             "{debug_output}"
         );
     }

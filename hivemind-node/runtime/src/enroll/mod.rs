@@ -40,11 +40,18 @@ use rustls::pki_types::CertificateDer;
 
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
-pub(crate) use certificate_file::{FILE as CERTIFICATE_FILE, load_token_site, remove_certificate, save_ephemeral, save_token_site};
-pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate, save_certificate};
+pub(crate) use certificate_file::{
+    FILE as CERTIFICATE_FILE, load_token_site, remove_certificate, save_ephemeral, save_token_site,
+};
+pub use certificate_file::{
+    FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate,
+    save_certificate,
+};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
-use enrollment_client::{EnrollmentClient, ExpectedCa, OTHER_CLUSTER, REQUEST_TIMEOUT, VerifiedServer};
+use enrollment_client::{
+    EnrollmentClient, ExpectedCa, OTHER_CLUSTER, REQUEST_TIMEOUT, VerifiedServer,
+};
 pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
 pub(crate) use enrollment_server::EnrollmentServer;
 pub use error::EnrollError;
@@ -63,19 +70,32 @@ const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// A description of the failure that continues "the address …".
-pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
-    let client = EnrollmentClient::member(identity).map_err(|_| "cannot be contacted with this certificate")?;
+pub async fn check_reachable(
+    identity: &NodeIdentity,
+    address: SocketAddr,
+) -> Result<Option<PublicKey>, &'static str> {
+    let client = EnrollmentClient::member(identity)
+        .map_err(|_| "cannot be contacted with this certificate")?;
     client.check_reachable(address).await
 }
 
 /// The first of these addresses at which a node answers that is not in the cluster of `authority`.
-pub(crate) async fn find_other_cluster(authority: &CertificateAuthority, addresses: Vec<SocketAddr>) -> Option<SocketAddr> {
-    let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint())).ok()?.for_short_waits());
+pub(crate) async fn find_other_cluster(
+    authority: &CertificateAuthority,
+    addresses: Vec<SocketAddr>,
+) -> Option<SocketAddr> {
+    let client = Arc::new(
+        EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint()))
+            .ok()?
+            .for_short_waits(),
+    );
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
         let client = Arc::clone(&client);
         // Not supervised: it ends with this function.
-        requests.spawn(async move { (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address) });
+        requests.spawn(async move {
+            (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address)
+        });
     }
     while let Some(answer) = requests.join_next().await {
         if let Ok(Some(address)) = answer {
@@ -86,26 +106,43 @@ pub(crate) async fn find_other_cluster(authority: &CertificateAuthority, address
 }
 
 /// Whether the member with this key answers at an address. The timeout grows with `round_trip`.
-pub(crate) async fn answers_at(identity: &NodeIdentity, address: SocketAddr, key: PublicKey, round_trip: Duration) -> bool {
-    let Ok(mut client) = EnrollmentClient::member(identity) else { return false };
+pub(crate) async fn answers_at(
+    identity: &NodeIdentity,
+    address: SocketAddr,
+    key: PublicKey,
+    round_trip: Duration,
+) -> bool {
+    let Ok(mut client) = EnrollmentClient::member(identity) else {
+        return false;
+    };
     client.round_trip = round_trip;
     client.connect_to_member(address, key).await.is_some()
 }
 
 /// Asks members for the addresses at which the cluster reaches this node. Returns the first answer. Empty if none answers soon.
 pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let Ok(client) = EnrollmentClient::member(identity) else { return Vec::new() };
+    let Ok(client) = EnrollmentClient::member(identity) else {
+        return Vec::new();
+    };
     ask_for_own_addresses(client.for_short_waits(), members).await
 }
 
 /// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start together, and would fill its link.
-pub(crate) async fn own_addresses_aboard(identity: &NodeIdentity, mut members: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let Ok(client) = EnrollmentClient::member(identity) else { return Vec::new() };
+pub(crate) async fn own_addresses_aboard(
+    identity: &NodeIdentity,
+    mut members: Vec<SocketAddr>,
+) -> Vec<SocketAddr> {
+    let Ok(client) = EnrollmentClient::member(identity) else {
+        return Vec::new();
+    };
     members.truncate(1);
     ask_for_own_addresses(client, members).await
 }
 
-async fn ask_for_own_addresses(client: EnrollmentClient, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
+async fn ask_for_own_addresses(
+    client: EnrollmentClient,
+    members: Vec<SocketAddr>,
+) -> Vec<SocketAddr> {
     let client = Arc::new(client);
     let mut requests = tokio::task::JoinSet::new();
     for member in members {
@@ -121,7 +158,9 @@ async fn ask_for_own_addresses(client: EnrollmentClient, members: Vec<SocketAddr
         }
         Vec::new()
     };
-    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first).await.unwrap_or_default()
+    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first)
+        .await
+        .unwrap_or_default()
 }
 
 /// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs that the cluster trusted. Returns the
@@ -135,7 +174,11 @@ pub async fn ask_members(
         _ => None,
     };
     let client = EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
-    Ok(ask_all(client, addresses, EnrollmentRequest::Status).await.into_iter().filter_map(status).collect())
+    Ok(ask_all(client, addresses, EnrollmentRequest::Status)
+        .await
+        .into_iter()
+        .filter_map(status)
+        .collect())
 }
 
 async fn ask_all(
@@ -176,11 +219,15 @@ pub async fn enroll(
         hivemind_storage::refuse_newer_data(&data_folder)?;
         Storage::open(&data_folder, &new_key)
     };
-    let (storage, recovered, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;
+    let (storage, recovered, key) = tokio::task::spawn_blocking(open)
+        .await
+        .expect("opening a folder neither panics nor is aborted")?;
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
     // The node could not start with this certificate, and may still work with its current one.
-    let is_foreign = recovered.identity.is_some_and(|stored| Some(stored.cluster) != identity.cluster());
+    let is_foreign = recovered
+        .identity
+        .is_some_and(|stored| Some(stored.cluster) != identity.cluster());
     if is_foreign
         && has_certificate(folder)
         && let Some(&address) = first_voters.addresses.first()
@@ -215,10 +262,15 @@ pub(crate) async fn enroll_with_token(
             voter,
             channel: peer.channel,
         };
-        EnrollmentRequest::Enroll { enrollment: SignedEnrollment::new(enrollment, &secret, &*keys).into(), request: request.clone() }
+        EnrollmentRequest::Enroll {
+            enrollment: SignedEnrollment::new(enrollment, &secret, &*keys).into(),
+            request: request.clone(),
+        }
     };
     let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
-    let (response, peer) = client.request_from_either(token.addresses(), &token.other_members, create_request).await?;
+    let (response, peer) = client
+        .request_from_either(token.addresses(), &token.other_members, create_request)
+        .await?;
     let mut addresses = token.addresses().to_vec();
     if !addresses.contains(&peer.address) {
         addresses.insert(0, peer.address);
@@ -228,10 +280,22 @@ pub(crate) async fn enroll_with_token(
 }
 
 /// Requests a new certificate for an enrolled key from the voters at `addresses`.
-pub async fn renew_certificate(identity: &NodeIdentity, name: &NodeName, addresses: &[SocketAddr]) -> Result<NodeIdentity, EnrollError> {
+pub async fn renew_certificate(
+    identity: &NodeIdentity,
+    name: &NodeName,
+    addresses: &[SocketAddr],
+) -> Result<NodeIdentity, EnrollError> {
     let request = certificate_request(identity.keys(), name)?;
     let client = EnrollmentClient::member_or_anonymous(identity)?;
-    let (response, peer) = client.request(addresses, |_| EnrollmentRequest::Renew { request: request.clone() }, REQUEST_TIMEOUT).await?;
+    let (response, peer) = client
+        .request(
+            addresses,
+            |_| EnrollmentRequest::Renew {
+                request: request.clone(),
+            },
+            REQUEST_TIMEOUT,
+        )
+        .await?;
     Ok(check_response(response, peer, identity.keys().clone(), name)?.0)
 }
 
@@ -245,18 +309,32 @@ fn check_response(
 ) -> Result<(NodeIdentity, Vec<PublicKey>), EnrollError> {
     let VerifiedServer { cluster, roots, .. } = peer;
     let (chain, voters): (Vec<_>, _) = match response {
-        EnrollmentResponse::Issued { chain, voters } if chain.len() <= MAX_CERTIFICATES && voters.len() <= MAX_VOTERS => {
-            (chain.into_iter().map(CertificateDer::from).collect(), voters)
+        EnrollmentResponse::Issued { chain, voters }
+            if chain.len() <= MAX_CERTIFICATES && voters.len() <= MAX_VOTERS =>
+        {
+            (
+                chain.into_iter().map(CertificateDer::from).collect(),
+                voters,
+            )
         }
         EnrollmentResponse::Issued { .. } => return Err(EnrollError::UnexpectedResponse),
         EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
         _ => return Err(EnrollError::UnexpectedResponse),
     };
-    let uri_names = chain.first().map(certificate_file::uri_names).unwrap_or_default();
-    let has_name = uri_names.iter().any(|id| parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}")));
+    let uri_names = chain
+        .first()
+        .map(certificate_file::uri_names)
+        .unwrap_or_default();
+    let has_name = uri_names.iter().any(|id| {
+        parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}"))
+    });
     let has_key = chain.first().and_then(hivemind_pki::certificate_key) == Some(keys.public());
     let identity = NodeIdentity::from_parts(keys, chain, roots);
-    if has_key && has_name && identity.validity().is_some() { Ok((identity, voters)) } else { Err(EnrollError::UnexpectedResponse) }
+    if has_key && has_name && identity.validity().is_some() {
+        Ok((identity, voters))
+    } else {
+        Err(EnrollError::UnexpectedResponse)
+    }
 }
 
 #[cfg(test)]
@@ -278,28 +356,75 @@ mod tests {
 
         let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
         let builder = |name: &str| {
-            let builder = Node::builder(NodeName::new(name).unwrap()).in_memory().listen("127.0.0.1:0".parse().unwrap());
+            let builder = Node::builder(NodeName::new(name).unwrap())
+                .in_memory()
+                .listen("127.0.0.1:0".parse().unwrap());
             builder.certificate_authority(authority.clone())
         };
-        let voter = builder("v1").bootstrap().region(RegionName::new("eu").unwrap()).start().await.unwrap();
-        voter.handle().wait_for_status(|status| status.machine.leader.is_some()).await.unwrap();
-        let host = builder("web1").seeds([voter.local_addr()]).start().await.unwrap();
+        let voter = builder("v1")
+            .bootstrap()
+            .region(RegionName::new("eu").unwrap())
+            .start()
+            .await
+            .unwrap();
+        voter
+            .handle()
+            .wait_for_status(|status| status.machine.leader.is_some())
+            .await
+            .unwrap();
+        let host = builder("web1")
+            .seeds([voter.local_addr()])
+            .start()
+            .await
+            .unwrap();
         host.joined().await.unwrap();
-        voter.handle().propose(Command::CreateRegion { name: RegionName::new("eu").unwrap(), voters: 1 }).await;
-        let has_started = |view: &hivemind_core::view::View| view.cluster_state.regions().values().any(|region| region.has_started);
+        voter
+            .handle()
+            .propose(Command::CreateRegion {
+                name: RegionName::new("eu").unwrap(),
+                voters: 1,
+            })
+            .await;
+        let has_started = |view: &hivemind_core::view::View| {
+            view.cluster_state
+                .regions()
+                .values()
+                .any(|region| region.has_started)
+        };
         let view = voter.handle().wait_for_view(has_started).await.unwrap();
-        let (group, member) = (*view.cluster_state.regions().keys().next().unwrap(), view.member(view.node).unwrap());
-        assert!(RemoteRegion::fetch(&voter.handle().identity(), member, group).await.is_some());
-        assert!(RemoteRegion::fetch(&host.handle().identity(), member, group).await.is_none());
+        let (group, member) = (
+            *view.cluster_state.regions().keys().next().unwrap(),
+            view.member(view.node).unwrap(),
+        );
+        assert!(
+            RemoteRegion::fetch(&voter.handle().identity(), member, group)
+                .await
+                .is_some()
+        );
+        assert!(
+            RemoteRegion::fetch(&host.handle().identity(), member, group)
+                .await
+                .is_none()
+        );
     }
 
     /// The first server may be any member, and could replay the enrollment at another one.
     #[tokio::test]
     async fn a_replayed_enrollment_is_rejected_on_another_connection() {
         let cluster = ClusterId(5);
-        let first_voter = Node::builder(NodeName::new("v1").unwrap()).in_memory().listen("127.0.0.1:0".parse().unwrap());
-        let first_voter = first_voter.new_cluster(CertificateAuthority::new(cluster).unwrap()).start().await.unwrap();
-        first_voter.handle().wait_for_status(|status| status.machine.leader.is_some()).await.unwrap();
+        let first_voter = Node::builder(NodeName::new("v1").unwrap())
+            .in_memory()
+            .listen("127.0.0.1:0".parse().unwrap());
+        let first_voter = first_voter
+            .new_cluster(CertificateAuthority::new(cluster).unwrap())
+            .start()
+            .await
+            .unwrap();
+        first_voter
+            .handle()
+            .wait_for_status(|status| status.machine.leader.is_some())
+            .await
+            .unwrap();
         first_voter.handle().wait_for_view(|_| true).await.unwrap();
         let token_request = JoinTokenRequest {
             label: Label::new("t").unwrap(),
@@ -307,9 +432,17 @@ mod tests {
             ttl: Duration::from_secs(60),
             uses: 1,
         };
-        let token = first_voter.handle().create_token(token_request).await.unwrap();
+        let token = first_voter
+            .handle()
+            .create_token(token_request)
+            .await
+            .unwrap();
 
-        let (secret, keys, name) = (token.keys(), Ed25519Keys::generate().unwrap(), NodeName::new("web1").unwrap());
+        let (secret, keys, name) = (
+            token.keys(),
+            Ed25519Keys::generate().unwrap(),
+            NodeName::new("web1").unwrap(),
+        );
         let request = certificate_request(&keys, &name).unwrap();
         let enrollment = |channel| Enrollment {
             cluster,
@@ -321,12 +454,28 @@ mod tests {
             channel,
         };
         let signed = |channel| Box::new(SignedEnrollment::new(enrollment(channel), &secret, &keys));
-        let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
-        let replayed = |_: &VerifiedServer| EnrollmentRequest::Enroll { enrollment: signed(Digest256([7; 32])), request: request.clone() };
-        let (response, _) = client.request(token.addresses(), replayed, REQUEST_TIMEOUT).await.unwrap();
-        assert!(matches!(response, EnrollmentResponse::Refused(Refusal::BadProof)));
-        let fresh = |peer: &VerifiedServer| EnrollmentRequest::Enroll { enrollment: signed(peer.channel), request: request.clone() };
-        let (response, _) = client.request(token.addresses(), fresh, REQUEST_TIMEOUT).await.unwrap();
+        let client =
+            EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
+        let replayed = |_: &VerifiedServer| EnrollmentRequest::Enroll {
+            enrollment: signed(Digest256([7; 32])),
+            request: request.clone(),
+        };
+        let (response, _) = client
+            .request(token.addresses(), replayed, REQUEST_TIMEOUT)
+            .await
+            .unwrap();
+        assert!(matches!(
+            response,
+            EnrollmentResponse::Refused(Refusal::BadProof)
+        ));
+        let fresh = |peer: &VerifiedServer| EnrollmentRequest::Enroll {
+            enrollment: signed(peer.channel),
+            request: request.clone(),
+        };
+        let (response, _) = client
+            .request(token.addresses(), fresh, REQUEST_TIMEOUT)
+            .await
+            .unwrap();
         assert!(matches!(response, EnrollmentResponse::Issued { .. }));
         first_voter.stop().await;
     }

@@ -72,7 +72,10 @@ pub(super) enum EnrollmentRequest {
     /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and has a response of its own.
     RunFile(PieceRequest),
     /// Note that the host with this key does not trust the CA of the server.
-    Distrust { key: PublicKey, signature: Signature },
+    Distrust {
+        key: PublicKey,
+        signature: Signature,
+    },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -150,7 +153,9 @@ pub(super) struct CopyDetails {
 
 impl CopyDetails {
     pub(super) fn of(copy: &CopyInfo) -> Self {
-        CopyDetails { differs: copy.differs }
+        CopyDetails {
+            differs: copy.differs,
+        }
     }
 
     pub(super) fn add_to(self, copy: &mut CopyInfo) {
@@ -161,7 +166,9 @@ impl CopyDetails {
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.
 pub(super) fn channel_binding(connection: &Connection) -> Option<Digest256> {
     let mut binding = [0; 32];
-    connection.export_keying_material(&mut binding, b"EXPORTER-Channel-Binding", b"").ok()?;
+    connection
+        .export_keying_material(&mut binding, b"EXPORTER-Channel-Binding", b"")
+        .ok()?;
     Some(Digest256(binding))
 }
 
@@ -169,24 +176,45 @@ pub(super) fn channel_binding(connection: &Connection) -> Option<Digest256> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ProtocolError;
 
-pub(super) async fn send_message<T: Serialize>(stream: &mut SendStream, message: &T) -> Result<(), ProtocolError> {
-    stream.write_all(&codec::encode(message)).await.map_err(|_| ProtocolError)?;
+pub(super) async fn send_message<T: Serialize>(
+    stream: &mut SendStream,
+    message: &T,
+) -> Result<(), ProtocolError> {
+    stream
+        .write_all(&codec::encode(message))
+        .await
+        .map_err(|_| ProtocolError)?;
     stream.finish().map_err(|_| ProtocolError)
 }
 
 /// Receives the only message of a stream.
-pub(super) async fn receive_message<T: DeserializeOwned>(stream: &mut RecvStream) -> Result<T, ProtocolError> {
-    let bytes = stream.read_to_end(MAX_RESPONSE_LENGTH).await.map_err(|_| ProtocolError)?;
+pub(super) async fn receive_message<T: DeserializeOwned>(
+    stream: &mut RecvStream,
+) -> Result<T, ProtocolError> {
+    let bytes = stream
+        .read_to_end(MAX_RESPONSE_LENGTH)
+        .await
+        .map_err(|_| ProtocolError)?;
     codec::decode::<T, MAX_RESPONSE_LENGTH>(&bytes).map_err(|_| ProtocolError)
 }
 
 /// Receives the first message of a connection. It ends with its stream, unless it begins a tunnel.
-pub(super) async fn receive_request(stream: &mut RecvStream) -> Result<EnrollmentRequest, ProtocolError> {
+pub(super) async fn receive_request(
+    stream: &mut RecvStream,
+) -> Result<EnrollmentRequest, ProtocolError> {
     let tunnel = codec::encode(&EnrollmentRequest::Tunnel);
     let mut bytes = vec![0; tunnel.len()];
-    stream.read_exact(&mut bytes).await.map_err(|_| ProtocolError)?;
+    stream
+        .read_exact(&mut bytes)
+        .await
+        .map_err(|_| ProtocolError)?;
     if bytes != tunnel {
-        bytes.extend(stream.read_to_end(MAX_MESSAGE_LENGTH).await.map_err(|_| ProtocolError)?);
+        bytes.extend(
+            stream
+                .read_to_end(MAX_MESSAGE_LENGTH)
+                .await
+                .map_err(|_| ProtocolError)?,
+        );
     }
     codec::decode::<_, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
 }
@@ -197,17 +225,41 @@ mod tests {
 
     #[test]
     fn the_encoding_of_enrollment_messages_is_as_released() {
-        let number: u8 = str::from_utf8(hivemind_transport::ENROLL_ALPN).unwrap().rsplit('/').next().unwrap().parse().unwrap();
+        let number: u8 = str::from_utf8(hivemind_transport::ENROLL_ALPN)
+            .unwrap()
+            .rsplit('/')
+            .next()
+            .unwrap()
+            .parse()
+            .unwrap();
         hivemind_types::testing::Format::new("enrollment", number)
             .with::<EnrollmentRequest>("Request")
             .with::<EnrollmentResponse>("Response")
-            .with_added_variant("EnrollmentRequest::RegionCopies", "an older node closes the connection")
-            .with_added_variant("EnrollmentRequest::Tunnel", "an older node closes the connection")
-            .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
-            .with_added_variant("EnrollmentRequest::DetailedCopies", "it needs the feature v0-1-3")
-            .with_added_variant("EnrollmentResponse::DetailedCopies", "it answers only that request")
+            .with_added_variant(
+                "EnrollmentRequest::RegionCopies",
+                "an older node closes the connection",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::Tunnel",
+                "an older node closes the connection",
+            )
+            .with_added_variant(
+                "EnrollmentResponse::RegionCopies",
+                "it answers only that request",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::DetailedCopies",
+                "it needs the feature v0-1-3",
+            )
+            .with_added_variant(
+                "EnrollmentResponse::DetailedCopies",
+                "it answers only that request",
+            )
             .with_added_variant("EnrollmentRequest::RunFile", "it needs the feature v0-1-3")
-            .with_added_variant("EnrollmentRequest::Distrust", "an older node closes the connection")
+            .with_added_variant(
+                "EnrollmentRequest::Distrust",
+                "an older node closes the connection",
+            )
             .assert_unchanged();
     }
 }

@@ -34,35 +34,72 @@ pub(crate) struct RemoteFile {
 
 impl RemoteRegion {
     /// The snapshot of a region. `None` if the voter does not send it.
-    pub(crate) async fn fetch(identity: &NodeIdentity, voter: &MemberInfo, group: GroupId) -> Option<(Vec<u8>, Self)> {
+    pub(crate) async fn fetch(
+        identity: &NodeIdentity,
+        voter: &MemberInfo,
+        group: GroupId,
+    ) -> Option<(Vec<u8>, Self)> {
         for &address in &voter.addresses {
-            if let Ok(Some(found)) = timeout(BACKUP_TIMEOUT, Self::fetch_at(identity, (address, voter.key), group)).await {
+            if let Ok(Some(found)) = timeout(
+                BACKUP_TIMEOUT,
+                Self::fetch_at(identity, (address, voter.key), group),
+            )
+            .await
+            {
                 return Some(found);
             }
         }
         None
     }
 
-    async fn fetch_at(identity: &NodeIdentity, (address, key): (SocketAddr, PublicKey), group: GroupId) -> Option<(Vec<u8>, Self)> {
+    async fn fetch_at(
+        identity: &NodeIdentity,
+        (address, key): (SocketAddr, PublicKey),
+        group: GroupId,
+    ) -> Option<(Vec<u8>, Self)> {
         // The voter reads all files with removed records before it sends the first byte.
         let client = EnrollmentClient::member(identity).ok()?.with_keep_alive();
-        let region = RemoteRegion { connection: client.connect_to_member(address, key).await?, _client: client };
+        let region = RemoteRegion {
+            connection: client.connect_to_member(address, key).await?,
+            _client: client,
+        };
         let mut receive = region.ask(&EnrollmentRequest::RegionBackup(group)).await?;
-        Some((receive.read_to_end(MAX_SNAPSHOT_BYTES).await.ok().filter(|bytes| !bytes.is_empty())?, region))
+        Some((
+            receive
+                .read_to_end(MAX_SNAPSHOT_BYTES)
+                .await
+                .ok()
+                .filter(|bytes| !bytes.is_empty())?,
+            region,
+        ))
     }
 
     async fn ask(&self, request: &impl serde::Serialize) -> Option<RecvStream> {
         let (mut send, receive) = self.connection.open_bi().await.ok()?;
-        send_message(&mut send, request).await.ok().map(|()| receive)
+        send_message(&mut send, request)
+            .await
+            .ok()
+            .map(|()| receive)
     }
 
     fn silence(&self) -> FileError {
-        FileError::Failed(format!("the voter at {} does not send it", self.connection.remote_address()))
+        FileError::Failed(format!(
+            "the voter at {} does not send it",
+            self.connection.remote_address()
+        ))
     }
 
     pub(crate) async fn file(self: Arc<Self>, id: FileId) -> Result<RemoteFile, FileError> {
-        let receive = timeout(BACKUP_TIMEOUT, self.ask(&id)).await.ok().flatten().ok_or_else(|| self.silence())?;
-        Ok(RemoteFile { region: self, receive, missing: id.bytes })
+        let receive = timeout(BACKUP_TIMEOUT, self.ask(&id))
+            .await
+            .ok()
+            .flatten()
+            .ok_or_else(|| self.silence())?;
+        Ok(RemoteFile {
+            region: self,
+            receive,
+            missing: id.bytes,
+        })
     }
 }
 
@@ -77,26 +114,52 @@ impl RemoteFile {
     pub(crate) async fn next_chunk(&mut self) -> Result<Option<Bytes>, FileError> {
         let mut chunk = vec![0; self.missing.min(FileReader::CHUNK_BYTES as u64) as usize];
         let read = timeout(BACKUP_TIMEOUT, self.receive.read_exact(&mut chunk)).await;
-        read.ok().and_then(Result::ok).ok_or_else(|| self.region.silence())?;
+        read.ok()
+            .and_then(Result::ok)
+            .ok_or_else(|| self.region.silence())?;
         self.missing -= chunk.len() as u64;
         Ok(Some(Bytes::from(chunk)).filter(|chunk| !chunk.is_empty()))
     }
 }
 
 /// Sends a snapshot, and then each of its files that the client asks for. Returns when the client has closed the connection, or is too slow.
-pub(super) async fn send_region(connection: &Connection, mut send: SendStream, snapshot: Bytes, files: &[Arc<dyn File>]) -> Option<()> {
-    timeout(BACKUP_TIMEOUT, send.write_chunk(snapshot)).await.ok()?.ok()?;
+pub(super) async fn send_region(
+    connection: &Connection,
+    mut send: SendStream,
+    snapshot: Bytes,
+    files: &[Arc<dyn File>],
+) -> Option<()> {
+    timeout(BACKUP_TIMEOUT, send.write_chunk(snapshot))
+        .await
+        .ok()?
+        .ok()?;
     loop {
         send.finish().ok()?;
-        let (next, mut receive) = timeout(BACKUP_TIMEOUT, connection.accept_bi()).await.ok()?.ok()?;
-        let id: FileId = timeout(BACKUP_TIMEOUT, receive_message(&mut receive)).await.ok()?.ok()?;
-        let mut reader = Box::new(FileReader::new(Arc::clone(files.iter().find(|file| file.id() == id)?)));
+        let (next, mut receive) = timeout(BACKUP_TIMEOUT, connection.accept_bi())
+            .await
+            .ok()?
+            .ok()?;
+        let id: FileId = timeout(BACKUP_TIMEOUT, receive_message(&mut receive))
+            .await
+            .ok()?
+            .ok()?;
+        let mut reader = Box::new(FileReader::new(Arc::clone(
+            files.iter().find(|file| file.id() == id)?,
+        )));
         send = next;
         loop {
-            let read = tokio::task::spawn_blocking(move || (reader.next_chunk(), reader)).await.ok()?;
-            let chunk = read.0.inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}")).ok()?;
+            let read = tokio::task::spawn_blocking(move || (reader.next_chunk(), reader))
+                .await
+                .ok()?;
+            let chunk = read
+                .0
+                .inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}"))
+                .ok()?;
             let Some(chunk) = chunk else { break };
-            timeout(BACKUP_TIMEOUT, send.write_chunk(chunk)).await.ok()?.ok()?;
+            timeout(BACKUP_TIMEOUT, send.write_chunk(chunk))
+                .await
+                .ok()?
+                .ok()?;
             reader = read.1;
         }
     }

@@ -21,11 +21,25 @@ const MAX_ASKED_HOSTS: usize = 256;
 
 /// The members to ask. In a large cluster, these are the ones that take part in regions or may vote, and some others.
 pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
-    let mut members: Vec<&MemberInfo> = state.members().values().map(|member| &**member).filter(|member| !member.is_behind_nat()).collect();
-    let holders: BTreeSet<_> = state.regions().values().flat_map(|region| region.members()).chain(state.voters()).collect();
+    let mut members: Vec<&MemberInfo> = state
+        .members()
+        .values()
+        .map(|member| &**member)
+        .filter(|member| !member.is_behind_nat())
+        .collect();
+    let holders: BTreeSet<_> = state
+        .regions()
+        .values()
+        .flat_map(|region| region.members())
+        .chain(state.voters())
+        .collect();
     members.sort_by_key(|member| {
         let has_copy = holders.contains(&member.node);
-        let may_have_copy = member.voter_eligible || member.roles.iter().any(|role| RegionName::of_role(&role.name).is_some());
+        let may_have_copy = member.voter_eligible
+            || member
+                .roles
+                .iter()
+                .any(|role| RegionName::of_role(&role.name).is_some());
         (!has_copy, !may_have_copy)
     });
     members.truncate(MAX_ASKED_HOSTS.max(holders.len()));
@@ -44,13 +58,20 @@ pub async fn ask_for_copies(
         Ok(identity) => EnrollmentClient::member_or_anonymous(identity)?,
         Err(roots) => EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?,
     };
-    let known = state.regions().values().map(|region| region.name.clone()).collect();
+    let known = state
+        .regions()
+        .values()
+        .map(|region| region.name.clone())
+        .collect();
     let request = match state.has_feature(feature::V0_1_3) {
         true => EnrollmentRequest::DetailedCopies { known },
         false => EnrollmentRequest::RegionCopies { known },
     };
     let answers = ask_all(client, addresses, request).await;
-    let mut hosts: Vec<HostCopies> = answers.into_iter().filter_map(|(_, response)| copies_in(response)).collect();
+    let mut hosts: Vec<HostCopies> = answers
+        .into_iter()
+        .filter_map(|(_, response)| copies_in(response))
+        .collect();
     hosts.sort_by(|one, other| one.host.cmp(&other.host));
     hosts.dedup_by(|one, other| one.host == other.host);
     Ok(hosts)
@@ -76,16 +97,33 @@ pub async fn ask_for_copies_of_group(
     (group, name): (GroupId, &RegionName),
     generation: u16,
 ) -> Result<Vec<HostCopies>, EnrollError> {
-    let addresses: Vec<SocketAddr> = members.iter().flat_map(|member| member.addresses.iter().copied()).collect();
+    let addresses: Vec<SocketAddr> = members
+        .iter()
+        .flat_map(|member| member.addresses.iter().copied())
+        .collect();
     let request = EnrollmentRequest::RegionCopy { group, generation };
-    let answers = ask_all(EnrollmentClient::member_or_anonymous(identity)?, addresses, request).await;
+    let answers = ask_all(
+        EnrollmentClient::member_or_anonymous(identity)?,
+        addresses,
+        request,
+    )
+    .await;
     let copies = |member: &MemberInfo| {
-        let copy = match answers.iter().find(|(address, _)| member.addresses.contains(address))?.1 {
+        let copy = match answers
+            .iter()
+            .find(|(address, _)| member.addresses.contains(address))?
+            .1
+        {
             EnrollmentResponse::RegionCopy(CopyAnswer::Copy(copy)) => Some(copy),
             EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy) => None,
             _ => return None,
         };
-        Some(HostCopies::of_one_group(member.name.clone(), member.node, (group, name), copy))
+        Some(HostCopies::of_one_group(
+            member.name.clone(),
+            member.node,
+            (group, name),
+            copy,
+        ))
     };
     Ok(members.into_iter().filter_map(copies).collect())
 }

@@ -40,13 +40,23 @@ impl NodeHandle {
             if let Ok(Some(tunnel)) = timeout(open_timeout(connection), open(connection)).await {
                 return Some(tunnel);
             }
-            self.tunnels.lock().connections.retain(|(_, other)| other.stable_id() != connection.stable_id());
+            self.tunnels
+                .lock()
+                .connections
+                .retain(|(_, other)| other.stable_id() != connection.stable_id());
         }
-        let mut client = EnrollmentClient::member(&self.identity()).ok()?.for_long_waits();
+        let mut client = EnrollmentClient::member(&self.identity())
+            .ok()?
+            .for_long_waits();
         let addresses: Vec<_> = members
             .iter()
             .filter(|member| self.may_dial(member))
-            .flat_map(|member| member.addresses.iter().map(|address| (*address, member.key)))
+            .flat_map(|member| {
+                member
+                    .addresses
+                    .iter()
+                    .map(|address| (*address, member.key))
+            })
             .take(attempts)
             .collect();
         for (address, key) in addresses {
@@ -55,11 +65,19 @@ impl NodeHandle {
                 let connection = client.connect_to_member(address, key).await?;
                 Some((open(&connection).await?, connection))
             };
-            if let Ok(Some((tunnel, connection))) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
-                let is_voter = self.view().is_some_and(|view| view.cluster_state.is_voter(view.node));
+            if let Ok(Some((tunnel, connection))) =
+                timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await
+            {
+                let is_voter = self
+                    .view()
+                    .is_some_and(|view| view.cluster_state.is_voter(view.node));
                 let connections = &mut self.tunnels.lock().connections;
                 connections.insert(0, (key, connection));
-                connections.truncate(if is_voter { KEPT_CONNECTIONS_OF_VOTER } else { KEPT_CONNECTIONS });
+                connections.truncate(if is_voter {
+                    KEPT_CONNECTIONS_OF_VOTER
+                } else {
+                    KEPT_CONNECTIONS
+                });
                 return Some(tunnel);
             }
         }
@@ -71,8 +89,11 @@ impl NodeHandle {
         let mut client = EnrollmentClient::member(&self.identity()).ok()?;
         client.round_trip = self.transport.round_trip_to(&member.key);
         for address in member.addresses.iter().filter(|_| self.may_dial(member)) {
-            let connect = async { open(&client.connect_to_member(*address, member.key).await?).await };
-            if let Ok(Some(tunnel)) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
+            let connect =
+                async { open(&client.connect_to_member(*address, member.key).await?).await };
+            if let Ok(Some(tunnel)) =
+                timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await
+            {
                 return Some(tunnel);
             }
         }
@@ -81,7 +102,10 @@ impl NodeHandle {
 
     /// The address of a host on another ship may belong to any machine here.
     fn may_dial(&self, member: &MemberInfo) -> bool {
-        !member.is_aboard() || self.view().is_some_and(|view| view.cluster_state.can_connect(view.node, member.node))
+        !member.is_aboard()
+            || self
+                .view()
+                .is_some_and(|view| view.cluster_state.can_connect(view.node, member.node))
     }
 }
 
@@ -91,13 +115,23 @@ fn open_timeout(connection: &Connection) -> Duration {
 
 async fn open(connection: &Connection) -> Option<Tunnel> {
     let (mut send, mut receive) = connection.open_bi().await.ok()?;
-    send.write_all(&codec::encode(&EnrollmentRequest::Tunnel)).await.ok()?;
+    send.write_all(&codec::encode(&EnrollmentRequest::Tunnel))
+        .await
+        .ok()?;
     receive.read_exact(&mut [0]).await.ok()?;
-    Some(Tunnel { peer: connection.remote_address(), stream: tokio::io::join(receive, send) })
+    Some(Tunnel {
+        peer: connection.remote_address(),
+        stream: tokio::io::join(receive, send),
+    })
 }
 
 /// Passes the tunnels of a connection to the server, until the client is not a member any more. `first` has begun already.
-pub(super) async fn accept_tunnels(node: &NodeHandle, key: PublicKey, connection: &Connection, first: (SendStream, RecvStream)) {
+pub(super) async fn accept_tunnels(
+    node: &NodeHandle,
+    key: PublicKey,
+    connection: &Connection,
+    first: (SendStream, RecvStream),
+) {
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(MAX_STREAMS));
     connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
     let peer = connection.remote_address();
@@ -121,10 +155,19 @@ async fn accept(
         let server = node.tunnels.lock().server.clone()?;
         let room = server.reserve().await.ok()?;
         // If the client has given up, the server finds the stream closed.
-        let _ = timeout(open_timeout(connection), send.write_all(&[0])).await.ok()?;
-        room.send(Tunnel { peer, stream: tokio::io::join(receive, send) });
+        let _ = timeout(open_timeout(connection), send.write_all(&[0]))
+            .await
+            .ok()?;
+        room.send(Tunnel {
+            peer,
+            stream: tokio::io::join(receive, send),
+        });
         let mut start = vec![0; expected.len()];
         (send, receive) = connection.accept_bi().await.ok()?;
-        timeout(open_timeout(connection), receive.read_exact(&mut start)).await.ok()?.ok().filter(|()| start == expected)?;
+        timeout(open_timeout(connection), receive.read_exact(&mut start))
+            .await
+            .ok()?
+            .ok()
+            .filter(|()| start == expected)?;
     }
 }

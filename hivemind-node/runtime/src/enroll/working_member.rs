@@ -13,13 +13,21 @@ use super::error::EnrollError;
 ///
 /// # Errors
 /// [`EnrollError`] if a socket cannot be opened.
-pub async fn find_working_member(cluster: ClusterId, addresses: BTreeSet<SocketAddr>) -> Result<Option<SocketAddr>, EnrollError> {
+pub async fn find_working_member(
+    cluster: ClusterId,
+    addresses: BTreeSet<SocketAddr>,
+) -> Result<Option<SocketAddr>, EnrollError> {
     let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Any)?);
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
         let client = Arc::clone(&client);
         // Not supervised: this function waits for the result.
-        requests.spawn(async move { client.hears_leader(address, cluster).await.then_some(address) });
+        requests.spawn(async move {
+            client
+                .hears_leader(address, cluster)
+                .await
+                .then_some(address)
+        });
     }
     Ok(requests.join_all().await.into_iter().flatten().next())
 }

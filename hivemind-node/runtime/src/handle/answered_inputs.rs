@@ -2,7 +2,9 @@
 
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::CopyChoice;
-use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult};
+use hivemind_core::machine::{
+    HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult,
+};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::oneshot;
@@ -16,7 +18,13 @@ impl NodeHandle {
     /// Passes an input that has an [`InputAnswer`] to the state machine.
     pub(crate) async fn answer_to(&self, input: MachineInput) -> Result<InputAnswer, ReadError> {
         let (response, received) = oneshot::channel();
-        let sent = self.requests.send(Request::Ask { input: Box::new(input), response }).await;
+        let sent = self
+            .requests
+            .send(Request::Ask {
+                input: Box::new(input),
+                response,
+            })
+            .await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.ok().flatten().ok_or(ReadError::Stopped)
     }
@@ -38,16 +46,30 @@ impl NodeHandle {
     }
 
     /// See [`MachineInput::RequestRegionLeader`]. A survey has the answer.
-    pub async fn request_region_leader(&self, group: GroupId, target: NodeId) -> Result<(), ReadError> {
+    pub async fn request_region_leader(
+        &self,
+        group: GroupId,
+        target: NodeId,
+    ) -> Result<(), ReadError> {
         let input = Box::new(MachineInput::RequestRegionLeader { group, target });
-        self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
+        self.requests
+            .send(Request::Input(input))
+            .await
+            .map_err(|_| ReadError::Stopped)
     }
 
     /// See [`MachineInput::CompareCopies`]. A survey has the answer.
     #[doc(hidden)]
-    pub async fn request_comparison(&self, group: GroupId, trusted: Option<CopyChoice>) -> Result<(), ReadError> {
+    pub async fn request_comparison(
+        &self,
+        group: GroupId,
+        trusted: Option<CopyChoice>,
+    ) -> Result<(), ReadError> {
         let input = Box::new(MachineInput::CompareCopies { group, trusted });
-        self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
+        self.requests
+            .send(Request::Input(input))
+            .await
+            .map_err(|_| ReadError::Stopped)
     }
 
     /// See [`MachineInput::PlanRegionRecovery`].
@@ -57,7 +79,14 @@ impl NodeHandle {
         selected: Option<String>,
         others: Vec<HostCopies>,
     ) -> Result<Result<ControlOperation, RegionRecoveryError>, ReadError> {
-        match self.answer_to(MachineInput::PlanRegionRecovery { name, selected, others }).await? {
+        match self
+            .answer_to(MachineInput::PlanRegionRecovery {
+                name,
+                selected,
+                others,
+            })
+            .await?
+        {
             InputAnswer::RegionRecoveryPlan(plan) => Ok(plan),
             other => unreachable!("the answer to another input: {other:?}"),
         }
@@ -65,7 +94,10 @@ impl NodeHandle {
 
     /// See [`MachineInput::DeleteRegionCopy`].
     pub async fn delete_region_copy(&self, id: String) -> Result<bool, ReadError> {
-        match self.answer_to(MachineInput::DeleteRegionCopy { id }).await? {
+        match self
+            .answer_to(MachineInput::DeleteRegionCopy { id })
+            .await?
+        {
             InputAnswer::RegionCopyDeleted(is_deleted) => Ok(is_deleted),
             other => unreachable!("the answer to another input: {other:?}"),
         }

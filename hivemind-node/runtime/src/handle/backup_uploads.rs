@@ -27,7 +27,10 @@ pub(crate) struct BackupUploads {
 
 impl BackupUploads {
     pub(crate) fn new(files: Arc<dyn Files>) -> Self {
-        BackupUploads { files, uploads: Arc::default() }
+        BackupUploads {
+            files,
+            uploads: Arc::default(),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<RegionName, Upload>> {
@@ -38,7 +41,11 @@ impl BackupUploads {
     /// as an error does.
     pub(crate) fn add(&self, region: RegionName, piece: &Piece) -> Result<bool, FileError> {
         let known = self.lock().remove(&region);
-        let mut upload = known.unwrap_or_else(|| Upload { parts: Vec::new(), unfinished: None, used_at: Instant::now() });
+        let mut upload = known.unwrap_or_else(|| Upload {
+            parts: Vec::new(),
+            unfinished: None,
+            used_at: Instant::now(),
+        });
         let mut writer = match upload.unfinished.take() {
             _ if piece.offset == 0 => FileWriter::new(&*self.files)?,
             Some(writer) if writer.bytes() == piece.offset => writer,
@@ -57,11 +64,15 @@ impl BackupUploads {
 
     /// Ends an upload, and returns its complete parts in their order.
     pub(crate) fn take(&self, region: &RegionName) -> Vec<Arc<dyn File>> {
-        self.lock().remove(region).map(|upload| upload.parts).unwrap_or_default()
+        self.lock()
+            .remove(region)
+            .map(|upload| upload.parts)
+            .unwrap_or_default()
     }
 
     pub(crate) fn forget_idle(&self, limit: Duration) {
-        self.lock().retain(|_, upload| upload.used_at.elapsed() < limit);
+        self.lock()
+            .retain(|_, upload| upload.used_at.elapsed() < limit);
     }
 }
 

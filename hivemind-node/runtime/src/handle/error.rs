@@ -15,7 +15,9 @@ pub enum NodePublishError {
     #[error(transparent)]
     Refused(#[from] PublishError),
     /// The node stopped first. If the config was already stored, the next start publishes it.
-    #[error("the node stopped before it confirmed the publish; if it was stored, the next start publishes it")]
+    #[error(
+        "the node stopped before it confirmed the publish; if it was stored, the next start publishes it"
+    )]
     Stopped,
 }
 

@@ -17,15 +17,27 @@ pub(crate) fn group_of(node: &NodeHandle, region: &Arc<str>) -> Result<GroupId, 
         return Ok(GLOBAL);
     }
     let view = node.view().ok_or(ClientError::Unavailable)?;
-    match RegionName::new(region).ok().and_then(|name| view.cluster_state.region(&name)) {
-        Some((group, _)) if !group.has_records() => Err(ClientError::NoRecords { region: Arc::clone(region) }),
-        Some((_, found)) if !found.has_started => Err(ClientError::NotReady { region: Arc::clone(region) }),
+    match RegionName::new(region)
+        .ok()
+        .and_then(|name| view.cluster_state.region(&name))
+    {
+        Some((group, _)) if !group.has_records() => Err(ClientError::NoRecords {
+            region: Arc::clone(region),
+        }),
+        Some((_, found)) if !found.has_started => Err(ClientError::NotReady {
+            region: Arc::clone(region),
+        }),
         Some((_, found)) if !view.cluster_state.reaches_region(view.node, found) => {
             let site = view.cluster_state.site_of_region(found).unwrap_or_default();
-            Err(ClientError::OnOtherShip { region: Arc::clone(region), site: site.into() })
+            Err(ClientError::OnOtherShip {
+                region: Arc::clone(region),
+                site: site.into(),
+            })
         }
         Some((group, _)) => Ok(group),
-        None => Err(ClientError::NoSuchRegion { region: Arc::clone(region) }),
+        None => Err(ClientError::NoSuchRegion {
+            region: Arc::clone(region),
+        }),
     }
 }
 

@@ -56,7 +56,9 @@ use table_copies::{CopyStatus, TableCopies};
 
 use crate::ca_key_store::CaKeyStore;
 use crate::commands::Commands;
-use crate::driver::{AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason};
+use crate::driver::{
+    AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason,
+};
 use crate::feed::{Feed, FeedSubscriber};
 use crate::measurements::Measurements;
 use crate::problem_board::ProblemBoard;
@@ -137,7 +139,10 @@ impl NodeHandle {
     /// Waits until `reached` accepts the view. Returns `None` if the node stops first.
     pub async fn wait_for_view(&self, mut reached: impl FnMut(&View) -> bool) -> Option<Arc<View>> {
         let mut view = self.view.clone();
-        let found = view.wait_for(|view| view.as_deref().is_some_and(&mut reached)).await.ok()?;
+        let found = view
+            .wait_for(|view| view.as_deref().is_some_and(&mut reached))
+            .await
+            .ok()?;
         found.clone()
     }
 
@@ -149,18 +154,30 @@ impl NodeHandle {
 
     /// Waits until `reached` accepts the status. A change of only the transport's or an `Apply`'s counters does not trigger a check.
     /// Returns `None` if the node stops first.
-    pub async fn wait_for_status(&self, mut reached: impl FnMut(&NodeStatus) -> bool) -> Option<NodeStatus> {
+    pub async fn wait_for_status(
+        &self,
+        mut reached: impl FnMut(&NodeStatus) -> bool,
+    ) -> Option<NodeStatus> {
         let mut status = self.driver_status.clone();
-        let found = status.wait_for(|status| reached(&self.node_status(status.clone()))).await.ok()?.clone();
+        let found = status
+            .wait_for(|status| reached(&self.node_status(status.clone())))
+            .await
+            .ok()?
+            .clone();
         Some(self.node_status(found))
     }
 
     fn node_status(&self, status: DriverStatus) -> NodeStatus {
-        let applies = self.applies.iter().map(|apply| apply.as_ref().map(|apply| apply.borrow().clone()));
+        let applies = self
+            .applies
+            .iter()
+            .map(|apply| apply.as_ref().map(|apply| apply.borrow().clone()));
         let roles = status.roles.into_iter().zip(applies);
         NodeStatus {
             machine: status.machine,
-            roles: roles.map(|((spec, role), apply)| RoleReport { spec, role, apply }).collect(),
+            roles: roles
+                .map(|((spec, role), apply)| RoleReport { spec, role, apply })
+                .collect(),
             transport: self.transport.stats(),
             certificate: self.certificate(),
             stopped: self.stopped.borrow().clone(),
@@ -175,7 +192,10 @@ impl NodeHandle {
     pub async fn publish(&self, sections: impl IntoSections) -> Result<Seq, NodePublishError> {
         let sections = sections.into_sections()?;
         let (response, received) = oneshot::channel();
-        let sent = self.requests.send(Request::Publish { sections, response }).await;
+        let sent = self
+            .requests
+            .send(Request::Publish { sections, response })
+            .await;
         sent.map_err(|_| NodePublishError::Stopped)?;
         Ok(received.await.map_err(|_| NodePublishError::Stopped)??)
     }
@@ -188,7 +208,10 @@ impl NodeHandle {
         let (response, received) = oneshot::channel();
         let sent = self.requests.send(Request::Read { response }).await;
         sent.map_err(|_| ReadError::Stopped)?;
-        received.await.map_err(|_| ReadError::Stopped)?.ok_or(ReadError::Unavailable)
+        received
+            .await
+            .map_err(|_| ReadError::Stopped)?
+            .ok_or(ReadError::Unavailable)
     }
 
     /// Subscribes to the events that the node applies from now on.
@@ -199,19 +222,29 @@ impl NodeHandle {
     /// Waits until the node has stopped. Returns the reason.
     pub async fn stopped(&self) -> StopReason {
         let mut stopped = self.stopped.clone();
-        let reason = stopped.wait_for(Option::is_some).await.map(|reason| reason.clone());
+        let reason = stopped
+            .wait_for(Option::is_some)
+            .await
+            .map(|reason| reason.clone());
         // The sender is dropped without a reason only if the runtime shuts down.
         reason.ok().flatten().unwrap_or(StopReason::Killed)
     }
 
     /// The object of this type that one of the node's roles offers. `None` if there is no such role, or if it has not started.
     pub fn role_handle<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
-        self.role_handles.iter().filter_map(|handle| handle.get()).find_map(|handle| Arc::clone(handle).downcast().ok())
+        self.role_handles
+            .iter()
+            .filter_map(|handle| handle.get())
+            .find_map(|handle| Arc::clone(handle).downcast().ok())
     }
 
     /// A client of the region with this name, which writes in the name of this node. Every cluster has the region `global`.
     pub fn region(&self, name: &str) -> RegionClient {
-        RegionClient::of_node(Arc::new(self.clone()), name, self.driver_status.borrow().machine.name.as_str().into())
+        RegionClient::of_node(
+            Arc::new(self.clone()),
+            name,
+            self.driver_status.borrow().machine.name.as_str().into(),
+        )
     }
 }
 
@@ -238,7 +271,10 @@ impl NodeHandle {
     /// node has stopped.
     pub async fn problems(&self) -> Option<(Vec<MemberProblem>, bool)> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::ListProblems { response }).await.ok()?;
+        self.requests
+            .send(Request::ListProblems { response })
+            .await
+            .ok()?;
         received.await.ok()
     }
 
@@ -263,7 +299,11 @@ impl NodeHandle {
 
     /// Replaces the problems of this kind that a task of the node found.
     pub fn set_problem(&self, kind: ProblemKind, problem: Option<String>) {
-        self.problems.set(kind, &kind.name().replace('_', "-"), problem.into_iter().collect());
+        self.problems.set(
+            kind,
+            &kind.name().replace('_', "-"),
+            problem.into_iter().collect(),
+        );
     }
 
     /// Replaces the problem of this kind that one part of the daemon found.
@@ -279,20 +319,37 @@ impl NodeHandle {
     /// Whether a majority confirms that this node has all acknowledged changes of a group.
     pub(crate) async fn confirm_copy(&self, group: GroupId) -> Result<bool, ReadError> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::ReadGroup { group, response }).await.map_err(|_| ReadError::Stopped)?;
+        self.requests
+            .send(Request::ReadGroup { group, response })
+            .await
+            .map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
     }
 
     /// The snapshot of a region and its files, if this node has a copy, and a majority of the region's voters confirms that it is current.
     /// A state machine that waits for its program needs no confirmation.
-    pub(crate) async fn region_backup(&self, group: GroupId) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
-        let source = match self.query(move |machine| hivemind_core::internal::held_backup(machine, group)).await.ok()? {
+    pub(crate) async fn region_backup(
+        &self,
+        group: GroupId,
+    ) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
+        let source = match self
+            .query(move |machine| hivemind_core::internal::held_backup(machine, group))
+            .await
+            .ok()?
+        {
             Some(held) => held,
-            None if self.confirm_copy(group).await.ok()? => self.query(move |machine| machine.region_backup(group)).await.ok()?,
+            None if self.confirm_copy(group).await.ok()? => self
+                .query(move |machine| machine.region_backup(group))
+                .await
+                .ok()?,
             None => return None,
         };
-        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files()).await.ok()?;
-        let (mut backup, files) = encoded.inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}")).ok()?;
+        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files())
+            .await
+            .ok()?;
+        let (mut backup, files) = encoded
+            .inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}"))
+            .ok()?;
         Some((backup.snapshots.remove(&group)?, files))
     }
 
@@ -319,7 +376,10 @@ impl NodeHandle {
 
     /// The current metrics of all roles.
     pub fn role_metrics(&self) -> Vec<Metric> {
-        self.role_metrics.iter().flat_map(MetricsReader::read).collect()
+        self.role_metrics
+            .iter()
+            .flat_map(MetricsReader::read)
+            .collect()
     }
 
     /// Changes what is registered for these hosts in the view.
@@ -329,7 +389,8 @@ impl NodeHandle {
 
     /// Replaces the addresses of the seeds.
     pub(crate) async fn set_seeds(&self, addresses: Vec<SocketAddr>) {
-        self.send_input(MachineInput::SeedsChanged { addresses }).await;
+        self.send_input(MachineInput::SeedsChanged { addresses })
+            .await;
     }
 
     /// Passes an input without a reply to the state machine.
@@ -339,11 +400,24 @@ impl NodeHandle {
     }
 
     /// Asks a voter about hosts, or about the output of a command.
-    pub(crate) async fn ask_about_runs(&self, question: RunQuestion, credential: Option<PresentedSecret>) -> RunResponse {
+    pub(crate) async fn ask_about_runs(
+        &self,
+        question: RunQuestion,
+        credential: Option<PresentedSecret>,
+    ) -> RunResponse {
         let (response, received) = oneshot::channel();
         // If the node has stopped, the channel of the response is closed too.
-        let _ = self.requests.send(Request::AskAboutRuns { question, credential, response }).await;
-        received.await.unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
+        let _ = self
+            .requests
+            .send(Request::AskAboutRuns {
+                question,
+                credential,
+                response,
+            })
+            .await;
+        received
+            .await
+            .unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
     }
 
     /// Replaces the commands that this node runs. Commands that have started go on.
@@ -364,20 +438,42 @@ impl NodeHandle {
     /// Proposes an operation to the control plane, through another voter if one does not answer. It is applied at most once.
     pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
-        if self.requests.send(Request::Propose { operation: Box::new(operation), response }).await.is_err() {
+        if self
+            .requests
+            .send(Request::Propose {
+                operation: Box::new(operation),
+                response,
+            })
+            .await
+            .is_err()
+        {
             return Outcome::OutcomeUnknown;
         }
         received.await.unwrap_or(Outcome::OutcomeUnknown)
     }
 
     /// Proposes a command to a Raft group of [`NodeBuilder::raft_group`](super::NodeBuilder::raft_group). It is applied at most once.
-    pub async fn propose_to_group(&self, group: GroupId, command: impl Into<GroupRequest>) -> GroupOutcome {
+    pub async fn propose_to_group(
+        &self,
+        group: GroupId,
+        command: impl Into<GroupRequest>,
+    ) -> GroupOutcome {
         self.send_command(group, command.into(), false).await
     }
 
-    pub(crate) async fn send_command(&self, group: GroupId, command: GroupRequest, is_patient: bool) -> GroupOutcome {
+    pub(crate) async fn send_command(
+        &self,
+        group: GroupId,
+        command: GroupRequest,
+        is_patient: bool,
+    ) -> GroupOutcome {
         let (response, received) = oneshot::channel();
-        let request = Request::ProposeToGroup { group, command, is_patient, response };
+        let request = Request::ProposeToGroup {
+            group,
+            command,
+            is_patient,
+            response,
+        };
         if self.requests.send(request).await.is_err() {
             return GroupOutcome::Unknown;
         }
@@ -385,9 +481,22 @@ impl NodeHandle {
     }
 
     /// Asks about the data of such a group, on a voter if this node has no copy. `None`: no voter could answer.
-    pub(crate) async fn query_group(&self, group: GroupId, query: GroupRequest, is_linearizable: bool) -> Option<Bytes> {
+    pub(crate) async fn query_group(
+        &self,
+        group: GroupId,
+        query: GroupRequest,
+        is_linearizable: bool,
+    ) -> Option<Bytes> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::QueryGroup { group, query, is_linearizable, response }).await.ok()?;
+        self.requests
+            .send(Request::QueryGroup {
+                group,
+                query,
+                is_linearizable,
+                response,
+            })
+            .await
+            .ok()?;
         received.await.ok()?
     }
 
@@ -395,7 +504,12 @@ impl NodeHandle {
     /// that have not confirmed it after three seconds.
     pub async fn confirm_at_voters(&self, index: Index) -> Vec<NodeId> {
         let (response, received) = oneshot::channel();
-        if self.requests.send(Request::ConfirmAtVoters { index, response }).await.is_err() {
+        if self
+            .requests
+            .send(Request::ConfirmAtVoters { index, response })
+            .await
+            .is_err()
+        {
             return Vec::new();
         }
         received.await.unwrap_or_default()
@@ -405,11 +519,16 @@ impl NodeHandle {
     /// has no quorum.
     pub async fn read_group<D: ReplicatedData>(&self, group: GroupId) -> Option<D> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::ReadGroup { group, response }).await.ok()?;
+        self.requests
+            .send(Request::ReadGroup { group, response })
+            .await
+            .ok()?;
         if !received.await.ok()? {
             return None;
         }
-        self.query(move |machine| machine.group_data::<D>(group).cloned()).await.ok()?
+        self.query(move |machine| machine.group_data::<D>(group).cloned())
+            .await
+            .ok()?
     }
 
     /// This node's copies of regions.
@@ -417,8 +536,15 @@ impl NodeHandle {
         let copies = self.query(|machine| {
             let max_bytes = machine.settings().regions.max_bytes;
             let copy = |status: GroupStatus| {
-                let data = machine.group_data::<regions::Region>(status.group).cloned()?;
-                Some(RegionCopy { name: status.name, max_bytes: data.limit(max_bytes), data, voters: status.voters.len() })
+                let data = machine
+                    .group_data::<regions::Region>(status.group)
+                    .cloned()?;
+                Some(RegionCopy {
+                    name: status.name,
+                    max_bytes: data.limit(max_bytes),
+                    data,
+                    voters: status.voters.len(),
+                })
             };
             machine.groups().filter_map(copy).collect()
         });
@@ -426,20 +552,37 @@ impl NodeHandle {
     }
 
     /// Reads the state of the node.
-    pub async fn query<T: Send + 'static>(&self, read: impl FnOnce(&Machine) -> T + Send + 'static) -> Result<T, ReadError> {
+    pub async fn query<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Machine) -> T + Send + 'static,
+    ) -> Result<T, ReadError> {
         let (response, received) = oneshot::channel();
         let query = move |machine: &Machine| drop(response.send(read(machine)));
-        let sent = self.requests.send(Request::Query(MachineQuery::Call(Box::new(query)))).await;
+        let sent = self
+            .requests
+            .send(Request::Query(MachineQuery::Call(Box::new(query))))
+            .await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
     }
 
     /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out the effects.
-    #[deprecated(since = "0.1.2", note = "use the method of the handle for that change, such as `delete_region_copy`")]
-    pub async fn change<T: Send + 'static>(&self, call: impl FnOnce(&mut Machine) -> T + Send + 'static) -> Result<T, ReadError> {
+    #[deprecated(
+        since = "0.1.2",
+        note = "use the method of the handle for that change, such as `delete_region_copy`"
+    )]
+    pub async fn change<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&mut Machine) -> T + Send + 'static,
+    ) -> Result<T, ReadError> {
         let (response, received) = oneshot::channel();
         let query = move |machine: &mut Machine| drop(response.send(call(machine)));
-        let sent = self.requests.send(Request::Query(MachineQuery::ReleasedChange(Box::new(query)))).await;
+        let sent = self
+            .requests
+            .send(Request::Query(MachineQuery::ReleasedChange(Box::new(
+                query,
+            ))))
+            .await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
     }
@@ -457,7 +600,8 @@ impl NodeHandle {
 
     /// Sets these times for the whole cluster. Only voters may, and the times must pass [`Timing::check`].
     pub async fn set_timing(&self, timing: Timing) -> Outcome {
-        self.propose_operation(ControlOperation::SetTiming { timing }).await
+        self.propose_operation(ControlOperation::SetTiming { timing })
+            .await
     }
 
     /// A number that changes when this machine reboots. `None` if the system does not show its boot id.
@@ -473,28 +617,42 @@ impl NodeHandle {
     /// The join tokens. `None` if this node is not a voter or has stopped.
     pub async fn tokens(&self) -> Option<Vec<TokenInfo>> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::Query(MachineQuery::Tokens { response })).await.ok()?;
+        self.requests
+            .send(Request::Query(MachineQuery::Tokens { response }))
+            .await
+            .ok()?;
         received.await.ok()?
     }
 
     /// All hosts that were admitted, members or not. `None` if this node is not a voter or has stopped.
     pub async fn admitted(&self) -> Option<Vec<EnrolledKey>> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::Query(MachineQuery::Admitted { response })).await.ok()?;
+        self.requests
+            .send(Request::Query(MachineQuery::Admitted { response }))
+            .await
+            .ok()?;
         received.await.ok()?
     }
 
     /// The operators' decisions about which members vote. `None` if this node is not a voter or has stopped.
     pub async fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::Query(MachineQuery::VoterOverrides { response })).await.ok()?;
+        self.requests
+            .send(Request::Query(MachineQuery::VoterOverrides { response }))
+            .await
+            .ok()?;
         received.await.ok()?
     }
 
     /// The last events that this node keeps, oldest first. Empty if the node has stopped.
     pub async fn history(&self) -> Vec<LogEvent> {
         let (response, received) = oneshot::channel();
-        if self.requests.send(Request::Query(MachineQuery::History { response })).await.is_err() {
+        if self
+            .requests
+            .send(Request::Query(MachineQuery::History { response }))
+            .await
+            .is_err()
+        {
             return Vec::new();
         }
         received.await.unwrap_or_default()
@@ -508,7 +666,10 @@ impl NodeHandle {
     /// The name under which a key was admitted. Only voters know all admitted keys.
     pub async fn admitted_name(&self, key: PublicKey) -> Option<NodeName> {
         let (response, received) = oneshot::channel();
-        self.requests.send(Request::Query(MachineQuery::AdmittedName { key, response })).await.ok()?;
+        self.requests
+            .send(Request::Query(MachineQuery::AdmittedName { key, response }))
+            .await
+            .ok()?;
         received.await.ok()?
     }
 
@@ -545,13 +706,19 @@ mod tests {
                 assert!(*runs.borrow() > 1, "injected panic");
             })
         });
-        let is_shown = |problem: &hivemind_types::problem::Problem| problem.finding.message.contains("counts its runs");
+        let is_shown = |problem: &hivemind_types::problem::Problem| {
+            problem.finding.message.contains("counts its runs")
+        };
         let test = async {
             runs.wait_for(|runs| *runs >= 3).await.unwrap();
-            node.wait_for_status(|status| status.machine.problems.iter().any(is_shown)).await.unwrap();
+            node.wait_for_status(|status| status.machine.problems.iter().any(is_shown))
+                .await
+                .unwrap();
             cluster.stop().await;
             tasks.wait_until_empty().await;
         };
-        tokio::time::timeout(std::time::Duration::from_secs(60), test).await.unwrap();
+        tokio::time::timeout(std::time::Duration::from_secs(60), test)
+            .await
+            .unwrap();
     }
 }

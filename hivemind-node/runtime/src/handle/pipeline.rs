@@ -17,8 +17,14 @@ const MAX_BYTES_ABOARD: u64 = 64 << 10;
 
 /// The size of the largest piece for this node.
 pub fn max_piece(node: &NodeHandle) -> u64 {
-    let is_aboard = node.view().is_some_and(|view| view.cluster_state.is_aboard(view.node));
-    if is_aboard { MAX_BYTES_ABOARD } else { Piece::MAX_BYTES }
+    let is_aboard = node
+        .view()
+        .is_some_and(|view| view.cluster_state.is_aboard(view.node));
+    if is_aboard {
+        MAX_BYTES_ABOARD
+    } else {
+        Piece::MAX_BYTES
+    }
 }
 
 struct SentPiece<'a, R> {
@@ -39,7 +45,11 @@ pub(crate) struct Pipeline<'a, T, E> {
 
 impl<'a, T, E> Pipeline<'a, T, E> {
     pub(crate) fn new(unsent: Range<u64>, max_piece: u64) -> Self {
-        Pipeline { unsent, max_piece, under_way: VecDeque::new() }
+        Pipeline {
+            unsent,
+            max_piece,
+            under_way: VecDeque::new(),
+        }
     }
 
     /// Starts no further pieces.
@@ -48,7 +58,11 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     }
 
     /// Starts pieces with `send`, which gets their offset and length. Returns the oldest one with its reply, or `None` after the last one.
-    pub(crate) async fn next<F>(&mut self, size: &mut PieceSize, send: impl Fn(u64, u64) -> F) -> Result<Option<(Range<u64>, T)>, E>
+    pub(crate) async fn next<F>(
+        &mut self,
+        size: &mut PieceSize,
+        send: impl Fn(u64, u64) -> F,
+    ) -> Result<Option<(Range<u64>, T)>, E>
     where
         F: Future<Output = Result<T, E>> + Send + 'a,
     {
@@ -78,13 +92,21 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     }
 
     fn load(&self) -> u64 {
-        self.under_way.front().map_or(0, |oldest| self.unsent.start - oldest.range.start)
+        self.under_way
+            .front()
+            .map_or(0, |oldest| self.unsent.start - oldest.range.start)
     }
 
     fn next_length(&self, size: &PieceSize) -> u64 {
         // A large first piece would hide the round trip.
-        let wanted = if size.round_trip().is_some() { size.bytes() / 2 } else { 0 };
-        wanted.clamp(Piece::MIN_BYTES, self.max_piece).min(self.unsent.end.saturating_sub(self.unsent.start))
+        let wanted = if size.round_trip().is_some() {
+            size.bytes() / 2
+        } else {
+            0
+        };
+        wanted
+            .clamp(Piece::MIN_BYTES, self.max_piece)
+            .min(self.unsent.end.saturating_sub(self.unsent.start))
     }
 
     /// When a further piece may start. `None`: it must wait for a reply.
@@ -92,24 +114,46 @@ impl<'a, T, E> Pipeline<'a, T, E> {
         let last = self.under_way.back()?;
         let last_length = last.range.end - last.range.start;
         // Half of it must fit, because the size varies a little with each reply.
-        if length == 0 || self.load() + length.div_ceil(2) > size.bytes() || may_overtake(length, last_length) {
+        if length == 0
+            || self.load() + length.div_ceil(2) > size.bytes()
+            || may_overtake(length, last_length)
+        {
             return None;
         }
         // Requests that leave together would share one frame, and so would their answers.
-        Some(last.sent_at + size.round_trip()?.mul_f64(last_length as f64 / size.bytes() as f64))
+        Some(
+            last.sent_at
+                + size
+                    .round_trip()?
+                    .mul_f64(last_length as f64 / size.bytes() as f64),
+        )
     }
 
     fn poll_oldest(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, E>> {
-        for piece in self.under_way.iter_mut().filter(|piece| piece.reply.is_none()) {
+        for piece in self
+            .under_way
+            .iter_mut()
+            .filter(|piece| piece.reply.is_none())
+        {
             if let Poll::Ready(reply) = piece.request.as_mut().poll(cx) {
                 piece.reply = Some(reply);
             }
         }
-        self.under_way.front_mut().and_then(|oldest| oldest.reply.take()).map_or(Poll::Pending, Poll::Ready)
+        self.under_way
+            .front_mut()
+            .and_then(|oldest| oldest.reply.take())
+            .map_or(Poll::Pending, Poll::Ready)
     }
 
-    fn finish_oldest(&mut self, reply: Result<T, E>, size: &mut PieceSize) -> Result<(Range<u64>, T), E> {
-        let piece = self.under_way.pop_front().expect("the reply belongs to a piece");
+    fn finish_oldest(
+        &mut self,
+        reply: Result<T, E>,
+        size: &mut PieceSize,
+    ) -> Result<(Range<u64>, T), E> {
+        let piece = self
+            .under_way
+            .pop_front()
+            .expect("the reply belongs to a piece");
         let reply = reply.inspect_err(|_| size.failed())?;
         size.confirmed_overlapping(piece.load, piece.sent_at.elapsed());
         Ok((piece.range, reply))
@@ -130,8 +174,13 @@ mod tests {
         let cut_at = Instant::now() + Duration::from_secs(20);
         let free_at = Cell::new(Instant::now());
         let send = |_offset: u64, length: u64| {
-            free_at.set(free_at.get().max(Instant::now()) + Duration::from_millis(length / bytes_per_ms));
-            timeout_at(cut_at, sleep_until(free_at.get() + Duration::from_millis(600)))
+            free_at.set(
+                free_at.get().max(Instant::now()) + Duration::from_millis(length / bytes_per_ms),
+            );
+            timeout_at(
+                cut_at,
+                sleep_until(free_at.get() + Duration::from_millis(600)),
+            )
         };
         let mut pipeline = Pipeline::new(0..u64::MAX, MAX_BYTES_ABOARD);
         let mut confirmed = 0;

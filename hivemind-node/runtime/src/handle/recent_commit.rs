@@ -35,9 +35,17 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_commit_counts_for_a_limited_time() {
         let commit = RecentCommit::default();
-        assert!(timeout(Duration::ZERO, commit.until_outdated()).await.is_ok());
+        assert!(
+            timeout(Duration::ZERO, commit.until_outdated())
+                .await
+                .is_ok()
+        );
         commit.note();
-        assert!(timeout(LIFETIME / 2, commit.until_outdated()).await.is_err());
+        assert!(
+            timeout(LIFETIME / 2, commit.until_outdated())
+                .await
+                .is_err()
+        );
         assert!(timeout(LIFETIME, commit.until_outdated()).await.is_ok());
     }
 }

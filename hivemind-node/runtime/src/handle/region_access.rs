@@ -4,7 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::internal::{DatedReply, Link, Operation, OperationRetry, Query, QueryRetry, Refusal, Reply, require_features, wire};
+use hivemind_client::internal::{
+    DatedReply, Link, Operation, OperationRetry, Query, QueryRetry, Refusal, Reply,
+    require_features, wire,
+};
 use hivemind_client::{BoxFuture, ClientError, Consistency, NodeSide as _, RegionClient, Retry};
 use hivemind_core::groups::AccessError;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
@@ -48,16 +51,26 @@ impl Link for NodeHandle {
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
         Box::pin(async move {
             let found = match query {
-                Query::Newest { .. } | Query::Records { .. } => ask_copy_or_voters(self, client, query, consistency).await,
+                Query::Newest { .. } | Query::Records { .. } => {
+                    ask_copy_or_voters(self, client, query, consistency).await
+                }
                 // A table has no queued events, so the client can search its copy by time. That also works without a voter.
-                Query::RevisionBefore { stream, .. } if self.table_copies.has_copy(client.region(), stream) => {
+                Query::RevisionBefore { stream, .. }
+                    if self.table_copies.has_copy(client.region(), stream) =>
+                {
                     Err(ClientError::Unsupported)
                 }
-                _ => ask_voters(self, client, query, consistency).await.map(DatedReply::from),
+                _ => ask_voters(self, client, query, consistency)
+                    .await
+                    .map(DatedReply::from),
             };
             // The copies of tables have no clock, and the query may have waited.
             let is_answered = matches!(found, Ok(_) | Err(ClientError::Refused(_)));
-            if is_answered && client.credential().is_some_and(|secret| has_ended(self, secret)) {
+            if is_answered
+                && client
+                    .credential()
+                    .is_some_and(|secret| has_ended(self, secret))
+            {
                 return Err(Refusal::Denied(AccessError::UnknownCredential).into());
             }
             found
@@ -65,7 +78,8 @@ impl Link for NodeHandle {
     }
 
     fn reads_in_pieces(&self, region: &str) -> bool {
-        self.view().is_some_and(|view| reads_in_pieces(view.node, region, &view.cluster_state))
+        self.view()
+            .is_some_and(|view| reads_in_pieces(view.node, region, &view.cluster_state))
     }
 
     fn change_instance<'a>(
@@ -80,13 +94,21 @@ impl Link for NodeHandle {
 
 /// Whether this node knows that the lifetime or overlap of a secret is over.
 fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
-    let Some(view) = node.view() else { return false };
-    let found = view.cluster_state.credential_table().find(&secret.hash(), node.wall_time());
+    let Some(view) = node.view() else {
+        return false;
+    };
+    let found = view
+        .cluster_state
+        .credential_table()
+        .find(&secret.hash(), node.wall_time());
     found.is_some_and(|(_, status)| !status.is_valid())
 }
 
 pub(super) fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupRequest {
-    GroupRequest { body: body.into(), credential: client.credential().cloned() }
+    GroupRequest {
+        body: body.into(),
+        credential: client.credential().cloned(),
+    }
 }
 
 /// Returns the encoded result. Every operation of every route passes here, so none can forget its features or its `Idempotency-Key`.
@@ -97,16 +119,28 @@ pub(super) async fn propose(
     is_patient: bool,
 ) -> Result<Bytes, ClientError> {
     if let Err(missing) = require_features(node, operation.features()) {
-        let Some(simpler) = operation.without_features().map(Box::new) else { return Err(missing) };
+        let Some(simpler) = operation.without_features().map(Box::new) else {
+            return Err(missing);
+        };
         return Box::pin(propose(node, client, &simpler, is_patient)).await;
     }
 
-    let retry = if operation.retry() == OperationRetry::Idempotent { None } else { client.retry() };
+    let retry = if operation.retry() == OperationRetry::Idempotent {
+        None
+    } else {
+        client.retry()
+    };
     let command = Bytes::from(wire::encode_operation(operation));
     let mut deadline = None;
     let mut body = step_of(retry, &command);
     loop {
-        let mut outcome = node.send_command(group_of(node, client.region())?, request(client, body.clone()), is_patient).await;
+        let mut outcome = node
+            .send_command(
+                group_of(node, client.region())?,
+                request(client, body.clone()),
+                is_patient,
+            )
+            .await;
         let may_pass = match &mut outcome {
             // A region follows the features a moment after the cluster. A step needs them too.
             GroupOutcome::Invalid => retry.is_some() || !operation.features().is_empty(),
@@ -119,7 +153,8 @@ pub(super) async fn propose(
             }
             _ => false,
         };
-        if !may_pass || Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + PATIENCE) {
+        if !may_pass || Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + PATIENCE)
+        {
             return conclude(node, client, operation, outcome);
         }
 
@@ -140,11 +175,20 @@ fn step_of(retry: Option<&Retry>, command: &Bytes) -> Bytes {
 }
 
 fn waits_for_losses(operation: &Operation, result: &[u8]) -> bool {
-    operation.retry() == OperationRetry::WhileLossesChange && matches!(wire::decode_result(result), Some(Err(Refusal::LostRecords(_))))
+    operation.retry() == OperationRetry::WhileLossesChange
+        && matches!(
+            wire::decode_result(result),
+            Some(Err(Refusal::LostRecords(_)))
+        )
 }
 
 /// Notes what the last outcome says about the link, and returns its encoded result.
-fn conclude(node: &NodeHandle, client: &RegionClient, operation: &Operation, outcome: GroupOutcome) -> Result<Bytes, ClientError> {
+fn conclude(
+    node: &NodeHandle,
+    client: &RegionClient,
+    operation: &Operation,
+    outcome: GroupOutcome,
+) -> Result<Bytes, ClientError> {
     // A leader of an earlier version cannot decode such an operation, so only this node can give the reason.
     if matches!(outcome, GroupOutcome::Invalid)
         && let Err(refusal) = operation.check_released_lengths()
@@ -153,7 +197,9 @@ fn conclude(node: &NodeHandle, client: &RegionClient, operation: &Operation, out
     }
     if matches!(outcome, GroupOutcome::Applied { .. }) {
         node.table_copies.silence.note_answer(client.region());
-        if **client.region() == *RegionName::GLOBAL && node.view().is_some_and(|view| view.condition.degraded) {
+        if **client.region() == *RegionName::GLOBAL
+            && node.view().is_some_and(|view| view.condition.degraded)
+        {
             node.recent_commit.note();
         }
     }
@@ -169,25 +215,53 @@ async fn ask_copy_or_voters(
 ) -> Result<DatedReply, ClientError> {
     let view = node.view().filter(|_| client.uses_copies());
     if let Some(view) = &view {
-        node.table_copies.note_read(node, view, client.region(), query);
+        node.table_copies
+            .note_read(node, view, client.region(), query);
     }
     let copied = |is_last_resort| {
-        let view = view.as_ref().filter(|_| consistency == Consistency::Stale)?;
-        let copied = node.table_copies.answer(query, client.region(), view, client.credential(), is_last_resort)?;
-        Some(copied.answer.map(|reply| DatedReply { reply, stale_since: copied.stale_since }).map_err(ClientError::from))
+        let view = view
+            .as_ref()
+            .filter(|_| consistency == Consistency::Stale)?;
+        let copied = node.table_copies.answer(
+            query,
+            client.region(),
+            view,
+            client.credential(),
+            is_last_resort,
+        )?;
+        Some(
+            copied
+                .answer
+                .map(|reply| DatedReply {
+                    reply,
+                    stale_since: copied.stale_since,
+                })
+                .map_err(ClientError::from),
+        )
     };
     if let Some(copied) = copied(false) {
         return copied;
     }
     if client.uses_copies()
         && consistency == Consistency::Stale
-        && let Some(answer) =
-            Box::pin(node.table_copies.wait_for_records(query, client.region(), || node.view(), client.credential())).await
+        && let Some(answer) = Box::pin(node.table_copies.wait_for_records(
+            query,
+            client.region(),
+            || node.view(),
+            client.credential(),
+        ))
+        .await
     {
         return Ok(answer.into());
     }
-    let may_use_copy = view.is_some() && consistency == Consistency::Stale && !matches!(query, Query::Records { wait: true, .. });
-    let last_resort = || match node.table_copies.refusal(client.region(), query).filter(|_| may_use_copy) {
+    let may_use_copy = view.is_some()
+        && consistency == Consistency::Stale
+        && !matches!(query, Query::Records { wait: true, .. });
+    let last_resort = || match node
+        .table_copies
+        .refusal(client.region(), query)
+        .filter(|_| may_use_copy)
+    {
         Some(error) => Some(Err(error)),
         None => copied(true),
     };
@@ -228,11 +302,33 @@ async fn share_or_ask_voters(
     consistency: Consistency,
 ) -> Result<Reply, ClientError> {
     match query {
-        Query::Records { stream, filter, from: ReadStart::After(position), limit, wait: true } if consistency == Consistency::Stale => {
-            let key = (group_of(node, client.region())?, codec::encode(&(stream, filter, limit, client.credential())));
+        Query::Records {
+            stream,
+            filter,
+            from: ReadStart::After(position),
+            limit,
+            wait: true,
+        } if consistency == Consistency::Stale => {
+            let key = (
+                group_of(node, client.region())?,
+                codec::encode(&(stream, filter, limit, client.credential())),
+            );
             let ask = |from| async move {
-                let (stream, filter, from) = (stream.clone(), filter.clone(), ReadStart::After(from));
-                ask_voters(node, client, &Query::Records { stream, filter, from, limit: *limit, wait: true }, consistency).await
+                let (stream, filter, from) =
+                    (stream.clone(), filter.clone(), ReadStart::After(from));
+                ask_voters(
+                    node,
+                    client,
+                    &Query::Records {
+                        stream,
+                        filter,
+                        from,
+                        limit: *limit,
+                        wait: true,
+                    },
+                    consistency,
+                )
+                .await
             };
             Box::pin(node.shared_waits.ask(key, *position, ask)).await
         }
@@ -249,20 +345,35 @@ pub(super) async fn ask_voters(
     require_features(node, query.features())?;
     // An older voter would take the query for a violation of the protocol.
     if let Err(refusal) = query.check_released_lengths()
-        && !node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(RECORDS_3)
+        && !node
+            .view()
+            .ok_or(ClientError::Unavailable)?
+            .cluster_state
+            .has_feature(RECORDS_3)
     {
         return Err(refusal.into());
     }
     let is_linearizable = consistency == Consistency::Latest;
-    let answer = node.query_group(group_of(node, client.region())?, request(client, wire::encode_query(query)), is_linearizable).await;
+    let answer = node
+        .query_group(
+            group_of(node, client.region())?,
+            request(client, wire::encode_query(query)),
+            is_linearizable,
+        )
+        .await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
     // On a ship, the node itself ends a wait without news, so that answer proves no contact.
-    if matches!(query, Query::Newest { .. } | Query::Records { wait: false, .. } | Query::StartPage { .. }) {
+    if matches!(
+        query,
+        Query::Newest { .. } | Query::Records { wait: false, .. } | Query::StartPage { .. }
+    ) {
         node.table_copies.silence.note_answer(client.region());
     }
     match wire::decode_answer(query, &answer).ok_or(ClientError::Unsupported)? {
         // The voter has waited for the stream, and the reader will ask again.
-        Err(missing @ Refusal::NoSuchStream { .. }) if waits_for_stream_aboard(node, query) => Err(missing.into()),
+        Err(missing @ Refusal::NoSuchStream { .. }) if waits_for_stream_aboard(node, query) => {
+            Err(missing.into())
+        }
         Err(_) if !is_linearizable && query.retry() == QueryRetry::WithQuorum => {
             Box::pin(ask_voters(node, client, query, Consistency::Latest)).await
         }
@@ -271,6 +382,14 @@ pub(super) async fn ask_voters(
 }
 
 fn waits_for_stream_aboard(node: &NodeHandle, query: &Query) -> bool {
-    matches!(query, Query::Records { from: ReadStart::Newest, wait: true, .. })
-        && node.view().is_some_and(|view| view.cluster_state.is_aboard(view.node))
+    matches!(
+        query,
+        Query::Records {
+            from: ReadStart::Newest,
+            wait: true,
+            ..
+        }
+    ) && node
+        .view()
+        .is_some_and(|view| view.cluster_state.is_aboard(view.node))
 }

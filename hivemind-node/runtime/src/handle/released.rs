@@ -5,8 +5,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_client::internal::{Link, Operation, Query, Reply, released, wire};
 use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient};
-use hivemind_core::regions::{NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName};
+use hivemind_client::{
+    Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient,
+};
+use hivemind_core::regions::{
+    NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::PresentedSecret;
 
@@ -20,7 +24,11 @@ impl NodeAccess for NodeHandle {
         Some(self)
     }
 
-    fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+    fn change<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
         Box::pin(async { Ok(change(self, client, command.clone().into(), false).await?.0) })
     }
 
@@ -32,7 +40,11 @@ impl NodeAccess for NodeHandle {
         Box::pin(async { Ok(change(self, client, command.clone().into(), true).await?.0) })
     }
 
-    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
+    fn fetch<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<Changed, ClientError>> {
         let mut operation = Operation::from(command.clone());
         if let Operation::Fetch { with_records, .. } = &mut operation {
             *with_records = true;
@@ -47,8 +59,13 @@ impl NodeAccess for NodeHandle {
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<Answered, ClientError>> {
         Box::pin(async move {
-            let found = match self.send_query(client, &query.clone().into(), consistency).await {
-                Err(ClientError::Refused(error)) => return Ok((RegionAnswer::Refused(error), None)),
+            let found = match self
+                .send_query(client, &query.clone().into(), consistency)
+                .await
+            {
+                Err(ClientError::Refused(error)) => {
+                    return Ok((RegionAnswer::Refused(error), None));
+                }
                 found => found?,
             };
             let answer = released::to_answer(Ok(found.reply)).ok_or(ClientError::Unsupported)?;
@@ -64,7 +81,10 @@ impl NodeAccess for NodeHandle {
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<Revision, ClientError>> {
         Box::pin(async move {
-            let query = Query::RevisionBefore { stream: stream.clone(), time };
+            let query = Query::RevisionBefore {
+                stream: stream.clone(),
+                time,
+            };
             match self.send_query(client, &query, consistency).await?.reply {
                 Reply::Revision(revision) => Ok(revision),
                 _ => Err(ClientError::Unsupported),
@@ -91,7 +111,15 @@ impl NodeAccess for NodeHandle {
     }
 
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
-        Some(self.view()?.cluster_state.credential_of(&secret.hash())?.1.label.as_str().into())
+        Some(
+            self.view()?
+                .cluster_state
+                .credential_of(&secret.hash())?
+                .1
+                .label
+                .as_str()
+                .into(),
+        )
     }
 
     fn is_running(&self) -> bool {
@@ -99,7 +127,12 @@ impl NodeAccess for NodeHandle {
     }
 }
 
-async fn change(node: &NodeHandle, client: &RegionClient, operation: Operation, is_patient: bool) -> Result<Changed, ClientError> {
+async fn change(
+    node: &NodeHandle,
+    client: &RegionClient,
+    operation: Operation,
+    is_patient: bool,
+) -> Result<Changed, ClientError> {
     let result = propose(node, client, &operation, is_patient).await?;
     later::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
 }
@@ -114,14 +147,25 @@ pub(crate) async fn propose_encoded(
         return propose(node, client, &operation, is_patient).await;
     }
     // The group says whether it is too large or invalid.
-    result_of(node.send_command(group_of(node, client.region())?, request(client, command), is_patient).await)
+    result_of(
+        node.send_command(
+            group_of(node, client.region())?,
+            request(client, command),
+            is_patient,
+        )
+        .await,
+    )
 }
 
 /// Like [`RegionClient::change`], for a command that came after the first release.
 ///
 /// # Errors
 /// [`ClientError::Unsupported`] until the cluster has enabled its feature.
-pub async fn propose_later(node: &NodeHandle, client: &RegionClient, command: &LaterCommand) -> Result<RegionResult, ClientError> {
+pub async fn propose_later(
+    node: &NodeHandle,
+    client: &RegionClient,
+    command: &LaterCommand,
+) -> Result<RegionResult, ClientError> {
     let result = propose_encoded(node, client, later::encode(command), false).await?;
     match later::decode_result(&result).ok_or(ClientError::OutcomeUnknown)? {
         (RegionResult::Refused(error), _) => Err(error.into()),

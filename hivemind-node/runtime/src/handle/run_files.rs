@@ -61,7 +61,14 @@ impl LocalFile {
     pub(crate) fn new(parent: &Path, offer: Order) -> Option<Self> {
         let signed = offer.run.request.spec.file.clone()?;
         let folder = parent.join(format!("{:032x}", offer.run.request.nonce));
-        Some(LocalFile { offer, signed, has_turn: AtomicBool::new(false), starting: Notify::new(), ended: Notify::new(), folder })
+        Some(LocalFile {
+            offer,
+            signed,
+            has_turn: AtomicBool::new(false),
+            starting: Notify::new(),
+            ended: Notify::new(),
+            folder,
+        })
     }
 
     /// The files from before a restart. It removes those without a readable offer, and blocks.
@@ -90,7 +97,10 @@ impl LocalFile {
         self.folder.join(CONTENT)
     }
 
-    async fn on_disk<T: Send + 'static>(self: &Arc<Self>, work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    async fn on_disk<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
         let file = Arc::clone(self);
         spawn_blocking(move || work(&file)).await?
     }
@@ -101,7 +111,10 @@ impl LocalFile {
             if !file.path().exists() {
                 // The command gets a copy. Without room for that, the file would cross the link in vain.
                 budget.check(DiskUse::RunFiles, 2 * file.signed.bytes())?;
-                DirBuilder::new().recursive(true).mode(0o700).create(&file.folder)?;
+                DirBuilder::new()
+                    .recursive(true)
+                    .mode(0o700)
+                    .create(&file.folder)?;
                 atomic_file::replace(&file.folder.join(OFFER), &codec::encode(&file.offer))?;
             }
             Content::open(&file.folder)?.keep_intact()
@@ -110,7 +123,12 @@ impl LocalFile {
     }
 
     /// Writes the piece that follows the first `offset` bytes.
-    pub(crate) async fn append(self: &Arc<Self>, offset: u64, bytes: Bytes, budget: DiskBudget) -> io::Result<()> {
+    pub(crate) async fn append(
+        self: &Arc<Self>,
+        offset: u64,
+        bytes: Bytes,
+        budget: DiskBudget,
+    ) -> io::Result<()> {
         self.on_disk(move |file| {
             budget.check(DiskUse::RunFiles, bytes.len() as u64)?;
             Content::open(&file.folder)?.append(offset, &bytes)
@@ -122,7 +140,10 @@ impl LocalFile {
     pub(crate) async fn read(self: &Arc<Self>, offset: u64) -> io::Result<Bytes> {
         self.on_disk(move |file| {
             // This must create nothing, because the folder may just be removed.
-            let content = Content { bytes: File::open(file.path())?, checksums: File::open(file.folder.join(CHECKSUMS))? };
+            let content = Content {
+                bytes: File::open(file.path())?,
+                checksums: File::open(file.folder.join(CHECKSUMS))?,
+            };
             Ok(content.read(offset).into())
         })
         .await
@@ -142,8 +163,17 @@ struct Content {
 
 impl Content {
     fn open(folder: &Path) -> io::Result<Self> {
-        let bytes = File::options().read(true).write(true).create(true).truncate(false).open(folder.join(CONTENT))?;
-        let checksums = File::options().read(true).append(true).create(true).open(folder.join(CHECKSUMS))?;
+        let bytes = File::options()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .open(folder.join(CONTENT))?;
+        let checksums = File::options()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(folder.join(CHECKSUMS))?;
         Ok(Content { bytes, checksums })
     }
 
@@ -167,9 +197,13 @@ impl Content {
 
     /// Returns the length that is left.
     fn keep_intact(self) -> io::Result<u64> {
-        let lengths: Vec<u64> = self.intact_pieces(0).map(|piece| piece.len() as u64).collect();
+        let lengths: Vec<u64> = self
+            .intact_pieces(0)
+            .map(|piece| piece.len() as u64)
+            .collect();
         let length = lengths.iter().sum();
-        self.checksums.set_len((lengths.len() * ENTRY_BYTES) as u64)?;
+        self.checksums
+            .set_len((lengths.len() * ENTRY_BYTES) as u64)?;
         self.bytes.set_len(length)?;
         Ok(length)
     }
@@ -212,14 +246,26 @@ mod tests {
 
     #[test]
     fn damage_is_never_read_and_a_download_continues_before_it() {
-        let cases = [(CONTENT, 0, 0), (CONTENT, 5, 4), (CONTENT, 8, 8), (CHECKSUMS, 23, 4), (CHECKSUMS, 24, 4), (CHECKSUMS, 32, 8)];
+        let cases = [
+            (CONTENT, 0, 0),
+            (CONTENT, 5, 4),
+            (CONTENT, 8, 8),
+            (CHECKSUMS, 23, 4),
+            (CHECKSUMS, 24, 4),
+            (CHECKSUMS, 32, 8),
+        ];
         for (name, position, intact) in cases {
             let folder = tempfile::tempdir().unwrap();
             let content = || Content::open(folder.path()).unwrap();
             let whole = b"one two three";
             content().append(0, &whole[..4]).unwrap();
             content().append(4, &whole[4..8]).unwrap();
-            File::options().write(true).open(folder.path().join(name)).unwrap().write_all_at(b"??", position).unwrap();
+            File::options()
+                .write(true)
+                .open(folder.path().join(name))
+                .unwrap()
+                .write_all_at(b"??", position)
+                .unwrap();
 
             assert_eq!(content().read(0), &whole[..intact], "{name} at {position}");
             assert_eq!(content().keep_intact().unwrap(), intact as u64);

@@ -29,15 +29,30 @@ pub(crate) struct SharedWaits(Arc<Mutex<HashMap<Key, Weak<Wait>>>>);
 
 impl SharedWaits {
     /// The answer for a watcher at `position`. `ask` asks for the records after a revision. The answer may have no records. Cancel safe.
-    pub(super) async fn ask<F: Future<Output = Answer>>(&self, key: Key, position: Revision, ask: impl Fn(Revision) -> F) -> Answer {
-        let Some(wait) = self.join(key, position) else { return ask(position).await };
+    pub(super) async fn ask<F: Future<Output = Answer>>(
+        &self,
+        key: Key,
+        position: Revision,
+        ask: impl Fn(Revision) -> F,
+    ) -> Answer {
+        let Some(wait) = self.join(key, position) else {
+            return ask(position).await;
+        };
         match wait.answer.get_or_init(|| ask(wait.from)).await.clone() {
             answer if wait.from == position => answer,
-            Ok(Reply::Page(Page { mut records, through, has_gap: false, has_more }))
-                if through.0.saturating_sub(wait.from.0) < SKIPPED_BY_RECOVERY =>
-            {
+            Ok(Reply::Page(Page {
+                mut records,
+                through,
+                has_gap: false,
+                has_more,
+            })) if through.0.saturating_sub(wait.from.0) < SKIPPED_BY_RECOVERY => {
                 records.retain(|record| record.revision > position);
-                Ok(Reply::Page(Page { records, through: through.max(position), has_gap: false, has_more }))
+                Ok(Reply::Page(Page {
+                    records,
+                    through: through.max(position),
+                    has_gap: false,
+                    has_more,
+                }))
             }
             // Whether there is a gap or a lost record depends on the position.
             Ok(_) | Err(ClientError::Refused(_)) => ask(position).await,
@@ -48,16 +63,24 @@ impl SharedWaits {
     /// The wait whose answer has all that follows `position`. `None` if the present one is ahead.
     fn join(&self, key: Key, position: Revision) -> Option<Arc<Wait>> {
         let mut waits = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(wait) = waits.get(&key).and_then(Weak::upgrade).filter(|wait| !wait.answer.initialized()) {
+        if let Some(wait) = waits
+            .get(&key)
+            .and_then(Weak::upgrade)
+            .filter(|wait| !wait.answer.initialized())
+        {
             // A reader at revision 0 never gets a gap.
-            return (wait.from == position || (Revision(1)..position).contains(&wait.from)).then_some(wait);
+            return (wait.from == position || (Revision(1)..position).contains(&wait.from))
+                .then_some(wait);
         }
         if waits.len() == waits.capacity() {
             waits.retain(|_, wait| wait.strong_count() > 0);
             let live = waits.len();
             waits.reserve(live);
         }
-        let wait = Arc::new(Wait { from: position, answer: OnceCell::new() });
+        let wait = Arc::new(Wait {
+            from: position,
+            answer: OnceCell::new(),
+        });
         waits.insert(key, Arc::downgrade(&wait));
         Some(wait)
     }
@@ -77,14 +100,39 @@ mod tests {
             asked.lock().unwrap().push(from.0);
             tokio::task::yield_now().await;
             let record = |revision| {
-                let (subject, body, author) = (Subject::new("a").unwrap(), Default::default(), "".into());
-                Arc::new(Record { revision, subject, body, author, time: Timestamp(0), expires: None, is_deletion: false })
+                let (subject, body, author) =
+                    (Subject::new("a").unwrap(), Default::default(), "".into());
+                Arc::new(Record {
+                    revision,
+                    subject,
+                    body,
+                    author,
+                    time: Timestamp(0),
+                    expires: None,
+                    is_deletion: false,
+                })
             };
-            let records = [4, 6, 8].map(Revision).into_iter().filter(|revision| *revision > from).map(record).collect();
-            Ok(Reply::Page(Page { records, through: Revision(through), has_gap, has_more: false }))
+            let records = [4, 6, 8]
+                .map(Revision)
+                .into_iter()
+                .filter(|revision| *revision > from)
+                .map(record)
+                .collect();
+            Ok(Reply::Page(Page {
+                records,
+                through: Revision(through),
+                has_gap,
+                has_more: false,
+            }))
         };
-        let watcher = async |position| match waits.ask((GroupId(1), Vec::new()), Revision(position), &ask).await {
-            Ok(Reply::Page(Page { records, .. })) => records.iter().map(|record| record.revision.0).collect::<Vec<_>>(),
+        let watcher = async |position| match waits
+            .ask((GroupId(1), Vec::new()), Revision(position), &ask)
+            .await
+        {
+            Ok(Reply::Page(Page { records, .. })) => records
+                .iter()
+                .map(|record| record.revision.0)
+                .collect::<Vec<_>>(),
             other => panic!("{other:?}"),
         };
         let got = tokio::join!(biased; watcher(5), watcher(7), watcher(3));
@@ -96,6 +144,9 @@ mod tests {
         let records = [vec![6, 8], vec![8], vec![4, 6, 8]];
         assert_eq!(watch(9, false).await, (vec![5, 3], records.clone()));
         assert_eq!(watch(9, true).await, (vec![5, 3, 7], records.clone()));
-        assert_eq!(watch(9 + SKIPPED_BY_RECOVERY, false).await, (vec![5, 3, 7], records));
+        assert_eq!(
+            watch(9 + SKIPPED_BY_RECOVERY, false).await,
+            (vec![5, 3, 7], records)
+        );
     }
 }

@@ -48,7 +48,9 @@ impl AddressMonitor {
                 () = sleep(CHECK_INTERVAL) => {}
                 _ = self.handle.stopped() => return,
             }
-            let Some(view) = self.handle.view() else { continue };
+            let Some(view) = self.handle.view() else {
+                continue;
+            };
             let state = &view.cluster_state;
             if let Some(member) = view.member(view.node) {
                 let lost = self.lost_address(&mut own, &member.addresses).await;
@@ -59,7 +61,11 @@ impl AddressMonitor {
                          host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon"
                     )
                 });
-                self.handle.problems.set(ProblemKind::Unreachable, "unreachable", problem.into_iter().collect());
+                self.handle.problems.set(
+                    ProblemKind::Unreachable,
+                    "unreachable",
+                    problem.into_iter().collect(),
+                );
             }
             let is_checked = |node: &NodeId| {
                 *node != view.node
@@ -72,8 +78,10 @@ impl AddressMonitor {
             failures.retain(|node, _| state.is_voter(view.node) && is_checked(node));
             if state.is_voter(view.node) && failures.len() < MAX_SILENT {
                 let members = state.members();
-                let next =
-                    members.range((Excluded(last), Unbounded)).chain(members.iter()).find(|(node, _)| state.can_connect(view.node, **node));
+                let next = members
+                    .range((Excluded(last), Unbounded))
+                    .chain(members.iter())
+                    .find(|(node, _)| state.can_connect(view.node, **node));
                 last = next.map_or(NodeId::NONE, |(node, _)| *node);
                 if is_checked(&last) {
                     failures.entry(last).or_default();
@@ -82,20 +90,35 @@ impl AddressMonitor {
             if state.is_voter(view.node) {
                 // A round through a large cluster takes hours, and most wrong addresses are new.
                 let members = || state.members().values();
-                let known = known.get_or_insert_with(|| members().map(|member| (member.node, member.addresses.clone())).collect());
-                known.retain(|node, addresses| state.member(*node).is_some_and(|member| member.addresses == *addresses));
+                let known = known.get_or_insert_with(|| {
+                    members()
+                        .map(|member| (member.node, member.addresses.clone()))
+                        .collect()
+                });
+                known.retain(|node, addresses| {
+                    state
+                        .member(*node)
+                        .is_some_and(|member| member.addresses == *addresses)
+                });
                 verified.retain(|node| known.contains_key(node));
-                let new = members().filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
-                for member in new.take(MAX_SILENT.saturating_sub(failures.len())).collect::<Vec<_>>() {
+                let new = members()
+                    .filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
+                for member in new
+                    .take(MAX_SILENT.saturating_sub(failures.len()))
+                    .collect::<Vec<_>>()
+                {
                     known.insert(member.node, member.addresses.clone());
                     failures.entry(member.node).or_default();
                 }
             }
             let mut problems = Vec::new();
             for node in failures.keys().copied().collect::<Vec<_>>() {
-                let Some(member) = state.member(node) else { continue };
+                let Some(member) = state.member(node) else {
+                    continue;
+                };
                 // A handshake costs fifty times the bytes of a probe.
-                let still_listens = verified.remove(&node) && has_any_listener(&member.addresses).await;
+                let still_listens =
+                    verified.remove(&node) && has_any_listener(&member.addresses).await;
                 if still_listens || self.answers(&member.addresses, member.key).await {
                     verified.insert(node);
                     failures.remove(&node);
@@ -104,7 +127,8 @@ impl AddressMonitor {
                 let count = failures.entry(node).or_default();
                 *count += 1;
                 if *count >= MIN_FAILURES {
-                    let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
+                    let addresses: Vec<String> =
+                        member.addresses.iter().map(ToString::to_string).collect();
                     let message = format!(
                         "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall. If it is \
                          behind NAT, set `behind_nat = true` in its settings, and restart it",
@@ -112,7 +136,11 @@ impl AddressMonitor {
                         addresses.join(", ")
                     );
                     let host = ProblemSubject::Host(member.name.to_string());
-                    problems.push(Symptom::new(ProblemKind::Unreachable, "unreachable", message).about(host.clone()).explained_by([host]));
+                    problems.push(
+                        Symptom::new(ProblemKind::Unreachable, "unreachable", message)
+                            .about(host.clone())
+                            .explained_by([host]),
+                    );
                 }
             }
             self.handle.problems.report("addresses", problems);
@@ -121,19 +149,36 @@ impl AddressMonitor {
 
     /// The first advertised address that this machine has lost. Private addresses can be translated on the way too (NAT), so an address that
     /// the machine never had counts only if nobody can reach it there.
-    async fn lost_address(&self, own: &mut OwnAddresses, addresses: &[SocketAddr]) -> Option<IpAddr> {
-        let missing = addresses.iter().find(|address| is_private(address.ip()) && !is_local_address(address.ip()));
+    async fn lost_address(
+        &self,
+        own: &mut OwnAddresses,
+        addresses: &[SocketAddr],
+    ) -> Option<IpAddr> {
+        let missing = addresses
+            .iter()
+            .find(|address| is_private(address.ip()) && !is_local_address(address.ip()));
         own.seen |= !addresses.is_empty() && missing.is_none();
         let missing = missing?;
-        let is_reached =
-            async || self.handle.status().transport.accepted > 0 || self.answers(&[*missing], self.handle.identity().public()).await;
+        let is_reached = async || {
+            self.handle.status().transport.accepted > 0
+                || self
+                    .answers(&[*missing], self.handle.identity().public())
+                    .await
+        };
         (own.seen || !is_reached().await).then_some(missing.ip())
     }
 
     /// Whether the member with this key answers at one of the addresses.
     async fn answers(&self, addresses: &[SocketAddr], key: PublicKey) -> bool {
         for address in addresses {
-            if answers_at(&self.handle.identity(), *address, key, self.handle.transport.round_trip_to(&key)).await {
+            if answers_at(
+                &self.handle.identity(),
+                *address,
+                key,
+                self.handle.transport.round_trip_to(&key),
+            )
+            .await
+            {
                 return true;
             }
         }

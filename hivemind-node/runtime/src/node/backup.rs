@@ -26,10 +26,14 @@ pub enum NodeBackupError {
     #[error(transparent)]
     Read(#[from] ReadError),
     /// The voter has just been promoted, or an embedding program manages the CA.
-    #[error("this node does not have the CA's key; run this on a voter, or create the backup without the key")]
+    #[error(
+        "this node does not have the CA's key; run this on a voter, or create the backup without the key"
+    )]
     NoCaKey,
     /// No host has the chosen copy.
-    #[error("this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`")]
+    #[error(
+        "this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`"
+    )]
     NoSuchCopy,
     /// The system gives no random numbers.
     #[error(transparent)]
@@ -44,7 +48,9 @@ pub enum StartBackupError {
     #[error(transparent)]
     Node(NodeBackupError),
     /// A region is damaged on this node. Unless the copy is set aside, its repair begins by itself.
-    #[error("{0}; run the backup again after the repair, or on another voter. `hivemind problems` shows what the repair waits for")]
+    #[error(
+        "{0}; run the backup again after the repair, or on another voter. `hivemind problems` shows what the repair waits for"
+    )]
     Damaged(storage::ReadError),
 }
 
@@ -66,16 +72,24 @@ impl NodeHandle {
     ) -> Result<BackupStream, StartBackupError> {
         let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
         let ca_key = match passphrase {
-            Some(passphrase) => Some((ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(), passphrase)),
+            Some(passphrase) => Some((
+                ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(),
+                passphrase,
+            )),
             None => None,
         };
         let (identity, voter) = (self.identity(), self.status().machine.name);
         let is_current = copy.is_none();
         let (created, source) = match copy {
-            Some(id) => self.query(move |machine| machine.backup_of_copy(&id)).await?.ok_or(NodeBackupError::NoSuchCopy)?,
+            Some(id) => self
+                .query(move |machine| machine.backup_of_copy(&id))
+                .await?
+                .ok_or(NodeBackupError::NoSuchCopy)?,
             None => (self.clock.now().wall, self.current_backup().await?),
         };
-        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files()).await.expect("encoding neither panics nor is aborted");
+        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files())
+            .await
+            .expect("encoding neither panics nor is aborted");
         let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
         let mut files = VecDeque::new();
         if is_current {
@@ -87,25 +101,41 @@ impl NodeHandle {
         // A region can have used a feature that was enabled in the meantime.
         let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
         let encode = move || {
-            let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
-            let head = BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature);
+            let ca_key = ca_key
+                .map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase))
+                .transpose()?;
+            let head = BackupFile {
+                created,
+                voter,
+                trusted_cas: identity.roots().to_vec(),
+                ca_key,
+                backup,
+            }
+            .encode(has_enabled_feature);
             Ok(BackupStream::new(head.into(), files))
         };
-        tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+        tokio::task::spawn_blocking(encode)
+            .await
+            .expect("encoding neither panics nor is aborted")
     }
 
     /// Like [`NodeHandle::start_backup`].
-    #[deprecated(since = "0.1.2", note = "it reports any damage as an unavailable region `global`; use `start_backup`")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "it reports any damage as an unavailable region `global`; use `start_backup`"
+    )]
     pub async fn create_backup(
         &self,
         passphrase: Option<String>,
         copy: Option<String>,
         saved: BTreeSet<String>,
     ) -> Result<BackupStream, NodeBackupError> {
-        self.start_backup(passphrase, copy, saved).await.map_err(|error| match error {
-            StartBackupError::Node(error) => error,
-            StartBackupError::Damaged(_) => BackupError::GroupUnavailable(GLOBAL).into(),
-        })
+        self.start_backup(passphrase, copy, saved)
+            .await
+            .map_err(|error| match error {
+                StartBackupError::Node(error) => error,
+                StartBackupError::Damaged(_) => BackupError::GroupUnavailable(GLOBAL).into(),
+            })
     }
 
     async fn current_backup(&self) -> Result<BackupSource, NodeBackupError> {
@@ -114,7 +144,11 @@ impl NodeHandle {
         self.read().await?;
         // Other nodes have the data of regions in which this one does not take part.
         let with_copy = |machine: &Machine| -> Vec<GroupId> {
-            machine.groups().filter(|status| status.applied.is_some()).map(|status| status.group).collect()
+            machine
+                .groups()
+                .filter(|status| status.applied.is_some())
+                .map(|status| status.group)
+                .collect()
         };
         let mut confirmed = Vec::new();
         for group in self.query(with_copy).await? {
@@ -127,17 +161,27 @@ impl NodeHandle {
         }
         let mut source = self.query(Machine::backup).await??;
         // Other copies may lack acknowledged records.
-        source.retain(|group| confirmed.contains(&group) || !(group.is_created_region() || group.is_state_machine()));
+        source.retain(|group| {
+            confirmed.contains(&group) || !(group.is_created_region() || group.is_state_machine())
+        });
         Ok(source)
     }
 
     /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
-    async fn add_other_regions(&self, mut backup: Backup, files: &mut VecDeque<FileSource>) -> Result<Backup, NodeBackupError> {
-        let Some(view) = self.view() else { return Ok(backup) };
+    async fn add_other_regions(
+        &self,
+        mut backup: Backup,
+        files: &mut VecDeque<FileSource>,
+    ) -> Result<Backup, NodeBackupError> {
+        let Some(view) = self.view() else {
+            return Ok(backup);
+        };
         for (&group, region) in view.cluster_state.regions() {
             let mut hosts: Vec<NodeId> = region.voters.iter().copied().collect();
             // A new voter may still lack records.
-            hosts.sort_by_key(|voter| (!view.is_reachable(*voter), !region.reported.contains(voter)));
+            hosts.sort_by_key(|voter| {
+                (!view.is_reachable(*voter), !region.reported.contains(voter))
+            });
             // Until a restored state machine starts, a host without a vote holds it.
             if !region.has_started {
                 hosts.extend(&region.leaving);
@@ -155,26 +199,42 @@ impl NodeHandle {
     }
 
     /// The state machines that are not regions yet. The cluster state does not list them, so this asks the voters.
-    async fn hosts_of_fixed_groups(&self, view: &View) -> Result<BTreeMap<GroupId, Vec<NodeId>>, ReadError> {
+    async fn hosts_of_fixed_groups(
+        &self,
+        view: &View,
+    ) -> Result<BTreeMap<GroupId, Vec<NodeId>>, ReadError> {
         let state = &view.cluster_state;
         let mut addresses = Vec::new();
-        for voter in state.voters().filter(|voter| *voter != view.node && view.is_reachable(*voter)).filter_map(|voter| state.member(voter))
+        for voter in state
+            .voters()
+            .filter(|voter| *voter != view.node && view.is_reachable(*voter))
+            .filter_map(|voter| state.member(voter))
         {
             addresses.extend(voter.addresses.iter().copied());
         }
         let identity = self.identity();
         let mut answers = vec![self.query(Machine::region_copies).await?];
-        answers.extend(ask_for_copies(Ok(&identity), addresses, state).await.unwrap_or_default());
+        answers.extend(
+            ask_for_copies(Ok(&identity), addresses, state)
+                .await
+                .unwrap_or_default(),
+        );
         let mut hosts: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
         // The log on a host without the program is the last choice, because it may be old.
         for is_in_use in [true, false] {
             for answer in &answers {
-                for copy in answer.copies.iter().filter(|copy| copy.is_replica && copy.is_in_use == is_in_use) {
+                for copy in answer
+                    .copies
+                    .iter()
+                    .filter(|copy| copy.is_replica && copy.is_in_use == is_in_use)
+                {
                     hosts.entry(copy.group).or_default().push(answer.node);
                 }
             }
         }
-        hosts.retain(|group, _| group.is_fixed_group() && region_of_fixed_group(state, *group).is_none());
+        hosts.retain(|group, _| {
+            group.is_fixed_group() && region_of_fixed_group(state, *group).is_none()
+        });
         Ok(hosts)
     }
 
@@ -193,22 +253,37 @@ impl NodeHandle {
                 break;
             }
             if node == view.node {
-                let Some((snapshot, own)) = self.region_backup(group).await else { continue };
+                let Some((snapshot, own)) = self.region_backup(group).await else {
+                    continue;
+                };
                 backup.snapshots.insert(group, snapshot);
                 files.extend(own.into_iter().map(FileSource::Own));
                 break;
             }
-            let Some(host) = view.member(node).filter(|host| view.cluster_state.can_connect(view.node, host.node)) else { continue };
-            let Some((bytes, remote)) = RemoteRegion::fetch(&identity, host, group).await else { continue };
+            let Some(host) = view
+                .member(node)
+                .filter(|host| view.cluster_state.can_connect(view.node, host.node))
+            else {
+                continue;
+            };
+            let Some((bytes, remote)) = RemoteRegion::fetch(&identity, host, group).await else {
+                continue;
+            };
             let add = move || {
                 let known = backup.files();
                 // The next host may have valid data.
                 let _ = backup.add_region(group, bytes.into());
                 (&backup.files() - &known, backup)
             };
-            let (added, extended) = tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted");
+            let (added, extended) = tokio::task::spawn_blocking(add)
+                .await
+                .expect("decoding neither panics nor is aborted");
             let remote = Arc::new(remote);
-            files.extend(added.into_iter().map(|id| FileSource::Remote(Arc::clone(&remote), id)));
+            files.extend(
+                added
+                    .into_iter()
+                    .map(|id| FileSource::Remote(Arc::clone(&remote), id)),
+            );
             backup = extended;
         }
         backup

@@ -33,14 +33,18 @@ use super::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_
 use super::disk_monitor::DiskMonitor;
 use super::error::NodeStartError;
 use super::identity_setup::{
-    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
+    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster,
+    open_storage, prepare_identity, site_of_token,
 };
 use super::other_instance;
 use super::second_cluster;
-use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
+use super::service_registration::{
+    OfferedServices, Publisher, mark_as_ephemeral, moved_host_section,
+};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node, spawn_own_services_report, spawn_port_prober,
-    spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node,
+    spawn_own_services_report, spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver,
+    spawn_transfer_monitor,
 };
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError, Errands};
@@ -154,12 +158,22 @@ impl NodeBuilder {
 
     /// A builder whose `start` reports an invalid name.
     pub(super) fn with_name(name: &str) -> Self {
-        let name = NodeName::new(name).map_err(|source| InvalidName { name: name.to_owned(), source });
-        NodeBuilder { name, ..NodeBuilder::new(NodeName::new("invalid").expect("a valid name")) }
+        let name = NodeName::new(name).map_err(|source| InvalidName {
+            name: name.to_owned(),
+            source,
+        });
+        NodeBuilder {
+            name,
+            ..NodeBuilder::new(NodeName::new("invalid").expect("a valid name"))
+        }
     }
 
     pub(super) fn founder(self) -> Self {
-        NodeBuilder { is_founder: true, ..self }.bootstrap()
+        NodeBuilder {
+            is_founder: true,
+            ..self
+        }
+        .bootstrap()
     }
 
     /// Joins the cluster with the token in this file, which `hivemind token create` printed. The file is only read if the data folder has
@@ -390,24 +404,40 @@ impl NodeBuilder {
     }
 
     async fn open_and_start(mut self) -> Result<Node, NodeStartError> {
-        let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
-        let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
-        self.groups.extend(Installation::into_groups(self.state_machines).map_err(NodeStartError::StateMachineName)?);
+        let name = self
+            .name
+            .map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
+        let location = self
+            .storage
+            .ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
+        self.groups.extend(
+            Installation::into_groups(self.state_machines)
+                .map_err(NodeStartError::StateMachineName)?,
+        );
         if self.is_founder {
             let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
             let is_new = !matches!(&location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
             if is_new && !self.seeds.is_empty() {
                 second_cluster::check_seeds(&authority, &self.seeds).await?;
             }
-            self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
+            self.identity =
+                IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
             self.settings.control.admission = AdmissionPolicy::Enrolled;
         }
-        let own_site = self.site.clone().or(self.settings.location().map(|location| location.site));
-        let token_site = site_of_token(&self.identity, &location, own_site.as_ref())?.filter(|_| own_site.is_none());
+        let own_site = self
+            .site
+            .clone()
+            .or(self.settings.location().map(|location| location.site));
+        let token_site = site_of_token(&self.identity, &location, own_site.as_ref())?
+            .filter(|_| own_site.is_none());
         if let Some(site) = self.site.or(token_site) {
-            self.settings.set_location(Some(&Location::new(site, self.is_behind_nat)));
+            self.settings
+                .set_location(Some(&Location::new(site, self.is_behind_nat)));
         }
-        let is_aboard = self.settings.location().is_some_and(|location| location.is_behind_nat);
+        let is_aboard = self
+            .settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat);
         if !is_aboard {
             self.remote_services = RemoteServices::default();
         }
@@ -425,10 +455,28 @@ impl NodeBuilder {
         };
         let (storage, recovered, key) = open_storage(location, &self.identity).await?;
         let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
-        let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter, &self.seeds).await?;
-        let PreparedIdentity { identity, ca_keys, first_voters, is_ephemeral } = prepared;
+        let prepared = prepare_identity(
+            self.identity,
+            &key,
+            &name,
+            folder.as_ref(),
+            &specs,
+            self.voter,
+            &self.seeds,
+        )
+        .await?;
+        let PreparedIdentity {
+            identity,
+            ca_keys,
+            first_voters,
+            is_ephemeral,
+        } = prepared;
         let cluster = check_cluster(&identity, &recovered)?;
-        let is_new_host = !self.is_founder && recovered.identity.as_ref().is_none_or(|stored| stored.node == NodeId::NONE);
+        let is_new_host = !self.is_founder
+            && recovered
+                .identity
+                .as_ref()
+                .is_none_or(|stored| stored.node == NodeId::NONE);
         // From now on the settings decide, also if they lose their site again.
         if let Some(folder) = folder.as_ref().filter(|_| own_site.is_some()) {
             crate::enroll::save_token_site(folder, None)?;
@@ -436,7 +484,10 @@ impl NodeBuilder {
         // A node that a token has admitted must not start a second cluster under the same id.
         let was_enrolled = !first_voters.keys.is_empty();
         let bootstrap = if self.bootstrap && !(self.is_founder && was_enrolled) {
-            Some(ClusterBootstrap { cluster, tag: random_number()? })
+            Some(ClusterBootstrap {
+                cluster,
+                tag: random_number()?,
+            })
         } else {
             None
         };
@@ -457,7 +508,10 @@ impl NodeBuilder {
             .or_else(|| (self.is_behind_nat || is_aboard).then(AdvertisedAddresses::default))
             .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
         let features = self.settings.features.clone();
-        let transport_settings = TransportSettings { features, ..self.transport_settings };
+        let transport_settings = TransportSettings {
+            features,
+            ..self.transport_settings
+        };
         let (transport, incoming) = {
             let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
             Transport::bind(self.listen, &identity, transport_settings)?
@@ -467,7 +521,15 @@ impl NodeBuilder {
         let advertised = addresses.clone();
         let keys: Arc<dyn Keys> = identity.keys().clone();
         let seed = random_number()?;
-        let started_roles = match StartedRoles::start(&mut self.roles, &name, folder.as_ref(), &addresses, self.retries_roles).await {
+        let started_roles = match StartedRoles::start(
+            &mut self.roles,
+            &name,
+            folder.as_ref(),
+            &addresses,
+            self.retries_roles,
+        )
+        .await
+        {
             Ok(started) => started,
             Err(error) => {
                 drop(incoming);
@@ -475,11 +537,18 @@ impl NodeBuilder {
                 return Err(error);
             }
         };
-        hivemind_storage::internal::disk_budget(&storage).set_min_free_bytes(self.settings.regions.min_free_bytes);
-        let reads_services = specs.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()));
+        hivemind_storage::internal::disk_budget(&storage)
+            .set_min_free_bytes(self.settings.regions.min_free_bytes);
+        let reads_services = specs
+            .iter()
+            .any(|role| role.subscribes.contains(&ServiceSection::kind()));
         let startup = Startup {
             name: name.clone(),
-            addresses: if self.is_behind_nat && !is_aboard { Vec::new() } else { addresses.clone() },
+            addresses: if self.is_behind_nat && !is_aboard {
+                Vec::new()
+            } else {
+                addresses.clone()
+            },
             roles: self.roles,
             groups: self.groups,
             voter_eligible: self.voter,
@@ -507,7 +576,14 @@ impl NodeBuilder {
         };
         driver.set_remote_services(&self.remote_services);
         let has_stored_services = driver.own_section(&HostSection::kind()).is_some();
-        driver.await_source(Source::OwnServices, if has_stored_services { SourceState::Stored } else { SourceState::Missing });
+        driver.await_source(
+            Source::OwnServices,
+            if has_stored_services {
+                SourceState::Stored
+            } else {
+                SourceState::Missing
+            },
+        );
         if reads_services {
             driver.await_source(Source::Registry, SourceState::Missing);
         }
@@ -517,7 +593,11 @@ impl NodeBuilder {
         // The node offers its stored config as soon as it is a member, which can be long before a role publishes a new one.
         if !chooses_addresses
             && let Some(stored) = driver.own_section(&HostSection::kind())
-            && let Some(sections) = moved_host_section(&stored, &driver.addresses_of(&transport.public()), &addresses)
+            && let Some(sections) = moved_host_section(
+                &stored,
+                &driver.addresses_of(&transport.public()),
+                &addresses,
+            )
         {
             driver.publish_first(sections);
         }
@@ -525,10 +605,14 @@ impl NodeBuilder {
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
         let voters = driver.voters_other_than(&transport.public());
-        let known_to_voters =
-            if is_aboard { own_addresses_aboard(&identity, voters).await } else { own_addresses(&identity, voters).await };
+        let known_to_voters = if is_aboard {
+            own_addresses_aboard(&identity, voters).await
+        } else {
+            own_addresses(&identity, voters).await
+        };
         former_addresses.extend(&known_to_voters);
-        former_addresses.retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
+        former_addresses
+            .retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
         former_addresses.sort_unstable();
         former_addresses.dedup();
         if let Some(address) = transport.find_other_instance(&former_addresses).await {
@@ -549,35 +633,65 @@ impl NodeBuilder {
             seeds.clone().into(),
             self.protocol_runtime.as_ref(),
         );
-        node.handle.is_ephemeral.store(is_ephemeral, Ordering::Relaxed);
+        node.handle
+            .is_ephemeral
+            .store(is_ephemeral, Ordering::Relaxed);
         if let Some(folder) = folder.clone().filter(|_| is_ephemeral) {
             // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
-            node.tasks.spawn(super::membership::remove_certificate_when_gone(node.handle.clone(), folder));
+            node.tasks
+                .spawn(super::membership::remove_certificate_when_gone(
+                    node.handle.clone(),
+                    folder,
+                ));
         }
         if is_ephemeral {
-            node.tasks
-                .supervise(&node.handle, "marks the services as ephemeral", node.handle.clone(), |node| Box::pin(mark_as_ephemeral(node)));
+            node.tasks.supervise(
+                &node.handle,
+                "marks the services as ephemeral",
+                node.handle.clone(),
+                |node| Box::pin(mark_as_ephemeral(node)),
+            );
         }
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);
         if self.is_founder {
-            node.tasks.supervise(&node.handle, "looks for another cluster", node.handle.clone(), |node| {
-                Box::pin(second_cluster::report_other_cluster(node.clone()))
-            });
+            node.tasks.supervise(
+                &node.handle,
+                "looks for another cluster",
+                node.handle.clone(),
+                |node| Box::pin(second_cluster::report_other_cluster(node.clone())),
+            );
         }
         if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
-            let monitor = DiskMonitor { node: node.handle.clone(), folder: folder.clone(), cache_failure, record_files };
-            node.tasks.supervise(&node.handle, "watches the disk", monitor, |monitor| Box::pin(monitor.run()));
+            let monitor = DiskMonitor {
+                node: node.handle.clone(),
+                folder: folder.clone(),
+                cache_failure,
+                record_files,
+            };
+            node.tasks
+                .supervise(&node.handle, "watches the disk", monitor, |monitor| {
+                    Box::pin(monitor.run())
+                });
             // Not supervised: it runs once. If it fails, the original stays until the next start.
-            node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
+            node.tasks
+                .spawn(crate::legacy::remove_original_when_running(
+                    node.handle.clone(),
+                    folder.clone(),
+                ));
         }
         if reads_services && self.keeps_silent_instances {
             spawn_port_prober(&node).await;
         }
         spawn_registry_tasks(&node, reads_services, self.remote_services.clone());
-        let copied = CopySettings { prefixes: self.copy_prefixes, remote_services: self.remote_services };
-        node.table_copies.load(folder.clone(), cluster, copied, &node).await;
+        let copied = CopySettings {
+            prefixes: self.copy_prefixes,
+            remote_services: self.remote_services,
+        };
+        node.table_copies
+            .load(folder.clone(), cluster, copied, &node)
+            .await;
         Announcements::of(&node).start(folder.as_deref(), &node.tasks);
         if let Some(folder) = &folder {
             EventQueue::of(&node).start(folder, self.max_queue_bytes, is_new_host || is_ephemeral);
@@ -586,7 +700,18 @@ impl NodeBuilder {
             let folder = ca_keys.is_persistent().then_some(folder).flatten();
             let rng_seed = random_number()?;
             let certify_addresses = self.certify_addresses;
-            spawn_certificate_tasks(&node, CertificateTasks { name, identity, ca_keys, folder, seeds, rng_seed, certify_addresses });
+            spawn_certificate_tasks(
+                &node,
+                CertificateTasks {
+                    name,
+                    identity,
+                    ca_keys,
+                    folder,
+                    seeds,
+                    rng_seed,
+                    certify_addresses,
+                },
+            );
         }
         if let Some(sections) = publication {
             match node.publish(sections).await {
@@ -605,13 +730,22 @@ impl NodeBuilder {
 
 impl std::fmt::Debug for NodeBuilder {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let name = self.name.as_ref().map_or_else(|invalid| invalid.name.as_str(), NodeName::as_str);
-        f.debug_struct("NodeBuilder").field("name", &name).field("listen", &self.listen).field("roles", &self.roles).finish_non_exhaustive()
+        let name = self
+            .name
+            .as_ref()
+            .map_or_else(|invalid| invalid.name.as_str(), NodeName::as_str);
+        f.debug_struct("NodeBuilder")
+            .field("name", &name)
+            .field("listen", &self.listen)
+            .field("roles", &self.roles)
+            .finish_non_exhaustive()
     }
 }
 
 fn random_number() -> Result<u64, KeyError> {
     let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| KeyError::NoRandomness)?;
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .map_err(|_| KeyError::NoRandomness)?;
     Ok(u64::from_be_bytes(bytes))
 }

@@ -3,10 +3,14 @@
 use std::sync::Arc;
 
 use hivemind_core::ids::Position;
-use hivemind_core::wire::certificate_authority::{CertificateBytes, CertificateLengthError, NextCa};
+use hivemind_core::wire::certificate_authority::{
+    CertificateBytes, CertificateLengthError, NextCa,
+};
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_pki::{CaError, CertificateAuthority, CertificateFileError, Fingerprint, is_cross_certificate};
+use hivemind_pki::{
+    CaError, CertificateAuthority, CertificateFileError, Fingerprint, is_cross_certificate,
+};
 use thiserror::Error;
 
 use crate::ca_key_store::CaKeyStore;
@@ -23,7 +27,9 @@ pub enum CaRotationError {
     #[error("the program that started this node keeps the certificate authority; rotate it there")]
     External,
     /// A rotation to this CA is in progress.
-    #[error("a rotation to the new CA {0} is in progress; it finishes when a majority of the voters has its key")]
+    #[error(
+        "a rotation to the new CA {0} is in progress; it finishes when a majority of the voters has its key"
+    )]
     InProgress(Fingerprint),
     /// The new CA could not be created.
     #[error(transparent)]
@@ -38,7 +44,9 @@ pub enum CaRotationError {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// The command may have been committed, or may still be.
-    #[error("it is unknown whether the new CA was announced; check with `hivemind ca show` before you try again")]
+    #[error(
+        "it is unknown whether the new CA was announced; check with `hivemind ca show` before you try again"
+    )]
     OutcomeUnknown,
 }
 
@@ -56,8 +64,9 @@ impl NodeHandle {
         let current = self.current_ca_for_rotation()?;
         // An earlier attempt may have created a CA that can still be announced. Its key must not be lost, so use it again.
         let unannounced = ca_keys.next().filter(|next| {
-            next.cross_certificate()
-                .is_some_and(|cross_certificate| is_cross_certificate(cross_certificate, current.certificate(), next.certificate()))
+            next.cross_certificate().is_some_and(|cross_certificate| {
+                is_cross_certificate(cross_certificate, current.certificate(), next.certificate())
+            })
         });
         let next = match unannounced {
             Some(unannounced) => unannounced,
@@ -82,7 +91,9 @@ impl NodeHandle {
     /// Why no rotation can start.
     pub fn current_ca_for_rotation(&self) -> Result<Arc<CertificateAuthority>, CaRotationError> {
         let ca_keys = self.ca_keys.as_ref().ok_or(CaRotationError::NotHeld)?;
-        let (Some(current), Some(view)) = (ca_keys.current(), self.view()) else { return Err(CaRotationError::NotHeld) };
+        let (Some(current), Some(view)) = (ca_keys.current(), self.view()) else {
+            return Err(CaRotationError::NotHeld);
+        };
         let cas = view.cluster_state.trusted_cas();
         if ca_keys.is_external() {
             return Err(CaRotationError::External);
@@ -90,7 +101,10 @@ impl NodeHandle {
         if cas.former().is_some() {
             return Err(Refusal::FormerCaTrusted.into());
         }
-        match cas.next().and_then(|next| ca_keys.find(next.certificate.digest())) {
+        match cas
+            .next()
+            .and_then(|next| ca_keys.find(next.certificate.digest()))
+        {
             Some(pending) => Err(CaRotationError::InProgress(pending.fingerprint())),
             None => Ok(current),
         }
@@ -99,18 +113,34 @@ impl NodeHandle {
     /// Stops trusting the former CA. Nodes with a certificate from it can no longer connect. The control plane refuses this before
     /// [`CA_OVERLAP`](hivemind_core::wire::command::CA_OVERLAP) has passed, unless `early` is set.
     pub async fn retire_former_ca(&self, early: bool) -> Outcome {
-        self.propose_operation(ControlOperation::RetireCa { early }).await
+        self.propose_operation(ControlOperation::RetireCa { early })
+            .await
     }
 }
 
-fn announce_command(current: &CertificateAuthority, next: &CertificateAuthority) -> Result<ControlOperation, CaRotationError> {
-    let cross_certificate = next.cross_certificate().expect("a successor is created with a cross certificate");
-    let next =
-        NextCa { certificate: CertificateBytes::new(next.certificate())?, cross_certificate: CertificateBytes::new(cross_certificate)? };
-    Ok(ControlOperation::AnnounceCa { present: CertificateBytes::new(current.certificate())?, next })
+fn announce_command(
+    current: &CertificateAuthority,
+    next: &CertificateAuthority,
+) -> Result<ControlOperation, CaRotationError> {
+    let cross_certificate = next
+        .cross_certificate()
+        .expect("a successor is created with a cross certificate");
+    let next = NextCa {
+        certificate: CertificateBytes::new(next.certificate())?,
+        cross_certificate: CertificateBytes::new(cross_certificate)?,
+    };
+    Ok(ControlOperation::AnnounceCa {
+        present: CertificateBytes::new(current.certificate())?,
+        next,
+    })
 }
 
 /// Writes the new CA's key to disk. This happens before the announcement, so that the key cannot be lost.
-async fn store_next(ca_keys: Arc<CaKeyStore>, next: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
-    tokio::task::spawn_blocking(move || ca_keys.set_next(next)).await.expect("writing files does not panic and is not aborted")
+async fn store_next(
+    ca_keys: Arc<CaKeyStore>,
+    next: Arc<CertificateAuthority>,
+) -> Result<(), CertificateFileError> {
+    tokio::task::spawn_blocking(move || ca_keys.set_next(next))
+        .await
+        .expect("writing files does not panic and is not aborted")
 }

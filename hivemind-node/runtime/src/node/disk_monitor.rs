@@ -44,15 +44,26 @@ impl DiskMonitor {
     }
 
     fn report_space(&self, space: Space) {
-        self.node.measurements.set_disk(DiskSpace { free_bytes: space.free, size_bytes: space.size });
+        self.node.measurements.set_disk(DiskSpace {
+            free_bytes: space.free,
+            size_bytes: space.size,
+        });
         let floor = self.node.disk_budget.floor_of_keys(space);
         let room = space.free as i64 - (floor + DISK_RESERVE) as i64;
         // Without a minimum, small streams may use all of the disk.
-        self.record_files.set_room(if floor == 0 { room.max(0) } else { room });
+        self.record_files
+            .set_room(if floor == 0 { room.max(0) } else { room });
         let problem = (space.free < floor).then(|| {
             let host = self.node.status().machine.name;
-            let state = if floor >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", floor >> 20) };
-            format!("the disk with {} on {host} {state}; free some space before the node must stop", self.folder.display())
+            let state = if floor >> 20 == 0 {
+                "is full".to_owned()
+            } else {
+                format!("has less than {} MiB free", floor >> 20)
+            };
+            format!(
+                "the disk with {} on {host} {state}; free some space before the node must stop",
+                self.folder.display()
+            )
         });
         self.node.set_problem(ProblemKind::DiskFull, problem);
     }
@@ -65,16 +76,27 @@ impl DiskMonitor {
             )
         });
         self.node.set_problem(ProblemKind::Storage, of_cache);
-        self.node.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(&self.folder));
+        self.node.set_problems_of(
+            "damaged files",
+            ProblemKind::Storage,
+            damaged_files_problem(&self.folder),
+        );
     }
 }
 
 /// Logs the progress of each region that this node copies from its leader.
 async fn log_transfers(node: &NodeHandle) {
     let transfers = node.query(|machine| {
-        machine.groups().filter_map(|status| Some((machine.region_transfer(status.group)?, status.name))).collect::<Vec<_>>()
+        machine
+            .groups()
+            .filter_map(|status| Some((machine.region_transfer(status.group)?, status.name)))
+            .collect::<Vec<_>>()
     });
     for ((arrived, all), name) in transfers.await.unwrap_or_default() {
-        tracing::info!("copying the region {name} from its leader: {} of {} MiB", arrived >> 20, all >> 20);
+        tracing::info!(
+            "copying the region {name} from its leader: {} of {} MiB",
+            arrived >> 20,
+            all >> 20
+        );
     }
 }

@@ -70,7 +70,9 @@ pub enum NodeStartError {
     #[error("no storage is set for the node {0}; call `data_dir` or `in_memory`")]
     NoStorage(NodeName),
     /// The data folder has no certificate, and the node has no join token.
-    #[error("the node {0} has no certificate; run `hivemind token create` on a voter, and pass the token with `token_file`")]
+    #[error(
+        "the node {0} has no certificate; run `hivemind token create` on a voter, and pass the token with `token_file`"
+    )]
     NoCertificate(NodeName),
     /// There is no join token in the given file.
     #[error(transparent)]
@@ -82,7 +84,9 @@ pub enum NodeStartError {
     #[error("cannot publish the offered services: {0}")]
     Publish(#[from] NodePublishError),
     /// The machine has no address that the node could advertise.
-    #[error("this machine has no route to other machines, so the node {0} does not know its own address; call `advertise`")]
+    #[error(
+        "this machine has no route to other machines, so the node {0} does not know its own address; call `advertise`"
+    )]
     NoAddress(NodeName),
     /// The data folder has another key than the given identity.
     #[error(
@@ -100,7 +104,9 @@ pub enum NodeStartError {
         expected: ClusterId,
     },
     /// The identity's root certificates are not those of a hivemind CA.
-    #[error("the identity was not issued by a hivemind certificate authority; issue it with this cluster's CA")]
+    #[error(
+        "the identity was not issued by a hivemind certificate authority; issue it with this cluster's CA"
+    )]
     NoAuthority,
     /// The node's key could not be created or read.
     #[error("the node's key: {0}")]
@@ -154,6 +160,8 @@ pub enum NodeStartError {
     #[error(transparent)]
     Machine(#[from] StartError),
     /// The state machine panicked: a bug of this program.
-    #[error("the node panicked while it started, which is a bug: {0}; move the content of its data folder aside to join as a new member")]
+    #[error(
+        "the node panicked while it started, which is a bug: {0}; move the content of its data folder aside to join as a new member"
+    )]
     Panicked(String),
 }

@@ -65,19 +65,27 @@ pub(super) fn site_of_token(
 }
 
 /// Opens the storage on a blocking thread. A new data folder gets the key of `identity`, or a new one.
-pub(super) async fn open_storage(location: StorageLocation, identity: &IdentitySource) -> Result<OpenedStorage, NodeStartError> {
+pub(super) async fn open_storage(
+    location: StorageLocation,
+    identity: &IdentitySource,
+) -> Result<OpenedStorage, NodeStartError> {
     let new = match identity {
         IdentitySource::Identity(identity) => identity.keys().clone(),
-        IdentitySource::CertificateAuthority(_) | IdentitySource::DataFolder(_) => Arc::new(Ed25519Keys::generate()?),
+        IdentitySource::CertificateAuthority(_) | IdentitySource::DataFolder(_) => {
+            Arc::new(Ed25519Keys::generate()?)
+        }
     };
     let open = move || {
         let new_key = || new.pkcs8().to_vec();
         match location {
-            StorageLocation::Folder(folder) => hivemind_storage::refuse_newer_data(&folder).and_then(|()| Storage::open(&folder, &new_key)),
+            StorageLocation::Folder(folder) => hivemind_storage::refuse_newer_data(&folder)
+                .and_then(|()| Storage::open(&folder, &new_key)),
             StorageLocation::Memory => Ok(Storage::in_memory(&new_key)),
         }
     };
-    Ok(tokio::task::spawn_blocking(open).await.expect("opening the storage does not panic and is not aborted")?)
+    Ok(tokio::task::spawn_blocking(open)
+        .await
+        .expect("opening the storage does not panic and is not aborted")?)
 }
 
 /// The node's key and certificate, and the CA's keys if the node may issue certificates.
@@ -101,15 +109,27 @@ pub(super) async fn prepare_identity(
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     match source {
         IdentitySource::Identity(identity) if identity.public() == keys.public() => {
-            Ok(PreparedIdentity { identity, ca_keys: None, first_voters: FirstVoters::default(), is_ephemeral: false })
+            Ok(PreparedIdentity {
+                identity,
+                ca_keys: None,
+                first_voters: FirstVoters::default(),
+                is_ephemeral: false,
+            })
         }
         IdentitySource::Identity(_) => Err(NodeStartError::OtherKey(name.clone())),
         IdentitySource::CertificateAuthority(authority) => {
             let identity = authority.issue(keys, name)?;
             let ca_keys = Some(Arc::new(CaKeyStore::external(authority)));
-            Ok(PreparedIdentity { identity, ca_keys, first_voters: FirstVoters::default(), is_ephemeral: false })
+            Ok(PreparedIdentity {
+                identity,
+                ca_keys,
+                first_voters: FirstVoters::default(),
+                is_ephemeral: false,
+            })
         }
-        IdentitySource::DataFolder(first) => load_or_obtain_certificate(first, keys, name, folder, roles, voter, seeds).await,
+        IdentitySource::DataFolder(first) => {
+            load_or_obtain_certificate(first, keys, name, folder, roles, voter, seeds).await
+        }
     }
 }
 
@@ -141,24 +161,38 @@ async fn load_or_obtain_certificate(
             if let Some(folder) = folder {
                 enroll::save_certificate(folder, &identity)?;
             }
-            return Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters: FirstVoters::default(), is_ephemeral: false });
+            return Ok(PreparedIdentity {
+                identity,
+                ca_keys: Some(ca_keys),
+                first_voters: FirstVoters::default(),
+                is_ephemeral: false,
+            });
         }
         FirstCertificate::Token(token) => token,
         FirstCertificate::TokenFile(path) => JoinToken::read(&path)?,
     };
     let token = token.with_seeds(resolve_all(seeds).await);
-    let (identity, first_voters) = enroll::enroll_with_token(&token, keys, name, roles, voter).await?;
+    let (identity, first_voters) =
+        enroll::enroll_with_token(&token, keys, name, roles, voter).await?;
     if let Some(folder) = folder {
         first_voters.save(folder)?;
         enroll::save_ephemeral(folder, token.is_ephemeral())?;
         enroll::save_token_site(folder, token.site())?;
         enroll::save_certificate(folder, &identity)?;
     }
-    Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters, is_ephemeral: token.is_ephemeral() })
+    Ok(PreparedIdentity {
+        identity,
+        ca_keys: Some(ca_keys),
+        first_voters,
+        is_ephemeral: token.is_ephemeral(),
+    })
 }
 
 /// Checks that the certificate and the stored data belong to the same cluster. Returns the cluster.
-pub(super) fn check_cluster(identity: &NodeIdentity, recovered: &RecoveredState) -> Result<ClusterId, NodeStartError> {
+pub(super) fn check_cluster(
+    identity: &NodeIdentity,
+    recovered: &RecoveredState,
+) -> Result<ClusterId, NodeStartError> {
     let expected = identity.cluster().ok_or(NodeStartError::NoAuthority)?;
     match recovered.identity.as_ref().map(|identity| identity.cluster) {
         Some(found) if found != expected => Err(NodeStartError::OtherCluster { found, expected }),

@@ -27,7 +27,11 @@ pub(super) async fn end_sessions_of_former_boots(node: &NodeHandle, folder: Opti
     let current = node.boot().unwrap_or_default();
     let mut saved = path.as_deref().map(load).unwrap_or_default();
     let mut settled = None;
-    while let Some(view) = node.wait_for_view(|view| Some(local_regions(view)) != settled).await.filter(|_| node.is_running()) {
+    while let Some(view) = node
+        .wait_for_view(|view| Some(local_regions(view)) != settled)
+        .await
+        .filter(|_| node.is_running())
+    {
         let mut boots = Boots::new();
         for region in local_regions(&view) {
             let known = saved.get(&region).copied().unwrap_or(current);
@@ -41,7 +45,11 @@ pub(super) async fn end_sessions_of_former_boots(node: &NodeHandle, folder: Opti
             tracing::warn!("cannot save the boot id: {error}");
         }
         saved = boots;
-        let names: BTreeSet<String> = saved.iter().filter(|(_, boot)| **boot == current).map(|(name, _)| name.clone()).collect();
+        let names: BTreeSet<String> = saved
+            .iter()
+            .filter(|(_, boot)| **boot == current)
+            .map(|(name, _)| name.clone())
+            .collect();
         node.regions_knowing_boot.send_replace(names.clone());
         if names.len() < saved.len() {
             sleep(RETRY_INTERVAL).await;
@@ -51,7 +59,10 @@ pub(super) async fn end_sessions_of_former_boots(node: &NodeHandle, folder: Opti
 }
 
 fn local_regions(view: &View) -> BTreeSet<String> {
-    view.cluster_state.local_regions(view.node).map(|region| region.name.to_string()).collect()
+    view.cluster_state
+        .local_regions(view.node)
+        .map(|region| region.name.to_string())
+        .collect()
 }
 
 /// A missing or damaged line proves no reboot, so it ends nothing.
@@ -60,18 +71,31 @@ fn load(path: &Path) -> Boots {
         let (region, boot) = line.split_once(' ').filter(|(_, boot)| boot.len() == 16)?;
         Some((region.to_owned(), u64::from_str_radix(boot, 16).ok()?))
     };
-    fs::read_to_string(path).unwrap_or_default().lines().filter_map(parse).collect()
+    fs::read_to_string(path)
+        .unwrap_or_default()
+        .lines()
+        .filter_map(parse)
+        .collect()
 }
 
 async fn save(path: PathBuf, boots: &Boots) -> io::Result<()> {
-    let lines: Vec<String> = boots.iter().map(|(region, boot)| format!("{region} {boot:016x}\n")).collect();
+    let lines: Vec<String> = boots
+        .iter()
+        .map(|(region, boot)| format!("{region} {boot:016x}\n"))
+        .collect();
     spawn_blocking(move || hivemind_atomic_file::replace(&path, lines.concat().as_bytes())).await?
 }
 
 /// Returns false if it must be repeated.
 async fn end_own_sessions(node: &NodeHandle, region: &str) -> bool {
-    let keys = KeyClient { node, region: node.region(region) };
-    while let Ok(ids) = keys.read(requests::OwnSessions {}, Consistency::Latest).await {
+    let keys = KeyClient {
+        node,
+        region: node.region(region),
+    };
+    while let Ok(ids) = keys
+        .read(requests::OwnSessions {}, Consistency::Latest)
+        .await
+    {
         if ids.is_empty() {
             return true;
         }

@@ -55,8 +55,16 @@ pub enum JoinError {
 }
 
 fn listed(seeds: &[Seed]) -> String {
-    let addresses: Vec<String> = seeds.iter().take(MAX_LISTED).map(ToString::to_string).collect();
-    if addresses.is_empty() { "its last known addresses".to_owned() } else { addresses.join(", ") }
+    let addresses: Vec<String> = seeds
+        .iter()
+        .take(MAX_LISTED)
+        .map(ToString::to_string)
+        .collect();
+    if addresses.is_empty() {
+        "its last known addresses".to_owned()
+    } else {
+        addresses.join(", ")
+    }
 }
 
 /// Why the cluster did not confirm a change of this node's own membership.
@@ -73,7 +81,9 @@ pub enum MembershipError {
     #[error("no majority of the voters answered in time")]
     OutcomeUnknown,
     /// The node cannot leave, because this number of its queued events would never arrive. Nothing changed.
-    #[error("this host still has queued events ({0}); wait until they are delivered, and retry or drop the refused ones")]
+    #[error(
+        "this host still has queued events ({0}); wait until they are delivered, and retry or drop the refused ones"
+    )]
     QueuedEvents(u64),
 }
 
@@ -92,7 +102,9 @@ impl NodeHandle {
                 None => Err(JoinError::NoDecision),
             },
             Ok(None) => Err(self.stopped().await.into()),
-            Err(_) if self.status().transport.open == 0 => Err(JoinError::NoAnswer(self.seeds.to_vec())),
+            Err(_) if self.status().transport.open == 0 => {
+                Err(JoinError::NoAnswer(self.seeds.to_vec()))
+            }
             Err(_) => Err(JoinError::NoDecision),
         }
     }
@@ -113,13 +125,20 @@ impl NodeHandle {
 
     async fn end_membership(&self) -> Result<(), MembershipError> {
         let left = async { self.stopped().await == StopReason::Halted(HaltReason::Left) };
-        let proposed = self.propose_for_this_node(|node| ControlOperation::Leave { node, reason: LeaveReason::Requested }).await;
+        let proposed = self
+            .propose_for_this_node(|node| ControlOperation::Leave {
+                node,
+                reason: LeaveReason::Requested,
+            })
+            .await;
         match proposed {
             // The answer may be lost when the voters close the connection of a node that has left.
-            Ok(()) | Err(MembershipError::OutcomeUnknown) => match timeout(LEAVE_TIMEOUT, left).await {
-                Ok(true) => Ok(()),
-                Ok(false) | Err(_) => proposed,
-            },
+            Ok(()) | Err(MembershipError::OutcomeUnknown) => {
+                match timeout(LEAVE_TIMEOUT, left).await {
+                    Ok(true) => Ok(()),
+                    Ok(false) | Err(_) => proposed,
+                }
+            }
             Err(error) => Err(error),
         }
     }
@@ -129,15 +148,20 @@ impl NodeHandle {
     /// # Errors
     /// [`MembershipError`].
     pub async fn announce_restart(&self, grace: Duration) -> Result<(), MembershipError> {
-        let announced =
-            timeout(ANNOUNCE_TIMEOUT, self.propose_for_this_node(|node| ControlOperation::AnnounceRestart { node, grace })).await;
+        let announced = timeout(
+            ANNOUNCE_TIMEOUT,
+            self.propose_for_this_node(|node| ControlOperation::AnnounceRestart { node, grace }),
+        )
+        .await;
         announced.unwrap_or(Err(MembershipError::OutcomeUnknown))
     }
 
     /// Tells the cluster that the applications of this machine stop too, so that clients do not keep its instances. Call it before
     /// [`announce_restart`](Self::announce_restart). It needs the role `host`.
     pub async fn announce_shutdown(&self) {
-        let Some(registry) = self.role_handle::<ServiceRegistry>() else { return };
+        let Some(registry) = self.role_handle::<ServiceRegistry>() else {
+            return;
+        };
         let mut request = ChangeRequest::default();
         request.is_shutting_down = true;
         // If this fails, the instances leave the answers when their ports close.
@@ -150,11 +174,24 @@ impl NodeHandle {
         if status.phase != Phase::Member || status.leader != Some(status.node) {
             return;
         }
-        match timeout(TRANSFER_TIMEOUT, self.propose_operation(ControlOperation::TransferLeadership { target: None })).await {
-            Ok(Outcome::Committed { .. }) => tracing::info!("transferred leadership to another voter"),
-            Ok(Outcome::Refused(Refusal::NoTransferTarget)) => tracing::info!("there is no other voter to transfer leadership to"),
-            Ok(Outcome::Refused(refusal)) => tracing::warn!("cannot transfer leadership: {refusal}"),
-            Ok(Outcome::OutcomeUnknown) | Err(_) => tracing::warn!("the leadership transfer timed out"),
+        match timeout(
+            TRANSFER_TIMEOUT,
+            self.propose_operation(ControlOperation::TransferLeadership { target: None }),
+        )
+        .await
+        {
+            Ok(Outcome::Committed { .. }) => {
+                tracing::info!("transferred leadership to another voter")
+            }
+            Ok(Outcome::Refused(Refusal::NoTransferTarget)) => {
+                tracing::info!("there is no other voter to transfer leadership to")
+            }
+            Ok(Outcome::Refused(refusal)) => {
+                tracing::warn!("cannot transfer leadership: {refusal}")
+            }
+            Ok(Outcome::OutcomeUnknown) | Err(_) => {
+                tracing::warn!("the leadership transfer timed out")
+            }
         }
     }
 
@@ -176,8 +213,14 @@ impl NodeHandle {
 
 /// Removes the certificate of an ephemeral host if its admission ends. Its next start then uses the join token again.
 pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathBuf) {
-    let is_gone = matches!(node.stopped().await, StopReason::Halted(HaltReason::Left | HaltReason::Refused(Refusal::NotEnrolled)));
-    if is_gone && let Ok(Err(error)) = tokio::task::spawn_blocking(move || remove_certificate(&folder)).await {
+    let is_gone = matches!(
+        node.stopped().await,
+        StopReason::Halted(HaltReason::Left | HaltReason::Refused(Refusal::NotEnrolled))
+    );
+    if is_gone
+        && let Ok(Err(error)) =
+            tokio::task::spawn_blocking(move || remove_certificate(&folder)).await
+    {
         tracing::warn!("cannot remove the certificate of this ephemeral host: {error}");
     }
 }
@@ -189,16 +232,26 @@ impl Node {
         let queue = EventQueue::of(self.handle());
         let count = queue.close().await;
         if count > 0 {
-            tracing::info!(count, "this ephemeral host waits for the delivery of its queued events");
+            tracing::info!(
+                count,
+                "this ephemeral host waits for the delivery of its queued events"
+            );
             // Clients should not get its instances meanwhile.
-            let delivery = async { tokio::join!(self.announce_shutdown(), queue.until_none_waits()) };
+            let delivery =
+                async { tokio::join!(self.announce_shutdown(), queue.until_none_waits()) };
             let _ = timeout(SHUTDOWN_DELIVERY_TIMEOUT, delivery).await;
         }
         let count = queue.flush().await;
         if count > 0 {
-            tracing::warn!(count, "this ephemeral host stops with queued events; only its data folder has them");
+            tracing::warn!(
+                count,
+                "this ephemeral host stops with queued events; only its data folder has them"
+            );
         }
-        match timeout(LEAVE_TIMEOUT, self.end_membership()).await.unwrap_or(Err(MembershipError::OutcomeUnknown)) {
+        match timeout(LEAVE_TIMEOUT, self.end_membership())
+            .await
+            .unwrap_or(Err(MembershipError::OutcomeUnknown))
+        {
             Ok(()) => tracing::info!("this ephemeral host has left the cluster"),
             Err(error) => tracing::warn!("this ephemeral host cannot leave the cluster: {error}"),
         }
@@ -223,7 +276,10 @@ impl Node {
     /// # Errors
     /// The node has stopped by itself. The error contains the [`StopReason`].
     pub async fn run_until_signal(self) -> Result<(), Error> {
-        let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        let (mut terminate, mut interrupt) = (
+            signal(SignalKind::terminate())?,
+            signal(SignalKind::interrupt())?,
+        );
         tokio::select! {
             // The tasks of an ephemeral node prepare its next start.
             reason = self.stopped() => return Err(if self.is_ephemeral() { self.stop().await } else { reason }.into()),

@@ -34,7 +34,9 @@ pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodeStartError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
-pub use tokens_and_credentials::{CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError};
+pub use tokens_and_credentials::{
+    CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError,
+};
 
 use crate::driver::{ShutdownMode, StopReason};
 use crate::handle::NodeHandle;

@@ -11,7 +11,8 @@ pub(super) fn may_listen_at(address: SocketAddr, own: SocketAddr) -> bool {
     if !is_local_address(address.ip()) {
         return true;
     }
-    let is_own_socket = address.port() == own.port() && (own.ip().is_unspecified() || address.ip() == own.ip());
+    let is_own_socket =
+        address.port() == own.port() && (own.ip().is_unspecified() || address.ip() == own.ip());
     !is_own_socket && !is_closed(address).unwrap_or(false)
 }
 
@@ -20,7 +21,9 @@ fn is_closed(address: SocketAddr) -> io::Result<bool> {
     let socket = UdpSocket::bind((address.ip(), 0))?;
     socket.connect(address)?;
     socket.send(&[0])?;
-    Ok(socket.take_error()?.is_some_and(|error| error.kind() == ErrorKind::ConnectionRefused))
+    Ok(socket
+        .take_error()?
+        .is_some_and(|error| error.kind() == ErrorKind::ConnectionRefused))
 }
 
 #[cfg(test)]
@@ -30,7 +33,9 @@ mod tests {
     #[test]
     fn a_node_looks_at_another_open_port_of_its_own_ip_address() {
         let sockets = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
-        let [own, other] = sockets.each_ref().map(|socket| socket.local_addr().unwrap());
+        let [own, other] = sockets
+            .each_ref()
+            .map(|socket| socket.local_addr().unwrap());
         assert!(may_listen_at(other, own));
         assert!(!may_listen_at(own, own));
         assert!(!may_listen_at(own, ([0, 0, 0, 0], own.port()).into()));

@@ -24,21 +24,31 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) fn current_boot() -> Option<u64> {
     let id = fs::read(KERNEL_FILE).unwrap_or_default();
     if id.is_empty() {
-        tracing::warn!("cannot detect reboots, because /proc/sys/kernel/random/boot_id is unreadable");
+        tracing::warn!(
+            "cannot detect reboots, because /proc/sys/kernel/random/boot_id is unreadable"
+        );
         return None;
     }
-    keys::hash(&[id.trim_ascii()]).0.first_chunk().map(|bytes| u64::from_be_bytes(*bytes))
+    keys::hash(&[id.trim_ascii()])
+        .0
+        .first_chunk()
+        .map(|bytes| u64::from_be_bytes(*bytes))
 }
 
 /// A missing or damaged file proves no reboot, so it ends nothing.
 fn saved_boot(path: &Path) -> Option<u64> {
-    let text = fs::read_to_string(path).ok().filter(|text| text.trim().len() == 16)?;
+    let text = fs::read_to_string(path)
+        .ok()
+        .filter(|text| text.trim().len() == 16)?;
     u64::from_str_radix(text.trim(), 16).ok()
 }
 
 /// Reports a reboot, if there was one, and then saves the current boot. Like each supervised task, it returns when the node stops.
 pub(super) async fn report_reboot(node: NodeHandle, folder: Option<PathBuf>) {
-    tokio::join!(report_and_save(&node, folder.clone()), end_sessions_of_former_boots(&node, folder));
+    tokio::join!(
+        report_and_save(&node, folder.clone()),
+        end_sessions_of_former_boots(&node, folder)
+    );
     node.stopped().await;
 }
 
@@ -60,7 +70,8 @@ async fn report_and_save(node: &NodeHandle, folder: Option<PathBuf>) {
     }
     node.is_boot_reported.send_replace(true);
     if saved != Some(current) {
-        let save = move || hivemind_atomic_file::replace(&path, format!("{current:016x}\n").as_bytes());
+        let save =
+            move || hivemind_atomic_file::replace(&path, format!("{current:016x}\n").as_bytes());
         if let Ok(Err(error)) = spawn_blocking(save).await {
             tracing::warn!("cannot save the boot id: {error}");
         }
@@ -68,11 +79,21 @@ async fn report_and_save(node: &NodeHandle, folder: Option<PathBuf>) {
 }
 
 async fn propose_until_applied(node: &NodeHandle, reboot: Reboot) {
-    while let Some(status) = node.wait_for_status(|status| status.machine.phase == Phase::Member).await {
-        match node.propose_operation(ControlOperation::ReportReboot { node: status.machine.node, reboot }).await {
+    while let Some(status) = node
+        .wait_for_status(|status| status.machine.phase == Phase::Member)
+        .await
+    {
+        match node
+            .propose_operation(ControlOperation::ReportReboot {
+                node: status.machine.node,
+                reboot,
+            })
+            .await
+        {
             Outcome::Committed { position } => {
                 // A session that is created with an older view would count as one of the former boot.
-                node.wait_for_view(|view| view.cluster_state.position().index >= position.index).await;
+                node.wait_for_view(|view| view.cluster_state.position().index >= position.index)
+                    .await;
                 return;
             }
             // A later report would end the sessions of this boot.

@@ -17,7 +17,10 @@ const SEARCH_TIME: Duration = Duration::from_secs(1);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Refuses to create the cluster of `authority` if a seed is a member of one already.
-pub(super) async fn check_seeds(authority: &CertificateAuthority, seeds: &[Seed]) -> Result<(), NodeStartError> {
+pub(super) async fn check_seeds(
+    authority: &CertificateAuthority,
+    seeds: &[Seed],
+) -> Result<(), NodeStartError> {
     let search = async { find_other_cluster(authority, resolve_all(seeds).await).await };
     match timeout(SEARCH_TIME, search).await {
         Ok(Some(address)) => Err(NodeStartError::ClusterExists { address }),
@@ -29,8 +32,17 @@ pub(super) async fn check_seeds(authority: &CertificateAuthority, seeds: &[Seed]
 /// must not stop the node.
 pub(super) async fn report_other_cluster(node: NodeHandle) {
     const PART: &str = "second cluster";
-    while node.is_running() && node.view().is_none_or(|view| view.cluster_state.member_ids().len() == 1) {
-        if node.transport.stats().refused.contains_key(&ConnectionRefusal::OtherCa) {
+    while node.is_running()
+        && node
+            .view()
+            .is_none_or(|view| view.cluster_state.member_ids().len() == 1)
+    {
+        if node
+            .transport
+            .stats()
+            .refused
+            .contains_key(&ConnectionRefusal::OtherCa)
+        {
             let problem = "this host has created a cluster of its own, but hosts of another cluster connect to it. If it has lost its data \
                            folder, stop it, move the new folder aside, and start it with `Node::join` and a token of that cluster";
             node.set_problems_of(PART, ProblemKind::Settings, Some(problem.to_owned()));

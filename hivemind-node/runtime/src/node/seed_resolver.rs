@@ -31,8 +31,16 @@ pub(crate) struct SeedResolver {
 impl SeedResolver {
     /// Creates the task for the node `name`. The node knows the seeds with IP addresses already.
     pub(crate) fn new(name: NodeName, seeds: Vec<Seed>, handle: NodeHandle) -> Self {
-        let seeds = seeds.into_iter().map(|seed| ResolvedSeed { addresses: seed.address().into_iter().collect(), seed, has_failed: false });
-        SeedResolver { name, seeds: seeds.collect(), handle }
+        let seeds = seeds.into_iter().map(|seed| ResolvedSeed {
+            addresses: seed.address().into_iter().collect(),
+            seed,
+            has_failed: false,
+        });
+        SeedResolver {
+            name,
+            seeds: seeds.collect(),
+            handle,
+        }
     }
 
     pub(crate) async fn run(&mut self) {
@@ -48,7 +56,12 @@ impl SeedResolver {
         loop {
             if !self.is_searching() {
                 intervals.reset();
-                if self.handle.wait_for_status(|status| needs_seeds(&status.machine)).await.is_none() {
+                if self
+                    .handle
+                    .wait_for_status(|status| needs_seeds(&status.machine))
+                    .await
+                    .is_none()
+                {
                     return;
                 }
             }
@@ -83,7 +96,10 @@ impl SeedResolver {
                     }
                 }
                 // A member may only lack its link, so it does not log failures. Keep the old addresses, since they may still be valid.
-                Err(error) if is_searching_phase(self.handle.status().machine.phase) && !resolved.has_failed => {
+                Err(error)
+                    if is_searching_phase(self.handle.status().machine.phase)
+                        && !resolved.has_failed =>
+                {
                     resolved.has_failed = true;
                     tracing::warn!(
                         node = %self.name,

@@ -8,7 +8,10 @@ use hivemind_core::view::View;
 use hivemind_core::wire::host_config;
 use hivemind_net::{is_local_address, is_private};
 use hivemind_sections::catalog::{ChangeRequest, HostServices};
-use hivemind_sections::{HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceRegistry, ServiceSection};
+use hivemind_sections::{
+    HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceRegistry,
+    ServiceSection,
+};
 
 use crate::handle::NodeHandle;
 
@@ -21,16 +24,26 @@ pub(super) struct OfferedServices {
 
 impl OfferedServices {
     /// Checks the services. Returns `None` if there are none. `declared` lists what the program publishes itself.
-    pub(super) fn new(services: Vec<Service>, declared: &[SectionKind]) -> Result<Option<Self>, SectionError> {
+    pub(super) fn new(
+        services: Vec<Service>,
+        declared: &[SectionKind],
+    ) -> Result<Option<Self>, SectionError> {
         if services.is_empty() {
             return Ok(None);
         }
         let services = (&ServiceSection { services }).into_sections()?;
-        Ok(Some(OfferedServices { services, with_addresses: !declared.contains(&HostSection::kind()) }))
+        Ok(Some(OfferedServices {
+            services,
+            with_addresses: !declared.contains(&HostSection::kind()),
+        }))
     }
 
     /// The sections to publish, for a node that advertises these addresses.
-    pub(super) fn sections(mut self, advertised: &[SocketAddr], is_ephemeral: bool) -> Vec<host_config::Section> {
+    pub(super) fn sections(
+        mut self,
+        advertised: &[SocketAddr],
+        is_ephemeral: bool,
+    ) -> Vec<host_config::Section> {
         for section in &mut self.services {
             if is_ephemeral && let Ok(mut services) = HostServices::decode(&section.body) {
                 services.is_ephemeral = true;
@@ -38,13 +51,20 @@ impl OfferedServices {
             }
         }
         let addresses = unique_addresses(advertised);
-        let host = self.with_addresses.then(|| (&HostSection { addresses }).into_sections().ok()).flatten();
+        let host = self
+            .with_addresses
+            .then(|| (&HostSection { addresses }).into_sections().ok())
+            .flatten();
         host.into_iter().flatten().chain(self.services).collect()
     }
 }
 
 /// The section that replaces the `stored` addresses of a host which has moved from `former` to `advertised`. `None` if they are still right.
-pub(super) fn moved_host_section(stored: &[u8], former: &[SocketAddr], advertised: &[SocketAddr]) -> Option<Vec<host_config::Section>> {
+pub(super) fn moved_host_section(
+    stored: &[u8],
+    former: &[SocketAddr],
+    advertised: &[SocketAddr],
+) -> Option<Vec<host_config::Section>> {
     let stored = HostSection::decode(stored).ok()?.addresses;
     let former = unique_addresses(former);
     let addresses = unique_addresses(advertised);
@@ -53,8 +73,18 @@ pub(super) fn moved_host_section(stored: &[u8], former: &[SocketAddr], advertise
         return None;
     }
     // Addresses that an operator has named in a host file stay. The cluster knows no former address of a host behind NAT.
-    let is_outdated = if former.is_empty() { stored.iter().all(|ip| is_private(*ip) && !is_local_address(*ip)) } else { stored == former };
-    if is_outdated { (&HostSection { addresses }).into_sections().ok() } else { None }
+    let is_outdated = if former.is_empty() {
+        stored
+            .iter()
+            .all(|ip| is_private(*ip) && !is_local_address(*ip))
+    } else {
+        stored == former
+    };
+    if is_outdated {
+        (&HostSection { addresses }).into_sections().ok()
+    } else {
+        None
+    }
 }
 
 /// The IP addresses without ports, each once.
@@ -76,7 +106,10 @@ pub(super) struct Publisher {
 
 impl Publisher {
     /// `None` if the node publishes nothing without a role.
-    pub(super) fn new(mut publishes: Vec<SectionKind>, offered: Option<&OfferedServices>) -> Option<Self> {
+    pub(super) fn new(
+        mut publishes: Vec<SectionKind>,
+        offered: Option<&OfferedServices>,
+    ) -> Option<Self> {
         if offered.is_some() {
             publishes.extend([HostSection::kind(), ServiceSection::kind()]);
         }
@@ -100,8 +133,14 @@ impl Role for Publisher {
 pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
     loop {
         let seq = node.status().machine.own_seq;
-        let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
-        let services = section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default();
+        let section = node
+            .query(|machine| machine.own_section(&HostServices::kind()))
+            .await
+            .ok()
+            .flatten();
+        let services = section
+            .and_then(|body| HostServices::decode(&body).ok())
+            .unwrap_or_default();
         if !services.is_ephemeral
             && !services.entries.is_empty()
             && let Some(registry) = node.role_handle::<ServiceRegistry>()
@@ -112,7 +151,11 @@ pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
             drop(registry.change(request).await);
         }
         // The role forgets the mark if it starts again.
-        if node.wait_for_status(|status| status.machine.own_seq != seq).await.is_none() {
+        if node
+            .wait_for_status(|status| status.machine.own_seq != seq)
+            .await
+            .is_none()
+        {
             return;
         }
     }

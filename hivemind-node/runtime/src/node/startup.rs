@@ -10,7 +10,9 @@ use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
-use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
+use hivemind_core::role::{
+    AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext,
+};
 use hivemind_pki::NodeIdentity;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::ChangeRequest;
@@ -42,7 +44,9 @@ use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
 use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
-use crate::reconciler::{ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role};
+use crate::reconciler::{
+    ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role,
+};
 use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
@@ -96,7 +100,11 @@ impl StartedRoles {
             problems: problems.clone(),
             new_problems,
             names,
-            labels: roles.iter().flat_map(InstalledRole::host_labels).cloned().collect(),
+            labels: roles
+                .iter()
+                .flat_map(InstalledRole::host_labels)
+                .cloned()
+                .collect(),
         };
         for role in roles {
             let context = RoleContext {
@@ -116,12 +124,19 @@ impl StartedRoles {
                 Ok(()) => None,
                 Err(error) if !retries => {
                     started.stop().await;
-                    return Err(NodeStartError::Role { role: role.spec().name.clone(), reason: describe(error.as_ref()) });
+                    return Err(NodeStartError::Role {
+                        role: role.spec().name.clone(),
+                        reason: describe(error.as_ref()),
+                    });
                 }
                 Err(error) => {
                     let (role, error) = (&role.spec().name, describe(error.as_ref()));
                     tracing::error!(%role, "a role cannot start; the node runs without it, and tries again: {error}");
-                    Some(LateStart { context, metrics: Arc::default(), handle: Arc::clone(&handle) })
+                    Some(LateStart {
+                        context,
+                        metrics: Arc::default(),
+                        handle: Arc::clone(&handle),
+                    })
                 }
             };
             if late_start.is_none()
@@ -134,7 +149,9 @@ impl StartedRoles {
                 None => apply.metrics(),
                 Some(LateStart { metrics, .. }) => {
                     let metrics = Arc::clone(metrics);
-                    MetricsReader::new(move || metrics.get().map(MetricsReader::read).unwrap_or_default())
+                    MetricsReader::new(move || {
+                        metrics.get().map(MetricsReader::read).unwrap_or_default()
+                    })
                 }
             });
             started.applies.push(Some((apply, late_start)));
@@ -156,7 +173,10 @@ fn publisher(requests: mpsc::Sender<Request>) -> Publisher {
         let requests = requests.clone();
         async move {
             let (response, received) = oneshot::channel();
-            requests.send(Request::Publish { sections, response }).await.map_err(|_| PublishSectionsError::Stopped)?;
+            requests
+                .send(Request::Publish { sections, response })
+                .await
+                .map_err(|_| PublishSectionsError::Stopped)?;
             let published = received.await.map_err(|_| PublishSectionsError::Stopped)?;
             published.map_err(|error| PublishSectionsError::Refused(error.into()))
         }
@@ -174,13 +194,24 @@ pub(super) fn spawn_node(
     protocol_runtime: Option<&Handle>,
 ) -> Node {
     let tasks = TaskTracker::new();
-    let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names, labels } = roles;
+    let StartedRoles {
+        applies: started,
+        metrics,
+        handles,
+        requests_in,
+        requests,
+        problems,
+        new_problems,
+        names,
+        labels,
+    } = roles;
     let (desired, applies) = start_reconcilers(started, &names, &problems, &tasks);
     let (shutdown_in, shutdown) = oneshot::channel();
     let (view_in, view) = watch::channel(None);
     let (status_in, driver_status) = watch::channel(driver.status());
     let (stopped_in, stopped) = watch::channel(None);
-    let ((executor, executor_requests), (commands_in, commands)) = (mpsc::channel(REQUEST_QUEUE), watch::channel(commands));
+    let ((executor, executor_requests), (commands_in, commands)) =
+        (mpsc::channel(REQUEST_QUEUE), watch::channel(commands));
     let outputs = DriverOutputs {
         view: view_in,
         status: status_in,
@@ -223,15 +254,48 @@ pub(super) fn spawn_node(
         regions_knowing_boot: watch::Sender::default(),
         recent_commit: RecentCommit::default(),
     };
-    tasks.supervise(&handle, "sends backups of regions", handle.clone(), |node| Box::pin(serve_voters(node)));
-    tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
-        Box::pin(report_reboot(node.clone(), folder.clone()))
-    });
-    spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder, role_labels: labels }, &tasks);
+    tasks.supervise(
+        &handle,
+        "sends backups of regions",
+        handle.clone(),
+        |node| Box::pin(serve_voters(node)),
+    );
+    tasks.supervise(
+        &handle,
+        "reports a reboot",
+        (handle.clone(), folder.clone()),
+        |(node, folder)| Box::pin(report_reboot(node.clone(), folder.clone())),
+    );
+    spawn_agent(
+        &handle,
+        AgentInputs {
+            requests: executor_requests,
+            commands,
+            folder,
+            role_labels: labels,
+        },
+        &tasks,
+    );
     let stored_member = driver.member_with(&transport.public());
     let _entered = protocol_runtime.map(Handle::enter);
-    driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
-    Node { handle, transport, tasks, shutdown: shutdown_in, stored_member }
+    driver.start(
+        DriverInputs {
+            incoming,
+            requests,
+            problems: new_problems,
+            shutdown,
+        },
+        outputs,
+        transport.clone(),
+        &tasks,
+    );
+    Node {
+        handle,
+        transport,
+        tasks,
+        shutdown: shutdown_in,
+        stored_member,
+    }
 }
 
 type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>;
@@ -244,8 +308,14 @@ fn start_reconcilers(
     problems: &ProblemBoard,
     tasks: &TaskTracker,
 ) -> (Vec<Option<DesiredSender>>, Vec<Option<StatusReceiver>>) {
-    let statuses: Vec<_> = names.iter().map(|_| watch::Sender::new(ApplyStatus::default())).collect();
-    let proxy = names.iter().position(|name| name.as_str() == "nginx").map(|position| statuses[position].subscribe());
+    let statuses: Vec<_> = names
+        .iter()
+        .map(|_| watch::Sender::new(ApplyStatus::default()))
+        .collect();
+    let proxy = names
+        .iter()
+        .position(|name| name.as_str() == "nginx")
+        .map(|position| statuses[position].subscribe());
     let mut started = Vec::new();
     for ((half, name), status) in halves.into_iter().zip(names).zip(statuses) {
         let Some((apply, late_start)) = half else {
@@ -256,10 +326,25 @@ fn start_reconcilers(
         let (desired_in, desired) = watch::channel(None);
         started.push((Some(desired_in), Some(status.subscribe())));
         // nginx may ask this DNS server until its own role has stopped.
-        let dependent = if role == "dns_processor" { proxy.clone() } else { None };
-        let channels = ReconcilerChannels { desired, status, dependent };
+        let dependent = if role == "dns_processor" {
+            proxy.clone()
+        } else {
+            None
+        };
+        let channels = ReconcilerChannels {
+            desired,
+            status,
+            dependent,
+        };
         let supervisor = problems.supervisor(&format!("applies the role {role}"));
-        spawn_reconciler(apply, late_start, channels, problems.reporter(role, "apply"), supervisor, tasks);
+        spawn_reconciler(
+            apply,
+            late_start,
+            channels,
+            problems.reporter(role, "apply"),
+            supervisor,
+            tasks,
+        );
     }
     started.into_iter().unzip()
 }
@@ -268,25 +353,43 @@ fn start_reconcilers(
 pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>) {
     if seeds.iter().any(|seed| seed.address().is_none()) {
         let resolver = SeedResolver::new(name, seeds, node.handle.clone());
-        node.tasks.supervise(&node.handle, "resolves the names of seeds", resolver, |resolver| Box::pin(resolver.run()));
+        node.tasks.supervise(
+            &node.handle,
+            "resolves the names of seeds",
+            resolver,
+            |resolver| Box::pin(resolver.run()),
+        );
     }
 }
 
 /// Spawns the task that tries the ports of silent hosts.
 pub(super) async fn spawn_port_prober(node: &Node) {
     let prober = PortProber::start(node.handle.clone()).await;
-    node.tasks.supervise(&node.handle, "tries the ports of silent hosts", prober, |prober| Box::pin(prober.run()));
+    node.tasks.supervise(
+        &node.handle,
+        "tries the ports of silent hosts",
+        prober,
+        |prober| Box::pin(prober.run()),
+    );
 }
 
 /// Spawns a task that shows stalled transfers as a problem.
 pub(super) fn spawn_transfer_monitor(node: &Node) {
     let state = (node.handle.clone(), node.transport.stalled_transfers());
-    node.tasks.supervise(&node.handle, "reports stalled transfers", state, |(handle, stalls)| Box::pin(report_stalls(handle, stalls)));
+    node.tasks.supervise(
+        &node.handle,
+        "reports stalled transfers",
+        state,
+        |(handle, stalls)| Box::pin(report_stalls(handle, stalls)),
+    );
 }
 
 /// Spawns a task that shows copies of this node's data folder as a problem.
 pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
-    let own = addresses.first().map(|address| format!(" at {}", address.ip())).unwrap_or_default();
+    let own = addresses
+        .first()
+        .map(|address| format!(" at {}", address.ip()))
+        .unwrap_or_default();
     let state = (node.handle.clone(), node.transport.refused_copy(), own);
     node.tasks.supervise(&node.handle, "reports copies of the data folder", state, |(handle, copies, own)| Box::pin(async move {
         let mut is_shown = false;
@@ -313,27 +416,48 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
 }
 
 /// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
-pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool, remote_services: RemoteServices) {
+pub(super) fn spawn_registry_tasks(
+    node: &Node,
+    reads_services: bool,
+    remote_services: RemoteServices,
+) {
     if reads_services {
         let discovery = registry::ServiceDiscovery::new(node.handle.clone(), remote_services);
-        node.tasks.supervise(&node.handle, "finds registered services", discovery, |discovery| Box::pin(discovery.run()));
+        node.tasks.supervise(
+            &node.handle,
+            "finds registered services",
+            discovery,
+            |discovery| Box::pin(discovery.run()),
+        );
     }
     let job = "deletes the registered hosts of former members";
-    node.tasks.supervise(&node.handle, job, node.handle.clone(), |node| Box::pin(registry::delete_bound_hosts(node.clone())));
+    node.tasks
+        .supervise(&node.handle, job, node.handle.clone(), |node| {
+            Box::pin(registry::delete_bound_hosts(node.clone()))
+        });
 }
 
 /// Spawns the task that tells the machine when this host has published its services.
 pub(super) fn spawn_own_services_report(node: &Node) {
-    node.tasks.supervise(&node.handle, "waits for the services of this host", node.handle.clone(), |node| {
-        Box::pin(async move {
-            if let Some(host) = node.role_handle::<ServiceRegistry>() {
-                // The role answers only after it has published. If it fails, it reports that itself.
-                drop(host.change(ChangeRequest::default()).await);
-            }
-            node.send_input(MachineInput::SourceChanged { source: Source::OwnServices, state: SourceState::Current }).await;
-            node.stopped().await;
-        })
-    });
+    node.tasks.supervise(
+        &node.handle,
+        "waits for the services of this host",
+        node.handle.clone(),
+        |node| {
+            Box::pin(async move {
+                if let Some(host) = node.role_handle::<ServiceRegistry>() {
+                    // The role answers only after it has published. If it fails, it reports that itself.
+                    drop(host.change(ChangeRequest::default()).await);
+                }
+                node.send_input(MachineInput::SourceChanged {
+                    source: Source::OwnServices,
+                    state: SourceState::Current,
+                })
+                .await;
+                node.stopped().await;
+            })
+        },
+    );
 }
 
 /// What the certificate tasks need.
@@ -349,18 +473,63 @@ pub(super) struct CertificateTasks {
 
 /// Spawns the tasks that serve enrollments, sync the CA keys between voters, and renew the node's certificate.
 pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
-    let CertificateTasks { name, identity, ca_keys, folder, seeds, rng_seed, certify_addresses } = parts;
+    let CertificateTasks {
+        name,
+        identity,
+        ca_keys,
+        folder,
+        seeds,
+        rng_seed,
+        certify_addresses,
+    } = parts;
     let (handle, transport, tasks) = (&node.handle, &node.transport, &node.tasks);
-    let server = EnrollmentServer { handle: handle.clone(), ca_keys: ca_keys.clone(), keys: identity.keys().clone() };
-    let state = (Arc::new(server), transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS), tasks.clone());
-    tasks.supervise(handle, "issues certificates", state, |(server, connections, tasks)| Box::pin(server.serve(connections, tasks)));
+    let server = EnrollmentServer {
+        handle: handle.clone(),
+        ca_keys: ca_keys.clone(),
+        keys: identity.keys().clone(),
+    };
+    let state = (
+        Arc::new(server),
+        transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS),
+        tasks.clone(),
+    );
+    tasks.supervise(
+        handle,
+        "issues certificates",
+        state,
+        |(server, connections, tasks)| Box::pin(server.serve(connections, tasks)),
+    );
     if !ca_keys.is_external() {
-        let sync = CaKeySync { name: name.clone(), ca_keys: ca_keys.clone(), handle: handle.clone() };
-        tasks.supervise(handle, "synchronizes the CA key", sync, |sync| Box::pin(sync.run()));
+        let sync = CaKeySync {
+            name: name.clone(),
+            ca_keys: ca_keys.clone(),
+            handle: handle.clone(),
+        };
+        tasks.supervise(handle, "synchronizes the CA key", sync, |sync| {
+            Box::pin(sync.run())
+        });
     }
-    tasks
-        .supervise(handle, "checks the addresses of members", AddressMonitor { handle: handle.clone() }, |monitor| Box::pin(monitor.run()));
+    tasks.supervise(
+        handle,
+        "checks the addresses of members",
+        AddressMonitor {
+            handle: handle.clone(),
+        },
+        |monitor| Box::pin(monitor.run()),
+    );
     let (handle, transport, rng) = (handle.clone(), transport.clone(), Rng::new(rng_seed));
-    let renewal = CertificateRenewal { name, identity, ca_keys, handle, transport, folder, seeds, rng, certify_addresses };
-    tasks.supervise(&node.handle, "renews the certificate", renewal, |renewal| Box::pin(renewal.run()));
+    let renewal = CertificateRenewal {
+        name,
+        identity,
+        ca_keys,
+        handle,
+        transport,
+        folder,
+        seeds,
+        rng,
+        certify_addresses,
+    };
+    tasks.supervise(&node.handle, "renews the certificate", renewal, |renewal| {
+        Box::pin(renewal.run())
+    });
 }

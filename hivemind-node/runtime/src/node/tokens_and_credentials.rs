@@ -6,7 +6,9 @@ use std::time::Duration;
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use hivemind_core::ids::{Digest256, Position};
 use hivemind_core::keys::hash;
-use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right, RolePermissions};
+use hivemind_core::wire::access::{
+    Credential, CredentialId, Label, NodePermissions, Right, RolePermissions,
+};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::SITES;
@@ -43,10 +45,16 @@ pub struct JoinTokenRequest {
 impl JoinTokenRequest {
     /// A token for this number of hosts, which is valid for an hour. They may publish and read all sections, and read all records.
     pub fn for_hosts(uses: u32) -> Self {
-        let roles = ["host", "observer"].map(|name| RolePermissions::unrestricted(RoleSpec::new(name).name)).into();
+        let roles = ["host", "observer"]
+            .map(|name| RolePermissions::unrestricted(RoleSpec::new(name).name))
+            .into();
         JoinTokenRequest {
             label: Label::new("created by a program").expect("a valid label"),
-            permissions: NodePermissions { roles, voter: false, grants: Grants::on_everything(Right::Read) },
+            permissions: NodePermissions {
+                roles,
+                voter: false,
+                grants: Grants::on_everything(Right::Read),
+            },
             ttl: Duration::from_hours(1),
             uses,
         }
@@ -110,8 +118,13 @@ impl CredentialSecret {
     #[doc(hidden)]
     pub fn generate() -> Result<Self, KeyError> {
         let mut secret = [0; 32];
-        SystemRandom::new().fill(&mut secret).map_err(|_| KeyError::NoRandomness)?;
-        Ok(CredentialSecret(format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&secret))))
+        SystemRandom::new()
+            .fill(&mut secret)
+            .map_err(|_| KeyError::NoRandomness)?;
+        Ok(CredentialSecret(format!(
+            "{PREFIX}{}",
+            BASE64URL_NOPAD.encode(&secret)
+        )))
     }
 
     /// The secret as text. Never log it.
@@ -153,8 +166,13 @@ impl NewCredential {
             None => CredentialSecret::generate()?,
         };
         let mut number = [0; 8];
-        SystemRandom::new().fill(&mut number).map_err(|_| KeyError::NoRandomness)?;
-        Ok(NewCredential { id: CredentialId(u64::from_be_bytes(number)), secret })
+        SystemRandom::new()
+            .fill(&mut number)
+            .map_err(|_| KeyError::NoRandomness)?;
+        Ok(NewCredential {
+            id: CredentialId(u64::from_be_bytes(number)),
+            secret,
+        })
     }
 
     fn hash(&self) -> Digest256 {
@@ -174,9 +192,21 @@ impl NodeHandle {
         forget_after: Duration,
     ) -> Result<JoinToken, SecretCreationError> {
         let token = self.generate_token()?.into_ephemeral();
-        let JoinTokenRequest { label, permissions, ttl, uses } = request;
-        self.propose_creation(ControlOperation::CreateEphemeralToken { id: token.id(), label, permissions, ttl, uses, forget_after })
-            .await?;
+        let JoinTokenRequest {
+            label,
+            permissions,
+            ttl,
+            uses,
+        } = request;
+        self.propose_creation(ControlOperation::CreateEphemeralToken {
+            id: token.id(),
+            label,
+            permissions,
+            ttl,
+            uses,
+            forget_after,
+        })
+        .await?;
         Ok(token)
     }
 
@@ -192,13 +222,21 @@ impl NodeHandle {
         forget_after: Option<Duration>,
     ) -> Result<JoinToken, SecretCreationError> {
         let view = self.view().ok_or(SecretCreationError::NotAMember)?;
-        view.cluster_state.require_feature(Some(SITES)).map_err(|refusal| SecretCreationError::NotCommitted(Outcome::Refused(refusal)))?;
+        view.cluster_state
+            .require_feature(Some(SITES))
+            .map_err(|refusal| SecretCreationError::NotCommitted(Outcome::Refused(refusal)))?;
         let token = match forget_after {
             Some(forget_after) => self.create_ephemeral_token(request, forget_after).await?,
             None => self.create_token(request).await?,
         };
         // Only this function has the secret until the site is fixed, so no host can join without it.
-        match self.propose_creation(ControlOperation::FixTokenSite { id: token.id(), site: site.clone() }).await {
+        match self
+            .propose_creation(ControlOperation::FixTokenSite {
+                id: token.id(),
+                site: site.clone(),
+            })
+            .await
+        {
             Ok(()) => Ok(token.with_site(site)),
             // A refusal would say that nothing was created.
             Err(_) => Err(SecretCreationError::NotCommitted(Outcome::OutcomeUnknown)),
@@ -209,18 +247,48 @@ impl NodeHandle {
     ///
     /// # Errors
     /// [`SecretCreationError`].
-    pub async fn create_token(&self, request: JoinTokenRequest) -> Result<JoinToken, SecretCreationError> {
+    pub async fn create_token(
+        &self,
+        request: JoinTokenRequest,
+    ) -> Result<JoinToken, SecretCreationError> {
         let token = self.generate_token()?;
-        let JoinTokenRequest { label, permissions, ttl, uses } = request;
-        self.propose_creation(ControlOperation::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
+        let JoinTokenRequest {
+            label,
+            permissions,
+            ttl,
+            uses,
+        } = request;
+        self.propose_creation(ControlOperation::CreateToken {
+            id: token.id(),
+            label,
+            permissions,
+            ttl,
+            uses,
+        })
+        .await
+        .map(|()| token)
     }
 
     fn generate_token(&self) -> Result<JoinToken, SecretCreationError> {
-        let authority = self.identity().roots().first().and_then(Fingerprint::of_certificate);
-        let (Some(view), Some(authority)) = (self.view(), authority) else { return Err(SecretCreationError::NotAMember) };
-        let own = view.cluster_state.is_voter(view.node).then(|| view.cluster_state.member(view.node)).flatten();
+        let authority = self
+            .identity()
+            .roots()
+            .first()
+            .and_then(Fingerprint::of_certificate);
+        let (Some(view), Some(authority)) = (self.view(), authority) else {
+            return Err(SecretCreationError::NotAMember);
+        };
+        let own = view
+            .cluster_state
+            .is_voter(view.node)
+            .then(|| view.cluster_state.member(view.node))
+            .flatten();
         let own = own.and_then(|own| own.addresses.first().copied());
-        let addresses: Vec<_> = own.into_iter().chain(voter_addresses(&view)).take(MAX_TOKEN_ADDRESSES).collect();
+        let addresses: Vec<_> = own
+            .into_iter()
+            .chain(voter_addresses(&view))
+            .take(MAX_TOKEN_ADDRESSES)
+            .collect();
         Ok(JoinToken::generate(authority, &addresses)?)
     }
 
@@ -234,7 +302,8 @@ impl NodeHandle {
         right: Option<Right>,
         grants: Grants,
     ) -> Result<NewCredential, SecretCreationError> {
-        self.issue_credential(label, right, grants, None, None).await
+        self.issue_credential(label, right, grants, None, None)
+            .await
     }
 }
 
@@ -256,12 +325,30 @@ impl NodeHandle {
         let created = NewCredential::generate(adopted)?;
         let id = created.id;
         let Some(ttl) = ttl else {
-            let credential = Credential { label, hash: created.hash(), right, grants };
-            return self.propose_creation(ControlOperation::CreateCredential { id, credential }).await.map(|()| created);
+            let credential = Credential {
+                label,
+                hash: created.hash(),
+                right,
+                grants,
+            };
+            return self
+                .propose_creation(ControlOperation::CreateCredential { id, credential })
+                .await
+                .map(|()| created);
         };
         let issue = |grants| {
-            let credential = Credential { label: label.clone(), hash: created.hash(), right, grants };
-            ControlOperation::IssueCredential { id, credential, ttl: Some(ttl), is_for_monitoring: false }
+            let credential = Credential {
+                label: label.clone(),
+                hash: created.hash(),
+                right,
+                grants,
+            };
+            ControlOperation::IssueCredential {
+                id,
+                credential,
+                ttl: Some(ttl),
+                is_for_monitoring: false,
+            }
         };
         let whole = issue(grants.clone());
         if Command::try_from(whole.clone()).is_ok() {
@@ -269,7 +356,10 @@ impl NodeHandle {
         }
         // These grants do not fit into the operation. They come second, so the credential never exists without its lifetime.
         self.propose_creation(issue(Grants::default())).await?;
-        match self.propose_creation(ControlOperation::ChangeCredential { id, right, grants }).await {
+        match self
+            .propose_creation(ControlOperation::ChangeCredential { id, right, grants })
+            .await
+        {
             Ok(()) => Ok(created),
             // A refusal would say that nothing was created.
             Err(_) => Err(SecretCreationError::NotCommitted(Outcome::OutcomeUnknown)),
@@ -280,10 +370,24 @@ impl NodeHandle {
     ///
     /// # Errors
     /// [`SecretCreationError`].
-    pub async fn create_monitoring_credential(&self, label: Label, ttl: Option<Duration>) -> Result<NewCredential, SecretCreationError> {
+    pub async fn create_monitoring_credential(
+        &self,
+        label: Label,
+        ttl: Option<Duration>,
+    ) -> Result<NewCredential, SecretCreationError> {
         let issue = |id, hash| {
-            let credential = Credential { label, hash, right: None, grants: Grants::default() };
-            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring: true }
+            let credential = Credential {
+                label,
+                hash,
+                right: None,
+                grants: Grants::default(),
+            };
+            ControlOperation::IssueCredential {
+                id,
+                credential,
+                ttl,
+                is_for_monitoring: true,
+            }
         };
         self.issue_credential_by(None, issue).await
     }
@@ -298,7 +402,8 @@ impl NodeHandle {
         issue: impl FnOnce(CredentialId, Digest256) -> ControlOperation,
     ) -> Result<NewCredential, SecretCreationError> {
         let created = NewCredential::generate(adopted)?;
-        self.propose_creation(issue(created.id, created.hash())).await?;
+        self.propose_creation(issue(created.id, created.hash()))
+            .await?;
         Ok(created)
     }
 
@@ -306,23 +411,42 @@ impl NodeHandle {
     ///
     /// # Errors
     /// [`SecretCreationError`]. If the outcome is unknown, rotate it again.
-    pub async fn rotate_credential(&self, id: CredentialId, overlap: Duration) -> Result<NewCredential, SecretCreationError> {
-        let rotated = NewCredential { id, secret: CredentialSecret::generate()? };
-        self.propose_creation(ControlOperation::RotateCredential { id, hash: rotated.hash(), overlap }).await?;
+    pub async fn rotate_credential(
+        &self,
+        id: CredentialId,
+        overlap: Duration,
+    ) -> Result<NewCredential, SecretCreationError> {
+        let rotated = NewCredential {
+            id,
+            secret: CredentialSecret::generate()?,
+        };
+        self.propose_creation(ControlOperation::RotateCredential {
+            id,
+            hash: rotated.hash(),
+            overlap,
+        })
+        .await?;
         Ok(rotated)
     }
 
     /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: it is unknown, or has ended.
     pub fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)> {
         let view = self.view()?;
-        let known = view.cluster_state.credential_table().find_valid(&CredentialSecret::hash_of(secret), self.wall_time())?;
+        let known = view
+            .cluster_state
+            .credential_table()
+            .find_valid(&CredentialSecret::hash_of(secret), self.wall_time())?;
         Some((known.id, known.credential.right))
     }
 
     /// Waits for a moment until the view has a committed change. The outcome of a proposal can arrive before that.
     pub async fn wait_until_visible(&self, position: Position) {
         // The change stays committed if this node is cut off or stops.
-        let _ = timeout(VIEW_TIMEOUT, self.wait_for_view(|view| view.cluster_state.position().index >= position.index)).await;
+        let _ = timeout(
+            VIEW_TIMEOUT,
+            self.wait_for_view(|view| view.cluster_state.position().index >= position.index),
+        )
+        .await;
     }
 
     async fn propose_creation(&self, command: ControlOperation) -> Result<(), SecretCreationError> {
@@ -331,7 +455,9 @@ impl NodeHandle {
                 self.wait_until_visible(position).await;
                 Ok(())
             }
-            outcome @ (Outcome::Refused(_) | Outcome::OutcomeUnknown) => Err(SecretCreationError::NotCommitted(outcome)),
+            outcome @ (Outcome::Refused(_) | Outcome::OutcomeUnknown) => {
+                Err(SecretCreationError::NotCommitted(outcome))
+            }
         }
     }
 }

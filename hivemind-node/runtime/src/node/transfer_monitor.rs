@@ -18,7 +18,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of hosts in the message.
 const MAX_NAMES: usize = 8;
 
-pub(super) async fn report_stalls(node: &NodeHandle, stalls: &mut watch::Receiver<BTreeMap<PublicKey, Instant>>) {
+pub(super) async fn report_stalls(
+    node: &NodeHandle,
+    stalls: &mut watch::Receiver<BTreeMap<PublicKey, Instant>>,
+) {
     loop {
         let problem = describe(node, &stalls.borrow_and_update());
         let is_shown = problem.is_some();
@@ -35,7 +38,10 @@ fn describe(node: &NodeHandle, stalls: &BTreeMap<PublicKey, Instant>) -> Option<
     let view = node.view()?;
     let recent = stalls.iter().filter(|(_, at)| at.elapsed() < LIFETIME);
     let members = recent.filter_map(|(key, _)| view.cluster_state.member_by_key(key));
-    let names: Vec<&str> = members.map(|member| member.name.as_str()).take(MAX_NAMES).collect();
+    let names: Vec<&str> = members
+        .map(|member| member.name.as_str())
+        .take(MAX_NAMES)
+        .collect();
     if names.is_empty() {
         return None;
     }
@@ -43,6 +49,8 @@ fn describe(node: &NodeHandle, stalls: &BTreeMap<PublicKey, Instant>) -> Option<
         "a transfer to or from {} makes no progress, although small packets arrive; check the load of both hosts, and the MTU with `hivemind doctor`",
         names.join(", ")
     );
-    let hosts = names.into_iter().map(|name| ProblemSubject::Host(name.to_owned()));
+    let hosts = names
+        .into_iter()
+        .map(|name| ProblemSubject::Host(name.to_owned()));
     Some(Symptom::new(ProblemKind::Unreachable, "transfers", message).explained_by(hosts))
 }

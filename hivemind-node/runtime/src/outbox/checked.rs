@@ -35,13 +35,19 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
     pub(crate) fn open(folder: PathBuf, budget: &DiskBudget) -> io::Result<Self> {
         let start = read_mark(&folder.join(START))?;
         let end = read_mark(&folder.join(END))?.unwrap_or_default();
-        Ok(CheckedOutbox { outbox: open_repaired(&folder, start, end)?.within(budget), folder, budget: budget.clone(), items: PhantomData })
+        Ok(CheckedOutbox {
+            outbox: open_repaired(&folder, start, end)?.within(budget),
+            folder,
+            budget: budget.clone(),
+            items: PhantomData,
+        })
     }
 
     /// Checks all files again.
     pub(crate) fn verify(&mut self) -> io::Result<()> {
         let indexes = self.outbox.indexes();
-        self.outbox = open_repaired(&self.folder, Some(indexes.start), indexes.end)?.within(&self.budget);
+        self.outbox =
+            open_repaired(&self.folder, Some(indexes.start), indexes.end)?.within(&self.budget);
         Ok(())
     }
 
@@ -68,8 +74,11 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
             self.verify()?;
         }
         let indexes = self.outbox.indexes().end..;
-        let lines: String =
-            items.iter().zip(indexes).map(|(item, index)| format_line(index, &BASE64.encode(&codec::encode(item)))).collect();
+        let lines: String = items
+            .iter()
+            .zip(indexes)
+            .map(|(item, index)| format_line(index, &BASE64.encode(&codec::encode(item))))
+            .collect();
         self.outbox.append(&lines, true)?;
         // The items are durable, and a mark that is behind does no harm.
         let _ = write_mark(&self.folder.join(END), self.outbox.indexes().end);
@@ -82,7 +91,12 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
             return Ok(items);
         }
         self.verify()?;
-        self.intact_batch(limit).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "a file is damaged again after its repair"))
+        self.intact_batch(limit).ok_or_else(|| {
+            io::Error::new(
+                io::ErrorKind::InvalidData,
+                "a file is damaged again after its repair",
+            )
+        })
     }
 
     fn intact_batch(&mut self, limit: usize) -> Option<Vec<Option<T>>> {
@@ -90,14 +104,26 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
         if batch.events.is_empty() && self.count() > 0 {
             return None;
         }
-        let item =
-            |(line, index): (&Vec<u8>, u64)| parse_line(line).filter(|(found, _)| *found == index).map(|(_, content)| decode(content));
-        batch.events.iter().zip(batch.first..).take(limit).map(item).collect()
+        let item = |(line, index): (&Vec<u8>, u64)| {
+            parse_line(line)
+                .filter(|(found, _)| *found == index)
+                .map(|(_, content)| decode(content))
+        };
+        batch
+            .events
+            .iter()
+            .zip(batch.first..)
+            .take(limit)
+            .map(item)
+            .collect()
     }
 
     /// Reads all present items, one at a time.
     pub(crate) fn items(&self) -> io::Result<impl Iterator<Item = io::Result<Option<T>>> + use<T>> {
-        Ok(self.outbox.lines()?.map(|line| line.map(|line| decode(parse_line(&line)?.1))))
+        Ok(self
+            .outbox
+            .lines()?
+            .map(|line| line.map(|line| decode(parse_line(&line)?.1))))
     }
 
     /// Removes this number of the oldest items.
@@ -130,12 +156,21 @@ fn decode<T: DeserializeOwned>(content: &str) -> Option<T> {
 /// `None` if the file is missing or damaged.
 fn read_mark(path: &Path) -> io::Result<Option<u64>> {
     let text = atomic_file::read(path)?.unwrap_or_default();
-    Ok(text.split(|byte| *byte == b'\n').next().and_then(parse_line).map(|(index, _)| index))
+    Ok(text
+        .split(|byte| *byte == b'\n')
+        .next()
+        .and_then(parse_line)
+        .map(|(index, _)| index))
 }
 
 /// A mark is overwritten in its place, so that a full disk can still be emptied.
 fn write_mark(path: &Path, index: u64) -> io::Result<File> {
-    let mut file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)?;
+    let mut file = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(path)?;
     file.write_all(format_line(index, "").as_bytes())?;
     Ok(file)
 }
@@ -158,7 +193,9 @@ mod tests {
         let length = 4 * format_line(0, "AA==").len();
         for (at, is_cut) in (0..length).flat_map(|at| [(at, false), (at, true)]) {
             let folder = tempfile::tempdir().unwrap();
-            let open = || CheckedOutbox::<u8>::open(folder.path().to_owned(), &DiskBudget::default()).unwrap();
+            let open = || {
+                CheckedOutbox::<u8>::open(folder.path().to_owned(), &DiskBudget::default()).unwrap()
+            };
             let mut outbox = open();
             outbox.add(&[0, 1, 2, 3]).unwrap();
             outbox.remove(1).unwrap();
@@ -169,7 +206,13 @@ mod tests {
 
             let items = open().oldest(9).unwrap();
             assert_eq!(items.len(), 3, "{at}");
-            assert!(items.iter().zip(1..).all(|(item, number)| item.is_none_or(|item| item == number)), "{at}");
+            assert!(
+                items
+                    .iter()
+                    .zip(1..)
+                    .all(|(item, number)| item.is_none_or(|item| item == number)),
+                "{at}"
+            );
             assert!(is_cut || items.iter().any(Option::is_some), "{at}");
         }
     }

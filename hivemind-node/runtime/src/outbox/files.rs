@@ -66,7 +66,10 @@ impl Outbox {
         let mut text = Vec::new();
         last.read_to_end(&mut text)?;
         // A write may have been interrupted.
-        let valid = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let valid = text
+            .iter()
+            .rposition(|byte| *byte == b'\n')
+            .map_or(0, |end| end + 1);
         last.set_len(valid as u64)?;
         files.insert(first_of_last, valid as u64);
         let end = first_of_last + count_lines(&text[..valid]);
@@ -93,18 +96,28 @@ impl Outbox {
     #[doc(hidden)]
     #[must_use]
     pub fn within(self, budget: &DiskBudget) -> Self {
-        Outbox { file_bytes: FILE_BYTES.min(budget.segment_bytes()), budget: budget.clone(), ..self }
+        Outbox {
+            file_bytes: FILE_BYTES.min(budget.segment_bytes()),
+            budget: budget.clone(),
+            ..self
+        }
     }
 
     /// Adds an event: one line of JSON. Returns `false` if there is no room.
     pub fn add(&mut self, event: &str) -> io::Result<bool> {
         let size = event.len() as u64 + 1;
         let bytes = self.files.values().sum::<u64>() + size;
-        self.is_full = bytes > if self.is_full { self.max_bytes / 10 * 9 } else { self.max_bytes };
+        self.is_full = bytes
+            > if self.is_full {
+                self.max_bytes / 10 * 9
+            } else {
+                self.max_bytes
+            };
         if self.is_full {
             return Ok(false);
         }
-        self.budget.check_growth(DiskUse::Syslog, self.bytes(), size)?;
+        self.budget
+            .check_growth(DiskUse::Syslog, self.bytes(), size)?;
         self.append(&format!("{event}\n"), false).map(|()| true)
     }
 
@@ -115,7 +128,13 @@ impl Outbox {
             self.begin_file()?;
         }
         let mut length = self.files.last_entry().expect("there is a file");
-        let written = self.last.write_all(lines.as_bytes()).and_then(|()| if must_sync { self.last.sync_data() } else { Ok(()) });
+        let written = self.last.write_all(lines.as_bytes()).and_then(|()| {
+            if must_sync {
+                self.last.sync_data()
+            } else {
+                Ok(())
+            }
+        });
         if let Err(error) = written {
             // The disk may be full. Nothing must follow a part of a line.
             self.last.set_len(*length.get())?;
@@ -149,7 +168,10 @@ impl Outbox {
 
     /// The size of all events.
     pub(super) fn bytes(&self) -> u64 {
-        self.files.values().sum::<u64>().saturating_sub(self.start.1)
+        self.files
+            .values()
+            .sum::<u64>()
+            .saturating_sub(self.start.1)
     }
 
     /// Whether the last file was deleted. New events must not go there.
@@ -167,7 +189,9 @@ impl Outbox {
             readers.push(file.take(size.saturating_sub(offset)));
             offset = 0;
         }
-        Ok(readers.into_iter().flat_map(|file| io::BufReader::new(file).split(b'\n')))
+        Ok(readers
+            .into_iter()
+            .flat_map(|file| io::BufReader::new(file).split(b'\n')))
     }
 
     /// Makes all events durable.
@@ -191,9 +215,13 @@ impl Outbox {
         self.delete_sent_files()?;
         let (first, offset) = self.start;
         if first == self.end {
-            return Ok(Batch { first, events: Vec::new() });
+            return Ok(Batch {
+                first,
+                events: Vec::new(),
+            });
         }
-        let mut file = File::open(self.path(*self.files.first_key_value().expect("there is a file").0))?;
+        let mut file =
+            File::open(self.path(*self.files.first_key_value().expect("there is a file").0))?;
         file.seek(SeekFrom::Start(offset))?;
         let mut text = Vec::with_capacity(BATCH_BYTES);
         let mut reader = io::BufReader::new(&mut file);
@@ -212,7 +240,10 @@ impl Outbox {
     /// Removes the oldest events, which [`Outbox::batch`] has returned.
     pub fn remove(&mut self, events: &[Vec<u8>]) -> io::Result<()> {
         self.start.0 += events.len() as u64;
-        self.start.1 += events.iter().map(|event| event.len() as u64 + 1).sum::<u64>();
+        self.start.1 += events
+            .iter()
+            .map(|event| event.len() as u64 + 1)
+            .sum::<u64>();
         self.delete_sent_files()?;
         // If this is lost, the stream shows what was written.
         write_position(&self.folder, self.start.0)
@@ -227,9 +258,13 @@ impl Outbox {
     pub(super) fn skip_to(&mut self, index: u64) -> io::Result<()> {
         while self.start.0 < index.min(self.end) {
             let Batch { first, events } = self.batch()?;
-            let count = usize::try_from(index - first).map_or(events.len(), |count| count.min(events.len()));
+            let count = usize::try_from(index - first)
+                .map_or(events.len(), |count| count.min(events.len()));
             if count == 0 {
-                return Err(io::Error::new(io::ErrorKind::InvalidData, "a file of the outbox is shorter than before"));
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    "a file of the outbox is shorter than before",
+                ));
             }
             self.remove(&events[..count])?;
         }
@@ -266,13 +301,26 @@ impl Outbox {
 
 /// The size of each file, by the index of its first event. Creates the folder if it is missing.
 pub(super) fn list_files(folder: &Path) -> io::Result<BTreeMap<u64, u64>> {
-    let missing = folder.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists()).count();
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    folder.ancestors().take(missing).try_for_each(atomic_file::sync_parent)?;
+    let missing = folder
+        .ancestors()
+        .take_while(|path| !path.as_os_str().is_empty() && !path.exists())
+        .count();
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(folder)?;
+    folder
+        .ancestors()
+        .take(missing)
+        .try_for_each(atomic_file::sync_parent)?;
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if let Some(first) = entry.file_name().to_str().and_then(|name| name.strip_suffix(ENDING)?.parse().ok()) {
+        if let Some(first) = entry
+            .file_name()
+            .to_str()
+            .and_then(|name| name.strip_suffix(ENDING)?.parse().ok())
+        {
             files.insert(first, entry.metadata()?.len());
         }
     }
@@ -284,13 +332,23 @@ pub(super) fn path_of(folder: &Path, first: u64) -> PathBuf {
 }
 
 fn open_file(folder: &Path, first: u64) -> io::Result<File> {
-    OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(path_of(folder, first))
+    OpenOptions::new()
+        .read(true)
+        .append(true)
+        .create(true)
+        .mode(0o600)
+        .open(path_of(folder, first))
 }
 
 /// Overwrites the position in its place, so that a full disk can still be emptied.
 pub(super) fn write_position(folder: &Path, index: u64) -> io::Result<()> {
     let text = index.to_string();
-    let mut file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(folder.join(POSITION))?;
+    let mut file = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(folder.join(POSITION))?;
     // The end of a longer number must never follow this one.
     if file.metadata()?.len() > text.len() as u64 {
         file.set_len(0)?;
@@ -312,7 +370,14 @@ mod tests {
 
     fn texts(outbox: &mut Outbox) -> (u64, Vec<String>) {
         let batch = outbox.batch().unwrap();
-        (batch.first, batch.events.into_iter().map(|event| String::from_utf8(event).unwrap()).collect())
+        (
+            batch.first,
+            batch
+                .events
+                .into_iter()
+                .map(|event| String::from_utf8(event).unwrap())
+                .collect(),
+        )
     }
 
     #[test]
@@ -331,7 +396,10 @@ mod tests {
         let text = fs::read_to_string(&file).unwrap();
         fs::write(&file, text + "torn").unwrap();
         let mut outbox = Outbox::open(folder.path()).unwrap();
-        assert_eq!((texts(&mut outbox), outbox.numbering().unwrap()), ((1, vec!["b".to_owned(), "c".to_owned()]), Some(7)));
+        assert_eq!(
+            (texts(&mut outbox), outbox.numbering().unwrap()),
+            ((1, vec!["b".to_owned(), "c".to_owned()]), Some(7))
+        );
         assert!(outbox.add("d").unwrap());
         outbox.begin_sending(2).unwrap();
         // The stream may have an event with any number.
@@ -345,22 +413,36 @@ mod tests {
         assert_eq!(texts(&mut outbox).0, 0);
         outbox.confirm_until(4).unwrap();
         drop(outbox);
-        assert_eq!(texts(&mut Outbox::open(folder.path()).unwrap()), (4, Vec::new()));
+        assert_eq!(
+            texts(&mut Outbox::open(folder.path()).unwrap()),
+            (4, Vec::new())
+        );
     }
 
     #[test]
     fn old_files_are_deleted_and_the_size_is_limited() {
         let folder = tempfile::tempdir().unwrap();
-        let mut outbox = Outbox { max_bytes: 3 * FILE_BYTES, ..Outbox::open(folder.path()).unwrap() };
+        let mut outbox = Outbox {
+            max_bytes: 3 * FILE_BYTES,
+            ..Outbox::open(folder.path()).unwrap()
+        };
         let event = "x".repeat(100_000);
         let mut added = 0;
         while outbox.add(&event).unwrap() {
             added += 1;
         }
         assert_eq!(added, 3 * FILE_BYTES / (event.len() as u64 + 1));
-        let files = || fs::read_dir(folder.path()).unwrap().filter(|entry| entry.as_ref().unwrap().path().extension().is_some()).count();
+        let files = || {
+            fs::read_dir(folder.path())
+                .unwrap()
+                .filter(|entry| entry.as_ref().unwrap().path().extension().is_some())
+                .count()
+        };
         assert_eq!(files(), 3);
-        assert!(!outbox.add("small").unwrap(), "it accepts nothing until there is enough room");
+        assert!(
+            !outbox.add("small").unwrap(),
+            "it accepts nothing until there is enough room"
+        );
         let mut found = 0;
         while let Batch { first, events } = outbox.batch().unwrap()
             && !events.is_empty()
@@ -371,7 +453,10 @@ mod tests {
         }
         assert_eq!((found, files()), (added, 1));
         assert!(outbox.add(&event).unwrap());
-        assert_eq!(Outbox::open(folder.path()).unwrap().batch().unwrap().first, added);
+        assert_eq!(
+            Outbox::open(folder.path()).unwrap().batch().unwrap().first,
+            added
+        );
     }
 
     #[test]
@@ -381,7 +466,10 @@ mod tests {
         budget.simulate(2_560_000, 100_000);
         let mut outbox = Outbox::open(folder.path()).unwrap().within(&budget);
         let event = "x".repeat(999);
-        assert_eq!((0..100).take_while(|_| outbox.add(&event).is_ok()).count(), 10);
+        assert_eq!(
+            (0..100).take_while(|_| outbox.add(&event).is_ok()).count(),
+            10
+        );
         let batch = outbox.batch().unwrap();
         outbox.remove(&batch.events).unwrap();
         assert!(outbox.add(&event).unwrap());

@@ -35,7 +35,12 @@ pub(super) fn repair(folder: &Path, start: Option<u64>, end: u64) -> io::Result<
         firsts.insert(0, start);
     }
     for (number, first) in firsts.iter().enumerate() {
-        repair_file(folder, *first, firsts.get(number + 1).copied(), end.max(start))?;
+        repair_file(
+            folder,
+            *first,
+            firsts.get(number + 1).copied(),
+            end.max(start),
+        )?;
     }
     write_position(folder, start)
 }
@@ -58,16 +63,26 @@ fn repair_file(folder: &Path, first: u64, next: Option<u64>, known_end: u64) -> 
     }
     let end = next.unwrap_or(found_end.max(known_end));
     if end.saturating_sub(first) > MAX_LINES {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("the file after {} does not continue it", path.display())));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("the file after {} does not continue it", path.display()),
+        ));
     }
-    let repaired: String = (first..end).map(|index| format_line(index, contents.get(&index).copied().unwrap_or_default())).collect();
+    let repaired: String = (first..end)
+        .map(|index| format_line(index, contents.get(&index).copied().unwrap_or_default()))
+        .collect();
     if repaired.as_bytes() == found {
         return Ok(());
     }
-    let lost = (first..end).filter(|index| !contents.contains_key(index)).count();
+    let lost = (first..end)
+        .filter(|index| !contents.contains_key(index))
+        .count();
     tracing::warn!(file = %path.display(), lost, "repaired a file of the queue");
     if lost > 0 && !found.is_empty() {
-        atomic_file::replace(&folder.join(format!("{first}-{:08x}.damaged", crc32fast::hash(&found))), &found)?;
+        atomic_file::replace(
+            &folder.join(format!("{first}-{:08x}.damaged", crc32fast::hash(&found))),
+            &found,
+        )?;
     }
     atomic_file::replace(&path, repaired.as_bytes())
 }

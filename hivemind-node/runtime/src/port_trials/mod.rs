@@ -40,7 +40,12 @@ pub(crate) struct PortProber {
 impl PortProber {
     /// Gives the machine its first input, so that the first answers of a node already have the silent hosts in its cache.
     pub(crate) async fn start(node: NodeHandle) -> Self {
-        let mut prober = PortProber { node, planner: TrialPlanner::default(), schedule: Schedule::default(), sent: None };
+        let mut prober = PortProber {
+            node,
+            planner: TrialPlanner::default(),
+            schedule: Schedule::default(),
+            sent: None,
+        };
         if let Ok(Some(view)) = prober.node.query(|machine| machine.view().cloned()).await {
             prober.follow(&view);
         }
@@ -57,7 +62,9 @@ impl PortProber {
         let mut planned: Option<Arc<View>> = None;
         loop {
             if let Some(view) = self.node.view()
-                && planned.as_ref().is_none_or(|planned| !Arc::ptr_eq(planned, &view))
+                && planned
+                    .as_ref()
+                    .is_none_or(|planned| !Arc::ptr_eq(planned, &view))
             {
                 self.follow(&view);
                 planned = Some(view);
@@ -68,21 +75,40 @@ impl PortProber {
                 self.schedule.finish(&trial, state, Instant::now());
             }
             let is_one_machine = planned.as_deref().is_some_and(is_on_one_machine);
-            for trial in self.schedule.advance(Instant::now(), MAX_PER_ROUND.min(MAX_RUNNING - running.len())) {
+            for trial in self.schedule.advance(
+                Instant::now(),
+                MAX_PER_ROUND.min(MAX_RUNNING - running.len()),
+            ) {
                 // Not supervised: it ends with its timeout, or with this task.
                 running.spawn(carry_out(trial, is_one_machine));
             }
             self.send_results().await;
-            if planned.as_ref().is_some_and(|view| view.condition.incomplete) {
-                let state = if self.schedule.has_all_results() { SourceState::Current } else { SourceState::Stored };
-                self.node.send_input(MachineInput::SourceChanged { source: Source::Ports, state }).await;
+            if planned
+                .as_ref()
+                .is_some_and(|view| view.condition.incomplete)
+            {
+                let state = if self.schedule.has_all_results() {
+                    SourceState::Current
+                } else {
+                    SourceState::Stored
+                };
+                self.node
+                    .send_input(MachineInput::SourceChanged {
+                        source: Source::Ports,
+                        state,
+                    })
+                    .await;
             }
 
             tokio::select! {
                 () = sleep(ROUND) => {}
                 _ = self.node.stopped() => return,
             }
-            let due = if running.is_empty() { self.schedule.next_due() } else { Some(Instant::now()) };
+            let due = if running.is_empty() {
+                self.schedule.next_due()
+            } else {
+                Some(Instant::now())
+            };
             tokio::select! {
                 view = self.node.changed() => if view.is_none() { return },
                 () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
@@ -91,36 +117,57 @@ impl PortProber {
     }
 
     fn follow(&mut self, view: &Arc<View>) {
-        self.schedule.follow(self.planner.plan(view), !view.condition.incomplete, Instant::now());
+        self.schedule.follow(
+            self.planner.plan(view),
+            !view.condition.incomplete,
+            Instant::now(),
+        );
     }
 
     async fn send_results(&mut self) {
         let results = Arc::new(self.schedule.results());
         if self.sent.as_ref() != Some(&results) {
-            self.node.send_input(MachineInput::PortsTried(Arc::clone(&results))).await;
+            self.node
+                .send_input(MachineInput::PortsTried(Arc::clone(&results)))
+                .await;
             self.sent = Some(results);
         }
     }
 }
 
 fn is_on_one_machine(view: &View) -> bool {
-    view.cluster_state.voters().filter_map(|voter| view.member(voter)).any(is_on_loopback)
+    view.cluster_state
+        .voters()
+        .filter_map(|voter| view.member(voter))
+        .any(is_on_loopback)
 }
 
 async fn carry_out(trial: Trial, is_one_machine: bool) -> (Trial, PortState) {
     // In a cluster on a single machine, other addresses are only examples. They may belong to strangers.
     let is_example = is_one_machine && !is_local_address(trial.port.ip());
-    let state = if is_example { PortState::Closed } else { connect(trial.port).await };
+    let state = if is_example {
+        PortState::Closed
+    } else {
+        connect(trial.port).await
+    };
     (trial, state)
 }
 
 async fn connect(port: SocketAddr) -> PortState {
     // A lack of sockets says nothing about the other machine.
-    let Ok(socket) = (if port.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }) else { return PortState::Unknown };
+    let Ok(socket) = (if port.is_ipv4() {
+        TcpSocket::new_v4()
+    } else {
+        TcpSocket::new_v6()
+    }) else {
+        return PortState::Unknown;
+    };
     match timeout(CONNECT_TIMEOUT, socket.connect(port)).await {
         Ok(Ok(_)) => PortState::Open,
         // Neither does the lack of a source address, for example if IPv6 is disabled.
-        Ok(Err(error)) if error.kind() == std::io::ErrorKind::AddrNotAvailable => PortState::Unknown,
+        Ok(Err(error)) if error.kind() == std::io::ErrorKind::AddrNotAvailable => {
+            PortState::Unknown
+        }
         Ok(Err(_)) | Err(_) => PortState::Closed,
     }
 }

@@ -65,7 +65,12 @@ impl Schedule {
             }
             host.ports.retain(|port, _| plan.ports.contains(port));
             for &port in &plan.ports {
-                host.ports.entry(port).or_insert(Port { planned_at: now, state: None, due: Some(now), pauses: PAUSES });
+                host.ports.entry(port).or_insert(Port {
+                    planned_at: now,
+                    state: None,
+                    due: Some(now),
+                    pauses: PAUSES,
+                });
             }
             host.plan = plan;
         }
@@ -79,7 +84,11 @@ impl Schedule {
             host.just_stopped_until.take_if(|until| *until <= now);
             for (address, port) in &mut host.ports {
                 if port.state.is_none() && now >= port.planned_at + FIRST_RESULT {
-                    port.state = Some(if port.due.is_none() { PortState::Closed } else { PortState::Unknown });
+                    port.state = Some(if port.due.is_none() {
+                        PortState::Closed
+                    } else {
+                        PortState::Unknown
+                    });
                 }
                 has_all_results &= port.state.is_some();
                 if port.due.is_some_and(|due| due <= now) {
@@ -93,41 +102,82 @@ impl Schedule {
         let mut trials = Vec::new();
         for (name, address, port) in due.into_iter().take(limit) {
             port.due = None;
-            trials.push(Trial { port: address, host: name.clone(), planned_at: port.planned_at });
+            trials.push(Trial {
+                port: address,
+                host: name.clone(),
+                planned_at: port.planned_at,
+            });
         }
         trials
     }
 
     pub(super) fn finish(&mut self, trial: &Trial, state: PortState, now: Instant) {
-        let Some(host) = self.hosts.get_mut(&trial.host) else { return };
-        let Some(port) = host.ports.get_mut(&trial.port).filter(|port| port.planned_at == trial.planned_at) else { return };
+        let Some(host) = self.hosts.get_mut(&trial.host) else {
+            return;
+        };
+        let Some(port) = host
+            .ports
+            .get_mut(&trial.port)
+            .filter(|port| port.planned_at == trial.planned_at)
+        else {
+            return;
+        };
         if state == PortState::Open {
             port.pauses.reset();
         }
-        let factor = if host.plan.is_beyond_uplink { UPLINK_FACTOR } else { 1 };
+        let factor = if host.plan.is_beyond_uplink {
+            UPLINK_FACTOR
+        } else {
+            1
+        };
         port.due = Some(now + port.pauses.next_delay() * factor);
         port.state = Some(state);
     }
 
     /// When to [advance](Self::advance) again, if no trial runs.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        self.hosts.values().flat_map(|host| host.ports.values().filter_map(|port| port.due).chain(host.just_stopped_until)).min()
+        self.hosts
+            .values()
+            .flat_map(|host| {
+                host.ports
+                    .values()
+                    .filter_map(|port| port.due)
+                    .chain(host.just_stopped_until)
+            })
+            .min()
     }
 
     pub(super) fn has_all_results(&self) -> bool {
-        self.hosts.values().flat_map(|host| host.ports.values()).all(|port| port.state.is_some())
+        self.hosts
+            .values()
+            .flat_map(|host| host.ports.values())
+            .all(|port| port.state.is_some())
     }
 
     pub(super) fn results(&self) -> PortTrials {
         let of_host = |host: &Host| {
-            let tried = host.ports.iter().filter_map(|(address, port)| Some((*address, port.state?)));
-            let lost = host.plan.lost_ports.iter().map(|address| (*address, PortState::Closed));
-            HostTrials { has_just_stopped: host.just_stopped_until.is_some(), ports: tried.chain(lost).collect() }
+            let tried = host
+                .ports
+                .iter()
+                .filter_map(|(address, port)| Some((*address, port.state?)));
+            let lost = host
+                .plan
+                .lost_ports
+                .iter()
+                .map(|address| (*address, PortState::Closed));
+            HostTrials {
+                has_just_stopped: host.just_stopped_until.is_some(),
+                ports: tried.chain(lost).collect(),
+            }
         };
         PortTrials {
             is_starting: !self.has_started,
             routed_services: Arc::clone(&self.routed_services),
-            hosts: self.hosts.iter().map(|(name, host)| (name.clone(), of_host(host))).collect(),
+            hosts: self
+                .hosts
+                .iter()
+                .map(|(name, host)| (name.clone(), of_host(host)))
+                .collect(),
         }
     }
 }
@@ -139,9 +189,18 @@ mod tests {
     use super::*;
 
     fn plan(ports: u16, restart: Option<Timestamp>) -> TrialPlan {
-        let ports = (1..=ports).map(|port| SocketAddr::from(([192, 0, 2, 1], port))).collect();
-        let host = PlannedHost { restart, ports, ..PlannedHost::default() };
-        TrialPlan { hosts: [(NodeName::new("web1").unwrap(), host)].into(), ..TrialPlan::default() }
+        let ports = (1..=ports)
+            .map(|port| SocketAddr::from(([192, 0, 2, 1], port)))
+            .collect();
+        let host = PlannedHost {
+            restart,
+            ports,
+            ..PlannedHost::default()
+        };
+        TrialPlan {
+            hosts: [(NodeName::new("web1").unwrap(), host)].into(),
+            ..TrialPlan::default()
+        }
     }
 
     fn results(schedule: &Schedule) -> HostTrials {
@@ -157,12 +216,24 @@ mod tests {
         assert!(schedule.results().is_starting);
         schedule.finish(&trials[0], PortState::Open, start);
         schedule.advance(start + FIRST_RESULT, 0);
-        assert!(results(&schedule).ports.into_values().eq([PortState::Open, PortState::Closed, PortState::Unknown]));
+        assert!(results(&schedule).ports.into_values().eq([
+            PortState::Open,
+            PortState::Closed,
+            PortState::Unknown
+        ]));
         assert!(!schedule.results().is_starting);
 
         schedule.follow(plan(4, None), true, start + RESTART);
-        let order: Vec<_> = schedule.advance(start + RESTART, 9).iter().map(|trial| trial.port.port()).collect();
-        assert_eq!(order, [4, 3, 1], "the new port is first, and the running trial is not repeated");
+        let order: Vec<_> = schedule
+            .advance(start + RESTART, 9)
+            .iter()
+            .map(|trial| trial.port.port())
+            .collect();
+        assert_eq!(
+            order,
+            [4, 3, 1],
+            "the new port is first, and the running trial is not repeated"
+        );
     }
 
     #[test]

@@ -40,7 +40,15 @@ impl HostNotices {
     /// The keys of the records that the notices may hide, and those of their own instances.
     fn keys(&self, is_wanted: impl Fn(&Notice) -> bool) -> Vec<Subject> {
         let wanted = self.notices.iter().filter(|(_, notice)| is_wanted(notice));
-        wanted.flat_map(|(key, _)| [Some(key.clone()), Subject::new(&format!("{key}{SEPARATOR}{}", self.host)).ok()]).flatten().collect()
+        wanted
+            .flat_map(|(key, _)| {
+                [
+                    Some(key.clone()),
+                    Subject::new(&format!("{key}{SEPARATOR}{}", self.host)).ok(),
+                ]
+            })
+            .flatten()
+            .collect()
     }
 }
 
@@ -53,25 +61,47 @@ impl Announced {
         }
         let kind = section::kind();
         for node in self.changed_hosts(view) {
-            let host = view.cluster_state.member(node).filter(|host| host.site().is_some() && host.site() == view.site());
-            let section = host.and(view.configs.get(&node)).and_then(|signed| signed.config.section(&kind));
-            if section.map(|section| &section.body) == self.sections.get(&node).map(|known| &known.encoded) {
+            let host = view
+                .cluster_state
+                .member(node)
+                .filter(|host| host.site().is_some() && host.site() == view.site());
+            let section = host
+                .and(view.configs.get(&node))
+                .and_then(|signed| signed.config.section(&kind));
+            if section.map(|section| &section.body)
+                == self.sections.get(&node).map(|known| &known.encoded)
+            {
                 continue;
             }
-            changed.extend(self.sections.remove(&node).iter().flat_map(|former| former.keys(|_| true)));
+            changed.extend(
+                self.sections
+                    .remove(&node)
+                    .iter()
+                    .flat_map(|former| former.keys(|_| true)),
+            );
             if let Some((host, section)) = host.zip(section) {
                 // Only a member that lies publishes an invalid section.
-                let mut notices: Notices = serde_json::from_slice(&section.body).unwrap_or_default();
+                let mut notices: Notices =
+                    serde_json::from_slice(&section.body).unwrap_or_default();
                 notices.retain(|key, _| section::may_announce(node, key, view));
-                let new = HostNotices { host: host.name.clone(), encoded: section.body.clone(), notices };
+                let new = HostNotices {
+                    host: host.name.clone(),
+                    encoded: section.body.clone(),
+                    notices,
+                };
                 changed.extend(new.keys(|_| true));
                 self.sections.insert(node, new);
             }
         }
         let before = std::mem::replace(&mut self.through, through);
         if before != through {
-            let is_passed = |notice: &Notice| notice.is_newer_than(before) != notice.is_newer_than(through);
-            changed.extend(self.sections.values().flat_map(|known| known.keys(is_passed)));
+            let is_passed =
+                |notice: &Notice| notice.is_newer_than(before) != notice.is_newer_than(through);
+            changed.extend(
+                self.sections
+                    .values()
+                    .flat_map(|known| known.keys(is_passed)),
+            );
         }
         self.site = view.site().map(str::to_owned);
         self.configs = view.configs.clone();
@@ -84,7 +114,9 @@ impl Announced {
             return known.chain(view.configs.keys().copied()).collect();
         }
         let changed = self.configs.diff(&view.configs).map(|item| match item {
-            DiffItem::Add(node, _) | DiffItem::Remove(node, _) | DiffItem::Update { new: (node, _), .. } => *node,
+            DiffItem::Add(node, _)
+            | DiffItem::Remove(node, _)
+            | DiffItem::Update { new: (node, _), .. } => *node,
         });
         known.chain(changed).collect()
     }
@@ -93,23 +125,41 @@ impl Announced {
     pub(super) fn instances(&self, key: &Subject, copy: &TableCopy) -> Option<EntryInstances> {
         let Some((key, host)) = key.as_str().rsplit_once(SEPARATOR) else {
             let record = copy.get(key)?;
-            let hides = |known: &HostNotices| known.notices.get(key).is_some_and(|notice| notice.hides(record, &known.host));
-            return if self.sections.values().any(hides) { None } else { EntryInstances::of(record) };
+            let hides = |known: &HostNotices| {
+                known
+                    .notices
+                    .get(key)
+                    .is_some_and(|notice| notice.hides(record, &known.host))
+            };
+            return if self.sections.values().any(hides) {
+                None
+            } else {
+                EntryInstances::of(record)
+            };
         };
-        let known = self.sections.values().find(|known| known.host.as_str() == host)?;
+        let known = self
+            .sections
+            .values()
+            .find(|known| known.host.as_str() == host)?;
         let subject = Subject::new(key).ok()?;
-        let notice = known.notices.get(&subject).filter(|notice| notice.is_newer_than(self.through))?;
+        let notice = known
+            .notices
+            .get(&subject)
+            .filter(|notice| notice.is_newer_than(self.through))?;
         let record = Record {
             // If the host has too many endpoints, committed ones go first.
             revision: Revision(u64::MAX),
             subject,
-            body: Entry::parse(notice.entry.as_ref()?.as_bytes()).ok()?.into_body(Some(&known.host)),
+            body: Entry::parse(notice.entry.as_ref()?.as_bytes())
+                .ok()?
+                .into_body(Some(&known.host)),
             author: notice.author.as_str().into(),
             time: Timestamp::default(),
             expires: None,
             is_deletion: false,
         };
-        let mut found = EntryInstances::of(&record).filter(|found| found.outside_node.is_none() && !found.is_bound)?;
+        let mut found = EntryInstances::of(&record)
+            .filter(|found| found.outside_node.is_none() && !found.is_bound)?;
         for (target, service) in &mut found.instances {
             if let Target::Address(address) = target {
                 service.address = address.to_string();

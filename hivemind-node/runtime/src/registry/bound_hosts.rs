@@ -29,13 +29,24 @@ const PAGE: u32 = 1_000;
 pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
     // The members before the last complete search of this leader, and its time.
     let mut searched: Option<(ClusterState, Instant)> = None;
-    while let Some(view) = node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await {
+    while let Some(view) = node
+        .wait_for_view(|view| view.cluster_state.is_voter(view.node))
+        .await
+    {
         let state = &view.cluster_state;
-        let has_changed = |known: &ClusterState| state.may_have_ended_ties(known) || !state.absent_by_id().ptr_eq(known.absent_by_id());
+        let has_changed = |known: &ClusterState| {
+            state.may_have_ended_ties(known) || !state.absent_by_id().ptr_eq(known.absent_by_id())
+        };
         if node.status().machine.leader != Some(view.node) {
             searched = None;
-        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known)) {
-            searched = search(&node).await.ok().map(|()| (state.clone(), Instant::now()));
+        } else if searched
+            .as_ref()
+            .is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known))
+        {
+            searched = search(&node)
+                .await
+                .ok()
+                .map(|()| (state.clone(), Instant::now()));
         }
         tokio::select! {
             () = sleep(CHECK_INTERVAL) => {}
@@ -48,16 +59,31 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
 async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     let region = node.region(RegionName::GLOBAL).without_copies();
     let table = StreamName::new(TABLE)?;
-    let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::new("srv/*/*")?));
+    let mut pages = KeyPages::new(RecordSelection::new(
+        table.clone(),
+        SubjectFilter::new("srv/*/*")?,
+    ));
     while !pages.is_complete() {
-        let page = match region.records(&pages.query(PAGE), Consistency::Latest).await {
+        let page = match region
+            .records(&pages.query(PAGE), Consistency::Latest)
+            .await
+        {
             Err(error) if error.is_missing_stream() => return Ok(()),
             page => page?,
         };
-        for record in page.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()) {
-            let Some(entry) = Entry::of(record) else { continue };
+        for record in page
+            .records
+            .iter()
+            .filter(|record| EntryPath::of(&record.subject).is_some())
+        {
+            let Some(entry) = Entry::of(record) else {
+                continue;
+            };
             if is_orphan(node, &entry).await? {
-                let deletion = NewRecord { expected: Some(record.revision), ..NewRecord::deletion(record.subject.clone()) };
+                let deletion = NewRecord {
+                    expected: Some(record.revision),
+                    ..NewRecord::deletion(record.subject.clone())
+                };
                 match region.write(&table, vec![deletion]).await {
                     // A conflict means that it was registered again.
                     Ok(_) => {}
@@ -73,10 +99,16 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
 
 /// Whether an entry has outlived its host. The view of this node can be old, so a quorum must confirm that.
 async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError> {
-    let Some(name) = entry.member() else { return Ok(false) };
+    let Some(name) = entry.member() else {
+        return Ok(false);
+    };
     let owner = EphemeralOwner::of(entry);
     let has_ended = |view: &View| {
-        if view.cluster_state.is_full() && owner.as_ref().is_some_and(|owner| owner.find(view).is_none()) {
+        if view.cluster_state.is_full()
+            && owner
+                .as_ref()
+                .is_some_and(|owner| owner.find(view).is_none())
+        {
             return true;
         }
         if !entry.is_bound() {
@@ -84,7 +116,8 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
         }
         // An entry without a boot is older than the feature, and so older than any report of a reboot.
         let reboot = view.cluster_state.last_reboot(&name);
-        is_gone(view, &name) || reboot.is_some_and(|reboot| entry.boot().is_none_or(|boot| boot == reboot.former))
+        is_gone(view, &name)
+            || reboot.is_some_and(|reboot| entry.boot().is_none_or(|boot| boot == reboot.former))
     };
     if !node.view().is_some_and(|view| has_ended(&view)) {
         return Ok(false);
@@ -101,7 +134,12 @@ pub fn is_gone(view: &View, name: &NodeName) -> bool {
 
 /// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node is gone.
 pub fn tie_to_ephemeral_host(entry: &mut Entry, node: &NodeHandle) {
-    let Some(view) = node.view().filter(|_| node.is_ephemeral.load(Ordering::Relaxed)) else { return };
+    let Some(view) = node
+        .view()
+        .filter(|_| node.is_ephemeral.load(Ordering::Relaxed))
+    else {
+        return;
+    };
     if let Some(own) = view.member(view.node).filter(|own| runs_on(entry, own)) {
         entry.set_ephemeral_key(&own.key.to_string());
     }

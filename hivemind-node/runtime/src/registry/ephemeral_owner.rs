@@ -14,11 +14,17 @@ pub(super) struct EphemeralOwner {
 
 impl EphemeralOwner {
     pub(super) fn of(entry: &Entry) -> Option<Self> {
-        Some(EphemeralOwner { key: entry.ephemeral_key()?, name: entry.member()? })
+        Some(EphemeralOwner {
+            key: entry.ephemeral_key()?,
+            name: entry.member()?,
+        })
     }
 
     /// The host, whether it runs or is down. `None` if it is gone. Only for a view with all members.
     pub(super) fn find<'a>(&self, view: &'a View) -> Option<&'a MemberInfo> {
-        view.cluster_state.host_by_name(&self.name).map(AsRef::as_ref).filter(|host| host.key.to_string() == self.key)
+        view.cluster_state
+            .host_by_name(&self.name)
+            .map(AsRef::as_ref)
+            .filter(|host| host.key.to_string() == self.key)
     }
 }

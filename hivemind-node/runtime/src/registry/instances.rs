@@ -37,7 +37,10 @@ impl Target {
     pub(super) fn leads_to(&self, host: &MemberInfo) -> bool {
         match self {
             Target::Origin(name) | Target::Member(name) => *name == host.name,
-            Target::Address(address) => host.addresses.iter().any(|own| own.ip().to_canonical() == *address),
+            Target::Address(address) => host
+                .addresses
+                .iter()
+                .any(|own| own.ip().to_canonical() == *address),
             Target::HostName(_) | Target::OutsideNode => false,
         }
     }
@@ -45,8 +48,10 @@ impl Target {
 
 /// Whether an entry that is registered through `host` has an endpoint on that host.
 pub(super) fn runs_on(entry: &Entry, host: &MemberInfo) -> bool {
-    let leads_there =
-        |endpoint: &String| instance(MAIN_ENDPOINT, endpoint, Some(&host.name)).is_ok_and(|(target, _)| target.leads_to(host));
+    let leads_there = |endpoint: &String| {
+        instance(MAIN_ENDPOINT, endpoint, Some(&host.name))
+            .is_ok_and(|(target, _)| target.leads_to(host))
+    };
     entry.is_local() || entry.endpoints().values().any(leads_there)
 }
 
@@ -77,34 +82,64 @@ impl EntryInstances {
     /// a host of a service.
     pub(super) fn of(record: &Record) -> Option<Self> {
         let path = EntryPath::of(&record.subject)?;
-        let EntryPath::Host { service, .. } = &path else { return None };
-        let mut found = EntryInstances { revision: record.revision, ..EntryInstances::default() };
+        let EntryPath::Host { service, .. } = &path else {
+            return None;
+        };
+        let mut found = EntryInstances {
+            revision: record.revision,
+            ..EntryInstances::default()
+        };
         // Programs can write the record as a key, without any check.
         let Some(entry) = Entry::of(record) else {
-            return Some(EntryInstances { fault: Some("it is not a JSON object".to_owned()), ..found });
+            return Some(EntryInstances {
+                fault: Some("it is not a JSON object".to_owned()),
+                ..found
+            });
         };
         let (member, endpoints) = (entry.member(), entry.endpoints());
         found.ignores_problems = entry.ignores_dns_problems();
         found.origin.clone_from(&member);
         found.is_bound = entry.is_bound();
         found.owner = EphemeralOwner::of(&entry);
-        let registration = Registration { entry: record.subject.to_string(), author: record.author.to_string() };
+        let registration = Registration {
+            entry: record.subject.to_string(),
+            author: record.author.to_string(),
+        };
         match OutsideService::from_entry(&path, &entry) {
             Ok(None) => {}
             Ok(Some(outside)) => return Some(found.with_outside_service(outside, registration)),
-            Err(reason) => return Some(EntryInstances { fault: Some(printable(&reason)), ..found }),
+            Err(reason) => {
+                return Some(EntryInstances {
+                    fault: Some(printable(&reason)),
+                    ..found
+                });
+            }
         }
         if endpoints.is_empty() {
-            found.fault = entry.check_fields(&path).err().map(|error| printable(&error.to_string()));
+            found.fault = entry
+                .check_fields(&path)
+                .err()
+                .map(|error| printable(&error.to_string()));
         }
-        let main = endpoints.get_key_value(MAIN_ENDPOINT).or_else(|| endpoints.first_key_value()).map(|(name, _)| name);
+        let main = endpoints
+            .get_key_value(MAIN_ENDPOINT)
+            .or_else(|| endpoints.first_key_value())
+            .map(|(name, _)| name);
         for (name, text) in &endpoints {
             let is_main = Some(name) == main;
             // A further endpoint such as `unix:///run/dm.sock` is not meant for other machines.
-            if !is_main && text.split_once("://").is_some_and(|(_, rest)| rest.starts_with('/')) {
+            if !is_main
+                && text
+                    .split_once("://")
+                    .is_some_and(|(_, rest)| rest.starts_with('/'))
+            {
                 continue;
             }
-            let service = if is_main { service.to_string() } else { format!("{service}-{name}") };
+            let service = if is_main {
+                service.to_string()
+            } else {
+                format!("{service}-{name}")
+            };
             match instance(&service, text, member.as_ref()) {
                 Ok((target, mut service)) => {
                     service.tags.extend(names::dns_part(name));
@@ -113,7 +148,9 @@ impl EntryInstances {
                     found.instances.push((target, service));
                 }
                 Err(reason) => {
-                    found.fault.get_or_insert_with(|| format!("its endpoint `{}` {}", printable(name), printable(&reason)));
+                    found.fault.get_or_insert_with(|| {
+                        format!("its endpoint `{}` {}", printable(name), printable(&reason))
+                    });
                 }
             }
         }
@@ -132,33 +169,59 @@ impl EntryInstances {
 
 /// Adds the fields `tags`, `meta` and `weight` of an entry. With another type, such a field means something else to its client.
 fn add_options(service: &mut ServiceEntry, entry: &Entry) {
-    for tag in entry.field::<Vec<String>>("tags").unwrap_or_default().into_iter().take(MAX_TAGS_PER_SERVICE) {
+    for tag in entry
+        .field::<Vec<String>>("tags")
+        .unwrap_or_default()
+        .into_iter()
+        .take(MAX_TAGS_PER_SERVICE)
+    {
         if tag.len() <= MAX_OPTION_BYTES && !service.tags.contains(&tag) {
             service.tags.push(tag);
         }
     }
-    let fits =
-        |meta: &BTreeMap<String, String>| meta.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>() <= MAX_OPTION_BYTES;
+    let fits = |meta: &BTreeMap<String, String>| {
+        meta.iter()
+            .map(|(name, value)| name.len() + value.len())
+            .sum::<usize>()
+            <= MAX_OPTION_BYTES
+    };
     service.meta = entry.field("meta").filter(fits).unwrap_or_default();
     service.weight = entry.field("weight").unwrap_or(service.weight);
 }
 
 /// The instance of `service` at an endpoint. The error completes the words "its endpoint".
-fn instance(service: &str, text: &str, origin: Option<&NodeName>) -> Result<(Target, ServiceEntry), String> {
-    let name = names::parse_name(service).map_err(|error| format!("gives the service no valid DNS name: {error}"))?;
+fn instance(
+    service: &str,
+    text: &str,
+    origin: Option<&NodeName>,
+) -> Result<(Target, ServiceEntry), String> {
+    let name = names::parse_name(service)
+        .map_err(|error| format!("gives the service no valid DNS name: {error}"))?;
     let endpoint = Endpoint::parse(text).ok_or("names no host")?;
-    let port = endpoint.port.filter(|port| *port != 0).ok_or("has no port")?;
+    let port = endpoint
+        .port
+        .filter(|port| *port != 0)
+        .ok_or("has no port")?;
     let host = endpoint.host.trim_end_matches('.');
     let mut service = ServiceEntry::new(&name, port);
     let target = match host.parse::<IpAddr>().map(|address| address.to_canonical()) {
-        _ if endpoint.is_local() => Target::Origin(origin.ok_or("is a loopback address of an unknown machine")?.clone()),
-        Ok(address) => invalid_address_reason(address).map_or(Ok(Target::Address(address)), |reason| Err(format!("is {reason}")))?,
+        _ if endpoint.is_local() => Target::Origin(
+            origin
+                .ok_or("is a loopback address of an unknown machine")?
+                .clone(),
+        ),
+        Ok(address) => invalid_address_reason(address)
+            .map_or(Ok(Target::Address(address)), |reason| {
+                Err(format!("is {reason}"))
+            })?,
         Err(_) => match member_in(host) {
             Some(member) if Some(&member) == origin => Target::Origin(member),
             Some(member) => Target::Member(member),
             None => {
                 service.address = host.to_ascii_lowercase();
-                let name = service.host_name().ok_or_else(|| format!("names {host}, which is neither an IP address nor a host name"))?;
+                let name = service.host_name().ok_or_else(|| {
+                    format!("names {host}, which is neither an IP address nor a host name")
+                })?;
                 Target::HostName(name.to_owned())
             }
         },
@@ -168,5 +231,14 @@ fn instance(service: &str, text: &str, origin: Option<&NodeName>) -> Result<(Tar
 
 /// The beginning of a text that a client has chosen, for a message.
 fn printable(text: &str) -> String {
-    text.chars().take(160).map(|c| if c == ' ' || c.is_ascii_graphic() { c } else { '?' }).collect()
+    text.chars()
+        .take(160)
+        .map(|c| {
+            if c == ' ' || c.is_ascii_graphic() {
+                c
+            } else {
+                '?'
+            }
+        })
+        .collect()
 }

@@ -60,19 +60,37 @@ impl NameOwners {
         for (_, service) in entry.iter().flat_map(|entry| &entry.instances) {
             let label = service.label();
             self.has_seen_derived_name |= strength < label.len();
-            let author = service.registration.as_ref().map_or("", |registration| registration.author.as_str());
-            claims.push(Claim { strength, owner: owner_of(author).to_owned(), claimant: claimant.clone(), label });
+            let author = service
+                .registration
+                .as_ref()
+                .map_or("", |registration| registration.author.as_str());
+            claims.push(Claim {
+                strength,
+                owner: owner_of(author).to_owned(),
+                claimant: claimant.clone(),
+                label,
+            });
         }
         self.replace(claimant, claims);
     }
 
     /// Removes the instances whose names belong to others, as of the last update.
     pub(super) fn remove_foreign(&self, key: &Subject, entry: &mut EntryInstances) {
-        let is_foreign = |service: &ServiceEntry| self.losers.get(&service.label()).is_some_and(|losers| losers.contains(key));
-        for (_, service) in entry.instances.extract_if(.., |(_, service)| is_foreign(service)) {
-            entry
-                .fault
-                .get_or_insert_with(|| format!("an endpoint would join the service {}, which another owner publishes", service.label()));
+        let is_foreign = |service: &ServiceEntry| {
+            self.losers
+                .get(&service.label())
+                .is_some_and(|losers| losers.contains(key))
+        };
+        for (_, service) in entry
+            .instances
+            .extract_if(.., |(_, service)| is_foreign(service))
+        {
+            entry.fault.get_or_insert_with(|| {
+                format!(
+                    "an endpoint would join the service {}, which another owner publishes",
+                    service.label()
+                )
+            });
         }
     }
 
@@ -83,7 +101,11 @@ impl NameOwners {
         }
         let mut affected = BTreeSet::new();
         for label in std::mem::take(&mut self.changed) {
-            let losers = self.by_label.get(&label).map(losers_among).unwrap_or_default();
+            let losers = self
+                .by_label
+                .get(&label)
+                .map(losers_among)
+                .unwrap_or_default();
             let former = self.losers.remove(&label).unwrap_or_default();
             affected.extend(losers.symmetric_difference(&former).cloned());
             if !losers.is_empty() {
@@ -96,19 +118,39 @@ impl NameOwners {
     fn note_hosts(&mut self, view: &View) {
         let configs = [view.configs.clone(), view.last_configs().clone()];
         let mut changed = BTreeSet::new();
-        for item in self.configs.iter().zip(&configs).flat_map(|(old, new)| old.diff(new)) {
-            let (DiffItem::Add(node, _) | DiffItem::Remove(node, _) | DiffItem::Update { new: (node, _), .. }) = item;
+        for item in self
+            .configs
+            .iter()
+            .zip(&configs)
+            .flat_map(|(old, new)| old.diff(new))
+        {
+            let (DiffItem::Add(node, _)
+            | DiffItem::Remove(node, _)
+            | DiffItem::Update { new: (node, _), .. }) = item;
             changed.insert(*node);
         }
         for node in changed {
-            let services = configs.iter().find_map(|all| all.get(&node)).and_then(|signed| HostServices::of(&signed.config));
-            let host = view.cluster_state.host(node).map_or("", |host| host.name.as_str());
+            let services = configs
+                .iter()
+                .find_map(|all| all.get(&node))
+                .and_then(|signed| HostServices::of(&signed.config));
+            let host = view
+                .cluster_state
+                .host(node)
+                .map_or("", |host| host.name.as_str());
             let mut claims = Vec::new();
             for service in services.unwrap_or_default().entries {
-                let credential = service.credential.and_then(|id| view.cluster_state.credentials().get(&id));
+                let credential = service
+                    .credential
+                    .and_then(|id| view.cluster_state.credentials().get(&id));
                 let owner = credential.map_or(host, |credential| credential.label.as_str());
                 let label = service.label();
-                claims.push(Claim { strength: label.len(), owner: owner.to_owned(), claimant: Claimant::Host(node), label });
+                claims.push(Claim {
+                    strength: label.len(),
+                    owner: owner.to_owned(),
+                    claimant: Claimant::Host(node),
+                    label,
+                });
             }
             self.replace(Claimant::Host(node), claims);
         }
@@ -131,7 +173,10 @@ impl NameOwners {
             self.changed.insert(former.label);
         }
         for claim in &claims {
-            self.by_label.entry(claim.label.clone()).or_default().insert(claim.clone());
+            self.by_label
+                .entry(claim.label.clone())
+                .or_default()
+                .insert(claim.clone());
             self.changed.insert(claim.label.clone());
         }
         if !claims.is_empty() {
@@ -144,10 +189,17 @@ impl NameOwners {
 fn losers_among(claims: &BTreeSet<Claim>) -> BTreeSet<Subject> {
     let strongest = claims.last().map_or(0, |claim| claim.strength);
     let mut losers = BTreeSet::new();
-    if claims.first().is_none_or(|weakest| weakest.strength == strongest) {
+    if claims
+        .first()
+        .is_none_or(|weakest| weakest.strength == strongest)
+    {
         return losers;
     }
-    let owners: BTreeSet<&String> = claims.iter().filter(|claim| claim.strength == strongest).map(|claim| &claim.owner).collect();
+    let owners: BTreeSet<&String> = claims
+        .iter()
+        .filter(|claim| claim.strength == strongest)
+        .map(|claim| &claim.owner)
+        .collect();
     for claim in claims.iter().filter(|claim| !owners.contains(&claim.owner)) {
         if let Claimant::Entry(key) = &claim.claimant {
             losers.insert(key.clone());

@@ -15,30 +15,55 @@ use crate::handle::NodeHandle;
 ///
 /// # Errors
 /// The region does not answer, or this node may not read the registry.
-pub async fn own_instances(node: &NodeHandle, own: &MemberInfo, service: &str) -> Result<Vec<ServiceEntry>, ClientError> {
+pub async fn own_instances(
+    node: &NodeHandle,
+    own: &MemberInfo,
+    service: &str,
+) -> Result<Vec<ServiceEntry>, ClientError> {
     let region = node.region(RegionName::GLOBAL).without_copies();
     let stream = StreamName::new(TABLE)?;
     let filter = SubjectFilter::new("srv/*/*")?;
     let label = names::label(service);
     let is_own = |target: &Target| match target {
         Target::Origin(name) | Target::Member(name) => *name == own.name,
-        Target::Address(ip) => own.addresses.iter().any(|address| address.ip().to_canonical() == *ip),
+        Target::Address(ip) => own
+            .addresses
+            .iter()
+            .any(|address| address.ip().to_canonical() == *ip),
         Target::HostName(_) | Target::OutsideNode => false,
     };
     let mut found = Vec::new();
     let mut after = None;
     loop {
-        let query = Query::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after, limit: 200 };
+        let query = Query::Newest {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            prefix: String::new(),
+            after,
+            limit: 200,
+        };
         let page = match region.page(&query, Consistency::Latest).await {
             Err(error) if error.is_missing_stream() => return Ok(found),
             page => page?,
         };
-        let instances = page.records.iter().filter_map(|record| EntryInstances::of(record)).flat_map(|entry| entry.instances);
-        found.extend(instances.filter(|(target, entry)| is_own(target) && entry.label() == label).map(|(_, entry)| entry));
-        let Some(last) = page.records.last() else { return Ok(found) };
+        let instances = page
+            .records
+            .iter()
+            .filter_map(|record| EntryInstances::of(record))
+            .flat_map(|entry| entry.instances);
+        found.extend(
+            instances
+                .filter(|(target, entry)| is_own(target) && entry.label() == label)
+                .map(|(_, entry)| entry),
+        );
+        let Some(last) = page.records.last() else {
+            return Ok(found);
+        };
         after = Some(match EntryPath::of(&last.subject) {
             // This skips the other hosts of another service. A further endpoint `admin` of `web` is the service `web-admin`.
-            Some(EntryPath::Host { service, .. }) if !label.starts_with(&names::label(&service.to_string())) => {
+            Some(EntryPath::Host { service, .. })
+                if !label.starts_with(&names::label(&service.to_string())) =>
+            {
                 Subject::new(&format!("srv/{service}/~"))?
             }
             _ => last.subject.clone(),

@@ -54,24 +54,49 @@ pub(crate) struct AgentInputs {
 
 /// Spawns the tasks. They end with the node, and so do the commands that run in it.
 pub(crate) fn spawn_agent(node: &NodeHandle, inputs: AgentInputs, tasks: &TaskTracker) {
-    tasks.supervise(node, "runs commands", (node.clone(), inputs), |(node, inputs)| Box::pin(run_agent(node, inputs)));
+    tasks.supervise(
+        node,
+        "runs commands",
+        (node.clone(), inputs),
+        |(node, inputs)| Box::pin(run_agent(node, inputs)),
+    );
 }
 
-async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, role_labels }: &mut AgentInputs) {
+async fn run_agent(
+    node: &NodeHandle,
+    AgentInputs {
+        requests,
+        commands,
+        folder,
+        role_labels,
+    }: &mut AgentInputs,
+) {
     let name = node.status().machine.name;
-    let ((to_local, local_requests), (to_service, service_requests)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
+    let ((to_local, local_requests), (to_service, service_requests)) =
+        (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (reply_sender, replies) = mpsc::channel(QUEUE);
     let (host, current) = (name.clone(), commands.clone());
     let settings = Box::new(move || Ok((host.clone(), current.borrow().clone())));
-    let local =
-        ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), node.disk_budget.clone(), settings, reply_sender.clone());
+    let local = ExecutorTask::new(
+        folder.as_ref().map(|folder| folder.join("commands")),
+        node.disk_budget.clone(),
+        settings,
+        reply_sender.clone(),
+    );
     let (methods_sender, methods) = watch::channel(None);
     let socket = || commands.borrow().service.clone().unwrap_or_default();
     let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);
     let (rollout_replies, from_rollouts) = mpsc::channel(QUEUE);
     let transfers = Transfers::new(node, folder.as_deref());
-    let executors =
-        Executors { to_local, to_service, to_rollouts, from_rollouts, transfers, commands: commands.clone(), owners: VecDeque::new() };
+    let executors = Executors {
+        to_local,
+        to_service,
+        to_rollouts,
+        from_rollouts,
+        transfers,
+        commands: commands.clone(),
+        owners: VecDeque::new(),
+    };
     tokio::select! {
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
@@ -99,27 +124,43 @@ impl Executors {
     fn send(&mut self, request: ToExecutor) {
         let commands = self.commands.borrow();
         let (nonce, is_start) = match &request {
-            ToExecutor::Order(order) | ToExecutor::OrderWithFile(order, _) => {
-                (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. }))
-            }
+            ToExecutor::Order(order) | ToExecutor::OrderWithFile(order, _) => (
+                Some(order.run.request.nonce),
+                matches!(order.step, Step::Start { .. }),
+            ),
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
             ToExecutor::Rollout(reply) => (Some(reply.nonce), false),
             ToExecutor::ReadOutputEnd(nonce) => (Some(*nonce), false),
             ToExecutor::Describe => (None, false),
         };
-        let owner = self.owners.iter().find(|(known, _)| Some(*known) == nonce).map(|(_, is_service)| *is_service);
-        let uses_service = owner.unwrap_or(commands.allow.is_empty()) && commands.service.as_ref().is_some_and(|socket| socket.exists());
+        let owner = self
+            .owners
+            .iter()
+            .find(|(known, _)| Some(*known) == nonce)
+            .map(|(_, is_service)| *is_service);
+        let uses_service = owner.unwrap_or(commands.allow.is_empty())
+            && commands
+                .service
+                .as_ref()
+                .is_some_and(|socket| socket.exists());
         if let Some(nonce) = nonce.filter(|_| is_start && owner.is_none()) {
             self.owners.truncate(MAX_OWNERS - 1);
             self.owners.push_front((nonce, uses_service));
         }
         // Voters repeat what is dropped.
-        let _ = if uses_service { &self.to_service } else { &self.to_local }.try_send(request);
+        let _ = if uses_service {
+            &self.to_service
+        } else {
+            &self.to_local
+        }
+        .try_send(request);
     }
 
     async fn pass_on(&mut self, node: &NodeHandle, released: Released) {
         match released {
-            Released::ToVoters(report) => node.send_input(MachineInput::RunProgress { report }).await,
+            Released::ToVoters(report) => {
+                node.send_input(MachineInput::RunProgress { report }).await
+            }
             Released::ToExecutor(request) => self.send(request),
         }
     }
@@ -184,30 +225,75 @@ async fn describe_host(
     if methods.wait_for(Option::is_some).await.is_err() {
         return;
     }
-    while let Some(status) = node.wait_for_status(|status| status.machine.phase == Phase::Member).await {
-        let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
-        let services = section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default();
+    while let Some(status) = node
+        .wait_for_status(|status| status.machine.phase == Phase::Member)
+        .await
+    {
+        let section = node
+            .query(|machine| machine.own_section(&HostServices::kind()))
+            .await
+            .ok()
+            .flatten();
+        let services = section
+            .and_then(|body| HostServices::decode(&body).ok())
+            .unwrap_or_default();
         let mut description = HostDescription {
-            roles: status.roles.iter().map(|role| role.spec.name.to_string()).collect(),
+            roles: status
+                .roles
+                .iter()
+                .map(|role| role.spec.name.to_string())
+                .collect(),
             services: services.entries.iter().map(ServiceEntry::label).collect(),
-            labels: commands.borrow().labels.iter().chain(role_labels).cloned().collect(),
+            labels: commands
+                .borrow()
+                .labels
+                .iter()
+                .chain(role_labels)
+                .cloned()
+                .collect(),
             methods: methods.borrow_and_update().clone().unwrap_or_default(),
         };
-        description.labels.insert(format!("{VERSION_LABEL}{}", env!("CARGO_PKG_VERSION")));
+        description
+            .labels
+            .insert(format!("{VERSION_LABEL}{}", env!("CARGO_PKG_VERSION")));
         // The next rollout must select this host and start with it, even if the broken release has removed its instances.
-        description.labels.extend(services.rollout_drains.iter().map(|service| drained_label(service)));
+        description.labels.extend(
+            services
+                .rollout_drains
+                .iter()
+                .map(|service| drained_label(service)),
+        );
         description.services.extend(services.rollout_drains);
         while !description.is_within_limits() && description.methods.pop_last().is_some() {}
         // A recovery may have lost the description.
-        let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));
+        let current = Some((
+            status
+                .machine
+                .position
+                .map(|position| position.epoch.generation),
+            description.clone(),
+        ));
         if current != accepted {
-            if region.propose(requests::Runs { command: RunCommand::Describe { host: host.clone(), description } }).await.is_err() {
+            if region
+                .propose(requests::Runs {
+                    command: RunCommand::Describe {
+                        host: host.clone(),
+                        description,
+                    },
+                })
+                .await
+                .is_err()
+            {
                 sleep(backoff.next_delay()).await;
                 continue;
             }
             (accepted, backoff) = (current, RETRIES);
         }
-        sleep(PAUSE_PER_INSTANCE * u32::try_from(services.entries.len()).expect("decoding limits the instances")).await;
+        sleep(
+            PAUSE_PER_INSTANCE
+                * u32::try_from(services.entries.len()).expect("decoding limits the instances"),
+        )
+        .await;
         tokio::select! {
             _ = methods.changed() => {}
             _ = node.wait_for_status(|new| new.machine.own_seq != status.machine.own_seq) => {}

@@ -6,7 +6,9 @@
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read as _, Write as _};
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown, symlink};
+use std::os::unix::fs::{
+    DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown, symlink,
+};
 use std::path::{Path, PathBuf};
 
 use hivemind_core::keys::Hasher;
@@ -24,7 +26,9 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// Why a command does not get its file.
 #[derive(Debug, Error)]
 pub(super) enum CopyError {
-    #[error("the file was changed or damaged after it was signed: its hash differs on this host; send it again")]
+    #[error(
+        "the file was changed or damaged after it was signed: its hash differs on this host; send it again"
+    )]
     Changed,
     #[error("this host has lost the file after it had fetched it; send it again")]
     Missing,
@@ -53,13 +57,24 @@ pub(super) struct CheckedCopy {
 impl FetchedFile {
     /// `user` has the ids of the command's user and group, unless they are those of this process.
     pub(super) fn copy(self, user: Option<(u32, u32)>) -> Result<CheckedCopy, CopyError> {
-        let mut source = open_regular(self.source.as_deref().ok_or(CopyError::Missing)?)?.take(self.signed.bytes() + 1);
+        let mut source = open_regular(self.source.as_deref().ok_or(CopyError::Missing)?)?
+            .take(self.signed.bytes() + 1);
         let name = format!("hivemind-{:032x}", u128::from_le_bytes(random_bytes()));
         let entry = std::path::absolute(self.copies.join(&name))?;
-        let folder = if user.is_some() { Path::new(SHARED_FOLDER).join(name) } else { entry.clone() };
-        let copy = CheckedCopy { path: folder.join(self.signed.name()), entry };
+        let folder = if user.is_some() {
+            Path::new(SHARED_FOLDER).join(name)
+        } else {
+            entry.clone()
+        };
+        let copy = CheckedCopy {
+            path: folder.join(self.signed.name()),
+            entry,
+        };
 
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.copies)?;
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(&self.copies)?;
         DirBuilder::new().mode(0o700).create(&folder)?;
         let mut budget = self.budget;
         if user.is_some() {
@@ -70,7 +85,11 @@ impl FetchedFile {
         }
         budget.check(DiskUse::RunFiles, self.signed.bytes())?;
 
-        let mut target = File::options().write(true).create_new(true).mode(0o700).open(&copy.path)?;
+        let mut target = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o700)
+            .open(&copy.path)?;
         let mut hasher = Hasher::default();
         let mut buffer = vec![0; BUFFER_BYTES];
         while let length @ 1.. = source.read(&mut buffer)? {
@@ -90,7 +109,10 @@ impl FetchedFile {
 
 /// Opening a device or a pipe can have an effect, or block. So this looks at the file first.
 fn open_regular(path: &Path) -> Result<File, CopyError> {
-    let found = File::from(rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty()).map_err(io::Error::from)?);
+    let found = File::from(
+        rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())
+            .map_err(io::Error::from)?,
+    );
     if !found.metadata()?.is_file() {
         return Err(CopyError::Changed);
     }
@@ -127,7 +149,12 @@ mod tests {
     fn fetched(folder: &Path, content: &str) -> FetchedFile {
         fs::write(folder.join("source"), content).unwrap();
         let signed = RunFile::new(1, "a.deb", 6, hash(&[b"signed"])).unwrap();
-        FetchedFile { signed, source: Some(folder.join("source")), copies: folder.join("copies"), budget: DiskBudget::default() }
+        FetchedFile {
+            signed,
+            source: Some(folder.join("source")),
+            copies: folder.join("copies"),
+            budget: DiskBudget::default(),
+        }
     }
 
     #[test]
@@ -136,16 +163,24 @@ mod tests {
         let folder = folder.path();
         let copy = fetched(folder, "signed").copy(None).unwrap();
         for content in ["Signed", "signed!", "sign", ""] {
-            assert!(matches!(fetched(folder, content).copy(None), Err(CopyError::Changed)), "{content}");
+            assert!(
+                matches!(fetched(folder, content).copy(None), Err(CopyError::Changed)),
+                "{content}"
+            );
         }
         assert_eq!(fs::read_to_string(&copy.path).unwrap(), "signed");
         drop(copy);
 
-        let not_a_file = FetchedFile { source: Some(folder.into()), ..fetched(folder, "signed") };
+        let not_a_file = FetchedFile {
+            source: Some(folder.into()),
+            ..fetched(folder, "signed")
+        };
         assert!(matches!(not_a_file.copy(None), Err(CopyError::Changed)));
         let without_room = fetched(folder, "signed");
         without_room.budget.simulate(1 << 30, 1 << 20);
-        assert!(matches!(without_room.copy(None), Err(CopyError::Disk(error)) if error.kind() == io::ErrorKind::StorageFull));
+        assert!(
+            matches!(without_room.copy(None), Err(CopyError::Disk(error)) if error.kind() == io::ErrorKind::StorageFull)
+        );
         assert_eq!(fs::read_dir(folder.join("copies")).unwrap().count(), 0);
     }
 }

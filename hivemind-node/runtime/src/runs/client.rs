@@ -15,7 +15,9 @@ use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::{RunFile, RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
-use hivemind_core::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
+use hivemind_core::wire::run_order::{
+    KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse,
+};
 use hivemind_core::wire::target_tree::TargetTree;
 use hivemind_records::internal::Piece;
 use thiserror::Error;
@@ -47,7 +49,9 @@ pub enum RunClientError {
     #[error("the signature does not match the command, its targets, or this cluster")]
     Signature,
     /// The clock of the sender or of the node is wrong.
-    #[error("the run was signed at a time that differs from the clock of the node by {seconds} s; correct the wrong clock")]
+    #[error(
+        "the run was signed at a time that differs from the clock of the node by {seconds} s; correct the wrong clock"
+    )]
     Clock {
         /// The difference between the clocks.
         seconds: u64,
@@ -88,13 +92,19 @@ impl NodeHandle {
 impl RunClient {
     /// `region` is a client of the region `global`.
     pub fn new(node: NodeHandle, region: RegionClient) -> Self {
-        RunClient { access: Access::Node(Box::new(node)), region }
+        RunClient {
+            access: Access::Node(Box::new(node)),
+            region,
+        }
     }
 
     /// A client for a program without a node. It has all methods but [`hosts`](Self::hosts), [`list`](Self::list) and [`changes`](Self::changes),
     /// whose results have fields that the HTTP API leaves out.
     pub fn over_http(http: &HttpClient) -> Self {
-        RunClient { access: Access::Http(http.clone()), region: http.region(RegionName::GLOBAL) }
+        RunClient {
+            access: Access::Http(http.clone()),
+            region: http.region(RegionName::GLOBAL),
+        }
     }
 
     /// The same client with the grants of a credential. If that is revoked, no further target of its runs starts.
@@ -102,7 +112,10 @@ impl RunClient {
     pub fn with_credential(self, secret: &str) -> Self {
         match self.access {
             Access::Http(http) => RunClient::over_http(&http.with_credential(secret)),
-            access @ Access::Node(_) => RunClient { access, region: self.region.with_credential(secret) },
+            access @ Access::Node(_) => RunClient {
+                access,
+                region: self.region.with_credential(secret),
+            },
         }
     }
 
@@ -112,7 +125,10 @@ impl RunClient {
             Access::Http(client) => return Ok(Box::pin(http::ask(client, question)).await?),
         };
         for _ in 0..ATTEMPTS {
-            match node.ask_about_runs(question.clone(), self.region.credential().cloned()).await {
+            match node
+                .ask_about_runs(question.clone(), self.region.credential().cloned())
+                .await
+            {
                 RunResponse::Failed(QuestionError::NoAnswer) => {}
                 RunResponse::Failed(error) => return Err(error.into()),
                 response => return Ok(response),
@@ -131,7 +147,9 @@ impl RunClient {
         }
         match self.ask(RunQuestion::Targets(selector.clone())).await? {
             // A voter that lies must not get other hosts signed.
-            RunResponse::Targets { names, admitted } if names.iter().all(|name| selector.allows_name(name.as_str())) => {
+            RunResponse::Targets { names, admitted }
+                if names.iter().all(|name| selector.allows_name(name.as_str())) =>
+            {
                 Ok(Selection { names, admitted })
             }
             _ => Err(ClientError::Unsupported.into()),
@@ -143,7 +161,9 @@ impl RunClient {
     /// # Errors
     /// [`RunClientError`].
     pub async fn hosts(&self, after: Option<NodeName>) -> Result<Vec<KnownHost>, RunClientError> {
-        let RunResponse::Hosts(hosts) = self.ask(RunQuestion::Hosts { after }).await? else { return Err(ClientError::Unsupported.into()) };
+        let RunResponse::Hosts(hosts) = self.ask(RunQuestion::Hosts { after }).await? else {
+            return Err(ClientError::Unsupported.into());
+        };
         Ok(hosts)
     }
 
@@ -160,7 +180,11 @@ impl RunClient {
 
     async fn put_piece(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
         match &self.access {
-            Access::Node(_) => self.region.propose(requests::UploadRunFile { upload, piece }).await,
+            Access::Node(_) => {
+                self.region
+                    .propose(requests::UploadRunFile { upload, piece })
+                    .await
+            }
             Access::Http(client) => Box::pin(http::put_piece(client, upload, piece)).await,
         }
     }
@@ -169,12 +193,29 @@ impl RunClient {
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn start(&self, spec: RunSpec, targets: Vec<NodeName>, key: &SigningKey) -> Result<RunId, RunClientError> {
+    pub async fn start(
+        &self,
+        spec: RunSpec,
+        targets: Vec<NodeName>,
+        key: &SigningKey,
+    ) -> Result<RunId, RunClientError> {
         let (cluster, now) = match &self.access {
-            Access::Node(node) => (node.view().ok_or(ClientError::Unavailable)?.cluster_state.cluster(), node.wall_time()),
+            Access::Node(node) => (
+                node.view()
+                    .ok_or(ClientError::Unavailable)?
+                    .cluster_state
+                    .cluster(),
+                node.wall_time(),
+            ),
             Access::Http(client) => {
                 let cluster = Box::pin(http::cluster_of(client, &targets)).await?;
-                (cluster, Timestamp(u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX)))
+                (
+                    cluster,
+                    Timestamp(
+                        u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis())
+                            .unwrap_or(u64::MAX),
+                    ),
+                )
             }
         };
         let run = key.sign(spec, &targets, cluster, now);
@@ -182,32 +223,53 @@ impl RunClient {
     }
 
     /// Sends a run that was signed elsewhere. The same run gets the same id again.
-    pub async fn send(&self, run: SignedRun, targets: Vec<NodeName>) -> Result<RunId, RunClientError> {
+    pub async fn send(
+        &self,
+        run: SignedRun,
+        targets: Vec<NodeName>,
+    ) -> Result<RunId, RunClientError> {
         run.request.spec.check()?;
         let credential = match &self.access {
             Access::Node(node) => self.verify(node, &run, &targets)?,
             // The node at the other end does that.
             Access::Http(_) => None,
         };
-        let sent =
-            self.change(RunCommand::Send { run: Arc::new(run), targets, author: Arc::clone(self.region.author()), credential }).await?;
+        let sent = self
+            .change(RunCommand::Send {
+                run: Arc::new(run),
+                targets,
+                author: Arc::clone(self.region.author()),
+                credential,
+            })
+            .await?;
         Ok(sent.ok_or(ClientError::OutcomeUnknown)?)
     }
 
     /// Checks the signature and the time of a run. Returns the credential of this client.
-    fn verify(&self, node: &NodeHandle, run: &SignedRun, targets: &[NodeName]) -> Result<Option<CredentialId>, RunClientError> {
+    fn verify(
+        &self,
+        node: &NodeHandle,
+        run: &SignedRun,
+        targets: &[NodeName],
+    ) -> Result<Option<CredentialId>, RunClientError> {
         let (request, view) = (&run.request, node.view().ok_or(ClientError::Unavailable)?);
         let keys: Arc<dyn Keys> = node.identity().keys().clone();
-        let is_for_targets = request.cluster == view.cluster_state.cluster() && request.targets == TargetTree::new(targets.to_vec()).root();
+        let is_for_targets = request.cluster == view.cluster_state.cluster()
+            && request.targets == TargetTree::new(targets.to_vec()).root();
         if !is_for_targets || !run.has_valid_signature(&*keys) {
             return Err(RunClientError::Signature);
         }
         let difference = request.created.0.abs_diff(node.wall_time().0);
         if difference > MAX_CLOCK_DIFFERENCE_MS {
-            return Err(RunClientError::Clock { seconds: difference / 1000 });
+            return Err(RunClientError::Clock {
+                seconds: difference / 1000,
+            });
         }
         let find_id = |hash| Some(view.cluster_state.credential_of(&hash)?.0);
-        Ok(self.region.credential().and_then(|secret| find_id(secret.hash())))
+        Ok(self
+            .region
+            .credential()
+            .and_then(|secret| find_id(secret.hash())))
     }
 
     /// Lets no further target start, and stops the commands that run. With `is_forced`, targets that are not reachable count as interrupted,
@@ -216,17 +278,30 @@ impl RunClient {
     /// # Errors
     /// [`RunClientError`].
     pub async fn cancel(&self, id: RunId, is_forced: bool) -> Result<(), RunClientError> {
-        self.change(RunCommand::Cancel { id, author: Arc::clone(self.region.author()), is_forced }).await.map(drop)
+        self.change(RunCommand::Cancel {
+            id,
+            author: Arc::clone(self.region.author()),
+            is_forced,
+        })
+        .await
+        .map(drop)
     }
 
     async fn change(&self, command: RunCommand) -> Result<Option<RunId>, RunClientError> {
-        Ok(RetryPolicy::attempts(ATTEMPTS).run(|| self.change_once(&command)).await?)
+        Ok(RetryPolicy::attempts(ATTEMPTS)
+            .run(|| self.change_once(&command))
+            .await?)
     }
 
     async fn change_once(&self, command: &RunCommand) -> Result<Option<RunId>, ClientError> {
         match &self.access {
             Access::Node(_) => {
-                let sent = self.region.propose(requests::Runs { command: command.clone() }).await?;
+                let sent = self
+                    .region
+                    .propose(requests::Runs {
+                        command: command.clone(),
+                    })
+                    .await?;
                 Ok(sent.map(|written| RunId(written.first.0)))
             }
             Access::Http(client) => Box::pin(http::change(client, command)).await.map(Some),
@@ -237,8 +312,23 @@ impl RunClient {
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn list(&self, filter: SubjectFilter, before: Option<RunId>, limit: u32) -> Result<Vec<RunSummary>, RunClientError> {
-        Ok(self.region.read(requests::ListRuns { before, filter, limit }, Consistency::Latest).await?)
+    pub async fn list(
+        &self,
+        filter: SubjectFilter,
+        before: Option<RunId>,
+        limit: u32,
+    ) -> Result<Vec<RunSummary>, RunClientError> {
+        Ok(self
+            .region
+            .read(
+                requests::ListRuns {
+                    before,
+                    filter,
+                    limit,
+                },
+                Consistency::Latest,
+            )
+            .await?)
     }
 
     /// A run, and its targets that have changed after a version: 0 at first, then [`RunChanges::through`]. With `wait`, this waits up to
@@ -246,16 +336,31 @@ impl RunClient {
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn changes(&self, id: RunId, after: u64, wait: bool) -> Result<RunChanges, RunClientError> {
-        let consistency = if wait { Consistency::Stale } else { Consistency::Latest };
-        Ok(*self.region.read(requests::FollowRun { id, after, wait }, consistency).await?)
+    pub async fn changes(
+        &self,
+        id: RunId,
+        after: u64,
+        wait: bool,
+    ) -> Result<RunChanges, RunClientError> {
+        let consistency = if wait {
+            Consistency::Stale
+        } else {
+            Consistency::Latest
+        };
+        Ok(*self
+            .region
+            .read(requests::FollowRun { id, after, wait }, consistency)
+            .await?)
     }
 
     /// Waits until all targets have ended, and returns their results. It also waits while no voter answers.
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn wait(&self, id: RunId) -> Result<BTreeMap<NodeName, TargetResult>, RunClientError> {
+    pub async fn wait(
+        &self,
+        id: RunId,
+    ) -> Result<BTreeMap<NodeName, TargetResult>, RunClientError> {
         let node = match &self.access {
             Access::Node(node) => node,
             Access::Http(client) => return Ok(Box::pin(http::wait(client, id)).await?),
@@ -270,7 +375,12 @@ impl RunClient {
                 changes => changes?,
             };
             version = changes.through;
-            results.extend(changes.targets.into_iter().filter_map(|(host, target, _)| Some((host, target.state.result()?.clone()))));
+            results.extend(
+                changes
+                    .targets
+                    .into_iter()
+                    .filter_map(|(host, target, _)| Some((host, target.state.result()?.clone()))),
+            );
             if results.len() == changes.summary.targets as usize {
                 return Ok(results);
             }
@@ -293,11 +403,17 @@ impl RunClient {
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn output(&self, id: RunId, host: NodeName, offset: u64) -> Result<OutputChunk, RunClientError> {
+    pub async fn output(
+        &self,
+        id: RunId,
+        host: NodeName,
+        offset: u64,
+    ) -> Result<OutputChunk, RunClientError> {
         if let Some(chunk) = self.kept_output(id, host.clone(), offset).await {
             return Ok(chunk);
         }
-        let RunResponse::Output(chunk) = self.ask(RunQuestion::Output { id, host, offset }).await? else {
+        let RunResponse::Output(chunk) = self.ask(RunQuestion::Output { id, host, offset }).await?
+        else {
             return Err(ClientError::Unsupported.into());
         };
         Ok(chunk)
@@ -309,8 +425,15 @@ impl RunClient {
         if matches!(self.access, Access::Http(_)) {
             return None;
         }
-        let OutputChunk { bytes, total } = self.region.read(requests::KeptOutput { id, host }, Consistency::Latest).await.ok()??;
+        let OutputChunk { bytes, total } = self
+            .region
+            .read(requests::KeptOutput { id, host }, Consistency::Latest)
+            .await
+            .ok()??;
         let skipped = (bytes.len() as u64).checked_sub(total.saturating_sub(offset))?;
-        Some(OutputChunk { bytes: bytes.slice(skipped as usize..), total })
+        Some(OutputChunk {
+            bytes: bytes.slice(skipped as usize..),
+            total,
+        })
     }
 }

@@ -31,8 +31,14 @@ const OUTPUT_QUEUE: usize = 4;
 
 /// A command that is ready to start.
 enum Work {
-    Process { process: Box<Process>, input: Option<File> },
-    Handler { handler: Handler, file: Option<PathBuf> },
+    Process {
+        process: Box<Process>,
+        input: Option<File>,
+    },
+    Handler {
+        handler: Handler,
+        file: Option<PathBuf>,
+    },
 }
 
 /// The end of a command that has started.
@@ -58,7 +64,11 @@ pub(super) async fn run_command(
     let (output, pieces) = mpsc::channel(OUTPUT_QUEUE);
     let limit = spec.max_output;
     let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
-    let turn = spec.rollout.as_ref().zip(daemon).map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
+    let turn = spec
+        .rollout
+        .as_ref()
+        .zip(daemon)
+        .map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
     // A mistyped command or a changed file must not drain anything, so they are prepared first.
     let prepare = async {
         let mut work = Work::prepare(order, host, method).await?;
@@ -68,7 +78,9 @@ pub(super) async fn run_command(
     let ending = match (prepare.await, turn) {
         (Err(reason), _) => Err(Halt::Failed(reason)),
         (Ok((work, _copy)), None) => work.run(order, &output, stop).await,
-        (Ok((work, _copy)), Some(turn)) => Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await,
+        (Ok((work, _copy)), Some(turn)) => {
+            Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await
+        }
     };
     drop(output);
     match (ending, writer.await) {
@@ -80,7 +92,11 @@ pub(super) async fn run_command(
 }
 
 /// Runs a command while its service is drained. An error means that it has not started.
-async fn roll_out(mut turn: Turn<'_>, command: impl Future<Output = Result<Ending, Halt>>, stop: &Notify) -> Result<Ending, Halt> {
+async fn roll_out(
+    mut turn: Turn<'_>,
+    command: impl Future<Output = Result<Ending, Halt>>,
+    stop: &Notify,
+) -> Result<Ending, Halt> {
     turn.take_out(stop.notified()).await?;
     let mut ending = match command.await {
         Ok(ending) => ending,
@@ -105,11 +121,25 @@ async fn roll_out(mut turn: Turn<'_>, command: impl Future<Output = Result<Endin
 
 impl Work {
     /// The error is for people.
-    async fn prepare(order: &Order, host: &NodeName, method: Option<Method>) -> Result<Self, String> {
+    async fn prepare(
+        order: &Order,
+        host: &NodeName,
+        method: Option<Method>,
+    ) -> Result<Self, String> {
         let mut spec = order.run.request.spec.clone();
         let executable = match method {
-            None => return Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
-            Some(Method::Handler(handler)) => return Ok(Work::Handler { handler, file: None }),
+            None => {
+                return Err(format!(
+                    "this host has no method {}; `hivemind runs hosts` lists its methods",
+                    spec.method
+                ));
+            }
+            Some(Method::Handler(handler)) => {
+                return Ok(Work::Handler {
+                    handler,
+                    file: None,
+                });
+            }
             Some(Method::ShellCommand) => None,
             Some(Method::Executable(path)) => Some(path),
         };
@@ -117,19 +147,37 @@ impl Work {
         let id = order.id;
         let host = host.clone();
         // A look-up of a user may wait for the network.
-        let process = spawn_blocking(move || process_of(id, &spec, &host, executable)).await.map_err(|error| error.to_string())??;
-        Ok(Work::Process { process: Box::new(process), input })
+        let process = spawn_blocking(move || process_of(id, &spec, &host, executable))
+            .await
+            .map_err(|error| error.to_string())??;
+        Ok(Work::Process {
+            process: Box::new(process),
+            input,
+        })
     }
 
     /// Gives the command its file, which lasts as long as the result. The error is for people.
-    async fn add_file(&mut self, fetched: Option<FetchedFile>) -> Result<Option<CheckedCopy>, String> {
-        let Some(fetched) = fetched else { return Ok(None) };
-        let user = if let Work::Process { process, .. } = self { process.user } else { None };
-        let copied = spawn_blocking(move || fetched.copy(user)).await.map_err(|error| error.to_string())?;
+    async fn add_file(
+        &mut self,
+        fetched: Option<FetchedFile>,
+    ) -> Result<Option<CheckedCopy>, String> {
+        let Some(fetched) = fetched else {
+            return Ok(None);
+        };
+        let user = if let Work::Process { process, .. } = self {
+            process.user
+        } else {
+            None
+        };
+        let copied = spawn_blocking(move || fetched.copy(user))
+            .await
+            .map_err(|error| error.to_string())?;
         let copy = copied.map_err(|error| error.to_string())?;
         match self {
             Work::Process { process, .. } => {
-                process.environment.insert("HIVEMIND_FILE".into(), copy.path.clone().into());
+                process
+                    .environment
+                    .insert("HIVEMIND_FILE".into(), copy.path.clone().into());
             }
             Work::Handler { file, .. } => *file = Some(copy.path.clone()),
         }
@@ -137,14 +185,27 @@ impl Work {
     }
 
     /// An error means that the command has not started.
-    async fn run(self, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: &Notify) -> Result<Ending, Halt> {
+    async fn run(
+        self,
+        order: &Order,
+        output: &mpsc::Sender<Vec<u8>>,
+        stop: &Notify,
+    ) -> Result<Ending, Halt> {
         let (end, leftovers) = match self {
-            Work::Process { process, input } => {
-                process.stream_with_input(input, output, stop.notified()).await.map_err(|error| Halt::Failed(error.to_string()))?
-            }
-            Work::Handler { handler, file } => (call_handler(handler, file, order, output, stop.notified()).await, Vec::new()),
+            Work::Process { process, input } => process
+                .stream_with_input(input, output, stop.notified())
+                .await
+                .map_err(|error| Halt::Failed(error.to_string()))?,
+            Work::Handler { handler, file } => (
+                call_handler(handler, file, order, output, stop.notified()).await,
+                Vec::new(),
+            ),
         };
-        Ok(Ending { end, leftovers, remarks: Vec::new() })
+        Ok(Ending {
+            end,
+            leftovers,
+            remarks: Vec::new(),
+        })
     }
 }
 
@@ -158,7 +219,13 @@ async fn call_handler(
     let spec = &order.run.request.spec;
     // The handler gets a channel of its own, since it may keep that after its end.
     let (sender, mut pieces) = mpsc::channel(1);
-    let call = Call { id: order.id, domain: spec.domain.clone(), arguments: spec.arguments.clone(), file, output: sender };
+    let call = Call {
+        id: order.id,
+        domain: spec.domain.clone(),
+        arguments: spec.arguments.clone(),
+        file,
+        output: sender,
+    };
     let mut task = JoinSet::new();
     // Not supervised: a panic is the result of the command.
     task.spawn(async move { handler(call).await });
@@ -187,37 +254,82 @@ async fn call_handler(
 }
 
 /// The process of a method's executable, or of the program in the first argument. The error is for people.
-fn process_of(id: RunId, spec: &RunSpec, host: &NodeName, executable: Option<PathBuf>) -> Result<Process, String> {
+fn process_of(
+    id: RunId,
+    spec: &RunSpec,
+    host: &NodeName,
+    executable: Option<PathBuf>,
+) -> Result<Process, String> {
     let folder = Path::new(spec.folder.as_deref().unwrap_or("/"));
     if !folder.is_dir() {
         return Err(format!("this host has no folder {}", folder.display()));
     }
     let (program, arguments) = match executable {
-        Some(path) => (check_protected(&path).map(|()| path).map_err(|error| error.to_string())?, &spec.arguments[..]),
+        Some(path) => (
+            check_protected(&path)
+                .map(|()| path)
+                .map_err(|error| error.to_string())?,
+            &spec.arguments[..],
+        ),
         None => (find_program(spec, folder)?, &spec.arguments[1..]),
     };
     let mut process = Process::new([program]);
     let own = Uid::effective();
     let user = match &spec.user {
-        Some(name) => Some(User::from_name(name).ok().flatten().ok_or_else(|| format!("this host has no user {name}"))?),
+        Some(name) => Some(
+            User::from_name(name)
+                .ok()
+                .flatten()
+                .ok_or_else(|| format!("this host has no user {name}"))?,
+        ),
         None => User::from_uid(own).ok().flatten(),
     };
     if let Some(user) = user {
         if user.uid != own && !own.is_root() {
-            return Err(format!("commands do not run as root on this host, so they cannot become the user {}", user.name));
+            return Err(format!(
+                "commands do not run as root on this host, so they cannot become the user {}",
+                user.name
+            ));
         }
         process.user = (user.uid != own).then(|| (user.uid.as_raw(), user.gid.as_raw()));
-        let variables = [("HOME", user.dir.into()), ("USER", user.name.clone().into()), ("LOGNAME", user.name.into())];
-        process.environment.extend(variables.map(|(name, value)| (name.into(), value)));
+        let variables = [
+            ("HOME", user.dir.into()),
+            ("USER", user.name.clone().into()),
+            ("LOGNAME", user.name.into()),
+        ];
+        process
+            .environment
+            .extend(variables.map(|(name, value)| (name.into(), value)));
     }
-    let own_variables = [("HIVEMIND_RUN".to_owned(), id.to_string()), ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host))];
-    process.environment.extend(own_variables.iter().chain(&spec.environment).map(|(name, value)| (name.into(), value.into())));
+    let own_variables = [
+        ("HIVEMIND_RUN".to_owned(), id.to_string()),
+        ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host)),
+    ];
+    process.environment.extend(
+        own_variables
+            .iter()
+            .chain(&spec.environment)
+            .map(|(name, value)| (name.into(), value.into())),
+    );
     let limit = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
     let output = usize::try_from(spec.max_output).unwrap_or(usize::MAX);
-    let limits =
-        Limits { output, memory: limit(spec.max_memory), processes: limit(spec.max_processes), file_size: limit(spec.max_file_size) };
-    let (arguments, deadline) = (arguments.iter().map(Into::into).collect(), Duration::from_millis(spec.timeout_ms));
-    Ok(Process { arguments, folder: folder.into(), deadline, limits, ..process })
+    let limits = Limits {
+        output,
+        memory: limit(spec.max_memory),
+        processes: limit(spec.max_processes),
+        file_size: limit(spec.max_file_size),
+    };
+    let (arguments, deadline) = (
+        arguments.iter().map(Into::into).collect(),
+        Duration::from_millis(spec.timeout_ms),
+    );
+    Ok(Process {
+        arguments,
+        folder: folder.into(),
+        deadline,
+        limits,
+        ..process
+    })
 }
 
 /// Finds the program like a shell.
@@ -226,35 +338,77 @@ fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
     if name.contains('/') {
         return Ok(folder.join(name));
     }
-    let path = spec.environment.iter().rfind(|(variable, _)| variable == "PATH").map_or(DEFAULT_PATH, |(_, path)| path);
-    path.split(':').map(|directory| folder.join(directory).join(name)).find(|program| program.is_file()).ok_or_else(|| {
-        let hint = if name.contains(' ') { "; no shell splits the command, so write `-- sh -c '…'` to get one" } else { "" };
-        format!("this host has no program `{name}`{hint}")
-    })
+    let path = spec
+        .environment
+        .iter()
+        .rfind(|(variable, _)| variable == "PATH")
+        .map_or(DEFAULT_PATH, |(_, path)| path);
+    path.split(':')
+        .map(|directory| folder.join(directory).join(name))
+        .find(|program| program.is_file())
+        .ok_or_else(|| {
+            let hint = if name.contains(' ') {
+                "; no shell splits the command, so write `-- sh -c '…'` to get one"
+            } else {
+                ""
+            };
+            format!("this host has no program `{name}`{hint}")
+        })
 }
 
-fn result_of(Ending { end, leftovers, remarks }: Ending, printed: Printed, spec: &RunSpec) -> TargetResult {
-    let Printed { mut summary, is_cut, error } = printed;
-    let (end, reason) = match if is_cut { ProcessEnd::OutputLimitExceeded } else { end } {
+fn result_of(
+    Ending {
+        end,
+        leftovers,
+        remarks,
+    }: Ending,
+    printed: Printed,
+    spec: &RunSpec,
+) -> TargetResult {
+    let Printed {
+        mut summary,
+        is_cut,
+        error,
+    } = printed;
+    let (end, reason) = match if is_cut {
+        ProcessEnd::OutputLimitExceeded
+    } else {
+        end
+    } {
         ProcessEnd::Exited(status) => (End::Done(status), None),
-        ProcessEnd::Signaled(signal) if signal == Signal::XFSZ.as_raw() => {
-            (End::Done(128 + signal), Some("stopped because a file became too large; --max-file-size allows more".to_owned()))
-        }
-        ProcessEnd::Signaled(signal) => (End::Done(128 + signal), Some(format!("killed by signal {signal}"))),
+        ProcessEnd::Signaled(signal) if signal == Signal::XFSZ.as_raw() => (
+            End::Done(128 + signal),
+            Some("stopped because a file became too large; --max-file-size allows more".to_owned()),
+        ),
+        ProcessEnd::Signaled(signal) => (
+            End::Done(128 + signal),
+            Some(format!("killed by signal {signal}")),
+        ),
         ProcessEnd::DeadlineExceeded => {
             let timeout = duration_text::format(Duration::from_millis(spec.timeout_ms));
-            (End::Done(LIMIT_STATUS), Some(format!("stopped after {timeout}; --timeout allows more")))
+            (
+                End::Done(LIMIT_STATUS),
+                Some(format!("stopped after {timeout}; --timeout allows more")),
+            )
         }
-        ProcessEnd::OutputLimitExceeded => {
-            (End::Done(LIMIT_STATUS), Some(format!("stopped after {} bytes of output; --max-output allows more", spec.max_output)))
-        }
+        ProcessEnd::OutputLimitExceeded => (
+            End::Done(LIMIT_STATUS),
+            Some(format!(
+                "stopped after {} bytes of output; --max-output allows more",
+                spec.max_output
+            )),
+        ),
         ProcessEnd::Stopped => (End::Cancelled, None),
     };
     if end == End::Done(0) {
         summary.excerpt = Bytes::new();
     }
     let killed = leftovers.first().map(|name| {
-        let others = if leftovers.len() > 1 { format!(" and {} more", leftovers.len() - 1) } else { String::new() };
+        let others = if leftovers.len() > 1 {
+            format!(" and {} more", leftovers.len() - 1)
+        } else {
+            String::new()
+        };
         format!("killed what it left running: {name}{others}; start such jobs with `setsid`")
     });
     let reasons: Vec<String> = reason
@@ -263,5 +417,8 @@ fn result_of(Ending { end, leftovers, remarks }: Ending, printed: Printed, spec:
         .chain(error.map(|error| format!("the host could not store all output: {error}")))
         .chain(remarks)
         .collect();
-    TargetResult { output: Some(summary), ..TargetResult::new(end, reasons.join("; ")) }
+    TargetResult {
+        output: Some(summary),
+        ..TargetResult::new(end, reasons.join("; "))
+    }
 }

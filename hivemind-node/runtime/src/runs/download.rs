@@ -28,7 +28,8 @@ use crate::handle::pipeline::{Pipeline, max_piece};
 use crate::handle::run_files::LocalFile;
 
 /// The pause while another host fetches, or the link is down. It is random, so that two hosts do not give way to each other for ever.
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
+const PAUSES: Backoff =
+    Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
 /// After this time, a host with the turn asks the others again. One with more of the file may have returned.
 const TURN_TIME: Duration = Duration::from_secs(30);
 /// The pauses between the reports of progress. A long download has a slow link, on which their bytes count.
@@ -41,11 +42,15 @@ const MAX_ATTEMPTS: usize = 3;
 /// Why a host refuses a run with a file.
 #[derive(Debug, Error)]
 pub(super) enum DownloadError {
-    #[error("this host has no room for the file, which needs twice its size; free space on the disk of its data folder")]
+    #[error(
+        "this host has no room for the file, which needs twice its size; free space on the disk of its data folder"
+    )]
     NoRoom,
     #[error("this host cannot store the file: {0}")]
     Disk(io::Error),
-    #[error("the file was damaged on this host each time that it was fetched; check the disk of its data folder")]
+    #[error(
+        "the file was damaged on this host each time that it was fetched; check the disk of its data folder"
+    )]
     Damaged,
     #[error("this host cannot fetch the file: {0}")]
     Refused(ClientError),
@@ -53,7 +58,11 @@ pub(super) enum DownloadError {
 
 impl From<io::Error> for DownloadError {
     fn from(error: io::Error) -> Self {
-        if error.kind() == io::ErrorKind::StorageFull { DownloadError::NoRoom } else { DownloadError::Disk(error) }
+        if error.kind() == io::ErrorKind::StorageFull {
+            DownloadError::NoRoom
+        } else {
+            DownloadError::Disk(error)
+        }
     }
 }
 
@@ -70,7 +79,12 @@ pub(super) fn can_pass(error: &ClientError) -> bool {
 /// Returns when the file has its signed length, and is as it has arrived. The executor checks the signed hash.
 pub(super) async fn fetch(node: &NodeHandle, file: &Arc<LocalFile>) -> Result<(), DownloadError> {
     let (length, lengths) = watch::channel(file.check(node.disk_budget.clone()).await?);
-    let mut download = Download { node, file, length, size: PieceSize::default() };
+    let mut download = Download {
+        node,
+        file,
+        length,
+        size: PieceSize::default(),
+    };
     tokio::select! {
         result = download.run() => result,
         () = report_progress(node, file, lengths) => unreachable!("the download has the sender"),
@@ -101,7 +115,8 @@ impl Download<'_> {
             }
             attempts += 1;
             self.fetch_rest().await?;
-            self.length.send_replace(self.file.check(self.node.disk_budget.clone()).await?);
+            self.length
+                .send_replace(self.file.check(self.node.disk_budget.clone()).await?);
         }
         Ok(())
     }
@@ -110,7 +125,8 @@ impl Download<'_> {
         let mut peers = FilePeers::default();
         while self.missing() > 0 {
             let share = peers.ask(self.node, self.file, self.length()).await;
-            let wants_turn = share == Share::Nothing && self.node.view().is_some_and(|view| has_link(&view));
+            let wants_turn =
+                share == Share::Nothing && self.node.view().is_some_and(|view| has_link(&view));
             let had_claimed = self.file.has_turn.swap(wants_turn, Ordering::SeqCst);
             if let Share::Piece(bytes) = share {
                 self.append(bytes).await?;
@@ -131,15 +147,25 @@ impl Download<'_> {
         let start = Instant::now();
         let id = self.file.offer.id;
         let region = self.node.region(RegionName::GLOBAL);
-        let read = |offset: u64, max: u64| region.read(requests::ReadRunFile { id, offset, max }, Consistency::Stale);
-        let mut pieces = Pipeline::new(self.length()..self.file.signed.bytes(), max_piece(self.node));
+        let read = |offset: u64, max: u64| {
+            region.read(
+                requests::ReadRunFile { id, offset, max },
+                Consistency::Stale,
+            )
+        };
+        let mut pieces = Pipeline::new(
+            self.length()..self.file.signed.bytes(),
+            max_piece(self.node),
+        );
         loop {
             if start.elapsed() >= TURN_TIME {
                 pieces.drain();
             }
             match pieces.next(&mut self.size, &read).await {
                 // After a short piece, the next one would leave a hole.
-                Ok(Some((range, bytes))) if range.start == self.length() => self.append(bytes).await?,
+                Ok(Some((range, bytes))) if range.start == self.length() => {
+                    self.append(bytes).await?
+                }
                 Ok(_) => break,
                 Err(error) if can_pass(&error) => {
                     self.file.has_turn.store(false, Ordering::SeqCst);
@@ -154,7 +180,9 @@ impl Download<'_> {
 
     async fn append(&self, bytes: Bytes) -> io::Result<()> {
         let end = self.length() + bytes.len() as u64;
-        self.file.append(self.length(), bytes, self.node.disk_budget.clone()).await?;
+        self.file
+            .append(self.length(), bytes, self.node.disk_budget.clone())
+            .await?;
         self.length.send_replace(end);
         Ok(())
     }
@@ -171,7 +199,11 @@ async fn report_progress(node: &NodeHandle, file: &LocalFile, mut lengths: watch
 
 async fn report(node: &NodeHandle, file: &LocalFile, bytes: u64) {
     node.wait_for_view(has_link).await;
-    let report = requests::ReportReceived { id: file.offer.id, host: node.status().machine.name, bytes };
+    let report = requests::ReportReceived {
+        id: file.offer.id,
+        host: node.status().machine.name,
+        bytes,
+    };
     // It is only for people, and no decision depends on it.
     let _ = node.region(RegionName::GLOBAL).propose(report).await;
 }
@@ -194,7 +226,10 @@ pub(super) async fn keep(node: &NodeHandle, file: &LocalFile) {
 pub(super) async fn until_unneeded(node: &NodeHandle, file: &LocalFile) {
     let mut pauses = CHECKS;
     loop {
-        if timeout(pauses.next_delay(), file.ended.notified()).await.is_ok() {
+        if timeout(pauses.next_delay(), file.ended.notified())
+            .await
+            .is_ok()
+        {
             pauses.reset();
         } else if !is_needed(node, file).await {
             return;
@@ -210,7 +245,16 @@ async fn is_needed(node: &NodeHandle, file: &LocalFile) -> bool {
             let mut hosts = hosts_aboard(&view);
             hosts.push(node.status().machine.name);
             // A voter that lags would not know the run.
-            match region.read(requests::IsRunOpen { id: file.offer.id, hosts }, Consistency::Latest).await {
+            match region
+                .read(
+                    requests::IsRunOpen {
+                        id: file.offer.id,
+                        hosts,
+                    },
+                    Consistency::Latest,
+                )
+                .await
+            {
                 Err(error) if can_pass(&error) => {}
                 answer => return answer != Ok(false),
             }
@@ -225,7 +269,14 @@ fn hosts_aboard(view: &View) -> Vec<NodeName> {
     if !view.cluster_state.is_aboard(view.node) {
         return Vec::new();
     }
-    let absent = view.cluster_state.absent_hosts().values().map(|host| &*host.member);
-    let others = view.members().chain(absent).filter(|host| host.site() == view.site() && host.node != view.node);
+    let absent = view
+        .cluster_state
+        .absent_hosts()
+        .values()
+        .map(|host| &*host.member);
+    let others = view
+        .members()
+        .chain(absent)
+        .filter(|host| host.site() == view.site() && host.node != view.node);
     others.map(|host| host.name.clone()).collect()
 }

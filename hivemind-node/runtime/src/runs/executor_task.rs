@@ -39,7 +39,8 @@ const OUTPUT_FOLDER: &str = "output";
 const FILES_FOLDER: &str = "files";
 
 /// Returns the name of the host and its current settings. The error is for people.
-pub(crate) type SettingsSource = Box<dyn Fn() -> Result<(NodeName, Commands), String> + Send + Sync>;
+pub(crate) type SettingsSource =
+    Box<dyn Fn() -> Result<(NodeName, Commands), String> + Send + Sync>;
 
 /// The end of something that went on in the background.
 enum Job {
@@ -71,7 +72,12 @@ pub(super) struct ExecutorTask {
 }
 
 impl ExecutorTask {
-    pub(super) fn new(folder: Option<PathBuf>, budget: DiskBudget, settings: SettingsSource, replies: mpsc::Sender<FromExecutor>) -> Self {
+    pub(super) fn new(
+        folder: Option<PathBuf>,
+        budget: DiskBudget,
+        settings: SettingsSource,
+        replies: mpsc::Sender<FromExecutor>,
+    ) -> Self {
         ExecutorTask {
             folder,
             budget,
@@ -86,7 +92,11 @@ impl ExecutorTask {
     }
 
     /// Handles requests until their channel is closed. Commands that still run are killed then, and also if the future is dropped.
-    pub(super) async fn run(mut self, mut requests: mpsc::Receiver<ToExecutor>, is_idle: watch::Sender<bool>) {
+    pub(super) async fn run(
+        mut self,
+        mut requests: mpsc::Receiver<ToExecutor>,
+        is_idle: watch::Sender<bool>,
+    ) {
         if let Some(folder) = &self.folder {
             remove_leftovers(&folder.join(FILES_FOLDER));
         }
@@ -104,10 +114,18 @@ impl ExecutorTask {
                     Err(Err(_cancelled)) => {}
                 },
             }
-            while let Some(output) = self.executor.as_mut().and_then(|(executor, _)| executor.poll_output()) {
+            while let Some(output) = self
+                .executor
+                .as_mut()
+                .and_then(|(executor, _)| executor.poll_output())
+            {
                 self.perform(output);
             }
-            is_idle.send_replace(self.executor.as_ref().is_none_or(|(executor, _)| executor.is_idle()));
+            is_idle.send_replace(
+                self.executor
+                    .as_ref()
+                    .is_none_or(|(executor, _)| executor.is_idle()),
+            );
         }
     }
 
@@ -119,12 +137,24 @@ impl ExecutorTask {
     fn prepare(&mut self) -> Result<(), String> {
         self.commands = Commands::default();
         let (host, commands) = (self.settings)()?;
-        let is_outdated = |(executor, known): &(Executor, NodeName)| *known != host && executor.is_idle();
+        let is_outdated =
+            |(executor, known): &(Executor, NodeName)| *known != host && executor.is_idle();
         if self.executor.as_ref().is_none_or(is_outdated) {
-            let journal = self.folder.as_deref().map(read_journal).transpose()?.unwrap_or_default();
+            let journal = self
+                .folder
+                .as_deref()
+                .map(read_journal)
+                .transpose()?
+                .unwrap_or_default();
             // Any key can verify the signatures of others.
-            let (keys, seed) = (Arc::new(Ed25519Keys::from_seed(&[0; 32])), u64::from_le_bytes(random_bytes()));
-            self.executor = Some((Executor::new(host.clone(), journal, keys, Settings::default(), seed), host));
+            let (keys, seed) = (
+                Arc::new(Ed25519Keys::from_seed(&[0; 32])),
+                u64::from_le_bytes(random_bytes()),
+            );
+            self.executor = Some((
+                Executor::new(host.clone(), journal, keys, Settings::default(), seed),
+                host,
+            ));
         }
         self.commands = commands;
         Ok(())
@@ -134,11 +164,19 @@ impl ExecutorTask {
         let id = order.id;
         let nonce = order.run.request.nonce;
         if let Err(reason) = self.prepare() {
-            self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
+            self.reply(FromExecutor::Report(RunReport {
+                id,
+                nonce,
+                progress: Progress::declined(reason),
+            }));
         }
         // Without settings, it allows nothing, and still reports what runs or has ended.
         if let Some((executor, _)) = &mut self.executor {
-            executor.handle_order(order, &self.commands.allow, Clock::starting_now().now().wall);
+            executor.handle_order(
+                order,
+                &self.commands.allow,
+                Clock::starting_now().now().wall,
+            );
         }
     }
 
@@ -149,10 +187,14 @@ impl ExecutorTask {
                 self.file_paths.insert(order.run.request.nonce, path);
                 self.handle_order(order);
             }
-            ToExecutor::ReadOutput(_) | ToExecutor::ReadOutputEnd(_) if self.jobs.len() >= MAX_JOBS => {}
+            ToExecutor::ReadOutput(_) | ToExecutor::ReadOutputEnd(_)
+                if self.jobs.len() >= MAX_JOBS => {}
             ToExecutor::ReadOutput(request) => {
                 // A command that has just started has no file yet.
-                let empty = self.running.contains_key(&request.nonce).then(OutputChunk::default);
+                let empty = self
+                    .running
+                    .contains_key(&request.nonce)
+                    .then(OutputChunk::default);
                 let (store, OutputRequest { nonce, offset, .. }) = (self.store(), request);
                 self.jobs.spawn_blocking(move || {
                     let chunk = store.and_then(|store| store.read(nonce, offset).ok());
@@ -180,7 +222,9 @@ impl ExecutorTask {
     }
 
     fn store(&self) -> Option<OutputStore> {
-        self.folder.as_ref().map(|folder| OutputStore::new(folder.join(OUTPUT_FOLDER), self.budget.clone()))
+        self.folder
+            .as_ref()
+            .map(|folder| OutputStore::new(folder.join(OUTPUT_FOLDER), self.budget.clone()))
     }
 
     fn handle_job(&mut self, job: Job) {
@@ -199,30 +243,61 @@ impl ExecutorTask {
         match output {
             ExecutorOutput::Report(report) => self.reply(FromExecutor::Report(report)),
             ExecutorOutput::Save(journal) => {
-                let (folder, running): (_, Vec<u128>) = (self.folder.clone(), self.running.keys().copied().collect());
-                self.jobs.spawn_blocking(move || Job::Saved(write_journal(folder.as_deref(), &journal, &running)));
+                let (folder, running): (_, Vec<u128>) =
+                    (self.folder.clone(), self.running.keys().copied().collect());
+                self.jobs.spawn_blocking(move || {
+                    Job::Saved(write_journal(folder.as_deref(), &journal, &running))
+                });
             }
             ExecutorOutput::Start(order) => self.start(order),
-            ExecutorOutput::Stop(nonce) => self.running.get(&nonce).into_iter().for_each(|command| command.stop.notify_one()),
+            ExecutorOutput::Stop(nonce) => self
+                .running
+                .get(&nonce)
+                .into_iter()
+                .for_each(|command| command.stop.notify_one()),
         }
     }
 
     fn start(&mut self, order: Order) {
-        let Some((store, (_, host))) = self.store().zip(self.executor.as_ref()) else { return };
+        let Some((store, (_, host))) = self.store().zip(self.executor.as_ref()) else {
+            return;
+        };
         let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
-        let (host, method, stop) = (host.clone(), self.commands.find(&spec.method), Arc::new(Notify::new()));
+        let (host, method, stop) = (
+            host.clone(),
+            self.commands.find(&spec.method),
+            Arc::new(Notify::new()),
+        );
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
         let (rollout_replies, replies) = mpsc::channel(QUEUE);
-        let daemon =
-            spec.rollout.as_ref().map(|rollout| DaemonLink::new(order.id, nonce, rollout.service.clone(), self.replies.clone(), replies));
-        self.running.insert(nonce, RunningCommand { stop: Arc::clone(&stop), rollout_replies });
-        let (running, old_output): (Vec<u128>, _) = (self.running.keys().copied().collect(), store.clone());
-        let file = spec.file.clone().zip(self.folder.as_ref()).map(|(signed, folder)| FetchedFile {
-            signed,
-            source: self.file_paths.get(&nonce).cloned(),
-            copies: folder.join(FILES_FOLDER),
-            budget: self.budget.clone(),
+        let daemon = spec.rollout.as_ref().map(|rollout| {
+            DaemonLink::new(
+                order.id,
+                nonce,
+                rollout.service.clone(),
+                self.replies.clone(),
+                replies,
+            )
         });
+        self.running.insert(
+            nonce,
+            RunningCommand {
+                stop: Arc::clone(&stop),
+                rollout_replies,
+            },
+        );
+        let (running, old_output): (Vec<u128>, _) =
+            (self.running.keys().copied().collect(), store.clone());
+        let file = spec
+            .file
+            .clone()
+            .zip(self.folder.as_ref())
+            .map(|(signed, folder)| FetchedFile {
+                signed,
+                source: self.file_paths.get(&nonce).cloned(),
+                copies: folder.join(FILES_FOLDER),
+                budget: self.budget.clone(),
+            });
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
@@ -238,19 +313,26 @@ fn read_journal(folder: &Path) -> Result<Journal, String> {
     let path = folder.join("journal");
     let reason = match atomic_file::read(&path) {
         Ok(None) => return Ok(Journal::default()),
-        Ok(Some(content)) if Journal::is_newer(&content) => "a newer version of hivemind wrote it. Install that version".to_owned(),
+        Ok(Some(content)) if Journal::is_newer(&content) => {
+            "a newer version of hivemind wrote it. Install that version".to_owned()
+        }
         Ok(Some(content)) => match Journal::decode(&content) {
             Ok(journal) => return Ok(journal),
             Err(error) => format!("{error}. Cancel its open runs, and move the file aside"),
         },
         Err(error) => format!("{error}. Check its permissions and the disk"),
     };
-    Err(format!("this host runs no commands, because it cannot read {}: {reason}", path.display()))
+    Err(format!(
+        "this host runs no commands, because it cannot read {}: {reason}",
+        path.display()
+    ))
 }
 
 /// On a full disk, the output of all commands but the `running` ones makes room. So a command can still repair the host.
 fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
-    let folder = folder.ok_or("this node has no data folder, so it could not remember that it has started a command")?;
+    let folder = folder.ok_or(
+        "this node has no data folder, so it could not remember that it has started a command",
+    )?;
     let write = || -> io::Result<()> {
         if !folder.exists() {
             DirBuilder::new().mode(0o700).create(folder)?;
@@ -265,7 +347,12 @@ fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Res
         }
         _ => Err(error),
     });
-    written.map_err(|error| format!("the host cannot record the command in {}: {error}", folder.display()))
+    written.map_err(|error| {
+        format!(
+            "the host cannot record the command in {}: {error}",
+            folder.display()
+        )
+    })
 }
 
 #[cfg(test)]
@@ -278,10 +365,19 @@ mod tests {
         hivemind_types::testing::Format::new("executor", 1_u8)
             .with::<ToExecutor>("Request")
             .with::<FromExecutor>("Reply")
-            .with_added_variant("FromExecutor::Rollout", "only for a rollout, which needs the feature v0-1-3")
+            .with_added_variant(
+                "FromExecutor::Rollout",
+                "only for a rollout, which needs the feature v0-1-3",
+            )
             .with_added_variant("ToExecutor::Rollout", "only as the reply to that")
-            .with_added_variant("ToExecutor::OrderWithFile", "an older service refuses the offer of such a run")
-            .with_added_variant("ToExecutor::ReadOutputEnd", "an older service refuses the offer of such a run")
+            .with_added_variant(
+                "ToExecutor::OrderWithFile",
+                "an older service refuses the offer of such a run",
+            )
+            .with_added_variant(
+                "ToExecutor::ReadOutputEnd",
+                "an older service refuses the offer of such a run",
+            )
             .with_added_variant("FromExecutor::OutputEnd", "only as the reply to that")
             .assert_unchanged();
     }

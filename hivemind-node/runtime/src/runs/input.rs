@@ -17,8 +17,12 @@ const FOLDER_PREFIX: &str = "/dev/null/upgrade-hivemind-to-use-stdin";
 
 /// Adds input to a valid command of the method `shellcommand`.
 pub fn add_input(spec: &mut RunSpec, input: &[u8]) {
-    spec.folder = Some(format!("{FOLDER_PREFIX}{}", spec.folder.as_deref().unwrap_or_default()));
-    spec.environment.push((VARIABLE.to_owned(), BASE64.encode(input)));
+    spec.folder = Some(format!(
+        "{FOLDER_PREFIX}{}",
+        spec.folder.as_deref().unwrap_or_default()
+    ));
+    spec.environment
+        .push((VARIABLE.to_owned(), BASE64.encode(input)));
 }
 
 /// The folder that the sender has chosen.
@@ -29,14 +33,21 @@ pub fn chosen_folder(spec: &RunSpec) -> Option<&str> {
 
 /// Removes the input from a command, and returns it as a file in memory. The error is for people.
 pub(super) fn take_input(spec: &mut RunSpec) -> Result<Option<File>, String> {
-    if !spec.folder.as_ref().is_some_and(|folder| folder.starts_with(FOLDER_PREFIX)) {
+    if !spec
+        .folder
+        .as_ref()
+        .is_some_and(|folder| folder.starts_with(FOLDER_PREFIX))
+    {
         return Ok(None);
     }
     spec.folder = chosen_folder(spec).map(str::to_owned);
     let encoded = spec.environment.pop_if(|(name, _)| name == VARIABLE);
     let input = encoded.and_then(|(_, encoded)| BASE64.decode(encoded.as_bytes()).ok());
-    let input = input.ok_or("this host cannot read the input of the command; upgrade hivemind there")?;
-    file_with(&input).map(Some).map_err(|error| format!("this host cannot store the input of the command: {error}"))
+    let input =
+        input.ok_or("this host cannot read the input of the command; upgrade hivemind there")?;
+    file_with(&input)
+        .map(Some)
+        .map_err(|error| format!("this host cannot store the input of the command: {error}"))
 }
 
 /// Unlike a pipe, the file can be opened as `/dev/stdin` by a program of another user.
@@ -59,13 +70,22 @@ mod tests {
     fn a_host_gets_the_command_and_the_input_that_were_sent() {
         for folder in [None, Some("/"), Some("/tmp"), Some("/../../tmp")] {
             let mut chosen = RunSpec::program(["cat"]);
-            (chosen.folder, chosen.environment) = (folder.map(str::to_owned), vec![(VARIABLE.to_owned(), "its own".to_owned())]);
+            (chosen.folder, chosen.environment) = (
+                folder.map(str::to_owned),
+                vec![(VARIABLE.to_owned(), "its own".to_owned())],
+            );
             assert!(take_input(&mut chosen.clone()).unwrap().is_none());
             let mut sent = chosen.clone();
             add_input(&mut sent, b"a\0\n");
             assert_eq!(sent.check(), Ok(()));
-            assert!(!Path::new(sent.folder.as_ref().unwrap()).is_dir(), "an older host would run the command");
-            assert_eq!(io::read_to_string(take_input(&mut sent).unwrap().unwrap()).unwrap(), "a\0\n");
+            assert!(
+                !Path::new(sent.folder.as_ref().unwrap()).is_dir(),
+                "an older host would run the command"
+            );
+            assert_eq!(
+                io::read_to_string(take_input(&mut sent).unwrap().unwrap()).unwrap(),
+                "a\0\n"
+            );
             assert_eq!(sent, chosen);
         }
     }

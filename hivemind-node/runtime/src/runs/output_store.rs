@@ -43,15 +43,29 @@ impl OutputStore {
     }
 
     /// Writes the output of a command until the channel is closed, or has brought more than `limit` bytes. A full disk does not stop it.
-    pub(super) fn write(&self, nonce: u128, mut pieces: mpsc::Receiver<Vec<u8>>, limit: u64) -> Printed {
-        let create = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(self.path(nonce));
+    pub(super) fn write(
+        &self,
+        nonce: u128,
+        mut pieces: mpsc::Receiver<Vec<u8>>,
+        limit: u64,
+    ) -> Printed {
+        let create = || {
+            OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(true)
+                .mode(0o600)
+                .open(self.path(nonce))
+        };
         let mut file = fs::create_dir_all(&self.folder).and_then(|()| create());
-        let (mut hasher, mut bytes, mut excerpt, mut is_cut) = (Hasher::default(), 0, Vec::new(), false);
+        let (mut hasher, mut bytes, mut excerpt, mut is_cut) =
+            (Hasher::default(), 0, Vec::new(), false);
         while !is_cut && let Some(mut piece) = pieces.blocking_recv() {
             is_cut = piece.len() as u64 > limit - bytes;
             piece.truncate((limit - bytes) as usize);
             file = file.and_then(|mut file| {
-                self.budget.check_growth(DiskUse::RunOutput, bytes, piece.len() as u64)?;
+                self.budget
+                    .check_growth(DiskUse::RunOutput, bytes, piece.len() as u64)?;
                 file.write_all(&piece).map(|()| file)
             });
             hasher.update(&piece);
@@ -59,20 +73,37 @@ impl OutputStore {
             excerpt.extend_from_slice(&piece[piece.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
             excerpt.drain(..excerpt.len().saturating_sub(MAX_EXCERPT_BYTES));
         }
-        Printed { summary: OutputSummary { bytes, hash: hasher.digest(), excerpt: excerpt.into() }, is_cut, error: file.err() }
+        Printed {
+            summary: OutputSummary {
+                bytes,
+                hash: hasher.digest(),
+                excerpt: excerpt.into(),
+            },
+            is_cut,
+            error: file.err(),
+        }
     }
 
     pub(super) fn read(&self, nonce: u128, offset: u64) -> io::Result<OutputChunk> {
         let mut file = File::open(self.path(nonce))?;
         let (total, mut bytes) = (file.metadata()?.len(), Vec::new());
         file.seek(SeekFrom::Start(offset.min(total)))?;
-        file.take(total.saturating_sub(offset).min(MAX_CHUNK_BYTES as u64)).read_to_end(&mut bytes)?;
-        Ok(OutputChunk { bytes: bytes.into(), total })
+        file.take(total.saturating_sub(offset).min(MAX_CHUNK_BYTES as u64))
+            .read_to_end(&mut bytes)?;
+        Ok(OutputChunk {
+            bytes: bytes.into(),
+            total,
+        })
     }
 
     /// The part that the voters can keep.
     pub(super) fn read_end(&self, nonce: u128) -> io::Result<OutputChunk> {
-        self.read(nonce, fs::metadata(self.path(nonce))?.len().saturating_sub(KEPT_OUTPUT_BYTES))
+        self.read(
+            nonce,
+            fs::metadata(self.path(nonce))?
+                .len()
+                .saturating_sub(KEPT_OUTPUT_BYTES),
+        )
     }
 
     /// Removes the oldest files above the limits, except those of the `running` commands.
@@ -80,7 +111,11 @@ impl OutputStore {
         // Each command gets an allowance, and these must not add up.
         let allowance = self.budget.allowance();
         let has_room = self.budget.check(DiskUse::RunOutput, allowance).is_ok();
-        self.keep_newest(MAX_FILES, if has_room { MAX_BYTES } else { allowance }, running);
+        self.keep_newest(
+            MAX_FILES,
+            if has_room { MAX_BYTES } else { allowance },
+            running,
+        );
     }
 
     /// Removes all files, except those of the `running` commands.
@@ -90,8 +125,16 @@ impl OutputStore {
 
     fn keep_newest(&self, max_files: usize, max_bytes: u64, running: &[u128]) {
         let running: BTreeSet<PathBuf> = running.iter().map(|nonce| self.path(*nonce)).collect();
-        let files = fs::read_dir(&self.folder).into_iter().flatten().flatten().filter(|file| !running.contains(&file.path()));
-        let describe = |file: fs::DirEntry| file.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len(), file.path()));
+        let files = fs::read_dir(&self.folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|file| !running.contains(&file.path()));
+        let describe = |file: fs::DirEntry| {
+            file.metadata()
+                .ok()
+                .map(|metadata| (metadata.modified().ok(), metadata.len(), file.path()))
+        };
         let mut files: Vec<_> = files.filter_map(describe).collect();
         files.sort_unstable();
         let mut total = 0;
@@ -112,7 +155,9 @@ mod tests {
 
     fn write(store: &OutputStore, nonce: u128, pieces: &[&[u8]], limit: u64) -> Printed {
         let (sender, receiver) = mpsc::channel(8);
-        pieces.iter().for_each(|piece| sender.try_send(piece.to_vec()).unwrap());
+        pieces
+            .iter()
+            .for_each(|piece| sender.try_send(piece.to_vec()).unwrap());
         drop(sender);
         store.write(nonce, receiver, limit)
     }
@@ -123,10 +168,24 @@ mod tests {
         let store = OutputStore::new(folder.path().join("output"), DiskBudget::default());
         let printed = write(&store, 1, &[&[b'a'; 300], b"bcd"], 302);
         assert!(printed.is_cut && printed.error.is_none());
-        assert!(printed.summary.excerpt.len() == MAX_EXCERPT_BYTES && printed.summary.excerpt.ends_with(b"abc"));
-        assert_eq!(store.read(1, 299).unwrap(), OutputChunk { bytes: "abc".into(), total: 302 });
+        assert!(
+            printed.summary.excerpt.len() == MAX_EXCERPT_BYTES
+                && printed.summary.excerpt.ends_with(b"abc")
+        );
+        assert_eq!(
+            store.read(1, 299).unwrap(),
+            OutputChunk {
+                bytes: "abc".into(),
+                total: 302
+            }
+        );
         assert_eq!(store.read(1, u64::MAX).unwrap().bytes, "");
-        let failed = write(&OutputStore::new("/dev/null/output".into(), DiskBudget::default()), 1, &[&[b'a'; 300], b"bc"], 302);
+        let failed = write(
+            &OutputStore::new("/dev/null/output".into(), DiskBudget::default()),
+            1,
+            &[&[b'a'; 300], b"bc"],
+            302,
+        );
         assert!(failed.error.is_some() && !failed.is_cut);
         assert_eq!(failed.summary, printed.summary);
     }

@@ -33,6 +33,13 @@ pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Recei
 }
 
 async fn published_labels(node: &NodeHandle) -> Vec<String> {
-    let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
-    section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default().labels
+    let section = node
+        .query(|machine| machine.own_section(&HostServices::kind()))
+        .await
+        .ok()
+        .flatten();
+    section
+        .and_then(|body| HostServices::decode(&body).ok())
+        .unwrap_or_default()
+        .labels
 }

@@ -31,9 +31,15 @@ async fn exchange<Out: Serialize, In: DeserializeOwned>(
 ) -> io::Result<()> {
     let (mut reader, mut writer) = stream.split();
     let write = async {
-        while let Some(message) = if first.is_some() { first.take() } else { outgoing.recv().await } {
+        while let Some(message) = if first.is_some() {
+            first.take()
+        } else {
+            outgoing.recv().await
+        } {
             let bytes = codec::encode(&message);
-            writer.write_all(&[&(bytes.len() as u32).to_be_bytes()[..], &bytes].concat()).await?;
+            writer
+                .write_all(&[&(bytes.len() as u32).to_be_bytes()[..], &bytes].concat())
+                .await?;
         }
         Ok(())
     };
@@ -41,7 +47,8 @@ async fn exchange<Out: Serialize, In: DeserializeOwned>(
         loop {
             let mut bytes = vec![0; (reader.read_u32().await? as usize).min(MAX_MESSAGE_BYTES)];
             reader.read_exact(&mut bytes).await?;
-            let message = codec::decode::<In, MAX_MESSAGE_BYTES>(&bytes).map_err(io::Error::other)?;
+            let message =
+                codec::decode::<In, MAX_MESSAGE_BYTES>(&bytes).map_err(io::Error::other)?;
             if incoming.send(message).await.is_err() {
                 return Ok(());
             }
@@ -54,12 +61,26 @@ async fn exchange<Out: Serialize, In: DeserializeOwned>(
 }
 
 /// In the daemon: passes requests to the service, and connects again when there is the next one. `socket` returns the current path.
-pub(super) async fn connect(socket: impl Fn() -> PathBuf, mut requests: mpsc::Receiver<ToExecutor>, replies: mpsc::Sender<FromExecutor>) {
+pub(super) async fn connect(
+    socket: impl Fn() -> PathBuf,
+    mut requests: mpsc::Receiver<ToExecutor>,
+    replies: mpsc::Sender<FromExecutor>,
+) {
     while let Some(first) = requests.recv().await {
         let (path, start) = (socket(), Instant::now());
-        let exchanged = async { exchange(UnixStream::connect(&path).await?, (Some(first), &mut requests), &replies).await };
+        let exchanged = async {
+            exchange(
+                UnixStream::connect(&path).await?,
+                (Some(first), &mut requests),
+                &replies,
+            )
+            .await
+        };
         if let Err(error) = exchanged.await {
-            let problem = format!("the service at {} does not answer: {error}; see `systemctl status hivemind-commands`", path.display());
+            let problem = format!(
+                "the service at {} does not answer: {error}; see `systemctl status hivemind-commands`",
+                path.display()
+            );
             // An error means that the node stops.
             let _ = replies.send(FromExecutor::Methods(Err(problem))).await;
             sleep_until(start + CONNECT_INTERVAL).await;
@@ -77,18 +98,23 @@ pub async fn serve(
 ) -> io::Result<()> {
     use super::executor_task::{ExecutorTask, QUEUE};
 
-    let ((requests, received), (replies, mut to_send)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
+    let ((requests, received), (replies, mut to_send)) =
+        (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
     let budget = hivemind_storage::internal::DiskBudget::of(&folder);
     // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.
-    let mut executor = tokio::spawn(ExecutorTask::new(Some(folder), budget, settings, replies).run(received, idle_sender));
+    let mut executor = tokio::spawn(
+        ExecutorTask::new(Some(folder), budget, settings, replies).run(received, idle_sender),
+    );
     let mut daemon = Some(listener.accept().await?.0);
     loop {
         let connected = async {
             match daemon.take() {
                 // The daemon reports a failure, and connects again.
                 Some(stream) => drop(exchange(stream, (None, &mut to_send), &requests).await),
-                None if exits_when_idle => return is_idle.wait_for(|is_idle| *is_idle).await.is_ok(),
+                None if exits_when_idle => {
+                    return is_idle.wait_for(|is_idle| *is_idle).await.is_ok();
+                }
                 None => std::future::pending().await,
             }
             // The last request may still wait in the queue.

@@ -27,7 +27,9 @@ pub struct SigningKeyError;
 
 pub(super) fn random_bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
-    SystemRandom::new().fill(&mut bytes).expect("Linux has random numbers");
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .expect("Linux has random numbers");
     bytes
 }
 
@@ -49,9 +51,25 @@ impl SigningKey {
 
     /// Signs a command for these hosts, together with a random number and the time.
     #[doc(hidden)]
-    pub fn sign(&self, spec: RunSpec, targets: &[NodeName], cluster: ClusterId, now: Timestamp) -> SignedRun {
-        let (nonce, targets) = (u128::from_le_bytes(random_bytes()), TargetTree::new(targets.iter().cloned()).root());
-        RunRequest { cluster, nonce, created: now, targets, spec }.sign(&Ed25519Keys::from_seed(&self.0))
+    pub fn sign(
+        &self,
+        spec: RunSpec,
+        targets: &[NodeName],
+        cluster: ClusterId,
+        now: Timestamp,
+    ) -> SignedRun {
+        let (nonce, targets) = (
+            u128::from_le_bytes(random_bytes()),
+            TargetTree::new(targets.iter().cloned()).root(),
+        );
+        RunRequest {
+            cluster,
+            nonce,
+            created: now,
+            targets,
+            spec,
+        }
+        .sign(&Ed25519Keys::from_seed(&self.0))
     }
 }
 
@@ -59,8 +77,13 @@ impl FromStr for SigningKey {
     type Err = SigningKeyError;
 
     fn from_str(text: &str) -> Result<Self, SigningKeyError> {
-        let bytes = text_file::trimmed(text).strip_prefix(PREFIX).and_then(|hex| HEXLOWER.decode(hex.as_bytes()).ok());
-        bytes.and_then(|bytes| bytes.try_into().ok()).map(SigningKey).ok_or(SigningKeyError)
+        let bytes = text_file::trimmed(text)
+            .strip_prefix(PREFIX)
+            .and_then(|hex| HEXLOWER.decode(hex.as_bytes()).ok());
+        bytes
+            .and_then(|bytes| bytes.try_into().ok())
+            .map(SigningKey)
+            .ok_or(SigningKeyError)
     }
 }
 

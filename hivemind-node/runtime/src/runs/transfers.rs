@@ -73,7 +73,10 @@ impl Transfers {
     pub(super) fn new(node: &NodeHandle, data_folder: Option<&Path>) -> Self {
         // The root service has another working directory.
         let folder = data_folder.and_then(|folder| std::path::absolute(folder.join(FOLDER)).ok());
-        let files = folder.as_deref().map(LocalFile::load_all).unwrap_or_default();
+        let files = folder
+            .as_deref()
+            .map(LocalFile::load_all)
+            .unwrap_or_default();
         let mut transfers = Transfers {
             node: node.clone(),
             folder,
@@ -93,7 +96,9 @@ impl Transfers {
 
     /// Notes a request of the machine, and returns what the executor gets now.
     pub(super) fn handle_request(&mut self, request: ToExecutor) -> Option<ToExecutor> {
-        let ToExecutor::Order(order) = request else { return Some(request) };
+        let ToExecutor::Order(order) = request else {
+            return Some(request);
+        };
         let signed = &order.run.request;
         if signed.spec.file.is_some() || signed.spec.keeps_output {
             self.orders.insert(signed.nonce, order.clone());
@@ -113,11 +118,17 @@ impl Transfers {
 
     pub(super) fn handle_report(&mut self, report: RunReport) -> Option<Released> {
         let nonce = report.nonce;
-        let Some(order) = self.orders.get(&nonce) else { return Some(Released::ToVoters(report)) };
+        let Some(order) = self.orders.get(&nonce) else {
+            return Some(Released::ToVoters(report));
+        };
         let known_file = self.node.run_files.get(nonce);
         match &report.progress {
             Progress::Reached(TargetState::Taken { .. }) if !self.whole_files.contains(&nonce) => {
-                if let Some(file) = self.folder.as_ref().and_then(|folder| LocalFile::new(folder, order.clone())) {
+                if let Some(file) = self
+                    .folder
+                    .as_ref()
+                    .and_then(|folder| LocalFile::new(folder, order.clone()))
+                {
                     if known_file.is_none() {
                         self.fetch(Arc::new(file));
                     }
@@ -141,7 +152,9 @@ impl Transfers {
 
     /// Sends the end of the output that the executor has read.
     pub(super) fn handle_output(&mut self, nonce: u128, end: Option<OutputChunk>) {
-        let Some(mut report) = self.results.get(&nonce).cloned() else { return };
+        let Some(mut report) = self.results.get(&nonce).cloned() else {
+            return;
+        };
         if !self.sending.insert(nonce) {
             return;
         }
@@ -153,7 +166,10 @@ impl Transfers {
                 && let Progress::Reached(TargetState::Ended(result)) = &mut report.progress
             {
                 let separator = if result.reason.is_empty() { "" } else { "; " };
-                let reason = format!("{}{separator}the voters have not kept the output: {error}", result.reason);
+                let reason = format!(
+                    "{}{separator}the voters have not kept the output: {error}",
+                    result.reason
+                );
                 result.reason = TargetResult::new(result.end, reason).reason;
             }
             Job::OutputSent(report)
@@ -162,7 +178,9 @@ impl Transfers {
 
     fn fetch(&mut self, file: Arc<LocalFile>) {
         let node = self.node.clone();
-        node.run_files.lock().insert(file.nonce(), Arc::clone(&file));
+        node.run_files
+            .lock()
+            .insert(file.nonce(), Arc::clone(&file));
         // Not supervised: `next` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             let failure = tokio::select! {
@@ -180,7 +198,12 @@ impl Transfers {
     /// Waits for the next message that a transfer releases. `None` if there are no transfers. Cancel safe.
     pub(super) async fn next(&mut self) -> Option<Released> {
         loop {
-            let released = match self.jobs.join_next().await?.map_err(JoinError::try_into_panic) {
+            let released = match self
+                .jobs
+                .join_next()
+                .await?
+                .map_err(JoinError::try_into_panic)
+            {
                 Ok(job) => self.finish(job),
                 Err(Ok(panic)) => std::panic::resume_unwind(panic),
                 // The runtime shuts down.
@@ -228,7 +251,11 @@ impl Transfers {
                 self.whole_files.remove(&nonce);
                 self.started.remove(&nonce);
                 self.node.run_files.lock().remove(&nonce);
-                Some(Released::ToVoters(RunReport { id: file.offer.id, nonce, progress: Progress::declined(failure?.to_string()) }))
+                Some(Released::ToVoters(RunReport {
+                    id: file.offer.id,
+                    nonce,
+                    progress: Progress::declined(failure?.to_string()),
+                }))
             }
             Job::OutputSent(report) => {
                 self.sending.remove(&report.nonce);
@@ -249,7 +276,17 @@ async fn send_output(node: &NodeHandle, id: RunId, end: &OutputChunk) -> Result<
         node.wait_for_view(has_link).await;
         let piece = Piece::of(&whole, confirmed, size.bytes());
         let bytes = piece.bytes.len() as u64;
-        match cross(&mut size, bytes, region.propose(requests::KeepOutput { id, host: host.clone(), piece })).await {
+        match cross(
+            &mut size,
+            bytes,
+            region.propose(requests::KeepOutput {
+                id,
+                host: host.clone(),
+                piece,
+            }),
+        )
+        .await
+        {
             Ok(length) => confirmed = length,
             Err(error) if can_pass(&error) => sleep(RETRY_DELAY).await,
             Err(error) => return Err(error),

@@ -40,15 +40,35 @@ impl Upload {
     /// [`ClientError::Invalid`] if it cannot be read, or exceeds a limit.
     pub async fn open(path: &Path) -> Result<Self, ClientError> {
         // Opening a pipe would block.
-        let opened = fs::metadata(path).await.map_err(|error| unusable(path, error))?;
+        let opened = fs::metadata(path)
+            .await
+            .map_err(|error| unusable(path, error))?;
         if !opened.is_file() {
-            return Err(unusable(path, "it is not a regular file; pack a folder with tar, and save the data of a pipe first"));
+            return Err(unusable(
+                path,
+                "it is not a regular file; pack a folder with tar, and save the data of a pipe first",
+            ));
         }
-        let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let described = RunFile::new(u128::from_le_bytes(random_bytes()), name, opened.len(), Digest256::default());
+        let name = path
+            .file_name()
+            .and_then(|name| name.to_str())
+            .unwrap_or_default();
+        let described = RunFile::new(
+            u128::from_le_bytes(random_bytes()),
+            name,
+            opened.len(),
+            Digest256::default(),
+        );
         let described = described.map_err(|error| unusable(path, error))?;
-        let content = File::open(path).await.map_err(|error| unusable(path, error))?;
-        Ok(Upload { path: path.to_owned(), content, opened, described })
+        let content = File::open(path)
+            .await
+            .map_err(|error| unusable(path, error))?;
+        Ok(Upload {
+            path: path.to_owned(),
+            content,
+            opened,
+            described,
+        })
     }
 
     /// See [`RunFile::upload`].
@@ -71,7 +91,11 @@ impl Upload {
         let mut offset = 0;
         while offset < size {
             let length = piece_size.bytes().min(size - offset);
-            let piece = Piece { size, offset, bytes: self.read(length).await?.into() };
+            let piece = Piece {
+                size,
+                offset,
+                bytes: self.read(length).await?.into(),
+            };
             hasher.update(&piece.bytes);
             offset = cross(&mut piece_size, length, RETRIES.run(|| put(piece.clone()))).await?;
             if offset != piece.end() {
@@ -80,18 +104,34 @@ impl Upload {
         }
         // A file in /proc has content, but the size 0.
         if self.content.read_u8().await.is_ok() {
-            return Err(unusable(&self.path, "it has more bytes than its size says; send a copy of it").into());
+            return Err(unusable(
+                &self.path,
+                "it has more bytes than its size says; send a copy of it",
+            )
+            .into());
         }
-        Ok(RunFile::new(self.id(), self.described.name(), size, hasher.digest()).expect("`open` has checked the name and the size"))
+        Ok(
+            RunFile::new(self.id(), self.described.name(), size, hasher.digest())
+                .expect("`open` has checked the name and the size"),
+        )
     }
 
     async fn read(&mut self, length: u64) -> Result<Vec<u8>, ClientError> {
         let mut bytes = vec![0; length as usize];
         let read = self.content.read_exact(&mut bytes).await;
         // Otherwise the sender would sign a mixture of two versions.
-        let current = self.content.metadata().await.map_err(|error| unusable(&self.path, error))?;
-        if current.len() != self.opened.len() || current.modified().ok() != self.opened.modified().ok() {
-            return Err(unusable(&self.path, "it was changed while it was sent; try again when it is complete"));
+        let current = self
+            .content
+            .metadata()
+            .await
+            .map_err(|error| unusable(&self.path, error))?;
+        if current.len() != self.opened.len()
+            || current.modified().ok() != self.opened.modified().ok()
+        {
+            return Err(unusable(
+                &self.path,
+                "it was changed while it was sent; try again when it is complete",
+            ));
         }
         read.map_err(|error| unusable(&self.path, error))?;
         Ok(bytes)
@@ -110,7 +150,8 @@ mod tests {
             file.as_file().set_len(3 * Piece::MAX_BYTES).unwrap();
             std::future::ready(Ok(piece.end()))
         };
-        let sent: Result<RunFile, ClientError> = Upload::open(file.path()).await.unwrap().send(put).await;
+        let sent: Result<RunFile, ClientError> =
+            Upload::open(file.path()).await.unwrap().send(put).await;
         assert!(matches!(sent, Err(ClientError::Invalid { .. })), "{sent:?}");
     }
 }

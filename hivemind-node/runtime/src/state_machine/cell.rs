@@ -46,7 +46,10 @@ enum Content<M: StateMachine> {
 
 impl<M: StateMachine> Content<M> {
     fn new(state: M) -> Self {
-        Content::Decoded { state: Arc::new(State(Mutex::new(Ok(state)))), cells: Arc::new(()) }
+        Content::Decoded {
+            state: Arc::new(State(Mutex::new(Ok(state)))),
+            cells: Arc::new(()),
+        }
     }
 
     fn is_exclusive(&self) -> bool {
@@ -71,7 +74,8 @@ impl<M: StateMachine> Slot<M> {
             Content::Decoded { state, .. } => return Ok(Arc::clone(state)),
             Content::Encoded(snapshot) => snapshot.clone(),
         };
-        let restored = catch_panic(|| M::restore(&snapshot)).map_err(|message| format!("its `restore` panicked: {message}"))?;
+        let restored = catch_panic(|| M::restore(&snapshot))
+            .map_err(|message| format!("its `restore` panicked: {message}"))?;
         let state = restored.ok_or("its `restore` refuses the snapshot, which another version of the program may have written")?;
         *lock(&self.0) = Content::new(state);
         self.decoded()
@@ -87,7 +91,9 @@ impl<M: StateMachine> Slot<M> {
             let own = match (catch_panic(|| (*state).clone()), without_clone) {
                 (Ok(clone), _) => clone,
                 (Err(message), WithoutClone::Fail) => Err(message),
-                (Err(message), WithoutClone::TakeState) => std::mem::replace(&mut *state, Err(message)),
+                (Err(message), WithoutClone::TakeState) => {
+                    std::mem::replace(&mut *state, Err(message))
+                }
             };
             *lock(&self.0) = Content::new(own?);
         }
@@ -120,7 +126,10 @@ impl<M: StateMachine> StateCell<M> {
     }
 
     fn with(content: Content<M>, first_snapshot: Option<Bytes>) -> Self {
-        StateCell { slot: Arc::new(Slot(Mutex::new(content))), first_snapshot }
+        StateCell {
+            slot: Arc::new(Slot(Mutex::new(content))),
+            first_snapshot,
+        }
     }
 
     /// The restore or clone that the next change needs. Only for the cell of a replica, which must not change until the work has ended.
@@ -129,7 +138,9 @@ impl<M: StateMachine> StateCell<M> {
             return None;
         }
         let slot = Arc::clone(&self.slot);
-        Some(Box::new(move || slot.exclusive(WithoutClone::TakeState).map(drop)))
+        Some(Box::new(move || {
+            slot.exclusive(WithoutClone::TakeState).map(drop)
+        }))
     }
 
     pub(super) fn read<T>(&self, read: impl FnOnce(&M) -> T) -> T {
@@ -147,12 +158,20 @@ impl<M: StateMachine> StateCell<M> {
             Content::Decoded { .. } => self.first_snapshot.clone(),
         };
         // On a state of its own, so that the replica waits only for the clone.
-        let snapshot = known.unwrap_or_else(|| call(self.slot.exclusive(WithoutClone::Fail), |state| state.snapshot()).into());
+        let snapshot = known.unwrap_or_else(|| {
+            call(self.slot.exclusive(WithoutClone::Fail), |state| {
+                state.snapshot()
+            })
+            .into()
+        });
         bytes.extend_from_slice(&snapshot);
     }
 }
 
-fn call<M: StateMachine, T>(state: Result<Arc<State<M>>, String>, function: impl FnOnce(&mut M) -> T) -> T {
+fn call<M: StateMachine, T>(
+    state: Result<Arc<State<M>>, String>,
+    function: impl FnOnce(&mut M) -> T,
+) -> T {
     let state = state.unwrap_or_else(|message| unwind(message));
     match &mut *lock(&state.0) {
         Ok(state) => function(state),

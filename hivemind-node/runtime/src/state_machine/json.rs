@@ -21,7 +21,9 @@ pub(super) fn decode<T: DeserializeOwned>(json: &[u8]) -> Result<T, String> {
 }
 
 fn guarded<T>(name: &str, convert: impl FnOnce() -> Result<T, Error>) -> Result<T, String> {
-    catch_panic(convert).map_err(|message| format!("its `{name}` panicked: {message}"))?.map_err(|error| error.to_string())
+    catch_panic(convert)
+        .map_err(|message| format!("its `{name}` panicked: {message}"))?
+        .map_err(|error| error.to_string())
 }
 
 /// Visits all parts of a value, and fails at a float that is not finite.
@@ -51,7 +53,9 @@ impl Serializer for FloatCheck {
         if float.is_finite() {
             Ok(())
         } else {
-            Err(Error::custom(format!("it contains the float {float}, and only finite ones are allowed")))
+            Err(Error::custom(format!(
+                "it contains the float {float}, and only finite ones are allowed"
+            )))
         }
     }
 
@@ -63,11 +67,21 @@ impl Serializer for FloatCheck {
         value.serialize(self)
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), Error> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        value: &T,
+    ) -> Result<(), Error> {
         value.serialize(self)
     }
 
-    fn serialize_newtype_variant<T: Serialize + ?Sized>(self, _: &'static str, _: u32, _: &'static str, value: &T) -> Result<(), Error> {
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        _: u32,
+        _: &'static str,
+        value: &T,
+    ) -> Result<(), Error> {
         value.serialize(self)
     }
 
@@ -130,7 +144,11 @@ mod tests {
     fn a_float_that_is_not_finite_is_refused_at_any_depth() {
         for float in [1.5, f64::NAN, f64::INFINITY, f64::NEG_INFINITY] {
             let deep = BTreeMap::from([(1, vec![((), float)])]);
-            for shape in [Shape::Newtype(Some(float as f32)), Shape::Tuple(None, float), Shape::Struct { deep }] {
+            for shape in [
+                Shape::Newtype(Some(float as f32)),
+                Shape::Tuple(None, float),
+                Shape::Struct { deep },
+            ] {
                 assert_eq!(encode(&shape).is_ok(), float.is_finite(), "{float}");
             }
         }
@@ -143,7 +161,10 @@ mod tests {
             let sent = (f64::from_bits(bits), f32::from_bits((bits >> 33) as u32));
             if sent.0.is_finite() && sent.1.is_finite() {
                 let arrived: (f64, f32) = decode(&encode(&sent).unwrap()).unwrap();
-                assert_eq!((arrived.0.to_bits(), arrived.1.to_bits()), (bits, sent.1.to_bits()));
+                assert_eq!(
+                    (arrived.0.to_bits(), arrived.1.to_bits()),
+                    (bits, sent.1.to_bits())
+                );
             }
         }
     }

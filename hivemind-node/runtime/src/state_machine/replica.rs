@@ -1,7 +1,9 @@
 //! Makes a [`StateMachine`] the data of a Raft group.
 
 use bytes::Bytes;
-use hivemind_core::groups::{Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError};
+use hivemind_core::groups::{
+    Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError,
+};
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::{GRANTED_STREAM, dropped_values, json_hash};
 use hivemind_core::message::GroupOutcome;
@@ -34,18 +36,32 @@ pub(crate) struct Installation {
 
 impl Installation {
     pub(crate) fn new<M: StateMachine>(initial: M) -> Self {
-        let region = RegionName::new(M::NAME).ok().filter(|name| !name.is_global());
-        Installation { name: M::NAME, group: region.map(|region| InstalledGroup::state_machine(region, Replica(StateCell::new(initial)))) }
+        let region = RegionName::new(M::NAME)
+            .ok()
+            .filter(|name| !name.is_global());
+        Installation {
+            name: M::NAME,
+            group: region.map(|region| {
+                InstalledGroup::state_machine(region, Replica(StateCell::new(initial)))
+            }),
+        }
     }
 
     /// The groups, or the name that cannot be used.
     pub(crate) fn into_groups(all: Vec<Installation>) -> Result<Vec<InstalledGroup>, &'static str> {
         for (place, Installation { name, group }) in all.iter().enumerate() {
-            if group.is_none() || all[..place].iter().any(|earlier| group_of(earlier.name) == group_of(name)) {
+            if group.is_none()
+                || all[..place]
+                    .iter()
+                    .any(|earlier| group_of(earlier.name) == group_of(name))
+            {
                 return Err(name);
             }
         }
-        Ok(all.into_iter().filter_map(|installation| installation.group).collect())
+        Ok(all
+            .into_iter()
+            .filter_map(|installation| installation.group)
+            .collect())
     }
 }
 
@@ -66,7 +82,10 @@ fn encode_output(output: impl Serialize) -> Result<Vec<u8>, String> {
 fn limit_reply(encoded: Result<Vec<u8>, String>, limit: usize) -> Vec<u8> {
     let error = match encoded {
         Ok(json) if json.len() <= limit => return json,
-        Ok(json) => format!("the result has {} bytes, and the limit is {limit}", json.len()),
+        Ok(json) => format!(
+            "the result has {} bytes, and the limit is {limit}",
+            json.len()
+        ),
         Err(error) => format!("the result has no form in JSON: {error}"),
     };
     serde_json::to_vec(&Reply::<()>::Error(error)).expect("a text has a form in JSON")
@@ -87,9 +106,13 @@ struct Replica<M: StateMachine>(StateCell<M>);
 
 impl<M: StateMachine> Replica<M> {
     fn run_query(&self, query: &[u8], access: &Access<'_>) -> Result<M::Output, String> {
-        access.check(Right::Read, GRANTED_STREAM).map_err(|denial| denial.to_string())?;
-        let query = json::decode(query).map_err(|error| format!("a voter cannot parse the query: {error}"))?;
-        catch_panic(|| self.0.read(|state| state.query(query))).map_err(|message| format!("the query panicked: {message}"))
+        access
+            .check(Right::Read, GRANTED_STREAM)
+            .map_err(|denial| denial.to_string())?;
+        let query = json::decode(query)
+            .map_err(|error| format!("a voter cannot parse the query: {error}"))?;
+        catch_panic(|| self.0.read(|state| state.query(query)))
+            .map_err(|message| format!("the query panicked: {message}"))
     }
 }
 
@@ -105,8 +128,17 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
     type Topic = ();
     type EncodeProgress = ();
 
-    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        access.check(Right::Write, GRANTED_STREAM).map_err(|error| GroupOutcome::Denied { result: error.to_string().into() })?;
+    fn check(
+        &self,
+        command: &[u8],
+        max_bytes: u64,
+        access: &Access<'_>,
+    ) -> Result<(), GroupOutcome> {
+        access
+            .check(Right::Write, GRANTED_STREAM)
+            .map_err(|error| GroupOutcome::Denied {
+                result: error.to_string().into(),
+            })?;
         // That is how a leader asks whose disk is almost full.
         if max_bytes == 0 {
             return Err(GroupOutcome::NoDiskSpace);
@@ -116,7 +148,12 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
             Ok(parsed) => parsed.map_err(|_| GroupOutcome::Invalid),
             Err(message) => {
                 // The refusal can become part of an entry, so it must be short.
-                Err(GroupOutcome::Denied { result: format!("the leader panicked while it parsed the command: {message:.200}").into() })
+                Err(GroupOutcome::Denied {
+                    result: format!(
+                        "the leader panicked while it parsed the command: {message:.200}"
+                    )
+                    .into(),
+                })
             }
         }
     }
@@ -127,14 +164,17 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
 
     fn apply_with(&mut self, sent: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
         // Skipping it would give this voter another state than the others. The panic stops only this group, and is a problem.
-        let command: M::Command =
-            serde_json::from_slice(sent).expect("this version of the program must know each command that the leader knows");
+        let command: M::Command = serde_json::from_slice(sent)
+            .expect("this version of the program must know each command that the leader knows");
         // A voter that ignores a field can get another state, although its result is the same.
         let dropped = json::encode(&command).map_or(0, |parsed| dropped_values(sent, &parsed));
         let result = encode_output(self.0.change(|state| state.apply_with(command, context)));
         // The text of an error can depend on the order of a map.
         let hash = result.as_deref().map_or(0, json_hash);
-        (limit_reply(result, MAX_RESULT_BYTES), hash.wrapping_add(dropped))
+        (
+            limit_reply(result, MAX_RESULT_BYTES),
+            hash.wrapping_add(dropped),
+        )
     }
 
     fn begin_version(&mut self, version: u32) {

@@ -19,13 +19,17 @@ use crate::handle::NodeHandle;
 #[non_exhaustive]
 pub enum StateMachineError {
     /// The state machine has no leader, or too many requests. Nothing was changed.
-    #[error("the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run")]
+    #[error(
+        "the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run"
+    )]
     Unavailable,
     /// The request is invalid, too large, or not permitted, or the query has panicked. Nothing was changed.
     #[error("{0}")]
     Refused(String),
     /// There was no answer in time.
-    #[error("the state machine did not answer in time, so the command may have been applied or not; query it before you try again")]
+    #[error(
+        "the state machine did not answer in time, so the command may have been applied or not; query it before you try again"
+    )]
     OutcomeUnknown,
     /// The command was applied, but its result is too large, has another type, or has no form in JSON.
     #[error("the command was applied, but {0}; do not send it again")]
@@ -35,7 +39,10 @@ pub enum StateMachineError {
 impl StateMachineError {
     /// Whether the command may have had its effect, or may still have it.
     pub fn may_have_changed(&self) -> bool {
-        matches!(self, StateMachineError::OutcomeUnknown | StateMachineError::OutputLost(_))
+        matches!(
+            self,
+            StateMachineError::OutcomeUnknown | StateMachineError::OutputLost(_)
+        )
     }
 }
 
@@ -49,7 +56,10 @@ pub struct Replicated<M> {
 impl NodeHandle {
     /// The client of a [`StateMachine`] that this node has installed.
     pub fn replicated<M: StateMachine>(&self) -> Replicated<M> {
-        Replicated { node: self.clone(), machine: PhantomData }
+        Replicated {
+            node: self.clone(),
+            machine: PhantomData,
+        }
     }
 }
 
@@ -60,16 +70,27 @@ impl<M: StateMachine> Replicated<M> {
     /// [`StateMachineError`].
     pub async fn propose(&self, command: &M::Command) -> Result<M::Output, StateMachineError> {
         let command = with_required_version(M::required_version(command), to_json(command)?);
-        let refusal = match self.node.send_command(group_of(M::NAME), command.into(), true).await {
-            GroupOutcome::Applied { result, .. } => return Reply::parse(&result).map_err(StateMachineError::OutputLost),
+        let refusal = match self
+            .node
+            .send_command(group_of(M::NAME), command.into(), true)
+            .await
+        {
+            GroupOutcome::Applied { result, .. } => {
+                return Reply::parse(&result).map_err(StateMachineError::OutputLost);
+            }
             GroupOutcome::Unknown => return Err(StateMachineError::OutcomeUnknown),
             GroupOutcome::NoLeader | GroupOutcome::Busy => return Err(self.unanswered()),
             GroupOutcome::Denied { result } => String::from_utf8_lossy(&result).into_owned(),
-            GroupOutcome::TooLarge { bytes, limit } => format!("the command has {bytes} bytes; the limit is {limit}"),
+            GroupOutcome::TooLarge { bytes, limit } => {
+                format!("the command has {bytes} bytes; the limit is {limit}")
+            }
             GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace => {
                 "the disk of the leader is almost full; free some space there".to_owned()
             }
-            GroupOutcome::Invalid => "the leader cannot parse the command; upgrade the program on all voters first".to_owned(),
+            GroupOutcome::Invalid => {
+                "the leader cannot parse the command; upgrade the program on all voters first"
+                    .to_owned()
+            }
         };
         Err(StateMachineError::Refused(refusal))
     }
@@ -86,16 +107,29 @@ impl<M: StateMachine> Replicated<M> {
         Reply::parse(&self.ask(query, true).await?).map_err(StateMachineError::Refused)
     }
 
-    pub(super) async fn ask(&self, query: Bytes, is_linearizable: bool) -> Result<Bytes, StateMachineError> {
-        self.node.query_group(group_of(M::NAME), query.into(), is_linearizable).await.ok_or_else(|| self.unanswered())
+    pub(super) async fn ask(
+        &self,
+        query: Bytes,
+        is_linearizable: bool,
+    ) -> Result<Bytes, StateMachineError> {
+        self.node
+            .query_group(group_of(M::NAME), query.into(), is_linearizable)
+            .await
+            .ok_or_else(|| self.unanswered())
     }
 
     /// Why no voter has taken a request.
     fn unanswered(&self) -> StateMachineError {
         let name = M::NAME;
         let view = self.node.view();
-        if view.is_some_and(|view| view.cluster_state.record_regions().any(|(_, region)| region.name.as_str() == name)) {
-            return StateMachineError::Refused(format!("{name} is a region of records; give the state machine another name"));
+        if view.is_some_and(|view| {
+            view.cluster_state
+                .record_regions()
+                .any(|(_, region)| region.name.as_str() == name)
+        }) {
+            return StateMachineError::Refused(format!(
+                "{name} is a region of records; give the state machine another name"
+            ));
         }
         StateMachineError::Unavailable
     }
@@ -104,7 +138,12 @@ impl<M: StateMachine> Replicated<M> {
     pub async fn leader(&self) -> Option<NodeName> {
         let leader = self
             .node
-            .query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))?.leader)
+            .query(|machine| {
+                machine
+                    .groups()
+                    .find(|status| status.group == machine.current_group(group_of(M::NAME)))?
+                    .leader
+            })
             .await
             .ok()??;
         Some(self.node.view()?.member(leader)?.name.clone())
@@ -112,21 +151,38 @@ impl<M: StateMachine> Replicated<M> {
 
     /// The voters that keep the state. It survives the failure of fewer than half of them. Only voters know them.
     pub async fn voters(&self) -> Vec<NodeName> {
-        let status =
-            self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))).await;
-        let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else { return Vec::new() };
-        status.voters.into_iter().filter_map(|voter| Some(view.member(voter)?.name.clone())).collect()
+        let status = self
+            .node
+            .query(|machine| {
+                machine
+                    .groups()
+                    .find(|status| status.group == machine.current_group(group_of(M::NAME)))
+            })
+            .await;
+        let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else {
+            return Vec::new();
+        };
+        status
+            .voters
+            .into_iter()
+            .filter_map(|voter| Some(view.member(voter)?.name.clone()))
+            .collect()
     }
 }
 
 pub(super) fn encode_query(query: &impl Serialize) -> Result<Bytes, StateMachineError> {
     let json = Bytes::from(to_json(query)?);
     if json.len() > MAX_QUERY_BYTES {
-        return Err(StateMachineError::Refused(format!("the query has {} bytes; the limit is {MAX_QUERY_BYTES}", json.len())));
+        return Err(StateMachineError::Refused(format!(
+            "the query has {} bytes; the limit is {MAX_QUERY_BYTES}",
+            json.len()
+        )));
     }
     Ok(codec::encode(&json).into())
 }
 
 fn to_json(request: &impl Serialize) -> Result<Vec<u8>, StateMachineError> {
-    json::encode(request).map_err(|error| StateMachineError::Refused(format!("the request has no form in JSON: {error}")))
+    json::encode(request).map_err(|error| {
+        StateMachineError::Refused(format!("the request has no form in JSON: {error}"))
+    })
 }

@@ -35,27 +35,61 @@ impl<M: StateMachine> Replicated<M> {
     pub async fn version(&self) -> Result<StateMachineVersion, StateMachineError> {
         let view = self.node.view().ok_or(StateMachineError::Unavailable)?;
         if !view.cluster_state.has_feature(feature::V0_1_3) {
-            return Ok(StateMachineVersion { current: 1, newest: 1, held_back_by: Vec::new() });
+            return Ok(StateMachineVersion {
+                current: 1,
+                newest: 1,
+                held_back_by: Vec::new(),
+            });
         }
-        let status = timeout(TIMEOUT, self.version_status()).await.ok().flatten().ok_or(StateMachineError::Unavailable)?;
-        let held_back_by = status.held_back_by.iter().filter_map(|node| Some(view.member(*node)?.name.clone())).collect();
-        Ok(StateMachineVersion { current: status.current, newest: status.newest, held_back_by })
+        let status = timeout(TIMEOUT, self.version_status())
+            .await
+            .ok()
+            .flatten()
+            .ok_or(StateMachineError::Unavailable)?;
+        let held_back_by = status
+            .held_back_by
+            .iter()
+            .filter_map(|node| Some(view.member(*node)?.name.clone()))
+            .collect();
+        Ok(StateMachineVersion {
+            current: status.current,
+            newest: status.newest,
+            held_back_by,
+        })
     }
 
     /// Asks the own copy, or else the voters. `None` if the node has stopped.
     async fn version_status(&self) -> Option<VersionStatus> {
         let mut polls = interval(POLL_INTERVAL);
         loop {
-            let group = self.node.query(|machine| machine.current_group(group_of(M::NAME))).await.ok()?;
-            if let Some(own) = self.node.query(move |machine| comparison(machine, group)?.version).await.ok()? {
+            let group = self
+                .node
+                .query(|machine| machine.current_group(group_of(M::NAME)))
+                .await
+                .ok()?;
+            if let Some(own) = self
+                .node
+                .query(move |machine| comparison(machine, group)?.version)
+                .await
+                .ok()?
+            {
                 return Some(own);
             }
             let survey = self.node.start_survey().await.ok()?;
             for _ in 0..POLLS_PER_SURVEY {
                 polls.tick().await;
-                let Some(result) = self.node.poll_survey(survey).await.ok()? else { break };
-                let answers = result.groups.get(&group).into_iter().flat_map(|health| surveyed_comparisons(health).values());
-                if let Some(latest) = answers.filter_map(|answer| answer.version.clone()).max_by_key(|version| version.current) {
+                let Some(result) = self.node.poll_survey(survey).await.ok()? else {
+                    break;
+                };
+                let answers = result
+                    .groups
+                    .get(&group)
+                    .into_iter()
+                    .flat_map(|health| surveyed_comparisons(health).values());
+                if let Some(latest) = answers
+                    .filter_map(|answer| answer.version.clone())
+                    .max_by_key(|version| version.current)
+                {
                     return Some(latest);
                 }
             }

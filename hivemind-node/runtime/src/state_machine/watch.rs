@@ -27,14 +27,23 @@ impl<M: StateMachine> Replicated<M> {
     /// # Errors
     /// [`StateMachineError::Refused`]: the query is too large, or has no form in JSON.
     pub fn watch(&self, query: &M::Query) -> Result<StateWatch<M>, StateMachineError> {
-        Ok(StateWatch { machine: self.clone(), query: encode_query(query)?, has_answered: false, seen: None })
+        Ok(StateWatch {
+            machine: self.clone(),
+            query: encode_query(query)?,
+            has_answered: false,
+            seen: None,
+        })
     }
 
     /// Returns the first answer to a query that meets a condition. It asks at once, and again after each change. Cancel safe.
     ///
     /// # Errors
     /// Those of [`Replicated::query`].
-    pub async fn wait_until(&self, query: &M::Query, mut is_met: impl FnMut(&M::Output) -> bool) -> Result<M::Output, StateMachineError> {
+    pub async fn wait_until(
+        &self,
+        query: &M::Query,
+        mut is_met: impl FnMut(&M::Output) -> bool,
+    ) -> Result<M::Output, StateMachineError> {
         let mut watch = self.watch(query)?;
         loop {
             let output = watch.next().await?;
@@ -63,7 +72,10 @@ impl<M: StateMachine> StateWatch<M> {
     /// `None` if the voter does not tell it. If a right is missing, the query reports that.
     async fn next_mark(&self) -> Result<Option<StateMark>, StateMachineError> {
         loop {
-            let answer = self.machine.ask(StateMark::query(self.seen).into(), false).await?;
+            let answer = self
+                .machine
+                .ask(StateMark::query(self.seen).into(), false)
+                .await?;
             let mark = StateMark::of_answer(&answer);
             if mark.is_none() && self.has_answered {
                 tokio::time::sleep(REPEAT_INTERVAL).await;

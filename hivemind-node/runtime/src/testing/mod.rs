@@ -118,30 +118,50 @@ impl TestCluster {
             return Err(TestClusterError::Size(count));
         }
         let mut cluster = options.without_nodes()?;
-        let name = |number| NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name");
+        let name = |number| {
+            NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name")
+        };
         cluster.add(name(1)).await?;
         let mut others = JoinSet::new();
         for number in 2..=count {
             let mut node = cluster.new_node(name(number), number <= cluster.options.voters);
             let (factory, changed) = (cluster.factory.clone(), cluster.changed.clone());
-            others.spawn(async move { factory.run(&mut node, false, &changed).await.map(|()| node) });
+            others
+                .spawn(async move { factory.run(&mut node, false, &changed).await.map(|()| node) });
         }
         while let Some(started) = others.join_next().await {
             // Pass a panic on to the test.
-            let node = started.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
+            let node =
+                started.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
             cluster.nodes.insert(node.name.clone(), node);
         }
         cluster.set_seeds();
-        let (members, voters) = (usize::from(count), odd_voters(usize::from(cluster.options.voters.min(count))));
+        let (members, voters) = (
+            usize::from(count),
+            odd_voters(usize::from(cluster.options.voters.min(count))),
+        );
         let is_complete = move |views: &Views| {
             let knows_all = |view: &Arc<View>| {
-                let voting = view.cluster_state.members().keys().filter(|node| view.cluster_state.is_voter(**node)).count();
-                view.cluster_state.members().len() == members && voting == voters && !view.condition.stale
+                let voting = view
+                    .cluster_state
+                    .members()
+                    .keys()
+                    .filter(|node| view.cluster_state.is_voter(**node))
+                    .count();
+                view.cluster_state.members().len() == members
+                    && voting == voters
+                    && !view.condition.stale
             };
             views.len() == members && views.values().all(knows_all)
         };
         let bound = cluster.options.patience.max(DEFAULT_PATIENCE);
-        cluster.wait_within(bound, "all nodes are members and the voters vote", is_complete).await?;
+        cluster
+            .wait_within(
+                bound,
+                "all nodes are members and the voters vote",
+                is_complete,
+            )
+            .await?;
         let replicated = tokio::time::timeout(bound, cluster.wait_for_replicas(voters)).await;
         replicated.map_err(|_| TestClusterError::Timeout {
             what: "all voters have the regions".to_owned(),
@@ -152,9 +172,21 @@ impl TestCluster {
     }
 
     pub(super) fn empty(options: TestClusterOptions) -> Result<Self, TestClusterError> {
-        let folder = tempfile::Builder::new().prefix("hivemind-test-").tempdir()?;
-        let factory = NodeFactory::new(folder.path(), options.settings.clone(), options.configure.clone())?;
-        Ok(TestCluster { nodes: BTreeMap::new(), factory, options, changed: watch::Sender::new(()), _folder: folder })
+        let folder = tempfile::Builder::new()
+            .prefix("hivemind-test-")
+            .tempdir()?;
+        let factory = NodeFactory::new(
+            folder.path(),
+            options.settings.clone(),
+            options.configure.clone(),
+        )?;
+        Ok(TestCluster {
+            nodes: BTreeMap::new(),
+            factory,
+            options,
+            changed: watch::Sender::new(()),
+            _folder: folder,
+        })
     }
 
     /// Starts another node, which joins through the others. It may not be a member yet when this returns. The first node creates the cluster.
@@ -163,7 +195,9 @@ impl TestCluster {
     /// [`TestClusterError::Start`], also if a running node has this name.
     pub async fn add(&mut self, name: NodeName) -> Result<(), TestClusterError> {
         let mut node = self.new_node(name, self.nodes.len() < usize::from(self.options.voters));
-        self.factory.run(&mut node, self.nodes.is_empty(), &self.changed).await?;
+        self.factory
+            .run(&mut node, self.nodes.is_empty(), &self.changed)
+            .await?;
         self.nodes.insert(node.name.clone(), node);
         self.set_seeds();
         Ok(())
@@ -185,10 +219,21 @@ impl TestCluster {
 
     /// Waits until each region has this many voters. They follow those of the cluster.
     async fn wait_for_replicas(&self, voters: usize) {
-        for handle in self.nodes.values().filter_map(|node| Some(node.running.as_ref()?.handle())) {
-            let has_replicas =
-                move |machine: &Machine| machine.groups().all(|group| group.applied.is_none() || group.voters.len() == voters);
-            while handle.query(has_replicas).await.is_ok_and(|has_replicas| !has_replicas) {
+        for handle in self
+            .nodes
+            .values()
+            .filter_map(|node| Some(node.running.as_ref()?.handle()))
+        {
+            let has_replicas = move |machine: &Machine| {
+                machine
+                    .groups()
+                    .all(|group| group.applied.is_none() || group.voters.len() == voters)
+            };
+            while handle
+                .query(has_replicas)
+                .await
+                .is_ok_and(|has_replicas| !has_replicas)
+            {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         }
@@ -196,9 +241,17 @@ impl TestCluster {
 
     /// Gives each node the addresses of all others as seeds, so that it can restart while any other one runs.
     fn set_seeds(&mut self) {
-        let listening: Vec<_> = self.nodes.values().map(|node| (node.name.clone(), node.listen)).collect();
+        let listening: Vec<_> = self
+            .nodes
+            .values()
+            .map(|node| (node.name.clone(), node.listen))
+            .collect();
         for node in self.nodes.values_mut() {
-            node.seeds = listening.iter().filter(|(name, _)| *name != node.name).map(|(_, listen)| *listen).collect();
+            node.seeds = listening
+                .iter()
+                .filter(|(name, _)| *name != node.name)
+                .map(|(_, listen)| *listen)
+                .collect();
         }
     }
 
@@ -217,18 +270,30 @@ impl TestCluster {
 
     /// The latest view of each running node.
     pub fn views(&self) -> Views {
-        let running = self.nodes.values().filter_map(|node| Some((node, node.running.as_ref()?)));
+        let running = self
+            .nodes
+            .values()
+            .filter_map(|node| Some((node, node.running.as_ref()?)));
         let live = running.filter(|(_, running)| running.handle().status().stopped.is_none());
-        live.filter_map(|(node, running)| Some((node.name.to_string(), running.handle().view()?))).collect()
+        live.filter_map(|(node, running)| Some((node.name.to_string(), running.handle().view()?)))
+            .collect()
     }
 
     /// The name of the node that leads a region, if a running node knows it.
     pub async fn region_leader(&self, region: &str) -> Option<String> {
         for node in self.nodes.values().filter_map(|node| node.running.as_ref()) {
             let region = region.to_owned();
-            let leader = node.handle().query(move |machine| machine.groups().find(|group| group.name == region)?.leader);
-            let Ok(Some(leader)) = leader.await else { continue };
-            if let Some(member) = node.handle().view().and_then(|view| view.member(leader).map(|member| member.name.to_string())) {
+            let leader = node
+                .handle()
+                .query(move |machine| machine.groups().find(|group| group.name == region)?.leader);
+            let Ok(Some(leader)) = leader.await else {
+                continue;
+            };
+            if let Some(member) = node
+                .handle()
+                .view()
+                .and_then(|view| view.member(leader).map(|member| member.name.to_string()))
+            {
                 return Some(member);
             }
         }
@@ -240,11 +305,20 @@ impl TestCluster {
     ///
     /// # Errors
     /// [`TestClusterError::Timeout`], with the state of each node.
-    pub async fn wait_for(&self, what: &str, reached: impl FnMut(&Views) -> bool) -> Result<Views, TestClusterError> {
+    pub async fn wait_for(
+        &self,
+        what: &str,
+        reached: impl FnMut(&Views) -> bool,
+    ) -> Result<Views, TestClusterError> {
         self.wait_within(self.options.patience, what, reached).await
     }
 
-    async fn wait_within(&self, bound: Duration, what: &str, mut reached: impl FnMut(&Views) -> bool) -> Result<Views, TestClusterError> {
+    async fn wait_within(
+        &self,
+        bound: Duration,
+        what: &str,
+        mut reached: impl FnMut(&Views) -> bool,
+    ) -> Result<Views, TestClusterError> {
         let mut changed = self.changed.subscribe();
         let waiting = async {
             loop {
@@ -257,7 +331,11 @@ impl TestCluster {
             }
         };
         let waited = tokio::time::timeout(bound, waiting).await;
-        waited.map_err(|_| TestClusterError::Timeout { what: what.to_owned(), bound, nodes: self.describe() })
+        waited.map_err(|_| TestClusterError::Timeout {
+            what: what.to_owned(),
+            bound,
+            nodes: self.describe(),
+        })
     }
 
     /// Kills a node as a crash would: it sends nothing more, and data that is not on disk is lost.
@@ -292,7 +370,10 @@ impl TestCluster {
     /// # Errors
     /// [`TestClusterError::NoSuchNode`], [`TestClusterError::NotRunning`]. Then no node is isolated.
     pub fn isolate(&self, names: &[&str]) -> Result<(), TestClusterError> {
-        let nodes: Vec<&Node> = names.iter().map(|name| self.running(name)).collect::<Result<_, _>>()?;
+        let nodes: Vec<&Node> = names
+            .iter()
+            .map(|name| self.running(name))
+            .collect::<Result<_, _>>()?;
         for running in nodes {
             running.filter().isolate([]);
         }
@@ -301,41 +382,61 @@ impl TestCluster {
 
     /// Ends all isolation.
     pub fn heal(&self) {
-        self.nodes.values().filter_map(|node| node.running.as_ref()).for_each(|running| running.filter().heal());
+        self.nodes
+            .values()
+            .filter_map(|node| node.running.as_ref())
+            .for_each(|running| running.filter().heal());
     }
 
     /// Stops all nodes gracefully, and waits until they have ended.
     pub async fn stop(mut self) {
         let mut stopping = JoinSet::new();
-        for running in self.nodes.values_mut().filter_map(|node| node.running.take()) {
+        for running in self
+            .nodes
+            .values_mut()
+            .filter_map(|node| node.running.take())
+        {
             stopping.spawn(running.stop());
         }
         while stopping.join_next().await.is_some() {}
     }
 
     fn find(&self, name: &str) -> Result<&TestNode, TestClusterError> {
-        self.nodes.values().find(|node| node.name.as_str() == name).ok_or_else(|| self.no_such_node(name))
+        self.nodes
+            .values()
+            .find(|node| node.name.as_str() == name)
+            .ok_or_else(|| self.no_such_node(name))
     }
 
     fn find_mut(&mut self, name: &str) -> Result<&mut TestNode, TestClusterError> {
         let unknown = self.no_such_node(name);
-        self.nodes.values_mut().find(|node| node.name.as_str() == name).ok_or(unknown)
+        self.nodes
+            .values_mut()
+            .find(|node| node.name.as_str() == name)
+            .ok_or(unknown)
     }
 
     fn no_such_node(&self, name: &str) -> TestClusterError {
         let known: Vec<&str> = self.nodes.keys().map(NodeName::as_str).collect();
-        TestClusterError::NoSuchNode { typed: name.to_owned(), known: known.join(", ") }
+        TestClusterError::NoSuchNode {
+            typed: name.to_owned(),
+            known: known.join(", "),
+        }
     }
 
     fn running(&self, name: &str) -> Result<&Node, TestClusterError> {
         let node = self.find(name)?;
-        node.running.as_ref().ok_or_else(|| TestClusterError::NotRunning(node.name.clone()))
+        node.running
+            .as_ref()
+            .ok_or_else(|| TestClusterError::NotRunning(node.name.clone()))
     }
 
     /// The state of each node, one line each, for errors.
     fn describe(&self) -> String {
         let line = |node: &TestNode| {
-            let Some(running) = &node.running else { return format!("{}: killed", node.name) };
+            let Some(running) = &node.running else {
+                return format!("{}: killed", node.name);
+            };
             let status = running.handle().status();
             if let Some(reason) = status.stopped {
                 return format!("{}: stopped: {reason}", node.name);
@@ -348,9 +449,21 @@ impl TestCluster {
                 Phase::Resyncing => "resyncing",
                 Phase::Stopped => "stopped",
             };
-            let Some(view) = running.handle().view() else { return format!("{}: {phase}, no view yet", node.name) };
-            let known: Vec<&str> = view.cluster_state.members().values().map(|member| member.name.as_str()).collect();
-            format!("{}: {phase}, at {}, knows {}", node.name, view.cluster_state.position(), known.join(" "))
+            let Some(view) = running.handle().view() else {
+                return format!("{}: {phase}, no view yet", node.name);
+            };
+            let known: Vec<&str> = view
+                .cluster_state
+                .members()
+                .values()
+                .map(|member| member.name.as_str())
+                .collect();
+            format!(
+                "{}: {phase}, at {}, knows {}",
+                node.name,
+                view.cluster_state.position(),
+                known.join(" ")
+            )
         };
         self.nodes.values().map(line).collect::<Vec<_>>().join("\n")
     }

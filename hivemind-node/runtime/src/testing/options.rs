@@ -96,7 +96,10 @@ impl TestClusterOptions {
     /// Changes the builder of each node, for example to add roles. Called with the node's name at every start. Name, storage, certificate,
     /// address and seeds are set already.
     #[must_use]
-    pub fn configure(mut self, configure: impl Fn(&NodeName, NodeBuilder) -> NodeBuilder + Send + Sync + 'static) -> Self {
+    pub fn configure(
+        mut self,
+        configure: impl Fn(&NodeName, NodeBuilder) -> NodeBuilder + Send + Sync + 'static,
+    ) -> Self {
         self.configure = Arc::new(configure);
         self
     }
@@ -121,6 +124,9 @@ impl TestClusterOptions {
 
 impl fmt::Debug for TestClusterOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("TestClusterOptions").field("nodes", &self.nodes).field("voters", &self.voters).finish_non_exhaustive()
+        f.debug_struct("TestClusterOptions")
+            .field("nodes", &self.nodes)
+            .field("voters", &self.voters)
+            .finish_non_exhaustive()
     }
 }

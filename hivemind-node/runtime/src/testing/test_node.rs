@@ -41,14 +41,31 @@ pub(super) struct TestNode {
 }
 
 impl NodeFactory {
-    pub(super) fn new(folder: &Path, settings: Settings, configure: Arc<ConfigureNode>) -> Result<Self, CaError> {
+    pub(super) fn new(
+        folder: &Path,
+        settings: Settings,
+        configure: Arc<ConfigureNode>,
+    ) -> Result<Self, CaError> {
         let authority = Arc::new(CertificateAuthority::new(CLUSTER)?);
-        Ok(NodeFactory { folder: folder.to_owned(), authority, address: unique_loopback_address(), settings, configure })
+        Ok(NodeFactory {
+            folder: folder.to_owned(),
+            authority,
+            address: unique_loopback_address(),
+            settings,
+            configure,
+        })
     }
 
     pub(super) fn node(&self, name: NodeName, voter: bool) -> TestNode {
         let folder = self.folder.join(name.as_str());
-        TestNode { name, folder, listen: SocketAddr::new(self.address, 0), seeds: Vec::new(), voter, running: None }
+        TestNode {
+            name,
+            folder,
+            listen: SocketAddr::new(self.address, 0),
+            seeds: Vec::new(),
+            voter,
+            running: None,
+        }
     }
 
     pub(super) fn builder(&self, node: &TestNode, bootstrap: bool) -> NodeBuilder {
@@ -59,13 +76,28 @@ impl NodeFactory {
             .seeds(node.seeds.clone())
             .voter(node.voter)
             .settings(self.settings.clone());
-        (self.configure)(&node.name, if bootstrap { builder.bootstrap() } else { builder })
+        (self.configure)(
+            &node.name,
+            if bootstrap {
+                builder.bootstrap()
+            } else {
+                builder
+            },
+        )
     }
 
     /// Starts a node. Notifies `changed` of each change of its view.
-    pub(super) async fn run(&self, node: &mut TestNode, bootstrap: bool, changed: &watch::Sender<()>) -> Result<(), TestClusterError> {
+    pub(super) async fn run(
+        &self,
+        node: &mut TestNode,
+        bootstrap: bool,
+        changed: &watch::Sender<()>,
+    ) -> Result<(), TestClusterError> {
         let started = self.builder(node, bootstrap).start().await;
-        let started = started.map_err(|source| TestClusterError::Start { name: node.name.clone(), source })?;
+        let started = started.map_err(|source| TestClusterError::Start {
+            name: node.name.clone(),
+            source,
+        })?;
         let (mut views, changed) = (started.handle().clone(), changed.clone());
         // The task ends with the node.
         tokio::spawn(async move {

@@ -50,7 +50,11 @@ pub(crate) const AFTER_POSITION: Field<Option<Cursor>> = Field {
 };
 
 pub(crate) const AFTER_NAME: Field<Option<String>> = Field {
-    parameter: Parameter::in_query("after", "The value of `next` from the previous page.", &[MaxLength(MAX_AFTER_LENGTH)]),
+    parameter: Parameter::in_query(
+        "after",
+        "The value of `next` from the previous page.",
+        &[MaxLength(MAX_AFTER_LENGTH)],
+    ),
     parse: |text| name_of_page(text).map(Some),
     default: || None,
 };
@@ -59,7 +63,10 @@ pub(crate) const AFTER_KEY: Field<Option<Subject>> = Field {
     parameter: Parameter::in_query(
         "after",
         "The value of `next` from the previous page.",
-        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+$"), MaxLength(Subject::MAX_LEN)],
+        &[
+            Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+$"),
+            MaxLength(Subject::MAX_LEN),
+        ],
     ),
     parse: |text| Subject::new(text).map(Some).map_err(because),
     default: || None,
@@ -76,19 +83,34 @@ pub(crate) const AFTER_NUMBER: Field<u64> = Field {
 };
 
 pub(crate) const LIMIT: Field<usize> = Field {
-    parameter: Parameter::in_query("limit", "The maximum number of items in the page.", &[Number { max: MAX_PAGE, default: MAX_PAGE }]),
+    parameter: Parameter::in_query(
+        "limit",
+        "The maximum number of items in the page.",
+        &[Number {
+            max: MAX_PAGE,
+            default: MAX_PAGE,
+        }],
+    ),
     parse: |text| positive_number(text, MAX_PAGE).map(usize::from),
     default: || usize::from(MAX_PAGE),
 };
 
 pub(crate) const CHECKED: Field<bool> = Field {
-    parameter: Parameter::in_query("checked", "Keep the results of the checks, because the route `check` has just renewed them.", &[Flag]),
+    parameter: Parameter::in_query(
+        "checked",
+        "Keep the results of the checks, because the route `check` has just renewed them.",
+        &[Flag],
+    ),
     parse: |text| choice(text, [("false", false), ("true", true)]),
     default: || false,
 };
 
 pub(crate) const DOWN: Field<bool> = Field {
-    parameter: Parameter::in_query("down", "Include what the hosts that are down have published last.", &[Flag]),
+    parameter: Parameter::in_query(
+        "down",
+        "Include what the hosts that are down have published last.",
+        &[Flag],
+    ),
     parse: |text| choice(text, [("false", false), ("true", true)]),
     default: || false,
 };
@@ -97,20 +119,31 @@ pub(crate) const PORT: Field<u16> = Field {
     parameter: Parameter::in_query(
         "port",
         "The port of the targets, for example 9100 for the node exporter. Default: 6553.",
-        &[Number { max: u16::MAX, default: DEFAULT_HTTP_PORT }],
+        &[Number {
+            max: u16::MAX,
+            default: DEFAULT_HTTP_PORT,
+        }],
     ),
     parse: |text| positive_number(text, u16::MAX),
     default: || DEFAULT_HTTP_PORT,
 };
 
 pub(crate) const PREFIX: Field<String> = Field {
-    parameter: Parameter::in_query("prefix", "Only keys that start with this text, such as `settings/`.", &[MaxLength(Subject::MAX_LEN)]),
+    parameter: Parameter::in_query(
+        "prefix",
+        "Only keys that start with this text, such as `settings/`.",
+        &[MaxLength(Subject::MAX_LEN)],
+    ),
     parse: prefix,
     default: String::new,
 };
 
 pub(crate) const ONE_KEY: Field<String> = Field {
-    parameter: Parameter::in_query("key", "Only this key, in place of `prefix`. With `revision`, also each version in its history.", &[]),
+    parameter: Parameter::in_query(
+        "key",
+        "Only this key, in place of `prefix`. With `revision`, also each version in its history.",
+        &[],
+    ),
     parse: |text| Ok(text.to_owned()),
     default: String::new,
 };
@@ -122,7 +155,11 @@ pub(crate) const FROM: Field<Option<Start>> = Field {
          RFC 3339: the records since then.",
         &[Pattern(START_PATTERN)],
     ),
-    parse: |text| Start::parse(text).map(Some).map_err(|_| format!("must be {START_FORMS}")),
+    parse: |text| {
+        Start::parse(text)
+            .map(Some)
+            .map_err(|_| format!("must be {START_FORMS}"))
+    },
     default: || None,
 };
 
@@ -137,7 +174,11 @@ pub(crate) const SINCE: Field<Option<Start>> = Field {
 };
 
 pub(crate) const UNTIL: Field<Option<Start>> = Field {
-    parameter: Parameter::in_query("until", "The last time, in the same forms. Default: now.", &[Pattern(START_PATTERN)]),
+    parameter: Parameter::in_query(
+        "until",
+        "The last time, in the same forms. Default: now.",
+        &[Pattern(START_PATTERN)],
+    ),
     parse: |text| time(text).map(Some),
     default: || None,
 };
@@ -149,13 +190,21 @@ pub(crate) const HOST: Field<String> = Field {
 };
 
 pub(crate) const SERVICE: Field<String> = Field {
-    parameter: Parameter::in_query("service", "Only what concerns this service or application.", &[]),
+    parameter: Parameter::in_query(
+        "service",
+        "Only what concerns this service or application.",
+        &[],
+    ),
     parse: |text| Ok(text.to_owned()),
     default: String::new,
 };
 
 pub(crate) const KIND: Field<String> = Field {
-    parameter: Parameter::in_query("kind", "Only entries of this kind.", &[Choices(TimelineEntry::KINDS)]),
+    parameter: Parameter::in_query(
+        "kind",
+        "Only entries of this kind.",
+        &[Choices(TimelineEntry::KINDS)],
+    ),
     parse: kind,
     default: String::new,
 };
@@ -174,42 +223,69 @@ pub(crate) const FILTER: Field<SubjectFilter> = Field {
     parameter: Parameter::in_query(
         "filter",
         "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters.",
-        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$"), MaxLength(Subject::MAX_LEN), DefaultText(">")],
+        &[
+            Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$"),
+            MaxLength(Subject::MAX_LEN),
+            DefaultText(">"),
+        ],
     ),
     parse: filter,
     default: SubjectFilter::all,
 };
 
 /// [`FILTER`] for a route that must not select everything by default.
-pub(crate) const EXPLICIT_FILTER: Field<Option<SubjectFilter>> =
-    Field { parameter: FILTER.parameter, parse: |text| filter(text).map(Some), default: || None };
+pub(crate) const EXPLICIT_FILTER: Field<Option<SubjectFilter>> = Field {
+    parameter: FILTER.parameter,
+    parse: |text| filter(text).map(Some),
+    default: || None,
+};
 
 pub(crate) const TABLE: Field<StreamName> = Field {
-    parameter: Parameter::in_query("table", "The table. Default: `kv`.", &[Pattern(STREAM_PATTERN), DefaultText("kv")]),
+    parameter: Parameter::in_query(
+        "table",
+        "The table. Default: `kv`.",
+        &[Pattern(STREAM_PATTERN), DefaultText("kv")],
+    ),
     parse: |text| StreamName::new(text).map_err(because),
     default: || StreamName::new(DEFAULT_TABLE).expect("a valid name"),
 };
 
 pub(crate) const TTL_MS: Field<Option<u64>> = Field {
-    parameter: Parameter::in_query("ttl", "The lifetime of the key or session, such as `30s`.", &[Pattern(LIFETIME_PATTERN)]),
+    parameter: Parameter::in_query(
+        "ttl",
+        "The lifetime of the key or session, such as `30s`.",
+        &[Pattern(LIFETIME_PATTERN)],
+    ),
     parse: |text| lifetime_ms(text).map(Some),
     default: || None,
 };
 
 pub(crate) const LEASE_TTL: Field<Duration> = Field {
-    parameter: Parameter::in_query("ttl", "The lifetime of the lease, at most 365 days. Default: `15s`.", &[Pattern(LEASE_PATTERN)]),
+    parameter: Parameter::in_query(
+        "ttl",
+        "The lifetime of the lease, at most 365 days. Default: `15s`.",
+        &[Pattern(LEASE_PATTERN)],
+    ),
     parse: lifetime,
     default: || Duration::from_secs(15),
 };
 
 pub(crate) const WAITER: Field<Option<String>> = Field {
-    parameter: Parameter::in_query("waiter", "A random text that is the same in all requests of one wait.", &[]),
+    parameter: Parameter::in_query(
+        "waiter",
+        "A random text that is the same in all requests of one wait.",
+        &[],
+    ),
     parse: |text| Ok(Some(text.to_owned())),
     default: || None,
 };
 
 pub(crate) const TICKET: Field<Option<u64>> = Field {
-    parameter: Parameter::in_query("ticket", "With `waiter`: the value of `ticket` from the last response.", &[Pattern(REVISION_PATTERN)]),
+    parameter: Parameter::in_query(
+        "ticket",
+        "With `waiter`: the value of `ticket` from the last response.",
+        &[Pattern(REVISION_PATTERN)],
+    ),
     parse: |text| number(text).map(Some),
     default: || None,
 };
@@ -241,7 +317,9 @@ pub(crate) fn position(text: &str) -> Result<Cursor, String> {
 
 fn name_of_page(text: &str) -> Result<String, String> {
     if text.chars().count() > MAX_AFTER_LENGTH {
-        return Err(format!("is longer than {MAX_AFTER_LENGTH} characters; use the value of `next` from the previous page"));
+        return Err(format!(
+            "is longer than {MAX_AFTER_LENGTH} characters; use the value of `next` from the previous page"
+        ));
     }
     Ok(text.to_owned())
 }
@@ -271,19 +349,27 @@ fn filter(text: &str) -> Result<SubjectFilter, String> {
 }
 
 fn time(text: &str) -> Result<Start, String> {
-    Start::parse(text).map_err(|_| "must be an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z".to_owned())
+    Start::parse(text).map_err(|_| {
+        "must be an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z"
+            .to_owned()
+    })
 }
 
 fn kind(text: &str) -> Result<String, String> {
     if !TimelineEntry::KINDS.contains(&text) {
-        return Err(format!("must be one of {}", TimelineEntry::KINDS.join(", ")));
+        return Err(format!(
+            "must be one of {}",
+            TimelineEntry::KINDS.join(", ")
+        ));
     }
     Ok(text.to_owned())
 }
 
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     if longest_number(text) > MAX_DURATION_DIGITS {
-        return Err(format!("must be a time such as 30s, with at most {MAX_DURATION_DIGITS} digits"));
+        return Err(format!(
+            "must be a time such as 30s, with at most {MAX_DURATION_DIGITS} digits"
+        ));
     }
     duration_text::parse(text).map_err(because)
 }

@@ -32,24 +32,41 @@ pub(crate) struct RequestOptions {
 
 impl RequestOptions {
     pub(crate) fn parse(text: &QueryText<'_>) -> Result<Self, ApiError> {
-        let dry_run = text.parse(&DRY_RUN, |value| choice(value, [("false", false), ("true", true)]))?;
-        let linearizable = text.parse(&CONSISTENCY, |value| choice(value, [("local", false), ("linearizable", true)]))?;
+        let dry_run = text.parse(&DRY_RUN, |value| {
+            choice(value, [("false", false), ("true", true)])
+        })?;
+        let linearizable = text.parse(&CONSISTENCY, |value| {
+            choice(value, [("local", false), ("linearizable", true)])
+        })?;
         let region = text.parse(&REGION, |value| RegionName::new(value).map_err(because))?;
         Ok(RequestOptions {
             dry_run: dry_run.unwrap_or(false),
             linearizable: linearizable.unwrap_or(false),
-            region: region.unwrap_or_else(|| RegionName::new(RegionName::GLOBAL).expect("a valid name")),
+            region: region
+                .unwrap_or_else(|| RegionName::new(RegionName::GLOBAL).expect("a valid name")),
             record_consistency: text.parse(&RECORD_CONSISTENCY, record_consistency)?,
-            after_revision: text.parse(&AFTER_REVISION, known_revision)?.unwrap_or_default(),
-            wait: text.parse(&WAIT, duration)?.unwrap_or_default().min(MAX_WAIT),
+            after_revision: text
+                .parse(&AFTER_REVISION, known_revision)?
+                .unwrap_or_default(),
+            wait: text
+                .parse(&WAIT, duration)?
+                .unwrap_or_default()
+                .min(MAX_WAIT),
         })
     }
 }
 
 fn record_consistency(text: &str) -> Result<Consistency, String> {
-    choice(text, [("linearizable", Consistency::Latest), ("local", Consistency::Stale)])
+    choice(
+        text,
+        [
+            ("linearizable", Consistency::Latest),
+            ("local", Consistency::Stale),
+        ],
+    )
 }
 
 fn known_revision(text: &str) -> Result<Revision, String> {
-    parse_revision(text).ok_or_else(|| "must be a revision, which is the value of the header `ETag`: 17".to_owned())
+    parse_revision(text)
+        .ok_or_else(|| "must be a revision, which is the value of the header `ETag`: 17".to_owned())
 }

@@ -14,15 +14,23 @@ pub(crate) struct QueryText<'a> {
 
 impl<'a> QueryText<'a> {
     /// `described` has all parameters of the route.
-    pub(crate) fn split(query: &'a str, described: impl Iterator<Item = &'static Parameter> + Clone) -> Result<Self, ApiError> {
+    pub(crate) fn split(
+        query: &'a str,
+        described: impl Iterator<Item = &'static Parameter> + Clone,
+    ) -> Result<Self, ApiError> {
         let supported = described.filter(|parameter| parameter.is_in_query());
         let mut text = QueryText { values: Vec::new() };
         for (name, value) in form_urlencoded::parse(query.as_bytes()) {
             let Some(parameter) = supported.clone().find(|parameter| parameter.name == name) else {
-                return Err(unsupported(&name, supported.map(|parameter| parameter.name).collect()));
+                return Err(unsupported(
+                    &name,
+                    supported.map(|parameter| parameter.name).collect(),
+                ));
             };
             if text.value_of(parameter).is_some() {
-                return Err(bad_query(format!("the parameter `{name}` is repeated; send it once")));
+                return Err(bad_query(format!(
+                    "the parameter `{name}` is repeated; send it once"
+                )));
             }
             text.values.push((parameter, value));
         }
@@ -31,16 +39,27 @@ impl<'a> QueryText<'a> {
 
     /// The name is not enough to find a value: `after`, for example, is a key for one route and a revision for another.
     fn value_of(&self, wanted: &Parameter) -> Option<&str> {
-        let (_, value) = self.values.iter().find(|(parameter, _)| *parameter == wanted)?;
+        let (_, value) = self
+            .values
+            .iter()
+            .find(|(parameter, _)| *parameter == wanted)?;
         Some(value)
     }
 
     /// Parses a parameter, if the client has sent it. The error of `parse` continues a sentence that starts with the name.
-    pub(super) fn parse<T>(&self, parameter: &Parameter, parse: fn(&str) -> Result<T, String>) -> Result<Option<T>, ApiError> {
-        let Some(value) = self.value_of(parameter) else { return Ok(None) };
+    pub(super) fn parse<T>(
+        &self,
+        parameter: &Parameter,
+        parse: fn(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, ApiError> {
+        let Some(value) = self.value_of(parameter) else {
+            return Ok(None);
+        };
         match parse(value) {
             Ok(parsed) => Ok(Some(parsed)),
-            Err(fault) if fault.starts_with(':') => Err(bad_query(format!("`{}`{fault}", parameter.name))),
+            Err(fault) if fault.starts_with(':') => {
+                Err(bad_query(format!("`{}`{fault}", parameter.name)))
+            }
             Err(fault) => Err(bad_query(format!("`{}` {fault}", parameter.name))),
         }
     }
@@ -52,8 +71,14 @@ pub(super) fn because(error: impl std::fmt::Display) -> String {
 }
 
 fn unsupported(name: &str, supported: Vec<&str>) -> ApiError {
-    let supported = if supported.is_empty() { "none".to_owned() } else { supported.join(", ") };
-    bad_query(format!("this path does not support the parameter `{name}`; it supports {supported}"))
+    let supported = if supported.is_empty() {
+        "none".to_owned()
+    } else {
+        supported.join(", ")
+    };
+    bad_query(format!(
+        "this path does not support the parameter `{name}`; it supports {supported}"
+    ))
 }
 
 fn bad_query(detail: String) -> ApiError {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHostDetails, ApiErrorKind, EvictedToken, MaybeEphemeral, MemberRef,
-    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
+    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHostDetails, ApiErrorKind,
+    EvictedToken, MaybeEphemeral, MemberRef, MemberState, PermissionsBody, PermissionsResult,
+    SiteBody, SiteResult,
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::machine::Queries;
@@ -17,7 +18,9 @@ use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
-use super::changes::{choose_site, commit, parse_grants, parse_site, unconfirmed_voters, view_for_dry_run};
+use super::changes::{
+    choose_site, commit, parse_grants, parse_site, unconfirmed_voters, view_for_dry_run,
+};
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
@@ -41,7 +44,9 @@ pub(super) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .problems(PARTIAL_LIST_PROBLEMS)
     .expert(Expert::Voter)
-    .handled(&WithQuery(|request, query| Box::pin(admitted_hosts(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(admitted_hosts(request, query))
+    })),
     Operation::voter_change::<PermissionsResult>(
         "/api/v1/members/{name}/permissions",
         "setPermissions",
@@ -50,18 +55,30 @@ pub(super) const ROUTES: &[Route] = &[
     .path_parameters(&[MEMBER_NAME])
     .optional_json::<PermissionsBody>()
     .handled_by(|request| Box::pin(set_permissions(request))),
-    Operation::voter_change::<SiteResult>("/api/v1/members/{name}/site", "fixSite", "Change the only site for which a host is admitted")
-        .path_parameters(&[MEMBER_NAME])
-        .optional_json::<SiteBody>()
-        .handled_by(|request| Box::pin(fix_site(request))),
+    Operation::voter_change::<SiteResult>(
+        "/api/v1/members/{name}/site",
+        "fixSite",
+        "Change the only site for which a host is admitted",
+    )
+    .path_parameters(&[MEMBER_NAME])
+    .optional_json::<SiteBody>()
+    .handled_by(|request| Box::pin(fix_site(request))),
 ];
 
 async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let (hosts, ephemeral) =
-        query_as_voter(request, &view, "the admitted hosts", |queries| queries.enrolled_keys().zip(queries.ephemeral_hosts())).await?;
-    let sites = query_as_voter(request, &view, "the admitted hosts", |queries| queries.fixed_sites()).await?;
-    let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
+    let (hosts, ephemeral) = query_as_voter(request, &view, "the admitted hosts", |queries| {
+        queries.enrolled_keys().zip(queries.ephemeral_hosts())
+    })
+    .await?;
+    let sites = query_as_voter(request, &view, "the admitted hosts", |queries| {
+        queries.fixed_sites()
+    })
+    .await?;
+    let mut hosts: Vec<_> = hosts
+        .into_iter()
+        .map(|host| (host.info.name.to_string(), host))
+        .collect();
     hosts.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(hosts, query.after.as_deref(), query.limit);
     let detail = |host: EnrolledKey| {
@@ -74,24 +91,44 @@ async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<R
 }
 
 async fn known_hosts(request: &RequestContext, view: &View) -> Result<Vec<EnrolledKey>, ApiError> {
-    query_as_voter(request, view, "the admitted hosts", |queries| queries.enrolled_keys()).await
+    query_as_voter(request, view, "the admitted hosts", |queries| {
+        queries.enrolled_keys()
+    })
+    .await
 }
 
 /// Whether this node knows that a host is ephemeral. Only voters do.
 pub(super) async fn is_ephemeral(request: &RequestContext, view: &View, key: &PublicKey) -> bool {
-    let hosts = query_as_voter(request, view, "the admitted hosts", |queries| queries.ephemeral_hosts()).await;
+    let hosts = query_as_voter(request, view, "the admitted hosts", |queries| {
+        queries.ephemeral_hosts()
+    })
+    .await;
     hosts.is_ok_and(|hosts| hosts.contains_key(key))
 }
 
 fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> AdmittedHost {
-    let EnrolledKey { key, info: enrolled } = known;
-    let member = view.cluster_state.member_by_key(&key).filter(|member| !view.cluster_state.is_dormant(member.node));
+    let EnrolledKey {
+        key,
+        info: enrolled,
+    } = known;
+    let member = view
+        .cluster_state
+        .member_by_key(&key)
+        .filter(|member| !view.cluster_state.is_dormant(member.node));
     let last_seen_ms = match member.map(|member| state(view, member.node)) {
         Some(MemberState::Reachable) => request.app.handle.wall_time().0,
-        Some(_) => request.app.history.lost_at(enrolled.name.as_str()).unwrap_or(enrolled.last_seen.0),
+        Some(_) => request
+            .app
+            .history
+            .lost_at(enrolled.name.as_str())
+            .unwrap_or(enrolled.last_seen.0),
         None => enrolled.last_seen.0,
     };
-    let NodePermissions { roles, voter, grants } = enrolled.permissions;
+    let NodePermissions {
+        roles,
+        voter,
+        grants,
+    } = enrolled.permissions;
     AdmittedHost {
         name: enrolled.name.to_string(),
         public_key: key.to_string(),
@@ -116,36 +153,84 @@ pub(super) async fn change(
     (action, reason): (Action, Option<Label>),
     keep_token: bool,
 ) -> Result<Option<Response>, ApiError> {
-    let Ok(admitted) = known_hosts(request, view).await else { return Ok(None) };
+    let Ok(admitted) = known_hosts(request, view).await else {
+        return Ok(None);
+    };
     // A cluster with open admission has hosts that are not enrolled.
-    let down = view.cluster_state.absent_hosts().get(name).filter(|_| action == Action::Evict).map(|host| host.member.key);
-    let known = admitted.iter().find(|host| host.info.name == *name).map(|host| HostKeys { key: host.key, token: host.info.token });
+    let down = view
+        .cluster_state
+        .absent_hosts()
+        .get(name)
+        .filter(|_| action == Action::Evict)
+        .map(|host| host.member.key);
+    let known = admitted
+        .iter()
+        .find(|host| host.info.name == *name)
+        .map(|host| HostKeys {
+            key: host.key,
+            token: host.info.token,
+        });
     let mut host = known.or(down.map(|key| HostKeys { key, token: None }));
     // Of a gone host, only its token is left to remove.
     if host.is_none() && action == Action::Evict && !keep_token {
         host = gone_host(request, view, name).await?;
     }
-    let Some(HostKeys { key, token }) = host else { return Ok(None) };
+    let Some(HostKeys { key, token }) = host else {
+        return Ok(None);
+    };
     let command = match action {
         Action::Evict => ControlOperation::RevokeEnrollment { key },
-        Action::Drain => ControlOperation::SetDrained { key, is_drained: true, reason },
-        Action::Resume => ControlOperation::SetDrained { key, is_drained: false, reason: None },
+        Action::Drain => ControlOperation::SetDrained {
+            key,
+            is_drained: true,
+            reason,
+        },
+        Action::Resume => ControlOperation::SetDrained {
+            key,
+            is_drained: false,
+            reason: None,
+        },
         Action::Leave | Action::AddVoter | Action::RemoveVoter => return Ok(None),
     };
-    let member = MemberRef { id: NodeId::NONE.to_string(), name: Some(name.to_string()) };
+    let member = MemberRef {
+        id: NodeId::NONE.to_string(),
+        name: Some(name.to_string()),
+    };
     let result = |outcome, position: String, token| {
-        let result = ActionResult { action, member: member.clone(), outcome, position, token };
-        Ok(Some(response::with_view_headers(&request.app, view, response::json(&result))))
+        let result = ActionResult {
+            action,
+            member: member.clone(),
+            outcome,
+            position,
+            token,
+        };
+        Ok(Some(response::with_view_headers(
+            &request.app,
+            view,
+            response::json(&result),
+        )))
     };
     if request.options.dry_run {
-        return result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), None);
+        return result(
+            ActionOutcome::DryRun,
+            view.cluster_state.position().to_string(),
+            None,
+        );
     }
     let position =
         commit(request, command, &format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again"))
             .await?;
     tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
     let token = match token {
-        Some(token) if action == Action::Evict => Some(revoke_token(request, token, other_hosts(&admitted, key, token), keep_token).await),
+        Some(token) if action == Action::Evict => Some(
+            revoke_token(
+                request,
+                token,
+                other_hosts(&admitted, key, token),
+                keep_token,
+            )
+            .await,
+        ),
         _ => None,
     };
     result(ActionOutcome::Committed, position.to_string(), token)
@@ -158,10 +243,21 @@ struct HostKeys {
 }
 
 /// The gone ephemeral host with this name. `None` if no such host could return.
-async fn gone_host(request: &RequestContext, view: &View, name: &NodeName) -> Result<Option<HostKeys>, ApiError> {
+async fn gone_host(
+    request: &RequestContext,
+    view: &View,
+    name: &NodeName,
+) -> Result<Option<HostKeys>, ApiError> {
     let wanted = name.clone();
-    let read = move |queries: Queries<'_>| Some((queries.tokens()?, queries.ephemeral_tokens()?, queries.gone_hosts(&wanted)?));
-    let (mut tokens, ephemeral, gone) = query_as_voter(request, view, "the admitted hosts", read).await?;
+    let read = move |queries: Queries<'_>| {
+        Some((
+            queries.tokens()?,
+            queries.ephemeral_tokens()?,
+            queries.gone_hosts(&wanted)?,
+        ))
+    };
+    let (mut tokens, ephemeral, gone) =
+        query_as_voter(request, view, "the admitted hosts", read).await?;
     let now = request.app.handle.wall_time();
     tokens.retain(|known| known.token.expires > now && ephemeral.contains_key(&known.id));
     if tokens.is_empty() {
@@ -169,7 +265,10 @@ async fn gone_host(request: &RequestContext, view: &View, name: &NodeName) -> Re
     }
     tokens.retain(|known| gone.contains_key(&known.id));
     match &tokens[..] {
-        [only] => Ok(Some(HostKeys { key: gone[&only.id], token: Some(only.id) })),
+        [only] => Ok(Some(HostKeys {
+            key: gone[&only.id],
+            token: Some(only.id),
+        })),
         // It may have gone before the cluster remembered such hosts.
         [] => {
             let mut error = unknown_member(view, name);
@@ -177,7 +276,10 @@ async fn gone_host(request: &RequestContext, view: &View, name: &NodeName) -> Re
             Err(error)
         }
         several => {
-            let listed: Vec<String> = several.iter().map(|known| format!("{} ({})", known.id, known.token.label)).collect();
+            let listed: Vec<String> = several
+                .iter()
+                .map(|known| format!("{} ({})", known.id, known.token.label))
+                .collect();
             let detail = format!(
                 "several hosts had the name `{name}`, with the join tokens {}; nothing was changed. Revoke each token that was stolen with \
                  `hivemind token delete ID`",
@@ -189,7 +291,11 @@ async fn gone_host(request: &RequestContext, view: &View, name: &NodeName) -> Re
 }
 
 /// The join token by which a host came, before its eviction.
-pub(super) async fn token_of(request: &RequestContext, view: &View, key: PublicKey) -> Option<(PublicKey, Vec<String>)> {
+pub(super) async fn token_of(
+    request: &RequestContext,
+    view: &View,
+    key: PublicKey,
+) -> Option<(PublicKey, Vec<String>)> {
     let hosts = known_hosts(request, view).await.ok()?;
     let token = hosts.iter().find(|host| host.key == key)?.info.token?;
     Some((token, other_hosts(&hosts, key, token)))
@@ -197,26 +303,61 @@ pub(super) async fn token_of(request: &RequestContext, view: &View, key: PublicK
 
 /// The names of the hosts that a token has admitted, except the one with this key.
 fn other_hosts(hosts: &[EnrolledKey], key: PublicKey, token: PublicKey) -> Vec<String> {
-    let others = hosts.iter().filter(|host| host.key != key && host.info.token == Some(token));
-    others.map(|host| host.info.name.to_string()).take(MAX_OTHER_HOSTS).collect()
+    let others = hosts
+        .iter()
+        .filter(|host| host.key != key && host.info.token == Some(token));
+    others
+        .map(|host| host.info.name.to_string())
+        .take(MAX_OTHER_HOSTS)
+        .collect()
 }
 
 /// Revokes the join token of an evicted host, unless it must stay.
-pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, other_hosts: Vec<String>, keep: bool) -> EvictedToken {
+pub(super) async fn revoke_token(
+    request: &RequestContext,
+    token: PublicKey,
+    other_hosts: Vec<String>,
+    keep: bool,
+) -> EvictedToken {
     let handle = &request.app.handle;
     if !keep {
         // The token may have expired already. The list of tokens shows whether it is still there.
-        let _outcome = timeout_at(request.deadline, handle.propose_operation(ControlOperation::RevokeToken { id: token })).await;
+        let _outcome = timeout_at(
+            request.deadline,
+            handle.propose_operation(ControlOperation::RevokeToken { id: token }),
+        )
+        .await;
     }
-    let tokens = timeout_at(request.deadline, handle.tokens()).await.ok().flatten();
-    let usable = tokens.is_none_or(|tokens| tokens.iter().any(|known| known.id == token && known.token.uses > 0));
-    EvictedToken { id: token.to_string(), usable, other_hosts }
+    let tokens = timeout_at(request.deadline, handle.tokens())
+        .await
+        .ok()
+        .flatten();
+    let usable = tokens.is_none_or(|tokens| {
+        tokens
+            .iter()
+            .any(|known| known.id == token && known.token.uses > 0)
+    });
+    EvictedToken {
+        id: token.to_string(),
+        usable,
+        other_hosts,
+    }
 }
 
-async fn find_host(request: &RequestContext, view: &View, name: &NodeName) -> Result<EnrolledKey, ApiError> {
-    let host = known_hosts(request, view).await?.into_iter().find(|host| host.info.name == *name);
+async fn find_host(
+    request: &RequestContext,
+    view: &View,
+    name: &NodeName,
+) -> Result<EnrolledKey, ApiError> {
+    let host = known_hosts(request, view)
+        .await?
+        .into_iter()
+        .find(|host| host.info.name == *name);
     host.ok_or_else(|| {
-        ApiError::new(ApiErrorKind::NotFound, format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"))
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"),
+        )
     })
 }
 
@@ -225,28 +366,65 @@ async fn fix_site(request: &RequestContext) -> Result<Response, ApiError> {
     let body: SiteBody = request.body()?;
     let site = parse_site(body.site.as_deref())?;
     let view = view_for_dry_run(request).await?;
-    let command = ControlOperation::FixHostSite { key: find_host(request, &view, &name).await?.key, site };
-    view.cluster_state.require_feature(command.required_feature()).map_err(|refusal| refusal_error(request, &refusal))?;
+    let command = ControlOperation::FixHostSite {
+        key: find_host(request, &view, &name).await?.key,
+        site,
+    };
+    view.cluster_state
+        .require_feature(command.required_feature())
+        .map_err(|refusal| refusal_error(request, &refusal))?;
     choose_site(request, &view, body.site, command).await
 }
 
 async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
-    let PermissionsBody { roles, voter, grants } = request.body()?;
-    let view = if request.options.dry_run { view_for_dry_run(request).await? } else { request.view()? };
+    let PermissionsBody {
+        roles,
+        voter,
+        grants,
+    } = request.body()?;
+    let view = if request.options.dry_run {
+        view_for_dry_run(request).await?
+    } else {
+        request.view()?
+    };
     let EnrolledKey { key, info } = find_host(request, &view, &name).await?;
     let mut permissions = info.permissions;
     if let Some(roles) = roles {
-        if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {
-            return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
+        if let Some(duplicate) = roles
+            .iter()
+            .enumerate()
+            .find_map(|(at, role)| roles[..at].contains(role).then_some(role))
+        {
+            return Err(bad_body(format!(
+                "the role `{duplicate}` is listed more than once"
+            )));
         }
-        let names = roles.iter().map(|name| hivemind_core::ids::SectionKind::new(name)).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
+        let names = roles
+            .iter()
+            .map(|name| hivemind_core::ids::SectionKind::new(name))
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(bad_body)?;
         let before = std::mem::take(&mut permissions.roles);
-        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (before.iter().map(|role| &role.name).collect(), names.iter().collect());
+        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (
+            before.iter().map(|role| &role.name).collect(),
+            names.iter().collect(),
+        );
         // A change of only the regions must not lift the limits that a join token has set for the roles.
-        let keeps_limits = old != new && old.symmetric_difference(&new).all(|name| RegionName::of_role(name).is_some());
-        let kept = |name: &_| before.iter().find(|role| keeps_limits && role.name == *name).cloned();
-        let allow = |name| kept(&name).unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None));
+        let keeps_limits = old != new
+            && old
+                .symmetric_difference(&new)
+                .all(|name| RegionName::of_role(name).is_some());
+        let kept = |name: &_| {
+            before
+                .iter()
+                .find(|role| keeps_limits && role.name == *name)
+                .cloned()
+        };
+        let allow = |name| {
+            kept(&name)
+                .unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None))
+        };
         permissions.roles = names.into_iter().map(allow).collect();
     }
     permissions.voter = voter.unwrap_or(permissions.voter);
@@ -265,17 +443,36 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
     if request.options.dry_run {
         if is_ephemeral(request, &view, &key).await {
             let roles = permissions.roles.iter().map(|role| &role.name);
-            refuse_votes(permissions.voter, roles).map_err(|refusal| refusal_error(request, &refusal))?;
+            refuse_votes(permissions.voter, roles)
+                .map_err(|refusal| refusal_error(request, &refusal))?;
         }
-        return request.respond(&view, &result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), Vec::new()));
+        return request.respond(
+            &view,
+            &result(
+                ActionOutcome::DryRun,
+                view.cluster_state.position().to_string(),
+                Vec::new(),
+            ),
+        );
     }
-    let command = ControlOperation::SetPermissions { key, permissions: permissions.clone() };
-    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
+    let command = ControlOperation::SetPermissions {
+        key,
+        permissions: permissions.clone(),
+    };
+    match timeout_at(
+        request.deadline,
+        request.app.handle.propose_operation(command),
+    )
+    .await
+    {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(host = %name, roles = ?role_names(&permissions.roles), voter = permissions.voter, "changed over HTTP what a host may do");
             let view = request.view_after_change()?;
             let unconfirmed = unconfirmed_voters(request, &view).await;
-            request.respond(&view, &result(ActionOutcome::Committed, position.to_string(), unconfirmed))
+            request.respond(
+                &view,
+                &result(ActionOutcome::Committed, position.to_string(), unconfirmed),
+            )
         }
         // The text is part of the replicated state, so all versions must produce the same.
         Ok(Outcome::Refused(Refusal::Invalid { reason })) => {
@@ -283,8 +480,9 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             Err(refusal_error(request, &Refusal::Invalid { reason }))
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; the same request again does no harm"))
-        }
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
+            ApiErrorKind::OutcomeUnknown,
+            "the outcome is unknown; the same request again does no harm",
+        )),
     }
 }

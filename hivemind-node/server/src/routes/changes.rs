@@ -22,17 +22,31 @@ use crate::request_context::{RequestContext, bad_body};
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";
 
 /// Proposes a command, and returns its position in the log. `if_unknown` is the text of the error if the outcome is unknown.
-pub(super) async fn commit(request: &RequestContext, command: ControlOperation, if_unknown: &str) -> Result<Position, ApiError> {
-    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
+pub(super) async fn commit(
+    request: &RequestContext,
+    command: ControlOperation,
+    if_unknown: &str,
+) -> Result<Position, ApiError> {
+    match timeout_at(
+        request.deadline,
+        request.app.handle.propose_operation(command),
+    )
+    .await
+    {
         Ok(Outcome::Committed { position }) => Ok(position),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, if_unknown)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, if_unknown))
+        }
     }
 }
 
 /// The schema of a created object, or of the result of a dry run.
 pub(super) fn created_or_dry_run<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
-    let (created, dry_run) = (generator.subschema_for::<T>(), generator.subschema_for::<DryRunResult>());
+    let (created, dry_run) = (
+        generator.subschema_for::<T>(),
+        generator.subschema_for::<DryRunResult>(),
+    );
     schemars::json_schema!({ "anyOf": [created, dry_run] })
 }
 
@@ -40,35 +54,54 @@ pub(super) fn created_or_dry_run<T: JsonSchema>(generator: &mut SchemaGenerator)
 pub(super) async fn view_for_dry_run(request: &RequestContext) -> Result<Arc<View>, ApiError> {
     request.wait_for_quorum().await?;
     let view = request.view()?;
-    if view.cluster_state.is_voter(view.node) { Ok(view) } else { Err(refusal_error(request, &Refusal::NotAVoter)) }
+    if view.cluster_state.is_voter(view.node) {
+        Ok(view)
+    } else {
+        Err(refusal_error(request, &Refusal::NotAVoter))
+    }
 }
 
 /// The response to a dry run that would create something.
 pub(super) async fn dry_run_result(request: &RequestContext) -> Result<Response, ApiError> {
     let view = view_for_dry_run(request).await?;
-    let body = DryRunResult { outcome: ActionOutcome::DryRun, position: view.cluster_state.position().to_string() };
+    let body = DryRunResult {
+        outcome: ActionOutcome::DryRun,
+        position: view.cluster_state.position().to_string(),
+    };
     request.respond(&view, &body)
 }
 
 /// Returns the created token or credential, or converts the error. `None` stands for a timeout.
-pub(super) fn created<T>(request: &RequestContext, result: Option<Result<T, SecretCreationError>>) -> Result<T, ApiError> {
+pub(super) fn created<T>(
+    request: &RequestContext,
+    result: Option<Result<T, SecretCreationError>>,
+) -> Result<T, ApiError> {
     match result {
         Some(Ok(created)) => Ok(created),
-        Some(Err(SecretCreationError::NotCommitted(Outcome::Refused(refusal)))) => Err(refusal_error(request, &refusal)),
-        Some(Err(SecretCreationError::NotCommitted(Outcome::Committed { .. } | Outcome::OutcomeUnknown))) | None => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN))
+        Some(Err(SecretCreationError::NotCommitted(Outcome::Refused(refusal)))) => {
+            Err(refusal_error(request, &refusal))
         }
+        Some(Err(SecretCreationError::NotCommitted(
+            Outcome::Committed { .. } | Outcome::OutcomeUnknown,
+        )))
+        | None => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN)),
         Some(Err(error)) => Err(ApiError::new(ApiErrorKind::Unavailable, error.to_string())),
     }
 }
 
 /// Proposes the command that revokes a token or credential.
-pub(super) async fn revoke(request: &RequestContext, id: String, command: ControlOperation) -> Result<Response, ApiError> {
+pub(super) async fn revoke(
+    request: &RequestContext,
+    id: String,
+    command: ControlOperation,
+) -> Result<Response, ApiError> {
     let position = commit(request, command.clone(), OUTCOME_UNKNOWN).await?;
     request.app.handle.wait_until_visible(position).await;
     tracing::info!(id, %position, "revoked a token or credential over HTTP");
     let unconfirmed = match &command {
-        ControlOperation::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,
+        ControlOperation::RevokeCredential { .. } => {
+            unconfirmed_voters(request, &*request.view_after_change()?).await
+        }
         _ => Vec::new(),
     };
     revoke_result(request, id, ActionOutcome::Committed, position, unconfirmed)
@@ -83,7 +116,12 @@ pub(super) fn revoke_result(
     unconfirmed: Vec<String>,
 ) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
-    let body = RevokeResult { id, outcome, position: position.to_string(), unconfirmed };
+    let body = RevokeResult {
+        id,
+        outcome,
+        position: position.to_string(),
+        unconfirmed,
+    };
     request.respond(&view, &body)
 }
 
@@ -100,26 +138,54 @@ pub(super) async fn choose_site(
     command: ControlOperation,
 ) -> Result<Response, ApiError> {
     if request.options.dry_run {
-        return request.respond(checked, &SiteResult::new(site, ActionOutcome::DryRun, checked.cluster_state.position().to_string()));
+        return request.respond(
+            checked,
+            &SiteResult::new(
+                site,
+                ActionOutcome::DryRun,
+                checked.cluster_state.position().to_string(),
+            ),
+        );
     }
-    let position = commit(request, command, "the outcome is unknown; the same request again does no harm").await?;
+    let position = commit(
+        request,
+        command,
+        "the outcome is unknown; the same request again does no harm",
+    )
+    .await?;
     request.app.handle.wait_until_visible(position).await;
     tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
-    request.respond(&*request.view_after_change()?, &SiteResult::new(site, ActionOutcome::Committed, position.to_string()))
+    request.respond(
+        &*request.view_after_change()?,
+        &SiteResult::new(site, ActionOutcome::Committed, position.to_string()),
+    )
 }
 
 /// Parses the grants of a request body.
 pub(super) fn parse_grants(texts: &[String]) -> Result<Grants, ApiError> {
-    let grants = texts.iter().map(|text| text.parse::<Grant>()).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
+    let grants = texts
+        .iter()
+        .map(|text| text.parse::<Grant>())
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(bad_body)?;
     Grants::new(grants).map_err(bad_body)
 }
 
 /// Waits until the voters decide by the latest rights. Returns the names of the voters that have not confirmed it.
 pub(super) async fn unconfirmed_voters(request: &RequestContext, view: &View) -> Vec<String> {
     let index = view.cluster_state.position().index;
-    let missing = timeout_at(request.deadline, request.app.handle.confirm_at_voters(index)).await.unwrap_or_default();
+    let missing = timeout_at(
+        request.deadline,
+        request.app.handle.confirm_at_voters(index),
+    )
+    .await
+    .unwrap_or_default();
     missing
         .into_iter()
-        .map(|node| view.cluster_state.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string()))
+        .map(|node| {
+            view.cluster_state
+                .member(node)
+                .map_or_else(|| node.to_string(), |member| member.name.to_string())
+        })
         .collect()
 }

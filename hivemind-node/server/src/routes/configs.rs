@@ -5,7 +5,10 @@ use std::sync::Arc;
 use axum::response::Response;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use hivemind_api::model::{ApiErrorKind, Config, ConfigDetail, Configs, HostRemoved, SectionContent, SectionSummary, SyncCompleted};
+use hivemind_api::model::{
+    ApiErrorKind, Config, ConfigDetail, Configs, HostRemoved, SectionContent, SectionSummary,
+    SyncCompleted,
+};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::{Section, SignedConfig};
@@ -38,16 +41,32 @@ async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response
         let resumed_from = last_event_id(request)?;
         let handle = app.handle.clone();
         let first_view = Arc::clone(&view);
-        let response = event_stream::start(request, |writer| Box::pin(write_configs(writer, handle, first_view, resumed_from)))?;
-        return Ok(response::with_view_headers(app, &view, list_stream::ignoring_after(query, response)));
+        let response = event_stream::start(request, |writer| {
+            Box::pin(write_configs(writer, handle, first_view, resumed_from))
+        })?;
+        return Ok(response::with_view_headers(
+            app,
+            &view,
+            list_stream::ignoring_after(query, response),
+        ));
     }
-    let mut stored: Vec<(String, (&MemberInfo, &SignedConfig))> =
-        view.hosts().map(|(member, config)| (member.name.to_string(), (member.as_ref(), config.as_ref()))).collect();
+    let mut stored: Vec<(String, (&MemberInfo, &SignedConfig))> = view
+        .hosts()
+        .map(|(member, config)| (member.name.to_string(), (member.as_ref(), config.as_ref())))
+        .collect();
     stored.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let total = stored.len() as u64;
     let (page, next) = page_of(stored, query.after.as_deref(), query.limit);
-    let configs = page.into_iter().map(|(member, config)| summary(member, config)).collect();
-    let body = Configs { configs, total, complete: has_all_configs(&view), next };
+    let configs = page
+        .into_iter()
+        .map(|(member, config)| summary(member, config))
+        .collect();
+    let body = Configs {
+        configs,
+        total,
+        complete: has_all_configs(&view),
+        next,
+    };
     request.respond(&view, &body)
 }
 
@@ -60,28 +79,46 @@ route_query! {
 async fn config(request: &RequestContext, query: &ConfigQuery) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
-    let config_of = |node: NodeId| view.configs.get(&node).or_else(|| view.last_configs().get(&node).filter(|_| query.down));
-    let stored = view.cluster_state.host_by_name(&name).and_then(|member| Some((member, config_of(member.node)?)));
+    let config_of = |node: NodeId| {
+        view.configs
+            .get(&node)
+            .or_else(|| view.last_configs().get(&node).filter(|_| query.down))
+    };
+    let stored = view
+        .cluster_state
+        .host_by_name(&name)
+        .and_then(|member| Some((member, config_of(member.node)?)));
     let Some((member, config)) = stored else {
         let detail = if !query.down && view.cluster_state.absent_hosts().contains_key(&name) {
             format!("the host `{name}` is down; `down=true` asks for its last config")
         } else if has_all_configs(&view) {
             format!("the host `{name}` does not exist or publishes nothing")
         } else {
-            format!("this node has no config of the host `{name}`, but it does not have all configs; ask a node with the role `observer`")
+            format!(
+                "this node has no config of the host `{name}`, but it does not have all configs; ask a node with the role `observer`"
+            )
         };
         return Err(ApiError::new(ApiErrorKind::NotFound, detail));
     };
     let contents = config.config.sections.iter().map(section_content).collect();
-    let body = ConfigDetail { config: summary(member, config), contents };
+    let body = ConfigDetail {
+        config: summary(member, config),
+        contents,
+    };
     request.respond(&view, &body)
 }
 
 /// The content of a section of any kind, without knowing its type.
 fn section_content(section: &Section) -> SectionContent {
     let json = serde_json::from_slice(&section.body).ok();
-    let base64 = json.is_none().then(|| BASE64_STANDARD.encode(&section.body));
-    SectionContent { kind: section.kind.to_string(), json, base64 }
+    let base64 = json
+        .is_none()
+        .then(|| BASE64_STANDARD.encode(&section.body));
+    SectionContent {
+        kind: section.kind.to_string(),
+        json,
+        base64,
+    }
 }
 
 fn summary(member: &MemberInfo, signed: &SignedConfig) -> Config {
@@ -95,7 +132,10 @@ fn summary(member: &MemberInfo, signed: &SignedConfig) -> Config {
         sections: config
             .sections
             .iter()
-            .map(|section| SectionSummary { kind: section.kind.to_string(), bytes: section.body.len() as u64 })
+            .map(|section| SectionSummary {
+                kind: section.kind.to_string(),
+                bytes: section.body.len() as u64,
+            })
             .collect(),
     }
 }
@@ -115,9 +155,20 @@ async fn write_configs(
         writer.send("config", &id, &summary(member, config)).await?;
         count += 1;
     }
-    writer.send("synced", &id, &SyncCompleted { count, complete: has_all_configs(&sent_view) }).await?;
+    writer
+        .send(
+            "synced",
+            &id,
+            &SyncCompleted {
+                count,
+                complete: has_all_configs(&sent_view),
+            },
+        )
+        .await?;
     loop {
-        let Some(view) = writer.wait_for(handle.changed()).await? else { return Ok(()) };
+        let Some(view) = writer.wait_for(handle.changed()).await? else {
+            return Ok(());
+        };
         let id = view.cluster_state.position().to_string();
         for change in changes(&sent_view, &view) {
             match change {
@@ -138,19 +189,34 @@ fn changes(old: &View, new: &View) -> Vec<Change> {
     let mut removed = Vec::new();
     let mut changed = Vec::new();
     let mut change = |node: NodeId, config: &SignedConfig| {
-        changed.extend(new.cluster_state.member(node).map(|member| summary(member, config)));
+        changed.extend(
+            new.cluster_state
+                .member(node)
+                .map(|member| summary(member, config)),
+        );
     };
     for item in old.configs.diff(&new.configs) {
         match item {
             DiffItem::Add(node, config) => change(*node, config),
-            DiffItem::Update { old: _, new: (node, config) } => change(*node, config),
-            DiffItem::Remove(node, _) => removed.extend(old.cluster_state.member(*node).map(|member| &member.name)),
+            DiffItem::Update {
+                old: _,
+                new: (node, config),
+            } => change(*node, config),
+            DiffItem::Remove(node, _) => {
+                removed.extend(old.cluster_state.member(*node).map(|member| &member.name))
+            }
         }
     }
     // A host that joined again has a new member id, but its config still exists.
     let has_no_config = |name: &&hivemind_core::ids::NodeName| new.config_of(name).is_none();
-    let removed = removed.into_iter().filter(has_no_config).map(|name| Change::Removed(HostRemoved { host: name.to_string() }));
-    removed.chain(changed.into_iter().map(Change::Config)).collect()
+    let removed = removed.into_iter().filter(has_no_config).map(|name| {
+        Change::Removed(HostRemoved {
+            host: name.to_string(),
+        })
+    });
+    removed
+        .chain(changed.into_iter().map(Change::Config))
+        .collect()
 }
 
 #[cfg(test)]
@@ -161,10 +227,19 @@ mod tests {
 
     #[test]
     fn a_section_of_any_kind_is_shown_as_json_and_other_bytes_as_base64() {
-        let section = |body: &[u8]| Section { kind: SectionKind::new("nginx").unwrap(), body: body.to_vec().into() };
+        let section = |body: &[u8]| Section {
+            kind: SectionKind::new("nginx").unwrap(),
+            body: body.to_vec().into(),
+        };
         let content = section_content(&section(br#"{"upstreams": [1]}"#));
-        assert_eq!((content.json, content.base64), (Some(serde_json::json!({ "upstreams": [1] })), None));
+        assert_eq!(
+            (content.json, content.base64),
+            (Some(serde_json::json!({ "upstreams": [1] })), None)
+        );
         let content = section_content(&section(&[0xff; 3]));
-        assert_eq!((content.json, content.base64), (None, Some("////".to_owned())));
+        assert_eq!(
+            (content.json, content.base64),
+            (None, Some("////".to_owned()))
+        );
     }
 }

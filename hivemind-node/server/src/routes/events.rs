@@ -60,11 +60,18 @@ async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Respons
         };
         let history = Arc::clone(&app.history);
         let handle = app.handle.clone();
-        event_stream::start(request, |writer| Box::pin(write_events(writer, history, handle, after)))?
+        event_stream::start(request, |writer| {
+            Box::pin(write_events(writer, history, handle, after))
+        })?
     } else {
         let page = app.history.events_after(after, query.limit);
         let next = page.next.map(|next| next.to_string());
-        response::json(&EventPage { events: page.events, gap: page.gap, next, more: page.more })
+        response::json(&EventPage {
+            events: page.events,
+            gap: page.gap,
+            next,
+            more: page.more,
+        })
     };
     Ok(response::with_view_headers(app, &view, response))
 }
@@ -79,19 +86,38 @@ async fn catch_up(request: &RequestContext) -> Result<(), ApiError> {
 async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), ApiError> {
     let reached = timeout_at(request.deadline, request.app.history.wait_for_index(index)).await;
     reached.map_err(|_| {
-        ApiError::new(ApiErrorKind::Unavailable, "this node does not have the latest events yet; try again, or ask another node")
-            .retry_after(1)
+        ApiError::new(
+            ApiErrorKind::Unavailable,
+            "this node does not have the latest events yet; try again, or ask another node",
+        )
+        .retry_after(1)
     })
 }
 
 /// The position in the header `Last-Event-ID`, if the client sent one.
 pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, ApiError> {
-    let Some(value) = request.headers.get(LAST_EVENT_ID).filter(|_| request.wants_stream()) else { return Ok(None) };
+    let Some(value) = request
+        .headers
+        .get(LAST_EVENT_ID)
+        .filter(|_| request.wants_stream())
+    else {
+        return Ok(None);
+    };
     let cursor = field::position(value.to_str().unwrap_or_default());
-    cursor.map(Some).map_err(|fault| ApiError::new(ApiErrorKind::BadRequest, format!("the header `Last-Event-ID` {fault}")))
+    cursor.map(Some).map_err(|fault| {
+        ApiError::new(
+            ApiErrorKind::BadRequest,
+            format!("the header `Last-Event-ID` {fault}"),
+        )
+    })
 }
 
-async fn write_events(mut writer: EventStreamWriter, history: Arc<History>, handle: NodeHandle, after: Cursor) -> Result<(), Closed> {
+async fn write_events(
+    mut writer: EventStreamWriter,
+    history: Arc<History>,
+    handle: NodeHandle,
+    after: Cursor,
+) -> Result<(), Closed> {
     let mut changes = history.subscribe_to_events();
     writer.send_position(&after.to_string()).await?;
     let mut after = Some(after);

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, StateMachineReport,
-    VoterCopy, VoterCopyState, VoterGroup,
+    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress,
+    Placement, SiteVoters, StateMachineReport, VoterCopy, VoterCopyState, VoterGroup,
 };
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
@@ -52,7 +52,11 @@ pub(super) struct Survey {
 
 impl Survey {
     pub(super) async fn run(request: &RequestContext) -> Result<Survey, ApiError> {
-        Survey::until(&request.app, request.deadline.min(Instant::now() + ANSWER_TIMEOUT)).await
+        Survey::until(
+            &request.app,
+            request.deadline.min(Instant::now() + ANSWER_TIMEOUT),
+        )
+        .await
     }
 
     /// A survey that belongs to no request.
@@ -63,20 +67,44 @@ impl Survey {
     async fn until(app: &AppState, deadline: Instant) -> Result<Survey, ApiError> {
         let handle = &app.handle;
         let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
-        let busy = || ApiError::new(ApiErrorKind::Unavailable, "too many clients ask about the voters; try again").retry_after(1);
+        let busy = || {
+            ApiError::new(
+                ApiErrorKind::Unavailable,
+                "too many clients ask about the voters; try again",
+            )
+            .retry_after(1)
+        };
         let id = handle.start_survey().await.map_err(stopped)?;
         let mut intervals = POLL_INTERVALS;
         let mut interval = intervals.next_delay();
         loop {
             sleep(interval).await;
             interval = intervals.next_delay();
-            let result = handle.poll_survey(id).await.map_err(stopped)?.ok_or_else(busy)?;
+            let result = handle
+                .poll_survey(id)
+                .await
+                .map_err(stopped)?
+                .ok_or_else(busy)?;
             if result.is_complete || Instant::now() + interval >= deadline {
                 let view = app.view()?;
                 let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
-                names.extend(view.cluster_state.regions().iter().map(|(group, region)| (*group, region.name.to_string())));
-                names.extend(handle.query(unlisted_state_machines).await.map_err(stopped)?);
-                return Ok(Survey { view, groups: result.groups, names });
+                names.extend(
+                    view.cluster_state
+                        .regions()
+                        .iter()
+                        .map(|(group, region)| (*group, region.name.to_string())),
+                );
+                names.extend(
+                    handle
+                        .query(unlisted_state_machines)
+                        .await
+                        .map_err(stopped)?,
+                );
+                return Ok(Survey {
+                    view,
+                    groups: result.groups,
+                    names,
+                });
             }
         }
     }
@@ -84,21 +112,39 @@ impl Survey {
     /// Whether a member votes in a group. The voters of the cluster must do so in the control plane and in the region `global`.
     pub(super) fn is_voter(&self, group: GroupId, node: NodeId) -> bool {
         if self.other_ship(group).is_some() {
-            return self.view.cluster_state.regions().get(&group).is_some_and(|region| region.reported.contains(&node));
+            return self
+                .view
+                .cluster_state
+                .regions()
+                .get(&group)
+                .is_some_and(|region| region.reported.contains(&node));
         }
         let of_cluster = [GroupId::CONTROL, GLOBAL];
-        let is_concerned = |other: &GroupId| *other == group || (of_cluster.contains(&group) && of_cluster.contains(other));
-        self.groups.contains_key(&group) && self.groups.iter().all(|(other, health)| !is_concerned(other) || health.is_voter(node))
+        let is_concerned = |other: &GroupId| {
+            *other == group || (of_cluster.contains(&group) && of_cluster.contains(other))
+        };
+        self.groups.contains_key(&group)
+            && self
+                .groups
+                .iter()
+                .all(|(other, health)| !is_concerned(other) || health.is_voter(node))
     }
 
     pub(super) fn groups(&self) -> Vec<VoterGroup> {
-        self.groups.keys().filter_map(|group| self.group(*group)).collect()
+        self.groups
+            .keys()
+            .filter_map(|group| self.group(*group))
+            .collect()
     }
 
     /// `None` if the region is on another ship, or was created or deleted meanwhile.
     pub(super) fn group(&self, group: GroupId) -> Option<VoterGroup> {
         let health = self.groups.get(&group)?;
-        let region = if group == GroupId::CONTROL { None } else { Some(self.region_name(group)?.to_owned()) };
+        let region = if group == GroupId::CONTROL {
+            None
+        } else {
+            Some(self.region_name(group)?.to_owned())
+        };
         let copy = |node| {
             let state = match health.copy(node) {
                 Some(CopyState::Current) => VoterCopyState::Current,
@@ -106,37 +152,65 @@ impl Survey {
                 Some(_) => VoterCopyState::Behind,
                 None => VoterCopyState::NoAnswer,
             };
-            VoterCopy { member: member_ref(&self.view, node), state }
+            VoterCopy {
+                member: member_ref(&self.view, node),
+                state,
+            }
         };
         Some(VoterGroup {
             region,
             has_quorum: health.has_quorum(),
             changing: health.is_changing(),
             tolerated_failures: health.tolerated_failures() as u64,
-            copies: (&health.hosts() - &self.holders(group)).into_iter().map(copy).collect(),
+            copies: (&health.hosts() - &self.holders(group))
+                .into_iter()
+                .map(copy)
+                .collect(),
         })
     }
 
     /// The group of a region or state machine.
-    pub(super) fn find(&self, request: &RequestContext, name: &RegionName) -> Result<GroupId, ApiError> {
+    pub(super) fn find(
+        &self,
+        request: &RequestContext,
+        name: &RegionName,
+    ) -> Result<GroupId, ApiError> {
         // An entry of the cluster state has a higher id than an unlisted state machine with its name.
-        let found = self.names.iter().rfind(|(_, known)| known.as_str() == name.as_str());
-        found.map(|(group, _)| *group).ok_or_else(|| refusal_error(request, &Refusal::NoSuchRegion))
+        let found = self
+            .names
+            .iter()
+            .rfind(|(_, known)| known.as_str() == name.as_str());
+        found
+            .map(|(group, _)| *group)
+            .ok_or_else(|| refusal_error(request, &Refusal::NoSuchRegion))
     }
 
     /// The kind and the name of a group, for messages.
     pub(super) fn title(&self, group: GroupId) -> String {
-        self.region_name(group).map_or_else(|| "the control plane".to_owned(), |name| format!("the {} {name}", group.kind()))
+        self.region_name(group).map_or_else(
+            || "the control plane".to_owned(),
+            |name| format!("the {} {name}", group.kind()),
+        )
     }
 
     pub(super) fn state_machines(&self) -> Vec<StateMachineReport> {
-        self.names.iter().filter(|(group, _)| group.is_state_machine()).map(|(group, name)| self.state_machine(*group, name)).collect()
+        self.names
+            .iter()
+            .filter(|(group, _)| group.is_state_machine())
+            .map(|(group, name)| self.state_machine(*group, name))
+            .collect()
     }
 
     /// The hosts that keep the data of a state machine for its first voter. They run no copy, and that is not a failure.
     fn holders(&self, group: GroupId) -> BTreeSet<NodeId> {
         match self.view.cluster_state.regions().get(&group) {
-            Some(region) if group.is_state_machine() && !region.has_started && region.recovered_from.is_some() => region.leaving.clone(),
+            Some(region)
+                if group.is_state_machine()
+                    && !region.has_started
+                    && region.recovered_from.is_some() =>
+            {
+                region.leaving.clone()
+            }
             _ => BTreeSet::new(),
         }
     }
@@ -144,15 +218,32 @@ impl Survey {
     fn state_machine(&self, group: GroupId, name: &str) -> StateMachineReport {
         let mut report = StateMachineReport::default();
         report.name = name.to_owned();
-        report.stored_on = self.holders(group).into_iter().map(|node| self.name_of(node)).collect();
-        let Some(health) = self.health(group) else { return report };
+        report.stored_on = self
+            .holders(group)
+            .into_iter()
+            .map(|node| self.name_of(node))
+            .collect();
+        let Some(health) = self.health(group) else {
+            return report;
+        };
         // The leader knows the programs of the others.
-        let answers = surveyed_comparisons(health).iter().filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
-        if let Some((_, version)) = answers.max_by_key(|(node, version)| (version.current, health.leader() == Some(*node), version.newest))
-        {
+        let answers = surveyed_comparisons(health)
+            .iter()
+            .filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
+        if let Some((_, version)) = answers.max_by_key(|(node, version)| {
+            (
+                version.current,
+                health.leader() == Some(*node),
+                version.newest,
+            )
+        }) {
             report.version = Some(version.current);
             report.newest_version = Some(version.newest);
-            report.held_back_by = version.held_back_by.iter().map(|node| self.name_of(*node)).collect();
+            report.held_back_by = version
+                .held_back_by
+                .iter()
+                .map(|node| self.name_of(*node))
+                .collect();
         }
         report
     }
@@ -164,14 +255,25 @@ impl Survey {
     /// The ship that has a region, if this node could not ask the voters for that reason.
     pub(super) fn other_ship(&self, group: GroupId) -> Option<&str> {
         let state = &self.view.cluster_state;
-        let region = state.regions().get(&group).filter(|_| !self.groups.contains_key(&group))?;
+        let region = state
+            .regions()
+            .get(&group)
+            .filter(|_| !self.groups.contains_key(&group))?;
         state.ship_of_region(region)
     }
 
     /// The sites and the leaders of all groups.
     pub(super) fn placements(&self) -> Vec<Placement> {
-        let groups: BTreeSet<GroupId> = self.groups.keys().chain(self.view.cluster_state.regions().keys()).copied().collect();
-        groups.into_iter().filter_map(|group| self.placement(group)).collect()
+        let groups: BTreeSet<GroupId> = self
+            .groups
+            .keys()
+            .chain(self.view.cluster_state.regions().keys())
+            .copied()
+            .collect();
+        groups
+            .into_iter()
+            .filter_map(|group| self.placement(group))
+            .collect()
     }
 
     fn placement(&self, group: GroupId) -> Option<Placement> {
@@ -181,11 +283,15 @@ impl Survey {
         if group != GroupId::CONTROL {
             let name = self.region_name(group)?;
             placement.region = Some(name.to_owned());
-            placement.leader = health.and_then(GroupHealth::leader).map(|leader| member_ref(&self.view, leader));
+            placement.leader = health
+                .and_then(GroupHealth::leader)
+                .map(|leader| member_ref(&self.view, leader));
             placement.leader_site = state.leader_site(name).map(str::to_owned);
             placement.ship = self.other_ship(group).map(str::to_owned);
         }
-        let hosts = health.map(GroupHealth::hosts).or_else(|| Some(state.regions().get(&group)?.voters.clone()))?;
+        let hosts = health
+            .map(GroupHealth::hosts)
+            .or_else(|| Some(state.regions().get(&group)?.voters.clone()))?;
         let mut by_site: BTreeMap<Option<&str>, Vec<NodeId>> = BTreeMap::new();
         for &node in &hosts {
             by_site.entry(state.site_of(node)).or_default().push(node);
@@ -194,9 +300,16 @@ impl Survey {
             return Some(placement);
         }
         for (site, nodes) in by_site {
-            let is_needed = health.map_or(nodes.len() * 2 >= hosts.len(), |health| !health.survives_loss_of(&nodes));
-            let voters = nodes.into_iter().map(|node| member_ref(&self.view, node)).collect();
-            placement.sites.push(SiteVoters::new(site.map(str::to_owned), voters, is_needed));
+            let is_needed = health.map_or(nodes.len() * 2 >= hosts.len(), |health| {
+                !health.survives_loss_of(&nodes)
+            });
+            let voters = nodes
+                .into_iter()
+                .map(|node| member_ref(&self.view, node))
+                .collect();
+            placement
+                .sites
+                .push(SiteVoters::new(site.map(str::to_owned), voters, is_needed));
         }
         Some(placement)
     }
@@ -205,9 +318,12 @@ impl Survey {
     pub(super) fn progress(&self) -> Vec<CopyProgress> {
         let mut all = Vec::new();
         for (group, health) in &self.groups {
-            let Some(region) = self.region_name(*group) else { continue };
+            let Some(region) = self.region_name(*group) else {
+                continue;
+            };
             for (node, found) in health.progress() {
-                let mut progress = CopyProgress::new(region.to_owned(), member_ref(&self.view, node));
+                let mut progress =
+                    CopyProgress::new(region.to_owned(), member_ref(&self.view, node));
                 progress.fetched_bytes = found.fetched_bytes;
                 progress.expected_bytes = found.expected_bytes;
                 progress.damaged_files = found.damaged_files;
@@ -221,7 +337,10 @@ impl Survey {
 
     /// The comparisons of the copies of all groups.
     pub(super) fn comparisons(&self) -> Vec<CopyComparison> {
-        self.groups.keys().filter_map(|group| self.comparison(*group)).collect()
+        self.groups
+            .keys()
+            .filter_map(|group| self.comparison(*group))
+            .collect()
     }
 
     /// The newest that any voter knows. `None` if none has answered, or if the group is not compared.
@@ -234,8 +353,15 @@ impl Survey {
         comparison.applied = answers.values().map(|status| status.applied).max()?;
         comparison.pending = answers.values().any(|status| status.is_pending);
         comparison.percent = answers.values().filter_map(|status| status.percent).max();
-        comparison.equal_at_ms = answers.values().filter_map(|status| status.equal_at).max().map(|time| time.0);
-        let last = answers.values().filter_map(|status| status.last.as_ref()).max_by_key(|verdict| verdict.index);
+        comparison.equal_at_ms = answers
+            .values()
+            .filter_map(|status| status.equal_at)
+            .max()
+            .map(|time| time.0);
+        let last = answers
+            .values()
+            .filter_map(|status| status.last.as_ref())
+            .max_by_key(|verdict| verdict.index);
         comparison.last = last.map(|verdict| self.report_of(verdict));
         for (node, status) in answers {
             if status.has_rewritten {
@@ -251,7 +377,9 @@ impl Survey {
     }
 
     fn name_of(&self, node: NodeId) -> String {
-        member_ref(&self.view, node).name.unwrap_or_else(|| node.to_string())
+        member_ref(&self.view, node)
+            .name
+            .unwrap_or_else(|| node.to_string())
     }
 
     fn report_of(&self, verdict: &Verdict) -> ComparisonReport {
@@ -281,36 +409,74 @@ impl Survey {
     /// Why a member must not stop because of one group.
     fn objection(&self, group: GroupId, health: &GroupHealth, node: NodeId) -> Option<String> {
         let title = self.title(group);
-        let is_unready = |other: &NodeId| *other != node && health.copy(*other) != Some(CopyState::Current);
-        let unready: Vec<String> = health.hosts().into_iter().filter(is_unready).map(|other| self.name_of(other)).collect();
+        let is_unready =
+            |other: &NodeId| *other != node && health.copy(*other) != Some(CopyState::Current);
+        let unready: Vec<String> = health
+            .hosts()
+            .into_iter()
+            .filter(is_unready)
+            .map(|other| self.name_of(other))
+            .collect();
         Some(match health.stop_obstacle(node)? {
-            _ if self.holders(group).contains(&node) => format!("{title} cannot start without the data on it; see `hivemind problems`"),
+            _ if self.holders(group).contains(&node) => {
+                format!("{title} cannot start without the data on it; see `hivemind problems`")
+            }
             StopObstacle::VotersChange => format!("{title} is changing its voters; try again soon"),
-            StopObstacle::VotersUnknown => format!("this host has no copy of {title}, so it cannot be certain; ask a voter"),
-            _ if unready.is_empty() => format!("{title} has too few voters to continue without it; add hosts, or accept the pause"),
-            _ => format!("{title} has no majority without it; wait for {}, or see `hivemind problems`", unready.join(" and ")),
+            StopObstacle::VotersUnknown => {
+                format!("this host has no copy of {title}, so it cannot be certain; ask a voter")
+            }
+            _ if unready.is_empty() => format!(
+                "{title} has too few voters to continue without it; add hosts, or accept the pause"
+            ),
+            _ => format!(
+                "{title} has no majority without it; wait for {}, or see `hivemind problems`",
+                unready.join(" and ")
+            ),
         })
     }
 }
 
 /// Until the feature `v0-1-3` is on, the cluster state lacks the state machines.
 fn unlisted_state_machines(machine: &Machine) -> Vec<(GroupId, String)> {
-    let unlisted = machine.groups().filter(|status| status.group.is_state_machine() && !status.group.is_created_region());
+    let unlisted = machine
+        .groups()
+        .filter(|status| status.group.is_state_machine() && !status.group.is_created_region());
     unlisted.map(|status| (status.group, status.name)).collect()
 }
 
 /// Refuses to remove a member whose copy works, while stopped copies leave its group without a majority. The leader of the cluster refuses
 /// the same if hosts have failed, but it cannot see a stopped copy.
-pub(super) async fn keep_last_working_copy(request: &RequestContext, view: &View, node: NodeId) -> Result<(), ApiError> {
-    if !view.cluster_state.regions().values().any(|region| region.reported.contains(&node)) {
+pub(super) async fn keep_last_working_copy(
+    request: &RequestContext,
+    view: &View,
+    node: NodeId,
+) -> Result<(), ApiError> {
+    if !view
+        .cluster_state
+        .regions()
+        .values()
+        .any(|region| region.reported.contains(&node))
+    {
         return Ok(());
     }
     let survey = Survey::run(request).await?;
     for (&group, region) in survey.view.cluster_state.regions() {
-        let Some(health) = survey.health(group) else { continue };
-        let with = |state| region.reported.iter().copied().filter(|voter| health.copy(*voter) == Some(state)).collect::<Vec<_>>();
+        let Some(health) = survey.health(group) else {
+            continue;
+        };
+        let with = |state| {
+            region
+                .reported
+                .iter()
+                .copied()
+                .filter(|voter| health.copy(*voter) == Some(state))
+                .collect::<Vec<_>>()
+        };
         let working = with(CopyState::Behind);
-        let stopped: Vec<String> = with(CopyState::Missing).into_iter().map(|voter| survey.name_of(voter)).collect();
+        let stopped: Vec<String> = with(CopyState::Missing)
+            .into_iter()
+            .map(|voter| survey.name_of(voter))
+            .collect();
         let has_majority = health.has_quorum() || working.len() * 2 > region.reported.len();
         if working.contains(&node) && !has_majority && !stopped.is_empty() {
             let name = &region.name;
@@ -332,15 +498,36 @@ async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
     request.wait_for_quorum().await?;
     let survey = Survey::run(request).await?;
     let view = &survey.view;
-    let node = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(view, &name))?.node;
-    let mut reasons: Vec<String> = survey.groups.iter().filter_map(|(group, health)| survey.objection(*group, health, node)).collect();
+    let node = view
+        .cluster_state
+        .member_by_name(&name)
+        .ok_or_else(|| unknown_member(view, &name))?
+        .node;
+    let mut reasons: Vec<String> = survey
+        .groups
+        .iter()
+        .filter_map(|(group, health)| survey.objection(*group, health, node))
+        .collect();
     for (group, region) in view.cluster_state.regions() {
-        if let Some(ship) = survey.other_ship(*group).filter(|_| region.has_member(node)) {
-            reasons.push(format!("{} is on the ship {ship}; ask a host there", survey.title(*group)));
+        if let Some(ship) = survey
+            .other_ship(*group)
+            .filter(|_| region.has_member(node))
+        {
+            reasons.push(format!(
+                "{} is on the ship {ship}; ask a host there",
+                survey.title(*group)
+            ));
         }
     }
     if survey.groups.is_empty() {
         reasons.push("this host is not a member yet; ask a voter".to_owned());
     }
-    request.respond(view, &CanStop { member: member_ref(view, node), can_stop: reasons.is_empty(), reasons })
+    request.respond(
+        view,
+        &CanStop {
+            member: member_ref(view, node),
+            can_stop: reasons.is_empty(),
+            reasons,
+        },
+    )
 }

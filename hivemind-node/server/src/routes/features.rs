@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates,
+};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -18,11 +20,19 @@ use crate::operation::{Operation, Route};
 use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
 
-const FEATURE: Parameter = Parameter::in_path("feature", "The name of an optional feature.", &[Rule::Pattern("^[a-z0-9_-]{1,32}$")]);
+const FEATURE: Parameter = Parameter::in_path(
+    "feature",
+    "The name of an optional feature.",
+    &[Rule::Pattern("^[a-z0-9_-]{1,32}$")],
+);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<FeatureStates>("/api/v1/features", "listFeatures", "The optional features and the members without them")
-        .handled_by(|request| Box::pin(features(request))),
+    Operation::read::<FeatureStates>(
+        "/api/v1/features",
+        "listFeatures",
+        "The optional features and the members without them",
+    )
+    .handled_by(|request| Box::pin(features(request))),
     Operation::voter_change::<FeatureResult>(
         "/api/v1/features/{feature}/enable",
         "enableFeature",
@@ -30,12 +40,20 @@ pub(super) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[FEATURE])
     .handled_by(|request| Box::pin(enable_feature(request))),
-    Operation::voter_change::<FeatureResult>("/api/v1/features/{feature}/hold", "holdFeature", "Keep the cluster from enabling a feature")
-        .path_parameters(&[FEATURE])
-        .handled_by(|request| Box::pin(hold_feature(request))),
-    Operation::voter_change::<FeatureResult>("/api/v1/features/{feature}/release", "releaseFeature", "Release the hold on a feature")
-        .path_parameters(&[FEATURE])
-        .handled_by(|request| Box::pin(release_feature(request))),
+    Operation::voter_change::<FeatureResult>(
+        "/api/v1/features/{feature}/hold",
+        "holdFeature",
+        "Keep the cluster from enabling a feature",
+    )
+    .path_parameters(&[FEATURE])
+    .handled_by(|request| Box::pin(hold_feature(request))),
+    Operation::voter_change::<FeatureResult>(
+        "/api/v1/features/{feature}/release",
+        "releaseFeature",
+        "Release the hold on a feature",
+    )
+    .path_parameters(&[FEATURE])
+    .handled_by(|request| Box::pin(release_feature(request))),
 ];
 
 async fn features(request: &RequestContext) -> Result<Response, ApiError> {
@@ -43,29 +61,59 @@ async fn features(request: &RequestContext) -> Result<Response, ApiError> {
     let mut features = Vec::new();
     for name in known_features(&view) {
         let asked = name.clone();
-        let progress = request.app.handle.query(move |machine| machine.feature_progress(&asked));
-        let progress = timeout_at(request.deadline, progress).await.ok().and_then(Result::ok).flatten();
+        let progress = request
+            .app
+            .handle
+            .query(move |machine| machine.feature_progress(&asked));
+        let progress = timeout_at(request.deadline, progress)
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .flatten();
         let remaining = progress.as_ref().and_then(|progress| progress.remaining);
         features.push(FeatureState {
             feature: Feature {
                 name: name.to_string(),
-                summary: feature::ALL.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
+                summary: feature::ALL
+                    .iter()
+                    .find(|(known, _)| *known == name.as_str())
+                    .map(|(_, summary)| (*summary).to_owned()),
                 enabled: view.cluster_state.features().contains(&name),
-                unsupported_by: members_without(&view, &name).map(ToString::to_string).collect(),
+                unsupported_by: members_without(&view, &name)
+                    .map(ToString::to_string)
+                    .collect(),
             },
             held: view.cluster_state.is_held(&name),
-            delayed_by: progress.map(|progress| progress.lacking.iter().map(ToString::to_string).collect()),
+            delayed_by: progress
+                .map(|progress| progress.lacking.iter().map(ToString::to_string).collect()),
             due_in_s: remaining.and_then(|remaining| remaining.as_secs().try_into().ok()),
         });
     }
-    request.respond(&view, &FeatureStates { features, complete: view.cluster_state.is_full() })
+    request.respond(
+        &view,
+        &FeatureStates {
+            features,
+            complete: view.cluster_state.is_full(),
+        },
+    )
 }
 
 /// The features that this node or another member supports, or that are enabled.
 fn known_features(view: &View) -> BTreeSet<FeatureName> {
-    let supported =
-        view.cluster_state.members().values().flat_map(|member| &member.features).filter(|name| !name.declares_location()).cloned();
-    view.cluster_state.features().iter().cloned().chain(feature::known()).chain(supported).collect()
+    let supported = view
+        .cluster_state
+        .members()
+        .values()
+        .flat_map(|member| &member.features)
+        .filter(|name| !name.declares_location())
+        .cloned();
+    view.cluster_state
+        .features()
+        .iter()
+        .cloned()
+        .chain(feature::known())
+        .chain(supported)
+        .collect()
 }
 
 /// The error for a feature that no member knows, so that no upgrade would help. `None` if this node does not know all members.
@@ -80,60 +128,131 @@ fn unknown_feature(view: &View, feature: &FeatureName) -> Option<ApiError> {
         None if known.is_empty() => "no member supports any optional feature".to_owned(),
         None => format!("the features are {}", known.join(", ")),
     };
-    Some(ApiError::new(ApiErrorKind::NotFound, format!("there is no feature `{feature}`; {hint}")))
+    Some(ApiError::new(
+        ApiErrorKind::NotFound,
+        format!("there is no feature `{feature}`; {hint}"),
+    ))
 }
 
-fn members_without<'a>(view: &'a View, feature: &'a FeatureName) -> impl Iterator<Item = &'a hivemind_core::ids::NodeName> {
-    view.members().filter(|member| !member.features.contains(feature)).map(|member| &member.name)
+fn members_without<'a>(
+    view: &'a View,
+    feature: &'a FeatureName,
+) -> impl Iterator<Item = &'a hivemind_core::ids::NodeName> {
+    view.members()
+        .filter(|member| !member.features.contains(feature))
+        .map(|member| &member.name)
 }
 
 /// The feature that the path names.
 fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
-    let invalid_name = |error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid feature name: {error}"));
+    let invalid_name = |error| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("not a valid feature name: {error}"),
+        )
+    };
     let feature = FeatureName::new(request.path_parameter(0)).map_err(invalid_name)?;
     unknown_feature(request.view()?.as_ref(), &feature).map_or(Ok(feature), Err)
 }
 
 async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, ControlOperation::EnableFeature { feature: feature.clone() }, "enable").await
+    change(
+        request,
+        &feature,
+        ControlOperation::EnableFeature {
+            feature: feature.clone(),
+        },
+        "enable",
+    )
+    .await
 }
 
 async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, ControlOperation::HoldFeature { feature: feature.clone() }, "hold").await
+    change(
+        request,
+        &feature,
+        ControlOperation::HoldFeature {
+            feature: feature.clone(),
+        },
+        "hold",
+    )
+    .await
 }
 
 async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, ControlOperation::ReleaseFeature { feature: feature.clone() }, "release").await
+    change(
+        request,
+        &feature,
+        ControlOperation::ReleaseFeature {
+            feature: feature.clone(),
+        },
+        "release",
+    )
+    .await
 }
 
 /// Proposes a command about a feature, or checks it in a dry run.
-async fn change(request: &RequestContext, feature: &FeatureName, command: ControlOperation, action: &str) -> Result<Response, ApiError> {
+async fn change(
+    request: &RequestContext,
+    feature: &FeatureName,
+    command: ControlOperation,
+    action: &str,
+) -> Result<Response, ApiError> {
     let name = feature.to_string();
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         let state = &view.cluster_state;
-        let enables = matches!(command, ControlOperation::EnableFeature { .. }) && !state.features().contains(feature);
-        let members: Vec<_> = members_without(&view, feature).take(MAX_LACKING).cloned().collect();
-        let unsupported = (enables && !members.is_empty()).then(|| Refusal::FeatureUnsupported { feature: feature.clone(), members });
+        let enables = matches!(command, ControlOperation::EnableFeature { .. })
+            && !state.features().contains(feature);
+        let members: Vec<_> = members_without(&view, feature)
+            .take(MAX_LACKING)
+            .cloned()
+            .collect();
+        let unsupported = (enables && !members.is_empty()).then(|| Refusal::FeatureUnsupported {
+            feature: feature.clone(),
+            members,
+        });
         return match state.hold_conflict(&command).or(unsupported) {
             Some(refusal) => Err(refusal_error(request, &refusal)),
-            None => result(request, name, ActionOutcome::DryRun, state.position().to_string()),
+            None => result(
+                request,
+                name,
+                ActionOutcome::DryRun,
+                state.position().to_string(),
+            ),
         };
     }
-    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
+    match timeout_at(
+        request.deadline,
+        request.app.handle.propose_operation(command),
+    )
+    .await
+    {
         Ok(Outcome::Committed { position }) => {
             // The client may list the features next.
             request.app.handle.wait_until_visible(position).await;
             tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
-            result(request, name, ActionOutcome::Committed, position.to_string())
+            result(
+                request,
+                name,
+                ActionOutcome::Committed,
+                position.to_string(),
+            )
         }
         // There was no hold to release.
-        Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => {
-            result(request, name, ActionOutcome::Committed, request.view_after_change()?.cluster_state.position().to_string())
-        }
+        Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => result(
+            request,
+            name,
+            ActionOutcome::Committed,
+            request
+                .view_after_change()?
+                .cluster_state
+                .position()
+                .to_string(),
+        ),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
             ApiErrorKind::OutcomeUnknown,
@@ -142,7 +261,19 @@ async fn change(request: &RequestContext, feature: &FeatureName, command: Contro
     }
 }
 
-fn result(request: &RequestContext, feature: String, outcome: ActionOutcome, position: String) -> Result<Response, ApiError> {
+fn result(
+    request: &RequestContext,
+    feature: String,
+    outcome: ActionOutcome,
+    position: String,
+) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
-    request.respond(&view, &FeatureResult { feature, outcome, position })
+    request.respond(
+        &view,
+        &FeatureResult {
+            feature,
+            outcome,
+            position,
+        },
+    )
 }

@@ -19,23 +19,46 @@ use crate::response;
 
 const TEXT_TYPE: &str = "text/plain; charset=utf-8";
 
-const HEALTH: Route =
-    Operation::text("/healthz", "getHealth", "Whether the process is running", TEXT_TYPE).handled_by(|request| Box::pin(healthz(request)));
+const HEALTH: Route = Operation::text(
+    "/healthz",
+    "getHealth",
+    "Whether the process is running",
+    TEXT_TYPE,
+)
+.handled_by(|request| Box::pin(healthz(request)));
 const READINESS: Route = Operation {
     right: None,
-    ..Operation::read::<Readiness>("/readyz", "getReadiness", "Whether the node is a member and ready for requests")
+    ..Operation::read::<Readiness>(
+        "/readyz",
+        "getReadiness",
+        "Whether the node is a member and ready for requests",
+    )
 }
 .parameters(&[])
 .problems(&[ApiErrorKind::Unavailable])
-.handled(&WithQuery(|request, query| Box::pin(readyz(request, query))));
+.handled(&WithQuery(|request, query| {
+    Box::pin(readyz(request, query))
+}));
 
-pub(crate) const ROUTES: &[Route] =
-    &[HEALTH, HEALTH.as_health_check("checkHealth"), READINESS, READINESS.as_health_check("checkReadiness")];
+pub(crate) const ROUTES: &[Route] = &[
+    HEALTH,
+    HEALTH.as_health_check("checkHealth"),
+    READINESS,
+    READINESS.as_health_check("checkReadiness"),
+];
 
 async fn healthz(request: &RequestContext) -> Result<Response, ApiError> {
     let mut response = response::text(TEXT_TYPE, "ok\n");
-    if request.app.handle.view().is_some_and(|view| Retry::is_possible(&view)) {
-        response.headers_mut().insert(hivemind_api::REPEATS_WRITES, HeaderValue::from_static("true"));
+    if request
+        .app
+        .handle
+        .view()
+        .is_some_and(|view| Retry::is_possible(&view))
+    {
+        response.headers_mut().insert(
+            hivemind_api::REPEATS_WRITES,
+            HeaderValue::from_static("true"),
+        );
     }
     Ok(response)
 }
@@ -49,12 +72,27 @@ route_query! {
 async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Response, ApiError> {
     let status = request.app.handle.status();
     if let Some(reason) = status.stopped {
-        return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
+        return Err(ApiError::new(
+            ApiErrorKind::Unavailable,
+            format!("the node has stopped: {reason}"),
+        ));
     }
     let detail = match status.machine.phase {
-        Phase::Member if request.app.handle.view().is_some_and(|view| is_collecting(&view)) => "the node is collecting the services",
+        Phase::Member
+            if request
+                .app
+                .handle
+                .view()
+                .is_some_and(|view| is_collecting(&view)) =>
+        {
+            "the node is collecting the services"
+        }
         Phase::Member => {
-            let silence = request.app.handle.time_since_leader_contact().unwrap_or_else(|| request.app.handle.uptime());
+            let silence = request
+                .app
+                .handle
+                .time_since_leader_contact()
+                .unwrap_or_else(|| request.app.handle.uptime());
             if let Some(max_stale) = query.max_stale.filter(|max_stale| silence > *max_stale) {
                 let detail = format!(
                     "the node has had no contact with the leader for {} s, which is longer than `max_stale` ({} s). It still serves its last data",

@@ -4,16 +4,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable};
+use hivemind_api::model::ApiErrorKind::{
+    BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable,
+};
 use hivemind_api::model::{
-    ApiErrorKind, DrainBody, HostServicesResult, InstanceRegistration, ReportBody, ReportedStatus, ServiceChangeResult, ServiceRegistration,
+    ApiErrorKind, DrainBody, HostServicesResult, InstanceRegistration, ReportBody, ReportedStatus,
+    ServiceChangeResult, ServiceRegistration,
 };
 use hivemind_client::{ApiNode as _, ClientError};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::{SERVICES_2, SESSIONS};
 use hivemind_runtime::registry::own_instances;
-use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, RegistryHost, Requester, ServiceEntry, Target};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, HostServices, RegistryHost, Requester, ServiceEntry, Target,
+};
 use hivemind_sections::{Health, HealthStatus, ServiceRequestError, ServiceSelector};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -37,23 +42,30 @@ const ID: Parameter = Parameter::in_path("id", "The id of an instance on this no
 /// How long a change waits for the registry. A drain must also work without a quorum.
 const REGISTRY_PATIENCE: Duration = Duration::from_secs(2);
 /// Problems of an operation with a body.
-const BODY_PROBLEMS: &[ApiErrorKind] = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, OutcomeUnknown];
+const BODY_PROBLEMS: &[ApiErrorKind] = &[
+    NotFound,
+    BadBody,
+    MediaType,
+    TooSlow,
+    Conflict,
+    Unavailable,
+    OutcomeUnknown,
+];
 
 /// An operation on the service in the path.
 const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::change::<ServiceChangeResult>(path, id, summary).path_parameters(&[SERVICE]).problems(&[
-        NotFound,
-        Conflict,
-        Unavailable,
-        OutcomeUnknown,
-    ])
+    Operation::change::<ServiceChangeResult>(path, id, summary)
+        .path_parameters(&[SERVICE])
+        .problems(&[NotFound, Conflict, Unavailable, OutcomeUnknown])
 }
 
 /// An operation on the instance in the path.
 const fn on_instance(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
     Operation {
         is_about_records: true,
-        ..Operation::change::<ServiceChangeResult>(path, id, summary).right(Right::Write).path_parameters(&[ID])
+        ..Operation::change::<ServiceChangeResult>(path, id, summary)
+            .right(Right::Write)
+            .path_parameters(&[ID])
     }
 }
 
@@ -118,16 +130,19 @@ impl Addressing {
         let text = request.path_parameter(0);
         match self {
             Addressing::Id => Ok(Target::Id(text.to_owned())),
-            Addressing::Name => {
-                text.parse().map(Target::Named).map_err(|error| ApiError::new(NotFound, format!("not a valid service: {error}")))
-            }
+            Addressing::Name => text
+                .parse()
+                .map(Target::Named)
+                .map_err(|error| ApiError::new(NotFound, format!("not a valid service: {error}"))),
         }
     }
 }
 
 /// The fields of a body are the keys of a host file.
 fn keys_of(body: &impl Serialize) -> Result<Map<String, Value>, ApiError> {
-    let Value::Object(mut keys) = serde_json::to_value(body).map_err(bad_body)? else { return Err(bad_body("it is not a JSON object")) };
+    let Value::Object(mut keys) = serde_json::to_value(body).map_err(bad_body)? else {
+        return Err(bad_body("it is not a JSON object"));
+    };
     keys.retain(|_, value| !value.is_null());
     Ok(keys)
 }
@@ -157,7 +172,12 @@ async fn remove(request: &RequestContext, by: Addressing) -> Result<Response, Ap
 async fn drain(request: &RequestContext, by: Addressing) -> Result<Response, ApiError> {
     let DrainBody { reason } = request.body()?;
     drain_reason(reason.as_deref())?;
-    send(request, by, Change::Drain(by.target(request)?, Some(reason.unwrap_or_default()))).await
+    send(
+        request,
+        by,
+        Change::Drain(by.target(request)?, Some(reason.unwrap_or_default())),
+    )
+    .await
 }
 
 route_query! {
@@ -166,9 +186,17 @@ route_query! {
     }
 }
 
-async fn resume(request: &RequestContext, query: &ResumeQuery, by: Addressing) -> Result<Response, ApiError> {
+async fn resume(
+    request: &RequestContext,
+    query: &ResumeQuery,
+    by: Addressing,
+) -> Result<Response, ApiError> {
     let target = by.target(request)?;
-    let change = if query.checked { Change::ResumeChecked(target) } else { Change::Drain(target, None) };
+    let change = if query.checked {
+        Change::ResumeChecked(target)
+    } else {
+        Change::Drain(target, None)
+    };
     send(request, by, change).await
 }
 
@@ -178,8 +206,18 @@ async fn check(request: &RequestContext, by: Addressing) -> Result<Response, Api
 
 /// The health of the instances with a check, by their ids.
 fn health_by_id(services: &HostServices) -> BTreeMap<String, ReportBody> {
-    let health_of = |entry: &ServiceEntry| Health::worst(services.checks_of(entry).map(|(_, check)| check));
-    services.entries.iter().filter_map(|entry| Some((entry.key().to_string(), ReportBody::from(&health_of(entry)?)))).collect()
+    let health_of =
+        |entry: &ServiceEntry| Health::worst(services.checks_of(entry).map(|(_, check)| check));
+    services
+        .entries
+        .iter()
+        .filter_map(|entry| {
+            Some((
+                entry.key().to_string(),
+                ReportBody::from(&health_of(entry)?),
+            ))
+        })
+        .collect()
 }
 
 async fn report(request: &RequestContext, by: Addressing) -> Result<Response, ApiError> {
@@ -189,7 +227,12 @@ async fn report(request: &RequestContext, by: Addressing) -> Result<Response, Ap
         ReportedStatus::Warning => HealthStatus::Warning,
         ReportedStatus::Failing => HealthStatus::Failing,
     };
-    send(request, by, Change::Report(by.target(request)?, Health { status, output })).await
+    send(
+        request,
+        by,
+        Change::Report(by.target(request)?, Health { status, output }),
+    )
+    .await
 }
 
 fn requester(request: &RequestContext, by: Addressing) -> Requester {
@@ -200,7 +243,10 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
     requester.credential = request.credential.as_ref().map(|credential| credential.id);
     // The router has checked the right for a route by name.
     if by == Addressing::Id {
-        requester.grants = request.credential.as_ref().and_then(|credential| request.app.handle.registration_grants(&credential.secret));
+        requester.grants = request
+            .credential
+            .as_ref()
+            .and_then(|credential| request.app.handle.registration_grants(&credential.secret));
         let is_anonymous = requester.credential.is_none() && requester.user.is_none();
         requester.is_limited = is_anonymous || requester.grants.is_some();
     }
@@ -208,27 +254,52 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
 }
 
 /// The instances of the registry on this host that a change may concern. The error says why they are not known.
-async fn in_registry(request: &RequestContext, view: &View, change: &Change) -> Result<Vec<ServiceEntry>, ClientError> {
+async fn in_registry(
+    request: &RequestContext,
+    view: &View,
+    change: &Change,
+) -> Result<Vec<ServiceEntry>, ClientError> {
     let target = match change {
         Change::Drain(target, _) | Change::Remove(target) | Change::ResumeChecked(target) => target,
         // They have no checks, and a client repeats this while it waits, so it does not ask the voters.
-        Change::Recheck(_) => return Ok(RegistryHost::of(view, view.node).unwrap_or_default().entries),
+        Change::Recheck(_) => {
+            return Ok(RegistryHost::of(view, view.node)
+                .unwrap_or_default()
+                .entries);
+        }
         _ => return Ok(Vec::new()),
     };
     let service = match target {
         Target::Named(service) => Some(service.clone()),
-        Target::Id(id) => id.parse().ok().filter(|id: &ServiceSelector| id.port.is_some()),
+        Target::Id(id) => id
+            .parse()
+            .ok()
+            .filter(|id: &ServiceSelector| id.port.is_some()),
         _ => None,
     };
-    let Some((service, own)) = service.zip(view.member(view.node)) else { return Ok(Vec::new()) };
-    let found = timeout(REGISTRY_PATIENCE, own_instances(&request.app.handle, own, &service.name)).await;
+    let Some((service, own)) = service.zip(view.member(view.node)) else {
+        return Ok(Vec::new());
+    };
+    let found = timeout(
+        REGISTRY_PATIENCE,
+        own_instances(&request.app.handle, own, &service.name),
+    )
+    .await;
     found.unwrap_or(Err(ClientError::Unavailable))
 }
 
-async fn send(request: &RequestContext, by: Addressing, change: Change) -> Result<Response, ApiError> {
+async fn send(
+    request: &RequestContext,
+    by: Addressing,
+    change: Change,
+) -> Result<Response, ApiError> {
     let view = request.view()?;
     let no_role = "this node publishes no services of its host; add the table [roles.host] to its node.toml, and restart it";
-    let registry = request.app.handle.services().ok_or_else(|| ApiError::new(NotFound, no_role))?;
+    let registry = request
+        .app
+        .handle
+        .services()
+        .ok_or_else(|| ApiError::new(NotFound, no_role))?;
     let dry_run = request.options.dry_run;
     let mut to_host = ChangeRequest::new(vec![change.clone()]);
     to_host.requester = requester(request, by);
@@ -249,10 +320,23 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
         }
         RegistryHost::of(&view, view.node).unwrap_or_default().entries
     });
-    let unknown = |_| ApiError::new(OutcomeUnknown, "the outcome is unknown, maybe because of a slow disk; list the services");
-    let mut response = match (timeout_at(request.deadline, registry.change(to_host)).await.map_err(unknown)?, &warning) {
+    let unknown = |_| {
+        ApiError::new(
+            OutcomeUnknown,
+            "the outcome is unknown, maybe because of a slow disk; list the services",
+        )
+    };
+    let mut response = match (
+        timeout_at(request.deadline, registry.change(to_host))
+            .await
+            .map_err(unknown)?,
+        &warning,
+    ) {
         (Err(ServiceRequestError::NotFound(error)), Some(warning)) => {
-            return Err(ApiError::new(NotFound, format!("{error}. But it {warning}")));
+            return Err(ApiError::new(
+                NotFound,
+                format!("{error}. But it {warning}"),
+            ));
         }
         (response, _) => response.map_err(refusal)?,
     };
@@ -260,9 +344,17 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     let warning = (!response.warnings.is_empty()).then(|| response.warnings.join(". "));
     let concerned: Vec<String> = response.concerned.iter().map(ToString::to_string).collect();
     if let Some(change) = logged_name(&change).filter(|_| !dry_run && by == Addressing::Name) {
-        tracing::info!(services = concerned.join(","), change, "changed the services of this host over HTTP");
+        tracing::info!(
+            services = concerned.join(","),
+            change,
+            "changed the services of this host over HTTP"
+        );
     }
-    let services = if by == Addressing::Id { vec![request.path_parameter(0).to_owned()] } else { concerned };
+    let services = if by == Addressing::Id {
+        vec![request.path_parameter(0).to_owned()]
+    } else {
+        concerned
+    };
     let mut result = ServiceChangeResult::new(HostServicesResult { services, dry_run }, warning);
     result.incomplete = incomplete;
     if matches!(change, Change::Recheck(_)) {

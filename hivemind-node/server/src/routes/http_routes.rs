@@ -9,20 +9,32 @@ use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
 use crate::parameter::Parameter;
 use crate::request_context::RequestContext;
 
-const NAME: Parameter = Parameter::in_path("name", "The name that a client asks for, such as `www.example.org`.", &[]);
+const NAME: Parameter = Parameter::in_path(
+    "name",
+    "The name that a client asks for, such as `www.example.org`.",
+    &[],
+);
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<ProxyRoutes>("/api/v1/http-routes/{name}", "getHttpRoutes", "What a proxy does with the HTTP routes of a name")
-        .path_parameters(&[NAME])
-        .problems(LOOKUP_PROBLEMS)
-        .expert(Expert::Proxy)
-        .handled_by(|request| Box::pin(routes(request)))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<ProxyRoutes>(
+    "/api/v1/http-routes/{name}",
+    "getHttpRoutes",
+    "What a proxy does with the HTTP routes of a name",
+)
+.path_parameters(&[NAME])
+.problems(LOOKUP_PROBLEMS)
+.expert(Expert::Proxy)
+.handled_by(|request| Box::pin(routes(request)))];
 
 async fn routes(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let name = request.path_parameter(0).to_ascii_lowercase();
     let mut body = ProxyRoutes::default();
-    if let Some(verdicts) = request.app.handle.role_handle::<Box<dyn ProxyHandle>>().and_then(|proxy| proxy.routes_of(&name)) {
+    if let Some(verdicts) = request
+        .app
+        .handle
+        .role_handle::<Box<dyn ProxyHandle>>()
+        .and_then(|proxy| proxy.routes_of(&name))
+    {
         body.proxy = view.member(view.node).map(|own| own.name.to_string());
         body.routes = verdicts.into_iter().map(listed).collect();
     }

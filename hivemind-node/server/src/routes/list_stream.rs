@@ -37,11 +37,19 @@ pub(super) struct ItemKind<T> {
 
 /// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items: no other member has taken
 /// the request then, but one may return.
-pub(super) fn start<T>(request: &RequestContext, query: &ListQuery, view: Arc<View>, kind: ItemKind<T>) -> Result<Response, ApiError>
+pub(super) fn start<T>(
+    request: &RequestContext,
+    query: &ListQuery,
+    view: Arc<View>,
+    kind: ItemKind<T>,
+) -> Result<Response, ApiError>
 where
     T: Serialize + PartialEq + Send + Sync + 'static,
 {
-    let is_subscriber = view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber());
+    let is_subscriber = view
+        .cluster_state
+        .member(view.node)
+        .is_some_and(|own| own.is_subscriber());
     if !is_subscriber && !(kind.is_complete)(&view) {
         let detail = "this node does not know all hosts, and no other node has answered it; the cluster needs a running member with the role `observer`";
         return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
@@ -49,8 +57,14 @@ where
     let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();
     let catalog = request.shared_catalog();
-    let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, catalog, kind, resumed_from)))?;
-    Ok(response::with_view_headers(&request.app, &view, ignoring_after(query, response)))
+    let response = event_stream::start(request, |writer| {
+        Box::pin(write(writer, handle, catalog, kind, resumed_from))
+    })?;
+    Ok(response::with_view_headers(
+        &request.app,
+        &view,
+        ignoring_after(query, response),
+    ))
 }
 
 /// A stream has the whole list, also if the client has asked for a later page.
@@ -62,10 +76,26 @@ pub(super) fn ignoring_after(query: &ListQuery, mut response: Response) -> Respo
 }
 
 /// Tells a client that resumes a stream that it starts again from the beginning.
-pub(super) async fn send_gap(writer: &EventStreamWriter, resumed_from: Option<Cursor>, id: &str) -> Result<(), Closed> {
-    let Some(after) = resumed_from else { return Ok(()) };
+pub(super) async fn send_gap(
+    writer: &EventStreamWriter,
+    resumed_from: Option<Cursor>,
+    id: &str,
+) -> Result<(), Closed> {
+    let Some(after) = resumed_from else {
+        return Ok(());
+    };
     let reason = "these changes have no positions, so the whole current list follows; what is not in it does not exist any more";
-    writer.send("gap", id, &Gap { after: Some(after.to_string()), until: id.to_owned(), reason: reason.to_owned() }).await
+    writer
+        .send(
+            "gap",
+            id,
+            &Gap {
+                after: Some(after.to_string()),
+                until: id.to_owned(),
+                reason: reason.to_owned(),
+            },
+        )
+        .await
 }
 
 /// A slow client gets only the latest state of each item.
@@ -76,15 +106,33 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
     kind: ItemKind<T>,
     resumed_from: Option<Cursor>,
 ) -> Result<(), Closed> {
-    send_gap(&writer, resumed_from, &handle.view().ok_or(Closed)?.cluster_state.position().to_string()).await?;
+    send_gap(
+        &writer,
+        resumed_from,
+        &handle
+            .view()
+            .ok_or(Closed)?
+            .cluster_state
+            .position()
+            .to_string(),
+    )
+    .await?;
     let (mut sent, mut was_complete) = (OrdMap::new(), None);
     loop {
         // A slow client keeps an old version of the list in memory.
-        let size =
-            |(_, catalog): &(Instant, Option<Catalog>)| catalog.as_ref().map_or(0, |catalog| (kind.items)(catalog).len() * ITEM_BYTES);
-        let (start, catalog) = writer.read_within_budget(|| async { (Instant::now(), shared.current()) }, size).await?;
+        let size = |(_, catalog): &(Instant, Option<Catalog>)| {
+            catalog
+                .as_ref()
+                .map_or(0, |catalog| (kind.items)(catalog).len() * ITEM_BYTES)
+        };
+        let (start, catalog) = writer
+            .read_within_budget(|| async { (Instant::now(), shared.current()) }, size)
+            .await?;
         let catalog = catalog.ok_or(Closed)?;
-        let (id, items) = (catalog.view.cluster_state.position().to_string(), (kind.items)(&catalog));
+        let (id, items) = (
+            catalog.view.cluster_state.position().to_string(),
+            (kind.items)(&catalog),
+        );
         let complete = (kind.is_complete)(&catalog.view);
         // While the node collects the items again, the client keeps its complete list.
         if !complete && was_complete == Some(true) {
@@ -105,7 +153,16 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             }
         }
         if was_complete.replace(complete) != Some(complete) {
-            writer.send("synced", &id, &SyncCompleted { count: items.len() as u64, complete }).await?;
+            writer
+                .send(
+                    "synced",
+                    &id,
+                    &SyncCompleted {
+                        count: items.len() as u64,
+                        complete,
+                    },
+                )
+                .await?;
         }
         sent = items.clone();
         drop(catalog);

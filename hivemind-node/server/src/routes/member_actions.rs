@@ -1,7 +1,9 @@
 //! Handles actions on members: leave, evict, drain, resume, add voter, remove voter.
 
 use axum::response::Response;
-use hivemind_api::model::{Action, ActionBody, ActionOutcome, ActionResult, ApiErrorKind, DrainMemberBody};
+use hivemind_api::model::{
+    Action, ActionBody, ActionOutcome, ActionResult, ApiErrorKind, DrainMemberBody,
+};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Label;
@@ -23,30 +25,62 @@ use crate::operation::{Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 
 const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::voter_change::<ActionResult>(path, id, summary).path_parameters(&[MEMBER_NAME]).optional_json::<ActionBody>()
+    Operation::voter_change::<ActionResult>(path, id, summary)
+        .path_parameters(&[MEMBER_NAME])
+        .optional_json::<ActionBody>()
 }
 
 pub(super) const ROUTES: &[Route] = &[
-    action("/api/v1/members/{name}/leave", "leaveMember", "End a membership; the host can join again with a new join token")
-        .handled_by(|request| Box::pin(member_action(request, Action::Leave))),
-    action("/api/v1/members/{name}/evict", "evictMember", "End a membership and revoke the host's key")
-        .handled_by(|request| Box::pin(member_action(request, Action::Evict))),
-    action("/api/v1/members/{name}/drain", "drainMember", "Stop sending clients to the services of a host")
-        .optional_json::<DrainMemberBody>()
-        .handled_by(|request| Box::pin(member_action(request, Action::Drain))),
-    action("/api/v1/members/{name}/resume", "resumeMember", "Put a host's services back into the answers")
-        .handled_by(|request| Box::pin(member_action(request, Action::Resume))),
-    action("/api/v1/voters/{name}/add", "addVoter", "Make a member a permanent voter")
-        .handled_by(|request| Box::pin(member_action(request, Action::AddVoter))),
-    action("/api/v1/voters/{name}/remove", "removeVoter", "Remove a member from the voters until it is added again")
-        .handled_by(|request| Box::pin(member_action(request, Action::RemoveVoter))),
+    action(
+        "/api/v1/members/{name}/leave",
+        "leaveMember",
+        "End a membership; the host can join again with a new join token",
+    )
+    .handled_by(|request| Box::pin(member_action(request, Action::Leave))),
+    action(
+        "/api/v1/members/{name}/evict",
+        "evictMember",
+        "End a membership and revoke the host's key",
+    )
+    .handled_by(|request| Box::pin(member_action(request, Action::Evict))),
+    action(
+        "/api/v1/members/{name}/drain",
+        "drainMember",
+        "Stop sending clients to the services of a host",
+    )
+    .optional_json::<DrainMemberBody>()
+    .handled_by(|request| Box::pin(member_action(request, Action::Drain))),
+    action(
+        "/api/v1/members/{name}/resume",
+        "resumeMember",
+        "Put a host's services back into the answers",
+    )
+    .handled_by(|request| Box::pin(member_action(request, Action::Resume))),
+    action(
+        "/api/v1/voters/{name}/add",
+        "addVoter",
+        "Make a member a permanent voter",
+    )
+    .handled_by(|request| Box::pin(member_action(request, Action::AddVoter))),
+    action(
+        "/api/v1/voters/{name}/remove",
+        "removeVoter",
+        "Remove a member from the voters until it is added again",
+    )
+    .handled_by(|request| Box::pin(member_action(request, Action::RemoveVoter))),
 ];
 
 async fn member_action(request: &RequestContext, action: Action) -> Result<Response, ApiError> {
     let name = request.name()?;
     let (body, reason) = if action == Action::Drain {
         let DrainMemberBody { id, reason } = request.body()?;
-        (ActionBody { id, ..ActionBody::default() }, drain_reason(reason.as_deref())?)
+        (
+            ActionBody {
+                id,
+                ..ActionBody::default()
+            },
+            drain_reason(reason.as_deref())?,
+        )
     } else {
         (request.body()?, None)
     };
@@ -57,19 +91,31 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     let view = request.view()?;
     let Some(member) = view.cluster_state.member_by_name(&name) else {
         // A request with a member id is only about that membership, which has ended.
-        let admitted =
-            if body.id.is_none() { admitted::change(request, &view, &name, (action, reason), body.keep_token).await? } else { None };
+        let admitted = if body.id.is_none() {
+            admitted::change(request, &view, &name, (action, reason), body.keep_token).await?
+        } else {
+            None
+        };
         return admitted.ok_or_else(|| unknown_member(&view, &name));
     };
-    if let Some(expected) = body.id.as_ref().filter(|expected| **expected != member.node.to_string()) {
+    if let Some(expected) = body
+        .id
+        .as_ref()
+        .filter(|expected| **expected != member.node.to_string())
+    {
         let expected: String = expected.chars().take(32).collect();
         return Err(ApiError::new(
             ApiErrorKind::Conflict,
-            format!("`{name}` has the id {}, not {expected}; nothing was changed", member.node),
+            format!(
+                "`{name}` has the id {}, not {expected}; nothing was changed",
+                member.node
+            ),
         ));
     }
     if action == Action::AddVoter && member.is_behind_nat() {
-        let detail = format!("`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host");
+        let detail = format!(
+            "`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host"
+        );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     if action == Action::Leave {
@@ -78,28 +124,53 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     if matches!(action, Action::Leave | Action::Evict) {
         keep_last_working_copy(request, &view, member.node).await?;
     }
-    let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
+    let result = |outcome, position: String| ActionResult {
+        action,
+        member: member_ref_of(member),
+        outcome,
+        position,
+        token: None,
+    };
     if request.options.dry_run {
         if admitted::is_ephemeral(request, &view, &member.key).await {
-            refuse_votes(action == Action::AddVoter, []).map_err(|refusal| refusal_error(request, &refusal))?;
+            refuse_votes(action == Action::AddVoter, [])
+                .map_err(|refusal| refusal_error(request, &refusal))?;
         }
         check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;
-        let checked = result(ActionOutcome::DryRun, view.cluster_state.position().to_string());
+        let checked = result(
+            ActionOutcome::DryRun,
+            view.cluster_state.position().to_string(),
+        );
         return request.respond(&view, &checked);
     }
-    let token = if action == Action::Evict { admitted::token_of(request, &view, member.key).await } else { None };
-    let proposal = request.app.handle.propose_operation(command(action, reason, member));
+    let token = if action == Action::Evict {
+        admitted::token_of(request, &view, member.key).await
+    } else {
+        None
+    };
+    let proposal = request
+        .app
+        .handle
+        .propose_operation(command(action, reason, member));
     match timeout_at(request.deadline, proposal).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(member = %name, node = %member.node, ?action, %position, "changed a member over HTTP");
             let position = wait_until_in_effect(request, action, member, position).await?;
             let token = match token {
-                Some((token, other_hosts)) => Some(admitted::revoke_token(request, token, other_hosts, body.keep_token).await),
+                Some((token, other_hosts)) => {
+                    Some(admitted::revoke_token(request, token, other_hosts, body.keep_token).await)
+                }
                 None => None,
             };
             // If the node itself left, it has no newer view.
             let view = request.app.handle.view().unwrap_or(view.clone());
-            request.respond(&view, &ActionResult { token, ..result(ActionOutcome::Committed, position.to_string()) })
+            request.respond(
+                &view,
+                &ActionResult {
+                    token,
+                    ..result(ActionOutcome::Committed, position.to_string())
+                },
+            )
         }
         Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
             let mut error = refusal_error(request, &refusal);
@@ -108,12 +179,17 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            let mut detail = format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again");
+            let mut detail = format!(
+                "the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again"
+            );
             if matches!(action, Action::Leave | Action::Evict)
-                && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node))
+                && view
+                    .cluster_state
+                    .regions()
+                    .values()
+                    .any(|region| region.voters.contains(&member.node))
             {
-                detail +=
-                    ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
+                detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
             }
             Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
         }
@@ -122,30 +198,54 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
 
 /// The reason for which an operator drains a host or service.
 pub(super) fn drain_reason(text: Option<&str>) -> Result<Option<Label>, ApiError> {
-    text.map(Label::new).transpose().map_err(|error| bad_body(format!("`reason`: {error}")))
+    text.map(Label::new)
+        .transpose()
+        .map_err(|error| bad_body(format!("`reason`: {error}")))
 }
 
 fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> ControlOperation {
     let (node, key) = (member.node, member.key);
     match action {
-        Action::Drain => ControlOperation::SetDrained { key, is_drained: true, reason },
-        Action::Resume => ControlOperation::SetDrained { key, is_drained: false, reason: None },
-        Action::Leave => ControlOperation::Leave { node, reason: LeaveReason::Requested },
-        Action::Evict => ControlOperation::Leave { node, reason: LeaveReason::Evicted },
+        Action::Drain => ControlOperation::SetDrained {
+            key,
+            is_drained: true,
+            reason,
+        },
+        Action::Resume => ControlOperation::SetDrained {
+            key,
+            is_drained: false,
+            reason: None,
+        },
+        Action::Leave => ControlOperation::Leave {
+            node,
+            reason: LeaveReason::Requested,
+        },
+        Action::Evict => ControlOperation::Leave {
+            node,
+            reason: LeaveReason::Evicted,
+        },
         Action::AddVoter => ControlOperation::AddVoter { node },
         Action::RemoveVoter => ControlOperation::RemoveVoter { node },
     }
 }
 
 fn status_of(view: &View, member: &MemberInfo) -> VotingStatus {
-    view.cluster_state.raft_members().get(&member.node).copied().unwrap_or(VotingStatus::None)
+    view.cluster_state
+        .raft_members()
+        .get(&member.node)
+        .copied()
+        .unwrap_or(VotingStatus::None)
 }
 
 /// Whether a member votes and no other one can replace it.
 fn is_last_voter(view: &View, member: &MemberInfo) -> bool {
     let state = &view.cluster_state;
-    let mut others = state.members().values().filter(|other| other.node != member.node);
-    state.is_voter(member.node) && others.all(|other| !other.voter_eligible && !state.is_voter(other.node))
+    let mut others = state
+        .members()
+        .values()
+        .filter(|other| other.node != member.node);
+    state.is_voter(member.node)
+        && others.all(|other| !other.voter_eligible && !state.is_voter(other.node))
 }
 
 /// Checks whether the action is possible in this view.
@@ -153,9 +253,18 @@ fn check(view: &View, action: Action, member: &MemberInfo) -> Result<(), Refusal
     let node = member.node;
     match action {
         Action::AddVoter if !member.voter_eligible => Err(Refusal::NotEligible { node }),
-        Action::RemoveVoter if status_of(view, member) == VotingStatus::None => Err(Refusal::NotVoting { node }),
-        Action::Leave | Action::Evict | Action::RemoveVoter if is_last_voter(view, member) => Err(Refusal::LastVoter { node }),
-        Action::Leave | Action::Evict | Action::AddVoter | Action::RemoveVoter | Action::Drain | Action::Resume => Ok(()),
+        Action::RemoveVoter if status_of(view, member) == VotingStatus::None => {
+            Err(Refusal::NotVoting { node })
+        }
+        Action::Leave | Action::Evict | Action::RemoveVoter if is_last_voter(view, member) => {
+            Err(Refusal::LastVoter { node })
+        }
+        Action::Leave
+        | Action::Evict
+        | Action::AddVoter
+        | Action::RemoveVoter
+        | Action::Drain
+        | Action::Resume => Ok(()),
     }
 }
 
@@ -171,21 +280,30 @@ async fn wait_until_in_effect(
         Action::AddVoter => VotingStatus::Voter,
         Action::RemoveVoter => VotingStatus::None,
     };
-    let reached =
-        request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index && status_of(view, member) == wanted);
+    let reached = request.app.handle.wait_for_view(|view| {
+        view.cluster_state.position().index >= position.index && status_of(view, member) == wanted
+    });
     match timeout_at(request.deadline, reached).await {
         Ok(Some(view)) => Ok(view.cluster_state.position()),
         Ok(None) | Err(_) => {
             let detail = match action {
-                Action::AddVoter => "the member votes when it runs, the leader reaches it and it has caught up",
-                Action::Leave | Action::Evict | Action::Drain | Action::Resume | Action::RemoveVoter => {
+                Action::AddVoter => {
+                    "the member votes when it runs, the leader reaches it and it has caught up"
+                }
+                Action::Leave
+                | Action::Evict
+                | Action::Drain
+                | Action::Resume
+                | Action::RemoveVoter => {
                     "the member loses its vote when another member has replaced it, or when the others have a quorum without it"
                 }
             };
             let name = &member.name;
             Err(ApiError::new(
                 ApiErrorKind::OutcomeUnknown,
-                format!("the change is committed but not in effect yet: {detail}; check `{name}` in the list of voters"),
+                format!(
+                    "the change is committed but not in effect yet: {detail}; check `{name}` in the list of voters"
+                ),
             ))
         }
     }

@@ -24,11 +24,17 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
 async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
     let name_or_id = request.path_parameter(0);
     let view = request.view()?;
-    let member = NodeName::new(name_or_id).ok().and_then(|name| view.member_by_name(&name));
-    let member = member.or_else(|| view.members().find(|member| member.node.to_string() == name_or_id));
+    let member = NodeName::new(name_or_id)
+        .ok()
+        .and_then(|name| view.member_by_name(&name));
+    let member = member.or_else(|| {
+        view.members()
+            .find(|member| member.node.to_string() == name_or_id)
+    });
     let name = member.map_or(name_or_id, |member| member.name.as_str());
     let history = request.app.history.of_member(name);
-    let is_down = NodeName::new(name).is_ok_and(|name| view.cluster_state.absent_hosts().contains_key(&name));
+    let is_down =
+        NodeName::new(name).is_ok_and(|name| view.cluster_state.absent_hosts().contains_key(&name));
     if member.is_none() && history.is_none() && !is_down {
         let shown: String = name_or_id.chars().take(63).collect();
         let hint = if view.cluster_state.is_full() {
@@ -41,8 +47,13 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
     }
     let machine = request.app.handle.status().machine;
     let history = history.unwrap_or_default();
-    let problems = cluster_problems(request).await.map(|list| list.problems).unwrap_or_default();
-    let is_about = |problem: &MemberProblem| problem.member == name || names_host(&problem.problem.message, name);
+    let problems = cluster_problems(request)
+        .await
+        .map(|list| list.problems)
+        .unwrap_or_default();
+    let is_about = |problem: &MemberProblem| {
+        problem.member == name || names_host(&problem.problem.message, name)
+    };
     let body = LocatedHistory {
         name: name.to_owned(),
         member: member.map(|member| located_member(&view, member)),
@@ -50,7 +61,11 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
         is_leader: machine.leader == Some(machine.node),
         leader: machine.leader.map(|leader| member_ref(&view, leader)),
         observed_since_ms: request.app.history.started().0,
-        problems: problems.into_iter().map(|one| one.report).filter(is_about).collect(),
+        problems: problems
+            .into_iter()
+            .map(|one| one.report)
+            .filter(is_about)
+            .collect(),
         discarded: history.discarded,
         entries: history.entries,
     };
@@ -59,5 +74,6 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
 
 /// Whether a text contains the name of a host as a word.
 fn names_host(text: &str, name: &str) -> bool {
-    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name)
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-')
+        .any(|word| word == name)
 }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, DownHost, DownHosts, FailedHost, Located, LocatedMembers, Member, Neighborhood, Neighborhoods};
+use hivemind_api::model::{
+    ApiErrorKind, DownHost, DownHosts, FailedHost, Located, LocatedMembers, Member, Neighborhood,
+    Neighborhoods,
+};
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -19,8 +22,11 @@ use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS
 use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
 
-pub(super) const MEMBER_NAME: Parameter =
-    Parameter::in_path("name", "The name of a member.", &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")]);
+pub(super) const MEMBER_NAME: Parameter = Parameter::in_path(
+    "name",
+    "The name of a member.",
+    &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")],
+);
 
 /// A host that failed before the feature `hosts-2` was enabled is listed for this time, in milliseconds.
 const FAILED_MS: u64 = 3 * 24 * 3_600_000;
@@ -50,14 +56,24 @@ pub(super) const ROUTES: &[Route] = &[
 async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
-        let kind = ItemKind { name: "member", items: |catalog| &catalog.located, is_complete: |view| view.cluster_state.is_full() };
+        let kind = ItemKind {
+            name: "member",
+            items: |catalog| &catalog.located,
+            is_complete: |view| view.cluster_state.is_full(),
+        };
         return list_stream::start(request, query, view, kind);
     }
-    let mut members: Vec<(String, &MemberInfo)> = view.members().map(|member| (member.name.to_string(), member)).collect();
+    let mut members: Vec<(String, &MemberInfo)> = view
+        .members()
+        .map(|member| (member.name.to_string(), member))
+        .collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(members, query.after.as_deref(), query.limit);
     let body = LocatedMembers {
-        members: page.into_iter().map(|member| located_member(&view, member)).collect(),
+        members: page
+            .into_iter()
+            .map(|member| located_member(&view, member))
+            .collect(),
         total: view.cluster_state.active_member_count() as u64,
         complete: view.cluster_state.is_full(),
         next,
@@ -68,7 +84,9 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
 async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
-    let member = view.member_by_name(&name).ok_or_else(|| unknown_member(&view, &name))?;
+    let member = view
+        .member_by_name(&name)
+        .ok_or_else(|| unknown_member(&view, &name))?;
     request.respond(&view, &located_member(&view, member))
 }
 
@@ -80,8 +98,14 @@ async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
         hosts.extend(NodeName::new(&failure.name).map(|name| (name, DownHost::new(failure, None))));
     }
     for (name, absent) in view.cluster_state.absent_hosts() {
-        let failure = FailedHost { name: name.to_string(), failed_ms: absent.since.0 };
-        hosts.insert(name.clone(), DownHost::new(failure, Some(located_member(&view, &absent.member))));
+        let failure = FailedHost {
+            name: name.to_string(),
+            failed_ms: absent.since.0,
+        };
+        hosts.insert(
+            name.clone(),
+            DownHost::new(failure, Some(located_member(&view, &absent.member))),
+        );
     }
     // A voter that is down stays in the list of members. Besides, the history can be behind the view.
     hosts.retain(|name, _| view.member_by_name(name).is_none());
@@ -91,9 +115,13 @@ async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
 /// The error for a member that this node does not know.
 pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
     let detail = if view.cluster_state.absent_hosts().contains_key(name) {
-        format!("there is no member `{name}`, because that host is down; see `hivemind history {name}`")
+        format!(
+            "there is no member `{name}`, because that host is down; see `hivemind history {name}`"
+        )
     } else if view.cluster_state.is_full() {
-        format!("there is no member `{name}`; `hivemind members --all` also lists the hosts that are not running")
+        format!(
+            "there is no member `{name}`; `hivemind members --all` also lists the hosts that are not running"
+        )
     } else {
         format!(
             "this node does not know a member `{name}`, but it does not know all members; ask a voter, or pass a credential with the right `admin`"
@@ -104,11 +132,19 @@ pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
 
 async fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let neighborhoods = view.cluster_state.neighborhoods().iter().map(|(id, neighborhood)| Neighborhood {
-        id: id.0,
-        created_index: neighborhood.created.0,
-        members: neighborhood.members.iter().map(|node| member_ref(&view, *node)).collect(),
-    });
+    let neighborhoods = view
+        .cluster_state
+        .neighborhoods()
+        .iter()
+        .map(|(id, neighborhood)| Neighborhood {
+            id: id.0,
+            created_index: neighborhood.created.0,
+            members: neighborhood
+                .members
+                .iter()
+                .map(|node| member_ref(&view, *node))
+                .collect(),
+        });
     let body = Neighborhoods {
         neighborhoods: neighborhoods.collect(),
         total: view.cluster_state.neighborhood_count(),

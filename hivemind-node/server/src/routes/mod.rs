@@ -107,8 +107,13 @@ static RESOURCES: &[&[Route]] = &[
     timeline::ROUTES,
     tokens::ROUTES,
     voters::ROUTES,
-    &[Operation::text("/openapi.json", "getOpenApi", "This document", "application/json")
-        .handled_by(|_| Box::pin(async { Ok(response::json(&document())) }))],
+    &[Operation::text(
+        "/openapi.json",
+        "getOpenApi",
+        "This document",
+        "application/json",
+    )
+    .handled_by(|_| Box::pin(async { Ok(response::json(&document())) }))],
 ];
 
 /// All routes of the API.
@@ -138,7 +143,9 @@ mod tests {
             match value {
                 Value::Object(fields) => {
                     if let Some(Value::String(reference)) = fields.get("$ref")
-                        && document.pointer(reference.trim_start_matches('#')).is_none()
+                        && document
+                            .pointer(reference.trim_start_matches('#'))
+                            .is_none()
                     {
                         missing.push(reference.clone());
                     }
@@ -149,18 +156,30 @@ mod tests {
             }
         }
         assert!(missing.is_empty(), "{missing:?}");
-        assert!(document.pointer("/components/schemas/LoggedEvent").is_some());
+        assert!(
+            document
+                .pointer("/components/schemas/LoggedEvent")
+                .is_some()
+        );
     }
 
     fn accepts(route: &'static Route, query: &str) -> bool {
-        route.bind(query).inspect_err(|error| assert_eq!(error.kind, ApiErrorKind::BadQuery)).is_ok()
+        route
+            .bind(query)
+            .inspect_err(|error| assert_eq!(error.kind, ApiErrorKind::BadQuery))
+            .is_ok()
     }
 
     /// Values that the schema of a parameter allows.
     fn valid_values(schema: &Value) -> Vec<String> {
         let choices = schema["enum"].as_array().into_iter().flatten();
-        let named = ["default", "minimum", "maximum"].into_iter().filter_map(|key| schema.get(key));
-        let mut values: Vec<_> = choices.chain(named).map(|value| value.to_string().replace('"', "")).collect();
+        let named = ["default", "minimum", "maximum"]
+            .into_iter()
+            .filter_map(|key| schema.get(key));
+        let mut values: Vec<_> = choices
+            .chain(named)
+            .map(|value| value.to_string().replace('"', ""))
+            .collect();
         if let Some(length) = schema["maxLength"].as_u64() {
             values.push("x".repeat(length as usize));
         }
@@ -189,15 +208,28 @@ mod tests {
     fn every_route_parses_its_query_as_it_describes_it() {
         for route in all() {
             let id = route.operation.id;
-            for parameter in route.operation.query_and_headers().filter(|parameter| parameter.is_in_query()) {
+            for parameter in route
+                .operation
+                .query_and_headers()
+                .filter(|parameter| parameter.is_in_query())
+            {
                 let name = parameter.name;
                 let schema = &parameter.to_json()["schema"];
                 for value in valid_values(schema) {
-                    assert!(accepts(route, &format!("{name}={value}")), "{id}: {name}={value}");
-                    assert!(!accepts(route, &format!("{name}={value}&{name}={value}")), "{id}: {name} twice");
+                    assert!(
+                        accepts(route, &format!("{name}={value}")),
+                        "{id}: {name}={value}"
+                    );
+                    assert!(
+                        !accepts(route, &format!("{name}={value}&{name}={value}")),
+                        "{id}: {name} twice"
+                    );
                 }
                 for value in invalid_values(schema) {
-                    assert!(!accepts(route, &format!("{name}={value}")), "{id}: {name}={value}");
+                    assert!(
+                        !accepts(route, &format!("{name}={value}")),
+                        "{id}: {name}={value}"
+                    );
                 }
             }
         }
@@ -205,11 +237,19 @@ mod tests {
 
     #[test]
     fn every_route_refuses_the_parameters_of_other_routes_and_has_no_name_twice() {
-        let names: BTreeSet<_> = all().flat_map(|route| route.operation.query_and_headers()).map(|parameter| parameter.name).collect();
+        let names: BTreeSet<_> = all()
+            .flat_map(|route| route.operation.query_and_headers())
+            .map(|parameter| parameter.name)
+            .collect();
         for route in all() {
             let id = route.operation.id;
             for name in &names {
-                match route.operation.query_and_headers().filter(|own| own.is_in_query() && own.name == *name).count() {
+                match route
+                    .operation
+                    .query_and_headers()
+                    .filter(|own| own.is_in_query() && own.name == *name)
+                    .count()
+                {
                     0 => assert!(!accepts(route, &format!("{name}=1")), "{id}: {name}"),
                     count => assert_eq!(count, 1, "{id}: {name}"),
                 }
@@ -228,8 +268,19 @@ mod tests {
     #[test]
     fn every_route_describes_the_parameters_in_its_path() {
         for Route { operation, .. } in all() {
-            let in_path = operation.path.split('/').filter_map(|part| part.strip_prefix('{')).map(|part| part.trim_matches(['*', '}']));
-            assert!(in_path.eq(operation.path_parameters.iter().map(|parameter| parameter.name)), "{}", operation.id);
+            let in_path = operation
+                .path
+                .split('/')
+                .filter_map(|part| part.strip_prefix('{'))
+                .map(|part| part.trim_matches(['*', '}']));
+            assert!(
+                in_path.eq(operation
+                    .path_parameters
+                    .iter()
+                    .map(|parameter| parameter.name)),
+                "{}",
+                operation.id
+            );
         }
     }
 }

@@ -10,9 +10,12 @@ use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<DiagnosedProblems>("/api/v1/problems", "listProblems", "The lasting problems of the whole cluster")
-        .handled_by(|request| Box::pin(problems(request)))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<DiagnosedProblems>(
+    "/api/v1/problems",
+    "listProblems",
+    "The lasting problems of the whole cluster",
+)
+.handled_by(|request| Box::pin(problems(request)))];
 
 async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
@@ -22,11 +25,18 @@ async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
 
 /// `None` if the node has stopped.
 pub(super) async fn cluster_problems(request: &RequestContext) -> Option<DiagnosedProblems> {
-    let list = timeout_at(request.deadline, request.app.handle.problem_list()).await.ok()??;
+    let list = timeout_at(request.deadline, request.app.handle.problem_list())
+        .await
+        .ok()??;
     Some(DiagnosedProblems::from(&list))
 }
 
 pub(super) fn problem_json(problem: problem::Problem) -> Problem {
     let problem::Problem { since, finding } = problem;
-    Problem { kind: finding.kind.name().to_owned(), message: finding.message, since_ms: since.0, since: rfc3339(since) }
+    Problem {
+        kind: finding.kind.name().to_owned(),
+        message: finding.message,
+        since_ms: since.0,
+        since: rfc3339(since),
+    }
 }

@@ -15,19 +15,31 @@ use crate::query::route_query;
 use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/services", "listServiceTargets", "The services as targets of Prometheus")
-        .for_monitoring()
-        .handled_by(|request| Box::pin(service_targets(request))),
-    Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/members", "listMemberTargets", "The members as targets of Prometheus")
-        .for_monitoring()
-        .handled(&WithQuery(|request, query| Box::pin(member_targets(request, query)))),
+    Operation::read::<Vec<PrometheusTargets>>(
+        "/api/v1/prometheus/services",
+        "listServiceTargets",
+        "The services as targets of Prometheus",
+    )
+    .for_monitoring()
+    .handled_by(|request| Box::pin(service_targets(request))),
+    Operation::read::<Vec<PrometheusTargets>>(
+        "/api/v1/prometheus/members",
+        "listMemberTargets",
+        "The members as targets of Prometheus",
+    )
+    .for_monitoring()
+    .handled(&WithQuery(|request, query| {
+        Box::pin(member_targets(request, query))
+    })),
 ];
 
 /// Prometheus removes targets that are not in the list, but keeps them after an error.
 fn incomplete(what: &str) -> ApiError {
     ApiError::new(
         ApiErrorKind::Unavailable,
-        format!("this node does not know all {what} now; ask one with the role observer, dns_processor or nginx"),
+        format!(
+            "this node does not know all {what} now; ask one with the role observer, dns_processor or nginx"
+        ),
     )
 }
 
@@ -43,11 +55,22 @@ fn service_target(listed: &ListedInstance) -> Option<PrometheusTargets> {
         Some(name) => format!("{name}:{}", service.port),
         None => service.address?.to_string(),
     };
-    let other_tags = identity.all_tags.iter().filter(|tag| !service.tags.contains(tag));
-    let tags: Vec<&str> = service.tags.iter().chain(other_tags).map(String::as_str).collect();
+    let other_tags = identity
+        .all_tags
+        .iter()
+        .filter(|tag| !service.tags.contains(tag));
+    let tags: Vec<&str> = service
+        .tags
+        .iter()
+        .chain(other_tags)
+        .map(String::as_str)
+        .collect();
     let labels = [
         ("__meta_hivemind_service", service.name.clone()),
-        ("__meta_hivemind_written_name", listed.written_name().to_owned()),
+        (
+            "__meta_hivemind_written_name",
+            listed.written_name().to_owned(),
+        ),
         ("__meta_hivemind_id", identity.id.clone()),
         ("__meta_hivemind_host", service.host.clone()),
         // With commas at both ends, a relabeling rule finds a tag with `.*,v2,.*`.
@@ -58,7 +81,9 @@ fn service_target(listed: &ListedInstance) -> Option<PrometheusTargets> {
     for (name, value) in &identity.meta {
         // Prometheus refuses the whole list if one label has an invalid name.
         let name = name.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
-        target.labels.insert(format!("__meta_hivemind_metadata_{name}"), value.clone());
+        target
+            .labels
+            .insert(format!("__meta_hivemind_metadata_{name}"), value.clone());
     }
     Some(target)
 }
@@ -68,7 +93,11 @@ async fn service_targets(request: &RequestContext) -> Result<Response, ApiError>
     if !has_all_configs(&view) {
         return Err(incomplete("services"));
     }
-    let targets = request.catalog()?.with_down.into_iter().filter_map(|(_, listed)| service_target(&listed));
+    let targets = request
+        .catalog()?
+        .with_down
+        .into_iter()
+        .filter_map(|(_, listed)| service_target(&listed));
     request.respond(&view, &targets.collect::<Vec<_>>())
 }
 
@@ -78,7 +107,10 @@ route_query! {
     }
 }
 
-async fn member_targets(request: &RequestContext, query: &MemberTargetsQuery) -> Result<Response, ApiError> {
+async fn member_targets(
+    request: &RequestContext,
+    query: &MemberTargetsQuery,
+) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !view.cluster_state.is_full() {
         return Err(incomplete("members"));
@@ -92,14 +124,31 @@ async fn member_targets(request: &RequestContext, query: &MemberTargetsQuery) ->
                 ("__meta_hivemind_member", member.name.to_string()),
                 (
                     "__meta_hivemind_roles",
-                    format!(",{},", member.roles.iter().map(|role| role.name.as_str()).collect::<Vec<_>>().join(",")),
+                    format!(
+                        ",{},",
+                        member
+                            .roles
+                            .iter()
+                            .map(|role| role.name.as_str())
+                            .collect::<Vec<_>>()
+                            .join(",")
+                    ),
                 ),
-                ("__meta_hivemind_state", state_name(state(&view, member.node))),
+                (
+                    "__meta_hivemind_state",
+                    state_name(state(&view, member.node)),
+                ),
             ];
             let placement = Viewpoint::from(&*view).placement_of(member);
-            let peer = member.addresses.iter().find(|peer| !placement.withholds(peer.ip()))?;
+            let peer = member
+                .addresses
+                .iter()
+                .find(|peer| !placement.withholds(peer.ip()))?;
             let address = std::net::SocketAddr::new(peer.ip(), port);
-            Some((member.name.to_string(), PrometheusTargets::new(address.to_string(), labels)))
+            Some((
+                member.name.to_string(),
+                PrometheusTargets::new(address.to_string(), labels),
+            ))
         })
         .collect();
     request.respond(&view, &targets.into_values().collect::<Vec<_>>())

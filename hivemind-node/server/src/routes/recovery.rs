@@ -5,7 +5,8 @@ use std::time::Duration;
 use axum::response::Response;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
+    ActionOutcome, ApiErrorKind, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan,
+    RecoveryResult, WholeRecoveryPlan,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
 use hivemind_core::internal::{is_recovered_with_cluster, stopped_state_machine};
@@ -50,91 +51,164 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .required_json::<RecoveryOptions>()
     .handled_by(|request| Box::pin(recover(request))),
-    Operation::voter_change::<RecoveryKeyResult>("/api/v1/recovery/key", "replaceRecoveryKey", "Replace the recovery key")
-        .required_json::<RecoveryKeyBody>()
-        .handled_by(|request| Box::pin(replace_recovery_key(request))),
+    Operation::voter_change::<RecoveryKeyResult>(
+        "/api/v1/recovery/key",
+        "replaceRecoveryKey",
+        "Replace the recovery key",
+    )
+    .required_json::<RecoveryKeyBody>()
+    .handled_by(|request| Box::pin(replace_recovery_key(request))),
     Operation::voter_change::<RecoveryKeyResult>(
         "/api/v1/recovery/acknowledge",
         "acknowledgeRecovery",
         "End the problems about changes that the last recovery discarded",
     )
-    .problems(&[ApiErrorKind::Conflict, ApiErrorKind::Unavailable, ApiErrorKind::NoQuorum, ApiErrorKind::OutcomeUnknown])
+    .problems(&[
+        ApiErrorKind::Conflict,
+        ApiErrorKind::Unavailable,
+        ApiErrorKind::NoQuorum,
+        ApiErrorKind::OutcomeUnknown,
+    ])
     .handled_by(|request| Box::pin(acknowledge_recovery(request))),
 ];
 
 async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     refuse_entry_panic(request, GLOBAL).await?;
-    let planned = request.app.handle.plan_recovery(0).await.ok_or_else(stopped)?;
-    if let (Err(error @ RecoveryError::HasMajority), Some(last)) = (&planned, view.cluster_state.recovery()) {
+    let planned = request
+        .app
+        .handle
+        .plan_recovery(0)
+        .await
+        .ok_or_else(stopped)?;
+    if let (Err(error @ RecoveryError::HasMajority), Some(last)) =
+        (&planned, view.cluster_state.recovery())
+    {
         let last = RecoveryStatement(last.clone());
-        let help = format!("if a member does not follow the last recovery, run on it: hivemind recover --follow {last}");
-        return Err(ApiError::new(ApiErrorKind::Conflict, format!("{error}; {help}")));
+        let help = format!(
+            "if a member does not follow the last recovery, run on it: hivemind recover --follow {last}"
+        );
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!("{error}; {help}"),
+        ));
     }
-    if let Err(error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey)) = planned {
+    if let Err(
+        error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey),
+    ) = planned
+    {
         return Err(refused(error));
     }
-    if let Some(name) = request.app.handle.query(stopped_state_machine).await.map_err(|_| stopped())? {
+    if let Some(name) = request
+        .app
+        .handle
+        .query(stopped_state_machine)
+        .await
+        .map_err(|_| stopped())?
+    {
         return Err(conflict(format!(
             "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
         )));
     }
-    let (running, copies) = tokio::join!(running_members(request, &view), all_copies(request, &view));
+    let (running, copies) =
+        tokio::join!(running_members(request, &view), all_copies(request, &view));
     let (running, (copies, _)) = (running?, copies?);
     // Members may follow a later generation, whose voters are lost too.
-    let last_generation = running.iter().map(|(_, status)| status.generation).max().unwrap_or_default();
-    let planned = request.app.handle.plan_recovery(last_generation).await.ok_or_else(stopped)?;
+    let last_generation = running
+        .iter()
+        .map(|(_, status)| status.generation)
+        .max()
+        .unwrap_or_default();
+    let planned = request
+        .app
+        .handle
+        .plan_recovery(last_generation)
+        .await
+        .ok_or_else(stopped)?;
     if let Err(error @ (RecoveryError::HasMajority | RecoveryError::Outdated)) = planned {
         return Err(refused(error));
     }
-    let running_voters = || running.iter().filter(|(member, _)| view.cluster_state.is_voter(member.node));
+    let running_voters = || {
+        running
+            .iter()
+            .filter(|(member, _)| view.cluster_state.is_voter(member.node))
+    };
     let newest = running_voters().max_by_key(|(_, status)| (status.generation, status.progress));
     let statement = match (planned, newest.filter(|(_, status)| status.is_voter)) {
         (Ok(statement), _) => statement,
         (Err(_), Some((voter, _))) => {
-            return Err(conflict(format!("this host is not a voter. Run the command on {}, which has the newest data", voter.name)));
+            return Err(conflict(format!(
+                "this host is not a voter. Run the command on {}, which has the newest data",
+                voter.name
+            )));
         }
         (Err(_), None) => {
-            let voters: Vec<&str> = other_voters(&view).map(|voter| voter.name.as_str()).collect();
+            let voters: Vec<&str> = other_voters(&view)
+                .map(|voter| voter.name.as_str())
+                .collect();
             return Err(conflict(format!(
                 "this host is not a voter, and {} does not answer as one. Start one of them, or continue with a backup: see `hivemind restore --help`",
                 voters.join(", ")
             )));
         }
     };
-    let lacks_only_global = request.app.handle.query(Machine::lacks_only_global).await.map_err(|_| stopped())?;
+    let lacks_only_global = request
+        .app
+        .handle
+        .query(Machine::lacks_only_global)
+        .await
+        .map_err(|_| stopped())?;
     let has_global = statement.0.recovery.kept_until.contains_key(&GLOBAL);
-    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global || !has_global) {
-        return Err(conflict(format!("{host} has a newer copy of the region global, or hears its leader; run the command there")));
+    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global || !has_global)
+    {
+        return Err(conflict(format!(
+            "{host} has a newer copy of the region global, or hears its leader; run the command there"
+        )));
     }
-    if let Some((member, _)) = running.iter().find(|(_, status)| status.has_leader && !lacks_only_global) {
+    if let Some((member, _)) = running
+        .iter()
+        .find(|(_, status)| status.has_leader && !lacks_only_global)
+    {
         return Err(conflict(format!(
             "the cluster works: {} hears a leader. Check the network between this host and the other voters. If you have just stopped them, try \
              again in 15 s",
             member.name
         )));
     }
-    let own = request.app.handle.cluster_status().await.ok_or_else(stopped)?;
-    if let Some((voter, _)) =
-        newest.filter(|(_, status)| !lacks_only_global && (status.generation, status.progress) > (own.generation, own.progress))
-    {
+    let own = request
+        .app
+        .handle
+        .cluster_status()
+        .await
+        .ok_or_else(stopped)?;
+    if let Some((voter, _)) = newest.filter(|(_, status)| {
+        !lacks_only_global && (status.generation, status.progress) > (own.generation, own.progress)
+    }) {
         return Err(conflict(format!(
             "{0} runs too, and knows newer changes: run the command there. To continue with this host although these would be lost, stop the \
              daemon of {0} first",
             voter.name
         )));
     }
-    let is_running = |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
-    let (running_voters, lost_voters): (Vec<_>, Vec<_>) = other_voters(&view).partition(|voter| is_running(voter));
+    let is_running =
+        |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
+    let (running_voters, lost_voters): (Vec<_>, Vec<_>) =
+        other_voters(&view).partition(|voter| is_running(voter));
     let cluster = RecoveryPlan {
-        position: format!("{}-{}", view.cluster_state.epoch(), statement.0.recovery.last.0),
+        position: format!(
+            "{}-{}",
+            view.cluster_state.epoch(),
+            statement.0.recovery.last.0
+        ),
         lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
         running_voters: running_voters.into_iter().map(member_ref_of).collect(),
         statement: statement.to_string(),
     };
     let mut regions = region_plans(&view.cluster_state, &copies);
     for (group, region) in view.cluster_state.regions() {
-        if statement.0.recovery.kept_until.contains_key(group) && is_recovered_with_cluster(&view.cluster_state, &region.name) {
+        if statement.0.recovery.kept_until.contains_key(group)
+            && is_recovered_with_cluster(&view.cluster_state, &region.name)
+        {
             regions.retain(|plan| plan.name.as_deref() != Some(region.name.as_str()));
         }
     }
@@ -143,30 +217,67 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
 
 /// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.
 fn host_with_newer_global(hosts: &[HostCopies]) -> Option<&NodeName> {
-    let global = |host: &HostCopies| host.copies.iter().find(|copy| copy.group == GLOBAL && copy.is_in_use).cloned();
+    let global = |host: &HostCopies| {
+        host.copies
+            .iter()
+            .find(|copy| copy.group == GLOBAL && copy.is_in_use)
+            .cloned()
+    };
     let (own, others) = hosts.split_first()?;
     let is_newer = |copy: CopyInfo| global(own).is_none_or(|own| copy.is_newer_than(&own));
-    others.iter().find(|host| global(host).is_some_and(is_newer)).map(|host| &host.host)
+    others
+        .iter()
+        .find(|host| global(host).is_some_and(is_newer))
+        .map(|host| &host.host)
 }
 
 fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {
-    let others = view.cluster_state.voters().filter(|voter| *voter != view.node);
+    let others = view
+        .cluster_state
+        .voters()
+        .filter(|voter| *voter != view.node);
     others.filter_map(|voter| view.member(voter))
 }
 
 /// Asks the other voters, and some other members, whether they hear a leader and how much they know. Returns those that answer.
-async fn running_members<'v>(request: &RequestContext, view: &'v View) -> Result<Vec<(&'v MemberInfo, ClusterStatus)>, ApiError> {
+async fn running_members<'v>(
+    request: &RequestContext,
+    view: &'v View,
+) -> Result<Vec<(&'v MemberInfo, ClusterStatus)>, ApiError> {
     let identity = request.app.handle.identity();
-    let hosts = view.cluster_state.members().values().map(|member| &**member).filter(|member| !view.cluster_state.is_voter(member.node));
-    let members: Vec<&MemberInfo> =
-        other_voters(view).chain(hosts.filter(|member| member.node != view.node && !member.is_aboard()).take(MAX_ASKED_HOSTS)).collect();
-    let addresses = members.iter().filter_map(|member| member.addresses.first().copied());
+    let hosts = view
+        .cluster_state
+        .members()
+        .values()
+        .map(|member| &**member)
+        .filter(|member| !view.cluster_state.is_voter(member.node));
+    let members: Vec<&MemberInfo> = other_voters(view)
+        .chain(
+            hosts
+                .filter(|member| member.node != view.node && !member.is_aboard())
+                .take(MAX_ASKED_HOSTS),
+        )
+        .collect();
+    let addresses = members
+        .iter()
+        .filter_map(|member| member.addresses.first().copied());
     let answers = ask_members(identity.roots(), addresses).await;
-    let answers = answers.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, format!("cannot ask the other members: {error}")))?;
+    let answers = answers.map_err(|error| {
+        ApiError::new(
+            ApiErrorKind::Unavailable,
+            format!("cannot ask the other members: {error}"),
+        )
+    })?;
     let of = |member: &MemberInfo| {
-        answers.iter().find(|(address, _)| member.addresses.first() == Some(address)).map(|(_, status)| status.clone())
+        answers
+            .iter()
+            .find(|(address, _)| member.addresses.first() == Some(address))
+            .map(|(_, status)| status.clone())
     };
-    Ok(members.into_iter().filter_map(|member| Some((member, of(member)?))).collect())
+    Ok(members
+        .into_iter()
+        .filter_map(|member| Some((member, of(member)?)))
+        .collect())
 }
 
 fn conflict(message: String) -> ApiError {
@@ -176,60 +287,122 @@ fn conflict(message: String) -> ApiError {
 async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RecoveryOptions = request.body()?;
     let statement: RecoveryStatement = body.statement.parse().map_err(bad_body)?;
-    let (generation, signed) = (statement.0.recovery.epoch.generation, statement.0.signature.is_some());
-    let result = RecoveryResult { generation: generation.into(), statement: statement.to_string() };
-    let own_key = request.view().ok().and_then(|view| view.cluster_state.member(view.node).map(|member| member.key));
+    let (generation, signed) = (
+        statement.0.recovery.epoch.generation,
+        statement.0.signature.is_some(),
+    );
+    let result = RecoveryResult {
+        generation: generation.into(),
+        statement: statement.to_string(),
+    };
+    let own_key = request.view().ok().and_then(|view| {
+        view.cluster_state
+            .member(view.node)
+            .map(|member| member.key)
+    });
     let follows = own_key != Some(statement.0.recovery.voter);
     let handle = &request.app.handle;
-    let recovered = if body.force { handle.force_recovery(statement).await } else { handle.recover(statement).await };
+    let recovered = if body.force {
+        handle.force_recovery(statement).await
+    } else {
+        handle.recover(statement).await
+    };
     recovered.ok_or_else(stopped)?.map_err(refused)?;
     if follows {
-        tracing::warn!(generation, signed, forced = body.force, "told over HTTP to follow a recovered cluster");
+        tracing::warn!(
+            generation,
+            signed,
+            forced = body.force,
+            "told over HTTP to follow a recovered cluster"
+        );
     } else {
         tracing::warn!(generation, signed, "recovered the cluster over HTTP");
     }
-    let has_followed = request.app.handle.wait_for_view(|view| view.cluster_state.epoch().generation >= generation);
+    let has_followed = request
+        .app
+        .handle
+        .wait_for_view(|view| view.cluster_state.epoch().generation >= generation);
     let is_member = async {
         has_followed.await;
-        request.app.handle.wait_for_status(|status| status.machine.phase == Phase::Member).await;
+        request
+            .app
+            .handle
+            .wait_for_status(|status| status.machine.phase == Phase::Member)
+            .await;
     };
     // A node that needs longer follows later.
-    let _late = timeout_at(request.deadline.min(Instant::now() + MEMBER_TIMEOUT), is_member).await;
+    let _late = timeout_at(
+        request.deadline.min(Instant::now() + MEMBER_TIMEOUT),
+        is_member,
+    )
+    .await;
     request.respond(&*request.view_after_change()?, &result)
 }
 
 async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiError> {
     let respond = |outcome, position: Position| {
-        request.respond(&*request.view_after_change()?, &RecoveryKeyResult { outcome, position: position.to_string() })
+        request.respond(
+            &*request.view_after_change()?,
+            &RecoveryKeyResult {
+                outcome,
+                position: position.to_string(),
+            },
+        )
     };
     if request.options.dry_run {
-        return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
+        return respond(
+            ActionOutcome::DryRun,
+            view_for_dry_run(request).await?.cluster_state.position(),
+        );
     }
-    let position =
-        commit(request, ControlOperation::AcknowledgeRecovery, "the outcome is unknown; the same request again does no harm").await?;
+    let position = commit(
+        request,
+        ControlOperation::AcknowledgeRecovery,
+        "the outcome is unknown; the same request again does no harm",
+    )
+    .await?;
     tracing::info!(%position, "acknowledged the last recovery over HTTP");
     respond(ActionOutcome::Committed, position)
 }
 
 async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RecoveryKeyBody = request.body()?;
-    let key = HEXLOWER.decode(body.public_key.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).map(PublicKey);
+    let key = HEXLOWER
+        .decode(body.public_key.as_bytes())
+        .ok()
+        .and_then(|bytes| bytes.try_into().ok())
+        .map(PublicKey);
     let key = key.ok_or_else(|| bad_body("`public_key` must have 64 hexadecimal digits"))?;
     let respond = |outcome, position: Position| {
-        request.respond(&*request.view_after_change()?, &RecoveryKeyResult { outcome, position: position.to_string() })
+        request.respond(
+            &*request.view_after_change()?,
+            &RecoveryKeyResult {
+                outcome,
+                position: position.to_string(),
+            },
+        )
     };
     if request.options.dry_run {
-        return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
+        return respond(
+            ActionOutcome::DryRun,
+            view_for_dry_run(request).await?.cluster_state.position(),
+        );
     }
-    let position =
-        commit(request, ControlOperation::ReplaceRecoveryKey { key }, "it is unknown which recovery key is valid; replace it again")
-            .await?;
+    let position = commit(
+        request,
+        ControlOperation::ReplaceRecoveryKey { key },
+        "it is unknown which recovery key is valid; replace it again",
+    )
+    .await?;
     tracing::info!(%position, "replaced the recovery key over HTTP");
     respond(ActionOutcome::Committed, position)
 }
 
 fn refused(error: RecoveryError) -> ApiError {
-    ApiError::new(ApiErrorKind::Conflict, format!("{error}; nothing was changed"))
+    ApiError::new(
+        ApiErrorKind::Conflict,
+        format!("{error}; nothing was changed"),
+    )
 }
 
 fn stopped() -> ApiError {

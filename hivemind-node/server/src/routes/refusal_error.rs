@@ -10,9 +10,18 @@ use crate::request_context::RequestContext;
 /// The error for a command that was refused, or would be in a dry run. It shows member names instead of ids if they are known.
 pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiError {
     let view = request.app.handle.view();
-    let name_of = |node| view.as_ref()?.cluster_state.member(node).map(|member| member.name.to_string());
+    let name_of = |node| {
+        view.as_ref()?
+            .cluster_state
+            .member(node)
+            .map(|member| member.name.to_string())
+    };
     let mut error = with_names(refusal, name_of);
-    let mut voters = view.iter().flat_map(|view| view.cluster_state.voters().filter_map(|voter| view.member(voter)));
+    let mut voters = view.iter().flat_map(|view| {
+        view.cluster_state
+            .voters()
+            .filter_map(|voter| view.member(voter))
+    });
     if let Some(voter) = voters.next().filter(|_| *refusal == Refusal::NotAVoter) {
         error.detail = format!(
             "only voters may do this; pass a credential with the right `admin`, or run the command on one of them, for example on {}",
@@ -24,9 +33,10 @@ pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiE
 
 fn with_names(refusal: &Refusal, name_of: impl Fn(NodeId) -> Option<String>) -> ApiError {
     let kind = match refusal {
-        Refusal::NotAMember { .. } | Refusal::NoSuchToken | Refusal::NoSuchCredential { .. } | Refusal::NoSuchRegion => {
-            ApiErrorKind::NotFound
-        }
+        Refusal::NotAMember { .. }
+        | Refusal::NoSuchToken
+        | Refusal::NoSuchCredential { .. }
+        | Refusal::NoSuchRegion => ApiErrorKind::NotFound,
         Refusal::Degraded | Refusal::Busy => ApiErrorKind::NoQuorum,
         _ => ApiErrorKind::Conflict,
     };
@@ -35,7 +45,11 @@ fn with_names(refusal: &Refusal, name_of: impl Fn(NodeId) -> Option<String>) -> 
         detail = detail.replace(&node.to_string(), &name);
     }
     let error = ApiError::new(kind, format!("{detail}; nothing was changed"));
-    if kind == ApiErrorKind::NoQuorum { error.retry_after(1) } else { error }
+    if kind == ApiErrorKind::NoQuorum {
+        error.retry_after(1)
+    } else {
+        error
+    }
 }
 
 /// The member that a refusal names.
@@ -62,7 +76,9 @@ mod tests {
     #[test]
     fn a_refusal_shows_the_name_of_the_member_if_it_is_known() {
         let node = NodeId::new(1, 3);
-        let detail = |name: Option<&str>| with_names(&Refusal::LastVoter { node }, |_| name.map(str::to_owned)).detail;
+        let detail = |name: Option<&str>| {
+            with_names(&Refusal::LastVoter { node }, |_| name.map(str::to_owned)).detail
+        };
         assert!(detail(Some("eu3")).starts_with("eu3 "));
         assert!(detail(None).starts_with("1.3 "));
     }

@@ -1,12 +1,16 @@
 //! Saves one region, and continues it with such a backup.
 
 use axum::response::Response;
-use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NoQuorum, NotFound, TooSlow, Unavailable};
+use hivemind_api::model::ApiErrorKind::{
+    BadBody, Conflict, MediaType, NoQuorum, NotFound, TooSlow, Unavailable,
+};
 use hivemind_api::model::Region;
 use hivemind_client::internal::Piece;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::internal::{RegionBackupError, add_to_upload, plan_region_restore, start_region_backup};
+use hivemind_runtime::internal::{
+    RegionBackupError, add_to_upload, plan_region_restore, start_region_backup,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -20,14 +24,27 @@ use crate::request_context::{RequestContext, bad_body};
 use crate::response_budget::MAX_RESERVATION;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::text("/api/v1/regions/{region}/backup", "createRegionBackup", "A file with one region, also of a ship", BACKUP_TYPE)
-        .method(Method::Post)
-        .right(Right::Admin)
-        .path_parameters(&[REGION_NAME])
-        .optional_json::<RegionBackupBody>()
-        .problems(&[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
-        .expert(Expert::Voter)
-        .handled_by(|request| Box::pin(create_backup(request))),
+    Operation::text(
+        "/api/v1/regions/{region}/backup",
+        "createRegionBackup",
+        "A file with one region, also of a ship",
+        BACKUP_TYPE,
+    )
+    .method(Method::Post)
+    .right(Right::Admin)
+    .path_parameters(&[REGION_NAME])
+    .optional_json::<RegionBackupBody>()
+    .problems(&[
+        NotFound,
+        BadBody,
+        MediaType,
+        TooSlow,
+        Conflict,
+        Unavailable,
+        NoQuorum,
+    ])
+    .expert(Expert::Voter)
+    .handled_by(|request| Box::pin(create_backup(request))),
     Operation::change::<StoredBackupPiece>(
         "/api/v1/regions/{region}/upload",
         "uploadRegionBackup",
@@ -84,22 +101,40 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     if region.has_member(view.node) {
         request.reserve(MAX_RESERVATION)?;
     }
-    let started = timeout(BACKUP_TIMEOUT, start_region_backup(&request.app.handle, &view, group, saved_files)).await;
-    let backup = started.unwrap_or(Err(RegionBackupError::NoAnswer)).map_err(api_error)?;
+    let started = timeout(
+        BACKUP_TIMEOUT,
+        start_region_backup(&request.app.handle, &view, group, saved_files),
+    )
+    .await;
+    let backup = started
+        .unwrap_or(Err(RegionBackupError::NoAnswer))
+        .map_err(api_error)?;
     tracing::info!(region = %name, "created a backup over HTTP");
     Ok(respond_with(request, &view, backup))
 }
 
 async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
-    let BackupPiece { size, offset, base64 } = request.body()?;
-    let bytes = data_encoding::BASE64.decode(base64.as_bytes()).map_err(bad_body)?;
+    let BackupPiece {
+        size,
+        offset,
+        base64,
+    } = request.body()?;
+    let bytes = data_encoding::BASE64
+        .decode(base64.as_bytes())
+        .map_err(bad_body)?;
     let next = offset.saturating_add(bytes.len() as u64);
     if bytes.is_empty() || next > size {
         return Err(bad_body("the piece is empty, or ends beyond `size`"));
     }
     let view = request.view()?;
-    let piece = Piece { size, offset, bytes: bytes.into() };
-    add_to_upload(&request.app.handle, created_name(request)?, piece).await.map_err(api_error)?;
+    let piece = Piece {
+        size,
+        offset,
+        bytes: bytes.into(),
+    };
+    add_to_upload(&request.app.handle, created_name(request)?, piece)
+        .await
+        .map_err(api_error)?;
     request.respond(&view, &StoredBackupPiece { next })
 }
 
@@ -107,14 +142,19 @@ async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
     let name = created_name(request)?;
     let view = request.view()?;
     let others = copies_of_voters(request, &view.cluster_state, &name).await?;
-    let operation = plan_region_restore(&request.app.handle, &name, others).await.map_err(api_error)?;
+    let operation = plan_region_restore(&request.app.handle, &name, others)
+        .await
+        .map_err(api_error)?;
     continue_region(request, name, operation).await
 }
 
 fn created_name(request: &RequestContext) -> Result<RegionName, ApiError> {
     let name = region_name(request)?;
     if name.is_global() {
-        return Err(ApiError::new(Conflict, "the region global is saved and restored only with the whole cluster; name no region"));
+        return Err(ApiError::new(
+            Conflict,
+            "the region global is saved and restored only with the whole cluster; name no region",
+        ));
     }
     Ok(name)
 }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody,
+};
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::wire::command::Refusal;
@@ -51,8 +53,16 @@ async fn set_leader_site(request: &RequestContext) -> Result<Response, ApiError>
     let site = parse_site(body.site.as_deref())?;
     // A refusal of the leader has no room for a long list of sites.
     let view = view_for_dry_run(request).await?;
-    view.cluster_state.check_leader_site(&region, site.as_ref()).map_err(|refusal| refusal_error(request, &refusal))?;
-    choose_site(request, &view, body.site, ControlOperation::SetLeaderSite { region, site }).await
+    view.cluster_state
+        .check_leader_site(&region, site.as_ref())
+        .map_err(|refusal| refusal_error(request, &refusal))?;
+    choose_site(
+        request,
+        &view,
+        body.site,
+        ControlOperation::SetLeaderSite { region, site },
+    )
+    .await
 }
 
 /// It needs no quorum of the cluster, so it also works on a ship that is away.
@@ -62,22 +72,40 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     let survey = Survey::run(request).await?;
     let view = &*survey.view;
     for feature in [SITES, RECORDS_3] {
-        view.cluster_state.require_feature(Some(feature)).map_err(|refusal| refusal_error(request, &refusal))?;
+        view.cluster_state
+            .require_feature(Some(feature))
+            .map_err(|refusal| refusal_error(request, &refusal))?;
     }
     let group = survey.find(request, &region)?;
-    let requested = body.target.as_deref().map(|name| find_member(view, name)).transpose()?;
+    let requested = body
+        .target
+        .as_deref()
+        .map(|name| find_member(view, name))
+        .transpose()?;
     let target = choose_target(request, &survey, &region, group, requested)?;
     let outcome = if request.options.dry_run {
         ActionOutcome::DryRun
     } else {
-        let unknown = format!("the new leader has not answered in time; check `hivemind region show {region}` before you try again");
+        let unknown = format!(
+            "the new leader has not answered in time; check `hivemind region show {region}` before you try again"
+        );
         let moved = timeout_at(request.deadline, move_leader(request, group, target)).await;
-        moved.ok().flatten().ok_or_else(|| ApiError::new(ApiErrorKind::OutcomeUnknown, unknown))?;
+        moved
+            .ok()
+            .flatten()
+            .ok_or_else(|| ApiError::new(ApiErrorKind::OutcomeUnknown, unknown))?;
         tracing::info!(%region, leader = %target, "transferred leadership over HTTP");
         ActionOutcome::Committed
     };
     let position = view.cluster_state.position().to_string();
-    request.respond(view, &LeaderTransferResult { leader: Some(member_ref(view, target)), outcome, position })
+    request.respond(
+        view,
+        &LeaderTransferResult {
+            leader: Some(member_ref(view, target)),
+            outcome,
+            position,
+        },
+    )
 }
 
 /// Checks the requested voter, or chooses a voter that has caught up.
@@ -93,9 +121,14 @@ fn choose_target(
     let conflict = |detail: String| ApiError::new(ApiErrorKind::Conflict, detail);
     let refused = |refusal: Refusal| refusal_error(request, &refusal);
     if let Some(ship) = survey.other_ship(group) {
-        return Err(conflict(format!("{title} is on the ship {ship}; run the command on one of its voters")));
+        return Err(conflict(format!(
+            "{title} is on the ship {ship}; run the command on one of its voters"
+        )));
     }
-    let Some((health, leader)) = survey.health(group).and_then(|health| Some((health, health.leader()?))) else {
+    let Some((health, leader)) = survey
+        .health(group)
+        .and_then(|health| Some((health, health.leader()?)))
+    else {
         let detail = format!("no leader of {title} answers; check `hivemind region show {region}`");
         return Err(ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1));
     };
@@ -103,22 +136,31 @@ fn choose_target(
     if !state.is_voter(survey.view.node) && !hosts.contains(&survey.view.node) {
         return Err(refused(Refusal::NotAVoter));
     }
-    let is_ready =
-        |node: &NodeId| health.is_voter(*node) && health.copy(*node) == Some(CopyState::Current) && state.restarting_until(*node).is_none();
+    let is_ready = |node: &NodeId| {
+        health.is_voter(*node)
+            && health.copy(*node) == Some(CopyState::Current)
+            && state.restarting_until(*node).is_none()
+    };
     let ready: Vec<NodeId> = hosts.iter().copied().filter(is_ready).collect();
     // A voter in the preferred site would take leadership back.
-    let preferred = state.leader_site(region.as_str()).filter(|site| ready.iter().any(|node| state.site_of(*node) == Some(*site)));
+    let preferred = state
+        .leader_site(region.as_str())
+        .filter(|site| ready.iter().any(|node| state.site_of(*node) == Some(*site)));
     let target = match requested {
         Some(node) if node == leader => return Err(refused(Refusal::AlreadyLeader { node })),
         Some(node) if !hosts.contains(&node) => {
-            return Err(conflict(format!("that host does not vote in {title}; `hivemind region show {region}` lists its voters")));
+            return Err(conflict(format!(
+                "that host does not vote in {title}; `hivemind region show {region}` lists its voters"
+            )));
         }
         Some(node) if !ready.contains(&node) => return Err(refused(Refusal::NotCaughtUp { node })),
         Some(node) => node,
         None => {
             let others = ready.iter().copied().filter(|node| *node != leader);
             let site = preferred.or(state.site_of(leader));
-            others.min_by_key(|node| state.site_of(*node) != site).ok_or_else(|| refused(Refusal::NoTransferTarget))?
+            others
+                .min_by_key(|node| state.site_of(*node) != site)
+                .ok_or_else(|| refused(Refusal::NoTransferTarget))?
         }
     };
     match preferred.filter(|site| state.site_of(target) != Some(*site)) {
@@ -133,9 +175,20 @@ fn choose_target(
 async fn move_leader(request: &RequestContext, group: GroupId, target: NodeId) -> Option<()> {
     let mut delays = TRANSFER_DELAYS;
     loop {
-        request.app.handle.request_region_leader(group, target).await.ok()?;
+        request
+            .app
+            .handle
+            .request_region_leader(group, target)
+            .await
+            .ok()?;
         sleep(delays.next_delay()).await;
-        if Survey::run(request).await.ok()?.health(group).and_then(GroupHealth::leader) == Some(target) {
+        if Survey::run(request)
+            .await
+            .ok()?
+            .health(group)
+            .and_then(GroupHealth::leader)
+            == Some(target)
+        {
             return Some(());
         }
     }

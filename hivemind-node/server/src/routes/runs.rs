@@ -9,12 +9,18 @@ use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
 use hivemind_client::ClientError;
 use hivemind_client::internal::{Piece, requests};
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
+use hivemind_core::regions::{
+    RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target,
+};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::V0_1_3;
-use hivemind_core::wire::host_selector::{BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL};
-use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunFile, RunFileError, RunId, SignedRun, TargetState};
+use hivemind_core::wire::host_selector::{
+    BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL,
+};
+use hivemind_core::wire::run::{
+    End, MAX_REQUEST_BYTES, RunFile, RunFileError, RunId, SignedRun, TargetState,
+};
 use hivemind_core::wire::run_order::{KnownHost, MAX_CHUNK_BYTES, QuestionError};
 use hivemind_runtime::runs::input::chosen_folder;
 use hivemind_runtime::runs::{RunClient, RunClientError};
@@ -33,9 +39,16 @@ use crate::request_context::{RequestContext, bad_body};
 /// A response waits this long for the list of unreachable targets.
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
 
-const RUN: Parameter = Parameter::in_path("run", "The id of a run: `1.4711`.", &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")]);
-const UPLOAD: Parameter =
-    Parameter::in_path("upload", "32 random hexadecimal digits that the sender chooses.", &[Rule::Pattern("^[0-9a-f]{32}$")]);
+const RUN: Parameter = Parameter::in_path(
+    "run",
+    "The id of a run: `1.4711`.",
+    &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")],
+);
+const UPLOAD: Parameter = Parameter::in_path(
+    "upload",
+    "32 random hexadecimal digits that the sender chooses.",
+    &[Rule::Pattern("^[0-9a-f]{32}$")],
+);
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read_records::<model::DescribedHosts>(
@@ -44,7 +57,9 @@ pub(super) const ROUTES: &[Route] = &[
         "All admitted hosts, with their versions, labels and methods",
     )
     .parameters(&[])
-    .handled(&WithQuery(|request, query| Box::pin(targets(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(targets(request, query))
+    })),
     Operation::read_records::<model::SelectedTargets>(
         "/api/v1/targets/select",
         "selectTargets",
@@ -54,22 +69,39 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .batch_json::<model::SelectorBody>()
     .handled_by(|request| Box::pin(select(request))),
-    Operation::read_records::<model::DescribedRuns>("/api/v1/runs", "listRuns", "The runs, the newest first")
-        .parameters(&[])
-        .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
-    Operation::write_records::<model::RunRef>(Method::Post, "/api/v1/runs", "sendRun", "Send a signed run; a repetition has no effect")
-        .parameters(&[])
-        .batch_json::<model::RunBody>()
-        .handled_by(|request| Box::pin(send(request))),
-    Operation::read_records::<model::DescribedRunDetail>("/api/v1/runs/{run}", "getRun", "A run with the states of its targets")
-        .path_parameters(&[RUN])
-        .parameters(&[WAIT])
-        .handled(&WithQuery(|request, query| Box::pin(show(request, query)))),
-    Operation::read_records::<model::SignedRequest>("/api/v1/runs/{run}/request", "getRunRequest", "A run as its sender has signed it")
-        .right(Right::Write)
-        .path_parameters(&[RUN])
-        .parameters(&[])
-        .handled_by(|request| Box::pin(signed_request(request))),
+    Operation::read_records::<model::DescribedRuns>(
+        "/api/v1/runs",
+        "listRuns",
+        "The runs, the newest first",
+    )
+    .parameters(&[])
+    .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
+    Operation::write_records::<model::RunRef>(
+        Method::Post,
+        "/api/v1/runs",
+        "sendRun",
+        "Send a signed run; a repetition has no effect",
+    )
+    .parameters(&[])
+    .batch_json::<model::RunBody>()
+    .handled_by(|request| Box::pin(send(request))),
+    Operation::read_records::<model::DescribedRunDetail>(
+        "/api/v1/runs/{run}",
+        "getRun",
+        "A run with the states of its targets",
+    )
+    .path_parameters(&[RUN])
+    .parameters(&[WAIT])
+    .handled(&WithQuery(|request, query| Box::pin(show(request, query)))),
+    Operation::read_records::<model::SignedRequest>(
+        "/api/v1/runs/{run}/request",
+        "getRunRequest",
+        "A run as its sender has signed it",
+    )
+    .right(Right::Write)
+    .path_parameters(&[RUN])
+    .parameters(&[])
+    .handled_by(|request| Box::pin(signed_request(request))),
     Operation::write_records::<model::RunRef>(
         Method::Post,
         "/api/v1/runs/{run}/cancel",
@@ -80,11 +112,17 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .optional_json::<model::CancelBody>()
     .handled_by(|request| Box::pin(cancel(request))),
-    Operation::read_records::<model::RunOutput>("/api/v1/runs/{run}/output/{name}", "getRunOutput", "A part of the output of one target")
-        .right(Right::Write)
-        .path_parameters(&[RUN, MEMBER_NAME])
-        .parameters(&[])
-        .handled(&WithQuery(|request, query| Box::pin(output(request, query)))),
+    Operation::read_records::<model::RunOutput>(
+        "/api/v1/runs/{run}/output/{name}",
+        "getRunOutput",
+        "A part of the output of one target",
+    )
+    .right(Right::Write)
+    .path_parameters(&[RUN, MEMBER_NAME])
+    .parameters(&[])
+    .handled(&WithQuery(|request, query| {
+        Box::pin(output(request, query))
+    })),
     Operation::read_records::<model::SentFilePart>(
         "/api/v1/runs/{run}/file",
         "getRunFile",
@@ -116,7 +154,10 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 fn run_client(request: &RequestContext) -> RunClient {
-    RunClient::new(request.app.handle.clone(), RegionAccess::new(request).client)
+    RunClient::new(
+        request.app.handle.clone(),
+        RegionAccess::new(request).client,
+    )
 }
 
 route_query! {
@@ -128,19 +169,49 @@ route_query! {
 async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
     let after = query.after.as_deref().map(NodeName::new).transpose();
-    let after = after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
+    let after = after.map_err(|error| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("`after` is not the name of a host: {error}"),
+        )
+    })?;
     let hosts = in_time(request, client.hosts(after)).await?;
     let mut body = model::DescribedHosts::default();
-    body.hosts.extend(hosts.into_iter().map(|host| described_host(request, host)));
+    body.hosts
+        .extend(hosts.into_iter().map(|host| described_host(request, host)));
     request.respond(&view, &body)
 }
 
 async fn select(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
-    let model::SelectorBody { names, roles, services, labels } = request.body()?;
-    let selection = in_time(request, client.select(HostSelector { names, roles, services, labels })).await?;
-    let (cluster, targets) = (view.cluster_state.cluster().to_string(), names_of(&selection.names));
-    request.respond(&view, &model::SelectedTargets { cluster, targets, admitted: selection.admitted })
+    let model::SelectorBody {
+        names,
+        roles,
+        services,
+        labels,
+    } = request.body()?;
+    let selection = in_time(
+        request,
+        client.select(HostSelector {
+            names,
+            roles,
+            services,
+            labels,
+        }),
+    )
+    .await?;
+    let (cluster, targets) = (
+        view.cluster_state.cluster().to_string(),
+        names_of(&selection.names),
+    );
+    request.respond(
+        &view,
+        &model::SelectedTargets {
+            cluster,
+            targets,
+            admitted: selection.admitted,
+        },
+    )
 }
 
 route_query! {
@@ -154,7 +225,11 @@ route_query! {
 async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
     let after = (query.after > 0).then_some(RunId(query.after));
-    let runs = in_time(request, client.list(query.filter.clone(), after, query.limit as u32)).await?;
+    let runs = in_time(
+        request,
+        client.list(query.filter.clone(), after, query.limit as u32),
+    )
+    .await?;
     let mut page = model::DescribedRuns::default();
     page.runs = runs.iter().map(described_run).collect();
     page.next = runs.last().map(|oldest| oldest.id.0);
@@ -164,9 +239,18 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
 async fn send(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
     let model::RunBody { signed, targets } = request.body()?;
-    let run = STANDARD.decode(signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
-    let run = run.ok_or_else(|| bad_body("`signed` is not a signed run of this version; use `hivemind run`"))?;
-    let targets = targets.iter().map(|name| NodeName::new(name)).collect::<Result<_, _>>().map_err(bad_body)?;
+    let run = STANDARD
+        .decode(signed)
+        .ok()
+        .and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
+    let run = run.ok_or_else(|| {
+        bad_body("`signed` is not a signed run of this version; use `hivemind run`")
+    })?;
+    let targets = targets
+        .iter()
+        .map(|name| NodeName::new(name))
+        .collect::<Result<_, _>>()
+        .map_err(bad_body)?;
     if run.request.spec.rollout.is_some() {
         request.require_feature(V0_1_3, "a rollout")?;
     }
@@ -180,7 +264,11 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
 async fn cancel(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
     let id = run_id(request)?;
-    change(request, client.cancel(id, request.body::<model::CancelBody>()?.force)).await?;
+    change(
+        request,
+        client.cancel(id, request.body::<model::CancelBody>()?.force),
+    )
+    .await?;
     request.respond(&view, &model::RunRef { id: id.to_string() })
 }
 
@@ -193,50 +281,107 @@ route_query! {
 async fn output(request: &RequestContext, query: &OutputQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
     let host = NodeName::new(request.path_parameter(1));
-    let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
-    let chunk = in_time(request, client.output(run_id(request)?, host, query.known_bytes)).await?;
-    request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
+    let host = host.map_err(|error| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("not a valid name of a host: {error}"),
+        )
+    })?;
+    let chunk = in_time(
+        request,
+        client.output(run_id(request)?, host, query.known_bytes),
+    )
+    .await?;
+    request.respond(
+        &view,
+        &model::RunOutput {
+            base64: STANDARD.encode(&chunk.bytes),
+            total: chunk.total,
+        },
+    )
 }
 
 async fn file(request: &RequestContext, query: &OutputQuery) -> Result<Response, ApiError> {
     let access = RegionAccess::new(request);
     // A target may read the file without a grant, but its clients may not.
-    access.require_write(StreamName::new(RUNS_STREAM).expect("a valid name")).await?;
-    let read = requests::ReadRunFile { id: run_id(request)?, offset: query.known_bytes, max: MAX_CHUNK_BYTES as u64 };
+    access
+        .require_write(StreamName::new(RUNS_STREAM).expect("a valid name"))
+        .await?;
+    let read = requests::ReadRunFile {
+        id: run_id(request)?,
+        offset: query.known_bytes,
+        max: MAX_CHUNK_BYTES as u64,
+    };
     let mut part = model::SentFilePart::default();
     part.base64 = STANDARD.encode(access.read(read).await?);
     request.respond(&*request.view()?, &part)
 }
 
 async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
-    let model::UploadPiece { size, offset, base64, .. } = request.body()?;
+    let model::UploadPiece {
+        size,
+        offset,
+        base64,
+        ..
+    } = request.body()?;
     if size > RunFile::MAX_BYTES {
-        return Err(ApiError::new(ApiErrorKind::TooLarge, format!("cannot take the file: {}", RunFileError::TooLarge(size))));
+        return Err(ApiError::new(
+            ApiErrorKind::TooLarge,
+            format!("cannot take the file: {}", RunFileError::TooLarge(size)),
+        ));
     }
-    let piece = Piece { size, offset, bytes: STANDARD.decode(base64).map_err(bad_body)?.into() };
+    let piece = Piece {
+        size,
+        offset,
+        bytes: STANDARD.decode(base64).map_err(bad_body)?.into(),
+    };
     if !piece.is_valid(RunFile::MAX_BYTES) {
-        return Err(bad_body("a piece has 1 to 512 KiB, and ends within `size`; only the last one can be smaller"));
+        return Err(bad_body(
+            "a piece has 1 to 512 KiB, and ends within `size`; only the last one can be smaller",
+        ));
     }
     let mut progress = model::UploadProgress::default();
-    progress.received = RegionAccess::new(request).propose(requests::UploadRunFile { upload: upload_id(request)?, piece }).await?;
+    progress.received = RegionAccess::new(request)
+        .propose(requests::UploadRunFile {
+            upload: upload_id(request)?,
+            piece,
+        })
+        .await?;
     request.respond(&*request.view()?, &progress)
 }
 
 async fn discard(request: &RequestContext) -> Result<Response, ApiError> {
-    RegionAccess::new(request).propose(requests::DiscardRunFile { upload: upload_id(request)? }).await?;
+    RegionAccess::new(request)
+        .propose(requests::DiscardRunFile {
+            upload: upload_id(request)?,
+        })
+        .await?;
     request.respond(&*request.view()?, &model::UploadProgress::default())
 }
 
 fn upload_id(request: &RequestContext) -> Result<u128, ApiError> {
     let text = request.path_parameter(0);
-    let id = u128::from_str_radix(text, 16).ok().filter(|id| format!("{id:032x}") == text);
-    id.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "the id of an upload has 32 characters of 0-9 and a-f"))
+    let id = u128::from_str_radix(text, 16)
+        .ok()
+        .filter(|id| format!("{id:032x}") == text);
+    id.ok_or_else(|| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            "the id of an upload has 32 characters of 0-9 and a-f",
+        )
+    })
 }
 
 /// It has the variables and the input of the command.
 async fn signed_request(request: &RequestContext) -> Result<Response, ApiError> {
-    RegionAccess::new(request).require_write(StreamName::new(RUNS_STREAM).expect("a valid name")).await?;
-    let (view, client, mut answer) = (request.view()?, run_client(request), model::SignedRequest::default());
+    RegionAccess::new(request)
+        .require_write(StreamName::new(RUNS_STREAM).expect("a valid name"))
+        .await?;
+    let (view, client, mut answer) = (
+        request.view()?,
+        run_client(request),
+        model::SignedRequest::default(),
+    );
     let changes = in_time(request, client.changes(run_id(request)?, u64::MAX, false)).await?;
     answer.signed = STANDARD.encode(codec::encode(&changes.summary.signed));
     request.respond(&view, &answer)
@@ -254,24 +399,52 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
     let after = query.known_version;
     let id = run_id(request)?;
     // Some target has the highest version of the run. The next read reports an error.
-    let is_known = async { after == 0 || !client.changes(id, after - 1, false).await.is_ok_and(|since| since.targets.is_empty()) };
+    let is_known = async {
+        after == 0
+            || !client
+                .changes(id, after - 1, false)
+                .await
+                .is_ok_and(|since| since.targets.is_empty())
+    };
     let waiting = Waiting::start(request, is_known).await?;
-    let after = if waiting.has_unknown_position { 0 } else { after };
+    let after = if waiting.has_unknown_position {
+        0
+    } else {
+        after
+    };
     let is_new = |changes: &RunChanges| !changes.targets.is_empty() || changes.summary.has_ended();
     let mut changes = in_time(request, client.changes(id, after, false)).await?;
     while !is_new(&changes)
-        && let Some(later) = waiting.wait_for(request, client.changes(id, after, true)).await
+        && let Some(later) = waiting
+            .wait_for(request, client.changes(id, after, true))
+            .await
     {
         changes = later.map_err(run_error)?;
     }
-    let unreachable = timeout(REACHABILITY_TIMEOUT, client.unreachable(id)).await.ok().and_then(Result::ok);
-    let RunChanges { summary, targets, through, has_more } = changes;
+    let unreachable = timeout(REACHABILITY_TIMEOUT, client.unreachable(id))
+        .await
+        .ok()
+        .and_then(Result::ok);
+    let RunChanges {
+        summary,
+        targets,
+        through,
+        has_more,
+    } = changes;
     let mut detail = model::DescribedRunDetail::from(described_run(&summary));
-    detail.targets = targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect();
+    detail.targets = targets
+        .into_iter()
+        .map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker))
+        .collect();
     detail.unreachable = unreachable.as_deref().map(names_of);
     if summary.spec().file.is_some() && !summary.has_ended() {
-        let received = RegionAccess::new(request).read(requests::ReceivedBytes { id }).await?;
-        detail.received = received.into_iter().map(|(host, bytes)| (host.to_string(), bytes)).collect();
+        let received = RegionAccess::new(request)
+            .read(requests::ReceivedBytes { id })
+            .await?;
+        detail.received = received
+            .into_iter()
+            .map(|(host, bytes)| (host.to_string(), bytes))
+            .collect();
     }
     detail.next = through;
     detail.more = has_more;
@@ -279,15 +452,30 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
 }
 
 fn run_id(request: &RequestContext) -> Result<RunId, ApiError> {
-    request.path_parameter(0).parse().map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("{error}")))
+    request
+        .path_parameter(0)
+        .parse()
+        .map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("{error}")))
 }
 
-async fn in_time<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
-    patience::wait_for(&request.app, call).await.unwrap_or(Err(QuestionError::NoAnswer.into())).map_err(run_error)
+async fn in_time<T>(
+    request: &RequestContext,
+    call: impl Future<Output = Result<T, RunClientError>>,
+) -> Result<T, ApiError> {
+    patience::wait_for(&request.app, call)
+        .await
+        .unwrap_or(Err(QuestionError::NoAnswer.into()))
+        .map_err(run_error)
 }
 
-async fn change<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
-    patience::wait_for(&request.app, call).await.unwrap_or(Err(ClientError::OutcomeUnknown.into())).map_err(run_error)
+async fn change<T>(
+    request: &RequestContext,
+    call: impl Future<Output = Result<T, RunClientError>>,
+) -> Result<T, ApiError> {
+    patience::wait_for(&request.app, call)
+        .await
+        .unwrap_or(Err(ClientError::OutcomeUnknown.into()))
+        .map_err(run_error)
 }
 
 fn run_error(error: RunClientError) -> ApiError {
@@ -298,9 +486,9 @@ fn run_error(error: RunClientError) -> ApiError {
         }
         RunClientError::Region(error) => return api_error(error),
         RunClientError::Question(QuestionError::Denied(_)) => ApiErrorKind::Forbidden,
-        RunClientError::Question(QuestionError::Selector(_) | QuestionError::NoSuchTarget | QuestionError::NoOutput) => {
-            ApiErrorKind::NotFound
-        }
+        RunClientError::Question(
+            QuestionError::Selector(_) | QuestionError::NoSuchTarget | QuestionError::NoOutput,
+        ) => ApiErrorKind::NotFound,
         RunClientError::Spec(_) | RunClientError::Signature => ApiErrorKind::BadBody,
         RunClientError::Clock { .. } => ApiErrorKind::Conflict,
         _ => ApiErrorKind::Unavailable,
@@ -313,8 +501,14 @@ fn names_of(hosts: &[NodeName]) -> Vec<String> {
 }
 
 fn described_host(request: &RequestContext, host: KnownHost) -> model::DescribedHost {
-    let version = host.description.label_value(VERSION_LABEL).map(str::to_owned);
-    let dns_zone = host.description.label_value(DNS_ZONE_LABEL).map(str::to_owned);
+    let version = host
+        .description
+        .label_value(VERSION_LABEL)
+        .map(str::to_owned);
+    let dns_zone = host
+        .description
+        .label_value(DNS_ZONE_LABEL)
+        .map(str::to_owned);
     let mut described = model::DescribedHost::from(host_json(host));
     described.version = version;
     described.dns_zone = dns_zone;
@@ -324,25 +518,42 @@ fn described_host(request: &RequestContext, host: KnownHost) -> model::Described
     described
 }
 
-fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model::PossibleTarget {
-    let methods = description.methods.into_iter().map(|(name, method)| model::HostMethod {
+fn host_json(
+    KnownHost {
         name,
-        summary: method.summary,
-        keys: method.keys.iter().map(ToString::to_string).collect(),
-    });
+        is_reachable,
+        description,
+    }: KnownHost,
+) -> model::PossibleTarget {
+    let methods = description
+        .methods
+        .into_iter()
+        .map(|(name, method)| model::HostMethod {
+            name,
+            summary: method.summary,
+            keys: method.keys.iter().map(ToString::to_string).collect(),
+        });
     model::PossibleTarget {
         name: name.to_string(),
         reachable: is_reachable,
         roles: description.roles.into_iter().collect(),
         services: description.services.into_iter().collect(),
-        labels: description.labels.into_iter().filter(|label| !label.starts_with(BUILT_IN_LABEL)).collect(),
+        labels: description
+            .labels
+            .into_iter()
+            .filter(|label| !label.starts_with(BUILT_IN_LABEL))
+            .collect(),
         methods: methods.collect(),
     }
 }
 
 fn described_run(run: &RunSummary) -> model::DescribedRun {
     let mut described = model::DescribedRun::from(run_json(run));
-    described.rollout = run.spec().rollout.as_ref().map(|rollout| rollout.service.clone());
+    described.rollout = run
+        .spec()
+        .rollout
+        .as_ref()
+        .map(|rollout| rollout.service.clone());
     described.file = run.spec().file.as_ref().map(file_json);
     described.keeps_output = run.spec().keeps_output;
     described
@@ -369,17 +580,29 @@ fn run_json(run: &RunSummary) -> model::Run {
         arguments: spec.arguments.clone(),
         user: spec.user.clone(),
         folder: chosen_folder(spec).map(str::to_owned),
-        variables: spec.environment.iter().map(|(name, _)| name.clone()).collect(),
+        variables: spec
+            .environment
+            .iter()
+            .map(|(name, _)| name.clone())
+            .collect(),
         targets: run.targets,
         at_once: spec.at_once,
         active: run.active,
         succeeded: run.succeeded,
         failed: run.failed,
-        cancelled: run.cancellation.as_ref().map(|cancellation| cancellation.reason.clone()),
+        cancelled: run
+            .cancellation
+            .as_ref()
+            .map(|cancellation| cancellation.reason.clone()),
     }
 }
 
-fn target_json(run: &RunSummary, host: &NodeName, target: &Target, blocker: Option<RunId>) -> model::RunTarget {
+fn target_json(
+    run: &RunSummary,
+    host: &NodeName,
+    target: &Target,
+    blocker: Option<RunId>,
+) -> model::RunTarget {
     let result = target.state.result();
     let state = match &target.state {
         TargetState::Waiting => RunTargetState::Waiting,
@@ -400,11 +623,15 @@ fn target_json(run: &RunSummary, host: &NodeName, target: &Target, blocker: Opti
         since_ms: target.since.0,
         waits_for: blocker.map(|id| id.to_string()),
         exit_status: result.and_then(|result| result.end.exit_status()),
-        reason: result.map(|result| result.reason.clone()).filter(|reason| !reason.is_empty()),
-        output: result.and_then(|result| result.output.as_ref()).map(|output| model::RunOutputSummary {
-            bytes: output.bytes,
-            sha256: output.hash.to_string(),
-            excerpt: String::from_utf8_lossy(&output.excerpt).into_owned(),
-        }),
+        reason: result
+            .map(|result| result.reason.clone())
+            .filter(|reason| !reason.is_empty()),
+        output: result
+            .and_then(|result| result.output.as_ref())
+            .map(|output| model::RunOutputSummary {
+                bytes: output.bytes,
+                sha256: output.hash.to_string(),
+                excerpt: String::from_utf8_lossy(&output.excerpt).into_owned(),
+            }),
     }
 }

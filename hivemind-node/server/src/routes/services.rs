@@ -32,19 +32,45 @@ route_query! {
 
 async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let mut kind = ItemKind { name: "service", items: |catalog| &catalog.listed, is_complete: can_route };
+    let mut kind = ItemKind {
+        name: "service",
+        items: |catalog| &catalog.listed,
+        is_complete: can_route,
+    };
     if query.down {
         kind.items = |catalog| &catalog.with_down;
     }
     if request.wants_stream() {
-        return list_stream::start(request, &ListQuery { after: query.after.clone(), limit: query.limit }, view, kind);
+        return list_stream::start(
+            request,
+            &ListQuery {
+                after: query.after.clone(),
+                limit: query.limit,
+            },
+            view,
+            kind,
+        );
     }
     let catalog = request.catalog()?;
     let listed = (kind.items)(&catalog).clone();
     let total = listed.len() as u64;
-    let (services, next) = page_of(listed.into_iter().collect(), query.after.as_deref(), query.limit);
-    let former = if query.after.is_none() { former_hosts(request, &catalog) } else { Vec::new() };
-    let body = ServicePage { services, former, total, complete: has_all_configs(&catalog.view), next };
+    let (services, next) = page_of(
+        listed.into_iter().collect(),
+        query.after.as_deref(),
+        query.limit,
+    );
+    let former = if query.after.is_none() {
+        former_hosts(request, &catalog)
+    } else {
+        Vec::new()
+    };
+    let body = ServicePage {
+        services,
+        former,
+        total,
+        complete: has_all_configs(&catalog.view),
+        next,
+    };
     request.respond(&catalog.view, &body)
 }
 
@@ -52,22 +78,47 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
 fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> {
     let mut hosts = BTreeMap::new();
     for listed in catalog.with_down.values() {
-        let Some(left_ms) = listed.down_since_ms else { continue };
+        let Some(left_ms) = listed.down_since_ms else {
+            continue;
+        };
         let instance = &listed.detail.instance;
-        let new = || FormerHost { host: instance.host.clone(), services: Vec::new(), left_ms };
-        let services = &mut hosts.entry(instance.host.clone()).or_insert_with(new).services;
+        let new = || FormerHost {
+            host: instance.host.clone(),
+            services: Vec::new(),
+            left_ms,
+        };
+        let services = &mut hosts
+            .entry(instance.host.clone())
+            .or_insert_with(new)
+            .services;
         if services.last() != Some(&instance.name) {
             services.push(instance.name.clone());
         }
     }
-    hosts.extend(request.app.history.former_hosts().into_iter().map(|former| (former.host.clone(), former)));
-    let is_member = |name: &str| NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some());
-    for listed in catalog.listed.values().filter(|listed| listed.down_since_ms.is_some()) {
+    hosts.extend(
+        request
+            .app
+            .history
+            .former_hosts()
+            .into_iter()
+            .map(|former| (former.host.clone(), former)),
+    );
+    let is_member = |name: &str| {
+        NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some())
+    };
+    for listed in catalog
+        .listed
+        .values()
+        .filter(|listed| listed.down_since_ms.is_some())
+    {
         // Clients still get this service there.
         let instance = &listed.detail.instance;
         if let Some(host) = hosts.get_mut(&instance.host) {
             host.services.retain(|service| *service != instance.name);
         }
     }
-    hosts.into_values().filter(|former| !is_member(&former.host) && !former.services.is_empty()).collect()
+    hosts
+        .into_values()
+        .filter(|former| !is_member(&former.host) && !former.services.is_empty())
+        .collect()
 }

@@ -21,7 +21,10 @@ async fn report(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let stuck: StuckTemplate = request.body()?;
     if !request.options.dry_run && !request.app.stuck_templates.add(&stuck) {
-        return Err(ApiError::new(ApiErrorKind::Conflict, "this node has too many stuck templates; `hivemind problems` lists them"));
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            "this node has too many stuck templates; `hivemind problems` lists them",
+        ));
     }
     request.respond(&view, &stuck)
 }

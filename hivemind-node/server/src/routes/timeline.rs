@@ -47,10 +47,16 @@ impl Source {
     async fn next(&mut self) -> Option<Vec<Arc<TimelineEntry>>> {
         match self {
             Source::Own(journal, seen) => {
-                journal.subscribe().wait_for(|added| added > seen).await.ok()?;
+                journal
+                    .subscribe()
+                    .wait_for(|added| added > seen)
+                    .await
+                    .ok()?;
                 Some(journal.added_after(seen))
             }
-            Source::Other(events) => Some(Vec::from_iter(serde_json::from_str(&events.next().await?.data))),
+            Source::Other(events) => Some(Vec::from_iter(serde_json::from_str(
+                &events.next().await?.data,
+            ))),
         }
     }
 }
@@ -93,29 +99,49 @@ async fn timeline(request: &RequestContext, query: &TimelineQuery) -> Result<Res
     let now = request.app.handle.wall_time();
     let selection = query.selection(now);
     let (mut page, source) = journal_page(request, &selection, now).await?;
-    let credential = request.credential.as_ref().map(|credential| credential.secret.to_string());
+    let credential = request
+        .credential
+        .as_ref()
+        .map(|credential| credential.secret.to_string());
     // Another member must not get the records that this one may read.
     let is_member = matches!(request.client, ClientAddr::Member(_));
-    let mut records = (!is_member).then(|| RecordChanges::new(request.app.handle.clone(), credential, selection.clone()));
+    let mut records = (!is_member)
+        .then(|| RecordChanges::new(request.app.handle.clone(), credential, selection.clone()));
     if let Some(records) = &mut records {
         records.add_to(&mut page).await;
     }
     if !request.wants_stream() {
         return request.respond(&view, &page);
     }
-    let response = event_stream::start(request, |writer| Box::pin(write(writer, page, selection, source, records)))?;
+    let response = event_stream::start(request, |writer| {
+        Box::pin(write(writer, page, selection, source, records))
+    })?;
     Ok(response::with_view_headers(&request.app, &view, response))
 }
 
-async fn journal_page(request: &RequestContext, selection: &Selection, now: Timestamp) -> Result<(Timeline, Source), ApiError> {
+async fn journal_page(
+    request: &RequestContext,
+    selection: &Selection,
+    now: Timestamp,
+) -> Result<(Timeline, Source), ApiError> {
     let view = request.view()?;
     if request.right(&view).is_none() {
         let missing = vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
-        return Ok((Timeline { missing, ..selection.empty_page(now) }, Source::Own(Arc::default(), 0)));
+        return Ok((
+            Timeline {
+                missing,
+                ..selection.empty_page(now)
+            },
+            Source::Own(Arc::default(), 0),
+        ));
     }
     let of_other = async {
-        let mut events = forwarding::stream_of_expert(request, Expert::KeepsJournal, &selection.path()).await?;
-        Some((serde_json::from_str(&events.next().await?.data).ok()?, Source::Other(events)))
+        let mut events =
+            forwarding::stream_of_expert(request, Expert::KeepsJournal, &selection.path()).await?;
+        Some((
+            serde_json::from_str(&events.next().await?.data).ok()?,
+            Source::Other(events),
+        ))
     };
     if let Ok(Some(found)) = timeout_at(request.deadline, of_other).await {
         return Ok(found);
@@ -123,8 +149,14 @@ async fn journal_page(request: &RequestContext, selection: &Selection, now: Time
     let journal = Arc::clone(request.app.history.journal());
     let seen = *journal.subscribe().borrow();
     let mut page = journal.page(selection, now);
-    if !view.member(view.node).is_some_and(is_observer) && !matches!(selection.kind.as_str(), "key" | "registry" | "run") {
-        let what = if view.cluster_state.is_voter(view.node) { "services" } else { "hosts and services" };
+    if !view.member(view.node).is_some_and(is_observer)
+        && !matches!(selection.kind.as_str(), "key" | "registry" | "run")
+    {
+        let what = if view.cluster_state.is_voter(view.node) {
+            "services"
+        } else {
+            "hosts and services"
+        };
         page.missing.push(format!("changes of {what} may be missing: no observer answers; give a voter the role `observer`"));
     }
     Ok((page, Source::Own(journal, seen)))
@@ -153,7 +185,13 @@ async fn write(
         };
         let (entries, has_gap) = writer.wait_for(next).await?.ok_or(Closed)?;
         if has_gap {
-            writer.send("gap", "0", &serde_json::json!({ "reason": "too many keys change to send them all" })).await?;
+            writer
+                .send(
+                    "gap",
+                    "0",
+                    &serde_json::json!({ "reason": "too many keys change to send them all" }),
+                )
+                .await?;
         }
         for entry in entries {
             if selection.selects(&entry) {
@@ -163,8 +201,12 @@ async fn write(
     }
 }
 
-async fn next_changes(records: Option<RecordChanges>) -> (RecordChanges, (Vec<TimelineEntry>, bool)) {
-    let Some(mut records) = records else { return std::future::pending().await };
+async fn next_changes(
+    records: Option<RecordChanges>,
+) -> (RecordChanges, (Vec<TimelineEntry>, bool)) {
+    let Some(mut records) = records else {
+        return std::future::pending().await;
+    };
     sleep(PAUSE).await;
     records.changed().await;
     let changes = records.new_entries().await;

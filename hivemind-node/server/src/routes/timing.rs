@@ -12,8 +12,12 @@ use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<ClusterTiming>("/api/v1/timing", "getTiming", "When a silent host is down, loses its sessions, and loses its votes")
-        .handled_by(|request| Box::pin(show(request))),
+    Operation::read::<ClusterTiming>(
+        "/api/v1/timing",
+        "getTiming",
+        "When a silent host is down, loses its sessions, and loses its votes",
+    )
+    .handled_by(|request| Box::pin(show(request))),
     Operation::voter_change::<ChangedTiming>(
         "/api/v1/timing",
         "setTiming",
@@ -24,7 +28,12 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 async fn current(request: &RequestContext) -> Result<Timing, ApiError> {
-    request.app.handle.timing().await.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))
+    request
+        .app
+        .handle
+        .timing()
+        .await
+        .map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))
 }
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
@@ -38,14 +47,30 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let view = view_for_dry_run(request).await?;
     request.require_feature(TIMING, "setting the times")?;
     let timing = body.applied_to(current(request).await?);
-    timing.check().map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
+    timing
+        .check()
+        .map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
     if request.options.dry_run {
-        return request.respond(&view, &ChangedTiming::new(timing, ActionOutcome::DryRun, view.cluster_state.position().to_string()));
+        return request.respond(
+            &view,
+            &ChangedTiming::new(
+                timing,
+                ActionOutcome::DryRun,
+                view.cluster_state.position().to_string(),
+            ),
+        );
     }
-    let position =
-        commit(request, ControlOperation::SetTiming { timing }, "the outcome is unknown; the same request again does no harm").await?;
+    let position = commit(
+        request,
+        ControlOperation::SetTiming { timing },
+        "the outcome is unknown; the same request again does no harm",
+    )
+    .await?;
     request.app.handle.wait_until_visible(position).await;
     tracing::info!(?timing, %position, "set the times of the cluster over HTTP");
     let view = request.view_after_change()?;
-    request.respond(&view, &ChangedTiming::new(timing, ActionOutcome::Committed, position.to_string()))
+    request.respond(
+        &view,
+        &ChangedTiming::new(timing, ActionOutcome::Committed, position.to_string()),
+    )
 }

@@ -11,17 +11,29 @@ use crate::request_context::RequestContext;
 use crate::response;
 use crate::use_reports::PATH;
 
-pub(crate) const ROUTES: &[Route] = &[Operation::text(PATH, "reportUses", "Report the last uses of credentials", "application/json")
-    .method(Method::Post)
-    .expert(Expert::Voter)
-    .batch_json::<Value>()
-    .handled_by(|request| Box::pin(receive(request)))];
+pub(crate) const ROUTES: &[Route] = &[Operation::text(
+    PATH,
+    "reportUses",
+    "Report the last uses of credentials",
+    "application/json",
+)
+.method(Method::Post)
+.expert(Expert::Voter)
+.batch_json::<Value>()
+.handled_by(|request| Box::pin(receive(request)))];
 
 async fn receive(request: &RequestContext) -> Result<Response, ApiError> {
     if !matches!(request.client, ClientAddr::Member(_)) {
-        return Err(ApiError::new(ApiErrorKind::Forbidden, "only members send this request; the list of credentials has their last uses"));
+        return Err(ApiError::new(
+            ApiErrorKind::Forbidden,
+            "only members send this request; the list of credentials has their last uses",
+        ));
     }
     let uses = &request.app.credential_uses;
-    uses.merge(request.body()?, request.view()?.cluster_state.credential_table(), request.app.handle.wall_time());
+    uses.merge(
+        request.body()?,
+        request.view()?.cluster_state.credential_table(),
+        request.app.handle.wall_time(),
+    );
     Ok(response::json(&uses.all()))
 }

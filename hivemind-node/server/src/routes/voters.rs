@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters, WithProgress,
+    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride,
+    VoterReport, Voters, WithProgress,
 };
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
@@ -44,7 +45,14 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
-    let overrides: BTreeMap<NodeId, command::VoterOverride> = request.app.handle.voter_overrides().await.into_iter().flatten().collect();
+    let overrides: BTreeMap<NodeId, command::VoterOverride> = request
+        .app
+        .handle
+        .voter_overrides()
+        .await
+        .into_iter()
+        .flatten()
+        .collect();
     let machine = request.app.handle.status().machine;
     let survey = Survey::run(request).await?;
     let view = &*survey.view;
@@ -53,19 +61,43 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
         .filter(|(_, voter_override)| **voter_override == command::VoterOverride::Never)
         .map(|(&node, _)| (node, VotingStatus::None));
     let mut statuses: BTreeMap<NodeId, VotingStatus> = removed.collect();
-    let status = |node| if survey.is_voter(GroupId::CONTROL, node) { VotingStatus::Voter } else { VotingStatus::Learner };
-    statuses.extend(view.cluster_state.raft_members().keys().map(|&node| (node, status(node))));
+    let status = |node| {
+        if survey.is_voter(GroupId::CONTROL, node) {
+            VotingStatus::Voter
+        } else {
+            VotingStatus::Learner
+        }
+    };
+    statuses.extend(
+        view.cluster_state
+            .raft_members()
+            .keys()
+            .map(|&node| (node, status(node))),
+    );
     let voters = statuses.into_iter().map(|(node, status)| Voter {
         member: member_ref(view, node),
         voting_status: voting_status(status),
         state: state(view, node),
-        voter_override: overrides.get(&node).map(|voter_override| match voter_override {
-            command::VoterOverride::Always => VoterOverride::Always,
-            command::VoterOverride::Never => VoterOverride::Never,
-        }),
+        voter_override: overrides
+            .get(&node)
+            .map(|voter_override| match voter_override {
+                command::VoterOverride::Always => VoterOverride::Always,
+                command::VoterOverride::Never => VoterOverride::Never,
+            }),
     });
-    let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
-    let mut shown = WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress(), survey.placements());
+    let list = Voters {
+        voters: voters.collect(),
+        leader: machine.leader.map(|leader| member_ref(view, leader)),
+        term: machine.term,
+    };
+    let mut shown = WithProgress::new(
+        VoterReport {
+            list,
+            groups: survey.groups(),
+        },
+        survey.progress(),
+        survey.placements(),
+    );
     shown.comparisons = survey.comparisons();
     shown.state_machines = survey.state_machines();
     request.respond(view, &shown)
@@ -78,7 +110,11 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         request.wait_for_quorum().await?;
     }
     let view = request.view()?;
-    let target = body.target.as_deref().map(|name| find_member(&view, name)).transpose()?;
+    let target = body
+        .target
+        .as_deref()
+        .map(|name| find_member(&view, name))
+        .transpose()?;
     let old_leader = request.app.handle.status().machine.leader;
     let result = |leader: Option<NodeId>, outcome, position: Position| LeaderTransferResult {
         leader: leader.map(|leader| member_ref(&view, leader)),
@@ -90,7 +126,12 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
             Some(target) if !view.cluster_state.is_voter(target) => {
                 return Err(refusal_error(request, &Refusal::NotVoting { node: target }));
             }
-            Some(target) if old_leader == Some(target) => return Err(refusal_error(request, &Refusal::AlreadyLeader { node: target })),
+            Some(target) if old_leader == Some(target) => {
+                return Err(refusal_error(
+                    request,
+                    &Refusal::AlreadyLeader { node: target },
+                ));
+            }
             Some(_) | None => {}
         }
         let checked = result(target, ActionOutcome::DryRun, view.cluster_state.position());
@@ -112,13 +153,23 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
 }
 
 pub(super) fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {
-    let name = NodeName::new(name).map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid member name: {error}")))?;
-    view.cluster_state.member_by_name(&name).map(|member| member.node).ok_or_else(|| unknown_member(view, &name))
+    let name = NodeName::new(name).map_err(|error| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("not a valid member name: {error}"),
+        )
+    })?;
+    view.cluster_state
+        .member_by_name(&name)
+        .map(|member| member.node)
+        .ok_or_else(|| unknown_member(view, &name))
 }
 
 /// The new leader, if this node learns of it in time. Only voters do.
 async fn new_leader(request: &RequestContext, old_leader: Option<NodeId>) -> Option<NodeId> {
     let deadline = request.deadline.min(Instant::now() + NEW_LEADER_TIMEOUT);
-    let changed = request.app.handle.wait_for_status(|status| status.machine.leader.is_some() && status.machine.leader != old_leader);
+    let changed = request.app.handle.wait_for_status(|status| {
+        status.machine.leader.is_some() && status.machine.leader != old_leader
+    });
     timeout_at(deadline, changed).await.ok()??.machine.leader
 }

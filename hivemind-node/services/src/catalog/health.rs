@@ -26,17 +26,24 @@ impl ServiceHealth {
 }
 
 /// The health of the services with these instances, by their names.
-pub fn service_health<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> BTreeMap<String, ServiceHealth> {
+pub fn service_health<'a>(
+    instances: impl Iterator<Item = &'a ListedInstance>,
+) -> BTreeMap<String, ServiceHealth> {
     let mut services = BTreeMap::<&str, ServiceHealth>::new();
     for listed in instances {
         let instance = &listed.detail.instance;
         let health = services.entry(&instance.name).or_default();
         match instance.status {
-            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => health.healthy += 1,
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
+                health.healthy += 1
+            }
             ServiceStatus::Failing => health.failing += 1,
             ServiceStatus::Unknown => health.down += 1,
             ServiceStatus::Draining | ServiceStatus::Maintenance => health.drained += 1,
         }
     }
-    services.into_iter().map(|(name, health)| (name.to_owned(), health)).collect()
+    services
+        .into_iter()
+        .map(|(name, health)| (name.to_owned(), health))
+        .collect()
 }

@@ -5,11 +5,16 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_api::model::{self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ServiceInstance, ServiceStatus};
+use hivemind_api::model::{
+    self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ServiceInstance,
+    ServiceStatus,
+};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_sections::HealthStatus;
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent};
+use hivemind_sections::catalog::{
+    CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
+};
 use hivemind_sections::internal::{SilentHost, Standing};
 
 use super::members::{labels_of, state};
@@ -33,11 +38,17 @@ pub(super) struct Rank {
 }
 
 /// `host` is the node as [`CatalogHost::seen_from`] gives it.
-pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId, host: Option<&CatalogHost>) -> Vec<Candidate> {
+pub(super) fn of_host(
+    viewpoint: Viewpoint<'_>,
+    node: NodeId,
+    host: Option<&CatalogHost>,
+) -> Vec<Candidate> {
     let view = viewpoint.view();
     let mut candidates = BTreeMap::new();
     if let Some(host) = host {
-        let all = host.instances().map(|instance| candidate(view, node, host, instance));
+        let all = host
+            .instances()
+            .map(|instance| candidate(view, node, host, instance));
         candidates.extend(all.map(|candidate| (candidate.key.clone(), candidate)));
     }
     if let Some(silent) = SilentHost::of(viewpoint, node) {
@@ -46,9 +57,17 @@ pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId, host: Option<&Cata
                 instance.readiness = Some(Readiness::Down);
             }
             let mut kept = candidate(view, node, &silent.last_heard, instance);
-            kept.rank = Rank { standing: Some(standing), has_ip: true, is_kept: true };
+            kept.rank = Rank {
+                standing: Some(standing),
+                has_ip: true,
+                is_kept: true,
+            };
             if is_absent(view, node) {
-                kept.listed.down_since_ms = view.cluster_state.absent_by_id().get(&node).map(|absent| absent.since.0);
+                kept.listed.down_since_ms = view
+                    .cluster_state
+                    .absent_by_id()
+                    .get(&node)
+                    .map(|absent| absent.since.0);
             }
             candidates.insert(kept.key.clone(), kept);
         }
@@ -57,32 +76,61 @@ pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId, host: Option<&Cata
 }
 
 /// The last instances of a host by their keys, if it is down.
-pub(super) fn of_down_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<(String, Arc<ListedInstance>)> {
+pub(super) fn of_down_host(
+    viewpoint: Viewpoint<'_>,
+    node: NodeId,
+) -> Vec<(String, Arc<ListedInstance>)> {
     let view = viewpoint.view();
-    let Some(host) = CatalogHost::last_seen_from(viewpoint, node) else { return Vec::new() };
+    let Some(host) = CatalogHost::last_seen_from(viewpoint, node) else {
+        return Vec::new();
+    };
     let convert = |instance| {
-        let Candidate { key, mut listed, .. } = candidate(view, node, &host, instance);
-        listed.down_since_ms = view.cluster_state.absent_by_id().get(&node).map(|absent| absent.since.0);
+        let Candidate {
+            key, mut listed, ..
+        } = candidate(view, node, &host, instance);
+        listed.down_since_ms = view
+            .cluster_state
+            .absent_by_id()
+            .get(&node)
+            .map(|absent| absent.since.0);
         Arc::make_mut(&mut listed.detail).reason = listed.reason();
         (key, Arc::new(listed))
     };
     host.instances().map(convert).collect()
 }
 
-fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstance<'_>) -> Candidate {
+fn candidate(
+    view: &View,
+    node: NodeId,
+    host: &CatalogHost,
+    found: CatalogInstance<'_>,
+) -> Candidate {
     let entry = found.entry;
     // Without an address, clients cannot reach it.
     let has_address = !found.addresses.is_empty() || found.host_name.is_some();
-    let standing = if has_address { Standing::of(&found) } else { None };
-    let rank = Rank { standing, has_ip: found.host_name.is_none(), is_kept: false };
-    let is_down = (has_address && found.readiness == Some(Readiness::Down)) || host.placement.is_out_of_reach || is_absent(view, node);
+    let standing = if has_address {
+        Standing::of(&found)
+    } else {
+        None
+    };
+    let rank = Rank {
+        standing,
+        has_ip: found.host_name.is_none(),
+        is_kept: false,
+    };
+    let is_down = (has_address && found.readiness == Some(Readiness::Down))
+        || host.placement.is_out_of_reach
+        || is_absent(view, node);
     let (status, output) = status(view, node, &found, is_down);
     let instance = ServiceInstance {
         name: entry.label(),
         host: host.shown_name(),
         member_id: (!node.is_outside()).then(|| node.to_string()),
         port: entry.port,
-        address: found.addresses.first().map(|address| SocketAddr::new(*address, entry.port)),
+        address: found
+            .addresses
+            .first()
+            .map(|address| SocketAddr::new(*address, entry.port)),
         tags: entry.label_tags(),
         addresses: found.addresses,
         state: state(view, node),
@@ -90,20 +138,42 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
         output,
         weight: entry.valid_weight(),
         served: false,
-        registered: entry.registration.clone().map(|Registration { entry, author }| model::Registration { entry, author }),
+        registered: entry
+            .registration
+            .clone()
+            .map(|Registration { entry, author }| model::Registration { entry, author }),
     };
     let mut key = format!("{}/{}/{:05}", instance.name, instance.host, instance.port);
     if let Some(id) = &entry.id {
         // The key is part of a cursor, which is short.
-        key += &format!("/{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(id));
+        key += &format!(
+            "/{:016x}",
+            BuildHasherDefault::<DefaultHasher>::new().hash_one(id)
+        );
     }
-    let checks = host.services.checks_of(entry).map(|(id, check)| (id.clone(), ReportBody::from(&check.health))).collect();
-    let identity = InstanceIdentity { id: found.id, all_tags: entry.tags.clone(), meta: entry.meta.clone(), checks };
-    let mut listed = ListedInstance::from(InstanceDetail { instance, reason: None, identity: Some(identity) });
+    let checks = host
+        .services
+        .checks_of(entry)
+        .map(|(id, check)| (id.clone(), ReportBody::from(&check.health)))
+        .collect();
+    let identity = InstanceIdentity {
+        id: found.id,
+        all_tags: entry.tags.clone(),
+        meta: entry.meta.clone(),
+        checks,
+    };
+    let mut listed = ListedInstance::from(InstanceDetail {
+        instance,
+        reason: None,
+        identity: Some(identity),
+    });
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
     listed.host_name = found.host_name.map(str::to_owned);
     listed.site.clone_from(&host.placement.site);
-    if !matches!(status, ServiceStatus::Maintenance | ServiceStatus::Draining | ServiceStatus::Unknown) {
+    if !matches!(
+        status,
+        ServiceStatus::Maintenance | ServiceStatus::Draining | ServiceStatus::Unknown
+    ) {
         listed.awaits_check = host.services.awaits_check(entry);
         listed.flapping = host.services.is_flapping(entry);
     }
@@ -114,12 +184,26 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
 }
 
 /// The status, and why it is drained or what the health check has found.
-fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, is_down: bool) -> (ServiceStatus, String) {
+fn status(
+    view: &View,
+    node: NodeId,
+    instance: &CatalogInstance<'_>,
+    is_down: bool,
+) -> (ServiceStatus, String) {
     if let Some(host) = view.cluster_state.host(node).filter(|host| host.is_drained) {
-        return (ServiceStatus::Maintenance, host.drain_reason.as_ref().map(ToString::to_string).unwrap_or_default());
+        return (
+            ServiceStatus::Maintenance,
+            host.drain_reason
+                .as_ref()
+                .map(ToString::to_string)
+                .unwrap_or_default(),
+        );
     }
     if let Some(reason) = &instance.entry.drain {
-        return (ServiceStatus::Draining, hivemind_sections::limits::short_line(reason));
+        return (
+            ServiceStatus::Draining,
+            hivemind_sections::limits::short_line(reason),
+        );
     }
     let status = match instance.health.as_ref().map(|health| health.status) {
         _ if is_down => ServiceStatus::Unknown,
@@ -128,5 +212,12 @@ fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, is_down: bo
         Some(HealthStatus::Warning) => ServiceStatus::Warning,
         Some(HealthStatus::Failing) => ServiceStatus::Failing,
     };
-    (status, instance.health.as_ref().map(|health| health.output.clone()).unwrap_or_default())
+    (
+        status,
+        instance
+            .health
+            .as_ref()
+            .map(|health| health.output.clone())
+            .unwrap_or_default(),
+    )
 }

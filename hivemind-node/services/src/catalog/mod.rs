@@ -93,20 +93,35 @@ pub struct SharedCatalog {
 impl SharedCatalog {
     /// A catalog that follows the views of this node.
     pub fn new(node: NodeHandle) -> Self {
-        SharedCatalog { node, latest: Arc::default(), clients: Clients::Here, others: Arc::default() }
+        SharedCatalog {
+            node,
+            latest: Arc::default(),
+            clients: Clients::Here,
+            others: Arc::default(),
+        }
     }
 
     /// The catalog for clients in a site. It starts as a copy of this one, and shares most of its memory.
     #[must_use]
     pub fn for_site(&self, site: Option<SiteName>) -> Self {
         let clients = Clients::In(site);
-        let Some(own) = self.current().filter(|own| own.clients.site(&own.view) != clients.site(&own.view)) else { return self.clone() };
+        let Some(own) = self
+            .current()
+            .filter(|own| own.clients.site(&own.view) != clients.site(&own.view))
+        else {
+            return self.clone();
+        };
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
         others.retain(|_, latest| latest.strong_count() > 0);
         let known = others.get(&clients).and_then(Weak::upgrade);
-        let latest = known.unwrap_or_else(|| Arc::new(Mutex::new(Some(own.for_clients(clients.clone())))));
+        let latest =
+            known.unwrap_or_else(|| Arc::new(Mutex::new(Some(own.for_clients(clients.clone())))));
         others.insert(clients.clone(), Arc::downgrade(&latest));
-        SharedCatalog { latest, clients, ..self.clone() }
+        SharedCatalog {
+            latest,
+            clients,
+            ..self.clone()
+        }
     }
 
     /// The lists of the latest view. `None` until the node has one.
@@ -146,7 +161,9 @@ impl Catalog {
     }
 
     fn update(mut self, view: Arc<View>) -> Self {
-        let has_moved = |site: &Option<String>| self.view.site_rank(site.as_deref()) != view.site_rank(site.as_deref());
+        let has_moved = |site: &Option<String>| {
+            self.view.site_rank(site.as_deref()) != view.site_rank(site.as_deref())
+        };
         if self.view.site() != view.site() || self.sites.iter().any(has_moved) {
             return Catalog::new(view, self.clients);
         }
@@ -158,7 +175,9 @@ impl Catalog {
     /// Only the hosts in the sites of the former and the new clients look different to them.
     fn for_clients(mut self, clients: Clients) -> Self {
         let sites = [self.clients.site(&self.view), clients.site(&self.view)];
-        let differs = |node: &NodeId| node.is_outside() || sites.contains(&self.view.cluster_state.site_of(*node));
+        let differs = |node: &NodeId| {
+            node.is_outside() || sites.contains(&self.view.cluster_state.site_of(*node))
+        };
         let nodes = all_nodes(&self.view).filter(differs).collect();
         let services = self.remove_hosts(&nodes);
         Catalog { clients, ..self }.with_hosts(&nodes, services)
@@ -172,7 +191,9 @@ impl Catalog {
                 self.members.remove(member.name.as_str());
                 self.located.remove(member.name.as_str());
             }
-            let Some(keys) = self.keys.remove(&node) else { continue };
+            let Some(keys) = self.keys.remove(&node) else {
+                continue;
+            };
             for key in &keys.down {
                 self.with_down.remove(key);
             }
@@ -195,10 +216,19 @@ impl Catalog {
         for &node in nodes {
             let host = CatalogHost::seen_from(viewpoint, node);
             if let Some(member) = self.view.member(node) {
-                let Located { item, cut_off, labels, .. } = members::located(&self.view, member, host.as_ref());
+                let Located {
+                    item,
+                    cut_off,
+                    labels,
+                    ..
+                } = members::located(&self.view, member, host.as_ref());
                 let item = Arc::new(item);
-                self.members.insert(member.name.to_string(), Arc::clone(&item));
-                self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off).with_labels(labels)));
+                self.members
+                    .insert(member.name.to_string(), Arc::clone(&item));
+                self.located.insert(
+                    member.name.to_string(),
+                    Arc::new(Located::new(item, member.site(), cut_off).with_labels(labels)),
+                );
             }
             let mut keys = HostKeys::default();
             for (key, listed) in instances::of_down_host(viewpoint, node) {
@@ -225,25 +255,50 @@ impl Catalog {
     fn choose_instances(&mut self, service: &str, added: &mut BTreeMap<String, ListedInstance>) {
         let all = || self.ranks.range(keys_of(service));
         // Proxies choose among the instances with an IP address, and DNS among all.
-        let for_proxies: Tally = all().filter(|(_, rank)| rank.has_ip).filter_map(|(_, rank)| rank.standing).collect();
+        let for_proxies: Tally = all()
+            .filter(|(_, rank)| rank.has_ip)
+            .filter_map(|(_, rank)| rank.standing)
+            .collect();
         let for_dns: Tally = all().filter_map(|(_, rank)| rank.standing).collect();
         for (key, rank) in all() {
-            let is_served = rank.has_ip && rank.standing.is_some_and(|standing| for_proxies.serves(standing));
-            let only_in_dns = !rank.has_ip && rank.standing.is_some_and(|standing| for_dns.serves(standing));
-            let is_outdated = |known: &&Arc<ListedInstance>| known.detail.instance.served != is_served || known.only_in_dns != only_in_dns;
-            let outdated = || self.listed.get(key).or_else(|| self.with_down.get(key)).filter(is_outdated).map(|known| (**known).clone());
-            let Some(mut listed) = added.remove(key).or_else(outdated) else { continue };
+            let is_served = rank.has_ip
+                && rank
+                    .standing
+                    .is_some_and(|standing| for_proxies.serves(standing));
+            let only_in_dns = !rank.has_ip
+                && rank
+                    .standing
+                    .is_some_and(|standing| for_dns.serves(standing));
+            let is_outdated = |known: &&Arc<ListedInstance>| {
+                known.detail.instance.served != is_served || known.only_in_dns != only_in_dns
+            };
+            let outdated = || {
+                self.listed
+                    .get(key)
+                    .or_else(|| self.with_down.get(key))
+                    .filter(is_outdated)
+                    .map(|known| (**known).clone())
+            };
+            let Some(mut listed) = added.remove(key).or_else(outdated) else {
+                continue;
+            };
             listed.only_in_dns = only_in_dns;
             listed.kept = is_served && rank.is_kept && rank.standing.is_some_and(Standing::passes);
             Arc::make_mut(&mut listed.detail).instance.served = is_served;
             Arc::make_mut(&mut listed.detail).reason = listed.reason();
             let listed = Arc::new(listed);
             // A voter that is down stays a member, so both lists have its entries of the registry.
-            if rank.is_kept || self.with_down.get(key).is_none_or(|known| known.down_since_ms.is_none()) {
+            if rank.is_kept
+                || self
+                    .with_down
+                    .get(key)
+                    .is_none_or(|known| known.down_since_ms.is_none())
+            {
                 self.with_down.insert(key.clone(), Arc::clone(&listed));
             }
             if is_served || listed.down_since_ms.is_none() {
-                self.instances.insert(key.clone(), Arc::clone(&listed.detail));
+                self.instances
+                    .insert(key.clone(), Arc::clone(&listed.detail));
                 self.listed.insert(key.clone(), listed);
             } else {
                 self.instances.remove(key);
@@ -254,12 +309,19 @@ impl Catalog {
 
     /// The number of instances on the largest host that has got or lost some since an `earlier` version.
     pub(crate) fn largest_changed_host(&self, earlier: &Catalog) -> usize {
-        differences(&earlier.keys, &self.keys).into_iter().filter_map(|(_, _, keys)| Some(keys?.ranked.len())).max().unwrap_or(0)
+        differences(&earlier.keys, &self.keys)
+            .into_iter()
+            .filter_map(|(_, _, keys)| Some(keys?.ranked.len()))
+            .max()
+            .unwrap_or(0)
     }
 
     /// The services of which clients get an instance on a silent host, if only at the DNS name of a tag.
     pub(crate) fn services_on_silent_hosts(&self) -> BTreeSet<&str> {
-        let silent = self.ranks.iter().filter(|(_, rank)| rank.standing == Some(Standing::Silent));
+        let silent = self
+            .ranks
+            .iter()
+            .filter(|(_, rank)| rank.standing == Some(Standing::Silent));
         let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
         let mut services = BTreeSet::new();
         for listed in silent.filter_map(|(key, _)| self.with_down.get(key)) {
@@ -267,23 +329,37 @@ impl Catalog {
             if instance.served {
                 services.insert(instance.name.as_str());
             } else {
-                tags_by_service.entry(&instance.name).or_default().extend(&instance.tags);
+                tags_by_service
+                    .entry(&instance.name)
+                    .or_default()
+                    .extend(&instance.tags);
             }
         }
-        tags_by_service.retain(|service, tags| tags.iter().any(|tag| self.tally_of_tag(service, tag).serves(Standing::Silent)));
+        tags_by_service.retain(|service, tags| {
+            tags.iter()
+                .any(|tag| self.tally_of_tag(service, tag).serves(Standing::Silent))
+        });
         services.extend(tags_by_service.into_keys());
         services
     }
 
     fn tally_of_tag(&self, service: &str, tag: &String) -> Tally {
-        let tagged = self.with_down.range(keys_of(service)).filter(|(_, listed)| listed.detail.instance.tags.contains(tag));
-        tagged.filter_map(|(key, _)| self.ranks.get(key)?.standing).collect()
+        let tagged = self
+            .with_down
+            .range(keys_of(service))
+            .filter(|(_, listed)| listed.detail.instance.tags.contains(tag));
+        tagged
+            .filter_map(|(key, _)| self.ranks.get(key)?.standing)
+            .collect()
     }
 }
 
 /// The members, the hosts that are down, and those outside the cluster. A host can occur twice.
 fn all_nodes(view: &View) -> impl Iterator<Item = NodeId> {
-    view.cluster_state.hosts().map(|member| member.node).chain(CatalogHost::ids(view))
+    view.cluster_state
+        .hosts()
+        .map(|member| member.node)
+        .chain(CatalogHost::ids(view))
 }
 
 /// The keys of all instances of a service. The zero follows the slash.
@@ -293,12 +369,18 @@ fn keys_of(service: &str) -> std::ops::Range<String> {
 
 /// Whether the node of this view has the configs of all hosts.
 pub fn has_all_configs(view: &View) -> bool {
-    view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
+    view.cluster_state
+        .member(view.node)
+        .is_some_and(|own| own.is_subscriber())
+        && !view.condition.incomplete
+        && !view.condition.stale
 }
 
 /// Whether clients can route by the services of this view. Like DNS, they follow a node that has started without the voters.
 pub fn can_route(view: &View) -> bool {
-    let is_subscriber = view.member(view.node).is_some_and(|own| own.is_subscriber());
+    let is_subscriber = view
+        .member(view.node)
+        .is_some_and(|own| own.is_subscriber());
     is_subscriber && !view.condition.incomplete
 }
 
@@ -309,10 +391,16 @@ pub fn is_collecting(view: &View) -> bool {
 }
 
 /// What differs between two versions of a map: each key with its old and its new value.
-pub fn differences<'a, K: Ord, V: PartialEq>(old: &'a OrdMap<K, V>, new: &'a OrdMap<K, V>) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
+pub fn differences<'a, K: Ord, V: PartialEq>(
+    old: &'a OrdMap<K, V>,
+    new: &'a OrdMap<K, V>,
+) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
     let both = |item| match item {
         DiffItem::Add(key, new) => (key, None, Some(new)),
-        DiffItem::Update { old: (key, old), new: (_, new) } => (key, Some(old), Some(new)),
+        DiffItem::Update {
+            old: (key, old),
+            new: (_, new),
+        } => (key, Some(old), Some(new)),
         DiffItem::Remove(key, old) => (key, Some(old), None),
     };
     old.diff(new).map(both).collect()
@@ -320,26 +408,58 @@ pub fn differences<'a, K: Ord, V: PartialEq>(old: &'a OrdMap<K, V>, new: &'a Ord
 
 /// The hosts that may look different in two views.
 fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
-    fn keys<'a, V: PartialEq>(old: &'a OrdMap<NodeId, V>, new: &'a OrdMap<NodeId, V>) -> impl Iterator<Item = NodeId> {
+    fn keys<'a, V: PartialEq>(
+        old: &'a OrdMap<NodeId, V>,
+        new: &'a OrdMap<NodeId, V>,
+    ) -> impl Iterator<Item = NodeId> {
         differences(old, new).into_iter().map(|(node, ..)| *node)
     }
     let (before, after) = (&old.cluster_state, &new.cluster_state);
-    let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs).chain(keys(&old.registered, &new.registered)).collect();
-    nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
-    nodes.extend(keys(before.absent_by_id(), after.absent_by_id()).chain(keys(old.last_configs(), new.last_configs())));
+    let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs)
+        .chain(keys(&old.registered, &new.registered))
+        .collect();
+    nodes.extend(
+        keys(before.members(), after.members())
+            .chain(keys(before.raft_members(), after.raft_members())),
+    );
+    nodes.extend(
+        keys(before.absent_by_id(), after.absent_by_id())
+            .chain(keys(old.last_configs(), new.last_configs())),
+    );
     nodes.extend(keys(before.restarting(), after.restarting()));
-    nodes.extend(after.failed().filter(|node| old.has_failed(*node) != new.has_failed(*node)));
+    nodes.extend(
+        after
+            .failed()
+            .filter(|node| old.has_failed(*node) != new.has_failed(*node)),
+    );
     if let Some(trials) = PortTrials::of(new) {
         nodes.extend(trials.changed_hosts(PortTrials::of(old), new));
     }
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
-        nodes.extend(neighborhood.iter().flat_map(|neighborhood| neighborhood.members.iter()));
+        nodes.extend(
+            neighborhood
+                .iter()
+                .flat_map(|neighborhood| neighborhood.members.iter()),
+        );
     }
-    if (old.node, before.position(), old.condition) != (new.node, after.position(), new.condition) || old.unreachable != new.unreachable {
+    if (old.node, before.position(), old.condition) != (new.node, after.position(), new.condition)
+        || old.unreachable != new.unreachable
+    {
         let look = |view: &View, node| {
-            (state(view, node), view.availability(node), view.cluster_state.restarting_until(node), view.has_failed(node))
+            (
+                state(view, node),
+                view.availability(node),
+                view.cluster_state.restarting_until(node),
+                view.has_failed(node),
+            )
         };
-        nodes.extend(after.members().keys().chain(new.registered.keys()).filter(|node| look(old, **node) != look(new, **node)));
+        nodes.extend(
+            after
+                .members()
+                .keys()
+                .chain(new.registered.keys())
+                .filter(|node| look(old, **node) != look(new, **node)),
+        );
     }
     nodes
 }

@@ -16,12 +16,19 @@ impl Cursor {
 
     /// The cursor of a position.
     pub fn of(position: &Position) -> Self {
-        Cursor { generation: position.epoch.generation.into(), number: position.epoch.number.into(), index: position.index.0 }
+        Cursor {
+            generation: position.epoch.generation.into(),
+            number: position.epoch.number.into(),
+            index: position.index.0,
+        }
     }
 
     /// The cursor just before this one, in the same epoch.
     pub(super) fn previous(self) -> Self {
-        Cursor { index: self.index.saturating_sub(1), ..self }
+        Cursor {
+            index: self.index.saturating_sub(1),
+            ..self
+        }
     }
 
     /// `None` unless the text matches [`Cursor::PATTERN`].
@@ -29,11 +36,20 @@ impl Cursor {
         let (epoch, index) = text.split_once('-')?;
         let (generation, number) = epoch.split_once('.')?;
         let number_of = |text: &str, max_digits: usize| {
-            let is_valid = (1..=max_digits).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-            if is_valid { text.parse::<u64>().ok() } else { None }
+            let is_valid = (1..=max_digits).contains(&text.len())
+                && text.bytes().all(|byte| byte.is_ascii_digit());
+            if is_valid {
+                text.parse::<u64>().ok()
+            } else {
+                None
+            }
         };
         let generation = u32::try_from(number_of(generation, 5)?).ok()?;
-        Some(Cursor { generation, number: number_of(number, 10)?, index: number_of(index, 19)? })
+        Some(Cursor {
+            generation,
+            number: number_of(number, 10)?,
+            index: number_of(index, 19)?,
+        })
     }
 }
 
@@ -52,7 +68,18 @@ mod tests {
         for text in ["1.0-7", "99999.9999999999-9999999999999999999", "0.0-0"] {
             assert_eq!(Cursor::parse(text).unwrap().to_string(), text);
         }
-        for text in ["", "1.0", "1-7", "1.0-", "1.0-+7", "1.0-7 ", "-1.0-7", "100000.0-7", "1.0-7-8", "1.0-99999999999999999999"] {
+        for text in [
+            "",
+            "1.0",
+            "1-7",
+            "1.0-",
+            "1.0-+7",
+            "1.0-7 ",
+            "-1.0-7",
+            "100000.0-7",
+            "1.0-7-8",
+            "1.0-99999999999999999999",
+        ] {
             assert_eq!(Cursor::parse(text), None, "{text}");
         }
     }

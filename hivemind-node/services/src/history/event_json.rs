@@ -30,7 +30,11 @@ pub(super) struct MemberNames {
 
 impl MemberNames {
     pub(super) fn new(view: Arc<View>) -> Self {
-        MemberNames { view, new_members: BTreeMap::new(), failed_members: VecDeque::new() }
+        MemberNames {
+            view,
+            new_members: BTreeMap::new(),
+            failed_members: VecDeque::new(),
+        }
     }
 
     pub(super) fn view(&self) -> &View {
@@ -45,17 +49,30 @@ impl MemberNames {
 
     pub(super) fn member_ref(&self, node: NodeId) -> MemberRef {
         let member = self.view.cluster_state.member(node);
-        let name = self.new_members.get(&node).or(member.map(|member| &member.name));
-        MemberRef { id: node.to_string(), name: name.map(ToString::to_string) }
+        let name = self
+            .new_members
+            .get(&node)
+            .or(member.map(|member| &member.name));
+        MemberRef {
+            id: node.to_string(),
+            name: name.map(ToString::to_string),
+        }
     }
 
     fn member_refs<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<MemberRef> {
-        nodes.into_iter().map(|node| self.member_ref(*node)).collect()
+        nodes
+            .into_iter()
+            .map(|node| self.member_ref(*node))
+            .collect()
     }
 
     fn failed_ref(&self, node: NodeId) -> MemberRef {
         let member = self.member_ref(node);
-        self.failed_members.iter().find(|failed| failed.id == member.id).cloned().unwrap_or(member)
+        self.failed_members
+            .iter()
+            .find(|failed| failed.id == member.id)
+            .cloned()
+            .unwrap_or(member)
     }
 
     fn add_failed(&mut self, node: NodeId) {
@@ -75,97 +92,210 @@ impl MemberNames {
 
 /// An admitted host, which may not be a member.
 fn host_ref(name: &NodeName, node: Option<NodeId>) -> MemberRef {
-    MemberRef { id: node.unwrap_or(NodeId::NONE).to_string(), name: Some(name.to_string()) }
+    MemberRef {
+        id: node.unwrap_or(NodeId::NONE).to_string(),
+        name: Some(name.to_string()),
+    }
 }
 
 /// Converts an event of the log.
 pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event {
     match event {
-        event::Event::Joined { member, neighborhood, supersedes, listed: _ } => {
+        event::Event::Joined {
+            member,
+            neighborhood,
+            supersedes,
+            listed: _,
+        } => {
             names.add(member.node, &member.name);
             Event::Joined {
                 member: names.member_ref(member.node),
-                roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
+                roles: member
+                    .roles
+                    .iter()
+                    .map(|role| role.name.to_string())
+                    .collect(),
                 neighborhood: neighborhood.0,
                 replaces: supersedes.map(|node| names.member_ref(node)),
             }
         }
-        event::Event::Left { node, reason, listed: _ } => {
+        event::Event::Left {
+            node,
+            reason,
+            listed: _,
+        } => {
             let (reason, reporters) = match reason {
-                event::LeaveReason::Failed { reporters } => (LeaveReason::Failed, names.member_refs(reporters)),
+                event::LeaveReason::Failed { reporters } => {
+                    (LeaveReason::Failed, names.member_refs(reporters))
+                }
                 event::LeaveReason::Requested => (LeaveReason::Requested, Vec::new()),
                 event::LeaveReason::Evicted => (LeaveReason::Evicted, Vec::new()),
             };
             if reason == LeaveReason::Failed {
                 names.add_failed(*node);
             }
-            Event::Left { member: names.member_ref(*node), reason, reporters }
+            Event::Left {
+                member: names.member_ref(*node),
+                reason,
+                reporters,
+            }
         }
-        event::Event::Split { from, into, moved } => {
-            Event::NeighborhoodSplit { from: from.0, into: into.0, moved: names.member_refs(moved) }
-        }
-        event::Event::Merged { from, into, members } => {
-            members.iter().for_each(|member| names.add(member.node, &member.name));
-            Event::NeighborhoodsMerged { from: from.0, into: into.0, members: names.member_refs(members.iter().map(|member| &member.node)) }
+        event::Event::Split { from, into, moved } => Event::NeighborhoodSplit {
+            from: from.0,
+            into: into.0,
+            moved: names.member_refs(moved),
+        },
+        event::Event::Merged {
+            from,
+            into,
+            members,
+        } => {
+            members
+                .iter()
+                .for_each(|member| names.add(member.node, &member.name));
+            Event::NeighborhoodsMerged {
+                from: from.0,
+                into: into.0,
+                members: names.member_refs(members.iter().map(|member| &member.node)),
+            }
         }
         event::Event::VotingStatusChanged { member, status } => {
             names.add(member.node, &member.name);
-            Event::VotingStatusChanged { member: names.member_ref(member.node), voting_status: voting_status(*status) }
+            Event::VotingStatusChanged {
+                member: names.member_ref(member.node),
+                voting_status: voting_status(*status),
+            }
         }
-        event::Event::Restarting { node, until } => Event::Restarting { member: names.member_ref(*node), until_ms: until.0 },
-        event::Event::Restarted { node } => Event::Restarted { member: names.member_ref(*node) },
-        event::Event::RestartOverdue { node } => Event::RestartOverdue { member: names.failed_ref(*node) },
-        event::Event::AddressesChanged { node, seq: _, addresses } => {
-            Event::AddressesChanged { member: names.member_ref(*node), addresses: addresses.clone() }
-        }
-        event::Event::EpochAdvanced { number, floor } => Event::EpochAdvanced { number: *number, floor: floor.0 },
-        event::Event::CredentialsChanged(CredentialChange::Created { id, credential }) => Event::CredentialCreated {
-            credential: id.to_string(),
-            label: credential.label.to_string(),
-            right: credential.right.map(|right| right.to_string()),
-            grants: credential.grants.names(),
+        event::Event::Restarting { node, until } => Event::Restarting {
+            member: names.member_ref(*node),
+            until_ms: until.0,
         },
-        event::Event::CredentialsChanged(CredentialChange::Changed { id, right, grants }) => {
-            Event::CredentialChanged { credential: id.to_string(), right: right.map(|right| right.to_string()), grants: grants.names() }
+        event::Event::Restarted { node } => Event::Restarted {
+            member: names.member_ref(*node),
+        },
+        event::Event::RestartOverdue { node } => Event::RestartOverdue {
+            member: names.failed_ref(*node),
+        },
+        event::Event::AddressesChanged {
+            node,
+            seq: _,
+            addresses,
+        } => Event::AddressesChanged {
+            member: names.member_ref(*node),
+            addresses: addresses.clone(),
+        },
+        event::Event::EpochAdvanced { number, floor } => Event::EpochAdvanced {
+            number: *number,
+            floor: floor.0,
+        },
+        event::Event::CredentialsChanged(CredentialChange::Created { id, credential }) => {
+            Event::CredentialCreated {
+                credential: id.to_string(),
+                label: credential.label.to_string(),
+                right: credential.right.map(|right| right.to_string()),
+                grants: credential.grants.names(),
+            }
         }
-        event::Event::CredentialsChanged(CredentialChange::Revoked { id }) => Event::CredentialRevoked { credential: id.to_string() },
+        event::Event::CredentialsChanged(CredentialChange::Changed { id, right, grants }) => {
+            Event::CredentialChanged {
+                credential: id.to_string(),
+                right: right.map(|right| right.to_string()),
+                grants: grants.names(),
+            }
+        }
+        event::Event::CredentialsChanged(CredentialChange::Revoked { id }) => {
+            Event::CredentialRevoked {
+                credential: id.to_string(),
+            }
+        }
         event::Event::CaChanged(CaChange::Announced { next, .. }) => {
             let fingerprint = Fingerprint::of_certificate(&ca_certificate(&next.certificate));
-            Event::CaAnnounced { fingerprint: fingerprint.map(|known| known.to_string()).unwrap_or_default() }
+            Event::CaAnnounced {
+                fingerprint: fingerprint
+                    .map(|known| known.to_string())
+                    .unwrap_or_default(),
+            }
         }
-        event::Event::CaChanged(CaChange::KeyHeld { node, .. }) => Event::CaKeyHeld { member: names.member_ref(*node) },
+        event::Event::CaChanged(CaChange::KeyHeld { node, .. }) => Event::CaKeyHeld {
+            member: names.member_ref(*node),
+        },
         event::Event::CaChanged(CaChange::Retired) => Event::CaRetired {},
-        event::Event::RegionChanged { region, .. } => {
-            Event::RegionChanged { region: region.name.to_string(), voters: names.member_refs(&region.voters) }
+        event::Event::RegionChanged { region, .. } => Event::RegionChanged {
+            region: region.name.to_string(),
+            voters: names.member_refs(&region.voters),
+        },
+        event::Event::RegionDeleted { name, .. } => Event::RegionDeleted {
+            region: name.to_string(),
+        },
+        event::Event::AbsentHostEvicted { key: _, name } => Event::Left {
+            member: host_ref(name, None),
+            reason: LeaveReason::Evicted,
+            reporters: Vec::new(),
+        },
+        event::Event::AdmissionChanged(AdmissionChange::TokenRevoked { id }) => {
+            Event::TokenRevoked {
+                token: id.to_string(),
+            }
         }
-        event::Event::RegionDeleted { name, .. } => Event::RegionDeleted { region: name.to_string() },
-        event::Event::AbsentHostEvicted { key: _, name } => {
-            Event::Left { member: host_ref(name, None), reason: LeaveReason::Evicted, reporters: Vec::new() }
-        }
-        event::Event::AdmissionChanged(AdmissionChange::TokenRevoked { id }) => Event::TokenRevoked { token: id.to_string() },
         event::Event::AdmissionChanged(AdmissionChange::PermissionsChanged { name, node }) => {
-            Event::PermissionsChanged { member: host_ref(name, *node) }
+            Event::PermissionsChanged {
+                member: host_ref(name, *node),
+            }
         }
-        event::Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: true, reason }) => {
-            Event::Drained { member: host_ref(name, None), reason: reason.as_ref().map(ToString::to_string) }
-        }
-        event::Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: false, .. }) => {
-            Event::Resumed { member: host_ref(name, None) }
-        }
+        event::Event::AdmissionChanged(AdmissionChange::DrainChanged {
+            name,
+            is_drained: true,
+            reason,
+        }) => Event::Drained {
+            member: host_ref(name, None),
+            reason: reason.as_ref().map(ToString::to_string),
+        },
+        event::Event::AdmissionChanged(AdmissionChange::DrainChanged {
+            name,
+            is_drained: false,
+            ..
+        }) => Event::Resumed {
+            member: host_ref(name, None),
+        },
         event::Event::GrantsSwitched { are_on } => Event::GrantsSwitched { enabled: *are_on },
         event::Event::RecoveryAcknowledged => Event::RecoveryAcknowledged {},
         event::Event::RecoveryKeyReplaced { .. } => Event::RecoveryKeyReplaced {},
-        event::Event::FeatureEnabled { feature } => Event::FeatureEnabled { feature: feature.to_string() },
+        event::Event::FeatureEnabled { feature } => Event::FeatureEnabled {
+            feature: feature.to_string(),
+        },
         event::Event::MemberUpdated { member, listed: _ } => Event::MemberUpdated {
             member: names.member_ref(member.node),
-            roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
+            roles: member
+                .roles
+                .iter()
+                .map(|role| role.name.to_string())
+                .collect(),
             voter_eligible: member.voter_eligible,
-            features: member.features.iter().filter(|name| !name.declares_location()).map(ToString::to_string).collect(),
+            features: member
+                .features
+                .iter()
+                .filter(|name| !name.declares_location())
+                .map(ToString::to_string)
+                .collect(),
         },
-        event::Event::GrantsChanged { node, grants } => Event::GrantsChanged { member: names.member_ref(*node), grants: grants.names() },
-        event::Event::DrainChanged { node, is_drained: true, reason } => {
-            Event::Drained { member: names.member_ref(*node), reason: reason.as_ref().map(ToString::to_string) }
-        }
-        event::Event::DrainChanged { node, is_drained: false, reason: _ } => Event::Resumed { member: names.member_ref(*node) },
+        event::Event::GrantsChanged { node, grants } => Event::GrantsChanged {
+            member: names.member_ref(*node),
+            grants: grants.names(),
+        },
+        event::Event::DrainChanged {
+            node,
+            is_drained: true,
+            reason,
+        } => Event::Drained {
+            member: names.member_ref(*node),
+            reason: reason.as_ref().map(ToString::to_string),
+        },
+        event::Event::DrainChanged {
+            node,
+            is_drained: false,
+            reason: _,
+        } => Event::Resumed {
+            member: names.member_ref(*node),
+        },
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use hivemind_api::model::{Event, FailedHost, FormerHost, HistoryEntry, LeaveReason, Located, MemberRef};
+use hivemind_api::model::{
+    Event, FailedHost, FormerHost, HistoryEntry, LeaveReason, Located, MemberRef,
+};
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;
@@ -50,7 +52,9 @@ impl MemberIndex {
     /// Adds an occurrence, if it concerns a member.
     pub(super) fn add(&mut self, occurrence: &Arc<Occurrence>) {
         if let Some(position) = occurrence.position() {
-            if self.last.is_some_and(|last| last.generation == position.generation && position.index <= last.index) {
+            if self.last.is_some_and(|last| {
+                last.generation == position.generation && position.index <= last.index
+            }) {
                 return;
             }
             self.last = Some(position);
@@ -65,7 +69,10 @@ impl MemberIndex {
 
     fn add_to(&mut self, member: &MemberRef, occurrence: Arc<Occurrence>) {
         self.count += 1;
-        let own = self.members.entry(member.name.as_ref().unwrap_or(&member.id).clone()).or_default();
+        let own = self
+            .members
+            .entry(member.name.as_ref().unwrap_or(&member.id).clone())
+            .or_default();
         own.last_change = self.count;
         if own.latest.len() == MAX_ENTRIES {
             own.latest.pop_front();
@@ -93,41 +100,105 @@ impl MemberIndex {
     }
 
     pub(super) fn failed_hosts(&self, since: Timestamp) -> Vec<FailedHost> {
-        self.members.values().filter_map(MemberOccurrences::failure).filter(|host| host.failed_ms > since.0).collect()
+        self.members
+            .values()
+            .filter_map(MemberOccurrences::failure)
+            .filter(|host| host.failed_ms > since.0)
+            .collect()
     }
 
     pub(super) fn lost_at(&self, name: &str) -> Option<u64> {
-        let is_loss = |fact: &Fact| matches!(fact, Fact::Unreachable(_) | Fact::Committed { event: Event::Restarting { .. }, .. });
-        let is_return = |fact: &Fact| {
-            matches!(fact, Fact::Reachable(_) | Fact::Committed { event: Event::Joined { .. } | Event::Restarted { .. }, .. })
+        let is_loss = |fact: &Fact| {
+            matches!(
+                fact,
+                Fact::Unreachable(_)
+                    | Fact::Committed {
+                        event: Event::Restarting { .. },
+                        ..
+                    }
+            )
         };
-        let is_failure = |fact: &Fact| matches!(fact, Fact::Committed { event: Event::Left { .. } | Event::RestartOverdue { .. }, .. });
-        let since_return = self.members.get(name)?.latest.iter().rev().take_while(|occurrence| !is_return(&occurrence.fact));
-        let loss = since_return.clone().find(|occurrence| is_loss(&occurrence.fact));
+        let is_return = |fact: &Fact| {
+            matches!(
+                fact,
+                Fact::Reachable(_)
+                    | Fact::Committed {
+                        event: Event::Joined { .. } | Event::Restarted { .. },
+                        ..
+                    }
+            )
+        };
+        let is_failure = |fact: &Fact| {
+            matches!(
+                fact,
+                Fact::Committed {
+                    event: Event::Left { .. } | Event::RestartOverdue { .. },
+                    ..
+                }
+            )
+        };
+        let since_return = self
+            .members
+            .get(name)?
+            .latest
+            .iter()
+            .rev()
+            .take_while(|occurrence| !is_return(&occurrence.fact));
+        let loss = since_return
+            .clone()
+            .find(|occurrence| is_loss(&occurrence.fact));
         // Only neighbors notice the silence itself. Other nodes learn of it from the first event about it.
-        loss.or_else(|| since_return.filter(|occurrence| is_failure(&occurrence.fact)).last())?.time_ms()
+        loss.or_else(|| {
+            since_return
+                .filter(|occurrence| is_failure(&occurrence.fact))
+                .last()
+        })?
+        .time_ms()
     }
 
     pub(super) fn find(&self, name_or_id: &str) -> Option<MemberEntries> {
         let by_name = self.members.get(name_or_id);
-        let member = by_name.or_else(|| self.members.values().find(|member| member.had_id(name_or_id)))?;
-        let entries = member.latest.iter().filter_map(|occurrence| occurrence.to_member_entry()).collect();
-        Some(MemberEntries { entries, discarded: member.discarded })
+        let member = by_name.or_else(|| {
+            self.members
+                .values()
+                .find(|member| member.had_id(name_or_id))
+        })?;
+        let entries = member
+            .latest
+            .iter()
+            .filter_map(|occurrence| occurrence.to_member_entry())
+            .collect();
+        Some(MemberEntries {
+            entries,
+            discarded: member.discarded,
+        })
     }
 }
 
 impl MemberOccurrences {
     fn had_id(&self, id: &str) -> bool {
-        self.latest.iter().filter_map(|occurrence| occurrence.member()).any(|member| member.id == id)
+        self.latest
+            .iter()
+            .filter_map(|occurrence| occurrence.member())
+            .any(|member| member.id == id)
     }
 
     /// `None` unless the last membership has ended by a failure.
     fn failure(&self) -> Option<FailedHost> {
         for occurrence in self.latest.iter().rev() {
-            let Fact::Committed { event, .. } = &occurrence.fact else { continue };
+            let Fact::Committed { event, .. } = &occurrence.fact else {
+                continue;
+            };
             match event {
-                Event::Left { member, reason: LeaveReason::Failed, .. } => {
-                    return Some(FailedHost { name: member.name.clone()?, failed_ms: occurrence.time_ms()? });
+                Event::Left {
+                    member,
+                    reason: LeaveReason::Failed,
+                    ..
+                } => {
+                    return Some(FailedHost {
+                        name: member.name.clone()?,
+                        failed_ms: occurrence.time_ms()?,
+                    });
                 }
                 Event::Left { .. } | Event::Joined { .. } => return None,
                 _ => {}
@@ -138,7 +209,10 @@ impl MemberOccurrences {
 }
 
 fn remove_oldest<T>(by_name: &mut BTreeMap<String, T>, time_of: fn(&T) -> u64) {
-    let oldest = by_name.iter().min_by_key(|(_, value)| time_of(value)).map(|(name, _)| name.clone());
+    let oldest = by_name
+        .iter()
+        .min_by_key(|(_, value)| time_of(value))
+        .map(|(name, _)| name.clone());
     if let Some(name) = oldest {
         by_name.remove(&name);
     }
@@ -149,19 +223,29 @@ mod tests {
     use super::*;
 
     fn at(time: u64, fact: Fact) -> Arc<Occurrence> {
-        Arc::new(Occurrence { time: Timestamp(time), fact })
+        Arc::new(Occurrence {
+            time: Timestamp(time),
+            fact,
+        })
     }
 
     fn restarted(index: u64, member: MemberRef) -> Fact {
         Fact::Committed {
-            position: Cursor { generation: 1, number: 1, index },
+            position: Cursor {
+                generation: 1,
+                number: 1,
+                index,
+            },
             whereabouts: Default::default(),
             event: Event::Restarted { member },
         }
     }
 
     fn member(id: &str, name: Option<&str>) -> MemberRef {
-        MemberRef { id: id.to_owned(), name: name.map(str::to_owned) }
+        MemberRef {
+            id: id.to_owned(),
+            name: name.map(str::to_owned),
+        }
     }
 
     #[test]
@@ -175,7 +259,10 @@ mod tests {
         let entries = store.find("web1").unwrap();
         assert_eq!((entries.entries.len(), entries.discarded), (MAX_ENTRIES, 1));
         for number in 0..MAX_MEMBERS {
-            store.add(&at(9, Fact::Reachable(member("2.1", Some(&format!("n{number}"))))));
+            store.add(&at(
+                9,
+                Fact::Reachable(member("2.1", Some(&format!("n{number}")))),
+            ));
         }
         assert!(store.find("web1").is_none() && store.find("n0").is_some());
     }

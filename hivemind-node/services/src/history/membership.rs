@@ -25,9 +25,14 @@ pub(super) async fn follow(node: &NodeHandle, history: &History) {
     let mut views = node.clone();
     // The driver sends an event before its view, so the feed can begin between the two. It answers a request only after both.
     node.history().await;
-    let Some(first) = node.wait_for_view(|_| true).await else { return };
+    let Some(first) = node.wait_for_view(|_| true).await else {
+        return;
+    };
     let known = first.cluster_state.position();
-    let mut follower = Follower { history, names: MemberNames::new(first) };
+    let mut follower = Follower {
+        history,
+        names: MemberNames::new(first),
+    };
     follower.load_past_events(&node.history().await, &known);
     if !follower.record_pending(&mut events, known.index).await {
         return;
@@ -68,7 +73,11 @@ impl Follower<'_> {
     fn load_past_events(&mut self, log: &[LogEvent], known: &Position) {
         let mut cursor = Cursor::of(known);
         let mut newest_first = Vec::new();
-        for logged in log.iter().rev().skip_while(|logged| logged.index > known.index) {
+        for logged in log
+            .iter()
+            .rev()
+            .skip_while(|logged| logged.index > known.index)
+        {
             let Ok(event) = logged.event() else { break };
             let event = logged.change_of_view().unwrap_or(event);
             if logged.index.0 != cursor.index {
@@ -85,7 +94,10 @@ impl Follower<'_> {
         let oldest_first = newest_first
             .into_iter()
             .rev()
-            .map(|(position, logged, event)| Occurrence { time: logged.time(), fact: self.committed(position, logged, &event) })
+            .map(|(position, logged, event)| Occurrence {
+                time: logged.time(),
+                fact: self.committed(position, logged, &event),
+            })
             .collect();
         self.history.begin(cursor, oldest_first);
     }
@@ -115,21 +127,35 @@ impl Follower<'_> {
         {
             self.history.add(time, Fact::ServicesLeft(host));
         }
-        let fact = self.committed(Cursor::of(&applied.position), &applied.logged, &applied.event);
+        let fact = self.committed(
+            Cursor::of(&applied.position),
+            &applied.logged,
+            &applied.event,
+        );
         self.history.add(time, fact);
     }
 
     fn committed(&mut self, position: Cursor, logged: &LogEvent, event: &Event) -> Fact {
         let site = match event {
             Event::Joined { member, .. } | Event::MemberUpdated { member, .. } => member.site(),
-            Event::RestartOverdue { node } | Event::Restarted { node } => self.names.view().cluster_state.site_of(*node),
+            Event::RestartOverdue { node } | Event::Restarted { node } => {
+                self.names.view().cluster_state.site_of(*node)
+            }
             _ => None,
         };
-        let is_cut_off =
-            matches!(event, Event::RestartOverdue { .. }) && matches!(logged.event_and_detail(), Ok((_, Some(EventDetail::CutOff))));
-        let is_state_machine =
-            matches!(event, Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } if group.is_state_machine());
-        let mut whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off, leader_of: None, time_away: None, is_state_machine };
+        let is_cut_off = matches!(event, Event::RestartOverdue { .. })
+            && matches!(
+                logged.event_and_detail(),
+                Ok((_, Some(EventDetail::CutOff)))
+            );
+        let is_state_machine = matches!(event, Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } if group.is_state_machine());
+        let mut whereabouts = Whereabouts {
+            site: site.map(str::to_owned),
+            is_cut_off,
+            leader_of: None,
+            time_away: None,
+            is_state_machine,
+        };
         if matches!(event, Event::FeatureEnabled { .. }) {
             match logged.event_and_detail() {
                 Ok((_, Some(EventDetail::LeaderSiteChanged { region, site }))) => {
@@ -143,14 +169,20 @@ impl Follower<'_> {
                 _ => {}
             }
         }
-        Fact::Committed { position, event: event_json(event, &mut self.names), whereabouts }
+        Fact::Committed {
+            position,
+            event: event_json(event, &mut self.names),
+            whereabouts,
+        }
     }
 
     /// An ephemeral host that is gone is in no list. It may have an entry from an earlier failure.
     fn forget_services(&self, departure: &Event) {
         let name = match departure {
             Event::AbsentHostEvicted { name, .. } => Some(name.to_string()),
-            _ => departure.ended().and_then(|node| self.names.member_ref(node).name),
+            _ => departure
+                .ended()
+                .and_then(|node| self.names.member_ref(node).name),
         };
         if let Some(name) = name {
             self.history.remove_former_host(&name);
@@ -158,24 +190,40 @@ impl Follower<'_> {
     }
 
     fn record_view(&mut self, new: Arc<View>, now: Timestamp) {
-        self.history.advance_to(Cursor::of(&new.cluster_state.position()));
+        self.history
+            .advance_to(Cursor::of(&new.cluster_state.position()));
         let old = self.names.replace_view(Arc::clone(&new));
         if old.unreachable != new.unreachable {
             self.record_reachability(&old, &new, now);
         }
         if old.condition.degraded != new.condition.degraded {
-            self.history.add(now, if new.condition.degraded { Fact::QuorumLost } else { Fact::QuorumRegained });
+            self.history.add(
+                now,
+                if new.condition.degraded {
+                    Fact::QuorumLost
+                } else {
+                    Fact::QuorumRegained
+                },
+            );
         }
     }
 
     fn record_reachability(&self, old: &View, new: &View, now: Timestamp) {
         // A member that was removed or marked as cut off also leaves the set, but it does not answer again.
-        let members = new.unreachable.iter().chain(old.unreachable.iter()).filter(|node| new.member(**node).is_some());
+        let members = new
+            .unreachable
+            .iter()
+            .chain(old.unreachable.iter())
+            .filter(|node| new.member(**node).is_some());
         for &node in members {
             if old.is_reachable(node) {
-                self.history.add(now, Fact::Unreachable(self.names.member_ref(node)));
-            } else if new.is_reachable(node) && !(new.cluster_state.is_cut_off(node) && new.has_failed(node)) {
-                self.history.add(now, Fact::Reachable(self.names.member_ref(node)));
+                self.history
+                    .add(now, Fact::Unreachable(self.names.member_ref(node)));
+            } else if new.is_reachable(node)
+                && !(new.cluster_state.is_cut_off(node) && new.has_failed(node))
+            {
+                self.history
+                    .add(now, Fact::Reachable(self.names.member_ref(node)));
             }
         }
     }
@@ -184,7 +232,8 @@ impl Follower<'_> {
         if let Report::FailureReported { suspect, reporter } = report {
             let suspect = self.names.member_ref(*suspect);
             let reporter = self.names.member_ref(*reporter);
-            self.history.add(now, Fact::FailureReported { suspect, reporter });
+            self.history
+                .add(now, Fact::FailureReported { suspect, reporter });
         }
     }
 }
@@ -192,6 +241,15 @@ impl Follower<'_> {
 /// A host that leaves, from the last view that has it. `None` if it has no services.
 fn former_host(view: &View, node: NodeId, left: Timestamp) -> Option<FormerHost> {
     let host = CatalogHost::of(view, node).filter(|host| !host.services.entries.is_empty())?;
-    let services: BTreeSet<String> = host.services.entries.iter().map(ServiceEntry::label).collect();
-    Some(FormerHost { host: host.name.to_string(), services: services.into_iter().collect(), left_ms: left.0 })
+    let services: BTreeSet<String> = host
+        .services
+        .entries
+        .iter()
+        .map(ServiceEntry::label)
+        .collect();
+    Some(FormerHost {
+        host: host.name.to_string(),
+        services: services.into_iter().collect(),
+        left_ms: left.0,
+    })
 }

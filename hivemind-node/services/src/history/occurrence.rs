@@ -3,7 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_api::model::{Event, FormerHost, HistoryEntry, HistoryEntryKind, InstanceDetail, Located, LoggedEvent, MemberRef};
+use hivemind_api::model::{
+    Event, FormerHost, HistoryEntry, HistoryEntryKind, InstanceDetail, Located, LoggedEvent,
+    MemberRef,
+};
 use hivemind_core::internal::Diagnosis;
 use hivemind_core::time::Timestamp;
 
@@ -86,7 +89,9 @@ impl Occurrence {
 
     /// The position of a committed event.
     pub(super) fn position(&self) -> Option<Cursor> {
-        let Fact::Committed { position, .. } = self.fact else { return None };
+        let Fact::Committed { position, .. } = self.fact else {
+            return None;
+        };
         Some(position)
     }
 
@@ -94,29 +99,58 @@ impl Occurrence {
     pub(super) fn member(&self) -> Option<&MemberRef> {
         match &self.fact {
             Fact::Committed { event, .. } => member_of(event),
-            Fact::Unreachable(member) | Fact::Reachable(member) | Fact::FailureReported { suspect: member, .. } => Some(member),
+            Fact::Unreachable(member)
+            | Fact::Reachable(member)
+            | Fact::FailureReported {
+                suspect: member, ..
+            } => Some(member),
             _ => None,
         }
     }
 
     /// Its form in the list of events.
     pub(super) fn to_event(&self) -> Option<LoggedEvent> {
-        let Fact::Committed { position, event, .. } = &self.fact else { return None };
-        Some(LoggedEvent { position: position.to_string(), time_ms: self.time_ms(), event: event.clone() })
+        let Fact::Committed {
+            position, event, ..
+        } = &self.fact
+        else {
+            return None;
+        };
+        Some(LoggedEvent {
+            position: position.to_string(),
+            time_ms: self.time_ms(),
+            event: event.clone(),
+        })
     }
 
     /// Its form in the history of a member.
     pub(super) fn to_member_entry(&self) -> Option<Located<HistoryEntry>> {
         let kind = match &self.fact {
-            Fact::Committed { position, event, .. } => HistoryEntryKind::Committed { position: position.to_string(), event: event.clone() },
+            Fact::Committed {
+                position, event, ..
+            } => HistoryEntryKind::Committed {
+                position: position.to_string(),
+                event: event.clone(),
+            },
             Fact::Unreachable(_) => HistoryEntryKind::Unreachable,
             Fact::Reachable(_) => HistoryEntryKind::Reachable,
-            Fact::FailureReported { reporter, .. } => HistoryEntryKind::FailureReported { reporter: reporter.clone() },
+            Fact::FailureReported { reporter, .. } => HistoryEntryKind::FailureReported {
+                reporter: reporter.clone(),
+            },
             _ => return None,
         };
-        let entry = HistoryEntry { at_ms: self.time_ms(), kind };
-        let Fact::Committed { whereabouts, .. } = &self.fact else { return Some(Located::new(entry, None, false)) };
-        Some(Located::new(entry, whereabouts.site.as_deref(), whereabouts.is_cut_off))
+        let entry = HistoryEntry {
+            at_ms: self.time_ms(),
+            kind,
+        };
+        let Fact::Committed { whereabouts, .. } = &self.fact else {
+            return Some(Located::new(entry, None, false));
+        };
+        Some(Located::new(
+            entry,
+            whereabouts.site.as_deref(),
+            whereabouts.is_cut_off,
+        ))
     }
 }
 

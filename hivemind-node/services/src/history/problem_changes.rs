@@ -36,22 +36,42 @@ impl OpenProblems {
     /// Continues with the problems from before a restart.
     pub(super) fn restored(problems: Vec<Diagnosis>, now: Instant) -> Self {
         OpenProblems {
-            awaited: problems.iter().map(|problem| (problem.id.clone(), now + START_TIME)).collect(),
-            by_id: problems.into_iter().map(|problem| (problem.id.clone(), (problem, None))).collect(),
+            awaited: problems
+                .iter()
+                .map(|problem| (problem.id.clone(), now + START_TIME))
+                .collect(),
+            by_id: problems
+                .into_iter()
+                .map(|problem| (problem.id.clone(), (problem, None)))
+                .collect(),
             effects: BTreeMap::new(),
         }
     }
 
     pub(super) fn problems(&self) -> Vec<Diagnosis> {
-        self.by_id.values().map(|(problem, _)| problem.clone()).collect()
+        self.by_id
+            .values()
+            .map(|(problem, _)| problem.clone())
+            .collect()
     }
 
-    pub(super) fn update(&mut self, list: &ProblemList, now: Instant) -> Vec<(ProblemChange, Diagnosis)> {
+    pub(super) fn update(
+        &mut self,
+        list: &ProblemList,
+        now: Instant,
+    ) -> Vec<(ProblemChange, Diagnosis)> {
         let mut changes = Vec::new();
         let mut listed = BTreeSet::new();
-        self.effects.retain(|_, listed_at| now - *listed_at < RECOVERY_TIME);
+        self.effects
+            .retain(|_, listed_at| now - *listed_at < RECOVERY_TIME);
         for cause in list.causes() {
-            self.effects.extend(cause.effects.iter().filter(|effect| effect.id != cause.id).map(|effect| (effect.id.clone(), now)));
+            self.effects.extend(
+                cause
+                    .effects
+                    .iter()
+                    .filter(|effect| effect.id != cause.id)
+                    .map(|effect| (effect.id.clone(), now)),
+            );
             let known: BTreeSet<&String> = match self.by_id.get(&cause.id) {
                 Some((known, _)) => known.descriptions().map(|one| &one.message).collect(),
                 None if self.effects.contains_key(&cause.id) => continue,
@@ -61,12 +81,16 @@ impl OpenProblems {
                 }
             };
             changes.extend(
-                cause.descriptions().filter(|one| !known.contains(&one.message)).map(|one| (ProblemChange::Continued, one.clone())),
+                cause
+                    .descriptions()
+                    .filter(|one| !known.contains(&one.message))
+                    .map(|one| (ProblemChange::Continued, one.clone())),
             );
             listed.insert(cause.id.clone());
             self.by_id.insert(cause.id.clone(), (cause, None));
         }
-        self.awaited.retain(|id, until| now < *until && !listed.contains(id));
+        self.awaited
+            .retain(|id, until| now < *until && !listed.contains(id));
         let solved = self.by_id.extract_if(.., |id, (problem, over_since)| {
             if listed.contains(id)
                 || self.awaited.contains_key(id)
@@ -94,14 +118,26 @@ mod tests {
     use super::*;
 
     fn report(symptom: Symptom) -> SymptomReport {
-        SymptomReport { member: NodeName::new("web1").unwrap(), since: Timestamp(1), symptom }
+        SymptomReport {
+            member: NodeName::new("web1").unwrap(),
+            since: Timestamp(1),
+            symptom,
+        }
     }
 
     #[test]
     fn a_restart_neither_repeats_a_beginning_nor_loses_an_end() {
         let list = |names: &[&str]| {
-            let reports = names.iter().copied().map(|name| report(Symptom::new(ProblemKind::DiskFull, name, name))).collect();
-            ProblemList { reports, outages: Vec::new(), is_complete: true }
+            let reports = names
+                .iter()
+                .copied()
+                .map(|name| report(Symptom::new(ProblemKind::DiskFull, name, name)))
+                .collect();
+            ProblemList {
+                reports,
+                outages: Vec::new(),
+                is_complete: true,
+            }
         };
         let start = Instant::now();
         let mut before = OpenProblems::default();
@@ -110,19 +146,38 @@ mod tests {
         let mut open = OpenProblems::restored(serde_json::from_slice(&saved).unwrap(), start);
         let mut changes = Vec::new();
         for second in 0..60 {
-            let current = if second < 30 { list(&[]) } else { list(&["lasts"]) };
+            let current = if second < 30 {
+                list(&[])
+            } else {
+                list(&["lasts"])
+            };
             changes.extend(open.update(&current, start + Duration::from_secs(second)));
         }
-        assert_eq!(Vec::from_iter(changes.iter().map(|(change, one)| (*change, one.message.as_str()))), [(Solved, "ends")]);
+        assert_eq!(
+            Vec::from_iter(
+                changes
+                    .iter()
+                    .map(|(change, one)| (*change, one.message.as_str()))
+            ),
+            [(Solved, "ends")]
+        );
     }
 
     #[test]
     fn neither_a_new_wording_nor_a_gap_nor_the_failure_of_its_host_solves_a_problem() {
-        let disk = |message: &str| vec![report(Symptom::new(ProblemKind::DiskFull, "disk", message))];
+        let disk =
+            |message: &str| vec![report(Symptom::new(ProblemKind::DiskFull, "disk", message))];
         let host = ProblemSubject::Host("web1".to_owned());
-        let lost = vec![report(Symptom::new(ProblemKind::Role, "service", "lost").explained_by([host.clone()]))];
+        let lost = vec![report(
+            Symptom::new(ProblemKind::Role, "service", "lost").explained_by([host.clone()]),
+        )];
         let down = report(Symptom::new(ProblemKind::AbsentHost, "down", "down"));
-        let down = vec![Outage { report: down, lost: [host].into(), part_of: None, is_lasting: true }];
+        let down = vec![Outage {
+            report: down,
+            lost: [host].into(),
+            part_of: None,
+            is_lasting: true,
+        }];
         let steps = [
             (disk("9 MiB"), vec![], vec![(Began, "9 MiB")]),
             (disk("8 MiB"), vec![], vec![(Continued, "8 MiB")]),
@@ -137,8 +192,22 @@ mod tests {
         let mut now = Instant::now();
         for (reports, outages, expected) in steps {
             now += Duration::from_secs(10);
-            let changes = open.update(&ProblemList { reports, outages, is_complete: true }, now);
-            assert_eq!(Vec::from_iter(changes.iter().map(|(change, one)| (*change, one.message.as_str()))), expected);
+            let changes = open.update(
+                &ProblemList {
+                    reports,
+                    outages,
+                    is_complete: true,
+                },
+                now,
+            );
+            assert_eq!(
+                Vec::from_iter(
+                    changes
+                        .iter()
+                        .map(|(change, one)| (*change, one.message.as_str()))
+                ),
+                expected
+            );
         }
     }
 }

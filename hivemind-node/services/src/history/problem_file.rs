@@ -13,12 +13,16 @@ const FILE: &str = "timeline-problems-1";
 /// Empty if the file is missing or damaged. The problems that still last then begin again.
 pub(crate) async fn load(node: &NodeHandle) -> Vec<Diagnosis> {
     let folder = data_folder(node);
-    let read = spawn_blocking(move || serde_json::from_slice::<Vec<Diagnosis>>(&std::fs::read(folder?.join(FILE)).ok()?).ok());
+    let read = spawn_blocking(move || {
+        serde_json::from_slice::<Vec<Diagnosis>>(&std::fs::read(folder?.join(FILE)).ok()?).ok()
+    });
     read.await.ok().flatten().unwrap_or_default()
 }
 
 pub(super) async fn save(node: &NodeHandle, problems: Vec<Diagnosis>) -> io::Result<()> {
-    let Some(folder) = data_folder(node) else { return Ok(()) };
+    let Some(folder) = data_folder(node) else {
+        return Ok(());
+    };
     let budget = disk_budget(node);
     let write = move || -> io::Result<()> {
         let bytes = serde_json::to_vec(&problems)?;

@@ -37,7 +37,10 @@ const SHIP_INTERVAL: Duration = Duration::from_mins(10);
 
 /// Whether a member has the role `observer`. Its journal has all kinds of entries.
 pub fn is_observer(member: &MemberInfo) -> bool {
-    member.roles.iter().any(|role| role.name.as_str() == "observer")
+    member
+        .roles
+        .iter()
+        .any(|role| role.name.as_str() == "observer")
 }
 
 pub(crate) fn keeps_journal(view: &View) -> bool {
@@ -69,14 +72,21 @@ async fn keep_journal(node: &NodeHandle, catalog: &SharedCatalog, history: &Hist
 
 async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history: &History) {
     // What a node collects after its start is not new. Without a quorum, that may never end.
-    while !node.view().is_some_and(|view| has_all_configs(&view) || view.condition.degraded) {
+    while !node
+        .view()
+        .is_some_and(|view| has_all_configs(&view) || view.condition.degraded)
+    {
         if !next_view(&mut node).await {
             return;
         }
     }
-    let Some(mut known) = catalog.current() else { return };
+    let Some(mut known) = catalog.current() else {
+        return;
+    };
     while next_view(&mut node).await {
-        let Some(current) = catalog.current() else { continue };
+        let Some(current) = catalog.current() else {
+            continue;
+        };
         let now = node.wall_time();
         for (_, old, new) in differences(&known.with_down, &current.with_down) {
             let old = old.map(|listed| listed.detail.clone());
@@ -103,14 +113,32 @@ async fn follow_elections(node: &NodeHandle, history: &History) {
     let mut known = None;
     while let Some(view) = node.view().filter(|_| node.is_running()) {
         let machine = node.status().machine;
-        let leader = machine.leader.and_then(|leader| view.member(leader)).map(|leader| leader.name.to_string());
-        let is_decided = leader.is_some() || (!view.cluster_state.is_voter(view.node) && node.time_since_leader_contact().is_some());
-        if is_decided && known.replace(machine.term).is_some_and(|term| term != machine.term) {
-            history.add(node.wall_time(), Fact::Elected { leader, term: machine.term });
+        let leader = machine
+            .leader
+            .and_then(|leader| view.member(leader))
+            .map(|leader| leader.name.to_string());
+        let is_decided = leader.is_some()
+            || (!view.cluster_state.is_voter(view.node)
+                && node.time_since_leader_contact().is_some());
+        if is_decided
+            && known
+                .replace(machine.term)
+                .is_some_and(|term| term != machine.term)
+        {
+            history.add(
+                node.wall_time(),
+                Fact::Elected {
+                    leader,
+                    term: machine.term,
+                },
+            );
         }
         drop(view);
-        node.wait_for_status(|status| known.is_none() || (status.machine.term, status.machine.leader) != (machine.term, machine.leader))
-            .await;
+        node.wait_for_status(|status| {
+            known.is_none()
+                || (status.machine.term, status.machine.leader) != (machine.term, machine.leader)
+        })
+        .await;
         sleep(PAUSE).await;
     }
 }
@@ -120,7 +148,11 @@ async fn follow_problems(node: &NodeHandle, history: &History) {
     let mut is_saved = true;
     while let Some(list) = node.problem_list().await {
         for (change, problem) in open.update(&list, Instant::now()) {
-            let time = if change == ProblemChange::Began { problem.since } else { node.wall_time() };
+            let time = if change == ProblemChange::Began {
+                problem.since
+            } else {
+                node.wall_time()
+            };
             history.add(time, Fact::Problem(change, Box::new(problem)));
             is_saved = false;
         }
@@ -144,7 +176,9 @@ async fn save(node: &NodeHandle, journal: &Arc<Journal>) {
         let journal = Arc::clone(journal);
         let now = node.wall_time();
         let budget = disk_budget(node);
-        let Ok(result) = spawn_blocking(move || journal.save(now, &budget)).await else { return };
+        let Ok(result) = spawn_blocking(move || journal.save(now, &budget)).await else {
+            return;
+        };
         if std::mem::replace(&mut problem, result.err()) != problem {
             node.set_problems_of("timeline", ProblemKind::Storage, problem.clone());
         }

@@ -37,8 +37,17 @@ struct Indexes {
 impl History {
     /// A history that keeps at most `max_events` events, and continues a journal.
     pub fn new(max_events: usize, started: Timestamp, journal: Arc<Journal>) -> Self {
-        let indexes = Indexes { events: EventLog::new(max_events), members: MemberIndex::default(), witness: None };
-        History { started, indexes: Mutex::new(indexes), journal, events_changed: watch::Sender::new(()) }
+        let indexes = Indexes {
+            events: EventLog::new(max_events),
+            members: MemberIndex::default(),
+            witness: None,
+        };
+        History {
+            started,
+            indexes: Mutex::new(indexes),
+            journal,
+            events_changed: watch::Sender::new(()),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Indexes> {
@@ -121,7 +130,14 @@ impl History {
     pub async fn wait_for_index(&self, index: Index) {
         let mut changes = self.subscribe_to_events();
         // `self` holds the sender.
-        let _ = changes.wait_for(|()| self.lock().events.end().is_some_and(|end| end.index >= index.0)).await;
+        let _ = changes
+            .wait_for(|()| {
+                self.lock()
+                    .events
+                    .end()
+                    .is_some_and(|end| end.index >= index.0)
+            })
+            .await;
     }
 
     /// Whether a position is beyond the latest known one, in the same generation.
@@ -173,12 +189,19 @@ mod tests {
     use super::*;
 
     fn web() -> MemberRef {
-        MemberRef { id: "1.2".to_owned(), name: Some("web1".to_owned()) }
+        MemberRef {
+            id: "1.2".to_owned(),
+            name: Some("web1".to_owned()),
+        }
     }
 
     fn restarted(index: u64) -> Fact {
         Fact::Committed {
-            position: Cursor { generation: 1, number: 0, index },
+            position: Cursor {
+                generation: 1,
+                number: 0,
+                index,
+            },
             whereabouts: Default::default(),
             event: Event::Restarted { member: web() },
         }
@@ -186,11 +209,32 @@ mod tests {
 
     /// The times in the events, in the history of the member, and in the timeline.
     fn times(history: &History) -> [Vec<u64>; 3] {
-        let timeline = history.journal().page(&Selection { limit: 9, ..Selection::default() }, Timestamp(9));
+        let timeline = history.journal().page(
+            &Selection {
+                limit: 9,
+                ..Selection::default()
+            },
+            Timestamp(9),
+        );
         [
-            history.last_events(9).iter().filter_map(|event| event.time_ms).collect(),
-            history.of_member("web1").unwrap().entries.iter().filter_map(|entry| entry.item.at_ms).collect(),
-            timeline.entries.iter().rev().map(|entry| entry.time_ms).collect(),
+            history
+                .last_events(9)
+                .iter()
+                .filter_map(|event| event.time_ms)
+                .collect(),
+            history
+                .of_member("web1")
+                .unwrap()
+                .entries
+                .iter()
+                .filter_map(|entry| entry.item.at_ms)
+                .collect(),
+            timeline
+                .entries
+                .iter()
+                .rev()
+                .map(|entry| entry.time_ms)
+                .collect(),
         ]
     }
 
@@ -204,15 +248,28 @@ mod tests {
         history.add(Timestamp(3), Fact::Unreachable(web()));
         history.add(Timestamp(4), Fact::QuorumLost);
         history.add(Timestamp(5), restarted(2));
-        assert_eq!(times(&history), [vec![1, 5], vec![1, 3, 5], vec![1, 2, 3, 4, 5]]);
+        assert_eq!(
+            times(&history),
+            [vec![1, 5], vec![1, 3, 5], vec![1, 2, 3, 4, 5]]
+        );
     }
 
     #[test]
     fn a_recorder_that_starts_again_repeats_no_event() {
         let history = History::new(9, Timestamp(0), Arc::default());
         for last in [1, 2] {
-            let events = (1..=last).map(|index| Occurrence { time: Timestamp(index), fact: restarted(index) });
-            history.begin(Cursor { generation: 1, number: 0, index: 0 }, events.collect());
+            let events = (1..=last).map(|index| Occurrence {
+                time: Timestamp(index),
+                fact: restarted(index),
+            });
+            history.begin(
+                Cursor {
+                    generation: 1,
+                    number: 0,
+                    index: 0,
+                },
+                events.collect(),
+            );
             history.start_journal("voter1".to_owned());
         }
         assert_eq!(times(&history), [[1, 2]; 3]);

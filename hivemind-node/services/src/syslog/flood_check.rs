@@ -20,7 +20,10 @@ pub(super) struct FloodCheck {
 impl FloodCheck {
     pub(super) fn add(&mut self, bytes: usize) {
         let now = Instant::now();
-        let (since, before) = self.counted.filter(|(since, _)| now - *since < PERIOD).unwrap_or((now, 0));
+        let (since, before) = self
+            .counted
+            .filter(|(since, _)| now - *since < PERIOD)
+            .unwrap_or((now, 0));
         self.counted = Some((since, before + bytes));
         if before + bytes > FLOOD_BYTES {
             (self.counted, self.exceeded_at) = (None, Some(now));
@@ -29,7 +32,9 @@ impl FloodCheck {
 
     /// If the domain floods the stream: when that ends, unless it goes on.
     pub(super) fn flood_until(&self) -> Option<Instant> {
-        self.exceeded_at.map(|at| at + PERIOD).filter(|until| *until > Instant::now())
+        self.exceeded_at
+            .map(|at| at + PERIOD)
+            .filter(|until| *until > Instant::now())
     }
 }
 

@@ -10,7 +10,9 @@ use data_encoding::HEXLOWER;
 use hivemind_client::internal::{ReaderTurns, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter};
+use hivemind_core::regions::{
+    ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter,
+};
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
 use ring::digest::{SHA256, digest};
@@ -89,7 +91,11 @@ impl Forwarder {
             )
         });
         let problem = problem.or(missed);
-        self.node.set_problems_of(&format!("syslog server {}", self.server.as_str()), ProblemKind::Region, problem);
+        self.node.set_problems_of(
+            &format!("syslog server {}", self.server.as_str()),
+            ProblemKind::Region,
+            problem,
+        );
     }
 
     /// Keeps the first error of an outage: with each new text, the problem would disappear for a while.
@@ -107,7 +113,11 @@ impl Forwarder {
     fn consumer(&self) -> StreamName {
         let server = self.server.as_str().to_ascii_lowercase();
         let hash = HEXLOWER.encode(&digest(&SHA256, server.as_bytes()).as_ref()[..4]);
-        let readable: String = server.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).take(MAX_READABLE).collect();
+        let readable: String = server
+            .chars()
+            .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
+            .take(MAX_READABLE)
+            .collect();
         StreamName::new(&format!("syslog-{readable}-{hash}")).expect("all characters are valid")
     }
 
@@ -115,7 +125,11 @@ impl Forwarder {
     ///
     /// # Errors
     /// The server did not take a batch.
-    async fn forward(&mut self, mut connection: ServerConnection, reader: &mut ConsumerReader) -> io::Result<Option<String>> {
+    async fn forward(
+        &mut self,
+        mut connection: ServerConnection,
+        reader: &mut ConsumerReader,
+    ) -> io::Result<Option<String>> {
         let start = Instant::now();
         let name = self.server.as_str().to_owned();
         let mut has_sent = false;
@@ -146,7 +160,12 @@ impl Forwarder {
                     Vec::new()
                 }
                 // The node shows that itself.
-                Err(ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable) => {
+                Err(
+                    ClientError::Busy
+                    | ClientError::NotReady { .. }
+                    | ClientError::OutcomeUnknown
+                    | ClientError::Unavailable,
+                ) => {
                     sleep(PAUSE).await;
                     continue;
                 }
@@ -186,8 +205,14 @@ impl Forwarder {
                 sending.await
             }
         };
-        let settlement = if sent.is_ok() { Settlement::Done } else { Settlement::Returned };
-        batch.iter().for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
+        let settlement = if sent.is_ok() {
+            Settlement::Done
+        } else {
+            Settlement::Returned
+        };
+        batch
+            .iter()
+            .for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
         // Otherwise, the next request tells the region.
         let _ = reader.flush().await;
         if sent.is_ok() {
@@ -206,20 +231,43 @@ impl Forwarder {
             SyslogMessage::own(notice.to_owned(), self.node.wall_time()).to_rfc5424("hivemind")
         });
         let messages = batch.iter().map(|(_, record)| {
-            let host = record.subject.as_str().split('.').next().unwrap_or_default();
+            let host = record
+                .subject
+                .as_str()
+                .split('.')
+                .next()
+                .unwrap_or_default();
             // Other programs can write records with any content. It becomes the text of a message.
-            serde_json::from_slice(&record.body).unwrap_or_else(|_| SyslogMessage::parse(&record.body, record.time)).to_rfc5424(host)
+            serde_json::from_slice(&record.body)
+                .unwrap_or_else(|_| SyslogMessage::parse(&record.body, record.time))
+                .to_rfc5424(host)
         });
-        notice.into_iter().chain(messages).flat_map(|message| [format!("{} ", message.len()).into_bytes(), message].concat()).collect()
+        notice
+            .into_iter()
+            .chain(messages)
+            .flat_map(|message| [format!("{} ", message.len()).into_bytes(), message].concat())
+            .collect()
     }
 
     async fn create_consumer(&self) -> Result<(), ClientError> {
-        let config = ConsumerConfig { filter: SubjectFilter::new(&format!("*.{METHOD}.>"))?, max_attempts: 0, ..ConsumerConfig::default() };
-        let command = requests::ConfigureConsumer { stream: stream(), consumer: self.consumer(), config, start: None };
+        let config = ConsumerConfig {
+            filter: SubjectFilter::new(&format!("*.{METHOD}.>"))?,
+            max_attempts: 0,
+            ..ConsumerConfig::default()
+        };
+        let command = requests::ConfigureConsumer {
+            stream: stream(),
+            consumer: self.consumer(),
+            config,
+            start: None,
+        };
         self.region.propose(command).await
     }
 
     fn describe(&self, error: &ClientError) -> String {
-        format!("no messages go to the syslog server {}: {error}", self.server.as_str())
+        format!(
+            "no messages go to the syslog server {}: {error}",
+            self.server.as_str()
+        )
     }
 }

@@ -54,14 +54,31 @@ enum Socket {
 }
 
 impl Listener {
-    pub(super) fn new(source: SyslogSource, node: NodeHandle, outbox: Arc<SharedOutbox>, counters: Arc<Counters>) -> Self {
-        Listener { address: source.address, domain: source.domain, node, outbox, counters, lost: 0 }
+    pub(super) fn new(
+        source: SyslogSource,
+        node: NodeHandle,
+        outbox: Arc<SharedOutbox>,
+        counters: Arc<Counters>,
+    ) -> Self {
+        Listener {
+            address: source.address,
+            domain: source.domain,
+            node,
+            outbox,
+            counters,
+            lost: 0,
+        }
     }
 
     /// Receives messages until the sender of `stop` is dropped, and then keeps the waiting ones too.
     pub(super) async fn run_supervised(self, mut stop: watch::Receiver<()>) {
-        let mut supervisor = self.node.supervisor(&format!("receives syslog messages at {}", self.address));
-        while supervisor.must_restart(self.clone().run_on_thread(stop.clone()), stop.changed()).await {}
+        let mut supervisor = self
+            .node
+            .supervisor(&format!("receives syslog messages at {}", self.address));
+        while supervisor
+            .must_restart(self.clone().run_on_thread(stop.clone()), stop.changed())
+            .await
+        {}
     }
 
     async fn run_on_thread(mut self, mut stop: watch::Receiver<()>) {
@@ -113,7 +130,13 @@ impl Listener {
                     Counters::add(&self.counters.received, 1);
                     self.keep(&buffer[..length]);
                 }
-                Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::Interrupted) => {}
+                Err(error)
+                    if matches!(
+                        error.kind(),
+                        io::ErrorKind::WouldBlock
+                            | io::ErrorKind::TimedOut
+                            | io::ErrorKind::Interrupted
+                    ) => {}
                 Err(error) => return Err(error),
             }
             if last_sync.elapsed() >= INTERVAL {
@@ -139,8 +162,14 @@ impl Listener {
     /// Adds a message to the outbox.
     fn keep(&mut self, datagram: &[u8]) {
         self.report_lost();
-        let cut = (datagram.len() > MAX_MESSAGE).then(|| [&datagram[..MAX_MESSAGE], CUT_MARK].concat());
-        if self.lost > 0 || !self.add(&SyslogMessage::parse(cut.as_deref().unwrap_or(datagram), self.node.wall_time())) {
+        let cut =
+            (datagram.len() > MAX_MESSAGE).then(|| [&datagram[..MAX_MESSAGE], CUT_MARK].concat());
+        if self.lost > 0
+            || !self.add(&SyslogMessage::parse(
+                cut.as_deref().unwrap_or(datagram),
+                self.node.wall_time(),
+            ))
+        {
             self.lost += 1;
             Counters::add(&self.counters.lost, 1);
         }
@@ -149,7 +178,10 @@ impl Listener {
     /// If messages were lost and there is room again, a message says how many.
     fn report_lost(&mut self) {
         if self.lost > 0 {
-            let notice = format!("hivemind lost messages of this host, because its outbox could not take them: {}", self.lost);
+            let notice = format!(
+                "hivemind lost messages of this host, because its outbox could not take them: {}",
+                self.lost
+            );
             if self.add(&SyslogMessage::own(notice, self.node.wall_time())) {
                 self.lost = 0;
             }
@@ -161,16 +193,27 @@ impl Listener {
         let event = serde_json::to_string(message).expect("its keys are strings");
         let problem = match self.outbox.add(&event) {
             Ok(true) => None,
-            Ok(false) => Some("the outbox is full, because the cluster has not accepted them for too long".to_owned()),
+            Ok(false) => Some(
+                "the outbox is full, because the cluster has not accepted them for too long"
+                    .to_owned(),
+            ),
             Err(error) => Some(format!("the outbox cannot be written: {error}")),
         };
         let (is_added, domain) = (problem.is_none(), &self.domain);
-        self.report("outbox", problem.map(|reason| format!("syslog messages of the domain {domain} are lost: {reason}")));
+        self.report(
+            "outbox",
+            problem
+                .map(|reason| format!("syslog messages of the domain {domain} are lost: {reason}")),
+        );
         is_added
     }
 
     fn report(&self, part: &str, problem: Option<String>) {
-        self.node.set_problems_of(&format!("syslog {part} {}", self.domain), ProblemKind::Region, problem);
+        self.node.set_problems_of(
+            &format!("syslog {part} {}", self.domain),
+            ProblemKind::Region,
+            problem,
+        );
     }
 }
 
@@ -191,7 +234,11 @@ impl Socket {
             }
             SourceAddress::Udp(address) => {
                 // `[::]` includes IPv4. `[::1]` does not, so its port on 127.0.0.1 may belong to another source.
-                let address = if address.ip().is_unspecified() { with_ipv4_fallback(*address) } else { *address };
+                let address = if address.ip().is_unspecified() {
+                    with_ipv4_fallback(*address)
+                } else {
+                    *address
+                };
                 let socket = UdpSocket::bind(address)?;
                 SockRef::from(&socket).set_recv_buffer_size(BUFFER_BYTES)?;
                 socket.set_read_timeout(Some(INTERVAL))?;
@@ -201,14 +248,18 @@ impl Socket {
     }
 
     fn has_lost_file(&self, address: &SourceAddress) -> bool {
-        let (Socket::Unix(_, inode), SourceAddress::Unix(path)) = (self, address) else { return false };
+        let (Socket::Unix(_, inode), SourceAddress::Unix(path)) = (self, address) else {
+            return false;
+        };
         !fs::symlink_metadata(path).is_ok_and(|found| found.ino() == *inode)
     }
 
     /// From now on, a read fails if no message waits. Senders to a Unix socket get an error instead of losing their message.
     fn stop_waiting(&self) -> io::Result<()> {
         match self {
-            Socket::Unix(socket, _) => socket.shutdown(Shutdown::Read).and_then(|()| socket.set_nonblocking(true)),
+            Socket::Unix(socket, _) => socket
+                .shutdown(Shutdown::Read)
+                .and_then(|()| socket.set_nonblocking(true)),
             Socket::Udp(socket) => socket.set_nonblocking(true),
         }
     }
@@ -223,7 +274,11 @@ impl Socket {
 
 /// Lets every program use a socket. If the path leads to another file meanwhile, that file does not change.
 fn permit_all(path: &Path) -> io::Result<()> {
-    let socket = rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+    let socket = rustix::fs::open(
+        path,
+        OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC,
+        Mode::empty(),
+    )?;
     let by_descriptor = format!("/proc/self/fd/{}", socket.as_raw_fd());
     if !fs::metadata(&by_descriptor)?.file_type().is_socket() {
         return Err(io::Error::other("another program has replaced the socket"));
@@ -236,12 +291,14 @@ fn remove_unused(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
-        Ok(found) if !found.file_type().is_socket() => {
-            Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file exists, and is not a socket"))
-        }
-        Ok(_) if UnixDatagram::unbound()?.connect(path).is_ok() => {
-            Err(io::Error::new(io::ErrorKind::AddrInUse, "another program uses this socket"))
-        }
+        Ok(found) if !found.file_type().is_socket() => Err(io::Error::new(
+            io::ErrorKind::AlreadyExists,
+            "the file exists, and is not a socket",
+        )),
+        Ok(_) if UnixDatagram::unbound()?.connect(path).is_ok() => Err(io::Error::new(
+            io::ErrorKind::AddrInUse,
+            "another program uses this socket",
+        )),
         Ok(_) => fs::remove_file(path),
     }
 }

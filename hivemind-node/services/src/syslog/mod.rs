@@ -73,32 +73,74 @@ impl Syslog {
     /// Starts what the settings ask for. Call it within a tokio runtime.
     pub fn start(settings: &SyslogTable, data_dir: &Path, node: &NodeHandle) -> Self {
         let (stop, _) = watch::channel(());
-        let syslog = Syslog { counters: Arc::default(), tasks: TaskTracker::new(), stop };
+        let syslog = Syslog {
+            counters: Arc::default(),
+            tasks: TaskTracker::new(),
+            stop,
+        };
         let (counters, folder) = (&syslog.counters, data_dir.join(FOLDER));
         // A domain that is not in the settings any more may still have messages.
-        let former = std::fs::read_dir(&folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
-        let former = former.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| name != QUEUE_FOLDER);
-        let domains: BTreeSet<String> = settings.listen.iter().map(|source| source.domain.clone()).chain(former).collect();
+        let former = std::fs::read_dir(&folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|entry| entry.path().is_dir());
+        let former = former
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .filter(|name| name != QUEUE_FOLDER);
+        let domains: BTreeSet<String> = settings
+            .listen
+            .iter()
+            .map(|source| source.domain.clone())
+            .chain(former)
+            .collect();
         for domain in domains {
             let outbox = Arc::new(SharedOutbox::new(folder.join(&domain), disk_budget(node)));
-            let sender = Sender::new(node, &domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(counters));
-            syslog.supervise(node, &format!("writes the syslog messages of the domain {domain}"), sender, |sender| Box::pin(sender.run()));
-            if let Some(source) = settings.listen.iter().find(|source| source.domain == domain) {
-                let listener = Listener::new(source.clone(), node.clone(), outbox, Arc::clone(counters));
-                syslog.tasks.spawn(listener.run_supervised(syslog.stop.subscribe()));
+            let sender = Sender::new(
+                node,
+                &domain,
+                NonZeroU32::new(settings.max_rate),
+                Arc::clone(&outbox),
+                Arc::clone(counters),
+            );
+            syslog.supervise(
+                node,
+                &format!("writes the syslog messages of the domain {domain}"),
+                sender,
+                |sender| Box::pin(sender.run()),
+            );
+            if let Some(source) = settings
+                .listen
+                .iter()
+                .find(|source| source.domain == domain)
+            {
+                let listener =
+                    Listener::new(source.clone(), node.clone(), outbox, Arc::clone(counters));
+                syslog
+                    .tasks
+                    .spawn(listener.run_supervised(syslog.stop.subscribe()));
             }
         }
         for server in &settings.forward {
             let forwarder = Forwarder::new(node, server.clone(), Arc::clone(counters));
-            syslog.supervise(node, &format!("sends syslog messages to {}", server.as_str()), forwarder, |forwarder| {
-                Box::pin(forwarder.run())
-            });
+            syslog.supervise(
+                node,
+                &format!("sends syslog messages to {}", server.as_str()),
+                forwarder,
+                |forwarder| Box::pin(forwarder.run()),
+            );
         }
         syslog
     }
 
     /// Spawns a task that must run until the stop, which cancels it.
-    fn supervise<S: Send + 'static>(&self, node: &NodeHandle, job: &str, mut state: S, run: fn(&mut S) -> TaskRun<'_>) {
+    fn supervise<S: Send + 'static>(
+        &self,
+        node: &NodeHandle,
+        job: &str,
+        mut state: S,
+        run: fn(&mut S) -> TaskRun<'_>,
+    ) {
         let (mut supervisor, mut stop) = (node.supervisor(job), self.stop.subscribe());
         self.tasks.spawn(async move {
             tokio::select! {
@@ -112,12 +154,32 @@ impl Syslog {
     pub fn metrics(&self) -> MetricsReader {
         let counters = Arc::clone(&self.counters);
         let read = move || {
-            let metric = |name, help, value: &AtomicU64| Metric { name, help, value: value.load(Ordering::Relaxed) };
+            let metric = |name, help, value: &AtomicU64| Metric {
+                name,
+                help,
+                value: value.load(Ordering::Relaxed),
+            };
             vec![
-                metric("hivemind_syslog_received_total", "Syslog messages that this host received.", &counters.received),
-                metric("hivemind_syslog_written_total", "Syslog messages of this host that the cluster has.", &counters.written),
-                metric("hivemind_syslog_lost_total", "Syslog messages that were lost because the outbox was full.", &counters.lost),
-                metric("hivemind_syslog_forwarded_total", "Syslog messages that this host sent to syslog servers.", &counters.forwarded),
+                metric(
+                    "hivemind_syslog_received_total",
+                    "Syslog messages that this host received.",
+                    &counters.received,
+                ),
+                metric(
+                    "hivemind_syslog_written_total",
+                    "Syslog messages of this host that the cluster has.",
+                    &counters.written,
+                ),
+                metric(
+                    "hivemind_syslog_lost_total",
+                    "Syslog messages that were lost because the outbox was full.",
+                    &counters.lost,
+                ),
+                metric(
+                    "hivemind_syslog_forwarded_total",
+                    "Syslog messages that this host sent to syslog servers.",
+                    &counters.forwarded,
+                ),
             ]
         };
         MetricsReader::new(read)

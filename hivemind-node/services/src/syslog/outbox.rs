@@ -20,11 +20,19 @@ pub(super) struct SharedOutbox {
 
 impl SharedOutbox {
     pub(super) fn new(folder: PathBuf, budget: DiskBudget) -> Self {
-        SharedOutbox { folder, budget, outbox: Mutex::new(None), added: Notify::new() }
+        SharedOutbox {
+            folder,
+            budget,
+            outbox: Mutex::new(None),
+            added: Notify::new(),
+        }
     }
 
     /// Uses the outbox on this thread, which may wait for the disk.
-    pub(super) fn with<T>(&self, action: impl FnOnce(&mut Outbox) -> io::Result<T>) -> io::Result<T> {
+    pub(super) fn with<T>(
+        &self,
+        action: impl FnOnce(&mut Outbox) -> io::Result<T>,
+    ) -> io::Result<T> {
         let mut outbox = self.outbox.lock().unwrap_or_else(PoisonError::into_inner);
         let mut opened = match outbox.take() {
             Some(opened) if !opened.is_deleted() => opened,
@@ -48,7 +56,9 @@ impl SharedOutbox {
         action: impl FnOnce(&mut Outbox) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let shared = std::sync::Arc::clone(self);
-        spawn_blocking(move || shared.with(action)).await.map_err(io::Error::other)?
+        spawn_blocking(move || shared.with(action))
+            .await
+            .map_err(io::Error::other)?
     }
 
     /// Waits until there are events, and returns the oldest ones.
@@ -79,11 +89,28 @@ mod tests {
         let batch = outbox.batch().unwrap();
         outbox.remove(&batch.events[..1]).unwrap();
         let message = r#"{"time":"t","facility":"f","severity":"s","host":"h","program":"p","pid":"1","id":"i","data":{"a":{"b":"c"}},"message":"m"}"#;
-        let message = serde_json::to_vec(&serde_json::from_str::<super::super::message::SyslogMessage>(message).unwrap()).unwrap();
-        let files = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap());
-        let files: BTreeMap<_, _> =
-            files.map(|entry| (entry.file_name().into_string().unwrap(), fs::read(entry.path()).unwrap())).collect();
-        let format = hivemind_types::testing::Format::new("outbox", 1_u8).with_bytes("message", message);
-        files.iter().fold(format, |format, (name, content)| format.with_bytes(name, content)).assert_unchanged();
+        let message = serde_json::to_vec(
+            &serde_json::from_str::<super::super::message::SyslogMessage>(message).unwrap(),
+        )
+        .unwrap();
+        let files = fs::read_dir(folder.path())
+            .unwrap()
+            .map(|entry| entry.unwrap());
+        let files: BTreeMap<_, _> = files
+            .map(|entry| {
+                (
+                    entry.file_name().into_string().unwrap(),
+                    fs::read(entry.path()).unwrap(),
+                )
+            })
+            .collect();
+        let format =
+            hivemind_types::testing::Format::new("outbox", 1_u8).with_bytes("message", message);
+        files
+            .iter()
+            .fold(format, |format, (name, content)| {
+                format.with_bytes(name, content)
+            })
+            .assert_unchanged();
     }
 }

@@ -11,7 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::internal::{PieceSize, Refusal, Refused as _, Requests as _, count_within, cross, requests};
+use hivemind_client::internal::{
+    PieceSize, Refusal, Refused as _, Requests as _, count_within, cross, requests,
+};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
@@ -49,7 +51,9 @@ pub(super) struct Sender {
 enum SendError {
     #[error(transparent)]
     Region(#[from] ClientError),
-    #[error("one is larger than the size limit of the stream; raise that: `hivemind stream set events --max-size 64MiB`")]
+    #[error(
+        "one is larger than the size limit of the stream; raise that: `hivemind stream set events --max-size 64MiB`"
+    )]
     TooLarge,
     #[error("the outbox cannot be used: {0}")]
     Disk(#[from] io::Error),
@@ -98,7 +102,8 @@ impl Sender {
     /// Waits for events, and writes a batch of them.
     async fn send(&mut self) -> Result<(), SendError> {
         let name = self.node.status().machine.name;
-        let subject = Subject::new(&format!("{name}.{METHOD}.{}", self.domain)).map_err(ClientError::from)?;
+        let subject =
+            Subject::new(&format!("{name}.{METHOD}.{}", self.domain)).map_err(ClientError::from)?;
         match self.flood.flood_until() {
             None => self.outbox.next().await?,
             Some(until) => match timeout_at(until, self.outbox.next()).await {
@@ -108,20 +113,34 @@ impl Sender {
             },
         };
         // An outbox without a numbering was deleted and created again.
-        let newest = match (self.newest, self.outbox.run(|outbox| outbox.numbering()).await?) {
+        let newest = match (
+            self.newest,
+            self.outbox.run(|outbox| outbox.numbering()).await?,
+        ) {
             (Some(newest), Some(_)) => newest,
             _ => self.find_newest(&subject).await?,
         };
         let Batch { first, mut events } = self.outbox.next().await?;
         events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize));
-        events.truncate(count_within(events.iter().map(Vec::len), self.size.bytes().min(max_piece(&self.node))));
+        events.truncate(count_within(
+            events.iter().map(Vec::len),
+            self.size.bytes().min(max_piece(&self.node)),
+        ));
         let bytes: usize = events.iter().map(Vec::len).sum();
         let (count, started) = (events.len(), Instant::now());
-        let begin = move |outbox: &mut Outbox| outbox.begin_sending(count).and_then(|()| outbox.numbering());
+        let begin = move |outbox: &mut Outbox| {
+            outbox
+                .begin_sending(count)
+                .and_then(|()| outbox.numbering())
+        };
         let numbering = self.outbox.run(begin).await?.unwrap_or_default();
         let record = |(event, index): (&Vec<u8>, u64)| {
             // The event is a JSON object, unless the file is damaged. The number becomes its first field.
-            let body = [format!("{{\"number\":{},", numbering + index).as_bytes(), event.get(1..).unwrap_or_default()].concat();
+            let body = [
+                format!("{{\"number\":{},", numbering + index).as_bytes(),
+                event.get(1..).unwrap_or_default(),
+            ]
+            .concat();
             NewRecord::new(subject.clone(), Bytes::from(body))
         };
         let mut records: Vec<NewRecord> = events.iter().zip(first..).map(record).collect();
@@ -138,9 +157,13 @@ impl Sender {
             Ok(written) => {
                 self.newest = written.last();
                 Counters::add(&self.counters.written, events.len());
-                self.outbox.run(move |outbox| outbox.remove(&events)).await?;
+                self.outbox
+                    .run(move |outbox| outbox.remove(&events))
+                    .await?;
                 match self.max_rate {
-                    Some(rate) => sleep_until(started + Duration::from_secs(count as u64) / rate.get()).await,
+                    Some(rate) => {
+                        sleep_until(started + Duration::from_secs(count as u64) / rate.get()).await
+                    }
                     None => self.flood.add(bytes),
                 }
                 Ok(())
@@ -150,23 +173,35 @@ impl Sender {
                 self.newest = None;
                 Ok(())
             }
-            Err(error) if matches!(error.refusal(), Some(Refusal::BodyTooLarge { .. })) => Err(SendError::TooLarge),
+            Err(error) if matches!(error.refusal(), Some(Refusal::BodyTooLarge { .. })) => {
+                Err(SendError::TooLarge)
+            }
             Err(error) => Err(error.into()),
         }
     }
 
     /// Finds the newest event of this host in the stream, and removes what the stream has from the outbox.
     async fn find_newest(&self, subject: &Subject) -> Result<Revision, SendError> {
-        let newest = match self.region.newest(&stream(), subject.as_str(), Consistency::Latest).await {
+        let newest = match self
+            .region
+            .newest(&stream(), subject.as_str(), Consistency::Latest)
+            .await
+        {
             // The first event creates the stream.
             Err(error) if error.is_missing_stream() => None,
             // The stream may be protected.
-            Err(error) if error.is_denial() && self.has_feature(RECORDS_3) => self.own_event(subject).await?,
+            Err(error) if error.is_denial() && self.has_feature(RECORDS_3) => {
+                self.own_event(subject).await?
+            }
             newest => newest?,
         };
         // Others may write to the subject too, if they have the grant. Their numbers mean nothing.
-        let own = newest.as_ref().filter(|newest| *newest.author == *self.node.status().machine.name.as_str());
-        let number = own.and_then(|newest| serde_json::from_slice::<Numbered>(&newest.body).ok()).map(|event| event.number);
+        let own = newest
+            .as_ref()
+            .filter(|newest| *newest.author == *self.node.status().machine.name.as_str());
+        let number = own
+            .and_then(|newest| serde_json::from_slice::<Numbered>(&newest.body).ok())
+            .map(|event| event.number);
         let next = number.map(|number| number.saturating_add(1));
         let written = move |outbox: &mut Outbox| match (outbox.numbering()?, next) {
             (Some(first), Some(next)) => outbox.confirm_until(next.saturating_sub(first)),
@@ -179,24 +214,40 @@ impl Sender {
     }
 
     fn has_feature(&self, feature: &str) -> bool {
-        self.node.view().is_some_and(|view| view.cluster_state.has_feature(feature))
+        self.node
+            .view()
+            .is_some_and(|view| view.cluster_state.has_feature(feature))
     }
 
     async fn own_event(&self, subject: &Subject) -> Result<Option<Arc<Record>>, ClientError> {
-        self.region.read(requests::OwnEvent { subject: subject.clone() }, Consistency::Latest).await
+        self.region
+            .read(
+                requests::OwnEvent {
+                    subject: subject.clone(),
+                },
+                Consistency::Latest,
+            )
+            .await
     }
 
     /// Shows what needs an operator. Without a majority of the voters, the node shows that itself.
     fn report(&self, error: Option<&SendError>) {
         let is_temporary = |error: &&SendError| {
             use ClientError::{Busy, NotReady, OutcomeUnknown, Unavailable};
-            matches!(error, SendError::Region(Busy | NotReady { .. } | OutcomeUnknown | Unavailable))
+            matches!(
+                error,
+                SendError::Region(Busy | NotReady { .. } | OutcomeUnknown | Unavailable)
+            )
         };
         let domain = &self.domain;
-        let problem = error
-            .filter(|error| !is_temporary(error))
-            .map(|error| format!("syslog messages of the domain {domain} wait on this host: {error}"));
-        self.node.set_problems_of(&format!("syslog sender {domain}"), ProblemKind::Region, problem);
+        let problem = error.filter(|error| !is_temporary(error)).map(|error| {
+            format!("syslog messages of the domain {domain} wait on this host: {error}")
+        });
+        self.node.set_problems_of(
+            &format!("syslog sender {domain}"),
+            ProblemKind::Region,
+            problem,
+        );
         let flood = self.flood.flood_until().map(|_| {
             format!(
                 "this host wrote more than {} MiB of syslog messages of the domain {domain} in an hour, which pushes those of other hosts out of the \
@@ -204,6 +255,10 @@ impl Sender {
                 FLOOD_BYTES >> 20
             )
         });
-        self.node.set_problems_of(&format!("syslog flood {domain}"), ProblemKind::Region, flood);
+        self.node.set_problems_of(
+            &format!("syslog flood {domain}"),
+            ProblemKind::Region,
+            flood,
+        );
     }
 }

@@ -73,9 +73,15 @@ impl ServerConnection {
 /// call for this (`SIOCOUTQ`) needs unsafe code.
 fn send_queue(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
     // With `ProcSubset=pid`, a service does not see `/proc/net`.
-    let table = File::open(if local.is_ipv4() { "/proc/self/net/tcp" } else { "/proc/self/net/tcp6" })?;
+    let table = File::open(if local.is_ipv4() {
+        "/proc/self/net/tcp"
+    } else {
+        "/proc/self/net/tcp6"
+    })?;
     for line in BufReader::new(table).lines() {
-        if let Some(entry) = parse_entry(&line?).filter(|entry| (entry.local, entry.remote) == (canonical(local), canonical(remote))) {
+        if let Some(entry) = parse_entry(&line?)
+            .filter(|entry| (entry.local, entry.remote) == (canonical(local), canonical(remote)))
+        {
             return Ok(Some(entry.send_queue));
         }
     }

@@ -53,7 +53,9 @@ impl FromStr for SyslogSource {
                 "`{text}`: {reason}; write a domain and a socket, for example \"nginx=127.0.0.1:5514\" or \"nginx=/run/hivemind/nginx.sock\""
             )
         };
-        let (domain, address) = text.split_once('=').ok_or_else(|| invalid("it has no `=`"))?;
+        let (domain, address) = text
+            .split_once('=')
+            .ok_or_else(|| invalid("it has no `=`"))?;
         let is_valid = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
         if domain.is_empty() || domain.len() > MAX_DOMAIN || !domain.chars().all(is_valid) {
             return Err(invalid("a domain has 1 to 64 letters, digits, `-` and `_`"));
@@ -61,11 +63,14 @@ impl FromStr for SyslogSource {
         let address = if address.starts_with('/') {
             SourceAddress::Unix(address.into())
         } else {
-            SourceAddress::Udp(
-                address.parse().map_err(|_| invalid("the socket is neither an absolute path nor an IP address with a port"))?,
-            )
+            SourceAddress::Udp(address.parse().map_err(|_| {
+                invalid("the socket is neither an absolute path nor an IP address with a port")
+            })?)
         };
-        Ok(SyslogSource { domain: domain.to_owned(), address })
+        Ok(SyslogSource {
+            domain: domain.to_owned(),
+            address,
+        })
     }
 }
 
@@ -95,10 +100,15 @@ impl FromStr for SyslogServer {
             None if is_ipv6 => (format!("[{text}]"), Some(SERVER_PORT)),
             None => (text.to_owned(), Some(SERVER_PORT)),
         };
-        let is_host = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | ':' | '[' | ']');
+        let is_host =
+            |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | ':' | '[' | ']');
         match port {
-            Some(port) if !host.is_empty() && port > 0 && host.chars().all(is_host) => Ok(SyslogServer(format!("{host}:{port}"))),
-            _ => Err(format!("`{text}` is not the address of a server; write its name or IP address, and the port: [\"192.0.2.9:514\"]")),
+            Some(port) if !host.is_empty() && port > 0 && host.chars().all(is_host) => {
+                Ok(SyslogServer(format!("{host}:{port}")))
+            }
+            _ => Err(format!(
+                "`{text}` is not the address of a server; write its name or IP address, and the port: [\"192.0.2.9:514\"]"
+            )),
         }
     }
 }
@@ -114,12 +124,20 @@ impl SyslogServer {
 ///
 /// # Errors
 /// What is wrong with the first invalid entry.
-pub fn parse_list<T: FromStr<Err = String>>(texts: &[String], keys: impl Fn(&T) -> Vec<String>) -> Result<Vec<T>, String> {
+pub fn parse_list<T: FromStr<Err = String>>(
+    texts: &[String],
+    keys: impl Fn(&T) -> Vec<String>,
+) -> Result<Vec<T>, String> {
     let (mut entries, mut known) = (Vec::new(), BTreeSet::new());
     for text in texts {
         let entry = text.parse()?;
-        if let Some(twice) = keys(&entry).into_iter().find(|key| !known.insert(key.clone())) {
-            return Err(format!("`{text}`: an earlier entry has {twice} already; each domain, socket and server can be there once"));
+        if let Some(twice) = keys(&entry)
+            .into_iter()
+            .find(|key| !known.insert(key.clone()))
+        {
+            return Err(format!(
+                "`{text}`: an earlier entry has {twice} already; each domain, socket and server can be there once"
+            ));
         }
         entries.push(entry);
     }
@@ -133,10 +151,27 @@ mod tests {
     #[test]
     fn addresses_have_defaults_and_clear_errors() {
         let source: SyslogSource = "nginx=/run/a.sock".parse().unwrap();
-        assert_eq!((source.domain.as_str(), source.address.to_string().as_str()), ("nginx", "/run/a.sock"));
+        assert_eq!(
+            (source.domain.as_str(), source.address.to_string().as_str()),
+            ("nginx", "/run/a.sock")
+        );
         assert!("x=127.0.0.1:5514".parse::<SyslogSource>().is_ok());
-        for text in ["", "nginx", "=/run/a.sock", "a b=/run/a.sock", "a.b=/x", "nginx=run/a.sock", "nginx=127.0.0.1", "nginx=host:514"] {
-            assert!(text.parse::<SyslogSource>().unwrap_err().contains("nginx=127.0.0.1:5514"), "{text}");
+        for text in [
+            "",
+            "nginx",
+            "=/run/a.sock",
+            "a b=/run/a.sock",
+            "a.b=/x",
+            "nginx=run/a.sock",
+            "nginx=127.0.0.1",
+            "nginx=host:514",
+        ] {
+            assert!(
+                text.parse::<SyslogSource>()
+                    .unwrap_err()
+                    .contains("nginx=127.0.0.1:5514"),
+                "{text}"
+            );
         }
         for (text, expected) in [
             ("192.0.2.9", "192.0.2.9:514"),
@@ -153,7 +188,12 @@ mod tests {
 
     #[test]
     fn entries_are_unique() {
-        let parse = |texts: &[&str]| parse_list(&texts.iter().map(ToString::to_string).collect::<Vec<_>>(), SyslogSource::keys);
+        let parse = |texts: &[&str]| {
+            parse_list(
+                &texts.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                SyslogSource::keys,
+            )
+        };
         assert_eq!(parse(&["a=/x", "b=/y"]).unwrap().len(), 2);
         for twice in ["a=/y", "b=/x"] {
             assert!(parse(&["a=/x", twice]).unwrap_err().contains(twice));

@@ -29,7 +29,9 @@ fn is_in_name(c: char) -> bool {
 }
 
 fn split_name(text: &str) -> Option<(&str, &str)> {
-    text.find(|c| !is_in_name(c)).filter(|end| *end > 0).map(|end| text.split_at(end))
+    text.find(|c| !is_in_name(c))
+        .filter(|end| *end > 0)
+        .map(|end| text.split_at(end))
 }
 
 /// Reads a value up to its closing quote. A backslash is an ordinary character unless it escapes one of three others.
@@ -38,7 +40,11 @@ fn split_value(text: &str) -> Option<(String, &str)> {
     loop {
         match chars.next()? {
             (end, '"') => return Some((value, &text[end + 1..])),
-            (_, '\\') => value.push(chars.next_if(|(_, next)| matches!(next, '"' | '\\' | ']')).map_or('\\', |(_, escaped)| escaped)),
+            (_, '\\') => value.push(
+                chars
+                    .next_if(|(_, next)| matches!(next, '"' | '\\' | ']'))
+                    .map_or('\\', |(_, escaped)| escaped),
+            ),
             (_, c) => value.push(c),
         }
     }
@@ -46,12 +52,26 @@ fn split_value(text: &str) -> Option<(String, &str)> {
 
 /// The reverse of [`split`]. Empty without elements.
 pub(super) fn format(elements: &Elements) -> String {
-    let name = |text: &str| if text.is_empty() { "_".to_owned() } else { text.replace(|c| !is_in_name(c), "_") };
+    let name = |text: &str| {
+        if text.is_empty() {
+            "_".to_owned()
+        } else {
+            text.replace(|c| !is_in_name(c), "_")
+        }
+    };
     let mut text = String::new();
     for (id, parameters) in elements {
         let _ = write!(text, "[{}", name(id));
         for (key, value) in parameters {
-            let _ = write!(text, " {}=\"{}\"", name(key), value.replace('\\', "\\\\").replace('"', "\\\"").replace(']', "\\]"));
+            let _ = write!(
+                text,
+                " {}=\"{}\"",
+                name(key),
+                value
+                    .replace('\\', "\\\\")
+                    .replace('"', "\\\"")
+                    .replace(']', "\\]")
+            );
         }
         text.push(']');
     }

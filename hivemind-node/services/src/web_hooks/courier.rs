@@ -39,15 +39,43 @@ impl Courier {
     /// `None`: the hook has no valid URL.
     pub(super) fn new(hook: WebHook, node: NodeHandle, shared: Arc<Shared>) -> Option<Self> {
         // The secrets complete the URL, and then its proof decides about loopback.
-        let rules = AddressRules { allows_loopback: false, own_ports: shared.settings.own_ports.clone() };
-        let receiver = Receiver { url: hook.url().ok()?, rules, connection: None };
-        Some(Courier { hook, node, shared, receiver, secrets: None, is_slow: false, failures: 0, lasting_error: watch::Sender::new(None) })
+        let rules = AddressRules {
+            allows_loopback: false,
+            own_ports: shared.settings.own_ports.clone(),
+        };
+        let receiver = Receiver {
+            url: hook.url().ok()?,
+            rules,
+            connection: None,
+        };
+        Some(Courier {
+            hook,
+            node,
+            shared,
+            receiver,
+            secrets: None,
+            is_slow: false,
+            failures: 0,
+            lasting_error: watch::Sender::new(None),
+        })
     }
 
     /// Reads the secrets of the hook, unless they are known.
-    pub(super) async fn load_secrets(&mut self, region: &RegionClient, consistency: Consistency) -> Result<(), ClientError> {
+    pub(super) async fn load_secrets(
+        &mut self,
+        region: &RegionClient,
+        consistency: Consistency,
+    ) -> Result<(), ClientError> {
         if self.secrets.is_none() {
-            let secret = region.read(requests::ConsumerSecret { stream: table(), consumer: self.hook.consumer() }, consistency).await?;
+            let secret = region
+                .read(
+                    requests::ConsumerSecret {
+                        stream: table(),
+                        consumer: self.hook.consumer(),
+                    },
+                    consistency,
+                )
+                .await?;
             let secrets = HookSecrets::of(secret.as_ref());
             let whole = self.hook.clone().with_query(&secrets);
             self.receiver.url = whole.url().map_err(|_| ClientError::Unsupported)?;
@@ -58,7 +86,10 @@ impl Courier {
     }
 
     /// Sends one notification, and counts the result.
-    pub(super) async fn attempt(&mut self, notification: &Notification) -> Result<(), AttemptError> {
+    pub(super) async fn attempt(
+        &mut self,
+        notification: &Notification,
+    ) -> Result<(), AttemptError> {
         let result = self.send(notification).await;
         // Slow receivers share a few connections, so that they cannot delay the others.
         self.is_slow = !result.as_ref().is_ok_and(|time| *time <= SLOW);
@@ -67,7 +98,8 @@ impl Courier {
             Ok(_) => self.forget_failures(),
             Err(error) => {
                 self.failures = self.failures.saturating_add(1);
-                self.lasting_error.send_replace((self.failures >= MIN_ATTEMPTS).then(|| error.to_string()));
+                self.lasting_error
+                    .send_replace((self.failures >= MIN_ATTEMPTS).then(|| error.to_string()));
             }
         }
         result.map(drop)

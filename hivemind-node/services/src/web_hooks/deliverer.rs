@@ -79,7 +79,10 @@ impl WebHookDeliveries {
     /// The number of attempts that the receiver accepted, and of all others.
     pub fn attempts(&self) -> (u64, u64) {
         let DeliveryCounters { delivered, failed } = &self.0.counters;
-        (delivered.load(Ordering::Relaxed), failed.load(Ordering::Relaxed))
+        (
+            delivered.load(Ordering::Relaxed),
+            failed.load(Ordering::Relaxed),
+        )
     }
 
     /// Sends a test to the receiver of a hook for problems, from this node.
@@ -89,12 +92,23 @@ impl WebHookDeliveries {
     pub async fn send_test(&self, node: &NodeHandle, hook: &WebHook) -> Result<(), String> {
         // A test that arrives must mean that reports arrive too.
         if hook.is_parked() || node.view().is_some_and(|view| hook.is_revoked(&view)) {
-            return Err(format!("it is parked; to continue, run `hivemind hook resume {} {}`", hook.resource(), hook.id()));
+            return Err(format!(
+                "it is parked; to continue, run `hivemind hook resume {} {}`",
+                hook.resource(),
+                hook.id()
+            ));
         }
-        let mut courier = Courier::new(hook.clone(), node.clone(), Arc::clone(&self.0)).ok_or("it has no valid endpoint")?;
+        let mut courier = Courier::new(hook.clone(), node.clone(), Arc::clone(&self.0))
+            .ok_or("it has no valid endpoint")?;
         let region = node.region(RegionName::GLOBAL).without_copies();
-        courier.load_secrets(&region, Consistency::Stale).await.map_err(|error| error.to_string())?;
-        courier.attempt(&test_notification(hook, node.wall_time())).await.map_err(|error| error.to_string())
+        courier
+            .load_secrets(&region, Consistency::Stale)
+            .await
+            .map_err(|error| error.to_string())?;
+        courier
+            .attempt(&test_notification(hook, node.wall_time()))
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Delivers until the future is dropped. Then the workers finish soon.
@@ -102,8 +116,17 @@ impl WebHookDeliveries {
         // Reading hooks must not create a copy of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
         let (hooks, workers, former_orphans) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-        let mut deliverer =
-            Deliverer { node, region, shared: self.0, tasks, hooks, workers, view: None, former_orphans, due: BTreeSet::new() };
+        let mut deliverer = Deliverer {
+            node,
+            region,
+            shared: self.0,
+            tasks,
+            hooks,
+            workers,
+            view: None,
+            former_orphans,
+            due: BTreeSet::new(),
+        };
         loop {
             deliverer.start_reporters().await;
             let result = deliverer.follow().await;
@@ -124,15 +147,25 @@ impl WebHookDeliveries {
             let next_attempt = async {
                 // Without the grant, the node cannot tell whether it has hooks.
                 if is_denied && !is_voter {
-                    node.wait_for_view(|view| view.member(view.node).is_some_and(|own| has_grant(own, Right::Write, view))).await;
+                    node.wait_for_view(|view| {
+                        view.member(view.node)
+                            .is_some_and(|own| has_grant(own, Right::Write, view))
+                    })
+                    .await;
                 }
                 // Voters deliver the hooks of nodes that fail, so they must know all from the first one.
-                if !is_table_missing || !is_voter || region.wait_for_stream(&table()).await.is_err() {
+                if !is_table_missing || !is_voter || region.wait_for_stream(&table()).await.is_err()
+                {
                     sleep(pause).await;
                 }
             };
             let becomes_voter = async {
-                if is_voter || node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await.is_none() {
+                if is_voter
+                    || node
+                        .wait_for_view(|view| view.cluster_state.is_voter(view.node))
+                        .await
+                        .is_none()
+                {
                     std::future::pending::<()>().await;
                 }
             };
@@ -171,14 +204,18 @@ struct Deliverer {
 impl Deliverer {
     fn is_voter(&self) -> bool {
         let node = self.node.status().machine.node;
-        self.node.view().is_some_and(|view| view.cluster_state.is_voter(node))
+        self.node
+            .view()
+            .is_some_and(|view| view.cluster_state.is_voter(node))
     }
 
     /// Whether this node must follow the hooks. Its parked hooks may be resumed through another node.
     fn is_involved(&self) -> bool {
         let has_own_hook = || {
             let name = self.node.status().machine.name;
-            self.hooks.values().any(|hook| hook.origin().member.as_ref() == Some(&name))
+            self.hooks
+                .values()
+                .any(|hook| hook.origin().member.as_ref() == Some(&name))
         };
         !self.workers.is_empty() || self.is_voter() || has_own_hook()
     }
@@ -189,7 +226,13 @@ impl Deliverer {
             return;
         }
         let filter = WebHook::all(Some(WebHook::PROBLEMS));
-        let query = Query::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: u32::MAX };
+        let query = Query::Newest {
+            stream: table(),
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit: u32::MAX,
+        };
         if let Ok(page) = self.region.page(&query, Consistency::Stale).await {
             page.records.iter().for_each(|record| self.update(record));
         }
@@ -198,10 +241,19 @@ impl Deliverer {
     /// Follows all hooks while the node is involved.
     async fn follow(&mut self) -> Result<(), ClientError> {
         // A node that does not follow the hooks reads them when one is registered there. The quorum ensures that it finds this one.
-        let (records, mut watcher) = self.region.list_and_watch(table(), WebHook::all(None)).await?;
-        self.hooks = records.into_iter().filter_map(|record| Some((record.subject.clone(), WebHook::of(&record)?))).collect();
+        let (records, mut watcher) = self
+            .region
+            .list_and_watch(table(), WebHook::all(None))
+            .await?;
+        self.hooks = records
+            .into_iter()
+            .filter_map(|record| Some((record.subject.clone(), WebHook::of(&record)?)))
+            .collect();
         self.assign_all();
-        let (mut assign, mut cleanup) = (interval(ASSIGN_INTERVAL), interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL));
+        let (mut assign, mut cleanup) = (
+            interval(ASSIGN_INTERVAL),
+            interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL),
+        );
         assign.set_missed_tick_behavior(MissedTickBehavior::Delay);
         cleanup.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while self.is_involved() {
@@ -239,23 +291,36 @@ impl Deliverer {
         if let Some(view) = self.node.view() {
             self.assign(key, &view);
         }
-        self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
+        self.shared
+            .workers
+            .store(self.workers.len() as u64, Ordering::Relaxed);
     }
 
     fn assign_all(&mut self) {
         let Some(view) = self.node.view() else { return };
-        let keys: BTreeSet<Subject> = self.hooks.keys().chain(self.workers.keys()).cloned().collect();
+        let keys: BTreeSet<Subject> = self
+            .hooks
+            .keys()
+            .chain(self.workers.keys())
+            .cloned()
+            .collect();
         self.due.clear();
         keys.iter().for_each(|key| self.assign(key, &view));
         self.view = Some(view);
-        self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
+        self.shared
+            .workers
+            .store(self.workers.len() as u64, Ordering::Relaxed);
         self.report_stopped();
         self.report_failing();
     }
 
     /// Starts or stops the worker of a hook.
     fn assign(&mut self, key: &Subject, view: &View) {
-        if self.hooks.get(key).is_some_and(|hook| upkeep::is_due(hook, view)) {
+        if self
+            .hooks
+            .get(key)
+            .is_some_and(|hook| upkeep::is_due(hook, view))
+        {
             self.due.insert(key.clone());
         } else {
             self.due.remove(key);
@@ -265,21 +330,40 @@ impl Deliverer {
             true => candidates(hook, view).any(|node| node == view.node),
             false => is_delivered_here(hook, view),
         };
-        let hook = self.hooks.get(key).filter(|hook| !hook.is_parked() && !hook.is_revoked(view) && runs_here(hook));
+        let hook = self
+            .hooks
+            .get(key)
+            .filter(|hook| !hook.is_parked() && !hook.is_revoked(view) && runs_here(hook));
         let running = self.workers.get(key).map(|(revision, _)| *revision);
         if running == hook.map(|hook| hook.revision) {
             return;
         }
         self.workers.remove(key);
         let Some(hook) = hook else { return };
-        let Some(courier) = Courier::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared)) else { return };
+        let Some(courier) = Courier::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared))
+        else {
+            return;
+        };
         let (stop_sender, stop) = watch::channel(());
-        let handle = WorkerHandle { _stop: stop_sender, lasting_error: courier.lasting_error.subscribe() };
+        let handle = WorkerHandle {
+            _stop: stop_sender,
+            lasting_error: courier.lasting_error.subscribe(),
+        };
         self.workers.insert(key.clone(), (hook.revision, handle));
         if let Some(filter) = hook.problem_filter() {
-            self.tasks.spawn(Reporter::new(hook.clone(), filter, self.node.clone(), courier).run_supervised(stop));
+            self.tasks.spawn(
+                Reporter::new(hook.clone(), filter, self.node.clone(), courier)
+                    .run_supervised(stop),
+            );
         } else {
-            let worker = Worker::new(hook.clone(), self.node.clone(), view, Arc::clone(&self.shared), courier, stop);
+            let worker = Worker::new(
+                hook.clone(),
+                self.node.clone(),
+                view,
+                Arc::clone(&self.shared),
+                courier,
+                stop,
+            );
             self.tasks.spawn(worker.run_supervised());
         }
     }
@@ -307,35 +391,59 @@ impl Deliverer {
     /// Reports the parked hooks of this node. A voter also reports the hooks that no node can deliver.
     fn report_stopped(&self) {
         let Some(view) = self.node.view() else { return };
-        let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
+        let hooks = self
+            .hooks
+            .values()
+            .filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
         let problem = summary(hooks, "parked", |hook| {
-            let (name, resource, id, reason) = (hook.short_name(), hook.resource(), hook.id(), hook.parked_reason().unwrap_or_default());
-            format!("the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`")
+            let (name, resource, id, reason) = (
+                hook.short_name(),
+                hook.resource(),
+                hook.id(),
+                hook.parked_reason().unwrap_or_default(),
+            );
+            format!(
+                "the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`"
+            )
         });
         self.set_problem("parked web-hooks", problem);
         // Only voters know all members.
-        let hooks = self.hooks.values().filter(|_| view.cluster_state.is_voter(view.node));
-        let problem = summary(hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))), "waiting", |(hook, obstacle)| {
-            let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
-            format!("the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`")
-        });
+        let hooks = self
+            .hooks
+            .values()
+            .filter(|_| view.cluster_state.is_voter(view.node));
+        let problem = summary(
+            hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))),
+            "waiting",
+            |(hook, obstacle)| {
+                let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
+                format!(
+                    "the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`"
+                )
+            },
+        );
         self.set_problem("waiting web-hooks", problem);
     }
 
     /// Shows the hooks whose receivers fail again and again as a problem.
     fn report_failing(&self) {
-        let failing =
-            self.workers.iter().filter_map(|(key, (_, worker))| Some((self.hooks.get(key)?, worker.lasting_error.borrow().clone()?)));
+        let failing = self.workers.iter().filter_map(|(key, (_, worker))| {
+            Some((self.hooks.get(key)?, worker.lasting_error.borrow().clone()?))
+        });
         let problem = summary(failing, "failing", |(hook, error)| {
             let (name, resource) = (hook.short_name(), hook.resource());
-            format!("the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost")
+            format!(
+                "the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost"
+            )
         });
         self.set_problem("failing web-hooks", problem);
     }
 
     /// The subject is the cluster, so that it stays the same problem if another node delivers.
     fn set_problem(&self, name: &str, message: Option<String>) {
-        let symptom = message.map(|message| Symptom::new(ProblemKind::WebHook, name, message).about(ProblemSubject::Cluster));
+        let symptom = message.map(|message| {
+            Symptom::new(ProblemKind::WebHook, name, message).about(ProblemSubject::Cluster)
+        });
         self.node.report_symptoms(name, Vec::from_iter(symptom));
     }
 
@@ -344,21 +452,37 @@ impl Deliverer {
         if !self.is_voter() {
             return;
         }
-        let answer = self.region.read(requests::Consumers { stream: table() }, Consistency::Stale).await;
+        let answer = self
+            .region
+            .read(requests::Consumers { stream: table() }, Consistency::Stale)
+            .await;
         let Ok(consumers) = answer else { return };
         let owned: BTreeSet<StreamName> = self.hooks.values().map(WebHook::consumer).collect();
-        let orphans = consumers.into_iter().map(|status| status.name).filter(|name| WebHook::owns_consumer(name) && !owned.contains(name));
+        let orphans = consumers
+            .into_iter()
+            .map(|status| status.name)
+            .filter(|name| WebHook::owns_consumer(name) && !owned.contains(name));
         let orphans: BTreeSet<StreamName> = orphans.collect();
         for consumer in orphans.intersection(&self.former_orphans) {
             // If this fails, the next look repeats it.
-            let _ = self.region.propose(requests::DeleteConsumer { stream: table(), consumer: consumer.clone() }).await;
+            let _ = self
+                .region
+                .propose(requests::DeleteConsumer {
+                    stream: table(),
+                    consumer: consumer.clone(),
+                })
+                .await;
         }
         self.former_orphans = orphans;
     }
 }
 
 /// Describes the first hook, and counts the others, which are in the same `state`.
-fn summary<T>(mut hooks: impl Iterator<Item = T>, state: &str, describe: impl FnOnce(T) -> String) -> Option<String> {
+fn summary<T>(
+    mut hooks: impl Iterator<Item = T>,
+    state: &str,
+    describe: impl FnOnce(T) -> String,
+) -> Option<String> {
     let first = describe(hooks.next()?);
     Some(match hooks.count() {
         0 => first,
@@ -369,17 +493,27 @@ fn summary<T>(mut hooks: impl Iterator<Item = T>, state: &str, describe: impl Fn
 /// Why no node can deliver a hook, and when to delete it. `None` if one can.
 fn obstacle(hook: &WebHook, view: &View) -> Option<String> {
     match (hook.url(), &hook.origin().member) {
-        (Err(error), _) => Some(format!("has no valid endpoint: {error}. Register it again. If it is not needed")),
+        (Err(error), _) => Some(format!(
+            "has no valid endpoint: {error}. Register it again. If it is not needed"
+        )),
         (Ok(url), _) if !url.is_local() => None,
-        (Ok(_), None) => Some("has a loopback address, but no host. Register it again. If it is not needed".to_owned()),
+        (Ok(_), None) => Some(
+            "has a loopback address, but no host. Register it again. If it is not needed"
+                .to_owned(),
+        ),
         (Ok(_), Some(host)) => {
             let right = WebHook::needed_right(hook.resource());
             let (reason, advice) = match view.member_by_name(host) {
                 None => ("is not a member".to_owned(), "If it is gone for good"),
                 Some(member) if has_grant(member, right, view) => return None,
-                Some(_) => (format!("lacks the grant `{right} global/registry`"), "Give it the grant. If the hook is not needed"),
+                Some(_) => (
+                    format!("lacks the grant `{right} global/registry`"),
+                    "Give it the grant. If the hook is not needed",
+                ),
             };
-            Some(format!("waits for {host}, which {reason}; only that host reaches its receiver. {advice}"))
+            Some(format!(
+                "waits for {host}, which {reason}; only that host reaches its receiver. {advice}"
+            ))
         }
     }
 }

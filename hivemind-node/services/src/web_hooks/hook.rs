@@ -7,7 +7,9 @@ use data_encoding::HEXLOWER;
 use hivemind_api::registry::{Endpoint, EntryName, HIDDEN, JsonObject, hide_password};
 use hivemind_client::internal::{PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS};
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{ConsumerConfig, Record, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    ConsumerConfig, Record, Revision, StreamName, Subject, SubjectFilter,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
@@ -79,7 +81,9 @@ struct State {
 /// Why a client cannot register a web-hook.
 #[derive(Debug, Error)]
 pub enum WebHookError {
-    #[error("it is not a JSON object such as {{\"name\": \"dm-host1\", \"endpoint\": \"http://localhost:4322/web-hooks\"}}")]
+    #[error(
+        "it is not a JSON object such as {{\"name\": \"dm-host1\", \"endpoint\": \"http://localhost:4322/web-hooks\"}}"
+    )]
     NotAnObject,
     #[error("the field `{field}` is missing, or is not a string")]
     Field { field: &'static str },
@@ -89,7 +93,9 @@ pub enum WebHookError {
     ReceiverUrl(#[from] ReceiverUrlError),
     #[error("the field `secret`: {0}")]
     Secret(#[from] SecretError),
-    #[error("the secret of the hook was deleted with its consumer; register the hook again with its `secret`")]
+    #[error(
+        "the secret of the hook was deleted with its consumer; register the hook again with its `secret`"
+    )]
     LostSecret,
     #[error(transparent)]
     ProblemFilter(#[from] ProblemFilterError),
@@ -125,16 +131,44 @@ impl WebHook {
             Some(Value::String(secret)) => Some(secret),
             Some(_) => return Err(WebHookError::Field { field: "secret" }),
         };
-        let text_of = |field| fields.get_str(field).filter(|text| !text.is_empty()).ok_or(WebHookError::Field { field });
+        let text_of = |field| {
+            fields
+                .get_str(field)
+                .filter(|text| !text.is_empty())
+                .ok_or(WebHookError::Field { field })
+        };
         let (name, endpoint) = (text_of("name")?, text_of("endpoint")?);
         let (url, endpoint) = (ReceiverUrl::parse(&endpoint)?, hide_password(&endpoint));
         let secrets = HookSecrets::new(secret, &url)?;
         // Programs on several machines can have the same name and URL on `localhost`.
-        let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
-        let id = id.map_or_else(|| id_of([resource, &name, &endpoint, machine]), str::to_owned);
+        let machine = origin
+            .member
+            .as_ref()
+            .filter(|_| url.is_local())
+            .map_or("", NodeName::as_str);
+        let id = id.map_or_else(
+            || id_of([resource, &name, &endpoint, machine]),
+            str::to_owned,
+        );
         fields.insert("endpoint", endpoint);
-        let state = State { origin, since_ms: now.0, local_proof: None, is_signed: false, parked: None, credential: None };
-        Ok((WebHook { resource: resource.to_owned(), id, fields, state, revision: Revision(0) }, secrets))
+        let state = State {
+            origin,
+            since_ms: now.0,
+            local_proof: None,
+            is_signed: false,
+            parked: None,
+            credential: None,
+        };
+        Ok((
+            WebHook {
+                resource: resource.to_owned(),
+                id,
+                fields,
+                state,
+                revision: Revision(0),
+            },
+            secrets,
+        ))
     }
 
     /// The hook of a record. `None` if the record is something else.
@@ -151,7 +185,13 @@ impl WebHook {
         }
         let mut fields = JsonObject::parse(value).ok()?;
         let state = serde_json::from_value(fields.remove(STATE)?).ok()?;
-        Some(WebHook { resource: resource.to_owned(), id: id.to_owned(), fields, state, revision })
+        Some(WebHook {
+            resource: resource.to_owned(),
+            id: id.to_owned(),
+            fields,
+            state,
+            revision,
+        })
     }
 
     /// The filter for the records of all hooks, or of those of one resource.
@@ -170,7 +210,8 @@ impl WebHook {
 
     /// Its key in the table of hooks.
     pub fn key(&self) -> Subject {
-        Subject::new(&WebHook::key_of(&self.resource, &self.id)).expect("the names of entries are valid in subjects, and short enough")
+        Subject::new(&WebHook::key_of(&self.resource, &self.id))
+            .expect("the names of entries are valid in subjects, and short enough")
     }
 
     /// The key that has what a hook for problems has reported.
@@ -185,7 +226,11 @@ impl WebHook {
 
     /// The further key that must be deleted with the hook that has this key.
     pub fn dependent_key(key: &Subject) -> Option<Subject> {
-        if key.as_str().starts_with(PROBLEM_HOOK_KEYS) { Subject::new(&format!("{key}{LEDGER_SUFFIX}")).ok() } else { None }
+        if key.as_str().starts_with(PROBLEM_HOOK_KEYS) {
+            Subject::new(&format!("{key}{LEDGER_SUFFIX}")).ok()
+        } else {
+            None
+        }
     }
 
     /// Whether it reports problems, and not the changes of an entry.
@@ -195,12 +240,20 @@ impl WebHook {
 
     /// `None` if it is not a valid hook for problems.
     pub(super) fn problem_filter(&self) -> Option<ProblemFilter> {
-        if self.is_for_problems() { ProblemFilter::of(&self.fields).ok() } else { None }
+        if self.is_for_problems() {
+            ProblemFilter::of(&self.fields).ok()
+        } else {
+            None
+        }
     }
 
     /// The right on the registry that a host needs to deliver the hooks of a resource. Reading with a consumer is a write.
     pub fn needed_right(resource: &str) -> Right {
-        if resource == WebHook::PROBLEMS { Right::Admin } else { Right::Write }
+        if resource == WebHook::PROBLEMS {
+            Right::Admin
+        } else {
+            Right::Write
+        }
     }
 
     /// Its id, which is unique for its resource.
@@ -221,7 +274,10 @@ impl WebHook {
     /// The value of its record.
     pub fn body(&self) -> Bytes {
         let mut fields = self.fields.clone();
-        fields.insert(STATE, serde_json::to_value(&self.state).expect("its keys are strings"));
+        fields.insert(
+            STATE,
+            serde_json::to_value(&self.state).expect("its keys are strings"),
+        );
         fields.to_string().into()
     }
 
@@ -253,8 +309,14 @@ impl WebHook {
     ///
     /// For a hook for problems, it includes the path, because chats have their secret there.
     fn query_start(&self, endpoint: &str) -> Option<usize> {
-        let separators: &[char] = if self.is_for_problems() { &['/', '?'] } else { &['?'] };
-        let host_start = endpoint.find("://").map_or(0, |scheme_end| scheme_end + "://".len());
+        let separators: &[char] = if self.is_for_problems() {
+            &['/', '?']
+        } else {
+            &['?']
+        };
+        let host_start = endpoint
+            .find("://")
+            .map_or(0, |scheme_end| scheme_end + "://".len());
         Some(host_start + endpoint[host_start..].find(separators)? + 1)
     }
 
@@ -266,7 +328,8 @@ impl WebHook {
     fn replace_query(&mut self, query: &str) {
         let endpoint = self.fields.get_str("endpoint").unwrap_or_default();
         if let Some(start) = self.query_start(&endpoint) {
-            self.fields.insert("endpoint", format!("{}{query}", &endpoint[..start]));
+            self.fields
+                .insert("endpoint", format!("{}{query}", &endpoint[..start]));
         }
     }
 
@@ -282,7 +345,8 @@ impl WebHook {
 
     /// Whether its record should hide a query that it shows. A node of version 0.1.1 would deliver to the URL with `***`.
     pub fn can_hide_query(&self, view: &View) -> bool {
-        self.query().is_some_and(|query| query != HIDDEN) && view.cluster_state.has_feature(RECORDS_3)
+        self.query().is_some_and(|query| query != HIDDEN)
+            && view.cluster_state.has_feature(RECORDS_3)
     }
 
     /// Moves the query of its URL to the secrets.
@@ -314,12 +378,16 @@ impl WebHook {
         if let Some(former) = former {
             former.clone().hide_query(&mut secrets);
         }
-        Some(self.with_query(&secrets)).filter(|hook| !hook.hides_query()).ok_or(MissingSecret)
+        Some(self.with_query(&secrets))
+            .filter(|hook| !hook.hides_query())
+            .ok_or(MissingSecret)
     }
 
     /// The credential that has registered it. `None`: the client had none, or an earlier version has registered it.
     pub fn credential(&self) -> Option<CredentialId> {
-        u64::from_str_radix(self.state.credential.as_deref()?, 16).ok().map(CredentialId)
+        u64::from_str_radix(self.state.credential.as_deref()?, 16)
+            .ok()
+            .map(CredentialId)
     }
 
     /// Lets the hook stop when this credential is revoked.
@@ -329,14 +397,21 @@ impl WebHook {
 
     /// Whether the credential that has registered it does not exist any more.
     pub fn is_revoked(&self, view: &View) -> bool {
-        self.credential().is_some_and(|id| !view.cluster_state.credentials().contains_key(&id))
+        self.credential()
+            .is_some_and(|id| !view.cluster_state.credentials().contains_key(&id))
     }
 
     /// If the name and URL are still the same, the hook stays at the node where it was registered: `localhost` means that machine. Returns whether it is.
     pub fn keep_origin_of(&mut self, former: &WebHook) -> bool {
-        let is_same = ["name", "endpoint"].iter().all(|field| self.fields.get(field) == former.fields.get(field));
+        let is_same = ["name", "endpoint"]
+            .iter()
+            .all(|field| self.fields.get(field) == former.fields.get(field));
         if is_same {
-            self.state = State { since_ms: self.state.since_ms, parked: None, ..former.state.clone() };
+            self.state = State {
+                since_ms: self.state.since_ms,
+                parked: None,
+                ..former.state.clone()
+            };
         }
         is_same
     }
@@ -345,9 +420,17 @@ impl WebHook {
     ///
     /// # Errors
     /// `WebHookError::LostSecret`: the receiver would get notifications without a signature.
-    pub fn set_secrets(&mut self, secrets: &HookSecrets, former: Option<&WebHook>) -> Result<(), WebHookError> {
+    pub fn set_secrets(
+        &mut self,
+        secrets: &HookSecrets,
+        former: Option<&WebHook>,
+    ) -> Result<(), WebHookError> {
         self.state.is_signed = secrets.signing_key().is_some();
-        if former.is_some_and(|former| former.lacks_secret(secrets)) { Err(WebHookError::LostSecret) } else { Ok(()) }
+        if former.is_some_and(|former| former.lacks_secret(secrets)) {
+            Err(WebHookError::LostSecret)
+        } else {
+            Ok(())
+        }
     }
 
     /// Whether the hook was registered with a secret that these secrets lack.
@@ -357,17 +440,30 @@ impl WebHook {
 
     /// Marks the hook as registered by a client on the machine of the node with these keys.
     pub fn set_local(&mut self, keys: &Ed25519Keys) {
-        self.state.local_proof = Some(HEXLOWER.encode(hmac::sign(&proof_key(keys), &self.proven_text()).as_ref()));
+        self.state.local_proof =
+            Some(HEXLOWER.encode(hmac::sign(&proof_key(keys), &self.proven_text()).as_ref()));
     }
 
     /// Whether the node with these keys has called [`WebHook::set_local`] for this URL.
     pub(crate) fn is_local(&self, keys: &Ed25519Keys) -> bool {
-        let proof = self.state.local_proof.as_ref().and_then(|proof| HEXLOWER.decode(proof.as_bytes()).ok());
-        proof.is_some_and(|proof| hmac::verify(&proof_key(keys), &self.proven_text(), &proof).is_ok())
+        let proof = self
+            .state
+            .local_proof
+            .as_ref()
+            .and_then(|proof| HEXLOWER.decode(proof.as_bytes()).ok());
+        proof.is_some_and(|proof| {
+            hmac::verify(&proof_key(keys), &self.proven_text(), &proof).is_ok()
+        })
     }
 
     fn proven_text(&self) -> Vec<u8> {
-        format!("local web-hook {} {} {}", self.key(), self.fields.get_str("endpoint").unwrap_or_default(), self.name()).into_bytes()
+        format!(
+            "local web-hook {} {} {}",
+            self.key(),
+            self.fields.get_str("endpoint").unwrap_or_default(),
+            self.name()
+        )
+        .into_bytes()
     }
 
     /// When it was registered, or continued.
@@ -393,7 +489,11 @@ impl WebHook {
     /// The name of its consumer.
     pub fn consumer(&self) -> StreamName {
         let id = id_of([&self.resource, &self.id, "", ""]);
-        let prefix = if self.is_for_problems() { PROBLEM_HOOK_CONSUMERS } else { CONSUMER_PREFIX };
+        let prefix = if self.is_for_problems() {
+            PROBLEM_HOOK_CONSUMERS
+        } else {
+            CONSUMER_PREFIX
+        };
         StreamName::new(&format!("{prefix}{id}")).expect("hexadecimal digits are valid")
     }
 
@@ -405,9 +505,14 @@ impl WebHook {
     /// The settings of its consumer: all changes of the entry. The hosts of a service and its leader belong to the service.
     pub fn consumer_config(&self, secrets: &HookSecrets) -> ConsumerConfig {
         let resource = &self.resource;
-        let filter = if resource.starts_with("srv/") { format!("{resource} {resource}/*") } else { resource.clone() };
+        let filter = if resource.starts_with("srv/") {
+            format!("{resource} {resource}/*")
+        } else {
+            resource.clone()
+        };
         ConsumerConfig {
-            filter: SubjectFilter::new(&filter).expect("the names of entries are valid in filters, and short enough"),
+            filter: SubjectFilter::new(&filter)
+                .expect("the names of entries are valid in filters, and short enough"),
             ack_timeout_ms: ACK_TIMEOUT_MS,
             max_attempts: 0,
             max_pending: 256,
@@ -417,15 +522,25 @@ impl WebHook {
 
     /// Whether its base URL leads to the node where it was registered, and not for example to a load balancer.
     pub(crate) fn names_its_node(&self) -> bool {
-        let Origin { base_url, member: Some(member) } = self.origin() else { return false };
-        let is_node =
-            |url: Endpoint| url.is_local() || url.host.parse::<IpAddr>().is_ok() || url.host.split('.').next() == Some(member.as_str());
+        let Origin {
+            base_url,
+            member: Some(member),
+        } = self.origin()
+        else {
+            return false;
+        };
+        let is_node = |url: Endpoint| {
+            url.is_local()
+                || url.host.parse::<IpAddr>().is_ok()
+                || url.host.split('.').next() == Some(member.as_str())
+        };
         Endpoint::parse(base_url).is_some_and(is_node)
     }
 
     /// The body of a notification about a changed record, which clients can read at `base_url`.
     pub(crate) fn notification(&self, base_url: &str, changed: &str) -> String {
-        serde_json::json!({ "name": self.name(), "uri": format!("{base_url}/{changed}") }).to_string()
+        serde_json::json!({ "name": self.name(), "uri": format!("{base_url}/{changed}") })
+            .to_string()
     }
 }
 
@@ -451,12 +566,16 @@ mod tests {
     fn the_encoding_of_web_hooks_is_as_released() {
         let state = r#"{"base_url": "http://a", "member": "web1", "since_ms": 7, "local_proof": "p", "is_signed": true, "parked": "gone"}"#;
         let state = serde_json::to_vec(&serde_json::from_str::<State>(state).unwrap()).unwrap();
-        let format = hivemind_types::testing::Format::new("web-hook", 1_u8).with::<super::super::secrets::HookSecrets>("Secrets");
+        let format = hivemind_types::testing::Format::new("web-hook", 1_u8)
+            .with::<super::super::secrets::HookSecrets>("Secrets");
         format.with_bytes("state", state).assert_unchanged();
     }
 
     fn origin() -> Origin {
-        Origin { base_url: "http://localhost:6553".to_owned(), member: NodeName::new("web1").ok() }
+        Origin {
+            base_url: "http://localhost:6553".to_owned(),
+            member: NodeName::new("web1").ok(),
+        }
     }
 
     fn parse(text: &str) -> Result<(WebHook, HookSecrets), WebHookError> {
@@ -479,59 +598,114 @@ mod tests {
     #[test]
     fn a_hook_keeps_the_fields_of_the_client_and_hides_secrets() {
         let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
-        let sent = format!(r#"{{"name":"a","endpoint":"http://u:p@h:1/x","secret":"{secret}","team":[1],"parked":"x"}}"#);
+        let sent = format!(
+            r#"{{"name":"a","endpoint":"http://u:p@h:1/x","secret":"{secret}","team":[1],"parked":"x"}}"#
+        );
         let (hook, secrets) = parse(&sent).unwrap();
         assert!(secrets.signing_key().is_some());
         assert_eq!(secrets.credentials.as_deref(), Some("u:p"));
         assert_eq!(stored(&hook), hook);
-        assert!(!["whsec", "u:p"].iter().any(|secret| String::from_utf8_lossy(&hook.body()).contains(secret)));
-        assert_eq!(hook.answer().to_string(), r#"{"endpoint":"http://***@h:1/x","name":"a","team":[1]}"#);
-        assert_eq!(hook.notification(&origin().base_url, "srv/dm/host1"), r#"{"name":"a","uri":"http://localhost:6553/srv/dm/host1"}"#);
-        assert_eq!(stored(&hook.clone().parked("it is off".to_owned())).answer().get("parked"), Some("it is off".into()));
+        assert!(
+            !["whsec", "u:p"]
+                .iter()
+                .any(|secret| String::from_utf8_lossy(&hook.body()).contains(secret))
+        );
+        assert_eq!(
+            hook.answer().to_string(),
+            r#"{"endpoint":"http://***@h:1/x","name":"a","team":[1]}"#
+        );
+        assert_eq!(
+            hook.notification(&origin().base_url, "srv/dm/host1"),
+            r#"{"name":"a","uri":"http://localhost:6553/srv/dm/host1"}"#
+        );
+        assert_eq!(
+            stored(&hook.clone().parked("it is off".to_owned()))
+                .answer()
+                .get("parked"),
+            Some("it is off".into())
+        );
         // The tool reads a hook, and sends it back.
-        let (again, unsent) =
-            WebHook::parse(hook.answer().to_string().as_bytes(), "srv/dm", Some(hook.id()), origin(), Timestamp(8)).unwrap();
-        assert_eq!((again.fields, unsent.or(secrets.clone(), Timestamp(8)).unwrap()), (hook.fields, secrets));
+        let (again, unsent) = WebHook::parse(
+            hook.answer().to_string().as_bytes(),
+            "srv/dm",
+            Some(hook.id()),
+            origin(),
+            Timestamp(8),
+        )
+        .unwrap();
+        assert_eq!(
+            (
+                again.fields,
+                unsent.or(secrets.clone(), Timestamp(8)).unwrap()
+            ),
+            (hook.fields, secrets)
+        );
     }
 
     #[test]
     fn the_same_name_and_endpoint_are_the_same_hook() {
         let id = |name: &str, endpoint: &str| {
-            let (hook, _) = parse(&format!(r#"{{"name":"{name}","endpoint":"{endpoint}"}}"#)).unwrap();
+            let (hook, _) =
+                parse(&format!(r#"{{"name":"{name}","endpoint":"{endpoint}"}}"#)).unwrap();
             (hook.key(), hook.consumer())
         };
         assert_eq!(id("a", "http://h/"), id("a", "http://h/"));
         assert_ne!(id("a", "http://h/"), id("b", "http://h/"));
         assert_ne!(id("a", "http://h/"), id("a", "http://h/2"));
         let at = |member: &str, endpoint: &str| {
-            let origin = Origin { member: NodeName::new(member).ok(), ..origin() };
+            let origin = Origin {
+                member: NodeName::new(member).ok(),
+                ..origin()
+            };
             let text = format!(r#"{{"name":"a","endpoint":"{endpoint}"}}"#);
-            WebHook::parse(text.as_bytes(), "app/dm", None, origin, Timestamp(7)).unwrap().0
+            WebHook::parse(text.as_bytes(), "app/dm", None, origin, Timestamp(7))
+                .unwrap()
+                .0
         };
         assert_eq!(at("web1", "http://h/").key(), at("web2", "http://h/").key());
-        assert_ne!(at("web1", "http://localhost/").key(), at("web2", "http://localhost/").key(), "two programs");
+        assert_ne!(
+            at("web1", "http://localhost/").key(),
+            at("web2", "http://localhost/").key(),
+            "two programs"
+        );
         // The tool resumes it through any node.
         let mut resumed = at("web2", "http://localhost/");
-        assert!(resumed.keep_origin_of(&at("web1", "http://localhost/")) && !resumed.keep_origin_of(&at("web1", "http://h/")));
+        assert!(
+            resumed.keep_origin_of(&at("web1", "http://localhost/"))
+                && !resumed.keep_origin_of(&at("web1", "http://h/"))
+        );
         assert_eq!(resumed.origin().member, NodeName::new("web1").ok());
     }
 
     #[test]
     fn only_the_node_can_mark_a_url_as_local() {
-        let (keys, other) = (Ed25519Keys::generate().unwrap(), Ed25519Keys::generate().unwrap());
+        let (keys, other) = (
+            Ed25519Keys::generate().unwrap(),
+            Ed25519Keys::generate().unwrap(),
+        );
         let (mut hook, _) = parse(r#"{"name":"a","endpoint":"http://localhost:1/"}"#).unwrap();
         assert!(!hook.is_local(&keys));
         hook.set_local(&keys);
         assert!(stored(&hook).is_local(&keys) && !hook.is_local(&other));
         hook.fields.insert("endpoint", "http://localhost:22/");
         assert!(!hook.is_local(&keys));
-        assert_eq!(WebHook::from_parts(&format!("srv/{}/web-hooks/a", "x".repeat(300)), &hook.body(), Revision(1)), None);
+        assert_eq!(
+            WebHook::from_parts(
+                &format!("srv/{}/web-hooks/a", "x".repeat(300)),
+                &hook.body(),
+                Revision(1)
+            ),
+            None
+        );
     }
 
     #[test]
     fn invalid_hooks_are_refused_with_the_field() {
         for text in ["", "{", "[]", "\"x\""] {
-            assert!(matches!(parse(text), Err(WebHookError::NotAnObject)), "{text}");
+            assert!(
+                matches!(parse(text), Err(WebHookError::NotAnObject)),
+                "{text}"
+            );
         }
         let field = |text: &str| match parse(text) {
             Err(WebHookError::Field { field }) => field,
@@ -540,9 +714,21 @@ mod tests {
         assert_eq!(field(r#"{"endpoint":"http://h/"}"#), "name");
         assert_eq!(field(r#"{"name":1,"endpoint":"http://h/"}"#), "name");
         assert_eq!(field(r#"{"name":"a"}"#), "endpoint");
-        assert_eq!(field(r#"{"name":"a","endpoint":"http://h/","secret":1}"#), "secret");
-        assert!(matches!(parse(r#"{"name":"a","endpoint":"ftp://h/"}"#), Err(WebHookError::ReceiverUrl(_))));
-        assert!(matches!(parse(r#"{"name":"a","endpoint":"http://h/","secret":"short"}"#), Err(WebHookError::Secret(_))));
-        assert!(matches!(parse(r#"{"name":"a","endpoint":"http://h/","@state":{}}"#), Err(WebHookError::ReservedField)));
+        assert_eq!(
+            field(r#"{"name":"a","endpoint":"http://h/","secret":1}"#),
+            "secret"
+        );
+        assert!(matches!(
+            parse(r#"{"name":"a","endpoint":"ftp://h/"}"#),
+            Err(WebHookError::ReceiverUrl(_))
+        ));
+        assert!(matches!(
+            parse(r#"{"name":"a","endpoint":"http://h/","secret":"short"}"#),
+            Err(WebHookError::Secret(_))
+        ));
+        assert!(matches!(
+            parse(r#"{"name":"a","endpoint":"http://h/","@state":{}}"#),
+            Err(WebHookError::ReservedField)
+        ));
     }
 }

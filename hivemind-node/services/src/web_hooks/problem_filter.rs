@@ -39,9 +39,14 @@ impl ProblemFilter {
             Some(name) => serde_json::from_value(name).map_err(|_| ProblemFilterError::Severity)?,
         };
         let json = fields.get_json(DELAY).unwrap_or("null");
-        let seconds: Option<u64> = decode_body(json.as_bytes()).map_err(|_| ProblemFilterError::Delay)?;
+        let seconds: Option<u64> =
+            decode_body(json.as_bytes()).map_err(|_| ProblemFilterError::Delay)?;
         let delay = seconds.map_or(DEFAULT_DELAY, Duration::from_secs);
-        if delay > MAX_DELAY { Err(ProblemFilterError::Delay) } else { Ok(ProblemFilter { severity, delay }) }
+        if delay > MAX_DELAY {
+            Err(ProblemFilterError::Delay)
+        } else {
+            Ok(ProblemFilter { severity, delay })
+        }
     }
 
     pub(super) fn write_to(self, fields: &mut JsonObject) {

@@ -72,7 +72,9 @@ impl ReceiverUrl {
         if !is_tls && !url.has_scheme("http") {
             return Err(ReceiverUrlError::Scheme);
         }
-        let Ok(Some(port @ 1..)) = url.port() else { return Err(ReceiverUrlError::NotAUrl) };
+        let Ok(Some(port @ 1..)) = url.port() else {
+            return Err(ReceiverUrlError::NotAUrl);
+        };
         let path = url.request_target();
         // Otherwise, each delivery would fail.
         if path.parse::<Uri>().is_err() {
@@ -95,26 +97,49 @@ impl ReceiverUrl {
 
     /// The scheme, host and port.
     pub(super) fn server(&self) -> String {
-        format!("{}://{}:{}", if self.is_tls { "https" } else { "http" }, self.host, self.port)
+        format!(
+            "{}://{}:{}",
+            if self.is_tls { "https" } else { "http" },
+            self.host,
+            self.port
+        )
     }
 
     /// Whether only programs on the same machine can reach it.
     pub(super) fn is_local(&self) -> bool {
-        Endpoint { host: self.host.clone(), port: None }.is_local()
+        Endpoint {
+            host: self.host.clone(),
+            port: None,
+        }
+        .is_local()
     }
 
     /// The addresses of the host that the rules allow.
     ///
     /// # Errors
     /// Why there are none.
-    pub async fn resolve(&self, rules: &AddressRules, is_slow: bool) -> Result<Vec<SocketAddr>, ConnectError> {
+    pub async fn resolve(
+        &self,
+        rules: &AddressRules,
+        is_slow: bool,
+    ) -> Result<Vec<SocketAddr>, ConnectError> {
         let addresses = match self.host.parse::<IpAddr>() {
             Ok(address) => vec![SocketAddr::new(address, self.port)],
             // RFC 6761, section 6.3.
-            Err(_) if self.is_local() => vec![(Ipv4Addr::LOCALHOST, self.port).into(), (Ipv6Addr::LOCALHOST, self.port).into()],
+            Err(_) if self.is_local() => vec![
+                (Ipv4Addr::LOCALHOST, self.port).into(),
+                (Ipv6Addr::LOCALHOST, self.port).into(),
+            ],
             Err(_) => {
-                let addresses = lookup((self.host.clone(), self.port), if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS }).await;
-                addresses.map_err(|source| ConnectError::Unresolved { host: self.host.clone(), source })?
+                let addresses = lookup(
+                    (self.host.clone(), self.port),
+                    if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS },
+                )
+                .await;
+                addresses.map_err(|source| ConnectError::Unresolved {
+                    host: self.host.clone(),
+                    source,
+                })?
             }
         };
         let mut refusal = None;
@@ -127,7 +152,11 @@ impl ReceiverUrl {
         };
         let allowed: Vec<SocketAddr> = addresses.into_iter().filter(is_allowed).collect();
         match refusal {
-            Some(refusal) if allowed.is_empty() || matches!(refusal, ForbiddenAddress::OwnPort(_)) => Err(refusal.into()),
+            Some(refusal)
+                if allowed.is_empty() || matches!(refusal, ForbiddenAddress::OwnPort(_)) =>
+            {
+                Err(refusal.into())
+            }
             _ => Ok(allowed),
         }
     }
@@ -136,10 +165,19 @@ impl ReceiverUrl {
     ///
     /// # Errors
     /// [`ConnectError`].
-    pub(super) async fn connect(&self, rules: &AddressRules, is_slow: bool) -> Result<TcpStream, ConnectError> {
+    pub(super) async fn connect(
+        &self,
+        rules: &AddressRules,
+        is_slow: bool,
+    ) -> Result<TcpStream, ConnectError> {
         // The checked addresses are the ones that are used: a second lookup could return others.
         let addresses = self.resolve(rules, is_slow).await?;
-        connect(&addresses).await.map_err(|source| ConnectError::Unreachable { address: self.authority.clone(), source })
+        connect(&addresses)
+            .await
+            .map_err(|source| ConnectError::Unreachable {
+                address: self.authority.clone(),
+                source,
+            })
     }
 }
 
@@ -159,7 +197,9 @@ pub enum ForbiddenAddress {
         "{0} is a loopback address; only a client on the same machine as its hivemind node can use one, and only this node delivers to it"
     )]
     Loopback(IpAddr),
-    #[error("{0} is a link-local, multicast or unspecified address, or belongs to a metadata service; use another one")]
+    #[error(
+        "{0} is a link-local, multicast or unspecified address, or belongs to a metadata service; use another one"
+    )]
     Special(IpAddr),
     #[error("{0} is hivemind itself; use the port of your program")]
     OwnPort(SocketAddr),
@@ -193,8 +233,19 @@ impl AddressRules {
     fn check(&self, address: SocketAddr) -> Result<(), ForbiddenAddress> {
         let ip = address.ip().to_canonical();
         let is_special = match ip {
-            IpAddr::V4(ip) => ip.is_link_local() || ip.is_multicast() || ip.is_broadcast() || ip.octets()[0] == 0 || ip == ALIBABA_METADATA,
-            IpAddr::V6(ip) => ip.is_unicast_link_local() || ip.is_multicast() || ip.is_unspecified() || ip == EC2_METADATA,
+            IpAddr::V4(ip) => {
+                ip.is_link_local()
+                    || ip.is_multicast()
+                    || ip.is_broadcast()
+                    || ip.octets()[0] == 0
+                    || ip == ALIBABA_METADATA
+            }
+            IpAddr::V6(ip) => {
+                ip.is_unicast_link_local()
+                    || ip.is_multicast()
+                    || ip.is_unspecified()
+                    || ip == EC2_METADATA
+            }
         };
         if is_special {
             return Err(ForbiddenAddress::Special(ip));
@@ -216,34 +267,86 @@ mod tests {
     #[test]
     fn a_url_has_a_host_a_port_and_perhaps_credentials() {
         let endpoint = ReceiverUrl::parse("https://user:p%40ss@[2001:db8::1]/a?b=c").unwrap();
-        assert_eq!((endpoint.host.as_str(), endpoint.port, endpoint.path.as_str()), ("2001:db8::1", 443, "/a?b=c"));
-        assert_eq!((endpoint.authority.as_str(), endpoint.credentials.as_deref()), ("[2001:db8::1]", Some("user:p%40ss")));
-        assert_eq!(ReceiverUrl::parse("http://h:4322").map(|endpoint| (endpoint.port, endpoint.path)), Ok((4322, "/".to_owned())));
-        for (url, path) in [("http://h?token=x", "/?token=x"), ("http://h:1?", "/?"), ("http://h#a", "/"), ("http://h//a?b#c", "//a?b")] {
+        assert_eq!(
+            (
+                endpoint.host.as_str(),
+                endpoint.port,
+                endpoint.path.as_str()
+            ),
+            ("2001:db8::1", 443, "/a?b=c")
+        );
+        assert_eq!(
+            (endpoint.authority.as_str(), endpoint.credentials.as_deref()),
+            ("[2001:db8::1]", Some("user:p%40ss"))
+        );
+        assert_eq!(
+            ReceiverUrl::parse("http://h:4322").map(|endpoint| (endpoint.port, endpoint.path)),
+            Ok((4322, "/".to_owned()))
+        );
+        for (url, path) in [
+            ("http://h?token=x", "/?token=x"),
+            ("http://h:1?", "/?"),
+            ("http://h#a", "/"),
+            ("http://h//a?b#c", "//a?b"),
+        ] {
             assert_eq!(ReceiverUrl::parse(url).unwrap().path, path);
             assert!(path.parse::<Uri>().is_ok(), "{path}");
         }
-        for invalid in ["", "h", "/x", "http://", "http://:1/", "http://h:0/", "http://h:99999/", "http://a b/", "file:///etc/passwd"] {
+        for invalid in [
+            "",
+            "h",
+            "/x",
+            "http://",
+            "http://:1/",
+            "http://h:0/",
+            "http://h:99999/",
+            "http://a b/",
+            "file:///etc/passwd",
+        ] {
             assert!(ReceiverUrl::parse(invalid).is_err(), "{invalid}");
         }
-        assert_eq!(ReceiverUrl::parse("ftp://h/"), Err(ReceiverUrlError::Scheme));
-        assert_eq!(ReceiverUrl::parse(&format!("http://h/{}", "x".repeat(MAX_URL_BYTES))), Err(ReceiverUrlError::TooLong));
+        assert_eq!(
+            ReceiverUrl::parse("ftp://h/"),
+            Err(ReceiverUrlError::Scheme)
+        );
+        assert_eq!(
+            ReceiverUrl::parse(&format!("http://h/{}", "x".repeat(MAX_URL_BYTES))),
+            Err(ReceiverUrlError::TooLong)
+        );
     }
 
     #[test]
     fn an_address_must_be_one_that_the_client_may_reach() {
         let check = |allows_loopback, address: &str| {
-            AddressRules { allows_loopback, own_ports: vec![6553] }
-                .check(address.parse().unwrap())
-                .err()
-                .map(|error| std::mem::discriminant(&error))
+            AddressRules {
+                allows_loopback,
+                own_ports: vec![6553],
+            }
+            .check(address.parse().unwrap())
+            .err()
+            .map(|error| std::mem::discriminant(&error))
         };
         let ip = IpAddr::from([0; 4]);
-        let (loopback, special) = (ForbiddenAddress::Loopback(ip), ForbiddenAddress::Special(ip));
-        let [loopback, special] = [loopback, special].map(|error| Some(std::mem::discriminant(&error)));
-        let own_port = Some(std::mem::discriminant(&ForbiddenAddress::OwnPort(([0; 4], 0).into())));
-        for address in ["127.0.0.1:80", "127.8.9.1:80", "[::1]:80", "[::ffff:127.0.0.1]:80"] {
-            assert_eq!((check(false, address), check(true, address)), (loopback, None), "{address}");
+        let (loopback, special) = (
+            ForbiddenAddress::Loopback(ip),
+            ForbiddenAddress::Special(ip),
+        );
+        let [loopback, special] =
+            [loopback, special].map(|error| Some(std::mem::discriminant(&error)));
+        let own_port = Some(std::mem::discriminant(&ForbiddenAddress::OwnPort(
+            ([0; 4], 0).into(),
+        )));
+        for address in [
+            "127.0.0.1:80",
+            "127.8.9.1:80",
+            "[::1]:80",
+            "[::ffff:127.0.0.1]:80",
+        ] {
+            assert_eq!(
+                (check(false, address), check(true, address)),
+                (loopback, None),
+                "{address}"
+            );
         }
         for address in [
             "169.254.169.254:80",
@@ -259,15 +362,30 @@ mod tests {
         ] {
             assert_eq!(check(true, address), special, "{address}");
         }
-        assert_eq!((check(true, "127.0.0.1:6553"), check(true, "192.0.2.1:6553")), (own_port, None));
+        assert_eq!(
+            (check(true, "127.0.0.1:6553"), check(true, "192.0.2.1:6553")),
+            (own_port, None)
+        );
         assert_eq!(check(false, "10.0.0.1:80"), None);
     }
 
     #[tokio::test]
     async fn the_resolved_addresses_count_not_the_name() {
         let endpoint = ReceiverUrl::parse("http://localhost:1/").unwrap();
-        let rules = |allows_loopback| AddressRules { allows_loopback, own_ports: Vec::new() };
-        assert!(matches!(endpoint.resolve(&rules(false), false).await, Err(ConnectError::Forbidden(ForbiddenAddress::Loopback(_)))));
-        assert!(!endpoint.resolve(&rules(true), false).await.unwrap().is_empty());
+        let rules = |allows_loopback| AddressRules {
+            allows_loopback,
+            own_ports: Vec::new(),
+        };
+        assert!(matches!(
+            endpoint.resolve(&rules(false), false).await,
+            Err(ConnectError::Forbidden(ForbiddenAddress::Loopback(_)))
+        ));
+        assert!(
+            !endpoint
+                .resolve(&rules(true), false)
+                .await
+                .unwrap()
+                .is_empty()
+        );
     }
 }

@@ -11,7 +11,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
-use hivemind_net::http::{Connection, HeaderMap, HttpSender, Request, SendError, StatusCode, header};
+use hivemind_net::http::{
+    Connection, HeaderMap, HttpSender, Request, SendError, StatusCode, header,
+};
 use percent_encoding::percent_decode_str;
 use ring::hmac;
 use thiserror::Error;
@@ -74,12 +76,21 @@ pub(super) enum AttemptError {
 impl AttemptError {
     /// Whether further attempts are useless.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, AttemptError::Status(StatusCode::GONE, _) | AttemptError::OtherServer | AttemptError::LostSecret)
+        matches!(
+            self,
+            AttemptError::Status(StatusCode::GONE, _)
+                | AttemptError::OtherServer
+                | AttemptError::LostSecret
+        )
     }
 
     /// The shortest pause before the next attempt.
     pub(super) fn retry_after(&self) -> Duration {
-        if let AttemptError::Status(_, pause) = self { *pause } else { Duration::ZERO }
+        if let AttemptError::Status(_, pause) = self {
+            *pause
+        } else {
+            Duration::ZERO
+        }
     }
 }
 
@@ -101,7 +112,10 @@ pub(super) struct NotificationSender {
 
 impl Default for NotificationSender {
     fn default() -> Self {
-        NotificationSender { http: HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES), idle: Arc::new(Semaphore::new(MAX_IDLE)) }
+        NotificationSender {
+            http: HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES),
+            idle: Arc::new(Semaphore::new(MAX_IDLE)),
+        }
     }
 }
 
@@ -120,7 +134,11 @@ impl NotificationSender {
     /// [`AttemptError`]. The receiver may have got the notification.
     pub(super) async fn send(
         &self,
-        Receiver { url, rules, connection: kept }: &mut Receiver,
+        Receiver {
+            url,
+            rules,
+            connection: kept,
+        }: &mut Receiver,
         notification: &Notification,
         secrets: &HookSecrets,
         now: Timestamp,
@@ -134,18 +152,29 @@ impl NotificationSender {
             {
                 return Ok::<_, AttemptError>((connection, answer));
             }
-            let mut connection = self.http.open(url.connect(rules, is_slow).await?, url.is_tls.then_some(&url.host)).await?;
+            let mut connection = self
+                .http
+                .open(
+                    url.connect(rules, is_slow).await?,
+                    url.is_tls.then_some(&url.host),
+                )
+                .await?;
             let answer = connection.send(request).await?;
             Ok((connection, answer))
         };
-        let (mut connection, answer) = timeout(ATTEMPT_TIMEOUT, attempt).await.unwrap_or(Err(AttemptError::Timeout))?;
+        let (mut connection, answer) = timeout(ATTEMPT_TIMEOUT, attempt)
+            .await
+            .unwrap_or(Err(AttemptError::Timeout))?;
         let (status, pause) = (answer.status, retry_after(&answer.headers, now));
         let is_read = timeout(ANSWER_TIMEOUT, answer.skip_body()).await.is_ok();
         if status.is_redirection() {
             return Err(AttemptError::Redirect(status));
         }
         if !status.is_success() {
-            return Err(AttemptError::Status(status, pause.unwrap_or_default().min(MAX_RETRY_AFTER)));
+            return Err(AttemptError::Status(
+                status,
+                pause.unwrap_or_default().min(MAX_RETRY_AFTER),
+            ));
         }
         if is_read && let Ok(permit) = Arc::clone(&self.idle).try_acquire_owned() {
             connection.close_if_idle(IDLE_TIME, permit);
@@ -158,11 +187,24 @@ impl NotificationSender {
 /// The time in the header `Retry-After`, which has seconds or a date (RFC 9110, section 10.2.3).
 fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
     let text = headers.get(header::RETRY_AFTER)?.to_str().ok()?.trim();
-    let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(UNIX_EPOCH + Duration::from_millis(now.0)).ok();
-    text.parse().ok().map(Duration::from_secs).or_else(until_date)
+    let until_date = || {
+        httpdate::parse_http_date(text)
+            .ok()?
+            .duration_since(UNIX_EPOCH + Duration::from_millis(now.0))
+            .ok()
+    };
+    text.parse()
+        .ok()
+        .map(Duration::from_secs)
+        .or_else(until_date)
 }
 
-fn request(url: &ReceiverUrl, notification: &Notification, secrets: &HookSecrets, now: Timestamp) -> Request<String> {
+fn request(
+    url: &ReceiverUrl,
+    notification: &Notification,
+    secrets: &HookSecrets,
+    now: Timestamp,
+) -> Request<String> {
     let Notification { id, revision, body } = notification;
     let timestamp = (now.0 / 1000).to_string();
     let mut request = url
@@ -171,15 +213,36 @@ fn request(url: &ReceiverUrl, notification: &Notification, secrets: &HookSecrets
         .header(REVISION_HEADER, revision.0)
         .header("webhook-id", id)
         .header("webhook-timestamp", &timestamp);
-    let sign = |key| format!("v1,{}", STANDARD.encode(hmac::sign(&key, format!("{id}.{timestamp}.{body}").as_bytes())));
-    let signatures: Vec<String> = secrets.signing_key().into_iter().chain(secrets.former_key(now)).map(sign).collect();
+    let sign = |key| {
+        format!(
+            "v1,{}",
+            STANDARD.encode(hmac::sign(
+                &key,
+                format!("{id}.{timestamp}.{body}").as_bytes()
+            ))
+        )
+    };
+    let signatures: Vec<String> = secrets
+        .signing_key()
+        .into_iter()
+        .chain(secrets.former_key(now))
+        .map(sign)
+        .collect();
     if !signatures.is_empty() {
         request = request.header("webhook-signature", signatures.join(" "));
     }
     if let Some(credentials) = &secrets.credentials {
-        request = request.header("authorization", format!("Basic {}", STANDARD.encode(Vec::from_iter(percent_decode_str(credentials)))));
+        request = request.header(
+            "authorization",
+            format!(
+                "Basic {}",
+                STANDARD.encode(Vec::from_iter(percent_decode_str(credentials)))
+            ),
+        );
     }
-    request.body(body.clone()).expect("the parts of a URL are valid in headers")
+    request
+        .body(body.clone())
+        .expect("the parts of a URL are valid in headers")
 }
 
 #[cfg(test)]
@@ -195,27 +258,66 @@ mod tests {
             body: r#"{"test": 2432232314}"#.to_owned(),
         };
         let url = ReceiverUrl::parse("http://u:p%40ss@h/x").unwrap();
-        let secrets = HookSecrets::new(Some("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".to_owned()), &url).unwrap();
+        let secrets = HookSecrets::new(
+            Some("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".to_owned()),
+            &url,
+        )
+        .unwrap();
         let request = request(&url, &notification, &secrets, Timestamp(1_614_265_330_999));
         let header = |name: &str| request.headers()[name].to_str().unwrap();
-        assert_eq!(header("webhook-signature"), "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
-        assert_eq!((header("webhook-timestamp"), header("hivemind-revision")), ("1614265330", "17"));
-        assert_eq!(header("authorization"), format!("Basic {}", STANDARD.encode("u:p@ss")));
+        assert_eq!(
+            header("webhook-signature"),
+            "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="
+        );
+        assert_eq!(
+            (header("webhook-timestamp"), header("hivemind-revision")),
+            ("1614265330", "17")
+        );
+        assert_eq!(
+            header("authorization"),
+            format!("Basic {}", STANDARD.encode("u:p@ss"))
+        );
 
         let new = HookSecrets::new(Some("A".repeat(32)), &url).unwrap();
         // A program sends the new secret again at each start.
-        let rotated = new.clone().or(secrets, Timestamp(1_614_265_330_000)).and_then(|rotated| new.or(rotated, Timestamp(0))).unwrap();
+        let rotated = new
+            .clone()
+            .or(secrets, Timestamp(1_614_265_330_000))
+            .and_then(|rotated| new.or(rotated, Timestamp(0)))
+            .unwrap();
         let stored = HookSecrets::of(Some(&rotated.to_reader_secret()));
-        let signatures =
-            |now| super::request(&url, &notification, &stored, Timestamp(now)).headers()["webhook-signature"].to_str().unwrap().to_owned();
-        assert_eq!(signatures(1_614_265_330_999).split_once(' ').unwrap().1, header("webhook-signature"));
-        assert!(!signatures(1_614_265_330_000 + 86_400_000).contains(' '), "the former secret ends after a day");
+        let signatures = |now| {
+            super::request(&url, &notification, &stored, Timestamp(now)).headers()["webhook-signature"].to_str().unwrap().to_owned()
+        };
+        assert_eq!(
+            signatures(1_614_265_330_999).split_once(' ').unwrap().1,
+            header("webhook-signature")
+        );
+        assert!(
+            !signatures(1_614_265_330_000 + 86_400_000).contains(' '),
+            "the former secret ends after a day"
+        );
     }
 
     #[test]
     fn retry_after_has_seconds_or_a_date() {
-        let pause = |text: &str| retry_after(&HeaderMap::from_iter([(header::RETRY_AFTER, text.parse().unwrap())]), Timestamp(30_000));
-        assert_eq!([pause("60"), pause("Thu, 01 Jan 1970 00:01:30 GMT")], [Some(Duration::from_mins(1)); 2]);
-        assert_eq!([pause("soon"), pause("-1"), pause("Thu, 01 Jan 1970 00:00:00 GMT")], [None; 3]);
+        let pause = |text: &str| {
+            retry_after(
+                &HeaderMap::from_iter([(header::RETRY_AFTER, text.parse().unwrap())]),
+                Timestamp(30_000),
+            )
+        };
+        assert_eq!(
+            [pause("60"), pause("Thu, 01 Jan 1970 00:01:30 GMT")],
+            [Some(Duration::from_mins(1)); 2]
+        );
+        assert_eq!(
+            [
+                pause("soon"),
+                pause("-1"),
+                pause("Thu, 01 Jan 1970 00:00:00 GMT")
+            ],
+            [None; 3]
+        );
     }
 }

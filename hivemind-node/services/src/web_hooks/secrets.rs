@@ -48,7 +48,9 @@ struct Stored {
 
 /// Why a text cannot be the secret of a web-hook. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("it must be `whsec_` and then 24 to 64 bytes in Base64; create one: echo whsec_$(openssl rand -base64 32)")]
+#[error(
+    "it must be `whsec_` and then 24 to 64 bytes in Base64; create one: echo whsec_$(openssl rand -base64 32)"
+)]
 pub struct SecretError;
 
 /// A client wants to keep secrets that it may not keep. The caller is at fault.
@@ -60,8 +62,15 @@ pub struct MissingSecret;
 
 fn parse_key(secret: &str) -> Result<hmac::Key, SecretError> {
     let text = secret.strip_prefix("whsec_").unwrap_or(secret);
-    let key = STANDARD.decode(text).or_else(|_| STANDARD_NO_PAD.decode(text)).map_err(|_| SecretError)?;
-    if KEY_BYTES.contains(&key.len()) { Ok(hmac::Key::new(hmac::HMAC_SHA256, &key)) } else { Err(SecretError) }
+    let key = STANDARD
+        .decode(text)
+        .or_else(|_| STANDARD_NO_PAD.decode(text))
+        .map_err(|_| SecretError)?;
+    if KEY_BYTES.contains(&key.len()) {
+        Ok(hmac::Key::new(hmac::HMAC_SHA256, &key))
+    } else {
+        Err(SecretError)
+    }
 }
 
 impl HookSecrets {
@@ -71,7 +80,13 @@ impl HookSecrets {
     /// [`SecretError`].
     pub(super) fn new(secret: Option<String>, url: &ReceiverUrl) -> Result<Self, SecretError> {
         secret.as_deref().map(parse_key).transpose()?;
-        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server(), former: None, query: None })
+        Ok(HookSecrets {
+            secret,
+            credentials: url.credentials.clone(),
+            server: url.server(),
+            former: None,
+            query: None,
+        })
     }
 
     /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A new secret begins a rotation.
@@ -79,28 +94,49 @@ impl HookSecrets {
     /// # Errors
     /// `MissingSecret`: they were for another server, or are lost.
     pub fn or(self, former: HookSecrets, now: Timestamp) -> Result<Self, MissingSecret> {
-        let (is_hidden, keeps_secret) = (self.credentials.as_deref() == Some(HIDDEN), self.secret.is_none() && former.secret.is_some());
+        let (is_hidden, keeps_secret) = (
+            self.credentials.as_deref() == Some(HIDDEN),
+            self.secret.is_none() && former.secret.is_some(),
+        );
         if (is_hidden || keeps_secret) && self.server != former.server {
             return Err(MissingSecret);
         }
-        let credentials = if is_hidden { former.credentials } else { self.credentials };
+        let credentials = if is_hidden {
+            former.credentials
+        } else {
+            self.credentials
+        };
         let replaced = match (&self.secret, &former.secret) {
             _ if self.server != former.server => None,
-            (Some(new), Some(old)) if new != old => Some((old.clone(), Timestamp(now.0.saturating_add(ROTATION_MS)))),
+            (Some(new), Some(old)) if new != old => {
+                Some((old.clone(), Timestamp(now.0.saturating_add(ROTATION_MS))))
+            }
             _ => former.former,
         };
-        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server, former: replaced, query: self.query })
+        Ok(HookSecrets {
+            secret: self.secret.or(former.secret),
+            credentials,
+            server: self.server,
+            former: replaced,
+            query: self.query,
+        })
     }
 
     /// Whether the client has sent a secret or credentials.
     pub fn are_new(&self) -> bool {
-        self.secret.is_some() || self.credentials.as_deref().is_some_and(|credentials| credentials != HIDDEN)
+        self.secret.is_some()
+            || self
+                .credentials
+                .as_deref()
+                .is_some_and(|credentials| credentials != HIDDEN)
     }
 
     /// Whether the client has sent another secret or other credentials than these.
     pub fn would_replace(&self, former: &HookSecrets) -> bool {
         let has_other_secret = self.secret.is_some() && self.secret != former.secret;
-        has_other_secret || (self.credentials.as_deref() != Some(HIDDEN) && self.credentials != former.credentials)
+        has_other_secret
+            || (self.credentials.as_deref() != Some(HIDDEN)
+                && self.credentials != former.credentials)
     }
 
     /// Adds the query of this URL. Secrets for another server stay bound to that one.
@@ -113,27 +149,53 @@ impl HookSecrets {
 
     /// Whether this URL may get them.
     pub(super) fn are_for(&self, url: &ReceiverUrl) -> bool {
-        self.server == url.server() || (self.secret.is_none() && self.credentials.is_none() && self.query.is_none())
+        self.server == url.server()
+            || (self.secret.is_none() && self.credentials.is_none() && self.query.is_none())
     }
 
     pub(super) fn signing_key(&self) -> Option<hmac::Key> {
-        self.secret.as_deref().and_then(|secret| parse_key(secret).ok())
+        self.secret
+            .as_deref()
+            .and_then(|secret| parse_key(secret).ok())
     }
 
     /// The key that receivers may still use during a rotation.
     pub(super) fn former_key(&self, now: Timestamp) -> Option<hmac::Key> {
-        self.former.as_ref().filter(|(_, until)| now < *until).and_then(|(secret, _)| parse_key(secret).ok())
+        self.former
+            .as_ref()
+            .filter(|(_, until)| now < *until)
+            .and_then(|(secret, _)| parse_key(secret).ok())
     }
 
     /// The secrets of a consumer.
     pub fn of(secret: Option<&ReaderSecret>) -> Self {
         let stored = secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok());
-        stored.map(|Stored { secrets, former, query }| HookSecrets { former, query, ..secrets }).unwrap_or_default()
+        stored
+            .map(
+                |Stored {
+                     secrets,
+                     former,
+                     query,
+                 }| HookSecrets {
+                    former,
+                    query,
+                    ..secrets
+                },
+            )
+            .unwrap_or_default()
     }
 
     pub(crate) fn to_reader_secret(&self) -> ReaderSecret {
-        let stored = Stored { secrets: self.clone(), former: self.former.clone(), query: self.query.clone() };
-        ReaderSecret::from(serde_json::to_string(&stored).expect("texts are valid in JSON").as_str())
+        let stored = Stored {
+            secrets: self.clone(),
+            former: self.former.clone(),
+            query: self.query.clone(),
+        };
+        ReaderSecret::from(
+            serde_json::to_string(&stored)
+                .expect("texts are valid in JSON")
+                .as_str(),
+        )
     }
 }
 
@@ -149,11 +211,28 @@ mod tests {
 
     #[test]
     fn a_secret_has_at_least_24_bytes() {
-        for valid in ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"] {
-            assert!(HookSecrets::new(Some(valid.to_owned()), &url("http://h/")).unwrap().signing_key().is_some());
+        for valid in [
+            "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
+            "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
+        ] {
+            assert!(
+                HookSecrets::new(Some(valid.to_owned()), &url("http://h/"))
+                    .unwrap()
+                    .signing_key()
+                    .is_some()
+            );
         }
-        for invalid in ["", "secret", "whsec_", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLa!!"] {
-            assert_eq!(HookSecrets::new(Some(invalid.to_owned()), &url("http://h/")), Err(SecretError), "{invalid}");
+        for invalid in [
+            "",
+            "secret",
+            "whsec_",
+            "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLa!!",
+        ] {
+            assert_eq!(
+                HookSecrets::new(Some(invalid.to_owned()), &url("http://h/")),
+                Err(SecretError),
+                "{invalid}"
+            );
         }
     }
 
@@ -164,11 +243,26 @@ mod tests {
     #[test]
     fn secrets_stay_with_their_server() {
         let sent = |text: &str| HookSecrets::new(None, &url(text)).unwrap();
-        let former = HookSecrets { secret: Some("s".to_owned()), ..sent("http://u:p@h/") };
-        assert_eq!(sent("http://***@h/other").or(former.clone(), Timestamp(0)), Ok(former.clone()));
-        assert_eq!(sent("http://h/").or(former.clone(), Timestamp(0)), Ok(HookSecrets { credentials: None, ..former.clone() }));
+        let former = HookSecrets {
+            secret: Some("s".to_owned()),
+            ..sent("http://u:p@h/")
+        };
+        assert_eq!(
+            sent("http://***@h/other").or(former.clone(), Timestamp(0)),
+            Ok(former.clone())
+        );
+        assert_eq!(
+            sent("http://h/").or(former.clone(), Timestamp(0)),
+            Ok(HookSecrets {
+                credentials: None,
+                ..former.clone()
+            })
+        );
         for other in ["http://***@x/", "http://h:81/", "https://h/"] {
-            assert_eq!(sent(other).or(former.clone(), Timestamp(0)), Err(MissingSecret));
+            assert_eq!(
+                sent(other).or(former.clone(), Timestamp(0)),
+                Err(MissingSecret)
+            );
             assert!(!former.are_for(&url(other)));
         }
         assert_eq!(HookSecrets::of(Some(&former.to_reader_secret())), former);

@@ -22,10 +22,22 @@ pub struct DelivererSettings {
 impl DelivererSettings {
     /// The URL of this node that replaces the one of a failed node, if possible with the same scheme. Others reach this node at `own_ip`.
     pub(super) fn url_instead_of(&self, failed: &str, own_ip: Option<IpAddr>) -> Option<String> {
-        let same_scheme = self.own_api.iter().filter(|(scheme, _)| failed.starts_with(&format!("{scheme}:")));
-        let (scheme, address) = same_scheme.min_by_key(|(_, address)| address.ip().is_loopback()).or(self.own_api.first())?;
-        let ip = if address.ip().is_unspecified() { own_ip? } else { address.ip() };
-        Some(format!("{scheme}://{}", SocketAddr::new(ip, address.port())))
+        let same_scheme = self
+            .own_api
+            .iter()
+            .filter(|(scheme, _)| failed.starts_with(&format!("{scheme}:")));
+        let (scheme, address) = same_scheme
+            .min_by_key(|(_, address)| address.ip().is_loopback())
+            .or(self.own_api.first())?;
+        let ip = if address.ip().is_unspecified() {
+            own_ip?
+        } else {
+            address.ip()
+        };
+        Some(format!(
+            "{scheme}://{}",
+            SocketAddr::new(ip, address.port())
+        ))
     }
 }
 
@@ -38,7 +50,12 @@ pub(crate) struct DeliveryCounters {
 
 impl DeliveryCounters {
     pub(super) fn count(&self, is_delivered: bool) {
-        if is_delivered { &self.delivered } else { &self.failed }.fetch_add(1, Ordering::Relaxed);
+        if is_delivered {
+            &self.delivered
+        } else {
+            &self.failed
+        }
+        .fetch_add(1, Ordering::Relaxed);
     }
 }
 

@@ -22,14 +22,22 @@ impl WebHookTask {
     pub fn start(node: NodeHandle, settings: DelivererSettings) -> Self {
         let (stop, stopped) = oneshot::channel();
         let (deliveries, tasks) = (WebHookDeliveries::new(settings), TaskTracker::new());
-        let (shared, workers, mut supervisor) = (deliveries.clone(), tasks.clone(), node.supervisor("assigns web-hooks"));
+        let (shared, workers, mut supervisor) = (
+            deliveries.clone(),
+            tasks.clone(),
+            node.supervisor("assigns web-hooks"),
+        );
         tasks.spawn(async move {
             tokio::select! {
                 () = async { while supervisor.must_restart(shared.clone().run(node.clone(), workers.clone()), node.stopping()).await {} } => {}
                 _ = stopped => {}
             }
         });
-        WebHookTask { deliveries, stop, tasks }
+        WebHookTask {
+            deliveries,
+            stop,
+            tasks,
+        }
     }
 
     /// What the routes of the HTTP server need.
@@ -46,6 +54,9 @@ impl WebHookTask {
 
 impl fmt::Debug for WebHookTask {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("WebHookTask").field("settings", self.deliveries.settings()).finish_non_exhaustive()
+        formatter
+            .debug_struct("WebHookTask")
+            .field("settings", self.deliveries.settings())
+            .finish_non_exhaustive()
     }
 }

@@ -16,33 +16,62 @@ pub(super) fn is_due(hook: &WebHook, view: &View) -> bool {
 }
 
 /// Makes the changes that are due for the hook with this key.
-pub(super) async fn rewrite(node: &NodeHandle, region: &RegionClient, key: &Subject) -> Result<(), ClientError> {
+pub(super) async fn rewrite(
+    node: &NodeHandle,
+    region: &RegionClient,
+    key: &Subject,
+) -> Result<(), ClientError> {
     let filter = SubjectFilter::new(key.as_str()).expect("the key of a hook is a valid filter");
-    let query = Query::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 };
-    let Some(record) = region.page(&query, Consistency::Latest).await?.records.pop() else { return Ok(()) };
+    let query = Query::Newest {
+        stream: table(),
+        filter,
+        prefix: String::new(),
+        after: None,
+        limit: 1,
+    };
+    let Some(record) = region
+        .page(&query, Consistency::Latest)
+        .await?
+        .records
+        .pop()
+    else {
+        return Ok(());
+    };
     // In a view that is older than the record, a new credential would look like a revoked one.
     node.read().await.map_err(|_| ClientError::Unavailable)?;
     let view = node.view().ok_or(ClientError::Unavailable)?;
-    let Some(mut hook) = WebHook::of(&record).filter(|hook| is_due(hook, &view)) else { return Ok(()) };
+    let Some(mut hook) = WebHook::of(&record).filter(|hook| is_due(hook, &view)) else {
+        return Ok(());
+    };
     if hook.can_hide_query(&view) {
         hide_query(region, &mut hook).await?;
         // The new record has this node as its author. Earlier versions have left no other trace of the credential.
         let credentials = view.cluster_state.credentials().iter();
-        let authors: Vec<_> = credentials.filter(|(_, credential)| credential.label.as_str() == &*record.author).collect();
+        let authors: Vec<_> = credentials
+            .filter(|(_, credential)| credential.label.as_str() == &*record.author)
+            .collect();
         if let ([(id, _)], None) = (&authors[..], hook.credential()) {
             hook.set_credential(Some(**id));
         }
     }
     if let Some(id) = hook.credential().filter(|_| hook.is_revoked(&view)) {
-        hook = hook.parked(format!("the credential {id} has registered it, and was revoked"));
+        hook = hook.parked(format!(
+            "the credential {id} has registered it, and was revoked"
+        ));
     }
-    let changed = NewRecord { expected: Some(record.revision), ..NewRecord::new(hook.key(), hook.body()) };
+    let changed = NewRecord {
+        expected: Some(record.revision),
+        ..NewRecord::new(hook.key(), hook.body())
+    };
     region.write(&table(), vec![changed]).await.map(drop)
 }
 
 /// Moves the query of a hook to its consumer.
 async fn hide_query(region: &RegionClient, hook: &mut WebHook) -> Result<(), ClientError> {
-    let query = requests::ConsumerSecret { stream: table(), consumer: hook.consumer() };
+    let query = requests::ConsumerSecret {
+        stream: table(),
+        consumer: hook.consumer(),
+    };
     let mut secrets = match region.read(query, Consistency::Latest).await {
         Ok(secret) => HookSecrets::of(secret.as_ref()),
         // Such a hook must be registered again in any case.
@@ -54,5 +83,12 @@ async fn hide_query(region: &RegionClient, hook: &mut WebHook) -> Result<(), Cli
     };
     hook.hide_query(&mut secrets);
     let config = hook.consumer_config(&secrets);
-    region.propose(requests::ConfigureConsumer { stream: table(), consumer: hook.consumer(), config, start: None }).await
+    region
+        .propose(requests::ConfigureConsumer {
+            stream: table(),
+            consumer: hook.consumer(),
+            config,
+            start: None,
+        })
+        .await
 }

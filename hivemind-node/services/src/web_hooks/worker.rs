@@ -80,10 +80,16 @@ impl Worker {
         let origin = hook.origin();
         let own = view.cluster_state.member(view.node);
         // Another node delivers only if the one of the registration has failed.
-        let is_replaced = hook.names_its_node() && origin.member.as_ref() != Some(&node.status().machine.name);
-        let own_url =
-            shared.settings.url_instead_of(&origin.base_url, own.and_then(|own| own.addresses.first()).map(|address| address.ip()));
-        let base_url = own_url.filter(|_| is_replaced).unwrap_or_else(|| origin.base_url.clone());
+        let is_replaced =
+            hook.names_its_node() && origin.member.as_ref() != Some(&node.status().machine.name);
+        let own_url = shared.settings.url_instead_of(
+            &origin.base_url,
+            own.and_then(|own| own.addresses.first())
+                .map(|address| address.ip()),
+        );
+        let base_url = own_url
+            .filter(|_| is_replaced)
+            .unwrap_or_else(|| origin.base_url.clone());
         let region = node.region(RegionName::GLOBAL).without_copies();
         let reader = region.consumer(table(), hook.consumer());
         Worker {
@@ -105,7 +111,11 @@ impl Worker {
 
     /// Delivers until it must stop.
     pub(super) async fn run_supervised(mut self) {
-        let job = format!("delivers the web-hook {} of /{}", self.hook.short_name(), self.hook.resource());
+        let job = format!(
+            "delivers the web-hook {} of /{}",
+            self.hook.short_name(),
+            self.hook.resource()
+        );
         let (mut supervisor, mut stop) = (self.node.supervisor(&job), self.stop.clone());
         while supervisor.must_restart(self.run(), stop.changed()).await {}
     }
@@ -136,7 +146,8 @@ impl Worker {
             Err(error) if error.is_missing_consumer() => {
                 // Usually, the hook was just deleted.
                 self.pause(MAX_BATCH_TIME).await?;
-                self.park("its consumer was deleted, with its secrets; register the hook again").await;
+                self.park("its consumer was deleted, with its secrets; register the hook again")
+                    .await;
                 Ok(())
             }
             Err(_) => self.pause(REGION_PAUSE).await,
@@ -146,20 +157,31 @@ impl Worker {
     /// Makes it a lasting error if the region refuses to give this worker the changes. A region that does not answer is a problem of its own.
     fn count_refusal(&mut self, error: Option<&ClientError>) {
         match error {
-            Some(ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable) => {}
+            Some(
+                ClientError::Busy
+                | ClientError::NotReady { .. }
+                | ClientError::OutcomeUnknown
+                | ClientError::Unavailable,
+            ) => {}
             Some(error) => {
                 self.refusals = self.refusals.saturating_add(1);
                 if self.refusals >= MIN_ATTEMPTS {
-                    self.courier.lasting_error.send_replace(Some(format!("its changes cannot be read: {error}")));
+                    self.courier
+                        .lasting_error
+                        .send_replace(Some(format!("its changes cannot be read: {error}")));
                 }
             }
-            None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => drop(self.courier.lasting_error.send_replace(None)),
+            None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => {
+                drop(self.courier.lasting_error.send_replace(None))
+            }
             None => {}
         }
     }
 
     /// Waits for changes.
-    async fn next_batch(&mut self) -> Result<Result<Vec<(Delivery, Arc<Record>)>, ClientError>, Stopped> {
+    async fn next_batch(
+        &mut self,
+    ) -> Result<Result<Vec<(Delivery, Arc<Record>)>, ClientError>, Stopped> {
         if !self.reader.has_settled() {
             let ready = tokio::select! {
                 _ = self.stop.changed() => return Err(Stopped),
@@ -171,7 +193,9 @@ impl Worker {
             }
             match ready {
                 Ok((true, None)) => {}
-                Ok((true, Some((revision, changed)))) => self.attempt_early(&changed, revision).await?,
+                Ok((true, Some((revision, changed)))) => {
+                    self.attempt_early(&changed, revision).await?
+                }
                 Ok((false, _)) => return Ok(Ok(Vec::new())),
                 Err(error) => return Ok(Err(error)),
             }
@@ -182,7 +206,9 @@ impl Worker {
         if batch.as_ref().is_ok_and(|batch| !batch.is_empty())
             && let Err(error) = self.load_secrets().await
         {
-            batch.into_iter().flatten().for_each(|(delivery, _)| self.reader.settle(delivery.revision, Settlement::Returned));
+            batch.into_iter().flatten().for_each(|(delivery, _)| {
+                self.reader.settle(delivery.revision, Settlement::Returned)
+            });
             return Ok(Err(error));
         }
         Ok(batch)
@@ -191,12 +217,20 @@ impl Worker {
     /// Reads the secrets of the hook, unless they are known.
     async fn load_secrets(&mut self) -> Result<(), ClientError> {
         // A voter that is behind may not have the query yet.
-        let consistency = if self.hook.hides_query() { Consistency::Latest } else { Consistency::Stale };
+        let consistency = if self.hook.hides_query() {
+            Consistency::Latest
+        } else {
+            Consistency::Stale
+        };
         self.courier.load_secrets(&self.region, consistency).await
     }
 
     /// Makes the first attempt for a change before it is fetched.
-    async fn attempt_early(&mut self, changed: &Subject, revision: Revision) -> Result<(), Stopped> {
+    async fn attempt_early(
+        &mut self,
+        changed: &Subject,
+        revision: Revision,
+    ) -> Result<(), Stopped> {
         // The voter that announced the change may not know yet that this worker has fetched it.
         if revision > self.attempted && self.load_secrets().await.is_ok() {
             self.early_attempt = Some((revision, self.attempt(changed.as_str(), revision).await?));
@@ -205,9 +239,14 @@ impl Worker {
     }
 
     /// Delivers changes in their order until an attempt fails. The others are returned.
-    async fn deliver(&mut self, batch: Vec<(Delivery, Arc<Record>)>) -> Result<Option<Failure>, Stopped> {
+    async fn deliver(
+        &mut self,
+        batch: Vec<(Delivery, Arc<Record>)>,
+    ) -> Result<Option<Failure>, Stopped> {
         let start = Instant::now();
-        let names_entry = batch.iter().any(|(_, record)| record.subject.as_str() == self.hook.resource());
+        let names_entry = batch
+            .iter()
+            .any(|(_, record)| record.subject.as_str() == self.hook.resource());
         let mut outcome = Ok(None);
         for (Delivery { revision, attempt }, record) in batch {
             if !matches!(outcome, Ok(None)) || start.elapsed() > MAX_BATCH_TIME {
@@ -222,8 +261,12 @@ impl Worker {
                 Ok(Ok(())) => Settlement::Done,
                 Ok(Err(error)) => {
                     // The region keeps the pause that the receiver has asked for, so that it also binds the next worker.
-                    let retry_after_ms = u64::try_from(error.retry_after().as_millis()).unwrap_or(u64::MAX);
-                    outcome = Ok(Some(Failure { error, change: Some((attempt, record.time)) }));
+                    let retry_after_ms =
+                        u64::try_from(error.retry_after().as_millis()).unwrap_or(u64::MAX);
+                    outcome = Ok(Some(Failure {
+                        error,
+                        change: Some((attempt, record.time)),
+                    }));
                     Settlement::Failed { retry_after_ms }
                 }
                 Err(Stopped) => {
@@ -245,23 +288,39 @@ impl Worker {
 
     /// Reports a change of the entry itself. It stands for everything that the table does not have any more.
     async fn report_gap(&mut self) -> Result<Option<Failure>, Stopped> {
-        let query = Query::Exact { stream: table(), revisions: Vec::new() };
+        let query = Query::Exact {
+            stream: table(),
+            revisions: Vec::new(),
+        };
         // If the region does not answer, the next call tries again.
-        let Ok(now) = self.region.page(&query, Consistency::Latest).await else { return Ok(None) };
+        let Ok(now) = self.region.page(&query, Consistency::Latest).await else {
+            return Ok(None);
+        };
         if self.load_secrets().await.is_err() {
             return Ok(None);
         }
         let resource = self.hook.resource().to_owned();
         let result = self.attempt(&resource, now.through).await?;
         self.has_gap = result.is_err();
-        Ok(result.err().map(|error| Failure { error, change: None }))
+        Ok(result.err().map(|error| Failure {
+            error,
+            change: None,
+        }))
     }
 
     /// Sends one notification.
-    async fn attempt(&mut self, changed: &str, revision: Revision) -> Result<Result<(), AttemptError>, Stopped> {
+    async fn attempt(
+        &mut self,
+        changed: &str,
+        revision: Revision,
+    ) -> Result<Result<(), AttemptError>, Stopped> {
         self.attempted = self.attempted.max(revision);
         let id = format!("{}-{revision}", self.hook.id());
-        let notification = Notification { id, revision, body: self.hook.notification(&self.base_url, changed) };
+        let notification = Notification {
+            id,
+            revision,
+            body: self.hook.notification(&self.base_url, changed),
+        };
         tokio::select! {
             _ = self.stop.changed() => Err(Stopped),
             result = self.courier.attempt(&notification) => Ok(result),
@@ -277,7 +336,8 @@ impl Worker {
         let attempts = change.map_or(0, |(attempts, _)| attempts);
         let is_over = change.is_some_and(|(attempts, time)| {
             let since = time.max(self.hook.since()).0;
-            let limit = u64::try_from(self.shared.settings.park_after.as_millis()).unwrap_or(u64::MAX);
+            let limit =
+                u64::try_from(self.shared.settings.park_after.as_millis()).unwrap_or(u64::MAX);
             attempts >= MIN_ATTEMPTS && self.node.wall_time().0.saturating_sub(since) >= limit
         });
         if (is_over || error.is_final()) && self.park(&error.to_string()).await {
@@ -285,13 +345,21 @@ impl Worker {
             // The node that parked it stops this worker when it sees the new record.
             return self.pause(MAX_PAUSE).await;
         }
-        self.pause(PAUSES.delay_after(attempts.max(self.courier.failures)).max(error.retry_after())).await
+        self.pause(
+            PAUSES
+                .delay_after(attempts.max(self.courier.failures))
+                .max(error.retry_after()),
+        )
+        .await
     }
 
     /// Returns whether the hook is parked.
     async fn park(&self, reason: &str) -> bool {
         let parked = self.hook.clone().parked(reason.to_owned());
-        let record = NewRecord { expected: Some(self.hook.revision), ..NewRecord::new(parked.key(), parked.body()) };
+        let record = NewRecord {
+            expected: Some(self.hook.revision),
+            ..NewRecord::new(parked.key(), parked.body())
+        };
         self.region.write(&table(), vec![record]).await.is_ok()
     }
 }
@@ -302,9 +370,20 @@ mod tests {
 
     #[test]
     fn pauses_grow_up_to_a_limit_and_differ() {
-        for (attempts, expected) in [(0, 1), (1, 1), (2, 2), (5, 16), (9, 256), (10, 300), (u32::MAX, 300)] {
+        for (attempts, expected) in [
+            (0, 1),
+            (1, 1),
+            (2, 2),
+            (5, 16),
+            (9, 256),
+            (10, 300),
+            (u32::MAX, 300),
+        ] {
             let (pause, expected) = (PAUSES.delay_after(attempts), Duration::from_secs(expected));
-            assert!(pause >= expected / 2 && pause <= expected * 3 / 2, "{attempts}: {pause:?}");
+            assert!(
+                pause >= expected / 2 && pause <= expected * 3 / 2,
+                "{attempts}: {pause:?}"
+            );
         }
         assert!((0..20).any(|_| PAUSES.delay_after(10) != PAUSES.delay_after(10)));
     }

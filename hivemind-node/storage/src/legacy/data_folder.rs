@@ -44,7 +44,16 @@ const NEW_FORMAT: &str = "hivemind data folder, format 2\n";
 /// What only the old version has.
 const OLD_NAMES: [&str; 3] = ["authority", "cache", "dns-last-good"];
 /// What the conversion creates.
-const NEW_NAMES: [&str; 8] = ["identity", "own", "raft", "snapshots", "ca", "dns-last-valid", "first-voters", MARKER];
+const NEW_NAMES: [&str; 8] = [
+    "identity",
+    "own",
+    "raft",
+    "snapshots",
+    "ca",
+    "dns-last-valid",
+    "first-voters",
+    MARKER,
+];
 
 /// The maximum size of a file that is decoded.
 const MAX_BYTES: usize = 16 << 20;
@@ -65,32 +74,48 @@ struct OldIdentity {
 /// The converted content of the identity file, if the folder has the old format.
 fn old_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
     let file = fs::read(folder.join("identity")).ok()?;
-    let (old, key) = codec::decode::<(Option<OldIdentity>, NodeKey), MAX_BYTES>(decode_file(FileKind::Identity, &file).ok()?).ok()?;
+    let (old, key) = codec::decode::<(Option<OldIdentity>, NodeKey), MAX_BYTES>(
+        decode_file(FileKind::Identity, &file).ok()?,
+    )
+    .ok()?;
     // Before the first join, the file is the same in both versions. The old cache was a database with this file.
     if old.is_none() && !folder.join("cache/conf").exists() {
         return None;
     }
-    let identity = old.map(|OldIdentity { cluster, epoch, node, name, was_voter, boot, reserved_seq }| {
-        let raft_groups: BTreeSet<GroupId> = was_voter.then_some(GroupId::CONTROL).into_iter().collect();
-        Identity {
-            cluster,
-            epoch,
-            node,
-            name,
-            raft_groups,
-            boot,
-            reserved_seq,
-            recovery_key: None,
-            recovery_notice: None,
-            recovered_by: None,
-        }
-    });
+    let identity = old.map(
+        |OldIdentity {
+             cluster,
+             epoch,
+             node,
+             name,
+             was_voter,
+             boot,
+             reserved_seq,
+         }| {
+            let raft_groups: BTreeSet<GroupId> =
+                was_voter.then_some(GroupId::CONTROL).into_iter().collect();
+            Identity {
+                cluster,
+                epoch,
+                node,
+                name,
+                raft_groups,
+                boot,
+                reserved_seq,
+                recovery_key: None,
+                recovery_notice: None,
+                recovered_by: None,
+            }
+        },
+    );
     Some((identity, key))
 }
 
 /// Reads the identity from a folder that is not converted yet, or only in part. Changes nothing.
 pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
-    let is_interrupted = [CONVERTED, INSTALLING].iter().any(|name| folder.join(name).exists());
+    let is_interrupted = [CONVERTED, INSTALLING]
+        .iter()
+        .any(|name| folder.join(name).exists());
     old_identity(folder).or_else(|| old_identity(&folder.join(ORIGINAL)).filter(|_| is_interrupted))
 }
 
@@ -105,8 +130,15 @@ pub fn has_joined_converted_cluster(folder: &Path) -> bool {
     use rustls::pki_types::pem::PemObject as _;
     const OLD_CA_NAME: &[u8] = b"hivemind authority ";
 
-    let mut certificates = CertificateDer::pem_file_iter(folder.join("certificate.pem")).into_iter().flatten().flatten();
-    let has_old_ca = certificates.any(|certificate| certificate.windows(OLD_CA_NAME.len()).any(|text| text == OLD_CA_NAME));
+    let mut certificates = CertificateDer::pem_file_iter(folder.join("certificate.pem"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let has_old_ca = certificates.any(|certificate| {
+        certificate
+            .windows(OLD_CA_NAME.len())
+            .any(|text| text == OLD_CA_NAME)
+    });
     if has_old_ca && let Err(error) = atomic_file::replace(&folder.join(MARKER), b"") {
         tracing::warn!(folder = %folder.display(), %error, "cannot note that the cluster comes from an earlier version");
     }
@@ -122,13 +154,22 @@ pub(crate) fn convert_data_folder(folder: &Path) -> Result<(), OpenError> {
 }
 
 /// `before_step` is called before each change that the next start can see.
-pub(super) fn convert_in_steps(folder: &Path, before_step: &mut dyn FnMut() -> io::Result<()>) -> Result<(), OpenError> {
-    let [converting, converted, installing, original] = [CONVERTING, CONVERTED, INSTALLING, ORIGINAL].map(|name| folder.join(name));
-    let mut step =
-        |change: &dyn Fn() -> io::Result<()>| before_step().and_then(|()| change()).map_err(|error| OpenError::io(folder, error));
+pub(super) fn convert_in_steps(
+    folder: &Path,
+    before_step: &mut dyn FnMut() -> io::Result<()>,
+) -> Result<(), OpenError> {
+    let [converting, converted, installing, original] =
+        [CONVERTING, CONVERTED, INSTALLING, ORIGINAL].map(|name| folder.join(name));
+    let mut step = |change: &dyn Fn() -> io::Result<()>| {
+        before_step()
+            .and_then(|()| change())
+            .map_err(|error| OpenError::io(folder, error))
+    };
 
     if !converted.exists() && !installing.exists() {
-        let Some((identity, key)) = old_identity(folder) else { return Ok(()) };
+        let Some((identity, key)) = old_identity(folder) else {
+            return Ok(());
+        };
         tracing::info!(folder = %folder.display(), "converting the data folder of an earlier version");
         step(&|| remove_folder(&converting))?;
         if let Err(error) = write_converted(folder, &converting, identity, &key) {
@@ -142,7 +183,12 @@ pub(super) fn convert_in_steps(folder: &Path, before_step: &mut dyn FnMut() -> i
     if converted.exists() {
         step(&|| create_folder(&original))?;
         step(&|| atomic_file::replace(&original.join("format"), OLD_FORMAT.as_bytes()))?;
-        step(&|| copy_file(&folder.join("certificate.pem"), &original.join("certificate.pem")))?;
+        step(&|| {
+            copy_file(
+                &folder.join("certificate.pem"),
+                &original.join("certificate.pem"),
+            )
+        })?;
         for name in OLD_NAMES.into_iter().chain(NEW_NAMES) {
             step(&|| rename(&folder.join(name), &original.join(name)))?;
         }
@@ -155,47 +201,94 @@ pub(super) fn convert_in_steps(folder: &Path, before_step: &mut dyn FnMut() -> i
 }
 
 /// Creates the data folder `to` with the converted content of `from`.
-fn write_converted(from: &Path, to: &Path, identity: Option<Identity>, key: &NodeKey) -> Result<(), OpenError> {
+fn write_converted(
+    from: &Path,
+    to: &Path,
+    identity: Option<Identity>,
+    key: &NodeKey,
+) -> Result<(), OpenError> {
     let failed = |error| OpenError::io(from, error);
     let not_written = |error: WriteError| match error {
         WriteError::DiskFull { path } => OpenError::DiskFull { path },
         error => failed(io::Error::other(error)),
     };
-    let open = || Storage::open(to, &|| key.as_pkcs8().to_vec()).map_err(|error| name_original(error, to, from));
-    let keys =
-        Ed25519Keys::from_pkcs8(key.as_pkcs8()).map_err(|error| OpenError::damaged(&from.join("identity"), from, error.to_string()))?;
+    let open = || {
+        Storage::open(to, &|| key.as_pkcs8().to_vec())
+            .map_err(|error| name_original(error, to, from))
+    };
+    let keys = Ed25519Keys::from_pkcs8(key.as_pkcs8())
+        .map_err(|error| OpenError::damaged(&from.join("identity"), from, error.to_string()))?;
     let cluster = identity.as_ref().map(|identity| identity.cluster);
-    open()?.0.write(identity.map(Write::Identity).as_slice()).map_err(not_written)?;
+    open()?
+        .0
+        .write(identity.map(Write::Identity).as_slice())
+        .map_err(not_written)?;
 
     // The files around the logs and configs have not changed. Opening a log may repair it, so this works on copies.
     copy_file(&from.join("own"), &to.join("own")).map_err(failed)?;
-    ["raft", "snapshots"].iter().try_for_each(|name| copy_folder(&from.join(name), &to.join(name))).map_err(failed)?;
+    ["raft", "snapshots"]
+        .iter()
+        .try_for_each(|name| copy_folder(&from.join(name), &to.join(name)))
+        .map_err(failed)?;
     let (mut storage, old, _) = open()?;
     let raft_data = ["raft", "snapshots"].map(|name| from.join(name));
     // All voters convert together, so none can count on getting the data from another one.
     if crate::damaged_files_problem(to).is_some() {
-        let is_damaged = |path: &PathBuf| fs::read(path).is_ok_and(|file| decode_file(FileKind::Snapshot, &file).is_err());
-        let snapshot = fs::read_dir(&raft_data[1]).into_iter().flatten().flatten().map(|entry| entry.path()).find(is_damaged);
-        return Err(OpenError::damaged_log(snapshot.as_ref().unwrap_or(&raft_data[0]), &raft_data, "the Raft data is damaged".to_owned()));
+        let is_damaged = |path: &PathBuf| {
+            fs::read(path).is_ok_and(|file| decode_file(FileKind::Snapshot, &file).is_err())
+        };
+        let snapshot = fs::read_dir(&raft_data[1])
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .find(is_damaged);
+        return Err(OpenError::damaged_log(
+            snapshot.as_ref().unwrap_or(&raft_data[0]),
+            &raft_data,
+            "the Raft data is damaged".to_owned(),
+        ));
     }
-    let mut writes = vec![Write::DropRaftLogs { keeps_regions: false }];
+    let mut writes = vec![Write::DropRaftLogs {
+        keeps_regions: false,
+    }];
     if let Some(log) = old.raft_logs.get(&GroupId::CONTROL) {
-        let log = convert_log(log, &keys).map_err(|error| OpenError::damaged_log(&raft_data[0], &raft_data, error.to_string()))?;
-        let append = RaftWrite::Append { hard_state: log.hard_state, entries: log.entries };
-        let log_writes = log.snapshot.map(RaftWrite::Snapshot).into_iter().chain([append]);
-        writes.extend(log_writes.map(|write| Write::Raft { group: GroupId::CONTROL, write }));
+        let log = convert_log(log, &keys).map_err(|error| {
+            OpenError::damaged_log(&raft_data[0], &raft_data, error.to_string())
+        })?;
+        let append = RaftWrite::Append {
+            hard_state: log.hard_state,
+            entries: log.entries,
+        };
+        let log_writes = log
+            .snapshot
+            .map(RaftWrite::Snapshot)
+            .into_iter()
+            .chain([append]);
+        writes.extend(log_writes.map(|write| Write::Raft {
+            group: GroupId::CONTROL,
+            write,
+        }));
     }
     if let Some(SignedConfig { mut config, .. }) = old.own_config {
         sections::convert(&mut config.sections);
         // JSON is longer. If the config is too large now, the role that publishes it says so.
-        writes.push(Write::OwnConfig(config.is_within_limits().then(|| SignedConfig::new(config, &keys))));
+        writes.push(Write::OwnConfig(
+            config
+                .is_within_limits()
+                .then(|| SignedConfig::new(config, &keys)),
+        ));
     }
     storage.write(&writes).map_err(not_written)?;
 
     copy_ca(&from.join("authority"), &to.join("ca")).map_err(failed)?;
     convert_last_valid_sections(from, to).map_err(failed)?;
     if let Some(seeds) = cluster.and_then(|cluster| cached_members(&from.join("cache"), cluster)) {
-        let lines: String = seeds.iter().take(MAX_SEEDS).map(|address| format!("{address}\n")).collect();
+        let lines: String = seeds
+            .iter()
+            .take(MAX_SEEDS)
+            .map(|address| format!("{address}\n"))
+            .collect();
         atomic_file::replace(&to.join("first-voters"), lines.as_bytes()).map_err(failed)?;
     }
     atomic_file::replace(&to.join(MARKER), b"").map_err(failed)
@@ -203,17 +296,31 @@ fn write_converted(from: &Path, to: &Path, identity: Option<Identity>, key: &Nod
 
 /// Damage in a copy is damage in the original.
 fn name_original(error: OpenError, copy: &Path, original: &Path) -> OpenError {
-    let OpenError::Damaged { file, why, repair } = error else { return error };
-    let file = file.strip_prefix(copy).map_or_else(|_| file.clone(), |name| original.join(name));
-    OpenError::Damaged { file, why, repair: repair.replace(&*copy.to_string_lossy(), &original.to_string_lossy()) }
+    let OpenError::Damaged { file, why, repair } = error else {
+        return error;
+    };
+    let file = file
+        .strip_prefix(copy)
+        .map_or_else(|_| file.clone(), |name| original.join(name));
+    OpenError::Damaged {
+        file,
+        why,
+        repair: repair.replace(&*copy.to_string_lossy(), &original.to_string_lossy()),
+    }
 }
 
 /// The sections that a DNS server still serves, although their hosts have published invalid ones since. Like the server, this ignores a
 /// damaged file.
 fn convert_last_valid_sections(from: &Path, to: &Path) -> io::Result<()> {
-    let Some(file) = atomic_file::read(&from.join("dns-last-good"))? else { return Ok(()) };
-    let Ok(mut hosts) = codec::decode::<Vec<(NodeName, Vec<Section>)>, MAX_BYTES>(&file) else { return Ok(()) };
-    hosts.iter_mut().for_each(|(_, host)| sections::convert(host));
+    let Some(file) = atomic_file::read(&from.join("dns-last-good"))? else {
+        return Ok(());
+    };
+    let Ok(mut hosts) = codec::decode::<Vec<(NodeName, Vec<Section>)>, MAX_BYTES>(&file) else {
+        return Ok(());
+    };
+    hosts
+        .iter_mut()
+        .for_each(|(_, host)| sections::convert(host));
     atomic_file::replace(&to.join("dns-last-valid"), &codec::encode(&hosts))
 }
 
@@ -223,13 +330,23 @@ fn convert_last_valid_sections(from: &Path, to: &Path) -> io::Result<()> {
 /// of the cluster, with which it starts, and by its checksum.
 fn cached_members(cache: &Path, cluster: ClusterId) -> Option<Vec<SocketAddr>> {
     let start = codec::encode(&cluster);
-    let blobs = fs::read_dir(cache.join("blobs")).into_iter().flatten().flatten().map(|entry| entry.path());
+    let blobs = fs::read_dir(cache.join("blobs"))
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
     let mut states = Vec::new();
-    for file in blobs.chain([cache.join("db")]).filter_map(|path| fs::read(path).ok()) {
+    for file in blobs
+        .chain([cache.join("db")])
+        .filter_map(|path| fs::read(path).ok())
+    {
         for at in (4..file.len()).filter(|at| file[*at..].starts_with(&start)) {
-            let Some((length, index, addresses)) = cached_addresses(&file[at..]) else { continue };
+            let Some((length, index, addresses)) = cached_addresses(&file[at..]) else {
+                continue;
+            };
             // The checksum covers the length of the key, the key and the value.
-            let checksum = crc32fast::hash(&[&1_u64.to_le_bytes()[..], b"f", &file[at..at + length]].concat());
+            let checksum =
+                crc32fast::hash(&[&1_u64.to_le_bytes()[..], b"f", &file[at..at + length]].concat());
             if file[at - 4..at] == checksum.to_le_bytes() {
                 states.push((index, addresses));
             }
@@ -240,7 +357,10 @@ fn cached_members(cache: &Path, cluster: ClusterId) -> Option<Vec<SocketAddr>> {
 
 /// Copies a CA, and the next one during a rotation.
 pub(super) fn copy_ca(from: &Path, to: &Path) -> io::Result<()> {
-    for (from, to) in [(from.to_owned(), to.to_owned()), (from.join("next"), to.join("next"))] {
+    for (from, to) in [
+        (from.to_owned(), to.to_owned()),
+        (from.join("next"), to.join("next")),
+    ] {
         if from.exists() {
             create_folder(&to)?;
             copy_file(&from.join("authority.key"), &to.join("ca.key"))?;
@@ -261,7 +381,9 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
         return Ok(());
     }
     create_folder(to)?;
-    fs::read_dir(from)?.try_for_each(|entry| entry.and_then(|entry| copy_file(&entry.path(), &to.join(entry.file_name()))))
+    fs::read_dir(from)?.try_for_each(|entry| {
+        entry.and_then(|entry| copy_file(&entry.path(), &to.join(entry.file_name())))
+    })
 }
 
 fn create_folder(path: &Path) -> io::Result<()> {

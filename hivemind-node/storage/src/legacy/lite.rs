@@ -12,7 +12,11 @@ const OLD_FORMAT: &str = "hivemind-lite data folder, format 1\n";
 const NEW_FORMAT: &str = "hivemind-lite data folder, format 2\n";
 
 /// Files with their old and new names.
-const RENAMED: [(&str, &str); 3] = [("birth", "bootstrapping"), ("born", "bootstrapped"), ("ports", "addresses")];
+const RENAMED: [(&str, &str); 3] = [
+    ("birth", "bootstrapping"),
+    ("born", "bootstrapped"),
+    ("ports", "addresses"),
+];
 
 /// Converts a locked folder if it has format 1. Each node converts its own data folder when it starts.
 ///
@@ -24,28 +28,45 @@ pub fn convert_lite_folder(folder: &Path) -> io::Result<()> {
     let format = folder.join("format");
     if fs::read(&format)? == OLD_FORMAT.as_bytes() {
         copy_ca(&folder.join("authority"), &folder.join("ca"))?;
-        RENAMED.iter().try_for_each(|(old, new)| copy_file(&folder.join(old), &folder.join(new)))?;
+        RENAMED
+            .iter()
+            .try_for_each(|(old, new)| copy_file(&folder.join(old), &folder.join(new)))?;
         atomic_file::replace(&folder.join(MARKER), b"")?;
         atomic_file::replace(&format, NEW_FORMAT.as_bytes())?;
     }
-    if folder.join("authority").exists() && fs::read(&format)? == NEW_FORMAT.as_bytes() && folder.join(MARKER).exists() {
-        RENAMED.iter().try_for_each(|(old, _)| atomic_file::remove(&folder.join(old)))?;
+    if folder.join("authority").exists()
+        && fs::read(&format)? == NEW_FORMAT.as_bytes()
+        && folder.join(MARKER).exists()
+    {
+        RENAMED
+            .iter()
+            .try_for_each(|(old, _)| atomic_file::remove(&folder.join(old)))?;
         fs::remove_dir_all(folder.join("authority"))?;
     }
     Ok(())
 }
 
 /// Scenarios of the simulator with their old and new names.
-const SCENARIOS: [(&str, &str); 4] = [("event", "membership"), ("halve", "mass-crash"), ("part", "partition"), ("starve", "starvation")];
+const SCENARIOS: [(&str, &str); 4] = [
+    ("event", "membership"),
+    ("halve", "mass-crash"),
+    ("part", "partition"),
+    ("starve", "starvation"),
+];
 
 /// The command for `hivemind-lite sim ARGUMENTS`: the program `hivemind-sim` beside this one, or else on the `PATH`.
 pub fn simulator_command(arguments: &[String]) -> Command {
-    let beside = std::env::current_exe().ok().map(|own| own.with_file_name("hivemind-sim")).filter(|path| path.exists());
+    let beside = std::env::current_exe()
+        .ok()
+        .map(|own| own.with_file_name("hivemind-sim"))
+        .filter(|path| path.exists());
     let mut command = Command::new(beside.unwrap_or_else(|| "hivemind-sim".into()));
     let mut follows_flag = false;
     for argument in arguments {
         let flag = if follows_flag { "" } else { "--scenario=" };
-        let renamed = SCENARIOS.iter().find(|(old, _)| argument.strip_prefix(flag) == Some(old));
+        let renamed = SCENARIOS
+            .iter()
+            .find(|(old, _)| argument.strip_prefix(flag) == Some(old));
         command.arg(renamed.map_or_else(|| argument.clone(), |(_, new)| format!("{flag}{new}")));
         follows_flag = argument == "--scenario";
     }

@@ -22,8 +22,19 @@ use crate::{NodeKey, OpenError, Storage};
 
 fn unpack(archive: &str, members: &[&str]) -> TempDir {
     let folder = TempDir::new().unwrap();
-    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/released/96024b3").join(archive);
-    assert!(Command::new("tar").arg("-xf").arg(archive).args(members).current_dir(&folder).status().unwrap().success());
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../tests/released/96024b3")
+        .join(archive);
+    assert!(
+        Command::new("tar")
+            .arg("-xf")
+            .arg(archive)
+            .args(members)
+            .current_dir(&folder)
+            .status()
+            .unwrap()
+            .success()
+    );
     folder
 }
 
@@ -44,9 +55,17 @@ fn open(folder: &Path) -> (RecoveredState, NodeKey) {
 /// The content of all files that the old version reads.
 fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
-    for entry in fs::read_dir(folder).unwrap().map(Result::unwrap).filter(|entry| entry.file_name() != "lock") {
+    for entry in fs::read_dir(folder)
+        .unwrap()
+        .map(Result::unwrap)
+        .filter(|entry| entry.file_name() != "lock")
+    {
         if entry.path().is_dir() {
-            found.extend(files(&entry.path()).into_iter().map(|(path, content)| (Path::new(&entry.file_name()).join(path), content)));
+            found.extend(
+                files(&entry.path())
+                    .into_iter()
+                    .map(|(path, content)| (Path::new(&entry.file_name()).join(path), content)),
+            );
         } else {
             found.insert(entry.file_name().into(), fs::read(entry.path()).unwrap());
         }
@@ -70,8 +89,23 @@ fn hard_state(log: &RecoveredRaftLog) -> HardState {
 }
 
 fn convert_at(log: &RecoveredRaftLog, commit: u64) -> RecoveredRaftLog {
-    let hard_state = Some(HardState { commit, ..hard_state(log) }.write_to_bytes().unwrap().into());
-    convert_log(&RecoveredRaftLog { hard_state, ..log.clone() }, &Ed25519Keys::generate().unwrap()).unwrap()
+    let hard_state = Some(
+        HardState {
+            commit,
+            ..hard_state(log)
+        }
+        .write_to_bytes()
+        .unwrap()
+        .into(),
+    );
+    convert_log(
+        &RecoveredRaftLog {
+            hard_state,
+            ..log.clone()
+        },
+        &Ed25519Keys::generate().unwrap(),
+    )
+    .unwrap()
 }
 
 #[test]
@@ -79,10 +113,23 @@ fn replaying_the_old_log_gives_the_state_in_the_snapshot_of_another_voter() {
     let mut logs = ["eu1", "eu2"].map(old_log);
     logs.sort_by_key(|log| log.snapshot.as_ref().unwrap().index);
     let [replayed, with_snapshot] = &logs;
-    let [early, late] = logs.each_ref().map(|log| log.snapshot.as_ref().unwrap().index);
-    assert!(early < 20 && late > 1000, "one voter has all entries, and the other one a snapshot: {early}, {late}");
-    for commit in [late, hard_state(replayed).commit.min(hard_state(with_snapshot).commit)] {
-        assert!(convert_at(replayed, commit).snapshot == convert_at(with_snapshot, commit).snapshot, "the states differ at {commit}");
+    let [early, late] = logs
+        .each_ref()
+        .map(|log| log.snapshot.as_ref().unwrap().index);
+    assert!(
+        early < 20 && late > 1000,
+        "one voter has all entries, and the other one a snapshot: {early}, {late}"
+    );
+    for commit in [
+        late,
+        hard_state(replayed)
+            .commit
+            .min(hard_state(with_snapshot).commit),
+    ] {
+        assert!(
+            convert_at(replayed, commit).snapshot == convert_at(with_snapshot, commit).snapshot,
+            "the states differ at {commit}"
+        );
     }
 }
 
@@ -96,9 +143,18 @@ fn a_converted_log_keeps_its_vote_and_the_positions_of_its_entries() {
         assert_eq!(hard_state(&new), hard_state(&old));
         let commit = hard_state(&old).commit;
         let snapshot = new.snapshot.as_ref().unwrap();
-        let old_positions = old.entries.iter().filter(|entry| entry.index >= commit).map(|entry| (entry.index, entry.term));
-        let positions = [(snapshot.index, snapshot.term)].into_iter().chain(new.entries.iter().map(|entry| (entry.index, entry.term)));
-        assert_eq!(positions.collect::<Vec<_>>(), old_positions.collect::<Vec<_>>());
+        let old_positions = old
+            .entries
+            .iter()
+            .filter(|entry| entry.index >= commit)
+            .map(|entry| (entry.index, entry.term));
+        let positions = [(snapshot.index, snapshot.term)]
+            .into_iter()
+            .chain(new.entries.iter().map(|entry| (entry.index, entry.term)));
+        assert_eq!(
+            positions.collect::<Vec<_>>(),
+            old_positions.collect::<Vec<_>>()
+        );
         ends.push(old.entries.last().unwrap().index);
     }
     ends.dedup();
@@ -109,21 +165,45 @@ fn a_converted_log_keeps_its_vote_and_the_positions_of_its_entries() {
 fn a_host_keeps_its_config_and_finds_the_members_that_it_knew() {
     let (_root, data) = old_folder("web1");
     let (state, key) = open(&data);
-    let (own, keys) = (state.own_config.unwrap(), Ed25519Keys::from_pkcs8(key.as_pkcs8()).unwrap());
+    let (own, keys) = (
+        state.own_config.unwrap(),
+        Ed25519Keys::from_pkcs8(key.as_pkcs8()).unwrap(),
+    );
     assert!(own.is_signed_by(&keys.public(), &keys));
     assert_eq!(HostSection::of(&own.config).unwrap().addresses.len(), 2);
-    assert_eq!(ServiceSection::of(&own.config).unwrap().services, [Service::new("web", 8080).tag("v2")]);
-    let types: Vec<_> = DnsSection::of(&own.config).unwrap().records.iter().map(|record| record.data.type_name()).collect();
+    assert_eq!(
+        ServiceSection::of(&own.config).unwrap().services,
+        [Service::new("web", 8080).tag("v2")]
+    );
+    let types: Vec<_> = DnsSection::of(&own.config)
+        .unwrap()
+        .records
+        .iter()
+        .map(|record| record.data.type_name())
+        .collect();
     assert_eq!(types, ["TXT", "A", "AAAA", "CNAME", "SRV", "PTR", "A"]);
-    assert_eq!(fs::read_to_string(data.join("first-voters")).unwrap().lines().next(), Some("127.0.0.1:6550"));
+    assert_eq!(
+        fs::read_to_string(data.join("first-voters"))
+            .unwrap()
+            .lines()
+            .next(),
+        Some("127.0.0.1:6550")
+    );
 }
 
 #[test]
 fn the_old_ca_issues_certificates_that_it_verifies() {
     let (_root, data) = old_folder("eu1");
     open(&data);
-    let ca = CertificateAuthority::load(&data.join("ca")).unwrap().unwrap();
-    let issued = ca.issue(Ed25519Keys::generate().unwrap().into(), &hivemind_core::ids::NodeName::new("new").unwrap()).unwrap();
+    let ca = CertificateAuthority::load(&data.join("ca"))
+        .unwrap()
+        .unwrap();
+    let issued = ca
+        .issue(
+            Ed25519Keys::generate().unwrap().into(),
+            &hivemind_core::ids::NodeName::new("new").unwrap(),
+        )
+        .unwrap();
     assert!(issued.validity().is_some());
 }
 
@@ -135,8 +215,16 @@ fn a_conversion_that_is_interrupted_at_any_step_continues_and_keeps_the_original
     for steps in 0.. {
         let (_root, data) = old_folder("eu3");
         let mut left = 0..steps;
-        let result = convert_in_steps(&data, &mut || left.next().map(drop).ok_or(io::ErrorKind::Interrupted.into()));
-        assert_eq!(crate::read_identity(&data).unwrap(), Some((expected.0.identity.clone(), expected.1.clone())), "step {steps}");
+        let result = convert_in_steps(&data, &mut || {
+            left.next()
+                .map(drop)
+                .ok_or(io::ErrorKind::Interrupted.into())
+        });
+        assert_eq!(
+            crate::read_identity(&data).unwrap(),
+            Some((expected.0.identity.clone(), expected.1.clone())),
+            "step {steps}"
+        );
         let mut unchanged = files(&data);
         unchanged.retain(|path, _| !path.starts_with("converting"));
         assert!(
@@ -145,8 +233,15 @@ fn a_conversion_that_is_interrupted_at_any_step_continues_and_keeps_the_original
         );
 
         assert!(open(&data) == expected, "step {steps}");
-        assert!(files(&data.join("before-upgrade")) == original, "step {steps}");
-        assert!(is_converted(&data) && data.join("ca/ca.key").exists() && !data.join("authority").exists());
+        assert!(
+            files(&data.join("before-upgrade")) == original,
+            "step {steps}"
+        );
+        assert!(
+            is_converted(&data)
+                && data.join("ca/ca.key").exists()
+                && !data.join("authority").exists()
+        );
         if result.is_ok() {
             return assert!(steps > 20);
         }
@@ -160,8 +255,14 @@ fn a_damaged_original_is_reported_and_stays_as_it_is() {
         fs::write(snapshot.unwrap().path(), "damaged").unwrap();
     }
     let before = files(&data);
-    let Err(OpenError::Damaged { file, repair, .. }) = try_open(&data) else { panic!("the snapshot is damaged") };
-    assert!(file.starts_with(data.join("snapshots")) && !repair.contains("converting"), "{}: {repair}", file.display());
+    let Err(OpenError::Damaged { file, repair, .. }) = try_open(&data) else {
+        panic!("the snapshot is damaged")
+    };
+    assert!(
+        file.starts_with(data.join("snapshots")) && !repair.contains("converting"),
+        "{}: {repair}",
+        file.display()
+    );
     assert!(files(&data) == before);
 }
 
@@ -193,7 +294,10 @@ fn the_folder_of_lite_keeps_its_ca_and_addresses() {
         ("born", "bootstrapped"),
     ];
     for (old, new) in renamed {
-        assert_eq!(before.remove(Path::new(old)).unwrap(), after.remove(Path::new(new)).unwrap());
+        assert_eq!(
+            before.remove(Path::new(old)).unwrap(),
+            after.remove(Path::new(new)).unwrap()
+        );
         assert!(!after.contains_key(Path::new(old)));
     }
     assert!(is_converted(&data));
@@ -201,6 +305,17 @@ fn the_folder_of_lite_keeps_its_ca_and_addresses() {
 
 #[test]
 fn the_simulator_gets_the_new_names_of_scenarios() {
-    let command = simulator_command(&["--scenario", "halve", "--scenario=part", "--trace", "event"].map(String::from));
-    assert_eq!(command.get_args().collect::<Vec<_>>(), ["--scenario", "mass-crash", "--scenario=partition", "--trace", "event"]);
+    let command = simulator_command(
+        &["--scenario", "halve", "--scenario=part", "--trace", "event"].map(String::from),
+    );
+    assert_eq!(
+        command.get_args().collect::<Vec<_>>(),
+        [
+            "--scenario",
+            "mass-crash",
+            "--scenario=partition",
+            "--trace",
+            "event"
+        ]
+    );
 }

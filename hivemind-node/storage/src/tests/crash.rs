@@ -17,7 +17,10 @@ use crate::raft_log::{LogContent, RaftLog};
 use crate::snapshot_files::{LogOwner, SnapshotId};
 
 const GROUP: GroupId = GroupId(4);
-const OWNER: LogOwner = LogOwner { cluster: ClusterId(7), node: NodeId::from_u64(3) };
+const OWNER: LogOwner = LogOwner {
+    cluster: ClusterId(7),
+    node: NodeId::from_u64(3),
+};
 /// Small files, so that the tests rotate and delete some.
 const SMALL: u64 = 16 << 10;
 
@@ -35,15 +38,24 @@ type Models = BTreeMap<GroupId, Model>;
 
 impl fmt::Debug for Model {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let LogContent { hard_state, snapshot_id, entries } = &self.0;
+        let LogContent {
+            hard_state,
+            snapshot_id,
+            entries,
+        } = &self.0;
         write!(f, "{hard_state:?} {snapshot_id:?}")?;
-        entries.iter().try_for_each(|entry| write!(f, " {}.{}:{}", entry.term, entry.index, entry.bytes.len()))
+        entries.iter().try_for_each(|entry| {
+            write!(f, " {}.{}:{}", entry.term, entry.index, entry.bytes.len())
+        })
     }
 }
 
 impl Model {
     fn last_index(&self) -> u64 {
-        let covered = self.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
+        let covered = self
+            .0
+            .snapshot_id
+            .map_or(0, |snapshot_id| snapshot_id.index);
         self.0.entries.last().map_or(covered, |last| last.index)
     }
 
@@ -64,8 +76,16 @@ fn some_entries(rng: &mut Rng, from: u64) -> Vec<RaftEntry> {
         .map(|index| {
             let length = [0, 3, 300, 2000, 9000][rng.below(5) as usize];
             // Without scrambling, entries of zeros would look like unwritten data.
-            let bytes = if rng.below(2) == 0 { vec![0; length] } else { (0..length).map(|_| rng.next() as u8).collect() };
-            RaftEntry { index, term, bytes: bytes.into() }
+            let bytes = if rng.below(2) == 0 {
+                vec![0; length]
+            } else {
+                (0..length).map(|_| rng.next() as u8).collect()
+            };
+            RaftEntry {
+                index,
+                term,
+                bytes: bytes.into(),
+            }
         })
         .collect()
 }
@@ -77,15 +97,30 @@ fn step(log: &mut RaftLog<CrashFileSystem>, all_before: &Models, rng: &mut Rng) 
     let mut after = before.clone();
     match rng.below(8) {
         0 => {
-            let newest = before.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
-            if let Some(entry) = before.0.entries.iter().find(|entry| entry.index > newest + 4) {
-                let snapshot_id = SnapshotId { index: entry.index, term: entry.term };
+            let newest = before
+                .0
+                .snapshot_id
+                .map_or(0, |snapshot_id| snapshot_id.index);
+            if let Some(entry) = before
+                .0
+                .entries
+                .iter()
+                .find(|entry| entry.index > newest + 4)
+            {
+                let snapshot_id = SnapshotId {
+                    index: entry.index,
+                    term: entry.term,
+                };
                 after.0.snapshot_id = Some(snapshot_id);
-                log.set_snapshot(group, snapshot_id).expect("the change is valid");
+                log.set_snapshot(group, snapshot_id)
+                    .expect("the change is valid");
             }
         }
         1 => {
-            let mut below = before.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
+            let mut below = before
+                .0
+                .snapshot_id
+                .map_or(0, |snapshot_id| snapshot_id.index);
             if rng.below(2) == 0 {
                 below += 1;
                 log.erase_removed_entries().expect("the disk does not fail");
@@ -95,16 +130,24 @@ fn step(log: &mut RaftLog<CrashFileSystem>, all_before: &Models, rng: &mut Rng) 
         }
         2 if rng.below(4) == 0 => {
             let remaining = (rng.below(2) == 0).then(|| hard_state(before.last_index(), 0));
-            after = Model(LogContent { hard_state: remaining.clone(), ..LogContent::default() });
-            log.clear(group, remaining.as_ref()).expect("the change is valid");
+            after = Model(LogContent {
+                hard_state: remaining.clone(),
+                ..LogContent::default()
+            });
+            log.clear(group, remaining.as_ref())
+                .expect("the change is valid");
         }
         _ => {
-            let floor = before.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
+            let floor = before
+                .0
+                .snapshot_id
+                .map_or(0, |snapshot_id| snapshot_id.index);
             let from = before.last_index() + 1 - rng.below(3).min(before.last_index() - floor);
             let (state, entries) = (hard_state(from, 0), some_entries(rng, from));
             let state = (rng.below(2) == 0).then_some(state);
             after.append(state.as_ref(), &entries);
-            log.append(group, state.as_ref(), &entries).expect("the change is valid");
+            log.append(group, state.as_ref(), &entries)
+                .expect("the change is valid");
         }
     }
     log.commit().expect("the disk does not fail");
@@ -138,7 +181,8 @@ fn crash(seed: u64) -> Crashed {
     let mut rng = Rng::new(seed);
     let files = CrashFileSystem::new(seed);
     files.crash_after(1 + rng.below(300));
-    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL).expect("the log is created");
+    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL)
+        .expect("the log is created");
     let mut model = Models::new();
     let mut valid_states = vec![model.clone()];
     for _ in 0..120 {
@@ -156,18 +200,35 @@ fn crash(seed: u64) -> Crashed {
     let (loss, image) = files.crash();
     drop(log);
     restore(&dir.path().join("raft"), &image);
-    Crashed { dir, loss, valid_states }
+    Crashed {
+        dir,
+        loss,
+        valid_states,
+    }
 }
 
 fn open(dir: &Path) -> Result<Models, LogError> {
-    let Some((log, contents)) = RaftLog::open(dir, DefaultFileSystem, SMALL)? else { return Ok(Models::new()) };
+    let Some((log, contents)) = RaftLog::open(dir, DefaultFileSystem, SMALL)? else {
+        return Ok(Models::new());
+    };
     assert_eq!(log.owner(), OWNER);
-    Ok(without_empty(contents.into_iter().map(|(group, content)| (group, Model(content))).collect()))
+    Ok(without_empty(
+        contents
+            .into_iter()
+            .map(|(group, content)| (group, Model(content)))
+            .collect(),
+    ))
 }
 
 fn flip_bits(dir: &Path, count: u64, rng: &mut Rng) {
-    let mut files: Vec<PathBuf> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|path| path.extension().is_some_and(|suffix| suffix == "raftlog" || suffix == "rewrite"));
+    let mut files: Vec<PathBuf> = fs::read_dir(dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
+    files.retain(|path| {
+        path.extension()
+            .is_some_and(|suffix| suffix == "raftlog" || suffix == "rewrite")
+    });
     files.sort();
     for _ in 0..count {
         let file = &files[rng.below(files.len() as u64) as usize];
@@ -176,7 +237,11 @@ fn flip_bits(dir: &Path, count: u64, rng: &mut Rng) {
             continue;
         }
         // Prefer the last record, since only that one could be taken for a torn one.
-        let range = if rng.below(2) == 0 { content.len() } else { content.len().min(3000) };
+        let range = if rng.below(2) == 0 {
+            content.len()
+        } else {
+            content.len().min(3000)
+        };
         let offset = content.len() - 1 - rng.below(range as u64) as usize;
         content[offset] ^= 1 << rng.below(8);
         fs::write(file, content).unwrap();
@@ -201,7 +266,10 @@ fn acknowledged_entries_survive_any_crash() {
         }
         *seen.entry(crashed.loss).or_default() += 1;
     }
-    assert!(seen.len() == 4 && seen.values().all(|count| *count > 30), "{seen:?}");
+    assert!(
+        seen.len() == 4 && seen.values().all(|count| *count > 30),
+        "{seen:?}"
+    );
 }
 
 #[test]
@@ -230,15 +298,20 @@ fn a_log_with_flipped_bits_is_refused_or_has_the_acknowledged_entries() {
         }
     }
     // Flipped bits in padding, or in a record that was never acknowledged, do no harm.
-    assert!(refused > 50 && accepted > 3, "{refused} refused, {accepted} accepted");
+    assert!(
+        refused > 50 && accepted > 3,
+        "{refused} refused, {accepted} accepted"
+    );
 }
 
 #[test]
 fn any_flipped_bit_in_the_last_record_is_detected() {
     let dir = temporary_folder();
     let path = dir.path().join("raft");
-    let mut log = RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
-    log.append(GROUP, Some(&hard_state(1, 0)), &entries(1..=1, 1)).expect("the change is valid");
+    let mut log =
+        RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
+    log.append(GROUP, Some(&hard_state(1, 0)), &entries(1..=1, 1))
+        .expect("the change is valid");
     log.commit().unwrap();
     drop(log);
     let file = path.join("0000000000000001.raftlog");
@@ -249,7 +322,10 @@ fn any_flipped_bit_in_the_last_record_is_detected() {
             altered[bit / 8] ^= 1 << (bit % 8);
             altered.resize(content.len() + padding, 0);
             fs::write(&file, altered).unwrap();
-            assert!(matches!(open(&path), Err(LogError::Damaged { .. })), "bit {bit}");
+            assert!(
+                matches!(open(&path), Err(LogError::Damaged { .. })),
+                "bit {bit}"
+            );
         }
     }
 }
@@ -259,13 +335,20 @@ fn a_flipped_bit_in_a_rewritten_record_is_detected() {
     let dir = temporary_folder();
     let path = dir.path().join("raft");
     let mut rng = Rng::new(7);
-    let mut log = RaftLog::create(&path, OWNER, CrashFileSystem::new(7), SMALL).expect("the log is created");
+    let mut log =
+        RaftLog::create(&path, OWNER, CrashFileSystem::new(7), SMALL).expect("the log is created");
     let mut model = Models::new();
-    let is_large_rewrite =
-        |file: &PathBuf| file.extension().is_some_and(|suffix| suffix == "rewrite") && fs::metadata(file).unwrap().len() >= 4000;
+    let is_large_rewrite = |file: &PathBuf| {
+        file.extension().is_some_and(|suffix| suffix == "rewrite")
+            && fs::metadata(file).unwrap().len() >= 4000
+    };
     let rewritten_file = loop {
         model = step(&mut log, &model, &mut rng);
-        if let Some(file) = fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()).find(is_large_rewrite) {
+        if let Some(file) = fs::read_dir(&path)
+            .unwrap()
+            .map(|entry| entry.unwrap().path())
+            .find(is_large_rewrite)
+        {
             break file;
         }
     };
@@ -277,7 +360,11 @@ fn a_flipped_bit_in_a_rewritten_record_is_detected() {
         let mut altered = content.clone();
         altered[bit / 8] ^= 1 << (bit % 8);
         fs::write(&rewritten_file, altered).unwrap();
-        assert!(matches!(open(&path), Err(LogError::Damaged { .. })), "bit {bit} of {}", content.len() * 8);
+        assert!(
+            matches!(open(&path), Err(LogError::Damaged { .. })),
+            "bit {bit} of {}",
+            content.len() * 8
+        );
     }
 }
 
@@ -285,11 +372,21 @@ fn a_flipped_bit_in_a_rewritten_record_is_detected() {
 fn a_missing_log_file_is_detected() {
     let dir = temporary_folder();
     let path = dir.path().join("raft");
-    let mut log = RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
+    let mut log =
+        RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
     let mut rng = Rng::new(1);
     for index in 1..40 {
         let bytes: Vec<u8> = (0..2000).map(|_| rng.next() as u8).collect();
-        log.append(GROUP, None, &[RaftEntry { index, term: 1, bytes: bytes.into() }]).expect("the change is valid");
+        log.append(
+            GROUP,
+            None,
+            &[RaftEntry {
+                index,
+                term: 1,
+                bytes: bytes.into(),
+            }],
+        )
+        .expect("the change is valid");
         log.commit().unwrap();
     }
     drop(log);
@@ -306,23 +403,32 @@ fn acknowledged_entries_survive_a_full_or_read_only_disk() {
         let path = dir.path().join("raft");
         let mut rng = Rng::new(seed);
         let files = CrashFileSystem::new(seed);
-        let mut log = RaftLog::create(&path, OWNER, files.clone(), SMALL).expect("the log is created");
+        let mut log =
+            RaftLog::create(&path, OWNER, files.clone(), SMALL).expect("the log is created");
         let why = if seed % 2 == 0 { NO_SPACE } else { READ_ONLY };
         files.limit_writes(rng.below(60_000) as usize, why);
         let mut model = Model::default();
         let error = loop {
             let entries = some_entries(&mut rng, model.last_index() + 1);
-            log.append(GROUP, None, &entries).expect("the change is valid");
+            log.append(GROUP, None, &entries)
+                .expect("the change is valid");
             match log.commit() {
                 Ok(()) => model.append(None, &entries),
                 Err(error) => break error,
             }
         };
-        let is_expected_error =
-            if why == NO_SPACE { matches!(error, WriteError::DiskFull { .. }) } else { matches!(error, WriteError::ReadOnly { .. }) };
+        let is_expected_error = if why == NO_SPACE {
+            matches!(error, WriteError::DiskFull { .. })
+        } else {
+            matches!(error, WriteError::ReadOnly { .. })
+        };
         assert!(is_expected_error, "seed {seed}: {error}");
         drop(log);
-        assert_eq!(open(&path).unwrap(), without_empty([(GROUP, model)].into()), "seed {seed}");
+        assert_eq!(
+            open(&path).unwrap(),
+            without_empty([(GROUP, model)].into()),
+            "seed {seed}"
+        );
     }
 }
 
@@ -330,12 +436,15 @@ fn acknowledged_entries_survive_a_full_or_read_only_disk() {
 fn a_failed_fsync_is_an_error_and_never_repeated() {
     let dir = temporary_folder();
     let files = CrashFileSystem::new(1);
-    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL).expect("the log is created");
+    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL)
+        .expect("the log is created");
     files.fail_syncs();
     let before = files.syncs();
-    log.append(GROUP, None, &entries(1..=3, 1)).expect("the change is valid");
+    log.append(GROUP, None, &entries(1..=3, 1))
+        .expect("the change is valid");
     assert!(matches!(log.commit(), Err(WriteError::Io { .. })));
-    log.append(GROUP, None, &entries(4..=4, 1)).expect("the change is valid");
+    log.append(GROUP, None, &entries(4..=4, 1))
+        .expect("the change is valid");
     assert!(log.commit().is_err());
     drop(log);
     assert_eq!(files.syncs(), before + 1);
@@ -345,10 +454,13 @@ fn a_failed_fsync_is_an_error_and_never_repeated() {
 fn adjacent_writes_share_one_fsync() {
     let dir = temporary_folder();
     let files = CrashFileSystem::new(1);
-    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL).expect("the log is created");
+    let mut log = RaftLog::create(&dir.path().join("raft"), OWNER, files.clone(), SMALL)
+        .expect("the log is created");
     let before = files.syncs();
-    log.append(GROUP, Some(&hard_state(1, 0)), &entries(1..=3, 1)).expect("the change is valid");
-    log.append(GROUP, Some(&hard_state(2, 1)), &entries(2..=5, 2)).expect("the change is valid");
+    log.append(GROUP, Some(&hard_state(1, 0)), &entries(1..=3, 1))
+        .expect("the change is valid");
+    log.append(GROUP, Some(&hard_state(2, 1)), &entries(2..=5, 2))
+        .expect("the change is valid");
     log.commit().unwrap();
     assert_eq!(files.syncs(), before + 1);
 }
@@ -357,15 +469,26 @@ fn adjacent_writes_share_one_fsync() {
 fn replaced_entries_do_not_return_from_a_rewritten_file() {
     let dir = temporary_folder();
     let path = dir.path().join("raft");
-    let mut log = RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
+    let mut log =
+        RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
     log.append(GROUP, None, &entries(1..=9, 1)).unwrap();
     log.erase_removed_entries().unwrap();
     log.commit().unwrap();
     log.finish_cleaning();
     // This entry fills its file, which the compaction then deletes.
-    log.append(GROUP, None, &[RaftEntry { index: 5, term: 2, bytes: vec![7; SMALL as usize].into() }]).unwrap();
+    log.append(
+        GROUP,
+        None,
+        &[RaftEntry {
+            index: 5,
+            term: 2,
+            bytes: vec![7; SMALL as usize].into(),
+        }],
+    )
+    .unwrap();
     log.commit().unwrap();
-    log.set_snapshot(GROUP, SnapshotId { index: 5, term: 2 }).unwrap();
+    log.set_snapshot(GROUP, SnapshotId { index: 5, term: 2 })
+        .unwrap();
     log.compact(GROUP, 6).unwrap();
     log.commit().unwrap();
     drop(log);

@@ -119,7 +119,10 @@ impl FileSystemState {
         }
         let FileSystemState { files, rng, .. } = self;
         let loss = [Loss::All, Loss::Nothing, Loss::Tail, Loss::Sectors][rng.below(4) as usize];
-        let image = files.iter().map(|(path, file)| (path.clone(), file.after_crash(loss, rng))).collect();
+        let image = files
+            .iter()
+            .map(|(path, file)| (path.clone(), file.after_crash(loss, rng)))
+            .collect();
         self.crashed = Some((loss, image));
     }
 }
@@ -130,14 +133,22 @@ impl TrackedFile {
             return None;
         }
         let mut content = self.durable.clone().unwrap_or_default();
-        let persisted: &[Change] = if loss == Loss::All { &[] } else { &self.pending };
+        let persisted: &[Change] = if loss == Loss::All {
+            &[]
+        } else {
+            &self.pending
+        };
         for (index, change) in persisted.iter().enumerate() {
             let is_last = index + 1 == persisted.len();
             match change {
                 Change::Truncate { length } => content.truncate(*length),
                 Change::Extend { length } => content.resize(content.len().max(*length), 0),
                 Change::Write { at, bytes } => match loss {
-                    Loss::Tail if is_last => write_at(&mut content, *at, &bytes[..rng.below(bytes.len() as u64 + 1) as usize]),
+                    Loss::Tail if is_last => write_at(
+                        &mut content,
+                        *at,
+                        &bytes[..rng.below(bytes.len() as u64 + 1) as usize],
+                    ),
                     Loss::Sectors => write_some_sectors(&mut content, *at, bytes, rng),
                     Loss::All | Loss::Nothing | Loss::Tail => write_at(&mut content, *at, bytes),
                 },
@@ -183,14 +194,21 @@ pub(super) struct CrashHandle {
 impl CrashHandle {
     fn change(&self, change: Change) {
         let mut state = self.files.state();
-        state.files.entry(self.path.clone()).or_default().pending.push(change);
+        state
+            .files
+            .entry(self.path.clone())
+            .or_default()
+            .pending
+            .push(change);
         state.changed();
     }
 
     fn check_write_limit(&self, bytes: usize) -> io::Result<()> {
         let mut state = self.files.state();
         match &mut state.write_limit {
-            Some((write_limit, error)) if *write_limit < bytes => Err(io::Error::from_raw_os_error(*error)),
+            Some((write_limit, error)) if *write_limit < bytes => {
+                Err(io::Error::from_raw_os_error(*error))
+            }
             Some((write_limit, _)) => {
                 *write_limit -= bytes;
                 Ok(())
@@ -207,20 +225,39 @@ impl FileSystem for CrashFileSystem {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<CrashHandle> {
         let path = path.as_ref().to_path_buf();
-        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path)?;
+        let file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .open(&path)?;
         let mut state = self.state();
         state.files.entry(path.clone()).or_default();
         state.changed();
         drop(state);
-        Ok(CrashHandle { path, file, files: self.clone() })
+        Ok(CrashHandle {
+            path,
+            file,
+            files: self.clone(),
+        })
     }
 
     fn open<P: AsRef<Path>>(&self, path: P, _: Permission) -> io::Result<CrashHandle> {
         let path = path.as_ref().to_path_buf();
         let file = OpenOptions::new().read(true).write(true).open(&path)?;
         let durable = Some(fs::read(&path)?);
-        self.state().files.insert(path.clone(), TrackedFile { durable, pending: Vec::new() });
-        Ok(CrashHandle { path, file, files: self.clone() })
+        self.state().files.insert(
+            path.clone(),
+            TrackedFile {
+                durable,
+                pending: Vec::new(),
+            },
+        );
+        Ok(CrashHandle {
+            path,
+            file,
+            files: self.clone(),
+        })
     }
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> io::Result<()> {
@@ -261,7 +298,13 @@ impl Handle for CrashHandle {
             return Err(io::Error::from_raw_os_error(5));
         }
         let durable = Some(fs::read(&self.path)?);
-        state.files.insert(self.path.clone(), TrackedFile { durable, pending: Vec::new() });
+        state.files.insert(
+            self.path.clone(),
+            TrackedFile {
+                durable,
+                pending: Vec::new(),
+            },
+        );
         Ok(())
     }
 }
@@ -282,7 +325,10 @@ impl Read for CrashFile {
 impl Write for CrashFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.handle.check_write_limit(bytes.len())?;
-        self.handle.change(Change::Write { at: self.at, bytes: bytes.to_vec() });
+        self.handle.change(Change::Write {
+            at: self.at,
+            bytes: bytes.to_vec(),
+        });
         self.handle.file.write_all_at(bytes, self.at as u64)?;
         self.at += bytes.len();
         Ok(bytes.len())

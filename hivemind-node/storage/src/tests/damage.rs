@@ -7,7 +7,10 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, Write};
 
-use super::{append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot, store};
+use super::{
+    append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot,
+    store,
+};
 use crate::parity::{BLOCK, Parity};
 use crate::scramble::scramble;
 use crate::snapshot_files::parity_path;
@@ -41,8 +44,15 @@ fn voter_with_damaged_log(dir: &Path) {
 fn assert_damaged(dir: &Path, part: &str) {
     match open_error(dir) {
         OpenError::Damaged { file, repair, .. } => {
-            assert!(file.to_string_lossy().contains(part), "the error names {}", file.display());
-            assert!(repair.starts_with("mv ") || repair.contains(" -exec mv "), "{repair}");
+            assert!(
+                file.to_string_lossy().contains(part),
+                "the error names {}",
+                file.display()
+            );
+            assert!(
+                repair.starts_with("mv ") || repair.contains(" -exec mv "),
+                "{repair}"
+            );
         }
         other => panic!("{other}"),
     }
@@ -52,38 +62,80 @@ fn assert_damaged(dir: &Path, part: &str) {
 fn assert_set_aside(dir: &Path, names: &[&str]) -> PathBuf {
     for _ in 0..2 {
         let recovered = reopen(dir).1;
-        assert!(recovered.identity.unwrap().was_voter() && !recovered.raft_logs.contains_key(&GroupId::CONTROL));
+        assert!(
+            recovered.identity.unwrap().was_voter()
+                && !recovered.raft_logs.contains_key(&GroupId::CONTROL)
+        );
     }
-    let [folder] = &damaged_folders(dir)[..] else { panic!("{:?}", damaged_folders(dir)) };
-    assert!(names.iter().all(|name| folder.join(name).is_dir() && !dir.join(name).exists()), "{names:?}");
-    assert!(damaged_files_problem(dir).unwrap().contains(folder.to_str().unwrap()));
+    let [folder] = &damaged_folders(dir)[..] else {
+        panic!("{:?}", damaged_folders(dir))
+    };
+    assert!(
+        names
+            .iter()
+            .all(|name| folder.join(name).is_dir() && !dir.join(name).exists()),
+        "{names:?}"
+    );
+    assert!(
+        damaged_files_problem(dir)
+            .unwrap()
+            .contains(folder.to_str().unwrap())
+    );
     folder.clone()
 }
 
 /// The groups that have evidence of lost entries.
 fn groups_with_loss(dir: &Path) -> Vec<u32> {
-    reopen(dir).1.raft_logs.iter().filter(|(_, log)| LogLoss::of_log(log).is_some()).map(|(group, _)| group.0).collect()
+    reopen(dir)
+        .1
+        .raft_logs
+        .iter()
+        .filter(|(_, log)| LogLoss::of_log(log).is_some())
+        .map(|(group, _)| group.0)
+        .collect()
 }
 
 fn damaged_folders(dir: &Path) -> Vec<PathBuf> {
-    fs::read_dir(dir.join("damaged")).into_iter().flatten().map(|entry| entry.unwrap().path()).collect()
+    fs::read_dir(dir.join("damaged"))
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path())
+        .collect()
 }
 
 /// Creates a voter that also has the groups 1 and 2, each with a snapshot and the entries after it.
 fn create_voter_of_groups(dir: &Path) {
     let mut storage = create_voter(dir);
     for group in [GroupId(1), GroupId(2)] {
-        let append = RaftWrite::Append { hard_state: Some(super::hard_state(1, 5)), entries: entries(2..=5, 1) };
-        storage.write(&[RaftWrite::Snapshot(snapshot(1, 1)), append].map(|write| Write::Raft { group, write })).unwrap();
+        let append = RaftWrite::Append {
+            hard_state: Some(super::hard_state(1, 5)),
+            entries: entries(2..=5, 1),
+        };
+        storage
+            .write(
+                &[RaftWrite::Snapshot(snapshot(1, 1)), append]
+                    .map(|write| Write::Raft { group, write }),
+            )
+            .unwrap();
     }
 }
 
 fn recovered_groups(dir: &Path) -> Vec<u32> {
-    reopen(dir).1.raft_logs.keys().map(|group| group.0).collect()
+    reopen(dir)
+        .1
+        .raft_logs
+        .keys()
+        .map(|group| group.0)
+        .collect()
 }
 
 fn snapshot_of_group(dir: &Path, group: u32) -> PathBuf {
-    dir.join(format!("groups/snapshots-{}/{:020}-{:020}.snapshot", GroupId(group), 1, 1))
+    dir.join(format!(
+        "groups/snapshots-{}/{:020}-{:020}.snapshot",
+        GroupId(group),
+        1,
+        1
+    ))
 }
 
 #[test]
@@ -123,8 +175,13 @@ fn a_bad_block_in_the_only_snapshot_costs_nothing() {
         |content| content.resize(21 * BLOCK, 0),
     ];
     let dir = tempfile::tempdir().unwrap();
-    let state = RaftSnapshot { bytes: scramble(1, &vec![0; 20 * BLOCK]).into(), ..snapshot(8, 1) };
-    create_voter(dir.path()).write(&[store(state.clone()), compact(9)]).unwrap();
+    let state = RaftSnapshot {
+        bytes: scramble(1, &vec![0; 20 * BLOCK]).into(),
+        ..snapshot(8, 1)
+    };
+    create_voter(dir.path())
+        .write(&[store(state.clone()), compact(9)])
+        .unwrap();
     let file = snapshot_file(dir.path(), 8);
     let intact = fs::read(&file).unwrap();
     for fault in faults {
@@ -135,10 +192,18 @@ fn a_bad_block_in_the_only_snapshot_costs_nothing() {
         let mut folder = StoppedFolder::lock(dir.path()).unwrap();
         folder.read().unwrap();
         assert!(folder.logs[0].log.snapshot.as_ref() == Some(&state));
-        assert!(fs::read(&file).unwrap() == damaged, "a backup changes nothing");
+        assert!(
+            fs::read(&file).unwrap() == damaged,
+            "a backup changes nothing"
+        );
         drop(folder);
 
-        assert!(reopen(dir.path()).1.raft_logs[&GroupId::CONTROL].snapshot.as_ref() == Some(&state));
+        assert!(
+            reopen(dir.path()).1.raft_logs[&GroupId::CONTROL]
+                .snapshot
+                .as_ref()
+                == Some(&state)
+        );
         assert!(fs::read(&file).unwrap() == intact);
         assert_eq!(damaged_files_problem(dir.path()), None);
     }
@@ -151,7 +216,10 @@ fn a_check_finds_a_damaged_parity_and_a_start_replaces_a_damaged_or_missing_one(
     let parity = parity_path(&snapshot_file(dir.path(), 1));
     let intact = fs::read(&parity).unwrap();
     fs::write(&parity, Parity::of(b"another", b"file").encode()).unwrap();
-    assert_eq!(storage.log_checks()[0].damaged_groups(), [GroupId::CONTROL].into());
+    assert_eq!(
+        storage.log_checks()[0].damaged_groups(),
+        [GroupId::CONTROL].into()
+    );
     drop(storage);
     reopen(dir.path());
     assert_eq!(fs::read(&parity).unwrap(), intact);
@@ -172,10 +240,21 @@ fn the_previous_snapshot_replaces_a_damaged_one_if_the_log_has_the_entries_betwe
     damage_with_parity(&snapshot_file(dir.path(), 8));
     let (mut storage, recovered) = reopen(dir.path());
     let log = recovered.raft_logs.get(&GroupId::CONTROL).cloned().unwrap();
-    assert_eq!((log.snapshot, log.entries), (Some(snapshot(1, 1)), entries(2..=10, 1)));
+    assert_eq!(
+        (log.snapshot, log.entries),
+        (Some(snapshot(1, 1)), entries(2..=10, 1))
+    );
     storage.write(&[store(snapshot(9, 1)), compact(9)]).unwrap();
     drop(storage);
-    assert_eq!(reopen(dir.path()).1.raft_logs.remove(&GroupId::CONTROL).unwrap().snapshot, Some(snapshot(9, 1)));
+    assert_eq!(
+        reopen(dir.path())
+            .1
+            .raft_logs
+            .remove(&GroupId::CONTROL)
+            .unwrap()
+            .snapshot,
+        Some(snapshot(9, 1))
+    );
 }
 
 #[test]
@@ -206,7 +285,11 @@ fn a_log_with_a_damaged_record_is_set_aside_unchanged() {
     assert_eq!(content(&damaged_folders(dir.path())[0]), before);
     voter_with_damaged_log(dir.path());
     reopen(dir.path());
-    assert_eq!(damaged_folders(dir.path()).len(), 2, "later damage does not replace it");
+    assert_eq!(
+        damaged_folders(dir.path()).len(),
+        2,
+        "later damage does not replace it"
+    );
 }
 
 #[test]
@@ -215,11 +298,21 @@ fn a_damaged_log_of_other_groups_is_set_aside_without_that_of_the_control_plane(
     create_voter_of_groups(dir.path());
     let file = dir.path().join("groups/raft/0000000000000001.raftlog");
     flip(&file, fs::metadata(&file).unwrap().len() as usize - 50);
-    assert_eq!((recovered_groups(dir.path()), groups_with_loss(dir.path())), (vec![0, 1, 2], vec![2]));
+    assert_eq!(
+        (recovered_groups(dir.path()), groups_with_loss(dir.path())),
+        (vec![0, 1, 2], vec![2])
+    );
     let mut storage = reopen(dir.path()).0;
     assert_eq!(storage.groups_error(), None);
-    storage.write(&[Write::DropRaftLogs { keeps_regions: false }]).unwrap();
-    assert!(snapshot_of_group(&damaged_folders(dir.path())[0], 1).exists(), "a new id does not delete it");
+    storage
+        .write(&[Write::DropRaftLogs {
+            keeps_regions: false,
+        }])
+        .unwrap();
+    assert!(
+        snapshot_of_group(&damaged_folders(dir.path())[0], 1).exists(),
+        "a new id does not delete it"
+    );
 }
 
 #[test]
@@ -228,7 +321,13 @@ fn a_damaged_snapshot_of_a_region_costs_only_that_region() {
     create_voter_of_groups(dir.path());
     damage_with_parity(&snapshot_of_group(dir.path(), 1));
     for _ in 0..2 {
-        assert_eq!((recovered_groups(dir.path()), damaged_folders(dir.path()).len()), (vec![0, 2], 1));
+        assert_eq!(
+            (
+                recovered_groups(dir.path()),
+                damaged_folders(dir.path()).len()
+            ),
+            (vec![0, 2], 1)
+        );
     }
 }
 
@@ -237,18 +336,32 @@ fn files_that_cannot_be_read_are_not_damaged() {
     let dir = tempfile::tempdir().unwrap();
     create_voter_of_groups(dir.path());
     let log = dir.path().join("groups/raft");
-    for path in [snapshot_of_group(dir.path(), 1), log.join("0000000000000001.raftlog"), log, snapshot_file(dir.path(), 1)] {
+    for path in [
+        snapshot_of_group(dir.path(), 1),
+        log.join("0000000000000001.raftlog"),
+        log,
+        snapshot_file(dir.path(), 1),
+    ] {
         // Every access to a link to itself fails, also for root.
         let kept = dir.path().join("kept");
         fs::rename(&path, &kept).unwrap();
         std::os::unix::fs::symlink(&path, &path).unwrap();
         match open(dir.path()) {
             Ok((storage, ..)) => assert!(storage.groups_error().is_some(), "{}", path.display()),
-            Err(error) => assert!(matches!(error, OpenError::Io { .. }) && path == snapshot_file(dir.path(), 1), "{error}"),
+            Err(error) => assert!(
+                matches!(error, OpenError::Io { .. }) && path == snapshot_file(dir.path(), 1),
+                "{error}"
+            ),
         }
         fs::remove_file(&path).unwrap();
         fs::rename(&kept, &path).unwrap();
-        assert_eq!((recovered_groups(dir.path()), damaged_files_problem(dir.path())), (vec![0, 1, 2], None));
+        assert_eq!(
+            (
+                recovered_groups(dir.path()),
+                damaged_files_problem(dir.path())
+            ),
+            (vec![0, 1, 2], None)
+        );
     }
 }
 
@@ -261,24 +374,48 @@ fn a_log_without_its_newest_file_is_set_aside() {
     while !second.exists() {
         let mut large = entries(next..=next, 1);
         large[0].bytes = vec![7; 1 << 20].into();
-        storage.write(&[log(RaftWrite::Append { hard_state: None, entries: large })]).unwrap();
+        storage
+            .write(&[log(RaftWrite::Append {
+                hard_state: None,
+                entries: large,
+            })])
+            .unwrap();
         next += 1;
     }
     storage.write(&[append(next..=next, 1)]).unwrap();
     drop(storage);
-    assert!(reopen(dir.path()).1.raft_logs.contains_key(&GroupId::CONTROL));
+    assert!(
+        reopen(dir.path())
+            .1
+            .raft_logs
+            .contains_key(&GroupId::CONTROL)
+    );
     fs::remove_file(second).unwrap();
-    assert_eq!((groups_with_loss(dir.path()), damaged_folders(dir.path()).len()), (vec![0], 1));
+    assert_eq!(
+        (
+            groups_with_loss(dir.path()),
+            damaged_folders(dir.path()).len()
+        ),
+        (vec![0], 1)
+    );
     let loss = LogLoss::of_log(&reopen(dir.path()).1.raft_logs[&GroupId::CONTROL]).unwrap();
-    assert_eq!(loss.end, None, "the file may have had more than the receipt says");
+    assert_eq!(
+        loss.end, None,
+        "the file may have had more than the receipt says"
+    );
 }
 
 #[test]
 fn a_log_without_its_last_committed_entry_is_set_aside() {
     let dir = tempfile::tempdir().unwrap();
     let (mut storage, _) = reopen(dir.path());
-    let ahead = log(RaftWrite::Append { hard_state: Some(super::hard_state(1, 50)), entries: entries(2..=10, 1) });
-    storage.write(&[Write::Identity(identity(3)), store(snapshot(1, 1)), ahead]).unwrap();
+    let ahead = log(RaftWrite::Append {
+        hard_state: Some(super::hard_state(1, 50)),
+        entries: entries(2..=10, 1),
+    });
+    storage
+        .write(&[Write::Identity(identity(3)), store(snapshot(1, 1)), ahead])
+        .unwrap();
     drop(storage);
     assert_set_aside(dir.path(), &["raft", "snapshots"]);
 }
@@ -294,10 +431,19 @@ fn the_log_of_another_member_is_ignored_and_then_replaced() {
     let (mut storage, recovered) = reopen(other.path());
     assert!(recovered.raft_logs.is_empty());
     assert!(recovered.identity.unwrap().was_voter());
-    storage.write(&[store(snapshot(20, 2)), append(21..=22, 2)]).unwrap();
+    storage
+        .write(&[store(snapshot(20, 2)), append(21..=22, 2)])
+        .unwrap();
     drop(storage);
-    let log = reopen(other.path()).1.raft_logs.remove(&GroupId::CONTROL).unwrap();
-    assert_eq!((log.snapshot, log.entries), (Some(snapshot(20, 2)), entries(21..=22, 2)));
+    let log = reopen(other.path())
+        .1
+        .raft_logs
+        .remove(&GroupId::CONTROL)
+        .unwrap();
+    assert_eq!(
+        (log.snapshot, log.entries),
+        (Some(snapshot(20, 2)), entries(21..=22, 2))
+    );
 }
 
 #[test]
@@ -312,13 +458,24 @@ fn a_voter_without_its_log_still_knows_that_it_was_a_voter() {
 fn temporary_files_of_interrupted_writes_are_ignored() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
-    for name in ["format.tmp", "identity.tmp", "own.tmp", "snapshots/00000000000000000099-00000000000000000001.snapshot.tmp"] {
+    for name in [
+        "format.tmp",
+        "identity.tmp",
+        "own.tmp",
+        "snapshots/00000000000000000099-00000000000000000001.snapshot.tmp",
+    ] {
         fs::write(dir.path().join(name), b"half of").unwrap();
     }
     let (_, recovered) = reopen(dir.path());
     let log = recovered.raft_logs.get(&GroupId::CONTROL).cloned().unwrap();
-    assert_eq!((recovered.identity, recovered.own_config), (Some(identity(3)), None));
-    assert_eq!((log.snapshot, log.entries), (Some(snapshot(1, 1)), entries(2..=10, 1)));
+    assert_eq!(
+        (recovered.identity, recovered.own_config),
+        (Some(identity(3)), None)
+    );
+    assert_eq!(
+        (log.snapshot, log.entries),
+        (Some(snapshot(1, 1)), entries(2..=10, 1))
+    );
 }
 
 #[test]
@@ -327,11 +484,21 @@ fn a_crash_after_a_snapshot_was_written_and_before_the_log_was_updated_loses_not
     drop(create_voter(dir.path()));
     let (mut storage, _) = reopen(later.path());
     // The snapshot came from another voter, so the log before it is obsolete.
-    storage.write(&[Write::Identity(identity(3)), store(snapshot(50, 1))]).unwrap();
+    storage
+        .write(&[Write::Identity(identity(3)), store(snapshot(50, 1))])
+        .unwrap();
     drop(storage);
-    fs::copy(snapshot_file(later.path(), 50), snapshot_file(dir.path(), 50)).unwrap();
+    fs::copy(
+        snapshot_file(later.path(), 50),
+        snapshot_file(dir.path(), 50),
+    )
+    .unwrap();
     for _ in 0..2 {
-        let log = reopen(dir.path()).1.raft_logs.remove(&GroupId::CONTROL).unwrap();
+        let log = reopen(dir.path())
+            .1
+            .raft_logs
+            .remove(&GroupId::CONTROL)
+            .unwrap();
         assert_eq!((log.snapshot, log.entries), (Some(snapshot(50, 1)), vec![]));
     }
 }
@@ -340,7 +507,10 @@ fn a_crash_after_a_snapshot_was_written_and_before_the_log_was_updated_loses_not
 fn a_full_disk_has_an_error_of_its_own() {
     // Every write to /dev/full fails because of a full disk.
     let full = std::path::Path::new("/dev/full");
-    assert!(matches!(WriteError::io(full, fs::write(full, b"x").unwrap_err()), WriteError::DiskFull { .. }));
+    assert!(matches!(
+        WriteError::io(full, fs::write(full, b"x").unwrap_err()),
+        WriteError::DiskFull { .. }
+    ));
 }
 
 #[test]
@@ -349,25 +519,53 @@ fn after_a_failed_write_the_old_file_stays_and_later_writes_are_refused() {
     let mut storage = create_voter(dir.path());
     fs::create_dir(dir.path().join("identity.tmp")).unwrap();
     let next = || Write::Identity(identity(4));
-    assert!(matches!(storage.write(&[next()]), Err(WriteError::Io { .. })));
+    assert!(matches!(
+        storage.write(&[next()]),
+        Err(WriteError::Io { .. })
+    ));
     fs::remove_dir(dir.path().join("identity.tmp")).unwrap();
-    assert!(matches!(storage.write(&[next()]), Err(WriteError::AlreadyFailed)));
+    assert!(matches!(
+        storage.write(&[next()]),
+        Err(WriteError::AlreadyFailed)
+    ));
     drop(storage);
     assert_eq!(reopen(dir.path()).1.identity, Some(identity(3)));
 }
 
 #[test]
 fn invalid_writes_are_refused_and_not_applied() {
-    let invalid_writes = [append(15..=16, 1), append(0..=3, 1), compact(9), store(snapshot(0, 1))];
+    let invalid_writes = [
+        append(15..=16, 1),
+        append(0..=3, 1),
+        compact(9),
+        store(snapshot(0, 1)),
+    ];
     for write in invalid_writes {
         let dir = tempfile::tempdir().unwrap();
         let mut storage = create_voter(dir.path());
         storage.write(&[store(snapshot(3, 1)), compact(3)]).unwrap();
-        assert!(matches!(storage.write(std::slice::from_ref(&write)), Err(WriteError::InvalidWrite { .. })), "{write:?}");
+        assert!(
+            matches!(
+                storage.write(std::slice::from_ref(&write)),
+                Err(WriteError::InvalidWrite { .. })
+            ),
+            "{write:?}"
+        );
         assert!(matches!(storage.write(&[]), Err(WriteError::AlreadyFailed)));
         drop(storage);
-        assert_eq!(reopen(dir.path()).1.raft_logs.remove(&GroupId::CONTROL).unwrap().entries, entries(3..=10, 1));
+        assert_eq!(
+            reopen(dir.path())
+                .1
+                .raft_logs
+                .remove(&GroupId::CONTROL)
+                .unwrap()
+                .entries,
+            entries(3..=10, 1)
+        );
     }
     let dir = tempfile::tempdir().unwrap();
-    assert!(matches!(open(dir.path()).unwrap().0.write(&[append(1..=1, 1)]), Err(WriteError::InvalidWrite { .. })));
+    assert!(matches!(
+        open(dir.path()).unwrap().0.write(&[append(1..=1, 1)]),
+        Err(WriteError::InvalidWrite { .. })
+    ));
 }

@@ -13,8 +13,18 @@ use crate::OpenError;
 fn only_the_owner_can_read_the_folder_and_its_files() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
-    for (name, expected) in [("", 0o700), ("identity", 0o600), ("lock", 0o600), ("snapshots", 0o700), ("raft", 0o700)] {
-        let mode = fs::metadata(dir.path().join(name)).unwrap().permissions().mode() & 0o777;
+    for (name, expected) in [
+        ("", 0o700),
+        ("identity", 0o600),
+        ("lock", 0o600),
+        ("snapshots", 0o700),
+        ("raft", 0o700),
+    ] {
+        let mode = fs::metadata(dir.path().join(name))
+            .unwrap()
+            .permissions()
+            .mode()
+            & 0o777;
         assert_eq!(mode, expected, "{name:?}");
     }
 }
@@ -25,7 +35,10 @@ fn a_path_to_a_file_is_refused() {
     let file = dir.path().join("data");
     fs::write(&file, b"mine").unwrap();
     assert!(matches!(open_error(&file), OpenError::NotADirectory { .. }));
-    assert!(matches!(open_error(&file.join("below")), OpenError::NotADirectory { .. }));
+    assert!(matches!(
+        open_error(&file.join("below")),
+        OpenError::NotADirectory { .. }
+    ));
     assert_eq!(fs::read(&file).unwrap(), b"mine");
 }
 
@@ -34,7 +47,10 @@ fn a_folder_that_cannot_be_created_is_reported_as_not_writable() {
     // Not even root can create folders in sysfs.
     let error = open_error(Path::new("/sys/hivemind-data"));
     assert!(matches!(error, OpenError::NotWritable { .. }), "{error}");
-    let read_only = OpenError::io(Path::new("/data"), io::Error::from(io::ErrorKind::ReadOnlyFilesystem));
+    let read_only = OpenError::io(
+        Path::new("/data"),
+        io::Error::from(io::ErrorKind::ReadOnlyFilesystem),
+    );
     assert!(matches!(read_only, OpenError::NotWritable { .. }));
 }
 
@@ -43,7 +59,10 @@ fn a_folder_with_other_files_is_refused_and_not_changed() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("thesis.tex"), b"years of work").unwrap();
     let error = open_error(dir.path());
-    assert!(matches!(&error, OpenError::NotADataFolder { found, .. } if found == "thesis.tex"), "{error}");
+    assert!(
+        matches!(&error, OpenError::NotADataFolder { found, .. } if found == "thesis.tex"),
+        "{error}"
+    );
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
 }
 
@@ -53,10 +72,19 @@ fn a_newer_format_and_an_invalid_format_file_are_distinct_errors() {
     drop(create_voter(dir.path()));
     let format = dir.path().join("format");
     fs::write(&format, "hivemind data folder, format 5\n").unwrap();
-    assert!(matches!(open_error(dir.path()), OpenError::NewerFormat { found: 5, supported: 4 }));
+    assert!(matches!(
+        open_error(dir.path()),
+        OpenError::NewerFormat {
+            found: 5,
+            supported: 4
+        }
+    ));
     for content in ["", "hivemind data folder, format 0\n", "nonsense"] {
         fs::write(&format, content).unwrap();
-        assert!(matches!(open_error(dir.path()), OpenError::Damaged { .. }), "{content:?}");
+        assert!(
+            matches!(open_error(dir.path()), OpenError::Damaged { .. }),
+            "{content:?}"
+        );
     }
     fs::remove_file(&format).unwrap();
     assert!(matches!(open_error(dir.path()), OpenError::Damaged { .. }));
@@ -67,9 +95,16 @@ fn the_format_rises_with_the_features_and_never_falls() {
     let dir = tempfile::tempdir().unwrap();
     for (needed, expected) in [(1, 1), (2, 2), (3, 3), (2, 3)] {
         let (mut storage, _) = reopen(dir.path());
-        storage.needed_format().store(needed, std::sync::atomic::Ordering::Release);
-        storage.write(&[hivemind_core::storage::Write::ClearCache]).unwrap();
-        assert_eq!(fs::read_to_string(dir.path().join("format")).unwrap(), format!("hivemind data folder, format {expected}\n"));
+        storage
+            .needed_format()
+            .store(needed, std::sync::atomic::Ordering::Release);
+        storage
+            .write(&[hivemind_core::storage::Write::ClearCache])
+            .unwrap();
+        assert_eq!(
+            fs::read_to_string(dir.path().join("format")).unwrap(),
+            format!("hivemind data folder, format {expected}\n")
+        );
     }
 }
 
@@ -78,7 +113,10 @@ fn a_folder_in_use_is_refused_with_the_process_id() {
     let dir = tempfile::tempdir().unwrap();
     let (storage, _) = reopen(dir.path());
     let error = open_error(dir.path());
-    assert!(matches!(error, OpenError::InUse { by: Some(pid), .. } if pid == std::process::id()), "{error}");
+    assert!(
+        matches!(error, OpenError::InUse { by: Some(pid), .. } if pid == std::process::id()),
+        "{error}"
+    );
     drop(storage);
     reopen(dir.path());
 }
@@ -87,7 +125,8 @@ fn a_folder_in_use_is_refused_with_the_process_id() {
 fn a_folder_opens_again_while_other_threads_start_programs() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
-    let starter = std::thread::spawn(|| (0..200).all(|_| Command::new("true").status().unwrap().success()));
+    let starter =
+        std::thread::spawn(|| (0..200).all(|_| Command::new("true").status().unwrap().success()));
     while !starter.is_finished() {
         reopen(dir.path());
     }
@@ -107,7 +146,12 @@ fn a_folder_in_use_by_another_process_is_refused_until_it_ends() {
         .spawn()
         .expect("flock is part of every Debian");
     let mut output = [0; 5];
-    other.stdout.as_mut().unwrap().read_exact(&mut output).expect("flock has the lock");
+    other
+        .stdout
+        .as_mut()
+        .unwrap()
+        .read_exact(&mut output)
+        .expect("flock has the lock");
     assert!(matches!(open_error(dir.path()), OpenError::InUse { .. }));
     drop(other.stdin.take());
     other.wait().unwrap();

@@ -20,16 +20,31 @@ use crate::directory::{HOST_CHECK, Host, VOTER_SERVICE, is_up};
 const VERSION: &str = "1.8.7";
 
 fn address(view: &View, node: NodeId) -> Option<String> {
-    view.member(node)?.addresses.first().map(ToString::to_string)
+    view.member(node)?
+        .addresses
+        .first()
+        .map(ToString::to_string)
 }
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
     let state = &view.cluster_state;
     // A plain host hears that a leader works, but not which voter it is. Clients take an empty answer for an outage.
     let is_plain_host = !state.raft_members().contains_key(&view.node);
-    let running_voter = || state.voters().find(|voter| is_up(view, *voter)).filter(|_| is_plain_host && !view.condition.stale);
-    let leader = request.node.leader().or_else(running_voter).filter(|_| !view.condition.degraded);
-    leader.or_else(|| request.local_voter(view)).and_then(|leader| address(view, leader)).unwrap_or_default()
+    let running_voter = || {
+        state
+            .voters()
+            .find(|voter| is_up(view, *voter))
+            .filter(|_| is_plain_host && !view.condition.stale)
+    };
+    let leader = request
+        .node
+        .leader()
+        .or_else(running_voter)
+        .filter(|_| !view.condition.degraded);
+    leader
+        .or_else(|| request.local_voter(view))
+        .and_then(|leader| address(view, leader))
+        .unwrap_or_default()
 }
 
 pub(super) fn leader(request: &Request<'_>) -> Reply {
@@ -38,14 +53,25 @@ pub(super) fn leader(request: &Request<'_>) -> Reply {
 
 pub(super) fn peers(request: &Request<'_>) -> Reply {
     let view = request.status_view()?;
-    let voters = view.cluster_state.raft_members().keys().filter(|node| view.cluster_state.is_voter(**node));
-    Ok(json(&voters.filter_map(|node| address(&view, *node)).collect::<Vec<_>>()))
+    let voters = view
+        .cluster_state
+        .raft_members()
+        .keys()
+        .filter(|node| view.cluster_state.is_voter(**node));
+    Ok(json(
+        &voters
+            .filter_map(|node| address(&view, *node))
+            .collect::<Vec<_>>(),
+    ))
 }
 
 /// The names of all datacenters, the nearest one first.
 pub(super) fn datacenters(request: &Request<'_>) -> Reply {
     let all = request.datacenters();
-    let mut sites: Vec<_> = all.sites().filter(|(_, other)| all.own() != Some(other.name.as_str())).collect();
+    let mut sites: Vec<_> = all
+        .sites()
+        .filter(|(_, other)| all.own() != Some(other.name.as_str()))
+        .collect();
     if let Some(view) = request.node.view() {
         sites.sort_by_key(|(site, _)| view.site_rank(*site));
     }
@@ -62,29 +88,53 @@ pub(super) fn datacenters(request: &Request<'_>) -> Reply {
 fn member(request: &Request<'_>, view: &View, node: NodeId) -> Option<Value> {
     let member = view.cluster_state.host(node)?;
     let all = request.datacenters();
-    let other = all.of_host(view, node).filter(|name| !all.includes(None, Some(name)));
+    let other = all
+        .of_host(view, node)
+        .filter(|name| !all.includes(None, Some(name)));
     if other.is_some() && !request.has("wan") {
         return None;
     }
     let datacenter = other.as_deref().unwrap_or(request.datacenter);
-    let (ip, port) = member.addresses.first().map(|address| (address.ip().to_string(), address.port())).unwrap_or_default();
-    let name = if request.has("wan") { format!("{}.{datacenter}", member.name) } else { member.name.to_string() };
-    let role = if view.cluster_state.is_voter(node) { "consul" } else { "node" };
+    let (ip, port) = member
+        .addresses
+        .first()
+        .map(|address| (address.ip().to_string(), address.port()))
+        .unwrap_or_default();
+    let name = if request.has("wan") {
+        format!("{}.{datacenter}", member.name)
+    } else {
+        member.name.to_string()
+    };
+    let role = if view.cluster_state.is_voter(node) {
+        "consul"
+    } else {
+        "node"
+    };
     let tags = json!({ "role": role, "dc": datacenter, "build": format!("{VERSION}:hivemind"), "vsn": "2", "segment": "" });
-    Some(json!({ "Name": name, "Addr": ip, "Port": port, "Tags": tags, "Status": if is_up(view, node) { 1 } else { 4 } }))
+    Some(
+        json!({ "Name": name, "Addr": ip, "Port": port, "Tags": tags, "Status": if is_up(view, node) { 1 } else { 4 } }),
+    )
 }
 
 pub(super) async fn members(request: &Request<'_>) -> Reply {
     request.complete_directory().await?;
     let view = request.readable_view()?;
-    let nodes =
-        view.cluster_state.hosts().map(|member| member.node).filter(|node| !request.has("wan") || view.cluster_state.is_voter(*node));
-    Ok(json(&nodes.filter_map(|node| member(request, &view, node)).collect::<Vec<_>>()))
+    let nodes = view
+        .cluster_state
+        .hosts()
+        .map(|member| member.node)
+        .filter(|node| !request.has("wan") || view.cluster_state.is_voter(*node));
+    Ok(json(
+        &nodes
+            .filter_map(|node| member(request, &view, node))
+            .collect::<Vec<_>>(),
+    ))
 }
 
 pub(super) fn describe(request: &Request<'_>) -> Reply {
     let view = request.agent_view(AGENT_SELF_GRANT)?;
-    let host = Host::new(&view, view.node, CatalogHost::of(&view, view.node).as_ref()).ok_or_else(Refusal::no_leader)?;
+    let host = Host::new(&view, view.node, CatalogHost::of(&view, view.node).as_ref())
+        .ok_or_else(Refusal::no_leader)?;
     let node = objects::node(&host, request.datacenter);
     Ok(json(&json!({
         "Config": {
@@ -101,38 +151,69 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
 pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
     // The registry can have instances on this host too. A node whose role is not admitted never gets a directory.
     let view = request.agent_view(AGENT_SERVICES_GRANT)?;
-    if view.condition.incomplete && view.member(view.node).is_some_and(|own| own.is_subscriber()) {
+    if view.condition.incomplete
+        && view
+            .member(view.node)
+            .is_some_and(|own| own.is_subscriber())
+    {
         request.complete_directory().await?;
     }
     let view = request.agent_view(AGENT_SERVICES_GRANT)?;
     let catalog = match request.node.services() {
-        Some(registry) => CatalogHost::with_published(&view, view.node, registry.change(ChangeRequest::default()).await?.services),
+        Some(registry) => CatalogHost::with_published(
+            &view,
+            view.node,
+            registry.change(ChangeRequest::default()).await?.services,
+        ),
         None => CatalogHost::of(&view, view.node),
     };
     let mut host = Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)?;
     // Without the right read, a client sees only what it may change, and the checks that count for that.
     if request.readable_view().is_err() {
         let grants = request.registration_grants()?.unwrap_or_default();
-        host.instances.retain(|_, instance| grants.allow_service(&instance.name, &instance.label()));
+        host.instances
+            .retain(|_, instance| grants.allow_service(&instance.name, &instance.label()));
         let instances = &host.instances;
-        host.checks.retain(|_, check| instances.contains_key(&check.instance) || (check.instance.is_empty() && !instances.is_empty()));
+        host.checks.retain(|_, check| {
+            instances.contains_key(&check.instance)
+                || (check.instance.is_empty() && !instances.is_empty())
+        });
     }
     Ok(host)
 }
 
 /// Objects of this node's host by their ids.
-async fn own(request: &Request<'_>, objects: fn(&Host) -> Vec<(&String, Value)>) -> Result<Value, Refusal> {
+async fn own(
+    request: &Request<'_>,
+    objects: fn(&Host) -> Vec<(&String, Value)>,
+) -> Result<Value, Refusal> {
     let host = own_host(request).await?;
-    let filter = Filter::parse(request.text("filter"), || objects(&sample_host("")).into_iter().map(|(_, object)| object).collect())?;
-    Ok(objects(&host).into_iter().filter(|(_, object)| filter.accepts(object)).collect())
+    let filter = Filter::parse(request.text("filter"), || {
+        objects(&sample_host(""))
+            .into_iter()
+            .map(|(_, object)| object)
+            .collect()
+    })?;
+    Ok(objects(&host)
+        .into_iter()
+        .filter(|(_, object)| filter.accepts(object))
+        .collect())
 }
 
 fn services_of(host: &Host) -> Vec<(&String, Value)> {
-    host.instances.iter().filter(|(id, _)| *id != VOTER_SERVICE).map(|(id, instance)| (id, objects::service(id, instance))).collect()
+    host.instances
+        .iter()
+        .filter(|(id, _)| *id != VOTER_SERVICE)
+        .map(|(id, instance)| (id, objects::service(id, instance)))
+        .collect()
 }
 
 fn checks_of(host: &Host) -> Vec<(&String, Value)> {
-    host.checks.iter().filter(|(id, _)| *id != HOST_CHECK).map(|check| (check.0, objects::check(host, check))).collect()
+    host.checks
+        .iter()
+        .filter(|(id, _)| *id != HOST_CHECK)
+        .map(|check| (check.0, objects::check(host, check)))
+        .collect()
 }
 
 pub(super) async fn services(request: &Request<'_>) -> Reply {
@@ -145,13 +226,19 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
     let mut directory = request.directory.clone();
     loop {
         let known_host = directory.borrow_and_update().host(own_id).cloned();
-        let instance = own_host(request).await?.instances.remove(id).filter(|_| id != VOTER_SERVICE);
-        let instance = instance.ok_or_else(|| Refusal::missing(format!("unknown service ID: {id}")))?;
+        let instance = own_host(request)
+            .await?
+            .instances
+            .remove(id)
+            .filter(|_| id != VOTER_SERVICE);
+        let instance =
+            instance.ok_or_else(|| Refusal::missing(format!("unknown service ID: {id}")))?;
         let mut service = objects::service(id, &instance);
         let content_hash = HEXLOWER.encode(&hash(&[service.to_string().as_bytes()]).0[..8]);
         if request.text("hash") == Some(&content_hash) {
             let deadline = request.deadline()?;
-            let change = directory.wait_for(|directory| directory.host(own_id) != known_host.as_ref());
+            let change =
+                directory.wait_for(|directory| directory.host(own_id) != known_host.as_ref());
             if matches!(timeout_at(deadline, change).await, Ok(Ok(_))) {
                 continue;
             }
@@ -159,7 +246,9 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
         let header = HeaderValue::from_str(&content_hash).expect("digits are valid in a header");
         service["ContentHash"] = content_hash.into();
         let mut response = json(&service);
-        response.headers_mut().insert("x-consul-contenthash", header);
+        response
+            .headers_mut()
+            .insert("x-consul-contenthash", header);
         return Ok(response);
     }
 }

@@ -80,7 +80,11 @@ struct Source {
 
 impl Answer {
     fn refresh(&self, query: &Query, request: &Request<'_>, clock: &IndexClock) {
-        let Source { datacenters, hosts, parts } = &mut *self.source.lock().unwrap_or_else(PoisonError::into_inner);
+        let Source {
+            datacenters,
+            hosts,
+            parts,
+        } = &mut *self.source.lock().unwrap_or_else(PoisonError::into_inner);
         let directory = Arc::clone(&request.directory.borrow());
         let mut former = std::mem::replace(hosts, query.hosts(&directory));
         let mut has_changed = self.current.borrow().0 == 0;
@@ -96,7 +100,10 @@ impl Answer {
         for difference in former.diff(hosts) {
             let (key, old, new) = match difference {
                 DiffItem::Add(key, new) => (key, None, Some(new)),
-                DiffItem::Update { old: (key, old), new: (_, new) } => (key, Some(old), Some(new)),
+                DiffItem::Update {
+                    old: (key, old),
+                    new: (_, new),
+                } => (key, Some(old), Some(new)),
                 DiffItem::Remove(key, old) => (key, Some(old), None),
             };
             let old = old.filter(|host| query.includes(host, datacenters));
@@ -104,11 +111,14 @@ impl Answer {
             is_signal |= query.is_signal(old.unwrap_or(&absent), new.unwrap_or(&absent));
             let place = |host: &Host| (query.rank(key.1, host), key.clone());
             let old_part = old.and_then(|host| parts.remove_entry(&place(host)));
-            let new_part = new.map(|host| (place(host), query.part(host, request.datacenter))).filter(|(_, part)| !part.is_empty());
+            let new_part = new
+                .map(|host| (place(host), query.part(host, request.datacenter)))
+                .filter(|(_, part)| !part.is_empty());
             has_changed |= old_part != new_part;
             parts.extend(new_part);
         }
-        let body = has_changed.then(|| query.join(&parts.values().map(String::as_str).collect::<Vec<_>>()));
+        let body = has_changed
+            .then(|| query.join(&parts.values().map(String::as_str).collect::<Vec<_>>()));
         let new_body = body.filter(|body| *body != self.current.borrow().1);
         if new_body.is_none() && !is_signal {
             return;
@@ -127,7 +137,13 @@ async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
     let view = request.readable_view()?;
     let is_recent = match view.condition {
         _ if request.has("consistent") => request.node.read_with_quorum().await,
-        condition if condition == Condition::default() || request.has("stale") || request.has("cached") => true,
+        condition
+            if condition == Condition::default()
+                || request.has("stale")
+                || request.has("cached") =>
+        {
+            true
+        }
         _ if request.local_voter(&view).is_some() => true,
         _ => timeout(PATIENCE, request.node.until_current()).await == Ok(true),
     };
@@ -144,7 +160,9 @@ impl AnswerCache {
             let mut answers = answers();
             answers.new_bytes += 2 * answer.current.borrow().1.len() + OVERHEAD;
             if answers.new_bytes > MAX_NEW_BYTES {
-                answers.by_query.retain(|_, answer| Arc::strong_count(answer) > 1);
+                answers
+                    .by_query
+                    .retain(|_, answer| Arc::strong_count(answer) > 1);
                 answers.new_bytes = 0;
                 self.clock.skip();
             }

@@ -33,7 +33,10 @@ pub(super) enum List {
 
 impl List {
     fn is_of_one_node(self) -> bool {
-        matches!(self, List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode)
+        matches!(
+            self,
+            List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode
+        )
     }
 }
 
@@ -63,7 +66,9 @@ pub(super) fn near(request: &Request<'_>) -> Option<(NodeId, Option<String>)> {
     let view = request.node.view()?;
     let host = match name {
         "_agent" => view.cluster_state.host(view.node)?,
-        name => names::hosts_of_node(name).find_map(|name| view.cluster_state.host_by_name(&name))?,
+        name => {
+            names::hosts_of_node(name).find_map(|name| view.cluster_state.host_by_name(&name))?
+        }
     };
     Some((host.node, host.site().map(str::to_owned)))
 }
@@ -83,15 +88,25 @@ impl Query {
             datacenter: None,
             near: None,
         };
-        let pairs = request.all("node-meta").filter(|_| !list.is_of_one_node()).map(|pair| pair.split_once(':').unwrap_or((pair, "")));
+        let pairs = request
+            .all("node-meta")
+            .filter(|_| !list.is_of_one_node())
+            .map(|pair| pair.split_once(':').unwrap_or((pair, "")));
         Ok(Query {
             list,
             name: name.to_lowercase(),
             tags: request.all("tag").map(str::to_owned).collect(),
             only_passing: request.boolean("passing")?.unwrap_or(false),
-            node_meta: pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-            filter: Filter::parse(request.text("filter"), || all.rows(&sample_host(&all.name), "").into())?,
-            datacenter: request.other_datacenter.as_ref().map(|other| other.name.clone()),
+            node_meta: pairs
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
+            filter: Filter::parse(request.text("filter"), || {
+                all.rows(&sample_host(&all.name), "").into()
+            })?,
+            datacenter: request
+                .other_datacenter
+                .as_ref()
+                .map(|other| other.name.clone()),
             near: near(request),
         })
     }
@@ -114,10 +129,14 @@ impl Query {
     pub(super) fn hosts(&self, directory: &Directory) -> Hosts {
         match self.list {
             List::Names | List::Nodes | List::ChecksInState => directory.hosts.clone(),
-            List::Instances | List::InstancesWithChecks | List::ChecksOfService => {
-                directory.services.get(&self.name).cloned().unwrap_or_default()
+            List::Instances | List::InstancesWithChecks | List::ChecksOfService => directory
+                .services
+                .get(&self.name)
+                .cloned()
+                .unwrap_or_default(),
+            List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode => {
+                directory.hosts_named(&self.name)
             }
-            List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode => directory.hosts_named(&self.name),
         }
     }
 
@@ -126,26 +145,46 @@ impl Query {
     /// Proxies wait on one route, and then read others: the checks of an instance do not show its port. So as in Consul, an index covers
     /// the whole subject of its route, whatever the filters select.
     pub(super) fn is_signal(&self, old: &Host, new: &Host) -> bool {
-        let is_other_node = old.id != new.id || old.address != new.address || old.meta != new.meta || old.outside_node != new.outside_node;
+        let is_other_node = old.id != new.id
+            || old.address != new.address
+            || old.meta != new.meta
+            || old.outside_node != new.outside_node;
         match self.list {
             List::Nodes => is_other_node,
-            List::Names | List::ServicesOfNode | List::ServiceListOfNode => is_other_node || old.instances != new.instances,
+            List::Names | List::ServicesOfNode | List::ServiceListOfNode => {
+                is_other_node || old.instances != new.instances
+            }
             List::ChecksOfNode | List::ChecksInState => old != new,
             List::Instances | List::InstancesWithChecks | List::ChecksOfService => {
-                is_other_node || !self.instances_on(old).eq(self.instances_on(new)) || !self.checks_on(old).eq(self.checks_on(new))
+                is_other_node
+                    || !self.instances_on(old).eq(self.instances_on(new))
+                    || !self.checks_on(old).eq(self.checks_on(new))
             }
         }
     }
 
     /// The instances of the service in the path, whatever their tags.
-    fn instances_on<'a>(&self, host: &'a Host) -> impl Iterator<Item = (&'a String, &'a Arc<ServiceEntry>)> {
-        host.instances.iter().filter(|(_, instance)| self.has_name_of(instance))
+    fn instances_on<'a>(
+        &self,
+        host: &'a Host,
+    ) -> impl Iterator<Item = (&'a String, &'a Arc<ServiceEntry>)> {
+        host.instances
+            .iter()
+            .filter(|(_, instance)| self.has_name_of(instance))
     }
 
     /// The checks that count for those instances.
     fn checks_on<'a>(&self, host: &'a Host) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
-        let counts = move |id: &str| id.is_empty() || host.instances.get(id).is_some_and(|instance| self.has_name_of(instance));
-        host.checks.iter().filter(move |(_, check)| counts(&check.instance))
+        let counts = move |id: &str| {
+            id.is_empty()
+                || host
+                    .instances
+                    .get(id)
+                    .is_some_and(|instance| self.has_name_of(instance))
+        };
+        host.checks
+            .iter()
+            .filter(move |(_, check)| counts(&check.instance))
     }
 
     fn has_name_of(&self, instance: &ServiceEntry) -> bool {
@@ -153,38 +192,68 @@ impl Query {
     }
 
     fn selects(&self, instance: &ServiceEntry) -> bool {
-        self.has_name_of(instance) && self.tags.iter().all(|wanted| instance.tags.iter().any(|tag| names::is_same_tag(tag, wanted)))
+        self.has_name_of(instance)
+            && self.tags.iter().all(|wanted| {
+                instance
+                    .tags
+                    .iter()
+                    .any(|tag| names::is_same_tag(tag, wanted))
+            })
     }
 
-    fn with_checks(&self, host: &Host, id: &str, instance: &ServiceEntry, datacenter: &str) -> Option<Value> {
+    fn with_checks(
+        &self,
+        host: &Host,
+        id: &str,
+        instance: &ServiceEntry,
+        datacenter: &str,
+    ) -> Option<Value> {
         let mut checks: Vec<_> = host.checks_of(id).collect();
         checks.sort_by_key(|(_, check)| &check.instance);
-        let is_selected = !self.only_passing || checks.iter().all(|(_, check)| check.health.status == HealthStatus::Passing);
+        let is_selected = !self.only_passing
+            || checks
+                .iter()
+                .all(|(_, check)| check.health.status == HealthStatus::Passing);
         let checks = checks.into_iter().map(|one| check(host, one));
-        is_selected
-            .then(|| Value::from_iter([("Node", node(host, datacenter)), ("Service", service(id, instance)), ("Checks", checks.collect())]))
+        is_selected.then(|| {
+            Value::from_iter([
+                ("Node", node(host, datacenter)),
+                ("Service", service(id, instance)),
+                ("Checks", checks.collect()),
+            ])
+        })
     }
 
     /// The objects of one host that the filter accepts.
     fn rows(&self, host: &Host, datacenter: &str) -> Vec<Value> {
         let instances = &host.instances;
         let checks = host.checks.iter();
-        let selected = instances.iter().filter(|(_, instance)| self.list == List::Names || self.selects(instance));
+        let selected = instances
+            .iter()
+            .filter(|(_, instance)| self.list == List::Names || self.selects(instance));
         let is_listed = |instance: &str, status| match self.list {
-            List::ChecksOfService => instances.get(instance).is_some_and(|instance| self.selects(instance)),
+            List::ChecksOfService => instances
+                .get(instance)
+                .is_some_and(|instance| self.selects(instance)),
             List::ChecksInState => self.name == "any" || self.name == status_name(status),
             _ => true,
         };
         let mut rows = match self.list {
             List::Nodes => vec![node(host, datacenter)],
-            List::ServicesOfNode | List::ServiceListOfNode => instances.iter().map(|(id, instance)| service(id, instance)).collect(),
-            List::Names | List::Instances => {
-                selected.map(|(id, instance)| flat_service(node(host, datacenter), service(id, instance))).collect()
-            }
-            List::InstancesWithChecks => selected.filter_map(|(id, instance)| self.with_checks(host, id, instance, datacenter)).collect(),
-            List::ChecksOfNode | List::ChecksOfService | List::ChecksInState => {
-                checks.filter(|(_, check)| is_listed(&check.instance, check.health.status)).map(|one| check(host, one)).collect()
-            }
+            List::ServicesOfNode | List::ServiceListOfNode => instances
+                .iter()
+                .map(|(id, instance)| service(id, instance))
+                .collect(),
+            List::Names | List::Instances => selected
+                .map(|(id, instance)| flat_service(node(host, datacenter), service(id, instance)))
+                .collect(),
+            List::InstancesWithChecks => selected
+                .filter_map(|(id, instance)| self.with_checks(host, id, instance, datacenter))
+                .collect(),
+            List::ChecksOfNode | List::ChecksOfService | List::ChecksInState => checks
+                .filter(|(_, check)| is_listed(&check.instance, check.health.status))
+                .map(|one| check(host, one))
+                .collect(),
         };
         rows.retain(|row| self.filter.accepts(row));
         rows
@@ -192,13 +261,27 @@ impl Query {
 
     /// An outside node as the service in the path describes it, if another service disagrees. Clients also choose by these fields.
     fn with_own_node(&self, host: &Host) -> Option<Host> {
-        if host.outside_node.is_none() || !matches!(self.list, List::Instances | List::InstancesWithChecks | List::ChecksOfService) {
+        if host.outside_node.is_none()
+            || !matches!(
+                self.list,
+                List::Instances | List::InstancesWithChecks | List::ChecksOfService
+            )
+        {
             return None;
         }
         // An instance that agrees with the shared node relies on its address.
-        let mut nodes = self.instances_on(host).map(|(_, instance)| own_node(instance)).collect::<Option<Vec<_>>>()?;
-        let own = nodes.pop().filter(|last| nodes.iter().all(|other| other.address == last.address))?;
-        Some(Host { meta: own.meta.clone(), outside_node: Some(own), ..host.clone() })
+        let mut nodes = self
+            .instances_on(host)
+            .map(|(_, instance)| own_node(instance))
+            .collect::<Option<Vec<_>>>()?;
+        let own = nodes
+            .pop()
+            .filter(|last| nodes.iter().all(|other| other.address == last.address))?;
+        Some(Host {
+            meta: own.meta.clone(),
+            outside_node: Some(own),
+            ..host.clone()
+        })
     }
 
     /// What one host adds to the answer, as JSON. So a change of one host among thousands converts only that one.
@@ -206,18 +289,33 @@ impl Query {
         let datacenter = self.datacenter.as_deref().unwrap_or(own_datacenter);
         let own = self.with_own_node(host);
         let host = own.as_ref().unwrap_or(host);
-        if !self.node_meta.iter().all(|(name, value)| host.meta.get(name) == Some(value)) {
+        if !self
+            .node_meta
+            .iter()
+            .all(|(name, value)| host.meta.get(name) == Some(value))
+        {
             return String::new();
         }
         let rows = self.rows(host, datacenter).into_iter();
         match self.list {
-            List::ServiceListOfNode => json!({ "Node": node(host, datacenter), "Services": rows.collect::<Value>() }).to_string(),
+            List::ServiceListOfNode => {
+                json!({ "Node": node(host, datacenter), "Services": rows.collect::<Value>() })
+                    .to_string()
+            }
             List::ServicesOfNode => {
-                let services: Value = rows.map(|row| (row["ID"].as_str().unwrap_or_default().to_owned(), row)).collect();
+                let services: Value = rows
+                    .map(|row| (row["ID"].as_str().unwrap_or_default().to_owned(), row))
+                    .collect();
                 json!({ "Node": node(host, datacenter), "Services": services }).to_string()
             }
-            List::Names => rows.map(|row| json!([row["ServiceName"], row["ServiceTags"]]).to_string()).collect::<Vec<_>>().join(","),
-            _ => rows.map(|row| row.to_string()).collect::<Vec<_>>().join(","),
+            List::Names => rows
+                .map(|row| json!([row["ServiceName"], row["ServiceTags"]]).to_string())
+                .collect::<Vec<_>>()
+                .join(","),
+            _ => rows
+                .map(|row| row.to_string())
+                .collect::<Vec<_>>()
+                .join(","),
         }
     }
 
@@ -226,11 +324,17 @@ impl Query {
         let array = format!("[{}]", parts.join(","));
         match self.list {
             List::ServicesOfNode => parts.last().unwrap_or(&"null").to_string(),
-            List::ServiceListOfNode => parts.last().unwrap_or(&r#"{"Node":null,"Services":null}"#).to_string(),
+            List::ServiceListOfNode => parts
+                .last()
+                .unwrap_or(&r#"{"Node":null,"Services":null}"#)
+                .to_string(),
             List::Names => {
                 let mut names = BTreeMap::<String, BTreeSet<String>>::new();
-                let pairs: Vec<(String, Vec<String>)> = serde_json::from_str(&array).expect("the parts are such pairs");
-                pairs.into_iter().for_each(|(name, tags)| names.entry(name).or_default().extend(tags));
+                let pairs: Vec<(String, Vec<String>)> =
+                    serde_json::from_str(&array).expect("the parts are such pairs");
+                pairs
+                    .into_iter()
+                    .for_each(|(name, tags)| names.entry(name).or_default().extend(tags));
                 json!(names).to_string()
             }
             _ => array,

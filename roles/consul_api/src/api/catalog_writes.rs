@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use hivemind_api::registry::{Entry, EntryPath, OutsideService, TABLE};
 use hivemind_client::internal::Refused as _;
 use hivemind_client::{
-    ClientError, Consistency, KeyPages, NewRecord, NodeSide as _, RecordSelection, Revision, StreamConfig, StreamName, Subject,
-    SubjectFilter,
+    ClientError, Consistency, KeyPages, NewRecord, NodeSide as _, RecordSelection, Revision,
+    StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_sections::catalog::{CheckState, OutsideNode, ServiceEntry, names};
 use hivemind_sections::limits::short_line;
@@ -63,40 +63,76 @@ impl NodeState {
     fn of(stored: &StoredEntries) -> Self {
         let mut entries: Vec<_> = stored.values().collect();
         entries.sort_by_key(|entry| entry.revision);
-        NodeState { entries: entries.into_iter().map(|entry| entry.content.clone()).collect() }
+        NodeState {
+            entries: entries
+                .into_iter()
+                .map(|entry| entry.content.clone())
+                .collect(),
+        }
     }
 
     /// The copy of the node for an instance. It comes from its own entry, or else from the most closely related one.
     fn node_for(&self, service: Option<&ServiceEntry>) -> Option<OutsideNode> {
         let label = service.map(ServiceEntry::label);
         let id = service.and_then(|service| service.id.as_deref());
-        let related = self.entries.iter().filter(|entry| entry.service.is_none() || label_in(entry) == label);
+        let related = self
+            .entries
+            .iter()
+            .filter(|entry| entry.service.is_none() || label_in(entry) == label);
         let closest = related.max_by_key(|entry| (entry.id() == id, entry.service.is_some()));
-        closest.map(|entry| entry.node.clone()).or_else(|| OutsideNode::of_copies(self.entries.iter().map(|entry| &entry.node)))
+        closest
+            .map(|entry| entry.node.clone())
+            .or_else(|| OutsideNode::of_copies(self.entries.iter().map(|entry| &entry.node)))
     }
 
     /// Whether a new service could get an address that only the writer of another service has chosen.
     fn lacks_address_for(&self, service: &ServiceEntry) -> bool {
-        let has_related = self.entries.iter().any(|entry| entry.service.is_none() || label_in(entry) == Some(service.label()));
-        !has_related && self.entries.iter().any(|entry| entry.node.address != self.entries[0].node.address)
+        let has_related = self
+            .entries
+            .iter()
+            .any(|entry| entry.service.is_none() || label_in(entry) == Some(service.label()));
+        !has_related
+            && self
+                .entries
+                .iter()
+                .any(|entry| entry.node.address != self.entries[0].node.address)
     }
 
     fn register(&mut self, named: &OutsideNode, fields: &Fields) -> Result<(), Refusal> {
         let keeps_node = !self.entries.is_empty() && fields.get::<bool>("SkipNodeUpdate")?;
-        let described = if keeps_node { None } else { Some(read_node(&named.name, fields)?) };
-        let service = if fields.is_set("Service") { Some(read_service(&fields.get("Service")?)?) } else { None };
-        if keeps_node && service.as_ref().is_some_and(|service| self.lacks_address_for(service)) {
-            return Err(Refusal::bad("the services of this node disagree about its address; send the Address, without SkipNodeUpdate"));
+        let described = if keeps_node {
+            None
+        } else {
+            Some(read_node(&named.name, fields)?)
+        };
+        let service = if fields.is_set("Service") {
+            Some(read_service(&fields.get("Service")?)?)
+        } else {
+            None
+        };
+        if keeps_node
+            && service
+                .as_ref()
+                .is_some_and(|service| self.lacks_address_for(service))
+        {
+            return Err(Refusal::bad(
+                "the services of this node disagree about its address; send the Address, without SkipNodeUpdate",
+            ));
         }
         let mut checks: Vec<Fields> = fields.get("Checks")?;
         if fields.is_set("Check") {
             checks.push(fields.get("Check")?);
         }
-        let mut node = self.node_for(service.as_ref()).unwrap_or_else(|| named.clone());
+        let mut node = self
+            .node_for(service.as_ref())
+            .unwrap_or_else(|| named.clone());
         if let Some(described) = &described {
             node = updated(&node, described);
             // A client that only repeats the node needs no grant for an entry that disagrees.
-            let is_repeated = self.entries.iter().any(|entry| updated(&entry.node, described) == entry.node);
+            let is_repeated = self
+                .entries
+                .iter()
+                .any(|entry| updated(&entry.node, described) == entry.node);
             if !is_repeated || (service.is_none() && checks.is_empty()) {
                 for entry in &mut self.entries {
                     entry.node = updated(&entry.node, described);
@@ -117,7 +153,10 @@ impl NodeState {
 
     /// Replaces the instance with this id, and keeps its checks.
     fn put_service(&mut self, node: OutsideNode, mut service: ServiceEntry) {
-        let with_id = self.entries.iter_mut().filter(|entry| entry.id() == service.id.as_deref());
+        let with_id = self
+            .entries
+            .iter_mut()
+            .filter(|entry| entry.id() == service.id.as_deref());
         match with_id.max_by_key(|entry| label_in(entry) == Some(service.label())) {
             Some(former) => {
                 service.checks = former.service.take().unwrap_or_default().checks;
@@ -130,15 +169,29 @@ impl NodeState {
     /// The checks of the instance with this id. For the empty id, those of each copy of the node.
     fn checks_of(&mut self, instance: &str) -> Vec<&mut BTreeMap<String, CheckState>> {
         if instance.is_empty() {
-            return self.entries.iter_mut().map(|entry| &mut entry.node.checks).collect();
+            return self
+                .entries
+                .iter_mut()
+                .map(|entry| &mut entry.node.checks)
+                .collect();
         }
-        let with_id = self.entries.iter_mut().filter(|entry| entry.id() == Some(instance));
-        with_id.filter_map(|entry| entry.service.as_mut()).map(|service| &mut service.checks).collect()
+        let with_id = self
+            .entries
+            .iter_mut()
+            .filter(|entry| entry.id() == Some(instance));
+        with_id
+            .filter_map(|entry| entry.service.as_mut())
+            .map(|service| &mut service.checks)
+            .collect()
     }
 
     fn put_check(&mut self, id: &str, check: &CheckState) -> Result<(), Refusal> {
         // A check can move from another instance. A mere report changes no other entry.
-        if !self.checks_of(&check.instance).iter().any(|checks| checks.contains_key(id)) {
+        if !self
+            .checks_of(&check.instance)
+            .iter()
+            .any(|checks| checks.contains_key(id))
+        {
             self.remove_check(id);
         }
         let all = self.checks_of(&check.instance);
@@ -184,7 +237,9 @@ impl NodeState {
 }
 
 fn read_node(name: &str, fields: &Fields) -> Result<OutsideNode, Refusal> {
-    let address = fields.text("Address")?.ok_or_else(|| Refusal::bad("Must provide address: an IP address or a host name"))?;
+    let address = fields
+        .text("Address")?
+        .ok_or_else(|| Refusal::bad("Must provide address: an IP address or a host name"))?;
     let mut node = OutsideNode::new(name, &address);
     node.id = fields.get("ID")?;
     node.meta = fields.pairs("NodeMeta")?;
@@ -193,23 +248,39 @@ fn read_node(name: &str, fields: &Fields) -> Result<OutsideNode, Refusal> {
 }
 
 fn read_service(fields: &Fields) -> Result<ServiceEntry, Refusal> {
-    let name = fields.text("Service")?.ok_or_else(|| Refusal::bad("Must provide service name in the field Service.Service"))?;
+    let name = fields
+        .text("Service")?
+        .ok_or_else(|| Refusal::bad("Must provide service name in the field Service.Service"))?;
     let id = fields.text("ID")?.unwrap_or_else(|| name.clone());
     let mut service = OutsideService::instance(&id, &name, fields.get("Port")?);
     service.address = fields.get("Address")?;
     service.tags = fields.get("Tags")?;
     service.meta = fields.pairs("Meta")?;
     service.extra = extra(fields)?;
-    service.weight = fields.get::<Fields>("Weights")?.get::<u16>("Passing")?.max(1);
+    service.weight = fields
+        .get::<Fields>("Weights")?
+        .get::<u16>("Passing")?
+        .max(1);
     Ok(service)
 }
 
 fn read_check(node: &str, fields: &Fields) -> Result<(String, CheckState), Refusal> {
-    if let Some(other) = fields.text("Node")?.filter(|other| other.to_lowercase() != node.to_lowercase()) {
-        return Err(Refusal::bad(format!("check node {other:?} does not match node {node:?}")));
+    if let Some(other) = fields
+        .text("Node")?
+        .filter(|other| other.to_lowercase() != node.to_lowercase())
+    {
+        return Err(Refusal::bad(format!(
+            "check node {other:?} does not match node {node:?}"
+        )));
     }
-    let id = fields.text("CheckID")?.or(fields.text("Name")?).ok_or_else(|| Refusal::bad("Missing check name"))?;
-    let health = Health { status: status(fields)?.unwrap_or(HealthStatus::Failing), output: short_line(&fields.get::<String>("Output")?) };
+    let id = fields
+        .text("CheckID")?
+        .or(fields.text("Name")?)
+        .ok_or_else(|| Refusal::bad("Missing check name"))?;
+    let health = Health {
+        status: status(fields)?.unwrap_or(HealthStatus::Failing),
+        output: short_line(&fields.get::<String>("Output")?),
+    };
     let check = CheckState {
         name: fields.get("Name")?,
         notes: fields.get("Notes")?,
@@ -224,22 +295,39 @@ fn read_check(node: &str, fields: &Fields) -> Result<(String, CheckState), Refus
 fn named_node(request: &Request<'_>, fields: &Fields) -> Result<OutsideNode, Refusal> {
     let in_query = scope::datacenter(|name| request.text(name));
     let other = request.find_datacenter(fields.text("Datacenter")?.as_deref().or(in_query))?;
-    let mut node = OutsideNode::new(&fields.text("Node")?.ok_or_else(|| Refusal::bad("Must provide node"))?, "");
+    let mut node = OutsideNode::new(
+        &fields
+            .text("Node")?
+            .ok_or_else(|| Refusal::bad("Must provide node"))?,
+        "",
+    );
     if request.view()?.cluster_state.has_feature(V0_1_3) {
-        node.datacenter = other.map_or_else(|| request.datacenters().own().unwrap_or_default().to_owned(), |other| other.name);
+        node.datacenter = other.map_or_else(
+            || request.datacenters().own().unwrap_or_default().to_owned(),
+            |other| other.name,
+        );
     }
     Ok(node)
 }
 
 fn share_datacenter(one: &OutsideNode, other: &OutsideNode) -> bool {
-    one.datacenter.is_empty() || other.datacenter.is_empty() || one.datacenter.eq_ignore_ascii_case(&other.datacenter)
+    one.datacenter.is_empty()
+        || other.datacenter.is_empty()
+        || one.datacenter.eq_ignore_ascii_case(&other.datacenter)
 }
 
 /// The host of the cluster that a client means. `db1.example.org` is the host `db1` only with its address: it can also be another machine.
 fn host_named(view: &View, name: &str, address: &str) -> Option<NodeName> {
     let whole = names::host_of_node(name);
-    let mut hosts = names::hosts_of_node(name).filter_map(|name| view.cluster_state.host_by_name(&name));
-    let host = hosts.find(|host| Some(&host.name) == whole.as_ref() || host.addresses.iter().any(|own| own.ip().to_string() == address))?;
+    let mut hosts =
+        names::hosts_of_node(name).filter_map(|name| view.cluster_state.host_by_name(&name));
+    let host = hosts.find(|host| {
+        Some(&host.name) == whole.as_ref()
+            || host
+                .addresses
+                .iter()
+                .any(|own| own.ip().to_string() == address)
+    })?;
     Some(host.name.clone())
 }
 
@@ -253,21 +341,43 @@ pub(super) async fn register(request: &Request<'_>) -> Reply {
              another name"
         )));
     }
-    if let Some(other) = other_node_with_id(&request.directory.borrow(), &named, &fields.get::<String>("ID")?) {
-        return Err(Refusal::bad(format!("the node {other:?} has this ID; to rename it, first deregister it")));
+    if let Some(other) = other_node_with_id(
+        &request.directory.borrow(),
+        &named,
+        &fields.get::<String>("ID")?,
+    ) {
+        return Err(Refusal::bad(format!(
+            "the node {other:?} has this ID; to rename it, first deregister it"
+        )));
     }
     let service: Fields = fields.get("Service")?;
-    let written = if fields.is_set("Service") { read_service(&service).ok() } else { None };
-    change(request, &named, written.as_ref(), |state| state.register(&named, &fields)).await
+    let written = if fields.is_set("Service") {
+        read_service(&service).ok()
+    } else {
+        None
+    };
+    change(request, &named, written.as_ref(), |state| {
+        state.register(&named, &fields)
+    })
+    .await
 }
 
 /// Consul would rename that node. If this registered a second one, the old address would stay in the answers.
 fn other_node_with_id(directory: &Directory, named: &OutsideNode, id: &str) -> Option<String> {
     let name = &named.name;
-    let nodes = directory.hosts.values().filter_map(|host| host.outside_node.as_ref()).filter(|node| share_datacenter(node, named));
-    let with_id: Vec<_> = nodes.filter(|node| !id.is_empty() && node.id.eq_ignore_ascii_case(id)).collect();
+    let nodes = directory
+        .hosts
+        .values()
+        .filter_map(|host| host.outside_node.as_ref())
+        .filter(|node| share_datacenter(node, named));
+    let with_id: Vec<_> = nodes
+        .filter(|node| !id.is_empty() && node.id.eq_ignore_ascii_case(id))
+        .collect();
     // An entry that copies the id of a node must not block its changes.
-    if with_id.iter().any(|node| node.name.to_lowercase() == name.to_lowercase()) {
+    if with_id
+        .iter()
+        .any(|node| node.name.to_lowercase() == name.to_lowercase())
+    {
         return None;
     }
     with_id.first().map(|other| other.name.clone())
@@ -297,7 +407,9 @@ async fn change(
     let registry = request.registry()?;
     let view = request.view()?;
     if !view.cluster_state.has_feature(SERVICES_2) {
-        return Err(Refusal::failed("the feature services-2 is not enabled yet; `hivemind features list` shows why"));
+        return Err(Refusal::failed(
+            "the feature services-2 is not enabled yet; `hivemind features list` shows why",
+        ));
     }
     let own_name = &view.member(view.node).ok_or_else(Refusal::no_leader)?.name;
     let mut directory = request.directory.clone();
@@ -313,7 +425,11 @@ async fn change(
             return Ok(json(&true));
         }
         if !has_table {
-            registry.clone().with_retry(None).create_stream(TABLE, StreamConfig::table()).await?;
+            registry
+                .clone()
+                .with_retry(None)
+                .create_stream(TABLE, StreamConfig::table())
+                .await?;
         }
         let shown = |directory: &Directory| directory.hosts_named(&named.name);
         let former = shown(&directory.borrow());
@@ -323,7 +439,14 @@ async fn change(
         };
         if after != before && !registry.was_repeated() {
             // The change is stored, even if it is not visible in time.
-            drop(timeout(PATIENCE, directory.wait_for(|directory| !directory.is_complete || shown(directory) != former)).await);
+            drop(
+                timeout(
+                    PATIENCE,
+                    directory
+                        .wait_for(|directory| !directory.is_complete || shown(directory) != former),
+                )
+                .await,
+            );
         }
         return Ok(json(&true));
     }
@@ -338,25 +461,41 @@ fn records_for(
     own_name: &NodeName,
 ) -> Result<Vec<NewRecord>, Refusal> {
     // The origin says to which ship a private address belongs. It stays as long as the address does.
-    let origins: BTreeMap<String, NodeName> =
-        stored.values().filter_map(|entry| Some((entry.content.node.address.clone(), entry.origin.clone()?))).collect();
+    let origins: BTreeMap<String, NodeName> = stored
+        .values()
+        .filter_map(|entry| Some((entry.content.node.address.clone(), entry.origin.clone()?)))
+        .collect();
     let mut records = Vec::new();
     for content in &state.entries {
         let (path, entry) = content.to_entry().map_err(Refusal::bad)?;
         let former = stored.remove(&path.subject());
         let origin = match &former {
-            Some(former) if former.content.node.address == content.node.address => former.origin.clone(),
+            Some(former) if former.content.node.address == content.node.address => {
+                former.origin.clone()
+            }
             Some(_) | None => origins.get(&content.node.address).cloned(),
         };
         let origin = origin.unwrap_or_else(|| own_name.clone());
-        let is_named = written.is_some_and(|named| content.id() == named.id.as_deref() && label_in(content) == Some(named.label()));
-        if is_named || former.as_ref().is_none_or(|former| former.content != *content) {
+        let is_named = written.is_some_and(|named| {
+            content.id() == named.id.as_deref() && label_in(content) == Some(named.label())
+        });
+        if is_named
+            || former
+                .as_ref()
+                .is_none_or(|former| former.content != *content)
+        {
             let expected = Some(former.map_or(Revision(0), |former| former.revision));
-            records.push(NewRecord { expected, ..NewRecord::new(path.subject(), entry.into_body(Some(&origin))) });
+            records.push(NewRecord {
+                expected,
+                ..NewRecord::new(path.subject(), entry.into_body(Some(&origin)))
+            });
         }
     }
     for (subject, former) in stored {
-        records.push(NewRecord { expected: Some(former.revision), ..NewRecord::deletion(subject) });
+        records.push(NewRecord {
+            expected: Some(former.revision),
+            ..NewRecord::deletion(subject)
+        });
     }
     Ok(records)
 }
@@ -366,25 +505,51 @@ fn table() -> StreamName {
 }
 
 /// Reads with the rights of this host: the client needs a grant only for the entries that change. `None` if the table does not exist.
-async fn read_entries(request: &Request<'_>, named: &OutsideNode) -> Result<Option<StoredEntries>, Refusal> {
+async fn read_entries(
+    request: &Request<'_>,
+    named: &OutsideNode,
+) -> Result<Option<StoredEntries>, Refusal> {
     let node = &named.name;
     let region = request.node.region(RegionName::GLOBAL).without_copies();
-    let mut pages = KeyPages::new(RecordSelection::new(table(), SubjectFilter::new("srv/*/*").expect("a valid filter")));
+    let mut pages = KeyPages::new(RecordSelection::new(
+        table(),
+        SubjectFilter::new("srv/*/*").expect("a valid filter"),
+    ));
     let mut stored = StoredEntries::new();
     let label = names::label(&node.to_lowercase());
     while !pages.is_complete() {
-        let page = match region.records(&pages.query(u32::MAX), Consistency::Latest).await {
+        let page = match region
+            .records(&pages.query(u32::MAX), Consistency::Latest)
+            .await
+        {
             Err(error) if error.is_missing_stream() => return Ok(None),
             page => page?,
         };
         pages.advance(&page);
         for record in page.records {
-            let Some(path) = EntryPath::of(&record.subject).filter(|path| path.name().as_str().starts_with(&label)) else { continue };
-            let Some(entry) = Entry::of(&record) else { continue };
+            let Some(path) = EntryPath::of(&record.subject)
+                .filter(|path| path.name().as_str().starts_with(&label))
+            else {
+                continue;
+            };
+            let Some(entry) = Entry::of(&record) else {
+                continue;
+            };
             // An entry that is not valid is a problem of the cluster, and no client gets it.
-            let Ok(Some(content)) = OutsideService::from_entry(&path, &entry) else { continue };
-            if content.node.name.to_lowercase() == node.to_lowercase() && share_datacenter(&content.node, named) {
-                stored.insert(record.subject.clone(), StoredEntry { revision: record.revision, origin: entry.member(), content });
+            let Ok(Some(content)) = OutsideService::from_entry(&path, &entry) else {
+                continue;
+            };
+            if content.node.name.to_lowercase() == node.to_lowercase()
+                && share_datacenter(&content.node, named)
+            {
+                stored.insert(
+                    record.subject.clone(),
+                    StoredEntry {
+                        revision: record.revision,
+                        origin: entry.member(),
+                        content,
+                    },
+                );
             }
         }
     }

@@ -20,7 +20,13 @@ fn undecodable(reason: impl std::fmt::Display) -> Refusal {
 /// An empty body is the default.
 pub(super) fn decode<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Refusal> {
     let text = hivemind_types::text_file::decode(body).map_err(undecodable)?;
-    if text.trim().is_empty() { Ok(T::default()) } else { serde_json::from_str(&text).map(Option::unwrap_or_default).map_err(undecodable) }
+    if text.trim().is_empty() {
+        Ok(T::default())
+    } else {
+        serde_json::from_str(&text)
+            .map(Option::unwrap_or_default)
+            .map_err(undecodable)
+    }
 }
 
 /// Whether a client means the field `name`.
@@ -39,12 +45,24 @@ pub(super) fn is_zero(value: &Value) -> bool {
 
 /// A duration in Go's format: `1m30s`, `15.0s`, `0`.
 pub(super) fn parse_duration(text: &str) -> Option<Duration> {
-    const UNITS: [(&str, f64); 7] = [("ns", 1e-9), ("us", 1e-6), ("µs", 1e-6), ("ms", 1e-3), ("s", 1.0), ("m", 60.0), ("h", 3600.0)];
+    const UNITS: [(&str, f64); 7] = [
+        ("ns", 1e-9),
+        ("us", 1e-6),
+        ("µs", 1e-6),
+        ("ms", 1e-3),
+        ("s", 1.0),
+        ("m", 60.0),
+        ("h", 3600.0),
+    ];
     let (mut rest, mut seconds) = (if text == "0" { "0s" } else { text }, 0.0);
     loop {
-        let (number, after) = rest.split_at(rest.find(|char: char| !char.is_ascii_digit() && char != '.')?);
+        let (number, after) =
+            rest.split_at(rest.find(|char: char| !char.is_ascii_digit() && char != '.')?);
         let (unit, factor) = UNITS.iter().find(|(unit, _)| after.starts_with(unit))?;
-        (rest, seconds) = (&after[unit.len()..], seconds + number.parse::<f64>().ok()? * factor);
+        (rest, seconds) = (
+            &after[unit.len()..],
+            seconds + number.parse::<f64>().ok()? * factor,
+        );
         if rest.is_empty() {
             return Duration::try_from_secs_f64(seconds).ok();
         }
@@ -53,7 +71,10 @@ pub(super) fn parse_duration(text: &str) -> Option<Duration> {
 
 impl Fields {
     pub(super) fn value(&self, name: &str) -> Option<&Value> {
-        self.0.iter().find(|(found, value)| !value.is_null() && is_named(found, name)).map(|(_, value)| value)
+        self.0
+            .iter()
+            .find(|(found, value)| !value.is_null() && is_named(found, name))
+            .map(|(_, value)| value)
     }
 
     /// Whether the client has sent a field, even as `null`.
@@ -68,12 +89,17 @@ impl Fields {
     /// An object of texts, in which `null` is an empty one.
     pub(super) fn pairs(&self, name: &str) -> Result<BTreeMap<String, String>, Refusal> {
         let pairs: BTreeMap<String, Option<String>> = self.get(name)?;
-        Ok(pairs.into_iter().map(|(name, value)| (name, value.unwrap_or_default())).collect())
+        Ok(pairs
+            .into_iter()
+            .map(|(name, value)| (name, value.unwrap_or_default()))
+            .collect())
     }
 
     /// A missing field is the default.
     pub(super) fn get<T: DeserializeOwned + Default>(&self, name: &str) -> Result<T, Refusal> {
-        self.value(name).map_or_else(|| Ok(T::default()), T::deserialize).map_err(|error| undecodable(format!("{name}: {error}")))
+        self.value(name)
+            .map_or_else(|| Ok(T::default()), T::deserialize)
+            .map_err(|error| undecodable(format!("{name}: {error}")))
     }
 
     /// Like [`Fields::get`], for a field whose type `input.rs` has checked. A value of another type is the default.
@@ -88,9 +114,17 @@ impl Fields {
 
     /// A text such as `10s`, or a number of nanoseconds.
     pub(super) fn duration(&self, name: &str) -> Result<Option<Duration>, Refusal> {
-        let parse = |value: &Value| value.as_str().map_or_else(|| Duration::try_from_secs_f64(value.as_f64()? / 1e9).ok(), parse_duration);
+        let parse = |value: &Value| {
+            value.as_str().map_or_else(
+                || Duration::try_from_secs_f64(value.as_f64()? / 1e9).ok(),
+                parse_duration,
+            )
+        };
         let invalid = || undecodable(format!("{name}: write a duration such as \"10s\""));
-        self.value(name).filter(|value| *value != "").map(|value| parse(value).ok_or_else(invalid)).transpose()
+        self.value(name)
+            .filter(|value| *value != "")
+            .map(|value| parse(value).ok_or_else(invalid))
+            .transpose()
     }
 }
 
@@ -105,6 +139,9 @@ mod tests {
             ["0", "15.0s", "1.8172581195831299s", "300000ms", "1h2m"].map(milliseconds),
             [0, 15_000, 1_817, 300_000, 3_720_000].map(Some)
         );
-        assert_eq!(["", "10", "s", "-1s", "1d", "1s1", "99999999999999999999h"].map(milliseconds), [None; 7]);
+        assert_eq!(
+            ["", "10", "s", "-1s", "1d", "1s1", "99999999999999999999h"].map(milliseconds),
+            [None; 7]
+        );
     }
 }

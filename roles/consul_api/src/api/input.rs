@@ -65,7 +65,13 @@ pub(super) struct Shape {
     base: Option<&'static Shape>,
 }
 
-const EMPTY: Shape = Shape { handled: &[], typed: &[], ignored: &[], nested: &[], base: None };
+const EMPTY: Shape = Shape {
+    handled: &[],
+    typed: &[],
+    ignored: &[],
+    nested: &[],
+    base: None,
+};
 
 const CHECK_OF_SERVICE: Shape = Shape {
     handled: &[
@@ -99,19 +105,73 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "Body",
         "TCPUseTLS",
     ],
-    typed: &[("DisableRedirects", Value::is_boolean), ("FailuresBeforeWarning", |value| u32::deserialize(value).is_ok())],
-    ignored: &["ID", "ServiceID", "Token", "Shell", "H2PingUseTLS", "OutputMaxSize"],
+    typed: &[
+        ("DisableRedirects", Value::is_boolean),
+        ("FailuresBeforeWarning", |value| {
+            u32::deserialize(value).is_ok()
+        }),
+    ],
+    ignored: &[
+        "ID",
+        "ServiceID",
+        "Token",
+        "Shell",
+        "H2PingUseTLS",
+        "OutputMaxSize",
+    ],
     ..EMPTY
 };
-pub(super) const CHECK: Shape = Shape { handled: &["ID", "ServiceID"], base: Some(&CHECK_OF_SERVICE), ..EMPTY };
-pub(super) const CHECK_UPDATE: Shape = Shape { handled: &["Status", "Output"], ..EMPTY };
-const WEIGHTS: Shape = Shape { handled: &["Passing", "Warning"], ..EMPTY };
-const LOCALITY: Shape = Shape { typed: &[("Region", Value::is_string), ("Zone", Value::is_string)], ..EMPTY };
-const TAGGED_ADDRESSES: Shape = Shape { nested: &[("*", &Shape { handled: &["Address", "Port"], ..EMPTY })], ..EMPTY };
+pub(super) const CHECK: Shape = Shape {
+    handled: &["ID", "ServiceID"],
+    base: Some(&CHECK_OF_SERVICE),
+    ..EMPTY
+};
+pub(super) const CHECK_UPDATE: Shape = Shape {
+    handled: &["Status", "Output"],
+    ..EMPTY
+};
+const WEIGHTS: Shape = Shape {
+    handled: &["Passing", "Warning"],
+    ..EMPTY
+};
+const LOCALITY: Shape = Shape {
+    typed: &[("Region", Value::is_string), ("Zone", Value::is_string)],
+    ..EMPTY
+};
+const TAGGED_ADDRESSES: Shape = Shape {
+    nested: &[(
+        "*",
+        &Shape {
+            handled: &["Address", "Port"],
+            ..EMPTY
+        },
+    )],
+    ..EMPTY
+};
 pub(super) const SERVICE: Shape = Shape {
-    handled: &["ID", "Name", "Address", "Port", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
-    typed: &[("SocketPath", Value::is_string), ("Locality", Value::is_object)],
-    ignored: &["Token", "ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
+    handled: &[
+        "ID",
+        "Name",
+        "Address",
+        "Port",
+        "Tags",
+        "Meta",
+        "EnableTagOverride",
+        "Kind",
+        "Proxy",
+        "Connect",
+    ],
+    typed: &[
+        ("SocketPath", Value::is_string),
+        ("Locality", Value::is_object),
+    ],
+    ignored: &[
+        "Token",
+        "ContentHash",
+        "Datacenter",
+        "CreateIndex",
+        "ModifyIndex",
+    ],
     nested: &[
         ("Check", &CHECK_OF_SERVICE),
         ("Checks", &CHECK_OF_SERVICE),
@@ -122,28 +182,81 @@ pub(super) const SERVICE: Shape = Shape {
     base: None,
 };
 const OUTSIDE_SERVICE: Shape = Shape {
-    handled: &["ID", "Service", "Address", "Port", "Tags", "Meta", "EnableTagOverride"],
+    handled: &[
+        "ID",
+        "Service",
+        "Address",
+        "Port",
+        "Tags",
+        "Meta",
+        "EnableTagOverride",
+    ],
     typed: SERVICE.typed,
     ignored: &["ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
-    nested: &[("Weights", &WEIGHTS), ("Locality", &LOCALITY), ("TaggedAddresses", &TAGGED_ADDRESSES)],
+    nested: &[
+        ("Weights", &WEIGHTS),
+        ("Locality", &LOCALITY),
+        ("TaggedAddresses", &TAGGED_ADDRESSES),
+    ],
     base: None,
 };
 const OUTSIDE_CHECK: Shape = Shape {
-    handled: &["Node", "CheckID", "Name", "Notes", "Status", "Output", "ServiceID", "Type"],
+    handled: &[
+        "Node",
+        "CheckID",
+        "Name",
+        "Notes",
+        "Status",
+        "Output",
+        "ServiceID",
+        "Type",
+    ],
     // Consul does not run such a check either.
-    ignored: &["Definition", "Interval", "Timeout", "ServiceName", "ServiceTags", "CreateIndex", "ModifyIndex"],
+    ignored: &[
+        "Definition",
+        "Interval",
+        "Timeout",
+        "ServiceName",
+        "ServiceTags",
+        "CreateIndex",
+        "ModifyIndex",
+    ],
     ..EMPTY
 };
 pub(super) const CATALOG_REGISTRATION: Shape = Shape {
-    handled: &["Datacenter", "ID", "Node", "Address", "TaggedAddresses", "NodeMeta", "SkipNodeUpdate"],
+    handled: &[
+        "Datacenter",
+        "ID",
+        "Node",
+        "Address",
+        "TaggedAddresses",
+        "NodeMeta",
+        "SkipNodeUpdate",
+    ],
     ignored: &["WriteRequest", "Token", "Locality"],
-    nested: &[("Service", &OUTSIDE_SERVICE), ("Check", &OUTSIDE_CHECK), ("Checks", &OUTSIDE_CHECK)],
+    nested: &[
+        ("Service", &OUTSIDE_SERVICE),
+        ("Check", &OUTSIDE_CHECK),
+        ("Checks", &OUTSIDE_CHECK),
+    ],
     ..EMPTY
 };
-pub(super) const CATALOG_DEREGISTRATION: Shape =
-    Shape { handled: &["Datacenter", "Node", "ServiceID", "CheckID"], ignored: &["Address", "WriteRequest", "Token"], ..EMPTY };
+pub(super) const CATALOG_DEREGISTRATION: Shape = Shape {
+    handled: &["Datacenter", "Node", "ServiceID", "CheckID"],
+    ignored: &["Address", "WriteRequest", "Token"],
+    ..EMPTY
+};
 pub(super) const SESSION: Shape = Shape {
-    handled: &["Name", "Node", "TTL", "LockDelay", "Behavior", "Checks", "NodeChecks", "ServiceChecks"],
+    handled: &[
+        "Name",
+        "Node",
+        "TTL",
+        "LockDelay",
+        "Behavior",
+        "Checks",
+        "NodeChecks",
+        "ServiceChecks",
+    ],
     ignored: &["ID", "CreateIndex", "ModifyIndex"],
     ..EMPTY
 };
@@ -152,7 +265,10 @@ const KEY_OPERATION: Shape = Shape {
     ignored: &["LockIndex", "CreateIndex", "ModifyIndex"],
     ..EMPTY
 };
-pub(super) const OPERATION: Shape = Shape { nested: &[("KV", &KEY_OPERATION)], ..EMPTY };
+pub(super) const OPERATION: Shape = Shape {
+    nested: &[("KV", &KEY_OPERATION)],
+    ..EMPTY
+};
 
 /// Like Consul, a transaction accepts all fields of a key with each verb.
 fn verb_uses(verb: &str, field: &str) -> bool {
@@ -167,9 +283,14 @@ fn verb_uses(verb: &str, field: &str) -> bool {
 /// The fields of an object that have no effect because of another one: the verb of an operation, or `HTTP` in a check.
 fn overruled_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     let set = object.iter().filter(|(_, value)| !is_zero(value));
-    let verb = set.clone().find(|(name, _)| is_named(name, "Verb")).and_then(|(_, verb)| verb.as_str());
+    let verb = set
+        .clone()
+        .find(|(name, _)| is_named(name, "Verb"))
+        .and_then(|(_, verb)| verb.as_str());
     let has_http = set.clone().any(|(name, _)| is_named(name, "HTTP"));
-    let is_overruled = move |name: &&str| verb.is_some_and(|verb| !verb_uses(verb, name)) || (has_http && is_named(name, "TCP"));
+    let is_overruled = move |name: &&str| {
+        verb.is_some_and(|verb| !verb_uses(verb, name)) || (has_http && is_named(name, "TCP"))
+    };
     set.map(|(name, _)| name.as_str()).filter(is_overruled)
 }
 
@@ -190,10 +311,15 @@ pub(super) struct Ignored {
 impl Ignored {
     /// Fails if it could do harm to ignore a part of the request.
     pub(super) fn of(expected: &Expected, request: &Request<'_>) -> Result<Self, Refusal> {
-        let mut ignored = Ignored { names: BTreeSet::new(), refuses_unknown: expected.is_strict };
+        let mut ignored = Ignored {
+            names: BTreeSet::new(),
+            refuses_unknown: expected.is_strict,
+        };
         for (name, _) in parameters(request.head) {
             // Only the lists of several nodes have `node-meta`.
-            let sorts = name == "near" && expected.parameters.contains(&"node-meta") && near(request).is_some();
+            let sorts = name == "near"
+                && expected.parameters.contains(&"node-meta")
+                && near(request).is_some();
             if !sorts {
                 ignored.check_parameter(expected, &name)?;
             }
@@ -203,7 +329,9 @@ impl Ignored {
         }
         match expected.body {
             Body::Json(shape) => ignored.check_value(shape, &decode(&request.body)?)?,
-            Body::None if !decode(&request.body).is_ok_and(|value| is_zero(&value)) => ignored.add("body"),
+            Body::None if !decode(&request.body).is_ok_and(|value| is_zero(&value)) => {
+                ignored.add("body")
+            }
             Body::None | Body::Value => {}
         }
         Ok(ignored)
@@ -222,19 +350,29 @@ impl Ignored {
     }
 
     fn check_parameter(&mut self, expected: &Expected, name: &str) -> Result<(), Refusal> {
-        if expected.parameters.contains(&name) || COMMON.contains(&name) || scope::is_parameter(name) {
+        if expected.parameters.contains(&name)
+            || COMMON.contains(&name)
+            || scope::is_parameter(name)
+        {
             return Ok(());
         }
         if OPTIONS.contains(&name) {
             self.add(name);
             return Ok(());
         }
-        self.add_unknown(name, || format!("Invalid query parameter {:?}: this request does not have it", printable(name)))
+        self.add_unknown(name, || {
+            format!(
+                "Invalid query parameter {:?}: this request does not have it",
+                printable(name)
+            )
+        })
     }
 
     fn check_value(&mut self, shape: &Shape, value: &Value) -> Result<(), Refusal> {
         match value {
-            Value::Array(items) => items.iter().try_for_each(|item| self.check_value(shape, item)),
+            Value::Array(items) => items
+                .iter()
+                .try_for_each(|item| self.check_value(shape, item)),
             Value::Object(object) => {
                 for (name, value) in object.iter().filter(|(_, value)| !is_zero(value)) {
                     self.check_field(shape, name, value)?;
@@ -249,12 +387,25 @@ impl Ignored {
 
     fn check_field(&mut self, shape: &Shape, name: &str, value: &Value) -> Result<(), Refusal> {
         let is_in = |names: &[&str]| names.iter().any(|known| is_named(name, known));
-        let failure = |fault| format!("Request decode failed: {fault} {:?}; hivemind cannot obey it", printable(name));
-        let has_type = shape.typed.iter().find(|(known, _)| is_named(name, known)).map(|(_, has_type)| has_type(value));
+        let failure = |fault| {
+            format!(
+                "Request decode failed: {fault} {:?}; hivemind cannot obey it",
+                printable(name)
+            )
+        };
+        let has_type = shape
+            .typed
+            .iter()
+            .find(|(known, _)| is_named(name, known))
+            .map(|(_, has_type)| has_type(value));
         if has_type == Some(false) {
             return self.add_unknown(name, || failure("wrong type of the field"));
         }
-        if let Some((_, inner)) = shape.nested.iter().find(|(known, _)| *known == "*" || is_named(name, known)) {
+        if let Some((_, inner)) = shape
+            .nested
+            .iter()
+            .find(|(known, _)| *known == "*" || is_named(name, known))
+        {
             return self.check_value(inner, value);
         }
         if has_type == Some(true) || is_in(shape.handled) {
@@ -268,7 +419,9 @@ impl Ignored {
             if value.as_str().is_some_and(scope::is_default_tenant) {
                 return Ok(());
             }
-            return Err(Refusal::bad(failure("another value than \"default\" in the field")));
+            return Err(Refusal::bad(failure(
+                "another value than \"default\" in the field",
+            )));
         }
         match shape.base {
             Some(base) => self.check_field(base, name, value),
@@ -279,10 +432,14 @@ impl Ignored {
     /// The first names, as the value of a header. `None` if there are none.
     pub(super) fn header(&self) -> Option<HeaderValue> {
         let names: Vec<&str> = self.names.iter().take(32).map(String::as_str).collect();
-        (!names.is_empty()).then(|| HeaderValue::from_str(&names.join(", ")).expect("the names are printable"))
+        (!names.is_empty())
+            .then(|| HeaderValue::from_str(&names.join(", ")).expect("the names are printable"))
     }
 }
 
 fn printable(name: &str) -> String {
-    name.chars().take(64).map(|char| if char.is_ascii_graphic() { char } else { '?' }).collect()
+    name.chars()
+        .take(64)
+        .map(|char| if char.is_ascii_graphic() { char } else { '?' })
+        .collect()
 }

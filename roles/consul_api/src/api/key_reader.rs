@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_client::later::{Entries, Entry, EntryQuery};
 use hivemind_client::{
-    ClientError, Consistency, KeyClient, ReadKey, ReadStart, RecordSelection, Revision, SharedAnswer, SharedReads, SubjectFilter,
-    WatchCursor,
+    ClientError, Consistency, KeyClient, ReadKey, ReadStart, RecordSelection, Revision,
+    SharedAnswer, SharedReads, SubjectFilter, WatchCursor,
 };
 use hivemind_types::wire::grants::Right;
 use http::Response;
@@ -37,7 +37,10 @@ pub(super) fn revision_of(index: u64) -> Revision {
 }
 
 fn bytes_of(entries: &[Entry]) -> usize {
-    entries.iter().map(|Entry { record, .. }| record.subject.as_str().len() + record.body.len() + 64).sum()
+    entries
+        .iter()
+        .map(|Entry { record, .. }| record.subject.as_str().len() + record.body.len() + 64)
+        .sum()
 }
 
 /// What a read has found. Equal requests share it, and the response.
@@ -49,8 +52,15 @@ pub(super) struct Found {
 
 impl Found {
     /// The response with its index. Only one of the requests calls `render`.
-    pub(super) async fn respond(&self, request: &Request<'_>, render: impl FnOnce(&[Entry]) -> Response<Bytes>) -> Response<Bytes> {
-        let response = self.response.get_or_init(|| async { render(&self.all.entries) }).await;
+    pub(super) async fn respond(
+        &self,
+        request: &Request<'_>,
+        render: impl FnOnce(&[Entry]) -> Response<Bytes>,
+    ) -> Response<Bytes> {
+        let response = self
+            .response
+            .get_or_init(|| async { render(&self.all.entries) })
+            .await;
         request.with_index(index_of(self.all.changed), response.clone())
     }
 }
@@ -63,7 +73,10 @@ pub(super) struct KeyReader {
 
 impl KeyReader {
     pub(super) fn new() -> Self {
-        KeyReader { reads: SharedReads::new(|found| bytes_of(&found.all.entries)), further_pages: Semaphore::new(2) }
+        KeyReader {
+            reads: SharedReads::new(|found| bytes_of(&found.all.entries)),
+            further_pages: Semaphore::new(2),
+        }
     }
 
     /// Reads the entries. A blocking query gets them when their index has passed its own. `form` has all else that the response depends on.
@@ -79,7 +92,10 @@ impl KeyReader {
         let query = &query;
         let read = |consistency| {
             let key = ReadKey::new(&keys.region, &(query, form), consistency, query.is_prefix);
-            Box::pin(self.reads.read(key, move || self.all_pages(keys, query, consistency)))
+            Box::pin(
+                self.reads
+                    .read(key, move || self.all_pages(keys, query, consistency)),
+            )
         };
         loop {
             let mut found = read(consistency).await?;
@@ -91,12 +107,18 @@ impl KeyReader {
                 found = latest;
             }
             if found.all.next.is_some() {
-                return Err(Refusal::too_large("these keys have more than 64 MiB; read a longer prefix, or use `hivemind kv export`"));
+                return Err(Refusal::too_large(
+                    "these keys have more than 64 MiB; read a longer prefix, or use `hivemind kv export`",
+                ));
             }
-            let Entries { changed, through, .. } = found.all;
+            let Entries {
+                changed, through, ..
+            } = found.all;
             // An index that the region has never reached is from elsewhere, for example from Consul. The client starts again with this one.
             let is_known = |index| (index_of(changed)..=index_of(through)).contains(&index);
-            let Some((_, until)) = blocking.filter(|(index, until)| is_known(*index) && Instant::now() < *until) else {
+            let Some((_, until)) =
+                blocking.filter(|(index, until)| is_known(*index) && Instant::now() < *until)
+            else {
                 return Ok(found);
             };
             drop(found);
@@ -104,16 +126,37 @@ impl KeyReader {
         }
     }
 
-    async fn all_pages(&self, keys: &KeyClient<'_>, query: &EntryQuery, consistency: Consistency) -> Result<Found, ClientError> {
+    async fn all_pages(
+        &self,
+        keys: &KeyClient<'_>,
+        query: &EntryQuery,
+        consistency: Consistency,
+    ) -> Result<Found, ClientError> {
         let mut all = keys.entries(query.clone(), consistency).await?;
-        let _large_turn = if all.next.is_some() { self.further_pages.acquire().await.ok() } else { None };
+        let _large_turn = if all.next.is_some() {
+            self.further_pages.acquire().await.ok()
+        } else {
+            None
+        };
         while all.next.is_some() && bytes_of(&all.entries) <= MAX_BYTES {
-            let page = keys.entries(EntryQuery { after: all.next, at: Some(all.through), ..query.clone() }, consistency).await?;
+            let page = keys
+                .entries(
+                    EntryQuery {
+                        after: all.next,
+                        at: Some(all.through),
+                        ..query.clone()
+                    },
+                    consistency,
+                )
+                .await?;
             all.entries.extend(page.entries);
             all.changed = all.changed.max(page.changed);
             all.next = page.next;
         }
-        Ok(Found { all, response: OnceCell::new() })
+        Ok(Found {
+            all,
+            response: OnceCell::new(),
+        })
     }
 }
 

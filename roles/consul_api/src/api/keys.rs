@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
-use hivemind_client::later::{Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value};
+use hivemind_client::later::{
+    Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value,
+};
 use hivemind_client::{Consistency, NewRecord, Revision, StreamName, percent_encoded};
 use hivemind_types::wire::grants::Right;
 use http::header::LOCATION;
@@ -51,14 +53,24 @@ pub(super) fn table() -> StreamName {
 pub(super) fn escaped(key: &str, is_prefix: bool) -> Result<String, Refusal> {
     match key {
         "" if !is_prefix => Err(Refusal::bad("Missing key name")),
-        _ if !key.is_ascii() && unescape(key) != key => Err(Refusal::bad("a key cannot have a symbol such as ␠, or a part that is only ∅")),
-        _ => Ok(if is_prefix { escape_prefix(key) } else { escape(key) }),
+        _ if !key.is_ascii() && unescape(key) != key => Err(Refusal::bad(
+            "a key cannot have a symbol such as ␠, or a part that is only ∅",
+        )),
+        _ => Ok(if is_prefix {
+            escape_prefix(key)
+        } else {
+            escape(key)
+        }),
     }
 }
 
 /// Index 0: the key must not exist.
 pub(super) fn condition(index: u64) -> Condition {
-    Condition::Revision(if index == 0 { Revision(0) } else { revision_of(index) })
+    Condition::Revision(if index == 0 {
+        Revision(0)
+    } else {
+        revision_of(index)
+    })
 }
 
 /// Another text than a UUID is like a session that has ended.
@@ -71,18 +83,39 @@ fn is_listed(entry: &Entry) -> bool {
 }
 
 /// Like Consul, redirects a path with two slashes in a row to that with one. Keys that were created with such a name stay reachable.
-async fn redirect(request: &Request<'_>, key: &str, is_prefix: bool, right: Right) -> Result<Option<Response<Bytes>>, Refusal> {
+async fn redirect(
+    request: &Request<'_>,
+    key: &str,
+    is_prefix: bool,
+    right: Right,
+) -> Result<Option<Response<Bytes>>, Refusal> {
     if !key.starts_with('/') && !key.contains("//") {
         return Ok(None);
     }
-    let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values: false, after: None, at: None };
-    match request.keys(right)?.entries(query, request.consistency()).await.map_err(Refusal::from) {
+    let query = EntryQuery {
+        table: table(),
+        text: escaped(key, is_prefix)?,
+        is_prefix,
+        with_values: false,
+        after: None,
+        at: None,
+    };
+    match request
+        .keys(right)?
+        .entries(query, request.consistency())
+        .await
+        .map_err(Refusal::from)
+    {
         Ok(found) if !found.entries.is_empty() => return Ok(None),
         // The grants of the client may cover only the other key.
         Ok(_) | Err(Refusal(StatusCode::FORBIDDEN, _)) => {}
         Err(failure) => return Err(failure),
     }
-    let parts: Vec<String> = key.split('/').filter(|part| !part.is_empty()).map(percent_encoded).collect();
+    let parts: Vec<String> = key
+        .split('/')
+        .filter(|part| !part.is_empty())
+        .map(percent_encoded)
+        .collect();
     let mut location = format!("/v1/kv/{}", parts.join("/"));
     if key.ends_with('/') && !parts.is_empty() {
         location.push('/');
@@ -90,55 +123,120 @@ async fn redirect(request: &Request<'_>, key: &str, is_prefix: bool, right: Righ
     if let Some(query) = request.head.uri.query() {
         location = format!("{location}?{query}");
     }
-    let mut response = text(StatusCode::MOVED_PERMANENTLY, "the key has a slash too many; nothing was read or changed\n");
-    response.headers_mut().insert(LOCATION, HeaderValue::from_str(&location).map_err(Refusal::bad)?);
+    let mut response = text(
+        StatusCode::MOVED_PERMANENTLY,
+        "the key has a slash too many; nothing was read or changed\n",
+    );
+    response.headers_mut().insert(
+        LOCATION,
+        HeaderValue::from_str(&location).map_err(Refusal::bad)?,
+    );
     Ok(Some(response))
 }
 
 pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) -> Reply {
-    let (is_prefix, with_values) = (request.has("recurse") || request.has("keys"), !request.has("keys"));
+    let (is_prefix, with_values) = (
+        request.has("recurse") || request.has("keys"),
+        !request.has("keys"),
+    );
     if let Some(response) = Box::pin(redirect(request, key, is_prefix, Right::Read)).await? {
         return Ok(response);
     }
-    let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values, after: None, at: None };
+    let query = EntryQuery {
+        table: table(),
+        text: escaped(key, is_prefix)?,
+        is_prefix,
+        with_values,
+        after: None,
+        at: None,
+    };
     let separator = request.text("separator");
     let is_raw = !is_prefix && request.has("raw");
-    let found = reader.read(request, query, &[Some(key), separator, is_raw.then_some("raw")]).await?;
-    let is_filtered =
-        is_prefix && !request.keys(Right::Read)?.left_out(&table(), &escaped(key, true)?, Consistency::Stale).await?.is_empty();
+    let found = reader
+        .read(
+            request,
+            query,
+            &[Some(key), separator, is_raw.then_some("raw")],
+        )
+        .await?;
+    let is_filtered = is_prefix
+        && !request
+            .keys(Right::Read)?
+            .left_out(&table(), &escaped(key, true)?, Consistency::Stale)
+            .await?
+            .is_empty();
     let render = |entries: &[Entry]| match entries.first() {
         Some(entry) if is_raw => text(StatusCode::OK, entry.record.body.clone()),
         _ => list(entries, key, separator, with_values),
     };
     let mut response = found.respond(request, render).await;
     if is_filtered {
-        response.headers_mut().insert("x-consul-results-filtered-by-acls", HeaderValue::from_static("true"));
+        response.headers_mut().insert(
+            "x-consul-results-filtered-by-acls",
+            HeaderValue::from_static("true"),
+        );
     }
     Ok(response)
 }
 
 /// The entries that start with `key`, or only their names up to the separator.
-fn list(entries: &[Entry], key: &str, separator: Option<&str>, with_values: bool) -> Response<Bytes> {
+fn list(
+    entries: &[Entry],
+    key: &str,
+    separator: Option<&str>,
+    with_values: bool,
+) -> Response<Bytes> {
     let listed = entries.iter().filter(|entry| is_listed(entry)).cloned();
-    let mut found: Vec<_> = listed.map(KeyJson::new).filter(|entry| entry.key.starts_with(key)).collect();
+    let mut found: Vec<_> = listed
+        .map(KeyJson::new)
+        .filter(|entry| entry.key.starts_with(key))
+        .collect();
     found.sort_by(|one, other| one.key.cmp(&other.key));
-    let end = |name: &str| separator.and_then(|separator| Some(key.len() + name[key.len()..].find(separator)? + separator.len()));
+    let end = |name: &str| {
+        separator.and_then(|separator| {
+            Some(key.len() + name[key.len()..].find(separator)? + separator.len())
+        })
+    };
     match with_values {
-        _ if found.is_empty() && (with_values || !key.is_empty()) => text(StatusCode::NOT_FOUND, ""),
+        _ if found.is_empty() && (with_values || !key.is_empty()) => {
+            text(StatusCode::NOT_FOUND, "")
+        }
         true => json(&found),
-        false => json(&found.iter().map(|KeyJson { key, .. }| &key[..end(key).unwrap_or(key.len())]).collect::<BTreeSet<_>>()),
+        false => json(
+            &found
+                .iter()
+                .map(|KeyJson { key, .. }| &key[..end(key).unwrap_or(key.len())])
+                .collect::<BTreeSet<_>>(),
+        ),
     }
 }
 
 fn refuse_together(request: &Request<'_>, names: &[&'static str]) -> Result<(), Refusal> {
     let is_alone = names.iter().filter(|name| request.has(name)).count() <= 1;
-    is_alone.then_some(()).ok_or_else(|| Refusal::bad(format!("Conflicting flags: give only one of {}", names.join(", "))))
+    is_alone.then_some(()).ok_or_else(|| {
+        Refusal::bad(format!(
+            "Conflicting flags: give only one of {}",
+            names.join(", ")
+        ))
+    })
 }
 
 async fn write(request: &Request<'_>, key: &str, step: Step) -> Reply {
-    let transaction = Transaction { table: table(), steps: vec![(escaped(key, step == Step::DeleteAll)?, step)], returns_keys: false };
-    match request.keys(Right::Write)?.transact(transaction, Consistency::Latest).await?.failures[..] {
-        [(_, Failure::NoSession)] => Err(Refusal::failed(format!("invalid session {:?}", request.text("acquire").unwrap_or_default()))),
+    let transaction = Transaction {
+        table: table(),
+        steps: vec![(escaped(key, step == Step::DeleteAll)?, step)],
+        returns_keys: false,
+    };
+    match request
+        .keys(Right::Write)?
+        .transact(transaction, Consistency::Latest)
+        .await?
+        .failures[..]
+    {
+        [(_, Failure::NoSession)] => Err(Refusal::failed(format!(
+            "invalid session {:?}",
+            request.text("acquire").unwrap_or_default()
+        ))),
         ref failures => Ok(json(&failures.is_empty())),
     }
 }
@@ -148,7 +246,10 @@ pub(super) async fn put(request: &Request<'_>, key: &str) -> Reply {
     if let Some(response) = redirect(request, key, false, Right::Write).await? {
         return Ok(response);
     }
-    let value = Value { body: request.body.clone(), flags: request.number("flags")?.unwrap_or(0) };
+    let value = Value {
+        body: request.body.clone(),
+        flags: request.number("flags")?.unwrap_or(0),
+    };
     let step = match (request.all("acquire").next(), request.all("release").next()) {
         (Some(session), _) => Step::Acquire(value, session_id(session)),
         (_, Some(session)) => Step::Release(value, session_id(session)),
@@ -161,14 +262,23 @@ pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
     refuse_together(request, &["cas", "recurse"])?;
     // `$FOLDER/` with an empty variable must not be redirected to the deletion of all keys.
     let has_only_slashes = key.chars().all(|char| char == '/');
-    if !has_only_slashes && let Some(response) = redirect(request, key, request.has("recurse"), Right::Write).await? {
+    if !has_only_slashes
+        && let Some(response) = redirect(request, key, request.has("recurse"), Right::Write).await?
+    {
         return Ok(response);
     }
     if !request.has("recurse") {
-        return write(request, key, Step::Delete(request.number("cas")?.map(condition))).await;
+        return write(
+            request,
+            key,
+            Step::Delete(request.number("cas")?.map(condition)),
+        )
+        .await;
     }
     match write(request, key, Step::DeleteAll).await {
-        Err(Refusal(StatusCode::PAYLOAD_TOO_LARGE, _)) => Box::pin(delete_pages(request, key)).await,
+        Err(Refusal(StatusCode::PAYLOAD_TOO_LARGE, _)) => {
+            Box::pin(delete_pages(request, key)).await
+        }
         reply => reply,
     }
 }
@@ -176,15 +286,26 @@ pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
 /// Deletes more keys than one transaction can.
 async fn delete_pages(request: &Request<'_>, prefix: &str) -> Reply {
     let keys = request.keys(Right::Write)?;
-    let mut query = EntryQuery { table: table(), text: escaped(prefix, true)?, is_prefix: true, with_values: false, after: None, at: None };
+    let mut query = EntryQuery {
+        table: table(),
+        text: escaped(prefix, true)?,
+        is_prefix: true,
+        with_values: false,
+        after: None,
+        at: None,
+    };
     // If an earlier attempt has begun the deletion, keys that came after that stay.
     let mut begun_at = Revision(u64::MAX);
     loop {
         let page = keys.entries(query.clone(), Consistency::Latest).await?;
         for batch in page.entries.chunks(1_000) {
             loop {
-                let older = batch.iter().filter(|entry| is_listed(entry) && entry.record.revision < begun_at);
-                let deletions: Vec<_> = older.map(|entry| NewRecord::deletion(entry.record.subject.clone())).collect();
+                let older = batch
+                    .iter()
+                    .filter(|entry| is_listed(entry) && entry.record.revision < begun_at);
+                let deletions: Vec<_> = older
+                    .map(|entry| NewRecord::deletion(entry.record.subject.clone()))
+                    .collect();
                 if deletions.is_empty() {
                     break;
                 }
@@ -195,7 +316,9 @@ async fn delete_pages(request: &Request<'_>, prefix: &str) -> Reply {
                 begun_at = begun_at.min(written.first);
             }
         }
-        let Some(next) = page.next else { return Ok(json(&true)) };
+        let Some(next) = page.next else {
+            return Ok(json(&true));
+        };
         query.after = Some(next);
     }
 }

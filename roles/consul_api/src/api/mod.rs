@@ -58,11 +58,19 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(settings: ApiSettings, directory: watch::Receiver<Arc<Directory>>) -> Self {
-        Api { settings, directory, answers: AnswerCache::default(), reader: KeyReader::new() }
+        Api {
+            settings,
+            directory,
+            answers: AnswerCache::default(),
+            reader: KeyReader::new(),
+        }
     }
 
     async fn route(&self, call: ApiCall<'_>) -> Reply {
-        let (method, path) = (&call.head.method, percent_encoding::percent_decode_str(call.head.uri.path()).decode_utf8());
+        let (method, path) = (
+            &call.head.method,
+            percent_encoding::percent_decode_str(call.head.uri.path()).decode_utf8(),
+        );
         let path = path.map_err(|_| Refusal::bad("the path is not valid UTF-8"))?;
         if path == "/" {
             return Ok(text(
@@ -72,7 +80,9 @@ impl Api {
         }
         let request = Request::new(call, &self.settings, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
-            let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves");
+            let reason = format!(
+                "this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves"
+            );
             return Err(Refusal(StatusCode::NOT_IMPLEMENTED, reason));
         };
         if request.text("filter").is_some() && !route.parameters().contains(&"filter") {
@@ -89,7 +99,9 @@ impl Api {
 
     /// Answers from the directory. `name` is the node, service or state in the path.
     async fn list(&self, request: &Request<'_>, list: List, name: &str) -> Reply {
-        self.answers.answer(request, Query::new(list, name, request)?).await
+        self.answers
+            .answer(request, Query::new(list, name, request)?)
+            .await
     }
 }
 
@@ -100,7 +112,11 @@ impl RoleApi for Api {
 
     fn datacenter(&self) -> Option<HostDatacenter> {
         // Other sites wait for a name.
-        let name = if self.settings.datacenter.is_empty() { "unnamed" } else { self.settings.datacenter.as_str() };
+        let name = if self.settings.datacenter.is_empty() {
+            "unnamed"
+        } else {
+            self.settings.datacenter.as_str()
+        };
         HostDatacenter::new(name, RegionName::new(&self.settings.region).ok()?)
     }
 
@@ -109,11 +125,16 @@ impl RoleApi for Api {
     }
 
     fn may_wait(&self, head: &Parts) -> bool {
-        head.method == Method::GET && request::parameters(head).any(|(name, _)| name == "index" || name == "hash")
+        head.method == Method::GET
+            && request::parameters(head).any(|(name, _)| name == "index" || name == "hash")
     }
 
     fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>> {
-        Box::pin(async { self.route(call).await.unwrap_or_else(Refusal::into_response) })
+        Box::pin(async {
+            self.route(call)
+                .await
+                .unwrap_or_else(Refusal::into_response)
+        })
     }
 
     fn secret(&self, head: &Parts) -> Option<String> {

@@ -22,8 +22,15 @@ pub(super) fn node(host: &Host, datacenter: &str) -> Value {
             "CreateIndex": 1, "ModifyIndex": 1, "TaggedAddresses": node.tagged_addresses,
         });
     }
-    let address = host.address.map(|address| address.to_string()).unwrap_or_default();
-    let family = if address.contains(':') { "ipv6" } else { "ipv4" };
+    let address = host
+        .address
+        .map(|address| address.to_string())
+        .unwrap_or_default();
+    let family = if address.contains(':') {
+        "ipv6"
+    } else {
+        "ipv4"
+    };
     json!({
         "ID": host.id.map(|bytes| SessionId(bytes).to_string()).unwrap_or_default(),
         "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": host.meta, "CreateIndex": 1, "ModifyIndex": 1,
@@ -32,37 +39,82 @@ pub(super) fn node(host: &Host, datacenter: &str) -> Value {
 }
 
 pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
-    let ServiceEntry { name, port, address, tags, meta, weight, extra, .. } = instance;
-    let address = if extra.contains_key(OutsideNode::LENT_ADDRESS) { "" } else { address };
+    let ServiceEntry {
+        name,
+        port,
+        address,
+        tags,
+        meta,
+        weight,
+        extra,
+        ..
+    } = instance;
+    let address = if extra.contains_key(OutsideNode::LENT_ADDRESS) {
+        ""
+    } else {
+        address
+    };
     // Any host can publish these. A value of another type would make the whole answer unreadable for Go clients.
-    let number = |name, default: u16| extra.get(name).and_then(Value::as_i64).unwrap_or(default.into());
+    let number = |name, default: u16| {
+        extra
+            .get(name)
+            .and_then(Value::as_i64)
+            .unwrap_or(default.into())
+    };
     let mut service = json!({
         "ID": id, "Service": name, "Tags": tags, "Address": address, "Meta": meta, "Port": port,
         "Weights": { "Passing": number("Passing", *weight.max(&1)), "Warning": number("Warning", 1) },
         "EnableTagOverride": extra.contains_key("EnableTagOverride"),
     });
-    for (tag, tagged) in extra.get("TaggedAddresses").and_then(Value::as_object).into_iter().flatten() {
-        service["TaggedAddresses"][tag] = json!({ "Address": tagged[0].as_str(), "Port": tagged[1].as_i64() });
+    for (tag, tagged) in extra
+        .get("TaggedAddresses")
+        .and_then(Value::as_object)
+        .into_iter()
+        .flatten()
+    {
+        service["TaggedAddresses"][tag] =
+            json!({ "Address": tagged[0].as_str(), "Port": tagged[1].as_i64() });
     }
     if let Some(path) = extra.get("SocketPath").and_then(Value::as_str) {
         service["SocketPath"] = path.into();
     }
     if let Some(locality) = extra.get("Locality") {
-        service["Locality"] = json!({ "Region": locality[0].as_str(), "Zone": locality[1].as_str() });
+        service["Locality"] =
+            json!({ "Region": locality[0].as_str(), "Zone": locality[1].as_str() });
     }
     service
 }
 
 /// A node and a service in one object.
 pub(super) fn flat_service(node: Value, service: Value) -> Value {
-    let fields = |value| if let Value::Object(fields) = value { fields } else { Default::default() };
-    let of_node = fields(node).into_iter().map(|(name, value)| (if name == "Meta" { "NodeMeta".to_owned() } else { name }, value));
-    let of_service = fields(service).into_iter().map(|(name, value)| (format!("Service{}", name.replace("Service", "Name")), value));
+    let fields = |value| {
+        if let Value::Object(fields) = value {
+            fields
+        } else {
+            Default::default()
+        }
+    };
+    let of_node = fields(node).into_iter().map(|(name, value)| {
+        (
+            if name == "Meta" {
+                "NodeMeta".to_owned()
+            } else {
+                name
+            },
+            value,
+        )
+    });
+    let of_service = fields(service)
+        .into_iter()
+        .map(|(name, value)| (format!("Service{}", name.replace("Service", "Name")), value));
     of_node.chain(of_service).collect()
 }
 
 pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
-    let (service, tags) = host.instances.get(&check.instance).map_or(("", &[][..]), |instance| (&instance.name, &instance.tags));
+    let (service, tags) = host
+        .instances
+        .get(&check.instance)
+        .map_or(("", &[][..]), |instance| (&instance.name, &instance.tags));
     json!({
         "Node": host.name, "CheckID": id, "Name": check.name, "Notes": check.notes, "Type": check.kind,
         "Status": status_name(check.health.status), "Output": check.health.output,
@@ -73,9 +125,25 @@ pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
 /// A host with one of everything. Its JSON shows which fields a filter can name.
 pub(super) fn sample_host(service: &str) -> Host {
     let text = || "sample".to_owned();
-    let mut host = Host { name: text(), ..Host::default() };
-    let health = Health { status: HealthStatus::Passing, output: text() };
-    host.instances.insert(text(), ServiceEntry::new(service, 0).into());
-    host.checks.insert(text(), CheckState { name: text(), notes: text(), instance: text(), kind: text(), health });
+    let mut host = Host {
+        name: text(),
+        ..Host::default()
+    };
+    let health = Health {
+        status: HealthStatus::Passing,
+        output: text(),
+    };
+    host.instances
+        .insert(text(), ServiceEntry::new(service, 0).into());
+    host.checks.insert(
+        text(),
+        CheckState {
+            name: text(),
+            notes: text(),
+            instance: text(),
+            kind: text(),
+            health,
+        },
+    );
     host
 }

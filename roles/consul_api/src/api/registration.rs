@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use hivemind_client::ClientError;
 use hivemind_sections::catalog::{
-    Change, ChangeRequest, CheckKey, CheckSpec, Probe, Redirects, RegistryHost, ServiceEntry, Target, UrlProbe,
+    Change, ChangeRequest, CheckKey, CheckSpec, Probe, Redirects, RegistryHost, ServiceEntry,
+    Target, UrlProbe,
 };
 use hivemind_sections::{Health, HealthStatus, Url, WhenAllFail};
 use hivemind_types::wire::access::Label;
@@ -30,14 +31,26 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
     }
     let mut change = ChangeRequest::new(changes);
     // A client that may drain the whole host may also drain the services from other sources. It cannot delete them.
-    let removes = change.changes.iter().any(|change| matches!(change, Change::Remove(_)));
-    change.requester.is_limited = removes || grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
+    let removes = change
+        .changes
+        .iter()
+        .any(|change| matches!(change, Change::Remove(_)));
+    change.requester.is_limited = removes
+        || grants
+            .as_ref()
+            .is_some_and(|grants| !grants.allow_registration("*"));
     change.requester.grants = grants;
     change.keeps_reports = true;
     change.may_defer = matches!(change.changes.first(), Some(Change::Put(_)));
-    change.in_registry = RegistryHost::of(&view, view.node).unwrap_or_default().entries;
+    change.in_registry = RegistryHost::of(&view, view.node)
+        .unwrap_or_default()
+        .entries;
     change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
-    let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
+    let no_role = || {
+        Refusal::failed(
+            "this node publishes no services; add the table [roles.host] to its node.toml, and restart it",
+        )
+    };
     let registry = request.node.services().ok_or_else(no_role)?;
     let seq = match registry.change(change).await.map_err(Refusal::from) {
         Err(Refusal(StatusCode::NOT_FOUND, _)) => return if_missing,
@@ -50,29 +63,65 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
 
 pub(super) fn status(fields: &Fields) -> Result<Option<HealthStatus>, Refusal> {
     let find = |name: String| {
-        [HealthStatus::Passing, HealthStatus::Warning, HealthStatus::Failing].into_iter().find(|status| status_name(*status) == name)
+        [
+            HealthStatus::Passing,
+            HealthStatus::Warning,
+            HealthStatus::Failing,
+        ]
+        .into_iter()
+        .find(|status| status_name(*status) == name)
     };
     fields
         .text("Status")?
-        .map(|name| find(name).ok_or_else(|| Refusal::bad("Bad check status: write passing, warning or critical")))
+        .map(|name| {
+            find(name)
+                .ok_or_else(|| Refusal::bad("Bad check status: write passing, warning or critical"))
+        })
         .transpose()
 }
 
 fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> {
-    if ["Args", "ScriptArgs", "Script", "DockerContainerID"].iter().any(|name| fields.is_set(name)) {
-        return Err(Refusal::bad("Scripts are disabled: this API never accepts a check that runs a program; write it to a host file"));
+    if ["Args", "ScriptArgs", "Script", "DockerContainerID"]
+        .iter()
+        .any(|name| fields.is_set(name))
+    {
+        return Err(Refusal::bad(
+            "Scripts are disabled: this API never accepts a check that runs a program; write it to a host file",
+        ));
     }
-    if let Some(name) = ["UDP", "H2PING", "OSService", "AliasNode", "AliasService", "TCPUseTLS"].iter().find(|name| fields.is_set(name)) {
-        return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, HTTP or GRPC")));
+    if let Some(name) = [
+        "UDP",
+        "H2PING",
+        "OSService",
+        "AliasNode",
+        "AliasService",
+        "TCPUseTLS",
+    ]
+    .iter()
+    .find(|name| fields.is_set(name))
+    {
+        return Err(Refusal::bad(format!(
+            "Invalid check: this API has no checks with {name}; use TTL, TCP, HTTP or GRPC"
+        )));
     }
     if fields.is_set("GRPC") && (fields.is_set("HTTP") || fields.is_set("TCP")) {
-        return Err(Refusal::bad("Invalid check: give one of HTTP, TCP and GRPC; for several, register several checks"));
+        return Err(Refusal::bad(
+            "Invalid check: give one of HTTP, TCP and GRPC; for several, register several checks",
+        ));
     }
-    let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
+    let time = |name| {
+        fields
+            .duration(name)
+            .map(|time| time.filter(|time| !time.is_zero()))
+    };
     let (probe, interval) = match (url_probe(fields)?, time("Interval")?, time("TTL")?) {
         (Some(probe), Some(interval), None) => (Probe::Url(probe), interval),
         (None, None, Some(ttl)) => (Probe::Report, ttl),
-        _ => return Err(Refusal::bad("Invalid check: give a TTL, or an Interval with HTTP, TCP or GRPC")),
+        _ => {
+            return Err(Refusal::bad(
+                "Invalid check: give a TTL, or an Interval with HTTP, TCP or GRPC",
+            ));
+        }
     };
     let mut check = CheckSpec::default();
     check.name = name;
@@ -85,18 +134,39 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     check.successes = fields.get("SuccessBeforePassing")?;
     check.first_status = status(fields)?;
     // As in Consul: a service that starts slowly must not be removed.
-    check.remove_after = time("DeregisterCriticalServiceAfter")?.map(|time| time.max(Duration::from_mins(1)));
+    check.remove_after =
+        time("DeregisterCriticalServiceAfter")?.map(|time| time.max(Duration::from_mins(1)));
     Ok(Box::new(check))
 }
 
 /// `None` if the check connects to nothing.
 fn url_probe(fields: &Fields) -> Result<Option<UrlProbe>, Refusal> {
-    let with_scheme = |scheme, address: String| format!("{scheme}://{}{address}", if address.starts_with(':') { "localhost" } else { "" });
-    let grpc = if fields.is_set("GRPC") { fields.text("GRPC")? } else { None };
+    let with_scheme = |scheme, address: String| {
+        format!(
+            "{scheme}://{}{address}",
+            if address.starts_with(':') {
+                "localhost"
+            } else {
+                ""
+            }
+        )
+    };
+    let grpc = if fields.is_set("GRPC") {
+        fields.text("GRPC")?
+    } else {
+        None
+    };
     let mut probe = match (fields.text("HTTP")?, grpc, fields.text("TCP")?) {
         (Some(url), ..) if url.starts_with("tcp://") => UrlProbe::new(url),
         (Some(url), ..) => http_probe(fields, url)?,
-        (_, Some(target), _) => UrlProbe::new(with_scheme(if fields.get("GRPCUseTLS")? { "grpcs" } else { "grpc" }, target)),
+        (_, Some(target), _) => UrlProbe::new(with_scheme(
+            if fields.get("GRPCUseTLS")? {
+                "grpcs"
+            } else {
+                "grpc"
+            },
+            target,
+        )),
         (.., Some(address)) => UrlProbe::new(with_scheme("tcp", address)),
         (None, None, None) => return Ok(None),
     };
@@ -107,19 +177,35 @@ fn url_probe(fields: &Fields) -> Result<Option<UrlProbe>, Refusal> {
 
 fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
     // Another scheme would make it another kind of check, which passes without the page.
-    if !["http://", "https://"].iter().any(|scheme| url.starts_with(scheme)) {
-        return Err(Refusal::bad("Invalid check: HTTP needs a URL that starts with http:// or https://"));
+    if !["http://", "https://"]
+        .iter()
+        .any(|scheme| url.starts_with(scheme))
+    {
+        return Err(Refusal::bad(
+            "Invalid check: HTTP needs a URL that starts with http:// or https://",
+        ));
     }
-    let headers = fields.get::<BTreeMap<String, Vec<String>>>("Header")?.into_iter().map(|(name, values)| (name, values.join(", ")));
+    let headers = fields
+        .get::<BTreeMap<String, Vec<String>>>("Header")?
+        .into_iter()
+        .map(|(name, values)| (name, values.join(", ")));
     let mut probe = UrlProbe::new(url);
     probe.method = fields.text("Method")?.map(|method| method.to_uppercase());
     probe.headers = headers.collect();
     if fields.is_set("Body") {
         probe.request_body = fields.get("Body")?;
     }
-    probe.redirects = if fields.get_or_default("DisableRedirects") { Redirects::Fail } else { Redirects::Follow };
+    probe.redirects = if fields.get_or_default("DisableRedirects") {
+        Redirects::Fail
+    } else {
+        Redirects::Follow
+    };
     // For Consul, this header does not change the name that the certificate must have.
-    if probe.headers.keys().any(|name| name.eq_ignore_ascii_case("host")) {
+    if probe
+        .headers
+        .keys()
+        .any(|name| name.eq_ignore_ascii_case("host"))
+    {
         probe.server_name = Some(Url::split(&probe.url).host().to_owned());
     }
     Ok(probe)
@@ -128,16 +214,27 @@ fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
 /// What only this API returns. See [`super::objects::service`].
 pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
     let mut extra = Map::new();
-    if let Some(weights) = fields.get::<Option<Fields>>("Weights")?.filter(|_| fields.is_set("Weights")) {
+    if let Some(weights) = fields
+        .get::<Option<Fields>>("Weights")?
+        .filter(|_| fields.is_set("Weights"))
+    {
         let passing = Some(weights.get::<u16>("Passing")?)
             .filter(|weight| *weight > 0)
             .ok_or_else(|| Refusal::bad("Invalid Weights: Passing must be above 0"))?;
-        extra.extend([("Passing".to_owned(), passing.into()), ("Warning".to_owned(), weights.get::<u16>("Warning")?.into())]);
+        extra.extend([
+            ("Passing".to_owned(), passing.into()),
+            ("Warning".to_owned(), weights.get::<u16>("Warning")?.into()),
+        ]);
     }
     for (tag, tagged) in fields.get::<BTreeMap<String, Fields>>("TaggedAddresses")? {
-        extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] = json!([tagged.get::<String>("Address")?, tagged.get::<u16>("Port")?]);
+        extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] =
+            json!([tagged.get::<String>("Address")?, tagged.get::<u16>("Port")?]);
     }
-    extra.extend(fields.get::<bool>("EnableTagOverride")?.then(|| ("EnableTagOverride".to_owned(), true.into())));
+    extra.extend(
+        fields
+            .get::<bool>("EnableTagOverride")?
+            .then(|| ("EnableTagOverride".to_owned(), true.into())),
+    );
     let socket_path: String = fields.get_or_default("SocketPath");
     if !socket_path.is_empty() {
         extra.insert("SocketPath".to_owned(), socket_path.into());
@@ -152,16 +249,27 @@ pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
 
 pub(super) async fn add_service(request: &Request<'_>) -> Reply {
     let fields: Fields = decode(&request.body)?;
-    let name = fields.text("Name")?.ok_or_else(|| Refusal::bad("Missing service name"))?;
-    if ["Kind", "Proxy", "Connect"].iter().any(|name| fields.is_set(name))
-        || fields.get::<Fields>("Connect")?.value("SidecarService").is_some()
+    let name = fields
+        .text("Name")?
+        .ok_or_else(|| Refusal::bad("Missing service name"))?;
+    if ["Kind", "Proxy", "Connect"]
+        .iter()
+        .any(|name| fields.is_set(name))
+        || fields
+            .get::<Fields>("Connect")?
+            .value("SidecarService")
+            .is_some()
     {
-        return Err(Refusal::bad("hivemind has no service mesh; register the service without Kind, Proxy and Connect"));
+        return Err(Refusal::bad(
+            "hivemind has no service mesh; register the service without Kind, Proxy and Connect",
+        ));
     }
     let id = fields.text("ID")?.unwrap_or_else(|| name.clone());
     let address: String = fields.get("Address")?;
     if matches!(address.as_str(), "0.0.0.0" | "::" | "[::]") {
-        return Err(Refusal::bad("Invalid service address: give one at which others reach it, or none"));
+        return Err(Refusal::bad(
+            "Invalid service address: give one at which others reach it, or none",
+        ));
     }
     let mut entry = ServiceEntry::new(&name, fields.get("Port")?);
     entry.id = Some(id.clone());
@@ -175,26 +283,64 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
     let mut changes = vec![Change::Put(Box::new(entry))];
     if request.boolean("replace-existing-checks")? == Some(true) {
         // For these clients, maintenance is a check too.
-        changes.extend([Change::ClearChecks(id.clone()), Change::Drain(Target::Id(id.clone()), None)]);
+        changes.extend([
+            Change::ClearChecks(id.clone()),
+            Change::Drain(Target::Id(id.clone()), None),
+        ]);
     }
     let mut checks: Vec<Fields> = fields.get("Checks")?;
     if fields.is_set("Check") {
         checks.insert(0, fields.get("Check")?);
     }
     for (number, check) in (1..).zip(&checks) {
-        let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
-        let definition = definition(check, check.text("Name")?.unwrap_or_else(|| CheckSpec::default_name(&name)))?;
-        changes.push(Change::PutCheck(CheckKey::with_id(check.text("CheckID")?.unwrap_or(default_id), &id), definition));
+        let default_id = if checks.len() == 1 {
+            format!("service:{id}")
+        } else {
+            format!("service:{id}:{number}")
+        };
+        let definition = definition(
+            check,
+            check
+                .text("Name")?
+                .unwrap_or_else(|| CheckSpec::default_name(&name)),
+        )?;
+        changes.push(Change::PutCheck(
+            CheckKey::with_id(check.text("CheckID")?.unwrap_or(default_id), &id),
+            definition,
+        ));
     }
-    change(request, changes, Err(Refusal::failed("this node cannot register services with an id"))).await
+    change(
+        request,
+        changes,
+        Err(Refusal::failed(
+            "this node cannot register services with an id",
+        )),
+    )
+    .await
 }
 
 pub(super) async fn add_check(request: &Request<'_>) -> Reply {
     let fields: Fields = decode(&request.body)?;
-    let (name, instance) = (fields.text("Name")?.ok_or_else(|| Refusal::bad("Missing check name"))?, fields.get::<String>("ServiceID")?);
-    let id = fields.text("ID")?.or(fields.text("CheckID")?).unwrap_or_else(|| name.clone());
+    let (name, instance) = (
+        fields
+            .text("Name")?
+            .ok_or_else(|| Refusal::bad("Missing check name"))?,
+        fields.get::<String>("ServiceID")?,
+    );
+    let id = fields
+        .text("ID")?
+        .or(fields.text("CheckID")?)
+        .unwrap_or_else(|| name.clone());
     let missing = Refusal::failed(format!("ServiceID {instance:?} does not exist"));
-    change(request, vec![Change::PutCheck(CheckKey::with_id(id, &instance), definition(&fields, name)?)], Err(missing)).await
+    change(
+        request,
+        vec![Change::PutCheck(
+            CheckKey::with_id(id, &instance),
+            definition(&fields, name)?,
+        )],
+        Err(missing),
+    )
+    .await
 }
 
 pub(super) async fn remove(request: &Request<'_>, removal: Change) -> Reply {
@@ -207,7 +353,13 @@ pub(super) async fn remove_check(request: &Request<'_>, id: &str) -> Reply {
         return set_host_drain(request, None).await;
     }
     match id.strip_prefix(SERVICE_DRAIN_CHECK) {
-        Some(instance) => remove(request, Change::Drain(Target::Id(instance.to_owned()), None)).await,
+        Some(instance) => {
+            remove(
+                request,
+                Change::Drain(Target::Id(instance.to_owned()), None),
+            )
+            .await
+        }
         None => remove(request, Change::RemoveCheck(id.to_owned())).await,
     }
 }
@@ -220,23 +372,43 @@ pub(super) async fn set_status(request: &Request<'_>, id: &str, status: HealthSt
 pub(super) async fn update(request: &Request<'_>, id: &str) -> Reply {
     let fields: Fields = decode(&request.body)?;
     let status = status(&fields)?.ok_or_else(|| Refusal::bad("Missing check status"))?;
-    report(request, id, Health { status, output: fields.get("Output")? }).await
+    report(
+        request,
+        id,
+        Health {
+            status,
+            output: fields.get("Output")?,
+        },
+    )
+    .await
 }
 
 async fn report(request: &Request<'_>, id: &str, health: Health) -> Reply {
     let missing = Refusal::failed(format!("CheckID {id:?} does not have associated TTL"));
-    change(request, vec![Change::ReportCheck(id.to_owned(), health)], Err(missing)).await
+    change(
+        request,
+        vec![Change::ReportCheck(id.to_owned(), health)],
+        Err(missing),
+    )
+    .await
 }
 
 /// The reason of a maintenance that begins. `None` if it ends.
 fn reason(request: &Request<'_>) -> Result<Option<String>, Refusal> {
-    let is_enabled = request.boolean("enable")?.ok_or_else(|| Refusal::bad("Missing value for enable"))?;
+    let is_enabled = request
+        .boolean("enable")?
+        .ok_or_else(|| Refusal::bad("Missing value for enable"))?;
     Ok(is_enabled.then(|| request.text("reason").unwrap_or_default().to_owned()))
 }
 
 pub(super) async fn drain_service(request: &Request<'_>, id: &str) -> Reply {
     let missing = Refusal::missing(format!("No service registered with ID {id:?}"));
-    change(request, vec![Change::Drain(Target::Id(id.to_owned()), reason(request)?)], Err(missing)).await
+    change(
+        request,
+        vec![Change::Drain(Target::Id(id.to_owned()), reason(request)?)],
+        Err(missing),
+    )
+    .await
 }
 
 pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
@@ -245,24 +417,59 @@ pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
 
 /// Without a reason, the drain ends.
 async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply {
-    if request.registration_grants()?.is_some_and(|grants| !grants.allow_registration("*")) {
-        return Err(Refusal::denied("this needs a credential with the grant `register *`, or with the right admin"));
+    if request
+        .registration_grants()?
+        .is_some_and(|grants| !grants.allow_registration("*"))
+    {
+        return Err(Refusal::denied(
+            "this needs a credential with the grant `register *`, or with the right admin",
+        ));
     }
     let view = request.view()?;
-    let (own, is_drained) = (view.member(view.node).ok_or_else(Refusal::no_leader)?, reason.is_some());
-    let reason =
-        reason.and_then(|text| Label::new(&text.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect::<String>()).ok());
+    let (own, is_drained) = (
+        view.member(view.node).ok_or_else(Refusal::no_leader)?,
+        reason.is_some(),
+    );
+    let reason = reason.and_then(|text| {
+        Label::new(
+            &text
+                .replace(char::is_control, " ")
+                .chars()
+                .take(Label::MAX_LEN)
+                .collect::<String>(),
+        )
+        .ok()
+    });
     if own.is_drained && !is_drained {
         // This announces the resume to the role `host`. If that fails, its services only have to report again.
         drop(change(request, Vec::new(), Ok(Response::default())).await);
     }
-    match request.node.propose(Command::SetDrained { key: own.key, is_drained, reason }).await {
+    match request
+        .node
+        .propose(Command::SetDrained {
+            key: own.key,
+            is_drained,
+            reason,
+        })
+        .await
+    {
         Outcome::Committed { .. } => {}
         Outcome::Refused(refusal) => return Err(Refusal::failed(refusal)),
-        Outcome::OutcomeUnknown => return Err(Refusal::failed("the leader did not answer in time; try again")),
+        Outcome::OutcomeUnknown => {
+            return Err(Refusal::failed(
+                "the leader did not answer in time; try again",
+            ));
+        }
     }
     let (key, mut directory) = ((own.name.to_string(), own.node), request.directory.clone());
-    let shows_it = |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
-    drop(timeout(PATIENCE, directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it))).await);
+    let shows_it =
+        |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
+    drop(
+        timeout(
+            PATIENCE,
+            directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it)),
+        )
+        .await,
+    );
     Ok(Response::default())
 }

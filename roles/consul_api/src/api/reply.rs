@@ -23,7 +23,10 @@ impl Refusal {
 
     /// Clients take 401 to mean that no token is needed.
     pub(super) fn denied(reason: impl Display) -> Self {
-        Refusal(StatusCode::FORBIDDEN, format!("Permission denied: {reason}"))
+        Refusal(
+            StatusCode::FORBIDDEN,
+            format!("Permission denied: {reason}"),
+        )
     }
 
     pub(super) fn missing(reason: impl Display) -> Self {
@@ -32,7 +35,10 @@ impl Refusal {
 
     /// OpenTofu splits its state if it reads these words.
     pub(super) fn too_large(reason: impl Display) -> Self {
-        Refusal(StatusCode::PAYLOAD_TOO_LARGE, format!("Request too large: {reason}"))
+        Refusal(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("Request too large: {reason}"),
+        )
     }
 
     /// Patroni and `consul lock` retry only after this status.
@@ -47,7 +53,9 @@ impl Refusal {
         }
         // Clients must retry, so a busy region has the status of a failure.
         let mut response = Refusal::failed(reason).into_response();
-        response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+        response
+            .headers_mut()
+            .insert(RETRY_AFTER, HeaderValue::from_static("1"));
         response
     }
 
@@ -61,7 +69,9 @@ impl From<ClientError> for Refusal {
         if let Some(refusal) = error.refusal() {
             return match refusal {
                 _ if refusal.is_denial() => Refusal::denied(error),
-                RegionRefusal::TooLarge { .. } | RegionRefusal::BodyTooLarge { .. } => Refusal::too_large(error),
+                RegionRefusal::TooLarge { .. } | RegionRefusal::BodyTooLarge { .. } => {
+                    Refusal::too_large(error)
+                }
                 RegionRefusal::InvalidSubject { .. } => Refusal::bad(error),
                 _ => Refusal::failed(error),
             };
@@ -71,7 +81,9 @@ impl From<ClientError> for Refusal {
             ClientError::Subject(_) => Refusal::bad(error),
             ClientError::Unavailable => Refusal::no_leader(),
             ClientError::Busy => Refusal(StatusCode::TOO_MANY_REQUESTS, error.to_string()),
-            ClientError::Unsupported => Refusal::failed("the feature sessions is not enabled yet; `hivemind features list` shows why"),
+            ClientError::Unsupported => Refusal::failed(
+                "the feature sessions is not enabled yet; `hivemind features list` shows why",
+            ),
             _ => Refusal::failed(error),
         }
     }
@@ -80,7 +92,9 @@ impl From<ClientError> for Refusal {
 impl From<ServiceRequestError> for Refusal {
     fn from(error: ServiceRequestError) -> Self {
         match error {
-            ServiceRequestError::Invalid(reason) | ServiceRequestError::Conflict(reason) => Refusal::bad(reason),
+            ServiceRequestError::Invalid(reason) | ServiceRequestError::Conflict(reason) => {
+                Refusal::bad(reason)
+            }
             ServiceRequestError::Forbidden(reason) => Refusal::denied(reason),
             ServiceRequestError::NotFound(reason) => Refusal::missing(reason),
             ServiceRequestError::Unavailable(reason) => Refusal::failed(reason),
@@ -91,7 +105,9 @@ impl From<ServiceRequestError> for Refusal {
 fn respond(status: StatusCode, media_type: &'static str, body: Bytes) -> Response<Bytes> {
     let mut response = Response::new(body);
     *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     response
 }
 

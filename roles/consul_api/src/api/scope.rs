@@ -9,7 +9,15 @@ use super::reply::Refusal;
 /// The first of these that has a value counts.
 const DATACENTER_PARAMETERS: [&str; 2] = ["dc", "datacenter"];
 /// A sameness group stands for a list of partitions and peers.
-const TENANCY_PARAMETERS: [&str; 7] = ["ns", "namespace", "partition", "ap", "peer", "sameness-group", "sg"];
+const TENANCY_PARAMETERS: [&str; 7] = [
+    "ns",
+    "namespace",
+    "partition",
+    "ap",
+    "peer",
+    "sameness-group",
+    "sg",
+];
 const TENANCY_HEADERS: [&str; 2] = ["x-consul-namespace", "x-consul-partition"];
 /// Fields that any object in a body can have, if their value is the default tenant.
 pub(super) const TENANCY_FIELDS: &[&str] = &["Namespace", "Partition"];
@@ -25,20 +33,29 @@ pub(super) fn is_default_tenant(name: &str) -> bool {
 }
 
 /// The datacenter that the query names. `parameter` returns the value of a query parameter.
-pub(super) fn datacenter<'a>(parameter: impl Fn(&'static str) -> Option<&'a str>) -> Option<&'a str> {
+pub(super) fn datacenter<'a>(
+    parameter: impl Fn(&'static str) -> Option<&'a str>,
+) -> Option<&'a str> {
     DATACENTER_PARAMETERS.into_iter().find_map(parameter)
 }
 
 /// Rejects a request whose query or headers select another tenant.
-pub(super) fn check_tenancy<'a>(parameter: impl Fn(&'static str) -> Option<&'a str>, headers: &HeaderMap) -> Result<(), Refusal> {
+pub(super) fn check_tenancy<'a>(
+    parameter: impl Fn(&'static str) -> Option<&'a str>,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
     const REASON: &str = "this API has no namespaces, partitions or peers";
     for name in TENANCY_PARAMETERS {
         if !parameter(name).is_none_or(is_default_tenant) {
-            return Err(Refusal::bad(format!("Invalid query parameter {name:?}: {REASON}")));
+            return Err(Refusal::bad(format!(
+                "Invalid query parameter {name:?}: {REASON}"
+            )));
         }
     }
     for name in TENANCY_HEADERS {
-        let Some(value) = headers.get(name) else { continue };
+        let Some(value) = headers.get(name) else {
+            continue;
+        };
         if !value.to_str().is_ok_and(is_default_tenant) {
             return Err(Refusal::bad(format!("Invalid header {name:?}: {REASON}")));
         }

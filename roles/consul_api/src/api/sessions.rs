@@ -25,17 +25,25 @@ fn lifetime_ms(ttl: &str) -> Result<Option<u64>, Refusal> {
     match parse_duration(if ttl.is_empty() { "0" } else { ttl }).map(|ttl| ttl.as_millis()) {
         Some(0) => Ok(None),
         Some(milliseconds @ 10_000..=86_400_000) => Ok(Some(TTL_FACTOR * milliseconds as u64)),
-        _ => Err(Refusal::failed(format!("Invalid Session TTL '{ttl}', must be between [10s=24h0m0s]"))),
+        _ => Err(Refusal::failed(format!(
+            "Invalid Session TTL '{ttl}', must be between [10s=24h0m0s]"
+        ))),
     }
 }
 
 /// Whether the session ends with its host.
 fn is_tied(fields: &Fields) -> Result<bool, Refusal> {
     // Here, `null` is an empty list, and replaces the default.
-    let sent = ["Checks", "NodeChecks"].into_iter().filter(|name| fields.has(name));
-    let lists = sent.map(|name| fields.get::<Vec<String>>(name)).collect::<Result<Vec<_>, _>>()?;
+    let sent = ["Checks", "NodeChecks"]
+        .into_iter()
+        .filter(|name| fields.has(name));
+    let lists = sent
+        .map(|name| fields.get::<Vec<String>>(name))
+        .collect::<Result<Vec<_>, _>>()?;
     if fields.is_set("ServiceChecks") || lists.iter().flatten().any(|check| check != HOST_CHECK) {
-        return Err(Refusal::bad(format!("in hivemind, a session can depend only on the check {HOST_CHECK}; give it a TTL instead")));
+        return Err(Refusal::bad(format!(
+            "in hivemind, a session can depend only on the check {HOST_CHECK}; give it a TTL instead"
+        )));
     }
     Ok(lists.is_empty() || lists.iter().any(|list| !list.is_empty()))
 }
@@ -46,21 +54,34 @@ fn host_named(view: &View, node: &str) -> Option<NodeName> {
 }
 
 pub(super) async fn create(request: &Request<'_>) -> Reply {
-    let (keys, view, fields) = (request.keys(Right::Write)?, request.view()?, decode::<Fields>(&request.body)?);
+    let (keys, view, fields) = (
+        request.keys(Right::Write)?,
+        request.view()?,
+        decode::<Fields>(&request.body)?,
+    );
     let missing = || Refusal::failed("Missing node registration");
     let member = match fields.text("Node")? {
         Some(name) => host_named(&view, &name).and_then(|name| view.member_by_name(&name)),
         None => view.member(view.node),
     };
-    let (node, ttl) = (member.ok_or_else(missing)?.name.to_string(), fields.get::<String>("TTL")?);
+    let (node, ttl) = (
+        member.ok_or_else(missing)?.name.to_string(),
+        fields.get::<String>("TTL")?,
+    );
     let lock_delay = match fields.value("LockDelay").and_then(Value::as_f64) {
         Some(seconds @ 0.0..1_000.0) => Duration::from_secs(seconds as u64),
-        _ => fields.duration("LockDelay")?.unwrap_or(Duration::from_secs(15)),
+        _ => fields
+            .duration("LockDelay")?
+            .unwrap_or(Duration::from_secs(15)),
     };
     let deletes_keys = match fields.text("Behavior")?.as_deref() {
         None | Some("release") => false,
         Some("delete") => true,
-        Some(other) => return Err(Refusal::failed(format!("Invalid Behavior setting '{other}'"))),
+        Some(other) => {
+            return Err(Refusal::failed(format!(
+                "Invalid Behavior setting '{other}'"
+            )));
+        }
     };
     let session = Session {
         name: fields.get("Name")?,
@@ -70,13 +91,21 @@ pub(super) async fn create(request: &Request<'_>) -> Reply {
         lock_delay_ms: lock_delay.as_millis().min(60_000) as u64,
         deletes_keys,
     };
-    Ok(json(&json!({ "ID": keys.create_session(session).await?.ok_or_else(missing)?.to_string() })))
+    Ok(json(
+        &json!({ "ID": keys.create_session(session).await?.ok_or_else(missing)?.to_string() }),
+    ))
 }
 
 fn session_json(Entry { record, .. }: &Entry) -> Value {
     let session: Session = serde_json::from_slice(&record.body).unwrap_or_default();
-    let own_ttl = session.lifetime_ms.map(|lifetime| format!("{}ms", lifetime / TTL_FACTOR)).unwrap_or_default();
-    let (node, ttl) = session.note.split_once(' ').unwrap_or((session.host.as_deref().unwrap_or_default(), &own_ttl));
+    let own_ttl = session
+        .lifetime_ms
+        .map(|lifetime| format!("{}ms", lifetime / TTL_FACTOR))
+        .unwrap_or_default();
+    let (node, ttl) = session
+        .note
+        .split_once(' ')
+        .unwrap_or((session.host.as_deref().unwrap_or_default(), &own_ttl));
     json!({
         "ID": record.subject.as_str(), "Name": session.name, "Node": node, "TTL": ttl,
         "LockDelay": session.lock_delay_ms * 1_000_000,
@@ -89,7 +118,10 @@ fn session_json(Entry { record, .. }: &Entry) -> Value {
 pub(super) async fn renew(request: &Request<'_>, text: &str) -> Reply {
     let (keys, id) = (request.keys(Right::Write)?, session_id(text));
     if keys.renew_session(id).await?
-        && let [entry] = &keys.entries(KeyClient::session_query(Some(id)), Consistency::Latest).await?.entries[..]
+        && let [entry] = &keys
+            .entries(KeyClient::session_query(Some(id)), Consistency::Latest)
+            .await?
+            .entries[..]
     {
         return Ok(json(&[session_json(entry)]));
     }
@@ -97,19 +129,38 @@ pub(super) async fn renew(request: &Request<'_>, text: &str) -> Reply {
 }
 
 pub(super) async fn destroy(request: &Request<'_>, id: &str) -> Reply {
-    request.keys(Right::Write)?.end_session(session_id(id)).await?;
+    request
+        .keys(Right::Write)?
+        .end_session(session_id(id))
+        .await?;
     Ok(json(&true))
 }
 
-pub(super) async fn list(request: &Request<'_>, reader: &KeyReader, id: Option<&str>, node: Option<&str>) -> Reply {
+pub(super) async fn list(
+    request: &Request<'_>,
+    reader: &KeyReader,
+    id: Option<&str>,
+    node: Option<&str>,
+) -> Reply {
     let view = request.view()?;
-    let node = node.map(|node| host_named(&view, node).map_or_else(|| node.to_lowercase(), |host| host.to_string()));
+    let node = node.map(|node| {
+        host_named(&view, node).map_or_else(|| node.to_lowercase(), |host| host.to_string())
+    });
     // A waiting request must not keep an old view in memory.
     drop(view);
     let node = node.as_deref();
-    let found = reader.read(request, KeyClient::session_query(id.map(session_id)), &[node]).await?;
+    let found = reader
+        .read(
+            request,
+            KeyClient::session_query(id.map(session_id)),
+            &[node],
+        )
+        .await?;
     let render = |entries: &[Entry]| {
-        let sessions = entries.iter().map(session_json).filter(|session| node.is_none_or(|node| session["Node"] == node));
+        let sessions = entries
+            .iter()
+            .map(session_json)
+            .filter(|session| node.is_none_or(|node| session["Node"] == node));
         json(&sessions.collect::<Vec<_>>())
     };
     Ok(found.respond(request, render).await)

@@ -22,10 +22,19 @@ struct Operation {
 
 impl Operation {
     fn read(outer: &Fields) -> Result<Self, Refusal> {
-        let fields = outer.get::<Option<Fields>>("KV")?.ok_or_else(|| Refusal::bad("hivemind has only operations of the type KV"))?;
-        let body = BASE64.decode(fields.get::<String>("Value")?.replace(['\r', '\n'], "").as_bytes());
+        let fields = outer
+            .get::<Option<Fields>>("KV")?
+            .ok_or_else(|| Refusal::bad("hivemind has only operations of the type KV"))?;
+        let body = BASE64.decode(
+            fields
+                .get::<String>("Value")?
+                .replace(['\r', '\n'], "")
+                .as_bytes(),
+        );
         let value = Value {
-            body: body.map_err(|_| Refusal::bad("Failed to parse body: a Value is not Base64"))?.into(),
+            body: body
+                .map_err(|_| Refusal::bad("Failed to parse body: a Value is not Base64"))?
+                .into(),
             flags: fields.get("Flags")?,
         };
         Ok(Operation {
@@ -50,27 +59,46 @@ impl Operation {
             "delete-cas" => Step::Delete(Some(condition(self.index))),
             "delete-tree" => Step::DeleteAll,
             "check-index" => Step::Check(Condition::Revision(revision_of(self.index))),
-            "check-session" => Step::Check(Condition::Holder((!self.session.is_empty()).then_some(session))),
+            "check-session" => Step::Check(Condition::Holder(
+                (!self.session.is_empty()).then_some(session),
+            )),
             "check-not-exists" => Step::Check(condition(0)),
             other => return Err(format!("unknown KV verb {other:?}")),
         };
-        Ok((escaped(&self.key, matches!(step, Step::List | Step::DeleteAll)).map_err(|refusal| refusal.1)?, step))
+        Ok((
+            escaped(&self.key, matches!(step, Step::List | Step::DeleteAll))
+                .map_err(|refusal| refusal.1)?,
+            step,
+        ))
     }
 
     fn explain(&self, failure: Failure) -> String {
-        let Operation { key, index, session, .. } = self;
+        let Operation {
+            key,
+            index,
+            session,
+            ..
+        } = self;
         match (self.verb.as_str(), failure) {
             (_, Failure::NoSession) => format!("invalid session {session:?}"),
             (_, Failure::Delayed) => format!("failed to lock key {key:?} due to lock delay"),
             ("lock", _) => format!("failed to lock key {key:?}, lock is already held"),
-            ("unlock", _) => format!("failed to unlock key {key:?}, lock isn't held, or is held by another session"),
+            ("unlock", _) => format!(
+                "failed to unlock key {key:?}, lock isn't held, or is held by another session"
+            ),
             ("cas", _) => format!("failed to set key {key:?}, index is stale"),
             ("delete-cas", _) => format!("failed to delete key {key:?}, index is stale"),
             ("check-not-exists", _) => format!("key {key:?} exists"),
             ("get", _) => format!("key {key:?} doesn't exist"),
-            (verb, Failure::Missing) => format!("failed to {}, key {key:?} doesn't exist", verb.replace('-', " ")),
+            (verb, Failure::Missing) => format!(
+                "failed to {}, key {key:?} doesn't exist",
+                verb.replace('-', " ")
+            ),
             (_, Failure::Revision(found)) => {
-                format!("failed index check for key {key:?}, current modify index {} != {index}", index_of(found))
+                format!(
+                    "failed index check for key {key:?}, current modify index {} != {index}",
+                    index_of(found)
+                )
             }
             (_, Failure::Holder(found)) => {
                 format!(
@@ -83,31 +111,75 @@ impl Operation {
 }
 
 fn rolled_back(errors: impl IntoIterator<Item = (usize, String)>) -> Reply {
-    let errors: Vec<_> = errors.into_iter().map(|(at, what)| json!({ "OpIndex": at, "What": what })).collect();
-    Ok(encoded_json(StatusCode::CONFLICT, json!({ "Results": null, "Errors": errors }).to_string()))
+    let errors: Vec<_> = errors
+        .into_iter()
+        .map(|(at, what)| json!({ "OpIndex": at, "What": what }))
+        .collect();
+    Ok(encoded_json(
+        StatusCode::CONFLICT,
+        json!({ "Results": null, "Errors": errors }).to_string(),
+    ))
 }
 
 pub(super) async fn run(request: &Request<'_>) -> Reply {
     let given: Vec<Fields> = decode(&request.body)?;
     if given.len() > MAX_STEPS {
-        return Err(Refusal::too_large(format!("Transaction contains too many operations ({} > {MAX_STEPS})", given.len())));
+        return Err(Refusal::too_large(format!(
+            "Transaction contains too many operations ({} > {MAX_STEPS})",
+            given.len()
+        )));
     }
-    let operations: Vec<_> = given.iter().map(Operation::read).collect::<Result<_, _>>()?;
-    let transaction = match operations.iter().enumerate().map(|(at, operation)| operation.step().map_err(|what| (at, what))).collect() {
-        Ok(steps) => Transaction { table: table(), steps, returns_keys: true },
+    let operations: Vec<_> = given
+        .iter()
+        .map(Operation::read)
+        .collect::<Result<_, _>>()?;
+    let transaction = match operations
+        .iter()
+        .enumerate()
+        .map(|(at, operation)| operation.step().map_err(|what| (at, what)))
+        .collect()
+    {
+        Ok(steps) => Transaction {
+            table: table(),
+            steps,
+            returns_keys: true,
+        },
         Err(error) => return rolled_back([error]),
     };
-    let keys = request.keys(if transaction.only_reads() { Right::Read } else { Right::Write })?;
+    let keys = request.keys(if transaction.only_reads() {
+        Right::Read
+    } else {
+        Right::Write
+    })?;
     let outcome = keys.transact(transaction, request.consistency()).await?;
     if !outcome.failures.is_empty() {
-        return rolled_back(
-            outcome.failures.iter().filter_map(|&(at, failure)| Some((at.into(), operations.get(usize::from(at))?.explain(failure)))),
-        );
+        return rolled_back(outcome.failures.iter().filter_map(|&(at, failure)| {
+            Some((at.into(), operations.get(usize::from(at))?.explain(failure)))
+        }));
     }
-    let index = outcome.returned.iter().map(|returned| index_of(returned.revision)).max().unwrap_or(1);
-    let mut found: Vec<_> = outcome.returned.into_iter().map(|returned| (returned.step, returned.entry.map(KeyJson::new))).collect();
+    let index = outcome
+        .returned
+        .iter()
+        .map(|returned| index_of(returned.revision))
+        .max()
+        .unwrap_or(1);
+    let mut found: Vec<_> = outcome
+        .returned
+        .into_iter()
+        .map(|returned| (returned.step, returned.entry.map(KeyJson::new)))
+        .collect();
     // Escaped keys have another order.
-    found.sort_by_cached_key(|(step, entry)| (*step, entry.as_ref().map(|entry| entry.key.clone())));
-    let results: Vec<_> = found.iter().map(|(_, entry)| json!({ "KV": entry })).collect();
-    Ok(request.with_index(index, encoded_json(StatusCode::OK, json!({ "Results": results, "Errors": null }).to_string())))
+    found
+        .sort_by_cached_key(|(step, entry)| (*step, entry.as_ref().map(|entry| entry.key.clone())));
+    let results: Vec<_> = found
+        .iter()
+        .map(|(_, entry)| json!({ "KV": entry }))
+        .collect();
+    Ok(request.with_index(
+        index,
+        encoded_json(
+            StatusCode::OK,
+            json!({ "Results": results, "Errors": null }).to_string(),
+        ),
+    ))
 }

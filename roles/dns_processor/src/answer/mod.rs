@@ -108,30 +108,56 @@ pub(crate) fn answer_in_context(
         Err(ParseFailure::Response) => return Outcome::NotAQuery,
         Err(ParseFailure::Opcode(partial_query)) => {
             response::write_error_response(&partial_query, Rcode::NOTIMP, out);
-            return Outcome::Responded { code: Code::NotImp, truncated: false };
+            return Outcome::Responded {
+                code: Code::NotImp,
+                truncated: false,
+            };
         }
         Err(ParseFailure::Malformed(partial_query)) => {
             response::write_error_response(&partial_query, Rcode::FORMERR, out);
-            return Outcome::Responded { code: Code::FormErr, truncated: false };
+            return Outcome::Responded {
+                code: Code::FormErr,
+                truncated: false,
+            };
         }
     };
     let limit = match (transport, query.edns) {
         (Transport::Tcp, _) => u16::MAX,
-        (Transport::Udp { .. } | Transport::LimitedUdp, Some(edns)) => edns.payload.clamp(MAX_PLAIN_UDP, MAX_UDP_RESPONSE),
+        (Transport::Udp { .. } | Transport::LimitedUdp, Some(edns)) => {
+            edns.payload.clamp(MAX_PLAIN_UDP, MAX_UDP_RESPONSE)
+        }
         (Transport::Udp { .. } | Transport::LimitedUdp, None) => MAX_PLAIN_UDP,
     };
-    let client = if let Transport::Udp { client } = transport { Some(client) } else { None };
+    let client = if let Transport::Udp { client } = transport {
+        Some(client)
+    } else {
+        None
+    };
     let mut response = Response::new(&query, out, limit.into(), client);
     if let Some(edns) = query.edns.filter(|edns| edns.version != 0) {
         response.finish_bad_version(edns);
-        return Outcome::Responded { code: Code::BadVers, truncated: false };
+        return Outcome::Responded {
+            code: Code::BadVers,
+            truncated: false,
+        };
     }
     if transport == Transport::LimitedUdp {
         response.truncate();
         response.finish(Rcode::NOERROR, false);
-        return Outcome::Responded { code: Code::Answer, truncated: true };
+        return Outcome::Responded {
+            code: Code::Answer,
+            truncated: true,
+        };
     }
-    let code = check_question(&query).unwrap_or_else(|| Resolution { zone, query: &query, context, response: &mut response }.run());
+    let code = check_question(&query).unwrap_or_else(|| {
+        Resolution {
+            zone,
+            query: &query,
+            context,
+            response: &mut response,
+        }
+        .run()
+    });
     // An answer to class ANY is not authoritative, since it covers only one class (RFC 1034 section 3.7.1).
     let authoritative = code.is_authoritative() && query.question.qclass == Class::IN;
     let truncated = response.finish(code.rcode(), authoritative);

@@ -105,14 +105,28 @@ pub(super) fn parse(message: &[u8]) -> Result<Query<'_>, ParseFailure<'_>> {
         return Err(ParseFailure::Response);
     }
     let (mut only_question, mut edns) = (None, None);
-    let is_valid = parse_sections(&message[HEADER_SIZE..], counts, &mut only_question, &mut edns).is_some();
+    let is_valid = parse_sections(
+        &message[HEADER_SIZE..],
+        counts,
+        &mut only_question,
+        &mut edns,
+    )
+    .is_some();
     if header.opcode() == Opcode::QUERY
         && is_valid
         && let Some(question) = only_question
     {
-        return Ok(Query { header, question, edns });
+        return Ok(Query {
+            header,
+            question,
+            edns,
+        });
     }
-    let partial_query = PartialQuery { header, question: only_question.map(|question| question.wire), edns };
+    let partial_query = PartialQuery {
+        header,
+        question: only_question.map(|question| question.wire),
+        edns,
+    };
     match header.opcode() {
         Opcode::QUERY => Err(ParseFailure::Malformed(partial_query)),
         _ => Err(ParseFailure::Opcode(partial_query)),
@@ -221,5 +235,9 @@ fn parse_opt(record: &RecordFrame<'_>) -> Option<Edns> {
         options = rest.get(u16::from_be_bytes([l0, l1]) as usize..)?;
     }
     let [_, version, flags, _] = record.ttl;
-    record.at_root.then_some(Edns { payload: record.class, version, dnssec_ok: flags & 0x80 != 0 })
+    record.at_root.then_some(Edns {
+        payload: record.class,
+        version,
+        dnssec_ok: flags & 0x80 != 0,
+    })
 }

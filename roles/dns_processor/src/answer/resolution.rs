@@ -45,7 +45,10 @@ enum Step<'a> {
 impl<'a> Resolution<'a, '_, '_> {
     /// Looks up the question, follows CNAMEs, and writes the records.
     pub(super) fn run(mut self) -> Code {
-        let mut owner = OwnerName { at: QUESTION_NAME, name: self.query.question.name() };
+        let mut owner = OwnerName {
+            at: QUESTION_NAME,
+            name: self.query.question.name(),
+        };
         let mut seen: [Option<&NameEntry>; MAX_CNAMES] = [None; MAX_CNAMES];
         for followed in 0..=MAX_CNAMES {
             let key = KeyBuf::of_wire(owner.name);
@@ -56,7 +59,10 @@ impl<'a> Resolution<'a, '_, '_> {
                 }
                 return self.negative_answer(&key, None);
             };
-            let is_loop = seen.iter().flatten().any(|earlier| std::ptr::eq(*earlier, entry));
+            let is_loop = seen
+                .iter()
+                .flatten()
+                .any(|earlier| std::ptr::eq(*earlier, entry));
             if is_loop || followed == MAX_CNAMES {
                 break;
             }
@@ -83,22 +89,40 @@ impl<'a> Resolution<'a, '_, '_> {
         if requested.is_some() {
             return self.answer_with(owner, entry, requested);
         }
-        let Some(cname) = entry.set(Rtype::CNAME) else { return Step::NoRecords };
+        let Some(cname) = entry.set(Rtype::CNAME) else {
+            return Step::NoRecords;
+        };
         let mut step = Step::Done(Code::Answer);
-        let pushed = self.response.push_set(MessageSection::Answer, owner, cname, |record, at| {
-            step = Step::Follow(OwnerName { at, name: &record[RECORD_HEADER..] });
-        });
-        if pushed > 0 { step } else { Step::Done(Code::Answer) }
+        let pushed = self
+            .response
+            .push_set(MessageSection::Answer, owner, cname, |record, at| {
+                step = Step::Follow(OwnerName {
+                    at,
+                    name: &record[RECORD_HEADER..],
+                });
+            });
+        if pushed > 0 {
+            step
+        } else {
+            Step::Done(Code::Answer)
+        }
     }
 
     /// Answers for a service whose instances have only host names.
-    fn answer_for_host_names(&mut self, owner: OwnerName<'_>, entry: &NameEntry, host_names: &'a RrSet) -> Step<'a> {
+    fn answer_for_host_names(
+        &mut self,
+        owner: OwnerName<'_>,
+        entry: &NameEntry,
+        host_names: &'a RrSet,
+    ) -> Step<'a> {
         let qtype = self.query.question.qtype;
         let client = self.query.client_kind();
         match qtype {
             Rtype::A | Rtype::AAAA if client != ClientKind::Inspector => {}
             Rtype::A | Rtype::AAAA => return self.answer_with_alias(owner, host_names),
-            Rtype::CNAME if client != ClientKind::Iterative => return self.answer_with_alias(owner, host_names),
+            Rtype::CNAME if client != ClientKind::Iterative => {
+                return self.answer_with_alias(owner, host_names);
+            }
             Rtype::SRV | Rtype::ANY => {
                 self.context.needs_no_alias(owner.name);
                 return self.answer_with(owner, entry, entry.set(Rtype::SRV));
@@ -121,7 +145,10 @@ impl<'a> Resolution<'a, '_, '_> {
         }
         // unbound asks for A records before any other type (RFC 9156), and would follow the alias. After a failure, it at once asks for the
         // type that it needs.
-        if client == ClientKind::Iterative && qtype == Rtype::A && !self.context.insists_on_alias(owner.name) {
+        if client == ClientKind::Iterative
+            && qtype == Rtype::A
+            && !self.context.insists_on_alias(owner.name)
+        {
             self.response.clear();
             return Step::Done(Code::ServFail);
         }
@@ -130,20 +157,31 @@ impl<'a> Resolution<'a, '_, '_> {
 
     fn answer_with_alias(&mut self, owner: OwnerName<'_>, host_names: &'a RrSet) -> Step<'a> {
         match self.response.push_sample(owner, host_names, 1).first() {
-            Some(alias) if self.query.question.qtype != Rtype::CNAME => Step::Follow(OwnerName { at: alias.at, name: alias.data }),
+            Some(alias) if self.query.question.qtype != Rtype::CNAME => Step::Follow(OwnerName {
+                at: alias.at,
+                name: alias.data,
+            }),
             _ => Step::Done(Code::Answer),
         }
     }
 
-    fn answer_with(&mut self, owner: OwnerName<'_>, entry: &NameEntry, set: Option<&RrSet>) -> Step<'a> {
-        let Some(set) = set else { return Step::NoRecords };
+    fn answer_with(
+        &mut self,
+        owner: OwnerName<'_>,
+        entry: &NameEntry,
+        set: Option<&RrSet>,
+    ) -> Step<'a> {
+        let Some(set) = set else {
+            return Step::NoRecords;
+        };
         match set.rtype() {
             Rtype::A | Rtype::AAAA if entry.is_service() => self.push_service_addresses(owner, set),
             Rtype::SRV => self.push_with_targets(owner, entry, set, 6),
             Rtype::MX => self.push_with_targets(owner, entry, set, 2),
             Rtype::NS => self.push_with_targets(owner, entry, set, 0),
             _ => {
-                self.response.push_set(MessageSection::Answer, owner, set, |_, _| ());
+                self.response
+                    .push_set(MessageSection::Answer, owner, set, |_, _| ());
             }
         }
         Step::Done(Code::Answer)
@@ -152,14 +190,17 @@ impl<'a> Resolution<'a, '_, '_> {
     /// Any instances of a service are a useful answer, so only an iterative resolver is sent to TCP for the rest. HAProxy rejects truncated
     /// responses with addresses, and musl before 1.2.4 cannot ask again over TCP.
     fn push_service_addresses(&mut self, owner: OwnerName<'_>, set: &RrSet) {
-        let gets_all = self.response.has_room_for(set) || self.query.client_kind() == ClientKind::Iterative;
+        let gets_all =
+            self.response.has_room_for(set) || self.query.client_kind() == ClientKind::Iterative;
         // A proxy keeps its socket, and needs the same part each time. A forwarder changes its port (RFC 5452), and would give one cached
         // part to all its clients.
         if !gets_all && !self.context.keeps_socket() {
             self.response.push_sample(owner, set, set.len());
             return;
         }
-        let pushed = self.response.push_set(MessageSection::Answer, owner, set, |_, _| ());
+        let pushed = self
+            .response
+            .push_set(MessageSection::Answer, owner, set, |_, _| ());
         if !gets_all && pushed > 0 {
             self.response.accept_partial_answer();
         }
@@ -167,19 +208,33 @@ impl<'a> Resolution<'a, '_, '_> {
 
     /// Writes records whose data has a name at `target_offset`, and adds the addresses of these names (RFC 2782, RFC 1035 sections 3.3.9
     /// and 3.3.11).
-    fn push_with_targets(&mut self, owner: OwnerName<'_>, entry: &NameEntry, set: &RrSet, target_offset: usize) {
+    fn push_with_targets(
+        &mut self,
+        owner: OwnerName<'_>,
+        entry: &NameEntry,
+        set: &RrSet,
+        target_offset: usize,
+    ) {
         let mut targets = BTreeMap::new();
-        let pushed = self.response.push_set(MessageSection::Answer, owner, set, |record, at| {
-            targets.entry(&record[RECORD_HEADER + target_offset..]).or_insert(at + target_offset);
-        });
+        let pushed = self
+            .response
+            .push_set(MessageSection::Answer, owner, set, |record, at| {
+                targets
+                    .entry(&record[RECORD_HEADER + target_offset..])
+                    .or_insert(at + target_offset);
+            });
         if pushed < set.len() {
             return;
         }
         for (name, at) in targets {
             let target = OwnerName { at, name };
             if let Some(of_target) = self.zone.lookup(KeyBuf::of_wire(name).as_slice()) {
-                for set in ADDRESS_TYPES.iter().filter_map(|rtype| of_target.set(*rtype)) {
-                    self.response.push_set(MessageSection::Additional, target, set, |_, _| ());
+                for set in ADDRESS_TYPES
+                    .iter()
+                    .filter_map(|rtype| of_target.set(*rtype))
+                {
+                    self.response
+                        .push_set(MessageSection::Additional, target, set, |_, _| ());
                 }
             } else if entry.is_service() {
                 // HAProxy would ask this server for the target, which refuses names outside its zones.
@@ -196,7 +251,12 @@ impl<'a> Resolution<'a, '_, '_> {
         }
     }
 
-    fn push_outside_addresses(&mut self, section: MessageSection, owner: OwnerName<'_>, types: &[Rtype]) {
+    fn push_outside_addresses(
+        &mut self,
+        section: MessageSection,
+        owner: OwnerName<'_>,
+        types: &[Rtype],
+    ) {
         // Other clients ignore what a server says about foreign names.
         if self.query.client_kind() != ClientKind::Stub {
             return;
@@ -217,8 +277,19 @@ impl<'a> Resolution<'a, '_, '_> {
             let Some(name) = names.pop() else { break };
             let key = KeyBuf::of_wire(name);
             if let Some(entry) = self.zone.lookup(key.as_slice()) {
-                addresses.extend(ADDRESS_TYPES.iter().filter_map(|rtype| entry.set(*rtype)).flat_map(RrSet::addresses));
-                names.extend(entry.set(Rtype::CNAME).into_iter().flat_map(RrSet::data).take(MAX_CNAMES));
+                addresses.extend(
+                    ADDRESS_TYPES
+                        .iter()
+                        .filter_map(|rtype| entry.set(*rtype))
+                        .flat_map(RrSet::addresses),
+                );
+                names.extend(
+                    entry
+                        .set(Rtype::CNAME)
+                        .into_iter()
+                        .flat_map(RrSet::data)
+                        .take(MAX_CNAMES),
+                );
             } else if self.is_outside(&key) {
                 addresses.extend(self.context.outside_addresses(name));
             }
@@ -232,11 +303,24 @@ impl<'a> Resolution<'a, '_, '_> {
 
     /// Answers a query for records that do not exist, with the SOA record of the zone.
     fn negative_answer(self, key: &KeyBuf, entry: Option<&NameEntry>) -> Code {
-        let Resolution { zone, query, response, .. } = self;
+        let Resolution {
+            zone,
+            query,
+            response,
+            ..
+        } = self;
         let settings = zone.settings();
-        let Some((zone_name, is_apex)) = settings.zone_of(key.as_slice()) else { return Code::Refused };
+        let Some((zone_name, is_apex)) = settings.zone_of(key.as_slice()) else {
+            return Code::Refused;
+        };
         let minimum = settings.negative_ttl;
-        let soa = |ttl| Soa { zone: zone_name.wire(), primary: zone.primary().wire(), ttl, serial: zone.serial(), minimum };
+        let soa = |ttl| Soa {
+            zone: zone_name.wire(),
+            primary: zone.primary().wire(),
+            ttl,
+            serial: zone.serial(),
+            minimum,
+        };
         if is_apex && matches!(query.question.qtype, Rtype::SOA | Rtype::ANY) {
             response.push_soa(MessageSection::Answer, &soa(SOA_TTL));
             return Code::Answer;

@@ -65,17 +65,31 @@ pub(super) struct Response<'q, 'o> {
 
 impl<'q, 'o> Response<'q, 'o> {
     /// Starts the response to `query`. It gets at most `limit` bytes, including its OPT record.
-    pub(super) fn new(query: &'q Query<'q>, out: &'o mut Vec<u8>, limit: usize, client: Option<IpAddr>) -> Self {
+    pub(super) fn new(
+        query: &'q Query<'q>,
+        out: &'o mut Vec<u8>,
+        limit: usize,
+        client: Option<IpAddr>,
+    ) -> Self {
         let start = out.len();
         out.extend_from_slice(&[0; HEADER_SIZE]);
         out.extend_from_slice(query.question.wire);
         let limit = limit - query.edns.map_or(0, |_| OPT_SIZE);
-        Response { query, out, start, limit, client, counts: [0; 3], truncated: false }
+        Response {
+            query,
+            out,
+            start,
+            limit,
+            client,
+            counts: [0; 3],
+            truncated: false,
+        }
     }
 
     /// Removes all records.
     pub(super) fn clear(&mut self) {
-        self.out.truncate(self.start + HEADER_SIZE + self.query.question.wire.len());
+        self.out
+            .truncate(self.start + HEADER_SIZE + self.query.question.wire.len());
         self.counts = [0; 3];
         self.truncated = false;
     }
@@ -101,7 +115,12 @@ impl<'q, 'o> Response<'q, 'o> {
     ) -> u16 {
         let start = self.out.len();
         let query_hash = self.query_hash();
-        let mut count = self.push_records(owner, set.rtype(), set.records_from(scale(query_hash, set.len())), on_record);
+        let mut count = self.push_records(
+            owner,
+            set.rtype(),
+            set.records_from(scale(query_hash, set.len())),
+            on_record,
+        );
         if count < set.len() {
             self.out.truncate(start);
             if matches!(section, MessageSection::Additional) {
@@ -112,8 +131,15 @@ impl<'q, 'o> Response<'q, 'o> {
             count = self.push_records(owner, set.rtype(), set.records_from(first), |_, _| ());
             self.out.truncate(start);
             let skipped = scale(query_hash, count);
-            let end = set.records_from((first + skipped) % set.len()).take((count - skipped).into());
-            self.push_records(owner, set.rtype(), end.chain(set.records_from(first).take(skipped.into())), |_, _| ());
+            let end = set
+                .records_from((first + skipped) % set.len())
+                .take((count - skipped).into());
+            self.push_records(
+                owner,
+                set.rtype(),
+                end.chain(set.records_from(first).take(skipped.into())),
+                |_, _| (),
+            );
         }
         self.counts[section as usize] += count;
         count
@@ -126,12 +152,23 @@ impl<'q, 'o> Response<'q, 'o> {
 
     /// Answers with up to `max` records of a set, as far as they fit, and returns them. Each query gets others. Their TTL is 0, so that no cache takes
     /// them for the whole set.
-    pub(super) fn push_sample<'s>(&mut self, owner: OwnerName<'_>, set: &'s RrSet, max: u16) -> Vec<WrittenData<'s>> {
-        let hash = self.query_hash().wrapping_add(self.client.map_or(0, client_hash));
+    pub(super) fn push_sample<'s>(
+        &mut self,
+        owner: OwnerName<'_>,
+        set: &'s RrSet,
+        max: u16,
+    ) -> Vec<WrittenData<'s>> {
+        let hash = self
+            .query_hash()
+            .wrapping_add(self.client.map_or(0, client_hash));
         let records = set.records_from(scale(hash, set.len())).take(max.into());
         let mut written = Vec::new();
-        let count =
-            self.push_records(owner, set.rtype(), records, |record, at| written.push(WrittenData { at, data: &record[RECORD_HEADER..] }));
+        let count = self.push_records(owner, set.rtype(), records, |record, at| {
+            written.push(WrittenData {
+                at,
+                data: &record[RECORD_HEADER..],
+            })
+        });
         written.truncate(count.into());
         for record in &written {
             // The TTL has four bytes. Two with the length of the data follow.
@@ -161,7 +198,9 @@ impl<'q, 'o> Response<'q, 'o> {
         for record in records {
             let before = self.out.len();
             match owner.at {
-                at @ ..=MAX_POINTER => self.out.extend_from_slice(&(0xc000 | at as u16).to_be_bytes()),
+                at @ ..=MAX_POINTER => self
+                    .out
+                    .extend_from_slice(&(0xc000 | at as u16).to_be_bytes()),
                 _ => self.push_name(owner.name),
             }
             on_record(record, self.out.len() - self.start + RECORD_HEADER);
@@ -189,8 +228,10 @@ impl<'q, 'o> Response<'q, 'o> {
     pub(super) fn push_soa(&mut self, section: MessageSection, soa: &Soa<'_>) {
         let before = self.out.len();
         self.push_name(soa.zone);
-        self.out.extend_from_slice(&Rtype::SOA.to_int().to_be_bytes());
-        self.out.extend_from_slice(&Class::IN.to_int().to_be_bytes());
+        self.out
+            .extend_from_slice(&Rtype::SOA.to_int().to_be_bytes());
+        self.out
+            .extend_from_slice(&Class::IN.to_int().to_be_bytes());
         self.out.extend_from_slice(&soa.ttl.to_be_bytes());
         self.write_with_length(|response| {
             response.push_name(soa.primary);
@@ -237,7 +278,11 @@ impl<'q, 'o> Response<'q, 'o> {
             at += label.len() as u8;
         }
         let mut shared = None;
-        for (ours, theirs) in offsets[..count].iter().rev().zip(self.query.question.offsets().iter().rev()) {
+        for (ours, theirs) in offsets[..count]
+            .iter()
+            .rev()
+            .zip(self.query.question.offsets().iter().rev())
+        {
             let (mine, asked) = (&name[*ours as usize..], &question[*theirs as usize..]);
             let length = mine[0] as usize + 1;
             if asked[0] != mine[0] || !asked[1..length].eq_ignore_ascii_case(&mine[1..length]) {
@@ -248,7 +293,9 @@ impl<'q, 'o> Response<'q, 'o> {
         match shared {
             Some((ours, theirs)) => {
                 self.out.extend_from_slice(&name[..ours as usize]);
-                self.out.extend_from_slice(&(0xc000 | (QUESTION_NAME as u16 + u16::from(theirs))).to_be_bytes());
+                self.out.extend_from_slice(
+                    &(0xc000 | (QUESTION_NAME as u16 + u16::from(theirs))).to_be_bytes(),
+                );
             }
             None => self.out.extend_from_slice(name),
         }
@@ -271,7 +318,8 @@ impl<'q, 'o> Response<'q, 'o> {
     }
 
     fn push_opt(&mut self, edns: Edns, extended_rcode: u8) {
-        self.out.extend_from_slice(&opt_record(edns, extended_rcode));
+        self.out
+            .extend_from_slice(&opt_record(edns, extended_rcode));
         self.counts[MessageSection::Additional as usize] += 1;
     }
 
@@ -299,7 +347,9 @@ fn scale(hash: u16, count: u16) -> u16 {
 fn client_hash(client: IpAddr) -> u16 {
     let bits = match client {
         IpAddr::V4(v4) => v4.to_bits(),
-        IpAddr::V6(v6) => v6.segments().chunks(2).fold(0, |bits, pair| bits ^ (u32::from(pair[0]) << 16 | u32::from(pair[1]))),
+        IpAddr::V6(v6) => v6.segments().chunks(2).fold(0, |bits, pair| {
+            bits ^ (u32::from(pair[0]) << 16 | u32::from(pair[1]))
+        }),
     };
     (bits.wrapping_mul(0x9e37_79b1) >> u16::BITS) as u16
 }
@@ -320,16 +370,36 @@ fn opt_record(edns: Edns, extended_rcode: u8) -> [u8; OPT_SIZE] {
     let flags = if edns.dnssec_ok { 0x80 } else { 0 };
     let [payload_high, payload_low] = MAX_UDP_RESPONSE.to_be_bytes();
     let [type_high, type_low] = Rtype::OPT.to_int().to_be_bytes();
-    [0, type_high, type_low, payload_high, payload_low, extended_rcode, 0, flags, 0, 0, 0]
+    [
+        0,
+        type_high,
+        type_low,
+        payload_high,
+        payload_low,
+        extended_rcode,
+        0,
+        flags,
+        0,
+        0,
+        0,
+    ]
 }
 
 /// Appends an error response to an invalid query. It repeats the question and the OPT record if they were readable.
 /// It fits into any packet.
-pub(super) fn write_error_response(partial_query: &PartialQuery<'_>, rcode: Rcode, out: &mut Vec<u8>) {
+pub(super) fn write_error_response(
+    partial_query: &PartialQuery<'_>,
+    rcode: Rcode,
+    out: &mut Vec<u8>,
+) {
     let mut section = HeaderSection::new();
     *section.header_mut() = response_header(partial_query.header, rcode);
-    section.counts_mut().set_qdcount(partial_query.question.map_or(0, |_| 1));
-    section.counts_mut().set_arcount(partial_query.edns.map_or(0, |_| 1));
+    section
+        .counts_mut()
+        .set_qdcount(partial_query.question.map_or(0, |_| 1));
+    section
+        .counts_mut()
+        .set_arcount(partial_query.edns.map_or(0, |_| 1));
     out.extend_from_slice(section.as_slice());
     out.extend_from_slice(partial_query.question.unwrap_or_default());
     if let Some(edns) = partial_query.edns {

@@ -66,7 +66,11 @@ impl DnsBindError {
             io::ErrorKind::AddrInUse => DnsBindError::AddressInUse { address, protocol },
             io::ErrorKind::PermissionDenied => DnsBindError::PermissionDenied { address, protocol },
             io::ErrorKind::AddrNotAvailable => DnsBindError::NotLocal { address, protocol },
-            _ => DnsBindError::Other { address, protocol, source },
+            _ => DnsBindError::Other {
+                address,
+                protocol,
+                source,
+            },
         }
     }
 }
@@ -75,12 +79,22 @@ impl DnsBindError {
 const MAX_PORT_ATTEMPTS: usize = 16;
 
 /// Binds an address for both protocols. Port 0 chooses a port that is free for both. With `in_advance`, the machine need not have the address yet.
-pub(super) fn bind(address: SocketAddr, in_advance: bool) -> Result<(UdpSocket, TcpListener), DnsBindError> {
-    let mut attempts_left = if address.port() == 0 { MAX_PORT_ATTEMPTS } else { 1 };
+pub(super) fn bind(
+    address: SocketAddr,
+    in_advance: bool,
+) -> Result<(UdpSocket, TcpListener), DnsBindError> {
+    let mut attempts_left = if address.port() == 0 {
+        MAX_PORT_ATTEMPTS
+    } else {
+        1
+    };
     loop {
         attempts_left -= 1;
-        let udp = bind_udp(address, in_advance).map_err(|source| DnsBindError::new(address, "udp", source))?;
-        let bound = udp.local_addr().map_err(|source| DnsBindError::new(address, "udp", source))?;
+        let udp = bind_udp(address, in_advance)
+            .map_err(|source| DnsBindError::new(address, "udp", source))?;
+        let bound = udp
+            .local_addr()
+            .map_err(|source| DnsBindError::new(address, "udp", source))?;
         match bind_tcp(bound, in_advance) {
             Ok(tcp) => return Ok((udp, tcp)),
             Err(_) if attempts_left > 0 => {}
@@ -94,7 +108,12 @@ pub(crate) fn check_address(address: SocketAddr) -> Result<(), DnsBindError> {
     bind(address, false).map(drop)
 }
 
-fn new_socket(address: SocketAddr, kind: Type, protocol: Protocol, in_advance: bool) -> io::Result<Socket> {
+fn new_socket(
+    address: SocketAddr,
+    kind: Type,
+    protocol: Protocol,
+    in_advance: bool,
+) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), kind, Some(protocol))?;
     if address.is_ipv6() {
         // Only IPv6, so that 0.0.0.0 and :: can be bound side by side.

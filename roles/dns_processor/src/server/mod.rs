@@ -80,7 +80,11 @@ impl Shared {
     /// The current zone. Returns `last` if it is still current, which avoids changing its reference count.
     fn newer_zone(&self, last: Arc<Zone>) -> Arc<Zone> {
         let current = self.zone.borrow();
-        if Arc::ptr_eq(&current, &last) { last } else { current.clone() }
+        if Arc::ptr_eq(&current, &last) {
+            last
+        } else {
+            current.clone()
+        }
     }
 }
 
@@ -112,8 +116,13 @@ impl Server {
             outside_names: OutsideNames::default(),
             reflection_limit: DEFAULT_REFLECTION_LIMIT.into(),
         });
-        let mut server =
-            Server { addresses: Vec::new(), shared, tasks: JoinSet::new(), problems: ProblemSources::default(), is_reporting: false };
+        let mut server = Server {
+            addresses: Vec::new(),
+            shared,
+            tasks: JoinSet::new(),
+            problems: ProblemSources::default(),
+            is_reporting: false,
+        };
         server.start_lookups();
         server
     }
@@ -130,12 +139,22 @@ impl Server {
     }
 
     /// Binds more addresses, or none of them. Their UDP ports look closed until the zone is ready.
-    pub(crate) fn listen_for_later(&mut self, addresses: &[SocketAddr]) -> Result<(), DnsBindError> {
+    pub(crate) fn listen_for_later(
+        &mut self,
+        addresses: &[SocketAddr],
+    ) -> Result<(), DnsBindError> {
         // A socket would lose a port that the system has chosen.
-        self.listen(addresses, addresses.iter().all(|address| address.port() != 0))
+        self.listen(
+            addresses,
+            addresses.iter().all(|address| address.port() != 0),
+        )
     }
 
-    fn listen(&mut self, addresses: &[SocketAddr], waits_for_zone: bool) -> Result<(), DnsBindError> {
+    fn listen(
+        &mut self,
+        addresses: &[SocketAddr],
+        waits_for_zone: bool,
+    ) -> Result<(), DnsBindError> {
         let (mut sockets, mut missing) = (Vec::new(), 0);
         let (given, addresses) = (addresses, usable_addresses(addresses));
         for address in given.iter().filter(|address| !addresses.contains(address)) {
@@ -152,7 +171,11 @@ impl Server {
                 }
                 bound => bound?,
             };
-            let socket_error = |source| DnsBindError::Other { address: *address, protocol: "udp", source };
+            let socket_error = |source| DnsBindError::Other {
+                address: *address,
+                protocol: "udp",
+                source,
+            };
             let bound = udp.local_addr().map_err(socket_error)?;
             let state = UdpSocketState::new((&udp).into()).map_err(socket_error)?;
             sockets.push((bound, udp, state, tcp));
@@ -164,23 +187,53 @@ impl Server {
     }
 
     fn start_lookups(&mut self) {
-        let mut supervisor = self.problems.supervisor("looks up names outside the DNS zones");
+        let mut supervisor = self
+            .problems
+            .supervisor("looks up names outside the DNS zones");
         let shared = self.shared.clone();
-        self.tasks.spawn(async move { while supervisor.must_restart(shared.look_up_names(), shared.stopped()).await {} });
+        self.tasks.spawn(async move {
+            while supervisor
+                .must_restart(shared.look_up_names(), shared.stopped())
+                .await
+            {}
+        });
     }
 
-    fn start(&mut self, address: SocketAddr, udp: UdpSocket, state: UdpSocketState, tcp: TcpListener, waits_for_zone: bool) {
+    fn start(
+        &mut self,
+        address: SocketAddr,
+        udp: UdpSocket,
+        state: UdpSocketState,
+        tcp: TcpListener,
+        waits_for_zone: bool,
+    ) {
         tracing::info!(%address, "answering DNS over UDP and TCP");
         self.addresses.push(address);
-        let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over UDP at {address}")), self.shared.clone());
+        let (mut supervisor, shared) = (
+            self.problems
+                .supervisor(format!("answers DNS over UDP at {address}")),
+            self.shared.clone(),
+        );
         self.tasks.spawn(async move {
             if waits_for_zone {
                 closed_port::refuse_until_ready(&udp, &shared).await;
             }
-            while supervisor.must_restart(udp::serve(&udp, &state, &shared), shared.stopped()).await {}
+            while supervisor
+                .must_restart(udp::serve(&udp, &state, &shared), shared.stopped())
+                .await
+            {}
         });
-        let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over TCP at {address}")), self.shared.clone());
-        self.tasks.spawn(async move { while supervisor.must_restart(tcp::serve(&tcp, &shared), shared.stopped()).await {} });
+        let (mut supervisor, shared) = (
+            self.problems
+                .supervisor(format!("answers DNS over TCP at {address}")),
+            self.shared.clone(),
+        );
+        self.tasks.spawn(async move {
+            while supervisor
+                .must_restart(tcp::serve(&tcp, &shared), shared.stopped())
+                .await
+            {}
+        });
     }
 
     /// The addresses that the server listens on.
@@ -190,7 +243,10 @@ impl Server {
 
     /// Returns the object that replaces the zone of this server.
     pub fn applier(&self) -> ZoneApplier {
-        ZoneApplier { shared: self.shared.clone(), store: None }
+        ZoneApplier {
+            shared: self.shared.clone(),
+            store: None,
+        }
     }
 
     /// From now on, reports ignored data of hosts, failed tasks, and addresses that the machine does not have, as problems of the node.
@@ -199,10 +255,20 @@ impl Server {
         if std::mem::replace(&mut self.is_reporting, true) {
             return;
         }
-        let (shared, addresses, reporter) = (self.shared.clone(), self.addresses.clone(), self.problems.source());
+        let (shared, addresses, reporter) = (
+            self.shared.clone(),
+            self.addresses.clone(),
+            self.problems.source(),
+        );
         let mut supervisor = self.problems.supervisor("reports ignored DNS data");
         self.tasks.spawn(async move {
-            while supervisor.must_restart(problems::report(&shared, &addresses, &reporter), shared.stopped()).await {}
+            while supervisor
+                .must_restart(
+                    problems::report(&shared, &addresses, &reporter),
+                    shared.stopped(),
+                )
+                .await
+            {}
         });
     }
 
@@ -211,7 +277,9 @@ impl Server {
     /// This prevents the use of the server for amplification attacks. Responses above the limit are truncated, so that real clients
     /// ask again over TCP. Loopback and private networks have no limit.
     pub fn limit_reflection(&self, octets_per_second: u32) {
-        self.shared.reflection_limit.store(octets_per_second, Ordering::Relaxed);
+        self.shared
+            .reflection_limit
+            .store(octets_per_second, Ordering::Relaxed);
     }
 
     /// The current counters.
@@ -234,18 +302,35 @@ impl Server {
 
 /// The addresses that a server binds for those in its settings.
 pub(crate) fn usable_addresses(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
-    if hivemind_net::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) }
+    if hivemind_net::has_ipv6() {
+        addresses.to_vec()
+    } else {
+        without_ipv6(addresses)
+    }
 }
 
 /// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the error names one.
 fn without_ipv6(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
-    let mut usable: Vec<SocketAddr> = addresses.iter().copied().filter(SocketAddr::is_ipv4).collect();
+    let mut usable: Vec<SocketAddr> = addresses
+        .iter()
+        .copied()
+        .filter(SocketAddr::is_ipv4)
+        .collect();
     for address in addresses.iter().filter(|address| address.is_ipv6()) {
-        if address.ip().is_unspecified() && usable.iter().all(|other| other.port() != address.port()) {
-            usable.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port()));
+        if address.ip().is_unspecified()
+            && usable.iter().all(|other| other.port() != address.port())
+        {
+            usable.push(SocketAddr::new(
+                Ipv4Addr::UNSPECIFIED.into(),
+                address.port(),
+            ));
         }
     }
-    if usable.is_empty() { addresses.to_vec() } else { usable }
+    if usable.is_empty() {
+        addresses.to_vec()
+    } else {
+        usable
+    }
 }
 
 /// Replaces the zone of a running [`Server`]. The change is atomic for queries.
@@ -260,7 +345,10 @@ impl ZoneApplier {
     /// [`Zone::with_last_valid`].
     #[must_use]
     pub fn with_store(self, store: LastValidStore) -> Self {
-        ZoneApplier { store: Some(store), ..self }
+        ZoneApplier {
+            store: Some(store),
+            ..self
+        }
     }
 }
 
@@ -282,8 +370,16 @@ mod tests {
 
     #[test]
     fn without_ipv6_the_wildcard_address_stands_for_that_of_ipv4() {
-        let parse = |list: &str| list.split(' ').map(|address| address.parse().expect("an address")).collect::<Vec<SocketAddr>>();
-        for (given, bound) in [("[::]:53", "0.0.0.0:53"), ("[::]:53 10.0.0.1:53", "10.0.0.1:53"), ("[::1]:53", "[::1]:53")] {
+        let parse = |list: &str| {
+            list.split(' ')
+                .map(|address| address.parse().expect("an address"))
+                .collect::<Vec<SocketAddr>>()
+        };
+        for (given, bound) in [
+            ("[::]:53", "0.0.0.0:53"),
+            ("[::]:53 10.0.0.1:53", "10.0.0.1:53"),
+            ("[::1]:53", "[::1]:53"),
+        ] {
             assert_eq!(without_ipv6(&parse(given)), parse(bound));
         }
     }

@@ -76,7 +76,9 @@ impl OutsideNames {
         sweeps.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             while lookups.len() < MAX_LOOKUPS {
-                let Some(name) = self.cache().queue.pop_front() else { break };
+                let Some(name) = self.cache().queue.pop_front() else {
+                    break;
+                };
                 // Not supervised: a name without a result is forgotten, and then looked up again.
                 lookups.spawn(async move { (look_up(&name).await, name) });
             }
@@ -99,8 +101,15 @@ impl OutsideNames {
 /// Empty after any failure: only the text of an error tells a missing name from a failed resolver.
 async fn look_up(name: &DnsName) -> Vec<IpAddr> {
     // The name ends with a dot, so the search domains of this machine do not apply.
-    let found = hivemind_net::lookup((name.to_string(), 0), &THREADS).await.unwrap_or_default();
-    found.iter().map(SocketAddr::ip).filter(|ip| *ip != OWN_NAME_ADDRESS).take(MAX_ADDRESSES_PER_NAME).collect()
+    let found = hivemind_net::lookup((name.to_string(), 0), &THREADS)
+        .await
+        .unwrap_or_default();
+    found
+        .iter()
+        .map(SocketAddr::ip)
+        .filter(|ip| *ip != OWN_NAME_ADDRESS)
+        .take(MAX_ADDRESSES_PER_NAME)
+        .collect()
 }
 
 #[derive(Debug, Default)]
@@ -127,7 +136,8 @@ impl CachedName {
     }
 
     fn has_failed_for(&self, time: Duration) -> bool {
-        self.failing_since.is_some_and(|since| self.finished >= Some(since + time))
+        self.failing_since
+            .is_some_and(|since| self.finished >= Some(since + time))
     }
 }
 
@@ -142,14 +152,23 @@ impl Cache {
             self.queue.push_back(name);
         }
         let wait_until = match cached.pending_since {
-            Some(since) if now < since + MAX_WAIT && !cached.has_result_within(OUTDATED_AFTER, now) => Some(since + MAX_WAIT),
+            Some(since)
+                if now < since + MAX_WAIT && !cached.has_result_within(OUTDATED_AFTER, now) =>
+            {
+                Some(since + MAX_WAIT)
+            }
             _ => None,
         };
-        KnownAddresses { addresses: cached.addresses.clone(), wait_until }
+        KnownAddresses {
+            addresses: cached.addresses.clone(),
+            wait_until,
+        }
     }
 
     fn store(&mut self, name: &DnsName, addresses: Vec<IpAddr>, now: Instant) {
-        let Some(cached) = self.names.get_mut(name) else { return };
+        let Some(cached) = self.names.get_mut(name) else {
+            return;
+        };
         cached.pending_since = None;
         cached.finished = Some(now);
         if !addresses.is_empty() {
@@ -164,16 +183,29 @@ impl Cache {
     }
 
     fn forget_unused(&mut self, now: Instant) {
-        self.names.retain(|_, cached| cached.pending_since.or(cached.finished).is_some_and(|used| now < used + RETENTION));
+        self.names.retain(|_, cached| {
+            cached
+                .pending_since
+                .or(cached.finished)
+                .is_some_and(|used| now < used + RETENTION)
+        });
         self.queue.retain(|name| self.names.contains_key(name));
     }
 
     fn problems(&self, now: Instant) -> Vec<String> {
         let mut problems = Vec::new();
         // A name that has left the zone gets no further lookups, so its problem ends.
-        let is_failing = |cached: &CachedName| cached.has_failed_for(PROBLEM_AFTER) && cached.has_result_within(2 * OUTDATED_AFTER, now);
-        let failing: Vec<String> =
-            self.names.iter().filter(|(_, cached)| is_failing(cached)).take(8).map(|(name, _)| name.to_string()).collect();
+        let is_failing = |cached: &CachedName| {
+            cached.has_failed_for(PROBLEM_AFTER)
+                && cached.has_result_within(2 * OUTDATED_AFTER, now)
+        };
+        let failing: Vec<String> = self
+            .names
+            .iter()
+            .filter(|(_, cached)| is_failing(cached))
+            .take(8)
+            .map(|(name, _)| name.to_string())
+            .collect();
         if !failing.is_empty() {
             problems.push(format!(
                 "this machine cannot resolve {}, to which a service or a CNAME points; correct the name, or the resolver of this machine",
@@ -204,13 +236,28 @@ mod tests {
         let mut cache = Cache::default();
         let start = Instant::now();
         assert_eq!(cache.get(name(1), start).wait_until, Some(start + MAX_WAIT));
-        assert_eq!(cache.get(name(1), start + MAX_WAIT), KnownAddresses::default());
+        assert_eq!(
+            cache.get(name(1), start + MAX_WAIT),
+            KnownAddresses::default()
+        );
         assert_eq!(cache.queue, [name(1)]);
-        for (age, lookups, waits) in [(Duration::ZERO, 0, false), (REFRESH_AFTER, 1, false), (OUTDATED_AFTER, 1, true)] {
+        for (age, lookups, waits) in [
+            (Duration::ZERO, 0, false),
+            (REFRESH_AFTER, 1, false),
+            (OUTDATED_AFTER, 1, true),
+        ] {
             cache.queue.clear();
             cache.store(&name(1), vec![ADDRESS], start);
             let known = cache.get(name(1), start + age);
-            assert_eq!((known.addresses, cache.queue.len(), known.wait_until.is_some()), (vec![ADDRESS], lookups, waits), "{age:?}");
+            assert_eq!(
+                (
+                    known.addresses,
+                    cache.queue.len(),
+                    known.wait_until.is_some()
+                ),
+                (vec![ADDRESS], lookups, waits),
+                "{age:?}"
+            );
         }
     }
 
@@ -220,12 +267,26 @@ mod tests {
         let start = Instant::now();
         cache.get(name(1), start);
         cache.store(&name(1), vec![ADDRESS], start);
-        for (time, addresses, problems) in [(Duration::ZERO, 1, 0), (PROBLEM_AFTER, 1, 1), (RETENTION, 0, 1)] {
+        for (time, addresses, problems) in [
+            (Duration::ZERO, 1, 0),
+            (PROBLEM_AFTER, 1, 1),
+            (RETENTION, 0, 1),
+        ] {
             let now = start + time;
             cache.store(&name(1), Vec::new(), now);
-            assert_eq!((cache.get(name(1), now).addresses.len(), cache.problems(now).len()), (addresses, problems), "{time:?}");
+            assert_eq!(
+                (
+                    cache.get(name(1), now).addresses.len(),
+                    cache.problems(now).len()
+                ),
+                (addresses, problems),
+                "{time:?}"
+            );
         }
-        assert!(cache.problems(start + 2 * RETENTION).is_empty(), "no client needs the name any more");
+        assert!(
+            cache.problems(start + 2 * RETENTION).is_empty(),
+            "no client needs the name any more"
+        );
         cache.store(&name(1), vec![ADDRESS], start + RETENTION);
         assert!(cache.problems(start + RETENTION).is_empty());
     }
@@ -237,7 +298,10 @@ mod tests {
         for number in 0..=MAX_NAMES {
             cache.get(name(number), start);
         }
-        assert_eq!((cache.queue.len(), cache.problems(start).len()), (MAX_NAMES, 1));
+        assert_eq!(
+            (cache.queue.len(), cache.problems(start).len()),
+            (MAX_NAMES, 1)
+        );
         cache.forget_unused(start + RETENTION);
         assert!(cache.queue.is_empty() && cache.problems(start + RETENTION).is_empty());
     }

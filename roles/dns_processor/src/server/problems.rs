@@ -27,11 +27,24 @@ pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: 
             () = shared.stopped() => return,
         }
         let named = |name: &str, message: String| Symptom::new(ProblemKind::Role, name, message);
-        let mut symptoms: Vec<Symptom> = missing.iter().map(|message| named("dns-address", message.clone())).collect();
+        let mut symptoms: Vec<Symptom> = missing
+            .iter()
+            .map(|message| named("dns-address", message.clone()))
+            .collect();
         // All DNS servers have the same data.
         let role = ProblemSubject::Role("dns_processor".to_owned());
-        symptoms.extend(unserved_data(&shared.zone()).into_iter().map(|message| named("records", message).about(role.clone())));
-        symptoms.extend(shared.outside_names.problems().into_iter().map(|message| named("outside-names", message).about(role.clone())));
+        symptoms.extend(
+            unserved_data(&shared.zone())
+                .into_iter()
+                .map(|message| named("records", message).about(role.clone())),
+        );
+        symptoms.extend(
+            shared
+                .outside_names
+                .problems()
+                .into_iter()
+                .map(|message| named("outside-names", message).about(role.clone())),
+        );
         reporter.report(symptoms);
     }
 }
@@ -52,10 +65,17 @@ fn unserved_data(zone: &Zone) -> Vec<String> {
     let without_address = zone
         .hosts_without_address()
         .map(|host| format!("clients cannot reach the services of {host}, because it has no address; add `addresses` to its host file"));
-    oversized.chain(without_address).chain(zone.rejected().iter().map(ignored_data)).collect()
+    oversized
+        .chain(without_address)
+        .chain(zone.rejected().iter().map(ignored_data))
+        .collect()
 }
 
-fn ignored_data(RejectedData { name, kind, reason, .. }: &RejectedData) -> String {
+fn ignored_data(
+    RejectedData {
+        name, kind, reason, ..
+    }: &RejectedData,
+) -> String {
     format!(
         "ignores the section {kind} of {name}, or a part of it: {reason}. Other records in that section may keep their last valid version"
     )
@@ -63,7 +83,9 @@ fn ignored_data(RejectedData { name, kind, reason, .. }: &RejectedData) -> Strin
 
 #[cfg(test)]
 mod tests {
-    use hivemind_sections::{DnsRecord, DnsSection, Readiness, RecordData, Section as _, Service, ServiceSection};
+    use hivemind_sections::{
+        DnsRecord, DnsSection, Readiness, RecordData, Section as _, Service, ServiceSection,
+    };
     use hivemind_types::ids::{NodeId, NodeName, Seq};
 
     use super::*;
@@ -71,16 +93,37 @@ mod tests {
 
     #[test]
     fn omitted_records_and_services_without_an_address_are_problems() {
-        let record =
-            |number: u8| DnsRecord { name: "big.hive.".to_owned(), ttl: 60, data: RecordData::Txt(vec![vec![b'a' + number; 250]; 16]) };
-        let (dns, services) =
-            (DnsSection { records: (0..20).map(record).collect() }, ServiceSection { services: vec![Service::new("web", 80)] });
-        let sections = [(DnsSection::kind(), dns.encode().into()), (ServiceSection::kind(), services.encode().into())].into();
-        let host = PublishedHost { name: NodeName::new("web1").unwrap(), joined: 1, seq: Seq(1), sections, readiness: Readiness::Ready };
+        let record = |number: u8| DnsRecord {
+            name: "big.hive.".to_owned(),
+            ttl: 60,
+            data: RecordData::Txt(vec![vec![b'a' + number; 250]; 16]),
+        };
+        let (dns, services) = (
+            DnsSection {
+                records: (0..20).map(record).collect(),
+            },
+            ServiceSection {
+                services: vec![Service::new("web", 80)],
+            },
+        );
+        let sections = [
+            (DnsSection::kind(), dns.encode().into()),
+            (ServiceSection::kind(), services.encode().into()),
+        ]
+        .into();
+        let host = PublishedHost {
+            name: NodeName::new("web1").unwrap(),
+            joined: 1,
+            seq: Seq(1),
+            sections,
+            readiness: Readiness::Ready,
+        };
         let mut edit = Zone::new(ZoneSettings::new(&["hive."]).unwrap()).edit();
         edit.set_host(NodeId::new(1, 1), Some(host));
         let zone = edit.finish();
-        assert!(matches!(&unserved_data(&zone)[..], [first, second] if first.contains("big.hive") && second.contains("web1")));
+        assert!(
+            matches!(&unserved_data(&zone)[..], [first, second] if first.contains("big.hive") && second.contains("web1"))
+        );
         let mut edit = zone.edit();
         edit.set_host(NodeId::new(1, 1), None);
         assert_eq!(unserved_data(&edit.finish()), Vec::<String>::new());

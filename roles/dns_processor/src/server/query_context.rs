@@ -45,7 +45,11 @@ pub(super) struct QueryContext<'s> {
 
 impl<'s> QueryContext<'s> {
     pub(super) fn new(names: &'s OutsideNames, client: Option<UdpClient<'s>>) -> Self {
-        QueryContext { names, client, wait_until: None }
+        QueryContext {
+            names,
+            client,
+            wait_until: None,
+        }
     }
 
     /// If the answer lacks the result of a lookup: until when another attempt is worth waiting for.
@@ -62,7 +66,9 @@ impl AnswerContext for QueryContext<'_> {
     }
 
     fn keeps_socket(&mut self) -> bool {
-        let Some(client) = &mut self.client else { return true };
+        let Some(client) = &mut self.client else {
+            return true;
+        };
         // The next attempt for the same query must not look like a second query.
         if self.wait_until.is_some() {
             return false;
@@ -73,7 +79,9 @@ impl AnswerContext for QueryContext<'_> {
     }
 
     fn insists_on_alias(&mut self, service: &[u8]) -> bool {
-        let Some(client) = &mut self.client else { return true };
+        let Some(client) = &mut self.client else {
+            return true;
+        };
         let denial = (client.address.ip(), DnsName::of_wire(service));
         // A query that has waited was sent before any denial.
         let insists = client.recent.denials.take(&denial, DENIAL_LIFETIME) && !client.has_waited;
@@ -85,7 +93,10 @@ impl AnswerContext for QueryContext<'_> {
 
     fn needs_no_alias(&mut self, service: &[u8]) {
         if let Some(client) = &mut self.client {
-            client.recent.denials.take(&(client.address.ip(), DnsName::of_wire(service)), DENIAL_LIFETIME);
+            client.recent.denials.take(
+                &(client.address.ip(), DnsName::of_wire(service)),
+                DENIAL_LIFETIME,
+            );
         }
     }
 }
@@ -98,7 +109,10 @@ struct RecentKeys<K> {
 
 impl<K> Default for RecentKeys<K> {
     fn default() -> Self {
-        RecentKeys { current: HashMap::new(), previous: HashMap::new() }
+        RecentKeys {
+            current: HashMap::new(),
+            previous: HashMap::new(),
+        }
     }
 }
 

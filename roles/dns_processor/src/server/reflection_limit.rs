@@ -32,20 +32,36 @@ struct Network {
 
 impl Default for ReflectionLimiter {
     fn default() -> Self {
-        ReflectionLimiter { networks: vec![Network::default(); SLOTS].into(), hasher: RandomState::new(), start: Instant::now() }
+        ReflectionLimiter {
+            networks: vec![Network::default(); SLOTS].into(),
+            hasher: RandomState::new(),
+            start: Instant::now(),
+        }
     }
 }
 
 impl ReflectionLimiter {
     /// Whether a response may be sent that is `extra_bytes` larger than its query. If so, it counts against the limit of
     /// `per_second` bytes.
-    pub(super) fn allow(&mut self, to: IpAddr, extra_bytes: usize, per_second: u32, now: Instant) -> bool {
-        let Some(prefix) = prefix(to).filter(|_| extra_bytes > 0 && per_second > 0) else { return true };
+    pub(super) fn allow(
+        &mut self,
+        to: IpAddr,
+        extra_bytes: usize,
+        per_second: u32,
+        now: Instant,
+    ) -> bool {
+        let Some(prefix) = prefix(to).filter(|_| extra_bytes > 0 && per_second > 0) else {
+            return true;
+        };
         let at = now.saturating_duration_since(self.start).as_millis() as u32;
         let slot = self.hasher.hash_one(prefix) as usize % SLOTS;
         let network = &mut self.networks[slot];
         if network.prefix != prefix {
-            *network = Network { prefix, bytes: 0, at };
+            *network = Network {
+                prefix,
+                bytes: 0,
+                at,
+            };
         }
         let expired = u64::from(at.wrapping_sub(network.at)) * u64::from(per_second) / 1000;
         let bytes = u64::from(network.bytes).saturating_sub(expired) + extra_bytes as u64;
@@ -64,7 +80,11 @@ fn prefix(address: IpAddr) -> Option<u64> {
     match address {
         IpAddr::V4(v4) if v4.is_loopback() || v4.is_private() || v4.is_link_local() => None,
         IpAddr::V4(v4) => Some(IPV4 | u64::from(v4.to_bits() >> 8)),
-        IpAddr::V6(v6) if v6.is_loopback() || v6.is_unique_local() || v6.is_unicast_link_local() => None,
+        IpAddr::V6(v6)
+            if v6.is_loopback() || v6.is_unique_local() || v6.is_unicast_link_local() =>
+        {
+            None
+        }
         IpAddr::V6(v6) => Some((v6.to_bits() >> 72) as u64),
     }
 }
@@ -78,26 +98,61 @@ mod tests {
     const LIMIT: u32 = 10_000;
 
     fn sent(reflection_limiter: &mut ReflectionLimiter, to: &str, now: Instant) -> usize {
-        (0..100).filter(|_| reflection_limiter.allow(to.parse().unwrap(), 1000, LIMIT, now)).count()
+        (0..100)
+            .filter(|_| reflection_limiter.allow(to.parse().unwrap(), 1000, LIMIT, now))
+            .count()
     }
 
     #[test]
     fn a_network_gets_a_burst_and_then_the_configured_rate() {
         let (mut reflection_limiter, now) = (ReflectionLimiter::default(), Instant::now());
         assert_eq!(sent(&mut reflection_limiter, "203.0.113.7", now), 20);
-        assert_eq!(sent(&mut reflection_limiter, "203.0.113.8", now), 0, "the same network");
+        assert_eq!(
+            sent(&mut reflection_limiter, "203.0.113.8", now),
+            0,
+            "the same network"
+        );
         assert_eq!(sent(&mut reflection_limiter, "2001:db8::1", now), 20);
-        assert!(reflection_limiter.allow([203, 0, 113, 7].into(), 0, LIMIT, now), "no larger than the query");
-        assert_eq!(sent(&mut reflection_limiter, "203.0.113.7", now + Duration::from_secs(1)), 10);
-        assert_eq!(sent(&mut reflection_limiter, "203.0.113.7", now + Duration::from_secs(60)), 20);
+        assert!(
+            reflection_limiter.allow([203, 0, 113, 7].into(), 0, LIMIT, now),
+            "no larger than the query"
+        );
+        assert_eq!(
+            sent(
+                &mut reflection_limiter,
+                "203.0.113.7",
+                now + Duration::from_secs(1)
+            ),
+            10
+        );
+        assert_eq!(
+            sent(
+                &mut reflection_limiter,
+                "203.0.113.7",
+                now + Duration::from_secs(60)
+            ),
+            20
+        );
     }
 
     #[test]
     fn loopback_and_private_networks_have_no_limit() {
         let (mut reflection_limiter, now) = (ReflectionLimiter::default(), Instant::now());
-        for near in ["127.0.0.1", "10.1.2.3", "172.16.0.1", "192.168.1.1", "169.254.1.1", "::1", "fd00::1", "fe80::1"] {
+        for near in [
+            "127.0.0.1",
+            "10.1.2.3",
+            "172.16.0.1",
+            "192.168.1.1",
+            "169.254.1.1",
+            "::1",
+            "fd00::1",
+            "fe80::1",
+        ] {
             assert_eq!(sent(&mut reflection_limiter, near, now), 100, "{near}");
         }
-        assert!((0..100).all(|_| reflection_limiter.allow([203, 0, 113, 7].into(), 1000, 0, now)), "0 means no limit");
+        assert!(
+            (0..100).all(|_| reflection_limiter.allow([203, 0, 113, 7].into(), 1000, 0, now)),
+            "0 means no limit"
+        );
     }
 }

@@ -88,13 +88,19 @@ struct LastActivity {
 
 impl LastActivity {
     fn new(activity_counter: &Arc<AtomicU64>) -> Self {
-        let last_activity = LastActivity { activity_counter: activity_counter.clone(), last: Arc::default() };
+        let last_activity = LastActivity {
+            activity_counter: activity_counter.clone(),
+            last: Arc::default(),
+        };
         last_activity.touch();
         last_activity
     }
 
     fn touch(&self) {
-        self.last.store(self.activity_counter.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
+        self.last.store(
+            self.activity_counter.fetch_add(1, Ordering::Relaxed),
+            Ordering::Relaxed,
+        );
     }
 }
 
@@ -111,18 +117,29 @@ impl OpenConnections {
         for connection in self.connections.values() {
             *counts.entry(connection.client).or_default() += 1;
         }
-        let is_above_limit = |client: &IpAddr| counts.get(client).is_some_and(|&count| count > MAX_PER_CLIENT);
-        let close_own = counts.get(&new_client).is_some_and(|&count| count >= MAX_PER_CLIENT);
+        let is_above_limit = |client: &IpAddr| {
+            counts
+                .get(client)
+                .is_some_and(|&count| count > MAX_PER_CLIENT)
+        };
+        let close_own = counts
+            .get(&new_client)
+            .is_some_and(|&count| count >= MAX_PER_CLIENT);
         let is_any_above_limit = counts.keys().any(is_above_limit);
         let can_be_closed = |connection: &&Connection| match close_own {
             true => connection.client == new_client,
             false => !is_any_above_limit || is_above_limit(&connection.client),
         };
         let candidates = self.connections.values().filter(can_be_closed);
-        let longest_idle = candidates.min_by_key(|connection| connection.last_activity.last.load(Ordering::Relaxed));
-        let Some(id) = longest_idle.map(|connection| connection.task.id()) else { return false };
+        let longest_idle = candidates
+            .min_by_key(|connection| connection.last_activity.last.load(Ordering::Relaxed));
+        let Some(id) = longest_idle.map(|connection| connection.task.id()) else {
+            return false;
+        };
         let closed = self.connections.remove(&id);
-        closed.inspect(|connection| connection.task.abort()).is_some()
+        closed
+            .inspect(|connection| connection.task.abort())
+            .is_some()
     }
 }
 
@@ -146,7 +163,10 @@ async fn connection(stream: TcpStream, last_activity: LastActivity, shared: Arc<
         if responses.len() < MAX_PENDING_RESPONSES && holds_message(stream.buffer()) {
             continue;
         }
-        if !matches!(timeout(IDLE_TIMEOUT, stream.write_all(&responses)).await, Ok(Ok(()))) {
+        if !matches!(
+            timeout(IDLE_TIMEOUT, stream.write_all(&responses)).await,
+            Ok(Ok(()))
+        ) {
             break;
         }
         responses.clear();
@@ -171,7 +191,9 @@ async fn read(stream: &mut BufReader<TcpStream>, query: &mut Vec<u8>) -> io::Res
 
 /// Whether the buffer contains a complete message.
 fn holds_message(buffer: &[u8]) -> bool {
-    buffer.split_first_chunk().is_some_and(|(length, rest)| rest.len() >= u16::from_be_bytes(*length) as usize)
+    buffer
+        .split_first_chunk()
+        .is_some_and(|(length, rest)| rest.len() >= u16::from_be_bytes(*length) as usize)
 }
 
 /// Answers a query. Appends the length of the response and the response.
@@ -183,8 +205,13 @@ async fn respond(query: &[u8], responses: &mut Vec<u8>, shared: &Shared) {
     let outcome = loop {
         let mut context = QueryContext::new(&shared.outside_names, None);
         let outcome = answer_in_context(&zone, query, Transport::Tcp, &mut context, responses);
-        let Some(deadline) = context.wait_until() else { break outcome };
-        if timeout_at(deadline, finished_lookups.changed()).await.is_err() {
+        let Some(deadline) = context.wait_until() else {
+            break outcome;
+        };
+        if timeout_at(deadline, finished_lookups.changed())
+            .await
+            .is_err()
+        {
             break outcome;
         }
         responses.truncate(at + 2);

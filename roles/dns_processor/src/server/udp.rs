@@ -56,11 +56,18 @@ async fn answer_rest(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared
 async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     let mut batch = Batch::default();
     // A socket that is bound to all addresses must send each response from the address that received the query.
-    let is_unspecified = socket.local_addr().is_ok_and(|address| address.ip().is_unspecified());
+    let is_unspecified = socket
+        .local_addr()
+        .is_ok_and(|address| address.ip().is_unspecified());
     let mut zone = shared.zone();
     let mut finished_lookups = shared.outside_names.finished_lookups();
     loop {
-        let deadline = batch.responder.waiting.iter().map(|query| query.deadline).min();
+        let deadline = batch
+            .responder
+            .waiting
+            .iter()
+            .map(|query| query.deadline)
+            .min();
         let lookup_ended = async {
             match deadline {
                 Some(deadline) => timeout_at(deadline, finished_lookups.changed()).await,
@@ -82,7 +89,10 @@ async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared)
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(_) => continue,
             }
-            batch.responder.send(socket, state, is_unspecified, shared).await;
+            batch
+                .responder
+                .send(socket, state, is_unspecified, shared)
+                .await;
         }
         tokio::task::yield_now().await;
     }
@@ -134,7 +144,10 @@ impl Default for Batch {
         Batch {
             queries: vec![0; BATCH_SIZE * RECEIVE_BYTES],
             metas: [RecvMeta::default(); BATCH_SIZE],
-            responder: Responder { bytes: Vec::with_capacity(RESPONSE_BYTES), ..Responder::default() },
+            responder: Responder {
+                bytes: Vec::with_capacity(RESPONSE_BYTES),
+                ..Responder::default()
+            },
         }
     }
 }
@@ -142,18 +155,35 @@ impl Default for Batch {
 impl Batch {
     fn receive(&mut self, socket: &UdpSocket, state: &UdpSocketState) -> io::Result<usize> {
         let mut chunks = self.queries.chunks_exact_mut(RECEIVE_BYTES);
-        let mut slices: [IoSliceMut<'_>; BATCH_SIZE] =
-            std::array::from_fn(|_| IoSliceMut::new(chunks.next().expect("there is a chunk for each datagram of the batch")));
+        let mut slices: [IoSliceMut<'_>; BATCH_SIZE] = std::array::from_fn(|_| {
+            IoSliceMut::new(
+                chunks
+                    .next()
+                    .expect("there is a chunk for each datagram of the batch"),
+            )
+        });
         state.recv(socket.into(), &mut slices, &mut self.metas)
     }
 
     fn answer(&mut self, count: usize, zone: &Zone, shared: &Shared) {
         self.responder.clear();
         let now = Instant::now();
-        for (meta, received) in self.metas[..count].iter().zip(self.queries.chunks_exact(RECEIVE_BYTES)) {
+        for (meta, received) in self.metas[..count]
+            .iter()
+            .zip(self.queries.chunks_exact(RECEIVE_BYTES))
+        {
             // The kernel may combine datagrams of the same sender (GRO). Each has `stride` bytes.
             for message in received[..meta.len].chunks(meta.stride.max(1)) {
-                self.responder.answer(Datagram { message, meta, deadline: None }, zone, shared, now);
+                self.responder.answer(
+                    Datagram {
+                        message,
+                        meta,
+                        deadline: None,
+                    },
+                    zone,
+                    shared,
+                    now,
+                );
             }
         }
     }
@@ -169,27 +199,68 @@ impl Responder {
         self.clear();
         let now = Instant::now();
         for query in std::mem::take(&mut self.waiting) {
-            self.answer(Datagram { message: &query.message, meta: &query.meta, deadline: Some(query.deadline) }, zone, shared, now);
+            self.answer(
+                Datagram {
+                    message: &query.message,
+                    meta: &query.meta,
+                    deadline: Some(query.deadline),
+                },
+                zone,
+                shared,
+                now,
+            );
         }
     }
 
     /// Adds the response to a query, or lets the query wait.
-    fn answer(&mut self, Datagram { message, meta, deadline }: Datagram<'_>, zone: &Zone, shared: &Shared, now: Instant) {
+    fn answer(
+        &mut self,
+        Datagram {
+            message,
+            meta,
+            deadline,
+        }: Datagram<'_>,
+        zone: &Zone,
+        shared: &Shared,
+        now: Instant,
+    ) {
         let start = self.bytes.len();
-        let client = UdpClient { address: meta.addr, has_waited: deadline.is_some(), recent: &mut self.recent_clients };
+        let client = UdpClient {
+            address: meta.addr,
+            has_waited: deadline.is_some(),
+            recent: &mut self.recent_clients,
+        };
         let mut context = QueryContext::new(&shared.outside_names, Some(client));
-        let mut outcome = answer_in_context(zone, message, Transport::Udp { client: meta.addr.ip() }, &mut context, &mut self.bytes);
+        let mut outcome = answer_in_context(
+            zone,
+            message,
+            Transport::Udp {
+                client: meta.addr.ip(),
+            },
+            &mut context,
+            &mut self.bytes,
+        );
         if let Some(wait_until) = context.wait_until() {
             let deadline = deadline.unwrap_or(wait_until);
-            if now < deadline && self.waiting.len() < MAX_WAITING && message.len() <= MAX_WAITING_SIZE {
+            if now < deadline
+                && self.waiting.len() < MAX_WAITING
+                && message.len() <= MAX_WAITING_SIZE
+            {
                 self.bytes.truncate(start);
-                self.waiting.push(WaitingQuery { message: message.to_vec(), meta: *meta, deadline });
+                self.waiting.push(WaitingQuery {
+                    message: message.to_vec(),
+                    meta: *meta,
+                    deadline,
+                });
                 return;
             }
         }
         let extra_bytes = (self.bytes.len() - start).saturating_sub(message.len());
         let limit = shared.reflection_limit.load(Ordering::Relaxed);
-        if !self.reflection_limiter.allow(meta.addr.ip(), extra_bytes, limit, now) {
+        if !self
+            .reflection_limiter
+            .allow(meta.addr.ip(), extra_bytes, limit, now)
+        {
             self.bytes.truncate(start);
             outcome = answer(zone, message, Transport::LimitedUdp, &mut self.bytes);
             shared.counters.count_limited();
@@ -197,11 +268,21 @@ impl Responder {
         shared.counters.count(outcome);
         let slot = start..self.bytes.len();
         if !slot.is_empty() {
-            self.responses.push(Response { to: meta.addr, from: meta.dst_ip, slot });
+            self.responses.push(Response {
+                to: meta.addr,
+                from: meta.dst_ip,
+                slot,
+            });
         }
     }
 
-    async fn send(&self, socket: &UdpSocket, state: &UdpSocketState, is_unspecified: bool, shared: &Shared) {
+    async fn send(
+        &self,
+        socket: &UdpSocket,
+        state: &UdpSocketState,
+        is_unspecified: bool,
+        shared: &Shared,
+    ) {
         match is_unspecified {
             true => self.send_one_by_one(socket, state, shared).await,
             false => self.send_batch(socket, shared).await,
@@ -212,8 +293,17 @@ impl Responder {
     async fn send_one_by_one(&self, socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
         for response in &self.responses {
             let contents = &self.bytes[response.slot.clone()];
-            let transmit = Transmit { destination: response.to, ecn: None, contents, segment_size: None, src_ip: response.from };
-            if when_writable(socket, || state.try_send(socket.into(), &transmit)).await.is_err() {
+            let transmit = Transmit {
+                destination: response.to,
+                ecn: None,
+                contents,
+                segment_size: None,
+                src_ip: response.from,
+            };
+            if when_writable(socket, || state.try_send(socket.into(), &transmit))
+                .await
+                .is_err()
+            {
                 shared.counters.count_unsent();
             }
         }
@@ -236,17 +326,30 @@ impl Responder {
 
     fn send_from(&self, first: usize, socket: &UdpSocket) -> io::Result<usize> {
         let responses = &self.responses[first..];
-        let addresses: Vec<SocketAddrAny> = responses.iter().map(|response| response.to.as_any()).collect();
-        let slices: Vec<[IoSlice<'_>; 1]> = responses.iter().map(|response| [IoSlice::new(&self.bytes[response.slot.clone()])]).collect();
-        let mut controls: Vec<SendAncillaryBuffer<'_, '_, '_>> = responses.iter().map(|_| SendAncillaryBuffer::default()).collect();
+        let addresses: Vec<SocketAddrAny> = responses
+            .iter()
+            .map(|response| response.to.as_any())
+            .collect();
+        let slices: Vec<[IoSlice<'_>; 1]> = responses
+            .iter()
+            .map(|response| [IoSlice::new(&self.bytes[response.slot.clone()])])
+            .collect();
+        let mut controls: Vec<SendAncillaryBuffer<'_, '_, '_>> = responses
+            .iter()
+            .map(|_| SendAncillaryBuffer::default())
+            .collect();
         let parts = addresses.iter().zip(&slices).zip(&mut controls);
-        let mut messages: Vec<MMsgHdr<'_>> =
-            parts.map(|((address, slice), control)| MMsgHdr::new_with_addr(address, slice, control)).collect();
+        let mut messages: Vec<MMsgHdr<'_>> = parts
+            .map(|((address, slice), control)| MMsgHdr::new_with_addr(address, slice, control))
+            .collect();
         Ok(sendmmsg(socket, &mut messages, SendFlags::empty())?)
     }
 }
 
-async fn when_writable<T>(socket: &UdpSocket, mut send: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+async fn when_writable<T>(
+    socket: &UdpSocket,
+    mut send: impl FnMut() -> io::Result<T>,
+) -> io::Result<T> {
     loop {
         match socket.try_io(Interest::WRITABLE, &mut send) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => socket.writable().await?,
@@ -273,9 +376,21 @@ mod tests {
     /// A zone with a TXT record of 1,100 bytes.
     fn zone() -> Zone {
         let data = RecordData::Txt(vec![vec![b'x'; 219]; 5]);
-        let section = DnsSection { records: vec![DnsRecord { name: "big.hive.".to_owned(), ttl: 60, data }] };
+        let section = DnsSection {
+            records: vec![DnsRecord {
+                name: "big.hive.".to_owned(),
+                ttl: 60,
+                data,
+            }],
+        };
         let sections = BTreeMap::from([(DnsSection::kind(), section.encode().into())]);
-        let host = PublishedHost { name: NodeName::new("web1").unwrap(), joined: 1, seq: Seq(1), sections, readiness: Readiness::Ready };
+        let host = PublishedHost {
+            name: NodeName::new("web1").unwrap(),
+            joined: 1,
+            seq: Seq(1),
+            sections,
+            readiness: Readiness::Ready,
+        };
         let mut edit = Zone::new(ZoneSettings::new(&["hive."]).unwrap()).edit();
         edit.set_host(NodeId::new(1, 1), Some(host));
         edit.finish()
@@ -302,7 +417,11 @@ mod tests {
             batch.metas[0].addr = (sender, 53).into();
             (batch.metas[0].len, batch.metas[0].stride) = (query.len(), query.len());
             batch.answer(1, &shared.zone(), &shared);
-            assert_eq!(batch.responder.responses.len(), 1, "a real client must get a truncated response");
+            assert_eq!(
+                batch.responder.responses.len(),
+                1,
+                "a real client must get a truncated response"
+            );
             extra_bytes += batch.responder.bytes.len().saturating_sub(query.len());
         }
         (extra_bytes, shared.counters.read().limited)
@@ -311,8 +430,14 @@ mod tests {
     #[test]
     fn queries_with_a_forged_sender_are_not_amplified() {
         let (extra_bytes, limited) = reflected([203, 0, 113, 7]);
-        assert!(extra_bytes < 1 << 20 && limited > 4_000, "{extra_bytes} octets, {limited} limited");
+        assert!(
+            extra_bytes < 1 << 20 && limited > 4_000,
+            "{extra_bytes} octets, {limited} limited"
+        );
         let (extra_bytes, limited) = reflected([127, 0, 0, 1]);
-        assert!(extra_bytes > 5_000_000 && limited == 0, "{extra_bytes} octets, {limited} limited");
+        assert!(
+            extra_bytes > 5_000_000 && limited == 0,
+            "{extra_bytes} octets, {limited} limited"
+        );
     }
 }

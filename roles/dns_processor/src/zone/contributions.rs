@@ -74,9 +74,21 @@ pub(crate) struct Contribution {
 }
 
 impl Contribution {
-    pub(crate) fn new(contributor: Contributor, standing: Standing, records: Arc<[Record]>) -> Self {
-        let types = records.iter().fold(TypeSet::default(), |types, record| types.union(TypeSet::of_type(record.rtype)));
-        Contribution { contributor, standing, distance: Distance::default(), types, records }
+    pub(crate) fn new(
+        contributor: Contributor,
+        standing: Standing,
+        records: Arc<[Record]>,
+    ) -> Self {
+        let types = records.iter().fold(TypeSet::default(), |types, record| {
+            types.union(TypeSet::of_type(record.rtype))
+        });
+        Contribution {
+            contributor,
+            standing,
+            distance: Distance::default(),
+            types,
+            records,
+        }
     }
 
     /// The target of the CNAME, if there is one.
@@ -84,12 +96,18 @@ impl Contribution {
         if !TypeSet::CNAME.is_subset_of(self.types) {
             return None;
         }
-        self.records.iter().find(|record| record.rtype == Rtype::CNAME).map(|record| &record.data[..])
+        self.records
+            .iter()
+            .find(|record| record.rtype == Rtype::CNAME)
+            .map(|record| &record.data[..])
     }
 
     /// Whether the records belong to a service instance.
     pub(crate) fn is_instance(&self) -> bool {
-        matches!(self.contributor.source, RecordSource::Service(_) | RecordSource::KeptService(_))
+        matches!(
+            self.contributor.source,
+            RecordSource::Service(_) | RecordSource::KeptService(_)
+        )
     }
 
     /// The number of instances that the records stand for. The name of an address has no SRV record.
@@ -97,7 +115,11 @@ impl Contribution {
         if !self.is_instance() {
             return 0;
         }
-        self.records.iter().filter(|record| record.rtype == Rtype::SRV).count().max(1) as u32
+        self.records
+            .iter()
+            .filter(|record| record.rtype == Rtype::SRV)
+            .count()
+            .max(1) as u32
     }
 }
 
@@ -131,16 +153,26 @@ impl Contributions {
     /// Adds a contribution. It replaces an earlier one of the same contributor.
     pub(crate) fn put(&mut self, contribution: Contribution) {
         self.remove(contribution.contributor);
-        contribution.types.bits().for_each(|bit| self.count_by_type[bit] += 1);
-        self.instances.add(contribution.standing, contribution.instance_count());
+        contribution
+            .types
+            .bits()
+            .for_each(|bit| self.count_by_type[bit] += 1);
+        self.instances
+            .add(contribution.standing, contribution.instance_count());
         self.distant += u32::from(contribution.distance.rank() > 0);
         match &mut self.storage {
             Storage::Sorted(sorted) => {
-                let at = sorted.partition_point(|other| other.contributor < contribution.contributor);
+                let at =
+                    sorted.partition_point(|other| other.contributor < contribution.contributor);
                 sorted.reserve_exact(1);
                 sorted.insert(at, contribution);
                 if sorted.len() > MAX_SORTED {
-                    self.storage = Storage::Map(sorted.drain(..).map(|contribution| (contribution.contributor, contribution)).collect());
+                    self.storage = Storage::Map(
+                        sorted
+                            .drain(..)
+                            .map(|contribution| (contribution.contributor, contribution))
+                            .collect(),
+                    );
                 }
             }
             Storage::Map(map) => drop(map.insert(contribution.contributor, contribution)),
@@ -150,14 +182,19 @@ impl Contributions {
     /// Removes a contribution.
     pub(crate) fn remove(&mut self, contributor: Contributor) {
         let removed = match &mut self.storage {
-            Storage::Sorted(sorted) => {
-                sorted.binary_search_by(|other| other.contributor.cmp(&contributor)).ok().map(|at| sorted.remove(at))
-            }
+            Storage::Sorted(sorted) => sorted
+                .binary_search_by(|other| other.contributor.cmp(&contributor))
+                .ok()
+                .map(|at| sorted.remove(at)),
             Storage::Map(map) => map.remove(&contributor),
         };
         if let Some(contribution) = removed {
-            contribution.types.bits().for_each(|bit| self.count_by_type[bit] -= 1);
-            self.instances.remove(contribution.standing, contribution.instance_count());
+            contribution
+                .types
+                .bits()
+                .for_each(|bit| self.count_by_type[bit] -= 1);
+            self.instances
+                .remove(contribution.standing, contribution.instance_count());
             self.distant -= u32::from(contribution.distance.rank() > 0);
         }
         if let Storage::Map(map) = &self.storage
@@ -192,7 +229,11 @@ impl Contributions {
 
     /// The record types of all contributions.
     pub(crate) fn types(&self) -> TypeSet {
-        TypeSet((0..TypeSet::BITS).filter(|bit| self.count_by_type[*bit] > 0).fold(0, |bits, bit| bits | 1 << bit))
+        TypeSet(
+            (0..TypeSet::BITS)
+                .filter(|bit| self.count_by_type[*bit] > 0)
+                .fold(0, |bits, bit| bits | 1 << bit),
+        )
     }
 
     /// All contributions, by priority.
@@ -201,7 +242,9 @@ impl Contributions {
             Storage::Sorted(sorted) => (&sorted[..], None),
             Storage::Map(map) => (&[][..], Some(map)),
         };
-        sorted.iter().chain(map.into_iter().flat_map(|map| map.values()))
+        sorted
+            .iter()
+            .chain(map.into_iter().flat_map(|map| map.values()))
     }
 }
 
@@ -215,15 +258,24 @@ mod tests {
     use super::*;
 
     fn contribution(number: u64, kind: u8, standing: u8) -> Contribution {
-        let standing = [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(standing)];
+        let standing =
+            [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(standing)];
         let contributor = Contributor {
-            source: [RecordSource::Host, RecordSource::Service(standing), RecordSource::KeptService(standing), RecordSource::Dns]
-                [usize::from(kind / 4 % 4)],
+            source: [
+                RecordSource::Host,
+                RecordSource::Service(standing),
+                RecordSource::KeptService(standing),
+                RecordSource::Dns,
+            ][usize::from(kind / 4 % 4)],
             joined: 100 - number,
             node: NodeId::new(1, number),
         };
         let rtype = [Rtype::A, Rtype::SRV, Rtype::CNAME, Rtype::TXT][usize::from(kind % 4)];
-        Contribution::new(contributor, standing, Arc::from([Record::new(rtype, 5, [kind])]))
+        Contribution::new(
+            contributor,
+            standing,
+            Arc::from([Record::new(rtype, 5, [kind])]),
+        )
     }
 
     proptest! {

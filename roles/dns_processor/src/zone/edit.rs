@@ -23,7 +23,10 @@ pub struct ZoneEdit {
 
 impl ZoneEdit {
     pub(super) fn new(zone: Zone) -> Self {
-        ZoneEdit { zone, changed_names: BTreeSet::new() }
+        ZoneEdit {
+            zone,
+            changed_names: BTreeSet::new(),
+        }
     }
 
     /// Sets what a host publishes. `None` removes the host.
@@ -32,7 +35,12 @@ impl ZoneEdit {
     }
 
     /// Like [`set_host`](Self::set_host), with the site and the registered services of the host.
-    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, context: HostContext) {
+    pub(crate) fn set_host_with(
+        &mut self,
+        node: NodeId,
+        published: Option<PublishedHost>,
+        context: HostContext,
+    ) {
         let old = self.zone.hosts.get(&node).cloned();
         match context.voter {
             Some(_) => self.zone.voters.insert(node),
@@ -41,8 +49,12 @@ impl ZoneEdit {
         let (new, rejected) = match published {
             Some(published) => {
                 let restored = self.zone.restored_hosts.remove(&published.name);
-                let last = old.as_deref().or_else(|| self.zone.host_named(&published.name)).or(restored.as_deref());
-                let (host, rejected) = HostEntry::new(&self.zone.settings, node, published, context, last);
+                let last = old
+                    .as_deref()
+                    .or_else(|| self.zone.host_named(&published.name))
+                    .or(restored.as_deref());
+                let (host, rejected) =
+                    HostEntry::new(&self.zone.settings, node, published, context, last);
                 (Some(Arc::new(host)), rejected)
             }
             None => (None, Vec::new()),
@@ -52,14 +64,22 @@ impl ZoneEdit {
             self.zone.rejected_sections.remove(&key);
         }
         for rejected in rejected {
-            self.zone.rejected_sections.insert((node, rejected.kind.clone()), rejected);
+            self.zone
+                .rejected_sections
+                .insert((node, rejected.kind.clone()), rejected);
         }
         match new.as_ref().filter(|host| host.lacks_address()) {
             Some(host) => self.zone.without_address.insert(node, host.name.clone()),
             None => self.zone.without_address.remove(&node),
         };
-        self.zone.seqs = self.zone.seqs.wrapping_sub(old.as_ref().map_or(0, |host| host.seq.0));
-        self.zone.seqs = self.zone.seqs.wrapping_add(new.as_ref().map_or(0, |host| host.seq.0));
+        self.zone.seqs = self
+            .zone
+            .seqs
+            .wrapping_sub(old.as_ref().map_or(0, |host| host.seq.0));
+        self.zone.seqs = self
+            .zone
+            .seqs
+            .wrapping_add(new.as_ref().map_or(0, |host| host.seq.0));
         let before = old.as_deref().map(MemberRecords::of_host);
         let after = new.as_deref().map(MemberRecords::of_host);
         self.replace_records(node, before, after);
@@ -83,8 +103,16 @@ impl ZoneEdit {
             return;
         }
         self.set_silent_names(node, false);
-        self.replace_records(node, old.as_deref().map(MemberRecords::of_kept), new.as_deref().map(MemberRecords::of_kept));
-        self.changed_names.extend(new.iter().flat_map(|host| &host.instances).map(|records| records.key.clone()));
+        self.replace_records(
+            node,
+            old.as_deref().map(MemberRecords::of_kept),
+            new.as_deref().map(MemberRecords::of_kept),
+        );
+        self.changed_names.extend(
+            new.iter()
+                .flat_map(|host| &host.instances)
+                .map(|records| records.key.clone()),
+        );
         match new {
             Some(host) => self.zone.silent_hosts.insert(node, host),
             None => self.zone.silent_hosts.remove(&node),
@@ -96,18 +124,35 @@ impl ZoneEdit {
         if self.zone.silent_hosts.is_empty() {
             return;
         }
-        let changed = self.changed_names.iter().filter_map(|key| self.zone.names.get(key));
+        let changed = self
+            .changed_names
+            .iter()
+            .filter_map(|key| self.zone.names.get(key));
         let nodes: BTreeSet<NodeId> = changed.flat_map(|entry| entry.silent_hosts()).collect();
         for node in nodes {
-            let serves = |kept: &NameRecords| self.zone.names.get(&kept.key).is_some_and(|entry| entry.serves_kept(kept.source));
-            let is_served = self.zone.silent_hosts.get(&node).is_some_and(|host| host.instances.iter().any(serves));
+            let serves = |kept: &NameRecords| {
+                self.zone
+                    .names
+                    .get(&kept.key)
+                    .is_some_and(|entry| entry.serves_kept(kept.source))
+            };
+            let is_served = self
+                .zone
+                .silent_hosts
+                .get(&node)
+                .is_some_and(|host| host.instances.iter().any(serves));
             self.set_silent_names(node, is_served);
         }
     }
 
     fn set_silent_names(&mut self, node: NodeId, is_served: bool) {
-        let Some(host) = self.zone.silent_hosts.get(&node).cloned() else { return };
-        let names = MemberRecords { names: &host.own_names, ..MemberRecords::of_kept(&host) };
+        let Some(host) = self.zone.silent_hosts.get(&node).cloned() else {
+            return;
+        };
+        let names = MemberRecords {
+            names: &host.own_names,
+            ..MemberRecords::of_kept(&host)
+        };
         if is_served && self.zone.served_silent_hosts.insert(node).is_none() {
             self.replace_records(node, None, Some(names));
         } else if !is_served && self.zone.served_silent_hosts.remove(&node).is_some() {
@@ -121,13 +166,33 @@ impl ZoneEdit {
         if old.as_deref() == server.as_ref() {
             return;
         }
-        let before = old.as_ref().map(|old| (old.joined, member_records::name_server_records(&self.zone.settings, old)));
-        let after = server.as_ref().map(|new| (new.joined, member_records::name_server_records(&self.zone.settings, new)));
+        let before = old.as_ref().map(|old| {
+            (
+                old.joined,
+                member_records::name_server_records(&self.zone.settings, old),
+            )
+        });
+        let after = server.as_ref().map(|new| {
+            (
+                new.joined,
+                member_records::name_server_records(&self.zone.settings, new),
+            )
+        });
         let distance = &Distance::default();
         self.replace_records(
             node,
-            before.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, distance, names }),
-            after.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, distance, names }),
+            before.as_ref().map(|(joined, names)| MemberRecords {
+                joined: *joined,
+                readiness: Readiness::Ready,
+                distance,
+                names,
+            }),
+            after.as_ref().map(|(joined, names)| MemberRecords {
+                joined: *joined,
+                readiness: Readiness::Ready,
+                distance,
+                names,
+            }),
         );
         match server {
             Some(server) => self.zone.servers.insert(node, Arc::new(server)),
@@ -149,9 +214,14 @@ impl ZoneEdit {
     /// Returns the new zone.
     pub fn finish(mut self) -> Zone {
         self.update_silent_names();
-        let ZoneEdit { mut zone, changed_names } = self;
+        let ZoneEdit {
+            mut zone,
+            changed_names,
+        } = self;
         for key in changed_names {
-            let Some(entry) = zone.names.get_mut(&key) else { continue };
+            let Some(entry) = zone.names.get_mut(&key) else {
+                continue;
+            };
             let entry = Arc::make_mut(entry);
             for (loser, _) in entry.conflicts() {
                 zone.conflicts.remove(&(*loser, key.clone()));
@@ -172,9 +242,18 @@ impl ZoneEdit {
     }
 
     /// Replaces the records of a member, and remembers the names that change.
-    fn replace_records(&mut self, node: NodeId, before: Option<MemberRecords<'_>>, after: Option<MemberRecords<'_>>) {
+    fn replace_records(
+        &mut self,
+        node: NodeId,
+        before: Option<MemberRecords<'_>>,
+        after: Option<MemberRecords<'_>>,
+    ) {
         if let Some(before) = before {
-            for old in before.names.iter().filter(|old| !after.is_some_and(|after| after.contains(&before, old))) {
+            for old in before
+                .names
+                .iter()
+                .filter(|old| !after.is_some_and(|after| after.contains(&before, old)))
+            {
                 if let Some(entry) = self.zone.names.get_mut(&old.key) {
                     Arc::make_mut(entry).remove(before.contributor(node, old.source));
                 }
@@ -182,10 +261,21 @@ impl ZoneEdit {
             }
         }
         if let Some(after) = after {
-            for new in after.names.iter().filter(|new| !before.is_some_and(|before| before.contains(&after, new))) {
+            for new in after
+                .names
+                .iter()
+                .filter(|new| !before.is_some_and(|before| before.contains(&after, new)))
+            {
                 let entry = self.zone.names.entry(new.key.clone()).or_default();
-                let contribution = Contribution::new(after.contributor(node, new.source), after.standing(new.source), new.records.clone());
-                Arc::make_mut(entry).put(Contribution { distance: after.distance.clone(), ..contribution });
+                let contribution = Contribution::new(
+                    after.contributor(node, new.source),
+                    after.standing(new.source),
+                    new.records.clone(),
+                );
+                Arc::make_mut(entry).put(Contribution {
+                    distance: after.distance.clone(),
+                    ..contribution
+                });
                 self.changed_names.insert(new.key.clone());
             }
         }
@@ -204,15 +294,29 @@ struct MemberRecords<'a> {
 
 impl<'a> MemberRecords<'a> {
     fn of_host(host: &'a HostEntry) -> Self {
-        MemberRecords { joined: host.joined, readiness: host.readiness, distance: &host.distance, names: &host.name_records }
+        MemberRecords {
+            joined: host.joined,
+            readiness: host.readiness,
+            distance: &host.distance,
+            names: &host.name_records,
+        }
     }
 
     fn of_kept(host: &'a SilentEntry) -> Self {
-        MemberRecords { joined: host.joined, readiness: Readiness::Down, distance: &host.distance, names: &host.instances }
+        MemberRecords {
+            joined: host.joined,
+            readiness: Readiness::Down,
+            distance: &host.distance,
+            names: &host.instances,
+        }
     }
 
     fn contributor(&self, node: NodeId, source: RecordSource) -> Contributor {
-        Contributor { source, joined: self.joined, node }
+        Contributor {
+            source,
+            joined: self.joined,
+            node,
+        }
     }
 
     /// The standing of records from this source. The names of the host itself do not depend on its state.
@@ -220,15 +324,22 @@ impl<'a> MemberRecords<'a> {
         match source {
             RecordSource::Service(standing) => standing.on_host(self.readiness),
             RecordSource::KeptService(standing) => standing,
-            RecordSource::Dns | RecordSource::SilentHost => Standing::Healthy.on_host(self.readiness),
+            RecordSource::Dns | RecordSource::SilentHost => {
+                Standing::Healthy.on_host(self.readiness)
+            }
             RecordSource::NameServer | RecordSource::Host => Standing::Healthy,
         }
     }
 
     /// Whether these records include the `records` of `other`, with the same priority, standing and distance.
     fn contains(&self, other: &MemberRecords<'_>, records: &NameRecords) -> bool {
-        let same_rank = self.joined == other.joined && self.standing(records.source) == other.standing(records.source);
-        let index = self.names.binary_search_by(|own| (&own.key, own.source).cmp(&(&records.key, records.source)));
-        same_rank && self.distance == other.distance && index.is_ok_and(|index| self.names[index].records == records.records)
+        let same_rank = self.joined == other.joined
+            && self.standing(records.source) == other.standing(records.source);
+        let index = self
+            .names
+            .binary_search_by(|own| (&own.key, own.source).cmp(&(&records.key, records.source)));
+        same_rank
+            && self.distance == other.distance
+            && index.is_ok_and(|index| self.names[index].records == records.records)
     }
 }

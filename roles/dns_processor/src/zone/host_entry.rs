@@ -42,15 +42,34 @@ impl HostEntry {
     ) -> (Self, Vec<RejectedData>) {
         let mut rejected = Vec::new();
         let mut reject = |kind: SectionKind, reason| {
-            rejected.push(RejectedData { host: node, name: published.name.clone(), seq: published.seq, kind, reason });
+            rejected.push(RejectedData {
+                host: node,
+                name: published.name.clone(),
+                seq: published.seq,
+                kind,
+                reason,
+            });
         };
         let dns_name = member_records::host_name(settings, node, &published.name);
-        let host = active_section(&published, last.and_then(|last| last.host.clone()), &mut reject, |section| {
-            Ok(member_records::host_records(settings, &dns_name, &section))
-        });
+        let host = active_section(
+            &published,
+            last.and_then(|last| last.host.clone()),
+            &mut reject,
+            |section| Ok(member_records::host_records(settings, &dns_name, &section)),
+        );
         let (host, host_records) = host.unzip();
-        let addresses = host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default().addresses;
-        let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
+        let addresses = host
+            .as_ref()
+            .and_then(|body| HostSection::decode(body).ok())
+            .unwrap_or_default()
+            .addresses;
+        let (service, services) = active_section(
+            &published,
+            last.and_then(|last| last.service.clone()),
+            &mut reject,
+            Ok,
+        )
+        .unzip();
         let mut services: HostServices = services.unwrap_or_default();
         if context.has_old_results {
             services.outdate_results();
@@ -62,23 +81,41 @@ impl HostEntry {
         let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
         catalog.placement = context.placement;
         let needs_address = catalog.lacks_address();
-        let dns = active_section(&published, last.and_then(|last| last.dns.clone()), &mut reject, |section| {
-            member_records::dns_section_records(settings, &published.name, &section)
-        });
+        let dns = active_section(
+            &published,
+            last.and_then(|last| last.dns.clone()),
+            &mut reject,
+            |section| member_records::dns_section_records(settings, &published.name, &section),
+        );
         let (dns, dns_records) = dns.unzip();
         // No entries overwrite each other: each section has its own source.
         let mut all = service_records(settings, &dns_name, &catalog);
         let host_records = host_records.unwrap_or_default();
-        let named_node = if context.is_disputed { None } else { context.outside_node.as_ref() };
+        let named_node = if context.is_disputed {
+            None
+        } else {
+            context.outside_node.as_ref()
+        };
         // A name with dots could be below that of a host, where only that host may publish.
         let mut short_node = named_node.filter(|node| !node.name.contains('.'));
         if settings.consul_zones().next().is_some() {
-            let mut for_consul = service_records(settings, &dns_name, &with_rules_of_consul(&catalog, published.readiness, context.voter));
+            let mut for_consul = service_records(
+                settings,
+                &dns_name,
+                &with_rules_of_consul(&catalog, published.readiness, context.voter),
+            );
             for_consul.extend(host_records.clone());
-            for_consul.extend(named_node.into_iter().flat_map(|node| outside_node_records(settings, node)));
+            for_consul.extend(
+                named_node
+                    .into_iter()
+                    .flat_map(|node| outside_node_records(settings, node)),
+            );
             let datacenter = context.datacenter.as_deref();
             let copies = member_records::mirrored(settings, &for_consul, datacenter);
-            if let Some((_, apex)) = settings.consul_zones().find(|(zone, _)| zone == settings.cluster()) {
+            if let Some((_, apex)) = settings
+                .consul_zones()
+                .find(|(zone, _)| zone == settings.cluster())
+            {
                 all = for_consul;
                 if !settings.has_datacenter(apex, datacenter) {
                     all.clear();
@@ -88,10 +125,20 @@ impl HostEntry {
             all.extend(copies);
         }
         all.extend(host_records);
-        all.extend(short_node.into_iter().flat_map(|node| outside_node_records(settings, node)));
+        all.extend(
+            short_node
+                .into_iter()
+                .flat_map(|node| outside_node_records(settings, node)),
+        );
         all.extend(dns_records.into_iter().flatten());
         member_records::remove_unserved(&catalog.placement, &mut all);
-        let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
+        let PublishedHost {
+            name,
+            joined,
+            seq,
+            readiness,
+            sections: _,
+        } = published;
         (
             HostEntry {
                 name,
@@ -110,7 +157,11 @@ impl HostEntry {
     }
 
     pub(super) fn encoded_section(&self, kind: &SectionKind) -> Option<Bytes> {
-        let all = [(HostSection::kind(), &self.host), (HostServices::kind(), &self.service), (DnsSection::kind(), &self.dns)];
+        let all = [
+            (HostSection::kind(), &self.host),
+            (HostServices::kind(), &self.service),
+            (DnsSection::kind(), &self.dns),
+        ];
         all.into_iter().find(|(known, _)| known == kind)?.1.clone()
     }
 
@@ -136,7 +187,8 @@ fn active_section<S: Section, T>(
         Err(reason) => {
             reject(kind, reason);
             let last = last?;
-            let converted = convert(&last).expect("the section was valid before, with the same settings");
+            let converted =
+                convert(&last).expect("the section was valid before, with the same settings");
             Some((last, converted))
         }
     }

@@ -47,54 +47,88 @@ pub(crate) type RecordsByName = BTreeMap<(NameKey, RecordSource), Vec<Record>>;
 
 /// Converts collected records into a list that is sorted by name and source.
 pub(crate) fn into_name_records(records: RecordsByName) -> Vec<NameRecords> {
-    records.into_iter().map(|((key, source), records)| NameRecords { key, source, records: records.into() }).collect()
+    records
+        .into_iter()
+        .map(|((key, source), records)| NameRecords {
+            key,
+            source,
+            records: records.into(),
+        })
+        .collect()
 }
 
 /// The name of a member: `<name>.node.<cluster zone>`.
 pub(crate) fn node_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
-    name_below(settings, &["node", name.as_str()]).expect("a member's name is a label, and the cluster's zone leaves room for it")
+    name_below(settings, &["node", name.as_str()])
+        .expect("a member's name is a label, and the cluster's zone leaves room for it")
 }
 
 /// The name of a host outside the cluster: `<its address in hexadecimal>.addr.<cluster zone>`.
 pub(super) fn outside_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
-    name_below(settings, &["addr", name.as_str()]).expect("a name is a label, and the cluster's zone leaves room for it")
+    name_below(settings, &["addr", name.as_str()])
+        .expect("a name is a label, and the cluster's zone leaves room for it")
 }
 
 /// The name of a host with addresses.
 pub(crate) fn host_name(settings: &ZoneSettings, node: NodeId, name: &NodeName) -> DnsName {
-    if node.is_outside() { outside_name(settings, name) } else { node_name(settings, name) }
+    if node.is_outside() {
+        outside_name(settings, name)
+    } else {
+        node_name(settings, name)
+    }
 }
 
 /// The name of a name server: `<name>.ns.<cluster zone>`.
 pub(crate) fn server_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
-    name_below(settings, &["ns", name.as_str()]).expect("a member's name is a label, and the cluster's zone leaves room for it")
+    name_below(settings, &["ns", name.as_str()])
+        .expect("a member's name is a label, and the cluster's zone leaves room for it")
 }
 
 fn name_below(settings: &ZoneSettings, path: &[&str]) -> Result<DnsName, ParseNameError> {
-    path.iter().try_fold(settings.cluster().clone(), |name, label| name.child(label))
+    path.iter()
+        .try_fold(settings.cluster().clone(), |name, label| name.child(label))
 }
 
 /// The records of a name server: its addresses, and an NS record at the apex of every zone.
-pub(crate) fn name_server_records(settings: &ZoneSettings, server: &NameServer) -> Vec<NameRecords> {
+pub(crate) fn name_server_records(
+    settings: &ZoneSettings,
+    server: &NameServer,
+) -> Vec<NameRecords> {
     let name = server_name(settings, &server.name);
     let mut records = RecordsByName::new();
     for address in &server.addresses {
-        records.entry((name.key(), RecordSource::NameServer)).or_default().push(address_record(settings.ttl, *address));
+        records
+            .entry((name.key(), RecordSource::NameServer))
+            .or_default()
+            .push(address_record(settings.ttl, *address));
     }
     for zone in settings.zones() {
-        records.entry((zone.key(), RecordSource::NameServer)).or_default().push(Record::new(Rtype::NS, settings.ttl, name.wire()));
+        records
+            .entry((zone.key(), RecordSource::NameServer))
+            .or_default()
+            .push(Record::new(Rtype::NS, settings.ttl, name.wire()));
     }
     into_name_records(records)
 }
 
 /// The address records of a host, and a PTR record for each address in a served reverse zone.
-pub(crate) fn host_records(settings: &ZoneSettings, name: &DnsName, section: &HostSection) -> RecordsByName {
+pub(crate) fn host_records(
+    settings: &ZoneSettings,
+    name: &DnsName,
+    section: &HostSection,
+) -> RecordsByName {
     let mut records = RecordsByName::new();
     for address in &section.addresses {
-        records.entry((name.key(), RecordSource::Host)).or_default().push(address_record(settings.ttl, *address));
+        records
+            .entry((name.key(), RecordSource::Host))
+            .or_default()
+            .push(address_record(settings.ttl, *address));
         let reverse = reverse_name(*address).key();
         if settings.zone_of(reverse.as_slice()).is_some() {
-            records.entry((reverse, RecordSource::Host)).or_default().push(Record::new(Rtype::PTR, settings.ttl, name.wire()));
+            records
+                .entry((reverse, RecordSource::Host))
+                .or_default()
+                .push(Record::new(Rtype::PTR, settings.ttl, name.wire()));
         }
     }
     records
@@ -108,9 +142,14 @@ pub(super) fn outside_node_records(settings: &ZoneSettings, node: &OutsideNode) 
     });
     let record = match node.address.parse() {
         Ok(address) => Some(address_record(settings.ttl, address)),
-        Err(_) => DnsName::parse(&node.address).ok().map(|target| Record::new(Rtype::CNAME, settings.ttl, target.wire())),
+        Err(_) => DnsName::parse(&node.address)
+            .ok()
+            .map(|target| Record::new(Rtype::CNAME, settings.ttl, target.wire())),
     };
-    name.zip(record).map(|(name, record)| ((name.key(), RecordSource::Host), vec![record])).into_iter().collect()
+    name.zip(record)
+        .map(|(name, record)| ((name.key(), RecordSource::Host), vec![record]))
+        .into_iter()
+        .collect()
 }
 
 /// Removes the addresses of a host that the clients of this server must not get, and their reverse names.
@@ -118,7 +157,8 @@ pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName
     if !placement.is_on_other_ship && !placement.is_out_of_reach {
         return;
     }
-    let is_served = |address: Option<IpAddr>| address.is_none_or(|address| placement.serves(address));
+    let is_served =
+        |address: Option<IpAddr>| address.is_none_or(|address| placement.serves(address));
     records.retain(|(key, _), at_name| {
         at_name.retain(|record| is_served(address_in(record.rtype, &record.data)));
         !at_name.is_empty() && is_served(dns_names::reversed_address(&key.name().to_string()))
@@ -126,27 +166,43 @@ pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName
 }
 
 /// Copies of a host's names in the [mirrors](ZoneSettings::mirrors) of its datacenter. The targets of SRV records are in the mirror too.
-pub(crate) fn mirrored(settings: &ZoneSettings, records: &RecordsByName, datacenter: Option<&str>) -> RecordsByName {
+pub(crate) fn mirrored(
+    settings: &ZoneSettings,
+    records: &RecordsByName,
+    datacenter: Option<&str>,
+) -> RecordsByName {
     let mut copies = RecordsByName::new();
-    for (zone, apex) in settings.mirrors().filter(|(_, apex)| settings.has_datacenter(apex, datacenter)) {
-        let moved = |record: &Record| match record.data.strip_suffix(settings.cluster().wire()).filter(|_| record.rtype == Rtype::SRV) {
+    for (zone, apex) in settings
+        .mirrors()
+        .filter(|(_, apex)| settings.has_datacenter(apex, datacenter))
+    {
+        let moved = |record: &Record| match record
+            .data
+            .strip_suffix(settings.cluster().wire())
+            .filter(|_| record.rtype == Rtype::SRV)
+        {
             Some(start) if start.ends_with(b"\x04node") || start.ends_with(b"\x04addr") => {
                 Record::new(Rtype::SRV, record.ttl, [start, zone.wire()].concat())
             }
             _ => record.clone(),
         };
         let cluster = settings.cluster().key();
-        copies.extend(
-            records
-                .iter()
-                .filter_map(|((key, source), own)| Some(((key.moved(&cluster, apex)?, *source), own.iter().map(moved).collect()))),
-        );
+        copies.extend(records.iter().filter_map(|((key, source), own)| {
+            Some((
+                (key.moved(&cluster, apex)?, *source),
+                own.iter().map(moved).collect(),
+            ))
+        }));
     }
     copies
 }
 
 /// The records in the `dns` section of a host.
-pub(crate) fn dns_section_records(settings: &ZoneSettings, host: &NodeName, section: &DnsSection) -> Result<RecordsByName, RejectReason> {
+pub(crate) fn dns_section_records(
+    settings: &ZoneSettings,
+    host: &NodeName,
+    section: &DnsSection,
+) -> Result<RecordsByName, RejectReason> {
     let cluster_zone = settings.cluster().to_string();
     let mut records = RecordsByName::new();
     for record in &section.records {
@@ -166,7 +222,11 @@ pub(crate) fn dns_section_records(settings: &ZoneSettings, host: &NodeName, sect
         records.push(record);
         // The apex of a zone has an SOA record, so a CNAME is never valid there.
         let cname = records.iter().find(|record| record.rtype == Rtype::CNAME);
-        if cname.is_some_and(|cname| apex || records.iter().any(|other| other.rtype != cname.rtype || other.data != cname.data)) {
+        if cname.is_some_and(|cname| {
+            apex || records
+                .iter()
+                .any(|other| other.rtype != cname.rtype || other.data != cname.data)
+        }) {
             return Err(RejectReason::CnameBesideData { name });
         }
     }
@@ -178,7 +238,10 @@ fn parse_name(text: &str) -> Result<DnsName, RejectReason> {
 }
 
 fn invalid_name(text: &str, error: ParseNameError) -> RejectReason {
-    RejectReason::Name { text: text.to_owned(), error }
+    RejectReason::Name {
+        text: text.to_owned(),
+        error,
+    }
 }
 
 fn dns_record_data(record: &DnsRecord) -> Result<Record, RejectReason> {
@@ -188,10 +251,20 @@ fn dns_record_data(record: &DnsRecord) -> Result<Record, RejectReason> {
         RecordData::Aaaa(address) => Record::new(Rtype::AAAA, ttl, address.octets()),
         RecordData::Cname(target) => Record::new(Rtype::CNAME, ttl, parse_name(target)?.wire()),
         RecordData::Ptr(target) => Record::new(Rtype::PTR, ttl, parse_name(target)?.wire()),
-        RecordData::Srv { priority, weight, port, target } => Record::srv(ttl, *priority, *weight, *port, &parse_name(target)?),
-        RecordData::Mx { preference, exchange } => {
-            Record::new(Rtype::MX, ttl, [&preference.to_be_bytes(), parse_name(exchange)?.wire()].concat())
-        }
+        RecordData::Srv {
+            priority,
+            weight,
+            port,
+            target,
+        } => Record::srv(ttl, *priority, *weight, *port, &parse_name(target)?),
+        RecordData::Mx {
+            preference,
+            exchange,
+        } => Record::new(
+            Rtype::MX,
+            ttl,
+            [&preference.to_be_bytes(), parse_name(exchange)?.wire()].concat(),
+        ),
         RecordData::Txt(strings) => Record::new(Rtype::TXT, ttl, text(strings)),
     })
 }
@@ -199,7 +272,8 @@ fn dns_record_data(record: &DnsRecord) -> Result<Record, RejectReason> {
 /// Encodes the strings of a TXT record, each with its length byte (RFC 1035 section 3.3.14).
 fn text(strings: &[Vec<u8>]) -> Vec<u8> {
     let with_length = |string: &Vec<u8>| {
-        let length = u8::try_from(string.len()).expect("a valid section has strings of at most 255 bytes");
+        let length =
+            u8::try_from(string.len()).expect("a valid section has strings of at most 255 bytes");
         [&[length], &string[..]].concat()
     };
     strings.iter().flat_map(with_length).collect()

@@ -99,7 +99,10 @@ impl Zone {
     #[must_use]
     pub fn with_last_valid(mut self, last_valid_sections: &[LastValidSections]) -> Self {
         for host in last_valid_sections {
-            self.restored_hosts.insert(host.name.clone(), Arc::new(host.to_host_entry(&self.settings)));
+            self.restored_hosts.insert(
+                host.name.clone(),
+                Arc::new(host.to_host_entry(&self.settings)),
+            );
         }
         self
     }
@@ -107,19 +110,32 @@ impl Zone {
     /// The active sections of hosts that have published invalid ones since. They must be stored for the next start, since
     /// no other node has them. Usually there are none.
     pub fn last_valid_sections(&self) -> Vec<LastValidSections> {
-        let hosts_with_errors: BTreeSet<NodeId> = self.rejected_sections.keys().map(|(node, _)| *node).collect();
+        let hosts_with_errors: BTreeSet<NodeId> = self
+            .rejected_sections
+            .keys()
+            .map(|(node, _)| *node)
+            .collect();
         let hosts = hosts_with_errors.into_iter().filter_map(|node| {
             let kinds = self.rejected_kinds(node).map(|(_, kind)| kind);
             self.hosts.get(&node)?.last_valid_sections(kinds)
         });
         // A host whose config has not arrived yet may still need its restored sections.
         let awaited = self.restored_hosts.values().filter(|_| !self.complete);
-        let kinds = [HostSection::kind(), ServiceSection::kind(), DnsSection::kind()];
-        hosts.chain(awaited.filter_map(|host| host.last_valid_sections(kinds.iter()))).collect()
+        let kinds = [
+            HostSection::kind(),
+            ServiceSection::kind(),
+            DnsSection::kind(),
+        ];
+        hosts
+            .chain(awaited.filter_map(|host| host.last_valid_sections(kinds.iter())))
+            .collect()
     }
 
     fn rejected_kinds(&self, node: NodeId) -> impl Iterator<Item = &(NodeId, SectionKind)> {
-        self.rejected_sections.range((node, smallest_kind())..).map(|(key, _)| key).take_while(move |key| key.0 == node)
+        self.rejected_sections
+            .range((node, smallest_kind())..)
+            .map(|(key, _)| key)
+            .take_while(move |key| key.0 == node)
     }
 
     /// Starts a change. [`ZoneEdit::finish`] returns the new zone; this one stays the same.
@@ -159,10 +175,25 @@ impl Zone {
         let conflicts = self.conflicts.iter().filter_map(|((loser, key), winner)| {
             let host = self.hosts.get(loser)?;
             let winner_name = self.name_of(*winner)?.clone();
-            let reason = RejectReason::Conflict { name: key.name(), winner: *winner, winner_name };
-            Some(RejectedData { host: *loser, name: host.name.clone(), seq: host.seq, kind: DnsSection::kind(), reason })
+            let reason = RejectReason::Conflict {
+                name: key.name(),
+                winner: *winner,
+                winner_name,
+            };
+            Some(RejectedData {
+                host: *loser,
+                name: host.name.clone(),
+                seq: host.seq,
+                kind: DnsSection::kind(),
+                reason,
+            })
         });
-        let mut all: Vec<_> = self.rejected_sections.values().cloned().chain(conflicts).collect();
+        let mut all: Vec<_> = self
+            .rejected_sections
+            .values()
+            .cloned()
+            .chain(conflicts)
+            .collect();
         all.sort_by_key(|rejected| rejected.host);
         all
     }
@@ -179,7 +210,11 @@ impl Zone {
 
     /// The ids of all hosts and name servers in the zone.
     pub(crate) fn members(&self) -> impl Iterator<Item = NodeId> {
-        self.hosts.keys().chain(self.silent_hosts.keys()).chain(self.servers.keys()).copied()
+        self.hosts
+            .keys()
+            .chain(self.silent_hosts.keys())
+            .chain(self.servers.keys())
+            .copied()
     }
 
     /// The hosts that a zone of Consul lists as voters.
@@ -193,7 +228,10 @@ impl Zone {
     }
 
     fn host_named(&self, name: &NodeName) -> Option<&HostEntry> {
-        self.node_by_name.get(name).and_then(|node| self.hosts.get(node)).map(|host| &**host)
+        self.node_by_name
+            .get(name)
+            .and_then(|node| self.hosts.get(node))
+            .map(|host| &**host)
     }
 
     pub(crate) fn primary(&self) -> &DnsName {
@@ -212,26 +250,44 @@ impl Zone {
         let entry_at = |key: Vec<u8>| self.names.get(key.as_slice()).map(|entry| &**entry);
         match consul_names::service_key_of_short_name(apex, relative) {
             Some(service) => entry_at(service),
-            None => consul_names::host_keys_of_node(apex, relative).into_iter().filter_map(entry_at).find(|entry| entry.is_member()),
+            None => consul_names::host_keys_of_node(apex, relative)
+                .into_iter()
+                .filter_map(entry_at)
+                .find(|entry| entry.is_member()),
         }
     }
 
     /// Whether there are names below this one. Then the name exists, even without records (RFC 8020).
     pub(crate) fn has_below(&self, key: &[u8]) -> bool {
-        let has_below = |key: &[u8]| self.names.get_next(key).is_some_and(|(next, _)| next.as_slice().starts_with(key));
+        let has_below = |key: &[u8]| {
+            self.names
+                .get_next(key)
+                .is_some_and(|(next, _)| next.as_slice().starts_with(key))
+        };
         let of_short_name = || {
             let (apex, relative) = self.settings.split_in_consul_zone(key)?;
             consul_names::service_key_of_short_name(apex, relative)
         };
-        has_below(key) || self.settings.service_key_of_near(key).or_else(of_short_name).is_some_and(|service| has_below(&service))
+        has_below(key)
+            || self
+                .settings
+                .service_key_of_near(key)
+                .or_else(of_short_name)
+                .is_some_and(|service| has_below(&service))
     }
 }
 
 /// The name of the primary name server, which is the member that joined first.
 fn primary_of(settings: &ZoneSettings, servers: &OrdMap<NodeId, Arc<NameServer>>) -> DnsName {
-    match servers.iter().min_by_key(|(node, server)| (server.joined, **node)) {
+    match servers
+        .iter()
+        .min_by_key(|(node, server)| (server.joined, **node))
+    {
         Some((_, server)) => member_records::server_name(settings, &server.name),
-        None => settings.cluster().child("ns").expect("the cluster's zone leaves room for a short label"),
+        None => settings
+            .cluster()
+            .child("ns")
+            .expect("the cluster's zone leaves room for a short label"),
     }
 }
 

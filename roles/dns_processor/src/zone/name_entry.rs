@@ -38,14 +38,20 @@ impl NameEntry {
 
     /// The silent hosts that have kept instances at this name.
     pub(crate) fn silent_hosts(&self) -> impl Iterator<Item = NodeId> {
-        let contributors = self.contributions.iter().map(|contribution| contribution.contributor);
-        contributors.filter(|contributor| matches!(contributor.source, RecordSource::KeptService(_))).map(|contributor| contributor.node)
+        let contributors = self
+            .contributions
+            .iter()
+            .map(|contribution| contribution.contributor);
+        contributors
+            .filter(|contributor| matches!(contributor.source, RecordSource::KeptService(_)))
+            .map(|contributor| contributor.node)
     }
 
     /// Whether this is a name of a service, and answers have its kept instances from this source.
     pub(crate) fn serves_kept(&self, source: RecordSource) -> bool {
         let has_instances = TypeSet::of_type(Rtype::SRV).is_subset_of(self.contributions.types());
-        has_instances && matches!(source, RecordSource::KeptService(standing) if self.contributions.serves(standing))
+        has_instances
+            && matches!(source, RecordSource::KeptService(standing) if self.contributions.serves(standing))
     }
 
     /// Whether there are no contributions.
@@ -62,25 +68,39 @@ impl NameEntry {
         let cname = exclusive_cname(first);
         let winner = first.contributor.node;
         // A name with the addresses or the PTR record of hosts belongs to these hosts.
-        let hosts = self.contributions.iter().map(|other| other.contributor).take_while(|other| other.source == RecordSource::Host);
+        let hosts = self
+            .contributions
+            .iter()
+            .map(|other| other.contributor)
+            .take_while(|other| other.source == RecordSource::Host);
         let owners: BTreeSet<NodeId> = hosts.map(|host| host.node).collect();
-        let has_conflict =
-            |other: &&Contribution| exclusive_cname(other) != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
+        let has_conflict = |other: &&Contribution| {
+            exclusive_cname(other) != cname
+                || !(owners.is_empty() || owners.contains(&other.contributor.node))
+        };
         // An instance meets a host only at the name of their common address, where both have the same record.
-        let losers = self.contributions.iter().filter(has_conflict).filter(|other| !other.is_instance());
+        let losers = self
+            .contributions
+            .iter()
+            .filter(has_conflict)
+            .filter(|other| !other.is_instance());
         let losers = losers.filter(|other| other.contributor.source != RecordSource::SilentHost);
         let conflicts = match self.contributions.has_cname() || !owners.is_empty() {
-            true => losers.map(|other| (other.contributor.node, winner)).collect(),
+            true => losers
+                .map(|other| (other.contributor.node, winner))
+                .collect(),
             false => Box::default(),
         };
         let is_active = |contribution: &&Contribution| {
-            !has_conflict(contribution) && (self.contributions.serves(contribution.standing) || !contribution.is_instance())
+            !has_conflict(contribution)
+                && (self.contributions.serves(contribution.standing) || !contribution.is_instance())
         };
         let active = || self.contributions.iter().filter(is_active);
         // The addresses of several hosts at one name are alternatives, like the instances of a service. Other records are not.
         let best_addresses = [Rtype::A, Rtype::AAAA].map(|rtype| {
-            let with_type =
-                active().take_while(|other| !other.is_instance()).filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
+            let with_type = active()
+                .take_while(|other| !other.is_instance())
+                .filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
             (rtype, with_type.map(|other| other.standing).min())
         });
         let uses_host_names = self.contributions.has_cname() && !has_address(active());
@@ -89,14 +109,20 @@ impl NameEntry {
                 return uses_host_names;
             }
             !owners.is_empty()
-                || best_addresses.iter().all(|(of, best)| *of != record.rtype || best.is_none_or(|best| contribution.standing == best))
+                || best_addresses.iter().all(|(of, best)| {
+                    *of != record.rtype || best.is_none_or(|best| contribution.standing == best)
+                })
         };
         let builders = collect_records(active(), self.contributions.types(), is_used);
         self.oversized = builders.iter().any(RrSetBuilder::is_full);
         self.record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
         self.conflicts = conflicts;
         self.is_service = first.is_instance();
-        self.near = if self.is_service && self.contributions.has_distant() { self.nearest_of(active().collect()) } else { None };
+        self.near = if self.is_service && self.contributions.has_distant() {
+            self.nearest_of(active().collect())
+        } else {
+            None
+        };
     }
 
     fn nearest_of(&self, active: Vec<&Contribution>) -> Option<Arc<NameEntry>> {
@@ -106,10 +132,15 @@ impl NameEntry {
             return None;
         }
         let uses_host_names = !has_address(near.iter().copied());
-        let is_used = |_: &Contribution, record: &Record| record.rtype != Rtype::CNAME || uses_host_names;
+        let is_used =
+            |_: &Contribution, record: &Record| record.rtype != Rtype::CNAME || uses_host_names;
         let builders = collect_records(near.iter().copied(), self.contributions.types(), is_used);
         let record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
-        Some(Arc::new(NameEntry { record_sets, is_service: true, ..NameEntry::default() }))
+        Some(Arc::new(NameEntry {
+            record_sets,
+            is_service: true,
+            ..NameEntry::default()
+        }))
     }
 
     /// The answers for the same service below `near`.
@@ -129,14 +160,18 @@ impl NameEntry {
 
     /// The host names of a service's instances, as CNAME records. `None` if an instance has an IP address.
     pub(crate) fn host_names(&self) -> Option<&RrSet> {
-        if self.is_service { self.set(Rtype::CNAME) } else { None }
+        if self.is_service {
+            self.set(Rtype::CNAME)
+        } else {
+            None
+        }
     }
 
     /// Whether this is the name of a member of the cluster.
     pub(crate) fn is_member(&self) -> bool {
-        self.contributions
-            .first()
-            .is_some_and(|first| first.contributor.source == RecordSource::Host && !first.contributor.node.is_outside())
+        self.contributions.first().is_some_and(|first| {
+            first.contributor.source == RecordSource::Host && !first.contributor.node.is_outside()
+        })
     }
 
     /// All record sets, sorted by type.
@@ -162,7 +197,11 @@ fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
 
 /// Whether one of the instances has an IP address.
 fn has_address<'c>(mut instances: impl Iterator<Item = &'c Contribution>) -> bool {
-    instances.any(|instance| [Rtype::A, Rtype::AAAA].into_iter().any(|rtype| TypeSet::of_type(rtype).is_subset_of(instance.types)))
+    instances.any(|instance| {
+        [Rtype::A, Rtype::AAAA]
+            .into_iter()
+            .any(|rtype| TypeSet::of_type(rtype).is_subset_of(instance.types))
+    })
 }
 
 /// Groups records by type. `types` contains all types that occur, so that this can stop when every set is full.
@@ -180,11 +219,18 @@ fn collect_records<'c>(
         if contribution.types.is_subset_of(full_types) {
             continue;
         }
-        for record in contribution.records.iter().filter(|record| is_used(contribution, record)) {
-            let at = record_sets.iter().position(|set| set.rtype() == record.rtype).unwrap_or_else(|| {
-                record_sets.push(RrSetBuilder::new(record.rtype));
-                record_sets.len() - 1
-            });
+        for record in contribution
+            .records
+            .iter()
+            .filter(|record| is_used(contribution, record))
+        {
+            let at = record_sets
+                .iter()
+                .position(|set| set.rtype() == record.rtype)
+                .unwrap_or_else(|| {
+                    record_sets.push(RrSetBuilder::new(record.rtype));
+                    record_sets.len() - 1
+                });
             record_sets[at].add(record);
             let types = TypeSet::of_type(record.rtype);
             if record_sets[at].is_full() && types.is_single_type() {

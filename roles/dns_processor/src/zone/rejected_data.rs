@@ -53,7 +53,9 @@ pub enum RejectReason {
         name: DnsName,
     },
     /// The settings of this server allow only other hosts to publish at this name.
-    #[error("this host may not publish {name}; remove the record, or add the host in `roles.dns_processor.publishers`")]
+    #[error(
+        "this host may not publish {name}; remove the record, or add the host in `roles.dns_processor.publishers`"
+    )]
     NotAllowed {
         /// The name of the record.
         name: DnsName,

@@ -9,7 +9,10 @@ use crate::dns_name::DnsName;
 
 /// The names of all private reverse zones.
 pub(crate) fn private_zones() -> Vec<DnsName> {
-    PRIVATE_REVERSE_ZONES.iter().map(|zone| DnsName::parse(zone).expect("the zones of RFC 6303 are names")).collect()
+    PRIVATE_REVERSE_ZONES
+        .iter()
+        .map(|zone| DnsName::parse(zone).expect("the zones of RFC 6303 are names"))
+        .collect()
 }
 
 /// The name of the PTR records of an address (RFC 1035 section 3.5, RFC 3596 section 2.5).
@@ -38,7 +41,10 @@ mod tests {
 
     #[test]
     fn reverse_names_follow_rfc_1035_and_rfc_3596() {
-        assert_eq!(reverse_name(IpAddr::from([10, 0, 0, 11])).to_string(), "11.0.0.10.in-addr.arpa.");
+        assert_eq!(
+            reverse_name(IpAddr::from([10, 0, 0, 11])).to_string(),
+            "11.0.0.10.in-addr.arpa."
+        );
         let v6 = reverse_name("fd00::11".parse().expect("an address")).to_string();
         assert_eq!(v6, format!("1.1.{}0.0.d.f.ip6.arpa.", "0.".repeat(26)));
     }

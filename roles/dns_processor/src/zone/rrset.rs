@@ -24,7 +24,11 @@ pub(crate) struct Record {
 
 impl Record {
     pub(crate) fn new(rtype: Rtype, ttl: u32, data: impl Into<Arc<[u8]>>) -> Self {
-        Record { rtype, ttl, data: data.into() }
+        Record {
+            rtype,
+            ttl,
+            data: data.into(),
+        }
     }
 
     /// Creates an SRV record (RFC 2782).
@@ -78,7 +82,14 @@ pub(crate) struct RrSetBuilder<'r> {
 impl<'r> RrSetBuilder<'r> {
     /// Creates an empty set.
     pub(crate) fn new(rtype: Rtype) -> Self {
-        RrSetBuilder { rtype, ttl: u32::MAX, is_full: false, data: Vec::new(), sorted_count: 0, wire_size: 0 }
+        RrSetBuilder {
+            rtype,
+            ttl: u32::MAX,
+            is_full: false,
+            data: Vec::new(),
+            sorted_count: 0,
+            wire_size: 0,
+        }
     }
 
     pub(crate) fn rtype(&self) -> Rtype {
@@ -98,7 +109,10 @@ impl<'r> RrSetBuilder<'r> {
         let ttl = self.ttl;
         // All records of a set have the same TTL (RFC 2181 section 5.2). The lowest one is used.
         self.ttl = ttl.min(record.ttl);
-        if self.data[..self.sorted_count].binary_search(&&record.data[..]).is_ok() {
+        if self.data[..self.sorted_count]
+            .binary_search(&&record.data[..])
+            .is_ok()
+        {
             return;
         }
         self.data.push(&record.data);
@@ -133,7 +147,11 @@ impl<'r> RrSetBuilder<'r> {
             wire.extend_from_slice(&(data.len() as u16).to_be_bytes());
             wire.extend_from_slice(data);
         }
-        RrSet { rtype: self.rtype, count: self.data.len() as u16, wire: wire.into() }
+        RrSet {
+            rtype: self.rtype,
+            count: self.data.len() as u16,
+            wire: wire.into(),
+        }
     }
 }
 
@@ -145,7 +163,10 @@ fn wire_size(data: &[u8]) -> usize {
 impl RrSet {
     /// The set of those addresses that have the type `rtype`. `None` if there are none.
     pub(crate) fn of_addresses(rtype: Rtype, ttl: u32, addresses: &[IpAddr]) -> Option<RrSet> {
-        let records: Vec<Record> = addresses.iter().map(|address| address_record(ttl, *address)).collect();
+        let records: Vec<Record> = addresses
+            .iter()
+            .map(|address| address_record(ttl, *address))
+            .collect();
         let mut builder = RrSetBuilder::new(rtype);
         for record in records.iter().filter(|record| record.rtype == rtype) {
             builder.add(record);
@@ -181,8 +202,13 @@ impl RrSet {
         let offset = match self.rtype {
             _ if first == 0 => 0,
             // All addresses of one type have the same size.
-            Rtype::A | Rtype::AAAA => self.wire.len() / usize::from(self.count) * usize::from(first),
-            _ => records(&self.wire).take(first.into()).map(<[u8]>::len).sum(),
+            Rtype::A | Rtype::AAAA => {
+                self.wire.len() / usize::from(self.count) * usize::from(first)
+            }
+            _ => records(&self.wire)
+                .take(first.into())
+                .map(<[u8]>::len)
+                .sum(),
         };
         let (before, after) = self.wire.split_at(offset);
         records(after).chain(records(before))
@@ -206,13 +232,23 @@ mod tests {
 
     #[test]
     fn records_can_start_at_any_index() {
-        for (rtype, data) in [(Rtype::A, [&[1; 4][..], &[2; 4], &[3; 4]]), (Rtype::TXT, [&[1][..], &[2; 9], &[3; 4]])] {
+        for (rtype, data) in [
+            (Rtype::A, [&[1; 4][..], &[2; 4], &[3; 4]]),
+            (Rtype::TXT, [&[1][..], &[2; 9], &[3; 4]]),
+        ] {
             let records = data.map(|data| Record::new(rtype, 5, data));
             let mut builder = RrSetBuilder::new(rtype);
             records.iter().for_each(|record| builder.add(record));
             let set = builder.finish();
-            let order = |first| set.records_from(first).map(|record| record[RECORD_HEADER]).collect::<Vec<_>>();
-            assert_eq!([order(0), order(1), order(2)], [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
+            let order = |first| {
+                set.records_from(first)
+                    .map(|record| record[RECORD_HEADER])
+                    .collect::<Vec<_>>()
+            };
+            assert_eq!(
+                [order(0), order(1), order(2)],
+                [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+            );
         }
     }
 }

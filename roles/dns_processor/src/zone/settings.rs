@@ -18,7 +18,9 @@ const MAX_CLUSTER_ZONE: usize = 100;
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SettingsError {
     /// The list of zones is empty.
-    #[error("no zone is configured; give at least the zone of the cluster, for example {DEFAULT_ZONE}")]
+    #[error(
+        "no zone is configured; give at least the zone of the cluster, for example {DEFAULT_ZONE}"
+    )]
     NoZone,
     /// A zone is not a valid name.
     #[error("invalid zone {zone:?}: {error}")]
@@ -29,10 +31,14 @@ pub enum SettingsError {
         error: ParseNameError,
     },
     /// A zone is the root, so that the server would answer for all names.
-    #[error("the root zone cannot be served; give the zone of this cluster, for example {DEFAULT_ZONE}")]
+    #[error(
+        "the root zone cannot be served; give the zone of this cluster, for example {DEFAULT_ZONE}"
+    )]
     Root,
     /// The name of the cluster's zone is too long for the names below it.
-    #[error("the cluster's zone {zone} is too long; it can have at most {MAX_CLUSTER_ZONE} bytes, since service names are below it")]
+    #[error(
+        "the cluster's zone {zone} is too long; it can have at most {MAX_CLUSTER_ZONE} bytes, since service names are below it"
+    )]
     ClusterZoneTooLong {
         /// The name of the zone.
         zone: DnsName,
@@ -70,7 +76,12 @@ impl ZoneSettings {
         let mut names = Vec::with_capacity(zones.len());
         for zone in zones {
             let zone = zone.as_ref();
-            names.push(DnsName::parse(zone).map_err(|error| SettingsError::InvalidName { zone: zone.to_owned(), error })?);
+            names.push(
+                DnsName::parse(zone).map_err(|error| SettingsError::InvalidName {
+                    zone: zone.to_owned(),
+                    error,
+                })?,
+            );
         }
         let cluster = names.first().cloned().ok_or(SettingsError::NoZone)?;
         if names.iter().any(|name| name.wire() == [0]) {
@@ -81,15 +92,29 @@ impl ZoneSettings {
         }
         names.extend(private_zones());
         let zones = longest_first(names);
-        Ok(ZoneSettings { ttl: 5, negative_ttl: 5, cluster, zones, publishers: Vec::new(), datacenters: Datacenters::default() })
+        Ok(ZoneSettings {
+            ttl: 5,
+            negative_ttl: 5,
+            cluster,
+            zones,
+            publishers: Vec::new(),
+            datacenters: Datacenters::default(),
+        })
     }
 
     /// Adds a zone for each datacenter: `oslo.consul.` beside `consul.`.
     pub(crate) fn with_datacenters(mut self, datacenters: Datacenters) -> Self {
         self.datacenters = datacenters;
         let mut names: Vec<DnsName> = self.zones().cloned().collect();
-        for (domain, _) in self.consul_zones().filter(|(_, apex)| self.datacenter_of(apex).is_none()) {
-            names.extend(self.datacenters.sites().filter_map(|(_, datacenter)| domain.child(&datacenter.name).ok()));
+        for (domain, _) in self
+            .consul_zones()
+            .filter(|(_, apex)| self.datacenter_of(apex).is_none())
+        {
+            names.extend(
+                self.datacenters
+                    .sites()
+                    .filter_map(|(_, datacenter)| domain.child(&datacenter.name).ok()),
+            );
         }
         self.zones = longest_first(names);
         self
@@ -98,7 +123,12 @@ impl ZoneSettings {
     /// The datacenter that the first label of a zone names.
     fn datacenter_of(&self, apex: &NameKey) -> Option<&str> {
         let label = labels(apex.as_slice()).skip(1).last()?;
-        Some(&self.datacenters.find(str::from_utf8(&label[1..]).ok()?)?.name)
+        Some(
+            &self
+                .datacenters
+                .find(str::from_utf8(&label[1..]).ok()?)?
+                .name,
+        )
     }
 
     /// Whether a zone of Consul has the hosts of this datacenter.
@@ -121,7 +151,10 @@ impl ZoneSettings {
 
     /// Whether a host may publish records at this absolute name.
     pub(crate) fn can_publish(&self, host: &NodeName, name: &str) -> bool {
-        self.publishers.iter().find(|rules| rules.covers(name)).is_none_or(|rules| rules.allows(host, name))
+        self.publishers
+            .iter()
+            .find(|rules| rules.covers(name))
+            .is_none_or(|rules| rules.allows(host, name))
     }
 
     /// The zone of the cluster, which contains the names of nodes and services.
@@ -131,17 +164,22 @@ impl ZoneSettings {
 
     /// The further zones that have the names of nodes and services: `consul.`, and those below it, such as `dc1.consul.`.
     pub(crate) fn mirrors(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
-        self.consul_zones().filter(|(zone, _)| *zone != self.cluster)
+        self.consul_zones()
+            .filter(|(zone, _)| *zone != self.cluster)
     }
 
     /// The [mirrors](Self::mirrors), and the cluster's zone if that has such a name.
     pub(crate) fn consul_zones(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
-        self.zones.iter().filter(|(zone, key)| key.as_slice().starts_with(b"\x06consul") && zone.wire().len() <= MAX_CLUSTER_ZONE)
+        self.zones.iter().filter(|(zone, key)| {
+            key.as_slice().starts_with(b"\x06consul") && zone.wire().len() <= MAX_CLUSTER_ZONE
+        })
     }
 
     /// Splits the key of a name into that of its zone and the rest. `None` if that is not a zone of Consul.
     pub(crate) fn split_in_consul_zone<'k>(&self, key: &'k [u8]) -> Option<(&'k [u8], &'k [u8])> {
-        let (_, apex) = self.consul_zones().find(|(_, apex)| key.starts_with(apex.as_slice()))?;
+        let (_, apex) = self
+            .consul_zones()
+            .find(|(_, apex)| key.starts_with(apex.as_slice()))?;
         Some(key.split_at(apex.as_slice().len()))
     }
 
@@ -151,7 +189,8 @@ impl ZoneSettings {
         // A key has no root label.
         let (apex, relative) = key.split_at(zone.wire().len() - 1);
         let service = relative.strip_prefix(b"\x04near")?;
-        let has_services = *zone == self.cluster || self.mirrors().any(|(mirror, _)| mirror == zone);
+        let has_services =
+            *zone == self.cluster || self.mirrors().any(|(mirror, _)| mirror == zone);
         has_services.then(|| [apex, b"\x07service", service].concat())
     }
 
@@ -162,7 +201,10 @@ impl ZoneSettings {
 
     /// The closest zone that contains the name `key`, and whether the name is its apex.
     pub(crate) fn zone_of(&self, key: &[u8]) -> Option<(&DnsName, bool)> {
-        let (name, apex) = self.zones.iter().find(|(_, zone)| key.starts_with(zone.as_slice()))?;
+        let (name, apex) = self
+            .zones
+            .iter()
+            .find(|(_, zone)| key.starts_with(zone.as_slice()))?;
         Some((name, apex.as_slice().len() == key.len()))
     }
 }
@@ -170,5 +212,8 @@ impl ZoneSettings {
 fn longest_first(mut names: Vec<DnsName>) -> Vec<(DnsName, NameKey)> {
     names.sort_by(|a, b| b.wire().len().cmp(&a.wire().len()).then_with(|| a.cmp(b)));
     names.dedup();
-    names.into_iter().map(|name| (name.clone(), name.key())).collect()
+    names
+        .into_iter()
+        .map(|name| (name.clone(), name.key()))
+        .collect()
 }

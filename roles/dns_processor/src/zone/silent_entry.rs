@@ -9,7 +9,9 @@ use hivemind_sections::{DnsSection, RecordData, Section as _};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 
-use super::member_records::{NameRecords, RecordSource, RecordsByName, dns_section_records, into_name_records, node_name};
+use super::member_records::{
+    NameRecords, RecordSource, RecordsByName, dns_section_records, into_name_records, node_name,
+};
 use super::rrset::address_record;
 use super::service_records::instance_records;
 use super::settings::ZoneSettings;
@@ -29,14 +31,24 @@ impl SilentEntry {
         let silent = SilentHost::of(view.into(), node)?;
         let kept = silent.kept(view);
         // Clients of Consul expect that an instance fails with its agent.
-        if kept.is_empty() || settings.consul_zones().any(|(zone, _)| zone == settings.cluster()) {
+        if kept.is_empty()
+            || settings
+                .consul_zones()
+                .any(|(zone, _)| zone == settings.cluster())
+        {
             return None;
         }
         let host = &silent.last_heard;
         let name = node_name(settings, &host.name);
-        let instances = kept.into_iter().map(|(standing, instance)| (RecordSource::KeptService(standing), instance));
+        let instances = kept
+            .into_iter()
+            .map(|(standing, instance)| (RecordSource::KeptService(standing), instance));
         let mut own_names = aliases_of_services(settings, &silent).unwrap_or_default();
-        let addresses: Vec<_> = host.usable_addresses().into_iter().map(|address| address_record(settings.ttl, address)).collect();
+        let addresses: Vec<_> = host
+            .usable_addresses()
+            .into_iter()
+            .map(|address| address_record(settings.ttl, address))
+            .collect();
         if !addresses.is_empty() {
             own_names.insert((name.key(), RecordSource::SilentHost), addresses);
         }
@@ -54,7 +66,14 @@ fn aliases_of_services(settings: &ZoneSettings, host: &SilentHost) -> Option<Rec
     let mut section = DnsSection::of(&host.config.as_ref()?.config)?;
     let suffixes = ["service", "near"].map(|label| format!(".{label}.{}", settings.cluster()));
     let is_service = |name: &str| suffixes.iter().any(|suffix| name.ends_with(suffix));
-    section.records.retain(|record| matches!(&record.data, RecordData::Cname(target) if is_service(target)));
+    section
+        .records
+        .retain(|record| matches!(&record.data, RecordData::Cname(target) if is_service(target)));
     let records = dns_section_records(settings, &host.last_heard.name, &section).ok()?;
-    Some(records.into_iter().map(|((key, _), records)| ((key, RecordSource::SilentHost), records)).collect())
+    Some(
+        records
+            .into_iter()
+            .map(|((key, _), records)| ((key, RecordSource::SilentHost), records))
+            .collect(),
+    )
 }

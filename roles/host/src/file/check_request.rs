@@ -23,37 +23,68 @@ const MAX_REQUEST_BODY: usize = 16 << 10;
 /// Whether the method is known, and the body and each header would be valid in a host file.
 #[cfg(feature = "io")]
 pub(crate) fn is_valid(probe: &UrlProbe) -> bool {
-    let is_header = |(name, value): (&String, &String)| is_name(name) && !is_framing(name) && is_value(name, value);
-    let has_valid_headers = probe.headers.len() <= MAX_HEADERS && probe.headers.iter().all(is_header);
-    METHODS.contains(&probe.method()) && has_valid_headers && probe.request_body.len() <= MAX_REQUEST_BODY
+    let is_header = |(name, value): (&String, &String)| {
+        is_name(name) && !is_framing(name) && is_value(name, value)
+    };
+    let has_valid_headers =
+        probe.headers.len() <= MAX_HEADERS && probe.headers.iter().all(is_header);
+    METHODS.contains(&probe.method())
+        && has_valid_headers
+        && probe.request_body.len() <= MAX_REQUEST_BODY
 }
 
 /// Reads the options, as a probe without a URL. Invalid ones are errors, and are left out.
 pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> UrlProbe {
     let mut probe = UrlProbe::default();
-    probe.method = table.optional("check_method").and_then(|field| read_method(&field, errors)).map(str::to_owned);
-    let headers = table.optional("check_headers").map(|field| read_headers(&field, errors)).unwrap_or_default();
-    probe.headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    probe.body = table.optional("check_body").and_then(|field| field.text(MAX_BODY, "`check_body = \"ready\"`", errors));
+    probe.method = table
+        .optional("check_method")
+        .and_then(|field| read_method(&field, errors))
+        .map(str::to_owned);
+    let headers = table
+        .optional("check_headers")
+        .map(|field| read_headers(&field, errors))
+        .unwrap_or_default();
+    probe.headers = headers
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect();
+    probe.body = table
+        .optional("check_body")
+        .and_then(|field| field.text(MAX_BODY, "`check_body = \"ready\"`", errors));
     if let Some(field) = table.optional("check_request_body") {
-        probe.request_body = field.text(MAX_REQUEST_BODY, "`check_request_body = \"{}\"`", errors).unwrap_or_default();
+        probe.request_body = field
+            .text(MAX_REQUEST_BODY, "`check_request_body = \"{}\"`", errors)
+            .unwrap_or_default();
     }
-    let follows = table.optional("check_follow_redirects").and_then(|field| field.boolean("`check_follow_redirects = true`", errors));
+    let follows = table
+        .optional("check_follow_redirects")
+        .and_then(|field| field.boolean("`check_follow_redirects = true`", errors));
     if follows == Some(true) {
         probe.redirects = Redirects::Follow;
     }
     if probe.method() == "HEAD" && probe.body.is_some() {
-        table.error("check_body", FileProblem::WrongKindOfCheck { expected: "methods whose answers have a body" }, errors);
+        table.error(
+            "check_body",
+            FileProblem::WrongKindOfCheck {
+                expected: "methods whose answers have a body",
+            },
+            errors,
+        );
     }
     probe
 }
 
 fn is_name(name: &str) -> bool {
-    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
+    !name.is_empty()
+        && name
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
 }
 
 fn is_framing(name: &str) -> bool {
-    FRAMING_HEADERS.iter().any(|framing| framing.eq_ignore_ascii_case(name))
+    FRAMING_HEADERS
+        .iter()
+        .any(|framing| framing.eq_ignore_ascii_case(name))
 }
 
 fn is_value(name: &str, value: &str) -> bool {
@@ -62,9 +93,14 @@ fn is_value(name: &str, value: &str) -> bool {
 
 fn read_method(field: &Field<'_>, errors: &mut ErrorList) -> Option<&'static str> {
     let text = field.string("`check_method = \"HEAD\"`", errors)?;
-    let method = METHODS.into_iter().find(|method| method.eq_ignore_ascii_case(text));
+    let method = METHODS
+        .into_iter()
+        .find(|method| method.eq_ignore_ascii_case(text));
     if method.is_none() {
-        let (found, known) = (text.chars().take(32).collect(), "GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
+        let (found, known) = (
+            text.chars().take(32).collect(),
+            "GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS",
+        );
         field.error(FileProblem::UnknownValue { found, known }, errors);
     }
     method
@@ -77,7 +113,13 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
         return Vec::new();
     };
     if table.len() > MAX_HEADERS {
-        field.error(FileProblem::TooManyEntries { count: table.len(), max: MAX_HEADERS }, errors);
+        field.error(
+            FileProblem::TooManyEntries {
+                count: table.len(),
+                max: MAX_HEADERS,
+            },
+            errors,
+        );
     }
     let mut headers = Vec::new();
     for (name, value) in table {
@@ -85,7 +127,12 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
         let known = match value.filter(|value| is_value(name, value)) {
             _ if !is_name(name) => "a name of letters, digits, `-` and `_`",
             _ if is_framing(name) => "another header: the daemon sets this one",
-            _ if headers.iter().any(|(earlier, _): &(&str, _)| earlier.eq_ignore_ascii_case(name)) => "each name only once",
+            _ if headers
+                .iter()
+                .any(|(earlier, _): &(&str, _)| earlier.eq_ignore_ascii_case(name)) =>
+            {
+                "each name only once"
+            }
             // The error does not repeat the value, which may be a password.
             None => "a value of one line in quotes, with at most 4,096 bytes",
             Some(value) => {
@@ -93,7 +140,13 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
                 continue;
             }
         };
-        field.error(FileProblem::UnknownValue { found: name.chars().take(64).collect(), known }, errors);
+        field.error(
+            FileProblem::UnknownValue {
+                found: name.chars().take(64).collect(),
+                known,
+            },
+            errors,
+        );
     }
     headers
 }

@@ -14,23 +14,39 @@ const EXAMPLE: &str = "`[[service.checks]]` with `check = \"tcp://127.0.0.1:8080
 const MAX_TEXT: usize = 256;
 
 /// Reads the checks of a service, in any of their forms. Invalid ones are errors, and are left out.
-pub(super) fn read(table: &TableReader<'_>, service: &ServiceEntry, errors: &mut ErrorList) -> Vec<(CheckKey, CheckSpec)> {
+pub(super) fn read(
+    table: &TableReader<'_>,
+    service: &ServiceEntry,
+    errors: &mut ErrorList,
+) -> Vec<(CheckKey, CheckSpec)> {
     let has_tables = |list: &Field<'_>| matches!(list.value, DeValue::Array(all) if all.iter().any(|one| one.get_ref().is_table()));
     let Some(list) = table.optional("checks").filter(has_tables) else {
         return health_check::read(table, service, errors);
     };
-    let options: Vec<&str> = health_check::KEYS.into_iter().filter(|key| *key != "checks").collect();
+    let options: Vec<&str> = health_check::KEYS
+        .into_iter()
+        .filter(|key| *key != "checks")
+        .collect();
     for field in options.iter().filter_map(|key| table.optional(key)) {
-        field.error(FileProblem::WrongKindOfCheck { expected: "each table of `checks`, if it has tables" }, errors);
+        field.error(
+            FileProblem::WrongKindOfCheck {
+                expected: "each table of `checks`, if it has tables",
+            },
+            errors,
+        );
     }
     let known = [&options[..], &["id", "name"]].concat();
     let mut checks: Vec<(CheckKey, CheckSpec)> = Vec::new();
     for (number, entry) in (1..).zip(list.entries(MAX_CHECKS, EXAMPLE, errors)) {
-        let Some(own) = entry.table(&known, EXAMPLE, errors) else { continue };
+        let Some(own) = entry.table(&known, EXAMPLE, errors) else {
+            continue;
+        };
         if options.iter().all(|key| own.optional(key).is_none()) {
             own.required("check", EXAMPLE, errors);
         }
-        let Some((_, mut check)) = health_check::read(&own, service, errors).pop() else { continue };
+        let Some((_, mut check)) = health_check::read(&own, service, errors).pop() else {
+            continue;
+        };
         let mut key = CheckKey::numbered(service.key(), number);
         if let Some(id) = read_text(&own, "id", "`id = \"web-alive\"`", errors) {
             key.id = id;
@@ -40,7 +56,13 @@ pub(super) fn read(table: &TableReader<'_>, service: &ServiceEntry, errors: &mut
         }
         // One result would hide the other.
         if checks.iter().any(|(earlier, _)| *earlier == key) {
-            entry.error(FileProblem::UnknownValue { found: key.id, known: "an id that no other check of this service has" }, errors);
+            entry.error(
+                FileProblem::UnknownValue {
+                    found: key.id,
+                    known: "an id that no other check of this service has",
+                },
+                errors,
+            );
             continue;
         }
         checks.push((key, check));
@@ -48,11 +70,22 @@ pub(super) fn read(table: &TableReader<'_>, service: &ServiceEntry, errors: &mut
     checks
 }
 
-fn read_text(table: &TableReader<'_>, key: &str, example: &'static str, errors: &mut ErrorList) -> Option<String> {
+fn read_text(
+    table: &TableReader<'_>,
+    key: &str,
+    example: &'static str,
+    errors: &mut ErrorList,
+) -> Option<String> {
     let field = table.optional(key)?;
     let text = field.text(MAX_TEXT, example, errors)?;
     if text.is_empty() || text.contains(char::is_control) {
-        field.error(FileProblem::UnknownValue { found: text, known: "a text of one line" }, errors);
+        field.error(
+            FileProblem::UnknownValue {
+                found: text,
+                known: "a text of one line",
+            },
+            errors,
+        );
         return None;
     }
     Some(text)

@@ -52,13 +52,21 @@ impl CheckUrl {
         }
         let url = Url::parse(text)?;
         // Go accepts brackets around an IPv4 address, and Fabio writes them.
-        let host = if url.host().parse::<Ipv4Addr>().is_ok() { url.host() } else { url.written_host() };
+        let host = if url.host().parse::<Ipv4Addr>().is_ok() {
+            url.host()
+        } else {
+            url.written_host()
+        };
         let is_ipv6 = url.host().parse::<Ipv6Addr>().is_ok();
-        let is_name = host.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
+        let is_name = host
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
         if !(is_ipv6 || is_name) || url.credentials().is_some() {
             return None;
         }
-        let Ok(Some(port @ 1..)) = url.port() else { return None };
+        let Ok(Some(port @ 1..)) = url.port() else {
+            return None;
+        };
         let scheme = match url.scheme()? {
             "tcp" if url.rest().is_empty() => Scheme::Tcp,
             "http" => Scheme::Http,
@@ -67,7 +75,11 @@ impl CheckUrl {
             "grpcs" if !url.rest().contains(['?', '#']) => Scheme::Grpcs,
             _ => return None,
         };
-        Some(CheckUrl { scheme, address: format!("{host}:{port}"), path: url.request_target() })
+        Some(CheckUrl {
+            scheme,
+            address: format!("{host}:{port}"),
+            path: url.request_target(),
+        })
     }
 
     /// The host name or IP address, without brackets.
@@ -79,6 +91,12 @@ impl CheckUrl {
 
 impl fmt::Display for CheckUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        ShownUrl::new(&format!("{}://{}{}", self.scheme.name(), self.address, self.path)).fmt(f)
+        ShownUrl::new(&format!(
+            "{}://{}{}",
+            self.scheme.name(),
+            self.address,
+            self.path
+        ))
+        .fmt(f)
     }
 }

@@ -12,7 +12,10 @@ use super::rules::HostFileRules;
 pub(crate) fn check_length(name: &str) -> Result<(), FileProblem> {
     let length = name.len() + 1;
     if length > dns_names::MAX_NAME {
-        return Err(FileProblem::DerivedNameTooLong { name: name.to_owned(), length });
+        return Err(FileProblem::DerivedNameTooLong {
+            name: name.to_owned(),
+            length,
+        });
     }
     Ok(())
 }
@@ -52,7 +55,12 @@ impl<'a> DerivedNames<'a> {
         for zone in rules.zones() {
             names.insert(zone.to_owned(), "the SOA and NS records of the zone");
         }
-        DerivedNames { host: name, cluster_zone: rules.cluster_zone(), host_name, names }
+        DerivedNames {
+            host: name,
+            cluster_zone: rules.cluster_zone(),
+            host_name,
+            names,
+        }
     }
 
     /// The name that has the host's addresses.
@@ -62,7 +70,10 @@ impl<'a> DerivedNames<'a> {
 
     /// The problem of a record at a name that belongs to others.
     pub(crate) fn name_of_others(&self, name: String) -> FileProblem {
-        FileProblem::NameOfOthers { name, own_name: self.host_name.clone() }
+        FileProblem::NameOfOthers {
+            name,
+            own_name: self.host_name.clone(),
+        }
     }
 
     /// Finds records at names of others, duplicate records, and CNAMEs at names that have other data (RFC 1034 section 3.6.2).
@@ -75,14 +86,23 @@ impl<'a> DerivedNames<'a> {
         let mut conflicts = Vec::new();
         for (name, indexes) in by_name {
             for (position, &index) in indexes.iter().enumerate() {
-                conflicts.extend(self.conflict(name, index, &indexes[..position], records).map(|conflict| (index, conflict)));
+                conflicts.extend(
+                    self.conflict(name, index, &indexes[..position], records)
+                        .map(|conflict| (index, conflict)),
+                );
             }
         }
         conflicts
     }
 
     /// Checks one record against the `earlier` ones with the same name and against the derived names.
-    fn conflict(&self, name: &str, index: usize, earlier: &[usize], records: &[&DnsRecord]) -> Option<RecordConflict> {
+    fn conflict(
+        &self,
+        name: &str,
+        index: usize,
+        earlier: &[usize],
+        records: &[&DnsRecord],
+    ) -> Option<RecordConflict> {
         if dns_names::belongs_to_others(name, self.cluster_zone, self.host) {
             return Some(RecordConflict::NameOfOthers);
         }
@@ -90,10 +110,16 @@ impl<'a> DerivedNames<'a> {
         if let Some(same) = earlier.iter().find(|other| records[**other].data == *data) {
             return Some(RecordConflict::DuplicateOf(*same));
         }
-        let is_null_mx = |data: &RecordData| matches!(data, RecordData::Mx { exchange, .. } if exchange == ".");
-        let mut other_mx = earlier.iter().map(|other| &records[*other].data).filter(|other| matches!(other, RecordData::Mx { .. }));
+        let is_null_mx =
+            |data: &RecordData| matches!(data, RecordData::Mx { exchange, .. } if exchange == ".");
+        let mut other_mx = earlier
+            .iter()
+            .map(|other| &records[*other].data)
+            .filter(|other| matches!(other, RecordData::Mx { .. }));
         match data {
-            RecordData::Mx { .. } if other_mx.any(|other| is_null_mx(other) || is_null_mx(data)) => {
+            RecordData::Mx { .. }
+                if other_mx.any(|other| is_null_mx(other) || is_null_mx(data)) =>
+            {
                 Some(RecordConflict::NullMxBesideOthers)
             }
             RecordData::Cname(target) if target == name => Some(RecordConflict::CnameLoop),
@@ -108,7 +134,9 @@ impl<'a> DerivedNames<'a> {
             | RecordData::Srv { .. }
             | RecordData::Ptr(_)
             | RecordData::Mx { .. } => {
-                let cname = earlier.iter().find(|other| matches!(records[**other].data, RecordData::Cname(_)));
+                let cname = earlier
+                    .iter()
+                    .find(|other| matches!(records[**other].data, RecordData::Cname(_)));
                 cname.map(|cname| RecordConflict::RecordAfterCname(*cname))
             }
         }

@@ -29,34 +29,60 @@ pub(crate) struct RecordEntry {
     key: String,
 }
 
-pub(crate) fn read(table: &TableReader<'_>, rules: &HostFileRules, errors: &mut ErrorList) -> Vec<RecordEntry> {
-    let Some(field) = table.optional("dns") else { return Vec::new() };
+pub(crate) fn read(
+    table: &TableReader<'_>,
+    rules: &HostFileRules,
+    errors: &mut ErrorList,
+) -> Vec<RecordEntry> {
+    let Some(field) = table.optional("dns") else {
+        return Vec::new();
+    };
     let mut records = Vec::new();
     for entry in field.entries(MAX_RECORDS, EXAMPLE, errors) {
-        let Some(table) = entry.table(&["name", "type", "data", "ttl"], EXAMPLE, errors) else { continue };
+        let Some(table) = entry.table(&["name", "type", "data", "ttl"], EXAMPLE, errors) else {
+            continue;
+        };
         let name = table.required("name", NAME_EXAMPLE, errors);
         let record_type = read_type(&table, errors);
         let data = table.required("data", DATA_EXAMPLE, errors);
         let ttl = read_ttl(&table, errors);
         let name = name.and_then(|field| read_name(&field, record_type, rules, errors));
-        let data = record_type.zip(data).and_then(|(record_type, field)| record_type.read_data(&field, errors));
+        let data = record_type
+            .zip(data)
+            .and_then(|(record_type, field)| record_type.read_data(&field, errors));
         if let (Some(name), Some(data), Some(ttl)) = (name, data, ttl) {
-            records.push(RecordEntry { record: DnsRecord { name, ttl, data }, offset: entry.offset, key: entry.key });
+            records.push(RecordEntry {
+                record: DnsRecord { name, ttl, data },
+                offset: entry.offset,
+                key: entry.key,
+            });
         }
     }
     records
 }
 
 /// Adds an error for each record that conflicts with another one of the file, or with a derived name.
-pub(crate) fn check_conflicts(table: &TableReader<'_>, entries: &[RecordEntry], derived_names: &DerivedNames, errors: &mut ErrorList) {
+pub(crate) fn check_conflicts(
+    table: &TableReader<'_>,
+    entries: &[RecordEntry],
+    derived_names: &DerivedNames,
+    errors: &mut ErrorList,
+) {
     if let Err(problem) = check_length(derived_names.host_name()) {
         errors.add(table.offset(), "name", problem);
     }
     let records: Vec<&DnsRecord> = entries.iter().map(|entry| &entry.record).collect();
     for (index, conflict) in derived_names.conflicts(&records) {
-        let RecordEntry { record, offset, key } = &entries[index];
+        let RecordEntry {
+            record,
+            offset,
+            key,
+        } = &entries[index];
         let name = record.name.clone();
-        let cname_conflict = |other| FileProblem::CnameConflict { name: name.clone(), other };
+        let cname_conflict = |other| FileProblem::CnameConflict {
+            name: name.clone(),
+            other,
+        };
         let problem = match conflict {
             RecordConflict::NameOfOthers => derived_names.name_of_others(name),
             RecordConflict::DuplicateOf(first) => {
@@ -101,21 +127,43 @@ fn read_type(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<RecordTy
         "PTR" => Some(RecordType::Ptr),
         "MX" => Some(RecordType::Mx),
         _ => {
-            field.error(FileProblem::UnknownRecordType { found: text.to_owned() }, errors);
+            field.error(
+                FileProblem::UnknownRecordType {
+                    found: text.to_owned(),
+                },
+                errors,
+            );
             None
         }
     }
 }
 
-fn read_name(field: &Field<'_>, record_type: Option<RecordType>, rules: &HostFileRules, errors: &mut ErrorList) -> Option<String> {
+fn read_name(
+    field: &Field<'_>,
+    record_type: Option<RecordType>,
+    rules: &HostFileRules,
+    errors: &mut ErrorList,
+) -> Option<String> {
     let text = field.string(NAME_EXAMPLE, errors)?;
-    let name = dns_names::parse_absolute(text).map_err(|problem| field.error(problem, errors)).ok()?;
-    let in_private_reverse_zone = || PRIVATE_REVERSE_ZONES.iter().any(|zone| dns_names::is_in_zone(&name, zone));
-    let is_allowed =
-        rules.zones().any(|zone| dns_names::is_in_zone(&name, zone)) || (record_type == Some(RecordType::Ptr) && in_private_reverse_zone());
+    let name = dns_names::parse_absolute(text)
+        .map_err(|problem| field.error(problem, errors))
+        .ok()?;
+    let in_private_reverse_zone = || {
+        PRIVATE_REVERSE_ZONES
+            .iter()
+            .any(|zone| dns_names::is_in_zone(&name, zone))
+    };
+    let is_allowed = rules.zones().any(|zone| dns_names::is_in_zone(&name, zone))
+        || (record_type == Some(RecordType::Ptr) && in_private_reverse_zone());
     if !is_allowed {
         let zones: Vec<&str> = rules.zones().collect();
-        field.error(FileProblem::OutsideZones { name, zones: zones.join(", ") }, errors);
+        field.error(
+            FileProblem::OutsideZones {
+                name,
+                zones: zones.join(", "),
+            },
+            errors,
+        );
         return None;
     }
     Some(name)
@@ -124,7 +172,12 @@ fn read_name(field: &Field<'_>, record_type: Option<RecordType>, rules: &HostFil
 fn read_ttl(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<u32> {
     match table.optional("ttl") {
         Some(field) => {
-            let ttl = field.duration(0..=MAX_TTL, TTL_EXAMPLE, |ttl| FileProblem::InvalidTtl { ttl }, errors)?;
+            let ttl = field.duration(
+                0..=MAX_TTL,
+                TTL_EXAMPLE,
+                |ttl| FileProblem::InvalidTtl { ttl },
+                errors,
+            )?;
             whole_seconds(ttl).try_into().ok()
         }
         None => Some(DEFAULT_TTL),
@@ -134,8 +187,16 @@ fn read_ttl(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<u32> {
 impl RecordType {
     fn read_data(self, field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
         let parse: fn(&str) -> Result<RecordData, FileProblem> = match self {
-            RecordType::A => |text| text.parse().map(RecordData::A).map_err(|_| invalid_data("A", text, "`data = \"10.0.0.11\"`")),
-            RecordType::Aaaa => |text| text.parse().map(RecordData::Aaaa).map_err(|_| invalid_data("AAAA", text, "`data = \"fd00::11\"`")),
+            RecordType::A => |text| {
+                text.parse()
+                    .map(RecordData::A)
+                    .map_err(|_| invalid_data("A", text, "`data = \"10.0.0.11\"`"))
+            },
+            RecordType::Aaaa => |text| {
+                text.parse()
+                    .map(RecordData::Aaaa)
+                    .map_err(|_| invalid_data("AAAA", text, "`data = \"fd00::11\"`"))
+            },
             RecordType::Cname => |text| Ok(RecordData::Cname(dns_names::parse_absolute(text)?)),
             RecordType::Ptr => |text| Ok(RecordData::Ptr(dns_names::parse_absolute(text)?)),
             RecordType::Srv => parse_srv,
@@ -143,37 +204,75 @@ impl RecordType {
             RecordType::Txt => return read_txt(field, errors),
         };
         let text = field.string(DATA_EXAMPLE, errors)?;
-        parse(text).map_err(|problem| field.error(problem, errors)).ok()
+        parse(text)
+            .map_err(|problem| field.error(problem, errors))
+            .ok()
     }
 }
 
 fn invalid_data(record_type: &'static str, text: &str, example: &'static str) -> FileProblem {
-    FileProblem::InvalidRecordData { record_type, data: text.chars().take(80).collect(), example }
+    FileProblem::InvalidRecordData {
+        record_type,
+        data: text.chars().take(80).collect(),
+        example,
+    }
 }
 
 /// Parses `PRIORITY WEIGHT PORT TARGET` (RFC 2782). The target `.` means that the service does not exist; only then the port may be 0.
 fn parse_srv(text: &str) -> Result<RecordData, FileProblem> {
-    let invalid = || invalid_data("SRV", text, "`data = \"10 5 8080 web1.node.hive.\"` (priority, weight, port, target)");
+    let invalid = || {
+        invalid_data(
+            "SRV",
+            text,
+            "`data = \"10 5 8080 web1.node.hive.\"` (priority, weight, port, target)",
+        )
+    };
     let number = |part: &str| part.parse::<u16>().map_err(|_| invalid());
     let parts: Vec<&str> = text.split_ascii_whitespace().collect();
-    let [priority, weight, port, target] = parts.as_slice() else { return Err(invalid()) };
+    let [priority, weight, port, target] = parts.as_slice() else {
+        return Err(invalid());
+    };
     let (priority, weight, port) = (number(priority)?, number(weight)?, number(port)?);
     let target = match *target {
         "." => ".".to_owned(),
-        _ if port == 0 => return Err(FileProblem::InvalidPort { port: port.to_string() }),
+        _ if port == 0 => {
+            return Err(FileProblem::InvalidPort {
+                port: port.to_string(),
+            });
+        }
         name => dns_names::parse_absolute(name)?,
     };
-    Ok(RecordData::Srv { priority, weight, port, target })
+    Ok(RecordData::Srv {
+        priority,
+        weight,
+        port,
+        target,
+    })
 }
 
 /// Parses `PREFERENCE EXCHANGE` (RFC 1035 section 3.3.9). The exchange `.` means that the domain accepts no mail (RFC 7505).
 fn parse_mx(text: &str) -> Result<RecordData, FileProblem> {
-    let invalid = || invalid_data("MX", text, "`data = \"10 mail1.node.hive.\"` (preference, mail server)");
+    let invalid = || {
+        invalid_data(
+            "MX",
+            text,
+            "`data = \"10 mail1.node.hive.\"` (preference, mail server)",
+        )
+    };
     let parts: Vec<&str> = text.split_ascii_whitespace().collect();
-    let [preference, exchange] = parts.as_slice() else { return Err(invalid()) };
+    let [preference, exchange] = parts.as_slice() else {
+        return Err(invalid());
+    };
     let preference = preference.parse().map_err(|_| invalid())?;
-    let exchange = if *exchange == "." { ".".to_owned() } else { dns_names::parse_absolute(exchange)? };
-    Ok(RecordData::Mx { preference, exchange })
+    let exchange = if *exchange == "." {
+        ".".to_owned()
+    } else {
+        dns_names::parse_absolute(exchange)?
+    };
+    Ok(RecordData::Mx {
+        preference,
+        exchange,
+    })
 }
 
 /// Reads one text, which is split into strings of the maximum size, or an array of strings.
@@ -182,7 +281,10 @@ fn read_txt(field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
         DeValue::Array(_) => {
             let errors_before = errors.len();
             let entries = field.entries(MAX_TXT_DATA, TXT_EXAMPLE, errors);
-            let strings = entries.iter().filter_map(|entry| read_txt_string(entry, errors)).collect();
+            let strings = entries
+                .iter()
+                .filter_map(|entry| read_txt_string(entry, errors))
+                .collect();
             if errors.len() > errors_before {
                 return None;
             }
@@ -195,17 +297,33 @@ fn read_txt(field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
     };
     let size = strings.iter().map(|string| string.len() + 1).sum();
     if size > MAX_TXT_DATA {
-        field.error(FileProblem::TxtTooLong { size, max: MAX_TXT_DATA }, errors);
+        field.error(
+            FileProblem::TxtTooLong {
+                size,
+                max: MAX_TXT_DATA,
+            },
+            errors,
+        );
         return None;
     }
     // A TXT record has at least one string (RFC 1035 section 3.3.14), which may be empty.
-    Some(RecordData::Txt(if strings.is_empty() { vec![Vec::new()] } else { strings }))
+    Some(RecordData::Txt(if strings.is_empty() {
+        vec![Vec::new()]
+    } else {
+        strings
+    }))
 }
 
 fn read_txt_string(entry: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<u8>> {
     let text = entry.string(TXT_EXAMPLE, errors)?.as_bytes();
     if text.len() > MAX_TXT_STRING {
-        entry.error(FileProblem::TxtTooLong { size: text.len(), max: MAX_TXT_STRING }, errors);
+        entry.error(
+            FileProblem::TxtTooLong {
+                size: text.len(),
+                max: MAX_TXT_STRING,
+            },
+            errors,
+        );
         return None;
     }
     Some(text.to_vec())

@@ -28,17 +28,32 @@ pub struct HostFileError {
 impl HostFileError {
     /// An error that concerns the whole file.
     pub(crate) fn of_file(file: &Path, problem: FileProblem) -> Self {
-        HostFileError { file: file.to_owned(), line: 1, column: 1, key: String::new(), problem }
+        HostFileError {
+            file: file.to_owned(),
+            line: 1,
+            column: 1,
+            key: String::new(),
+            problem,
+        }
     }
 }
 
 impl fmt::Display for HostFileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (file, separator) = (self.file.display(), if self.key.is_empty() { "" } else { ": " });
+        let (file, separator) = (
+            self.file.display(),
+            if self.key.is_empty() { "" } else { ": " },
+        );
         match self.problem {
             // Folders have no lines.
-            FileProblem::UnreadableFolder { .. } | FileProblem::NoHostFiles => Printable(format_args!("{file}: {}", self.problem)).fmt(f),
-            _ => Printable(format_args!("{file}:{}: {}{separator}{}", self.line, self.key, self.problem)).fmt(f),
+            FileProblem::UnreadableFolder { .. } | FileProblem::NoHostFiles => {
+                Printable(format_args!("{file}: {}", self.problem)).fmt(f)
+            }
+            _ => Printable(format_args!(
+                "{file}:{}: {}{separator}{}",
+                self.line, self.key, self.problem
+            ))
+            .fmt(f),
         }
     }
 }
@@ -59,53 +74,88 @@ pub enum FileProblem {
     #[error("the file is not valid UTF-8 at byte {offset}; save it as UTF-8")]
     NotUtf8 { offset: usize },
     /// The file could not be read.
-    #[error("cannot read the file: {reason}; replace it with a regular file that this user can read, or remove it")]
+    #[error(
+        "cannot read the file: {reason}; replace it with a regular file that this user can read, or remove it"
+    )]
     Unreadable { reason: String },
     /// The folder of host files could not be read. What was published stays.
     #[error("cannot read the folder of host files: {reason}; create it again, or make it readable")]
     UnreadableFolder { reason: String },
     /// The folder to check has no host files.
-    #[error("no host files in this folder; their names end in `.toml` and do not start with `.` or `#`")]
+    #[error(
+        "no host files in this folder; their names end in `.toml` and do not start with `.` or `#`"
+    )]
     NoHostFiles,
     /// The file has no `name`, and its own name is not a valid host name.
-    #[error("the file name is not a valid host name: {reason}; rename the file, or set `name` in it")]
+    #[error(
+        "the file name is not a valid host name: {reason}; rename the file, or set `name` in it"
+    )]
     InvalidFileName { reason: String },
     /// Another file describes a host of the same name.
-    #[error("{other} already uses the host name `{name}`; choose another name, or remove one of the two files")]
+    #[error(
+        "{other} already uses the host name `{name}`; choose another name, or remove one of the two files"
+    )]
     DuplicateHostName { name: String, other: PathBuf },
     /// The file names another host than the one that all files of its folder describe.
-    #[error("this file is for the host `{name}`, but this folder is for `{expected}`; move the file to that host, or remove its `name`")]
+    #[error(
+        "this file is for the host `{name}`, but this folder is for `{expected}`; move the file to that host, or remove its `name`"
+    )]
     WrongHostName { name: String, expected: String },
     /// The host exceeds a limit that applies to all its files together.
     #[error("too many {what}: a host can have at most {max} in all its files; remove some")]
     TooManyInHost { what: &'static str, max: usize },
     /// The entries of one kind, from all files of the host, do not fit into a section.
     #[error("the {what} of this host need {size} bytes; the maximum is {max}; remove some")]
-    SectionTooLarge { what: &'static str, size: usize, max: usize },
+    SectionTooLarge {
+        what: &'static str,
+        size: usize,
+        max: usize,
+    },
     /// Another file of the host has the same service on the same port.
-    #[error("the service `{name}` on port {port} is already defined at {location}; remove one of the two")]
-    DuplicateServiceInOtherFile { name: String, port: u16, location: String },
+    #[error(
+        "the service `{name}` on port {port} is already defined at {location}; remove one of the two"
+    )]
+    DuplicateServiceInOtherFile {
+        name: String,
+        port: u16,
+        location: String,
+    },
     /// The same service is registered with `hivemind service`.
-    #[error("`{service}` is also registered; remove it here, or run `hivemind service delete {service}`")]
+    #[error(
+        "`{service}` is also registered; remove it here, or run `hivemind service delete {service}`"
+    )]
     AlsoRegistered { service: String },
     /// Another file of the host has the same record.
     #[error("the same record is already defined at {location}; remove one of the two")]
     DuplicateRecordInOtherFile { location: String },
     /// A name has a CNAME and other data (RFC 1034 section 3.6.2), one of them in another file of the host.
-    #[error("a name with a CNAME cannot have other records, but `{name}` also has {other} at {location}; remove one of the two")]
-    CnameConflictInOtherFile { name: String, other: String, location: String },
+    #[error(
+        "a name with a CNAME cannot have other records, but `{name}` also has {other} at {location}; remove one of the two"
+    )]
+    CnameConflictInOtherFile {
+        name: String,
+        other: String,
+        location: String,
+    },
     /// The file is not valid TOML.
     #[error("invalid TOML: {message}")]
     Syntax { message: String },
     /// The key is unknown, but similar to a known one.
     #[error("unknown key `{key}`; did you mean `{suggestion}`?")]
-    MisspelledKey { key: String, suggestion: &'static str },
+    MisspelledKey {
+        key: String,
+        suggestion: &'static str,
+    },
     /// The key is unknown.
     #[error("unknown key `{key}`; the known keys here are {known}")]
     UnknownKey { key: String, known: String },
     /// The value has another type than the key requires.
     #[error("expected {expected}, found {found}; write {example}")]
-    WrongType { expected: &'static str, found: &'static str, example: &'static str },
+    WrongType {
+        expected: &'static str,
+        found: &'static str,
+        example: &'static str,
+    },
     /// A required key is missing.
     #[error("the key is missing; add {example}")]
     MissingKey { example: &'static str },
@@ -119,7 +169,9 @@ pub enum FileProblem {
     #[error("`{name}` is reserved for the cluster's own nodes (`{pattern}`); choose another name")]
     ReservedName { name: String, pattern: String },
     /// The text is not an IP address.
-    #[error("`{text}` is not an IPv4 or IPv6 address; write it like \"10.0.0.11\" or \"fd00::11\", without port or prefix length")]
+    #[error(
+        "`{text}` is not an IPv4 or IPv6 address; write it like \"10.0.0.11\" or \"fd00::11\", without port or prefix length"
+    )]
     MalformedAddress { text: String },
     /// The address is an IPv4 address that is written as an IPv6 address.
     #[error("`{address}` is an IPv4-mapped IPv6 address; write {ipv4}")]
@@ -142,7 +194,9 @@ pub enum FileProblem {
     )]
     InvalidCheck { url: String },
     /// The health check is not a command.
-    #[error("a command begins with the absolute path of a program; write `check = [\"/usr/local/bin/check-web\", \"8080\"]`")]
+    #[error(
+        "a command begins with the absolute path of a program; write `check = [\"/usr/local/bin/check-web\", \"8080\"]`"
+    )]
     InvalidCommand,
     /// The key has no effect for this kind of health check.
     #[error("this key only works with {expected}; remove it, or change the check")]
@@ -169,7 +223,9 @@ pub enum FileProblem {
     #[error("the route `{route}` is already defined at {location}; remove one of the two")]
     DuplicateRouteInOtherFile { route: String, location: String },
     /// A DNS name that hivemind derives from names in the file and the zone exceeds 255 bytes.
-    #[error("the DNS name `{name}` would have {length} bytes; the maximum is 255; choose a shorter name")]
+    #[error(
+        "the DNS name `{name}` would have {length} bytes; the maximum is 255; choose a shorter name"
+    )]
     DerivedNameTooLong { name: String, length: usize },
     /// The record is outside the allowed zones.
     #[error(
@@ -177,14 +233,20 @@ pub enum FileProblem {
     )]
     OutsideZones { name: String, zones: String },
     /// hivemind creates the name for another host, a service or a DNS server.
-    #[error("`{name}` belongs to another host or a service; choose another name, for example below `{own_name}`")]
+    #[error(
+        "`{name}` belongs to another host or a service; choose another name, for example below `{own_name}`"
+    )]
     NameOfOthers { name: String, own_name: String },
     /// Host files do not support the record type.
     #[error("unknown record type `{found}`; use A, AAAA, CNAME, TXT, SRV, MX or PTR")]
     UnknownRecordType { found: String },
     /// The data does not fit the record type.
     #[error("`{data}` is not valid data for a record of type {record_type}; write {example}")]
-    InvalidRecordData { record_type: &'static str, data: String, example: &'static str },
+    InvalidRecordData {
+        record_type: &'static str,
+        data: String,
+        example: &'static str,
+    },
     /// A TXT record, or one of its strings, is too long.
     #[error("the text has {size} bytes; the maximum is {max}; shorten it")]
     TxtTooLong { size: usize, max: usize },
@@ -192,13 +254,17 @@ pub enum FileProblem {
     #[error("ttl {ttl} is out of range; choose 0 to 2147483647 seconds")]
     InvalidTtl { ttl: String },
     /// A name has a CNAME and other data (RFC 1034 section 3.6.2).
-    #[error("a name with a CNAME cannot have other records, but `{name}` also has {other}; remove one of the two")]
+    #[error(
+        "a name with a CNAME cannot have other records, but `{name}` also has {other}; remove one of the two"
+    )]
     CnameConflict { name: String, other: String },
     /// The target of a CNAME is its own name.
     #[error("the CNAME `{name}` points to itself; set `data` to another name")]
     CnameLoop { name: String },
     /// A name has the MX record `0 .` and another one.
-    #[error("the mail server `.` says that `{name}` accepts no mail, but the name has another MX record; remove one of the two")]
+    #[error(
+        "the mail server `.` says that `{name}` accepts no mail, but the name has another MX record; remove one of the two"
+    )]
     NullMxBesideOthers { name: String },
     /// A record appears twice.
     #[error("the same record is already defined in line {line}; remove one of the two")]

@@ -27,12 +27,22 @@ enum PendingProblem {
 impl ErrorList {
     /// Adds an error at a byte offset of the file.
     pub(crate) fn add(&mut self, offset: usize, key: impl Into<String>, problem: FileProblem) {
-        self.errors.push((offset, key.into(), PendingProblem::Complete(problem)));
+        self.errors
+            .push((offset, key.into(), PendingProblem::Complete(problem)));
     }
 
     /// Adds the error that the record at `offset` is the same as an earlier one.
-    pub(crate) fn add_duplicate_record(&mut self, offset: usize, key: impl Into<String>, first_offset: usize) {
-        self.errors.push((offset, key.into(), PendingProblem::DuplicateRecord { first_offset }));
+    pub(crate) fn add_duplicate_record(
+        &mut self,
+        offset: usize,
+        key: impl Into<String>,
+        first_offset: usize,
+    ) {
+        self.errors.push((
+            offset,
+            key.into(),
+            PendingProblem::DuplicateRecord { first_offset },
+        ));
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -50,17 +60,27 @@ impl ErrorList {
             let count = self.errors.len() - (MAX_ERRORS - 1);
             let next_offset = self.errors[MAX_ERRORS - 1].0;
             self.errors.truncate(MAX_ERRORS - 1);
-            self.errors.push((next_offset, String::new(), PendingProblem::Complete(FileProblem::MoreErrors { count })));
+            self.errors.push((
+                next_offset,
+                String::new(),
+                PendingProblem::Complete(FileProblem::MoreErrors { count }),
+            ));
         }
         let error = |(offset, key, problem)| {
             let (line, column) = line_and_column(text, offset);
             let problem = match problem {
                 PendingProblem::Complete(problem) => problem,
-                PendingProblem::DuplicateRecord { first_offset } => {
-                    FileProblem::DuplicateRecord { line: line_and_column(text, first_offset).0 }
-                }
+                PendingProblem::DuplicateRecord { first_offset } => FileProblem::DuplicateRecord {
+                    line: line_and_column(text, first_offset).0,
+                },
             };
-            HostFileError { file: file.to_owned(), line, column, key, problem }
+            HostFileError {
+                file: file.to_owned(),
+                line,
+                column,
+                key,
+                problem,
+            }
         };
         self.errors.into_iter().map(error).collect()
     }

@@ -31,7 +31,12 @@ impl HostDefinition {
         near_routes: BTreeSet<usize>,
         route_options: BTreeMap<usize, RouteOptions>,
     ) -> Self {
-        HostDefinition { file: file.with_services(&services), services, near_routes, route_options }
+        HostDefinition {
+            file: file.with_services(&services),
+            services,
+            near_routes,
+            route_options,
+        }
     }
 
     /// The name of the host.
@@ -41,7 +46,12 @@ impl HostDefinition {
 
     /// The sections to publish, with these services. A kind that lost its last entry must reach its subscribers too, so none is missing.
     pub fn sections(&self, services: &HostServices) -> Vec<ConfigSection> {
-        vec![encode(&self.file.dns), encode(&self.file.host), encode(&self.routes()), encode(services)]
+        vec![
+            encode(&self.file.dns),
+            encode(&self.file.host),
+            encode(&self.routes()),
+            encode(services),
+        ]
     }
 
     fn routes(&self) -> HttpRoutes {
@@ -54,16 +64,33 @@ impl HostDefinition {
     pub(super) fn oversized_parts(&self) -> Vec<(&'static str, FileProblem)> {
         let mut parts = Vec::new();
         match self.services.without_results().check_size() {
-            Err(SectionError::TooLarge { size, max, .. }) => {
-                parts.push(("service", FileProblem::SectionTooLarge { what: "services", size, max }))
+            Err(SectionError::TooLarge { size, max, .. }) => parts.push((
+                "service",
+                FileProblem::SectionTooLarge {
+                    what: "services",
+                    size,
+                    max,
+                },
+            )),
+            Err(SectionError::TooMany { what, max, .. }) => {
+                parts.push(("service", FileProblem::TooManyInHost { what, max }))
             }
-            Err(SectionError::TooMany { what, max, .. }) => parts.push(("service", FileProblem::TooManyInHost { what, max })),
             // The parser reports a repeated service, with its line.
             Ok(()) | Err(_) => {}
         }
-        for (key, what, size) in [("http", "HTTP routes", self.routes().encode().len()), ("dns", "records", self.file.dns.encode().len())] {
+        for (key, what, size) in [
+            ("http", "HTTP routes", self.routes().encode().len()),
+            ("dns", "records", self.file.dns.encode().len()),
+        ] {
             if size > SECTION_LIMIT {
-                parts.push((key, FileProblem::SectionTooLarge { what, size, max: SECTION_LIMIT }));
+                parts.push((
+                    key,
+                    FileProblem::SectionTooLarge {
+                        what,
+                        size,
+                        max: SECTION_LIMIT,
+                    },
+                ));
             }
         }
         parts
@@ -72,7 +99,12 @@ impl HostDefinition {
 
 impl From<HostFile> for HostDefinition {
     fn from(file: HostFile) -> Self {
-        HostDefinition { services: file.service_definitions(), file, near_routes: BTreeSet::new(), route_options: BTreeMap::new() }
+        HostDefinition {
+            services: file.service_definitions(),
+            file,
+            near_routes: BTreeSet::new(),
+            route_options: BTreeMap::new(),
+        }
     }
 }
 

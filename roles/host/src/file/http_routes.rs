@@ -11,8 +11,19 @@ use super::error::FileProblem;
 use super::error_list::ErrorList;
 use super::table_reader::TableReader;
 
-const KEYS: &[&str] = &["names", "path", "service", "certificate", "headers", "near", "keepalive", "sticky", "grpc"];
-const EXAMPLE: &str = "`[[http]]` with `names = [\"www.example.org\"]` and `service = \"web\"` below it";
+const KEYS: &[&str] = &[
+    "names",
+    "path",
+    "service",
+    "certificate",
+    "headers",
+    "near",
+    "keepalive",
+    "sticky",
+    "grpc",
+];
+const EXAMPLE: &str =
+    "`[[http]]` with `names = [\"www.example.org\"]` and `service = \"web\"` below it";
 const NAMES_EXAMPLE: &str = "`names = [\"www.example.org\"]`";
 const PATH_EXAMPLE: &str = "`path = \"/shop/\"`";
 const SERVICE_EXAMPLE: &str = "`service = \"web\"`";
@@ -21,18 +32,32 @@ const HEADERS_EXAMPLE: &str = "`headers = { X-Frame-Options = \"DENY\" }`";
 
 /// Returns the byte offsets of the routes of a file, and the routes.
 pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usize>, HttpRoutes) {
-    let Some(field) = table.optional("http") else { return Default::default() };
+    let Some(field) = table.optional("http") else {
+        return Default::default();
+    };
     let mut offsets = Vec::new();
     let mut routes = HttpRoutes::default();
     let mut seen = BTreeSet::new();
     for entry in field.entries(MAX_ROUTES, EXAMPLE, errors) {
-        let Some(table) = entry.table(KEYS, EXAMPLE, errors) else { continue };
-        let is_near = table.optional("near").and_then(|field| field.boolean("`near = true`", errors));
+        let Some(table) = entry.table(KEYS, EXAMPLE, errors) else {
+            continue;
+        };
+        let is_near = table
+            .optional("near")
+            .and_then(|field| field.boolean("`near = true`", errors));
         let options = read_options(&table, errors);
-        let Some(route) = read_route(&table, errors) else { continue };
+        let Some(route) = read_route(&table, errors) else {
+            continue;
+        };
         for name in &route.names {
             if !seen.insert((name.clone(), route.path.clone())) {
-                table.error("names", FileProblem::DuplicateRoute { route: format!("{name}{}", route.path) }, errors);
+                table.error(
+                    "names",
+                    FileProblem::DuplicateRoute {
+                        route: format!("{name}{}", route.path),
+                    },
+                    errors,
+                );
             }
         }
         if is_near == Some(true) {
@@ -48,7 +73,12 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usiz
 }
 
 fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions {
-    let mut is_on = |key, example| table.optional(key).and_then(|field| field.boolean(example, errors)) == Some(true);
+    let mut is_on = |key, example| {
+        table
+            .optional(key)
+            .and_then(|field| field.boolean(example, errors))
+            == Some(true)
+    };
     let mut options = RouteOptions::default();
     options.keepalive = is_on("keepalive", "`keepalive = true`");
     options.sticky = is_on("sticky", "`sticky = true`");
@@ -62,9 +92,13 @@ fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions
 
 fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRoute> {
     let names = read_names(table, errors);
-    let service = table.required("service", SERVICE_EXAMPLE, errors).and_then(|field| field.string(SERVICE_EXAMPLE, errors));
+    let service = table
+        .required("service", SERVICE_EXAMPLE, errors)
+        .and_then(|field| field.string(SERVICE_EXAMPLE, errors));
     let mut optional = |key, example| match table.optional(key) {
-        Some(field) => field.string(example, errors).map(|text| Some(text.to_owned())),
+        Some(field) => field
+            .string(example, errors)
+            .map(|text| Some(text.to_owned())),
         None => Some(None),
     };
     let path = optional("path", PATH_EXAMPLE);
@@ -80,16 +114,37 @@ fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRou
     // Each value is checked on its own, so that one run finds all errors.
     let parts = [
         names.map(|names| HttpRoute { names, ..valid() }),
-        path.map(|path| HttpRoute { path: path.unwrap_or_else(|| "/".to_owned()), ..valid() }),
-        service.map(|service| HttpRoute { service: service_label(service), ..valid() }),
-        certificate.map(|certificate| HttpRoute { certificate, ..valid() }),
+        path.map(|path| HttpRoute {
+            path: path.unwrap_or_else(|| "/".to_owned()),
+            ..valid()
+        }),
+        service.map(|service| HttpRoute {
+            service: service_label(service),
+            ..valid()
+        }),
+        certificate.map(|certificate| HttpRoute {
+            certificate,
+            ..valid()
+        }),
         headers.map(|headers| HttpRoute { headers, ..valid() }),
     ];
     let checked = parts.map(|part| {
         let part = part?;
-        part.check_limits().map_err(|problem| table.error(key_of(&problem), problem, errors)).ok().map(|()| part)
+        part.check_limits()
+            .map_err(|problem| table.error(key_of(&problem), problem, errors))
+            .ok()
+            .map(|()| part)
     });
-    let [Some(names), Some(path), Some(service), Some(certificate), Some(headers)] = checked else { return None };
+    let [
+        Some(names),
+        Some(path),
+        Some(service),
+        Some(certificate),
+        Some(headers),
+    ] = checked
+    else {
+        return None;
+    };
     Some(HttpRoute {
         names: names.names,
         path: path.path,
@@ -101,7 +156,11 @@ fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRou
 
 /// A text that is hardly the name of a service stays as it is, and is then reported.
 fn service_label(name: &str) -> String {
-    if names::parse_name(name).is_ok() { names::label(name) } else { name.to_ascii_lowercase() }
+    if names::parse_name(name).is_ok() {
+        names::label(name)
+    } else {
+        name.to_ascii_lowercase()
+    }
 }
 
 /// Browsers send names without the final dot, and letter case does not matter.
@@ -109,28 +168,51 @@ fn read_names(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<Vec<Str
     let field = table.required("names", NAMES_EXAMPLE, errors)?;
     let entries = field.entries(MAX_SERVER_NAMES, NAMES_EXAMPLE, errors);
     if matches!(field.value, DeValue::Array(array) if array.is_empty()) {
-        field.error(FileProblem::MissingKey { example: NAMES_EXAMPLE }, errors);
+        field.error(
+            FileProblem::MissingKey {
+                example: NAMES_EXAMPLE,
+            },
+            errors,
+        );
     }
-    let names = entries.iter().filter_map(|entry| entry.string(NAMES_EXAMPLE, errors));
-    let names: Vec<String> = names.map(|name| name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase()).collect();
+    let names = entries
+        .iter()
+        .filter_map(|entry| entry.string(NAMES_EXAMPLE, errors));
+    let names: Vec<String> = names
+        .map(|name| name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase())
+        .collect();
     (!names.is_empty() && names.len() == entries.len()).then_some(names)
 }
 
-fn read_headers(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<BTreeMap<String, String>> {
-    let Some(field) = table.optional("headers") else { return Some(BTreeMap::new()) };
+fn read_headers(
+    table: &TableReader<'_>,
+    errors: &mut ErrorList,
+) -> Option<BTreeMap<String, String>> {
+    let Some(field) = table.optional("headers") else {
+        return Some(BTreeMap::new());
+    };
     let DeValue::Table(headers) = field.value else {
         // Adds the error that the value is not a table.
         field.table(&[], HEADERS_EXAMPLE, errors);
         return None;
     };
     if headers.len() > MAX_HEADERS {
-        field.error(FileProblem::TooManyEntries { count: headers.len(), max: MAX_HEADERS }, errors);
+        field.error(
+            FileProblem::TooManyEntries {
+                count: headers.len(),
+                max: MAX_HEADERS,
+            },
+            errors,
+        );
         return None;
     }
     let mut read = BTreeMap::new();
     for (name, value) in headers {
         let DeValue::String(text) = value.get_ref() else {
-            let error = SectionError::InvalidHeader { name: name.get_ref().to_string(), reason: "its value must be a text in quotes" };
+            let error = SectionError::InvalidHeader {
+                name: name.get_ref().to_string(),
+                reason: "its value must be a text in quotes",
+            };
             field.error(FileProblem::InvalidRoute(error), errors);
             return None;
         };

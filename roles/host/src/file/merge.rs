@@ -7,7 +7,8 @@ use hivemind_types::text_file;
 
 use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::limits::{
-    MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST,
+    MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES,
+    MAX_SERVER_NAMES_PER_HOST,
 };
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes, RouteOptions};
 use hivemind_toml_reader::line_and_column;
@@ -42,7 +43,12 @@ impl ParsedFile {
     ///
     /// # Errors
     /// Those of [`parse`](super::parse), and an error if the file names another host.
-    pub(crate) fn parse(path: &Path, bytes: &[u8], name: &NodeName, rules: &HostFileRules) -> Result<ParsedFile, Vec<HostFileError>> {
+    pub(crate) fn parse(
+        path: &Path,
+        bytes: &[u8],
+        name: &NodeName,
+        rules: &HostFileRules,
+    ) -> Result<ParsedFile, Vec<HostFileError>> {
         let ParsedHost { host, offsets, .. } = parse_host(path, bytes, Some(name), rules)?;
         let text = text_file::decode(bytes).expect("a parsed file is text");
         Ok(ParsedFile {
@@ -58,24 +64,38 @@ impl ParsedFile {
 
     fn error(&self, offset: usize, key: String, problem: FileProblem) -> HostFileError {
         let (line, column) = line_and_column(&self.text, offset);
-        HostFileError { file: self.path.clone(), line, column, key, problem }
+        HostFileError {
+            file: self.path.clone(),
+            line,
+            column,
+            key,
+            problem,
+        }
     }
 
     /// Whether this file has the registered services.
     fn is_registered(&self) -> bool {
-        self.path.file_name().is_some_and(|name| name == REGISTERED_SERVICES_FILE)
+        self.path
+            .file_name()
+            .is_some_and(|name| name == REGISTERED_SERVICES_FILE)
     }
 
     /// `file:line` of a service, if this file defines it.
     #[cfg(feature = "io")]
     pub(crate) fn location_of(&self, service: &ServiceKey) -> Option<String> {
         let mut services = self.services.entries.iter().zip(&self.offsets.services);
-        services.find(|(one, _)| one.key() == *service).map(|(_, offset)| self.location(*offset))
+        services
+            .find(|(one, _)| one.key() == *service)
+            .map(|(_, offset)| self.location(*offset))
     }
 
     /// `file:line` of a byte offset.
     fn location(&self, offset: usize) -> String {
-        format!("{}:{}", self.path.display(), line_and_column(&self.text, offset).0)
+        format!(
+            "{}:{}",
+            self.path.display(),
+            line_and_column(&self.text, offset).0
+        )
     }
 }
 
@@ -86,12 +106,17 @@ type RecordOrigin<'a> = (&'a ParsedFile, usize, usize);
 ///
 /// # Errors
 /// All conflicts between the files, by file and line, at most [`MAX_ERRORS`] per file. A conflict is reported for the later file.
-pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRules) -> Result<HostDefinition, Vec<HostFileError>> {
+pub(crate) fn merge(
+    name: &NodeName,
+    files: &[&ParsedFile],
+    rules: &HostFileRules,
+) -> Result<HostDefinition, Vec<HostFileError>> {
     let mut errors = Vec::new();
     let host = merge_addresses(files, &mut errors);
     let services = merge_services(files, &mut errors);
     let http = merge_routes(files, &mut errors);
-    let (origins, records): (Vec<RecordOrigin<'_>>, Vec<&DnsRecord>) = merge_records(files, &mut errors).into_iter().unzip();
+    let (origins, records): (Vec<RecordOrigin<'_>>, Vec<&DnsRecord>) =
+        merge_records(files, &mut errors).into_iter().unzip();
     let derived_names = DerivedNames::new(name, rules);
     for (index, conflict) in derived_names.conflicts(&records) {
         let (file, index_in_file, offset) = origins[index];
@@ -99,19 +124,39 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
         let location = |other: usize| origins[other].0.location(origins[other].2);
         let problem = match conflict {
             RecordConflict::NameOfOthers => derived_names.name_of_others(name),
-            RecordConflict::DuplicateOf(other) => FileProblem::DuplicateRecordInOtherFile { location: location(other) },
+            RecordConflict::DuplicateOf(other) => FileProblem::DuplicateRecordInOtherFile {
+                location: location(other),
+            },
             RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
             RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
-            RecordConflict::CnameAtDerivedName(what) => FileProblem::CnameConflict { name, other: what.to_owned() },
+            RecordConflict::CnameAtDerivedName(what) => FileProblem::CnameConflict {
+                name,
+                other: what.to_owned(),
+            },
             RecordConflict::CnameAfterRecord(other) | RecordConflict::RecordAfterCname(other) => {
-                FileProblem::CnameConflictInOtherFile { name, other: describe(records[other]), location: location(other) }
+                FileProblem::CnameConflictInOtherFile {
+                    name,
+                    other: describe(records[other]),
+                    location: location(other),
+                }
             }
         };
         errors.push(file.error(offset, format!("dns[{index_in_file}]"), problem));
     }
-    let dns = DnsSection { records: records.into_iter().cloned().collect() };
-    let host =
-        HostDefinition::new(HostFile { host, http: http.section, dns, ..HostFile::empty(name.clone()) }, services, http.near, http.options);
+    let dns = DnsSection {
+        records: records.into_iter().cloned().collect(),
+    };
+    let host = HostDefinition::new(
+        HostFile {
+            host,
+            http: http.section,
+            dns,
+            ..HostFile::empty(name.clone())
+        },
+        services,
+        http.near,
+        http.options,
+    );
     for (key, problem) in host.oversized_parts() {
         let last_file = files.iter().rfind(|file| file.offsets.has(key));
         errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
@@ -125,12 +170,22 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
 fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HostSection {
     let mut addresses = Vec::new();
     for file in files {
-        for (index, (address, offset)) in file.host.host.addresses.iter().zip(&file.offsets.addresses).enumerate() {
+        for (index, (address, offset)) in file
+            .host
+            .host
+            .addresses
+            .iter()
+            .zip(&file.offsets.addresses)
+            .enumerate()
+        {
             if addresses.contains(address) {
                 continue;
             }
             if addresses.len() == MAX_ADDRESSES {
-                let problem = FileProblem::TooManyInHost { what: "addresses", max: MAX_ADDRESSES };
+                let problem = FileProblem::TooManyInHost {
+                    what: "addresses",
+                    max: MAX_ADDRESSES,
+                };
                 errors.push(file.error(*offset, format!("addresses[{index}]"), problem));
                 return HostSection { addresses };
             }
@@ -144,12 +199,19 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
     let mut services = ServiceDefinitions::default();
     let mut seen: BTreeMap<ServiceKey, (&ParsedFile, usize)> = BTreeMap::new();
     let mut tag_count = 0;
-    let error_at =
-        |file: &ParsedFile, index: usize, problem| file.error(file.offsets.services[index], format!("service[{index}]"), problem);
+    let error_at = |file: &ParsedFile, index: usize, problem| {
+        file.error(
+            file.offsets.services[index],
+            format!("service[{index}]"),
+            problem,
+        )
+    };
     for file in files {
         for (index, service) in file.services.entries.iter().enumerate() {
             if let Some(&(first_file, first_index)) = seen.get(&service.key()) {
-                let also_registered = FileProblem::AlsoRegistered { service: service.key().to_string() };
+                let also_registered = FileProblem::AlsoRegistered {
+                    service: service.key().to_string(),
+                };
                 // The error names the file that a person can edit.
                 errors.push(if first_file.is_registered() {
                     error_at(file, index, also_registered)
@@ -157,16 +219,27 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
                     error_at(first_file, first_index, also_registered)
                 } else {
                     let location = first_file.location(first_file.offsets.services[first_index]);
-                    let repeated = FileProblem::DuplicateServiceInOtherFile { name: service.name.clone(), port: service.port, location };
+                    let repeated = FileProblem::DuplicateServiceInOtherFile {
+                        name: service.name.clone(),
+                        port: service.port,
+                        location,
+                    };
                     error_at(file, index, repeated_id(service).unwrap_or(repeated))
                 });
                 continue;
             }
             seen.insert(service.key(), (*file, index));
             tag_count += service.dns_tag_count();
-            let limits = [("services", seen.len(), MAX_INSTANCES), ("tags", tag_count, MAX_DNS_TAGS)];
+            let limits = [
+                ("services", seen.len(), MAX_INSTANCES),
+                ("tags", tag_count, MAX_DNS_TAGS),
+            ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
-                errors.push(error_at(file, index, FileProblem::TooManyInHost { what, max }));
+                errors.push(error_at(
+                    file,
+                    index,
+                    FileProblem::TooManyInHost { what, max },
+                ));
                 return services;
             }
             services.entries.push(service.clone());
@@ -181,26 +254,53 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
     let (mut name_count, mut header_count) = (0, 0);
     let mut seen: BTreeMap<(&str, &str), (&ParsedFile, usize)> = BTreeMap::new();
     for file in files {
-        for (index, (route, offset)) in file.host.http.routes.iter().zip(&file.offsets.routes).enumerate() {
+        for (index, (route, offset)) in file
+            .host
+            .http
+            .routes
+            .iter()
+            .zip(&file.offsets.routes)
+            .enumerate()
+        {
             let key = format!("http[{index}]");
             if merged.section.routes.len() == MAX_ROUTES {
-                errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what: "HTTP routes", max: MAX_ROUTES }));
+                errors.push(file.error(
+                    *offset,
+                    key,
+                    FileProblem::TooManyInHost {
+                        what: "HTTP routes",
+                        max: MAX_ROUTES,
+                    },
+                ));
                 return merged;
             }
             name_count += route.names.len();
             header_count += route.names.len() * route.headers.len();
             let limits = [
                 ("server names", name_count, MAX_SERVER_NAMES_PER_HOST),
-                ("headers, for each server name,", header_count, MAX_HEADERS_PER_HOST),
+                (
+                    "headers, for each server name,",
+                    header_count,
+                    MAX_HEADERS_PER_HOST,
+                ),
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
                 errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what, max }));
                 return merged;
             }
             for name in &route.names {
-                if let Some((first_file, first_offset)) = seen.insert((name, &route.path), (*file, *offset)) {
-                    let (route, location) = (format!("{name}{}", route.path), first_file.location(first_offset));
-                    errors.push(file.error(*offset, key.clone(), FileProblem::DuplicateRouteInOtherFile { route, location }));
+                if let Some((first_file, first_offset)) =
+                    seen.insert((name, &route.path), (*file, *offset))
+                {
+                    let (route, location) = (
+                        format!("{name}{}", route.path),
+                        first_file.location(first_offset),
+                    );
+                    errors.push(file.error(
+                        *offset,
+                        key.clone(),
+                        FileProblem::DuplicateRouteInOtherFile { route, location },
+                    ));
                 }
             }
             if file.near_routes.contains(&index) {
@@ -215,12 +315,25 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
     merged
 }
 
-fn merge_records<'a>(files: &[&'a ParsedFile], errors: &mut Vec<HostFileError>) -> Vec<(RecordOrigin<'a>, &'a DnsRecord)> {
+fn merge_records<'a>(
+    files: &[&'a ParsedFile],
+    errors: &mut Vec<HostFileError>,
+) -> Vec<(RecordOrigin<'a>, &'a DnsRecord)> {
     let mut records = Vec::new();
     for file in files {
-        for (index, (record, offset)) in file.host.dns.records.iter().zip(&file.offsets.records).enumerate() {
+        for (index, (record, offset)) in file
+            .host
+            .dns
+            .records
+            .iter()
+            .zip(&file.offsets.records)
+            .enumerate()
+        {
             if records.len() == MAX_RECORDS {
-                let problem = FileProblem::TooManyInHost { what: "records", max: MAX_RECORDS };
+                let problem = FileProblem::TooManyInHost {
+                    what: "records",
+                    max: MAX_RECORDS,
+                };
                 errors.push(file.error(*offset, format!("dns[{index}]"), problem));
                 return records;
             }

@@ -52,22 +52,41 @@ pub const MAX_FILE: usize = 512 << 10;
 /// # Errors
 /// All errors in the file, in the order of its lines, at most [`MAX_ERRORS`]. If the file is not valid TOML, only the first
 /// syntax error: what follows it cannot be interpreted reliably.
-pub fn parse(file: &Path, bytes: &[u8], rules: &HostFileRules) -> Result<HostFile, Vec<HostFileError>> {
+pub fn parse(
+    file: &Path,
+    bytes: &[u8],
+    rules: &HostFileRules,
+) -> Result<HostFile, Vec<HostFileError>> {
     parse_host(file, bytes, None, rules).map(|parsed| parsed.host.into())
 }
 
 /// Parses the keys `check…` of `entry`, which are the whole TOML text.
 #[cfg(feature = "io")]
-pub(crate) fn parse_checks(entry: hivemind_sections::catalog::ServiceEntry, text: &str) -> Result<ServiceDefinitions, Vec<HostFileError>> {
+pub(crate) fn parse_checks(
+    entry: hivemind_sections::catalog::ServiceEntry,
+    text: &str,
+) -> Result<ServiceDefinitions, Vec<HostFileError>> {
     let mut errors = ErrorList::default();
-    let syntax_error = |error: toml::de::Error| FileProblem::Syntax { message: error.message().to_owned() };
-    let document = DeTable::parse(text).map_err(|error| vec![HostFileError::of_file(Path::new(""), syntax_error(error))])?;
-    let table = TableReader::new(document.get_ref(), 0, String::new(), &health_check::KEYS, &mut errors);
+    let syntax_error = |error: toml::de::Error| FileProblem::Syntax {
+        message: error.message().to_owned(),
+    };
+    let document = DeTable::parse(text)
+        .map_err(|error| vec![HostFileError::of_file(Path::new(""), syntax_error(error))])?;
+    let table = TableReader::new(
+        document.get_ref(),
+        0,
+        String::new(),
+        &health_check::KEYS,
+        &mut errors,
+    );
     let checks = health_check::read(&table, &entry, &mut errors);
     if !errors.is_empty() {
         return Err(errors.into_errors(Path::new(""), text));
     }
-    Ok(ServiceDefinitions { entries: vec![entry], checks })
+    Ok(ServiceDefinitions {
+        entries: vec![entry],
+        checks,
+    })
 }
 
 /// The content of a host file, with the positions that later errors need.
@@ -91,9 +110,13 @@ pub(crate) struct EntryOffsets {
 impl EntryOffsets {
     /// Whether the file has entries with this key.
     fn has(&self, key: &str) -> bool {
-        [("service", &self.services), ("http", &self.routes), ("dns", &self.records)]
-            .iter()
-            .any(|(known, offsets)| *known == key && !offsets.is_empty())
+        [
+            ("service", &self.services),
+            ("http", &self.routes),
+            ("dns", &self.records),
+        ]
+        .iter()
+        .any(|(known, offsets)| *known == key && !offsets.is_empty())
     }
 }
 
@@ -106,18 +129,34 @@ pub(crate) fn parse_host(
 ) -> Result<ParsedHost, Vec<HostFileError>> {
     let file_error = |problem| HostFileError::of_file(file, problem);
     if bytes.len() > MAX_FILE {
-        return Err(vec![file_error(FileProblem::TooLarge { size: bytes.len() as u64, max: MAX_FILE })]);
+        return Err(vec![file_error(FileProblem::TooLarge {
+            size: bytes.len() as u64,
+            max: MAX_FILE,
+        })]);
     }
     let text = &*text_file::decode(bytes).map_err(|NotText { offset, .. }| {
-        let line = bytes[..offset].iter().filter(|&&byte| byte == b'\n').count() + 1;
-        vec![HostFileError { line, ..file_error(FileProblem::NotUtf8 { offset }) }]
+        let line = bytes[..offset]
+            .iter()
+            .filter(|&&byte| byte == b'\n')
+            .count()
+            + 1;
+        vec![HostFileError {
+            line,
+            ..file_error(FileProblem::NotUtf8 { offset })
+        }]
     })?;
     let mut errors = ErrorList::default();
     let (document, syntax_errors) = DeTable::parse_recoverable(text);
     // One missing character can cause many errors after it.
     let offset = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
     if let Some(error) = syntax_errors.iter().min_by_key(|error| offset(error)) {
-        errors.add(offset(error), "", FileProblem::Syntax { message: syntax_message(text, offset(error), error.message()) });
+        errors.add(
+            offset(error),
+            "",
+            FileProblem::Syntax {
+                message: syntax_message(text, offset(error), error.message()),
+            },
+        );
     }
     if !errors.is_empty() {
         return Err(errors.into_errors(file, text));
@@ -129,8 +168,13 @@ pub(crate) fn parse_host(
     let table = TableReader::new(document.get_ref(), 0, String::new(), known, &mut errors);
     match read_host(file, &table, expected_name, rules, &mut errors) {
         Some((host, offsets)) if errors.is_empty() => {
-            let name_location = line_and_column(text, table.optional("name").map_or(0, |field| field.offset));
-            Ok(ParsedHost { host, name_location, offsets })
+            let name_location =
+                line_and_column(text, table.optional("name").map_or(0, |field| field.offset));
+            Ok(ParsedHost {
+                host,
+                name_location,
+                offsets,
+            })
         }
         Some(_) | None => Err(errors.into_errors(file, text)),
     }
@@ -140,8 +184,20 @@ pub(crate) fn parse_host(
 #[cfg(feature = "io")]
 pub(crate) fn declared_name(bytes: &[u8]) -> Option<String> {
     let text = text_file::decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
-    let mut top_level = text.lines().take_while(|line| !line.trim_start().starts_with('['));
-    top_level.find_map(|line| Some(DeTable::parse(line).ok()?.get_ref().get("name")?.get_ref().as_str()?.to_owned()))
+    let mut top_level = text
+        .lines()
+        .take_while(|line| !line.trim_start().starts_with('['));
+    top_level.find_map(|line| {
+        Some(
+            DeTable::parse(line)
+                .ok()?
+                .get_ref()
+                .get("name")?
+                .get_ref()
+                .as_str()?
+                .to_owned(),
+        )
+    })
 }
 
 fn read_host(
@@ -152,7 +208,8 @@ fn read_host(
     errors: &mut ErrorList,
 ) -> Option<(HostDefinition, EntryOffsets)> {
     let name = read_name(file, table, expected_name, rules, errors);
-    let (address_offsets, addresses): (Vec<usize>, Vec<_>) = read_addresses(table, errors).into_iter().unzip();
+    let (address_offsets, addresses): (Vec<usize>, Vec<_>) =
+        read_addresses(table, errors).into_iter().unzip();
     let services = services::read(table, rules, errors);
     let (route_offsets, routes) = http_routes::read(table, errors);
     let records = dns_records::read(table, rules, errors);
@@ -160,9 +217,19 @@ fn read_host(
     let derived_names = DerivedNames::new(&name, rules);
     dns_records::check_conflicts(table, &records, &derived_names, errors);
     let record_offsets = records.iter().map(|entry| entry.offset).collect();
-    let offsets = EntryOffsets { addresses: address_offsets, services: services.offsets, routes: route_offsets, records: record_offsets };
+    let offsets = EntryOffsets {
+        addresses: address_offsets,
+        services: services.offsets,
+        routes: route_offsets,
+        records: record_offsets,
+    };
     let records = records.into_iter().map(|entry| entry.record).collect();
-    let file = HostFile { host: HostSection { addresses }, http: routes.section, dns: DnsSection { records }, ..HostFile::empty(name) };
+    let file = HostFile {
+        host: HostSection { addresses },
+        http: routes.section,
+        dns: DnsSection { records },
+        ..HostFile::empty(name)
+    };
     let host = HostDefinition::new(file, services.definitions, routes.near, routes.options);
     if errors.is_empty() {
         for (key, problem) in host.oversized_parts() {
@@ -183,35 +250,61 @@ fn read_name(
     let (offset, name) = match (table.optional("name"), expected_name) {
         (Some(field), _) => {
             let text = field.string("`name = \"web1\"`", errors)?;
-            (field.offset, dns_names::parse_label(text, dns_names::MAX_LABEL).map_err(FileProblem::InvalidName))
+            (
+                field.offset,
+                dns_names::parse_label(text, dns_names::MAX_LABEL)
+                    .map_err(FileProblem::InvalidName),
+            )
         }
         (None, Some(expected)) => return Some(expected.clone()),
         (None, None) => {
             let stem = file.file_stem().unwrap_or_default().to_string_lossy();
             let name = dns_names::parse_label(&stem, dns_names::MAX_LABEL);
-            (0, name.map_err(|error| FileProblem::InvalidFileName { reason: error.to_string() }))
+            (
+                0,
+                name.map_err(|error| FileProblem::InvalidFileName {
+                    reason: error.to_string(),
+                }),
+            )
         }
     };
-    let checked = name.and_then(|name| match (expected_name, rules.reserved_pattern(&name)) {
-        (Some(expected), _) if *expected != name => {
-            Err(FileProblem::WrongHostName { name: name.to_string(), expected: expected.to_string() })
-        }
-        (_, Some(pattern)) => Err(FileProblem::ReservedName { name: name.to_string(), pattern }),
-        (_, None) => Ok(name),
-    });
-    checked.map_err(|problem| errors.add(offset, "name", problem)).ok()
+    let checked = name.and_then(
+        |name| match (expected_name, rules.reserved_pattern(&name)) {
+            (Some(expected), _) if *expected != name => Err(FileProblem::WrongHostName {
+                name: name.to_string(),
+                expected: expected.to_string(),
+            }),
+            (_, Some(pattern)) => Err(FileProblem::ReservedName {
+                name: name.to_string(),
+                pattern,
+            }),
+            (_, None) => Ok(name),
+        },
+    );
+    checked
+        .map_err(|problem| errors.add(offset, "name", problem))
+        .ok()
 }
 
 /// The addresses, with their byte offsets.
 fn read_addresses(table: &TableReader<'_>, errors: &mut ErrorList) -> Vec<(usize, IpAddr)> {
     let example = "`addresses = [\"10.0.0.11\", \"fd00::11\"]`";
-    let Some(field) = table.optional("addresses") else { return Vec::new() };
+    let Some(field) = table.optional("addresses") else {
+        return Vec::new();
+    };
     let mut addresses: Vec<(usize, IpAddr)> = Vec::new();
     for entry in field.entries(MAX_ADDRESSES, example, errors) {
-        let Some(text) = entry.string(example, errors) else { continue };
+        let Some(text) = entry.string(example, errors) else {
+            continue;
+        };
         match parse_address(text) {
             Ok(address) if addresses.iter().any(|(_, known)| *known == address) => {
-                entry.error(FileProblem::DuplicateAddress { address: address.to_string() }, errors);
+                entry.error(
+                    FileProblem::DuplicateAddress {
+                        address: address.to_string(),
+                    },
+                    errors,
+                );
             }
             Ok(address) => addresses.push((entry.offset, address)),
             Err(problem) => entry.error(problem, errors),
@@ -221,14 +314,22 @@ fn read_addresses(table: &TableReader<'_>, errors: &mut ErrorList) -> Vec<(usize
 }
 
 fn parse_address(text: &str) -> Result<IpAddr, FileProblem> {
-    let address: IpAddr = text.parse().map_err(|_| FileProblem::MalformedAddress { text: text.to_owned() })?;
+    let address: IpAddr = text.parse().map_err(|_| FileProblem::MalformedAddress {
+        text: text.to_owned(),
+    })?;
     if let IpAddr::V6(v6) = address
         && let Some(ipv4) = v6.to_ipv4_mapped()
     {
-        return Err(FileProblem::MappedAddress { address: address.to_string(), ipv4: ipv4.to_string() });
+        return Err(FileProblem::MappedAddress {
+            address: address.to_string(),
+            ipv4: ipv4.to_string(),
+        });
     }
     match invalid_address_reason(address) {
-        Some(what) => Err(FileProblem::InvalidAddress { address: address.to_string(), what }),
+        Some(what) => Err(FileProblem::InvalidAddress {
+            address: address.to_string(),
+            what,
+        }),
         None => Ok(address),
     }
 }

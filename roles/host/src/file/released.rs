@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey, UrlProbe};
+use hivemind_sections::catalog::{
+    CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey, UrlProbe,
+};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::host_config::Section as ConfigSection;
@@ -45,12 +47,20 @@ impl HostFile {
 
     /// The sections to publish. There is always one of each kind: a kind that lost its last entry must reach its subscribers too.
     pub fn sections(&self) -> Vec<ConfigSection> {
-        vec![encode(&self.dns), encode(&self.host), encode(&self.http), encode(&self.service)]
+        vec![
+            encode(&self.dns),
+            encode(&self.host),
+            encode(&self.http),
+            encode(&self.service),
+        ]
     }
 }
 
 pub(super) fn encode<S: Section>(section: &S) -> ConfigSection {
-    ConfigSection { kind: S::kind(), body: section.encode().into() }
+    ConfigSection {
+        kind: S::kind(),
+        body: section.encode().into(),
+    }
 }
 
 /// A health check of a service.
@@ -124,35 +134,74 @@ impl HostFile {
     /// The same host, with what this shape can say about these services.
     pub(super) fn with_services(self, services: &ServiceDefinitions) -> Self {
         let service = ServiceSection::from(&HostServices::new(services.entries.clone()));
-        let checks = services.checks.iter().filter_map(|(key, check)| HealthCheck::of(key, check)).collect();
-        HostFile { service, checks, ..self }
+        let checks = services
+            .checks
+            .iter()
+            .filter_map(|(key, check)| HealthCheck::of(key, check))
+            .collect();
+        HostFile {
+            service,
+            checks,
+            ..self
+        }
     }
 
     pub(super) fn service_definitions(&self) -> ServiceDefinitions {
         let mut checks: Vec<(CheckKey, CheckSpec)> = Vec::new();
         for check in &self.checks {
             let service = ServiceKey::Port(check.service.clone(), check.port);
-            let key = match checks.iter().filter(|(key, _)| key.service.as_ref() == Some(&service)).count() {
+            let key = match checks
+                .iter()
+                .filter(|(key, _)| key.service.as_ref() == Some(&service))
+                .count()
+            {
                 0 => CheckKey::only(service),
                 earlier => CheckKey::numbered(service, earlier + 1),
             };
             checks.push((key, check.to_spec()));
         }
-        ServiceDefinitions { entries: self.service.services.iter().cloned().map(ServiceEntry::from).collect(), checks }
+        ServiceDefinitions {
+            entries: self
+                .service
+                .services
+                .iter()
+                .cloned()
+                .map(ServiceEntry::from)
+                .collect(),
+            checks,
+        }
     }
 }
 
 impl HealthCheck {
     fn of(key: &CheckKey, check: &CheckSpec) -> Option<Self> {
-        let Some(ServiceKey::Port(service, port)) = key.service.clone() else { return None };
+        let Some(ServiceKey::Port(service, port)) = key.service.clone() else {
+            return None;
+        };
         let target = match &check.probe {
             Probe::Url(probe) => CheckTarget::of(probe)?,
-            Probe::Program(command) => CheckTarget::Program { command: command.clone() },
-            Probe::Report => CheckTarget::Report { ttl: check.interval },
+            Probe::Program(command) => CheckTarget::Program {
+                command: command.clone(),
+            },
+            Probe::Report => CheckTarget::Report {
+                ttl: check.interval,
+            },
             _ => return None,
         };
-        let interval = if check.probe == Probe::Report { DEFAULT_INTERVAL } else { check.interval };
-        Some(HealthCheck { service, port, target, interval, timeout: check.timeout, failures: check.failures, successes: check.successes })
+        let interval = if check.probe == Probe::Report {
+            DEFAULT_INTERVAL
+        } else {
+            check.interval
+        };
+        Some(HealthCheck {
+            service,
+            port,
+            target,
+            interval,
+            timeout: check.timeout,
+            failures: check.failures,
+            successes: check.successes,
+        })
     }
 
     fn to_spec(&self) -> CheckSpec {
@@ -164,7 +213,9 @@ impl HealthCheck {
         check.successes = self.successes;
         match &self.target {
             CheckTarget::Http(target) => check.probe = Probe::Url(target.to_probe()),
-            CheckTarget::Tcp { address } => check.probe = Probe::Url(UrlProbe::new(format!("tcp://{address}"))),
+            CheckTarget::Tcp { address } => {
+                check.probe = Probe::Url(UrlProbe::new(format!("tcp://{address}")))
+            }
             CheckTarget::Program { command } => check.probe = Probe::Program(command.clone()),
             CheckTarget::Report { ttl } => check.interval = *ttl,
         }
@@ -174,18 +225,34 @@ impl HealthCheck {
 
 impl CheckTarget {
     fn of(probe: &UrlProbe) -> Option<Self> {
-        let CheckUrl { scheme, address, mut path } = CheckUrl::parse(&probe.url)?;
+        let CheckUrl {
+            scheme,
+            address,
+            mut path,
+        } = CheckUrl::parse(&probe.url)?;
         let tls = match scheme {
-            Scheme::Tcp | Scheme::Grpc | Scheme::Grpcs => return Some(CheckTarget::Tcp { address }),
+            Scheme::Tcp | Scheme::Grpc | Scheme::Grpcs => {
+                return Some(CheckTarget::Tcp { address });
+            }
             Scheme::Http => None,
             Scheme::Https if probe.accepts_any_certificate => Some(Verification::Off),
             Scheme::Https => Some(Verification::SystemRoots),
         };
         if probe.method() != "GET" || !probe.headers.is_empty() {
             path += &format!("\n{}", probe.method());
-            path.extend(probe.headers.iter().map(|(name, value)| format!("\n{name}:{value}")));
+            path.extend(
+                probe
+                    .headers
+                    .iter()
+                    .map(|(name, value)| format!("\n{name}:{value}")),
+            );
         }
-        Some(CheckTarget::Http(HttpTarget { tls, address, path, body: probe.body.clone() }))
+        Some(CheckTarget::Http(HttpTarget {
+            tls,
+            address,
+            path,
+            body: probe.body.clone(),
+        }))
     }
 }
 
@@ -193,9 +260,16 @@ impl HttpTarget {
     fn to_probe(&self) -> UrlProbe {
         let mut lines = self.path.split('\n');
         let scheme = if self.tls.is_some() { "https" } else { "http" };
-        let mut probe = UrlProbe::new(format!("{scheme}://{}{}", self.address, lines.next().unwrap_or_default()));
+        let mut probe = UrlProbe::new(format!(
+            "{scheme}://{}{}",
+            self.address,
+            lines.next().unwrap_or_default()
+        ));
         probe.method = lines.next().map(str::to_owned);
-        probe.headers = lines.filter_map(|line| line.split_once(':')).map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        probe.headers = lines
+            .filter_map(|line| line.split_once(':'))
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect();
         probe.body.clone_from(&self.body);
         probe.accepts_any_certificate = self.tls == Some(Verification::Off);
         probe

@@ -30,7 +30,11 @@ impl HostFileRules {
     /// # Errors
     /// The zone is not a valid DNS name.
     pub fn new(cluster_zone: &str) -> Result<Self, ZoneError> {
-        Ok(HostFileRules { cluster_zone: parse_zone(cluster_zone)?, other_zones: Vec::new(), reserved_prefixes: Vec::new() })
+        Ok(HostFileRules {
+            cluster_zone: parse_zone(cluster_zone)?,
+            other_zones: Vec::new(),
+            reserved_prefixes: Vec::new(),
+        })
     }
 
     /// Allows records in another zone.
@@ -56,19 +60,29 @@ impl HostFileRules {
 
     /// All zones that records are allowed in. The cluster's zone is the first.
     pub fn zones(&self) -> impl Iterator<Item = &str> {
-        std::iter::once(&self.cluster_zone).chain(&self.other_zones).map(String::as_str)
+        std::iter::once(&self.cluster_zone)
+            .chain(&self.other_zones)
+            .map(String::as_str)
     }
 
     /// The reserved pattern that `name` matches, such as `voterN`.
     pub(crate) fn reserved_pattern(&self, name: &NodeName) -> Option<String> {
         let is_reserved = |prefix: &str| {
             let number = name.as_str().strip_prefix(prefix);
-            number.is_some_and(|number| !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit()))
+            number.is_some_and(|number| {
+                !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())
+            })
         };
-        self.reserved_prefixes.iter().find(|prefix| is_reserved(prefix)).map(|prefix| format!("{prefix}N"))
+        self.reserved_prefixes
+            .iter()
+            .find(|prefix| is_reserved(prefix))
+            .map(|prefix| format!("{prefix}N"))
     }
 }
 
 fn parse_zone(name: &str) -> Result<String, ZoneError> {
-    dns_names::parse_absolute(name).map_err(|error| ZoneError { zone: name.to_owned(), reason: error.to_string() })
+    dns_names::parse_absolute(name).map_err(|error| ZoneError {
+        zone: name.to_owned(),
+        reason: error.to_string(),
+    })
 }

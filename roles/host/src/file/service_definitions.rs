@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::catalog::{CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, ServiceKey};
+use hivemind_sections::catalog::{
+    CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, ServiceKey,
+};
 use hivemind_sections::{Health, HealthStatus, Url};
 
 /// Instances without their drains and results, and the checks that the host runs for them.
@@ -22,15 +24,28 @@ impl ServiceDefinitions {
     /// These services, and then those of another source.
     #[cfg(feature = "io")]
     pub(crate) fn and(&self, other: &ServiceDefinitions) -> Self {
-        ServiceDefinitions { entries: [&self.entries[..], &other.entries].concat(), checks: [&self.checks[..], &other.checks].concat() }
+        ServiceDefinitions {
+            entries: [&self.entries[..], &other.entries].concat(),
+            checks: [&self.checks[..], &other.checks].concat(),
+        }
     }
 
     /// The services with the results of their checks. A check without a result fails.
-    pub(crate) fn with_results(&self, result: impl Fn(&CheckKey, &CheckSpec) -> Option<Health>) -> HostServices {
-        let mut states: BTreeMap<Option<ServiceKey>, BTreeMap<String, CheckState>> = BTreeMap::new();
+    pub(crate) fn with_results(
+        &self,
+        result: impl Fn(&CheckKey, &CheckSpec) -> Option<Health>,
+    ) -> HostServices {
+        let mut states: BTreeMap<Option<ServiceKey>, BTreeMap<String, CheckState>> =
+            BTreeMap::new();
         for (key, check) in &self.checks {
-            let health = result(key, check).unwrap_or(Health { status: HealthStatus::Failing, output: String::new() });
-            states.entry(key.service.clone()).or_default().insert(key.id.clone(), check.state(key.instance(), health));
+            let health = result(key, check).unwrap_or(Health {
+                status: HealthStatus::Failing,
+                output: String::new(),
+            });
+            states
+                .entry(key.service.clone())
+                .or_default()
+                .insert(key.id.clone(), check.state(key.instance(), health));
         }
         let mut services = HostServices::new(self.entries.clone());
         services.host_checks = states.remove(&None).unwrap_or_default();
@@ -49,11 +64,22 @@ impl ServiceDefinitions {
                 && let Probe::Url(probe) = &check.probe
             {
                 let url = Url::split(&probe.url);
-                checked.entry(service).or_default().extend(url.port().ok().flatten().or(url.default_port()));
+                checked
+                    .entry(service)
+                    .or_default()
+                    .extend(url.port().ok().flatten().or(url.default_port()));
             }
         }
-        let is_unchecked = |entry: &&ServiceEntry| checked.get(&entry.key()).is_some_and(|ports| !ports.contains(&entry.port));
-        self.entries.iter().filter(is_unchecked).map(|entry| entry.port).collect()
+        let is_unchecked = |entry: &&ServiceEntry| {
+            checked
+                .get(&entry.key())
+                .is_some_and(|ports| !ports.contains(&entry.port))
+        };
+        self.entries
+            .iter()
+            .filter(is_unchecked)
+            .map(|entry| entry.port)
+            .collect()
     }
 
     /// The services before any check has run. This is enough to compare them with the limits.

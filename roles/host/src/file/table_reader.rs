@@ -31,17 +31,55 @@ pub(crate) struct TableReader<'a> {
 
 impl<'a> TableReader<'a> {
     /// Starts to read `table`, which has the key `path` and starts at `offset`. Adds an error for each key that is not in `known`.
-    pub(crate) fn new(table: &'a DeTable<'a>, offset: usize, path: String, known: &[&'static str], errors: &mut ErrorList) -> Self {
-        let mut reader = TableReader { table, offset, path, misspelled: Vec::new() };
-        for Entry { name, offset, value, known: spelling } in entries(table, known) {
+    pub(crate) fn new(
+        table: &'a DeTable<'a>,
+        offset: usize,
+        path: String,
+        known: &[&'static str],
+        errors: &mut ErrorList,
+    ) -> Self {
+        let mut reader = TableReader {
+            table,
+            offset,
+            path,
+            misspelled: Vec::new(),
+        };
+        for Entry {
+            name,
+            offset,
+            value,
+            known: spelling,
+        } in entries(table, known)
+        {
             let key = reader.key(&name);
             match spelling {
                 Ok(()) => {}
                 Err(Some(suggestion)) => {
-                    reader.misspelled.push((suggestion, Field { value: value.get_ref(), offset: value.span().start, key: key.clone() }));
-                    errors.add(offset, key, FileProblem::MisspelledKey { key: name, suggestion });
+                    reader.misspelled.push((
+                        suggestion,
+                        Field {
+                            value: value.get_ref(),
+                            offset: value.span().start,
+                            key: key.clone(),
+                        },
+                    ));
+                    errors.add(
+                        offset,
+                        key,
+                        FileProblem::MisspelledKey {
+                            key: name,
+                            suggestion,
+                        },
+                    );
                 }
-                Err(None) => errors.add(offset, key, FileProblem::UnknownKey { key: name, known: quoted_list(known) }),
+                Err(None) => errors.add(
+                    offset,
+                    key,
+                    FileProblem::UnknownKey {
+                        key: name,
+                        known: quoted_list(known),
+                    },
+                ),
             }
         }
         reader
@@ -58,24 +96,48 @@ impl<'a> TableReader<'a> {
     }
 
     /// Adds an error for the value of a key.
-    pub(crate) fn error(&self, name: &str, problem: impl Into<FileProblem>, errors: &mut ErrorList) {
-        let offset = self.optional(name).map_or(self.offset, |field| field.offset);
+    pub(crate) fn error(
+        &self,
+        name: &str,
+        problem: impl Into<FileProblem>,
+        errors: &mut ErrorList,
+    ) {
+        let offset = self
+            .optional(name)
+            .map_or(self.offset, |field| field.offset);
         errors.add(offset, self.key(name), problem.into());
     }
 
     /// The value of an optional key.
     pub(crate) fn optional(&self, name: &str) -> Option<Field<'a>> {
         let Some(value) = self.table.get(name) else {
-            return self.misspelled.iter().find(|(meant, _)| *meant == name).map(|(_, field)| field.clone());
+            return self
+                .misspelled
+                .iter()
+                .find(|(meant, _)| *meant == name)
+                .map(|(_, field)| field.clone());
         };
-        Some(Field { value: value.get_ref(), offset: value.span().start, key: self.key(name) })
+        Some(Field {
+            value: value.get_ref(),
+            offset: value.span().start,
+            key: self.key(name),
+        })
     }
 
     /// The value of a required key. Adds an error if it is missing.
-    pub(crate) fn required(&self, name: &str, example: &'static str, errors: &mut ErrorList) -> Option<Field<'a>> {
+    pub(crate) fn required(
+        &self,
+        name: &str,
+        example: &'static str,
+        errors: &mut ErrorList,
+    ) -> Option<Field<'a>> {
         let field = self.optional(name);
         if field.is_none() {
-            errors.add(self.offset, self.key(name), FileProblem::MissingKey { example });
+            errors.add(
+                self.offset,
+                self.key(name),
+                FileProblem::MissingKey { example },
+            );
         }
         field
     }
@@ -94,7 +156,14 @@ impl<'a> Field<'a> {
     }
 
     fn type_error(&self, expected: &'static str, example: &'static str, errors: &mut ErrorList) {
-        self.error(FileProblem::WrongType { expected, found: type_name(self.value), example }, errors);
+        self.error(
+            FileProblem::WrongType {
+                expected,
+                found: type_name(self.value),
+                example,
+            },
+            errors,
+        );
     }
 
     /// The value as a string.
@@ -107,23 +176,42 @@ impl<'a> Field<'a> {
     }
 
     /// The value as a string of at most `max` bytes.
-    pub(crate) fn text(&self, max: usize, example: &'static str, errors: &mut ErrorList) -> Option<String> {
+    pub(crate) fn text(
+        &self,
+        max: usize,
+        example: &'static str,
+        errors: &mut ErrorList,
+    ) -> Option<String> {
         let text = self.string(example, errors)?;
         if text.len() > max {
-            self.error(FileProblem::TextTooLong { size: text.len(), max }, errors);
+            self.error(
+                FileProblem::TextTooLong {
+                    size: text.len(),
+                    max,
+                },
+                errors,
+            );
             return None;
         }
         Some(text.to_owned())
     }
 
     /// The names and values of a table with any keys.
-    pub(crate) fn pairs(&self, example: &'static str, errors: &mut ErrorList) -> Vec<(String, Field<'a>)> {
+    pub(crate) fn pairs(
+        &self,
+        example: &'static str,
+        errors: &mut ErrorList,
+    ) -> Vec<(String, Field<'a>)> {
         let DeValue::Table(table) = self.value else {
             self.type_error("a table", example, errors);
             return Vec::new();
         };
         let pairs = table.iter().map(|(name, value)| {
-            let field = Field { value: value.get_ref(), offset: value.span().start, key: key_path(&self.key, name.get_ref()) };
+            let field = Field {
+                value: value.get_ref(),
+                offset: value.span().start,
+                key: key_path(&self.key, name.get_ref()),
+            };
             (name.get_ref().to_string(), field)
         });
         pairs.collect()
@@ -151,9 +239,14 @@ impl<'a> Field<'a> {
             return None;
         };
         let number = i64::from_str_radix(integer.as_str(), integer.radix()).ok();
-        let in_range = number.and_then(|number| u32::try_from(number).ok()).filter(|number| range.contains(number));
+        let in_range = number
+            .and_then(|number| u32::try_from(number).ok())
+            .filter(|number| range.contains(number));
         if in_range.is_none() {
-            let shown = number.map_or_else(|| integer.to_string().chars().take(24).collect(), |number| number.to_string());
+            let shown = number.map_or_else(
+                || integer.to_string().chars().take(24).collect(),
+                |number| number.to_string(),
+            );
             self.error(out_of_range(shown), errors);
         }
         in_range
@@ -168,9 +261,17 @@ impl<'a> Field<'a> {
         errors: &mut ErrorList,
     ) -> Option<Duration> {
         let seconds = |seconds: u32| Duration::from_secs(seconds.into());
-        let DeValue::String(text) = self.value else { return self.integer(range, example, out_of_range, errors).map(seconds) };
+        let DeValue::String(text) = self.value else {
+            return self
+                .integer(range, example, out_of_range, errors)
+                .map(seconds);
+        };
         let problem = match duration_text::parse(text) {
-            Ok(duration) if (seconds(*range.start())..=seconds(*range.end())).contains(&duration) => return Some(duration),
+            Ok(duration)
+                if (seconds(*range.start())..=seconds(*range.end())).contains(&duration) =>
+            {
+                return Some(duration);
+            }
             Ok(duration) => out_of_range(format!("{} s", duration.as_secs_f64())),
             Err(_) => FileProblem::UnknownValue {
                 found: text.chars().take(32).collect(),
@@ -182,13 +283,24 @@ impl<'a> Field<'a> {
     }
 
     /// The entries of an array. Adds an error and returns nothing if there are more than `max`.
-    pub(crate) fn entries(&self, max: usize, example: &'static str, errors: &mut ErrorList) -> Vec<Field<'a>> {
+    pub(crate) fn entries(
+        &self,
+        max: usize,
+        example: &'static str,
+        errors: &mut ErrorList,
+    ) -> Vec<Field<'a>> {
         let DeValue::Array(array) = self.value else {
             self.type_error("an array", example, errors);
             return Vec::new();
         };
         if array.len() > max {
-            self.error(FileProblem::TooManyEntries { count: array.len(), max }, errors);
+            self.error(
+                FileProblem::TooManyEntries {
+                    count: array.len(),
+                    max,
+                },
+                errors,
+            );
             return Vec::new();
         }
         let field = |(index, value): (usize, &'a Spanned<DeValue<'a>>)| Field {
@@ -200,12 +312,23 @@ impl<'a> Field<'a> {
     }
 
     /// The value as a table with the keys `known`.
-    pub(crate) fn table(&self, known: &[&'static str], example: &'static str, errors: &mut ErrorList) -> Option<TableReader<'a>> {
+    pub(crate) fn table(
+        &self,
+        known: &[&'static str],
+        example: &'static str,
+        errors: &mut ErrorList,
+    ) -> Option<TableReader<'a>> {
         let DeValue::Table(table) = self.value else {
             self.type_error("a table", example, errors);
             return None;
         };
-        Some(TableReader::new(table, self.offset, self.key.clone(), known, errors))
+        Some(TableReader::new(
+            table,
+            self.offset,
+            self.key.clone(),
+            known,
+            errors,
+        ))
     }
 }
 

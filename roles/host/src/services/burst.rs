@@ -59,7 +59,10 @@ impl Burst {
         } else {
             self.interrupt();
         }
-        self.registrations > MIN_REGISTRATIONS && self.deferred_since.is_none_or(|since| since.elapsed() < MAX_DELAY)
+        self.registrations > MIN_REGISTRATIONS
+            && self
+                .deferred_since
+                .is_none_or(|since| since.elapsed() < MAX_DELAY)
     }
 
     pub(crate) fn on_deferred(&mut self) {
@@ -72,7 +75,8 @@ impl Burst {
 
     /// Until when to wait for another registration. `None` if none is deferred.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.deferred_since.map(|since| (since + MAX_DELAY).min(Instant::now() + MAX_PAUSE))
+        self.deferred_since
+            .map(|since| (since + MAX_DELAY).min(Instant::now() + MAX_PAUSE))
     }
 }
 
@@ -91,19 +95,33 @@ impl OwnServices {
     /// also finds all reasons to refuse it.
     pub(crate) async fn defer(&mut self, request: &ChangeRequest) -> Option<ChangeResponse> {
         // Version 0.1.2 would not read the journal. It cannot return once the cluster has the reserves.
-        if !self.has_reserves || request.needs_released_format || self.store.damage.is_some() || self.has_failed_to_settle() {
+        if !self.has_reserves
+            || request.needs_released_format
+            || self.store.damage.is_some()
+            || self.has_failed_to_settle()
+        {
             return None;
         }
         let effects = self.draft_alone(request)?;
         let added = effects.defined.and(&effects.put);
-        let replaces_check = effects.put.checks.iter().any(|(key, _)| self.registrations.check(&key.id).is_some());
+        let replaces_check = effects
+            .put
+            .checks
+            .iter()
+            .any(|(key, _)| self.registrations.check(&key.id).is_some());
         if replaces_check || added.entries.iter().any(|entry| self.has_instance(entry)) {
             return None;
         }
-        let present = self.size_bound.unwrap_or_else(|| size_of_services(&self.registrations.with_drains(self.all().without_results())));
-        let size_bound = present.bound_with(size_of_services(&self.registrations.with_drains(added.without_results())));
+        let present = self.size_bound.unwrap_or_else(|| {
+            size_of_services(&self.registrations.with_drains(self.all().without_results()))
+        });
+        let size_bound = present.bound_with(size_of_services(
+            &self.registrations.with_drains(added.without_results()),
+        ));
         size_bound.check(ServicesSize::LIMIT).ok()?;
-        let tables = ServiceTables { service: effects.edits.into_values().flatten().collect() };
+        let tables = ServiceTables {
+            service: effects.edits.into_values().flatten().collect(),
+        };
         if !tables.service.is_empty() {
             self.unsettled.bytes += tables.to_text().ok()?.len();
             if self.registered_file.bytes() + self.unsettled.bytes > MAX_FILE {
@@ -111,10 +129,28 @@ impl OwnServices {
             }
         }
         let at = Instant::now();
-        let reports: Reports =
-            effects.reports.into_iter().filter_map(|(key, _, health)| Some((key, Report { health: health?, at }))).collect();
-        let stored = reports.iter().map(|(key, report)| (key.clone(), StoredReport::new(report))).collect();
-        let addition = Addition { with_id: effects.put, reports: stored, without_id: tables.service };
+        let reports: Reports = effects
+            .reports
+            .into_iter()
+            .filter_map(|(key, _, health)| {
+                Some((
+                    key,
+                    Report {
+                        health: health?,
+                        at,
+                    },
+                ))
+            })
+            .collect();
+        let stored = reports
+            .iter()
+            .map(|(key, report)| (key.clone(), StoredReport::new(report)))
+            .collect();
+        let addition = Addition {
+            with_id: effects.put,
+            reports: stored,
+            without_id: tables.service,
+        };
         self.journal.append(&addition).await.ok()?;
         // The journal has only rounded times.
         self.reports.extend(reports);
@@ -136,16 +172,23 @@ impl OwnServices {
             before: &Registrations::default(),
             effects: Effects::default(),
         };
-        request.changes.iter().try_for_each(|change| draft.apply(change.clone())).ok()?;
+        request
+            .changes
+            .iter()
+            .try_for_each(|change| draft.apply(change.clone()))
+            .ok()?;
         let is_one_without_id = request.changes.len() == 1 && !draft.effects.defined.is_empty();
         // A registration may also resume its instance, which concerns the drain of a rollout.
-        let has_only_new_ids = draft.effects.addition_to(draft.before).is_some() && self.registrations.rollout_drains.is_empty();
+        let has_only_new_ids = draft.effects.addition_to(draft.before).is_some()
+            && self.registrations.rollout_drains.is_empty();
         (is_one_without_id || has_only_new_ids).then_some(draft.effects)
     }
 
     fn has_instance(&self, entry: &ServiceEntry) -> bool {
         let key = entry.key();
-        self.registrations.entry(&key).is_some() || self.keys_in_files.contains(&key) || self.unsettled.edits.contains_key(&key)
+        self.registrations.entry(&key).is_some()
+            || self.keys_in_files.contains(&key)
+            || self.unsettled.edits.contains_key(&key)
     }
 
     /// Takes a line of the journal into memory.
@@ -157,9 +200,16 @@ impl OwnServices {
             self.registrations.put_check(key, check);
         }
         for (key, report) in addition.reports {
-            self.reports.entry(key).or_insert_with(|| report.into_report());
+            self.reports
+                .entry(key)
+                .or_insert_with(|| report.into_report());
         }
-        self.unsettled.edits.extend(addition.without_id.into_iter().filter_map(|table| Some((key_of(&table)?, Some(table)))));
+        self.unsettled.edits.extend(
+            addition
+                .without_id
+                .into_iter()
+                .filter_map(|table| Some((key_of(&table)?, Some(table)))),
+        );
     }
 
     /// Whether [`settle`](Self::settle) has failed, and must be called again.
@@ -176,7 +226,11 @@ impl OwnServices {
         self.update_checks();
         match self.empty_journal(watch).await {
             Ok(()) => self.unsettled = Unsettled::default(),
-            Err(error) => self.unsettled.failure = Some(format!("no service of this host can change, because it {error}")),
+            Err(error) => {
+                self.unsettled.failure = Some(format!(
+                    "no service of this host can change, because it {error}"
+                ))
+            }
         }
     }
 
@@ -185,7 +239,9 @@ impl OwnServices {
         if let Some(damage) = &self.store.damage {
             return Err(Unavailable(damage.clone()));
         }
-        self.store.save(&self.registrations, None, &self.reports).await?;
+        self.store
+            .save(&self.registrations, None, &self.reports)
+            .await?;
         self.note_saved_reports();
         if !self.unsettled.edits.is_empty() {
             let mut tables = self.registered_file.tables()?;

@@ -44,7 +44,11 @@ fn parse(bytes: &[u8]) -> Result<Vec<Addition>, Box<dyn Error>> {
             break;
         }
         let addition: Addition = serde_json::from_slice(line)?;
-        addition.with_id.checks.iter().try_for_each(|(key, check)| validate_check(key, check))?;
+        addition
+            .with_id
+            .checks
+            .iter()
+            .try_for_each(|(key, check)| validate_check(key, check))?;
         additions.push(addition);
     }
     Ok(additions)
@@ -56,14 +60,29 @@ impl Journal {
         let path = folder.join(JOURNAL_FILE);
         let additions = match fs::read(&path) {
             Ok(bytes) => parse(&bytes),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((Journal { path, may_exist: false }, Vec::new())),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Ok((
+                    Journal {
+                        path,
+                        may_exist: false,
+                    },
+                    Vec::new(),
+                ));
+            }
             Err(error) => Err(error.into()),
         };
         match additions {
-            Ok(additions) => Ok((Journal { path, may_exist: true }, additions)),
-            Err(error) => {
-                Err(format!("cannot read the services in {}: {error}; correct it or move it aside, and restart the daemon", path.display()))
-            }
+            Ok(additions) => Ok((
+                Journal {
+                    path,
+                    may_exist: true,
+                },
+                additions,
+            )),
+            Err(error) => Err(format!(
+                "cannot read the services in {}: {error}; correct it or move it aside, and restart the daemon",
+                path.display()
+            )),
         }
     }
 
@@ -78,7 +97,11 @@ impl Journal {
         let is_new = !std::mem::replace(&mut self.may_exist, true);
         let path = self.path.clone();
         let append = move || -> io::Result<()> {
-            let mut file = File::options().append(true).create_new(is_new).mode(0o600).open(&path)?;
+            let mut file = File::options()
+                .append(true)
+                .create_new(is_new)
+                .mode(0o600)
+                .open(&path)?;
             file.write_all(&line)?;
             file.sync_data()?;
             if is_new { sync_parent(&path) } else { Ok(()) }

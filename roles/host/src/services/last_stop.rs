@@ -62,7 +62,10 @@ impl Content {
             _ => {
                 // A device without a battery clock boots at the same date each time, so its clock restarts too.
                 let has_clock_restarted = unix_time() < self.stopped_at;
-                !has_clock_restarted && self.boot_time.is_some_and(|saved| saved.abs_diff(time) <= BOOT_TIME_TOLERANCE)
+                !has_clock_restarted
+                    && self
+                        .boot_time
+                        .is_some_and(|saved| saved.abs_diff(time) <= BOOT_TIME_TOLERANCE)
             }
         }
     }
@@ -94,19 +97,27 @@ impl LastStopFile {
     }
 
     fn read(&self) -> LastStop {
-        let Some(path) = &self.0 else { return LastStop::Unknown };
+        let Some(path) = &self.0 else {
+            return LastStop::Unknown;
+        };
         let bytes = match fs::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return LastStop::Unknown,
             bytes => bytes.unwrap_or_default(),
         };
-        let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else { return LastStop::Crash };
+        let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else {
+            return LastStop::Crash;
+        };
         if !content.is_from_boot(boot_id().as_deref(), boot_time()) {
             return LastStop::Crash;
         }
         if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
             content.checks.results.clear();
         }
-        let reports = content.reports.into_iter().map(|(key, report)| (key, report.into_report())).collect();
+        let reports = content
+            .reports
+            .into_iter()
+            .map(|(key, report)| (key, report.into_report()))
+            .collect();
         LastStop::Orderly(Handover {
             checks: content.checks,
             reports,
@@ -115,8 +126,19 @@ impl LastStopFile {
         })
     }
 
-    pub(super) async fn save(&self, Handover { checks, reports, reported_before_drain, labels }: Handover) {
-        let reports = reports.into_iter().map(|(key, report)| (key, StoredReport::new(&report))).collect();
+    pub(super) async fn save(
+        &self,
+        Handover {
+            checks,
+            reports,
+            reported_before_drain,
+            labels,
+        }: Handover,
+    ) {
+        let reports = reports
+            .into_iter()
+            .map(|(key, report)| (key, StoredReport::new(&report)))
+            .collect();
         let content = Content {
             boot_id: boot_id(),
             boot_time: Some(boot_time()),
@@ -126,7 +148,10 @@ impl LastStopFile {
             reported_before_drain,
             labels,
         };
-        self.replace(serde_json::to_vec(&content).expect("the state consists of strings, numbers and lists")).await;
+        self.replace(
+            serde_json::to_vec(&content).expect("the state consists of strings, numbers and lists"),
+        )
+        .await;
     }
 
     async fn replace(&self, bytes: Vec<u8>) {

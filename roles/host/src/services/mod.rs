@@ -18,7 +18,10 @@ use std::time::Duration;
 
 use hivemind_sections::SectionError;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
-use hivemind_sections::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, ServiceKey, Target};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, ServiceKey,
+    Target,
+};
 use hivemind_sections::internal::{ServicesSize, check_services, size_of_services};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::Symptom;
@@ -132,9 +135,18 @@ impl OwnServices {
                 self.checks.discard_reports(&mut self.reports, |_| true);
                 self.save_reports().await;
             }
-            LastStop::Orderly(Handover { checks, mut reports, reported_before_drain, labels }) => {
+            LastStop::Orderly(Handover {
+                checks,
+                mut reports,
+                reported_before_drain,
+                labels,
+            }) => {
                 // An older version may have run in between, and have stored other reports.
-                reports.retain(|key, report| self.reports.get(key).is_some_and(|stored| stored.at < report.at));
+                reports.retain(|key, report| {
+                    self.reports
+                        .get(key)
+                        .is_some_and(|stored| stored.at < report.at)
+                });
                 self.reports.extend(reports);
                 self.reported_before_drain = reported_before_drain;
                 self.labels = labels;
@@ -160,7 +172,8 @@ impl OwnServices {
     pub(crate) async fn set_host_drained(&mut self, is_drained: bool) {
         self.has_changed = true;
         if is_drained && !self.checks.is_host_drained() {
-            self.reported_before_drain.extend(self.reports.keys().cloned());
+            self.reported_before_drain
+                .extend(self.reports.keys().cloned());
         }
         let is_resumed = self.checks.set_host_drained(is_drained);
         if is_resumed && !std::mem::take(&mut self.host_resume_keeps_reports) {
@@ -179,7 +192,11 @@ impl OwnServices {
 
     pub(crate) async fn wait_for_first_results(&mut self) {
         // A check that takes longer has its first status meanwhile.
-        let _ = timeout(FIRST_RESULTS, self.checks.first_results(&self.registrations.with_id)).await;
+        let _ = timeout(
+            FIRST_RESULTS,
+            self.checks.first_results(&self.registrations.with_id),
+        )
+        .await;
     }
 
     /// Most hosts have only one source of services, which then needs no copy.
@@ -193,8 +210,13 @@ impl OwnServices {
     }
 
     /// See [`HealthChecks::to_publish`] and [`HealthChecks::hold_back`].
-    pub(crate) fn next_to_publish(&mut self, published: Option<&HostServices>) -> Option<HostServices> {
-        let mut services = self.registrations.with_drains(self.checks.to_publish(&self.all(), published)?);
+    pub(crate) fn next_to_publish(
+        &mut self,
+        published: Option<&HostServices>,
+    ) -> Option<HostServices> {
+        let mut services = self
+            .registrations
+            .with_drains(self.checks.to_publish(&self.all(), published)?);
         services.labels.clone_from(&self.labels);
         services.is_ephemeral = self.is_ephemeral;
         services.is_shutting_down = self.is_shutting_down;
@@ -204,7 +226,12 @@ impl OwnServices {
 
     /// The damaged files, and the drains of failed rollouts.
     pub(crate) fn problems(&self) -> impl Iterator<Item = Symptom> {
-        let of_files = self.store.damage.iter().chain(&self.store.lost_drains).chain(&self.unsettled.failure);
+        let of_files = self
+            .store
+            .damage
+            .iter()
+            .chain(&self.store.lost_drains)
+            .chain(&self.unsettled.failure);
         of_files
             .map(|message| Symptom::new(ProblemKind::Role, "saved-services", message.clone()))
             .chain(self.registrations.rollout_drains.problems())
@@ -214,18 +241,41 @@ impl OwnServices {
     ///
     /// # Errors
     /// It does not fit together with the registered services. Nothing was changed.
-    pub(crate) async fn set_files(&mut self, host: &HostDefinition, address: Option<IpAddr>) -> Result<(), SectionError> {
-        let limit = if self.has_reserves { ServicesSize::FOR_HOST_FILES } else { ServicesSize::LIMIT };
-        check_services(&host.services.and(&self.registrations.with_id).without_results(), limit)?;
+    pub(crate) async fn set_files(
+        &mut self,
+        host: &HostDefinition,
+        address: Option<IpAddr>,
+    ) -> Result<(), SectionError> {
+        let limit = if self.has_reserves {
+            ServicesSize::FOR_HOST_FILES
+        } else {
+            ServicesSize::LIMIT
+        };
+        check_services(
+            &host
+                .services
+                .and(&self.registrations.with_id)
+                .without_results(),
+            limit,
+        )?;
         self.store.save_last_valid(host).await;
         self.checks.address = address;
         self.size_bound = None;
-        let before = self.in_files.replace(Arc::new(host.services.clone())).unwrap_or_default();
-        self.keys_in_files = host.services.entries.iter().map(ServiceEntry::key).collect();
+        let before = self
+            .in_files
+            .replace(Arc::new(host.services.clone()))
+            .unwrap_or_default();
+        self.keys_in_files = host
+            .services
+            .entries
+            .iter()
+            .map(ServiceEntry::key)
+            .collect();
         let has_forgotten = self.update_checks();
         // A new instance is left out until its first result. If it replaces another, its service could have none meanwhile.
         let replacements = replacements(&before.entries, &host.services.entries);
-        self.checks.recheck(|check| belongs_to(check, &replacements));
+        self.checks
+            .recheck(|check| belongs_to(check, &replacements));
         if has_forgotten {
             self.save_reports().await;
         }
@@ -239,10 +289,18 @@ impl OwnServices {
         // Otherwise the services of the files are unknown, and not removed.
         if self.in_files.is_some() {
             let services: BTreeSet<_> = all.entries.iter().map(ServiceEntry::key).collect();
-            let waiting: BTreeSet<_> = all.checks.iter().filter(|(_, check)| check.probe == Probe::Report).map(|(key, _)| key).collect();
-            self.registrations.drains.retain(|key, _| services.contains(key));
+            let waiting: BTreeSet<_> = all
+                .checks
+                .iter()
+                .filter(|(_, check)| check.probe == Probe::Report)
+                .map(|(key, _)| key)
+                .collect();
+            self.registrations
+                .drains
+                .retain(|key, _| services.contains(key));
             self.reports.retain(|key, _| waiting.contains(key));
-            self.reported_before_drain.retain(|key| waiting.contains(key));
+            self.reported_before_drain
+                .retain(|key| waiting.contains(key));
         }
         self.checks.set(&all, &self.reports);
         self.has_changed = true;
@@ -250,7 +308,11 @@ impl OwnServices {
     }
 
     /// Carries out a request. The caller publishes the result before it sends the response.
-    pub(crate) async fn handle(&mut self, request: &ChangeRequest, watch: &mut FolderWatch) -> Result<ChangeResponse, ServiceRequestError> {
+    pub(crate) async fn handle(
+        &mut self,
+        request: &ChangeRequest,
+        watch: &mut FolderWatch,
+    ) -> Result<ChangeResponse, ServiceRequestError> {
         // Saving now would overwrite a file that the operator can still repair, and an unknown id may be in it.
         if let Some(damage) = &self.store.damage
             && !matches!(&request.changes[..], [change] if is_by_name(change))
@@ -259,14 +321,19 @@ impl OwnServices {
         }
         // After a restart, the journal would undo such a change.
         if let Some(failure) = &self.unsettled.failure
-            && !request.changes.iter().all(|change| matches!(change, Change::Report(..) | Change::ReportCheck(..)))
+            && !request
+                .changes
+                .iter()
+                .all(|change| matches!(change, Change::Report(..) | Change::ReportCheck(..)))
         {
             return Err(Unavailable(failure.clone()));
         }
         let mut response = ChangeResponse::default();
         if request.changes.is_empty() {
             self.host_resume_keeps_reports |= request.keeps_reports;
-            response.services = self.registrations.with_drains(self.checks.current(&self.all()));
+            response.services = self
+                .registrations
+                .with_drains(self.checks.current(&self.all()));
             return Ok(response);
         }
         let mut effects = self.draft(request, watch).await?;
@@ -281,21 +348,30 @@ impl OwnServices {
         if let Some(tables) = tables {
             self.registered_file.store(&tables, watch).await?;
         }
-        let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(Target::Named(_), _)]);
+        let ends_problem = self.store.lost_drains.is_some()
+            && matches!(request.changes[..], [Change::Drain(Target::Named(_), _)]);
         self.recheck(request, &effects).await;
         response.services = self.results_of(&effects.rechecked);
         self.commit(effects).await?;
         if ends_problem {
-            self.store.replace_lost_drains(&self.registrations, &self.reports).await?;
+            self.store
+                .replace_lost_drains(&self.registrations, &self.reports)
+                .await?;
             self.has_changed = true;
         }
-        if !request.changes.iter().all(is_by_name) || matches!(request.changes[..], [Change::ResumeChecked(_)]) {
+        if !request.changes.iter().all(is_by_name)
+            || matches!(request.changes[..], [Change::ResumeChecked(_)])
+        {
             self.checks.hurry();
         }
         Ok(response)
     }
 
-    async fn draft(&self, request: &ChangeRequest, watch: &mut FolderWatch) -> Result<Effects, ServiceRequestError> {
+    async fn draft(
+        &self,
+        request: &ChangeRequest,
+        watch: &mut FolderWatch,
+    ) -> Result<Effects, ServiceRequestError> {
         let no_files = ServiceDefinitions::default();
         let mut draft = Draft {
             policy: &self.policy,
@@ -303,18 +379,38 @@ impl OwnServices {
             registered_file: &self.registered_file,
             in_files: self.in_files.as_deref().unwrap_or(&no_files),
             before: &self.registrations,
-            effects: Effects { registrations: self.registrations.clone(), ..Effects::default() },
+            effects: Effects {
+                registrations: self.registrations.clone(),
+                ..Effects::default()
+            },
         };
-        let applied = request.changes.iter().try_for_each(|change| draft.apply(change.clone()));
+        let applied = request
+            .changes
+            .iter()
+            .try_for_each(|change| draft.apply(change.clone()));
         // The place of a definition helps more than another error.
         for key in &draft.effects.not_in_files {
-            if let Some(location) = self.registered_file.other_location(key.clone(), watch).await? {
-                return Err(Conflict(format!("`{key}` is defined at {location}; change or remove it there")));
+            if let Some(location) = self
+                .registered_file
+                .other_location(key.clone(), watch)
+                .await?
+            {
+                return Err(Conflict(format!(
+                    "`{key}` is defined at {location}; change or remove it there"
+                )));
             }
         }
         // That is their order in the registrations.
-        draft.effects.put.entries.sort_by(|one, other| one.id.cmp(&other.id));
-        draft.effects.put.checks.sort_by(|(one, _), (other, _)| one.id.cmp(&other.id));
+        draft
+            .effects
+            .put
+            .entries
+            .sort_by(|one, other| one.id.cmp(&other.id));
+        draft
+            .effects
+            .put
+            .checks
+            .sort_by(|(one, _), (other, _)| one.id.cmp(&other.id));
         applied.map(|()| draft.effects)
     }
 
@@ -328,20 +424,34 @@ impl OwnServices {
         let mut tables = None;
         let mut merged = None;
         // After going back, version 0.1.2 would refuse the whole file.
-        if !self.has_reserves && effects.edits.values().flatten().any(registered_file::has_path_as_check) {
-            return Err(Conflict(format!("a path as a check needs the feature {V0_1_3}; write a URL, or see `hivemind features list`")));
+        if !self.has_reserves
+            && effects
+                .edits
+                .values()
+                .flatten()
+                .any(registered_file::has_path_as_check)
+        {
+            return Err(Conflict(format!(
+                "a path as a check needs the feature {V0_1_3}; write a URL, or see `hivemind features list`"
+            )));
         }
         if !effects.edits.is_empty() {
             let edited = tables.insert(self.registered_file.tables()?);
             edited.edit(&effects.edits);
-            merged = self.registered_file.try_out(edited, watch).await?.map(|host| Arc::new(host.services));
+            merged = self
+                .registered_file
+                .try_out(edited, watch)
+                .await?
+                .map(|host| Arc::new(host.services));
         }
         let next = &effects.registrations;
         // Programs often repeat their registrations.
         if !effects.grows || (tables.is_none() && *next == self.registrations) {
             return Ok(tables);
         }
-        let added = effects.addition_to(&self.registrations).map(|added| size_of_services(&next.with_drains(added.without_results())));
+        let added = effects
+            .addition_to(&self.registrations)
+            .map(|added| size_of_services(&next.with_drains(added.without_results())));
         if let (Some(present), Some(added)) = (self.size_bound, added)
             && present.bound_with(added).check(ServicesSize::LIMIT).is_ok()
             && !request.needs_released_format
@@ -352,10 +462,16 @@ impl OwnServices {
         let in_files = merged.or_else(|| self.in_files.clone()).unwrap_or_default();
         let services = next.with_drains(in_files.and(&next.with_id).without_results());
         self.check_size(&services, request, effects)
-            .map_err(|error| Conflict(format!("nothing was changed, because this host would exceed a limit: {error}")))?;
+            .map_err(|error| {
+                Conflict(format!(
+                    "nothing was changed, because this host would exceed a limit: {error}"
+                ))
+            })?;
         let is_released_format = || {
             !effects.has_new_options
-                && tables.as_ref().is_none_or(ServiceTables::is_released_format)
+                && tables
+                    .as_ref()
+                    .is_none_or(ServiceTables::is_released_format)
                 && store::has_only_released_options(&next.with_id)
                 && services.is_within_released_limits()
         };
@@ -370,11 +486,17 @@ impl OwnServices {
         Ok(tables)
     }
 
-    fn check_size(&self, next: &HostServices, request: &ChangeRequest, effects: &Effects) -> Result<(), SectionError> {
+    fn check_size(
+        &self,
+        next: &HostServices,
+        request: &ChangeRequest,
+        effects: &Effects,
+    ) -> Result<(), SectionError> {
         match next.check_size() {
             Err(_) if self.has_reserves => {
                 // While others use the reserve, a caller can still replace its instances.
-                let current = size_of_services(&self.registrations.with_drains(self.all().without_results()));
+                let current =
+                    size_of_services(&self.registrations.with_drains(self.all().without_results()));
                 check_services(next, reserve::limit_for(request, effects).at_least(current))
             }
             result => result,
@@ -391,19 +513,29 @@ impl OwnServices {
         if rechecked.is_empty() && resumed.is_empty() {
             return;
         }
-        self.checks.recheck(|check| belongs_to(check, &rechecked) || belongs_to(check, &resumed));
+        self.checks
+            .recheck(|check| belongs_to(check, &rechecked) || belongs_to(check, &resumed));
         self.has_changed = true;
         if !request.keeps_reports {
             // A deploy script drains, restarts, reports and resumes. Its report must count, because no other may follow for a whole TTL.
-            let outdated: BTreeSet<_> = self.reported_before_drain.iter().filter(|check| belongs_to(check, &resumed)).cloned().collect();
-            self.discard_reports(|check| belongs_to(check, &rechecked) || outdated.contains(check)).await;
+            let outdated: BTreeSet<_> = self
+                .reported_before_drain
+                .iter()
+                .filter(|check| belongs_to(check, &resumed))
+                .cloned()
+                .collect();
+            self.discard_reports(|check| belongs_to(check, &rechecked) || outdated.contains(check))
+                .await;
         }
     }
 
     /// Marks the current reports of the instances whose drain begins with the `next` registrations.
     fn mark_reports_before_drain(&mut self, next: &Registrations) {
         let newly_drained = &self.drained(next) - &self.drained(&self.registrations);
-        let checks = self.reports.keys().filter(|check| belongs_to(check, &newly_drained));
+        let checks = self
+            .reports
+            .keys()
+            .filter(|check| belongs_to(check, &newly_drained));
         self.reported_before_drain.extend(checks.cloned());
     }
 
@@ -412,8 +544,12 @@ impl OwnServices {
         if instances.is_empty() {
             return HostServices::default();
         }
-        let mut services = self.registrations.with_drains(self.checks.current(&self.all()));
-        services.entries.retain(|entry| instances.contains(&entry.key()));
+        let mut services = self
+            .registrations
+            .with_drains(self.checks.current(&self.all()));
+        services
+            .entries
+            .retain(|entry| instances.contains(&entry.key()));
         services
     }
 
@@ -423,13 +559,23 @@ impl OwnServices {
             return BTreeSet::new();
         }
         let services = registrations.with_drains(HostServices::new(self.all().entries.clone()));
-        services.entries.iter().filter(|entry| entry.drain.is_some()).map(ServiceEntry::key).collect()
+        services
+            .entries
+            .iter()
+            .filter(|entry| entry.drain.is_some())
+            .map(ServiceEntry::key)
+            .collect()
     }
 
     /// Stores the effects, and then makes them visible.
     async fn commit(&mut self, effects: Effects) -> Result<(), ServiceRequestError> {
         let addition = effects.addition_to(&self.registrations).cloned();
-        let Effects { registrations, reports, size_bound, .. } = effects;
+        let Effects {
+            registrations,
+            reports,
+            size_bound,
+            ..
+        } = effects;
         let now = Instant::now();
         let add_reports = |all: &mut Reports| {
             for (key, _, health) in &reports {
@@ -441,12 +587,18 @@ impl OwnServices {
         };
         let has_new_instances = registrations != self.registrations;
         let status_of = |key| self.reports.get(key).map(|report| report.health.status);
-        let has_new_status = reports.iter().any(|(key, _, health)| status_of(key) != health.as_ref().map(|health| health.status));
+        let has_new_status = reports
+            .iter()
+            .any(|(key, _, health)| status_of(key) != health.as_ref().map(|health| health.status));
         if has_new_instances || has_new_status {
             let mut next = self.reports.clone();
             add_reports(&mut next);
             match has_new_instances {
-                true => self.store.save(&registrations, addition.as_ref(), &next).await?,
+                true => {
+                    self.store
+                        .save(&registrations, addition.as_ref(), &next)
+                        .await?
+                }
                 false => self.store.save_reports(&registrations, &next).await?,
             }
             self.reports = next;
@@ -454,8 +606,11 @@ impl OwnServices {
         } else {
             // Most reports repeat their status. Those of a whole second are saved together.
             add_reports(&mut self.reports);
-            self.must_save_reports |=
-                reports.iter().any(|(key, check, _)| self.saved_reports.get(key).is_none_or(|at| now - *at >= check.interval / 2));
+            self.must_save_reports |= reports.iter().any(|(key, check, _)| {
+                self.saved_reports
+                    .get(key)
+                    .is_none_or(|at| now - *at >= check.interval / 2)
+            });
         }
         if has_new_instances {
             self.mark_reports_before_drain(&registrations);
@@ -477,12 +632,20 @@ impl OwnServices {
     }
 
     fn note_saved_reports(&mut self) {
-        self.saved_reports = self.reports.iter().map(|(key, report)| (key.clone(), report.at)).collect();
+        self.saved_reports = self
+            .reports
+            .iter()
+            .map(|(key, report)| (key.clone(), report.at))
+            .collect();
         self.must_save_reports = false;
     }
 
     async fn save_reports(&mut self) {
-        if let Err(error) = self.store.save_reports(&self.registrations, &self.reports).await {
+        if let Err(error) = self
+            .store
+            .save_reports(&self.registrations, &self.reports)
+            .await
+        {
             tracing::warn!(%error, "cannot save which services are drained");
         }
         self.note_saved_reports();
@@ -490,27 +653,47 @@ impl OwnServices {
 
     /// The instances that are going to be removed because a check fails, by their ids, with the time.
     fn removals(&self) -> impl Iterator<Item = (String, Instant)> {
-        self.registrations.with_id.checks.iter().filter_map(|(key, check)| {
-            let patience = check.remove_after?;
-            let due = self.checks.failing_since(key)? + patience;
-            Some((key.service.as_ref()?.to_string(), due))
-        })
+        self.registrations
+            .with_id
+            .checks
+            .iter()
+            .filter_map(|(key, check)| {
+                let patience = check.remove_after?;
+                let due = self.checks.failing_since(key)? + patience;
+                Some((key.service.as_ref()?.to_string(), due))
+            })
     }
 
     /// When [`maintain`](Self::maintain) has something to do.
     pub(crate) fn maintenance_due(&self) -> Option<Instant> {
-        let due = self.removals().map(|(_, due)| due).chain(self.must_save_reports.then_some(self.next_maintenance)).min();
+        let due = self
+            .removals()
+            .map(|(_, due)| due)
+            .chain(self.must_save_reports.then_some(self.next_maintenance))
+            .min();
         due.map(|due| due.max(self.next_maintenance))
     }
 
     /// Removes the instances that have failed for too long, and saves repeated reports.
     pub(crate) async fn maintain(&mut self, watch: &mut FolderWatch) {
-        let overdue: BTreeSet<String> = self.removals().filter(|(_, due)| *due <= Instant::now()).map(|(id, _)| id).collect();
-        let request = ChangeRequest::new(overdue.iter().map(|id| Change::Remove(Target::Id(id.clone()))).collect());
+        let overdue: BTreeSet<String> = self
+            .removals()
+            .filter(|(_, due)| *due <= Instant::now())
+            .map(|(id, _)| id)
+            .collect();
+        let request = ChangeRequest::new(
+            overdue
+                .iter()
+                .map(|id| Change::Remove(Target::Id(id.clone())))
+                .collect(),
+        );
         // After an error, they are due again.
         if !overdue.is_empty() && self.handle(&request, watch).await.is_ok() {
             for id in overdue {
-                tracing::info!(?id, "removed a service, because its check has failed for too long");
+                tracing::info!(
+                    ?id,
+                    "removed a service, because its check has failed for too long"
+                );
             }
         }
         if self.must_save_reports {
@@ -521,23 +704,42 @@ impl OwnServices {
 }
 
 fn belongs_to(check: &CheckKey, instances: &BTreeSet<ServiceKey>) -> bool {
-    check.service.as_ref().is_some_and(|service| instances.contains(service))
+    check
+        .service
+        .as_ref()
+        .is_some_and(|service| instances.contains(service))
 }
 
 /// The new instances that have the name or the port of a removed one.
 fn replacements(before: &[ServiceEntry], now: &[ServiceEntry]) -> BTreeSet<ServiceKey> {
     let keys_before: BTreeSet<ServiceKey> = before.iter().map(ServiceEntry::key).collect();
     let keys_now: BTreeSet<ServiceKey> = now.iter().map(ServiceEntry::key).collect();
-    let removed: Vec<&ServiceEntry> = before.iter().filter(|entry| !keys_now.contains(&entry.key())).collect();
-    let added = now.iter().filter(|entry| !keys_before.contains(&entry.key()));
-    added.filter(|new| removed.iter().any(|old| old.name == new.name || old.port == new.port)).map(ServiceEntry::key).collect()
+    let removed: Vec<&ServiceEntry> = before
+        .iter()
+        .filter(|entry| !keys_now.contains(&entry.key()))
+        .collect();
+    let added = now
+        .iter()
+        .filter(|entry| !keys_before.contains(&entry.key()));
+    added
+        .filter(|new| {
+            removed
+                .iter()
+                .any(|old| old.name == new.name || old.port == new.port)
+        })
+        .map(ServiceEntry::key)
+        .collect()
 }
 
 fn is_by_name(change: &Change) -> bool {
     match change {
         Change::Define(keys) => !keys.contains_key("id"),
-        Change::Remove(target) | Change::Drain(target, _) | Change::Report(target, _) => matches!(target, Target::Named(_)),
-        Change::Recheck(target) | Change::ResumeChecked(target) => matches!(target, Target::Named(_)),
+        Change::Remove(target) | Change::Drain(target, _) | Change::Report(target, _) => {
+            matches!(target, Target::Named(_))
+        }
+        Change::Recheck(target) | Change::ResumeChecked(target) => {
+            matches!(target, Target::Named(_))
+        }
         _ => false,
     }
 }

@@ -22,7 +22,13 @@ const QUOTED_ERRORS: usize = 3;
 /// The size of a host file that 0.1.1 accepts.
 const RELEASED_SIZE: usize = 64 << 10;
 /// The keys of a service that 0.1.1 does not know.
-const NEW_KEYS: [&str; 5] = ["address", "meta", "checks", "check_request_body", "check_follow_redirects"];
+const NEW_KEYS: [&str; 5] = [
+    "address",
+    "meta",
+    "checks",
+    "check_request_body",
+    "check_follow_redirects",
+];
 
 /// The content of the file. The tables are those of any host file.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -36,12 +42,21 @@ pub(super) type Edits = BTreeMap<ServiceKey, Option<Table>>;
 
 pub(super) fn key_of(table: &Table) -> Option<ServiceKey> {
     let port = u16::try_from(table.get("port")?.as_integer()?).ok()?;
-    Some(ServiceKey::Port(names::label(table.get("name")?.as_str()?), port))
+    Some(ServiceKey::Port(
+        names::label(table.get("name")?.as_str()?),
+        port,
+    ))
 }
 
 pub(super) fn has_path_as_check(table: &Table) -> bool {
-    let listed = table.get("checks").and_then(|checks| checks.as_array()).into_iter().flatten();
-    listed.chain(table.get("check")).any(|check| check.as_str().is_some_and(|text| text.starts_with('/')))
+    let listed = table
+        .get("checks")
+        .and_then(|checks| checks.as_array())
+        .into_iter()
+        .flatten();
+    listed
+        .chain(table.get("check"))
+        .any(|check| check.as_str().is_some_and(|text| text.starts_with('/')))
 }
 
 impl ServiceTables {
@@ -52,18 +67,30 @@ impl ServiceTables {
 
     /// `None` if there are no services: the file is then removed.
     fn to_bytes(&self) -> Result<Option<Vec<u8>>, ServiceRequestError> {
-        if self.service.is_empty() { Ok(None) } else { Ok(Some(self.to_text()?.into_bytes())) }
+        if self.service.is_empty() {
+            Ok(None)
+        } else {
+            Ok(Some(self.to_text()?.into_bytes()))
+        }
     }
 
     pub(super) fn is_released_format(&self) -> bool {
-        let has_new_key = self.service.iter().any(|table| NEW_KEYS.iter().any(|key| table.contains_key(*key)));
+        let has_new_key = self
+            .service
+            .iter()
+            .any(|table| NEW_KEYS.iter().any(|key| table.contains_key(*key)));
         !has_new_key && self.to_text().is_ok_and(|text| text.len() <= RELEASED_SIZE)
     }
 
     pub(super) fn edit(&mut self, edits: &Edits) {
-        self.service.retain(|table| key_of(table).is_none_or(|key| edits.get(&key) != Some(&None)));
-        let positions: BTreeMap<ServiceKey, usize> =
-            self.service.iter().enumerate().filter_map(|(position, table)| Some((key_of(table)?, position))).collect();
+        self.service
+            .retain(|table| key_of(table).is_none_or(|key| edits.get(&key) != Some(&None)));
+        let positions: BTreeMap<ServiceKey, usize> = self
+            .service
+            .iter()
+            .enumerate()
+            .filter_map(|(position, table)| Some((key_of(table)?, position)))
+            .collect();
         for (key, table) in edits {
             let Some(table) = table.clone() else { continue };
             match positions.get(key) {
@@ -91,7 +118,9 @@ impl RegisteredFile {
         match fs::read(&self.0) {
             Ok(bytes) => Some(FileContent::Bytes(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => Some(FileContent::Unreadable { reason: error.to_string() }),
+            Err(error) => Some(FileContent::Unreadable {
+                reason: error.to_string(),
+            }),
         }
     }
 
@@ -111,7 +140,10 @@ impl RegisteredFile {
 
     pub(super) fn tables(&self) -> Result<ServiceTables, ServiceRequestError> {
         let unusable = |error: &dyn std::fmt::Display| {
-            Conflict(format!("cannot read the registered services in {}: {error}; correct the file, or move it aside", self.0.display()))
+            Conflict(format!(
+                "cannot read the registered services in {}: {error}; correct the file, or move it aside",
+                self.0.display()
+            ))
         };
         match fs::read_to_string(&self.0) {
             Ok(text) => toml::from_str(&text).map_err(|error| unusable(&error.message())),
@@ -121,9 +153,16 @@ impl RegisteredFile {
     }
 
     /// The place of a service in another host file: `file:line`.
-    pub(super) async fn other_location(&self, service: ServiceKey, watch: &mut FolderWatch) -> Result<Option<String>, ServiceRequestError> {
+    pub(super) async fn other_location(
+        &self,
+        service: ServiceKey,
+        watch: &mut FolderWatch,
+    ) -> Result<Option<String>, ServiceRequestError> {
         let path = self.0.clone();
-        watch.call(move |host| (host.location_of(&service, &path), FolderUpdate::default())).await.ok_or_else(stopped)
+        watch
+            .call(move |host| (host.location_of(&service, &path), FolderUpdate::default()))
+            .await
+            .ok_or_else(stopped)
     }
 
     /// The host with these tables. `None` if they correct some errors of the host files, but not all.
@@ -141,18 +180,40 @@ impl RegisteredFile {
             Ok(merged) => Ok(Some(merged)),
             Err(errors) if errors.len() < host.errors().len() => Ok(None),
             Err(errors) => {
-                let errors: Vec<String> = errors.iter().take(QUOTED_ERRORS).map(ToString::to_string).collect();
-                Err(Conflict(format!("nothing was changed, because the host files have errors: {}", errors.join(". "))))
+                let errors: Vec<String> = errors
+                    .iter()
+                    .take(QUOTED_ERRORS)
+                    .map(ToString::to_string)
+                    .collect();
+                Err(Conflict(format!(
+                    "nothing was changed, because the host files have errors: {}",
+                    errors.join(". ")
+                )))
             }
         };
-        watch.call(move |host| (merge(host), FolderUpdate::default())).await.ok_or_else(stopped)?
+        watch
+            .call(move |host| (merge(host), FolderUpdate::default()))
+            .await
+            .ok_or_else(stopped)?
     }
 
     /// Writes the file, and merges it with the other host files.
-    pub(super) async fn store(&self, tables: &ServiceTables, watch: &mut FolderWatch) -> Result<(), ServiceRequestError> {
+    pub(super) async fn store(
+        &self,
+        tables: &ServiceTables,
+        watch: &mut FolderWatch,
+    ) -> Result<(), ServiceRequestError> {
         let path = self.0.clone();
         let bytes = tables.to_bytes()?;
         write(path.clone(), bytes.clone()).await?;
-        watch.call(move |host| ((), host.set_file(&path, bytes.map(FileContent::Bytes).as_ref()))).await.ok_or_else(stopped)
+        watch
+            .call(move |host| {
+                (
+                    (),
+                    host.set_file(&path, bytes.map(FileContent::Bytes).as_ref()),
+                )
+            })
+            .await
+            .ok_or_else(stopped)
     }
 }

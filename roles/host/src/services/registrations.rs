@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::ServiceRequestError;
-use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
+use hivemind_sections::catalog::{
+    CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
+};
 
 use super::rollout_drains::RolloutDrains;
 use crate::file::check_url::{CheckUrl, Scheme};
@@ -29,12 +31,20 @@ impl Registrations {
     pub(super) fn entry(&self, key: &ServiceKey) -> Option<&ServiceEntry> {
         let ServiceKey::Id(id) = key else { return None };
         let entries = &self.with_id.entries;
-        entries.get(entries.binary_search_by(|entry| entry.id.as_ref().cmp(&Some(id))).ok()?)
+        entries.get(
+            entries
+                .binary_search_by(|entry| entry.id.as_ref().cmp(&Some(id)))
+                .ok()?,
+        )
     }
 
     pub(super) fn check(&self, id: &str) -> Option<&(CheckKey, CheckSpec)> {
         let checks = &self.with_id.checks;
-        checks.get(checks.binary_search_by(|(key, _)| key.id.as_str().cmp(id)).ok()?)
+        checks.get(
+            checks
+                .binary_search_by(|(key, _)| key.id.as_str().cmp(id))
+                .ok()?,
+        )
     }
 
     pub(super) fn put(&mut self, entry: ServiceEntry) {
@@ -54,16 +64,22 @@ impl Registrations {
     }
 
     pub(super) fn remove(&mut self, entry: &ServiceEntry) {
-        Arc::make_mut(&mut self.with_id).entries.retain(|other| other.id != entry.id);
+        Arc::make_mut(&mut self.with_id)
+            .entries
+            .retain(|other| other.id != entry.id);
         self.clear_checks(&entry.key());
     }
 
     pub(super) fn clear_checks(&mut self, service: &ServiceKey) {
-        Arc::make_mut(&mut self.with_id).checks.retain(|(key, _)| key.service.as_ref() != Some(service));
+        Arc::make_mut(&mut self.with_id)
+            .checks
+            .retain(|(key, _)| key.service.as_ref() != Some(service));
     }
 
     pub(super) fn remove_check(&mut self, id: &str) {
-        Arc::make_mut(&mut self.with_id).checks.retain(|(key, _)| key.id != id);
+        Arc::make_mut(&mut self.with_id)
+            .checks
+            .retain(|(key, _)| key.id != id);
     }
 
     pub(super) fn with_drains(&self, mut services: HostServices) -> HostServices {
@@ -78,19 +94,34 @@ impl Registrations {
 
 /// Validates a check that did not come through the parser of host files.
 pub(super) fn validate_check(key: &CheckKey, check: &CheckSpec) -> Result<(), ServiceRequestError> {
-    let needs = |what| Err(ServiceRequestError::Invalid(format!("the check {:?} needs {what}", key.id)));
-    if [check.interval, check.timeout].into_iter().chain(check.remove_after).any(|time| time.is_zero() || time > MAX_TIME) {
+    let needs = |what| {
+        Err(ServiceRequestError::Invalid(format!(
+            "the check {:?} needs {what}",
+            key.id
+        )))
+    };
+    if [check.interval, check.timeout]
+        .into_iter()
+        .chain(check.remove_after)
+        .any(|time| time.is_zero() || time > MAX_TIME)
+    {
         return needs("times above zero, and of at most a year");
     }
     match &check.probe {
         Probe::Url(probe) => match CheckUrl::parse(&probe.url) {
-            None => needs("a URL without a password, such as http://127.0.0.1:8080/health, or an address of TCP or gRPC with a port"),
-            Some(url) if url.scheme != Scheme::Tcp && !check_request::is_valid(probe) => {
-                needs("a usual method, at most 32 headers of one line, and a body of at most 16 KiB")
-            }
+            None => needs(
+                "a URL without a password, such as http://127.0.0.1:8080/health, or an address of TCP or gRPC with a port",
+            ),
+            Some(url) if url.scheme != Scheme::Tcp && !check_request::is_valid(probe) => needs(
+                "a usual method, at most 32 headers of one line, and a body of at most 16 KiB",
+            ),
             Some(_) => Ok(()),
         },
-        Probe::Program(command) if !command.first().is_some_and(|program| program.starts_with('/')) => {
+        Probe::Program(command)
+            if !command
+                .first()
+                .is_some_and(|program| program.starts_with('/')) =>
+        {
             needs("the absolute path of a program")
         }
         _ => Ok(()),

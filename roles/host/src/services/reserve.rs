@@ -11,11 +11,22 @@ pub(super) fn limit_for(request: &ChangeRequest, effects: &Effects) -> ServicesS
     if !effects.edits.is_empty() {
         return ServicesSize::FOR_OTHER_CALLERS;
     }
-    let mut own = effects.registrations.with_drains(effects.registrations.with_id.without_results());
-    own.entries.retain(|entry| entry.credential == request.requester.credential);
+    let mut own = effects
+        .registrations
+        .with_drains(effects.registrations.with_id.without_results());
+    own.entries
+        .retain(|entry| entry.credential == request.requester.credential);
     // A check of the whole host has no owner, so all count for a caller that adds one.
-    if !request.changes.iter().any(|change| matches!(change, Change::PutCheck(key, _) if key.service.is_none())) {
+    if !request
+        .changes
+        .iter()
+        .any(|change| matches!(change, Change::PutCheck(key, _) if key.service.is_none()))
+    {
         own.host_checks.clear();
     }
-    if size_of_services(&own).is_most_of_limit() { ServicesSize::LIMIT } else { ServicesSize::FOR_OTHER_CALLERS }
+    if size_of_services(&own).is_most_of_limit() {
+        ServicesSize::LIMIT
+    } else {
+        ServicesSize::FOR_OTHER_CALLERS
+    }
 }

@@ -34,18 +34,41 @@ impl RolloutDrains {
 
     pub(super) fn set(&mut self, service: String, stage: RolloutStage) {
         match stage {
-            RolloutStage::Running(run) => self.0.insert(service, RolloutDrain { run, resumed: BTreeSet::new(), is_running: true }),
-            RolloutStage::Failed(run) => self.0.insert(service, RolloutDrain { run, resumed: BTreeSet::new(), is_running: false }),
+            RolloutStage::Running(run) => self.0.insert(
+                service,
+                RolloutDrain {
+                    run,
+                    resumed: BTreeSet::new(),
+                    is_running: true,
+                },
+            ),
+            RolloutStage::Failed(run) => self.0.insert(
+                service,
+                RolloutDrain {
+                    run,
+                    resumed: BTreeSet::new(),
+                    is_running: false,
+                },
+            ),
             _ => self.0.remove(&service),
         };
     }
 
     /// An operator resumes one of `all` instances of the host.
-    pub(super) fn resume<'a>(&mut self, entry: &ServiceEntry, all: impl Iterator<Item = &'a ServiceEntry>) {
+    pub(super) fn resume<'a>(
+        &mut self,
+        entry: &ServiceEntry,
+        all: impl Iterator<Item = &'a ServiceEntry>,
+    ) {
         let service = entry.label();
-        let Some(drain) = self.0.get_mut(&service) else { return };
+        let Some(drain) = self.0.get_mut(&service) else {
+            return;
+        };
         drain.resumed.insert(entry.key().to_string());
-        if all.filter(|other| other.label() == service).all(|other| drain.resumed.contains(&other.key().to_string())) {
+        if all
+            .filter(|other| other.label() == service)
+            .all(|other| drain.resumed.contains(&other.key().to_string()))
+        {
             self.0.remove(&service);
         }
     }
@@ -65,7 +88,9 @@ impl RolloutDrains {
             if let Some(drain) = self.0.get(&entry.label())
                 && !drain.resumed.contains(&entry.key().to_string())
             {
-                entry.drain.get_or_insert_with(|| format!("rollout {}", drain.run));
+                entry
+                    .drain
+                    .get_or_insert_with(|| format!("rollout {}", drain.run));
             }
         }
     }

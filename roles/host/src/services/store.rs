@@ -43,19 +43,48 @@ struct InstancesFile {
 
 impl InstancesFile {
     fn new(services: &ServiceDefinitions) -> Self {
-        let instances = services.entries.iter().map(|entry| (entry.key().to_string(), entry.into())).collect();
-        let checks = services.checks.iter().map(|(key, check)| (key.id.clone(), CheckDefinition::of(key, check))).collect();
-        let file = InstancesFile { instances, checks, model: None };
-        InstancesFile { model: (file.services() != *services).then(|| services.clone()), ..file }
+        let instances = services
+            .entries
+            .iter()
+            .map(|entry| (entry.key().to_string(), entry.into()))
+            .collect();
+        let checks = services
+            .checks
+            .iter()
+            .map(|(key, check)| (key.id.clone(), CheckDefinition::of(key, check)))
+            .collect();
+        let file = InstancesFile {
+            instances,
+            checks,
+            model: None,
+        };
+        InstancesFile {
+            model: (file.services() != *services).then(|| services.clone()),
+            ..file
+        }
     }
 
     fn services(&self) -> ServiceDefinitions {
         if let Some(model) = &self.model {
             return model.clone();
         }
-        let entries = self.instances.iter().map(|(id, instance)| Instance { drain: None, ..instance.clone() }.to_entry(id));
-        let checks = self.checks.iter().map(|(id, check)| (CheckKey::with_id(id.clone(), &check.instance), check.clone().into()));
-        ServiceDefinitions { entries: entries.collect(), checks: checks.collect() }
+        let entries = self.instances.iter().map(|(id, instance)| {
+            Instance {
+                drain: None,
+                ..instance.clone()
+            }
+            .to_entry(id)
+        });
+        let checks = self.checks.iter().map(|(id, check)| {
+            (
+                CheckKey::with_id(id.clone(), &check.instance),
+                check.clone().into(),
+            )
+        });
+        ServiceDefinitions {
+            entries: entries.collect(),
+            checks: checks.collect(),
+        }
     }
 }
 
@@ -106,15 +135,32 @@ impl EncodedInstances {
             instance.drain = drains.get(&ServiceKey::Id(id.clone())).cloned();
             self.instances.insert(id, encode_part(&instance));
         }
-        self.checks.extend(file.checks.into_iter().map(|(id, check)| (id, encode_part(&check))));
-        self.model.entries.extend(added.entries.iter().map(|entry| (entry.key().to_string(), encode_part(entry))));
-        self.model.checks.extend(added.checks.iter().map(|check| (check.0.id.clone(), encode_part(check))));
+        self.checks.extend(
+            file.checks
+                .into_iter()
+                .map(|(id, check)| (id, encode_part(&check))),
+        );
+        self.model.entries.extend(
+            added
+                .entries
+                .iter()
+                .map(|entry| (entry.key().to_string(), encode_part(entry))),
+        );
+        self.model.checks.extend(
+            added
+                .checks
+                .iter()
+                .map(|check| (check.0.id.clone(), encode_part(check))),
+        );
         self.model.is_needed |= file.model.is_some();
         self
     }
 
     fn file(&self) -> (&'static str, Vec<u8>) {
-        (INSTANCES_FILE, serde_json::to_vec_pretty(self).expect("all parts are JSON"))
+        (
+            INSTANCES_FILE,
+            serde_json::to_vec_pretty(self).expect("all parts are JSON"),
+        )
     }
 }
 
@@ -129,7 +175,8 @@ pub(super) fn has_only_released_options(services: &ServiceDefinitions) -> bool {
             probe.server_name = None;
         }
     }
-    !services.checks.iter().any(|(_, check)| check.is_grpc()) && InstancesFile::new(&services).model.is_none()
+    !services.checks.iter().any(|(_, check)| check.is_grpc())
+        && InstancesFile::new(&services).model.is_none()
 }
 
 /// The content of [`STATE_FILE`], and of [`REPORTS_FILE`].
@@ -153,28 +200,47 @@ pub(super) struct StoredReport {
     saved_at: u64,
 }
 
-#[expect(clippy::disallowed_methods, reason = "the file outlives the process, whose other clock begins with it")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the file outlives the process, whose other clock begins with it"
+)]
 pub(super) fn unix_time() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default()
 }
 
 impl StoredReport {
     pub(super) fn new(report: &Report) -> Self {
         let time = unix_time().saturating_sub(report.at.elapsed());
         // Rounded, so that the time of a loaded report stays the same.
-        StoredReport { health: report.health.clone(), saved_at: (time + Duration::from_millis(500)).as_secs() }
+        StoredReport {
+            health: report.health.clone(),
+            saved_at: (time + Duration::from_millis(500)).as_secs(),
+        }
     }
 
     pub(super) fn into_report(self) -> Report {
         // Without a time, or if the clock was set back, the report counts as new.
-        let age = if self.saved_at == 0 { Duration::ZERO } else { unix_time().saturating_sub(Duration::from_secs(self.saved_at)) };
-        Report { health: self.health, at: Instant::now().checked_sub(age).unwrap_or_else(Instant::now) }
+        let age = if self.saved_at == 0 {
+            Duration::ZERO
+        } else {
+            unix_time().saturating_sub(Duration::from_secs(self.saved_at))
+        };
+        Report {
+            health: self.health,
+            at: Instant::now().checked_sub(age).unwrap_or_else(Instant::now),
+        }
     }
 }
 
 /// `NAME:PORT`, or `id=ID`.
 fn service_text(key: &ServiceKey) -> String {
-    if let ServiceKey::Id(id) = key { format!("id={id}") } else { key.to_string() }
+    if let ServiceKey::Id(id) = key {
+        format!("id={id}")
+    } else {
+        key.to_string()
+    }
 }
 
 fn service_key(text: &str) -> Option<ServiceKey> {
@@ -194,7 +260,9 @@ fn check_text(key: &CheckKey) -> String {
 }
 
 fn check_key(text: &str) -> Option<CheckKey> {
-    serde_json::from_str(text).ok().or_else(|| service_key(text).map(CheckKey::only))
+    serde_json::from_str(text)
+        .ok()
+        .or_else(|| service_key(text).map(CheckKey::only))
 }
 
 /// The key of a report in [`REPORTS_FILE`].
@@ -217,8 +285,12 @@ struct LastValidFile {
 
 /// The content of the host files when they were last valid. `None` if that is not known.
 pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
-    let LastValidFile { file, model, near_routes, route_options } =
-        serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
+    let LastValidFile {
+        file,
+        model,
+        near_routes,
+        route_options,
+    } = serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
     Some(match model {
         Some(services) => HostDefinition::new(file, services, near_routes, route_options),
         None => file.into(),
@@ -239,7 +311,10 @@ pub(super) struct Store {
     pub(super) lost_drains: Option<String>,
 }
 
-fn read<T: Default, E: Error + 'static>(path: &Path, parse: impl FnOnce(&str) -> Result<T, E>) -> Result<T, Box<dyn Error>> {
+fn read<T: Default, E: Error + 'static>(
+    path: &Path,
+    parse: impl FnOnce(&str) -> Result<T, E>,
+) -> Result<T, Box<dyn Error>> {
     match fs::read_to_string(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(T::default()),
         text => Ok(parse(&text?)?),
@@ -249,35 +324,65 @@ fn read<T: Default, E: Error + 'static>(path: &Path, parse: impl FnOnce(&str) ->
 fn read_instances(path: &Path) -> Result<Registrations, Box<dyn Error>> {
     let file: InstancesFile = read(path, |text| serde_json::from_str(text))?;
     let services = file.services();
-    services.checks.iter().try_for_each(|(key, check)| validate_check(key, check))?;
+    services
+        .checks
+        .iter()
+        .try_for_each(|(key, check)| validate_check(key, check))?;
     check_services(&services.without_results(), ServicesSize::FOR_HOST_FILES)?;
-    let drains = file.instances.into_iter().filter_map(|(id, instance)| Some((ServiceKey::Id(id), instance.drain?)));
-    Ok(Registrations { with_id: Arc::new(services), drains: drains.collect(), ..Registrations::default() })
+    let drains = file
+        .instances
+        .into_iter()
+        .filter_map(|(id, instance)| Some((ServiceKey::Id(id), instance.drain?)));
+    Ok(Registrations {
+        with_id: Arc::new(services),
+        drains: drains.collect(),
+        ..Registrations::default()
+    })
 }
 
 impl Store {
     pub(super) fn open(folder: &Path) -> (Store, Registrations, Reports) {
-        let mut store = Store { folder: Some(folder.to_owned()), ..Store::default() };
+        let mut store = Store {
+            folder: Some(folder.to_owned()),
+            ..Store::default()
+        };
         let path = folder.join(INSTANCES_FILE);
         let mut registrations = read_instances(&path).unwrap_or_else(|error| {
             let advice = "correct it or move it aside, and restart the daemon";
-            store.damage = Some(format!("cannot read the services in {}: {error}; {advice}", path.display()));
+            store.damage = Some(format!(
+                "cannot read the services in {}: {error}; {advice}",
+                path.display()
+            ));
             Registrations::default()
         });
         let mut state = store.read_state(&folder.join(STATE_FILE));
         for text in &state.drained {
-            registrations.drains.extend(service_key(text).map(|key| (key, state.drain_reasons.remove(text).unwrap_or_default())));
+            registrations.drains.extend(
+                service_key(text)
+                    .map(|key| (key, state.drain_reasons.remove(text).unwrap_or_default())),
+            );
         }
         registrations.registry_drains = state.drained_in_registry;
         registrations.rollout_drains = state.drained_by_rollouts;
-        let mut reports: Reports =
-            state.reports.into_iter().filter_map(|(text, report)| Some((check_key(&text)?, report.into_report()))).collect();
+        let mut reports: Reports = state
+            .reports
+            .into_iter()
+            .filter_map(|(text, report)| Some((check_key(&text)?, report.into_report())))
+            .collect();
         // Without these reports, the checks fail until the next ones.
-        let mut of_registered: StateFile = read(&folder.join(REPORTS_FILE), |text| toml::from_str(text)).unwrap_or_default();
+        let mut of_registered: StateFile =
+            read(&folder.join(REPORTS_FILE), |text| toml::from_str(text)).unwrap_or_default();
         for (key, _) in &registrations.with_id.checks {
-            reports.extend(of_registered.reports.remove(&registered_check_text(key)).map(|report| (key.clone(), report.into_report())));
+            reports.extend(
+                of_registered
+                    .reports
+                    .remove(&registered_check_text(key))
+                    .map(|report| (key.clone(), report.into_report())),
+            );
         }
-        let files = state_files(&registrations, &reports).into_iter().chain([EncodedInstances::new(&registrations).file()]);
+        let files = state_files(&registrations, &reports)
+            .into_iter()
+            .chain([EncodedInstances::new(&registrations).file()]);
         store.written = files.map(|(name, bytes)| (name, hash(&[&bytes]))).collect();
         (store, registrations, reports)
     }
@@ -311,7 +416,11 @@ impl Store {
     }
 
     /// Like [`save`](Self::save), if the instances with an id have not changed.
-    pub(super) async fn save_reports(&mut self, registrations: &Registrations, reports: &Reports) -> Result<(), ServiceRequestError> {
+    pub(super) async fn save_reports(
+        &mut self,
+        registrations: &Registrations,
+        reports: &Reports,
+    ) -> Result<(), ServiceRequestError> {
         for file in state_files(registrations, reports) {
             self.replace(file).await?;
         }
@@ -338,15 +447,25 @@ impl Store {
             near_routes: host.near_routes.clone(),
             route_options: host.route_options.clone(),
         };
-        let bytes = serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");
+        let bytes =
+            serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");
         if let Err(error) = self.replace((LAST_VALID_FILE, bytes)).await {
             tracing::warn!(%error, "cannot save the content of the host files");
         }
     }
 
-    async fn replace(&mut self, (name, bytes): (&'static str, Vec<u8>)) -> Result<(), ServiceRequestError> {
+    async fn replace(
+        &mut self,
+        (name, bytes): (&'static str, Vec<u8>),
+    ) -> Result<(), ServiceRequestError> {
         let digest = hash(&[&bytes]);
-        let Some(folder) = self.folder.as_ref().filter(|_| self.written.get(name) != Some(&digest)) else { return Ok(()) };
+        let Some(folder) = self
+            .folder
+            .as_ref()
+            .filter(|_| self.written.get(name) != Some(&digest))
+        else {
+            return Ok(());
+        };
         // After an error, the file can have either content.
         self.written.remove(name);
         write(folder.join(name), Some(bytes)).await?;
@@ -361,30 +480,56 @@ fn state_files(registrations: &Registrations, reports: &Reports) -> [(&'static s
         drained_by_rollouts: registrations.rollout_drains.clone(),
         ..StateFile::default()
     };
-    for (key, reason) in registrations.drains.iter().filter(|(key, _)| registrations.entry(key).is_none()) {
+    for (key, reason) in registrations
+        .drains
+        .iter()
+        .filter(|(key, _)| registrations.entry(key).is_none())
+    {
         state.drained.insert(service_text(key));
         if !reason.is_empty() {
-            state.drain_reasons.insert(service_text(key), reason.clone());
+            state
+                .drain_reasons
+                .insert(service_text(key), reason.clone());
         }
     }
     let mut of_registered = StateFile::default();
     for (key, report) in reports {
-        match registrations.check(&key.id).filter(|(registered, _)| registered == key) {
-            Some(_) => of_registered.reports.insert(registered_check_text(key), StoredReport::new(report)),
-            None => state.reports.insert(check_text(key), StoredReport::new(report)),
+        match registrations
+            .check(&key.id)
+            .filter(|(registered, _)| registered == key)
+        {
+            Some(_) => of_registered
+                .reports
+                .insert(registered_check_text(key), StoredReport::new(report)),
+            None => state
+                .reports
+                .insert(check_text(key), StoredReport::new(report)),
         };
     }
-    let encode = |file: &StateFile| toml::to_string(file).expect("the state consists of tables, strings and numbers").into_bytes();
-    [(STATE_FILE, encode(&state)), (REPORTS_FILE, encode(&of_registered))]
+    let encode = |file: &StateFile| {
+        toml::to_string(file)
+            .expect("the state consists of tables, strings and numbers")
+            .into_bytes()
+    };
+    [
+        (STATE_FILE, encode(&state)),
+        (REPORTS_FILE, encode(&of_registered)),
+    ]
 }
 
 /// Replaces a file, or removes it.
-pub(super) async fn write(path: PathBuf, bytes: Option<Vec<u8>>) -> Result<(), ServiceRequestError> {
+pub(super) async fn write(
+    path: PathBuf,
+    bytes: Option<Vec<u8>>,
+) -> Result<(), ServiceRequestError> {
     let shown = path.display().to_string();
     let written = spawn_blocking(move || match bytes {
         Some(bytes) => atomic_file::replace(&path, &bytes),
         None => atomic_file::remove(&path),
     });
-    let written = written.await.unwrap_or_else(|ended| Err(io::Error::other(ended)));
-    written.map_err(|error| ServiceRequestError::Unavailable(format!("cannot write {shown}: {error}")))
+    let written = written
+        .await
+        .unwrap_or_else(|ended| Err(io::Error::other(ended)));
+    written
+        .map_err(|error| ServiceRequestError::Unavailable(format!("cannot write {shown}: {error}")))
 }

@@ -92,15 +92,23 @@ impl FolderWatch {
     ///
     /// # Errors
     /// The folder cannot be read. Nothing was started.
-    pub async fn start(folder: &Path, rules: HostFileRules) -> Result<(FolderWatch, FolderChange), WatchError> {
-        Self::start_updates(folder, rules).await.map(|(watch, first)| (watch, first.convert()))
+    pub async fn start(
+        folder: &Path,
+        rules: HostFileRules,
+    ) -> Result<(FolderWatch, FolderChange), WatchError> {
+        Self::start_updates(folder, rules)
+            .await
+            .map(|(watch, first)| (watch, first.convert()))
     }
 
     /// Like [`start`](Self::start), with all options of services. Continue with [`next_update`](Self::next_update).
     ///
     /// # Errors
     /// The folder cannot be read. Nothing was started.
-    pub async fn start_updates(folder: &Path, rules: HostFileRules) -> Result<(FolderWatch, FolderUpdate), WatchError> {
+    pub async fn start_updates(
+        folder: &Path,
+        rules: HostFileRules,
+    ) -> Result<(FolderWatch, FolderUpdate), WatchError> {
         Self::start_with(folder, Hosts::Separate(HostSet::new(rules))).await
     }
 
@@ -108,17 +116,32 @@ impl FolderWatch {
     ///
     /// # Errors
     /// The folder cannot be read. Nothing was started.
-    pub async fn start_merged(folder: &Path, name: NodeName, rules: HostFileRules) -> Result<(FolderWatch, FolderChange), WatchError> {
-        Self::start_host(folder, MergedHost::new(name, rules)).await.map(|(watch, first)| (watch, first.convert()))
+    pub async fn start_merged(
+        folder: &Path,
+        name: NodeName,
+        rules: HostFileRules,
+    ) -> Result<(FolderWatch, FolderChange), WatchError> {
+        Self::start_host(folder, MergedHost::new(name, rules))
+            .await
+            .map(|(watch, first)| (watch, first.convert()))
     }
 
     /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the folder.
-    pub(crate) async fn start_host(folder: &Path, host: MergedHost) -> Result<(FolderWatch, FolderUpdate), WatchError> {
+    pub(crate) async fn start_host(
+        folder: &Path,
+        host: MergedHost,
+    ) -> Result<(FolderWatch, FolderUpdate), WatchError> {
         Self::start_with(folder, Hosts::Merged(host)).await
     }
 
-    async fn start_with(folder: &Path, hosts: Hosts) -> Result<(FolderWatch, FolderUpdate), WatchError> {
-        let folder_error = |source| WatchError::Folder { folder: folder.to_owned(), source };
+    async fn start_with(
+        folder: &Path,
+        hosts: Hosts,
+    ) -> Result<(FolderWatch, FolderUpdate), WatchError> {
+        let folder_error = |source| WatchError::Folder {
+            folder: folder.to_owned(),
+            source,
+        };
         let folder = std::path::absolute(folder).map_err(folder_error)?;
         // One host keeps its last content until the folder exists again.
         let must_exist = matches!(hosts, Hosts::Separate(_));
@@ -127,8 +150,17 @@ impl FolderWatch {
         }
         let pending = SharedPendingChanges::new();
         let (errors, inotify_error) = watch::channel(None);
-        let mut watched = WatchedFolder { path: folder.clone(), pending, watcher: None, inotify_error: errors, is_unreadable: false };
-        let mut reader = HostReader { scanner: Scanner::new(folder.clone()), hosts };
+        let mut watched = WatchedFolder {
+            path: folder.clone(),
+            pending,
+            watcher: None,
+            inotify_error: errors,
+            is_unreadable: false,
+        };
+        let mut reader = HostReader {
+            scanner: Scanner::new(folder.clone()),
+            hosts,
+        };
         // The watch starts before the first scan, so that no change is missed between the two.
         watched.renew_watch();
         watched.watch_symlink_targets(false).await;
@@ -142,7 +174,16 @@ impl FolderWatch {
         let (calls_in, calls) = mpsc::channel(CHANGES_CAPACITY);
         // Not supervised here: if it fails, `next` says so, and the role starts a new watch.
         let task = tokio::spawn(run(watched, reader, sender, calls));
-        Ok((FolderWatch { changes, inotify_error, received: VecDeque::new(), calls: calls_in, task }, first))
+        Ok((
+            FolderWatch {
+                changes,
+                inotify_error,
+                received: VecDeque::new(),
+                calls: calls_in,
+                task,
+            },
+            first,
+        ))
     }
 
     /// Waits for the next change, which is never empty. Returns `None` only if the watching task failed. Cancel safe.
@@ -160,7 +201,9 @@ impl FolderWatch {
 
     /// The next change, if there is one now.
     pub(crate) fn ready_update(&mut self) -> Option<FolderUpdate> {
-        self.received.pop_front().or_else(|| self.changes.try_recv().ok())
+        self.received
+            .pop_front()
+            .or_else(|| self.changes.try_recv().ok())
     }
 
     /// Calls a function with the merged host. Its change is [ready](Self::ready_update) when this returns. `None` if the task has ended.
@@ -176,7 +219,13 @@ impl FolderWatch {
             let _ = response.send(result);
             change
         });
-        self.calls.send(HostCall { function, _done: done }).await.ok()?;
+        self.calls
+            .send(HostCall {
+                function,
+                _done: done,
+            })
+            .await
+            .ok()?;
         loop {
             tokio::select! {
                 _ = &mut is_done => return result.await.ok(),
@@ -243,11 +292,17 @@ impl HostReader {
             let change = scan.map(|scan| self.hosts.update(scan));
             (self, change)
         });
-        task.await.expect("a scan does not panic and is never cancelled")
+        task.await
+            .expect("a scan does not panic and is never cancelled")
     }
 }
 
-async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::Sender<FolderUpdate>, mut calls: mpsc::Receiver<HostCall>) {
+async fn run(
+    mut watched: WatchedFolder,
+    mut reader: HostReader,
+    changes: mpsc::Sender<FolderUpdate>,
+    mut calls: mpsc::Receiver<HostCall>,
+) {
     let mut last_scan = Instant::now();
     loop {
         let is_periodic = tokio::select! {
@@ -268,7 +323,10 @@ async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::
         } else {
             wait_for_end_of_burst(&watched.pending).await;
         }
-        let PendingChanges { files, is_folder_replaced } = watched.pending.take();
+        let PendingChanges {
+            files,
+            is_folder_replaced,
+        } = watched.pending.take();
         // The periodic scan renews the watch too. That costs one system call, and finds a folder that was
         // replaced without an event from its parent.
         if is_folder_replaced || is_periodic {
@@ -277,7 +335,9 @@ async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::
         watched.watch_symlink_targets(is_periodic).await;
         let result;
         (reader, result) = reader.read(files).await;
-        let Some(change) = watched.change_to_send(result) else { continue };
+        let Some(change) = watched.change_to_send(result) else {
+            continue;
+        };
         if changes.send(change).await.is_err() {
             return;
         }
@@ -288,12 +348,19 @@ async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::
 async fn wait_for_end_of_burst(pending: &SharedPendingChanges) {
     let end = Instant::now() + MAX_BURST;
     // The inner timeout ends the loop after a quiet time, the outer one if events never stop.
-    let _ = timeout_at(end, async { while timeout(QUIET_TIME, pending.wait()).await.is_ok() {} }).await;
+    let _ = timeout_at(end, async {
+        while timeout(QUIET_TIME, pending.wait()).await.is_ok() {}
+    })
+    .await;
 }
 
 impl WatchedFolder {
     fn scan_interval(&self) -> Duration {
-        if self.inotify_error.borrow().is_some() { SCAN_INTERVAL_WITHOUT_INOTIFY } else { SCAN_INTERVAL }
+        if self.inotify_error.borrow().is_some() {
+            SCAN_INTERVAL_WITHOUT_INOTIFY
+        } else {
+            SCAN_INTERVAL
+        }
     }
 
     /// Starts or renews the watch of the folder. Logs when inotify becomes unavailable or available.
@@ -305,13 +372,25 @@ impl WatchedFolder {
                 }
             }
             // The scan reports a folder that is missing.
-            Err(error) if self.watcher.is_some() && !matches!(error.kind, ErrorKind::MaxFilesWatch) => {
+            Err(error)
+                if self.watcher.is_some() && !matches!(error.kind, ErrorKind::MaxFilesWatch) =>
+            {
                 tracing::debug!(%error, "cannot watch the folder of host files at the moment");
             }
             Err(error) => {
                 let reason = error.to_string();
-                if self.inotify_error.send_replace(Some(reason.clone())).is_none() {
-                    tracing::warn!("{}", WatchError::NoInotify { folder: self.path.clone(), reason });
+                if self
+                    .inotify_error
+                    .send_replace(Some(reason.clone()))
+                    .is_none()
+                {
+                    tracing::warn!(
+                        "{}",
+                        WatchError::NoInotify {
+                            folder: self.path.clone(),
+                            reason
+                        }
+                    );
                 }
             }
         }
@@ -320,7 +399,9 @@ impl WatchedFolder {
     fn watch(&mut self) -> notify::Result<()> {
         let watcher = match &mut self.watcher {
             Some(watcher) => watcher,
-            None => self.watcher.insert(create_watcher(&self.path, self.pending.clone())?),
+            None => self
+                .watcher
+                .insert(create_watcher(&self.path, self.pending.clone())?),
         };
         watch_folder(watcher, &self.path)
     }
@@ -329,17 +410,25 @@ impl WatchedFolder {
     /// it also renews existing watches: a folder that was created again has lost its watch.
     async fn watch_symlink_targets(&mut self, renew_all: bool) {
         let folder = self.path.clone();
-        let symlinks = spawn_blocking(move || Symlinks::of(&folder)).await.expect("reading links does not panic and is never cancelled");
+        let symlinks = spawn_blocking(move || Symlinks::of(&folder))
+            .await
+            .expect("reading links does not panic and is never cancelled");
         // If the folder cannot be listed, its hosts stay, and so do its links.
         let Ok(symlinks) = symlinks else { return };
         let before = self.pending.set_symlinks(symlinks.clone());
-        let Some(watcher) = &mut self.watcher else { return };
+        let Some(watcher) = &mut self.watcher else {
+            return;
+        };
         for folder in before.folders().difference(symlinks.folders()) {
             if let Err(error) = watcher.unwatch(folder) {
                 tracing::debug!(folder = %folder.display(), %error, "the target folder of a symbolic link was no longer watched");
             }
         }
-        for folder in symlinks.folders().iter().filter(|folder| renew_all || !before.folders().contains(*folder)) {
+        for folder in symlinks
+            .folders()
+            .iter()
+            .filter(|folder| renew_all || !before.folders().contains(*folder))
+        {
             if let Err(error) = watcher.watch(folder, RecursiveMode::NonRecursive) {
                 tracing::debug!(
                     folder = %folder.display(), %error,
@@ -354,20 +443,30 @@ impl WatchedFolder {
         let was_unreadable = std::mem::replace(&mut self.is_unreadable, result.is_err());
         let change = match result {
             Ok(mut change) => {
-                change.corrected.extend(was_unreadable.then(|| self.path.clone()));
+                change
+                    .corrected
+                    .extend(was_unreadable.then(|| self.path.clone()));
                 change
             }
             Err(_) if was_unreadable => return None,
             Err(error) => {
-                let problem = FileProblem::UnreadableFolder { reason: error.to_string() };
-                FolderUpdate { errors: vec![HostFileError::of_file(&self.path, problem)], ..FolderUpdate::default() }
+                let problem = FileProblem::UnreadableFolder {
+                    reason: error.to_string(),
+                };
+                FolderUpdate {
+                    errors: vec![HostFileError::of_file(&self.path, problem)],
+                    ..FolderUpdate::default()
+                }
             }
         };
         (!change.is_empty()).then_some(change)
     }
 }
 
-fn create_watcher(folder: &Path, pending: SharedPendingChanges) -> notify::Result<RecommendedWatcher> {
+fn create_watcher(
+    folder: &Path,
+    pending: SharedPendingChanges,
+) -> notify::Result<RecommendedWatcher> {
     let folder = folder.to_owned();
     notify::recommended_watcher(move |event| pending.add(event, &folder))
 }

@@ -53,7 +53,10 @@ impl SharedPendingChanges {
 
     /// Replaces the symbolic links whose targets count as changes of the folder. Returns the previous ones.
     pub(super) fn set_symlinks(&self, symlinks: Symlinks) -> Symlinks {
-        std::mem::replace(&mut self.symlinks.lock().unwrap_or_else(PoisonError::into_inner), symlinks)
+        std::mem::replace(
+            &mut self.symlinks.lock().unwrap_or_else(PoisonError::into_inner),
+            symlinks,
+        )
     }
 
     /// Adds an event of `folder`, its parent, or the target folder of a link.
@@ -65,7 +68,9 @@ impl SharedPendingChanges {
             Err(_) => changes.set_all(),
             Ok(event) if event.need_rescan() => changes.set_all(),
             Ok(event) if is_read_access(&event.kind) => false,
-            Ok(event) => event.paths.into_iter().fold(false, |is_change, path| changes.add_path(path, folder, &symlinks) | is_change),
+            Ok(event) => event.paths.into_iter().fold(false, |is_change, path| {
+                changes.add_path(path, folder, &symlinks) | is_change
+            }),
         };
         drop((changes, symlinks));
         if is_change {
@@ -76,11 +81,17 @@ impl SharedPendingChanges {
 
 impl PendingChanges {
     fn none() -> Self {
-        PendingChanges { files: FilesToRead::Changed(BTreeSet::new()), is_folder_replaced: false }
+        PendingChanges {
+            files: FilesToRead::Changed(BTreeSet::new()),
+            is_folder_replaced: false,
+        }
     }
 
     fn set_all(&mut self) -> bool {
-        *self = PendingChanges { files: FilesToRead::All, is_folder_replaced: true };
+        *self = PendingChanges {
+            files: FilesToRead::All,
+            is_folder_replaced: true,
+        };
         true
     }
 
@@ -88,7 +99,9 @@ impl PendingChanges {
     fn add_path(&mut self, path: PathBuf, folder: &Path, symlinks: &Symlinks) -> bool {
         let linked_files: Vec<PathBuf> = symlinks.files_through(&path).cloned().collect();
         let concerns_links = !linked_files.is_empty() || symlinks.folders().contains(&path);
-        linked_files.into_iter().for_each(|file| self.add_file(file));
+        linked_files
+            .into_iter()
+            .for_each(|file| self.add_file(file));
         if path == folder {
             self.is_folder_replaced = true;
             return true;
@@ -131,24 +144,45 @@ mod tests {
     fn all_files_are_read_after_an_overflow_of_the_kernel_queue() {
         let pending = SharedPendingChanges::new();
         pending.add(created("/srv/hosts.d/web1.toml"), Path::new(FOLDER));
-        pending.add(Ok(Event::new(EventKind::Other).set_flag(Flag::Rescan)), Path::new(FOLDER));
+        pending.add(
+            Ok(Event::new(EventKind::Other).set_flag(Flag::Rescan)),
+            Path::new(FOLDER),
+        );
         pending.add(created("/srv/hosts.d/web2.toml"), Path::new(FOLDER));
-        assert_eq!(pending.take(), PendingChanges { files: FilesToRead::All, is_folder_replaced: true });
+        assert_eq!(
+            pending.take(),
+            PendingChanges {
+                files: FilesToRead::All,
+                is_folder_replaced: true
+            }
+        );
         assert_eq!(pending.take(), PendingChanges::none());
     }
 
     #[test]
     fn all_files_are_read_if_too_many_changed() {
         let pending = SharedPendingChanges::new();
-        (0..=MAX_FILES).for_each(|number| pending.add(created(&format!("{FOLDER}/{number}.toml")), Path::new(FOLDER)));
-        assert_eq!(pending.take(), PendingChanges { files: FilesToRead::All, is_folder_replaced: false });
+        (0..=MAX_FILES).for_each(|number| {
+            pending.add(
+                created(&format!("{FOLDER}/{number}.toml")),
+                Path::new(FOLDER),
+            )
+        });
+        assert_eq!(
+            pending.take(),
+            PendingChanges {
+                files: FilesToRead::All,
+                is_folder_replaced: false
+            }
+        );
     }
 
     #[test]
     fn files_beside_the_folder_and_read_accesses_are_ignored() {
         let pending = SharedPendingChanges::new();
         pending.add(created("/srv/other.toml"), Path::new(FOLDER));
-        let opened = Event::new(EventKind::Access(AccessKind::Open(AccessMode::Any))).add_path("/srv/hosts.d/web1.toml".into());
+        let opened = Event::new(EventKind::Access(AccessKind::Open(AccessMode::Any)))
+            .add_path("/srv/hosts.d/web1.toml".into());
         pending.add(Ok(opened), Path::new(FOLDER));
         assert_eq!(pending.take(), PendingChanges::none());
     }
@@ -157,6 +191,12 @@ mod tests {
     fn a_new_folder_is_distinguished_from_a_new_file() {
         let pending = SharedPendingChanges::new();
         pending.add(created(FOLDER), Path::new(FOLDER));
-        assert_eq!(pending.take(), PendingChanges { files: FilesToRead::Changed(BTreeSet::new()), is_folder_replaced: true });
+        assert_eq!(
+            pending.take(),
+            PendingChanges {
+                files: FilesToRead::Changed(BTreeSet::new()),
+                is_folder_replaced: true
+            }
+        );
     }
 }

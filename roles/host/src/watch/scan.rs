@@ -15,7 +15,13 @@ type Signature = (u64, u64, u64, (i64, i64), (i64, i64));
 fn signature(metadata: &Metadata) -> Signature {
     let modified = (metadata.mtime(), metadata.mtime_nsec());
     let status_changed = (metadata.ctime(), metadata.ctime_nsec());
-    (metadata.dev(), metadata.ino(), metadata.size(), modified, status_changed)
+    (
+        metadata.dev(),
+        metadata.ino(),
+        metadata.size(),
+        modified,
+        status_changed,
+    )
 }
 
 /// Which files a scan must read, even if their signature is the same.
@@ -46,7 +52,10 @@ pub(super) struct Scan {
 
 impl Scanner {
     pub(super) fn new(folder: PathBuf) -> Self {
-        Scanner { folder, known: BTreeMap::new() }
+        Scanner {
+            folder,
+            known: BTreeMap::new(),
+        }
     }
 
     /// Lists the folder, following symbolic links, and reads the files that may have changed. An error keeps all known
@@ -69,7 +78,12 @@ impl Scanner {
             }
             present.insert(path);
         }
-        scan.removed = self.known.keys().filter(|path| !present.contains(*path)).cloned().collect();
+        scan.removed = self
+            .known
+            .keys()
+            .filter(|path| !present.contains(*path))
+            .cloned()
+            .collect();
         self.known.retain(|path, _| present.contains(path));
         Ok(scan)
     }
@@ -105,18 +119,26 @@ enum FileScan {
 }
 
 fn unreadable(error: &io::Error) -> FileContent {
-    FileContent::Unreadable { reason: error.to_string() }
+    FileContent::Unreadable {
+        reason: error.to_string(),
+    }
 }
 
 /// Reads a file, but at most one byte more than [`MAX_FILE`]. Never opens a pipe or device, which could block.
 pub(crate) fn read(path: &Path, metadata: &Metadata) -> io::Result<FileContent> {
     if !metadata.is_file() {
-        return Ok(FileContent::Unreadable { reason: "it is not a regular file".to_owned() });
+        return Ok(FileContent::Unreadable {
+            reason: "it is not a regular file".to_owned(),
+        });
     }
     let mut bytes = Vec::new();
-    File::open(path)?.take(MAX_FILE as u64 + 1).read_to_end(&mut bytes)?;
+    File::open(path)?
+        .take(MAX_FILE as u64 + 1)
+        .read_to_end(&mut bytes)?;
     if bytes.len() > MAX_FILE {
-        return Ok(FileContent::TooLarge { size: metadata.len().max(bytes.len() as u64) });
+        return Ok(FileContent::TooLarge {
+            size: metadata.len().max(bytes.len() as u64),
+        });
     }
     Ok(FileContent::Bytes(bytes))
 }

@@ -28,7 +28,10 @@ impl Symlinks {
     /// The folder cannot be listed.
     pub(super) fn of(folder: &Path) -> io::Result<Symlinks> {
         let mut symlinks = Symlinks::default();
-        let paths = FolderPaths { watched: folder, real: fs::canonicalize(folder)? };
+        let paths = FolderPaths {
+            watched: folder,
+            real: fs::canonicalize(folder)?,
+        };
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
             let file = folder.join(entry.file_name());
@@ -43,7 +46,9 @@ impl Symlinks {
     }
 
     fn add(&mut self, path: PathBuf, file: &Path, folder: &Path) {
-        let Some(parent) = path.parent().map(Path::to_owned) else { return };
+        let Some(parent) = path.parent().map(Path::to_owned) else {
+            return;
+        };
         let is_already_watched = parent == folder || Some(parent.as_path()) == folder.parent();
         if !is_already_watched && !self.folders.contains(&parent) {
             if self.folders.len() == MAX_FOLDERS {
@@ -51,7 +56,10 @@ impl Symlinks {
             }
             self.folders.insert(parent);
         }
-        self.dependents.entry(path).or_default().insert(file.to_owned());
+        self.dependents
+            .entry(path)
+            .or_default()
+            .insert(file.to_owned());
     }
 
     /// The folders to watch, besides the folder of host files.
@@ -75,12 +83,18 @@ struct FolderPaths<'a> {
 impl FolderPaths<'_> {
     /// Converts a real path to the path that events have.
     fn as_in_events(&self, path: PathBuf) -> PathBuf {
-        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { return path };
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
+            return path;
+        };
         if parent == self.real {
             return self.watched.join(name);
         }
         match self.watched.parent() {
-            Some(watched_parent) if fs::canonicalize(watched_parent).is_ok_and(|real| real == parent) => watched_parent.join(name),
+            Some(watched_parent)
+                if fs::canonicalize(watched_parent).is_ok_and(|real| real == parent) =>
+            {
+                watched_parent.join(name)
+            }
             Some(_) | None => path,
         }
     }
@@ -89,7 +103,8 @@ impl FolderPaths<'_> {
 /// Resolves `name` in `folder` like the kernel. Returns each link on the way and the target, even if it does not exist.
 /// `folder` must not contain links.
 fn follow(folder: &Path, name: OsString) -> Vec<PathBuf> {
-    let (mut current, mut remaining, mut paths) = (folder.to_owned(), VecDeque::from([name]), Vec::new());
+    let (mut current, mut remaining, mut paths) =
+        (folder.to_owned(), VecDeque::from([name]), Vec::new());
     let mut link_count = 0;
     while let Some(name) = remaining.pop_front() {
         if name == ".." {
@@ -149,11 +164,25 @@ mod tests {
         symlink("nowhere.toml", folder.join("broken.toml")).expect("create a link");
         symlink("loop.toml", folder.join("loop.toml")).expect("create a link");
         let symlinks = Symlinks::of(&folder).expect("list the folder");
-        assert_eq!(symlinks.folders, BTreeSet::from([volume.clone(), volume.join("..v1")]));
-        for path in [folder.join("web1.toml"), volume.join("..data"), volume.join("..v1/web1.toml")] {
-            assert_eq!(symlinks.files_through(&path).collect::<Vec<_>>(), [&folder.join("web1.toml")], "{path:?}");
+        assert_eq!(
+            symlinks.folders,
+            BTreeSet::from([volume.clone(), volume.join("..v1")])
+        );
+        for path in [
+            folder.join("web1.toml"),
+            volume.join("..data"),
+            volume.join("..v1/web1.toml"),
+        ] {
+            assert_eq!(
+                symlinks.files_through(&path).collect::<Vec<_>>(),
+                [&folder.join("web1.toml")],
+                "{path:?}"
+            );
         }
-        assert_eq!(symlinks.files_through(&folder.join("nowhere.toml")).count(), 1);
+        assert_eq!(
+            symlinks.files_through(&folder.join("nowhere.toml")).count(),
+            1
+        );
         assert_eq!(symlinks.files_through(&volume.join("other")).count(), 0);
     }
 
@@ -165,7 +194,13 @@ mod tests {
         symlink("real", root.join("hosts.d")).expect("create a link");
         symlink(root.join("real/data"), root.join("real/a.toml")).expect("create a link");
         let symlinks = Symlinks::of(&root.join("hosts.d")).expect("list the folder");
-        assert_eq!((symlinks.folders().len(), symlinks.files_through(&root.join("hosts.d/data")).count()), (0, 1));
+        assert_eq!(
+            (
+                symlinks.folders().len(),
+                symlinks.files_through(&root.join("hosts.d/data")).count()
+            ),
+            (0, 1)
+        );
     }
 
     #[test]
@@ -175,8 +210,18 @@ mod tests {
         fs::create_dir_all(root.join("a/hosts.d")).expect("create a folder");
         for number in 0..MAX_FOLDERS + 5 {
             fs::create_dir(root.join(number.to_string())).expect("create a folder");
-            symlink(root.join(format!("{number}/x")), root.join(format!("a/hosts.d/{number}.toml"))).expect("create a link");
+            symlink(
+                root.join(format!("{number}/x")),
+                root.join(format!("a/hosts.d/{number}.toml")),
+            )
+            .expect("create a link");
         }
-        assert_eq!(Symlinks::of(&root.join("a/hosts.d")).expect("list the folder").folders().len(), MAX_FOLDERS);
+        assert_eq!(
+            Symlinks::of(&root.join("a/hosts.d"))
+                .expect("list the folder")
+                .folders()
+                .len(),
+            MAX_FOLDERS
+        );
     }
 }

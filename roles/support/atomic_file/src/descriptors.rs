@@ -31,7 +31,9 @@ mod tests {
 
     #[test]
     fn only_the_lack_of_a_descriptor_repeats_an_open() {
-        let mut errors = [24, 23, 5, 24].map(io::Error::from_raw_os_error).into_iter();
+        let mut errors = [24, 23, 5, 24]
+            .map(io::Error::from_raw_os_error)
+            .into_iter();
         let result = open_patiently(|| errors.next().map_or(Ok(()), Err));
         assert_eq!(result.unwrap_err().raw_os_error(), Some(5));
     }

@@ -6,7 +6,10 @@ mod replace;
 mod rewrite;
 
 pub use read::{read, read_text};
-pub use replace::{Replacement, TEMPORARY_SUFFIX, remove, replace, replace_with_mode, replace_with_parts, sync_folder, sync_parent};
+pub use replace::{
+    Replacement, TEMPORARY_SUFFIX, remove, replace, replace_with_mode, replace_with_parts,
+    sync_folder, sync_parent,
+};
 pub use rewrite::{Rewrite, follow_links, hidden_neighbor, rewrite, rewrite_advice};
 
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.

@@ -21,8 +21,17 @@ pub fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
 /// Returns the [text](text_file::decode) of a file that a person may have saved with any editor.
 pub fn read_text(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if File::open(path)?.take(MAX_TEXT_BYTES + 1).read_to_end(&mut bytes)? as u64 > MAX_TEXT_BYTES {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is larger than {} MiB", MAX_TEXT_BYTES >> 20)));
+    if File::open(path)?
+        .take(MAX_TEXT_BYTES + 1)
+        .read_to_end(&mut bytes)? as u64
+        > MAX_TEXT_BYTES
+    {
+        return Err(io::Error::new(
+            io::ErrorKind::FileTooLarge,
+            format!("it is larger than {} MiB", MAX_TEXT_BYTES >> 20),
+        ));
     }
-    text_file::decode(&bytes).map(String::from).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    text_file::decode(&bytes)
+        .map(String::from)
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }

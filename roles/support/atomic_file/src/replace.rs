@@ -51,13 +51,29 @@ impl Replacement {
         match fs::symlink_metadata(temporary) {
             Ok(leftover) if leftover.is_file() => fs::remove_file(temporary)?,
             Ok(_) => {
-                let message = format!("{} is in the way, and is not a regular file; remove it", temporary.display());
+                let message = format!(
+                    "{} is in the way, and is not a regular file; remove it",
+                    temporary.display()
+                );
                 return Err(io::Error::new(io::ErrorKind::AlreadyExists, message));
             }
             Err(_) => {}
         }
-        let file = open_patiently(|| OpenOptions::new().write(true).create_new(true).mode(0o600).open(temporary))?;
-        Ok(Replacement { path: path.to_owned(), file, temporary: TemporaryPath { path: temporary.to_owned(), is_renamed: false } })
+        let file = open_patiently(|| {
+            OpenOptions::new()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(temporary)
+        })?;
+        Ok(Replacement {
+            path: path.to_owned(),
+            file,
+            temporary: TemporaryPath {
+                path: temporary.to_owned(),
+                is_renamed: false,
+            },
+        })
     }
 
     /// The new file, to write it and to set its mode and owner.
@@ -83,7 +99,9 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
 /// Like [`replace`], with the concatenation of `parts` as the content.
 pub fn replace_with_parts(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
     let new = Replacement::begin(path)?;
-    parts.iter().try_for_each(|part| new.file().write_all(part))?;
+    parts
+        .iter()
+        .try_for_each(|part| new.file().write_all(part))?;
     new.commit().map(drop)
 }
 
@@ -133,7 +151,14 @@ mod tests {
         replace_with_mode(&leftover, b"a long leftover", 0o666).unwrap();
         assert_eq!(mode(&leftover), 0o666);
         replace(&path, b"new").unwrap();
-        assert_eq!((read(&path).unwrap().unwrap(), mode(&path), leftover.exists()), (b"new".to_vec(), 0o600, false));
+        assert_eq!(
+            (
+                read(&path).unwrap().unwrap(),
+                mode(&path),
+                leftover.exists()
+            ),
+            (b"new".to_vec(), 0o600, false)
+        );
     }
 
     #[test]
@@ -144,7 +169,13 @@ mod tests {
         let new = Replacement::begin(&path).unwrap();
         new.file().write_all(b"half").unwrap();
         drop(new);
-        assert_eq!((read(&path).unwrap().unwrap(), fs::read_dir(&folder).unwrap().count()), (b"old".to_vec(), 1));
+        assert_eq!(
+            (
+                read(&path).unwrap().unwrap(),
+                fs::read_dir(&folder).unwrap().count()
+            ),
+            (b"old".to_vec(), 1)
+        );
     }
 
     #[test]
@@ -153,7 +184,12 @@ mod tests {
         let other = folder.path().join("other");
         replace(&other, b"precious").unwrap();
         std::os::unix::fs::symlink(&other, folder.path().join("a.tmp")).unwrap();
-        assert_eq!(replace(&folder.path().join("a"), b"new").unwrap_err().kind(), io::ErrorKind::AlreadyExists);
+        assert_eq!(
+            replace(&folder.path().join("a"), b"new")
+                .unwrap_err()
+                .kind(),
+            io::ErrorKind::AlreadyExists
+        );
         assert_eq!(read(&other).unwrap().unwrap(), b"precious");
     }
 }

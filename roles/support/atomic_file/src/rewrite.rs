@@ -5,7 +5,9 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, XattrFlags, fallocate, fgetxattr, flistxattr, fremovexattr, fsetxattr};
+use rustix::fs::{
+    FallocateFlags, XattrFlags, fallocate, fgetxattr, flistxattr, fremovexattr, fsetxattr,
+};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
@@ -41,18 +43,31 @@ impl<'a> Rewrite<'a> {
     }
 
     /// Like [`begin`](Self::begin). With a `mode`, the file gets that in place of its own. The umask does not change it.
-    pub fn begin_with_mode(path: &'a Path, content: &'a [u8], mode: Option<u32>) -> io::Result<Self> {
+    pub fn begin_with_mode(
+        path: &'a Path,
+        content: &'a [u8],
+        mode: Option<u32>,
+    ) -> io::Result<Self> {
         let new = Replacement::begin_at(path, &hidden_neighbor(path, "new"))?;
         new.file().write_all(content)?;
         let can_replace = match File::open(path) {
-            Ok(old) => copy_properties(&old, new.file(), mode).is_ok() && old.metadata()?.nlink() == 1,
+            Ok(old) => {
+                copy_properties(&old, new.file(), mode).is_ok() && old.metadata()?.nlink() == 1
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                new.file().set_permissions(Permissions::from_mode(mode.unwrap_or(DEFAULT_MODE)))?;
+                new.file()
+                    .set_permissions(Permissions::from_mode(mode.unwrap_or(DEFAULT_MODE)))?;
                 true
             }
             Err(error) => return Err(error),
         };
-        Ok(Rewrite { path, content, new, can_replace, mode })
+        Ok(Rewrite {
+            path,
+            content,
+            new,
+            can_replace,
+            mode,
+        })
     }
 
     /// Puts the content in place, durably. That is atomic, unless only the file itself can keep its properties: if it has further hard
@@ -76,7 +91,9 @@ impl<'a> Rewrite<'a> {
         }
         let (length, mode) = (self.content.len() as u64, file.metadata()?.permissions());
         // A full disk must not leave half of each content. Not every file system can reserve room.
-        if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length) {
+        if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) =
+            fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
+        {
             return Err(error.into());
         }
         file.write_all(self.content)?;
@@ -100,8 +117,17 @@ fn copy_properties(old: &File, new: &File, mode: Option<u32>) -> io::Result<()> 
     // Fails if it has none.
     let _ = fremovexattr(new, ACL);
     let (mut names, mut value) = (vec![0; MAX_ATTRIBUTE_BYTES], vec![0; MAX_ATTRIBUTE_BYTES]);
-    let length = flistxattr(old, &mut names[..]).or_else(|error| if error == Errno::NOTSUP { Ok(0) } else { Err(error) })?;
-    for name in names[..length].split(|byte| *byte == 0).filter(|name| !name.is_empty() && !CONTENT_HASHES.contains(name)) {
+    let length = flistxattr(old, &mut names[..]).or_else(|error| {
+        if error == Errno::NOTSUP {
+            Ok(0)
+        } else {
+            Err(error)
+        }
+    })?;
+    for name in names[..length]
+        .split(|byte| *byte == 0)
+        .filter(|name| !name.is_empty() && !CONTENT_HASHES.contains(name))
+    {
         let length = fgetxattr(old, name, &mut value[..])?;
         fsetxattr(new, name, &value[..length], XattrFlags::empty())?;
     }
@@ -120,10 +146,14 @@ pub fn follow_links(path: &Path) -> io::Result<PathBuf> {
             _ => return Ok(path),
         };
         if owner != 0 && owner != geteuid().as_raw() {
-            let message = format!("it is a symbolic link of another user ({owner}); name its target instead");
+            let message =
+                format!("it is a symbolic link of another user ({owner}); name its target instead");
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
         }
-        path = path.parent().unwrap_or(Path::new("")).join(fs::read_link(&path)?);
+        path = path
+            .parent()
+            .unwrap_or(Path::new(""))
+            .join(fs::read_link(&path)?);
     }
     Err(Errno::LOOP.into())
 }
@@ -132,15 +162,22 @@ pub fn follow_links(path: &Path) -> io::Result<PathBuf> {
 pub fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     // A name has at most 255 bytes.
-    path.with_file_name(format!(".{}.{suffix}", &name[..name.floor_char_boundary(230)]))
+    path.with_file_name(format!(
+        ".{}.{suffix}",
+        &name[..name.floor_char_boundary(230)]
+    ))
 }
 
 /// What to do about an error of a [`Rewrite`], with a semicolon before it. Empty if the error says it.
 pub fn rewrite_advice(error: &io::Error) -> &'static str {
     match Errno::from_io_error(error) {
         Some(Errno::NOENT | Errno::NOTDIR) => "; create its folder",
-        Some(Errno::ACCESS) => "; this user must be able to write the file, and to create a temporary file in its folder",
-        Some(Errno::PERM) => "; the file or its folder may be immutable or append-only: see `lsattr`",
+        Some(Errno::ACCESS) => {
+            "; this user must be able to write the file, and to create a temporary file in its folder"
+        }
+        Some(Errno::PERM) => {
+            "; the file or its folder may be immutable or append-only: see `lsattr`"
+        }
         Some(Errno::ROFS) => {
             "; the file and its folder must be on a writable mount. In a systemd unit, add the folder to `ReadWritePaths=`"
         }
@@ -155,28 +192,54 @@ mod tests {
 
     /// What `setfacl -m u:65534:r` gives a file with the mode 0600.
     fn acl() -> Vec<u8> {
-        let entry = |(tag, rights, id): (u16, u16, u32)| [&tag.to_le_bytes()[..], &rights.to_le_bytes(), &id.to_le_bytes()].concat();
-        let entries = [(1, 6, u32::MAX), (2, 4, 65534), (4, 0, u32::MAX), (16, 4, u32::MAX), (32, 0, u32::MAX)];
+        let entry = |(tag, rights, id): (u16, u16, u32)| {
+            [
+                &tag.to_le_bytes()[..],
+                &rights.to_le_bytes(),
+                &id.to_le_bytes(),
+            ]
+            .concat()
+        };
+        let entries = [
+            (1, 6, u32::MAX),
+            (2, 4, 65534),
+            (4, 0, u32::MAX),
+            (16, 4, u32::MAX),
+            (32, 0, u32::MAX),
+        ];
         [2_u32.to_le_bytes().to_vec(), entries.map(entry).concat()].concat()
     }
 
     fn acl_of(path: &Path) -> Option<Vec<u8>> {
         let mut value = [0; 100];
-        rustix::fs::getxattr(path, ACL, &mut value).ok().map(|length| value[..length].to_vec())
+        rustix::fs::getxattr(path, ACL, &mut value)
+            .ok()
+            .map(|length| value[..length].to_vec())
     }
 
     #[test]
     fn a_file_keeps_its_acl_and_gets_none_from_its_folder() {
         let folder = tempfile::tempdir().unwrap();
         let [with, without] = ["with", "without"].map(|name| folder.path().join(name));
-        [&with, &without].into_iter().for_each(|path| crate::replace::replace(path, b"old").unwrap());
+        [&with, &without]
+            .into_iter()
+            .for_each(|path| crate::replace::replace(path, b"old").unwrap());
         rustix::fs::setxattr(&with, ACL, &acl(), XattrFlags::empty()).unwrap();
-        rustix::fs::setxattr(folder.path(), "system.posix_acl_default", &acl(), XattrFlags::empty()).unwrap();
+        rustix::fs::setxattr(
+            folder.path(),
+            "system.posix_acl_default",
+            &acl(),
+            XattrFlags::empty(),
+        )
+        .unwrap();
         for (path, acl, mode) in [(&with, Some(acl()), 0o640), (&without, None, 0o600)] {
             let before = fs::metadata(path).unwrap().ino();
             rewrite(path, b"new").unwrap();
             let after = fs::metadata(path).unwrap();
-            assert_eq!((fs::read(path).unwrap(), acl_of(path), after.mode() & 0o777), (b"new".to_vec(), acl, mode));
+            assert_eq!(
+                (fs::read(path).unwrap(), acl_of(path), after.mode() & 0o777),
+                (b"new".to_vec(), acl, mode)
+            );
             assert_ne!(after.ino(), before, "it was replaced atomically");
         }
     }
@@ -184,7 +247,8 @@ mod tests {
     #[test]
     fn all_names_of_a_file_have_the_new_content() {
         let folder = tempfile::tempdir().unwrap();
-        let paths = ["x".repeat(255).as_str(), "hard", "symbolic"].map(|name| folder.path().join(name));
+        let paths =
+            ["x".repeat(255).as_str(), "hard", "symbolic"].map(|name| folder.path().join(name));
         rewrite(&paths[0], b"a long text").unwrap();
         fs::hard_link(&paths[0], &paths[1]).unwrap();
         std::os::unix::fs::symlink(&paths[0], &paths[2]).unwrap();

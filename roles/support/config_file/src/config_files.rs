@@ -21,13 +21,19 @@ pub struct OutputFile {
 impl OutputFile {
     /// A file that keeps its mode. All users can read a new one.
     pub fn new(path: impl Into<PathBuf>) -> Self {
-        OutputFile { path: path.into(), mode: None }
+        OutputFile {
+            path: path.into(),
+            mode: None,
+        }
     }
 
     /// The file gets this mode, such as `0o600`, before it gets new content.
     #[must_use]
     pub fn mode(self, mode: u32) -> Self {
-        OutputFile { mode: Some(mode), ..self }
+        OutputFile {
+            mode: Some(mode),
+            ..self
+        }
     }
 }
 
@@ -52,7 +58,14 @@ struct Rejection {
 impl ConfigFiles {
     /// Files that are replaced without a check and a reload. Their paths must lead to different files.
     pub fn new(files: Vec<OutputFile>) -> Self {
-        ConfigFiles { installation: Installation { files, check: None, reload: None }, rejected: None }
+        ConfigFiles {
+            installation: Installation {
+                files,
+                check: None,
+                reload: None,
+            },
+            rejected: None,
+        }
     }
 
     /// Tests new contents before they are installed. An empty command always succeeds.
@@ -76,8 +89,15 @@ impl ConfigFiles {
     ///
     /// # Panics
     /// The numbers of contents and files differ.
-    pub async fn install(&mut self, contents: Vec<Vec<u8>>) -> Result<Vec<Installed>, InstallError> {
-        assert_eq!(contents.len(), self.installation.files.len(), "each file needs a content");
+    pub async fn install(
+        &mut self,
+        contents: Vec<Vec<u8>>,
+    ) -> Result<Vec<Installed>, InstallError> {
+        assert_eq!(
+            contents.len(),
+            self.installation.files.len(),
+            "each file needs a content"
+        );
         if let Some(rejected) = &self.rejected
             && rejected.contents == contents
             && Instant::now() < rejected.until
@@ -86,7 +106,11 @@ impl ConfigFiles {
         }
         self.rejected = None;
         let installation = self.installation.clone();
-        let (result, contents) = match tokio::task::spawn_blocking(move || (installation.run(&contents), contents)).await {
+        let (result, contents) = match tokio::task::spawn_blocking(move || {
+            (installation.run(&contents), contents)
+        })
+        .await
+        {
             Ok(result) => result,
             Err(ended) => match ended.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
@@ -95,7 +119,11 @@ impl ConfigFiles {
             },
         };
         if let Err(error @ InstallError::Rejected { .. }) = &result {
-            self.rejected = Some(Rejection { contents, error: error.clone(), until: Instant::now() + REJECTION_TIME });
+            self.rejected = Some(Rejection {
+                contents,
+                error: error.clone(),
+                until: Instant::now() + REJECTION_TIME,
+            });
         }
         result
     }

@@ -66,7 +66,9 @@ pub enum InstallError {
         error: CommandError,
     },
     /// The program does not load the new content. The file has its last good content again, or is removed if there was none.
-    #[error("{path} is again as it was, because the program does not accept the new content: {error}")]
+    #[error(
+        "{path} is again as it was, because the program does not accept the new content: {error}"
+    )]
     Rejected {
         /// The file.
         path: PathBuf,
@@ -109,8 +111,14 @@ impl ConfigFile {
     ///
     /// # Errors
     /// [`InstallError`].
-    pub async fn install(&mut self, content: impl Into<Vec<u8>>) -> Result<Installed, InstallError> {
-        self.0.install(vec![content.into()]).await.map(|installed| installed[0])
+    pub async fn install(
+        &mut self,
+        content: impl Into<Vec<u8>>,
+    ) -> Result<Installed, InstallError> {
+        self.0
+            .install(vec![content.into()])
+            .await
+            .map(|installed| installed[0])
     }
 }
 

@@ -28,14 +28,25 @@ pub struct RepairedFile {
 impl RepairedFile {
     /// Nothing is written yet.
     pub fn new(file: ConfigFile) -> Self {
-        RepairedFile { state: Arc::new(Mutex::new((file, None))), repairs: JoinSet::new() }
+        RepairedFile {
+            state: Arc::new(Mutex::new((file, None))),
+            repairs: JoinSet::new(),
+        }
     }
 
     /// Starts to look at the file. A failed repair is a problem of the role. Returns the reporter for the role's other problems.
     pub fn start(&mut self, problems: ProblemReporter) -> ProblemReporter {
         let (sources, state) = (ProblemSources::new(problems), Arc::clone(&self.state));
-        let (mut supervisor, problems) = (sources.supervisor("repairs a generated file"), sources.source());
-        self.repairs.spawn(async move { while supervisor.must_restart(repair(&state, &problems), pending::<()>()).await {} });
+        let (mut supervisor, problems) = (
+            sources.supervisor("repairs a generated file"),
+            sources.source(),
+        );
+        self.repairs.spawn(async move {
+            while supervisor
+                .must_restart(repair(&state, &problems), pending::<()>())
+                .await
+            {}
+        });
         sources.source()
     }
 
@@ -43,10 +54,15 @@ impl RepairedFile {
     ///
     /// # Errors
     /// [`InstallError`].
-    pub async fn install(&mut self, content: impl Into<Vec<u8>>) -> Result<Installed, InstallError> {
+    pub async fn install(
+        &mut self,
+        content: impl Into<Vec<u8>>,
+    ) -> Result<Installed, InstallError> {
         let (content, (file, installed)) = (content.into(), &mut *self.state.lock().await);
         *installed = None;
-        file.install(content.clone()).await.inspect(|_| *installed = Some(content))
+        file.install(content.clone())
+            .await
+            .inspect(|_| *installed = Some(content))
     }
 
     /// Ends the repairs. The file stays.

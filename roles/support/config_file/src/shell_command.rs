@@ -42,7 +42,11 @@ pub struct CommandError {
 
 impl<T: Into<String>> From<T> for ShellCommand {
     fn from(text: T) -> Self {
-        ShellCommand { text: text.into(), time_limit: DEFAULT_TIME_LIMIT, prints: false }
+        ShellCommand {
+            text: text.into(),
+            time_limit: DEFAULT_TIME_LIMIT,
+            prints: false,
+        }
     }
 }
 
@@ -56,7 +60,10 @@ impl ShellCommand {
     /// Lets the command print to the output of this process. Otherwise, only errors contain the end of its output.
     #[must_use]
     pub fn prints(self) -> Self {
-        ShellCommand { prints: true, ..self }
+        ShellCommand {
+            prints: true,
+            ..self
+        }
     }
 
     /// Whether there is nothing to run.
@@ -68,18 +75,37 @@ impl ShellCommand {
     ///
     /// # Errors
     /// It cannot be started, its exit status is not 0, or it takes too long.
-    pub fn run(&self, variables: &[(&str, &OsStr)], input: Option<Vec<u8>>) -> Result<(), CommandError> {
+    pub fn run(
+        &self,
+        variables: &[(&str, &OsStr)],
+        input: Option<Vec<u8>>,
+    ) -> Result<(), CommandError> {
         self.try_run(variables, input)
             .unwrap_or_else(|error| Err(format!("cannot run: {error}")))
-            .map_err(|reason| CommandError { command: self.text.clone(), reason })
+            .map_err(|reason| CommandError {
+                command: self.text.clone(),
+                reason,
+            })
     }
 
     /// The outer error means that the command could not run, the inner one that it failed.
-    fn try_run(&self, variables: &[(&str, &OsStr)], input: Option<Vec<u8>>) -> io::Result<Result<(), String>> {
+    fn try_run(
+        &self,
+        variables: &[(&str, &OsStr)],
+        input: Option<Vec<u8>>,
+    ) -> io::Result<Result<(), String>> {
         let mut command = Command::new("/bin/sh");
         // A group of its own, so that a time limit also ends the processes that the command started.
-        command.arg("-c").arg(&self.text).envs(variables.iter().copied()).process_group(0);
-        command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
+        command
+            .arg("-c")
+            .arg(&self.text)
+            .envs(variables.iter().copied())
+            .process_group(0);
+        command.stdin(if input.is_some() {
+            Stdio::piped()
+        } else {
+            Stdio::null()
+        });
         let output = if self.prints {
             None
         } else {
@@ -99,7 +125,12 @@ impl ShellCommand {
         // Not supervised: it ends with the command, and the caller waits for it.
         thread::spawn(move || {
             // The process stays a zombie, so that its id cannot belong to another group when the time limit is over.
-            let _ = retry_on_intr(|| waitid(WaitId::Pid(id), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
+            let _ = retry_on_intr(|| {
+                waitid(
+                    WaitId::Pid(id),
+                    WaitIdOptions::EXITED | WaitIdOptions::NOWAIT,
+                )
+            });
             let _ = sender.send(());
         });
         let is_late = ended.recv_timeout(self.time_limit).is_err();
@@ -111,10 +142,18 @@ impl ShellCommand {
         if status.success() && !is_late {
             return Ok(Ok(()));
         }
-        let reason =
-            if is_late { format!("did not end within {:?} and was killed", self.time_limit) } else { format!("failed with {status}") };
-        let output = output.map(OutputTail::text).filter(|output| !output.is_empty());
-        Ok(Err(output.map_or_else(|| reason.clone(), |output| format!("{reason}: {output}"))))
+        let reason = if is_late {
+            format!("did not end within {:?} and was killed", self.time_limit)
+        } else {
+            format!("failed with {status}")
+        };
+        let output = output
+            .map(OutputTail::text)
+            .filter(|output| !output.is_empty());
+        Ok(Err(output.map_or_else(
+            || reason.clone(),
+            |output| format!("{reason}: {output}"),
+        )))
     }
 }
 
@@ -149,6 +188,10 @@ impl OutputTail {
         let _ = self.closed.recv_timeout(OUTPUT_GRACE);
         let tail = self.tail.lock().unwrap_or_else(PoisonError::into_inner);
         let text = String::from_utf8_lossy(&tail);
-        text.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("; ")
+        text.lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .collect::<Vec<_>>()
+            .join("; ")
     }
 }

@@ -15,14 +15,19 @@ use crate::local_address::is_address_unavailable;
 /// The next address is tried after this time, while the attempts for the earlier ones go on (RFC 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// An idle connection probes its peer after 15 s, and ends after three probes without an answer.
-const KEEPALIVE: TcpKeepalive =
-    TcpKeepalive::new().with_time(Duration::from_secs(15)).with_interval(Duration::from_secs(5)).with_retries(3);
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(15))
+    .with_interval(Duration::from_secs(5))
+    .with_retries(3);
 
 /// The name lookups of [`connect_to`] that may run at the same time.
 static LOOKUPS: Semaphore = Semaphore::const_new(32);
 
 /// Resolves a name. A lookup needs a thread until the resolver answers, even if its caller has given up. `threads` limits their number.
-pub async fn lookup(name: impl ToSocketAddrs + Send + 'static, threads: &'static Semaphore) -> io::Result<Vec<SocketAddr>> {
+pub async fn lookup(
+    name: impl ToSocketAddrs + Send + 'static,
+    threads: &'static Semaphore,
+) -> io::Result<Vec<SocketAddr>> {
     let permit = threads.acquire().await;
     // Not supervised: if it fails, so does the lookup.
     let task = tokio::spawn(async move {
@@ -72,11 +77,20 @@ pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
 /// The addresses with IPv4 and IPv6 in turns, because often a whole family does not work.
 fn alternating(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     let turn = |(position, address): (usize, &SocketAddr)| {
-        (addresses[..position].iter().filter(|earlier| earlier.is_ipv4() == address.is_ipv4()).count(), position)
+        (
+            addresses[..position]
+                .iter()
+                .filter(|earlier| earlier.is_ipv4() == address.is_ipv4())
+                .count(),
+            position,
+        )
     };
     let mut turns: Vec<_> = addresses.iter().enumerate().map(turn).collect();
     turns.sort_unstable();
-    turns.into_iter().map(|(_, position)| addresses[position]).collect()
+    turns
+        .into_iter()
+        .map(|(_, position)| addresses[position])
+        .collect()
 }
 
 #[cfg(test)]
@@ -88,7 +102,8 @@ mod tests {
 
     #[test]
     fn the_families_take_turns() {
-        let [a, b, c, d] = ["[::1]:1", "[::1]:2", "127.0.0.1:3", "127.0.0.1:4"].map(|text| text.parse().unwrap());
+        let [a, b, c, d] =
+            ["[::1]:1", "[::1]:2", "127.0.0.1:3", "127.0.0.1:4"].map(|text| text.parse().unwrap());
         assert_eq!(alternating(&[a, b, c, d]), [a, c, b, d]);
     }
 
@@ -105,10 +120,19 @@ mod tests {
         let _queued = TcpStream::connect(silent).await.unwrap();
         let open = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addresses = [silent, closed, open.local_addr().unwrap()];
-        let stream = timeout(Duration::from_secs(60), connect(&addresses)).await.unwrap().unwrap();
+        let stream = timeout(Duration::from_secs(60), connect(&addresses))
+            .await
+            .unwrap()
+            .unwrap();
         assert_eq!(stream.peer_addr().unwrap(), addresses[2]);
         assert!(SockRef::from(&stream).keepalive().unwrap());
-        assert_eq!(connect(&[closed]).await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
-        assert_eq!(connect(&[]).await.unwrap_err().kind(), io::ErrorKind::NotFound);
+        assert_eq!(
+            connect(&[closed]).await.unwrap_err().kind(),
+            io::ErrorKind::ConnectionRefused
+        );
+        assert_eq!(
+            connect(&[]).await.unwrap_err().kind(),
+            io::ErrorKind::NotFound
+        );
     }
 }

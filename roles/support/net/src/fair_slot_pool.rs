@@ -29,14 +29,22 @@ struct Slot<O> {
 impl<O: Copy + Ord> FairSlotPool<O> {
     /// Creates a pool of `capacity` slots, of which one owner may hold at most `max_per_owner`. The minimum of both is 1.
     pub fn new(capacity: usize, max_per_owner: usize) -> Self {
-        let state = PoolState { next_number: 0, slots: BTreeMap::new() };
-        FairSlotPool { capacity: capacity.max(1), max_per_owner: max_per_owner.max(1), state: Arc::new(Mutex::new(state)) }
+        let state = PoolState {
+            next_number: 0,
+            slots: BTreeMap::new(),
+        };
+        FairSlotPool {
+            capacity: capacity.max(1),
+            max_per_owner: max_per_owner.max(1),
+            state: Arc::new(Mutex::new(state)),
+        }
     }
 
     /// Acquires a free slot. Returns `None` if there is none, or if the owner has reached its limit.
     pub fn try_acquire(&self, owner: O) -> Option<PoolSlot<O>> {
         let mut state = self.state();
-        (state.slots.len() < self.capacity && state.count(owner) < self.max_per_owner).then(|| self.add(&mut state, owner))
+        (state.slots.len() < self.capacity && state.count(owner) < self.max_per_owner)
+            .then(|| self.add(&mut state, owner))
     }
 
     /// Acquires a slot, even if none is free.
@@ -65,8 +73,18 @@ impl<O: Copy + Ord> FairSlotPool<O> {
     fn add(&self, state: &mut PoolState<O>, owner: O) -> PoolSlot<O> {
         let (slot_number, revoked) = (state.next_number, Arc::new(Notify::new()));
         state.next_number += 1;
-        state.slots.insert(slot_number, Slot { owner, revoked: revoked.clone() });
-        PoolSlot { slot_number, revoked, pool: self.clone() }
+        state.slots.insert(
+            slot_number,
+            Slot {
+                owner,
+                revoked: revoked.clone(),
+            },
+        );
+        PoolSlot {
+            slot_number,
+            revoked,
+            pool: self.clone(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, PoolState<O>> {
@@ -76,17 +94,26 @@ impl<O: Copy + Ord> FairSlotPool<O> {
 
 impl<O: Copy + Ord> PoolState<O> {
     fn count(&self, owner: O) -> usize {
-        self.slots.values().filter(|slot| slot.owner == owner).count()
+        self.slots
+            .values()
+            .filter(|slot| slot.owner == owner)
+            .count()
     }
 
     fn largest_owner(&self) -> Option<(O, usize)> {
         let mut counts = BTreeMap::new();
-        self.slots.values().for_each(|slot| *counts.entry(slot.owner).or_default() += 1);
+        self.slots
+            .values()
+            .for_each(|slot| *counts.entry(slot.owner).or_default() += 1);
         counts.into_iter().max_by_key(|(_, count)| *count)
     }
 
     fn revoke_oldest(&mut self, owner: O) {
-        let oldest = self.slots.iter().find(|(_, slot)| slot.owner == owner).map(|(slot_number, _)| *slot_number);
+        let oldest = self
+            .slots
+            .iter()
+            .find(|(_, slot)| slot.owner == owner)
+            .map(|(slot_number, _)| *slot_number);
         if let Some(slot) = oldest.and_then(|slot_number| self.slots.remove(&slot_number)) {
             slot.revoked.notify_one();
         }
@@ -123,14 +150,22 @@ mod tests {
     use super::*;
 
     fn is_revoked(slot: &PoolSlot<char>) -> bool {
-        pin!(slot.revoked()).poll(&mut Context::from_waker(Waker::noop())).is_ready()
+        pin!(slot.revoked())
+            .poll(&mut Context::from_waker(Waker::noop()))
+            .is_ready()
     }
 
     #[test]
     fn an_owner_has_a_limit_and_a_dropped_slot_is_free_again() {
         let pool = FairSlotPool::new(3, 2);
-        let (first, _second) = (pool.try_acquire('a').unwrap(), pool.try_acquire('a').unwrap());
-        assert!(pool.try_acquire('a').is_none(), "the owner has reached its limit");
+        let (first, _second) = (
+            pool.try_acquire('a').unwrap(),
+            pool.try_acquire('a').unwrap(),
+        );
+        assert!(
+            pool.try_acquire('a').is_none(),
+            "the owner has reached its limit"
+        );
         let _other = pool.try_acquire('b').unwrap();
         assert!(pool.try_acquire('c').is_none(), "all slots are in use");
         drop(first);
@@ -143,19 +178,34 @@ mod tests {
     fn a_new_owner_gets_the_oldest_slot_of_the_largest_owner() {
         let pool = FairSlotPool::new(4, 4);
         let other = pool.acquire_or_revoke('b').unwrap();
-        let largest: Vec<_> = (0..3).map(|_| pool.acquire_or_revoke('a').unwrap()).collect();
-        assert!(pool.acquire_or_revoke('a').is_none(), "an owner never revokes its own slots");
+        let largest: Vec<_> = (0..3)
+            .map(|_| pool.acquire_or_revoke('a').unwrap())
+            .collect();
+        assert!(
+            pool.acquire_or_revoke('a').is_none(),
+            "an owner never revokes its own slots"
+        );
         let newcomer = pool.acquire_or_revoke('c').unwrap();
-        assert_eq!(largest.iter().map(is_revoked).collect::<Vec<_>>(), [true, false, false]);
+        assert_eq!(
+            largest.iter().map(is_revoked).collect::<Vec<_>>(),
+            [true, false, false]
+        );
         assert!(!is_revoked(&other) && !is_revoked(&newcomer));
         drop(largest);
-        assert_eq!(pool.used(), 2, "dropping a revoked slot does not free another one");
+        assert_eq!(
+            pool.used(),
+            2,
+            "dropping a revoked slot does not free another one"
+        );
     }
 
     #[test]
     fn owners_with_equally_many_slots_do_not_revoke_each_others_slots() {
         let pool = FairSlotPool::new(2, 2);
-        let slots = (pool.acquire_or_revoke('a').unwrap(), pool.acquire_or_revoke('b').unwrap());
+        let slots = (
+            pool.acquire_or_revoke('a').unwrap(),
+            pool.acquire_or_revoke('b').unwrap(),
+        );
         assert!(pool.acquire_or_revoke('c').is_none() && pool.acquire_or_revoke('a').is_none());
         assert!(!is_revoked(&slots.0) && !is_revoked(&slots.1));
     }

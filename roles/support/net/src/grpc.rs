@@ -71,28 +71,66 @@ pub struct HealthCall {
 
 impl HealthCall {
     /// Prepares a call. An empty `service` is the whole server. A `Host` in `metadata` replaces `address`, which is `HOST:PORT`.
-    pub fn new(address: &str, is_tls: bool, service: &str, mut metadata: HeaderMap) -> Result<Self, HealthError> {
+    pub fn new(
+        address: &str,
+        is_tls: bool,
+        service: &str,
+        mut metadata: HeaderMap,
+    ) -> Result<Self, HealthError> {
         let host = metadata.remove(HOST);
-        let authority = host.as_ref().map_or(Ok(address), |host| host.to_str()).map_err(|_| HealthError::InvalidAuthority)?;
+        let authority = host
+            .as_ref()
+            .map_or(Ok(address), |host| host.to_str())
+            .map_err(|_| HealthError::InvalidAuthority)?;
         let scheme = if is_tls { "https" } else { "http" };
-        let request = Request::post(format!("{scheme}://{authority}/grpc.health.v1.Health/Check"));
-        let request = request.header(CONTENT_TYPE, GRPC_TYPE).header(TE, "trailers").header(USER_AGENT, "hivemind");
-        let mut request = request.body(()).map_err(|_| HealthError::InvalidAuthority)?;
+        let request = Request::post(format!(
+            "{scheme}://{authority}/grpc.health.v1.Health/Check"
+        ));
+        let request = request
+            .header(CONTENT_TYPE, GRPC_TYPE)
+            .header(TE, "trailers")
+            .header(USER_AGENT, "hivemind");
+        let mut request = request
+            .body(())
+            .map_err(|_| HealthError::InvalidAuthority)?;
         request.headers_mut().extend(metadata);
-        Ok(HealthCall { request, message: encode_request(service) })
+        Ok(HealthCall {
+            request,
+            message: encode_request(service),
+        })
     }
 
     /// Succeeds only if the service is `SERVING`. It has no time limit. With `tls_host`, as for [`HttpSender::open`], it uses TLS.
-    pub async fn send(self, sender: &HttpSender, stream: TcpStream, tls_host: Option<&str>) -> Result<(), HealthError> {
+    pub async fn send(
+        self,
+        sender: &HttpSender,
+        stream: TcpStream,
+        tls_host: Option<&str>,
+    ) -> Result<(), HealthError> {
         match tls_host {
-            Some(host) => self.send_on(sender.start_tls(stream, host, Some(b"h2")).await.map_err(HealthError::Tls)?).await,
+            Some(host) => {
+                self.send_on(
+                    sender
+                        .start_tls(stream, host, Some(b"h2"))
+                        .await
+                        .map_err(HealthError::Tls)?,
+                )
+                .await
+            }
             None => self.send_on(stream).await,
         }
     }
 
-    async fn send_on(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<(), HealthError> {
+    async fn send_on(
+        self,
+        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    ) -> Result<(), HealthError> {
         let mut builder = h2::client::Builder::new();
-        let (client, connection) = builder.enable_push(false).max_header_list_size(MAX_HEADERS).handshake::<_, Bytes>(stream).await?;
+        let (client, connection) = builder
+            .enable_push(false)
+            .max_header_list_size(MAX_HEADERS)
+            .handshake::<_, Bytes>(stream)
+            .await?;
         let mut tasks = JoinSet::new();
         // Not supervised: if it ends, the call fails.
         tasks.spawn(async { drop(connection.await) });
@@ -104,7 +142,11 @@ impl HealthCall {
         if head.status != StatusCode::OK {
             return Err(HealthError::HttpStatus(head.status));
         }
-        if !head.headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(GRPC_TYPE.as_bytes())) {
+        if !head
+            .headers
+            .get(CONTENT_TYPE)
+            .is_some_and(|kind| kind.as_bytes().starts_with(GRPC_TYPE.as_bytes()))
+        {
             return Err(HealthError::Malformed);
         }
         let mut answer = Vec::new();
@@ -116,7 +158,11 @@ impl HealthCall {
         }
         // A call that fails at once has only headers.
         let last_headers = body.trailers().await?.unwrap_or(head.headers);
-        match last_headers.get("grpc-status").and_then(|code| code.to_str().ok()?.parse().ok()).ok_or(HealthError::Malformed)? {
+        match last_headers
+            .get("grpc-status")
+            .and_then(|code| code.to_str().ok()?.parse().ok())
+            .ok_or(HealthError::Malformed)?
+        {
             0 => judge(decode_status(&answer).ok_or(HealthError::Malformed)?),
             code => Err(HealthError::Call(code)),
         }
@@ -178,5 +224,10 @@ fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     let last = bytes.iter().take(10).position(|byte| *byte < 0x80)?;
     let (digits, rest) = bytes.split_at(last + 1);
     *bytes = rest;
-    Some(digits.iter().rev().fold(0, |number, digit| number << 7 | u64::from(digit & 0x7f)))
+    Some(
+        digits
+            .iter()
+            .rev()
+            .fold(0, |number, digit| number << 7 | u64::from(digit & 0x7f)),
+    )
 }

@@ -36,7 +36,11 @@ type Handshake<'a> = Pin<Box<dyn Future<Output = hyper::Result<Connection>> + Se
 
 /// Begins a request with the headers that all have.
 pub fn request(method: Method, host: &str, path: &str) -> Builder {
-    Request::builder().method(method).uri(path).header("host", host).header("user-agent", "hivemind")
+    Request::builder()
+        .method(method)
+        .uri(path)
+        .header("host", host)
+        .header("user-agent", "hivemind")
 }
 
 /// Why a request got no answer.
@@ -61,33 +65,60 @@ pub struct HttpSender {
 impl HttpSender {
     /// A sender that does not verify the certificates of servers.
     pub fn accepting_any_certificate() -> Self {
-        HttpSender { accepts_any_certificate: true, ..HttpSender::default() }
+        HttpSender {
+            accepts_any_certificate: true,
+            ..HttpSender::default()
+        }
     }
 
     /// Refuses answers whose headers have more than `bytes`, which must be at least 8 KiB. The default is about 400 KiB.
     pub fn with_max_header_bytes(self, bytes: usize) -> Self {
-        HttpSender { max_header_bytes: Some(bytes), ..self }
+        HttpSender {
+            max_header_bytes: Some(bytes),
+            ..self
+        }
     }
 
     /// Prepares a connection for requests. With `tls_host`, a name or an IP address without brackets, it uses TLS.
-    pub async fn open(&self, stream: TcpStream, tls_host: Option<&str>) -> Result<Connection, SendError> {
+    pub async fn open(
+        &self,
+        stream: TcpStream,
+        tls_host: Option<&str>,
+    ) -> Result<Connection, SendError> {
         let stream: Box<dyn ByteStream> = match tls_host {
-            Some(host) => Box::new(self.start_tls(stream, host, None).await.map_err(SendError::Tls)?),
+            Some(host) => Box::new(
+                self.start_tls(stream, host, None)
+                    .await
+                    .map_err(SendError::Tls)?,
+            ),
             None => Box::new(stream),
         };
         Ok(self.start_http(stream).await?)
     }
 
     /// `protocol` is the one that the handshake offers (ALPN).
-    pub(crate) async fn start_tls(&self, stream: TcpStream, host: &str, protocol: Option<&[u8]>) -> io::Result<TlsStream<TcpStream>> {
+    pub(crate) async fn start_tls(
+        &self,
+        stream: TcpStream,
+        host: &str,
+        protocol: Option<&[u8]>,
+    ) -> io::Result<TlsStream<TcpStream>> {
         let accepts_any = self.accepts_any_certificate;
-        let config = self.tls.get_or_try_init(|| async { spawn_blocking(move || tls::client_config(accepts_any)).await? }).await?;
+        let config = self
+            .tls
+            .get_or_try_init(|| async {
+                spawn_blocking(move || tls::client_config(accepts_any)).await?
+            })
+            .await?;
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let mut config = Arc::clone(config);
         if let Some(protocol) = protocol {
             Arc::make_mut(&mut config).alpn_protocols = vec![protocol.to_vec()];
         }
-        TlsConnector::from(config).connect(name, stream).await.map_err(tls::describe)
+        TlsConnector::from(config)
+            .connect(name, stream)
+            .await
+            .map_err(tls::describe)
     }
 
     /// The stream and the future are boxed, so that hyper's client is compiled once, instead of for each kind of stream in each crate.
@@ -105,7 +136,12 @@ impl HttpSender {
         let mut tasks = JoinSet::new();
         // Not supervised: if it ends, the next request fails.
         let driver = tasks.spawn(async { drop(connection.await) });
-        Ok(Connection { sender, tasks, driver, idle_timer: None })
+        Ok(Connection {
+            sender,
+            tasks,
+            driver,
+            idle_timer: None,
+        })
     }
 }
 
@@ -126,7 +162,12 @@ impl Connection {
         while self.tasks.try_join_next().is_some() {}
         self.sender.ready().await?;
         let (head, body) = self.sender.send_request(request).await?.into_parts();
-        Ok(Answer { status: head.status, headers: head.headers, body, room: MAX_BODY })
+        Ok(Answer {
+            status: head.status,
+            headers: head.headers,
+            body,
+            room: MAX_BODY,
+        })
     }
 
     /// Closes the connection if no request follows within `time`. `permit` is dropped then, or with the request.
@@ -161,7 +202,10 @@ impl Answer {
             // Text that begins in the last frame may end in this one.
             let start = body.len().saturating_sub(expected.len());
             body.extend_from_slice(&data);
-            if body[start..].windows(expected.len()).any(|part| part == expected) {
+            if body[start..]
+                .windows(expected.len())
+                .any(|part| part == expected)
+            {
                 return Ok(true);
             }
         }
@@ -184,7 +228,11 @@ impl Answer {
     }
 
     async fn next_data(&mut self) -> hyper::Result<Option<Bytes>> {
-        let frame = if self.room == 0 { None } else { self.body.frame().await.transpose()? };
+        let frame = if self.room == 0 {
+            None
+        } else {
+            self.body.frame().await.transpose()?
+        };
         Ok(frame.map(|frame| {
             let mut data = frame.into_data().unwrap_or_default();
             data.truncate(self.room);

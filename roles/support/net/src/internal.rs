@@ -13,7 +13,10 @@ pub use crate::ipv6_table::{AddressState, Ipv6Table};
 
 /// The host name of this machine. It is also available without `/proc/sys`.
 pub fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
+    rustix::system::uname()
+        .nodename()
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Opens the kernel's tables of TCP sockets as one text, whose lines [`parse_entry`](crate::tcp_table::parse_entry) parses.
@@ -21,7 +24,10 @@ pub fn host_name() -> String {
 /// # Errors
 /// A table cannot be opened. The caller must not conclude that there are no sockets.
 pub fn open_tcp_tables() -> io::Result<impl BufRead> {
-    let open = |path: &str| File::open(path).map_err(|error| io::Error::new(error.kind(), format!("cannot read {path}: {error}")));
+    let open = |path: &str| {
+        File::open(path)
+            .map_err(|error| io::Error::new(error.kind(), format!("cannot read {path}: {error}")))
+    };
     // With `ProcSubset=pid`, a service does not see `/proc/net`.
     let ipv4 = open("/proc/self/net/tcp")?;
     let ipv6: Box<dyn Read> = match open("/proc/self/net/tcp6") {
@@ -35,13 +41,22 @@ pub fn open_tcp_tables() -> io::Result<impl BufRead> {
 
 /// Prepares any byte stream for HTTP requests.
 #[cfg(feature = "http")]
-pub async fn http_over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Option<Connection> {
-    HttpSender::default().start_http(Box::new(stream)).await.ok()
+pub async fn http_over(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+) -> Option<Connection> {
+    HttpSender::default()
+        .start_http(Box::new(stream))
+        .await
+        .ok()
 }
 
 /// The first `limit` bytes of the answer to a request. `None` unless it succeeds.
 #[cfg(feature = "http")]
-pub async fn fetch(connection: &mut Connection, request: Request<String>, limit: usize) -> Option<Vec<u8>> {
+pub async fn fetch(
+    connection: &mut Connection,
+    request: Request<String>,
+    limit: usize,
+) -> Option<Vec<u8>> {
     let answer = connection.send(request).await.ok()?;
     if !answer.status.is_success() {
         return None;

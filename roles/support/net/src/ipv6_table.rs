@@ -41,7 +41,9 @@ impl Ipv6Table {
     /// Reads the current list. It is empty without IPv6 or `/proc`.
     pub fn read() -> Self {
         // With `ProcSubset=pid`, a service does not see `/proc/net`.
-        Ipv6Table::parse(&std::fs::read_to_string("/proc/thread-self/net/if_inet6").unwrap_or_default())
+        Ipv6Table::parse(
+            &std::fs::read_to_string("/proc/thread-self/net/if_inet6").unwrap_or_default(),
+        )
     }
 
     fn parse(text: &str) -> Self {
@@ -50,17 +52,34 @@ impl Ipv6Table {
 
     /// The state of an address. IPv4 addresses and unknown addresses count as stable.
     pub fn state_of(&self, ip: IpAddr) -> AddressState {
-        self.0.iter().filter(|row| row.ip == ip).map(|row| row.state).min().unwrap_or(AddressState::Stable)
+        self.0
+            .iter()
+            .filter(|row| row.ip == ip)
+            .map(|row| row.state)
+            .min()
+            .unwrap_or(AddressState::Stable)
     }
 
     /// The address to publish in place of `source`, which the kernel has chosen for outgoing packets. It prefers temporary ones for these.
     pub fn lasting_address(&self, source: IpAddr) -> IpAddr {
-        let Some(own) = self.0.iter().find(|row| row.ip == source) else { return source };
-        let better = self.0.iter().filter(|row| row.state < own.state && row.has_reach_of(own));
+        let Some(own) = self.0.iter().find(|row| row.ip == source) else {
+            return source;
+        };
+        let better = self
+            .0
+            .iter()
+            .filter(|row| row.state < own.state && row.has_reach_of(own));
         let best = better.min_by_key(|row| {
-            let common_bits = (row.ip.to_bits() ^ own.ip.to_bits()).leading_zeros().min(own.prefix_length);
+            let common_bits = (row.ip.to_bits() ^ own.ip.to_bits())
+                .leading_zeros()
+                .min(own.prefix_length);
             // An address with another prefix length is often a virtual one, which moves between machines.
-            (row.state, Reverse(common_bits), row.prefix_length != own.prefix_length, row.ip)
+            (
+                row.state,
+                Reverse(common_bits),
+                row.prefix_length != own.prefix_length,
+                row.ip,
+            )
         });
         best.map_or(source, |row| row.ip.into())
     }
@@ -81,12 +100,20 @@ impl Row {
             flags if flags & TEMPORARY != 0 => AddressState::Temporary,
             _ => AddressState::Stable,
         };
-        Some(Row { ip, interface, prefix_length, scope, state })
+        Some(Row {
+            ip,
+            interface,
+            prefix_length,
+            scope,
+            state,
+        })
     }
 
     /// Whether the same machines probably reach both addresses.
     fn has_reach_of(&self, other: &Row) -> bool {
-        self.interface == other.interface && self.scope == other.scope && self.ip.is_unique_local() == other.ip.is_unique_local()
+        self.interface == other.interface
+            && self.scope == other.scope
+            && self.ip.is_unique_local() == other.ip.is_unique_local()
     }
 }
 
@@ -116,6 +143,9 @@ mod tests {
         for kept in ["2001:db8:1::4", "2001:db8:2::bbbb", "192.0.2.1"] {
             assert_eq!(lasting(kept), kept);
         }
-        assert_eq!(table.state_of("2001:db8:1::1".parse().unwrap()), AddressState::Duplicate);
+        assert_eq!(
+            table.state_of("2001:db8:1::1".parse().unwrap()),
+            AddressState::Duplicate
+        );
     }
 }

@@ -21,22 +21,37 @@ pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
     if ip.is_multicast() {
         return false;
     }
-    let source = if ip.is_ipv4() { ip } else { Ipv6Addr::UNSPECIFIED.into() };
+    let source = if ip.is_ipv4() {
+        ip
+    } else {
+        Ipv6Addr::UNSPECIFIED.into()
+    };
     let socket = match UdpSocket::bind((source, 0)) {
         Ok(socket) => socket,
         Err(error) => return !is_address_unavailable(&error),
     };
-    ip.is_unspecified() || socket.connect(address).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
+    ip.is_unspecified()
+        || socket
+            .connect(address)
+            .and_then(|()| socket.local_addr())
+            .is_ok_and(|local| local.ip() == ip)
 }
 
 /// Whether an error says that this machine lacks the local address for a socket, or its whole address family.
 pub(crate) fn is_address_unavailable(error: &io::Error) -> bool {
-    matches!(Errno::from_io_error(error), Some(Errno::AFNOSUPPORT | Errno::ADDRNOTAVAIL))
+    matches!(
+        Errno::from_io_error(error),
+        Some(Errno::AFNOSUPPORT | Errno::ADDRNOTAVAIL)
+    )
 }
 
 /// The address from which this machine would reach `peer`. `None` if it has no route. Connecting a UDP socket sends nothing.
 pub fn source_address(peer: SocketAddr) -> Option<IpAddr> {
-    let any: SocketAddr = if peer.is_ipv4() { ([0; 4], 0).into() } else { ([0; 8], 0).into() };
+    let any: SocketAddr = if peer.is_ipv4() {
+        ([0; 4], 0).into()
+    } else {
+        ([0; 8], 0).into()
+    };
     let socket = UdpSocket::bind(any).ok()?;
     socket.connect(peer).ok()?;
     // A route can outlive the last address of its interface.
@@ -58,7 +73,13 @@ mod tests {
     #[test]
     fn an_address_that_can_be_bound_is_not_always_local() {
         let is_local = |text: &str| is_local_address(text.parse().unwrap());
-        assert_eq!(["127.0.0.1", "127.8.9.1", "::ffff:127.0.0.1", "0.0.0.0"].map(is_local), [true; 4]);
-        assert_eq!(["192.0.2.1", "::ffff:192.0.2.1", "233.252.0.1"].map(is_local), [false; 3]);
+        assert_eq!(
+            ["127.0.0.1", "127.8.9.1", "::ffff:127.0.0.1", "0.0.0.0"].map(is_local),
+            [true; 4]
+        );
+        assert_eq!(
+            ["192.0.2.1", "::ffff:192.0.2.1", "233.252.0.1"].map(is_local),
+            [false; 3]
+        );
     }
 }

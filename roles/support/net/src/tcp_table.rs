@@ -20,17 +20,33 @@ pub struct TcpSocketEntry<'t> {
 /// Parses a line of a table. Returns `None` for the header.
 pub fn parse_entry(line: &str) -> Option<TcpSocketEntry<'_>> {
     let mut fields = line.split_ascii_whitespace();
-    let (local, remote, state) = (parse_address(fields.nth(1)?)?, parse_address(fields.next()?)?, fields.next()?);
+    let (local, remote, state) = (
+        parse_address(fields.nth(1)?)?,
+        parse_address(fields.next()?)?,
+        fields.next()?,
+    );
     let send_queue = u32::from_str_radix(fields.next()?.split(':').next()?, 16).ok()?;
     let user = fields.nth(2)?.parse().ok()?;
-    Some(TcpSocketEntry { local, remote, state, send_queue, user })
+    Some(TcpSocketEntry {
+        local,
+        remote,
+        state,
+        send_queue,
+        user,
+    })
 }
 
 /// Parses an address such as `0100007F:1999`: 32-bit words in native byte order, then the port.
 fn parse_address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;
-    let word = |index: usize| Some(u32::from_str_radix(ip.get(index * 8..index * 8 + 8)?, 16).ok()?.to_ne_bytes());
+    let word = |index: usize| {
+        Some(
+            u32::from_str_radix(ip.get(index * 8..index * 8 + 8)?, 16)
+                .ok()?
+                .to_ne_bytes(),
+        )
+    };
     let ip = match ip.len() {
         8 => IpAddr::from(word(0)?),
         32 => {

@@ -5,21 +5,33 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
+};
 
 /// A configuration that trusts the certificate authorities of the system, or any certificate. Reads files.
 pub(crate) fn client_config(accepts_any_certificate: bool) -> io::Result<Arc<ClientConfig>> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let mut schemes = provider.signature_verification_algorithms.supported_schemes();
-    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().map_err(io::Error::other)?;
+    let mut schemes = provider
+        .signature_verification_algorithms
+        .supported_schemes();
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?;
     let config = if accepts_any_certificate {
-        schemes.extend([SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]);
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate(schemes)))
+        schemes.extend([
+            SignatureScheme::ECDSA_NISTP521_SHA512,
+            SignatureScheme::ED448,
+        ]);
+        builder
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(AnyCertificate(schemes)))
     } else {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         if roots.is_empty() {
-            let message = "this system has no trusted certificates; install the package ca-certificates";
+            let message =
+                "this system has no trusted certificates; install the package ca-certificates";
             return Err(io::Error::new(io::ErrorKind::NotFound, message));
         }
         builder.with_root_certificates(roots)
@@ -29,9 +41,15 @@ pub(crate) fn client_config(accepts_any_certificate: bool) -> io::Result<Arc<Cli
 
 /// Gives the error of a handshake a readable text, and the kind `NotFound` if the certificate of the server is not trusted.
 pub(crate) fn describe(error: io::Error) -> io::Error {
-    let Some(rustls::Error::InvalidCertificate(invalid)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else { return error };
+    let Some(rustls::Error::InvalidCertificate(invalid)) =
+        error.get_ref().and_then(|inner| inner.downcast_ref())
+    else {
+        return error;
+    };
     let reason = match invalid {
-        CertificateError::UnknownIssuer => "no authority that this system trusts has signed it".to_owned(),
+        CertificateError::UnknownIssuer => {
+            "no authority that this system trusts has signed it".to_owned()
+        }
         // `openssl req -x509` creates such a certificate.
         CertificateError::Other(other) if other.to_string() == "CaUsedAsEndEntity" => {
             "it is marked as a certificate authority, as most self-signed ones are".to_owned()
@@ -39,7 +57,10 @@ pub(crate) fn describe(error: io::Error) -> io::Error {
         CertificateError::Other(other) => words(&other.to_string()),
         invalid => words(&invalid.to_string()),
     };
-    io::Error::new(io::ErrorKind::NotFound, format!("the certificate of the server is not accepted: {reason}"))
+    io::Error::new(
+        io::ErrorKind::NotFound,
+        format!("the certificate of the server is not accepted: {reason}"),
+    )
 }
 
 /// Some errors of rustls are only the name of a variant, such as `UnsupportedCertVersion`.
@@ -48,7 +69,14 @@ fn words(error: &str) -> String {
         return error.to_owned();
     }
     let name = error.chars().take_while(char::is_ascii_alphanumeric);
-    let words: String = name.flat_map(|c| c.is_ascii_uppercase().then_some(' ').into_iter().chain([c.to_ascii_lowercase()])).collect();
+    let words: String = name
+        .flat_map(|c| {
+            c.is_ascii_uppercase()
+                .then_some(' ')
+                .into_iter()
+                .chain([c.to_ascii_lowercase()])
+        })
+        .collect();
     words.trim_start().to_owned()
 }
 

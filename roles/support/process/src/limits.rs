@@ -20,7 +20,12 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        Limits { output: 64 << 10, memory: 512 << 20, processes: 64, file_size: u64::MAX }
+        Limits {
+            output: 64 << 10,
+            memory: 512 << 20,
+            processes: 64,
+            file_size: u64::MAX,
+        }
     }
 }
 
@@ -34,7 +39,11 @@ impl Limits {
             return Ok(());
         }
         // The system counts all processes of the user together.
-        set(process, Resource::Nproc, count_tasks(user)?.saturating_add(self.processes))
+        set(
+            process,
+            Resource::Nproc,
+            count_tasks(user)?.saturating_add(self.processes),
+        )
     }
 }
 
@@ -42,8 +51,17 @@ fn set(process: Pid, resource: Resource, limit: u64) -> io::Result<()> {
     if limit == u64::MAX {
         return Ok(());
     }
-    let limit = getrlimit(resource).maximum.map_or(limit, |inherited| limit.min(inherited));
-    prlimit(Some(process), resource, Rlimit { current: Some(limit), maximum: Some(limit) })?;
+    let limit = getrlimit(resource)
+        .maximum
+        .map_or(limit, |inherited| limit.min(inherited));
+    prlimit(
+        Some(process),
+        resource,
+        Rlimit {
+            current: Some(limit),
+            maximum: Some(limit),
+        },
+    )?;
     Ok(())
 }
 
@@ -52,10 +70,15 @@ fn count_tasks(user: u32) -> io::Result<u64> {
     let mut count = 0;
     for entry in fs::read_dir("/proc")? {
         let entry = entry?;
-        let is_process = entry.file_name().as_encoded_bytes().iter().all(u8::is_ascii_digit);
+        let is_process = entry
+            .file_name()
+            .as_encoded_bytes()
+            .iter()
+            .all(u8::is_ascii_digit);
         // A process may end at any time.
         if is_process && entry.metadata().is_ok_and(|process| process.uid() == user) {
-            count += fs::read_dir(entry.path().join("task")).map_or(0, |tasks| tasks.count() as u64);
+            count +=
+                fs::read_dir(entry.path().join("task")).map_or(0, |tasks| tasks.count() as u64);
         }
     }
     Ok(count)

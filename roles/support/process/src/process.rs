@@ -60,8 +60,16 @@ const REAP_POLL: Duration = Duration::from_millis(20);
 /// Whether programs would inherit ignored signals, and [`DEFAULT_SIGNALS`] can prevent that. The standard library resets only SIGPIPE.
 static RESETS_SIGNALS: LazyLock<bool> = LazyLock::new(|| {
     let [program, option] = DEFAULT_SIGNALS;
-    let works = || std::process::Command::new(program).args([option, "true"]).output().is_ok_and(|output| output.status.success());
-    ignored_signals().into_iter().any(|signal| signal != Signal::PIPE.as_raw()) && works()
+    let works = || {
+        std::process::Command::new(program)
+            .args([option, "true"])
+            .output()
+            .is_ok_and(|output| output.status.success())
+    };
+    ignored_signals()
+        .into_iter()
+        .any(|signal| signal != Signal::PIPE.as_raw())
+        && works()
 });
 
 /// A program to run. Nothing of this process's environment is passed on.
@@ -130,7 +138,10 @@ impl Process {
     pub fn new<S: Into<OsString>>(command: impl IntoIterator<Item = S>) -> Self {
         let mut command = command.into_iter().map(Into::into);
         Process {
-            program: command.next().expect("a command begins with a program").into(),
+            program: command
+                .next()
+                .expect("a command begins with a program")
+                .into(),
             arguments: command.collect(),
             folder: "/".into(),
             environment: BTreeMap::from([("PATH".into(), DEFAULT_PATH.into())]),
@@ -145,13 +156,20 @@ impl Process {
     /// # Errors
     /// The program was not started. A program that fails is not an error.
     pub async fn run(&self) -> Result<ProcessOutput, ProcessError> {
-        let (mut child, group, launcher) = self.start(WITHOUT_INPUT, Stdio::piped(), Stdio::piped()).await?;
+        let (mut child, group, launcher) = self
+            .start(WITHOUT_INPUT, Stdio::piped(), Stdio::piped())
+            .await?;
         let stdout = child.stdout.take().expect("the output is a pipe");
         let stderr = child.stderr.take().expect("the output is a pipe");
         let (mut printed, mut errors) = (Vec::new(), Vec::new());
         let limit = self.limits.output;
         let end = {
-            let mut read = pin!(async { tokio::try_join!(read_all(stdout, &mut printed, limit), read_all(stderr, &mut errors, limit)) });
+            let mut read = pin!(async {
+                tokio::try_join!(
+                    read_all(stdout, &mut printed, limit),
+                    read_all(stderr, &mut errors, limit)
+                )
+            });
             let mut deadline = pin!(sleep(self.deadline));
             let mut is_reading = true;
             let end = loop {
@@ -166,14 +184,24 @@ impl Process {
             };
             drop(group);
             let has_ended = matches!(end, ProcessEnd::Exited(_) | ProcessEnd::Signaled(_));
-            if has_ended && is_reading && matches!(timeout(LAST_OUTPUT_TIMEOUT, read).await, Ok(Err(LimitExceeded))) {
+            if has_ended
+                && is_reading
+                && matches!(
+                    timeout(LAST_OUTPUT_TIMEOUT, read).await,
+                    Ok(Err(LimitExceeded))
+                )
+            {
                 ProcessEnd::OutputLimitExceeded
             } else {
                 end
             }
         };
         drop(launcher);
-        Ok(ProcessOutput { end, stdout: printed, stderr: errors })
+        Ok(ProcessOutput {
+            end,
+            stdout: printed,
+            stderr: errors,
+        })
     }
 
     /// Runs the program like [`Process::run`], but passes on its standard output and standard error while it runs, in the order in which it
@@ -182,8 +210,14 @@ impl Process {
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
-    pub async fn stream(&self, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> Result<ProcessEnd, ProcessError> {
-        self.stream_with_input(None, output, stop).await.map(|(end, _)| end)
+    pub async fn stream(
+        &self,
+        output: &mpsc::Sender<Vec<u8>>,
+        stop: impl Future<Output = ()>,
+    ) -> Result<ProcessEnd, ProcessError> {
+        self.stream_with_input(None, output, stop)
+            .await
+            .map(|(end, _)| end)
     }
 
     /// Like [`Process::stream`]. The program gets `input` as its standard input, or else `/dev/null`. Also returns the names of the
@@ -205,9 +239,17 @@ impl Process {
         }
         let (mut child, group, launcher) = match input {
             Some(input) => self.start(WITH_INPUT, writer.into(), input.into()).await?,
-            None => self.start(WITHOUT_INPUT, writer.try_clone()?.into(), writer.into()).await?,
+            None => {
+                self.start(WITHOUT_INPUT, writer.try_clone()?.into(), writer.into())
+                    .await?
+            }
         };
-        let mut printed = PipedOutput { reader, output, room: self.limits.output, is_open: true };
+        let mut printed = PipedOutput {
+            reader,
+            output,
+            room: self.limits.output,
+            is_open: true,
+        };
         let (mut stop, mut deadline) = (pin!(stop), pin!(sleep(self.deadline)));
         let (mut stopped, mut other_groups) = (None, Vec::new());
         let end = loop {
@@ -225,7 +267,9 @@ impl Process {
             };
             if stopped.is_none() {
                 stopped = Some(reason);
-                let leaders = descendants(group.0).into_iter().filter(|process| getpgid(Some(*process)) == Ok(*process));
+                let leaders = descendants(group.0)
+                    .into_iter()
+                    .filter(|process| getpgid(Some(*process)) == Ok(*process));
                 other_groups.extend(leaders.map(ProcessGroup));
                 for group in other_groups.iter().chain([&group]) {
                     // Fails if all its processes have ended.
@@ -234,18 +278,38 @@ impl Process {
                 deadline.as_mut().reset(Instant::now() + STOP_TIMEOUT);
             }
         };
-        let leftovers = if stopped.is_none() { group.leftovers().await } else { Vec::new() };
+        let leftovers = if stopped.is_none() {
+            group.leftovers().await
+        } else {
+            Vec::new()
+        };
         drop((group, other_groups, launcher));
         let is_complete = printed.pass_on_rest().await.is_ok();
         // Not supervised: it ends with the last process that has the pipe.
         tokio::spawn(discard(printed.reader));
-        Ok((if is_complete || stopped.is_some() { end } else { ProcessEnd::OutputLimitExceeded }, leftovers))
+        Ok((
+            if is_complete || stopped.is_some() {
+                end
+            } else {
+                ProcessEnd::OutputLimitExceeded
+            },
+            leftovers,
+        ))
     }
 
     /// Starts the program. The guard kills its group when the returned input is closed.
-    async fn start(&self, redirections: &str, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
+    async fn start(
+        &self,
+        redirections: &str,
+        stdout: Stdio,
+        stderr: Stdio,
+    ) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
         check_executable(&self.program)?;
-        let mut command = Command::new(if *RESETS_SIGNALS { DEFAULT_SIGNALS[0] } else { "/bin/sh" });
+        let mut command = Command::new(if *RESETS_SIGNALS {
+            DEFAULT_SIGNALS[0]
+        } else {
+            "/bin/sh"
+        });
         if *RESETS_SIGNALS {
             command.args([DEFAULT_SIGNALS[1], "/bin/sh"]);
         }
@@ -253,16 +317,33 @@ impl Process {
         if let Some((user, group)) = self.user {
             // The user changes after the limits are set, which would otherwise need a capability that containers lack.
             check_executable(Path::new(SETPRIV))?;
-            command.args([SETPRIV, &format!("--reuid={user}"), &format!("--regid={group}"), "--init-groups", "--"]);
+            command.args([
+                SETPRIV,
+                &format!("--reuid={user}"),
+                &format!("--regid={group}"),
+                "--init-groups",
+                "--",
+            ]);
         }
         command.arg(&self.program).args(&self.arguments);
-        command.current_dir(&self.folder).env_clear().envs(&self.environment).process_group(0);
+        command
+            .current_dir(&self.folder)
+            .env_clear()
+            .envs(&self.environment)
+            .process_group(0);
         command.stdin(Stdio::piped()).stdout(stdout).stderr(stderr);
         let mut child = command.spawn()?;
-        let id = child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("a new process has an id");
+        let id = child
+            .id()
+            .and_then(|id| Pid::from_raw(id.cast_signed()))
+            .expect("a new process has an id");
         let group = ProcessGroup(id);
         let mut launcher = child.stdin.take().expect("the input is a pipe");
-        self.limits.apply(id, self.user.map_or_else(|| getuid().as_raw(), |(user, _)| user))?;
+        self.limits.apply(
+            id,
+            self.user
+                .map_or_else(|| getuid().as_raw(), |(user, _)| user),
+        )?;
         launcher.write_all(b"\n").await?;
         Ok((child, group, launcher))
     }
@@ -293,7 +374,11 @@ impl PipedOutput<'_> {
         {
             permit.send(piece);
         }
-        if is_complete { Ok(()) } else { Err(LimitExceeded) }
+        if is_complete {
+            Ok(())
+        } else {
+            Err(LimitExceeded)
+        }
     }
 
     /// Passes on what a program printed last. A process outside its group may keep the pipe open, and print without end.
@@ -324,10 +409,18 @@ impl ProcessGroup {
     /// Waits until only the guard is left, but not for long. Returns the names of the others.
     async fn leftovers(&self) -> Vec<String> {
         let (group, start) = (self.0, Instant::now());
-        let is_guard =
-            |process| std::fs::read(format!("/proc/{process}/cmdline")).is_ok_and(|line| String::from_utf8_lossy(&line).contains(LAUNCHER));
+        let is_guard = |process| {
+            std::fs::read(format!("/proc/{process}/cmdline"))
+                .is_ok_and(|line| String::from_utf8_lossy(&line).contains(LAUNCHER))
+        };
         loop {
-            let others = move || members(group).into_iter().filter(|(process, _)| !is_guard(*process)).map(|(_, name)| name).collect();
+            let others = move || {
+                members(group)
+                    .into_iter()
+                    .filter(|(process, _)| !is_guard(*process))
+                    .map(|(_, name)| name)
+                    .collect()
+            };
             let others: Vec<String> = spawn_blocking(others).await.unwrap_or_default();
             if others.is_empty() || start.elapsed() >= LEFTOVER_TIMEOUT {
                 return others;
@@ -366,7 +459,11 @@ async fn reap(group: Pid) {
 struct LimitExceeded;
 
 /// Reads until the stream is closed, or has more than `limit` bytes.
-async fn read_all(mut stream: impl AsyncRead + Unpin, output: &mut Vec<u8>, limit: usize) -> Result<(), LimitExceeded> {
+async fn read_all(
+    mut stream: impl AsyncRead + Unpin,
+    output: &mut Vec<u8>,
+    limit: usize,
+) -> Result<(), LimitExceeded> {
     // The stream of a killed process may end with an error, which is the same as its end.
     while stream.read_buf(output).await.is_ok_and(|length| length > 0) {
         if output.len() > limit {
@@ -385,7 +482,12 @@ fn end_of(status: ExitStatus) -> ProcessEnd {
 }
 
 fn check_executable(program: &Path) -> Result<(), ProcessError> {
-    let not_executable = |reason: String| Err(ProcessError::NotExecutable { program: program.to_owned(), reason });
+    let not_executable = |reason: String| {
+        Err(ProcessError::NotExecutable {
+            program: program.to_owned(),
+            reason,
+        })
+    };
     if !program.is_absolute() {
         return not_executable("the path is not absolute".to_owned());
     }

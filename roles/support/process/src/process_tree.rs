@@ -5,7 +5,9 @@ use std::iter::successors;
 use std::time::Duration;
 use std::{fs, io};
 
-use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, waitpid};
+use rustix::process::{
+    Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, waitpid,
+};
 use tokio::time::{sleep, timeout};
 
 /// The pause between two looks at the processes.
@@ -27,8 +29,13 @@ pub fn terminate_all() {
 /// The numbers of the signals that this process ignores. The programs that it starts inherit that.
 pub fn ignored_signals() -> Vec<i32> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok()).unwrap_or(0);
-    (1..=64).filter(|number| mask >> (number - 1) & 1 == 1).collect()
+    let mask = status
+        .lines()
+        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok())
+        .unwrap_or(0);
+    (1..=64)
+        .filter(|number| mask >> (number - 1) & 1 == 1)
+        .collect()
 }
 
 /// Stops all processes with SIGTERM. Kills those that still run after `limit`.
@@ -74,16 +81,28 @@ pub(crate) fn descendants(root: Pid) -> Vec<Pid> {
     let is_below = |process: i32| {
         let parent_of = |process: &i32| processes.get(process).map(|status| status.parent);
         // Process ids can be reused while they are read, so the chain could be a circle.
-        successors(parent_of(&process), parent_of).take(processes.len()).any(|ancestor| ancestor == root)
+        successors(parent_of(&process), parent_of)
+            .take(processes.len())
+            .any(|ancestor| ancestor == root)
     };
-    let running = processes.iter().filter(|(_, status)| !status.has_ended).map(|(process, _)| *process);
-    running.filter(|process| is_below(*process)).filter_map(Pid::from_raw).collect()
+    let running = processes
+        .iter()
+        .filter(|(_, status)| !status.has_ended)
+        .map(|(process, _)| *process);
+    running
+        .filter(|process| is_below(*process))
+        .filter_map(Pid::from_raw)
+        .collect()
 }
 
 /// The processes of a group that have not ended yet, with the names of their programs.
 pub(crate) fn members(group: Pid) -> Vec<(i32, String)> {
-    let running = processes().into_iter().filter(|(_, status)| !status.has_ended && status.group == group.as_raw_pid());
-    running.map(|(process, status)| (process, status.name)).collect()
+    let running = processes()
+        .into_iter()
+        .filter(|(_, status)| !status.has_ended && status.group == group.as_raw_pid());
+    running
+        .map(|(process, status)| (process, status.name))
+        .collect()
 }
 
 struct ProcessStatus {
@@ -97,7 +116,8 @@ struct ProcessStatus {
 fn processes() -> BTreeMap<i32, ProcessStatus> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let ids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    ids.filter_map(|process| Some((process, status(process)?))).collect()
+    ids.filter_map(|process| Some((process, status(process)?)))
+        .collect()
 }
 
 fn status(process: i32) -> Option<ProcessStatus> {
@@ -107,5 +127,10 @@ fn status(process: i32) -> Option<ProcessStatus> {
     let (name, fields) = text.split_once('(')?.1.rsplit_once(") ")?;
     let mut fields = fields.split(' ');
     let has_ended = matches!(fields.next()?, "Z" | "X");
-    Some(ProcessStatus { name: name.to_owned(), parent: fields.next()?.parse().ok()?, group: fields.next()?.parse().ok()?, has_ended })
+    Some(ProcessStatus {
+        name: name.to_owned(),
+        parent: fields.next()?.parse().ok()?,
+        group: fields.next()?.parse().ok()?,
+        has_ended,
+    })
 }

@@ -63,15 +63,23 @@ pub fn check_protected(path: &Path) -> Result<(), Unprotected> {
             current = next;
             continue;
         }
-        let target = fs::read_link(&next).map_err(|source| Unprotected::System { path: next.clone(), source })?;
+        let target = fs::read_link(&next).map_err(|source| Unprotected::System {
+            path: next.clone(),
+            source,
+        })?;
         links += 1;
         if links > MAX_LINKS {
-            return Err(Unprotected::System { path: next, source: io::ErrorKind::TooManyLinks.into() });
+            return Err(Unprotected::System {
+                path: next,
+                source: io::ErrorKind::TooManyLinks.into(),
+            });
         }
         if target.is_absolute() {
             current = PathBuf::from("/");
         }
-        components(&target).rev().for_each(|name| remaining.push_front(name));
+        components(&target)
+            .rev()
+            .for_each(|name| remaining.push_front(name));
     }
     Ok(())
 }
@@ -87,14 +95,22 @@ fn components(path: &Path) -> impl DoubleEndedIterator<Item = OsString> {
 
 /// Checks one file, folder or link. Returns whether it is a link.
 fn check(path: &Path, own_user: u32) -> Result<bool, Unprotected> {
-    let metadata = fs::symlink_metadata(path).map_err(|source| Unprotected::System { path: path.to_owned(), source })?;
+    let metadata = fs::symlink_metadata(path).map_err(|source| Unprotected::System {
+        path: path.to_owned(),
+        source,
+    })?;
     if metadata.uid() != 0 && metadata.uid() != own_user {
-        return Err(Unprotected::Owner { path: path.to_owned(), owner: metadata.uid() });
+        return Err(Unprotected::Owner {
+            path: path.to_owned(),
+            owner: metadata.uid(),
+        });
     }
     // The mode of a link has no meaning.
     let is_sticky_folder = metadata.is_dir() && metadata.mode() & STICKY != 0;
     if !metadata.is_symlink() && !is_sticky_folder && metadata.mode() & WRITABLE_BY_OTHERS != 0 {
-        return Err(Unprotected::Writable { path: path.to_owned() });
+        return Err(Unprotected::Writable {
+            path: path.to_owned(),
+        });
     }
     Ok(metadata.is_symlink())
 }
@@ -109,7 +125,9 @@ mod tests {
     fn a_path_is_protected_if_other_users_can_change_no_part_of_it() {
         let root = tempfile::tempdir().unwrap();
         let path = |name: &str| root.path().join(name);
-        let set_mode = |name: &str, mode| fs::set_permissions(path(name), fs::Permissions::from_mode(mode)).unwrap();
+        let set_mode = |name: &str, mode| {
+            fs::set_permissions(path(name), fs::Permissions::from_mode(mode)).unwrap()
+        };
         fs::create_dir(path("bin")).unwrap();
         fs::write(path("bin/check"), "").unwrap();
         set_mode("bin", 0o755);
@@ -117,14 +135,28 @@ mod tests {
         symlink("bin/../bin/check", path("link")).unwrap();
         symlink("loop", path("loop")).unwrap();
         for name in ["bin/check", "link"] {
-            assert!(check_protected(&path(name)).is_ok(), "{name}: {:?}", check_protected(&path(name)));
+            assert!(
+                check_protected(&path(name)).is_ok(),
+                "{name}: {:?}",
+                check_protected(&path(name))
+            );
         }
-        assert!(matches!(check_protected(&path("loop")), Err(Unprotected::System { .. })));
-        assert!(matches!(check_protected(&path("missing")), Err(Unprotected::System { .. })));
+        assert!(matches!(
+            check_protected(&path("loop")),
+            Err(Unprotected::System { .. })
+        ));
+        assert!(matches!(
+            check_protected(&path("missing")),
+            Err(Unprotected::System { .. })
+        ));
         set_mode("bin/check", 0o775);
-        assert!(matches!(check_protected(&path("link")), Err(Unprotected::Writable { path }) if path.ends_with("bin/check")));
+        assert!(
+            matches!(check_protected(&path("link")), Err(Unprotected::Writable { path }) if path.ends_with("bin/check"))
+        );
         set_mode("bin/check", 0o755);
         set_mode("bin", 0o757);
-        assert!(matches!(check_protected(&path("link")), Err(Unprotected::Writable { path }) if path.ends_with("bin")));
+        assert!(
+            matches!(check_protected(&path("link")), Err(Unprotected::Writable { path }) if path.ends_with("bin"))
+        );
     }
 }

@@ -11,18 +11,28 @@ use tokio::time::{sleep, timeout};
 const LONG: Duration = Duration::from_secs(60);
 
 fn shell(script: &str) -> Process {
-    Process { deadline: LONG, ..program(["/bin/sh", "-c", script]) }
+    Process {
+        deadline: LONG,
+        ..program(["/bin/sh", "-c", script])
+    }
 }
 
 /// The limit of processes counts all new ones of the user, and another test starts 200.
 fn program<const N: usize>(arguments: [&str; N]) -> Process {
-    Process { limits: Limits { processes: 1_000, ..Limits::default() }, ..Process::new(arguments) }
+    Process {
+        limits: Limits {
+            processes: 1_000,
+            ..Limits::default()
+        },
+        ..Process::new(arguments)
+    }
 }
 
 /// Waits until no process has this id. A process that was killed and not waited for counts as ended.
 async fn wait_for_end(process: &str) {
     let is_running = || {
-        let status = std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).unwrap_or_default();
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).unwrap_or_default();
         !status.is_empty() && !status.contains(") Z ")
     };
     timeout(LONG, async {
@@ -36,7 +46,10 @@ async fn wait_for_end(process: &str) {
 
 /// A script that writes its process id to a file, and hangs.
 fn pid_script(file: &Path) -> String {
-    format!("echo $$ > {0}.new; mv {0}.new {0}; sleep 1000", file.display())
+    format!(
+        "echo $$ > {0}.new; mv {0}.new {0}; sleep 1000",
+        file.display()
+    )
 }
 
 async fn wait_for_file(file: &Path) {
@@ -53,24 +66,37 @@ async fn a_program_gets_its_arguments_unchanged_and_a_small_environment() {
     process.folder = "/usr".into();
     let output = process.run().await.unwrap();
     assert_eq!(output.end, ProcessEnd::Exited(3));
-    let expected = "a b|$(id)||/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin|blue|\n";
+    let expected =
+        "a b|$(id)||/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin|blue|\n";
     assert_eq!(String::from_utf8(output.stdout).unwrap(), expected);
     assert_eq!(output.stderr, b"/usr\n");
-    assert_eq!(shell("kill -TERM $$").run().await.unwrap().end, ProcessEnd::Signaled(15));
+    assert_eq!(
+        shell("kill -TERM $$").run().await.unwrap().end,
+        ProcessEnd::Signaled(15)
+    );
 }
 
 #[tokio::test]
 async fn a_path_that_is_not_a_program_is_an_error() {
     for program in ["true", "/missing", "/etc/passwd", "/bin"] {
         let error = Process::new([program]).run().await.unwrap_err();
-        assert!(matches!(error, ProcessError::NotExecutable { .. }), "{program}: {error}");
+        assert!(
+            matches!(error, ProcessError::NotExecutable { .. }),
+            "{program}: {error}"
+        );
     }
 }
 
 #[tokio::test]
 async fn a_program_that_hangs_is_killed_with_all_processes_that_it_started() {
     let script = "trap '' TERM; sleep 1000 & echo $!; sleep 1000";
-    let output = Process { deadline: Duration::from_millis(500), ..shell(script) }.run().await.unwrap();
+    let output = Process {
+        deadline: Duration::from_millis(500),
+        ..shell(script)
+    }
+    .run()
+    .await
+    .unwrap();
     assert_eq!(output.end, ProcessEnd::DeadlineExceeded);
     wait_for_end(&String::from_utf8(output.stdout).unwrap()).await;
 }
@@ -96,7 +122,10 @@ async fn a_program_is_killed_when_nobody_waits_for_it_any_more() {
 #[tokio::test]
 async fn a_program_that_prints_without_end_is_killed() {
     let output = shell("while :; do echo yes; done").run().await.unwrap();
-    assert_eq!((output.end, output.stdout.len()), (ProcessEnd::OutputLimitExceeded, Limits::default().output));
+    assert_eq!(
+        (output.end, output.stdout.len()),
+        (ProcessEnd::OutputLimitExceeded, Limits::default().output)
+    );
     let large = shell("head -c 70000 /dev/zero >&2").run().await.unwrap();
     assert_eq!(large.end, ProcessEnd::OutputLimitExceeded);
 }
@@ -104,8 +133,21 @@ async fn a_program_that_prints_without_end_is_killed() {
 #[tokio::test]
 async fn a_program_cannot_allocate_more_memory_than_its_limit() {
     let allocate = |memory| {
-        let limits = Limits { memory, processes: 1_000, ..Limits::default() };
-        async move { Process { limits, ..shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1") }.run().await.unwrap().end }
+        let limits = Limits {
+            memory,
+            processes: 1_000,
+            ..Limits::default()
+        };
+        async move {
+            Process {
+                limits,
+                ..shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1")
+            }
+            .run()
+            .await
+            .unwrap()
+            .end
+        }
     };
     assert_eq!(allocate(200 << 20).await, ProcessEnd::Exited(0));
     assert_eq!(allocate(50 << 20).await, ProcessEnd::Exited(1));
@@ -114,10 +156,23 @@ async fn a_program_cannot_allocate_more_memory_than_its_limit() {
 #[tokio::test]
 async fn a_program_cannot_start_more_processes_than_its_limit() {
     // The system does not limit the processes of root.
-    let user = rustix::process::getuid().is_root().then_some((65534, 65534));
+    let user = rustix::process::getuid()
+        .is_root()
+        .then_some((65534, 65534));
     let start = async |processes| {
-        let limits = Limits { processes, ..Limits::default() };
-        Process { limits, user, ..shell("for i in $(seq 200); do sleep 1000 & done") }.run().await.unwrap().end
+        let limits = Limits {
+            processes,
+            ..Limits::default()
+        };
+        Process {
+            limits,
+            user,
+            ..shell("for i in $(seq 200); do sleep 1000 & done")
+        }
+        .run()
+        .await
+        .unwrap()
+        .end
     };
     assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
     assert_ne!(start(20).await, ProcessEnd::Exited(0));
@@ -133,9 +188,16 @@ async fn a_program_ends_with_the_process_that_runs_it_even_if_that_is_killed() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("pid");
     let mut caller = std::process::Command::new(std::env::current_exe().unwrap());
-    caller.args(["--exact", "a_program_ends_with_the_process_that_runs_it_even_if_that_is_killed"]).env("PID_FILE", &file);
+    caller
+        .args([
+            "--exact",
+            "a_program_ends_with_the_process_that_runs_it_even_if_that_is_killed",
+        ])
+        .env("PID_FILE", &file);
     let mut caller = caller.stdout(Stdio::null()).spawn().unwrap();
-    timeout(LONG, wait_for_file(&file)).await.expect("the program runs");
+    timeout(LONG, wait_for_file(&file))
+        .await
+        .expect("the program runs");
     caller.kill().unwrap();
     caller.wait().unwrap();
     wait_for_end(&std::fs::read_to_string(&file).unwrap()).await;

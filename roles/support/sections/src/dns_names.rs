@@ -15,14 +15,21 @@ pub const MAX_SERVICE_LABEL: usize = MAX_LABEL - 1;
 
 /// Why a text is not a valid DNS name or label.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[expect(missing_docs, reason = "the fields of each variant are what its message quotes")]
+#[expect(
+    missing_docs,
+    reason = "the fields of each variant are what its message quotes"
+)]
 pub enum DnsNameError {
     /// The label is empty, as between two dots.
     #[error("the label is empty; give 1 to 63 of a-z, 0-9 and '-'")]
     EmptyLabel,
     /// The label is longer than `max` bytes.
     #[error("the label `{label}` has {length} characters; the maximum here is {max}")]
-    LabelTooLong { label: String, length: usize, max: usize },
+    LabelTooLong {
+        label: String,
+        length: usize,
+        max: usize,
+    },
     /// The text must be a single label, and contains a character that is not allowed in one.
     #[error("`{label}` contains {found:?}; it must be one DNS label of a-z, 0-9 and '-'")]
     InvalidLabelCharacter { label: String, found: char },
@@ -39,7 +46,9 @@ pub enum DnsNameError {
     #[error("the name contains {found:?}; only a-z, 0-9, '-', '_' and dots are allowed")]
     InvalidNameCharacter { found: char },
     /// The name is valid, but not in the form that [`parse_absolute`] and [`parse_label`] return.
-    #[error("the name `{name}` is not canonical; write it in lower case, and absolute names with the final dot")]
+    #[error(
+        "the name `{name}` is not canonical; write it in lower case, and absolute names with the final dot"
+    )]
     NotCanonical { name: String },
 }
 
@@ -72,13 +81,22 @@ fn check_label(label: &str) -> Result<(), DnsNameError> {
         return Err(DnsNameError::EmptyLabel);
     }
     if label.len() > MAX_LABEL {
-        return Err(DnsNameError::LabelTooLong { label: label.to_owned(), length: label.len(), max: MAX_LABEL });
+        return Err(DnsNameError::LabelTooLong {
+            label: label.to_owned(),
+            length: label.len(),
+            max: MAX_LABEL,
+        });
     }
-    if let Some(found) = label.chars().find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_')) {
+    if let Some(found) = label
+        .chars()
+        .find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
+    {
         return Err(DnsNameError::InvalidNameCharacter { found });
     }
     if label.starts_with('-') || label.ends_with('-') {
-        return Err(DnsNameError::HyphenAtEdge { label: label.to_owned() });
+        return Err(DnsNameError::HyphenAtEdge {
+            label: label.to_owned(),
+        });
     }
     Ok(())
 }
@@ -90,19 +108,33 @@ fn check_label(label: &str) -> Result<(), DnsNameError> {
 pub fn parse_label(text: &str, max: usize) -> Result<NodeName, DnsNameError> {
     let lower_case = text.to_ascii_lowercase();
     if lower_case.len() > max {
-        return Err(DnsNameError::LabelTooLong { length: lower_case.len(), label: lower_case, max });
+        return Err(DnsNameError::LabelTooLong {
+            length: lower_case.len(),
+            label: lower_case,
+            max,
+        });
     }
     NodeName::new(&lower_case).map_err(|error| match error {
         NameError::Empty => DnsNameError::EmptyLabel,
-        NameError::TooLong { length } => DnsNameError::LabelTooLong { length, label: lower_case.clone(), max },
-        NameError::Character { found } => DnsNameError::InvalidLabelCharacter { label: lower_case.clone(), found },
-        NameError::Hyphen => DnsNameError::HyphenAtEdge { label: lower_case.clone() },
+        NameError::TooLong { length } => DnsNameError::LabelTooLong {
+            length,
+            label: lower_case.clone(),
+            max,
+        },
+        NameError::Character { found } => DnsNameError::InvalidLabelCharacter {
+            label: lower_case.clone(),
+            found,
+        },
+        NameError::Hyphen => DnsNameError::HyphenAtEdge {
+            label: lower_case.clone(),
+        },
     })
 }
 
 /// Whether `name` is `zone` itself or a name below it. Both must be canonical.
 pub fn is_in_zone(name: &str, zone: &str) -> bool {
-    name.strip_suffix(zone).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+    name.strip_suffix(zone)
+        .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
 /// Whether hivemind creates `name` for another host, a service or a DNS server, so that `host` cannot publish records there.
@@ -113,7 +145,9 @@ pub fn belongs_to_others(name: &str, cluster_zone: &str, host: &NodeName) -> boo
     if !is_in_zone(name, cluster_zone) {
         return false;
     }
-    let mut labels = name[..name.len() - cluster_zone.len()].trim_end_matches('.').rsplit('.');
+    let mut labels = name[..name.len() - cluster_zone.len()]
+        .trim_end_matches('.')
+        .rsplit('.');
     match labels.next() {
         Some("node") => labels.next() != Some(host.as_str()),
         Some("service" | "ns" | "addr") => true,
@@ -128,7 +162,9 @@ pub fn reversed_address(name: &str) -> Option<IpAddr> {
         return bytes.join(".").parse::<Ipv4Addr>().ok().map(IpAddr::V4);
     }
     let digits: String = name.strip_suffix(".ip6.arpa.")?.split('.').rev().collect();
-    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32)?;
+    let number = u128::from_str_radix(&digits, 16)
+        .ok()
+        .filter(|_| digits.len() == 32)?;
     Some(IpAddr::V6(number.into()))
 }
 
@@ -138,15 +174,24 @@ mod tests {
 
     #[test]
     fn a_name_is_converted_to_lower_case_and_made_absolute() {
-        assert_eq!(parse_absolute("Blog.Example.ORG"), Ok("blog.example.org.".to_owned()));
-        assert_eq!(parse_absolute("_sip._tcp.example.org."), Ok("_sip._tcp.example.org.".to_owned()));
+        assert_eq!(
+            parse_absolute("Blog.Example.ORG"),
+            Ok("blog.example.org.".to_owned())
+        );
+        assert_eq!(
+            parse_absolute("_sip._tcp.example.org."),
+            Ok("_sip._tcp.example.org.".to_owned())
+        );
     }
 
     #[test]
     fn a_name_has_at_most_255_bytes() {
         let longest = format!("{0}.{0}.{0}.{1}", "a".repeat(63), "b".repeat(61));
         assert_eq!(parse_absolute(&longest), Ok(format!("{longest}.")));
-        assert_eq!(parse_absolute(&format!("{longest}b")), Err(DnsNameError::NameTooLong { length: 256 }));
+        assert_eq!(
+            parse_absolute(&format!("{longest}b")),
+            Err(DnsNameError::NameTooLong { length: 256 })
+        );
     }
 
     #[test]
@@ -160,7 +205,14 @@ mod tests {
     #[test]
     fn a_host_owns_only_its_own_name_among_those_that_hivemind_creates() {
         let web1 = NodeName::new("web1").unwrap();
-        for own in ["web1.node.hive.", "_ssh._tcp.web1.node.hive.", "hive.", "web2.hive.", "node.example.org.", "web2.node.x.hive."] {
+        for own in [
+            "web1.node.hive.",
+            "_ssh._tcp.web1.node.hive.",
+            "hive.",
+            "web2.hive.",
+            "node.example.org.",
+            "web2.node.x.hive.",
+        ] {
             assert!(!belongs_to_others(own, "hive.", &web1), "{own}");
         }
         for other in [

@@ -17,7 +17,9 @@ use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{CheckState, HostServices, OutsideNode, RegistryHost, ServiceEntry, is_default};
+use crate::catalog::{
+    CheckState, HostServices, OutsideNode, RegistryHost, ServiceEntry, is_default,
+};
 use crate::limits::{MAX_CHECK_OUTPUT, MAX_SERVICES, check_bytes};
 use crate::released::{Instance, InstanceList, RegisteredHost, RegisteredService};
 use crate::services_size::ServicesSize;
@@ -66,7 +68,9 @@ impl PlainSection {
     fn new(host: &HostServices) -> Self {
         let InstanceList { instances, checks } = host.into();
         let plain = host.entries.iter().filter(|entry| entry.is_service());
-        let check_kinds = plain.filter_map(|entry| Some(entry.checks.values().next()?.kind.clone())).collect();
+        let check_kinds = plain
+            .filter_map(|entry| Some(entry.checks.values().next()?.kind.clone()))
+            .collect();
         PlainSection {
             services: ServiceSection::from(host).services,
             instances,
@@ -84,17 +88,34 @@ impl PlainSection {
 
     fn parse(bytes: &[u8]) -> Result<Self, SectionError> {
         // A program that publishes only `services` may use the names of the other fields for something else.
-        from_json(bytes)
-            .or_else(|_| from_json(bytes).map(|ServiceSection { services }| PlainSection { services, ..PlainSection::default() }))
+        from_json(bytes).or_else(|_| {
+            from_json(bytes).map(|ServiceSection { services }| PlainSection {
+                services,
+                ..PlainSection::default()
+            })
+        })
     }
 
     fn into_model(self) -> Result<HostServices, SectionError> {
-        let section = ServiceSection { services: self.services };
+        let section = ServiceSection {
+            services: self.services,
+        };
         section.check()?;
-        let list = InstanceList { instances: self.instances, checks: self.checks };
+        let list = InstanceList {
+            instances: self.instances,
+            checks: self.checks,
+        };
         list.check()?;
-        let mut plain: Vec<ServiceEntry> = section.services.into_iter().map(ServiceEntry::from).collect();
-        for (check, kind) in plain.iter_mut().flat_map(|entry| entry.checks.values_mut()).zip(self.check_kinds) {
+        let mut plain: Vec<ServiceEntry> = section
+            .services
+            .into_iter()
+            .map(ServiceEntry::from)
+            .collect();
+        for (check, kind) in plain
+            .iter_mut()
+            .flat_map(|entry| entry.checks.values_mut())
+            .zip(self.check_kinds)
+        {
             check.kind = kind;
         }
         let mut host = HostServices::from(list);
@@ -106,7 +127,11 @@ impl PlainSection {
         host.is_ephemeral = self.is_ephemeral;
         host.is_shutting_down = self.is_shutting_down;
         for (position, entry) in self.model {
-            *host.entries.get_mut(position).ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? = entry;
+            *host
+                .entries
+                .get_mut(position)
+                .ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? =
+                entry;
         }
         Ok(host)
     }
@@ -129,8 +154,16 @@ pub fn size_of_services(services: &HostServices) -> ServicesSize {
     let json = to_json(&services.with_outputs(""));
     // Most hosts never need the compressor, or its memory. And too long a text is refused anyway.
     let needs_compression = (ServicesSize::LIMIT.compressed / 2..=MAX_TEXT).contains(&json.len());
-    let compressed = if needs_compression { compress(&json).len() } else { json.len() };
-    ServicesSize { text: json.len(), compressed, ..services.counts() }
+    let compressed = if needs_compression {
+        compress(&json).len()
+    } else {
+        json.len()
+    };
+    ServicesSize {
+        text: json.len(),
+        compressed,
+        ..services.counts()
+    }
 }
 
 /// Like [`HostServices::check_size`], for any limit.
@@ -140,7 +173,9 @@ pub fn size_of_services(services: &HostServices) -> ServicesSize {
 pub fn check_services(services: &HostServices, limit: ServicesSize) -> Result<(), SectionError> {
     services.check_limits(limit)?;
     let size = size_of_services(services);
-    let has_outputs = services.checks().any(|(_, check)| !check.health.output.is_empty());
+    let has_outputs = services
+        .checks()
+        .any(|(_, check)| !check.health.output.is_empty());
     // No service is larger than all of them together.
     if has_outputs || size.text > SECTION_LIMIT {
         for entry in &services.entries {
@@ -162,7 +197,8 @@ impl HostServices {
     /// Whether 0.1.1 accepts as many services, whatever their checks find.
     pub fn is_within_released_limits(&self) -> bool {
         let longest = self.with_outputs(&" ".repeat(MAX_CHECK_OUTPUT));
-        self.encode_plain().is_some() && to_json(&InstanceList::from(&*longest)).len() <= RELEASED_LIST_LIMIT
+        self.encode_plain().is_some()
+            && to_json(&InstanceList::from(&*longest)).len() <= RELEASED_LIST_LIMIT
     }
 
     /// Whether the fields of 0.1.1 say all about these services.
@@ -171,11 +207,19 @@ impl HostServices {
     }
 
     fn with_outputs(&self, output: &str) -> Cow<'_, Self> {
-        if self.checks().all(|(_, check)| check.health.output == output) {
+        if self
+            .checks()
+            .all(|(_, check)| check.health.output == output)
+        {
             return Cow::Borrowed(self);
         }
         let mut copy = self.clone();
-        for check in copy.entries.iter_mut().flat_map(|entry| entry.checks.values_mut()).chain(copy.host_checks.values_mut()) {
+        for check in copy
+            .entries
+            .iter_mut()
+            .flat_map(|entry| entry.checks.values_mut())
+            .chain(copy.host_checks.values_mut())
+        {
             output.clone_into(&mut check.health.output);
         }
         Cow::Owned(copy)
@@ -183,18 +227,33 @@ impl HostServices {
 
     fn encode_plain(&self) -> Option<Vec<u8>> {
         // The conversion would fail too, but only at its end.
-        let services = self.entries.iter().filter(|entry| entry.is_service()).count();
+        let services = self
+            .entries
+            .iter()
+            .filter(|entry| entry.is_service())
+            .count();
         if services.max(self.entries.len() - services) > MAX_SERVICES {
             return None;
         }
         let released = PlainSection::new(self).into_model().ok()?;
         // A client can choose an id that the released fields need for something else.
-        if released.entries.len() != self.entries.len() || released.host_checks != self.host_checks {
+        if released.entries.len() != self.entries.len() || released.host_checks != self.host_checks
+        {
             return None;
         }
-        let incomplete = self.entries.iter().enumerate().filter(|(position, entry)| released.entries[*position] != **entry);
-        let model = incomplete.map(|(position, entry)| (position, entry.clone())).collect();
-        Some(to_json(&PlainSection { model, ..PlainSection::new(self) })).filter(|bytes| bytes.len() <= SECTION_LIMIT)
+        let incomplete = self
+            .entries
+            .iter()
+            .enumerate()
+            .filter(|(position, entry)| released.entries[*position] != **entry);
+        let model = incomplete
+            .map(|(position, entry)| (position, entry.clone()))
+            .collect();
+        Some(to_json(&PlainSection {
+            model,
+            ..PlainSection::new(self)
+        }))
+        .filter(|bytes| bytes.len() <= SECTION_LIMIT)
     }
 
     fn encode_compressed(&self) -> Option<Vec<u8>> {
@@ -213,7 +272,9 @@ impl Section for HostServices {
     fn encode(&self) -> Vec<u8> {
         // The statuses of checks must reach the readers, also if their explanations do not fit.
         let without_outputs = || compress(&to_json(&self.with_outputs("")));
-        self.encode_plain().or_else(|| self.encode_compressed()).unwrap_or_else(without_outputs)
+        self.encode_plain()
+            .or_else(|| self.encode_compressed())
+            .unwrap_or_else(without_outputs)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
@@ -254,9 +315,21 @@ struct EncodedRegistryHost {
 impl RegistryHost {
     /// What the registry has for a host of the view.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
-        let EncodedRegistryHost { released, model, ship, outside_node, is_disputed, datacenter } =
-            from_json(view.registered.get(&node)?).ok()?;
-        let entries = model.unwrap_or_else(|| released.services.into_iter().map(ServiceEntry::from).collect());
+        let EncodedRegistryHost {
+            released,
+            model,
+            ship,
+            outside_node,
+            is_disputed,
+            datacenter,
+        } = from_json(view.registered.get(&node)?).ok()?;
+        let entries = model.unwrap_or_else(|| {
+            released
+                .services
+                .into_iter()
+                .map(ServiceEntry::from)
+                .collect()
+        });
         Some(RegistryHost {
             ship,
             outside_node,
@@ -268,11 +341,24 @@ impl RegistryHost {
 
     /// Encodes the value for the view.
     pub fn encode(self) -> Vec<u8> {
-        let convert =
-            |entry: &ServiceEntry| Some(RegisteredService { service: entry.to_service()?, registration: entry.registration.clone()? });
+        let convert = |entry: &ServiceEntry| {
+            Some(RegisteredService {
+                service: entry.to_service()?,
+                registration: entry.registration.clone()?,
+            })
+        };
         let services: Vec<RegisteredService> = self.entries.iter().filter_map(convert).collect();
-        let is_complete = services.iter().cloned().map(ServiceEntry::from).collect::<Vec<_>>() == self.entries;
-        let released = RegisteredHost { address: self.address, revision: self.revision, services };
+        let is_complete = services
+            .iter()
+            .cloned()
+            .map(ServiceEntry::from)
+            .collect::<Vec<_>>()
+            == self.entries;
+        let released = RegisteredHost {
+            address: self.address,
+            revision: self.revision,
+            services,
+        };
         let model = (!is_complete).then_some(self.entries);
         to_json(&EncodedRegistryHost {
             released,
@@ -294,12 +380,18 @@ mod tests {
     use crate::{Health, HealthStatus};
 
     fn random_text(number: u16, salt: u8, bytes: usize) -> String {
-        hash(&[&number.to_be_bytes(), &[salt]]).0[..bytes].iter().map(|byte| format!("{byte:02x}")).collect()
+        hash(&[&number.to_be_bytes(), &[salt]]).0[..bytes]
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect()
     }
 
     /// An instance as a scheduler of containers registers it for Traefik.
     fn container(number: u16) -> ServiceEntry {
-        let id = format!("_nomad-task-{}-app{number}-http", random_text(number, 0, 16));
+        let id = format!(
+            "_nomad-task-{}-app{number}-http",
+            random_text(number, 0, 16)
+        );
         let router = format!("traefik.http.routers.app{number}");
         let mut entry = ServiceEntry::new(&format!("app{number}"), number.wrapping_mul(7919));
         entry.tags = vec![
@@ -308,8 +400,14 @@ mod tests {
             format!("{router}.entrypoints=websecure"),
             format!("{router}.tls.certresolver=acme"),
         ];
-        let health = Health { status: HealthStatus::Failing, output: "no answer".to_owned() };
-        entry.checks.insert(format!("_nomad-check-{}", random_text(number, 1, 20)), CheckSpec::default().state(id.clone(), health));
+        let health = Health {
+            status: HealthStatus::Failing,
+            output: "no answer".to_owned(),
+        };
+        entry.checks.insert(
+            format!("_nomad-check-{}", random_text(number, 1, 20)),
+            CheckSpec::default().state(id.clone(), health),
+        );
         entry.id = Some(id);
         entry
     }
@@ -319,7 +417,11 @@ mod tests {
         let mut host = HostServices::new((0..1000).map(container).collect());
         assert_eq!(host.check_size(), Ok(()));
         assert!(HostServices::decode(&host.encode()).unwrap() == host);
-        for (number, check) in (0..).zip(host.entries.iter_mut().flat_map(|entry| entry.checks.values_mut())) {
+        for (number, check) in (0..).zip(
+            host.entries
+                .iter_mut()
+                .flat_map(|entry| entry.checks.values_mut()),
+        ) {
             check.health.output = (2..5).map(|salt| random_text(number, salt, 32)).collect();
         }
         let bytes = host.encode();
@@ -332,24 +434,42 @@ mod tests {
     fn a_released_reader_finds_instances_with_new_options_at_their_addresses() {
         let mut tagged = ServiceEntry::new("node_exporter", 9100);
         tagged.tags = vec!["v1.2".to_owned(), "blue".to_owned()];
-        let elsewhere = ServiceEntry { address: "192.0.2.7".to_owned(), ..ServiceEntry::new("db", 5432) };
+        let elsewhere = ServiceEntry {
+            address: "192.0.2.7".to_owned(),
+            ..ServiceEntry::new("db", 5432)
+        };
         // These need more than half of the section, so they must not be repeated.
         let mut others: Vec<ServiceEntry> = (0..150).map(container).collect();
-        others.iter_mut().for_each(|entry| entry.when_all_fail = crate::WhenAllFail::Empty);
+        others
+            .iter_mut()
+            .for_each(|entry| entry.when_all_fail = crate::WhenAllFail::Empty);
         let mut host = HostServices::new([vec![elsewhere, tagged], others].concat());
-        host.registry_drains.insert("dm:80".to_owned(), String::new());
+        host.registry_drains
+            .insert("dm:80".to_owned(), String::new());
         let bytes = host.encode();
-        assert_eq!(from_json::<ServiceSection>(&bytes).unwrap().services, [Service::new("node-exporter", 9100).tag("blue")]);
-        assert_eq!(from_json::<InstanceList>(&bytes).unwrap().instances["db:5432"].address, "192.0.2.7");
+        assert_eq!(
+            from_json::<ServiceSection>(&bytes).unwrap().services,
+            [Service::new("node-exporter", 9100).tag("blue")]
+        );
+        assert_eq!(
+            from_json::<InstanceList>(&bytes).unwrap().instances["db:5432"].address,
+            "192.0.2.7"
+        );
         assert_eq!(HostServices::decode(&bytes), Ok(host));
-        assert_eq!(HostServices::new(vec![ServiceEntry::new("web", 80)]).encode(), br#"{"services":[{"name":"web","port":80}]}"#);
+        assert_eq!(
+            HostServices::new(vec![ServiceEntry::new("web", 80)]).encode(),
+            br#"{"services":[{"name":"web","port":80}]}"#
+        );
     }
 
     #[test]
     fn a_damaged_or_inflated_section_is_rejected() {
         let inflated = compress(format!("{{{}}}", " ".repeat(MAX_TEXT)).as_bytes());
         for bytes in [&inflated[..], &inflated[..100], COMPRESSED] {
-            assert!(matches!(HostServices::decode(bytes), Err(SectionError::Decode(_))));
+            assert!(matches!(
+                HostServices::decode(bytes),
+                Err(SectionError::Decode(_))
+            ));
         }
     }
 }

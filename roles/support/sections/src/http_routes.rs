@@ -42,8 +42,14 @@ impl RouteOptions {
 
     /// The options that are on, as host files name them.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
-        let all = [("keepalive", self.keepalive), ("sticky", self.sticky), ("grpc", self.grpc)];
-        all.into_iter().filter(|(_, is_on)| *is_on).map(|(name, _)| name)
+        let all = [
+            ("keepalive", self.keepalive),
+            ("sticky", self.sticky),
+            ("grpc", self.grpc),
+        ];
+        all.into_iter()
+            .filter(|(_, is_on)| *is_on)
+            .map(|(name, _)| name)
     }
 
     /// Adds the options that another host gives the same route. `grpc` stays, because another protocol would stop a working route.
@@ -56,7 +62,11 @@ impl RouteOptions {
 impl HttpRoutes {
     /// The value with these fields.
     pub fn new(section: HttpSection, near: BTreeSet<usize>) -> Self {
-        HttpRoutes { section, near, options: BTreeMap::new() }
+        HttpRoutes {
+            section,
+            near,
+            options: BTreeMap::new(),
+        }
     }
 }
 
@@ -64,7 +74,12 @@ impl Section for HttpRoutes {
     const KIND: &'static str = HttpSection::KIND;
 
     fn check(&self) -> Result<(), SectionError> {
-        if let Some(position) = self.near.iter().chain(self.options.keys()).find(|position| **position >= self.section.routes.len()) {
+        if let Some(position) = self
+            .near
+            .iter()
+            .chain(self.options.keys())
+            .find(|position| **position >= self.section.routes.len())
+        {
             return Err(SectionError::Decode(format!("it has no route {position}")));
         }
         self.section.check()

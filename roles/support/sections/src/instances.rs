@@ -59,7 +59,9 @@ impl ServiceInstances {
     /// The instances on all hosts of a view.
     pub fn new(view: &View) -> Self {
         let mut instances = ServiceInstances::default();
-        CatalogHost::ids(view).chain(view.last_configs().keys().copied()).for_each(|node| instances.update_host(view, node));
+        CatalogHost::ids(view)
+            .chain(view.last_configs().keys().copied())
+            .for_each(|node| instances.update_host(view, node));
         instances
     }
 
@@ -70,7 +72,9 @@ impl ServiceInstances {
             return ServiceInstances::new(view);
         }
         let mut instances = self.clone();
-        changed.nodes().for_each(|node| instances.update_host(view, node));
+        changed
+            .nodes()
+            .for_each(|node| instances.update_host(view, node));
         instances
     }
 
@@ -80,7 +84,9 @@ impl ServiceInstances {
             return;
         }
         for (_, former) in self.hosts.remove(&node).as_deref().unwrap_or_default() {
-            let Some(hosts) = self.services.get_mut(&former.service) else { continue };
+            let Some(hosts) = self.services.get_mut(&former.service) else {
+                continue;
+            };
             hosts.remove(&(former.host.clone(), node));
             if hosts.is_empty() {
                 self.services.remove(&former.service);
@@ -88,40 +94,70 @@ impl ServiceInstances {
         }
         let Some(instances) = instances else { return };
         for (_, instance) in instances.iter() {
-            self.services.entry(instance.service.clone()).or_default().insert((instance.host.clone(), node), Arc::clone(&instances));
+            self.services
+                .entry(instance.service.clone())
+                .or_default()
+                .insert((instance.host.clone(), node), Arc::clone(&instances));
         }
         self.hosts.insert(node, instances);
     }
 
     /// All instances of all services that are not drained, also those that clients should not use now.
     pub fn iter(&self) -> impl Iterator<Item = &ServiceInstance> {
-        self.hosts.values().flat_map(|instances| instances.iter()).map(|(_, instance)| instance)
+        self.hosts
+            .values()
+            .flat_map(|instances| instances.iter())
+            .map(|(_, instance)| instance)
     }
 
     /// The instances of [`iter`](Self::iter) on one host.
     pub fn on_host(&self, node: NodeId) -> impl Iterator<Item = &ServiceInstance> {
-        self.hosts.get(&node).into_iter().flat_map(|instances| instances.iter()).map(|(_, instance)| instance)
+        self.hosts
+            .get(&node)
+            .into_iter()
+            .flat_map(|instances| instances.iter())
+            .map(|(_, instance)| instance)
     }
 
     /// The instances that clients should use, sorted by service and host.
     pub fn served(&self) -> Vec<ServiceInstance> {
-        self.services.keys().flat_map(|service| self.served_among(service, |_| true)).cloned().collect()
+        self.services
+            .keys()
+            .flat_map(|service| self.served_among(service, |_| true))
+            .cloned()
+            .collect()
     }
 
     /// The served instances of a service in the site of this node, or else in the nearest site that has some. Sorted by host.
     pub fn near(&self, service: &str) -> Vec<&ServiceInstance> {
-        nearest(self.served_among(service, |_| true), |instance| instance.distance.clone())
+        nearest(self.served_among(service, |_| true), |instance| {
+            instance.distance.clone()
+        })
     }
 
     /// The instances of a service that clients should use if they can only use those that `is_usable` accepts, sorted by host. `is_usable`
     /// sees each instance of the service once.
-    pub fn served_among(&self, service: &str, mut is_usable: impl FnMut(&ServiceInstance) -> bool) -> Vec<&ServiceInstance> {
+    pub fn served_among(
+        &self,
+        service: &str,
+        mut is_usable: impl FnMut(&ServiceInstance) -> bool,
+    ) -> Vec<&ServiceInstance> {
         let service = names::label(service);
-        let hosts = self.services.get(&service).into_iter().flat_map(OrdMap::values);
+        let hosts = self
+            .services
+            .get(&service)
+            .into_iter()
+            .flat_map(OrdMap::values);
         let on_hosts = hosts.flat_map(|instances| instances.iter());
-        let usable: Vec<_> = on_hosts.filter(|(_, instance)| instance.service == service && is_usable(instance)).collect();
+        let usable: Vec<_> = on_hosts
+            .filter(|(_, instance)| instance.service == service && is_usable(instance))
+            .collect();
         let tally: Tally = usable.iter().map(|(standing, _)| *standing).collect();
-        let mut served: Vec<_> = usable.into_iter().filter(|(standing, _)| tally.serves(*standing)).map(|(_, instance)| instance).collect();
+        let mut served: Vec<_> = usable
+            .into_iter()
+            .filter(|(standing, _)| tally.serves(*standing))
+            .map(|(_, instance)| instance)
+            .collect();
         served.sort();
         served
     }
@@ -132,19 +168,33 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
     let mut instances = Vec::new();
     if let Some(silent) = SilentHost::of(view.into(), node) {
         let kept = silent.kept(view).into_iter();
-        instances.extend(kept.filter_map(|(standing, instance)| Some((standing, with_address(&silent.last_heard, instance)?))));
+        instances.extend(kept.filter_map(|(standing, instance)| {
+            Some((standing, with_address(&silent.last_heard, instance)?))
+        }));
     }
     if let Some(host) = CatalogHost::of(view, node) {
-        let kept: BTreeSet<String> = instances.iter().map(|(_, instance)| instance.id.clone()).collect();
-        let others = host.instances().filter(|instance| instance.entry.port != 0 && !kept.contains(&instance.id));
-        instances.extend(others.filter_map(|instance| Some((Standing::of(&instance)?, with_address(&host, instance)?))));
+        let kept: BTreeSet<String> = instances
+            .iter()
+            .map(|(_, instance)| instance.id.clone())
+            .collect();
+        let others = host
+            .instances()
+            .filter(|instance| instance.entry.port != 0 && !kept.contains(&instance.id));
+        instances.extend(others.filter_map(|instance| {
+            Some((Standing::of(&instance)?, with_address(&host, instance)?))
+        }));
     }
     instances.into()
 }
 
 /// `None` if the instance has no IP address.
 fn with_address(host: &CatalogHost, instance: CatalogInstance<'_>) -> Option<ServiceInstance> {
-    let CatalogInstance { entry, id, addresses, .. } = instance;
+    let CatalogInstance {
+        entry,
+        id,
+        addresses,
+        ..
+    } = instance;
     Some(ServiceInstance {
         service: entry.label(),
         host: host.name.clone(),

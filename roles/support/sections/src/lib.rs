@@ -45,14 +45,17 @@ use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub use catalog::{CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector, ServiceSelectorError, name_of_address};
+pub use catalog::{
+    CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector,
+    ServiceSelectorError, name_of_address,
+};
 pub use http_routes::{HttpRoutes, RouteOptions};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
 pub use released::{
-    CheckDefinition, Instance, InstanceChange, InstanceList, InstanceRequest, InstanceResponse, RegisteredHost, RegisteredService,
-    ServiceChange, ServiceHost, ServiceRequest,
+    CheckDefinition, Instance, InstanceChange, InstanceList, InstanceRequest, InstanceResponse,
+    RegisteredHost, RegisteredService, ServiceChange, ServiceHost, ServiceRequest,
 };
 pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
@@ -122,7 +125,9 @@ pub trait Section: Serialize + DeserializeOwned {
 
     /// The section of this kind in a host's config. `None` if there is none, or an invalid one.
     fn of(config: &HostConfig) -> Option<Self> {
-        config.section(&Self::kind()).and_then(|section| Self::decode(&section.body).ok())
+        config
+            .section(&Self::kind())
+            .and_then(|section| Self::decode(&section.body).ok())
     }
 
     /// Decodes a section that another host published, and [checks](Self::check) it.
@@ -130,14 +135,16 @@ pub trait Section: Serialize + DeserializeOwned {
     /// # Errors
     /// The bytes are not a section of this kind, or the section breaks a limit.
     fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
-        let section: Self = serde_json::from_slice(bytes).map_err(|error| SectionError::from_json(&error))?;
+        let section: Self =
+            serde_json::from_slice(bytes).map_err(|error| SectionError::from_json(&error))?;
         section.check()?;
         Ok(section)
     }
 
     /// The sections of this kind that the hosts in a view have published, with their hosts. Skips invalid ones.
     fn published(view: &View) -> impl Iterator<Item = (&MemberInfo, Self)> {
-        view.hosts().filter_map(|(host, signed)| Some((&**host, Self::of(&signed.config)?)))
+        view.hosts()
+            .filter_map(|(host, signed)| Some((&**host, Self::of(&signed.config)?)))
     }
 }
 
@@ -153,7 +160,10 @@ pub trait IntoSections {
 impl<S: Section> IntoSections for &S {
     fn into_sections(self) -> Result<Vec<host_config::Section>, SectionError> {
         self.check()?;
-        Ok(vec![host_config::Section { kind: S::kind(), body: self.encode().into() }])
+        Ok(vec![host_config::Section {
+            kind: S::kind(),
+            body: self.encode().into(),
+        }])
     }
 }
 
@@ -220,7 +230,10 @@ fn default_weight() -> u16 {
     DEFAULT_WEIGHT
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
 fn is_default_weight(weight: &u16) -> bool {
     *weight == DEFAULT_WEIGHT
 }
@@ -281,7 +294,9 @@ impl Service {
 
     /// Whether the health check fails.
     pub fn is_failing(&self) -> bool {
-        self.health.as_ref().is_some_and(|health| health.status == HealthStatus::Failing)
+        self.health
+            .as_ref()
+            .is_some_and(|health| health.status == HealthStatus::Failing)
     }
 
     /// Adds a tag.
@@ -434,15 +449,27 @@ mod tests {
     #[test]
     fn a_section_of_a_newer_host_is_accepted() {
         let host = br#"{"addresses": ["10.0.0.1"], "rack": {"row": 7}}"#;
-        assert_eq!(HostSection::decode(host), Ok(HostSection { addresses: vec![Ipv4Addr::new(10, 0, 0, 1).into()] }));
+        assert_eq!(
+            HostSection::decode(host),
+            Ok(HostSection {
+                addresses: vec![Ipv4Addr::new(10, 0, 0, 1).into()]
+            })
+        );
         let service = br#"{"services": [{"name": "web", "port": 80, "tags": ["a"], "rack": 5}], "checks": []}"#;
-        assert_eq!(ServiceSection::decode(service).unwrap().services[0].tags, ["a"]);
+        assert_eq!(
+            ServiceSection::decode(service).unwrap().services[0].tags,
+            ["a"]
+        );
         let records = br#"{"records": [
             {"name": "a.hive.", "ttl": 60, "type": "HTTPS", "data": "1 . alpn=h2"},
             {"name": "a.hive.", "ttl": 60, "type": "A", "data": "10.0.0.1", "comment": "x"}
         ]}"#;
         let records = DnsSection::decode(records).unwrap().records;
-        assert_eq!(records.len(), 1, "a record of an unknown type is skipped, not the whole section");
+        assert_eq!(
+            records.len(),
+            1,
+            "a record of an unknown type is skipped, not the whole section"
+        );
         assert_eq!(records[0].data, RecordData::A(Ipv4Addr::new(10, 0, 0, 1)));
     }
 
@@ -451,14 +478,27 @@ mod tests {
         assert_eq!(HostSection::decode(b"{}"), Ok(HostSection::default()));
         assert_eq!(DnsSection::decode(b"{}"), Ok(DnsSection::default()));
         let service = br#"{"services": [{"name": "web", "port": 80}]}"#;
-        assert_eq!(ServiceSection::decode(service).unwrap().services[0].tags, Vec::<String>::new());
+        assert_eq!(
+            ServiceSection::decode(service).unwrap().services[0].tags,
+            Vec::<String>::new()
+        );
     }
 
     #[test]
     fn bytes_that_are_not_a_section_are_rejected_with_a_short_reason() {
         let long = format!(r#"{{"services": "{}"}}"#, "x".repeat(50_000));
-        for bytes in [&b""[..], &[0xff; 9], b"{", b"[]]", b"{} {}", &[b'['; 10_000], long.as_bytes()] {
-            let Err(SectionError::Decode(reason)) = ServiceSection::decode(bytes) else { panic!("accepted {bytes:?}") };
+        for bytes in [
+            &b""[..],
+            &[0xff; 9],
+            b"{",
+            b"[]]",
+            b"{} {}",
+            &[b'['; 10_000],
+            long.as_bytes(),
+        ] {
+            let Err(SectionError::Decode(reason)) = ServiceSection::decode(bytes) else {
+                panic!("accepted {bytes:?}")
+            };
             assert!(reason.len() < 500, "{reason}");
         }
     }
@@ -471,13 +511,19 @@ mod tests {
         fn add<S: Section>(format: Format<'static>, json: &str) -> Format<'static> {
             format.with_bytes(S::KIND, S::decode(json.as_bytes()).unwrap().encode())
         }
-        let format = add::<HostSection>(Format::new("sections", 1_u8), r#"{"addresses": ["10.0.0.1", "fd00::1"]}"#);
+        let format = add::<HostSection>(
+            Format::new("sections", 1_u8),
+            r#"{"addresses": ["10.0.0.1", "fd00::1"]}"#,
+        );
         let services = r#"{"services": [{"name": "ssh", "port": 22}, {"name": "web", "port": 80, "tags": ["v2"], "weight": 3, "drained": true,
         "drain_reason": "disk", "when_all_fail": "empty", "health": {"status": "warning", "output": "slow"}}]}"#;
-        let routes =
-            r#"{"routes": [{"names": ["example.org"], "path": "/a/", "service": "web", "certificate": "site", "headers": {"X-A": "b"}}]}"#;
+        let routes = r#"{"routes": [{"names": ["example.org"], "path": "/a/", "service": "web", "certificate": "site", "headers": {"X-A": "b"}}]}"#;
         let records = r#"{"records": [{"name": "a.hive.", "ttl": 5, "type": "MX", "data": "10 mail.hive."},
         {"name": "a.hive.", "ttl": 5, "type": "TXT", "data": "\"text\""}, {"name": "a.hive.", "ttl": 5, "type": "SRV", "data": "0 1 2 b.hive."}]}"#;
-        add::<DnsSection>(add::<HttpSection>(add::<ServiceSection>(format, services), routes), records).assert_unchanged();
+        add::<DnsSection>(
+            add::<HttpSection>(add::<ServiceSection>(format, services), routes),
+            records,
+        )
+        .assert_unchanged();
     }
 }

@@ -10,7 +10,9 @@ use std::net::IpAddr;
 use thiserror::Error;
 
 use crate::dns_names::{self, DnsNameError, MAX_NAME, MAX_SERVICE_LABEL};
-use crate::{DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Service, ServiceSection};
+use crate::{
+    DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Service, ServiceSection,
+};
 
 /// Maximum number of addresses per host.
 pub const MAX_ADDRESSES: usize = 64;
@@ -45,7 +47,15 @@ pub const MAX_HEADERS_PER_HOST: usize = 1024;
 /// Maximum size of the path of an HTTP route, in bytes. nginx 1.22 confuses longer ones.
 pub const MAX_PATH: usize = 255;
 /// Response headers that decide how a response is read. A wrong one could mix up the responses of several server names.
-const FRAMING_HEADERS: [&str; 7] = ["connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"];
+const FRAMING_HEADERS: [&str; 7] = [
+    "connection",
+    "content-length",
+    "keep-alive",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+];
 /// Maximum number of response headers per HTTP route.
 pub const MAX_HEADERS: usize = 32;
 /// Maximum size of the value of a header in an HTTP route, in bytes.
@@ -61,7 +71,10 @@ pub const MAX_TXT_STRING: usize = 255;
 
 /// Why subscribers reject a section. The host has to publish a corrected one.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[expect(missing_docs, reason = "the fields of each variant are what its message quotes")]
+#[expect(
+    missing_docs,
+    reason = "the fields of each variant are what its message quotes"
+)]
 #[non_exhaustive]
 pub enum SectionError {
     /// The bytes are not a section of this kind.
@@ -69,10 +82,18 @@ pub enum SectionError {
     Decode(String),
     /// The host exceeds one of the limits above.
     #[error("{count} {what}; the maximum is {max}")]
-    TooMany { what: &'static str, count: usize, max: usize },
+    TooMany {
+        what: &'static str,
+        count: usize,
+        max: usize,
+    },
     /// The services of the host need too many bytes.
     #[error("{what} is too large: it has {size} bytes, and the maximum is {max}")]
-    TooLarge { what: &'static str, size: usize, max: usize },
+    TooLarge {
+        what: &'static str,
+        size: usize,
+        max: usize,
+    },
     /// A name breaks a rule of [`dns_names`].
     #[error(transparent)]
     Name(#[from] DnsNameError),
@@ -89,7 +110,9 @@ pub enum SectionError {
     #[error("the weight of `{name}` is {weight}; give 1 to 256")]
     InvalidWeight { name: String, weight: u16 },
     /// A server name of an HTTP route contains a character that is not ASCII.
-    #[error("the server name `{name}` has characters that are not ASCII; write it as browsers send it (IDNA): `xn--...`")]
+    #[error(
+        "the server name `{name}` has characters that are not ASCII; write it as browsers send it (IDNA): `xn--...`"
+    )]
     NotAsciiServerName { name: String },
     /// A server name of an HTTP route is not a DNS name in lower case.
     #[error("the server name `{name}` is not valid: {reason}")]
@@ -105,7 +128,9 @@ pub enum SectionError {
     )]
     InvalidEscape { path: String },
     /// The name of a certificate could name a file outside its folder.
-    #[error("the certificate `{name}` is not valid; write the name of a file without its ending: letters, digits and -._")]
+    #[error(
+        "the certificate `{name}` is not valid; write the name of a file without its ending: letters, digits and -._"
+    )]
     InvalidCertificateName { name: String },
     /// A response header of an HTTP route has an invalid name or value.
     #[error("the header `{name}` is not valid: {reason}")]
@@ -114,7 +139,9 @@ pub enum SectionError {
     #[error("the output of the health check of `{name}` must be one line of at most 200 bytes")]
     InvalidCheckOutput { name: String },
     /// A TXT record has no string, or exceeds [`MAX_TXT_STRING`] or [`MAX_TXT_DATA`].
-    #[error("the TXT record of `{name}` must have one or more strings of at most 255 bytes, and 4,096 bytes in total")]
+    #[error(
+        "the TXT record of `{name}` must have one or more strings of at most 255 bytes, and 4,096 bytes in total"
+    )]
     InvalidTxt { name: String },
     /// A time to live exceeds [`MAX_TTL`].
     #[error("ttl {ttl} is out of range; give 0 to 2147483647 seconds")]
@@ -141,21 +168,43 @@ pub fn invalid_address_reason(address: IpAddr) -> Option<&'static str> {
 
 /// Shortens the output of a check to one line that can be published.
 pub fn short_line(output: &str) -> String {
-    let mut line: String = output.chars().map(|char| if char.is_control() { ' ' } else { char }).collect();
+    let mut line: String = output
+        .chars()
+        .map(|char| if char.is_control() { ' ' } else { char })
+        .collect();
     line.truncate(line.floor_char_boundary(MAX_CHECK_OUTPUT));
     line
 }
 
-pub(crate) fn check_count(what: &'static str, count: usize, max: usize) -> Result<(), SectionError> {
-    if count > max { Err(SectionError::TooMany { what, count, max }) } else { Ok(()) }
+pub(crate) fn check_count(
+    what: &'static str,
+    count: usize,
+    max: usize,
+) -> Result<(), SectionError> {
+    if count > max {
+        Err(SectionError::TooMany { what, count, max })
+    } else {
+        Ok(())
+    }
 }
 
 pub(crate) fn check_bytes(what: &'static str, size: usize, max: usize) -> Result<(), SectionError> {
-    if size > max { Err(SectionError::TooLarge { what, size, max }) } else { Ok(()) }
+    if size > max {
+        Err(SectionError::TooLarge { what, size, max })
+    } else {
+        Ok(())
+    }
 }
 
 fn check_canonical(name: &str, form: &str) -> Result<(), SectionError> {
-    if name == form { Ok(()) } else { Err(DnsNameError::NotCanonical { name: name.to_owned() }.into()) }
+    if name == form {
+        Ok(())
+    } else {
+        Err(DnsNameError::NotCanonical {
+            name: name.to_owned(),
+        }
+        .into())
+    }
 }
 
 fn check_name(name: &str) -> Result<(), SectionError> {
@@ -163,7 +212,10 @@ fn check_name(name: &str) -> Result<(), SectionError> {
 }
 
 fn check_service_label(label: &str) -> Result<(), SectionError> {
-    check_canonical(label, dns_names::parse_label(label, MAX_SERVICE_LABEL)?.as_str())
+    check_canonical(
+        label,
+        dns_names::parse_label(label, MAX_SERVICE_LABEL)?.as_str(),
+    )
 }
 
 impl HostSection {
@@ -172,10 +224,15 @@ impl HostSection {
         let mut seen = BTreeSet::new();
         for address in &self.addresses {
             if let Some(what) = invalid_address_reason(*address) {
-                return Err(SectionError::InvalidAddress { address: *address, what });
+                return Err(SectionError::InvalidAddress {
+                    address: *address,
+                    what,
+                });
             }
             if !seen.insert(address) {
-                return Err(SectionError::DuplicateEntry { what: format!("the address `{address}`") });
+                return Err(SectionError::DuplicateEntry {
+                    what: format!("the address `{address}`"),
+                });
             }
         }
         Ok(())
@@ -185,12 +242,18 @@ impl HostSection {
 impl ServiceSection {
     pub(crate) fn check_limits(&self) -> Result<(), SectionError> {
         check_count("services", self.services.len(), MAX_SERVICES)?;
-        check_count("tags of all services", self.services.iter().map(|service| service.tags.len()).sum(), MAX_TAGS_PER_HOST)?;
+        check_count(
+            "tags of all services",
+            self.services.iter().map(|service| service.tags.len()).sum(),
+            MAX_TAGS_PER_HOST,
+        )?;
         let mut seen = BTreeSet::new();
         for service in &self.services {
             service.check_limits()?;
             if !seen.insert((&service.name, service.port)) {
-                return Err(SectionError::DuplicateEntry { what: format!("the service `{}` on port {}", service.name, service.port) });
+                return Err(SectionError::DuplicateEntry {
+                    what: format!("the service `{}` on port {}", service.name, service.port),
+                });
             }
         }
         Ok(())
@@ -202,19 +265,28 @@ impl Service {
         check_count("tags of one service", self.tags.len(), MAX_TAGS_PER_SERVICE)?;
         check_service_label(&self.name)?;
         if self.port == 0 {
-            return Err(SectionError::ZeroPort { name: self.name.clone() });
+            return Err(SectionError::ZeroPort {
+                name: self.name.clone(),
+            });
         }
         if !(1..=MAX_WEIGHT).contains(&self.weight) {
-            return Err(SectionError::InvalidWeight { name: self.name.clone(), weight: self.weight });
+            return Err(SectionError::InvalidWeight {
+                name: self.name.clone(),
+                weight: self.weight,
+            });
         }
         let output = self.health.as_ref().map_or("", |health| &health.output);
         if output.len() > MAX_CHECK_OUTPUT || output.contains(char::is_control) {
-            return Err(SectionError::InvalidCheckOutput { name: self.name.clone() });
+            return Err(SectionError::InvalidCheckOutput {
+                name: self.name.clone(),
+            });
         }
         for (number, tag) in self.tags.iter().enumerate() {
             check_service_label(tag)?;
             if self.tags[..number].contains(tag) {
-                return Err(SectionError::DuplicateEntry { what: format!("the tag `{tag}` of `{}`", self.name) });
+                return Err(SectionError::DuplicateEntry {
+                    what: format!("the tag `{tag}` of `{}`", self.name),
+                });
             }
         }
         Ok(())
@@ -224,15 +296,29 @@ impl Service {
 impl HttpSection {
     pub(crate) fn check_limits(&self) -> Result<(), SectionError> {
         check_count("HTTP routes", self.routes.len(), MAX_ROUTES)?;
-        check_count("server names of all routes", self.routes.iter().map(|route| route.names.len()).sum(), MAX_SERVER_NAMES_PER_HOST)?;
-        let headers = self.routes.iter().map(|route| route.names.len() * route.headers.len()).sum();
-        check_count("headers of all routes, for each of their server names,", headers, MAX_HEADERS_PER_HOST)?;
+        check_count(
+            "server names of all routes",
+            self.routes.iter().map(|route| route.names.len()).sum(),
+            MAX_SERVER_NAMES_PER_HOST,
+        )?;
+        let headers = self
+            .routes
+            .iter()
+            .map(|route| route.names.len() * route.headers.len())
+            .sum();
+        check_count(
+            "headers of all routes, for each of their server names,",
+            headers,
+            MAX_HEADERS_PER_HOST,
+        )?;
         let mut seen = BTreeSet::new();
         for route in &self.routes {
             route.check_limits()?;
             for name in &route.names {
                 if !seen.insert((name, &route.path)) {
-                    return Err(SectionError::DuplicateEntry { what: format!("the route `{name}{}`", route.path) });
+                    return Err(SectionError::DuplicateEntry {
+                        what: format!("the route `{name}{}`", route.path),
+                    });
                 }
             }
         }
@@ -246,31 +332,53 @@ impl HttpRoute {
     /// # Errors
     /// The first limit or rule that the route breaks.
     pub fn check_limits(&self) -> Result<(), SectionError> {
-        check_count("server names of one route", self.names.len(), MAX_SERVER_NAMES)?;
-        self.names.iter().try_for_each(|name| check_server_name(name))?;
-        let is_path_character = |char: char| char.is_ascii_alphanumeric() || "-._~%!&'()*+,=:@/".contains(char);
+        check_count(
+            "server names of one route",
+            self.names.len(),
+            MAX_SERVER_NAMES,
+        )?;
+        self.names
+            .iter()
+            .try_for_each(|name| check_server_name(name))?;
+        let is_path_character =
+            |char: char| char.is_ascii_alphanumeric() || "-._~%!&'()*+,=:@/".contains(char);
         let is_normal = self.path.starts_with('/') && is_normal_path(&self.path);
         if self.path.len() > MAX_PATH || !is_normal || !self.path.chars().all(is_path_character) {
-            return Err(SectionError::InvalidPath { path: short(&self.path) });
+            return Err(SectionError::InvalidPath {
+                path: short(&self.path),
+            });
         }
         if self.decoded_path().is_none() {
-            return Err(SectionError::InvalidEscape { path: short(&self.path) });
+            return Err(SectionError::InvalidEscape {
+                path: short(&self.path),
+            });
         }
         check_service_label(&self.service)?;
         if let Some(name) = &self.certificate {
             let is_valid = |char: char| char.is_ascii_alphanumeric() || "-._".contains(char);
-            if name.is_empty() || name.len() > MAX_NAME || name.starts_with('.') || !name.chars().all(is_valid) {
+            if name.is_empty()
+                || name.len() > MAX_NAME
+                || name.starts_with('.')
+                || !name.chars().all(is_valid)
+            {
                 return Err(SectionError::InvalidCertificateName { name: short(name) });
             }
         }
         check_count("headers of one route", self.headers.len(), MAX_HEADERS)?;
         for (name, value) in &self.headers {
-            let is_name =
-                !name.is_empty() && name.len() <= MAX_NAME && name.chars().all(|char| char.is_ascii_alphanumeric() || char == '-');
-            let is_value_character = |char: char| (char == ' ' || char.is_ascii_graphic()) && !"\\$".contains(char);
+            let is_name = !name.is_empty()
+                && name.len() <= MAX_NAME
+                && name
+                    .chars()
+                    .all(|char| char.is_ascii_alphanumeric() || char == '-');
+            let is_value_character =
+                |char: char| (char == ' ' || char.is_ascii_graphic()) && !"\\$".contains(char);
             let reason = if !is_name {
                 "its name may only have letters, digits and `-`"
-            } else if FRAMING_HEADERS.iter().any(|framing| name.eq_ignore_ascii_case(framing)) {
+            } else if FRAMING_HEADERS
+                .iter()
+                .any(|framing| name.eq_ignore_ascii_case(framing))
+            {
                 "it says how to read the response, so only the proxy can set it"
             } else if value.len() > MAX_HTTP_TEXT {
                 "its value is longer than 1,024 characters"
@@ -279,7 +387,10 @@ impl HttpRoute {
             } else {
                 continue;
             };
-            return Err(SectionError::InvalidHeader { name: short(name), reason });
+            return Err(SectionError::InvalidHeader {
+                name: short(name),
+                reason,
+            });
         }
         Ok(())
     }
@@ -297,14 +408,18 @@ impl HttpRoute {
             bytes.extend_from_slice(part.get(2..)?.as_bytes());
         }
         let decoded = String::from_utf8(bytes).ok()?;
-        (is_normal_path(&decoded) && !decoded.contains(|char: char| char.is_control() || "\"\\$".contains(char)))
-            .then_some(Cow::Owned(decoded))
+        (is_normal_path(&decoded)
+            && !decoded.contains(|char: char| char.is_control() || "\"\\$".contains(char)))
+        .then_some(Cow::Owned(decoded))
     }
 }
 
 /// Whether proxies compare a path as it is written. They remove `.`, `..` and repeated slashes.
 fn is_normal_path(path: &str) -> bool {
-    !path.contains("//") && path.split('/').all(|segment| !matches!(segment, "." | ".."))
+    !path.contains("//")
+        && path
+            .split('/')
+            .all(|segment| !matches!(segment, "." | ".."))
 }
 
 /// The beginning of a text, for an error.
@@ -320,14 +435,19 @@ fn check_server_name(name: &str) -> Result<(), SectionError> {
     let below = name.strip_prefix("*.").unwrap_or(name);
     let reason = match dns_names::parse_absolute(below) {
         Err(error) => error.to_string(),
-        Ok(canonical) if canonical.strip_suffix('.') != Some(below) => "write it in lower case, without the final dot".to_owned(),
+        Ok(canonical) if canonical.strip_suffix('.') != Some(below) => {
+            "write it in lower case, without the final dot".to_owned()
+        }
         // `.invalid` never exists (RFC 6761), and the role `nginx` uses a name there itself.
         Ok(canonical) if canonical.ends_with(".invalid.") || canonical == "invalid." => {
             "names that end in `invalid` are reserved (RFC 6761)".to_owned()
         }
         Ok(_) => return Ok(()),
     };
-    Err(SectionError::InvalidServerName { name: short(name), reason })
+    Err(SectionError::InvalidServerName {
+        name: short(name),
+        reason,
+    })
 }
 
 impl DnsSection {
@@ -347,13 +467,29 @@ impl DnsRecord {
             RecordData::A(_) | RecordData::Aaaa(_) => Ok(()),
             RecordData::Cname(target) | RecordData::Ptr(target) => check_name(target),
             // The target `.` means that the service does not exist, or that the domain accepts no mail (RFC 2782, RFC 7505).
-            RecordData::Srv { target, .. } | RecordData::Mx { exchange: target, .. } if target == "." => Ok(()),
-            RecordData::Srv { port: 0, .. } => Err(SectionError::ZeroPort { name: self.name.clone() }),
-            RecordData::Srv { target, .. } | RecordData::Mx { exchange: target, .. } => check_name(target),
+            RecordData::Srv { target, .. }
+            | RecordData::Mx {
+                exchange: target, ..
+            } if target == "." => Ok(()),
+            RecordData::Srv { port: 0, .. } => Err(SectionError::ZeroPort {
+                name: self.name.clone(),
+            }),
+            RecordData::Srv { target, .. }
+            | RecordData::Mx {
+                exchange: target, ..
+            } => check_name(target),
             RecordData::Txt(strings) => {
                 let length: usize = strings.iter().map(|string| string.len() + 1).sum();
-                let fits = !strings.is_empty() && length <= MAX_TXT_DATA && strings.iter().all(|string| string.len() <= MAX_TXT_STRING);
-                if fits { Ok(()) } else { Err(SectionError::InvalidTxt { name: self.name.clone() }) }
+                let fits = !strings.is_empty()
+                    && length <= MAX_TXT_DATA
+                    && strings.iter().all(|string| string.len() <= MAX_TXT_STRING);
+                if fits {
+                    Ok(())
+                } else {
+                    Err(SectionError::InvalidTxt {
+                        name: self.name.clone(),
+                    })
+                }
             }
         }
     }
@@ -367,126 +503,393 @@ mod tests {
     use crate::{Health, HealthStatus, Section};
 
     fn decode_error<S: Section>(section: &S) -> SectionError {
-        S::decode(&section.encode()).err().expect("the section breaks a rule")
+        S::decode(&section.encode())
+            .err()
+            .expect("the section breaks a rule")
     }
 
     fn service(name: &str, port: u16, tags: &[&str]) -> Service {
-        Service { tags: tags.iter().map(|&tag| tag.to_owned()).collect(), ..Service::new(name, port) }
+        Service {
+            tags: tags.iter().map(|&tag| tag.to_owned()).collect(),
+            ..Service::new(name, port)
+        }
     }
 
     fn addresses(count: usize) -> HostSection {
-        HostSection { addresses: (1..=count as u32).map(|number| Ipv4Addr::from_bits(0x0a00_0000 + number).into()).collect() }
+        HostSection {
+            addresses: (1..=count as u32)
+                .map(|number| Ipv4Addr::from_bits(0x0a00_0000 + number).into())
+                .collect(),
+        }
     }
 
     fn tagged(services: usize, tags: usize) -> ServiceSection {
         let tags: Vec<String> = (0..tags).map(|number| format!("t{number}")).collect();
-        ServiceSection { services: (1..=services as u16).map(|port| Service { tags: tags.clone(), ..Service::new("web", port) }).collect() }
+        ServiceSection {
+            services: (1..=services as u16)
+                .map(|port| Service {
+                    tags: tags.clone(),
+                    ..Service::new("web", port)
+                })
+                .collect(),
+        }
     }
 
     #[test]
     fn a_section_above_a_limit_is_rejected() {
         assert!(HostSection::decode(&addresses(MAX_ADDRESSES).encode()).is_ok());
-        assert!(matches!(decode_error(&addresses(MAX_ADDRESSES + 1)), SectionError::TooMany { max: MAX_ADDRESSES, .. }));
-        for (services, tags) in
-            [(MAX_SERVICES, MAX_TAGS_PER_HOST / MAX_SERVICES), (MAX_TAGS_PER_HOST / MAX_TAGS_PER_SERVICE, MAX_TAGS_PER_SERVICE)]
-        {
+        assert!(matches!(
+            decode_error(&addresses(MAX_ADDRESSES + 1)),
+            SectionError::TooMany {
+                max: MAX_ADDRESSES,
+                ..
+            }
+        ));
+        for (services, tags) in [
+            (MAX_SERVICES, MAX_TAGS_PER_HOST / MAX_SERVICES),
+            (
+                MAX_TAGS_PER_HOST / MAX_TAGS_PER_SERVICE,
+                MAX_TAGS_PER_SERVICE,
+            ),
+        ] {
             assert!(ServiceSection::decode(&tagged(services, tags).encode()).is_ok());
-            assert!(matches!(decode_error(&tagged(services + 1, tags)), SectionError::TooMany { .. }));
+            assert!(matches!(
+                decode_error(&tagged(services + 1, tags)),
+                SectionError::TooMany { .. }
+            ));
         }
-        assert!(matches!(decode_error(&tagged(1, MAX_TAGS_PER_SERVICE + 1)), SectionError::TooMany { max: MAX_TAGS_PER_SERVICE, .. }));
-        let record = |number| DnsRecord { name: format!("r{number}.hive."), ttl: 60, data: RecordData::A(Ipv4Addr::LOCALHOST) };
-        let records = |count| DnsSection { records: (0..count).map(record).collect() };
+        assert!(matches!(
+            decode_error(&tagged(1, MAX_TAGS_PER_SERVICE + 1)),
+            SectionError::TooMany {
+                max: MAX_TAGS_PER_SERVICE,
+                ..
+            }
+        ));
+        let record = |number| DnsRecord {
+            name: format!("r{number}.hive."),
+            ttl: 60,
+            data: RecordData::A(Ipv4Addr::LOCALHOST),
+        };
+        let records = |count| DnsSection {
+            records: (0..count).map(record).collect(),
+        };
         assert!(DnsSection::decode(&records(MAX_RECORDS).encode()).is_ok());
-        assert!(matches!(decode_error(&records(MAX_RECORDS + 1)), SectionError::TooMany { max: MAX_RECORDS, .. }));
+        assert!(matches!(
+            decode_error(&records(MAX_RECORDS + 1)),
+            SectionError::TooMany {
+                max: MAX_RECORDS,
+                ..
+            }
+        ));
     }
 
     #[test]
     fn invalid_names_are_rejected() {
         let long = "x".repeat(MAX_SERVICE_LABEL + 1);
-        for bad in ["", "Web", "we b", "web.x", "w\u{e4}b", "_web", "-web", "\u{1b}[2J", "web\nERROR", &long] {
-            assert!(matches!(decode_error(&ServiceSection { services: vec![service(bad, 80, &[])] }), SectionError::Name(_)), "{bad:?}");
+        for bad in [
+            "",
+            "Web",
+            "we b",
+            "web.x",
+            "w\u{e4}b",
+            "_web",
+            "-web",
+            "\u{1b}[2J",
+            "web\nERROR",
+            &long,
+        ] {
             assert!(
-                matches!(decode_error(&ServiceSection { services: vec![service("web", 80, &[bad])] }), SectionError::Name(_)),
+                matches!(
+                    decode_error(&ServiceSection {
+                        services: vec![service(bad, 80, &[])]
+                    }),
+                    SectionError::Name(_)
+                ),
+                "{bad:?}"
+            );
+            assert!(
+                matches!(
+                    decode_error(&ServiceSection {
+                        services: vec![service("web", 80, &[bad])]
+                    }),
+                    SectionError::Name(_)
+                ),
                 "{bad:?}"
             );
         }
-        let record = |name: &str, data| DnsSection { records: vec![DnsRecord { name: name.to_owned(), ttl: 60, data }] };
-        for bad in ["", ".", "a.hive", "A.hive.", "*.hive.", "a..hive.", "a\u{1b}.hive.", &format!("{long}x.hive.")] {
-            assert!(matches!(decode_error(&record(bad, RecordData::A(Ipv4Addr::LOCALHOST))), SectionError::Name(_)), "{bad:?}");
-            assert!(matches!(decode_error(&record("a.hive.", RecordData::Cname(bad.to_owned()))), SectionError::Name(_)), "{bad:?}");
+        let record = |name: &str, data| DnsSection {
+            records: vec![DnsRecord {
+                name: name.to_owned(),
+                ttl: 60,
+                data,
+            }],
+        };
+        for bad in [
+            "",
+            ".",
+            "a.hive",
+            "A.hive.",
+            "*.hive.",
+            "a..hive.",
+            "a\u{1b}.hive.",
+            &format!("{long}x.hive."),
+        ] {
+            assert!(
+                matches!(
+                    decode_error(&record(bad, RecordData::A(Ipv4Addr::LOCALHOST))),
+                    SectionError::Name(_)
+                ),
+                "{bad:?}"
+            );
+            assert!(
+                matches!(
+                    decode_error(&record("a.hive.", RecordData::Cname(bad.to_owned()))),
+                    SectionError::Name(_)
+                ),
+                "{bad:?}"
+            );
         }
     }
 
     #[test]
     fn an_http_route_cannot_inject_text_into_the_configuration_of_a_proxy() {
         let valid = HttpRoute {
-            names: vec!["www.example.org".into(), "*.example.org".into(), "xn--bcher-kva.example".into()],
+            names: vec![
+                "www.example.org".into(),
+                "*.example.org".into(),
+                "xn--bcher-kva.example".into(),
+            ],
             path: "/shop/%7Ea".into(),
             service: "web".into(),
             certificate: Some("example.org".into()),
             headers: [("X-Frame-Options".into(), "DENY; 'a' (b)".into())].into(),
         };
-        let section = |route: &HttpRoute| HttpSection { routes: vec![route.clone()] };
-        assert_eq!(HttpSection::decode(&section(&valid).encode()), Ok(section(&valid)));
+        let section = |route: &HttpRoute| HttpSection {
+            routes: vec![route.clone()],
+        };
+        assert_eq!(
+            HttpSection::decode(&section(&valid).encode()),
+            Ok(section(&valid))
+        );
         let long = "x".repeat(MAX_HTTP_TEXT + 1);
-        let bad = ["a b", "a;b", "a\nb", "a{", "a\"", "a\\b", "$host", "../a", "", &long, "a#b", "\u{1b}"];
+        let bad = [
+            "a b", "a;b", "a\nb", "a{", "a\"", "a\\b", "$host", "../a", "", &long, "a#b", "\u{1b}",
+        ];
         for bad in bad.map(str::to_owned) {
             let routes = [
-                HttpRoute { names: vec![bad.clone()], ..valid.clone() },
-                HttpRoute { path: format!("/{bad}/").replace("//", "/ "), ..valid.clone() },
-                HttpRoute { service: bad.clone(), ..valid.clone() },
-                HttpRoute { certificate: Some(bad.clone()), ..valid.clone() },
-                HttpRoute { headers: [(bad.clone(), "x".into())].into(), ..valid.clone() },
+                HttpRoute {
+                    names: vec![bad.clone()],
+                    ..valid.clone()
+                },
+                HttpRoute {
+                    path: format!("/{bad}/").replace("//", "/ "),
+                    ..valid.clone()
+                },
+                HttpRoute {
+                    service: bad.clone(),
+                    ..valid.clone()
+                },
+                HttpRoute {
+                    certificate: Some(bad.clone()),
+                    ..valid.clone()
+                },
+                HttpRoute {
+                    headers: [(bad.clone(), "x".into())].into(),
+                    ..valid.clone()
+                },
             ];
             for route in &routes {
-                assert!(HttpSection::decode(&section(route).encode()).is_err(), "{route:?}");
+                assert!(
+                    HttpSection::decode(&section(route).encode()).is_err(),
+                    "{route:?}"
+                );
             }
         }
         for bad in ["a\nb", "$host", "\\", "\u{e4}", &long] {
-            let route = HttpRoute { headers: [("X-A".into(), bad.into())].into(), ..valid.clone() };
-            assert!(matches!(decode_error(&section(&route)), SectionError::InvalidHeader { .. }), "{bad:?}");
+            let route = HttpRoute {
+                headers: [("X-A".into(), bad.into())].into(),
+                ..valid.clone()
+            };
+            assert!(
+                matches!(
+                    decode_error(&section(&route)),
+                    SectionError::InvalidHeader { .. }
+                ),
+                "{bad:?}"
+            );
         }
-        let framing = HttpRoute { headers: [("Transfer-Encoding".into(), "chunked".into())].into(), ..valid.clone() };
-        assert!(matches!(decode_error(&section(&framing)), SectionError::InvalidHeader { .. }));
-        let quoted = HttpRoute { headers: [("Alt-Svc".into(), "h3=\":443\"".into())].into(), ..valid.clone() };
+        let framing = HttpRoute {
+            headers: [("Transfer-Encoding".into(), "chunked".into())].into(),
+            ..valid.clone()
+        };
+        assert!(matches!(
+            decode_error(&section(&framing)),
+            SectionError::InvalidHeader { .. }
+        ));
+        let quoted = HttpRoute {
+            headers: [("Alt-Svc".into(), "h3=\":443\"".into())].into(),
+            ..valid.clone()
+        };
         assert!(HttpSection::decode(&section(&quoted).encode()).is_ok());
-        for path in ["/%22", "/%0a", "/%24a", "/%2e%2e/", "/%zz", "/%+f", "/%", "/%ff"] {
-            let route = HttpRoute { path: path.into(), ..valid.clone() };
-            assert!(matches!(decode_error(&section(&route)), SectionError::InvalidEscape { .. }), "{path}");
+        for path in [
+            "/%22", "/%0a", "/%24a", "/%2e%2e/", "/%zz", "/%+f", "/%", "/%ff",
+        ] {
+            let route = HttpRoute {
+                path: path.into(),
+                ..valid.clone()
+            };
+            assert!(
+                matches!(
+                    decode_error(&section(&route)),
+                    SectionError::InvalidEscape { .. }
+                ),
+                "{path}"
+            );
         }
-        let names = |from: usize| (from..from + MAX_SERVER_NAMES).map(|number| format!("n{number}.org")).collect();
-        let routes = (0..9).map(|at| HttpRoute { names: names(at * MAX_SERVER_NAMES), ..valid.clone() }).collect();
-        assert!(matches!(decode_error(&HttpSection { routes }), SectionError::TooMany { max: MAX_SERVER_NAMES_PER_HOST, .. }));
-        for name in ["a.invalid", "B\u{fc}cher.example", "WWW.example.org", "www.example.org.", "*", "*.*.a", "a.*.b"] {
-            let route = HttpRoute { names: vec![name.into()], ..valid.clone() };
-            assert!(decode_error(&section(&route)).to_string().contains(name), "{name}");
+        let names = |from: usize| {
+            (from..from + MAX_SERVER_NAMES)
+                .map(|number| format!("n{number}.org"))
+                .collect()
+        };
+        let routes = (0..9)
+            .map(|at| HttpRoute {
+                names: names(at * MAX_SERVER_NAMES),
+                ..valid.clone()
+            })
+            .collect();
+        assert!(matches!(
+            decode_error(&HttpSection { routes }),
+            SectionError::TooMany {
+                max: MAX_SERVER_NAMES_PER_HOST,
+                ..
+            }
+        ));
+        for name in [
+            "a.invalid",
+            "B\u{fc}cher.example",
+            "WWW.example.org",
+            "www.example.org.",
+            "*",
+            "*.*.a",
+            "a.*.b",
+        ] {
+            let route = HttpRoute {
+                names: vec![name.into()],
+                ..valid.clone()
+            };
+            assert!(
+                decode_error(&section(&route)).to_string().contains(name),
+                "{name}"
+            );
         }
-        assert!(matches!(decode_error(&HttpSection { routes: vec![valid.clone(), valid] }), SectionError::DuplicateEntry { .. }));
+        assert!(matches!(
+            decode_error(&HttpSection {
+                routes: vec![valid.clone(), valid]
+            }),
+            SectionError::DuplicateEntry { .. }
+        ));
     }
 
     #[test]
     fn invalid_values_are_rejected() {
-        let host = |address: &str| HostSection { addresses: vec![address.parse().expect("an address")] };
-        for bad in ["0.0.0.0", "::", "224.0.0.1", "255.255.255.255", "::ffff:10.0.0.1"] {
-            assert!(matches!(decode_error(&host(bad)), SectionError::InvalidAddress { .. }), "{bad}");
+        let host = |address: &str| HostSection {
+            addresses: vec![address.parse().expect("an address")],
+        };
+        for bad in [
+            "0.0.0.0",
+            "::",
+            "224.0.0.1",
+            "255.255.255.255",
+            "::ffff:10.0.0.1",
+        ] {
+            assert!(
+                matches!(
+                    decode_error(&host(bad)),
+                    SectionError::InvalidAddress { .. }
+                ),
+                "{bad}"
+            );
         }
-        let twice = HostSection { addresses: vec![Ipv4Addr::LOCALHOST.into(); 2] };
-        assert!(matches!(decode_error(&twice), SectionError::DuplicateEntry { .. }));
-        for bad in [vec![service("web", 80, &[]), service("web", 80, &["a"])], vec![service("web", 80, &["a", "a"])]] {
-            assert!(matches!(decode_error(&ServiceSection { services: bad }), SectionError::DuplicateEntry { .. }));
+        let twice = HostSection {
+            addresses: vec![Ipv4Addr::LOCALHOST.into(); 2],
+        };
+        assert!(matches!(
+            decode_error(&twice),
+            SectionError::DuplicateEntry { .. }
+        ));
+        for bad in [
+            vec![service("web", 80, &[]), service("web", 80, &["a"])],
+            vec![service("web", 80, &["a", "a"])],
+        ] {
+            assert!(matches!(
+                decode_error(&ServiceSection { services: bad }),
+                SectionError::DuplicateEntry { .. }
+            ));
         }
-        assert!(matches!(decode_error(&ServiceSection { services: vec![service("web", 0, &[])] }), SectionError::ZeroPort { .. }));
-        for output in ["x".repeat(MAX_CHECK_OUTPUT + 1), "two\nlines".to_owned(), "\u{1b}[2J".to_owned()] {
-            let bad = Service { health: Some(Health { status: HealthStatus::Failing, output }), ..Service::new("web", 80) };
-            assert!(matches!(decode_error(&ServiceSection { services: vec![bad] }), SectionError::InvalidCheckOutput { .. }));
+        assert!(matches!(
+            decode_error(&ServiceSection {
+                services: vec![service("web", 0, &[])]
+            }),
+            SectionError::ZeroPort { .. }
+        ));
+        for output in [
+            "x".repeat(MAX_CHECK_OUTPUT + 1),
+            "two\nlines".to_owned(),
+            "\u{1b}[2J".to_owned(),
+        ] {
+            let bad = Service {
+                health: Some(Health {
+                    status: HealthStatus::Failing,
+                    output,
+                }),
+                ..Service::new("web", 80)
+            };
+            assert!(matches!(
+                decode_error(&ServiceSection {
+                    services: vec![bad]
+                }),
+                SectionError::InvalidCheckOutput { .. }
+            ));
         }
-        let record = |ttl, data| DnsSection { records: vec![DnsRecord { name: "a.hive.".to_owned(), ttl, data }] };
-        assert!(matches!(decode_error(&record(MAX_TTL + 1, RecordData::A(Ipv4Addr::LOCALHOST))), SectionError::TtlTooLong { .. }));
-        for bad in [vec![], vec![vec![b'x'; MAX_TXT_STRING + 1]], vec![vec![b'x'; MAX_TXT_STRING]; MAX_TXT_DATA / MAX_TXT_STRING + 1]] {
-            assert!(matches!(decode_error(&record(60, RecordData::Txt(bad))), SectionError::InvalidTxt { .. }));
+        let record = |ttl, data| DnsSection {
+            records: vec![DnsRecord {
+                name: "a.hive.".to_owned(),
+                ttl,
+                data,
+            }],
+        };
+        assert!(matches!(
+            decode_error(&record(MAX_TTL + 1, RecordData::A(Ipv4Addr::LOCALHOST))),
+            SectionError::TtlTooLong { .. }
+        ));
+        for bad in [
+            vec![],
+            vec![vec![b'x'; MAX_TXT_STRING + 1]],
+            vec![vec![b'x'; MAX_TXT_STRING]; MAX_TXT_DATA / MAX_TXT_STRING + 1],
+        ] {
+            assert!(matches!(
+                decode_error(&record(60, RecordData::Txt(bad))),
+                SectionError::InvalidTxt { .. }
+            ));
         }
-        let srv = |port, target: &str| record(60, RecordData::Srv { priority: 0, weight: 0, port, target: target.to_owned() });
-        assert!(matches!(decode_error(&srv(0, "a.hive.")), SectionError::ZeroPort { .. }));
-        assert!(DnsSection::decode(&srv(0, ".").encode()).is_ok(), "port 0 is valid if the service does not exist (RFC 2782)");
+        let srv = |port, target: &str| {
+            record(
+                60,
+                RecordData::Srv {
+                    priority: 0,
+                    weight: 0,
+                    port,
+                    target: target.to_owned(),
+                },
+            )
+        };
+        assert!(matches!(
+            decode_error(&srv(0, "a.hive.")),
+            SectionError::ZeroPort { .. }
+        ));
+        assert!(
+            DnsSection::decode(&srv(0, ".").encode()).is_ok(),
+            "port 0 is valid if the service does not exist (RFC 2782)"
+        );
     }
 }

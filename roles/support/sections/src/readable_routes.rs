@@ -17,7 +17,12 @@ pub fn readable_routes(section: &[u8]) -> HttpSection {
     let mut seen = BTreeSet::new();
     for entry in section["routes"].as_array().into_iter().flatten() {
         let path = entry["path"].as_str().unwrap_or("/");
-        for name in entry["names"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        for name in entry["names"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+        {
             let route = |service: &str| HttpRoute {
                 names: vec![name.to_owned()],
                 path: path.to_owned(),
@@ -26,8 +31,15 @@ pub fn readable_routes(section: &[u8]) -> HttpSection {
                 headers: BTreeMap::new(),
             };
             if seen.insert((name, path)) {
-                let services = entry["service"].as_str().into_iter().chain([UNKNOWN_SERVICE]);
-                routes.extend(services.map(route).find(|route| route.check_limits().is_ok()));
+                let services = entry["service"]
+                    .as_str()
+                    .into_iter()
+                    .chain([UNKNOWN_SERVICE]);
+                routes.extend(
+                    services
+                        .map(route)
+                        .find(|route| route.check_limits().is_ok()),
+                );
             }
         }
     }

@@ -23,18 +23,35 @@ pub(crate) struct EncodedRecord {
 impl From<DnsRecord> for EncodedRecord {
     fn from(record: DnsRecord) -> Self {
         let (record_type, data) = (record.data.type_name().to_owned(), record.data.to_string());
-        EncodedRecord { name: record.name, ttl: record.ttl, record_type, data }
+        EncodedRecord {
+            name: record.name,
+            ttl: record.ttl,
+            record_type,
+            data,
+        }
     }
 }
 
 /// Deserializes a list of records. Skips types that this version does not know, so that a newer host can publish them.
-pub(crate) fn known_records<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<DnsRecord>, D::Error> {
+pub(crate) fn known_records<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<DnsRecord>, D::Error> {
     let mut records = Vec::new();
-    for EncodedRecord { name, ttl, record_type, data } in Vec::deserialize(deserializer)? {
+    for EncodedRecord {
+        name,
+        ttl,
+        record_type,
+        data,
+    } in Vec::deserialize(deserializer)?
+    {
         match parse(&record_type, &data) {
             Parsed::Data(data) => records.push(DnsRecord { name, ttl, data }),
             Parsed::UnknownType => {}
-            Parsed::Invalid => return Err(D::Error::custom(format_args!("invalid data of a record of type {record_type}"))),
+            Parsed::Invalid => {
+                return Err(D::Error::custom(format_args!(
+                    "invalid data of a record of type {record_type}"
+                )));
+            }
         }
     }
     Ok(records)
@@ -65,12 +82,20 @@ fn parse_srv(data: &str) -> Option<RecordData> {
     let mut number = || parts.next()?.parse().ok();
     let (priority, weight, port) = (number()?, number()?, number()?);
     let target = parts.next()?.to_owned();
-    parts.next().is_none().then_some(RecordData::Srv { priority, weight, port, target })
+    parts.next().is_none().then_some(RecordData::Srv {
+        priority,
+        weight,
+        port,
+        target,
+    })
 }
 
 fn parse_mx(data: &str) -> Option<RecordData> {
     let (preference, exchange) = data.split_once(' ')?;
-    Some(RecordData::Mx { preference: preference.parse().ok()?, exchange: exchange.to_owned() })
+    Some(RecordData::Mx {
+        preference: preference.parse().ok()?,
+        exchange: exchange.to_owned(),
+    })
 }
 
 /// Parses quoted strings that are separated by spaces.
@@ -112,8 +137,16 @@ impl fmt::Display for RecordData {
             RecordData::A(address) => write!(f, "{address}"),
             RecordData::Aaaa(address) => write!(f, "{address}"),
             RecordData::Cname(target) | RecordData::Ptr(target) => f.write_str(target),
-            RecordData::Srv { priority, weight, port, target } => write!(f, "{priority} {weight} {port} {target}"),
-            RecordData::Mx { preference, exchange } => write!(f, "{preference} {exchange}"),
+            RecordData::Srv {
+                priority,
+                weight,
+                port,
+                target,
+            } => write!(f, "{priority} {weight} {port} {target}"),
+            RecordData::Mx {
+                preference,
+                exchange,
+            } => write!(f, "{preference} {exchange}"),
             RecordData::Txt(strings) => {
                 for (number, string) in strings.iter().enumerate() {
                     f.write_str(if number == 0 { "" } else { " " })?;
@@ -135,7 +168,10 @@ fn write_quoted(string: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 other => f.write_char(other)?,
             }
         }
-        chunk.invalid().iter().try_for_each(|byte| write!(f, "\\{byte:03}"))?;
+        chunk
+            .invalid()
+            .iter()
+            .try_for_each(|byte| write!(f, "\\{byte:03}"))?;
     }
     f.write_char('"')
 }
@@ -146,20 +182,42 @@ mod tests {
     use crate::{DnsSection, Section as _};
 
     fn record(data: RecordData) -> DnsRecord {
-        DnsRecord { name: "a.hive.".to_owned(), ttl: 60, data }
+        DnsRecord {
+            name: "a.hive.".to_owned(),
+            ttl: 60,
+            data,
+        }
     }
 
     #[test]
     fn every_record_survives_encoding() {
-        let strings = [&b"v=spf1 -all"[..], b"", b"a\"b\\c \x00\x1b\x7f", "\u{e4}".as_bytes(), b"\xff\xc3", b"\\255"];
+        let strings = [
+            &b"v=spf1 -all"[..],
+            b"",
+            b"a\"b\\c \x00\x1b\x7f",
+            "\u{e4}".as_bytes(),
+            b"\xff\xc3",
+            b"\\255",
+        ];
         let records = vec![
             record(RecordData::A("10.0.0.1".parse().unwrap())),
             record(RecordData::Aaaa("fd00::1".parse().unwrap())),
             record(RecordData::Cname("b.hive.".to_owned())),
             record(RecordData::Ptr("b.hive.".to_owned())),
-            record(RecordData::Srv { priority: 1, weight: 2, port: 3, target: "b.hive.".to_owned() }),
-            record(RecordData::Mx { preference: 10, exchange: "b.hive.".to_owned() }),
-            record(RecordData::Mx { preference: 0, exchange: ".".to_owned() }),
+            record(RecordData::Srv {
+                priority: 1,
+                weight: 2,
+                port: 3,
+                target: "b.hive.".to_owned(),
+            }),
+            record(RecordData::Mx {
+                preference: 10,
+                exchange: "b.hive.".to_owned(),
+            }),
+            record(RecordData::Mx {
+                preference: 0,
+                exchange: ".".to_owned(),
+            }),
             record(RecordData::Txt(strings.map(<[u8]>::to_vec).to_vec())),
         ];
         let section = DnsSection { records };
@@ -168,9 +226,14 @@ mod tests {
 
     #[test]
     fn a_record_is_readable_as_json() {
-        let section = DnsSection { records: vec![record(RecordData::Txt(vec![b"\xc3\xa4\xff".to_vec()]))] };
+        let section = DnsSection {
+            records: vec![record(RecordData::Txt(vec![b"\xc3\xa4\xff".to_vec()]))],
+        };
         let json: serde_json::Value = serde_json::from_slice(&section.encode()).unwrap();
-        assert_eq!(json, serde_json::json!({ "records": [{ "name": "a.hive.", "ttl": 60, "type": "TXT", "data": "\"\u{e4}\\255\"" }] }));
+        assert_eq!(
+            json,
+            serde_json::json!({ "records": [{ "name": "a.hive.", "ttl": 60, "type": "TXT", "data": "\"\u{e4}\\255\"" }] })
+        );
     }
 
     #[test]
@@ -187,7 +250,10 @@ mod tests {
             ("TXT", "\"\\999\""),
         ] {
             let section = serde_json::json!({ "records": [{ "name": "a.hive.", "ttl": 60, "type": record_type, "data": data }] });
-            assert!(DnsSection::decode(section.to_string().as_bytes()).is_err(), "{record_type} {data}");
+            assert!(
+                DnsSection::decode(section.to_string().as_bytes()).is_err(),
+                "{record_type} {data}"
+            );
         }
     }
 }

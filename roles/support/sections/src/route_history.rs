@@ -31,7 +31,10 @@ impl Moment {
     #[must_use]
     pub fn completed(self, now: Moment) -> Moment {
         let known = |own, current| if own == Self::UNKNOWN { current } else { own };
-        Moment { index: known(self.index, now.index), time: known(self.time, now.time) }
+        Moment {
+            index: known(self.index, now.index),
+            time: known(self.time, now.time),
+        }
     }
 }
 
@@ -66,12 +69,16 @@ pub struct FormerRoute {
 impl FormerRoute {
     /// Whether a route has the same path, service and certificate.
     pub fn is_like(&self, route: &HttpRoute) -> bool {
-        self.service == route.service && self.certificate == route.certificate && self.path == path_of(route)
+        self.service == route.service
+            && self.certificate == route.certificate
+            && self.path == path_of(route)
     }
 }
 
 fn path_of(route: &HttpRoute) -> String {
-    route.decoded_path().map_or_else(|| route.path.clone(), Into::into)
+    route
+        .decoded_path()
+        .map_or_else(|| route.path.clone(), Into::into)
 }
 
 fn by_name(section: &HttpSection) -> BTreeMap<&str, Vec<&HttpRoute>> {
@@ -94,8 +101,12 @@ impl NameHistory {
         for route in before {
             // A route of 0.1.2 has no entry.
             known.entry(path_of(route)).or_default();
-            let former =
-                FormerRoute { path: path_of(route), service: route.service.clone(), certificate: route.certificate.clone(), until: now };
+            let former = FormerRoute {
+                path: path_of(route),
+                service: route.service.clone(),
+                certificate: route.certificate.clone(),
+                until: now,
+            };
             self.former.push(former);
         }
         for route in after {
@@ -104,7 +115,12 @@ impl NameHistory {
             self.paths.insert(path, since);
             self.former.retain(|former| !former.is_like(route));
         }
-        for moment in self.paths.values_mut().chain(self.former.iter_mut().map(|former| &mut former.until)).chain([&mut self.since]) {
+        for moment in self
+            .paths
+            .values_mut()
+            .chain(self.former.iter_mut().map(|former| &mut former.until))
+            .chain([&mut self.since])
+        {
             *moment = moment.completed(now);
         }
     }
@@ -117,7 +133,9 @@ impl RouteHistory {
         struct WithHistory {
             history: RouteHistory,
         }
-        serde_json::from_slice(section).map(|WithHistory { history }| history).unwrap_or_default()
+        serde_json::from_slice(section)
+            .map(|WithHistory { history }| history)
+            .unwrap_or_default()
     }
 
     /// The history of one server name.
@@ -157,8 +175,15 @@ impl RouteHistory {
     fn limit_former_routes(&mut self, max: usize) {
         let count: usize = self.0.values().map(|name| name.former.len()).sum();
         for _ in max..count {
-            let lists = self.0.values_mut().map(|name| &mut name.former).filter(|former| !former.is_empty());
-            lists.min_by_key(|former| former[0].until).expect("a former route is left").remove(0);
+            let lists = self
+                .0
+                .values_mut()
+                .map(|name| &mut name.former)
+                .filter(|former| !former.is_empty());
+            lists
+                .min_by_key(|former| former[0].until)
+                .expect("a former route is left")
+                .remove(0);
         }
     }
 }

@@ -24,15 +24,24 @@ pub struct ServiceRegistry {
 
 impl ServiceRegistry {
     /// Creates a registry that calls `handle`.
-    pub fn with_handler(handle: impl Fn(ChangeRequest) -> ResponseFuture<ChangeResponse> + Send + Sync + 'static) -> Self {
-        ServiceRegistry { handle: Arc::new(handle), deferred: Arc::default(), published: Arc::default() }
+    pub fn with_handler(
+        handle: impl Fn(ChangeRequest) -> ResponseFuture<ChangeResponse> + Send + Sync + 'static,
+    ) -> Self {
+        ServiceRegistry {
+            handle: Arc::new(handle),
+            deferred: Arc::default(),
+            published: Arc::default(),
+        }
     }
 
     /// Carries out a request. Its changes survive restarts.
     ///
     /// # Errors
     /// [`ServiceRequestError`].
-    pub async fn change(&self, request: ChangeRequest) -> Result<ChangeResponse, ServiceRequestError> {
+    pub async fn change(
+        &self,
+        request: ChangeRequest,
+    ) -> Result<ChangeResponse, ServiceRequestError> {
         let response = (self.handle)(request).await?;
         if response.is_deferred {
             self.deferred.fetch_add(1, Ordering::SeqCst);
@@ -49,7 +58,9 @@ impl ServiceRegistry {
             return;
         }
         // The host publishes before it answers any other request.
-        let Ok(response) = self.change(ChangeRequest::default()).await else { return };
+        let Ok(response) = self.change(ChangeRequest::default()).await else {
+            return;
+        };
         until_visible(response.seq).await;
         self.published.fetch_max(deferred, Ordering::SeqCst);
     }

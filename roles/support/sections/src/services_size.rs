@@ -2,7 +2,10 @@
 
 use hivemind_types::wire::codec::SECTION_LIMIT;
 
-use crate::limits::{MAX_CHECKS, MAX_DNS_TAGS, MAX_INSTANCES, MAX_SERVICES_TEXT, SectionError, check_bytes, check_count};
+use crate::limits::{
+    MAX_CHECKS, MAX_DNS_TAGS, MAX_INSTANCES, MAX_SERVICES_TEXT, SectionError, check_bytes,
+    check_count,
+};
 
 /// A size in each measure that has a limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,12 +61,20 @@ impl ServicesSize {
     /// The most that these services have together with `added` ones. The new text counts as if it could not be compressed.
     #[must_use]
     pub fn bound_with(self, added: Self) -> Self {
-        self.combine(ServicesSize { compressed: added.text, ..added }, usize::saturating_add)
+        self.combine(
+            ServicesSize {
+                compressed: added.text,
+                ..added
+            },
+            usize::saturating_add,
+        )
     }
 
     /// Whether this is more than half of [`LIMIT`](Self::LIMIT) in any measure.
     pub fn is_most_of_limit(self) -> bool {
-        self.combine(self, usize::saturating_add).check(Self::LIMIT).is_err()
+        self.combine(self, usize::saturating_add)
+            .check(Self::LIMIT)
+            .is_err()
     }
 
     /// Compares this size with a limit.
@@ -75,6 +86,10 @@ impl ServicesSize {
         check_count("checks", self.checks, limit.checks)?;
         check_count("tags in DNS", self.dns_tags, limit.dns_tags)?;
         check_bytes("the text of all services", self.text, limit.text)?;
-        check_bytes("the compressed text of all services", self.compressed, limit.compressed)
+        check_bytes(
+            "the compressed text of all services",
+            self.compressed,
+            limit.compressed,
+        )
     }
 }

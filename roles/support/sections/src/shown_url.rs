@@ -26,7 +26,10 @@ impl fmt::Display for ShownUrl<'_> {
         }
         let path = url.rest();
         // A password can contain `/`, `?` or `#`. Then it is not known where it ends.
-        let has_bad_port = url.authority().rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']') && port.parse::<u16>().is_err());
+        let has_bad_port = url
+            .authority()
+            .rsplit_once(':')
+            .is_some_and(|(_, port)| !port.ends_with(']') && port.parse::<u16>().is_err());
         if has_bad_port && path.contains('@') {
             return f.write_str("***");
         }

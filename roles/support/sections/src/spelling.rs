@@ -4,7 +4,9 @@
 /// Letter case does not matter; `known` must be in lower case.
 pub fn closest_match<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
-    let candidates = known.into_iter().map(|known| (strsim::osa_distance(&word, &known.to_lowercase()), known));
+    let candidates = known
+        .into_iter()
+        .map(|known| (strsim::osa_distance(&word, &known.to_lowercase()), known));
     let (distance, closest) = candidates.min_by_key(|&(distance, _)| distance)?;
     (distance <= (closest.len() / 3).max(1)).then_some(closest)
 }

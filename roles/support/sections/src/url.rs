@@ -30,7 +30,10 @@ impl<'a> Url<'a> {
     /// Splits any text, and checks nothing. The URLs of other programs need not follow the RFC: `jdbc:postgresql://db/shop`.
     pub fn split(text: &'a str) -> Self {
         match text.split_once("://") {
-            Some((scheme, rest)) => Url { scheme: Some(scheme), ..Url::without_scheme(rest) },
+            Some((scheme, rest)) => Url {
+                scheme: Some(scheme),
+                ..Url::without_scheme(rest)
+            },
             None => Url::without_scheme(text),
         }
     }
@@ -38,7 +41,11 @@ impl<'a> Url<'a> {
     /// Like [`Url::split`], for a text that starts with the authority, such as `db1:5432`.
     pub fn without_scheme(text: &'a str) -> Self {
         let end = text.find(['/', '?', '#']).unwrap_or(text.len());
-        Url { scheme: None, authority: &text[..end], rest: &text[end..] }
+        Url {
+            scheme: None,
+            authority: &text[..end],
+            rest: &text[end..],
+        }
     }
 
     /// The text before `://`.
@@ -48,7 +55,8 @@ impl<'a> Url<'a> {
 
     /// Whether the URL has this scheme, in any case.
     pub fn has_scheme(&self, scheme: &str) -> bool {
-        self.scheme.is_some_and(|own| own.eq_ignore_ascii_case(scheme))
+        self.scheme
+            .is_some_and(|own| own.eq_ignore_ascii_case(scheme))
     }
 
     /// The credentials and the address.
@@ -58,12 +66,16 @@ impl<'a> Url<'a> {
 
     /// `USER:PASSWORD`, or only the user.
     pub fn credentials(&self) -> Option<&'a str> {
-        self.authority.rsplit_once('@').map(|(credentials, _)| credentials)
+        self.authority
+            .rsplit_once('@')
+            .map(|(credentials, _)| credentials)
     }
 
     /// The host and the port, as in the header `Host`.
     pub fn address(&self) -> &'a str {
-        self.authority.rsplit_once('@').map_or(self.authority, |(_, address)| address)
+        self.authority
+            .rsplit_once('@')
+            .map_or(self.authority, |(_, address)| address)
     }
 
     /// The host name or IP address, with its brackets.
@@ -100,7 +112,10 @@ impl<'a> Url<'a> {
     /// The port of the scheme, if that is one of the web.
     pub fn default_port(&self) -> Option<u16> {
         let known = [("http", 80), ("https", 443), ("ws", 80), ("wss", 443)];
-        known.into_iter().find(|(scheme, _)| self.has_scheme(scheme)).map(|(_, port)| port)
+        known
+            .into_iter()
+            .find(|(scheme, _)| self.has_scheme(scheme))
+            .map(|(_, port)| port)
     }
 
     /// The path, the query and the fragment.
@@ -111,7 +126,11 @@ impl<'a> Url<'a> {
     /// The path and the query, as a request has them. It starts with a slash.
     pub fn request_target(&self) -> String {
         let target = self.rest.split('#').next().unwrap_or_default();
-        if target.starts_with('/') { target.to_owned() } else { format!("/{target}") }
+        if target.starts_with('/') {
+            target.to_owned()
+        } else {
+            format!("/{target}")
+        }
     }
 }
 
@@ -123,7 +142,12 @@ mod tests {
     fn a_url_has_a_host_a_port_and_a_request_target() {
         for (text, host, port, target) in [
             ("HTTP://web_1", "web_1", Some(80), "/"),
-            ("https://user:p@ss@[2001:db8::1]?a=b@c#d", "2001:db8::1", Some(443), "/?a=b@c"),
+            (
+                "https://user:p@ss@[2001:db8::1]?a=b@c#d",
+                "2001:db8::1",
+                Some(443),
+                "/?a=b@c",
+            ),
             ("tcp://[::1]:5432", "::1", Some(5432), "/"),
             ("redis://db//a:1", "db", None, "//a:1"),
         ] {
@@ -136,8 +160,13 @@ mod tests {
 
     #[test]
     fn a_server_needs_a_valid_address() {
-        for address in ["", ":1", "a:", "a:65536", "a:b", "a b", "::1", "[::1", "[::1]x", "[]", "user@", "ü"] {
-            assert!(Url::parse(&format!("http://{address}/")).is_none(), "{address}");
+        for address in [
+            "", ":1", "a:", "a:65536", "a:b", "a b", "::1", "[::1", "[::1]x", "[]", "user@", "ü",
+        ] {
+            assert!(
+                Url::parse(&format!("http://{address}/")).is_none(),
+                "{address}"
+            );
         }
         assert!(Url::parse("web1:80").is_none());
     }

@@ -47,17 +47,29 @@ impl Supervisor {
     /// `job` completes the words "the task that", for example "renews the certificate". The supervisor replaces all problems of `problems`, so
     /// it needs a reporter of its own: see [`ProblemSources`].
     pub fn new(job: impl Into<String>, problems: ProblemReporter) -> Self {
-        Supervisor { job: job.into(), problems, backoff: RESTARTS }
+        Supervisor {
+            job: job.into(),
+            problems,
+            backoff: RESTARTS,
+        }
     }
 
     /// Runs the task until it returns or panics. Returns `true` after a delay if it must run again. It is a problem from its failure until it has run
     /// for ten seconds.
     ///
     /// `stopped` is ready when the task is not needed any more. It is first polled after the task has ended, so the task must notice a stop itself.
-    pub async fn must_restart(&mut self, task: impl Future<Output = ()>, stopped: impl Future) -> bool {
+    pub async fn must_restart(
+        &mut self,
+        task: impl Future<Output = ()>,
+        stopped: impl Future,
+    ) -> bool {
         let ended = {
             let mut task = pin!(catch_panic(task));
-            let early_end = if self.backoff.is_failing() { timeout(STABLE_AFTER, &mut task).await.ok() } else { None };
+            let early_end = if self.backoff.is_failing() {
+                timeout(STABLE_AFTER, &mut task).await.ok()
+            } else {
+                None
+            };
             match early_end {
                 Some(ended) => ended,
                 None => {
@@ -76,9 +88,16 @@ impl Supervisor {
     async fn report_and_wait(&mut self, ended: Result<(), String>) {
         // The first failure says most about the cause.
         if !self.backoff.is_failing() {
-            let reason = ended.map_or_else(|panic| format!("it panicked: {panic:.300}"), |()| "it ended".to_owned());
-            let message = format!("the task that {} has failed, and is restarted; report this bug: {reason}", self.job);
-            self.problems.set_named(&format!("task/{}", self.job), [message]);
+            let reason = ended.map_or_else(
+                |panic| format!("it panicked: {panic:.300}"),
+                |()| "it ended".to_owned(),
+            );
+            let message = format!(
+                "the task that {} has failed, and is restarted; report this bug: {reason}",
+                self.job
+            );
+            self.problems
+                .set_named(&format!("task/{}", self.job), [message]);
         }
         sleep(self.backoff.next_delay()).await;
     }
@@ -103,17 +122,20 @@ impl Drop for Supervisor {
 /// The message of its panic.
 pub async fn catch_panic<T>(future: impl Future<Output = T>) -> Result<T, String> {
     let mut future = pin!(future);
-    poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
-        Ok(poll) => poll.map(Ok),
-        Err(payload) => Poll::Ready(Err(panic_text(payload.as_ref()).to_owned())),
-    })
+    poll_fn(
+        |context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
+            Ok(poll) => poll.map(Ok),
+            Err(payload) => Poll::Ready(Err(panic_text(payload.as_ref()).to_owned())),
+        },
+    )
     .await
 }
 
 /// The message of a panic.
 pub fn panic_text(payload: &(dyn Any + Send)) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
-    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
+    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str))
+        .unwrap_or("a panic without a message")
 }
 
 #[cfg(test)]
@@ -127,7 +149,13 @@ mod tests {
 
     fn supervisor() -> (Supervisor, watch::Receiver<Vec<String>>) {
         let (sender, problems) = watch::channel(Vec::new());
-        (Supervisor::new("counts", ProblemReporter::new(move |problems| drop(sender.send_replace(problems)))), problems)
+        (
+            Supervisor::new(
+                "counts",
+                ProblemReporter::new(move |problems| drop(sender.send_replace(problems))),
+            ),
+            problems,
+        )
     }
 
     #[tokio::test(start_paused = true)]
@@ -136,11 +164,22 @@ mod tests {
         let mut delays = Vec::new();
         for run in 0..11 {
             let start = Instant::now();
-            assert!(supervisor.must_restart(async { panic!("injected panic {run}") }, pending::<()>()).await);
+            assert!(
+                supervisor
+                    .must_restart(async { panic!("injected panic {run}") }, pending::<()>())
+                    .await
+            );
             delays.push(start.elapsed().as_millis());
-            assert!(matches!(&problems.borrow()[..], [problem] if problem.contains("counts") && problem.ends_with("injected panic 0")));
+            assert!(
+                matches!(&problems.borrow()[..], [problem] if problem.contains("counts") && problem.ends_with("injected panic 0"))
+            );
         }
-        assert_eq!(delays, [100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000]);
+        assert_eq!(
+            delays,
+            [
+                100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000
+            ]
+        );
         let start = Instant::now();
         let works = async { drop(problems.wait_for(Vec::is_empty).await) };
         assert!(supervisor.must_restart(works, pending::<()>()).await);
@@ -154,7 +193,12 @@ mod tests {
         assert!(!problems.has_changed().unwrap());
         assert!(supervisor.must_restart(ready(()), pending::<()>()).await);
         assert_eq!(problems.borrow().len(), 1);
-        assert!(!supervisor.must_restart(ready(()), sleep(RESTARTS.delay_after(1))).await, "a stop ends the delay");
+        assert!(
+            !supervisor
+                .must_restart(ready(()), sleep(RESTARTS.delay_after(1)))
+                .await,
+            "a stop ends the delay"
+        );
         drop(supervisor);
         assert!(problems.borrow().is_empty());
     }

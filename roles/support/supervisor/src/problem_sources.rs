@@ -83,7 +83,9 @@ mod tests {
         let (first, second) = (sources.source(), sources.source());
         first.set(vec!["a".to_owned(), "b".to_owned()]);
         let (sender, problems) = watch::channel(Vec::new());
-        sources.report_to(ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        sources.report_to(ProblemReporter::new(move |problems| {
+            drop(sender.send_replace(problems))
+        }));
         assert_eq!(*problems.borrow(), ["a", "b"]);
         second.set(vec!["c".to_owned()]);
         assert_eq!(*problems.borrow(), ["c", "a", "b"]);

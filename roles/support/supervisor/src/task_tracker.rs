@@ -33,10 +33,21 @@ impl TaskTracker {
 
     /// Spawns a task that must run until the node stops, and ends by itself then. If it fails before, `run` is called again with the same `state`.
     /// `job` completes the words "the task that" in the problem.
-    pub fn supervise<S: Send + 'static>(&self, node: &impl TaskOwner, job: &str, mut state: S, run: fn(&mut S) -> TaskRun<'_>) {
+    pub fn supervise<S: Send + 'static>(
+        &self,
+        node: &impl TaskOwner,
+        job: &str,
+        mut state: S,
+        run: fn(&mut S) -> TaskRun<'_>,
+    ) {
         let node = node.clone();
         let mut supervisor = node.supervisor(job);
-        self.spawn(async move { while supervisor.must_restart(run(&mut state), node.stopping()).await {} });
+        self.spawn(async move {
+            while supervisor
+                .must_restart(run(&mut state), node.stopping())
+                .await
+            {}
+        });
     }
 
     /// Spawns a task. It counts as running until it returns, panics or is dropped. A task that lives longer than a request needs a supervisor.

@@ -21,17 +21,33 @@ pub struct Entry<'a, 'i, 'k> {
 }
 
 /// The entries of a table that may only have the keys `known`.
-pub fn entries<'a, 'i, 'k>(table: &'a DeTable<'i>, known: &[&'k str]) -> impl Iterator<Item = Entry<'a, 'i, 'k>> {
+pub fn entries<'a, 'i, 'k>(
+    table: &'a DeTable<'i>,
+    known: &[&'k str],
+) -> impl Iterator<Item = Entry<'a, 'i, 'k>> {
     table.iter().map(move |(key, value)| {
         let name: &str = key.get_ref();
-        let known = if known.contains(&name) { Ok(()) } else { Err(closest_match(name, known.iter().copied())) };
-        Entry { name: name.chars().take(64).collect(), offset: key.span().start, value, known }
+        let known = if known.contains(&name) {
+            Ok(())
+        } else {
+            Err(closest_match(name, known.iter().copied()))
+        };
+        Entry {
+            name: name.chars().take(64).collect(),
+            offset: key.span().start,
+            value,
+            known,
+        }
     })
 }
 
 /// The path of a key: `http.listen`. The path of the top-level table is empty.
 pub fn key_path(table: &str, name: &str) -> String {
-    if table.is_empty() { name.to_owned() } else { format!("{table}.{name}") }
+    if table.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{table}.{name}")
+    }
 }
 
 /// The line and column of a byte offset in `text`, both from 1.
@@ -42,17 +58,28 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     }
     let before = &text[..end];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-    (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1)
+    (
+        before.matches('\n').count() + 1,
+        before[line_start..].chars().count() + 1,
+    )
 }
 
 /// The message for a syntax error at a byte offset in `text`. It names a character in that line that only looks like a plain one.
 pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
-    let line = text.split('\n').nth(line_and_column(text, offset).0 - 1).unwrap_or_default();
+    let line = text
+        .split('\n')
+        .nth(line_and_column(text, offset).0 - 1)
+        .unwrap_or_default();
     lookalike_advice(line).unwrap_or_else(|| message.to_owned())
 }
 
 /// Whether a file in a folder of TOML files is one of them: `*.toml` in any letter case, unless it is hidden, as the files of editors are.
 pub fn is_toml_file(path: &Path) -> bool {
-    let is_hidden = path.file_name().is_none_or(|name| name.as_encoded_bytes().starts_with(b"."));
-    !is_hidden && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+    let is_hidden = path
+        .file_name()
+        .is_none_or(|name| name.as_encoded_bytes().starts_with(b"."));
+    !is_hidden
+        && path
+            .extension()
+            .is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }

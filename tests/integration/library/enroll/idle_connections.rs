@@ -19,7 +19,9 @@ fn client_at(from: Ipv4Addr) -> Endpoint {
         .with_no_client_auth();
     tls.alpn_protocols = vec![b"hivemind-enroll/1".to_vec()];
     let mut endpoint = Endpoint::client((from, 0).into()).unwrap();
-    endpoint.set_default_client_config(ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap())));
+    endpoint.set_default_client_config(ClientConfig::new(Arc::new(
+        QuicClientConfig::try_from(tls).unwrap(),
+    )));
     endpoint
 }
 
@@ -39,7 +41,10 @@ async fn idle_connections_from_two_addresses_do_not_block_enrollment() {
     let folder = tempfile::tempdir().unwrap();
     let (node, roles) = (name("web1"), [Host.spec()]);
     let enrolled = enroll(folder.path(), &token, &node, &roles, false);
-    tokio::time::timeout(Duration::from_secs(8), enrolled).await.expect("idle connections block the request").unwrap();
+    tokio::time::timeout(Duration::from_secs(8), enrolled)
+        .await
+        .expect("idle connections block the request")
+        .unwrap();
     within("idle connections are closed", all_closed(&idle_connections)).await;
     cluster.voter.stop().await;
 }
@@ -56,8 +61,18 @@ async fn many_idle_clients_do_not_block_the_renewal_of_members() {
     let cluster = Cluster::with_enrollment(DAY).await;
     let token = cluster.token(admit_hosts(), 1).await;
     let folder = tempfile::tempdir().unwrap();
-    within("the host is enrolled", enroll(folder.path(), &token, &name("web1"), &[Host.spec()], false)).await.unwrap();
-    let host = in_folder(folder.path(), "web1").seeds([cluster.address()]).role(Host).start().await.unwrap();
+    within(
+        "the host is enrolled",
+        enroll(folder.path(), &token, &name("web1"), &[Host.spec()], false),
+    )
+    .await
+    .unwrap();
+    let host = in_folder(folder.path(), "web1")
+        .seeds([cluster.address()])
+        .role(Host)
+        .start()
+        .await
+        .unwrap();
     wait_until_member(&host).await;
     let address = cluster.address();
     let mut idle_clients = JoinSet::new();
@@ -75,8 +90,12 @@ async fn many_idle_clients_do_not_block_the_renewal_of_members() {
     tokio::time::sleep(Duration::from_secs(1)).await;
     let before = host.handle().status().certificate.unwrap();
     cluster.voter.handle().rotate_ca().await.unwrap();
-    let renewed = wait_until("the certificate is renewed", || host.handle().status().certificate != Some(before));
-    tokio::time::timeout(Duration::from_secs(15), renewed).await.expect("idle connections block the request");
+    let renewed = wait_until("the certificate is renewed", || {
+        host.handle().status().certificate != Some(before)
+    });
+    tokio::time::timeout(Duration::from_secs(15), renewed)
+        .await
+        .expect("idle connections block the request");
     idle_clients.abort_all();
     host.stop().await;
     cluster.voter.stop().await;

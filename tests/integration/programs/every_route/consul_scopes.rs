@@ -22,7 +22,10 @@ const BODIES: [(&str, &str); 9] = [
     ("txn", r#"[{"KV":{"Verb":"delete","Key":"a",FIELD}}]"#),
     ("session/create", "{FIELD}"),
     ("agent/service/register", r#"{"Name":"web",FIELD}"#),
-    ("agent/check/register", r#"{"Name":"disk","TTL":"1h",FIELD}"#),
+    (
+        "agent/check/register",
+        r#"{"Name":"disk","TTL":"1h",FIELD}"#,
+    ),
     ("catalog/register", r#"{"Node":"a",FIELD}"#),
     ("catalog/register", r#"{"Node":"a","Service":{FIELD}}"#),
     ("catalog/register", r#"{"Node":"a","Check":{FIELD}}"#),
@@ -37,22 +40,43 @@ async fn every_spelling_of_a_scope_is_obeyed_or_rejected() {
         for route in hivemind_consul_api::routes() {
             let path = format!("{}?{name}=other", site.path(route.path()));
             let response = site.send(route.method(), &path, "").await;
-            assert!(response.status == status && response.body.contains(name), "{path}: {response:?}");
+            assert!(
+                response.status == status && response.body.contains(name),
+                "{path}: {response:?}"
+            );
         }
-        let accepted = site.change("PUT", &format!("/v1/kv/a?{name}={own}"), "1").await;
+        let accepted = site
+            .change("PUT", &format!("/v1/kv/a?{name}={own}"), "1")
+            .await;
         assert_eq!(accepted.header("hivemind-ignored"), None, "{name}");
     }
-    site.change("GET", "/v1/kv/a?datacenter=other&dc=dc1", "").await;
-    assert_eq!(site.send("GET", "/v1/kv/a?dc=&datacenter=other", "").await.status, 500);
+    site.change("GET", "/v1/kv/a?datacenter=other&dc=dc1", "")
+        .await;
+    assert_eq!(
+        site.send("GET", "/v1/kv/a?dc=&datacenter=other", "")
+            .await
+            .status,
+        500
+    );
 
     for name in ["X-Consul-Namespace", "X-CONSUL-PARTITION"] {
         for route in hivemind_consul_api::routes() {
             let path = site.path(route.path());
-            let response = send_request(site.consul, route.method(), &path, &[(name, "other")], "").await;
-            assert!(response.status == 400 && response.body.contains(&name.to_lowercase()), "{path}: {response:?}");
+            let response =
+                send_request(site.consul, route.method(), &path, &[(name, "other")], "").await;
+            assert!(
+                response.status == 400 && response.body.contains(&name.to_lowercase()),
+                "{path}: {response:?}"
+            );
         }
         for own in ["", "default"] {
-            assert_eq!(send_request(site.consul, "GET", "/v1/kv/a", &[(name, own)], "").await.status, 200, "{name}");
+            assert_eq!(
+                send_request(site.consul, "GET", "/v1/kv/a", &[(name, own)], "")
+                    .await
+                    .status,
+                200,
+                "{name}"
+            );
         }
     }
 
@@ -60,10 +84,19 @@ async fn every_spelling_of_a_scope_is_obeyed_or_rejected() {
         for name in ["Namespace", "namespace", "Partition", "PARTITION"] {
             let body = body.replace("FIELD", &format!(r#""{name}":"other""#));
             let response = site.send("PUT", &format!("/v1/{path}"), &body).await;
-            assert!(response.status == 400 && response.body.contains(name), "{path} {body}: {response:?}");
+            assert!(
+                response.status == 400 && response.body.contains(name),
+                "{path} {body}: {response:?}"
+            );
         }
     }
     for path in ["/v1/catalog/register", "/v1/catalog/deregister"] {
-        assert_eq!(site.send("PUT", path, r#"{"Node":"a","dataCenter":"other"}"#).await.status, 500, "{path}");
+        assert_eq!(
+            site.send("PUT", path, r#"{"Node":"a","dataCenter":"other"}"#)
+                .await
+                .status,
+            500,
+            "{path}"
+        );
     }
 }

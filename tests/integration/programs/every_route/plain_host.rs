@@ -9,7 +9,8 @@ use serde_json::Value;
 
 use super::Site;
 
-const SERVICE: &str = r#"{"Name":"web","ID":"web-1","Check":{"CheckID":"some","TTL":"1h","Status":"passing"}}"#;
+const SERVICE: &str =
+    r#"{"Name":"web","ID":"web-1","Check":{"CheckID":"some","TTL":"1h","Status":"passing"}}"#;
 
 /// The query and the body of a valid request.
 fn input_of(method: &str, path: &str) -> (&'static str, &'static str) {
@@ -32,19 +33,41 @@ async fn every_route_of_consul_answers_on_a_plain_host_as_on_a_voter() {
     let plain = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let host = Host::new();
     let token = site.host.create_token(&["--roles", "host,consul_api"]);
-    host.join(&[&token, "--roles", "host,consul_api", "--set", &format!("consul_api.listen={plain}")], "web1").success();
+    host.join(
+        &[
+            &token,
+            "--roles",
+            "host,consul_api",
+            "--set",
+            &format!("consul_api.listen={plain}"),
+        ],
+        "web1",
+    )
+    .success();
     let _daemon = host.start_daemon();
-    blocking_http::until(plain, "/v1/catalog/nodes", |nodes: &Vec<Value>| nodes.len() == 2);
+    blocking_http::until(plain, "/v1/catalog/nodes", |nodes: &Vec<Value>| {
+        nodes.len() == 2
+    });
     let secret = [("X-Consul-Token", site.admin.trim())];
-    let send = async |at, method, path: &str, body| send_request(at, method, path, &secret, body).await;
+    let send =
+        async |at, method, path: &str, body| send_request(at, method, path, &secret, body).await;
 
     for route in hivemind_consul_api::routes() {
         let (query, body) = input_of(route.method(), route.path());
-        for consistency in if route.method() == "GET" { &["", "?stale", "?consistent"][..] } else { &[""] } {
+        for consistency in if route.method() == "GET" {
+            &["", "?stale", "?consistent"][..]
+        } else {
+            &[""]
+        } {
             let mut statuses = Vec::new();
             let mut path = String::new();
             for at in [site.consul, plain] {
-                assert_eq!(send(at, "PUT", "/v1/agent/service/register", SERVICE).await.status, 200);
+                assert_eq!(
+                    send(at, "PUT", "/v1/agent/service/register", SERVICE)
+                        .await
+                        .status,
+                    200
+                );
                 assert_eq!(send(at, "PUT", "/v1/kv/some", "1").await.status, 200);
                 let mut pattern = route.path().to_owned();
                 if pattern.contains("{session}") {
@@ -53,17 +76,32 @@ async fn every_route_of_consul_answers_on_a_plain_host_as_on_a_voter() {
                 }
                 path = format!("{}{query}{consistency}", site.path(&pattern));
                 let response = send(at, route.method(), &path, body).await;
-                statuses.push((response.status, response.header("x-consul-knownleader").map(str::to_owned)));
+                statuses.push((
+                    response.status,
+                    response.header("x-consul-knownleader").map(str::to_owned),
+                ));
             }
-            assert!(statuses[0] == statuses[1] && statuses[0].0 == 200, "{} {path}: {statuses:?}", route.method());
+            assert!(
+                statuses[0] == statuses[1] && statuses[0].0 == 200,
+                "{} {path}: {statuses:?}",
+                route.method()
+            );
             // The other routes of the agent describe the host that answers.
-            if route.method() == "GET" && (!path.starts_with("/v1/agent/") || path.starts_with("/v1/agent/members")) {
-                let bodies = || [site.consul, plain].map(|at| blocking_http::json::<Value>(at, &path));
-                let are_same = || matches!(bodies(), [Some(of_voter), Some(of_host)] if of_voter == of_host).then_some(());
+            if route.method() == "GET"
+                && (!path.starts_with("/v1/agent/") || path.starts_with("/v1/agent/members"))
+            {
+                let bodies =
+                    || [site.consul, plain].map(|at| blocking_http::json::<Value>(at, &path));
+                let are_same = || {
+                    matches!(bodies(), [Some(of_voter), Some(of_host)] if of_voter == of_host)
+                        .then_some(())
+                };
                 wait::until(|| format!("{path}: {:?}", bodies()), are_same);
             }
         }
     }
-    let leader = async |at| send(at, "GET", "/v1/agent/self", "").await.json::<Value>()["Stats"]["consul"]["leader_addr"].clone();
+    let leader = async |at| {
+        send(at, "GET", "/v1/agent/self", "").await.json::<Value>()["Stats"]["consul"]["leader_addr"].clone()
+    };
     assert_eq!(leader(plain).await, leader(site.consul).await);
 }

@@ -30,24 +30,59 @@ fn a_shown_url_has_no_password_and_no_query_even_if_it_is_invalid() {
 async fn no_route_and_no_log_shows_the_secrets_in_urls() {
     let mut site = Site::start(&[]);
     let answer = |number| if number == 0 { "302 Found" } else { "410 Gone" };
-    let mut receiver = Receiver::start(move |number| Some(format!("HTTP/1.1 {}\r\nlocation: /?{MARKER}\r\n\r\n", answer(number)))).await;
-    assert!(!site.tool(&format!("hook create problems http://{}/chat/{MARKER} --delay 1h", receiver.at)).contains(MARKER));
-    site.fill_registry(&format!("http://user:{MARKER}@{}/hook?token={MARKER}", receiver.at));
+    let mut receiver = Receiver::start(move |number| {
+        Some(format!(
+            "HTTP/1.1 {}\r\nlocation: /?{MARKER}\r\n\r\n",
+            answer(number)
+        ))
+    })
+    .await;
+    assert!(
+        !site
+            .tool(&format!(
+                "hook create problems http://{}/chat/{MARKER} --delay 1h",
+                receiver.at
+            ))
+            .contains(MARKER)
+    );
+    site.fill_registry(&format!(
+        "http://user:{MARKER}@{}/hook?token={MARKER}",
+        receiver.at
+    ));
     site.tool("app set dm 1");
-    assert!(receiver.next().await.headers.starts_with(&format!("POST /hook?token={MARKER} ")));
+    assert!(
+        receiver
+            .next()
+            .await
+            .headers
+            .starts_with(&format!("POST /hook?token={MARKER} "))
+    );
 
     // The node itself is the failing service, so its log of requests is tested too.
     let url = format!("http://{}/missing?password={MARKER}", site.at);
     site.tool(&format!("service create web --port 1 --check {url}"));
-    site.tool(&format!("service create web --id web-1 --port 2 --check {url}"));
+    site.tool(&format!(
+        "service create web --id web-1 --port 2 --check {url}"
+    ));
     let service = json!({ "Name": "web", "Port": 3, "Check": { "HTTP": url, "Interval": "1s" } });
-    site.change("PUT", "/v1/agent/service/register", &service.to_string()).await;
-    let host_file =
-        |url: &str| fs::write(site.host.path("hosts/eu1.toml"), format!("[[service]]\nname = 'web'\nport = 4\ncheck = '{url}'\n"));
+    site.change("PUT", "/v1/agent/service/register", &service.to_string())
+        .await;
+    let host_file = |url: &str| {
+        fs::write(
+            site.host.path("hosts/eu1.toml"),
+            format!("[[service]]\nname = 'web'\nport = 4\ncheck = '{url}'\n"),
+        )
+    };
     host_file(&url).unwrap();
     let has_failed = |service: &&Value| service["output"].to_string().contains("/missing?***");
     blocking_http::until(site.at, "/api/v1/services", |list: &Value| {
-        list["services"].as_array().unwrap().iter().filter(has_failed).count() == 4
+        list["services"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(has_failed)
+            .count()
+            == 4
     });
     host_file(&url.replace("://", &format!("://user:{MARKER}@"))).unwrap();
     wait_for_problem(&site.host, "http://***@", true);
@@ -55,18 +90,30 @@ async fn no_route_and_no_log_shows_the_secrets_in_urls() {
 
     let mut paths = Vec::new();
     for route in Route::all().iter().filter(|route| route.method == "GET") {
-        let options = [("table", "registry"), ("passwords", "shown")].into_iter().filter(|(name, _)| route.has(name));
-        let query: Vec<_> = options.map(|(name, value)| format!("{name}={value}")).collect();
+        let options = [("table", "registry"), ("passwords", "shown")]
+            .into_iter()
+            .filter(|(name, _)| route.has(name));
+        let query: Vec<_> = options
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect();
         let pattern = route.path.replace("{key}", "app/dm/web-hooks/{hook}");
         paths.push(format!("{}?{}", site.path(&pattern), query.join("&")));
     }
-    paths.extend(hivemind_consul_api::routes().iter().filter(|route| route.method() == "GET").map(|route| site.path(route.path())));
+    paths.extend(
+        hivemind_consul_api::routes()
+            .iter()
+            .filter(|route| route.method() == "GET")
+            .map(|route| site.path(route.path())),
+    );
     let reader = site.tool("credential create reader --right read");
     let mut with_url = 0;
     for path in &paths {
         for credential in [None, Some(reader.as_str())] {
             let response = site.send_as(credential, "GET", path, "").await;
-            assert!(!format!("{response:?}").contains(MARKER) && response.status != 429, "{path}: {response:?}");
+            assert!(
+                !format!("{response:?}").contains(MARKER) && response.status != 429,
+                "{path}: {response:?}"
+            );
             with_url += usize::from(response.body.contains("?***"));
         }
     }
@@ -78,23 +125,56 @@ async fn no_route_and_no_log_shows_the_secrets_in_urls() {
     let hook = site.path("/srv/dm/web-hooks/{hook}");
     let hidden = site.send_as(None, "GET", &hook, "").await.body;
     site.change("PUT", &hook, &hidden).await;
-    assert!(site.send("GET", &hook, "").await.body.contains(&format!("?token={MARKER}")));
-    assert_eq!(site.send("PUT", &hook, r#"{"name":"second","endpoint":"http://127.0.0.1:1/?***"}"#).await.status, 400);
+    assert!(
+        site.send("GET", &hook, "")
+            .await
+            .body
+            .contains(&format!("?token={MARKER}"))
+    );
+    assert_eq!(
+        site.send(
+            "PUT",
+            &hook,
+            r#"{"name":"second","endpoint":"http://127.0.0.1:1/?***"}"#
+        )
+        .await
+        .status,
+        400
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn the_query_leaves_the_record_of_a_hook_when_no_older_node_can_deliver_it() {
     let mut site = Site::start(&["--hold-features"]);
-    let mut receiver = Receiver::start(|_| Some("HTTP/1.1 204 No Content\r\n\r\n".to_owned())).await;
+    let mut receiver =
+        Receiver::start(|_| Some("HTTP/1.1 204 No Content\r\n\r\n".to_owned())).await;
     site.fill_registry(&format!("http://{}/?{MARKER}", receiver.at));
-    let table = || blocking_http::json::<serde_json::Value>(site.at, "/api/v1/kv?table=registry").unwrap().to_string();
+    let table = || {
+        blocking_http::json::<serde_json::Value>(site.at, "/api/v1/kv?table=registry")
+            .unwrap()
+            .to_string()
+    };
     assert!(table().contains(MARKER));
-    assert!(!site.send_as(None, "GET", "/app/dm/web-hooks", "").await.success().contains(MARKER));
+    assert!(
+        !site
+            .send_as(None, "GET", "/app/dm/web-hooks", "")
+            .await
+            .success()
+            .contains(MARKER)
+    );
     for feature in ["records-2", "sessions", "records-3"] {
         site.tool(&format!("features release {feature}"));
         site.tool(&format!("features enable {feature}"));
     }
-    wait::until(table, || (table().matches("?***").count() == 2).then_some(()));
+    wait::until(table, || {
+        (table().matches("?***").count() == 2).then_some(())
+    });
     site.tool("app set dm 1");
-    assert!(receiver.next().await.headers.starts_with(&format!("POST /?{MARKER} ")));
+    assert!(
+        receiver
+            .next()
+            .await
+            .headers
+            .starts_with(&format!("POST /?{MARKER} "))
+    );
 }

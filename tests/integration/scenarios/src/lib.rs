@@ -94,11 +94,18 @@ pub trait ClusterHarness: Sized {
 
     /// Waits until `is_met` returns true for the views of all running nodes. `condition` describes it for errors.
     /// `timeout` is for an idle machine; the real harness adds time for a busy one.
-    fn wait_until(&mut self, condition: &str, timeout: Duration, is_met: impl FnMut(&ViewsByName) -> bool);
+    fn wait_until(
+        &mut self,
+        condition: &str,
+        timeout: Duration,
+        is_met: impl FnMut(&ViewsByName) -> bool,
+    );
 
     /// Returns the view of a node, which must be a running member.
     fn view(&self, name: &str) -> Arc<View> {
-        self.views().remove(name).unwrap_or_else(|| panic!("{name} has no view: {:?}", self.status(name)))
+        self.views()
+            .remove(name)
+            .unwrap_or_else(|| panic!("{name} has no view: {:?}", self.status(name)))
     }
 
     /// Returns the id of a node, which must be a running member.

@@ -61,12 +61,16 @@ impl RealCluster {
             let builder = self.clone_of(name, folder, address).advertise([address]);
             self.runtime.block_on(builder.start()).expect("it starts")
         });
-        let reason = self.run_with_timeout("one of two nodes with one id has stopped", Duration::ZERO, async {
-            tokio::select! {
-                reason = original.stopped() => reason,
-                reason = copied.stopped() => reason,
-            }
-        });
+        let reason = self.run_with_timeout(
+            "one of two nodes with one id has stopped",
+            Duration::ZERO,
+            async {
+                tokio::select! {
+                    reason = original.stopped() => reason,
+                    reason = copied.stopped() => reason,
+                }
+            },
+        );
         self.runtime.block_on(original.kill());
         self.runtime.block_on(copied.kill());
         halt_reason(name, reason)
@@ -76,13 +80,20 @@ impl RealCluster {
     fn clone_of(&self, name: &str, folder: &str, address: SocketAddr) -> NodeBuilder {
         let folder = self.folder.path().join(folder);
         copy_folder(&self.folder.path().join(name), &folder).expect("a test folder can be copied");
-        self.cluster.builder(name).expect("the node exists").data_dir(folder).listen((address.ip(), 0).into())
+        self.cluster
+            .builder(name)
+            .expect("the node exists")
+            .data_dir(folder)
+            .listen((address.ip(), 0).into())
     }
 
     fn address_of(&self, name: &str) -> SocketAddr {
         let views = self.views();
         let mut members = views.values().flat_map(|view| view.members());
-        members.find(|member| member.name.as_str() == name).expect("it is a member").addresses[0]
+        members
+            .find(|member| member.name.as_str() == name)
+            .expect("it is a member")
+            .addresses[0]
     }
 
     fn specs(&self) -> MutexGuard<'_, Specs> {
@@ -96,15 +107,31 @@ impl RealCluster {
     fn add(&mut self, spec: NodeSpec, seed: Option<SocketAddr>) {
         let name = spec.name.clone();
         self.specs().insert(name.to_string(), (spec, seed));
-        self.runtime.block_on(self.cluster.add(name)).expect("the node starts");
+        self.runtime
+            .block_on(self.cluster.add(name))
+            .expect("the node starts");
     }
 
-    fn run_with_timeout<T>(&self, condition: &str, timeout: Duration, waiting: impl Future<Output = T>) -> T {
+    fn run_with_timeout<T>(
+        &self,
+        condition: &str,
+        timeout: Duration,
+        waiting: impl Future<Output = T>,
+    ) -> T {
         let timeout = timeout + BUSY_MACHINE_ALLOWANCE;
-        let waited = self.runtime.block_on(async { tokio::time::timeout(timeout, waiting).await });
+        let waited = self
+            .runtime
+            .block_on(async { tokio::time::timeout(timeout, waiting).await });
         waited.unwrap_or_else(|_| {
-            let views: Vec<String> = self.views().iter().map(|(name, view)| scenarios::describe_view(name, view)).collect();
-            panic!("timed out after {timeout:?}, waiting until {condition}\n{}", views.join("\n"))
+            let views: Vec<String> = self
+                .views()
+                .iter()
+                .map(|(name, view)| scenarios::describe_view(name, view))
+                .collect();
+            panic!(
+                "timed out after {timeout:?}, waiting until {condition}\n{}",
+                views.join("\n")
+            )
         })
     }
 }
@@ -113,13 +140,27 @@ impl ClusterHarness for RealCluster {
     type Options = Settings;
 
     fn start(settings: Settings, nodes: Vec<NodeSpec>) -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("threads can be started");
-        let (folder, specs) = (tempfile::tempdir().expect("a test folder can be created"), Arc::<Mutex<Specs>>::default());
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(2)
+            .enable_all()
+            .build()
+            .expect("threads can be started");
+        let (folder, specs) = (
+            tempfile::tempdir().expect("a test folder can be created"),
+            Arc::<Mutex<Specs>>::default(),
+        );
         let (folders, current_specs) = (folder.path().to_owned(), Arc::clone(&specs));
         let configure = move |name: &NodeName, builder: NodeBuilder| {
-            let (NodeSpec { kind, sections, .. }, seed) = current_specs.lock().expect("no thread has panicked")[name.as_str()].clone();
-            let builder = builder.data_dir(folders.join(name.as_str())).voter(kind == NodeKind::Voter);
-            let builder = if let Some(seed) = seed { builder.seeds([seed]) } else { builder };
+            let (NodeSpec { kind, sections, .. }, seed) =
+                current_specs.lock().expect("no thread has panicked")[name.as_str()].clone();
+            let builder = builder
+                .data_dir(folders.join(name.as_str()))
+                .voter(kind == NodeKind::Voter);
+            let builder = if let Some(seed) = seed {
+                builder.seeds([seed])
+            } else {
+                builder
+            };
             match kind {
                 NodeKind::Voter => builder,
                 NodeKind::Subscriber => builder.role(DirectoryRole),
@@ -128,9 +169,20 @@ impl ClusterHarness for RealCluster {
             }
         };
         // Each wait has its own timeout.
-        let options = TestClusterOptions::new(1).settings(settings.clone()).patience(Duration::from_secs(3_600)).configure(configure);
-        let cluster = options.without_nodes().expect("a test cluster can be created");
-        let mut cluster = RealCluster { cluster, runtime, folder, settings, specs };
+        let options = TestClusterOptions::new(1)
+            .settings(settings.clone())
+            .patience(Duration::from_secs(3_600))
+            .configure(configure);
+        let cluster = options
+            .without_nodes()
+            .expect("a test cluster can be created");
+        let mut cluster = RealCluster {
+            cluster,
+            runtime,
+            folder,
+            settings,
+            specs,
+        };
         nodes.into_iter().for_each(|node| cluster.add_node(node));
         cluster
     }
@@ -144,38 +196,73 @@ impl ClusterHarness for RealCluster {
     }
 
     fn add_node_through(&mut self, node: NodeSpec, member: &str) {
-        let seed = self.views()[member].member(self.id(member)).expect("it is a member").addresses[0];
+        let seed = self.views()[member]
+            .member(self.id(member))
+            .expect("it is a member")
+            .addresses[0];
         self.add(node, Some(seed));
     }
 
     fn add_impostor(&mut self, node: NodeSpec) -> HaltReason {
         let name = node.name.to_string();
-        let owner = self.specs().insert(name.clone(), (node, None)).expect("the name is in use");
+        let owner = self
+            .specs()
+            .insert(name.clone(), (node, None))
+            .expect("the name is in use");
         let builder = self.cluster.builder(&name).expect("the node exists");
-        let builder = builder.data_dir(self.folder.path().join("twin")).listen((self.address_of(&name).ip(), 0).into());
-        let impostor = self.runtime.block_on(builder.start()).expect("the impostor starts");
+        let builder = builder
+            .data_dir(self.folder.path().join("twin"))
+            .listen((self.address_of(&name).ip(), 0).into());
+        let impostor = self
+            .runtime
+            .block_on(builder.start())
+            .expect("the impostor starts");
         self.specs().insert(name.clone(), owner);
-        halt_reason(&name, self.run_with_timeout("the impostor has stopped", Duration::ZERO, impostor.stopped()))
+        halt_reason(
+            &name,
+            self.run_with_timeout(
+                "the impostor has stopped",
+                Duration::ZERO,
+                impostor.stopped(),
+            ),
+        )
     }
 
     fn kill(&mut self, name: &str) {
-        self.runtime.block_on(self.cluster.kill(name)).expect("the node runs");
+        self.runtime
+            .block_on(self.cluster.kill(name))
+            .expect("the node runs");
     }
 
     fn restart(&mut self, name: &str) {
-        self.runtime.block_on(self.cluster.restart(name)).expect("the node starts");
+        self.runtime
+            .block_on(self.cluster.restart(name))
+            .expect("the node starts");
     }
 
     fn leave(&mut self, name: &str) {
         let node = self.id(name);
-        let outcome = self.propose(name, Command::Leave { node, reason: LeaveReason::Requested });
-        assert!(!matches!(outcome, Outcome::Refused(_)), "{name} may not leave: {outcome:?}");
+        let outcome = self.propose(
+            name,
+            Command::Leave {
+                node,
+                reason: LeaveReason::Requested,
+            },
+        );
+        assert!(
+            !matches!(outcome, Outcome::Refused(_)),
+            "{name} may not leave: {outcome:?}"
+        );
         assert_eq!(self.wait_until_stopped(name), HaltReason::Left);
     }
 
     fn wait_until_stopped(&mut self, name: &str) -> HaltReason {
         let handle = self.handle(name);
-        let reason = self.run_with_timeout(&format!("{name} has stopped"), Duration::ZERO, handle.stopped());
+        let reason = self.run_with_timeout(
+            &format!("{name} has stopped"),
+            Duration::ZERO,
+            handle.stopped(),
+        );
         halt_reason(name, reason)
     }
 
@@ -190,32 +277,54 @@ impl ClusterHarness for RealCluster {
     fn publish(&mut self, name: &str, sections: Vec<Section>) -> Seq {
         let handle = self.handle(name);
         // A restart publishes these sections, like a host file.
-        self.specs().get_mut(name).expect("the node exists").0.sections.clone_from(&sections);
-        let stored = self.run_with_timeout(&format!("{name} has published"), Duration::ZERO, handle.publish(sections));
+        self.specs()
+            .get_mut(name)
+            .expect("the node exists")
+            .0
+            .sections
+            .clone_from(&sections);
+        let stored = self.run_with_timeout(
+            &format!("{name} has published"),
+            Duration::ZERO,
+            handle.publish(sections),
+        );
         stored.unwrap_or_else(|error| panic!("{name} does not publish: {error}"))
     }
 
     fn propose(&mut self, name: &str, command: Command) -> Outcome {
         let handle = self.handle(name);
-        self.run_with_timeout(&format!("{name} knows the outcome of {command:?}"), Duration::ZERO, handle.propose(command))
+        self.run_with_timeout(
+            &format!("{name} knows the outcome of {command:?}"),
+            Duration::ZERO,
+            handle.propose(command),
+        )
     }
 
     fn read(&mut self, name: &str) -> Position {
         let handle = self.handle(name);
-        let read = self.run_with_timeout(&format!("{name} has read"), Duration::ZERO, handle.read());
+        let read =
+            self.run_with_timeout(&format!("{name} has read"), Duration::ZERO, handle.read());
         read.unwrap_or_else(|error| panic!("{name} does not read: {error}"))
     }
 
     fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult {
         let region = self.handle(name).region("global");
-        let changed = self.run_with_timeout(&format!("{name} has changed the region"), Duration::ZERO, region.change(&command));
+        let changed = self.run_with_timeout(
+            &format!("{name} has changed the region"),
+            Duration::ZERO,
+            region.change(&command),
+        );
         changed.unwrap_or_else(|error| panic!("{name} does not change the region: {error}"))
     }
 
     fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer {
         let region = self.handle(name).region("global");
         let asking = region.ask(&query, Consistency::Latest);
-        let answer = self.run_with_timeout(&format!("{name} has an answer of the region"), Duration::ZERO, asking);
+        let answer = self.run_with_timeout(
+            &format!("{name} has an answer of the region"),
+            Duration::ZERO,
+            asking,
+        );
         answer.unwrap_or_else(|error| panic!("{name} has no answer of the region: {error}"))
     }
 
@@ -224,15 +333,23 @@ impl ClusterHarness for RealCluster {
     }
 
     fn status(&self, name: &str) -> Option<Status> {
-        Some(self.cluster.node(name).ok()?.status()).filter(|status| status.stopped.is_none()).map(|status| status.machine)
+        Some(self.cluster.node(name).ok()?.status())
+            .filter(|status| status.stopped.is_none())
+            .map(|status| status.machine)
     }
 
     fn sent_messages(&self, _kind: &str) -> Option<u64> {
         None
     }
 
-    fn wait_until(&mut self, condition: &str, timeout: Duration, is_met: impl FnMut(&ViewsByName) -> bool) {
-        self.run_with_timeout(condition, timeout, self.cluster.wait_for(condition, is_met)).expect("the other timeout is shorter");
+    fn wait_until(
+        &mut self,
+        condition: &str,
+        timeout: Duration,
+        is_met: impl FnMut(&ViewsByName) -> bool,
+    ) {
+        self.run_with_timeout(condition, timeout, self.cluster.wait_for(condition, is_met))
+            .expect("the other timeout is shorter");
     }
 }
 

@@ -34,7 +34,11 @@ pub struct SimulatedCluster {
 impl SimulatedClusterOptions {
     /// Creates options with default settings.
     pub fn new(seed: u64, faults: FaultLevel) -> Self {
-        SimulatedClusterOptions { seed, faults, settings: Settings::default() }
+        SimulatedClusterOptions {
+            seed,
+            faults,
+            settings: Settings::default(),
+        }
     }
 }
 
@@ -44,7 +48,11 @@ impl SimulatedCluster {
         self.cluster.world().trace()
     }
 
-    fn run<T>(&mut self, name: &str, operation: impl FnOnce(&mut SimCluster) -> Result<T, SimClusterError>) -> T {
+    fn run<T>(
+        &mut self,
+        name: &str,
+        operation: impl FnOnce(&mut SimCluster) -> Result<T, SimClusterError>,
+    ) -> T {
         match operation(&mut self.cluster) {
             Ok(value) => value,
             Err(error) => self.fail(name, &error),
@@ -53,8 +61,18 @@ impl SimulatedCluster {
 
     fn fail(&self, operation: &str, error: &SimClusterError) -> ! {
         let SimulatedClusterOptions { seed, faults, .. } = &self.options;
-        let views: Vec<String> = self.cluster.views().iter().map(|(name, view)| crate::scenarios::describe_view(name, view)).collect();
-        panic!("seed {seed}, faults {}, at {:?}: {operation}: {error}\n{}", faults.name(), self.cluster.now(), views.join("\n"))
+        let views: Vec<String> = self
+            .cluster
+            .views()
+            .iter()
+            .map(|(name, view)| crate::scenarios::describe_view(name, view))
+            .collect();
+        panic!(
+            "seed {seed}, faults {}, at {:?}: {operation}: {error}\n{}",
+            faults.name(),
+            self.cluster.now(),
+            views.join("\n")
+        )
     }
 }
 
@@ -62,9 +80,21 @@ impl ClusterHarness for SimulatedCluster {
     type Options = SimulatedClusterOptions;
 
     fn start(options: SimulatedClusterOptions, nodes: Vec<NodeSpec>) -> Self {
-        let SimulatedClusterOptions { seed, faults, settings } = options.clone();
-        let started = SimCluster::start(SimClusterOptions { seed, profile: faults.profile(), settings }, nodes);
-        let cluster = started.unwrap_or_else(|error| panic!("seed {seed}: the cluster does not start: {error}"));
+        let SimulatedClusterOptions {
+            seed,
+            faults,
+            settings,
+        } = options.clone();
+        let started = SimCluster::start(
+            SimClusterOptions {
+                seed,
+                profile: faults.profile(),
+                settings,
+            },
+            nodes,
+        );
+        let cluster = started
+            .unwrap_or_else(|error| panic!("seed {seed}: the cluster does not start: {error}"));
         SimulatedCluster { options, cluster }
     }
 
@@ -77,7 +107,9 @@ impl ClusterHarness for SimulatedCluster {
     }
 
     fn add_node_through(&mut self, node: NodeSpec, member: &str) {
-        self.run("add a node through a member", |cluster| cluster.join_through(node, &[member]));
+        self.run("add a node through a member", |cluster| {
+            cluster.join_through(node, &[member])
+        });
     }
 
     fn add_impostor(&mut self, node: NodeSpec) -> HaltReason {
@@ -101,9 +133,14 @@ impl ClusterHarness for SimulatedCluster {
     fn wait_until_stopped(&mut self, name: &str) -> HaltReason {
         let timeout = timeouts::join(self.settings());
         self.run("wait until it stops", |cluster| {
-            cluster.wait(&format!("{name} has stopped"), timeout, |cluster| cluster.halt_reason(name).is_some())
+            cluster.wait(&format!("{name} has stopped"), timeout, |cluster| {
+                cluster.halt_reason(name).is_some()
+            })
         });
-        self.cluster.halt_reason(name).cloned().expect("the node has stopped")
+        self.cluster
+            .halt_reason(name)
+            .cloned()
+            .expect("the node has stopped")
     }
 
     fn isolate(&mut self, names: &[&str]) {
@@ -127,7 +164,9 @@ impl ClusterHarness for SimulatedCluster {
     }
 
     fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult {
-        self.run("change the region", |cluster| cluster.change_region(name, command))
+        self.run("change the region", |cluster| {
+            cluster.change_region(name, command)
+        })
     }
 
     fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer {
@@ -144,10 +183,22 @@ impl ClusterHarness for SimulatedCluster {
 
     fn sent_messages(&self, kind: &str) -> Option<u64> {
         let kinds = self.cluster.world().traffic().kinds();
-        Some(kinds.filter(|(known, _)| known.to_string() == kind).map(|(_, count)| count.messages).sum())
+        Some(
+            kinds
+                .filter(|(known, _)| known.to_string() == kind)
+                .map(|(_, count)| count.messages)
+                .sum(),
+        )
     }
 
-    fn wait_until(&mut self, condition: &str, timeout: Duration, is_met: impl FnMut(&ViewsByName) -> bool) {
-        self.run("wait", |cluster| cluster.wait_until(condition, timeout, is_met));
+    fn wait_until(
+        &mut self,
+        condition: &str,
+        timeout: Duration,
+        is_met: impl FnMut(&ViewsByName) -> bool,
+    ) {
+        self.run("wait", |cluster| {
+            cluster.wait_until(condition, timeout, is_met)
+        });
     }
 }

@@ -20,7 +20,10 @@ pub fn spread(settings: &Settings) -> Duration {
 
 /// Time until a joining node is a member and known to all: three attempts with jitter, and one lost proposal.
 pub fn join(settings: &Settings) -> Duration {
-    settings.admission_retry * 5 + election(settings) + settings.raft.proposal_timeout + spread(settings)
+    settings.admission_retry * 5
+        + election(settings)
+        + settings.raft.proposal_timeout
+        + spread(settings)
 }
 
 /// Time until all `members` know that a crashed node was removed. Each member is probed within as many periods as there are
@@ -28,7 +31,8 @@ pub fn join(settings: &Settings) -> Duration {
 pub fn leave(settings: &Settings, members: u32) -> Duration {
     let swim = &settings.membership;
     let found = swim.probe_period * (members + 2) + swim.suspicion_timeout;
-    let confirmed = swim.confirm_interval * swim.confirm_pings * 2 + swim.failure_report_interval * 4;
+    let confirmed =
+        swim.confirm_interval * swim.confirm_pings * 2 + swim.failure_report_interval * 4;
     found + confirmed + election(settings) + spread(settings)
 }
 

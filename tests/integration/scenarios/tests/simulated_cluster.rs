@@ -31,9 +31,16 @@ for_each_scenario!(simulated);
 fn simulated_nodes_have_the_limits_of_the_real_transport() {
     let (limits, real) = (TransportLimits::default(), TransportSettings::default());
     assert_eq!(
-        (limits.max_connections, limits.max_handshakes, limits.max_dials),
+        (
+            limits.max_connections,
+            limits.max_handshakes,
+            limits.max_dials
+        ),
         (real.max_connections, real.max_handshakes, real.max_dials)
     );
-    assert_eq!((limits.backoff_initial, limits.backoff_max), (real.backoff_initial, real.backoff_max));
+    assert_eq!(
+        (limits.backoff_initial, limits.backoff_max),
+        (real.backoff_initial, real.backoff_max)
+    );
     assert_eq!(limits.backlog_frames, real.backlog_frames);
 }

@@ -49,10 +49,25 @@ pub struct AvailabilityChecker {
 impl AvailabilityChecker {
     /// Starts to check: at most one voter is impaired, and everything else is healthy. Slow disks may delay answers by
     /// `extra_time`.
-    pub fn start(&mut self, now: Time, impaired_voter: Option<Slot>, extra_time: Duration, settings: &Settings) {
+    pub fn start(
+        &mut self,
+        now: Time,
+        impaired_voter: Option<Slot>,
+        extra_time: Duration,
+        settings: &Settings,
+    ) {
         let bounds = TimeBounds::new(settings, 1);
-        (self.takeover, self.response, self.leader_announcement) = (bounds.takeover(), bounds.response(), bounds.leader_announcement());
-        self.period = Some(FaultPeriod { since: now, impaired_voter, new_leader_since: None, extra_time });
+        (self.takeover, self.response, self.leader_announcement) = (
+            bounds.takeover(),
+            bounds.response(),
+            bounds.leader_announcement(),
+        );
+        self.period = Some(FaultPeriod {
+            since: now,
+            impaired_voter,
+            new_leader_since: None,
+            extra_time,
+        });
     }
 
     /// Stops checking until the next impairment.
@@ -63,7 +78,8 @@ impl AvailabilityChecker {
     /// Records a newly elected leader.
     pub fn leader_changed(&mut self, leader: Option<Slot>, now: Time) {
         if let Some(period) = &mut self.period {
-            period.new_leader_since = (leader.is_some() && leader != period.impaired_voter).then_some(now);
+            period.new_leader_since =
+                (leader.is_some() && leader != period.impaired_voter).then_some(now);
         }
     }
 
@@ -74,7 +90,9 @@ impl AvailabilityChecker {
 
     /// Returns since when a leader can answer a request, and how long the answer may take. `None` if nothing is checked.
     fn available_since(&self, request: &ClientRequest) -> Option<(Time, Duration)> {
-        let period = self.period.filter(|period| period.impaired_voter != Some(request.slot))?;
+        let period = self
+            .period
+            .filter(|period| period.impaired_voter != Some(request.slot))?;
         // A new leader can answer reads at once. A proposal may have been lost with the previous leader; the client notices
         // only at the timeout, and retries.
         let available_since = match period.new_leader_since {
@@ -88,10 +106,19 @@ impl AvailabilityChecker {
     ///
     /// # Errors
     /// Returns a violation of L3.
-    pub fn check_waiting(&self, at: CheckContext<'_>, request: &ClientRequest) -> Result<(), Violation> {
+    pub fn check_waiting(
+        &self,
+        at: CheckContext<'_>,
+        request: &ClientRequest,
+    ) -> Result<(), Violation> {
         match self.available_since(request) {
-            Some((available_since, time_limit)) if at.time > request.sent_at.max(available_since) + time_limit => {
-                Err(at.violation(Invariant::L3, format!("{} has no answer", self.describe(request))))
+            Some((available_since, time_limit))
+                if at.time > request.sent_at.max(available_since) + time_limit =>
+            {
+                Err(at.violation(
+                    Invariant::L3,
+                    format!("{} has no answer", self.describe(request)),
+                ))
             }
             Some(_) | None => Ok(()),
         }
@@ -101,11 +128,21 @@ impl AvailabilityChecker {
     ///
     /// # Errors
     /// L3, if the request failed although a leader could have answered it.
-    pub fn reply_received(&mut self, at: CheckContext<'_>, request: &ClientRequest, reply: &Reply) -> Result<(), Violation> {
-        let Some((available_since, time_limit)) = self.available_since(request) else { return Ok(()) };
+    pub fn reply_received(
+        &mut self,
+        at: CheckContext<'_>,
+        request: &ClientRequest,
+        reply: &Reply,
+    ) -> Result<(), Violation> {
+        let Some((available_since, time_limit)) = self.available_since(request) else {
+            return Ok(());
+        };
         self.checked_requests += 1;
         let failed = match reply {
-            Reply::NotReadable | Reply::Proposed(Outcome::OutcomeUnknown | Outcome::Refused(Refusal::Degraded | Refusal::Busy)) => true,
+            Reply::NotReadable
+            | Reply::Proposed(
+                Outcome::OutcomeUnknown | Outcome::Refused(Refusal::Degraded | Refusal::Busy),
+            ) => true,
             Reply::Proposed(Outcome::Committed { .. } | Outcome::Refused(_))
             | Reply::Readable { .. }
             | Reply::Published { .. }
@@ -121,16 +158,25 @@ impl AvailabilityChecker {
         // The request can succeed if there was a leader for at least half of its time. Members may learn of a new
         // leader a little later.
         let had_enough_time = available_since <= request.sent_at + self.response / 2;
-        let is_leader_unknown =
-            request.sent_at <= available_since + self.leader_announcement && at.time.since(request.sent_at) < self.response / 2;
-        if at.time > request.sent_at.max(available_since) + time_limit || (failed && had_enough_time && !is_leader_unknown) {
-            return Err(at.violation(Invariant::L3, format!("{} was answered {reply:?}", self.describe(request))));
+        let is_leader_unknown = request.sent_at <= available_since + self.leader_announcement
+            && at.time.since(request.sent_at) < self.response / 2;
+        if at.time > request.sent_at.max(available_since) + time_limit
+            || (failed && had_enough_time && !is_leader_unknown)
+        {
+            return Err(at.violation(
+                Invariant::L3,
+                format!("{} was answered {reply:?}", self.describe(request)),
+            ));
         }
         Ok(())
     }
 
     fn describe(&self, request: &ClientRequest) -> String {
-        let what = if request.is_read { "a read" } else { "a proposal" };
+        let what = if request.is_read {
+            "a read"
+        } else {
+            "a proposal"
+        };
         let period = self.period.expect("checking has started");
         format!(
             "{what}, sent at {:?}, with one impaired voter since {:?} and a new leader since {:?},",
@@ -145,7 +191,11 @@ mod tests {
     use crate::checkers::test_history::name;
 
     fn at(name: &hivemind_core::ids::NodeName, count: u64) -> CheckContext<'_> {
-        CheckContext { slot: Slot(5), name, time: seconds(count) }
+        CheckContext {
+            slot: Slot(5),
+            name,
+            time: seconds(count),
+        }
     }
 
     fn seconds(count: u64) -> Time {
@@ -153,22 +203,50 @@ mod tests {
     }
 
     fn read(sent_at: u64) -> ClientRequest {
-        ClientRequest { slot: Slot(5), sent_at: seconds(sent_at), is_read: true }
+        ClientRequest {
+            slot: Slot(5),
+            sent_at: seconds(sent_at),
+            is_read: true,
+        }
     }
 
     #[test]
     fn an_unanswered_read_is_found_when_a_new_leader_had_enough_time() {
         let (host, mut checker) = (name("host1"), AvailabilityChecker::default());
-        checker.check_waiting(at(&host, 1_000), &read(1)).expect("checking has not started");
-        checker.start(seconds(100), Some(Slot(0)), Duration::ZERO, &Settings::default());
-        checker.check_waiting(at(&host, 104), &read(100)).expect("the impaired voter may still lead");
+        checker
+            .check_waiting(at(&host, 1_000), &read(1))
+            .expect("checking has not started");
+        checker.start(
+            seconds(100),
+            Some(Slot(0)),
+            Duration::ZERO,
+            &Settings::default(),
+        );
+        checker
+            .check_waiting(at(&host, 104), &read(100))
+            .expect("the impaired voter may still lead");
         checker.leader_changed(Some(Slot(1)), seconds(102));
-        checker.check_waiting(at(&host, 107), &read(100)).expect("there is still time");
-        assert_eq!(checker.check_waiting(at(&host, 108), &read(100)).expect_err("the time is over").invariant, Invariant::L3);
-        checker.reply_received(at(&host, 103), &read(103), &Reply::NotReadable).expect("the member does not know the new leader yet");
-        checker.reply_received(at(&host, 105), &read(99), &Reply::NotReadable).expect("the new leader had little time for it");
+        checker
+            .check_waiting(at(&host, 107), &read(100))
+            .expect("there is still time");
         assert_eq!(
-            checker.reply_received(at(&host, 106), &read(101), &Reply::NotReadable).expect_err("there was enough time").invariant,
+            checker
+                .check_waiting(at(&host, 108), &read(100))
+                .expect_err("the time is over")
+                .invariant,
+            Invariant::L3
+        );
+        checker
+            .reply_received(at(&host, 103), &read(103), &Reply::NotReadable)
+            .expect("the member does not know the new leader yet");
+        checker
+            .reply_received(at(&host, 105), &read(99), &Reply::NotReadable)
+            .expect("the new leader had little time for it");
+        assert_eq!(
+            checker
+                .reply_received(at(&host, 106), &read(101), &Reply::NotReadable)
+                .expect_err("there was enough time")
+                .invariant,
             Invariant::L3
         );
     }
@@ -176,12 +254,27 @@ mod tests {
     #[test]
     fn a_failed_read_is_found_after_the_time_limit_for_a_new_leader() {
         let (host, mut checker) = (name("host1"), AvailabilityChecker::default());
-        checker.start(seconds(100), Some(Slot(0)), Duration::ZERO, &Settings::default());
-        checker.reply_received(at(&host, 105), &read(100), &Reply::NotReadable).expect("the leader is impaired");
+        checker.start(
+            seconds(100),
+            Some(Slot(0)),
+            Duration::ZERO,
+            &Settings::default(),
+        );
+        checker
+            .reply_received(at(&host, 105), &read(100), &Reply::NotReadable)
+            .expect("the leader is impaired");
         let failed = checker.reply_received(at(&host, 125), &read(120), &Reply::NotReadable);
-        assert_eq!(failed.expect_err("there is a majority").invariant, Invariant::L3);
-        let own = ClientRequest { slot: Slot(0), ..read(120) };
-        checker.reply_received(at(&host, 125), &own, &Reply::NotReadable).expect("the impaired voter need not answer");
+        assert_eq!(
+            failed.expect_err("there is a majority").invariant,
+            Invariant::L3
+        );
+        let own = ClientRequest {
+            slot: Slot(0),
+            ..read(120)
+        };
+        checker
+            .reply_received(at(&host, 125), &own, &Reply::NotReadable)
+            .expect("the impaired voter need not answer");
         assert_eq!(checker.checked_requests(), 2);
     }
 }

@@ -23,9 +23,10 @@ impl ConfigSeqChecker {
     /// Returns a violation of S9.
     pub fn acknowledged(&mut self, at: CheckContext<'_>, seq: Seq) -> Result<(), Violation> {
         match self.last.of(at.slot).replace(seq) {
-            Some(before) if seq < before => {
-                Err(at.violation(Invariant::S9, format!("it acknowledged a config as {seq}, after an earlier one as {before}")))
-            }
+            Some(before) if seq < before => Err(at.violation(
+                Invariant::S9,
+                format!("it acknowledged a config as {seq}, after an earlier one as {before}"),
+            )),
             Some(_) | None => Ok(()),
         }
     }
@@ -40,10 +41,20 @@ mod tests {
     fn a_sequence_number_that_goes_back_is_found_unless_the_disk_was_lost() {
         let (host, mut checker) = (name("host1"), ConfigSeqChecker::default());
         for seq in [1, 9, 9] {
-            checker.acknowledged(at(&host), Seq(seq)).expect("it does not go back");
+            checker
+                .acknowledged(at(&host), Seq(seq))
+                .expect("it does not go back");
         }
-        assert_eq!(checker.acknowledged(at(&host), Seq(2)).expect_err("it goes back").invariant, Invariant::S9);
+        assert_eq!(
+            checker
+                .acknowledged(at(&host), Seq(2))
+                .expect_err("it goes back")
+                .invariant,
+            Invariant::S9
+        );
         checker.disk_lost(Slot(0));
-        checker.acknowledged(at(&host), Seq(1)).expect("nothing is remembered");
+        checker
+            .acknowledged(at(&host), Seq(1))
+            .expect("nothing is remembered");
     }
 }

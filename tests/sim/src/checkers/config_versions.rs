@@ -33,34 +33,67 @@ impl ConfigVersionChecker {
     ///
     /// # Errors
     /// Returns a violation of S4.
-    pub fn view_changed(&mut self, at: CheckContext<'_>, view: &View, changed: &ViewChanges, keys: &dyn Keys) -> Result<(), Violation> {
+    pub fn view_changed(
+        &mut self,
+        at: CheckContext<'_>,
+        view: &View,
+        changed: &ViewChanges,
+        keys: &dyn Keys,
+    ) -> Result<(), Violation> {
         match changed.everything {
-            true => view.configs.keys().try_for_each(|&member| self.check_config(at, view, member, keys)),
-            false => changed.configs.iter().try_for_each(|&member| self.check_config(at, view, member, keys)),
+            true => view
+                .configs
+                .keys()
+                .try_for_each(|&member| self.check_config(at, view, member, keys)),
+            false => changed
+                .configs
+                .iter()
+                .try_for_each(|&member| self.check_config(at, view, member, keys)),
         }
     }
 
-    fn check_config(&mut self, at: CheckContext<'_>, view: &View, member: NodeId, keys: &dyn Keys) -> Result<(), Violation> {
-        let Some(signed) = view.configs.get(&member) else { return Ok(()) };
+    fn check_config(
+        &mut self,
+        at: CheckContext<'_>,
+        view: &View,
+        member: NodeId,
+        keys: &dyn Keys,
+    ) -> Result<(), Violation> {
+        let Some(signed) = view.configs.get(&member) else {
+            return Ok(());
+        };
         let (node, seq) = (signed.config.node, signed.config.seq);
         let Some(owner) = view.cluster_state.member(member) else {
             return Err(at.violation(
                 Invariant::S4,
-                format!("a config of {member} is active, which is not a member at {}", view.cluster_state.position()),
+                format!(
+                    "a config of {member} is active, which is not a member at {}",
+                    view.cluster_state.position()
+                ),
             ));
         };
         if node > member {
-            return Err(at.violation(Invariant::S4, format!("the active config of {member} was published by the later node id {node}")));
+            return Err(at.violation(
+                Invariant::S4,
+                format!("the active config of {member} was published by the later node id {node}"),
+            ));
         }
         if !signed.is_signed_by(&owner.key, keys) {
-            return Err(
-                at.violation(Invariant::S4, format!("the config {seq} of {node} is not signed by {}, which owns the name", owner.name))
-            );
+            return Err(at.violation(
+                Invariant::S4,
+                format!(
+                    "the config {seq} of {node} is not signed by {}, which owns the name",
+                    owner.name
+                ),
+            ));
         }
         let version = HeldVersion { node, seq };
         match self.held_versions.of(at.slot).insert(member, version) {
             Some(before) if version < before => {
-                let details = format!("the config of {} went back from {} of {} to {seq} of {node}", owner.name, before.seq, before.node);
+                let details = format!(
+                    "the config of {} went back from {} of {} to {seq} of {node}",
+                    owner.name, before.seq, before.node
+                );
                 Err(at.violation(Invariant::S4, details))
             }
             Some(_) | None => Ok(()),
@@ -82,14 +115,30 @@ mod tests {
         let node = NodeId::new(1, owner);
         let mut view = view(bootstrap());
         view.configs.insert(node, Arc::new(config));
-        (view, ViewChanges { configs: [node].into_iter().collect(), ..ViewChanges::default() })
+        (
+            view,
+            ViewChanges {
+                configs: [node].into_iter().collect(),
+                ..ViewChanges::default()
+            },
+        )
     }
 
     fn signed(node: u64, seq: u64, by: u64) -> SignedConfig {
-        SignedConfig::new(HostConfig { node: NodeId::new(1, node), seq: Seq(seq), sections: Vec::new() }, &SimKeys::new(1, by))
+        SignedConfig::new(
+            HostConfig {
+                node: NodeId::new(1, node),
+                seq: Seq(seq),
+                sections: Vec::new(),
+            },
+            &SimKeys::new(1, by),
+        )
     }
 
-    fn check_config(configs: &mut ConfigVersionChecker, (view, changed): (View, ViewChanges)) -> Result<(), Violation> {
+    fn check_config(
+        configs: &mut ConfigVersionChecker,
+        (view, changed): (View, ViewChanges),
+    ) -> Result<(), Violation> {
         configs.view_changed(at(&name("dns1")), &view, &changed, &SimKeys::new(1, 99))
     }
 
@@ -98,21 +147,32 @@ mod tests {
         let mut configs = ConfigVersionChecker::default();
         check_config(&mut configs, with_config(1, signed(1, 4, 1))).expect("the first");
         check_config(&mut configs, with_config(1, signed(1, 6, 1))).expect("a newer one");
-        assert_eq!(check_config(&mut configs, with_config(1, signed(1, 5, 1))).expect_err("an older one").invariant, Invariant::S4);
+        assert_eq!(
+            check_config(&mut configs, with_config(1, signed(1, 5, 1)))
+                .expect_err("an older one")
+                .invariant,
+            Invariant::S4
+        );
     }
 
     #[test]
     fn a_config_without_its_owners_signature_is_found() {
-        let violation =
-            check_config(&mut ConfigVersionChecker::default(), with_config(1, signed(1, 4, 2))).expect_err("another's signature");
+        let violation = check_config(
+            &mut ConfigVersionChecker::default(),
+            with_config(1, signed(1, 4, 2)),
+        )
+        .expect_err("another's signature");
         assert!(violation.details.contains("not signed"), "{violation}");
     }
 
     #[test]
     fn a_config_of_a_node_that_is_not_a_member_is_found() {
         let stranger = member(7).node.counter();
-        let violation = check_config(&mut ConfigVersionChecker::default(), with_config(stranger, signed(stranger, 1, stranger)))
-            .expect_err("not a member");
+        let violation = check_config(
+            &mut ConfigVersionChecker::default(),
+            with_config(stranger, signed(stranger, 1, stranger)),
+        )
+        .expect_err("not a member");
         assert_eq!(violation.invariant, Invariant::S4);
     }
 }

@@ -40,7 +40,11 @@ impl DnsAnswerChecker {
         view: &View,
         directory: &ConfigDirectory,
     ) -> Result<(), Violation> {
-        let before = self.last_directory.of(at.slot).replace(directory.clone()).unwrap_or_default();
+        let before = self
+            .last_directory
+            .of(at.slot)
+            .replace(directory.clone())
+            .unwrap_or_default();
         let unchecked_names = self.unchecked_names.of(at.slot);
         for item in before.diff(directory) {
             let (name, config) = match item {
@@ -51,14 +55,19 @@ impl DnsAnswerChecker {
                 }
             };
             unchecked_names.push(name.clone());
-            let Some(member) = view.cluster_state.member_by_name(name) else { continue };
+            let Some(member) = view.cluster_state.member_by_name(name) else {
+                continue;
+            };
             // Only a committed event sets this mark.
             if view.has_failed(member.node) {
                 continue;
             }
             if member.node == config.node || supersedes(history, member.joined, config.node) {
-                let details =
-                    format!("{name} has disappeared from DNS, but {} is a member at {}", member.node, view.cluster_state.position());
+                let details = format!(
+                    "{name} has disappeared from DNS, but {} is a member at {}",
+                    member.node,
+                    view.cluster_state.position()
+                );
                 return Err(at.violation_with(Invariant::S5, name, details));
             }
         }
@@ -69,19 +78,41 @@ impl DnsAnswerChecker {
     ///
     /// # Errors
     /// S5, if they differ: a host with an active config has no DNS answer, or the other way round.
-    pub fn zone_changed(&mut self, at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<(), Violation> {
-        let Some(directory) = self.last_directory.of(at.slot) else { return Ok(()) };
+    pub fn zone_changed(
+        &mut self,
+        at: CheckContext<'_>,
+        view: &View,
+        zone: &Zone,
+    ) -> Result<(), Violation> {
+        let Some(directory) = self.last_directory.of(at.slot) else {
+            return Ok(());
+        };
         if zone.hosts() != directory.len() {
-            let details = format!("DNS has {} hosts, but {} have an active config", zone.hosts(), directory.len());
+            let details = format!(
+                "DNS has {} hosts, but {} have an active config",
+                zone.hosts(),
+                directory.len()
+            );
             return Err(at.violation(Invariant::S5, details));
         }
         for name in self.unchecked_names.of(at.slot).drain(..) {
-            if view.cluster_state.host_by_name(&name).is_some_and(|host| port_state(view, host.node) == Some(PortState::Open)) {
+            if view
+                .cluster_state
+                .host_by_name(&name)
+                .is_some_and(|host| port_state(view, host.node) == Some(PortState::Open))
+            {
                 continue;
             }
             let resolves = resolves(zone, &name);
             if resolves != (directory.contains_key(&name) && !is_out_of_reach(view, &name)) {
-                let details = format!("DNS {} for {name}", if resolves { "still answers" } else { "has no answer" });
+                let details = format!(
+                    "DNS {} for {name}",
+                    if resolves {
+                        "still answers"
+                    } else {
+                        "has no answer"
+                    }
+                );
                 return Err(at.violation_with(Invariant::S5, &name, details));
             }
         }
@@ -93,21 +124,41 @@ impl DnsAnswerChecker {
 fn port_state(view: &View, node: NodeId) -> Option<PortState> {
     let trials = PortTrials::of(view)?;
     view.last_configs().get(&node)?;
-    trials.hosts.get(&view.cluster_state.host(node)?.name)?.ports.values().next().copied()
+    trials
+        .hosts
+        .get(&view.cluster_state.host(node)?.name)?
+        .ports
+        .values()
+        .next()
+        .copied()
 }
 
 fn check_silent_hosts(at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<(), Violation> {
-    let service_of = |signed: &SignedConfig| Some(ServiceSection::of(&signed.config)?.services.pop()?.name);
+    let service_of =
+        |signed: &SignedConfig| Some(ServiceSection::of(&signed.config)?.services.pop()?.name);
     for (&node, config) in view.last_configs() {
-        let Some((state, host)) = port_state(view, node).zip(view.cluster_state.host(node)) else { continue };
-        let has_heard_instance = view.configs.values().any(|other| service_of(other) == service_of(config));
+        let Some((state, host)) = port_state(view, node).zip(view.cluster_state.host(node)) else {
+            continue;
+        };
+        let has_heard_instance = view
+            .configs
+            .values()
+            .any(|other| service_of(other) == service_of(config));
         let name = &host.name;
         match state {
             PortState::Open if !has_heard_instance && !resolves(zone, name) => {
-                return Err(at.violation_with(Invariant::S5, name, format!("the port of {name} is open, but its service has left DNS")));
+                return Err(at.violation_with(
+                    Invariant::S5,
+                    name,
+                    format!("the port of {name} is open, but its service has left DNS"),
+                ));
             }
             PortState::Closed if resolves(zone, name) => {
-                return Err(at.violation_with(Invariant::S16, name, format!("{name} is down and its port is closed, but DNS has it")));
+                return Err(at.violation_with(
+                    Invariant::S16,
+                    name,
+                    format!("{name} is down and its port is closed, but DNS has it"),
+                ));
             }
             _ => {}
         }
@@ -117,13 +168,18 @@ fn check_silent_hosts(at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<
 
 /// Returns whether clients in the site of a DNS server cannot use the address of a host. All simulated addresses are private.
 fn is_out_of_reach(view: &View, name: &NodeName) -> bool {
-    let Some(host) = view.member_by_name(name).filter(|_| view.site().is_some()) else { return false };
+    let Some(host) = view.member_by_name(name).filter(|_| view.site().is_some()) else {
+        return false;
+    };
     !view.is_reachable(host.node) || (host.is_aboard() && host.site() != view.site())
 }
 
 /// Returns whether the join at `index` also ended the membership `old`.
 fn supersedes(history: &EventHistory, index: Index, old: NodeId) -> bool {
-    let joined = history.at(index).and_then(|committed| committed.logged.as_ref()).map(LogEvent::event);
+    let joined = history
+        .at(index)
+        .and_then(|committed| committed.logged.as_ref())
+        .map(LogEvent::event);
     joined.is_some_and(|joined| joined.is_ok_and(|event| event.ended() == Some(old)))
 }
 
@@ -136,7 +192,11 @@ mod tests {
     use crate::roles::{ActiveConfig, ZoneSettings};
 
     fn directory(all: &[&str]) -> ConfigDirectory {
-        let config = ActiveConfig { node: NodeId::new(1, 1), seq: Seq(1), hash: Digest256::default() };
+        let config = ActiveConfig {
+            node: NodeId::new(1, 1),
+            seq: Seq(1),
+            hash: Digest256::default(),
+        };
         all.iter().map(|text| (name(text), config)).collect()
     }
 
@@ -144,10 +204,19 @@ mod tests {
     fn a_member_that_disappears_from_dns_is_found() {
         let (node, view, history) = (name("dns1"), view(bootstrap()), history(1));
         let mut checker = DnsAnswerChecker::default();
-        checker.directory_changed(at(&node), &history, &view, &directory(&["gone", "n1"])).expect("the first answer");
-        checker.directory_changed(at(&node), &history, &view, &directory(&["n1"])).expect("`gone` is not a member");
-        let violation = checker.directory_changed(at(&node), &history, &view, &directory(&[])).expect_err("n1 is a member");
-        assert_eq!((violation.invariant, violation.other_node), (Invariant::S5, Some(name("n1"))));
+        checker
+            .directory_changed(at(&node), &history, &view, &directory(&["gone", "n1"]))
+            .expect("the first answer");
+        checker
+            .directory_changed(at(&node), &history, &view, &directory(&["n1"]))
+            .expect("`gone` is not a member");
+        let violation = checker
+            .directory_changed(at(&node), &history, &view, &directory(&[]))
+            .expect_err("n1 is a member");
+        assert_eq!(
+            (violation.invariant, violation.other_node),
+            (Invariant::S5, Some(name("n1")))
+        );
     }
 
     #[test]
@@ -155,9 +224,21 @@ mod tests {
         let (node, view, history) = (name("dns1"), view(bootstrap()), history(1));
         let zone = Zone::new(ZoneSettings::new(&["hive."]).expect("a valid zone"));
         let mut checker = DnsAnswerChecker::default();
-        checker.directory_changed(at(&node), &history, &view, &directory(&[])).expect("nothing");
-        checker.zone_changed(at(&node), &view, &zone).expect("no active config and no DNS answer");
-        checker.directory_changed(at(&node), &history, &view, &directory(&["n1"])).expect("a new host");
-        assert_eq!(checker.zone_changed(at(&node), &view, &zone).expect_err("not answered").invariant, Invariant::S5);
+        checker
+            .directory_changed(at(&node), &history, &view, &directory(&[]))
+            .expect("nothing");
+        checker
+            .zone_changed(at(&node), &view, &zone)
+            .expect("no active config and no DNS answer");
+        checker
+            .directory_changed(at(&node), &history, &view, &directory(&["n1"]))
+            .expect("a new host");
+        assert_eq!(
+            checker
+                .zone_changed(at(&node), &view, &zone)
+                .expect_err("not answered")
+                .invariant,
+            Invariant::S5
+        );
     }
 }

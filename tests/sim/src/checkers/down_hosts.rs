@@ -25,15 +25,30 @@ impl DownHostChecker {
     ///
     /// # Errors
     /// A violation of S16, or of S5 if a host loses its config by its return.
-    pub fn view_changed(&mut self, at: CheckContext<'_>, view: &Arc<View>, changed: &ViewChanges) -> Result<(), Violation> {
-        let Some(before) = self.last.of(at.slot).replace(Arc::clone(view)) else { return Ok(()) };
+    pub fn view_changed(
+        &mut self,
+        at: CheckContext<'_>,
+        view: &Arc<View>,
+        changed: &ViewChanges,
+    ) -> Result<(), Violation> {
+        let Some(before) = self.last.of(at.slot).replace(Arc::clone(view)) else {
+            return Ok(());
+        };
         let mut nodes: Vec<NodeId> = changed.nodes().collect();
         if changed.everything {
-            nodes.extend(view.cluster_state.absent_by_id().keys().chain(view.last_configs().keys()));
+            nodes.extend(
+                view.cluster_state
+                    .absent_by_id()
+                    .keys()
+                    .chain(view.last_configs().keys()),
+            );
         }
         for node in nodes {
             if has_lost_config_by_return(&before, view, node) {
-                return Err(at.violation(Invariant::S5, format!("{node} has returned, and has neither its last config nor a new one")));
+                return Err(at.violation(
+                    Invariant::S5,
+                    format!("{node} has returned, and has neither its last config nor a new one"),
+                ));
             }
             if let Some(fault) = fault(&before, view, node) {
                 return Err(at.violation(Invariant::S16, format!("{node} {fault}")));
@@ -48,17 +63,26 @@ fn has_config(view: &View, node: NodeId) -> bool {
 }
 
 fn has_lost_config_by_return(before: &View, view: &View, node: NodeId) -> bool {
-    let former = view.member(node).and_then(|member| before.cluster_state.absent_by_key(&member.key));
-    former.is_some_and(|former| former.member.node != node && has_config(before, former.member.node)) && !has_config(view, node)
+    let former = view
+        .member(node)
+        .and_then(|member| before.cluster_state.absent_by_key(&member.key));
+    former
+        .is_some_and(|former| former.member.node != node && has_config(before, former.member.node))
+        && !has_config(view, node)
 }
 
 fn fault(before: &View, view: &View, node: NodeId) -> Option<&'static str> {
-    let is_down =
-        view.has_failed(node) || (view.cluster_state.absent_by_id().contains_key(&node) && !view.cluster_state.may_run_in_its_site(node));
+    let is_down = view.has_failed(node)
+        || (view.cluster_state.absent_by_id().contains_key(&node)
+            && !view.cluster_state.may_run_in_its_site(node));
     let is_kept = view.last_configs().contains_key(&node);
     if !is_down {
-        let is_of_former_id = view.last_configs().get(&node).is_some_and(|signed| signed.config.node != node);
-        let awaits_config = is_of_former_id && view.member(node).is_some() && !view.configs.contains_key(&node);
+        let is_of_former_id = view
+            .last_configs()
+            .get(&node)
+            .is_some_and(|signed| signed.config.node != node);
+        let awaits_config =
+            is_of_former_id && view.member(node).is_some() && !view.configs.contains_key(&node);
         return (is_kept && !awaits_config).then_some("is not down, but has a last config");
     }
     if view.configs.contains_key(&node) {

@@ -32,15 +32,33 @@ impl Replicas {
     /// also has all earlier ones, so the most frequent copy is the one that took effect.
     pub fn of(logs: &[Option<&RecoveredRaftLog>], wanted: &[u8]) -> Self {
         let wanted = memmem::Finder::new(wanted);
-        let copies = logs.iter().flatten().flat_map(|log| log.entries.iter().rev().filter(|entry| wanted.find(&entry.bytes).is_some()));
+        let copies = logs.iter().flatten().flat_map(|log| {
+            log.entries
+                .iter()
+                .rev()
+                .filter(|entry| wanted.find(&entry.bytes).is_some())
+        });
         let contains_copy = |log: &RecoveredRaftLog, (index, term): (u64, u64)| {
-            let in_snapshot = log.snapshot.as_ref().is_some_and(|snapshot| snapshot.index >= index);
-            let position = log.entries.binary_search_by_key(&index, |entry| entry.index);
+            let in_snapshot = log
+                .snapshot
+                .as_ref()
+                .is_some_and(|snapshot| snapshot.index >= index);
+            let position = log
+                .entries
+                .binary_search_by_key(&index, |entry| entry.index);
             in_snapshot || position.is_ok_and(|position| log.entries[position].term == term)
         };
-        let mut replicas = Replicas { on_disk: 0, lost: logs.iter().filter(|log| log.is_none()).count(), voters: logs.len() };
+        let mut replicas = Replicas {
+            on_disk: 0,
+            lost: logs.iter().filter(|log| log.is_none()).count(),
+            voters: logs.len(),
+        };
         for entry in copies {
-            let on_disk = logs.iter().flatten().filter(|log| contains_copy(log, (entry.index, entry.term))).count();
+            let on_disk = logs
+                .iter()
+                .flatten()
+                .filter(|log| contains_copy(log, (entry.index, entry.term)))
+                .count();
             replicas.on_disk = replicas.on_disk.max(on_disk);
             // Other copies cannot make it unsafe, and the search through all entries is slow.
             if replicas.is_safe() {
@@ -76,7 +94,12 @@ impl DurabilityChecker {
     ///
     /// # Errors
     /// S8, if the proposal could still be lost, or was never committed.
-    pub fn acknowledged(&mut self, at: CheckContext<'_>, history: &EventHistory, position: Position) -> Result<(), Violation> {
+    pub fn acknowledged(
+        &mut self,
+        at: CheckContext<'_>,
+        history: &EventHistory,
+        position: Position,
+    ) -> Result<(), Violation> {
         if let Some(replicas) = self.unsafe_events.get(&position.index) {
             let details = format!(
                 "event {} is acknowledged, but only {} of {} voters had it on disk when it took effect",
@@ -84,12 +107,21 @@ impl DurabilityChecker {
             );
             return Err(at.violation(Invariant::S8, details));
         }
-        let last = history.last().map_or(Index(0), |last| last.cluster_state.position().index);
+        let last = history
+            .last()
+            .map_or(Index(0), |last| last.cluster_state.position().index);
         let committed = history.at(position.index);
-        if position.index > last || committed.is_some_and(|committed| committed.cluster_state.position().chain != position.chain) {
-            return Err(at.violation(Invariant::S8, format!("{position:?} is acknowledged, but no voter has committed it")));
+        if position.index > last
+            || committed
+                .is_some_and(|committed| committed.cluster_state.position().chain != position.chain)
+        {
+            return Err(at.violation(
+                Invariant::S8,
+                format!("{position:?} is acknowledged, but no voter has committed it"),
+            ));
         }
-        self.acknowledged.insert(position.index, (position.chain, at.name.clone()));
+        self.acknowledged
+            .insert(position.index, (position.chain, at.name.clone()));
         while self.acknowledged.len() > MAX_ACKNOWLEDGED {
             self.acknowledged.pop_first();
         }
@@ -103,7 +135,10 @@ impl DurabilityChecker {
     pub fn event_applied(&self, at: CheckContext<'_>, position: Position) -> Result<(), Violation> {
         match self.acknowledged.get(&position.index) {
             Some((chain, by)) if *chain != position.chain => {
-                let details = format!("the acknowledged event {} is lost: another event has its index", position.index);
+                let details = format!(
+                    "the acknowledged event {} is lost: another event has its index",
+                    position.index
+                );
                 Err(at.violation_with(Invariant::S8, by, details))
             }
             Some(_) | None => Ok(()),
@@ -122,33 +157,78 @@ mod tests {
     use crate::checkers::test_history::{at, history, name};
 
     fn command() -> Command {
-        Command::UpdateAddresses { node: NodeId::new(1, 1), seq: 7, addresses: Vec::new() }
+        Command::UpdateAddresses {
+            node: NodeId::new(1, 1),
+            seq: 7,
+            addresses: Vec::new(),
+        }
     }
 
     fn log(indexes: std::ops::Range<u64>, with: Option<u64>) -> RecoveredRaftLog {
-        let bytes = |index| if Some(index) == with { codec::encode(&codec::encode(&command())) } else { vec![0xEE; 40] };
-        let entries = indexes.map(|index| RaftEntry { index, term: 1, bytes: bytes(index).into() }).collect();
-        RecoveredRaftLog { entries, ..RecoveredRaftLog::default() }
+        let bytes = |index| {
+            if Some(index) == with {
+                codec::encode(&codec::encode(&command()))
+            } else {
+                vec![0xEE; 40]
+            }
+        };
+        let entries = indexes
+            .map(|index| RaftEntry {
+                index,
+                term: 1,
+                bytes: bytes(index).into(),
+            })
+            .collect();
+        RecoveredRaftLog {
+            entries,
+            ..RecoveredRaftLog::default()
+        }
     }
 
     #[test]
     fn an_acknowledged_proposal_that_a_minority_could_lose_is_found() {
         let (with_command, without_command) = (log(3..8, Some(6)), log(3..6, None));
-        let position = history(3).at(Index(2)).expect("committed").cluster_state.position();
+        let position = history(3)
+            .at(Index(2))
+            .expect("committed")
+            .cluster_state
+            .position();
         let acknowledge = |logs: &[Option<&RecoveredRaftLog>]| {
             let mut checker = DurabilityChecker::default();
-            checker.committed(position.index, Replicas::of(logs, &codec::encode(&command())));
+            checker.committed(
+                position.index,
+                Replicas::of(logs, &codec::encode(&command())),
+            );
             checker.acknowledged(at(&name("voter1")), &history(3), position)
         };
-        acknowledge(&[Some(&with_command), Some(&with_command), Some(&without_command)]).expect("two of three hold it");
-        acknowledge(&[Some(&with_command), Some(&with_command), None]).expect("two of three hold it");
-        acknowledge(&[Some(&with_command), Some(&without_command), None]).expect("the third held it until its disk was lost");
+        acknowledge(&[
+            Some(&with_command),
+            Some(&with_command),
+            Some(&without_command),
+        ])
+        .expect("two of three hold it");
+        acknowledge(&[Some(&with_command), Some(&with_command), None])
+            .expect("two of three hold it");
+        acknowledge(&[Some(&with_command), Some(&without_command), None])
+            .expect("the third held it until its disk was lost");
         assert_eq!(
-            acknowledge(&[Some(&with_command), Some(&without_command), Some(&without_command)]).expect_err("one of three").invariant,
+            acknowledge(&[
+                Some(&with_command),
+                Some(&without_command),
+                Some(&without_command)
+            ])
+            .expect_err("one of three")
+            .invariant,
             Invariant::S8
         );
-        acknowledge(&[Some(&without_command), Some(&without_command), None]).expect_err("no copy is left");
-        acknowledge(&[Some(&without_command), Some(&without_command), Some(&without_command)]).expect_err("no copy");
+        acknowledge(&[Some(&without_command), Some(&without_command), None])
+            .expect_err("no copy is left");
+        acknowledge(&[
+            Some(&without_command),
+            Some(&without_command),
+            Some(&without_command),
+        ])
+        .expect_err("no copy");
     }
 
     #[test]
@@ -156,29 +236,87 @@ mod tests {
         let (with_command, mut stale) = (log(3..8, Some(6)), log(3..5, Some(4)));
         // An entry of a leader that lost the next election.
         stale.entries[1].term = 2;
-        assert!(Replicas::of(&[Some(&stale), Some(&with_command), Some(&with_command)], &codec::encode(&command())).is_safe());
-        assert!(!Replicas::of(&[Some(&stale), Some(&with_command), Some(&log(3..5, None))], &codec::encode(&command())).is_safe());
+        assert!(
+            Replicas::of(
+                &[Some(&stale), Some(&with_command), Some(&with_command)],
+                &codec::encode(&command())
+            )
+            .is_safe()
+        );
+        assert!(
+            !Replicas::of(
+                &[Some(&stale), Some(&with_command), Some(&log(3..5, None))],
+                &codec::encode(&command())
+            )
+            .is_safe()
+        );
     }
 
     #[test]
     fn a_snapshot_counts_for_the_entries_that_it_includes() {
         let with_command = log(3..8, Some(6));
-        let snapshot =
-            |index| RecoveredRaftLog { snapshot: Some(RaftSnapshot { index, term: 1, bytes: bytes::Bytes::new() }), ..log(9..9, None) };
-        assert!(Replicas::of(&[Some(&with_command), Some(&snapshot(6)), None], &codec::encode(&command())).is_safe());
-        assert!(!Replicas::of(&[Some(&with_command), Some(&snapshot(5)), Some(&snapshot(5))], &codec::encode(&command())).is_safe());
+        let snapshot = |index| RecoveredRaftLog {
+            snapshot: Some(RaftSnapshot {
+                index,
+                term: 1,
+                bytes: bytes::Bytes::new(),
+            }),
+            ..log(9..9, None)
+        };
+        assert!(
+            Replicas::of(
+                &[Some(&with_command), Some(&snapshot(6)), None],
+                &codec::encode(&command())
+            )
+            .is_safe()
+        );
+        assert!(
+            !Replicas::of(
+                &[Some(&with_command), Some(&snapshot(5)), Some(&snapshot(5))],
+                &codec::encode(&command())
+            )
+            .is_safe()
+        );
     }
 
     #[test]
     fn an_acknowledged_event_that_is_replaced_is_found() {
         let (node, history) = (name("voter1"), history(3));
-        let position = history.at(Index(2)).expect("committed").cluster_state.position();
+        let position = history
+            .at(Index(2))
+            .expect("committed")
+            .cluster_state
+            .position();
         let mut checker = DurabilityChecker::default();
-        checker.acknowledged(at(&node), &history, position).expect("committed");
-        checker.event_applied(at(&node), position).expect("it is there");
-        let other = Position { chain: Digest256([7; 32]), ..position };
-        assert_eq!(checker.event_applied(at(&node), other).expect_err("it is lost").invariant, Invariant::S8);
-        checker.acknowledged(at(&node), &history, other).expect_err("never committed");
-        checker.acknowledged(at(&node), &history, Position { index: Index(9), ..position }).expect_err("never committed");
+        checker
+            .acknowledged(at(&node), &history, position)
+            .expect("committed");
+        checker
+            .event_applied(at(&node), position)
+            .expect("it is there");
+        let other = Position {
+            chain: Digest256([7; 32]),
+            ..position
+        };
+        assert_eq!(
+            checker
+                .event_applied(at(&node), other)
+                .expect_err("it is lost")
+                .invariant,
+            Invariant::S8
+        );
+        checker
+            .acknowledged(at(&node), &history, other)
+            .expect_err("never committed");
+        checker
+            .acknowledged(
+                at(&node),
+                &history,
+                Position {
+                    index: Index(9),
+                    ..position
+                },
+            )
+            .expect_err("never committed");
     }
 }

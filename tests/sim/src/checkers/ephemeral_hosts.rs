@@ -24,7 +24,13 @@ pub struct EphemeralHostChecker {
 impl EphemeralHostChecker {
     /// Watches the host in `slot`, whose token names the time `forget_after`. `run` is the nonce of a run that is sent to it now.
     pub fn new(world: &World, slot: Slot, forget_after: Duration, run: u128) -> Self {
-        EphemeralHostChecker { slot, silent_since: world.now(), forget_after, run, is_gone: false }
+        EphemeralHostChecker {
+            slot,
+            silent_since: world.now(),
+            forget_after,
+            run,
+            is_gone: false,
+        }
     }
 
     /// Call this regularly.
@@ -33,14 +39,24 @@ impl EphemeralHostChecker {
     /// A violation of S15.
     pub fn check(&mut self, world: &World) -> Result<(), Violation> {
         let host = world.node(self.slot);
-        let violation = |details: &str| Err(world.context(self.slot).violation(Invariant::S15, details));
+        let violation =
+            |details: &str| Err(world.context(self.slot).violation(Invariant::S15, details));
         if !self.is_gone && !is_admitted(world, &host.key()) {
             self.is_gone = true;
-            let has_successor = world.nodes().iter().any(|other| other.name == host.name && is_admitted(world, &other.key()));
-            let promised = if has_successor { Timing::of(world.settings()).release_after } else { self.forget_after };
+            let has_successor = world
+                .nodes()
+                .iter()
+                .any(|other| other.name == host.name && is_admitted(world, &other.key()));
+            let promised = if has_successor {
+                Timing::of(world.settings()).release_after
+            } else {
+                self.forget_after
+            };
             let silence = world.now().since(self.silent_since);
             if silence < promised {
-                return violation(&format!("it is gone after {silence:?} instead of {promised:?}"));
+                return violation(&format!(
+                    "it is gone after {silence:?} instead of {promised:?}"
+                ));
             }
         }
         if self.is_gone && world.is_member(self.slot) {
@@ -55,6 +71,9 @@ impl EphemeralHostChecker {
 
 /// Whether any running voter has this key among its ephemeral hosts.
 pub(crate) fn is_admitted(world: &World, key: &PublicKey) -> bool {
-    let mut lists = world.nodes().iter().filter_map(|node| node.process.as_ref()?.machine.queries().ephemeral_hosts());
+    let mut lists = world
+        .nodes()
+        .iter()
+        .filter_map(|node| node.process.as_ref()?.machine.queries().ephemeral_hosts());
     lists.any(|hosts| hosts.contains_key(key))
 }

@@ -21,11 +21,23 @@ impl FrameEffect {
     pub fn of(effects: &[Effect]) -> Self {
         let is_lasting = |effect: &Effect| match effect {
             // Any sign of life may change how far the view is trusted, but not its content.
-            Effect::View { changed, .. } => changed.everything || !changed.members.is_empty() || !changed.configs.is_empty(),
-            Effect::Store { .. } | Effect::Applied { .. } | Effect::Desired { .. } | Effect::Order(_) | Effect::ReadOutput(_) => true,
-            Effect::Send { .. } | Effect::Reply { .. } | Effect::Report(_) | Effect::Halt(_) => false,
+            Effect::View { changed, .. } => {
+                changed.everything || !changed.members.is_empty() || !changed.configs.is_empty()
+            }
+            Effect::Store { .. }
+            | Effect::Applied { .. }
+            | Effect::Desired { .. }
+            | Effect::Order(_)
+            | Effect::ReadOutput(_) => true,
+            Effect::Send { .. } | Effect::Reply { .. } | Effect::Report(_) | Effect::Halt(_) => {
+                false
+            }
         };
-        if effects.iter().any(is_lasting) { FrameEffect::Accepted } else { FrameEffect::Ignored }
+        if effects.iter().any(is_lasting) {
+            FrameEffect::Accepted
+        } else {
+            FrameEffect::Ignored
+        }
     }
 }
 
@@ -37,14 +49,21 @@ pub struct EpochFenceChecker {
 
 impl EpochFenceChecker {
     /// Returns whether a node with `cluster_state` must reject a frame of this sender.
-    pub fn forbids(&self, cluster_state: &ClusterState, sender: &Header, kind: MessageKind) -> bool {
+    pub fn forbids(
+        &self,
+        cluster_state: &ClusterState,
+        sender: &Header,
+        kind: MessageKind,
+    ) -> bool {
         if sender.cluster.is_none() || kind.is_allowed_across_histories() {
             return false;
         }
         let own = cluster_state.epoch();
-        let has_other_history =
-            sender.cluster != Some(cluster_state.cluster()) || sender.epoch.generation != own.generation || sender.epoch.tag != own.tag;
-        has_other_history || (sender.epoch.number < own.number && sender.index.next() < cluster_state.floor())
+        let has_other_history = sender.cluster != Some(cluster_state.cluster())
+            || sender.epoch.generation != own.generation
+            || sender.epoch.tag != own.tag;
+        has_other_history
+            || (sender.epoch.number < own.number && sender.index.next() < cluster_state.floor())
     }
 
     /// Returns the number of forbidden frames that were checked.
@@ -97,14 +116,25 @@ mod tests {
     fn compacted_state() -> ClusterState {
         let mut cluster_state = history(4).last().expect("begun").cluster_state.clone();
         cluster_state
-            .apply(&LogEvent::new(Index(4), Default::default(), &Event::EpochAdvanced { number: 1, floor: Index(3) }))
+            .apply(&LogEvent::new(
+                Index(4),
+                Default::default(),
+                &Event::EpochAdvanced {
+                    number: 1,
+                    floor: Index(3),
+                },
+            ))
             .expect("a good event");
         cluster_state
     }
 
     fn from(index: u64, number: u32, tag: u64) -> Header {
         let cluster_state = compacted_state();
-        let epoch = hivemind_core::ids::Epoch { number, tag, ..cluster_state.epoch() };
+        let epoch = hivemind_core::ids::Epoch {
+            number,
+            tag,
+            ..cluster_state.epoch()
+        };
         let leader_heartbeat = LeaderHeartbeat::default();
         Header {
             cluster: Some(cluster_state.cluster()),
@@ -119,28 +149,62 @@ mod tests {
     }
 
     fn kind(message: Message) -> MessageKind {
-        read_frame_kind(&Frame { header: from(1, 0, 9), message }.encode()).expect("our own frame").1
+        read_frame_kind(
+            &Frame {
+                header: from(1, 0, 9),
+                message,
+            }
+            .encode(),
+        )
+        .expect("our own frame")
+        .1
     }
 
     #[test]
     fn an_accepted_config_from_another_history_is_found() {
-        let (mut fence, cluster_state, node) = (EpochFenceChecker::default(), compacted_state(), name("dns1"));
+        let (mut fence, cluster_state, node) = (
+            EpochFenceChecker::default(),
+            compacted_state(),
+            name("dns1"),
+        );
         let request = kind(Message::Configs(ConfigsMessage::SeqRequest));
         for sender in [from(1, 0, 9), from(4, 1, 8)] {
             assert!(fence.forbids(&cluster_state, &sender, request));
-            let stored = FrameEffect::of(&[Effect::Store { write_id: WriteId(1), writes: Vec::new() }]);
+            let stored = FrameEffect::of(&[Effect::Store {
+                write_id: WriteId(1),
+                writes: Vec::new(),
+            }]);
             assert_eq!(
-                fence.frame_handled(at(&node), &cluster_state, &sender, request, stored).expect_err("accepted").invariant,
+                fence
+                    .frame_handled(at(&node), &cluster_state, &sender, request, stored)
+                    .expect_err("accepted")
+                    .invariant,
                 Invariant::S6
             );
-            fence.frame_handled(at(&node), &cluster_state, &sender, request, FrameEffect::of(&[])).expect("dropped");
+            fence
+                .frame_handled(
+                    at(&node),
+                    &cluster_state,
+                    &sender,
+                    request,
+                    FrameEffect::of(&[]),
+                )
+                .expect("dropped");
         }
     }
 
     #[test]
     fn senders_at_the_floor_and_resync_requests_are_allowed() {
         let (fence, cluster_state) = (EpochFenceChecker::default(), compacted_state());
-        assert!(!fence.forbids(&cluster_state, &from(2, 0, 9), kind(Message::Configs(ConfigsMessage::SeqRequest))));
-        assert!(!fence.forbids(&cluster_state, &from(1, 0, 9), kind(Message::Events(EventsMessage::ResyncRequest))));
+        assert!(!fence.forbids(
+            &cluster_state,
+            &from(2, 0, 9),
+            kind(Message::Configs(ConfigsMessage::SeqRequest))
+        ));
+        assert!(!fence.forbids(
+            &cluster_state,
+            &from(1, 0, 9),
+            kind(Message::Events(EventsMessage::ResyncRequest))
+        ));
     }
 }

@@ -33,7 +33,10 @@ pub struct EqualCopiesChecker {
 impl EqualCopiesChecker {
     /// A checker for the time in which the copies of the region differ. Without a majority, none is wrong.
     pub fn with_difference(wrong: &[Slot]) -> Self {
-        EqualCopiesChecker { wrong: Some(wrong.iter().copied().collect()), is_reported: false }
+        EqualCopiesChecker {
+            wrong: Some(wrong.iter().copied().collect()),
+            is_reported: false,
+        }
     }
 
     /// Whether a node has reported the difference.
@@ -45,14 +48,30 @@ impl EqualCopiesChecker {
     ///
     /// # Errors
     /// A violation of S18.
-    pub fn check_report(&mut self, at: CheckContext<'_>, report: &DifferenceReport) -> Result<(), Violation> {
-        let DifferenceReport { group, blamed, details } = report;
+    pub fn check_report(
+        &mut self,
+        at: CheckContext<'_>,
+        report: &DifferenceReport,
+    ) -> Result<(), Violation> {
+        let DifferenceReport {
+            group,
+            blamed,
+            details,
+        } = report;
         let wrong = match &self.wrong {
             Some(wrong) if *group != GroupId::CONTROL => wrong,
-            _ => return Err(at.violation(Invariant::S18, format!("it reports a difference in {group:?} without a cause: {details}"))),
+            _ => {
+                return Err(at.violation(
+                    Invariant::S18,
+                    format!("it reports a difference in {group:?} without a cause: {details}"),
+                ));
+            }
         };
         if !blamed.is_subset(wrong) {
-            return Err(at.violation(Invariant::S18, format!("it blames {blamed:?}, but only {wrong:?} are wrong: {details}")));
+            return Err(at.violation(
+                Invariant::S18,
+                format!("it blames {blamed:?}, but only {wrong:?} are wrong: {details}"),
+            ));
         }
         self.is_reported = true;
         Ok(())
@@ -65,7 +84,11 @@ pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>
     for &slot in voters {
         positions.insert(world.applied_region_state(slot)?.position);
     }
-    if positions.len() > 1 || voters.iter().any(|slot| incomplete_copy(world.node(*slot)).is_some()) {
+    if positions.len() > 1
+        || voters
+            .iter()
+            .any(|slot| incomplete_copy(world.node(*slot)).is_some())
+    {
         return None;
     }
     let mut groups: BTreeMap<Vec<u8>, Vec<Slot>> = BTreeMap::new();
@@ -84,9 +107,20 @@ fn is_readable(region: &Region) -> bool {
     region.streams().all(|status| {
         let stream = status.name;
         let filter = SubjectFilter::all();
-        let keys =
-            RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: u32::MAX };
-        let records = RegionQuery::Records { stream, filter, from: ReadStart::Oldest, limit: u32::MAX, wait: false };
+        let keys = RegionQuery::Newest {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            prefix: String::new(),
+            after: None,
+            limit: u32::MAX,
+        };
+        let records = RegionQuery::Records {
+            stream,
+            filter,
+            from: ReadStart::Oldest,
+            limit: u32::MAX,
+            wait: false,
+        };
         ask_region(region, keys).is_ok() && ask_region(region, records).is_ok()
     })
 }
@@ -101,8 +135,14 @@ mod tests {
     #[test]
     fn only_a_changed_copy_may_be_reported() {
         let is_allowed = |changed: &[Slot], group, blamed| {
-            let report = DifferenceReport { group, blamed: BTreeSet::from([blamed]), details: String::new() };
-            EqualCopiesChecker::with_difference(changed).check_report(at(&name("voter1")), &report).is_ok()
+            let report = DifferenceReport {
+                group,
+                blamed: BTreeSet::from([blamed]),
+                details: String::new(),
+            };
+            EqualCopiesChecker::with_difference(changed)
+                .check_report(at(&name("voter1")), &report)
+                .is_ok()
         };
         assert!(is_allowed(&[Slot(1)], GLOBAL, Slot(1)));
         assert!(!is_allowed(&[Slot(1)], GLOBAL, Slot(2)));

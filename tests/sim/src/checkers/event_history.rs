@@ -46,16 +46,27 @@ impl ChangedItems {
         members.extend(keys(before.raft_members().diff(after.raft_members())));
         members.extend(keys(before.restarting().diff(after.restarting())));
         for kind in keys(before.member_lists().diff(after.member_lists())) {
-            let listed = |cluster_state: &ClusterState| cluster_state.member_lists().get(&kind).cloned().unwrap_or_default();
+            let listed = |cluster_state: &ClusterState| {
+                cluster_state
+                    .member_lists()
+                    .get(&kind)
+                    .cloned()
+                    .unwrap_or_default()
+            };
             members.extend(listed(before).symmetric_difference(listed(after)));
         }
-        ChangedItems { members, neighborhoods: keys(before.neighborhoods().diff(after.neighborhoods())) }
+        ChangedItems {
+            members,
+            neighborhoods: keys(before.neighborhoods().diff(after.neighborhoods())),
+        }
     }
 }
 
 fn keys<'a, K: Clone + 'a, V: 'a>(items: impl Iterator<Item = DiffItem<'a, 'a, K, V>>) -> Vec<K> {
     let key = |item| match item {
-        DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => key,
+        DiffItem::Add(key, _)
+        | DiffItem::Remove(key, _)
+        | DiffItem::Update { new: (key, _), .. } => key,
     };
     items.map(|item| K::clone(key(item))).collect()
 }
@@ -91,12 +102,17 @@ impl EventHistory {
     /// Returns the event at `index`, if it is still kept.
     pub fn at(&self, index: Index) -> Option<&CommittedEvent> {
         let first = self.entries.front()?.cluster_state.position().index;
-        self.entries.get(usize::try_from(index.0.checked_sub(first.0)?).ok()?)
+        self.entries
+            .get(usize::try_from(index.0.checked_sub(first.0)?).ok()?)
     }
 
     /// Returns the key of a node that is a member or was one recently.
     pub fn key_of(&self, node: NodeId) -> Option<PublicKey> {
-        self.entries.iter().rev().find_map(|entry| entry.cluster_state.member(node)).map(|member| member.key)
+        self.entries
+            .iter()
+            .rev()
+            .find_map(|entry| entry.cluster_state.member(node))
+            .map(|member| member.key)
     }
 
     /// Adds an event that a voter applied. Returns false if another voter applied it before.
@@ -104,21 +120,41 @@ impl EventHistory {
     /// # Errors
     /// S3, if events before it are missing; S1, if it contradicts the cluster state; S2, if the voter's position differs from
     /// the computed one.
-    pub fn commit(&mut self, at: CheckContext<'_>, position: Position, logged: &LogEvent) -> Result<bool, Violation> {
-        let last = self.last().expect("a history begins with the first voter's first view");
+    pub fn commit(
+        &mut self,
+        at: CheckContext<'_>,
+        position: Position,
+        logged: &LogEvent,
+    ) -> Result<bool, Violation> {
+        let last = self
+            .last()
+            .expect("a history begins with the first voter's first view");
         let next = last.cluster_state.position().index.next();
         if logged.index < next {
             return Ok(false);
         }
         if logged.index > next {
-            return Err(at.violation(Invariant::S3, format!("a voter applied event {}, but no voter applied event {next}", logged.index)));
+            return Err(at.violation(
+                Invariant::S3,
+                format!(
+                    "a voter applied event {}, but no voter applied event {next}",
+                    logged.index
+                ),
+            ));
         }
         let mut cluster_state = last.cluster_state.clone();
-        cluster_state
-            .apply(logged)
-            .map_err(|error| at.violation(Invariant::S1, format!("a committed event contradicts the cluster state: {error}")))?;
+        cluster_state.apply(logged).map_err(|error| {
+            at.violation(
+                Invariant::S1,
+                format!("a committed event contradicts the cluster state: {error}"),
+            )
+        })?;
         if cluster_state.position() != position {
-            let details = format!("after event {} the position is {position:?}, expected {:?}", logged.index, cluster_state.position());
+            let details = format!(
+                "after event {} the position is {position:?}, expected {:?}",
+                logged.index,
+                cluster_state.position()
+            );
             return Err(at.violation(Invariant::S2, details));
         }
         let changed = ChangedItems::between(&last.cluster_state, &cluster_state);
@@ -137,7 +173,12 @@ impl EventHistory {
 
     /// Drops events before `index`, except for the last `MIN_EVENTS`.
     pub fn drop_before(&mut self, index: Index) {
-        while self.entries.len() > MIN_EVENTS && self.entries.front().is_some_and(|first| first.cluster_state.position().index < index) {
+        while self.entries.len() > MIN_EVENTS
+            && self
+                .entries
+                .front()
+                .is_some_and(|first| first.cluster_state.position().index < index)
+        {
             self.entries.pop_front();
         }
     }
@@ -154,7 +195,9 @@ mod tests {
     fn a_voter_that_skips_an_event_is_found() {
         let mut history = history(3);
         let position = history.last().expect("begun").cluster_state.position();
-        let violation = history.commit(at(&name("voter2")), position, &join(5)).expect_err("event 3 is missing");
+        let violation = history
+            .commit(at(&name("voter2")), position, &join(5))
+            .expect_err("event 3 is missing");
         assert_eq!(violation.invariant, Invariant::S3);
     }
 
@@ -162,8 +205,13 @@ mod tests {
     fn an_event_that_contradicts_the_cluster_state_is_found() {
         let mut history = history(3);
         let position = history.last().expect("begun").cluster_state.position();
-        let twice = LogEvent { index: Index(3), ..join(3) };
-        let violation = history.commit(at(&name("voter2")), position, &twice).expect_err("member 3 has joined already");
+        let twice = LogEvent {
+            index: Index(3),
+            ..join(3)
+        };
+        let violation = history
+            .commit(at(&name("voter2")), position, &twice)
+            .expect_err("member 3 has joined already");
         assert_eq!(violation.invariant, Invariant::S1);
     }
 
@@ -180,13 +228,27 @@ mod tests {
     fn an_event_lists_the_members_and_neighborhoods_that_it_changed() {
         let history = history(3);
         let changed = &history.last().expect("begun").changed;
-        assert_eq!(*changed, ChangedItems { members: vec![NodeId::new(1, 3)], neighborhoods: vec![NeighborhoodId(0)] });
+        assert_eq!(
+            *changed,
+            ChangedItems {
+                members: vec![NodeId::new(1, 3)],
+                neighborhoods: vec![NeighborhoodId(0)]
+            }
+        );
     }
 
     #[test]
     fn events_are_found_by_index() {
         let history = history(4);
-        assert_eq!(history.at(Index(2)).expect("in the window").cluster_state.members().len(), 3);
+        assert_eq!(
+            history
+                .at(Index(2))
+                .expect("in the window")
+                .cluster_state
+                .members()
+                .len(),
+            3
+        );
         assert!(history.at(Index(9)).is_none());
     }
 
@@ -195,12 +257,26 @@ mod tests {
         let mut history = history(3);
         let key = history.key_of(NodeId::new(1, 3));
         let last = &history.last().expect("begun").cluster_state;
-        let event = Event::Left { node: NodeId::new(1, 3), reason: LeaveReason::Requested, listed: vec![] };
+        let event = Event::Left {
+            node: NodeId::new(1, 3),
+            reason: LeaveReason::Requested,
+            listed: vec![],
+        };
         let gone = LogEvent::new(last.position().index.next(), Default::default(), &event);
         let mut after = last.clone();
         after.apply(&gone).expect("it fits");
-        history.commit(at(&name("voter1")), after.position(), &gone).expect("it follows");
-        assert!(key.is_some() && history.last().expect("begun").cluster_state.member(NodeId::new(1, 3)).is_none());
+        history
+            .commit(at(&name("voter1")), after.position(), &gone)
+            .expect("it follows");
+        assert!(
+            key.is_some()
+                && history
+                    .last()
+                    .expect("begun")
+                    .cluster_state
+                    .member(NodeId::new(1, 3))
+                    .is_none()
+        );
         assert_eq!(history.key_of(NodeId::new(1, 3)), key);
     }
 }

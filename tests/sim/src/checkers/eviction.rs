@@ -32,11 +32,28 @@ impl EvictionChecker {
     ///
     /// # Errors
     /// Returns a violation of L2.
-    pub fn event_committed(&self, at: CheckContext<'_>, event: &Event, liveness: Liveness, decided_at: Time) -> Result<(), Violation> {
-        let Event::Left { node, reason: LeaveReason::Failed { reporters }, .. } = event else { return Ok(()) };
+    pub fn event_committed(
+        &self,
+        at: CheckContext<'_>,
+        event: &Event,
+        liveness: Liveness,
+        decided_at: Time,
+    ) -> Result<(), Violation> {
+        let Event::Left {
+            node,
+            reason: LeaveReason::Failed { reporters },
+            ..
+        } = event
+        else {
+            return Ok(());
+        };
         match liveness {
-            Liveness::AliveSince(since) if self.is_strict || decided_at.since(since) >= STABLE_PERIOD => {
-                let details = format!("{node} has been alive since {since:?}, and was evicted because of reports from {reporters:?}");
+            Liveness::AliveSince(since)
+                if self.is_strict || decided_at.since(since) >= STABLE_PERIOD =>
+            {
+                let details = format!(
+                    "{node} has been alive since {since:?}, and was evicted because of reports from {reporters:?}"
+                );
                 Err(at.violation(Invariant::L2, details))
             }
             Liveness::AliveSince(_) | Liveness::NotAlive => Ok(()),
@@ -55,19 +72,42 @@ mod tests {
     #[test]
     fn the_eviction_of_a_running_member_is_found() {
         let node = name("voter1");
-        let at = CheckContext { slot: Slot(0), name: &node, time: Time::from_origin(Duration::from_secs(60)) };
-        let failed = Event::Left { node: NodeId::new(1, 5), reason: LeaveReason::Failed { reporters: Vec::new() }, listed: vec![] };
+        let at = CheckContext {
+            slot: Slot(0),
+            name: &node,
+            time: Time::from_origin(Duration::from_secs(60)),
+        };
+        let failed = Event::Left {
+            node: NodeId::new(1, 5),
+            reason: LeaveReason::Failed {
+                reporters: Vec::new(),
+            },
+            listed: vec![],
+        };
         let alive = Liveness::AliveSince(Time::from_origin(Duration::from_secs(10)));
         let mut eviction = EvictionChecker::default();
-        let check = |eviction: &EvictionChecker, liveness| eviction.event_committed(at, &failed, liveness, at.time);
-        assert_eq!(check(&eviction, alive).expect_err("it is alive").invariant, Invariant::L2);
+        let check = |eviction: &EvictionChecker, liveness| {
+            eviction.event_committed(at, &failed, liveness, at.time)
+        };
+        assert_eq!(
+            check(&eviction, alive).expect_err("it is alive").invariant,
+            Invariant::L2
+        );
         check(&eviction, Liveness::NotAlive).expect("it is dead");
         check(&eviction, Liveness::AliveSince(at.time)).expect("its previous process had died");
         let early = at.time - Duration::from_secs(45);
-        eviction.event_committed(at, &failed, alive, early).expect("it was dead when the leader decided");
+        eviction
+            .event_committed(at, &failed, alive, early)
+            .expect("it was dead when the leader decided");
         eviction.is_strict = true;
         check(&eviction, Liveness::AliveSince(at.time)).expect_err("no process had died before");
-        let requested = Event::Left { node: NodeId::new(1, 5), reason: LeaveReason::Requested, listed: vec![] };
-        eviction.event_committed(at, &requested, alive, at.time).expect("it left on its own request");
+        let requested = Event::Left {
+            node: NodeId::new(1, 5),
+            reason: LeaveReason::Requested,
+            listed: vec![],
+        };
+        eviction
+            .event_committed(at, &requested, alive, at.time)
+            .expect("it left on its own request");
     }
 }

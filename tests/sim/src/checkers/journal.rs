@@ -18,7 +18,9 @@ pub struct JournalChecker {
 impl JournalChecker {
     /// The number of lines that a linearizable query must return if it begins now.
     pub fn known_length(&self) -> usize {
-        self.known.last_key_value().map_or(0, |(number, _)| number + 1)
+        self.known
+            .last_key_value()
+            .map_or(0, |(number, _)| number + 1)
     }
 
     /// A client has heard that this command was not applied.
@@ -28,7 +30,11 @@ impl JournalChecker {
 
     /// A recovery may lose the lines from the first command on that no remaining disk has.
     pub fn majority_lost(&mut self, is_left: impl Fn(&str) -> bool) {
-        if let Some((&first_lost, _)) = self.known.iter().find(|(_, line)| !is_left(command_of(line))) {
+        if let Some((&first_lost, _)) = self
+            .known
+            .iter()
+            .find(|(_, line)| !is_left(command_of(line)))
+        {
             self.known.retain(|number, _| *number < first_lost);
         }
     }
@@ -37,10 +43,18 @@ impl JournalChecker {
     ///
     /// # Errors
     /// A violation of S19.
-    pub fn check_line(&mut self, at: CheckContext<'_>, number: usize, line: &str) -> Result<(), Violation> {
+    pub fn check_line(
+        &mut self,
+        at: CheckContext<'_>,
+        number: usize,
+        line: &str,
+    ) -> Result<(), Violation> {
         let known = self.known.entry(number).or_insert_with(|| line.to_owned());
         if known.as_str() != line {
-            return Err(at.violation(Invariant::S19, format!("line {number} of the journal is {line:?}, but it was {known:?}")));
+            return Err(at.violation(
+                Invariant::S19,
+                format!("line {number} of the journal is {line:?}, but it was {known:?}"),
+            ));
         }
         Ok(())
     }
@@ -49,19 +63,36 @@ impl JournalChecker {
     ///
     /// # Errors
     /// A violation of S19.
-    pub fn check_lines(&mut self, at: CheckContext<'_>, lines: &[String], min_length: usize) -> Result<(), Violation> {
+    pub fn check_lines(
+        &mut self,
+        at: CheckContext<'_>,
+        lines: &[String],
+        min_length: usize,
+    ) -> Result<(), Violation> {
         if lines.len() < min_length {
-            return Err(at.violation(Invariant::S19, format!("the journal has {} lines, but it had {min_length}", lines.len())));
+            return Err(at.violation(
+                Invariant::S19,
+                format!(
+                    "the journal has {} lines, but it had {min_length}",
+                    lines.len()
+                ),
+            ));
         }
         let mut commands = BTreeSet::new();
         for (number, line) in lines.iter().enumerate() {
             self.check_line(at, number, line)?;
             let command = command_of(line);
             if !commands.insert(command) {
-                return Err(at.violation(Invariant::S19, format!("the journal has the command {command} twice")));
+                return Err(at.violation(
+                    Invariant::S19,
+                    format!("the journal has the command {command} twice"),
+                ));
             }
             if self.refused.contains(command) {
-                return Err(at.violation(Invariant::S19, format!("the journal has the refused command {command}")));
+                return Err(at.violation(
+                    Invariant::S19,
+                    format!("the journal has the refused command {command}"),
+                ));
             }
         }
         Ok(())
@@ -81,7 +112,9 @@ mod tests {
             checker.check_line(at(&node), 0, "a 1").unwrap();
             checker.command_refused("c".into());
             let lines: Vec<String> = lines.iter().copied().map(String::from).collect();
-            checker.check_lines(at(&node), &lines, checker.known_length()).is_ok()
+            checker
+                .check_lines(at(&node), &lines, checker.known_length())
+                .is_ok()
         };
         assert!(is_allowed(&["a 1", "b 1"]));
         assert!(!is_allowed(&[]));

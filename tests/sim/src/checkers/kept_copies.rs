@@ -36,7 +36,11 @@ impl KeptCopiesChecker {
 
     /// This is the log of a voter of a group of which a majority runs. The group exists up to this generation of the cluster.
     pub fn observe_running(&mut self, log: &RecoveredRaftLog, generation: u16, now: Time) {
-        for (_, held_at) in self.held_at.iter_mut().filter(|(body, _)| has_record(log, body)) {
+        for (_, held_at) in self
+            .held_at
+            .iter_mut()
+            .filter(|(body, _)| has_record(log, body))
+        {
             held_at.insert(generation, now);
         }
     }
@@ -53,12 +57,24 @@ impl KeptCopiesChecker {
         removed: &[RecoveredRaftLog],
         kept: &[&RecoveredRaftLog],
     ) -> Result<(), Violation> {
-        let is_deleted = |body: &Bytes| removed.iter().any(|log| has_record(log, body)) && !kept.iter().any(|log| has_record(log, body));
-        let is_held = |held_at: &BTreeMap<u16, Time>| held_at.range(generation..).any(|(_, time)| at.time.since(*time) <= CONFIRMATION_AGE);
-        match self.held_at.iter().find(|(body, held_at)| !is_held(held_at) && is_deleted(body)) {
-            Some((body, _)) => {
-                Err(at.violation(Invariant::S12, format!("it deletes a copy with the record {body:?}, which no running group holds")))
-            }
+        let is_deleted = |body: &Bytes| {
+            removed.iter().any(|log| has_record(log, body))
+                && !kept.iter().any(|log| has_record(log, body))
+        };
+        let is_held = |held_at: &BTreeMap<u16, Time>| {
+            held_at
+                .range(generation..)
+                .any(|(_, time)| at.time.since(*time) <= CONFIRMATION_AGE)
+        };
+        match self
+            .held_at
+            .iter()
+            .find(|(body, held_at)| !is_held(held_at) && is_deleted(body))
+        {
+            Some((body, _)) => Err(at.violation(
+                Invariant::S12,
+                format!("it deletes a copy with the record {body:?}, which no running group holds"),
+            )),
             None => Ok(()),
         }
     }
@@ -66,7 +82,11 @@ impl KeptCopiesChecker {
 
 /// Whether the snapshot or an entry has these bytes.
 pub(crate) fn has_record(log: &RecoveredRaftLog, body: &[u8]) -> bool {
-    let mut parts = log.snapshot.iter().map(|snapshot| &snapshot.bytes).chain(log.entries.iter().map(|entry| &entry.bytes));
+    let mut parts = log
+        .snapshot
+        .iter()
+        .map(|snapshot| &snapshot.bytes)
+        .chain(log.entries.iter().map(|entry| &entry.bytes));
     parts.any(|bytes| memchr::memmem::find(bytes, body).is_some())
 }
 
@@ -80,14 +100,40 @@ mod tests {
     #[test]
     fn only_a_copy_whose_records_are_elsewhere_may_be_deleted() {
         let (node, later) = (name("eu1"), Time::ZERO + CONFIRMATION_AGE * 2);
-        let at = CheckContext { time: later, ..at(&node) };
-        let log = RecoveredRaftLog { entries: vec![RaftEntry { index: 2, term: 1, bytes: "a precious b".into() }], ..Default::default() };
+        let at = CheckContext {
+            time: later,
+            ..at(&node)
+        };
+        let log = RecoveredRaftLog {
+            entries: vec![RaftEntry {
+                index: 2,
+                term: 1,
+                bytes: "a precious b".into(),
+            }],
+            ..Default::default()
+        };
         let (removed, mut checker) = ([log.clone()], KeptCopiesChecker::default());
         checker.record_acknowledged("precious".into(), Time::ZERO);
-        assert_eq!(checker.check_removal(at, 1, &removed, &[]).map_err(|violation| violation.invariant), Err(Invariant::S12));
-        assert_eq!(checker.check_removal(at, 1, &removed, &[&log]), Ok(()), "it is set aside");
+        assert_eq!(
+            checker
+                .check_removal(at, 1, &removed, &[])
+                .map_err(|violation| violation.invariant),
+            Err(Invariant::S12)
+        );
+        assert_eq!(
+            checker.check_removal(at, 1, &removed, &[&log]),
+            Ok(()),
+            "it is set aside"
+        );
         checker.observe_running(&log, 1, later);
-        assert_eq!(checker.check_removal(at, 1, &removed, &[]), Ok(()), "a running group holds it");
-        assert!(checker.check_removal(at, 2, &removed, &[]).is_err(), "that group belongs to a former generation");
+        assert_eq!(
+            checker.check_removal(at, 1, &removed, &[]),
+            Ok(()),
+            "a running group holds it"
+        );
+        assert!(
+            checker.check_removal(at, 2, &removed, &[]).is_err(),
+            "that group belongs to a former generation"
+        );
     }
 }

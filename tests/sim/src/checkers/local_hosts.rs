@@ -16,12 +16,28 @@ pub fn check_local_hosts(
     changed: &ViewChanges,
     is_healthy: impl Fn(&NodeName) -> bool,
 ) -> Result<(), Violation> {
-    let Some(site) = view.site() else { return Ok(()) };
-    let nodes: Vec<NodeId> = if changed.everything { before.configs.keys().copied().collect() } else { changed.nodes().collect() };
-    let serves = |view: &View, node: NodeId| view.configs.contains_key(&node) && view.availability(node) == Availability::Up;
-    for host in nodes.into_iter().filter_map(|node| before.member(node)).filter(|host| host.site() == Some(site)) {
+    let Some(site) = view.site() else {
+        return Ok(());
+    };
+    let nodes: Vec<NodeId> = if changed.everything {
+        before.configs.keys().copied().collect()
+    } else {
+        changed.nodes().collect()
+    };
+    let serves = |view: &View, node: NodeId| {
+        view.configs.contains_key(&node) && view.availability(node) == Availability::Up
+    };
+    for host in nodes
+        .into_iter()
+        .filter_map(|node| before.member(node))
+        .filter(|host| host.site() == Some(site))
+    {
         if serves(before, host.node) && !serves(view, host.node) && is_healthy(&host.name) {
-            return Err(at.violation_with(Invariant::S17, &host.name, format!("it no longer serves a healthy host of its site {site}")));
+            return Err(at.violation_with(
+                Invariant::S17,
+                &host.name,
+                format!("it no longer serves a healthy host of its site {site}"),
+            ));
         }
     }
     Ok(())

@@ -23,18 +23,31 @@ impl LogAgreementChecker {
     ) -> Result<(), Violation> {
         let Some(committed) = history.at(logged.index) else {
             return match history.last() {
-                Some(last) if logged.index > last.cluster_state.position().index => {
-                    Err(at.violation(Invariant::S2, format!("applied event {}, which no voter has committed", logged.index)))
-                }
+                Some(last) if logged.index > last.cluster_state.position().index => Err(at
+                    .violation(
+                        Invariant::S2,
+                        format!(
+                            "applied event {}, which no voter has committed",
+                            logged.index
+                        ),
+                    )),
                 Some(_) | None => Ok(()),
             };
         };
         if committed.cluster_state.position().epoch != position.epoch {
             return Ok(());
         }
-        if committed.logged.as_ref().is_some_and(|first| first != logged) {
-            let details =
-                format!("event {} differs: {:?}, not {:?}", logged.index, logged.event(), committed.logged.as_ref().map(LogEvent::event));
+        if committed
+            .logged
+            .as_ref()
+            .is_some_and(|first| first != logged)
+        {
+            let details = format!(
+                "event {} differs: {:?}, not {:?}",
+                logged.index,
+                logged.event(),
+                committed.logged.as_ref().map(LogEvent::event)
+            );
             return Err(at.violation_with(Invariant::S2, &committed.first_voter, details));
         }
         self.view_changed(at, history, position)
@@ -44,13 +57,21 @@ impl LogAgreementChecker {
     ///
     /// # Errors
     /// Returns a violation of S2.
-    pub fn view_changed(&self, at: CheckContext<'_>, history: &EventHistory, position: Position) -> Result<(), Violation> {
+    pub fn view_changed(
+        &self,
+        at: CheckContext<'_>,
+        history: &EventHistory,
+        position: Position,
+    ) -> Result<(), Violation> {
         match history.at(position.index) {
             Some(committed)
                 if committed.cluster_state.position().epoch == position.epoch
                     && committed.cluster_state.position().chain != position.chain =>
             {
-                let details = format!("another chain hash: {position:?}, not {:?}", committed.cluster_state.position());
+                let details = format!(
+                    "another chain hash: {position:?}, not {:?}",
+                    committed.cluster_state.position()
+                );
                 Err(at.violation_with(Invariant::S2, &committed.first_voter, details))
             }
             Some(_) | None => Ok(()),
@@ -68,22 +89,44 @@ mod tests {
     #[test]
     fn another_event_at_the_same_index_is_found() {
         let (history, node) = (history(3), name("web1"));
-        let position = history.at(Index(2)).expect("committed").cluster_state.position();
+        let position = history
+            .at(Index(2))
+            .expect("committed")
+            .cluster_state
+            .position();
         let agreement = LogAgreementChecker::default();
-        agreement.event_applied(at(&node), &history, position, &join(3)).expect("the same event");
-        let other = LogEvent { index: Index(2), ..join(8) };
-        let violation = agreement.event_applied(at(&node), &history, position, &other).expect_err("another event");
-        assert_eq!((violation.invariant, violation.other_node), (Invariant::S2, Some(name("voter1"))));
+        agreement
+            .event_applied(at(&node), &history, position, &join(3))
+            .expect("the same event");
+        let other = LogEvent {
+            index: Index(2),
+            ..join(8)
+        };
+        let violation = agreement
+            .event_applied(at(&node), &history, position, &other)
+            .expect_err("another event");
+        assert_eq!(
+            (violation.invariant, violation.other_node),
+            (Invariant::S2, Some(name("voter1")))
+        );
     }
 
     #[test]
     fn another_chain_hash_at_the_same_index_is_found() {
         let (history, node) = (history(3), name("web1"));
-        let mut position = history.at(Index(2)).expect("committed").cluster_state.position();
+        let mut position = history
+            .at(Index(2))
+            .expect("committed")
+            .cluster_state
+            .position();
         position.chain = Digest256([7; 32]);
-        let violation = LogAgreementChecker::default().view_changed(at(&node), &history, position).expect_err("another chain");
+        let violation = LogAgreementChecker::default()
+            .view_changed(at(&node), &history, position)
+            .expect_err("another chain");
         assert_eq!(violation.invariant, Invariant::S2);
         position.epoch.tag += 1;
-        LogAgreementChecker::default().view_changed(at(&node), &history, position).expect("another epoch is another history");
+        LogAgreementChecker::default()
+            .view_changed(at(&node), &history, position)
+            .expect("another epoch is another history");
     }
 }

@@ -155,7 +155,11 @@ pub struct Violation {
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} violated at {:?} by {}", self.invariant, self.time, self.node)?;
+        write!(
+            f,
+            "{:?} violated at {:?} by {}",
+            self.invariant, self.time, self.node
+        )?;
         if let Some(other) = &self.other_node {
             write!(f, " with {other}")?;
         }
@@ -179,12 +183,26 @@ pub struct CheckContext<'a> {
 impl CheckContext<'_> {
     /// Returns a violation at this node and time.
     pub fn violation(&self, invariant: Invariant, details: impl Into<String>) -> Violation {
-        Violation { invariant, node: self.name.clone(), other_node: None, time: self.time, details: details.into() }
+        Violation {
+            invariant,
+            node: self.name.clone(),
+            other_node: None,
+            time: self.time,
+            details: details.into(),
+        }
     }
 
     /// Returns a violation that involves another node, too.
-    pub fn violation_with(&self, invariant: Invariant, other: &NodeName, details: impl Into<String>) -> Violation {
-        Violation { other_node: Some(other.clone()), ..self.violation(invariant, details) }
+    pub fn violation_with(
+        &self,
+        invariant: Invariant,
+        other: &NodeName,
+        details: impl Into<String>,
+    ) -> Violation {
+        Violation {
+            other_node: Some(other.clone()),
+            ..self.violation(invariant, details)
+        }
     }
 }
 
@@ -253,7 +271,9 @@ impl Checkers {
 
     /// Returns the index of the last committed event.
     pub fn last_committed(&self) -> Index {
-        self.history.last().map_or(Index(0), |last| last.cluster_state.position().index)
+        self.history
+            .last()
+            .map_or(Index(0), |last| last.cluster_state.position().index)
     }
 }
 
@@ -298,21 +318,42 @@ pub(super) mod test_history {
     }
 
     pub(crate) fn member(counter: u64) -> MemberInfo {
-        MemberInfo { key: SimKeys::new(1, counter).public(), ..named_member(counter, &format!("n{counter}")) }
+        MemberInfo {
+            key: SimKeys::new(1, counter).public(),
+            ..named_member(counter, &format!("n{counter}"))
+        }
     }
 
     pub(crate) fn bootstrap() -> ClusterState {
-        ClusterState::bootstrap(ClusterId(1), Epoch { generation: 1, number: 0, tag: 9 }, NeighborhoodLimits::default(), member(1))
+        ClusterState::bootstrap(
+            ClusterId(1),
+            Epoch {
+                generation: 1,
+                number: 0,
+                tag: 9,
+            },
+            NeighborhoodLimits::default(),
+            member(1),
+        )
     }
 
     /// The join of member `counter`. Member 2 joins with event 1, member 3 with event 2, and so on.
     pub(crate) fn join(counter: u64) -> LogEvent {
-        let event = Event::Joined { member: member(counter), neighborhood: NeighborhoodId(0), supersedes: None, listed: vec![] };
+        let event = Event::Joined {
+            member: member(counter),
+            neighborhood: NeighborhoodId(0),
+            supersedes: None,
+            listed: vec![],
+        };
         LogEvent::new(Index(counter - 1), Default::default(), &event)
     }
 
     pub(crate) fn at(name: &NodeName) -> CheckContext<'_> {
-        CheckContext { slot: Slot(0), name, time: Time::ZERO }
+        CheckContext {
+            slot: Slot(0),
+            name,
+            time: Time::ZERO,
+        }
     }
 
     /// A history in which members 2 to `last` have joined.
@@ -323,7 +364,11 @@ pub(super) mod test_history {
         for counter in 2..=last {
             let mut cluster_state = history.last().expect("begun").cluster_state.clone();
             cluster_state.apply(&join(counter)).expect("a good event");
-            assert!(history.commit(at(&by), cluster_state.position(), &join(counter)).expect("a good history"));
+            assert!(
+                history
+                    .commit(at(&by), cluster_state.position(), &join(counter))
+                    .expect("a good history")
+            );
         }
         history
     }

@@ -23,10 +23,21 @@ impl PieceChecker {
     ///
     /// # Errors
     /// S8, if it has confirmed more before.
-    pub fn check_reply(&mut self, at: CheckContext<'_>, event: usize, bytes: u64) -> Result<(), Violation> {
+    pub fn check_reply(
+        &mut self,
+        at: CheckContext<'_>,
+        event: usize,
+        bytes: u64,
+    ) -> Result<(), Violation> {
         let position = Position { event, bytes };
         if position < self.confirmed {
-            return Err(at.violation(Invariant::S8, format!("its transfer went back from {:?} to {position:?}", self.confirmed)));
+            return Err(at.violation(
+                Invariant::S8,
+                format!(
+                    "its transfer went back from {:?} to {position:?}",
+                    self.confirmed
+                ),
+            ));
         }
         self.confirmed = position;
         Ok(())
@@ -36,14 +47,29 @@ impl PieceChecker {
     ///
     /// # Errors
     /// S9, if the log does not begin with these events. L6, if the contact has brought no progress.
-    pub fn check_contact(&mut self, at: CheckContext<'_>, delivered: &[Bytes], written: &[Bytes]) -> Result<(), Violation> {
+    pub fn check_contact(
+        &mut self,
+        at: CheckContext<'_>,
+        delivered: &[Bytes],
+        written: &[Bytes],
+    ) -> Result<(), Violation> {
         // The reply to the last piece may be on its way.
         if !written.starts_with(delivered) || written.len() > delivered.len() + 1 {
-            let details = format!("the {} records of the log are not its {} delivered events", written.len(), delivered.len());
+            let details = format!(
+                "the {} records of the log are not its {} delivered events",
+                written.len(),
+                delivered.len()
+            );
             return Err(at.violation(Invariant::S9, details));
         }
         if self.confirmed == self.after_last_contact {
-            return Err(at.violation(Invariant::L6, format!("its transfer stayed at {:?} for a whole contact", self.confirmed)));
+            return Err(at.violation(
+                Invariant::L6,
+                format!(
+                    "its transfer stayed at {:?} for a whole contact",
+                    self.confirmed
+                ),
+            ));
         }
         self.after_last_contact = self.confirmed;
         Ok(())
@@ -64,10 +90,19 @@ mod tests {
         assert_eq!(checker.check_contact(at(&ship), &events, &events), Ok(()));
         for (result, invariant) in [
             (checker.check_reply(at(&ship), 1, 1_000), Invariant::S8),
-            (checker.check_contact(at(&ship), &events, &[Bytes::from("hole")]), Invariant::S9),
-            (checker.check_contact(at(&ship), &events, &events), Invariant::L6),
+            (
+                checker.check_contact(at(&ship), &events, &[Bytes::from("hole")]),
+                Invariant::S9,
+            ),
+            (
+                checker.check_contact(at(&ship), &events, &events),
+                Invariant::L6,
+            ),
         ] {
-            assert_eq!(result.map_err(|violation| violation.invariant), Err(invariant));
+            assert_eq!(
+                result.map_err(|violation| violation.invariant),
+                Err(invariant)
+            );
         }
     }
 }

@@ -20,8 +20,8 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, Region, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName,
-    SubjectFilter,
+    NewRecord, ReadStart, Record, Region, RegionAnswer, RegionCommand, RegionError, RegionQuery,
+    RegionResult, Revision, StreamName, SubjectFilter,
 };
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
@@ -80,13 +80,17 @@ impl RegionReply {
                 let result = first_result(result).unwrap_or(result);
                 match decode_outcome(result) {
                     Some((_, outcome)) => RegionReply::Outcome(outcome),
-                    None => RegionReply::Result(codec::decode::<_, MAX_REPLY_BYTES>(result).expect("a region returns valid results")),
+                    None => RegionReply::Result(
+                        codec::decode::<_, MAX_REPLY_BYTES>(result)
+                            .expect("a region returns valid results"),
+                    ),
                 }
             }
             Reply::GroupOutcome(GroupOutcome::Unknown) => RegionReply::Unknown,
-            Reply::GroupAnswer(Some(answer)) => {
-                RegionReply::Answer(codec::decode::<_, MAX_REPLY_BYTES>(answer).expect("a region returns valid answers"))
-            }
+            Reply::GroupAnswer(Some(answer)) => RegionReply::Answer(
+                codec::decode::<_, MAX_REPLY_BYTES>(answer)
+                    .expect("a region returns valid answers"),
+            ),
             _ => RegionReply::Failed,
         }
     }
@@ -135,15 +139,31 @@ impl RegionChecker {
     }
 
     /// Records a client's request to a node.
-    pub fn request_sent(&mut self, id: RequestId, (slot, sent_at): (Slot, Time), request: RegionRequest) {
+    pub fn request_sent(
+        &mut self,
+        id: RequestId,
+        (slot, sent_at): (Slot, Time),
+        request: RegionRequest,
+    ) {
         let mut completed_before = self.completed;
-        if let RegionRequest::Change(RegionCommand::Write { batch: Some(batch), .. }) = &request {
+        if let RegionRequest::Change(RegionCommand::Write {
+            batch: Some(batch), ..
+        }) = &request
+        {
             completed_before = *self.batches.entry(*batch).or_insert(completed_before);
         }
         if let RegionRequest::Change(RegionCommand::DeleteStream { stream }) = &request {
             self.history.deletion_requested(stream);
         }
-        self.pending.insert(id, Pending { slot, sent_at, request, completed_before });
+        self.pending.insert(
+            id,
+            Pending {
+                slot,
+                sent_at,
+                request,
+                completed_before,
+            },
+        );
     }
 
     /// Forgets the requests of a stopped process.
@@ -160,44 +180,100 @@ impl RegionChecker {
     ///
     /// # Errors
     /// S7, S8 or S9.
-    pub fn reply_received(&mut self, at: CheckContext<'_>, id: RequestId, reply: &Reply) -> Result<(), Violation> {
-        let Some(Pending { slot: _, sent_at, request, completed_before }) = self.pending.remove(&id) else { return Ok(()) };
+    pub fn reply_received(
+        &mut self,
+        at: CheckContext<'_>,
+        id: RequestId,
+        reply: &Reply,
+    ) -> Result<(), Violation> {
+        let Some(Pending {
+            slot: _,
+            sent_at,
+            request,
+            completed_before,
+        }) = self.pending.remove(&id)
+        else {
+            return Ok(());
+        };
         let reply = RegionReply::of(reply);
         self.checked += u64::from(!matches!(reply, RegionReply::Failed | RegionReply::Unknown));
         let checked = match (&request, &reply) {
-            (RegionRequest::Change(RegionCommand::Write { stream, records, .. }), RegionReply::Result(result)) => {
+            (
+                RegionRequest::Change(RegionCommand::Write {
+                    stream, records, ..
+                }),
+                RegionReply::Result(result),
+            ) => {
                 self.note_lifetimes(records, result, sent_at);
                 self.check_write(stream, records, result, completed_before)
             }
-            (RegionRequest::Change(RegionCommand::Renew { stream, subject, revision, lifetime_ms }), RegionReply::Result(result)) => {
+            (
+                RegionRequest::Change(RegionCommand::Renew {
+                    stream,
+                    subject,
+                    revision,
+                    lifetime_ms,
+                }),
+                RegionReply::Result(result),
+            ) => {
                 let (found, is_explained) = match result {
                     RegionResult::Done => {
-                        self.history.lifetime_confirmed(*revision, sent_at, Duration::from_millis(*lifetime_ms));
+                        self.history.lifetime_confirmed(
+                            *revision,
+                            sent_at,
+                            Duration::from_millis(*lifetime_ms),
+                        );
                         (*revision, true)
                     }
-                    RegionResult::Refused(RegionError::Conflict { found, .. }) => (*found, found != revision),
+                    RegionResult::Refused(RegionError::Conflict { found, .. }) => {
+                        (*found, found != revision)
+                    }
                     _ => (Revision(0), false),
                 };
                 self.completed = self.completed.max(found);
-                (is_explained && self.history.had_newest(stream, subject, found, completed_before))
-                    .then_some(())
-                    .ok_or_else(|| (Invariant::S7, format!("{subject} did not have revision {found} meanwhile")))
+                (is_explained
+                    && self
+                        .history
+                        .had_newest(stream, subject, found, completed_before))
+                .then_some(())
+                .ok_or_else(|| {
+                    (
+                        Invariant::S7,
+                        format!("{subject} did not have revision {found} meanwhile"),
+                    )
+                })
             }
-            (RegionRequest::Ask { query, is_linearizable }, RegionReply::Answer(answer)) => {
-                self.check_answer(query, answer, is_linearizable.then_some(completed_before))
-            }
+            (
+                RegionRequest::Ask {
+                    query,
+                    is_linearizable,
+                },
+                RegionReply::Answer(answer),
+            ) => self.check_answer(query, answer, is_linearizable.then_some(completed_before)),
             _ => Ok(()),
         };
-        checked.map_err(|(invariant, details)| at.violation(invariant, format!("the region: {details}; {request:?} = {reply:?}")))
+        checked.map_err(|(invariant, details)| {
+            at.violation(
+                invariant,
+                format!("the region: {details}; {request:?} = {reply:?}"),
+            )
+        })
     }
 
     /// Remembers the lifetimes of acknowledged records.
     fn note_lifetimes(&mut self, records: &[NewRecord], result: &RegionResult, sent_at: Time) {
-        let RegionResult::Written { first, written } = result else { return };
+        let RegionResult::Written { first, written } = result else {
+            return;
+        };
         let revisions = (first.0..first.0 + u64::from(*written)).map(Revision);
-        for (record, revision) in records.iter().zip(revisions).filter(|_| records.len() == *written as usize) {
+        for (record, revision) in records
+            .iter()
+            .zip(revisions)
+            .filter(|_| records.len() == *written as usize)
+        {
             if let Some(lifetime) = record.lifetime_ms {
-                self.history.lifetime_confirmed(revision, sent_at, Duration::from_millis(lifetime));
+                self.history
+                    .lifetime_confirmed(revision, sent_at, Duration::from_millis(lifetime));
             }
         }
     }
@@ -212,53 +288,99 @@ impl RegionChecker {
         match result {
             RegionResult::Written { first, written } if *written > 0 => {
                 if *first <= completed_before {
-                    return Err((Invariant::S7, format!("an operation that ended before saw revision {completed_before}")));
+                    return Err((
+                        Invariant::S7,
+                        format!("an operation that ended before saw revision {completed_before}"),
+                    ));
                 }
-                self.completed = self.completed.max(Revision(first.0 + u64::from(*written) - 1));
+                self.completed = self
+                    .completed
+                    .max(Revision(first.0 + u64::from(*written) - 1));
                 self.check_written(stream, records, *first, *written)
             }
             RegionResult::Written { .. } => {
                 let was_absent = |record: &NewRecord| {
-                    record.is_deletion && self.history.had_newest(stream, &record.subject, Revision(0), completed_before)
+                    record.is_deletion
+                        && self.history.had_newest(
+                            stream,
+                            &record.subject,
+                            Revision(0),
+                            completed_before,
+                        )
                 };
-                records.iter().all(was_absent).then_some(()).ok_or_else(|| (Invariant::S7, "the deleted subjects existed".into()))
+                records
+                    .iter()
+                    .all(was_absent)
+                    .then_some(())
+                    .ok_or_else(|| (Invariant::S7, "the deleted subjects existed".into()))
             }
             RegionResult::Refused(RegionError::Conflict { subject, found }) => {
                 self.completed = self.completed.max(*found);
-                let is_explained = self.history.had_newest(stream, subject, *found, completed_before)
-                    && records
-                        .iter()
-                        .any(|record| record.subject == *subject && record.expected.is_some_and(|expected| expected != *found));
-                is_explained.then_some(()).ok_or_else(|| (Invariant::S7, format!("{subject} did not have revision {found} meanwhile")))
+                let is_explained =
+                    self.history
+                        .had_newest(stream, subject, *found, completed_before)
+                        && records.iter().any(|record| {
+                            record.subject == *subject
+                                && record.expected.is_some_and(|expected| expected != *found)
+                        });
+                is_explained.then_some(()).ok_or_else(|| {
+                    (
+                        Invariant::S7,
+                        format!("{subject} did not have revision {found} meanwhile"),
+                    )
+                })
             }
             RegionResult::Refused(_) | RegionResult::Done | RegionResult::Fetched { .. } => Ok(()),
         }
     }
 
     /// Checks the records of an acknowledged batch.
-    fn check_written(&self, stream: &StreamName, records: &[NewRecord], first: Revision, written: u32) -> Result<(), (Invariant, String)> {
+    fn check_written(
+        &self,
+        stream: &StreamName,
+        records: &[NewRecord],
+        first: Revision,
+        written: u32,
+    ) -> Result<(), (Invariant, String)> {
         let mut revisions = (first.0..first.0 + u64::from(written)).map(Revision);
         for new in records {
-            let before = self.history.newest(stream, &new.subject, Revision(first.0 - 1));
+            let before = self
+                .history
+                .newest(stream, &new.subject, Revision(first.0 - 1));
             if let Some(expected) = new.expected.filter(|expected| *expected != before) {
-                return Err((Invariant::S7, format!("{} had revision {before}, and not {expected}", new.subject)));
+                return Err((
+                    Invariant::S7,
+                    format!("{} had revision {before}, and not {expected}", new.subject),
+                ));
             }
             if new.is_deletion && before == Revision(0) {
                 continue;
             }
-            let Some(revision) = revisions.next() else { return Err((Invariant::S7, "some records were not written".into())) };
+            let Some(revision) = revisions.next() else {
+                return Err((Invariant::S7, "some records were not written".into()));
+            };
             if self.history.is_deleted_unseen(stream, revision) {
                 continue;
             }
             let Some(found) = self.history.record_at(stream, revision) else {
-                return Err((Invariant::S8, format!("record {revision} is acknowledged, but no voter has it")));
+                return Err((
+                    Invariant::S8,
+                    format!("record {revision} is acknowledged, but no voter has it"),
+                ));
             };
-            if (&found.subject, &found.body, found.is_deletion) != (&new.subject, &new.body, new.is_deletion) {
-                return Err((Invariant::S8, format!("record {revision} is acknowledged, but the voters have {found:?}")));
+            if (&found.subject, &found.body, found.is_deletion)
+                != (&new.subject, &new.body, new.is_deletion)
+            {
+                return Err((
+                    Invariant::S8,
+                    format!("record {revision} is acknowledged, but the voters have {found:?}"),
+                ));
             }
             if let Some(replicas) = self.history.unsafe_replicas(revision) {
                 let (on_disk, voters) = (replicas.on_disk, replicas.voters);
-                let details = format!("record {revision} is acknowledged, but only {on_disk} of {voters} voters had it on disk");
+                let details = format!(
+                    "record {revision} is acknowledged, but only {on_disk} of {voters} voters had it on disk"
+                );
                 return Err((Invariant::S8, details));
             }
         }
@@ -272,30 +394,67 @@ impl RegionChecker {
         answer: &RegionAnswer,
         completed_before: Option<Revision>,
     ) -> Result<(), (Invariant, String)> {
-        let RegionAnswer::Records { records, through, has_gap, has_more } = answer else { return Ok(()) };
-        if let Some(completed) = completed_before.filter(|_| matches!(query, RegionQuery::Newest { .. } | RegionQuery::Exact { .. })) {
+        let RegionAnswer::Records {
+            records,
+            through,
+            has_gap,
+            has_more,
+        } = answer
+        else {
+            return Ok(());
+        };
+        if let Some(completed) = completed_before.filter(|_| {
+            matches!(
+                query,
+                RegionQuery::Newest { .. } | RegionQuery::Exact { .. }
+            )
+        }) {
             if *through < completed {
-                return Err((Invariant::S7, format!("an operation that ended before saw revision {completed}")));
+                return Err((
+                    Invariant::S7,
+                    format!("an operation that ended before saw revision {completed}"),
+                ));
             }
             self.completed = self.completed.max(*through);
         }
-        let found: Vec<&Record> = records.iter().map(|record| self.before_salvage(record)).collect();
+        let found: Vec<&Record> = records
+            .iter()
+            .map(|record| self.before_salvage(record))
+            .collect();
         match query {
-            RegionQuery::Newest { stream, filter, after: None, .. } if !*has_more => {
+            RegionQuery::Newest {
+                stream,
+                filter,
+                after: None,
+                ..
+            } if !*has_more => {
                 let expected = self.history.newest_records(stream, filter, *through);
-                are_copies(&found, &expected)
-                    .then_some(())
-                    .ok_or_else(|| (Invariant::S7, format!("at revision {through}, the records are {expected:?}")))
+                are_copies(&found, &expected).then_some(()).ok_or_else(|| {
+                    (
+                        Invariant::S7,
+                        format!("at revision {through}, the records are {expected:?}"),
+                    )
+                })
             }
-            RegionQuery::Records { stream, filter, from, .. } => self.check_read(stream, filter, *from, (&found, *through, *has_gap)),
+            RegionQuery::Records {
+                stream,
+                filter,
+                from,
+                ..
+            } => self.check_read(stream, filter, *from, (&found, *through, *has_gap)),
             _ => Ok(()),
         }
     }
 
     /// A lock whose record was given up stays, without its value. Returns the record that it had.
     fn before_salvage<'a>(&'a self, record: &'a Record) -> &'a Record {
-        let mut losses = self.given_up.iter().filter(|(_, lost)| record.body.is_empty() && lost.contains(record.revision));
-        losses.find_map(|(stream, _)| self.history.record_at(stream, record.revision)).map_or(record, |original| original)
+        let mut losses = self
+            .given_up
+            .iter()
+            .filter(|(_, lost)| record.body.is_empty() && lost.contains(record.revision));
+        losses
+            .find_map(|(stream, _)| self.history.record_at(stream, record.revision))
+            .map_or(record, |original| original)
     }
 
     fn check_read(
@@ -305,40 +464,68 @@ impl RegionChecker {
         from: ReadStart,
         (found, through, has_gap): (&[&Record], Revision, bool),
     ) -> Result<(), (Invariant, String)> {
-        let ReadStart::After(position) = from else { return Ok(()) };
+        let ReadStart::After(position) = from else {
+            return Ok(());
+        };
         if through < position {
-            return Err((Invariant::S9, format!("the reader was at {position} already")));
+            return Err((
+                Invariant::S9,
+                format!("the reader was at {position} already"),
+            ));
         }
-        let found: Vec<&Record> = found.iter().copied().filter(|copy| !self.history.is_deleted_unseen(stream, copy.revision)).collect();
-        let expected = self.history.records_between(stream, filter, position, through);
+        let found: Vec<&Record> = found
+            .iter()
+            .copied()
+            .filter(|copy| !self.history.is_deleted_unseen(stream, copy.revision))
+            .collect();
+        let expected = self
+            .history
+            .records_between(stream, filter, position, through);
         // After an announced gap, some records may be missing. A reader that starts with the oldest record misses nothing.
         let is_right = match has_gap || position == Revision(0) {
-            true => found.iter().all(|copy| expected.iter().any(|record| is_copy(copy, record))),
+            true => found
+                .iter()
+                .all(|copy| expected.iter().any(|record| is_copy(copy, record))),
             false => are_copies(&found, &expected),
         };
         let has_seen_undone = self.history.has_seen_undone(stream, position);
         if has_seen_undone && !has_gap {
-            return Err((Invariant::S9, format!("a recovery has undone records up to {position}, and the reader does not learn of it")));
+            return Err((
+                Invariant::S9,
+                format!(
+                    "a recovery has undone records up to {position}, and the reader does not learn of it"
+                ),
+            ));
         }
         let deleted_at = self.history.deleted_at(stream, through);
         let has_seen_deleted = position > Revision(0) && position < deleted_at;
         if has_seen_deleted && !has_gap {
             return Err((
                 Invariant::S9,
-                format!("the stream was deleted at {deleted_at}, and the reader at {position} does not learn of it"),
+                format!(
+                    "the stream was deleted at {deleted_at}, and the reader at {position} does not learn of it"
+                ),
             ));
         }
         // A reader with a filter can learn of gaps that do not concern it.
-        let is_deleted = position < deleted_at || self.history.may_be_deleted(stream, position, through);
-        let is_given_up = self.given_up.iter().any(|(name, lost)| name == stream && lost.ranges().any(|range| position < *range.end()));
-        let is_explained =
-            is_deleted || is_given_up || !RecordHistory::are_in_generation(position, through) || found.len() < expected.len();
+        let is_deleted =
+            position < deleted_at || self.history.may_be_deleted(stream, position, through);
+        let is_given_up = self.given_up.iter().any(|(name, lost)| {
+            name == stream && lost.ranges().any(|range| position < *range.end())
+        });
+        let is_explained = is_deleted
+            || is_given_up
+            || !RecordHistory::are_in_generation(position, through)
+            || found.len() < expected.len();
         if has_gap && *filter == SubjectFilter::all() && !is_explained {
             return Err((Invariant::S9, format!("there is no gap after {position}")));
         }
         is_right.then_some(()).ok_or_else(|| {
             let revisions: Vec<Revision> = expected.iter().map(|record| record.revision).collect();
-            (Invariant::S9, format!("the records from {position} to {through} are {revisions:?}"))
+            (
+                Invariant::S9,
+                format!("the records from {position} to {through} are {revisions:?}"),
+            )
         })
     }
 
@@ -346,18 +533,28 @@ impl RegionChecker {
     pub fn generation_began(&mut self) {
         let consumers = std::mem::take(&mut self.consumers);
         let history = self.history.next_generation();
-        *self = RegionChecker { history, consumers: consumers.next_generation(), ..RegionChecker::default() };
+        *self = RegionChecker {
+            history,
+            consumers: consumers.next_generation(),
+            ..RegionChecker::default()
+        };
     }
 }
 
 /// Whether a node has answered with these records.
 fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
-    found.len() == expected.len() && found.iter().zip(expected).all(|(copy, record)| is_copy(copy, record))
+    found.len() == expected.len()
+        && found
+            .iter()
+            .zip(expected)
+            .all(|(copy, record)| is_copy(copy, record))
 }
 
 /// Asks a copy of a region. Fails if the copy misses a record that the answer needs.
 pub(crate) fn ask(region: &Region, mut query: RegionQuery) -> Result<RegionAnswer, ReadError> {
-    let answer = region.try_answer(&mut query, false, &Access::FULL)?.expect("a query that must not wait has an answer");
+    let answer = region
+        .try_answer(&mut query, false, &Access::FULL)?
+        .expect("a query that must not wait has an answer");
     Ok(codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("a region returns valid answers"))
 }
 
@@ -367,8 +564,13 @@ pub(crate) fn content_of(region: &Region) -> Vec<u8> {
     region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     for status in region.streams() {
         codec::encode_into(&status, &mut bytes);
-        let query =
-            RegionQuery::Newest { stream: status.name, filter: SubjectFilter::all(), prefix: String::new(), after: None, limit: u32::MAX };
+        let query = RegionQuery::Newest {
+            stream: status.name,
+            filter: SubjectFilter::all(),
+            prefix: String::new(),
+            after: None,
+            limit: u32::MAX,
+        };
         codec::encode_into(&ask(region, query).expect("the copy is whole"), &mut bytes);
     }
     bytes

@@ -39,7 +39,8 @@ pub struct RunChecker {
 impl RunChecker {
     /// A sender has signed a run.
     pub fn run_signed(&mut self, run: Arc<SignedRun>, targets: &[NodeName]) {
-        self.signed.insert(run.request.nonce, (run, targets.iter().cloned().collect()));
+        self.signed
+            .insert(run.request.nonce, (run, targets.iter().cloned().collect()));
     }
 
     /// The latest committed state of all runs.
@@ -65,9 +66,17 @@ impl RunChecker {
     /// All voters have applied the revocation of a credential.
     pub fn credential_revoked(&mut self, id: CredentialId) {
         self.revoked.insert(id);
-        for (nonce, run) in self.runs.iter().filter(|(_, run)| run.summary().credential == Some(id)) {
-            let waiting = run.targets().iter().filter(|(_, target)| target.state == TargetState::Waiting);
-            self.barred.extend(waiting.map(|(host, _)| (*nonce, host.clone())));
+        for (nonce, run) in self
+            .runs
+            .iter()
+            .filter(|(_, run)| run.summary().credential == Some(id))
+        {
+            let waiting = run
+                .targets()
+                .iter()
+                .filter(|(_, target)| target.state == TargetState::Waiting);
+            self.barred
+                .extend(waiting.map(|(host, _)| (*nonce, host.clone())));
         }
     }
 
@@ -75,14 +84,20 @@ impl RunChecker {
     ///
     /// # Errors
     /// Checks S10 for the runs that a voter has applied.
-    pub fn voter_applied(&mut self, at: CheckContext<'_>, table: &RunTable) -> Result<(), Violation> {
+    pub fn voter_applied(
+        &mut self,
+        at: CheckContext<'_>,
+        table: &RunTable,
+    ) -> Result<(), Violation> {
         if table.version() <= self.version {
             return Ok(());
         }
         self.version = table.version();
         for run in table.runs() {
             let (summary, nonce) = (run.summary(), run.summary().signed.request.nonce);
-            let violation = |details: String| Err(at.violation(Invariant::S10, format!("run {}: {details}", summary.id)));
+            let violation = |details: String| {
+                Err(at.violation(Invariant::S10, format!("run {}: {details}", summary.id)))
+            };
             let former = self.runs.get(&nonce);
             if former.is_some_and(|former| former.summary().id != summary.id) {
                 return violation("it has two ids".to_owned());
@@ -94,17 +109,33 @@ impl RunChecker {
                 continue;
             }
             for (host, target) in run.targets() {
-                let before = former.map_or(&TargetState::Waiting, |former| &former.targets()[host].state);
+                let before = former.map_or(&TargetState::Waiting, |former| {
+                    &former.targets()[host].state
+                });
                 if *before != target.state && before.rank() >= target.state.rank() {
                     return violation(format!("{host} went from {before:?} to {:?}", target.state));
                 }
                 let execution = || self.executions.get(&(nonce, host.clone()));
-                if before.result().is_none() && target.state.result().is_some_and(|result| !is_true(result, execution())) {
-                    return violation(format!("{host} is {:?}, but its command had {:?}", target.state, execution()));
+                if before.result().is_none()
+                    && target
+                        .state
+                        .result()
+                        .is_some_and(|result| !is_true(result, execution()))
+                {
+                    return violation(format!(
+                        "{host} is {:?}, but its command had {:?}",
+                        target.state,
+                        execution()
+                    ));
                 }
             }
-            if former.is_none() && summary.credential.is_some_and(|id| self.revoked.contains(&id)) {
-                self.barred.extend(run.targets().keys().map(|host| (nonce, host.clone())));
+            if former.is_none()
+                && summary
+                    .credential
+                    .is_some_and(|id| self.revoked.contains(&id))
+            {
+                self.barred
+                    .extend(run.targets().keys().map(|host| (nonce, host.clone())));
             }
             self.runs.insert(nonce, run.clone());
         }
@@ -122,32 +153,54 @@ impl RunChecker {
         mut running: impl Iterator<Item = &'a Order>,
     ) -> Result<(), Violation> {
         let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
-        let violation = |invariant, details: &str| Err(at.violation(invariant, format!("run {} started {details}", order.id)));
-        if !self.signed.get(&nonce).is_some_and(|(run, targets)| *run == order.run && targets.contains(at.name)) {
+        let violation = |invariant, details: &str| {
+            Err(at.violation(invariant, format!("run {} started {details}", order.id)))
+        };
+        if !self
+            .signed
+            .get(&nonce)
+            .is_some_and(|(run, targets)| *run == order.run && targets.contains(at.name))
+        {
             return violation(Invariant::S10, "although no sender has signed that");
         }
         let execution = self.executions.entry((nonce, at.name.clone())).or_default();
         execution.starts += 1;
         let may_repeat = spec.retries > 0;
-        if execution.starts > 1 + u32::from(spec.retries) && !(may_repeat && self.forgetful.contains(at.name)) {
+        if execution.starts > 1 + u32::from(spec.retries)
+            && !(may_repeat && self.forgetful.contains(at.name))
+        {
             return violation(Invariant::S10, &format!("{} times", execution.starts));
         }
         if self.barred.contains(&(nonce, at.name.clone())) {
             return violation(Invariant::S11, "after its credential was revoked");
         }
         // A report of the first attempt may be on its way while a host repeats a command.
-        match self.runs.get(&nonce).map(|run| &run.targets()[at.name].state) {
+        match self
+            .runs
+            .get(&nonce)
+            .map(|run| &run.targets()[at.name].state)
+        {
             Some(TargetState::Taken { .. } | TargetState::Running) => {}
             Some(TargetState::Ended(_)) if may_repeat => return Ok(()),
             state => return violation(Invariant::S10, &format!("in the state {state:?}")),
         }
-        let has_same_subject = |other: &Order| other.run.request.spec.retries == 0 && other.run.request.spec.domain == spec.domain;
-        if running.any(has_same_subject) { violation(Invariant::S10, "while another one with its subject ran") } else { Ok(()) }
+        let has_same_subject = |other: &Order| {
+            other.run.request.spec.retries == 0 && other.run.request.spec.domain == spec.domain
+        };
+        if running.any(has_same_subject) {
+            violation(Invariant::S10, "while another one with its subject ran")
+        } else {
+            Ok(())
+        }
     }
 
     /// A command has ended on a host.
     pub fn command_ended(&mut self, host: &NodeName, nonce: u128, end: End) {
-        self.executions.entry((nonce, host.clone())).or_default().ends.push(end);
+        self.executions
+            .entry((nonce, host.clone()))
+            .or_default()
+            .ends
+            .push(end);
     }
 }
 

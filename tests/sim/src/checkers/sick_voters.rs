@@ -7,10 +7,13 @@ use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName,
+    Subject, SubjectFilter,
 };
 use hivemind_core::time::Time;
-use hivemind_records::later::{LaterCommand, Session, SessionCommand, SessionId, Step, Transaction, Value};
+use hivemind_records::later::{
+    LaterCommand, Session, SessionCommand, SessionId, Step, Transaction, Value,
+};
 
 use super::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::network::Slot;
@@ -31,7 +34,13 @@ enum Action {
     EndSession,
 }
 
-const CYCLE: [Action; 5] = [Action::CreateSession, Action::Lock, Action::Put, Action::Get, Action::EndSession];
+const CYCLE: [Action; 5] = [
+    Action::CreateSession,
+    Action::Lock,
+    Action::Put,
+    Action::Get,
+    Action::EndSession,
+];
 
 /// The checker of L7. It may exist only while a majority of the voters is healthy and connected.
 #[derive(Debug)]
@@ -48,7 +57,15 @@ pub struct SickVoterChecker {
 impl SickVoterChecker {
     /// Creates a checker whose client runs on `host`.
     pub fn new(host: Slot, now: Time) -> Self {
-        SickVoterChecker { host, session: new_session(now), pending: None, sent_at: now, successes: 0, succeeded_at: now, last_reply: None }
+        SickVoterChecker {
+            host,
+            session: new_session(now),
+            pending: None,
+            sent_at: now,
+            successes: 0,
+            succeeded_at: now,
+            last_reply: None,
+        }
     }
 
     /// How often the client has released its lock.
@@ -67,7 +84,11 @@ impl SickVoterChecker {
         }
         let limit = world.bounds().takeover() + world.bounds().response();
         if now.since(self.succeeded_at) > limit {
-            let details = format!("{:?} has failed for {limit:?}, although a majority is healthy: {:?}", self.action(), self.last_reply);
+            let details = format!(
+                "{:?} has failed for {limit:?}, although a majority is healthy: {:?}",
+                self.action(),
+                self.last_reply
+            );
             return Err(world.context(self.host).violation(Invariant::L7, details));
         }
         if self.pending.is_none() && now.since(self.sent_at) >= PAUSE {
@@ -95,27 +116,60 @@ impl SickVoterChecker {
 
     fn request(&self) -> RegionRequest {
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let about_session = |command| RegionRequest::Later(LaterCommand::Session(command, AUTHOR.into()));
+        let about_session =
+            |command| RegionRequest::Later(LaterCommand::Session(command, AUTHOR.into()));
         match self.action() {
             Action::CreateSession => {
                 let name = format!("created at {:?}", self.sent_at);
-                let session = Session { name, lifetime_ms: Some(SESSION_LIFETIME_MS), deletes_keys: true, ..Session::default() };
+                let session = Session {
+                    name,
+                    lifetime_ms: Some(SESSION_LIFETIME_MS),
+                    deletes_keys: true,
+                    ..Session::default()
+                };
                 about_session(SessionCommand::Create(self.session, session, None))
             }
             Action::Lock => {
                 // The client of an earlier checker may still hold its lock.
-                let steps = vec![(format!("locks/{}", self.session), Step::Acquire(Value::default(), self.session))];
-                RegionRequest::Later(LaterCommand::Transact(Transaction { table, steps, returns_keys: false }, AUTHOR.into()))
+                let steps = vec![(
+                    format!("locks/{}", self.session),
+                    Step::Acquire(Value::default(), self.session),
+                )];
+                RegionRequest::Later(LaterCommand::Transact(
+                    Transaction {
+                        table,
+                        steps,
+                        returns_keys: false,
+                    },
+                    AUTHOR.into(),
+                ))
             }
             Action::Put => {
                 let body = format!("written at {:?}", self.sent_at);
-                let records = vec![NewRecord::new(Subject::new(KEY).expect("a valid key"), body.into())];
-                RegionRequest::Change(RegionCommand::Write { stream: table, records, author: AUTHOR.into(), batch: None })
+                let records = vec![NewRecord::new(
+                    Subject::new(KEY).expect("a valid key"),
+                    body.into(),
+                )];
+                RegionRequest::Change(RegionCommand::Write {
+                    stream: table,
+                    records,
+                    author: AUTHOR.into(),
+                    batch: None,
+                })
             }
             Action::Get => {
                 let filter = SubjectFilter::new(KEY).expect("a valid filter");
-                let query = RegionQuery::Newest { stream: table, filter, prefix: String::new(), after: None, limit: 1 };
-                RegionRequest::Ask { query, is_linearizable: true }
+                let query = RegionQuery::Newest {
+                    stream: table,
+                    filter,
+                    prefix: String::new(),
+                    after: None,
+                    limit: 1,
+                };
+                RegionRequest::Ask {
+                    query,
+                    is_linearizable: true,
+                }
             }
             Action::EndSession => about_session(SessionCommand::End(vec![self.session])),
         }

@@ -51,18 +51,30 @@ impl TransferChecker {
     ///
     /// # Errors
     /// L6, if it has failed or is overdue.
-    pub fn check_request(&mut self, at: CheckContext<'_>, request: RequestId, reply: Option<RegionReply>) -> Result<(), Violation> {
+    pub fn check_request(
+        &mut self,
+        at: CheckContext<'_>,
+        request: RequestId,
+        reply: Option<RegionReply>,
+    ) -> Result<(), Violation> {
         let (transfer, started_at) = self.pending[&request];
         let took = at.time.since(started_at);
         match reply {
-            Some(RegionReply::Result(RegionResult::Written { .. }) | RegionReply::Answer(RegionAnswer::Records { .. })) => {
+            Some(
+                RegionReply::Result(RegionResult::Written { .. })
+                | RegionReply::Answer(RegionAnswer::Records { .. }),
+            ) => {
                 self.pending.remove(&request);
                 Ok(())
             }
-            Some(reply) => Err(at.violation(Invariant::L6, format!("{} ended with {reply:?} after {took:?}", transfer.title))),
-            None if took > transfer.time_limit => {
-                Err(at.violation(Invariant::L6, format!("{} has not ended after {took:?}", transfer.title)))
-            }
+            Some(reply) => Err(at.violation(
+                Invariant::L6,
+                format!("{} ended with {reply:?} after {took:?}", transfer.title),
+            )),
+            None if took > transfer.time_limit => Err(at.violation(
+                Invariant::L6,
+                format!("{} has not ended after {took:?}", transfer.title),
+            )),
             None => Ok(()),
         }
     }
@@ -71,14 +83,26 @@ impl TransferChecker {
     ///
     /// # Errors
     /// L6, if the link got too many bytes, or a frame was dropped.
-    pub fn check_link(&self, at: CheckContext<'_>, large_bytes: u64, overflows: u64) -> Result<(), Violation> {
+    pub fn check_link(
+        &self,
+        at: CheckContext<'_>,
+        large_bytes: u64,
+        overflows: u64,
+    ) -> Result<(), Violation> {
         if large_bytes > self.needed_bytes * MAX_PERCENT / 100 + OTHER_BYTES {
-            return Err(
-                at.violation(Invariant::L6, format!("its link got {large_bytes} bytes for transfers that need {}", self.needed_bytes))
-            );
+            return Err(at.violation(
+                Invariant::L6,
+                format!(
+                    "its link got {large_bytes} bytes for transfers that need {}",
+                    self.needed_bytes
+                ),
+            ));
         }
         if overflows > 0 {
-            return Err(at.violation(Invariant::L6, format!("full send queues have dropped {overflows} frames")));
+            return Err(at.violation(
+                Invariant::L6,
+                format!("full send queues have dropped {overflows} frames"),
+            ));
         }
         Ok(())
     }
@@ -95,17 +119,31 @@ mod tests {
         let request = RequestId(1);
         let time_limit = Duration::from_secs(10);
         let mut checker = TransferChecker::default();
-        checker.started(request, Transfer { title: "a write", needed_bytes: 100_000, time_limit }, Time::ZERO);
+        checker.started(
+            request,
+            Transfer {
+                title: "a write",
+                needed_bytes: 100_000,
+                time_limit,
+            },
+            Time::ZERO,
+        );
         assert_eq!(checker.check_request(at(&ship), request, None), Ok(()));
         assert_eq!(checker.check_link(at(&ship), 110_000, 0), Ok(()));
-        let late = CheckContext { time: Time::ZERO + time_limit * 2, ..at(&ship) };
+        let late = CheckContext {
+            time: Time::ZERO + time_limit * 2,
+            ..at(&ship)
+        };
         for result in [
             checker.check_request(at(&ship), request, Some(RegionReply::Unknown)),
             checker.check_request(late, request, None),
             checker.check_link(at(&ship), 200_000, 0),
             checker.check_link(at(&ship), 110_000, 1),
         ] {
-            assert_eq!(result.map_err(|violation| violation.invariant), Err(Invariant::L6));
+            assert_eq!(
+                result.map_err(|violation| violation.invariant),
+                Err(Invariant::L6)
+            );
         }
     }
 }

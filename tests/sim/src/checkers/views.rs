@@ -36,7 +36,12 @@ impl ViewChecker {
 
     /// Returns the lowest position of all views. Earlier events are no longer needed.
     pub fn oldest_index(&self) -> Option<Index> {
-        self.last.0.iter().flatten().map(|last| last.cluster_state.position().index).min()
+        self.last
+            .0
+            .iter()
+            .flatten()
+            .map(|last| last.cluster_state.position().index)
+            .min()
     }
 
     /// Checks the changed view of a node.
@@ -52,33 +57,58 @@ impl ViewChecker {
     ) -> Result<(), Violation> {
         let position = view.cluster_state.position();
         let last = self.last.of(at.slot);
-        if let Some(LastView { cluster_state, is_verified }) = last {
+        if let Some(LastView {
+            cluster_state,
+            is_verified,
+        }) = last
+        {
             // The cluster state is replaced as a whole. If position and memory are the same, there is nothing to check.
-            if *is_verified && cluster_state.position() == position && cluster_state.members().ptr_eq(view.cluster_state.members()) {
+            if *is_verified
+                && cluster_state.position() == position
+                && cluster_state.members().ptr_eq(view.cluster_state.members())
+            {
                 return Ok(());
             }
             if position.index < cluster_state.position().index && !changed.everything {
-                let details = format!("the view went back from {} to {position} without a resync", cluster_state.position());
+                let details = format!(
+                    "the view went back from {} to {position} without a resync",
+                    cluster_state.position()
+                );
                 return Err(at.violation(Invariant::S1, details));
             }
         }
-        let before = last.replace(LastView { cluster_state: view.cluster_state.clone(), is_verified: false });
+        let before = last.replace(LastView {
+            cluster_state: view.cluster_state.clone(),
+            is_verified: false,
+        });
         let Some(committed) = history.at(position.index) else {
-            if history.last().is_some_and(|last| position.index > last.cluster_state.position().index) {
-                return Err(at.violation(Invariant::S1, format!("the view is at {position}, but no voter has committed that")));
+            if history
+                .last()
+                .is_some_and(|last| position.index > last.cluster_state.position().index)
+            {
+                return Err(at.violation(
+                    Invariant::S1,
+                    format!("the view is at {position}, but no voter has committed that"),
+                ));
             }
             // The position is older than the history.
             return Ok(());
         };
-        let is_full_check_due = position.index.0 % FULL_CHECK_INTERVAL == u64::from(at.slot.0) % FULL_CHECK_INTERVAL;
-        let verified = before.filter(|before| before.is_verified && !changed.everything && !is_full_check_due);
-        let difference = match verified.and_then(|before| changed_items(history, &before.cluster_state, &view.cluster_state)) {
+        let is_full_check_due =
+            position.index.0 % FULL_CHECK_INTERVAL == u64::from(at.slot.0) % FULL_CHECK_INTERVAL;
+        let verified =
+            before.filter(|before| before.is_verified && !changed.everything && !is_full_check_due);
+        let difference = match verified
+            .and_then(|before| changed_items(history, &before.cluster_state, &view.cluster_state))
+        {
             Some(changed) => difference_in(&changed, &view.cluster_state, &committed.cluster_state),
             None => difference(&view.cluster_state, &committed.cluster_state),
         };
         match difference {
             Some(difference) => {
-                let details = format!("the view at {position} differs from the committed state: {difference}");
+                let details = format!(
+                    "the view at {position} differs from the committed state: {difference}"
+                );
                 Err(at.violation_with(Invariant::S1, &committed.first_voter, details))
             }
             None => {
@@ -91,7 +121,11 @@ impl ViewChecker {
 
 /// Returns all items that changed between two views of a node, in the views or in the committed state. `None` if the history
 /// does not cover that time, or if the scope has changed.
-fn changed_items(history: &EventHistory, before: &ClusterState, after: &ClusterState) -> Option<ChangedItems> {
+fn changed_items(
+    history: &EventHistory,
+    before: &ClusterState,
+    after: &ClusterState,
+) -> Option<ChangedItems> {
     if before.scope() != after.scope() || own_neighborhood(before) != own_neighborhood(after) {
         return None;
     }
@@ -106,12 +140,20 @@ fn changed_items(history: &EventHistory, before: &ClusterState, after: &ClusterS
 
 /// Returns the neighborhood of a slice, and the event that created it in its present form.
 fn own_neighborhood(cluster_state: &ClusterState) -> Option<(NeighborhoodId, Index)> {
-    let (number, neighborhood) = cluster_state.neighborhoods().iter().next().filter(|_| !cluster_state.is_full())?;
+    let (number, neighborhood) = cluster_state
+        .neighborhoods()
+        .iter()
+        .next()
+        .filter(|_| !cluster_state.is_full())?;
     Some((*number, neighborhood.created))
 }
 
 /// Returns the first difference between a view and the committed state within its scope, among the changed items.
-fn difference_in(changed_items: &ChangedItems, found: &ClusterState, expected: &ClusterState) -> Option<String> {
+fn difference_in(
+    changed_items: &ChangedItems,
+    found: &ClusterState,
+    expected: &ClusterState,
+) -> Option<String> {
     let summary = |cluster_state: &ClusterState| {
         let sizes = [
             cluster_state.member_ids().len(),
@@ -132,13 +174,29 @@ fn difference_in(changed_items: &ChangedItems, found: &ClusterState, expected: &
         return Some(format!("{:?}, not {:?}", summary(found), summary(expected)));
     }
     if found.is_full() && found.members().len() != expected.members().len() {
-        return Some(format!("{} members, not {}", found.members().len(), expected.members().len()));
+        return Some(format!(
+            "{} members, not {}",
+            found.members().len(),
+            expected.members().len()
+        ));
     }
-    let members = changed_items.members.iter().find_map(|node| difference_of_member(*node, found, expected));
-    members.or_else(|| changed_items.neighborhoods.iter().find_map(|id| difference_of_neighborhood(*id, found, expected)))
+    let members = changed_items
+        .members
+        .iter()
+        .find_map(|node| difference_of_member(*node, found, expected));
+    members.or_else(|| {
+        changed_items
+            .neighborhoods
+            .iter()
+            .find_map(|id| difference_of_neighborhood(*id, found, expected))
+    })
 }
 
-fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterState) -> Option<String> {
+fn difference_of_member(
+    node: NodeId,
+    found: &ClusterState,
+    expected: &ClusterState,
+) -> Option<String> {
     let of = |cluster_state: &ClusterState| {
         (
             cluster_state.is_member(node),
@@ -149,7 +207,11 @@ fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterSt
         )
     };
     if of(found) != of(expected) {
-        return Some(format!("the status of {node} is {:?}, not {:?}", of(found), of(expected)));
+        return Some(format!(
+            "the status of {node} is {:?}, not {:?}",
+            of(found),
+            of(expected)
+        ));
     }
     let is_in_scope = found.is_full()
         || expected.raft_members().contains_key(&node)
@@ -159,32 +221,60 @@ fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterSt
             .and_then(|(number, _)| expected.neighborhoods().get(&number))
             .is_some_and(|neighborhood| neighborhood.members.contains(&node));
     // The committed state does not have the site of a former member.
-    if matches!(found.scope(), Scope::Slice(owner) if !expected.is_member(owner)) && found.site_of(node).is_some() {
+    if matches!(found.scope(), Scope::Slice(owner) if !expected.is_member(owner))
+        && found.site_of(node).is_some()
+    {
         return None;
     }
     let should = expected.member(node).filter(|_| is_in_scope);
     if found.member(node) != should {
-        return Some(format!("member {node} is {:?}, not {should:?}", found.member(node)));
+        return Some(format!(
+            "member {node} is {:?}, not {should:?}",
+            found.member(node)
+        ));
     }
     let member = should?;
-    let found_by = [found.member_by_name(&member.name), found.member_by_key(&member.key)].map(|owner| owner.map(|owner| owner.node));
-    (found_by != [Some(node); 2]).then(|| format!("a search for {node} by its name {} and by its key finds {found_by:?}", member.name))
+    let found_by = [
+        found.member_by_name(&member.name),
+        found.member_by_key(&member.key),
+    ]
+    .map(|owner| owner.map(|owner| owner.node));
+    (found_by != [Some(node); 2]).then(|| {
+        format!(
+            "a search for {node} by its name {} and by its key finds {found_by:?}",
+            member.name
+        )
+    })
 }
 
 fn is_local_subscriber(node: NodeId, scope: Scope, state: &ClusterState) -> bool {
-    let Scope::Slice(owner) = scope else { return false };
-    state.member(node).is_some_and(|member| member.is_subscriber() && member.site().is_some() && member.site() == state.site_of(owner))
+    let Scope::Slice(owner) = scope else {
+        return false;
+    };
+    state.member(node).is_some_and(|member| {
+        member.is_subscriber() && member.site().is_some() && member.site() == state.site_of(owner)
+    })
 }
 
 fn is_listed(node: NodeId, cluster_state: &ClusterState) -> bool {
-    cluster_state.member_lists().values().any(|listed| listed.contains(&node))
+    cluster_state
+        .member_lists()
+        .values()
+        .any(|listed| listed.contains(&node))
 }
 
-fn difference_of_neighborhood(number: NeighborhoodId, found: &ClusterState, expected: &ClusterState) -> Option<String> {
+fn difference_of_neighborhood(
+    number: NeighborhoodId,
+    found: &ClusterState,
+    expected: &ClusterState,
+) -> Option<String> {
     if !found.is_full() && own_neighborhood(found).is_none_or(|(own, _)| own != number) {
         return None;
     }
-    let (is, should) = (found.neighborhoods().get(&number), expected.neighborhoods().get(&number));
+    let (is, should) = (
+        found.neighborhoods().get(&number),
+        expected.neighborhoods().get(&number),
+    );
     (is != should).then(|| format!("{number:?} is {is:?}, not {should:?}"))
 }
 
@@ -195,14 +285,22 @@ fn difference(found: &ClusterState, committed: &ClusterState) -> Option<String> 
         Scope::Slice(of) if committed.is_member(of) => committed.slice_for(of),
         // The slice of a former member has no neighborhood to compare.
         Scope::Slice(_) if found.member_ids() == committed.member_ids() => return None,
-        Scope::Slice(of) => return Some(format!("it is the slice of {of}, which is not a member, and the list of members differs")),
+        Scope::Slice(of) => {
+            return Some(format!(
+                "it is the slice of {of}, which is not a member, and the list of members differs"
+            ));
+        }
     };
     let expected = slice.as_ref().unwrap_or(committed);
     if found == expected {
         return None;
     }
     if found.position() != expected.position() {
-        return Some(format!("position {:?}, not {:?}", found.position(), expected.position()));
+        return Some(format!(
+            "position {:?}, not {:?}",
+            found.position(),
+            expected.position()
+        ));
     }
     for (node, member) in expected.members() {
         match found.member(*node) {
@@ -211,13 +309,24 @@ fn difference(found: &ClusterState, committed: &ClusterState) -> Option<String> 
             None => return Some(format!("member {node} ({}) is missing", member.name)),
         }
     }
-    Some(match found.members().keys().find(|node| !expected.members().contains_key(*node)) {
-        Some(node) => format!("{node} is not a member, or out of scope"),
-        None if found.raft_members() != expected.raft_members() => {
-            format!("voters {:?}, not {:?}", found.raft_members(), expected.raft_members())
-        }
-        None => "the member ids, neighborhoods, subscriber lists, restarts or the floor differ".to_owned(),
-    })
+    Some(
+        match found
+            .members()
+            .keys()
+            .find(|node| !expected.members().contains_key(*node))
+        {
+            Some(node) => format!("{node} is not a member, or out of scope"),
+            None if found.raft_members() != expected.raft_members() => {
+                format!(
+                    "voters {:?}, not {:?}",
+                    found.raft_members(),
+                    expected.raft_members()
+                )
+            }
+            None => "the member ids, neighborhoods, subscriber lists, restarts or the floor differ"
+                .to_owned(),
+        },
+    )
 }
 
 #[cfg(test)]
@@ -229,7 +338,8 @@ mod tests {
 
     fn cluster_state(last: u64) -> ClusterState {
         let mut cluster_state = bootstrap();
-        (2..=last).for_each(|counter| drop(cluster_state.apply(&join(counter)).expect("a good event")));
+        (2..=last)
+            .for_each(|counter| drop(cluster_state.apply(&join(counter)).expect("a good event")));
         cluster_state
     }
 
@@ -239,7 +349,12 @@ mod tests {
         let mut views = ViewChecker::default();
         for last in 2..=4 {
             views
-                .view_changed(at(&node), &history, &view(cluster_state(last)), &ViewChanges::default())
+                .view_changed(
+                    at(&node),
+                    &history,
+                    &view(cluster_state(last)),
+                    &ViewChanges::default(),
+                )
                 .expect("equal to the committed state");
         }
     }
@@ -248,18 +363,46 @@ mod tests {
     fn a_wrong_event_after_a_verified_view_is_found_among_the_changed_items() {
         let (history, node) = (history(4), name("web1"));
         let mut views = ViewChecker::default();
-        views.view_changed(at(&node), &history, &view(cluster_state(3)), &ViewChanges::default()).expect("equal to the committed state");
+        views
+            .view_changed(
+                at(&node),
+                &history,
+                &view(cluster_state(3)),
+                &ViewChanges::default(),
+            )
+            .expect("equal to the committed state");
         let mut other = cluster_state(3);
-        other.apply(&LogEvent { index: Index(3), ..join(9) }).expect("the event fits");
-        let violation =
-            views.view_changed(at(&node), &history, &view(other), &ViewChanges::default()).expect_err("different from the committed state");
+        other
+            .apply(&LogEvent {
+                index: Index(3),
+                ..join(9)
+            })
+            .expect("the event fits");
+        let violation = views
+            .view_changed(at(&node), &history, &view(other), &ViewChanges::default())
+            .expect_err("different from the committed state");
         assert_eq!(violation.invariant, Invariant::S1);
-        let left = Event::Left { node: NodeId::new(1, 2), reason: LeaveReason::Requested, listed: Vec::new() };
+        let left = Event::Left {
+            node: NodeId::new(1, 2),
+            reason: LeaveReason::Requested,
+            listed: Vec::new(),
+        };
         let mut without = ViewChecker::default();
-        without.view_changed(at(&node), &history, &view(cluster_state(4)), &ViewChanges::default()).expect("equal to the committed state");
+        without
+            .view_changed(
+                at(&node),
+                &history,
+                &view(cluster_state(4)),
+                &ViewChanges::default(),
+            )
+            .expect("equal to the committed state");
         let mut missing = cluster_state(4);
-        missing.apply(&LogEvent::new(Index(4), Default::default(), &left)).expect("the event fits");
-        without.view_changed(at(&node), &history, &view(missing), &ViewChanges::default()).expect_err("that event was not committed");
+        missing
+            .apply(&LogEvent::new(Index(4), Default::default(), &left))
+            .expect("the event fits");
+        without
+            .view_changed(at(&node), &history, &view(missing), &ViewChanges::default())
+            .expect_err("that event was not committed");
     }
 
     #[test]
@@ -269,34 +412,76 @@ mod tests {
         let mut whole = cluster_state(4);
         let mut views = ViewChecker::default();
         let mut slice = whole.slice_for(NodeId::new(1, 2)).expect("a member");
-        views.view_changed(at(&node), &history, &view(slice.clone()), &ViewChanges::default()).expect("equal to the slice");
-        let split = Event::Split { from: NeighborhoodId(0), into: NeighborhoodId(1), moved: vec![NodeId::new(1, 3), NodeId::new(1, 4)] };
-        let elsewhere = Event::Joined { member: member(5), neighborhood: NeighborhoodId(1), supersedes: None, listed: Vec::new() };
-        let here = Event::Joined { member: member(6), neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
+        views
+            .view_changed(
+                at(&node),
+                &history,
+                &view(slice.clone()),
+                &ViewChanges::default(),
+            )
+            .expect("equal to the slice");
+        let split = Event::Split {
+            from: NeighborhoodId(0),
+            into: NeighborhoodId(1),
+            moved: vec![NodeId::new(1, 3), NodeId::new(1, 4)],
+        };
+        let elsewhere = Event::Joined {
+            member: member(5),
+            neighborhood: NeighborhoodId(1),
+            supersedes: None,
+            listed: Vec::new(),
+        };
+        let here = Event::Joined {
+            member: member(6),
+            neighborhood: NeighborhoodId(0),
+            supersedes: None,
+            listed: Vec::new(),
+        };
         for (index, event) in (4..).zip([&split, &elsewhere, &here]) {
             let logged = LogEvent::new(Index(index), Default::default(), event);
             whole.apply(&logged).expect("the event fits");
             slice.apply(&logged).expect("the event fits");
-            history.commit(at(&node), whole.position(), &logged).expect("a good history");
+            history
+                .commit(at(&node), whole.position(), &logged)
+                .expect("a good history");
             views
-                .view_changed(at(&node), &history, &view(slice.clone()), &ViewChanges::default())
+                .view_changed(
+                    at(&node),
+                    &history,
+                    &view(slice.clone()),
+                    &ViewChanges::default(),
+                )
                 .expect("equal to the slice of the committed state");
         }
-        assert!(slice.member(NodeId::new(1, 5)).is_none() && slice.member(NodeId::new(1, 6)).is_some());
+        assert!(
+            slice.member(NodeId::new(1, 5)).is_none() && slice.member(NodeId::new(1, 6)).is_some()
+        );
         let gone = LogEvent::new(
             Index(7),
             Default::default(),
-            &Event::Left { node: NodeId::new(1, 5), reason: LeaveReason::Requested, listed: Vec::new() },
+            &Event::Left {
+                node: NodeId::new(1, 5),
+                reason: LeaveReason::Requested,
+                listed: Vec::new(),
+            },
         );
         let other = LogEvent::new(
             Index(7),
             Default::default(),
-            &Event::Left { node: NodeId::new(1, 4), reason: LeaveReason::Requested, listed: Vec::new() },
+            &Event::Left {
+                node: NodeId::new(1, 4),
+                reason: LeaveReason::Requested,
+                listed: Vec::new(),
+            },
         );
         whole.apply(&gone).expect("the event fits");
         slice.apply(&other).expect("the event fits");
-        history.commit(at(&node), whole.position(), &gone).expect("a good history");
-        let violation = views.view_changed(at(&node), &history, &view(slice), &ViewChanges::default()).expect_err("another one is gone");
+        history
+            .commit(at(&node), whole.position(), &gone)
+            .expect("a good history");
+        let violation = views
+            .view_changed(at(&node), &history, &view(slice), &ViewChanges::default())
+            .expect_err("another one is gone");
         assert_eq!(violation.invariant, Invariant::S1);
     }
 
@@ -304,19 +489,41 @@ mod tests {
     fn a_first_view_older_than_the_history_is_compared_completely_later() {
         let (history, node) = (history(3), name("web1"));
         let mut late = EventHistory::default();
-        late.begin(history.last().expect("begun").cluster_state.clone(), at(&node));
+        late.begin(
+            history.last().expect("begun").cluster_state.clone(),
+            at(&node),
+        );
         let mut views = ViewChecker::default();
-        views.view_changed(at(&node), &late, &view(cluster_state(2)), &ViewChanges::default()).expect("too old to be checked");
+        views
+            .view_changed(
+                at(&node),
+                &late,
+                &view(cluster_state(2)),
+                &ViewChanges::default(),
+            )
+            .expect("too old to be checked");
         let mut other = cluster_state(2);
-        other.apply(&LogEvent { index: Index(2), ..join(9) }).expect("the event fits");
-        views.view_changed(at(&node), &late, &view(other), &ViewChanges::default()).expect_err("different from the committed state");
+        other
+            .apply(&LogEvent {
+                index: Index(2),
+                ..join(9)
+            })
+            .expect("the event fits");
+        views
+            .view_changed(at(&node), &late, &view(other), &ViewChanges::default())
+            .expect_err("different from the committed state");
     }
 
     #[test]
     fn a_view_of_other_events_is_found() {
         let (history, node) = (history(4), name("web1"));
         let mut other = cluster_state(2);
-        other.apply(&LogEvent { index: Index(2), ..join(9) }).expect("the event fits");
+        other
+            .apply(&LogEvent {
+                index: Index(2),
+                ..join(9)
+            })
+            .expect("the event fits");
         let violation = ViewChecker::default()
             .view_changed(at(&node), &history, &view(other), &ViewChanges::default())
             .expect_err("different from the committed state");
@@ -327,18 +534,38 @@ mod tests {
     #[test]
     fn a_view_ahead_of_all_voters_is_found() {
         let (history, node) = (history(3), name("web1"));
-        let violation =
-            ViewChecker::default().view_changed(at(&node), &history, &view(cluster_state(4)), &ViewChanges::default()).expect_err("ahead");
-        assert!(violation.to_string().contains("no voter has committed"), "{violation}");
+        let violation = ViewChecker::default()
+            .view_changed(
+                at(&node),
+                &history,
+                &view(cluster_state(4)),
+                &ViewChanges::default(),
+            )
+            .expect_err("ahead");
+        assert!(
+            violation.to_string().contains("no voter has committed"),
+            "{violation}"
+        );
     }
 
     #[test]
     fn a_view_that_goes_back_without_a_resync_is_found() {
         let (history, node) = (history(4), name("web1"));
         let mut views = ViewChecker::default();
-        views.view_changed(at(&node), &history, &view(cluster_state(4)), &ViewChanges::default()).expect("equal to the committed state");
+        views
+            .view_changed(
+                at(&node),
+                &history,
+                &view(cluster_state(4)),
+                &ViewChanges::default(),
+            )
+            .expect("equal to the committed state");
         let back = view(cluster_state(3));
-        views.view_changed(at(&node), &history, &back, &ViewChanges::default()).expect_err("it went back");
-        views.view_changed(at(&node), &history, &back, &ViewChanges::everything()).expect("a resync replaces the whole view");
+        views
+            .view_changed(at(&node), &history, &back, &ViewChanges::default())
+            .expect_err("it went back");
+        views
+            .view_changed(at(&node), &history, &back, &ViewChanges::everything())
+            .expect("a resync replaces the whole view");
     }
 }

@@ -89,7 +89,11 @@ impl ChaosSetup {
         let mut rng = Rng::new(seed ^ 0xC4A0_5000_0000_0000);
         let settings = random_settings(&mut rng);
         let voters = 3 + to_u32(rng.below(5));
-        ChaosSetup { voters: voters.max(to_u32(settings.control.voters as u64)), profile: random_profile(profile, &mut rng), settings }
+        ChaosSetup {
+            voters: voters.max(to_u32(settings.control.voters as u64)),
+            profile: random_profile(profile, &mut rng),
+            settings,
+        }
     }
 }
 
@@ -107,13 +111,22 @@ fn to_u32(number: u64) -> u32 {
 
 /// Returns a profile in which each fault happens as often as given, less often, or never.
 fn random_profile(mut profile: FaultProfile, rng: &mut Rng) -> FaultProfile {
-    for ppm in [&mut profile.loss_ppm, &mut profile.duplicate_ppm, &mut profile.late_ppm, &mut profile.drift_ppm] {
+    for ppm in [
+        &mut profile.loss_ppm,
+        &mut profile.duplicate_ppm,
+        &mut profile.late_ppm,
+        &mut profile.drift_ppm,
+    ] {
         *ppm = [0, *ppm / 4, *ppm][rng.below(3) as usize];
     }
     if rng.below(3) > 0 {
-        profile.max_write_time = profile.max_write_time.min(FaultProfile::default().max_write_time);
+        profile.max_write_time = profile
+            .max_write_time
+            .min(FaultProfile::default().max_write_time);
     }
-    profile.rates = profile.rates.filtered(|fault| rng.below(4) > 0 || fault.is_repair());
+    profile.rates = profile
+        .rates
+        .filtered(|fault| rng.below(4) > 0 || fault.is_repair());
     profile
 }
 
@@ -139,7 +152,10 @@ fn random_settings(rng: &mut Rng) -> Settings {
     }
     if rng.below(4) > 0 {
         let max_members = 8 + 4 * rng.below(5) as u16;
-        settings.control.neighborhoods = NeighborhoodLimits { max_members, min_members: max_members / 4 };
+        settings.control.neighborhoods = NeighborhoodLimits {
+            max_members,
+            min_members: max_members / 4,
+        };
     }
     settings
 }
@@ -193,7 +209,11 @@ impl ScenarioRun<'_> {
         let all: Vec<(NextAction, u32)> = rates
             .all()
             .map(|(fault, rate)| (NextAction::Fault(fault), rate))
-            .chain(ACTIVITY_RATES.into_iter().map(|(activity, rate)| (NextAction::Activity(activity), rate)))
+            .chain(
+                ACTIVITY_RATES
+                    .into_iter()
+                    .map(|(activity, rate)| (NextAction::Activity(activity), rate)),
+            )
             .collect();
         let total: u32 = all.iter().map(|(_, rate)| rate).sum();
         let pause = self.rng.duration_below(MINUTE * 2 / total);
@@ -210,7 +230,13 @@ impl ScenarioRun<'_> {
     /// Ends Byzantine faults that have expired. Sometimes takes a backup of a disk.
     fn end_expired_faults(&mut self) {
         let now = self.world.now();
-        let expired: Vec<Slot> = self.chaos.byzantine_until.iter().filter(|(_, until)| **until <= now).map(|(slot, _)| *slot).collect();
+        let expired: Vec<Slot> = self
+            .chaos
+            .byzantine_until
+            .iter()
+            .filter(|(_, until)| **until <= now)
+            .map(|(slot, _)| *slot)
+            .collect();
         for slot in expired {
             self.world.set_byzantine(slot, false);
             self.chaos.byzantine_until.remove(&slot);
@@ -249,12 +275,17 @@ impl ScenarioRun<'_> {
     /// Tests L2 for voters: kills one for good. Another member must replace it, if there is one.
     fn kill_a_voter(&mut self) -> Result<(), Violation> {
         let overrides = voter_overrides(self.world.nodes().iter());
-        let is_excluded = |node: &SimNode| node.id().is_some_and(|id| overrides.get(&id) == Some(&VoterOverride::Never));
+        let is_excluded = |node: &SimNode| {
+            node.id()
+                .is_some_and(|id| overrides.get(&id) == Some(&VoterOverride::Never))
+        };
         let voters = self.slots(|node| node.kind == NodeKind::Voter && !is_excluded(node));
         if voters.len() <= self.settings().control.voters || self.rng.below(2) == 0 {
             return Ok(());
         }
-        let Some(&slot) = self.rng.sample(&voters, 1).first() else { return Ok(()) };
+        let Some(&slot) = self.rng.sample(&voters, 1).first() else {
+            return Ok(());
+        };
         self.world.kill(slot);
         self.chaos.stays_stopped.insert(slot);
         self.wait_until_healthy()
@@ -262,11 +293,20 @@ impl ScenarioRun<'_> {
 
     /// Returns the slots of all nodes for which `matches` returns true.
     pub(super) fn slots(&self, matches: impl Fn(&SimNode) -> bool) -> Vec<Slot> {
-        self.world.nodes().iter().filter(|node| matches(node)).map(|node| node.slot).collect()
+        self.world
+            .nodes()
+            .iter()
+            .filter(|node| matches(node))
+            .map(|node| node.slot)
+            .collect()
     }
 
     /// Returns up to `max` random nodes for which `matches` returns true, and at least one if there is one.
-    pub(super) fn random_slots(&mut self, max: u64, matches: impl Fn(&SimNode) -> bool) -> Vec<Slot> {
+    pub(super) fn random_slots(
+        &mut self,
+        max: u64,
+        matches: impl Fn(&SimNode) -> bool,
+    ) -> Vec<Slot> {
         let candidates = self.slots(matches);
         let count = 1 + self.rng.below(max) as usize;
         self.rng.sample(&candidates, count)

@@ -31,7 +31,9 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()?;
         let pause = self.rng.duration_below(Duration::from_secs(2));
         self.run_for(pause)?;
-        let Some(host) = self.random_host() else { return Ok(()) };
+        let Some(host) = self.random_host() else {
+            return Ok(());
+        };
         self.kill_and_wait_for_removal(host)?;
         let pause = self.rng.duration_below(Duration::from_secs(1));
         self.run_for(pause)?;
@@ -43,18 +45,34 @@ impl ScenarioRun<'_> {
         self.world.kill(host);
         let name = self.world.node(host).name.clone();
         self.world.measure_removal_from_dns(&name, self.world.now());
-        let is_removed =
-            |world: &World| world.convergence().in_progress(LatencyMetric::RemovedFromDns) == 0 && world.node(host).crashed_at.is_none();
+        let is_removed = |world: &World| {
+            world
+                .convergence()
+                .in_progress(LatencyMetric::RemovedFromDns)
+                == 0
+                && world.node(host).crashed_at.is_none()
+        };
         if !self.wait_until(CONVERGENCE_TIMEOUT, is_removed)? {
-            return Err(self.world.context(host).violation(Invariant::L2, "it crashed, but its removal was not committed"));
+            return Err(self.world.context(host).violation(
+                Invariant::L2,
+                "it crashed, but its removal was not committed",
+            ));
         }
         Ok(())
     }
 
     /// Any process, voters included, crashes and restarts before or just after its removal.
     fn crash_any_process(&mut self) -> Result<(), Violation> {
-        let running: Vec<Slot> = self.world.nodes().iter().filter(|node| node.process.is_some()).map(|node| node.slot).collect();
-        let Some(&slot) = self.rng.sample(&running, 1).first() else { return Ok(()) };
+        let running: Vec<Slot> = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| node.process.is_some())
+            .map(|node| node.slot)
+            .collect();
+        let Some(&slot) = self.rng.sample(&running, 1).first() else {
+            return Ok(());
+        };
         self.world.kill(slot);
         let pause = self.rng.duration_below(Duration::from_secs(6));
         self.run_for(pause)?;

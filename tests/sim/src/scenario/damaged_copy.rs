@@ -62,21 +62,37 @@ impl ScenarioRun<'_> {
         is_allowed: fn(&Self, Slot) -> bool,
     ) -> Result<(), Violation> {
         let crashing = leader.filter(|_| self.rng.below(3) > 0);
-        let candidates: Vec<Slot> = voters.iter().copied().filter(|slot| Some(*slot) != crashing).collect();
-        let Some(&[damaged, behind]) = self.rng.sample(&candidates, 2).first_chunk() else { return Ok(()) };
+        let candidates: Vec<Slot> = voters
+            .iter()
+            .copied()
+            .filter(|slot| Some(*slot) != crashing)
+            .collect();
+        let Some(&[damaged, behind]) = self.rng.sample(&candidates, 2).first_chunk() else {
+            return Ok(());
+        };
         if crashing.is_some() && is_allowed(self, damaged) {
-            let others: Vec<Slot> = voters.iter().copied().filter(|slot| *slot != behind).collect();
-            self.world.cut_links(&[behind], &others, CutDirection::TwoWay);
+            let others: Vec<Slot> = voters
+                .iter()
+                .copied()
+                .filter(|slot| *slot != behind)
+                .collect();
+            self.world
+                .cut_links(&[behind], &others, CutDirection::TwoWay);
             self.run_for(CUT_TIME)?;
             self.world.heal();
         }
         if !is_allowed(self, damaged) {
             return Ok(());
         }
-        crashing.into_iter().chain([damaged]).for_each(|slot| self.world.kill(slot));
+        crashing
+            .into_iter()
+            .chain([damaged])
+            .for_each(|slot| self.world.kill(slot));
         self.world.erase_log_of_group(damaged, group);
         self.restart(damaged)?;
-        let Some(leader) = crashing else { return Ok(()) };
+        let Some(leader) = crashing else {
+            return Ok(());
+        };
         self.run_for(ELECTION_TIME)?;
         self.restart(leader)
     }

@@ -63,9 +63,15 @@ pub(super) fn setup(seed: u64, mut profile: FaultProfile) -> ChaosSetup {
     settings.raft.snapshot_entries = 2 << rng.below(4);
     // With slow disks, the clients write too little to reach the limits of the streams.
     if rng.below(4) > 0 {
-        profile.max_write_time = profile.max_write_time.min(FaultProfile::default().max_write_time);
+        profile.max_write_time = profile
+            .max_write_time
+            .min(FaultProfile::default().max_write_time);
     }
-    ChaosSetup { settings, profile, voters }
+    ChaosSetup {
+        settings,
+        profile,
+        voters,
+    }
 }
 
 /// The clients and the checker that only this scenario has.
@@ -78,7 +84,11 @@ pub(super) struct FileWatch {
 }
 
 impl FileWatch {
-    pub(super) fn act(&mut self, world: &mut World, flaw: Option<FileFlaw>) -> Result<(), Violation> {
+    pub(super) fn act(
+        &mut self,
+        world: &mut World,
+        flaw: Option<FileFlaw>,
+    ) -> Result<(), Violation> {
         if world.now() < self.next_turn {
             return Ok(());
         }
@@ -88,16 +98,37 @@ impl FileWatch {
         for (slot, counted) in &mut self.counted {
             let node = world.node(*slot);
             if flaw == Some(FileFlaw::DamagedFileDeleted) {
-                node.disk.files.damaged().iter().filter_map(|id| node.disk.files.get(id)).for_each(|file| file.discard());
+                node.disk
+                    .files
+                    .damaged()
+                    .iter()
+                    .filter_map(|id| node.disk.files.get(id))
+                    .for_each(|file| file.discard());
             }
             if flaw == Some(FileFlaw::DamageStopsWrites) && node.disk.files.has_faults() {
                 node.disk.files.set_capacity(Some(0));
             }
-            let counts = node.process.as_ref().map(|process| process.machine.repair_counts(GLOBAL)).unwrap_or_default();
-            world.count_incidents(Incident::Stall, counts.stalls.saturating_sub(counted.stalls));
-            world.count_incidents(Incident::Shortcut, counts.shortcuts.saturating_sub(counted.shortcuts));
-            world.count_incidents(Incident::EarlyEntry, counts.early_entries.saturating_sub(counted.early_entries));
-            world.count_incidents(Incident::CatchUp, counts.catch_ups.saturating_sub(counted.catch_ups));
+            let counts = node
+                .process
+                .as_ref()
+                .map(|process| process.machine.repair_counts(GLOBAL))
+                .unwrap_or_default();
+            world.count_incidents(
+                Incident::Stall,
+                counts.stalls.saturating_sub(counted.stalls),
+            );
+            world.count_incidents(
+                Incident::Shortcut,
+                counts.shortcuts.saturating_sub(counted.shortcuts),
+            );
+            world.count_incidents(
+                Incident::EarlyEntry,
+                counts.early_entries.saturating_sub(counted.early_entries),
+            );
+            world.count_incidents(
+                Incident::CatchUp,
+                counts.catch_ups.saturating_sub(counted.catch_ups),
+            );
             *counted = counts;
         }
         self.checker.check(world)
@@ -114,7 +145,10 @@ impl ScenarioRun<'_> {
             sessions: SessionHolders::new(self.rng.fork(), None),
             archive: ArchiveWriter::new(self.rng.fork()),
             next_turn: Time::ZERO,
-            counted: voters.iter().map(|slot| (*slot, RepairCounts::default())).collect(),
+            counted: voters
+                .iter()
+                .map(|slot| (*slot, RepairCounts::default()))
+                .collect(),
         });
         self.run_for(FILL_TIME)?;
         let begin = self.world.now();
@@ -131,8 +165,17 @@ impl ScenarioRun<'_> {
     }
 
     fn run_round_of_file_faults(&mut self, voters: &[Slot]) -> Result<(), Violation> {
-        let id_of = |world: &World, slot: Slot| world.node(slot).disk.identity().map(|identity| identity.node);
-        let mut ids: BTreeMap<_, _> = voters.iter().map(|slot| (*slot, id_of(&self.world, *slot))).collect();
+        let id_of = |world: &World, slot: Slot| {
+            world
+                .node(slot)
+                .disk
+                .identity()
+                .map(|identity| identity.node)
+        };
+        let mut ids: BTreeMap<_, _> = voters
+            .iter()
+            .map(|slot| (*slot, id_of(&self.world, *slot)))
+            .collect();
         if let Some(slot) = self.sometimes_erase_a_disk(voters)? {
             ids.remove(&slot);
         }
@@ -144,15 +187,24 @@ impl ScenarioRun<'_> {
             watch.checker.check(&self.world)?;
             watch.checker.forget_faults();
         }
-        match ids.into_iter().find(|(slot, id)| id_of(&self.world, *slot) != *id) {
-            Some((slot, _)) => Err(self.world.context(slot).violation(Invariant::L5, "it has a new id, although its log was intact")),
+        match ids
+            .into_iter()
+            .find(|(slot, id)| id_of(&self.world, *slot) != *id)
+        {
+            Some((slot, _)) => Err(self.world.context(slot).violation(
+                Invariant::L5,
+                "it has a new id, although its log was intact",
+            )),
             None => Ok(()),
         }
     }
 
     /// Does what a nightly backup does on each voter. The regular check would take a day to find all damage.
     pub(super) fn read_all_files(&self, voters: &[Slot]) {
-        for file in voters.iter().flat_map(|slot| self.world.node(*slot).disk.files.all()) {
+        for file in voters
+            .iter()
+            .flat_map(|slot| self.world.node(*slot).disk.files.all())
+        {
             let _marks_the_file = FileReader::new(file).verify();
         }
     }
@@ -165,21 +217,42 @@ impl ScenarioRun<'_> {
         let mut differences = 0;
         while let Some(&slot) = unequal.last() {
             if self.world.now() >= end {
-                return Err(self.repair_violation(voters, "the copies do not become whole and current"));
+                return Err(
+                    self.repair_violation(voters, "the copies do not become whole and current")
+                );
             }
-            let latest = self.world.region_voters().filter(|(found, _)| found.len() == voters.len()).map(|(_, applied)| applied);
+            let latest = self
+                .world
+                .region_voters()
+                .filter(|(found, _)| found.len() == voters.len())
+                .map(|(_, applied)| applied);
             let is_serving = latest.is_some() && self.world.region_records().last() > written;
-            if !is_serving || voters.iter().any(|slot| incomplete_copy(self.world.node(*slot)).is_some()) {
+            if !is_serving
+                || voters
+                    .iter()
+                    .any(|slot| incomplete_copy(self.world.node(*slot)).is_some())
+            {
                 self.run_for(REPAIR_CHECK_INTERVAL)?;
                 continue;
             }
-            let is_current = |slot: &Slot| self.world.region_status(self.world.node(*slot)).is_some_and(|status| status.applied == latest);
+            let is_current = |slot: &Slot| {
+                self.world
+                    .region_status(self.world.node(*slot))
+                    .is_some_and(|status| status.applied == latest)
+            };
             if voters.iter().all(is_current) {
-                unequal = voters.iter().copied().filter(|slot| !self.world.has_latest_region(self.world.node(*slot))).collect();
+                unequal = voters
+                    .iter()
+                    .copied()
+                    .filter(|slot| !self.world.has_latest_region(self.world.node(*slot)))
+                    .collect();
                 differences += 1;
             }
             if differences > MAX_COMPARISONS {
-                return Err(self.world.context(slot).violation(Invariant::L5, "its repaired copy differs from that of another voter"));
+                return Err(self.world.context(slot).violation(
+                    Invariant::L5,
+                    "its repaired copy differs from that of another voter",
+                ));
             }
             self.run_for(POLL_INTERVAL)?;
         }
@@ -189,10 +262,21 @@ impl ScenarioRun<'_> {
     pub(super) fn repair_violation(&self, voters: &[Slot], problem: &str) -> Violation {
         let mut lines = vec![problem.to_owned()];
         for node in voters.iter().map(|slot| self.world.node(*slot)) {
-            let repair =
-                node.process.as_ref().map(|process| (process.machine.copy_progress(GLOBAL), process.machine.repair_counts(GLOBAL)));
-            lines.push(format!("{}: {:?}, {repair:?}, {:?}", node.name, self.world.region_status(node), incomplete_copy(node)));
+            let repair = node.process.as_ref().map(|process| {
+                (
+                    process.machine.copy_progress(GLOBAL),
+                    process.machine.repair_counts(GLOBAL),
+                )
+            });
+            lines.push(format!(
+                "{}: {:?}, {repair:?}, {:?}",
+                node.name,
+                self.world.region_status(node),
+                incomplete_copy(node)
+            ));
         }
-        self.world.context(self.world.region_leader().unwrap_or(voters[0])).violation(Invariant::L5, lines.join("\n  "))
+        self.world
+            .context(self.world.region_leader().unwrap_or(voters[0]))
+            .violation(Invariant::L5, lines.join("\n  "))
     }
 }

@@ -31,7 +31,10 @@ impl ScenarioRun<'_> {
     /// Runs the world for at least `duration`, with delays at the rates of the fault level. Returns when all of them have ended.
     pub(super) fn run_with_delays(&mut self, duration: Duration) -> Result<(), Violation> {
         let rates = self.world.profile().rates;
-        let (holds, pauses) = (rates.of_kind(FaultKind::HoldLinks), rates.of_kind(FaultKind::PauseLeader));
+        let (holds, pauses) = (
+            rates.of_kind(FaultKind::HoldLinks),
+            rates.of_kind(FaultKind::PauseLeader),
+        );
         let end = self.world.now() + duration;
         if let Some(max_pause) = Duration::from_secs(2 * 60).checked_div(holds + pauses) {
             // The first one may come at once.
@@ -70,7 +73,11 @@ impl ScenarioRun<'_> {
     /// Pauses the leader of the cluster or of the region while it confirms reads of all voters. The others repeat theirs, and usually elect
     /// another leader. After its pause, the leader gets a new read, and then the held packets of one voter after another.
     pub(super) fn pause_a_leader(&mut self) -> Result<(), Violation> {
-        let leader = if self.rng.below(3) == 0 { self.world.leader() } else { self.world.region_leader() };
+        let leader = if self.rng.below(3) == 0 {
+            self.world.leader()
+        } else {
+            self.world.region_leader()
+        };
         let Some(leader) = leader else { return Ok(()) };
         let kind = self.world.node(leader).kind;
         let others = self.slots(|node| node.kind == kind && node.slot != leader);
@@ -94,8 +101,14 @@ impl ScenarioRun<'_> {
     /// Sends reads to the leaders whose pause has ended.
     pub(super) fn read_at_resumed_leaders(&mut self) -> Result<(), Violation> {
         let now = self.world.now();
-        let resumed: Vec<(Slot, Time)> = self.delays.paused.extract_if(.., |(_, end)| *end <= now).collect();
-        resumed.into_iter().try_for_each(|(leader, _)| self.read_at(leader))
+        let resumed: Vec<(Slot, Time)> = self
+            .delays
+            .paused
+            .extract_if(.., |(_, end)| *end <= now)
+            .collect();
+        resumed
+            .into_iter()
+            .try_for_each(|(leader, _)| self.read_at(leader))
     }
 
     /// The clients send linearizable reads to a node.
@@ -103,7 +116,10 @@ impl ScenarioRun<'_> {
         if let Some(clients) = &mut self.chaos.clients {
             clients.read_at(slot, &mut self.world)?;
         }
-        self.chaos.region_clients.as_ref().map_or(Ok(()), |clients| clients.read_at(slot, &mut self.world))
+        self.chaos
+            .region_clients
+            .as_ref()
+            .map_or(Ok(()), |clients| clients.read_at(slot, &mut self.world))
     }
 
     /// Returns a random duration between `min` and `max` milliseconds.

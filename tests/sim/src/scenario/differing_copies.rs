@@ -56,25 +56,56 @@ impl ScenarioRun<'_> {
     }
 
     /// Asks for comparisons until each voter has a new verdict that all copies are equal, and reports nothing else.
-    pub(super) fn verify_copies(&mut self, voters: &[Slot], group: GroupId) -> Result<(), Violation> {
-        let statuses = |world: &World| voters.iter().map(|slot| world.comparison_at(*slot, group)).collect::<Vec<_>>();
-        let before = statuses(&self.world).iter().flatten().map(|status| status.applied).max().unwrap_or_default();
+    pub(super) fn verify_copies(
+        &mut self,
+        voters: &[Slot],
+        group: GroupId,
+    ) -> Result<(), Violation> {
+        let statuses = |world: &World| {
+            voters
+                .iter()
+                .map(|slot| world.comparison_at(*slot, group))
+                .collect::<Vec<_>>()
+        };
+        let before = statuses(&self.world)
+            .iter()
+            .flatten()
+            .map(|status| status.applied)
+            .max()
+            .unwrap_or_default();
         let has_confirmed = |world: &World, slot: Slot| {
-            let verdict = world.comparison_at(slot, group).filter(|status| !status.has_difference()).and_then(|status| status.last);
-            verdict.is_some_and(|verdict| verdict.index > before && verdict.finding == ComparisonFinding::Equal)
+            let verdict = world
+                .comparison_at(slot, group)
+                .filter(|status| !status.has_difference())
+                .and_then(|status| status.last);
+            verdict.is_some_and(|verdict| {
+                verdict.index > before && verdict.finding == ComparisonFinding::Equal
+            })
         };
         let end = self.world.now() + MENDING_LIMIT;
         while self.world.now() < end {
-            self.world.compare_copies(self.rng.sample(voters, 1)[0], group, None)?;
-            if self.wait_until(REQUEST_INTERVAL, |world| voters.iter().all(|slot| has_confirmed(world, *slot)))? {
+            self.world
+                .compare_copies(self.rng.sample(voters, 1)[0], group, None)?;
+            if self.wait_until(REQUEST_INTERVAL, |world| {
+                voters.iter().all(|slot| has_confirmed(world, *slot))
+            })? {
                 return Ok(());
             }
         }
-        Err(self.copies_violation(voters, &format!("no comparison in {group:?} finds the copies equal: {:?}", statuses(&self.world))))
+        Err(self.copies_violation(
+            voters,
+            &format!(
+                "no comparison in {group:?} finds the copies equal: {:?}",
+                statuses(&self.world)
+            ),
+        ))
     }
 
     fn set_busy(&mut self, is_busy: bool) {
-        self.ledger.as_mut().expect("the scenario has begun").is_busy = is_busy;
+        self.ledger
+            .as_mut()
+            .expect("the scenario has begun")
+            .is_busy = is_busy;
         self.sick_voters = None;
         if is_busy {
             self.expect_keys_and_locks();
@@ -97,24 +128,37 @@ impl ScenarioRun<'_> {
             self.world.count_incidents(Incident::FoundDifference, 1);
             return Ok(());
         }
-        self.wait_until(REPORT_LIMIT, |world| group_by_content(world, voters).is_some())?;
+        self.wait_until(REPORT_LIMIT, |world| {
+            group_by_content(world, voters).is_some()
+        })?;
         match group_by_content(&self.world, voters) {
             Some(groups) if groups.len() == 1 && !self.world.is_difference_reported() => Ok(()),
-            groups => Err(self.copies_violation(voters, &format!("no voter reports in time that the copies differ: {groups:?}"))),
+            groups => Err(self.copies_violation(
+                voters,
+                &format!("no voter reports in time that the copies differ: {groups:?}"),
+            )),
         }
     }
 
-    fn wait_for_mending(&mut self, voters: &[Slot], difference: &Difference) -> Result<(), Violation> {
+    fn wait_for_mending(
+        &mut self,
+        voters: &[Slot],
+        difference: &Difference,
+    ) -> Result<(), Violation> {
         let end = self.world.now() + MENDING_LIMIT;
         let mut next_request = self.world.now();
         while group_by_content(&self.world, voters).is_none_or(|groups| groups.len() > 1) {
             if self.world.now() >= end {
                 let groups = group_by_content(&self.world, voters);
-                return Err(self.copies_violation(voters, &format!("the copies do not become equal: {groups:?}")));
+                return Err(self.copies_violation(
+                    voters,
+                    &format!("the copies do not become equal: {groups:?}"),
+                ));
             }
             if difference.trusted.is_some() && self.world.now() >= next_request {
                 next_request = self.world.now() + REQUEST_INTERVAL;
-                self.world.compare_copies(voters[0], GLOBAL, difference.trusted)?;
+                self.world
+                    .compare_copies(voters[0], GLOBAL, difference.trusted)?;
             }
             self.restart_stopped_copies(voters)?;
             self.run_for(CHECK_INTERVAL)?;
@@ -128,7 +172,11 @@ impl ScenarioRun<'_> {
             return Ok(());
         }
         for &slot in voters {
-            if self.world.region_status(self.world.node(slot)).is_some_and(|status| status.error.is_some()) {
+            if self
+                .world
+                .region_status(self.world.node(slot))
+                .is_some_and(|status| status.error.is_some())
+            {
                 self.world.kill(slot);
                 self.world.start(slot)?;
             }
@@ -137,22 +185,43 @@ impl ScenarioRun<'_> {
     }
 
     /// The region must have lost the wrong text, and the disks must have kept an acknowledged one.
-    fn check_mended_copies(&self, voters: &[Slot], difference: &Difference) -> Result<(), Violation> {
+    fn check_mended_copies(
+        &self,
+        voters: &[Slot],
+        difference: &Difference,
+    ) -> Result<(), Violation> {
         let text = &difference.wrong_text;
-        let region = self.world.observed_region(voters[0]).expect("all copies are whole");
+        let region = self
+            .world
+            .observed_region(voters[0])
+            .expect("all copies are whole");
         if memmem::find(&content_of(&region), text.as_bytes()).is_some() {
-            return Err(self.copies_violation(voters, &format!("all copies have taken the wrong text {text}")));
+            return Err(self.copies_violation(
+                voters,
+                &format!("all copies have taken the wrong text {text}"),
+            ));
         }
         for &slot in &difference.last_holders {
-            let set_aside = self.world.node(slot).disk.after_pending_writes().logs_with_files(|group| group.slot_number().is_some());
+            let set_aside = self
+                .world
+                .node(slot)
+                .disk
+                .after_pending_writes()
+                .logs_with_files(|group| group.slot_number().is_some());
             if !set_aside.iter().any(|log| has_record(log, text.as_bytes())) {
-                return Err(self.world.context(slot).violation(Invariant::S12, format!("it has not set aside the last copy of {text}")));
+                return Err(self.world.context(slot).violation(
+                    Invariant::S12,
+                    format!("it has not set aside the last copy of {text}"),
+                ));
             }
         }
         Ok(())
     }
 
     fn copies_violation(&self, voters: &[Slot], problem: &str) -> Violation {
-        Violation { invariant: Invariant::S18, ..self.repair_violation(voters, problem) }
+        Violation {
+            invariant: Invariant::S18,
+            ..self.repair_violation(voters, problem)
+        }
     }
 }

@@ -8,7 +8,9 @@ use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::regions::RunCommand;
-use hivemind_core::wire::access::{Enrollment, Label, NodePermissions, RolePermissions, SignedEnrollment};
+use hivemind_core::wire::access::{
+    Enrollment, Label, NodePermissions, RolePermissions, SignedEnrollment,
+};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::run::RunSpec;
@@ -43,14 +45,23 @@ impl ScenarioRun<'_> {
         let begin = self.world.now();
         let mut rounds = 0;
         while !self.has_enough_rounds(begin, rounds, FATES.len() as u32) {
-            host = self.crash_ephemeral_host(host, FATES[rounds as usize % FATES.len()], rounds.into())?;
+            host = self.crash_ephemeral_host(
+                host,
+                FATES[rounds as usize % FATES.len()],
+                rounds.into(),
+            )?;
             rounds += 1;
         }
         Ok(())
     }
 
     /// Returns the host that has the name afterwards.
-    fn crash_ephemeral_host(&mut self, host: Slot, fate: Fate, nonce: u128) -> Result<Slot, Violation> {
+    fn crash_ephemeral_host(
+        &mut self,
+        host: Slot,
+        fate: Fate,
+        nonce: u128,
+    ) -> Result<Slot, Violation> {
         self.wait_until_healthy()?;
         self.world.kill(host);
         let mut checker = EphemeralHostChecker::new(&self.world, host, FORGET_AFTER, nonce);
@@ -63,48 +74,85 @@ impl ScenarioRun<'_> {
         }
         if fate == Fate::Returns {
             self.world.start(host)?;
-            let has_started = |world: &World| world.run_checker().must_remember(nonce, &node_name(NAME));
-            self.repeat_until("the host starts its run", has_started, |world| checker.check(world))?;
+            let has_started =
+                |world: &World| world.run_checker().must_remember(nonce, &node_name(NAME));
+            self.repeat_until("the host starts its run", has_started, |world| {
+                checker.check(world)
+            })?;
             return Ok(host);
         }
         if fate == Fate::Forgotten {
             let key = self.world.node(host).key();
-            self.repeat_until("the host is forgotten", |world| !is_admitted(world, &key), |world| checker.check(world))?;
+            self.repeat_until(
+                "the host is forgotten",
+                |world| !is_admitted(world, &key),
+                |world| checker.check(world),
+            )?;
         }
         let successor = self.start_ephemeral_host(Some(&mut checker))?;
-        let has_ended = |world: &World| world.run_checker().run(nonce).is_some_and(|run| run.summary().has_ended());
-        self.repeat_until("the run of the gone host ends", has_ended, |world| checker.check(world))?;
+        let has_ended = |world: &World| {
+            world
+                .run_checker()
+                .run(nonce)
+                .is_some_and(|run| run.summary().has_ended())
+        };
+        self.repeat_until("the run of the gone host ends", has_ended, |world| {
+            checker.check(world)
+        })?;
         self.world.start(host)?;
-        let is_refused = |world: &World| world.node(host).halt_reason == Some(HaltReason::Refused(Refusal::NotEnrolled));
-        self.repeat_until("the gone host is refused", is_refused, |world| checker.check(world))?;
+        let is_refused = |world: &World| {
+            world.node(host).halt_reason == Some(HaltReason::Refused(Refusal::NotEnrolled))
+        };
+        self.repeat_until("the gone host is refused", is_refused, |world| {
+            checker.check(world)
+        })?;
         Ok(successor)
     }
 
     /// Adds a host that asks for the name until it gets it. The token has a single use, which each host must get from its predecessor.
-    fn start_ephemeral_host(&mut self, mut predecessor: Option<&mut EphemeralHostChecker>) -> Result<Slot, Violation> {
-        let slot = self.world.add(node_name(NAME), NodeKind::Host, roles::host_sections(self.next_host, 0));
+    fn start_ephemeral_host(
+        &mut self,
+        mut predecessor: Option<&mut EphemeralHostChecker>,
+    ) -> Result<Slot, Violation> {
+        let slot = self.world.add(
+            node_name(NAME),
+            NodeKind::Host,
+            roles::host_sections(self.next_host, 0),
+        );
         self.next_host += 1;
         let host = self.world.node(slot);
         let key = host.key();
         let token = SimKeys::new(self.options.seed, u64::MAX - 2);
         let enrollment = Enrollment {
-            cluster: self.world.cluster_state().expect("the cluster has formed").cluster(),
+            cluster: self
+                .world
+                .cluster_state()
+                .expect("the cluster has formed")
+                .cluster(),
             token: token.public(),
             key,
             name: host.name.clone(),
-            roles: host.roles().iter().map(|role| role.spec().clone()).collect(),
+            roles: host
+                .roles()
+                .iter()
+                .map(|role| role.spec().clone())
+                .collect(),
             voter: false,
             channel: Digest256::default(),
         };
         let create = ControlOperation::CreateEphemeralToken {
             id: token.public(),
             label: Label::new(NAME).expect("a short text"),
-            permissions: NodePermissions { roles: enrollment.roles.iter().map(RolePermissions::from).collect(), ..Default::default() },
+            permissions: NodePermissions {
+                roles: enrollment.roles.iter().map(RolePermissions::from).collect(),
+                ..Default::default()
+            },
             ttl: Duration::from_hours(24),
             uses: 1,
             forget_after: FORGET_AFTER,
         };
-        let enroll = ControlOperation::Enroll(SignedEnrollment::new(enrollment, &token, &*host.keys).into());
+        let enroll =
+            ControlOperation::Enroll(SignedEnrollment::new(enrollment, &token, &*host.keys).into());
         let ask = |world: &mut World| {
             let voter = world.leader().unwrap_or(Slot(0));
             match &mut predecessor {
@@ -113,7 +161,11 @@ impl ScenarioRun<'_> {
             }
             world.propose(voter, enroll.clone()).map(drop)
         };
-        self.repeat_until("a new host gets the name", |world| is_admitted(world, &key), ask)?;
+        self.repeat_until(
+            "a new host gets the name",
+            |world| is_admitted(world, &key),
+            ask,
+        )?;
         self.world.start(slot)?;
         Ok(slot)
     }
@@ -124,9 +176,22 @@ impl ScenarioRun<'_> {
         // Its expiry must not hide that the cluster fails to cancel it.
         spec.expires_ms = 3_600_000;
         let run = self.world.sign_run(nonce, spec, &targets);
-        let command = RunCommand::Send { run, targets, author: "sender".into(), credential: None };
-        let send = |world: &mut World| world.change_runs(world.leader().unwrap_or(Slot(0)), command.clone(), None).map(drop);
-        self.repeat_until("the run is accepted", |world| world.run_checker().run(nonce).is_some(), send)
+        let command = RunCommand::Send {
+            run,
+            targets,
+            author: "sender".into(),
+            credential: None,
+        };
+        let send = |world: &mut World| {
+            world
+                .change_runs(world.leader().unwrap_or(Slot(0)), command.clone(), None)
+                .map(drop)
+        };
+        self.repeat_until(
+            "the run is accepted",
+            |world| world.run_checker().run(nonce).is_some(),
+            send,
+        )
     }
 
     fn repeat_until(
@@ -143,6 +208,9 @@ impl ScenarioRun<'_> {
             }
             self.wait_until(INTERVAL, &is_reached)?;
         }
-        Err(self.world.context(self.world.last_active()).violation(Invariant::L1, format!("it takes too long until {goal}")))
+        Err(self
+            .world
+            .context(self.world.last_active())
+            .violation(Invariant::L1, format!("it takes too long until {goal}")))
     }
 }

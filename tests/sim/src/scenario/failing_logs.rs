@@ -19,7 +19,12 @@ impl ScenarioRun<'_> {
         self.world.set_measuring(false);
         self.chaos.region_clients = Some(RegionClients::new(self.rng.fork()));
         let voters = self.voters();
-        let ids = |world: &World| voters.iter().map(|slot| world.node(*slot).id()).collect::<Vec<_>>();
+        let ids = |world: &World| {
+            voters
+                .iter()
+                .map(|slot| world.node(*slot).id())
+                .collect::<Vec<_>>()
+        };
         let former_ids = ids(&self.world);
         let begin = self.world.now();
         let mut rounds = 0;
@@ -32,11 +37,22 @@ impl ScenarioRun<'_> {
                 self.fail_logs_of_some(&voters, length);
                 self.run_for(length)?;
             }
-            let has_copy = |world: &World, slot: Slot| world.region_status(world.node(slot)).is_some_and(|status| status.applied.is_some());
-            let works = |world: &World| world.region_leader().is_some() && voters.iter().all(|slot| has_copy(world, *slot));
-            if !self.wait_until(CLIENT_TIME + self.world.bounds().leader(), works)? || ids(&self.world) != former_ids {
+            let has_copy = |world: &World, slot: Slot| {
+                world
+                    .region_status(world.node(slot))
+                    .is_some_and(|status| status.applied.is_some())
+            };
+            let works = |world: &World| {
+                world.region_leader().is_some() && voters.iter().all(|slot| has_copy(world, *slot))
+            };
+            if !self.wait_until(CLIENT_TIME + self.world.bounds().leader(), works)?
+                || ids(&self.world) != former_ids
+            {
                 let details = "the region does not continue with all its voters, although their logs work again";
-                return Err(self.world.context(self.world.last_active()).violation(Invariant::L1, details));
+                return Err(self
+                    .world
+                    .context(self.world.last_active())
+                    .violation(Invariant::L1, details));
             }
         }
         self.wait_for_region_readers()?;
@@ -48,7 +64,8 @@ impl ScenarioRun<'_> {
     pub(super) fn fail_logs_of_some(&mut self, slots: &[Slot], length: Duration) {
         for &slot in slots {
             if self.rng.below(4) > 0 {
-                self.world.fail_group_logs(slot, self.rng.duration_below(length));
+                self.world
+                    .fail_group_logs(slot, self.rng.duration_below(length));
             }
         }
     }

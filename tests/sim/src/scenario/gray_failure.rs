@@ -56,12 +56,22 @@ impl ScenarioRun<'_> {
     }
 
     fn impair_one(&mut self) -> Result<(), Violation> {
-        let Some((voter, impairment)) = self.draw_impairment() else { return self.run_for(Duration::from_secs(1)) };
+        let Some((voter, impairment)) = self.draw_impairment() else {
+            return self.run_for(Duration::from_secs(1));
+        };
         // In half of the cases the impairment lasts until the voter must be replaced.
         let is_lasting = impairment.is_silent() && self.rng.below(2) == 0;
         let remaining = self.rng.duration_below(Duration::from_secs(20));
-        let length = if is_lasting { self.world.bounds().replacement() + remaining } else { remaining };
-        let extra_time = if impairment == Impairment::DiskIsSlow { SLOW * 4 } else { Duration::ZERO };
+        let length = if is_lasting {
+            self.world.bounds().replacement() + remaining
+        } else {
+            remaining
+        };
+        let extra_time = if impairment == Impairment::DiskIsSlow {
+            SLOW * 4
+        } else {
+            Duration::ZERO
+        };
         let id = self.world.node(voter).id();
         self.world.expect_availability(Some(voter), extra_time);
         match impairment {
@@ -84,21 +94,43 @@ impl ScenarioRun<'_> {
     }
 
     /// Checks L4 for a voter that has just stopped answering the leader.
-    fn expect_replacement(&mut self, voter: Slot, id: NodeId, impairment: Impairment) -> Result<(), Violation> {
+    fn expect_replacement(
+        &mut self,
+        voter: Slot,
+        id: NodeId,
+        impairment: Impairment,
+    ) -> Result<(), Violation> {
         let (begin, bounds) = (self.world.now(), self.world.bounds());
         let (report, replacement) = (bounds.report(), bounds.replacement());
         // If only the link to the leader is cut, the voter answers again once another voter leads.
-        let leader = self.world.leader().filter(|_| matches!(impairment, Impairment::LinkToLeader(_)));
+        let leader = self
+            .world
+            .leader()
+            .filter(|_| matches!(impairment, Impairment::LinkToLeader(_)));
         let is_silent = |world: &World| {
             let is_same = leader.is_none() || world.leader().is_none_or(|now| Some(now) == leader);
-            is_same && world.cluster_state().is_some_and(|cluster_state| cluster_state.is_voter(id))
+            is_same
+                && world
+                    .cluster_state()
+                    .is_some_and(|cluster_state| cluster_state.is_voter(id))
         };
-        let is_reported = self.wait_until(report, |world| world.is_reported(id) || !is_silent(world))?;
-        let is_replaced =
-            is_reported && self.wait_until(replacement.saturating_sub(self.world.now().since(begin)), |world| !is_silent(world))?;
+        let is_reported =
+            self.wait_until(report, |world| world.is_reported(id) || !is_silent(world))?;
+        let is_replaced = is_reported
+            && self.wait_until(
+                replacement.saturating_sub(self.world.now().since(begin)),
+                |world| !is_silent(world),
+            )?;
         if !is_replaced {
-            let problem = if is_reported { "it still votes" } else { "no node reports it" };
-            return Err(self.world.context(voter).violation(Invariant::L4, format!("{impairment:?} since {begin:?}, but {problem}")));
+            let problem = if is_reported {
+                "it still votes"
+            } else {
+                "no node reports it"
+            };
+            return Err(self.world.context(voter).violation(
+                Invariant::L4,
+                format!("{impairment:?} since {begin:?}, but {problem}"),
+            ));
         }
         Ok(())
     }
@@ -107,11 +139,23 @@ impl ScenarioRun<'_> {
     fn draw_impairment(&mut self) -> Option<(Slot, Impairment)> {
         let leader = self.world.leader()?;
         let votes = |slot: &Slot| {
-            self.world.node(*slot).id().zip(self.world.cluster_state()).is_some_and(|(id, cluster_state)| cluster_state.is_voter(id))
+            self.world
+                .node(*slot)
+                .id()
+                .zip(self.world.cluster_state())
+                .is_some_and(|(id, cluster_state)| cluster_state.is_voter(id))
         };
-        let followers: Vec<Slot> = self.slots(|_| true).into_iter().filter(|slot| *slot != leader && votes(slot)).collect();
+        let followers: Vec<Slot> = self
+            .slots(|_| true)
+            .into_iter()
+            .filter(|slot| *slot != leader && votes(slot))
+            .collect();
         let follower = self.rng.sample(&followers, 1).pop()?;
-        let voter = if self.rng.below(2) == 0 { leader } else { follower };
+        let voter = if self.rng.below(2) == 0 {
+            leader
+        } else {
+            follower
+        };
         Some(match self.rng.below(8) {
             0..=2 => (voter, Impairment::DiskHangs),
             3 => (voter, Impairment::DiskIsSlow),
@@ -123,8 +167,14 @@ impl ScenarioRun<'_> {
     }
 
     fn cut_from_leader(&mut self, voter: Slot, direction: CutDirection) {
-        let Some(leader) = self.world.leader() else { return };
-        let (from, to) = if self.rng.below(2) == 0 { (leader, voter) } else { (voter, leader) };
+        let Some(leader) = self.world.leader() else {
+            return;
+        };
+        let (from, to) = if self.rng.below(2) == 0 {
+            (leader, voter)
+        } else {
+            (voter, leader)
+        };
         self.world.cut_links(&[from], &[to], direction);
         self.world.count_partition();
     }

@@ -14,7 +14,10 @@ impl ScenarioRun<'_> {
     pub(super) fn run_halves(&mut self) -> Result<(), Violation> {
         // Events cannot reach all nodes meanwhile.
         self.world.set_measuring(false);
-        let (one, other): (Vec<Slot>, Vec<Slot>) = self.slots(|_| true).into_iter().partition(|_| self.rng.below(2) == 0);
+        let (one, other): (Vec<Slot>, Vec<Slot>) = self
+            .slots(|_| true)
+            .into_iter()
+            .partition(|_| self.rng.below(2) == 0);
         self.world.cut_links(&one, &other, CutDirection::TwoWay);
         self.run_for(self.options.duration.unwrap_or(DEFAULT_LENGTH))?;
         self.world.heal();

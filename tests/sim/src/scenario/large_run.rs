@@ -19,35 +19,67 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 impl ScenarioRun<'_> {
     pub(super) fn run_large_runs(&mut self) -> Result<(), Violation> {
-        let has_voters = |world: &World| world.region_voters().map(|(voters, _)| voters) == world.wanted_region_voters();
+        let has_voters = |world: &World| {
+            world.region_voters().map(|(voters, _)| voters) == world.wanted_region_voters()
+        };
         self.wait_until(LIMIT, has_voters)?;
         let (begin, mut runs) = (self.world.now(), 0);
-        let targets: Vec<NodeName> = self.world.nodes().iter().map(|node| node.name.clone()).collect();
+        let targets: Vec<NodeName> = self
+            .world
+            .nodes()
+            .iter()
+            .map(|node| node.name.clone())
+            .collect();
         while !self.has_enough_rounds(begin, runs, DEFAULT_RUNS) {
             runs += 1;
             self.run_for(Duration::from_secs(1))?;
             let leader = self.world.region_leader().unwrap_or(Slot(0));
             let (start, sent_before) = (self.world.now(), self.world.node(leader).sent_messages);
-            let run = self.world.sign_run(runs.into(), RunSpec::program(["1"]), &targets);
+            let run = self
+                .world
+                .sign_run(runs.into(), RunSpec::program(["1"]), &targets);
             self.world.change_runs(
                 Slot(0),
-                RunCommand::Send { run, targets: targets.clone(), author: "sender".into(), credential: None },
+                RunCommand::Send {
+                    run,
+                    targets: targets.clone(),
+                    author: "sender".into(),
+                    credential: None,
+                },
                 None,
             )?;
-            self.wait_for_run(runs.into(), |run| run.active + run.succeeded + run.failed == run.targets)?;
-            self.world.add_sample(LatencyMetric::RunTaken, self.world.now().since(start));
-            self.run_messages = self.run_messages.max(self.world.node(leader).sent_messages - sent_before);
+            self.wait_for_run(runs.into(), |run| {
+                run.active + run.succeeded + run.failed == run.targets
+            })?;
+            self.world
+                .add_sample(LatencyMetric::RunTaken, self.world.now().since(start));
+            self.run_messages = self
+                .run_messages
+                .max(self.world.node(leader).sent_messages - sent_before);
             self.wait_for_run(runs.into(), RunSummary::has_ended)?;
-            self.world.add_sample(LatencyMetric::RunEnded, self.world.now().since(start));
+            self.world
+                .add_sample(LatencyMetric::RunEnded, self.world.now().since(start));
         }
         Ok(())
     }
 
-    fn wait_for_run(&mut self, nonce: u128, is_reached: impl Fn(&RunSummary) -> bool) -> Result<(), Violation> {
+    fn wait_for_run(
+        &mut self,
+        nonce: u128,
+        is_reached: impl Fn(&RunSummary) -> bool,
+    ) -> Result<(), Violation> {
         let end = self.world.now() + LIMIT;
-        while !self.world.run_checker().run(nonce).is_some_and(|run| is_reached(run.summary())) {
+        while !self
+            .world
+            .run_checker()
+            .run(nonce)
+            .is_some_and(|run| is_reached(run.summary()))
+        {
             if self.world.now() >= end {
-                return Err(self.world.context(Slot(0)).violation(Invariant::L1, "a run does not reach all its targets"));
+                return Err(self
+                    .world
+                    .context(Slot(0))
+                    .violation(Invariant::L1, "a run does not reach all its targets"));
             }
             self.run_for(STEP)?;
         }

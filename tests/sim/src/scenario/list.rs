@@ -149,13 +149,23 @@ impl Scenario {
     pub fn nodes(self, seed: u64) -> u32 {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
-            Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral | Scenario::Voyage => SimRunOptions::MIN_NODES,
-            Scenario::SickDisks | Scenario::DifferingCopies | Scenario::StateMachine | Scenario::Pieces => SimRunOptions::MIN_NODES,
+            Scenario::DamagedFiles
+            | Scenario::SlowLinks
+            | Scenario::Ephemeral
+            | Scenario::Voyage => SimRunOptions::MIN_NODES,
+            Scenario::SickDisks
+            | Scenario::DifferingCopies
+            | Scenario::StateMachine
+            | Scenario::Pieces => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::BusyFleet => busy_fleet::NODES,
             Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
-            Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
+            Scenario::GrayFailure
+            | Scenario::Recovery
+            | Scenario::OldDisk
+            | Scenario::Watchers
+            | Scenario::Region => 14,
             Scenario::Overload => overload::nodes(seed),
             _ => 48,
         }

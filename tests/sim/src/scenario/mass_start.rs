@@ -16,7 +16,8 @@ impl ScenarioRun<'_> {
         all.iter().for_each(|slot| self.world.kill(*slot));
         self.run_for(Duration::from_secs(1))?;
         self.world.set_strict_evictions(true);
-        all.into_iter().try_for_each(|slot| self.world.start(slot))?;
+        all.into_iter()
+            .try_for_each(|slot| self.world.start(slot))?;
         self.measure_until_healthy(LatencyMetric::Healthy, self.world.now())?;
         self.run_for(AFTERMATH)
     }

@@ -24,19 +24,37 @@ impl ScenarioRun<'_> {
         while !self.is_load_finished(begin) {
             step += 1;
             self.change_membership(step)?;
-            let pause = Duration::from_millis(200) + self.rng.duration_below(Duration::from_millis(300));
+            let pause =
+                Duration::from_millis(200) + self.rng.duration_below(Duration::from_millis(300));
             self.run_for(pause)?;
         }
         Ok(())
     }
 
     fn change_membership(&mut self, step: u64) -> Result<(), Violation> {
-        let Some(host) = self.random_host() else { return Ok(()) };
+        let Some(host) = self.random_host() else {
+            return Ok(());
+        };
         let node = self.world.node(host).id().expect("a member has an id");
         if step.is_multiple_of(COMPACTION_INTERVAL) {
-            let floor = Index(self.world.last_committed().0.saturating_sub(KEPT_EVENTS).max(1));
-            let voter = self.world.nodes().iter().find(|node| node.kind == NodeKind::Voter).map(|node| node.slot);
-            return voter.map_or(Ok(()), |voter| self.world.propose(voter, Command::AdvanceEpoch { floor }).map(drop));
+            let floor = Index(
+                self.world
+                    .last_committed()
+                    .0
+                    .saturating_sub(KEPT_EVENTS)
+                    .max(1),
+            );
+            let voter = self
+                .world
+                .nodes()
+                .iter()
+                .find(|node| node.kind == NodeKind::Voter)
+                .map(|node| node.slot);
+            return voter.map_or(Ok(()), |voter| {
+                self.world
+                    .propose(voter, Command::AdvanceEpoch { floor })
+                    .map(drop)
+            });
         }
         match step % 4 {
             0 => self.leave(host),
@@ -44,14 +62,28 @@ impl ScenarioRun<'_> {
                 let joiner = self.add_host();
                 self.world.start(joiner)
             }
-            2 => self.world.propose(host, Command::AnnounceRestart { node, grace: Duration::from_secs(1) }).map(drop),
+            2 => self
+                .world
+                .propose(
+                    host,
+                    Command::AnnounceRestart {
+                        node,
+                        grace: Duration::from_secs(1),
+                    },
+                )
+                .map(drop),
             _ => {
                 let restarting = self.world.nodes().iter().find_map(|node| {
                     let (view, id) = (node.view()?, node.id()?);
-                    view.cluster_state.restarting_until(id).map(|_| (node.slot, id))
+                    view.cluster_state
+                        .restarting_until(id)
+                        .map(|_| (node.slot, id))
                 });
                 match restarting {
-                    Some((slot, node)) => self.world.propose(slot, Command::FinishRestart { node }).map(drop),
+                    Some((slot, node)) => self
+                        .world
+                        .propose(slot, Command::FinishRestart { node })
+                        .map(drop),
                     None => Ok(()),
                 }
             }
@@ -60,7 +92,17 @@ impl ScenarioRun<'_> {
 
     /// Makes a node leave. Its process stops when that is committed.
     pub(super) fn leave(&mut self, slot: Slot) -> Result<(), Violation> {
-        let Some(node) = self.world.node(slot).id() else { return Ok(()) };
-        self.world.propose(slot, Command::Leave { node, reason: LeaveReason::Requested }).map(drop)
+        let Some(node) = self.world.node(slot).id() else {
+            return Ok(());
+        };
+        self.world
+            .propose(
+                slot,
+                Command::Leave {
+                    node,
+                    reason: LeaveReason::Requested,
+                },
+            )
+            .map(drop)
     }
 }

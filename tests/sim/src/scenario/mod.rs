@@ -115,9 +115,14 @@ impl SimRunOptions {
 
     /// Returns the command that repeats this run.
     pub fn replay_command(&self) -> String {
-        let duration = self.duration.map_or_else(String::new, |duration| format!(" --duration {}", duration.as_secs()));
+        let duration = self.duration.map_or_else(String::new, |duration| {
+            format!(" --duration {}", duration.as_secs())
+        });
         let (scenario, faults) = (self.scenario.name(), self.faults.name());
-        format!("hivemind-sim --nodes {} --seed {}{duration} --scenario {scenario} --faults {faults}", self.nodes, self.seed)
+        format!(
+            "hivemind-sim --nodes {} --seed {}{duration} --scenario {scenario} --faults {faults}",
+            self.nodes, self.seed
+        )
     }
 }
 
@@ -224,7 +229,11 @@ pub fn run(options: SimRunOptions, progress: &mut dyn FnMut(&World)) -> RunResul
 }
 
 /// Runs one seed like [`run`], but with settings modified by `change`.
-pub fn run_with(options: SimRunOptions, change: impl FnOnce(&mut Settings), progress: &mut dyn FnMut(&World)) -> RunResult {
+pub fn run_with(
+    options: SimRunOptions,
+    change: impl FnOnce(&mut Settings),
+    progress: &mut dyn FnMut(&World),
+) -> RunResult {
     run_traced(options, change, &[], progress).0
 }
 
@@ -251,23 +260,52 @@ fn run_seed(
     progress: &mut dyn FnMut(&World),
 ) -> (RunResult, Vec<String>) {
     let profile = options.faults.profile();
-    let ChaosSetup { mut settings, profile, voters } = match options.scenario {
+    let ChaosSetup {
+        mut settings,
+        profile,
+        voters,
+    } = match options.scenario {
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::SickDisks | Scenario::DifferingCopies => sick_disks::setup(options.seed, profile),
-        Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
-        Scenario::Sites | Scenario::Voyage | Scenario::BusyFleet | Scenario::Pieces => {
-            ChaosSetup { settings: sites::settings(options.scenario), profile, voters: SimRunOptions::VOTERS }
-        }
+        Scenario::Watchers => ChaosSetup {
+            settings: Settings::default(),
+            profile,
+            voters: watchers::VOTERS,
+        },
+        Scenario::Sites | Scenario::Voyage | Scenario::BusyFleet | Scenario::Pieces => ChaosSetup {
+            settings: sites::settings(options.scenario),
+            profile,
+            voters: SimRunOptions::VOTERS,
+        },
         Scenario::StateMachine => state_machine::setup(options.seed, profile),
-        Scenario::Pauses => ChaosSetup { settings: Settings::default(), profile, voters: pauses::VOTERS },
-        Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
-        _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
+        Scenario::Pauses => ChaosSetup {
+            settings: Settings::default(),
+            profile,
+            voters: pauses::VOTERS,
+        },
+        Scenario::GrayFailure => ChaosSetup {
+            settings: Settings::default(),
+            profile,
+            voters: gray_failure::VOTERS,
+        },
+        _ => ChaosSetup {
+            settings: Settings::default(),
+            profile,
+            voters: SimRunOptions::VOTERS,
+        },
     };
     change(&mut settings);
     let mut run = ScenarioRun {
         options,
-        world: World::new(WorldOptions { seed: options.seed, profile, settings }, voters),
+        world: World::new(
+            WorldOptions {
+                seed: options.seed,
+                profile,
+                settings,
+            },
+            voters,
+        ),
         rng: Rng::new(options.seed ^ 0x05CE_1A21),
         progress,
         voters,
@@ -287,7 +325,10 @@ fn run_seed(
         daily_ship_bytes: Vec::new(),
         next_host: 1,
     };
-    if matches!(options.scenario, Scenario::DamagedFiles | Scenario::SickDisks | Scenario::DifferingCopies) {
+    if matches!(
+        options.scenario,
+        Scenario::DamagedFiles | Scenario::SickDisks | Scenario::DifferingCopies
+    ) {
         run.world.expect_file_faults();
     }
     run.world.trace_nodes(traced);
@@ -356,24 +397,32 @@ impl ScenarioRun<'_> {
             steps: after.steps - before.steps,
             ..after
         };
-        self.node_costs = self.costs(leader).into_iter().zip(costs_before).map(since).collect();
+        self.node_costs = self
+            .costs(leader)
+            .into_iter()
+            .zip(costs_before)
+            .map(since)
+            .collect();
         loaded?;
         self.wait_until_healthy()
     }
 
     fn costs(&self, leader: Option<Slot>) -> [NodeCost; 3] {
         let of_kind = |kind| self.slots(|node| node.kind == kind);
-        [("host", of_kind(NodeKind::Host)), ("DNS server", of_kind(NodeKind::Subscriber)), ("leader", leader.into_iter().collect())].map(
-            |(kind, slots)| {
-                let nodes = || slots.iter().map(|slot| self.world.node(*slot));
-                NodeCost {
-                    kind,
-                    nodes: slots.len(),
-                    sent_bytes: nodes().map(|node| node.sent_bytes).sum(),
-                    steps: nodes().map(|node| node.steps).sum(),
-                }
-            },
-        )
+        [
+            ("host", of_kind(NodeKind::Host)),
+            ("DNS server", of_kind(NodeKind::Subscriber)),
+            ("leader", leader.into_iter().collect()),
+        ]
+        .map(|(kind, slots)| {
+            let nodes = || slots.iter().map(|slot| self.world.node(*slot));
+            NodeCost {
+                kind,
+                nodes: slots.len(),
+                sent_bytes: nodes().map(|node| node.sent_bytes).sum(),
+                steps: nodes().map(|node| node.steps).sum(),
+            }
+        })
     }
 
     /// Adds the voters, the DNS servers and the hosts.
@@ -416,7 +465,9 @@ impl ScenarioRun<'_> {
             self.world.start(slot)?;
             let pause = match slot {
                 Slot(0) => Duration::from_millis(200),
-                Slot(_) => self.rng.duration_below(Duration::from_millis(1000) / self.options.nodes),
+                Slot(_) => self
+                    .rng
+                    .duration_below(Duration::from_millis(1000) / self.options.nodes),
             };
             self.world.run_for(pause)?;
         }
@@ -432,14 +483,28 @@ impl ScenarioRun<'_> {
     /// Starts a prebuilt cluster: first the voters, and the others once there is a leader. Meanwhile, nodes accept any number of
     /// connections, which is cheaper to simulate. The scenario `mass-start` has the real limits.
     fn start_prebuilt_cluster(&mut self) -> Result<(), Violation> {
-        self.world.prebuild_cluster(self.voters, matches!(self.options.scenario, Scenario::Runs | Scenario::LargeRun));
-        let unlimited = TransportLimits { max_connections: usize::MAX, max_handshakes: usize::MAX, ..TransportLimits::default() };
+        self.world.prebuild_cluster(
+            self.voters,
+            matches!(self.options.scenario, Scenario::Runs | Scenario::LargeRun),
+        );
+        let unlimited = TransportLimits {
+            max_connections: usize::MAX,
+            max_handshakes: usize::MAX,
+            ..TransportLimits::default()
+        };
         self.world.set_transport_limits(unlimited);
         (0..self.voters).try_for_each(|slot| self.world.start(Slot(slot)))?;
         self.run_for(Duration::from_secs(5))?;
         // Neighbors start together, so that they do not report each other.
-        let members = self.world.cluster_state().into_iter().flat_map(|state| state.neighborhoods().values()).flat_map(|one| &one.members);
-        let mut slots: Vec<Slot> = members.filter_map(|node| self.world.slot_of_member(*node)).collect();
+        let members = self
+            .world
+            .cluster_state()
+            .into_iter()
+            .flat_map(|state| state.neighborhoods().values())
+            .flat_map(|one| &one.members);
+        let mut slots: Vec<Slot> = members
+            .filter_map(|node| self.world.slot_of_member(*node))
+            .collect();
         slots.sort_by_key(|slot| self.world.node(*slot).kind);
         for slot in slots {
             self.world.start(slot)?;
@@ -448,19 +513,30 @@ impl ScenarioRun<'_> {
         self.run_for(Duration::from_secs(5))?;
         self.world.set_transport_limits(TransportLimits::default());
         self.wait_until_healthy()?;
-        self.run_for(if self.options.scenario == Scenario::Idle { IDLE_SETTLE_TIME } else { SETTLE_TIME })
+        self.run_for(if self.options.scenario == Scenario::Idle {
+            IDLE_SETTLE_TIME
+        } else {
+            SETTLE_TIME
+        })
     }
 
     /// Adds a host.
     fn add_host(&mut self) -> Slot {
         let number = self.next_host;
         self.next_host += 1;
-        self.world.add(node_name(&format!("host{number}")), NodeKind::Host, roles::host_sections(number, 0))
+        self.world.add(
+            node_name(&format!("host{number}")),
+            NodeKind::Host,
+            roles::host_sections(number, 0),
+        )
     }
 
     /// Returns whether the load has lasted long enough.
     fn is_load_finished(&self, begin: Time) -> bool {
-        match (self.options.duration, self.options.scenario.measured_metric()) {
+        match (
+            self.options.duration,
+            self.options.scenario.measured_metric(),
+        ) {
             (Some(duration), _) => self.world.now().since(begin) >= duration,
             (None, Some(metric)) => self.world.samples().count(metric) >= MIN_SAMPLES,
             (None, None) => self.world.now().since(begin) >= Duration::from_secs(60),
@@ -469,7 +545,9 @@ impl ScenarioRun<'_> {
 
     /// Returns whether a repeated fault has happened often enough: for the given duration, otherwise `times` times.
     fn has_enough_rounds(&self, begin: Time, rounds: u32, times: u32) -> bool {
-        self.options.duration.map_or(rounds >= times, |duration| self.world.now().since(begin) >= duration)
+        self.options.duration.map_or(rounds >= times, |duration| {
+            self.world.now().since(begin) >= duration
+        })
     }
 
     /// Runs the world. Meanwhile clients send requests, and voters report that they hold the CA key.
@@ -477,7 +555,11 @@ impl ScenarioRun<'_> {
         let end = self.world.now() + duration;
         while self.world.now() < end {
             let has_clients = self.chaos.clients.is_some() || self.chaos.region_clients.is_some();
-            let slice = if has_clients { POLL_INTERVAL } else { POLL_INTERVAL * 5 };
+            let slice = if has_clients {
+                POLL_INTERVAL
+            } else {
+                POLL_INTERVAL * 5
+            };
             self.world.run_for(end.since(self.world.now()).min(slice))?;
             self.read_at_resumed_leaders()?;
             if let Some(clients) = &mut self.chaos.clients {
@@ -503,7 +585,10 @@ impl ScenarioRun<'_> {
                 announcer.act(&mut self.world)?;
             }
             if let Some((goal, slot)) = self.world.convergence().overdue(self.world.now()) {
-                return Err(self.world.context(slot).violation(Invariant::L1, format!("it has not reached {goal:?} in time")));
+                return Err(self.world.context(slot).violation(
+                    Invariant::L1,
+                    format!("it has not reached {goal:?} in time"),
+                ));
             }
             (self.progress)(&self.world);
         }
@@ -511,7 +596,11 @@ impl ScenarioRun<'_> {
     }
 
     /// Runs the world until `is_met` returns true. Returns false if that takes longer than `timeout`.
-    fn wait_until(&mut self, timeout: Duration, is_met: impl Fn(&World) -> bool) -> Result<bool, Violation> {
+    fn wait_until(
+        &mut self,
+        timeout: Duration,
+        is_met: impl Fn(&World) -> bool,
+    ) -> Result<bool, Violation> {
         let end = self.world.now() + timeout;
         while !is_met(&self.world) {
             if self.world.now() >= end {
@@ -543,7 +632,11 @@ impl ScenarioRun<'_> {
     }
 
     /// Waits until the cluster is healthy, and records the time since `begin`.
-    fn measure_until_healthy(&mut self, metric: LatencyMetric, begin: Time) -> Result<(), Violation> {
+    fn measure_until_healthy(
+        &mut self,
+        metric: LatencyMetric,
+        begin: Time,
+    ) -> Result<(), Violation> {
         self.wait_until_healthy()?;
         self.world.add_sample(metric, self.world.now().since(begin));
         Ok(())
@@ -551,7 +644,8 @@ impl ScenarioRun<'_> {
 
     /// Waits until the cluster is healthy, without requests from clients.
     fn wait_until_healthy_without_clients(&mut self) -> Result<(), Violation> {
-        let (clients, region_clients) = (self.chaos.clients.take(), self.chaos.region_clients.take());
+        let (clients, region_clients) =
+            (self.chaos.clients.take(), self.chaos.region_clients.take());
         self.wait_until_healthy()?;
         (self.chaos.clients, self.chaos.region_clients) = (clients, region_clients);
         Ok(())
@@ -559,11 +653,20 @@ impl ScenarioRun<'_> {
 
     /// Checks L1 for the region: without faults and writes, all its readers reach the last record.
     fn wait_for_region_readers(&mut self) -> Result<(), Violation> {
-        let set_writing =
-            |run: &mut Self, is_writing| run.chaos.region_clients.iter_mut().for_each(|clients| clients.set_writing(is_writing));
+        let set_writing = |run: &mut Self, is_writing| {
+            run.chaos
+                .region_clients
+                .iter_mut()
+                .for_each(|clients| clients.set_writing(is_writing))
+        };
         set_writing(self, false);
         let end = self.world.now() + RegionClients::catch_up_time(&self.world);
-        while let Some(problem) = self.chaos.region_clients.as_ref().and_then(|clients| clients.find_late_reader(&self.world)) {
+        while let Some(problem) = self
+            .chaos
+            .region_clients
+            .as_ref()
+            .and_then(|clients| clients.find_late_reader(&self.world))
+        {
             if self.world.now() >= end {
                 let at = self.world.context(self.world.leader().unwrap_or(Slot(0)));
                 return Err(at.violation(Invariant::L1, format!("the region: {problem}")));
@@ -576,28 +679,48 @@ impl ScenarioRun<'_> {
 
     /// Returns a random host that runs and is a member.
     fn random_host(&mut self) -> Option<Slot> {
-        let settled = |slot: Slot| self.world.node(slot).view().is_some() && self.world.is_member(slot);
-        let hosts: Vec<Slot> = self.world.nodes().iter().filter(|node| node.kind == NodeKind::Host).map(|node| node.slot).collect();
+        let settled =
+            |slot: Slot| self.world.node(slot).view().is_some() && self.world.is_member(slot);
+        let hosts: Vec<Slot> = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| node.kind == NodeKind::Host)
+            .map(|node| node.slot)
+            .collect();
         let hosts: Vec<Slot> = hosts.into_iter().filter(|slot| settled(*slot)).collect();
         self.rng.sample(&hosts, 1).first().copied()
     }
 
     fn panic_violation(&self, payload: &(dyn std::any::Any + Send)) -> Violation {
-        let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
-        let text = text.or_else(|| payload.downcast_ref::<String>().cloned()).unwrap_or_default();
-        self.world.context(self.world.last_active()).violation(Invariant::Sound, format!("panic: {text}"))
+        let text = payload
+            .downcast_ref::<&str>()
+            .map(|text| (*text).to_owned());
+        let text = text
+            .or_else(|| payload.downcast_ref::<String>().cloned())
+            .unwrap_or_default();
+        self.world
+            .context(self.world.last_active())
+            .violation(Invariant::Sound, format!("panic: {text}"))
     }
 
     fn into_result(self, ended: Result<(), Violation>) -> RunResult {
         let world = &self.world;
         let violation = ended.err().map(|violation| {
-            let mut lines = violation.other_node.as_ref().map_or_else(Vec::new, |other| world.recent_trace(other));
+            let mut lines = violation
+                .other_node
+                .as_ref()
+                .map_or_else(Vec::new, |other| world.recent_trace(other));
             lines.extend(world.recent_trace(&violation.node));
             lines.extend(world.describe_voters());
             (violation, lines)
         });
         let mut run_targets = BTreeMap::new();
-        for target in world.run_checker().runs().flat_map(|run| run.targets().values()) {
+        for target in world
+            .run_checker()
+            .runs()
+            .flat_map(|run| run.targets().values())
+        {
             *run_targets.entry(target.state.name()).or_default() += 1;
         }
         RunResult {

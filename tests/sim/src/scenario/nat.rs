@@ -10,7 +10,8 @@ const DEFAULT_ROUNDS: u32 = 3;
 
 impl ScenarioRun<'_> {
     pub(super) fn run_nat(&mut self) -> Result<(), Violation> {
-        let (begin, hosts, mut rounds) = (self.world.now(), self.slots(|node| node.is_behind_nat), 0);
+        let (begin, hosts, mut rounds) =
+            (self.world.now(), self.slots(|node| node.is_behind_nat), 0);
         while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
             rounds += 1;
             self.world.forget_nat_mappings();
@@ -22,7 +23,8 @@ impl ScenarioRun<'_> {
             let index = self.commit_event()?;
             self.wait_until_applied(index, 1_000)?;
             for &host in &hosts {
-                self.world.publish(host, roles::host_sections(host.0, rounds))?;
+                self.world
+                    .publish(host, roles::host_sections(host.0, rounds))?;
             }
             self.run_for(Duration::from_secs(1))?;
             self.wait_until_healthy()?;

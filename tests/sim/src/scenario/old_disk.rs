@@ -36,12 +36,25 @@ impl ScenarioRun<'_> {
         self.with_clients(|run| run.run_with_delays(CLIENT_TIME))?;
         // Only a working leader can tell a voter that its disk is old, so the delays end here.
         self.wait_until_healthy()?;
-        let Some(leader) = self.world.leader() else { return self.run_for(CLIENT_TIME) };
-        let followers: Vec<Slot> = self.voters().into_iter().filter(|slot| *slot != leader).collect();
-        let Some(&[voter, cut_off]) = self.rng.sample(&followers, 2).first_chunk() else { return self.run_for(CLIENT_TIME) };
+        let Some(leader) = self.world.leader() else {
+            return self.run_for(CLIENT_TIME);
+        };
+        let followers: Vec<Slot> = self
+            .voters()
+            .into_iter()
+            .filter(|slot| *slot != leader)
+            .collect();
+        let Some(&[voter, cut_off]) = self.rng.sample(&followers, 2).first_chunk() else {
+            return self.run_for(CLIENT_TIME);
+        };
         self.world.back_up_disk(voter);
-        let others: Vec<Slot> = self.slots(|_| true).into_iter().filter(|slot| *slot != cut_off).collect();
-        self.world.cut_links(&[cut_off], &others, CutDirection::TwoWay);
+        let others: Vec<Slot> = self
+            .slots(|_| true)
+            .into_iter()
+            .filter(|slot| *slot != cut_off)
+            .collect();
+        self.world
+            .cut_links(&[cut_off], &others, CutDirection::TwoWay);
         self.with_clients(|run| run.run_for(CLIENT_TIME))?;
         self.world.kill(voter);
         self.world.restore_disk_backup(voter);
@@ -54,7 +67,10 @@ impl ScenarioRun<'_> {
         self.world.start(leader)
     }
 
-    fn with_clients(&mut self, run: impl FnOnce(&mut Self) -> Result<(), Violation>) -> Result<(), Violation> {
+    fn with_clients(
+        &mut self,
+        run: impl FnOnce(&mut Self) -> Result<(), Violation>,
+    ) -> Result<(), Violation> {
         self.chaos.clients = Some(Clients::new(self.rng.fork()));
         self.chaos.region_clients = Some(RegionClients::new(self.rng.fork()));
         let used = run(self);

@@ -39,19 +39,29 @@ impl ScenarioRun<'_> {
     /// Starts all nodes on slow cores, and waits until all are members.
     pub(super) fn start_on_slow_cores(&mut self) -> Result<(), Violation> {
         let emulated_size = draw_between(&mut self.rng, EMULATED_SIZES);
-        let factor = u32::try_from(emulated_size / u64::from(self.options.nodes)).expect("a small number").max(1);
-        self.world.share_cores(CORES, CpuCosts::default().times(factor));
+        let factor = u32::try_from(emulated_size / u64::from(self.options.nodes))
+            .expect("a small number")
+            .max(1);
+        self.world
+            .share_cores(CORES, CpuCosts::default().times(factor));
         self.world.set_strict_evictions(true);
         self.start_all()?;
         let all = self.world.nodes().len();
         if self.wait_until(START_TIMEOUT, |world| world.member_count() == all)? {
             return Ok(());
         }
-        let missing = self.slots(|_| true).into_iter().find(|slot| !self.world.is_member(*slot)).unwrap_or(Slot(0));
-        Err(self
-            .world
-            .context(missing)
-            .violation(Invariant::L1, format!("it is not a member after {} s on slow cores", START_TIMEOUT.as_secs())))
+        let missing = self
+            .slots(|_| true)
+            .into_iter()
+            .find(|slot| !self.world.is_member(*slot))
+            .unwrap_or(Slot(0));
+        Err(self.world.context(missing).violation(
+            Invariant::L1,
+            format!(
+                "it is not a member after {} s on slow cores",
+                START_TIMEOUT.as_secs()
+            ),
+        ))
     }
 
     pub(super) fn run_overload(&mut self) -> Result<(), Violation> {
@@ -65,7 +75,9 @@ impl ScenarioRun<'_> {
             self.run_for_up_to(Duration::from_secs(20))?;
             // Nodes that restart later may be taken for crashed.
             self.world.set_strict_evictions(false);
-            self.slots(|_| true).into_iter().for_each(|slot| self.world.kill(slot));
+            self.slots(|_| true)
+                .into_iter()
+                .for_each(|slot| self.world.kill(slot));
             self.run_for(Duration::from_secs(1))?;
             self.start_all()?;
         }
@@ -90,7 +102,17 @@ impl ScenarioRun<'_> {
 
     fn starting_count(&self) -> usize {
         let now = self.world.now();
-        let processes = self.world.nodes().iter().filter_map(|node| node.process.as_ref());
-        processes.filter(|process| process.joining_since.is_some_and(|since| now.since(since) < JOIN_PATIENCE)).count()
+        let processes = self
+            .world
+            .nodes()
+            .iter()
+            .filter_map(|node| node.process.as_ref());
+        processes
+            .filter(|process| {
+                process
+                    .joining_since
+                    .is_some_and(|since| now.since(since) < JOIN_PATIENCE)
+            })
+            .count()
     }
 }

@@ -54,12 +54,22 @@ struct Queue {
 impl Queue {
     fn step(&mut self, world: &mut World) -> Result<(), Violation> {
         let transfer = &mut self.transfer;
-        let Some(SentPiece { request, bytes, sent_at }) = transfer.sent else { return self.send(world) };
-        let Some(reply) = world.take_reply(request) else { return Ok(()) };
+        let Some(SentPiece {
+            request,
+            bytes,
+            sent_at,
+        }) = transfer.sent
+        else {
+            return self.send(world);
+        };
+        let Some(reply) = world.take_reply(request) else {
+            return Ok(());
+        };
         transfer.sent = None;
         let sent_through = transfer.offset + bytes;
         if let Some(length) = length_in(&reply) {
-            self.checker.check_reply(world.context(self.host), self.delivered, length)?;
+            self.checker
+                .check_reply(world.context(self.host), self.delivered, length)?;
             transfer.size.confirmed(bytes, world.now().since(sent_at));
             transfer.offset = length;
         } else {
@@ -80,21 +90,40 @@ impl Queue {
     }
 
     fn send(&mut self, world: &mut World) -> Result<(), Violation> {
-        let Some(body) = self.events.get(self.delivered) else { return Ok(()) };
+        let Some(body) = self.events.get(self.delivered) else {
+            return Ok(());
+        };
         let name = &world.node(self.host).name;
-        let mut batch = Box::new(QueuedBatch::new(name.clone(), log(), name.as_str().into(), self.id));
-        batch.events.push(QueuedEvent::new(Subject::new("engine").expect("a valid subject"), Bytes::new(), Timestamp(1)));
+        let mut batch = Box::new(QueuedBatch::new(
+            name.clone(),
+            log(),
+            name.as_str().into(),
+            self.id,
+        ));
+        batch.events.push(QueuedEvent::new(
+            Subject::new("engine").expect("a valid subject"),
+            Bytes::new(),
+            Timestamp(1),
+        ));
         let piece = Piece::of(body, self.transfer.offset, self.transfer.size.bytes());
         let bytes = piece.bytes.len() as u64;
-        let request =
-            world.send_unchecked_request(self.host, RegionRequest::Operation(requests::WriteQueuedPiece { batch, piece }.into()))?;
-        self.transfer.sent = request.map(|request| SentPiece { request, bytes, sent_at: world.now() });
+        let request = world.send_unchecked_request(
+            self.host,
+            RegionRequest::Operation(requests::WriteQueuedPiece { batch, piece }.into()),
+        )?;
+        self.transfer.sent = request.map(|request| SentPiece {
+            request,
+            bytes,
+            sent_at: world.now(),
+        });
         Ok(())
     }
 }
 
 fn length_in(reply: &Reply) -> Option<u64> {
-    let Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) = reply else { return None };
+    let Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) = reply else {
+        return None;
+    };
     requests::WriteQueuedPiece::typed_reply(wire::decode_result(result)?.ok()?)
 }
 
@@ -104,19 +133,47 @@ impl ScenarioRun<'_> {
         // The region gets its voters after the cluster.
         self.run_for(CONTACT)?;
         self.world.write_back_caches();
-        let create = RegionCommand::ConfigureStream { stream: log(), config: StreamConfig::log(None), is_new: true };
-        self.world.send_region_request(Slot(0), RegionRequest::Change(create))?;
+        let create = RegionCommand::ConfigureStream {
+            stream: log(),
+            config: StreamConfig::log(None),
+            is_new: true,
+        };
+        self.world
+            .send_region_request(Slot(0), RegionRequest::Change(create))?;
 
         let host = self.slots(|node| node.is_behind_nat)[0];
-        let events = EVENT_BYTES.map(|bytes| (0..bytes / 8).flat_map(|_| self.rng.next().to_le_bytes()).collect::<Bytes>()).to_vec();
-        let mut queue = Queue { host, events, delivered: 0, id: 1, transfer: Transfer::default(), checker: PieceChecker::default() };
+        let events = EVENT_BYTES
+            .map(|bytes| {
+                (0..bytes / 8)
+                    .flat_map(|_| self.rng.next().to_le_bytes())
+                    .collect::<Bytes>()
+            })
+            .to_vec();
+        let mut queue = Queue {
+            host,
+            events,
+            delivered: 0,
+            id: 1,
+            transfer: Transfer::default(),
+            checker: PieceChecker::default(),
+        };
         let before = self.world.node(host).bytes_beyond_site;
-        let mut victims = [self.world.region_leader(), Some(host)].into_iter().flatten();
+        let mut victims = [self.world.region_leader(), Some(host)]
+            .into_iter()
+            .flatten();
         loop {
             self.send_for(CONTACT, &mut queue)?;
-            let written: Vec<Bytes> =
-                self.world.region_records().records_after(&log(), Revision(0)).map(|record| record.body.clone()).collect();
-            queue.checker.check_contact(self.world.context(host), &queue.events[..queue.delivered], &written)?;
+            let written: Vec<Bytes> = self
+                .world
+                .region_records()
+                .records_after(&log(), Revision(0))
+                .map(|record| record.body.clone())
+                .collect();
+            queue.checker.check_contact(
+                self.world.context(host),
+                &queue.events[..queue.delivered],
+                &written,
+            )?;
             if queue.delivered == queue.events.len() {
                 break;
             }
@@ -135,7 +192,10 @@ impl ScenarioRun<'_> {
         let used = self.world.node(host).bytes_beyond_site - before;
         let needed: u64 = EVENT_BYTES.iter().sum();
         if used > needed * 3 / 2 {
-            return Err(self.world.context(host).violation(Invariant::L6, format!("its link got {used} bytes for events of {needed}")));
+            return Err(self.world.context(host).violation(
+                Invariant::L6,
+                format!("its link got {used} bytes for events of {needed}"),
+            ));
         }
         Ok(())
     }

@@ -46,10 +46,17 @@ impl ScenarioRun<'_> {
         while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
             rounds += 1;
             let voters = self.voters();
-            let backup = self.rng.sample(&voters, 1).first().and_then(|voter| self.world.backup(*voter));
+            let backup = self
+                .rng
+                .sample(&voters, 1)
+                .first()
+                .and_then(|voter| self.world.backup(*voter));
             self.use_cluster(&mut region_clients)?;
             self.change_region()?;
-            let (backup, region) = (backup.filter(|_| self.rng.below(3) == 0), settled_region(&self.world));
+            let (backup, region) = (
+                backup.filter(|_| self.rng.below(3) == 0),
+                settled_region(&self.world),
+            );
             self.lose_majority_and_recover(backup)?;
             self.continue_region(region)?;
             self.wait_until_healthy()?;
@@ -73,18 +80,25 @@ impl ScenarioRun<'_> {
     pub(super) fn voters(&self) -> Vec<Slot> {
         let state = self.world.cluster_state();
         let voters = state.iter().flat_map(|state| state.raft_members().keys());
-        voters.filter_map(|node| self.world.slot_of_member(*node)).collect()
+        voters
+            .filter_map(|node| self.world.slot_of_member(*node))
+            .collect()
     }
 
     /// With a backup, all voters are lost.
-    pub(super) fn lose_majority_and_recover(&mut self, backup: Option<BackupWithFiles>) -> Result<(), Violation> {
+    pub(super) fn lose_majority_and_recover(
+        &mut self,
+        backup: Option<BackupWithFiles>,
+    ) -> Result<(), Violation> {
         let voters = self.voters();
         let mut shuffled = self.rng.sample(&voters, voters.len());
         if backup.is_some() {
             let name = node_name(&format!("restored{}", self.world.nodes().len()));
             shuffled.insert(0, self.world.add(name, NodeKind::Voter, Vec::new()));
         }
-        let Some((&survivor, lost)) = shuffled.split_first() else { return Ok(()) };
+        let Some((&survivor, lost)) = shuffled.split_first() else {
+            return Ok(());
+        };
         self.write_protected_record(lost.first().copied().unwrap_or(survivor), GLOBAL)?;
         let is_cut_off = self.rng.below(3) == 0;
         if is_cut_off {
@@ -105,7 +119,10 @@ impl ScenarioRun<'_> {
             self.world.restore(survivor, backup)?;
             self.world.start(survivor)?;
         } else if !self.world.begin_generation(survivor)? {
-            return Err(self.world.context(survivor).violation(Invariant::L1, "a voter without a majority cannot be recovered"));
+            return Err(self.world.context(survivor).violation(
+                Invariant::L1,
+                "a voter without a majority cannot be recovered",
+            ));
         }
         self.disturb(survivor)?;
         let alone = self.rng.duration_below(Duration::from_secs(20));
@@ -115,13 +132,28 @@ impl ScenarioRun<'_> {
         self.disturb(survivor)?;
         // A host of the region that needs a new id gets a view only when the region has replaced its former one.
         let follows = |world: &World, node: &SimNode| match node.kind {
-            NodeKind::RegionHost => node.disk.identity().is_some_and(|identity| identity.epoch.generation == world.generation()),
-            _ => node.process.is_none() || node.view().is_some_and(|view| world.is_current_generation(view)),
+            NodeKind::RegionHost => node
+                .disk
+                .identity()
+                .is_some_and(|identity| identity.epoch.generation == world.generation()),
+            _ => {
+                node.process.is_none()
+                    || node
+                        .view()
+                        .is_some_and(|view| world.is_current_generation(view))
+            }
         };
-        if !self.wait_until(FOLLOW_LIMIT, |world| world.nodes().iter().all(|node| follows(world, node)))? {
+        if !self.wait_until(FOLLOW_LIMIT, |world| {
+            world.nodes().iter().all(|node| follows(world, node))
+        })? {
             let late = self.slots(|node| !follows(&self.world, node));
-            let context = self.world.context(late.first().copied().unwrap_or(survivor));
-            return Err(context.violation(Invariant::L1, "it still follows the former generation, although no link is cut"));
+            let context = self
+                .world
+                .context(late.first().copied().unwrap_or(survivor));
+            return Err(context.violation(
+                Invariant::L1,
+                "it still follows the former generation, although no link is cut",
+            ));
         }
         self.run_for(FOLLOW_TIME)
     }
@@ -131,8 +163,13 @@ impl ScenarioRun<'_> {
         for _ in 0..self.rng.below(MAX_DISTURBANCES + 1) {
             let pause = self.rng.duration_below(DISTURBANCE_PAUSE);
             self.run_for(pause)?;
-            let has_recovered = self.world.node(survivor).view().is_some_and(|view| self.world.is_current_generation(view));
-            let running = self.slots(|node| node.process.is_some() && (node.slot != survivor || has_recovered));
+            let has_recovered = self
+                .world
+                .node(survivor)
+                .view()
+                .is_some_and(|view| self.world.is_current_generation(view));
+            let running = self
+                .slots(|node| node.process.is_some() && (node.slot != survivor || has_recovered));
             let slot = match self.rng.sample(&running, 1).first() {
                 Some(&slot) if self.rng.below(4) > 0 => slot,
                 _ => self.add_host(),
@@ -149,10 +186,18 @@ impl ScenarioRun<'_> {
         let with_survivor = self.rng.below(others.len() as u64) as usize;
         let mut near: Vec<Slot> = self.rng.sample(&others, with_survivor);
         near.push(survivor);
-        let far: Vec<Slot> = self.world.nodes().iter().map(|node| node.slot).filter(|slot| !near.contains(slot)).collect();
+        let far: Vec<Slot> = self
+            .world
+            .nodes()
+            .iter()
+            .map(|node| node.slot)
+            .filter(|slot| !near.contains(slot))
+            .collect();
         self.world.cut_links(&near, &far, CutDirection::TwoWay);
         self.run_for(NOTICE_TIME)?;
-        majority.first().map_or(Ok(()), |voter| self.write_protected_record(*voter, GLOBAL))?;
+        majority
+            .first()
+            .map_or(Ok(()), |voter| self.write_protected_record(*voter, GLOBAL))?;
         for &voter in majority {
             self.world.renew_own_addresses(voter).map(drop)?;
         }

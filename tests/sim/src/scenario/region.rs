@@ -28,12 +28,22 @@ impl ScenarioRun<'_> {
     /// Adds hosts with a region of three voters, which clients use from now on.
     pub(super) fn create_region(&mut self, hosts: u32) -> Result<(), Violation> {
         for number in 1..=hosts {
-            let host = self.world.add(node_name(&format!("eu{number}")), NodeKind::RegionHost, Vec::new());
+            let host = self.world.add(
+                node_name(&format!("eu{number}")),
+                NodeKind::RegionHost,
+                Vec::new(),
+            );
             self.world.start(host)?;
         }
         self.wait_until_healthy()?;
         let creator = self.world.leader().unwrap_or(Slot(0));
-        self.world.propose(creator, Command::CreateRegion { name: region_name(), voters: VOTERS })?;
+        self.world.propose(
+            creator,
+            Command::CreateRegion {
+                name: region_name(),
+                voters: VOTERS,
+            },
+        )?;
         let end = self.world.now() + START_LIMIT;
         while !self.world.use_region(&region_name()) {
             if self.world.now() >= end {
@@ -73,7 +83,9 @@ impl ScenarioRun<'_> {
     }
 
     fn region_violation(&self, problem: &str) -> Violation {
-        self.world.context(self.world.last_active()).violation(Invariant::L1, format!("the region: {problem}"))
+        self.world
+            .context(self.world.last_active())
+            .violation(Invariant::L1, format!("the region: {problem}"))
     }
 
     /// Without faults, the region has all its voters and a leader again.
@@ -83,25 +95,69 @@ impl ScenarioRun<'_> {
         if self.wait_until(limit, is_ready)? {
             return Ok(());
         }
-        let hosts = self.world.nodes().iter().filter(|node| node.kind == NodeKind::RegionHost);
-        let hosts: Vec<String> =
-            hosts.map(|host| format!("{} is {:?}: {:?}", host.name, host.id(), self.world.region_status(host))).collect();
-        let region = self.world.cluster_state().and_then(|state| state.region(&region_name()));
-        Err(self.region_violation(&format!("it does not get its voters back: {region:?}\n  {}", hosts.join("\n  "))))
+        let hosts = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| node.kind == NodeKind::RegionHost);
+        let hosts: Vec<String> = hosts
+            .map(|host| {
+                format!(
+                    "{} is {:?}: {:?}",
+                    host.name,
+                    host.id(),
+                    self.world.region_status(host)
+                )
+            })
+            .collect();
+        let region = self
+            .world
+            .cluster_state()
+            .and_then(|state| state.region(&region_name()));
+        Err(self.region_violation(&format!(
+            "it does not get its voters back: {region:?}\n  {}",
+            hosts.join("\n  ")
+        )))
     }
 
     /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it.
     fn may_lose_region_disk(&self) -> bool {
-        let remembers = |node: &SimNode| self.world.region_status(node).is_some_and(|status| status.applied.is_some());
-        let remembering: Vec<NodeId> = self.world.nodes().iter().filter(|node| remembers(node)).filter_map(SimNode::id).collect();
-        let voters = self.world.region_voters().map(|(voters, _)| voters).unwrap_or_default();
+        let remembers = |node: &SimNode| {
+            self.world
+                .region_status(node)
+                .is_some_and(|status| status.applied.is_some())
+        };
+        let remembering: Vec<NodeId> = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| remembers(node))
+            .filter_map(SimNode::id)
+            .collect();
+        let voters = self
+            .world
+            .region_voters()
+            .map(|(voters, _)| voters)
+            .unwrap_or_default();
         self.world.is_region_stable() && voters.iter().all(|voter| remembering.contains(voter))
     }
 
     fn damage_copy_of_region(&mut self) -> Result<(), Violation> {
-        let Some((group, region)) = self.world.cluster_state().and_then(|state| state.region(&region_name())) else { return Ok(()) };
-        let voters: Vec<Slot> = region.voters.iter().filter_map(|voter| self.world.slot_of_member(*voter)).collect();
-        self.damage_copy(group, &voters, self.world.region_leader(), |run, _| run.may_lose_region_disk())
+        let Some((group, region)) = self
+            .world
+            .cluster_state()
+            .and_then(|state| state.region(&region_name()))
+        else {
+            return Ok(());
+        };
+        let voters: Vec<Slot> = region
+            .voters
+            .iter()
+            .filter_map(|voter| self.world.slot_of_member(*voter))
+            .collect();
+        self.damage_copy(group, &voters, self.world.region_leader(), |run, _| {
+            run.may_lose_region_disk()
+        })
     }
 
     fn cause_region_fault(&mut self) -> Result<(), Violation> {
@@ -110,7 +166,11 @@ impl ScenarioRun<'_> {
         let one = self.rng.sample(&hosts, 1)[0];
         let leader = self.world.region_leader().unwrap_or(one);
         let is_long = self.rng.below(3) == 0;
-        let length = if is_long { self.world.bounds().replacement() } else { self.rng.duration_below(SHORT_FAULT) };
+        let length = if is_long {
+            self.world.bounds().replacement()
+        } else {
+            self.rng.duration_below(SHORT_FAULT)
+        };
         // This comes on top, so that voters change while logs fail.
         if self.rng.below(4) == 0 {
             self.fail_logs_of_some(&hosts, length);

@@ -52,8 +52,14 @@ pub(super) fn setup(seed: u64, mut profile: FaultProfile) -> ChaosSetup {
     settings.control.voters = voters as usize;
     settings.raft.snapshot_entries = 1 << rng.below(3);
     // With slow disks, the clients write too little to fill files.
-    profile.max_write_time = profile.max_write_time.min(FaultProfile::default().max_write_time);
-    ChaosSetup { settings, profile, voters }
+    profile.max_write_time = profile
+        .max_write_time
+        .min(FaultProfile::default().max_write_time);
+    ChaosSetup {
+        settings,
+        profile,
+        voters,
+    }
 }
 
 impl ScenarioRun<'_> {
@@ -141,12 +147,17 @@ impl ScenarioRun<'_> {
             self.expect_keys_and_locks();
         }
         self.wait_for_keys_and_locks()?;
-        sick.iter().try_for_each(|slot| self.world.set_disk_low(*slot, false))
+        sick.iter()
+            .try_for_each(|slot| self.world.set_disk_low(*slot, false))
     }
 
     /// Only a bare majority gets the last entries. It crashes, and all but one of its voters lose these entries.
     fn lose_log_ends(&mut self, voters: &[Slot], group: GroupId) -> Result<(), Violation> {
-        let leader = if group == GLOBAL { self.world.region_leader() } else { self.world.leader() };
+        let leader = if group == GLOBAL {
+            self.world.region_leader()
+        } else {
+            self.world.leader()
+        };
         let mut shuffled = self.rng.sample(voters, voters.len());
         shuffled.sort_by_key(|slot| Some(*slot) == leader);
         let (behind, majority) = shuffled.split_at(voters.len() / 2);

@@ -19,8 +19,16 @@ use crate::roles;
 use crate::world::World;
 
 /// Two of these are 80 ms apart.
-pub(super) const DATA_CENTRE_LINK: SlowLink = SlowLink { kbit_per_second: 1_000_000, delay: Duration::from_millis(20), loss_ppm: 0 };
-pub(super) const SHIP_LINK: SlowLink = SlowLink { kbit_per_second: 512, delay: Duration::from_millis(280), loss_ppm: 20_000 };
+pub(super) const DATA_CENTRE_LINK: SlowLink = SlowLink {
+    kbit_per_second: 1_000_000,
+    delay: Duration::from_millis(20),
+    loss_ppm: 0,
+};
+pub(super) const SHIP_LINK: SlowLink = SlowLink {
+    kbit_per_second: 512,
+    delay: Duration::from_millis(280),
+    loss_ppm: 20_000,
+};
 /// One ship in this many has a DNS server, which holds the whole cluster in memory.
 const SHIPS_PER_SERVER: u32 = 50;
 const DEFAULT_ROUNDS: u32 = 3;
@@ -67,7 +75,11 @@ struct ServedSite {
 
 impl ServedSite {
     fn resolves(&self, host: Slot, world: &World) -> bool {
-        let zone = world.node(self.server).process.as_ref().and_then(|process| process.zone.as_ref());
+        let zone = world
+            .node(self.server)
+            .process
+            .as_ref()
+            .and_then(|process| process.zone.as_ref());
         zone.is_some_and(|zone| roles::resolves(zone, &world.node(host).name))
     }
 }
@@ -77,24 +89,47 @@ impl ScenarioRun<'_> {
     /// A cluster that is too small for that has one small data centre.
     pub(super) fn add_sites(&mut self) {
         let nodes = self.options.nodes;
-        let (centres, size) = if nodes < 35 { (1, 3) } else { ((nodes / 100).clamp(3, 20), 10) };
+        let (centres, size) = if nodes < 35 {
+            (1, 3)
+        } else {
+            ((nodes / 100).clamp(3, 20), 10)
+        };
         for index in 0..nodes {
             let place = index.saturating_sub(self.voters);
             let aboard = place.checked_sub(centres * size);
             let (site, is_server) = match aboard {
                 _ if index < self.voters => (format!("dc{}", index % centres), false),
                 None => (format!("dc{}", place / size), place.is_multiple_of(size)),
-                Some(place) => (format!("ship{}", place / 2), place.is_multiple_of(2 * SHIPS_PER_SERVER)),
+                Some(place) => (
+                    format!("ship{}", place / 2),
+                    place.is_multiple_of(2 * SHIPS_PER_SERVER),
+                ),
             };
             let slot = if index < self.voters {
-                self.world.add(node_name(&format!("voter{}", index + 1)), NodeKind::Voter, Vec::new())
+                self.world.add(
+                    node_name(&format!("voter{}", index + 1)),
+                    NodeKind::Voter,
+                    Vec::new(),
+                )
             } else if is_server {
-                self.world.add(node_name(&format!("dns-{site}")), NodeKind::Subscriber, Vec::new())
+                self.world.add(
+                    node_name(&format!("dns-{site}")),
+                    NodeKind::Subscriber,
+                    Vec::new(),
+                )
             } else {
                 self.add_host()
             };
-            let link = if aboard.is_some() { SHIP_LINK } else { DATA_CENTRE_LINK };
-            self.world.put_in_site(slot, &SiteName::new(&site).expect("the names made in this program are valid"), link);
+            let link = if aboard.is_some() {
+                SHIP_LINK
+            } else {
+                DATA_CENTRE_LINK
+            };
+            self.world.put_in_site(
+                slot,
+                &SiteName::new(&site).expect("the names made in this program are valid"),
+                link,
+            );
             if aboard.is_some() {
                 self.world.put_behind_nat(slot);
             }
@@ -115,7 +150,10 @@ impl ScenarioRun<'_> {
             for &ship in &ships {
                 self.world.cut_site_of(ship, self.rng.below(3) == 0);
             }
-            let chosen: Vec<ServedSite> = served.iter().flat_map(|sites| self.rng.sample(sites, 1)).collect();
+            let chosen: Vec<ServedSite> = served
+                .iter()
+                .flat_map(|sites| self.rng.sample(sites, 1))
+                .collect();
             for site in &chosen {
                 // The first round has only the cut, so a fault of that case shows by itself.
                 if rounds.is_multiple_of(2) {
@@ -125,13 +163,17 @@ impl ScenarioRun<'_> {
                 self.change_while_cut_off(site, rounds)?;
             }
             self.run_for(ROUND)?;
-            chosen.iter().for_each(|site| self.world.cut_site_of(site.server, false));
+            chosen
+                .iter()
+                .for_each(|site| self.world.cut_site_of(site.server, false));
             self.chaos.clients = Some(Clients::with_permitted_commands(self.rng.fork()));
             self.run_for(Duration::from_secs(5))?;
             self.chaos.clients = None;
             self.run_for(LOCAL_LIMIT)?;
         }
-        ships.iter().for_each(|ship| self.world.cut_site_of(*ship, false));
+        ships
+            .iter()
+            .for_each(|ship| self.world.cut_site_of(*ship, false));
         self.run_for(ROUND)
     }
 
@@ -145,7 +187,8 @@ impl ScenarioRun<'_> {
         self.world.cut_site_of(ship.server, true);
         for leg in 1..=LEGS {
             self.change_while_cut_off(&ship, leg)?;
-            self.world.publish(ashore, roles::host_sections(ashore.0, leg))?;
+            self.world
+                .publish(ashore, roles::host_sections(ashore.0, leg))?;
             self.world.renew_own_addresses(ashore)?;
             self.run_for(self.options.duration.unwrap_or(DEFAULT_VOYAGE) / LEGS)?;
         }
@@ -155,7 +198,9 @@ impl ScenarioRun<'_> {
         self.run_for(LOCAL_LIMIT)?;
         self.world.cut_site_of(ship.server, false);
         self.wait_until_healthy()?;
-        self.expect_at(ship.server, "keep its id", |world| world.node(ship.server).id() == id)
+        self.expect_at(ship.server, "keep its id", |world| {
+            world.node(ship.server).id() == id
+        })
     }
 
     /// A host fails while its site has the link, and returns when the site is cut off.
@@ -165,7 +210,11 @@ impl ScenarioRun<'_> {
         self.run_for(LOCAL_LIMIT)?;
         self.world.cut_site_of(site.server, true);
         self.world.start(host)?;
-        self.expect_at(site.server, "serve a host that was down at the cut", |world| site.resolves(host, world))?;
+        self.expect_at(
+            site.server,
+            "serve a host that was down at the cut",
+            |world| site.resolves(host, world),
+        )?;
         self.run_for(LOCAL_LIMIT)
     }
 
@@ -174,21 +223,36 @@ impl ScenarioRun<'_> {
         let voters = self.voters();
         self.world.cut_site_of(ship.server, true);
         self.restart_without(ship, Some(NEXT_FEATURE))?;
-        self.world.propose(voters[0], ControlOperation::EnableFeature { feature: next_feature() })?;
+        self.world.propose(
+            voters[0],
+            ControlOperation::EnableFeature {
+                feature: next_feature(),
+            },
+        )?;
         self.run_for(LOCAL_LIMIT)?;
         self.world.cut_site_of(ship.server, false);
         self.run_for(ROUND)?;
-        self.expect_at(ship.server, "work while it was refused", |world| ship.resolves(ship.hosts[0], world))?;
+        self.expect_at(ship.server, "work while it was refused", |world| {
+            ship.resolves(ship.hosts[0], world)
+        })?;
         self.change_while_cut_off(ship, 0)?;
         self.expect_at(ship.server, "become a problem ashore", |world| {
-            let running = voters.iter().filter_map(|voter| world.node(*voter).process.as_ref());
-            running.flat_map(|process| process.machine.status().problems).any(|problem| problem.finding.kind == ProblemKind::NotAdmitted)
+            let running = voters
+                .iter()
+                .filter_map(|voter| world.node(*voter).process.as_ref());
+            running
+                .flat_map(|process| process.machine.status().problems)
+                .any(|problem| problem.finding.kind == ProblemKind::NotAdmitted)
         })?;
         self.restart_without(ship, None)?;
         self.run_for(ROUND)
     }
 
-    fn restart_without(&mut self, site: &ServedSite, feature: Option<&'static str>) -> Result<(), Violation> {
+    fn restart_without(
+        &mut self,
+        site: &ServedSite,
+        feature: Option<&'static str>,
+    ) -> Result<(), Violation> {
         for &slot in site.hosts.iter().chain([&site.server]) {
             self.world.kill_with_intact_spare(slot);
             self.world.set_missing_feature(slot, feature);
@@ -204,9 +268,21 @@ impl ScenarioRun<'_> {
     }
 
     fn served_sites(&self, is_behind_nat: bool) -> Vec<ServedSite> {
-        let servers = self.slots(|node| node.kind == NodeKind::Subscriber && node.is_behind_nat == is_behind_nat);
-        let hosts = |server: Slot| self.slots(|node| node.kind == NodeKind::Host && node.site == self.world.node(server).site);
-        servers.into_iter().map(|server| ServedSite { server, hosts: hosts(server) }).filter(|site| !site.hosts.is_empty()).collect()
+        let servers = self
+            .slots(|node| node.kind == NodeKind::Subscriber && node.is_behind_nat == is_behind_nat);
+        let hosts = |server: Slot| {
+            self.slots(|node| {
+                node.kind == NodeKind::Host && node.site == self.world.node(server).site
+            })
+        };
+        servers
+            .into_iter()
+            .map(|server| ServedSite {
+                server,
+                hosts: hosts(server),
+            })
+            .filter(|site| !site.hosts.is_empty())
+            .collect()
     }
 
     /// A host crashes, and returns with a new config. Every other time, the whole site restarts with it. Its DNS server must follow.
@@ -216,25 +292,47 @@ impl ScenarioRun<'_> {
         let resolves = |world: &World| site.resolves(host, world);
         let crashed_at = self.world.now();
         self.world.kill_with_intact_spare(host);
-        self.expect_at(site.server, "leave a crashed host out", |world| !resolves(world))?;
-        self.world.add_sample(LatencyMetric::RemovedFromDns, self.world.now().since(crashed_at));
+        self.expect_at(site.server, "leave a crashed host out", |world| {
+            !resolves(world)
+        })?;
+        self.world.add_sample(
+            LatencyMetric::RemovedFromDns,
+            self.world.now().since(crashed_at),
+        );
         let all = || site.hosts.iter().copied().chain([site.server]);
         if round.is_multiple_of(2) {
             all().for_each(|slot| self.world.kill_with_intact_spare(slot));
         }
         all().try_for_each(|slot| self.world.start(slot))?;
-        self.world.publish(host, roles::host_sections(host.0, round))?;
+        self.world
+            .publish(host, roles::host_sections(host.0, round))?;
         let has_latest = |world: &World| {
-            let active = world.node(site.server).process.as_ref()?.directory.as_ref()?.get(&name)?;
+            let active = world
+                .node(site.server)
+                .process
+                .as_ref()?
+                .directory
+                .as_ref()?
+                .get(&name)?;
             Some(active.seq == world.node(host).process.as_ref()?.machine.status().own_seq)
         };
-        self.expect_at(site.server, "serve the new config of a host", |world| resolves(world) && has_latest(world) == Some(true))
+        self.expect_at(site.server, "serve the new config of a host", |world| {
+            resolves(world) && has_latest(world) == Some(true)
+        })
     }
 
-    fn expect_at(&mut self, server: Slot, action: &str, is_met: impl Fn(&World) -> bool) -> Result<(), Violation> {
+    fn expect_at(
+        &mut self,
+        server: Slot,
+        action: &str,
+        is_met: impl Fn(&World) -> bool,
+    ) -> Result<(), Violation> {
         if self.wait_until(LOCAL_LIMIT, is_met)? {
             return Ok(());
         }
-        Err(self.world.context(server).violation(Invariant::L1, format!("its site was cut off, and it did not {action}")))
+        Err(self.world.context(server).violation(
+            Invariant::L1,
+            format!("its site was cut off, and it did not {action}"),
+        ))
     }
 }

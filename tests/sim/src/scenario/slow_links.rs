@@ -4,7 +4,9 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, RegionCommand, RegionQuery, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, RegionCommand, RegionQuery, StreamName, Subject, SubjectFilter,
+};
 use hivemind_core::rng::Rng;
 
 use super::{POLL_INTERVAL, ScenarioRun};
@@ -39,7 +41,12 @@ enum Placement {
 impl Placement {
     /// Consecutive seeds cover all placements.
     fn of(seed: u64) -> Placement {
-        [Placement::DistantHost, Placement::Voter, Placement::AllVoters, Placement::NearHost][(seed % 4) as usize]
+        [
+            Placement::DistantHost,
+            Placement::Voter,
+            Placement::AllVoters,
+            Placement::NearHost,
+        ][(seed % 4) as usize]
     }
 
     fn draw_link(self, rng: &mut Rng) -> SlowLink {
@@ -90,7 +97,11 @@ impl Setup {
         let needed_bytes = self.value_bytes * crossings;
         // A sender may wait for a round trip between two values.
         let each = self.link.time_for(needed_bytes) * 2 + self.link.delay * 2;
-        Transfer { title, needed_bytes, time_limit: SMALL_REQUEST_LIMIT + each * count as u32 }
+        Transfer {
+            title,
+            needed_bytes,
+            time_limit: SMALL_REQUEST_LIMIT + each * count as u32,
+        }
     }
 }
 
@@ -99,15 +110,31 @@ fn table() -> StreamName {
 }
 
 fn write(key: &str, bytes: u64, rng: &mut Rng) -> RegionRequest {
-    let body: Vec<u8> = (0..bytes / 8).flat_map(|_| rng.next().to_le_bytes()).collect();
+    let body: Vec<u8> = (0..bytes / 8)
+        .flat_map(|_| rng.next().to_le_bytes())
+        .collect();
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body.into());
-    RegionRequest::Change(RegionCommand::Write { stream: table(), records: vec![record], author: "simulated".into(), batch: None })
+    RegionRequest::Change(RegionCommand::Write {
+        stream: table(),
+        records: vec![record],
+        author: "simulated".into(),
+        batch: None,
+    })
 }
 
 fn read(key: &str) -> RegionRequest {
     let filter = SubjectFilter::new(key).expect("a valid key");
-    let query = RegionQuery::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 };
-    RegionRequest::Ask { query, is_linearizable: true }
+    let query = RegionQuery::Newest {
+        stream: table(),
+        filter,
+        prefix: String::new(),
+        after: None,
+        limit: 1,
+    };
+    RegionRequest::Ask {
+        query,
+        is_linearizable: true,
+    }
 }
 
 impl ScenarioRun<'_> {
@@ -116,7 +143,10 @@ impl ScenarioRun<'_> {
         // The region gets its voters after the cluster.
         self.run_for(SETTLE_TIME)?;
         let setup = self.set_up_slow_links();
-        self.run_transfers(&setup).map_err(|violation| Violation { details: format!("{}; {setup:?}", violation.details), ..violation })?;
+        self.run_transfers(&setup).map_err(|violation| Violation {
+            details: format!("{}; {setup:?}", violation.details),
+            ..violation
+        })?;
         self.world.heal();
         Ok(())
     }
@@ -137,11 +167,20 @@ impl ScenarioRun<'_> {
             Placement::Voter => self.rng.sample(&voters, 1)[0],
             _ => self.random_host().expect("a healthy cluster has hosts"),
         };
-        let slow_nodes = if placement == Placement::AllVoters { voters } else { vec![client] };
+        let slow_nodes = if placement == Placement::AllVoters {
+            voters
+        } else {
+            vec![client]
+        };
         for slot in slow_nodes {
             self.world.slow_link(slot, link);
         }
-        Setup { placement, link, client, value_bytes: 100_000 << self.rng.below(3) }
+        Setup {
+            placement,
+            link,
+            client,
+            value_bytes: 100_000 << self.rng.below(3),
+        }
     }
 
     fn run_transfers(&mut self, setup: &Setup) -> Result<(), Violation> {
@@ -156,13 +195,22 @@ impl ScenarioRun<'_> {
             self.start_transfer(setup, &mut checker, request, transfer)?;
         }
         // A log has one order. If it crosses the link, a small request must wait for the entries before it.
-        let small_limit = if crossings > 1 { transfer.time_limit } else { SMALL_REQUEST_LIMIT };
+        let small_limit = if crossings > 1 {
+            transfer.time_limit
+        } else {
+            SMALL_REQUEST_LIMIT
+        };
         self.finish_transfers(setup, &mut checker, small_limit)?;
 
         let reads = setup.count_for(1).min(MAX_READ_BYTES / setup.value_bytes);
         let transfer = setup.transfer("a large read", reads, 1);
         for number in 0..reads {
-            self.start_transfer(setup, &mut checker, read(&format!("large{}", number % writes)), transfer)?;
+            self.start_transfer(
+                setup,
+                &mut checker,
+                read(&format!("large{}", number % writes)),
+                transfer,
+            )?;
         }
         self.finish_transfers(setup, &mut checker, SMALL_REQUEST_LIMIT)
     }
@@ -174,21 +222,48 @@ impl ScenarioRun<'_> {
         request: RegionRequest,
         transfer: Transfer,
     ) -> Result<RequestId, Violation> {
-        let id = self.world.send_region_request(setup.client, request)?.expect("this scenario stops no process");
+        let id = self
+            .world
+            .send_region_request(setup.client, request)?
+            .expect("this scenario stops no process");
         checker.started(id, transfer, self.world.now());
         Ok(id)
     }
 
     /// Waits for all transfers. Meanwhile, the client sends one small request after another.
-    fn finish_transfers(&mut self, setup: &Setup, checker: &mut TransferChecker, time_limit: Duration) -> Result<(), Violation> {
+    fn finish_transfers(
+        &mut self,
+        setup: &Setup,
+        checker: &mut TransferChecker,
+        time_limit: Duration,
+    ) -> Result<(), Violation> {
         let mut small_request = None;
         let mut next_at = self.world.now();
         while !checker.pending().is_empty() {
-            if self.world.now() >= next_at && small_request.is_none_or(|id| !checker.pending().contains(&id)) {
+            if self.world.now() >= next_at
+                && small_request.is_none_or(|id| !checker.pending().contains(&id))
+            {
                 let is_write = self.rng.below(2) == 0;
-                let request = if is_write { write("small", 16, &mut self.rng) } else { read("small") };
-                let title = if is_write { "a small write" } else { "a small read" };
-                small_request = Some(self.start_transfer(setup, checker, request, Transfer { title, needed_bytes: 0, time_limit })?);
+                let request = if is_write {
+                    write("small", 16, &mut self.rng)
+                } else {
+                    read("small")
+                };
+                let title = if is_write {
+                    "a small write"
+                } else {
+                    "a small read"
+                };
+                small_request = Some(self.start_transfer(
+                    setup,
+                    checker,
+                    request,
+                    Transfer {
+                        title,
+                        needed_bytes: 0,
+                        time_limit,
+                    },
+                )?);
                 next_at = self.world.now() + SMALL_REQUEST_INTERVAL;
             }
             self.run_for(POLL_INTERVAL)?;
@@ -197,7 +272,10 @@ impl ScenarioRun<'_> {
                 checker.check_link(self.world.context(slot), bytes, bandwidth.overflows())?;
             }
             for request in checker.pending() {
-                let reply = self.world.take_reply(request).map(|reply| RegionReply::of(&reply));
+                let reply = self
+                    .world
+                    .take_reply(request)
+                    .map(|reply| RegionReply::of(&reply));
                 checker.check_request(self.world.context(setup.client), request, reply)?;
             }
         }

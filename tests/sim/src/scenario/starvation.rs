@@ -21,23 +21,35 @@ const CRASH_INTERVAL: Duration = Duration::from_secs(20);
 
 impl ScenarioRun<'_> {
     pub(super) fn run_starvation(&mut self) -> Result<(), Violation> {
-        let hosts: Vec<Slot> = self.world.nodes().iter().filter(|node| node.kind == NodeKind::Host).map(|node| node.slot).collect();
+        let hosts: Vec<Slot> = self
+            .world
+            .nodes()
+            .iter()
+            .filter(|node| node.kind == NodeKind::Host)
+            .map(|node| node.slot)
+            .collect();
         let tenth = (hosts.len() / 10).max(1);
         let drawn = self.rng.sample(&hosts, hosts.len());
         let (starved, rest) = drawn.split_at(tenth);
         let (lossy, healthy) = rest.split_at(tenth);
         let duration = self.options.duration.unwrap_or(DEFAULT_DURATION);
         let begin = self.world.now();
-        starved.iter().for_each(|slot| self.world.starve_process(*slot, BURST, PAUSE, duration));
+        starved
+            .iter()
+            .for_each(|slot| self.world.starve_process(*slot, BURST, PAUSE, duration));
         self.world.add_loss(lossy, LOSS_PPM);
         while self.world.now().since(begin) < duration {
             let pause = CRASH_INTERVAL / 2 + self.rng.duration_below(CRASH_INTERVAL);
             self.run_for(pause)?;
-            let Some(&host) = self.rng.sample(healthy, 1).first() else { continue };
+            let Some(&host) = self.rng.sample(healthy, 1).first() else {
+                continue;
+            };
             self.kill_and_wait_for_removal(host)?;
             self.world.start(host)?;
         }
-        starved.iter().for_each(|slot| self.world.end_process_delays(*slot));
+        starved
+            .iter()
+            .for_each(|slot| self.world.end_process_delays(*slot));
         self.world.heal();
         Ok(())
     }

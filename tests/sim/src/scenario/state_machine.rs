@@ -32,7 +32,11 @@ pub(super) fn setup(seed: u64, profile: FaultProfile) -> ChaosSetup {
     if rng.below(2) == 0 {
         settings.raft.snapshot_entries = 8 << rng.below(4);
     }
-    ChaosSetup { settings, profile, voters: SimRunOptions::VOTERS }
+    ChaosSetup {
+        settings,
+        profile,
+        voters: SimRunOptions::VOTERS,
+    }
 }
 
 impl ScenarioRun<'_> {
@@ -63,13 +67,19 @@ impl ScenarioRun<'_> {
     /// L1, unless this happens within the time in which a group gets its voters.
     fn require(&mut self, problem: &str, is_met: impl Fn(&World) -> bool) -> Result<(), Violation> {
         let limit = self.world.bounds().voters() + self.world.bounds().leader();
-        if self.wait_until(limit, is_met)? { Ok(()) } else { Err(self.lost_region(problem)) }
+        if self.wait_until(limit, is_met)? {
+            Ok(())
+        } else {
+            Err(self.lost_region(problem))
+        }
     }
 
     /// The state machine must have all its voters, and take commands. Then each copy must get all that the client knows.
     fn check_journals(&mut self) -> Result<(), Violation> {
         self.journal_client().is_busy = true;
-        self.require("it does not get its voters", |world| settled_region(world).is_some())?;
+        self.require("it does not get its voters", |world| {
+            settled_region(world).is_some()
+        })?;
         self.wait_for_region_voters()?;
         let before = self.journal_client().checker.known_length();
         let end = self.world.now() + self.world.bounds().leader() + REPLY_TIME;
@@ -84,23 +94,42 @@ impl ScenarioRun<'_> {
 
     fn check_copies_of_journal(&mut self) -> Result<(), Violation> {
         let length = self.journal_client().checker.known_length();
-        let is_current = |world: &World, slot: Slot| world.journal_at(slot).is_some_and(|lines| lines.len() >= length);
+        let is_current = |world: &World, slot: Slot| {
+            world
+                .journal_at(slot)
+                .is_some_and(|lines| lines.len() >= length)
+        };
         self.require("a voter does not catch up", |world| {
             let mut voters = world.wanted_region_voters().into_iter().flatten();
-            voters.all(|voter| world.slot_of_member(voter).is_some_and(|slot| is_current(world, slot)))
+            voters.all(|voter| {
+                world
+                    .slot_of_member(voter)
+                    .is_some_and(|slot| is_current(world, slot))
+            })
         })?;
         for slot in self.region_voter_slots() {
             let client = self.journal.as_mut().expect("the scenario has begun");
-            client.checker.check_lines(self.world.context(slot), self.world.journal_at(slot).unwrap_or_default(), length)?;
+            client.checker.check_lines(
+                self.world.context(slot),
+                self.world.journal_at(slot).unwrap_or_default(),
+                length,
+            )?;
         }
         Ok(())
     }
 
     fn wait_for_replacement(&mut self, slot: Slot) -> Result<(), Violation> {
-        self.require("a voter that does not run the program is not replaced", |world| {
-            let is_other = |voter| world.slot_of_member(voter).is_some_and(|other| other != slot);
-            settled_region(world).is_some_and(|(_, voters)| voters.into_iter().all(is_other))
-        })?;
+        self.require(
+            "a voter that does not run the program is not replaced",
+            |world| {
+                let is_other = |voter| {
+                    world
+                        .slot_of_member(voter)
+                        .is_some_and(|other| other != slot)
+                };
+                settled_region(world).is_some_and(|(_, voters)| voters.into_iter().all(is_other))
+            },
+        )?;
         self.check_journals()
     }
 
@@ -133,8 +162,14 @@ impl ScenarioRun<'_> {
         }
         self.journal_client().is_busy = false;
         self.run_for(REPLY_TIME)?;
-        let logs = self.world.node(voters[0]).disk.logs_with_files(|group| group.is_state_machine());
-        self.journal_client().checker.majority_lost(|command| logs.iter().any(|log| has_record(log, command.as_bytes())));
+        let logs = self
+            .world
+            .node(voters[0])
+            .disk
+            .logs_with_files(|group| group.is_state_machine());
+        self.journal_client()
+            .checker
+            .majority_lost(|command| logs.iter().any(|log| has_record(log, command.as_bytes())));
         match self.rng.below(3) {
             0 => self.restart_with(voters[0], self.world.node(voters[0]).program)?,
             // A daemon must hand its copy to the spare host.

@@ -26,7 +26,8 @@ impl ScenarioRun<'_> {
         self.chaos.region_clients = Some(RegionClients::with_watchers(self.rng.fork(), WATCHERS));
         let mut crashes = 0;
         while !self.has_enough_rounds(begin, crashes, DEFAULT_CRASHES) {
-            let is_ready = |world: &World| world.region_leader().is_some() && world.is_region_stable();
+            let is_ready =
+                |world: &World| world.region_leader().is_some() && world.is_region_stable();
             let limit = self.world.bounds().voters();
             if !self.wait_until(limit, is_ready)? {
                 return Err(self
@@ -34,11 +35,17 @@ impl ScenarioRun<'_> {
                     .context(self.world.last_active())
                     .violation(Invariant::L1, "the region does not get its voters back"));
             }
-            let Some(leader) = self.world.region_leader() else { continue };
+            let Some(leader) = self.world.region_leader() else {
+                continue;
+            };
             crashes += 1;
             self.world.kill(leader);
             let is_long = self.rng.below(LONG_ONE_IN) == 0;
-            let absence = if is_long { self.world.bounds().replacement() } else { self.rng.duration_below(MAX_ABSENCE) };
+            let absence = if is_long {
+                self.world.bounds().replacement()
+            } else {
+                self.rng.duration_below(MAX_ABSENCE)
+            };
             self.run_for(absence)?;
             self.world.start(leader)?;
             let pause = self.rng.duration_below(MAX_ABSENCE);

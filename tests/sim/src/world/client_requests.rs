@@ -12,7 +12,9 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::{Event, VotingStatus};
 
 use super::{PendingRequest, World};
-use crate::checkers::{CheckContext, LinearizabilityChecker, RegisterOperation, Replicas, STABLE_PERIOD, Violation};
+use crate::checkers::{
+    CheckContext, LinearizabilityChecker, RegisterOperation, Replicas, STABLE_PERIOD, Violation,
+};
 use crate::network::Slot;
 use crate::time_bounds::TimeBounds;
 
@@ -29,19 +31,34 @@ impl World {
         member: NodeId,
         action: RegisterOperation,
     ) -> Result<Option<RequestId>, Violation> {
-        if self.nodes[slot.index()].delay.stalled_until(self.now).is_some() {
+        if self.nodes[slot.index()]
+            .delay
+            .stalled_until(self.now)
+            .is_some()
+        {
             return Ok(None);
         }
         let request = RequestId(self.next_request);
         // The addresses themselves do not change.
-        let Some(member) = self.nodes[slot.index()].view().and_then(|view| view.cluster_state.member(member)).cloned() else {
+        let Some(member) = self.nodes[slot.index()]
+            .view()
+            .and_then(|view| view.cluster_state.member(member))
+            .cloned()
+        else {
             return Ok(None);
         };
-        self.checkers.linearizability.request_sent(request, slot, client, member.node, action);
+        self.checkers
+            .linearizability
+            .request_sent(request, slot, client, member.node, action);
         match action {
-            RegisterOperation::Raise(seq) => {
-                self.propose(slot, Command::UpdateAddresses { node: member.node, seq, addresses: member.addresses.clone() })
-            }
+            RegisterOperation::Raise(seq) => self.propose(
+                slot,
+                Command::UpdateAddresses {
+                    node: member.node,
+                    seq,
+                    addresses: member.addresses.clone(),
+                },
+            ),
             RegisterOperation::Read => self.read(slot),
         }
     }
@@ -52,9 +69,19 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn renew_own_addresses(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
-        let own = self.nodes[slot.index()].view().and_then(|view| view.cluster_state.member(view.node)).cloned();
+        let own = self.nodes[slot.index()]
+            .view()
+            .and_then(|view| view.cluster_state.member(view.node))
+            .cloned();
         let Some(own) = own else { return Ok(None) };
-        self.propose(slot, Command::UpdateAddresses { node: own.node, seq: own.address_seq + 1, addresses: own.addresses.clone() })
+        self.propose(
+            slot,
+            Command::UpdateAddresses {
+                node: own.node,
+                seq: own.address_seq + 1,
+                addresses: own.addresses.clone(),
+            },
+        )
     }
 
     /// Returns whether a request still waits for its reply.
@@ -70,7 +97,10 @@ impl World {
     /// Returns the cluster state before the last `events` events, if it is still in the history.
     pub fn cluster_state_before(&self, events: u64) -> Option<&ClusterState> {
         let last = self.cluster_state()?.position().index;
-        self.checkers.history.at(Index(last.0.checked_sub(events)?)).map(|committed| &committed.cluster_state)
+        self.checkers
+            .history
+            .at(Index(last.0.checked_sub(events)?))
+            .map(|committed| &committed.cluster_state)
     }
 
     /// Checks that no request waits longer than its time limit.
@@ -78,14 +108,23 @@ impl World {
     /// # Errors
     /// [`Invariant::L3`](crate::checkers::Invariant::L3): a request took too long.
     pub fn check_availability(&self) -> Result<(), Violation> {
-        let mut requests = self.pending_requests.values().filter_map(PendingRequest::client_request);
-        requests.try_for_each(|request| self.checkers.availability.check_waiting(self.context(request.slot), &request))
+        let mut requests = self
+            .pending_requests
+            .values()
+            .filter_map(PendingRequest::client_request);
+        requests.try_for_each(|request| {
+            self.checkers
+                .availability
+                .check_waiting(self.context(request.slot), &request)
+        })
     }
 
     /// Starts to check availability: at most one voter is impaired, and everything else is healthy. See
     /// [`AvailabilityChecker::start`](crate::checkers::AvailabilityChecker::start).
     pub fn expect_availability(&mut self, impaired: Option<Slot>, extra_time: Duration) {
-        self.checkers.availability.start(self.now, impaired, extra_time, &self.shared.settings);
+        self.checkers
+            .availability
+            .start(self.now, impaired, extra_time, &self.shared.settings);
     }
 
     /// Returns the time limits of this cluster.
@@ -101,11 +140,25 @@ impl World {
                 .nodes
                 .iter()
                 .filter_map(|node| node.process.as_ref())
-                .find_map(|process| process.view.as_ref()?.cluster_state.member(id).map(|member| member.name.to_string()));
+                .find_map(|process| {
+                    process
+                        .view
+                        .as_ref()?
+                        .cluster_state
+                        .member(id)
+                        .map(|member| member.name.to_string())
+                });
             problem.finding.kind == ProblemKind::VoterNotFollowing
-                && name.is_some_and(|name| problem.finding.message.contains(&format!("the voter {name} ")))
+                && name.is_some_and(|name| {
+                    problem
+                        .finding
+                        .message
+                        .contains(&format!("the voter {name} "))
+                })
         };
-        processes.flat_map(|process| process.machine.status().problems).any(|problem| is_about(&problem))
+        processes
+            .flat_map(|process| process.machine.status().problems)
+            .any(|problem| is_about(&problem))
     }
 
     /// Stops checking availability.
@@ -135,20 +188,43 @@ impl World {
     }
 
     /// Passes a reply to the checkers.
-    pub(super) fn check_reply(&mut self, slot: Slot, request: RequestId, reply: &Reply) -> Result<(), Violation> {
+    pub(super) fn check_reply(
+        &mut self,
+        slot: Slot,
+        request: RequestId,
+        reply: &Reply,
+    ) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
-        let at = CheckContext { slot, name: &node.name, time: self.now };
-        let view = node.process.as_ref().and_then(|process| process.view.as_deref());
-        self.checkers.linearizability.reply_received(at, request, reply, view)?;
-        if let Some(client_request) = self.pending_requests.get(&request).and_then(PendingRequest::client_request) {
-            self.checkers.availability.reply_received(at, &client_request, reply)?;
+        let at = CheckContext {
+            slot,
+            name: &node.name,
+            time: self.now,
+        };
+        let view = node
+            .process
+            .as_ref()
+            .and_then(|process| process.view.as_deref());
+        self.checkers
+            .linearizability
+            .reply_received(at, request, reply, view)?;
+        if let Some(client_request) = self
+            .pending_requests
+            .get(&request)
+            .and_then(PendingRequest::client_request)
+        {
+            self.checkers
+                .availability
+                .reply_received(at, &client_request, reply)?;
         }
         match reply {
             Reply::Published { seq } => self.checkers.config_seqs.acknowledged(at, *seq),
-            Reply::Proposed(Outcome::Committed { position }) => {
-                self.checkers.durability.acknowledged(at, &self.checkers.history, *position)
+            Reply::Proposed(Outcome::Committed { position }) => self
+                .checkers
+                .durability
+                .acknowledged(at, &self.checkers.history, *position),
+            Reply::GroupOutcome(_) | Reply::GroupAnswer(_) => {
+                self.check_region_reply(slot, request, reply)
             }
-            Reply::GroupOutcome(_) | Reply::GroupAnswer(_) => self.check_region_reply(slot, request, reply),
             _ => Ok(()),
         }
     }
@@ -156,8 +232,17 @@ impl World {
     /// Passes a committed event to the checkers of client requests.
     pub(super) fn check_register_event(&mut self, position: Position, event: &Event) {
         self.checkers.linearizability.event_committed(event);
-        if let Event::AddressesChanged { node, seq, addresses } = event {
-            let command = Command::UpdateAddresses { node: *node, seq: *seq, addresses: addresses.clone() };
+        if let Event::AddressesChanged {
+            node,
+            seq,
+            addresses,
+        } = event
+        {
+            let command = Command::UpdateAddresses {
+                node: *node,
+                seq: *seq,
+                addresses: addresses.clone(),
+            };
             let replicas = self.replicas_of(position, &command);
             self.checkers.durability.committed(position.index, replicas);
         }
@@ -167,13 +252,18 @@ impl World {
     /// `slot` counts the voters and neighbors of the node that it believed to be alive.
     pub(super) fn required_reporters(&self, slot: Slot, suspect: Slot) -> usize {
         let cluster_state = self.cluster_state_before(1);
-        let neighborhood = cluster_state.zip(self.nodes[suspect.index()].id()).and_then(|(state, id)| state.neighborhood_of(id));
+        let neighborhood = cluster_state
+            .zip(self.nodes[suspect.index()].id())
+            .and_then(|(state, id)| state.neighborhood_of(id));
         let may_report = |state: &ClusterState, id: NodeId| {
-            let is_neighbor = neighborhood.is_some_and(|(_, neighborhood)| neighborhood.members.contains(&id));
+            let is_neighbor =
+                neighborhood.is_some_and(|(_, neighborhood)| neighborhood.members.contains(&id));
             (is_neighbor || state.is_voter(id)) && state.restarting_until(id).is_none()
         };
         let living = self.nodes.iter().filter(|node| {
-            let may_report = node.id().is_some_and(|id| cluster_state.is_some_and(|state| may_report(state, id)));
+            let may_report = node
+                .id()
+                .is_some_and(|id| cluster_state.is_some_and(|state| may_report(state, id)));
             let is_stable = self.now.since(node.stable_since) >= STABLE_PERIOD;
             let was_connected = self
                 .network
@@ -181,13 +271,23 @@ impl World {
                 .is_none_or(|disconnected| self.now.since(disconnected) >= STABLE_PERIOD);
             may_report && is_stable && node.slot != suspect && (node.slot == slot || was_connected)
         });
-        living.count().min(self.shared.settings.control.failure_reporters)
+        living
+            .count()
+            .min(self.shared.settings.control.failure_reporters)
     }
 
     /// Returns how many voters have the command on disk that led to the event at a position.
     fn replicas_of(&self, position: Position, command: &Command) -> Replicas {
-        let cluster_state = &self.checkers.history.at(position.index).expect("it was committed just now").cluster_state;
-        let voters = cluster_state.raft_members().iter().filter(|(_, status)| **status == VotingStatus::Voter);
+        let cluster_state = &self
+            .checkers
+            .history
+            .at(position.index)
+            .expect("it was committed just now")
+            .cluster_state;
+        let voters = cluster_state
+            .raft_members()
+            .iter()
+            .filter(|(_, status)| **status == VotingStatus::Voter);
         let log_of = |voter: NodeId| {
             let slot = self.slots_by_key.get(&cluster_state.member(voter)?.key)?;
             self.nodes[slot.index()].acknowledged_log(voter, GroupId::CONTROL)

@@ -12,7 +12,9 @@ use hivemind_core::regions::{GLOBAL, Region, RegionCommand, RunCommand};
 use hivemind_core::runs::{AllowRule, Executor, ExecutorOutput, Journal};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::run::{End, OutputSummary, Progress, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_core::wire::run::{
+    End, OutputSummary, Progress, RunRequest, RunSpec, SignedRun, TargetResult, TargetState,
+};
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
 
@@ -56,8 +58,17 @@ impl World {
 
     /// Signs a run. Its first argument is the longest time that its command takes, in milliseconds.
     pub fn sign_run(&mut self, nonce: u128, spec: RunSpec, targets: &[NodeName]) -> Arc<SignedRun> {
-        let (cluster, created) = (self.shared.bootstrap.cluster, SimClock::default().read(self.now).wall);
-        let request = RunRequest { cluster, nonce, created, targets: TargetTree::new(targets.iter().cloned()).root(), spec };
+        let (cluster, created) = (
+            self.shared.bootstrap.cluster,
+            SimClock::default().read(self.now).wall,
+        );
+        let request = RunRequest {
+            cluster,
+            nonce,
+            created,
+            targets: TargetTree::new(targets.iter().cloned()).root(),
+            spec,
+        };
         let run = Arc::new(request.sign(&self.signing_key()));
         self.checkers.runs.run_signed(Arc::clone(&run), targets);
         run
@@ -67,32 +78,82 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn change_runs(&mut self, slot: Slot, command: RunCommand, secret: Option<&str>) -> Result<Option<RequestId>, Violation> {
-        let command =
-            GroupRequest { body: codec::encode(&RegionCommand::Runs(command)).into(), credential: secret.map(PresentedSecret::from) };
-        self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::ProposeToGroup { request, group: GLOBAL, command })
+    pub fn change_runs(
+        &mut self,
+        slot: Slot,
+        command: RunCommand,
+        secret: Option<&str>,
+    ) -> Result<Option<RequestId>, Violation> {
+        let command = GroupRequest {
+            body: codec::encode(&RegionCommand::Runs(command)).into(),
+            credential: secret.map(PresentedSecret::from),
+        };
+        self.send_request(slot, RequestPurpose::UseRegion, |request| {
+            MachineInput::ProposeToGroup {
+                request,
+                group: GLOBAL,
+                command,
+            }
+        })
     }
 
     /// Passes the runs that a voter has applied to their checker.
     pub(super) fn record_runs(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
-        let Some(region) = node.process.as_ref().and_then(|process| process.machine.group_data::<Region>(GLOBAL)) else { return Ok(()) };
-        self.checkers.runs.voter_applied(CheckContext { slot, name: &node.name, time: self.now }, region.runs())
+        let Some(region) = node
+            .process
+            .as_ref()
+            .and_then(|process| process.machine.group_data::<Region>(GLOBAL))
+        else {
+            return Ok(());
+        };
+        self.checkers.runs.voter_applied(
+            CheckContext {
+                slot,
+                name: &node.name,
+                time: self.now,
+            },
+            region.runs(),
+        )
     }
 
     /// Passes an order to the executor of a running process. Returns the token with which it took the command, if it did.
-    pub(super) fn handle_order(&mut self, slot: Slot, order: Order, is_reported: bool) -> Result<Option<u64>, Violation> {
-        let rules = [AllowRule { method: None, key: self.signing_key().public() }];
+    pub(super) fn handle_order(
+        &mut self,
+        slot: Slot,
+        order: Order,
+        is_reported: bool,
+    ) -> Result<Option<u64>, Violation> {
+        let rules = [AllowRule {
+            method: None,
+            key: self.signing_key().public(),
+        }];
         let node = &mut self.nodes[slot.index()];
-        let Some(process) = &mut node.process else { return Ok(None) };
+        let Some(process) = &mut node.process else {
+            return Ok(None);
+        };
         let runner = process.commands.get_or_insert_with(|| {
-            let journal = node.disk.journal.as_deref().map(|bytes| Journal::decode(bytes).expect("it is replaced atomically"));
+            let journal = node
+                .disk
+                .journal
+                .as_deref()
+                .map(|bytes| Journal::decode(bytes).expect("it is replaced atomically"));
             let seed = self.shared.seed ^ (u64::from(slot.0) << 32) ^ u64::from(node.boot_count);
-            let executor =
-                Executor::new(node.name.clone(), journal.unwrap_or_default(), node.keys.clone(), self.shared.settings.clone(), seed);
-            Box::new(CommandRunner { executor, running: BTreeMap::new() })
+            let executor = Executor::new(
+                node.name.clone(),
+                journal.unwrap_or_default(),
+                node.keys.clone(),
+                self.shared.settings.clone(),
+                seed,
+            );
+            Box::new(CommandRunner {
+                executor,
+                running: BTreeMap::new(),
+            })
         });
-        runner.executor.handle_order(order, &rules, node.clock.read(self.now).wall);
+        runner
+            .executor
+            .handle_order(order, &rules, node.clock.read(self.now).wall);
         self.perform_executor_outputs(slot, is_reported)
     }
 
@@ -101,25 +162,70 @@ impl World {
     /// # Errors
     /// S10 if the command starts.
     pub fn forge_order(&mut self, slot: Slot, order: Order) -> Result<(), Violation> {
-        match self.handle_order(slot, Order { step: Step::Offer, ..order.clone() }, false)? {
-            Some(token) => self.handle_order(slot, Order { step: Step::Start { token }, ..order }, false).map(drop),
+        match self.handle_order(
+            slot,
+            Order {
+                step: Step::Offer,
+                ..order.clone()
+            },
+            false,
+        )? {
+            Some(token) => self
+                .handle_order(
+                    slot,
+                    Order {
+                        step: Step::Start { token },
+                        ..order
+                    },
+                    false,
+                )
+                .map(drop),
             None => Ok(()),
         }
     }
 
-    pub(super) fn handle_command_event(&mut self, slot: Slot, event: CommandEvent) -> Result<(), Violation> {
+    pub(super) fn handle_command_event(
+        &mut self,
+        slot: Slot,
+        event: CommandEvent,
+    ) -> Result<(), Violation> {
         let node = &mut self.nodes[slot.index()];
         let (is_hung, boot_count) = (node.is_disk_hung(self.now), node.boot_count);
-        let Some(runner) = node.process.as_mut().and_then(|process| process.commands.as_mut()) else { return Ok(()) };
+        let Some(runner) = node
+            .process
+            .as_mut()
+            .and_then(|process| process.commands.as_mut())
+        else {
+            return Ok(());
+        };
         match event {
             event @ CommandEvent::Saved(_) if is_hung => {
-                self.schedule(self.now + Duration::from_millis(100), SimEvent::Command { slot, boot_count, event });
+                self.schedule(
+                    self.now + Duration::from_millis(100),
+                    SimEvent::Command {
+                        slot,
+                        boot_count,
+                        event,
+                    },
+                );
             }
-            CommandEvent::Saved(journal) => runner.executor.handle_saved(node.disk.save_journal(journal)),
+            CommandEvent::Saved(journal) => runner
+                .executor
+                .handle_saved(node.disk.save_journal(journal)),
             CommandEvent::Ended { nonce, end } => {
                 if runner.running.remove(&nonce).is_some() {
-                    let output = Some(OutputSummary { bytes: 0, hash: Default::default(), excerpt: Default::default() });
-                    runner.executor.handle_end(nonce, TargetResult { output, ..TargetResult::new(end, "") });
+                    let output = Some(OutputSummary {
+                        bytes: 0,
+                        hash: Default::default(),
+                        excerpt: Default::default(),
+                    });
+                    runner.executor.handle_end(
+                        nonce,
+                        TargetResult {
+                            output,
+                            ..TargetResult::new(end, "")
+                        },
+                    );
                     self.checkers.runs.command_ended(&node.name, nonce, end);
                 }
             }
@@ -127,12 +233,22 @@ impl World {
         self.perform_executor_outputs(slot, true).map(drop)
     }
 
-    fn perform_executor_outputs(&mut self, slot: Slot, is_reported: bool) -> Result<Option<u64>, Violation> {
+    fn perform_executor_outputs(
+        &mut self,
+        slot: Slot,
+        is_reported: bool,
+    ) -> Result<Option<u64>, Violation> {
         let mut taken = None;
         loop {
             let node = &mut self.nodes[slot.index()];
             let boot_count = node.boot_count;
-            let Some(runner) = node.process.as_mut().and_then(|process| process.commands.as_mut()) else { return Ok(taken) };
+            let Some(runner) = node
+                .process
+                .as_mut()
+                .and_then(|process| process.commands.as_mut())
+            else {
+                return Ok(taken);
+            };
             let (delay, event) = match runner.executor.poll_output() {
                 None => return Ok(taken),
                 Some(ExecutorOutput::Report(report)) => {
@@ -142,28 +258,60 @@ impl World {
                     if is_reported {
                         self.schedule(
                             self.now,
-                            SimEvent::DriverInput { slot, boot_count, input: MachineInput::RunProgress { report }.into() },
+                            SimEvent::DriverInput {
+                                slot,
+                                boot_count,
+                                input: MachineInput::RunProgress { report }.into(),
+                            },
                         );
                     }
                     continue;
                 }
-                Some(ExecutorOutput::Save(journal)) => {
-                    (self.profile.disk_delay(&mut self.disks_rng) + self.extra_disk_delay(slot), CommandEvent::Saved(journal))
-                }
-                Some(ExecutorOutput::Stop(nonce)) => (Duration::from_millis(10), CommandEvent::Ended { nonce, end: End::Cancelled }),
+                Some(ExecutorOutput::Save(journal)) => (
+                    self.profile.disk_delay(&mut self.disks_rng) + self.extra_disk_delay(slot),
+                    CommandEvent::Saved(journal),
+                ),
+                Some(ExecutorOutput::Stop(nonce)) => (
+                    Duration::from_millis(10),
+                    CommandEvent::Ended {
+                        nonce,
+                        end: End::Cancelled,
+                    },
+                ),
                 Some(ExecutorOutput::Start(order)) => {
-                    let at = CheckContext { slot, name: &node.name, time: self.now };
-                    self.checkers.runs.command_started(at, &order, runner.running.values())?;
+                    let at = CheckContext {
+                        slot,
+                        name: &node.name,
+                        time: self.now,
+                    };
+                    self.checkers
+                        .runs
+                        .command_started(at, &order, runner.running.values())?;
                     let request = &order.run.request;
-                    let longest =
-                        request.spec.arguments.first().and_then(|ms| ms.parse().ok()).map(Duration::from_millis).unwrap_or_default();
+                    let longest = request
+                        .spec
+                        .arguments
+                        .first()
+                        .and_then(|ms| ms.parse().ok())
+                        .map(Duration::from_millis)
+                        .unwrap_or_default();
                     let end = End::Done((self.fault_rng.below(FAILS_ONE_IN) == 0).into());
-                    let event = CommandEvent::Ended { nonce: request.nonce, end };
+                    let event = CommandEvent::Ended {
+                        nonce: request.nonce,
+                        end,
+                    };
                     runner.running.insert(request.nonce, order);
                     (self.fault_rng.duration_below(longest), event)
                 }
             };
-            self.schedule(self.now + delay, SimEvent::Command { slot, boot_count, event });
+            self.schedule(
+                self.now + delay,
+                SimEvent::Command {
+                    slot,
+                    boot_count,
+                    event,
+                },
+            );
         }
     }
 }

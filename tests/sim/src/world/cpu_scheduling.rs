@@ -40,9 +40,19 @@ impl World {
 
     /// Handles an event for a process: now, or when the process has a core.
     pub(super) fn dispatch(&mut self, slot: Slot, event: SimEvent) -> Result<(), Violation> {
-        let Some(cores) = &mut self.cores else { return self.handle_event(slot, self.now, event) };
+        let Some(cores) = &mut self.cores else {
+            return self.handle_event(slot, self.now, event);
+        };
         let node = &mut self.nodes[slot.index()];
-        if node.queue.is_full() && matches!(event, SimEvent::FrameArrives { channel: Channel::Datagram, .. }) {
+        if node.queue.is_full()
+            && matches!(
+                event,
+                SimEvent::FrameArrives {
+                    channel: Channel::Datagram,
+                    ..
+                }
+            )
+        {
             return Ok(());
         }
         node.queue.push(event.input_kind(), (self.now, event));
@@ -58,7 +68,12 @@ impl World {
     /// Continues after a core has finished an input: with the same process, or with the next one in turn.
     pub(super) fn core_finished(&mut self, slot: Slot, boot_count: u32) -> Result<(), Violation> {
         if self.network.is_up(slot, boot_count) {
-            if self.nodes[slot.index()].queue.continues_with_frames() && self.nodes[slot.index()].delay.stalled_until(self.now).is_none() {
+            if self.nodes[slot.index()].queue.continues_with_frames()
+                && self.nodes[slot.index()]
+                    .delay
+                    .stalled_until(self.now)
+                    .is_none()
+            {
                 return self.run_process(slot, boot_count);
             }
             if let Some(cores) = &mut self.cores {
@@ -69,7 +84,9 @@ impl World {
     }
 
     fn next_process(&mut self) -> Result<(), Violation> {
-        while let Some((slot, boot_count)) = self.cores.as_mut().and_then(CpuScheduler::next_process) {
+        while let Some((slot, boot_count)) =
+            self.cores.as_mut().and_then(CpuScheduler::next_process)
+        {
             let is_up = self.network.is_up(slot, boot_count);
             if is_up && self.nodes[slot.index()].queue.has_inputs() {
                 return self.run_process(slot, boot_count);
@@ -93,7 +110,10 @@ impl World {
             });
             self.handle_event(slot, arrived_at, event)?;
         }
-        let busy = self.cores.as_mut().map_or(Duration::ZERO, CpuScheduler::take_cost);
+        let busy = self
+            .cores
+            .as_mut()
+            .map_or(Duration::ZERO, CpuScheduler::take_cost);
         self.schedule(self.now + busy, SimEvent::CoreFree { slot, boot_count });
         Ok(())
     }

@@ -49,12 +49,14 @@ impl World {
             CutDirection::TwoWay => self.network.cut(NodeSet::of(other), NodeSet::of(one)),
             CutDirection::OneWay => {}
         }
-        self.trace.add_word((one.len() as u64) << 32 | (other.len() as u64) << 8 | 6);
+        self.trace
+            .add_word((one.len() as u64) << 32 | (other.len() as u64) << 8 | 6);
     }
 
     /// Loses `loss_ppm` parts per million of the packets that these nodes send, in addition to the general loss.
     pub fn add_loss(&mut self, from: &[Slot], loss_ppm: u32) {
-        self.network.add_loss(NodeSet::of(from), NodeSet::All, loss_ppm);
+        self.network
+            .add_loss(NodeSet::of(from), NodeSet::All, loss_ppm);
         self.trace.add_word((from.len() as u64) << 8 | 7);
     }
 
@@ -62,7 +64,8 @@ impl World {
     pub fn hold_link(&mut self, from: Slot, to: Slot, length: Duration) {
         self.incidents.count(Incident::HeldLink);
         self.network.hold(from, to, self.now + length);
-        self.trace.add_word(u64::from(from.0) << 32 | u64::from(to.0) << 8 | 15);
+        self.trace
+            .add_word(u64::from(from.0) << 32 | u64::from(to.0) << 8 | 15);
     }
 
     /// Counts a partition, which may consist of several cuts.
@@ -91,9 +94,17 @@ impl World {
     }
 
     /// Makes a process run in bursts of `burst` with pauses of `pause_length`, for `length`.
-    pub fn starve_process(&mut self, slot: Slot, burst: Duration, pause_length: Duration, length: Duration) {
+    pub fn starve_process(
+        &mut self,
+        slot: Slot,
+        burst: Duration,
+        pause_length: Duration,
+        length: Duration,
+    ) {
         let until = self.now + length;
-        self.nodes[slot.index()].delay.starve(self.now, until, burst, pause_length);
+        self.nodes[slot.index()]
+            .delay
+            .starve(self.now, until, burst, pause_length);
         self.record_slowdown(slot, pause_length, until);
     }
 
@@ -139,7 +150,9 @@ impl World {
 
     /// From now on, no power failure undoes what the caches have now.
     pub fn write_back_caches(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.disk.write_back_cache());
+        self.nodes
+            .iter_mut()
+            .for_each(|node| node.disk.write_back_cache());
     }
 
     /// Like [`World::kill`], but if the crash destroys the cache, its spare file survives.
@@ -160,8 +173,10 @@ impl World {
 
     pub(super) fn crash_disk(&mut self, slot: Slot) {
         let damage = self.nodes[slot.index()].disk.crash(&mut self.crash_rng);
-        self.incidents.add(Incident::TornWrite, u64::from(damage.torn));
-        self.incidents.add(Incident::UnsyncedLoss, u64::from(damage.unsynced > 0));
+        self.incidents
+            .add(Incident::TornWrite, u64::from(damage.torn));
+        self.incidents
+            .add(Incident::UnsyncedLoss, u64::from(damage.unsynced > 0));
     }
 
     /// Erases the disk of a stopped node. Does nothing if a process runs.
@@ -176,7 +191,9 @@ impl World {
 
     /// Erases the Raft data of a stopped node, but not its identity. Does nothing if a process runs or there is no such data.
     pub fn erase_raft_log(&mut self, slot: Slot) {
-        if self.nodes[slot.index()].process.is_none() && self.nodes[slot.index()].disk.erase_raft_logs() {
+        if self.nodes[slot.index()].process.is_none()
+            && self.nodes[slot.index()].disk.erase_raft_logs()
+        {
             self.record_disk_loss(slot);
         }
     }
@@ -215,7 +232,9 @@ impl World {
         if node.process.is_some() {
             return false;
         }
-        let Some(old) = node.disk_backup.take() else { return false };
+        let Some(old) = node.disk_backup.take() else {
+            return false;
+        };
         node.overwritten_disk = Some(std::mem::replace(&mut node.disk, *old).into());
         self.checkers.config_seqs.disk_lost(slot);
         self.checkers.runs.disk_lost(&self.nodes[slot.index()].name);
@@ -259,7 +278,9 @@ impl World {
         let node = &mut self.nodes[slot.index()];
         if !node.is_disk_hung(self.now) {
             let (hung, boot_count) = (std::mem::take(&mut node.hung_writes), node.boot_count);
-            (0..hung).for_each(|_| self.schedule(self.now, SimEvent::WriteCompletes { slot, boot_count }));
+            (0..hung).for_each(|_| {
+                self.schedule(self.now, SimEvent::WriteCompletes { slot, boot_count })
+            });
         }
     }
 
@@ -280,11 +301,19 @@ impl World {
     }
 
     /// Returns what a node sends instead of a frame. Without a Byzantine fault, this is the frame itself.
-    pub(super) fn tamper_frames(&mut self, slot: Slot, channel: Channel, bytes: Bytes) -> Vec<Bytes> {
+    pub(super) fn tamper_frames(
+        &mut self,
+        slot: Slot,
+        channel: Channel,
+        bytes: Bytes,
+    ) -> Vec<Bytes> {
         let node = &mut self.nodes[slot.index()];
-        let Some(byzantine) = &mut node.byzantine else { return vec![bytes] };
+        let Some(byzantine) = &mut node.byzantine else {
+            return vec![bytes];
+        };
         let tampered = byzantine.tamper(&node.keys, channel, bytes);
-        self.incidents.add(Incident::ForgedFrame, tampered.forged_count);
+        self.incidents
+            .add(Incident::ForgedFrame, tampered.forged_count);
         tampered.frames
     }
 
@@ -293,26 +322,60 @@ impl World {
         if slot != to && self.nodes[slot.index()].process.is_some() {
             self.incidents.count(Incident::Flood);
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(self.now, SimEvent::FloodFrame { slot, boot_count, to, left: count });
+            self.schedule(
+                self.now,
+                SimEvent::FloodFrame {
+                    slot,
+                    boot_count,
+                    to,
+                    left: count,
+                },
+            );
         }
     }
 
-    pub(super) fn send_flood_frame(&mut self, slot: Slot, to: Slot, left: u32) -> Result<(), Violation> {
+    pub(super) fn send_flood_frame(
+        &mut self,
+        slot: Slot,
+        to: Slot,
+        left: u32,
+    ) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
-        let (Some(header), Some(position)) = (node.last_header, node.view().map(|view| view.cluster_state.position())) else {
+        let (Some(header), Some(position)) = (
+            node.last_header,
+            node.view().map(|view| view.cluster_state.position()),
+        ) else {
             return Ok(());
         };
         let (channel, message) = flood_message(header, position, left);
         let bytes = Frame { header, message }.encode();
         let Some((_, kind)) = read_frame_kind(&bytes) else {
-            return Err(self.context(slot).violation(Invariant::Sound, "the flood contains an invalid frame"));
+            return Err(self
+                .context(slot)
+                .violation(Invariant::Sound, "the flood contains an invalid frame"));
         };
         self.traffic.count(kind, channel, bytes.len());
         self.trace.add_word(u64::from(slot.0) << 8 | 14);
-        self.transmit(slot, Recipient { slot: to, by_key: true }, channel, bytes);
+        self.transmit(
+            slot,
+            Recipient {
+                slot: to,
+                by_key: true,
+            },
+            channel,
+            bytes,
+        );
         if left > 1 {
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(self.now + FLOOD_INTERVAL, SimEvent::FloodFrame { slot, boot_count, to, left: left - 1 });
+            self.schedule(
+                self.now + FLOOD_INTERVAL,
+                SimEvent::FloodFrame {
+                    slot,
+                    boot_count,
+                    to,
+                    left: left - 1,
+                },
+            );
         }
         Ok(())
     }
@@ -320,51 +383,99 @@ impl World {
     /// Learns of a new leader from a frame header.
     pub(super) fn observe_leader(&mut self, header: &Header) {
         if header.leader_heartbeat.term > self.term && header.epoch.generation == self.generation {
-            self.incidents.add(Incident::LeaderChange, u64::from(self.term > 0));
+            self.incidents
+                .add(Incident::LeaderChange, u64::from(self.term > 0));
             self.term = header.leader_heartbeat.term;
             let leader = self.leader_of(self.term);
             self.checkers.availability.leader_changed(leader, self.now);
-            self.leader_history.extend(leader.map(|leader| (leader, self.now)));
+            self.leader_history
+                .extend(leader.map(|leader| (leader, self.now)));
         }
     }
 
     fn leader_of(&self, term: u64) -> Option<Slot> {
-        let status = |node: &SimNode| node.process.as_ref().map(|process| process.machine.status());
-        let is_current = |status: &Status| status.position.is_some_and(|position| position.epoch.generation == self.generation);
+        let status = |node: &SimNode| {
+            node.process
+                .as_ref()
+                .map(|process| process.machine.status())
+        };
+        let is_current = |status: &Status| {
+            status
+                .position
+                .is_some_and(|position| position.epoch.generation == self.generation)
+        };
         let leads = |status: &Status| status.term == term && status.leader == Some(status.node);
-        let leads = |node: &&SimNode| status(node).is_some_and(|status| is_current(&status) && leads(&status));
-        self.nodes.iter().filter(|node| node.kind == NodeKind::Voter).find(leads).map(|node| node.slot)
+        let leads = |node: &&SimNode| {
+            status(node).is_some_and(|status| is_current(&status) && leads(&status))
+        };
+        self.nodes
+            .iter()
+            .filter(|node| node.kind == NodeKind::Voter)
+            .find(leads)
+            .map(|node| node.slot)
     }
 
     /// Returns since when a member has been reachable. The voter in `slot` evicts it because of the failure reports of
     /// `reporters`.
     pub(super) fn liveness(&self, slot: Slot, node: NodeId, reporters: &[NodeId]) -> Liveness {
-        let Some(member) = self.nodes.iter().find(|member| member.id() == Some(node)) else { return Liveness::NotAlive };
+        let Some(member) = self.nodes.iter().find(|member| member.id() == Some(node)) else {
+            return Liveness::NotAlive;
+        };
         // With fewer reporters than the rule requires, the eviction is wrong, whatever they could reach.
         let needed = self.required_reporters(slot, member.slot).max(1);
         if reporters.len() < needed {
             return Liveness::AliveSince(member.stable_since);
         }
         // A reporter may have left since its report, because many leaves follow the end of a partition.
-        let slot_of = |reporter: &NodeId| self.slots_by_key.get(&self.checkers.history.key_of(*reporter)?).copied();
+        let slot_of = |reporter: &NodeId| {
+            self.slots_by_key
+                .get(&self.checkers.history.key_of(*reporter)?)
+                .copied()
+        };
         // The rule requires that `needed` reporters could not reach the member recently. Among the reporters with the latest
         // disconnections, the earliest one decides.
-        let mut disconnections: Vec<Time> =
-            reporters.iter().filter_map(|reporter| self.network.last_disconnected(member.slot, slot_of(reporter)?, self.now)).collect();
+        let mut disconnections: Vec<Time> = reporters
+            .iter()
+            .filter_map(|reporter| {
+                self.network
+                    .last_disconnected(member.slot, slot_of(reporter)?, self.now)
+            })
+            .collect();
         disconnections.sort_unstable_by(|one, other| other.cmp(one));
-        let disconnected = disconnections.get(needed - 1).copied().unwrap_or(Time::ZERO);
+        let disconnected = disconnections
+            .get(needed - 1)
+            .copied()
+            .unwrap_or(Time::ZERO);
         // The leader also probes the member directly.
-        Liveness::AliveSince(member.stable_since.max(disconnected.min(self.last_disturbance_of_leader(member.slot))))
+        Liveness::AliveSince(
+            member
+                .stable_since
+                .max(disconnected.min(self.last_disturbance_of_leader(member.slot))),
+        )
     }
 
     /// Returns until when a recent leader could not reach a node, or was disturbed itself.
     fn last_disturbance_of_leader(&self, slot: Slot) -> Time {
-        let disconnected =
-            |leader: Slot| self.network.last_disconnected(slot, leader, self.now).max(Some(self.nodes[leader.index()].stable_since));
-        let ends = self.leader_history.iter().skip(1).map(|(_, begin)| *begin).chain([self.now]);
-        let recent = self.leader_history.iter().zip(ends).filter(|(_, end)| self.now.since(*end) < STABLE_PERIOD);
+        let disconnected = |leader: Slot| {
+            self.network
+                .last_disconnected(slot, leader, self.now)
+                .max(Some(self.nodes[leader.index()].stable_since))
+        };
+        let ends = self
+            .leader_history
+            .iter()
+            .skip(1)
+            .map(|(_, begin)| *begin)
+            .chain([self.now]);
+        let recent = self
+            .leader_history
+            .iter()
+            .zip(ends)
+            .filter(|(_, end)| self.now.since(*end) < STABLE_PERIOD);
         // The latest leader may have been busy when its term was first seen.
-        let leaders = recent.map(|((leader, _), _)| *leader).chain(self.leader_of(self.term));
+        let leaders = recent
+            .map(|((leader, _), _)| *leader)
+            .chain(self.leader_of(self.term));
         leaders.filter_map(disconnected).max().unwrap_or(self.now)
     }
 }
@@ -373,9 +484,25 @@ impl World {
 fn flood_message(header: Header, position: Position, number: u32) -> (Channel, Message) {
     match number % 16 {
         0 => (Channel::Bulk, Message::Events(EventsMessage::ResyncRequest)),
-        1..=3 => (Channel::Ordered, Message::Events(EventsMessage::Pull { after: position })),
-        4..=6 => (Channel::Ordered, Message::Configs(ConfigsMessage::SeqRequest)),
-        7..=9 => (Channel::Ordered, Message::Configs(ConfigsMessage::Fetch { nodes: vec![header.from] })),
-        _ => (Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: u64::from(number) })),
+        1..=3 => (
+            Channel::Ordered,
+            Message::Events(EventsMessage::Pull { after: position }),
+        ),
+        4..=6 => (
+            Channel::Ordered,
+            Message::Configs(ConfigsMessage::SeqRequest),
+        ),
+        7..=9 => (
+            Channel::Ordered,
+            Message::Configs(ConfigsMessage::Fetch {
+                nodes: vec![header.from],
+            }),
+        ),
+        _ => (
+            Channel::Datagram,
+            Message::Membership(MembershipMessage::Ping {
+                token: u64::from(number),
+            }),
+        ),
     }
 }

@@ -55,33 +55,104 @@ pub(crate) struct HandshakeStep {
 impl World {
     /// Starts as many connection attempts of a node as the limits allow.
     pub(super) fn start_dials(&mut self, slot: Slot) {
-        while self.network.dialer(slot).has_queued() && self.cores.as_mut().is_none_or(|cores| cores.may_start_handshake(slot)) {
-            let Some((peer, number)) = self.network.start_dial(slot) else { return };
+        while self.network.dialer(slot).has_queued()
+            && self
+                .cores
+                .as_mut()
+                .is_none_or(|cores| cores.may_start_handshake(slot))
+        {
+            let Some((peer, number)) = self.network.start_dial(slot) else {
+                return;
+            };
             if let Some(cores) = &mut self.cores {
                 cores.handshake_started(slot, number);
-                self.schedule_step(slot, self.now + COUNTED_FOR, HandshakeStep { peer, number, step: StepKind::StopCounting });
+                self.schedule_step(
+                    slot,
+                    self.now + COUNTED_FOR,
+                    HandshakeStep {
+                        peer,
+                        number,
+                        step: StepKind::StopCounting,
+                    },
+                );
             }
             let give_up = self.now + self.network.connect_timeout(slot, peer);
-            self.schedule_step(slot, give_up, HandshakeStep { peer, number, step: StepKind::GiveUp });
-            self.schedule_step(slot, self.now + REPEAT_AFTER, HandshakeStep { peer, number, step: StepKind::Repeat });
-            self.schedule_step(slot, self.now + UNANSWERED_AFTER, HandshakeStep { peer, number, step: StepKind::NotifyUnanswered });
-            self.send_step(slot, Duration::ZERO, HandshakeStep { peer, number, step: StepKind::ClientHello });
+            self.schedule_step(
+                slot,
+                give_up,
+                HandshakeStep {
+                    peer,
+                    number,
+                    step: StepKind::GiveUp,
+                },
+            );
+            self.schedule_step(
+                slot,
+                self.now + REPEAT_AFTER,
+                HandshakeStep {
+                    peer,
+                    number,
+                    step: StepKind::Repeat,
+                },
+            );
+            self.schedule_step(
+                slot,
+                self.now + UNANSWERED_AFTER,
+                HandshakeStep {
+                    peer,
+                    number,
+                    step: StepKind::NotifyUnanswered,
+                },
+            );
+            self.send_step(
+                slot,
+                Duration::ZERO,
+                HandshakeStep {
+                    peer,
+                    number,
+                    step: StepKind::ClientHello,
+                },
+            );
         }
     }
 
     fn schedule_step(&mut self, slot: Slot, at: Time, handshake: HandshakeStep) {
         let boot_count = self.nodes[slot.index()].boot_count;
-        self.schedule(at, SimEvent::HandshakeStep { slot, boot_count, handshake });
+        self.schedule(
+            at,
+            SimEvent::HandshakeStep {
+                slot,
+                boot_count,
+                handshake,
+            },
+        );
     }
 
     /// Sends a handshake message to the other side after a delay. Returns the arrival time.
-    fn send_step(&mut self, slot: Slot, delay: Duration, HandshakeStep { peer, number, step }: HandshakeStep) -> Option<Time> {
+    fn send_step(
+        &mut self,
+        slot: Slot,
+        delay: Duration,
+        HandshakeStep { peer, number, step }: HandshakeStep,
+    ) -> Option<Time> {
         let arrives = self.network.handshake_arrival(self.now, slot, peer)? + delay;
-        self.schedule_step(peer, arrives, HandshakeStep { peer: slot, number, step });
+        self.schedule_step(
+            peer,
+            arrives,
+            HandshakeStep {
+                peer: slot,
+                number,
+                step,
+            },
+        );
         Some(arrives)
     }
 
-    pub(super) fn handle_handshake_step(&mut self, slot: Slot, handshake: HandshakeStep) -> Result<(), Violation> {
+    pub(super) fn handle_handshake_step(
+        &mut self,
+        slot: Slot,
+        handshake: HandshakeStep,
+    ) -> Result<(), Violation> {
         let HandshakeStep { peer, number, step } = handshake;
         let next = |step| HandshakeStep { peer, number, step };
         match step {
@@ -99,14 +170,18 @@ impl World {
                 self.network.dialer(slot).mark_answered(peer);
                 self.send_step(slot, Duration::ZERO, next(StepKind::ClientFinished));
             }
-            StepKind::ClientFinished if self.network.dialer(slot).finish_handshake(self.now, peer) => {
+            StepKind::ClientFinished
+                if self.network.dialer(slot).finish_handshake(self.now, peer) =>
+            {
                 self.charge(|costs| costs.handshake);
                 if !self.make_room(slot, peer) {
                     self.send_step(slot, Duration::ZERO, next(StepKind::Refused));
                     return Ok(());
                 }
                 // Frames that this side sends arrive after its last handshake message.
-                let ready = self.send_step(slot, Duration::ZERO, next(StepKind::Done)).unwrap_or(self.now);
+                let ready = self
+                    .send_step(slot, Duration::ZERO, next(StepKind::Done))
+                    .unwrap_or(self.now);
                 self.network.connect(slot, peer, ready);
                 self.send_backlog(slot, peer);
             }
@@ -123,10 +198,17 @@ impl World {
             }
             StepKind::NotifyUnanswered if self.network.dialer(slot).is_unanswered(peer, number) => {
                 if self.network.dialer(slot).is_by_key(peer) {
-                    let (boot_count, peer) = (self.nodes[slot.index()].boot_count, self.nodes[peer.index()].key());
+                    let (boot_count, peer) = (
+                        self.nodes[slot.index()].boot_count,
+                        self.nodes[peer.index()].key(),
+                    );
                     self.schedule(
                         self.now,
-                        SimEvent::DriverInput { slot, boot_count, input: MachineInput::DialUnanswered { peer }.into() },
+                        SimEvent::DriverInput {
+                            slot,
+                            boot_count,
+                            input: MachineInput::DialUnanswered { peer }.into(),
+                        },
                     );
                 }
             }
@@ -140,7 +222,9 @@ impl World {
             StepKind::Retry if self.network.dialer(slot).retry_refused(peer, number) => {
                 self.send_step(slot, Duration::ZERO, next(StepKind::ClientHello));
             }
-            StepKind::GiveUp if self.network.dialer(slot).is_active(peer, number) => self.give_up(slot, peer),
+            StepKind::GiveUp if self.network.dialer(slot).is_active(peer, number) => {
+                self.give_up(slot, peer)
+            }
             StepKind::StopCounting => self.handshake_finished(slot, number),
             StepKind::ServerHello
             | StepKind::ClientFinished
@@ -159,7 +243,11 @@ impl World {
         let is_essential = |other: Slot| {
             self.nodes[slot.index()].view().is_some_and(|view| {
                 let state = &view.cluster_state;
-                let is_neighbor = |node| state.neighborhood_of(view.node).is_some_and(|(_, own)| own.members.contains(node));
+                let is_neighbor = |node| {
+                    state
+                        .neighborhood_of(view.node)
+                        .is_some_and(|(_, own)| own.members.contains(node))
+                };
                 state
                     .member_by_key(&self.nodes[other.index()].key())
                     .is_some_and(|member| state.is_voter(member.node) || is_neighbor(&member.node))
@@ -169,14 +257,26 @@ impl World {
     }
 
     fn handshake_finished(&mut self, slot: Slot, number: u64) {
-        if let Some(next) = self.cores.as_mut().and_then(|cores| cores.handshake_finished(slot, number)) {
+        if let Some(next) = self
+            .cores
+            .as_mut()
+            .and_then(|cores| cores.handshake_finished(slot, number))
+        {
             self.start_dials(next);
         }
     }
 
     fn send_backlog(&mut self, slot: Slot, peer: Slot) {
         for (channel, bytes) in self.network.dialer(slot).take_backlog(peer) {
-            self.transmit(slot, Recipient { slot: peer, by_key: true }, channel, bytes);
+            self.transmit(
+                slot,
+                Recipient {
+                    slot: peer,
+                    by_key: true,
+                },
+                channel,
+                bytes,
+            );
         }
     }
 
@@ -185,7 +285,14 @@ impl World {
         self.start_dials(slot);
         if failed.by_key && !self.network.is_connected(slot, peer) {
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(self.now, SimEvent::ConnectionBreaks { slot, boot_count, peer });
+            self.schedule(
+                self.now,
+                SimEvent::ConnectionBreaks {
+                    slot,
+                    boot_count,
+                    peer,
+                },
+            );
         }
     }
 }

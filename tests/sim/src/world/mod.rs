@@ -38,7 +38,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey, RequestId};
+use hivemind_core::ids::{
+    ClusterId, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey, RequestId,
+};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, Effect, MachineInput, Reply};
 use hivemind_core::regions::GLOBAL;
@@ -127,9 +129,20 @@ impl PendingRequest {
     /// Returns the request for the availability checker, if the control plane must answer it.
     fn client_request(&self) -> Option<ClientRequest> {
         match self.purpose {
-            RequestPurpose::Publish | RequestPurpose::PublishFile | RequestPurpose::UseRegion | RequestPurpose::Recover => None,
-            RequestPurpose::Propose => Some(ClientRequest { slot: self.slot, sent_at: self.sent_at, is_read: false }),
-            RequestPurpose::Read => Some(ClientRequest { slot: self.slot, sent_at: self.sent_at, is_read: true }),
+            RequestPurpose::Publish
+            | RequestPurpose::PublishFile
+            | RequestPurpose::UseRegion
+            | RequestPurpose::Recover => None,
+            RequestPurpose::Propose => Some(ClientRequest {
+                slot: self.slot,
+                sent_at: self.sent_at,
+                is_read: false,
+            }),
+            RequestPurpose::Read => Some(ClientRequest {
+                slot: self.slot,
+                sent_at: self.sent_at,
+                is_read: true,
+            }),
         }
     }
 }
@@ -200,13 +213,23 @@ impl World {
     /// Creates a world without nodes at time 0. Joining nodes contact the first `voters` slots.
     pub fn new(options: WorldOptions, voters: u32) -> Self {
         let mut rng = Rng::new(options.seed);
-        let bootstrap = ClusterBootstrap { cluster: ClusterId(rng.next()), tag: rng.next() };
+        let bootstrap = ClusterBootstrap {
+            cluster: ClusterId(rng.next()),
+            tag: rng.next(),
+        };
         let mut settings = options.settings;
         settings.control.recovery_key = Some(recovery::recovery_key(options.seed).public());
         let seeds = (0..voters).map(|slot| peer_address(Slot(slot))).collect();
         World {
             now: Time::ZERO,
-            shared: SharedStartup { seed: options.seed, settings, bootstrap, seeds, has_region: true, has_file_faults: false },
+            shared: SharedStartup {
+                seed: options.seed,
+                settings,
+                bootstrap,
+                seeds,
+                has_region: true,
+                has_file_faults: false,
+            },
             network: Network::new(options.profile.clone(), rng.fork()),
             profile: options.profile,
             queue: TimeQueue::default(),
@@ -263,8 +286,13 @@ impl World {
     /// [`World::start`] resumes them.
     pub fn prebuild_cluster(&mut self, voters: u32, has_region: bool) {
         self.shared.has_region = has_region;
-        let cluster_state = prebuilt_cluster::write_disks(&self.shared, &mut self.nodes, u64::from(voters));
-        let at = CheckContext { slot: Slot(0), name: &self.nodes[0].name, time: self.now };
+        let cluster_state =
+            prebuilt_cluster::write_disks(&self.shared, &mut self.nodes, u64::from(voters));
+        let at = CheckContext {
+            slot: Slot(0),
+            name: &self.nodes[0].name,
+            time: self.now,
+        };
         self.checkers.history.begin(cluster_state, at);
     }
 
@@ -275,7 +303,8 @@ impl World {
 
     /// Makes a node join through the given nodes instead of all voters.
     pub fn join_through(&mut self, slot: Slot, through: &[Slot]) {
-        self.nodes[slot.index()].seeds = Some(through.iter().map(|&member| peer_address(member)).collect());
+        self.nodes[slot.index()].seeds =
+            Some(through.iter().map(|&member| peer_address(member)).collect());
     }
 
     /// Starts the process of a node with its existing disk. Does nothing if one runs.
@@ -292,7 +321,10 @@ impl World {
         let is_bootstrapped = self.generation > 1 || self.checkers.history.has_begun();
         let started = node.start(&self.shared, is_bootstrapped, self.now);
         if let Err(error) = started {
-            return Err(self.context(slot).violation(Invariant::Sound, format!("the node does not start: {error}")));
+            return Err(self.context(slot).violation(
+                Invariant::Sound,
+                format!("the node does not start: {error}"),
+            ));
         }
         self.share_memory(slot);
         let boot_count = self.nodes[slot.index()].boot_count;
@@ -307,11 +339,18 @@ impl World {
     /// Nodes that start with equal cluster states keep only one in memory.
     fn share_memory(&mut self, slot: Slot) -> Option<()> {
         let node = &mut self.nodes[slot.index()];
-        let state = &self.checkers.history.at(node.process.as_ref()?.machine.status().position?.index)?.cluster_state;
+        let state = &self
+            .checkers
+            .history
+            .at(node.process.as_ref()?.machine.status().position?.index)?
+            .cluster_state;
         let id = state.member_by_key(&node.key())?.node;
         let shared = if node.kind == NodeKind::Host {
             let slice = self.slices.entry(state.neighborhood_of(id)?.0).or_default();
-            if slice.as_ref().is_none_or(|slice| slice.position() != state.position()) {
+            if slice
+                .as_ref()
+                .is_none_or(|slice| slice.position() != state.position())
+            {
                 *slice = state.slice_for(id);
             }
             slice.as_ref()?
@@ -329,7 +368,10 @@ impl World {
             return Ok(());
         }
         let sections = node.sections.as_ref().clone();
-        self.send_request(slot, RequestPurpose::PublishFile, |request| MachineInput::Publish { request, sections }).map(drop)
+        self.send_request(slot, RequestPurpose::PublishFile, |request| {
+            MachineInput::Publish { request, sections }
+        })
+        .map(drop)
     }
 
     /// Kills the process of a node, like `kill -9`. Writes that are not durable are lost.
@@ -354,12 +396,20 @@ impl World {
         node.hung_writes = 0;
         node.queue = Default::default();
         self.network.process_stopped(slot);
-        self.reported_delays.retain(|(one, other), _| *one != slot && *other != slot);
-        let callers = self.cores.as_mut().map(|cores| cores.process_stopped(slot)).unwrap_or_default();
-        callers.into_iter().for_each(|caller| self.start_dials(caller));
+        self.reported_delays
+            .retain(|(one, other), _| *one != slot && *other != slot);
+        let callers = self
+            .cores
+            .as_mut()
+            .map(|cores| cores.process_stopped(slot))
+            .unwrap_or_default();
+        callers
+            .into_iter()
+            .for_each(|caller| self.start_dials(caller));
         self.checkers.process_gone(slot);
         self.convergence.process_gone(slot, self.now);
-        self.pending_requests.retain(|_, request| request.slot != slot);
+        self.pending_requests
+            .retain(|_, request| request.slot != slot);
         self.checkers.linearizability.process_gone(slot);
         self.checkers.regions.process_gone(slot);
         self.trace.add_word(u64::from(slot.0) << 8 | 2);
@@ -370,20 +420,38 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn publish(&mut self, slot: Slot, sections: Vec<Section>) -> Result<Option<RequestId>, Violation> {
+    pub fn publish(
+        &mut self,
+        slot: Slot,
+        sections: Vec<Section>,
+    ) -> Result<Option<RequestId>, Violation> {
         let node = &mut self.nodes[slot.index()];
-        let mut merged: BTreeMap<_, _> = node.sections.iter().map(|section| (section.kind.clone(), section.clone())).collect();
-        merged.extend(sections.iter().map(|section| (section.kind.clone(), section.clone())));
+        let mut merged: BTreeMap<_, _> = node
+            .sections
+            .iter()
+            .map(|section| (section.kind.clone(), section.clone()))
+            .collect();
+        merged.extend(
+            sections
+                .iter()
+                .map(|section| (section.kind.clone(), section.clone())),
+        );
         merged.retain(|_, section| !section.body.is_empty());
         node.sections = Arc::new(merged.into_values().collect());
-        self.send_request(slot, RequestPurpose::Publish, |request| MachineInput::Publish { request, sections })
+        self.send_request(slot, RequestPurpose::Publish, |request| {
+            MachineInput::Publish { request, sections }
+        })
     }
 
     /// Gives a running node the results of its trials of ports.
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn report_ports(&mut self, slot: Slot, trials: hivemind_sections::internal::PortTrials) -> Result<(), Violation> {
+    pub fn report_ports(
+        &mut self,
+        slot: Slot,
+        trials: hivemind_sections::internal::PortTrials,
+    ) -> Result<(), Violation> {
         self.handle_input(slot, MachineInput::PortsTried(Arc::new(trials)), None)
     }
 
@@ -391,8 +459,17 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn propose(&mut self, slot: Slot, operation: impl Into<ControlOperation>) -> Result<Option<RequestId>, Violation> {
-        self.send_request(slot, RequestPurpose::Propose, |request| MachineInput::Propose { request, operation: operation.into() })
+    pub fn propose(
+        &mut self,
+        slot: Slot,
+        operation: impl Into<ControlOperation>,
+    ) -> Result<Option<RequestId>, Violation> {
+        self.send_request(slot, RequestPurpose::Propose, |request| {
+            MachineInput::Propose {
+                request,
+                operation: operation.into(),
+            }
+        })
     }
 
     /// Makes a node do a linearizable read. `None` if no process runs, or if it is paused.
@@ -400,7 +477,9 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn read(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
-        self.send_request(slot, RequestPurpose::Read, |request| MachineInput::Read { request })
+        self.send_request(slot, RequestPurpose::Read, |request| MachineInput::Read {
+            request,
+        })
     }
 
     fn send_request(
@@ -415,13 +494,27 @@ impl World {
         }
         let request = RequestId(self.next_request);
         self.next_request += 1;
-        self.pending_requests.insert(request, PendingRequest { slot, sent_at: self.now, purpose });
+        self.pending_requests.insert(
+            request,
+            PendingRequest {
+                slot,
+                sent_at: self.now,
+                purpose,
+            },
+        );
         self.trace.add_word(u64::from(slot.0) << 8 | 5);
         self.record(slot, TraceEntry::Requested(purpose.text()));
         let input = input(request);
         if self.cores.is_some() {
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(self.now, SimEvent::DriverInput { slot, boot_count, input: input.into() });
+            self.schedule(
+                self.now,
+                SimEvent::DriverInput {
+                    slot,
+                    boot_count,
+                    input: input.into(),
+                },
+            );
         } else {
             self.handle_input(slot, input, None)?;
         }
@@ -448,12 +541,25 @@ impl World {
 
     /// Measures how long it takes until no subscriber's DNS server has an address for `name`.
     pub fn measure_removal_from_dns(&mut self, name: &NodeName, since: Time) {
-        let remaining = self.subscribers_where(|process| process.zone.as_ref().is_some_and(|zone| resolves(zone, name)));
-        self.convergence.start(Goal::RemovedFromDns(name.clone()), LatencyMetric::RemovedFromDns, since, self.now, remaining);
+        let remaining = self.subscribers_where(|process| {
+            process
+                .zone
+                .as_ref()
+                .is_some_and(|zone| resolves(zone, name))
+        });
+        self.convergence.start(
+            Goal::RemovedFromDns(name.clone()),
+            LatencyMetric::RemovedFromDns,
+            since,
+            self.now,
+            remaining,
+        );
     }
 
     fn subscribers_where(&self, is_wanted: impl Fn(&Process) -> bool) -> BTreeSet<Slot> {
-        let live = self.nodes.iter().filter(|node| node.kind == NodeKind::Subscriber && !self.network.is_isolated(node.slot));
+        let live = self.nodes.iter().filter(|node| {
+            node.kind == NodeKind::Subscriber && !self.network.is_isolated(node.slot)
+        });
         live.filter_map(|node| Some((node.slot, node.process.as_ref()?)))
             .filter(|(_, process)| is_wanted(process))
             .map(|(slot, _)| slot)
@@ -502,18 +608,22 @@ impl World {
 
     /// Returns the number of members, according to the committed events.
     pub fn member_count(&self) -> usize {
-        self.cluster_state().map_or(0, |cluster_state| cluster_state.member_ids().len())
+        self.cluster_state()
+            .map_or(0, |cluster_state| cluster_state.member_ids().len())
     }
 
     /// Returns whether a node is a member, according to the committed events.
     pub fn is_member(&self, slot: Slot) -> bool {
         let key = self.nodes[slot.index()].key();
-        self.cluster_state().is_some_and(|cluster_state| cluster_state.member_by_key(&key).is_some())
+        self.cluster_state()
+            .is_some_and(|cluster_state| cluster_state.member_by_key(&key).is_some())
     }
 
     /// Returns the slot of a member, even if another process runs there now.
     pub fn slot_of_member(&self, node: NodeId) -> Option<Slot> {
-        self.slots_by_key.get(&self.cluster_state()?.member(node)?.key).copied()
+        self.slots_by_key
+            .get(&self.cluster_state()?.member(node)?.key)
+            .copied()
     }
 
     /// Returns the latencies measured so far.
@@ -529,10 +639,17 @@ impl World {
     /// Returns the slot of the leader, if there is one.
     pub fn leader(&self) -> Option<Slot> {
         let leads = |node: &&SimNode| {
-            let status = node.process.as_ref().map(|process| process.machine.status());
+            let status = node
+                .process
+                .as_ref()
+                .map(|process| process.machine.status());
             status.is_some_and(|status| status.leader == Some(status.node))
         };
-        self.nodes.iter().filter(|node| node.kind == NodeKind::Voter).find(leads).map(|node| node.slot)
+        self.nodes
+            .iter()
+            .filter(|node| node.kind == NodeKind::Voter)
+            .find(leads)
+            .map(|node| node.slot)
     }
 
     /// Returns what was sent so far.
@@ -583,19 +700,29 @@ impl World {
 
     /// Returns the current time and node, for a violation.
     pub fn context(&self, slot: Slot) -> CheckContext<'_> {
-        CheckContext { slot, name: &self.nodes[slot.index()].name, time: self.now }
+        CheckContext {
+            slot,
+            name: &self.nodes[slot.index()].name,
+            time: self.now,
+        }
     }
 
     /// Returns the state of each voter as text.
     pub fn describe_voters(&self) -> Vec<String> {
-        let may_vote = self.nodes.iter().filter(|node| node.kind == NodeKind::Voter);
+        let may_vote = self
+            .nodes
+            .iter()
+            .filter(|node| node.kind == NodeKind::Voter);
         may_vote.map(|node| node.describe()).collect()
     }
 
     /// Returns the most recent actions of a node as text, the oldest first.
     pub fn recent_trace(&self, name: &NodeName) -> Vec<String> {
-        self.slot_of_name(name)
-            .map_or_else(Vec::new, |slot| self.nodes[slot.index()].recent_trace.text(name, |slot| &self.nodes[slot.index()].name))
+        self.slot_of_name(name).map_or_else(Vec::new, |slot| {
+            self.nodes[slot.index()]
+                .recent_trace
+                .text(name, |slot| &self.nodes[slot.index()].name)
+        })
     }
 
     /// Records all actions of these nodes from now on. The run stays the same.
@@ -609,11 +736,20 @@ impl World {
     }
 
     fn schedule(&mut self, at: Time, event: SimEvent) {
-        self.queue.push(at, ScheduledEvent { event, was_deferred: false });
+        self.queue.push(
+            at,
+            ScheduledEvent {
+                event,
+                was_deferred: false,
+            },
+        );
     }
 
     fn record(&mut self, slot: Slot, entry: TraceEntry) {
-        self.full_trace.add(self.now, &self.nodes[slot.index()].name, || entry.text(&|slot| &self.nodes[slot.index()].name));
+        self.full_trace
+            .add(self.now, &self.nodes[slot.index()].name, || {
+                entry.text(&|slot| &self.nodes[slot.index()].name)
+            });
         self.nodes[slot.index()].recent_trace.push(self.now, entry);
     }
 }

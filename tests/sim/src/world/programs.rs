@@ -22,12 +22,20 @@ impl World {
 
     /// Chooses whether a node lacks the feature of version 0.1.3, from its next start on.
     pub fn set_former_release(&mut self, slot: Slot, is_former_release: bool) {
-        self.set_missing_feature(slot, is_former_release.then_some(hivemind_core::wire::feature::V0_1_3));
+        self.set_missing_feature(
+            slot,
+            is_former_release.then_some(hivemind_core::wire::feature::V0_1_3),
+        );
     }
 
     /// Lets the faults and checkers of the region apply to the current Raft group of the state machine. Call this regularly.
     pub fn follow_state_machine(&mut self) {
-        let Some((group, _)) = self.cluster_state().and_then(|state| state.region(&region_name())) else { return };
+        let Some((group, _)) = self
+            .cluster_state()
+            .and_then(|state| state.region(&region_name()))
+        else {
+            return;
+        };
         if group != self.region {
             self.use_region(&region_name());
         }
@@ -40,9 +48,19 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn propose_to_journal(&mut self, slot: Slot, command: Vec<u8>) -> Result<Option<RequestId>, Violation> {
+    pub fn propose_to_journal(
+        &mut self,
+        slot: Slot,
+        command: Vec<u8>,
+    ) -> Result<Option<RequestId>, Violation> {
         let command = command.into();
-        self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::ProposeToGroup { request, group: journal_id(), command })
+        self.send_request(slot, RequestPurpose::UseRegion, |request| {
+            MachineInput::ProposeToGroup {
+                request,
+                group: journal_id(),
+                command,
+            }
+        })
     }
 
     /// Like [`World::propose_to_journal`], for a linearizable query of all lines.
@@ -52,7 +70,12 @@ impl World {
     pub fn query_journal(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
         // A zero would be the probe, which no program gets.
         let query = codec::encode(&1_u8).into();
-        let input = |request| MachineInput::QueryGroup { request, group: journal_id(), query, is_linearizable: true };
+        let input = |request| MachineInput::QueryGroup {
+            request,
+            group: journal_id(),
+            query,
+            is_linearizable: true,
+        };
         self.send_request(slot, RequestPurpose::UseRegion, input)
     }
 
@@ -77,16 +100,20 @@ impl World {
 
     /// Whether its process can end.
     pub fn is_ready_to_stop(&self, slot: Slot) -> bool {
-        self.node(slot).process.as_ref().is_none_or(|process| is_ready_to_stop(&process.machine))
+        self.node(slot)
+            .process
+            .as_ref()
+            .is_none_or(|process| is_ready_to_stop(&process.machine))
     }
 
     /// Checks S20 for writes that a node submits. Raft stores each vote and each entry before it answers.
     pub(super) fn check_votes(&self, slot: Slot, writes: &[Write]) -> Result<(), Violation> {
         let is_vote = |write: &Write| matches!(write, Write::Raft { group, write: RaftWrite::Append { .. } } if group.is_state_machine());
         if self.node(slot).program.is_none() && writes.iter().any(is_vote) {
-            return Err(self
-                .context(slot)
-                .violation(Invariant::S20, "it stores a vote or an entry of a state machine without its program"));
+            return Err(self.context(slot).violation(
+                Invariant::S20,
+                "it stores a vote or an entry of a state machine without its program",
+            ));
         }
         Ok(())
     }

@@ -36,11 +36,24 @@ impl World {
     /// A violation that a checker found.
     pub fn begin_generation(&mut self, slot: Slot) -> Result<bool, Violation> {
         let random = self.fault_rng.next() as u32;
-        let plan = self.answer_to(slot, MachineInput::PlanRecovery { last_generation: self.generation, number: random })?;
-        let Some(InputAnswer::RecoveryPlan(Ok(recovery))) = plan else { return Ok(false) };
+        let plan = self.answer_to(
+            slot,
+            MachineInput::PlanRecovery {
+                last_generation: self.generation,
+                number: random,
+            },
+        )?;
+        let Some(InputAnswer::RecoveryPlan(Ok(recovery))) = plan else {
+            return Ok(false);
+        };
         self.forget_history(recovery.epoch.generation);
-        let recovery = Box::new(SignedRecovery::sign(recovery, &recovery_key(self.shared.seed)));
-        self.send_request(slot, RequestPurpose::Recover, |request| MachineInput::Recover { request, recovery })?;
+        let recovery = Box::new(SignedRecovery::sign(
+            recovery,
+            &recovery_key(self.shared.seed),
+        ));
+        self.send_request(slot, RequestPurpose::Recover, |request| {
+            MachineInput::Recover { request, recovery }
+        })?;
         Ok(true)
     }
 
@@ -56,14 +69,25 @@ impl World {
 
     /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no state.
     pub fn backup(&self, slot: Slot) -> Option<BackupWithFiles> {
-        self.nodes[slot.index()].process.as_ref()?.machine.backup().ok()?.try_encode_with_files().ok()
+        self.nodes[slot.index()]
+            .process
+            .as_ref()?
+            .machine
+            .backup()
+            .ok()?
+            .try_encode_with_files()
+            .ok()
     }
 
     /// Prepares the empty disk of a voter, so that it begins a new generation from a backup. Nodes that lost their disk can join through it.
     ///
     /// # Errors
     /// [`Invariant::L1`] if the backup cannot be restored.
-    pub fn restore(&mut self, slot: Slot, (backup, files): BackupWithFiles) -> Result<(), Violation> {
+    pub fn restore(
+        &mut self,
+        slot: Slot,
+        (backup, files): BackupWithFiles,
+    ) -> Result<(), Violation> {
         let number = self.fault_rng.next() as u32;
         let now = self.nodes[slot.index()].clock.read(self.now).wall;
         let node = &self.nodes[slot.index()];
@@ -82,22 +106,39 @@ impl World {
             features: self.shared.settings.features.clone(),
             joined: Index(0),
         };
-        let groups: Vec<_> = self.shared.has_region.then(Region::global).into_iter().collect();
+        let groups: Vec<_> = self
+            .shared
+            .has_region
+            .then(Region::global)
+            .into_iter()
+            .collect();
         let restored = backup.decode().and_then(|decoded| {
-            let recovery = decoded.plan(self.generation, number, voter.key, voter.addresses.clone()).expect("few generations");
+            let recovery = decoded
+                .plan(self.generation, number, voter.key, voter.addresses.clone())
+                .expect("few generations");
             let generation = recovery.epoch.generation;
             let signed = SignedRecovery::sign(recovery, &recovery_key(self.shared.seed));
-            Ok((generation, decoded.restore(voter, signed, None, &groups, now, &*node.keys)?))
+            Ok((
+                generation,
+                decoded.restore(voter, signed, None, &groups, now, &*node.keys)?,
+            ))
         });
         let (generation, writes) = match restored {
             Ok(restored) => restored,
-            Err(error) => return Err(self.context(slot).violation(Invariant::L1, format!("a backup cannot be restored: {error}"))),
+            Err(error) => {
+                return Err(self.context(slot).violation(
+                    Invariant::L1,
+                    format!("a backup cannot be restored: {error}"),
+                ));
+            }
         };
         self.forget_history(generation);
         let node = &mut self.nodes[slot.index()];
         for file in files {
             let mut copy = FileWriter::new(&node.disk.files).expect("the disk is empty");
-            file.read(0, file.id().bytes as usize).and_then(|bytes| copy.append(&bytes)).expect("a backup keeps its files");
+            file.read(0, file.id().bytes as usize)
+                .and_then(|bytes| copy.append(&bytes))
+                .expect("a backup keeps its files");
             copy.finish(Some(file.id())).expect("the copy is exact");
         }
         node.disk.submit(WriteId(0), writes);

@@ -8,7 +8,9 @@ use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{Index, NodeId, RequestId};
 use hivemind_core::internal::{AppliedState, applied_state};
 use hivemind_core::machine::{MachineInput, Reply};
-use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject};
+use hivemind_core::regions::{
+    ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject,
+};
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::VotingStatus;
@@ -18,7 +20,8 @@ use hivemind_records::later;
 
 use super::{RequestPurpose, World};
 use crate::checkers::{
-    CheckContext, ConsumerChecker, RecordHistory, RegionChecker, RegionRequest, Replicas, Violation, ask_region, content_of,
+    CheckContext, ConsumerChecker, RecordHistory, RegionChecker, RegionRequest, Replicas,
+    Violation, ask_region, content_of,
 };
 use crate::network::Slot;
 use crate::node::SimNode;
@@ -37,7 +40,10 @@ pub(super) struct RegionVoters {
 impl RegionVoters {
     pub(super) fn observe(&mut self, voters: BTreeSet<NodeId>, applied: Index) {
         if self.voters != voters {
-            *self = RegionVoters { voters, since: applied };
+            *self = RegionVoters {
+                voters,
+                since: applied,
+            };
         }
     }
 }
@@ -47,12 +53,20 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn send_region_request(&mut self, slot: Slot, request: RegionRequest) -> Result<Option<RequestId>, Violation> {
+    pub fn send_region_request(
+        &mut self,
+        slot: Slot,
+        request: RegionRequest,
+    ) -> Result<Option<RequestId>, Violation> {
         let node = &self.nodes[slot.index()];
         if node.process.is_none() || node.delay.stalled_until(self.now).is_some() {
             return Ok(None);
         }
-        self.checkers.regions.request_sent(RequestId(self.next_request), (slot, self.now), request.clone());
+        self.checkers.regions.request_sent(
+            RequestId(self.next_request),
+            (slot, self.now),
+            request.clone(),
+        );
         self.send_unchecked_request(slot, request)
     }
 
@@ -60,17 +74,37 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn send_unchecked_request(&mut self, slot: Slot, request: RegionRequest) -> Result<Option<RequestId>, Violation> {
+    pub fn send_unchecked_request(
+        &mut self,
+        slot: Slot,
+        request: RegionRequest,
+    ) -> Result<Option<RequestId>, Violation> {
         let group = self.region;
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
-            RegionRequest::Change(command) => MachineInput::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
-            RegionRequest::Later(command) => MachineInput::ProposeToGroup { request: id, group, command: later::encode(&command).into() },
-            RegionRequest::Operation(operation) => {
-                MachineInput::ProposeToGroup { request: id, group, command: wire::encode_operation(&operation).into() }
-            }
-            RegionRequest::Ask { query, is_linearizable } => {
-                MachineInput::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
-            }
+            RegionRequest::Change(command) => MachineInput::ProposeToGroup {
+                request: id,
+                group,
+                command: codec::encode(&command).into(),
+            },
+            RegionRequest::Later(command) => MachineInput::ProposeToGroup {
+                request: id,
+                group,
+                command: later::encode(&command).into(),
+            },
+            RegionRequest::Operation(operation) => MachineInput::ProposeToGroup {
+                request: id,
+                group,
+                command: wire::encode_operation(&operation).into(),
+            },
+            RegionRequest::Ask {
+                query,
+                is_linearizable,
+            } => MachineInput::QueryGroup {
+                request: id,
+                group,
+                query: codec::encode(&query).into(),
+                is_linearizable,
+            },
         })
     }
 
@@ -78,21 +112,32 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn send_unchecked_query(&mut self, slot: Slot, query: &Query) -> Result<Option<RequestId>, Violation> {
+    pub fn send_unchecked_query(
+        &mut self,
+        slot: Slot,
+        query: &Query,
+    ) -> Result<Option<RequestId>, Violation> {
         let group = self.region;
         let query = wire::encode_query(query).into();
-        self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::QueryGroup {
-            request,
-            group,
-            query,
-            is_linearizable: false,
+        self.send_request(slot, RequestPurpose::UseRegion, |request| {
+            MachineInput::QueryGroup {
+                request,
+                group,
+                query,
+                is_linearizable: false,
+            }
         })
     }
 
     /// Lets clients use this region instead of `global`. Returns `false` if it has not started.
     pub fn use_region(&mut self, name: &RegionName) -> bool {
-        let found = self.cluster_state().and_then(|state| state.region(name)).filter(|(_, region)| region.has_started);
-        let Some((group, _)) = found else { return false };
+        let found = self
+            .cluster_state()
+            .and_then(|state| state.region(name))
+            .filter(|(_, region)| region.has_started);
+        let Some((group, _)) = found else {
+            return false;
+        };
         self.region = group;
         (self.checkers.regions, self.region_voters) = Default::default();
         true
@@ -102,20 +147,33 @@ impl World {
     pub fn wanted_region_voters(&self) -> Option<BTreeSet<NodeId>> {
         let cluster_state = self.cluster_state()?;
         if self.region == GLOBAL {
-            let voters = cluster_state.raft_members().iter().filter(|(_, status)| **status == VotingStatus::Voter);
+            let voters = cluster_state
+                .raft_members()
+                .iter()
+                .filter(|(_, status)| **status == VotingStatus::Voter);
             return Some(voters.map(|(node, _)| *node).collect());
         }
-        cluster_state.regions().get(&self.region).map(|region| region.voters.clone())
+        cluster_state
+            .regions()
+            .get(&self.region)
+            .map(|region| region.voters.clone())
     }
 
     /// Returns the state of the region's Raft group on a node.
     pub fn region_status(&self, node: &SimNode) -> Option<GroupStatus> {
-        node.process.as_ref()?.machine.groups().find(|status| status.group == self.region)
+        node.process
+            .as_ref()?
+            .machine
+            .groups()
+            .find(|status| status.group == self.region)
     }
 
     /// Returns the position and the voters that belong to [`World::observed_region`].
     pub fn applied_region_state(&self, slot: Slot) -> Option<AppliedState> {
-        applied_state(&self.nodes[slot.index()].process.as_ref()?.machine, self.region)
+        applied_state(
+            &self.nodes[slot.index()].process.as_ref()?.machine,
+            self.region,
+        )
     }
 
     /// Returns the committed records of the region.
@@ -151,17 +209,28 @@ impl World {
         timeout: Duration,
     ) -> Result<Subject, Violation> {
         let regions = &mut self.checkers.regions;
-        let at = CheckContext { slot: self.last_active, name: &self.nodes[self.last_active.index()].name, time: self.now };
+        let at = CheckContext {
+            slot: self.last_active,
+            name: &self.nodes[self.last_active.index()].name,
+            time: self.now,
+        };
         let record = regions.history.record_at(stream, revision).cloned();
-        let subject = record.map_or_else(|| Subject::new("removed").expect("valid"), |record| record.subject.clone());
-        regions.consumers.record_received(at, reader, (revision, &subject), asked_at, timeout)?;
+        let subject = record.map_or_else(
+            || Subject::new("removed").expect("valid"),
+            |record| record.subject.clone(),
+        );
+        regions
+            .consumers
+            .record_received(at, reader, (revision, &subject), asked_at, timeout)?;
         Ok(subject)
     }
 
     /// Returns the node with the most recent copy of the region.
     pub fn region_copy(&self) -> Option<(Slot, Cow<'_, Region>)> {
         let nodes = self.nodes.iter().filter(|node| self.is_in_generation(node));
-        let (_, slot) = nodes.filter_map(|node| Some((self.region_status(node)?.applied?, node.slot))).max()?;
+        let (_, slot) = nodes
+            .filter_map(|node| Some((self.region_status(node)?.applied?, node.slot)))
+            .max()?;
         Some((slot, self.observed_region(slot)?))
     }
 
@@ -169,7 +238,9 @@ impl World {
     pub fn region_leader(&self) -> Option<Slot> {
         let leading = self.nodes.iter().filter_map(|node| {
             let machine = &node.process.as_ref()?.machine;
-            let status = machine.groups().find(|status| status.group == self.region)?;
+            let status = machine
+                .groups()
+                .find(|status| status.group == self.region)?;
             (status.leader == Some(machine.status().node)).then_some((status.applied, node.slot))
         });
         leading.max().map(|(_, slot)| slot)
@@ -177,20 +248,36 @@ impl World {
 
     /// Returns whether the copy of a voter is the same as the most recent one.
     pub fn has_latest_region(&self, node: &SimNode) -> bool {
-        let own = self.observed_region(node.slot).map(|region| content_of(&region));
+        let own = self
+            .observed_region(node.slot)
+            .map(|region| content_of(&region));
         own == self.region_copy().map(|(_, region)| content_of(&region))
     }
 
     /// Whether a node follows the current generation of the cluster.
     fn is_in_generation(&self, node: &SimNode) -> bool {
-        node.view().is_some_and(|view| view.cluster_state.epoch().generation == self.generation)
+        node.view()
+            .is_some_and(|view| view.cluster_state.epoch().generation == self.generation)
     }
 
     /// Returns the state of a consumer according to the most recent copy of the region.
-    pub fn consumer_status(&self, stream: &StreamName, consumer: &StreamName) -> Option<ConsumerStatus> {
+    pub fn consumer_status(
+        &self,
+        stream: &StreamName,
+        consumer: &StreamName,
+    ) -> Option<ConsumerStatus> {
         let (_, region) = self.region_copy()?;
-        match ask_region(&region, RegionQuery::Consumers { stream: stream.clone() }).ok()? {
-            RegionAnswer::Consumers(consumers) => consumers.into_iter().find(|status| status.name == *consumer),
+        match ask_region(
+            &region,
+            RegionQuery::Consumers {
+                stream: stream.clone(),
+            },
+        )
+        .ok()?
+        {
+            RegionAnswer::Consumers(consumers) => consumers
+                .into_iter()
+                .find(|status| status.name == *consumer),
             _ => None,
         }
     }
@@ -199,11 +286,25 @@ impl World {
     ///
     /// # Errors
     /// A violation of S9.
-    pub fn check_consumer(&mut self, stream: &StreamName, consumer: &StreamName) -> Result<(), Violation> {
-        let Some(status) = self.consumer_status(stream, consumer) else { return Ok(()) };
+    pub fn check_consumer(
+        &mut self,
+        stream: &StreamName,
+        consumer: &StreamName,
+    ) -> Result<(), Violation> {
+        let Some(status) = self.consumer_status(stream, consumer) else {
+            return Ok(());
+        };
         let mut checker = std::mem::take(&mut self.checkers.regions.consumers);
-        let Some((slot, region)) = self.region_copy() else { return Ok(()) };
-        let failed = match ask_region(&region, RegionQuery::FailedRecords { stream: stream.clone(), consumer: consumer.clone() }) {
+        let Some((slot, region)) = self.region_copy() else {
+            return Ok(());
+        };
+        let failed = match ask_region(
+            &region,
+            RegionQuery::FailedRecords {
+                stream: stream.clone(),
+                consumer: consumer.clone(),
+            },
+        ) {
             Ok(RegionAnswer::FailedRecords(failed)) => failed,
             // The check waits for the repair.
             _ => {
@@ -212,21 +313,38 @@ impl World {
             }
         };
         let exists = |revision| {
-            let query = RegionQuery::Exact { stream: stream.clone(), revisions: vec![revision] };
+            let query = RegionQuery::Exact {
+                stream: stream.clone(),
+                revisions: vec![revision],
+            };
             matches!(ask_region(&region, query), Ok(RegionAnswer::Records { records, .. }) if !records.is_empty())
         };
-        let checked = checker.check_floor(self.context(slot), (&status, &failed), (self.region_records(), stream), exists);
+        let checked = checker.check_floor(
+            self.context(slot),
+            (&status, &failed),
+            (self.region_records(), stream),
+            exists,
+        );
         self.checkers.regions.consumers = checker;
         checked
     }
 
     /// Passes a reply to the checkers of the region, unless a former generation answered.
-    pub(super) fn check_region_reply(&mut self, slot: Slot, request: RequestId, reply: &Reply) -> Result<(), Violation> {
+    pub(super) fn check_region_reply(
+        &mut self,
+        slot: Slot,
+        request: RequestId,
+        reply: &Reply,
+    ) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
         if !self.is_in_generation(node) {
             return Ok(());
         }
-        let at = CheckContext { slot, name: &node.name, time: self.now };
+        let at = CheckContext {
+            slot,
+            name: &node.name,
+            time: self.now,
+        };
         self.checkers.regions.reply_received(at, request, reply)
     }
 
@@ -236,41 +354,68 @@ impl World {
     /// A violation of S9.
     pub(super) fn record_region(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
-        let region = node.process.as_ref().and_then(|process| process.machine.group_data::<Region>(self.region));
-        let Some(region) = region.filter(|region| region.revision() > self.checkers.regions.history.last() && self.is_in_generation(node))
-        else {
+        let region = node
+            .process
+            .as_ref()
+            .and_then(|process| process.machine.group_data::<Region>(self.region));
+        let Some(region) = region.filter(|region| {
+            region.revision() > self.checkers.regions.history.last() && self.is_in_generation(node)
+        }) else {
             return Ok(());
         };
-        let Some((voters, applied)) = self.region_voters() else { return Ok(()) };
+        let Some((voters, applied)) = self.region_voters() else {
+            return Ok(());
+        };
         // The worker may have applied a change of the voters that no status shows yet.
         let state = self.applied_region_state(slot).expect("it has a copy");
         let log_of = |voter: &NodeId| {
-            let slot = self.slots_by_key.get(&self.checkers.history.key_of(*voter)?)?;
+            let slot = self
+                .slots_by_key
+                .get(&self.checkers.history.key_of(*voter)?)?;
             self.nodes[slot.index()].acknowledged_log(*voter, self.region)
         };
         let logs: Vec<_> = state.voters.iter().map(log_of).collect();
-        let at = CheckContext { slot, name: &node.name, time: self.now };
-        self.checkers.regions.voter_applied(at, &self.shared.observe(region, &node.disk), |body| Replicas::of(&logs, body))?;
+        let at = CheckContext {
+            slot,
+            name: &node.name,
+            time: self.now,
+        };
+        self.checkers.regions.voter_applied(
+            at,
+            &self.shared.observe(region, &node.disk),
+            |body| Replicas::of(&logs, body),
+        )?;
         self.region_voters.observe(voters, applied);
         Ok(())
     }
 
     /// Returns the voters of the region, and the number of commands that the most recent copy has applied.
     pub fn region_voters(&self) -> Option<(BTreeSet<NodeId>, Index)> {
-        let statuses = self.nodes.iter().filter_map(|node| self.region_status(node));
+        let statuses = self
+            .nodes
+            .iter()
+            .filter_map(|node| self.region_status(node));
         let statuses = statuses.filter_map(|status| Some((status.applied?, status.voters)));
-        statuses.max_by_key(|(applied, _)| *applied).map(|(applied, voters)| (voters, applied))
+        statuses
+            .max_by_key(|(applied, _)| *applied)
+            .map(|(applied, voters)| (voters, applied))
     }
 
     /// Returns whether the region has the voters that it should have, and every one of them has stored that.
     pub fn is_region_stable(&self) -> bool {
-        let Some(cluster_state) = self.cluster_state() else { return false };
-        let Some((voters, applied)) = self.region_voters() else { return !self.shared.has_region };
+        let Some(cluster_state) = self.cluster_state() else {
+            return false;
+        };
+        let Some((voters, applied)) = self.region_voters() else {
+            return !self.shared.has_region;
+        };
         let members: BTreeSet<NodeId> = match cluster_state.regions().get(&self.region) {
             Some(region) => region.members().collect(),
             None => cluster_state.raft_members().keys().copied().collect(),
         };
         let known = &self.region_voters;
-        voters == members && voters == known.voters && applied.0 >= known.since.0 + COMMANDS_UNTIL_STORED
+        voters == members
+            && voters == known.voters
+            && applied.0 >= known.since.0 + COMMANDS_UNTIL_STORED
     }
 }

@@ -35,11 +35,23 @@ impl World {
 
     /// Gives a node the hello of a host behind NAT, once for each process. The input has no effects.
     pub(super) fn greet(&mut self, slot: Slot, from: Slot) {
-        let Ok([node, sender]) = self.nodes.get_disjoint_mut([slot.index(), from.index()]) else { return };
-        let (Some(process), Some(sending)) = (&mut node.process, &sender.process) else { return };
-        if sender.is_behind_nat && process.greeted_by.insert(from, sending.started_at) != Some(sending.started_at) {
+        let Ok([node, sender]) = self.nodes.get_disjoint_mut([slot.index(), from.index()]) else {
+            return;
+        };
+        let (Some(process), Some(sending)) = (&mut node.process, &sender.process) else {
+            return;
+        };
+        if sender.is_behind_nat
+            && process.greeted_by.insert(from, sending.started_at) != Some(sending.started_at)
+        {
             let features = sending.machine.settings().features.clone();
-            process.machine.handle_input(MachineInput::Connected { peer: sender.key(), features }, node.clock.read(self.now));
+            process.machine.handle_input(
+                MachineInput::Connected {
+                    peer: sender.key(),
+                    features,
+                },
+                node.clock.read(self.now),
+            );
         }
     }
 
@@ -51,7 +63,11 @@ impl World {
     /// Cuts or repairs the link of the site in which a node is.
     pub fn cut_site_of(&mut self, slot: Slot, is_cut: bool) {
         self.incidents.add(Incident::Partition, u64::from(is_cut));
-        self.network.link_faults.sites.set_cut(slot, is_cut, self.now);
-        self.trace.add_word(u64::from(slot.0) << 9 | u64::from(is_cut) << 8 | 25);
+        self.network
+            .link_faults
+            .sites
+            .set_cut(slot, is_cut, self.now);
+        self.trace
+            .add_word(u64::from(slot.0) << 9 | u64::from(is_cut) << 8 | 25);
     }
 }

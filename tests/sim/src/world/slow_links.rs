@@ -26,11 +26,25 @@ impl World {
         &self.network.bandwidth
     }
 
-    pub(super) fn queue_frame(&mut self, from: Slot, recipient: Recipient, channel: Channel, bytes: Bytes) {
+    pub(super) fn queue_frame(
+        &mut self,
+        from: Slot,
+        recipient: Recipient,
+        channel: Channel,
+        bytes: Bytes,
+    ) {
         if !self.network.bandwidth.is_sending(from, recipient.slot) {
-            self.schedule(self.now, SimEvent::NextPacket { from, to: recipient.slot });
+            self.schedule(
+                self.now,
+                SimEvent::NextPacket {
+                    from,
+                    to: recipient.slot,
+                },
+            );
         }
-        self.network.bandwidth.push(self.now, from, recipient, channel, bytes);
+        self.network
+            .bandwidth
+            .push(self.now, from, recipient, channel, bytes);
     }
 
     pub(super) fn send_next_packet(&mut self, from: Slot, to: Slot) {
@@ -47,11 +61,17 @@ impl World {
             }
             return;
         }
-        let Some(packet) = self.network.send_packet(self.now, from, to) else { return };
+        let Some(packet) = self.network.send_packet(self.now, from, to) else {
+            return;
+        };
         self.schedule(packet.sent_at, SimEvent::NextPacket { from, to });
         let delay = self.network.bandwidth.delay(from, to);
         // A paused receiver acknowledges nothing.
-        let has_progress = packet.reports_progress && self.nodes[to.index()].delay.stalled_until(self.now).is_none();
+        let has_progress = packet.reports_progress
+            && self.nodes[to.index()]
+                .delay
+                .stalled_until(self.now)
+                .is_none();
         self.schedule_link_report(packet.sent_at + delay, to, from, has_progress);
         self.schedule_link_report(packet.sent_at + delay * 2, from, to, has_progress);
         if let Some(frame) = packet.completed_frame {
@@ -61,17 +81,35 @@ impl World {
 
     fn release_frame(&mut self, from: Slot, frame: QueuedFrame, sent_at: Time) {
         let start = sent_at.max(frame.repaired_at);
-        let delivery = self.network.send_at(self.now, start, from, frame.recipient, frame.channel, &frame.bytes);
+        let delivery = self.network.send_at(
+            self.now,
+            start,
+            from,
+            frame.recipient,
+            frame.channel,
+            &frame.bytes,
+        );
         self.schedule_delivery(from, frame.recipient, frame.channel, frame.bytes, delivery);
     }
 
     /// Does nothing if the machine would learn nothing new.
     fn schedule_link_report(&mut self, at: Time, slot: Slot, peer: Slot, has_progress: bool) {
         let delay = self.network.bandwidth.delay(slot, peer);
-        let reported = self.reported_delays.insert((slot, peer), delay).unwrap_or(Duration::ZERO);
+        let reported = self
+            .reported_delays
+            .insert((slot, peer), delay)
+            .unwrap_or(Duration::ZERO);
         if has_progress || reported != delay {
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(at, SimEvent::LinkReport { slot, boot_count, peer, has_progress });
+            self.schedule(
+                at,
+                SimEvent::LinkReport {
+                    slot,
+                    boot_count,
+                    peer,
+                    has_progress,
+                },
+            );
         }
     }
 
@@ -79,14 +117,37 @@ impl World {
     pub(super) fn report_healed_links(&mut self) {
         for (slot, peer) in std::mem::take(&mut self.reported_delays).into_keys() {
             let boot_count = self.nodes[slot.index()].boot_count;
-            self.schedule(self.now, SimEvent::LinkReport { slot, boot_count, peer, has_progress: false });
+            self.schedule(
+                self.now,
+                SimEvent::LinkReport {
+                    slot,
+                    boot_count,
+                    peer,
+                    has_progress: false,
+                },
+            );
         }
     }
 
-    pub(super) fn report_link(&mut self, slot: Slot, peer: Slot, has_progress: bool) -> Result<(), Violation> {
-        let round_trip = self.network.bandwidth.delay(slot, peer) * 2 + self.profile.min_latency + self.profile.max_latency;
+    pub(super) fn report_link(
+        &mut self,
+        slot: Slot,
+        peer: Slot,
+        has_progress: bool,
+    ) -> Result<(), Violation> {
+        let round_trip = self.network.bandwidth.delay(slot, peer) * 2
+            + self.profile.min_latency
+            + self.profile.max_latency;
         self.trace_input(slot, 9, u64::from(peer.0));
         let peer = self.nodes[peer.index()].key();
-        self.handle_input(slot, MachineInput::Link { peer, round_trip, has_progress }, None)
+        self.handle_input(
+            slot,
+            MachineInput::Link {
+                peer,
+                round_trip,
+                has_progress,
+            },
+            None,
+        )
     }
 }

@@ -2,8 +2,8 @@
 //! order. That takes exponential time, so the clients use a new key after a few operations.
 
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName, Subject,
-    SubjectFilter,
+    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
+    Revision, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
@@ -49,7 +49,14 @@ pub(crate) struct KeyClients {
 
 impl KeyClients {
     pub(crate) fn new(rng: Rng, are_reads_linearizable: bool) -> Self {
-        KeyClients { rng, are_reads_linearizable, clients: Default::default(), history: Vec::new(), started: 0, checked_keys: 0 }
+        KeyClients {
+            rng,
+            are_reads_linearizable,
+            clients: Default::default(),
+            history: Vec::new(),
+            started: 0,
+            checked_keys: 0,
+        }
     }
 
     /// Takes replies that have arrived, and sends new requests. Checks the history of a key after its last operation.
@@ -60,35 +67,68 @@ impl KeyClients {
                 self.send_request(index, world)?;
             }
         }
-        if self.is_key_used_up() && self.clients.iter().all(|client| client.pending.is_none()) { self.check(world) } else { Ok(()) }
+        if self.is_key_used_up() && self.clients.iter().all(|client| client.pending.is_none()) {
+            self.check(world)
+        } else {
+            Ok(())
+        }
     }
 
     fn is_key_used_up(&self) -> bool {
-        self.history.iter().filter(|(_, step)| matches!(step, Step::Start(_))).count() >= OPERATIONS
+        self.history
+            .iter()
+            .filter(|(_, step)| matches!(step, Step::Start(_)))
+            .count()
+            >= OPERATIONS
     }
 
     fn send_request(&mut self, index: usize, world: &mut World) -> Result<(), Violation> {
         self.started += 1;
-        let (client, value, key) = (&mut self.clients[index], self.started, format!("checked/{}", self.checked_keys));
-        let (stream, subject) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Subject::new(&key).expect("a valid key"));
+        let (client, value, key) = (
+            &mut self.clients[index],
+            self.started,
+            format!("checked/{}", self.checked_keys),
+        );
+        let (stream, subject) = (
+            StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+            Subject::new(&key).expect("a valid key"),
+        );
         let put = NewRecord::new(subject.clone(), value.to_string().into());
         let (operation, record) = match self.rng.below(6) {
             0 => (Operation::Put(value), Some(put)),
             1 | 2 => {
                 let (expected, revision) = client.known.unzip();
-                (Operation::Replace { expected, value }, Some(NewRecord { expected: Some(revision.unwrap_or_default()), ..put }))
+                (
+                    Operation::Replace { expected, value },
+                    Some(NewRecord {
+                        expected: Some(revision.unwrap_or_default()),
+                        ..put
+                    }),
+                )
             }
             3 => (Operation::Delete, Some(NewRecord::deletion(subject))),
             _ => (Operation::Get, None),
         };
         let request = match record {
-            Some(record) => {
-                RegionRequest::Change(RegionCommand::Write { stream, records: vec![record], author: "simulated".into(), batch: None })
-            }
+            Some(record) => RegionRequest::Change(RegionCommand::Write {
+                stream,
+                records: vec![record],
+                author: "simulated".into(),
+                batch: None,
+            }),
             None => {
                 let filter = SubjectFilter::new(&key).expect("a valid filter");
-                let query = RegionQuery::Newest { stream, filter, prefix: String::new(), after: None, limit: 1 };
-                RegionRequest::Ask { query, is_linearizable: self.are_reads_linearizable }
+                let query = RegionQuery::Newest {
+                    stream,
+                    filter,
+                    prefix: String::new(),
+                    after: None,
+                    limit: 1,
+                };
+                RegionRequest::Ask {
+                    query,
+                    is_linearizable: self.are_reads_linearizable,
+                }
             }
         };
         client.connection.send(request, world, &mut self.rng)?;
@@ -102,21 +142,35 @@ impl KeyClients {
 
     fn take_reply(&mut self, index: usize, world: &mut World) {
         let client = &mut self.clients[index];
-        let Some(reply) = client.connection.take_reply(world, &mut self.rng) else { return };
+        let Some(reply) = client.connection.take_reply(world, &mut self.rng) else {
+            return;
+        };
         let (number, operation) = client.pending.take().expect("a reply has a request");
         let response = match reply {
-            RegionReply::Result(RegionResult::Written { written, .. }) if operation == Operation::Delete => {
+            RegionReply::Result(RegionResult::Written { written, .. })
+                if operation == Operation::Delete =>
+            {
                 client.known = None;
-                Response::Deleted { existed: written > 0 }
+                Response::Deleted {
+                    existed: written > 0,
+                }
             }
             RegionReply::Result(RegionResult::Written { first, .. }) => {
                 client.known = Some((number, first));
                 Response::Written
             }
-            RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. })) => Response::Conflict,
+            RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. })) => {
+                Response::Conflict
+            }
             RegionReply::Answer(RegionAnswer::Records { records, .. }) => {
-                client.known =
-                    records.first().map(|record| (String::from_utf8_lossy(&record.body).parse().expect("a number"), record.revision));
+                client.known = records.first().map(|record| {
+                    (
+                        String::from_utf8_lossy(&record.body)
+                            .parse()
+                            .expect("a number"),
+                        record.revision,
+                    )
+                });
                 Response::Found(client.known.map(|(value, _)| value))
             }
             RegionReply::Unknown if operation != Operation::Get => return,
@@ -127,7 +181,10 @@ impl KeyClients {
     }
 
     fn check(&mut self, world: &World) -> Result<(), Violation> {
-        let (history, mut tester) = (std::mem::take(&mut self.history), LinearizabilityTester::new(Key::default()));
+        let (history, mut tester) = (
+            std::mem::take(&mut self.history),
+            LinearizabilityTester::new(Key::default()),
+        );
         for &(number, step) in &history {
             let added = match step {
                 Step::Start(operation) => tester.on_invoke(number, operation),
@@ -136,8 +193,15 @@ impl KeyClients {
             added.expect("each operation starts once, before its end");
         }
         self.checked_keys += 1;
-        self.clients.iter_mut().for_each(|client| client.known = None);
-        let violation = || world.context(world.last_active()).violation(Invariant::S7, format!("stateright finds no order of {history:?}"));
+        self.clients
+            .iter_mut()
+            .for_each(|client| client.known = None);
+        let violation = || {
+            world.context(world.last_active()).violation(
+                Invariant::S7,
+                format!("stateright finds no order of {history:?}"),
+            )
+        };
         tester.is_consistent().then_some(()).ok_or_else(violation)
     }
 }

@@ -39,7 +39,9 @@ impl SequentialSpec for Key {
                 self.value = Some(value);
                 Response::Written
             }
-            Operation::Delete => Response::Deleted { existed: self.value.take().is_some() },
+            Operation::Delete => Response::Deleted {
+                existed: self.value.take().is_some(),
+            },
             Operation::Get => Response::Found(self.value),
         }
     }

@@ -47,21 +47,36 @@ const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
 
 /// All seeds, from the known one on. `--nocapture` shows which one finds the bug.
 fn seeds_for(bug: InjectedBug) -> impl Iterator<Item = u64> {
-    let first = KNOWN_SEEDS.iter().find(|(known, _)| *known == bug).map_or(0, |(_, seed)| *seed);
-    (first..SEEDS).chain(0..first).inspect(move |seed| println!("{bug:?}: seed {seed}"))
+    let first = KNOWN_SEEDS
+        .iter()
+        .find(|(known, _)| *known == bug)
+        .map_or(0, |(_, seed)| *seed);
+    (first..SEEDS)
+        .chain(0..first)
+        .inspect(move |seed| println!("{bug:?}: seed {seed}"))
 }
 
 /// Runs seeds until the checker of `invariant` finds the bug. Violations of the invariants in `consequences` may come first in
 /// some runs. Any other violation is a failure.
 fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invariant]) {
     for seed in seeds_for(bug) {
-        let mut run = ShortChaos::new(seed, Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() });
+        let mut run = ShortChaos::new(
+            seed,
+            Settings {
+                injected_bug: Some(bug),
+                ..short_chaos::fast_settings()
+            },
+        );
         match catch_unwind(AssertUnwindSafe(|| run.run())) {
             Ok(Ok(())) => {}
             Ok(Err(violation)) if violation.invariant == invariant => return,
             Ok(Err(violation)) => {
                 let is_expected = consequences.contains(&violation.invariant);
-                assert!(is_expected, "{bug:?} at seed {seed}: {violation}\n{}", run.recent_trace(&violation));
+                assert!(
+                    is_expected,
+                    "{bug:?} at seed {seed}: {violation}\n{}",
+                    run.recent_trace(&violation)
+                );
             }
             Err(_) => panic!("{bug:?} at seed {seed}: a panic"),
         }
@@ -72,9 +87,14 @@ fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invar
 /// Runs seeds until the bug is found in the region. It may be found elsewhere first in some runs.
 fn assert_found_in_region(bug: InjectedBug, invariant: Invariant) {
     for seed in seeds_for(bug) {
-        let settings = Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() };
+        let settings = Settings {
+            injected_bug: Some(bug),
+            ..short_chaos::fast_settings()
+        };
         let violation = ShortChaos::new(seed, settings).run().err();
-        if violation.is_some_and(|violation| violation.invariant == invariant && violation.details.starts_with("the region")) {
+        if violation.is_some_and(|violation| {
+            violation.invariant == invariant && violation.details.starts_with("the region")
+        }) {
             return;
         }
     }
@@ -119,7 +139,11 @@ fn a_batch_that_is_written_twice_is_found() {
 /// The number of seeds whose histories `stateright` checks.
 const HISTORY_SEEDS: u64 = 8;
 
-fn run_with_clients(seed: u64, settings: Settings, act: impl FnMut(&mut World) -> Result<(), Violation>) -> Result<(), Violation> {
+fn run_with_clients(
+    seed: u64,
+    settings: Settings,
+    act: impl FnMut(&mut World) -> Result<(), Violation>,
+) -> Result<(), Violation> {
     let mut run = ShortChaos::new(seed, settings);
     run.other_clients = Box::new(act);
     run.run()
@@ -127,22 +151,30 @@ fn run_with_clients(seed: u64, settings: Settings, act: impl FnMut(&mut World) -
 
 /// A run whose histories `stateright` checks. Returns their number.
 fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> Result<u64, Violation> {
-    let mut clients = KeyClients::new(Rng::new(seed ^ 0x11EA_0000_0000_0000), are_reads_linearizable);
-    run_with_clients(seed, short_chaos::fast_settings(), |world| clients.act(world))?;
+    let mut clients = KeyClients::new(
+        Rng::new(seed ^ 0x11EA_0000_0000_0000),
+        are_reads_linearizable,
+    );
+    run_with_clients(seed, short_chaos::fast_settings(), |world| {
+        clients.act(world)
+    })?;
     Ok(clients.checked_keys)
 }
 
 #[test]
 fn stateright_finds_an_order_of_all_operations_on_a_key() {
     for seed in seeds(HISTORY_SEEDS) {
-        let keys = run_with_key_clients(seed, true).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+        let keys = run_with_key_clients(seed, true)
+            .unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert!(keys > 20, "seed {seed}: only {keys} keys were checked");
     }
 }
 
 #[test]
 fn stateright_finds_no_order_if_reads_are_local() {
-    let violation = (0..SEEDS).find_map(|seed| run_with_key_clients(seed, false).err()).expect("a read is stale");
+    let violation = (0..SEEDS)
+        .find_map(|seed| run_with_key_clients(seed, false).err())
+        .expect("a read is stale");
     assert!(violation.details.starts_with("stateright"), "{violation}");
 }
 
@@ -160,10 +192,13 @@ fn run_with_lease_candidates(seed: u64, settings: Settings) -> Result<u64, Viola
 fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
     let mut changes = 0;
     for seed in seeds(LEASE_SEEDS) {
-        changes +=
-            run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+        changes += run_with_lease_candidates(seed, short_chaos::fast_settings())
+            .unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
-    assert!(changes > share(LEASE_SEEDS) * 5, "only {changes} changes of the holder");
+    assert!(
+        changes > share(LEASE_SEEDS) * 5,
+        "only {changes} changes of the holder"
+    );
 }
 
 #[test]
@@ -171,11 +206,14 @@ fn a_former_holder_of_a_lease_writes_only_without_a_fence() {
     const FENCE_SEEDS: u64 = 3;
     let run = |seed: u64, omits_fence| {
         let mut writer = FencedWriter::new(Rng::new(seed ^ 0xFE9C_E000_0000_0000), omits_fence);
-        run_with_clients(seed, short_chaos::fast_settings(), |world| writer.act(world))?;
+        run_with_clients(seed, short_chaos::fast_settings(), |world| {
+            writer.act(world)
+        })?;
         Ok::<_, Violation>(writer.accepted)
     };
-    let accepted: u64 =
-        seeds(FENCE_SEEDS).map(|seed| run(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
+    let accepted: u64 = seeds(FENCE_SEEDS)
+        .map(|seed| run(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}")))
+        .sum();
     assert!(accepted > share(FENCE_SEEDS) * 5, "only {accepted} writes");
     let violation = run(0, true).expect_err("it is found");
     assert!(violation.details.contains("former holder"), "{violation}");
@@ -184,21 +222,35 @@ fn a_former_holder_of_a_lease_writes_only_without_a_fence() {
 /// A run in which sessions compete for keys. Returns how often one has got them.
 fn run_with_sessions(seed: u64, flaw: Option<Flaw>) -> Result<u64, Violation> {
     let mut holders = SessionHolders::new(Rng::new(seed ^ 0x5E55_0000_0000_0000), flaw);
-    run_with_clients(seed, short_chaos::fast_settings(), |world| holders.act(world))?;
+    run_with_clients(seed, short_chaos::fast_settings(), |world| {
+        holders.act(world)
+    })?;
     Ok(holders.changes)
 }
 
 #[test]
 fn one_session_holds_all_its_keys_through_crashes_partitions_and_clock_jumps() {
-    let changes: u64 =
-        seeds(LEASE_SEEDS).map(|seed| run_with_sessions(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
-    assert!(changes > share(LEASE_SEEDS) * 5, "only {changes} changes of the holder");
+    let changes: u64 = seeds(LEASE_SEEDS)
+        .map(|seed| {
+            run_with_sessions(seed, None)
+                .unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))
+        })
+        .sum();
+    assert!(
+        changes > share(LEASE_SEEDS) * 5,
+        "only {changes} changes of the holder"
+    );
 }
 
 #[test]
 fn a_missing_lock_delay_and_half_a_transaction_are_found() {
-    for (flaw, text) in [(Flaw::NoDelay, "several sessions"), (Flaw::HalfTransaction, "different states")] {
-        let violation = (0..LEASE_SEEDS).find_map(|seed| run_with_sessions(seed, Some(flaw)).err()).expect("it is found");
+    for (flaw, text) in [
+        (Flaw::NoDelay, "several sessions"),
+        (Flaw::HalfTransaction, "different states"),
+    ] {
+        let violation = (0..LEASE_SEEDS)
+            .find_map(|seed| run_with_sessions(seed, Some(flaw)).err())
+            .expect("it is found");
         assert!(violation.details.contains(text), "{violation}");
     }
 }
@@ -206,14 +258,17 @@ fn a_missing_lock_delay_and_half_a_transaction_are_found() {
 /// A run in which clients repeat all their transactions. Returns the number of these.
 fn run_with_repetitions(seed: u64, changes_keys: bool) -> Result<u64, Violation> {
     let mut clients = RepeatingClients::new(Rng::new(seed ^ 0x4E9E_0000_0000_0000), changes_keys);
-    run_with_clients(seed, short_chaos::fast_settings(), |world| clients.act(world))?;
+    run_with_clients(seed, short_chaos::fast_settings(), |world| {
+        clients.act(world)
+    })?;
     Ok(clients.finished())
 }
 
 #[test]
 fn a_repeated_transaction_has_one_effect_through_crashes_partitions_and_clock_jumps() {
     for seed in seeds(LEASE_SEEDS) {
-        let finished = run_with_repetitions(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+        let finished = run_with_repetitions(seed, false)
+            .unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert!(finished > 10, "seed {seed}: only {finished} transactions");
     }
 }
@@ -221,15 +276,25 @@ fn a_repeated_transaction_has_one_effect_through_crashes_partitions_and_clock_ju
 #[test]
 fn a_forgotten_receipt_is_found() {
     let violation = run_with_repetitions(0, true).expect_err("it is found");
-    assert!(violation.details.contains("a repeated transaction"), "{violation}");
+    assert!(
+        violation.details.contains("a repeated transaction"),
+        "{violation}"
+    );
 }
 
 #[test]
 fn a_second_holder_of_a_lease_is_found() {
-    let settings = Settings { injected_bug: Some(InjectedBug::LeaseCountsFromResponse), ..short_chaos::fast_settings() };
-    let found = seeds_for(InjectedBug::LeaseCountsFromResponse).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
+    let settings = Settings {
+        injected_bug: Some(InjectedBug::LeaseCountsFromResponse),
+        ..short_chaos::fast_settings()
+    };
+    let found = seeds_for(InjectedBug::LeaseCountsFromResponse)
+        .find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
     let violation = found.expect("the bug is found");
-    assert!(violation.invariant == Invariant::S9 && violation.details.contains("several clients"), "{violation}");
+    assert!(
+        violation.invariant == Invariant::S9 && violation.details.contains("several clients"),
+        "{violation}"
+    );
 }
 
 #[test]
@@ -273,10 +338,24 @@ bugs! {
 /// Runs seeds of a scenario, for bugs that short chaos runs do not reveal. The bug may break any of these invariants first.
 fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant]) {
     for seed in seeds_for(bug) {
-        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None };
-        let result = run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {});
+        let options = SimRunOptions {
+            nodes: scenario.nodes(seed),
+            seed,
+            duration: None,
+            scenario,
+            faults: FaultLevel::None,
+        };
+        let result = run_with(
+            options,
+            |settings| settings.injected_bug = Some(bug),
+            &mut |_| {},
+        );
         if let Some((violation, lines)) = result.violation {
-            assert!(invariants.contains(&violation.invariant), "{bug:?} at seed {seed}: {violation}\n{}", lines.join("\n"));
+            assert!(
+                invariants.contains(&violation.invariant),
+                "{bug:?} at seed {seed}: {violation}\n{}",
+                lines.join("\n")
+            );
             return;
         }
     }
@@ -285,154 +364,292 @@ fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant
 
 #[test]
 fn a_transfer_that_skips_a_piece_or_starts_over_is_found() {
-    assert_found_in(Scenario::Pieces, InjectedBug::UnconfirmedPieceCounts, &[Invariant::S9]);
-    assert_found_in(Scenario::Pieces, InjectedBug::TransferStartsOver, &[Invariant::S8, Invariant::S9]);
+    assert_found_in(
+        Scenario::Pieces,
+        InjectedBug::UnconfirmedPieceCounts,
+        &[Invariant::S9],
+    );
+    assert_found_in(
+        Scenario::Pieces,
+        InjectedBug::TransferStartsOver,
+        &[Invariant::S8, Invariant::S9],
+    );
 }
 
 #[test]
 fn a_lasting_answer_to_a_short_pause_is_found() {
-    assert_found_in(Scenario::Pauses, InjectedBug::VotesMoveAtOnce, &[Invariant::S14]);
-    assert_found_in(Scenario::Pauses, InjectedBug::TiesEndAtOnce, &[Invariant::S14]);
+    assert_found_in(
+        Scenario::Pauses,
+        InjectedBug::VotesMoveAtOnce,
+        &[Invariant::S14],
+    );
+    assert_found_in(
+        Scenario::Pauses,
+        InjectedBug::TiesEndAtOnce,
+        &[Invariant::S14],
+    );
 }
 
 #[test]
 fn an_ephemeral_host_that_is_forgotten_early_or_inherits_a_run_is_found() {
-    assert_found_in(Scenario::Ephemeral, InjectedBug::ForgottenTooEarly, &[Invariant::S15]);
-    assert_found_in(Scenario::Ephemeral, InjectedBug::InheritedRuns, &[Invariant::S15]);
+    assert_found_in(
+        Scenario::Ephemeral,
+        InjectedBug::ForgottenTooEarly,
+        &[Invariant::S15],
+    );
+    assert_found_in(
+        Scenario::Ephemeral,
+        InjectedBug::InheritedRuns,
+        &[Invariant::S15],
+    );
 }
 
 #[test]
 fn a_site_that_ignores_a_revived_host_or_stops_when_it_is_refused_is_found() {
-    assert_found_in(Scenario::Sites, InjectedBug::RevivedHostIgnored, &[Invariant::L1]);
-    assert_found_in(Scenario::Voyage, InjectedBug::RefusedShipInformed, &[Invariant::L1]);
+    assert_found_in(
+        Scenario::Sites,
+        InjectedBug::RevivedHostIgnored,
+        &[Invariant::L1],
+    );
+    assert_found_in(
+        Scenario::Voyage,
+        InjectedBug::RefusedShipInformed,
+        &[Invariant::L1],
+    );
 }
 
 #[test]
 fn a_site_that_hides_its_own_hosts_when_its_link_returns_is_found() {
-    assert_found_in(Scenario::Sites, InjectedBug::CutOffSiteHidesItself, &[Invariant::S17]);
+    assert_found_in(
+        Scenario::Sites,
+        InjectedBug::CutOffSiteHidesItself,
+        &[Invariant::S17],
+    );
 }
 
 #[test]
 fn a_ship_that_pays_for_unused_changes_is_found() {
-    assert_found_in(Scenario::BusyFleet, InjectedBug::UnusedChangesSent, &[Invariant::L6]);
+    assert_found_in(
+        Scenario::BusyFleet,
+        InjectedBug::UnusedChangesSent,
+        &[Invariant::L6],
+    );
 }
 
 #[test]
 fn a_leader_with_a_hung_disk_is_found() {
-    assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
+    assert_found_in(
+        Scenario::GrayFailure,
+        InjectedBug::StuckDiskLeads,
+        &[Invariant::L3],
+    );
 }
 
 #[test]
 fn a_body_that_is_sent_again_on_a_working_connection_is_found() {
-    assert_found_in(Scenario::SlowLinks, InjectedBug::BodySentAgain, &[Invariant::L6]);
+    assert_found_in(
+        Scenario::SlowLinks,
+        InjectedBug::BodySentAgain,
+        &[Invariant::L6],
+    );
 }
 
 #[test]
 fn a_silent_voter_that_is_neither_reported_nor_replaced_is_found() {
-    assert_found_in(Scenario::GrayFailure, InjectedBug::SilentVoterStays, &[Invariant::L4]);
+    assert_found_in(
+        Scenario::GrayFailure,
+        InjectedBug::SilentVoterStays,
+        &[Invariant::L4],
+    );
 }
 
 #[test]
 fn a_read_that_is_not_retried_at_other_voters_is_found() {
-    assert_found_in(Scenario::GrayFailure, InjectedBug::ReadsNotRetried, &[Invariant::L3]);
+    assert_found_in(
+        Scenario::GrayFailure,
+        InjectedBug::ReadsNotRetried,
+        &[Invariant::L3],
+    );
 }
 
 #[test]
 fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
-    assert_found_in(Scenario::OldDisk, InjectedBug::ForgetfulVoterStays, &[Invariant::S7, Invariant::S8, Invariant::L1]);
+    assert_found_in(
+        Scenario::OldDisk,
+        InjectedBug::ForgetfulVoterStays,
+        &[Invariant::S7, Invariant::S8, Invariant::L1],
+    );
 }
 
 #[test]
 fn a_voter_that_starts_like_a_founder_after_it_lost_its_copy_is_found() {
-    assert_found_in(Scenario::DamagedCopy, InjectedBug::LostCopyStartsEmpty, &[Invariant::S7, Invariant::S8, Invariant::S9]);
+    assert_found_in(
+        Scenario::DamagedCopy,
+        InjectedBug::LostCopyStartsEmpty,
+        &[Invariant::S7, Invariant::S8, Invariant::S9],
+    );
 }
 
 #[test]
 fn a_frame_from_a_former_generation_that_is_accepted_is_found() {
-    assert_found_in(Scenario::Recovery, InjectedBug::AcceptedFormerGeneration, &[Invariant::S6, Invariant::L1]);
+    assert_found_in(
+        Scenario::Recovery,
+        InjectedBug::AcceptedFormerGeneration,
+        &[Invariant::S6, Invariant::L1],
+    );
 }
 
 #[test]
 fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
-    assert_found_in(Scenario::Recovery, InjectedBug::EndedGroupDeletesCopy, &[Invariant::S12]);
+    assert_found_in(
+        Scenario::Recovery,
+        InjectedBug::EndedGroupDeletesCopy,
+        &[Invariant::S12],
+    );
 }
 
 #[test]
 fn a_voter_that_deletes_the_files_of_its_snapshot_is_found() {
-    assert_found_in(Scenario::Region, InjectedBug::FilesOfSnapshotRemoved, &[Invariant::S12]);
+    assert_found_in(
+        Scenario::Region,
+        InjectedBug::FilesOfSnapshotRemoved,
+        &[Invariant::S12],
+    );
 }
 
 #[test]
 fn a_misplaced_block_that_counts_as_intact_is_found() {
-    assert_found_in(Scenario::SickDisks, InjectedBug::UnboundChecksums, &[Invariant::S7, Invariant::S9, Invariant::S18, Invariant::L5]);
+    assert_found_in(
+        Scenario::SickDisks,
+        InjectedBug::UnboundChecksums,
+        &[Invariant::S7, Invariant::S9, Invariant::S18, Invariant::L5],
+    );
 }
 
 #[test]
 fn a_voter_that_ignores_the_lost_end_of_its_log_is_found() {
-    assert_found_in(Scenario::SickDisks, InjectedBug::LostEntriesIgnored, &[Invariant::S2, Invariant::S7, Invariant::S8, Invariant::S9]);
+    assert_found_in(
+        Scenario::SickDisks,
+        InjectedBug::LostEntriesIgnored,
+        &[Invariant::S2, Invariant::S7, Invariant::S8, Invariant::S9],
+    );
 }
 
 #[test]
 fn one_low_disk_that_stops_keys_and_locks_is_found() {
-    assert_found_in(Scenario::SickDisks, InjectedBug::ShortVoterStopsWrites, &[Invariant::L7]);
+    assert_found_in(
+        Scenario::SickDisks,
+        InjectedBug::ShortVoterStopsWrites,
+        &[Invariant::L7],
+    );
 }
 
 #[test]
 fn a_difference_that_is_not_reported_or_not_mended_is_found() {
-    assert_found_in(Scenario::DifferingCopies, InjectedBug::EffectsIgnored, &[Invariant::S18]);
-    assert_found_in(Scenario::DifferingCopies, InjectedBug::VerdictIgnored, &[Invariant::S18]);
+    assert_found_in(
+        Scenario::DifferingCopies,
+        InjectedBug::EffectsIgnored,
+        &[Invariant::S18],
+    );
+    assert_found_in(
+        Scenario::DifferingCopies,
+        InjectedBug::VerdictIgnored,
+        &[Invariant::S18],
+    );
 }
 
 #[test]
 fn a_state_machine_that_loses_commands_in_its_recovery_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::RecoveryStartsEmpty, &[Invariant::S19]);
+    assert_found_in(
+        Scenario::StateMachine,
+        InjectedBug::RecoveryStartsEmpty,
+        &[Invariant::S19],
+    );
 }
 
 #[test]
 fn a_daemon_that_votes_in_a_state_machine_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::DaemonRunsStateMachine, &[Invariant::S20]);
+    assert_found_in(
+        Scenario::StateMachine,
+        InjectedBug::DaemonRunsStateMachine,
+        &[Invariant::S20],
+    );
 }
 
 #[test]
 fn a_state_machine_whose_version_rises_early_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::VersionRisesEarly, &[Invariant::S21]);
+    assert_found_in(
+        Scenario::StateMachine,
+        InjectedBug::VersionRisesEarly,
+        &[Invariant::S21],
+    );
 }
 
 #[test]
 fn an_orderly_stop_that_leaves_the_log_of_a_state_machine_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::StopLeavesLog, &[Invariant::S21]);
+    assert_found_in(
+        Scenario::StateMachine,
+        InjectedBug::StopLeavesLog,
+        &[Invariant::S21],
+    );
 }
 
 #[test]
 fn a_state_machine_whose_results_are_not_compared_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::ResultsNotCompared, &[Invariant::S18]);
+    assert_found_in(
+        Scenario::StateMachine,
+        InjectedBug::ResultsNotCompared,
+        &[Invariant::S18],
+    );
 }
 
 /// The first invariant that a seed of `damaged-files` violates with this flaw.
 fn violated_by(flaw: FileFlaw) -> Option<Invariant> {
     let scenario = Scenario::DamagedFiles;
-    let options = |seed| SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None };
-    (0..SEEDS).find_map(|seed| run_with_file_flaw(options(seed), flaw).violation).map(|(violation, _)| violation.invariant)
+    let options = |seed| SimRunOptions {
+        nodes: scenario.nodes(seed),
+        seed,
+        duration: None,
+        scenario,
+        faults: FaultLevel::None,
+    };
+    (0..SEEDS)
+        .find_map(|seed| run_with_file_flaw(options(seed), flaw).violation)
+        .map(|(violation, _)| violation.invariant)
 }
 
 #[test]
 fn a_voter_that_deletes_a_damaged_file_with_intact_records_is_found() {
-    assert_eq!(violated_by(FileFlaw::DamagedFileDeleted), Some(Invariant::S13));
+    assert_eq!(
+        violated_by(FileFlaw::DamagedFileDeleted),
+        Some(Invariant::S13)
+    );
 }
 
 #[test]
 fn a_damaged_file_that_is_never_repaired_is_found() {
-    assert_eq!(violated_by(FileFlaw::DamageStopsWrites), Some(Invariant::L5));
+    assert_eq!(
+        violated_by(FileFlaw::DamageStopsWrites),
+        Some(Invariant::L5)
+    );
 }
 
 #[test]
 fn a_replaced_voter_that_deletes_the_last_copy_is_found() {
-    assert_found_in(Scenario::Recovery, InjectedBug::ReplacedVoterDeletesCopy, &[Invariant::S12]);
+    assert_found_in(
+        Scenario::Recovery,
+        InjectedBug::ReplacedVoterDeletesCopy,
+        &[Invariant::S12],
+    );
 }
 
 #[test]
 fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
-    assert_found_in(Scenario::Recovery, InjectedBug::FormerVoterDeletesGlobal, &[Invariant::S12]);
+    assert_found_in(
+        Scenario::Recovery,
+        InjectedBug::FormerVoterDeletesGlobal,
+        &[Invariant::S12],
+    );
 }
 
 #[test]
@@ -449,8 +666,20 @@ fn a_witness_that_has_not_sent_the_read_is_found() {
 fn assert_stale_read_of_paused_leader(bug: InjectedBug) {
     let scenario = Scenario::OldDisk;
     let found = seeds_for(bug).find_map(|seed| {
-        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
-        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation.map(|(violation, _)| (seed, violation))
+        let options = SimRunOptions {
+            nodes: scenario.nodes(seed),
+            seed,
+            duration: None,
+            scenario,
+            faults: FaultLevel::Chaos,
+        };
+        run_with(
+            options,
+            |settings| settings.injected_bug = Some(bug),
+            &mut |_| {},
+        )
+        .violation
+        .map(|(violation, _)| (seed, violation))
     });
     let (seed, violation) = found.expect("the bug is found");
     eprintln!("seed {seed}: {violation}");
@@ -461,8 +690,19 @@ fn assert_stale_read_of_paused_leader(bug: InjectedBug) {
 fn assert_found_in_runs(bug: InjectedBug, invariant: Invariant) {
     let scenario = Scenario::Runs;
     let found = seeds_for(bug).find_map(|seed| {
-        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
-        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation
+        let options = SimRunOptions {
+            nodes: scenario.nodes(seed),
+            seed,
+            duration: None,
+            scenario,
+            faults: FaultLevel::Chaos,
+        };
+        run_with(
+            options,
+            |settings| settings.injected_bug = Some(bug),
+            &mut |_| {},
+        )
+        .violation
     });
     let (violation, _) = found.expect("the bug is found");
     assert_eq!(violation.invariant, invariant, "{violation}");

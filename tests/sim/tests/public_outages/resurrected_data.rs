@@ -14,12 +14,27 @@ use super::{answers_for_all_hosts, cluster, commit, is_up_to_date, name, run_and
 /// Changes the cluster while `dns2` and `web5` are away: members leave, join and publish, and old events are removed.
 fn change_cluster(cluster: &mut SimCluster) {
     let evicted = cluster.status("web2").expect("it runs").node;
-    commit(cluster, "voter1", Command::Leave { node: evicted, reason: LeaveReason::Evicted });
+    commit(
+        cluster,
+        "voter1",
+        Command::Leave {
+            node: evicted,
+            reason: LeaveReason::Evicted,
+        },
+    );
     cluster.leave("web3").expect("it leaves");
     // A new host joins.
-    cluster.join(NodeSpec { name: name("web6"), kind: NodeKind::Host, sections: roles::host_sections(6, 0) }).expect("it joins");
+    cluster
+        .join(NodeSpec {
+            name: name("web6"),
+            kind: NodeKind::Host,
+            sections: roles::host_sections(6, 0),
+        })
+        .expect("it joins");
     for version in 1..=20 {
-        cluster.publish("web1", roles::host_sections(1, version)).expect("it is published");
+        cluster
+            .publish("web1", roles::host_sections(1, version))
+            .expect("it is published");
     }
     cluster.run_for(seconds(60)).expect("nothing breaks");
     let floor = cluster.read("voter1").expect("a quorum").index.next();
@@ -29,10 +44,15 @@ fn change_cluster(cluster: &mut SimCluster) {
 
 fn assert_no_removed_hosts(cluster: &SimCluster, node: &str) {
     for removed in ["web2", "web3"] {
-        assert!(!cluster.resolves(node, &name(removed)), "{node} answers for {removed} at {:?}", cluster.now());
+        assert!(
+            !cluster.resolves(node, &name(removed)),
+            "{node} answers for {removed} at {:?}",
+            cluster.now()
+        );
         let view = cluster.views().remove(node).expect("it has a view");
         assert!(
-            view.cluster_state.member_by_name(&name(removed)).is_none() && view.config_of(&name(removed)).is_none(),
+            view.cluster_state.member_by_name(&name(removed)).is_none()
+                && view.config_of(&name(removed)).is_none(),
             "{node} knows {removed}"
         );
     }
@@ -46,7 +66,15 @@ fn assert_clean_return(mut cluster: SimCluster, bring_back: impl FnOnce(&mut Sim
     let mut was_up_to_date = false;
     run_and_check(&mut cluster, seconds(60), |cluster| {
         assert_no_removed_hosts(cluster, "dns1");
-        assert_eq!(cluster.active_configs("dns1").expect("it answers").get(&name("web1")), Some(&newest), "at {:?}", cluster.now());
+        assert_eq!(
+            cluster
+                .active_configs("dns1")
+                .expect("it answers")
+                .get(&name("web1")),
+            Some(&newest),
+            "at {:?}",
+            cluster.now()
+        );
         let is_up_to_date = is_up_to_date(cluster, "dns2");
         if was_up_to_date && is_up_to_date {
             assert_no_removed_hosts(cluster, "dns2");
@@ -56,7 +84,10 @@ fn assert_clean_return(mut cluster: SimCluster, bring_back: impl FnOnce(&mut Sim
     for node in ["dns2", "web5"] {
         assert!(is_up_to_date(&cluster, node), "{node} is up to date");
     }
-    assert_eq!(cluster.active_configs("dns2").expect("it answers"), cluster.active_configs("dns1").expect("it answers"));
+    assert_eq!(
+        cluster.active_configs("dns2").expect("it answers"),
+        cluster.active_configs("dns1").expect("it answers")
+    );
     assert!(cluster.resolves("dns1", &name("web5")) && cluster.resolves("dns2", &name("web6")));
 }
 
@@ -65,7 +96,10 @@ fn a_node_that_was_isolated_for_an_hour_brings_back_no_old_data() {
     let mut cluster = cluster(41);
     cluster.isolate(&["dns2", "web5"]).expect("they are there");
     change_cluster(&mut cluster);
-    assert!(answers_for_all_hosts(&cluster, "dns2"), "it still shows its last state");
+    assert!(
+        answers_for_all_hosts(&cluster, "dns2"),
+        "it still shows its last state"
+    );
     assert_clean_return(cluster, SimCluster::heal);
 }
 

@@ -24,15 +24,28 @@ pub fn binary() -> Command {
     give_children_default_signals();
     let mut command = Command::new(program("hivemind-lite"));
     // Otherwise, the tool of another test, or of the user, would find this lite.
-    let private = std::env::temp_dir().join(format!("hivemind-tests-{}", rustix::process::geteuid().as_raw()));
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(&private).expect("a temporary folder");
-    command.env_remove("NO_COLOR").env("XDG_RUNTIME_DIR", private);
+    let private = std::env::temp_dir().join(format!(
+        "hivemind-tests-{}",
+        rustix::process::geteuid().as_raw()
+    ));
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&private)
+        .expect("a temporary folder");
+    command
+        .env_remove("NO_COLOR")
+        .env("XDG_RUNTIME_DIR", private);
     command
 }
 
 /// Runs the program without input until it ends.
 pub fn run(arguments: &[&str]) -> Output {
-    binary().args(arguments).stdin(Stdio::null()).timed_output().expect("the program runs")
+    binary()
+        .args(arguments)
+        .stdin(Stdio::null())
+        .timed_output()
+        .expect("the program runs")
 }
 
 pub fn text(octets: &[u8]) -> String {
@@ -90,7 +103,10 @@ impl PipeText {
         std::thread::spawn(move || {
             let mut buffer = [0; 4096];
             while let Ok(length @ 1..) = pipe.read(&mut buffer) {
-                in_thread.lock().0.push_str(&String::from_utf8_lossy(&buffer[..length]));
+                in_thread
+                    .lock()
+                    .0
+                    .push_str(&String::from_utf8_lossy(&buffer[..length]));
                 in_thread.changed.notify_all();
             }
             in_thread.lock().1 = true;
@@ -103,7 +119,13 @@ impl PipeText {
     fn wait<T>(&self, from: usize, what: &str, find: impl Fn(&str) -> Option<T>) -> T {
         let waits = |(text, ended): &mut (String, bool)| find(&text[from..]).is_none() && !*ended;
         // The lock is released before a panic, so that the panic's message is the only one.
-        let text = self.changed.wait_timeout_while(self.lock(), TIMEOUT, waits).expect(NOT_POISONED).0.0.clone();
+        let text = self
+            .changed
+            .wait_timeout_while(self.lock(), TIMEOUT, waits)
+            .expect(NOT_POISONED)
+            .0
+            .0
+            .clone();
         find(&text[from..]).unwrap_or_else(|| panic!("{what} is missing in:\n{text}"))
     }
 
@@ -114,7 +136,10 @@ impl PipeText {
     /// Waits until the pipe is closed, and returns the whole text.
     fn whole(&self) -> String {
         let text = self.lock();
-        let (text, timeout) = self.changed.wait_timeout_while(text, TIMEOUT, |(_, ended)| !*ended).expect(NOT_POISONED);
+        let (text, timeout) = self
+            .changed
+            .wait_timeout_while(text, TIMEOUT, |(_, ended)| !*ended)
+            .expect(NOT_POISONED);
         assert!(!timeout.timed_out(), "the pipe was not closed in time");
         text.0.clone()
     }
@@ -137,19 +162,37 @@ impl Lite {
     /// Starts a cluster on free ports, and waits until it is ready.
     pub fn start(arguments: &[&str]) -> Self {
         let mut command = binary();
-        command.args(["--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]).args(arguments);
+        command
+            .args([
+                "--dns-listen",
+                "127.0.0.1:0",
+                "--http-listen",
+                "127.0.0.1:0",
+            ])
+            .args(arguments);
         Lite::spawn(command)
     }
 
     pub fn spawn(mut command: Command) -> Self {
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut child = command.spawn().expect("the program starts");
         // The threads that read may wait for any time. `PipeText` has the limit.
-        let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) else { panic!("both are pipes") };
+        let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) else {
+            panic!("both are pipes")
+        };
         let stdout = PipeText::read(stdout);
         let stderr = PipeText::read(stderr);
         let input = child.stdin.take().expect("piped");
-        Lite { input: Some(Box::new(input)), child: Some(child.into()), stdout, stderr }.when_ready()
+        Lite {
+            input: Some(Box::new(input)),
+            child: Some(child.into()),
+            stdout,
+            stderr,
+        }
+        .when_ready()
     }
 
     /// Starts a cluster at a pseudoterminal, and waits until it is ready. Also returns the end of the terminal that the program uses.
@@ -158,19 +201,40 @@ impl Lite {
         let test_end = openpt(flags).expect("a pseudoterminal");
         grantpt(&test_end).expect("the pseudoterminal is new");
         unlockpt(&test_end).expect("the pseudoterminal is new");
-        let program_end = ioctl_tiocgptpeer(&test_end, flags).expect("the pseudoterminal is unlocked");
+        let program_end =
+            ioctl_tiocgptpeer(&test_end, flags).expect("the pseudoterminal is unlocked");
         let stdio = || Stdio::from(program_end.try_clone().expect("a file descriptor"));
         let mut command = binary();
-        command.args(["--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]).args(arguments).env("TERM", "xterm");
-        let child = command.stdin(stdio()).stdout(stdio()).stderr(stdio()).spawn().expect("the program starts");
+        command
+            .args([
+                "--dns-listen",
+                "127.0.0.1:0",
+                "--http-listen",
+                "127.0.0.1:0",
+            ])
+            .args(arguments)
+            .env("TERM", "xterm");
+        let child = command
+            .stdin(stdio())
+            .stdout(stdio())
+            .stderr(stdio())
+            .spawn()
+            .expect("the program starts");
         let test_end = fs::File::from(test_end);
         let screen = PipeText::read(test_end.try_clone().expect("a file descriptor"));
-        let lite = Lite { input: Some(Box::new(test_end)), child: Some(child.into()), stdout: screen.clone(), stderr: screen };
+        let lite = Lite {
+            input: Some(Box::new(test_end)),
+            child: Some(child.into()),
+            stdout: screen.clone(),
+            stderr: screen,
+        };
         (lite.when_ready(), program_end)
     }
 
     fn when_ready(mut self) -> Self {
-        self.stdout.wait(0, "the ready message", |text| text.contains("ready in ").then_some(()));
+        self.stdout.wait(0, "the ready message", |text| {
+            text.contains("ready in ").then_some(())
+        });
         // Waits until the rest of the ready message is printed, so that it does not mix with later output.
         self.type_and_expect("help", "  quit ");
         self
@@ -184,25 +248,44 @@ impl Lite {
     pub fn dns(&self, name: &str) -> SocketAddr {
         let prefix = format!("{name} listens on ");
         self.stdout.wait(0, "the address", |text| {
-            text.lines().find_map(|line| line.strip_prefix(&prefix)?.strip_suffix(", UDP and TCP")?.parse().ok())
+            text.lines().find_map(|line| {
+                line.strip_prefix(&prefix)?
+                    .strip_suffix(", UDP and TCP")?
+                    .parse()
+                    .ok()
+            })
         })
     }
 
     /// The address of the HTTP API, from the ready message.
     pub fn http(&self) -> SocketAddr {
         self.stdout.wait(0, "the address", |text| {
-            text.lines().find_map(|line| line.strip_prefix("voter1 serves http://")?.strip_suffix('/')?.parse().ok())
+            text.lines().find_map(|line| {
+                line.strip_prefix("voter1 serves http://")?
+                    .strip_suffix('/')?
+                    .parse()
+                    .ok()
+            })
         })
     }
 
     /// The rest of the first line on standard output that begins with `prefix`.
     pub fn printed(&self, prefix: &str) -> String {
-        self.stdout.wait(0, prefix, |text| Some(text.lines().find_map(|line| line.strip_prefix(prefix))?.to_owned()))
+        self.stdout.wait(0, prefix, |text| {
+            Some(
+                text.lines()
+                    .find_map(|line| line.strip_prefix(prefix))?
+                    .to_owned(),
+            )
+        })
     }
 
     /// The address of nginx, from the message after the ready message.
     pub fn nginx(&self) -> SocketAddr {
-        let find = |text: &str| text.lines().find_map(|line| line.strip_prefix("nginx listens on ")?.parse().ok());
+        let find = |text: &str| {
+            text.lines()
+                .find_map(|line| line.strip_prefix("nginx listens on ")?.parse().ok())
+        };
         self.stdout.wait(0, "the address", find)
     }
 
@@ -213,19 +296,27 @@ impl Lite {
     /// Types a text without pressing Enter.
     pub fn type_keys(&mut self, keys: impl AsRef<[u8]>) {
         let input = self.input.as_mut().expect("the input is still open");
-        input.write_all(keys.as_ref()).expect("the program reads its input");
+        input
+            .write_all(keys.as_ref())
+            .expect("the program reads its input");
     }
 
     /// Waits until standard output contains these texts, one after the other.
     pub fn expect_in_order(&self, first: &str, second: &str) {
-        self.stdout.wait(0, &format!("`{second}` after `{first}`"), |text| text.split_once(first)?.1.contains(second).then_some(()));
+        self.stdout
+            .wait(0, &format!("`{second}` after `{first}`"), |text| {
+                text.split_once(first)?.1.contains(second).then_some(())
+            });
     }
 
     /// Types a line, and waits for a text on standard output.
     pub fn type_and_expect(&mut self, line: &str, answer: &str) {
         let from = self.stdout.length();
         self.type_line(line);
-        self.stdout.wait(from, &format!("`{answer}` after `{line}`"), |text| text.contains(answer).then_some(()));
+        self.stdout
+            .wait(from, &format!("`{answer}` after `{line}`"), |text| {
+                text.contains(answer).then_some(())
+            });
     }
 
     /// Types a line, waits for a line on standard output that begins with `prefix`, and returns the rest of it.
@@ -233,7 +324,8 @@ impl Lite {
         let from = self.stdout.length();
         self.type_line(line);
         let find = |text: &str| Some(text.split_once(prefix)?.1.split_once('\n')?.0.to_owned());
-        self.stdout.wait(from, &format!("`{prefix}` after `{line}`"), find)
+        self.stdout
+            .wait(from, &format!("`{prefix}` after `{line}`"), find)
     }
 
     /// Types a line, and waits for a text on standard error.
@@ -245,7 +337,9 @@ impl Lite {
 
     /// Waits for a text on standard error, after its first `from` bytes.
     fn wait_for_message(&self, from: usize, answer: &str) {
-        self.stderr.wait(from, &format!("`{answer}`"), |text| text.contains(answer).then_some(()));
+        self.stderr.wait(from, &format!("`{answer}`"), |text| {
+            text.contains(answer).then_some(())
+        });
     }
 
     /// Waits for a text on standard error, including earlier output.
@@ -261,7 +355,9 @@ impl Lite {
         self.type_line("help");
         self.stdout.wait(from, command, |text| {
             let end = text.find("Commands:\n")?;
-            text[end..].contains("  quit ").then(|| text[..end].to_owned())
+            text[end..]
+                .contains("  quit ")
+                .then(|| text[..end].to_owned())
         })
     }
 
@@ -278,8 +374,13 @@ impl Lite {
     /// The cells of a node's row in a table.
     pub fn row(&mut self, table: &str, name: &str) -> Vec<String> {
         let text = self.output_of(table);
-        let line = text.lines().find(|line| line.split_whitespace().next() == Some(name));
-        line.unwrap_or_else(|| panic!("no {name} in\n{text}")).split_whitespace().map(str::to_owned).collect()
+        let line = text
+            .lines()
+            .find(|line| line.split_whitespace().next() == Some(name));
+        line.unwrap_or_else(|| panic!("no {name} in\n{text}"))
+            .split_whitespace()
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Closes the input. The program continues.
@@ -312,7 +413,10 @@ impl Lite {
 impl Drop for Lite {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("The program printed on standard error:\n{}", self.stderr.lock().0);
+            eprintln!(
+                "The program printed on standard error:\n{}",
+                self.stderr.lock().0
+            );
         }
     }
 }

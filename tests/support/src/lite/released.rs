@@ -20,14 +20,27 @@ pub fn read(commit: &str, name: &str) -> String {
 /// A folder with `data`, `hosts.d`, and the name and public key of each member in `keys.txt`.
 pub fn unpack(commit: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let output = Command::new("tar").args(["--no-same-owner", "-xf"]).arg(path(commit, "lite.tar.xz")).current_dir(&folder).timed_output();
-    assert!(output.expect("tar is part of every Debian").status.success());
+    let output = Command::new("tar")
+        .args(["--no-same-owner", "-xf"])
+        .arg(path(commit, "lite.tar.xz"))
+        .current_dir(&folder)
+        .timed_output();
+    assert!(
+        output
+            .expect("tar is part of every Debian")
+            .status
+            .success()
+    );
     folder
 }
 
 /// The output of a shell script that runs in a folder.
 pub fn sh(folder: &Path, script: &str) -> String {
-    let output = Command::new("sh").args(["-ec", script]).current_dir(folder).timed_output().expect("sh is part of every Debian");
+    let output = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(folder)
+        .timed_output()
+        .expect("sh is part of every Debian");
     assert!(output.status.success(), "{output:?}");
     super::text(&output.stdout)
 }

@@ -5,7 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::error::RegionError;
-use crate::model::{ConsumerConfig, Delivery, NewRecord, ReadStart, Revision, Settlement, StreamConfig, StreamName, Subject};
+use crate::model::{
+    ConsumerConfig, Delivery, NewRecord, ReadStart, Revision, Settlement, StreamConfig, StreamName,
+    Subject,
+};
 use crate::request::runs::RunCommand;
 
 /// A change of a region.

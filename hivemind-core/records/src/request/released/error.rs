@@ -88,7 +88,8 @@ const LOST: &str = "damaged records";
 /// The subject that stands for [`Refusal::Forbidden`].
 const FORBIDDEN: &str = "not permitted";
 /// Both have a space. So if a user chooses one as a key, this is the reason of its refusal.
-const HAS_SPACE: &str = "a subject or key must not contain spaces or control characters, but this one has ' '";
+const HAS_SPACE: &str =
+    "a subject or key must not contain spaces or control characters, but this one has ' '";
 
 /// Tells the disguises from a subject that is invalid. A user chooses `text`, but no part of the reason that goes with these two.
 fn undisguise(text: String, reason: String) -> Refusal {
@@ -140,8 +141,14 @@ pub fn to_error(refusal: Refusal) -> Result<RegionError, Refusal> {
         Refusal::Empty => RegionError::Empty,
         Refusal::Denied(error) => RegionError::Denied(error),
         Refusal::Run(error) => RegionError::Run(error),
-        Refusal::LostRecords(reason) => RegionError::InvalidSubject { text: LOST.into(), reason: reason.to_string() },
-        Refusal::Forbidden(reason) => RegionError::InvalidSubject { text: FORBIDDEN.into(), reason: reason.to_string() },
+        Refusal::LostRecords(reason) => RegionError::InvalidSubject {
+            text: LOST.into(),
+            reason: reason.to_string(),
+        },
+        Refusal::Forbidden(reason) => RegionError::InvalidSubject {
+            text: FORBIDDEN.into(),
+            reason: reason.to_string(),
+        },
         newer => return Err(newer),
     })
 }
@@ -149,7 +156,10 @@ pub fn to_error(refusal: Refusal) -> Result<RegionError, Refusal> {
 impl RegionError {
     /// For a released function that can return no other error. A newer refusal keeps only its message, so this is never sent.
     pub(crate) fn closest_to(refusal: Refusal) -> Self {
-        to_error(refusal).unwrap_or_else(|newer| RegionError::InvalidSubject { text: "the request".into(), reason: newer.to_string() })
+        to_error(refusal).unwrap_or_else(|newer| RegionError::InvalidSubject {
+            text: "the request".into(),
+            reason: newer.to_string(),
+        })
     }
 
     /// Whether the request has failed because of records that no voter can read. Then the caller is not at fault.

@@ -27,7 +27,9 @@ pub use crate::request::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEve
 pub use crate::request::reply_parts::Loss;
 pub use crate::request::retry::{RequestKey, RequestStep, Sender};
 pub use crate::request::session::{Session, SessionCommand};
-pub use crate::request::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
+pub use crate::request::transaction::{
+    Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value,
+};
 
 pub(super) const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
@@ -270,8 +272,12 @@ pub fn first_result(result: &[u8]) -> Option<&[u8]> {
 /// Decodes the result of any command, and the records that come with it. `None`: it is malformed.
 pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
     match bytes.strip_prefix(&[MARKER]) {
-        Some(bytes) => codec::decode::<ResultWithRecords, MAX_REPLY_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
-        None => codec::decode::<RegionResult, MAX_REPLY_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
+        Some(bytes) => codec::decode::<ResultWithRecords, MAX_REPLY_BYTES>(bytes)
+            .ok()
+            .map(|found| (found.result, found.records)),
+        None => codec::decode::<RegionResult, MAX_REPLY_BYTES>(bytes)
+            .ok()
+            .map(|result| (result, Vec::new())),
     }
 }
 
@@ -300,7 +306,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_later_requests_is_as_released() {
-        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
+        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8)
+            .with::<LaterCommand>("Command");
         let added = [
             "LaterCommand::BeginPacing",
             "LaterCommand::Purge",
@@ -320,7 +327,9 @@ mod tests {
             "LaterAnswer::OwnEvent",
             "LaterAnswer::Losses",
         ];
-        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));
+        let format = added.into_iter().fold(format, |format, variant| {
+            format.with_added_variant(variant, "it needs the feature records-3")
+        });
         let added = [
             "LaterCommand::WriteQueued",
             "LaterCommand::ReportQueue",
@@ -332,7 +341,13 @@ mod tests {
             "LaterAnswer::Revision",
             "LaterAnswer::OwnSessions",
         ];
-        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature sites"));
-        format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
+        let format = added.into_iter().fold(format, |format, variant| {
+            format.with_added_variant(variant, "it needs the feature sites")
+        });
+        format
+            .with::<LaterQuery>("Query")
+            .with::<LaterAnswer>("Answer")
+            .with::<ResultWithRecords>("Result")
+            .assert_unchanged();
     }
 }

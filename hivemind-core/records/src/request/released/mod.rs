@@ -14,9 +14,15 @@ mod reply_codec;
 pub use self::error::to_error;
 pub use self::later::first_result;
 pub(crate) use self::later::mark_as_repeated;
-pub(crate) use self::operation_codec::{borrow_step, borrow_write, decode_operation, encode_operation};
+pub(crate) use self::operation_codec::{
+    borrow_step, borrow_write, decode_operation, encode_operation,
+};
 pub use self::operation_codec::{encode_step, first_command};
 pub(crate) use self::query_codec::{decode_query, encode_query, is_first};
 pub use self::query_codec::{first_query, later_query};
-pub(crate) use self::reply_codec::{decode_answer, decode_result, encode_answer, encode_outcome, encode_result, lacks_records};
-pub use self::reply_codec::{from_answer, from_later_answer, from_result, to_answer, to_later_answer, to_result};
+pub(crate) use self::reply_codec::{
+    decode_answer, decode_result, encode_answer, encode_outcome, encode_result, lacks_records,
+};
+pub use self::reply_codec::{
+    from_answer, from_later_answer, from_result, to_answer, to_later_answer, to_result,
+};

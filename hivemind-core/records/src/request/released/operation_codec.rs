@@ -30,36 +30,98 @@ fn later(variant: u8, fields: impl Serialize) -> Vec<u8> {
 /// Writes the fields directly, because a released enum would need a copy of them. `None` for a step, and for a newer operation.
 pub(crate) fn encode_operation(operation: &Operation) -> Option<Vec<u8>> {
     Some(match operation {
-        Operation::ConfigureStream { stream, config, is_new } => first(0, (stream, config, is_new)),
+        Operation::ConfigureStream {
+            stream,
+            config,
+            is_new,
+        } => first(0, (stream, config, is_new)),
         Operation::DeleteStream { stream } => first(1, stream),
-        Operation::Write { stream, records, author, batch } => first(WRITE, (stream, records.as_slice(), author.as_str(), batch)),
-        Operation::Renew { stream, subject, revision, lifetime_ms } => first(3, (stream, subject, revision, lifetime_ms)),
-        Operation::ConfigureConsumer { stream, consumer, config, start } => first(4, (stream, consumer, config, start)),
+        Operation::Write {
+            stream,
+            records,
+            author,
+            batch,
+        } => first(WRITE, (stream, records.as_slice(), author.as_str(), batch)),
+        Operation::Renew {
+            stream,
+            subject,
+            revision,
+            lifetime_ms,
+        } => first(3, (stream, subject, revision, lifetime_ms)),
+        Operation::ConfigureConsumer {
+            stream,
+            consumer,
+            config,
+            start,
+        } => first(4, (stream, consumer, config, start)),
         Operation::DeleteConsumer { stream, consumer } => first(5, (stream, consumer)),
-        Operation::Fetch { stream, consumer, reader, settled, max, with_records: false } => {
-            first(FETCH, (stream, consumer, reader, settled, max))
-        }
+        Operation::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            with_records: false,
+        } => first(FETCH, (stream, consumer, reader, settled, max)),
         Operation::Expire {} => first(7, ()),
         Operation::BeginTerm {} => first(8, ()),
         Operation::Runs { command } => first(9, command),
-        Operation::BeginRules { rules: Rules::Versions } => later(0, ()),
+        Operation::BeginRules {
+            rules: Rules::Versions,
+        } => later(0, ()),
         Operation::TrimHistory { bytes } => later(1, bytes),
         Operation::KeepVersions { stream, versions } => later(2, (stream, versions)),
-        Operation::Extend { stream, consumer, reader, revisions } => later(3, (stream, consumer, reader, revisions)),
-        Operation::Fetch { stream, consumer, reader, settled, max, with_records: true } => {
-            later(4, (FETCH, stream, consumer, reader, settled, max))
-        }
-        Operation::BeginRules { rules: Rules::Sessions } => later(5, ()),
-        Operation::Session { command, author, owner: None } => later(6, (command, author)),
-        Operation::Transact { transaction, author } => later(7, (transaction, author)),
-        Operation::BeginRules { rules: Rules::Paced } => later(8, ()),
-        Operation::Purge { stream, key, author } => later(9, (stream, key, author)),
+        Operation::Extend {
+            stream,
+            consumer,
+            reader,
+            revisions,
+        } => later(3, (stream, consumer, reader, revisions)),
+        Operation::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            with_records: true,
+        } => later(4, (FETCH, stream, consumer, reader, settled, max)),
+        Operation::BeginRules {
+            rules: Rules::Sessions,
+        } => later(5, ()),
+        Operation::Session {
+            command,
+            author,
+            owner: None,
+        } => later(6, (command, author)),
+        Operation::Transact {
+            transaction,
+            author,
+        } => later(7, (transaction, author)),
+        Operation::BeginRules {
+            rules: Rules::Paced,
+        } => later(8, ()),
+        Operation::Purge {
+            stream,
+            key,
+            author,
+        } => later(9, (stream, key, author)),
         Operation::MarkLost { streams } => later(10, streams),
         Operation::RestoreLost { stream, entries } => later(11, (stream, entries)),
         Operation::GiveUpLost { stream, revisions } => later(12, (stream, revisions)),
-        Operation::Session { command, author, owner: Some(owner) } => later(13, (command, author, owner)),
-        Operation::ProtectLog { stream, is_protected } => later(14, (stream, is_protected)),
-        Operation::SaveAnswer { request, answer, has_values } => later(16, (request, answer, has_values)),
+        Operation::Session {
+            command,
+            author,
+            owner: Some(owner),
+        } => later(13, (command, author, owner)),
+        Operation::ProtectLog {
+            stream,
+            is_protected,
+        } => later(14, (stream, is_protected)),
+        Operation::SaveAnswer {
+            request,
+            answer,
+            has_values,
+        } => later(16, (request, answer, has_values)),
         Operation::WriteQueued { batch } => later(17, batch),
         Operation::ReportQueue { host, length } => later(18, (host, length)),
         Operation::RenewTies { ties } => later(19, ties),
@@ -70,17 +132,66 @@ pub(crate) fn encode_operation(operation: &Operation) -> Option<Vec<u8>> {
 /// The command of the first release that has the same effect, if there is one.
 pub fn first_command(operation: &Operation) -> Option<RegionCommand> {
     Some(match operation.clone() {
-        Operation::ConfigureStream { stream, config, is_new } => RegionCommand::ConfigureStream { stream, config, is_new },
+        Operation::ConfigureStream {
+            stream,
+            config,
+            is_new,
+        } => RegionCommand::ConfigureStream {
+            stream,
+            config,
+            is_new,
+        },
         Operation::DeleteStream { stream } => RegionCommand::DeleteStream { stream },
-        Operation::Write { stream, records, author, batch } => {
-            RegionCommand::Write { stream, records: records.into_vec(), author: author.into(), batch }
+        Operation::Write {
+            stream,
+            records,
+            author,
+            batch,
+        } => RegionCommand::Write {
+            stream,
+            records: records.into_vec(),
+            author: author.into(),
+            batch,
+        },
+        Operation::Renew {
+            stream,
+            subject,
+            revision,
+            lifetime_ms,
+        } => RegionCommand::Renew {
+            stream,
+            subject,
+            revision,
+            lifetime_ms,
+        },
+        Operation::ConfigureConsumer {
+            stream,
+            consumer,
+            config,
+            start,
+        } => RegionCommand::ConfigureConsumer {
+            stream,
+            consumer,
+            config,
+            start,
+        },
+        Operation::DeleteConsumer { stream, consumer } => {
+            RegionCommand::DeleteConsumer { stream, consumer }
         }
-        Operation::Renew { stream, subject, revision, lifetime_ms } => RegionCommand::Renew { stream, subject, revision, lifetime_ms },
-        Operation::ConfigureConsumer { stream, consumer, config, start } => {
-            RegionCommand::ConfigureConsumer { stream, consumer, config, start }
-        }
-        Operation::DeleteConsumer { stream, consumer } => RegionCommand::DeleteConsumer { stream, consumer },
-        Operation::Fetch { stream, consumer, reader, settled, max, .. } => RegionCommand::Fetch { stream, consumer, reader, settled, max },
+        Operation::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            ..
+        } => RegionCommand::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+        },
         Operation::Expire {} => RegionCommand::Expire,
         Operation::BeginTerm {} => RegionCommand::BeginTerm,
         Operation::Runs { command } => RegionCommand::Runs(command),
@@ -91,19 +202,66 @@ pub fn first_command(operation: &Operation) -> Option<RegionCommand> {
 impl From<RegionCommand> for Operation {
     fn from(command: RegionCommand) -> Self {
         match command {
-            RegionCommand::ConfigureStream { stream, config, is_new } => Operation::ConfigureStream { stream, config, is_new },
+            RegionCommand::ConfigureStream {
+                stream,
+                config,
+                is_new,
+            } => Operation::ConfigureStream {
+                stream,
+                config,
+                is_new,
+            },
             RegionCommand::DeleteStream { stream } => Operation::DeleteStream { stream },
-            RegionCommand::Write { stream, records, author, batch } => {
-                Operation::Write { stream, records: records.into(), author: author.into(), batch }
+            RegionCommand::Write {
+                stream,
+                records,
+                author,
+                batch,
+            } => Operation::Write {
+                stream,
+                records: records.into(),
+                author: author.into(),
+                batch,
+            },
+            RegionCommand::Renew {
+                stream,
+                subject,
+                revision,
+                lifetime_ms,
+            } => Operation::Renew {
+                stream,
+                subject,
+                revision,
+                lifetime_ms,
+            },
+            RegionCommand::ConfigureConsumer {
+                stream,
+                consumer,
+                config,
+                start,
+            } => Operation::ConfigureConsumer {
+                stream,
+                consumer,
+                config,
+                start,
+            },
+            RegionCommand::DeleteConsumer { stream, consumer } => {
+                Operation::DeleteConsumer { stream, consumer }
             }
-            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => Operation::Renew { stream, subject, revision, lifetime_ms },
-            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
-                Operation::ConfigureConsumer { stream, consumer, config, start }
-            }
-            RegionCommand::DeleteConsumer { stream, consumer } => Operation::DeleteConsumer { stream, consumer },
-            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                Operation::Fetch { stream, consumer, reader, settled, max, with_records: false }
-            }
+            RegionCommand::Fetch {
+                stream,
+                consumer,
+                reader,
+                settled,
+                max,
+            } => Operation::Fetch {
+                stream,
+                consumer,
+                reader,
+                settled,
+                max,
+                with_records: false,
+            },
             RegionCommand::Expire => Operation::Expire {},
             RegionCommand::BeginTerm => Operation::BeginTerm {},
             RegionCommand::Runs(command) => Operation::Runs { command },
@@ -112,34 +270,113 @@ impl From<RegionCommand> for Operation {
 }
 
 /// `None` if the bytes are not a released command. `in_step` decodes the content of a step, which may be newer.
-pub(crate) fn decode_operation(bytes: &[u8], in_step: fn(&[u8]) -> Option<Operation>) -> Option<Operation> {
+pub(crate) fn decode_operation(
+    bytes: &[u8],
+    in_step: fn(&[u8]) -> Option<Operation>,
+) -> Option<Operation> {
     if !bytes.starts_with(&[MARKER]) {
-        return codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(bytes).ok().map(Operation::from);
+        return codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(bytes)
+            .ok()
+            .map(Operation::from);
     }
     Some(match decode(bytes)? {
-        LaterCommand::Upgrade => Operation::BeginRules { rules: Rules::Versions },
-        LaterCommand::BeginSessions => Operation::BeginRules { rules: Rules::Sessions },
-        LaterCommand::BeginPacing => Operation::BeginRules { rules: Rules::Paced },
+        LaterCommand::Upgrade => Operation::BeginRules {
+            rules: Rules::Versions,
+        },
+        LaterCommand::BeginSessions => Operation::BeginRules {
+            rules: Rules::Sessions,
+        },
+        LaterCommand::BeginPacing => Operation::BeginRules {
+            rules: Rules::Paced,
+        },
         LaterCommand::TrimHistory { bytes } => Operation::TrimHistory { bytes },
         LaterCommand::RenewTies(ties) => Operation::RenewTies { ties },
         LaterCommand::MarkLost(streams) => Operation::MarkLost { streams },
-        LaterCommand::KeepVersions { stream, versions } => Operation::KeepVersions { stream, versions },
-        LaterCommand::Extend { stream, consumer, reader, revisions } => Operation::Extend { stream, consumer, reader, revisions },
-        LaterCommand::WithRecords(RegionCommand::Fetch { stream, consumer, reader, settled, max }) => {
-            Operation::Fetch { stream, consumer, reader, settled, max, with_records: true }
+        LaterCommand::KeepVersions { stream, versions } => {
+            Operation::KeepVersions { stream, versions }
         }
+        LaterCommand::Extend {
+            stream,
+            consumer,
+            reader,
+            revisions,
+        } => Operation::Extend {
+            stream,
+            consumer,
+            reader,
+            revisions,
+        },
+        LaterCommand::WithRecords(RegionCommand::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+        }) => Operation::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            with_records: true,
+        },
         LaterCommand::WithRecords(_) => return None,
-        LaterCommand::Session(command, author) => Operation::Session { command, author, owner: None },
-        LaterCommand::OwnedSession(command, author, owner) => Operation::Session { command, author, owner: Some(owner) },
-        LaterCommand::ProtectLog { stream, is_protected } => Operation::ProtectLog { stream, is_protected },
-        LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(in_step(&command)?) },
-        LaterCommand::SaveAnswer { request, answer, has_values } => Operation::SaveAnswer { request, answer, has_values },
-        LaterCommand::Transact(transaction, author) => Operation::Transact { transaction, author },
-        LaterCommand::WriteQueued(batch) => Operation::WriteQueued { batch: Box::new(batch) },
+        LaterCommand::Session(command, author) => Operation::Session {
+            command,
+            author,
+            owner: None,
+        },
+        LaterCommand::OwnedSession(command, author, owner) => Operation::Session {
+            command,
+            author,
+            owner: Some(owner),
+        },
+        LaterCommand::ProtectLog {
+            stream,
+            is_protected,
+        } => Operation::ProtectLog {
+            stream,
+            is_protected,
+        },
+        LaterCommand::Once {
+            step,
+            answer,
+            command,
+        } => Operation::Once {
+            step,
+            answer,
+            operation: Box::new(in_step(&command)?),
+        },
+        LaterCommand::SaveAnswer {
+            request,
+            answer,
+            has_values,
+        } => Operation::SaveAnswer {
+            request,
+            answer,
+            has_values,
+        },
+        LaterCommand::Transact(transaction, author) => Operation::Transact {
+            transaction,
+            author,
+        },
+        LaterCommand::WriteQueued(batch) => Operation::WriteQueued {
+            batch: Box::new(batch),
+        },
         LaterCommand::ReportQueue { host, length } => Operation::ReportQueue { host, length },
-        LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
+        LaterCommand::Purge {
+            stream,
+            key,
+            author,
+        } => Operation::Purge {
+            stream,
+            key,
+            author,
+        },
         LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
-        LaterCommand::GiveUpLost { stream, revisions } => Operation::GiveUpLost { stream, revisions },
+        LaterCommand::GiveUpLost { stream, revisions } => {
+            Operation::GiveUpLost { stream, revisions }
+        }
     })
 }
 
@@ -158,11 +395,23 @@ pub(crate) fn borrow_write(command: &Bytes) -> Option<Operation> {
     }
     let mut records = SmallVec::with_capacity(count);
     for _ in 0..count {
-        let (subject, body, expected, lifetime_ms, is_deletion) = codec::take::<_, MAX_COMMAND_BYTES>(rest).ok()?;
-        records.push(NewRecord { subject, body: command.slice_ref(body), expected, lifetime_ms, is_deletion });
+        let (subject, body, expected, lifetime_ms, is_deletion) =
+            codec::take::<_, MAX_COMMAND_BYTES>(rest).ok()?;
+        records.push(NewRecord {
+            subject,
+            body: command.slice_ref(body),
+            expected,
+            lifetime_ms,
+            is_deletion,
+        });
     }
     let (author, batch) = codec::take::<(&str, _), MAX_COMMAND_BYTES>(rest).ok()?;
-    rest.is_empty().then(|| Operation::Write { stream, records, author: author.into(), batch })
+    rest.is_empty().then(|| Operation::Write {
+        stream,
+        records,
+        author: author.into(),
+        batch,
+    })
 }
 
 /// Like [`borrow_write`], for a write in a [`LaterCommand::Once`].
@@ -173,5 +422,9 @@ pub(crate) fn borrow_step(command: &Bytes) -> Option<Operation> {
     let rest = &mut command.strip_prefix(&[MARKER, ONCE])?;
     let (step, answer, write) = codec::take::<_, MAX_COMMAND_BYTES>(rest).ok()?;
     let operation = Box::new(borrow_write(&command.slice_ref(write))?);
-    rest.is_empty().then_some(Operation::Once { step, answer, operation })
+    rest.is_empty().then_some(Operation::Once {
+        step,
+        answer,
+        operation,
+    })
 }

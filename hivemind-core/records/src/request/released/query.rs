@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::error::RegionError;
 use crate::model::{
-    ConsumerScan, ConsumerStatus, FailedRecord, ReadStart, ReaderSecret, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter,
+    ConsumerScan, ConsumerStatus, FailedRecord, ReadStart, ReaderSecret, Record, Revision,
+    StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use crate::request::Query;
 use crate::request::runs::{RunAnswer, RunQuery};
@@ -87,7 +88,9 @@ impl RegionQuery {
     /// # Errors
     /// [`RegionError::InvalidSubject`] names the feature.
     pub fn check_released_lengths(&self) -> Result<(), RegionError> {
-        Query::from(self.clone()).check_released_lengths().map_err(RegionError::closest_to)
+        Query::from(self.clone())
+            .check_released_lengths()
+            .map_err(RegionError::closest_to)
     }
 }
 

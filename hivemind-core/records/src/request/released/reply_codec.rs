@@ -18,8 +18,20 @@ use crate::request::{Fetched, Page, Query, Readiness, Refusal, Reply, Written};
 pub fn from_result(result: RegionResult, records: Vec<Arc<Record>>) -> Result<Reply, Refusal> {
     Ok(match result {
         RegionResult::Done => Reply::Done,
-        RegionResult::Written { first, written } => Reply::Written(Written { first, count: written }),
-        RegionResult::Fetched { deliveries, has_gap, timeout_ms } => Reply::Fetched(Fetched { deliveries, records, has_gap, timeout_ms }),
+        RegionResult::Written { first, written } => Reply::Written(Written {
+            first,
+            count: written,
+        }),
+        RegionResult::Fetched {
+            deliveries,
+            has_gap,
+            timeout_ms,
+        } => Reply::Fetched(Fetched {
+            deliveries,
+            records,
+            has_gap,
+            timeout_ms,
+        }),
         RegionResult::Refused(error) => return Err(error.into()),
     })
 }
@@ -28,10 +40,26 @@ pub fn from_result(result: RegionResult, records: Vec<Arc<Record>>) -> Result<Re
 pub fn to_result(reply: Result<Reply, Refusal>) -> Option<(RegionResult, Vec<Arc<Record>>)> {
     Some(match reply {
         Ok(Reply::Done) => (RegionResult::Done, Vec::new()),
-        Ok(Reply::Written(Written { first, count })) => (RegionResult::Written { first, written: count }, Vec::new()),
-        Ok(Reply::Fetched(Fetched { deliveries, records, has_gap, timeout_ms })) => {
-            (RegionResult::Fetched { deliveries, has_gap, timeout_ms }, records)
-        }
+        Ok(Reply::Written(Written { first, count })) => (
+            RegionResult::Written {
+                first,
+                written: count,
+            },
+            Vec::new(),
+        ),
+        Ok(Reply::Fetched(Fetched {
+            deliveries,
+            records,
+            has_gap,
+            timeout_ms,
+        })) => (
+            RegionResult::Fetched {
+                deliveries,
+                has_gap,
+                timeout_ms,
+            },
+            records,
+        ),
         Ok(_) => return None,
         Err(refusal) => (RegionResult::Refused(to_error(refusal).ok()?), Vec::new()),
     })
@@ -40,14 +68,37 @@ pub fn to_result(reply: Result<Reply, Refusal>) -> Option<(RegionResult, Vec<Arc
 /// Converts the answer to a query of the first release.
 pub fn from_answer(answer: RegionAnswer) -> Result<Reply, Refusal> {
     Ok(match answer {
-        RegionAnswer::Records { records, through, has_gap, has_more } => Reply::Page(Page { records, through, has_gap, has_more }),
-        RegionAnswer::Ready { has_records, scan, next, had_gap } => Reply::Ready(Readiness { has_records, scan, next, had_gap }),
+        RegionAnswer::Records {
+            records,
+            through,
+            has_gap,
+            has_more,
+        } => Reply::Page(Page {
+            records,
+            through,
+            has_gap,
+            has_more,
+        }),
+        RegionAnswer::Ready {
+            has_records,
+            scan,
+            next,
+            had_gap,
+        } => Reply::Ready(Readiness {
+            has_records,
+            scan,
+            next,
+            had_gap,
+        }),
         RegionAnswer::Streams(streams) => Reply::Streams(streams),
         RegionAnswer::Consumers(consumers) => Reply::Consumers(consumers),
         RegionAnswer::FailedRecords(records) => Reply::FailedRecords(records),
         RegionAnswer::ReaderSecret(secret) => Reply::ReaderSecret(secret),
         RegionAnswer::Runs(answer) => Reply::Runs(answer),
-        RegionAnswer::Continue { query, through } => Reply::Continue { query: Box::new(Query::from(*query)), through },
+        RegionAnswer::Continue { query, through } => Reply::Continue {
+            query: Box::new(Query::from(*query)),
+            through,
+        },
         RegionAnswer::Refused(error) => return Err(error.into()),
     })
 }
@@ -55,14 +106,37 @@ pub fn from_answer(answer: RegionAnswer) -> Result<Reply, Refusal> {
 /// The reverse of [`from_answer`]. `None` if the reply has another shape.
 pub fn to_answer(reply: Result<Reply, Refusal>) -> Option<RegionAnswer> {
     Some(match reply {
-        Ok(Reply::Page(Page { records, through, has_gap, has_more })) => RegionAnswer::Records { records, through, has_gap, has_more },
-        Ok(Reply::Ready(Readiness { has_records, scan, next, had_gap })) => RegionAnswer::Ready { has_records, scan, next, had_gap },
+        Ok(Reply::Page(Page {
+            records,
+            through,
+            has_gap,
+            has_more,
+        })) => RegionAnswer::Records {
+            records,
+            through,
+            has_gap,
+            has_more,
+        },
+        Ok(Reply::Ready(Readiness {
+            has_records,
+            scan,
+            next,
+            had_gap,
+        })) => RegionAnswer::Ready {
+            has_records,
+            scan,
+            next,
+            had_gap,
+        },
         Ok(Reply::Streams(streams)) => RegionAnswer::Streams(streams),
         Ok(Reply::Consumers(consumers)) => RegionAnswer::Consumers(consumers),
         Ok(Reply::FailedRecords(records)) => RegionAnswer::FailedRecords(records),
         Ok(Reply::ReaderSecret(secret)) => RegionAnswer::ReaderSecret(secret),
         Ok(Reply::Runs(answer)) => RegionAnswer::Runs(answer),
-        Ok(Reply::Continue { query, through }) => RegionAnswer::Continue { query: Box::new(first_query(*query)?), through },
+        Ok(Reply::Continue { query, through }) => RegionAnswer::Continue {
+            query: Box::new(first_query(*query)?),
+            through,
+        },
         Ok(_) => return None,
         Err(refusal) => RegionAnswer::Refused(to_error(refusal).ok()?),
     })
@@ -115,7 +189,14 @@ pub(crate) fn encode_result(reply: Result<Reply, Refusal>, bytes: &mut Vec<u8>) 
         Ok(Reply::Transacted { table, outcome }) => bytes.extend(encode_outcome(&table, &outcome)),
         Ok(Reply::FetchedWithRecords { stream, fetched }) => {
             let (result, records) = to_result(Ok(Reply::Fetched(fetched))).expect(HAS_SHAPE);
-            let marked = (MARKER, ResultWithRecords { stream, result, records });
+            let marked = (
+                MARKER,
+                ResultWithRecords {
+                    stream,
+                    result,
+                    records,
+                },
+            );
             bytes.reserve_exact(codec::size(&marked));
             codec::encode_into(&marked, bytes);
         }
@@ -130,15 +211,22 @@ pub(crate) fn encode_outcome(table: &StreamName, outcome: &Outcome) -> Vec<u8> {
 
 pub(crate) fn decode_result(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
     match bytes {
-        [OUTCOME_MARKER, ..] => later::decode_outcome(bytes).map(|(table, outcome)| Ok(Reply::Transacted { table, outcome })),
+        [OUTCOME_MARKER, ..] => later::decode_outcome(bytes)
+            .map(|(table, outcome)| Ok(Reply::Transacted { table, outcome })),
         [MARKER, rest @ ..] => {
-            let ResultWithRecords { stream, result, records } = codec::decode::<_, MAX_REPLY_BYTES>(rest).ok()?;
+            let ResultWithRecords {
+                stream,
+                result,
+                records,
+            } = codec::decode::<_, MAX_REPLY_BYTES>(rest).ok()?;
             Some(match from_result(result, records) {
                 Ok(Reply::Fetched(fetched)) => Ok(Reply::FetchedWithRecords { stream, fetched }),
                 other => other,
             })
         }
-        _ => codec::decode::<RegionResult, MAX_REPLY_BYTES>(bytes).ok().map(|result| from_result(result, Vec::new())),
+        _ => codec::decode::<RegionResult, MAX_REPLY_BYTES>(bytes)
+            .ok()
+            .map(|result| from_result(result, Vec::new())),
     }
 }
 
@@ -157,8 +245,12 @@ pub(crate) fn encode_answer(query: &Query, reply: Result<Reply, Refusal>) -> Vec
 
 pub(crate) fn decode_answer(query: &Query, bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
     if is_first(query) {
-        codec::decode::<_, MAX_REPLY_BYTES>(bytes).ok().map(from_answer)
+        codec::decode::<_, MAX_REPLY_BYTES>(bytes)
+            .ok()
+            .map(from_answer)
     } else {
-        codec::decode::<_, MAX_REPLY_BYTES>(bytes).ok().map(from_later_answer)
+        codec::decode::<_, MAX_REPLY_BYTES>(bytes)
+            .ok()
+            .map(from_later_answer)
     }
 }

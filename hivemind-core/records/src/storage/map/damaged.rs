@@ -15,29 +15,49 @@ use crate::storage::{Body, FileError, Files, KeyRange};
 impl Part {
     /// The keys of the entries whose blocks can be read.
     pub(crate) fn readable_keys<K: Key>(&self) -> impl Iterator<Item = K> {
-        Leaves::of(&self.file, K::HAS_FILTERS).read().flat_map(|leaf| {
-            let places = leaf.numbers.enumerate().filter(|(_, number)| self.has(*number));
-            places.filter_map(move |(place, _)| K::read(leaf.block.entry(place)?.key))
-        })
+        Leaves::of(&self.file, K::HAS_FILTERS)
+            .read()
+            .flat_map(|leaf| {
+                let places = leaf
+                    .numbers
+                    .enumerate()
+                    .filter(|(_, number)| self.has(*number));
+                places.filter_map(move |(place, _)| K::read(leaf.block.entry(place)?.key))
+            })
     }
 
     /// The wanted entries that can be read, with their bodies. This includes the [doubted](Part::doubted) ones.
-    pub(crate) fn readable<K: Key, V: Value>(&self, is_wanted: impl Fn(&K) -> bool + Copy) -> impl Iterator<Item = (K, V)> {
-        Leaves::of(&self.file, K::HAS_FILTERS).read().flat_map(move |leaf| {
-            leaf.numbers.enumerate().filter(|(_, number)| self.has(*number)).filter_map(move |(place, _)| {
-                let entry = leaf.block.entry(place)?;
-                let key = K::read(entry.key).filter(is_wanted)?;
-                let body = Bytes::from(self.file.whole_body(entry).ok()?.into_owned());
-                Some((key, V::read(entry.value, Body::Here(body))?))
+    pub(crate) fn readable<K: Key, V: Value>(
+        &self,
+        is_wanted: impl Fn(&K) -> bool + Copy,
+    ) -> impl Iterator<Item = (K, V)> {
+        Leaves::of(&self.file, K::HAS_FILTERS)
+            .read()
+            .flat_map(move |leaf| {
+                leaf.numbers
+                    .enumerate()
+                    .filter(|(_, number)| self.has(*number))
+                    .filter_map(move |(place, _)| {
+                        let entry = leaf.block.entry(place)?;
+                        let key = K::read(entry.key).filter(is_wanted)?;
+                        let body = Bytes::from(self.file.whole_body(entry).ok()?.into_owned());
+                        Some((key, V::read(entry.value, Body::Here(body))?))
+                    })
             })
-        })
     }
 }
 
 /// Writes a file with the entries of `source` that are in a gap, and that an index lacks.
-pub(crate) fn fill_gaps(index: &dyn AnyMap, gaps: &[KeyRange], source: &[Part], files: &dyn Files) -> Result<Part, FileError> {
+pub(crate) fn fill_gaps(
+    index: &dyn AnyMap,
+    gaps: &[KeyRange],
+    source: &[Part],
+    files: &dyn Files,
+) -> Result<Part, FileError> {
     let layout = source.iter().map(Part::layout).max().unwrap_or_default();
-    let binding = Binding::new(layout, || origin_of(&codec::encode(gaps), &[source, index.parts()].concat()));
+    let binding = Binding::new(layout, || {
+        origin_of(&codec::encode(gaps), &[source, index.parts()].concat())
+    });
     let mut writer = SortedWriter::new(files, index.has_filters(), binding)?;
     let mut scan = Scan::once(source);
     let mut key = Vec::new();

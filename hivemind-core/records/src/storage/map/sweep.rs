@@ -16,8 +16,14 @@ pub(crate) enum Location<K> {
 }
 
 fn location_of<K>(parts: &[Part], position: &Position<'_>) -> Result<Location<K>, FileError> {
-    let part = parts.element_offset(position.part).expect("the position is in one of these parts");
-    Ok(Location::File { part: part as u32, number: position.number, bytes: position.entry()?.bytes() as u32 })
+    let part = parts
+        .element_offset(position.part)
+        .expect("the position is in one of these parts");
+    Ok(Location::File {
+        part: part as u32,
+        number: position.number,
+        bytes: position.entry()?.bytes() as u32,
+    })
 }
 
 /// Searches a map, and remembers its place in each file.
@@ -57,15 +63,23 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         if let Some(value) = map.maps_in_memory().find_map(|map| map.get(key)) {
             return Ok(Some((value.clone(), Location::Memory(key.clone()))));
         }
-        self.find_in_files(key)?.map(|position| Ok((value_at(position)?, location_of(&map.parts, position)?))).transpose()
+        self.find_in_files(key)?
+            .map(|position| Ok((value_at(position)?, location_of(&map.parts, position)?)))
+            .transpose()
     }
 
     /// Like [`Sweep::get`], for an entry that is probably in a file.
     pub(crate) fn get_old(&mut self, key: &K) -> Result<Option<(V, Location<K>)>, FileError> {
         let map = self.map;
         match self.find_in_files(key)? {
-            Some(position) => Ok(Some((value_at(position)?, location_of(&map.parts, position)?))),
-            None => Ok(map.maps_in_memory().find_map(|map| map.get(key)).map(|value| (value.clone(), Location::Memory(key.clone())))),
+            Some(position) => Ok(Some((
+                value_at(position)?,
+                location_of(&map.parts, position)?,
+            ))),
+            None => Ok(map
+                .maps_in_memory()
+                .find_map(|map| map.get(key))
+                .map(|value| (value.clone(), Location::Memory(key.clone())))),
         }
     }
 
@@ -74,7 +88,10 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         let map = self.map;
         match self.find_in_files(key)? {
             Some(position) => location_of(&map.parts, position).map(Some),
-            None => Ok(map.maps_in_memory().any(|map| map.contains_key(key)).then(|| Location::Memory(key.clone()))),
+            None => Ok(map
+                .maps_in_memory()
+                .any(|map| map.contains_key(key))
+                .then(|| Location::Memory(key.clone()))),
         }
     }
 
@@ -85,7 +102,9 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         let end_bytes = encode_in(end_bytes, end);
         let mut count = 0;
         for position in &mut self.positions {
-            count += position.part.count(position.cursor.seek(start_bytes)?..position.cursor.seek(end_bytes)?);
+            count += position
+                .part
+                .count(position.cursor.seek(start_bytes)?..position.cursor.seek(end_bytes)?);
         }
         for map in self.map.maps_in_memory() {
             count += map.range::<_, K>((Included(start), Excluded(end))).count() as u64;
@@ -109,7 +128,10 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         self.in_memory.clear();
         for map in self.map.maps_in_memory() {
             let mut later = 0;
-            for (key, value) in map.range::<_, K>((Included(start), Unbounded)).take_while(|(key, _)| *key < end) {
+            for (key, value) in map
+                .range::<_, K>((Included(start), Unbounded))
+                .take_while(|(key, _)| *key < end)
+            {
                 self.in_memory.push((key, value));
                 later += u64::from(key >= through);
                 // Enough are kept, so further entries change nothing.
@@ -118,7 +140,8 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
                 }
             }
         }
-        self.in_memory.sort_unstable_by(|one, other| other.0.cmp(one.0));
+        self.in_memory
+            .sort_unstable_by(|one, other| other.0.cmp(one.0));
         let mut count = self.in_memory.len() as u64;
         for position in &mut self.positions {
             let end = position.cursor.seek(end_bytes)?;
@@ -128,13 +151,17 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         for _ in kept..count {
             let mut lowest: Option<&mut Position<'a>> = None;
             for position in &mut self.positions {
-                let limit = lowest.as_ref().map_or(Ok(end_bytes), |lowest| lowest.entry().map(|entry| entry.key))?;
+                let limit = lowest.as_ref().map_or(Ok(end_bytes), |lowest| {
+                    lowest.entry().map(|entry| entry.key)
+                })?;
                 if position.move_to(position.number, false)? && position.entry()?.key < limit {
                     lowest = Some(position);
                 }
             }
             let in_file = lowest.as_deref().map(key_at::<K>).transpose()?;
-            let in_memory = self.in_memory.pop_if(|(key, _)| in_file.as_ref().is_none_or(|other| *key < other));
+            let in_memory = self
+                .in_memory
+                .pop_if(|(key, _)| in_file.as_ref().is_none_or(|other| *key < other));
             let goes_on = match (in_memory, in_file.zip(lowest)) {
                 (Some((key, value)), _) => {
                     take(key.clone(), value.clone(), Location::Memory(key.clone()));
@@ -142,7 +169,11 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
                 }
                 (None, Some((key, position))) => {
                     let goes_on = key < *through;
-                    take(key, value_at(position)?, location_of(&self.map.parts, position)?);
+                    take(
+                        key,
+                        value_at(position)?,
+                        location_of(&self.map.parts, position)?,
+                    );
                     position.number += 1;
                     goes_on
                 }
@@ -158,12 +189,23 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
 
 impl<V: Value> Sweep<'_, Revision, V> {
     /// Like [`Sweep::locate`], for an entry of about this size. If its neighbors have the next revisions, it reads no leaf.
-    pub(crate) fn locate_sized(&mut self, revision: Revision, bytes: u32) -> Result<Option<Location<Revision>>, FileError> {
+    pub(crate) fn locate_sized(
+        &mut self,
+        revision: Revision,
+        bytes: u32,
+    ) -> Result<Option<Location<Revision>>, FileError> {
         if let Some(position) = self.positions.get_mut(self.last_hit)
             && position.part.may_have(&revision.0.to_be_bytes(), None)?
-            && let Some(number) = position.cursor.number_if_dense(revision.0)?.filter(|number| position.part.has(*number))
+            && let Some(number) = position
+                .cursor
+                .number_if_dense(revision.0)?
+                .filter(|number| position.part.has(*number))
         {
-            return Ok(Some(Location::File { part: self.last_hit as u32, number, bytes }));
+            return Ok(Some(Location::File {
+                part: self.last_hit as u32,
+                number,
+                bytes,
+            }));
         }
         self.locate(&revision)
     }
@@ -171,16 +213,33 @@ impl<V: Value> Sweep<'_, Revision, V> {
 
 impl<K: Key, V: Value> Map<K, V> {
     pub(crate) fn sweep(&self) -> Sweep<'_, K, V> {
-        let positions = self.parts.iter().map(|part| part.start(ReadMode::Cached)).collect();
-        Sweep { map: self, positions, last_hit: 0, buffers: Default::default(), in_memory: Vec::new() }
+        let positions = self
+            .parts
+            .iter()
+            .map(|part| part.start(ReadMode::Cached))
+            .collect();
+        Sweep {
+            map: self,
+            positions,
+            last_hit: 0,
+            buffers: Default::default(),
+            in_memory: Vec::new(),
+        }
     }
 
     /// Removes entries that were found since the last change.
     pub(crate) fn remove_at(&mut self, locations: impl IntoIterator<Item = Location<K>>) {
         for location in locations {
             match location {
-                Location::Memory(key) => assert!(self.remove_from_memory(&key).is_some(), "the location is valid"),
-                Location::File { part, number, bytes } => {
+                Location::Memory(key) => assert!(
+                    self.remove_from_memory(&key).is_some(),
+                    "the location is valid"
+                ),
+                Location::File {
+                    part,
+                    number,
+                    bytes,
+                } => {
                     self.parts[part as usize].remove(number, bytes.into());
                     self.len -= 1;
                 }
@@ -190,7 +249,10 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     /// Removes all entries that a function selects. It reads the whole map.
-    pub(crate) fn remove_if(&mut self, is_unwanted: impl Fn(&K, &V) -> bool) -> Result<(), FileError> {
+    pub(crate) fn remove_if(
+        &mut self,
+        is_unwanted: impl Fn(&K, &V) -> bool,
+    ) -> Result<(), FileError> {
         for part in &mut self.parts {
             let before = part.clone();
             let mut position = before.start(ReadMode::Once);
@@ -202,8 +264,13 @@ impl<K: Key, V: Value> Map<K, V> {
                 }
             }
         }
-        let in_memory = self.maps_in_memory().flatten().filter(|(key, value)| is_unwanted(key, value));
-        let locations: Vec<_> = in_memory.map(|(key, _)| Location::Memory(key.clone())).collect();
+        let in_memory = self
+            .maps_in_memory()
+            .flatten()
+            .filter(|(key, value)| is_unwanted(key, value));
+        let locations: Vec<_> = in_memory
+            .map(|(key, _)| Location::Memory(key.clone()))
+            .collect();
         self.remove_at(locations);
         Ok(())
     }
@@ -215,16 +282,30 @@ impl<K: Key, V: Value> Map<K, V> {
             let (first, last) = before.key_range();
             let average_bytes = before.bytes() / u64::from(before.len());
             let mut cursor = before.start(ReadMode::Once).cursor;
-            let overlapping = &ranges[ranges.partition_point(|(_, end)| &encode(end)[..] <= first)..];
-            for (start, end) in overlapping.iter().take_while(|(start, _)| &encode(start)[..] <= last) {
-                for number in (cursor.seek(&encode(start))?..cursor.seek(&encode(end))?).filter(|number| before.has(*number)) {
+            let overlapping =
+                &ranges[ranges.partition_point(|(_, end)| &encode(end)[..] <= first)..];
+            for (start, end) in overlapping
+                .iter()
+                .take_while(|(start, _)| &encode(start)[..] <= last)
+            {
+                for number in (cursor.seek(&encode(start))?..cursor.seek(&encode(end))?)
+                    .filter(|number| before.has(*number))
+                {
                     part.remove(number, average_bytes);
                     self.len -= 1;
                 }
             }
         }
-        let is_in_range = |key: &&K| ranges.get(ranges.partition_point(|(_, end)| end <= *key)).is_some_and(|(start, _)| start <= *key);
-        let locations: Vec<_> = self.keys_in_memory().filter(is_in_range).map(|key| Location::Memory(key.clone())).collect();
+        let is_in_range = |key: &&K| {
+            ranges
+                .get(ranges.partition_point(|(_, end)| end <= *key))
+                .is_some_and(|(start, _)| start <= *key)
+        };
+        let locations: Vec<_> = self
+            .keys_in_memory()
+            .filter(is_in_range)
+            .map(|key| Location::Memory(key.clone()))
+            .collect();
         self.remove_at(locations);
         Ok(())
     }

@@ -8,10 +8,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::{Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas};
 use crate::control::state::voters::VoterState;
-use crate::ids::{ClusterId, Digest256, Index, NeighborhoodId, NodeId, NodeName, Position, ProposalId, PublicKey, SectionKind};
+use crate::ids::{
+    ClusterId, Digest256, Index, NeighborhoodId, NodeId, NodeName, Position, ProposalId, PublicKey,
+    SectionKind,
+};
 use crate::keys::Signature;
 use crate::time::Timestamp;
-use crate::wire::access::{self, AdmissionPolicy, CredentialId, Label, NodePermissions, Right, RolePermissions};
+use crate::wire::access::{
+    self, AdmissionPolicy, CredentialId, Label, NodePermissions, Right, RolePermissions,
+};
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::event::{LeaveReason, VotingStatus};
 use crate::wire::feature::FeatureName;
@@ -39,7 +44,14 @@ pub(super) struct Snapshot {
 
 #[derive(Deserialize)]
 pub(super) struct ClusterState {
-    pub(super) head: (ClusterId, NeighborhoodLimits, Scope, Position, Index, NodeIdSet),
+    pub(super) head: (
+        ClusterId,
+        NeighborhoodLimits,
+        Scope,
+        Position,
+        Index,
+        NodeIdSet,
+    ),
     pub(super) members: Vec<Member>,
     pub(super) neighborhoods: (u32, Vec<(NeighborhoodId, Neighborhood)>),
     pub(super) raft_members: Vec<(NodeId, VotingStatus)>,
@@ -65,8 +77,22 @@ pub(super) struct Member {
 
 impl Member {
     pub(super) fn convert(self, policy: AdmissionPolicy) -> MemberInfo {
-        let Member { node, name, key, addresses, address_seq, roles, voter_eligible, features, joined } = self;
-        let grants = if voter_eligible || policy == AdmissionPolicy::Open { Grants::everything() } else { host_grants() };
+        let Member {
+            node,
+            name,
+            key,
+            addresses,
+            address_seq,
+            roles,
+            voter_eligible,
+            features,
+            joined,
+        } = self;
+        let grants = if voter_eligible || policy == AdmissionPolicy::Open {
+            Grants::everything()
+        } else {
+            host_grants()
+        };
         let (is_drained, drain_reason, first_joined) = (false, None, joined);
         MemberInfo {
             node,
@@ -101,7 +127,14 @@ impl Permissions {
     /// Roles were not limited to section kinds.
     pub(super) fn convert(self) -> NodePermissions {
         let roles: BTreeSet<SectionKind> = self.roles.into_iter().collect();
-        NodePermissions { roles: roles.into_iter().map(RolePermissions::unrestricted).collect(), voter: self.voter, grants: host_grants() }
+        NodePermissions {
+            roles: roles
+                .into_iter()
+                .map(RolePermissions::unrestricted)
+                .collect(),
+            voter: self.voter,
+            grants: host_grants(),
+        }
     }
 }
 
@@ -130,7 +163,12 @@ pub(super) struct Credential {
 impl Credential {
     /// The right applies to records too, as for a new credential without grants.
     pub(super) fn convert(self) -> access::Credential {
-        access::Credential { label: self.label, hash: self.hash, right: Some(self.right), grants: Grants::on_everything(self.right) }
+        access::Credential {
+            label: self.label,
+            hash: self.hash,
+            right: Some(self.right),
+            grants: Grants::on_everything(self.right),
+        }
     }
 }
 

@@ -42,23 +42,40 @@ pub enum ConversionError {
 ///
 /// # Errors
 /// [`ConversionError`].
-pub fn convert_log(old: &RecoveredRaftLog, keys: &dyn Keys) -> Result<RecoveredRaftLog, ConversionError> {
+pub fn convert_log(
+    old: &RecoveredRaftLog,
+    keys: &dyn Keys,
+) -> Result<RecoveredRaftLog, ConversionError> {
     // A learner that has not received its first snapshot.
-    let Some(snapshot) = &old.snapshot else { return Ok(old.clone()) };
+    let Some(snapshot) = &old.snapshot else {
+        return Ok(old.clone());
+    };
     let hard_state = old.hard_state.as_deref().unwrap_or_default();
-    let mut hard_state = HardState::parse_from_bytes(hard_state).map_err(|_| ConversionError::HardState)?;
-    let data = Snapshot::parse_from_bytes(&snapshot.bytes).map_err(|_| SnapshotError::Inconsistent("it is not valid protobuf"))?.data;
+    let mut hard_state =
+        HardState::parse_from_bytes(hard_state).map_err(|_| ConversionError::HardState)?;
+    let data = Snapshot::parse_from_bytes(&snapshot.bytes)
+        .map_err(|_| SnapshotError::Inconsistent("it is not valid protobuf"))?
+        .data;
     let mut state = convert_state(&data)?;
 
     let mut position = (snapshot.index, snapshot.term);
     let mut entries = Vec::new();
-    for (stored, index) in old.entries.iter().filter(|entry| entry.index > snapshot.index).zip(snapshot.index + 1..) {
+    for (stored, index) in old
+        .entries
+        .iter()
+        .filter(|entry| entry.index > snapshot.index)
+        .zip(snapshot.index + 1..)
+    {
         let invalid = ConversionError::Entry(index);
-        let mut entry = Entry::parse_from_bytes(&stored.bytes).ok().filter(|entry| entry.index == index).ok_or(invalid.clone())?;
+        let mut entry = Entry::parse_from_bytes(&stored.bytes)
+            .ok()
+            .filter(|entry| entry.index == index)
+            .ok_or(invalid.clone())?;
         let is_committed = index <= hard_state.commit;
         match log_entry::decode(entry.clone()).1 {
             EntryContent::Command(bytes) => {
-                let proposal = codec::decode::<Proposal<formats::Command>, MAX_BYTES>(&bytes).map_err(|_| invalid.clone())?;
+                let proposal = codec::decode::<Proposal<formats::Command>, MAX_BYTES>(&bytes)
+                    .map_err(|_| invalid.clone())?;
                 let proposal = old_rules::convert(proposal, keys);
                 entry.data = codec::encode(&proposal).into();
                 if is_committed {
@@ -69,13 +86,20 @@ pub fn convert_log(old: &RecoveredRaftLog, keys: &dyn Keys) -> Result<RecoveredR
                 drop(state.change_configuration(&changes, Timestamp::default()))
             }
             EntryContent::LeaveJoint if is_committed => drop(state.leave_joint_configuration()),
-            EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::ComparisonMarker => {}
+            EntryContent::ConfigurationChange(..)
+            | EntryContent::LeaveJoint
+            | EntryContent::Nothing
+            | EntryContent::ComparisonMarker => {}
             EntryContent::Unknown => return Err(invalid),
         }
         if is_committed {
             position = (index, entry.term);
         } else {
-            entries.push(RaftEntry { index, term: entry.term, bytes: entry.write_to_bytes().map_err(|_| invalid)?.into() });
+            entries.push(RaftEntry {
+                index,
+                term: entry.term,
+                bytes: entry.write_to_bytes().map_err(|_| invalid)?.into(),
+            });
         }
     }
     if hard_state.commit > position.0 {
@@ -83,47 +107,117 @@ pub fn convert_log(old: &RecoveredRaftLog, keys: &dyn Keys) -> Result<RecoveredR
     }
     state.normalize();
     hard_state.commit = position.0;
-    let hard_state = hard_state.write_to_bytes().map_err(|_| ConversionError::HardState)?;
-    Ok(RecoveredRaftLog { hard_state: Some(hard_state.into()), entries, ..log_of_snapshot(state, position) })
+    let hard_state = hard_state
+        .write_to_bytes()
+        .map_err(|_| ConversionError::HardState)?;
+    Ok(RecoveredRaftLog {
+        hard_state: Some(hard_state.into()),
+        entries,
+        ..log_of_snapshot(state, position)
+    })
 }
 
 /// Encodes the old state as a newer snapshot, and decodes that, so that all checks of a snapshot apply.
 fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     let Some((&formats::SNAPSHOT_VERSION, body)) = bytes.split_first() else {
-        return Err(SnapshotError::Version { found: bytes.first().copied(), expected: formats::SNAPSHOT_VERSION });
+        return Err(SnapshotError::Version {
+            found: bytes.first().copied(),
+            expected: formats::SNAPSHOT_VERSION,
+        });
     };
-    let (old, _) = codec::decode_prefix::<formats::Snapshot, MAX_BYTES>(body).map_err(SnapshotError::Malformed)?;
+    let (old, _) = codec::decode_prefix::<formats::Snapshot, MAX_BYTES>(body)
+        .map_err(SnapshotError::Malformed)?;
     // An empty list, an absent value and the number 0 have the same encoding.
     let nothing = 0_u8;
 
     let state = old.cluster_state;
-    let members: Vec<_> = state.members.into_iter().map(|member| member.convert(old.policy)).collect();
-    let credentials: Vec<_> = state.credentials.into_iter().map(|(id, credential)| (id, credential.convert())).collect();
-    let (listed, recovery, regions, are_grants_on) = (nothing, [nothing; 3], (nothing, GroupId::CONTROL), true);
-    let members = (members, state.neighborhoods, state.raft_members, state.restarting, listed);
-    let cluster_state = (state.head, members, state.features, state.trust, recovery, regions, are_grants_on, credentials);
+    let members: Vec<_> = state
+        .members
+        .into_iter()
+        .map(|member| member.convert(old.policy))
+        .collect();
+    let credentials: Vec<_> = state
+        .credentials
+        .into_iter()
+        .map(|(id, credential)| (id, credential.convert()))
+        .collect();
+    let (listed, recovery, regions, are_grants_on) =
+        (nothing, [nothing; 3], (nothing, GroupId::CONTROL), true);
+    let members = (
+        members,
+        state.neighborhoods,
+        state.raft_members,
+        state.restarting,
+        listed,
+    );
+    let cluster_state = (
+        state.head,
+        members,
+        state.features,
+        state.trust,
+        recovery,
+        regions,
+        are_grants_on,
+        credentials,
+    );
 
-    let token = |formats::Token { label, permissions, expires, uses }| Token {
+    let token = |formats::Token {
+                     label,
+                     permissions,
+                     expires,
+                     uses,
+                 }| Token {
         label,
         permissions: permissions.convert(),
         created: Timestamp::default(),
         expires,
         uses,
     };
-    let enrolled = |formats::Enrolled { name, permissions, token }| EnrollmentInfo {
+    let enrolled = |formats::Enrolled {
+                        name,
+                        permissions,
+                        token,
+                    }| EnrollmentInfo {
         name,
         permissions: token.map_or_else(NodePermissions::default, |_| permissions.convert()),
         token,
         first_joined: None,
         last_seen: old.log_time,
     };
-    let tokens: Vec<_> = old.tokens.into_iter().map(|(id, old)| (id, token(old))).collect();
-    let enrolled_keys: Vec<_> = old.enrolled_keys.into_iter().map(|(key, old)| (key, enrolled(old))).collect();
+    let tokens: Vec<_> = old
+        .tokens
+        .into_iter()
+        .map(|(id, old)| (id, token(old)))
+        .collect();
+    let enrolled_keys: Vec<_> = old
+        .enrolled_keys
+        .into_iter()
+        .map(|(key, old)| (key, enrolled(old)))
+        .collect();
     let (drained_keys, events) = (nothing, [nothing; 2]);
-    let admission = (old.policy, tokens, enrolled_keys, old.revoked_keys, drained_keys);
+    let admission = (
+        old.policy,
+        tokens,
+        enrolled_keys,
+        old.revoked_keys,
+        drained_keys,
+    );
 
-    let outcomes: Vec<_> = old.outcomes.iter().map(|(id, _)| (converted_id(*id), ControlOutcome::OutcomeUnknown)).collect();
+    let outcomes: Vec<_> = old
+        .outcomes
+        .iter()
+        .map(|(id, _)| (converted_id(*id), ControlOutcome::OutcomeUnknown))
+        .collect();
     let join_grants = (old.last_counter, old.granted);
-    let parts = (cluster_state, join_grants, admission, old.log_time, outcomes, old.voters, old.ca_changed_at, events);
+    let parts = (
+        cluster_state,
+        join_grants,
+        admission,
+        old.log_time,
+        outcomes,
+        old.voters,
+        old.ca_changed_at,
+        events,
+    );
     snapshot_format::decode(&codec::encode(&(CONVERTED_VERSION, parts)))
 }

@@ -44,7 +44,11 @@ const FOUNDER: u64 = 1;
 const END: ProposalId = mark(2, 0);
 
 const fn mark(counter: u64, value: u64) -> ProposalId {
-    ProposalId { node: NodeId::NONE, boot: BootNonce(value), counter }
+    ProposalId {
+        node: NodeId::NONE,
+        boot: BootNonce(value),
+        counter,
+    }
 }
 
 /// The id of a converted command.
@@ -55,12 +59,20 @@ fn converted_id(old: ProposalId) -> ProposalId {
 impl ReplicatedState {
     /// Whether the state has the normal form.
     fn is_converting(&self) -> bool {
-        let last = self.recent_outcomes.len().checked_sub(1).and_then(|last| self.recent_outcomes.at(last));
+        let last = self
+            .recent_outcomes
+            .len()
+            .checked_sub(1)
+            .and_then(|last| self.recent_outcomes.at(last));
         last.is_some_and(|(id, _)| *id == END) && self.cluster_state.recovery().is_none()
     }
 
     /// Applies a converted command. Returns false for any other one.
-    pub(super) fn apply_converted(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> bool {
+    pub(super) fn apply_converted(
+        &mut self,
+        proposal: &Proposal<ControlOperation>,
+        keys: &dyn Keys,
+    ) -> bool {
         let is_converted = proposal.id.node.is_none() && self.is_converting();
         if is_converted {
             old_rules::apply(self, proposal, keys);
@@ -80,30 +92,52 @@ impl ReplicatedState {
 
     /// Whether nodes cannot follow this state by the events that were just applied, because no events lead to the normal form.
     pub(in crate::control) fn skips_events(&self, applied: &[LogEvent]) -> bool {
-        self.recent_outcomes.get(&END).is_some() && self.tail.at(0).map(|event| event.index) == applied.first().map(|event| event.index)
+        self.recent_outcomes.get(&END).is_some()
+            && self.tail.at(0).map(|event| event.index) == applied.first().map(|event| event.index)
     }
 
     /// Removes everything that depends on the entry at which a voter had its last snapshot.
     fn normalize(&mut self) {
         let index = self.cluster_state.position().index;
-        self.cluster_state.forget_history(keys::hash(&[b"hivemind converted 1\0", &codec::encode(&(self.cluster_state.cluster(), index))]));
+        self.cluster_state.forget_history(keys::hash(&[
+            b"hivemind converted 1\0",
+            &codec::encode(&(self.cluster_state.cluster(), index)),
+        ]));
         self.tail = StoredEvents::default();
 
         self.admission.remove_expired_tokens(self.log_time);
         for (key, enrolled) in self.admission.enrolled_keys.entries().clone() {
-            let first_joined = self.cluster_state.member_by_key(&key).map(|member| member.joined);
-            self.admission.enrolled_keys.insert(key, EnrollmentInfo { first_joined, last_seen: self.log_time, ..enrolled });
+            let first_joined = self
+                .cluster_state
+                .member_by_key(&key)
+                .map(|member| member.joined);
+            self.admission.enrolled_keys.insert(
+                key,
+                EnrollmentInfo {
+                    first_joined,
+                    last_seen: self.log_time,
+                    ..enrolled
+                },
+            );
         }
 
         let proposals: Vec<ProposalId> = self.marks(CONVERTED).collect();
         let proposals = &proposals[proposals.len().saturating_sub(MAX_PROPOSALS)..];
-        let founders = self.cluster_state.voters().map(|voter| mark(FOUNDER, voter.as_u64()));
+        let founders = self
+            .cluster_state
+            .voters()
+            .map(|voter| mark(FOUNDER, voter.as_u64()));
         let ids = proposals.iter().copied().chain(founders).chain([END]);
-        self.recent_outcomes = BoundedMap::from(ids.map(|id| (id, ControlOutcome::OutcomeUnknown)).collect::<Vec<_>>());
+        self.recent_outcomes = BoundedMap::from(
+            ids.map(|id| (id, ControlOutcome::OutcomeUnknown))
+                .collect::<Vec<_>>(),
+        );
     }
 
     fn marks(&self, counter: u64) -> impl Iterator<Item = ProposalId> {
-        let ids = (0..).map_while(|place| self.recent_outcomes.at(place)).map(|(id, _)| *id);
+        let ids = (0..)
+            .map_while(|place| self.recent_outcomes.at(place))
+            .map(|(id, _)| *id);
         ids.filter(move |id| id.node.is_none() && id.counter == counter)
     }
 }
@@ -118,16 +152,42 @@ pub(crate) enum Founders {
 impl ControlPlane {
     /// `None` if the cluster was not converted, or some thousand commands ago.
     pub(crate) fn founders(&self) -> Option<Founders> {
-        let state = self.group.state().filter(|state| state.recent_outcomes.get(&END).is_some())?;
-        let founders = || state.marks(FOUNDER).map(|id| NodeId::from_u64(id.boot.0)).collect();
-        Some(if state.is_converting() { Founders::Undecided } else { Founders::Decided(founders()) })
+        let state = self
+            .group
+            .state()
+            .filter(|state| state.recent_outcomes.get(&END).is_some())?;
+        let founders = || {
+            state
+                .marks(FOUNDER)
+                .map(|id| NodeId::from_u64(id.boot.0))
+                .collect()
+        };
+        Some(if state.is_converting() {
+            Founders::Undecided
+        } else {
+            Founders::Decided(founders())
+        })
     }
 }
 
 /// Decodes the cluster state at the start of `bytes`, as the old version cached it. Returns its length in bytes, its last event,
 /// and the addresses of the members, voters first.
 pub fn cached_addresses(bytes: &[u8]) -> Option<(usize, Index, Vec<SocketAddr>)> {
-    let (mut state, length) = codec::decode_prefix::<formats::ClusterState, { log::MAX_BYTES }>(bytes).ok()?;
-    state.members.sort_by_key(|member| state.raft_members.iter().all(|(voter, _)| *voter != member.node));
-    Some((length, state.head.3.index, state.members.iter().filter_map(|member| member.addresses.first().copied()).collect()))
+    let (mut state, length) =
+        codec::decode_prefix::<formats::ClusterState, { log::MAX_BYTES }>(bytes).ok()?;
+    state.members.sort_by_key(|member| {
+        state
+            .raft_members
+            .iter()
+            .all(|(voter, _)| *voter != member.node)
+    });
+    Some((
+        length,
+        state.head.3.index,
+        state
+            .members
+            .iter()
+            .filter_map(|member| member.addresses.first().copied())
+            .collect(),
+    ))
 }

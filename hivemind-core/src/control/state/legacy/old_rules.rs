@@ -27,18 +27,34 @@ pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal<ControlOp
         Old::Leave(node, reason) => ControlOperation::Leave { node, reason },
         Old::Restarting(node, grace) => ControlOperation::AnnounceRestart { node, grace },
         Old::Restarted(node) => ControlOperation::FinishRestart { node },
-        Old::Addresses(node, seq, addresses) => ControlOperation::UpdateAddresses { node, seq, addresses },
+        Old::Addresses(node, seq, addresses) => ControlOperation::UpdateAddresses {
+            node,
+            seq,
+            addresses,
+        },
         Old::AdvanceEpoch(floor) => ControlOperation::AdvanceEpoch { floor },
-        Old::TokenCreate(id, label, permissions, ttl, uses) => {
-            ControlOperation::CreateToken { id, label, permissions: permissions.convert(), ttl, uses }
-        }
+        Old::TokenCreate(id, label, permissions, ttl, uses) => ControlOperation::CreateToken {
+            id,
+            label,
+            permissions: permissions.convert(),
+            ttl,
+            uses,
+        },
         Old::TokenRevoke(id) => ControlOperation::RevokeToken { id },
         Old::Enroll(enrollment, signature) => convert_enrollment(enrollment, signature, keys),
         Old::EnrollmentRevoke(key) => ControlOperation::RevokeEnrollment { key },
-        Old::CredentialCreate(id, credential) => ControlOperation::CreateCredential { id, credential: credential.convert() },
+        Old::CredentialCreate(id, credential) => ControlOperation::CreateCredential {
+            id,
+            credential: credential.convert(),
+        },
         Old::CredentialRevoke(id) => ControlOperation::RevokeCredential { id },
         Old::FeatureOn(feature) => ControlOperation::EnableFeature { feature },
-        Old::Features(node, features) => ControlOperation::UpdateMember { node, roles: Vec::new(), voter_eligible: false, features },
+        Old::Features(node, features) => ControlOperation::UpdateMember {
+            node,
+            roles: Vec::new(),
+            voter_eligible: false,
+            features,
+        },
         Old::VoterAdd(node) => ControlOperation::AddVoter { node },
         Old::VoterRemove(node) => ControlOperation::RemoveVoter { node },
         Old::Lead(target) => ControlOperation::TransferLeadership { target },
@@ -46,18 +62,52 @@ pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal<ControlOp
         Old::AuthorityHeld(node, authority) => ControlOperation::ReportCaKey { node, authority },
         Old::AuthorityRetire(early) => ControlOperation::RetireCa { early },
     };
-    Proposal { id: converted_id(old.id), time: old.time, command }
+    Proposal {
+        id: converted_id(old.id),
+        time: old.time,
+        command,
+    }
 }
 
 /// The old signature does not cover the new encoding, so it is verified now. If it is wrong, the result is a command without an effect.
-fn convert_enrollment(old: formats::Enrollment, signature: Signature, keys: &dyn Keys) -> ControlOperation {
-    if !keys.verify(&old.token, &Purpose::Enrollment.digest(&codec::encode(&old)), &signature) {
+fn convert_enrollment(
+    old: formats::Enrollment,
+    signature: Signature,
+    keys: &dyn Keys,
+) -> ControlOperation {
+    if !keys.verify(
+        &old.token,
+        &Purpose::Enrollment.digest(&codec::encode(&old)),
+        &signature,
+    ) {
         return ControlOperation::TransferLeadership { target: None };
     }
-    let formats::Enrollment { cluster, token, key, name, wants } = old;
-    let roles = wants.roles.iter().map(|role| RoleSpec::new(role.as_str())).collect();
-    let enrollment = Enrollment { cluster, token, key, name, roles, voter: wants.voter, channel: Digest256::default() };
-    ControlOperation::Enroll(Box::new(SignedEnrollment { enrollment, by_token: signature, by_node: signature }))
+    let formats::Enrollment {
+        cluster,
+        token,
+        key,
+        name,
+        wants,
+    } = old;
+    let roles = wants
+        .roles
+        .iter()
+        .map(|role| RoleSpec::new(role.as_str()))
+        .collect();
+    let enrollment = Enrollment {
+        cluster,
+        token,
+        key,
+        name,
+        roles,
+        voter: wants.voter,
+        channel: Digest256::default(),
+    };
+    ControlOperation::Enroll(Box::new(SignedEnrollment {
+        enrollment,
+        by_token: signature,
+        by_node: signature,
+    }))
 }
 
 /// Accepts every signature, for commands that were changed after their signatures were verified.
@@ -78,24 +128,39 @@ impl Keys for AlreadyVerified {
 }
 
 /// Applies a converted command. The state does not have the normal form afterwards.
-pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) {
+pub(super) fn apply(
+    state: &mut ReplicatedState,
+    proposal: &Proposal<ControlOperation>,
+    keys: &dyn Keys,
+) {
     if state.recent_outcomes.get(&proposal.id).is_some() {
         return;
     }
-    state.recent_outcomes.insert(proposal.id, ControlOutcome::OutcomeUnknown);
+    state
+        .recent_outcomes
+        .insert(proposal.id, ControlOutcome::OutcomeUnknown);
     state.log_time = state.log_time.max(proposal.time);
     // No command of that version has an event with a detail.
     let event_of = |decided: Option<DecidedEvent>| decided.map(|decided| decided.event);
     let decision = match &proposal.command {
         ControlOperation::Join(request) => join(state, request, keys),
-        ControlOperation::UpdateMember { node, features, .. } => update_features(state, *node, features),
+        ControlOperation::UpdateMember { node, features, .. } => {
+            update_features(state, *node, features)
+        }
         // Today, this would mark a voter as failed.
         ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => state
             .cluster_state
             .require_member(*node)
-            .map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
+            .map(|_| {
+                Some(Event::Restarting {
+                    node: *node,
+                    until: state.log_time,
+                })
+            })
             .map_err(Into::into),
-        ControlOperation::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified).map(event_of),
+        ControlOperation::Enroll(_) => state
+            .decide(&proposal.command, &AlreadyVerified)
+            .map(event_of),
         // These had no event.
         ControlOperation::RevokeToken { .. } | ControlOperation::RevokeEnrollment { .. } => {
             state.decide(&proposal.command, keys).map(|_| None)
@@ -109,7 +174,10 @@ pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOper
     }
     let Ok(Some(event)) = decision else { return };
     state.append_event(&event);
-    if let Some(merge) = event.ended().and_then(|_| neighborhoods::merge_if_small(&state.cluster_state)) {
+    if let Some(merge) = event
+        .ended()
+        .and_then(|_| neighborhoods::merge_if_small(&state.cluster_state))
+    {
         state.append_event(&merge);
     }
 }
@@ -119,23 +187,71 @@ fn join(state: &mut ReplicatedState, join: &SignedJoin, keys: &dyn Keys) -> Deci
     validate_join(join, keys)?;
     let mut join = join.clone();
     let request = &mut join.request;
-    state.admission.require_enrollment(&request.key, &request.name, &request.roles, request.voter_eligible)?;
+    state.admission.require_enrollment(
+        &request.key,
+        &request.name,
+        &request.roles,
+        request.voter_eligible,
+    )?;
     request.previous = state.membership_of(request);
-    let Some(Event::Joined { member, supersedes, listed, .. }) = state.join(&join, &AlreadyVerified)? else { return Ok(None) };
+    let Some(Event::Joined {
+        member,
+        supersedes,
+        listed,
+        ..
+    }) = state.join(&join, &AlreadyVerified)?
+    else {
+        return Ok(None);
+    };
     if let Some(split) = neighborhoods::make_room_in(None, &state.cluster_state) {
         state.append_event(&split);
     }
-    let MemberInfo { node, name, key, addresses, address_seq, roles, voter_eligible, features, .. } = member;
+    let MemberInfo {
+        node,
+        name,
+        key,
+        addresses,
+        address_seq,
+        roles,
+        voter_eligible,
+        features,
+        ..
+    } = member;
     let joined = state.cluster_state.position().index.next();
-    let member = formats::Member { node, name, key, addresses, address_seq, roles, voter_eligible, features, joined };
+    let member = formats::Member {
+        node,
+        name,
+        key,
+        addresses,
+        address_seq,
+        roles,
+        voter_eligible,
+        features,
+        joined,
+    };
     let member = member.convert(state.admission.policy());
-    Ok(Some(Event::Joined { member, neighborhood: state.cluster_state.next_neighborhood(), supersedes, listed }))
+    Ok(Some(Event::Joined {
+        member,
+        neighborhood: state.cluster_state.next_neighborhood(),
+        supersedes,
+        listed,
+    }))
 }
 
 /// A member could only change its features.
-fn update_features(state: &ReplicatedState, node: NodeId, features: &BTreeSet<FeatureName>) -> Decision {
+fn update_features(
+    state: &ReplicatedState,
+    node: NodeId,
+    features: &BTreeSet<FeatureName>,
+) -> Decision {
     let known = state.cluster_state.require_member(node)?;
     features::require_enabled(&state.cluster_state, features)?;
-    let member = MemberInfo { features: features.clone(), ..known.clone() };
-    Ok((member != *known).then_some(Event::MemberUpdated { member, listed: Vec::new() }))
+    let member = MemberInfo {
+        features: features.clone(),
+        ..known.clone()
+    };
+    Ok((member != *known).then_some(Event::MemberUpdated {
+        member,
+        listed: Vec::new(),
+    }))
 }

@@ -11,7 +11,9 @@ pub(in crate::control::tests) struct Disk {
 
 impl Disk {
     pub(in crate::control::tests) fn write(&mut self, write: &Write) {
-        let Write::Raft { write, .. } = write else { panic!("the control plane must not write this") };
+        let Write::Raft { write, .. } = write else {
+            panic!("the control plane must not write this")
+        };
         if let RaftWrite::Snapshot(snapshot) = write {
             self.snapshots.push(snapshot.index);
         }

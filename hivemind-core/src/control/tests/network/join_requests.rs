@@ -14,7 +14,10 @@ pub(in crate::control::tests) fn key_of(name: &str) -> PublicKey {
 
 /// The first member of a cluster.
 pub(in crate::control::tests) fn first_member() -> MemberInfo {
-    MemberInfo { key: key_of("v1"), ..hivemind_types::testing::fixture::named_member(1, "v1") }
+    MemberInfo {
+        key: key_of("v1"),
+        ..hivemind_types::testing::fixture::named_member(1, "v1")
+    }
 }
 
 pub(in crate::control::tests) fn request(name: &str, nonce: u64) -> JoinRequest {

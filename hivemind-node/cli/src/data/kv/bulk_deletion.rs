@@ -26,7 +26,10 @@ struct Neighbors {
 
 impl Neighbors {
     fn of(prefix: Option<&str>) -> Self {
-        Neighbors { prefix: unescape(prefix.unwrap_or_default()), names: BTreeSet::new() }
+        Neighbors {
+            prefix: unescape(prefix.unwrap_or_default()),
+            names: BTreeSet::new(),
+        }
     }
 
     /// A prefix such as `test/` or `session-` shows where it ends.
@@ -35,16 +38,28 @@ impl Neighbors {
     }
 
     fn add(&mut self, key: &str) {
-        let Some(rest) = key.strip_prefix(&self.prefix).filter(|rest| !rest.is_empty() && !rest.starts_with('/')) else { return };
+        let Some(rest) = key
+            .strip_prefix(&self.prefix)
+            .filter(|rest| !rest.is_empty() && !rest.starts_with('/'))
+        else {
+            return;
+        };
         if self.are_possible() && self.names.len() < MAX_NEIGHBORS {
-            self.names.insert(format!("{}{}", self.prefix, rest.split_inclusive('/').next().unwrap_or_default()));
+            self.names.insert(format!(
+                "{}{}",
+                self.prefix,
+                rest.split_inclusive('/').next().unwrap_or_default()
+            ));
         }
     }
 
     fn note(self, printer: &Printer) {
         if !self.names.is_empty() {
             let names = listed(&Vec::from_iter(self.names));
-            printer.note(&format!("the prefix {0} also selects {names}; for only the folder, write {0}/", self.prefix));
+            printer.note(&format!(
+                "the prefix {0} also selects {names}; for only the folder, write {0}/",
+                self.prefix
+            ));
         }
     }
 }
@@ -53,18 +68,32 @@ impl Table {
     /// The route for the keys with a prefix. `None`: all keys.
     async fn selection(&self, prefix: Option<&str>, printer: &Printer) -> Result<Route, CliError> {
         match prefix {
-            Some("") => Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
-            Some(prefix) => Ok(routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await)),
+            Some("") => Err(CliError::Usage(
+                "the prefix is empty; to delete all keys, pass --all instead".to_owned(),
+            )),
+            Some(prefix) => {
+                Ok(routes::keys(&self.name)
+                    .with("prefix", self.checked_prefix(prefix, printer).await))
+            }
             None => Ok(routes::keys(&self.name).with("filter", ">")),
         }
     }
 
     /// Passes each key that a deletion would remove to `visit`, as it was written.
-    async fn visit_selected(&self, selection: &Route, mut visit: impl FnMut(String)) -> Result<Option<LeftOut>, CliError> {
+    async fn visit_selected(
+        &self,
+        selection: &Route,
+        mut visit: impl FnMut(String),
+    ) -> Result<Option<LeftOut>, CliError> {
         let mut path = selection.clone();
         loop {
             let page: Permitted<KeyPage> = self.client.get_current_records(&path).await?;
-            for record in page.answer.records.iter().filter(|record| !record.subject.starts_with(PROTECTED)) {
+            for record in page
+                .answer
+                .records
+                .iter()
+                .filter(|record| !record.subject.starts_with(PROTECTED))
+            {
                 visit(unescape(&record.subject));
             }
             match page.answer.next {
@@ -75,27 +104,47 @@ impl Table {
     }
 
     /// Prints the keys that [`delete_many`](Self::delete_many) would delete.
-    pub(super) async fn preview_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
+    pub(super) async fn preview_many(
+        &self,
+        prefix: Option<&str>,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let selection = self.selection(prefix, printer).await?;
         let mut keys = Vec::new();
-        let left_out = self.visit_selected(&selection, |key| keys.push(key)).await?;
-        printer
-            .data(&json!({ "keys": keys, "count": keys.len() }), |_| keys.iter().map(|key| format!("{}\n", Printable(key))).collect())?;
+        let left_out = self
+            .visit_selected(&selection, |key| keys.push(key))
+            .await?;
+        printer.data(&json!({ "keys": keys, "count": keys.len() }), |_| {
+            keys.iter()
+                .map(|key| format!("{}\n", Printable(key)))
+                .collect()
+        })?;
         let mut neighbors = Neighbors::of(prefix);
         keys.iter().for_each(|key| neighbors.add(key));
         neighbors.note(printer);
         note_left_out(left_out.as_ref(), printer);
-        printer.note(&format!("this would delete {}; nothing was changed", counted(keys.len() as u64, "key")));
+        printer.note(&format!(
+            "this would delete {}; nothing was changed",
+            counted(keys.len() as u64, "key")
+        ));
         Ok(())
     }
 
     /// The first folders and keys with a prefix. A cluster with older voters refuses this request.
     async fn names_with_prefix(&self, prefix: &str) -> Result<KeyNames, CliError> {
-        self.client.get_current_records(&routes::folder(&self.name).with("prefix", stored_prefix(prefix))).await
+        self.client
+            .get_current_records(&routes::folder(&self.name).with("prefix", stored_prefix(prefix)))
+            .await
     }
 
     /// Names what a user may not expect, and asks on a terminal. Scripts have always run the command without a question.
-    async fn announce(&self, selection: &Route, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    async fn announce(
+        &self,
+        selection: &Route,
+        prefix: Option<&str>,
+        is_confirmed: bool,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let asks = !is_confirmed && is_at_terminal();
         let mut neighbors = Neighbors::of(prefix);
         if !asks && !neighbors.are_possible() {
@@ -105,7 +154,10 @@ impl Table {
         if !asks {
             match self.names_with_prefix(prefix.unwrap_or_default()).await {
                 Ok(folder) => {
-                    folder.names.iter().for_each(|name| neighbors.add(&unescape(name)));
+                    folder
+                        .names
+                        .iter()
+                        .for_each(|name| neighbors.add(&unescape(name)));
                     neighbors.note(printer);
                     return Ok(());
                 }
@@ -121,20 +173,31 @@ impl Table {
         self.visit_selected(selection, note_key).await?;
         neighbors.note(printer);
         if asks && count > 0 {
-            printer.note(&format!("this deletes {} of the table {}; --dry-run lists them", counted(count, "key"), self.name));
+            printer.note(&format!(
+                "this deletes {} of the table {}; --dry-run lists them",
+                counted(count, "key"),
+                self.name
+            ));
             confirm(false, printer)?;
         }
         Ok(())
     }
 
     /// Deletes the keys with a prefix. `None`: all keys.
-    pub(super) async fn delete_many(&self, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    pub(super) async fn delete_many(
+        &self,
+        prefix: Option<&str>,
+        is_confirmed: bool,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let selection = self.selection(prefix, printer).await?;
-        self.announce(&selection, prefix, is_confirmed, printer).await?;
+        self.announce(&selection, prefix, is_confirmed, printer)
+            .await?;
         let request = selection.delete();
         let mut count = 0;
         let mut all = loop {
-            let deleted: Result<Permitted<DeletedKeys>, _> = self.client.write(request.clone()).await;
+            let deleted: Result<Permitted<DeletedKeys>, _> =
+                self.client.write(request.clone()).await;
             if deleted.is_err() && count > 0 {
                 printer.note(&format!("{count} keys were deleted before this error"));
             }

@@ -39,11 +39,17 @@ impl Table {
     /// intended. It stays as it is, and the node refuses it.
     pub(super) async fn key_to_write(&self, key: &str) -> Result<String, CliError> {
         let stored = stored_key(key);
-        if stored == key || self.has_keys("filter", &stored).await? { Ok(stored) } else { Ok(key.to_owned()) }
+        if stored == key || self.has_keys("filter", &stored).await? {
+            Ok(stored)
+        } else {
+            Ok(key.to_owned())
+        }
     }
 
     async fn has_keys(&self, parameter: &str, value: &str) -> Result<bool, CliError> {
-        let path = routes::keys(&self.name).with(parameter, value).with("limit", 1);
+        let path = routes::keys(&self.name)
+            .with(parameter, value)
+            .with("limit", 1);
         let page: KeyPage = self.client.get_exact_records(&path).await?;
         Ok(!page.records.is_empty())
     }

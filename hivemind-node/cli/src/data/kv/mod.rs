@@ -16,7 +16,9 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::key_escape::stored_key;
-use hivemind_api::model::{KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
+use hivemind_api::model::{
+    KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written,
+};
 use hivemind_api::text_table::table;
 use hivemind_client::routes::{self, Route};
 use hivemind_client::{ApiRequest, ServerSentEvent};
@@ -78,7 +80,11 @@ Example:
         ttl: Option<Duration>,
     },
     /// Print the value of a key. With --json also its revision, author and time. Exit status 1 if the key does not exist
-    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind kv show settings/colour")]
+    #[command(
+        name = "show",
+        visible_alias = "get",
+        after_help = "Example:\n  hivemind kv show settings/colour"
+    )]
     Get {
         /// Key
         key: String,
@@ -127,7 +133,9 @@ Example:
         key: String,
     },
     /// Set a key to a former value, also after its deletion
-    #[command(after_help = "Example:\n  hivemind kv rollback settings/colour\n  hivemind kv rollback settings/colour --to REVISION")]
+    #[command(
+        after_help = "Example:\n  hivemind kv rollback settings/colour\n  hivemind kv rollback settings/colour --to REVISION"
+    )]
     Rollback {
         /// Key
         key: String,
@@ -160,7 +168,9 @@ Example:
         file: PathBuf,
     },
     /// Close a key and all below it to hosts and credentials without a grant on this path
-    #[command(after_help = "Example:\n  hivemind kv protect secrets/db\n  hivemind kv protect --all")]
+    #[command(
+        after_help = "Example:\n  hivemind kv protect secrets/db\n  hivemind kv protect --all"
+    )]
     Protect {
         /// Key or folder
         #[arg(required_unless_present = "all")]
@@ -189,28 +199,76 @@ Example:
     },
 }
 
-pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    keys: &Table,
+    subcommand: &KvSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
-        KvSubcommand::Put { key, value, ttl, if_revision, if_absent } => {
+        KvSubcommand::Put {
+            key,
+            value,
+            ttl,
+            if_revision,
+            if_absent,
+        } => {
             let expected = if_revision.or(if_absent.then_some(0));
             keys.put(key, value, *ttl, expected, printer).await
         }
-        KvSubcommand::Create { key, value, ttl } => keys.put(key, value, *ttl, Some(0), printer).await,
-        KvSubcommand::Get { key } => keys.get(key, printer).await.map_err(|error| with_written_key(error, key)),
+        KvSubcommand::Create { key, value, ttl } => {
+            keys.put(key, value, *ttl, Some(0), printer).await
+        }
+        KvSubcommand::Get { key } => keys
+            .get(key, printer)
+            .await
+            .map_err(|error| with_written_key(error, key)),
         KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
-        KvSubcommand::Delete { key: Some(key), prefix: false, dry_run: true, .. } => keys.preview_deletion(key, printer).await,
-        KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,
-        KvSubcommand::Delete { key: prefix, dry_run: true, .. } => keys.preview_many(prefix.as_deref(), printer).await,
-        KvSubcommand::Delete { key: prefix, yes, .. } => keys.delete_many(prefix.as_deref(), *yes, printer).await,
+        KvSubcommand::Delete {
+            key: Some(key),
+            prefix: false,
+            dry_run: true,
+            ..
+        } => keys.preview_deletion(key, printer).await,
+        KvSubcommand::Delete {
+            key: Some(key),
+            prefix: false,
+            if_revision,
+            ..
+        } => keys.delete(key, *if_revision, printer).await,
+        KvSubcommand::Delete {
+            key: prefix,
+            dry_run: true,
+            ..
+        } => keys.preview_many(prefix.as_deref(), printer).await,
+        KvSubcommand::Delete {
+            key: prefix, yes, ..
+        } => keys.delete_many(prefix.as_deref(), *yes, printer).await,
         KvSubcommand::Purge { key } => keys.purge(key, printer).await,
         KvSubcommand::History { key } => keys.history(key, printer).await,
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
-        KvSubcommand::Export { prefix, allow_stale } => keys.export(prefix, *allow_stale, printer).await,
+        KvSubcommand::Export {
+            prefix,
+            allow_stale,
+        } => keys.export(prefix, *allow_stale, printer).await,
         KvSubcommand::Import { file } => keys.import(file, printer).await,
         KvSubcommand::Transaction { file } => keys.transaction(file, printer).await,
-        KvSubcommand::Protect { path, all, except, no_exceptions, off, ensure } => {
+        KvSubcommand::Protect {
+            path,
+            all,
+            except,
+            no_exceptions,
+            off,
+            ensure,
+        } => {
             let replaces_exceptions = *all && (*off || *no_exceptions || !except.is_empty());
-            keys.protect(path.as_deref(), replaces_exceptions.then_some(except.as_slice()), *off, *ensure, printer).await
+            keys.protect(
+                path.as_deref(),
+                replaces_exceptions.then_some(except.as_slice()),
+                *off,
+                *ensure,
+                printer,
+            )
+            .await
         }
         KvSubcommand::Watch { prefix } => keys.watch(prefix, printer).await,
     }
@@ -224,18 +282,37 @@ pub(crate) struct Table {
 
 impl Table {
     pub(crate) fn new(client: ApiClient, name: Option<&StreamName>) -> Self {
-        Table { client, name: name.map_or_else(|| DEFAULT_TABLE.to_owned(), ToString::to_string) }
+        Table {
+            client,
+            name: name.map_or_else(|| DEFAULT_TABLE.to_owned(), ToString::to_string),
+        }
     }
 
     fn path(&self, stored: &str) -> Route {
         routes::key(&self.name, stored)
     }
 
-    async fn put(&self, key: &str, value: &str, ttl: Option<Duration>, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
-        let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
+    async fn put(
+        &self,
+        key: &str,
+        value: &str,
+        ttl: Option<Duration>,
+        expected: Option<u64>,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
+        let body = if value == "-" {
+            read_content()?
+        } else {
+            value.as_bytes().to_vec()
+        };
         let path = self.path(&self.key_to_write(key).await?).with_ttl(ttl);
-        let written = self.write(path.put(), body, expected).await.map_err(|error| with_written_key(error, key))?;
-        printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
+        let written = self
+            .write(path.put(), body, expected)
+            .await
+            .map_err(|error| with_written_key(error, key))?;
+        printer.result(&written, |written| {
+            format!("set {key}, revision {}\n", written.revision)
+        })
     }
 
     async fn get(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
@@ -245,7 +322,12 @@ impl Table {
             restore_key(&mut record);
             return printer.data(&record, |_| String::new());
         }
-        printer.content(&self.client.get_content(&path, "application/octet-stream").await?)
+        printer.content(
+            &self
+                .client
+                .get_content(&path, "application/octet-stream")
+                .await?,
+        )
     }
 
     /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
@@ -266,14 +348,19 @@ impl Table {
         {
             let path = path.clone().with("after", after);
             if let Some(first) = revision {
-                match self.client.get_exact_records(&path.clone().with("revision", first)).await {
+                match self
+                    .client
+                    .get_exact_records(&path.clone().with("revision", first))
+                    .await
+                {
                     Ok(next) => {
                         page = next;
                         continue;
                     }
-                    Err(error) => {
-                        printer.note(&format!("the remaining keys are newer than the first ones: {}", error.message().unwrap_or_default()))
-                    }
+                    Err(error) => printer.note(&format!(
+                        "the remaining keys are newer than the first ones: {}",
+                        error.message().unwrap_or_default()
+                    )),
                 }
             }
             (page, revision) = (self.client.get_exact_records(&path).await?, None);
@@ -283,67 +370,136 @@ impl Table {
 
     async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut first = None;
-        self.print_pages(routes::keys(&self.name), &self.checked_prefix(prefix, printer).await, printer, |page| {
-            for entry in &mut page.records {
-                restore_key(&mut entry.record);
-            }
-            let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
-            if printer.json {
-                let records = page.records.iter().map(|entry| json_text(&entry.record)).collect::<Result<Vec<_>, _>>()?.join(",");
-                let start = if is_first {
-                    r#"{"records":["#
-                } else if records.is_empty() {
-                    ""
-                } else {
-                    ","
+        self.print_pages(
+            routes::keys(&self.name),
+            &self.checked_prefix(prefix, printer).await,
+            printer,
+            |page| {
+                for entry in &mut page.records {
+                    restore_key(&mut entry.record);
+                }
+                let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
+                if printer.json {
+                    let records = page
+                        .records
+                        .iter()
+                        .map(|entry| json_text(&entry.record))
+                        .collect::<Result<Vec<_>, _>>()?
+                        .join(",");
+                    let start = if is_first {
+                        r#"{"records":["#
+                    } else if records.is_empty() {
+                        ""
+                    } else {
+                        ","
+                    };
+                    let end = if page.next.is_none() {
+                        format!("],\"revision\":{revision}}}\n")
+                    } else {
+                        String::new()
+                    };
+                    return Ok([start, &records, &end].concat());
+                }
+                let row = |KeyEntry { record, .. }: &KeyEntry| {
+                    let cells = [
+                        &record.subject,
+                        &record.revision.to_string(),
+                        &shortened(&value_text(record)),
+                    ];
+                    cells.map(|cell| Printable(cell).to_string()).to_vec()
                 };
-                let end = if page.next.is_none() { format!("],\"revision\":{revision}}}\n") } else { String::new() };
-                return Ok([start, &records, &end].concat());
-            }
-            let row = |KeyEntry { record, .. }: &KeyEntry| {
-                let cells = [&record.subject, &record.revision.to_string(), &shortened(&value_text(record))];
-                cells.map(|cell| Printable(cell).to_string()).to_vec()
-            };
-            let text = table(&["KEY", "REVISION", "VALUE"], page.records.iter().map(row));
-            Ok(text.split_inclusive('\n').skip(usize::from(!is_first)).collect())
-        })
+                let text = table(&["KEY", "REVISION", "VALUE"], page.records.iter().map(row));
+                Ok(text
+                    .split_inclusive('\n')
+                    .skip(usize::from(!is_first))
+                    .collect())
+            },
+        )
         .await
     }
 
     /// Says what [`delete`](Self::delete) would do.
     async fn preview_deletion(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
-        let found = self.client.get_current_records::<Record>(&self.path(&stored_key(key))).await;
+        let found = self
+            .client
+            .get_current_records::<Record>(&self.path(&stored_key(key)))
+            .await;
         found.map_err(|error| with_written_key(error, key))?;
-        printer.data(&json!({ "keys": [key], "count": 1 }), |_| format!("would delete {key}\n"))
+        printer.data(&json!({ "keys": [key], "count": 1 }), |_| {
+            format!("would delete {key}\n")
+        })
     }
 
-    async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+    async fn delete(
+        &self,
+        key: &str,
+        expected: Option<u64>,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let path = self.path(&stored_key(key));
-        let written = self.write(path.delete(), Vec::new(), expected).await.map_err(|error| with_written_key(error, key))?;
+        let written = self
+            .write(path.delete(), Vec::new(), expected)
+            .await
+            .map_err(|error| with_written_key(error, key))?;
         printer.result(&written, |_| format!("deleted {key}\n"))
     }
 
-    async fn write(&self, request: ApiRequest, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
-        self.client.write(request.content("application/octet-stream", body).if_revision(expected)).await
+    async fn write(
+        &self,
+        request: ApiRequest,
+        body: Vec<u8>,
+        expected: Option<u64>,
+    ) -> Result<Written, CliError> {
+        self.client
+            .write(
+                request
+                    .content("application/octet-stream", body)
+                    .if_revision(expected),
+            )
+            .await
     }
 
     /// Gives the key with this revision a lifetime. It keeps the revision.
-    async fn renew(&self, stored: &str, revision: u64, lifetime: Duration) -> Result<Written, CliError> {
-        self.client.write(routes::renew_key(&self.name, stored).with_ttl(lifetime).post().if_revision(Some(revision))).await
+    async fn renew(
+        &self,
+        stored: &str,
+        revision: u64,
+        lifetime: Duration,
+    ) -> Result<Written, CliError> {
+        self.client
+            .write(
+                routes::renew_key(&self.name, stored)
+                    .with_ttl(lifetime)
+                    .post()
+                    .if_revision(Some(revision)),
+            )
+            .await
     }
 
     async fn transact(&self, steps: Vec<StepBody>) -> Result<KeyEntries, CliError> {
-        let request = routes::transactions(&self.name).post().json(&TransactionBody { steps });
+        let request = routes::transactions(&self.name)
+            .post()
+            .json(&TransactionBody { steps });
         self.client.write_once(request).await
     }
 
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
-        let path = routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await);
-        if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&path.clone().with("limit", 1).with("consistency", "local")).await {
+        let path =
+            routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await);
+        if let Ok(first) = self
+            .client
+            .get::<Permitted<KeyEntries>>(
+                &path.clone().with("limit", 1).with("consistency", "local"),
+            )
+            .await
+        {
             note_left_out(first.left_out.as_ref(), printer);
         }
-        let open = async |after: &mut Option<String>| stream_keys(&self.client, &path, after.as_deref()).await;
-        let print = |event: &ServerSentEvent| self.print_event(event, printer).map(ControlFlow::Continue);
+        let open = async |after: &mut Option<String>| {
+            stream_keys(&self.client, &path, after.as_deref()).await
+        };
+        let print =
+            |event: &ServerSentEvent| self.print_event(event, printer).map(ControlFlow::Continue);
         follow(&self.client, printer, None, open, print).await
     }
 
@@ -360,9 +516,9 @@ impl Table {
 /// The bytes of a value.
 pub(crate) fn content_of(record: &Record) -> Result<Vec<u8>, CliError> {
     match &record.base64 {
-        Some(base64) => {
-            data_encoding::BASE64.decode(base64.as_bytes()).map_err(|error| CliError::NoAnswer(format!("invalid response: {error}")))
-        }
+        Some(base64) => data_encoding::BASE64
+            .decode(base64.as_bytes())
+            .map_err(|error| CliError::NoAnswer(format!("invalid response: {error}"))),
         None => Ok(record.text.clone().unwrap_or_default().into_bytes()),
     }
 }
@@ -370,10 +526,16 @@ pub(crate) fn content_of(record: &Record) -> Result<Vec<u8>, CliError> {
 /// Reads the content of a record from standard input.
 pub(crate) fn read_content() -> Result<Vec<u8>, CliError> {
     let mut content = Vec::new();
-    let read = std::io::stdin().lock().take(MAX_BODY_BYTES as u64 + 1).read_to_end(&mut content);
+    let read = std::io::stdin()
+        .lock()
+        .take(MAX_BODY_BYTES as u64 + 1)
+        .read_to_end(&mut content);
     read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
     if content.len() > MAX_BODY_BYTES {
-        return Err(CliError::Refused(format!("the value is larger than {} KiB; nothing was changed", MAX_BODY_BYTES >> 10)));
+        return Err(CliError::Refused(format!(
+            "the value is larger than {} KiB; nothing was changed",
+            MAX_BODY_BYTES >> 10
+        )));
     }
     Ok(content)
 }

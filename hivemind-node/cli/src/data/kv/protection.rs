@@ -18,7 +18,11 @@ const MAX_NAMED: usize = 10;
 
 pub(crate) fn listed(paths: &[String]) -> String {
     let named = Printable(&paths[..paths.len().min(MAX_NAMED)].join(", ")).to_string();
-    if paths.len() > MAX_NAMED { format!("{named} and {} more", paths.len() - MAX_NAMED) } else { named }
+    if paths.len() > MAX_NAMED {
+        format!("{named} and {} more", paths.len() - MAX_NAMED)
+    } else {
+        named
+    }
 }
 
 /// Whether a key is a path, or is below it.
@@ -41,25 +45,41 @@ pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
 fn checked_path(path: &str) -> Result<&str, CliError> {
     let path = path.strip_suffix('/').unwrap_or(path);
     if path == ALL_KEYS || format!("read */kv/{path}").parse::<Grant>().is_err() {
-        let rule = "a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >";
-        return Err(CliError::Usage(format!("{rule}; for the whole table, pass --all")));
+        let rule =
+            "a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >";
+        return Err(CliError::Usage(format!(
+            "{rule}; for the whole table, pass --all"
+        )));
     }
     Ok(path)
 }
 
 fn checked_paths(paths: &[String]) -> Result<Vec<String>, CliError> {
-    paths.iter().map(|path| checked_path(path).map(str::to_owned)).collect()
+    paths
+        .iter()
+        .map(|path| checked_path(path).map(str::to_owned))
+        .collect()
 }
 
 fn mark_step(path: &str, is_set: bool) -> StepBody {
     let action = if is_set { "set" } else { "delete" };
-    StepBody { action: action.to_owned(), key: mark_of(path), value: is_set.then(|| Content::Text(String::new())), ..StepBody::default() }
+    StepBody {
+        action: action.to_owned(),
+        key: mark_of(path),
+        value: is_set.then(|| Content::Text(String::new())),
+        ..StepBody::default()
+    }
 }
 
 /// The steps that replace the exceptions of a closed table. Each needs a transaction of its own.
 fn exception_steps(present: &[String], wanted: &[String]) -> Vec<StepBody> {
-    let differing = present.iter().chain(wanted).filter(|path| present.contains(path) != wanted.contains(path));
-    differing.map(|path| mark_step(&format!("{EXCEPTION}{path}"), wanted.contains(path))).collect()
+    let differing = present
+        .iter()
+        .chain(wanted)
+        .filter(|path| present.contains(path) != wanted.contains(path));
+    differing
+        .map(|path| mark_step(&format!("{EXCEPTION}{path}"), wanted.contains(path)))
+        .collect()
 }
 
 impl Table {
@@ -70,34 +90,76 @@ impl Table {
         let mut paths = Vec::new();
         while let Some(path) = next {
             let page: KeyPage = self.client.get_exact_records(&path).await?;
-            let marked = page.records.iter().filter_map(|mark| marked_path(&mark.subject));
-            paths.extend(marked.filter(|path| prefix_meets_path(prefix, path)).map(str::to_owned));
-            next = page.next.map(|after| first_page.clone().with("after", after));
+            let marked = page
+                .records
+                .iter()
+                .filter_map(|mark| marked_path(&mark.subject));
+            paths.extend(
+                marked
+                    .filter(|path| prefix_meets_path(prefix, path))
+                    .map(str::to_owned),
+            );
+            next = page
+                .next
+                .map(|after| first_page.clone().with("after", after));
         }
         Ok(paths)
     }
 
     /// A node of an earlier version would accept the mark of a closed table, and leave the table open.
     pub(super) async fn check_can_protect(&self, path: &str) -> Result<(), CliError> {
-        if path == ALL_KEYS { require_feature(&self.client, "closing a whole table").await } else { Ok(()) }
+        if path == ALL_KEYS {
+            require_feature(&self.client, "closing a whole table").await
+        } else {
+            Ok(())
+        }
     }
 
-    async fn plan_protection(&self, path: &str, exceptions: Option<&[String]>, is_protected: bool) -> Result<Plan, CliError> {
-        let mut plan = Plan::new("path", format!("{}/{path}", self.client.full_name(&self.name)));
+    async fn plan_protection(
+        &self,
+        path: &str,
+        exceptions: Option<&[String]>,
+        is_protected: bool,
+    ) -> Result<Plan, CliError> {
+        let mut plan = Plan::new(
+            "path",
+            format!("{}/{path}", self.client.full_name(&self.name)),
+        );
         if let Some(exceptions) = exceptions {
             let present = self.exceptions().await?;
             plan.compare_lists("except", &present, Some(exceptions));
             for step in exception_steps(&present, exceptions) {
-                plan.send(routes::transactions(&self.name).post().json(&TransactionBody { steps: vec![step] }));
+                plan.send(
+                    routes::transactions(&self.name)
+                        .post()
+                        .json(&TransactionBody { steps: vec![step] }),
+                );
             }
         }
         let key = mark_of(path);
         // A mark sorts before all others that begin like it. In the dry run of a script, the table may not exist yet.
-        let marks: Option<KeyPage> = self.client.find_latest(&routes::keys(&self.name).with("prefix", &key)).await?;
-        let is_marked = marks.is_some_and(|marks| marks.records.iter().any(|mark| marked_path(&mark.subject) == Some(path)));
-        if plan.compare("protected", Some(is_marked), Some(is_protected), ToString::to_string) {
+        let marks: Option<KeyPage> = self
+            .client
+            .find_latest(&routes::keys(&self.name).with("prefix", &key))
+            .await?;
+        let is_marked = marks.is_some_and(|marks| {
+            marks
+                .records
+                .iter()
+                .any(|mark| marked_path(&mark.subject) == Some(path))
+        });
+        if plan.compare(
+            "protected",
+            Some(is_marked),
+            Some(is_protected),
+            ToString::to_string,
+        ) {
             let steps = vec![mark_step(path, is_protected)];
-            plan.send(routes::transactions(&self.name).post().json(&TransactionBody { steps }));
+            plan.send(
+                routes::transactions(&self.name)
+                    .post()
+                    .json(&TransactionBody { steps }),
+            );
         }
         Ok(plan)
     }
@@ -108,7 +170,11 @@ impl Table {
             return Ok(Vec::new());
         }
         let marked = self.protected_paths(EXCEPTION).await?;
-        Ok(marked.iter().filter_map(|path| path.strip_prefix(EXCEPTION)).map(str::to_owned).collect())
+        Ok(marked
+            .iter()
+            .filter_map(|path| path.strip_prefix(EXCEPTION))
+            .map(str::to_owned)
+            .collect())
     }
 
     /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
@@ -129,28 +195,56 @@ impl Table {
             self.check_can_protect(path).await?;
         }
         if ensure.is_on {
-            return ensure.run(&self.client, printer, async || self.plan_protection(path, exceptions.as_deref(), !is_off).await).await;
+            return ensure
+                .run(&self.client, printer, async || {
+                    self.plan_protection(path, exceptions.as_deref(), !is_off)
+                        .await
+                })
+                .await;
         }
-        let present = if named.is_none() { self.exceptions().await? } else { Vec::new() };
+        let present = if named.is_none() {
+            self.exceptions().await?
+        } else {
+            Vec::new()
+        };
         let exceptions = exceptions.as_ref().unwrap_or(&present);
         for step in exception_steps(&present, exceptions) {
             self.transact(vec![step]).await?;
         }
-        let but = if exceptions.is_empty() { String::new() } else { format!(", except {}", listed(exceptions)) };
+        let but = if exceptions.is_empty() {
+            String::new()
+        } else {
+            format!(", except {}", listed(exceptions))
+        };
         let shown = named.map_or_else(|| format!("the table {}{but}", self.name), str::to_owned);
         let key = mark_of(path);
-        let (action, value) = match (is_off, self.protected_paths(path).await?.iter().any(|known| known == path)) {
+        let (action, value) = match (
+            is_off,
+            self.protected_paths(path)
+                .await?
+                .iter()
+                .any(|known| known == path),
+        ) {
             (false, false) => ("set", Some(Content::Text(String::new()))),
             (false, true) => ("get", None),
             (true, true) => ("delete", None),
             (true, false) => {
-                return Err(CliError::Refused(format!("{shown} has no protection of its own; `hivemind kv list .protected/` shows all")));
+                return Err(CliError::Refused(format!(
+                    "{shown} has no protection of its own; `hivemind kv list .protected/` shows all"
+                )));
             }
         };
-        let step = StepBody { action: action.to_owned(), key, value, ..StepBody::default() };
+        let step = StepBody {
+            action: action.to_owned(),
+            key,
+            value,
+            ..StepBody::default()
+        };
         printer.result(&self.transact(vec![step]).await?, |_| match is_off {
             true => format!("ended the protection of {shown}\n"),
-            false => format!("protected {shown}; hosts and programs now need a grant such as '{grant}'\n"),
+            false => format!(
+                "protected {shown}; hosts and programs now need a grant such as '{grant}'\n"
+            ),
         })
     }
 }

@@ -18,7 +18,9 @@ impl Table {
         let purged = self.remove_values(stored.as_str()).await?;
         // After a slash too many, success would make the user believe that a secret is gone.
         if purged.count == 0 && stored.as_str() != key {
-            return Err(CliError::Refused(format!("the key {key:?} has no value in the history; check its slashes, spaces and wildcards")));
+            return Err(CliError::Refused(format!(
+                "the key {key:?} has no value in the history; check its slashes, spaces and wildcards"
+            )));
         }
         printer.result(&purged, |purged| match purged.count {
             0 => format!("purged {key}, which had no value in the history\n"),
@@ -26,12 +28,22 @@ impl Table {
         })?;
         printer.note("running hosts erase its values from their disks now, and the others after their return. Earlier backups keep them");
         if !purged.set_aside_copies.is_empty() {
-            let commands =
-                purged.set_aside_copies.iter().map(|copy| format!("\n  hivemind region delete-copy {}  # on {}", copy.id, copy.host));
-            printer.note(&format!("copies that are set aside may keep them too. To delete these:{}", commands.collect::<String>()));
+            let commands = purged.set_aside_copies.iter().map(|copy| {
+                format!(
+                    "\n  hivemind region delete-copy {}  # on {}",
+                    copy.id, copy.host
+                )
+            });
+            printer.note(&format!(
+                "copies that are set aside may keep them too. To delete these:{}",
+                commands.collect::<String>()
+            ));
         }
         if !purged.silent_hosts.is_empty() {
-            printer.note(&format!("no answer from {}, which may have set copies aside", purged.silent_hosts.join(", ")));
+            printer.note(&format!(
+                "no answer from {}, which may have set copies aside",
+                purged.silent_hosts.join(", ")
+            ));
         }
         Ok(())
     }
@@ -42,7 +54,9 @@ impl Table {
         let mut count = 0;
         for _ in 0..MAX_REQUESTS {
             let mut purged: PurgedKey = match self.client.write_once(request.clone()).await {
-                Err(error) if count > 0 => return Err(error.after("some values are purged, so run this command again")),
+                Err(error) if count > 0 => {
+                    return Err(error.after("some values are purged, so run this command again"));
+                }
                 result => result?,
             };
             count += purged.count;
@@ -51,6 +65,8 @@ impl Table {
                 return Ok(purged);
             }
         }
-        Err(CliError::ResultUnknown(format!("{key} still has values; stop the programs that write it, and run this command again")))
+        Err(CliError::ResultUnknown(format!(
+            "{key} still has values; stop the programs that write it, and run this command again"
+        )))
     }
 }

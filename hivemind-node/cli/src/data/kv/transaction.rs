@@ -28,8 +28,12 @@ Example:
 impl Table {
     pub(super) async fn transaction(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
         let parsed = read_text(file).and_then(|text| parse_json(&text));
-        let TransactionBody { mut steps } =
-            parsed.map_err(|reason| CliError::Usage(format!("cannot read {}: {reason}; --help shows the format", file.display())))?;
+        let TransactionBody { mut steps } = parsed.map_err(|reason| {
+            CliError::Usage(format!(
+                "cannot read {}: {reason}; --help shows the format",
+                file.display()
+            ))
+        })?;
         for step in &mut steps {
             step.key = match step.action.as_str() {
                 "list" | "delete_all" => self.checked_prefix(&step.key, printer).await,
@@ -43,10 +47,19 @@ impl Table {
             restore_key(&mut entry.record);
         }
         let row = |KeyEntry { record, attributes }: &KeyEntry| {
-            let cells =
-                [record.subject.clone(), record.revision.to_string(), attributes.session.clone().unwrap_or_default(), value_text(record)];
+            let cells = [
+                record.subject.clone(),
+                record.revision.to_string(),
+                attributes.session.clone().unwrap_or_default(),
+                value_text(record),
+            ];
             cells.map(|cell| Printable(&cell).to_string()).to_vec()
         };
-        printer.data(&found, |found| table(&["KEY", "REVISION", "SESSION", "VALUE"], found.records.iter().map(row)))
+        printer.data(&found, |found| {
+            table(
+                &["KEY", "REVISION", "SESSION", "VALUE"],
+                found.records.iter().map(row),
+            )
+        })
     }
 }

@@ -43,7 +43,10 @@ struct Present {
 
 impl Table {
     /// Removes the keys that the table has already, and the flags that need no change. If a key occurs twice, the last one counts.
-    pub(super) async fn drop_unchanged(&self, keys: &mut Vec<ImportedKey>) -> Result<Vec<Renewal>, CliError> {
+    pub(super) async fn drop_unchanged(
+        &self,
+        keys: &mut Vec<ImportedKey>,
+    ) -> Result<Vec<Renewal>, CliError> {
         let mut seen = BTreeSet::new();
         keys.reverse();
         keys.retain(|key| seen.insert(key.record.subject.clone()));
@@ -52,10 +55,18 @@ impl Table {
         let mut renewals = Vec::new();
         keys.retain_mut(|key| {
             let found = present.get(&key.record.subject);
-            key.flags = key.flags.filter(|flags| *flags != found.map_or(0, |found| found.flags));
-            let Some(found) = found.filter(|found| found.has_same_value && key.flags.is_none()) else { return true };
+            key.flags = key
+                .flags
+                .filter(|flags| *flags != found.map_or(0, |found| found.flags));
+            let Some(found) = found.filter(|found| found.has_same_value && key.flags.is_none())
+            else {
+                return true;
+            };
             if key.record.ttl_s.is_some() {
-                renewals.push(Renewal { key: key.clone(), revision: found.revision });
+                renewals.push(Renewal {
+                    key: key.clone(),
+                    revision: found.revision,
+                });
             }
             false
         });
@@ -64,33 +75,68 @@ impl Table {
 
     /// Looks the keys up, page by page. Keys that this client cannot read count as missing, so they are written.
     async fn compare(&self, keys: &[ImportedKey]) -> Result<BTreeMap<String, Present>, CliError> {
-        let without_marks = keys.iter().filter(|key| !key.record.subject.starts_with(PROTECTED));
-        let wanted: BTreeMap<&str, &ImportedKey> = without_marks.map(|key| (key.record.subject.as_str(), key)).collect();
+        let without_marks = keys
+            .iter()
+            .filter(|key| !key.record.subject.starts_with(PROTECTED));
+        let wanted: BTreeMap<&str, &ImportedKey> = without_marks
+            .map(|key| (key.record.subject.as_str(), key))
+            .collect();
         let mut present = BTreeMap::new();
-        let (Some(first), Some(last)) = (wanted.keys().next(), wanted.keys().next_back()) else { return Ok(present) };
-        let prefix: String = first.chars().zip(last.chars()).take_while(|(one, other)| one == other).map(|(same, _)| same).collect();
+        let (Some(first), Some(last)) = (wanted.keys().next(), wanted.keys().next_back()) else {
+            return Ok(present);
+        };
+        let prefix: String = first
+            .chars()
+            .zip(last.chars())
+            .take_while(|(one, other)| one == other)
+            .map(|(same, _)| same)
+            .collect();
         let all = self.keys_with_flags().await?.with("prefix", prefix);
         let mut after = None;
         loop {
-            let page: KeyEntries = match self.client.get_current_records(&all.clone().with_optional("after", after)).await {
+            let page: KeyEntries = match self
+                .client
+                .get_current_records(&all.clone().with_optional("after", after))
+                .await
+            {
                 Err(CliError::Refused(_) | CliError::Denied(_)) => return Ok(present),
                 page => page?,
             };
             for entry in &page.records {
-                let Some(key) = wanted.get(entry.record.subject.as_str()) else { continue };
-                let found =
-                    Present { revision: entry.record.revision, flags: entry.attributes.flags, has_same_value: key.has_value_of(entry) };
+                let Some(key) = wanted.get(entry.record.subject.as_str()) else {
+                    continue;
+                };
+                let found = Present {
+                    revision: entry.record.revision,
+                    flags: entry.attributes.flags,
+                    has_same_value: key.has_value_of(entry),
+                };
                 present.insert(entry.record.subject.clone(), found);
             }
-            let Some(end) = page.next else { return Ok(present) };
-            let Some(next) = wanted.range(end.as_str()..).map(|(key, _)| *key).find(|key| *key != end) else { return Ok(present) };
+            let Some(end) = page.next else {
+                return Ok(present);
+            };
+            let Some(next) = wanted
+                .range(end.as_str()..)
+                .map(|(key, _)| *key)
+                .find(|key| *key != end)
+            else {
+                return Ok(present);
+            };
             // The table may have far more keys than the file.
-            after = Some(just_before(next).filter(|start| *start > end.as_str()).map_or_else(|| end.clone(), str::to_owned));
+            after = Some(
+                just_before(next)
+                    .filter(|start| *start > end.as_str())
+                    .map_or_else(|| end.clone(), str::to_owned),
+            );
         }
     }
 
     /// Writes the key after all if it has changed or ended since the comparison.
-    pub(super) async fn renew_imported(&self, Renewal { key, revision }: Renewal) -> Result<(), CliError> {
+    pub(super) async fn renew_imported(
+        &self,
+        Renewal { key, revision }: Renewal,
+    ) -> Result<(), CliError> {
         let lifetime = Duration::from_secs(key.record.ttl_s.unwrap_or_default());
         match self.renew(&key.record.subject, revision, lifetime).await {
             Err(CliError::Refused(_) | CliError::Denied(_)) => self.write_batch(vec![key]).await,
@@ -101,5 +147,8 @@ impl Table {
 
 /// The longest beginning of a key that is a key too. It sorts before the whole one.
 fn just_before(key: &str) -> Option<&str> {
-    key.char_indices().rev().map(|(end, _)| &key[..end]).find(|start| Subject::key(start).is_ok())
+    key.char_indices()
+        .rev()
+        .map(|(end, _)| &key[..end])
+        .find(|start| Subject::key(start).is_ok())
 }

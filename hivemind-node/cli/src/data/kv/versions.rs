@@ -32,7 +32,9 @@ impl Table {
         let stored = Subject::key(&stored_key(key)).map_err(CliError::refused)?;
         let (mut versions, mut from) = (Vec::new(), "start".to_owned());
         loop {
-            let path = routes::records(&self.name).with("filter", &stored).with("from", &from);
+            let path = routes::records(&self.name)
+                .with("filter", &stored)
+                .with("from", &from);
             let mut page: RecordPage = self.client.get_exact_records(&path).await?;
             page.records.iter_mut().for_each(restore_key);
             versions.extend(page.records);
@@ -41,24 +43,44 @@ impl Table {
             }
             from = page.next.to_string();
         }
-        if versions.is_empty() { Err(CliError::Refused(format!("there is no key {key}, and no former value of it"))) } else { Ok(versions) }
+        if versions.is_empty() {
+            Err(CliError::Refused(format!(
+                "there is no key {key}, and no former value of it"
+            )))
+        } else {
+            Ok(versions)
+        }
     }
 
     pub(super) async fn history(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
         let versions = self.versions(key).await?;
         printer.data(&json!({ "records": versions }), |_| {
             let row = |record: &Record| {
-                let author = if record.author.is_empty() { "(end of lifetime)" } else { &record.author };
-                let cells = [&record.revision.to_string(), &format_time(Some(record.time_ms)), author, &shortened(&value_text(record))];
+                let author = if record.author.is_empty() {
+                    "(end of lifetime)"
+                } else {
+                    &record.author
+                };
+                let cells = [
+                    &record.revision.to_string(),
+                    &format_time(Some(record.time_ms)),
+                    author,
+                    &shortened(&value_text(record)),
+                ];
                 cells.map(|cell| Printable(cell).to_string()).to_vec()
             };
-            table(&["REVISION", "TIME", "AUTHOR", "VALUE"], versions.iter().map(row))
+            table(
+                &["REVISION", "TIME", "AUTHOR", "VALUE"],
+                versions.iter().map(row),
+            )
         })
     }
 
     /// The flags of a version of a key. `None` if the cluster cannot tell: it lacks the feature `sessions`, or its voters are older.
     async fn flags_of(&self, key: &str, version: &Record) -> Result<Option<u64>, CliError> {
-        let path = routes::entries(&self.name).with("key", stored_key(key)).with("revision", version.revision);
+        let path = routes::entries(&self.name)
+            .with("key", stored_key(key))
+            .with("revision", version.revision);
         match self.client.get_current_records::<KeyEntries>(&path).await {
             Ok(found) => Ok(found.records.first().map(|entry| entry.attributes.flags)),
             Err(CliError::Refused(_)) => Ok(None),
@@ -68,28 +90,56 @@ impl Table {
 
     /// The version to which a key returns by default: the last one that differs from the present one. Each write of an equal value has
     /// added a version.
-    async fn last_different<'a>(&self, key: &str, versions: &'a [Record]) -> Result<Option<&'a Record>, CliError> {
-        let Some((newest, former)) = versions.split_last() else { return Ok(None) };
-        let Some(previous) = former.iter().rfind(|record| !record.deleted) else { return Ok(None) };
-        let differs = |record: &&Record| {
-            record.text != newest.text || record.base64 != newest.base64 || record.expires_ms.is_some() != newest.expires_ms.is_some()
+    async fn last_different<'a>(
+        &self,
+        key: &str,
+        versions: &'a [Record],
+    ) -> Result<Option<&'a Record>, CliError> {
+        let Some((newest, former)) = versions.split_last() else {
+            return Ok(None);
         };
-        if newest.deleted || differs(&previous) || self.flags_of(key, previous).await? != self.flags_of(key, newest).await? {
+        let Some(previous) = former.iter().rfind(|record| !record.deleted) else {
+            return Ok(None);
+        };
+        let differs = |record: &&Record| {
+            record.text != newest.text
+                || record.base64 != newest.base64
+                || record.expires_ms.is_some() != newest.expires_ms.is_some()
+        };
+        if newest.deleted
+            || differs(&previous)
+            || self.flags_of(key, previous).await? != self.flags_of(key, newest).await?
+        {
             return Ok(Some(previous));
         }
-        Ok(former.iter().filter(|record| !record.deleted).rfind(differs).or(Some(previous)))
+        Ok(former
+            .iter()
+            .filter(|record| !record.deleted)
+            .rfind(differs)
+            .or(Some(previous)))
     }
 
     /// Writes a former value again with its flags and its lifetime, unless the key changes meanwhile.
-    pub(super) async fn rollback(&self, key: &str, revision: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+    pub(super) async fn rollback(
+        &self,
+        key: &str,
+        revision: Option<u64>,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let versions = self.versions(key).await?;
         let former = match revision {
-            Some(revision) => versions.iter().find(|record| record.revision == revision && !record.deleted),
+            Some(revision) => versions
+                .iter()
+                .find(|record| record.revision == revision && !record.deleted),
             None => self.last_different(key, &versions).await?,
         };
         let Some(former) = former else {
-            let wanted = revision.map_or("no former value".to_owned(), |revision| format!("no value with revision {revision}"));
-            return Err(CliError::Refused(format!("{key} has {wanted}; `hivemind kv history {key}` lists its values")));
+            let wanted = revision.map_or("no former value".to_owned(), |revision| {
+                format!("no value with revision {revision}")
+            });
+            return Err(CliError::Refused(format!(
+                "{key} has {wanted}; `hivemind kv history {key}` lists its values"
+            )));
         };
         let present = versions.last().filter(|newest| !newest.deleted);
         let present_flags = match present {
@@ -98,39 +148,73 @@ impl Table {
         };
         let flags = self.flags_of(key, former).await?;
         if flags.is_none() && present_flags.is_some_and(|flags| flags != 0) {
-            printer.note("the voters cannot tell the former flags of the key, so it keeps its present ones");
+            printer.note(
+                "the voters cannot tell the former flags of the key, so it keeps its present ones",
+            );
         }
         let version = Version {
             content: content_of(former)?,
             new_flags: flags.filter(|_| flags != present_flags),
-            lifetime: former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1))),
+            lifetime: former
+                .expires_ms
+                .map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1))),
         };
-        let lifetime = version.lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
-        let written = self.write_version(&stored_key(key), version, present.map_or(0, |present| present.revision)).await?;
+        let lifetime = version
+            .lifetime
+            .map(|time| format!(" for {}", format_duration(time)))
+            .unwrap_or_default();
+        let written = self
+            .write_version(
+                &stored_key(key),
+                version,
+                present.map_or(0, |present| present.revision),
+            )
+            .await?;
         printer.result(&written, |written| {
-            format!("set {key} to its value of revision {}{lifetime}, revision {}\n", former.revision, written.revision)
+            format!(
+                "set {key} to its value of revision {}{lifetime}, revision {}\n",
+                former.revision, written.revision
+            )
         })
     }
 
     /// Only a transaction sets flags, and it sets no lifetime.
-    async fn write_version(&self, stored: &str, version: Version, expected: u64) -> Result<Written, CliError> {
-        let Version { content, new_flags, lifetime } = version;
+    async fn write_version(
+        &self,
+        stored: &str,
+        version: Version,
+        expected: u64,
+    ) -> Result<Written, CliError> {
+        let Version {
+            content,
+            new_flags,
+            lifetime,
+        } = version;
         if new_flags.is_none() {
-            return self.write(self.path(stored).with_ttl(lifetime).put(), content, Some(expected)).await;
+            return self
+                .write(
+                    self.path(stored).with_ttl(lifetime).put(),
+                    content,
+                    Some(expected),
+                )
+                .await;
         }
         let step = StepBody {
             action: "set".to_owned(),
             key: stored.to_owned(),
-            value: Some(Content::Bytes { base64: BASE64.encode(&content) }),
+            value: Some(Content::Bytes {
+                base64: BASE64.encode(&content),
+            }),
             flags: new_flags,
             revision: Some(expected),
             session: None,
         };
         let revision = self.transact(vec![step]).await?.revision;
         match lifetime {
-            Some(lifetime) => {
-                self.renew(stored, revision, lifetime).await.map_err(|error| error.after("the key has its value, but no lifetime"))
-            }
+            Some(lifetime) => self
+                .renew(stored, revision, lifetime)
+                .await
+                .map_err(|error| error.after("the key has its value, but no lifetime")),
             None => Ok(Written { revision, count: 1 }),
         }
     }

@@ -53,31 +53,57 @@ pub struct StreamWatchArgs {
 }
 
 /// Prints records until Ctrl-C.
-pub(crate) async fn watch(client: ApiClient, args: &StreamWatchArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn watch(
+    client: ApiClient,
+    args: &StreamWatchArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     note_utc("--from", args.from.as_deref(), printer);
-    let client = &if args.exec.is_some() { client.with_exact_texts() } else { client };
+    let client = &if args.exec.is_some() {
+        client.with_exact_texts()
+    } else {
+        client
+    };
     if let Some(consumer) = &args.consumer {
         return watch_consumer(client, consumer, args, printer).await;
     }
     let from = args.from.as_deref().unwrap_or("new");
-    let path = routes::records(&args.stream).with("from", from).with_optional("filter", args.filter.as_ref());
+    let path = routes::records(&args.stream)
+        .with("from", from)
+        .with_optional("filter", args.filter.as_ref());
     let open = async |after: &mut Option<String>| client.stream(&path, after.as_deref()).await;
     let mut left = args.count;
     let print = |event: &ServerSentEvent| {
         let is_record = print_received(client, printer, event)?;
         left = left.map(|left| left - u64::from(is_record));
-        Ok(if left == Some(0) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        Ok(if left == Some(0) {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        })
     };
     follow(client, printer, None, open, print).await
 }
 
 /// Prints the records of a consumer until Ctrl-C, or runs a command for each.
-async fn watch_consumer(client: &ApiClient, consumer: &StreamName, args: &StreamWatchArgs, printer: &Printer) -> Result<(), CliError> {
+async fn watch_consumer(
+    client: &ApiClient,
+    consumer: &StreamName,
+    args: &StreamWatchArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if args.exec.is_some() {
         wait_for_node(client, printer).await;
     }
-    let ack_timeout = Duration::from_secs(find_or_create(client, consumer, args, printer).await?.max(1));
-    let (reader, signals) = (Reader::new(client, &args.stream, consumer, ack_timeout, printer)?, StopSignals::all()?);
+    let ack_timeout = Duration::from_secs(
+        find_or_create(client, consumer, args, printer)
+            .await?
+            .max(1),
+    );
+    let (reader, signals) = (
+        Reader::new(client, &args.stream, consumer, ack_timeout, printer)?,
+        StopSignals::all()?,
+    );
     let work = async {
         match &args.exec {
             Some(command) => worker::run(&reader, (args, command), signals, printer).await,
@@ -95,18 +121,43 @@ async fn watch_consumer(client: &ApiClient, consumer: &StreamName, args: &Stream
 }
 
 /// Creates the consumer if it is missing. Returns its timeout in seconds.
-async fn find_or_create(client: &ApiClient, consumer: &StreamName, args: &StreamWatchArgs, printer: &Printer) -> Result<u64, CliError> {
+async fn find_or_create(
+    client: &ApiClient,
+    consumer: &StreamName,
+    args: &StreamWatchArgs,
+    printer: &Printer,
+) -> Result<u64, CliError> {
     let consumers: Consumers = client.get(&routes::consumers(&args.stream)).await?;
-    let Some(existing) = consumers.consumers.iter().find(|existing| existing.name == consumer.as_str()) else {
-        let body = ConsumerBody { filter: args.filter.clone(), from: args.from.clone(), ..ConsumerBody::default() };
+    let Some(existing) = consumers
+        .consumers
+        .iter()
+        .find(|existing| existing.name == consumer.as_str())
+    else {
+        let body = ConsumerBody {
+            filter: args.filter.clone(),
+            from: args.from.clone(),
+            ..ConsumerBody::default()
+        };
         let request = routes::consumer(&args.stream, consumer).put().json(&body);
-        return client.write_once(request).await.map(|created: ConsumerDetail| created.consumer.ack_timeout_s);
+        return client
+            .write_once(request)
+            .await
+            .map(|created: ConsumerDetail| created.consumer.ack_timeout_s);
     };
-    if args.filter.as_ref().is_some_and(|filter| *filter != existing.filter) {
-        return Err(CliError::Usage(format!("{consumer} has the filter {:?}; `hivemind consumer create` changes it", existing.filter)));
+    if args
+        .filter
+        .as_ref()
+        .is_some_and(|filter| *filter != existing.filter)
+    {
+        return Err(CliError::Usage(format!(
+            "{consumer} has the filter {:?}; `hivemind consumer create` changes it",
+            existing.filter
+        )));
     }
     if args.from.is_some() {
-        printer.note(&format!("{consumer} continues at its position; `hivemind consumer create` changes it"));
+        printer.note(&format!(
+            "{consumer} continues at its position; `hivemind consumer create` changes it"
+        ));
     }
     Ok(existing.ack_timeout_s)
 }

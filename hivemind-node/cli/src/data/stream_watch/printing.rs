@@ -20,7 +20,12 @@ const BATCH_TIME: Duration = Duration::from_millis(250);
 /// The shortest and the longest time between two looks at the pipe.
 const PIPE_PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(50));
 
-pub(super) async fn run(reader: &Reader<'_>, args: &StreamWatchArgs, mut signals: StopSignals, printer: &Printer) -> Result<(), CliError> {
+pub(super) async fn run(
+    reader: &Reader<'_>,
+    args: &StreamWatchArgs,
+    mut signals: StopSignals,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let in_pipe = Cell::new(None);
     let result = tokio::select! {
         biased;
@@ -35,11 +40,21 @@ pub(super) async fn run(reader: &Reader<'_>, args: &StreamWatchArgs, mut signals
 }
 
 /// `in_pipe` is the record that is printed, and waits for the reader of the output.
-async fn print(reader: &Reader<'_>, args: &StreamWatchArgs, in_pipe: &Cell<Option<u64>>, printer: &Printer) -> Result<(), CliError> {
+async fn print(
+    reader: &Reader<'_>,
+    args: &StreamWatchArgs,
+    in_pipe: &Cell<Option<u64>>,
+    printer: &Printer,
+) -> Result<(), CliError> {
     let (mut left, mut batch) = (args.count.unwrap_or(u64::MAX), 1);
     while left > 0 {
-        let (mut records, start) =
-            (reader.fetch(u16::try_from(left).map_or(batch, |left| left.min(batch))).await?.into_iter(), Instant::now());
+        let (mut records, start) = (
+            reader
+                .fetch(u16::try_from(left).map_or(batch, |left| left.min(batch)))
+                .await?
+                .into_iter(),
+            Instant::now(),
+        );
         while let Some(delivered) = records.next() {
             if !printer.line(&delivered, |delivered| record_line(&delivered.record))? {
                 return Ok(());
@@ -48,13 +63,22 @@ async fn print(reader: &Reader<'_>, args: &StreamWatchArgs, in_pipe: &Cell<Optio
             in_pipe.set(args.ack.then_some(delivered.record.revision));
             while args.ack && printer.has_unread() {
                 if start.elapsed() > BATCH_TIME {
-                    records.by_ref().for_each(|later| reader.settle(later.record.revision, Some(Settlement::Returned)));
+                    records.by_ref().for_each(|later| {
+                        reader.settle(later.record.revision, Some(Settlement::Returned))
+                    });
                 }
                 sleep((start.elapsed() / 10).clamp(PIPE_PAUSE.0, PIPE_PAUSE.1)).await;
             }
-            reader.settle(delivered.record.revision, in_pipe.take().map(|_| Settlement::Done));
+            reader.settle(
+                delivered.record.revision,
+                in_pipe.take().map(|_| Settlement::Done),
+            );
         }
-        batch = if start.elapsed() > BATCH_TIME { 1 } else { MAX_FETCH.min(batch * 4) };
+        batch = if start.elapsed() > BATCH_TIME {
+            1
+        } else {
+            MAX_FETCH.min(batch * 4)
+        };
     }
     Ok(())
 }

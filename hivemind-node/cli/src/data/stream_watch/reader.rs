@@ -55,7 +55,11 @@ impl<'a> Reader<'a> {
         ack_timeout: Duration,
         printer: &'a Printer,
     ) -> Result<Self, CliError> {
-        let (id, held, settled) = (format!("{:032x}", random_id()?), RefCell::default(), RefCell::default());
+        let (id, held, settled) = (
+            format!("{:032x}", random_id()?),
+            RefCell::default(),
+            RefCell::default(),
+        );
         Ok(Reader {
             client,
             printer,
@@ -76,7 +80,8 @@ impl<'a> Reader<'a> {
             // Results travel in their own requests. If taking overtook them, the subject would still be blocked, and the consumer would
             // track all its later records as pending.
             self.wait().await?;
-            let records = until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
+            let records =
+                until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
             if !records.is_empty() {
                 return Ok(records);
             }
@@ -84,7 +89,11 @@ impl<'a> Reader<'a> {
     }
 
     fn fetch_body(&self, max: u16) -> FetchBody {
-        FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() }
+        FetchBody {
+            max: Some(max),
+            reader: Some(self.id.clone()),
+            ..FetchBody::default()
+        }
     }
 
     /// Waits until there may be records, and takes none.
@@ -93,7 +102,10 @@ impl<'a> Reader<'a> {
         let body = self.fetch_body(0);
         loop {
             let start = Instant::now();
-            let answer: Fetched = until_answered(self.printer, RETRY_DELAYS, async || self.client.post(&path, &body).await).await?;
+            let answer: Fetched = until_answered(self.printer, RETRY_DELAYS, async || {
+                self.client.post(&path, &body).await
+            })
+            .await?;
             self.note_gap(answer.gap);
             // Taking is a write of the region, so an idle reader does not try it after each wait.
             if start.elapsed() < WAIT {
@@ -107,9 +119,19 @@ impl<'a> Reader<'a> {
             let client = self.client.clone();
             let path = routes::fetch(self.stream, self.consumer);
             let body = self.fetch_body(max);
-            *self.taking.borrow_mut() = Some(Box::pin(async move { client.post::<Fetched>(&path, &body).await }));
+            *self.taking.borrow_mut() = Some(Box::pin(async move {
+                client.post::<Fetched>(&path, &body).await
+            }));
         }
-        let answer = poll_fn(|context| self.taking.borrow_mut().as_mut().expect("one fetch runs at a time").as_mut().poll(context)).await;
+        let answer = poll_fn(|context| {
+            self.taking
+                .borrow_mut()
+                .as_mut()
+                .expect("one fetch runs at a time")
+                .as_mut()
+                .poll(context)
+        })
+        .await;
         *self.taking.borrow_mut() = None;
         let Fetched { mut records, gap } = answer?;
         self.note_gap(gap);
@@ -142,7 +164,9 @@ impl<'a> Reader<'a> {
     /// Ends the work on a record. With `None`, another program must settle it.
     pub(super) fn settle(&self, revision: u64, settlement: Option<Settlement>) {
         self.held.borrow_mut().remove(&revision);
-        self.settled.borrow_mut().extend(settlement.map(|settlement| (revision, settlement)));
+        self.settled
+            .borrow_mut()
+            .extend(settlement.map(|settlement| (revision, settlement)));
         self.has_settled.notify_one();
     }
 
@@ -153,12 +177,18 @@ impl<'a> Reader<'a> {
         let (mut next_extension, mut can_extend) = (Instant::now() + interval, true);
         loop {
             let _ = timeout_at(next_extension, self.has_settled.notified()).await;
-            if let Err(refusal) = policy.run(|| async { self.send_results().await.map_err(as_outage) }).await {
+            if let Err(refusal) = policy
+                .run(|| async { self.send_results().await.map_err(as_outage) })
+                .await
+            {
                 return refusal;
             }
             if next_extension <= Instant::now() {
                 next_extension = Instant::now() + interval;
-                if can_extend && let Err(CliError::Refused(reason) | CliError::Denied(reason)) = self.extend().await {
+                if can_extend
+                    && let Err(CliError::Refused(reason) | CliError::Denied(reason)) =
+                        self.extend().await
+                {
                     self.printer.note(&format!("records that take longer than the consumer's timeout are delivered again: {reason}"));
                     can_extend = false;
                 }
@@ -168,11 +198,17 @@ impl<'a> Reader<'a> {
 
     async fn extend(&self) -> Result<(), CliError> {
         let mut body = ExtendBody::default();
-        (body.revisions, body.reader) = (self.held.borrow().iter().copied().collect(), Some(self.id.clone()));
+        (body.revisions, body.reader) = (
+            self.held.borrow().iter().copied().collect(),
+            Some(self.id.clone()),
+        );
         if body.revisions.is_empty() {
             Ok(())
         } else {
-            self.client.post::<ExtendBody>(&routes::extend(self.stream, self.consumer), &body).await.map(drop)
+            self.client
+                .post::<ExtendBody>(&routes::extend(self.stream, self.consumer), &body)
+                .await
+                .map(drop)
         }
     }
 
@@ -186,11 +222,16 @@ impl<'a> Reader<'a> {
                     Settlement::Returned => body.returned.push(revision),
                     Settlement::Failed { retry_after_ms } => {
                         body.failed.push(revision);
-                        body.retry_after_s = body.retry_after_s.max(u32::try_from(retry_after_ms / 1000).ok());
+                        body.retry_after_s = body
+                            .retry_after_s
+                            .max(u32::try_from(retry_after_ms / 1000).ok());
                     }
                 }
             }
-            let answer: Fetched = self.client.post(&routes::fetch(self.stream, self.consumer), &body).await?;
+            let answer: Fetched = self
+                .client
+                .post(&routes::fetch(self.stream, self.consumer), &body)
+                .await?;
             self.settled.borrow_mut().drain(..count);
             self.note_gap(answer.gap);
         }
@@ -199,12 +240,22 @@ impl<'a> Reader<'a> {
 
     /// Sends the last results, and returns the other records, so that they need not wait for their timeout.
     pub(super) async fn finish(self) -> Result<(), CliError> {
-        self.held.take().into_iter().for_each(|revision| self.settle(revision, Some(Settlement::Returned)));
-        let late = || CliError::ResultUnknown(format!("{} does not answer; the last records may be delivered again", self.client));
+        self.held
+            .take()
+            .into_iter()
+            .for_each(|revision| self.settle(revision, Some(Settlement::Returned)));
+        let late = || {
+            CliError::ResultUnknown(format!(
+                "{} does not answer; the last records may be delivered again",
+                self.client
+            ))
+        };
         let send = async {
             self.return_late_records().await;
             self.send_results().await
         };
-        timeout(FINISH_TIMEOUT, send).await.unwrap_or_else(|_| Err(late()))
+        timeout(FINISH_TIMEOUT, send)
+            .await
+            .unwrap_or_else(|_| Err(late()))
     }
 }

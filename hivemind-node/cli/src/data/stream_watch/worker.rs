@@ -48,9 +48,25 @@ pub(super) async fn run(
     mut signals: StopSignals,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let (waiting, running, busy, left) = (VecDeque::new(), JoinSet::new(), BTreeSet::new(), args.count.unwrap_or(u64::MAX));
-    let mut worker =
-        Worker { reader, args, command, printer, waiting, running, busy, left, has_succeeded: false, has_failed: false, end: None };
+    let (waiting, running, busy, left) = (
+        VecDeque::new(),
+        JoinSet::new(),
+        BTreeSet::new(),
+        args.count.unwrap_or(u64::MAX),
+    );
+    let mut worker = Worker {
+        reader,
+        args,
+        command,
+        printer,
+        waiting,
+        running,
+        busy,
+        left,
+        has_succeeded: false,
+        has_failed: false,
+        end: None,
+    };
     let (mut closed, mut fetch, mut has_explained) = (pin!(printer.closed()), None, false);
     loop {
         worker.start_waiting();
@@ -58,7 +74,11 @@ pub(super) async fn run(
             printer.note("records with the same subject run one after the other; --parallel needs different subjects");
         }
         if worker.running.is_empty() && (worker.end.is_some() || worker.left == 0) {
-            return worker.end.unwrap_or(if worker.has_failed { Err(CliError::AlreadyReported) } else { Ok(()) });
+            return worker.end.unwrap_or(if worker.has_failed {
+                Err(CliError::AlreadyReported)
+            } else {
+                Ok(())
+            });
         }
         match worker.free_places() {
             _ if worker.end.is_some() => fetch = None,
@@ -88,14 +108,17 @@ pub(super) async fn run(
 
 impl Worker<'_> {
     fn free_places(&self) -> u16 {
-        let places = usize::from(self.args.parallel).saturating_sub(self.running.len()).min(self.left.try_into().unwrap_or(usize::MAX));
+        let places = usize::from(self.args.parallel)
+            .saturating_sub(self.running.len())
+            .min(self.left.try_into().unwrap_or(usize::MAX));
         u16::try_from(places.saturating_sub(self.waiting.len())).unwrap_or(u16::MAX)
     }
 
     fn start_waiting(&mut self) {
         for delivered in std::mem::take(&mut self.waiting) {
             if self.end.is_some() || self.left == 0 {
-                self.reader.settle(delivered.record.revision, Some(Settlement::Returned));
+                self.reader
+                    .settle(delivered.record.revision, Some(Settlement::Returned));
             } else if self.busy.contains(&delivered.record.subject) {
                 self.waiting.push_back(delivered);
             } else if let Err(error) = self.start(delivered) {
@@ -108,9 +131,15 @@ impl Worker<'_> {
         let (record, mut shell) = (&delivered.record, Command::new("/bin/sh"));
         let content = content_of(record)?;
         shell.arg("-c").arg(self.command).stdin(Stdio::piped());
-        shell.env("HIVEMIND_STREAM", self.args.stream.as_str()).env("HIVEMIND_SUBJECT", &record.subject);
-        shell.env("HIVEMIND_REVISION", record.revision.to_string()).env("HIVEMIND_ATTEMPT", delivered.attempt.to_string());
-        let mut child = shell.spawn().map_err(|error| CliError::Refused(format!("cannot start the command: {error}")))?;
+        shell
+            .env("HIVEMIND_STREAM", self.args.stream.as_str())
+            .env("HIVEMIND_SUBJECT", &record.subject);
+        shell
+            .env("HIVEMIND_REVISION", record.revision.to_string())
+            .env("HIVEMIND_ATTEMPT", delivered.attempt.to_string());
+        let mut child = shell
+            .spawn()
+            .map_err(|error| CliError::Refused(format!("cannot start the command: {error}")))?;
         let mut input = child.stdin.take().expect("the input is a pipe");
         self.busy.insert(record.subject.clone());
         self.left -= 1;
@@ -125,7 +154,11 @@ impl Worker<'_> {
         Ok(())
     }
 
-    fn settle(&mut self, DeliveredRecord { record, attempt }: &DeliveredRecord, status: io::Result<ExitStatus>) {
+    fn settle(
+        &mut self,
+        DeliveredRecord { record, attempt }: &DeliveredRecord,
+        status: io::Result<ExitStatus>,
+    ) {
         self.busy.remove(&record.subject);
         if status.as_ref().is_ok_and(ExitStatus::success) {
             self.has_succeeded = true;
@@ -135,20 +168,33 @@ impl Worker<'_> {
         self.waiting.retain(|later| {
             let is_later = later.record.subject == record.subject;
             if is_later {
-                self.reader.settle(later.record.revision, Some(Settlement::Returned));
+                self.reader
+                    .settle(later.record.revision, Some(Settlement::Returned));
             }
             !is_later
         });
         if self.end.is_some() || stop_signals::has_arrived() {
-            return self.reader.settle(record.revision, Some(Settlement::Returned));
+            return self
+                .reader
+                .settle(record.revision, Some(Settlement::Returned));
         }
         let retry_after_ms = retry_delay(*attempt).as_secs() * 1000;
-        self.reader.settle(record.revision, Some(Settlement::Failed { retry_after_ms }));
+        self.reader
+            .settle(record.revision, Some(Settlement::Failed { retry_after_ms }));
         self.has_failed = true;
-        if !self.has_succeeded && status.as_ref().is_ok_and(|status| status.code().is_some_and(|code| CANNOT_RUN.contains(&code))) {
-            self.end = Some(Err(CliError::Refused("the shell cannot run the command; correct --exec".to_owned())));
+        if !self.has_succeeded
+            && status
+                .as_ref()
+                .is_ok_and(|status| status.code().is_some_and(|code| CANNOT_RUN.contains(&code)))
+        {
+            self.end = Some(Err(CliError::Refused(
+                "the shell cannot run the command; correct --exec".to_owned(),
+            )));
         }
         let reason = status.map_or_else(|error| error.to_string(), |status| status.to_string());
-        self.printer.note(&format!("record {} ({}) failed in attempt {attempt}: {reason}", record.revision, record.subject));
+        self.printer.note(&format!(
+            "record {} ({}) failed in attempt {attempt}: {reason}",
+            record.revision, record.subject
+        ));
     }
 }

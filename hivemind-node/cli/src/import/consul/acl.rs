@@ -85,8 +85,17 @@ impl Template {
         for part in parts {
             let (action, rest) = part.split_once("}}").ok_or("a variable has no end")?;
             // Consul writes `Name` in the template, and `name` in the token.
-            let is_meant = |name: &str| action.trim().strip_prefix('.').is_some_and(|meant| meant.eq_ignore_ascii_case(name));
-            let found = policy.template_variables.iter().flatten().find(|(name, _)| is_meant(name));
+            let is_meant = |name: &str| {
+                action
+                    .trim()
+                    .strip_prefix('.')
+                    .is_some_and(|meant| meant.eq_ignore_ascii_case(name))
+            };
+            let found = policy
+                .template_variables
+                .iter()
+                .flatten()
+                .find(|(name, _)| is_meant(name));
             let (_, value) = found.ok_or_else(|| format!("`{action}` has no value"))?;
             rules.push_str(value);
             rules.push_str(rest);
@@ -131,12 +140,19 @@ struct Definitions<'a> {
 impl Acl {
     /// A Consul without ACLs allows every request.
     pub(crate) fn disabled() -> Self {
-        Acl { is_enabled: false, anonymous: Rules::with_default(Access::Write), tokens: Vec::new(), default_accessor: None }
+        Acl {
+            is_enabled: false,
+            anonymous: Rules::with_default(Access::Write),
+            tokens: Vec::new(),
+            default_accessor: None,
+        }
     }
 
     /// What any client can learn: whether the agent has a default token. The anonymous token has no policies here.
     pub(crate) async fn read_public(consul: &Consul, default: Access) -> Result<Self, CliError> {
-        let default_accessor = read_default_accessor(consul).await?.filter(|accessor| accessor != ANONYMOUS_ACCESSOR);
+        let default_accessor = read_default_accessor(consul)
+            .await?
+            .filter(|accessor| accessor != ANONYMOUS_ACCESSOR);
         let unread = |accessor| Token {
             accessor,
             secret: String::new(),
@@ -146,33 +162,64 @@ impl Acl {
             rules: Err("its policies were not read".to_owned()),
         };
         let tokens = Vec::from_iter(default_accessor.clone().map(unread));
-        Ok(Acl { is_enabled: true, anonymous: Rules::with_default(default), tokens, default_accessor })
+        Ok(Acl {
+            is_enabled: true,
+            anonymous: Rules::with_default(default),
+            tokens,
+            default_accessor,
+        })
     }
 
     /// The rules for DNS queries to this agent, and for its requests without a token.
     pub(crate) fn without_token(&self) -> &Rules {
-        self.default_token().and_then(|token| token.rules.as_ref().ok()).unwrap_or(&self.anonymous)
+        self.default_token()
+            .and_then(|token| token.rules.as_ref().ok())
+            .unwrap_or(&self.anonymous)
     }
 
     /// The token that this agent uses for requests without one.
     pub(crate) fn default_token(&self) -> Option<&Token> {
-        self.tokens.iter().find(|token| Some(&token.accessor) == self.default_accessor.as_ref())
+        self.tokens
+            .iter()
+            .find(|token| Some(&token.accessor) == self.default_accessor.as_ref())
     }
 
     /// Fails unless the token of the connection sees everything. Consul shortens its lists for other tokens without an error.
-    pub(crate) async fn check_token(consul: &Consul, datacenter: &str, default: Access) -> Result<(), CliError> {
-        Definitions::read(consul, datacenter, default).await.map(drop)
+    pub(crate) async fn check_token(
+        consul: &Consul,
+        datacenter: &str,
+        default: Access,
+    ) -> Result<(), CliError> {
+        Definitions::read(consul, datacenter, default)
+            .await
+            .map(drop)
     }
 
     /// Includes [`check_token`](Self::check_token).
-    pub(crate) async fn read(consul: &Consul, datacenter: &str, default: Access) -> Result<Self, CliError> {
+    pub(crate) async fn read(
+        consul: &Consul,
+        datacenter: &str,
+        default: Access,
+    ) -> Result<Self, CliError> {
         let definitions = Definitions::read(consul, datacenter, default).await?;
         let default_accessor = read_default_accessor(consul).await?;
-        let mut acl = Acl { is_enabled: true, anonymous: Rules::with_default(default), tokens: Vec::new(), default_accessor };
-        for token in read_each::<Holder>(consul, "acl/tokens", "acl/token").await?.into_values() {
+        let mut acl = Acl {
+            is_enabled: true,
+            anonymous: Rules::with_default(default),
+            tokens: Vec::new(),
+            default_accessor,
+        };
+        for token in read_each::<Holder>(consul, "acl/tokens", "acl/token")
+            .await?
+            .into_values()
+        {
             let rules = definitions.rules_of(&token);
             if token.id == ANONYMOUS_ACCESSOR {
-                let unknown = |reason| format!("cannot tell which keys are closed, because the anonymous token is unclear: {reason}");
+                let unknown = |reason| {
+                    format!(
+                        "cannot tell which keys are closed, because the anonymous token is unclear: {reason}"
+                    )
+                };
                 acl.anonymous = rules.map_err(|reason| CliError::Refused(unknown(reason)))?;
                 continue;
             }
@@ -186,7 +233,8 @@ impl Acl {
                 rules,
             });
         }
-        acl.tokens.sort_by_cached_key(|token| (token.description.clone(), token.accessor.clone()));
+        acl.tokens
+            .sort_by_cached_key(|token| (token.description.clone(), token.accessor.clone()));
         Ok(acl)
     }
 }
@@ -211,14 +259,24 @@ async fn read_templates(consul: &Consul) -> Result<BTreeMap<String, Template>, C
 }
 
 async fn list<T: DeserializeOwned>(consul: &Consul, path: &str) -> Result<Vec<T>, CliError> {
-    Ok(consul.get::<Option<Vec<T>>>(path).await?.unwrap_or_default())
+    Ok(consul
+        .get::<Option<Vec<T>>>(path)
+        .await?
+        .unwrap_or_default())
 }
 
 /// Reads each object of a list at `FOLDER/ID`, because lists lack rules and secrets. The result has them by their ids.
-async fn read_each<T: DeserializeOwned>(consul: &Consul, list_path: &str, folder: &str) -> Result<BTreeMap<String, T>, CliError> {
+async fn read_each<T: DeserializeOwned>(
+    consul: &Consul,
+    list_path: &str,
+    folder: &str,
+) -> Result<BTreeMap<String, T>, CliError> {
     let mut objects = BTreeMap::new();
     for id in list_ids(consul, list_path).await? {
-        match consul.get(&format!("{folder}/{}", percent_encoded(&id))).await {
+        match consul
+            .get(&format!("{folder}/{}", percent_encoded(&id)))
+            .await
+        {
             Ok(object) => {
                 objects.insert(id, object);
             }
@@ -237,7 +295,11 @@ async fn read_each<T: DeserializeOwned>(consul: &Consul, list_path: &str, folder
 async fn list_ids(consul: &Consul, path: &str) -> Result<Vec<String>, CliError> {
     let deadline = Instant::now() + ACCESSOR_TIMEOUT;
     loop {
-        let ids: Vec<String> = list::<Holder>(consul, path).await?.into_iter().map(|listed| listed.id).collect();
+        let ids: Vec<String> = list::<Holder>(consul, path)
+            .await?
+            .into_iter()
+            .map(|listed| listed.id)
+            .collect();
         if !ids.iter().any(String::is_empty) {
             return Ok(ids);
         }
@@ -253,11 +315,19 @@ async fn list_ids(consul: &Consul, path: &str) -> Result<Vec<String>, CliError> 
 /// A time that cannot be read counts as over.
 fn parse_time(text: &str) -> Timestamp {
     let parsed = OffsetDateTime::parse(text, &Rfc3339).ok();
-    Timestamp(parsed.and_then(|time| u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()).unwrap_or(0))
+    Timestamp(
+        parsed
+            .and_then(|time| u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok())
+            .unwrap_or(0),
+    )
 }
 
 fn check_sees_everything(rules: Result<Rules, String>) -> Result<(), CliError> {
-    let rules = rules.map_err(|reason| CliError::Refused(format!("cannot tell what the token may read: {reason}; {TOKEN_ADVICE}")))?;
+    let rules = rules.map_err(|reason| {
+        CliError::Refused(format!(
+            "cannot tell what the token may read: {reason}; {TOKEN_ADVICE}"
+        ))
+    })?;
     let kinds = [
         ("keys", &rules.keys),
         ("services", &rules.services),
@@ -265,14 +335,21 @@ fn check_sees_everything(rules: Result<Rules, String>) -> Result<(), CliError> {
         ("sessions", &rules.sessions),
         ("prepared queries", &rules.queries),
     ];
-    let mut hidden: Vec<&str> = kinds.iter().filter(|(_, names)| names.lowest() == Access::Deny).map(|(kind, _)| *kind).collect();
+    let mut hidden: Vec<&str> = kinds
+        .iter()
+        .filter(|(_, names)| names.lowest() == Access::Deny)
+        .map(|(kind, _)| *kind)
+        .collect();
     if rules.acl != Some(Access::Write) {
         hidden.push("secrets of tokens");
     }
     if hidden.is_empty() {
         return Ok(());
     }
-    Err(CliError::Refused(format!("the token may not read all {}, so a copy would be incomplete; {TOKEN_ADVICE}", hidden.join(", "))))
+    Err(CliError::Refused(format!(
+        "the token may not read all {}, so a copy would be incomplete; {TOKEN_ADVICE}",
+        hidden.join(", ")
+    )))
 }
 
 impl<'a> Definitions<'a> {
@@ -280,49 +357,95 @@ impl<'a> Definitions<'a> {
     async fn read(consul: &Consul, datacenter: &'a str, default: Access) -> Result<Self, CliError> {
         let own: Holder = consul.get("acl/token/self").await?;
         let templates = read_templates(consul).await?;
-        let mut definitions = Definitions { datacenter, default, policies: BTreeMap::new(), roles: BTreeMap::new(), templates };
+        let mut definitions = Definitions {
+            datacenter,
+            default,
+            policies: BTreeMap::new(),
+            roles: BTreeMap::new(),
+            templates,
+        };
         definitions.policies = read_each(consul, "acl/policies", "acl/policy").await?;
-        definitions.roles = list::<Holder>(consul, "acl/roles").await?.into_iter().map(|role| (role.id.clone(), role)).collect();
+        definitions.roles = list::<Holder>(consul, "acl/roles")
+            .await?
+            .into_iter()
+            .map(|role| (role.id.clone(), role))
+            .collect();
         check_sees_everything(definitions.rules_of(&own))?;
         Ok(definitions)
     }
 
     fn rules_of(&self, token: &Holder) -> Result<Rules, String> {
         let mut rules = Rules::with_default(self.default);
-        rules.add_policy(&token.rules, true).map_err(|reason| format!("its legacy rules cannot be read: {reason}"))?;
+        rules
+            .add_policy(&token.rules, true)
+            .map_err(|reason| format!("its legacy rules cannot be read: {reason}"))?;
         self.add(token, &mut rules)?;
         for Link { id } in token.roles.iter().flatten() {
-            self.add(self.roles.get(id).ok_or_else(|| format!("its role {id} is missing"))?, &mut rules)?;
+            self.add(
+                self.roles
+                    .get(id)
+                    .ok_or_else(|| format!("its role {id} is missing"))?,
+                &mut rules,
+            )?;
         }
         Ok(rules)
     }
 
     fn add(&self, holder: &Holder, rules: &mut Rules) -> Result<(), String> {
         for Link { id } in holder.policies.iter().flatten() {
-            let policy = self.policies.get(id).ok_or_else(|| format!("its policy {id} is missing"))?;
+            let policy = self
+                .policies
+                .get(id)
+                .ok_or_else(|| format!("its policy {id} is missing"))?;
             if self.counts_here(policy.datacenters.as_deref()) {
-                rules.add_policy(&policy.rules, false).map_err(|reason| format!("its policy {} cannot be read: {reason}", policy.name))?;
+                rules.add_policy(&policy.rules, false).map_err(|reason| {
+                    format!("its policy {} cannot be read: {reason}", policy.name)
+                })?;
             }
         }
-        for identity in holder.service_identities.iter().flatten().filter(|identity| self.counts_here(identity.datacenters.as_deref())) {
+        for identity in holder
+            .service_identities
+            .iter()
+            .flatten()
+            .filter(|identity| self.counts_here(identity.datacenters.as_deref()))
+        {
             rules.services.add(&identity.name, false, Access::Write);
             rules.services.add("", true, Access::Read);
             rules.nodes.add("", true, Access::Read);
         }
-        for identity in holder.node_identities.iter().flatten().filter(|identity| identity.datacenter.as_deref() == Some(self.datacenter)) {
+        for identity in holder
+            .node_identities
+            .iter()
+            .flatten()
+            .filter(|identity| identity.datacenter.as_deref() == Some(self.datacenter))
+        {
             rules.nodes.add(&identity.name, false, Access::Write);
             rules.services.add("", true, Access::Read);
         }
-        for policy in holder.templated_policies.iter().flatten().filter(|policy| self.counts_here(policy.datacenters.as_deref())) {
+        for policy in holder
+            .templated_policies
+            .iter()
+            .flatten()
+            .filter(|policy| self.counts_here(policy.datacenters.as_deref()))
+        {
             let name = &policy.template_name;
-            let template = self.templates.get(name).ok_or_else(|| format!("its templated policy {name} is missing"))?;
-            let added = template.fill(policy).and_then(|text| rules.add_policy(&text, false));
-            added.map_err(|reason| format!("its templated policy {name} cannot be read: {reason}"))?;
+            let template = self
+                .templates
+                .get(name)
+                .ok_or_else(|| format!("its templated policy {name} is missing"))?;
+            let added = template
+                .fill(policy)
+                .and_then(|text| rules.add_policy(&text, false));
+            added.map_err(|reason| {
+                format!("its templated policy {name} cannot be read: {reason}")
+            })?;
         }
         Ok(())
     }
 
     fn counts_here(&self, datacenters: Option<&[String]>) -> bool {
-        datacenters.is_none_or(|names| names.is_empty() || names.iter().any(|name| name == self.datacenter))
+        datacenters.is_none_or(|names| {
+            names.is_empty() || names.iter().any(|name| name == self.datacenter)
+        })
     }
 }

@@ -28,7 +28,10 @@ pub(crate) struct Definition {
 
 /// The error for a file that Consul would not accept either.
 pub(crate) fn invalid(file: &Path, reason: &str) -> CliError {
-    CliError::Usage(format!("cannot read {}: {reason}; correct that, and try again; nothing was changed", file.display()))
+    CliError::Usage(format!(
+        "cannot read {}: {reason}; correct that, and try again; nothing was changed",
+        file.display()
+    ))
 }
 
 impl AgentFiles {
@@ -40,11 +43,17 @@ impl AgentFiles {
                 all.add(path).map_err(|reason| invalid(path, &reason))?;
                 continue;
             }
-            let entries = fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-            let mut files: Vec<PathBuf> = entries.map_err(|error| invalid(path, &error.to_string()))?;
+            let entries = fs::read_dir(path)
+                .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+            let mut files: Vec<PathBuf> =
+                entries.map_err(|error| invalid(path, &error.to_string()))?;
             files.sort();
             for file in files {
-                if file.extension().is_some_and(|ending| ending == "json" || ending == "hcl") && !file.is_dir() {
+                if file
+                    .extension()
+                    .is_some_and(|ending| ending == "json" || ending == "hcl")
+                    && !file.is_dir()
+                {
                     all.add(&file).map_err(|reason| invalid(&file, &reason))?;
                 } else {
                     all.skipped.push(file);
@@ -56,15 +65,25 @@ impl AgentFiles {
 
     fn add(&mut self, file: &Path) -> Result<(), String> {
         let text = hivemind_atomic_file::read_text(file).map_err(|error| error.to_string())?;
-        let is_json = file.extension().is_some_and(|ending| ending == "json") && !text.trim().is_empty();
-        let parsed = if is_json { serde_json::from_str(&text).map_err(|error| error.to_string()) } else { hcl::parse(&text) };
+        let is_json =
+            file.extension().is_some_and(|ending| ending == "json") && !text.trim().is_empty();
+        let parsed = if is_json {
+            serde_json::from_str(&text).map_err(|error| error.to_string())
+        } else {
+            hcl::parse(&text)
+        };
         let mut fields = Fields::new(parsed?);
-        let definition = |fields| Definition { file: file.to_owned(), fields };
+        let definition = |fields| Definition {
+            file: file.to_owned(),
+            fields,
+        };
         for name in ["services", "service"] {
-            self.services.extend(fields.blocks(name)?.into_iter().map(definition));
+            self.services
+                .extend(fields.blocks(name)?.into_iter().map(definition));
         }
         for name in ["checks", "check"] {
-            self.checks.extend(fields.blocks(name)?.into_iter().map(definition));
+            self.checks
+                .extend(fields.blocks(name)?.into_iter().map(definition));
         }
         self.settings.push(definition(fields));
         Ok(())

@@ -13,7 +13,9 @@ use crate::error::CliError;
 const AGENT_CHECK: &str = "serfHealth";
 
 /// Go writes an empty list or map as `null`.
-pub(super) fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
+pub(super) fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    deserializer: D,
+) -> Result<T, D::Error> {
     Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
@@ -103,7 +105,9 @@ struct NodeServices {
 pub(super) async fn read(consul: &Consul) -> Result<Vec<Node>, CliError> {
     let mut nodes: Vec<Node> = consul.get("catalog/nodes").await?;
     for node in &mut nodes {
-        let found: Option<NodeServices> = consul.get(&format!("catalog/node/{}", percent_encoded(&node.name))).await?;
+        let found: Option<NodeServices> = consul
+            .get(&format!("catalog/node/{}", percent_encoded(&node.name)))
+            .await?;
         node.instances = found.unwrap_or_default().services.into_values().collect();
     }
     // The checks come last, so that no instance seems to have none.
@@ -120,13 +124,24 @@ pub(super) async fn read(consul: &Consul) -> Result<Vec<Node>, CliError> {
 impl Node {
     /// The node of an agent, from what that agent has itself.
     pub(super) fn of_agent(name: String, instances: Vec<Instance>, mut checks: Vec<Check>) -> Self {
-        checks.push(Check { id: AGENT_CHECK.to_owned(), status: "passing".to_owned(), ..Check::default() });
-        Node { name, instances, checks, ..Node::default() }
+        checks.push(Check {
+            id: AGENT_CHECK.to_owned(),
+            status: "passing".to_owned(),
+            ..Check::default()
+        });
+        Node {
+            name,
+            instances,
+            checks,
+            ..Node::default()
+        }
     }
 
     /// Whether a program reports the result of a check that counts for an instance.
     pub(crate) fn has_ttl_check(&self, instance: &Instance) -> bool {
-        self.checks.iter().any(|check| check.kind == "ttl" && (check.instance.is_empty() || check.instance == instance.id))
+        self.checks.iter().any(|check| {
+            check.kind == "ttl" && (check.instance.is_empty() || check.instance == instance.id)
+        })
     }
 
     pub(crate) fn has_agent(&self) -> bool {
@@ -135,8 +150,14 @@ impl Node {
 
     /// The worst status of the checks that count for an instance.
     pub(crate) fn status_of(&self, instance: &Instance) -> HealthStatus {
-        let checks = self.checks.iter().filter(|check| check.instance.is_empty() || check.instance == instance.id);
-        checks.map(Check::status).max_by_key(|status| *status as u8).unwrap_or(HealthStatus::Passing)
+        let checks = self
+            .checks
+            .iter()
+            .filter(|check| check.instance.is_empty() || check.instance == instance.id);
+        checks
+            .map(Check::status)
+            .max_by_key(|status| *status as u8)
+            .unwrap_or(HealthStatus::Passing)
     }
 }
 

@@ -82,7 +82,8 @@ impl Answer {
     /// Whether a rate limit has refused the request. The limit of all servers together gives status 503.
     fn is_limited(&self) -> bool {
         let names_limit = || String::from_utf8_lossy(&self.body).contains("rate limit");
-        self.status == StatusCode::TOO_MANY_REQUESTS || (self.status.is_server_error() && names_limit())
+        self.status == StatusCode::TOO_MANY_REQUESTS
+            || (self.status.is_server_error() && names_limit())
     }
 }
 
@@ -94,7 +95,11 @@ impl Consul {
     /// Takes what the arguments lack from the variables that Consul's own tool reads.
     pub(crate) fn new(args: &ConnectionArgs) -> Result<Self, CliError> {
         let token = read_token(args)?;
-        let written = args.consul_address.clone().or_else(|| variable("CONSUL_HTTP_ADDR")).unwrap_or_else(|| "127.0.0.1:8500".to_owned());
+        let written = args
+            .consul_address
+            .clone()
+            .or_else(|| variable("CONSUL_HTTP_ADDR"))
+            .unwrap_or_else(|| "127.0.0.1:8500".to_owned());
         if let Some(path) = written.strip_prefix("unix://") {
             return Ok(Consul {
                 address: path.to_owned(),
@@ -104,18 +109,33 @@ impl Consul {
                 datacenter: None,
             });
         }
-        let wants_tls = variable("CONSUL_HTTP_SSL").is_some_and(|value| matches!(value.to_lowercase().as_str(), "1" | "t" | "true"));
-        let text = if written.contains("://") { written } else { format!("{}://{written}", if wants_tls { "https" } else { "http" }) };
-        let invalid = || CliError::Usage("the address of Consul is invalid; write it like 127.0.0.1:8500 or https://HOST:8501".to_owned());
+        let wants_tls = variable("CONSUL_HTTP_SSL")
+            .is_some_and(|value| matches!(value.to_lowercase().as_str(), "1" | "t" | "true"));
+        let text = if written.contains("://") {
+            written
+        } else {
+            format!("{}://{written}", if wants_tls { "https" } else { "http" })
+        };
+        let invalid = || {
+            CliError::Usage("the address of Consul is invalid; write it like 127.0.0.1:8500 or https://HOST:8501".to_owned())
+        };
         let url = Url::parse(text.trim_end_matches('/')).ok_or_else(invalid)?;
-        let Ok(Some(port)) = url.port() else { return Err(invalid()) };
-        if !(url.has_scheme("http") || url.has_scheme("https")) || url.credentials().is_some() || !url.rest().is_empty() {
+        let Ok(Some(port)) = url.port() else {
+            return Err(invalid());
+        };
+        if !(url.has_scheme("http") || url.has_scheme("https"))
+            || url.credentials().is_some()
+            || !url.rest().is_empty()
+        {
             return Err(invalid());
         }
         let mut transport = Transport::Plain;
         if wants_tls || url.has_scheme("https") {
             let name = variable("CONSUL_TLS_SERVER_NAME").unwrap_or_else(|| url.host().to_owned());
-            transport = Transport::Tls(tls_connector(args)?, ServerName::try_from(name).map_err(|_| invalid())?);
+            transport = Transport::Tls(
+                tls_connector(args)?,
+                ServerName::try_from(name).map_err(|_| invalid())?,
+            );
         }
         Ok(Consul {
             address: format!("{}:{port}", url.written_host()),
@@ -127,12 +147,18 @@ impl Consul {
     }
 
     pub(crate) fn without_token(&self) -> Self {
-        Consul { token: None, ..self.clone() }
+        Consul {
+            token: None,
+            ..self.clone()
+        }
     }
 
     /// The agent passes the requests on to this datacenter.
     pub(crate) fn in_datacenter(&self, name: &str) -> Self {
-        Consul { datacenter: Some(name.to_owned()), ..self.clone() }
+        Consul {
+            datacenter: Some(name.to_owned()),
+            ..self.clone()
+        }
     }
 
     /// Gets JSON from a path below `/v1/`. Any status but 200 is an error.
@@ -140,15 +166,31 @@ impl Consul {
         self.parse(path, &self.send(path).await?)
     }
 
-    pub(crate) fn parse<T: DeserializeOwned>(&self, path: &str, answer: &Answer) -> Result<T, CliError> {
-        let text = || String::from_utf8_lossy(&answer.body[..answer.body.len().min(200)]).trim().to_owned();
+    pub(crate) fn parse<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        answer: &Answer,
+    ) -> Result<T, CliError> {
+        let text = || {
+            String::from_utf8_lossy(&answer.body[..answer.body.len().min(200)])
+                .trim()
+                .to_owned()
+        };
         match answer.status {
-            StatusCode::OK if answer.is_filtered => Err(CliError::Refused(format!("{self} hides a part of /v1/{path}; {TOKEN_ADVICE}"))),
+            StatusCode::OK if answer.is_filtered => Err(CliError::Refused(format!(
+                "{self} hides a part of /v1/{path}; {TOKEN_ADVICE}"
+            ))),
             StatusCode::OK => serde_json::from_slice(&answer.body).map_err(|error| {
                 // The text of the error can quote a secret.
-                self.no_answer(path, &format!("it does not answer like Consul, at byte {}", error.column()))
+                self.no_answer(
+                    path,
+                    &format!("it does not answer like Consul, at byte {}", error.column()),
+                )
             }),
-            StatusCode::FORBIDDEN => Err(CliError::Refused(format!("{self} refuses /v1/{path}: {}; {TOKEN_ADVICE}", text()))),
+            StatusCode::FORBIDDEN => Err(CliError::Refused(format!(
+                "{self} refuses /v1/{path}: {}; {TOKEN_ADVICE}",
+                text()
+            ))),
             status => Err(self.no_answer(path, &format!("status {status}: {}", text()))),
         }
     }
@@ -157,7 +199,12 @@ impl Consul {
         self.request(Method::GET, path, Bytes::new()).await
     }
 
-    pub(crate) async fn write(&self, method: Method, path: &str, body: Vec<u8>) -> Result<Answer, CliError> {
+    pub(crate) async fn write(
+        &self,
+        method: Method,
+        path: &str,
+        body: Vec<u8>,
+    ) -> Result<Answer, CliError> {
         self.request(method, path, body.into()).await
     }
 
@@ -166,7 +213,10 @@ impl Consul {
         let deadline = Instant::now() + TIMEOUT;
         let mut backoff = WHILE_LIMITED;
         loop {
-            let answer = self.connect_and_send(&method, path, &body).await.map_err(|reason| self.no_answer(path, &reason.to_string()))?;
+            let answer = self
+                .connect_and_send(&method, path, &body)
+                .await
+                .map_err(|reason| self.no_answer(path, &reason.to_string()))?;
             if !answer.is_limited() {
                 return Ok(answer);
             }
@@ -185,21 +235,41 @@ impl Consul {
         ))
     }
 
-    async fn connect_and_send(&self, method: &Method, path: &str, body: &Bytes) -> Result<Answer, Box<dyn std::error::Error>> {
+    async fn connect_and_send(
+        &self,
+        method: &Method,
+        path: &str,
+        body: &Bytes,
+    ) -> Result<Answer, Box<dyn std::error::Error>> {
         let mut uri = format!("/v1/{path}");
         if let Some(name) = &self.datacenter {
             uri = with_parameter(&uri, &format!("dc={}", percent_encoded(name)));
         }
-        let host = if matches!(self.transport, Transport::Unix) { &self.host } else { &self.address };
-        let request = Request::builder().method(method).uri(uri).header(header::HOST, host).body(Full::new(body.clone()))?;
+        let host = if matches!(self.transport, Transport::Unix) {
+            &self.host
+        } else {
+            &self.address
+        };
+        let request = Request::builder()
+            .method(method)
+            .uri(uri)
+            .header(header::HOST, host)
+            .body(Full::new(body.clone()))?;
         let connect = || timeout(TIMEOUT, hivemind_net::connect_to(&self.address));
         match &self.transport {
             Transport::Plain => self.exchange(connect().await??, request).await,
             Transport::Tls(connector, name) => {
                 let stream = connect().await??;
-                self.exchange(timeout(TIMEOUT, connector.connect(name.clone(), stream)).await??, request).await
+                self.exchange(
+                    timeout(TIMEOUT, connector.connect(name.clone(), stream)).await??,
+                    request,
+                )
+                .await
             }
-            Transport::Unix => self.exchange(UnixStream::connect(&self.address).await?, request).await,
+            Transport::Unix => {
+                self.exchange(UnixStream::connect(&self.address).await?, request)
+                    .await
+            }
         }
     }
 
@@ -209,12 +279,17 @@ impl Consul {
         mut request: Request<Full<Bytes>>,
     ) -> Result<Answer, Box<dyn std::error::Error>> {
         if let Some(token) = &self.token {
-            request.headers_mut().insert("x-consul-token", token.clone());
+            request
+                .headers_mut()
+                .insert("x-consul-token", token.clone());
         }
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+        let (mut sender, connection) =
+            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         // Not supervised: it ends with the connection, and the request reports its error.
         tokio::spawn(connection);
-        let (head, mut rest) = timeout(TIMEOUT, sender.send_request(request)).await??.into_parts();
+        let (head, mut rest) = timeout(TIMEOUT, sender.send_request(request))
+            .await??
+            .into_parts();
         let mut body = Vec::new();
         while let Some(frame) = timeout(TIMEOUT, rest.frame()).await?.transpose()? {
             body.extend_from_slice(&frame.into_data().unwrap_or_default());
@@ -222,10 +297,19 @@ impl Consul {
                 return Err("the answer is larger than 2 GiB".into());
             }
         }
-        let is_filtered = head.headers.get("x-consul-results-filtered-by-acls").is_some_and(|value| value == "true");
+        let is_filtered = head
+            .headers
+            .get("x-consul-results-filtered-by-acls")
+            .is_some_and(|value| value == "true");
         let number = |name: &str| head.headers.get(name)?.to_str().ok()?.parse::<u64>().ok();
         let retry_after = Duration::from_secs(number("retry-after").unwrap_or(0));
-        Ok(Answer { status: head.status, body, index: number("x-consul-index"), retry_after, is_filtered })
+        Ok(Answer {
+            status: head.status,
+            body,
+            index: number("x-consul-index"),
+            retry_after,
+            is_filtered,
+        })
     }
 }
 
@@ -240,34 +324,63 @@ fn unreadable(file: &Path, error: impl std::fmt::Display) -> CliError {
 }
 
 fn read_token(args: &ConnectionArgs) -> Result<Option<HeaderValue>, CliError> {
-    let token = match args.consul_token_file.clone().or_else(|| variable("CONSUL_HTTP_TOKEN_FILE").map(PathBuf::from)) {
-        Some(file) => Some(hivemind_atomic_file::read_text(&file).map_err(|error| unreadable(&file, error))?),
+    let token = match args
+        .consul_token_file
+        .clone()
+        .or_else(|| variable("CONSUL_HTTP_TOKEN_FILE").map(PathBuf::from))
+    {
+        Some(file) => {
+            Some(hivemind_atomic_file::read_text(&file).map_err(|error| unreadable(&file, error))?)
+        }
         None => variable("CONSUL_HTTP_TOKEN"),
     };
-    let header = token.map(|token| HeaderValue::from_str(token.trim())).transpose();
-    header.map_err(|_| CliError::Usage("the token for Consul must be one line with only its secret".to_owned()))
+    let header = token
+        .map(|token| HeaderValue::from_str(token.trim()))
+        .transpose();
+    header.map_err(|_| {
+        CliError::Usage("the token for Consul must be one line with only its secret".to_owned())
+    })
 }
 
 fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, CliError> {
     let text = hivemind_atomic_file::read_text(file).map_err(|error| unreadable(file, error))?;
-    let items = T::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<T>, _>>().ok().filter(|items| !items.is_empty());
-    items.ok_or_else(|| unreadable(file, "it is not a PEM file with the expected certificate or key"))
+    let items = T::pem_slice_iter(text.as_bytes())
+        .collect::<Result<Vec<T>, _>>()
+        .ok()
+        .filter(|items| !items.is_empty());
+    items.ok_or_else(|| {
+        unreadable(
+            file,
+            "it is not a PEM file with the expected certificate or key",
+        )
+    })
 }
 
 fn tls_connector(args: &ConnectionArgs) -> Result<TlsConnector, CliError> {
-    let unusable = |error: rustls::Error| CliError::Usage(format!("cannot use TLS for Consul: {error}"));
-    let authorities: Vec<CertificateDer<'_>> = match args.consul_ca_file.clone().or_else(|| variable("CONSUL_CACERT").map(PathBuf::from)) {
+    let unusable =
+        |error: rustls::Error| CliError::Usage(format!("cannot use TLS for Consul: {error}"));
+    let authorities: Vec<CertificateDer<'_>> = match args
+        .consul_ca_file
+        .clone()
+        .or_else(|| variable("CONSUL_CACERT").map(PathBuf::from))
+    {
         Some(file) => read_pem(&file)?,
         None => rustls_native_certs::load_native_certs().certs,
     };
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(authorities);
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?.with_root_certificates(roots);
+    let builder =
+        ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let builder = builder
+        .with_safe_default_protocol_versions()
+        .map_err(unusable)?
+        .with_root_certificates(roots);
     let config = match variable("CONSUL_CLIENT_CERT").zip(variable("CONSUL_CLIENT_KEY")) {
         Some((certificate, key)) => {
             let key: PrivateKeyDer<'_> = read_pem(Path::new(&key))?.remove(0);
-            builder.with_client_auth_cert(read_pem(Path::new(&certificate))?, key).map_err(unusable)?
+            builder
+                .with_client_auth_cert(read_pem(Path::new(&certificate))?, key)
+                .map_err(unusable)?
         }
         None => builder.with_no_client_auth(),
     };

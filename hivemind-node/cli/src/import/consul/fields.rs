@@ -18,13 +18,23 @@ impl Fields {
 
     fn take(&mut self, name: &str) -> Option<Value> {
         let plain = |name: &str| name.replace('_', "").to_lowercase();
-        let written = self.0.keys().find(|written| plain(written) == plain(name))?.clone();
+        let written = self
+            .0
+            .keys()
+            .find(|written| plain(written) == plain(name))?
+            .clone();
         self.0.remove(&written).filter(|value| !value.is_null())
     }
 
     /// The default if the field is missing.
-    pub(super) fn typed<T: DeserializeOwned + Default>(&mut self, name: &str, expected: &str) -> Result<T, String> {
-        let Some(value) = self.take(name) else { return Ok(T::default()) };
+    pub(super) fn typed<T: DeserializeOwned + Default>(
+        &mut self,
+        name: &str,
+        expected: &str,
+    ) -> Result<T, String> {
+        let Some(value) = self.take(name) else {
+            return Ok(T::default());
+        };
         serde_json::from_value(value).map_err(|_| format!("`{name}` must be {expected}"))
     }
 
@@ -34,14 +44,22 @@ impl Fields {
     }
 
     pub(crate) fn texts(&mut self, name: &str) -> Result<Vec<String>, String> {
-        Ok(self.typed::<Vec<Option<String>>>(name, "a list of texts")?.into_iter().map(Option::unwrap_or_default).collect())
+        Ok(self
+            .typed::<Vec<Option<String>>>(name, "a list of texts")?
+            .into_iter()
+            .map(Option::unwrap_or_default)
+            .collect())
     }
 
     /// Programs that generate JSON may write `8080.0`. Consul drops the fraction.
     pub(crate) fn number(&mut self, name: &str) -> Result<u32, String> {
         let expected = "a number that is not negative";
         let number: f64 = self.typed(name, expected)?;
-        if (0.0..=f64::from(u32::MAX)).contains(&number) { Ok(number as u32) } else { Err(format!("`{name}` must be {expected}")) }
+        if (0.0..=f64::from(u32::MAX)).contains(&number) {
+            Ok(number as u32)
+        } else {
+            Err(format!("`{name}` must be {expected}"))
+        }
     }
 
     pub(crate) fn flag(&mut self, name: &str) -> Result<bool, String> {
@@ -50,38 +68,63 @@ impl Fields {
 
     /// `None` if it is missing or zero.
     pub(crate) fn duration(&mut self, name: &str) -> Result<Option<Duration>, String> {
-        let Some(text) = self.text(name)?.filter(|text| text != "0") else { return Ok(None) };
-        let duration = duration_text::parse(&text).map_err(|_| format!("`{name}` must be a time such as \"10s\""))?;
+        let Some(text) = self.text(name)?.filter(|text| text != "0") else {
+            return Ok(None);
+        };
+        let duration = duration_text::parse(&text)
+            .map_err(|_| format!("`{name}` must be a time such as \"10s\""))?;
         Ok(Some(duration).filter(|duration| !duration.is_zero()))
     }
 
     /// One block, repeated blocks, or a list of them.
     pub(crate) fn blocks(&mut self, name: &str) -> Result<Vec<Fields>, String> {
-        let Some(value) = self.take(name) else { return Ok(Vec::new()) };
-        Fields::all_in(value).ok_or_else(|| format!("`{name}` must be a block, or a list of blocks"))
+        let Some(value) = self.take(name) else {
+            return Ok(Vec::new());
+        };
+        Fields::all_in(value)
+            .ok_or_else(|| format!("`{name}` must be a block, or a list of blocks"))
     }
 
     /// The objects in a value. `None` if it has anything else.
     pub(crate) fn all_in(value: Value) -> Option<Vec<Fields>> {
         match value {
             Value::Object(fields) => Some(vec![Fields(fields)]),
-            Value::Array(items) => {
-                Some(items.into_iter().filter(|item| !item.is_null()).map(Fields::all_in).collect::<Option<Vec<_>>>()?.concat())
-            }
+            Value::Array(items) => Some(
+                items
+                    .into_iter()
+                    .filter(|item| !item.is_null())
+                    .map(Fields::all_in)
+                    .collect::<Option<Vec<_>>>()?
+                    .concat(),
+            ),
             _ => None,
         }
     }
 
     /// A block, which may be written in several parts.
     pub(crate) fn block(&mut self, name: &str) -> Result<Fields, String> {
-        Ok(Fields(self.blocks(name)?.into_iter().flat_map(Fields::into_entries).collect()))
+        Ok(Fields(
+            self.blocks(name)?
+                .into_iter()
+                .flat_map(Fields::into_entries)
+                .collect(),
+        ))
     }
 
     /// A block with any names. As in Consul, `null` is an empty value.
-    pub(crate) fn map<T: DeserializeOwned + Default>(&mut self, name: &str, expected: &str) -> Result<BTreeMap<String, T>, String> {
-        let values = serde_json::from_value::<BTreeMap<String, Option<T>>>(Value::Object(self.block(name)?.0));
+    pub(crate) fn map<T: DeserializeOwned + Default>(
+        &mut self,
+        name: &str,
+        expected: &str,
+    ) -> Result<BTreeMap<String, T>, String> {
+        let values = serde_json::from_value::<BTreeMap<String, Option<T>>>(Value::Object(
+            self.block(name)?.0,
+        ));
         let values = values.map_err(|_| format!("each value in `{name}` must be {expected}"))?;
-        Ok(values.into_iter().map(|(name, value)| (name, value.unwrap_or_default())).collect())
+        Ok(values
+            .into_iter()
+            .map(|(name, value)| (name, value.unwrap_or_default()))
+            .collect())
     }
 
     /// Takes a field, and tells whether it says anything.
@@ -96,7 +139,10 @@ impl Fields {
 
     /// The names of the remaining fields that say anything.
     pub(crate) fn rest(self) -> Vec<String> {
-        self.into_entries().filter(|(_, value)| !is_empty(value)).map(|(name, _)| name).collect()
+        self.into_entries()
+            .filter(|(_, value)| !is_empty(value))
+            .map(|(name, _)| name)
+            .collect()
     }
 }
 

@@ -22,7 +22,9 @@ pub(super) fn parse(text: &str) -> Result<Map<String, Value>, String> {
     let text = text.replace("\r\n", "\n");
     let rewritten = Rewriter::rewrite(&text)?;
     let expression = hcl_edit::parser::parse_expr(&rewritten.text).map_err(|error| {
-        let next = rewritten.lines.partition_point(|(offset, _)| *offset <= error.location().offset());
+        let next = rewritten
+            .lines
+            .partition_point(|(offset, _)| *offset <= error.location().offset());
         let line = rewritten.lines[..next].last().map_or(1, |(_, line)| *line);
         format!("line {line}: {}", error.message())
     })?;
@@ -55,7 +57,11 @@ struct Rewriter {
 
 impl Rewriter {
     fn rewrite(source: &str) -> Result<Self, String> {
-        let mut rewriter = Rewriter { text: OBJECT_START.to_owned(), lines: Vec::new(), places: vec![Place::Key] };
+        let mut rewriter = Rewriter {
+            text: OBJECT_START.to_owned(),
+            lines: Vec::new(),
+            places: vec![Place::Key],
+        };
         let mut rest = source.trim_end();
         if rest.trim_start().starts_with('{') {
             rewriter.text.clear();
@@ -74,7 +80,9 @@ impl Rewriter {
             rest = after;
         }
         if rewriter.places != [Place::Key] {
-            return Err(format!("line {line}: the text ends before a value, `}}` or `]`"));
+            return Err(format!(
+                "line {line}: the text ends before a value, `}}` or `]`"
+            ));
         }
         if is_json {
             rewriter.text.pop();
@@ -125,14 +133,22 @@ impl Rewriter {
     fn push_value(&mut self, token: &str) -> Result<(), &'static str> {
         let value = match token {
             "{" | "[" => {
-                self.places.push(if token == "{" { Place::Key } else { Place::Item });
+                self.places.push(if token == "{" {
+                    Place::Key
+                } else {
+                    Place::Item
+                });
                 self.text += if token == "{" { OBJECT_START } else { token };
                 return Ok(());
             }
             "true" | "false" | "null" => token.to_owned(),
             _ if token.starts_with('"') => quoted(token),
-            _ if token.starts_with("<<") => format!("({}\n)", token.replace("${", "$${").replace("%{", "%%{")),
-            _ if token.starts_with(|char: char| char.is_ascii_digit() || char == '-') => decimal(token),
+            _ if token.starts_with("<<") => {
+                format!("({}\n)", token.replace("${", "$${").replace("%{", "%%{"))
+            }
+            _ if token.starts_with(|char: char| char.is_ascii_digit() || char == '-') => {
+                decimal(token)
+            }
             _ => return Err("expected a value; a text needs quotes"),
         };
         self.text += &value;
@@ -146,13 +162,23 @@ fn token_length(text: &str) -> Result<usize, &'static str> {
     let end_of = |is_part: fn(char) -> bool| text.find(|char| !is_part(char)).unwrap_or(text.len());
     match text.as_bytes() {
         [b'#', ..] | [b'/', b'/', ..] => Ok(end_of(|char| char != '\n')),
-        [b'/', b'*', ..] => text[2..].find("*/").map(|end| end + 4).ok_or("the comment has no end"),
-        [b'"', ..] => scan_string(text).map(|(length, _)| length).ok_or("the text has no closing quote on its line"),
-        [b'<', b'<', ..] => heredoc_length(text).ok_or("the text after `<<` has no line with its end mark"),
+        [b'/', b'*', ..] => text[2..]
+            .find("*/")
+            .map(|end| end + 4)
+            .ok_or("the comment has no end"),
+        [b'"', ..] => scan_string(text)
+            .map(|(length, _)| length)
+            .ok_or("the text has no closing quote on its line"),
+        [b'<', b'<', ..] => {
+            heredoc_length(text).ok_or("the text after `<<` has no line with its end mark")
+        }
         [b'{' | b'}' | b'[' | b']' | b'=' | b':' | b',', ..] => Ok(1),
         _ => {
-            let word = end_of(|char| char.is_alphanumeric() || matches!(char, '_' | '-' | '.' | '+'));
-            Some(word.max(end_of(char::is_whitespace))).filter(|length| *length > 0).ok_or("unexpected character")
+            let word =
+                end_of(|char| char.is_alphanumeric() || matches!(char, '_' | '-' | '.' | '+'));
+            Some(word.max(end_of(char::is_whitespace)))
+                .filter(|length| *length > 0)
+                .ok_or("unexpected character")
         }
     }
 }
@@ -181,7 +207,9 @@ fn scan_string(text: &str) -> Option<(usize, String)> {
             '"' if depth == 0 => return Some((at + 1, rewritten + "\"")),
             '\n' if depth == 0 => return None,
             '\\' if depth == 0 => rewritten.extend(['\\', chars.next()?.1]),
-            '$' | '%' | '"' | '\\' | '\n' | '\t' => rewritten += &format!("\\u{:04x}", u32::from(char)),
+            '$' | '%' | '"' | '\\' | '\n' | '\t' => {
+                rewritten += &format!("\\u{:04x}", u32::from(char))
+            }
             _ => rewritten.push(char),
         }
         if char == '{' && (depth > 0 || text[..at].ends_with('$')) {
@@ -205,33 +233,56 @@ fn quoted(token: &str) -> String {
 fn decimal(number: &str) -> String {
     let parsed = match number.strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
-        None => number.strip_prefix('0').and_then(|digits| u64::from_str_radix(digits, 8).ok()),
+        None => number
+            .strip_prefix('0')
+            .and_then(|digits| u64::from_str_radix(digits, 8).ok()),
     };
     parsed.map_or_else(|| number.to_owned(), |number| number.to_string())
 }
 
 fn value_of(expression: &Expression) -> Result<Value, String> {
-    let unknown = || "it has a value that is neither a text, a number, a list nor a block".to_owned();
+    let unknown =
+        || "it has a value that is neither a text, a number, a list nor a block".to_owned();
     Ok(match expression {
         Expression::Null(_) => Value::Null,
         Expression::Bool(flag) => (*flag.value()).into(),
-        Expression::Number(number) => number.as_i64().map_or_else(|| number.as_f64().into(), Value::from),
+        Expression::Number(number) => number
+            .as_i64()
+            .map_or_else(|| number.as_f64().into(), Value::from),
         Expression::UnaryOp(negated) if *negated.operator.value() == UnaryOperator::Neg => {
-            value_of(&negated.expr)?.as_i64().map(|number| Value::from(-number)).ok_or_else(unknown)?
+            value_of(&negated.expr)?
+                .as_i64()
+                .map(|number| Value::from(-number))
+                .ok_or_else(unknown)?
         }
         Expression::String(text) => text.as_str().into(),
         Expression::Parenthesis(inner) => value_of(inner.inner())?,
         Expression::HeredocTemplate(heredoc) => {
-            let parts = heredoc.template.iter().map(|element| Element::as_literal(element).map(|text| text.as_str()));
-            parts.collect::<Option<String>>().ok_or_else(unknown)?.into()
+            let parts = heredoc
+                .template
+                .iter()
+                .map(|element| Element::as_literal(element).map(|text| text.as_str()));
+            parts
+                .collect::<Option<String>>()
+                .ok_or_else(unknown)?
+                .into()
         }
         Expression::Array(items) if matches!(items.get(0), Some(Expression::Variable(_))) => {
             let mut fields = Map::new();
             let mut parts = items.iter().skip(1);
             while let Some(key) = parts.next() {
                 let key = value_of(key)?;
-                let names: Vec<&str> = key.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-                insert(&mut fields, &names, value_of(parts.next().ok_or_else(unknown)?)?);
+                let names: Vec<&str> = key
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_str)
+                    .collect();
+                insert(
+                    &mut fields,
+                    &names,
+                    value_of(parts.next().ok_or_else(unknown)?)?,
+                );
             }
             Value::Object(fields)
         }
@@ -242,12 +293,20 @@ fn value_of(expression: &Expression) -> Result<Value, String> {
 
 /// Adds a value below a key and the labels of its block.
 fn insert(fields: &mut Map<String, Value>, names: &[&str], mut value: Value) {
-    let Some((key, labels)) = names.split_first() else { return };
+    let Some((key, labels)) = names.split_first() else {
+        return;
+    };
     for label in labels.iter().rev() {
         value = Value::Object(Map::from_iter([((*label).to_owned(), value)]));
     }
     if let Some(earlier) = fields.remove(*key) {
-        let items = |value| if let Value::Array(items) = value { items } else { vec![value] };
+        let items = |value| {
+            if let Value::Array(items) = value {
+                items
+            } else {
+                vec![value]
+            }
+        };
         let mut all = items(earlier);
         all.extend(items(value));
         value = Value::Array(all);
@@ -265,13 +324,34 @@ mod tests {
     fn what_people_write_in_version_1_is_parsed() {
         for (text, expected) in [
             ("", json!({})),
-            ("\"a b\" = 1, c = true d = -1 # e\r\n// f\n/* g\n */ h = 0x10", json!({"a b": 1, "c": true, "d": -1, "h": 16})),
-            ("a\n{ b = 1 } a = { b = 2, }", json!({"a": [{"b": 1}, {"b": 2}]})),
-            ("key \"x/\" { policy = \"read\" }", json!({"key": {"x/": {"policy": "read"}}})),
-            ("a = [{ b { c = [\"d\",] } }, {}]", json!({"a": [{"b": {"c": ["d"]}}, {}]})),
-            (r#"a = "${b("c\d")} $${e} %{f} \"é\n""#, json!({"a": "${b(\"c\\d\")} $${e} %{f} \"é\n"})),
-            ("a = <<EOF\n${b} # c\nEOF\nd = <<-EOF\n  e\n  EOF", json!({"a": "${b} # c\n", "d": "e\n"})),
-            (r#"{"key": {"a": 1}, "key": {"b": 2}}"#, json!({"key": [{"a": 1}, {"b": 2}]})),
+            (
+                "\"a b\" = 1, c = true d = -1 # e\r\n// f\n/* g\n */ h = 0x10",
+                json!({"a b": 1, "c": true, "d": -1, "h": 16}),
+            ),
+            (
+                "a\n{ b = 1 } a = { b = 2, }",
+                json!({"a": [{"b": 1}, {"b": 2}]}),
+            ),
+            (
+                "key \"x/\" { policy = \"read\" }",
+                json!({"key": {"x/": {"policy": "read"}}}),
+            ),
+            (
+                "a = [{ b { c = [\"d\",] } }, {}]",
+                json!({"a": [{"b": {"c": ["d"]}}, {}]}),
+            ),
+            (
+                r#"a = "${b("c\d")} $${e} %{f} \"é\n""#,
+                json!({"a": "${b(\"c\\d\")} $${e} %{f} \"é\n"}),
+            ),
+            (
+                "a = <<EOF\n${b} # c\nEOF\nd = <<-EOF\n  e\n  EOF",
+                json!({"a": "${b} # c\n", "d": "e\n"}),
+            ),
+            (
+                r#"{"key": {"a": 1}, "key": {"b": 2}}"#,
+                json!({"key": [{"a": 1}, {"b": 2}]}),
+            ),
         ] {
             assert_eq!(parse(text).map(Value::Object), Ok(expected), "{text}");
         }
@@ -279,10 +359,20 @@ mod tests {
 
     #[test]
     fn an_error_has_its_line_and_no_secret() {
-        for text in ["a = 1\nb = secret", "a = 1\nb = \"secret", "a {\nb = 1", "a = 1\n}", "a = 1\nb = \"secret\\q\"", "\nb = <<X", "\n€"]
-        {
+        for text in [
+            "a = 1\nb = secret",
+            "a = 1\nb = \"secret",
+            "a {\nb = 1",
+            "a = 1\n}",
+            "a = 1\nb = \"secret\\q\"",
+            "\nb = <<X",
+            "\n€",
+        ] {
             let error = parse(text).unwrap_err();
-            assert!(error.starts_with("line 2: ") && !error.contains("secret"), "{text}: {error}");
+            assert!(
+                error.starts_with("line 2: ") && !error.contains("secret"),
+                "{text}: {error}"
+            );
         }
         assert!(parse(&format!("a = {}{}", "[".repeat(10_000), "]".repeat(10_000))).is_err());
         assert!(parse(&format!("a {}{{}}", "b ".repeat(100_000))).is_err());

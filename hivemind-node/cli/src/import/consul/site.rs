@@ -129,7 +129,9 @@ pub(crate) struct Session {
 
 fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let text: String = or_default(deserializer)?;
-    BASE64.decode(text.as_bytes()).map_err(serde::de::Error::custom)
+    BASE64
+        .decode(text.as_bytes())
+        .map_err(serde::de::Error::custom)
 }
 
 /// The default for the name of a node.
@@ -151,32 +153,64 @@ impl Listener {
     fn urls(&self, default: &str) -> Vec<String> {
         let written = self.addresses.as_deref().unwrap_or(default);
         // Only the agent can evaluate a template.
-        let addresses = if written.contains("{{") { vec![written] } else { written.split_whitespace().collect() };
+        let addresses = if written.contains("{{") {
+            vec![written]
+        } else {
+            written.split_whitespace().collect()
+        };
         let url = |address: &str| match address.trim_matches(['[', ']']).parse() {
             Ok(ip) => format!("tcp://{}", SocketAddr::new(ip, self.port as u16)),
             Err(_) => address.to_owned(),
         };
-        if self.port > 0.0 { addresses.into_iter().map(url).collect() } else { Vec::new() }
+        if self.port > 0.0 {
+            addresses.into_iter().map(url).collect()
+        } else {
+            Vec::new()
+        }
     }
 }
 
 impl Agent {
     /// The settings of an agent that refuses to tell them, and thus has ACLs. The options of its command line are missing.
     fn from_files(files: &AgentFiles, datacenter: String) -> Result<Self, CliError> {
-        let mut agent =
-            Agent { datacenter, node_name: machine_name(), dns_domain: "consul".to_owned(), has_acls: true, ..Agent::default() };
+        let mut agent = Agent {
+            datacenter,
+            node_name: machine_name(),
+            dns_domain: "consul".to_owned(),
+            has_acls: true,
+            ..Agent::default()
+        };
         let mut client_address = "127.0.0.1".to_owned();
         let mut listeners =
-            [("http", 8500.0), ("https", -1.0), ("dns", 8600.0)].map(|(name, port)| Listener { name, addresses: None, port });
+            [("http", 8500.0), ("https", -1.0), ("dns", 8600.0)].map(|(name, port)| Listener {
+                name,
+                addresses: None,
+                port,
+            });
         for definition in &files.settings {
-            let added = agent.add_file(definition.fields.clone(), &mut client_address, &mut listeners);
+            let added = agent.add_file(
+                definition.fields.clone(),
+                &mut client_address,
+                &mut listeners,
+            );
             added.map_err(|reason| invalid(&definition.file, &reason))?;
         }
-        let [http_addresses, https_addresses, dns_addresses] = listeners.map(|listener| listener.urls(&client_address));
-        Ok(Agent { http_addresses, https_addresses, dns_addresses, ..agent })
+        let [http_addresses, https_addresses, dns_addresses] =
+            listeners.map(|listener| listener.urls(&client_address));
+        Ok(Agent {
+            http_addresses,
+            https_addresses,
+            dns_addresses,
+            ..agent
+        })
     }
 
-    fn add_file(&mut self, mut fields: Fields, client_address: &mut String, listeners: &mut [Listener]) -> Result<(), String> {
+    fn add_file(
+        &mut self,
+        mut fields: Fields,
+        client_address: &mut String,
+        listeners: &mut [Listener],
+    ) -> Result<(), String> {
         let texts = [
             ("datacenter", &mut self.datacenter),
             ("node_name", &mut self.node_name),
@@ -190,25 +224,35 @@ impl Agent {
             }
         }
         self.datacenter.make_ascii_lowercase();
-        self.node_meta.extend(fields.map::<String>("node_meta", "a text")?);
+        self.node_meta
+            .extend(fields.map::<String>("node_meta", "a text")?);
         let mut addresses = fields.block("addresses")?;
         let mut ports = fields.block("ports")?;
         for listener in listeners {
             listener.addresses = addresses.text(listener.name)?.or(listener.addresses.take());
-            listener.port = ports.typed::<Option<f64>>(listener.name, "a number")?.unwrap_or(listener.port);
+            listener.port = ports
+                .typed::<Option<f64>>(listener.name, "a number")?
+                .unwrap_or(listener.port);
         }
         Ok(())
     }
 
     fn default_access(&self) -> Access {
-        if self.resolver.as_deref().unwrap_or(self).default_policy == "allow" { Access::Write } else { Access::Deny }
+        if self.resolver.as_deref().unwrap_or(self).default_policy == "allow" {
+            Access::Write
+        } else {
+            Access::Deny
+        }
     }
 
     /// Its domains with and without the datacenter, and without their last dots.
     pub(crate) fn zones(&self) -> Vec<String> {
-        let domains = [&self.dns_domain, &self.dns_alt_domain].map(|name| name.trim_matches('.').to_lowercase());
+        let domains = [&self.dns_domain, &self.dns_alt_domain]
+            .map(|name| name.trim_matches('.').to_lowercase());
         let domains = domains.into_iter().filter(|domain| !domain.is_empty());
-        domains.flat_map(|domain| [domain.clone(), format!("{}.{domain}", self.datacenter)]).collect()
+        domains
+            .flat_map(|domain| [domain.clone(), format!("{}.{domain}", self.datacenter)])
+            .collect()
     }
 
     /// Whether one of its files defines the instance with this id.
@@ -229,7 +273,11 @@ impl Site {
         Ok(Site {
             extent: Extent::Datacenter,
             acl: read_acl(consul, &agent).await?,
-            other_datacenters: read_datacenters(consul).await?.into_iter().filter(|name| *name != agent.datacenter).collect(),
+            other_datacenters: read_datacenters(consul)
+                .await?
+                .into_iter()
+                .filter(|name| *name != agent.datacenter)
+                .collect(),
             agent,
             keys: read_keys(consul).await?,
             sessions: read_sessions(consul).await?,
@@ -242,23 +290,41 @@ impl Site {
     /// Reads only what the agent has itself, as far as the token allows.
     pub(crate) async fn read_agent(consul: &Consul, files: &AgentFiles) -> Result<Self, CliError> {
         let description: Option<Description> = if_allowed(consul, "agent/self").await?;
-        let instances: Option<BTreeMap<String, Instance>> = if_allowed(consul, "agent/services").await?;
+        let instances: Option<BTreeMap<String, Instance>> =
+            if_allowed(consul, "agent/services").await?;
         let checks: Option<BTreeMap<String, Check>> = if_allowed(consul, "agent/checks").await?;
-        let extent = if description.is_some() && instances.is_some() && checks.is_some() { Extent::Agent } else { Extent::Files };
+        let extent = if description.is_some() && instances.is_some() && checks.is_some() {
+            Extent::Agent
+        } else {
+            Extent::Files
+        };
         let datacenters = read_datacenters(consul).await?;
         let agent = match description {
             Some(description) => agent_in(description, consul)?,
             // The list begins with the nearest one.
-            None => Agent::from_files(files, datacenters.first().map_or("dc1", String::as_str).to_owned())?,
+            None => Agent::from_files(
+                files,
+                datacenters.first().map_or("dc1", String::as_str).to_owned(),
+            )?,
         };
         let own_instances = instances.unwrap_or_default();
         let own_checks = checks.unwrap_or_default();
-        let node =
-            Node::of_agent(agent.node_name.clone(), own_instances.values().cloned().collect(), own_checks.values().cloned().collect());
+        let node = Node::of_agent(
+            agent.node_name.clone(),
+            own_instances.values().cloned().collect(),
+            own_checks.values().cloned().collect(),
+        );
         Ok(Site {
             extent,
-            acl: if agent.has_acls { Acl::read_public(consul, agent.default_access()).await? } else { Acl::disabled() },
-            other_datacenters: datacenters.into_iter().filter(|name| *name != agent.datacenter).collect(),
+            acl: if agent.has_acls {
+                Acl::read_public(consul, agent.default_access()).await?
+            } else {
+                Acl::disabled()
+            },
+            other_datacenters: datacenters
+                .into_iter()
+                .filter(|name| *name != agent.datacenter)
+                .collect(),
             agent,
             keys: BTreeMap::new(),
             sessions: Vec::new(),
@@ -284,7 +350,9 @@ impl Site {
 
     /// Each instance of the catalog with its node.
     pub(crate) fn instances(&self) -> impl Iterator<Item = (&Node, &Instance)> {
-        self.nodes.iter().flat_map(|node| node.instances.iter().map(move |instance| (node, instance)))
+        self.nodes
+            .iter()
+            .flat_map(|node| node.instances.iter().map(move |instance| (node, instance)))
     }
 }
 
@@ -298,7 +366,10 @@ fn agent_in(description: Description, consul: &Consul) -> Result<Agent, CliError
 }
 
 /// `None` if Consul refuses the token, or says that it hides a part.
-async fn if_allowed<T: DeserializeOwned>(consul: &Consul, path: &str) -> Result<Option<T>, CliError> {
+async fn if_allowed<T: DeserializeOwned>(
+    consul: &Consul,
+    path: &str,
+) -> Result<Option<T>, CliError> {
     match consul.get(path).await {
         Err(CliError::Refused(_)) => Ok(None),
         result => result.map(Some),
@@ -309,11 +380,18 @@ async fn if_allowed<T: DeserializeOwned>(consul: &Consul, path: &str) -> Result<
 async fn read_datacenters(consul: &Consul) -> Result<Vec<String>, CliError> {
     let path = "catalog/datacenters";
     let answer = consul.send(path).await?;
-    if answer.status.is_client_error() { Ok(Vec::new()) } else { consul.parse(path, &answer) }
+    if answer.status.is_client_error() {
+        Ok(Vec::new())
+    } else {
+        consul.parse(path, &answer)
+    }
 }
 
 pub(crate) async fn read_sessions(consul: &Consul) -> Result<Vec<Session>, CliError> {
-    Ok(consul.get::<Option<_>>("session/list").await?.unwrap_or_default())
+    Ok(consul
+        .get::<Option<_>>("session/list")
+        .await?
+        .unwrap_or_default())
 }
 
 async fn read_acl(consul: &Consul, agent: &Agent) -> Result<Acl, CliError> {
@@ -325,13 +403,24 @@ async fn read_acl(consul: &Consul, agent: &Agent) -> Result<Acl, CliError> {
 }
 
 /// Fails if Consul could hide a key or a lock of a datacenter from the token of the connection.
-pub(crate) async fn check_token(consul: &Consul, agent: &Agent, datacenter: &str) -> Result<(), CliError> {
-    if agent.has_acls { Acl::check_token(consul, datacenter, agent.default_access()).await } else { require_no_acls(consul).await }
+pub(crate) async fn check_token(
+    consul: &Consul,
+    agent: &Agent,
+    datacenter: &str,
+) -> Result<(), CliError> {
+    if agent.has_acls {
+        Acl::check_token(consul, datacenter, agent.default_access()).await
+    } else {
+        require_no_acls(consul).await
+    }
 }
 
 async fn require_no_acls(consul: &Consul) -> Result<(), CliError> {
     let members: Vec<Member> = consul.get("agent/members").await?;
-    if members.iter().any(|member| member.tags.get("acls").is_some_and(|mode| mode != "0")) {
+    if members
+        .iter()
+        .any(|member| member.tags.get("acls").is_some_and(|mode| mode != "0"))
+    {
         return Err(CliError::Refused(format!(
             "{consul} has no ACLs, but other agents have, so a copy could be incomplete; set acl.enabled on this agent; nothing was changed"
         )));
@@ -346,5 +435,8 @@ pub(crate) async fn read_keys(consul: &Consul) -> Result<BTreeMap<String, Key>, 
         return Ok(BTreeMap::new());
     }
     let keys: Vec<Key> = consul.parse(path, &answer)?;
-    Ok(keys.into_iter().map(|key| (key.name.clone(), key)).collect())
+    Ok(keys
+        .into_iter()
+        .map(|key| (key.name.clone(), key))
+        .collect())
 }

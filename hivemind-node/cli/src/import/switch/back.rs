@@ -19,7 +19,8 @@ use crate::import::key_paths::guard;
 use crate::import::ledger::Step;
 use crate::terminal::printer::counted;
 
-const UNFINISHED: &str = "the sites are on standby, and nothing is lost; the same command finishes the rest";
+const UNFINISHED: &str =
+    "the sites are on standby, and nothing is lost; the same command finishes the rest";
 
 /// A change since the switch that Consul lacks.
 struct Change {
@@ -39,7 +40,9 @@ struct Changes {
 
 pub(super) async fn run(mut sites: Sites<'_>, copies_keys: bool) -> Result<(), CliError> {
     let has_left = |host: &ConsulHost| !host.standby || host.ports != PortOwner::Hivemind;
-    let in_use = KeySpace::all(&sites, |host| sites.is_switched(host) || host.ports == PortOwner::Hivemind);
+    let in_use = KeySpace::all(&sites, |host| {
+        sites.is_switched(host) || host.ports == PortOwner::Hivemind
+    });
     let former = sites.decision.clone();
     if !in_use.is_empty() {
         let mut obstacles = sites.obstacles(false);
@@ -51,13 +54,18 @@ pub(super) async fn run(mut sites: Sites<'_>, copies_keys: bool) -> Result<(), C
         }
         sites.decide(false).await?;
     }
-    sites.wait_for_hosts(has_left).await.map_err(|error| error.after(UNFINISHED))?;
+    sites
+        .wait_for_hosts(has_left)
+        .await
+        .map_err(|error| error.after(UNFINISHED))?;
     // A program may have taken a lock before its host has closed the port. No agent runs yet, so the decision is free to undo.
     if !sites.is_forced()
         && let Err(refusal) = sites.pass(&key_obstacles(&sites, &in_use, copies_keys).await)
     {
         sites.decision = former;
-        sites.save().await.map_err(|error| error.after("the sites are on standby, but a program still used their keys; stop it"))?;
+        sites.save().await.map_err(|error| {
+            error.after("the sites are on standby, but a program still used their keys; stop it")
+        })?;
         sites.ask_again().await?;
         sites.tell_other_sites().await;
         return Err(refusal);
@@ -65,9 +73,16 @@ pub(super) async fn run(mut sites: Sites<'_>, copies_keys: bool) -> Result<(), C
     if !copies_keys {
         return sites.print("the hosts are on standby; start the agents now");
     }
-    sites.printer.note("the hosts are on standby; start the agents now, but not yet the programs");
-    let copied = copy_all(&mut sites).await.map_err(|error| error.after(UNFINISHED))?;
-    sites.print(&format!("copied {} of keys to Consul, but no tokens or services; start the programs again", counted(copied, "change")))
+    sites
+        .printer
+        .note("the hosts are on standby; start the agents now, but not yet the programs");
+    let copied = copy_all(&mut sites)
+        .await
+        .map_err(|error| error.after(UNFINISHED))?;
+    sites.print(&format!(
+        "copied {} of keys to Consul, but no tokens or services; start the programs again",
+        counted(copied, "change")
+    ))
 }
 
 async fn key_obstacles(sites: &Sites<'_>, spaces: &[KeySpace], copies_keys: bool) -> Vec<String> {
@@ -84,17 +99,33 @@ async fn key_obstacles(sites: &Sites<'_>, spaces: &[KeySpace], copies_keys: bool
                 continue;
             }
         };
-        let held = here.iter().filter(|(_, entry)| entry.attributes.session.is_some()).map(|(stored, _)| unescape(stored));
+        let held = here
+            .iter()
+            .filter(|(_, entry)| entry.attributes.session.is_some())
+            .map(|(stored, _)| unescape(stored));
         if let Some(names) = some_names(held) {
-            obstacles.push(format!("locks are held in the datacenter {datacenter}: {names}; stop their programs"));
+            obstacles.push(format!(
+                "locks are held in the datacenter {datacenter}: {names}; stop their programs"
+            ));
         }
-        let at_switch = sites.decision.keys.get(&space.name()).copied().unwrap_or_default();
-        let written = here.iter().filter(|(_, entry)| entry.record.revision > at_switch.revision).map(|(stored, _)| unescape(stored));
-        let changed = some_names(written).or_else(|| (here.len() < at_switch.count).then(|| "some were deleted".to_owned()));
+        let at_switch = sites
+            .decision
+            .keys
+            .get(&space.name())
+            .copied()
+            .unwrap_or_default();
+        let written = here
+            .iter()
+            .filter(|(_, entry)| entry.record.revision > at_switch.revision)
+            .map(|(stored, _)| unescape(stored));
+        let changed = some_names(written)
+            .or_else(|| (here.len() < at_switch.count).then(|| "some were deleted".to_owned()));
         // The operator may have copied them to servers of Consul that still run.
         if let Some(names) = changed
             && !copies_keys
-            && !changes(space, at_switch).await.is_ok_and(|changes| changes.lacking.is_empty())
+            && !changes(space, at_switch)
+                .await
+                .is_ok_and(|changes| changes.lacking.is_empty())
         {
             obstacles.push(format!("keys of the datacenter {datacenter} have changed since the switch: {names}; add --copy-keys"));
         }
@@ -103,7 +134,10 @@ async fn key_obstacles(sites: &Sites<'_>, spaces: &[KeySpace], copies_keys: bool
 }
 
 fn path_of(name: &str) -> String {
-    format!("kv/{}", Vec::from_iter(name.split('/').map(percent_encoded)).join("/"))
+    format!(
+        "kv/{}",
+        Vec::from_iter(name.split('/').map(percent_encoded)).join("/")
+    )
 }
 
 async fn changes(space: &KeySpace, at_switch: KeysAtSwitch) -> Result<Changes, CliError> {
@@ -114,24 +148,40 @@ async fn changes(space: &KeySpace, at_switch: KeysAtSwitch) -> Result<Changes, C
     }
     let mut changes = Changes::default();
     // Only the ledger of the import knows whether a missing key was deleted here, or never copied.
-    let deleted = state.differences.into_iter().filter(|key| key.here.is_none() && matches!(key.step, Step::Keep(_)));
+    let deleted = state
+        .differences
+        .into_iter()
+        .filter(|key| key.here.is_none() && matches!(key.step, Step::Keep(_)));
     let mut candidates: Vec<_> = deleted.map(|key| (key.name, None)).collect();
     let here = space.here().await?;
     let mut only_here = here.protected.clone();
     only_here.retain(|path| !state.in_consul.keys().any(|name| is_in_path(name, path)));
-    for (stored, entry) in here.by_key.iter().filter(|(_, entry)| entry.record.revision > at_switch.revision) {
+    for (stored, entry) in here
+        .by_key
+        .iter()
+        .filter(|(_, entry)| entry.record.revision > at_switch.revision)
+    {
         let name = unescape(stored);
         let is_secret = guard(&here.protected, stored).is_some_and(|path| only_here.contains(path));
         if is_secret && is_open_in_consul(space, &name).await? {
             changes.secrets.push(name);
         } else {
-            candidates.push((name, Some((entry.attributes.flags, content_of(&entry.record)?))));
+            candidates.push((
+                name,
+                Some((entry.attributes.flags, content_of(&entry.record)?)),
+            ));
         }
     }
     for (name, content) in candidates {
         let present = state.in_consul.get(&name);
-        if present.map(|key| (key.flags, &key.value)) != content.as_ref().map(|(flags, value)| (*flags, value)) {
-            changes.lacking.push(Change { name, content, consul_index: present.map_or(0, |key| key.modify_index) });
+        if present.map(|key| (key.flags, &key.value))
+            != content.as_ref().map(|(flags, value)| (*flags, value))
+        {
+            changes.lacking.push(Change {
+                name,
+                content,
+                consul_index: present.map_or(0, |key| key.modify_index),
+            });
         }
     }
     Ok(changes)
@@ -153,7 +203,9 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
     let mut copied = 0;
     let mut conflicts = Vec::new();
     for space in KeySpace::all(sites, |_| true) {
-        let Some(&at_switch) = sites.decision.keys.get(&space.name()) else { continue };
+        let Some(&at_switch) = sites.decision.keys.get(&space.name()) else {
+            continue;
+        };
         let mut shown = String::new();
         let changes = loop {
             // Until it has a leader, Consul can also refuse a valid token.
@@ -161,9 +213,15 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
                 Err(error) if !sites.is_late(start) => error,
                 changes => break changes?,
             };
-            let reason = error.message().unwrap_or_default().trim_end_matches("; nothing was changed");
+            let reason = error
+                .message()
+                .unwrap_or_default()
+                .trim_end_matches("; nothing was changed");
             if reason != shown {
-                sites.printer.note(&format!("waiting for the datacenter {}: {reason}", space.datacenter));
+                sites.printer.note(&format!(
+                    "waiting for the datacenter {}: {reason}",
+                    space.datacenter
+                ));
                 shown = reason.to_owned();
             }
             sleep(ROUND).await;
@@ -172,7 +230,9 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
             sites.printer.note(&format!("warning: these protected keys are not copied, because Consul would show them to all: {names}"));
         }
         for change in changes.lacking {
-            let is_newer_in_consul = at_switch.consul_index.is_some_and(|index| change.consul_index > index);
+            let is_newer_in_consul = at_switch
+                .consul_index
+                .is_some_and(|index| change.consul_index > index);
             if (sites.is_forced() || !is_newer_in_consul) && write(&space, &change).await? {
                 copied += 1;
             } else {
@@ -199,24 +259,50 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
 async fn write(space: &KeySpace, change: &Change) -> Result<bool, CliError> {
     // Consul redirects such a path to another key. A transaction takes any name, but only smaller values.
     let without_final_slash = change.name.strip_suffix('/').unwrap_or(&change.name);
-    if without_final_slash.split('/').any(|part| matches!(part, "" | "." | "..")) {
+    if without_final_slash
+        .split('/')
+        .any(|part| matches!(part, "" | "." | ".."))
+    {
         return write_in_transaction(space, change).await;
     }
     let path = format!("{}?cas={}", path_of(&change.name), change.consul_index);
     let answer = match &change.content {
-        Some((flags, value)) => space.consul.write(Method::PUT, &format!("{path}&flags={flags}"), value.clone()).await?,
-        None => space.consul.write(Method::DELETE, &path, Vec::new()).await?,
+        Some((flags, value)) => {
+            space
+                .consul
+                .write(Method::PUT, &format!("{path}&flags={flags}"), value.clone())
+                .await?
+        }
+        None => {
+            space
+                .consul
+                .write(Method::DELETE, &path, Vec::new())
+                .await?
+        }
     };
     space.consul.parse(&path, &answer)
 }
 
 async fn write_in_transaction(space: &KeySpace, change: &Change) -> Result<bool, CliError> {
-    let Change { name, content, consul_index } = change;
+    let Change {
+        name,
+        content,
+        consul_index,
+    } = change;
     let step = match content {
-        Some((flags, value)) => json!({ "Verb": "cas", "Key": name, "Index": consul_index, "Flags": flags, "Value": BASE64.encode(value) }),
+        Some((flags, value)) => {
+            json!({ "Verb": "cas", "Key": name, "Index": consul_index, "Flags": flags, "Value": BASE64.encode(value) })
+        }
         None => json!({ "Verb": "delete-cas", "Key": name, "Index": consul_index }),
     };
-    let answer = space.consul.write(Method::PUT, "txn", json!([{ "KV": step }]).to_string().into_bytes()).await?;
+    let answer = space
+        .consul
+        .write(
+            Method::PUT,
+            "txn",
+            json!([{ "KV": step }]).to_string().into_bytes(),
+        )
+        .await?;
     if answer.status == StatusCode::CONFLICT {
         return Ok(false);
     }

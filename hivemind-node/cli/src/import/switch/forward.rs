@@ -39,12 +39,24 @@ struct WatchedKeys {
 
 pub(super) async fn run(mut sites: Sites<'_>) -> Result<(), CliError> {
     if !sites.hosts.iter().all(|host| sites.is_switched(host)) {
-        let watched = |space| WatchedKeys { space, compared: None, only_here: BTreeSet::new(), newest: watch::Sender::default() };
-        let mut all: Vec<_> = KeySpace::all(&sites, |host| !sites.is_switched(host)).into_iter().map(watched).collect();
+        let watched = |space| WatchedKeys {
+            space,
+            compared: None,
+            only_here: BTreeSet::new(),
+            newest: watch::Sender::default(),
+        };
+        let mut all: Vec<_> = KeySpace::all(&sites, |host| !sites.is_switched(host))
+            .into_iter()
+            .map(watched)
+            .collect();
         let mut obstacles = sites.obstacles(true);
         obstacles.extend(agents_without_host(&sites).await?);
         for keys in &mut all {
-            obstacles.extend(keys.obstacles(&sites).await.unwrap_or_else(|error| vec![keys.unknown(&error)]));
+            obstacles.extend(
+                keys.obstacles(&sites)
+                    .await
+                    .unwrap_or_else(|error| vec![keys.unknown(&error)]),
+            );
         }
         sites.pass(&obstacles)?;
         // A missing right must show while the agents still run.
@@ -59,23 +71,40 @@ pub(super) async fn run(mut sites: Sites<'_>) -> Result<(), CliError> {
                 };
                 // If the last way back has not copied a key, the next one must still do that.
                 let former = sites.decision.keys.get(&keys.space.name());
-                let uncopied = former.and_then(|former| keys.only_here.iter().find(|revision| **revision > former.revision));
+                let uncopied = former.and_then(|former| {
+                    keys.only_here
+                        .iter()
+                        .find(|revision| **revision > former.revision)
+                });
                 let revision = uncopied.map_or(here.revision, |oldest| oldest - 1);
-                let at_switch = KeysAtSwitch { revision, count: here.by_key.len(), consul_index: keys.compared };
+                let at_switch = KeysAtSwitch {
+                    revision,
+                    count: here.by_key.len(),
+                    consul_index: keys.compared,
+                };
                 sites.decision.keys.insert(keys.space.name(), at_switch);
             }
         }
         sites.decide(true).await?;
     }
-    let followed = sites.wait_for_hosts(|host| host.ports == PortOwner::Hivemind).await;
-    followed.map_err(|error| error.after("the switch is decided, and each host follows it as soon as it can"))?;
+    let followed = sites
+        .wait_for_hosts(|host| host.ports == PortOwner::Hivemind)
+        .await;
+    followed.map_err(|error| {
+        error.after("the switch is decided, and each host follows it as soon as it can")
+    })?;
     sites.print("switched; start the programs again")
 }
 
 /// The agents of the datacenters that switch, as far as the agent of the command runs and knows them.
 async fn running_agents(sites: &Sites<'_>) -> Vec<Value> {
     let mut agents: Vec<Value> = sites.consul.get("agent/members").await.unwrap_or_default();
-    let switches = |agent: &Value| sites.hosts.iter().any(|host| !sites.is_switched(host) && agent["Tags"]["dc"] == host.datacenter);
+    let switches = |agent: &Value| {
+        sites
+            .hosts
+            .iter()
+            .any(|host| !sites.is_switched(host) && agent["Tags"]["dc"] == host.datacenter)
+    };
     agents.retain(|agent| agent["Status"] == ALIVE && switches(agent));
     agents
 }
@@ -88,7 +117,9 @@ async fn hosts_with_agents(sites: &Sites<'_>) -> Option<String> {
     }
     let mut running = BTreeSet::new();
     for agent in running_agents(sites).await {
-        running.extend(names::hosts_of_node(agent["Name"].as_str().unwrap_or_default()).map(String::from));
+        running.extend(
+            names::hosts_of_node(agent["Name"].as_str().unwrap_or_default()).map(String::from),
+        );
     }
     sites.awaited(|host| !running.contains(&host.name))
 }
@@ -99,7 +130,12 @@ async fn agents_without_host(sites: &Sites<'_>) -> Result<Option<String>, CliErr
     let mut known = BTreeSet::new();
     for member in fetch_members(&sites.client).await?.members {
         if member.roles.iter().any(|role| role == CONSUL_ROLE) {
-            known.extend(member.addresses.iter().map(|address| address.ip().to_string()));
+            known.extend(
+                member
+                    .addresses
+                    .iter()
+                    .map(|address| address.ip().to_string()),
+            );
         }
     }
     known.extend(sites.hosts.iter().map(|host| host.name.clone()));
@@ -122,13 +158,24 @@ async fn agents_without_host(sites: &Sites<'_>) -> Result<Option<String>, CliErr
 }
 
 async fn wait_for_agents(sites: &mut Sites<'_>, all: &mut [WatchedKeys]) -> Result<(), CliError> {
-    if sites.hosts.iter().any(|host| host.ports == PortOwner::Agent && host.consul_index.is_none()) {
+    if sites
+        .hosts
+        .iter()
+        .any(|host| host.ports == PortOwner::Agent && host.consul_index.is_none())
+    {
         // A busy agent may not have answered its host yet.
         sleep(ROUND).await;
         sites.ask_again().await?;
     }
-    let mut unwatched = if sites.is_forced() { None } else { Some(UnwatchedAgents::new(sites).await?) };
-    let _followers: JoinSet<()> = all.iter().map(|keys| follow_index(keys.space.consul.clone(), keys.newest.clone())).collect();
+    let mut unwatched = if sites.is_forced() {
+        None
+    } else {
+        Some(UnwatchedAgents::new(sites).await?)
+    };
+    let _followers: JoinSet<()> = all
+        .iter()
+        .map(|keys| follow_index(keys.space.consul.clone(), keys.newest.clone()))
+        .collect();
     let start = Instant::now();
     let mut shown = String::new();
     let mut quiet_rounds = 0;
@@ -137,8 +184,16 @@ async fn wait_for_agents(sites: &mut Sites<'_>, all: &mut [WatchedKeys]) -> Resu
             Some(unwatched) => unwatched.awaited(sites).await?,
             None => None,
         };
-        let exception = if first.is_some() { format!(", but not yet {}, which watches the keys", sites.consul) } else { String::new() };
-        let awaited = if first.is_some() { first } else { hosts_with_agents(sites).await };
+        let exception = if first.is_some() {
+            format!(", but not yet {}, which watches the keys", sites.consul)
+        } else {
+            String::new()
+        };
+        let awaited = if first.is_some() {
+            first
+        } else {
+            hosts_with_agents(sites).await
+        };
         match awaited {
             None => quiet_rounds += 1,
             Some(awaited) if sites.is_late(start) => {
@@ -173,7 +228,12 @@ async fn follow_index(consul: Consul, newest: watch::Sender<Option<u64>>) {
     loop {
         let start = Instant::now();
         let known = *newest.borrow();
-        let answer = consul.send(&format!("{CONSUL_INDEX_PATH}&wait=30s&index={}", known.unwrap_or(0))).await;
+        let answer = consul
+            .send(&format!(
+                "{CONSUL_INDEX_PATH}&wait=30s&index={}",
+                known.unwrap_or(0)
+            ))
+            .await;
         match answer.ok().and_then(|answer| answer.index) {
             index if index > known => drop(newest.send_replace(index)),
             // A query that has waited is repeated at once.
@@ -188,22 +248,40 @@ impl WatchedKeys {
         let index = self.space.consul_index().await?;
         let state = self.space.compare().await?;
         self.compared = index;
-        self.only_here = state.differences.iter().filter_map(|key| key.here.as_ref()).map(|entry| entry.record.revision).collect();
+        self.only_here = state
+            .differences
+            .iter()
+            .filter_map(|key| key.here.as_ref())
+            .map(|entry| entry.record.revision)
+            .collect();
         let datacenter = &self.space.datacenter;
         if let Some(names) = some_names(&state.left_out) {
             sites.printer.note(&format!("warning: these keys of the datacenter {datacenter} cannot move, and the plan says why: {names}"));
         }
-        let held = some_names(&state.held)
-            .map(|names| format!("locks are held in Consul's datacenter {datacenter}: {names}; stop their programs"));
-        let different = state.differences.iter().filter(|key| key.step != Step::Ignore).map(|key| &key.name);
+        let held = some_names(&state.held).map(|names| {
+            format!(
+                "locks are held in Consul's datacenter {datacenter}: {names}; stop their programs"
+            )
+        });
+        let different = state
+            .differences
+            .iter()
+            .filter(|key| key.step != Step::Ignore)
+            .map(|key| &key.name);
         let different = some_names(different)
             .map(|names| format!("keys of the datacenter {datacenter} are not copied: {names}; apply the import again, with --prefer-consul if they have changed here"));
         Ok(held.into_iter().chain(different).collect())
     }
 
     fn unknown(&self, error: &CliError) -> String {
-        let reason = error.message().unwrap_or_default().trim_end_matches("; nothing was changed");
-        format!("the locks and keys of the datacenter {} are unknown: {reason}", self.space.datacenter)
+        let reason = error
+            .message()
+            .unwrap_or_default()
+            .trim_end_matches("; nothing was changed");
+        format!(
+            "the locks and keys of the datacenter {} are unknown: {reason}",
+            self.space.datacenter
+        )
     }
 
     /// Compares the keys again if they may have changed.
@@ -212,8 +290,14 @@ impl WatchedKeys {
             // Nothing tells of a change, so the last comparison that succeeds counts.
             return self.obstacles(sites).await.unwrap_or_default();
         }
-        let hosts = sites.hosts.iter().filter(|host| host.datacenter == self.space.datacenter);
-        let newest = hosts.filter_map(|host| host.consul_index).max().max(*self.newest.borrow());
+        let hosts = sites
+            .hosts
+            .iter()
+            .filter(|host| host.datacenter == self.space.datacenter);
+        let newest = hosts
+            .filter_map(|host| host.consul_index)
+            .max()
+            .max(*self.newest.borrow());
         if newest <= self.compared {
             return Vec::new();
         }

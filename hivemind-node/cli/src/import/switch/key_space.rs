@@ -26,7 +26,8 @@ impl KeySpace {
     /// The key spaces of the chosen hosts.
     pub(super) fn all(sites: &Sites<'_>, is_chosen: impl Fn(&ConsulHost) -> bool) -> Vec<Self> {
         let hosts = sites.hosts.iter().filter(|host| is_chosen(host));
-        let named: BTreeSet<(&String, &String)> = hosts.map(|host| (&host.datacenter, &host.region)).collect();
+        let named: BTreeSet<(&String, &String)> =
+            hosts.map(|host| (&host.datacenter, &host.region)).collect();
         let space = |(datacenter, region): (&String, &String)| {
             Some(KeySpace {
                 datacenter: datacenter.clone(),
@@ -64,7 +65,14 @@ impl KeySpace {
 
     pub(super) async fn compare(&self) -> Result<KeyState, CliError> {
         self.agent().await?;
-        keys::state(&self.consul, &self.client, &self.key_client(), &self.datacenter, self.region.as_str()).await
+        keys::state(
+            &self.consul,
+            &self.client,
+            &self.key_client(),
+            &self.datacenter,
+            self.region.as_str(),
+        )
+        .await
     }
 
     async fn agent(&self) -> Result<Agent, CliError> {

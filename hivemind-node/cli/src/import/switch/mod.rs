@@ -43,13 +43,21 @@ pub enum ConsulSubcommand {
     },
 }
 
-pub(crate) async fn run(client: ApiClient, subcommand: &ConsulSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(
+    client: ApiClient,
+    subcommand: &ConsulSubcommand,
+    printer: &Printer,
+) -> Result<(), CliError> {
     match subcommand {
         ConsulSubcommand::Status => {
             let hosts = sites::ask(&client, sites::list(&client, "local").await?).await;
             printer.data(&hosts, sites::text)
         }
-        ConsulSubcommand::Switch(args) => forward::run(Sites::read(client, args, printer).await?).await,
-        ConsulSubcommand::Back { args, copy_keys } => back::run(Sites::read(client, args, printer).await?, *copy_keys).await,
+        ConsulSubcommand::Switch(args) => {
+            forward::run(Sites::read(client, args, printer).await?).await
+        }
+        ConsulSubcommand::Back { args, copy_keys } => {
+            back::run(Sites::read(client, args, printer).await?, *copy_keys).await
+        }
     }
 }

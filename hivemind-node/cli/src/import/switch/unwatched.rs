@@ -24,13 +24,30 @@ impl UnwatchedAgents {
     pub(super) async fn new(sites: &Sites<'_>) -> Result<Self, CliError> {
         let description: Value = sites.consul.get("agent/self").await?;
         let settings = &description["DebugConfig"];
-        let mut candidates = names::hosts_of_node(settings["NodeName"].as_str().unwrap_or_default()).map(String::from);
-        let named = candidates.find(|name| sites.hosts.iter().any(|host| host.name == *name && settings["Datacenter"] == host.datacenter));
+        let mut candidates =
+            names::hosts_of_node(settings["NodeName"].as_str().unwrap_or_default())
+                .map(String::from);
+        let named = candidates.find(|name| {
+            sites
+                .hosts
+                .iter()
+                .any(|host| host.name == *name && settings["Datacenter"] == host.datacenter)
+        });
         let own_host = match named {
             Some(name) => name,
-            None => sites.client.get::<Located<Status>>(&routes::status()).await?.item.name,
+            None => {
+                sites
+                    .client
+                    .get::<Located<Status>>(&routes::status())
+                    .await?
+                    .item
+                    .name
+            }
         };
-        Ok(UnwatchedAgents { own_host, running: BTreeSet::new() })
+        Ok(UnwatchedAgents {
+            own_host,
+            running: BTreeSet::new(),
+        })
     }
 
     /// The hosts whose agents must still stop before the command's agent.
@@ -38,7 +55,11 @@ impl UnwatchedAgents {
     /// Fails if the agent of the command has stopped, and one of them has run since the last call.
     pub(super) async fn awaited(&mut self, sites: &Sites<'_>) -> Result<Option<String>, CliError> {
         // The command waits for a host without an answer anyway.
-        let is_concerned = |host: &&ConsulHost| host.name != self.own_host && host.ports != PortOwner::Unknown && !sites.is_switched(host);
+        let is_concerned = |host: &&ConsulHost| {
+            host.name != self.own_host
+                && host.ports != PortOwner::Unknown
+                && !sites.is_switched(host)
+        };
         let hosts: Vec<&ConsulHost> = sites.hosts.iter().filter(is_concerned).collect();
         let at_other_addresses = hidden_agents(sites, &hosts).await;
         let mut unwatched = Vec::new();
@@ -61,23 +82,42 @@ impl UnwatchedAgents {
                 sites.consul
             )])?;
         }
-        Ok(some_names(unwatched.into_iter().filter(|name| self.running.contains(*name))))
+        Ok(some_names(
+            unwatched
+                .into_iter()
+                .filter(|name| self.running.contains(*name)),
+        ))
     }
 }
 
 /// The hosts that see no agent at their addresses, although Consul lists theirs as alive.
 async fn hidden_agents(sites: &Sites<'_>, hosts: &[&ConsulHost]) -> BTreeSet<String> {
-    let unsure: Vec<_> = hosts.iter().filter(|host| host.ports != PortOwner::Agent && host.consul_index.is_none()).collect();
+    let unsure: Vec<_> = hosts
+        .iter()
+        .filter(|host| host.ports != PortOwner::Agent && host.consul_index.is_none())
+        .collect();
     let datacenters: BTreeSet<&String> = unsure.iter().map(|host| &host.datacenter).collect();
     let mut found = BTreeSet::new();
     for datacenter in datacenters {
         // Without a leader, this fails, and so does each write.
         let consul = sites.consul.in_datacenter(datacenter);
-        let checks: Vec<Value> = consul.get("health/state/passing?filter=CheckID%3D%3DserfHealth").await.unwrap_or_default();
-        let nodes = checks.iter().filter(|check| check["CheckID"] == "serfHealth").filter_map(|check| check["Node"].as_str());
-        let alive: BTreeSet<String> = nodes.flat_map(names::hosts_of_node).map(String::from).collect();
+        let checks: Vec<Value> = consul
+            .get("health/state/passing?filter=CheckID%3D%3DserfHealth")
+            .await
+            .unwrap_or_default();
+        let nodes = checks
+            .iter()
+            .filter(|check| check["CheckID"] == "serfHealth")
+            .filter_map(|check| check["Node"].as_str());
+        let alive: BTreeSet<String> = nodes
+            .flat_map(names::hosts_of_node)
+            .map(String::from)
+            .collect();
         found.extend(
-            unsure.iter().filter(|host| host.datacenter == *datacenter && alive.contains(&host.name)).map(|host| host.name.clone()),
+            unsure
+                .iter()
+                .filter(|host| host.datacenter == *datacenter && alive.contains(&host.name))
+                .map(|host| host.name.clone()),
         );
     }
     found

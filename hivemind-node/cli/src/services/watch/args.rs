@@ -19,7 +19,12 @@ pub struct WatchArgs {
     #[arg(long = "template", id = "template", value_name = "FILE")]
     pub templates: Vec<PathBuf>,
     /// File to write, one for each template. It keeps its mode, owner, ACL and links. Default: standard output
-    #[arg(long = "output", id = "output", value_name = "FILE", requires = "template")]
+    #[arg(
+        long = "output",
+        id = "output",
+        value_name = "FILE",
+        requires = "template"
+    )]
     pub outputs: Vec<PathBuf>,
     /// Mode of the files, such as 600: once for all, or once for each. Default: that of the file, or 644 for a new one
     #[arg(long = "mode", id = "mode", value_name = "MODE", requires = "output", value_parser = parse_mode)]
@@ -51,10 +56,14 @@ pub struct WatchArgs {
 /// A mode as for chmod, in octal digits.
 fn parse_mode(text: &str) -> Result<u32, &'static str> {
     let digits = text.strip_prefix("0o").unwrap_or(text);
-    let mode = u32::from_str_radix(digits, 8).ok().filter(|mode| *mode <= 0o777 && digits.len() >= 3);
+    let mode = u32::from_str_radix(digits, 8)
+        .ok()
+        .filter(|mode| *mode <= 0o777 && digits.len() >= 3);
     let mode = mode.ok_or("write three octal digits, such as 600 or 640")?;
     if mode & 0o400 == 0 {
-        return Err("the owner must be able to read the file, to compare it with new text; write a mode such as 600");
+        return Err(
+            "the owner must be able to read the file, to compare it with new text; write a mode such as 600",
+        );
     }
     Ok(mode)
 }

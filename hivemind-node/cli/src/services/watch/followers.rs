@@ -52,20 +52,35 @@ impl Followers {
     pub(super) fn new(client: ApiClient, args: &WatchArgs) -> (Self, watch::Receiver<Lists>) {
         let (lists, received) = watch::channel(Lists::new());
         (
-            Followers { shared: Arc::new(Shared { client, args: args.clone(), lists }), tasks: JoinSet::new(), running: BTreeMap::new() },
+            Followers {
+                shared: Arc::new(Shared {
+                    client,
+                    args: args.clone(),
+                    lists,
+                }),
+                tasks: JoinSet::new(),
+                running: BTreeMap::new(),
+            },
             received,
         )
     }
 
     /// Starts to follow a source, unless that has happened.
     pub(super) fn add(&mut self, source: &Source) {
-        let follower = Follower { shared: Arc::clone(&self.shared), source: source.clone() };
-        self.running.entry(source.clone()).or_insert_with(|| self.tasks.spawn(follower.run()));
+        let follower = Follower {
+            shared: Arc::clone(&self.shared),
+            source: source.clone(),
+        };
+        self.running
+            .entry(source.clone())
+            .or_insert_with(|| self.tasks.spawn(follower.run()));
     }
 
     /// Forgets all other sources.
     pub(super) fn retain(&mut self, sources: &BTreeSet<Source>) {
-        self.running.extract_if(.., |source, _| !sources.contains(source)).for_each(|(_, task)| task.abort());
+        self.running
+            .extract_if(.., |source, _| !sources.contains(source))
+            .for_each(|(_, task)| task.abort());
         // The output needs no update for that.
         self.shared.lists.send_if_modified(|lists| {
             lists.retain(|source, _| sources.contains(source));
@@ -97,7 +112,9 @@ impl Follower {
     async fn run(self) -> CliError {
         let (args, printer) = (&self.shared.args, Printer::new(false));
         // Templates and commands need the passwords. The printed list may end up in a log.
-        let path = self.source.path(!args.templates.is_empty() || args.exec.is_some());
+        let path = self
+            .source
+            .path(!args.templates.is_empty() || args.exec.is_some());
         let mut reconnection = Reconnection::new(&printer, RECONNECT_DELAYS);
         loop {
             let secret = self.shared.client.secret();
@@ -109,9 +126,16 @@ impl Follower {
             let has_worked = self.shared.lists.borrow().contains_key(&self.source);
             match error {
                 CliError::NoAnswer(reason) if !args.once => reconnection.wait(&reason).await,
-                CliError::Refused(reason) | CliError::Denied(reason) if has_worked && secret.is_some() && !args.once => {
-                    printer.note(&format!("{reason}; waiting for a new secret in the credential file"));
-                    if timeout(NEW_SECRET_TIMEOUT, self.wait_for_other_secret(secret)).await.is_err() {
+                CliError::Refused(reason) | CliError::Denied(reason)
+                    if has_worked && secret.is_some() && !args.once =>
+                {
+                    printer.note(&format!(
+                        "{reason}; waiting for a new secret in the credential file"
+                    ));
+                    if timeout(NEW_SECRET_TIMEOUT, self.wait_for_other_secret(secret))
+                        .await
+                        .is_err()
+                    {
                         return CliError::Refused(reason);
                     }
                 }
@@ -127,7 +151,10 @@ impl Follower {
     }
 
     /// Asks for the own host again and again, until the node does not answer.
-    async fn poll_own_host(&self, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+    async fn poll_own_host(
+        &self,
+        reconnection: &mut Reconnection<'_>,
+    ) -> Result<Infallible, CliError> {
         loop {
             if let Some(host) = OwnHost::fetch(&self.shared.client).await? {
                 self.replace(Items::from([(String::new(), Item::of(&host))]));
@@ -138,26 +165,43 @@ impl Follower {
     }
 
     /// Requests each new state until the node does not answer. If the object does not exist, the last state stays.
-    async fn poll(&self, path: &str, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+    async fn poll(
+        &self,
+        path: &str,
+        reconnection: &mut Reconnection<'_>,
+    ) -> Result<Infallible, CliError> {
         let (client, mut revision) = (&self.shared.client, 0);
         loop {
-            let state = client.find_content(&with_parameter(path, &format!("after={revision}&wait={}s", POLL.as_secs()))).await?;
+            let state = client
+                .find_content(&with_parameter(
+                    path,
+                    &format!("after={revision}&wait={}s", POLL.as_secs()),
+                ))
+                .await?;
             reconnection.connected();
             revision = state.as_ref().map_or(0, |state| state.revision);
             if let Some(state) = state {
                 let items = self.source.parse_state(&state.value);
-                self.replace(items.map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?);
+                self.replace(items.map_err(|error| {
+                    CliError::NoAnswer(format!("{client}: invalid response: {error}"))
+                })?);
             }
         }
     }
 
     fn replace(&self, items: Items) {
         let items = Arc::new(items);
-        self.shared.lists.send_if_modified(|lists| lists.insert(self.source.clone(), Arc::clone(&items)) != Some(items));
+        self.shared.lists.send_if_modified(|lists| {
+            lists.insert(self.source.clone(), Arc::clone(&items)) != Some(items)
+        });
     }
 
     /// Applies the events of one stream until the connection is lost. Its first list replaces the current one as soon as it is complete.
-    async fn receive(&self, path: &str, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+    async fn receive(
+        &self,
+        path: &str,
+        reconnection: &mut Reconnection<'_>,
+    ) -> Result<Infallible, CliError> {
         let client = &self.shared.client;
         let mut stream = match self.source {
             Source::Keys(_) | Source::Key(_) => stream_keys(client, path, None).await?,
@@ -167,12 +211,16 @@ impl Follower {
         let mut incomplete = Some(Items::new());
         while let Some(event) = stream.next().await {
             if event.name == self.source.item_name() || event.name == "removed" {
-                let Some(change) = self.source.parse_event(client, &event)? else { continue };
+                let Some(change) = self.source.parse_event(client, &event)? else {
+                    continue;
+                };
                 let exists = event.name != "removed" && (self.shared.args.all || change.is_listed);
                 match &mut incomplete {
                     Some(items) => drop(update(items, change, exists)),
                     None => drop(self.shared.lists.send_if_modified(|lists| {
-                        lists.get_mut(&self.source).is_some_and(|items| update(Arc::make_mut(items), change, exists))
+                        lists
+                            .get_mut(&self.source)
+                            .is_some_and(|items| update(Arc::make_mut(items), change, exists))
                     })),
                 }
             } else if event.name == "lost" {

@@ -46,7 +46,15 @@ pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), C
     let stuck = StuckReport::new(client.clone(), args, output.prints());
     let (followers, lists) = Followers::new(client, args);
     let service_manager = ServiceNotifier::from_environment();
-    let watcher = Watcher { args, followers, lists, output, stuck: &stuck, printer: &printer, service_manager };
+    let watcher = Watcher {
+        args,
+        followers,
+        lists,
+        output,
+        stuck: &stuck,
+        printer: &printer,
+        service_manager,
+    };
     tokio::select! {
         result = watcher.run() => result,
         never = stuck.repeat(&printer) => match never {},
@@ -67,7 +75,8 @@ struct Watcher<'a> {
 impl Watcher<'_> {
     async fn run(mut self) -> Result<(), CliError> {
         let mut signals = StopSignals::with(&[Signal::QUIT])?;
-        let mut hangup = signal(SignalKind::hangup()).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")))?;
+        let mut hangup = signal(SignalKind::hangup())
+            .map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")))?;
         let prints = self.output.prints();
         let mut attempts = 1;
         // The source for which the output waits, and when to report that.
@@ -76,10 +85,17 @@ impl Watcher<'_> {
             let (lists, mut used) = (self.lists.borrow_and_update().clone(), BTreeSet::new());
             // A list that arrives during the rendering counts only for the next one.
             let answered: BTreeSet<_> = lists.keys().cloned().collect();
-            let update = self.output.apply(self.args.list.as_ref(), lists, &mut used, self.printer);
-            let (applied, stop) = finish(self.stuck.during(update, self.args.timeout), &mut signals).await;
+            let update = self
+                .output
+                .apply(self.args.list.as_ref(), lists, &mut used, self.printer);
+            let (applied, stop) =
+                finish(self.stuck.during(update, self.args.timeout), &mut signals).await;
             used.iter().for_each(|source| self.followers.add(source));
-            let (has_output, is_failing, former) = (applied.is_ok(), matches!(applied, Err(NoOutput::Failed(_))), waiting.take());
+            let (has_output, is_failing, former) = (
+                applied.is_ok(),
+                matches!(applied, Err(NoOutput::Failed(_))),
+                waiting.take(),
+            );
             self.stuck.set(match &applied {
                 Ok(()) => OutputState::Current,
                 Err(NoOutput::WaitsFor(_)) => OutputState::Waiting,
@@ -89,15 +105,23 @@ impl Watcher<'_> {
                 Ok(()) => {
                     attempts = 1;
                     self.followers.retain(&used);
-                    self.service_manager.send("READY=1\nSTATUS=The output is up to date.");
+                    self.service_manager
+                        .send("READY=1\nSTATUS=The output is up to date.");
                 }
                 Err(NoOutput::WaitsFor(source)) => {
                     // If the node has answered, the source does not exist.
-                    let time = if answered.contains(&source) { Duration::ZERO } else { FIRST_LIST_TIMEOUT };
-                    let same = former.filter(|(same, at)| *same == source && (at.is_none() || !time.is_zero()));
+                    let time = if answered.contains(&source) {
+                        Duration::ZERO
+                    } else {
+                        FIRST_LIST_TIMEOUT
+                    };
+                    let same = former
+                        .filter(|(same, at)| *same == source && (at.is_none() || !time.is_zero()));
                     waiting = same.or(Some((source, Some(Instant::now() + time))));
                 }
-                Err(NoOutput::Failed(error)) if self.args.once && stop.is_none_or(|stop| stop.signal == Signal::TERM) => {
+                Err(NoOutput::Failed(error))
+                    if self.args.once && stop.is_none_or(|stop| stop.signal == Signal::TERM) =>
+                {
                     return Err(CliError::Refused(error));
                 }
                 Err(NoOutput::Failed(error)) => self.report(&error),
@@ -135,7 +159,8 @@ impl Watcher<'_> {
     /// Reports a problem in the log, and in the status of the service.
     fn report(&self, problem: &str) {
         self.printer.note(problem);
-        self.service_manager.send(&format!("STATUS={}", problem.replace('\n', " ")));
+        self.service_manager
+            .send(&format!("STATUS={}", problem.replace('\n', " ")));
     }
 }
 
@@ -162,5 +187,10 @@ async fn wait_for_change(lists: &mut watch::Receiver<Lists>, is_urgent: bool, ar
     // The followers have the sender.
     let _ = lists.changed().await;
     let deadline = Instant::now() + args.max_delay.unwrap_or(args.quiet_time * 4);
-    while !is_urgent && matches!(timeout_at(deadline, timeout(args.quiet_time, lists.changed())).await, Ok(Ok(Ok(())))) {}
+    while !is_urgent
+        && matches!(
+            timeout_at(deadline, timeout(args.quiet_time, lists.changed())).await,
+            Ok(Ok(Ok(())))
+        )
+    {}
 }

@@ -22,7 +22,10 @@ pub(super) enum Output {
     /// Prints the difference to the list that was printed last, as JSON lines.
     Changes(Items),
     /// Passes the list to a command as JSON, if it differs from the last one.
-    Command { command: ShellCommand, last: Option<Vec<u8>> },
+    Command {
+        command: ShellCommand,
+        last: Option<Vec<u8>>,
+    },
     /// Prints the rendered template.
     Text { template: PathBuf },
     /// Renders templates to files.
@@ -32,11 +35,16 @@ pub(super) enum Output {
 impl Output {
     /// Also checks the templates.
     pub(super) fn new(args: &WatchArgs, client: ApiClient) -> Result<Self, CliError> {
-        let command = |text: &String| ShellCommand::from(text.as_str()).time_limit(args.timeout).prints();
+        let command = |text: &String| {
+            ShellCommand::from(text.as_str())
+                .time_limit(args.timeout)
+                .prints()
+        };
         for template in &args.templates {
             read_template(template).map_err(CliError::Usage)?;
         }
-        let prints = args.outputs.len() <= 1 && args.outputs.iter().all(|path| is_standard_output(path));
+        let prints =
+            args.outputs.len() <= 1 && args.outputs.iter().all(|path| is_standard_output(path));
         let needs_file = args.exec.is_some() || args.check.is_some() || !args.modes.is_empty();
         match (args.templates.as_slice(), &args.exec) {
             ([], Some(exec)) => Ok(Output::Command { command: command(exec), last: None }),
@@ -55,7 +63,9 @@ impl Output {
 
     /// Waits until a file that was written is missing. Never returns without files.
     pub(super) async fn lost(&self) {
-        let Output::Files(files) = self else { return pending().await };
+        let Output::Files(files) = self else {
+            return pending().await;
+        };
         files.lost().await;
     }
 
@@ -69,17 +79,32 @@ impl Output {
     ) -> Result<(), NoOutput> {
         used.extend(list.cloned());
         let list = list
-            .map(|source| lists.get(source).map(|items| (source, items)).ok_or_else(|| NoOutput::WaitsFor(source.clone())))
+            .map(|source| {
+                lists
+                    .get(source)
+                    .map(|items| (source, items))
+                    .ok_or_else(|| NoOutput::WaitsFor(source.clone()))
+            })
             .transpose()?;
-        let mut render = |template: &Path| render(template, list.map(|(source, _)| source), &lists, used);
+        let mut render =
+            |template: &Path| render(template, list.map(|(source, _)| source), &lists, used);
         match self {
             Output::Changes(printed) => {
-                let Some((source, items)) = list else { return Ok(()) };
-                let removed = printed.iter().filter(|(key, _)| !items.contains_key(*key)).map(|(_, item)| ("removed", item));
-                let changed =
-                    items.iter().filter(|(key, item)| printed.get(*key) != Some(item)).map(|(_, item)| (source.item_name(), item));
+                let Some((source, items)) = list else {
+                    return Ok(());
+                };
+                let removed = printed
+                    .iter()
+                    .filter(|(key, _)| !items.contains_key(*key))
+                    .map(|(_, item)| ("removed", item));
+                let changed = items
+                    .iter()
+                    .filter(|(key, item)| printed.get(*key) != Some(item))
+                    .map(|(_, item)| (source.item_name(), item));
                 for (name, item) in removed.chain(changed) {
-                    printer.data(&BTreeMap::from([(name, item)]), |_| String::new()).map_err(unprinted)?;
+                    printer
+                        .data(&BTreeMap::from([(name, item)]), |_| String::new())
+                        .map_err(unprinted)?;
                 }
                 printed.clone_from(items);
                 Ok(())
@@ -90,7 +115,10 @@ impl Output {
                     return Ok(());
                 }
                 let (command, input) = (command.clone(), json.clone());
-                tokio::task::spawn_blocking(move || command.run(&[], input)).await.map_err(failed)?.map_err(failed)?;
+                tokio::task::spawn_blocking(move || command.run(&[], input))
+                    .await
+                    .map_err(failed)?
+                    .map_err(failed)?;
                 *last = json;
                 Ok(())
             }
@@ -98,7 +126,13 @@ impl Output {
             Output::Files(files) => {
                 // Each template asks for its sources, also if an earlier one waits.
                 let rendered: Vec<_> = files.templates().map(render).collect();
-                files.install(&rendered.into_iter().collect::<Result<Vec<_>, _>>()?, printer).await.map_err(failed)
+                files
+                    .install(
+                        &rendered.into_iter().collect::<Result<Vec<_>, _>>()?,
+                        printer,
+                    )
+                    .await
+                    .map_err(failed)
             }
         }
     }

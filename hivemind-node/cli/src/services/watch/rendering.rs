@@ -25,8 +25,15 @@ const MAX_SOURCES: usize = 200;
 type Function = fn(&Reader, &str, Option<&Value>) -> Result<Value, String>;
 
 /// The functions of templates. Each has a name as its argument, and some have a second one.
-const FUNCTIONS: [(&str, Function); 7] =
-    [("key", key), ("keys", keys), ("service", service), ("near", near), ("app", app), ("srv", srv), ("env", env)];
+const FUNCTIONS: [(&str, Function); 7] = [
+    ("key", key),
+    ("keys", keys),
+    ("service", service),
+    ("near", near),
+    ("app", app),
+    ("srv", srv),
+    ("env", env),
+];
 
 /// Why a rendering has not produced an output.
 pub(super) enum NoOutput {
@@ -67,16 +74,27 @@ impl Reader {
     /// The items of a source whose keys begin with `prefix`.
     fn items(&self, source: Source, prefix: &str) -> Result<Vec<Value>, String> {
         if self.state().used.insert(source.clone()) && self.state().used.len() > MAX_SOURCES {
-            return Err(format!("a template can use {MAX_SOURCES} keys, prefixes and entries; read many keys at once with keys(PREFIX)"));
+            return Err(format!(
+                "a template can use {MAX_SOURCES} keys, prefixes and entries; read many keys at once with keys(PREFIX)"
+            ));
         }
-        let Some(items) = self.lists.get(&source) else { return self.wait_for(source) };
-        let items = items.range(prefix.to_owned()..).take_while(|(key, _)| key.starts_with(prefix));
-        items.map(|(_, item)| serde_json::from_str(item.0.get()).map_err(|error| error.to_string())).collect()
+        let Some(items) = self.lists.get(&source) else {
+            return self.wait_for(source);
+        };
+        let items = items
+            .range(prefix.to_owned()..)
+            .take_while(|(key, _)| key.starts_with(prefix));
+        items
+            .map(|(_, item)| serde_json::from_str(item.0.get()).map_err(|error| error.to_string()))
+            .collect()
     }
 }
 
 fn text_of(record: &Value) -> Result<Value, String> {
-    record.get("text").cloned().ok_or_else(|| format!("the value of the key {} is not UTF-8", record["subject"]))
+    record
+        .get("text")
+        .cloned()
+        .ok_or_else(|| format!("the value of the key {} is not UTF-8", record["subject"]))
 }
 
 /// The value of a key. Without a default, the output waits until it exists.
@@ -114,9 +132,13 @@ fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, St
 
 /// The served instances of [`service`] in the own site, or else in the nearest site that has some.
 fn near(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
-    let served = instances(reader, name, tag)?.into_iter().filter(|instance| instance["served"] == true);
+    let served = instances(reader, name, tag)?
+        .into_iter()
+        .filter(|instance| instance["served"] == true);
     let distance = |instance: &Value| {
-        let rank = instance["distance"].as_u64().and_then(|rank| u16::try_from(rank).ok());
+        let rank = instance["distance"]
+            .as_u64()
+            .and_then(|rank| u16::try_from(rank).ok());
         Distance::new(rank.unwrap_or_default(), instance["site"].as_str())
     };
     Ok(nearest(served, distance).into())
@@ -124,13 +146,24 @@ fn near(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, Strin
 
 fn instances(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Vec<Value>, String> {
     let mut instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
-    instances.retain(|one| one.get("written_name").unwrap_or(&one["name"]).as_str().is_some_and(|own| names::selects(name, own)));
+    instances.retain(|one| {
+        one.get("written_name")
+            .unwrap_or(&one["name"])
+            .as_str()
+            .is_some_and(|own| names::selects(name, own))
+    });
     let Some(tag) = tag else { return Ok(instances) };
     let wanted = tag.as_str().map_or_else(|| tag.to_string(), str::to_owned);
     let has_tag = |instance: &Value| {
         // A node with version 0.1.1 sends `all_tags` only for some instances.
-        let tags = instance.get("all_tags").unwrap_or(&instance["tags"]).as_array();
-        tags.into_iter().flatten().filter_map(Value::as_str).any(|tag| names::is_same_tag(tag, &wanted))
+        let tags = instance
+            .get("all_tags")
+            .unwrap_or(&instance["tags"])
+            .as_array();
+        tags.into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .any(|tag| names::is_same_tag(tag, &wanted))
     };
     Ok(instances.into_iter().filter(has_tag).collect())
 }
@@ -138,32 +171,52 @@ fn instances(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Vec<Val
 /// The configuration of an application.
 fn app(reader: &Reader, name: &str, _: Option<&Value>) -> Result<Value, String> {
     let name = EntryName::new(name).map_err(|error| error.to_string())?;
-    Ok(reader.items(Source::Application(name), "")?.first().map(|application| application["config"].clone()).unwrap_or_default())
+    Ok(reader
+        .items(Source::Application(name), "")?
+        .first()
+        .map(|application| application["config"].clone())
+        .unwrap_or_default())
 }
 
 /// The registered hosts of a service.
 fn srv(reader: &Reader, name: &str, _: Option<&Value>) -> Result<Value, String> {
-    reader.items(Source::Hosts(EntryName::new(name).map_err(|error| error.to_string())?), "").map(Value::from)
+    reader
+        .items(
+            Source::Hosts(EntryName::new(name).map_err(|error| error.to_string())?),
+            "",
+        )
+        .map(Value::from)
 }
 
 /// A variable of the environment of this process. Without a default, it must be set.
 fn env(_: &Reader, name: &str, default: Option<&Value>) -> Result<Value, String> {
     match std::env::var(name) {
         Ok(text) => Ok(text.into()),
-        Err(VarError::NotPresent) => {
-            default.cloned().ok_or_else(|| format!("the variable {name} is not set; set it, or give env() a default"))
-        }
+        Err(VarError::NotPresent) => default.cloned().ok_or_else(|| {
+            format!("the variable {name} is not set; set it, or give env() a default")
+        }),
         Err(VarError::NotUnicode(_)) => Err(format!("the variable {name} is not UTF-8")),
     }
 }
 
 /// Renders a template, and adds the sources that it has asked for to `used`. The data of `list` become its variables.
-pub(super) fn render(path: &Path, list: Option<&Source>, lists: &Lists, used: &mut BTreeSet<Source>) -> Result<Rendered, NoOutput> {
+pub(super) fn render(
+    path: &Path,
+    list: Option<&Source>,
+    lists: &Lists,
+    used: &mut BTreeSet<Source>,
+) -> Result<Rendered, NoOutput> {
     let data = list.and_then(|source| Some(source.data(lists.get(source)?)));
-    let data = data.map(|data| serde_json::from_str(data.get())).transpose().map_err(|error| NoOutput::Failed(error.to_string()))?;
+    let data = data
+        .map(|data| serde_json::from_str(data.get()))
+        .transpose()
+        .map_err(|error| NoOutput::Failed(error.to_string()))?;
     let mut data: Map<String, Value> = data.unwrap_or_default();
     let mut template = read_template(path).map_err(NoOutput::Failed)?;
-    let reader = Arc::new(Reader { lists: lists.clone(), state: Mutex::default() });
+    let reader = Arc::new(Reader {
+        lists: lists.clone(),
+        state: Mutex::default(),
+    });
     for (name, function) in FUNCTIONS {
         let reader = Arc::clone(&reader);
         template.add_function(name, move |arguments| match arguments {
@@ -179,15 +232,31 @@ pub(super) fn render(path: &Path, list: Option<&Source>, lists: &Lists, used: &m
             }
         }
         if template.uses("host") && !data.contains_key("host") {
-            data.insert("host".to_owned(), reader.items(Source::OwnHost, "")?.pop().unwrap_or_default());
+            data.insert(
+                "host".to_owned(),
+                reader.items(Source::OwnHost, "")?.pop().unwrap_or_default(),
+            );
         }
-        template.render(&data).map_err(|error| format!("{error}; correct the template: the last output stays"))
+        template
+            .render(&data)
+            .map_err(|error| format!("{error}; correct the template: the last output stays"))
     };
     let (rendered, reads) = (render(), std::mem::take(&mut *reader.state()));
-    let of_keys = reads.used.iter().chain(list).filter(|source| matches!(source, Source::Key(_) | Source::Keys(_)));
-    let keys = of_keys.filter_map(|source| lists.get(source)).flat_map(|items| items.keys().cloned()).collect();
+    let of_keys = reads
+        .used
+        .iter()
+        .chain(list)
+        .filter(|source| matches!(source, Source::Key(_) | Source::Keys(_)));
+    let keys = of_keys
+        .filter_map(|source| lists.get(source))
+        .flat_map(|items| items.keys().cloned())
+        .collect();
     used.extend(reads.used.into_iter().take(MAX_SOURCES));
-    let text = rendered.map_err(|error| reads.missing.map_or(NoOutput::Failed(error), NoOutput::WaitsFor))?;
+    let text = rendered.map_err(|error| {
+        reads
+            .missing
+            .map_or(NoOutput::Failed(error), NoOutput::WaitsFor)
+    })?;
     Ok(Rendered { text, keys })
 }
 
@@ -199,6 +268,7 @@ pub(super) fn read_template(path: &Path) -> Result<Template, String> {
             path.display()
         ));
     }
-    let text = hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
+    let text = hivemind_atomic_file::read_text(path)
+        .map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
     Template::of_file(path, text).map_err(|error| error.to_string())
 }

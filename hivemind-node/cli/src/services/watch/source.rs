@@ -93,10 +93,16 @@ impl Source {
             Source::Members => "/api/v1/members".to_owned(),
             Source::OwnHost => "/api/v1/status".to_owned(),
             Source::Application(name) => format!("/app/{name}"),
-            Source::Hosts(service) => format!("/srv/{service}?passwords={}", if shows_passwords { "shown" } else { "hidden" }),
+            Source::Hosts(service) => format!(
+                "/srv/{service}?passwords={}",
+                if shows_passwords { "shown" } else { "hidden" }
+            ),
             // With a filter, a key that the reader may not see is refused, and does not seem to be missing.
             Source::Key(key) => format!("/api/v1/kv?filter={}", percent_encoded(&stored_key(key))),
-            Source::Keys(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(&stored_prefix(prefix))),
+            Source::Keys(prefix) => format!(
+                "/api/v1/kv?prefix={}",
+                percent_encoded(&stored_prefix(prefix))
+            ),
         }
     }
 
@@ -117,29 +123,60 @@ impl Source {
     }
 
     /// The item in an event. `None` if it belongs to another source.
-    pub(super) fn parse_event(&self, client: &ApiClient, event: &ServerSentEvent) -> Result<Option<Change>, CliError> {
+    pub(super) fn parse_event(
+        &self,
+        client: &ApiClient,
+        event: &ServerSentEvent,
+    ) -> Result<Option<Change>, CliError> {
         Ok(match self {
             Source::Services => {
                 let mut listed: ListedInstance = client.parse_event(event)?;
                 std::sync::Arc::make_mut(&mut listed.detail).reason = None;
                 let labels = std::mem::take(&mut listed.labels);
                 let instance = &listed.detail.instance;
-                let id = listed.detail.identity.as_ref().map_or("", |identity| &identity.id);
-                let key = format!("{}/{}/{:05}{id}", instance.name, instance.host, instance.port);
-                Some(Change { key, item: Item::of(&Labeled { item: &listed, labels }), is_listed: instance.served })
+                let id = listed
+                    .detail
+                    .identity
+                    .as_ref()
+                    .map_or("", |identity| &identity.id);
+                let key = format!(
+                    "{}/{}/{:05}{id}",
+                    instance.name, instance.host, instance.port
+                );
+                Some(Change {
+                    key,
+                    item: Item::of(&Labeled {
+                        item: &listed,
+                        labels,
+                    }),
+                    is_listed: instance.served,
+                })
             }
             Source::Members => {
                 let mut member: Located<Member> = client.parse_event(event)?;
                 let labels = std::mem::take(&mut member.labels);
-                Some(Change { item: Item::of(&Labeled { item: &member, labels }), key: member.item.name, is_listed: true })
+                Some(Change {
+                    item: Item::of(&Labeled {
+                        item: &member,
+                        labels,
+                    }),
+                    key: member.item.name,
+                    is_listed: true,
+                })
             }
             // A value keeps its line breaks.
             Source::Keys(_) | Source::Key(_) => {
-                let invalid = |error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
+                let invalid =
+                    |error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
                 let mut record: Record = serde_json::from_str(&event.data).map_err(invalid)?;
-                let is_other = matches!(self, Source::Key(key) if stored_key(key) != record.subject);
+                let is_other =
+                    matches!(self, Source::Key(key) if stored_key(key) != record.subject);
                 restore_key(&mut record);
-                (!is_other).then(|| Change { item: Item::of(&record), key: record.subject, is_listed: true })
+                (!is_other).then(|| Change {
+                    item: Item::of(&record),
+                    key: record.subject,
+                    is_listed: true,
+                })
             }
             Source::Application(_) | Source::Hosts(_) | Source::OwnHost => None,
         })
@@ -148,11 +185,19 @@ impl Source {
     /// Parses the response to a request that has waited.
     pub(super) fn parse_state(&self, state: &[u8]) -> serde_json::Result<Items> {
         if let Source::Application(_) = self {
-            let one_line = JsonObject::parse(state).map_err(serde_json::Error::custom)?.to_string();
-            return Ok(Items::from([(String::new(), Item(RawValue::from_string(one_line)?))]));
+            let one_line = JsonObject::parse(state)
+                .map_err(serde_json::Error::custom)?
+                .to_string();
+            return Ok(Items::from([(
+                String::new(),
+                Item(RawValue::from_string(one_line)?),
+            )]));
         }
         let hosts: BTreeMap<String, RegisteredHost> = serde_json::from_slice(state)?;
-        Ok(hosts.into_iter().map(|(name, host)| (name, Item::of(&host))).collect())
+        Ok(hosts
+            .into_iter()
+            .map(|(name, host)| (name, Item::of(&host)))
+            .collect())
     }
 
     /// The data of templates and commands: `{"services": […]}`, or the application itself.
@@ -164,13 +209,21 @@ impl Source {
             Source::Hosts(_) | Source::OwnHost => "hosts",
             Source::Keys(_) | Source::Key(_) => "records",
         };
-        Item::of(&BTreeMap::from([(name, items.values().collect::<Vec<_>>())])).0
+        Item::of(&BTreeMap::from([(
+            name,
+            items.values().collect::<Vec<_>>(),
+        )]))
+        .0
     }
 
     /// Reports a name that is probably a mistake, after its first list was empty. An empty list is a valid result only for a prefix.
     pub(super) fn check_empty(&self, printer: &Printer) -> Result<(), CliError> {
-        let (Source::Key(written) | Source::Keys(written)) = self else { return Ok(()) };
-        let Some(advice) = refusal_if_missing(written) else { return Ok(()) };
+        let (Source::Key(written) | Source::Keys(written)) = self else {
+            return Ok(());
+        };
+        let Some(advice) = refusal_if_missing(written) else {
+            return Ok(());
+        };
         if matches!(self, Source::Key(_)) {
             return Err(CliError::Refused(advice));
         }
@@ -181,10 +234,17 @@ impl Source {
     /// The message for a source that has not arrived in time.
     pub(super) fn missing(&self) -> String {
         match self {
-            Source::Application(name) => format!("the application {name} does not exist yet; create it with `hivemind app set`"),
-            Source::Key(key) => format!("the key {key} does not exist; set it, or give key() a default as its second argument"),
+            Source::Application(name) => format!(
+                "the application {name} does not exist yet; create it with `hivemind app set`"
+            ),
+            Source::Key(key) => format!(
+                "the key {key} does not exist; set it, or give key() a default as its second argument"
+            ),
             Source::OwnHost => "the node is not a member yet; see `hivemind status`".to_owned(),
-            _ => format!("the node does not know all {}s yet; see `hivemind status`", self.item_name()),
+            _ => format!(
+                "the node does not know all {}s yet; see `hivemind status`",
+                self.item_name()
+            ),
         }
     }
 }

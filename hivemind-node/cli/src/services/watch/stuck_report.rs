@@ -47,7 +47,11 @@ impl StuckReport {
                 body.output = listed(&args.outputs);
             }
         }
-        StuckReport { client, body: (!prints && !args.once).then_some(body), state: watch::Sender::new(OutputState::Current) }
+        StuckReport {
+            client,
+            body: (!prints && !args.once).then_some(body),
+            state: watch::Sender::new(OutputState::Current),
+        }
     }
 
     pub(super) fn set(&self, state: OutputState) {
@@ -84,7 +88,9 @@ impl StuckReport {
             if let Some(reason) = self.send().await
                 && !has_warned
             {
-                printer.note(&format!("cannot show this in `hivemind problems`: {reason}"));
+                printer.note(&format!(
+                    "cannot show this in `hivemind problems`: {reason}"
+                ));
                 has_warned = true;
             }
             sleep(INTERVAL).await;
@@ -95,7 +101,13 @@ impl StuckReport {
     pub(super) async fn send(&self) -> Option<String> {
         let mut body = self.body.clone()?;
         body.waits = *self.state.borrow() == OutputState::Waiting;
-        match timeout(INTERVAL, self.client.post::<StuckTemplate>("/api/v1/templates/stuck", &body)).await {
+        match timeout(
+            INTERVAL,
+            self.client
+                .post::<StuckTemplate>("/api/v1/templates/stuck", &body),
+        )
+        .await
+        {
             Ok(Err(CliError::Refused(reason) | CliError::Denied(reason))) => Some(reason),
             _ => None,
         }
@@ -103,6 +115,12 @@ impl StuckReport {
 }
 
 fn listed(paths: &[PathBuf]) -> String {
-    let shown = |path: &PathBuf| std::path::absolute(path).as_ref().unwrap_or(path).display().to_string();
+    let shown = |path: &PathBuf| {
+        std::path::absolute(path)
+            .as_ref()
+            .unwrap_or(path)
+            .display()
+            .to_string()
+    };
     paths.iter().map(shown).collect::<Vec<_>>().join(", ")
 }

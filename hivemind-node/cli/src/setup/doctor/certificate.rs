@@ -12,8 +12,13 @@ use hivemind_runtime::enroll;
 use super::{CheckResult, fail, ok, warn};
 
 /// Runs the checks, and returns the node's identity if it is complete.
-pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> Option<NodeIdentity> {
-    let (_, key) = hivemind_storage::read_identity(&settings.data_dir).ok().flatten()?;
+pub(super) fn check(
+    settings: &NodeSettings,
+    checks: &mut Vec<CheckResult>,
+) -> Option<NodeIdentity> {
+    let (_, key) = hivemind_storage::read_identity(&settings.data_dir)
+        .ok()
+        .flatten()?;
     let keys = match Ed25519Keys::from_pkcs8(key.as_pkcs8()) {
         Ok(keys) => Arc::new(keys),
         Err(error) => {
@@ -21,7 +26,10 @@ pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> O
             return None;
         }
     };
-    checks.push(ok("key", format!("public key {}", hivemind_core::keys::Keys::public(&*keys))));
+    checks.push(ok(
+        "key",
+        format!("public key {}", hivemind_core::keys::Keys::public(&*keys)),
+    ));
     match enroll::load_certificate(&settings.data_dir, &keys) {
         Ok(Some(identity)) => {
             checks.extend(identity.validity().into_iter().flat_map(check_validity));
@@ -36,7 +44,10 @@ pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> O
             None
         }
         Ok(None) => {
-            checks.push(fail("certificate", "the certificate is missing; run `hivemind join TOKEN`"));
+            checks.push(fail(
+                "certificate",
+                "the certificate is missing; run `hivemind join TOKEN`",
+            ));
             None
         }
         Err(error) => {
@@ -48,14 +59,35 @@ pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> O
 
 /// If the node serves HTTPS, checks that its certificate is valid for all its addresses.
 fn check_https_addresses(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
-    let certificate = identity.chain().first().filter(|_| accepts_remote_clients(settings.http.listen))?;
+    let certificate = identity
+        .chain()
+        .first()
+        .filter(|_| accepts_remote_clients(settings.http.listen))?;
     if settings.behind_nat {
-        return Some(ok("https", format!("the certificate is valid for {}; behind NAT, it has no addresses", settings.name)));
+        return Some(ok(
+            "https",
+            format!(
+                "the certificate is valid for {}; behind NAT, it has no addresses",
+                settings.name
+            ),
+        ));
     }
-    let addresses = if settings.addresses.is_empty() { std::slice::from_ref(&settings.listen) } else { &settings.addresses };
-    let missing = enroll::certifiable_addresses(addresses).into_iter().find(|ip| !is_valid_for_address(certificate, *ip));
+    let addresses = if settings.addresses.is_empty() {
+        std::slice::from_ref(&settings.listen)
+    } else {
+        &settings.addresses
+    };
+    let missing = enroll::certifiable_addresses(addresses)
+        .into_iter()
+        .find(|ip| !is_valid_for_address(certificate, *ip));
     Some(match missing {
-        None => ok("https", format!("the certificate is valid for {} and its addresses", settings.name)),
+        None => ok(
+            "https",
+            format!(
+                "the certificate is valid for {} and its addresses",
+                settings.name
+            ),
+        ),
         Some(ip) => {
             let message = format!(
                 "the certificate is valid for {}, but not for {ip}: it will be, soon after the daemon becomes a member, unless another member has \
@@ -77,16 +109,31 @@ fn check_validity_at(validity: Validity, now: SystemTime) -> [CheckResult; 2] {
     if let Ok(behind) = validity.from.duration_since(now)
         && !behind.is_zero()
     {
-        let message = format!("the clock is {} before the issue of the certificate: set it, for example with NTP", format_rough(behind));
-        return [warn("certificate", "not valid yet, because the clock is wrong"), fail("clock", message)];
+        let message = format!(
+            "the clock is {} before the issue of the certificate: set it, for example with NTP",
+            format_rough(behind)
+        );
+        return [
+            warn("certificate", "not valid yet, because the clock is wrong"),
+            fail("clock", message),
+        ];
     }
     let clock = ok("clock", "the clock is not behind the certificate");
     match validity.until.duration_since(now) {
         Ok(left) if validity.is_renewal_overdue(now) => {
-            let message = format!("valid for {} more, but the renewal is overdue: see the daemon's log", format_rough(left));
+            let message = format!(
+                "valid for {} more, but the renewal is overdue: see the daemon's log",
+                format_rough(left)
+            );
             [warn("certificate", message), clock]
         }
-        Ok(left) => [ok("certificate", format!("valid for {} more", format_rough(left))), clock],
+        Ok(left) => [
+            ok(
+                "certificate",
+                format!("valid for {} more", format_rough(left)),
+            ),
+            clock,
+        ],
         Err(_) => {
             let expired_for = now.duration_since(validity.until).unwrap_or_default();
             let message = format!(
@@ -95,7 +142,10 @@ fn check_validity_at(validity: Validity, now: SystemTime) -> [CheckResult; 2] {
             );
             [
                 warn("certificate", message),
-                warn("clock", "the clock is later than the end of the certificate: check it, for example with NTP"),
+                warn(
+                    "clock",
+                    "the clock is later than the end of the certificate: check it, for example with NTP",
+                ),
             ]
         }
     }
@@ -121,9 +171,21 @@ mod tests {
         let from = SystemTime::UNIX_EPOCH + hour * 1000;
         let validity = Validity::new(from, from + hour * 25);
         let statuses = |now| check_validity_at(validity, now).map(|result| result.status);
-        assert_eq!(statuses(SystemTime::UNIX_EPOCH), [CheckStatus::Warn, CheckStatus::Fail], "a machine without a battery");
+        assert_eq!(
+            statuses(SystemTime::UNIX_EPOCH),
+            [CheckStatus::Warn, CheckStatus::Fail],
+            "a machine without a battery"
+        );
         assert_eq!(statuses(from + hour), [CheckStatus::Ok, CheckStatus::Ok]);
-        assert_eq!(statuses(from + hour * 24), [CheckStatus::Warn, CheckStatus::Ok], "renewal overdue");
-        assert_eq!(statuses(from + hour * 9000), [CheckStatus::Warn, CheckStatus::Warn], "either may be wrong");
+        assert_eq!(
+            statuses(from + hour * 24),
+            [CheckStatus::Warn, CheckStatus::Ok],
+            "renewal overdue"
+        );
+        assert_eq!(
+            statuses(from + hour * 9000),
+            [CheckStatus::Warn, CheckStatus::Warn],
+            "either may be wrong"
+        );
     }
 }

@@ -31,15 +31,27 @@ struct CheckResult {
 }
 
 fn ok(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult { check: check.into(), status: CheckStatus::Ok, message: message.into() }
+    CheckResult {
+        check: check.into(),
+        status: CheckStatus::Ok,
+        message: message.into(),
+    }
 }
 
 fn warn(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult { check: check.into(), status: CheckStatus::Warn, message: message.into() }
+    CheckResult {
+        check: check.into(),
+        status: CheckStatus::Warn,
+        message: message.into(),
+    }
 }
 
 fn fail(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult { check: check.into(), status: CheckStatus::Fail, message: message.into() }
+    CheckResult {
+        check: check.into(),
+        status: CheckStatus::Fail,
+        message: message.into(),
+    }
 }
 
 /// The output of `hivemind doctor`.
@@ -63,23 +75,55 @@ pub(crate) async fn doctor(server: &ServerArgs, printer: &Printer) -> Result<(),
     let progress = printer.progress("checking this host".to_owned());
     let checks = run_checks(server).await;
     drop(progress);
-    let report = DoctorReport { healthy: checks.iter().all(|result| result.status != CheckStatus::Fail), checks };
-    printer.data(&report, |report| report.checks.iter().map(format_result).collect())?;
-    if report.healthy { Ok(()) } else { Err(CliError::AlreadyReported) }
+    let report = DoctorReport {
+        healthy: checks
+            .iter()
+            .all(|result| result.status != CheckStatus::Fail),
+        checks,
+    };
+    printer.data(&report, |report| {
+        report.checks.iter().map(format_result).collect()
+    })?;
+    if report.healthy {
+        Ok(())
+    } else {
+        Err(CliError::AlreadyReported)
+    }
 }
 
 async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
     let settings = match NodeSettings::load(&server.config) {
         Ok(settings) => settings,
-        Err(error) if error.is_missing() && server.config == Path::new(DEFAULT_CONFIG) => return new_host::check(),
+        Err(error) if error.is_missing() && server.config == Path::new(DEFAULT_CONFIG) => {
+            return new_host::check();
+        }
         Err(error) => return vec![fail("settings", error.to_string())],
     };
-    let mut checks = vec![ok("settings", format!("{} is valid, node {}", server.config.display(), settings.name))];
-    let status = ApiClient::for_socket(&settings.http.socket).get::<Status>("/api/v1/status").await.ok();
+    let mut checks = vec![ok(
+        "settings",
+        format!(
+            "{} is valid, node {}",
+            server.config.display(),
+            settings.name
+        ),
+    )];
+    let status = ApiClient::for_socket(&settings.http.socket)
+        .get::<Status>("/api/v1/status")
+        .await
+        .ok();
     let token_file = EffectiveSettings::load(&server.config).map(|loaded| loaded.token_file);
-    if let Some(file) = token_file.ok().filter(|file| file.exists() && status.is_none() && !has_certificate(&settings.data_dir)) {
+    if let Some(file) = token_file
+        .ok()
+        .filter(|file| file.exists() && status.is_none() && !has_certificate(&settings.data_dir))
+    {
         let advice = "if the daemon runs, its log says what it waits for";
-        checks.push(fail("join", format!("the daemon has not joined with the token in {} yet; {advice}", file.display())));
+        checks.push(fail(
+            "join",
+            format!(
+                "the daemon has not joined with the token in {} yet; {advice}",
+                file.display()
+            ),
+        ));
     }
     checks.extend(data_folder::check(&settings));
     let identity = certificate::check(&settings, &mut checks);
@@ -106,9 +150,21 @@ fn check_roles(settings: &NodeSettings, daemon: Option<&Status>) -> Vec<CheckRes
     let mut checks = Vec::new();
     for mut role in settings.create_roles() {
         let name = role.spec().name.to_string();
-        let is_running = daemon.is_some_and(|status| status.roles.iter().any(|running| running.name == name));
-        let results = role.take_apply().map(|apply| apply.check(is_running)).unwrap_or_default();
-        checks.extend(results.into_iter().map(|Check { status, message }| CheckResult { check: name.clone().into(), status, message }));
+        let is_running =
+            daemon.is_some_and(|status| status.roles.iter().any(|running| running.name == name));
+        let results = role
+            .take_apply()
+            .map(|apply| apply.check(is_running))
+            .unwrap_or_default();
+        checks.extend(
+            results
+                .into_iter()
+                .map(|Check { status, message }| CheckResult {
+                    check: name.clone().into(),
+                    status,
+                    message,
+                }),
+        );
     }
     checks
 }
@@ -119,5 +175,9 @@ fn format_result(result: &CheckResult) -> String {
         CheckStatus::Warn => "warn",
         CheckStatus::Fail => "FAIL",
     };
-    format!("{status:<5} {:<13} {}\n", result.check, Printable(result.message.replace('\n', " ")))
+    format!(
+        "{status:<5} {:<13} {}\n",
+        result.check,
+        Printable(result.message.replace('\n', " "))
+    )
 }

@@ -24,25 +24,52 @@ use super::{CheckResult, CheckStatus, fail, ok, warn};
 pub(super) fn check_ports(settings: &NodeSettings, daemon: Option<&Status>) -> Vec<CheckResult> {
     let is_running = daemon.is_some();
     let mut checks = vec![
-        port_result("peers", settings.listen, "listen", is_running, open_udp_socket(settings.listen).err()),
-        port_result("http", settings.http.listen, "http.listen", is_running, listen_http(settings.http.listen).err()),
+        port_result(
+            "peers",
+            settings.listen,
+            "listen",
+            is_running,
+            open_udp_socket(settings.listen).err(),
+        ),
+        port_result(
+            "http",
+            settings.http.listen,
+            "http.listen",
+            is_running,
+            listen_http(settings.http.listen).err(),
+        ),
     ];
     for &address in &settings.http.plaintext {
-        checks.push(port_result("http", address, "http.plaintext", is_running, listen_early(address).err()));
+        checks.push(port_result(
+            "http",
+            address,
+            "http.plaintext",
+            is_running,
+            listen_early(address).err(),
+        ));
         let access = match settings.http.plaintext_anonymous {
             Anonymous::None => continue,
             Anonymous::Read => "read the state of the cluster and its records",
-            Anonymous::Write => "read the state of the cluster, and change its records and the registry",
+            Anonymous::Write => {
+                "read the state of the cluster, and change its records and the registry"
+            }
         };
         let advice = "if that is not only containers or a trusted network, limit it with a firewall, or remove it from http.plaintext";
-        checks.push(warn("http", format!("everybody who reaches {address} can {access}; {advice}")));
+        checks.push(warn(
+            "http",
+            format!("everybody who reaches {address} can {access}; {advice}"),
+        ));
     }
     checks
 }
 
 /// Warns about addresses in the settings that this machine does not have, for example after a move.
 pub(super) fn check_addresses(settings: &NodeSettings) -> impl Iterator<Item = CheckResult> {
-    let foreign = settings.addresses.iter().map(SocketAddr::ip).filter(|ip| !settings.behind_nat && !is_own_address(*ip));
+    let foreign = settings
+        .addresses
+        .iter()
+        .map(SocketAddr::ip)
+        .filter(|ip| !settings.behind_nat && !is_own_address(*ip));
     foreign.map(|ip| {
         warn(
             "addresses",
@@ -52,26 +79,43 @@ pub(super) fn check_addresses(settings: &NodeSettings) -> impl Iterator<Item = C
 }
 
 /// The check result for an attempt to bind a port.
-fn port_result(check: &'static str, address: SocketAddr, setting: &str, is_running: bool, error: Option<io::Error>) -> CheckResult {
+fn port_result(
+    check: &'static str,
+    address: SocketAddr,
+    setting: &str,
+    is_running: bool,
+    error: Option<io::Error>,
+) -> CheckResult {
     let Some(error) = error else {
         return if is_running && address.port() != 0 {
-            warn(check, format!("the running daemon does not use {address}: restart it to apply {setting}"))
+            warn(
+                check,
+                format!("the running daemon does not use {address}: restart it to apply {setting}"),
+            )
         } else {
             ok(check, format!("{address} is free"))
         };
     };
     match error.kind() {
-        io::ErrorKind::AddrInUse if is_running => ok(check, format!("{address} is used by the daemon")),
-        io::ErrorKind::AddrInUse => {
-            fail(check, format!("{address} is used by another program, or by a daemon that does not answer; stop it, or change {setting}"))
+        io::ErrorKind::AddrInUse if is_running => {
+            ok(check, format!("{address} is used by the daemon"))
         }
+        io::ErrorKind::AddrInUse => fail(
+            check,
+            format!(
+                "{address} is used by another program, or by a daemon that does not answer; stop it, or change {setting}"
+            ),
+        ),
         io::ErrorKind::PermissionDenied => fail(
             check,
             format!(
                 "no permission to use {address}: run the daemon with CAP_NET_BIND_SERVICE, like the systemd unit, or set {setting} to a port above 1023"
             ),
         ),
-        io::ErrorKind::AddrNotAvailable => fail(check, format!("{address} is not an address of this host; change {setting}")),
+        io::ErrorKind::AddrNotAvailable => fail(
+            check,
+            format!("{address} is not an address of this host; change {setting}"),
+        ),
         _ => fail(check, format!("{address}: {error}; change {setting}")),
     }
 }
@@ -82,7 +126,11 @@ const MAX_ASKED_MEMBERS: usize = 5;
 /// The members that this node knew last, except those on other ships. Their addresses may belong to any machine here.
 fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
     let mut members = read_last_members(&settings.data_dir);
-    let site = members.iter().find(|member| member.name == settings.name).and_then(MemberInfo::site).map(str::to_owned);
+    let site = members
+        .iter()
+        .find(|member| member.name == settings.name)
+        .and_then(MemberInfo::site)
+        .map(str::to_owned);
     members.retain(|member| !member.is_aboard() || member.site() == site.as_deref());
     members
 }
@@ -92,22 +140,42 @@ pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
     members.sort_by_key(|member| !member.voter_eligible);
-    let known = members.iter().filter_map(|member| member.addresses.first().copied()).take(MAX_ASKED_MEMBERS);
-    let addresses: BTreeSet<SocketAddr> = known.chain(settings.seeds.iter().filter_map(Seed::address)).collect();
+    let known = members
+        .iter()
+        .filter_map(|member| member.addresses.first().copied())
+        .take(MAX_ASKED_MEMBERS);
+    let addresses: BTreeSet<SocketAddr> = known
+        .chain(settings.seeds.iter().filter_map(Seed::address))
+        .collect();
     let check = |address| async move { has_small_mtu(address).await.then_some(address) };
     let checks: JoinSet<_> = addresses.into_iter().map(check).collect();
-    let mut affected: Vec<String> = checks.join_all().await.iter().flatten().map(SocketAddr::to_string).collect();
+    let mut affected: Vec<String> = checks
+        .join_all()
+        .await
+        .iter()
+        .flatten()
+        .map(SocketAddr::to_string)
+        .collect();
     if affected.is_empty() {
         return None;
     }
     affected.sort();
     let advice = "raise the MTU of the interfaces and tunnels on the way to at least 1280";
-    Some(fail("mtu", format!("small packets reach {}, but those with 1200 bytes of data do not; {advice}", affected.join(", "))))
+    Some(fail(
+        "mtu",
+        format!(
+            "small packets reach {}, but those with 1200 bytes of data do not; {advice}",
+            affected.join(", ")
+        ),
+    ))
 }
 
 /// Resolves the names of the seeds. With an identity, also connects to the seeds and checks the membership. Pass it only if the daemon is
 /// not running: the daemon connects to the seeds itself.
-pub(super) async fn check_seeds(settings: &NodeSettings, identity: Option<&NodeIdentity>) -> Vec<CheckResult> {
+pub(super) async fn check_seeds(
+    settings: &NodeSettings,
+    identity: Option<&NodeIdentity>,
+) -> Vec<CheckResult> {
     let (mut checks, mut reachable) = (Vec::new(), Vec::new());
     for seed in &settings.seeds {
         let addresses = match seed.resolve().await {
@@ -118,7 +186,11 @@ pub(super) async fn check_seeds(settings: &NodeSettings, identity: Option<&NodeI
             }
         };
         for address in addresses {
-            let shown = if seed.address().is_some() { seed.to_string() } else { format!("{seed} ({address})") };
+            let shown = if seed.address().is_some() {
+                seed.to_string()
+            } else {
+                format!("{seed} ({address})")
+            };
             let Some(identity) = identity else { continue };
             checks.push(match check_reachable(identity, address).await {
                 Ok(_) => {
@@ -131,9 +203,18 @@ pub(super) async fn check_seeds(settings: &NodeSettings, identity: Option<&NodeI
             });
         }
     }
-    let Some(identity) = identity else { return checks };
-    let asked = if reachable.is_empty() { None } else { Some(check_membership(settings, identity, &reachable).await) };
-    if let Some(result) = asked.as_ref().filter(|result| result.status != CheckStatus::Warn) {
+    let Some(identity) = identity else {
+        return checks;
+    };
+    let asked = if reachable.is_empty() {
+        None
+    } else {
+        Some(check_membership(settings, identity, &reachable).await)
+    };
+    if let Some(result) = asked
+        .as_ref()
+        .filter(|result| result.status != CheckStatus::Warn)
+    {
         checks.push(result.clone());
         return checks;
     }
@@ -146,13 +227,26 @@ pub(super) async fn check_seeds(settings: &NodeSettings, identity: Option<&NodeI
 }
 
 /// Looks for a process on another machine that runs with this node's key. While it runs, the daemon of this machine does not start.
-pub(super) async fn check_other_instance(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
+pub(super) async fn check_other_instance(
+    settings: &NodeSettings,
+    identity: &NodeIdentity,
+) -> Option<CheckResult> {
     let key = identity.keys().public();
-    let (own, mut others): (Vec<_>, Vec<_>) = known_members(settings).into_iter().partition(|member| member.key == key);
+    let (own, mut others): (Vec<_>, Vec<_>) = known_members(settings)
+        .into_iter()
+        .partition(|member| member.key == key);
     others.sort_by_key(|member| !member.voter_eligible);
-    let known = others.iter().filter_map(|member| member.addresses.first().copied()).take(MAX_ASKED_MEMBERS);
-    let asked = known.chain(settings.seeds.iter().filter_map(Seed::address)).collect();
-    let mut addresses: Vec<SocketAddr> = own.into_iter().flat_map(|member| member.addresses).collect();
+    let known = others
+        .iter()
+        .filter_map(|member| member.addresses.first().copied())
+        .take(MAX_ASKED_MEMBERS);
+    let asked = known
+        .chain(settings.seeds.iter().filter_map(Seed::address))
+        .collect();
+    let mut addresses: Vec<SocketAddr> = own
+        .into_iter()
+        .flat_map(|member| member.addresses)
+        .collect();
     addresses.extend(own_addresses(identity, asked).await);
     addresses.retain(|address| !is_own_address(address.ip()));
     addresses.sort_unstable();
@@ -172,12 +266,19 @@ pub(super) async fn check_other_instance(settings: &NodeSettings, identity: &Nod
 }
 
 /// Has members that this node knew last check its membership. `None` if none of them answers.
-async fn ask_known_members(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
+async fn ask_known_members(
+    settings: &NodeSettings,
+    identity: &NodeIdentity,
+) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
     members.sort_by_key(|member| !member.voter_eligible);
     let mut result = None;
-    for address in members.iter().filter_map(|member| member.addresses.first()).take(MAX_ASKED_MEMBERS) {
+    for address in members
+        .iter()
+        .filter_map(|member| member.addresses.first())
+        .take(MAX_ASKED_MEMBERS)
+    {
         if check_reachable(identity, *address).await.is_ok() {
             let answer = check_membership(settings, identity, &[*address]).await;
             let is_final = answer.status != CheckStatus::Warn;
@@ -191,14 +292,24 @@ async fn ask_known_members(settings: &NodeSettings, identity: &NodeIdentity) -> 
 }
 
 /// Checks that the cluster still accepts this node's key, by requesting a certificate. The certificate is discarded.
-async fn check_membership(settings: &NodeSettings, identity: &NodeIdentity, reachable: &[SocketAddr]) -> CheckResult {
+async fn check_membership(
+    settings: &NodeSettings,
+    identity: &NodeIdentity,
+    reachable: &[SocketAddr],
+) -> CheckResult {
     match renew_certificate(identity, &settings.name, reachable).await {
         Ok(_) => ok("membership", "the cluster accepts the node's key"),
         Err(EnrollError::Refused(reason)) => {
-            let message = format!("{reason}. The data folder is {}", settings.data_dir.display());
+            let message = format!(
+                "{reason}. The data folder is {}",
+                settings.data_dir.display()
+            );
             fail("membership", message)
         }
-        Err(error) => warn("membership", format!("cannot check whether the cluster accepts the node's key: {error}")),
+        Err(error) => warn(
+            "membership",
+            format!("cannot check whether the cluster accepts the node's key: {error}"),
+        ),
     }
 }
 
@@ -210,12 +321,28 @@ mod tests {
     fn a_port_may_only_be_used_by_the_running_daemon() {
         let address: SocketAddr = "127.0.0.1:6550".parse().unwrap();
         let status = |is_running, error: Option<io::ErrorKind>| {
-            port_result("peers", address, "listen", is_running, error.map(io::Error::from)).status
+            port_result(
+                "peers",
+                address,
+                "listen",
+                is_running,
+                error.map(io::Error::from),
+            )
+            .status
         };
         assert_eq!(status(false, None), CheckStatus::Ok);
         assert_eq!(status(true, None), CheckStatus::Warn);
-        assert_eq!(status(true, Some(io::ErrorKind::AddrInUse)), CheckStatus::Ok);
-        assert_eq!(status(false, Some(io::ErrorKind::AddrInUse)), CheckStatus::Fail);
-        assert_eq!(status(false, Some(io::ErrorKind::PermissionDenied)), CheckStatus::Fail);
+        assert_eq!(
+            status(true, Some(io::ErrorKind::AddrInUse)),
+            CheckStatus::Ok
+        );
+        assert_eq!(
+            status(false, Some(io::ErrorKind::AddrInUse)),
+            CheckStatus::Fail
+        );
+        assert_eq!(
+            status(false, Some(io::ErrorKind::PermissionDenied)),
+            CheckStatus::Fail
+        );
     }
 }

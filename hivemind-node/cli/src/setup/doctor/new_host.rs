@@ -26,12 +26,20 @@ pub(super) fn check() -> Vec<CheckResult> {
 fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
     let shown = folder.display();
     let Some(existing) = folder.ancestors().find(|ancestor| ancestor.exists()) else {
-        return vec![fail("data", format!("cannot create {shown}: no parent folder exists; choose another with --data-dir"))];
+        return vec![fail(
+            "data",
+            format!(
+                "cannot create {shown}: no parent folder exists; choose another with --data-dir"
+            ),
+        )];
     };
     if !existing.is_dir() {
         return vec![fail(
             "data",
-            format!("cannot create {shown}: {} is not a folder; choose another with --data-dir", existing.display()),
+            format!(
+                "cannot create {shown}: {} is not a folder; choose another with --data-dir",
+                existing.display()
+            ),
         )];
     }
     // The check of the disk would write to the folder.
@@ -39,8 +47,13 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
         return vec![fail("data", error.to_string())];
     }
     let result = match hivemind_storage::read_identity(folder) {
-        Ok(None) if existing == folder => ok("data", format!("{shown} exists and has no node data")),
-        Ok(None) => ok("data", format!("{shown} can be created in {}", existing.display())),
+        Ok(None) if existing == folder => {
+            ok("data", format!("{shown} exists and has no node data"))
+        }
+        Ok(None) => ok(
+            "data",
+            format!("{shown} can be created in {}", existing.display()),
+        ),
         Ok(Some(_)) => fail(
             "data",
             format!(
@@ -56,7 +69,10 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
 
 fn check_clock(is_unset: bool) -> CheckResult {
     if is_unset {
-        fail("clock", "the clock is years behind: set it, for example with NTP; `hivemind init` needs the correct time")
+        fail(
+            "clock",
+            "the clock is years behind: set it, for example with NTP; `hivemind init` needs the correct time",
+        )
     } else {
         ok("clock", "the clock is later than the build of this program")
     }
@@ -72,26 +88,59 @@ mod tests {
     #[test]
     fn a_missing_data_folder_is_checked_at_its_nearest_existing_parent() {
         let results = |folder: &Path| {
-            check_data_folder(folder).into_iter().map(|result| (result.check.into_owned(), result.status)).collect::<Vec<_>>()
+            check_data_folder(folder)
+                .into_iter()
+                .map(|result| (result.check.into_owned(), result.status))
+                .collect::<Vec<_>>()
         };
         let parent = tempfile::tempdir().unwrap();
         let folder = parent.path().join("var/lib/hivemind");
         let missing = check_data_folder(&folder);
-        assert!(missing[0].status == CheckStatus::Ok && missing[0].message.contains(&parent.path().display().to_string()), "{missing:?}");
-        assert_eq!(missing.iter().map(|result| result.check.as_ref()).collect::<Vec<_>>(), ["data", "space", "disk"]);
-        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0, "the check leaves no files");
+        assert!(
+            missing[0].status == CheckStatus::Ok
+                && missing[0]
+                    .message
+                    .contains(&parent.path().display().to_string()),
+            "{missing:?}"
+        );
+        assert_eq!(
+            missing
+                .iter()
+                .map(|result| result.check.as_ref())
+                .collect::<Vec<_>>(),
+            ["data", "space", "disk"]
+        );
+        assert_eq!(
+            fs::read_dir(parent.path()).unwrap().count(),
+            0,
+            "the check leaves no files"
+        );
 
         fs::create_dir_all(&folder).unwrap();
-        assert_eq!(results(&folder)[0], ("data".to_owned(), CheckStatus::Ok), "an empty folder, as the package creates it");
+        assert_eq!(
+            results(&folder)[0],
+            ("data".to_owned(), CheckStatus::Ok),
+            "an empty folder, as the package creates it"
+        );
         fs::write(folder.join("format"), "hivemind data folder, format 99\n").unwrap();
-        assert_eq!(results(&folder)[0], ("data".to_owned(), CheckStatus::Fail), "data in an unknown format");
+        assert_eq!(
+            results(&folder)[0],
+            ("data".to_owned(), CheckStatus::Fail),
+            "data in an unknown format"
+        );
         fs::write(parent.path().join("file"), "").unwrap();
-        assert_eq!(results(&parent.path().join("file/hivemind")), [("data".to_owned(), CheckStatus::Fail)]);
+        assert_eq!(
+            results(&parent.path().join("file/hivemind")),
+            [("data".to_owned(), CheckStatus::Fail)]
+        );
     }
 
     #[test]
     fn an_unset_clock_fails() {
-        assert_eq!((check_clock(true).status, check_clock(false).status), (CheckStatus::Fail, CheckStatus::Ok));
+        assert_eq!(
+            (check_clock(true).status, check_clock(false).status),
+            (CheckStatus::Fail, CheckStatus::Ok)
+        );
     }
 
     #[test]

@@ -28,7 +28,11 @@ pub(super) async fn commit_announcements(node: &NodeHandle) {
     let mut entries = node.announcements.entries.subscribe();
     let mut retries = RETRIES;
     loop {
-        drop(entries.wait_for(|own| own.all().values().any(OwnEntry::is_waiting)).await);
+        drop(
+            entries
+                .wait_for(|own| own.all().values().any(OwnEntry::is_waiting))
+                .await,
+        );
         let has_failures = commit_all(node).await;
         if !has_failures {
             retries = RETRIES;
@@ -42,7 +46,11 @@ async fn commit_all(node: &NodeHandle) -> bool {
     let shared = &node.announcements;
     let mut waiting: Vec<(bool, Subject)> = {
         let own = shared.entries.borrow();
-        own.all().iter().filter(|(_, entry)| entry.is_waiting()).map(|(key, entry)| (entry.has_ended(), key.clone())).collect()
+        own.all()
+            .iter()
+            .filter(|(_, entry)| entry.is_waiting())
+            .map(|(key, entry)| (entry.has_ended(), key.clone()))
+            .collect()
     };
     // A contact can be short, so living instances go first.
     waiting.sort();
@@ -67,14 +75,21 @@ async fn commit_all(node: &NodeHandle) -> bool {
 /// Commits one entry, and notes the outcome. Returns whether that is [`Outcome::Failed`].
 async fn settle(node: NodeHandle, key: Subject) -> bool {
     let shared = &node.announcements;
-    let Some(entry) = shared.change(|own| own.begin_commit(&key)) else { return false };
+    let Some(entry) = shared.change(|own| own.begin_commit(&key)) else {
+        return false;
+    };
     let outcome = match commit(&node, &key, &entry).await {
         Ok(revision) => Outcome::Committed(revision),
         Err(error) if is_refusal(&error) => {
             tracing::warn!(%key, %error, "the voters have refused an announced instance");
             Outcome::Refused(error.to_string())
         }
-        Err(error) if matches!(error.kind(), ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown | ApiErrorKind::Changed) => {
+        Err(error)
+            if matches!(
+                error.kind(),
+                ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown | ApiErrorKind::Changed
+            ) =>
+        {
             return false;
         }
         Err(error) => Outcome::Failed(error.to_string()),
@@ -86,18 +101,42 @@ async fn settle(node: NodeHandle, key: Subject) -> bool {
 
 /// Whether the caller lacks the right, or the name belongs to another machine.
 fn is_refusal(error: &ClientError) -> bool {
-    matches!(error.kind(), ApiErrorKind::Forbidden | ApiErrorKind::Unauthorized) || matches!(error, ClientError::Rejected(_))
+    matches!(
+        error.kind(),
+        ApiErrorKind::Forbidden | ApiErrorKind::Unauthorized
+    ) || matches!(error, ClientError::Rejected(_))
 }
 
-async fn commit(node: &NodeHandle, key: &Subject, entry: &OwnEntry) -> Result<Revision, ClientError> {
-    let caller = entry.caller.as_ref().expect("an entry that waits has a caller");
-    let mut client = RegionClient::of_node(Arc::new(node.clone()), RegionName::GLOBAL, Arc::clone(&caller.author));
+async fn commit(
+    node: &NodeHandle,
+    key: &Subject,
+    entry: &OwnEntry,
+) -> Result<Revision, ClientError> {
+    let caller = entry
+        .caller
+        .as_ref()
+        .expect("an entry that waits has a caller");
+    let mut client = RegionClient::of_node(
+        Arc::new(node.clone()),
+        RegionName::GLOBAL,
+        Arc::clone(&caller.author),
+    );
     if let Some(sealed) = &caller.credential {
-        client = with_secret(client, sealed.open(node.identity().keys()).ok_or(Refusal::Denied(AccessError::UnknownCredential))?);
+        client = with_secret(
+            client,
+            sealed
+                .open(node.identity().keys())
+                .ok_or(Refusal::Denied(AccessError::UnknownCredential))?,
+        );
     }
     if entry.has_ended() {
         return delete_own_instance(&client, key).await;
     }
     let left_ms = entry.end_ms.saturating_sub(uptime_ms(node)).max(1);
-    put_own_instance(&client, NewRecord::new(key.clone(), entry.body.clone()), left_ms).await
+    put_own_instance(
+        &client,
+        NewRecord::new(key.clone(), entry.body.clone()),
+        left_ms,
+    )
+    .await
 }

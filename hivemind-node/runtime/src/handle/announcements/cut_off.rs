@@ -13,15 +13,21 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A site with most of the voters is never cut off: it has a quorum, or its voters have failed.
 pub(super) fn can_be_cut_off(node: &NodeHandle) -> bool {
-    let Some(view) = node.view() else { return false };
+    let Some(view) = node.view() else {
+        return false;
+    };
     let state = &view.cluster_state;
-    let local_voters = state.voters().filter(|voter| state.site_of(*voter) == view.site()).count();
+    let local_voters = state
+        .voters()
+        .filter(|voter| state.site_of(*voter) == view.site())
+        .count();
     view.site().is_some() && 2 * local_voters <= state.voters().count()
 }
 
 pub(super) fn is_cut_off(node: &NodeHandle) -> bool {
     // A ship can take longer to become degraded than an entry lives, so the silence of the voters counts too.
-    let lacks_quorum = node.table_copies.silence.is_silent(RegionName::GLOBAL) || node.view().is_some_and(|view| view.condition.degraded);
+    let lacks_quorum = node.table_copies.silence.is_silent(RegionName::GLOBAL)
+        || node.view().is_some_and(|view| view.condition.degraded);
     lacks_quorum && can_be_cut_off(node)
 }
 

@@ -44,19 +44,32 @@ impl Keeper {
         let file = folder.map(|folder| folder.join(FILE));
         match file.as_deref().map_or(Ok(None), read) {
             Ok(None) => {}
-            Ok(Some(SavedEntries { started, mut entries })) => {
+            Ok(Some(SavedEntries {
+                started,
+                mut entries,
+            })) => {
                 for entry in entries.values_mut() {
                     // A bound entry ends with its boot.
-                    if Entry::from_body(&entry.body).and_then(|entry| entry.boot()).is_some_and(|boot| Some(boot) != node.boot()) {
+                    if Entry::from_body(&entry.body)
+                        .and_then(|entry| entry.boot())
+                        .is_some_and(|boot| Some(boot) != node.boot())
+                    {
                         entry.end_ms = 0;
                     }
                 }
                 let elapsed_ms = node.wall_time().0.saturating_sub(started.0);
-                node.announcements.entries.send_replace(OwnEntries::from_saved(entries, elapsed_ms, uptime_ms(node)));
+                node.announcements
+                    .entries
+                    .send_replace(OwnEntries::from_saved(entries, elapsed_ms, uptime_ms(node)));
             }
-            Err(error) => tracing::warn!(%error, "cannot read the announced instances; each returns with its next renewal"),
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the announced instances; each returns with its next renewal")
+            }
         }
-        Keeper { node: node.clone(), file }
+        Keeper {
+            node: node.clone(),
+            file,
+        }
     }
 
     /// Follows the entries until the future is dropped.
@@ -75,11 +88,18 @@ impl Keeper {
             if done != Some(version) {
                 let result = self.save_and_publish().await;
                 done = result.is_ok().then_some(version);
-                shared.saved.send_replace(Saved { version, has_failed: result.is_err() });
+                shared.saved.send_replace(Saved {
+                    version,
+                    has_failed: result.is_err(),
+                });
                 self.report(result.err());
             }
             let is_idle = done.is_some() && entries.borrow().all().is_empty();
-            let _ = timeout(if is_idle { Duration::MAX } else { INTERVAL }, entries.changed()).await;
+            let _ = timeout(
+                if is_idle { Duration::MAX } else { INTERVAL },
+                entries.changed(),
+            )
+            .await;
         }
     }
 
@@ -87,37 +107,72 @@ impl Keeper {
         let node = &self.node;
         let entries = node.announcements.entries.borrow().to_save();
         let mut body = section::encode(&node.announcements.entries.borrow().notices());
-        if let Some(file) = self.file.clone().filter(|file| !entries.is_empty() || file.exists()) {
-            let saved = SavedEntries { started: Timestamp(node.wall_time().0.saturating_sub(uptime_ms(node))), entries };
-            let written = spawn_blocking(move || write(&file, &saved).map_err(|error| format!("{}: {error}", file.display()))).await;
+        if let Some(file) = self
+            .file
+            .clone()
+            .filter(|file| !entries.is_empty() || file.exists())
+        {
+            let saved = SavedEntries {
+                started: Timestamp(node.wall_time().0.saturating_sub(uptime_ms(node))),
+                entries,
+            };
+            let written = spawn_blocking(move || {
+                write(&file, &saved).map_err(|error| format!("{}: {error}", file.display()))
+            })
+            .await;
             written.map_err(|error| error.to_string())??;
         }
-        let published = node.query(|machine| machine.own_section(&section::kind())).await.map_err(|error| error.to_string())?;
+        let published = node
+            .query(|machine| machine.own_section(&section::kind()))
+            .await
+            .map_err(|error| error.to_string())?;
         // The readers get the config of such a host only while it has the section, so they would miss its removal.
-        if body.is_empty() && published.is_some() && !node.view().is_some_and(|view| section::publishes_services(view.node, &view)) {
+        if body.is_empty()
+            && published.is_some()
+            && !node
+                .view()
+                .is_some_and(|view| section::publishes_services(view.node, &view))
+        {
             body = "{}".into();
         }
         if published.unwrap_or_default() != body {
-            node.publish(vec![Section { kind: section::kind(), body }]).await.map_err(|error| error.to_string())?;
+            node.publish(vec![Section {
+                kind: section::kind(),
+                body,
+            }])
+            .await
+            .map_err(|error| error.to_string())?;
             node.announcements.published.send_replace(());
         }
         Ok(())
     }
 
     fn report(&self, error: Option<String>) {
-        let mut problems = Vec::from_iter(error.map(|error| format!("this host cannot store its announced instances: {error}")));
+        let mut problems = Vec::from_iter(
+            error.map(|error| format!("this host cannot store its announced instances: {error}")),
+        );
         for (key, entry) in self.node.announcements.entries.borrow().all() {
-            problems.extend(entry.failure.iter().map(|reason| format!("the announcement of /{key} is not committed: {reason}")));
+            problems.extend(
+                entry
+                    .failure
+                    .iter()
+                    .map(|reason| format!("the announcement of /{key} is not committed: {reason}")),
+            );
         }
-        self.node.replace_problems(ProblemKind::Role, "announcements", problems);
+        self.node
+            .replace_problems(ProblemKind::Role, "announcements", problems);
     }
 }
 
 fn read(file: &Path) -> io::Result<Option<SavedEntries>> {
-    let Some(bytes) = hivemind_atomic_file::read(file)? else { return Ok(None) };
+    let Some(bytes) = hivemind_atomic_file::read(file)? else {
+        return Ok(None);
+    };
     match bytes.split_last_chunk::<4>() {
         Some((content, checksum)) if crc32fast::hash(content).to_le_bytes() == *checksum => {
-            codec::decode::<SavedEntries, MAX_FILE_BYTES>(content).map(Some).map_err(io::Error::other)
+            codec::decode::<SavedEntries, MAX_FILE_BYTES>(content)
+                .map(Some)
+                .map_err(io::Error::other)
         }
         _ => Err(io::Error::other("the file does not match its checksum")),
     }
@@ -128,7 +183,10 @@ fn write(file: &Path, saved: &SavedEntries) -> io::Result<()> {
         return hivemind_atomic_file::remove(file);
     }
     let content = codec::encode(saved);
-    hivemind_atomic_file::replace_with_parts(file, &[&content[..], &crc32fast::hash(&content).to_le_bytes()[..]])
+    hivemind_atomic_file::replace_with_parts(
+        file,
+        &[&content[..], &crc32fast::hash(&content).to_le_bytes()[..]],
+    )
 }
 
 #[cfg(test)]
@@ -137,6 +195,8 @@ mod tests {
 
     #[test]
     fn the_encoding_of_announcements_is_as_released() {
-        hivemind_types::testing::Format::new("announcements", 1_u8).with::<SavedEntries>("SavedEntries").assert_unchanged();
+        hivemind_types::testing::Format::new("announcements", 1_u8)
+            .with::<SavedEntries>("SavedEntries")
+            .assert_unchanged();
     }
 }

@@ -92,20 +92,27 @@ impl<'a> Announcements<'a> {
     /// Continues with the announcements in this data folder.
     pub(crate) fn start(self, folder: Option<&Path>, tasks: &TaskTracker) {
         let state = (self.node.clone(), Keeper::load(self.node, folder));
-        tasks.supervise(self.node, "keeps announced instances", state, |(node, keeper)| {
-            Box::pin(async move {
-                tokio::select! {
-                    () = keeper.run() => {}
-                    () = committer::commit_announcements(node) => {}
-                    _ = node.stopped() => {}
-                }
-            })
-        });
+        tasks.supervise(
+            self.node,
+            "keeps announced instances",
+            state,
+            |(node, keeper)| {
+                Box::pin(async move {
+                    tokio::select! {
+                        () = keeper.run() => {}
+                        () = committer::commit_announcements(node) => {}
+                        _ = node.stopped() => {}
+                    }
+                })
+            },
+        );
     }
 
     /// Whether the host has a site whose readers understand the section.
     pub fn are_possible(self) -> bool {
-        self.node.view().is_some_and(|view| view.site().is_some() && view.cluster_state.has_feature(V0_1_3))
+        self.node
+            .view()
+            .is_some_and(|view| view.site().is_some() && view.cluster_state.has_feature(V0_1_3))
     }
 
     /// Whether a read of the registry can find nothing but the entries of this host.
@@ -129,17 +136,32 @@ impl<'a> Announcements<'a> {
         let shared = &self.node.announcements;
         let view = self.node.view().ok_or(ClientError::Unavailable)?;
         let entry = Entry::from_body(&record.body);
-        let public = record.lifetime_ms.and(entry.as_ref()).and_then(|entry| section::public_form(&record.subject, entry, &view));
-        let known = shared.entries.borrow().all().get(&record.subject).filter(|known| !known.is_refused()).cloned();
+        let public = record
+            .lifetime_ms
+            .and(entry.as_ref())
+            .and_then(|entry| section::public_form(&record.subject, entry, &view));
+        let known = shared
+            .entries
+            .borrow()
+            .all()
+            .get(&record.subject)
+            .filter(|known| !known.is_refused())
+            .cloned();
         let is_announceable = match (&known, record.expected) {
             // The voters know neither a tag nor an entry that waits.
-            (Some(known), Some(expected)) if record.is_deletion && expected == tag_of(&known.body) => {
+            (Some(known), Some(expected))
+                if record.is_deletion && expected == tag_of(&known.body) =>
+            {
                 return self.announce(client, record, None).await;
             }
-            (Some(known), None) if record.is_deletion && known.is_waiting() => return self.announce(client, record, None).await,
+            (Some(known), None) if record.is_deletion && known.is_waiting() => {
+                return self.announce(client, record, None).await;
+            }
             (_, Some(_)) => false,
             (_, None) if record.is_deletion => known.is_some(),
-            (_, None) => public.is_some() && entry.is_some_and(|entry| entry.master() != Some(true)),
+            (_, None) => {
+                public.is_some() && entry.is_some_and(|entry| entry.master() != Some(true))
+            }
         };
 
         let committed = async {
@@ -160,18 +182,32 @@ impl<'a> Announcements<'a> {
             None => {}
             Some(Err(error @ (ClientError::Unavailable | ClientError::OutcomeUnknown))) => {
                 cut_off::doubt(self.node);
-                timeout(PROBE_TIME, until_cut_off(self.node)).await.map_err(|_| error)?;
+                timeout(PROBE_TIME, until_cut_off(self.node))
+                    .await
+                    .map_err(|_| error)?;
             }
             Some(result) => return result,
         }
         self.announce(client, record, public).await
     }
 
-    fn new_entry(self, client: &RegionClient, record: &NewRecord, public: String, revision: Option<Revision>) -> OwnEntry {
-        let lifetime_ms = record.lifetime_ms.expect("only an entry with a lifetime has a public form");
+    fn new_entry(
+        self,
+        client: &RegionClient,
+        record: &NewRecord,
+        public: String,
+        revision: Option<Revision>,
+    ) -> OwnEntry {
+        let lifetime_ms = record
+            .lifetime_ms
+            .expect("only an entry with a lifetime has a public form");
         OwnEntry {
             body: record.body.clone(),
-            notice: Notice { entry: Some(public), author: client.author().to_string(), revision },
+            notice: Notice {
+                entry: Some(public),
+                author: client.author().to_string(),
+                revision,
+            },
             time: self.node.wall_time(),
             lifetime_ms,
             end_ms: uptime_ms(self.node).saturating_add(lifetime_ms),
@@ -182,7 +218,13 @@ impl<'a> Announcements<'a> {
         }
     }
 
-    fn note_commit(self, client: &RegionClient, record: &NewRecord, public: Option<String>, revision: Revision) {
+    fn note_commit(
+        self,
+        client: &RegionClient,
+        record: &NewRecord,
+        public: Option<String>,
+        revision: Revision,
+    ) {
         let key = &record.subject;
         let entry = public.map(|public| self.new_entry(client, record, public, Some(revision)));
         self.node.announcements.change(|own| {
@@ -195,16 +237,29 @@ impl<'a> Announcements<'a> {
     }
 
     /// Refuses what the voters would refuse, as far as this node knows. Without a public form, the record is a deletion.
-    async fn announce(self, client: &RegionClient, record: &NewRecord, public: Option<String>) -> Result<Revision, ClientError> {
+    async fn announce(
+        self,
+        client: &RegionClient,
+        record: &NewRecord,
+        public: Option<String>,
+    ) -> Result<Revision, ClientError> {
         let shared = &self.node.announcements;
         let key = &record.subject;
         let view = self.node.view().ok_or(ClientError::Unavailable)?;
         self.check_right(client, Right::Write, key, &view)?;
         let caller = Some(EventQueue::of(self.node).caller_of(client)?);
         if let Some(public) = public {
-            let former = self.node.table_copies.registry().and_then(|copy| copy.get(key).cloned());
+            let former = self
+                .node
+                .table_copies
+                .registry()
+                .and_then(|copy| copy.get(key).cloned());
             check_instance_owner(former.as_deref(), &view)?;
-            let entry = OwnEntry { caller, is_registered: former.is_some(), ..self.new_entry(client, record, public, None) };
+            let entry = OwnEntry {
+                caller,
+                is_registered: former.is_some(),
+                ..self.new_entry(client, record, public, None)
+            };
             shared.change(|own| own.put(key, entry)).map_err(|NoRoom| {
                 let detail =
                     "the site is cut off, and this host has no room for the announcement; make it smaller, or delete other instances";
@@ -216,37 +271,69 @@ impl<'a> Announcements<'a> {
 
         let version = shared.entries.borrow().version();
         let mut saved = shared.saved.subscribe();
-        let is_saved = async { saved.wait_for(|saved| saved.version >= version).await.is_ok_and(|saved| !saved.has_failed) };
+        let is_saved = async {
+            saved
+                .wait_for(|saved| saved.version >= version)
+                .await
+                .is_ok_and(|saved| !saved.has_failed)
+        };
         let is_saved = tokio::select! {
             is_saved = is_saved => is_saved,
             _ = self.node.stopped() => false,
         };
         // After a failure, the keeper reports the cause, and goes on trying.
-        if is_saved { Ok(tag_of(&record.body)) } else { Err(ClientError::OutcomeUnknown) }
+        if is_saved {
+            Ok(tag_of(&record.body))
+        } else {
+            Err(ClientError::OutcomeUnknown)
+        }
     }
 
-    fn check_right(self, client: &RegionClient, right: Right, key: &Subject, view: &View) -> Result<(), ClientError> {
+    fn check_right(
+        self,
+        client: &RegionClient,
+        right: Right,
+        key: &Subject,
+        view: &View,
+    ) -> Result<(), ClientError> {
         let mut rules = AccessRules::of(&view.cluster_state).for_region(RegionName::GLOBAL);
         rules.set_time(self.node.wall_time());
-        let access = rules.access(view.node, client.credential()).ok_or(ClientError::Unavailable)?;
+        let access = rules
+            .access(view.node, client.credential())
+            .ok_or(ClientError::Unavailable)?;
         Ok(check_registry_key(&access, right, key.as_str()).map_err(Refusal::Denied)?)
     }
 
     /// Adds what this host knows better to the sorted records of a list, which is complete up to `through`. Returns whether it knows any
     /// such entry, even if it has ended.
-    pub fn amend(self, client: &RegionClient, filter: &SubjectFilter, records: &mut Vec<Arc<Record>>, through: Revision) -> bool {
-        let Some(view) = self.node.view() else { return false };
-        let Some(host) = view.member(view.node) else { return false };
+    pub fn amend(
+        self,
+        client: &RegionClient,
+        filter: &SubjectFilter,
+        records: &mut Vec<Arc<Record>>,
+        through: Revision,
+    ) -> bool {
+        let Some(view) = self.node.view() else {
+            return false;
+        };
+        let Some(host) = view.member(view.node) else {
+            return false;
+        };
         let mut is_amended = false;
         for (key, entry) in self.node.announcements.entries.borrow().all() {
             let is_news = !entry.is_refused() && entry.notice.is_newer_than(through);
             let has_ended = entry.has_ended() && entry.is_published;
-            if !(is_news || has_ended) || !filter.matches(key, '/') || self.check_right(client, Right::Read, key, &view).is_err() {
+            if !(is_news || has_ended)
+                || !filter.matches(key, '/')
+                || self.check_right(client, Right::Read, key, &view).is_err()
+            {
                 continue;
             }
             is_amended = true;
             if has_ended {
-                records.retain(|record| record.subject != *key || !entry.notice.hides(record, &host.name));
+                records.retain(|record| {
+                    record.subject != *key || !entry.notice.hides(record, &host.name)
+                });
             } else if !entry.has_ended() {
                 records.retain(|record| record.subject != *key);
                 let place = records.partition_point(|record| record.subject < *key);

@@ -82,13 +82,23 @@ pub(super) struct OwnEntries {
 
 impl OwnEntries {
     /// Continues with [saved](OwnEntries::to_save) entries. `elapsed_ms` has passed since the start of the node that saved them.
-    pub(super) fn from_saved(mut entries: BTreeMap<Subject, OwnEntry>, elapsed_ms: u64, now_ms: u64) -> Self {
+    pub(super) fn from_saved(
+        mut entries: BTreeMap<Subject, OwnEntry>,
+        elapsed_ms: u64,
+        now_ms: u64,
+    ) -> Self {
         for entry in entries.values_mut() {
             // The clock may have been set back.
-            let left = entry.end_ms.saturating_sub(elapsed_ms).min(entry.lifetime_ms);
+            let left = entry
+                .end_ms
+                .saturating_sub(elapsed_ms)
+                .min(entry.lifetime_ms);
             entry.end_ms = now_ms.saturating_add(if entry.has_ended() { LINGER_MS } else { left });
         }
-        OwnEntries { entries, version: 0 }
+        OwnEntries {
+            entries,
+            version: 0,
+        }
     }
 
     pub(super) fn to_save(&self) -> BTreeMap<Subject, OwnEntry> {
@@ -108,22 +118,34 @@ impl OwnEntries {
     }
 
     pub(super) fn notices(&self) -> Notices {
-        self.entries.iter().filter(|(_, entry)| entry.is_published).map(|(key, entry)| (key.clone(), entry.notice.clone())).collect()
+        self.entries
+            .iter()
+            .filter(|(_, entry)| entry.is_published)
+            .map(|(key, entry)| (key.clone(), entry.notice.clone()))
+            .collect()
     }
 
     /// Adds, changes or renews an entry.
     pub(super) fn put(&mut self, key: &Subject, mut entry: OwnEntry) -> Result<(), NoRoom> {
-        assert_eq!(entry.is_waiting(), entry.notice.revision.is_none(), "a new entry waits, or is committed");
+        assert_eq!(
+            entry.is_waiting(),
+            entry.notice.revision.is_none(),
+            "a new entry waits, or is committed"
+        );
         let former = self.entries.get(key);
         if let Some(former) = former {
             entry.is_published |= former.is_published;
             entry.is_registered |= former.is_registered;
         }
-        let renewed = former.filter(|former| former.body == entry.body && former.notice == entry.notice && !former.is_refused());
+        let renewed = former.filter(|former| {
+            former.body == entry.body && former.notice == entry.notice && !former.is_refused()
+        });
         let is_saved = match renewed {
             Some(former) => {
                 entry.time = former.time;
-                !entry.is_waiting() && former.lifetime_ms == entry.lifetime_ms && saved_end(former.end_ms) == saved_end(entry.end_ms)
+                !entry.is_waiting()
+                    && former.lifetime_ms == entry.lifetime_ms
+                    && saved_end(former.end_ms) == saved_end(entry.end_ms)
             }
             None if self.has_room_for(key, &entry) => false,
             None => return Err(NoRoom),
@@ -153,7 +175,9 @@ impl OwnEntries {
 
     /// A program has deleted an entry. With a `caller`, the deletion waits for its commit.
     pub(super) fn delete(&mut self, key: &Subject, caller: Option<Caller>, now_ms: u64) {
-        let Some(entry) = self.entries.get_mut(key) else { return };
+        let Some(entry) = self.entries.get_mut(key) else {
+            return;
+        };
         if caller.is_some() {
             entry.caller = caller;
             entry.notice.revision = None;
@@ -165,7 +189,12 @@ impl OwnEntries {
     }
 
     fn end(&mut self, key: &Subject, now_ms: u64) {
-        let is_crowded = self.entries.values().filter(|entry| entry.has_ended()).count() >= MAX_ENDED;
+        let is_crowded = self
+            .entries
+            .values()
+            .filter(|entry| entry.has_ended())
+            .count()
+            >= MAX_ENDED;
         let entry = self.entries.get_mut(key).expect("only a known entry ends");
         entry.end(now_ms);
         if entry.is_refused() || (is_crowded && !entry.is_registered) {
@@ -176,12 +205,19 @@ impl OwnEntries {
 
     /// Lets time pass. Returns whether an entry has expired.
     pub(super) fn advance(&mut self, now_ms: u64, is_cut_off: bool) -> bool {
-        let due = self.entries.iter().filter(|(_, entry)| !entry.has_ended() && entry.end_ms <= now_ms);
+        let due = self
+            .entries
+            .iter()
+            .filter(|(_, entry)| !entry.has_ended() && entry.end_ms <= now_ms);
         let expired: Vec<Subject> = due.map(|(key, _)| key.clone()).collect();
         for key in &expired {
             self.end(key, now_ms);
         }
-        for entry in self.entries.values_mut().filter(|entry| entry.has_ended() && !entry.is_refused()) {
+        for entry in self
+            .entries
+            .values_mut()
+            .filter(|entry| entry.has_ended() && !entry.is_refused())
+        {
             if is_cut_off || entry.is_waiting() {
                 self.version += u64::from(!entry.is_published);
                 entry.is_published = true;
@@ -196,15 +232,23 @@ impl OwnEntries {
 
     /// Returns the entry if it waits. The voters may get it from now on.
     pub(super) fn begin_commit(&mut self, key: &Subject) -> Option<OwnEntry> {
-        let entry = self.entries.get_mut(key).filter(|entry| entry.is_waiting())?;
+        let entry = self
+            .entries
+            .get_mut(key)
+            .filter(|entry| entry.is_waiting())?;
         entry.is_registered = true;
         Some(entry.clone())
     }
 
     /// Notes the result for what [`OwnEntries::begin_commit`] has returned. An entry that has changed meanwhile goes on waiting.
     pub(super) fn finish_commit(&mut self, key: &Subject, sent: &OwnEntry, outcome: Outcome) {
-        let Some(entry) = self.entries.get_mut(key) else { return };
-        if entry.notice != sent.notice || entry.body != sent.body || (!entry.has_ended() && entry.end_ms != sent.end_ms) {
+        let Some(entry) = self.entries.get_mut(key) else {
+            return;
+        };
+        if entry.notice != sent.notice
+            || entry.body != sent.body
+            || (!entry.has_ended() && entry.end_ms != sent.end_ms)
+        {
             return;
         }
         match outcome {
@@ -237,7 +281,9 @@ pub(super) enum Outcome {
 }
 
 fn saved_end(end_ms: u64) -> u64 {
-    end_ms.div_ceil(SAVED_AHEAD_MS).saturating_mul(SAVED_AHEAD_MS)
+    end_ms
+        .div_ceil(SAVED_AHEAD_MS)
+        .saturating_mul(SAVED_AHEAD_MS)
 }
 
 #[cfg(test)]
@@ -254,11 +300,18 @@ mod tests {
     fn entry(revision: Option<u64>, now_ms: u64) -> OwnEntry {
         OwnEntry {
             body: "{}".into(),
-            notice: Notice { entry: Some("{}".to_owned()), author: "ship1".to_owned(), revision: revision.map(Revision) },
+            notice: Notice {
+                entry: Some("{}".to_owned()),
+                author: "ship1".to_owned(),
+                revision: revision.map(Revision),
+            },
             time: Timestamp(now_ms),
             lifetime_ms: TTL,
             end_ms: now_ms + TTL,
-            caller: revision.is_none().then(|| Caller { author: "ship1".into(), credential: None }),
+            caller: revision.is_none().then(|| Caller {
+                author: "ship1".into(),
+                credential: None,
+            }),
             is_published: revision.is_none(),
             is_registered: revision.is_some(),
             failure: None,
@@ -314,7 +367,10 @@ mod tests {
     fn a_restart_does_not_prolong_an_announcement() {
         let saved = with(entry(None, 50_000)).to_save();
         for (elapsed, left) in [(60_000, 5_000), (90_000, 0), (0, TTL)] {
-            assert_eq!(OwnEntries::from_saved(saved.clone(), elapsed, 0).all()[&key(1)].end_ms, left);
+            assert_eq!(
+                OwnEntries::from_saved(saved.clone(), elapsed, 0).all()[&key(1)].end_ms,
+                left
+            );
         }
     }
 

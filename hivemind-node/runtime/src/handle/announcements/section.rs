@@ -40,12 +40,15 @@ impl Notice {
 
     /// Whether a record of its key is outdated. A host can say that only of what was registered through it.
     pub(crate) fn hides(&self, record: &Record, host: &NodeName) -> bool {
-        self.is_newer_than(record.revision) && Entry::of(record).and_then(|entry| entry.member()).as_ref() == Some(host)
+        self.is_newer_than(record.revision)
+            && Entry::of(record).and_then(|entry| entry.member()).as_ref() == Some(host)
     }
 }
 
 pub(super) fn publishes_services(host: NodeId, view: &View) -> bool {
-    view.cluster_state.member(host).is_some_and(|host| host.publishes(&ServiceSection::kind()))
+    view.cluster_state
+        .member(host)
+        .is_some_and(|host| host.publishes(&ServiceSection::kind()))
 }
 
 /// Whether the notice of a host counts. A reader cannot check the rights of its caller, so the host must be able to add this instance by
@@ -55,7 +58,9 @@ pub(crate) fn may_announce(host: NodeId, key: &Subject, view: &View) -> bool {
         return true;
     }
     let rules = AccessRules::of(&view.cluster_state).for_region(RegionName::GLOBAL);
-    rules.access(host, None).is_some_and(|access| check_registry_key(&access, Right::Write, key.as_str()).is_ok())
+    rules
+        .access(host, None)
+        .is_some_and(|access| check_registry_key(&access, Right::Write, key.as_str()).is_ok())
 }
 
 pub(crate) fn kind() -> SectionKind {
@@ -64,7 +69,13 @@ pub(crate) fn kind() -> SectionKind {
 
 /// An empty body removes the section.
 pub(super) fn encode(notices: &Notices) -> Bytes {
-    if notices.is_empty() { Bytes::new() } else { serde_json::to_vec(notices).expect("the keys are texts").into() }
+    if notices.is_empty() {
+        Bytes::new()
+    } else {
+        serde_json::to_vec(notices)
+            .expect("the keys are texts")
+            .into()
+    }
 }
 
 /// What DNS servers and proxies need of an entry. A config can be read without a grant, so this lacks passwords, paths and further fields.
@@ -94,22 +105,42 @@ pub(super) fn public_form(key: &Subject, entry: &Entry, view: &View) -> Option<S
 fn own_address(endpoint: &Endpoint, view: &View) -> Option<String> {
     let own = view.member(view.node)?;
     let port = endpoint.port.unwrap_or_default();
-    let address = endpoint.host.parse::<IpAddr>().ok().map(|address| address.to_canonical());
+    let address = endpoint
+        .host
+        .parse::<IpAddr>()
+        .ok()
+        .map(|address| address.to_canonical());
     let is_member = endpoint.is_local()
         || member_in(&endpoint.host).as_ref() == Some(&own.name)
-        || own.addresses.iter().any(|peer| Some(peer.ip().to_canonical()) == address);
+        || own
+            .addresses
+            .iter()
+            .any(|peer| Some(peer.ip().to_canonical()) == address);
     if is_member {
         return Some(format!("localhost:{port}"));
     }
     // A host file can name further addresses.
     let address = address?;
-    let published = HostSection::decode(&view.configs.get(&view.node)?.config.section(&HostSection::kind())?.body).ok()?;
-    published.addresses.contains(&address).then(|| SocketAddr::new(address, port).to_string())
+    let published = HostSection::decode(
+        &view
+            .configs
+            .get(&view.node)?
+            .config
+            .section(&HostSection::kind())?
+            .body,
+    )
+    .ok()?;
+    published
+        .addresses
+        .contains(&address)
+        .then(|| SocketAddr::new(address, port).to_string())
 }
 
 /// The member that a host name stands for: `web1`, or `web1.node.hive`.
 pub(crate) fn member_in(host: &str) -> Option<NodeName> {
     let host = host.trim_end_matches('.').to_ascii_lowercase();
     let (name, rest) = host.split_once('.').unwrap_or((&host, "node"));
-    (rest == "node" || rest.starts_with("node.")).then(|| parse_label(name, NodeName::MAX_LEN).ok()).flatten()
+    (rest == "node" || rest.starts_with("node."))
+        .then(|| parse_label(name, NodeName::MAX_LEN).ok())
+        .flatten()
 }

@@ -20,8 +20,13 @@ pub(super) async fn report_credentials(node: &NodeHandle) {
     let stored: Vec<_> = node.queues.regions().values().cloned().collect();
     for queue in stored {
         // The sender of the queue shows an error as a problem.
-        let found = queue.run(|store| store.credentials()).await.unwrap_or_default();
-        node.queues.credentials.send_modify(|credentials| credentials.extend(found));
+        let found = queue
+            .run(|store| store.credentials())
+            .await
+            .unwrap_or_default();
+        node.queues
+            .credentials
+            .send_modify(|credentials| credentials.extend(found));
     }
     // Most hosts have nothing to report, and need not wake for each view.
     node.queues
@@ -31,7 +36,11 @@ pub(super) async fn report_credentials(node: &NodeHandle) {
         .await
         .expect("the node has the sender of the channel");
     let generation_of = |view: &View| view.cluster_state.epoch().generation;
-    while let Some(generation) = node.wait_for_view(|view| view.cluster_state.has_feature(V0_1_3)).await.map(|view| generation_of(&view)) {
+    while let Some(generation) = node
+        .wait_for_view(|view| view.cluster_state.has_feature(V0_1_3))
+        .await
+        .map(|view| generation_of(&view))
+    {
         tokio::select! {
             () = report_each_once(node) => {}
             // A recovery may have lost the reports.
@@ -48,23 +57,39 @@ async fn report_each_once(node: &NodeHandle) {
     let mut credentials = node.queues.credentials.subscribe();
     let mut reported = BTreeSet::new();
     loop {
-        let next = credentials.borrow_and_update().difference(&reported).next().copied();
+        let next = credentials
+            .borrow_and_update()
+            .difference(&reported)
+            .next()
+            .copied();
         match next {
             Some(credential) => {
                 // Boxed, because most hosts never need its memory.
                 Box::pin(report(node, credential)).await;
                 reported.insert(credential);
             }
-            None => credentials.changed().await.expect("the node has the sender of the channel"),
+            None => credentials
+                .changed()
+                .await
+                .expect("the node has the sender of the channel"),
         }
     }
 }
 
 async fn report(node: &NodeHandle, credential: CredentialId) {
-    let operation = Operation::ReportQueueCredential { host: node.status().machine.name, credential };
+    let operation = Operation::ReportQueueCredential {
+        host: node.status().machine.name,
+        credential,
+    };
     loop {
-        let request = GroupRequest { body: wire::encode_operation(&operation).into(), credential: None };
-        if matches!(node.propose_to_group(GLOBAL, request).await, GroupOutcome::Applied { .. }) {
+        let request = GroupRequest {
+            body: wire::encode_operation(&operation).into(),
+            credential: None,
+        };
+        if matches!(
+            node.propose_to_group(GLOBAL, request).await,
+            GroupOutcome::Applied { .. }
+        ) {
             return;
         }
         sleep(RETRY_DELAY).await;

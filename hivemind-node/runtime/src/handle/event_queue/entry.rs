@@ -44,12 +44,24 @@ pub(super) struct SetAside {
 
 impl SetAside {
     pub(super) fn damaged() -> Self {
-        SetAside { reason: "its file on this host is damaged or missing".to_owned(), entry: None }
+        SetAside {
+            reason: "its file on this host is damaged or missing".to_owned(),
+            entry: None,
+        }
     }
 
     pub(super) fn into_json(self, region: &str) -> SetAsideEvent {
         let mut json = SetAsideEvent::new(region.to_owned(), self.reason);
-        let Some(Entry { id, stream, caller, event, .. }) = self.entry else { return json };
+        let Some(Entry {
+            id,
+            stream,
+            caller,
+            event,
+            ..
+        }) = self.entry
+        else {
+            return json;
+        };
         json.id = Some(format!("{id:032x}"));
         json.stream = Some(stream.to_string());
         json.subject = Some(event.subject.to_string());
@@ -86,21 +98,39 @@ impl SealedCredential {
         // Only equal secrets have equal nonces. So the events of one caller compare equal, and share a batch.
         let nonce = *secret.hash().0.first_chunk().expect("a hash has 32 bytes");
         let mut sealed = codec::encode(secret);
-        cipher(keys).seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed).expect("a secret is short");
-        SealedCredential { id, nonce, sealed: sealed.into() }
+        cipher(keys)
+            .seal_in_place_append_tag(
+                Nonce::assume_unique_for_key(nonce),
+                Aad::empty(),
+                &mut sealed,
+            )
+            .expect("a secret is short");
+        SealedCredential {
+            id,
+            nonce,
+            sealed: sealed.into(),
+        }
     }
 
     /// `None` if the node had another key.
     pub(crate) fn open(&self, keys: &Ed25519Keys) -> Option<PresentedSecret> {
         let mut bytes = self.sealed.to_vec();
-        let plain = cipher(keys).open_in_place(Nonce::assume_unique_for_key(self.nonce), Aad::empty(), &mut bytes).ok()?;
+        let plain = cipher(keys)
+            .open_in_place(
+                Nonce::assume_unique_for_key(self.nonce),
+                Aad::empty(),
+                &mut bytes,
+            )
+            .ok()?;
         codec::decode::<_, MAX_SECRET_BYTES>(plain).ok()
     }
 }
 
 fn cipher(keys: &Ed25519Keys) -> LessSafeKey {
     let key = hash(&[b"hivemind queue", keys.pkcs8()]);
-    LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &key.0).expect("a hash has the length of a key"))
+    LessSafeKey::new(
+        UnboundKey::new(&CHACHA20_POLY1305, &key.0).expect("a hash has the length of a key"),
+    )
 }
 
 #[cfg(test)]
@@ -109,6 +139,9 @@ mod tests {
 
     #[test]
     fn the_encoding_of_queued_events_is_as_released() {
-        hivemind_types::testing::Format::new("queue", 1_u8).with::<Entry>("Entry").with::<SetAside>("SetAside").assert_unchanged();
+        hivemind_types::testing::Format::new("queue", 1_u8)
+            .with::<Entry>("Entry")
+            .with::<SetAside>("SetAside")
+            .assert_unchanged();
     }
 }

@@ -32,7 +32,11 @@ impl Reports {
     /// Skips the delay, and ends when the region has this length.
     pub(super) async fn flush(&self, length: QueueLength) {
         self.urgent.notify_one();
-        self.confirmed.subscribe().wait_for(|confirmed| *confirmed == Some(length)).await.expect("this has a sender of the channel");
+        self.confirmed
+            .subscribe()
+            .wait_for(|confirmed| *confirmed == Some(length))
+            .await
+            .expect("this has a sender of the channel");
     }
 }
 
@@ -45,7 +49,11 @@ async fn has_inherited_report(node: &NodeHandle, host: &NodeName) -> bool {
     let mut backoff = Backoff::new(DELAY, MAX_RETRY_DELAY);
     loop {
         match region.read(requests::Queues {}, Consistency::Latest).await {
-            Ok(reports) => return reports.iter().any(|report| report.host == *host && report.length != QueueLength::default()),
+            Ok(reports) => {
+                return reports
+                    .iter()
+                    .any(|report| report.host == *host && report.length != QueueLength::default());
+            }
             Err(ClientError::Unavailable | ClientError::Busy) => sleep(backoff.next_delay()).await,
             // A cluster without the region, or without the features for queues, has no reports.
             Err(_) => return false,
@@ -54,7 +62,11 @@ async fn has_inherited_report(node: &NodeHandle, host: &NodeName) -> bool {
 }
 
 /// Also reports the credentials. Runs until the node has stopped.
-pub(super) async fn report_lengths(node: &NodeHandle, lengths: &mut watch::Receiver<Lengths>, may_inherit: bool) {
+pub(super) async fn report_lengths(
+    node: &NodeHandle,
+    lengths: &mut watch::Receiver<Lengths>,
+    may_inherit: bool,
+) {
     let host = node.status().machine.name;
     let Reports { confirmed, urgent } = &node.queues.reports;
     let report = async {
@@ -65,13 +77,31 @@ pub(super) async fn report_lengths(node: &NodeHandle, lengths: &mut watch::Recei
                 _ = lengths.wait_for(|lengths| !lengths.is_empty()) => false,
             };
         let mut reported = None;
-        while lengths.wait_for(|lengths| (has_inherited || !lengths.is_empty()) && Some(total(lengths)) != reported).await.is_ok() {
+        while lengths
+            .wait_for(|lengths| {
+                (has_inherited || !lengths.is_empty()) && Some(total(lengths)) != reported
+            })
+            .await
+            .is_ok()
+        {
             let _ = timeout(DELAY, urgent.notified()).await;
             let length = total(&lengths.borrow());
             if Some(length) != reported {
                 confirmed.send_replace(None);
-                let body = wire::encode_operation(&Operation::ReportQueue { host: host.clone(), length }).into();
-                let outcome = node.propose_to_group(GLOBAL, GroupRequest { body, credential: None }).await;
+                let body = wire::encode_operation(&Operation::ReportQueue {
+                    host: host.clone(),
+                    length,
+                })
+                .into();
+                let outcome = node
+                    .propose_to_group(
+                        GLOBAL,
+                        GroupRequest {
+                            body,
+                            credential: None,
+                        },
+                    )
+                    .await;
                 reported = matches!(outcome, GroupOutcome::Applied { .. }).then_some(length);
                 confirmed.send_replace(reported);
             }

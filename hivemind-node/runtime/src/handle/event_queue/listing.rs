@@ -26,9 +26,15 @@ pub struct Selection {
 impl Selection {
     pub(super) fn includes(&self, item: &SetAside) -> bool {
         let entry = item.entry.as_ref();
-        let credential = entry.and_then(|entry| entry.caller.credential.as_ref()).map(|sealed| sealed.id);
-        self.id.is_none_or(|id| entry.is_some_and(|entry| entry.id == id))
-            && self.stream.as_ref().is_none_or(|stream| entry.is_some_and(|entry| entry.stream == *stream))
+        let credential = entry
+            .and_then(|entry| entry.caller.credential.as_ref())
+            .map(|sealed| sealed.id);
+        self.id
+            .is_none_or(|id| entry.is_some_and(|entry| entry.id == id))
+            && self
+                .stream
+                .as_ref()
+                .is_none_or(|stream| entry.is_some_and(|entry| entry.stream == *stream))
             && self.credential.is_none_or(|id| credential == Some(id))
     }
 }
@@ -50,11 +56,22 @@ pub(super) struct Page {
 }
 
 impl Listing {
-    pub(super) fn new(selection: Selection, count: u64, items: impl Iterator<Item = io::Result<SetAside>> + Send + 'static) -> Self {
+    pub(super) fn new(
+        selection: Selection,
+        count: u64,
+        items: impl Iterator<Item = io::Result<SetAside>> + Send + 'static,
+    ) -> Self {
         // A file can lose its end between two pages.
         let missing = iter::repeat_with(|| Ok(SetAside::damaged()));
-        let rest = items.chain(missing).take(usize::try_from(count).unwrap_or(usize::MAX));
-        Listing { selection, count, passed: 0, rest: Box::new(rest) }
+        let rest = items
+            .chain(missing)
+            .take(usize::try_from(count).unwrap_or(usize::MAX));
+        Listing {
+            selection,
+            count,
+            passed: 0,
+            rest: Box::new(rest),
+        }
     }
 
     /// Whether this pass has a page still ahead. A first page always begins a new pass, which checks the files.
@@ -76,18 +93,25 @@ impl Listing {
             if self.passed <= skipped {
                 continue;
             }
-            bytes += item.entry.as_ref().map_or(0, |entry| entry.event.subject.as_str().len() + entry.event.body.len());
+            bytes += item.entry.as_ref().map_or(0, |entry| {
+                entry.event.subject.as_str().len() + entry.event.body.len()
+            });
             events.push(item.into_json(region));
             if events.len() >= PAGE_EVENTS || bytes >= PAGE_BYTES {
                 break;
             }
         }
-        Ok(Page { events, left_to_skip: skipped.saturating_sub(self.passed) })
+        Ok(Page {
+            events,
+            left_to_skip: skipped.saturating_sub(self.passed),
+        })
     }
 }
 
 impl fmt::Debug for Listing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Listing").field("passed", &self.passed).finish_non_exhaustive()
+        f.debug_struct("Listing")
+            .field("passed", &self.passed)
+            .finish_non_exhaustive()
     }
 }

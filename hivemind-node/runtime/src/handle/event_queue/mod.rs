@@ -115,37 +115,64 @@ impl<'a> EventQueue<'a> {
     /// Keeps the events in this data folder, and sends the stored ones. A predecessor is a former host with the same name.
     pub(crate) fn start(self, data_folder: &Path, max_bytes: u64, may_have_predecessor: bool) {
         let queues = &self.node.queues;
-        let storage = queues.storage.get_or_init(|| Storage { folder: data_folder.join(FOLDER).join(QUEUE_FOLDER), max_bytes });
+        let storage = queues.storage.get_or_init(|| Storage {
+            folder: data_folder.join(FOLDER).join(QUEUE_FOLDER),
+            max_bytes,
+        });
         match fs::read_dir(&storage.folder) {
             Ok(entries) => {
-                for region in entries.flatten().filter_map(|entry| RegionName::new(entry.file_name().to_str()?).ok()) {
+                for region in entries
+                    .flatten()
+                    .filter_map(|entry| RegionName::new(entry.file_name().to_str()?).ok())
+                {
                     self.queue_for(&region.as_str().into(), storage);
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => {
-                let problem =
-                    format!("cannot read the queued events in {}: {error}; repair that, and restart the daemon", storage.folder.display());
-                self.node.set_problems_of("queue", ProblemKind::Storage, Some(problem));
+                let problem = format!(
+                    "cannot read the queued events in {}: {error}; repair that, and restart the daemon",
+                    storage.folder.display()
+                );
+                self.node
+                    .set_problems_of("queue", ProblemKind::Storage, Some(problem));
             }
         }
         // A host that has a queue replaces the report anyway.
         let may_inherit = may_have_predecessor && queues.regions().is_empty();
         let state = (self.node.clone(), queues.lengths.subscribe(), may_inherit);
-        queues.tasks.supervise(self.node, "reports the length of the queue", state, |(node, lengths, may_inherit)| {
-            Box::pin(report_lengths(node, lengths, *may_inherit))
-        });
+        queues.tasks.supervise(
+            self.node,
+            "reports the length of the queue",
+            state,
+            |(node, lengths, may_inherit)| Box::pin(report_lengths(node, lengths, *may_inherit)),
+        );
     }
 
     fn queue_for(self, region: &Arc<str>, storage: &Storage) -> Arc<RegionQueue> {
-        let NodeHandle { queues, problems, disk_budget, .. } = self.node;
+        let NodeHandle {
+            queues,
+            problems,
+            disk_budget,
+            ..
+        } = self.node;
         let mut regions = queues.regions();
         Arc::clone(regions.entry(Arc::clone(region)).or_insert_with(|| {
             let folder = storage.folder.join(&**region);
-            let queue =
-                Arc::new(RegionQueue::new(Arc::clone(region), folder, disk_budget.clone(), queues.lengths.clone(), problems.clone()));
+            let queue = Arc::new(RegionQueue::new(
+                Arc::clone(region),
+                folder,
+                disk_budget.clone(),
+                queues.lengths.clone(),
+                problems.clone(),
+            ));
             let job = format!("writes the queued events of the region {region}");
-            queues.tasks.supervise(self.node, &job, Sender::new(self.node, Arc::clone(&queue)), |sender| Box::pin(sender.run()));
+            queues.tasks.supervise(
+                self.node,
+                &job,
+                Sender::new(self.node, Arc::clone(&queue)),
+                |sender| Box::pin(sender.run()),
+            );
             queue
         }))
     }
@@ -162,8 +189,15 @@ impl<'a> EventQueue<'a> {
         records: &[NewRecord],
         key: Option<&str>,
     ) -> Result<(), ClientError> {
-        let unusable = |reason: &str| ClientError::QueueUnusable { reason: reason.to_owned() };
-        let storage = self.node.queues.storage.get().ok_or_else(|| unusable("the node has no data folder"))?;
+        let unusable = |reason: &str| ClientError::QueueUnusable {
+            reason: reason.to_owned(),
+        };
+        let storage = self
+            .node
+            .queues
+            .storage
+            .get()
+            .ok_or_else(|| unusable("the node has no data folder"))?;
         if !self.node.is_running() {
             return Err(unusable("the node has stopped"));
         }
@@ -172,9 +206,19 @@ impl<'a> EventQueue<'a> {
         let digest = key.map(|key| {
             let credential = caller.credential.as_ref().map(|sealed| sealed.id);
             let request = codec::encode(&(key, credential, &caller.author, stream, records));
-            u128::from_be_bytes(*hash(&[&request]).0.first_chunk().expect("a hash has 32 bytes"))
+            u128::from_be_bytes(
+                *hash(&[&request])
+                    .0
+                    .first_chunk()
+                    .expect("a hash has 32 bytes"),
+            )
         });
-        let new = NewEvents { stream: stream.clone(), caller, digest, events };
+        let new = NewEvents {
+            stream: stream.clone(),
+            caller,
+            digest,
+            events,
+        };
         let limit = storage.max_bytes;
         let is_closed = Arc::clone(&self.node.queues.is_closed);
         let add = move |store: &mut Store| {
@@ -187,49 +231,103 @@ impl<'a> EventQueue<'a> {
         let added = self.queue_for(client.region(), storage).run(add).await?;
         added.map_err(|shortage| match shortage {
             Shortage::Limit => ClientError::QueueFull { limit },
-            Shortage::Disk => unusable("its disk is almost full; free some space, or restore the link to the region"),
+            Shortage::Disk => unusable(
+                "its disk is almost full; free some space, or restore the link to the region",
+            ),
         })
     }
 
     /// Refuses what the region would refuse, as far as this node knows.
-    fn checked_events(self, client: &RegionClient, stream: &StreamName, records: &[NewRecord]) -> Result<Vec<QueuedEvent>, ClientError> {
-        let not_a_member = || ClientError::QueueUnusable { reason: "the node is not a member yet".to_owned() };
+    fn checked_events(
+        self,
+        client: &RegionClient,
+        stream: &StreamName,
+        records: &[NewRecord],
+    ) -> Result<Vec<QueuedEvent>, ClientError> {
+        let not_a_member = || ClientError::QueueUnusable {
+            reason: "the node is not a member yet".to_owned(),
+        };
         let view = self.node.view().ok_or_else(not_a_member)?;
-        if let Some(feature) = [SITES, RECORDS_3, SESSIONS, RECORDS_2].into_iter().find(|feature| !view.cluster_state.has_feature(feature))
+        if let Some(feature) = [SITES, RECORDS_3, SESSIONS, RECORDS_2]
+            .into_iter()
+            .find(|feature| !view.cluster_state.has_feature(feature))
         {
-            let reason = format!("it needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why");
+            let reason = format!(
+                "it needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why"
+            );
             return Err(ClientError::QueueUnusable { reason });
         }
-        if let Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. } | ClientError::OnOtherShip { .. })) =
-            group_of(self.node, client.region())
+        if let Err(
+            error @ (ClientError::NoSuchRegion { .. }
+            | ClientError::NoRecords { .. }
+            | ClientError::OnOtherShip { .. }),
+        ) = group_of(self.node, client.region())
         {
             return Err(error);
         }
         let now = self.node.wall_time();
         let mut rules = AccessRules::of(&view.cluster_state).for_region(client.region());
         rules.set_time(now);
-        let mut batch = QueuedBatch::new(self.node.status().machine.name, stream.clone(), Arc::clone(client.author()), 0);
+        let mut batch = QueuedBatch::new(
+            self.node.status().machine.name,
+            stream.clone(),
+            Arc::clone(client.author()),
+            0,
+        );
         for record in records {
             if record.expected.is_some() || record.lifetime_ms.is_some() || record.is_deletion {
-                let reason = "a queued event cannot have a condition or a lifetime, or be a deletion".to_owned();
-                return Err(Refusal::InvalidSubject { text: record.subject.to_string(), reason }.into());
+                let reason =
+                    "a queued event cannot have a condition or a lifetime, or be a deletion"
+                        .to_owned();
+                return Err(Refusal::InvalidSubject {
+                    text: record.subject.to_string(),
+                    reason,
+                }
+                .into());
             }
-            batch.events.push(QueuedEvent::new(record.subject.clone(), record.body.clone(), now));
+            batch.events.push(QueuedEvent::new(
+                record.subject.clone(),
+                record.body.clone(),
+                now,
+            ));
         }
-        batch.check(&rules.access(view.node, client.credential()).ok_or_else(not_a_member)?)?;
+        batch.check(
+            &rules
+                .access(view.node, client.credential())
+                .ok_or_else(not_a_member)?,
+        )?;
         Ok(batch.events)
     }
 
     pub(super) fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
         let author = Arc::clone(client.author());
-        let Some(secret) = client.credential() else { return Ok(Caller { author, credential: None }) };
-        let id = self
-            .node
-            .view()
-            .and_then(|view| Some(view.cluster_state.credential_table().find_valid(&secret.hash(), self.node.wall_time())?.id));
+        let Some(secret) = client.credential() else {
+            return Ok(Caller {
+                author,
+                credential: None,
+            });
+        };
+        let id = self.node.view().and_then(|view| {
+            Some(
+                view.cluster_state
+                    .credential_table()
+                    .find_valid(&secret.hash(), self.node.wall_time())?
+                    .id,
+            )
+        });
         let id = id.ok_or(Refusal::Denied(AccessError::UnknownCredential))?;
-        self.node.queues.credentials.send_if_modified(|credentials| credentials.insert(id));
-        Ok(Caller { author, credential: Some(SealedCredential::seal(id, secret, self.node.identity().keys())) })
+        self.node
+            .queues
+            .credentials
+            .send_if_modified(|credentials| credentials.insert(id));
+        Ok(Caller {
+            author,
+            credential: Some(SealedCredential::seal(
+                id,
+                secret,
+                self.node.identity().keys(),
+            )),
+        })
     }
 
     /// The events for all regions. Just after the start, it lacks those whose files are still being checked.
@@ -255,7 +353,10 @@ impl<'a> EventQueue<'a> {
     /// Ends when each event is delivered or set aside.
     pub(crate) async fn until_none_waits(self) {
         let mut lengths = self.node.queues.lengths.subscribe();
-        lengths.wait_for(|lengths| total(lengths).waiting == 0).await.expect("the node has a sender of the channel");
+        lengths
+            .wait_for(|lengths| total(lengths).waiting == 0)
+            .await
+            .expect("the node has a sender of the channel");
     }
 
     /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns how many remain.
@@ -265,7 +366,11 @@ impl<'a> EventQueue<'a> {
         }
         self.until_counted().await;
         let _ = timeout(DELIVERY_TIMEOUT, self.until_none_waits()).await;
-        let _ = timeout(REPORT_TIMEOUT, self.node.queues.reports.flush(self.length())).await;
+        let _ = timeout(
+            REPORT_TIMEOUT,
+            self.node.queues.reports.flush(self.length()),
+        )
+        .await;
         let length = self.length();
         length.waiting + length.set_aside
     }
@@ -274,11 +379,17 @@ impl<'a> EventQueue<'a> {
     ///
     /// # Errors
     /// [`ClientError::QueueUnusable`].
-    pub async fn set_aside(self, selection: &Selection, mut skipped: u64) -> Result<Vec<SetAsideEvent>, ClientError> {
+    pub async fn set_aside(
+        self,
+        selection: &Selection,
+        mut skipped: u64,
+    ) -> Result<Vec<SetAsideEvent>, ClientError> {
         for queue in self.all_queues() {
             let region = Arc::clone(&queue.region);
             let selection = selection.clone();
-            let page = queue.run(move |store| store.page(&region, selection, skipped)).await?;
+            let page = queue
+                .run(move |store| store.page(&region, selection, skipped))
+                .await?;
             if !page.events.is_empty() {
                 return Ok(page.events);
             }
@@ -291,16 +402,29 @@ impl<'a> EventQueue<'a> {
     ///
     /// # Errors
     /// [`ClientError::QueueUnusable`].
-    pub async fn dispose(self, selection: &Selection, disposal: Disposal<'_>) -> Result<u64, ClientError> {
+    pub async fn dispose(
+        self,
+        selection: &Selection,
+        disposal: Disposal<'_>,
+    ) -> Result<u64, ClientError> {
         let drops = matches!(disposal, Disposal::Drop);
         let mut count = 0;
         for queue in self.all_queues() {
             let selection = selection.clone();
-            let adopter = if let Disposal::Adopt(client) = disposal { Some(self.caller_of(client)?) } else { None };
+            let adopter = if let Disposal::Adopt(client) = disposal {
+                Some(self.caller_of(client)?)
+            } else {
+                None
+            };
             let decide = move |item: SetAside| match item {
                 item if !selection.includes(&item) => Fate::Stays(item),
                 _ if drops => Fate::Dropped,
-                SetAside { entry: Some(entry), .. } => Fate::Waits(Entry { caller: adopter.clone().unwrap_or(entry.caller), ..entry }),
+                SetAside {
+                    entry: Some(entry), ..
+                } => Fate::Waits(Entry {
+                    caller: adopter.clone().unwrap_or(entry.caller),
+                    ..entry
+                }),
                 damaged => Fate::Stays(damaged),
             };
             count += queue.run(move |store| store.review(decide)).await?;

@@ -19,7 +19,10 @@ use crate::problem_board::ProblemBoard;
 pub(super) type Lengths = BTreeMap<Arc<str>, QueueLength>;
 
 pub(super) fn total(lengths: &Lengths) -> QueueLength {
-    QueueLength::new(lengths.values().map(|length| length.waiting).sum(), lengths.values().map(|length| length.set_aside).sum())
+    QueueLength::new(
+        lengths.values().map(|length| length.waiting).sum(),
+        lengths.values().map(|length| length.set_aside).sum(),
+    )
 }
 
 #[derive(Debug)]
@@ -47,7 +50,14 @@ impl RegionQueue {
         lengths: watch::Sender<Lengths>,
         problems: ProblemBoard,
     ) -> Self {
-        RegionQueue { region, folder, budget, state: Mutex::default(), lengths, problems }
+        RegionQueue {
+            region,
+            folder,
+            budget,
+            state: Mutex::default(),
+            lengths,
+            problems,
+        }
     }
 
     /// Uses the store on another thread.
@@ -56,8 +66,12 @@ impl RegionQueue {
         action: impl FnOnce(&mut Store) -> io::Result<T> + Send + 'static,
     ) -> Result<T, ClientError> {
         let queue = Arc::clone(self);
-        let result = spawn_blocking(move || queue.with_store(action)).await.map_err(|_| ClientError::OutcomeUnknown)?;
-        result.map_err(|error| ClientError::QueueUnusable { reason: format!("{}: {error}", self.folder.display()) })
+        let result = spawn_blocking(move || queue.with_store(action))
+            .await
+            .map_err(|_| ClientError::OutcomeUnknown)?;
+        result.map_err(|error| ClientError::QueueUnusable {
+            reason: format!("{}: {error}", self.folder.display()),
+        })
     }
 
     fn with_store<T>(&self, action: impl FnOnce(&mut Store) -> io::Result<T>) -> io::Result<T> {
@@ -65,7 +79,10 @@ impl RegionQueue {
         if state.is_closed {
             return Err(io::Error::other("the node has stopped"));
         }
-        let mut store = state.store.take().map_or_else(|| Store::open(&self.folder, &self.budget), Ok)?;
+        let mut store = state
+            .store
+            .take()
+            .map_or_else(|| Store::open(&self.folder, &self.budget), Ok)?;
         let result = action(&mut store);
         self.show(&store);
         state.store = Some(store);
@@ -74,20 +91,34 @@ impl RegionQueue {
 
     /// Waits for the present use, and refuses later ones. Then another node can open the folder.
     pub(super) async fn close(self: Arc<Self>) {
-        let close = move || *self.state.lock().unwrap_or_else(PoisonError::into_inner) = State { store: None, is_closed: true };
+        let close = move || {
+            *self.state.lock().unwrap_or_else(PoisonError::into_inner) = State {
+                store: None,
+                is_closed: true,
+            }
+        };
         // An error means that the runtime shuts down.
         let _ = spawn_blocking(close).await;
     }
 
     pub(super) async fn until_events_wait(&self) {
-        let has_events = |lengths: &Lengths| lengths.get(&self.region).is_some_and(|length| length.waiting > 0);
-        self.lengths.subscribe().wait_for(has_events).await.expect("this queue has a sender of the channel");
+        let has_events = |lengths: &Lengths| {
+            lengths
+                .get(&self.region)
+                .is_some_and(|length| length.waiting > 0)
+        };
+        self.lengths
+            .subscribe()
+            .wait_for(has_events)
+            .await
+            .expect("this queue has a sender of the channel");
     }
 
     fn show(&self, store: &Store) {
         let region = &self.region;
         let length = store.length();
-        self.lengths.send_if_modified(|lengths| lengths.insert(Arc::clone(region), length) != Some(length));
+        self.lengths
+            .send_if_modified(|lengths| lengths.insert(Arc::clone(region), length) != Some(length));
         let mut problems = Vec::new();
         if length.set_aside > 0 {
             problems.push(format!(
@@ -98,12 +129,15 @@ impl RegionQueue {
         if let Some(shortage) = store.shortage {
             let advice = match shortage {
                 Shortage::Limit => "raise `max_queue_size` and restart the daemon".to_owned(),
-                Shortage::Disk => format!("free some space on the disk with {}", self.folder.display()),
+                Shortage::Disk => {
+                    format!("free some space on the disk with {}", self.folder.display())
+                }
             };
             problems.push(format!(
                 "the queue for the region {region} is full, and refuses events; restore the link to the region, or {advice}"
             ));
         }
-        self.problems.set(ProblemKind::Region, &format!("queue {region}"), problems);
+        self.problems
+            .set(ProblemKind::Region, &format!("queue {region}"), problems);
     }
 }

@@ -10,7 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_client::internal::{Piece, PieceSize, Refusal, Reply, Request as _, count_within, cross, requests, wire};
+use hivemind_client::internal::{
+    Piece, PieceSize, Refusal, Reply, Request as _, count_within, cross, requests, wire,
+};
 use hivemind_client::later::QueuedBatch;
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::NodeName;
@@ -105,7 +107,10 @@ impl Sender {
                 continue;
             }
             delays.reset();
-            if timeout(ERASE_AFTER, self.queue.until_events_wait()).await.is_err() {
+            if timeout(ERASE_AFTER, self.queue.until_events_wait())
+                .await
+                .is_err()
+            {
                 // If it fails, the file stays until the next events are delivered.
                 let _ = self.queue.run(Store::erase_delivered).await;
                 self.queue.until_events_wait().await;
@@ -118,7 +123,12 @@ impl Sender {
     async fn send_round(&mut self) -> Result<(), ClientError> {
         let limit = self.round;
         let mut entries = self.queue.run(move |store| store.oldest(limit)).await?;
-        entries.truncate(entries.chunk_by(|one, next| next.id == one.id + 1).next().map_or(0, <[Entry]>::len));
+        entries.truncate(
+            entries
+                .chunk_by(|one, next| next.id == one.id + 1)
+                .next()
+                .map_or(0, <[Entry]>::len),
+        );
         self.round = MAX_ROUND.min(limit * 4);
         if entries.is_empty() {
             return Ok(());
@@ -127,17 +137,27 @@ impl Sender {
             entries.truncate(1);
             self.write_pieces(&entries[0]).await
         } else {
-            entries.truncate(count_within(entries.iter().map(bytes_in_command), self.piece_bytes()));
+            entries.truncate(count_within(
+                entries.iter().map(bytes_in_command),
+                self.piece_bytes(),
+            ));
             self.write(&entries).await
         };
         match written {
             Ok(0) => Ok(()),
             Ok(count) => self.confirm(entries, count).await,
             Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => {
-                self.queue.run(move |store| store.refuse(&entries, &error.to_string())).await
+                self.queue
+                    .run(move |store| store.refuse(&entries, &error.to_string()))
+                    .await
             }
             Err(ClientError::Refused(error)) if !error.is_about_lost_records() => {
-                entries.truncate(entries.chunk_by(share_command).next().map_or(0, <[Entry]>::len));
+                entries.truncate(
+                    entries
+                        .chunk_by(share_command)
+                        .next()
+                        .map_or(0, <[Entry]>::len),
+                );
                 self.handle_refusal(entries, error.into()).await
             }
             Err(error) => Err(error),
@@ -150,13 +170,21 @@ impl Sender {
 
     fn needs_pieces(&self, entry: &Entry) -> bool {
         let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
-        let is_large = entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.piece_bytes() as usize);
-        (has_begun || is_large) && self.node.view().is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
+        let is_large =
+            entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.piece_bytes() as usize);
+        (has_begun || is_large)
+            && self
+                .node
+                .view()
+                .is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
     }
 
     /// Sends pieces of an event, until a reply has an unexpected length. Returns 1 if the region has the whole event, and else 0.
     async fn write_pieces(&mut self, entry: &Entry) -> Result<usize, ClientError> {
-        let start = self.confirmed.filter(|(id, _)| *id == entry.id).map_or(0, |(_, bytes)| bytes);
+        let start = self
+            .confirmed
+            .filter(|(id, _)| *id == entry.id)
+            .map_or(0, |(_, bytes)| bytes);
         let mut event = entry.event.clone();
         let body = std::mem::take(&mut event.body);
         let total = body.len() as u64;
@@ -166,13 +194,20 @@ impl Sender {
         let node = &self.node;
         let queue = &self.queue;
         let send = |offset: u64, length: u64| {
-            let request = requests::WriteQueuedPiece { batch: batch.clone(), piece: Piece::of(&body, offset, length) };
-            let command = GroupRequest { body: wire::encode_operation(&request.into()).into(), credential: credential.clone() };
+            let request = requests::WriteQueuedPiece {
+                batch: batch.clone(),
+                piece: Piece::of(&body, offset, length),
+            };
+            let command = GroupRequest {
+                body: wire::encode_operation(&request.into()).into(),
+                credential: credential.clone(),
+            };
             async move { reply_to(propose(node, queue, command).await?).await }
         };
         let mut pieces = Pipeline::new(start..total, max_piece(node));
         while let Some((range, reply)) = pieces.next(&mut self.size, &send).await? {
-            let arrived = requests::WriteQueuedPiece::typed_reply(reply?).ok_or(ClientError::OutcomeUnknown)?;
+            let arrived = requests::WriteQueuedPiece::typed_reply(reply?)
+                .ok_or(ClientError::OutcomeUnknown)?;
             // This piece has overtaken the one before it, so its reply is out of date.
             if range.start > start && arrived < range.start {
                 break;
@@ -210,7 +245,9 @@ impl Sender {
                 match arrived(call).await {
                     Ok(arrived) if arrived >= length => count += length,
                     // A refusal has crossed the link too, and must not shrink the next round.
-                    Err(refusal @ ClientError::Refused(_)) if count == 0 => return Ok(Err(refusal)),
+                    Err(refusal @ ClientError::Refused(_)) if count == 0 => {
+                        return Ok(Err(refusal));
+                    }
                     Err(error) if count == 0 => return Err(error),
                     Ok(_) | Err(_) => break,
                 }
@@ -221,20 +258,38 @@ impl Sender {
     }
 
     fn empty_batch(&self, first: &Entry) -> QueuedBatch {
-        QueuedBatch::new(self.host.clone(), first.stream.clone(), Arc::clone(&first.caller.author), first.id)
+        QueuedBatch::new(
+            self.host.clone(),
+            first.stream.clone(),
+            Arc::clone(&first.caller.author),
+            first.id,
+        )
     }
 
     fn credential_of(&self, entry: &Entry) -> Result<Option<PresentedSecret>, ClientError> {
-        let Some(sealed) = &entry.caller.credential else { return Ok(None) };
-        Ok(Some(sealed.open(self.node.identity().keys()).ok_or(Refusal::Denied(AccessError::UnknownCredential))?))
+        let Some(sealed) = &entry.caller.credential else {
+            return Ok(None);
+        };
+        Ok(Some(
+            sealed
+                .open(self.node.identity().keys())
+                .ok_or(Refusal::Denied(AccessError::UnknownCredential))?,
+        ))
     }
 
-    fn command_for(&self, run: &[Entry], needs_previous: bool) -> Result<GroupRequest, ClientError> {
+    fn command_for(
+        &self,
+        run: &[Entry],
+        needs_previous: bool,
+    ) -> Result<GroupRequest, ClientError> {
         let credential = self.credential_of(&run[0])?;
         let mut batch = self.empty_batch(&run[0]);
         batch.needs_previous = needs_previous;
         batch.events = run.iter().map(|entry| entry.event.clone()).collect();
-        Ok(GroupRequest { body: encode(batch).into(), credential })
+        Ok(GroupRequest {
+            body: encode(batch).into(),
+            credential,
+        })
     }
 
     async fn confirm(&self, mut entries: Vec<Entry>, count: usize) -> Result<(), ClientError> {
@@ -246,30 +301,56 @@ impl Sender {
     async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
         // An earlier attempt may have succeeded without an answer, before the caller lost its rights.
         let question = encode(self.empty_batch(&run[0]));
-        let count = arrived(propose(&self.node, &self.queue, GroupRequest { body: question.into(), credential: None }).await?).await?;
+        let count = arrived(
+            propose(
+                &self.node,
+                &self.queue,
+                GroupRequest {
+                    body: question.into(),
+                    credential: None,
+                },
+            )
+            .await?,
+        )
+        .await?;
         if count > 0 {
             return self.confirm(run, count).await;
         }
         let concerns_all = match &error {
-            Refusal::NoSuchStream { stream } if stream.as_str() == EVENTS && *self.queue.region == *RegionName::GLOBAL => {
+            Refusal::NoSuchStream { stream }
+                if stream.as_str() == EVENTS && *self.queue.region == *RegionName::GLOBAL =>
+            {
                 // Each host may create this stream, as with a plain write.
-                return self.node.region(RegionName::GLOBAL).create_stream(EVENTS, StreamConfig::events()).await.map(drop);
+                return self
+                    .node
+                    .region(RegionName::GLOBAL)
+                    .create_stream(EVENTS, StreamConfig::events())
+                    .await
+                    .map(drop);
             }
             Refusal::BodyTooLarge { .. } => run.len() == 1,
             Refusal::NoSuchStream { .. } | Refusal::Denied(AccessError::UnknownCredential) => true,
             // A grant to append may cover some of the subjects.
-            Refusal::Denied(AccessError::Credential { needed, .. }) if !needed.only_appends() => true,
-            _ => run.iter().all(|entry| entry.event.subject == run[0].event.subject),
+            Refusal::Denied(AccessError::Credential { needed, .. }) if !needed.only_appends() => {
+                true
+            }
+            _ => run
+                .iter()
+                .all(|entry| entry.event.subject == run[0].event.subject),
         };
         if !concerns_all {
             self.round = run.len() / 2;
             return Ok(());
         }
         let reason = match error {
-            Refusal::Denied(AccessError::UnknownCredential) => format!("{error}; a rotation without an overlap has the same effect"),
+            Refusal::Denied(AccessError::UnknownCredential) => {
+                format!("{error}; a rotation without an overlap has the same effect")
+            }
             _ => error.to_string(),
         };
-        self.queue.run(move |store| store.refuse(&run, &reason)).await
+        self.queue
+            .run(move |store| store.refuse(&run, &reason))
+            .await
     }
 
     /// Shows what needs an operator.
@@ -277,25 +358,52 @@ impl Sender {
         let region = &self.queue.region;
         // Each new text is sent to the voters, and logged.
         let reason = error.map(|error| match error {
-            ClientError::Full { .. } => "the region is full; delete records, or lower the limits of its large streams".to_owned(),
+            ClientError::Full { .. } => {
+                "the region is full; delete records, or lower the limits of its large streams"
+                    .to_owned()
+            }
             _ => error.to_string(),
         });
-        let problem = reason.map(|reason| format!("queued events for the region {region} wait on this host: {reason}"));
-        self.node.set_problems_of(&format!("queue sender {region}"), ProblemKind::Region, problem);
+        let problem = reason.map(|reason| {
+            format!("queued events for the region {region} wait on this host: {reason}")
+        });
+        self.node.set_problems_of(
+            &format!("queue sender {region}"),
+            ProblemKind::Region,
+            problem,
+        );
     }
 }
 
 /// Passes a command to the node, and does not wait for its outcome.
-async fn propose(node: &NodeHandle, queue: &RegionQueue, command: GroupRequest) -> Result<oneshot::Receiver<GroupOutcome>, ClientError> {
+async fn propose(
+    node: &NodeHandle,
+    queue: &RegionQueue,
+    command: GroupRequest,
+) -> Result<oneshot::Receiver<GroupOutcome>, ClientError> {
     let group = group_of(node, &queue.region)?;
     let (response, call) = oneshot::channel();
-    let request = Request::ProposeToGroup { group, command, is_patient: false, response };
-    node.requests.send(request).await.map_err(|_| ClientError::Unavailable)?;
+    let request = Request::ProposeToGroup {
+        group,
+        command,
+        is_patient: false,
+        response,
+    };
+    node.requests
+        .send(request)
+        .await
+        .map_err(|_| ClientError::Unavailable)?;
     Ok(call)
 }
 
 fn is_temporary(error: &ClientError) -> bool {
-    matches!(error, ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable)
+    matches!(
+        error,
+        ClientError::Busy
+            | ClientError::NotReady { .. }
+            | ClientError::OutcomeUnknown
+            | ClientError::Unavailable
+    )
 }
 
 fn bytes_in_command(entry: &Entry) -> usize {
@@ -307,7 +415,12 @@ fn share_command(one: &Entry, next: &Entry) -> bool {
 }
 
 fn encode(batch: QueuedBatch) -> Vec<u8> {
-    wire::encode_operation(&requests::WriteQueued { batch: Box::new(batch) }.into())
+    wire::encode_operation(
+        &requests::WriteQueued {
+            batch: Box::new(batch),
+        }
+        .into(),
+    )
 }
 
 /// The number of consecutive events that the region has, from the first one of a command on.
@@ -317,7 +430,9 @@ async fn arrived(call: oneshot::Receiver<GroupOutcome>) -> Result<usize, ClientE
     Ok(written.count as usize)
 }
 
-async fn reply_to(call: oneshot::Receiver<GroupOutcome>) -> Result<Result<Reply, Refusal>, ClientError> {
+async fn reply_to(
+    call: oneshot::Receiver<GroupOutcome>,
+) -> Result<Result<Reply, Refusal>, ClientError> {
     let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
     wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
 }

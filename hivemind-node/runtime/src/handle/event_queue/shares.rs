@@ -20,7 +20,10 @@ enum Owner {
 
 impl Owner {
     fn of(caller: &Caller) -> Self {
-        caller.credential.as_ref().map_or_else(|| Owner::Local(Arc::clone(&caller.author)), |sealed| Owner::Credential(sealed.id))
+        caller.credential.as_ref().map_or_else(
+            || Owner::Local(Arc::clone(&caller.author)),
+            |sealed| Owner::Credential(sealed.id),
+        )
     }
 }
 
@@ -41,7 +44,13 @@ impl Shares {
     }
 
     pub(super) fn credentials(&self) -> impl Iterator<Item = CredentialId> {
-        self.0.keys().filter_map(|owner| if let Owner::Credential(id) = owner { Some(*id) } else { None })
+        self.0.keys().filter_map(|owner| {
+            if let Owner::Credential(id) = owner {
+                Some(*id)
+            } else {
+                None
+            }
+        })
     }
 
     /// Whether a caller may add `bytes` to a full queue. The largest caller may not, and half of the reserve is only for small ones.
@@ -49,7 +58,11 @@ impl Shares {
         let own = self.0.get(&Owner::of(caller)).copied().unwrap_or(0) + bytes;
         let is_largest = self.0.values().all(|share| *share <= own);
         let reserve = (limit / 16).min(MAX_RESERVE_BYTES);
-        let usable = if own <= reserve / 8 { reserve } else { reserve / 2 };
+        let usable = if own <= reserve / 8 {
+            reserve
+        } else {
+            reserve / 2
+        };
         // A share exceeds the limit if that was lowered.
         let used: u64 = self.0.values().map(|share| limit.min(*share)).sum();
         !is_largest && used + bytes <= limit.saturating_add(usable)

@@ -23,18 +23,31 @@ pub(super) async fn report_stalls(node: &NodeHandle, queue: &RegionQueue, progre
     );
     loop {
         node.set_problems_of(&source, ProblemKind::Region, None);
-        until_stalled(|| queue.until_events_wait(), || node.view().is_some_and(|view| has_contact(&view)), progress).await;
+        until_stalled(
+            || queue.until_events_wait(),
+            || node.view().is_some_and(|view| has_contact(&view)),
+            progress,
+        )
+        .await;
         node.set_problems_of(&source, ProblemKind::Region, Some(problem.clone()));
         progress.notified().await;
     }
 }
 
 pub(super) fn has_contact(view: &View) -> bool {
-    if view.cluster_state.is_aboard(view.node) { view.home_voter_of(view.node).is_some() } else { !view.condition.degraded }
+    if view.cluster_state.is_aboard(view.node) {
+        view.home_voter_of(view.node).is_some()
+    } else {
+        !view.condition.degraded
+    }
 }
 
 /// Adds up the contacts since the last progress, because each one may be short.
-async fn until_stalled<F: Future<Output = ()>>(until_events_wait: impl Fn() -> F, has_contact: impl Fn() -> bool, progress: &Notify) {
+async fn until_stalled<F: Future<Output = ()>>(
+    until_events_wait: impl Fn() -> F,
+    has_contact: impl Fn() -> bool,
+    progress: &Notify,
+) {
     let mut seconds = 0;
     while seconds < PATIENCE_SECONDS {
         until_events_wait().await;
@@ -62,7 +75,9 @@ mod tests {
         let mut stall = pin!(until_stalled(|| async {}, || is_up.get(), &progress));
         let mut stalls_within = async |seconds: u64, has_contact: bool| {
             is_up.set(has_contact);
-            timeout(Duration::from_secs(seconds), &mut stall).await.is_ok()
+            timeout(Duration::from_secs(seconds), &mut stall)
+                .await
+                .is_ok()
         };
         assert!(!stalls_within(30, true).await);
         progress.notify_one();

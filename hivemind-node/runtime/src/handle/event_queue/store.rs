@@ -76,7 +76,9 @@ impl Store {
     pub(super) fn open(folder: &Path, budget: &DiskBudget) -> io::Result<Self> {
         // The ids do not continue those on the disk, because a folder that was restored from a backup would use some twice.
         let mut random = [0; 16];
-        SystemRandom::new().fill(&mut random[1..]).map_err(|_| io::Error::other("the system has no random numbers"))?;
+        SystemRandom::new()
+            .fill(&mut random[1..])
+            .map_err(|_| io::Error::other("the system has no random numbers"))?;
         let mut store = Store {
             waiting: CheckedOutbox::open(folder.join("waiting"), budget)?,
             set_aside: CheckedOutbox::open(folder.join("set-aside"), budget)?,
@@ -89,7 +91,10 @@ impl Store {
             shares: None,
             shortage: None,
         };
-        let of_waiting = store.waiting.items()?.map(|entry| entry.map(|entry| entry?.request));
+        let of_waiting = store
+            .waiting
+            .items()?
+            .map(|entry| entry.map(|entry| entry?.request));
         for request in store.finished.items()?.chain(of_waiting) {
             if let Some(RequestProgress { digest, events }) = request? {
                 store.requests.insert(digest, events);
@@ -103,17 +108,38 @@ impl Store {
     }
 
     /// Adds the events that no earlier attempt of the request has added. `max_bytes` is the limit without the reserve.
-    pub(super) fn add(&mut self, new: NewEvents, max_bytes: u64) -> io::Result<Result<(), Shortage>> {
-        let NewEvents { stream, caller, digest, events } = new;
-        let known = digest.and_then(|digest| self.requests.get(&digest).copied()).unwrap_or_default();
+    pub(super) fn add(
+        &mut self,
+        new: NewEvents,
+        max_bytes: u64,
+    ) -> io::Result<Result<(), Shortage>> {
+        let NewEvents {
+            stream,
+            caller,
+            digest,
+            events,
+        } = new;
+        let known = digest
+            .and_then(|digest| self.requests.get(&digest).copied())
+            .unwrap_or_default();
         let mut entries = Vec::new();
         for (event, events) in events.into_iter().zip(1..).skip(known as usize) {
             let request = digest.map(|digest| RequestProgress { digest, events });
             let id = self.next_id + entries.len() as u128;
-            entries.push(Entry { id, stream: stream.clone(), caller: caller.clone(), request, event });
+            entries.push(Entry {
+                id,
+                stream: stream.clone(),
+                caller: caller.clone(),
+                request,
+                event,
+            });
         }
         if !entries.is_empty()
-            && let Some(shortage) = self.shortage_for(&caller, entries.iter().map(CheckedOutbox::size_of).sum(), max_bytes)?
+            && let Some(shortage) = self.shortage_for(
+                &caller,
+                entries.iter().map(CheckedOutbox::size_of).sum(),
+                max_bytes,
+            )?
         {
             // No delivery would end the problem of an empty queue.
             self.shortage = (self.bytes() > 0).then_some(shortage);
@@ -125,7 +151,9 @@ impl Store {
         if let Some(shares) = &mut self.shares {
             entries.iter().for_each(|entry| shares.add(entry));
         }
-        if let Some(RequestProgress { digest, events }) = entries.last().and_then(|entry| entry.request) {
+        if let Some(RequestProgress { digest, events }) =
+            entries.last().and_then(|entry| entry.request)
+        {
             self.requests.insert(digest, events);
         }
         Ok(Ok(()))
@@ -136,20 +164,37 @@ impl Store {
     }
 
     /// What keeps a caller from adding this many bytes.
-    fn shortage_for(&mut self, caller: &Caller, bytes: u64, max_bytes: u64) -> io::Result<Option<Shortage>> {
+    fn shortage_for(
+        &mut self,
+        caller: &Caller,
+        bytes: u64,
+        max_bytes: u64,
+    ) -> io::Result<Option<Shortage>> {
         let used = self.bytes();
         let shortage = if used + bytes > max_bytes {
             Shortage::Limit
-        } else if self.budget.check_growth(DiskUse::Queue, used, bytes).is_err() {
+        } else if self
+            .budget
+            .check_growth(DiskUse::Queue, used, bytes)
+            .is_err()
+        {
             Shortage::Disk
         } else {
             return Ok(None);
         };
         let shares = self.shares.take().map_or_else(|| self.count_shares(), Ok)?;
-        if !self.shares.insert(shares).has_reserve_for(caller, bytes, max_bytes) {
+        if !self
+            .shares
+            .insert(shares)
+            .has_reserve_for(caller, bytes, max_bytes)
+        {
             return Ok(Some(shortage));
         }
-        Ok(self.budget.check_growth(DiskUse::QueueReserve, used, bytes).is_err().then_some(Shortage::Disk))
+        Ok(self
+            .budget
+            .check_growth(DiskUse::QueueReserve, used, bytes)
+            .is_err()
+            .then_some(Shortage::Disk))
     }
 
     /// The credentials of the waiting and the set-aside events.
@@ -159,8 +204,16 @@ impl Store {
 
     fn count_shares(&self) -> io::Result<Shares> {
         let mut shares = Shares::default();
-        let of_set_aside = self.set_aside.items()?.map(|item| item.map(|item| item?.entry));
-        for entry in self.waiting.items()?.chain(of_set_aside).filter_map(Result::transpose) {
+        let of_set_aside = self
+            .set_aside
+            .items()?
+            .map(|item| item.map(|item| item?.entry));
+        for entry in self
+            .waiting
+            .items()?
+            .chain(of_set_aside)
+            .filter_map(Result::transpose)
+        {
             shares.add(&entry?);
         }
         Ok(shares)
@@ -197,20 +250,45 @@ impl Store {
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
         // The events only move, and those behind them wait for that. But a reason for each one takes further room.
         let reason_bytes = (reason.len() * entries.len()) as u64;
-        let has_room = self.budget.check_growth(DiskUse::RefusalReasons, self.set_aside.bytes(), reason_bytes).is_ok();
+        let has_room = self
+            .budget
+            .check_growth(
+                DiskUse::RefusalReasons,
+                self.set_aside.bytes(),
+                reason_bytes,
+            )
+            .is_ok();
         let reason = if has_room { reason } else { SHORT_REASON };
-        let refused = |entry: &Entry| SetAside { reason: reason.to_owned(), entry: Some(Entry { request: None, ..entry.clone() }) };
+        let refused = |entry: &Entry| SetAside {
+            reason: reason.to_owned(),
+            entry: Some(Entry {
+                request: None,
+                ..entry.clone()
+            }),
+        };
         let refused: Vec<SetAside> = entries.iter().map(refused).collect();
-        self.budget.check(DiskUse::QueueProgress, refused.iter().map(CheckedOutbox::size_of).sum())?;
-        let moved = self.set_aside.add(&refused).and_then(|()| self.remove(entries));
+        self.budget.check(
+            DiskUse::QueueProgress,
+            refused.iter().map(CheckedOutbox::size_of).sum(),
+        )?;
+        let moved = self
+            .set_aside
+            .add(&refused)
+            .and_then(|()| self.remove(entries));
         self.may_have_duplicates |= moved.is_err();
         moved
     }
 
     fn remove(&mut self, entries: &[Entry]) -> io::Result<()> {
         let all: Vec<RequestProgress> = entries.iter().filter_map(|entry| entry.request).collect();
-        let requests: Vec<_> = all.chunk_by(|one, next| one.digest == next.digest).filter_map(|parts| parts.last().copied()).collect();
-        let has_room = self.budget.check(DiskUse::QueueProgress, requests.iter().map(CheckedOutbox::size_of).sum());
+        let requests: Vec<_> = all
+            .chunk_by(|one, next| one.digest == next.digest)
+            .filter_map(|parts| parts.last().copied())
+            .collect();
+        let has_room = self.budget.check(
+            DiskUse::QueueProgress,
+            requests.iter().map(CheckedOutbox::size_of).sum(),
+        );
         match has_room.and_then(|()| self.finished.add(&requests)) {
             // Only the removal frees the disk. The keys stay in memory.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
@@ -229,9 +307,16 @@ impl Store {
     }
 
     /// A page of the selected events that are set aside, without the first `skipped` ones.
-    pub(super) fn page(&mut self, region: &str, selection: Selection, skipped: u64) -> io::Result<Page> {
+    pub(super) fn page(
+        &mut self,
+        region: &str,
+        selection: Selection,
+        skipped: u64,
+    ) -> io::Result<Page> {
         let mut listing = match self.listing.take() {
-            Some(listing) if listing.leads_to(&selection, self.set_aside.count(), skipped) => listing,
+            Some(listing) if listing.leads_to(&selection, self.set_aside.count(), skipped) => {
+                listing
+            }
             _ => {
                 let items = self.set_aside()?;
                 Listing::new(selection, self.set_aside.count(), items)
@@ -247,12 +332,19 @@ impl Store {
         // Each removal begins here, so no listing shows a dropped event or keeps its file open.
         self.listing = None;
         self.set_aside.verify()?;
-        Ok(self.set_aside.items()?.map(|item| item.map(|item| item.unwrap_or_else(SetAside::damaged))))
+        Ok(self
+            .set_aside
+            .items()?
+            .map(|item| item.map(|item| item.unwrap_or_else(SetAside::damaged))))
     }
 
     fn waiting_ids(&mut self) -> io::Result<BTreeSet<u128>> {
         self.waiting.verify()?;
-        self.waiting.items()?.filter_map(Result::transpose).map(|entry| Ok(entry?.id)).collect()
+        self.waiting
+            .items()?
+            .filter_map(Result::transpose)
+            .map(|entry| Ok(entry?.id))
+            .collect()
     }
 
     fn remove_duplicates(&mut self) -> io::Result<()> {
@@ -278,7 +370,11 @@ impl Store {
 
     /// Leaves out the duplicates. Each step frees its room, so that repeated failures do not fill the disk.
     fn move_set_aside(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
-        let mut ids = if self.may_have_duplicates { self.waiting_ids()? } else { BTreeSet::new() };
+        let mut ids = if self.may_have_duplicates {
+            self.waiting_ids()?
+        } else {
+            BTreeSet::new()
+        };
         let mut items = self.set_aside()?.peekable();
         let mut count = 0;
         self.may_have_duplicates = true;
@@ -289,10 +385,16 @@ impl Store {
             let mut bytes = 0;
             let mut taken = 0;
             while let Some(item) = items.next_if(|_| bytes < STEP_BYTES).transpose()? {
-                bytes +=
-                    EVENT_OVERHEAD + item.entry.as_ref().map_or(0, |entry| entry.event.subject.as_str().len() + entry.event.body.len());
+                bytes += EVENT_OVERHEAD
+                    + item.entry.as_ref().map_or(0, |entry| {
+                        entry.event.subject.as_str().len() + entry.event.body.len()
+                    });
                 taken += 1;
-                if item.entry.as_ref().is_some_and(|entry| !ids.insert(entry.id)) {
+                if item
+                    .entry
+                    .as_ref()
+                    .is_some_and(|entry| !ids.insert(entry.id))
+                {
                     continue;
                 }
                 let fate = decide(item);
@@ -323,14 +425,38 @@ mod tests {
     const LIMIT: u64 = 256 << 10;
 
     fn add(store: &mut Store, author: &str, bytes: usize) -> Result<(), Shortage> {
-        let events = vec![QueuedEvent::new(Subject::new("a").unwrap(), vec![0; bytes].into(), Timestamp(1))];
-        let caller = Caller { author: author.into(), credential: None };
-        store.add(NewEvents { stream: StreamName::new("log").unwrap(), caller, digest: None, events }, LIMIT).unwrap()
+        let events = vec![QueuedEvent::new(
+            Subject::new("a").unwrap(),
+            vec![0; bytes].into(),
+            Timestamp(1),
+        )];
+        let caller = Caller {
+            author: author.into(),
+            credential: None,
+        };
+        store
+            .add(
+                NewEvents {
+                    stream: StreamName::new("log").unwrap(),
+                    caller,
+                    digest: None,
+                    events,
+                },
+                LIMIT,
+            )
+            .unwrap()
     }
 
     /// Adds ever smaller events until none fits. Returns how many were added.
     fn fill(store: &mut Store, author: &str) -> usize {
-        [40_000, 4_000, 400, 1].into_iter().map(|bytes| (0..100).take_while(|_| add(store, author, bytes).is_ok()).count()).sum()
+        [40_000, 4_000, 400, 1]
+            .into_iter()
+            .map(|bytes| {
+                (0..100)
+                    .take_while(|_| add(store, author, bytes).is_ok())
+                    .count()
+            })
+            .sum()
     }
 
     #[test]
@@ -339,13 +465,20 @@ mod tests {
         let open = || Store::open(folder.path(), &DiskBudget::default()).unwrap();
         let mut store = open();
         fill(&mut store, "first");
-        assert!((LIMIT - 100..=LIMIT).contains(&store.bytes()), "one caller gets the whole limit");
+        assert!(
+            (LIMIT - 100..=LIMIT).contains(&store.bytes()),
+            "one caller gets the whole limit"
+        );
         let entries = store.oldest(1_000).unwrap();
         store.refuse(&entries, &"long reason ".repeat(200)).unwrap();
 
         assert!(fill(&mut store, "second") > 0);
         let mut store = open();
-        assert_eq!([fill(&mut store, "first"), fill(&mut store, "second")], [0, 0], "a restart renews nothing");
+        assert_eq!(
+            [fill(&mut store, "first"), fill(&mut store, "second")],
+            [0, 0],
+            "a restart renews nothing"
+        );
         assert_eq!(add(&mut store, "third", 100), Ok(()));
         for number in 0..10 {
             fill(&mut store, &format!("caller{number}"));
@@ -354,7 +487,13 @@ mod tests {
 
         let entries = store.oldest(1_000).unwrap();
         store.confirm(&entries).unwrap();
-        assert_eq!([add(&mut store, "first", 100), add(&mut store, "second", 100)], [Err(Shortage::Limit), Ok(())]);
+        assert_eq!(
+            [
+                add(&mut store, "first", 100),
+                add(&mut store, "second", 100)
+            ],
+            [Err(Shortage::Limit), Ok(())]
+        );
     }
 
     #[test]
@@ -364,24 +503,46 @@ mod tests {
         let mut store = Store::open(folder.path(), &budget).unwrap();
         add(&mut store, "large", 100_000).unwrap();
         budget.simulate(16 << 20, 2 << 20);
-        assert_eq!([add(&mut store, "large", 1), add(&mut store, "small", 1)], [Err(Shortage::Disk), Ok(())]);
+        assert_eq!(
+            [add(&mut store, "large", 1), add(&mut store, "small", 1)],
+            [Err(Shortage::Disk), Ok(())]
+        );
 
         budget.simulate(16 << 20, 0);
         assert_eq!(add(&mut store, "small", 1), Err(Shortage::Disk));
         let entries = store.oldest(10).unwrap();
-        assert_eq!(store.refuse(&entries, "no stream").unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(
+            store.refuse(&entries, "no stream").unwrap_err().kind(),
+            io::ErrorKind::StorageFull
+        );
         assert_eq!(store.length(), QueueLength::new(2, 0));
         store.confirm(&entries).unwrap();
-        assert_eq!((store.length(), store.shortage), (QueueLength::new(0, 0), None));
+        assert_eq!(
+            (store.length(), store.shortage),
+            (QueueLength::new(0, 0), None)
+        );
     }
 
     #[test]
     fn the_pages_of_a_listing_check_the_files_once_and_follow_each_change() {
         let folder = tempfile::tempdir().unwrap();
         let mut store = Store::open(folder.path(), &DiskBudget::default()).unwrap();
-        let numbered = |number: u32| SetAside { reason: number.to_string(), entry: None };
-        store.set_aside.add(&Vec::from_iter((0..2_500).map(numbered))).unwrap();
-        let first_of_page = |store: &mut Store, skipped| store.page("eu", Selection::default(), skipped).unwrap().events.remove(0).reason;
+        let numbered = |number: u32| SetAside {
+            reason: number.to_string(),
+            entry: None,
+        };
+        store
+            .set_aside
+            .add(&Vec::from_iter((0..2_500).map(numbered)))
+            .unwrap();
+        let first_of_page = |store: &mut Store, skipped| {
+            store
+                .page("eu", Selection::default(), skipped)
+                .unwrap()
+                .events
+                .remove(0)
+                .reason
+        };
 
         assert_eq!(first_of_page(&mut store, 0), "0");
         // Each check of the files writes this one again.
@@ -389,17 +550,34 @@ mod tests {
         std::fs::remove_file(&mark).unwrap();
         assert_eq!(first_of_page(&mut store, 1_000), "1000");
         assert_eq!(first_of_page(&mut store, 2_100), "2100");
-        assert_eq!(store.page("eu", Selection::default(), 2_507).unwrap().left_to_skip, 7);
+        assert_eq!(
+            store
+                .page("eu", Selection::default(), 2_507)
+                .unwrap()
+                .left_to_skip,
+            7
+        );
         assert!(!mark.exists());
         assert_eq!(first_of_page(&mut store, 5), "5");
         assert!(mark.exists());
 
-        store.review(|item| if item.reason == "0" { Fate::Dropped } else { Fate::Stays(item) }).unwrap();
+        store
+            .review(|item| {
+                if item.reason == "0" {
+                    Fate::Dropped
+                } else {
+                    Fate::Stays(item)
+                }
+            })
+            .unwrap();
         store.set_aside.add(&[numbered(2_500)]).unwrap();
         assert_eq!(first_of_page(&mut store, 2_000), "2001");
         store.set_aside.add(&[numbered(2_501)]).unwrap();
         assert_eq!(first_of_page(&mut store, 2_500), "2501");
-        let other = Selection { id: Some(1), ..Selection::default() };
+        let other = Selection {
+            id: Some(1),
+            ..Selection::default()
+        };
         assert_eq!(store.page("eu", other, 3_000).unwrap().left_to_skip, 3_000);
     }
 
@@ -416,7 +594,13 @@ mod tests {
             let entries = store.oldest(1).unwrap();
             store.refuse(&entries, "no stream").unwrap();
         }
-        assert!(store.set_aside().unwrap().map(|item| item.unwrap().reason).eq(["no stream", SHORT_REASON]));
+        assert!(
+            store
+                .set_aside()
+                .unwrap()
+                .map(|item| item.unwrap().reason)
+                .eq(["no stream", SHORT_REASON])
+        );
         assert_eq!(store.oldest(1).unwrap()[0].event.body.len(), 1);
     }
 }

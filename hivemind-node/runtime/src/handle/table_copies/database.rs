@@ -73,7 +73,10 @@ impl Database {
             // Usually there is none.
             let _ = fs::rename(folder.with_extension(NEW), &folder);
         }
-        let database = Database { folder, writer: None };
+        let database = Database {
+            folder,
+            writer: None,
+        };
         database.remove_remains();
         database
     }
@@ -93,8 +96,14 @@ impl Database {
                 Some(count) => read_pieces(&sled, &count, apply)?,
                 None => read_first_format(&sled, apply)?,
             };
-            let expected = sled.get(CHECKSUM_KEY)?.map_or(Ok(0), |value| number_in(&value))?;
-            if found == expected { Ok(()) } else { Err(DatabaseError::Damaged) }
+            let expected = sled
+                .get(CHECKSUM_KEY)?
+                .map_or(Ok(0), |value| number_in(&value))?;
+            if found == expected {
+                Ok(())
+            } else {
+                Err(DatabaseError::Damaged)
+            }
         })
     }
 
@@ -102,7 +111,11 @@ impl Database {
     ///
     /// # Errors
     /// [`DatabaseError::NeedsRewrite`] before the first rewrite, after any error, and if the file exceeds `max_file_bytes`.
-    pub(super) fn append(&mut self, changes: impl Iterator<Item = Change>, max_file_bytes: u64) -> Result<u64, DatabaseError> {
+    pub(super) fn append(
+        &mut self,
+        changes: impl Iterator<Item = Change>,
+        max_file_bytes: u64,
+    ) -> Result<u64, DatabaseError> {
         guarded(|| {
             let mut writer = self.writer.take().ok_or(DatabaseError::NeedsRewrite)?;
             let bytes = writer.write(changes, max_file_bytes)?;
@@ -112,7 +125,10 @@ impl Database {
     }
 
     /// Replaces the database with one that has only these changes. Returns their size in bytes. A crash keeps one of the two.
-    pub(super) fn rewrite(&mut self, changes: impl Iterator<Item = Change>) -> Result<u64, DatabaseError> {
+    pub(super) fn rewrite(
+        &mut self,
+        changes: impl Iterator<Item = Change>,
+    ) -> Result<u64, DatabaseError> {
         self.close();
         let result = guarded(|| {
             let new = self.folder.with_extension(NEW);
@@ -166,18 +182,30 @@ impl Writer {
         DirBuilder::new().mode(0o700).create(folder)?;
         let sled = open_sled(folder)?;
         let file = File::open(folder.join(SLED_FILE))?;
-        let writer = Writer { sled, file, pieces: 0, checksum: 0 };
+        let writer = Writer {
+            sled,
+            file,
+            pieces: 0,
+            checksum: 0,
+        };
         // Without a count, the pieces of an interrupted first write would look like damage.
         writer.commit()?;
         Ok(writer)
     }
 
-    fn write(&mut self, changes: impl Iterator<Item = Change>, max_file_bytes: u64) -> Result<u64, DatabaseError> {
+    fn write(
+        &mut self,
+        changes: impl Iterator<Item = Change>,
+        max_file_bytes: u64,
+    ) -> Result<u64, DatabaseError> {
         let mut waiting = Vec::new();
         let mut bytes = 0;
         for change in changes {
             let encoded = codec::encode(&change);
-            assert!(encoded.len() <= MAX_CHANGE_BYTES, "a change has at most one record");
+            assert!(
+                encoded.len() <= MAX_CHANGE_BYTES,
+                "a change has at most one record"
+            );
             bytes += encoded.len() as u64;
             waiting.extend_from_slice(&(encoded.len() as u32).to_le_bytes());
             waiting.extend_from_slice(&encoded);
@@ -221,7 +249,11 @@ impl Writer {
 }
 
 /// Joins the pieces to changes, each of which follows its length. Returns the checksum.
-fn read_pieces(sled: &sled::Db, count: &[u8], mut apply: impl FnMut(Change)) -> Result<u64, DatabaseError> {
+fn read_pieces(
+    sled: &sled::Db,
+    count: &[u8],
+    mut apply: impl FnMut(Change),
+) -> Result<u64, DatabaseError> {
     let mut checksum = checksum_of(COUNT_KEY, count);
     let mut waiting = Vec::new();
     // An iterator of sled makes so few accesses that all pages would stay in memory.
@@ -232,12 +264,19 @@ fn read_pieces(sled: &sled::Db, count: &[u8], mut apply: impl FnMut(Change)) -> 
         while let Some((length, rest)) = waiting.split_first_chunk()
             && let Some(encoded) = rest.get(..u32::from_le_bytes(*length) as usize)
         {
-            apply(codec::decode::<Change, MAX_CHANGE_BYTES>(encoded).map_err(|_| DatabaseError::Damaged)?);
+            apply(
+                codec::decode::<Change, MAX_CHANGE_BYTES>(encoded)
+                    .map_err(|_| DatabaseError::Damaged)?,
+            );
             let end = length.len() + encoded.len();
             waiting.drain(..end);
         }
     }
-    if waiting.is_empty() { Ok(checksum) } else { Err(DatabaseError::Damaged) }
+    if waiting.is_empty() {
+        Ok(checksum)
+    } else {
+        Err(DatabaseError::Damaged)
+    }
 }
 
 /// Returns the checksum.
@@ -247,7 +286,10 @@ fn read_first_format(sled: &sled::Db, mut apply: impl FnMut(Change)) -> Result<u
         let (key, value) = entry?;
         if key != CHECKSUM_KEY && key != PROBE_KEY {
             checksum = checksum.wrapping_add(checksum_of(&key, &value));
-            apply((Bytes::copy_from_slice(&key), Some(Bytes::copy_from_slice(&value))));
+            apply((
+                Bytes::copy_from_slice(&key),
+                Some(Bytes::copy_from_slice(&value)),
+            ));
         }
     }
     Ok(checksum)
@@ -258,7 +300,10 @@ fn piece_key(number: u64) -> Vec<u8> {
 }
 
 fn number_in(value: &[u8]) -> Result<u64, DatabaseError> {
-    value.try_into().map(u64::from_le_bytes).map_err(|_| DatabaseError::Damaged)
+    value
+        .try_into()
+        .map(u64::from_le_bytes)
+        .map_err(|_| DatabaseError::Damaged)
 }
 
 fn checksum_of(key: &[u8], value: &[u8]) -> u64 {
@@ -272,7 +317,11 @@ fn open_sled(folder: &Path) -> sled::Result<sled::Db> {
     // After a restart in the same process, a thread of sled may still have the file.
     wait_until_unlocked(&folder.join(SLED_FILE));
     // The periodic flush would call fsync twice a second, also without a change.
-    sled::Config::new().path(folder).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
+    sled::Config::new()
+        .path(folder)
+        .cache_capacity(CACHE_BYTES)
+        .flush_every_ms(None)
+        .open()
 }
 
 /// sled panics at some kinds of damage.
@@ -290,7 +339,14 @@ mod tests {
     use super::*;
 
     fn puts(count: usize, value: &str) -> Vec<Change> {
-        (0..count).map(|number| (format!("key{number:05}").into(), Some(value.repeat(200).into()))).collect()
+        (0..count)
+            .map(|number| {
+                (
+                    format!("key{number:05}").into(),
+                    Some(value.repeat(200).into()),
+                )
+            })
+            .collect()
     }
 
     fn create(changes: &[Change]) -> (tempfile::TempDir, Database) {
@@ -311,18 +367,33 @@ mod tests {
     #[test]
     fn the_encoding_of_the_pieces_of_table_copies_is_as_released() {
         let (_parent, database) = create(&[("a".into(), Some("b".into())), ("c".into(), None)]);
-        let entries = database.writer.as_ref().unwrap().sled.iter().map(Result::unwrap);
-        let bytes: Vec<u8> = entries.flat_map(|(key, value)| [&*key, &*value].concat()).collect();
-        hivemind_types::testing::Format::new("table-copy-pieces", FORMAT).with_bytes("entries", bytes).assert_unchanged();
+        let entries = database
+            .writer
+            .as_ref()
+            .unwrap()
+            .sled
+            .iter()
+            .map(Result::unwrap);
+        let bytes: Vec<u8> = entries
+            .flat_map(|(key, value)| [&*key, &*value].concat())
+            .collect();
+        hivemind_types::testing::Format::new("table-copy-pieces", FORMAT)
+            .with_bytes("entries", bytes)
+            .assert_unchanged();
     }
 
     #[test]
     fn changes_of_any_size_return_in_their_order() {
         let sizes = (PIECE_BYTES - 16..PIECE_BYTES + 2).chain([0, MAX_BODY_BYTES, 1]);
-        let changes: Vec<Change> = sizes.map(|size| ("key".into(), Some(vec![7; size].into()))).chain([("key".into(), None)]).collect();
+        let changes: Vec<Change> = sizes
+            .map(|size| ("key".into(), Some(vec![7; size].into())))
+            .chain([("key".into(), None)])
+            .collect();
         let (_parent, mut database) = create(&changes);
         for change in &changes {
-            database.append([change.clone()].into_iter(), u64::MAX).unwrap();
+            database
+                .append([change.clone()].into_iter(), u64::MAX)
+                .unwrap();
         }
         assert!(restart(&mut database).unwrap() == [&changes[..], &changes].concat());
     }
@@ -331,14 +402,19 @@ mod tests {
     fn a_write_that_exceeds_the_limit_changes_nothing() {
         let (_parent, mut database) = create(&puts(3, "a"));
         for changes in [puts(20_000, "b"), puts(1, "c")] {
-            assert!(matches!(database.append(changes.into_iter(), 1 << 20), Err(DatabaseError::NeedsRewrite)));
+            assert!(matches!(
+                database.append(changes.into_iter(), 1 << 20),
+                Err(DatabaseError::NeedsRewrite)
+            ));
         }
         assert_eq!(restart(&mut database).unwrap(), puts(3, "a"));
     }
 
     #[test]
     fn a_crash_during_a_rewrite_leaves_one_database() {
-        for (old_name, new_name, expected) in [("", NEW, "old"), (OLD, NEW, "new"), (OLD, "", "new")] {
+        for (old_name, new_name, expected) in
+            [("", NEW, "old"), (OLD, NEW, "new"), (OLD, "", "new")]
+        {
             let (parent, mut old) = create(&puts(3, "old"));
             let (_other, mut new) = create(&puts(3, "new"));
             new.close();
@@ -352,15 +428,25 @@ mod tests {
     #[test]
     fn a_damaged_database_has_a_former_state_or_none_and_works_again() {
         let (_parent, mut original) = create(&puts(100, "a"));
-        original.append(puts(100, "b").into_iter(), u64::MAX).unwrap();
+        original
+            .append(puts(100, "b").into_iter(), u64::MAX)
+            .unwrap();
         // The second start writes a snapshot of sled.
         let states = [Vec::new(), puts(100, "a"), restart(&mut original).unwrap()];
-        let files = fs::read_dir(&original.folder).unwrap().map(|file| file.unwrap().path());
+        let files = fs::read_dir(&original.folder)
+            .unwrap()
+            .map(|file| file.unwrap().path());
         let files: Vec<PathBuf> = files.filter(|file| file.is_file()).collect();
         assert_eq!(files.len(), 3, "{files:?}");
-        let damages: [fn(&mut Vec<u8>, usize); 2] = [|bytes, at| bytes[at] ^= 0x55, |bytes, at| bytes.truncate(at)];
+        let damages: [fn(&mut Vec<u8>, usize); 2] = [
+            |bytes, at| bytes[at] ^= 0x55,
+            |bytes, at| bytes.truncate(at),
+        ];
         let mut refused = 0;
-        for (damaged, damage, part) in files.iter().flat_map(|file| (0..8).map(move |case| (file, damages[case % 2], case / 2))) {
+        for (damaged, damage, part) in files
+            .iter()
+            .flat_map(|file| (0..8).map(move |case| (file, damages[case % 2], case / 2)))
+        {
             let parent = tempfile::tempdir().unwrap();
             let mut database = Database::new(parent.path().join("copies"));
             fs::create_dir(&database.folder).unwrap();
@@ -377,7 +463,11 @@ mod tests {
                 Err(_) => refused += 1,
             }
             database.rewrite(puts(1, "c").into_iter()).unwrap();
-            assert_eq!(restart(&mut database).unwrap(), puts(1, "c"), "part {part} of {damaged:?}");
+            assert_eq!(
+                restart(&mut database).unwrap(),
+                puts(1, "c"),
+                "part {part} of {damaged:?}"
+            );
         }
         assert!(refused > 0);
     }
@@ -386,8 +476,17 @@ mod tests {
     fn a_lost_or_changed_piece_is_noticed() {
         for piece in [None, Some(vec![b'b'; PIECE_BYTES])] {
             let (_parent, mut database) = create(&puts(1, &"a".repeat(20)));
-            database.writer.as_ref().unwrap().sled.fetch_and_update(piece_key(1), |_| piece.clone()).unwrap();
-            assert!(matches!(restart(&mut database), Err(DatabaseError::Damaged)));
+            database
+                .writer
+                .as_ref()
+                .unwrap()
+                .sled
+                .fetch_and_update(piece_key(1), |_| piece.clone())
+                .unwrap();
+            assert!(matches!(
+                restart(&mut database),
+                Err(DatabaseError::Damaged)
+            ));
         }
     }
 
@@ -395,6 +494,9 @@ mod tests {
     fn a_reader_of_the_first_format_finds_the_checksum_correct() {
         let (_parent, database) = create(&puts(20, "a"));
         let sled = &database.writer.as_ref().unwrap().sled;
-        assert_eq!(sled.get(CHECKSUM_KEY).unwrap().unwrap(), read_first_format(sled, drop).unwrap().to_le_bytes());
+        assert_eq!(
+            sled.get(CHECKSUM_KEY).unwrap().unwrap(),
+            read_first_format(sled, drop).unwrap().to_le_bytes()
+        );
     }
 }

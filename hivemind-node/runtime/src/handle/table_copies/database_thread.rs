@@ -16,7 +16,10 @@ static JOBS: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
         }
     };
     // Not supervised: each job passes its panic to its caller, so the thread never ends.
-    std::thread::Builder::new().name("table-copies".to_owned()).spawn(work).expect("the system can start a thread");
+    std::thread::Builder::new()
+        .name("table-copies".to_owned())
+        .spawn(work)
+        .expect("the system can start a thread");
     sender
 });
 
@@ -26,6 +29,11 @@ pub(super) async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'st
     // The log lines of a job name its node.
     let span = tracing::Span::current();
     let job = move || drop(sender.send(span.in_scope(|| catch_panic(work))));
-    JOBS.send(Box::new(job)).await.expect("the thread never ends");
-    result.await.expect("the thread runs each job").unwrap_or_else(|message| panic!("{message}"))
+    JOBS.send(Box::new(job))
+        .await
+        .expect("the thread never ends");
+    result
+        .await
+        .expect("the thread runs each job")
+        .unwrap_or_else(|message| panic!("{message}"))
 }

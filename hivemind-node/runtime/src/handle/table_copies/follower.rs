@@ -22,8 +22,8 @@ use super::registry_parts::may_read_instances;
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
 use super::{
-    Contact, CopyPrefixes, CopySettings, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, filter_for_voters,
-    has_replica,
+    Contact, CopyPrefixes, CopySettings, Entry, FollowerState, MAX_BYTES, TableCopies, TableId,
+    database_thread, filter_for_voters, has_replica,
 };
 use crate::handle::NodeHandle;
 
@@ -39,12 +39,20 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 impl TableCopies {
     /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
     /// [`TableCopies::keep_instances`].
-    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, settings: CopySettings, node: &NodeHandle) {
+    pub(crate) async fn load(
+        &self,
+        folder: Option<PathBuf>,
+        cluster: ClusterId,
+        settings: CopySettings,
+        node: &NodeHandle,
+    ) {
         self.settings.get_or_init(|| settings);
         if let Some(folder) = folder {
             let now = Instant::now();
             let budget = node.disk_budget.clone();
-            let (stored, states) = database_thread::run(move || StoredCopies::open(&folder, budget, cluster, now)).await;
+            let (stored, states) =
+                database_thread::run(move || StoredCopies::open(&folder, budget, cluster, now))
+                    .await;
             let mut entries = self.entries();
             for (id, state) in states {
                 let entry = entries.tables.entry(id.clone()).or_default();
@@ -55,7 +63,8 @@ impl TableCopies {
                 entry.updated = state.updated;
                 entry.notify();
             }
-            self.tasks.spawn(Saver::new(self.clone(), stored).run_supervised(node.clone()));
+            self.tasks
+                .spawn(Saver::new(self.clone(), stored).run_supervised(node.clone()));
         }
         let ids: Vec<TableId> = self.entries().tables.keys().cloned().collect();
         for id in ids {
@@ -65,12 +74,23 @@ impl TableCopies {
     }
 
     /// Notes that a program reads a table, and starts to follow it.
-    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &Query) {
-        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return };
+    pub(crate) fn note_read(
+        &self,
+        node: &NodeHandle,
+        view: &View,
+        region: &Arc<str>,
+        query: &Query,
+    ) {
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
+            return;
+        };
         if has_replica(view, region) {
             return;
         }
-        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let id = TableId {
+            region: Arc::clone(region),
+            table: stream.clone(),
+        };
         let mut entries = self.entries();
         entries.counter += 1;
         let counter = entries.counter;
@@ -78,7 +98,8 @@ impl TableCopies {
         let entry = entries.tables.entry(id.clone()).or_default();
         entry.last_read = counter;
         let wants_more = entry.wants_parts(&id, view) && entry.read_parts.add(query);
-        let is_due = matches!(entry.follower, FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER);
+        let is_due =
+            matches!(entry.follower, FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER);
         drop(entries);
         if is_new || wants_more || is_due {
             self.start_follower(id, node);
@@ -89,13 +110,23 @@ impl TableCopies {
         let mut entries = self.entries();
         entries.counter += 1;
         let number = entries.counter;
-        let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
+        let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry {
+            last_read: number,
+            ..Entry::default()
+        });
         entry.follower = FollowerState::Runs(number);
         entries.evict(&id);
         drop(entries);
         // The copy has the rights of the node. Readers with other rights are checked one by one.
         let client = node.region(&id.region).without_copies();
-        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, next_copy: None };
+        let follower = Follower {
+            copies: self.clone(),
+            id,
+            number,
+            node: node.clone(),
+            client,
+            next_copy: None,
+        };
         self.tasks.spawn(follower.run_supervised());
     }
 }
@@ -135,7 +166,10 @@ impl Follower {
     async fn run_supervised(mut self) {
         let node = self.node.clone();
         let (copies, id, number) = (self.copies.clone(), self.id.clone(), self.number);
-        let mut supervisor = node.supervisor(&format!("copies the table {} of the region {}", id.table, id.region));
+        let mut supervisor = node.supervisor(&format!(
+            "copies the table {} of the region {}",
+            id.table, id.region
+        ));
         let not_needed = || async {
             let is_followed = copies.entries().followed(&id, number).is_some();
             if is_followed {
@@ -187,7 +221,9 @@ impl Follower {
     fn give_up(&mut self) -> bool {
         self.next_copy = None;
         let mut entries = self.copies.entries();
-        let Some(entry) = entries.followed(&self.id, self.number) else { return false };
+        let Some(entry) = entries.followed(&self.id, self.number) else {
+            return false;
+        };
         let is_needed = entry.subscriber.is_some();
         if !is_needed {
             entry.follower = FollowerState::Ended(Instant::now());
@@ -204,16 +240,31 @@ impl Follower {
         let mut retries = RETRIES;
         if self.is_kept() {
             // An earlier query could only wait for its timeout.
-            drop(timeout(RETRY_DELAY, self.node.wait_for_status(|status| status.machine.phase == Phase::Member)).await);
+            drop(
+                timeout(
+                    RETRY_DELAY,
+                    self.node
+                        .wait_for_status(|status| status.machine.phase == Phase::Member),
+                )
+                .await,
+            );
         }
         loop {
-            let Some(view) = self.node.wait_for_view(|_| true).await else { return End::NotNeeded };
+            let Some(view) = self.node.wait_for_view(|_| true).await else {
+                return End::NotNeeded;
+            };
             if has_replica(&view, &self.id.region) && !self.is_kept() {
                 return End::Impossible;
             }
             if self.is_kept() && !may_read_instances(&view) {
                 let needed = "read global/registry/srv".parse().expect("a valid grant");
-                self.show_refusal(Some(AccessError::Host { name: self.node.status().machine.name, needed }.to_string()));
+                self.show_refusal(Some(
+                    AccessError::Host {
+                        name: self.node.status().machine.name,
+                        needed,
+                    }
+                    .to_string(),
+                ));
                 return End::Impossible;
             }
             let keys = self.copies.wanted_keys(&self.id, &view);
@@ -222,21 +273,35 @@ impl Follower {
             }
             let result = match crate::handle::group_of(&self.node, &self.id.region) {
                 Ok(group) => {
-                    let wanted = Subscription { group, filter: filter_for_voters(&keys, &view), keys };
+                    let wanted = Subscription {
+                        group,
+                        filter: filter_for_voters(&keys, &view),
+                        keys,
+                    };
                     let known = current.take().filter(|(known, _)| *known == wanted);
-                    let watcher = known.map_or_else(|| self.start_watcher(&wanted), |(_, watcher)| watcher);
+                    let watcher =
+                        known.map_or_else(|| self.start_watcher(&wanted), |(_, watcher)| watcher);
                     let (subscription, watcher) = current.insert((wanted, watcher));
                     let subscription = &*subscription;
-                    watcher.poll().await.map(|records| (records, watcher.position(), subscription))
+                    watcher
+                        .poll()
+                        .await
+                        .map(|records| (records, watcher.position(), subscription))
                 }
                 Err(error) => Err(error),
             };
             self.report(result.as_ref().err());
             let received = match result {
-                Ok((records, position, subscription)) => self.receive(records, position, subscription),
+                Ok((records, position, subscription)) => {
+                    self.receive(records, position, subscription)
+                }
                 // The copy stays until the salvage. Without it, the roles would take the table for empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
-                    let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
+                    let contact = self
+                        .copies
+                        .entries()
+                        .followed(&self.id, self.number)
+                        .map(|entry| entry.contact = Contact::Lost);
                     self.copies.doubt(&self.node, &self.id.region);
                     sleep(retries.next_delay()).await;
                     contact.ok_or(End::NotNeeded)
@@ -254,7 +319,11 @@ impl Follower {
     /// Shows a problem while the voters refuse a copy that the node needs.
     fn report(&self, error: Option<&ClientError>) {
         if !error.is_some_and(is_temporary) {
-            self.show_refusal(error.filter(|error| !error.is_missing_stream()).map(ClientError::to_string));
+            self.show_refusal(
+                error
+                    .filter(|error| !error.is_missing_stream())
+                    .map(ClientError::to_string),
+            );
         }
     }
 
@@ -265,36 +334,62 @@ impl Follower {
         let table = &self.id.table;
         let problem = reason
             .map(|reason| format!("the roles of this host get no registered services, because it cannot read the table {table}: {reason}"));
-        self.node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
+        self.node
+            .set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
     }
 
     /// Whether the voters would send only some keys. Such a copy would give wrong answers to readers with more rights.
     fn reads_only_paths(&self, view: &View) -> bool {
         let (region, table) = (&*self.id.region, self.id.table.as_str());
         let has_paths = |grants: &Grants| grants.paths(Right::Read, region, table).next().is_some();
-        view.member(view.node)
-            .is_some_and(|own| has_paths(&own.grants) && !view.cluster_state.allows(&own.grants, Right::Read, region, table))
+        view.member(view.node).is_some_and(|own| {
+            has_paths(&own.grants)
+                && !view
+                    .cluster_state
+                    .allows(&own.grants, Right::Read, region, table)
+        })
     }
 
     /// Whether the node needs the copy also if it is a voter.
     fn is_kept(&self) -> bool {
-        self.copies.entries().followed(&self.id, self.number).is_some_and(|entry| entry.subscriber.is_some())
+        self.copies
+            .entries()
+            .followed(&self.id, self.number)
+            .is_some_and(|entry| entry.subscriber.is_some())
     }
 
     /// Continues after the copy if it has these keys from this Raft group. Otherwise, lists all keys first. The copy serves meanwhile.
     fn start_watcher(&mut self, wanted: &Subscription) -> TableWatcher {
         self.next_copy = None;
         let mut entries = self.copies.entries();
-        let entry =
-            entries.followed(&self.id, self.number).filter(|entry| entry.group == Some(wanted.group) && entry.prefixes == wanted.keys);
+        let entry = entries
+            .followed(&self.id, self.number)
+            .filter(|entry| entry.group == Some(wanted.group) && entry.prefixes == wanted.keys);
         let position = entry.and_then(|entry| entry.copy.as_ref().map(TableCopy::revision));
-        TableWatcher::with_filter(&self.client, self.id.table.clone(), wanted.filter.clone(), position)
+        TableWatcher::with_filter(
+            &self.client,
+            self.id.table.clone(),
+            wanted.filter.clone(),
+            position,
+        )
     }
 
     /// Adds records to the copy.
-    fn receive(&mut self, received: Option<Records>, position: Option<Revision>, subscription: &Subscription) -> Result<(), End> {
-        let instances = subscription.keys.filter().and_then(|filter| InstanceFilter::of(&filter));
-        let is_wanted = |record: &Record| instances.as_ref().is_none_or(|instances| instances.selects(record));
+    fn receive(
+        &mut self,
+        received: Option<Records>,
+        position: Option<Revision>,
+        subscription: &Subscription,
+    ) -> Result<(), End> {
+        let instances = subscription
+            .keys
+            .filter()
+            .and_then(|filter| InstanceFilter::of(&filter));
+        let is_wanted = |record: &Record| {
+            instances
+                .as_ref()
+                .is_none_or(|instances| instances.selects(record))
+        };
         let now = self.node.wall_time();
         let received = received.unwrap_or_else(Records::none);
         if received.has_gap {
@@ -303,10 +398,15 @@ impl Follower {
         let mut entries = self.copies.entries();
         entries.counter += 1;
         let counter = entries.counter;
-        let entry = entries.followed(&self.id, self.number).ok_or(End::NotNeeded)?;
+        let entry = entries
+            .followed(&self.id, self.number)
+            .ok_or(End::NotNeeded)?;
         entry.contact = Contact::Answered(Instant::now());
         // On a ship, a wait also ends without news while the link is down.
-        if received.has_gap || !received.records.is_empty() || !self.copies.silence.is_silent(&self.id.region) {
+        if received.has_gap
+            || !received.records.is_empty()
+            || !self.copies.silence.is_silent(&self.id.region)
+        {
             entry.updated = now;
         }
         let mut has_changed = false;
@@ -322,7 +422,11 @@ impl Follower {
                 entry.notify_progress();
                 self.next_copy = Some(copy);
                 let has_room = !entry.is_limited() || entries.listed_bytes() <= MAX_BYTES;
-                return if has_room { Ok(()) } else { Err(End::Impossible) };
+                return if has_room {
+                    Ok(())
+                } else {
+                    Err(End::Impossible)
+                };
             }
             entry.copy = Some(copy);
             entry.group = Some(subscription.group);
@@ -340,7 +444,12 @@ impl Follower {
                 // A subscriber that catches up waits for the copy to pass this record.
                 has_changed = true;
                 if copy.get(&record.subject).is_some() {
-                    copy.add(&Arc::new(Record { body: Bytes::new(), expires: None, is_deletion: true, ..Record::clone(record) }));
+                    copy.add(&Arc::new(Record {
+                        body: Bytes::new(),
+                        expires: None,
+                        is_deletion: true,
+                        ..Record::clone(record)
+                    }));
                     entry.deletions += 1;
                 }
             }
@@ -353,11 +462,21 @@ impl Follower {
         }
         let is_too_large = entry.is_limited() && entry.bytes() > MAX_BYTES;
         entries.evict(&self.id);
-        if is_too_large { Err(End::Impossible) } else { Ok(()) }
+        if is_too_large {
+            Err(End::Impossible)
+        } else {
+            Ok(())
+        }
     }
 }
 
 /// Whether an error ends without an operator, or is a problem already.
 fn is_temporary(error: &ClientError) -> bool {
-    matches!(error, ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::Busy | ClientError::OutcomeUnknown)
+    matches!(
+        error,
+        ClientError::Unavailable
+            | ClientError::NotReady { .. }
+            | ClientError::Busy
+            | ClientError::OutcomeUnknown
+    )
 }

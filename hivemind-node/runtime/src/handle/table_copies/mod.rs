@@ -58,7 +58,10 @@ pub(crate) struct TableId {
 
 impl TableId {
     fn registry() -> Self {
-        TableId { region: RegionName::GLOBAL.into(), table: StreamName::new(hivemind_api::registry::TABLE).expect("a valid name") }
+        TableId {
+            region: RegionName::GLOBAL.into(),
+            table: StreamName::new(hivemind_api::registry::TABLE).expect("a valid name"),
+        }
     }
 
     fn is_registry(&self) -> bool {
@@ -181,7 +184,8 @@ pub struct CopyStatus {
 
 impl Entry {
     fn stale_since(&self) -> Option<Timestamp> {
-        let is_current = matches!(self.contact, Contact::Answered(at) if at.elapsed() < STALE_AFTER);
+        let is_current =
+            matches!(self.contact, Contact::Answered(at) if at.elapsed() < STALE_AFTER);
         (!is_current).then_some(self.updated)
     }
 
@@ -189,7 +193,12 @@ impl Entry {
     fn notify(&self) {
         self.changed.send_replace(());
         if let Some(subscriber) = &self.subscriber {
-            subscriber.send_replace(self.copy.clone().map(Box::new).map_or(KeptTable::Absent, KeptTable::Copied));
+            subscriber.send_replace(
+                self.copy
+                    .clone()
+                    .map(Box::new)
+                    .map_or(KeptTable::Absent, KeptTable::Copied),
+            );
         }
     }
 
@@ -232,7 +241,9 @@ impl TableCopies {
         let id = TableId::registry();
         let mut entries = self.entries();
         let entry = entries.tables.entry(id).or_default();
-        let subscriber = entry.subscriber.get_or_insert_with(|| watch::Sender::new(KeptTable::Awaited));
+        let subscriber = entry
+            .subscriber
+            .get_or_insert_with(|| watch::Sender::new(KeptTable::Awaited));
         subscriber.subscribe()
     }
 
@@ -243,7 +254,9 @@ impl TableCopies {
     /// The keys of a table that the setting allows. It does not apply to the registry.
     fn prefixes_for(&self, table: &StreamName) -> CopyPrefixes {
         match self.settings.get() {
-            Some(settings) if table.as_str() != hivemind_api::registry::TABLE => settings.prefixes.clone(),
+            Some(settings) if table.as_str() != hivemind_api::registry::TABLE => {
+                settings.prefixes.clone()
+            }
             _ => CopyPrefixes::default(),
         }
     }
@@ -251,12 +264,22 @@ impl TableCopies {
     /// The keys of a table that the node wants now.
     fn wanted_keys(&self, id: &TableId, view: &View) -> CopyPrefixes {
         let entries = self.entries();
-        let Some(entry) = entries.tables.get(id).filter(|entry| entry.wants_parts(id, view)) else { return self.prefixes_for(&id.table) };
+        let Some(entry) = entries
+            .tables
+            .get(id)
+            .filter(|entry| entry.wants_parts(id, view))
+        else {
+            return self.prefixes_for(&id.table);
+        };
         let mut parts = entry.read_parts.clone();
         if entry.subscriber.is_some() {
             parts.add_instances();
         }
-        let remote = self.settings.get().map(|settings| settings.remote_services.clone()).unwrap_or_default();
+        let remote = self
+            .settings
+            .get()
+            .map(|settings| settings.remote_services.clone())
+            .unwrap_or_default();
         CopyPrefixes::of_registry(parts.filters(&remote, view))
     }
 
@@ -267,28 +290,54 @@ impl TableCopies {
 
     /// The copy of the registry, with the keys that it has.
     pub(super) fn registry(&self) -> Option<TableCopy> {
-        self.entries().tables.get(&TableId::registry())?.copy.clone()
+        self.entries()
+            .tables
+            .get(&TableId::registry())?
+            .copy
+            .clone()
     }
 
     /// Checks whether the voters of the registry are silent, also without a copy.
     pub(super) fn doubt_registry(&self, node: &NodeHandle) {
-        self.silence.doubt(node, &TableId::registry().region, &self.tasks);
+        self.silence
+            .doubt(node, &TableId::registry().region, &self.tasks);
     }
 
     pub(crate) fn has_copy(&self, region: &Arc<str>, table: &StreamName) -> bool {
-        self.entries().tables.get(&TableId { region: Arc::clone(region), table: table.clone() }).is_some_and(|entry| entry.copy.is_some())
+        self.entries()
+            .tables
+            .get(&TableId {
+                region: Arc::clone(region),
+                table: table.clone(),
+            })
+            .is_some_and(|entry| entry.copy.is_some())
     }
 
     /// The error for a query that no voter answers, if the copy of its table leaves out some of its keys.
     pub(crate) fn refusal(&self, region: &Arc<str>, query: &Query) -> Option<ClientError> {
-        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return None };
-        let id = TableId { region: Arc::clone(region), table: stream.clone() };
-        let copied = self.entries().tables.get(&id).filter(|entry| entry.copy.is_some())?.prefixes.clone();
-        let prefixes = [self.prefixes_for(stream), copied].into_iter().find(|prefixes| !prefixes.covers(query, true))?;
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
+            return None;
+        };
+        let id = TableId {
+            region: Arc::clone(region),
+            table: stream.clone(),
+        };
+        let copied = self
+            .entries()
+            .tables
+            .get(&id)
+            .filter(|entry| entry.copy.is_some())?
+            .prefixes
+            .clone();
+        let prefixes = [self.prefixes_for(stream), copied]
+            .into_iter()
+            .find(|prefixes| !prefixes.covers(query, true))?;
         if id.is_registry() {
             return Some(ClientError::Unavailable);
         }
-        Some(ClientError::NotCopied { prefixes: prefixes.to_string() })
+        Some(ClientError::NotCopied {
+            prefixes: prefixes.to_string(),
+        })
     }
 
     /// Ends when no voter of the region answers. A read waits for it beside its answer. Without a copy of a table, it never ends.
@@ -302,14 +351,22 @@ impl TableCopies {
 
     /// Checks whether the voters are silent, if copies could answer in their place.
     fn doubt(&self, node: &NodeHandle, region: &Arc<str>) {
-        let has_copies = self.entries().tables.iter().any(|(id, entry)| id.region == *region && entry.copy.is_some());
+        let has_copies = self
+            .entries()
+            .tables
+            .iter()
+            .any(|(id, entry)| id.region == *region && entry.copy.is_some());
         if has_copies && !node.view().is_some_and(|view| has_replica(&view, region)) {
             self.silence.doubt(node, region, &self.tasks);
         }
     }
 
     fn stale_since(&self, id: &TableId, entry: &Entry) -> Option<Timestamp> {
-        if self.silence.is_silent(&id.region) { Some(entry.updated) } else { entry.stale_since() }
+        if self.silence.is_silent(&id.region) {
+            Some(entry.updated)
+        } else {
+            entry.stale_since()
+        }
     }
 
     /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
@@ -322,14 +379,21 @@ impl TableCopies {
         credential: Option<&PresentedSecret>,
         is_last_resort: bool,
     ) -> Option<CopiedAnswer> {
-        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return None };
-        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
+            return None;
+        };
+        let id = TableId {
+            region: Arc::clone(region),
+            table: stream.clone(),
+        };
         let (copy, stale_since) = {
             let entries = self.entries();
             let entry = entries.tables.get(&id)?;
             let stale_since = self.stale_since(&id, entry);
             let is_offline = is_last_resort || stale_since.is_some();
-            if !entry.prefixes.covers(query, is_offline) || !self.prefixes_for(stream).covers(query, is_offline) {
+            if !entry.prefixes.covers(query, is_offline)
+                || !self.prefixes_for(stream).covers(query, is_offline)
+            {
                 return None;
             }
             let is_usable = stale_since.is_none() || matches!(entry.contact, Contact::Lost);
@@ -341,7 +405,10 @@ impl TableCopies {
         let answer = answer_from_copy(&copy, query, (region, view), credential, is_last_resort)?;
         // This node may not know yet what was allowed just now.
         let is_refused = answer.is_err();
-        (is_last_resort || !is_refused).then_some(CopiedAnswer { answer, stale_since })
+        (is_last_resort || !is_refused).then_some(CopiedAnswer {
+            answer,
+            stale_since,
+        })
     }
 
     /// Answers a query that waits for records from a copy that is up to date. So the voters send each change only once, however many programs of this
@@ -353,21 +420,48 @@ impl TableCopies {
         view: impl Fn() -> Option<Arc<View>>,
         credential: Option<&PresentedSecret>,
     ) -> Option<Reply> {
-        let Query::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
-        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let Query::Records {
+            stream,
+            filter,
+            from: from @ ReadStart::After(_),
+            limit,
+            wait: true,
+        } = query
+        else {
+            return None;
+        };
+        let id = TableId {
+            region: Arc::clone(region),
+            table: stream.clone(),
+        };
         let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
         let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
         loop {
-            let query = Query::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
-            let copied = self.answer(&query, region, &*view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
+            let query = Query::Records {
+                stream: stream.clone(),
+                filter: filter.clone(),
+                from,
+                limit: *limit,
+                wait: false,
+            };
+            let copied = self
+                .answer(&query, region, &*view()?, credential, false)
+                .filter(|copied| copied.stale_since.is_none())?;
             match copied.answer.ok()? {
-                Reply::Page(Page { ref records, through, .. }) if records.is_empty() && Instant::now() < deadline => {
+                Reply::Page(Page {
+                    ref records,
+                    through,
+                    ..
+                }) if records.is_empty() && Instant::now() < deadline => {
                     from = ReadStart::After(through);
                 }
                 answer => return Some(answer),
             }
             // After the timeout, the rights and the copy are checked once more.
-            timeout_at(deadline, changed.changed()).await.unwrap_or(Ok(())).ok()?;
+            timeout_at(deadline, changed.changed())
+                .await
+                .unwrap_or(Ok(()))
+                .ok()?;
         }
     }
 
@@ -378,7 +472,14 @@ impl TableCopies {
             let copy = entry.copy.as_ref()?;
             let (region, table) = (Arc::clone(&id.region), id.table.clone());
             let (revision, keys, bytes) = (copy.revision(), copy.len(), copy.bytes());
-            Some(CopyStatus { region, table, revision, keys, bytes, stale_since: self.stale_since(id, entry) })
+            Some(CopyStatus {
+                region,
+                table,
+                revision,
+                keys,
+                bytes,
+                stale_since: self.stale_since(id, entry),
+            })
         };
         entries.tables.iter().filter_map(status).collect()
     }
@@ -388,10 +489,22 @@ impl Entries {
     /// All copies as they are now.
     fn states(&self) -> CopyStates {
         let state = |(id, entry): (&TableId, &Entry)| {
-            let Entry { updated, list, deletions, .. } = *entry;
+            let Entry {
+                updated,
+                list,
+                deletions,
+                ..
+            } = *entry;
             Some((
                 id.clone(),
-                CopyState { copy: entry.copy.clone()?, group: entry.group?, prefixes: entry.prefixes.clone(), updated, list, deletions },
+                CopyState {
+                    copy: entry.copy.clone()?,
+                    group: entry.group?,
+                    prefixes: entry.prefixes.clone(),
+                    updated,
+                    list,
+                    deletions,
+                },
             ))
         };
         self.tables.iter().filter_map(state).collect()
@@ -399,7 +512,11 @@ impl Entries {
 
     /// The size of the incomplete lists to which the limits apply.
     fn listed_bytes(&self) -> u64 {
-        self.tables.values().filter(|entry| entry.is_limited()).map(|entry| entry.listed_bytes).sum()
+        self.tables
+            .values()
+            .filter(|entry| entry.is_limited())
+            .map(|entry| entry.listed_bytes)
+            .sum()
     }
 
     /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy have a limit of their own, so that reads of
@@ -408,20 +525,31 @@ impl Entries {
         loop {
             let limited = || self.tables.values().filter(|entry| entry.is_limited());
             let copies = limited().filter(|entry| entry.copy.is_some()).count();
-            let evicts_copy = copies > MAX_TABLES || limited().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
+            let evicts_copy =
+                copies > MAX_TABLES || limited().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
             if !evicts_copy && limited().count() - copies <= MAX_TABLES {
                 break;
             }
-            let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.is_limited());
+            let others = self
+                .tables
+                .iter()
+                .filter(|(id, entry)| *id != current && entry.is_limited());
             let others = others.filter(|(_, entry)| entry.copy.is_some() == evicts_copy);
-            let Some(oldest) = others.min_by_key(|(_, entry)| entry.last_read).map(|(id, _)| id.clone()) else { break };
+            let Some(oldest) = others
+                .min_by_key(|(_, entry)| entry.last_read)
+                .map(|(id, _)| id.clone())
+            else {
+                break;
+            };
             self.tables.remove(&oldest);
         }
     }
 
     /// The entry of a table, if this follower still follows it.
     fn followed(&mut self, id: &TableId, follower: u64) -> Option<&mut Entry> {
-        self.tables.get_mut(id).filter(|entry| matches!(entry.follower, FollowerState::Runs(number) if number == follower))
+        self.tables.get_mut(id).filter(
+            |entry| matches!(entry.follower, FollowerState::Runs(number) if number == follower),
+        )
     }
 }
 
@@ -429,7 +557,9 @@ impl Entries {
 fn filter_for_voters(keys: &CopyPrefixes, view: &View) -> SubjectFilter {
     let filter = keys.filter().expect("the length was checked");
     match InstanceFilter::of(&filter) {
-        Some(instances) if !view.cluster_state.has_feature(V0_1_3) => instances.candidates().clone(),
+        Some(instances) if !view.cluster_state.has_feature(V0_1_3) => {
+            instances.candidates().clone()
+        }
         _ => filter,
     }
 }
@@ -439,6 +569,8 @@ fn has_replica(view: &View, region: &str) -> bool {
     if region == RegionName::GLOBAL {
         return view.cluster_state.raft_members().contains_key(&view.node);
     }
-    let found = RegionName::new(region).ok().and_then(|name| view.cluster_state.region(&name));
+    let found = RegionName::new(region)
+        .ok()
+        .and_then(|name| view.cluster_state.region(&name));
     found.is_some_and(|(_, region)| region.has_member(view.node))
 }

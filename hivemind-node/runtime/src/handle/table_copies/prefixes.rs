@@ -20,10 +20,14 @@ pub struct CopyPrefixes(Arc<[String]>);
 #[non_exhaustive]
 pub enum CopyPrefixesError {
     /// This text is not the beginning of a key up to a slash.
-    #[error("{0:?} is not a folder of keys; write it with a final slash, and without spaces, wildcards or empty parts: \"settings/\"")]
+    #[error(
+        "{0:?} is not a folder of keys; write it with a final slash, and without spaces, wildcards or empty parts: \"settings/\""
+    )]
     NotAFolder(String),
     /// The prefixes do not fit in one filter.
-    #[error("the prefixes are too long: together they may have 500 bytes, less 2 for each; move the keys to a common folder")]
+    #[error(
+        "the prefixes are too long: together they may have 500 bytes, less 2 for each; move the keys to a common folder"
+    )]
     TooLong,
 }
 
@@ -32,9 +36,14 @@ impl CopyPrefixes {
     ///
     /// # Errors
     /// [`CopyPrefixesError`].
-    pub fn new(prefixes: impl IntoIterator<Item = impl Into<String>>) -> Result<Self, CopyPrefixesError> {
+    pub fn new(
+        prefixes: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Result<Self, CopyPrefixesError> {
         let mut prefixes: Vec<String> = prefixes.into_iter().map(Into::into).collect();
-        if let Some(invalid) = prefixes.iter().find(|prefix| !prefix.ends_with('/') || Subject::key(&format!("{prefix}x")).is_err()) {
+        if let Some(invalid) = prefixes
+            .iter()
+            .find(|prefix| !prefix.ends_with('/') || Subject::key(&format!("{prefix}x")).is_err())
+        {
             return Err(CopyPrefixesError::NotAFolder(invalid.clone()));
         }
         prefixes.sort();
@@ -65,7 +74,13 @@ impl CopyPrefixes {
         if self.registry_parts().is_some() {
             return SubjectFilter::new(&self.0.join(" ")).ok();
         }
-        SubjectFilter::new(&format!("{}> {}/>", self.0.join("> "), PROTECTED.trim_end_matches('/'))).ok().filter(SubjectFilter::is_short)
+        SubjectFilter::new(&format!(
+            "{}> {}/>",
+            self.0.join("> "),
+            PROTECTED.trim_end_matches('/')
+        ))
+        .ok()
+        .filter(SubjectFilter::is_short)
     }
 
     /// Whether a copy has every key that the query can select. `is_offline`: no voter answers.
@@ -73,11 +88,15 @@ impl CopyPrefixes {
         if let Some(parts) = self.registry_parts() {
             return parts.covers(query, is_offline);
         }
-        let is_inside = |text: &str| text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix));
+        let is_inside = |text: &str| {
+            text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix))
+        };
         match query {
             _ if self.is_all() => true,
             Query::Newest { prefix, .. } if is_inside(prefix) => true,
-            Query::Newest { filter, .. } | Query::Records { filter, .. } => filter.as_str().split(' ').all(is_inside),
+            Query::Newest { filter, .. } | Query::Records { filter, .. } => {
+                filter.as_str().split(' ').all(is_inside)
+            }
             _ => false,
         }
     }

@@ -27,7 +27,9 @@ impl RegistryParts {
     /// The parts in the result of [`RegistryParts::filters`]. `None` for any other list.
     pub(super) fn of(filters: &[String]) -> Option<Self> {
         let (first, parts) = filters.split_first()?;
-        first.starts_with(InstanceFilter::START).then(|| RegistryParts(parts.iter().cloned().collect()))
+        first
+            .starts_with(InstanceFilter::START)
+            .then(|| RegistryParts(parts.iter().cloned().collect()))
     }
 
     pub(super) fn add_instances(&mut self) {
@@ -37,7 +39,8 @@ impl RegistryParts {
     /// Adds what a query reads. Returns whether something is new.
     pub(super) fn add(&mut self, query: &Query) -> bool {
         // Such a reader only waits for the table, or for any change. A watcher of keys lists them first.
-        if matches!(query, Query::Records { filter, from, .. } if *from == ReadStart::Newest || *filter == SubjectFilter::all()) {
+        if matches!(query, Query::Records { filter, from, .. } if *from == ReadStart::Newest || *filter == SubjectFilter::all())
+        {
             return false;
         }
         let before = self.clone();
@@ -52,9 +55,12 @@ impl RegistryParts {
     }
 
     fn insert(&mut self, part: &str) {
-        let folder = part.split_once('/').map(|(folder, _)| format!("{folder}/>"));
+        let folder = part
+            .split_once('/')
+            .map(|(folder, _)| format!("{folder}/>"));
         for wider in [part].into_iter().chain(folder.as_deref()).chain([">"]) {
-            self.0.retain(|known| known == LEASE_MARKS || !includes(wider, known));
+            self.0
+                .retain(|known| known == LEASE_MARKS || !includes(wider, known));
             self.0.insert(wider.to_owned());
             if self.0.iter().map(|known| known.len() + 1).sum::<usize>() <= MAX_BYTES {
                 return;
@@ -69,26 +75,51 @@ impl RegistryParts {
     /// Whether a copy can answer a query. A list of instances also has their lease, which counts only while a voter answers.
     pub(super) fn covers(&self, query: &Query, is_offline: bool) -> bool {
         let lists_instances = is_offline && self.0.contains(LEASE_MARKS);
-        parts_of(query).iter().all(|part| self.has(part) || (lists_instances && is_about_instances(part)))
+        parts_of(query)
+            .iter()
+            .all(|part| self.has(part) || (lists_instances && is_about_instances(part)))
     }
 
     /// The parts that this node may read, after the [`InstanceFilter`].
     pub(super) fn filters(&self, remote: &RemoteServices, view: &View) -> Vec<String> {
-        let parts: Vec<String> = self.0.iter().filter(|part| may_read(part, view)).cloned().collect();
+        let parts: Vec<String> = self
+            .0
+            .iter()
+            .filter(|part| may_read(part, view))
+            .cloned()
+            .collect();
         let ship = match view.site() {
             Some(site) if view.cluster_state.is_aboard(view.node) => format!("!{site},"),
             _ => String::new(),
         };
-        let with_list = |list: &str| [&[format!("{}{ship}{list}", InstanceFilter::START)][..], &parts[..]].concat();
+        let with_list = |list: &str| {
+            [
+                &[format!("{}{ship}{list}", InstanceFilter::START)][..],
+                &parts[..],
+            ]
+            .concat()
+        };
         if !parts.iter().any(|part| part == LEASE_MARKS) {
             return with_list("");
         }
-        let Some(labels) = remote.labels() else { return with_list("*") };
-        let own_hosts = view.cluster_state.hosts().filter(|host| host.site() == view.site());
-        let items: BTreeSet<String> = own_hosts.map(|host| format!("@{}", host.name)).chain(labels.iter().cloned()).collect();
+        let Some(labels) = remote.labels() else {
+            return with_list("*");
+        };
+        let own_hosts = view
+            .cluster_state
+            .hosts()
+            .filter(|host| host.site() == view.site());
+        let items: BTreeSet<String> = own_hosts
+            .map(|host| format!("@{}", host.name))
+            .chain(labels.iter().cloned())
+            .collect();
         let limited = with_list(&Vec::from_iter(items).join(","));
         // With too many names, all instances cross, and the host selects among them.
-        if SubjectFilter::new(&limited.join(" ")).is_ok() { limited } else { with_list("*") }
+        if SubjectFilter::new(&limited.join(" ")).is_ok() {
+            limited
+        } else {
+            with_list("*")
+        }
     }
 }
 
@@ -99,21 +130,32 @@ pub(super) fn may_read_instances(view: &View) -> bool {
 
 /// Whether the voters send all keys of a part. Otherwise, a copy would give wrong answers to readers with more rights.
 fn may_read(part: &str, view: &View) -> bool {
-    let Some(own) = view.member(view.node) else { return true };
+    let Some(own) = view.member(view.node) else {
+        return true;
+    };
     let mut paths = own.grants.paths(Right::Read, RegionName::GLOBAL, TABLE);
-    view.cluster_state.allows(&own.grants, Right::Read, RegionName::GLOBAL, TABLE)
-        || paths.any(|path| path == hivemind_records::internal::ALL_KEYS || part == path || includes(&format!("{path}/>"), part))
+    view.cluster_state
+        .allows(&own.grants, Right::Read, RegionName::GLOBAL, TABLE)
+        || paths.any(|path| {
+            path == hivemind_records::internal::ALL_KEYS
+                || part == path
+                || includes(&format!("{path}/>"), part)
+        })
 }
 
 fn parts_of(query: &Query) -> Vec<String> {
     match query {
         // The registry has no protected paths.
-        Query::Newest { prefix, .. } if prefix.starts_with(hivemind_client::later::PROTECTED) => Vec::new(),
+        Query::Newest { prefix, .. } if prefix.starts_with(hivemind_client::later::PROTECTED) => {
+            Vec::new()
+        }
         Query::Newest { filter, prefix, .. } if *filter == SubjectFilter::all() => {
             let folder = prefix.rfind('/').map_or("", |end| &prefix[..=end]);
             vec![format!("{folder}>")]
         }
-        Query::Newest { filter, .. } | Query::Records { filter, .. } => filter.as_str().split(' ').map(str::to_owned).collect(),
+        Query::Newest { filter, .. } | Query::Records { filter, .. } => {
+            filter.as_str().split(' ').map(str::to_owned).collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -126,7 +168,10 @@ fn is_about_instances(part: &str) -> bool {
 fn is_valid(part: &str) -> bool {
     let tokens: Vec<&str> = part.split('/').collect();
     let is_well_formed = !tokens.contains(&"") && !tokens[..tokens.len() - 1].contains(&">");
-    is_well_formed && tokens.len() <= MAX_TOKENS && !part.contains(' ') && SubjectFilter::new(part).is_ok()
+    is_well_formed
+        && tokens.len() <= MAX_TOKENS
+        && !part.contains(' ')
+        && SubjectFilter::new(part).is_ok()
 }
 
 /// Whether `wide` selects each key that `narrow` selects.
@@ -151,17 +196,34 @@ mod tests {
 
     fn read(filter: &str, prefix: &str) -> Query {
         let filter = SubjectFilter::new(filter).unwrap();
-        Query::Newest { stream: StreamName::new(TABLE).unwrap(), filter, prefix: prefix.to_owned(), after: None, limit: 1 }
+        Query::Newest {
+            stream: StreamName::new(TABLE).unwrap(),
+            filter,
+            prefix: prefix.to_owned(),
+            after: None,
+            limit: 1,
+        }
     }
 
     #[test]
     fn a_copy_has_only_the_applications_and_locks_that_were_read() {
         let mut parts = RegistryParts::default();
-        for filter in ["srv/*/*", "srv/dm/*", "srv/dm/a", "app/dm", "srv/job/leader", "a//b", ">/a"] {
+        for filter in [
+            "srv/*/*",
+            "srv/dm/*",
+            "srv/dm/a",
+            "app/dm",
+            "srv/job/leader",
+            "a//b",
+            ">/a",
+        ] {
             parts.add(&read(filter, ""));
         }
         assert!(!parts.add(&read(">", "a b/")));
-        assert_eq!(Vec::from_iter(&parts.0), ["app/dm", LEASE_MARKS, "srv/job/leader"]);
+        assert_eq!(
+            Vec::from_iter(&parts.0),
+            ["app/dm", LEASE_MARKS, "srv/job/leader"]
+        );
         assert!(parts.covers(&read("app/dm", ""), false));
         assert!(parts.covers(&read("srv/dm/*", ""), true));
         assert!(!parts.covers(&read("srv/dm/*", ""), false));

@@ -21,7 +21,10 @@ pub(super) struct Saver {
 
 impl Saver {
     pub(super) fn new(copies: TableCopies, stored: StoredCopies) -> Self {
-        Saver { copies, stored: Arc::new(Mutex::new(stored)) }
+        Saver {
+            copies,
+            stored: Arc::new(Mutex::new(stored)),
+        }
     }
 
     /// Saves the copies until the node has stopped.
@@ -38,7 +41,9 @@ impl Saver {
     }
 
     async fn run(&self) {
-        let save = |stored: &mut StoredCopies, states: &CopyStates, now| (stored.save(states, now), stored.next_rewrite());
+        let save = |stored: &mut StoredCopies, states: &CopyStates, now| {
+            (stored.save(states, now), stored.next_rewrite())
+        };
         loop {
             let (bytes, next_rewrite) = self.on_disk(save).await;
             sleep(Duration::from_millis(bytes * 1_000 / MAX_BYTES_PER_SECOND)).await;
@@ -51,10 +56,20 @@ impl Saver {
     }
 
     /// Calls `work` with the present states and time.
-    async fn on_disk<T: Send + 'static>(&self, work: fn(&mut StoredCopies, &CopyStates, Instant) -> T) -> T {
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: fn(&mut StoredCopies, &CopyStates, Instant) -> T,
+    ) -> T {
         let stored = Arc::clone(&self.stored);
         let states = self.copies.entries().states();
         let now = Instant::now();
-        database_thread::run(move || work(&mut stored.lock().unwrap_or_else(PoisonError::into_inner), &states, now)).await
+        database_thread::run(move || {
+            work(
+                &mut stored.lock().unwrap_or_else(PoisonError::into_inner),
+                &states,
+                now,
+            )
+        })
+        .await
     }
 }

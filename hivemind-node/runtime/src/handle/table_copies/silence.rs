@@ -35,7 +35,9 @@ struct Probing {
 
 impl Drop for Probing {
     fn drop(&mut self) {
-        self.silence.0.send_if_modified(|regions| regions.remove(&self.region).is_some());
+        self.silence
+            .0
+            .send_if_modified(|regions| regions.remove(&self.region).is_some());
     }
 }
 
@@ -45,7 +47,11 @@ impl Silence {
     }
 
     pub(super) async fn until_silent(&self, region: &str) {
-        self.0.subscribe().wait_for(|regions| regions.get(region) == Some(&true)).await.expect("this is a sender of the channel");
+        self.0
+            .subscribe()
+            .wait_for(|regions| regions.get(region) == Some(&true))
+            .await
+            .expect("this is a sender of the channel");
     }
 
     /// A voter has answered another request. A caller must see its own write in the next read.
@@ -56,15 +62,24 @@ impl Silence {
     }
 
     fn set(&self, region: &str, is_silent: bool) {
-        self.0.send_if_modified(|regions| regions.get_mut(region).is_some_and(|known| std::mem::replace(known, is_silent) != is_silent));
+        self.0.send_if_modified(|regions| {
+            regions
+                .get_mut(region)
+                .is_some_and(|known| std::mem::replace(known, is_silent) != is_silent)
+        });
     }
 
     /// Probes a region until it answers, unless that happens already.
     pub(super) fn doubt(&self, node: &NodeHandle, region: &Arc<str>, tasks: &TaskTracker) {
-        if !self.0.send_if_modified(|regions| !regions.contains_key(region) && regions.insert(Arc::clone(region), false).is_none()) {
+        if !self.0.send_if_modified(|regions| {
+            !regions.contains_key(region) && regions.insert(Arc::clone(region), false).is_none()
+        }) {
             return;
         }
-        let probing = Probing { silence: self.clone(), region: Arc::clone(region) };
+        let probing = Probing {
+            silence: self.clone(),
+            region: Arc::clone(region),
+        };
         let node = node.clone();
         // Not supervised: the next doubt starts it again.
         tasks.spawn(async move {
@@ -79,7 +94,10 @@ impl Silence {
 impl Probing {
     async fn run(&self, node: &NodeHandle) {
         let mut answer = pin!(self.until_answered(node));
-        if timeout(PATIENCE + 2 * self.round_trip(node), &mut answer).await.is_ok() {
+        if timeout(PATIENCE + 2 * self.round_trip(node), &mut answer)
+            .await
+            .is_ok()
+        {
             return;
         }
         self.silence.set(&self.region, true);
@@ -93,11 +111,20 @@ impl Probing {
 
     /// Also ends if the region is deleted.
     async fn until_answered(&self, node: &NodeHandle) {
-        let query = Query::Exact { stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"), revisions: Vec::new() };
-        let probe = GroupRequest { body: wire::encode_query(&query).into(), credential: None };
+        let query = Query::Exact {
+            stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+            revisions: Vec::new(),
+        };
+        let probe = GroupRequest {
+            body: wire::encode_query(&query).into(),
+            credential: None,
+        };
         node.wait_for_view(|_| true).await;
         while let Ok(group) = group_of(node, &self.region)
-            && node.query_group(group, probe.clone(), false).await.is_none()
+            && node
+                .query_group(group, probe.clone(), false)
+                .await
+                .is_none()
         {
             sleep(PAUSE).await;
         }
@@ -105,9 +132,19 @@ impl Probing {
 
     /// The longest one to a voter of the region or of the cluster. A host of a ship may be connected only to one of the latter.
     fn round_trip(&self, node: &NodeHandle) -> Duration {
-        let Some(view) = node.view() else { return Duration::ZERO };
-        let region = RegionName::new(&self.region).ok().and_then(|name| view.cluster_state.region(&name));
-        let voters = region.iter().flat_map(|(_, region)| region.members()).chain(view.cluster_state.raft_members().keys().copied());
-        voters.filter_map(|voter| Some(node.transport.round_trip_to(&view.member(voter)?.key))).max().unwrap_or_default()
+        let Some(view) = node.view() else {
+            return Duration::ZERO;
+        };
+        let region = RegionName::new(&self.region)
+            .ok()
+            .and_then(|name| view.cluster_state.region(&name));
+        let voters = region
+            .iter()
+            .flat_map(|(_, region)| region.members())
+            .chain(view.cluster_state.raft_members().keys().copied());
+        voters
+            .filter_map(|voter| Some(node.transport.round_trip_to(&view.member(voter)?.key)))
+            .max()
+            .unwrap_or_default()
     }
 }

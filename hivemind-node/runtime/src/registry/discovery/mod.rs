@@ -52,14 +52,27 @@ impl ServiceDiscovery {
     pub(crate) fn new(node: NodeHandle, remote_services: RemoteServices) -> Self {
         let table = StreamName::new(TABLE).expect("a valid name");
         let copies = node.table_copies.keep_instances();
-        ServiceDiscovery { node, table, copies, remote_services }
+        ServiceDiscovery {
+            node,
+            table,
+            copies,
+            remote_services,
+        }
     }
 
     /// Runs until the node stops.
     pub(crate) async fn run(&mut self) {
-        let ServiceDiscovery { node, table, copies, remote_services } = self;
+        let ServiceDiscovery {
+            node,
+            table,
+            copies,
+            remote_services,
+        } = self;
         let mut views = node.clone();
-        let mut registered = RegisteredServices { remote_services: remote_services.clone(), ..RegisteredServices::default() };
+        let mut registered = RegisteredServices {
+            remote_services: remote_services.clone(),
+            ..RegisteredServices::default()
+        };
         let mut last = TableCopy::new(table.clone());
         let mut caught_up = pin!(until_caught_up(node, table, copies.clone()));
         let mut state_of_copy = SourceState::Stored;
@@ -81,12 +94,22 @@ impl ServiceDiscovery {
             }
             // The entries go first, because this report can complete the view.
             if std::mem::take(&mut has_news) || state != reported {
-                node.send_input(MachineInput::SourceChanged { source: Source::Registry, state }).await;
+                node.send_input(MachineInput::SourceChanged {
+                    source: Source::Registry,
+                    state,
+                })
+                .await;
                 reported = state;
             }
             if std::mem::take(&mut registered.has_new_problems) {
-                let symptom = |message: String| Symptom::new(ProblemKind::Role, "registry-entries", message).about(ProblemSubject::Cluster);
-                node.report_symptoms("registered services", registered.problems().into_iter().map(symptom).collect());
+                let symptom = |message: String| {
+                    Symptom::new(ProblemKind::Role, "registry-entries", message)
+                        .about(ProblemSubject::Cluster)
+                };
+                node.report_symptoms(
+                    "registered services",
+                    registered.problems().into_iter().map(symptom).collect(),
+                );
             }
             if !awaits_members && std::mem::take(&mut registered.may_lack_hosts) {
                 members.set(until_members_are_current(node));
@@ -116,12 +139,24 @@ struct ScopedAddress {
 impl ScopedAddress {
     /// What an address means on a host.
     fn new(address: IpAddr, host: Option<&MemberInfo>) -> Self {
-        let ship = host.filter(|host| host.is_aboard() && is_site_local(address)).and_then(MemberInfo::site);
-        ScopedAddress { address, ship: ship.map(str::to_owned) }
+        let ship = host
+            .filter(|host| host.is_aboard() && is_site_local(address))
+            .and_then(MemberInfo::site);
+        ScopedAddress {
+            address,
+            ship: ship.map(str::to_owned),
+        }
     }
 
     fn in_entry(address: IpAddr, entry: &EntryInstances, view: &View) -> Self {
-        Self::new(address, entry.origin.as_ref().and_then(|name| view.cluster_state.host_by_name(name)).map(AsRef::as_ref))
+        Self::new(
+            address,
+            entry
+                .origin
+                .as_ref()
+                .and_then(|name| view.cluster_state.host_by_name(name))
+                .map(AsRef::as_ref),
+        )
     }
 
     /// The id of the host outside the cluster that has this address.
@@ -143,31 +178,60 @@ struct PlacedEntry {
 
 impl PlacedEntry {
     fn services_on(&self, host: NodeId) -> impl Iterator<Item = &(Target, ServiceEntry)> {
-        self.entry.instances.iter().zip(&self.hosts).filter(move |(_, own)| **own == Some(host)).map(|(instance, _)| instance)
+        self.entry
+            .instances
+            .iter()
+            .zip(&self.hosts)
+            .filter(move |(_, own)| **own == Some(host))
+            .map(|(instance, _)| instance)
     }
 
     /// Whether it is bound, and all its instances are on a host that was removed as failed.
     fn is_bound_to_down_host(&self, view: &View) -> bool {
         let state = &view.cluster_state;
         let is_down = |host: &Option<NodeId>| {
-            host.is_some_and(|host| (!state.is_member(host) || state.is_dormant(host)) && state.absent_by_id().contains_key(&host))
+            host.is_some_and(|host| {
+                (!state.is_member(host) || state.is_dormant(host))
+                    && state.absent_by_id().contains_key(&host)
+            })
         };
-        self.entry.is_bound && self.entry.fault.is_none() && !self.hosts.is_empty() && self.hosts.iter().all(is_down)
+        self.entry.is_bound
+            && self.entry.fault.is_none()
+            && !self.hosts.is_empty()
+            && self.hosts.iter().all(is_down)
     }
 
     /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member that has registered them.
     fn fault(&self) -> Option<String> {
         let unknown_name = || {
-            self.entry.instances.iter().zip(&self.hosts).find_map(|instance| match instance {
-                ((Target::Member(name), _), None) => Some(format!("an endpoint names {name}, which is not a member")),
-                _ => None,
-            })
+            self.entry
+                .instances
+                .iter()
+                .zip(&self.hosts)
+                .find_map(|instance| match instance {
+                    ((Target::Member(name), _), None) => {
+                        Some(format!("an endpoint names {name}, which is not a member"))
+                    }
+                    _ => None,
+                })
         };
         let taken_name = || {
-            let node = self.entry.outside_node.as_ref().filter(|_| self.hosts == [None])?;
-            Some(format!("its node has the name of the host {}", names::host_of_node(&node.name)?))
+            let node = self
+                .entry
+                .outside_node
+                .as_ref()
+                .filter(|_| self.hosts == [None])?;
+            Some(format!(
+                "its node has the name of the host {}",
+                names::host_of_node(&node.name)?
+            ))
         };
-        self.entry.fault.clone().or_else(unknown_name).or_else(taken_name).filter(|_| !self.entry.ignores_problems)
+        self.entry
+            .fault
+            .clone()
+            .or_else(unknown_name)
+            .or_else(taken_name)
+            .filter(|_| !self.entry.ignores_problems)
     }
 }
 
@@ -201,12 +265,21 @@ struct RegisteredServices {
 
 impl RegisteredServices {
     /// Handles changes of entries and members. Returns the hosts for which something else is registered now.
-    fn update(&mut self, copy: &TableCopy, changed: &[Subject], view: &View) -> Vec<(NodeId, Option<Bytes>)> {
+    fn update(
+        &mut self,
+        copy: &TableCopy,
+        changed: &[Subject],
+        view: &View,
+    ) -> Vec<(NodeId, Option<Bytes>)> {
         let mut affected = BTreeSet::new();
         let announced = self.announced.update(view, copy.revision());
         if self.cluster_state.is_none() {
             // After a restart of the task, the view and the problems are those of its last run.
-            self.shown = view.registered.keys().map(|host| (*host, RegistryHost::default())).collect();
+            self.shown = view
+                .registered
+                .keys()
+                .map(|host| (*host, RegistryHost::default()))
+                .collect();
             affected.extend(self.shown.keys());
             self.has_new_problems = true;
         } else if changed.is_empty() && announced.is_empty() && self.entries.is_empty() {
@@ -215,59 +288,121 @@ impl RegisteredServices {
         let members = view.cluster_state.members();
         let absent = view.cluster_state.absent_by_id();
         let is_outdated = |known: &ClusterState| {
-            !known.members().ptr_eq(members) || !known.absent_by_id().ptr_eq(absent) || !known.shares_datacenters(&view.cluster_state)
+            !known.members().ptr_eq(members)
+                || !known.absent_by_id().ptr_eq(absent)
+                || !known.shares_datacenters(&view.cluster_state)
         };
         if self.cluster_state.as_ref().is_none_or(is_outdated) {
             self.datacenters = Datacenters::of(view);
             self.cluster_state = Some(view.cluster_state.clone());
             // Members come last, so they win the address of a host that is down.
-            let hosts = absent.values().map(|host| &host.member).chain(members.values());
+            let hosts = absent
+                .values()
+                .map(|host| &host.member)
+                .chain(members.values());
             let by_address = hosts.flat_map(|host| {
-                host.addresses.iter().map(move |peer| (ScopedAddress::new(peer.ip().to_canonical(), Some(host)), host.node))
+                host.addresses.iter().map(move |peer| {
+                    (
+                        ScopedAddress::new(peer.ip().to_canonical(), Some(host)),
+                        host.node,
+                    )
+                })
             });
             self.by_address = by_address.collect();
-            let has_moved = |placed: &PlacedEntry| self.hosts_of(&placed.entry, view) != placed.hosts;
-            let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
-            moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
+            let has_moved =
+                |placed: &PlacedEntry| self.hosts_of(&placed.entry, view) != placed.hosts;
+            let moved: Vec<Subject> = self
+                .entries
+                .iter()
+                .filter(|(_, placed)| has_moved(placed))
+                .map(|(key, _)| key.clone())
+                .collect();
+            moved
+                .iter()
+                .for_each(|key| self.read_entry(copy, key, view, &mut affected));
         }
         // A dormant host returns with the same id, so its entries have not moved.
-        let has_returned = |key: &Subject| self.entries.get(key).is_none_or(|placed| !placed.is_bound_to_down_host(view));
-        let ended: Vec<Subject> = self.outlived.iter().filter(|key| has_returned(key)).cloned().collect();
+        let has_returned = |key: &Subject| {
+            self.entries
+                .get(key)
+                .is_none_or(|placed| !placed.is_bound_to_down_host(view))
+        };
+        let ended: Vec<Subject> = self
+            .outlived
+            .iter()
+            .filter(|key| has_returned(key))
+            .cloned()
+            .collect();
         for key in &ended {
             self.outlived.remove(key);
             self.read_entry(copy, key, view, &mut affected);
         }
-        changed.iter().chain(&announced).for_each(|key| self.read_entry(copy, key, view, &mut affected));
+        changed
+            .iter()
+            .chain(&announced)
+            .for_each(|key| self.read_entry(copy, key, view, &mut affected));
         for key in self.name_owners.update(view) {
             self.read_entry(copy, &key, view, &mut affected);
         }
-        affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision(), view)?))).collect()
+        affected
+            .into_iter()
+            .filter_map(|host| Some((host, self.show(host, copy.revision(), view)?)))
+            .collect()
     }
 
     /// Reads an entry again. Adds its former and its current hosts to `affected`.
-    fn read_entry(&mut self, copy: &TableCopy, key: &Subject, view: &View, affected: &mut BTreeSet<NodeId>) {
+    fn read_entry(
+        &mut self,
+        copy: &TableCopy,
+        key: &Subject,
+        view: &View,
+        affected: &mut BTreeSet<NodeId>,
+    ) {
         // Without its last entry, a lost service would look as if it had never existed.
-        if copy.get(key).is_none() && self.entries.get(key).is_some_and(|former| former.is_bound_to_down_host(view)) {
+        if copy.get(key).is_none()
+            && self
+                .entries
+                .get(key)
+                .is_some_and(|former| former.is_bound_to_down_host(view))
+        {
             self.outlived.insert(key.clone());
             return;
         }
-        affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
+        affected.extend(
+            self.entries
+                .remove(key)
+                .into_iter()
+                .flat_map(|former| former.hosts)
+                .flatten(),
+        );
         let former_fault = self.faults.remove(key);
         let entry = self.announced.instances(key, copy);
         self.name_owners.note_entry(key, entry.as_ref());
         if let Some(mut entry) = entry {
             self.name_owners.remove_foreign(key, &mut entry);
             if self.remote_services.labels().is_some() && !self.is_of_own_site(&entry, view) {
-                entry.instances.retain(|(_, service)| self.remote_services.includes(&service.name));
+                entry
+                    .instances
+                    .retain(|(_, service)| self.remote_services.includes(&service.name));
             }
-            let placed = PlacedEntry { hosts: self.hosts_of(&entry, view), entry };
-            let has_unknown_host = placed.hosts.iter().any(|host| host.is_none_or(|host| host.is_outside()));
+            let placed = PlacedEntry {
+                hosts: self.hosts_of(&entry, view),
+                entry,
+            };
+            let has_unknown_host = placed
+                .hosts
+                .iter()
+                .any(|host| host.is_none_or(|host| host.is_outside()));
             self.may_lack_hosts |= has_unknown_host && self.remote_services.labels().is_some();
             for host in placed.hosts.iter().flatten() {
-                self.entries_of.entry(*host).or_default().insert(key.clone());
+                self.entries_of
+                    .entry(*host)
+                    .or_default()
+                    .insert(key.clone());
                 affected.insert(*host);
             }
-            self.faults.extend(placed.fault().map(|fault| (key.clone(), fault)));
+            self.faults
+                .extend(placed.fault().map(|fault| (key.clone(), fault)));
             self.entries.insert(key.clone(), placed);
         }
         self.has_new_problems |= self.faults.get(key) != former_fault.as_ref();
@@ -276,8 +411,15 @@ impl RegisteredServices {
     /// Whether an entry was registered in the site of this node, or has an instance there.
     fn is_of_own_site(&self, entry: &EntryInstances, view: &View) -> bool {
         let state = &view.cluster_state;
-        let origin = entry.origin.as_ref().and_then(|name| state.host_by_name(name));
-        let hosts = self.hosts_of(entry, view).into_iter().flatten().filter_map(|host| state.host(host));
+        let origin = entry
+            .origin
+            .as_ref()
+            .and_then(|name| state.host_by_name(name));
+        let hosts = self
+            .hosts_of(entry, view)
+            .into_iter()
+            .flatten()
+            .filter_map(|host| state.host(host));
         hosts.chain(origin).any(|host| host.site() == view.site())
     }
 
@@ -296,11 +438,19 @@ impl RegisteredServices {
             // The leader is about to delete the entry.
             _ if entry.owner.is_some() && owner.is_none() => None,
             _ if owner.is_some_and(|owner| target.leads_to(owner)) => owner.map(|owner| owner.node),
-            Target::Origin(name) | Target::Member(name) => view.cluster_state.host_by_name(name).map(|member| member.node),
+            Target::Origin(name) | Target::Member(name) => view
+                .cluster_state
+                .host_by_name(name)
+                .map(|member| member.node),
             Target::HostName(name) => Some(in_datacenter(outside_id(name.as_bytes()))),
             Target::Address(address) => {
                 let address = ScopedAddress::in_entry(*address, entry, view);
-                Some(self.by_address.get(&address).copied().unwrap_or_else(|| in_datacenter(address.outside_host())))
+                Some(
+                    self.by_address
+                        .get(&address)
+                        .copied()
+                        .unwrap_or_else(|| in_datacenter(address.outside_host())),
+                )
             }
             Target::OutsideNode => None,
         });
@@ -311,27 +461,44 @@ impl RegisteredServices {
     fn datacenter_of(&self, entry: &EntryInstances, view: &View) -> Option<String> {
         match &entry.outside_node {
             Some(node) => Some(node.datacenter.to_lowercase()).filter(|name| !name.is_empty()),
-            None => self.datacenters.of_host(view, view.cluster_state.host_by_name(entry.origin.as_ref()?)?.node),
+            None => self.datacenters.of_host(
+                view,
+                view.cluster_state
+                    .host_by_name(entry.origin.as_ref()?)?
+                    .node,
+            ),
         }
     }
 
     /// Returns what is registered for a host, if that has changed.
     fn show(&mut self, host: NodeId, revision: Revision, view: &View) -> Option<Option<Bytes>> {
         let mut keys = self.entries_of.remove(&host).unwrap_or_default();
-        keys.retain(|key| self.entries.get(key).is_some_and(|placed| placed.hosts.contains(&Some(host))));
+        keys.retain(|key| {
+            self.entries
+                .get(key)
+                .is_some_and(|placed| placed.hosts.contains(&Some(host)))
+        });
         let without_room = self.entries_without_room(host, &keys);
-        let entries = keys.iter().filter(|key| without_room.binary_search(key).is_err()).filter_map(|key| self.entries.get(key));
+        let entries = keys
+            .iter()
+            .filter(|key| without_room.binary_search(key).is_err())
+            .filter_map(|key| self.entries.get(key));
         let entries: Vec<&PlacedEntry> = entries.collect();
         let mut registered = registry_host(host, &entries, self.shown.get(&host), view);
         if host.is_outside() {
-            registered.datacenter = entries.first().and_then(|placed| self.datacenter_of(&placed.entry, view));
+            registered.datacenter = entries
+                .first()
+                .and_then(|placed| self.datacenter_of(&placed.entry, view));
         }
         let dispute = dispute_among(&entries);
         self.has_new_problems |= self.disputes.remove(&host) != dispute;
         self.disputes.extend(dispute.map(|problem| (host, problem)));
-        self.has_new_problems |= self.without_room.remove(&host).unwrap_or_default() != without_room;
-        self.without_room.extend((!without_room.is_empty()).then_some((host, without_room)));
-        self.entries_of.extend((!keys.is_empty()).then_some((host, keys)));
+        self.has_new_problems |=
+            self.without_room.remove(&host).unwrap_or_default() != without_room;
+        self.without_room
+            .extend((!without_room.is_empty()).then_some((host, without_room)));
+        self.entries_of
+            .extend((!keys.is_empty()).then_some((host, keys)));
         if registered == RegistryHost::default() {
             return self.shown.remove(&host).map(|_| None);
         }
@@ -347,15 +514,27 @@ impl RegisteredServices {
     /// The sorted entries that exceed the limit of a host. Smaller services have priority, so that one cannot crowd out the others.
     /// Among equal ones, a new entry does not displace an older one.
     fn entries_without_room(&self, host: NodeId, keys: &BTreeSet<Subject>) -> Vec<Subject> {
-        let mut entries: Vec<_> = keys.iter().filter_map(|key| self.entries.get_key_value(key)).collect();
+        let mut entries: Vec<_> = keys
+            .iter()
+            .filter_map(|key| self.entries.get_key_value(key))
+            .collect();
         let mut sizes: BTreeMap<&str, usize> = BTreeMap::new();
         for (key, placed) in entries.iter().copied() {
             *sizes.entry(service_in(key)).or_default() += placed.services_on(host).count();
         }
         entries.sort_by_cached_key(|(key, placed)| (sizes[service_in(key)], placed.entry.revision));
         let mut room = MAX_ENDPOINTS_PER_HOST;
-        entries.retain(|(_, placed)| room.checked_sub(placed.services_on(host).count()).map(|left| room = left).is_none());
-        entries.into_iter().map(|(key, _)| key.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+        entries.retain(|(_, placed)| {
+            room.checked_sub(placed.services_on(host).count())
+                .map(|left| room = left)
+                .is_none()
+        });
+        entries
+            .into_iter()
+            .map(|(key, _)| key.clone())
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect()
     }
 
     /// Describes the entries that the roles do not get completely.
@@ -373,13 +552,23 @@ impl RegisteredServices {
         let count = self.faults.len() + self.without_room.values().map(Vec::len).sum::<usize>();
         let others = (count > MAX_LISTED)
             .then(|| format!("{count} entries of the registry are missing in DNS and proxies; {MAX_LISTED} are listed"));
-        others.into_iter().chain(without_room.chain(faults).chain(self.disputes.values().cloned()).take(MAX_LISTED)).collect()
+        others
+            .into_iter()
+            .chain(
+                without_room
+                    .chain(faults)
+                    .chain(self.disputes.values().cloned())
+                    .take(MAX_LISTED),
+            )
+            .collect()
     }
 }
 
 /// The problem of an outside node, if its entries have different addresses.
 fn dispute_among(entries: &[&PlacedEntry]) -> Option<String> {
-    let mut copies = entries.iter().filter_map(|placed| placed.entry.outside_node.as_ref());
+    let mut copies = entries
+        .iter()
+        .filter_map(|placed| placed.entry.outside_node.as_ref());
     let first = copies.next()?;
     let other = copies.find(|copy| copy.address != first.address)?;
     Some(format!(
@@ -389,22 +578,46 @@ fn dispute_among(entries: &[&PlacedEntry]) -> Option<String> {
 }
 
 /// What these entries have for a host, without a revision and a datacenter. `former` is the last result.
-fn registry_host(host: NodeId, entries: &[&PlacedEntry], former: Option<&RegistryHost>, view: &View) -> RegistryHost {
+fn registry_host(
+    host: NodeId,
+    entries: &[&PlacedEntry],
+    former: Option<&RegistryHost>,
+    view: &View,
+) -> RegistryHost {
     // The grant for one entry must not move the name of its node. So the node keeps its address while any entry has it.
-    let agreed = former.filter(|former| !former.is_disputed).and_then(|former| former.outside_node.as_ref());
-    let has_stayed =
-        |entry: &EntryInstances| entry.outside_node.as_ref().zip(agreed).is_some_and(|(copy, node)| copy.address == node.address);
+    let agreed = former
+        .filter(|former| !former.is_disputed)
+        .and_then(|former| former.outside_node.as_ref());
+    let has_stayed = |entry: &EntryInstances| {
+        entry
+            .outside_node
+            .as_ref()
+            .zip(agreed)
+            .is_some_and(|(copy, node)| copy.address == node.address)
+    };
     let mut by_age: Vec<&EntryInstances> = entries.iter().map(|placed| &placed.entry).collect();
     by_age.sort_by_key(|entry| (!has_stayed(entry), entry.revision));
     let mut registered = RegistryHost::default();
-    registered.is_disputed = dispute_among(entries).is_some() && !by_age.iter().copied().any(has_stayed);
-    registered.outside_node = OutsideNode::of_copies(by_age.iter().filter_map(|entry| entry.outside_node.as_ref()));
-    let mut address = by_age.first().and_then(|oldest| address_of_outside_node(oldest, view));
+    registered.is_disputed =
+        dispute_among(entries).is_some() && !by_age.iter().copied().any(has_stayed);
+    registered.outside_node = OutsideNode::of_copies(
+        by_age
+            .iter()
+            .filter_map(|entry| entry.outside_node.as_ref()),
+    );
+    let mut address = by_age
+        .first()
+        .and_then(|oldest| address_of_outside_node(oldest, view));
     let mut ids = BTreeSet::new();
     for placed in entries {
         for (target, service) in placed.services_on(host) {
             let mut service = service.clone();
-            if let Some((copy, node)) = placed.entry.outside_node.as_ref().zip(registered.outside_node.as_ref()) {
+            if let Some((copy, node)) = placed
+                .entry
+                .outside_node
+                .as_ref()
+                .zip(registered.outside_node.as_ref())
+            {
                 keep_own_node(&mut service, copy, node);
             }
             // The entry of another service can have the same id. Neither instance may hide the other.
@@ -413,8 +626,16 @@ fn registry_host(host: NodeId, entries: &[&PlacedEntry], former: Option<&Registr
                     id.push('+');
                 }
             }
-            if placed.entry.owner.as_ref().and_then(|owner| owner.find(view)).is_some_and(|owner| owner.node == host) {
-                service.extra.insert(ON_EPHEMERAL_HOST.to_owned(), true.into());
+            if placed
+                .entry
+                .owner
+                .as_ref()
+                .and_then(|owner| owner.find(view))
+                .is_some_and(|owner| owner.node == host)
+            {
+                service
+                    .extra
+                    .insert(ON_EPHEMERAL_HOST.to_owned(), true.into());
             }
             registered.entries.push(service);
             if let Target::Address(ip) = target
@@ -437,16 +658,28 @@ fn address_of_outside_node(entry: &EntryInstances, view: &View) -> Option<Scoped
 
 /// `None` if a host of the cluster has this name, and so the DNS name of the node.
 fn host_of_outside_node(node: &OutsideNode, entry: &EntryInstances, view: &View) -> Option<NodeId> {
-    if names::host_of_node(&node.name).is_some_and(|name| view.cluster_state.host_by_name(&name).is_some()) {
+    if names::host_of_node(&node.name)
+        .is_some_and(|name| view.cluster_state.host_by_name(&name).is_some())
+    {
         return None;
     }
-    let ship = address_of_outside_node(entry, view).and_then(|address| address.ship).unwrap_or_default();
-    Some(outside_id(format!("node {ship}@{}", node.identity()).as_bytes()))
+    let ship = address_of_outside_node(entry, view)
+        .and_then(|address| address.ship)
+        .unwrap_or_default();
+    Some(outside_id(
+        format!("node {ship}@{}", node.identity()).as_bytes(),
+    ))
 }
 
 fn outside_id(address: &[u8]) -> NodeId {
     let digest = keys::hash(&[address]);
-    NodeId::outside(digest.0.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
+    NodeId::outside(
+        digest
+            .0
+            .iter()
+            .take(6)
+            .fold(0, |number, byte| number << 8 | u64::from(*byte)),
+    )
 }
 
 #[cfg(test)]

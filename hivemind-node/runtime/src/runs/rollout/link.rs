@@ -29,7 +29,17 @@ impl DaemonLink {
         requests: mpsc::Sender<FromExecutor>,
         replies: mpsc::Receiver<RolloutReply>,
     ) -> Self {
-        DaemonLink { last: RolloutRequest { nonce, number: 0, run, service, action: Action::Read }, requests, replies }
+        DaemonLink {
+            last: RolloutRequest {
+                nonce,
+                number: 0,
+                run,
+                service,
+                action: Action::Read,
+            },
+            requests,
+            replies,
+        }
     }
 
     /// The daemon carries out the actions in order, also if this future is dropped. The error is for people.
@@ -38,7 +48,9 @@ impl DaemonLink {
         self.last.action = action;
         for _ in 0..ATTEMPTS {
             // A full queue is like a lost request.
-            let _ = self.requests.try_send(FromExecutor::Rollout(self.last.clone()));
+            let _ = self
+                .requests
+                .try_send(FromExecutor::Rollout(self.last.clone()));
             while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {
                 if reply.number == self.last.number {
                     return reply.state;

@@ -5,14 +5,21 @@ use std::net::{IpAddr, SocketAddr};
 
 use hivemind_net::internal::open_tcp_tables;
 use hivemind_net::tcp_table::parse_entry;
-use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, RolloutStage, ServiceEntry, Target};
-use hivemind_sections::{Health, HealthStatus, ServiceRegistry, ServiceRequestError, ServiceSelector};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, HostServices, RolloutStage, ServiceEntry, Target,
+};
+use hivemind_sections::{
+    Health, HealthStatus, ServiceRegistry, ServiceRequestError, ServiceSelector,
+};
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 
 use super::readers::Readers;
 use crate::handle::NodeHandle;
-use crate::rollout_messages::{Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState, UNKNOWN_CONNECTIONS};
+use crate::rollout_messages::{
+    Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState,
+    UNKNOWN_CONNECTIONS,
+};
 
 /// The number of surveys that go on at once.
 const MAX_SURVEYS: usize = 32;
@@ -52,12 +59,17 @@ pub(in crate::runs) async fn answer_rollouts(
 
 /// Returns the instances of the service after the action. The error is for people.
 async fn apply(node: &NodeHandle, request: &RolloutRequest) -> Result<HostServices, String> {
-    let registry = node.role_handle::<ServiceRegistry>().ok_or("this node lacks the role host, so it cannot drain a service")?;
+    let registry = node
+        .role_handle::<ServiceRegistry>()
+        .ok_or("this node lacks the role host, so it cannot drain a service")?;
     let service = request.service.clone();
     let change = match request.action {
         Action::Read | Action::Survey => None,
         Action::Drain => Some(Change::Rollout(service, RolloutStage::Running(request.run))),
-        Action::Recheck => Some(Change::Recheck(Target::Named(ServiceSelector { name: service, port: None }))),
+        Action::Recheck => Some(Change::Recheck(Target::Named(ServiceSelector {
+            name: service,
+            port: None,
+        }))),
         Action::Resume => Some(Change::Rollout(service, RolloutStage::Ended)),
         Action::Abandon => Some(Change::Rollout(service, RolloutStage::Failed(request.run))),
     };
@@ -68,13 +80,23 @@ async fn apply(node: &NodeHandle, request: &RolloutRequest) -> Result<HostServic
             Err(error) => return Err(error.to_string()),
         }
     }
-    let mut services = registry.change(ChangeRequest::default()).await.map_err(|error| error.to_string())?.services;
-    services.entries.retain(|entry| entry.label() == request.service);
+    let mut services = registry
+        .change(ChangeRequest::default())
+        .await
+        .map_err(|error| error.to_string())?
+        .services;
+    services
+        .entries
+        .retain(|entry| entry.label() == request.service);
     Ok(services)
 }
 
 fn state_of(node: &NodeHandle, service: &str, services: &HostServices) -> ServiceState {
-    let is_host_drained = node.view().is_some_and(|view| view.cluster_state.host(view.node).is_some_and(|host| host.is_drained));
+    let is_host_drained = node.view().is_some_and(|view| {
+        view.cluster_state
+            .host(view.node)
+            .is_some_and(|host| host.is_drained)
+    });
     let describe = |entry: &ServiceEntry| {
         let health = Health::worst(services.checks_of(entry).map(|(_, check)| check));
         let check = match health.as_ref().map(|health| health.status) {
@@ -87,7 +109,12 @@ fn state_of(node: &NodeHandle, service: &str, services: &HostServices) -> Servic
             Some(HealthStatus::Failing) => CheckResult::Failing,
         };
         let output = health.map(|health| health.output).unwrap_or_default();
-        InstanceState { id: entry.key().to_string(), is_drained: is_host_drained || entry.drain.is_some(), check, output }
+        InstanceState {
+            id: entry.key().to_string(),
+            is_drained: is_host_drained || entry.drain.is_some(),
+            check,
+            output,
+        }
     };
     ServiceState {
         instances: services.entries.iter().map(describe).collect(),
@@ -96,7 +123,12 @@ fn state_of(node: &NodeHandle, service: &str, services: &HostServices) -> Servic
     }
 }
 
-async fn survey(readers: Readers, request: RolloutRequest, services: HostServices, mut state: ServiceState) -> RolloutReply {
+async fn survey(
+    readers: Readers,
+    request: RolloutRequest,
+    services: HostServices,
+    mut state: ServiceState,
+) -> RolloutReply {
     readers.ask_all(&request.service, &mut state).await;
     state.connections = match spawn_blocking(move || count_connections(&services.entries)).await {
         Ok(Ok(count)) => count,
@@ -108,13 +140,23 @@ async fn survey(readers: Readers, request: RolloutRequest, services: HostService
 /// Finds only the connections in the network namespace of the daemon. Blocks.
 pub(super) fn count_connections(instances: &[ServiceEntry]) -> io::Result<usize> {
     let is_instance = |local: SocketAddr| {
-        let has_address = |entry: &ServiceEntry| entry.address.parse::<IpAddr>().ok().is_none_or(|own| own == local.ip());
-        instances.iter().any(|entry| entry.port == local.port() && has_address(entry))
+        let has_address = |entry: &ServiceEntry| {
+            entry
+                .address
+                .parse::<IpAddr>()
+                .ok()
+                .is_none_or(|own| own == local.ip())
+        };
+        instances
+            .iter()
+            .any(|entry| entry.port == local.port() && has_address(entry))
     };
     let mut count = 0;
     for line in open_tcp_tables()?.lines() {
         let line = line?;
-        if parse_entry(&line).is_some_and(|socket| socket.state == ESTABLISHED && is_instance(socket.local)) {
+        if parse_entry(&line)
+            .is_some_and(|socket| socket.state == ESTABLISHED && is_instance(socket.local))
+        {
             count += 1;
         }
     }

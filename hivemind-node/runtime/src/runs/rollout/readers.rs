@@ -38,16 +38,24 @@ pub(super) struct Readers {
 
 impl Readers {
     pub(super) fn new(node: NodeHandle) -> Self {
-        Readers { node, idle: Arc::default() }
+        Readers {
+            node,
+            idle: Arc::default(),
+        }
     }
 
     /// Adds the answers of the readers to `state`.
     pub(super) async fn ask_all(&self, service: &str, state: &mut ServiceState) {
         let Some(view) = self.node.view() else { return };
         let readers = choose_readers(&view);
-        self.idle().retain(|node, _| readers.iter().any(|reader| reader.node == *node));
+        self.idle()
+            .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
         let host = self.node.status().machine.name.to_string();
-        let question = Arc::new(Question { service: service.to_owned(), host, instances: state.instances.clone() });
+        let question = Arc::new(Question {
+            service: service.to_owned(),
+            host,
+            instances: state.instances.clone(),
+        });
         let mut answers = JoinSet::new();
         for reader in readers {
             state.silent_readers.push(reader.name.to_string());
@@ -58,11 +66,15 @@ impl Readers {
         while let Some(ended) = answers.join_next().await {
             if let Ok(Ok(Some(reader))) = ended {
                 // A plain host does not know the DNS servers that have failed.
-                state.silent_readers.extend_from_slice(&reader.silent_dns_servers);
+                state
+                    .silent_readers
+                    .extend_from_slice(&reader.silent_dns_servers);
                 state.readers.push(reader);
             }
         }
-        state.silent_readers.retain(|name| state.readers.iter().all(|reader| reader.name != *name));
+        state
+            .silent_readers
+            .retain(|name| state.readers.iter().all(|reader| reader.name != *name));
         state.silent_readers.sort();
         state.silent_readers.dedup();
     }
@@ -75,10 +87,16 @@ impl Readers {
             return Some(state);
         }
         let tunnel = self.node.open_single_tunnel(&reader).await?;
-        self.ask_over(http_over(tunnel.stream).await?, &reader, &question).await
+        self.ask_over(http_over(tunnel.stream).await?, &reader, &question)
+            .await
     }
 
-    async fn ask_over(&self, mut connection: Connection, reader: &MemberInfo, question: &Question) -> Option<ReaderState> {
+    async fn ask_over(
+        &self,
+        mut connection: Connection,
+        reader: &MemberInfo,
+        question: &Question,
+    ) -> Option<ReaderState> {
         let state = read_state(&mut connection, reader, question).await?;
         connection.close_if_idle(IDLE_TIME, ());
         self.idle().insert(reader.node, connection);
@@ -99,25 +117,64 @@ struct Question {
 
 /// Reachable readers come first, and among them those of the own site. Then proxies do, because only each of them knows what its nginx uses.
 fn choose_readers(view: &View) -> Vec<&MemberInfo> {
-    let reads_services = |member: &&MemberInfo| member.roles.iter().any(|role| role.subscribes.contains(&HostServices::kind()));
+    let reads_services = |member: &&MemberInfo| {
+        member
+            .roles
+            .iter()
+            .any(|role| role.subscribes.contains(&HostServices::kind()))
+    };
     let is_in_reach = |member: &&MemberInfo| member.site() == view.site() || !member.is_aboard();
-    let mut readers: Vec<&MemberInfo> = view.members().filter(reads_services).filter(is_in_reach).collect();
-    readers.sort_by_key(|member| (!view.is_reachable(member.node), member.site() != view.site(), !member.performs("nginx")));
+    let mut readers: Vec<&MemberInfo> = view
+        .members()
+        .filter(reads_services)
+        .filter(is_in_reach)
+        .collect();
+    readers.sort_by_key(|member| {
+        (
+            !view.is_reachable(member.node),
+            member.site() != view.site(),
+            !member.performs("nginx"),
+        )
+    });
     readers.truncate(MAX_READERS);
     readers
 }
 
 /// `None` if the reader does not answer, or lacks the data of some hosts.
-async fn read_state(connection: &mut Connection, reader: &MemberInfo, question: &Question) -> Option<ReaderState> {
-    let Question { service, host, instances } = question;
-    let mut state = ReaderState { name: reader.name.to_string(), ..ReaderState::default() };
+async fn read_state(
+    connection: &mut Connection,
+    reader: &MemberInfo,
+    question: &Question,
+) -> Option<ReaderState> {
+    let Question {
+        service,
+        host,
+        instances,
+    } = question;
+    let mut state = ReaderState {
+        name: reader.name.to_string(),
+        ..ReaderState::default()
+    };
     let mut reaches_host = false;
     let mut pages = Pages::below(format!("{service}/{host}/"));
     while pages.has_more() {
-        for listed in pages.read(connection, reader).await?.iter().filter(|listed| is_reachable(listed)) {
+        for listed in pages
+            .read(connection, reader)
+            .await?
+            .iter()
+            .filter(|listed| is_reachable(listed))
+        {
             // The others are in the registry.
-            let is_listed = |own: &&InstanceState| listed.detail.identity.as_ref().is_some_and(|identity| identity.id == own.id);
-            let Some(instance) = instances.iter().find(is_listed) else { continue };
+            let is_listed = |own: &&InstanceState| {
+                listed
+                    .detail
+                    .identity
+                    .as_ref()
+                    .is_some_and(|identity| identity.id == own.id)
+            };
+            let Some(instance) = instances.iter().find(is_listed) else {
+                continue;
+            };
             reaches_host = true;
             state.serves_host |= listed.detail.instance.served || listed.only_in_dns;
             state.awaits_host |= !instance.is_drained && !is_healthy(listed);
@@ -126,13 +183,23 @@ async fn read_state(connection: &mut Connection, reader: &MemberInfo, question: 
     state.needs_host = reaches_host;
     let mut pages = Pages::below(format!("{service}/"));
     while state.needs_host && pages.has_more() {
-        let is_substitute = |listed: &ListedInstance| listed.detail.instance.host != *host && is_reachable(listed) && is_healthy(listed);
-        state.needs_host = !pages.read(connection, reader).await?.iter().any(is_substitute);
+        let is_substitute = |listed: &ListedInstance| {
+            listed.detail.instance.host != *host && is_reachable(listed) && is_healthy(listed)
+        };
+        state.needs_host = !pages
+            .read(connection, reader)
+            .await?
+            .iter()
+            .any(is_substitute);
     }
     if reaches_host {
         let listeners = read_listeners(connection).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
-        state.outdated_proxy = listeners.outdated_proxies.into_iter().find(|proxy| proxy.affects(service)).map(|proxy| proxy.host);
+        state.outdated_proxy = listeners
+            .outdated_proxies
+            .into_iter()
+            .find(|proxy| proxy.affects(service))
+            .map(|proxy| proxy.host);
     }
     Some(state)
 }
@@ -152,9 +219,13 @@ fn is_reachable(listed: &ListedInstance) -> bool {
 /// The last result of a silent host does not count, although clients may still get its instances.
 fn is_healthy(listed: &ListedInstance) -> bool {
     let instance = &listed.detail.instance;
-    matches!(instance.status, ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked)
-        && matches!(instance.state, MemberState::Reachable | MemberState::Unknown)
-        && !listed.awaits_check
+    matches!(
+        instance.status,
+        ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
+    ) && matches!(
+        instance.state,
+        MemberState::Reachable | MemberState::Unknown
+    ) && !listed.awaits_check
         && listed.down_since_ms.is_none()
 }
 
@@ -166,21 +237,38 @@ struct Pages {
 
 impl Pages {
     fn below(prefix: String) -> Self {
-        Pages { after: Some(prefix.clone()), prefix }
+        Pages {
+            after: Some(prefix.clone()),
+            prefix,
+        }
     }
 
     fn has_more(&self) -> bool {
-        self.after.as_ref().is_some_and(|after| after.starts_with(&self.prefix))
+        self.after
+            .as_ref()
+            .is_some_and(|after| after.starts_with(&self.prefix))
     }
 
-    async fn read(&mut self, connection: &mut Connection, reader: &MemberInfo) -> Option<Vec<ListedInstance>> {
-        let path = format!("/api/v1/services?limit={PAGE_LENGTH}&after={}", percent_encoded(self.after.as_ref()?));
+    async fn read(
+        &mut self,
+        connection: &mut Connection,
+        reader: &MemberInfo,
+    ) -> Option<Vec<ListedInstance>> {
+        let path = format!(
+            "/api/v1/services?limit={PAGE_LENGTH}&after={}",
+            percent_encoded(self.after.as_ref()?)
+        );
         let mut request = Request::get(path);
         // The list must be the one for the reader's own clients.
         if let Some(site) = reader.site() {
             request = request.header("hivemind-site", site);
         }
-        let body = fetch(connection, request.body(String::new()).ok()?, MAX_PAGE_BYTES).await?;
+        let body = fetch(
+            connection,
+            request.body(String::new()).ok()?,
+            MAX_PAGE_BYTES,
+        )
+        .await?;
         let mut page: ServicePage<ListedInstance> = serde_json::from_slice(&body).ok()?;
         if !page.complete {
             return None;

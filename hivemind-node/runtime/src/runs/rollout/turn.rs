@@ -13,7 +13,9 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::link::DaemonLink;
-use crate::rollout_messages::{Action, CheckResult, InstanceState, ServiceState, UNKNOWN_CONNECTIONS};
+use crate::rollout_messages::{
+    Action, CheckResult, InstanceState, ServiceState, UNKNOWN_CONNECTIONS,
+};
 
 /// How long a host waits for another healthy instance. A daemon may just be restarting.
 const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,12 +45,24 @@ pub(in crate::runs) struct Turn<'a> {
 }
 
 impl<'a> Turn<'a> {
-    pub(in crate::runs) fn new(rollout: &'a Rollout, daemon: DaemonLink, output: &'a mpsc::Sender<Vec<u8>>) -> Self {
-        Turn { rollout, daemon, output, undo: None }
+    pub(in crate::runs) fn new(
+        rollout: &'a Rollout,
+        daemon: DaemonLink,
+        output: &'a mpsc::Sender<Vec<u8>>,
+    ) -> Self {
+        Turn {
+            rollout,
+            daemon,
+            output,
+            undo: None,
+        }
     }
 
     /// Returns when the command may start. After an error, the service is as it was.
-    pub(in crate::runs) async fn take_out(&mut self, stop: impl Future<Output = ()>) -> Result<(), Halt> {
+    pub(in crate::runs) async fn take_out(
+        &mut self,
+        stop: impl Future<Output = ()>,
+    ) -> Result<(), Halt> {
         let result = until_stopped(self.drain(), stop).await;
         if result.is_err() {
             self.undo().await;
@@ -64,7 +78,10 @@ impl<'a> Turn<'a> {
     }
 
     /// Call this if the command has succeeded. Returns when the next host may drain. After an error, call [`Turn::abandon`].
-    pub(in crate::runs) async fn put_back(&mut self, stop: impl Future<Output = ()>) -> Result<(), Halt> {
+    pub(in crate::runs) async fn put_back(
+        &mut self,
+        stop: impl Future<Output = ()>,
+    ) -> Result<(), Halt> {
         until_stopped(self.wait_until_healthy(), stop).await?;
         // The release works, so a cancellation has nothing to prevent any more.
         self.resume().await.map_err(Halt::Failed)
@@ -73,12 +90,16 @@ impl<'a> Turn<'a> {
     /// Leaves the service drained. Returns the next step, for people.
     pub(in crate::runs) async fn abandon(&mut self) -> String {
         self.clean_up(Action::Abandon).await;
-        format!("{} stays drained here. Repair the release, and repeat the rollout: it starts with this host", self.rollout.service)
+        format!(
+            "{} stays drained here. Repair the release, and repeat the rollout: it starts with this host",
+            self.rollout.service
+        )
     }
 
     async fn clean_up(&mut self, action: Action) {
         if let Err(error) = self.daemon.ask(action).await {
-            self.print(&format!("cannot change the drain: {error}")).await;
+            self.print(&format!("cannot change the drain: {error}"))
+                .await;
         }
     }
 
@@ -87,19 +108,39 @@ impl<'a> Turn<'a> {
         let before = self.daemon.ask(Action::Read).await?;
         // A broken release may have removed its instances.
         if before.instances.is_empty() && !before.has_rollout_drain {
-            return Err(format!("this host has no service `{service}`; `hivemind services` lists the instances"));
+            return Err(format!(
+                "this host has no service `{service}`; `hivemind services` lists the instances"
+            ));
         }
-        if let Some(unchecked) = before.instances.iter().find(|instance| instance.check == CheckResult::Unchecked) {
-            return Err(format!("{} has no health check, so a rollout cannot tell whether it works; give it one", unchecked.id));
+        if let Some(unchecked) = before
+            .instances
+            .iter()
+            .find(|instance| instance.check == CheckResult::Unchecked)
+        {
+            return Err(format!(
+                "{} has no health check, so a rollout cannot tell whether it works; give it one",
+                unchecked.id
+            ));
         }
-        let is_healthy = before.instances.iter().any(|instance| !instance.is_drained && instance.check != CheckResult::Failing);
+        let is_healthy = before
+            .instances
+            .iter()
+            .any(|instance| !instance.is_drained && instance.check != CheckResult::Failing);
         let needs_substitute = is_healthy && !self.rollout.allows_outage;
         if needs_substitute {
             self.wait_for_substitute().await?;
         }
-        self.undo = Some(if before.has_rollout_drain { Action::Abandon } else { Action::Resume });
+        self.undo = Some(if before.has_rollout_drain {
+            Action::Abandon
+        } else {
+            Action::Resume
+        });
         let drained = self.daemon.ask(Action::Drain).await?;
-        self.print(&format!("drained {}; waiting for its clients", self.names(&drained.instances))).await;
+        self.print(&format!(
+            "drained {}; waiting for its clients",
+            self.names(&drained.instances)
+        ))
+        .await;
         self.wait_for_readers(needs_substitute).await?;
         let last = self.wait_for_clients(needs_substitute).await?;
         // A proxy knows of the drain a moment before it tries to load it, so the first survey can miss that this fails.
@@ -113,10 +154,18 @@ impl<'a> Turn<'a> {
 
     async fn wait_for_substitute(&mut self) -> Result<(), String> {
         let has_substitute = |state: &ServiceState| !state.readers.is_empty() && !is_needed(state);
-        let state = self.poll(Action::Survey, Instant::now() + SUBSTITUTE_TIMEOUT, has_substitute).await?;
+        let state = self
+            .poll(
+                Action::Survey,
+                Instant::now() + SUBSTITUTE_TIMEOUT,
+                has_substitute,
+            )
+            .await?;
         if state.readers.is_empty() {
             let advice = "start a node with the role observer, or pass --allow-outage";
-            return Err(format!("no DNS server, proxy or observer can tell whether another instance is healthy; {advice}"));
+            return Err(format!(
+                "no DNS server, proxy or observer can tell whether another instance is healthy; {advice}"
+            ));
         }
         self.require_substitute(&state)
     }
@@ -124,7 +173,10 @@ impl<'a> Turn<'a> {
     fn require_substitute(&self, state: &ServiceState) -> Result<(), String> {
         if is_needed(state) {
             let advice = "repair another host first, for example by a rollout with --on, or pass --allow-outage";
-            return Err(format!("this host has the last healthy instance of {}; {advice}", self.rollout.service));
+            return Err(format!(
+                "this host has the last healthy instance of {}; {advice}",
+                self.rollout.service
+            ));
         }
         Ok(())
     }
@@ -134,7 +186,10 @@ impl<'a> Turn<'a> {
         let state = self.daemon.ask(Action::Survey).await?;
         if let Some(resumed) = state.instances.iter().find(|instance| !instance.is_drained) {
             self.undo = Some(Action::Resume);
-            return Err(format!("{} was resumed before the command could start; repeat the rollout", resumed.id));
+            return Err(format!(
+                "{} was resumed before the command could start; repeat the rollout",
+                resumed.id
+            ));
         }
         if needs_substitute {
             self.require_substitute(&state)?;
@@ -148,7 +203,11 @@ impl<'a> Turn<'a> {
             let state = self.survey_drain(needs_substitute).await?;
             let Some(obstacle) = self.obstacle(&state) else {
                 if !state.silent_readers.is_empty() {
-                    self.print(&format!("warning: no confirmation of the drain from {}", state.silent_readers.join(", "))).await;
+                    self.print(&format!(
+                        "warning: no confirmation of the drain from {}",
+                        state.silent_readers.join(", ")
+                    ))
+                    .await;
                 }
                 return Ok(());
             };
@@ -162,12 +221,18 @@ impl<'a> Turn<'a> {
     /// Why clients may still be sent to this host, for people.
     fn obstacle(&self, state: &ServiceState) -> Option<String> {
         if let Some(reader) = state.readers.iter().find(|reader| reader.serves_host) {
-            return Some(format!("the drain has not reached {}; see `hivemind problems`", reader.name));
+            return Some(format!(
+                "the drain has not reached {}; see `hivemind problems`",
+                reader.name
+            ));
         }
         if self.rollout.allows_outage {
             return None;
         }
-        let proxy = state.readers.iter().find_map(|reader| reader.outdated_proxy.as_ref())?;
+        let proxy = state
+            .readers
+            .iter()
+            .find_map(|reader| reader.outdated_proxy.as_ref())?;
         Some(format!(
             "nginx on {proxy} has not loaded the drain, and may still send requests here; check that its daemon runs and that \
              `nginx -t` passes there, or pass --allow-outage"
@@ -190,12 +255,18 @@ impl<'a> Turn<'a> {
                 let warning = if open == UNKNOWN_CONNECTIONS {
                     "warning: connections may still be open, because the daemon cannot read /proc/self/net/tcp; mount /proc".to_owned()
                 } else {
-                    format!("warning: connections still open: {open}; --drain-timeout gives them more time")
+                    format!(
+                        "warning: connections still open: {open}; --drain-timeout gives them more time"
+                    )
                 };
                 self.print(&warning).await;
                 return Ok(state);
             }
-            let next = if start < caches_end { caches_end } else { deadline };
+            let next = if start < caches_end {
+                caches_end
+            } else {
+                deadline
+            };
             sleep_until(next.min(Instant::now() + SURVEY_INTERVAL)).await;
         }
     }
@@ -207,17 +278,31 @@ impl<'a> Turn<'a> {
         let min_healthy = Duration::from_millis(self.rollout.min_healthy_ms);
         let deadline = Instant::now() + limit;
         loop {
-            let mut state = self.poll(Action::Read, deadline, |state| fault_of(state).is_none()).await?;
+            let mut state = self
+                .poll(Action::Read, deadline, |state| fault_of(state).is_none())
+                .await?;
             // A release can crash after its first answer, and a command can return before the old process has ended.
             if fault_of(&state).is_none() && !min_healthy.is_zero() {
                 sleep(min_healthy).await;
                 self.daemon.ask(Action::Recheck).await?;
-                let has_results = |state: &ServiceState| state.instances.iter().all(|instance| instance.check != CheckResult::Pending);
-                state = self.poll(Action::Read, Instant::now() + limit, has_results).await?;
+                let has_results = |state: &ServiceState| {
+                    state
+                        .instances
+                        .iter()
+                        .all(|instance| instance.check != CheckResult::Pending)
+                };
+                state = self
+                    .poll(Action::Read, Instant::now() + limit, has_results)
+                    .await?;
             }
-            let Some(fault) = fault_of(&state) else { return Ok(()) };
+            let Some(fault) = fault_of(&state) else {
+                return Ok(());
+            };
             if Instant::now() >= deadline {
-                return Err(format!("not healthy after {}: {fault}", duration_text::format(limit)));
+                return Err(format!(
+                    "not healthy after {}: {fault}",
+                    duration_text::format(limit)
+                ));
             }
         }
     }
@@ -225,49 +310,90 @@ impl<'a> Turn<'a> {
     async fn resume(&mut self) -> Result<(), String> {
         self.daemon.ask(Action::Resume).await?;
         let is_back = |state: &ServiceState| !state.readers.iter().any(|reader| reader.awaits_host);
-        let state = self.poll(Action::Survey, Instant::now() + READERS_TIMEOUT, is_back).await?;
-        if let Some(failing) = state.instances.iter().find(|instance| instance.check == CheckResult::Failing) {
-            return Err(format!("{} failed when it got clients: {}", failing.id, failing.output));
+        let state = self
+            .poll(Action::Survey, Instant::now() + READERS_TIMEOUT, is_back)
+            .await?;
+        if let Some(failing) = state
+            .instances
+            .iter()
+            .find(|instance| instance.check == CheckResult::Failing)
+        {
+            return Err(format!(
+                "{} failed when it got clients: {}",
+                failing.id, failing.output
+            ));
         }
         // The next host does not drain if that reader needs it.
         if let Some(reader) = state.readers.iter().find(|reader| reader.awaits_host) {
-            self.print(&format!("warning: {} does not serve this host yet", reader.name)).await;
+            self.print(&format!(
+                "warning: {} does not serve this host yet",
+                reader.name
+            ))
+            .await;
         }
-        let (drained, resumed): (Vec<_>, Vec<_>) = state.instances.into_iter().partition(|instance| instance.is_drained);
+        let (drained, resumed): (Vec<_>, Vec<_>) = state
+            .instances
+            .into_iter()
+            .partition(|instance| instance.is_drained);
         if !resumed.is_empty() {
-            self.print(&format!("resumed {}", self.names(&resumed))).await;
+            self.print(&format!("resumed {}", self.names(&resumed)))
+                .await;
         }
         if !drained.is_empty() {
-            self.print(&format!("still drained by an operator: {}", self.names(&drained))).await;
+            self.print(&format!(
+                "still drained by an operator: {}",
+                self.names(&drained)
+            ))
+            .await;
         }
         Ok(())
     }
 
     /// The first state that `is_reached` accepts, or else the one at the deadline.
-    async fn poll(&mut self, action: Action, deadline: Instant, is_reached: fn(&ServiceState) -> bool) -> Result<ServiceState, String> {
+    async fn poll(
+        &mut self,
+        action: Action,
+        deadline: Instant,
+        is_reached: fn(&ServiceState) -> bool,
+    ) -> Result<ServiceState, String> {
         loop {
             let state = self.daemon.ask(action).await?;
             if is_reached(&state) || Instant::now() >= deadline {
                 return Ok(state);
             }
-            sleep(if action == Action::Survey { SURVEY_INTERVAL } else { READ_INTERVAL }).await;
+            sleep(if action == Action::Survey {
+                SURVEY_INTERVAL
+            } else {
+                READ_INTERVAL
+            })
+            .await;
         }
     }
 
     fn names(&self, instances: &[InstanceState]) -> String {
         match instances.len() {
-            1..=MAX_NAMED => instances.iter().map(|instance| instance.id.as_str()).collect::<Vec<_>>().join(", "),
+            1..=MAX_NAMED => instances
+                .iter()
+                .map(|instance| instance.id.as_str())
+                .collect::<Vec<_>>()
+                .join(", "),
             count => format!("{count} instances of {}", self.rollout.service),
         }
     }
 
     async fn print(&self, progress: &str) {
         // An error means that the output has reached its limit, which the result says.
-        let _ = self.output.send(format!("[rollout] {progress}\n").into_bytes()).await;
+        let _ = self
+            .output
+            .send(format!("[rollout] {progress}\n").into_bytes())
+            .await;
     }
 }
 
-async fn until_stopped(step: impl Future<Output = Result<(), String>>, stop: impl Future<Output = ()>) -> Result<(), Halt> {
+async fn until_stopped(
+    step: impl Future<Output = Result<(), String>>,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Halt> {
     tokio::select! {
         biased;
         () = stop => Err(Halt::Cancelled),
@@ -284,11 +410,15 @@ fn fault_of(state: &ServiceState) -> Option<String> {
     if state.instances.is_empty() {
         return Some("the service has no instance on this host".to_owned());
     }
-    state.instances.iter().find_map(|InstanceState { id, check, output, .. }| match check {
-        CheckResult::Passing => None,
-        CheckResult::Unchecked => Some(format!("{id} has no check any more")),
-        CheckResult::Pending => Some(format!("the check of {id} has no new result")),
-        CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
-        CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
-    })
+    state.instances.iter().find_map(
+        |InstanceState {
+             id, check, output, ..
+         }| match check {
+            CheckResult::Passing => None,
+            CheckResult::Unchecked => Some(format!("{id} has no check any more")),
+            CheckResult::Pending => Some(format!("the check of {id} has no new result")),
+            CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
+            CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
+        },
+    )
 }

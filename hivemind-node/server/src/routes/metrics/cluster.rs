@@ -33,7 +33,11 @@ impl Ranked for DownHost {
     }
 }
 
-pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backup: Option<Timestamp>) {
+pub(super) fn write(
+    text: &mut MetricsText,
+    cluster: &ClusterFigures,
+    last_backup: Option<Timestamp>,
+) {
     let view = &cluster.view;
     let down_hosts = down_hosts(cluster);
     write_hosts(text, &down_hosts);
@@ -52,7 +56,10 @@ pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backu
     }
     let regions = RegionList::new(cluster.regions());
     regions.write(text);
-    let disks = cluster.members.iter().filter_map(|(node, figures)| Some((view.member(*node)?.name.as_str(), figures.disk?)));
+    let disks = cluster
+        .members
+        .iter()
+        .filter_map(|(node, figures)| Some((view.member(*node)?.name.as_str(), figures.disk?)));
     system::write_disks(text, &disks.collect::<Vec<_>>());
     text.gauge(
         "hivemind_last_backup_timestamp_seconds",
@@ -68,7 +75,11 @@ pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backu
         ("consumers", regions.consumers.omitted),
     ];
     let omitted = omitted.map(|(part, count)| (labels(&[("part", part)]), count));
-    text.gauges("hivemind_omitted", "Items that have no series because of the limits.", omitted);
+    text.gauges(
+        "hivemind_omitted",
+        "Items that have no series because of the limits.",
+        omitted,
+    );
 }
 
 fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &RegionList<'_>) {
@@ -76,19 +87,37 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &Reg
     let voters = region_voters(view);
     // A voter of the cluster is scraped itself, and a host that is down has its own alert.
     let lacks_disk = |node: &NodeId| {
-        !view.cluster_state.is_voter(*node) && seems_to_run(view, *node) && cluster.members.iter().all(|(other, _)| other != node)
+        !view.cluster_state.is_voter(*node)
+            && seems_to_run(view, *node)
+            && cluster.members.iter().all(|(other, _)| other != node)
     };
     let parts = [
-        ("hosts", view.condition.stale || !view.cluster_state.has_feature(HOSTS_2)),
+        (
+            "hosts",
+            view.condition.stale || !view.cluster_state.has_feature(HOSTS_2),
+        ),
         ("services", cluster.services().is_none()),
-        ("problems", !cluster.problems.as_ref().is_some_and(|list| list.is_complete)),
+        (
+            "problems",
+            !cluster
+                .problems
+                .as_ref()
+                .is_some_and(|list| list.is_complete),
+        ),
         ("groups", cluster.groups.is_none()),
         ("disks", voters.values().flatten().any(lacks_disk)),
         ("consumers", regions.may_omit_backlog()),
     ];
     let parts = parts.map(|(part, is_unknown)| (labels(&[("part", part)]), u8::from(is_unknown)));
-    let with_records = voters.keys().filter(|name| !RegionName::new(name).is_ok_and(|name| view.cluster_state.is_state_machine(&name)));
-    let of_regions = with_records.map(|name| (labels(&[("part", "region"), ("region", name)]), u8::from(!regions.has(name))));
+    let with_records = voters.keys().filter(|name| {
+        !RegionName::new(name).is_ok_and(|name| view.cluster_state.is_state_machine(&name))
+    });
+    let of_regions = with_records.map(|name| {
+        (
+            labels(&[("part", "region"), ("region", name)]),
+            u8::from(!regions.has(name)),
+        )
+    });
     text.gauges(
         "hivemind_unknown",
         "1 if the voter cannot find out this part of the cluster's metrics.",
@@ -99,65 +128,174 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &Reg
 /// Without a quorum, no host is marked as failed. So the members that this voter cannot reach count too.
 fn down_hosts(cluster: &ClusterFigures) -> Limited<DownHost> {
     let view = &cluster.view;
-    let is_ephemeral = |key| cluster.ephemeral_hosts.as_ref().is_some_and(|hosts| hosts.contains_key(key));
-    let absent = view.cluster_state.absent_hosts().values().map(|host| &*host.member);
-    let unreachable = view.members().filter(|member| state(view, member.node) == MemberState::Unreachable);
-    let by_name: BTreeMap<_, _> = absent.chain(unreachable).map(|member| (&member.name, is_ephemeral(&member.key))).collect();
-    Limited::new(by_name.into_iter().map(|(name, is_ephemeral)| DownHost { name: name.to_string(), is_ephemeral }).collect())
+    let is_ephemeral = |key| {
+        cluster
+            .ephemeral_hosts
+            .as_ref()
+            .is_some_and(|hosts| hosts.contains_key(key))
+    };
+    let absent = view
+        .cluster_state
+        .absent_hosts()
+        .values()
+        .map(|host| &*host.member);
+    let unreachable = view
+        .members()
+        .filter(|member| state(view, member.node) == MemberState::Unreachable);
+    let by_name: BTreeMap<_, _> = absent
+        .chain(unreachable)
+        .map(|member| (&member.name, is_ephemeral(&member.key)))
+        .collect();
+    Limited::new(
+        by_name
+            .into_iter()
+            .map(|(name, is_ephemeral)| DownHost {
+                name: name.to_string(),
+                is_ephemeral,
+            })
+            .collect(),
+    )
 }
 
 fn write_hosts(text: &mut MetricsText, down: &Limited<DownHost>) {
-    text.gauge("hivemind_hosts_down", "Hosts that are down, with the ephemeral ones.", down.items.len() + down.omitted);
-    let hosts = down.items.iter().map(|host| (labels(&[("host", &host.name), ("ephemeral", &host.is_ephemeral.to_string())]), 1));
-    text.gauges("hivemind_host_down", "1 for each host that is down, until it returns or is gone.", hosts);
+    text.gauge(
+        "hivemind_hosts_down",
+        "Hosts that are down, with the ephemeral ones.",
+        down.items.len() + down.omitted,
+    );
+    let hosts = down.items.iter().map(|host| {
+        (
+            labels(&[
+                ("host", &host.name),
+                ("ephemeral", &host.is_ephemeral.to_string()),
+            ]),
+            1,
+        )
+    });
+    text.gauges(
+        "hivemind_host_down",
+        "1 for each host that is down, until it returns or is gone.",
+        hosts,
+    );
 }
 
 fn write_services(text: &mut MetricsText, services: &[ServiceFigures]) {
     let instances = services.iter().flat_map(|service| {
-        let counts = [("healthy", service.healthy), ("failing", service.failing), ("down", service.down), ("drained", service.drained)];
-        counts.map(|(state, count)| (labels(&[("service", &service.name), ("state", state)]), count))
+        let counts = [
+            ("healthy", service.healthy),
+            ("failing", service.failing),
+            ("down", service.down),
+            ("drained", service.drained),
+        ];
+        counts.map(|(state, count)| {
+            (
+                labels(&[("service", &service.name), ("state", state)]),
+                count,
+            )
+        })
     });
-    text.gauges("hivemind_service_instances", "Instances of a service: healthy, failing, down with their host, or drained.", instances);
-    let lost = services.iter().map(|service| (labels(&[("service", &service.name)]), u8::from(service.is_lost)));
-    text.gauges("hivemind_service_lost", "1 if a service has lost its last healthy instance.", lost);
+    text.gauges(
+        "hivemind_service_instances",
+        "Instances of a service: healthy, failing, down with their host, or drained.",
+        instances,
+    );
+    let lost = services.iter().map(|service| {
+        (
+            labels(&[("service", &service.name)]),
+            u8::from(service.is_lost),
+        )
+    });
+    text.gauges(
+        "hivemind_service_lost",
+        "1 if a service has lost its last healthy instance.",
+        lost,
+    );
 }
 
 /// The list of the cluster has a limit of its own.
 fn write_problems(text: &mut MetricsText, problems: &[MemberProblem]) {
-    let count = |kind| problems.iter().filter(|one| one.problem.finding.kind == kind).count();
+    let count = |kind| {
+        problems
+            .iter()
+            .filter(|one| one.problem.finding.kind == kind)
+            .count()
+    };
     let by_kind = ProblemKind::ALL.map(|kind| (labels(&[("kind", kind.name())]), count(kind)));
-    text.gauges("hivemind_cluster_problems", "Lasting problems of all hosts by kind.", by_kind);
+    text.gauges(
+        "hivemind_cluster_problems",
+        "Lasting problems of all hosts by kind.",
+        by_kind,
+    );
     let mut by_host: BTreeMap<String, usize> = BTreeMap::new();
     for one in problems {
-        *by_host.entry(labels(&[("host", one.member.as_str()), ("kind", one.problem.finding.kind.name())])).or_default() += 1;
+        *by_host
+            .entry(labels(&[
+                ("host", one.member.as_str()),
+                ("kind", one.problem.finding.kind.name()),
+            ]))
+            .or_default() += 1;
     }
-    text.gauges("hivemind_host_problems", "Lasting problems of each host that reports any, by kind.", by_host);
+    text.gauges(
+        "hivemind_host_problems",
+        "Lasting problems of each host that reports any, by kind.",
+        by_host,
+    );
 }
 
 fn write_causes(text: &mut MetricsText, causes: &[Diagnosis]) {
     let mut by_id = BTreeMap::new();
     for cause in causes {
-        let effects = cause.effects.iter().map(|effect| (effect, cause.id.as_str()));
+        let effects = cause
+            .effects
+            .iter()
+            .map(|effect| (effect, cause.id.as_str()));
         // Of several messages with one id, the first is the most severe.
         for (problem, cause) in [(cause, "")].into_iter().chain(effects) {
-            let Diagnosis { id, kind, subject, severity, .. } = problem;
+            let Diagnosis {
+                id,
+                kind,
+                subject,
+                severity,
+                ..
+            } = problem;
             let subject = subject.to_string();
-            let series =
-                labels(&[("id", id), ("kind", kind.name()), ("subject", &subject), ("severity", severity.name()), ("cause", cause)]);
+            let series = labels(&[
+                ("id", id),
+                ("kind", kind.name()),
+                ("subject", &subject),
+                ("severity", severity.name()),
+                ("cause", cause),
+            ]);
             by_id.entry(id).or_insert((series, 1));
         }
     }
-    text.gauges("hivemind_problem", "1 for each problem. If it follows from another one, cause has the id of that.", by_id.into_values());
+    text.gauges(
+        "hivemind_problem",
+        "1 for each problem. If it follows from another one, cause has the id of that.",
+        by_id.into_values(),
+    );
 }
 
 fn write_versions(text: &mut MetricsText, machines: &[StateMachineReport]) {
     let mut gauge = |name, help, value: fn(&StateMachineReport) -> Option<u32>| {
-        text.gauges(name, help, machines.iter().filter_map(|machine| Some((labels(&[("group", &machine.name)]), value(machine)?))));
+        text.gauges(
+            name,
+            help,
+            machines
+                .iter()
+                .filter_map(|machine| Some((labels(&[("group", &machine.name)]), value(machine)?))),
+        );
     };
-    gauge("hivemind_state_machine_version", "The version with which a state machine applies commands.", |machine| machine.version);
-    gauge("hivemind_state_machine_newest_version", "The highest version that one of its programs supports.", |machine| {
-        machine.newest_version
-    });
+    gauge(
+        "hivemind_state_machine_version",
+        "The version with which a state machine applies commands.",
+        |machine| machine.version,
+    );
+    gauge(
+        "hivemind_state_machine_newest_version",
+        "The highest version that one of its programs supports.",
+        |machine| machine.newest_version,
+    );
 }
 
 /// The name of a region has no space.
@@ -167,19 +305,45 @@ fn label_of(group: &VoterGroup) -> &str {
 
 fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
     // A new group has no quorum to lose. A group that waits after a recovery has data, so that is an outage.
-    let new = view.cluster_state.regions().values().filter(|region| !region.has_started && region.recovered_from.is_none());
+    let new = view
+        .cluster_state
+        .regions()
+        .values()
+        .filter(|region| !region.has_started && region.recovered_from.is_none());
     let waiting: Vec<&str> = new.map(|region| region.name.as_str()).collect();
-    let started: Vec<&VoterGroup> = figures.groups.iter().filter(|group| !waiting.contains(&label_of(group))).collect();
+    let started: Vec<&VoterGroup> = figures
+        .groups
+        .iter()
+        .filter(|group| !waiting.contains(&label_of(group)))
+        .collect();
     let contents = started.iter().map(|group| {
         let content = match &group.region {
             None => "membership",
-            Some(name) if figures.state_machines.iter().any(|machine| machine.name == *name) => "state machine",
+            Some(name)
+                if figures
+                    .state_machines
+                    .iter()
+                    .any(|machine| machine.name == *name) =>
+            {
+                "state machine"
+            }
             Some(_) => "records",
         };
-        (labels(&[("group", label_of(group)), ("content", content)]), 1)
+        (
+            labels(&[("group", label_of(group)), ("content", content)]),
+            1,
+        )
     });
-    text.gauges("hivemind_group_info", "What a group keeps: the membership, records, or a state machine.", contents);
-    let samples = |value: fn(&VoterGroup) -> u64| started.iter().map(move |group| (labels(&[("group", label_of(group))]), value(group)));
+    text.gauges(
+        "hivemind_group_info",
+        "What a group keeps: the membership, records, or a state machine.",
+        contents,
+    );
+    let samples = |value: fn(&VoterGroup) -> u64| {
+        started
+            .iter()
+            .map(move |group| (labels(&[("group", label_of(group))]), value(group)))
+    };
     text.gauges(
         "hivemind_group_has_quorum",
         "1 if the control plane, a region or a state machine has a leader with a majority.",
@@ -190,7 +354,11 @@ fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
         "How many more voters of the group may fail.",
         samples(|group| group.tolerated_failures),
     );
-    text.gauges("hivemind_group_voters", "The voters of the group, running or not.", samples(|group| group.copies.len() as u64));
+    text.gauges(
+        "hivemind_group_voters",
+        "The voters of the group, running or not.",
+        samples(|group| group.copies.len() as u64),
+    );
 }
 
 #[cfg(test)]
@@ -199,16 +367,30 @@ mod tests {
 
     #[test]
     fn the_limits_keep_the_lost_service_and_the_lasting_host() {
-        let service = |number| ServiceFigures { name: format!("s\"{number}"), is_lost: number == 2_999, ..ServiceFigures::default() };
-        let of_member = Limited { items: (0..3_000).map(service).collect(), omitted: 5 };
+        let service = |number| ServiceFigures {
+            name: format!("s\"{number}"),
+            is_lost: number == 2_999,
+            ..ServiceFigures::default()
+        };
+        let of_member = Limited {
+            items: (0..3_000).map(service).collect(),
+            omitted: 5,
+        };
         let services = Limited::merge(&[&of_member]);
         assert_eq!(services.omitted, 2_005);
-        let host = |number| DownHost { name: format!("h{number}"), is_ephemeral: number != 2_999 };
+        let host = |number| DownHost {
+            name: format!("h{number}"),
+            is_ephemeral: number != 2_999,
+        };
         let mut text = MetricsText::default();
         write_services(&mut text, &services.items);
         write_hosts(&mut text, &Limited::new((0..3_000).map(host).collect()));
 
-        let series: Vec<&str> = text.0.lines().filter(|line| !line.starts_with('#')).collect();
+        let series: Vec<&str> = text
+            .0
+            .lines()
+            .filter(|line| !line.starts_with('#'))
+            .collect();
         assert_eq!(series.len(), 5_000 + 1_000 + 1);
         assert!(series.contains(&r#"hivemind_service_lost{service="s\"2999"} 1"#));
         assert!(series.contains(&r#"hivemind_host_down{host="h2999",ephemeral="false"} 1"#));

@@ -8,8 +8,18 @@ use super::text::{MetricsText, labels};
 
 /// The name of each compared group, and the time in seconds since 1970.
 pub(super) fn equal_times(machine: &Machine) -> Vec<(String, u64)> {
-    let groups = machine.groups().map(|status| (status.group, status.name)).chain([(GroupId::CONTROL, "control plane".to_owned())]);
-    groups.filter_map(|(group, name)| Some((name, comparison(machine, group)?.equal_at.unwrap_or_default().0 / 1_000))).collect()
+    let groups = machine
+        .groups()
+        .map(|status| (status.group, status.name))
+        .chain([(GroupId::CONTROL, "control plane".to_owned())]);
+    groups
+        .filter_map(|(group, name)| {
+            Some((
+                name,
+                comparison(machine, group)?.equal_at.unwrap_or_default().0 / 1_000,
+            ))
+        })
+        .collect()
 }
 
 pub(super) fn write(text: &mut MetricsText, times: &[(String, u64)]) {

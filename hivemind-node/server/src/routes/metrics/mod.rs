@@ -37,30 +37,51 @@ use text::{MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-const METRICS: Operation = Operation::text("/metrics", "getMetrics", "Metrics in the Prometheus text format", METRICS_TYPE);
-const WITH_RIGHT: Route = METRICS.right(Right::Read).for_monitoring().handled_by(|request| Box::pin(metrics(request)));
+const METRICS: Operation = Operation::text(
+    "/metrics",
+    "getMetrics",
+    "Metrics in the Prometheus text format",
+    METRICS_TYPE,
+);
+const WITH_RIGHT: Route = METRICS
+    .right(Right::Read)
+    .for_monitoring()
+    .handled_by(|request| Box::pin(metrics(request)));
 
 pub(super) const ROUTES: &[Route] = &[WITH_RIGHT, WITH_RIGHT.as_health_check("checkMetrics")];
 
 /// The routes of the listener for metrics. They need no credential.
-pub(crate) const OPEN_ROUTES: &[Route] = &[METRICS.handled_by(|request| Box::pin(metrics(request)))];
+pub(crate) const OPEN_ROUTES: &[Route] =
+    &[METRICS.handled_by(|request| Box::pin(metrics(request)))];
 
 /// These routes are not a part of the API for clients.
-pub(crate) const MEMBER_ROUTES: &[Route] =
-    &[Operation::text(member_figures::PATH, "getFigures", "Figures for a voter", "application/json")
-        .expert(Expert::KnowsConfigs)
-        .handled_by(|request| Box::pin(figures_for_voter(request)))];
+pub(crate) const MEMBER_ROUTES: &[Route] = &[Operation::text(
+    member_figures::PATH,
+    "getFigures",
+    "Figures for a voter",
+    "application/json",
+)
+.expert(Expert::KnowsConfigs)
+.handled_by(|request| Box::pin(figures_for_voter(request)))];
 
 /// The figures name streams for which other members may have no grant.
 async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if let ClientAddr::Member(peer) = request.client
         && let Some(key) = request.app.handle.tunnel_client(peer)
-        && view.cluster_state.member_by_key(&key).is_some_and(|member| view.cluster_state.is_voter(member.node))
+        && view
+            .cluster_state
+            .member_by_key(&key)
+            .is_some_and(|member| view.cluster_state.is_voter(member.node))
     {
-        return Ok(response::json(&sources::own_figures(&request.app, &view).await));
+        return Ok(response::json(
+            &sources::own_figures(&request.app, &view).await,
+        ));
     }
-    Err(ApiError::new(ApiErrorKind::Forbidden, "only voters send this request; read /metrics"))
+    Err(ApiError::new(
+        ApiErrorKind::Forbidden,
+        "only voters send this request; read /metrics",
+    ))
 }
 
 /// Also works before the node is a member.
@@ -68,7 +89,13 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     let app = &request.app;
     let status = app.handle.status();
     let mut text = MetricsText::default();
-    text.single("hivemind_build_info", "gauge", "The version of hivemind.", &format!("{{version=\"{VERSION}\"}}"), 1);
+    text.single(
+        "hivemind_build_info",
+        "gauge",
+        "The version of hivemind.",
+        &format!("{{version=\"{VERSION}\"}}"),
+        1,
+    );
     node(&mut text, &app.handle, &status);
     members(&mut text, &app.handle);
     transport(&mut text, &status.transport);
@@ -76,8 +103,15 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     latencies(&mut text, app);
     system::write_process(&mut text);
     cluster_or_own_part(&mut text, app, status.machine.name.as_str()).await;
-    let groups = timeout(MACHINE_TIMEOUT, app.handle.query(|machine| (regions::terms(machine), comparisons::equal_times(machine))));
-    let (groups, ()) = tokio::join!(groups, queues::write(&mut text, &app.handle, &status.machine.name));
+    let groups = timeout(
+        MACHINE_TIMEOUT,
+        app.handle
+            .query(|machine| (regions::terms(machine), comparisons::equal_times(machine))),
+    );
+    let (groups, ()) = tokio::join!(
+        groups,
+        queues::write(&mut text, &app.handle, &status.machine.name)
+    );
     if let Ok(Ok((terms, equal_times))) = groups {
         comparisons::write(&mut text, &equal_times);
         regions::write_terms(&mut text, &terms);
@@ -86,8 +120,23 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     web_hooks(&mut text, &app.web_hooks);
     http(&mut text, app);
     expiries(&mut text, app).await;
-    for Metric { name, help, value } in app.handle.role_metrics().into_iter().chain(app.settings.metrics.read()) {
-        text.single(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help, "", value);
+    for Metric { name, help, value } in app
+        .handle
+        .role_metrics()
+        .into_iter()
+        .chain(app.settings.metrics.read())
+    {
+        text.single(
+            name,
+            if name.ends_with("_total") {
+                "counter"
+            } else {
+                "gauge"
+            },
+            help,
+            "",
+            value,
+        );
     }
     Ok(response::text(METRICS_TYPE, text.0))
 }
@@ -95,14 +144,27 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
 /// A voter describes the whole cluster. Another node has only its disk and its copies of regions.
 async fn cluster_or_own_part(text: &mut MetricsText, app: &Arc<AppState>, host: &str) {
     // Only one node of `hivemind-lite` can be scraped, and it may lose its vote.
-    let view = app.handle.view().filter(|view| view.cluster_state.is_voter(view.node) || app.lite.is_some());
-    text.gauge("hivemind_is_voter", "1 if the node is a voter, and so has the metrics of the whole cluster.", u8::from(view.is_some()));
+    let view = app
+        .handle
+        .view()
+        .filter(|view| view.cluster_state.is_voter(view.node) || app.lite.is_some());
+    text.gauge(
+        "hivemind_is_voter",
+        "1 if the node is a voter, and so has the metrics of the whole cluster.",
+        u8::from(view.is_some()),
+    );
     if let Some(view) = view {
         let figures = ClusterFigures::collect(app, view).await;
         cluster::write(text, &figures, app.last_backup.get(app.handle.wall_time()));
     } else {
         let own = sources::node_figures(app).await;
-        RegionList::new(own.regions.iter().map(|(name, copy)| (name.as_str(), copy)).collect()).write(text);
+        RegionList::new(
+            own.regions
+                .iter()
+                .map(|(name, copy)| (name.as_str(), copy))
+                .collect(),
+        )
+        .write(text);
         system::write_disks(text, own.disk.map(|disk| (host, disk)).as_slice());
     }
 }
@@ -116,57 +178,135 @@ fn latencies(text: &mut MetricsText, app: &AppState) {
     );
     let measured = app.handle.measurements();
     for (name, help, logs) in [
-        ("hivemind_commit_duration_seconds", "Time from a proposal through this node to its outcome.", &measured.commits),
-        ("hivemind_sync_duration_seconds", "Time to write a batch to the disk and to sync it.", &measured.syncs),
+        (
+            "hivemind_commit_duration_seconds",
+            "Time from a proposal through this node to its outcome.",
+            &measured.commits,
+        ),
+        (
+            "hivemind_sync_duration_seconds",
+            "Time to write a batch to the disk and to sync it.",
+            &measured.syncs,
+        ),
     ] {
-        text.histograms(name, help, "log", &[("control", &logs.control), ("regions", &logs.regions)]);
+        text.histograms(
+            name,
+            help,
+            "log",
+            &[("control", &logs.control), ("regions", &logs.regions)],
+        );
     }
 }
 
 fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
     let machine = &status.machine;
     let ready = machine.phase == hivemind_core::machine::Phase::Member && status.stopped.is_none();
-    text.gauge("hivemind_ready", "1 if the node is a member and not resyncing.", u8::from(ready));
-    text.gauge("hivemind_degraded", "1 if the voters have no quorum, as far as the node knows.", u8::from(machine.condition.degraded));
-    text.gauge("hivemind_stale", "1 if the node's data may be old.", u8::from(machine.condition.stale));
-    text.gauge("hivemind_incomplete", "1 if a subscriber has not received all configs yet.", u8::from(machine.condition.incomplete));
-    let last_contact = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime()).as_secs_f64();
+    text.gauge(
+        "hivemind_ready",
+        "1 if the node is a member and not resyncing.",
+        u8::from(ready),
+    );
+    text.gauge(
+        "hivemind_degraded",
+        "1 if the voters have no quorum, as far as the node knows.",
+        u8::from(machine.condition.degraded),
+    );
+    text.gauge(
+        "hivemind_stale",
+        "1 if the node's data may be old.",
+        u8::from(machine.condition.stale),
+    );
+    text.gauge(
+        "hivemind_incomplete",
+        "1 if a subscriber has not received all configs yet.",
+        u8::from(machine.condition.incomplete),
+    );
+    let last_contact = handle
+        .time_since_leader_contact()
+        .unwrap_or_else(|| handle.uptime())
+        .as_secs_f64();
     text.gauge(
         "hivemind_leader_last_contact_seconds",
         "Time since the node last heard from the leader, or since its start.",
         format!("{last_contact:.3}"),
     );
-    text.head("hivemind_problems", "gauge", "Lasting problems of the node by kind.");
+    text.head(
+        "hivemind_problems",
+        "gauge",
+        "Lasting problems of the node by kind.",
+    );
     for kind in ProblemKind::ALL {
-        let count = machine.problems.iter().filter(|problem| problem.finding.kind == kind).count();
-        text.sample("hivemind_problems", &format!("{{kind=\"{}\"}}", kind.name()), count);
+        let count = machine
+            .problems
+            .iter()
+            .filter(|problem| problem.finding.kind == kind)
+            .count();
+        text.sample(
+            "hivemind_problems",
+            &format!("{{kind=\"{}\"}}", kind.name()),
+            count,
+        );
     }
-    text.gauge("hivemind_raft_term", "The latest Raft term that the node knows.", machine.term);
+    text.gauge(
+        "hivemind_raft_term",
+        "The latest Raft term that the node knows.",
+        machine.term,
+    );
     text.gauge(
         "hivemind_raft_leader",
         "1 if the node is the leader.",
         u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
     );
     if let Some(position) = machine.position {
-        text.gauge("hivemind_position_index", "The index of the last event that the node has applied.", position.index);
-        text.gauge("hivemind_epoch_generation", "The generation of the current epoch.", position.epoch.generation);
-        text.gauge("hivemind_epoch_number", "The number of the current epoch.", position.epoch.number);
+        text.gauge(
+            "hivemind_position_index",
+            "The index of the last event that the node has applied.",
+            position.index,
+        );
+        text.gauge(
+            "hivemind_epoch_generation",
+            "The generation of the current epoch.",
+            position.epoch.generation,
+        );
+        text.gauge(
+            "hivemind_epoch_number",
+            "The number of the current epoch.",
+            position.epoch.number,
+        );
     }
-    text.gauge("hivemind_configs", "Hosts whose config the node stores.", machine.configs);
-    text.gauge("hivemind_own_config_seq", "The version of the node's own config.", machine.own_seq);
+    text.gauge(
+        "hivemind_configs",
+        "Hosts whose config the node stores.",
+        machine.configs,
+    );
+    text.gauge(
+        "hivemind_own_config_seq",
+        "The version of the node's own config.",
+        machine.own_seq,
+    );
     if let Some(validity) = status.certificate {
-        let until = validity.until.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+        let until = validity
+            .until
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_secs();
         text.gauge(
             "hivemind_certificate_expiry_timestamp_seconds",
             "When the node's certificate expires. The node renews it after half of its lifetime.",
             until,
         );
     }
-    text.counter("hivemind_dropped_frames_total", "Frames from the network that the machine dropped.", machine.dropped_frames);
+    text.counter(
+        "hivemind_dropped_frames_total",
+        "Frames from the network that the machine dropped.",
+        machine.dropped_frames,
+    );
 }
 
 async fn expiries(text: &mut MetricsText, app: &AppState) {
-    let Some(view) = app.handle.view() else { return };
+    let Some(view) = app.handle.view() else {
+        return;
+    };
     let metric = "hivemind_expiry_timestamp_seconds";
     text.head(metric, "gauge", "When a credential, token or certificate expires. Only voters have those of the whole cluster.");
     for kind in Kind::ALL {
@@ -185,55 +325,136 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
         (MemberState::Restarting, "restarting", 0),
         (MemberState::Unknown, "unknown", 0),
     ];
-    for node in view.cluster_state.members().keys().filter(|node| !view.cluster_state.is_dormant(**node)) {
+    for node in view
+        .cluster_state
+        .members()
+        .keys()
+        .filter(|node| !view.cluster_state.is_dormant(**node))
+    {
         let found = state(&view, *node);
-        counters.iter_mut().filter(|(state, ..)| *state == found).for_each(|(_, _, count)| *count += 1);
+        counters
+            .iter_mut()
+            .filter(|(state, ..)| *state == found)
+            .for_each(|(_, _, count)| *count += 1);
     }
-    text.head("hivemind_known_members", "gauge", "Members that the node has details of, by state.");
+    text.head(
+        "hivemind_known_members",
+        "gauge",
+        "Members that the node has details of, by state.",
+    );
     for (_, name, count) in counters {
-        text.sample("hivemind_known_members", &format!("{{state=\"{name}\"}}"), count);
+        text.sample(
+            "hivemind_known_members",
+            &format!("{{state=\"{name}\"}}"),
+            count,
+        );
     }
     sites::write_own(text, &view);
     sites::write_bytes(text, &view, handle.ship_bytes());
-    text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.active_member_count());
-    text.gauge("hivemind_neighborhoods", "Neighborhoods of the cluster.", view.cluster_state.neighborhood_count());
+    text.gauge(
+        "hivemind_members",
+        "Members of the cluster.",
+        view.cluster_state.active_member_count(),
+    );
+    text.gauge(
+        "hivemind_neighborhoods",
+        "Neighborhoods of the cluster.",
+        view.cluster_state.neighborhood_count(),
+    );
     text.gauge(
         "hivemind_voters",
         "Voters of the Raft group.",
-        view.cluster_state.raft_members().keys().filter(|node| view.cluster_state.is_voter(**node)).count(),
+        view.cluster_state
+            .raft_members()
+            .keys()
+            .filter(|node| view.cluster_state.is_voter(**node))
+            .count(),
     );
 }
 
 fn transport(text: &mut MetricsText, stats: &TransportStats) {
     let flows = |flow: fn(&FrameTraffic) -> u64| {
         [("sent", &stats.sent), ("received", &stats.received)].map(|(direction, flows)| {
-            [("datagram", &flows.datagram), ("ordered", &flows.ordered), ("bulk", &flows.bulk)]
-                .map(|(channel, one)| (format!("{{direction=\"{direction}\",channel=\"{channel}\"}}"), flow(one)))
+            [
+                ("datagram", &flows.datagram),
+                ("ordered", &flows.ordered),
+                ("bulk", &flows.bulk),
+            ]
+            .map(|(channel, one)| {
+                (
+                    format!("{{direction=\"{direction}\",channel=\"{channel}\"}}"),
+                    flow(one),
+                )
+            })
         })
     };
     for (name, help, flow) in [
-        ("hivemind_transport_frames_total", "Frames between nodes.", (|flow| flow.frames) as fn(&FrameTraffic) -> u64),
-        ("hivemind_transport_bytes_total", "Bytes in frames between nodes, without the overhead of QUIC.", |flow| flow.bytes),
+        (
+            "hivemind_transport_frames_total",
+            "Frames between nodes.",
+            (|flow| flow.frames) as fn(&FrameTraffic) -> u64,
+        ),
+        (
+            "hivemind_transport_bytes_total",
+            "Bytes in frames between nodes, without the overhead of QUIC.",
+            |flow| flow.bytes,
+        ),
     ] {
         text.head(name, "counter", help);
         for (labels, value) in flows(flow).into_iter().flatten() {
             text.sample(name, &labels, value);
         }
     }
-    text.gauge("hivemind_transport_connections", "Open connections to other nodes.", stats.open);
-    text.counter("hivemind_transport_dials_total", "Connections that this node opened.", stats.dialed);
-    text.counter("hivemind_transport_dial_failures_total", "Connections that this node failed to open.", stats.dial_failures);
-    text.counter("hivemind_transport_busy_peers_total", "Connections that a busy node refused. They are retried soon.", stats.busy_peers);
-    text.counter("hivemind_transport_accepts_total", "Connections that other nodes opened.", stats.accepted);
-    text.head("hivemind_transport_discarded_frames_total", "counter", "Dropped frames by reason.");
+    text.gauge(
+        "hivemind_transport_connections",
+        "Open connections to other nodes.",
+        stats.open,
+    );
+    text.counter(
+        "hivemind_transport_dials_total",
+        "Connections that this node opened.",
+        stats.dialed,
+    );
+    text.counter(
+        "hivemind_transport_dial_failures_total",
+        "Connections that this node failed to open.",
+        stats.dial_failures,
+    );
+    text.counter(
+        "hivemind_transport_busy_peers_total",
+        "Connections that a busy node refused. They are retried soon.",
+        stats.busy_peers,
+    );
+    text.counter(
+        "hivemind_transport_accepts_total",
+        "Connections that other nodes opened.",
+        stats.accepted,
+    );
+    text.head(
+        "hivemind_transport_discarded_frames_total",
+        "counter",
+        "Dropped frames by reason.",
+    );
     for reason in DiscardReason::ALL {
         let count = stats.discarded.get(&reason).copied().unwrap_or(0);
-        text.sample("hivemind_transport_discarded_frames_total", &format!("{{reason=\"{}\"}}", reason.name()), count);
+        text.sample(
+            "hivemind_transport_discarded_frames_total",
+            &format!("{{reason=\"{}\"}}", reason.name()),
+            count,
+        );
     }
-    text.head("hivemind_transport_refused_connections_total", "counter", "Refused connections by reason.");
+    text.head(
+        "hivemind_transport_refused_connections_total",
+        "counter",
+        "Refused connections by reason.",
+    );
     for reason in ConnectionRefusal::ALL {
         let count = stats.refused.get(&reason).copied().unwrap_or(0);
-        text.sample("hivemind_transport_refused_connections_total", &format!("{{reason=\"{}\"}}", reason.name()), count);
+        text.sample(
+            "hivemind_transport_refused_connections_total",
+            &format!("{{reason=\"{}\"}}", reason.name()),
+            count,
+        );
     }
 }
 
@@ -245,28 +466,57 @@ fn roles(text: &mut MetricsText, roles: &[RoleReport]) {
         return;
     }
     let metrics: [(&str, &str, &str, RoleMetric); 3] = [
-        ("hivemind_role_applies_total", "counter", "How often a role has applied its desired state.", |role| {
-            role.apply.as_ref().map_or(0, |apply| apply.applied)
-        }),
-        ("hivemind_role_apply_failures_total", "counter", "How often applying it failed.", |role| {
-            role.apply.as_ref().map_or(0, |apply| apply.failures)
-        }),
-        ("hivemind_role_failing", "gauge", "1 if the last attempt of a role failed.", |role| {
-            u64::from(role.role.failing.is_some() || role.apply.as_ref().is_some_and(|apply| apply.error.is_some()))
-        }),
+        (
+            "hivemind_role_applies_total",
+            "counter",
+            "How often a role has applied its desired state.",
+            |role| role.apply.as_ref().map_or(0, |apply| apply.applied),
+        ),
+        (
+            "hivemind_role_apply_failures_total",
+            "counter",
+            "How often applying it failed.",
+            |role| role.apply.as_ref().map_or(0, |apply| apply.failures),
+        ),
+        (
+            "hivemind_role_failing",
+            "gauge",
+            "1 if the last attempt of a role failed.",
+            |role| {
+                u64::from(
+                    role.role.failing.is_some()
+                        || role
+                            .apply
+                            .as_ref()
+                            .is_some_and(|apply| apply.error.is_some()),
+                )
+            },
+        ),
     ];
     for (name, kind, help, value) in metrics {
         text.head(name, kind, help);
         for role in roles {
-            text.sample(name, &format!("{{role=\"{}\"}}", role.spec.name), value(role));
+            text.sample(
+                name,
+                &format!("{{role=\"{}\"}}", role.spec.name),
+                value(role),
+            );
         }
     }
 }
 
 fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
-    text.gauge("hivemind_web_hooks", "Web-hooks that this node delivers.", deliveries.hooks());
+    text.gauge(
+        "hivemind_web_hooks",
+        "Web-hooks that this node delivers.",
+        deliveries.hooks(),
+    );
     let name = "hivemind_web_hook_attempts_total";
-    text.head(name, "counter", "Requests to the receivers of web-hooks, by result.");
+    text.head(
+        name,
+        "counter",
+        "Requests to the receivers of web-hooks, by result.",
+    );
     let (delivered, failed) = deliveries.attempts();
     for (result, count) in [("delivered", delivered), ("failed", failed)] {
         text.sample(name, &format!("{{result=\"{result}\"}}"), count);
@@ -274,11 +524,23 @@ fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
 }
 
 fn http(text: &mut MetricsText, app: &AppState) {
-    text.head("hivemind_http_responses_total", "counter", "HTTP responses by class of status.");
+    text.head(
+        "hivemind_http_responses_total",
+        "counter",
+        "HTTP responses by class of status.",
+    );
     for (class, count) in app.counters.responses() {
-        text.sample("hivemind_http_responses_total", &format!("{{class=\"{class}\"}}"), count);
+        text.sample(
+            "hivemind_http_responses_total",
+            &format!("{{class=\"{class}\"}}"),
+            count,
+        );
     }
-    text.counter("hivemind_http_connections_total", "HTTP connections.", app.counters.connections());
+    text.counter(
+        "hivemind_http_connections_total",
+        "HTTP connections.",
+        app.counters.connections(),
+    );
     if app.settings.tls.is_some() {
         text.head(
             "hivemind_http_rejected_connections_total",
@@ -286,12 +548,28 @@ fn http(text: &mut MetricsText, app: &AppState) {
             "Connections that were rejected before the first request, by reason.",
         );
         for (reason, count) in app.counters.rejections() {
-            text.sample("hivemind_http_rejected_connections_total", &format!("{{reason=\"{reason}\"}}"), count);
+            text.sample(
+                "hivemind_http_rejected_connections_total",
+                &format!("{{reason=\"{reason}\"}}"),
+                count,
+            );
         }
     }
-    text.counter("hivemind_http_streams_total", "Event streams that were opened.", app.counters.streams());
-    text.gauge("hivemind_http_open_streams", "Event streams that are open now.", app.streams.open());
-    text.gauge("hivemind_http_response_bytes", "Memory of the large responses that are being built or sent.", app.budget.used());
+    text.counter(
+        "hivemind_http_streams_total",
+        "Event streams that were opened.",
+        app.counters.streams(),
+    );
+    text.gauge(
+        "hivemind_http_open_streams",
+        "Event streams that are open now.",
+        app.streams.open(),
+    );
+    text.gauge(
+        "hivemind_http_response_bytes",
+        "Memory of the large responses that are being built or sent.",
+        app.budget.used(),
+    );
     text.counter(
         "hivemind_http_stalled_connections_total",
         "Connections without progress that were closed to make room for other clients.",
@@ -307,7 +585,10 @@ mod tests {
     fn the_manual_describes_each_kind_of_problem() {
         let manual = include_str!("../../../../../docs/reference/problems.md");
         for kind in ProblemKind::ALL {
-            assert!(manual.contains(&format!("| `{}` |", kind.name())), "{kind:?}");
+            assert!(
+                manual.contains(&format!("| `{}` |", kind.name())),
+                "{kind:?}"
+            );
         }
     }
 }

@@ -17,12 +17,29 @@ const MAX_HOSTS: usize = 1_000;
 
 /// Each node has its own length. A voter also has the lengths that other hosts have reported.
 pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeName) {
-    let reports = node.query(|machine| machine.group_data::<Region>(GLOBAL).map(Region::queue_reports));
-    let mut reports = timeout(MACHINE_TIMEOUT, reports).await.ok().and_then(Result::ok).flatten().unwrap_or_default();
+    let reports = node.query(|machine| {
+        machine
+            .group_data::<Region>(GLOBAL)
+            .map(Region::queue_reports)
+    });
+    let mut reports = timeout(MACHINE_TIMEOUT, reports)
+        .await
+        .ok()
+        .and_then(Result::ok)
+        .flatten()
+        .unwrap_or_default();
     let view = node.view();
-    reports.retain(|report| report.host != *own && view.as_ref().is_some_and(|view| is_of_known_host(report, view)));
+    reports.retain(|report| {
+        report.host != *own
+            && view
+                .as_ref()
+                .is_some_and(|view| is_of_known_host(report, view))
+    });
     reports.sort_by_key(|report| Reverse((report.length.set_aside, report.length.waiting)));
-    let lengths = reports.iter().take(MAX_HOSTS).map(|report| (&report.host, report.length));
+    let lengths = reports
+        .iter()
+        .take(MAX_HOSTS)
+        .map(|report| (&report.host, report.length));
     let samples = |(host, length): (&NodeName, QueueLength)| {
         [("waiting", length.waiting), ("set_aside", length.set_aside)]
             .map(|(state, count)| (labels(&[("host", host.as_str()), ("state", state)]), count))

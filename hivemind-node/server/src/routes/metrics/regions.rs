@@ -21,7 +21,11 @@ impl<'a> RegionList<'a> {
     pub(super) fn new(regions: BTreeMap<&'a str, &'a RegionFigures>) -> Self {
         let streams: Vec<_> = regions.values().map(|region| &region.streams).collect();
         let consumers: Vec<_> = regions.values().map(|region| &region.consumers).collect();
-        RegionList { streams: Limited::merge(&streams), consumers: Limited::merge(&consumers), regions }
+        RegionList {
+            streams: Limited::merge(&streams),
+            consumers: Limited::merge(&consumers),
+            regions,
+        }
     }
 
     pub(super) fn has(&self, region: &str) -> bool {
@@ -30,7 +34,12 @@ impl<'a> RegionList<'a> {
 
     /// Whether a consumer without series could be stuck.
     pub(super) fn may_omit_backlog(&self) -> bool {
-        self.consumers.omitted > 0 && self.consumers.items.last().is_some_and(|last| last.backlog() > 0)
+        self.consumers.omitted > 0
+            && self
+                .consumers
+                .items
+                .last()
+                .is_some_and(|last| last.backlog() > 0)
     }
 
     pub(super) fn write(&self, text: &mut MetricsText) {
@@ -41,68 +50,188 @@ impl<'a> RegionList<'a> {
 
     fn write_regions(&self, text: &mut MetricsText) {
         let mut gauge = |name, help, value: fn(&RegionFigures) -> u64| {
-            text.gauges(name, help, self.regions.iter().map(|(name, region)| (labels(&[("region", name)]), value(region))));
+            text.gauges(
+                name,
+                help,
+                self.regions
+                    .iter()
+                    .map(|(name, region)| (labels(&[("region", name)]), value(region))),
+            );
         };
-        gauge("hivemind_region_bytes", "The size of all records of a region.", |region| region.bytes);
-        gauge("hivemind_region_max_bytes", "Above this size, the region refuses new records.", |region| region.max_bytes);
-        gauge("hivemind_region_voters", "Its voters.", |region| region.voters);
-        gauge("hivemind_region_revision", "The revision of its last record.", |region| region.revision);
-        gauge("hivemind_region_open_runs", "Its runs that have not ended.", |region| region.open_runs);
-        gauge("hivemind_region_sessions", "Its open sessions.", |region| region.sessions);
-        gauge("hivemind_region_streams", "Its streams and tables.", |region| {
-            region.streams.omitted.saturating_add(region.streams.items.len()) as u64
+        gauge(
+            "hivemind_region_bytes",
+            "The size of all records of a region.",
+            |region| region.bytes,
+        );
+        gauge(
+            "hivemind_region_max_bytes",
+            "Above this size, the region refuses new records.",
+            |region| region.max_bytes,
+        );
+        gauge("hivemind_region_voters", "Its voters.", |region| {
+            region.voters
         });
+        gauge(
+            "hivemind_region_revision",
+            "The revision of its last record.",
+            |region| region.revision,
+        );
+        gauge(
+            "hivemind_region_open_runs",
+            "Its runs that have not ended.",
+            |region| region.open_runs,
+        );
+        gauge("hivemind_region_sessions", "Its open sessions.", |region| {
+            region.sessions
+        });
+        gauge(
+            "hivemind_region_streams",
+            "Its streams and tables.",
+            |region| {
+                region
+                    .streams
+                    .omitted
+                    .saturating_add(region.streams.items.len()) as u64
+            },
+        );
     }
 
     fn write_streams(&self, text: &mut MetricsText) {
-        let labels_of = |stream: &StreamFigures| labels(&[("region", &stream.region), ("stream", &stream.name)]);
-        let mut gauge = |name, help, value: fn(&StreamFigures) -> u64| {
-            text.gauges(name, help, self.streams.items.iter().map(|stream| (labels_of(stream), value(stream))));
+        let labels_of = |stream: &StreamFigures| {
+            labels(&[("region", &stream.region), ("stream", &stream.name)])
         };
-        gauge("hivemind_stream_records", "Records of a stream or table.", |stream| stream.records);
-        gauge("hivemind_stream_bytes", "The size of these records.", |stream| stream.bytes);
+        let mut gauge = |name, help, value: fn(&StreamFigures) -> u64| {
+            text.gauges(
+                name,
+                help,
+                self.streams
+                    .items
+                    .iter()
+                    .map(|stream| (labels_of(stream), value(stream))),
+            );
+        };
+        gauge(
+            "hivemind_stream_records",
+            "Records of a stream or table.",
+            |stream| stream.records,
+        );
+        gauge(
+            "hivemind_stream_bytes",
+            "The size of these records.",
+            |stream| stream.bytes,
+        );
     }
 
     fn write_consumers(&self, text: &mut MetricsText) {
-        let labels_of = |one: &ConsumerFigures| labels(&[("region", &one.region), ("stream", &one.stream), ("consumer", &one.name)]);
-        let mut metric = |name, kind, help, value: fn(&ConsumerFigures) -> u64| {
-            text.family(name, kind, help, self.consumers.items.iter().map(|one| (labels_of(one), value(one))));
+        let labels_of = |one: &ConsumerFigures| {
+            labels(&[
+                ("region", &one.region),
+                ("stream", &one.stream),
+                ("consumer", &one.name),
+            ])
         };
-        metric("hivemind_consumer_lag", "gauge", "Records that a consumer has not looked at.", |one| one.lag);
-        metric("hivemind_consumer_pending", "gauge", "Records that its readers have not settled.", |one| one.pending);
-        metric("hivemind_consumer_revision", "gauge", "Its readers have settled all records up to this revision.", |one| one.revision);
-        metric("hivemind_consumer_failed_records", "gauge", "Records that its readers could not process.", |one| one.failed);
-        metric("hivemind_consumer_gaps_total", "counter", "How often records were removed before they were processed.", |one| one.gaps);
+        let mut metric = |name, kind, help, value: fn(&ConsumerFigures) -> u64| {
+            text.family(
+                name,
+                kind,
+                help,
+                self.consumers
+                    .items
+                    .iter()
+                    .map(|one| (labels_of(one), value(one))),
+            );
+        };
+        metric(
+            "hivemind_consumer_lag",
+            "gauge",
+            "Records that a consumer has not looked at.",
+            |one| one.lag,
+        );
+        metric(
+            "hivemind_consumer_pending",
+            "gauge",
+            "Records that its readers have not settled.",
+            |one| one.pending,
+        );
+        metric(
+            "hivemind_consumer_revision",
+            "gauge",
+            "Its readers have settled all records up to this revision.",
+            |one| one.revision,
+        );
+        metric(
+            "hivemind_consumer_failed_records",
+            "gauge",
+            "Records that its readers could not process.",
+            |one| one.failed,
+        );
+        metric(
+            "hivemind_consumer_gaps_total",
+            "counter",
+            "How often records were removed before they were processed.",
+            |one| one.gaps,
+        );
     }
 }
 
 /// The name and the term of each region of which the node has a copy, and 1 if the node leads it.
 pub(super) fn terms(machine: &Machine) -> Vec<(String, [u64; 2])> {
     let own = Some(machine.status().node);
-    machine.groups().filter_map(|status| Some((status.name, [machine.group_term(status.group)?, (status.leader == own).into()]))).collect()
+    machine
+        .groups()
+        .filter_map(|status| {
+            Some((
+                status.name,
+                [
+                    machine.group_term(status.group)?,
+                    (status.leader == own).into(),
+                ],
+            ))
+        })
+        .collect()
 }
 
 pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) {
     let gauges = [
-        ("hivemind_region_term", "The Raft term of a region. It rises with each election."),
-        ("hivemind_region_leader", "1 if this node is the leader of the region."),
+        (
+            "hivemind_region_term",
+            "The Raft term of a region. It rises with each election.",
+        ),
+        (
+            "hivemind_region_leader",
+            "1 if this node is the leader of the region.",
+        ),
     ];
     for (at, (name, help)) in gauges.into_iter().enumerate().filter(|_| !terms.is_empty()) {
         text.head(name, "gauge", help);
-        terms.iter().for_each(|(region, values)| text.sample(name, &format!("{{region=\"{region}\"}}"), values[at]));
+        terms.iter().for_each(|(region, values)| {
+            text.sample(name, &format!("{{region=\"{region}\"}}"), values[at])
+        });
     }
 }
 
 /// The copies of tables on a node that is not a voter of their region.
 pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
     let metrics: [(&str, &str, CopyMetric); 2] = [
-        ("hivemind_table_copy_bytes", "The size of this node's copy of a table.", |copy| copy.bytes),
-        ("hivemind_table_copy_stale", "1 if the copy gets no updates, because no voter answers.", |copy| copy.stale_since.is_some().into()),
+        (
+            "hivemind_table_copy_bytes",
+            "The size of this node's copy of a table.",
+            |copy| copy.bytes,
+        ),
+        (
+            "hivemind_table_copy_stale",
+            "1 if the copy gets no updates, because no voter answers.",
+            |copy| copy.stale_since.is_some().into(),
+        ),
     ];
     for (name, help, value) in metrics.into_iter().filter(|_| !copies.is_empty()) {
         text.head(name, "gauge", help);
         for copy in copies {
-            text.sample(name, &format!("{{region=\"{}\",table=\"{}\"}}", copy.region, copy.table), value(copy));
+            text.sample(
+                name,
+                &format!("{{region=\"{}\",table=\"{}\"}}", copy.region, copy.table),
+                value(copy),
+            );
         }
     }
 }

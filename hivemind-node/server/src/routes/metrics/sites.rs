@@ -31,7 +31,10 @@ pub(super) fn count_hosts(view: &View) -> Limited<SiteFigures> {
     let mut sites = BTreeMap::new();
     for host in view.cluster_state.hosts() {
         let Some(name) = host.site() else { continue };
-        let site = sites.entry(name).or_insert_with(|| SiteFigures { name: name.to_owned(), ..SiteFigures::default() });
+        let site = sites.entry(name).or_insert_with(|| SiteFigures {
+            name: name.to_owned(),
+            ..SiteFigures::default()
+        });
         if state(view, host.node) != MemberState::Unreachable {
             site.up += 1;
         } else if view.cluster_state.is_cut_off(host.node) {
@@ -45,17 +48,33 @@ pub(super) fn count_hosts(view: &View) -> Limited<SiteFigures> {
 
 pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteFigures]) {
     let hosts = sites.iter().flat_map(|site| {
-        let counts = [("up", site.up), ("cut_off", site.cut_off), ("down", site.down)];
+        let counts = [
+            ("up", site.up),
+            ("cut_off", site.cut_off),
+            ("down", site.down),
+        ];
         counts.map(|(state, count)| (labels(&[("site", &site.name), ("state", state)]), count))
     });
-    text.gauges("hivemind_site_hosts", "Hosts of a site: up, cut off from the voters, or down.", hosts);
+    text.gauges(
+        "hivemind_site_hosts",
+        "Hosts of a site: up, cut off from the voters, or down.",
+        hosts,
+    );
 }
 
 pub(super) fn write_own(text: &mut MetricsText, view: &View) {
-    text.gauges("hivemind_site_info", "The site of the node, if it has one.", view.site().map(|site| (labels(&[("site", site)]), 1)));
+    text.gauges(
+        "hivemind_site_info",
+        "The site of the node, if it has one.",
+        view.site().map(|site| (labels(&[("site", site)]), 1)),
+    );
 }
 
-pub(super) fn write_bytes(text: &mut MetricsText, view: &View, links: impl Iterator<Item = (String, LinkBytes)>) {
+pub(super) fn write_bytes(
+    text: &mut MetricsText,
+    view: &View,
+    links: impl Iterator<Item = (String, LinkBytes)>,
+) {
     let is_aboard = view.cluster_state.is_aboard(view.node);
     let samples = links.flat_map(|(ship, bytes)| {
         let counts = if is_aboard {
@@ -63,7 +82,8 @@ pub(super) fn write_bytes(text: &mut MetricsText, view: &View, links: impl Itera
         } else {
             [("to_ship", bytes.sent), ("from_ship", bytes.received)]
         };
-        counts.map(|(direction, count)| (labels(&[("site", &ship), ("direction", direction)]), count))
+        counts
+            .map(|(direction, count)| (labels(&[("site", &ship), ("direction", direction)]), count))
     });
     let help = "Bytes of the node's connections over the link of a ship, with IP and UDP headers. The sum over the nodes ashore is the traffic of that ship.";
     text.family("hivemind_ship_bytes_total", "counter", help, samples);

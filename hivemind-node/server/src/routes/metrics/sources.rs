@@ -32,11 +32,16 @@ const MAX_BYTES: usize = 8 << 20;
 
 /// The figures of this node, without services.
 pub(super) async fn node_figures(app: &AppState) -> MemberFigures {
-    let copies = timeout(MACHINE_TIMEOUT, app.handle.region_copies()).await.unwrap_or_default();
+    let copies = timeout(MACHINE_TIMEOUT, app.handle.region_copies())
+        .await
+        .unwrap_or_default();
     MemberFigures {
         disk: app.handle.measurements().disk(),
         last_backup: app.last_backup.get(app.handle.wall_time()),
-        regions: copies.iter().map(|copy| (copy.name.clone(), RegionFigures::of(copy))).collect(),
+        regions: copies
+            .iter()
+            .map(|copy| (copy.name.clone(), RegionFigures::of(copy)))
+            .collect(),
         services: None,
     }
 }
@@ -51,7 +56,10 @@ pub(super) async fn own_figures(app: &AppState, view: &View) -> MemberFigures {
 }
 
 fn reads_services(member: &MemberInfo) -> bool {
-    member.roles.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()))
+    member
+        .roles
+        .iter()
+        .any(|role| role.subscribes.contains(&ServiceSection::kind()))
 }
 
 fn knows_services(view: &View) -> bool {
@@ -59,15 +67,27 @@ fn knows_services(view: &View) -> bool {
 }
 
 pub(super) fn seems_to_run(view: &View, node: NodeId) -> bool {
-    view.member(node).is_some() && matches!(state(view, node), MemberState::Reachable | MemberState::Unknown)
+    view.member(node).is_some()
+        && matches!(
+            state(view, node),
+            MemberState::Reachable | MemberState::Unknown
+        )
 }
 
 /// The voters of each region and state machine that has started, by its name. The regions on ships have their metrics aboard.
 pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
-    let created =
-        view.cluster_state.regions().values().filter(|region| region.has_started && view.cluster_state.reaches_region(view.node, region));
-    let created = created.map(|region| (region.name.as_str(), region.voters.iter().copied().collect()));
-    created.chain([(RegionName::GLOBAL, view.cluster_state.voters().collect())]).collect()
+    let created = view.cluster_state.regions().values().filter(|region| {
+        region.has_started && view.cluster_state.reaches_region(view.node, region)
+    });
+    let created = created.map(|region| {
+        (
+            region.name.as_str(),
+            region.voters.iter().copied().collect(),
+        )
+    });
+    created
+        .chain([(RegionName::GLOBAL, view.cluster_state.voters().collect())])
+        .collect()
 }
 
 /// What a voter has found out. `None` stands for no answer.
@@ -85,15 +105,28 @@ impl ClusterFigures {
     pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
         start(app, &app.inquiries.groups, |app| async move {
             let survey = Survey::of_node(&app).await.ok()?;
-            Some(GroupFigures { groups: survey.groups(), state_machines: survey.state_machines() })
+            Some(GroupFigures {
+                groups: survey.groups(),
+                state_machines: survey.state_machines(),
+            })
         });
-        start(app, &app.inquiries.problems, |app| async move { app.handle.problem_list().await });
+        start(app, &app.inquiries.problems, |app| async move {
+            app.handle.problem_list().await
+        });
         let asked = choose_members(app, &view);
         for (&node, inquiry) in &asked {
             start(app, inquiry, move |app| fetch(app, node));
         }
-        let ephemeral =
-            async { timeout(MACHINE_TIMEOUT, app.handle.query(|machine| machine.queries().ephemeral_hosts())).await.ok()?.ok()? };
+        let ephemeral = async {
+            timeout(
+                MACHINE_TIMEOUT,
+                app.handle
+                    .query(|machine| machine.queries().ephemeral_hosts()),
+            )
+            .await
+            .ok()?
+            .ok()?
+        };
         let (own, ephemeral_hosts) = tokio::join!(own_figures(app, &view), ephemeral);
         let mut members = vec![(view.node, Arc::new(own))];
         for (node, inquiry) in asked {
@@ -101,21 +134,41 @@ impl ClusterFigures {
         }
         let groups = app.inquiries.groups.answer().await;
         let problems = app.inquiries.problems.answer().await;
-        ClusterFigures { view, ephemeral_hosts, groups, problems, members }
+        ClusterFigures {
+            view,
+            ephemeral_hosts,
+            groups,
+            problems,
+            members,
+        }
     }
 
     pub(super) fn services(&self) -> Option<&Limited<ServiceFigures>> {
-        let readers = self.members.iter().filter(|(node, _)| self.view.member(*node).is_some_and(reads_services));
-        readers.filter_map(|(_, figures)| figures.services.as_ref()).next()
+        let readers = self
+            .members
+            .iter()
+            .filter(|(node, _)| self.view.member(*node).is_some_and(reads_services));
+        readers
+            .filter_map(|(_, figures)| figures.services.as_ref())
+            .next()
     }
 
     /// The own copy of each region, or else the newest one among its voters.
     pub(super) fn regions(&self) -> BTreeMap<&str, &RegionFigures> {
         let (_, own) = &self.members[0];
-        let mut regions: BTreeMap<_, _> = own.regions.iter().map(|(name, copy)| (name.as_str(), copy)).collect();
+        let mut regions: BTreeMap<_, _> = own
+            .regions
+            .iter()
+            .map(|(name, copy)| (name.as_str(), copy))
+            .collect();
         for (name, voters) in region_voters(&self.view) {
-            let answers = self.members.iter().filter(|(node, _)| voters.contains(node));
-            let copies = answers.filter_map(|(_, figures)| figures.regions.get(name)).filter(|copy| copy.is_only_about(name));
+            let answers = self
+                .members
+                .iter()
+                .filter(|(node, _)| voters.contains(node));
+            let copies = answers
+                .filter_map(|(_, figures)| figures.regions.get(name))
+                .filter(|copy| copy.is_only_about(name));
             if let Some(newest) = copies.max_by_key(|copy| copy.revision) {
                 regions.entry(name).or_insert(newest);
             }
@@ -126,18 +179,40 @@ impl ClusterFigures {
 
 /// The running voters of all regions, and members with the services if this node lacks them.
 fn choose_members(app: &AppState, view: &View) -> BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>> {
-    let mut inquiries = app.inquiries.members.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut inquiries = app
+        .inquiries
+        .members
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner);
     inquiries.retain(|node, _| view.cluster_state.is_member(*node));
-    let can_answer = |node: &NodeId| *node != view.node && seems_to_run(view, *node) && !view.cluster_state.is_behind_nat(*node);
-    let mut chosen: Vec<NodeId> = region_voters(view).into_values().flatten().filter(can_answer).collect();
+    let can_answer = |node: &NodeId| {
+        *node != view.node && seems_to_run(view, *node) && !view.cluster_state.is_behind_nat(*node)
+    };
+    let mut chosen: Vec<NodeId> = region_voters(view)
+        .into_values()
+        .flatten()
+        .filter(can_answer)
+        .collect();
     if !knows_services(view) {
-        let readers = experts(Expert::KnowsConfigs, view).into_iter().filter(|member| reads_services(member));
-        let mut readers: Vec<NodeId> = readers.map(|member| member.node).filter(can_answer).collect();
+        let readers = experts(Expert::KnowsConfigs, view)
+            .into_iter()
+            .filter(|member| reads_services(member));
+        let mut readers: Vec<NodeId> = readers
+            .map(|member| member.node)
+            .filter(can_answer)
+            .collect();
         // A member that could not help goes to the end of the queue.
-        readers.sort_by_cached_key(|node| inquiries.get(node)?.failed_at(|figures| figures.services.is_some()));
+        readers.sort_by_cached_key(|node| {
+            inquiries
+                .get(node)?
+                .failed_at(|figures| figures.services.is_some())
+        });
         chosen.extend(readers.into_iter().take(SERVICE_SOURCES));
     }
-    chosen.into_iter().map(|node| (node, Arc::clone(inquiries.entry(node).or_default()))).collect()
+    chosen
+        .into_iter()
+        .map(|node| (node, Arc::clone(inquiries.entry(node).or_default())))
+        .collect()
 }
 
 fn start<T, F>(app: &Arc<AppState>, inquiry: &Inquiry<T>, ask: impl FnOnce(Arc<AppState>) -> F)
@@ -146,7 +221,9 @@ where
     F: Future<Output = Option<T>> + Send + 'static,
 {
     // Boxed, because each layer around it would copy the state of a handshake.
-    let Some(attempt) = inquiry.begin(Box::pin(ask(Arc::clone(app)))) else { return };
+    let Some(attempt) = inquiry.begin(Box::pin(ask(Arc::clone(app)))) else {
+        return;
+    };
     let mut shutdown = app.shutdown.clone();
     // Not supervised: it has a timeout, and the next scrape asks again.
     app.tasks.spawn(async move {
@@ -161,7 +238,10 @@ async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberFigures> {
     let view = app.handle.view()?;
     let member = view.member(node)?;
     let figures: MemberFigures = get_from(&app.handle, member, PATH, MAX_BYTES).await?;
-    if let Some(time) = figures.last_backup.filter(|_| view.cluster_state.is_voter(node)) {
+    if let Some(time) = figures
+        .last_backup
+        .filter(|_| view.cluster_state.is_voter(node))
+    {
         // If the disk fails, the other voter still has the time.
         let _ = app.last_backup.advance(time, app.handle.wall_time()).await;
     }

@@ -16,9 +16,21 @@ const SYSTEM_TIME: usize = 15;
 const START_TIME: usize = 22;
 
 pub(super) fn write_disks(text: &mut MetricsText, disks: &[(&str, DiskSpace)]) {
-    let samples = |value: fn(&DiskSpace) -> u64| disks.iter().map(move |(host, disk)| (labels(&[("host", host)]), value(disk)));
-    text.gauges("hivemind_disk_free_bytes", "Free space on the disk with the data folder of a host.", samples(|disk| disk.free_bytes));
-    text.gauges("hivemind_disk_size_bytes", "The size of that disk.", samples(|disk| disk.size_bytes));
+    let samples = |value: fn(&DiskSpace) -> u64| {
+        disks
+            .iter()
+            .map(move |(host, disk)| (labels(&[("host", host)]), value(disk)))
+    };
+    text.gauges(
+        "hivemind_disk_free_bytes",
+        "Free space on the disk with the data folder of a host.",
+        samples(|disk| disk.free_bytes),
+    );
+    text.gauges(
+        "hivemind_disk_size_bytes",
+        "The size of that disk.",
+        samples(|disk| disk.size_bytes),
+    );
 }
 
 /// The kernel answers these reads from memory. Without /proc, only the limit of open files is known.
@@ -32,13 +44,29 @@ pub(super) fn write_process(text: &mut MetricsText) {
             (user + system) as f64 / TICKS_PER_SECOND as f64,
         );
     }
-    if let Some((boot, start)) = number_after(&read("/proc/stat"), "btime").zip(stat_field(&stat, START_TIME)) {
-        text.gauge("process_start_time_seconds", "When the process started.", boot + start / TICKS_PER_SECOND);
+    if let Some((boot, start)) =
+        number_after(&read("/proc/stat"), "btime").zip(stat_field(&stat, START_TIME))
+    {
+        text.gauge(
+            "process_start_time_seconds",
+            "When the process started.",
+            boot + start / TICKS_PER_SECOND,
+        );
     }
     let status = read("/proc/self/status");
     for (name, help, key, unit) in [
-        ("process_resident_memory_bytes", "Resident memory of the process.", "VmRSS:", 1024),
-        ("process_virtual_memory_bytes", "Virtual memory of the process.", "VmSize:", 1024),
+        (
+            "process_resident_memory_bytes",
+            "Resident memory of the process.",
+            "VmRSS:",
+            1024,
+        ),
+        (
+            "process_virtual_memory_bytes",
+            "Virtual memory of the process.",
+            "VmSize:",
+            1024,
+        ),
         ("process_threads", "Threads of the process.", "Threads:", 1),
     ] {
         if let Some(number) = number_after(&status, key) {
@@ -46,17 +74,29 @@ pub(super) fn write_process(text: &mut MetricsText) {
         }
     }
     if let Ok(files) = fs::read_dir("/proc/self/fd") {
-        text.gauge("process_open_fds", "Open files and sockets of the process.", files.count());
+        text.gauge(
+            "process_open_fds",
+            "Open files and sockets of the process.",
+            files.count(),
+        );
     }
     if let Some(limit) = getrlimit(Resource::Nofile).current {
-        text.gauge("process_max_fds", "The limit of open files and sockets.", limit);
+        text.gauge(
+            "process_max_fds",
+            "The limit of open files and sockets.",
+            limit,
+        );
     }
 }
 
 fn stat_field(stat: &str, number: usize) -> Option<u64> {
     // The name of the program is in parentheses, and may contain anything.
     let (_, fields) = stat.rsplit_once(')')?;
-    fields.split_whitespace().nth(number - FIRST_AFTER_NAME)?.parse().ok()
+    fields
+        .split_whitespace()
+        .nth(number - FIRST_AFTER_NAME)?
+        .parse()
+        .ok()
 }
 
 fn number_after(file: &str, key: &str) -> Option<u64> {

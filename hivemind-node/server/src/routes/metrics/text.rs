@@ -17,7 +17,14 @@ impl MetricsText {
         let _ = writeln!(self.0, "{name}{labels} {value}");
     }
 
-    pub(super) fn single(&mut self, name: &str, kind: &str, help: &str, labels: &str, value: impl Display) {
+    pub(super) fn single(
+        &mut self,
+        name: &str,
+        kind: &str,
+        help: &str,
+        labels: &str,
+        value: impl Display,
+    ) {
         self.head(name, kind, help);
         self.sample(name, labels, value);
     }
@@ -31,7 +38,13 @@ impl MetricsText {
     }
 
     /// A metric with the [`labels`] and the value of each series. Writes nothing if there is none.
-    pub(super) fn family(&mut self, name: &str, kind: &str, help: &str, samples: impl IntoIterator<Item = (String, impl Display)>) {
+    pub(super) fn family(
+        &mut self,
+        name: &str,
+        kind: &str,
+        help: &str,
+        samples: impl IntoIterator<Item = (String, impl Display)>,
+    ) {
         let mut samples = samples.into_iter().peekable();
         if samples.peek().is_some() {
             self.head(name, kind, help);
@@ -41,22 +54,44 @@ impl MetricsText {
         }
     }
 
-    pub(super) fn gauges(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (String, impl Display)>) {
+    pub(super) fn gauges(
+        &mut self,
+        name: &str,
+        help: &str,
+        samples: impl IntoIterator<Item = (String, impl Display)>,
+    ) {
         self.family(name, "gauge", help, samples);
     }
 
     /// Histograms in seconds, one for each value of a label.
-    pub(super) fn histograms(&mut self, name: &str, help: &str, label: &str, histograms: &[(&str, &Histogram)]) {
+    pub(super) fn histograms(
+        &mut self,
+        name: &str,
+        help: &str,
+        label: &str,
+        histograms: &[(&str, &Histogram)],
+    ) {
         self.head(name, "histogram", help);
         for (value, histogram) in histograms {
             let mut total = 0;
             for (bound, count) in histogram.buckets() {
                 total += count;
-                let bound = bound.map_or_else(|| "+Inf".to_owned(), |bound| bound.as_secs_f64().to_string());
-                self.sample(&format!("{name}_bucket"), &labels(&[(label, value), ("le", &bound)]), total);
+                let bound = bound.map_or_else(
+                    || "+Inf".to_owned(),
+                    |bound| bound.as_secs_f64().to_string(),
+                );
+                self.sample(
+                    &format!("{name}_bucket"),
+                    &labels(&[(label, value), ("le", &bound)]),
+                    total,
+                );
             }
             let labels = labels(&[(label, value)]);
-            self.sample(&format!("{name}_sum"), &labels, histogram.sum().as_secs_f64());
+            self.sample(
+                &format!("{name}_sum"),
+                &labels,
+                histogram.sum().as_secs_f64(),
+            );
             self.sample(&format!("{name}_count"), &labels, total);
         }
     }
@@ -64,8 +99,15 @@ impl MetricsText {
 
 /// The labels of a series, in braces. The values may be any text.
 pub(super) fn labels(pairs: &[(&str, &str)]) -> String {
-    let escaped = |text: &str| text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-    let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
+    let escaped = |text: &str| {
+        text.replace('\\', r"\\")
+            .replace('"', "\\\"")
+            .replace('\n', r"\n")
+    };
+    let pairs: Vec<String> = pairs
+        .iter()
+        .map(|(name, value)| format!("{name}=\"{}\"", escaped(value)))
+        .collect();
     format!("{{{}}}", pairs.join(","))
 }
 
@@ -83,9 +125,26 @@ mod tests {
         }
         let mut text = MetricsText::default();
         text.histograms("t", "Help.", "a", &[("b", &histogram)]);
-        for (bound, count) in [("0.00025", 0), ("0.1", 0), ("0.25", 1), ("0.5", 2), ("10", 2), ("+Inf", 3)] {
-            assert!(text.0.contains(&format!("t_bucket{{a=\"b\",le=\"{bound}\"}} {count}\n")), "{bound}: {}", text.0);
+        for (bound, count) in [
+            ("0.00025", 0),
+            ("0.1", 0),
+            ("0.25", 1),
+            ("0.5", 2),
+            ("10", 2),
+            ("+Inf", 3),
+        ] {
+            assert!(
+                text.0
+                    .contains(&format!("t_bucket{{a=\"b\",le=\"{bound}\"}} {count}\n")),
+                "{bound}: {}",
+                text.0
+            );
         }
-        assert!(text.0.ends_with("t_sum{a=\"b\"} 60.75\nt_count{a=\"b\"} 3\n"), "{}", text.0);
+        assert!(
+            text.0
+                .ends_with("t_sum{a=\"b\"} 60.75\nt_count{a=\"b\"} 3\n"),
+            "{}",
+            text.0
+        );
     }
 }

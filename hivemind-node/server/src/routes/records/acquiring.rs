@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::internal::{FencedTransaction, Requests as _, Waiter, Wanted, has_lines, requests};
-use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value};
+use hivemind_client::internal::{
+    FencedTransaction, Requests as _, Waiter, Wanted, has_lines, requests,
+};
+use hivemind_client::later::{
+    Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value,
+};
 use hivemind_client::{ClientError, Consistency, KeyClient, Revision, Subject, SubjectFilter};
 use tokio::time::sleep;
 
@@ -15,7 +19,11 @@ use crate::api_error::ApiError;
 const DELAY_POLL: Duration = Duration::from_millis(500);
 
 /// The outcome of the last attempt. Without the parameter `wait`, that is the first one.
-pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fenced: &FencedTransaction) -> Result<Outcome, ApiError> {
+pub(super) async fn transact(
+    region: &RegionAccess<'_>,
+    keys: &KeyClient<'_>,
+    fenced: &FencedTransaction,
+) -> Result<Outcome, ApiError> {
     let transaction = &fenced.keys;
     let waiting = Waiting::start(region.request, async { true }).await?;
     let mut outcome = match Box::pin(foreseen_refusal(region, keys, fenced)).await? {
@@ -29,12 +37,17 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fe
         let continues = if region.client.was_repeated() {
             // An earlier request with this `Idempotency-Key` may have made further attempts.
             true
-        } else if has_lines(&region.client) && !matches!(outcome.failures[0], (_, Failure::Delayed)) {
+        } else if has_lines(&region.client) && !matches!(outcome.failures[0], (_, Failure::Delayed))
+        {
             // The transaction may acquire several keys.
             place.take_if(|(awaited, _)| *awaited != key);
-            let wanted = Wanted::Unheld { table: transaction.table.clone(), key: Subject::new(key).map_err(bad_path)? };
+            let wanted = Wanted::Unheld {
+                table: transaction.table.clone(),
+                key: Subject::new(key).map_err(bad_path)?,
+            };
             let id = region.waiter_id(&session.to_string());
-            let (_, waiter) = place.get_or_insert_with(|| (key, Waiter::resume(&region.client, wanted, id, None)));
+            let (_, waiter) = place
+                .get_or_insert_with(|| (key, Waiter::resume(&region.client, wanted, id, None)));
             Box::pin(waiting.until_turn(region.request, waiter)).await?
         } else {
             Box::pin(until_free(region, keys, &waiting, transaction, key)).await?
@@ -50,7 +63,12 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fe
         let next = run(region, keys, &attempt).await?;
         // The failure of a last attempt means nothing to the client.
         let may_be_last = !continues || region.client.was_repeated();
-        if may_be_last && matches!(next.failures[..], [(0, Failure::Missing | Failure::Revision(_))]) {
+        if may_be_last
+            && matches!(
+                next.failures[..],
+                [(0, Failure::Missing | Failure::Revision(_))]
+            )
+        {
             break;
         }
         outcome = next;
@@ -68,22 +86,53 @@ async fn foreseen_refusal(
     keys: &KeyClient<'_>,
     fenced: &FencedTransaction,
 ) -> Result<Option<Outcome>, ApiError> {
-    let may_wait = !region.request.options.wait.is_zero() && fenced.keys.steps.iter().any(|(_, step)| matches!(step, Step::Acquire(..)));
+    let may_wait = !region.request.options.wait.is_zero()
+        && fenced
+            .keys
+            .steps
+            .iter()
+            .any(|(_, step)| matches!(step, Step::Acquire(..)));
     // Only the log can repeat the answer for an `Idempotency-Key`, and the read checks no locks.
-    if !may_wait || region.client.retry().is_some() || fenced.has_locks() || !has_lines(&region.client) {
+    if !may_wait
+        || region.client.retry().is_some()
+        || fenced.has_locks()
+        || !has_lines(&region.client)
+    {
         return Ok(None);
     }
-    let trial = requests::ReadTransaction { transaction: Transaction { returns_keys: false, ..fenced.keys.clone() } };
-    match region.in_time(keys.read(trial, Consistency::Latest), ClientError::Unavailable).await {
+    let trial = requests::ReadTransaction {
+        transaction: Transaction {
+            returns_keys: false,
+            ..fenced.keys.clone()
+        },
+    };
+    match region
+        .in_time(
+            keys.read(trial, Consistency::Latest),
+            ClientError::Unavailable,
+        )
+        .await
+    {
         // The end of a delay depends on the time of the log, which only a write advances.
-        Ok(outcome) if matches!(outcome.failures[..], [(_, Failure::Holder(_)), ..]) => Ok(Some(outcome)),
+        Ok(outcome) if matches!(outcome.failures[..], [(_, Failure::Holder(_)), ..]) => {
+            Ok(Some(outcome))
+        }
         Err(error) if error.kind == ApiErrorKind::NoQuorum => Err(error),
         _ => Ok(None),
     }
 }
 
-async fn run(region: &RegionAccess<'_>, keys: &KeyClient<'_>, attempt: &FencedTransaction) -> Result<Outcome, ApiError> {
-    region.in_time(attempt.run(keys, region.consistency()), ClientError::OutcomeUnknown).await
+async fn run(
+    region: &RegionAccess<'_>,
+    keys: &KeyClient<'_>,
+    attempt: &FencedTransaction,
+) -> Result<Outcome, ApiError> {
+    region
+        .in_time(
+            attempt.run(keys, region.consistency()),
+            ClientError::OutcomeUnknown,
+        )
+        .await
 }
 
 /// The key for which a transaction can wait, and its session: its first failure is that it cannot acquire it yet.
@@ -91,7 +140,9 @@ fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a
     let (place, failure) = outcome.failures.first()?;
     let (key, step) = transaction.steps.get(usize::from(*place))?;
     match (step, failure) {
-        (Step::Acquire(_, session), Failure::Holder(_) | Failure::Delayed) => Some((key.as_str(), *session)),
+        (Step::Acquire(_, session), Failure::Holder(_) | Failure::Delayed) => {
+            Some((key.as_str(), *session))
+        }
         _ => None,
     }
 }
@@ -99,8 +150,15 @@ fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a
 /// A transaction that always fails. It takes the place of the next attempt, so that no other request with the same `Idempotency-Key` can
 /// succeed after this one has said that nothing was changed.
 fn last_attempt(transaction: &Transaction, key: &str) -> Transaction {
-    let never = Step::Set(Value::default(), Some(Condition::Revision(Revision(Revision::ANY.0 - 1))));
-    Transaction { table: transaction.table.clone(), steps: vec![(key.to_owned(), never)], returns_keys: false }
+    let never = Step::Set(
+        Value::default(),
+        Some(Condition::Revision(Revision(Revision::ANY.0 - 1))),
+    );
+    Transaction {
+        table: transaction.table.clone(),
+        steps: vec![(key.to_owned(), never)],
+        returns_keys: false,
+    }
 }
 
 /// Waits until another attempt is useful. Returns `false` if the time is over.
@@ -111,11 +169,36 @@ async fn until_free(
     transaction: &Transaction,
     key: &str,
 ) -> Result<bool, ApiError> {
-    let query =
-        EntryQuery { table: transaction.table.clone(), text: key.to_owned(), is_prefix: false, with_values: false, after: None, at: None };
-    let found = region.in_time(keys.entries(query, region.consistency()), ClientError::Unavailable).await?;
-    if found.entries.iter().all(|entry| entry.attributes.holder.is_none()) {
-        return Ok(waiting.wait_for(region.request, sleep(DELAY_POLL)).await.is_some());
+    let query = EntryQuery {
+        table: transaction.table.clone(),
+        text: key.to_owned(),
+        is_prefix: false,
+        with_values: false,
+        after: None,
+        at: None,
+    };
+    let found = region
+        .in_time(
+            keys.entries(query, region.consistency()),
+            ClientError::Unavailable,
+        )
+        .await?;
+    if found
+        .entries
+        .iter()
+        .all(|entry| entry.attributes.holder.is_none())
+    {
+        return Ok(waiting
+            .wait_for(region.request, sleep(DELAY_POLL))
+            .await
+            .is_some());
     }
-    Ok(waiting.until_changed(region, &transaction.table, &SubjectFilter::new(key).map_err(bad_path)?, found.through).await)
+    Ok(waiting
+        .until_changed(
+            region,
+            &transaction.table,
+            &SubjectFilter::new(key).map_err(bad_path)?,
+            found.through,
+        )
+        .await)
 }

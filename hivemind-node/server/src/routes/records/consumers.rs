@@ -4,13 +4,16 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
-    RetriedRecords,
+    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, ExtendBody,
+    FailedRecord, FetchBody, Fetched, RetriedRecords,
 };
 use hivemind_api::registry::TABLE;
 use hivemind_client::internal::{ReaderTurns, Refusal, is_fetch_useful, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
-use hivemind_core::regions::{ConsumerConfig, ConsumerStatus, Delivery, Record, Revision, Settlement, StreamName, SubjectFilter};
+use hivemind_core::regions::{
+    ConsumerConfig, ConsumerStatus, Delivery, Record, Revision, Settlement, StreamName,
+    SubjectFilter,
+};
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_services::web_hooks::WebHook;
 
@@ -27,12 +30,20 @@ const MAX_READER_ID: usize = 40;
 /// The maximum number of records whose timeout one request starts again.
 const MAX_EXTENDED: usize = 1_000;
 
-const CONSUMER: Parameter = Parameter::in_path("consumer", "The name of a consumer.", &[Rule::Pattern(STREAM_PATTERN)]);
+const CONSUMER: Parameter = Parameter::in_path(
+    "consumer",
+    "The name of a consumer.",
+    &[Rule::Pattern(STREAM_PATTERN)],
+);
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<Consumers>("/api/v1/streams/{stream}/consumers", "listConsumers", "The consumers of a stream")
-        .path_parameters(&[STREAM])
-        .handled_by(|request| Box::pin(consumers(request))),
+    Operation::read_records::<Consumers>(
+        "/api/v1/streams/{stream}/consumers",
+        "listConsumers",
+        "The consumers of a stream",
+    )
+    .path_parameters(&[STREAM])
+    .handled_by(|request| Box::pin(consumers(request))),
     Operation::read_records::<ConsumerDetail>(
         "/api/v1/streams/{stream}/consumers/{consumer}",
         "getConsumer",
@@ -99,18 +110,30 @@ fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
 fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
     let (stream, name) = (stream_name(request)?, consumer_name(request)?);
     if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
-        let detail = format!("the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these");
+        let detail = format!(
+            "the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these"
+        );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     Ok((stream, name))
 }
 
 async fn statuses(request: &RequestContext) -> Result<Vec<ConsumerStatus>, ApiError> {
-    RegionAccess::new(request).read(requests::Consumers { stream: stream_name(request)? }).await
+    RegionAccess::new(request)
+        .read(requests::Consumers {
+            stream: stream_name(request)?,
+        })
+        .await
 }
 
 fn consumer_json(status: &ConsumerStatus) -> Consumer {
-    let ConsumerConfig { filter, ack_timeout_ms, max_attempts, max_pending, secret: _ } = &status.config;
+    let ConsumerConfig {
+        filter,
+        ack_timeout_ms,
+        max_attempts,
+        max_pending,
+        secret: _,
+    } = &status.config;
     Consumer {
         name: status.name.to_string(),
         filter: filter.to_string(),
@@ -133,9 +156,24 @@ async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, consumer_name(request)?);
-    let no_consumer = || api_error(Refusal::NoSuchConsumer { consumer: name.clone() }.into());
-    let mut consumer = statuses(request).await?.iter().find(|status| status.name == name).map(consumer_json).ok_or_else(no_consumer)?;
-    let query = requests::FailedRecords { stream: stream_name(request)?, consumer: name.clone() };
+    let no_consumer = || {
+        api_error(
+            Refusal::NoSuchConsumer {
+                consumer: name.clone(),
+            }
+            .into(),
+        )
+    };
+    let mut consumer = statuses(request)
+        .await?
+        .iter()
+        .find(|status| status.name == name)
+        .map(consumer_json)
+        .ok_or_else(no_consumer)?;
+    let query = requests::FailedRecords {
+        stream: stream_name(request)?,
+        consumer: name.clone(),
+    };
     let failed = RegionAccess::new(request).read(query).await?;
     // Another one may have failed since the first query.
     consumer.failed = failed.len() as u64;
@@ -145,39 +183,80 @@ async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
         time_ms: failed.time.0,
         attempts: failed.attempts,
     });
-    request.respond(&view, &ConsumerDetail { consumer, failed_records: failed_records.collect() })
+    request.respond(
+        &view,
+        &ConsumerDetail {
+            consumer,
+            failed_records: failed_records.collect(),
+        },
+    )
 }
 
 async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
-    let ConsumerBody { filter, ack_timeout_s, max_attempts, max_pending, from } = request.body()?;
+    let ConsumerBody {
+        filter,
+        ack_timeout_s,
+        max_attempts,
+        max_pending,
+        from,
+    } = request.body()?;
     let (stream, name) = changeable_consumer(request)?;
     // Settings that the client does not name stay.
-    let existing = statuses(request).await?.into_iter().find(|status| status.name == name);
+    let existing = statuses(request)
+        .await?
+        .into_iter()
+        .find(|status| status.name == name);
     let exists = existing.is_some();
     let default = existing.map(|status| status.config).unwrap_or_default();
     let config = ConsumerConfig {
-        filter: filter.map(|filter| SubjectFilter::new(&filter)).transpose().map_err(bad_body)?.unwrap_or(default.filter),
-        ack_timeout_ms: ack_timeout_s.map_or(default.ack_timeout_ms, |seconds| u64::from(seconds) * 1000),
+        filter: filter
+            .map(|filter| SubjectFilter::new(&filter))
+            .transpose()
+            .map_err(bad_body)?
+            .unwrap_or(default.filter),
+        ack_timeout_ms: ack_timeout_s
+            .map_or(default.ack_timeout_ms, |seconds| u64::from(seconds) * 1000),
         max_attempts: max_attempts.unwrap_or(default.max_attempts),
         max_pending: max_pending.unwrap_or(default.max_pending),
         secret: None,
     };
     let start = match from {
-        Some(from) => Some(RegionAccess::new(request).position(&stream, Start::parse(&from).map_err(bad_body)?).await?),
+        Some(from) => Some(
+            RegionAccess::new(request)
+                .position(&stream, Start::parse(&from).map_err(bad_body)?)
+                .await?,
+        ),
         None => None,
     };
     let region = RegionAccess::new(request);
     let must_be_new = request.expected.is_some();
     let is_applied = if must_be_new && request.view()?.cluster_state.has_feature(V0_1_3) {
-        region.propose(requests::CreateConsumer { stream, consumer: name, config, start }).await?
+        region
+            .propose(requests::CreateConsumer {
+                stream,
+                consumer: name,
+                config,
+                start,
+            })
+            .await?
     } else if must_be_new && exists {
         false
     } else {
-        region.propose(requests::ConfigureConsumer { stream, consumer: name, config, start }).await?;
+        region
+            .propose(requests::ConfigureConsumer {
+                stream,
+                consumer: name,
+                config,
+                start,
+            })
+            .await?;
         true
     };
     if !is_applied {
-        return Err(ApiError::new(ApiErrorKind::Changed, "this consumer exists; to change it, send the request without `If-None-Match`"));
+        return Err(ApiError::new(
+            ApiErrorKind::Changed,
+            "this consumer exists; to change it, send the request without `If-None-Match`",
+        ));
     }
     consumer(request).await
 }
@@ -187,70 +266,133 @@ async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError>
     let (stream, name) = changeable_consumer(request)?;
     let mut response = consumer(request).await?;
     retries::answer_ahead(request, &mut response).await;
-    let command = requests::DeleteConsumer { stream, consumer: name };
+    let command = requests::DeleteConsumer {
+        stream,
+        consumer: name,
+    };
     RegionAccess::new(request).propose(command).await?;
     Ok(response)
 }
 
 fn reader_id(reader: Option<&str>) -> Result<String, ApiError> {
     let id = Some(reader.unwrap_or_default()).filter(|id| id.chars().count() <= MAX_READER_ID);
-    id.map(|id| id.replace('#', "-")).ok_or_else(|| bad_body(format!("`reader` has more than {MAX_READER_ID} characters")))
+    id.map(|id| id.replace('#', "-"))
+        .ok_or_else(|| bad_body(format!("`reader` has more than {MAX_READER_ID} characters")))
 }
 
 async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, body) =
-        (request.view()?, RegionAccess::new(request).with_purpose("a longer time for records"), request.body::<ExtendBody>()?);
+    let (view, region, body) = (
+        request.view()?,
+        RegionAccess::new(request).with_purpose("a longer time for records"),
+        request.body::<ExtendBody>()?,
+    );
     if body.revisions.len() > MAX_EXTENDED {
-        return Err(bad_body(format!("`revisions` has more than {MAX_EXTENDED} entries")));
+        return Err(bad_body(format!(
+            "`revisions` has more than {MAX_EXTENDED} entries"
+        )));
     }
     let (stream, consumer) = changeable_consumer(request)?;
-    let reader = format!("{}#{}", region.client.author(), reader_id(body.reader.as_deref())?).into();
+    let reader = format!(
+        "{}#{}",
+        region.client.author(),
+        reader_id(body.reader.as_deref())?
+    )
+    .into();
     let revisions = body.revisions.iter().copied().map(Revision).collect();
-    region.propose(requests::Extend { stream, consumer, reader, revisions }).await?;
+    region
+        .propose(requests::Extend {
+            stream,
+            consumer,
+            reader,
+            revisions,
+        })
+        .await?;
     request.respond(&view, &body)
 }
 
 async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let wanted: Vec<Revision> = request.body::<RetriedRecords>()?.revisions.into_iter().map(Revision).collect();
+    let wanted: Vec<Revision> = request
+        .body::<RetriedRecords>()?
+        .revisions
+        .into_iter()
+        .map(Revision)
+        .collect();
     let (stream, consumer) = changeable_consumer(request)?;
     let region = RegionAccess::new(request);
     region.require_write(stream.clone()).await?;
-    let call = region.client.retry_failed(stream.as_str(), consumer.as_str(), &wanted);
+    let call = region
+        .client
+        .retry_failed(stream.as_str(), consumer.as_str(), &wanted);
     let retried = region.in_time(call, ClientError::OutcomeUnknown).await?;
-    request.respond(&view, &RetriedRecords::new(retried.iter().map(|revision| revision.0)))
+    request.respond(
+        &view,
+        &RetriedRecords::new(retried.iter().map(|revision| revision.0)),
+    )
 }
 
 async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let FetchBody { done, failed, returned, retry_after_s, max, reader } = request.body()?;
+    let FetchBody {
+        done,
+        failed,
+        returned,
+        retry_after_s,
+        max,
+        reader,
+    } = request.body()?;
     let id = reader_id(reader.as_deref())?;
-    let failure = Settlement::Failed { retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000 };
+    let failure = Settlement::Failed {
+        retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000,
+    };
     let region = RegionAccess::new(request);
     let (stream, name) = changeable_consumer(request)?;
     let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
-    let mut must_fetch = request.options.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
-    for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
-        revisions.into_iter().for_each(|revision| reader.settle(Revision(revision), settlement));
+    let mut must_fetch = request.options.wait.is_zero()
+        || !(done.is_empty() && failed.is_empty() && returned.is_empty());
+    for (revisions, settlement) in [
+        (done, Settlement::Done),
+        (failed, failure),
+        (returned, Settlement::Returned),
+    ] {
+        revisions
+            .into_iter()
+            .for_each(|revision| reader.settle(Revision(revision), settlement));
     }
     let max = max.unwrap_or(1);
     // The region keeps the position of a consumer.
     let waiting = Waiting::start(request, async { true }).await?;
     if !must_fetch {
-        must_fetch = region.in_time(is_fetch_useful(&reader, request.options.wait), ClientError::Unavailable).await?;
+        must_fetch = region
+            .in_time(
+                is_fetch_useful(&reader, request.options.wait),
+                ClientError::Unavailable,
+            )
+            .await?;
         // The client only waits, and the wait is over.
         if must_fetch && max == 0 && request.retry.is_none() {
-            return request.respond(&view, &Fetched { records: Vec::new(), gap: false });
+            return request.respond(
+                &view,
+                &Fetched {
+                    records: Vec::new(),
+                    gap: false,
+                },
+            );
         }
     }
     // A client that only waits cannot tell a turn in the last moment from the end of its wait. So its next request gets that turn again.
-    let mut turns =
-        if max == 0 && !id.is_empty() { ReaderTurns::with_id(&reader, region.waiter_id(&id)) } else { ReaderTurns::of(&reader) };
+    let mut turns = if max == 0 && !id.is_empty() {
+        ReaderTurns::with_id(&reader, region.waiter_id(&id))
+    } else {
+        ReaderTurns::of(&reader)
+    };
     let (delivered, gap) = loop {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
-            let delivered = region.in_time(reader.fetch(max), ClientError::OutcomeUnknown).await?;
+            let delivered = region
+                .in_time(reader.fetch(max), ClientError::OutcomeUnknown)
+                .await?;
             let has_gap = reader.take_gap();
             if max == 0 || !delivered.is_empty() || has_gap {
                 break (delivered, has_gap);
@@ -260,13 +402,27 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
                 continue;
             }
         }
-        match waiting.wait_for(request, turns.ready(&mut reader)).await.transpose().map_err(api_error)? {
+        match waiting
+            .wait_for(request, turns.ready(&mut reader))
+            .await
+            .transpose()
+            .map_err(api_error)?
+        {
             // The client only waits, and may be gone. Its next fetch gets the records, and the news of a gap.
             Some(true) if max == 0 => break (Vec::new(), false),
             Some(has_records) => must_fetch = has_records,
             None => break (Vec::new(), false),
         }
     };
-    let record = |(delivery, record): (Delivery, Arc<Record>)| DeliveredRecord { record: record_json(&record), attempt: delivery.attempt };
-    request.respond(&view, &Fetched { records: delivered.into_iter().map(record).collect(), gap })
+    let record = |(delivery, record): (Delivery, Arc<Record>)| DeliveredRecord {
+        record: record_json(&record),
+        attempt: delivery.attempt,
+    };
+    request.respond(
+        &view,
+        &Fetched {
+            records: delivered.into_iter().map(record).collect(),
+            gap,
+        },
+    )
 }

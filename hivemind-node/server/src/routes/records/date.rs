@@ -29,7 +29,11 @@ async fn confirm(request: &RequestContext) -> Result<Response, ApiError> {
     let date = request.app.handle.wall_time();
     let region = RegionAccess::new(request).with_purpose("a confirmation of the date");
     let mut confirmed = ConfirmedDate::default();
-    confirmed.changed = region.propose(requests::ConfirmDate { known: KnownDate::certain(date) }).await?;
+    confirmed.changed = region
+        .propose(requests::ConfirmDate {
+            known: KnownDate::certain(date),
+        })
+        .await?;
     confirmed.region = request.options.region.to_string();
     confirmed.date = rfc3339(date);
     request.respond(&view, &confirmed)

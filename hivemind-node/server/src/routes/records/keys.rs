@@ -10,7 +10,9 @@ use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, W
 use hivemind_client::internal::{PROBLEM_HOOK_KEYS, Query, requests};
 use hivemind_client::later::PROTECTED;
 use hivemind_client::{Consistency, Records};
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter,
+};
 use hivemind_core::wire::region::RegionName;
 use tokio::time::Instant;
 
@@ -21,7 +23,8 @@ use crate::client_addr::ClientAddr;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
 use crate::parameter::{
-    ACCEPT_RECORD, AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT,
+    ACCEPT_RECORD, AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter,
+    RECORD_CONSISTENCY, REGION, Rule, WAIT,
 };
 use crate::query::route_query;
 use crate::record_reads::bytes_of;
@@ -95,7 +98,11 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
         return record_stream::start_table(request, query).await;
     }
     let region = RegionAccess::new(request);
-    let selected = SelectedKeys { table: &query.table, prefix: &query.prefix, filter: &query.filter };
+    let selected = SelectedKeys {
+        table: &query.table,
+        prefix: &query.prefix,
+        filter: &query.filter,
+    };
     let read = selected.page(query.after.clone(), query.limit);
     let page = async {
         let page = match query.revision {
@@ -106,12 +113,33 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
         request.reserve(bytes_of(&page))?;
         Ok::<_, ApiError>(page)
     };
-    let (page, left_out) = tokio::join!(page, region.left_out(&query.table, selected.common_prefix()));
+    let (page, left_out) = tokio::join!(
+        page,
+        region.left_out(&query.table, selected.common_prefix())
+    );
     let page = page?;
-    let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
-    let envelope = Permitted::new(KeyPage { records: Vec::new(), revision: page.through.0, next }, left_out?);
-    let json = request.app.last_key_page.encode(envelope, &page.records, record_json);
-    Ok(response::with_view_headers(&request.app, &view, response::text("application/json", json)))
+    let next = page
+        .records
+        .last()
+        .filter(|_| page.has_more)
+        .map(|last| last.subject.to_string());
+    let envelope = Permitted::new(
+        KeyPage {
+            records: Vec::new(),
+            revision: page.through.0,
+            next,
+        },
+        left_out?,
+    );
+    let json = request
+        .app
+        .last_key_page
+        .encode(envelope, &page.records, record_json);
+    Ok(response::with_view_headers(
+        &request.app,
+        &view,
+        response::text("application/json", json),
+    ))
 }
 
 route_query! {
@@ -128,10 +156,27 @@ async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Respons
     let region = RegionAccess::new(request).with_purpose("a list of folders");
     let stream = query.table.clone();
     let prefix = query.prefix.clone();
-    let after = query.after.as_ref().map(ToString::to_string).unwrap_or_default();
-    let folder = region.read(requests::ListFolder { stream, prefix, after, limit: query.limit as u32 }).await?;
-    let names = model::KeyNames { names: folder.names, next: folder.next };
-    request.respond(&view, &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?))
+    let after = query
+        .after
+        .as_ref()
+        .map(ToString::to_string)
+        .unwrap_or_default();
+    let folder = region
+        .read(requests::ListFolder {
+            stream,
+            prefix,
+            after,
+            limit: query.limit as u32,
+        })
+        .await?;
+    let names = model::KeyNames {
+        names: folder.names,
+        next: folder.next,
+    };
+    request.respond(
+        &view,
+        &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?),
+    )
 }
 
 /// The keys of a table that have a prefix and match a filter.
@@ -144,20 +189,40 @@ struct SelectedKeys<'a> {
 impl SelectedKeys<'_> {
     fn page(&self, after: Option<Subject>, limit: usize) -> Query {
         let limit = u32::try_from(limit).unwrap_or(u32::MAX);
-        Query::Newest { stream: self.table.clone(), filter: self.filter.clone(), prefix: self.prefix.to_owned(), after, limit }
+        Query::Newest {
+            stream: self.table.clone(),
+            filter: self.filter.clone(),
+            prefix: self.prefix.to_owned(),
+            after,
+            limit,
+        }
     }
 
     /// A text with which all these keys start.
     fn common_prefix(&self) -> &str {
-        if self.prefix.is_empty() { self.filter.prefix('/') } else { self.prefix }
+        if self.prefix.is_empty() {
+            self.filter.prefix('/')
+        } else {
+            self.prefix
+        }
     }
 }
 
 /// A page of the table as it was at a revision.
-async fn keys_at(region: &RegionAccess<'_>, query: Query, revision: Revision) -> Result<Records, ApiError> {
-    let former = Query::At { revision, query: Box::new(query.clone()) };
-    let has_feature =
-        former.features().iter().try_for_each(|feature| region.request.require_feature(feature, "a list at a former revision"));
+async fn keys_at(
+    region: &RegionAccess<'_>,
+    query: Query,
+    revision: Revision,
+) -> Result<Records, ApiError> {
+    let former = Query::At {
+        revision,
+        query: Box::new(query.clone()),
+    };
+    let has_feature = former.features().iter().try_for_each(|feature| {
+        region
+            .request
+            .require_feature(feature, "a list at a former revision")
+    });
     // If nothing has changed, this needs neither the feature nor a voter.
     if has_feature.is_err() || region.consistency() == Consistency::Stale {
         let current = region.records(&query).await?;
@@ -168,7 +233,9 @@ async fn keys_at(region: &RegionAccess<'_>, query: Query, revision: Revision) ->
     has_feature?;
     let page = region.page(&former, region.consistency()).await?;
     if page.has_gap {
-        let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
+        let detail = format!(
+            "the table does not know its keys of revision {revision}; list them again without `revision`"
+        );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     Ok(page)
@@ -182,21 +249,36 @@ route_query! {
     }
 }
 
-async fn delete_keys(request: &RequestContext, query: &DeleteKeysQuery) -> Result<Response, ApiError> {
+async fn delete_keys(
+    request: &RequestContext,
+    query: &DeleteKeysQuery,
+) -> Result<Response, ApiError> {
     let (view, region) = (request.view()?, RegionAccess::new(request));
     if query.prefix.is_empty() && query.filter.is_none() {
-        return Err(ApiError::new(ApiErrorKind::BadQuery, "say which keys to delete: `prefix=settings/`, or `filter=>` for all"));
+        return Err(ApiError::new(
+            ApiErrorKind::BadQuery,
+            "say which keys to delete: `prefix=settings/`, or `filter=>` for all",
+        ));
     }
     let filter = query.filter.clone().unwrap_or_else(SubjectFilter::all);
-    let selected = SelectedKeys { table: &query.table, prefix: &query.prefix, filter: &filter };
+    let selected = SelectedKeys {
+        table: &query.table,
+        prefix: &query.prefix,
+        filter: &filter,
+    };
     let mut keys = Vec::new();
     let mut after = None;
     let mut more = true;
     // With large values, a page has only a few keys.
     while more && keys.len() < MAX_DELETED {
-        let page = region.records(&selected.page(after, MAX_DELETED - keys.len())).await?;
+        let page = region
+            .records(&selected.page(after, MAX_DELETED - keys.len()))
+            .await?;
         after = page.records.last().map(|last| last.subject.clone());
-        let without_marks = page.records.iter().filter(|record| !record.subject.as_str().starts_with(PROTECTED));
+        let without_marks = page
+            .records
+            .iter()
+            .filter(|record| !record.subject.as_str().starts_with(PROTECTED));
         keys.extend(without_marks.map(|record| (record.subject.clone(), record.revision)));
         more = page.has_more;
     }
@@ -209,14 +291,22 @@ async fn delete_keys(request: &RequestContext, query: &DeleteKeysQuery) -> Resul
         keys.truncate(first_left);
         more = true;
     }
-    let left_out = region.left_out(&query.table, selected.common_prefix()).await?;
+    let left_out = region
+        .left_out(&query.table, selected.common_prefix())
+        .await?;
     let mut deleted = DeletedKeys::new(0, more);
     // An earlier attempt may have deleted the keys. Then the region has its result.
     if !keys.is_empty() || request.retry.is_some() {
-        let deletions = keys.iter().map(|(key, _)| NewRecord::deletion(key.clone())).collect();
+        let deletions = keys
+            .iter()
+            .map(|(key, _)| NewRecord::deletion(key.clone()))
+            .collect();
         match region.write_as(&query.table, deletions, None).await {
             Ok(written) if region.client.was_repeated() => {
-                deleted = DeletedKeys::new(written.count.into(), more || keys.iter().any(|(_, revision)| *revision < written.first));
+                deleted = DeletedKeys::new(
+                    written.count.into(),
+                    more || keys.iter().any(|(_, revision)| *revision < written.first),
+                );
             }
             Ok(written) => deleted.count = written.count.into(),
             // The first attempt had nothing to delete.
@@ -230,16 +320,34 @@ async fn delete_keys(request: &RequestContext, query: &DeleteKeysQuery) -> Resul
 /// A log would accept a key as a subject, but not keep it.
 async fn refuse_log(request: &RequestContext, table: &StreamName) -> Result<(), ApiError> {
     let region = &request.options.region;
-    let known = || request.app.known_tables.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = || {
+        request
+            .app
+            .known_tables
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    };
     let is_recent = |seen: &Instant| seen.elapsed() < KNOWN_TABLE_TIME;
-    if table.as_str() == DEFAULT_TABLE || known().get(&(region.clone(), table.clone())).is_some_and(is_recent) {
+    if table.as_str() == DEFAULT_TABLE
+        || known()
+            .get(&(region.clone(), table.clone()))
+            .is_some_and(is_recent)
+    {
         return Ok(());
     }
     // The write reports a missing stream or grant.
-    let Some(stream) = RegionAccess::new(request).streams().await?.into_iter().find(|stream| stream.name == *table) else { return Ok(()) };
+    let Some(stream) = RegionAccess::new(request)
+        .streams()
+        .await?
+        .into_iter()
+        .find(|stream| stream.name == *table)
+    else {
+        return Ok(());
+    };
     if !stream.config.is_table {
-        let detail =
-            format!("{table} is a log, not a table; write to it with `hivemind stream append`, or POST /api/v1/streams/{table}/records");
+        let detail = format!(
+            "{table} is a log, not a table; write to it with `hivemind stream append`, or POST /api/v1/streams/{table}/records"
+        );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     known().retain(|_, seen| is_recent(seen));
@@ -259,7 +367,8 @@ async fn key(request: &RequestContext, query: &TableQuery) -> Result<Response, A
     let found = region.key(&query.table, &key, &waiting).await?;
     match found {
         Some(record) => {
-            let response = response::with_view_headers(&request.app, &view, respond(request, &record)?);
+            let response =
+                response::with_view_headers(&request.app, &view, respond(request, &record)?);
             Ok(request.unless_known(response))
         }
         None => Err(not_found(&key)),
@@ -272,13 +381,21 @@ fn not_found(key: &Subject) -> ApiError {
 
 /// The value, or the whole record if the client names JSON and prefers nothing else.
 fn respond(request: &RequestContext, record: &Record) -> Result<Response, ApiError> {
-    let of_value = [response::CONTENT_TYPE, "application/*", "*/*"].into_iter().find_map(|range| weight(&request.headers, range));
-    let mut response = match request.accepts("application/json") && weight(&request.headers, "application/json") >= of_value {
+    let of_value = [response::CONTENT_TYPE, "application/*", "*/*"]
+        .into_iter()
+        .find_map(|range| weight(&request.headers, range));
+    let mut response = match request.accepts("application/json")
+        && weight(&request.headers, "application/json") >= of_value
+    {
         true => response::json(&record_json(record)),
         false => response::text(response::CONTENT_TYPE, record.body.clone()),
     };
-    response.headers_mut().insert(header::ETAG, entity_tag(record.revision));
-    response.headers_mut().insert(header::VARY, header::ACCEPT.into());
+    response
+        .headers_mut()
+        .insert(header::ETAG, entity_tag(record.revision));
+    response
+        .headers_mut()
+        .insert(header::VARY, header::ACCEPT.into());
     Ok(response)
 }
 
@@ -292,18 +409,33 @@ route_query! {
 async fn put_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Response, ApiError> {
     refuse_log(request, &query.table).await?;
     let lifetime_ms = query.lifetime_ms;
-    write(request, &query.table, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
+    write(
+        request,
+        &query.table,
+        NewRecord {
+            lifetime_ms,
+            ..NewRecord::new(subject(request)?, request.body.clone().into())
+        },
+    )
+    .await
 }
 
 /// Rejects an anonymous renewal of a key that only admins may change, because a TTL would delete it.
 ///
 /// The leader checks all other changes of these keys. It cannot check this one, which does not name its author.
-fn check_renewal(request: &RequestContext, table: &StreamName, key: &Subject) -> Result<(), ApiError> {
-    let is_anonymous = request.credential.is_none() && !matches!(request.client, ClientAddr::Unix(_));
-    let is_problem_hook = table.as_str() == hivemind_api::registry::TABLE && key.as_str().starts_with(PROBLEM_HOOK_KEYS);
+fn check_renewal(
+    request: &RequestContext,
+    table: &StreamName,
+    key: &Subject,
+) -> Result<(), ApiError> {
+    let is_anonymous =
+        request.credential.is_none() && !matches!(request.client, ClientAddr::Unix(_));
+    let is_problem_hook = table.as_str() == hivemind_api::registry::TABLE
+        && key.as_str().starts_with(PROBLEM_HOOK_KEYS);
     let needs_admin = is_problem_hook || table.as_str() == ConsulSwitch::TABLE;
     if is_anonymous && needs_admin && request.options.region.as_str() == RegionName::GLOBAL {
-        let detail = "an anonymous client cannot renew this key; use a credential with the right admin";
+        let detail =
+            "an anonymous client cannot renew this key; use a credential with the right admin";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
     Ok(())
@@ -313,25 +445,64 @@ async fn renew_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Resp
     let view = request.view()?;
     let subject = subject(request)?;
     check_renewal(request, &query.table, &subject)?;
-    let Some((revision, lifetime_ms)) = request.expected.filter(|revision| *revision != Revision::ANY).zip(query.lifetime_ms) else {
+    let Some((revision, lifetime_ms)) = request
+        .expected
+        .filter(|revision| *revision != Revision::ANY)
+        .zip(query.lifetime_ms)
+    else {
         let detail = "a renewal needs the parameter `ttl`, and the revision of the key in the header `If-Match`";
         return Err(ApiError::new(ApiErrorKind::Changed, detail));
     };
-    RegionAccess::new(request).propose(requests::Renew { stream: query.table.clone(), subject, revision, lifetime_ms }).await?;
-    request.respond(&view, &Written { revision: revision.0, count: 1 })
+    RegionAccess::new(request)
+        .propose(requests::Renew {
+            stream: query.table.clone(),
+            subject,
+            revision,
+            lifetime_ms,
+        })
+        .await?;
+    request.respond(
+        &view,
+        &Written {
+            revision: revision.0,
+            count: 1,
+        },
+    )
 }
 
 async fn delete_key(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
-    write(request, &query.table, NewRecord::deletion(subject(request)?)).await
+    write(
+        request,
+        &query.table,
+        NewRecord::deletion(subject(request)?),
+    )
+    .await
 }
 
-async fn write(request: &RequestContext, table: &StreamName, record: NewRecord) -> Result<Response, ApiError> {
+async fn write(
+    request: &RequestContext,
+    table: &StreamName,
+    record: NewRecord,
+) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let record = NewRecord { expected: request.expected, ..record };
+    let record = NewRecord {
+        expected: request.expected,
+        ..record
+    };
     let subject = record.subject.clone();
-    let written = RegionAccess::new(request).write(table, vec![record]).await?;
+    let written = RegionAccess::new(request)
+        .write(table, vec![record])
+        .await?;
     let revision = written.ok_or_else(|| not_found(&subject))?;
-    let mut response = request.respond(&view, &Written { revision: revision.0, count: 1 })?;
-    response.headers_mut().insert(header::ETAG, entity_tag(revision));
+    let mut response = request.respond(
+        &view,
+        &Written {
+            revision: revision.0,
+            count: 1,
+        },
+    )?;
+    response
+        .headers_mut()
+        .insert(header::ETAG, entity_tag(revision));
     Ok(response)
 }

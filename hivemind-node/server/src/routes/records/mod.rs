@@ -22,13 +22,17 @@ use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
-use hivemind_client::internal::{Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, Waiter, requests};
+use hivemind_client::internal::{
+    Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, Waiter, requests,
+};
 use hivemind_client::later::{ANONYMOUS, LeftOut};
 use hivemind_client::{
-    BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records, RegionClient, WatchCursor, Written,
-    idempotency_key,
+    BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records,
+    RegionClient, WatchCursor, Written, idempotency_key,
 };
-use hivemind_core::regions::{NewRecord, ReadStart, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    NewRecord, ReadStart, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
 use tokio::time::timeout;
@@ -56,12 +60,21 @@ pub(super) struct RegionAccess<'a> {
 
 impl<'a> RegionAccess<'a> {
     pub(super) fn new(request: &'a RequestContext) -> Self {
-        let clients = request.slot.last_region.clients(&request.app.handle, request.options.region.as_str(), request.client);
+        let clients = request.slot.last_region.clients(
+            &request.app.handle,
+            request.options.region.as_str(),
+            request.client,
+        );
         let client = match &request.credential {
             Some(credential) => clients.of_node.clone().with_credential(&credential.secret),
             None => clients.of_user.clone(),
         };
-        RegionAccess { request, client: client.with_retry(request.retry.clone()), reads_copies: false, purpose: "this request" }
+        RegionAccess {
+            request,
+            client: client.with_retry(request.retry.clone()),
+            reads_copies: false,
+            purpose: "this request",
+        }
     }
 
     /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
@@ -76,7 +89,10 @@ impl<'a> RegionAccess<'a> {
 
     /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
     pub(super) fn or_copies(self) -> Self {
-        RegionAccess { reads_copies: self.request.options.record_consistency != Some(Consistency::Latest), ..self }
+        RegionAccess {
+            reads_copies: self.request.options.record_consistency != Some(Consistency::Latest),
+            ..self
+        }
     }
 
     /// Names what the client wants, such as "a purge".
@@ -86,8 +102,14 @@ impl<'a> RegionAccess<'a> {
 
     /// What the client may not read of the keys that start with `prefix`.
     async fn left_out(&self, table: &StreamName, prefix: &str) -> Result<LeftOut, ApiError> {
-        let keys = KeyClient { node: &self.request.app.handle, region: self.client.clone() };
-        let read = self.unless_offline(self.consistency(), Box::pin(keys.left_out(table, prefix, self.consistency())));
+        let keys = KeyClient {
+            node: &self.request.app.handle,
+            region: self.client.clone(),
+        };
+        let read = self.unless_offline(
+            self.consistency(),
+            Box::pin(keys.left_out(table, prefix, self.consistency())),
+        );
         self.in_time(read, ClientError::Unavailable).await
     }
 
@@ -97,7 +119,8 @@ impl<'a> RegionAccess<'a> {
         consistency: Consistency,
         read: BoxFuture<'r, Result<T, ClientError>>,
     ) -> BoxFuture<'r, Result<T, ClientError>> {
-        let takes_older_data = self.request.is_read && (self.reads_copies || self.request.headers.contains_key(hivemind_api::FAIL_FAST));
+        let takes_older_data = self.request.is_read
+            && (self.reads_copies || self.request.headers.contains_key(hivemind_api::FAIL_FAST));
         if consistency == Consistency::Stale || !takes_older_data {
             return read;
         }
@@ -113,49 +136,101 @@ impl<'a> RegionAccess<'a> {
     fn consistency(&self) -> Consistency {
         let accepts_stale = self.request.options.record_consistency == Some(Consistency::Stale);
         // Once no voter has answered, further attempts would take too long.
-        let is_stale = accepts_stale || (self.reads_copies && self.request.stale_since.get().is_some());
-        if is_stale { Consistency::Stale } else { Consistency::Latest }
+        let is_stale =
+            accepts_stale || (self.reads_copies && self.request.stale_since.get().is_some());
+        if is_stale {
+            Consistency::Stale
+        } else {
+            Consistency::Latest
+        }
     }
 
     /// Waits for a call. The error is `late` if the node is blocked.
-    async fn in_time<T>(&self, call: impl Future<Output = Result<T, ClientError>>, late: ClientError) -> Result<T, ApiError> {
+    async fn in_time<T>(
+        &self,
+        call: impl Future<Output = Result<T, ClientError>>,
+        late: ClientError,
+    ) -> Result<T, ApiError> {
         let app = &self.request.app;
         let mut _turn = None;
         if self.request.slot.is_stream() {
-            let turn = timeout(app.settings.limits.request_timeout, app.watcher_reads.acquire()).await;
-            let has_quorum = || app.handle.view().is_some_and(|view| !view.condition.degraded);
-            _turn = Some(turn.map_err(|_| api_error(if has_quorum() { ClientError::Busy } else { ClientError::Unavailable }))?);
+            let turn = timeout(
+                app.settings.limits.request_timeout,
+                app.watcher_reads.acquire(),
+            )
+            .await;
+            let has_quorum = || {
+                app.handle
+                    .view()
+                    .is_some_and(|view| !view.condition.degraded)
+            };
+            _turn = Some(turn.map_err(|_| {
+                api_error(if has_quorum() {
+                    ClientError::Busy
+                } else {
+                    ClientError::Unavailable
+                })
+            })?);
         }
-        patience::wait_for(app, call).await.unwrap_or(Err(late)).map_err(api_error)
+        patience::wait_for(app, call)
+            .await
+            .unwrap_or(Err(late))
+            .map_err(api_error)
     }
 
     /// Reads a page in its turn.
     async fn page(&self, query: &Query, consistency: Consistency) -> Result<Records, ApiError> {
-        let read = Box::pin(self.request.app.record_reads.read(&self.client, query, consistency));
+        let read = Box::pin(
+            self.request
+                .app
+                .record_reads
+                .read(&self.client, query, consistency),
+        );
         let read = patience::wait_for(&self.request.app, self.unless_offline(consistency, read));
         // The number of connections limits the memory of request bodies.
-        let page = if self.request.body.is_empty() { self.request.wait_aside(read).await } else { read.await };
+        let page = if self.request.body.is_empty() {
+            self.request.wait_aside(read).await
+        } else {
+            read.await
+        };
         page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
     }
 
     /// The id of a waiter that this client calls `name`.
     pub(super) fn waiter_id(&self, name: &str) -> u128 {
-        batch_id([b"waiter", self.sender().as_bytes(), self.client.region().as_bytes(), name.as_bytes()])
+        batch_id([
+            b"waiter",
+            self.sender().as_bytes(),
+            self.client.region().as_bytes(),
+            name.as_bytes(),
+        ])
     }
 
     /// Joins a line without waiting. Returns whether the turn has come already.
     pub(super) async fn join_line(&self, waiter: &mut Waiter) -> Result<bool, ApiError> {
-        self.in_time(waiter.ask(false), ClientError::Unavailable).await
+        self.in_time(waiter.ask(false), ClientError::Unavailable)
+            .await
     }
 
     /// Changes the region.
-    pub(super) async fn propose<R: Request + Into<Operation>>(&self, request: R) -> Result<R::Reply, ApiError> {
-        self.reply_to(self.client.propose(request), ClientError::OutcomeUnknown).await
+    pub(super) async fn propose<R: Request + Into<Operation>>(
+        &self,
+        request: R,
+    ) -> Result<R::Reply, ApiError> {
+        self.reply_to(self.client.propose(request), ClientError::OutcomeUnknown)
+            .await
     }
 
     /// Asks the region, with the consistency that the client wants.
-    pub(super) async fn read<R: Request + Into<Query>>(&self, request: R) -> Result<R::Reply, ApiError> {
-        self.reply_to(self.client.read(request, self.consistency()), ClientError::Unavailable).await
+    pub(super) async fn read<R: Request + Into<Query>>(
+        &self,
+        request: R,
+    ) -> Result<R::Reply, ApiError> {
+        self.reply_to(
+            self.client.read(request, self.consistency()),
+            ClientError::Unavailable,
+        )
+        .await
     }
 
     async fn reply_to<T>(&self, request: Pending<'_, T>, late: ClientError) -> Result<T, ApiError> {
@@ -165,21 +240,35 @@ impl<'a> RegionAccess<'a> {
 
     /// The node would refuse the request too, but its error does not name the feature.
     fn require_features(&self, features: &[&str]) -> Result<(), ApiError> {
-        features.iter().try_for_each(|feature| self.request.require_feature(feature, self.purpose))
+        features
+            .iter()
+            .try_for_each(|feature| self.request.require_feature(feature, self.purpose))
     }
 
     /// The position of a reader that starts here.
     async fn position(&self, stream: &StreamName, start: Start) -> Result<ReadStart, ApiError> {
         let time = match start {
             Start::Position(position) => return Ok(position),
-            Start::Time(_) | Start::Ago(_) => Timestamp(start.time_ms(self.request.app.handle.wall_time())),
+            Start::Time(_) | Start::Ago(_) => {
+                Timestamp(start.time_ms(self.request.app.handle.wall_time()))
+            }
         };
-        self.in_time(self.client.position_at(stream, time, self.consistency()), ClientError::Unavailable).await
+        self.in_time(
+            self.client.position_at(stream, time, self.consistency()),
+            ClientError::Unavailable,
+        )
+        .await
     }
 
     /// Refuses a client that may not write to a stream. The region checks that before it looks for a consumer.
     pub(super) async fn require_write(&self, stream: StreamName) -> Result<(), ApiError> {
-        match self.read(requests::ConsumerSecret { consumer: stream.clone(), stream }).await {
+        match self
+            .read(requests::ConsumerSecret {
+                consumer: stream.clone(),
+                stream,
+            })
+            .await
+        {
             Err(error) if error.kind != ApiErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
@@ -189,17 +278,25 @@ impl<'a> RegionAccess<'a> {
         let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
         // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
-        let is_older = |records: &Records| records.through < self.request.options.after_revision && records.stale_since.is_none();
-        let is_behind =
-            self.consistency() == Consistency::Stale && self.request.stale_since.get().is_none() && first.as_ref().is_ok_and(is_older);
+        let is_older = |records: &Records| {
+            records.through < self.request.options.after_revision && records.stale_since.is_none()
+        };
+        let is_behind = self.consistency() == Consistency::Stale
+            && self.request.stale_since.get().is_none()
+            && first.as_ref().is_ok_and(is_older);
         if is_behind {
             first = read(Consistency::Latest).await;
         }
         let records = match first {
-            Err(error) if (self.reads_copies || is_behind) && error.kind == ApiErrorKind::NoQuorum => {
+            Err(error)
+                if (self.reads_copies || is_behind) && error.kind == ApiErrorKind::NoQuorum =>
+            {
                 // A voter without a majority does not mark its own copy.
                 let time = self.last_contact();
-                read(Consistency::Stale).await.map(|records| Records { stale_since: records.stale_since.or(Some(time)), ..records })
+                read(Consistency::Stale).await.map(|records| Records {
+                    stale_since: records.stale_since.or(Some(time)),
+                    ..records
+                })
             }
             records => records,
         };
@@ -209,8 +306,15 @@ impl<'a> RegionAccess<'a> {
     /// When this node has last heard from the leader, or else when it has started.
     pub(super) fn last_contact(&self) -> Timestamp {
         let handle = &self.request.app.handle;
-        let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
-        Timestamp(handle.wall_time().0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)))
+        let age = handle
+            .time_since_leader_contact()
+            .unwrap_or_else(|| handle.uptime());
+        Timestamp(
+            handle
+                .wall_time()
+                .0
+                .saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
+        )
     }
 
     /// Lets the response say if the records are old.
@@ -223,19 +327,37 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// The newest record of a key. If the client waits, this is the first one that it does not have yet, or `None` if it was deleted meanwhile.
-    pub(super) async fn key(&self, stream: &StreamName, key: &Subject, waiting: &Waiting) -> Result<Option<Arc<Record>>, ApiError> {
+    pub(super) async fn key(
+        &self,
+        stream: &StreamName,
+        key: &Subject,
+        waiting: &Waiting,
+    ) -> Result<Option<Arc<Record>>, ApiError> {
         let known = self.request.options.after_revision;
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
         loop {
-            let query = Query::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
+            let query = Query::Newest {
+                stream: stream.clone(),
+                filter: filter.clone(),
+                prefix: String::new(),
+                after: None,
+                limit: 1,
+            };
             let mut page = self.records(&query).await?;
             // A key with wildcards selects other keys.
             let found = page.records.pop().filter(|record| record.subject == *key);
             // A key that the client has seen and that does not exist any more has changed too.
-            let is_new = found.as_ref().map_or(known > Revision(0), |record| record.revision > known);
-            let is_undone =
-                found.as_ref().is_some_and(|record| record.revision < known) && waiting.has_gap(self, stream, &filter, known).await;
-            if is_new || is_undone || !waiting.until_changed(self, stream, &filter, page.through).await {
+            let is_new = found
+                .as_ref()
+                .map_or(known > Revision(0), |record| record.revision > known);
+            let is_undone = found.as_ref().is_some_and(|record| record.revision < known)
+                && waiting.has_gap(self, stream, &filter, known).await;
+            if is_new
+                || is_undone
+                || !waiting
+                    .until_changed(self, stream, &filter, page.through)
+                    .await
+            {
                 return Ok(found);
             }
         }
@@ -243,14 +365,30 @@ impl<'a> RegionAccess<'a> {
 
     /// The first records that a client reads. If it has a position that the region has never reached, for example because it is from another
     /// cluster, the answer starts with the oldest record after a gap.
-    async fn read_first(&self, selection: &Selection, from: ReadStart) -> Result<Records, ApiError> {
-        let read = |from| async move { self.page(&selection.query(from, false), self.consistency()).await };
+    async fn read_first(
+        &self,
+        selection: &Selection,
+        from: ReadStart,
+    ) -> Result<Records, ApiError> {
+        let read = |from| async move {
+            self.page(&selection.query(from, false), self.consistency())
+                .await
+        };
         let first = self.note_age(read(from).await?);
         if let ReadStart::After(position) = from
             && first.through == position
-            && !self.in_time(self.client.has_reached(&selection.stream, &selection.filter, position), ClientError::Unavailable).await?
+            && !self
+                .in_time(
+                    self.client
+                        .has_reached(&selection.stream, &selection.filter, position),
+                    ClientError::Unavailable,
+                )
+                .await?
         {
-            return Ok(Records { has_gap: true, ..read(ReadStart::Oldest).await? });
+            return Ok(Records {
+                has_gap: true,
+                ..read(ReadStart::Oldest).await?
+            });
         }
         Ok(first)
     }
@@ -260,11 +398,19 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// Writes records: all of them or none. Returns the revision of the last one, or `None` if there was nothing to delete.
-    pub(super) async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Option<Revision>, ApiError> {
+    pub(super) async fn write(
+        &self,
+        stream: &StreamName,
+        records: Vec<NewRecord>,
+    ) -> Result<Option<Revision>, ApiError> {
         Ok(self.write_batch(stream, records).await?.last())
     }
 
-    async fn write_batch(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ApiError> {
+    async fn write_batch(
+        &self,
+        stream: &StreamName,
+        records: Vec<NewRecord>,
+    ) -> Result<Written, ApiError> {
         self.write_guarded(stream, records, None).await
     }
 
@@ -276,7 +422,9 @@ impl<'a> RegionAccess<'a> {
         guard: Option<Revision>,
     ) -> Result<Written, ApiError> {
         let batch = self.batch_of(stream, &records);
-        records.iter_mut().for_each(|record| record.expected = guard.or(record.expected));
+        records
+            .iter_mut()
+            .for_each(|record| record.expected = guard.or(record.expected));
         self.write_as(stream, records, batch).await
     }
 
@@ -287,31 +435,64 @@ impl<'a> RegionAccess<'a> {
         if self.client.retry().is_some() && self.only_appends_to(stream) {
             return None;
         }
-        Some(batch_id([self.sender().as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode_exact(&records)]))
+        Some(batch_id([
+            self.sender().as_bytes(),
+            stream.as_str().as_bytes(),
+            key.as_bytes(),
+            &codec::encode_exact(&records),
+        ]))
     }
 
     fn only_appends_to(&self, log: &StreamName) -> bool {
-        let Some(view) = self.request.app.handle.view() else { return false };
-        self.request.grants(&view).is_some_and(|grants| grants.only_append_to(self.client.region(), log.as_str()))
+        let Some(view) = self.request.app.handle.view() else {
+            return false;
+        };
+        self.request
+            .grants(&view)
+            .is_some_and(|grants| grants.only_append_to(self.client.region(), log.as_str()))
     }
 
     /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
-    pub(super) async fn written_or(&self, stream: &StreamName, batch: Option<u128>, refusal: ApiError) -> Result<Revision, ApiError> {
-        if (batch.is_none() && self.client.retry().is_none()) || refusal.status().is_server_error() {
+    pub(super) async fn written_or(
+        &self,
+        stream: &StreamName,
+        batch: Option<u128>,
+        refusal: ApiError,
+    ) -> Result<Revision, ApiError> {
+        if (batch.is_none() && self.client.retry().is_none()) || refusal.status().is_server_error()
+        {
             return Err(refusal);
         }
         // A region looks for the id first, and refuses an unknown batch without records.
         match self.write_as(stream, Vec::new(), batch).await {
             Err(unanswered) if unanswered.status().is_server_error() => Err(unanswered),
-            written => written.ok().and_then(|written| written.last()).ok_or(refusal),
+            written => written
+                .ok()
+                .and_then(|written| written.last())
+                .ok_or(refusal),
         }
     }
 
     /// Writes records, unless the region knows the id `batch`.
-    pub(super) async fn write_as(&self, stream: &StreamName, records: Vec<NewRecord>, batch: Option<u128>) -> Result<Written, ApiError> {
+    pub(super) async fn write_as(
+        &self,
+        stream: &StreamName,
+        records: Vec<NewRecord>,
+        batch: Option<u128>,
+    ) -> Result<Written, ApiError> {
         let author = Arc::clone(self.client.author()).into();
-        let written = self.propose(requests::Write { stream: stream.clone(), records: records.into(), author, batch }).await?;
-        Ok(Written { first: written.first, count: written.count })
+        let written = self
+            .propose(requests::Write {
+                stream: stream.clone(),
+                records: records.into(),
+                author,
+                batch,
+            })
+            .await?;
+        Ok(Written {
+            first: written.first,
+            count: written.count,
+        })
     }
 }
 
@@ -324,7 +505,13 @@ struct Selection {
 }
 
 impl Selection {
-    async fn read(&self, client: &RegionClient, from: ReadStart, wait: bool, consistency: Consistency) -> Result<Records, ClientError> {
+    async fn read(
+        &self,
+        client: &RegionClient,
+        from: ReadStart,
+        wait: bool,
+        consistency: Consistency,
+    ) -> Result<Records, ClientError> {
         client.page(&self.query(from, wait), consistency).await
     }
 
@@ -338,7 +525,13 @@ impl Selection {
 
     fn query(&self, from: ReadStart, wait: bool) -> Query {
         let limit = u32::try_from(self.limit).unwrap_or(u32::MAX);
-        Query::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
+        Query::Records {
+            stream: self.stream.clone(),
+            filter: self.filter.clone(),
+            from,
+            limit,
+            wait,
+        }
     }
 }
 
@@ -349,7 +542,12 @@ fn batch_id(parts: [&[u8]; 4]) -> u128 {
         context.update(&(part.len() as u64).to_be_bytes());
         context.update(part);
     }
-    context.finish().as_ref().iter().take(16).fold(0, |id, byte| id << 8 | u128::from(*byte))
+    context
+        .finish()
+        .as_ref()
+        .iter()
+        .take(16)
+        .fold(0, |id, byte| id << 8 | u128::from(*byte))
 }
 
 /// Converts an error of the region.
@@ -359,15 +557,27 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
     }
     let converted = ApiError::new(error.kind(), error.to_string());
     if let Some(Refusal::Conflict { subject, found }) = error.refusal() {
-        let mut conflict = ApiError { revision: Some(found.0), subject: Some(subject.to_string()), ..converted };
+        let mut conflict = ApiError {
+            revision: Some(found.0),
+            subject: Some(subject.to_string()),
+            ..converted
+        };
         if found == Revision(0) {
-            conflict.detail = format!("{subject} does not exist, so it does not have the expected revision");
+            conflict.detail =
+                format!("{subject} does not exist, so it does not have the expected revision");
         }
         return conflict;
     }
     match error {
-        ClientError::LockLost { name, token, .. } => ApiError { subject: Some(name), revision: Some(token), ..converted },
-        ClientError::StepFailed { key, .. } => ApiError { subject: Some(key), ..converted },
+        ClientError::LockLost { name, token, .. } => ApiError {
+            subject: Some(name),
+            revision: Some(token),
+            ..converted
+        },
+        ClientError::StepFailed { key, .. } => ApiError {
+            subject: Some(key),
+            ..converted
+        },
         ClientError::Unavailable | ClientError::Busy => converted.retry_after(1),
         _ => converted,
     }
@@ -385,12 +595,21 @@ pub(super) fn entity_tag(revision: Revision) -> HeaderValue {
 
 /// The gap before `records`, for a client that read up to `after`.
 fn gap(after: Option<Revision>, records: &Records) -> model::Gap {
-    let until = records.records.first().map_or(records.through, |first| Revision(first.revision.0 - 1));
+    let until = records
+        .records
+        .first()
+        .map_or(records.through, |first| Revision(first.revision.0 - 1));
     let reason = match after.filter(|after| *after > records.through) {
-        Some(after) => format!("the stream does not know revision {after}, so it is read from its start"),
+        Some(after) => {
+            format!("the stream does not know revision {after}, so it is read from its start")
+        }
         None => "the stream does not have these records any more".to_owned(),
     };
-    model::Gap { after: after.map(|after| after.to_string()), until: until.to_string(), reason }
+    model::Gap {
+        after: after.map(|after| after.to_string()),
+        until: until.to_string(),
+        reason,
+    }
 }
 
 /// Converts a record to the type of the API.

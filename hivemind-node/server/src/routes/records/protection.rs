@@ -17,12 +17,17 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<LogProtection>(PATH, "getProtection", "Whether a log is protected")
         .path_parameters(&[STREAM])
         .handled_by(|request| Box::pin(show(request))),
-    Operation::write_records::<LogProtection>(Method::Put, PATH, "putProtection", "Protect a log, or end its protection")
-        .right(Right::Admin)
-        .path_parameters(&[STREAM])
-        .required_json::<LogProtection>()
-        .answers_from_results()
-        .handled_by(|request| Box::pin(set(request))),
+    Operation::write_records::<LogProtection>(
+        Method::Put,
+        PATH,
+        "putProtection",
+        "Protect a log, or end its protection",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[STREAM])
+    .required_json::<LogProtection>()
+    .answers_from_results()
+    .handled_by(|request| Box::pin(set(request))),
 ];
 
 fn region_of(request: &RequestContext) -> RegionAccess<'_> {
@@ -31,18 +36,31 @@ fn region_of(request: &RequestContext) -> RegionAccess<'_> {
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let is_protected = region_of(request).read(requests::IsProtected { stream: stream_name(request)? }).await?;
+    let is_protected = region_of(request)
+        .read(requests::IsProtected {
+            stream: stream_name(request)?,
+        })
+        .await?;
     request.respond(&view, &LogProtection::new(is_protected))
 }
 
 async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let body: LogProtection = request.body()?;
-    let command = requests::ProtectLog { stream: stream_name(request)?, is_protected: body.protected };
-    region_of(request).propose(command).await.map_err(|error| match error.kind {
-        // The request is valid, but not for this stream.
-        ApiErrorKind::BadRequest => ApiError { kind: ApiErrorKind::Conflict, ..error },
-        _ => error,
-    })?;
+    let command = requests::ProtectLog {
+        stream: stream_name(request)?,
+        is_protected: body.protected,
+    };
+    region_of(request)
+        .propose(command)
+        .await
+        .map_err(|error| match error.kind {
+            // The request is valid, but not for this stream.
+            ApiErrorKind::BadRequest => ApiError {
+                kind: ApiErrorKind::Conflict,
+                ..error
+            },
+            _ => error,
+        })?;
     request.respond(&view, &body)
 }

@@ -25,11 +25,15 @@ use crate::routes::region_recovery::all_copies;
 /// After this time, a request begins no further step.
 const WORK_TIME: Duration = Duration::from_secs(3);
 
-pub(crate) const ROUTES: &[Route] =
-    &[Operation::write_records::<PurgedKey>(Method::Post, "/api/v1/purge/{*key}", "purgeKey", "Delete a key, and erase all its values")
-        .right(Right::Admin)
-        .path_parameters(&[KEY])
-        .handled(&WithQuery(|request, query| Box::pin(purge(request, query))))];
+pub(crate) const ROUTES: &[Route] = &[Operation::write_records::<PurgedKey>(
+    Method::Post,
+    "/api/v1/purge/{*key}",
+    "purgeKey",
+    "Delete a key, and erase all its values",
+)
+.right(Right::Admin)
+.path_parameters(&[KEY])
+.handled(&WithQuery(|request, query| Box::pin(purge(request, query))))];
 
 async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
@@ -57,14 +61,33 @@ async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response,
     request.respond(&view, &purged)
 }
 
-async fn add_copies(request: &RequestContext, view: &View, purged: &mut PurgedKey) -> Result<(), ApiError> {
+async fn add_copies(
+    request: &RequestContext,
+    view: &View,
+    purged: &mut PurgedKey,
+) -> Result<(), ApiError> {
     let (hosts, silent) = all_copies(request, view).await.map_err(|error| {
-        ApiError::new(ApiErrorKind::OutcomeUnknown, format!("the key is purged, but the set-aside copies are unknown: {}", error.detail))
+        ApiError::new(
+            ApiErrorKind::OutcomeUnknown,
+            format!(
+                "the key is purged, but the set-aside copies are unknown: {}",
+                error.detail
+            ),
+        )
     })?;
     let region = request.options.region.as_str();
-    let copies = hosts.iter().flat_map(|host| host.copies.iter().map(|copy| describe_copy(&host.host, copy)));
+    let copies = hosts.iter().flat_map(|host| {
+        host.copies
+            .iter()
+            .map(|copy| describe_copy(&host.host, copy))
+    });
     // A copy without a name may be of this region.
-    purged.set_aside_copies = copies.filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region)).collect();
-    purged.silent_hosts = silent.iter().map(|member| member.name.to_string()).collect();
+    purged.set_aside_copies = copies
+        .filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region))
+        .collect();
+    purged.silent_hosts = silent
+        .iter()
+        .map(|member| member.name.to_string())
+        .collect();
     Ok(())
 }

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch, RetryEventsBody};
+use hivemind_api::model::{
+    ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch,
+    RetryEventsBody,
+};
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_client::later::QueueReport;
 use hivemind_client::{ClientError, Consistency, idempotency_key};
@@ -32,13 +35,21 @@ const REPORTS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An operation on the events that are set aside. Each credential may use it for its own.
 const fn disposal(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::write_records::<EventCount>(Method::Post, path, id, summary).right(Right::Admin).parameters(&[])
+    Operation::write_records::<EventCount>(Method::Post, path, id, summary)
+        .right(Right::Admin)
+        .parameters(&[])
 }
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read::<HostQueues>("/api/v1/queues", "listQueues", "The length that each host has last reported for its queue")
-        .problems(PARTIAL_LIST_PROBLEMS)
-        .handled(&WithQuery(|request, query| Box::pin(queues(request, query)))),
+    Operation::read::<HostQueues>(
+        "/api/v1/queues",
+        "listQueues",
+        "The length that each host has last reported for its queue",
+    )
+    .problems(PARTIAL_LIST_PROBLEMS)
+    .handled(&WithQuery(|request, query| {
+        Box::pin(queues(request, query))
+    })),
     Operation::read_records::<OwnQueue>(
         "/api/v1/host/queue",
         "getQueue",
@@ -46,7 +57,9 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .parameters(&[])
-    .handled(&WithQuery(|request, query| Box::pin(own_queue(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(own_queue(request, query))
+    })),
     Operation::write_records::<EventCount>(
         Method::Post,
         "/api/v1/host/queue/{stream}",
@@ -57,17 +70,30 @@ pub(crate) const ROUTES: &[Route] = &[
     .parameters(&[REGION, QUEUE_IDEMPOTENCY_KEY])
     .batch_json::<RecordBatch>()
     .handled_by(|request| Box::pin(queue_batch(request))),
-    Operation::write_records::<EventCount>(Method::Post, "/api/v1/host/queue/{stream}/{*subject}", "queueEvent", "Queue one event")
-        .path_parameters(&[STREAM, SUBJECT])
-        .parameters(&[REGION, QUEUE_IDEMPOTENCY_KEY])
-        .body(RequestBody::Content)
-        .handled_by(|request| Box::pin(queue_event(request))),
-    disposal("/api/v1/host/set-aside/retry", "retryEvents", "Queue events again that are set aside. Each credential may retry its own")
-        .optional_json::<RetryEventsBody>()
-        .handled_by(|request| Box::pin(retry(request))),
-    disposal("/api/v1/host/set-aside/drop", "dropEvents", "Delete events that are set aside. Each credential may delete its own")
-        .optional_json::<DropEventsBody>()
-        .handled_by(|request| Box::pin(drop_events(request))),
+    Operation::write_records::<EventCount>(
+        Method::Post,
+        "/api/v1/host/queue/{stream}/{*subject}",
+        "queueEvent",
+        "Queue one event",
+    )
+    .path_parameters(&[STREAM, SUBJECT])
+    .parameters(&[REGION, QUEUE_IDEMPOTENCY_KEY])
+    .body(RequestBody::Content)
+    .handled_by(|request| Box::pin(queue_event(request))),
+    disposal(
+        "/api/v1/host/set-aside/retry",
+        "retryEvents",
+        "Queue events again that are set aside. Each credential may retry its own",
+    )
+    .optional_json::<RetryEventsBody>()
+    .handled_by(|request| Box::pin(retry(request))),
+    disposal(
+        "/api/v1/host/set-aside/drop",
+        "dropEvents",
+        "Delete events that are set aside. Each credential may delete its own",
+    )
+    .optional_json::<DropEventsBody>()
+    .handled_by(|request| Box::pin(drop_events(request))),
 ];
 
 /// Whether the host of a report may return. A node that knows only some members cannot tell.
@@ -78,11 +104,18 @@ pub(crate) fn is_of_known_host(report: &QueueReport, view: &View) -> bool {
 }
 
 fn event_count(report: &QueueReport) -> u64 {
-    report.length.waiting.saturating_add(report.length.set_aside)
+    report
+        .length
+        .waiting
+        .saturating_add(report.length.set_aside)
 }
 
 /// Refuses to let a member leave with events that only it has.
-pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, member: &MemberInfo) -> Result<(), ApiError> {
+pub(crate) async fn require_empty_queue(
+    request: &RequestContext,
+    view: &View,
+    member: &MemberInfo,
+) -> Result<(), ApiError> {
     let node = &request.app.handle;
     let name = &member.name;
     // A host queues events above all while it cannot report them.
@@ -96,8 +129,16 @@ pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, m
     let client = node.region(RegionName::GLOBAL);
     let count = if member.node == view.node {
         EventQueue::of(node).flush().await
-    } else if let Ok(Ok(reports)) = timeout(REPORTS_TIMEOUT, client.read(requests::Queues {}, Consistency::Stale)).await {
-        reports.iter().find(|report| report.host == *name).map_or(0, event_count)
+    } else if let Ok(Ok(reports)) = timeout(
+        REPORTS_TIMEOUT,
+        client.read(requests::Queues {}, Consistency::Stale),
+    )
+    .await
+    {
+        reports
+            .iter()
+            .find(|report| report.host == *name)
+            .map_or(0, event_count)
     } else {
         0
     };
@@ -122,18 +163,46 @@ async fn queues(request: &RequestContext, query: &QueuesQuery) -> Result<Respons
     let view = request.view()?;
     let node = &request.app.handle;
     let client = node.region(RegionName::GLOBAL);
-    let consistency = if request.options.linearizable { Consistency::Latest } else { Consistency::Stale };
+    let consistency = if request.options.linearizable {
+        Consistency::Latest
+    } else {
+        Consistency::Stale
+    };
     let region = RegionAccess::new(request).with_purpose("a queue");
-    let reports = region.reply_to(client.read(requests::Queues {}, consistency), ClientError::Unavailable).await?;
-    let credentials = if !reports.is_empty() && view.cluster_state.has_feature(V0_1_3) && request.right(&view) == Some(Right::Admin) {
-        region.reply_to(client.read(requests::QueueCredentials {}, consistency), ClientError::Unavailable).await?
+    let reports = region
+        .reply_to(
+            client.read(requests::Queues {}, consistency),
+            ClientError::Unavailable,
+        )
+        .await?;
+    let credentials = if !reports.is_empty()
+        && view.cluster_state.has_feature(V0_1_3)
+        && request.right(&view) == Some(Right::Admin)
+    {
+        region
+            .reply_to(
+                client.read(requests::QueueCredentials {}, consistency),
+                ClientError::Unavailable,
+            )
+            .await?
     } else {
         BTreeMap::new()
     };
     let to_json = |report: &QueueReport| {
-        let mut json = HostQueue::new(report.host.to_string(), report.length.waiting, report.length.set_aside, report.time.0);
-        let unrevoked = credentials.get(&report.host).into_iter().flatten().filter_map(|id| view.cluster_state.credential_table().get(*id));
-        json.credentials = unrevoked.map(|known| credential_json(known.id, known.credential)).collect();
+        let mut json = HostQueue::new(
+            report.host.to_string(),
+            report.length.waiting,
+            report.length.set_aside,
+            report.time.0,
+        );
+        let unrevoked = credentials
+            .get(&report.host)
+            .into_iter()
+            .flatten()
+            .filter_map(|id| view.cluster_state.credential_table().get(*id));
+        json.credentials = unrevoked
+            .map(|known| credential_json(known.id, known.credential))
+            .collect();
         json
     };
     let listed = reports.iter().filter(|report| match query.host.as_str() {
@@ -153,20 +222,38 @@ route_query! {
 async fn own_queue(request: &RequestContext, query: &QueueQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let queue = EventQueue::of(&request.app.handle);
-    let events = queue.set_aside(&selection(request, None, None)?, query.after).await.map_err(api_error)?;
+    let events = queue
+        .set_aside(&selection(request, None, None)?, query.after)
+        .await
+        .map_err(api_error)?;
     let length = queue.length();
-    let next = Some(query.after.saturating_add(events.len() as u64)).filter(|next| !events.is_empty() && *next < length.set_aside);
-    request.respond(&view, &OwnQueue::new(length.waiting, length.set_aside, events, next))
+    let next = Some(query.after.saturating_add(events.len() as u64))
+        .filter(|next| !events.is_empty() && *next < length.set_aside);
+    request.respond(
+        &view,
+        &OwnQueue::new(length.waiting, length.set_aside, events, next),
+    )
 }
 
 async fn queue_batch(request: &RequestContext) -> Result<Response, ApiError> {
     let RecordBatch { records } = request.body()?;
-    queue(request, records.into_iter().map(new_record).collect::<Result<_, _>>()?).await
+    queue(
+        request,
+        records
+            .into_iter()
+            .map(new_record)
+            .collect::<Result<_, _>>()?,
+    )
+    .await
 }
 
 async fn queue_event(request: &RequestContext) -> Result<Response, ApiError> {
     let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
-    queue(request, vec![NewRecord::new(subject, request.body.clone().into())]).await
+    queue(
+        request,
+        vec![NewRecord::new(subject, request.body.clone().into())],
+    )
+    .await
 }
 
 async fn queue(request: &RequestContext, events: Vec<NewRecord>) -> Result<Response, ApiError> {
@@ -174,7 +261,9 @@ async fn queue(request: &RequestContext, events: Vec<NewRecord>) -> Result<Respo
     let stream = stream_name(request)?;
     let client = RegionAccess::new(request).client;
     let count = events.len() as u64;
-    let queued = match idempotency_key(&request.headers).map_err(|error| ApiError::new(ApiErrorKind::BadRequest, error.to_string()))? {
+    let queued = match idempotency_key(&request.headers)
+        .map_err(|error| ApiError::new(ApiErrorKind::BadRequest, error.to_string()))?
+    {
         Some(key) => client.queue_once(&stream, events, key).await,
         None => client.queue(&stream, events).await,
     };
@@ -183,9 +272,20 @@ async fn queue(request: &RequestContext, events: Vec<NewRecord>) -> Result<Respo
 }
 
 async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
-    let RetryEventsBody { id, stream, adopt, .. } = request.body()?;
+    let RetryEventsBody {
+        id, stream, adopt, ..
+    } = request.body()?;
     let client = RegionAccess::new(request).client;
-    dispose(request, &selection(request, id, stream)?, if adopt { Disposal::Adopt(&client) } else { Disposal::Retry }).await
+    dispose(
+        request,
+        &selection(request, id, stream)?,
+        if adopt {
+            Disposal::Adopt(&client)
+        } else {
+            Disposal::Retry
+        },
+    )
+    .await
 }
 
 async fn drop_events(request: &RequestContext) -> Result<Response, ApiError> {
@@ -193,27 +293,55 @@ async fn drop_events(request: &RequestContext) -> Result<Response, ApiError> {
     dispose(request, &selection(request, id, stream)?, Disposal::Drop).await
 }
 
-async fn dispose(request: &RequestContext, selection: &SetAsideSelection, disposal: Disposal<'_>) -> Result<Response, ApiError> {
+async fn dispose(
+    request: &RequestContext,
+    selection: &SetAsideSelection,
+    disposal: Disposal<'_>,
+) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let count = EventQueue::of(&request.app.handle).dispose(selection, disposal).await.map_err(api_error)?;
+    let count = EventQueue::of(&request.app.handle)
+        .dispose(selection, disposal)
+        .await
+        .map_err(api_error)?;
     if count == 0 && selection.id.is_some() {
-        return Err(ApiError::new(ApiErrorKind::NotFound, "no such event is set aside on this host; `hivemind queue show` lists them"));
+        return Err(ApiError::new(
+            ApiErrorKind::NotFound,
+            "no such event is set aside on this host; `hivemind queue show` lists them",
+        ));
     }
     request.respond(&view, &EventCount::new(count))
 }
 
 /// Without a credential, only the Unix socket reaches these routes.
-fn selection(request: &RequestContext, id: Option<String>, stream: Option<String>) -> Result<SetAsideSelection, ApiError> {
+fn selection(
+    request: &RequestContext,
+    id: Option<String>,
+    stream: Option<String>,
+) -> Result<SetAsideSelection, ApiError> {
     let view = request.view()?;
-    let is_admin =
-        |id: &CredentialId| view.cluster_state.credentials().get(id).is_some_and(|credential| credential.right == Some(Right::Admin));
+    let is_admin = |id: &CredentialId| {
+        view.cluster_state
+            .credentials()
+            .get(id)
+            .is_some_and(|credential| credential.right == Some(Right::Admin))
+    };
     let parse_id = |text: String| {
-        let id = u128::from_str_radix(&text, 16).ok().filter(|id| format!("{id:032x}") == text);
+        let id = u128::from_str_radix(&text, 16)
+            .ok()
+            .filter(|id| format!("{id:032x}") == text);
         id.ok_or_else(|| bad_body("the id of an event has 32 hexadecimal digits"))
     };
     Ok(SetAsideSelection {
         id: id.map(parse_id).transpose()?,
-        stream: stream.as_deref().map(StreamName::new).transpose().map_err(bad_body)?,
-        credential: request.credential.as_ref().map(|credential| credential.id).filter(|id| !is_admin(id)),
+        stream: stream
+            .as_deref()
+            .map(StreamName::new)
+            .transpose()
+            .map_err(bad_body)?,
+        credential: request
+            .credential
+            .as_ref()
+            .map(|credential| credential.id)
+            .filter(|id| !is_admin(id)),
     })
 }

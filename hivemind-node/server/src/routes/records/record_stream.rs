@@ -7,7 +7,9 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
 use hivemind_api::rfc3339;
 use hivemind_client::internal::{Query, Requests as _};
-use hivemind_client::{ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor};
+use hivemind_client::{
+    ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor,
+};
 use hivemind_core::regions::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::NodeHandle;
@@ -29,13 +31,23 @@ const BATCH_SIZE: usize = 1_000;
 
 /// The position in the header `Last-Event-ID`, if the client sent one.
 fn last_event_id(request: &RequestContext) -> Result<Option<Revision>, ApiError> {
-    let Some(value) = request.headers.get(LAST_EVENT_ID) else { return Ok(None) };
+    let Some(value) = request.headers.get(LAST_EVENT_ID) else {
+        return Ok(None);
+    };
     let revision = value.to_str().ok().and_then(parse_revision);
-    revision.map(Some).ok_or_else(|| ApiError::new(ApiErrorKind::BadRequest, "the header `Last-Event-ID` is not a revision"))
+    revision.map(Some).ok_or_else(|| {
+        ApiError::new(
+            ApiErrorKind::BadRequest,
+            "the header `Last-Event-ID` is not a revision",
+        )
+    })
 }
 
 /// Streams all keys of a table, and then their changes.
-pub(super) async fn start_table(request: &RequestContext, query: &KeysQuery) -> Result<Response, ApiError> {
+pub(super) async fn start_table(
+    request: &RequestContext,
+    query: &KeysQuery,
+) -> Result<Response, ApiError> {
     if query.revision.is_some() {
         return Err(ApiError::new(
             ApiErrorKind::BadQuery,
@@ -44,19 +56,49 @@ pub(super) async fn start_table(request: &RequestContext, query: &KeysQuery) -> 
     }
     let prefix = &query.prefix;
     let wanted = &query.filter;
-    let filter = if *wanted == SubjectFilter::all() { RecordSelection::filter_for_prefix(prefix) } else { wanted.clone() };
-    let selection = Selection { stream: query.table.clone(), filter, limit: BATCH_SIZE };
+    let filter = if *wanted == SubjectFilter::all() {
+        RecordSelection::filter_for_prefix(prefix)
+    } else {
+        wanted.clone()
+    };
+    let selection = Selection {
+        stream: query.table.clone(),
+        filter,
+        limit: BATCH_SIZE,
+    };
     // The events of the list have the id 0, because a client cannot resume a part of the list.
     let resumed_from = last_event_id(request)?;
     let from = resumed_from.filter(|revision| *revision > Revision(0));
-    start(request, selection, from.map_or(ReadStart::Newest, ReadStart::After), resumed_from, Some(query)).await
+    start(
+        request,
+        selection,
+        from.map_or(ReadStart::Newest, ReadStart::After),
+        resumed_from,
+        Some(query),
+    )
+    .await
 }
 
 /// Streams the records of a stream.
-pub(super) async fn start_log(request: &RequestContext, query: &RecordsQuery, stream: StreamName) -> Result<Response, ApiError> {
-    let selection = Selection { stream, filter: query.filter.clone(), limit: BATCH_SIZE };
-    let from = last_event_id(request)?.map(|id| Start::Position(ReadStart::After(id))).or(query.from);
-    let from = RegionAccess::new(request).position(&selection.stream, from.unwrap_or(Start::Position(ReadStart::Newest))).await?;
+pub(super) async fn start_log(
+    request: &RequestContext,
+    query: &RecordsQuery,
+    stream: StreamName,
+) -> Result<Response, ApiError> {
+    let selection = Selection {
+        stream,
+        filter: query.filter.clone(),
+        limit: BATCH_SIZE,
+    };
+    let from = last_event_id(request)?
+        .map(|id| Start::Position(ReadStart::After(id)))
+        .or(query.from);
+    let from = RegionAccess::new(request)
+        .position(
+            &selection.stream,
+            from.unwrap_or(Start::Position(ReadStart::Newest)),
+        )
+        .await?;
     let resumed_from = match from {
         ReadStart::After(revision) => Some(revision),
         ReadStart::Oldest | ReadStart::Newest => None,
@@ -81,10 +123,22 @@ async fn start(
     let prefix = keys.map(|keys| keys.prefix.clone());
     let after_key = keys.and_then(|keys| keys.after.clone());
     let reads = Arc::clone(&request.app.record_reads);
-    let wanted = selection.records().with_prefix(prefix.as_deref().unwrap_or_default()).after_key(after_key);
+    let wanted = selection
+        .records()
+        .with_prefix(prefix.as_deref().unwrap_or_default())
+        .after_key(after_key);
     let cursor = WatchCursor::new(wanted, from);
     let response = event_stream::start(request, |writer| {
-        let follower = Follower { writer, client, handle, reads, cursor, is_table: prefix.is_some(), unsynced: None, is_stale: false };
+        let follower = Follower {
+            writer,
+            client,
+            handle,
+            reads,
+            cursor,
+            is_table: prefix.is_some(),
+            unsynced: None,
+            is_stale: false,
+        };
         Box::pin(follower.run(first, resumed_from, needs_list))
     })?;
     Ok(response::with_view_headers(&request.app, &view, response))
@@ -106,11 +160,22 @@ struct Follower {
 }
 
 impl Follower {
-    async fn run(mut self, first: Records, resumed_from: Option<Revision>, mut needs_list: bool) -> Result<(), Closed> {
+    async fn run(
+        mut self,
+        first: Records,
+        resumed_from: Option<Revision>,
+        mut needs_list: bool,
+    ) -> Result<(), Closed> {
         let mut position = resumed_from;
         let mut answer = first;
         loop {
-            let Records { through, has_gap, has_more, stale_since, .. } = answer;
+            let Records {
+                through,
+                has_gap,
+                has_more,
+                stale_since,
+                ..
+            } = answer;
             if needs_list || (self.is_table && has_gap) {
                 needs_list = false;
                 // The budget counts only one page.
@@ -121,7 +186,16 @@ impl Follower {
             }
             position = Some(through);
             if let Some(count) = self.unsynced.take_if(|_| self.cursor.is_synced()) {
-                self.writer.send("synced", &through.to_string(), &SyncCompleted { count, complete: true }).await?;
+                self.writer
+                    .send(
+                        "synced",
+                        &through.to_string(),
+                        &SyncCompleted {
+                            count,
+                            complete: true,
+                        },
+                    )
+                    .await?;
             }
             self.report_age(stale_since, through).await?;
             match self.read_changes(through, has_more).await? {
@@ -141,11 +215,17 @@ impl Follower {
                 false => self.client.page(&query, consistency).await,
             }
         };
-        self.writer.read_within_budget(read, |read| read.as_ref().map_or(0, memory_of)).await
+        self.writer
+            .read_within_budget(read, |read| read.as_ref().map_or(0, memory_of))
+            .await
     }
 
     /// `None` ends the response, for example because the stream was deleted. The client learns the reason when it connects again.
-    async fn read_changes(&mut self, position: Revision, is_behind: bool) -> Result<Option<Records>, Closed> {
+    async fn read_changes(
+        &mut self,
+        position: Revision,
+        is_behind: bool,
+    ) -> Result<Option<Records>, Closed> {
         let last_contact = self.handle.wall_time();
         loop {
             let error = match self.read(is_behind).await? {
@@ -156,7 +236,9 @@ impl Follower {
                 Err(error) if error.is_about_lost_records() => return Ok(None),
                 Err(error) => error,
             };
-            let Some(delay) = self.retry_delay(&error) else { return Ok(None) };
+            let Some(delay) = self.retry_delay(&error) else {
+                return Ok(None);
+            };
             if error == ClientError::Unavailable {
                 self.report_age(Some(last_contact), position).await?;
             }
@@ -169,14 +251,30 @@ impl Follower {
     }
 
     /// Tells the client when no voter answers any more, and when one answers again.
-    async fn report_age(&mut self, stale_since: Option<Timestamp>, position: Revision) -> Result<(), Closed> {
+    async fn report_age(
+        &mut self,
+        stale_since: Option<Timestamp>,
+        position: Revision,
+    ) -> Result<(), Closed> {
         if self.is_stale == stale_since.is_some() {
             return Ok(());
         }
         self.is_stale = stale_since.is_some();
         match stale_since {
-            Some(time) => self.writer.send("stale", &position.to_string(), &json!({ "since": rfc3339(time) })).await,
-            None => self.writer.send("current", &position.to_string(), &json!({})).await,
+            Some(time) => {
+                self.writer
+                    .send(
+                        "stale",
+                        &position.to_string(),
+                        &json!({ "since": rfc3339(time) }),
+                    )
+                    .await
+            }
+            None => {
+                self.writer
+                    .send("current", &position.to_string(), &json!({}))
+                    .await
+            }
         }
     }
 
@@ -193,7 +291,9 @@ impl Follower {
         }
         // Other records have moved the position, or the stream has just begun.
         if sent.is_none_or(|sent| sent < records.through) {
-            self.writer.send_position(&records.through.to_string()).await?;
+            self.writer
+                .send_position(&records.through.to_string())
+                .await?;
         }
         Ok(())
     }
@@ -202,15 +302,33 @@ impl Follower {
         if let Some(count) = &mut self.unsynced {
             *count += 1;
         }
-        self.writer.send(if record.is_deletion { "removed" } else { "record" }, &id.to_string(), &record_json(record)).await
+        self.writer
+            .send(
+                if record.is_deletion {
+                    "removed"
+                } else {
+                    "record"
+                },
+                &id.to_string(),
+                &record_json(record),
+            )
+            .await
     }
 
     /// Sends the keys of a table as they were at the revision `position`. What has changed since follows with the changes after it.
-    async fn send_keys(&mut self, resumed_from: Option<Revision>, position: Revision) -> Result<(), Closed> {
+    async fn send_keys(
+        &mut self,
+        resumed_from: Option<Revision>,
+        position: Revision,
+    ) -> Result<(), Closed> {
         let start = Revision(0);
         if let Some(after) = resumed_from {
             let reason = "the changes are not available any more, so all keys follow; a key that is not among them does not exist any more";
-            let gap = Gap { after: Some(after.to_string()), until: position.to_string(), reason: reason.to_owned() };
+            let gap = Gap {
+                after: Some(after.to_string()),
+                until: position.to_string(),
+                reason: reason.to_owned(),
+            };
             self.writer.send("gap", &start.to_string(), &gap).await?;
         }
         self.unsynced = Some(0);
@@ -233,7 +351,13 @@ impl Follower {
             };
             // If the stream ended, the client would get the keys up to here again and again, and never the reason.
             if error.is_about_lost_records() && !is_loss_reported {
-                self.writer.send("lost", &start.to_string(), &json!({ "reason": error.to_string() })).await?;
+                self.writer
+                    .send(
+                        "lost",
+                        &start.to_string(),
+                        &json!({ "reason": error.to_string() }),
+                    )
+                    .await?;
                 is_loss_reported = true;
             }
             let delay = self.retry_delay(&error).ok_or(Closed)?;

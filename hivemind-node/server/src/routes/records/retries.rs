@@ -29,42 +29,94 @@ use crate::request_context::RequestContext;
 /// The maximum size of a saved answer, which must fit in one command.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 /// The refusals that depend on the state of the region.
-const SAVED_PROBLEMS: [ApiErrorKind; 3] = [ApiErrorKind::NotFound, ApiErrorKind::Conflict, ApiErrorKind::Changed];
+const SAVED_PROBLEMS: [ApiErrorKind; 3] = [
+    ApiErrorKind::NotFound,
+    ApiErrorKind::Conflict,
+    ApiErrorKind::Changed,
+];
 
 /// Other nodes read this. Add variants at the end.
 #[derive(Serialize, Deserialize)]
 enum SavedAnswer {
-    Response { status: u16, headers: Vec<(String, Vec<u8>)>, body: Bytes },
-    Problem { kind: String, detail: String, revision: Option<u64>, subject: Option<String> },
+    Response {
+        status: u16,
+        headers: Vec<(String, Vec<u8>)>,
+        body: Bytes,
+    },
+    Problem {
+        kind: String,
+        detail: String,
+        revision: Option<u64>,
+        subject: Option<String>,
+    },
 }
 
 impl SavedAnswer {
     async fn of_response(response: &mut Response) -> Self {
-        let body = axum::body::to_bytes(std::mem::take(response.body_mut()), usize::MAX).await.expect("the answer to a write is in memory");
+        let body = axum::body::to_bytes(std::mem::take(response.body_mut()), usize::MAX)
+            .await
+            .expect("the answer to a write is in memory");
         *response.body_mut() = Body::from(body.clone());
-        let headers = response.headers().iter().map(|(name, value)| (name.to_string(), value.as_bytes().to_vec())).collect();
-        SavedAnswer::Response { status: response.status().as_u16(), headers, body }
+        let headers = response
+            .headers()
+            .iter()
+            .map(|(name, value)| (name.to_string(), value.as_bytes().to_vec()))
+            .collect();
+        SavedAnswer::Response {
+            status: response.status().as_u16(),
+            headers,
+            body,
+        }
     }
 
     fn of_problem(error: &ApiError) -> Self {
-        let ApiError { kind, detail, revision, subject, .. } = error.clone();
-        SavedAnswer::Problem { kind: kind.name().to_owned(), detail, revision, subject }
+        let ApiError {
+            kind,
+            detail,
+            revision,
+            subject,
+            ..
+        } = error.clone();
+        SavedAnswer::Problem {
+            kind: kind.name().to_owned(),
+            detail,
+            revision,
+            subject,
+        }
     }
 
     /// `None` if it is malformed.
     fn decode(bytes: &[u8]) -> Option<Result<Response, ApiError>> {
         match codec::decode::<SavedAnswer, MAX_ANSWER_BYTES>(bytes).ok()? {
-            SavedAnswer::Response { status, headers, body } => {
+            SavedAnswer::Response {
+                status,
+                headers,
+                body,
+            } => {
                 let mut response = Response::new(Body::from(body));
                 *response.status_mut() = StatusCode::from_u16(status).ok()?;
                 for (name, value) in headers {
-                    response.headers_mut().append(HeaderName::try_from(name).ok()?, HeaderValue::try_from(value).ok()?);
+                    response.headers_mut().append(
+                        HeaderName::try_from(name).ok()?,
+                        HeaderValue::try_from(value).ok()?,
+                    );
                 }
                 Some(Ok(response))
             }
-            SavedAnswer::Problem { kind, detail, revision, subject } => {
-                let kind = SAVED_PROBLEMS.into_iter().find(|known| known.name() == kind)?;
-                Some(Err(ApiError { revision, subject, ..ApiError::new(kind, detail) }))
+            SavedAnswer::Problem {
+                kind,
+                detail,
+                revision,
+                subject,
+            } => {
+                let kind = SAVED_PROBLEMS
+                    .into_iter()
+                    .find(|known| known.name() == kind)?;
+                Some(Err(ApiError {
+                    revision,
+                    subject,
+                    ..ApiError::new(kind, detail)
+                }))
             }
         }
     }
@@ -78,7 +130,9 @@ pub(crate) fn identify(
     head: &Parts,
     body: &[u8],
 ) -> Result<Option<Arc<Retry>>, ApiError> {
-    let invalid = |error: hivemind_client::IdempotencyKeyError| ApiError::new(ApiErrorKind::BadRequest, error.to_string());
+    let invalid = |error: hivemind_client::IdempotencyKeyError| {
+        ApiError::new(ApiErrorKind::BadRequest, error.to_string())
+    };
     if idempotency_key(&head.headers).map_err(invalid)?.is_none() {
         return Ok(None);
     }
@@ -88,21 +142,41 @@ pub(crate) fn identify(
         // A client on another machine may repeat its request at another node.
         (None, ClientAddr::Plaintext(_)) => Sender::Anyone,
         // The users of two machines are different clients.
-        (None, _) => Sender::Host(view.member(view.node).map_or_else(|| app.handle.status().machine.name, |own| own.name.clone())),
+        (None, _) => Sender::Host(
+            view.member(view.node)
+                .map_or_else(|| app.handle.status().machine.name, |own| own.name.clone()),
+        ),
     };
-    let user = if credential.is_some() { String::new() } else { user_of(client) };
-    Ok(Retry::of(&view, sender, &user, head, body).map_err(invalid)?.map(Arc::new))
+    let user = if credential.is_some() {
+        String::new()
+    } else {
+        user_of(client)
+    };
+    Ok(Retry::of(&view, sender, &user, head, body)
+        .map_err(invalid)?
+        .map(Arc::new))
 }
 
 /// Calls the handler of a request, unless the region has its answer.
-pub(crate) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
-    match request.retry.clone().filter(|_| !route.operation.answers_from_results) {
+pub(crate) async fn call(
+    route: &BoundRoute,
+    request: &mut RequestContext,
+) -> Result<Response, ApiError> {
+    match request
+        .retry
+        .clone()
+        .filter(|_| !route.operation.answers_from_results)
+    {
         Some(retry) => Box::pin(call_once(route, request, retry.key())).await,
         None => conditions::call(route, request).await,
     }
 }
 
-async fn call_once(route: &BoundRoute, request: &mut RequestContext, key: &RequestKey) -> Result<Response, ApiError> {
+async fn call_once(
+    route: &BoundRoute,
+    request: &mut RequestContext,
+    key: &RequestKey,
+) -> Result<Response, ApiError> {
     if let Some(first) = first_answer(request, key).await? {
         return first;
     }
@@ -112,17 +186,37 @@ async fn call_once(route: &BoundRoute, request: &mut RequestContext, key: &Reque
         Err(error) if SAVED_PROBLEMS.contains(&error.kind) => SavedAnswer::of_problem(error),
         Err(_) => return answer,
     };
-    let save = requests::SaveAnswer { request: key.clone(), answer: codec::encode(&saved).into(), has_values: answer.is_ok() };
+    let save = requests::SaveAnswer {
+        request: key.clone(),
+        answer: codec::encode(&saved).into(),
+        has_values: answer.is_ok(),
+    };
     // If saving fails, the answer is still true, and a repetition still has no effect.
-    if RegionAccess::new(request).propose(save).await.is_ok_and(|saved| saved.count == 0) {
+    if RegionAccess::new(request)
+        .propose(save)
+        .await
+        .is_ok_and(|saved| saved.count == 0)
+    {
         // Another attempt has run at the same time.
-        return first_answer(request, key).await.ok().flatten().unwrap_or(answer);
+        return first_answer(request, key)
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or(answer);
     }
     answer
 }
 
-async fn first_answer(request: &RequestContext, key: &RequestKey) -> Result<Option<Result<Response, ApiError>>, ApiError> {
-    match RegionAccess::new(request).read(requests::SavedAnswer { request: key.clone() }).await {
+async fn first_answer(
+    request: &RequestContext,
+    key: &RequestKey,
+) -> Result<Option<Result<Response, ApiError>>, ApiError> {
+    match RegionAccess::new(request)
+        .read(requests::SavedAnswer {
+            request: key.clone(),
+        })
+        .await
+    {
         Ok(Some(bytes)) => Ok(SavedAnswer::decode(&bytes)),
         Err(error) if error.status().is_server_error() => Err(error),
         // The handler names the grant that is missing.

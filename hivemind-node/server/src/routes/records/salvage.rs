@@ -18,18 +18,32 @@ use crate::request_context::{RequestContext, bad_body};
 const MAX_DECODED_BYTES: usize = 4 << 20;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<Losses>("/api/v1/losses", "listLosses", "The records of a region that no voter can read")
-        .handled_by(|request| Box::pin(list(request))),
-    Operation::write_records::<Salvaged>(Method::Post, "/api/v1/losses/{stream}/restore", "restoreLost", "Take lost records from a backup")
-        .right(Right::Admin)
-        .path_parameters(&[STREAM])
-        .batch_json::<SalvageBody>()
-        .handled_by(|request| Box::pin(restore(request))),
-    Operation::write_records::<Salvaged>(Method::Post, "/api/v1/losses/{stream}/give-up", "giveUpLost", "Continue without lost records")
-        .right(Right::Admin)
-        .path_parameters(&[STREAM])
-        .batch_json::<GiveUpBody>()
-        .handled_by(|request| Box::pin(give_up(request))),
+    Operation::read_records::<Losses>(
+        "/api/v1/losses",
+        "listLosses",
+        "The records of a region that no voter can read",
+    )
+    .handled_by(|request| Box::pin(list(request))),
+    Operation::write_records::<Salvaged>(
+        Method::Post,
+        "/api/v1/losses/{stream}/restore",
+        "restoreLost",
+        "Take lost records from a backup",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[STREAM])
+    .batch_json::<SalvageBody>()
+    .handled_by(|request| Box::pin(restore(request))),
+    Operation::write_records::<Salvaged>(
+        Method::Post,
+        "/api/v1/losses/{stream}/give-up",
+        "giveUpLost",
+        "Continue without lost records",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[STREAM])
+    .batch_json::<GiveUpBody>()
+    .handled_by(|request| Box::pin(give_up(request))),
 ];
 
 fn region_of(request: &RequestContext) -> RegionAccess<'_> {
@@ -52,9 +66,17 @@ async fn list(request: &RequestContext) -> Result<Response, ApiError> {
 async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let body: SalvageBody = request.body()?;
-    let entries = STANDARD.decode(body.entries).ok().and_then(|bytes| codec::decode::<_, MAX_DECODED_BYTES>(&bytes).ok());
-    let entries = entries.ok_or_else(|| bad_body("`entries` does not have records of a backup; use `hivemind region salvage`"))?;
-    let command = requests::RestoreLost { stream: stream_name(request)?, entries };
+    let entries = STANDARD
+        .decode(body.entries)
+        .ok()
+        .and_then(|bytes| codec::decode::<_, MAX_DECODED_BYTES>(&bytes).ok());
+    let entries = entries.ok_or_else(|| {
+        bad_body("`entries` does not have records of a backup; use `hivemind region salvage`")
+    })?;
+    let command = requests::RestoreLost {
+        stream: stream_name(request)?,
+        entries,
+    };
     let restored = region_of(request).propose(command).await?;
     request.respond(&view, &Salvaged::new(restored.count.into()))
 }
@@ -64,13 +86,21 @@ async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
     let stream = stream_name(request)?;
     let body: GiveUpBody = request.body()?;
     let region = region_of(request);
-    let is_named = |loss: &StreamLoss| loss.stream == stream.as_str() && loss.revisions == body.revisions;
+    let is_named =
+        |loss: &StreamLoss| loss.stream == stream.as_str() && loss.revisions == body.revisions;
     let Some(loss) = lost_streams(&region).await?.into_iter().find(is_named) else {
         let name = &request.options.region;
-        let detail = format!("these are not the lost revisions of {stream}; `hivemind region salvage {name}` lists the present ones");
+        let detail = format!(
+            "these are not the lost revisions of {stream}; `hivemind region salvage {name}` lists the present ones"
+        );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     };
-    region.propose(requests::GiveUpLost { stream, revisions: loss.revision_set() }).await?;
+    region
+        .propose(requests::GiveUpLost {
+            stream,
+            revisions: loss.revision_set(),
+        })
+        .await?;
     tracing::warn!(stream = loss.stream, revisions = %loss.revision_set(), "gave up lost records over HTTP");
     request.respond(&view, &Salvaged::new(loss.records))
 }

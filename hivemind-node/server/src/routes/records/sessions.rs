@@ -5,11 +5,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::internal::LockName;
 use hivemind_api::model::{
-    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
+    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody,
+    SessionInfo, SessionList, StepBody, TransactionBody,
 };
 use hivemind_client::KeyClient;
 use hivemind_client::internal::FencedTransaction;
-use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Value};
+use hivemind_client::later::{
+    Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Value,
+};
 use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject};
 use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 
@@ -26,21 +29,46 @@ use crate::response;
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<SessionList>("/api/v1/sessions", "listSessions", "The sessions of a region")
-        .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
-    Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions", "createSession", "Create a session")
-        .optional_json::<SessionBody>()
-        .handled(&WithQuery(|request, query| Box::pin(create(request, query)))),
-    Operation::read_records::<SessionInfo>("/api/v1/sessions/{session}", "getSession", "One session")
-        .path_parameters(ID)
-        .handled_by(|request| Box::pin(async { Ok(json(request, &find(request).await?.1)) })),
-    Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions/{session}/renew", "renewSession", "Start its lifetime again")
-        .path_parameters(ID)
-        .answers_from_results()
-        .handled_by(|request| Box::pin(renew(request))),
-    Operation::write_records::<SessionInfo>(Method::Delete, "/api/v1/sessions/{session}", "endSession", "End it, and free its keys")
-        .path_parameters(ID)
-        .handled_by(|request| Box::pin(end(request))),
+    Operation::read_records::<SessionList>(
+        "/api/v1/sessions",
+        "listSessions",
+        "The sessions of a region",
+    )
+    .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
+    Operation::write_records::<SessionInfo>(
+        Method::Post,
+        "/api/v1/sessions",
+        "createSession",
+        "Create a session",
+    )
+    .optional_json::<SessionBody>()
+    .handled(&WithQuery(|request, query| {
+        Box::pin(create(request, query))
+    })),
+    Operation::read_records::<SessionInfo>(
+        "/api/v1/sessions/{session}",
+        "getSession",
+        "One session",
+    )
+    .path_parameters(ID)
+    .handled_by(|request| Box::pin(async { Ok(json(request, &find(request).await?.1)) })),
+    Operation::write_records::<SessionInfo>(
+        Method::Post,
+        "/api/v1/sessions/{session}/renew",
+        "renewSession",
+        "Start its lifetime again",
+    )
+    .path_parameters(ID)
+    .answers_from_results()
+    .handled_by(|request| Box::pin(renew(request))),
+    Operation::write_records::<SessionInfo>(
+        Method::Delete,
+        "/api/v1/sessions/{session}",
+        "endSession",
+        "End it, and free its keys",
+    )
+    .path_parameters(ID)
+    .handled_by(|request| Box::pin(end(request))),
     Operation::write_records::<Permitted<KeyEntries>>(
         Method::Post,
         "/api/v1/transactions",
@@ -50,38 +78,69 @@ pub(crate) const ROUTES: &[Route] = &[
     .parameters(&[REGION, WAIT])
     .batch_json::<TransactionBody>()
     .answers_from_results()
-    .handled(&WithQuery(|request, query| Box::pin(transact(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(transact(request, query))
+    })),
     Operation::read_records::<Permitted<KeyEntries>>(
         "/api/v1/entries",
         "listEntries",
         "The keys of a table with their values and attributes",
     )
-    .handled(&WithQuery(|request, query| Box::pin(entries(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(entries(request, query))
+    })),
 ];
 
 fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>), ApiError> {
     request.require_feature(SESSIONS, "this request")?;
     let region = RegionAccess::new(request);
-    Ok((KeyClient { node: &request.app.handle, region: region.client.clone() }, region))
+    Ok((
+        KeyClient {
+            node: &request.app.handle,
+            region: region.client.clone(),
+        },
+        region,
+    ))
 }
 
 fn json(request: &RequestContext, body: &impl serde::Serialize) -> Response {
-    request
-        .app
-        .handle
-        .view()
-        .map_or_else(|| response::json(body), |view| response::with_view_headers(&request.app, &view, response::json(body)))
+    request.app.handle.view().map_or_else(
+        || response::json(body),
+        |view| response::with_view_headers(&request.app, &view, response::json(body)),
+    )
 }
 
 async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {
     let (keys, region) = clients(request)?;
-    region.in_time(keys.entries(query, region.consistency()), ClientError::Unavailable).await
+    region
+        .in_time(
+            keys.entries(query, region.consistency()),
+            ClientError::Unavailable,
+        )
+        .await
 }
 
 fn session_json(Entry { record, .. }: &Entry) -> SessionInfo {
-    let Session { name, host, lifetime_ms, lock_delay_ms, deletes_keys, .. } = serde_json::from_slice(&record.body).unwrap_or_default();
-    let settings = SessionBody { name: name.chars().take(256).collect(), host, lock_delay_ms, delete_keys: deletes_keys };
-    SessionInfo { id: record.subject.to_string(), author: record.author.to_string(), ttl_ms: lifetime_ms, settings }
+    let Session {
+        name,
+        host,
+        lifetime_ms,
+        lock_delay_ms,
+        deletes_keys,
+        ..
+    } = serde_json::from_slice(&record.body).unwrap_or_default();
+    let settings = SessionBody {
+        name: name.chars().take(256).collect(),
+        host,
+        lock_delay_ms,
+        delete_keys: deletes_keys,
+    };
+    SessionInfo {
+        id: record.subject.to_string(),
+        author: record.author.to_string(),
+        ttl_ms: lifetime_ms,
+        settings,
+    }
 }
 
 route_query! {
@@ -91,51 +150,110 @@ route_query! {
 }
 
 async fn list(request: &RequestContext, query: &SessionsQuery) -> Result<Response, ApiError> {
-    let sessions = EntryQuery { after: query.after.clone(), ..KeyClient::session_query(None) };
+    let sessions = EntryQuery {
+        after: query.after.clone(),
+        ..KeyClient::session_query(None)
+    };
     let Entries { entries, next, .. } = read(request, sessions).await?;
-    Ok(json(request, &SessionList { sessions: entries.iter().map(session_json).collect(), next: next.map(|id| id.to_string()) }))
+    Ok(json(
+        request,
+        &SessionList {
+            sessions: entries.iter().map(session_json).collect(),
+            next: next.map(|id| id.to_string()),
+        },
+    ))
 }
 
 async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
     let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
     let ttl_ms = query.lifetime_ms;
-    let SessionBody { name, host, lock_delay_ms, delete_keys } = settings.clone();
+    let SessionBody {
+        name,
+        host,
+        lock_delay_ms,
+        delete_keys,
+    } = settings.clone();
     if name.chars().count() > 256 {
         return Err(bad_body("`name` has more than 256 characters"));
     }
-    let session = Session { name, host, lifetime_ms: ttl_ms, lock_delay_ms, deletes_keys: delete_keys, note: String::new() };
-    let id = region.in_time(keys.create_session(session), ClientError::OutcomeUnknown).await?;
+    let session = Session {
+        name,
+        host,
+        lifetime_ms: ttl_ms,
+        lock_delay_ms,
+        deletes_keys: delete_keys,
+        note: String::new(),
+    };
+    let id = region
+        .in_time(keys.create_session(session), ClientError::OutcomeUnknown)
+        .await?;
     let id = id.ok_or_else(|| {
-        ApiError::new(ApiErrorKind::NotFound, "this node knows no such running host; see `hivemind members`, or ask that host")
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            "this node knows no such running host; see `hivemind members`, or ask that host",
+        )
     })?;
-    Ok(json(request, &SessionInfo { id: id.to_string(), author: keys.region.author().to_string(), ttl_ms, settings }))
+    Ok(json(
+        request,
+        &SessionInfo {
+            id: id.to_string(),
+            author: keys.region.author().to_string(),
+            ttl_ms,
+            settings,
+        },
+    ))
 }
 
 fn ended() -> ApiError {
-    ApiError::new(ApiErrorKind::NotFound, "this session does not exist, or has ended; `hivemind session list` shows all")
+    ApiError::new(
+        ApiErrorKind::NotFound,
+        "this session does not exist, or has ended; `hivemind session list` shows all",
+    )
 }
 
 async fn find(request: &RequestContext) -> Result<(SessionId, SessionInfo), ApiError> {
     let id = request.path_parameter(0).parse().map_err(|_| ended())?;
-    Ok((id, session_json(read(request, KeyClient::session_query(Some(id))).await?.entries.first().ok_or_else(ended)?)))
+    Ok((
+        id,
+        session_json(
+            read(request, KeyClient::session_query(Some(id)))
+                .await?
+                .entries
+                .first()
+                .ok_or_else(ended)?,
+        ),
+    ))
 }
 
 async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
-    region.in_time(keys.renew_session(id), ClientError::OutcomeUnknown).await?.then(|| json(request, &session)).ok_or_else(ended)
+    region
+        .in_time(keys.renew_session(id), ClientError::OutcomeUnknown)
+        .await?
+        .then(|| json(request, &session))
+        .ok_or_else(ended)
 }
 
 async fn end(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
     let mut response = json(request, &session);
     retries::answer_ahead(request, &mut response).await;
-    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await?;
+    region
+        .in_time(keys.end_session(id), ClientError::OutcomeUnknown)
+        .await?;
     Ok(response)
 }
 
 fn entry_json(Entry { record, attributes }: &Entry) -> KeyEntry {
     let session = attributes.holder.map(|id| id.to_string());
-    KeyEntry { record: record_json(record), attributes: KeyAttributes { created: attributes.created.0, flags: attributes.flags, session } }
+    KeyEntry {
+        record: record_json(record),
+        attributes: KeyAttributes {
+            created: attributes.created.0,
+            flags: attributes.flags,
+            session,
+        },
+    }
 }
 
 route_query! {
@@ -159,22 +277,58 @@ async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Respo
         after: query.after.clone(),
         at: query.revision,
     };
-    let Entries { entries, through, next, .. } = read(request, selected).await?;
-    let page = KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) };
-    let left_out = if is_prefix { RegionAccess::new(request).left_out(&query.table, text).await? } else { LeftOut::default() };
+    let Entries {
+        entries,
+        through,
+        next,
+        ..
+    } = read(request, selected).await?;
+    let page = KeyEntries {
+        records: entries.iter().map(entry_json).collect(),
+        revision: through.0,
+        next: next.map(|key| key.to_string()),
+    };
+    let left_out = if is_prefix {
+        RegionAccess::new(request)
+            .left_out(&query.table, text)
+            .await?
+    } else {
+        LeftOut::default()
+    };
     Ok(json(request, &Permitted::new(page, left_out)))
 }
 
-fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {
-    let (has_content, session) = (value.is_some() || flags.is_some(), session.map(|id| id.parse::<SessionId>()).transpose()?);
+fn step_of(
+    StepBody {
+        action,
+        key,
+        value,
+        flags,
+        revision,
+        session,
+    }: StepBody,
+) -> Result<(String, Step), Box<dyn std::error::Error>> {
+    let (has_content, session) = (
+        value.is_some() || flags.is_some(),
+        session.map(|id| id.parse::<SessionId>()).transpose()?,
+    );
     let body = match value {
-        Some(Content::Bytes { base64 }) => STANDARD.decode(base64).map_err(|_| "its value is not Base64")?,
+        Some(Content::Bytes { base64 }) => STANDARD
+            .decode(base64)
+            .map_err(|_| "its value is not Base64")?,
         Some(Content::Text(text)) => text.into_bytes(),
-        None if matches!(action.as_str(), "set" | "acquire" | "release") => return Err("it writes the key, so it needs a `value`".into()),
+        None if matches!(action.as_str(), "set" | "acquire" | "release") => {
+            return Err("it writes the key, so it needs a `value`".into());
+        }
         None => Vec::new(),
     };
-    let value = Value { body: body.into(), flags: flags.unwrap_or(0) };
-    let condition = revision.map(|revision| Condition::Revision(Revision(revision))).or(session.map(|_| Condition::Holder(session)));
+    let value = Value {
+        body: body.into(),
+        flags: flags.unwrap_or(0),
+    };
+    let condition = revision
+        .map(|revision| Condition::Revision(Revision(revision)))
+        .or(session.map(|_| Condition::Holder(session)));
     let step = match (action.as_str(), has_content, condition, session) {
         _ if revision.is_some() && session.is_some() => {
             return Err("give `revision` or `session`; the other can have a step `check`".into());
@@ -188,18 +342,35 @@ fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) 
         ("acquire", .., Some(session)) => Step::Acquire(value, session),
         ("release", .., Some(session)) => Step::Release(value, session),
         ("acquire" | "release", ..) => return Err("it needs a `session`".into()),
-        _ => return Err("its action is unknown, or needs other fields; see `hivemind kv transaction --help`".into()),
+        _ => return Err(
+            "its action is unknown, or needs other fields; see `hivemind kv transaction --help`"
+                .into(),
+        ),
     };
     Ok(Subject::key(&key).map(|_| (key, step))?)
 }
 
-fn add_step(transaction: &mut FencedTransaction, step: StepBody) -> Result<(), Box<dyn std::error::Error>> {
+fn add_step(
+    transaction: &mut FencedTransaction,
+    step: StepBody,
+) -> Result<(), Box<dyn std::error::Error>> {
     if step.action != "check_lock" {
         transaction.keys.steps.push(step_of(step)?);
         return Ok(());
     }
-    let StepBody { key, revision: Some(token), value: None, flags: None, session: None, .. } = step else {
-        return Err("it needs the name of the lock as `key`, its token as `revision`, and no other field".into());
+    let StepBody {
+        key,
+        revision: Some(token),
+        value: None,
+        flags: None,
+        session: None,
+        ..
+    } = step
+    else {
+        return Err(
+            "it needs the name of the lock as `key`, its token as `revision`, and no other field"
+                .into(),
+        );
     };
     transaction.check_lock(LockName::new(&key)?, Revision(token));
     Ok(())
@@ -213,7 +384,10 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
         if let Err(reason) = add_step(&mut transaction, step) {
             return Err(ApiError::new(
                 ApiErrorKind::BadRequest,
-                format!("step {} is invalid, so nothing was changed: {reason}", place + 1),
+                format!(
+                    "step {} is invalid, so nothing was changed: {reason}",
+                    place + 1
+                ),
             ));
         }
     }
@@ -224,11 +398,21 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     if let Some(error) = transaction.failure(&outcome) {
         return Err(api_error(error));
     }
-    let revision = outcome.returned.iter().map(|returned| returned.revision.0).max().unwrap_or(0);
+    let revision = outcome
+        .returned
+        .iter()
+        .map(|returned| returned.revision.0)
+        .max()
+        .unwrap_or(0);
     Ok(json(
         request,
         &KeyEntries {
-            records: outcome.returned.iter().flat_map(|returned| &returned.entry).map(entry_json).collect(),
+            records: outcome
+                .returned
+                .iter()
+                .flat_map(|returned| &returned.entry)
+                .map(entry_json)
+                .collect(),
             revision,
             next: None,
         },

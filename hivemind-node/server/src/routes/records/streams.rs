@@ -3,23 +3,36 @@
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_api::model::{self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
+use hivemind_api::model::{
+    self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+};
 use hivemind_client::internal::{Refusal, requests};
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, ReadStart, Revision, StreamConfig, StreamName, StreamStatus, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, ReadStart, Revision, StreamConfig, StreamName, StreamStatus, Subject,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::RECORDS_2;
 
 use super::queries::{LifetimeQuery, RecordsQuery};
-use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream, retries};
+use super::{
+    KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap,
+    record_json, record_stream, retries,
+};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, Route};
-use crate::parameter::{IF_MATCH, IF_NONE_MATCH, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, WAIT};
+use crate::parameter::{
+    IF_MATCH, IF_NONE_MATCH, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, WAIT,
+};
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
 
-pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
+pub(super) const STREAM: Parameter = Parameter::in_path(
+    "stream",
+    "The name of a stream or table.",
+    &[Rule::Pattern(STREAM_PATTERN)],
+);
 pub(super) const SUBJECT: Parameter = Parameter::in_path(
     "subject",
     "What the record is about: parts with dots between them, or with slashes in a table.",
@@ -101,7 +114,12 @@ pub(super) fn stream_name(request: &RequestContext) -> Result<StreamName, ApiErr
 async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let streams = RegionAccess::new(request).streams().await?;
-    request.respond(&view, &Streams { streams: streams.iter().map(stream_json).collect() })
+    request.respond(
+        &view,
+        &Streams {
+            streams: streams.iter().map(stream_json).collect(),
+        },
+    )
 }
 
 async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
@@ -109,7 +127,11 @@ async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let region = RegionAccess::new(request);
     // The list leaves out such a log, although the client knows it. This query fails with the missing grant.
     if region.only_appends_to(&name) {
-        region.read(requests::Consumers { stream: name.clone() }).await?;
+        region
+            .read(requests::Consumers {
+                stream: name.clone(),
+            })
+            .await?;
     }
     let streams = region.streams().await?;
     match streams.iter().find(|stream| stream.name == name) {
@@ -119,7 +141,12 @@ async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 fn stream_json(status: &StreamStatus) -> Stream {
-    let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = status.config;
+    let StreamConfig {
+        is_table,
+        max_age_ms,
+        max_records,
+        max_bytes,
+    } = status.config;
     Stream {
         name: status.name.to_string(),
         table: is_table,
@@ -135,7 +162,12 @@ fn stream_json(status: &StreamStatus) -> Stream {
 }
 
 async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
-    let StreamBody { table, keep_s, max_records, max_bytes } = request.body()?;
+    let StreamBody {
+        table,
+        keep_s,
+        max_records,
+        max_bytes,
+    } = request.body()?;
     let name = stream_name(request)?;
     if name.as_str() == hivemind_api::registry::TABLE && !table {
         return Err(ApiError::new(
@@ -149,33 +181,62 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
             "`events` is a log, which the first event of a host creates; choose another name",
         ));
     }
-    let default = if table { StreamConfig::table() } else { StreamConfig::log(None) };
+    let default = if table {
+        StreamConfig::table()
+    } else {
+        StreamConfig::log(None)
+    };
     let config = StreamConfig {
         is_table: table,
-        max_age_ms: keep_s.map(|seconds| seconds.saturating_mul(1000)).or(default.max_age_ms),
+        max_age_ms: keep_s
+            .map(|seconds| seconds.saturating_mul(1000))
+            .or(default.max_age_ms),
         max_records: max_records.or(default.max_records),
         max_bytes: max_bytes.or(default.max_bytes),
     };
     let region = RegionAccess::new(request);
     let is_new = request.expected.is_some();
     // A request that only lowers limits still drops the versions. Released programs rely on that to remove former values.
-    let raises_limit = config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;
+    let raises_limit =
+        config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;
     if table && raises_limit && !is_new && request.view()?.cluster_state.has_feature(RECORDS_2) {
         keep_default_versions(&region, &name).await?;
     }
-    region.propose(requests::ConfigureStream { stream: name, config, is_new }).await?;
+    region
+        .propose(requests::ConfigureStream {
+            stream: name,
+            config,
+            is_new,
+        })
+        .await?;
     stream(request).await
 }
 
 /// A table loses its default number of versions with its default limits, unless that number is set.
-async fn keep_default_versions(region: &RegionAccess<'_>, table: &StreamName) -> Result<(), ApiError> {
-    let has_default_limits = region.streams().await?.iter().any(|found| found.name == *table && found.config == StreamConfig::table());
+async fn keep_default_versions(
+    region: &RegionAccess<'_>,
+    table: &StreamName,
+) -> Result<(), ApiError> {
+    let has_default_limits = region
+        .streams()
+        .await?
+        .iter()
+        .any(|found| found.name == *table && found.config == StreamConfig::table());
     if !has_default_limits {
         return Ok(());
     }
-    let versions = region.read(requests::Versions { stream: table.clone() }).await?;
+    let versions = region
+        .read(requests::Versions {
+            stream: table.clone(),
+        })
+        .await?;
     if versions > 0 {
-        region.propose(requests::KeepVersions { stream: table.clone(), versions }).await?;
+        region
+            .propose(requests::KeepVersions {
+                stream: table.clone(),
+                versions,
+            })
+            .await?;
     }
     Ok(())
 }
@@ -184,32 +245,77 @@ async fn keep_default_versions(region: &RegionAccess<'_>, table: &StreamName) ->
 async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     let name = stream_name(request)?;
     if name.as_str() == DEFAULT_TABLE {
-        return Err(ApiError::new(ApiErrorKind::Conflict, format!("the table {name} always exists; delete its keys instead")));
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!("the table {name} always exists; delete its keys instead"),
+        ));
     }
     let mut response = stream(request).await?;
     retries::answer_ahead(request, &mut response).await;
-    RegionAccess::new(request).propose(requests::DeleteStream { stream: name }).await?;
+    RegionAccess::new(request)
+        .propose(requests::DeleteStream { stream: name })
+        .await?;
     Ok(response)
 }
 
 async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region) = (request.view()?, RegionAccess::new(request).with_purpose("keeping versions"));
-    let versions = region.read(requests::Versions { stream: stream_name(request)? }).await?;
+    let (view, region) = (
+        request.view()?,
+        RegionAccess::new(request).with_purpose("keeping versions"),
+    );
+    let versions = region
+        .read(requests::Versions {
+            stream: stream_name(request)?,
+        })
+        .await?;
     request.respond(&view, &KeptVersions::new(versions))
 }
 
 async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, step_ms, steps) = (request.view()?, RegionAccess::new(request).with_purpose("the rate of a stream"), 10_000, 30);
-    let start_ms = request.app.handle.wall_time().0.saturating_sub(steps * step_ms);
-    let times = (0..=steps).map(|step| Timestamp(start_ms + step * step_ms)).collect();
-    let counts = region.read(requests::CountRecords { stream: stream_name(request)?, times }).await?;
-    request.respond(&view, &model::Histogram { start_ms, step_ms, counts, failures: Vec::new() })
+    let (view, region, step_ms, steps) = (
+        request.view()?,
+        RegionAccess::new(request).with_purpose("the rate of a stream"),
+        10_000,
+        30,
+    );
+    let start_ms = request
+        .app
+        .handle
+        .wall_time()
+        .0
+        .saturating_sub(steps * step_ms);
+    let times = (0..=steps)
+        .map(|step| Timestamp(start_ms + step * step_ms))
+        .collect();
+    let counts = region
+        .read(requests::CountRecords {
+            stream: stream_name(request)?,
+            times,
+        })
+        .await?;
+    request.respond(
+        &view,
+        &model::Histogram {
+            start_ms,
+            step_ms,
+            counts,
+            failures: Vec::new(),
+        },
+    )
 }
 
 async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, kept) =
-        (request.view()?, RegionAccess::new(request).with_purpose("keeping versions"), request.body::<KeptVersions>()?);
-    region.propose(requests::KeepVersions { stream: stream_name(request)?, versions: kept.versions }).await?;
+    let (view, region, kept) = (
+        request.view()?,
+        RegionAccess::new(request).with_purpose("keeping versions"),
+        request.body::<KeptVersions>()?,
+    );
+    region
+        .propose(requests::KeepVersions {
+            stream: stream_name(request)?,
+            versions: kept.versions,
+        })
+        .await?;
     request.respond(&view, &kept)
 }
 
@@ -219,14 +325,26 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
         return record_stream::start_log(request, query, name).await;
     }
     let region = RegionAccess::new(request);
-    let selection = Selection { stream: name, filter: query.filter.clone(), limit: query.limit };
-    let from = region.position(&selection.stream, query.from.unwrap_or(Start::Position(ReadStart::Oldest))).await?;
+    let selection = Selection {
+        stream: name,
+        filter: query.filter.clone(),
+        limit: query.limit,
+    };
+    let from = region
+        .position(
+            &selection.stream,
+            query.from.unwrap_or(Start::Position(ReadStart::Oldest)),
+        )
+        .await?;
     // The first read checks the position, also for a client that does not wait. An unknown one is a gap.
     let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
     if page.records.is_empty() && !page.has_gap {
         let mut cursor = selection.cursor_after(page.through);
-        match waiting.wait_for(request, cursor.wait(&region.client, selection.limit as u32)).await {
+        match waiting
+            .wait_for(request, cursor.wait(&region.client, selection.limit as u32))
+            .await
+        {
             Some(next) => page = next.map_err(api_error)?,
             // Records of other subjects may have moved the position.
             None => page.through = cursor.position().unwrap_or(page.through),
@@ -236,33 +354,78 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
         ReadStart::After(revision) => Some(revision),
         ReadStart::Oldest | ReadStart::Newest => None,
     };
-    let records = page.records.iter().map(|record| record_json(record)).collect();
+    let records = page
+        .records
+        .iter()
+        .map(|record| record_json(record))
+        .collect();
     let gap = page.has_gap.then(|| gap(after, &page));
-    request.respond(&view, &RecordPage { records, gap, next: page.through.0, more: page.has_more })
+    request.respond(
+        &view,
+        &RecordPage {
+            records,
+            gap,
+            next: page.through.0,
+            more: page.has_more,
+        },
+    )
 }
 
-async fn append_record(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
+async fn append_record(
+    request: &RequestContext,
+    query: &LifetimeQuery,
+) -> Result<Response, ApiError> {
     let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
     let lifetime_ms = query.lifetime_ms;
     let expected = request.expected;
-    write(request, vec![NewRecord { lifetime_ms, expected, ..NewRecord::new(subject, request.body.clone().into()) }]).await
+    write(
+        request,
+        vec![NewRecord {
+            lifetime_ms,
+            expected,
+            ..NewRecord::new(subject, request.body.clone().into())
+        }],
+    )
+    .await
 }
 
 async fn append_batch(request: &RequestContext) -> Result<Response, ApiError> {
     let RecordBatch { records } = request.body()?;
-    write(request, records.into_iter().map(new_record).collect::<Result<_, _>>()?).await
+    write(
+        request,
+        records
+            .into_iter()
+            .map(new_record)
+            .collect::<Result<_, _>>()?,
+    )
+    .await
 }
 
 pub(super) fn new_record(record: model::NewRecord) -> Result<NewRecord, ApiError> {
-    let model::NewRecord { subject, text, base64, expected, ttl_s, deleted } = record;
+    let model::NewRecord {
+        subject,
+        text,
+        base64,
+        expected,
+        ttl_s,
+        deleted,
+    } = record;
     let body = match (text, base64) {
-        (Some(_), Some(_)) => return Err(bad_body(format!("the record {subject} has both `text` and `base64`"))),
+        (Some(_), Some(_)) => {
+            return Err(bad_body(format!(
+                "the record {subject} has both `text` and `base64`"
+            )));
+        }
         (Some(text), None) => text.into_bytes(),
-        (None, Some(base64)) => STANDARD.decode(base64).map_err(|error| bad_body(format!("`base64` of the record {subject}: {error}")))?,
+        (None, Some(base64)) => STANDARD
+            .decode(base64)
+            .map_err(|error| bad_body(format!("`base64` of the record {subject}: {error}")))?,
         (None, None) => Vec::new(),
     };
     if deleted && !body.is_empty() {
-        return Err(bad_body(format!("the record {subject} is a deletion, but has a content")));
+        return Err(bad_body(format!(
+            "the record {subject} is a deletion, but has a content"
+        )));
     }
     Ok(NewRecord {
         subject: Subject::new(&subject).map_err(bad_body)?,
@@ -278,9 +441,20 @@ async fn write(request: &RequestContext, records: Vec<NewRecord>) -> Result<Resp
     let region = RegionAccess::new(request);
     let written = region.write_batch(&stream_name(request)?, records).await?;
     // Deletions of keys that do not exist write nothing.
-    let nothing = || ApiError { revision: Some(0), ..ApiError::new(ApiErrorKind::NotFound, "none of these keys exists") };
+    let nothing = || ApiError {
+        revision: Some(0),
+        ..ApiError::new(ApiErrorKind::NotFound, "none of these keys exists")
+    };
     let revision = written.last().ok_or_else(nothing)?;
-    let mut response = request.respond(&view, &Written { revision: revision.0, count: written.count })?;
-    response.headers_mut().insert(axum::http::header::ETAG, entity_tag(revision));
+    let mut response = request.respond(
+        &view,
+        &Written {
+            revision: revision.0,
+            count: written.count,
+        },
+    )?;
+    response
+        .headers_mut()
+        .insert(axum::http::header::ETAG, entity_tag(revision));
     Ok(response)
 }

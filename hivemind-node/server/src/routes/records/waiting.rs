@@ -22,22 +22,39 @@ pub(crate) struct Waiting {
 
 impl Waiting {
     /// Begins the wait. `is_known` finds out whether the position of the client exists. It runs only if the client wants to wait.
-    pub(crate) async fn start(request: &RequestContext, is_known: impl Future<Output = bool>) -> Result<Self, ApiError> {
+    pub(crate) async fn start(
+        request: &RequestContext,
+        is_known: impl Future<Output = bool>,
+    ) -> Result<Self, ApiError> {
         let wait = request.options.wait;
-        let mut waiting = Waiting { until: Instant::now() + wait, has_unknown_position: false };
+        let mut waiting = Waiting {
+            until: Instant::now() + wait,
+            has_unknown_position: false,
+        };
         if !wait.is_zero() {
             request.slot.become_stream(&request.app, request.client)?;
             // Boxed, because thousands of requests would keep the room for its state while they wait.
-            waiting.has_unknown_position = waiting.wait_for(request, Box::pin(is_known)).await == Some(false);
+            waiting.has_unknown_position =
+                waiting.wait_for(request, Box::pin(is_known)).await == Some(false);
         }
         Ok(waiting)
     }
 
     /// Begins a wait for the selected records, after the revision in the parameter `after`.
-    pub(crate) async fn for_records(region: &RegionAccess<'_>, stream: &StreamName, filter: &SubjectFilter) -> Result<Self, ApiError> {
+    pub(crate) async fn for_records(
+        region: &RegionAccess<'_>,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+    ) -> Result<Self, ApiError> {
         let known = region.request.options.after_revision;
         let is_known = async {
-            match region.in_time(region.client.has_reached(stream, filter, known), ClientError::Unavailable).await {
+            match region
+                .in_time(
+                    region.client.has_reached(stream, filter, known),
+                    ClientError::Unavailable,
+                )
+                .await
+            {
                 Ok(has_reached) => has_reached,
                 // Without a quorum, this node may only be behind. An answer at once would make the client ask in a loop.
                 Err(error) => error.kind != ApiErrorKind::NotFound,
@@ -47,14 +64,38 @@ impl Waiting {
     }
 
     /// The same for one key.
-    pub(crate) async fn for_key(region: &RegionAccess<'_>, table: &StreamName, key: &Subject) -> Result<Self, ApiError> {
-        Waiting::for_records(region, table, &SubjectFilter::new(key.as_str()).map_err(bad_path)?).await
+    pub(crate) async fn for_key(
+        region: &RegionAccess<'_>,
+        table: &StreamName,
+        key: &Subject,
+    ) -> Result<Self, ApiError> {
+        Waiting::for_records(
+            region,
+            table,
+            &SubjectFilter::new(key.as_str()).map_err(bad_path)?,
+        )
+        .await
     }
 
     /// Whether the client waits, and the stream cannot tell what has happened since `known`. A recovery may have undone that revision.
-    pub(super) async fn has_gap(&self, region: &RegionAccess<'_>, stream: &StreamName, filter: &SubjectFilter, known: Revision) -> bool {
-        let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
-        let read = selection.read(&region.client, ReadStart::After(known), false, Consistency::Stale);
+    pub(super) async fn has_gap(
+        &self,
+        region: &RegionAccess<'_>,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+        known: Revision,
+    ) -> bool {
+        let selection = Selection {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            limit: 1,
+        };
+        let read = selection.read(
+            &region.client,
+            ReadStart::After(known),
+            false,
+            Consistency::Stale,
+        );
         matches!(self.wait_for(region.request, read).await, Some(Ok(records)) if records.has_gap)
     }
 
@@ -66,13 +107,26 @@ impl Waiting {
         filter: &SubjectFilter,
         after: Revision,
     ) -> bool {
-        let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
+        let selection = Selection {
+            stream: stream.clone(),
+            filter: filter.clone(),
+            limit: 1,
+        };
         // The next read reports an error.
-        self.wait_for(region.request, selection.cursor_after(after).wait(&region.client, 1)).await.is_some()
+        self.wait_for(
+            region.request,
+            selection.cursor_after(after).wait(&region.client, 1),
+        )
+        .await
+        .is_some()
     }
 
     /// Waits in a line until the turn has come. Returns `false` if the time is over.
-    pub(crate) async fn until_turn(&self, request: &RequestContext, waiter: &mut Waiter) -> Result<bool, ApiError> {
+    pub(crate) async fn until_turn(
+        &self,
+        request: &RequestContext,
+        waiter: &mut Waiter,
+    ) -> Result<bool, ApiError> {
         while Instant::now() < self.until
             && let Some(answer) = self.wait_for(request, waiter.ask(true)).await
         {
@@ -84,7 +138,11 @@ impl Waiting {
     }
 
     /// Waits for `event`. Returns `None` if the time is over, if the position is unknown, or if the server stops.
-    pub(crate) async fn wait_for<T>(&self, request: &RequestContext, event: impl Future<Output = T>) -> Option<T> {
+    pub(crate) async fn wait_for<T>(
+        &self,
+        request: &RequestContext,
+        event: impl Future<Output = T>,
+    ) -> Option<T> {
         if self.has_unknown_position {
             return None;
         }

@@ -9,7 +9,9 @@ use hivemind_client::internal::rejection;
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use hivemind_runtime::internal::Announcements;
 
-use super::{List, RegistryAccess, api_error, bad_path, name, respond, sent_entry, updated_at, written};
+use super::{
+    List, RegistryAccess, api_error, bad_path, name, respond, sent_entry, updated_at, written,
+};
 use crate::api_error::ApiError;
 use crate::entity_tags::{Tags, revision_of};
 use crate::operation::{BoundRoute, Method};
@@ -20,11 +22,20 @@ use crate::routes::records::{RegionAccess, Waiting, retries};
 
 /// Calls a route that [announces](crate::operation::Operation::announces). This is outside of its handler, because the search for the
 /// first answer to a repeated request already needs the quorum.
-pub(crate) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
+pub(crate) async fn call(
+    route: &BoundRoute,
+    request: &mut RequestContext,
+) -> Result<Response, ApiError> {
     let app = request.app.clone();
     let announcements = Announcements::of(&app.handle);
-    let record = if announcements.are_possible() { record_of(route, request) } else { None };
-    let Some(record) = record else { return retries::call(route, request).await };
+    let record = if announcements.are_possible() {
+        record_of(route, request)
+    } else {
+        None
+    };
+    let Some(record) = record else {
+        return retries::call(route, request).await;
+    };
     let client = RegionAccess::new(request).client;
 
     let mut answer = None;
@@ -32,13 +43,22 @@ pub(crate) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Re
         let result = retries::call(route, request).await;
         let outcome = match &result {
             Ok(response) => Ok(revision_of(response).unwrap_or_default()),
-            Err(error) if matches!(error.kind, ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown) => Err(ClientError::Unavailable),
+            Err(error)
+                if matches!(
+                    error.kind,
+                    ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown
+                ) =>
+            {
+                Err(ClientError::Unavailable)
+            }
             Err(error) => Err(rejection(error.kind, error.detail.clone())),
         };
         answer = Some((outcome.clone(), result));
         outcome
     };
-    let outcome = announcements.change(&client, &record, Box::pin(with_quorum)).await;
+    let outcome = announcements
+        .change(&client, &record, Box::pin(with_quorum))
+        .await;
     if let Some((of_handler, result)) = answer
         && of_handler == outcome
     {
@@ -51,7 +71,10 @@ pub(crate) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Re
             let object = entry.into_answer(Some(updated_at(app.handle.wall_time())), false);
             written(request, &record.subject, false, respond(&object, tag))
         }
-        None => response::json(&Written { revision: 0, count: 1 }),
+        None => response::json(&Written {
+            revision: 0,
+            count: 1,
+        }),
     };
     *response.status_mut() = StatusCode::ACCEPTED;
     Ok(response)
@@ -68,11 +91,21 @@ fn record_of(route: &BoundRoute, request: &RequestContext) -> Option<NewRecord> 
         _ => Some(Revision::ANY),
     };
     if route.operation.method == Method::Delete {
-        let path = EntryPath::Host { service, host: name(request, 1).ok()? };
-        return Some(NewRecord { expected, ..NewRecord::deletion(path.subject()) });
+        let path = EntryPath::Host {
+            service,
+            host: name(request, 1).ok()?,
+        };
+        return Some(NewRecord {
+            expected,
+            ..NewRecord::deletion(path.subject())
+        });
     }
     let mut entry = sent_entry(request).ok()?;
-    let host = if route.operation.method == Method::Put { name(request, 1).ok()? } else { EntryName::new(&entry.name().ok()?).ok()? };
+    let host = if route.operation.method == Method::Put {
+        name(request, 1).ok()?
+    } else {
+        EntryName::new(&entry.name().ok()?).ok()?
+    };
     let path = EntryPath::Host { service, host };
     let registry = RegistryAccess::new(request);
     let member = registry.member();
@@ -83,8 +116,16 @@ fn record_of(route: &BoundRoute, request: &RequestContext) -> Option<NewRecord> 
     if member.is_some() {
         registry.tie_to_machine(&mut entry);
     }
-    let lifetime_ms = route.handler.query().downcast_ref::<LifetimeQuery>()?.lifetime_ms;
-    Some(NewRecord { expected, lifetime_ms, ..NewRecord::new(path.subject(), entry.into_whole_body(member.as_ref())) })
+    let lifetime_ms = route
+        .handler
+        .query()
+        .downcast_ref::<LifetimeQuery>()?
+        .lifetime_ms;
+    Some(NewRecord {
+        expected,
+        lifetime_ms,
+        ..NewRecord::new(path.subject(), entry.into_whole_body(member.as_ref()))
+    })
 }
 
 /// Instances, as this host knows them.
@@ -96,31 +137,59 @@ pub(super) struct Instances {
 
 impl RegistryAccess<'_> {
     /// The records that a filter selects, with the announcements of this host. `read` gets them from the registry, and may wait for a change.
-    pub(super) async fn instances(&self, filter: &str, read: impl Future<Output = Result<List, ApiError>>) -> Result<Instances, ApiError> {
+    pub(super) async fn instances(
+        &self,
+        filter: &str,
+        read: impl Future<Output = Result<List, ApiError>>,
+    ) -> Result<Instances, ApiError> {
         let announcements = Announcements::of(&self.request.app.handle);
         if !announcements.are_possible() || !self.region.reads_copies {
-            return Ok(Instances { list: read.await?, is_amended: false });
+            return Ok(Instances {
+                list: read.await?,
+                is_amended: false,
+            });
         }
         Box::pin(self.amended(SubjectFilter::new(filter).map_err(bad_path)?, read)).await
     }
 
-    async fn amended(&self, filter: SubjectFilter, read: impl Future<Output = Result<List, ApiError>>) -> Result<Instances, ApiError> {
+    async fn amended(
+        &self,
+        filter: SubjectFilter,
+        read: impl Future<Output = Result<List, ApiError>>,
+    ) -> Result<Instances, ApiError> {
         let request = self.request;
         let announcements = Announcements::of(&request.app.handle);
         let changed = announcements.changed();
         let amend = |mut list: List| {
-            let is_amended = announcements.amend(&self.region.client, &filter, &mut list.records, list.through);
+            let is_amended = announcements.amend(
+                &self.region.client,
+                &filter,
+                &mut list.records,
+                list.through,
+            );
             Instances { list, is_amended }
         };
-        let only_own = || amend(List { records: Vec::new(), through: Revision(0) });
+        let only_own = || {
+            amend(List {
+                records: Vec::new(),
+                through: Revision(0),
+            })
+        };
         // The registry cannot tell when an announcement changes.
         let own = only_own();
-        let announced =
-            own.list.records.iter().find(|record| record.subject.as_str() == filter.as_str() && Announcements::is_tag(record.revision));
+        let announced = own.list.records.iter().find(|record| {
+            record.subject.as_str() == filter.as_str() && Announcements::is_tag(record.revision)
+        });
         let waits_for_voters = !own.is_amended && !request.options.wait.is_zero();
-        let found = if announced.is_some() || (announcements.are_all_that_is_known() && !waits_for_voters) {
-            let is_known = announced.is_none_or(|record| record.revision == request.options.after_revision);
-            Waiting::start(request, async move { is_known }).await?.wait_for(request, changed).await;
+        let found = if announced.is_some()
+            || (announcements.are_all_that_is_known() && !waits_for_voters)
+        {
+            let is_known =
+                announced.is_none_or(|record| record.revision == request.options.after_revision);
+            Waiting::start(request, async move { is_known })
+                .await?
+                .wait_for(request, changed)
+                .await;
             self.list_if_possible(&filter).await
         } else {
             tokio::select! {
@@ -134,7 +203,9 @@ impl RegistryAccess<'_> {
                 if !own.is_amended || !announcements.are_all_that_is_known() {
                     return Err(error);
                 }
-                request.stale_since.get_or_init(|| self.region.last_contact());
+                request
+                    .stale_since
+                    .get_or_init(|| self.region.last_contact());
                 Ok(own)
             }
             found => found.map(amend),

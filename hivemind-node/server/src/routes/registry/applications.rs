@@ -8,8 +8,8 @@ use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 
 use super::master::Master;
 use super::{
-    APPLICATION, RegistryAccess, answer, complete_answer, delete_entry, name, not_found, read_entry, respond, sent_entry,
-    with_subscriptions, write_entry,
+    APPLICATION, RegistryAccess, answer, complete_answer, delete_entry, name, not_found,
+    read_entry, respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
@@ -46,8 +46,11 @@ async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
     let list = registry.list("app/*").await?;
     let mut applications = JsonObject::default();
     for record in &list.records {
-        let Some(path) = EntryPath::of(&record.subject) else { continue };
-        if let Some(application) = complete_answer(&registry, record, &path, &Master::AsSent, false) {
+        let Some(path) = EntryPath::of(&record.subject) else {
+            continue;
+        };
+        if let Some(application) = complete_answer(&registry, record, &path, &Master::AsSent, false)
+        {
             applications.insert_object(path.name().as_str(), &application);
         }
     }
@@ -55,21 +58,39 @@ async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 /// The body has the name.
-async fn create_application(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
+async fn create_application(
+    request: &RequestContext,
+    query: &LifetimeQuery,
+) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
-    let path = EntryPath::Application(EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?);
-    RegistryAccess::new(request).put(&path, entry, query.lifetime_ms).await
+    let path =
+        EntryPath::Application(EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?);
+    RegistryAccess::new(request)
+        .put(&path, entry, query.lifetime_ms)
+        .await
 }
 
 async fn application(request: &RequestContext) -> Result<Response, ApiError> {
     let path = path(request)?;
-    let record = RegistryAccess::new(request).record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
+    let record = RegistryAccess::new(request)
+        .record(&path.subject())
+        .await?
+        .ok_or_else(|| not_found(&path))?;
     let object = answer(&record, &path, &Master::AsSent).ok_or_else(|| not_found(&path))?;
-    Ok(request.unless_known(with_subscriptions(request, &path.to_string(), respond(&object, record.revision))))
+    Ok(request.unless_known(with_subscriptions(
+        request,
+        &path.to_string(),
+        respond(&object, record.revision),
+    )))
 }
 
-async fn put_application(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
-    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?, query.lifetime_ms).await
+async fn put_application(
+    request: &RequestContext,
+    query: &LifetimeQuery,
+) -> Result<Response, ApiError> {
+    RegistryAccess::new(request)
+        .put(&path(request)?, sent_entry(request)?, query.lifetime_ms)
+        .await
 }
 
 async fn delete_application(request: &RequestContext) -> Result<Response, ApiError> {

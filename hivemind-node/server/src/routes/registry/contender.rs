@@ -28,10 +28,20 @@ pub(super) struct CurrentLease {
 impl RegistryAccess<'_> {
     /// Reads a lease with a quorum, never from the copy of this host.
     pub(super) async fn current_lease(&self, service: &LockName) -> Result<CurrentLease, ApiError> {
-        let query =
-            Query::Newest { stream: self.table.clone(), filter: lease_filter(service)?, prefix: String::new(), after: None, limit: 1 };
+        let query = Query::Newest {
+            stream: self.table.clone(),
+            filter: lease_filter(service)?,
+            prefix: String::new(),
+            after: None,
+            limit: 1,
+        };
         let found = none_without_table(RegionAccess::new(self.request).records(&query).await)?;
-        Ok(found.map(|mut found| CurrentLease { record: found.records.pop(), through: found.through }).unwrap_or_default())
+        Ok(found
+            .map(|mut found| CurrentLease {
+                record: found.records.pop(),
+                through: found.through,
+            })
+            .unwrap_or_default())
     }
 }
 
@@ -46,7 +56,11 @@ pub(super) struct Contender<'a> {
 impl Contender<'_> {
     /// Returns the token of the new lease.
     pub(super) async fn acquire(&self) -> Result<Revision, ApiError> {
-        let RegistryAccess { request, region, table } = self.registry;
+        let RegistryAccess {
+            request,
+            region,
+            table,
+        } = self.registry;
         if request.options.wait.is_zero() {
             return self.attempt().await;
         }
@@ -56,7 +70,10 @@ impl Contender<'_> {
         }
 
         let owner = region.waiter_id(&format!("{} {}", self.host, self.service));
-        let wanted = Wanted::Key { table: table.clone(), key: self.service.lease_key() };
+        let wanted = Wanted::Key {
+            table: table.clone(),
+            key: self.service.lease_key(),
+        };
         let mut waiter = match request.app.kept_places.take(owner) {
             Some(place) => Waiter::resume(&region.client, wanted, place.waiter, Some(place.ticket)),
             None => Waiter::new(&region.client, wanted),
@@ -65,14 +82,24 @@ impl Contender<'_> {
         if result.is_err()
             && let Some(ticket) = waiter.ticket()
         {
-            request.app.kept_places.keep(KeptPlace { owner, waiter: waiter.id(), ticket });
+            request.app.kept_places.keep(KeptPlace {
+                owner,
+                waiter: waiter.id(),
+                ticket,
+            });
             waiter.keep_place();
         }
         result
     }
 
-    async fn attempt_in_turn(&self, waiting: &Waiting, waiter: &mut Waiter) -> Result<Revision, ApiError> {
-        let RegistryAccess { request, region, .. } = self.registry;
+    async fn attempt_in_turn(
+        &self,
+        waiting: &Waiting,
+        waiter: &mut Waiter,
+    ) -> Result<Revision, ApiError> {
+        let RegistryAccess {
+            request, region, ..
+        } = self.registry;
         if region.join_line(waiter).await?
             && let Some(token) = self.attempt_if_free().await?
         {
@@ -97,14 +124,21 @@ impl Contender<'_> {
                 return Ok(token);
             }
         } else if lease.is_none() {
-            let is_unchanged = self.registry.is_unchanged(&lease_filter(self.service)?, before.through).await;
+            let is_unchanged = self
+                .registry
+                .is_unchanged(&lease_filter(self.service)?, before.through)
+                .await;
             // It was free all the time, so the earlier contenders have gone. A short wait must not do worse than none.
             if none_without_table(is_unchanged)?.unwrap_or(true) {
                 return self.attempt().await;
             }
         }
         let refusal = self.refusal(lease.as_deref().and_then(holder));
-        Err(ApiError { revision: Some(revision.unwrap_or_default().0), subject: Some(self.service.lease_key().to_string()), ..refusal })
+        Err(ApiError {
+            revision: Some(revision.unwrap_or_default().0),
+            subject: Some(self.service.lease_key().to_string()),
+            ..refusal
+        })
     }
 
     /// The token that an earlier request with this `Idempotency-Key` has got. It asks only if the current lease can be that one.
@@ -115,14 +149,21 @@ impl Contender<'_> {
         // The question is not a step of the request. A repetition would get its receipt in place of an attempt.
         let mut region = RegionAccess::new(self.registry.request);
         region.client = region.client.with_retry(None);
-        match region.written_or(&self.registry.table, self.batch(), self.refusal(None)).await {
+        match region
+            .written_or(&self.registry.table, self.batch(), self.refusal(None))
+            .await
+        {
             Err(error) if error.kind == ApiErrorKind::Conflict => Ok(None),
             result => result.map(Some),
         }
     }
 
     async fn attempt_after_each_change(&self, waiting: &Waiting) -> Result<Revision, ApiError> {
-        let RegistryAccess { request, region, table } = self.registry;
+        let RegistryAccess {
+            request,
+            region,
+            table,
+        } = self.registry;
         let filter = lease_filter(self.service)?;
         loop {
             let refusal = match self.attempt().await {
@@ -133,7 +174,11 @@ impl Contender<'_> {
             let now = self.registry.current_lease(self.service).await?;
             let is_same = now.record.map(|lease| lease.revision.0) == refusal.revision;
             let continues = match is_same {
-                true => waiting.until_changed(region, table, &filter, now.through).await,
+                true => {
+                    waiting
+                        .until_changed(region, table, &filter, now.through)
+                        .await
+                }
                 false => waiting.wait_for(request, async {}).await.is_some(),
             };
             if !continues {
@@ -155,28 +200,48 @@ impl Contender<'_> {
         match self.registry.write(vec![self.record()]).await {
             Ok(written) => written.ok_or_else(not_written),
             Err(error) if error.kind == ApiErrorKind::Changed => {
-                let leader = self.registry.leader(&self.service.lease_key()).await.ok().flatten();
-                Err(ApiError { revision: error.revision, subject: error.subject, ..self.refusal(leader) })
+                let leader = self
+                    .registry
+                    .leader(&self.service.lease_key())
+                    .await
+                    .ok()
+                    .flatten();
+                Err(ApiError {
+                    revision: error.revision,
+                    subject: error.subject,
+                    ..self.refusal(leader)
+                })
             }
             Err(error) => Err(error),
         }
     }
 
     fn record(&self) -> NewRecord {
-        let body = serde_json::to_vec(&serde_json::json!({ "name": self.host.as_str() })).expect("a string");
+        let body = serde_json::to_vec(&serde_json::json!({ "name": self.host.as_str() }))
+            .expect("a string");
         let lease = NewRecord::new(self.service.lease_key(), body.into());
-        NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(self.lifetime_ms), ..lease }
+        NewRecord {
+            expected: Some(Revision(0)),
+            lifetime_ms: Some(self.lifetime_ms),
+            ..lease
+        }
     }
 
     fn batch(&self) -> Option<u128> {
-        self.registry.region.batch_of(&self.registry.table, &[self.record()])
+        self.registry
+            .region
+            .batch_of(&self.registry.table, &[self.record()])
     }
 
     fn refusal(&self, leader: Option<String>) -> ApiError {
         let service = self.service;
         let leader = leader.unwrap_or_else(|| "another host".to_owned());
         let region = &self.registry.request.options.region;
-        let region = if region.is_global() { String::new() } else { format!("&region={region}") };
+        let region = if region.is_global() {
+            String::new()
+        } else {
+            format!("&region={region}")
+        };
         let path: &str = &routes::lease(service);
         let detail = format!(
             "{leader} leads the service {service}; wait for a change with GET {path}?after=TOKEN&wait=1m{region}, or send the token to \

@@ -16,7 +16,10 @@ use super::{RegistryAccess, delete_entry, holder, read_entry, respond, updated_a
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT};
+use crate::parameter::{
+    AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY,
+    REGION, Rule, WAIT,
+};
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
@@ -28,7 +31,8 @@ const MIN_LIFETIME: Duration = Duration::from_secs(1);
 const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
 
 /// Up to 128 characters without control characters and unusual spaces.
-const LOCK_PATTERN: &str = r"^[^\x00-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]{1,128}$";
+const LOCK_PATTERN: &str =
+    r"^[^\x00-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]{1,128}$";
 const LOCK: Parameter = Parameter::in_path(
     "registered",
     "The name of a registered service, or of a lock. Write a slash as `%2F`.",
@@ -36,20 +40,39 @@ const LOCK: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
-        .path_parameters(&[LOCK])
-        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
-        .handled_by(|request| Box::pin(leader(request))),
-    Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
-        .path_parameters(&[LOCK])
-        .parameters(&[REGION, WAIT])
-        .entry_json::<LeaseBody>()
-        .answers_from_results()
-        .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
-    delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
-        .path_parameters(&[LOCK])
-        .parameters(&[REGION, IF_MATCH])
-        .handled_by(|request| Box::pin(resign(request))),
+    read_entry::<Lease>(
+        "/srv/{registered}/leader",
+        "getLeader",
+        "The host that leads a service, and its lease",
+    )
+    .path_parameters(&[LOCK])
+    .parameters(&[
+        REGION,
+        AFTER_REVISION,
+        WAIT,
+        RECORD_CONSISTENCY,
+        KNOWN_REVISION,
+    ])
+    .handled_by(|request| Box::pin(leader(request))),
+    Operation::write_records::<Lease>(
+        Method::Post,
+        "/srv/{registered}/leader",
+        "leadService",
+        "Acquire or renew the lease of the leader",
+    )
+    .path_parameters(&[LOCK])
+    .parameters(&[REGION, WAIT])
+    .entry_json::<LeaseBody>()
+    .answers_from_results()
+    .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
+    delete_entry(
+        "/srv/{registered}/leader",
+        "resignLeader",
+        "End the lease whose token is in the header `If-Match`",
+    )
+    .path_parameters(&[LOCK])
+    .parameters(&[REGION, IF_MATCH])
+    .handled_by(|request| Box::pin(resign(request))),
     // A waiter delays the others, so it needs the right of a holder.
     Operation::read_records::<LockTurn>(
         "/srv/{registered}/leader/turn",
@@ -83,7 +106,9 @@ fn answer(lease: &Record) -> JsonObject {
 fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
     let region = &request.options.region;
     if !region.is_global() && request.view()?.cluster_state.region(region).is_none() {
-        return Err(api_error(ClientError::NoSuchRegion { region: region.as_str().into() }));
+        return Err(api_error(ClientError::NoSuchRegion {
+            region: region.as_str().into(),
+        }));
     }
     Ok(RegistryAccess::new(request))
 }
@@ -91,7 +116,12 @@ fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
 async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     let service = lock_name(request)?;
     let lease = leases(request)?.record(&service.lease_key()).await?;
-    let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
+    let lease = lease.ok_or_else(|| {
+        ApiError::new(
+            ApiErrorKind::NotFound,
+            format!("no host leads the service {service}"),
+        )
+    })?;
     Ok(respond(&answer(&lease), lease.revision))
 }
 
@@ -109,23 +139,39 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
     let host = EntryName::new(&host).map_err(bad_body)?;
     let lifetime = query.lifetime.max(MIN_LIFETIME);
     if lifetime > MAX_LIFETIME {
-        return Err(ApiError::new(ApiErrorKind::BadQuery, "the `ttl` of a lease is at most 365 d; choose a shorter one, and renew it"));
+        return Err(ApiError::new(
+            ApiErrorKind::BadQuery,
+            "the `ttl` of a lease is at most 365 d; choose a shorter one, and renew it",
+        ));
     }
     let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
     let token = match token {
         Some(token) => {
-            let other = registry.record_at(Revision(token)).await.and_then(|lease| super::holder(&lease));
+            let other = registry
+                .record_at(Revision(token))
+                .await
+                .and_then(|lease| super::holder(&lease));
             if let Some(other) = other.filter(|other| other != host.as_str()) {
-                return Err(ApiError::new(ApiErrorKind::Changed, format!("the lease {token} belongs to {other}, not to {host}")));
+                return Err(ApiError::new(
+                    ApiErrorKind::Changed,
+                    format!("the lease {token} belongs to {other}, not to {host}"),
+                ));
             }
-            registry.renew(&service, Revision(token), lifetime_ms).await?;
+            registry
+                .renew(&service, Revision(token), lifetime_ms)
+                .await?;
             Revision(token)
         }
         None => {
             if let Some(registered) = service.service() {
                 registry.prepare_lease(&registered).await?;
             }
-            let contender = Contender { registry: &registry, service: &service, host: &host, lifetime_ms };
+            let contender = Contender {
+                registry: &registry,
+                service: &service,
+                host: &host,
+                lifetime_ms,
+            };
             let token = contender.acquire().await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
@@ -148,12 +194,28 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
 }
 
 impl RegistryAccess<'_> {
-    async fn renew(&self, service: &LockName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
-        let command = requests::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
+    async fn renew(
+        &self,
+        service: &LockName,
+        token: Revision,
+        lifetime_ms: u64,
+    ) -> Result<(), ApiError> {
+        let command = requests::Renew {
+            stream: self.table.clone(),
+            subject: service.lease_key(),
+            revision: token,
+            lifetime_ms,
+        };
         match self.region.propose(command).await {
             Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
-                let detail = format!("the lease {token} of the service {service} has ended; stop the work that needs it");
-                Err(ApiError { kind: ApiErrorKind::Changed, detail, ..error })
+                let detail = format!(
+                    "the lease {token} of the service {service} has ended; stop the work that needs it"
+                );
+                Err(ApiError {
+                    kind: ApiErrorKind::Changed,
+                    detail,
+                    ..error
+                })
             }
             result => result.map(drop),
         }
@@ -172,7 +234,10 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     let registry = leases(request)?;
     let region = &registry.region;
     let service = lock_name(request)?;
-    let wanted = Wanted::Key { table: registry.table.clone(), key: service.lease_key() };
+    let wanted = Wanted::Key {
+        table: registry.table.clone(),
+        key: service.lease_key(),
+    };
     // A node that is not a member yet cannot know whether there are lines.
     request.view()?;
     if !has_lines(&region.client) {
@@ -180,11 +245,17 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     let mut waiter = match &query.waiter {
-        Some(name) => Waiter::resume(&region.client, wanted, region.waiter_id(name), query.ticket.map(Ticket)),
+        Some(name) => Waiter::resume(
+            &region.client,
+            wanted,
+            region.waiter_id(name),
+            query.ticket.map(Ticket),
+        ),
         None => Waiter::new(&region.client, wanted),
     };
     let waiting = Waiting::start(request, async { true }).await?;
-    let has_come = region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
+    let has_come =
+        region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
     if !has_come && !request.options.wait.is_zero() {
         // A voter that is cut off has no news either. There, this read fails, and the client goes to another node.
         registry.current_lease(&service).await?;
@@ -200,11 +271,22 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
 /// Ends the lease early.
 async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
     let service = lock_name(request)?;
-    let token = request.expected.filter(|token| *token > Revision(0) && *token != Revision::ANY);
+    let token = request
+        .expected
+        .filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;
-    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(service.lease_key()) };
-    let revision = leases(request)?.write(vec![deletion]).await?.unwrap_or(token);
-    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+    let deletion = NewRecord {
+        expected: Some(token),
+        ..NewRecord::deletion(service.lease_key())
+    };
+    let revision = leases(request)?
+        .write(vec![deletion])
+        .await?
+        .unwrap_or(token);
+    Ok(response::json(&Written {
+        revision: revision.0,
+        count: 1,
+    }))
 }

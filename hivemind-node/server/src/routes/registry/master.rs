@@ -48,16 +48,29 @@ fn or_unseen<T: Default>(result: Result<T, ApiError>) -> Result<T, ApiError> {
 
 impl RegistryAccess<'_> {
     /// The rule for hosts that were just read. `lease` is the current one of their service.
-    pub(super) async fn master(&self, service: &EntryName, lease: Option<&Record>, has_claims: bool) -> Result<Master, ApiError> {
+    pub(super) async fn master(
+        &self,
+        service: &EntryName,
+        lease: Option<&Record>,
+        has_claims: bool,
+    ) -> Result<Master, ApiError> {
         if lease.is_none() && has_claims && !self.uses_leases(service).await? {
             return Ok(Master::AsSent);
         }
-        Ok(Master::Holder(lease.filter(|_| !self.is_stale()).and_then(holder)))
+        Ok(Master::Holder(
+            lease.filter(|_| !self.is_stale()).and_then(holder),
+        ))
     }
 
     /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of version 0.1.1 would show it.
-    pub(super) async fn check_claim(&self, path: &EntryPath, entry: Entry) -> Result<Entry, ApiError> {
-        let EntryPath::Host { service, .. } = path else { return Ok(entry) };
+    pub(super) async fn check_claim(
+        &self,
+        path: &EntryPath,
+        entry: Entry,
+    ) -> Result<Entry, ApiError> {
+        let EntryPath::Host { service, .. } = path else {
+            return Ok(entry);
+        };
         // They would also show it beside the holder of a later lease.
         let is_upgraded = self
             .request
@@ -65,7 +78,12 @@ impl RegistryAccess<'_> {
             .cluster_state
             .members()
             .values()
-            .all(|member| member.features.iter().any(|feature| feature.as_str() == RECORDS_3));
+            .all(|member| {
+                member
+                    .features
+                    .iter()
+                    .any(|feature| feature.as_str() == RECORDS_3)
+            });
         if entry.master().is_none() || !is_upgraded {
             return Ok(entry.without_master());
         }
@@ -78,8 +96,19 @@ impl RegistryAccess<'_> {
 
     /// The rule for an entry that was just written. The write counts even if these requests fail.
     pub(super) async fn master_after_write(&self, path: &EntryPath) -> Master {
-        let EntryPath::Host { service, .. } = path else { return Master::AsSent };
-        let Some(leader) = self.lease_of(service).await.ok().flatten().as_deref().and_then(holder) else { return Master::AsSent };
+        let EntryPath::Host { service, .. } = path else {
+            return Master::AsSent;
+        };
+        let Some(leader) = self
+            .lease_of(service)
+            .await
+            .ok()
+            .flatten()
+            .as_deref()
+            .and_then(holder)
+        else {
+            return Master::AsSent;
+        };
         // The service may have had no host when the lease began. If this fails, the next registration repeats it.
         let _ = self.mark(service).await;
         Master::Holder(Some(leader))
@@ -87,19 +116,41 @@ impl RegistryAccess<'_> {
 
     /// Whether another host has claimed to lead since this one did. Clients trust the newest claim, so it must be written again.
     pub(super) async fn is_claim_outdated(&self, former: &Record) -> Result<bool, ApiError> {
-        let claims = |record: &Record| Entry::of(record).is_some_and(|entry| entry.master() == Some(true));
-        let Some(EntryPath::Host { service, .. }) = EntryPath::of(&former.subject).filter(|_| claims(former)) else { return Ok(false) };
-        let hosts = or_unseen(self.list(&format!("srv/{service}/*")).await.map(|list| list.records))?;
-        Ok(hosts.iter().any(|other| other.revision > former.revision && claims(other)))
+        let claims =
+            |record: &Record| Entry::of(record).is_some_and(|entry| entry.master() == Some(true));
+        let Some(EntryPath::Host { service, .. }) =
+            EntryPath::of(&former.subject).filter(|_| claims(former))
+        else {
+            return Ok(false);
+        };
+        let hosts = or_unseen(
+            self.list(&format!("srv/{service}/*"))
+                .await
+                .map(|list| list.records),
+        )?;
+        Ok(hosts
+            .iter()
+            .any(|other| other.revision > former.revision && claims(other)))
     }
 
     /// Marks a service before it gets a lease. A lock has no hosts, and must leave no key behind.
     pub(super) async fn prepare_lease(&self, service: &EntryName) -> Result<(), ApiError> {
         let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
         // One of the two can be the lease.
-        let query = Query::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 2 };
+        let query = Query::Newest {
+            stream: self.table.clone(),
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit: 2,
+        };
         let found = or_unseen(none_without_table(self.region.records(&query).await))?;
-        if found.is_some_and(|found| found.records.iter().any(|record| EntryPath::of(&record.subject).is_some())) {
+        if found.is_some_and(|found| {
+            found
+                .records
+                .iter()
+                .any(|record| EntryPath::of(&record.subject).is_some())
+        }) {
             self.mark(service).await?;
         }
         Ok(())
@@ -119,8 +170,15 @@ impl RegistryAccess<'_> {
         }
         // A lease has left no mark if the service had no host then, or if a node of version 0.1.1 has granted it.
         let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
-        let query = Query::Records { stream: self.table.clone(), filter, from: ReadStart::Oldest, limit: 1, wait: false };
-        Ok(none_without_table(self.region.records(&query).await)?.is_some_and(|history| !history.records.is_empty()))
+        let query = Query::Records {
+            stream: self.table.clone(),
+            filter,
+            from: ReadStart::Oldest,
+            limit: 1,
+            wait: false,
+        };
+        Ok(none_without_table(self.region.records(&query).await)?
+            .is_some_and(|history| !history.records.is_empty()))
     }
 
     async fn mark(&self, service: &EntryName) -> Result<(), ApiError> {
@@ -131,7 +189,9 @@ impl RegistryAccess<'_> {
         // The `Idempotency-Key` of the client belongs to its own write.
         let client = self.region.client.clone().with_retry(None);
         let write = client.write(&self.table, vec![NewRecord::new(key, "{}".into())]);
-        let written = patience::wait_for(&self.request.app, write).await.unwrap_or(Err(ClientError::Unavailable));
+        let written = patience::wait_for(&self.request.app, write)
+            .await
+            .unwrap_or(Err(ClientError::Unavailable));
         or_unseen(written.map(drop).map_err(api_error))
     }
 }

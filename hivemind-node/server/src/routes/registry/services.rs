@@ -11,8 +11,8 @@ use serde_json::json;
 use super::announcing::Instances;
 use super::master::has_claim;
 use super::{
-    ENTRY_PATTERN, List, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, name, not_found, read_entry, respond,
-    sent_entry, with_subscriptions, write_entry,
+    ENTRY_PATTERN, List, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry,
+    name, not_found, read_entry, respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
@@ -26,7 +26,11 @@ use crate::routes::records::queries::LifetimeQuery;
 /// The maximum number of records that a region writes at once.
 const MAX_BATCH: usize = 1_000;
 
-const HOST: Parameter = Parameter::in_path("instance", "The name of a host or instance.", &[Rule::Pattern(ENTRY_PATTERN)]);
+const HOST: Parameter = Parameter::in_path(
+    "instance",
+    "The name of a host or instance.",
+    &[Rule::Pattern(ENTRY_PATTERN)],
+);
 
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<BTreeMap<String, RegisteredService>>(
@@ -41,38 +45,74 @@ pub(crate) const ROUTES: &[Route] = &[
         "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
     )
     .path_parameters(&[SERVICE])
-    .handled(&WithQuery(|request, query| Box::pin(service(request, query)))),
-    write_entry::<RegisteredHost>(Method::Post, "/srv/{registered}", "createHost", "Register the host that the body names")
-        .announcing()
-        .path_parameters(&[SERVICE])
-        .handled(&WithQuery(|request, query| Box::pin(create_host(request, query)))),
-    delete_entry("/srv/{registered}", "deleteRegisteredService", "Remove all hosts of a service")
-        .path_parameters(&[SERVICE])
-        .handled_by(|request| Box::pin(delete_service(request))),
-    read_entry::<RegisteredHost>("/srv/{registered}/{instance}", "getHost", "One host of a service")
-        .path_parameters(&[SERVICE, HOST])
-        .handled_by(|request| Box::pin(host(request))),
-    write_entry::<RegisteredHost>(Method::Put, "/srv/{registered}/{instance}", "putHost", "Register a host of a service")
-        .announcing()
-        .path_parameters(&[SERVICE, HOST])
-        .handled(&WithQuery(|request, query| Box::pin(put_host(request, query)))),
-    delete_entry("/srv/{registered}/{instance}", "deleteHost", "Remove a host of a service")
-        .announcing()
-        .path_parameters(&[SERVICE, HOST])
-        .handled_by(|request| Box::pin(delete_host(request))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(service(request, query))
+    })),
+    write_entry::<RegisteredHost>(
+        Method::Post,
+        "/srv/{registered}",
+        "createHost",
+        "Register the host that the body names",
+    )
+    .announcing()
+    .path_parameters(&[SERVICE])
+    .handled(&WithQuery(|request, query| {
+        Box::pin(create_host(request, query))
+    })),
+    delete_entry(
+        "/srv/{registered}",
+        "deleteRegisteredService",
+        "Remove all hosts of a service",
+    )
+    .path_parameters(&[SERVICE])
+    .handled_by(|request| Box::pin(delete_service(request))),
+    read_entry::<RegisteredHost>(
+        "/srv/{registered}/{instance}",
+        "getHost",
+        "One host of a service",
+    )
+    .path_parameters(&[SERVICE, HOST])
+    .handled_by(|request| Box::pin(host(request))),
+    write_entry::<RegisteredHost>(
+        Method::Put,
+        "/srv/{registered}/{instance}",
+        "putHost",
+        "Register a host of a service",
+    )
+    .announcing()
+    .path_parameters(&[SERVICE, HOST])
+    .handled(&WithQuery(|request, query| {
+        Box::pin(put_host(request, query))
+    })),
+    delete_entry(
+        "/srv/{registered}/{instance}",
+        "deleteHost",
+        "Remove a host of a service",
+    )
+    .announcing()
+    .path_parameters(&[SERVICE, HOST])
+    .handled_by(|request| Box::pin(delete_host(request))),
 ];
 
 fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
-    Ok(EntryPath::Host { service: name(request, 0)?, host: name(request, 1)? })
+    Ok(EntryPath::Host {
+        service: name(request, 0)?,
+        host: name(request, 1)?,
+    })
 }
 
 async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let Instances { list, is_amended } = registry.instances("srv/*/*", Box::pin(registry.list("srv/*/*"))).await?;
+    let Instances { list, is_amended } = registry
+        .instances("srv/*/*", Box::pin(registry.list("srv/*/*")))
+        .await?;
     let mut services: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for record in &list.records {
         if let Some(EntryPath::Host { service, host }) = EntryPath::of(&record.subject) {
-            services.entry(service.to_string()).or_default().push(host.to_string());
+            services
+                .entry(service.to_string())
+                .or_default()
+                .push(host.to_string());
         }
     }
     let mut answer = JsonObject::default();
@@ -80,7 +120,11 @@ async fn registered_services(request: &RequestContext) -> Result<Response, ApiEr
         answer.insert(&name, json!({ "hosts": hosts }));
     }
     let response = respond(&answer, list.through);
-    Ok(if is_amended { response } else { request.unless_known(response) })
+    Ok(if is_amended {
+        response
+    } else {
+        request.unless_known(response)
+    })
 }
 
 route_query! {
@@ -93,29 +137,56 @@ async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Respo
     let service = name(request, 0)?;
     let registry = RegistryAccess::new(request);
     let filter = format!("srv/{service}/*");
-    let Instances { list, is_amended } = registry.instances(&filter, Box::pin(registry.list(&filter))).await?;
-    let lease = list.records.iter().find(|record| record.subject.as_str().ends_with("/leader"));
+    let Instances { list, is_amended } = registry
+        .instances(&filter, Box::pin(registry.list(&filter)))
+        .await?;
+    let lease = list
+        .records
+        .iter()
+        .find(|record| record.subject.as_str().ends_with("/leader"));
     let has_claims = list.records.iter().any(|record| has_claim(record));
-    let master = registry.master(&service, lease.map(AsRef::as_ref), has_claims).await?;
+    let master = registry
+        .master(&service, lease.map(AsRef::as_ref), has_claims)
+        .await?;
     let mut hosts = JsonObject::default();
     for record in &list.records {
-        let Some(path) = EntryPath::of(&record.subject) else { continue };
+        let Some(path) = EntryPath::of(&record.subject) else {
+            continue;
+        };
         let name = path.name().as_str();
-        if let Some(host) = complete_answer(&registry, record, &path, &master, query.shows_passwords) {
+        if let Some(host) =
+            complete_answer(&registry, record, &path, &master, query.shows_passwords)
+        {
             hosts.insert_object(name, &host);
         }
     }
-    let response = with_subscriptions(request, &format!("srv/{service}"), respond(&hosts, list.through));
+    let response = with_subscriptions(
+        request,
+        &format!("srv/{service}"),
+        respond(&hosts, list.through),
+    );
     // A client can have an answer of the same revision without `master`, because no voter answered at that time.
-    Ok(if lease.is_some() || is_amended { response } else { request.unless_known(response) })
+    Ok(if lease.is_some() || is_amended {
+        response
+    } else {
+        request.unless_known(response)
+    })
 }
 
 /// The body has the name of the host.
-async fn create_host(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
+async fn create_host(
+    request: &RequestContext,
+    query: &LifetimeQuery,
+) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
     let host = EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?;
-    let path = EntryPath::Host { service: name(request, 0)?, host };
-    RegistryAccess::new(request).put(&path, entry, query.lifetime_ms).await
+    let path = EntryPath::Host {
+        service: name(request, 0)?,
+        host,
+    };
+    RegistryAccess::new(request)
+        .put(&path, entry, query.lifetime_ms)
+        .await
 }
 
 async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
@@ -126,17 +197,35 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
     if let Some(known) = expected.filter(|_| !list.records.is_empty())
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
     {
-        let error = ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the expected revision; read it again"));
-        return deleted_or(&registry, ApiError { revision: Some(list.through.0), ..error }).await;
+        let error = ApiError::new(
+            ApiErrorKind::Changed,
+            format!("/srv/{service} does not have the expected revision; read it again"),
+        );
+        return deleted_or(
+            &registry,
+            ApiError {
+                revision: Some(list.through.0),
+                ..error
+            },
+        )
+        .await;
     }
-    let mut hosts: Vec<_> = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()).collect();
+    let mut hosts: Vec<_> = list
+        .records
+        .iter()
+        .filter(|record| EntryPath::of(&record.subject).is_some())
+        .collect();
     let mut last = None;
     while !hosts.is_empty() {
         let count = hosts.len().min(MAX_BATCH);
-        let deletions = hosts[..count]
-            .iter()
-            .map(|host| NewRecord { expected: expected.map(|_| host.revision), ..NewRecord::deletion(host.subject.clone()) });
-        let written = registry.region.write_guarded(&registry.table, deletions.collect(), None).await?;
+        let deletions = hosts[..count].iter().map(|host| NewRecord {
+            expected: expected.map(|_| host.revision),
+            ..NewRecord::deletion(host.subject.clone())
+        });
+        let written = registry
+            .region
+            .write_guarded(&registry.table, deletions.collect(), None)
+            .await?;
         last = written.last().or(last);
         if registry.region.client.was_repeated() {
             // An earlier attempt has deleted other hosts in this step. Newer hosts stay.
@@ -146,33 +235,67 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
         }
     }
     match last {
-        Some(revision) => Ok(response::json(&Written { revision: revision.0, count: 1 })),
+        Some(revision) => Ok(response::json(&Written {
+            revision: revision.0,
+            count: 1,
+        })),
         None => deleted_or(&registry, not_found(format!("srv/{service}"))).await,
     }
 }
 
 /// The response if an earlier attempt of this request has deleted the hosts, or else the refusal.
-async fn deleted_or(registry: &RegistryAccess<'_>, refusal: ApiError) -> Result<Response, ApiError> {
-    let revision = registry.region.written_or(&registry.table, None, refusal).await?;
-    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+async fn deleted_or(
+    registry: &RegistryAccess<'_>,
+    refusal: ApiError,
+) -> Result<Response, ApiError> {
+    let revision = registry
+        .region
+        .written_or(&registry.table, None, refusal)
+        .await?;
+    Ok(response::json(&Written {
+        revision: revision.0,
+        count: 1,
+    }))
 }
 
 async fn host(request: &RequestContext) -> Result<Response, ApiError> {
-    let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
-    let path = EntryPath::Host { service: service.clone(), host };
+    let (registry, service, host) = (
+        RegistryAccess::new(request),
+        name(request, 0)?,
+        name(request, 1)?,
+    );
+    let path = EntryPath::Host {
+        service: service.clone(),
+        host,
+    };
     let key = path.subject();
     // The read does not say how new its answer is, so no committed announcement replaces that.
-    let read = async { registry.record(&key).await.map(|found| List { records: Vec::from_iter(found), through: Revision(u64::MAX) }) };
-    let record = registry.instances(key.as_str(), Box::pin(read)).await?.list.records.pop().ok_or_else(|| not_found(&path))?;
+    let read = async {
+        registry.record(&key).await.map(|found| List {
+            records: Vec::from_iter(found),
+            through: Revision(u64::MAX),
+        })
+    };
+    let record = registry
+        .instances(key.as_str(), Box::pin(read))
+        .await?
+        .list
+        .records
+        .pop()
+        .ok_or_else(|| not_found(&path))?;
     let lease = registry.lease_of(&service).await?;
-    let master = registry.master(&service, lease.as_deref(), has_claim(&record)).await?;
+    let master = registry
+        .master(&service, lease.as_deref(), has_claim(&record))
+        .await?;
     let object = answer(&record, &path, &master).ok_or_else(|| not_found(&path))?;
     // `master` can change although the revision stays, so the client gets the host in any case.
     Ok(respond(&object, record.revision))
 }
 
 async fn put_host(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
-    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?, query.lifetime_ms).await
+    RegistryAccess::new(request)
+        .put(&path(request)?, sent_entry(request)?, query.lifetime_ms)
+        .await
 }
 
 async fn delete_host(request: &RequestContext) -> Result<Response, ApiError> {

@@ -17,8 +17,8 @@ use hivemind_services::web_hooks::{AddressRules, ConnectError, HookSecrets, Orig
 use tokio::time::timeout;
 
 use super::{
-    APPLICATION, RegistryAccess, SERVICE, bad_path, base_url, delete_entry, name, none_without_table, not_found, not_written, read_entry,
-    respond, write_entry, written,
+    APPLICATION, RegistryAccess, SERVICE, bad_path, base_url, delete_entry, name,
+    none_without_table, not_found, not_written, read_entry, respond, write_entry, written,
 };
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
@@ -33,16 +33,28 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum time of a test. The client must get its result before it gives up.
 const TEST_TIMEOUT: Duration = Duration::from_secs(8);
 
-const HOOK: Parameter = Parameter::in_path("hook", "The id of a web-hook.", &[Rule::Pattern("^[0-9a-f]{16}$")]);
+const HOOK: Parameter = Parameter::in_path(
+    "hook",
+    "The id of a web-hook.",
+    &[Rule::Pattern("^[0-9a-f]{16}$")],
+);
 
 /// A request that registers a web-hook or changes it.
-const fn write_hook(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+const fn write_hook(
+    method: Method,
+    path: &'static str,
+    id: &'static str,
+    summary: &'static str,
+) -> Operation {
     write_entry::<model::WebHook>(method, path, id, summary)
 }
 
 /// A web-hook for problems.
 #[derive(schemars::JsonSchema)]
-#[expect(dead_code, reason = "it only describes the body, which `WebHook::parse` reads")]
+#[expect(
+    dead_code,
+    reason = "it only describes the body, which `WebHook::parse` reads"
+)]
 struct ProblemHook {
     #[schemars(flatten)]
     hook: model::WebHook,
@@ -70,9 +82,13 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[APPLICATION])
     .handled_by(|request| Box::pin(create(request, "app"))),
-    read_entry::<model::WebHook>("/app/{application}/web-hooks/{hook}", "getApplicationWebHook", "One web-hook of an application")
-        .path_parameters(&[APPLICATION, HOOK])
-        .handled_by(|request| Box::pin(get(request, "app"))),
+    read_entry::<model::WebHook>(
+        "/app/{application}/web-hooks/{hook}",
+        "getApplicationWebHook",
+        "One web-hook of an application",
+    )
+    .path_parameters(&[APPLICATION, HOOK])
+    .handled_by(|request| Box::pin(get(request, "app"))),
     write_hook(
         Method::Put,
         "/app/{application}/web-hooks/{hook}",
@@ -82,9 +98,13 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[APPLICATION, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
     .handled_by(|request| Box::pin(put(request, "app"))),
-    delete_entry("/app/{application}/web-hooks/{hook}", "deleteApplicationWebHook", "Delete a web-hook of an application")
-        .path_parameters(&[APPLICATION, HOOK])
-        .handled_by(|request| Box::pin(delete(request, "app"))),
+    delete_entry(
+        "/app/{application}/web-hooks/{hook}",
+        "deleteApplicationWebHook",
+        "Delete a web-hook of an application",
+    )
+    .path_parameters(&[APPLICATION, HOOK])
+    .handled_by(|request| Box::pin(delete(request, "app"))),
     read_entry::<BTreeMap<String, model::WebHook>>(
         "/srv/{registered}/web-hooks",
         "listServiceWebHooks",
@@ -100,9 +120,13 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[SERVICE])
     .handled_by(|request| Box::pin(create(request, "srv"))),
-    read_entry::<model::WebHook>("/srv/{registered}/web-hooks/{hook}", "getServiceWebHook", "One web-hook of a service")
-        .path_parameters(&[SERVICE, HOOK])
-        .handled_by(|request| Box::pin(get(request, "srv"))),
+    read_entry::<model::WebHook>(
+        "/srv/{registered}/web-hooks/{hook}",
+        "getServiceWebHook",
+        "One web-hook of a service",
+    )
+    .path_parameters(&[SERVICE, HOOK])
+    .handled_by(|request| Box::pin(get(request, "srv"))),
     write_hook(
         Method::Put,
         "/srv/{registered}/web-hooks/{hook}",
@@ -112,12 +136,20 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[SERVICE, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
     .handled_by(|request| Box::pin(put(request, "srv"))),
-    delete_entry("/srv/{registered}/web-hooks/{hook}", "deleteServiceWebHook", "Delete a web-hook of a service")
-        .path_parameters(&[SERVICE, HOOK])
-        .handled_by(|request| Box::pin(delete(request, "srv"))),
-    read_entry::<BTreeMap<String, ProblemHook>>("/problems/web-hooks", "listProblemWebHooks", "The web-hooks for problems, by their ids")
-        .right(Right::Admin)
-        .handled_by(|request| Box::pin(list(request, WebHook::PROBLEMS))),
+    delete_entry(
+        "/srv/{registered}/web-hooks/{hook}",
+        "deleteServiceWebHook",
+        "Delete a web-hook of a service",
+    )
+    .path_parameters(&[SERVICE, HOOK])
+    .handled_by(|request| Box::pin(delete(request, "srv"))),
+    read_entry::<BTreeMap<String, ProblemHook>>(
+        "/problems/web-hooks",
+        "listProblemWebHooks",
+        "The web-hooks for problems, by their ids",
+    )
+    .right(Right::Admin)
+    .handled_by(|request| Box::pin(list(request, WebHook::PROBLEMS))),
     write_entry::<ProblemHook>(
         Method::Post,
         "/problems/web-hooks",
@@ -126,10 +158,14 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .handled_by(|request| Box::pin(create(request, WebHook::PROBLEMS))),
-    read_entry::<ProblemHook>("/problems/web-hooks/{hook}", "getProblemWebHook", "One web-hook for problems")
-        .right(Right::Admin)
-        .path_parameters(&[HOOK])
-        .handled_by(|request| Box::pin(get(request, WebHook::PROBLEMS))),
+    read_entry::<ProblemHook>(
+        "/problems/web-hooks/{hook}",
+        "getProblemWebHook",
+        "One web-hook for problems",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[HOOK])
+    .handled_by(|request| Box::pin(get(request, WebHook::PROBLEMS))),
     write_entry::<ProblemHook>(
         Method::Put,
         "/problems/web-hooks/{hook}",
@@ -140,10 +176,14 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
     .handled_by(|request| Box::pin(put(request, WebHook::PROBLEMS))),
-    delete_entry("/problems/web-hooks/{hook}", "deleteProblemWebHook", "Delete a web-hook for problems")
-        .right(Right::Admin)
-        .path_parameters(&[HOOK])
-        .handled_by(|request| Box::pin(delete(request, WebHook::PROBLEMS))),
+    delete_entry(
+        "/problems/web-hooks/{hook}",
+        "deleteProblemWebHook",
+        "Delete a web-hook for problems",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[HOOK])
+    .handled_by(|request| Box::pin(delete(request, WebHook::PROBLEMS))),
     Operation::voter_change::<ProblemHook>(
         "/problems/web-hooks/{hook}/test",
         "testProblemWebHook",
@@ -178,7 +218,9 @@ fn key(request: &RequestContext, tree: &str) -> Result<Subject, ApiError> {
 
 async fn list(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let list = registry.list(WebHook::all(Some(&resource(request, tree)?)).as_str()).await?;
+    let list = registry
+        .list(WebHook::all(Some(&resource(request, tree)?)).as_str())
+        .await?;
     let mut hooks = JsonObject::default();
     for hook in list.records.iter().filter_map(|record| WebHook::of(record)) {
         hooks.insert_object(hook.id(), &registry.hook_answer(&hook).await);
@@ -190,7 +232,10 @@ async fn get(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
     let key = key(request, tree)?;
     let registry = RegistryAccess::new(request);
     let record = registry.record(&key).await?;
-    let hook = record.as_deref().and_then(WebHook::of).ok_or_else(|| not_found(&key))?;
+    let hook = record
+        .as_deref()
+        .and_then(WebHook::of)
+        .ok_or_else(|| not_found(&key))?;
     Ok(request.unless_known(respond(&registry.hook_answer(&hook).await, hook.revision)))
 }
 
@@ -201,8 +246,15 @@ async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     // A program can register again at each start.
     let former = registry.hook(&hook.key()).await?;
     let answer = written_answer(&hook);
-    let revision = registry.write_hook(&mut hook, secrets, former.as_ref()).await?;
-    Ok(written(request, hook.key(), former.is_none(), respond(&answer, revision)))
+    let revision = registry
+        .write_hook(&mut hook, secrets, former.as_ref())
+        .await?;
+    Ok(written(
+        request,
+        hook.key(),
+        former.is_none(),
+        respond(&answer, revision),
+    ))
 }
 
 /// Continues a parked hook.
@@ -224,10 +276,14 @@ async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
     if request.options.dry_run {
         // No client can read the secrets, so only this node can compare them.
         answer.insert(WebHook::NEW_SECRETS, secrets.would_replace(&former_secrets));
-        secrets.or(former_secrets, request.app.handle.wall_time()).map_err(bad_body)?;
+        secrets
+            .or(former_secrets, request.app.handle.wall_time())
+            .map_err(bad_body)?;
         return Ok(respond(&answer, former.revision));
     }
-    let revision = registry.write_hook(&mut hook, secrets, Some(&former)).await?;
+    let revision = registry
+        .write_hook(&mut hook, secrets, Some(&former))
+        .await?;
     Ok(respond(&answer, revision))
 }
 
@@ -235,22 +291,47 @@ async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
     let mut records = Vec::from_iter(WebHook::dependent_key(&key).map(NewRecord::deletion));
-    records.push(NewRecord { expected: request.expected, ..NewRecord::deletion(key.clone()) });
+    records.push(NewRecord {
+        expected: request.expected,
+        ..NewRecord::deletion(key.clone())
+    });
     let Some(hook) = registry.hook(&key).await? else {
         let batch = registry.region.batch_of(&registry.table, &records);
-        let revision = registry.region.written_or(&registry.table, batch, not_found(&key)).await?;
-        return Ok(response::json(&Written { revision: revision.0, count: 1 }));
+        let revision = registry
+            .region
+            .written_or(&registry.table, batch, not_found(&key))
+            .await?;
+        return Ok(response::json(&Written {
+            revision: revision.0,
+            count: 1,
+        }));
     };
-    let revision = registry.write(records).await?.ok_or_else(|| not_found(&key))?;
+    let revision = registry
+        .write(records)
+        .await?
+        .ok_or_else(|| not_found(&key))?;
     // If this fails, a voter deletes the consumer later.
-    let _ = registry.region.propose(requests::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
-    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+    let _ = registry
+        .region
+        .propose(requests::DeleteConsumer {
+            stream: registry.table.clone(),
+            consumer: hook.consumer(),
+        })
+        .await;
+    Ok(response::json(&Written {
+        revision: revision.0,
+        count: 1,
+    }))
 }
 
 /// Sends a test from this node, and waits for the answer of the receiver.
 async fn test(request: &RequestContext) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let key = Subject::new(&WebHook::key_of(WebHook::PROBLEMS, name(request, 0)?.as_str())).map_err(bad_path)?;
+    let key = Subject::new(&WebHook::key_of(
+        WebHook::PROBLEMS,
+        name(request, 0)?.as_str(),
+    ))
+    .map_err(bad_path)?;
     let conflict = |detail: String| ApiError::new(ApiErrorKind::Conflict, detail);
     if registry.may_deliver(WebHook::PROBLEMS).is_err() {
         return Err(conflict(
@@ -259,13 +340,28 @@ async fn test(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
     if !request.options.dry_run {
-        let sent = timeout(TEST_TIMEOUT, request.app.web_hooks.send_test(&request.app.handle, &hook)).await;
-        if let Err(reason) = sent.unwrap_or_else(|_| Err(format!("it did not answer within {} s", TEST_TIMEOUT.as_secs()))) {
+        let sent = timeout(
+            TEST_TIMEOUT,
+            request.app.web_hooks.send_test(&request.app.handle, &hook),
+        )
+        .await;
+        if let Err(reason) = sent.unwrap_or_else(|_| {
+            Err(format!(
+                "it did not answer within {} s",
+                TEST_TIMEOUT.as_secs()
+            ))
+        }) {
             let sender = request.app.handle.status().machine.name;
-            return Err(conflict(format!("the web-hook {} has not accepted the test from {sender}: {reason}", hook.name())));
+            return Err(conflict(format!(
+                "the web-hook {} has not accepted the test from {sender}: {reason}",
+                hook.name()
+            )));
         }
     }
-    Ok(response::text("application/json", hook.answer().to_string()))
+    Ok(response::text(
+        "application/json",
+        hook.answer().to_string(),
+    ))
 }
 
 /// A hook as its author gets it back. The address of a chat must not get into the logs of scripts.
@@ -279,14 +375,28 @@ fn written_answer(hook: &WebHook) -> JsonObject {
 
 impl RegistryAccess<'_> {
     /// The web-hook that the client has sent.
-    fn sent_hook(&self, resource: &str, former: Option<&WebHook>) -> Result<(WebHook, HookSecrets), ApiError> {
+    fn sent_hook(
+        &self,
+        resource: &str,
+        former: Option<&WebHook>,
+    ) -> Result<(WebHook, HookSecrets), ApiError> {
         let request = self.request;
         let origin = Origin {
             base_url: base_url(request),
-            member: self.may_deliver(resource).is_ok().then(|| request.app.handle.status().machine.name),
+            member: self
+                .may_deliver(resource)
+                .is_ok()
+                .then(|| request.app.handle.status().machine.name),
         };
         let id = former.map(WebHook::id);
-        let (hook, secrets) = WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)?;
+        let (hook, secrets) = WebHook::parse(
+            &request.body,
+            resource,
+            id,
+            origin,
+            request.app.handle.wall_time(),
+        )
+        .map_err(bad_body)?;
         let mut hook = hook.keep_query_of(former).map_err(bad_body)?;
         hook.set_credential(request.credential.as_ref().map(|credential| credential.id));
         if self.member().is_some() {
@@ -297,7 +407,10 @@ impl RegistryAccess<'_> {
 
     /// The secrets in the consumer of a hook. The region gives them only to a credential or host that may write.
     async fn secrets(&self, hook: &WebHook) -> Result<HookSecrets, ApiError> {
-        let query = requests::ConsumerSecret { stream: self.table.clone(), consumer: hook.consumer() };
+        let query = requests::ConsumerSecret {
+            stream: self.table.clone(),
+            consumer: hook.consumer(),
+        };
         Ok(match none_without_table(self.region.read(query).await)? {
             Some(secret) => HookSecrets::of(secret.as_ref()),
             None => HookSecrets::default(),
@@ -310,7 +423,12 @@ impl RegistryAccess<'_> {
         // Without a credential, the region sees only the grants of this host.
         let may_ask = request.credential.is_some()
             || matches!(request.client, ClientAddr::Unix(_))
-            || request.app.anonymous(request.client, &request.headers).0.right() >= Some(Right::Write);
+            || request
+                .app
+                .anonymous(request.client, &request.headers)
+                .0
+                .right()
+                >= Some(Right::Write);
         let mut hook = hook.clone();
         if may_ask
             && hook.has_query()
@@ -332,9 +450,18 @@ impl RegistryAccess<'_> {
         let view = handle.view();
         let is_allowed = view.is_some_and(|view| {
             let state = &view.cluster_state;
-            state.member_by_name(&name).is_some_and(|member| state.allows(&member.grants, right, region, TABLE))
+            state
+                .member_by_name(&name)
+                .is_some_and(|member| state.allows(&member.grants, right, region, TABLE))
         });
-        if is_allowed { Ok(()) } else { Err(AccessError::Host { name, needed: Grant::new(right, region, TABLE) }) }
+        if is_allowed {
+            Ok(())
+        } else {
+            Err(AccessError::Host {
+                name,
+                needed: Grant::new(right, region, TABLE),
+            })
+        }
     }
 
     /// The hook with this key.
@@ -346,30 +473,54 @@ impl RegistryAccess<'_> {
     async fn check_receiver(&self, hook: &WebHook) -> Result<(), ApiError> {
         let url = hook.url().map_err(bad_body)?;
         let own_ports = self.request.app.web_hooks.settings().own_ports.clone();
-        let rules = AddressRules { allows_loopback: self.member().is_some(), own_ports };
+        let rules = AddressRules {
+            allows_loopback: self.member().is_some(),
+            own_ports,
+        };
         let resolved = timeout(LOOKUP_TIMEOUT, url.resolve(&rules, true)).await;
         if let Ok(Err(ConnectError::Forbidden(reason))) = resolved {
             return Err(bad_body(format!("the field `endpoint`: {reason}")));
         }
-        let is_loopback = |addresses: Vec<std::net::SocketAddr>| addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
+        let is_loopback = |addresses: Vec<std::net::SocketAddr>| {
+            addresses
+                .iter()
+                .all(|address| address.ip().to_canonical().is_loopback())
+        };
         if resolved.is_ok_and(|resolved| resolved.is_ok_and(is_loopback)) {
             // No other node can deliver it.
-            self.may_deliver(hook.resource()).map_err(|error| ApiError::new(ApiErrorKind::Forbidden, error.to_string()))?;
+            self.may_deliver(hook.resource())
+                .map_err(|error| ApiError::new(ApiErrorKind::Forbidden, error.to_string()))?;
         }
         Ok(())
     }
 
     /// Writes a hook, and creates its consumer before.
-    async fn write_hook(&self, hook: &mut WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
+    async fn write_hook(
+        &self,
+        hook: &mut WebHook,
+        secrets: HookSecrets,
+        former: Option<&WebHook>,
+    ) -> Result<Revision, ApiError> {
         let expected = self.request.expected;
         // The record has the time of the request, so only what the client has sent identifies a repetition.
-        let sent = NewRecord { expected, ..NewRecord::new(hook.key(), self.request.body.clone().into()) };
+        let sent = NewRecord {
+            expected,
+            ..NewRecord::new(hook.key(), self.request.body.clone().into())
+        };
         let batch = self.region.batch_of(&self.table, &[sent]);
         if let Err(refusal) = self.write_consumer(hook, secrets, former, expected).await {
             return self.region.written_or(&self.table, batch, refusal).await;
         }
-        let record = NewRecord { expected, ..NewRecord::new(hook.key(), hook.body()) };
-        let revision = self.region.write_as(&self.table, vec![record], batch).await?.last().ok_or_else(not_written)?;
+        let record = NewRecord {
+            expected,
+            ..NewRecord::new(hook.key(), hook.body())
+        };
+        let revision = self
+            .region
+            .write_as(&self.table, vec![record], batch)
+            .await?
+            .last()
+            .ok_or_else(not_written)?;
         self.request.app.web_hooks.on_registration();
         Ok(revision)
     }
@@ -386,20 +537,33 @@ impl RegistryAccess<'_> {
         // The consumer must not get the secrets of a request that is refused.
         let found = former.map(|former| former.revision).unwrap_or_default();
         if expected.is_some_and(|expected| !found.matches(expected)) {
-            return Err(api_error(Refusal::Conflict { subject: hook.key(), found }.into()));
+            return Err(api_error(
+                Refusal::Conflict {
+                    subject: hook.key(),
+                    found,
+                }
+                .into(),
+            ));
         }
         let former_secrets = match former {
             None => HookSecrets::default(),
             Some(former) => self.secrets(former).await?,
         };
-        let mut secrets = secrets.or(former_secrets, self.request.app.handle.wall_time()).map_err(bad_body)?;
+        let mut secrets = secrets
+            .or(former_secrets, self.request.app.handle.wall_time())
+            .map_err(bad_body)?;
         hook.set_secrets(&secrets, former).map_err(bad_body)?;
         if hook.can_hide_query(&*self.request.view()?) {
             hook.hide_query(&mut secrets);
         }
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
-        let command = requests::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
+        let command = requests::ConfigureConsumer {
+            stream,
+            consumer,
+            config: hook.consumer_config(&secrets),
+            start,
+        };
         if none_without_table(self.region.propose(command.clone()).await)?.is_none() {
             self.create_table().await?;
             self.region.propose(command).await?;

@@ -1,6 +1,9 @@
 //! Describes occurrences for people.
 
-use hivemind_api::model::{Event, LeaveReason, LoggedEvent, MemberRef, ServiceInstance, ServiceStatus, TimelineEntry, VotingStatus};
+use hivemind_api::model::{
+    Event, LeaveReason, LoggedEvent, MemberRef, ServiceInstance, ServiceStatus, TimelineEntry,
+    VotingStatus,
+};
 use hivemind_core::duration_text;
 use hivemind_core::internal::{Diagnosis, ProblemSeverity, ProblemSubject};
 use hivemind_core::time::Timestamp;
@@ -19,11 +22,18 @@ pub(super) fn first_id(time: Timestamp) -> String {
 
 /// An entry that concerns nothing in particular. The same text at the same time has the same id.
 pub fn entry(time: Timestamp, kind: &str, mut text: String) -> TimelineEntry {
-    let id = first_id(time) + &data_encoding::HEXLOWER.encode(&digest(&SHA256, text.as_bytes()).as_ref()[..6]);
+    let id = first_id(time)
+        + &data_encoding::HEXLOWER.encode(&digest(&SHA256, text.as_bytes()).as_ref()[..6]);
     if text.len() > MAX_TEXT {
         text.replace_range(text.floor_char_boundary(MAX_TEXT).., "…");
     }
-    TimelineEntry { id, time_ms: time.0, kind: kind.to_owned(), text, ..TimelineEntry::default() }
+    TimelineEntry {
+        id,
+        time_ms: time.0,
+        kind: kind.to_owned(),
+        text,
+        ..TimelineEntry::default()
+    }
 }
 
 fn name(member: &MemberRef) -> &str {
@@ -37,36 +47,79 @@ fn names(members: &[MemberRef]) -> String {
 /// The entry of an occurrence, if the timeline shows it. `witness` is the name of the node that saw it.
 pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option<TimelineEntry> {
     let time = occurrence.time;
-    let seen = |kind, text: &str| TimelineEntry { author: witness.map(str::to_owned), ..entry(time, kind, text.to_owned()) };
+    let seen = |kind, text: &str| TimelineEntry {
+        author: witness.map(str::to_owned),
+        ..entry(time, kind, text.to_owned())
+    };
     let seen_of = |member, text: &str| {
         let host = name(member);
-        TimelineEntry { host: Some(host.to_owned()), ..seen("member", &format!("{host} {text}")) }
+        TimelineEntry {
+            host: Some(host.to_owned()),
+            ..seen("member", &format!("{host} {text}"))
+        }
     };
     Some(match &occurrence.fact {
-        Fact::Committed { event, whereabouts, .. } => with_site(of_event(&occurrence.to_event()?)?, event, whereabouts),
-        Fact::Unreachable(member) => TimelineEntry { failure: true, ..seen_of(member, "does not answer") },
+        Fact::Committed {
+            event, whereabouts, ..
+        } => with_site(of_event(&occurrence.to_event()?)?, event, whereabouts),
+        Fact::Unreachable(member) => TimelineEntry {
+            failure: true,
+            ..seen_of(member, "does not answer")
+        },
         Fact::Reachable(member) => seen_of(member, "answers again"),
         // The entry of a removal names the reporters, and each instance has an entry of its own.
         Fact::FailureReported { .. } | Fact::ServicesLeft(_) => return None,
-        Fact::QuorumLost => TimelineEntry { failure: true, ..seen("election", "no quorum of the voters answers") },
+        Fact::QuorumLost => TimelineEntry {
+            failure: true,
+            ..seen("election", "no quorum of the voters answers")
+        },
         Fact::QuorumRegained => seen("election", "the voters have a quorum again"),
         Fact::Elected { leader, term } => {
-            let text = format!("{} was elected as the leader, in term {term}", leader.as_deref().unwrap_or("a voter"));
-            TimelineEntry { host: leader.clone(), ..entry(time, "election", text) }
+            let text = format!(
+                "{} was elected as the leader, in term {term}",
+                leader.as_deref().unwrap_or("a voter")
+            );
+            TimelineEntry {
+                host: leader.clone(),
+                ..entry(time, "election", text)
+            }
         }
-        Fact::InstanceChanged { old, new } => {
-            of_instance(time, old.as_ref().map(|old| &old.instance), new.as_ref().map(|new| &new.instance))?
-        }
+        Fact::InstanceChanged { old, new } => of_instance(
+            time,
+            old.as_ref().map(|old| &old.instance),
+            new.as_ref().map(|new| &new.instance),
+        )?,
         Fact::Problem(change, problem) => of_problem(time, *change, problem),
-        Fact::Requested(AdminRequest { line, author, host, service, is_drain }) => {
-            let described = entry(time, if *is_drain { "drain" } else { "cluster" }, format!("request: {line}"));
-            TimelineEntry { host: host.clone(), service: service.clone(), author: Some(author.clone()), ..described }
+        Fact::Requested(AdminRequest {
+            line,
+            author,
+            host,
+            service,
+            is_drain,
+        }) => {
+            let described = entry(
+                time,
+                if *is_drain { "drain" } else { "cluster" },
+                format!("request: {line}"),
+            );
+            TimelineEntry {
+                host: host.clone(),
+                service: service.clone(),
+                author: Some(author.clone()),
+                ..described
+            }
         }
     })
 }
 
 fn of_problem(time: Timestamp, change: ProblemChange, problem: &Diagnosis) -> TimelineEntry {
-    let Diagnosis { id, subject, severity, message, .. } = problem;
+    let Diagnosis {
+        id,
+        subject,
+        severity,
+        message,
+        ..
+    } = problem;
     let reporter = problem.reported_by.first().map(ToString::to_string);
     let text = match change {
         ProblemChange::Began => format!("{message} [{id}]"),
@@ -75,26 +128,55 @@ fn of_problem(time: Timestamp, change: ProblemChange, problem: &Diagnosis) -> Ti
     };
     TimelineEntry {
         failure: change != ProblemChange::Solved && *severity != ProblemSeverity::Notice,
-        host: if let ProblemSubject::Host(host) = subject { Some(host.clone()) } else { reporter.clone() },
-        service: if let ProblemSubject::Service(service) = subject { Some(service.clone()) } else { None },
-        author: if change == ProblemChange::Solved { None } else { reporter },
+        host: if let ProblemSubject::Host(host) = subject {
+            Some(host.clone())
+        } else {
+            reporter.clone()
+        },
+        service: if let ProblemSubject::Service(service) = subject {
+            Some(service.clone())
+        } else {
+            None
+        },
+        author: if change == ProblemChange::Solved {
+            None
+        } else {
+            reporter
+        },
         ..entry(time, "problem", text)
     }
 }
 
 fn with_site(described: TimelineEntry, event: &Event, whereabouts: &Whereabouts) -> TimelineEntry {
     if let (Some(time), Some(site)) = (whereabouts.time_away, &whereabouts.site) {
-        return TimelineEntry { text: format!("the ship {site} may be away for {}", duration_text::format(time)), ..described };
+        return TimelineEntry {
+            text: format!(
+                "the ship {site} may be away for {}",
+                duration_text::format(time)
+            ),
+            ..described
+        };
     }
     if let Some(region) = &whereabouts.leader_of {
         let site = whereabouts.site.as_deref().unwrap_or("no site");
-        return TimelineEntry { text: format!("the region {region} prefers {site} for its leader"), ..described };
+        return TimelineEntry {
+            text: format!("the region {region} prefers {site} for its leader"),
+            ..described
+        };
     }
     let mut text = match event {
-        Event::RestartOverdue { member } if whereabouts.is_cut_off => format!("{} is cut off from the voters", name(member)),
-        Event::Restarted { member } if whereabouts.site.is_some() => format!("{} is back after a restart or a lost link", name(member)),
-        Event::RegionChanged { region, voters } if whereabouts.is_state_machine => describe_voters("state machine", region, voters),
-        Event::RegionDeleted { region } if whereabouts.is_state_machine => format!("the state machine {region} was deleted"),
+        Event::RestartOverdue { member } if whereabouts.is_cut_off => {
+            format!("{} is cut off from the voters", name(member))
+        }
+        Event::Restarted { member } if whereabouts.site.is_some() => {
+            format!("{} is back after a restart or a lost link", name(member))
+        }
+        Event::RegionChanged { region, voters } if whereabouts.is_state_machine => {
+            describe_voters("state machine", region, voters)
+        }
+        Event::RegionDeleted { region } if whereabouts.is_state_machine => {
+            format!("the state machine {region} was deleted")
+        }
         _ => described.text,
     };
     if let Some(site) = &whereabouts.site {
@@ -121,64 +203,151 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
     };
     let described = match &logged.event {
         Event::Joined { member, .. } => about(member, "member", "joined"),
-        Event::Left { member, reason: LeaveReason::Failed, reporters } => {
+        Event::Left {
+            member,
+            reason: LeaveReason::Failed,
+            reporters,
+        } => {
             let author = (!reporters.is_empty()).then(|| names(reporters));
-            TimelineEntry { failure: true, author, ..about(member, "member", "is down") }
+            TimelineEntry {
+                failure: true,
+                author,
+                ..about(member, "member", "is down")
+            }
         }
-        Event::Left { member, reason: LeaveReason::Requested, .. } => about(member, "member", "left"),
-        Event::Left { member, reason: LeaveReason::Evicted, .. } => about(member, "member", "was evicted"),
-        Event::VotingStatusChanged { member, voting_status: VotingStatus::Voter } => about(member, "election", "became a voter"),
-        Event::VotingStatusChanged { member, voting_status: VotingStatus::Learner } => about(member, "election", "became a learner"),
-        Event::VotingStatusChanged { member, voting_status: VotingStatus::None } => about(member, "election", "stopped voting"),
+        Event::Left {
+            member,
+            reason: LeaveReason::Requested,
+            ..
+        } => about(member, "member", "left"),
+        Event::Left {
+            member,
+            reason: LeaveReason::Evicted,
+            ..
+        } => about(member, "member", "was evicted"),
+        Event::VotingStatusChanged {
+            member,
+            voting_status: VotingStatus::Voter,
+        } => about(member, "election", "became a voter"),
+        Event::VotingStatusChanged {
+            member,
+            voting_status: VotingStatus::Learner,
+        } => about(member, "election", "became a learner"),
+        Event::VotingStatusChanged {
+            member,
+            voting_status: VotingStatus::None,
+        } => about(member, "election", "stopped voting"),
         Event::Restarting { member, .. } => about(member, "member", "announced a restart"),
         Event::Restarted { member } => about(member, "member", "is back from its restart"),
-        Event::RestartOverdue { member } => {
-            TimelineEntry { failure: true, ..about(member, "member", "does not answer, or did not return from its restart in time") }
-        }
+        Event::RestartOverdue { member } => TimelineEntry {
+            failure: true,
+            ..about(
+                member,
+                "member",
+                "does not answer, or did not return from its restart in time",
+            )
+        },
         Event::AddressesChanged { member, .. } => about(member, "member", "has new addresses"),
-        Event::MemberUpdated { member, .. } => about(member, "member", "runs with other settings, or another version"),
-        Event::GrantsChanged { member, .. } | Event::PermissionsChanged { member } => about(member, "member", "got other rights"),
-        Event::Drained { member, reason: Some(reason) } => about(member, "drain", &format!("was drained: {reason}")),
-        Event::Drained { member, reason: None } => about(member, "drain", "was drained"),
+        Event::MemberUpdated { member, .. } => about(
+            member,
+            "member",
+            "runs with other settings, or another version",
+        ),
+        Event::GrantsChanged { member, .. } | Event::PermissionsChanged { member } => {
+            about(member, "member", "got other rights")
+        }
+        Event::Drained {
+            member,
+            reason: Some(reason),
+        } => about(member, "drain", &format!("was drained: {reason}")),
+        Event::Drained {
+            member,
+            reason: None,
+        } => about(member, "drain", "was drained"),
         Event::Resumed { member } => about(member, "drain", "was resumed"),
-        Event::GrantsSwitched { enabled } => of_cluster(if *enabled { "grants were switched on" } else { "grants were switched off" }),
-        Event::CredentialCreated { label, .. } => of_cluster(&format!("the credential {label} was created")),
-        Event::CredentialChanged { credential, .. } => of_cluster(&format!("the credential {credential} got other rights")),
-        Event::CredentialRevoked { credential } => of_cluster(&format!("the credential {credential} was revoked")),
+        Event::GrantsSwitched { enabled } => of_cluster(if *enabled {
+            "grants were switched on"
+        } else {
+            "grants were switched off"
+        }),
+        Event::CredentialCreated { label, .. } => {
+            of_cluster(&format!("the credential {label} was created"))
+        }
+        Event::CredentialChanged { credential, .. } => {
+            of_cluster(&format!("the credential {credential} got other rights"))
+        }
+        Event::CredentialRevoked { credential } => {
+            of_cluster(&format!("the credential {credential} was revoked"))
+        }
         Event::TokenRevoked { token } => of_cluster(&format!("the join token {token} was revoked")),
         Event::CaAnnounced { .. } => of_cluster("a new certificate authority was announced"),
         Event::CaRetired {} => of_cluster("the former certificate authority was retired"),
         Event::RecoveryKeyReplaced {} => of_cluster("the recovery key was replaced"),
         Event::RecoveryAcknowledged {} => of_cluster("the last recovery was acknowledged"),
-        Event::FeatureEnabled { feature } => of_cluster(&format!("the feature {feature} was enabled")),
-        Event::RegionChanged { region, voters } => of_cluster(&describe_voters("region", region, voters)),
+        Event::FeatureEnabled { feature } => {
+            of_cluster(&format!("the feature {feature} was enabled"))
+        }
+        Event::RegionChanged { region, voters } => {
+            of_cluster(&describe_voters("region", region, voters))
+        }
         Event::RegionDeleted { region } => of_cluster(&format!("the region {region} was deleted")),
-        Event::NeighborhoodSplit { .. } | Event::NeighborhoodsMerged { .. } | Event::EpochAdvanced { .. } | Event::CaKeyHeld { .. } => {
+        Event::NeighborhoodSplit { .. }
+        | Event::NeighborhoodsMerged { .. }
+        | Event::EpochAdvanced { .. }
+        | Event::CaKeyHeld { .. } => {
             return None;
         }
     };
     // After a restart, the node may not know the name of a former member, so the text can differ.
-    Some(TimelineEntry { id: format!("{}{:0>16}", first_id(time), logged.position), ..described })
+    Some(TimelineEntry {
+        id: format!("{}{:0>16}", first_id(time), logged.position),
+        ..described
+    })
 }
 
 /// `None` if nothing has changed that clients notice.
-fn of_instance(time: Timestamp, old: Option<&ServiceInstance>, new: Option<&ServiceInstance>) -> Option<TimelineEntry> {
+fn of_instance(
+    time: Timestamp,
+    old: Option<&ServiceInstance>,
+    new: Option<&ServiceInstance>,
+) -> Option<TimelineEntry> {
     let instance = new.or(old)?;
     let (kind, failure, change) = match (old, new.map(|new| new.status)) {
         (_, None) => ("health", false, "is gone"),
         (Some(old), Some(status)) if old.status == status => {
-            let is_same = (&old.addresses, &old.tags, old.weight) == (&instance.addresses, &instance.tags, instance.weight);
+            let is_same = (&old.addresses, &old.tags, old.weight)
+                == (&instance.addresses, &instance.tags, instance.weight);
             (!is_same).then_some(("health", false, "has another address, weight or tag"))?
         }
         (_, Some(ServiceStatus::Failing)) => ("health", true, "fails its check"),
         (_, Some(ServiceStatus::Unknown)) => ("health", true, "is down with its host"),
         (_, Some(ServiceStatus::Warning)) => ("health", false, "has a warning"),
-        (_, Some(ServiceStatus::Draining | ServiceStatus::Maintenance)) => ("drain", false, "is drained"),
-        (None, Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => ("health", false, "was published"),
-        (Some(_), Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => ("health", false, "is up again"),
+        (_, Some(ServiceStatus::Draining | ServiceStatus::Maintenance)) => {
+            ("drain", false, "is drained")
+        }
+        (None, Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => {
+            ("health", false, "was published")
+        }
+        (Some(_), Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => {
+            ("health", false, "is up again")
+        }
     };
-    let ServiceInstance { name, host, port, .. } = instance;
-    let output = new.filter(|new| !new.output.is_empty()).map(|new| format!(": {}", new.output)).unwrap_or_default();
-    let described = entry(time, kind, format!("{name} on {host}:{port} {change}{output}"));
-    Some(TimelineEntry { failure, host: Some(host.clone()), service: Some(name.clone()), ..described })
+    let ServiceInstance {
+        name, host, port, ..
+    } = instance;
+    let output = new
+        .filter(|new| !new.output.is_empty())
+        .map(|new| format!(": {}", new.output))
+        .unwrap_or_default();
+    let described = entry(
+        time,
+        kind,
+        format!("{name} on {host}:{port} {change}{output}"),
+    );
+    Some(TimelineEntry {
+        failure,
+        host: Some(host.clone()),
+        service: Some(name.clone()),
+        ..described
+    })
 }

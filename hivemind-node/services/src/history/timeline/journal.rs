@@ -53,11 +53,23 @@ impl Journal {
     /// Continues the journal in this file. Damaged lines are left out.
     pub fn open(path: PathBuf) -> Self {
         let journal = Journal::default();
-        let lines =
-            File::open(&path).into_iter().flat_map(|file| BufReader::new(file.take(MAX_FILE_BYTES)).split(b'\n').map_while(Result::ok));
-        lines.filter_map(|line| serde_json::from_slice(&line).ok()).for_each(|entry| journal.add(entry));
+        let lines = File::open(&path).into_iter().flat_map(|file| {
+            BufReader::new(file.take(MAX_FILE_BYTES))
+                .split(b'\n')
+                .map_while(Result::ok)
+        });
+        lines
+            .filter_map(|line| serde_json::from_slice(&line).ok())
+            .for_each(|entry| journal.add(entry));
         let saved = *journal.added.borrow();
-        Journal { file: Some(Mutex::new(JournalFile { path, saved, room: 0 })), ..journal }
+        Journal {
+            file: Some(Mutex::new(JournalFile {
+                path,
+                saved,
+                room: 0,
+            })),
+            ..journal
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Entries> {
@@ -67,7 +79,9 @@ impl Journal {
     /// Adds an entry, unless there is one with its id.
     pub fn add(&self, entry: TimelineEntry) {
         let mut entries = self.lock();
-        let Err(place) = entries.binary_search_by(|(_, known)| known.id.cmp(&entry.id)) else { return };
+        let Err(place) = entries.binary_search_by(|(_, known)| known.id.cmp(&entry.id)) else {
+            return;
+        };
         self.added.send_modify(|added| {
             *added += 1;
             entries.insert(place, (*added, Arc::new(entry)));
@@ -86,7 +100,11 @@ impl Journal {
     pub fn added_after(&self, seen: &mut u64) -> Vec<Arc<TimelineEntry>> {
         let entries = self.lock();
         let known = std::mem::replace(seen, *self.added.borrow());
-        let new = entries.iter().rev().filter(|(number, _)| *number > known).take((*seen - known) as usize);
+        let new = entries
+            .iter()
+            .rev()
+            .filter(|(number, _)| *number > known)
+            .take((*seen - known) as usize);
         let mut new: Vec<_> = new.map(|(_, entry)| Arc::clone(entry)).collect();
         new.reverse();
         new
@@ -97,13 +115,19 @@ impl Journal {
         let mut page = selection.empty_page(now);
         let entries = self.lock();
         let entries = entries.iter().rev().map(|(_, entry)| &**entry);
-        selection.add_to(&mut page, &mut entries.take_while(|entry| is_recent(entry, now)), None);
+        selection.add_to(
+            &mut page,
+            &mut entries.take_while(|entry| is_recent(entry, now)),
+            None,
+        );
         page
     }
 
     /// Writes the new entries to the file. It blocks. The error says what to do.
     pub(crate) fn save(&self, now: Timestamp, budget: &DiskBudget) -> Result<(), String> {
-        let Some(file) = &self.file else { return Ok(()) };
+        let Some(file) = &self.file else {
+            return Ok(());
+        };
         let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
         let result = self.write(&mut file, now, budget);
         result.map_err(|error| {
@@ -114,7 +138,10 @@ impl Journal {
     fn write(&self, file: &mut JournalFile, now: Timestamp, budget: &DiskBudget) -> io::Result<()> {
         let held = std::fs::metadata(&file.path).map_or(0, |found| found.len());
         let lines = |entries: &[Arc<TimelineEntry>]| -> io::Result<String> {
-            let lines = entries.iter().map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
+            let lines = entries
+                .iter()
+                .map(|entry| Ok(serde_json::to_string(entry)? + "\n"))
+                .collect::<io::Result<String>>()?;
             budget.check_growth(DiskUse::Timeline, held, lines.len() as u64)?;
             Ok(lines)
         };
@@ -123,10 +150,16 @@ impl Journal {
         if new.is_empty() {
             return Ok(());
         }
-        file.room = match std::mem::take(&mut file.room).checked_sub(new.len()).zip(OpenOptions::new().append(true).open(&file.path).ok()) {
+        file.room = match std::mem::take(&mut file.room)
+            .checked_sub(new.len())
+            .zip(OpenOptions::new().append(true).open(&file.path).ok())
+        {
             Some((room, mut opened)) => opened.write_all(lines(&new)?.as_bytes()).map(|()| room)?,
-            None => hivemind_atomic_file::replace(&file.path, lines(without_old(&self.added_after(&mut 0), now))?.as_bytes())
-                .map(|()| MAX_ENTRIES)?,
+            None => hivemind_atomic_file::replace(
+                &file.path,
+                lines(without_old(&self.added_after(&mut 0), now))?.as_bytes(),
+            )
+            .map(|()| MAX_ENTRIES)?,
         };
         file.saved = saved;
         Ok(())
@@ -161,7 +194,13 @@ mod tests {
     }
 
     fn times(journal: &Journal, now: u64) -> Vec<u64> {
-        let page = journal.page(&Selection { limit: usize::MAX, ..Selection::default() }, Timestamp(now));
+        let page = journal.page(
+            &Selection {
+                limit: usize::MAX,
+                ..Selection::default()
+            },
+            Timestamp(now),
+        );
         page.entries.iter().map(|entry| entry.time_ms).collect()
     }
 
@@ -175,7 +214,12 @@ mod tests {
                 add(&journal, time..=time);
                 journal.save(Timestamp(5), &DiskBudget::default()).unwrap();
             }
-            OpenOptions::new().append(true).open(&path).unwrap().write_all(b"{\"id\":\"\xff").unwrap();
+            OpenOptions::new()
+                .append(true)
+                .open(&path)
+                .unwrap()
+                .write_all(b"{\"id\":\"\xff")
+                .unwrap();
         }
         assert_eq!(times(&Journal::open(path), 5), [3, 2, 1]);
     }
@@ -187,7 +231,13 @@ mod tests {
         for start in (0..25_000).step_by(5_000) {
             add(&journal, start..start + 5_000);
             journal.save(Timestamp(0), &DiskBudget::default()).unwrap();
-            assert!(std::fs::read_to_string(folder.path().join(JOURNAL_FILE)).unwrap().lines().count() <= 2 * MAX_ENTRIES);
+            assert!(
+                std::fs::read_to_string(folder.path().join(JOURNAL_FILE))
+                    .unwrap()
+                    .lines()
+                    .count()
+                    <= 2 * MAX_ENTRIES
+            );
         }
         assert!(times(&journal, 0).into_iter().eq((15_000..25_000).rev()));
         assert_eq!(times(&journal, MAX_AGE_MS + 24_998), [24_999, 24_998]);
@@ -199,8 +249,14 @@ mod tests {
         let path = folder.path().join(JOURNAL_FILE);
         let journal = Journal::open(path.clone());
         add(&journal, (0..=40).map(|day| day * MAX_GAP_MS));
-        journal.save(Timestamp(400 * MAX_GAP_MS), &DiskBudget::default()).unwrap();
-        assert!(times(&Journal::open(path), 0).into_iter().eq((11..=40).rev().map(|day| day * MAX_GAP_MS)));
+        journal
+            .save(Timestamp(400 * MAX_GAP_MS), &DiskBudget::default())
+            .unwrap();
+        assert!(
+            times(&Journal::open(path), 0)
+                .into_iter()
+                .eq((11..=40).rev().map(|day| day * MAX_GAP_MS))
+        );
     }
 
     #[test]

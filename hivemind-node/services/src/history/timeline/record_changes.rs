@@ -10,7 +10,9 @@ use hivemind_client::internal::{Query, Requests as _, requests};
 use hivemind_client::later::{ChangeQuery, Changes, Moment, SESSIONS_TABLE};
 use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::printable::Printable;
-use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::SHELL_COMMAND;
@@ -50,25 +52,60 @@ pub struct RecordChanges {
 impl RecordChanges {
     /// Nothing is read yet.
     pub fn new(node: NodeHandle, credential: Option<String>, selection: Selection) -> Self {
-        RecordChanges { node, credential, selection, seen: BTreeMap::new() }
+        RecordChanges {
+            node,
+            credential,
+            selection,
+            seen: BTreeMap::new(),
+        }
     }
 
     fn client(&self, region: &str) -> RegionClient {
-        self.credential.iter().fold(self.node.region(region), |client, secret| client.with_credential(secret))
+        self.credential
+            .iter()
+            .fold(self.node.region(region), |client, secret| {
+                client.with_credential(secret)
+            })
     }
 
     /// The regions that can have selected entries.
     fn regions(&self) -> Vec<String> {
         let view = self.node.view();
-        let created =
-            view.iter().flat_map(|view| view.cluster_state.record_regions().map(|(_, region)| region)).filter(|region| region.has_started);
-        let all = [RegionName::GLOBAL].into_iter().chain(created.map(|region| region.name.as_str()));
-        all.filter(|_| matches!(self.selection.kind.as_str(), "" | "key" | "registry" | "run")).map(str::to_owned).collect()
+        let created = view
+            .iter()
+            .flat_map(|view| {
+                view.cluster_state
+                    .record_regions()
+                    .map(|(_, region)| region)
+            })
+            .filter(|region| region.has_started);
+        let all = [RegionName::GLOBAL]
+            .into_iter()
+            .chain(created.map(|region| region.name.as_str()));
+        all.filter(|_| {
+            matches!(
+                self.selection.kind.as_str(),
+                "" | "key" | "registry" | "run"
+            )
+        })
+        .map(str::to_owned)
+        .collect()
     }
 
     /// The unseen changes of a region, the newest first, and the id below which there may be more.
-    async fn read(&mut self, region: &str, limit: u32) -> Result<(Vec<TimelineEntry>, Option<String>), ClientError> {
-        let Selection { host, service, key, kind, since_ms, .. } = &self.selection;
+    async fn read(
+        &mut self,
+        region: &str,
+        limit: u32,
+    ) -> Result<(Vec<TimelineEntry>, Option<String>), ClientError> {
+        let Selection {
+            host,
+            service,
+            key,
+            kind,
+            since_ms,
+            ..
+        } = &self.selection;
         let streams: &[&str] = match kind.as_str() {
             "run" => &[RUNS_STREAM],
             "registry" => &[REGISTRY],
@@ -77,20 +114,45 @@ impl RecordChanges {
         };
         let query = ChangeQuery {
             prefix: key.clone(),
-            streams: streams.iter().map(|name| StreamName::new(name)).collect::<Result<_, _>>()?,
+            streams: streams
+                .iter()
+                .map(|name| StreamName::new(name))
+                .collect::<Result<_, _>>()?,
             after: self.seen.get(region).copied().unwrap_or_default(),
             since: Timestamp(*since_ms),
             before: moment_of(&self.selection.end(), region),
             limit,
         };
-        let patience = if region == RegionName::GLOBAL { GLOBAL_TIMEOUT } else { TIMEOUT };
-        let answer = timeout(patience, self.client(region).read(requests::LastChanges { query }, Consistency::Stale)).await;
-        let Changes { records, rest, through } = answer.map_err(|_| ClientError::Unavailable)??;
-        self.seen.entry(region.to_owned()).and_modify(|seen| *seen = through.max(*seen)).or_insert(through);
+        let patience = if region == RegionName::GLOBAL {
+            GLOBAL_TIMEOUT
+        } else {
+            TIMEOUT
+        };
+        let answer = timeout(
+            patience,
+            self.client(region)
+                .read(requests::LastChanges { query }, Consistency::Stale),
+        )
+        .await;
+        let Changes {
+            records,
+            rest,
+            through,
+        } = answer.map_err(|_| ClientError::Unavailable)??;
+        self.seen
+            .entry(region.to_owned())
+            .and_modify(|seen| *seen = through.max(*seen))
+            .or_insert(through);
         // The timeline has the problems themselves.
-        let shown =
-            records.iter().filter(|(stream, record)| stream.as_str() != REGISTRY || !WebHook::is_ledger_key(record.subject.as_str()));
-        Ok((shown.map(|(stream, record)| describe(region, stream, record)).collect(), rest.map(|rest| id_of(rest, region))))
+        let shown = records.iter().filter(|(stream, record)| {
+            stream.as_str() != REGISTRY || !WebHook::is_ledger_key(record.subject.as_str())
+        });
+        Ok((
+            shown
+                .map(|(stream, record)| describe(region, stream, record))
+                .collect(),
+            rest.map(|rest| id_of(rest, region)),
+        ))
     }
 
     /// Adds the selected changes to a page.
@@ -100,11 +162,16 @@ impl RecordChanges {
             match self.read(&region, MAX_COUNTED).await {
                 Ok((entries, rest)) => self.selection.add_to(page, &mut entries.iter(), rest),
                 Err(ClientError::OnOtherShip { .. }) => on_ships.push(region),
-                Err(error) => page.missing.push(format!("changes of keys in the region {region} are missing: {error}")),
+                Err(error) => page.missing.push(format!(
+                    "changes of keys in the region {region} are missing: {error}"
+                )),
             }
         }
         if !on_ships.is_empty() {
-            page.missing.push(format!("changes of keys in regions behind NAT are shown only in their sites: {}", on_ships.join(", ")));
+            page.missing.push(format!(
+                "changes of keys in regions behind NAT are shown only in their sites: {}",
+                on_ships.join(", ")
+            ));
         }
     }
 
@@ -114,7 +181,12 @@ impl RecordChanges {
         for region in self.regions() {
             // After an error, the next call gets these changes.
             let (entries, rest) = self.read(&region, MAX_NEW).await.unwrap_or_default();
-            new.extend(entries.into_iter().rev().filter(|entry| self.selection.selects(entry)));
+            new.extend(
+                entries
+                    .into_iter()
+                    .rev()
+                    .filter(|entry| self.selection.selects(entry)),
+            );
             has_gap |= rest.is_some();
         }
         (new, has_gap)
@@ -124,8 +196,23 @@ impl RecordChanges {
     pub async fn changed(&self) {
         let client = self.client(RegionName::GLOBAL);
         let change_of = async |name: &str| {
-            let (stream, from) = (StreamName::new(name).ok()?, ReadStart::After(*self.seen.get(RegionName::GLOBAL)?));
-            client.page(&Query::Records { stream, filter: SubjectFilter::all(), from, limit: 1, wait: true }, Consistency::Stale).await.ok()
+            let (stream, from) = (
+                StreamName::new(name).ok()?,
+                ReadStart::After(*self.seen.get(RegionName::GLOBAL)?),
+            );
+            client
+                .page(
+                    &Query::Records {
+                        stream,
+                        filter: SubjectFilter::all(),
+                        from,
+                        limit: 1,
+                        wait: true,
+                    },
+                    Consistency::Stale,
+                )
+                .await
+                .ok()
         };
         tokio::select! {
             Some(_) = change_of(DEFAULT_TABLE) => {}
@@ -143,8 +230,13 @@ fn id_of((time, revision): Moment, region: &str) -> String {
 /// The moment before which the records of a region have smaller ids than this one.
 fn moment_of(id: &str, region: &str) -> Moment {
     let ((time, rest), own) = (id.split_once('-').unwrap_or_default(), format!("{region}."));
-    let revision = rest.strip_prefix(&own).and_then(|revision| revision.parse().ok());
-    (Timestamp(time.parse().unwrap_or_default()), Revision(revision.unwrap_or(if *own < *rest { u64::MAX } else { 0 })))
+    let revision = rest
+        .strip_prefix(&own)
+        .and_then(|revision| revision.parse().ok());
+    (
+        Timestamp(time.parse().unwrap_or_default()),
+        Revision(revision.unwrap_or(if *own < *rest { u64::MAX } else { 0 })),
+    )
 }
 
 /// The fields of a record in the stream `runs`.
@@ -161,26 +253,64 @@ struct RunRecord {
 fn describe(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
     let described = match stream.as_str() {
         RUNS_STREAM => describe_run(record),
-        SESSIONS_TABLE => {
-            entry(record.time, "key", format!("session {} {}", record.subject, if record.is_deletion { "ended" } else { "began" }))
-        }
+        SESSIONS_TABLE => entry(
+            record.time,
+            "key",
+            format!(
+                "session {} {}",
+                record.subject,
+                if record.is_deletion { "ended" } else { "began" }
+            ),
+        ),
         _ => describe_key(region, stream, record),
     };
     let author = (!record.author.is_empty()).then(|| record.author.to_string());
-    TimelineEntry { id: id_of((record.time, record.revision), region), author, ..described }
+    TimelineEntry {
+        id: id_of((record.time, record.revision), region),
+        author,
+        ..described
+    }
 }
 
 fn describe_run(record: &Record) -> TimelineEntry {
-    let RunRecord { run, arguments, state, exit_status } = serde_json::from_slice(&record.body).unwrap_or_default();
-    let part = |number| record.subject.as_str().split('.').nth(number).unwrap_or_default();
+    let RunRecord {
+        run,
+        arguments,
+        state,
+        exit_status,
+    } = serde_json::from_slice(&record.body).unwrap_or_default();
+    let part = |number| {
+        record
+            .subject
+            .as_str()
+            .split('.')
+            .nth(number)
+            .unwrap_or_default()
+    };
     let text = match (&state, exit_status) {
-        (None, _) if part(1) == SHELL_COMMAND => format!("the run {run} was sent: {}", arguments.join(" ")),
-        (None, _) => format!("the run {run} was sent: {} {}", part(1), arguments.join(" ")),
-        (Some(_), Some(status)) => format!("the run {run} ended on {} with status {status}", part(0)),
+        (None, _) if part(1) == SHELL_COMMAND => {
+            format!("the run {run} was sent: {}", arguments.join(" "))
+        }
+        (None, _) => format!(
+            "the run {run} was sent: {} {}",
+            part(1),
+            arguments.join(" ")
+        ),
+        (Some(_), Some(status)) => {
+            format!("the run {run} ended on {} with status {status}", part(0))
+        }
         (Some(state), None) => format!("the run {run} ended on {}: {state}", part(0)),
     };
-    let (failure, host) = (state.is_some() && exit_status != Some(0), state.map(|_| part(0).to_owned()));
-    TimelineEntry { failure, host, run: Some(run), ..entry(record.time, "run", text) }
+    let (failure, host) = (
+        state.is_some() && exit_status != Some(0),
+        state.map(|_| part(0).to_owned()),
+    );
+    TimelineEntry {
+        failure,
+        host,
+        run: Some(run),
+        ..entry(record.time, "run", text)
+    }
 }
 
 fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
@@ -191,11 +321,29 @@ fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineE
         (true, true) => "expired",
     };
     let is_registry = (region, stream.as_str()) == (RegionName::GLOBAL, REGISTRY);
-    let part = |number| key.split('/').nth(number).filter(|_| is_registry).map(str::to_owned);
+    let part = |number| {
+        key.split('/')
+            .nth(number)
+            .filter(|_| is_registry)
+            .map(str::to_owned)
+    };
     let table = format!("{region}/{stream}");
-    let place = if is_registry || table == "global/kv" { String::new() } else { format!(" in {table}") };
+    let place = if is_registry || table == "global/kv" {
+        String::new()
+    } else {
+        format!(" in {table}")
+    };
     let host = part(2).filter(|name| !matches!(name.as_str(), "leader" | "web-hooks"));
-    let described =
-        entry(record.time, if is_registry { "registry" } else { "key" }, format!("{} {change}{place}", Printable(&unescape(key))));
-    TimelineEntry { service: part(1), host, key: Some(key.to_owned()), table: Some(table), ..described }
+    let described = entry(
+        record.time,
+        if is_registry { "registry" } else { "key" },
+        format!("{} {change}{place}", Printable(&unescape(key))),
+    );
+    TimelineEntry {
+        service: part(1),
+        host,
+        key: Some(key.to_owned()),
+        table: Some(table),
+        ..described
+    }
 }

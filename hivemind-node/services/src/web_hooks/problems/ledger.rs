@@ -53,15 +53,28 @@ pub(super) fn apply(ledger: &mut Ledger, changes: &Changes) {
 
 /// The entries that the receiver has not confirmed.
 pub(super) fn news(ledger: &Ledger) -> impl Iterator<Item = (&String, &Entry)> {
-    ledger.iter().filter(|(_, entry)| !matches!(entry.state, State::Reported | State::Missing(_)))
+    ledger
+        .iter()
+        .filter(|(_, entry)| !matches!(entry.state, State::Reported | State::Missing(_)))
 }
 
 /// The changes after the receiver has accepted all news.
 pub(super) fn confirmation(ledger: &Ledger) -> Changes {
     let reported = |entry: &Entry| {
         // The report of the end needs no advice, and the ledger must fit into one record.
-        let fault = entry.message.split("; ").flat_map(|part| part.split(". ")).next().unwrap_or_default();
-        Entry { state: State::Reported, message: fault.chars().take(SHORT_MESSAGE).collect(), ..entry.clone() }
+        let fault = entry
+            .message
+            .split("; ")
+            .flat_map(|part| part.split(". "))
+            .next()
+            .unwrap_or_default();
+        Entry {
+            state: State::Reported,
+            message: fault.chars().take(SHORT_MESSAGE).collect(),
+            ..entry.clone()
+        }
     };
-    news(ledger).map(|(id, entry)| (id.clone(), entry.is_open().then(|| reported(entry)))).collect()
+    news(ledger)
+        .map(|(id, entry)| (id.clone(), entry.is_open().then(|| reported(entry))))
+        .collect()
 }

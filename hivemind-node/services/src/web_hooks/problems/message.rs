@@ -26,7 +26,11 @@ pub(super) fn notification(hook: &WebHook, ledger: &Ledger, revision: Revision) 
     let mut entries: Vec<_> = news(ledger).collect();
     entries.sort_by_key(|(_, entry)| (entry.state, Reverse(entry.severity), entry.since));
     let list = |belongs: fn(&Entry) -> bool| {
-        entries.iter().filter(|(_, entry)| belongs(entry)).map(|(id, entry)| to_json(id, entry)).collect::<Value>()
+        entries
+            .iter()
+            .filter(|(_, entry)| belongs(entry))
+            .map(|(id, entry)| to_json(id, entry))
+            .collect::<Value>()
     };
     let began = list(|entry| entry.state == State::Began);
     let improved = list(|entry| entry.state == State::Improved);
@@ -34,14 +38,22 @@ pub(super) fn notification(hook: &WebHook, ledger: &Ledger, revision: Revision) 
     let open = ledger.values().filter(|entry| entry.is_open()).count();
     let text = text(entries.iter().map(|(id, entry)| line(id, entry)), open);
     let body = json!({ "name": hook.name(), "text": text, "began": began, "improved": improved, "ended": ended, "open": open }).to_string();
-    let id = format!("{}-{}", hook.id(), HEXLOWER.encode(&digest(&SHA256, body.as_bytes()).as_ref()[..8]));
+    let id = format!(
+        "{}-{}",
+        hook.id(),
+        HEXLOWER.encode(&digest(&SHA256, body.as_bytes()).as_ref()[..8])
+    );
     Notification { id, revision, body }
 }
 
 pub(in crate::web_hooks) fn test_notification(hook: &WebHook, now: Timestamp) -> Notification {
     let text = "TEST: the problems of a hivemind cluster are reported here.";
     let body = json!({ "name": hook.name(), "text": text, "began": [], "improved": [], "ended": [], "test": true }).to_string();
-    Notification { id: format!("{}-test-{}", hook.id(), now.0), revision: hook.revision, body }
+    Notification {
+        id: format!("{}-test-{}", hook.id(), now.0),
+        revision: hook.revision,
+        body,
+    }
 }
 
 fn to_json(id: &str, entry: &Entry) -> Value {
@@ -66,13 +78,22 @@ fn line(id: &str, entry: &Entry) -> String {
         State::Improved => format!("IMPROVED ({})", entry.severity.name()),
         State::Ended(end) => {
             let seconds = end.0.saturating_sub(entry.since.0) / 1000;
-            let unit = [3600, 60].into_iter().find(|unit| seconds >= 3 * unit).unwrap_or(1);
-            format!("SOLVED after {}", duration_text::format(Duration::from_secs(seconds - seconds % unit)))
+            let unit = [3600, 60]
+                .into_iter()
+                .find(|unit| seconds >= 3 * unit)
+                .unwrap_or(1);
+            format!(
+                "SOLVED after {}",
+                duration_text::format(Duration::from_secs(seconds - seconds % unit))
+            )
         }
     };
     let mut content = format!("{id}: {}", entry.message);
     if !entry.affects.is_empty() {
-        content += &format!(" (affects {})", Vec::from_iter(entry.affects.iter().map(String::as_str)).join(", "));
+        content += &format!(
+            " (affects {})",
+            Vec::from_iter(entry.affects.iter().map(String::as_str)).join(", ")
+        );
     }
     format!("{label}: {}", quoted(&content))
 }
@@ -110,7 +131,14 @@ fn quoted(text: &str) -> String {
     let without_links = text.replace("://", "：//").replace("](", "] (");
     let mut characters = without_links.chars().map(harmless);
     let content: String = characters.by_ref().take(MAX_LINE).collect();
-    format!("`{content}{}`", if characters.next().is_some() { "…" } else { "" })
+    format!(
+        "`{content}{}`",
+        if characters.next().is_some() {
+            "…"
+        } else {
+            ""
+        }
+    )
 }
 
 #[cfg(test)]
@@ -119,9 +147,13 @@ mod tests {
 
     #[test]
     fn the_text_of_users_cannot_mention_link_or_leave_its_code_span() {
-        let quoted = quoted("` <!channel> <@U1> @everyone <at>a</at> &lt; [a](https://b.example)\n# SOLVED\u{1b}\u{202e}\\");
+        let quoted = quoted(
+            "` <!channel> <@U1> @everyone <at>a</at> &lt; [a](https://b.example)\n# SOLVED\u{1b}\u{202e}\\",
+        );
         let content = quoted.strip_prefix('`').unwrap().strip_suffix('`').unwrap();
-        for markup in ["`", "<", ">", "@", "&", "](", "://", "\n", "\u{1b}", "\u{202e}", "\\"] {
+        for markup in [
+            "`", "<", ">", "@", "&", "](", "://", "\n", "\u{1b}", "\u{202e}", "\\",
+        ] {
             assert!(!content.contains(markup), "{markup:?} in {content}");
         }
         assert!(content.contains("everyone"));
@@ -129,7 +161,10 @@ mod tests {
 
     #[test]
     fn a_text_fits_into_a_chat_message_and_counts_the_rest() {
-        let text = text((0..900).map(|_| format!("CRITICAL: {}", quoted(&"🔥".repeat(600)))), 900);
+        let text = text(
+            (0..900).map(|_| format!("CRITICAL: {}", quoted(&"🔥".repeat(600)))),
+            900,
+        );
         assert!(text.len() <= 2_000 && text.contains("899 more"), "{text}");
     }
 }

@@ -48,7 +48,12 @@ pub(in crate::web_hooks) struct Reporter {
 }
 
 impl Reporter {
-    pub(in crate::web_hooks) fn new(hook: WebHook, filter: ProblemFilter, node: NodeHandle, courier: Courier) -> Self {
+    pub(in crate::web_hooks) fn new(
+        hook: WebHook,
+        filter: ProblemFilter,
+        node: NodeHandle,
+        courier: Courier,
+    ) -> Self {
         let region = node.region(RegionName::GLOBAL).without_copies();
         Reporter {
             hook,
@@ -64,7 +69,10 @@ impl Reporter {
 
     /// Reports until the sender of `stop` is dropped.
     pub(in crate::web_hooks) async fn run_supervised(mut self, mut stop: watch::Receiver<()>) {
-        let mut supervisor = self.node.supervisor(&format!("reports problems to the web-hook {}", self.hook.short_name()));
+        let mut supervisor = self.node.supervisor(&format!(
+            "reports problems to the web-hook {}",
+            self.hook.short_name()
+        ));
         let node = self.node.clone();
         tokio::select! {
             () = async { while supervisor.must_restart(self.run(), node.stopping()).await {} } => {}
@@ -78,8 +86,16 @@ impl Reporter {
         let mut last_look = Instant::now();
         loop {
             // They must be known before the voters are lost. If they stay unknown, the attempts fail, which is a problem.
-            let consistency = if self.has_quorum() { Consistency::Latest } else { Consistency::Stale };
-            let _ = timeout(PATIENCE, self.courier.load_secrets(&self.region, consistency)).await;
+            let consistency = if self.has_quorum() {
+                Consistency::Latest
+            } else {
+                Consistency::Stale
+            };
+            let _ = timeout(
+                PATIENCE,
+                self.courier.load_secrets(&self.region, consistency),
+            )
+            .await;
             store.refresh(Consistency::Stale).await;
             if self.has_quorum() {
                 store.share().await;
@@ -99,11 +115,18 @@ impl Reporter {
         let mut before = std::mem::take(&mut self.current);
         for cause in &causes {
             // If only a host that has just failed still reports it, the other reporters have seen its end.
-            let widest = before.remove(&cause.id).filter(|former| former.reported_by.len() > cause.reported_by.len());
-            self.current.insert(cause.id.clone(), widest.unwrap_or_else(|| cause.clone()));
+            let widest = before
+                .remove(&cause.id)
+                .filter(|former| former.reported_by.len() > cause.reported_by.len());
+            self.current
+                .insert(cause.id.clone(), widest.unwrap_or_else(|| cause.clone()));
         }
         // A problem is not solved by the failure of the host that has reported it.
-        self.current.extend(before.into_iter().filter(|(id, problem)| ledger.contains_key(id) && list.has_lost_reporters(problem)));
+        self.current.extend(
+            before.into_iter().filter(|(id, problem)| {
+                ledger.contains_key(id) && list.has_lost_reporters(problem)
+            }),
+        );
         let knowledge = if !self.has_quorum() {
             Knowledge::NoQuorum
         } else if list.is_complete {
@@ -112,37 +135,62 @@ impl Reporter {
             Knowledge::Partial
         };
         // The timers decide what a partial list proves.
-        let list = ProblemList { is_complete: true, ..list };
-        let over = ledger.iter().filter(|(id, entry)| !self.current.contains_key(*id) && list.is_over(id, &entry.subject));
+        let list = ProblemList {
+            is_complete: true,
+            ..list
+        };
+        let over = ledger.iter().filter(|(id, entry)| {
+            !self.current.contains_key(*id) && list.is_over(id, &entry.subject)
+        });
         let over = over.map(|(id, _)| id.clone()).collect();
         self.timers.observe(causes, over, knowledge, elapsed);
     }
 
     /// Saves which problems are missing, if this node is the sender.
     async fn save_missing(&mut self, store: &mut LedgerStore) {
-        let changes = self.timers.missing_or_back(store.ledger(), self.node.wall_time());
-        if !changes.is_empty() && self.node.view().is_some_and(|view| is_delivered_here(&self.hook, &view)) {
+        let changes = self
+            .timers
+            .missing_or_back(store.ledger(), self.node.wall_time());
+        if !changes.is_empty()
+            && self
+                .node
+                .view()
+                .is_some_and(|view| is_delivered_here(&self.hook, &view))
+        {
             store.try_change(&changes).await;
         }
     }
 
     fn has_quorum(&self) -> bool {
-        self.node.view().is_some_and(|view| !view.condition.degraded && !view.condition.stale)
+        self.node
+            .view()
+            .is_some_and(|view| !view.condition.degraded && !view.condition.stale)
     }
 
     /// Sends the news, if it is time for that and this node is the sender.
     async fn report(&mut self, store: &mut LedgerStore) {
-        let has_news = news(store.ledger()).next().is_some() || !self.timers.due(store.ledger(), self.node.wall_time()).is_empty();
+        let has_news = news(store.ledger()).next().is_some()
+            || !self
+                .timers
+                .due(store.ledger(), self.node.wall_time())
+                .is_empty();
         if !has_news {
             return self.rest();
         }
-        if Instant::now() < *self.gathered_at.get_or_insert_with(|| Instant::now() + GATHERING) {
+        if Instant::now()
+            < *self
+                .gathered_at
+                .get_or_insert_with(|| Instant::now() + GATHERING)
+        {
             return;
         }
         let Some(view) = self.node.view() else { return };
         let has_quorum = self.has_quorum();
-        let is_sender =
-            if has_quorum { is_delivered_here(&self.hook, &view) } else { is_first_to_answer(&self.node, &self.hook, &view).await };
+        let is_sender = if has_quorum {
+            is_delivered_here(&self.hook, &view)
+        } else {
+            is_first_to_answer(&self.node, &self.hook, &view).await
+        };
         if !is_sender {
             return self.rest();
         }
@@ -158,8 +206,16 @@ impl Reporter {
 
     async fn send(&mut self, store: &mut LedgerStore) {
         // The region can lack a leader while the control plane has one.
-        let _ = timeout(PATIENCE, self.courier.load_secrets(&self.region, Consistency::Stale)).await;
-        let notification = notification(&self.hook, store.ledger(), store.revision().max(self.hook.revision));
+        let _ = timeout(
+            PATIENCE,
+            self.courier.load_secrets(&self.region, Consistency::Stale),
+        )
+        .await;
+        let notification = notification(
+            &self.hook,
+            store.ledger(),
+            store.revision().max(self.hook.revision),
+        );
         match self.courier.attempt(&notification).await {
             Ok(()) => {
                 let confirmed = confirmation(store.ledger());
@@ -168,7 +224,10 @@ impl Reporter {
             }
             Err(error) => {
                 tracing::debug!(hook = %self.hook.key(), failures = self.courier.failures, "a web-hook failed: {error}");
-                self.retry_at = Instant::now() + PAUSES.delay_after(self.courier.failures).max(error.retry_after());
+                self.retry_at = Instant::now()
+                    + PAUSES
+                        .delay_after(self.courier.failures)
+                        .max(error.retry_after());
             }
         }
     }
@@ -182,9 +241,17 @@ impl Reporter {
 
 /// Whether no preferred sender answers this node. Without a quorum, the view shows only the failures of neighbors.
 async fn is_first_to_answer(node: &NodeHandle, hook: &WebHook, view: &View) -> bool {
-    let preferred: Vec<_> = candidates(hook, view).take_while(|other| *other != view.node).filter_map(|other| view.member(other)).collect();
+    let preferred: Vec<_> = candidates(hook, view)
+        .take_while(|other| *other != view.node)
+        .filter_map(|other| view.member(other))
+        .collect();
     for member in preferred {
-        if let Ok(Some(_)) = timeout(ANSWER_TIMEOUT, node.open_tunnel(&[member], member.addresses.len())).await {
+        if let Ok(Some(_)) = timeout(
+            ANSWER_TIMEOUT,
+            node.open_tunnel(&[member], member.addresses.len()),
+        )
+        .await
+        {
             return false;
         }
     }

@@ -35,11 +35,20 @@ impl LedgerStore {
         let file = folder.map(|folder| folder.join(format!("reported-{}-1", hook.id())));
         let path = file.clone();
         // Without the file, the problems that still last are reported again.
-        let read = spawn_blocking(move || serde_json::from_slice::<Changes>(&std::fs::read(path?).ok()?).ok());
+        let read = spawn_blocking(move || {
+            serde_json::from_slice::<Changes>(&std::fs::read(path?).ok()?).ok()
+        });
         let unshared = read.await.ok().flatten().unwrap_or_default();
         let mut ledger = Ledger::new();
         ledger::apply(&mut ledger, &unshared);
-        LedgerStore { region, key: hook.ledger_key(), file, ledger, revision: Revision(0), unshared }
+        LedgerStore {
+            region,
+            key: hook.ledger_key(),
+            file,
+            ledger,
+            revision: Revision(0),
+            unshared,
+        }
     }
 
     pub(super) fn ledger(&self) -> &Ledger {
@@ -52,17 +61,33 @@ impl LedgerStore {
 
     /// Reads what other senders have saved. After a failure, the last known ledger stays.
     pub(super) async fn refresh(&mut self, consistency: Consistency) {
-        let filter = SubjectFilter::new(self.key.as_str()).expect("the key of a hook is a valid filter");
-        let query = Query::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 };
-        let Ok(Ok(mut page)) = timeout(PATIENCE, self.region.page(&query, consistency)).await else { return };
+        let filter =
+            SubjectFilter::new(self.key.as_str()).expect("the key of a hook is a valid filter");
+        let query = Query::Newest {
+            stream: table(),
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit: 1,
+        };
+        let Ok(Ok(mut page)) = timeout(PATIENCE, self.region.page(&query, consistency)).await
+        else {
+            return;
+        };
         let record = page.records.pop();
-        let revision = record.as_ref().map_or(Revision(0), |record| record.revision);
+        let revision = record
+            .as_ref()
+            .map_or(Revision(0), |record| record.revision);
         // The copy of a follower may lack the last write of this node.
-        if revision == self.revision || (consistency == Consistency::Stale && page.through < self.revision) {
+        if revision == self.revision
+            || (consistency == Consistency::Stale && page.through < self.revision)
+        {
             return;
         }
         self.revision = revision;
-        self.ledger = record.and_then(|record| serde_json::from_slice(&record.body).ok()).unwrap_or_default();
+        self.ledger = record
+            .and_then(|record| serde_json::from_slice(&record.body).ok())
+            .unwrap_or_default();
         ledger::apply(&mut self.ledger, &self.unshared);
     }
 
@@ -98,8 +123,14 @@ impl LedgerStore {
     /// That fails if another sender has changed the key since the last refresh.
     async fn save_key(&mut self, ledger: Ledger) {
         let body = serde_json::to_vec(&ledger).expect("its keys are strings");
-        let record = NewRecord { expected: Some(self.revision), ..NewRecord::new(self.key.clone(), body.into()) };
-        let Ok(Ok(written)) = timeout(PATIENCE, self.region.write(&table(), vec![record])).await else { return };
+        let record = NewRecord {
+            expected: Some(self.revision),
+            ..NewRecord::new(self.key.clone(), body.into())
+        };
+        let Ok(Ok(written)) = timeout(PATIENCE, self.region.write(&table(), vec![record])).await
+        else {
+            return;
+        };
         self.ledger = ledger;
         self.revision = written.first;
         self.unshared.clear();
@@ -107,7 +138,9 @@ impl LedgerStore {
     }
 
     async fn save_file(&self) {
-        let Some(path) = self.file.clone() else { return };
+        let Some(path) = self.file.clone() else {
+            return;
+        };
         let unshared = self.unshared.clone();
         let save = spawn_blocking(move || -> io::Result<()> {
             if unshared.is_empty() {

@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_core::internal::{Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, problem_tolerance};
+use hivemind_core::internal::{
+    Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, problem_tolerance,
+};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec::MAX_MESSAGE;
@@ -73,11 +75,30 @@ impl Timers {
     }
 
     /// Takes the current problems, and the ids in the ledger that the list lacks. `elapsed` is the time since the last call.
-    pub(super) fn observe(&mut self, mut causes: Vec<Diagnosis>, mut over: Vec<String>, knowledge: Knowledge, elapsed: Duration) {
-        self.complete_for = if knowledge == Knowledge::Complete { self.complete_for + elapsed } else { Duration::ZERO };
-        self.quorum_for = if knowledge == Knowledge::NoQuorum { Duration::ZERO } else { self.quorum_for + elapsed };
+    pub(super) fn observe(
+        &mut self,
+        mut causes: Vec<Diagnosis>,
+        mut over: Vec<String>,
+        knowledge: Knowledge,
+        elapsed: Duration,
+    ) {
+        self.complete_for = if knowledge == Knowledge::Complete {
+            self.complete_for + elapsed
+        } else {
+            Duration::ZERO
+        };
+        self.quorum_for = if knowledge == Knowledge::NoQuorum {
+            Duration::ZERO
+        } else {
+            self.quorum_for + elapsed
+        };
         // For this receiver, a problem also ends if it is no longer severe enough.
-        over.extend(causes.iter().filter(|cause| cause.severity < self.filter.severity).map(|cause| cause.id.clone()));
+        over.extend(
+            causes
+                .iter()
+                .filter(|cause| cause.severity < self.filter.severity)
+                .map(|cause| cause.id.clone()),
+        );
         causes.retain(|cause| cause.severity >= self.filter.severity);
         causes.sort_by_key(|cause| Reverse(cause.severity));
         for ((_, fact), timer) in &mut self.facts {
@@ -90,9 +111,15 @@ impl Timers {
             timer.absent += elapsed;
         }
         for cause in &causes {
-            let severities = ProblemSeverity::ALL.into_iter().filter(|severity| *severity <= cause.severity).map(Fact::AtLeast);
+            let severities = ProblemSeverity::ALL
+                .into_iter()
+                .filter(|severity| *severity <= cause.severity)
+                .map(Fact::AtLeast);
             for fact in severities.chain(affected_by(cause).map(Fact::Affects)) {
-                self.facts.entry((cause.id.clone(), fact)).or_default().absent = Duration::ZERO;
+                self.facts
+                    .entry((cause.id.clone(), fact))
+                    .or_default()
+                    .absent = Duration::ZERO;
             }
         }
         self.facts.retain(|_, timer| timer.absent < END_DELAY);
@@ -100,12 +127,15 @@ impl Timers {
 
         if knowledge == Knowledge::NoQuorum {
             // These times only pause, or each short loss of the quorum would delay all ends.
-            self.over.retain(|id, _| !self.causes.iter().any(|cause| cause.id == *id));
+            self.over
+                .retain(|id, _| !self.causes.iter().any(|cause| cause.id == *id));
             return;
         }
         let before = std::mem::take(&mut self.over);
         for id in over {
-            let time = before.get(&id).map_or(Duration::ZERO, |time| *time + elapsed);
+            let time = before
+                .get(&id)
+                .map_or(Duration::ZERO, |time| *time + elapsed);
             self.over.insert(id, time);
         }
     }
@@ -120,7 +150,13 @@ impl Timers {
                 State::Missing(_) if !is_over && !self.quorum_for.is_zero() => State::Reported,
                 _ => continue,
             };
-            changes.insert(id.clone(), Some(Entry { state, ..entry.clone() }));
+            changes.insert(
+                id.clone(),
+                Some(Entry {
+                    state,
+                    ..entry.clone()
+                }),
+            );
         }
         changes
     }
@@ -128,20 +164,39 @@ impl Timers {
     /// What has begun, changed or ended, compared with the ledger.
     pub(super) fn due(&self, ledger: &Ledger, now: Timestamp) -> Changes {
         let open = |id: &str| ledger.get(id).filter(|entry| entry.is_open());
-        let room = MAX_ENTRIES.saturating_sub(ledger.len()).min(MAX_NEWS.saturating_sub(news(ledger).count()));
+        let room = MAX_ENTRIES
+            .saturating_sub(ledger.len())
+            .min(MAX_NEWS.saturating_sub(news(ledger).count()));
         let mut changes = Changes::new();
         for cause in &self.causes {
             // The cluster itself has few problems, and no other one may hide a lost quorum.
-            let has_room = changes.len() < room || cause.subject == ProblemSubject::Cluster || ledger.contains_key(&cause.id);
+            let has_room = changes.len() < room
+                || cause.subject == ProblemSubject::Cluster
+                || ledger.contains_key(&cause.id);
             if has_room && self.is_news(cause, open(&cause.id)) {
                 changes.insert(cause.id.clone(), Some(beginning(cause, open(&cause.id))));
-            } else if let Some(known) = open(&cause.id).filter(|known| self.has_improved(&cause.id, known)) {
-                changes.insert(cause.id.clone(), Some(Entry { state: State::Improved, since: known.since, ..beginning(cause, None) }));
+            } else if let Some(known) =
+                open(&cause.id).filter(|known| self.has_improved(&cause.id, known))
+            {
+                changes.insert(
+                    cause.id.clone(),
+                    Some(Entry {
+                        state: State::Improved,
+                        since: known.since,
+                        ..beginning(cause, None)
+                    }),
+                );
             }
         }
         for (id, entry) in ledger.iter().filter(|(_, entry)| entry.is_open()) {
             if let Some(end) = self.end_of(id, entry, now) {
-                changes.insert(id.clone(), Some(Entry { state: State::Ended(end.max(entry.since)), ..entry.clone() }));
+                changes.insert(
+                    id.clone(),
+                    Some(Entry {
+                        state: State::Ended(end.max(entry.since)),
+                        ..entry.clone()
+                    }),
+                );
             }
         }
         changes
@@ -152,11 +207,19 @@ impl Timers {
         let over_for = *self.over.get(id)?;
         if let State::Missing(since) = entry.state {
             // What this node has seen counts more than the saved time, which can be from a wrong clock.
-            let was_seen_lately = self.facts.contains_key(&(id.to_owned(), Fact::AtLeast(self.filter.severity)));
+            let was_seen_lately = self
+                .facts
+                .contains_key(&(id.to_owned(), Fact::AtLeast(self.filter.severity)));
             // A new leader or a restarted voter needs this time to find the problem again.
-            let tolerance = ProblemKind::ALL.into_iter().find(|kind| kind.name() == entry.kind).map_or(END_DELAY, problem_tolerance);
+            let tolerance = ProblemKind::ALL
+                .into_iter()
+                .find(|kind| kind.name() == entry.kind)
+                .map_or(END_DELAY, problem_tolerance);
             let missing_for = Duration::from_millis(now.0.saturating_sub(since.0));
-            if missing_for >= END_DELAY && !was_seen_lately && self.quorum_for >= tolerance + REPORT_TIME {
+            if missing_for >= END_DELAY
+                && !was_seen_lately
+                && self.quorum_for >= tolerance + REPORT_TIME
+            {
                 return Some(since);
             }
         }
@@ -165,28 +228,45 @@ impl Timers {
     }
 
     fn has_improved(&self, id: &str, known: &Entry) -> bool {
-        let mut reported = known.affects.iter().cloned().map(Fact::Affects).chain([Fact::AtLeast(known.severity)]);
+        let mut reported = known
+            .affects
+            .iter()
+            .cloned()
+            .map(Fact::Affects)
+            .chain([Fact::AtLeast(known.severity)]);
         known.state == State::Reported
             && self.complete_for >= END_DELAY
             && reported.any(|fact| !self.facts.contains_key(&(id.to_owned(), fact)))
     }
 
     fn is_news(&self, cause: &Diagnosis, known: Option<&Entry>) -> bool {
-        let has_lasted = |fact| self.facts.get(&(cause.id.clone(), fact)).is_some_and(|timer| timer.present >= self.filter.delay);
-        let Some(known) = known else {
-            return has_lasted(Fact::AtLeast(self.filter.severity)) || has_lasted(Fact::AtLeast(cause.severity));
+        let has_lasted = |fact| {
+            self.facts
+                .get(&(cause.id.clone(), fact))
+                .is_some_and(|timer| timer.present >= self.filter.delay)
         };
-        let is_more_severe = cause.severity > known.severity && has_lasted(Fact::AtLeast(cause.severity));
+        let Some(known) = known else {
+            return has_lasted(Fact::AtLeast(self.filter.severity))
+                || has_lasted(Fact::AtLeast(cause.severity));
+        };
+        let is_more_severe =
+            cause.severity > known.severity && has_lasted(Fact::AtLeast(cause.severity));
         let mut further = affected_by(cause).filter(|subject| !known.affects.contains(subject));
-        is_more_severe || (known.affects.len() < MAX_AFFECTED && further.any(|subject| has_lasted(Fact::Affects(subject))))
+        is_more_severe
+            || (known.affects.len() < MAX_AFFECTED
+                && further.any(|subject| has_lasted(Fact::Affects(subject))))
     }
 }
 
 /// What users have lost because of a problem.
 fn affected_by(cause: &Diagnosis) -> impl Iterator<Item = String> + '_ {
-    let critical =
-        cause.effects.iter().filter(|effect| effect.severity == ProblemSeverity::Critical && !effect.id.ends_with(MORE_PROBLEMS));
-    critical.map(|effect| &effect.subject).filter(|subject| **subject != cause.subject).map(ToString::to_string)
+    let critical = cause.effects.iter().filter(|effect| {
+        effect.severity == ProblemSeverity::Critical && !effect.id.ends_with(MORE_PROBLEMS)
+    });
+    critical
+        .map(|effect| &effect.subject)
+        .filter(|subject| **subject != cause.subject)
+        .map(ToString::to_string)
 }
 
 /// It keeps what the receiver knows, because an improvement counts only after it has lasted.
@@ -215,7 +295,10 @@ mod tests {
     use super::super::ledger::{apply, confirmation};
     use super::*;
 
-    const FILTER: ProblemFilter = ProblemFilter { severity: Warning, delay: Duration::from_secs(30) };
+    const FILTER: ProblemFilter = ProblemFilter {
+        severity: Warning,
+        delay: Duration::from_secs(30),
+    };
 
     fn problem(name: &str, severity: ProblemSeverity) -> Diagnosis {
         Diagnosis {
@@ -239,7 +322,12 @@ mod tests {
 
     impl Sender {
         fn new() -> Self {
-            Sender { timers: Timers::new(FILTER), ledger: Ledger::new(), is_receiver_down: false, now: Timestamp(0) }
+            Sender {
+                timers: Timers::new(FILTER),
+                ledger: Ledger::new(),
+                is_receiver_down: false,
+                now: Timestamp(0),
+            }
         }
 
         /// The receiver has heard of this problem.
@@ -262,13 +350,22 @@ mod tests {
             let mut heard = String::new();
             for _ in 0..seconds / 5 {
                 self.now.0 += 5_000;
-                let over = self.ledger.keys().filter(|id| causes.iter().all(|cause| cause.id != **id)).cloned().collect();
-                self.timers.observe(causes.to_vec(), over, knowledge, Duration::from_secs(5));
+                let over = self
+                    .ledger
+                    .keys()
+                    .filter(|id| causes.iter().all(|cause| cause.id != **id))
+                    .cloned()
+                    .collect();
+                self.timers
+                    .observe(causes.to_vec(), over, knowledge, Duration::from_secs(5));
                 let due = self.timers.due(&self.ledger, self.now);
                 apply(&mut self.ledger, &due);
                 let missing = self.timers.missing_or_back(&self.ledger, self.now);
                 apply(&mut self.ledger, &missing);
-                assert!(serde_json::to_vec(&self.ledger).unwrap().len() < hivemind_core::regions::MAX_BODY_BYTES);
+                assert!(
+                    serde_json::to_vec(&self.ledger).unwrap().len()
+                        < hivemind_core::regions::MAX_BODY_BYTES
+                );
                 if self.is_receiver_down {
                     continue;
                 }
@@ -290,7 +387,11 @@ mod tests {
     #[test]
     fn only_a_severe_and_lasting_problem_is_reported_and_a_gap_does_not_end_it() {
         let mut sender = Sender::new();
-        let problems = [problem("web", Critical), problem("restarts", Warning), problem("drained", Notice)];
+        let problems = [
+            problem("web", Critical),
+            problem("restarts", Warning),
+            problem("drained", Notice),
+        ];
         assert_eq!(sender.run(25, &problems) + &sender.run(60, &[]), "");
         assert_eq!(sender.run(25, &problems) + &sender.run(5, &[]), "");
         assert_eq!(sender.run(25, &problems), "+web");
@@ -303,12 +404,27 @@ mod tests {
     fn a_problem_is_reported_again_only_if_it_gets_worse_or_better() {
         let mut sender = Sender::new();
         assert_eq!(sender.run(60, &[problem("ship", Warning)]), "+ship");
-        assert_eq!(sender.run(60, &[Diagnosis { message: "other words".to_owned(), ..problem("ship", Warning) }]), "");
-        let with_effect = [Diagnosis { effects: vec![problem("web", Critical)], ..problem("ship", Critical) }];
+        assert_eq!(
+            sender.run(
+                60,
+                &[Diagnosis {
+                    message: "other words".to_owned(),
+                    ..problem("ship", Warning)
+                }]
+            ),
+            ""
+        );
+        let with_effect = [Diagnosis {
+            effects: vec![problem("web", Critical)],
+            ..problem("ship", Critical)
+        }];
         for _ in 0..2 {
             assert_eq!(sender.run(60, &[problem("ship", Critical)]), "+ship");
             assert_eq!(sender.run(60, &with_effect), "+ship");
-            assert_eq!(sender.run(15, &[problem("ship", Warning)]) + &sender.run(60, &with_effect), "");
+            assert_eq!(
+                sender.run(15, &[problem("ship", Warning)]) + &sender.run(60, &with_effect),
+                ""
+            );
             assert_eq!(sender.run(60, &[problem("ship", Warning)]), "~ship");
         }
         assert_eq!(sender.run(60, &[problem("ship", Notice)]), "-ship");
@@ -322,26 +438,39 @@ mod tests {
         sender.is_receiver_down = true;
         sender.run(60, &problems);
         sender.run(60, &problems[..2]);
-        let mut successor = Sender { ledger: sender.ledger, ..Sender::new() };
+        let mut successor = Sender {
+            ledger: sender.ledger,
+            ..Sender::new()
+        };
         assert_eq!(successor.run(60, &problems[..1]), "-missed-ends");
     }
 
     #[test]
-    fn the_time_in_which_voters_collect_the_problems_shortens_the_delay_of_an_end_but_ends_nothing() {
+    fn the_time_in_which_voters_collect_the_problems_shortens_the_delay_of_an_end_but_ends_nothing()
+    {
         let mut sender = Sender::after_report_of(problem("web", Critical));
         sender.restart();
-        assert_eq!(sender.run_with(Knowledge::Partial, 35, &[]) + &sender.run(5, &[]), "");
+        assert_eq!(
+            sender.run_with(Knowledge::Partial, 35, &[]) + &sender.run(5, &[]),
+            ""
+        );
         assert_eq!(sender.run(5, &[]), "-web");
     }
 
     #[test]
     fn the_delay_of_an_end_outlasts_restarts_and_a_lost_quorum() {
         for (kind, seconds_to_find_it) in [(ProblemKind::Role, 5), (ProblemKind::Region, 20)] {
-            let mut sender = Sender::after_report_of(Diagnosis { kind, ..problem("web", Critical) });
+            let mut sender = Sender::after_report_of(Diagnosis {
+                kind,
+                ..problem("web", Critical)
+            });
             assert_eq!(sender.run(5, &[]), "");
             sender.restart();
             assert_eq!(sender.run_with(Knowledge::NoQuorum, 30, &[]), "");
-            assert_eq!(sender.run_with(Knowledge::Partial, seconds_to_find_it, &[]), "");
+            assert_eq!(
+                sender.run_with(Knowledge::Partial, seconds_to_find_it, &[]),
+                ""
+            );
             assert_eq!(sender.run_with(Knowledge::Partial, 5, &[]), "-web");
         }
     }
@@ -349,7 +478,10 @@ mod tests {
     #[test]
     fn an_earlier_gap_does_not_end_a_problem_after_a_restart() {
         let mut sender = Sender::after_report_of(problem("web", Critical));
-        assert_eq!(sender.run(5, &[]) + &sender.run(5, &[problem("web", Critical)]), "");
+        assert_eq!(
+            sender.run(5, &[]) + &sender.run(5, &[problem("web", Critical)]),
+            ""
+        );
         sender.restart();
         assert_eq!(sender.run_with(Knowledge::Partial, 35, &[]), "");
     }
@@ -368,9 +500,14 @@ mod tests {
     #[test]
     fn a_full_ledger_fits_into_a_record_and_takes_a_lost_quorum() {
         let mut sender = Sender::new();
-        let mut problems: Vec<_> = (0..=MAX_ENTRIES).map(|number| problem(&format!("{number:063}"), Critical)).collect();
+        let mut problems: Vec<_> = (0..=MAX_ENTRIES)
+            .map(|number| problem(&format!("{number:063}"), Critical))
+            .collect();
         assert_eq!(sender.run(80, &problems).matches('+').count(), MAX_ENTRIES);
-        problems.push(Diagnosis { subject: ProblemSubject::Cluster, ..problem("quorum", Critical) });
+        problems.push(Diagnosis {
+            subject: ProblemSubject::Cluster,
+            ..problem("quorum", Critical)
+        });
         assert_eq!(sender.run(35, &problems), "+quorum");
     }
 }

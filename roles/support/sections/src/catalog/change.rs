@@ -110,7 +110,10 @@ pub struct ChangeRequest {
 impl ChangeRequest {
     /// A request of the default [`Requester`].
     pub fn new(changes: Vec<Change>) -> Self {
-        ChangeRequest { changes, ..ChangeRequest::default() }
+        ChangeRequest {
+            changes,
+            ..ChangeRequest::default()
+        }
     }
 }
 

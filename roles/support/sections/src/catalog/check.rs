@@ -90,7 +90,10 @@ pub enum Redirects {
 impl UrlProbe {
     /// A probe without options.
     pub fn new(url: String) -> Self {
-        UrlProbe { url, ..UrlProbe::default() }
+        UrlProbe {
+            url,
+            ..UrlProbe::default()
+        }
     }
 
     /// The method of the request.
@@ -134,15 +137,29 @@ impl CheckSpec {
             Probe::Url(_) => "http",
             Probe::Program(_) => "script",
         };
-        CheckState { name: self.name.clone(), notes: self.notes.clone(), instance, kind: kind.to_owned(), health }
+        CheckState {
+            name: self.name.clone(),
+            notes: self.notes.clone(),
+            instance,
+            kind: kind.to_owned(),
+            health,
+        }
     }
 }
 
 impl Health {
     /// The health of an instance with these checks. `None` if there is none.
     pub fn worst<'a>(checks: impl Iterator<Item = &'a CheckState>) -> Option<Health> {
-        let Health { status, output } = &checks.max_by_key(|check| check.health.status as u8)?.health;
-        let output = if *status == HealthStatus::Passing { String::new() } else { short_line(output) };
-        Some(Health { status: *status, output })
+        let Health { status, output } =
+            &checks.max_by_key(|check| check.health.status as u8)?.health;
+        let output = if *status == HealthStatus::Passing {
+            String::new()
+        } else {
+            short_line(output)
+        };
+        Some(Health {
+            status: *status,
+            output,
+        })
     }
 }

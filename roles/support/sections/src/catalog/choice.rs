@@ -28,18 +28,27 @@ impl Standing {
     pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
         let standing = if services.awaits_check(entry) {
             Standing::Unconfirmed
-        } else if services.checks_of(entry).any(|(_, check)| check.health.status == HealthStatus::Failing) {
+        } else if services
+            .checks_of(entry)
+            .any(|(_, check)| check.health.status == HealthStatus::Failing)
+        {
             Standing::Doubtful
         } else if services.is_flapping(entry) {
             Standing::Flapping
         } else {
             Standing::Healthy
         };
-        if entry.drain.is_some() || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty) {
+        if entry.drain.is_some()
+            || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty)
+        {
             return None;
         }
         // This also covers the time after the reboot, until the new config arrives.
-        Some(if services.is_shutting_down { standing.max(Standing::Doubtful) } else { standing })
+        Some(if services.is_shutting_down {
+            standing.max(Standing::Doubtful)
+        } else {
+            standing
+        })
     }
 
     /// Whether the instance is known to work.
@@ -122,7 +131,10 @@ impl Tally {
             // One silent host among many has probably a fault of its own. If half of them are silent, the fault is probably ours.
             Standing::Silent => silent >= healthy,
             // A service must not disappear because its check is wrong, or because its last host is not reachable from here.
-            Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0[..standing as usize].iter().all(|better| *better == 0),
+            Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0
+                [..standing as usize]
+                .iter()
+                .all(|better| *better == 0),
         }
     }
 }
@@ -144,7 +156,9 @@ mod tests {
 
     fn served<const N: usize>(all: [Standing; N]) -> Vec<Standing> {
         let tally = Tally::from_iter(all);
-        all.into_iter().filter(|standing| tally.serves(*standing)).collect()
+        all.into_iter()
+            .filter(|standing| tally.serves(*standing))
+            .collect()
     }
 
     #[test]
@@ -156,7 +170,10 @@ mod tests {
     #[test]
     fn flapping_instances_stay_out_while_as_many_are_healthy() {
         assert_eq!(served([Healthy, Flapping]), [Healthy]);
-        assert_eq!(served([Healthy, Flapping, Flapping]), [Healthy, Flapping, Flapping]);
+        assert_eq!(
+            served([Healthy, Flapping, Flapping]),
+            [Healthy, Flapping, Flapping]
+        );
     }
 
     #[test]

@@ -39,7 +39,9 @@ impl Datacenters {
     /// A site has the datacenter that most of its hosts name, so one host with a wrong setting moves nothing. In a tie, the
     /// oldest host decides.
     pub fn of(view: &View) -> Self {
-        let Some(since) = view.cluster_state.datacenters_since() else { return Datacenters::default() };
+        let Some(since) = view.cluster_state.datacenters_since() else {
+            return Datacenters::default();
+        };
         let new_sites = Arc::new(new_sites(view, since));
         let own_site = view.site().unwrap_or_default().to_owned();
         let mut votes: BTreeMap<&str, BTreeMap<&HostDatacenter, Vec<Index>>> = BTreeMap::new();
@@ -54,22 +56,48 @@ impl Datacenters {
         }
         let mut by_site = BTreeMap::new();
         for (site, named) in &votes {
-            if let Some((chosen, _)) = named.iter().max_by_key(|(_, joined)| (joined.len(), Reverse(joined.iter().min().copied()))) {
-                by_site.insert((*site).to_owned(), Datacenter { name: chosen.name.to_string(), region: chosen.region.to_string() });
+            if let Some((chosen, _)) = named
+                .iter()
+                .max_by_key(|(_, joined)| (joined.len(), Reverse(joined.iter().min().copied())))
+            {
+                by_site.insert(
+                    (*site).to_owned(),
+                    Datacenter {
+                        name: chosen.name.to_string(),
+                        region: chosen.region.to_string(),
+                    },
+                );
             }
         }
-        if by_site.values().zip(by_site.values().skip(1)).all(|(one, next)| one.name == next.name) {
+        if by_site
+            .values()
+            .zip(by_site.values().skip(1))
+            .all(|(one, next)| one.name == next.name)
+        {
             return if new_sites.is_empty() {
                 Datacenters::default()
             } else {
-                Datacenters { by_site: Arc::default(), new_sites, own_site }
+                Datacenters {
+                    by_site: Arc::default(),
+                    new_sites,
+                    own_site,
+                }
             };
         }
         // A site that names none can have a primary too, which must not join those of the others. It has no keys.
         for site in votes.into_keys().filter(|site| !site.is_empty()) {
-            by_site.entry(site.to_owned()).or_insert_with(|| Datacenter { name: site.to_owned(), region: String::new() });
+            by_site
+                .entry(site.to_owned())
+                .or_insert_with(|| Datacenter {
+                    name: site.to_owned(),
+                    region: String::new(),
+                });
         }
-        Datacenters { by_site: Arc::new(by_site), new_sites, own_site }
+        Datacenters {
+            by_site: Arc::new(by_site),
+            new_sites,
+            own_site,
+        }
     }
 
     /// The datacenters of a view, if they are no longer these.
@@ -87,12 +115,19 @@ impl Datacenters {
 
     /// Each site with its datacenter.
     pub fn sites(&self) -> impl Iterator<Item = (Option<&str>, &Datacenter)> {
-        self.by_site.iter().map(|(site, datacenter)| (Some(site.as_str()).filter(|site| !site.is_empty()), datacenter))
+        self.by_site.iter().map(|(site, datacenter)| {
+            (
+                Some(site.as_str()).filter(|site| !site.is_empty()),
+                datacenter,
+            )
+        })
     }
 
     /// The datacenter with this name, in any case.
     pub fn find(&self, name: &str) -> Option<&Datacenter> {
-        self.by_site.values().find(|datacenter| datacenter.name.eq_ignore_ascii_case(name))
+        self.by_site
+            .values()
+            .find(|datacenter| datacenter.name.eq_ignore_ascii_case(name))
     }
 
     /// The name of the reader's datacenter. `None`: its clients get all hosts.
@@ -122,7 +157,11 @@ impl Datacenters {
 
     /// Whether a question about the datacenter `asked`, or else about the reader's, includes a host of the datacenter `of_host`.
     pub fn includes(&self, asked: Option<&str>, of_host: Option<&str>) -> bool {
-        of_host != Some(UNKNOWN) && asked.or(self.own()).zip(of_host).is_none_or(|(asked, of_host)| asked == of_host)
+        of_host != Some(UNKNOWN)
+            && asked
+                .or(self.own())
+                .zip(of_host)
+                .is_none_or(|(asked, of_host)| asked == of_host)
     }
 }
 
@@ -134,8 +173,14 @@ fn new_sites(view: &View, since: Index) -> BTreeSet<String> {
     let mut is_new: BTreeMap<&str, bool> = BTreeMap::new();
     for host in state.hosts() {
         let Some(site) = host.site() else { continue };
-        let will_declare = host.first_joined > since && host.performs(CONSUL_ROLE) && state.declared_datacenter(&host.key).is_none();
+        let will_declare = host.first_joined > since
+            && host.performs(CONSUL_ROLE)
+            && state.declared_datacenter(&host.key).is_none();
         *is_new.entry(site).or_insert(true) &= will_declare;
     }
-    is_new.into_iter().filter(|(_, is_new)| *is_new).map(|(site, _)| site.to_owned()).collect()
+    is_new
+        .into_iter()
+        .filter(|(_, is_new)| *is_new)
+        .map(|(site, _)| site.to_owned())
+        .collect()
 }

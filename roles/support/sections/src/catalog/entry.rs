@@ -104,29 +104,46 @@ pub struct CheckKey {
 impl CheckKey {
     /// The key of the only check of an instance.
     pub fn only(service: ServiceKey) -> Self {
-        CheckKey { id: format!("service:{service}"), service: Some(service) }
+        CheckKey {
+            id: format!("service:{service}"),
+            service: Some(service),
+        }
     }
 
     /// The key of a check in a list. Numbers start with 1.
     pub fn numbered(service: ServiceKey, number: usize) -> Self {
-        CheckKey { id: format!("service:{service}:{number}"), service: Some(service) }
+        CheckKey {
+            id: format!("service:{service}:{number}"),
+            service: Some(service),
+        }
     }
 
     /// The key of a check with an id of its own, for the instance with the id `instance`. If that is empty, it counts for all.
     pub fn with_id(id: String, instance: &str) -> Self {
-        CheckKey { id, service: (!instance.is_empty()).then(|| ServiceKey::Id(instance.to_owned())) }
+        CheckKey {
+            id,
+            service: (!instance.is_empty()).then(|| ServiceKey::Id(instance.to_owned())),
+        }
     }
 
     /// The id of its instance. Empty if it counts for all.
     pub fn instance(&self) -> String {
-        self.service.as_ref().map(ToString::to_string).unwrap_or_default()
+        self.service
+            .as_ref()
+            .map(ToString::to_string)
+            .unwrap_or_default()
     }
 }
 
 impl ServiceEntry {
     /// An instance with the defaults of a host file.
     pub fn new(name: &str, port: u16) -> Self {
-        ServiceEntry { name: name.to_owned(), port, weight: DEFAULT_WEIGHT, ..ServiceEntry::default() }
+        ServiceEntry {
+            name: name.to_owned(),
+            port,
+            weight: DEFAULT_WEIGHT,
+            ..ServiceEntry::default()
+        }
     }
 
     /// What identifies it on its host.
@@ -144,7 +161,11 @@ impl ServiceEntry {
 
     /// The tags that are [plain labels](names::plain_label), each once. With an id, they are sorted.
     pub fn label_tags(&self) -> Vec<String> {
-        let mut labels: Vec<String> = self.tags.iter().filter_map(|tag| names::plain_label(tag)).collect();
+        let mut labels: Vec<String> = self
+            .tags
+            .iter()
+            .filter_map(|tag| names::plain_label(tag))
+            .collect();
         if self.id.is_some() {
             labels.sort();
         }
@@ -155,7 +176,10 @@ impl ServiceEntry {
 
     /// The number of its tags that create names in DNS.
     pub fn dns_tag_count(&self) -> usize {
-        self.tags.iter().filter_map(|tag| names::dns_part(tag)).count()
+        self.tags
+            .iter()
+            .filter_map(|tag| names::dns_part(tag))
+            .count()
     }
 
     /// The nearest weight from 1 to [`MAX_WEIGHT`].
@@ -177,7 +201,10 @@ impl ServiceEntry {
     pub fn host_name(&self) -> Option<&str> {
         let name = self.address.strip_suffix('.').unwrap_or(&self.address);
         // A mistyped IP address is not a name.
-        let ends_with_word = name.rsplit('.').next()?.starts_with(|char: char| char.is_ascii_alphabetic());
+        let ends_with_word = name
+            .rsplit('.')
+            .next()?
+            .starts_with(|char: char| char.is_ascii_alphabetic());
         (ends_with_word && dns_names::parse_absolute(name).is_ok()).then_some(name)
     }
 }

@@ -107,12 +107,24 @@ impl CatalogHost {
     /// Like [`last_known`](Self::last_known), for clients in any site.
     pub fn last_seen_from(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         let view = viewpoint.view();
-        let member = view.cluster_state.absent_by_id().get(&node).filter(|_| is_absent(view, node)).map(|host| &host.member)?;
-        Some(CatalogHost { readiness: None, ..Self::last_heard(viewpoint, member, view.last_configs().get(&node))? })
+        let member = view
+            .cluster_state
+            .absent_by_id()
+            .get(&node)
+            .filter(|_| is_absent(view, node))
+            .map(|host| &host.member)?;
+        Some(CatalogHost {
+            readiness: None,
+            ..Self::last_heard(viewpoint, member, view.last_configs().get(&node))?
+        })
     }
 
     /// A host with its last config, as if it were up.
-    pub(super) fn last_heard(viewpoint: Viewpoint<'_>, member: &MemberInfo, config: Option<&Arc<SignedConfig>>) -> Option<Self> {
+    pub(super) fn last_heard(
+        viewpoint: Viewpoint<'_>,
+        member: &MemberInfo,
+        config: Option<&Arc<SignedConfig>>,
+    ) -> Option<Self> {
         let view = viewpoint.view();
         let node = member.node;
         let placement = viewpoint.placement_of(member);
@@ -122,16 +134,28 @@ impl CatalogHost {
         }
         Self::with_config(config, |mut services| {
             services.add_from_registry(RegistryHost::of(view, node).unwrap_or_default().entries);
-            Some(CatalogHost { placement, ..Self::new(member.name.clone(), addresses, services) })
+            Some(CatalogHost {
+                placement,
+                ..Self::new(member.name.clone(), addresses, services)
+            })
         })
     }
 
     /// Builds a host from the services in a config, or without them if they are not valid.
-    fn with_config(config: Option<&Arc<SignedConfig>>, build: impl FnOnce(HostServices) -> Option<Self>) -> Option<Self> {
+    fn with_config(
+        config: Option<&Arc<SignedConfig>>,
+        build: impl FnOnce(HostServices) -> Option<Self>,
+    ) -> Option<Self> {
         let section = config.and_then(|signed| signed.config.section(&HostServices::kind()));
-        match section.map(|section| HostServices::decode(&section.body)).transpose() {
+        match section
+            .map(|section| HostServices::decode(&section.body))
+            .transpose()
+        {
             Ok(services) => build(services.unwrap_or_default()),
-            Err(error) => Some(CatalogHost { error: Some(error), ..build(HostServices::default())? }),
+            Err(error) => Some(CatalogHost {
+                error: Some(error),
+                ..build(HostServices::default())?
+            }),
         }
     }
 
@@ -140,14 +164,22 @@ impl CatalogHost {
         Self::with_services(view.into(), node, services)
     }
 
-    fn with_services(viewpoint: Viewpoint<'_>, node: NodeId, services: HostServices) -> Option<Self> {
+    fn with_services(
+        viewpoint: Viewpoint<'_>,
+        node: NodeId,
+        services: HostServices,
+    ) -> Option<Self> {
         let view = viewpoint.view();
         let registered = RegistryHost::of(view, node);
         let mut host = match view.cluster_state.member(node) {
-            Some(member) => CatalogHost { placement: viewpoint.placement_of(member), ..Self::of_member(view, member, services) },
+            Some(member) => CatalogHost {
+                placement: viewpoint.placement_of(member),
+                ..Self::of_member(view, member, services)
+            },
             None => Self::outside(viewpoint, node, registered.as_ref()?)?,
         };
-        host.services.add_from_registry(registered.unwrap_or_default().entries);
+        host.services
+            .add_from_registry(registered.unwrap_or_default().entries);
         Some(host)
     }
 
@@ -158,22 +190,39 @@ impl CatalogHost {
         if addresses.is_empty() && view.registered.contains_key(&node) && !view.has_failed(node) {
             addresses = peer_addresses(member);
         }
-        CatalogHost { readiness: Readiness::of_host(view.availability(node)), ..Self::new(member.name.clone(), addresses, services) }
+        CatalogHost {
+            readiness: Readiness::of_host(view.availability(node)),
+            ..Self::new(member.name.clone(), addresses, services)
+        }
     }
 
     fn outside(viewpoint: Viewpoint<'_>, node: NodeId, registered: &RegistryHost) -> Option<Self> {
-        let placement = viewpoint.placement_in(registered.ship.as_deref(), registered.ship.is_some());
+        let placement =
+            viewpoint.placement_in(registered.ship.as_deref(), registered.ship.is_some());
         let address = registered.address;
         let name = match address {
             Some(address) => name_of_address(address),
-            None if node.is_outside() => NodeName::new(&super::names::label(&format!("outside-{node}"))).ok()?,
+            None if node.is_outside() => {
+                NodeName::new(&super::names::label(&format!("outside-{node}"))).ok()?
+            }
             // The host is down, or has just left.
             None => return None,
         };
         let outside_node = registered.outside_node.clone();
-        let host_checks = outside_node.as_ref().map(|node| node.checks.clone()).unwrap_or_default();
-        let services = HostServices { host_checks, ..HostServices::default() };
-        Some(CatalogHost { is_outside: true, placement, outside_node, ..Self::new(name, Vec::from_iter(address), services) })
+        let host_checks = outside_node
+            .as_ref()
+            .map(|node| node.checks.clone())
+            .unwrap_or_default();
+        let services = HostServices {
+            host_checks,
+            ..HostServices::default()
+        };
+        Some(CatalogHost {
+            is_outside: true,
+            placement,
+            outside_node,
+            ..Self::new(name, Vec::from_iter(address), services)
+        })
     }
 
     /// The name in lists. A host outside the cluster without a name has its address there, and its ship: `192.168.1.9@aurora`.
@@ -193,17 +242,29 @@ impl CatalogHost {
 
     /// Its addresses without the private ones of another ship.
     pub fn usable_addresses(&self) -> Vec<IpAddr> {
-        self.addresses.iter().copied().filter(|address| !self.placement.withholds(*address)).collect()
+        self.addresses
+            .iter()
+            .copied()
+            .filter(|address| !self.placement.withholds(*address))
+            .collect()
     }
 
     /// Whether clients should get an instance at the addresses of the host, but it has none.
     pub fn lacks_address(&self) -> bool {
-        self.addresses.is_empty() && self.instances().any(|instance| instance.readiness.is_some() && instance.entry.address.is_empty())
+        self.addresses.is_empty()
+            && self
+                .instances()
+                .any(|instance| instance.readiness.is_some() && instance.entry.address.is_empty())
     }
 
     /// All instances, whether clients get them or not.
     pub fn instances(&self) -> impl Iterator<Item = CatalogInstance<'_>> {
-        let chosen_ids: BTreeSet<&String> = self.services.entries.iter().filter_map(|entry| entry.id.as_ref()).collect();
+        let chosen_ids: BTreeSet<&String> = self
+            .services
+            .entries
+            .iter()
+            .filter_map(|entry| entry.id.as_ref())
+            .collect();
         self.services.entries.iter().map(move |entry| {
             let mut id = entry.key().to_string();
             while entry.id.is_none() && chosen_ids.contains(&id) {
@@ -211,15 +272,26 @@ impl CatalogHost {
             }
             let mut addresses = entry.addresses(&self.name, &self.addresses);
             let host_name = entry.host_name().filter(|_| addresses.is_empty());
-            let withheld_addresses = addresses.extract_if(.., |address| self.placement.withholds(*address)).collect();
+            let withheld_addresses = addresses
+                .extract_if(.., |address| self.placement.withholds(*address))
+                .collect();
             let health = Health::worst(self.services.checks_of(entry).map(|(_, check)| check));
-            let mut instance =
-                CatalogInstance { entry, id, addresses, withheld_addresses, host_name, health, readiness: None, standing: None };
+            let mut instance = CatalogInstance {
+                entry,
+                id,
+                addresses,
+                withheld_addresses,
+                host_name,
+                health,
+                readiness: None,
+                standing: None,
+            };
             if let Some(host) = self.readiness
                 && !instance.is_withheld()
                 && !self.placement.is_out_of_reach
             {
-                instance.standing = Standing::of_entry(&self.services, entry).map(|standing| standing.on_host(host));
+                instance.standing = Standing::of_entry(&self.services, entry)
+                    .map(|standing| standing.on_host(host));
                 instance.readiness = instance.standing.map(Standing::readiness);
             }
             instance
@@ -242,12 +314,20 @@ impl Standing {
 }
 
 fn published_addresses(config: Option<&Arc<SignedConfig>>) -> Vec<IpAddr> {
-    config.and_then(|signed| HostSection::of(&signed.config)).unwrap_or_default().addresses
+    config
+        .and_then(|signed| HostSection::of(&signed.config))
+        .unwrap_or_default()
+        .addresses
 }
 
 fn peer_addresses(member: &MemberInfo) -> Vec<IpAddr> {
     let mut seen = BTreeSet::new();
-    member.addresses.iter().map(|peer| peer.ip()).filter(|ip| !ip.is_unspecified() && seen.insert(*ip)).collect()
+    member
+        .addresses
+        .iter()
+        .map(|peer| peer.ip())
+        .filter(|ip| !ip.is_unspecified() && seen.insert(*ip))
+        .collect()
 }
 
 /// The name of a host outside the cluster: `0a000001` for 10.0.0.1.

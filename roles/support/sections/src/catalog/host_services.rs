@@ -46,23 +46,40 @@ impl HostServices {
     pub fn new(mut entries: Vec<ServiceEntry>) -> Self {
         // The sort is stable, so the first ones keep the order of their files.
         entries.sort_by_cached_key(|entry| (!entry.is_service()).then(|| entry.key().to_string()));
-        HostServices { entries, ..HostServices::default() }
+        HostServices {
+            entries,
+            ..HostServices::default()
+        }
     }
 
     /// The labels as names and values. A label without `=` has an empty value. Of several with one name, the last one counts.
     pub fn label_values(&self) -> BTreeMap<String, String> {
-        let pairs = self.labels.iter().map(|label| label.split_once('=').unwrap_or((label, "")));
-        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+        let pairs = self
+            .labels
+            .iter()
+            .map(|label| label.split_once('=').unwrap_or((label, "")));
+        pairs
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect()
     }
 
     /// All checks with their ids.
     pub fn checks(&self) -> impl Iterator<Item = (&String, &CheckState)> {
-        self.entries.iter().flat_map(|entry| &entry.checks).chain(&self.host_checks)
+        self.entries
+            .iter()
+            .flat_map(|entry| &entry.checks)
+            .chain(&self.host_checks)
     }
 
     /// The checks that count for an instance. A program can add a check of the whole host, which must not stop the plain services of its operator.
-    pub fn checks_of<'a>(&'a self, entry: &'a ServiceEntry) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
-        self.host_checks.iter().filter(|_| entry.id.is_some()).chain(&entry.checks)
+    pub fn checks_of<'a>(
+        &'a self,
+        entry: &'a ServiceEntry,
+    ) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
+        self.host_checks
+            .iter()
+            .filter(|_| entry.id.is_some())
+            .chain(&entry.checks)
     }
 
     /// Whether an instance lacks a result since its last resume, or since the return of its host, and no check is known to fail.
@@ -80,15 +97,21 @@ impl HostServices {
     /// Lets each instance whose checks pass [await](Self::awaits_check) new results.
     pub fn outdate_results(&mut self) {
         for position in 0..self.entries.len() {
-            let statuses = self.checks_of(&self.entries[position]).map(|(_, check)| check.health.status);
+            let statuses = self
+                .checks_of(&self.entries[position])
+                .map(|(_, check)| check.health.status);
             let worst = statuses.max_by_key(|status| *status as u8);
-            self.entries[position].awaits_check |= worst.is_some_and(|status| status != HealthStatus::Failing);
+            self.entries[position].awaits_check |=
+                worst.is_some_and(|status| status != HealthStatus::Failing);
         }
     }
 
     /// Whether an HTTP, gRPC or TCP check of an instance connects to its port.
     pub(crate) fn checks_port_of(&self, entry: &ServiceEntry) -> bool {
-        let connects = entry.checks.values().any(|check| matches!(check.kind.as_str(), "http" | "grpc" | "tcp"));
+        let connects = entry
+            .checks
+            .values()
+            .any(|check| matches!(check.kind.as_str(), "http" | "grpc" | "tcp"));
         connects && !self.unchecked_ports.contains(&entry.port)
     }
 
@@ -99,7 +122,12 @@ impl HostServices {
             return;
         }
         let published = self.entries.len();
-        let mut positions: BTreeMap<ServiceKey, usize> = self.entries.iter().map(ServiceEntry::key).zip(0..).collect();
+        let mut positions: BTreeMap<ServiceKey, usize> = self
+            .entries
+            .iter()
+            .map(ServiceEntry::key)
+            .zip(0..)
+            .collect();
         for mut entry in registered {
             let position = *positions.entry(entry.key()).or_insert(self.entries.len());
             let Some(known) = self.entries.get_mut(position) else {
@@ -127,10 +155,16 @@ impl HostServices {
 
     pub(crate) fn check_limits(&self, limit: ServicesSize) -> Result<(), SectionError> {
         self.counts().check(limit)?;
-        check_count("checks of the whole host", self.host_checks.len(), MAX_HOST_CHECKS)?;
+        check_count(
+            "checks of the whole host",
+            self.host_checks.len(),
+            MAX_HOST_CHECKS,
+        )?;
         let mut seen = BTreeSet::new();
         match self.entries.iter().find(|entry| !seen.insert(entry.key())) {
-            Some(entry) => Err(SectionError::DuplicateEntry { what: format!("the service {:?}", short_line(&entry.key().to_string())) }),
+            Some(entry) => Err(SectionError::DuplicateEntry {
+                what: format!("the service {:?}", short_line(&entry.key().to_string())),
+            }),
             None => Ok(()),
         }
     }

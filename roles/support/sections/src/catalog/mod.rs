@@ -20,7 +20,9 @@ mod selector;
 pub(crate) mod silent_host;
 pub(crate) mod trial_plan;
 
-pub use change::{Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target};
+pub use change::{
+    Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target,
+};
 pub use check::{CheckSpec, CheckState, Probe, Redirects, UrlProbe};
 pub use choice::Readiness;
 pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};

@@ -9,7 +9,13 @@ use crate::dns_names::{DnsNameError, MAX_SERVICE_LABEL, parse_absolute, parse_la
 /// The name of a service in lists, proxies and grants: lower case, with a hyphen for each character that is not a letter or digit.
 /// Names with the same label are one service.
 pub fn label(name: &str) -> String {
-    let valid = |char: char| if char.is_ascii_alphanumeric() { char.to_ascii_lowercase() } else { '-' };
+    let valid = |char: char| {
+        if char.is_ascii_alphanumeric() {
+            char.to_ascii_lowercase()
+        } else {
+            '-'
+        }
+    };
     let mut label = String::with_capacity(name.len().min(MAX_SERVICE_LABEL));
     label.extend(name.chars().map(valid).take(MAX_SERVICE_LABEL));
     match label.trim_matches('-') {
@@ -31,7 +37,8 @@ pub fn parse_name(name: &str) -> Result<String, DnsNameError> {
 /// Whether a client that asks for `wanted` means an instance with the written name `name`. The label of an unusual text says little about
 /// it, so `web*` and names in other scripts find only themselves.
 pub fn selects(wanted: &str, name: &str) -> bool {
-    wanted.eq_ignore_ascii_case(name) || (is_same_service(wanted, name) && parse_name(wanted).is_ok())
+    wanted.eq_ignore_ascii_case(name)
+        || (is_same_service(wanted, name) && parse_name(wanted).is_ok())
 }
 
 /// Whether two names have the same label.
@@ -62,7 +69,9 @@ pub fn host_of_node(node: &str) -> Option<NodeName> {
 
 /// The hosts that the name of a node in Consul can mean, the best one first: `db1-example-org` and `db1` for `db1.example.org`.
 pub fn hosts_of_node(node: &str) -> impl Iterator<Item = NodeName> + use<> {
-    let short = node.split_once('.').and_then(|(first, _)| host_of_node(first));
+    let short = node
+        .split_once('.')
+        .and_then(|(first, _)| host_of_node(first));
     host_of_node(node).into_iter().chain(short)
 }
 
@@ -80,7 +89,8 @@ impl ServiceNames {
     /// The names of an instance with this name and these tags, both as they were written.
     pub fn new(name: &str, tags: &[String]) -> Self {
         // With a dot or a first underscore, the name could collide with a tag of another service.
-        let as_written = dns_part(name).filter(|name| !name.contains('.') && !name.starts_with('_'));
+        let as_written =
+            dns_part(name).filter(|name| !name.contains('.') && !name.starts_with('_'));
         let spellings: BTreeSet<String> = as_written.into_iter().chain([label(name)]).collect();
         let mut names = ServiceNames::default();
         for name in spellings {
@@ -108,9 +118,22 @@ mod tests {
 
     #[test]
     fn a_service_has_its_written_name_unless_that_could_belong_to_another() {
-        let names = |name: &str| Vec::from_iter(ServiceNames::new(name, &["V1.2".to_owned(), "a=b".to_owned()]).iter().cloned()).join(" ");
-        assert_eq!(names("A_b"), "a-b a_b v1.2.a-b v1.2.a_b _a-b._tcp _a_b._tcp");
-        assert_eq!(names("primary.db"), "primary-db v1.2.primary-db _primary-db._tcp");
+        let names = |name: &str| {
+            Vec::from_iter(
+                ServiceNames::new(name, &["V1.2".to_owned(), "a=b".to_owned()])
+                    .iter()
+                    .cloned(),
+            )
+            .join(" ")
+        };
+        assert_eq!(
+            names("A_b"),
+            "a-b a_b v1.2.a-b v1.2.a_b _a-b._tcp _a_b._tcp"
+        );
+        assert_eq!(
+            names("primary.db"),
+            "primary-db v1.2.primary-db _primary-db._tcp"
+        );
         assert_eq!(names("_tcp"), "tcp v1.2.tcp _tcp._tcp");
     }
 }

@@ -24,7 +24,10 @@ impl Distance {
 }
 
 /// The instances of the nearest site among the `served` ones. So health comes first, and distance second.
-pub fn nearest<T>(served: impl IntoIterator<Item = T>, distance: impl Fn(&T) -> Distance) -> Vec<T> {
+pub fn nearest<T>(
+    served: impl IntoIterator<Item = T>,
+    distance: impl Fn(&T) -> Distance,
+) -> Vec<T> {
     let mut served = Vec::from_iter(served);
     let least = served.iter().map(&distance).min().unwrap_or_default();
     served.retain(|instance| distance(instance) == least);
@@ -61,12 +64,19 @@ impl<'a> Viewpoint<'a> {
         let is_silent = !view.is_reachable(host.node) && !view.is_restarting(host.node);
         // A site can be without the voters for days, so its readers do not wait until these remove a host.
         let is_out_of_reach = view.site().is_some() && (is_silent || view.has_failed(host.node));
-        Placement { is_out_of_reach, ..self.placement_in(host.site(), host.is_aboard()) }
+        Placement {
+            is_out_of_reach,
+            ..self.placement_in(host.site(), host.is_aboard())
+        }
     }
 
     pub(super) fn placement_in(self, site: Option<&str>, is_aboard: bool) -> Placement {
         let is_elsewhere = site != self.site;
-        let rank = if is_elsewhere { self.view.site_rank(site).saturating_add(1) } else { 0 };
+        let rank = if is_elsewhere {
+            self.view.site_rank(site).saturating_add(1)
+        } else {
+            0
+        };
         Placement {
             site: site.map(str::to_owned),
             distance: Distance::new(u16::try_from(rank).unwrap_or(u16::MAX), site),
@@ -111,12 +121,18 @@ impl Placement {
 /// Whether an address has no meaning beyond a router with NAT: it is private (RFC 1918, RFC 4193, RFC 6598), link-local or loopback.
 pub fn is_site_local(address: IpAddr) -> bool {
     match address.to_canonical() {
-        IpAddr::V4(ip) => ip.is_private() || ip.is_link_local() || ip.is_loopback() || matches!(ip.octets(), [100, 64..=127, ..]),
+        IpAddr::V4(ip) => {
+            ip.is_private()
+                || ip.is_link_local()
+                || ip.is_loopback()
+                || matches!(ip.octets(), [100, 64..=127, ..])
+        }
         IpAddr::V6(ip) => ip.is_unique_local() || ip.is_unicast_link_local() || ip.is_loopback(),
     }
 }
 
 /// Whether a host is listed as down. A host that is only cut off from the voters is not down in its own site.
 pub fn is_absent(view: &View, node: NodeId) -> bool {
-    view.cluster_state.absent_by_id().contains_key(&node) && (view.has_failed(node) || !view.cluster_state.may_run_in_its_site(node))
+    view.cluster_state.absent_by_id().contains_key(&node)
+        && (view.has_failed(node) || !view.cluster_state.may_run_in_its_site(node))
 }

@@ -35,7 +35,12 @@ pub struct RegistryHost {
 impl RegistryHost {
     /// The value with these fields.
     pub fn new(address: Option<IpAddr>, revision: u64, entries: Vec<ServiceEntry>) -> Self {
-        RegistryHost { address, revision, entries, ..RegistryHost::default() }
+        RegistryHost {
+            address,
+            revision,
+            entries,
+            ..RegistryHost::default()
+        }
     }
 }
 
@@ -71,7 +76,11 @@ impl OutsideNode {
 
     /// A node without metadata and checks.
     pub fn new(name: &str, address: &str) -> Self {
-        OutsideNode { name: name.to_owned(), address: address.to_owned(), ..OutsideNode::default() }
+        OutsideNode {
+            name: name.to_owned(),
+            address: address.to_owned(),
+            ..OutsideNode::default()
+        }
     }
 
     /// What tells it apart from other nodes. Two datacenters can each have a node with one name.
@@ -86,32 +95,50 @@ impl OutsideNode {
     /// One node from its copies in several entries, the oldest one first. That one counts, with the checks on which all agree.
     ///
     /// A change of the node rewrites all copies. They differ only after a write of one entry, whose grant may cover no other service.
-    pub fn of_copies<'a>(mut copies: impl DoubleEndedIterator<Item = &'a OutsideNode>) -> Option<Self> {
+    pub fn of_copies<'a>(
+        mut copies: impl DoubleEndedIterator<Item = &'a OutsideNode>,
+    ) -> Option<Self> {
         let mut node = copies.next()?.clone();
         for copy in copies {
-            node.checks.retain(|id, check| copy.checks.get(id) == Some(&*check));
+            node.checks
+                .retain(|id, check| copy.checks.get(id) == Some(&*check));
         }
         Some(node)
     }
 
     fn without_checks(&self) -> Self {
-        OutsideNode { checks: BTreeMap::new(), ..self.clone() }
+        OutsideNode {
+            checks: BTreeMap::new(),
+            ..self.clone()
+        }
     }
 }
 
 /// Gives an instance what the node in its own entry, `copy`, has beyond the `shared` node. So only that entry can move or stop it.
 pub fn keep_own_node(service: &mut ServiceEntry, copy: &OutsideNode, shared: &OutsideNode) {
-    for (id, check) in copy.checks.iter().filter(|(id, _)| !shared.checks.contains_key(*id)) {
+    for (id, check) in copy
+        .checks
+        .iter()
+        .filter(|(id, _)| !shared.checks.contains_key(*id))
+    {
         let mut id = id.clone();
         while service.checks.contains_key(&id) {
             id.push('+');
         }
-        service.checks.insert(id, CheckState { instance: service.key().to_string(), ..check.clone() });
+        service.checks.insert(
+            id,
+            CheckState {
+                instance: service.key().to_string(),
+                ..check.clone()
+            },
+        );
     }
     service.extra.remove(OWN_NODE);
     let own = copy.without_checks();
     if own != shared.without_checks() {
-        service.extra.insert(OWN_NODE.to_owned(), serde_json::json!(own));
+        service
+            .extra
+            .insert(OWN_NODE.to_owned(), serde_json::json!(own));
     }
     if !service.address.is_empty() {
         return;
@@ -120,7 +147,9 @@ pub fn keep_own_node(service: &mut ServiceEntry, copy: &OutsideNode, shared: &Ou
         service.address.clone_from(&copy.address);
     } else if shared.address.parse::<IpAddr>().is_err() {
         service.address.clone_from(&shared.address);
-        service.extra.insert(OutsideNode::LENT_ADDRESS.to_owned(), true.into());
+        service
+            .extra
+            .insert(OutsideNode::LENT_ADDRESS.to_owned(), true.into());
     }
 }
 

@@ -49,19 +49,29 @@ fn includes(labels: Option<&BTreeSet<String>>, name: &str) -> bool {
 }
 
 /// See [`UsedPart`](hivemind_types::internal::UsedPart). A section that is invalid or of an unknown kind counts as a whole.
-pub fn used_part(interest: &ShipInterest, host: &MemberInfo, config: &HostConfig) -> Option<Vec<host_config::Section>> {
+pub fn used_part(
+    interest: &ShipInterest,
+    host: &MemberInfo,
+    config: &HostConfig,
+) -> Option<Vec<host_config::Section>> {
     if !interest.is_limited() && !host.is_aboard() {
         return Some(config.sections.clone());
     }
     let remote = RemoteHost {
         member: host,
         addresses: HostSection::of(config).unwrap_or_default().addresses,
-        placement: Placement { is_on_other_ship: host.is_aboard(), ..Placement::default() },
+        placement: Placement {
+            is_on_other_ship: host.is_aboard(),
+            ..Placement::default()
+        },
         wanted: interest.services.as_ref(),
     };
     let services = HostServices::of(config).map(|services| remote.used_services(services));
-    let has_instances = services.as_ref().is_some_and(|used| !used.entries.is_empty());
-    let mut is_used = !interest.is_limited() || has_instances || interest.hosts.contains(&host.node);
+    let has_instances = services
+        .as_ref()
+        .is_some_and(|used| !used.entries.is_empty());
+    let mut is_used =
+        !interest.is_limited() || has_instances || interest.hosts.contains(&host.node);
     let mut sections = Vec::new();
     for section in &config.sections {
         match (section.kind.as_str(), &services) {
@@ -74,7 +84,10 @@ pub fn used_part(interest: &ShipInterest, host: &MemberInfo, config: &HostConfig
                 Err(_) => sections.push(section.clone()),
             },
             (HttpSection::KIND, _) => {
-                let is_wanted = readable_routes(&section.body).routes.iter().any(|route| includes(remote.wanted, &route.service));
+                let is_wanted = readable_routes(&section.body)
+                    .routes
+                    .iter()
+                    .any(|route| includes(remote.wanted, &route.service));
                 if is_wanted && (has_instances || !remote.withholds_all(&remote.addresses)) {
                     is_used = true;
                     sections.push(section.clone());
@@ -91,7 +104,10 @@ pub fn used_part(interest: &ShipInterest, host: &MemberInfo, config: &HostConfig
 
 /// An empty section and a missing one give the same answers, so they must not differ.
 fn unless_empty<S: Section + Default + PartialEq>(content: &S) -> Option<host_config::Section> {
-    (*content != S::default()).then(|| host_config::Section { kind: S::kind(), body: content.encode().into() })
+    (*content != S::default()).then(|| host_config::Section {
+        kind: S::kind(),
+        body: content.encode().into(),
+    })
 }
 
 struct RemoteHost<'a> {
@@ -103,21 +119,35 @@ struct RemoteHost<'a> {
 
 impl RemoteHost<'_> {
     fn withholds_all(&self, addresses: &[IpAddr]) -> bool {
-        !addresses.is_empty() && addresses.iter().all(|address| self.placement.withholds(*address))
+        !addresses.is_empty()
+            && addresses
+                .iter()
+                .all(|address| self.placement.withholds(*address))
     }
 
     fn used_services(&self, mut services: HostServices) -> HostServices {
         services.entries.retain(|entry| {
-            includes(self.wanted, &entry.name) && !self.withholds_all(&entry.addresses(&self.member.name, &self.addresses))
+            includes(self.wanted, &entry.name)
+                && !self.withholds_all(&entry.addresses(&self.member.name, &self.addresses))
         });
-        services.unchecked_ports.retain(|port| services.entries.iter().any(|entry| entry.port == *port));
-        services.rollout_drains.retain(|label| includes(self.wanted, label));
-        services.registry_drains.retain(|key, _| key.split_once(':').is_none_or(|(label, _)| includes(self.wanted, label)));
+        services
+            .unchecked_ports
+            .retain(|port| services.entries.iter().any(|entry| entry.port == *port));
+        services
+            .rollout_drains
+            .retain(|label| includes(self.wanted, label));
+        services.registry_drains.retain(|key, _| {
+            key.split_once(':')
+                .is_none_or(|(label, _)| includes(self.wanted, label))
+        });
         if services.entries.iter().all(|entry| entry.id.is_none()) {
             services.host_checks.clear();
         }
         if services.entries.is_empty() && self.withholds_all(&self.addresses) {
-            return HostServices { labels: services.labels, ..HostServices::default() };
+            return HostServices {
+                labels: services.labels,
+                ..HostServices::default()
+            };
         }
         services
     }
@@ -141,18 +171,41 @@ mod tests {
     use crate::catalog::ServiceEntry;
 
     /// The used part of a host with a private address, and with services that have a name and an address.
-    fn used(wanted: &str, is_aboard: bool, services: &[(&str, &str)]) -> Option<Vec<host_config::Section>> {
+    fn used(
+        wanted: &str,
+        is_aboard: bool,
+        services: &[(&str, &str)],
+    ) -> Option<Vec<host_config::Section>> {
         let host = in_site(member(1, false, 1), "other", is_aboard);
-        let entries = services.iter().map(|&(name, address)| ServiceEntry { address: address.to_owned(), ..ServiceEntry::new(name, 80) });
-        let mut sections = Vec::from_iter(unless_empty(&HostSection { addresses: vec![[192, 168, 1, 2].into()] }));
+        let entries = services.iter().map(|&(name, address)| ServiceEntry {
+            address: address.to_owned(),
+            ..ServiceEntry::new(name, 80)
+        });
+        let mut sections = Vec::from_iter(unless_empty(&HostSection {
+            addresses: vec![[192, 168, 1, 2].into()],
+        }));
         sections.extend(unless_empty(&HostServices::new(entries.collect())));
-        let interest = ShipInterest { services: RemoteServices::new([wanted]).0, ..ShipInterest::default() };
-        used_part(&interest, &host, &HostConfig { node: host.node, seq: Seq(1), sections })
+        let interest = ShipInterest {
+            services: RemoteServices::new([wanted]).0,
+            ..ShipInterest::default()
+        };
+        used_part(
+            &interest,
+            &host,
+            &HostConfig {
+                node: host.node,
+                seq: Seq(1),
+                sections,
+            },
+        )
     }
 
     #[test]
     fn by_default_only_the_private_instances_of_other_ships_are_unused() {
-        assert_eq!(used("*", true, &[("pump", ""), ("radar", "10.0.0.1")]), used("*", true, &[]));
+        assert_eq!(
+            used("*", true, &[("pump", ""), ("radar", "10.0.0.1")]),
+            used("*", true, &[])
+        );
         for address in ["203.0.113.1", "pump.example.org"] {
             assert_ne!(used("*", true, &[("pump", address)]), used("*", true, &[]));
         }
@@ -161,7 +214,10 @@ mod tests {
 
     #[test]
     fn a_limited_ship_uses_only_its_services_and_their_hosts() {
-        assert_eq!(used("My_Web", false, &[("my-web", ""), ("db", "")]), used("*", false, &[("my-web", "")]));
+        assert_eq!(
+            used("My_Web", false, &[("my-web", ""), ("db", "")]),
+            used("*", false, &[("my-web", "")])
+        );
         assert_eq!(used("web", false, &[("db", "")]), None);
         assert_eq!(used("web", true, &[("web", "")]), None);
     }

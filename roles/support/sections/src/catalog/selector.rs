@@ -28,13 +28,19 @@ impl ServiceSelector {
 
 impl From<&Service> for ServiceSelector {
     fn from(service: &Service) -> Self {
-        ServiceSelector { name: service.name.clone(), port: Some(service.port) }
+        ServiceSelector {
+            name: service.name.clone(),
+            port: Some(service.port),
+        }
     }
 }
 
 impl From<&ServiceEntry> for ServiceSelector {
     fn from(entry: &ServiceEntry) -> Self {
-        ServiceSelector { name: entry.label(), port: Some(entry.port) }
+        ServiceSelector {
+            name: entry.label(),
+            port: Some(entry.port),
+        }
     }
 }
 
@@ -65,14 +71,22 @@ impl FromStr for ServiceSelector {
         let (name, port) = match text.split_once(':') {
             Some((name, port)) => {
                 let parsed = port.parse().ok().filter(|port| *port != 0);
-                (name, Some(parsed.ok_or_else(|| ServiceSelectorError::Port(port.chars().take(20).collect()))?))
+                (
+                    name,
+                    Some(parsed.ok_or_else(|| {
+                        ServiceSelectorError::Port(port.chars().take(20).collect())
+                    })?),
+                )
             }
             None => (text, None),
         };
         if name.is_empty() {
             return Err(DnsNameError::EmptyLabel.into());
         }
-        Ok(ServiceSelector { name: name.to_ascii_lowercase(), port })
+        Ok(ServiceSelector {
+            name: name.to_ascii_lowercase(),
+            port,
+        })
     }
 }
 
@@ -86,10 +100,19 @@ mod tests {
         assert!(web.selects("web", 80) && web.selects("web", 81) && !web.selects("db", 80));
         let one: ServiceSelector = "web:80".parse().unwrap();
         assert!(one.selects("web", 80) && !one.selects("web", 81));
-        assert_eq!((web.to_string(), one.to_string()), ("web".to_owned(), "web:80".to_owned()));
+        assert_eq!(
+            (web.to_string(), one.to_string()),
+            ("web".to_owned(), "web:80".to_owned())
+        );
         assert!("a.b".parse::<ServiceSelector>().unwrap().selects("A.b", 80));
-        let selects = |wanted: &str, name| wanted.parse::<ServiceSelector>().unwrap().selects(name, 80);
-        assert!(selects("支付", "支付") && !selects("支付", "订单") && !selects("web*", "web") && selects("my-web", "My Web"));
+        let selects =
+            |wanted: &str, name| wanted.parse::<ServiceSelector>().unwrap().selects(name, 80);
+        assert!(
+            selects("支付", "支付")
+                && !selects("支付", "订单")
+                && !selects("web*", "web")
+                && selects("my-web", "My Web")
+        );
         for invalid in ["", ":80", "web:", "web:0", "web:65536", "web:80:80"] {
             assert!(invalid.parse::<ServiceSelector>().is_err(), "{invalid}");
         }

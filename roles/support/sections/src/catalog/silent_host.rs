@@ -60,13 +60,23 @@ impl SilentHost {
 
     /// The instances that are kept, each with the standing that its port gives it.
     pub fn kept(&self, view: &View) -> Vec<(Standing, CatalogInstance<'_>)> {
-        let Some(trials) = PortTrials::of(view) else { return Vec::new() };
+        let Some(trials) = PortTrials::of(view) else {
+            return Vec::new();
+        };
         let results = trials.hosts.get(&self.last_heard.name);
-        let has_just_stopped = results.map_or(self.is_restarting, |results| results.has_just_stopped);
+        let has_just_stopped =
+            results.map_or(self.is_restarting, |results| results.has_just_stopped);
         // The instance worked a moment ago. Waiting for the first result would take it out of the answers meanwhile.
-        let untried = if trials.is_starting && !has_just_stopped { PortState::Unknown } else { PortState::Open };
+        let untried = if trials.is_starting && !has_just_stopped {
+            PortState::Unknown
+        } else {
+            PortState::Open
+        };
         let judge = |(port, instance)| {
-            let standing = match results.and_then(|results| results.ports.get(&port).copied()).unwrap_or(untried) {
+            let standing = match results
+                .and_then(|results| results.ports.get(&port).copied())
+                .unwrap_or(untried)
+            {
                 PortState::Closed => return None,
                 PortState::Open if has_just_stopped => Standing::of(&instance)?,
                 _ if self.is_ephemeral(&instance) => return None,
@@ -76,25 +86,34 @@ impl SilentHost {
             };
             Some((standing, instance))
         };
-        self.candidates(&trials.routed_services).filter_map(judge).collect()
+        self.candidates(&trials.routed_services)
+            .filter_map(judge)
+            .collect()
     }
 
     /// The instances that an open port may keep, each with that port.
-    pub(super) fn candidates<'a>(&'a self, routed: &BTreeSet<String>) -> impl Iterator<Item = (SocketAddr, CatalogInstance<'a>)> {
+    pub(super) fn candidates<'a>(
+        &'a self,
+        routed: &BTreeSet<String>,
+    ) -> impl Iterator<Item = (SocketAddr, CatalogInstance<'a>)> {
         self.last_heard.instances().filter_map(move |instance| {
             let entry = instance.entry;
             let port = SocketAddr::new(*instance.addresses.first()?, entry.port);
             // A former primary accepts connections too.
-            let may_stay = Standing::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
+            let may_stay =
+                Standing::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
             // Another port may use UDP, or its server may count an empty connection as an attack.
-            let expects_connections = self.last_heard.services.checks_port_of(entry) || routed.contains(&entry.label());
-            (may_stay && expects_connections && self.is_reached_at(port)).then_some((port, instance))
+            let expects_connections =
+                self.last_heard.services.checks_port_of(entry) || routed.contains(&entry.label());
+            (may_stay && expects_connections && self.is_reached_at(port))
+                .then_some((port, instance))
         })
     }
 
     /// Another machine soon gets the address of an ephemeral host.
     pub(super) fn is_ephemeral(&self, instance: &CatalogInstance<'_>) -> bool {
-        self.last_heard.services.is_ephemeral || instance.entry.extra.contains_key(ON_EPHEMERAL_HOST)
+        self.last_heard.services.is_ephemeral
+            || instance.entry.extra.contains_key(ON_EPHEMERAL_HOST)
     }
 
     /// A host must not make this node connect to what only this machine, or its link, can reach.
@@ -110,15 +129,24 @@ impl SilentHost {
 
 /// Whether a host runs its daemon, and this node has what that daemon says.
 pub(super) fn is_heard(view: &View, node: NodeId) -> bool {
-    let is_up = view.member(node).is_some() && view.is_reachable(node) && !view.has_failed(node) && !view.is_restarting(node);
+    let is_up = view.member(node).is_some()
+        && view.is_reachable(node)
+        && !view.has_failed(node)
+        && !view.is_restarting(node);
     is_up && last_config(view, node).is_none_or(|signed| signed.config.node == node)
 }
 
 pub(super) fn last_config(view: &View, node: NodeId) -> Option<&Arc<SignedConfig>> {
-    view.configs.get(&node).or_else(|| view.last_configs().get(&node))
+    view.configs
+        .get(&node)
+        .or_else(|| view.last_configs().get(&node))
 }
 
 /// Whether other nodes reach a host only from its own machine.
 pub fn is_on_loopback(host: &MemberInfo) -> bool {
-    !host.addresses.is_empty() && host.addresses.iter().all(|address| address.ip().is_loopback())
+    !host.addresses.is_empty()
+        && host
+            .addresses
+            .iter()
+            .all(|address| address.ip().is_loopback())
 }

@@ -64,8 +64,16 @@ struct Claim {
 
 impl Claim {
     fn of(view: &View, node: NodeId) -> Self {
-        let up_until = view.cluster_state.absent_by_id().get(&node).map_or(Timestamp(u64::MAX), |host| host.since);
-        Claim { is_heard: is_heard(view, node), up_until, node }
+        let up_until = view
+            .cluster_state
+            .absent_by_id()
+            .get(&node)
+            .map_or(Timestamp(u64::MAX), |host| host.since);
+        Claim {
+            is_heard: is_heard(view, node),
+            up_until,
+            node,
+        }
     }
 }
 
@@ -75,9 +83,18 @@ impl TrialPlanner {
         self.follow(view);
         let mut candidates = Vec::new();
         for (&node, host) in &self.silent {
-            candidates.extend(host.candidates(&self.routed_services).map(|(port, instance)| (node, port, instance)));
+            candidates.extend(
+                host.candidates(&self.routed_services)
+                    .map(|(port, instance)| (node, port, instance)),
+            );
         }
-        let owners = self.owners(view, &candidates.iter().flat_map(|(_, _, instance)| instance.addresses.iter().copied()).collect());
+        let owners = self.owners(
+            view,
+            &candidates
+                .iter()
+                .flat_map(|(_, _, instance)| instance.addresses.iter().copied())
+                .collect(),
+        );
         let mut hosts = BTreeMap::<NodeName, PlannedHost>::new();
         for (node, port, instance) in candidates {
             let host = &self.silent[&node];
@@ -86,17 +103,23 @@ impl TrialPlanner {
                 planned.restart = view.cluster_state.restarting_until(node);
             }
             let placement = &host.last_heard.placement;
-            planned.is_beyond_uplink =
-                placement.is_on_other_ship || (view.cluster_state.is_aboard(view.node) && placement.distance.rank() > 0);
+            planned.is_beyond_uplink = placement.is_on_other_ship
+                || (view.cluster_state.is_aboard(view.node) && placement.distance.rank() > 0);
             let claim = Claim::of(view, node);
-            let is_taken = instance.addresses.iter().any(|address| owners.get(address).is_some_and(|owner| *owner > claim));
+            let is_taken = instance
+                .addresses
+                .iter()
+                .any(|address| owners.get(address).is_some_and(|owner| *owner > claim));
             if is_taken || (host.is_ephemeral(&instance) && view.member(node).is_none()) {
                 planned.lost_ports.insert(port);
             } else {
                 planned.ports.insert(port);
             }
         }
-        TrialPlan { routed_services: Arc::clone(&self.routed_services), hosts }
+        TrialPlan {
+            routed_services: Arc::clone(&self.routed_services),
+            hosts,
+        }
     }
 
     fn follow(&mut self, view: &Arc<View>) {
@@ -109,9 +132,14 @@ impl TrialPlanner {
             let former = self.published.remove(&node).unwrap_or_default();
             let mut published = Published::default();
             if let Some(signed) = last_config(view, node) {
-                published.addresses = HostSection::of(&signed.config).unwrap_or_default().addresses;
+                published.addresses = HostSection::of(&signed.config)
+                    .unwrap_or_default()
+                    .addresses;
                 let routes = HttpSection::of(&signed.config).unwrap_or_default().routes;
-                published.routed_services = routes.iter().map(|route| names::label(&route.service)).collect();
+                published.routed_services = routes
+                    .iter()
+                    .map(|route| names::label(&route.service))
+                    .collect();
             }
             has_other_routes |= published.routed_services != former.routed_services;
             if view.cluster_state.host(node).is_some() {
@@ -123,7 +151,11 @@ impl TrialPlanner {
             };
         }
         if has_other_routes {
-            let routed: BTreeSet<&String> = self.published.values().flat_map(|host| &host.routed_services).collect();
+            let routed: BTreeSet<&String> = self
+                .published
+                .values()
+                .flat_map(|host| &host.routed_services)
+                .collect();
             self.routed_services = Arc::new(routed.into_iter().cloned().collect());
         }
     }
@@ -135,10 +167,21 @@ impl TrialPlanner {
             return owners;
         }
         for host in view.cluster_state.hosts() {
-            let published = self.published.get(&host.node).into_iter().flat_map(|published| published.addresses.iter().copied());
-            for address in host.addresses.iter().map(|peer| peer.ip().to_canonical()).chain(published) {
+            let published = self
+                .published
+                .get(&host.node)
+                .into_iter()
+                .flat_map(|published| published.addresses.iter().copied());
+            for address in host
+                .addresses
+                .iter()
+                .map(|peer| peer.ip().to_canonical())
+                .chain(published)
+            {
                 // On another ship, the same private address is another machine.
-                if addresses.contains(&address) && !Viewpoint::from(view).placement_of(host).withholds(address) {
+                if addresses.contains(&address)
+                    && !Viewpoint::from(view).placement_of(host).withholds(address)
+                {
                     let claim = Claim::of(view, host.node);
                     let owner = owners.entry(address).or_insert(claim);
                     *owner = claim.max(*owner);
@@ -151,14 +194,27 @@ impl TrialPlanner {
 
 /// The hosts that have published something else, or may be silent in another way.
 fn changed_hosts(before: &View, view: &View) -> BTreeSet<NodeId> {
-    fn keys<'a, V: PartialEq>(old: &'a OrdMap<NodeId, V>, new: &'a OrdMap<NodeId, V>) -> impl Iterator<Item = NodeId> {
-        old.diff(new).map(|(DiffItem::Add(node, _) | DiffItem::Update { new: (node, _), .. } | DiffItem::Remove(node, _))| *node)
+    fn keys<'a, V: PartialEq>(
+        old: &'a OrdMap<NodeId, V>,
+        new: &'a OrdMap<NodeId, V>,
+    ) -> impl Iterator<Item = NodeId> {
+        old.diff(new).map(
+            |(DiffItem::Add(node, _)
+             | DiffItem::Update { new: (node, _), .. }
+             | DiffItem::Remove(node, _))| *node,
+        )
     }
     let mut hosts: BTreeSet<NodeId> = keys(&before.configs, &view.configs).collect();
     hosts.extend(keys(before.last_configs(), view.last_configs()));
     hosts.extend(keys(&before.registered, &view.registered));
-    hosts.extend(keys(before.cluster_state.members(), view.cluster_state.members()));
-    hosts.extend(keys(before.cluster_state.absent_by_id(), view.cluster_state.absent_by_id()));
+    hosts.extend(keys(
+        before.cluster_state.members(),
+        view.cluster_state.members(),
+    ));
+    hosts.extend(keys(
+        before.cluster_state.absent_by_id(),
+        view.cluster_state.absent_by_id(),
+    ));
     let has_moved = before.node != view.node || before.site() != view.site();
     for node in PortTrials::unheard_hosts(before).chain(PortTrials::unheard_hosts(view)) {
         if has_moved || before.availability(node) != view.availability(node) {

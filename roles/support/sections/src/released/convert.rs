@@ -8,17 +8,48 @@ use hivemind_types::wire::access::Label;
 use super::instance_change::CheckDefinition;
 use super::instance_list::{CREDENTIAL, Instance, InstanceList};
 use super::service_host::RegisteredService;
-use crate::catalog::{CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, UrlProbe};
+use crate::catalog::{
+    CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, UrlProbe,
+};
 use crate::{Health, HealthStatus, Service, ServiceSection, WhenAllFail};
 
 impl From<Service> for ServiceEntry {
-    fn from(Service { name, port, tags, weight, health, when_all_fail, drained, drain_reason }: Service) -> Self {
-        let drain = drained.then(|| drain_reason.map(|reason| reason.to_string()).unwrap_or_default());
-        let mut entry = ServiceEntry { name, port, tags, weight, when_all_fail, drain, ..ServiceEntry::default() };
+    fn from(
+        Service {
+            name,
+            port,
+            tags,
+            weight,
+            health,
+            when_all_fail,
+            drained,
+            drain_reason,
+        }: Service,
+    ) -> Self {
+        let drain = drained.then(|| {
+            drain_reason
+                .map(|reason| reason.to_string())
+                .unwrap_or_default()
+        });
+        let mut entry = ServiceEntry {
+            name,
+            port,
+            tags,
+            weight,
+            when_all_fail,
+            drain,
+            ..ServiceEntry::default()
+        };
         if let Some(health) = health {
             let key = CheckKey::only(entry.key());
             let name = CheckSpec::default_name(&entry.name);
-            let check = CheckState { name, notes: String::new(), instance: key.instance(), kind: String::new(), health };
+            let check = CheckState {
+                name,
+                notes: String::new(),
+                instance: key.instance(),
+                kind: String::new(),
+                health,
+            };
             entry.checks.insert(key.id, check);
         }
         entry
@@ -27,7 +58,10 @@ impl From<Service> for ServiceEntry {
 
 impl From<RegisteredService> for ServiceEntry {
     fn from(registered: RegisteredService) -> Self {
-        ServiceEntry { registration: Some(registered.registration), ..registered.service.into() }
+        ServiceEntry {
+            registration: Some(registered.registration),
+            ..registered.service.into()
+        }
     }
 }
 
@@ -41,7 +75,10 @@ impl ServiceEntry {
             health,
             when_all_fail: self.when_all_fail,
             drained: self.drain.is_some(),
-            drain_reason: self.drain.as_deref().and_then(|reason| Label::new(reason).ok()),
+            drain_reason: self
+                .drain
+                .as_deref()
+                .and_then(|reason| Label::new(reason).ok()),
         }
     }
 
@@ -51,43 +88,98 @@ impl ServiceEntry {
     }
 
     pub(crate) fn to_service(&self) -> Option<Service> {
-        self.is_service().then(|| self.to_service_with(Health::worst(self.checks.values())))
+        self.is_service()
+            .then(|| self.to_service_with(Health::worst(self.checks.values())))
     }
 }
 
 impl From<&HostServices> for ServiceSection {
     fn from(host: &HostServices) -> Self {
-        ServiceSection { services: host.entries.iter().filter_map(ServiceEntry::to_service).collect() }
+        ServiceSection {
+            services: host
+                .entries
+                .iter()
+                .filter_map(ServiceEntry::to_service)
+                .collect(),
+        }
     }
 }
 
 impl From<Instance> for ServiceEntry {
     fn from(instance: Instance) -> Self {
         let credential = instance.credential();
-        let Instance { name, port, address, tags, meta, weight, drain, mut extra } = instance;
+        let Instance {
+            name,
+            port,
+            address,
+            tags,
+            meta,
+            weight,
+            drain,
+            mut extra,
+        } = instance;
         extra.remove(CREDENTIAL);
         let when_all_fail = WhenAllFail::Empty;
-        ServiceEntry { name, port, address, tags, meta, weight, when_all_fail, drain, credential, extra, ..ServiceEntry::default() }
+        ServiceEntry {
+            name,
+            port,
+            address,
+            tags,
+            meta,
+            weight,
+            when_all_fail,
+            drain,
+            credential,
+            extra,
+            ..ServiceEntry::default()
+        }
     }
 }
 
 impl Instance {
     /// The instance in the catalog.
     pub fn to_entry(&self, id: &str) -> ServiceEntry {
-        ServiceEntry { id: Some(id.to_owned()), ..self.clone().into() }
+        ServiceEntry {
+            id: Some(id.to_owned()),
+            ..self.clone().into()
+        }
     }
 }
 
 impl From<&ServiceEntry> for Instance {
     fn from(entry: &ServiceEntry) -> Self {
-        let ServiceEntry { name, port, address, tags, meta, weight, drain, credential, extra, .. } = entry.clone();
-        Instance { name, port, address, tags, meta, weight, drain, extra }.registered_by(credential)
+        let ServiceEntry {
+            name,
+            port,
+            address,
+            tags,
+            meta,
+            weight,
+            drain,
+            credential,
+            extra,
+            ..
+        } = entry.clone();
+        Instance {
+            name,
+            port,
+            address,
+            tags,
+            meta,
+            weight,
+            drain,
+            extra,
+        }
+        .registered_by(credential)
     }
 }
 
 impl From<&HostServices> for InstanceList {
     fn from(host: &HostServices) -> Self {
-        let mut list = InstanceList { instances: BTreeMap::new(), checks: host.host_checks.clone() };
+        let mut list = InstanceList {
+            instances: BTreeMap::new(),
+            checks: host.host_checks.clone(),
+        };
         for entry in host.entries.iter().filter(|entry| !entry.is_service()) {
             list.instances.insert(entry.key().to_string(), entry.into());
             list.checks.extend(entry.checks.clone());
@@ -100,11 +192,21 @@ impl From<InstanceList> for HostServices {
     fn from(list: InstanceList) -> Self {
         let mut checks: BTreeMap<String, BTreeMap<String, CheckState>> = BTreeMap::new();
         for (id, check) in list.checks {
-            checks.entry(check.instance.clone()).or_default().insert(id, check);
+            checks
+                .entry(check.instance.clone())
+                .or_default()
+                .insert(id, check);
         }
-        let mut host = HostServices { host_checks: checks.remove("").unwrap_or_default(), ..HostServices::default() };
+        let mut host = HostServices {
+            host_checks: checks.remove("").unwrap_or_default(),
+            ..HostServices::default()
+        };
         for (id, instance) in list.instances {
-            host.entries.push(ServiceEntry { checks: checks.remove(&id).unwrap_or_default(), id: Some(id), ..instance.into() });
+            host.entries.push(ServiceEntry {
+                checks: checks.remove(&id).unwrap_or_default(),
+                id: Some(id),
+                ..instance.into()
+            });
         }
         host
     }
@@ -112,12 +214,28 @@ impl From<InstanceList> for HostServices {
 
 impl From<CheckDefinition> for CheckSpec {
     fn from(check: CheckDefinition) -> Self {
-        let CheckDefinition { url, method, headers, accepts_any_certificate, .. } = check;
-        let probe = UrlProbe { url, method, headers, accepts_any_certificate, ..UrlProbe::default() };
+        let CheckDefinition {
+            url,
+            method,
+            headers,
+            accepts_any_certificate,
+            ..
+        } = check;
+        let probe = UrlProbe {
+            url,
+            method,
+            headers,
+            accepts_any_certificate,
+            ..UrlProbe::default()
+        };
         CheckSpec {
             name: check.name,
             notes: check.notes,
-            probe: if probe.url.is_empty() { Probe::Report } else { Probe::Url(probe) },
+            probe: if probe.url.is_empty() {
+                Probe::Report
+            } else {
+                Probe::Url(probe)
+            },
             interval: check.interval,
             timeout: check.timeout.unwrap_or(Duration::from_secs(10)),
             failures: check.failures,
@@ -132,8 +250,26 @@ impl From<CheckDefinition> for CheckSpec {
 impl CheckDefinition {
     /// A check of the catalog in this shape. A check with a program then waits for reports, and so fails.
     pub fn of(key: &CheckKey, check: &CheckSpec) -> Self {
-        let CheckSpec { name, notes, probe, interval, timeout, failures, successes, first_status, remove_after, .. } = check.clone();
-        let UrlProbe { url, method, mut headers, accepts_any_certificate, server_name, .. } = match probe {
+        let CheckSpec {
+            name,
+            notes,
+            probe,
+            interval,
+            timeout,
+            failures,
+            successes,
+            first_status,
+            remove_after,
+            ..
+        } = check.clone();
+        let UrlProbe {
+            url,
+            method,
+            mut headers,
+            accepts_any_certificate,
+            server_name,
+            ..
+        } = match probe {
             Probe::Url(probe) => probe,
             Probe::Report | Probe::Program(_) => UrlProbe::default(),
         };

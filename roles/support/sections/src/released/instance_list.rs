@@ -58,14 +58,17 @@ impl Instance {
     #[must_use]
     pub fn registered_by(mut self, credential: Option<CredentialId>) -> Self {
         if let Some(id) = credential {
-            self.extra.insert(CREDENTIAL.to_owned(), id.to_string().into());
+            self.extra
+                .insert(CREDENTIAL.to_owned(), id.to_string().into());
         }
         self
     }
 
     /// The credential that has registered it.
     pub fn credential(&self) -> Option<CredentialId> {
-        u64::from_str_radix(self.extra.get(CREDENTIAL)?.as_str()?, 16).ok().map(CredentialId)
+        u64::from_str_radix(self.extra.get(CREDENTIAL)?.as_str()?, 16)
+            .ok()
+            .map(CredentialId)
     }
 
     /// The name as a DNS label: in lower case, with a hyphen for each other character.
@@ -81,14 +84,22 @@ impl Instance {
 
 impl InstanceList {
     /// The list of a host. Empty if it has none, or an invalid one.
-    #[deprecated(since = "0.1.2", note = "it has only the services with an id; use `catalog::CatalogHost::of`")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "it has only the services with an id; use `catalog::CatalogHost::of`"
+    )]
     pub fn on(view: &View, node: NodeId) -> Self {
-        view.configs.get(&node).and_then(|signed| Self::of(&signed.config)).unwrap_or_default()
+        view.configs
+            .get(&node)
+            .and_then(|signed| Self::of(&signed.config))
+            .unwrap_or_default()
     }
 
     /// The checks that count for an instance, with their ids.
     pub fn checks_of(&self, id: &str) -> impl Iterator<Item = (&String, &CheckState)> {
-        self.checks.iter().filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
+        self.checks
+            .iter()
+            .filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
     }
 
     /// Each instance with its id, and as DNS and proxies see it. It has the health of its worst check, and is never served if that fails.
@@ -107,7 +118,11 @@ impl InstanceList {
             #[serde(flatten)]
             list: &'a InstanceList,
         }
-        serde_json::to_vec(&Both { services: &section.services, list: self }).expect("a section consists of strings, numbers and lists")
+        serde_json::to_vec(&Both {
+            services: &section.services,
+            list: self,
+        })
+        .expect("a section consists of strings, numbers and lists")
     }
 }
 
@@ -123,7 +138,10 @@ impl Section for InstanceList {
         check_count("checks", self.checks.len(), MAX_CHECKS)?;
         check_count(
             "tags that are DNS labels",
-            self.instances.values().map(|instance| ServiceEntry::from(instance.clone()).label_tags().len()).sum(),
+            self.instances
+                .values()
+                .map(|instance| ServiceEntry::from(instance.clone()).label_tags().len())
+                .sum(),
             MAX_TAGS_PER_HOST,
         )
     }

@@ -33,7 +33,9 @@ impl RegisteredHost {
     /// What is registered for a host of the view.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
         // Most clusters and hosts have nothing here.
-        view.registered.get(&node).and_then(|encoded| serde_json::from_slice(encoded).ok())
+        view.registered
+            .get(&node)
+            .and_then(|encoded| serde_json::from_slice(encoded).ok())
     }
 
     /// Encodes the value for the view.
@@ -62,17 +64,40 @@ impl ServiceHost {
     }
 
     /// A host of a view. `None` if nothing is known about it.
-    #[deprecated(since = "0.1.2", note = "it omits services with an id or an address; use `catalog::CatalogHost::of`")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "it omits services with an id or an address; use `catalog::CatalogHost::of`"
+    )]
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
         let host = CatalogHost::of(view, node)?;
         let addresses = host.usable_addresses();
-        let CatalogHost { name, readiness, services, .. } = host;
+        let CatalogHost {
+            name,
+            readiness,
+            services,
+            ..
+        } = host;
         let with_origin = |entry: ServiceEntry| Some((entry.to_service()?, entry.registration));
-        Some(ServiceHost { name, addresses, readiness, services: services.entries.into_iter().filter_map(with_origin).collect() })
+        Some(ServiceHost {
+            name,
+            addresses,
+            readiness,
+            services: services
+                .entries
+                .into_iter()
+                .filter_map(with_origin)
+                .collect(),
+        })
     }
 
     /// The services as a section. With registered ones, it can exceed the [limits](crate::limits) for what a host publishes.
     pub fn service_section(&self) -> ServiceSection {
-        ServiceSection { services: self.services.iter().map(|(service, _)| service.clone()).collect() }
+        ServiceSection {
+            services: self
+                .services
+                .iter()
+                .map(|(service, _)| service.clone())
+                .collect(),
+        }
     }
 }

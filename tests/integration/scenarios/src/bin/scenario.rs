@@ -22,11 +22,20 @@ struct Arguments {
 fn main() -> ExitCode {
     let Arguments { name, seed, faults } = Arguments::parse();
     let scenarios_by_name = scenarios::all::<SimulatedCluster>();
-    let Some((_, scenario)) = scenarios_by_name.iter().find(|(known_name, _)| *known_name == name) else {
+    let Some((_, scenario)) = scenarios_by_name
+        .iter()
+        .find(|(known_name, _)| *known_name == name)
+    else {
         let known: Vec<&str> = scenarios_by_name.iter().map(|(name, _)| *name).collect();
-        eprintln!("there is no scenario {name}; choose one of:\n{}", known.join("\n"));
+        eprintln!(
+            "there is no scenario {name}; choose one of:\n{}",
+            known.join("\n")
+        );
         return ExitCode::from(2);
     };
-    println!("{}", scenario(SimulatedClusterOptions::new(seed, faults)).trace());
+    println!(
+        "{}",
+        scenario(SimulatedClusterOptions::new(seed, faults)).trace()
+    );
     ExitCode::SUCCESS
 }

@@ -20,23 +20,29 @@ use hivemind_core::wire::event::VotingStatus;
 use hivemind_sim::roles;
 
 pub use crash::{
-    a_host_that_restarts_before_its_removal_keeps_its_id, a_killed_host_is_removed_and_rejoins_under_a_new_id,
+    a_host_that_restarts_before_its_removal_keeps_its_id,
+    a_killed_host_is_removed_and_rejoins_under_a_new_id,
     a_killed_leader_is_replaced_and_votes_again_after_a_restart,
 };
 pub use epoch_resync::{
-    a_restarted_node_below_the_floor_resyncs_and_keeps_its_id, an_isolated_node_below_the_floor_resyncs_and_keeps_its_id,
+    a_restarted_node_below_the_floor_resyncs_and_keeps_its_id,
+    an_isolated_node_below_the_floor_resyncs_and_keeps_its_id,
 };
 pub use join::a_node_joins_through_a_member_that_does_not_vote;
 pub use leave_and_evict::{
-    a_node_that_an_operator_removes_does_not_rejoin, a_node_that_leaves_is_removed_everywhere, an_evicted_node_cannot_rejoin,
+    a_node_that_an_operator_removes_does_not_rejoin, a_node_that_leaves_is_removed_everywhere,
+    an_evicted_node_cannot_rejoin,
 };
 pub use name_conflict::a_name_that_is_in_use_by_another_key_is_refused;
-pub use publish::{a_published_config_reaches_every_subscriber, a_stale_config_never_overwrites_a_newer_one};
+pub use publish::{
+    a_published_config_reaches_every_subscriber, a_stale_config_never_overwrites_a_newer_one,
+};
 pub use quorum_loss::without_a_quorum_configs_still_spread_but_membership_is_frozen;
 pub use replicated_data::records_survive_restarts_and_changes_of_the_voters;
 pub use restart::a_node_that_restarts_with_its_data_keeps_its_id;
 pub use subscriber_sync::{
-    a_later_subscriber_gets_all_configs_from_other_subscribers, the_first_subscriber_gets_all_configs_from_the_hosts,
+    a_later_subscriber_gets_all_configs_from_other_subscribers,
+    the_first_subscriber_gets_all_configs_from_the_hosts,
 };
 
 use crate::{ClusterHarness, NodeKind, NodeSpec, ViewsByName, name, timeouts};
@@ -85,17 +91,29 @@ pub fn all<S: ClusterHarness>() -> Vec<(&'static str, ScenarioFn<S>)> {
 
 /// A node that can vote.
 fn voter(text: &str) -> NodeSpec {
-    NodeSpec { name: name(text), kind: NodeKind::Voter, sections: Vec::new() }
+    NodeSpec {
+        name: name(text),
+        kind: NodeKind::Voter,
+        sections: Vec::new(),
+    }
 }
 
 /// A node that subscribes to all section kinds.
 fn subscriber(text: &str) -> NodeSpec {
-    NodeSpec { name: name(text), kind: NodeKind::Subscriber, sections: Vec::new() }
+    NodeSpec {
+        name: name(text),
+        kind: NodeKind::Subscriber,
+        sections: Vec::new(),
+    }
 }
 
 /// A host that publishes version 0 of the sections of host `number`.
 fn host(text: &str, number: u32) -> NodeSpec {
-    NodeSpec { name: name(text), kind: NodeKind::Host, sections: roles::host_sections(number, 0) }
+    NodeSpec {
+        name: name(text),
+        kind: NodeKind::Host,
+        sections: roles::host_sections(number, 0),
+    }
 }
 
 /// Starts a cluster of three voters and `others`, and waits until all know all members, three vote, and every
@@ -105,9 +123,16 @@ fn start_healthy_cluster<S: ClusterHarness>(options: S::Options, others: Vec<Nod
     let members = nodes.len();
     let mut cluster = S::start(options, nodes);
     let timeout = timeouts::join(cluster.settings()) * 3;
-    cluster.wait_until("all know all members, three vote, and all subscribers have all configs", timeout, |views| {
-        all_know(views, members, members) && views.values().all(|view| voter_count(view) == 3 && has_all_configs(view))
-    });
+    cluster.wait_until(
+        "all know all members, three vote, and all subscribers have all configs",
+        timeout,
+        |views| {
+            all_know(views, members, members)
+                && views
+                    .values()
+                    .all(|view| voter_count(view) == 3 && has_all_configs(view))
+        },
+    );
     cluster
 }
 
@@ -117,17 +142,31 @@ fn all_know(views: &ViewsByName, running: usize, members: usize) -> bool {
     let first = positions.next();
     views.len() == running
         && positions.all(|position| Some(position) == first)
-        && views.values().all(|view| view.cluster_state.members().len() == members && !view.condition.stale)
+        && views
+            .values()
+            .all(|view| view.cluster_state.members().len() == members && !view.condition.stale)
 }
 
 fn voter_count(view: &View) -> usize {
-    view.cluster_state.raft_members().values().filter(|status| **status == VotingStatus::Voter).count()
+    view.cluster_state
+        .raft_members()
+        .values()
+        .filter(|status| **status == VotingStatus::Voter)
+        .count()
 }
 
 /// Returns whether a view has a config of every host, or belongs to a node that does not subscribe.
 fn has_all_configs(view: &View) -> bool {
-    let subscribes = view.cluster_state.member(view.node).is_some_and(|member| member.is_subscriber());
-    let hosts = view.cluster_state.members().values().filter(|member| member.is_host()).count();
+    let subscribes = view
+        .cluster_state
+        .member(view.node)
+        .is_some_and(|member| member.is_subscriber());
+    let hosts = view
+        .cluster_state
+        .members()
+        .values()
+        .filter(|member| member.is_host())
+        .count();
     !subscribes || (!view.condition.incomplete && view.hosts().count() == hosts)
 }
 
@@ -138,20 +177,29 @@ fn version(view: &View, host: &str) -> Option<Seq> {
 
 /// Returns whether this version of a host's config is active in a node's view.
 fn has_version(views: &ViewsByName, node: &str, host: &str, seq: Seq) -> bool {
-    views.get(node).is_some_and(|view| version(view, host) == Some(seq))
+    views
+        .get(node)
+        .is_some_and(|view| version(view, host) == Some(seq))
 }
 
 /// Proposes a command, and requires that it is committed.
 fn commit(cluster: &mut impl ClusterHarness, at: &str, command: Command) {
     let outcome = cluster.propose(at, command.clone());
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{command:?} at {at}: {outcome:?}");
+    assert!(
+        matches!(outcome, Outcome::Committed { .. }),
+        "{command:?} at {at}: {outcome:?}"
+    );
 }
 
 /// Announces restarts, so that the nodes stay members while they are silent.
 fn announce_restarts(cluster: &mut impl ClusterHarness, names: &[&str]) {
     for text in names {
         let node = cluster.id(text);
-        commit(cluster, text, Command::AnnounceRestart { node, grace: GRACE });
+        commit(
+            cluster,
+            text,
+            Command::AnnounceRestart { node, grace: GRACE },
+        );
     }
 }
 
@@ -160,15 +208,28 @@ fn announce_restarts(cluster: &mut impl ClusterHarness, names: &[&str]) {
 fn kill_after_announcement(cluster: &mut impl ClusterHarness, names: &[&str]) {
     announce_restarts(cluster, names);
     let timeout = timeouts::join(cluster.settings());
-    let know = |view: &View| !view.cluster_state.is_voter(view.node) || view.cluster_state.restarting().len() >= names.len();
-    cluster.wait_until("all voters know of the restart", timeout, |views| views.values().all(|view| know(view)));
+    let know = |view: &View| {
+        !view.cluster_state.is_voter(view.node)
+            || view.cluster_state.restarting().len() >= names.len()
+    };
+    cluster.wait_until("all voters know of the restart", timeout, |views| {
+        views.values().all(|view| know(view))
+    });
     names.iter().for_each(|text| cluster.kill(text));
 }
 
 /// Describes a view in one line, for error messages.
 pub(crate) fn describe_view(node: &str, view: &View) -> String {
-    let members: Vec<String> = view.cluster_state.members().values().map(|member| format!("{}={}", member.name, member.node)).collect();
-    let configs: Vec<String> = view.hosts().map(|(member, config)| format!("{}:{}", member.name, config.config.seq)).collect();
+    let members: Vec<String> = view
+        .cluster_state
+        .members()
+        .values()
+        .map(|member| format!("{}={}", member.name, member.node))
+        .collect();
+    let configs: Vec<String> = view
+        .hosts()
+        .map(|(member, config)| format!("{}:{}", member.name, config.config.seq))
+        .collect();
     let (position, unreachable) = (view.cluster_state.position(), &view.unreachable);
     format!(
         "{node} {} at {position}, {:?}, {} voters, members {}, configs {}, unreachable {unreachable:?}",

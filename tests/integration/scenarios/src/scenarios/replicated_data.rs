@@ -1,9 +1,13 @@
 //! How a region replicates records to the voters.
 
-use super::{VOTERS, all_know, commit, host, kill_after_announcement, start_healthy_cluster, voter, voter_count};
+use super::{
+    VOTERS, all_know, commit, host, kill_after_announcement, start_healthy_cluster, voter,
+    voter_count,
+};
 use crate::{ClusterHarness, timeouts};
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName,
+    Subject, SubjectFilter,
 };
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::event::LeaveReason;
@@ -16,21 +20,44 @@ fn table() -> StreamName {
 
 fn put<S: ClusterHarness>(cluster: &mut S, name: &str, value: &'static str) {
     let record = NewRecord::new(Subject::new(KEY).expect("a valid key"), value.into());
-    let result =
-        cluster.change_region(name, RegionCommand::Write { stream: table(), records: vec![record], author: name.into(), batch: None });
-    assert!(matches!(result, RegionResult::Written { written: 1, .. }), "{result:?}");
+    let result = cluster.change_region(
+        name,
+        RegionCommand::Write {
+            stream: table(),
+            records: vec![record],
+            author: name.into(),
+            batch: None,
+        },
+    );
+    assert!(
+        matches!(result, RegionResult::Written { written: 1, .. }),
+        "{result:?}"
+    );
 }
 
 fn get<S: ClusterHarness>(cluster: &mut S, name: &str) -> String {
     let filter = SubjectFilter::new(KEY).expect("a valid filter");
-    match cluster.ask_region(name, RegionQuery::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 }) {
-        RegionAnswer::Records { records, .. } if records.len() == 1 => String::from_utf8_lossy(&records[0].body).into_owned(),
+    match cluster.ask_region(
+        name,
+        RegionQuery::Newest {
+            stream: table(),
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit: 1,
+        },
+    ) {
+        RegionAnswer::Records { records, .. } if records.len() == 1 => {
+            String::from_utf8_lossy(&records[0].body).into_owned()
+        }
         answer => panic!("{answer:?}"),
     }
 }
 
 /// Any member can read and write them. They survive a restart of all voters, and follow when other members become voters.
-pub fn records_survive_restarts_and_changes_of_the_voters<S: ClusterHarness>(options: S::Options) -> S {
+pub fn records_survive_restarts_and_changes_of_the_voters<S: ClusterHarness>(
+    options: S::Options,
+) -> S {
     let mut cluster: S = start_healthy_cluster(options, vec![host("web1", 1)]);
     let timeout = timeouts::join(cluster.settings());
     put(&mut cluster, "web1", "blue");
@@ -40,17 +67,34 @@ pub fn records_survive_restarts_and_changes_of_the_voters<S: ClusterHarness>(opt
 
     kill_after_announcement(&mut cluster, &VOTERS);
     VOTERS.iter().for_each(|name| cluster.restart(name));
-    cluster.wait_until("all voters are back", timeout, |views| all_know(views, 4, 4));
-    assert_eq!(get(&mut cluster, "voter1"), "blue", "it survives the restart");
+    cluster.wait_until("all voters are back", timeout, |views| {
+        all_know(views, 4, 4)
+    });
+    assert_eq!(
+        get(&mut cluster, "voter1"),
+        "blue",
+        "it survives the restart"
+    );
 
     cluster.add_node(voter("voter4"));
-    cluster.wait_until("another member can vote", timeout, |views| all_know(views, 5, 5));
+    cluster.wait_until("another member can vote", timeout, |views| {
+        all_know(views, 5, 5)
+    });
     let evicted = cluster.id("voter1");
-    commit(&mut cluster, "voter2", Command::Leave { node: evicted, reason: LeaveReason::Evicted });
+    commit(
+        &mut cluster,
+        "voter2",
+        Command::Leave {
+            node: evicted,
+            reason: LeaveReason::Evicted,
+        },
+    );
     cluster.wait_until("it votes instead", timeout, |views| {
-        ["voter2", "voter3", "voter4"]
-            .iter()
-            .all(|name| views.get(*name).is_some_and(|view| voter_count(view) == 3 && !view.cluster_state.is_member(evicted)))
+        ["voter2", "voter3", "voter4"].iter().all(|name| {
+            views.get(*name).is_some_and(|view| {
+                voter_count(view) == 3 && !view.cluster_state.is_member(evicted)
+            })
+        })
     });
     put(&mut cluster, "voter4", "red");
     assert_eq!(get(&mut cluster, "web1"), "red");

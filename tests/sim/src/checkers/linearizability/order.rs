@@ -22,7 +22,11 @@ struct Evidence {
 
 impl Default for Evidence {
     fn default() -> Self {
-        Evidence { setter_started_at: None, set_before: u64::MAX, next_set_after: 0 }
+        Evidence {
+            setter_started_at: None,
+            set_before: u64::MAX,
+            next_set_after: 0,
+        }
     }
 }
 
@@ -32,26 +36,40 @@ pub(super) fn is_linearizable(first: Version, operations: &[Operation]) -> bool 
         return is_linearizable_from(first.at_least, operations);
     }
     // If any first version is possible, the lowest possible one is, or one that a response shows.
-    let shown = operations.iter().filter_map(|operation| match (operation.kind, operation.response()) {
-        (RegisterOperation::Read, RegisterResponse::Read(version)) | (RegisterOperation::Raise(version), RegisterResponse::Outdated) => {
-            Some(version)
-        }
-        _ => None,
-    });
-    let mut candidates = shown.filter(|version| *version > first.at_least).chain([first.at_least]);
+    let shown =
+        operations
+            .iter()
+            .filter_map(|operation| match (operation.kind, operation.response()) {
+                (RegisterOperation::Read, RegisterResponse::Read(version))
+                | (RegisterOperation::Raise(version), RegisterResponse::Outdated) => Some(version),
+                _ => None,
+            });
+    let mut candidates = shown
+        .filter(|version| *version > first.at_least)
+        .chain([first.at_least]);
     candidates.any(|version| is_linearizable_from(version, operations))
 }
 
 fn is_linearizable_from(first: u64, operations: &[Operation]) -> bool {
     // The versions that were certainly reached.
-    let mut reached = BTreeMap::from([(first, Evidence { setter_started_at: Some(0), ..Evidence::default() })]);
+    let mut reached = BTreeMap::from([(
+        first,
+        Evidence {
+            setter_started_at: Some(0),
+            ..Evidence::default()
+        },
+    )]);
     // Versions that were possibly reached, with the earliest start of an operation that may have set them.
     let mut possible: BTreeMap<u64, u64> = BTreeMap::new();
     for operation in operations {
         match (operation.kind, operation.response()) {
             (RegisterOperation::Raise(to), RegisterResponse::Raised) => {
                 let evidence = reached.entry(to).or_default();
-                if evidence.setter_started_at.replace(operation.started_at).is_some() {
+                if evidence
+                    .setter_started_at
+                    .replace(operation.started_at)
+                    .is_some()
+                {
                     return false;
                 }
                 evidence.set_before = evidence.set_before.min(operation.ended_at());
@@ -63,7 +81,9 @@ fn is_linearizable_from(first: u64, operations: &[Operation]) -> bool {
             }
             (RegisterOperation::Raise(to), RegisterResponse::Unknown) => match possible.entry(to) {
                 Entry::Vacant(entry) => drop(entry.insert(operation.started_at)),
-                Entry::Occupied(mut entry) => *entry.get_mut() = operation.started_at.min(*entry.get()),
+                Entry::Occupied(mut entry) => {
+                    *entry.get_mut() = operation.started_at.min(*entry.get())
+                }
             },
             _ => {}
         }
@@ -72,7 +92,12 @@ fn is_linearizable_from(first: u64, operations: &[Operation]) -> bool {
     let mut times: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     let mut earliest = 0;
     for (&version, evidence) in &reached {
-        let Some(setter_started_at) = evidence.setter_started_at.or_else(|| possible.get(&version).copied()) else { return false };
+        let Some(setter_started_at) = evidence
+            .setter_started_at
+            .or_else(|| possible.get(&version).copied())
+        else {
+            return false;
+        };
         let set_at = earliest.max(setter_started_at);
         if version < first || set_at > evidence.set_before {
             return false;
@@ -83,16 +108,25 @@ fn is_linearizable_from(first: u64, operations: &[Operation]) -> bool {
     // An outdated operation shows that this version or a higher one was set before it ended.
     let is_explained = |version: u64, ended_at: u64| {
         let next = times.range(version..).next();
-        let earliest = times.range(..version).next_back().map_or(0, |(_, (_, earliest))| *earliest);
+        let earliest = times
+            .range(..version)
+            .next_back()
+            .map_or(0, |(_, (_, earliest))| *earliest);
         let before_next = next.map_or(Unbounded, |(next, _)| Excluded(*next));
         next.is_some_and(|(_, (set_at, _))| *set_at < ended_at)
             || (next.is_none_or(|(next, _)| *next > version)
-                && possible.range((Included(version), before_next)).any(|(_, started_at)| earliest.max(*started_at) < ended_at))
+                && possible
+                    .range((Included(version), before_next))
+                    .any(|(_, started_at)| earliest.max(*started_at) < ended_at))
     };
-    operations.iter().all(|operation| match (operation.kind, operation.response()) {
-        (RegisterOperation::Raise(to), RegisterResponse::Outdated) => is_explained(to, operation.ended_at()),
-        _ => true,
-    })
+    operations
+        .iter()
+        .all(|operation| match (operation.kind, operation.response()) {
+            (RegisterOperation::Raise(to), RegisterResponse::Outdated) => {
+                is_explained(to, operation.ended_at())
+            }
+            _ => true,
+        })
 }
 
 #[cfg(test)]
@@ -103,18 +137,35 @@ mod tests {
 
     /// Tries all orders.
     fn search(version: u64, left: &[Operation]) -> bool {
-        let first_end = left.iter().map(Operation::ended_at).min().unwrap_or(u64::MAX);
-        left.iter().all(|operation| operation.response() == RegisterResponse::Unknown)
+        let first_end = left
+            .iter()
+            .map(Operation::ended_at)
+            .min()
+            .unwrap_or(u64::MAX);
+        left.iter()
+            .all(|operation| operation.response() == RegisterResponse::Unknown)
             || (0..left.len()).any(|at| {
                 let operation = left[at];
                 let after = match (operation.kind, operation.response()) {
-                    (RegisterOperation::Raise(to), RegisterResponse::Raised) => (to > version).then_some(to),
-                    (RegisterOperation::Raise(to), RegisterResponse::Outdated) => (to <= version).then_some(version),
+                    (RegisterOperation::Raise(to), RegisterResponse::Raised) => {
+                        (to > version).then_some(to)
+                    }
+                    (RegisterOperation::Raise(to), RegisterResponse::Outdated) => {
+                        (to <= version).then_some(version)
+                    }
                     (RegisterOperation::Raise(to), _) => Some(to.max(version)),
-                    (RegisterOperation::Read, response) => (response == RegisterResponse::Read(version)).then_some(version),
+                    (RegisterOperation::Read, response) => {
+                        (response == RegisterResponse::Read(version)).then_some(version)
+                    }
                 };
-                let others: Vec<Operation> = left.iter().enumerate().filter(|(other, _)| *other != at).map(|(_, other)| *other).collect();
-                operation.started_at < first_end && after.is_some_and(|after| search(after, &others))
+                let others: Vec<Operation> = left
+                    .iter()
+                    .enumerate()
+                    .filter(|(other, _)| *other != at)
+                    .map(|(_, other)| *other)
+                    .collect();
+                operation.started_at < first_end
+                    && after.is_some_and(|after| search(after, &others))
             })
     }
 
@@ -128,11 +179,20 @@ mod tests {
             let version = rng.below(5);
             let (kind, response) = match rng.below(5) {
                 0 | 1 => (RegisterOperation::Raise(version), RegisterResponse::Raised),
-                2 => (RegisterOperation::Raise(version), RegisterResponse::Outdated),
+                2 => (
+                    RegisterOperation::Raise(version),
+                    RegisterResponse::Outdated,
+                ),
                 3 => (RegisterOperation::Raise(version), RegisterResponse::Unknown),
                 _ => (RegisterOperation::Read, RegisterResponse::Read(version)),
             };
-            Operation { client: at as u64, kind, started_at: one.min(other), ended: Some((one.max(other), response)), started_alone: false }
+            Operation {
+                client: at as u64,
+                kind,
+                started_at: one.min(other),
+                ended: Some((one.max(other), response)),
+                started_alone: false,
+            }
         };
         (0..count).map(operation).collect()
     }
@@ -145,14 +205,27 @@ mod tests {
             let (first, operations) = (rng.below(2), random_operations(&mut rng));
             let expected = search(first, &operations);
             possible += u32::from(expected);
-            assert_eq!(is_linearizable_from(first, &operations), expected, "from {first}: {operations:?}");
+            assert_eq!(
+                is_linearizable_from(first, &operations),
+                expected,
+                "from {first}: {operations:?}"
+            );
             let any = (first..6).any(|version| search(version, &operations));
             assert_eq!(
-                is_linearizable(Version { at_least: first, is_exact: false }, &operations),
+                is_linearizable(
+                    Version {
+                        at_least: first,
+                        is_exact: false
+                    },
+                    &operations
+                ),
                 any,
                 "from {first} or more: {operations:?}"
             );
         }
-        assert!((4_000..36_000).contains(&possible), "{possible} of 40,000 histories are possible");
+        assert!(
+            (4_000..36_000).contains(&possible),
+            "{possible} of 40,000 histories are possible"
+        );
     }
 }

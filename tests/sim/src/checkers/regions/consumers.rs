@@ -44,7 +44,9 @@ impl ConsumerChecker {
         timeout: Duration,
     ) -> Result<(), Violation> {
         for (other, held) in self.held.iter().filter(|(other, _)| **other != reader) {
-            let mut same_subject = held.iter().filter(|(_, record)| record.subject == *subject && record.until > at.time);
+            let mut same_subject = held
+                .iter()
+                .filter(|(_, record)| record.subject == *subject && record.until > at.time);
             if let Some((earlier, record)) = same_subject.next() {
                 let details = format!(
                     "the region: reader {reader} got record {revision} about {subject} for its request at {asked_at:?}, but reader {other} works on \
@@ -54,7 +56,10 @@ impl ConsumerChecker {
                 return Err(at.violation(Invariant::S9, details));
             }
         }
-        let held = HeldRecord { subject: subject.clone(), until: asked_at + timeout };
+        let held = HeldRecord {
+            subject: subject.clone(),
+            until: asked_at + timeout,
+        };
         self.held.entry(reader).or_default().insert(revision, held);
         Ok(())
     }
@@ -80,15 +85,29 @@ impl ConsumerChecker {
         (history, stream): (&RecordHistory, &StreamName),
         exists: impl Fn(Revision) -> bool,
     ) -> Result<(), Violation> {
-        self.failed.extend(failed.iter().map(|record| record.revision));
-        let is_settled = |revision: &Revision| self.processed.contains(revision) || self.failed.contains(revision);
-        let after = |revision| history.records_after(stream, revision).map(|record| record.revision);
-        self.settled = after(self.settled).take_while(is_settled).last().unwrap_or(self.settled);
-        let mut missed = after(self.settled).take_while(|revision| *revision <= status.floor).filter(|revision| !is_settled(revision));
+        self.failed
+            .extend(failed.iter().map(|record| record.revision));
+        let is_settled = |revision: &Revision| {
+            self.processed.contains(revision) || self.failed.contains(revision)
+        };
+        let after = |revision| {
+            history
+                .records_after(stream, revision)
+                .map(|record| record.revision)
+        };
+        self.settled = after(self.settled)
+            .take_while(is_settled)
+            .last()
+            .unwrap_or(self.settled);
+        let mut missed = after(self.settled)
+            .take_while(|revision| *revision <= status.floor)
+            .filter(|revision| !is_settled(revision));
         match missed.find(|revision| exists(*revision) || status.gaps == 0) {
             Some(revision) => {
-                let details =
-                    format!("the region: record {revision} is neither processed nor failed, but the consumer is at {}", status.floor);
+                let details = format!(
+                    "the region: record {revision} is neither processed nor failed, but the consumer is at {}",
+                    status.floor
+                );
                 Err(at.violation(Invariant::S9, details))
             }
             None => Ok(()),
@@ -97,7 +116,11 @@ impl ConsumerChecker {
 
     /// The checker after a recovery, which may have undone what readers got and settled.
     pub(super) fn next_generation(self) -> ConsumerChecker {
-        ConsumerChecker { held: BTreeMap::new(), settled: Revision(0), ..self }
+        ConsumerChecker {
+            held: BTreeMap::new(),
+            settled: Revision(0),
+            ..self
+        }
     }
 }
 
@@ -113,12 +136,27 @@ mod tests {
         let (node, subject) = (name("voter1"), Subject::new("a").expect("valid"));
         let mut checker = ConsumerChecker::default();
         let mut receive = |reader, revision, asked_at, now| {
-            let at = CheckContext { time: now, ..at(&node) };
-            checker.record_received(at, reader, (Revision(revision), &subject), asked_at, TIMEOUT)
+            let at = CheckContext {
+                time: now,
+                ..at(&node)
+            };
+            checker.record_received(
+                at,
+                reader,
+                (Revision(revision), &subject),
+                asked_at,
+                TIMEOUT,
+            )
         };
         receive(1, 1, Time::ZERO, Time::ZERO).expect("nobody works on it");
         receive(1, 2, Time::ZERO, Time::ZERO).expect("the same reader");
-        assert_eq!(receive(2, 3, Time::ZERO, Time::ZERO).expect_err("reader 1 works on it").invariant, Invariant::S9);
-        receive(2, 3, Time::ZERO + TIMEOUT, Time::ZERO + TIMEOUT).expect("the timeout of reader 1 is over");
+        assert_eq!(
+            receive(2, 3, Time::ZERO, Time::ZERO)
+                .expect_err("reader 1 works on it")
+                .invariant,
+            Invariant::S9
+        );
+        receive(2, 3, Time::ZERO + TIMEOUT, Time::ZERO + TIMEOUT)
+            .expect("the timeout of reader 1 is over");
     }
 }

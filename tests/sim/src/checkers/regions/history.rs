@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::regions::{
-    RUNS_STREAM, ReadStart, Record, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject, SubjectFilter,
+    RUNS_STREAM, ReadStart, Record, Region, RegionAnswer, RegionQuery, Revision, StreamName,
+    Subject, SubjectFilter,
 };
 
 use hivemind_core::time::Time;
@@ -36,17 +37,28 @@ struct StreamHistory {
 impl StreamHistory {
     /// The last deletion of the stream up to a revision. 0 if there was none.
     fn deleted_at(&self, at: Revision) -> Revision {
-        self.deletions.range(..=at).next_back().copied().unwrap_or_default()
+        self.deletions
+            .range(..=at)
+            .next_back()
+            .copied()
+            .unwrap_or_default()
     }
 
     /// The newest record of a subject at a revision, or its deletion.
     fn newest(&self, subject: &Subject, at: Revision) -> Option<&Arc<Record>> {
-        self.subjects.get(subject)?.range((Excluded(self.deleted_at(at)), Included(at))).next_back().map(|(_, record)| record)
+        self.subjects
+            .get(subject)?
+            .range((Excluded(self.deleted_at(at)), Included(at)))
+            .next_back()
+            .map(|(_, record)| record)
     }
 
     fn insert(&mut self, record: &Arc<Record>) {
         self.records.insert(record.revision, Arc::clone(record));
-        self.subjects.entry(record.subject.clone()).or_default().insert(record.revision, Arc::clone(record));
+        self.subjects
+            .entry(record.subject.clone())
+            .or_default()
+            .insert(record.revision, Arc::clone(record));
     }
 }
 
@@ -83,27 +95,51 @@ impl RecordHistory {
     ///
     /// # Errors
     /// Describes a batch that was written twice, or a lifetime that ended too early.
-    pub(super) fn record(&mut self, region: &Region, now: Time, replicas_of: impl Fn(&[u8]) -> Replicas) -> Result<(), String> {
+    pub(super) fn record(
+        &mut self,
+        region: &Region,
+        now: Time,
+        replicas_of: impl Fn(&[u8]) -> Replicas,
+    ) -> Result<(), String> {
         let last = region.revision();
         if last <= self.last {
             return Ok(());
         }
         let former = self.former.take();
-        let Ok(RegionAnswer::Streams(streams)) = ask(region, RegionQuery::Streams) else { return Ok(()) };
+        let Ok(RegionAnswer::Streams(streams)) = ask(region, RegionQuery::Streams) else {
+            return Ok(());
+        };
         let names: BTreeSet<StreamName> = streams.into_iter().map(|status| status.name).collect();
         // A new generation skips revisions.
-        let first = if Self::are_in_generation(self.last, last) { self.last.0 } else { last.0 };
+        let first = if Self::are_in_generation(self.last, last) {
+            self.last.0
+        } else {
+            last.0
+        };
         self.unseen.extend((first + 1..=last.0).map(Revision));
         for stream in names.iter().cloned() {
             // A voter can apply more at once than one answer has.
             let (mut records, mut position) = (Vec::new(), Some(self.last));
             while let Some(from) = position.map(ReadStart::After) {
-                let query =
-                    RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: u32::MAX, wait: false };
-                let RegionAnswer::Records { records: page, has_more, .. } = ask(region, query).expect("new records are readable") else {
+                let query = RegionQuery::Records {
+                    stream: stream.clone(),
+                    filter: SubjectFilter::all(),
+                    from,
+                    limit: u32::MAX,
+                    wait: false,
+                };
+                let RegionAnswer::Records {
+                    records: page,
+                    has_more,
+                    ..
+                } = ask(region, query).expect("new records are readable")
+                else {
                     break;
                 };
-                position = page.last().filter(|_| has_more).map(|record| record.revision);
+                position = page
+                    .last()
+                    .filter(|_| has_more)
+                    .map(|record| record.revision);
                 records.extend(page);
             }
             for record in &records {
@@ -116,7 +152,10 @@ impl RecordHistory {
             let history = self.streams.entry(stream).or_default();
             for record in &records {
                 if !record.body.is_empty() && !self.bodies.insert(record.body.clone()) {
-                    return Err(format!("record {} was written twice: {record:?}", record.revision));
+                    return Err(format!(
+                        "record {} was written twice: {record:?}",
+                        record.revision
+                    ));
                 }
                 if !record.body.is_empty() && former.is_none() {
                     let replicas = replicas_of(&record.body);
@@ -125,11 +164,16 @@ impl RecordHistory {
                     }
                 }
                 // The region itself deletes subjects whose lifetime has ended.
-                let ended = history.newest(&record.subject, record.revision).filter(|_| record.is_deletion && record.author.is_empty());
-                if let Some((ended, end)) = ended.and_then(|ended| Some((ended, *self.lifetimes.get(&ended.revision)?)))
+                let ended = history
+                    .newest(&record.subject, record.revision)
+                    .filter(|_| record.is_deletion && record.author.is_empty());
+                if let Some((ended, end)) =
+                    ended.and_then(|ended| Some((ended, *self.lifetimes.get(&ended.revision)?)))
                     && end > now
                 {
-                    return Err(format!("the lifetime of {ended:?} ended too early, and not at {end:?}"));
+                    return Err(format!(
+                        "the lifetime of {ended:?} ended too early, and not at {end:?}"
+                    ));
                 }
                 history.insert(record);
             }
@@ -138,7 +182,11 @@ impl RecordHistory {
         if let Some(former) = former {
             self.find_undone(*former, region.kept_by_recovery());
         }
-        for (_, deleted) in self.streams.iter_mut().filter(|(name, _)| !names.contains(name)) {
+        for (_, deleted) in self
+            .streams
+            .iter_mut()
+            .filter(|(name, _)| !names.contains(name))
+        {
             deleted.deletions.insert(last);
         }
         Ok(())
@@ -150,18 +198,31 @@ impl RecordHistory {
         self.unseen.extend(former.unseen.range(..=kept_through));
         self.lifetimes = former.lifetimes;
         for (name, stream) in former.streams {
-            let undone = stream.records.range((Excluded(kept_through), Unbounded)).map(|(revision, _)| *revision);
+            let undone = stream
+                .records
+                .range((Excluded(kept_through), Unbounded))
+                .map(|(revision, _)| *revision);
             self.undone.entry(name.clone()).or_default().extend(undone);
             // The survivor may have removed older records, which readers can still ask about.
-            let kept = stream.records.range(..=kept_through).map(|(_, record)| record);
+            let kept = stream
+                .records
+                .range(..=kept_through)
+                .map(|(_, record)| record);
             let history = self.streams.entry(name).or_default();
             kept.for_each(|record| history.insert(record));
-            history.deletions.extend(stream.deletions.range(..=kept_through));
+            history
+                .deletions
+                .extend(stream.deletions.range(..=kept_through));
         }
     }
 
     /// A client was told that a record has this lifetime from a request that it sent at `since`.
-    pub(super) fn lifetime_confirmed(&mut self, revision: Revision, since: Time, lifetime: Duration) {
+    pub(super) fn lifetime_confirmed(
+        &mut self,
+        revision: Revision,
+        since: Time,
+        lifetime: Duration,
+    ) {
         let end = since + lifetime.saturating_sub(lifetime / CLOCK_ERROR + ROUNDING);
         let known = self.lifetimes.entry(revision).or_insert(end);
         *known = end.max(*known);
@@ -169,7 +230,9 @@ impl RecordHistory {
 
     /// The last deletion of a stream up to a revision. 0 if there was none.
     pub(super) fn deleted_at(&self, stream: &StreamName, at: Revision) -> Revision {
-        self.streams.get(stream).map_or(Revision(0), |history| history.deleted_at(at))
+        self.streams
+            .get(stream)
+            .map_or(Revision(0), |history| history.deleted_at(at))
     }
 
     /// A client asks to delete a stream.
@@ -178,8 +241,18 @@ impl RecordHistory {
     }
 
     /// Whether a stream may have been deleted after `position`, up to `through`.
-    pub(super) fn may_be_deleted(&self, stream: &StreamName, position: Revision, through: Revision) -> bool {
-        self.deletable.contains(stream) && self.unseen.range((Excluded(position), Unbounded)).next().is_some_and(|next| *next <= through)
+    pub(super) fn may_be_deleted(
+        &self,
+        stream: &StreamName,
+        position: Revision,
+        through: Revision,
+    ) -> bool {
+        self.deletable.contains(stream)
+            && self
+                .unseen
+                .range((Excluded(position), Unbounded))
+                .next()
+                .is_some_and(|next| *next <= through)
     }
 
     /// Whether a record may have been deleted with its stream before it was seen.
@@ -194,15 +267,27 @@ impl RecordHistory {
 
     /// The history for a new generation, which begins with the records of the voter that survived.
     pub(super) fn next_generation(&self) -> RecordHistory {
-        let former = self.former.clone().unwrap_or_else(|| Box::new(self.clone()));
-        RecordHistory { former: Some(former), deletable: self.deletable.clone(), ..RecordHistory::default() }
+        let former = self
+            .former
+            .clone()
+            .unwrap_or_else(|| Box::new(self.clone()));
+        RecordHistory {
+            former: Some(former),
+            deletable: self.deletable.clone(),
+            ..RecordHistory::default()
+        }
     }
 
     /// Whether a reader at a position has seen records of a stream that a recovery has undone.
     pub(super) fn has_seen_undone(&self, stream: &StreamName, position: Revision) -> bool {
-        let Some(undone) = self.undone.get(stream) else { return false };
+        let Some(undone) = self.undone.get(stream) else {
+            return false;
+        };
         // The next generation begins far above the undone records of the former one.
-        undone.range(..=position).next_back().is_some_and(|last| position.0 < last.0 + GENERATION_STEP / 2)
+        undone
+            .range(..=position)
+            .next_back()
+            .is_some_and(|last| position.0 < last.0 + GENERATION_STEP / 2)
     }
 
     /// The record with a revision.
@@ -217,45 +302,102 @@ impl RecordHistory {
 
     /// The newest record of a subject at a revision. 0 if there was none.
     pub(super) fn newest(&self, stream: &StreamName, subject: &Subject, at: Revision) -> Revision {
-        let last = self.streams.get(stream).and_then(|history| history.newest(subject, at));
-        last.filter(|record| !record.is_deletion).map_or(Revision(0), |record| record.revision)
+        let last = self
+            .streams
+            .get(stream)
+            .and_then(|history| history.newest(subject, at));
+        last.filter(|record| !record.is_deletion)
+            .map_or(Revision(0), |record| record.revision)
     }
 
     /// Whether a subject had this newest record at `since` or later.
-    pub(super) fn had_newest(&self, stream: &StreamName, subject: &Subject, newest: Revision, since: Revision) -> bool {
-        let versions = self.streams.get(stream).and_then(|history| history.subjects.get(subject));
-        let mut later = versions.into_iter().flat_map(|versions| versions.range((Excluded(since), Unbounded)));
+    pub(super) fn had_newest(
+        &self,
+        stream: &StreamName,
+        subject: &Subject,
+        newest: Revision,
+        since: Revision,
+    ) -> bool {
+        let versions = self
+            .streams
+            .get(stream)
+            .and_then(|history| history.subjects.get(subject));
+        let mut later = versions
+            .into_iter()
+            .flat_map(|versions| versions.range((Excluded(since), Unbounded)));
         self.newest(stream, subject, since) == newest
-            || later.any(|(revision, record)| if record.is_deletion { newest == Revision(0) } else { newest == *revision })
+            || later.any(|(revision, record)| {
+                if record.is_deletion {
+                    newest == Revision(0)
+                } else {
+                    newest == *revision
+                }
+            })
     }
 
     /// The newest record of each selected subject at a revision, in the order of the subjects.
-    pub(super) fn newest_records(&self, stream: &StreamName, filter: &SubjectFilter, at: Revision) -> Vec<&Record> {
-        let Some(history) = self.streams.get(stream) else { return Vec::new() };
-        let selected = history.subjects.keys().filter(|subject| selects(filter, subject));
-        let newest = selected.filter_map(|subject| history.newest(subject, at)).map(|record| &**record);
+    pub(super) fn newest_records(
+        &self,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+        at: Revision,
+    ) -> Vec<&Record> {
+        let Some(history) = self.streams.get(stream) else {
+            return Vec::new();
+        };
+        let selected = history
+            .subjects
+            .keys()
+            .filter(|subject| selects(filter, subject));
+        let newest = selected
+            .filter_map(|subject| history.newest(subject, at))
+            .map(|record| &**record);
         newest.filter(|record| !record.is_deletion).collect()
     }
 
     /// The selected records after one revision up to another one.
-    pub(super) fn records_between(&self, stream: &StreamName, filter: &SubjectFilter, after: Revision, through: Revision) -> Vec<&Record> {
-        let Some(history) = self.streams.get(stream).filter(|_| after < through) else { return Vec::new() };
+    pub(super) fn records_between(
+        &self,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+        after: Revision,
+        through: Revision,
+    ) -> Vec<&Record> {
+        let Some(history) = self.streams.get(stream).filter(|_| after < through) else {
+            return Vec::new();
+        };
         let after = after.max(history.deleted_at(through));
-        let records = history.records.range((Excluded(after), Included(through))).map(|(_, record)| &**record);
-        records.filter(|record| selects(filter, &record.subject)).collect()
+        let records = history
+            .records
+            .range((Excluded(after), Included(through)))
+            .map(|(_, record)| &**record);
+        records
+            .filter(|record| selects(filter, &record.subject))
+            .collect()
     }
 
     /// All records of a stream after a revision.
-    pub fn records_after(&self, stream: &StreamName, after: Revision) -> impl Iterator<Item = &Arc<Record>> + use<'_> {
+    pub fn records_after(
+        &self,
+        stream: &StreamName,
+        after: Revision,
+    ) -> impl Iterator<Item = &Arc<Record>> + use<'_> {
         let after = after.max(self.deleted_at(stream, self.last));
-        let records = self.streams.get(stream).into_iter().flat_map(move |history| history.records.range((Excluded(after), Unbounded)));
+        let records = self
+            .streams
+            .get(stream)
+            .into_iter()
+            .flat_map(move |history| history.records.range((Excluded(after), Unbounded)));
         records.map(|(_, record)| record)
     }
 }
 
 /// Whether a node has the right copy of a record. The end of a lifetime can differ, because each new leader moves it without a new revision.
 pub(super) fn is_copy(copy: &Record, record: &Record) -> bool {
-    let same_end = Record { expires: record.expires, ..copy.clone() };
+    let same_end = Record {
+        expires: record.expires,
+        ..copy.clone()
+    };
     copy.expires.is_some() == record.expires.is_some() && same_end == *record
 }
 

@@ -25,9 +25,17 @@ pub(in crate::scenario) struct CaKeyAnnouncer {
 impl CaKeyAnnouncer {
     pub(in crate::scenario) fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         let now = world.now();
-        let announcements: Vec<(Slot, Command)> = world.nodes().iter().filter_map(|node| Some((node.slot, announcement(node)?))).collect();
+        let announcements: Vec<(Slot, Command)> = world
+            .nodes()
+            .iter()
+            .filter_map(|node| Some((node.slot, announcement(node)?)))
+            .collect();
         for (slot, command) in announcements {
-            if self.announced_at.get(&slot).is_none_or(|last| now.since(*last) >= RETRY) {
+            if self
+                .announced_at
+                .get(&slot)
+                .is_none_or(|last| now.since(*last) >= RETRY)
+            {
                 self.announced_at.insert(slot, now);
                 world.propose(slot, command).map(drop)?;
             }
@@ -39,13 +47,29 @@ impl CaKeyAnnouncer {
 /// Returns the announcement that a voter should make, as far as it knows: that it holds the next CA key, or else the current
 /// one, once another voter holds it.
 fn announcement(node: &SimNode) -> Option<Command> {
-    let view = node.view().filter(|_| node.kind == NodeKind::Voter && node.process.is_some())?;
+    let view = node
+        .view()
+        .filter(|_| node.kind == NodeKind::Voter && node.process.is_some())?;
     let (cluster_state, trust) = (&view.cluster_state, view.cluster_state.trusted_cas());
-    let others =
-        || cluster_state.raft_members().keys().filter(|voter| **voter != view.node).filter_map(|voter| trust.ca_key_held_by(*voter));
-    let known = [trust.next().map(|next| &next.certificate), trust.present()].into_iter().flatten().map(|one| one.digest());
+    let others = || {
+        cluster_state
+            .raft_members()
+            .keys()
+            .filter(|voter| **voter != view.node)
+            .filter_map(|voter| trust.ca_key_held_by(*voter))
+    };
+    let known = [trust.next().map(|next| &next.certificate), trust.present()]
+        .into_iter()
+        .flatten()
+        .map(|one| one.digest());
     // The first CA is not part of any event.
-    let ca_key = known.chain(others().filter(|_| trust.present().is_none())).find(|wanted| others().any(|held| held == *wanted))?;
-    let is_new = cluster_state.raft_members().contains_key(&view.node) && trust.ca_key_held_by(view.node) != Some(ca_key);
-    is_new.then_some(Command::ReportCaKey { node: view.node, authority: ca_key })
+    let ca_key = known
+        .chain(others().filter(|_| trust.present().is_none()))
+        .find(|wanted| others().any(|held| held == *wanted))?;
+    let is_new = cluster_state.raft_members().contains_key(&view.node)
+        && trust.ca_key_held_by(view.node) != Some(ca_key);
+    is_new.then_some(Command::ReportCaKey {
+        node: view.node,
+        authority: ca_key,
+    })
 }

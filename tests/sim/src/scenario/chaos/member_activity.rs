@@ -53,9 +53,10 @@ const MAX_WAVE: u64 = 12;
 impl ScenarioRun<'_> {
     pub(super) fn perform(&mut self, activity: MemberActivity) -> Result<(), Violation> {
         match activity {
-            MemberActivity::Publish => {
-                self.random_slots(4, is_running_host).into_iter().try_for_each(|slot| self.publish_new_version(slot))
-            }
+            MemberActivity::Publish => self
+                .random_slots(4, is_running_host)
+                .into_iter()
+                .try_for_each(|slot| self.publish_new_version(slot)),
             MemberActivity::Join => {
                 let joiner = self.add_node();
                 self.world.start(joiner)?;
@@ -89,13 +90,18 @@ impl ScenarioRun<'_> {
             return self.add_host();
         }
         let number = self.world.nodes().len();
-        self.world.add(node_name(&format!("late-dns{number}")), NodeKind::Subscriber, Vec::new())
+        self.world.add(
+            node_name(&format!("late-dns{number}")),
+            NodeKind::Subscriber,
+            Vec::new(),
+        )
     }
 
     /// Restarts nodes that left. If there are few, new hosts join, too.
     fn join_wave(&mut self) -> Result<(), Violation> {
         let back = self.random_slots(MAX_WAVE, |node| node.halt_reason == Some(HaltReason::Left));
-        let needs_new_hosts = back.len() < MAX_WAVE as usize / 2 && self.world.nodes().len() < 2 * self.options.nodes as usize;
+        let needs_new_hosts = back.len() < MAX_WAVE as usize / 2
+            && self.world.nodes().len() < 2 * self.options.nodes as usize;
         for slot in back {
             self.restart(slot)?;
         }
@@ -112,47 +118,109 @@ impl ScenarioRun<'_> {
     /// hosts stay.
     fn leave_wave(&mut self) -> Result<(), Violation> {
         let max_leaving = self.slots(is_running_host).len() / 2;
-        let leaving = if self.rng.below(3) == 0 { self.random_slots(MAX_WAVE, is_running_host) } else { self.hosts_of_a_neighborhood() };
-        leaving.into_iter().take(max_leaving).try_for_each(|slot| self.leave(slot))
+        let leaving = if self.rng.below(3) == 0 {
+            self.random_slots(MAX_WAVE, is_running_host)
+        } else {
+            self.hosts_of_a_neighborhood()
+        };
+        leaving
+            .into_iter()
+            .take(max_leaving)
+            .try_for_each(|slot| self.leave(slot))
     }
 
     /// Returns the hosts of a random neighborhood.
     fn hosts_of_a_neighborhood(&mut self) -> Vec<Slot> {
-        let host_id = self.random_slots(1, is_running_host).pop().and_then(|slot| self.world.node(slot).id());
-        let Some((cluster_state, host_id)) = self.world.cluster_state().zip(host_id) else { return Vec::new() };
-        let members = cluster_state.neighborhood_of(host_id).into_iter().flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
+        let host_id = self
+            .random_slots(1, is_running_host)
+            .pop()
+            .and_then(|slot| self.world.node(slot).id());
+        let Some((cluster_state, host_id)) = self.world.cluster_state().zip(host_id) else {
+            return Vec::new();
+        };
+        let members = cluster_state
+            .neighborhood_of(host_id)
+            .into_iter()
+            .flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
         let slots = members.filter_map(|node| self.world.slot_of_member(node));
-        slots.filter(|slot| is_running_host(self.world.node(*slot))).collect()
+        slots
+            .filter(|slot| is_running_host(self.world.node(*slot)))
+            .collect()
     }
 
     pub(super) fn publish_new_version(&mut self, slot: Slot) -> Result<(), Violation> {
         if self.world.node(slot).kind == NodeKind::Host {
             self.chaos.last_version += 1;
-            self.world.publish(slot, roles::host_sections(slot.0, self.chaos.last_version))?;
+            self.world
+                .publish(slot, roles::host_sections(slot.0, self.chaos.last_version))?;
         }
         Ok(())
     }
 
     /// Evicts a host, if enough others remain. It stays stopped, even if the eviction fails.
     fn evict(&mut self) -> Result<(), Violation> {
-        let (host, by) = (self.random_slots(1, is_running_host).pop(), self.random_slots(1, is_running_voter).pop());
-        let (Some(host), Some(by)) = (host, by) else { return Ok(()) };
-        let Some(node) = self.world.node(host).id().filter(|_| self.slots(is_running_host).len() > 4) else { return Ok(()) };
+        let (host, by) = (
+            self.random_slots(1, is_running_host).pop(),
+            self.random_slots(1, is_running_voter).pop(),
+        );
+        let (Some(host), Some(by)) = (host, by) else {
+            return Ok(());
+        };
+        let Some(node) = self
+            .world
+            .node(host)
+            .id()
+            .filter(|_| self.slots(is_running_host).len() > 4)
+        else {
+            return Ok(());
+        };
         self.chaos.stays_stopped.insert(host);
-        self.world.propose(by, Command::Leave { node, reason: LeaveReason::Evicted }).map(drop)
+        self.world
+            .propose(
+                by,
+                Command::Leave {
+                    node,
+                    reason: LeaveReason::Evicted,
+                },
+            )
+            .map(drop)
     }
 
     fn compact_log(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slots(1, |node| is_running_voter(node) && node.view().is_some()).pop() else { return Ok(()) };
-        let Some(last) = self.world.node(slot).view().map(|view| view.cluster_state.position().index) else { return Ok(()) };
+        let Some(slot) = self
+            .random_slots(1, |node| is_running_voter(node) && node.view().is_some())
+            .pop()
+        else {
+            return Ok(());
+        };
+        let Some(last) = self
+            .world
+            .node(slot)
+            .view()
+            .map(|view| view.cluster_state.position().index)
+        else {
+            return Ok(());
+        };
         let floor = Index(last.0.saturating_sub(self.rng.below(4)));
-        self.world.propose(slot, Command::AdvanceEpoch { floor }).map(drop)
+        self.world
+            .propose(slot, Command::AdvanceEpoch { floor })
+            .map(drop)
     }
 
     fn restart_with_grace(&mut self) -> Result<(), Violation> {
-        let Some(slot) = self.random_slots(1, is_running).pop() else { return Ok(()) };
-        let Some(node) = self.world.node(slot).id() else { return Ok(()) };
-        self.world.propose(slot, Command::AnnounceRestart { node, grace: Duration::from_secs(20) })?;
+        let Some(slot) = self.random_slots(1, is_running).pop() else {
+            return Ok(());
+        };
+        let Some(node) = self.world.node(slot).id() else {
+            return Ok(());
+        };
+        self.world.propose(
+            slot,
+            Command::AnnounceRestart {
+                node,
+                grace: Duration::from_secs(20),
+            },
+        )?;
         let pause = self.rng.duration_below(Duration::from_millis(200));
         self.run_for(pause)?;
         self.world.kill(slot);

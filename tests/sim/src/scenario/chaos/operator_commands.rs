@@ -29,14 +29,23 @@ impl ScenarioRun<'_> {
     /// Sometimes sends a command to a random voter, about itself or another one.
     pub(super) fn run_operator(&mut self) -> Result<(), Violation> {
         let voters = self.slots(is_running_voter);
-        let Some(rng) = self.chaos.operator_rng.as_mut().filter(|_| !voters.is_empty()) else { return Ok(()) };
+        let Some(rng) = self
+            .chaos
+            .operator_rng
+            .as_mut()
+            .filter(|_| !voters.is_empty())
+        else {
+            return Ok(());
+        };
         if rng.below(ACTS_ONE_IN) > 0 {
             return Ok(());
         }
         let mut pick = || voters[rng.below(voters.len() as u64) as usize];
         let (proposer, target_slot) = (pick(), pick());
         let (choice, random) = (rng.below(10), rng.next());
-        let Some(node) = self.world.node(target_slot).id() else { return Ok(()) };
+        let Some(node) = self.world.node(target_slot).id() else {
+            return Ok(());
+        };
         let command = match choice {
             0 | 1 => Command::RemoveVoter { node },
             2 => Command::AddVoter { node },
@@ -46,7 +55,8 @@ impl ScenarioRun<'_> {
             _ => ca_command(random, node, self.world.node(proposer)),
         };
         if matches!(command, Command::RemoveVoter { .. }) {
-            self.chaos.voter_removal_until = Some(self.world.now() + self.settings().raft.proposal_timeout);
+            self.chaos.voter_removal_until =
+                Some(self.world.now() + self.settings().raft.proposal_timeout);
         }
         self.world.propose(proposer, command).map(drop)
     }
@@ -54,17 +64,33 @@ impl ScenarioRun<'_> {
 
 /// Returns a command that creates a token or credential, or revokes a credential that the proposer knows.
 fn credential_command(random: u64, proposer: &SimNode) -> Command {
-    let known = proposer.view().and_then(|view| view.cluster_state.credentials().keys().next().copied());
+    let known = proposer
+        .view()
+        .and_then(|view| view.cluster_state.credentials().keys().next().copied());
     let hash = Digest256(bytes_of(random));
     match (random % 3, known) {
         (0, Some(id)) => Command::RevokeCredential { id },
         (0 | 1, _) => {
-            let credential = Credential { label: label(), hash, right: Some(Right::Read), grants: Grants::default() };
-            Command::CreateCredential { id: CredentialId(random), credential }
+            let credential = Credential {
+                label: label(),
+                hash,
+                right: Some(Right::Read),
+                grants: Grants::default(),
+            };
+            Command::CreateCredential {
+                id: CredentialId(random),
+                credential,
+            }
         }
         _ => {
             let (id, permissions) = (PublicKey(hash.0), NodePermissions::default());
-            Command::CreateToken { id, label: label(), permissions, ttl: Duration::from_secs(60), uses: 1 }
+            Command::CreateToken {
+                id,
+                label: label(),
+                permissions,
+                ttl: Duration::from_secs(60),
+                uses: 1,
+            }
         }
     }
 }
@@ -75,17 +101,29 @@ fn label() -> Label {
 
 /// Returns the next step of a CA rotation, as far as the proposer knows.
 fn ca_command(random: u64, holder: NodeId, proposer: &SimNode) -> Command {
-    let trust = proposer.view().map(|view| view.cluster_state.trusted_cas().clone()).unwrap_or_default();
+    let trust = proposer
+        .view()
+        .map(|view| view.cluster_state.trusted_cas().clone())
+        .unwrap_or_default();
     let certificate = |number: u64| CertificateBytes::new(&bytes_of(number)).expect("32 bytes");
     let present = trust.current().cloned().unwrap_or_else(|| certificate(0));
-    let report_key = |held: &CertificateBytes| Command::ReportCaKey { node: holder, authority: held.digest() };
+    let report_key = |held: &CertificateBytes| Command::ReportCaKey {
+        node: holder,
+        authority: held.digest(),
+    };
     match (trust.former(), trust.next()) {
         (Some(_), _) => Command::RetireCa { early: true },
         (None, Some(next)) => report_key(&next.certificate),
-        (None, None) if trust.ca_key_held_by(holder) != Some(present.digest()) => report_key(&present),
-        (None, None) => {
-            Command::AnnounceCa { present, next: NextCa { certificate: certificate(random), cross_certificate: certificate(1) } }
+        (None, None) if trust.ca_key_held_by(holder) != Some(present.digest()) => {
+            report_key(&present)
         }
+        (None, None) => Command::AnnounceCa {
+            present,
+            next: NextCa {
+                certificate: certificate(random),
+                cross_certificate: certificate(1),
+            },
+        },
     }
 }
 

@@ -59,57 +59,120 @@ impl ScenarioRun<'_> {
         self.end_faults()?;
         self.wait_until_healthy()?;
         // Each change of the leader has moved the expiry of the runs that were open.
-        if self.wait_until(self.world.now().since(begin) + Duration::from_millis(LONGEST_EXPIRY_MS) + END_LIMIT, |world| {
-            find_open_target(world).is_none()
-        })? {
+        if self.wait_until(
+            self.world.now().since(begin) + Duration::from_millis(LONGEST_EXPIRY_MS) + END_LIMIT,
+            |world| find_open_target(world).is_none(),
+        )? {
             return Ok(());
         }
-        Err(self.world.context(self.world.last_active()).violation(Invariant::L1, find_open_target(&self.world).unwrap_or_default()))
+        Err(self.world.context(self.world.last_active()).violation(
+            Invariant::L1,
+            find_open_target(&self.world).unwrap_or_default(),
+        ))
     }
 
     fn operate(&mut self, operators: &mut Operators) -> Result<(), Violation> {
         let has_applied = |node: &SimNode, id: &CredentialId| {
-            let state = node.view().map(|view| &view.cluster_state).filter(|state| state.position().index == self.world.last_committed());
+            let state = node
+                .view()
+                .map(|view| &view.cluster_state)
+                .filter(|state| state.position().index == self.world.last_committed());
             state.is_some_and(|state| !state.credentials().contains_key(id))
         };
-        let is_confirmed =
-            |id: &mut CredentialId| self.world.nodes().iter().all(|node| node.kind != NodeKind::Voter || has_applied(node, id));
-        for id in operators.revoking.extract_if(.., is_confirmed).collect::<Vec<_>>() {
+        let is_confirmed = |id: &mut CredentialId| {
+            self.world
+                .nodes()
+                .iter()
+                .all(|node| node.kind != NodeKind::Voter || has_applied(node, id))
+        };
+        for id in operators
+            .revoking
+            .extract_if(.., is_confirmed)
+            .collect::<Vec<_>>()
+        {
             self.world.run_checker_mut().credential_revoked(id);
         }
-        let Some(voter) = self.random_slots(1, is_running_voter).pop() else { return Ok(()) };
+        let Some(voter) = self.random_slots(1, is_running_voter).pop() else {
+            return Ok(());
+        };
         let runs: Vec<&Run> = self.world.run_checker().runs().collect();
-        let recent = self.rng.sample(&runs[runs.len().saturating_sub(10)..], 1).pop().cloned();
-        let (id, secret) = (CredentialId(operators.credential), format!("secret {}", operators.credential));
-        let has_credential = self.world.cluster_state().is_some_and(|state| state.credentials().contains_key(&id));
+        let recent = self
+            .rng
+            .sample(&runs[runs.len().saturating_sub(10)..], 1)
+            .pop()
+            .cloned();
+        let (id, secret) = (
+            CredentialId(operators.credential),
+            format!("secret {}", operators.credential),
+        );
+        let has_credential = self
+            .world
+            .cluster_state()
+            .is_some_and(|state| state.credentials().contains_key(&id));
         match (self.rng.below(24), recent) {
             (0, _) if has_credential => {
                 operators.credential += 1;
                 operators.revoking.push(id);
-                self.world.propose(voter, Command::RevokeCredential { id }).map(drop)
+                self.world
+                    .propose(voter, Command::RevokeCredential { id })
+                    .map(drop)
             }
             (0..4, _) if !has_credential => {
-                let (label, hash) = (Label::new(SENDER).expect("a short text"), PresentedSecret::from(secret.as_str()).hash());
-                let credential = Credential { label, hash, right: None, grants: Grants::everything() };
-                self.world.propose(voter, Command::CreateCredential { id, credential }).map(drop)
+                let (label, hash) = (
+                    Label::new(SENDER).expect("a short text"),
+                    PresentedSecret::from(secret.as_str()).hash(),
+                );
+                let credential = Credential {
+                    label,
+                    hash,
+                    right: None,
+                    grants: Grants::everything(),
+                };
+                self.world
+                    .propose(voter, Command::CreateCredential { id, credential })
+                    .map(drop)
             }
             (4, Some(run)) => self
                 .world
-                .change_runs(voter, RunCommand::Cancel { id: run.summary().id, author: SENDER.into(), is_forced: false }, None)
+                .change_runs(
+                    voter,
+                    RunCommand::Cancel {
+                        id: run.summary().id,
+                        author: SENDER.into(),
+                        is_forced: false,
+                    },
+                    None,
+                )
                 .map(drop),
             (5..9, Some(run)) => self.forge_order(&run),
             (9..16, _) => {
                 operators.nonce += 1;
                 let hosts = self.random_slots(self.world.nodes().len() as u64, |_| true);
-                let targets: Vec<NodeName> = hosts.into_iter().map(|slot| self.world.node(slot).name.clone()).collect();
+                let targets: Vec<NodeName> = hosts
+                    .into_iter()
+                    .map(|slot| self.world.node(slot).name.clone())
+                    .collect();
                 let spec = self.random_spec();
                 let run = self.world.sign_run(operators.nonce, spec, &targets);
                 let credential = (has_credential && self.rng.below(2) == 0).then_some(id);
-                let through = self.random_slots(1, is_running).pop().filter(|_| credential.is_some()).unwrap_or(voter);
-                let command = RunCommand::Send { run, targets, author: SENDER.into(), credential };
+                let through = self
+                    .random_slots(1, is_running)
+                    .pop()
+                    .filter(|_| credential.is_some())
+                    .unwrap_or(voter);
+                let command = RunCommand::Send {
+                    run,
+                    targets,
+                    author: SENDER.into(),
+                    credential,
+                };
                 // A tool that gets no response sends its run again.
                 for _ in 0..=self.rng.below(2) {
-                    self.world.change_runs(through, command.clone(), credential.map(|_| secret.as_str()))?;
+                    self.world.change_runs(
+                        through,
+                        command.clone(),
+                        credential.map(|_| secret.as_str()),
+                    )?;
                 }
                 Ok(())
             }
@@ -119,22 +182,45 @@ impl ScenarioRun<'_> {
 
     fn random_spec(&mut self) -> RunSpec {
         let mut spec = RunSpec::program([self.rng.below(LONGEST_COMMAND_MS).to_string()]);
-        let mut sometimes = |max| if self.rng.below(3) == 0 { 1 + self.rng.below(max) } else { 0 };
-        (spec.at_once, spec.stop_after, spec.retries) = (sometimes(6) as u32, sometimes(3) as u32, sometimes(2) as u8);
-        spec.domain = MethodName::new(&format!("domain{}", self.rng.below(12))).expect("a valid name");
+        let mut sometimes = |max| {
+            if self.rng.below(3) == 0 {
+                1 + self.rng.below(max)
+            } else {
+                0
+            }
+        };
+        (spec.at_once, spec.stop_after, spec.retries) =
+            (sometimes(6) as u32, sometimes(3) as u32, sometimes(2) as u8);
+        spec.domain =
+            MethodName::new(&format!("domain{}", self.rng.below(12))).expect("a valid name");
         spec.expires_ms = 1 + self.rng.below(LONGEST_EXPIRY_MS);
         spec
     }
 
     /// Sends a host a changed run, one for another host, or one that it has started before.
     fn forge_order(&mut self, run: &Run) -> Result<(), Violation> {
-        let Some(slot) = self.random_slots(1, is_running).pop() else { return Ok(()) };
+        let Some(slot) = self.random_slots(1, is_running).pop() else {
+            return Ok(());
+        };
         let (host, signed) = (self.world.node(slot).name.clone(), &run.summary().signed);
         let tree = TargetTree::new(run.targets().keys().cloned());
         let mut forged = SignedRun::clone(signed);
         let proof = match tree.proof(&host) {
-            None => run.targets().keys().next().and_then(|other| tree.proof(other)).unwrap_or_default(),
-            Some(proof) if self.world.run_checker().must_remember(signed.request.nonce, &host) && signed.request.spec.retries == 0 => proof,
+            None => run
+                .targets()
+                .keys()
+                .next()
+                .and_then(|other| tree.proof(other))
+                .unwrap_or_default(),
+            Some(proof)
+                if self
+                    .world
+                    .run_checker()
+                    .must_remember(signed.request.nonce, &host)
+                    && signed.request.spec.retries == 0 =>
+            {
+                proof
+            }
             Some(proof) => {
                 forged.request.nonce += 1 << 64;
                 forged.request.spec.arguments.push("forged".to_owned());
@@ -142,17 +228,35 @@ impl ScenarioRun<'_> {
             }
         };
         let id = RunId(run.summary().id.0 + self.rng.below(2));
-        self.world.forge_order(slot, Order { id, run: Arc::new(forged), proof, step: Step::Offer })
+        self.world.forge_order(
+            slot,
+            Order {
+                id,
+                run: Arc::new(forged),
+                proof,
+                step: Step::Offer,
+            },
+        )
     }
 }
 
 /// Describes a target that runs, and has not ended.
 fn find_open_target(world: &World) -> Option<String> {
-    let mut open = world.run_checker().runs().filter(|run| !run.summary().has_ended()).flat_map(|run| {
-        let open = run.targets().iter().filter(|(_, target)| target.state.result().is_none());
-        open.map(move |(host, target)| (run.summary().id, host, &target.state))
-    });
-    let (id, host, state) =
-        open.find(|(_, host, _)| world.slot_of_name(host).is_some_and(|slot| world.is_member(slot) && is_running(world.node(slot))))?;
+    let mut open = world
+        .run_checker()
+        .runs()
+        .filter(|run| !run.summary().has_ended())
+        .flat_map(|run| {
+            let open = run
+                .targets()
+                .iter()
+                .filter(|(_, target)| target.state.result().is_none());
+            open.map(move |(host, target)| (run.summary().id, host, &target.state))
+        });
+    let (id, host, state) = open.find(|(_, host, _)| {
+        world
+            .slot_of_name(host)
+            .is_some_and(|slot| world.is_member(slot) && is_running(world.node(slot)))
+    })?;
     Some(format!("run {id} stays {state:?} on {host}"))
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, StreamConfig, StreamName, Subject,
+};
 use hivemind_core::rng::Rng;
 use hivemind_records::later::LaterCommand;
 
@@ -30,11 +32,17 @@ pub(super) struct ArchiveWriter {
 
 impl ArchiveWriter {
     pub(super) fn new(rng: Rng) -> Self {
-        ArchiveWriter { rng, connection: Connection::default(), unprepared: vec![TABLE, DEFAULT_TABLE] }
+        ArchiveWriter {
+            rng,
+            connection: Connection::default(),
+            unprepared: vec![TABLE, DEFAULT_TABLE],
+        }
     }
 
     pub(super) fn act(&mut self, world: &mut World) -> Result<(), Violation> {
-        if self.connection.take_reply(world, &mut self.rng) == Some(RegionReply::Result(RegionResult::Done)) {
+        if self.connection.take_reply(world, &mut self.rng)
+            == Some(RegionReply::Result(RegionResult::Done))
+        {
             self.unprepared.pop();
         }
         if !self.connection.is_free(world) {
@@ -43,11 +51,21 @@ impl ArchiveWriter {
         let request = match (self.unprepared.last(), self.rng.below(40)) {
             (Some(name), _) => self.draw_limits(name),
             (None, 0) => self.draw_limits(TABLE),
-            (None, 1) => RegionRequest::Later(LaterCommand::KeepVersions { stream: stream(TABLE), versions: self.rng.below(3) as u32 }),
+            (None, 1) => RegionRequest::Later(LaterCommand::KeepVersions {
+                stream: stream(TABLE),
+                versions: self.rng.below(3) as u32,
+            }),
             (None, _) => {
                 let first = self.rng.below(KEYS);
-                let records = (first..=first + self.rng.below(4)).map(|key| self.draw_record(key)).collect();
-                RegionRequest::Change(RegionCommand::Write { stream: stream(TABLE), records, author: "simulated".into(), batch: None })
+                let records = (first..=first + self.rng.below(4))
+                    .map(|key| self.draw_record(key))
+                    .collect();
+                RegionRequest::Change(RegionCommand::Write {
+                    stream: stream(TABLE),
+                    records,
+                    author: "simulated".into(),
+                    batch: None,
+                })
             }
         };
         self.connection.next_request_at = world.now() + self.rng.duration_below(MAX_PAUSE);
@@ -57,17 +75,30 @@ impl ArchiveWriter {
     fn draw_limits(&mut self, name: &str) -> RegionRequest {
         let max_records = Some(MIN_HISTORY << self.rng.below(3));
         let max_age_ms = Some(MAX_LIFETIME_MS >> self.rng.below(3)).filter(|_| name == TABLE);
-        let config = StreamConfig { max_records, max_age_ms, ..StreamConfig::table() };
-        RegionRequest::Change(RegionCommand::ConfigureStream { stream: stream(name), config, is_new: false })
+        let config = StreamConfig {
+            max_records,
+            max_age_ms,
+            ..StreamConfig::table()
+        };
+        RegionRequest::Change(RegionCommand::ConfigureStream {
+            stream: stream(name),
+            config,
+            is_new: false,
+        })
     }
 
     fn draw_record(&mut self, key: u64) -> NewRecord {
         let subject = Subject::new(&format!("key/{key}")).expect("a valid key");
         // A long body has a checksum of its own.
-        let body = format!("<{:016x}>", self.rng.next()).repeat(1 + self.rng.below(3) as usize).into();
+        let body = format!("<{:016x}>", self.rng.next())
+            .repeat(1 + self.rng.below(3) as usize)
+            .into();
         match self.rng.below(8) {
             0 => NewRecord::deletion(subject),
-            1..4 => NewRecord { lifetime_ms: Some(1 + self.rng.below(MAX_LIFETIME_MS)), ..NewRecord::new(subject, body) },
+            1..4 => NewRecord {
+                lifetime_ms: Some(1 + self.rng.below(MAX_LIFETIME_MS)),
+                ..NewRecord::new(subject, body)
+            },
             _ => NewRecord::new(subject, body),
         }
     }

@@ -40,8 +40,16 @@ fn end_passing_faults(files: &MemoryFiles) {
 
 impl ScenarioRun<'_> {
     /// Changes a disk in a way that S13 does not hold against its node.
-    pub(super) fn harm_disk(&mut self, slot: Slot, harm: impl FnOnce(&mut World)) -> Result<(), Violation> {
-        let checker = &mut self.file_watch.as_mut().expect("the scenario has begun").checker;
+    pub(super) fn harm_disk(
+        &mut self,
+        slot: Slot,
+        harm: impl FnOnce(&mut World),
+    ) -> Result<(), Violation> {
+        let checker = &mut self
+            .file_watch
+            .as_mut()
+            .expect("the scenario has begun")
+            .checker;
         checker.check(&self.world)?;
         harm(&mut self.world);
         checker.accept(self.world.node(slot));
@@ -49,7 +57,10 @@ impl ScenarioRun<'_> {
     }
 
     /// Returns the voter that must get a whole copy from the others, whose files will be damaged.
-    pub(super) fn sometimes_erase_a_disk(&mut self, voters: &[Slot]) -> Result<Option<Slot>, Violation> {
+    pub(super) fn sometimes_erase_a_disk(
+        &mut self,
+        voters: &[Slot],
+    ) -> Result<Option<Slot>, Violation> {
         let slot = self.rng.sample(voters, 1)[0];
         if self.rng.below(8) > 0 || !self.may_lose_disk(slot) {
             return Ok(None);
@@ -62,13 +73,21 @@ impl ScenarioRun<'_> {
     pub(super) fn cause_file_faults(&mut self, voters: &[Slot]) -> Result<(), Violation> {
         let end = self.world.now() + self.rng.duration_below(MAX_ROUND);
         while self.world.now() < end {
-            let count = if self.rng.below(2) == 0 { voters.len() } else { 1 + self.rng.below(2) as usize };
+            let count = if self.rng.below(2) == 0 {
+                voters.len()
+            } else {
+                1 + self.rng.below(2) as usize
+            };
             let chosen = self.rng.sample(voters, count);
             match self.rng.below(16) {
-                0..5 => chosen.iter().try_for_each(|slot| self.damage_files(*slot))?,
+                0..5 => chosen
+                    .iter()
+                    .try_for_each(|slot| self.damage_files(*slot))?,
                 5 | 6 => chosen.iter().for_each(|slot| self.fail_reads(*slot)),
                 7 => chosen.iter().for_each(|slot| self.fill_disk(*slot)),
-                8 => chosen.iter().for_each(|slot| end_passing_faults(&self.world.node(*slot).disk.files)),
+                8 => chosen
+                    .iter()
+                    .for_each(|slot| end_passing_faults(&self.world.node(*slot).disk.files)),
                 9 | 10 => self.world.kill(chosen[0]),
                 11 | 12 => chosen.iter().try_for_each(|slot| self.world.start(*slot))?,
                 13 => self.fail_logs_of_some(&chosen, MAX_PAUSE),
@@ -88,7 +107,9 @@ impl ScenarioRun<'_> {
         for slot in voters {
             end_passing_faults(&self.world.node(*slot).disk.files);
         }
-        self.slots(|_| true).into_iter().try_for_each(|slot| self.world.start(slot))
+        self.slots(|_| true)
+            .into_iter()
+            .try_for_each(|slot| self.world.start(slot))
     }
 
     /// Flips a bit in some files of records or indexes, or destroys them. Leaves out what would hit the last copy of a record.
@@ -98,7 +119,10 @@ impl ScenarioRun<'_> {
         let files = node.disk.files.clone();
         let mut ids = node.disk.files_of(GLOBAL).to_vec();
         ids.extend(
-            node.process.iter().filter_map(|process| process.machine.group_data(GLOBAL)).flat_map(|region| state_of(region).file_ids()),
+            node.process
+                .iter()
+                .filter_map(|process| process.machine.group_data(GLOBAL))
+                .flat_map(|region| state_of(region).file_ids()),
         );
         let count = 1 + self.rng.below(MAX_DAMAGED) as usize;
         for id in self.rng.sample(&ids, count) {
@@ -109,11 +133,21 @@ impl ScenarioRun<'_> {
             };
             let trial = files.copy();
             damage(&trial);
-            if !self.file_watch.as_ref().is_some_and(|watch| watch.checker.is_repairable(&self.world, slot, &trial)) {
+            if !self
+                .file_watch
+                .as_ref()
+                .is_some_and(|watch| watch.checker.is_repairable(&self.world, slot, &trial))
+            {
                 continue;
             }
             // A running node still lists a deleted file, so that looks like an empty one.
-            self.harm_disk(slot, |world| if offset.is_none() && !is_running { world.lose_file(slot, id) } else { damage(&files) })?;
+            self.harm_disk(slot, |world| {
+                if offset.is_none() && !is_running {
+                    world.lose_file(slot, id)
+                } else {
+                    damage(&files)
+                }
+            })?;
             self.world.count_incidents(Incident::DamagedFile, 1);
         }
         Ok(())
@@ -131,7 +165,11 @@ impl ScenarioRun<'_> {
 
     fn fill_disk(&mut self, slot: Slot) {
         let files = &self.world.node(slot).disk.files;
-        let capacity = if self.rng.below(2) == 0 { 0 } else { files.bytes() + self.rng.below(MAX_ROOM) };
+        let capacity = if self.rng.below(2) == 0 {
+            0
+        } else {
+            files.bytes() + self.rng.below(MAX_ROOM)
+        };
         files.set_capacity(Some(capacity));
         self.world.count_incidents(Incident::FullDisk, 1);
     }

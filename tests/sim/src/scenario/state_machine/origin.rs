@@ -43,7 +43,8 @@ impl ScenarioRun<'_> {
         }
         for slot in self.slots(|node| node.kind == NodeKind::Voter) {
             self.world.set_program(slot, Some(Program::First));
-            self.world.set_former_release(slot, origin == Origin::Adopted);
+            self.world
+                .set_former_release(slot, origin == Origin::Adopted);
         }
     }
 
@@ -52,7 +53,10 @@ impl ScenarioRun<'_> {
         match self.origin() {
             Origin::Created => {
                 self.add_program_hosts()?;
-                let creation = ControlOperation::CreateStateMachine { name: region_name(), voters: VOTERS };
+                let creation = ControlOperation::CreateStateMachine {
+                    name: region_name(),
+                    voters: VOTERS,
+                };
                 self.propose_until(&creation, |state| state.region(&region_name()).is_some())?;
                 return self.check_journals();
             }
@@ -74,8 +78,13 @@ impl ScenarioRun<'_> {
 
     fn add_program_hosts(&mut self) -> Result<(), Violation> {
         for number in 1..=HOSTS {
-            let host = self.world.add(node_name(&format!("eu{number}")), NodeKind::RegionHost, Vec::new());
-            self.world.set_program(host, (number > 1).then_some(Program::First));
+            let host = self.world.add(
+                node_name(&format!("eu{number}")),
+                NodeKind::RegionHost,
+                Vec::new(),
+            );
+            self.world
+                .set_program(host, (number > 1).then_some(Program::First));
             self.world.start(host)?;
         }
         self.wait_until_healthy()
@@ -90,9 +99,19 @@ impl ScenarioRun<'_> {
             self.restart_with(slot, Some(Program::First))?;
             self.wait_until_healthy()?;
         }
-        assert!(self.world.cluster_state().is_some_and(|state| state.regions().is_empty()), "an entry needs the feature");
+        assert!(
+            self.world
+                .cluster_state()
+                .is_some_and(|state| state.regions().is_empty()),
+            "an entry needs the feature"
+        );
         let feature = FeatureName::new(feature::V0_1_3).expect("a valid name");
-        self.propose_until(&ControlOperation::EnableFeature { feature: feature.clone() }, |state| state.features().contains(&feature))?;
+        self.propose_until(
+            &ControlOperation::EnableFeature {
+                feature: feature.clone(),
+            },
+            |state| state.features().contains(&feature),
+        )?;
         for _ in 0..self.rng.below(5) {
             self.run_for_millis(0, 400)?;
             let slot = self.rng.sample(&voters, 1)[0];
@@ -108,12 +127,18 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()
     }
 
-    fn propose_until(&mut self, operation: &ControlOperation, is_done: impl Fn(&ClusterState) -> bool) -> Result<(), Violation> {
+    fn propose_until(
+        &mut self,
+        operation: &ControlOperation,
+        is_done: impl Fn(&ClusterState) -> bool,
+    ) -> Result<(), Violation> {
         for _ in 0..ATTEMPTS {
             if let Some(leader) = self.world.leader() {
                 self.world.propose(leader, operation.clone())?;
             }
-            if self.wait_until(ATTEMPT_TIME, |world: &World| world.cluster_state().is_some_and(&is_done))? {
+            if self.wait_until(ATTEMPT_TIME, |world: &World| {
+                world.cluster_state().is_some_and(&is_done)
+            })? {
                 return Ok(());
             }
         }

@@ -27,8 +27,14 @@ impl World {
 
     fn undo_writes(&mut self, slot: Slot, undo: impl FnOnce(&mut SimDisk, &SimDisk)) {
         let node = &mut self.nodes[slot.index()];
-        assert!(node.process.is_none(), "a running process would not notice it");
-        let earlier = node.disk_backup.take().expect("the scenario has taken a backup");
+        assert!(
+            node.process.is_none(),
+            "a running process would not notice it"
+        );
+        let earlier = node
+            .disk_backup
+            .take()
+            .expect("the scenario has taken a backup");
         node.overwritten_disk = Some(node.disk.backup().into());
         undo(&mut node.disk, &earlier);
     }
@@ -38,10 +44,16 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn set_disk_low(&mut self, slot: Slot, is_low: bool) -> Result<(), Violation> {
-        self.nodes[slot.index()].disk.files.set_capacity(is_low.then_some(0));
+        self.nodes[slot.index()]
+            .disk
+            .files
+            .set_capacity(is_low.then_some(0));
         let mut findings = Vec::new();
         if is_low {
-            findings.push(Finding { kind: ProblemKind::DiskFull, message: "the disk is almost full".to_owned() });
+            findings.push(Finding {
+                kind: ProblemKind::DiskFull,
+                message: "the disk is almost full".to_owned(),
+            });
             self.incidents.count(Incident::LowDisk);
         }
         self.handle_input(slot, MachineInput::DriverFindings { findings }, None)
@@ -54,6 +66,8 @@ impl World {
 
     /// Changes the snapshot of the region on a stopped node.
     pub fn change_snapshot(&mut self, slot: Slot, change: &TextChange) {
-        self.nodes[slot.index()].disk.change_snapshot(self.region, change);
+        self.nodes[slot.index()]
+            .disk
+            .change_snapshot(self.region, change);
     }
 }

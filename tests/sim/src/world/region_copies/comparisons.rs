@@ -35,23 +35,49 @@ impl World {
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn compare_copies(&mut self, slot: Slot, group: GroupId, trusted: Option<Slot>) -> Result<(), Violation> {
-        let verdicts = self.nodes.iter().filter_map(|node| comparison(&node.process.as_ref()?.machine, group)?.last);
-        let seen = verdicts.map(|verdict| verdict.index).max().unwrap_or_default();
-        let trusted = trusted.and_then(|trusted| self.nodes[trusted.index()].id()).map(|voter| CopyChoice { voter, seen });
+    pub fn compare_copies(
+        &mut self,
+        slot: Slot,
+        group: GroupId,
+        trusted: Option<Slot>,
+    ) -> Result<(), Violation> {
+        let verdicts = self
+            .nodes
+            .iter()
+            .filter_map(|node| comparison(&node.process.as_ref()?.machine, group)?.last);
+        let seen = verdicts
+            .map(|verdict| verdict.index)
+            .max()
+            .unwrap_or_default();
+        let trusted = trusted
+            .and_then(|trusted| self.nodes[trusted.index()].id())
+            .map(|voter| CopyChoice { voter, seen });
         self.handle_input(slot, MachineInput::CompareCopies { group, trusted }, None)
     }
 
     /// Passes what a node reports to the checker of S18.
     pub(in crate::world) fn check_comparisons(&mut self, slot: Slot) -> Result<(), Violation> {
         for group in [GroupId::CONTROL, self.region] {
-            let Some(status) = self.comparison_at(slot, group) else { continue };
-            let at = CheckContext { slot, name: &self.nodes[slot.index()].name, time: self.now };
+            let Some(status) = self.comparison_at(slot, group) else {
+                continue;
+            };
+            let at = CheckContext {
+                slot,
+                name: &self.nodes[slot.index()].name,
+                time: self.now,
+            };
             if let Some(panic) = &status.failure {
-                return Err(at.violation(Invariant::Sound, format!("its comparison has panicked: {panic}")));
+                return Err(at.violation(
+                    Invariant::Sound,
+                    format!("its comparison has panicked: {panic}"),
+                ));
             }
             if status.has_difference() || status.has_rewritten {
-                let report = DifferenceReport { group, blamed: self.outvoted_in(&status), details: format!("{status:?}") };
+                let report = DifferenceReport {
+                    group,
+                    blamed: self.outvoted_in(&status),
+                    details: format!("{status:?}"),
+                };
                 self.checkers.equal_copies.check_report(at, &report)?;
             }
         }
@@ -59,7 +85,13 @@ impl World {
     }
 
     fn outvoted_in(&self, status: &ComparisonStatus) -> BTreeSet<Slot> {
-        let verdict = status.last.iter().filter(|verdict| verdict.finding == ComparisonFinding::Outvoted);
-        verdict.flat_map(|verdict| &verdict.differing).filter_map(|voter| self.slot_of_member(*voter)).collect()
+        let verdict = status
+            .last
+            .iter()
+            .filter(|verdict| verdict.finding == ComparisonFinding::Outvoted);
+        verdict
+            .flat_map(|verdict| &verdict.differing)
+            .filter_map(|voter| self.slot_of_member(*voter))
+            .collect()
     }
 }

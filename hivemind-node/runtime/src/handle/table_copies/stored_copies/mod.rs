@@ -86,7 +86,12 @@ enum Difference<'a> {
 
 impl StoredCopies {
     /// Also returns the copies in a data folder that are from this cluster.
-    pub(super) fn open(data_folder: &Path, budget: DiskBudget, cluster: ClusterId, now: Instant) -> (Self, CopyStates) {
+    pub(super) fn open(
+        data_folder: &Path,
+        budget: DiskBudget,
+        cluster: ClusterId,
+        now: Instant,
+    ) -> (Self, CopyStates) {
         let mut database = Database::new(data_folder.join(FOLDER));
         let mut found = FoundCopies::default();
         let file = data_folder.join(FORMER_FILE);
@@ -105,8 +110,15 @@ impl StoredCopies {
         let states = found.into_states(cluster);
         // The last process may have left former values.
         let rewrite_at = Some(now);
-        let mut stored =
-            StoredCopies { cluster, database, budget, saved: CopyStates::new(), rewrite_at, pause_end: now, has_failed: false };
+        let mut stored = StoredCopies {
+            cluster,
+            database,
+            budget,
+            saved: CopyStates::new(),
+            rewrite_at,
+            pause_end: now,
+            has_failed: false,
+        };
         if former.is_some() && file.exists() {
             stored.save(&states, now);
             // If it stays, the next start has older copies, which are still correct.
@@ -152,7 +164,9 @@ impl StoredCopies {
 
     fn append(&mut self, states: &CopyStates, now: Instant) -> Result<u64, DatabaseError> {
         let differences = self.differences(states);
-        let deadlines = differences.iter().filter_map(|(id, difference)| self.rewrite_time(id, difference, now));
+        let deadlines = differences
+            .iter()
+            .filter_map(|(id, difference)| self.rewrite_time(id, difference, now));
         self.rewrite_at = deadlines.chain(self.rewrite_at).min();
         if self.rewrite_at.is_some_and(|at| at <= now) {
             return Err(DatabaseError::NeedsRewrite);
@@ -162,9 +176,18 @@ impl StoredCopies {
         }
         let size = size_of_all(states);
         // Without room, former values must give way to a rewrite sooner.
-        let has_room = self.budget.check(DiskUse::TableCopies, REWRITE_GROWTH * size).is_ok();
-        let max_file_bytes = if has_room { MAX_GROWTH * size + SPARE_BYTES } else { self.budget.allowance() };
-        let changes = differences.iter().flat_map(|(id, difference)| difference.changes(self.cluster, id));
+        let has_room = self
+            .budget
+            .check(DiskUse::TableCopies, REWRITE_GROWTH * size)
+            .is_ok();
+        let max_file_bytes = if has_room {
+            MAX_GROWTH * size + SPARE_BYTES
+        } else {
+            self.budget.allowance()
+        };
+        let changes = differences
+            .iter()
+            .flat_map(|(id, difference)| difference.changes(self.cluster, id));
         let bytes = self.database.append(changes, max_file_bytes)?;
         for (id, _) in differences {
             match states.get(&id) {
@@ -182,15 +205,25 @@ impl StoredCopies {
             self.database.clear();
             return Ok(0);
         }
-        self.budget.check_growth(DiskUse::TableCopies, 0, REWRITE_GROWTH * size_of_all(states))?;
-        let bytes = self.database.rewrite(states.iter().flat_map(|(id, state)| state.all_changes(self.cluster, id)))?;
+        self.budget.check_growth(
+            DiskUse::TableCopies,
+            0,
+            REWRITE_GROWTH * size_of_all(states),
+        )?;
+        let bytes = self.database.rewrite(
+            states
+                .iter()
+                .flat_map(|(id, state)| state.all_changes(self.cluster, id)),
+        )?;
         self.pause_end = now + REWRITE_PAUSE + REWRITE_PAUSE_PER_MIB * (bytes >> 20) as u32;
         Ok(bytes)
     }
 
     fn differences<'a>(&self, states: &'a CopyStates) -> Vec<(TableId, Difference<'a>)> {
         let removed = self.saved.keys().filter(|id| !states.contains_key(id));
-        let mut differences: Vec<_> = removed.map(|id| (id.clone(), Difference::Removed)).collect();
+        let mut differences: Vec<_> = removed
+            .map(|id| (id.clone(), Difference::Removed))
+            .collect();
         for (id, state) in states {
             let Some(saved) = self.saved.get(id).filter(|saved| saved.list == state.list) else {
                 differences.push((id.clone(), Difference::Listed(state)));
@@ -205,16 +238,28 @@ impl StoredCopies {
     }
 
     /// When the values that a difference makes obsolete must leave the disk. `None`: there are none.
-    fn rewrite_time(&self, id: &TableId, difference: &Difference<'_>, now: Instant) -> Option<Instant> {
+    fn rewrite_time(
+        &self,
+        id: &TableId,
+        difference: &Difference<'_>,
+        now: Instant,
+    ) -> Option<Instant> {
         let saved = self.saved.get(id)?;
         // A new list does not tell which keys were deleted before it.
-        let Difference::Keys(state, keys) = difference else { return Some(self.pause_end) };
+        let Difference::Keys(state, keys) = difference else {
+            return Some(self.pause_end);
+        };
         if keys.iter().all(|key| saved.copy.get(key).is_none()) {
             return None;
         }
         // A key that becomes protected disappears without a deletion.
-        let is_deleted = state.deletions != saved.deletions || keys.iter().any(|key| state.copy.get(key).is_none());
-        Some(if is_deleted { self.pause_end } else { now + REPLACED_STAYS })
+        let is_deleted = state.deletions != saved.deletions
+            || keys.iter().any(|key| state.copy.get(key).is_none());
+        Some(if is_deleted {
+            self.pause_end
+        } else {
+            now + REPLACED_STAYS
+        })
     }
 }
 
@@ -228,24 +273,38 @@ fn stored_key(id: &TableId, key: Option<&Subject>) -> Bytes {
 
 /// Saves the record of a key, or removes the key.
 fn change(id: &TableId, key: &Subject, record: Option<&Arc<Record>>) -> Change {
-    (stored_key(id, Some(key)), record.map(|record| codec::encode(&**record).into()))
+    (
+        stored_key(id, Some(key)),
+        record.map(|record| codec::encode(&**record).into()),
+    )
 }
 
 impl CopyState {
     fn head(&self, cluster: ClusterId, id: &TableId) -> Change {
         let head: Head = (cluster, self.group, self.copy.revision(), self.updated);
-        let encoded = if self.prefixes.is_all() { codec::encode(&head) } else { codec::encode(&(head, &self.prefixes)) };
+        let encoded = if self.prefixes.is_all() {
+            codec::encode(&head)
+        } else {
+            codec::encode(&(head, &self.prefixes))
+        };
         (stored_key(id, None), Some(encoded.into()))
     }
 
     fn all_changes(&self, cluster: ClusterId, id: &TableId) -> impl Iterator<Item = Change> {
-        self.copy.records().map(|record| change(id, &record.subject, Some(record))).chain([self.head(cluster, id)])
+        self.copy
+            .records()
+            .map(|record| change(id, &record.subject, Some(record)))
+            .chain([self.head(cluster, id)])
     }
 }
 
 impl Difference<'_> {
     /// Encodes one record at a time, so that no copy is in memory twice.
-    fn changes<'a>(&'a self, cluster: ClusterId, id: &'a TableId) -> Box<dyn Iterator<Item = Change> + 'a> {
+    fn changes<'a>(
+        &'a self,
+        cluster: ClusterId,
+        id: &'a TableId,
+    ) -> Box<dyn Iterator<Item = Change> + 'a> {
         let removal = std::iter::once((stored_key(id, None), None));
         match self {
             Difference::Removed => Box::new(removal),
@@ -259,8 +318,11 @@ impl Difference<'_> {
 }
 
 fn decode_head(bytes: &[u8]) -> Option<LimitedHead> {
-    let whole = codec::decode::<Head, MAX_CHANGE_BYTES>(bytes).map(|head| (head, CopyPrefixes::default()));
-    whole.or_else(|_| codec::decode::<LimitedHead, MAX_CHANGE_BYTES>(bytes)).ok()
+    let whole =
+        codec::decode::<Head, MAX_CHANGE_BYTES>(bytes).map(|head| (head, CopyPrefixes::default()));
+    whole
+        .or_else(|_| codec::decode::<LimitedHead, MAX_CHANGE_BYTES>(bytes))
+        .ok()
 }
 
 /// What the stored changes add up to. A copy counts only if it has a head.
@@ -273,8 +335,14 @@ struct FoundCopies {
 impl FoundCopies {
     fn apply(&mut self, (key, value): Change) {
         // The entries of a newer format have other keys.
-        let Ok((region, table, subject)) = codec::decode::<StoredKey, MAX_CHANGE_BYTES>(&key) else { return };
-        let id = TableId { region: region.into(), table };
+        let Ok((region, table, subject)) = codec::decode::<StoredKey, MAX_CHANGE_BYTES>(&key)
+        else {
+            return;
+        };
+        let id = TableId {
+            region: region.into(),
+            table,
+        };
         if let Some(subject) = subject {
             let records = self.records.entry(id).or_default();
             match value.and_then(|value| codec::decode::<Record, MAX_CHANGE_BYTES>(&value).ok()) {
@@ -300,7 +368,17 @@ impl FoundCopies {
                 copy.add(&record);
             }
             copy.set_revision(revision);
-            states.insert(id, CopyState { copy, group, prefixes, updated, list: 0, deletions: 0 });
+            states.insert(
+                id,
+                CopyState {
+                    copy,
+                    group,
+                    prefixes,
+                    updated,
+                    list: 0,
+                    deletions: 0,
+                },
+            );
         }
         states
     }

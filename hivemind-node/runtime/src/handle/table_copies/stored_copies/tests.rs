@@ -8,7 +8,10 @@ const CLUSTER: ClusterId = ClusterId(7);
 const SECRET: &str = "hunter2";
 
 fn id() -> TableId {
-    TableId { region: "global".into(), table: StreamName::new("kv").unwrap() }
+    TableId {
+        region: "global".into(),
+        table: StreamName::new("kv").unwrap(),
+    }
 }
 
 /// A data folder, and a copy of one table.
@@ -24,10 +27,20 @@ impl Host {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let now = Instant::now();
-        let (stored, states) = StoredCopies::open(folder.path(), DiskBudget::default(), CLUSTER, now);
-        let mut host = Host { stored, states, now, folder };
+        let (stored, states) =
+            StoredCopies::open(folder.path(), DiskBudget::default(), CLUSTER, now);
+        let mut host = Host {
+            stored,
+            states,
+            now,
+            folder,
+        };
         host.save_after(Duration::ZERO);
-        assert_eq!(fs::read_dir(&host.folder).unwrap().count(), 0, "a host without copies has no database");
+        assert_eq!(
+            fs::read_dir(&host.folder).unwrap().count(),
+            0,
+            "a host without copies has no database"
+        );
         host.begin_list(1);
         host.write("db/password", SECRET);
         host.save_after(Duration::ZERO);
@@ -39,7 +52,14 @@ impl Host {
         let copy = TableCopy::new(id().table);
         self.states.insert(
             id(),
-            CopyState { copy, group: GroupId(1), prefixes: CopyPrefixes::default(), updated: Timestamp(9), list, deletions: 0 },
+            CopyState {
+                copy,
+                group: GroupId(1),
+                prefixes: CopyPrefixes::default(),
+                updated: Timestamp(9),
+                list,
+                deletions: 0,
+            },
         );
     }
 
@@ -67,7 +87,8 @@ impl Host {
 
     fn crash_and_start(&mut self, cluster: ClusterId) -> CopyStates {
         self.stored.database.close();
-        let (stored, found) = StoredCopies::open(self.folder.path(), DiskBudget::default(), cluster, self.now);
+        let (stored, found) =
+            StoredCopies::open(self.folder.path(), DiskBudget::default(), cluster, self.now);
         self.stored = stored;
         self.stored.save(&found, self.now);
         found
@@ -90,7 +111,10 @@ impl Host {
 /// The bytes of all files in a folder.
 fn content_of(path: &Path) -> Vec<u8> {
     match fs::read_dir(path) {
-        Ok(entries) => entries.map(|entry| content_of(&entry.unwrap().path())).collect::<Vec<_>>().concat(),
+        Ok(entries) => entries
+            .map(|entry| content_of(&entry.unwrap().path()))
+            .collect::<Vec<_>>()
+            .concat(),
         Err(_) => fs::read(path).unwrap(),
     }
 }
@@ -116,8 +140,14 @@ const REMOVALS: [Removal; 6] = [
 #[test]
 fn the_encoding_of_table_copies_is_as_released() {
     let format = hivemind_types::testing::Format::new("table-copies", 1_u8);
-    format.with::<StoredKey>("Key").with::<Head>("Head").with::<Record>("Record").assert_unchanged();
-    hivemind_types::testing::Format::new("limited-table-copies", 1_u8).with::<LimitedHead>("Head").assert_unchanged();
+    format
+        .with::<StoredKey>("Key")
+        .with::<Head>("Head")
+        .with::<Record>("Record")
+        .assert_unchanged();
+    hivemind_types::testing::Format::new("limited-table-copies", 1_u8)
+        .with::<LimitedHead>("Head")
+        .assert_unchanged();
 }
 
 #[test]
@@ -126,7 +156,11 @@ fn a_former_value_leaves_the_disk_with_the_rewrite_that_it_causes() {
         let mut host = Host::new();
         remove(&mut host);
         host.save_after(Duration::ZERO);
-        assert_eq!(host.stored.next_rewrite(), Some(host.now + time), "case {case}");
+        assert_eq!(
+            host.stored.next_rewrite(),
+            Some(host.now + time),
+            "case {case}"
+        );
         host.save_after(time);
         assert!(!host.disk_has(SECRET), "case {case}");
         assert_eq!(host.stored.next_rewrite(), None, "case {case}");
@@ -191,7 +225,11 @@ fn another_cluster_removes_the_copies() {
 #[test]
 fn a_database_that_cannot_be_written_is_deleted_and_returns_later() {
     let mut host = Host::new();
-    fs::write(host.folder.path().join(FOLDER).with_extension("new"), "an obstacle").unwrap();
+    fs::write(
+        host.folder.path().join(FOLDER).with_extension("new"),
+        "an obstacle",
+    )
+    .unwrap();
     host.write("db/password", "");
     host.write("colour", "blue");
     host.save_after(REWRITE_PAUSE);
@@ -206,8 +244,17 @@ fn the_file_of_f1457315_replaces_the_database_once() {
     let mut host = Host::new();
     host.begin_list(2);
     host.write("colour", "from the file");
-    let batch: Vec<u8> = host.states[&id()].all_changes(CLUSTER, &id()).flat_map(|change| codec::encode(&(0_u32, change))).collect();
-    let file = [&b"hm:cach1"[..], &(batch.len() as u64).to_le_bytes(), &crc32fast::hash(&batch).to_le_bytes(), &batch].concat();
+    let batch: Vec<u8> = host.states[&id()]
+        .all_changes(CLUSTER, &id())
+        .flat_map(|change| codec::encode(&(0_u32, change)))
+        .collect();
+    let file = [
+        &b"hm:cach1"[..],
+        &(batch.len() as u64).to_le_bytes(),
+        &crc32fast::hash(&batch).to_le_bytes(),
+        &batch,
+    ]
+    .concat();
     fs::write(host.folder.path().join(FORMER_FILE), file).unwrap();
     for _start in 0..2 {
         host.assert_survives_a_crash();
